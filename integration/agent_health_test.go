@@ -293,6 +293,5 @@ func TestAgentHealthPage(t *testing.T) {
 	for range page.blocks {
 		page.anywhere(t, c)
 	}
-	page.done(t)
 	c.clear(t)
 }

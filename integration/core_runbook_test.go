@@ -20,7 +20,7 @@ import (
 func TestCoreRunbookMasters(t *testing.T) {
 	parallel(t)
 	c := newCluster(t, 3, 0)
-	page := readRunbook(t, "masters.md")
+	page := readRunbook(t, "ops/masters.md")
 	if out, _ := page.anywhere(t, c); strings.Count(out, "true") < 3 {
 		t.Errorf("want three voters in the list: %s", out)
 	}
@@ -40,7 +40,6 @@ func TestCoreRunbookMasters(t *testing.T) {
 	page.on(t, fresh, "on the machine of $MASTER")
 	c.masters = c.masters[:3]
 	c.mustBeHealthy(t)
-	page.done(t)
 }
 
 // leads returns nil if want is the host of the leader.
@@ -55,7 +54,7 @@ func (c *cluster) leads(ctx context.Context, want *hosts.Host) error {
 func TestCoreRunbookDeadDisk(t *testing.T) {
 	parallel(t)
 	c := newCluster(t, 3, 0)
-	page := readRunbook(t, "dead-disk.md")
+	page := readRunbook(t, "ops/dead-disk.md")
 	seen := &writes{acknowledged: map[string]bool{"/kept": true}}
 	c.create(t, map[string]any{"id": "/kept", "cmd": "true", "instances": 0})
 	hurt := c.follower(t)
@@ -114,13 +113,12 @@ func TestCoreRunbookDeadDisk(t *testing.T) {
 	}
 	c.mustBeHealthy(t)
 	c.holdsAll(t, fresh, seen)
-	page.done(t)
 }
 
 func TestCoreRunbookLostQuorum(t *testing.T) {
 	parallel(t)
 	c := newCluster(t, 3, 1)
-	page := readRunbook(t, "lost-quorum.md")
+	page := readRunbook(t, "ops/lost-quorum.md")
 	c.create(t, sleeper("/runs", 2))
 	tasks := c.running(t, time.Minute, "/runs", 2)
 	pids := c.mustPids(t, tasks)
@@ -185,14 +183,13 @@ func TestCoreRunbookLostQuorum(t *testing.T) {
 	}
 	c.masters = append(c.masters[:2:2], fresh)
 	c.mustBeHealthy(t)
-	page.done(t)
 	c.masters = append(c.masters, all[2])
 }
 
 func TestCoreRunbookRestore(t *testing.T) {
 	parallel(t)
 	c := newCluster(t, 1, 1)
-	page := readRunbook(t, "restore.md")
+	page := readRunbook(t, "ops/restore.md")
 	c.create(t, sleeper("/runs", 2))
 	tasks := c.running(t, time.Minute, "/runs", 2)
 	pids := c.mustPids(t, tasks)
@@ -235,7 +232,6 @@ func TestCoreRunbookRestore(t *testing.T) {
 	if _, err := c.dcos(t, "marathon", "app", "show", "/later"); err == nil {
 		t.Error("an app that was created after the backup exists")
 	}
-	page.done(t)
 	c.clear(t)
 }
 

@@ -2,40 +2,59 @@ package integration
 
 import (
 	"context"
+	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/dcos-go/dcos/integration/hosts"
 )
 
-// runbook is a page of docs/ops. The first line of each block of commands is a
-// comment that states where to run it.
+var (
+	codeBlock = regexp.MustCompile("(?ms)^```sh\n(.*?)^```$")
+	fileBlock = regexp.MustCompile("(?ms)`([\\w./-]+\\.\\w+)`:\n\n```(?:json|yaml|python)\n(.*?)^```$")
+)
+
+// runbook holds the examples of a page of the manual: its blocks of commands (sh), and
+// its files, which are blocks that follow their name and a colon. A comment in the first
+// line of a block states where to run it.
 type runbook struct {
 	name   string
 	blocks []step
+	files  map[string]string
 	next   int
 }
 
 type step struct{ where, commands string }
 
+// readRunbook reads a page below docs/. The test fails unless it takes all blocks.
 func readRunbook(t *testing.T, name string) *runbook {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join(root, "docs", "ops", name))
+	text, err := os.ReadFile(filepath.Join(root, "docs", name))
 	if err != nil {
 		t.Fatal(err)
 	}
-	b := &runbook{name: name}
+	b := &runbook{name: name, files: map[string]string{}}
 	for _, m := range codeBlock.FindAllStringSubmatch(string(text), -1) {
-		first, rest, _ := strings.Cut(m[1], "\n")
-		where, ok := strings.CutPrefix(first, "# ")
-		if !ok || strings.TrimSpace(rest) == "" {
-			t.Fatalf("%s: a block does not start with a comment that states where to run it: %q", name, m[1])
+		s := step{commands: m[1]}
+		if rest, ok := strings.CutPrefix(m[1], "# "); ok {
+			s.where, s.commands, _ = strings.Cut(rest, "\n")
 		}
-		b.blocks = append(b.blocks, step{where, rest})
+		b.blocks = append(b.blocks, s)
 	}
+	for _, m := range fileBlock.FindAllStringSubmatch(string(text), -1) {
+		b.files[m[1]] = m[2]
+	}
+	t.Cleanup(func() {
+		if !t.Failed() && (b.next == 0 || b.next != len(b.blocks)) {
+			t.Errorf("%s: %d of %d blocks were run", b.name, b.next, len(b.blocks))
+		}
+	})
 	return b
 }
 
@@ -54,12 +73,53 @@ func (b *runbook) take(t *testing.T, where string) string {
 	return s.commands
 }
 
-// done checks that all blocks were run.
-func (b *runbook) done(t *testing.T) {
-	t.Helper()
-	if b.next != len(b.blocks) {
-		t.Errorf("%s: %d of %d blocks were run", b.name, b.next, len(b.blocks))
+// rest takes all remaining blocks and returns them as one script.
+func (b *runbook) rest() string {
+	var script strings.Builder
+	for ; b.next < len(b.blocks); b.next++ {
+		script.WriteString(b.blocks[b.next].commands)
 	}
+	return script.String()
+}
+
+// dir returns a new directory with the files of the page.
+func (b *runbook) dir(t *testing.T) string {
+	t.Helper()
+	dir := t.TempDir()
+	for name, text := range b.files {
+		file := filepath.Join(dir, name)
+		if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, []byte(text), 0o644)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return dir
+}
+
+// follow runs all remaining blocks in one shell that is connected to a dev cluster, and
+// returns their output.
+func (b *runbook) follow(t *testing.T, d *dev, set ...string) string {
+	t.Helper()
+	return b.shell(t, b.dir(t), slices.Concat(d.env, set), b.rest())
+}
+
+// shell runs commands of the page with dcos on the PATH. It returns their output, which
+// does not contain the commands themselves.
+func (b *runbook) shell(t *testing.T, dir string, env []string, commands string) string {
+	t.Helper()
+	binary, err := builtBinary()
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), patient(setupLimit))
+	defer cancel()
+	cmd := exec.CommandContext(ctx, "bash", "-euo", "pipefail", "-c", `trap 'echo "failed: $BASH_COMMAND" >&2' ERR`+"\n"+commands)
+	cmd.Dir, cmd.WaitDelay = dir, time.Second
+	cmd.Env = append(slices.Clip(env), "PATH="+filepath.Dir(binary)+":"+os.Getenv("PATH"))
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		t.Fatalf("%s: %v\n%s", b.name, err, out)
+	}
+	return string(out)
 }
 
 // on runs the next block on a host and returns its output.
@@ -80,27 +140,11 @@ func (b *runbook) on(t *testing.T, h *hosts.Host, where string, set ...string) s
 // returns the output and the directory.
 func (b *runbook) anywhere(t *testing.T, c *cluster, set ...string) (out, dir string) {
 	t.Helper()
-	commands := b.take(t, "anywhere")
-	binary, err := builtBinary()
-	if err != nil {
-		t.Fatal(err)
-	}
-	dir = t.TempDir()
+	dir = b.dir(t)
 	ca := filepath.Join(dir, "ca.crt")
 	if err := os.WriteFile(ca, c.ca, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), setupLimit)
-	defer cancel()
-	cmd := exec.CommandContext(ctx, "sh", "-exc", commands)
-	cmd.Dir = dir
-	cmd.Env = append([]string{
-		"HOME=" + dir, "PATH=" + filepath.Dir(binary) + ":" + os.Getenv("PATH"), "DCOS_URL=" + c.someURL(ctx), "DCOS_ACS_TOKEN=" + c.token,
-		"DCOS_TLS_CA_PATH=" + ca,
-	}, set...)
-	text, err := cmd.CombinedOutput()
-	if err != nil {
-		t.Fatalf("%s:\n%s%v\n%s", b.name, commands, err, text)
-	}
-	return string(text), dir
+	env := []string{"HOME=" + dir, "DCOS_URL=" + c.someURL(t.Context()), "DCOS_ACS_TOKEN=" + c.token, "DCOS_TLS_CA_PATH=" + ca}
+	return b.shell(t, dir, append(env, set...), b.take(t, "anywhere")), dir
 }

@@ -189,8 +189,6 @@ func TestSpineMakeUpReachesHelloWorld(t *testing.T) {
 	}
 }
 
-var codeBlock = regexp.MustCompile("(?ms)^```sh\n(.*?)^```$")
-
 func TestSpineReadmeTourRunsAsWritten(t *testing.T) {
 	readme, err := os.ReadFile(filepath.Join(root, "README.md"))
 	if err != nil {

@@ -14,7 +14,7 @@
 //
 // There is no bridge. Each pair of interfaces is a link between two hosts, and the
 // machine routes. So tasks cannot see or answer each other's packets, and the kernel's
-// filtering of bridges makes no difference (docs/design/043).
+// filtering of bridges makes no difference (docs/design/bridge.md).
 //
 // Config.Dir contains these files:
 //
