@@ -318,10 +318,7 @@ func (c *cluster) failsWith(t *testing.T, app, want string) {
 	})
 }
 
-var (
-	fileBlock    = regexp.MustCompile("(?ms)^`([a-z-]+\\.json)`:\n\n```json\n(.*?)^```$")
-	volumesPages = filepath.Join(root, "docs", "volumes.md")
-)
+var volumesPages = filepath.Join(root, "docs", "volumes.md")
 
 // volumesPage writes the files of docs/volumes.md to a directory. It returns the
 // directory, the text of the page and its blocks of commands.
