@@ -8,10 +8,11 @@ MAKEFLAGS     += --no-print-directory
 export GOFLAGS ?= -trimpath
 
 TAGS     := seccomp,netgo,osusergo
-UNIT      = $(addsuffix /...,$(wildcard ./pkg ./packages ./installer ./ui ./cmd ./integration/tools ./integration/history))
+UNIT      = $(addsuffix /...,$(wildcard ./pkg ./packages ./installer ./ui ./cmd ./docs ./integration/tools ./integration/history))
 PURE      = $(addprefix ./,$(wildcard $(shell awk '$$3 == "pure" {print $$2}' integration/levels.txt)))
 # Their tests start their own program hundreds of times, which takes seconds with the race detector: `make race` has them.
 STARTERS  = ./pkg/bench ./pkg/container ./pkg/fetch
+NORACE    = $(PURE) $(STARTERS) ./docs/check
 RUN      ?= .
 SEEDS    ?= 100
 BUGS     ?= agent-instance-twice,consensus-append-not-synced,dispatch-ack-before-applied,state-repeat-applied,service-two-down
@@ -53,8 +54,8 @@ cross: ## the command line builds without cgo for other systems
 
 unit: ## unit tests; with the race detector where goroutines can exist
 	@.ci/need build test
-	@.ci/gotest pkgname "$(PURE) $(STARTERS)" -tags '$(TAGS)'
-	@.ci/gotest pkgname "$$(go list -tags '$(TAGS)' $(UNIT) | grep -vxFf <(go list $(PURE) $(STARTERS)))" -race -tags '$(TAGS)'
+	@.ci/gotest pkgname "$(NORACE)" -tags '$(TAGS)'
+	@.ci/gotest pkgname "$$(go list -tags '$(TAGS)' $(UNIT) | grep -vxFf <(go list $(NORACE)))" -race -tags '$(TAGS)'
 
 race: ## unit tests, the long ones too, all with the race detector
 	@.ci/need build test
@@ -89,6 +90,11 @@ ui: ## the web files in ui/dist, which the binary embeds
 	npm --prefix ui ci
 	npm --prefix ui run pack
 
+docs: build ## generate docs/reference, then check the manual against the program
+	go test -count=1 -run '^TestManualListsEveryRoute$$' ./integration -update
+	go test -count=1 -tags '$(TAGS)' -run '^TestReference' ./docs/check -update
+	go test -count=1 -tags '$(TAGS)' ./docs/check
+
 up: build ## a one-machine cluster with hello-world; Ctrl-C stops it all
 	bin/dcos dev --with hello-world
 
@@ -103,4 +109,4 @@ release: ## snapshot of the release archives, checksums and SBOM in dist/
 	@.ci/need build release
 	.ci/release
 
-.PHONY: help build test proof lint fmt imports cross unit race sim hunt short integration guest bench fuzz ui up metrics vuln release
+.PHONY: help build test proof lint fmt imports cross unit race sim hunt short integration guest bench fuzz ui docs up metrics vuln release

@@ -44,8 +44,8 @@ func Main() int {
 // Run runs one command line and returns its exit code.
 func Run(ctx context.Context, e *Env) int {
 	e.interrupted = ctx.Done()
-	root := newRoot(e)
-	root.SetArgs(serviceFirst(root, e.Args))
+	root, args := Commands(e)
+	root.SetArgs(args)
 	root.SetIn(e.In)
 	root.SetOut(e.Out)
 	root.SetErr(e.Err)
@@ -70,6 +70,13 @@ func Run(ctx context.Context, e *Env) int {
 	}
 	printError(e, err)
 	return exitCode(err)
+}
+
+// Commands returns the tree of all commands, and the arguments of e in the order in
+// which the tree expects them. It runs nothing.
+func Commands(e *Env) (root *cobra.Command, args []string) {
+	root = newRoot(e)
+	return root, serviceFirst(root, e.Args)
 }
 
 // quietExit ends a command with an exit code and prints nothing: the command
@@ -130,7 +137,8 @@ func newRoot(e *Env) *cobra.Command {
 			"Try it on this machine:      dcos dev\n" +
 			"Install it on a server:      dcos install --role both\n" +
 			"Run a service:               dcos package install redis\n" +
-			"Find out why it won't run:   dcos why /redis",
+			"Find out why it won't run:   dcos why /redis\n\n" +
+			"The manual starts at docs/README.md in the source, the release archive or /usr/share/doc/dcos.",
 		SilenceErrors:     true,
 		SilenceUsage:      true,
 		DisableAutoGenTag: true,
