@@ -35,7 +35,8 @@ archives:
     builds_info: {mtime: '{{ .Env.STAMP_DATE }}'}
     files:
       - {src: LICENSE, info: {mtime: '{{ .Env.STAMP_DATE }}'}}
-      - {src: CHANGELOG.md, info: {mtime: '{{ .Env.STAMP_DATE }}'}}
+      - {src: '*.md', info: {mtime: '{{ .Env.STAMP_DATE }}'}}
+      - {src: 'docs/**.md', info: {mtime: '{{ .Env.STAMP_DATE }}'}}
 sboms:
   - artifacts: archive
     documents: ['{{ .ArtifactName }}.cdx.json']

@@ -22,6 +22,8 @@ contents:
   - {src: '${FILES}/completions/_dcos', dst: /usr/share/zsh/vendor-completions/_dcos, packager: deb, expand: true, file_info: {mode: 0644}}
   - {src: '${FILES}/completions/_dcos', dst: /usr/share/zsh/site-functions/_dcos, packager: rpm, expand: true, file_info: {mode: 0644}}
   - {src: '${FILES}/man/*.1.gz', dst: /usr/share/man/man1/, expand: true, file_info: {mode: 0644}}
+  - {src: '*.md', dst: /usr/share/doc/dcos, file_info: {mode: 0644}}
+  - {src: 'docs/**.md', dst: /usr/share/doc/dcos/docs, file_info: {mode: 0644}}
   - {src: LICENSE, dst: /usr/share/doc/dcos/copyright, packager: deb, file_info: {mode: 0644}}
   - {src: LICENSE, dst: /usr/share/licenses/dcos/LICENSE, packager: rpm, type: license, file_info: {mode: 0644}}
 scripts:
