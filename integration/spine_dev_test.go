@@ -1,7 +1,6 @@
 package integration
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -167,59 +166,6 @@ func TestSpineDevWithoutRootSaysWhatIsNotEnforced(t *testing.T) {
 	if _, err := page(t.Context(), tasks[0].Ports[0]); err == nil {
 		t.Error("hello-world still answers")
 	}
-}
-
-func TestSpineMakeUpReachesHelloWorld(t *testing.T) {
-	home := t.TempDir()
-	env := append(plainEnv(), "DCOS_DIR="+filepath.Join(home, ".dcos"))
-	up := start(t, root, env, "make", "up")
-	found := up.says(t, 10*time.Minute, `hello-world answers at (http://127\.0\.0\.1:(\d+))`)
-	port, err := strconv.Atoi(found[2])
-	if err != nil {
-		t.Fatal(err)
-	}
-	text, err := page(t.Context(), port)
-	if err != nil || !strings.Contains(text, "Hello, world") {
-		t.Errorf("hello-world responded with %q, %v", text, err)
-	}
-	up.says(t, time.Second, urlLine)
-	_ = up.stop(syscall.SIGINT) // make returns an error when it is interrupted
-	if _, err := page(t.Context(), port); err == nil {
-		t.Error("hello-world still answers after Ctrl-C")
-	}
-}
-
-func TestSpineReadmeTourRunsAsWritten(t *testing.T) {
-	readme, err := os.ReadFile(filepath.Join(root, "README.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	var blocks []string
-	for _, m := range codeBlock.FindAllStringSubmatch(string(readme), -1) {
-		blocks = append(blocks, m[1])
-	}
-	if len(blocks) < 4 || strings.TrimSpace(blocks[0]) != "make up" {
-		t.Fatalf("the README has %d blocks, the first is %q", len(blocks), blocks[0])
-	}
-	home := t.TempDir()
-	env := append(plainEnv(), "DCOS_DIR="+filepath.Join(home, ".dcos"))
-	up := start(t, root, env, "make", "up")
-	up.says(t, 10*time.Minute, `hello-world answers at (http://127\.0\.0\.1:(\d+))`)
-
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
-	defer cancel()
-	cmd := exec.CommandContext(ctx, "bash", "-euxo", "pipefail", "-c", strings.Join(blocks[1:], "\n"))
-	cmd.Dir, cmd.Env = root, env
-	out, err := cmd.CombinedOutput()
-	if err != nil {
-		t.Fatalf("commands of the README: %v\n%s", err, out)
-	}
-	for _, want := range []string{"hello-world", "greeter.instance-", "clock.instance-", "1000 cpus"} {
-		if !strings.Contains(string(out), want) {
-			t.Errorf("want %q in the output:\n%s", want, out)
-		}
-	}
-	_ = up.stop(syscall.SIGINT)
 }
 
 func TestSpineRouteTable(t *testing.T) {

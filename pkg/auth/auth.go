@@ -77,7 +77,7 @@ const (
 )
 
 // Permission is what a request requires: an action on a path like
-// "/service/web".
+// "/apps".
 type Permission struct {
 	Path   string
 	Action string
@@ -155,7 +155,7 @@ func CheckGrants(gs []dcos.Grant) error {
 	}
 	for _, g := range gs {
 		if _, ok := segments(g.Path); !ok || len(g.Path) > 512 {
-			return fmt.Errorf("%w: grant on %.80q: expected an absolute path like /service/web without empty or dot segments", dcos.ErrInvalid, g.Path)
+			return fmt.Errorf("%w: grant on %.80q: expected an absolute path like /apps without empty or dot segments", dcos.ErrInvalid, g.Path)
 		}
 		if len(g.Actions) == 0 {
 			return fmt.Errorf("%w: grant on %s has no action: expected read, write, exec or full", dcos.ErrInvalid, g.Path)
