@@ -2,11 +2,14 @@ package packages_test
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"go.yaml.in/yaml/v3"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/service"
@@ -173,6 +176,31 @@ func TestSparkLeavesEachHeapTheMemoryThatJavaNeedsBesides(t *testing.T) {
 		// The command line shows the first port as the address of Spark's pages.
 		if ports := instance(t, d, "driver", 0, "").Pod.Containers[0].Endpoints; ports[0].Name != "ui" {
 			t.Errorf("the first port of the driver is %q", ports[0].Name)
+		}
+	}
+}
+
+func TestOptionsThatAreSaidToBeFinalAreFixed(t *testing.T) {
+	t.Parallel()
+	type schema struct {
+		Description string
+		Properties  map[string]schema
+	}
+	for _, p := range load(t).Search("") {
+		if p.Service == "" {
+			continue
+		}
+		var spec struct{ Fixed []string }
+		var options schema
+		if err := errors.Join(yaml.Unmarshal([]byte(p.Service), &spec), json.Unmarshal(p.Config, &options)); err != nil {
+			t.Fatal(err)
+		}
+		for section, s := range options.Properties {
+			for name, o := range s.Properties {
+				if fixed := slices.Contains(spec.Fixed, section+"."+name); fixed != strings.Contains(o.Description, "Cannot be changed later") {
+					t.Errorf("%s: %s.%s is described as %q, but fixed is %v", p.Name, section, name, o.Description, fixed)
+				}
+			}
 		}
 	}
 }

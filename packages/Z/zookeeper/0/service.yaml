@@ -1,6 +1,7 @@
 # Apache ZooKeeper: an ensemble whose members are changed while it works. The first node creates it, the others join.
 replace-after: "{{ .options.service.replace_after }}"
 small: {nodes: {count: 1, mem: 256, disk: 512}}
+fixed: [nodes.port]
 values: {admin: password}
 
 pods:
