@@ -11,9 +11,9 @@ import (
 	"github.com/dcos-go/dcos/pkg/client"
 )
 
-func TestServiceCassandraIsRestoredFromItsBackup(t *testing.T) {
-	parallel(t)
-	c := newCluster(t, 1, 4)
+// objectStore starts an S3 server with the bucket "backups" and returns its URL.
+func (c *cluster) objectStore(t *testing.T) string {
+	t.Helper()
 	c.offer(t, "rclone/rclone:1.75.2")
 	store := imageApp("/store", "rclone/rclone:1.75.2")
 	store["cmd"] = "mkdir -p objects/backups && exec rclone serve s3 --addr :$PORT0 objects"
@@ -21,10 +21,17 @@ func TestServiceCassandraIsRestoredFromItsBackup(t *testing.T) {
 	delete(store, "portDefinitions")
 	c.create(t, store)
 	k := c.running(t, 2*time.Minute, "/store", 1)[0]
+	return fmt.Sprintf("http://%s:%d", c.nodes[k.Node].IP(), k.Ports[0])
+}
+
+func TestServiceCassandraIsRestoredFromItsBackup(t *testing.T) {
+	parallel(t)
+	c := newCluster(t, 1, 4)
+	store := c.objectStore(t)
 	r := installRing(t, c)
 	const rows = 2000
 	r.fill(t, rows)
-	r.update(t, fmt.Sprintf(`{"backup": {"endpoint": "http://%s:%d", "access_key": "id", "secret_key": "secret"}}`, c.nodes[k.Node].IP(), k.Ports[0]))
+	r.update(t, fmt.Sprintf(`{"backup": {"endpoint": %q, "access_key": "id", "secret_key": "secret"}}`, store))
 	r.ready(t, 10*time.Minute, 3)
 
 	r.plan(t, 10*time.Minute, "backup", "-p", "bucket=backups", "-p", "name=one")

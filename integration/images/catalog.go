@@ -135,7 +135,8 @@ var services = []recipe{
 		programs: []string{"usr/sbin/nginx", "etc/nginx/mime.types", "usr/bin/busybox"},
 		applets:  "usr/bin", links: mergedLinks,
 		files: append(skeleton("nginx:x:101:101::/nonexistent:/bin/false\n", "nginx:x:101:\n"),
-			dir("usr/bin", 0o755, 0), dir("usr/sbin", 0o755, 0), dir("etc/nginx", 0o755, 0), dir("var/log", 0o755, 0), dir("var/log/nginx", 0o755, 0)),
+			dir("usr/bin", 0o755, 0), dir("usr/sbin", 0o755, 0), dir("etc/nginx", 0o755, 0), dir("var/log", 0o755, 0), dir("var/log/nginx", 0o755, 0),
+			dir("var/lib", 0o755, 0), dir("var/lib/nginx", 0o755, 0)),
 		config: v1.Config{
 			Cmd: []string{"nginx", "-g", "daemon off;"}, Env: []string{path},
 			ExposedPorts: map[string]struct{}{"80/tcp": {}}, StopSignal: "SIGQUIT",

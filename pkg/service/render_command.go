@@ -10,6 +10,9 @@ import (
 	"github.com/dcos-go/dcos/pkg/resource"
 )
 
+// defaultCommandTimeout applies if a package does not say otherwise.
+const defaultCommandTimeout = time.Hour
+
 // Command renders a run of a command beside an instance: a pod that runs once on
 // the same machine, with the instance's image, user, environment, files and
 // volumes. It may run for timeout, and be tried again as often as retries says.
@@ -41,7 +44,7 @@ func (d *Definition) Command(s *dcos.Service, in Instance, run CommandRun) (app 
 		a.Pod.Volumes = append(a.Pod.Volumes, dcos.VolumeMount{ContainerPath: v.name, Borrow: run.Volumes[i]})
 	}
 	a.Pod.Containers = []dcos.PodContainer{r.commandContainer(p, c)}
-	timeout = r.duration(c.timeout, time.Hour, time.Second)
+	timeout = r.duration(c.timeout, defaultCommandTimeout, time.Second)
 	retries = int(r.whole(c.retries, 3, 0, 1000))
 	a, err = r.finish(a)
 	return a, timeout, retries, err
