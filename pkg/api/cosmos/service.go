@@ -102,7 +102,7 @@ func errNoPlace(v state.View, p *catalog.Package, id dcos.AppID, f *scheduler.Fo
 			if len(o.Reasons) > 0 {
 				words += ": " + strings.TrimPrefix(o.Reasons[0], "1: ")
 			}
-			if len(o.Changes) > 0 {
+			if len(o.Changes) > 0 && !strings.Contains(words, o.Changes[0]) {
 				words += "; smallest change that lets it run: " + o.Changes[0]
 			}
 			return &apiError{

@@ -176,6 +176,9 @@ func TestAServiceWithoutAPlaceIsRefusedBeforeAnythingStarts(t *testing.T) {
 	if refused.Type != "ServiceHasNoPlace" || !strings.Contains(refused.Message, "no place for node-2; 2 of its instances have one") {
 		t.Errorf("%s: %s", refused.Type, refused.Message)
 	}
+	if strings.Count(refused.Message, "add a node") != 1 {
+		t.Errorf("want the advice once: %s", refused.Message)
+	}
 	post(t, h, 409, "install", `{"packageName":"ring","options":{"nodes":{"count":1,"cpus":100}}}`, &refused)
 	if !strings.Contains(refused.Message, "100 cpus") {
 		t.Errorf("%s", refused.Message)
