@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 )
 
 // smallestCluster returns a cluster with one agent, on which services take their smallest
@@ -18,6 +19,21 @@ func smallestCluster(t *testing.T, images ...string) *cluster {
 	c := newCluster(t, 1, 1)
 	c.offer(t, images...)
 	return c
+}
+
+func TestManualServices(t *testing.T) {
+	c := smallestCluster(t, "zookeeper:3.9.5")
+	w := c.walkThrough(t, readRunbook(t, "services.md"))
+	w.next(t, "^cassandra ", "smallest form", "^"+c.agents[0].IP()+":2181$")
+	w.next(t, `"replace_after"`, "restart, one at a time: node-0")
+	w.next(t, "client.*:2181", "node-0", "INFO")
+	w.next(t, "^deploy", `^restart.*\(COMPLETE\)`)
+	w.run(t, "dcos zookeeper plan list", "deploy")
+	w.run(t, `dcos package update zookeeper --options - <<< '{"service": {"name": "other"}}'`, "keep running: node-0", "Updating /zookeeper")
+	w.run(t, `! dcos package update zookeeper --options - <<< '{"nodes": {"disk": 256}}'`, "cannot shrink")
+	w.run(t, `! dcos package update zookeeper --timeout 3s --options - <<< '{"nodes": {"disk": 900000000}}'`, "has not ended in time")
+	w.next(t, "Uninstalled zookeeper")
+	(&service{c, "zookeeper"}).gone(t, time.Minute)
 }
 
 func TestManualCassandra(t *testing.T) {

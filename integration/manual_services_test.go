@@ -45,23 +45,6 @@ func (w *walkthrough) run(t *testing.T, commands string, patterns ...string) {
 	}
 }
 
-func TestManualServices(t *testing.T) {
-	parallel(t)
-	c := newCluster(t, 1, 1)
-	c.offer(t, "zookeeper:3.9.5")
-	w := c.walkThrough(t, readRunbook(t, "services.md"))
-	w.next(t, "^cassandra ", "smallest form", "^"+c.agents[0].IP()+":2181$")
-	w.next(t, `"replace_after"`, "restart, one at a time: node-0")
-	w.next(t, "client.*:2181", "node-0", "INFO")
-	w.next(t, "^deploy", `^restart.*\(COMPLETE\)`)
-	w.run(t, "dcos zookeeper plan list", "deploy")
-	w.run(t, `dcos package update zookeeper --options - <<< '{"service": {"name": "other"}}'`, "keep running: node-0", "Updating /zookeeper")
-	w.run(t, `! dcos package update zookeeper --options - <<< '{"nodes": {"disk": 256}}'`, "cannot shrink")
-	w.run(t, `! dcos package update zookeeper --timeout 3s --options - <<< '{"nodes": {"disk": 900000000}}'`, "has not ended in time")
-	w.next(t, "Uninstalled zookeeper")
-	(&service{c, "zookeeper"}).gone(t, time.Minute)
-}
-
 func TestManualPackages(t *testing.T) {
 	parallel(t)
 	c := newCluster(t, 1, 2)
@@ -108,8 +91,6 @@ func fitOnTwoAgents(t *testing.T, c *cluster) {
 		c.mustDcos(t, "package", "install", name, "--dry-run", "--options", c.file(t, options))
 		if _, err := c.dcos(t, "package", "install", name, "--dry-run"); err == nil && options != "{}" {
 			t.Errorf("%s needs no options", name)
-		} else {
-			t.Log(err)
 		}
 	}
 }
