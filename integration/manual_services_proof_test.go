@@ -86,5 +86,5 @@ func TestManualSpark(t *testing.T) {
 	}
 	w.next(t, "^sum: 499500$")
 	w.next(t, "Pi is roughly 3.14", "^sum-.* finished")
-	w.next(t, ":7077$")
+	w.next(t, ":707[789]$") // each of the two jobs may still hold a port
 }
