@@ -67,3 +67,18 @@ func TestMachineReturnsFromAVersionThatDoesNotWork(t *testing.T) {
 		}
 	}
 }
+
+// `dcos install init` lists masters as agents too, also where cloud-init or another tool
+// then installs them as masters only.
+func TestMachineUpgradeKeepsTheRole(t *testing.T) {
+	parallel(t)
+	built, err := builtBinary()
+	if err != nil {
+		t.Fatal(err)
+	}
+	h := newCluster(t, 1, 0).masters[0]
+	d := newDesk(t, h)
+	d.must("install", "init", "--user", "root", h.IP())
+	mustContain(t, "an upgrade to the same version", d.must("upgrade", "--to", built, "--hosts", "cluster.yaml", "--accept-new"), "unchanged")
+	mustRun(t, h, "test", "!", "-e", "/var/lib/dcos/agent")
+}

@@ -173,8 +173,9 @@ func (f *Fleet) replace(ctx context.Context, h *host) error {
 	return f.reinstall(ctx, h, h.binary)
 }
 
+// reinstall names no role: the machine keeps its own, whatever the list says.
 func (f *Fleet) reinstall(ctx context.Context, h *host, binary string, more ...string) error {
-	words := append([]string{binary, "install", "--json", "--role", h.Role, "--wait", "5m"}, more...)
+	words := append([]string{binary, "install", "--json", "--wait", "5m"}, more...)
 	var stdout bytes.Buffer
 	if err := h.conn.Run(ctx, nil, &stdout, nil, words...); err != nil {
 		return reason(err)
