@@ -175,3 +175,13 @@ func TestMachineIsAddedAndRemovedWithoutSurprise(t *testing.T) {
 		t.Errorf("left on the removed machine: %s", out)
 	}
 }
+
+func TestMachineListNeedsNoLogin(t *testing.T) {
+	parallel(t)
+	h := bareHosts(t, "h1")[0]
+	d := newDesk(t, h)
+	d.must("install", "init", "--user", "root", h.IP())
+	d.must("install", "--hosts", "cluster.yaml", "--accept-new")
+	d.must("auth", "logout")
+	mustContain(t, "the second installation", d.must("install", "--hosts", "cluster.yaml"), "unchanged")
+}

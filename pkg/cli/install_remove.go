@@ -75,7 +75,8 @@ func (in *installing) removeOthers(ctx context.Context, e *Env, file *fleet.File
 	return out, nil
 }
 
-// connectTo returns a client for the cluster of a file, which need not be attached.
+// connectTo returns a client for the cluster of a file, which need not be attached. If
+// the stored login has expired, it logs in with the secret of the file.
 func connectTo(ctx context.Context, e *Env, file *fleet.File) (*client.Client, error) {
 	secret, err := auth.ParseClusterSecret(file.Secret)
 	if err != nil {
@@ -83,10 +84,19 @@ func connectTo(ctx context.Context, e *Env, file *fleet.File) (*client.Client, e
 	}
 	own := *e
 	own.Environ = append(slices.Clone(e.Environ), "DCOS_CLUSTER="+secret.Cluster())
-	if api, err := connect(&own); err == nil {
-		return api, nil
+	stored, err := connect(&own)
+	if err == nil {
+		if _, err := stored.Cluster(ctx); !errors.Is(err, dcos.ErrUnauthenticated) {
+			return stored, nil
+		}
 	}
 	one, ca, err := (&setup{}).find(ctx, file)
+	if stored != nil {
+		if err != nil {
+			return stored, nil // its errors tell the user to log in
+		}
+		stored.Close()
+	}
 	if err != nil {
 		return nil, err
 	}
