@@ -32,12 +32,12 @@ func TestCoreRunbookMasters(t *testing.T) {
 	c.masters = append(c.masters, fresh)
 	c.mustBeHealthy(t)
 
-	page.anywhere(t, c, "OTHER="+fresh.IP())
+	page.using(t, "10.0.0.4", fresh.IP()).anywhere(t, c)
 	eventually(t, 10*time.Second, "the new master leads", func() error { return c.leads(t.Context(), fresh) })
-	page.anywhere(t, c, "MASTER="+c.masters[1].IP()) // demotes and promotes it
+	page.using(t, "10.0.0.2", c.masters[1].IP()).anywhere(t, c) // demotes and promotes it
 	c.mustBeHealthy(t)
-	page.anywhere(t, c, "MASTER="+fresh.IP()) // the leader leaves
-	page.on(t, fresh, "on the machine of $MASTER")
+	page.using(t, "10.0.0.4", fresh.IP()).anywhere(t, c) // the leader leaves
+	page.on(t, fresh, "on that master")
 	c.masters = c.masters[:3]
 	c.mustBeHealthy(t)
 }
@@ -101,7 +101,7 @@ func TestCoreRunbookDeadDisk(t *testing.T) {
 		}
 		return nil
 	})
-	out, _ := page.anywhere(t, c, "DEAD="+id)
+	out, _ := page.using(t, "10.0.0.2", dead.IP()).anywhere(t, c)
 	fresh := c.more(t, "m4")[0]
 	if _, err := install(t.Context(), fresh, parseJoinCommand(out)...); err != nil {
 		t.Fatal(err)
@@ -220,7 +220,7 @@ func TestCoreRunbookRestore(t *testing.T) {
 	mustWrite(t, fresh, "/root/backup.snap", backup)
 	mustWrite(t, fresh, "/root/secrets.pem", secrets)
 	page.on(t, fresh, "on the new master, with backup.snap and secrets.pem in /root")
-	page.on(t, c.agents[0], "on each agent", "MASTER="+fresh.IP())
+	page.using(t, "10.0.0.9", fresh.IP()).on(t, c.agents[0], "on each agent")
 	c.masters = []*hosts.Host{fresh}
 	c.mustBeHealthy(t)
 	c.running(t, time.Minute, "/runs", 2)

@@ -115,22 +115,26 @@ func TestMachineCloudInitMakesAClusterAndReplacesItsMasters(t *testing.T) {
 		agents = append(agents, c.machine(name))
 	}
 	d := newDesk(t, masters[0])
-	d.must(append([]string{"install", "init"}, addresses(masters)...)...)
-	list := filepath.Join(d.home, "cluster.yaml")
-	text, err := os.ReadFile(list)
+	binary, err := builtBinary()
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err = os.WriteFile(list, []byte(strings.Replace(string(text), "settings: {}", "settings: {dead_master_minutes: 1}", 1)), 0o600); err != nil {
-		t.Fatal(err)
+	page := readRunbook(t, "cloud.md")
+	impatient := "; sed -i 's/settings: {}/settings: {dead_master_minutes: 1}/' cluster.yaml"
+	d.follow(page, "", "10.0.0.11-13", strings.Join(addresses(masters), " ")+impatient, "https://example.com/dcos", c.url, "./dcos", binary)
+	written := func(name string) string {
+		text, err := os.ReadFile(filepath.Join(d.home, name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(text)
 	}
-	master := d.must("install", "cloud-init", "--role", "master", "--url", c.url)
-	agent := d.must("install", "cloud-init", "--role", "agent", "--url", c.url)
+	master, agent := written("master.yaml"), written("agent.yaml")
 
 	began := time.Now()
 	c.launch(map[*hosts.Host]string{masters[0]: master, masters[1]: master, masters[2]: master, agents[0]: agent, agents[1]: agent})
 	t.Logf("cloud-init was done after %v", time.Since(began).Round(time.Second))
-	d.must("cluster", "setup", "--hosts", "cluster.yaml")
+	d.follow(page, "")
 	d.members(3, 2)
 
 	for range 2 { // the one that has founded the cluster
@@ -150,10 +154,6 @@ func TestMachineCloudInitMakesAClusterAndReplacesItsMasters(t *testing.T) {
 
 	// The image of a machine contains an installation that has not been started.
 	image := bareHostsOn(t, c.net, "image")[0]
-	binary, err := builtBinary()
-	if err != nil {
-		t.Fatal(err)
-	}
 	if err := image.Copy(binary, "/root/dcos"); err != nil {
 		t.Fatal(err)
 	}

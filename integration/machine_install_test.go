@@ -44,7 +44,7 @@ func (d *desk) run(args ...string) (stdout, stderr string, err error) {
 		d.t.Fatal(err)
 	}
 	cmd := exec.CommandContext(d.t.Context(), binary, args...)
-	cmd.Dir, cmd.Env = d.home, []string{"HOME=" + d.home, "PATH=" + os.Getenv("PATH")}
+	cmd.Dir, cmd.Env = d.home, d.env()
 	var out, errOut strings.Builder
 	cmd.Stdout, cmd.Stderr = &out, &errOut
 	err = cmd.Run()
@@ -121,12 +121,16 @@ func (d *desk) membersWithin(limit time.Duration, masters, nodes int) {
 func TestMachineFiveBareHostsBecomeAClusterByOneCommand(t *testing.T) {
 	all := bareHosts(t, "h1", "h2", "h3", "h4", "h5")
 	d := newDesk(t, all[0])
-	d.must(append([]string{"install", "init", "--user", "root"}, addresses(all)...)...)
+	page := readRunbook(t, "install.md")
 	began := time.Now()
-	out := d.must("install", "--hosts", "cluster.yaml", "--accept-new")
+	out := d.follow(page, "", "10.0.0.1-5", strings.Join(addresses(all), " "), "--hosts", "--accept-new --hosts")
 	t.Logf("installed in %v\n%s", time.Since(began).Round(100*time.Millisecond), out)
+	mustContain(t, "the way to the web page", out, "Web page: "+apiURL(all[0]), "/var/lib/dcos/admin")
 	d.members(3, 5)
 	t.Logf("complete after %v", time.Since(began).Round(100*time.Millisecond))
+	mustContain(t, "the new cluster", d.follow(page, ""), "5 active", "h5")
+	account := strings.Fields(page.on(t, all[0], "on the first master"))
+	d.must("auth", "login", "--username", account[len(account)-2], "--password", account[len(account)-1])
 	out = d.must("install", "--hosts", "cluster.yaml", "--json")
 	if strings.Contains(out, `"changed": true`) || strings.Count(out, `"changed": false`) != 5 {
 		t.Errorf("the second time:\n%s", out)
@@ -145,6 +149,15 @@ func TestMachineFiveBareHostsBecomeAClusterByOneCommand(t *testing.T) {
 	mustContain(t, "a machine that is not listed any more", d.must("install", "--hosts", "cluster.yaml"), all[4].IP(), "--remove")
 	d.must("install", "--hosts", "cluster.yaml", "--remove")
 	d.members(3, 4)
+	binary, err := builtBinary()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := all[4].Copy(binary, installer); err != nil {
+		t.Fatal(err)
+	}
+	mustContain(t, "a cluster of its own", page.on(t, all[4], "on the machine, as root"), "dcos cluster setup", "--role agent")
+	mustRun(t, all[4], "dcos", "uninstall", "--yes")
 	if err := os.WriteFile(file, text, 0o600); err != nil {
 		t.Fatal(err)
 	}

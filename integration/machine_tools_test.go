@@ -15,30 +15,6 @@ import (
 	"github.com/dcos-go/dcos/integration/hosts"
 )
 
-const ansibleMaster = `
-- hosts: localhost
-  connection: local
-  gather_facts: false
-  roles:
-  - role: dcos
-    vars:
-      dcos_binary: /root/dcos
-      dcos_role: master
-      dcos_masters: [MASTER]
-      dcos_token: SECRET
-      dcos_settings: [history_mb=64]
-`
-
-const puppetAgent = `
-class { 'dcos':
-  source   => '/root/dcos',
-  role     => 'agent',
-  masters  => ['MASTER'],
-  token    => Sensitive('TOKEN'),
-  settings => ['reserve_mem_mb=256'],
-}
-`
-
 // toolHosts boots hosts with Ansible and Puppet, which have the role, the module and the
 // binary.
 func toolHosts(t *testing.T, names ...string) []*hosts.Host {
@@ -85,7 +61,7 @@ func toolHosts(t *testing.T, names ...string) []*hosts.Host {
 
 func TestMachineToolsChangeNothingTheSecondTime(t *testing.T) {
 	parallel(t)
-	all := toolHosts(t, "ansible", "puppet")
+	all := toolHosts(t, "ansible", "puppet", "script")
 	d := newDesk(t, all[0])
 	d.must("install", "init", all[0].IP())
 	text, err := os.ReadFile(filepath.Join(d.home, "cluster.yaml"))
@@ -93,15 +69,22 @@ func TestMachineToolsChangeNothingTheSecondTime(t *testing.T) {
 		t.Fatal(err)
 	}
 	secret, agent := regexp.MustCompile(`cluster-\S+`).FindString(string(text)), regexp.MustCompile(`agent-\S+`).FindString(string(text))
-	fill := strings.NewReplacer("MASTER", all[0].IP(), "SECRET", secret, "TOKEN", agent)
+	page := readRunbook(t, "automation.md")
+	playbook := localize(t, page.files["site.yml"], "10.0.0.1, 10.0.0.2, 10.0.0.3", all[0].IP(), "files/dcos", installer)
+	mustWrite(t, all[0], "/root/inventory", []byte("[masters]\nlocalhost ansible_connection=local dcos_secret="+secret+"\n[agents]\n"))
+	if text, err = os.ReadFile(filepath.Join(root, "docs", page.name)); err != nil {
+		t.Fatal(err)
+	}
+	manifest := localize(t, regexp.MustCompile(`(?ms)^class .*?^}`).FindString(string(text)), "10.0.0.1', '10.0.0.2', '10.0.0.3", all[0].IP(),
+		"puppet:///modules/site/dcos", installer, "lookup('dcos_agent_token')", "'"+agent+"'")
 	for i, tool := range []struct {
 		file, text, command string
 		changed, unchanged  string
 	}{
-		{"/root/site.yml", ansibleMaster, "LC_ALL=C.UTF-8 ANSIBLE_ROLES_PATH=/root/ansible ansible-playbook -v -i localhost, /root/site.yml", "changed=2 ", "changed=0 "},
-		{"/root/site.pp", puppetAgent, "puppet apply --detailed-exitcodes --modulepath=/root/puppet /root/site.pp; echo code=$?.", "code=2.", "code=0."},
+		{"/root/site.yml", playbook, "LC_ALL=C.UTF-8 ANSIBLE_GATHERING=explicit ANSIBLE_ROLES_PATH=/root/ansible ansible-playbook -v -i /root/inventory /root/site.yml", "changed=2 ", "changed=0 "},
+		{"/root/site.pp", manifest, "puppet apply --detailed-exitcodes --modulepath=/root/puppet /root/site.pp; echo code=$?.", "code=2.", "code=0."},
 	} {
-		if _, _, err := all[i].RunInput(t.Context(), strings.NewReader(fill.Replace(tool.text)), "sh", "-c", "cat >"+tool.file); err != nil {
+		if _, _, err := all[i].RunInput(t.Context(), strings.NewReader(tool.text), "sh", "-c", "cat >"+tool.file); err != nil {
 			t.Fatal(err)
 		}
 		for _, want := range []string{tool.changed, tool.unchanged} {
@@ -116,6 +99,9 @@ func TestMachineToolsChangeNothingTheSecondTime(t *testing.T) {
 			}
 		}
 	}
+	mustWrite(t, all[2], "/root/agent.token", []byte(agent))
+	out := page.using(t, "10.0.0.1,10.0.0.2,10.0.0.3", all[0].IP()).on(t, all[2], "on an agent")
+	mustContain(t, "the script", out, `"changed": true`, `"member": true`)
 	d.must("cluster", "setup", "--hosts", "cluster.yaml")
-	d.members(1, 1)
+	d.members(1, 2)
 }

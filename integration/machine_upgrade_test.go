@@ -122,3 +122,38 @@ func TestMachineUpgradeBackAndAgainDisturbsNobody(t *testing.T) {
 		c.holdsAll(t, h, seen)
 	}
 }
+
+func TestMachineUpgradeFromTheFirstReleaseFollowsTheManual(t *testing.T) {
+	parallel(t)
+	old := oldBinary(t, "0.1.0")
+	built, err := builtBinary()
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := newClusterOn(t, 3, 1, func(_ context.Context, h *hosts.Host) error { return h.Copy(old, installer) })
+	c.create(t, sleeper("/runs", 2))
+	before := c.mustPids(t, c.running(t, time.Minute, "/runs", 2))
+	allRun := func(binary string) {
+		t.Helper()
+		c.mustBeHealthy(t)
+		for _, h := range c.all() {
+			mustRunBinary(t, h, binary)
+		}
+		if now := c.mustPids(t, c.running(t, time.Minute, "/runs", 2)); fmt.Sprint(now) != fmt.Sprint(before) {
+			t.Errorf("processes are %v, were %v", now, before)
+		}
+	}
+	d := newDesk(t, c.masters[0])
+	d.hostsFile(c)
+	d.setUp(c.masters[0], string(c.ca))
+
+	page := readRunbook(t, "upgrade.md")
+	d.follow(page, "", "./dcos-new", built+" --accept-new")
+	allRun(built)
+	d.follow(page, "")
+	allRun(old)
+	d.must("upgrade", "--to", built)
+	d.shows("would be", "upgrade", "finish", "--dry-run")
+	mustContain(t, "the end", d.follow(page, ""), fmt.Sprintf("feature level is %d, was 1", newestLevel))
+	allRun(built)
+}

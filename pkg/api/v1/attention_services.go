@@ -239,7 +239,7 @@ func (c *cause) row(known *census) client.Attention {
 	case kindNoRoom:
 		c.noRoom(known, who+plural(c.Count, " has", " have"))
 	case kindJobFailed:
-		c.Title, c.Act, c.Command = many(c.Count, "job")+" failed", "Read the log, and run it again once the cause is mended.", "dcos why "+c.IDs[0]
+		c.Title, c.Act, c.Command = many(c.Count, "job")+" failed", "Read the log, and run it again once the cause is fixed.", "dcos why "+c.IDs[0]
 		if one {
 			c.Title = "Job " + c.IDs[0] + " failed"
 		}

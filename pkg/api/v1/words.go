@@ -22,7 +22,7 @@ var words = []client.StateWord{
 	},
 	{
 		Of: "service", Word: statusFailed, Status: true, Severity: "bad", Meaning: "it is a job that has failed",
-		Act: "`dcos service log APP` shows what it wrote; run it again once the cause is mended",
+		Act: "`dcos service log APP` shows what it wrote; run it again once the cause is fixed",
 	},
 	{
 		Of: "service", Word: statusNoRoom, Status: true, Severity: "warn", Meaning: "no node can take the instances that wait",
