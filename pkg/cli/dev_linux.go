@@ -38,9 +38,6 @@ func runDev(ctx context.Context, e *Env, conf config.Config) (err error) {
 		defer func() { err = errors.Join(err, removeData(conf.DataDir)) }()
 		ctx = node.WithEphemeral(ctx)
 	}
-	if conf.LogLevel == "info" {
-		conf.LogLevel = "warn" // a user watches: show only what matters
-	}
 	log, err := logger(e, conf)
 	if err != nil {
 		return err

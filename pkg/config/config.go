@@ -118,10 +118,13 @@ func (k Key) ReadBy(role string) bool {
 const roleDev = "dev"
 
 // defaultFor returns the key's default for a role. Dev has no default data
-// directory.
+// directory, and logs less because a user watches it.
 func (k Key) defaultFor(role string) string {
-	if role == roleDev && k.Name == "data_dir" {
+	switch {
+	case role == roleDev && k.Name == "data_dir":
 		return ""
+	case role == roleDev && k.Name == "log_level":
+		return "warn"
 	}
 	return k.Default
 }

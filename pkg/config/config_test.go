@@ -171,3 +171,11 @@ func FuzzLoad(f *testing.F) {
 		}
 	})
 }
+
+func TestDevLogsOnlyWarningsUnlessToldOtherwise(t *testing.T) {
+	for file, want := range map[string]string{"": "warn", "log_level: info": "info"} {
+		if c, err := Load("dev", []byte(file), nil, nil); err != nil || c.LogLevel != want {
+			t.Errorf("file %q: level %q, %v; want %q", file, c.LogLevel, err, want)
+		}
+	}
+}
