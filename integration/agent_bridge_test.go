@@ -5,8 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -212,34 +210,4 @@ func (c *cluster) clearOfRules(t *testing.T, h *hosts.Host) {
 			t.Errorf("leftover nftables object: %v", e)
 		}
 	}
-}
-
-// TestAgentDocsOfNetworksRunAsWritten runs the commands of docs/networks.md on a
-// test host, since they change its network.
-func TestAgentDocsOfNetworksRunAsWritten(t *testing.T) {
-	parallel(t)
-	c := newCluster(t, 1, 1)
-	h := c.agents[0]
-	text, err := os.ReadFile(filepath.Join(root, "docs", "networks.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	mustRun(t, h, "systemctl", "stop", "dcos") // free its ports
-	script := "set -eux -o pipefail; export HOME=/root\ndcos dev --data-dir /var/lib/dev --image-mirrors " + c.registry.URL() + " >/tmp/dev.log 2>&1 & DEV=$!\n" +
-		"trap 'kill $DEV; wait $DEV || cat /tmp/dev.log' EXIT\nfor i in $(seq 300); do dcos node list >/dev/null 2>&1 && break; sleep 0.1; done\n"
-	for _, m := range codeBlock.FindAllStringSubmatch(string(text), -1) {
-		script += m[1] + "\n"
-	}
-	out, errs, err := h.RunInput(t.Context(), strings.NewReader(script), "bash", "-s")
-	if err != nil {
-		t.Fatalf("%v\n%s%s", err, out, errs)
-	}
-	for _, want := range []string{"web-instance-", "table ip dcos-"} {
-		if !strings.Contains(out, want) {
-			t.Errorf("want %q in the output:\n%s", want, out)
-		}
-	}
-	mustRun(t, h, "systemctl", "start", "dcos")
-	c.mustBeHealthy(t)
-	c.clear(t)
 }

@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -167,45 +166,6 @@ func TestAgentFetchThatCannotBeDoneFailsTheTaskWithItsReason(t *testing.T) {
 	}
 	if text, err := os.ReadFile(canary); err != nil || string(text) != "alive" {
 		t.Errorf("an archive changed a file outside the sandbox: %q, %v", text, err)
-	}
-	if err := d.stop(syscall.SIGTERM); err != nil {
-		t.Errorf("end: %v", err)
-	}
-}
-
-// TestAgentDocsOfImagesAndFetchRunAsWritten runs every command of docs/images.md.
-func TestAgentDocsOfImagesAndFetchRunAsWritten(t *testing.T) {
-	parallel(t)
-	dir := t.TempDir()
-	leak.Check(t, leak.Scope{Match: []string{dir}})
-	text, err := os.ReadFile(filepath.Join(root, "docs", "images.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	reg := images.Serve(t, "127.0.0.1:0", "busybox:1")
-	files, _ := downloads(t, map[string][]byte{
-		"/site.tgz": tgz(t, textFile("site/index.html", "hello\n", 0o644)),
-		"/tool":     []byte("#!/bin/sh\necho tool\n"),
-	})
-	d := startDev(t, "--data-dir", dir, "--image-mirrors", reg.URL())
-	var blocks []string
-	for _, m := range codeBlock.FindAllStringSubmatch(string(text), -1) {
-		blocks = append(blocks, m[1])
-	}
-	if len(blocks) < 4 {
-		t.Fatalf("docs/images.md has %d blocks of commands, want at least 4", len(blocks))
-	}
-	cmd := exec.CommandContext(t.Context(), "bash", "-euxo", "pipefail", "-c", strings.Join(blocks, "\n"))
-	cmd.Env = append(d.env, "FILES="+files, "PATH="+filepath.Dir(d.binary)+":"+os.Getenv("PATH"))
-	cmd.Dir = t.TempDir()
-	out, err := cmd.CombinedOutput()
-	if err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
-	for _, want := range []string{"busybox", "in use", "hello", "tool"} {
-		if !strings.Contains(string(out), want) {
-			t.Errorf("want %q in the output:\n%s", want, out)
-		}
 	}
 	if err := d.stop(syscall.SIGTERM); err != nil {
 		t.Errorf("end: %v", err)

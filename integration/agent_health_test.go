@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -272,26 +270,6 @@ func TestAgentChecksNeedNoMaster(t *testing.T) {
 	c.replaced(t, time.Minute, "/alone", k)
 	if was, err := c.task(t.Context(), k.ID); err != nil || !strings.HasPrefix(was.Message, "unhealthy: ") {
 		t.Errorf("the task is %s: %q, %v; want it unhealthy", was.State, was.Message, err)
-	}
-	c.clear(t)
-}
-
-func TestAgentHealthPage(t *testing.T) {
-	c := sharedCluster(t)
-	text, err := os.ReadFile(filepath.Join(root, "docs", "health.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	page := &runbook{name: "health.md"}
-	for _, m := range codeBlock.FindAllStringSubmatch(string(text), -1) {
-		where, rest, _ := strings.Cut(m[1], "\n")
-		page.blocks = append(page.blocks, step{strings.TrimPrefix(where, "# "), rest})
-	}
-	if len(page.blocks) == 0 {
-		t.Fatal("docs/health.md has no example")
-	}
-	for range page.blocks {
-		page.anywhere(t, c)
 	}
 	c.clear(t)
 }

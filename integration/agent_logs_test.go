@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"net/url"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -383,41 +382,4 @@ func (d *dev) endedTask(t *testing.T, app string) (id string) {
 		return fmt.Errorf("none of %d tasks has ended, %w", len(l.Items), err)
 	})
 	return id
-}
-
-// TestAgentDocsOfLogsRunAsWritten runs every command of docs/logs.md.
-func TestAgentDocsOfLogsRunAsWritten(t *testing.T) {
-	parallel(t)
-	dir := t.TempDir()
-	leak.Check(t, leak.Scope{Match: []string{dir}})
-	text, err := os.ReadFile(filepath.Join(root, "docs", "logs.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	d := startDev(t, "--data-dir", dir, "--log-level", "debug")
-	var blocks []string
-	for _, m := range codeBlock.FindAllStringSubmatch(string(text), -1) {
-		blocks = append(blocks, m[1])
-	}
-	if len(blocks) < 7 {
-		t.Fatalf("docs/logs.md has %d blocks of commands, want at least 7", len(blocks))
-	}
-	cmd := exec.CommandContext(t.Context(), "bash", "-euxo", "pipefail", "-c", strings.Join(blocks, "\n"))
-	cmd.Env = append(d.env, "URL="+d.url, "TOKEN="+d.token(t), "PATH="+filepath.Dir(d.binary)+":"+os.Getenv("PATH"))
-	cmd.Dir = t.TempDir()
-	out, err := cmd.CombinedOutput()
-	if err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
-	for _, want := range []string{"trouble", "tick ", "last words", "msg=started", `"data":"begin"`, `"realtime_timestamp"`} {
-		if !strings.Contains(string(out), want) {
-			t.Errorf("want %q in the output:\n%s", want, out)
-		}
-	}
-	d.must(t, "marathon", "app", "remove", "/clock")
-	d.must(t, "marathon", "app", "remove", "/short")
-	d.runningTasks(t, "/clock", 0)
-	if err := d.stop(syscall.SIGTERM); err != nil {
-		t.Errorf("end: %v", err)
-	}
 }

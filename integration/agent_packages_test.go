@@ -59,8 +59,7 @@ func TestAgentPostgreSQLFindsItsRowsWhenItIsRedeployed(t *testing.T) {
 	parallel(t)
 	c := newCluster(t, 1, 2)
 	c.offer(t, "postgres:15", "clients:1")
-	dir, _, page := volumesPage(t)
-	c.script(t, dir, page[2], "")
+	c.packageInstall(t, "postgresql", `{"postgresql": {"password": "first.word"}, "volume": {"size": 512}, "service": {"cpus": 0.2, "mem": 192}}`)
 	psql := func(name string, k client.Task, password, sql string) string {
 		t.Helper()
 		return c.by(t, name, fmt.Sprintf("PGPASSWORD=%s PGCONNECT_TIMEOUT=5 psql -h %s -p %d -U postgres -v ON_ERROR_STOP=1 -Atq -c %q postgres", password, c.nodes[k.Node].IP(), k.Ports[0], sql))
@@ -92,9 +91,11 @@ func TestAgentPostgreSQLFindsItsRowsWhenItIsRedeployed(t *testing.T) {
 	}
 
 	// Uninstalled, and installed again with other settings.
-	out := c.script(t, dir, page[3], "")
-	if !strings.Contains(out, volume) {
-		t.Errorf("want the volume to be listed after the service was uninstalled:\n%s", out)
+	if out, err := c.dcos(t, "package", "uninstall", "postgresql", "--yes"); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	if out, err := c.dcos(t, "volume", "list"); err != nil || !strings.Contains(out, volume) {
+		t.Errorf("want the volume to be listed after the service was uninstalled: %v\n%s", err, out)
 	}
 	c.packageInstall(t, "postgresql", `{"postgresql": {"password": "other.word", "max_connections": 33, "config": "work_mem = '7MB'"}, "volume": {"size": 512}, "service": {"cpus": 0.2, "mem": 192}}`)
 	fourth := c.follows(t, "/postgresql", third, volume)

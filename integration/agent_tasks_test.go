@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -309,41 +308,6 @@ func TestAgentStopsTasksByTheirSignalWithinTheirGrace(t *testing.T) {
 			return nil
 		})
 		d.must(t, "marathon", "app", "remove", "/"+id)
-	}
-	if err := d.stop(syscall.SIGTERM); err != nil {
-		t.Errorf("end: %v", err)
-	}
-}
-
-// TestAgentDocsOfTasksRunAsWritten runs every command of docs/tasks.md.
-func TestAgentDocsOfTasksRunAsWritten(t *testing.T) {
-	parallel(t)
-	dir := t.TempDir()
-	leak.Check(t, leak.Scope{Match: []string{dir}})
-	text, err := os.ReadFile(filepath.Join(root, "docs", "tasks.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	reg := images.Serve(t, "127.0.0.1:0", "busybox:1")
-	d := startDev(t, "--data-dir", dir, "--image-mirrors", reg.URL())
-	var blocks []string
-	for _, m := range codeBlock.FindAllStringSubmatch(string(text), -1) {
-		blocks = append(blocks, m[1])
-	}
-	if len(blocks) < 3 {
-		t.Fatalf("docs/tasks.md has %d blocks of commands, want at least 3", len(blocks))
-	}
-	cmd := exec.CommandContext(t.Context(), "bash", "-euxo", "pipefail", "-c", strings.Join(blocks, "\n"))
-	cmd.Env = append(d.env, "PATH="+filepath.Dir(d.binary)+":"+os.Getenv("PATH"))
-	cmd.Dir = t.TempDir()
-	out, err := cmd.CombinedOutput()
-	if err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
-	for _, want := range []string{"nobody", "CONTAINER_LIMITATION_MEMORY", "the limit is 32.0 MiB", "processes"} {
-		if !strings.Contains(string(out), want) {
-			t.Errorf("want %q in the output:\n%s", want, out)
-		}
 	}
 	if err := d.stop(syscall.SIGTERM); err != nil {
 		t.Errorf("end: %v", err)

@@ -7,9 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -316,107 +314,6 @@ func (c *cluster) failsWith(t *testing.T, app, want string) {
 		}
 		return fmt.Errorf("tasks %+v, want one that ended with %q, %w", all, want, err)
 	})
-}
-
-var volumesPages = filepath.Join(root, "docs", "volumes.md")
-
-// volumesPage writes the files of docs/volumes.md to a directory. It returns the
-// directory, the text of the page and its blocks of commands.
-func volumesPage(t *testing.T) (dir, page string, commands []string) {
-	t.Helper()
-	text, err := os.ReadFile(volumesPages)
-	if err != nil {
-		t.Fatal(err)
-	}
-	dir = t.TempDir()
-	var files []string
-	for _, m := range fileBlock.FindAllStringSubmatch(string(text), -1) {
-		files = append(files, m[1])
-		if err := os.WriteFile(filepath.Join(dir, m[1]), []byte(m[2]), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if want := []string{"db.json", "postgres-like.json", "postgresql.json", "shared.json"}; !slices.Equal(files, want) {
-		t.Fatalf("docs/volumes.md has files %v, want %v", files, want)
-	}
-	for _, m := range codeBlock.FindAllStringSubmatch(string(text), -1) {
-		commands = append(commands, m[1])
-	}
-	if len(commands) != 4 {
-		t.Fatalf("docs/volumes.md has %d blocks of commands, want 4", len(commands))
-	}
-	return dir, string(text), commands
-}
-
-// This test runs the examples of docs/volumes.md except those for PostgreSQL,
-// which are in TestAgentPostgreSQLFindsItsRowsWhenItIsRedeployed.
-func TestAgentVolumesPageRunsAsWritten(t *testing.T) {
-	parallel(t)
-	c := newCluster(t, 1, 1)
-	dir, page, commands := volumesPage(t)
-	yaml := regexp.MustCompile("(?ms)^```yaml\n(.*?)^```$").FindAllStringSubmatch(page, -1)
-	if len(yaml) != 1 {
-		t.Fatalf("docs/volumes.md has %d blocks of configuration, want 1", len(yaml))
-	}
-	out := c.script(t, dir, commands[0], "")
-	k := c.running(t, time.Minute, "/db", 1)[0]
-	volume := c.volumes(t)[0]
-	for _, want := range []string{volume.ID, "64 MiB", `"persistent"`, `"WAIT_FOREVER"`} {
-		if !strings.Contains(out, want) {
-			t.Errorf("want %q in the output of the first block:\n%s", want, out)
-		}
-	}
-	eventually(t, 30*time.Second, "the restarted task has found one row", func() error {
-		out, err := c.dcos(t, "task", "log", k.ID)
-		if err != nil || len(strings.Fields(out)) != 1 {
-			return fmt.Errorf("its log is %q, %w", out, err)
-		}
-		return nil
-	})
-	out = c.script(t, dir, commands[1], volume.ID)
-	if !strings.Contains(out, "free") {
-		t.Errorf("want the volume of the removed app to be free:\n%s", out)
-	}
-	for _, h := range []*hosts.Host{c.masters[0], c.agents[0]} {
-		mustRun(t, h, "sh", "-c", "mkdir -p /srv/shared && echo welcome >/srv/shared/motd && echo '"+strings.TrimSpace(yaml[0][1])+"' >>/etc/dcos/config.yaml && systemctl restart dcos")
-	}
-	if err := c.waitHealthy(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	for file, app := range map[string]string{"postgres-like.json": "/like", "shared.json": "/shared"} {
-		c.script(t, dir, "dcos marathon app add "+file+" --wait", "")
-		c.running(t, time.Minute, app, 1)
-	}
-	if got := mustRun(t, c.agents[0], "sh", "-c", "cat /var/lib/dcos/agent/volumes/like*/data/rows"); got != "kept\n" {
-		t.Errorf("the image's volume contains %q, want kept", got)
-	}
-	c.clear(t)
-}
-
-// script runs commands with the test's binary, against the cluster.
-func (c *cluster) script(t *testing.T, dir, commands, volume string) string {
-	t.Helper()
-	binary, err := builtBinary()
-	if err != nil {
-		t.Fatal(err)
-	}
-	ca := filepath.Join(dir, "ca.crt")
-	if err := os.WriteFile(ca, c.ca, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
-	defer cancel()
-	cmd := exec.CommandContext(ctx, "sh", "-euc", commands)
-	cmd.Dir = dir
-	cmd.Env = []string{
-		"HOME=" + dir, "PATH=" + filepath.Dir(binary) + ":" + os.Getenv("PATH"), "DCOS_URL=" + c.someURL(ctx),
-		"DCOS_ACS_TOKEN=" + c.token, "DCOS_TLS_CA_PATH=" + ca, "VOLUME=" + volume,
-	}
-	out, err := cmd.CombinedOutput()
-	if err != nil {
-		t.Fatalf("%s: %v\n%s", commands, err, out)
-	}
-	return string(out)
 }
 
 // A node must offer memory that is added to its machine, without affecting

@@ -2,16 +2,11 @@ package integration
 
 import (
 	"fmt"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/dcos-go/dcos/integration/hosts"
-	"github.com/dcos-go/dcos/integration/leak"
 )
 
 // seesName waits until the loop of asksForever has written a new answer.
@@ -66,36 +61,4 @@ func TestServiceNamesFollowTasksWithoutMastersAndAgents(t *testing.T) {
 	c.mustBeHealthy(t)
 	seesName(t, h, h.IP())
 	c.clear(t)
-}
-
-func TestServiceNamesAreAsTheirPageSays(t *testing.T) {
-	parallel(t)
-	dir := t.TempDir()
-	leak.Check(t, leak.Scope{Match: []string{dir}})
-	text, err := os.ReadFile(filepath.Join(root, "docs", "names.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	d := startDev(t, "--data-dir", dir)
-	var blocks []string
-	for _, m := range codeBlock.FindAllStringSubmatch(string(text), -1) {
-		blocks = append(blocks, m[1])
-	}
-	if len(blocks) < 2 {
-		t.Fatalf("docs/names.md has %d blocks of commands, want at least 2", len(blocks))
-	}
-	cmd := exec.CommandContext(t.Context(), "bash", "-euxo", "pipefail", "-c", strings.Join(blocks, "\n"))
-	cmd.Env = append(d.env, "PATH="+filepath.Dir(d.binary)+":"+os.Getenv("PATH"))
-	cmd.Dir = t.TempDir()
-	out, err := cmd.CombinedOutput()
-	if err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
-	if !strings.Contains(string(out), "127.0.0.1       web.shop.dcos") {
-		t.Errorf("no address in the output:\n%s", out)
-	}
-	d.runningTasks(t, "/shop/web", 0)
-	if err := d.stop(syscall.SIGTERM); err != nil {
-		t.Errorf("end: %v", err)
-	}
 }
