@@ -278,3 +278,14 @@ type unread struct{}
 func (unread) Header() http.Header         { return http.Header{} }
 func (unread) Write(b []byte) (int, error) { return len(b), nil }
 func (unread) WriteHeader(int)             {}
+
+func TestADryRunIsRefusedAndChangesNothing(t *testing.T) {
+	t.Parallel()
+	c, h := installed(t, "/ring", true)
+	before := c.View().Index()
+	ask(t, h, 422, "POST", "/ring/v1/pod/node-1/replace?dryRun", "", nil)
+	ask(t, h, 422, "POST", "/ring/v1/plans/repair/start?dryRun=true", "", nil)
+	if c.View().Index() != before {
+		t.Error("the state has changed")
+	}
+}
