@@ -82,7 +82,7 @@ func (b *bench) taskMemory(ctx context.Context, r *running, row string, n int) (
 	var each, shims []float64
 	for i := range b.rounds {
 		b.say("%s %d of %d", row, i+1, b.rounds)
-		before, _, err := r.memory()
+		before, names, err := r.memory()
 		if err != nil {
 			return figure{}, err
 		}
@@ -97,6 +97,7 @@ func (b *bench) taskMemory(ctx context.Context, r *running, row string, n int) (
 		if err != nil {
 			return figure{}, err
 		}
+		shim -= names
 		each = append(each, (agent+shim-before)/1e6/float64(n))
 		shims = append(shims, shim/1e6/float64(n))
 		if err := r.remove(ctx, sleepersApp); err != nil {
@@ -107,7 +108,7 @@ func (b *bench) taskMemory(ctx context.Context, r *running, row string, n int) (
 }
 
 // memory returns the proportional set size of the agent and of its descendants
-// that run the same binary, in bytes.
+// that run the same binary, in bytes. Without tasks, the only one is the DNS server.
 func (r *running) memory() (agent, shims float64, err error) {
 	pid := r.agent.pid()
 	if agent, err = procBytes(pid, "smaps_rollup", "Pss:"); err != nil {
@@ -137,6 +138,10 @@ func crowded(ctx context.Context, b *bench) (out []figure, err error) {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, r.end()) }()
+	_, names, err := r.memory()
+	if err != nil {
+		return nil, err
+	}
 	b.say("agent-rss-500, agent-cpu-500, shim-memory: starting %d tasks", b.crowd)
 	if err := r.startSleepers(ctx, fmt.Sprintf(`"cpus":0.001,"mem":8,"instances":%d`, b.crowd), b.crowd); err != nil {
 		return nil, err
@@ -148,8 +153,9 @@ func crowded(ctx context.Context, b *bench) (out []figure, err error) {
 	if err != nil {
 		return nil, err
 	}
-	each := shims / 1e6 / float64(b.crowd)
-	return append(out, summarize("shim-memory", []float64{each}, fmt.Sprintf("%d tasks", b.crowd))), r.remove(ctx, sleepersApp)
+	each := (shims - names) / 1e6 / float64(b.crowd)
+	note := fmt.Sprintf("%d tasks; without the DNS server, which takes %s MB", b.crowd, number(names/1e6))
+	return append(out, summarize("shim-memory", []float64{each}, note)), r.remove(ctx, sleepersApp)
 }
 
 // startSleepers starts n tasks of sleepersApp and waits until all run.
