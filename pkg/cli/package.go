@@ -153,7 +153,7 @@ func packageInstall(e *Env) *cobra.Command {
 	}
 	var o packageOptions
 	o.flags(c)
-	w := waitFlags(c, true)
+	w := packageWaitFlags(c, true)
 	yes := c.Flags().Bool("yes", false, "do not ask for confirmation")
 	c.Flags().Bool("app", true, "install the app; accepted for compatibility, a package has no other parts")
 	dry := dryRunFlag(c)
@@ -249,7 +249,7 @@ func packageUninstall(e *Env) *cobra.Command {
 	all := c.Flags().Bool("all", false, "uninstall every app installed from this package")
 	keep := c.Flags().Bool("keep-volumes", false, "keep the data of a service on its nodes")
 	yes := c.Flags().Bool("yes", false, "do not ask for confirmation")
-	w := waitFlags(c, false)
+	w := packageWaitFlags(c, false)
 	dry := dryRunFlag(c)
 	asJSON := jsonFlag(c)
 	c.RunE = withClient(e, func(ctx context.Context, api *client.Client, args []string) error {

@@ -27,7 +27,7 @@ func packageUpdate(e *Env) *cobra.Command {
 	c.Flags().Lookup("package-version").Usage = "version to change to; the default is the installed one"
 	replace := c.Flags().Bool("replace", false, "return all options that are not given to their defaults; secrets stay")
 	yes := c.Flags().Bool("yes", false, "do not ask for confirmation")
-	w := waitFlags(c, true)
+	w := packageWaitFlags(c, true)
 	dry := dryRunFlag(c)
 	asJSON := jsonFlag(c)
 	c.RunE = withClient(e, func(ctx context.Context, api *client.Client, args []string) error {

@@ -32,6 +32,13 @@ func waitFlags(c *cobra.Command, mustRun bool) *waitOptions {
 	return w
 }
 
+// packageWaitFlags is waitFlags for a command that may wait for the plan of a service.
+func packageWaitFlags(c *cobra.Command, mustRun bool) *waitOptions {
+	w := waitFlags(c, mustRun)
+	c.Flag("timeout").Usage = fmt.Sprintf("how long to wait for a service (default %s) or an app", serviceTimeout)
+	return w
+}
+
 // Intervals and limits of a wait.
 const (
 	firstPoll   = 50 * time.Millisecond

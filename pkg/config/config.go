@@ -81,7 +81,7 @@ type Config struct {
 	RefuseRoot   bool     `json:"refuse_root" roles:"agent,dev" doc:"Refuse tasks without an image that would run as root, so that they must name another user. Root in such a task can change every file on the machine, and thus take it over."`
 	GPUDir       string   `json:"gpu_dir" default:"/dev" roles:"agent,dev" doc:"Directory with the device nodes of NVIDIA's driver (nvidia0, nvidia1, nvidiactl, nvidia-uvm). If empty, no GPUs are offered."`
 	ImageLimitMB int64    `json:"image_limit_mb" default:"20480" roles:"agent,dev" doc:"Maximum size of an unpacked image, in MiB."`
-	LogLevel     string   `json:"log_level" default:"info" roles:"master,agent,dev" doc:"Minimum level of log messages: debug, info, warn or error."`
+	LogLevel     string   `json:"log_level" default:"info" roles:"master,agent,dev" doc:"Minimum level of log messages: debug, info, warn or error. The default in dev is warn."`
 	LogFormat    string   `json:"log_format" default:"text" roles:"master,agent,dev" doc:"Format of the log: text or json."`
 	WithAgent    bool     `json:"with_agent" roles:"master" doc:"Run an agent in the same process, so that the machine is both master and agent."`
 	With         []string `json:"with" roles:"dev" doc:"Packages that dev installs after it has started."`
