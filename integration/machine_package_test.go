@@ -162,6 +162,7 @@ func TestMachinePackageForRPMHasTheSameFiles(t *testing.T) {
 		"/usr/bin/dcos", "/usr/lib/systemd/system/dcos.service", "/usr/lib/systemd/system/dcos-agent.service",
 		"/usr/share/bash-completion/completions/dcos", "/usr/share/zsh/site-functions/_dcos",
 		"/usr/share/fish/vendor_completions.d/dcos.fish", "/usr/share/man/man1/dcos.1.gz", "/usr/share/licenses/dcos/LICENSE",
+		"/usr/share/doc/dcos/docs/README.md", "/usr/share/doc/dcos/docs/ops/lost-quorum.md",
 	} {
 		if !slices.Contains(files, want) {
 			t.Errorf("%s is missing in %v", want, files)
