@@ -74,9 +74,9 @@ func binaryOf(t *testing.T, version, commit string) string {
 		t.Fatalf("unpack %s: %v\n%s", commit, err, out)
 	}
 	out, err := run(tree, `mkdir -p "$1"
-		CGO_ENABLED=1 go build -trimpath -buildvcs=false -tags seccomp,netgo,osusergo -o "$1/dcos.new" \
+		CGO_ENABLED=1 go build -trimpath -buildvcs=false -tags seccomp,netgo,osusergo -o "$1/dcos.$$" \
 			-ldflags "-s -w -linkmode external -extldflags '-static -no-pie'" ./cmd/dcos
-		mv "$1/dcos.new" "$1/dcos"`, dir)
+		mv "$1/dcos.$$" "$1/dcos"`, dir)
 	if err != nil {
 		t.Fatalf("build release %s: %v\n%s", version, err, out)
 	}
