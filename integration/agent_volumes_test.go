@@ -182,6 +182,33 @@ func TestAgentPersistentVolumeOutlivesTaskAgentMachineAndApp(t *testing.T) {
 	c.mustBeHealthy(t)
 }
 
+// The steps are those of docs/ops/lost-tasks.md.
+func TestAgentLostWithAVolumeIsRemovedOnceItsDataIsGivenUp(t *testing.T) {
+	parallel(t)
+	c := newCluster(t, 1, 2)
+	c.create(t, keeper("/db", 1, nil))
+	lost := c.running(t, time.Minute, "/db", 1)[0].Node
+	volume := c.volumes(t)[0].ID
+	if err := c.nodes[lost].PowerOff(); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, 2*time.Minute, "the removal is refused with the next step", func() error {
+		if _, err := c.dcos(t, "node", "remove", lost, "--gone"); err == nil || !strings.Contains(err.Error(), "docs/ops/lost-tasks.md") {
+			return fmt.Errorf("the answer is: %w", err)
+		}
+		return nil
+	})
+	for _, command := range []string{"marathon app stop /db", "volume destroy --gone " + volume, "node remove --gone " + lost, "marathon app start /db"} {
+		if out, err := c.dcos(t, strings.Fields(command)...); err != nil {
+			t.Fatalf("%v\n%s", err, out)
+		}
+	}
+	if c.running(t, time.Minute, "/db", 1)[0].Node == lost {
+		t.Error("the app is still on the lost node")
+	}
+	c.clear(t)
+}
+
 // Case 31: a task whose volume exceeds its size fails with a reason, and the node
 // keeps working.
 func TestAgentVolumeThatOutgrowsItsSizeEndsItsTask31(t *testing.T) {

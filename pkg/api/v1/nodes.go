@@ -1,6 +1,7 @@
 package v1
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"net/http"
@@ -84,11 +85,17 @@ func (s *server) removeNode(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	return s.changeNode(w, r, "remove", func(id dcos.NodeID) state.Command {
+	err = s.changeNode(w, r, "remove", func(id dcos.NodeID) state.Command {
 		retire := state.RetireNode{Node: id, Why: "removed by " + api.PrincipalOf(r.Context()).ID, Gone: gone}
 		if !gone && s.State.Feed.View().CheckLevel(retire) != nil {
 			return state.RemoveNode{Node: id} // the feature level does not have RetireNode yet
 		}
 		return retire
 	})
+	v := s.State.Feed.View()
+	if n, ok := v.Node(dcos.NodeID(r.PathValue("id"))); ok && errors.Is(err, dcos.ErrConflict) && n.State == dcos.NodeLost && v.KeepsData(n.ID) {
+		return fmt.Errorf("%w: node %s cannot be removed while it holds volumes (dcos volume list): bring the machine back, "+
+			"or replace the instances that wait for it, see docs/ops/lost-tasks.md", dcos.ErrConflict, n.Hostname)
+	}
+	return err
 }
