@@ -145,6 +145,7 @@ func TestThePageKeepsItsSizeBudget(t *testing.T) {
 			initial += len(f.Packed)
 		}
 	}
+	t.Logf("initial scripts: %d bytes packed", initial)
 	if initial == 0 || initial > maxInitialBytes {
 		t.Errorf("initial scripts are %d bytes packed, want at most %d", initial, maxInitialBytes)
 	}

@@ -36,8 +36,10 @@ type sources struct {
 
 func newSources() *sources {
 	return &sources{
-		token.NewFileSet(), &types.Info{Types: map[ast.Expr]types.TypeAndValue{}},
-		map[string]*types.Package{}, map[*types.Package][]*ast.File{},
+		set:      token.NewFileSet(),
+		info:     &types.Info{Types: map[ast.Expr]types.TypeAndValue{}},
+		packages: map[string]*types.Package{},
+		syntax:   map[*types.Package][]*ast.File{},
 	}
 }
 
