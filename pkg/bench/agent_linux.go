@@ -1,11 +1,14 @@
 package bench
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"os"
 	"time"
+
+	"github.com/dcos-go/dcos/pkg/resolver"
 )
 
 // sleepersApp is an app whose tasks do nothing.
@@ -82,7 +85,7 @@ func (b *bench) taskMemory(ctx context.Context, r *running, row string, n int) (
 	var each, shims []float64
 	for i := range b.rounds {
 		b.say("%s %d of %d", row, i+1, b.rounds)
-		before, names, err := r.memory()
+		before, _, _, err := r.memory()
 		if err != nil {
 			return figure{}, err
 		}
@@ -93,11 +96,10 @@ func (b *bench) taskMemory(ctx context.Context, r *running, row string, n int) (
 		if err != nil {
 			return figure{}, err
 		}
-		agent, shim, err := r.memory()
+		agent, shim, _, err := r.memory()
 		if err != nil {
 			return figure{}, err
 		}
-		shim -= names
 		each = append(each, (agent+shim-before)/1e6/float64(n))
 		shims = append(shims, shim/1e6/float64(n))
 		if err := r.remove(ctx, sleepersApp); err != nil {
@@ -107,16 +109,16 @@ func (b *bench) taskMemory(ctx context.Context, r *running, row string, n int) (
 	return summarize(row, each, fmt.Sprintf("%d tasks; shims take %s MB each; without kernel memory", n, number(median(shims)))), nil
 }
 
-// memory returns the proportional set size of the agent and of its descendants
-// that run the same binary, in bytes. Without tasks, the only one is the DNS server.
-func (r *running) memory() (agent, shims float64, err error) {
+// memory returns the proportional set size of the agent, its shims and its DNS
+// server, in bytes.
+func (r *running) memory() (agent, shims, names float64, err error) {
 	pid := r.agent.pid()
 	if agent, err = procBytes(pid, "smaps_rollup", "Pss:"); err != nil {
-		return 0, 0, err
+		return 0, 0, 0, err
 	}
 	self, err := os.Stat(procFile(pid, "exe"))
 	if err != nil {
-		return 0, 0, fmt.Errorf("read the agent's binary: %w", err)
+		return 0, 0, 0, fmt.Errorf("read the agent's binary: %w", err)
 	}
 	for _, p := range descendants(pid) {
 		exe, err := os.Stat(procFile(p, "exe"))
@@ -124,11 +126,16 @@ func (r *running) memory() (agent, shims float64, err error) {
 			continue // it has ended or is the task itself
 		}
 		pss, err := procBytes(p, "smaps_rollup", "Pss:")
-		if err == nil {
+		args, argsErr := os.ReadFile(procFile(p, "cmdline"))
+		switch {
+		case err != nil || argsErr != nil: // it has ended
+		case bytes.Contains(args, []byte(resolver.ChildWord)):
+			names += pss
+		default:
 			shims += pss
 		}
 	}
-	return agent, shims, nil
+	return agent, shims, names, nil
 }
 
 // crowded measures an agent with many sleeping tasks.
@@ -138,10 +145,6 @@ func crowded(ctx context.Context, b *bench) (out []figure, err error) {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, r.end()) }()
-	_, names, err := r.memory()
-	if err != nil {
-		return nil, err
-	}
 	b.say("agent-rss-500, agent-cpu-500, shim-memory: starting %d tasks", b.crowd)
 	if err := r.startSleepers(ctx, fmt.Sprintf(`"cpus":0.001,"mem":8,"instances":%d`, b.crowd), b.crowd); err != nil {
 		return nil, err
@@ -149,11 +152,11 @@ func crowded(ctx context.Context, b *bench) (out []figure, err error) {
 	if out, err = b.idle(ctx, r, "-500"); err != nil {
 		return nil, err
 	}
-	_, shims, err := r.memory()
+	_, shims, names, err := r.memory()
 	if err != nil {
 		return nil, err
 	}
-	each := (shims - names) / 1e6 / float64(b.crowd)
+	each := shims / 1e6 / float64(b.crowd)
 	note := fmt.Sprintf("%d tasks; without the DNS server, which takes %s MB", b.crowd, number(names/1e6))
 	return append(out, summarize("shim-memory", []float64{each}, note)), r.remove(ctx, sleepersApp)
 }

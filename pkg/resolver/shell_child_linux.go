@@ -14,9 +14,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// childWord in argv[1] makes this binary the server. The agent starts it with open files:
+// ChildWord in argv[1] makes this binary the server. The agent starts it with open files:
 // the server opens none that needs privileges.
-const childWord = "shim-names"
+const ChildWord = "shim-names"
 
 // The numbers of the server's files. Those from fdSockets on are the sockets for queries.
 const (
@@ -42,7 +42,7 @@ const nobody = 65534
 // init takes over before the rest of the program is initialized, which would only cost
 // memory.
 func init() {
-	if len(os.Args) >= 3 && os.Args[1] == childWord {
+	if len(os.Args) >= 3 && os.Args[1] == ChildWord {
 		if err := serve(os.Args[2:]); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			os.Exit(1)
@@ -63,14 +63,14 @@ func serve(addrs []string) error {
 		return err
 	}
 	if _, err := lock.WriteAt(append(text, '\n'), 0); err != nil {
-		return fmt.Errorf("%s: %w", childWord, err)
+		return fmt.Errorf("%s: %w", ChildWord, err)
 	}
 	if err := lock.Truncate(int64(len(text) + 1)); err != nil {
-		return fmt.Errorf("%s: %w", childWord, err)
+		return fmt.Errorf("%s: %w", ChildWord, err)
 	}
 	agent, err := net.FileListener(held[fdAgent-fdLock])
 	if err != nil {
-		return fmt.Errorf("%s: %w", childWord, err)
+		return fmt.Errorf("%s: %w", ChildWord, err)
 	}
 	up := upstreams{file: "/etc/resolv.conf", port: "53", not: make(map[string]bool)}
 	for _, a := range addrs {
@@ -82,7 +82,7 @@ func serve(addrs []string) error {
 		return err
 	}
 	if err := dropRights(); err != nil {
-		return fmt.Errorf("%s: %w", childWord, err)
+		return fmt.Errorf("%s: %w", ChildWord, err)
 	}
 	end := make(chan os.Signal, 1)
 	signal.Notify(end, syscall.SIGTERM)
@@ -134,7 +134,7 @@ func (s *server) listen(addrs int) ([]*dns.Server, error) {
 	for i := range addrs {
 		udp, err := net.FilePacketConn(held[fdSockets-fdLock+2*i])
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w", childWord, err)
+			return nil, fmt.Errorf("%s: %w", ChildWord, err)
 		}
 		all = append(all, &dns.Server{PacketConn: udp, Handler: s})
 		// There is none if another program has the port on all addresses.

@@ -255,7 +255,7 @@ func (r *Resolver) start(f files) (int, error) {
 	for _, fd := range append([]int{f.lock, f.answers, f.agent}, f.sockets...) {
 		fds = append(fds, uintptr(fd))
 	}
-	pid, err := syscall.ForkExec("/proc/self/exe", append([]string{"dcos", childWord}, f.addrs...), &syscall.ProcAttr{
+	pid, err := syscall.ForkExec("/proc/self/exe", append([]string{"dcos", ChildWord}, f.addrs...), &syscall.ProcAttr{
 		Dir: "/", Env: []string{"GOGC=50", "GOMAXPROCS=2"}, Files: fds, Sys: &syscall.SysProcAttr{Setsid: true},
 	})
 	if err != nil {
