@@ -24,4 +24,5 @@ var (
 //	1  0.1.0
 //	2  0.2.0: roles, quotas, reservations, volumes and everything that refers to them
 //	3  0.2.0: services
-const FeatureLevel = 3
+//	4  0.2.0: everything that was added after commit 556ffe1e
+const FeatureLevel = 4
