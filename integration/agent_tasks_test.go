@@ -182,12 +182,20 @@ func TestAgentMeasuresWhatTasksUse(t *testing.T) {
 	})
 	d.define(t, map[string]any{"id": "/calm", "cmd": "sleep 100000", "cpus": 0.1, "mem": 32, "portDefinitions": []any{}, "resourceLimits": map[string]any{"cpus": "unlimited"}})
 	busy, calm := d.runningTasks(t, "/busy", 1)[0], d.runningTasks(t, "/calm", 1)[0]
+	nodes, err := d.api.Nodes(t.Context(), client.Query{})
+	if err != nil || len(nodes.Items) != 1 {
+		t.Fatalf("nodes: %+v, %v", nodes, err)
+	}
+	reserved := int64(64 << 20)
+	if strings.Contains(strings.Join(nodes.Items[0].NotEnforced, "\n"), "mem below resourceLimits:") {
+		reserved = 0
+	}
 	eventually(t, time.Minute, "usage of the busy task", func() error {
 		u, err := d.api.TaskUsage(t.Context(), busy.Node, busy.ID)
 		if err != nil {
 			return err
 		}
-		if len(u.Window) < 2 || u.CPULimit != 0.3 || u.MemLimit != 128<<20 || u.MemReserved != 64<<20 || u.DiskBytes == nil {
+		if len(u.Window) < 2 || u.CPULimit != 0.3 || u.MemLimit != 128<<20 || u.MemReserved != reserved || u.DiskBytes == nil {
 			return fmt.Errorf("usage is %+v", u)
 		}
 		if last := u.Window[len(u.Window)-1]; last.CPUs < 0.05 || last.CPUs > 1 || last.MemBytes < 19<<20 || last.Pids != 1 {

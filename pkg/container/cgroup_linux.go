@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -63,6 +64,7 @@ func (r *Runtime) resources(l dcos.Limits) *cgroups.Resources {
 	}
 	if milli := int64(l.CPUs); milli > 0 && r.caps.CPU {
 		switch most := int64(l.MaxCPUs); {
+		case !r.caps.CPULimit:
 		case l.MaxCPUs == dcos.NoLimit:
 			res.CpuPeriod, res.CpuQuota = cpuPeriod, -1
 		case most > 0:
@@ -82,7 +84,7 @@ func (r *Runtime) resources(l dcos.Limits) *cgroups.Resources {
 			res.MemorySwap = l.MemBytes // memory and swap together, so no swap on top
 		}
 	}
-	if l.SoftMemBytes > 0 && r.caps.Memory {
+	if l.SoftMemBytes > 0 && r.caps.SoftMemory {
 		res.MemoryReservation = l.SoftMemBytes
 	}
 	if l.Pids > 0 && r.caps.Pids {
@@ -187,14 +189,30 @@ func Probe(agentID string) Capabilities {
 		have, _ := os.ReadFile(filepath.Join(m.Path(""), "cgroup.controllers"))
 		list := strings.Fields(string(have))
 		c.CPU, c.Memory, c.Pids = slices.Contains(list, "cpu"), slices.Contains(list, "memory"), slices.Contains(list, "pids")
+		c.CPULimit = c.CPU && cgroups.PathExists(filepath.Join(m.Path(""), "cpu.max"))
+		c.SoftMemory = c.Memory
 		c.Swap = c.Memory // the library skips it if the kernel has no swap accounting
 		c.Devices = true  // enforced by a BPF program; a start fails if it cannot be attached
 	} else {
 		c.CPU, c.Memory, c.Pids, c.Devices = m.Path("cpu") != "", m.Path("memory") != "", m.Path("pids") != "", m.Path("devices") != ""
 		c.Swap = c.Memory && cgroups.PathExists(filepath.Join(m.Path("memory"), "memory.memsw.limit_in_bytes"))
+		c.CPULimit = c.CPU && cgroups.PathExists(filepath.Join(m.Path("cpu"), "cpu.cfs_quota_us"))
+		c.SoftMemory = c.Memory && keepsSoftLimit(m.Path("memory"))
 	}
 	c.listNotEnforced(nil)
 	return c
+}
+
+// keepsSoftLimit reports whether a group of cgroup version 1 keeps a soft limit of
+// memory. The file proves nothing: Linux 7.3 accepts a value and ignores it, and
+// real-time kernels refuse it. The value is too large to have an effect.
+func keepsSoftLimit(dir string) bool {
+	const file, limit = "memory.soft_limit_in_bytes", 1 << 50
+	if cgroups.WriteFile(dir, file, strconv.FormatInt(limit, 10)) != nil {
+		return false
+	}
+	kept, _ := readNumber(filepath.Join(dir, file))
+	return kept == limit
 }
 
 // shimsGroup creates the control group of an agent's shims in each hierarchy.
@@ -227,7 +245,9 @@ func (c *Capabilities) listNotEnforced(noGroups error) {
 	miss(c.Root, "isolation: without root tasks run as plain processes of this user")
 	miss(noGroups == nil, fmt.Sprintf("isolation: control groups cannot be created, tasks run as plain processes: %v", noGroups))
 	miss(c.CPU, "cpus: no cpu controller")
+	miss(c.CPULimit || !c.CPU, "upper limit of cpus: the kernel has no CPU bandwidth control, so tasks get their share and may use idle CPUs too")
 	miss(c.Memory, "mem: no memory controller")
+	miss(c.SoftMemory || !c.Memory, "mem below resourceLimits: the kernel has no soft limit in cgroup version 1, so it reclaims memory from all tasks alike")
 	miss(c.Pids, "number of processes: no pids controller")
 	miss(c.Devices, "devices: no device rules")
 	miss(c.Seccomp, "system calls: built without seccomp")

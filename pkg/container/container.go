@@ -88,8 +88,10 @@ type Status struct {
 type Capabilities struct {
 	Root          bool
 	CgroupVersion int // 0 if there are none to use; 1 includes the hybrid layout
-	CPU           bool
+	CPU           bool // shares of the CPU
+	CPULimit      bool // an upper limit as well
 	Memory        bool
+	SoftMemory    bool // memory below SoftMemBytes is reclaimed last
 	Swap          bool // counted together with memory
 	Pids          bool
 	Devices       bool

@@ -49,7 +49,10 @@ func (r *Runtime) fitCPU(m cgroups.Manager, l dcos.Limits) error {
 }
 
 func (r *Runtime) fitMemory(m cgroups.Manager, l dcos.Limits) error {
-	res := &cgroups.Resources{SkipDevices: true, Memory: l.MemBytes, MemoryReservation: l.SoftMemBytes, MemoryCheckBeforeUpdate: true}
+	res := &cgroups.Resources{SkipDevices: true, Memory: l.MemBytes, MemoryCheckBeforeUpdate: true}
+	if r.caps.SoftMemory {
+		res.MemoryReservation = l.SoftMemBytes
+	}
 	if res.Memory == 0 {
 		res.Memory = -1 // no limit, nor one for swap
 	} else if r.caps.Swap {
@@ -67,7 +70,7 @@ func (r *Runtime) fitMemory(m cgroups.Manager, l dcos.Limits) error {
 				return err
 			}
 		}
-	} else if res.MemoryReservation == 0 {
+	} else if r.caps.SoftMemory && res.MemoryReservation == 0 {
 		res.MemoryReservation = -1
 	}
 	err := m.Set(res)

@@ -124,20 +124,20 @@ func TestImageHasTheHostnameAndTheReadOnlyFilesAskedFor(t *testing.T) {
 func TestLimitsAboveTheNeedAreGivenToTheKernel(t *testing.T) {
 	needRoot(t)
 	b := newBench(t)
-	if b.r.caps.CgroupVersion != 1 {
-		t.Log("control groups version 2: the values are in other files, checked by the integration test")
-		return
-	}
 	for i, row := range []struct {
-		limits dcos.Limits
-		want   map[string]string
+		limits   dcos.Limits
+		one, two map[string]string
 	}{
-		{dcos.Limits{CPUs: resource.Scalar(250), MaxCPUs: resource.Scalar(1500), MemBytes: 128 << 20, SoftMemBytes: 32 << 20}, map[string]string{
-			"cpu/cpu.cfs_quota_us": "150000", "cpu/cpu.shares": "256", "memory/memory.limit_in_bytes": "134217728", "memory/memory.soft_limit_in_bytes": "33554432",
-		}},
-		{dcos.Limits{CPUs: resource.Scalar(250), MaxCPUs: dcos.NoLimit, SoftMemBytes: 32 << 20}, map[string]string{
-			"cpu/cpu.cfs_quota_us": "-1", "cpu/cpu.shares": "256", "memory/memory.limit_in_bytes": "9223372036854771712", "memory/memory.soft_limit_in_bytes": "33554432",
-		}},
+		{
+			dcos.Limits{CPUs: resource.Scalar(250), MaxCPUs: resource.Scalar(1500), MemBytes: 128 << 20, SoftMemBytes: 32 << 20},
+			map[string]string{"cpu/cpu.cfs_quota_us": "150000", "cpu/cpu.shares": "256", "memory/memory.limit_in_bytes": "134217728"},
+			map[string]string{"cpu.max": "150000 100000", "cpu.weight": "25", "memory.max": "134217728"},
+		},
+		{
+			dcos.Limits{CPUs: resource.Scalar(250), MaxCPUs: dcos.NoLimit, SoftMemBytes: 32 << 20},
+			map[string]string{"cpu/cpu.cfs_quota_us": "-1", "cpu/cpu.shares": "256", "memory/memory.limit_in_bytes": "9223372036854771712"},
+			map[string]string{"cpu.max": "max 100000", "cpu.weight": "25", "memory.max": "max"},
+		},
 	} {
 		id := dcos.TaskID(fmt.Sprint("limits.", i))
 		s := b.spec(dcos.KindCommand, id, "sleep 1000")
@@ -150,13 +150,32 @@ func TestLimitsAboveTheNeedAreGivenToTheKernel(t *testing.T) {
 		if err := b.r.Resize(id, row.limits); err != nil {
 			t.Error(err)
 		}
-		for file, want := range row.want {
-			kind, name, _ := strings.Cut(file, "/")
-			got, err := os.ReadFile(filepath.Join("/sys/fs/cgroup", kind, "dcos", b.conf.AgentID, sandbox.DirName(id), name))
-			if err != nil || strings.TrimSpace(string(got)) != want {
-				t.Errorf("%s is %q, %v, want %s", file, got, err, want)
-			}
+		if b.r.caps.SoftMemory {
+			row.one["memory/memory.soft_limit_in_bytes"], row.two["memory.low"] = "33554432", "33554432"
+		} else {
+			notEnforced(t, b, "mem below resourceLimits:")
 		}
+		if !b.r.caps.CPULimit {
+			notEnforced(t, b, "upper limit of cpus:")
+			delete(row.one, "cpu/cpu.cfs_quota_us")
+			delete(row.two, "cpu.max")
+		}
+		b.inKernel(id, row.one, row.two)
+	}
+}
+
+func TestSoftLimitCountsOnlyIfTheKernelKeepsIt(t *testing.T) {
+	needRoot(t)
+	b := newBench(t)
+	s := b.spec(dcos.KindCommand, "soft", "sleep 1000")
+	b.start(s)
+	file := filepath.Join("/sys/fs/cgroup/memory/dcos", b.conf.AgentID, sandbox.DirName(s.Task), "memory.soft_limit_in_bytes")
+	if b.r.caps.CgroupVersion == 2 {
+		file = filepath.Join("/sys/fs/cgroup/dcos", b.conf.AgentID, sandbox.DirName(s.Task), "memory.low")
+	}
+	err := os.WriteFile(file, []byte("8388608"), 0o644)
+	if kept, _ := readNumber(file); (kept == 8<<20) != b.r.caps.SoftMemory {
+		t.Errorf("SoftMemory is %v, but the kernel has %d after a write of 8 MiB (%v)", b.r.caps.SoftMemory, kept, err)
 	}
 }
 
