@@ -90,6 +90,10 @@ func shownFile(parts []dcos.FilePart) string {
 	var b strings.Builder
 	for _, p := range parts {
 		switch {
+		case p.Fact == dcos.FactRack:
+			b.WriteString("<rack of the instance>")
+		case p.Fact == dcos.FactRacks:
+			b.WriteString("<number of racks>")
 		case p.Fact != "":
 			b.WriteString("<" + p.Fact + " of the machine>")
 		case p.Secret != nil:

@@ -34,6 +34,9 @@ type Service struct {
 	KeepVolumes bool `cbor:"11,keyasint,omitempty" since:"3"`
 	// Addresses are those at which its instances last worked, by their names.
 	Addresses map[string]string `cbor:"12,keyasint,omitempty" since:"3"`
+	// Racks are the zones of its instances, by their names. If the package asks for it,
+	// an instance keeps its first one wherever it is replaced.
+	Racks map[string]string `cbor:"13,keyasint,omitempty" since:"4"`
 }
 
 // ServiceConfig is one configuration of a service. It never changes. It is kept
@@ -69,6 +72,8 @@ type Plan struct {
 	EndedAt   Time   `cbor:"8,keyasint,omitempty" since:"3"` // 0 while it is under way
 	Stopped   bool   `cbor:"9,keyasint,omitempty" since:"3"` // ended by an operator before it was complete
 	Why       string `cbor:"10,keyasint,omitempty" since:"3"`
+	// Forced plans stop instances without asking the service whether it can bear that.
+	Forced bool `cbor:"11,keyasint,omitempty" since:"4"`
 }
 
 // Phase is a part of a plan. Phases are carried out one after the other.
@@ -153,6 +158,11 @@ type Member struct {
 	PreviousIP string `cbor:"6,keyasint,omitempty" since:"3"`
 	// Run is the number of the plan that runs the command, 0 for an instance.
 	Run uint64 `cbor:"7,keyasint,omitempty" since:"3"`
+	// Zone is the zone in which a replacement has to run; "" means any.
+	Zone string `cbor:"8,keyasint,omitempty" since:"4"`
+	// KeepFormer keeps the volumes that the instance had before it was replaced, because
+	// its peers may have lacked some of the data.
+	KeepFormer bool `cbor:"9,keyasint,omitempty" since:"4"`
 }
 
 // ServiceNow stands for the time of the entry that contains it, in the plans and steps
@@ -174,7 +184,7 @@ type File struct {
 	Parts []FilePart `cbor:"3,keyasint,omitempty" since:"3"`
 }
 
-// FilePart is a part of a file's text. One of the fields is set.
+// FilePart is a part of a file's text. One of Text, Fact and Secret is set.
 type FilePart struct {
 	Text string `cbor:"1,keyasint,omitempty" since:"3"`
 	// Fact names a property of the machine, whose value takes its place.
@@ -182,6 +192,8 @@ type FilePart struct {
 	// Secret is a text that masters have sealed. It is opened for the machine that
 	// runs the container.
 	Secret []byte `cbor:"3,keyasint,omitempty" since:"3"`
+	// Escapes name the formats for which the fact or secret is escaped, in this order.
+	Escapes []string `cbor:"4,keyasint,omitempty" since:"4"`
 }
 
 // The facts that files can contain.
@@ -191,6 +203,8 @@ const (
 	FactNode     = "node" // id of the node
 	FactZone     = "zone" // "default" if the node has none
 	FactRegion   = "region"
+	FactRack     = "rack"  // of the instance, see Service.Racks
+	FactRacks    = "racks" // how many different ones the instances of its type have
 )
 
 // MaxFiles bounds the text of all files of a pod together, in bytes.

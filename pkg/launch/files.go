@@ -3,18 +3,33 @@ package launch
 import (
 	"cmp"
 	"fmt"
+	"strconv"
+	"strings"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/quote"
 )
 
-// AddFiles adds the files of a pod's containers to its launch, with the facts of the
-// node filled in. open decrypts their secrets.
+// AddFiles is Files for a pod without a service.
 func AddFiles(l *dcos.Launch, pod *dcos.App, n *dcos.Node, open func(sealed []byte) ([]byte, error)) error {
+	return Files(l, pod, n, nil, open)
+}
+
+// Files adds the files of a pod's containers to its launch, with the facts filled in.
+// racks are those of its service. open decrypts the secrets.
+func Files(l *dcos.Launch, pod *dcos.App, n *dcos.Node, racks map[string]string, open func(sealed []byte) ([]byte, error)) error {
+	if len(l.Containers) == 0 {
+		return nil
+	}
+	known := facts(n)
+	if pod.Member != nil {
+		addRacks(known, pod.Member, racks)
+	}
 	for i := range l.Containers {
 		c := &pod.Pod.Containers[i]
 		for j := range c.Files {
 			f := &c.Files[j]
-			text, err := fileText(f, facts(n), open)
+			text, err := fileText(f, known, open)
 			if err != nil {
 				return fmt.Errorf("file %s of container %s: %w", f.Path, c.Name, err)
 			}
@@ -26,18 +41,41 @@ func AddFiles(l *dcos.Launch, pod *dcos.App, n *dcos.Node, open func(sealed []by
 	return nil
 }
 
+// addRacks adds the facts about the racks of an instance and its peers. One that has no
+// rack yet gets the zone of its node.
+func addRacks(known map[string]string, m *dcos.Member, racks map[string]string) {
+	own := cmp.Or(racks[fmt.Sprintf("%s-%d", m.Pod, m.Index)], known[dcos.FactZone])
+	all := map[string]bool{own: true}
+	for name, rack := range racks {
+		if at := strings.LastIndexByte(name, '-'); at >= 0 && name[:at] == m.Pod {
+			all[rack] = true
+		}
+	}
+	known[dcos.FactRack], known[dcos.FactRacks] = own, strconv.Itoa(len(all))
+}
+
 func fileText(f *dcos.File, facts map[string]string, open func([]byte) ([]byte, error)) ([]byte, error) {
 	var text []byte
 	for _, p := range f.Parts {
-		text = append(append(text, p.Text...), facts[p.Fact]...)
-		if len(p.Secret) == 0 {
-			continue
+		value, what := facts[p.Fact], "the fact "+p.Fact
+		if len(p.Secret) > 0 {
+			secret, err := open(p.Secret)
+			if err != nil {
+				return nil, fmt.Errorf("a secret in it cannot be read: %w", err)
+			}
+			value, what = string(secret), "a secret"
 		}
-		secret, err := open(p.Secret)
-		if err != nil {
-			return nil, fmt.Errorf("a secret in it cannot be read: %w", err)
+		for _, name := range p.Escapes {
+			format, ok := quote.Named(name)
+			if !ok {
+				return nil, fmt.Errorf("%w: this build does not know the format %q", dcos.ErrInvalid, name)
+			}
+			var err error
+			if value, err = format.Escape(value); err != nil {
+				return nil, fmt.Errorf("%w: %s cannot be written into it: %w", dcos.ErrInvalid, what, err)
+			}
 		}
-		text = append(text, secret...)
+		text = append(append(text, p.Text...), value...)
 	}
 	return text, nil
 }

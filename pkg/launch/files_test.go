@@ -32,7 +32,7 @@ func TestFilesHaveFactsOfTheNodeAndOpenedSecrets(t *testing.T) {
 	pod, task, node := member()
 	l := New(pod, task, node)
 	open := func(sealed []byte) ([]byte, error) { return append([]byte("opened "), sealed...), nil }
-	if err := AddFiles(&l, pod, node, open); err != nil {
+	if err := Files(&l, pod, node, nil, open); err != nil {
 		t.Fatal(err)
 	}
 	want := []dcos.LaunchFile{
@@ -51,7 +51,7 @@ func TestAFileWhoseSecretCannotBeOpenedIsNamed(t *testing.T) {
 	t.Parallel()
 	pod, task, node := member()
 	l := New(pod, task, node)
-	err := AddFiles(&l, pod, node, func([]byte) ([]byte, error) { return nil, dcos.ErrInvalid })
+	err := Files(&l, pod, node, nil, func([]byte) ([]byte, error) { return nil, dcos.ErrInvalid })
 	if !errors.Is(err, dcos.ErrInvalid) || !strings.Contains(err.Error(), "/etc/key") {
 		t.Errorf("error %v", err)
 	}
@@ -85,5 +85,29 @@ func TestBorrowedVolumesAreMountedWithoutBeingTheTasksOwn(t *testing.T) {
 	}
 	if pod.Resident() {
 		t.Error("the pod waits for a reservation of its own")
+	}
+}
+
+func TestFactsAndSecretsAreEscapedAndAnInstanceKeepsItsRack(t *testing.T) {
+	t.Parallel()
+	pod, task, node := member()
+	node.Zone = "c"
+	pod.Pod.Containers[0].Files = []dcos.File{{Path: "/f", Parts: []dcos.FilePart{
+		{Fact: dcos.FactRack, Escapes: []string{"property"}},
+		{Text: " of "},
+		{Fact: dcos.FactRacks},
+		{Secret: []byte(` it's\`), Escapes: []string{"property", "shell"}},
+	}}}
+	for want, racks := range map[string]map[string]string{
+		`K\u00F6ln of 2\ it'\''s\\`: {"node-0": "Köln", "node-1": "b", "node-2": "b", "node-x-0": "d"},
+		`c of 3\ it'\''s\\`:         {"node-1": "a", "node-2": "b"},
+	} {
+		l := New(pod, task, node)
+		if err := Files(&l, pod, node, racks, func(b []byte) ([]byte, error) { return b, nil }); err != nil {
+			t.Fatal(err)
+		}
+		if got := string(l.Containers[0].Launch.Files[0].Text); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
 	}
 }
