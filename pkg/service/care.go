@@ -1,6 +1,8 @@
 package service
 
 import (
+	"time"
+
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -10,7 +12,7 @@ import (
 // starts them again, in the first case when the drain has ended.
 func (e *engine) care() {
 	for _, i := range e.all {
-		if i.exists() && i.down == "" { // wherever it was replaced, nobody needs its volumes
+		if i.exists() && i.down == "" && e.refilled(i) { // wherever it was replaced, nobody needs its volumes
 			e.freeVolumes(i.row.App.ID, i.row.App.Member.Fresh)
 		}
 		t := i.task
@@ -22,17 +24,35 @@ func (e *engine) care() {
 			if d.Deadline > e.now {
 				e.wakeAt(d.Deadline)
 			}
-			if late || e.mayStop(i) == "" {
+			if late || e.consent(nil, i) == "" {
 				e.halt(i, "its machine is being drained")
 			}
 			continue
 		}
-		typ, _ := e.typeOf(i)
-		if f := typ.LiveFailures; f > 0 && t.State == dcos.TaskRunning && t.Health.Results().Failures >= f && !e.othersStart(i) {
+		if e.hung(i) && !e.othersStart(i) {
 			e.halt(i, "its live check keeps failing")
 		}
 	}
 }
+
+// refilled reports whether a working instance can be taken to have all the data that it
+// had before it was replaced. Without peers it has none.
+func (e *engine) refilled(i *instance) bool {
+	return !i.row.App.Member.KeepFormer && e.peerOf(i) != nil
+}
+
+// hung reports whether the live check of an instance has failed often enough to restart
+// it. From level 4 on, one that has never been ready is left alone: to join may take hours.
+func (e *engine) hung(i *instance) bool {
+	typ, def := e.typeOf(i)
+	t := i.task
+	return typ.LiveFailures > 0 && t.State == dcos.TaskRunning && t.Health.Results().Failures >= typ.LiveFailures &&
+		(i.ailing || def.spec.level < level4)
+}
+
+// startTime is how long the start of one instance holds back the restart of a hung one,
+// for which it may be waiting itself.
+const startTime = 5 * time.Minute
 
 // othersStart reports whether another instance is on its way to work. Only one at a
 // time is restarted because of its live check.
@@ -41,10 +61,15 @@ func (e *engine) othersStart(i *instance) bool {
 		return true
 	}
 	for _, o := range e.all {
-		if o == i || o.task == nil || o.down == "" {
+		t := o.task
+		if o == i || t == nil || o.down == "" || t.Unreachable != 0 {
 			continue
 		}
-		if t := o.task; t.Goal == dcos.GoalStop || t.State != dcos.TaskRunning || !t.Health.Unhealthy() {
+		if t.Goal == dcos.GoalStop && t.Live() {
+			return true
+		}
+		if at := max(t.CreatedAt, t.StartedAt).Add(startTime); at > e.now && !o.ailing && o.row.Backoff.Until <= e.now {
+			e.wakeAt(at)
 			return true
 		}
 	}

@@ -37,6 +37,11 @@ type Definition struct {
 	spec  *spec
 	root  map[string]any    // what all templates know: options and service
 	ports map[string]uint16 // the usual numbers by pod and port
+	// decided are the values that are rendered once, as a new service gets them.
+	decided map[string]string
+	// keepsRacks is set if a replaced instance must keep the rack of its predecessor.
+	keepsRacks bool
+	checking   *checking // nil except in the copy that a check renders
 }
 
 // PodType is a kind of pod of a service.
@@ -55,6 +60,12 @@ type PodType struct {
 	// another one that is lost is replaced, and succeeds if the peers miss it too;
 	// its parameter "ip" is the address of the lost one.
 	Joined, Leave, Gone string
+	// Settled runs on the first instance at the end of each deployment and update.
+	// MayStop runs on a working instance before it is stopped, and succeeds if the
+	// service can do without it.
+	Settled, MayStop string
+	// KeepZone replaces an instance only in the zone of its rack.
+	KeepZone bool
 	// LiveFailures is the number of consecutive failures of the live check after
 	// which an instance is to be restarted; 0 if there is no such check.
 	LiveFailures uint32
@@ -104,6 +115,9 @@ type CommandRun struct {
 	// Node and Volumes are those of the instance's task.
 	Node    dcos.NodeID
 	Volumes []dcos.VolumeID
+	// Ports are those of the instance, which differ from the service's until an update
+	// has reached it.
+	Ports []dcos.PortDef
 }
 
 // Endpoint is a port of a pod type.
@@ -153,16 +167,45 @@ func Open(cfg *dcos.ServiceConfig) (*Definition, error) {
 		d.Pods = append(d.Pods, PodType{
 			Name: p.name, Count: uint32(r.whole(p.count, 1, 0, maxCount)), Parallel: r.flag(p.parallel), Canary: uint32(r.whole(p.canary, 0, 0, maxCount)),
 			Joined: p.joined.value, Leave: p.leave.value, Gone: p.gone.value, LiveFailures: r.liveFailures(p.live),
+			Settled: p.settled.value, MayStop: p.mayStop.value, KeepZone: r.flag(p.keepZone),
 		})
 		for _, port := range p.ports {
 			d.ports[p.name+"."+port.name] = uint16(r.whole(port.number, 0, 1, 65535))
 		}
 	}
 	d.Job = r.job(s.job)
+	d.decided = r.decide(false)
+	d.keepsRacks = slices.ContainsFunc(s.templates, func(t text) bool { return t.rack }) ||
+		slices.ContainsFunc(d.Pods, func(t PodType) bool { return t.KeepZone })
 	for i := range s.plans {
 		d.Plans = append(d.Plans, r.planType(&s.plans[i]))
 	}
 	return d, r.err()
+}
+
+// decide renders the values that never change, for a new service or for an older one.
+func (r *renderer) decide(older bool) map[string]string {
+	out := map[string]string{}
+	for _, v := range r.def.spec.decided {
+		t := v.install
+		if older {
+			t = v.update
+		}
+		if out[v.name] = r.text(t); len(out[v.name]) > maxParam {
+			r.wrong(t, out[v.name], "at most %d bytes", maxParam)
+		}
+	}
+	return out
+}
+
+// podType returns a type of pod, the zero value if there is none of that name.
+func (d *Definition) podType(name string) PodType {
+	for _, t := range d.Pods {
+		if t.Name == name {
+			return t
+		}
+	}
+	return PodType{}
 }
 
 // job renders the name of the pod whose process is the service's work.
@@ -178,14 +221,7 @@ func (r *renderer) job(t text) string {
 }
 
 // count returns how many instances of a type there will be.
-func (d *Definition) count(pod string) uint32 {
-	for i := range d.Pods {
-		if d.Pods[i].Name == pod {
-			return d.Pods[i].Count
-		}
-	}
-	return 0
-}
+func (d *Definition) count(pod string) uint32 { return d.podType(pod).Count }
 
 // WantedPorts returns the usual numbers of the service's ports by pod and port,
 // such as "node.cql".

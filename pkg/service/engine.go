@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -31,6 +32,10 @@ type engine struct {
 	stopped *instance
 	touched map[dcos.AppID]bool
 	waits   map[*dcos.Step]string // why steps wait
+	// asking is the instance about which this turn asks the service, and asked are the
+	// pods of the questions.
+	asking *instance
+	asked  map[dcos.AppID]bool
 }
 
 // definitions remembers what Open has returned, since a configuration never changes.
@@ -68,7 +73,7 @@ func (d *definitions) open(v state.View, id dcos.AppID, number uint64) (*Definit
 }
 
 func newEngine(v state.View, s *dcos.Service, now dcos.Time, defs *definitions) *engine {
-	e := &engine{view: v, now: now, s: clone(s), defs: defs, touched: make(map[dcos.AppID]bool), waits: make(map[*dcos.Step]string)}
+	e := &engine{view: v, now: now, s: clone(s), defs: defs, touched: make(map[dcos.AppID]bool), waits: make(map[*dcos.Step]string), asked: make(map[dcos.AppID]bool)}
 	e.all, e.commands = instances(v, s.ID)
 	return e
 }
@@ -90,6 +95,7 @@ func clone(s *dcos.Service) dcos.Service {
 // turn decides everything that can be decided now.
 func (e *engine) turn() {
 	e.noteAddresses()
+	e.noteRacks()
 	over := e.jobOver()
 	if !over {
 		e.planTarget()
@@ -126,6 +132,30 @@ func (e *engine) noteAddresses() {
 		e.s.Addresses, e.changed = now, true
 	}
 }
+
+// noteRacks keeps the zone of each instance: the first one if its package asks for that,
+// or else the present one, which a later release may then go on with.
+func (e *engine) noteRacks() {
+	if levelOf(e.view) < level4 {
+		return
+	}
+	now := make(map[string]string, len(e.all))
+	for _, i := range e.all {
+		rack := e.s.Racks[i.name()]
+		if _, def := e.typeOf(i); i.node != nil && (rack == "" || def != nil && !def.keepsRacks) {
+			rack = cmp.Or(i.node.Zone, noZone)
+		}
+		if rack != "" {
+			now[i.name()] = rack
+		}
+	}
+	if !maps.Equal(now, e.s.Racks) {
+		e.s.Racks, e.changed = now, true
+	}
+}
+
+// noZone is the rack of an instance on a machine without a zone.
+const noZone = "default"
 
 // next returns the command for what turn has decided, nil if there is nothing to do.
 func (e *engine) next() state.Command {
@@ -164,7 +194,7 @@ func (e *engine) mayStop(i *instance) (why string) {
 	if e.stopped != nil && e.stopped != i {
 		return e.stopped.name() + " is being stopped"
 	}
-	if i.doubtful {
+	if i.doubtful || i.ailing && !e.hung(i) {
 		return i.down
 	}
 	if i.down != "" {
@@ -267,7 +297,7 @@ func (e *engine) tidy() {
 		m := row.App.Member
 		t := look(e.view, m.Pod, m.Index, row).task
 		over := known[m.Run] && t != nil && t.EndedItself()
-		if !over && !wanted[row.App.ID] && !row.Deleting && e.touch(row.App.ID) {
+		if !over && !wanted[row.App.ID] && !e.asked[row.App.ID] && !row.Deleting && e.touch(row.App.ID) {
 			e.emit(state.DeleteApp{App: row.App.ID, Force: true})
 		}
 	}

@@ -22,6 +22,8 @@ type instance struct {
 	down string
 	// doubtful is set if it may work all the same, and must not be stopped for being down.
 	doubtful bool
+	// ailing is set if it was ready and its live check fails.
+	ailing bool
 }
 
 // name returns the name in the service, such as "node-1".
@@ -100,12 +102,25 @@ func (i *instance) whyDown(v state.View) string {
 	case t.State != dcos.TaskRunning:
 		return "it is starting on " + i.host()
 	case t.Health.Unhealthy():
-		return "it runs on " + i.host() + ", but its live check fails"
+		i.ailing = i.row.App.Readiness == nil || t.Health.Results().Ready
+		return "it runs on " + i.host() + ", but its live check fails" + checkWords(t)
 	case t.Health.NotReady():
-		return "it runs on " + i.host() + " and is not ready yet"
+		return "it runs on " + i.host() + " and is not ready yet" + checkWords(t)
 	case v.Outdated(i.row, t): // the scheduler is about to stop it
 		i.doubtful = true
 		return "it is about to start with its new configuration"
+	}
+	return ""
+}
+
+// checkWords returns what the agent says about the failing check of a task, such as that
+// it takes too long.
+func checkWords(t *dcos.Task) string {
+	if rest, ok := strings.CutPrefix(t.Message, "not ready "); ok {
+		return ": its ready check " + rest
+	}
+	if rest, ok := strings.CutPrefix(t.Message, "health check "); ok {
+		return ": the check " + rest
 	}
 	return ""
 }

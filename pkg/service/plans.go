@@ -124,7 +124,7 @@ func (e *engine) overtaken(p *dcos.Plan) bool {
 // definition: every instance is brought to the configuration, those that were there
 // learn of new ones, and surplus ones leave, the last first.
 func (e *engine) targetPhases(def *Definition) []dcos.Phase {
-	var run, joined, leave []dcos.Phase
+	var run, joined, leave, settled []dcos.Phase
 	for _, t := range def.Pods {
 		ph := dcos.Phase{Name: t.Name, Parallel: t.Parallel}
 		if t.Canary > 0 && e.s.Deployed != 0 {
@@ -142,6 +142,9 @@ func (e *engine) targetPhases(def *Definition) []dcos.Phase {
 		}
 		if len(ph.Steps) > 0 {
 			run = append(run, ph)
+		}
+		if t.Settled != "" && t.Count > 0 {
+			settled = append(settled, dcos.Phase{Name: t.Name + "-settled", Steps: []dcos.Step{{Kind: dcos.StepCommand, Pod: t.Name, Command: t.Settled}}})
 		}
 		if t.Joined != "" && before > 0 && before < int(t.Count) && e.s.Deployed != 0 {
 			if on != t.Name {
@@ -164,7 +167,7 @@ func (e *engine) targetPhases(def *Definition) []dcos.Phase {
 		ph.Steps = append(ph.Steps, dcos.Step{Kind: dcos.StepRemove, Pod: i.pod, Index: i.index})
 		leave = append(leave, ph)
 	}
-	return slices.Concat(run, joined, leave)
+	return slices.Concat(run, joined, leave, settled)
 }
 
 // typeOf returns the type of an instance in the configuration that it runs.
@@ -173,12 +176,7 @@ func (e *engine) typeOf(i *instance) (PodType, *Definition) {
 	if err != nil {
 		return PodType{}, nil
 	}
-	for _, t := range def.Pods {
-		if t.Name == i.pod {
-			return t, def
-		}
-	}
-	return PodType{}, def
+	return def.podType(i.pod), def
 }
 
 func (e *engine) leaveOf(i *instance) string {
@@ -221,7 +219,7 @@ func (e *engine) planRecovery() {
 		if !i.exists() || i.task == nil || i.node == nil || i.task.State.Terminal() {
 			continue
 		}
-		if i.node.Drain != nil && i.node.Drain.Remove && i.down == "" && e.mayStop(i) == "" {
+		if i.node.Drain != nil && i.node.Drain.Remove && i.down == "" && !e.onlyCopy(i) && e.mayStop(i) == "" {
 			e.start(e.replacement(i, false))
 			return
 		}
@@ -289,7 +287,13 @@ func (e *engine) peerOf(i *instance) *instance {
 // mostOthersWork reports whether there are other instances of the same type and more
 // than half of them work.
 func (e *engine) mostOthersWork(i *instance) bool {
-	others, up := 0, 0
+	up, others := e.othersAtWork(i)
+	return 2*up > others
+}
+
+// othersAtWork returns how many of the other instances of the same type work, and how many
+// there are.
+func (e *engine) othersAtWork(i *instance) (up, others int) {
 	for _, o := range e.all {
 		if o != i && o.pod == i.pod {
 			others++
@@ -298,7 +302,7 @@ func (e *engine) mostOthersWork(i *instance) bool {
 			}
 		}
 	}
-	return 2*up > others
+	return up, others
 }
 
 // planSchedules starts the plans that are due by their schedule.

@@ -40,6 +40,9 @@ func (d *Definition) Pod(s *dcos.Service, in Instance) (dcos.App, error) {
 	for _, t := range p.constraints {
 		r.constraint(t, &a)
 	}
+	if in.Member.Zone != "" && r.flag(p.keepZone) {
+		a.Constraints = append(a.Constraints, dcos.Constraint{Field: "@zone", Operator: dcos.Is, Value: in.Member.Zone})
+	}
 	if a.Resident() {
 		a.Residency = &dcos.Residency{}
 	}
@@ -78,6 +81,9 @@ func (d *Definition) instance(s *dcos.Service, in Instance) (*podSpec, *renderer
 	}
 	ports := d.portNumbers(s)
 	values := map[string]any{}
+	for name, v := range d.decided { // for a service that is not installed
+		values[name] = v
+	}
 	for name, v := range s.Values {
 		if d.spec.values[name] != kindPassword {
 			values[name] = v
@@ -175,7 +181,7 @@ func (r *renderer) container(c, from *containerSpec) dcos.PodContainer {
 	}
 	size := 0
 	for _, f := range append(from.files[:len(from.files):len(from.files)], c.files...) {
-		file := dcos.File{Path: f.key, Parts: r.file(f.value)}
+		file := dcos.File{Path: f.key, Parts: r.file(f.key, f.value)}
 		for _, part := range file.Parts {
 			size += len(part.Text) + len(part.Secret)
 		}

@@ -2,29 +2,92 @@ package service
 
 import (
 	"errors"
+	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
 
-// Check returns an error unless all pods and commands of the service can be
-// rendered, for first, last and replaced instances, and all options exist that
-// templates name. A *SpecError lists all that is wrong.
-func (d *Definition) Check(s *dcos.Service) error {
+// maxCheckWork bounds the renderings of a check together, see maxWork.
+const maxCheckWork = 8 * maxWork
+
+// checking is what the renderings of one check share.
+type checking struct {
+	work    int // left
+	risky   []risky
+	refused []string // why the options are refused
+}
+
+func (c *checking) refuse(why string) {
+	if len(c.refused) < maxProblems && !slices.Contains(c.refused, why) {
+		c.refused = append(c.refused, why)
+	}
+}
+
+func (c *checking) err() error {
+	if len(c.refused) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%w: options: %s", dcos.ErrInvalid, strings.Join(c.refused, "; "))
+}
+
+// Check returns an error unless the package accepts the options, all pods and commands
+// of the service can be rendered, also for replaced instances, and all options exist
+// that templates name. A *SpecError lists all that is wrong with the templates. The work
+// of a check is bounded.
+func (d *Definition) Check(s *dcos.Service) error { return d.checkAfter(s, nil) }
+
+// checkAfter is Check for an update. The options before it have been in use, so their
+// texts are not judged again.
+func (d *Definition) checkAfter(s *dcos.Service, before any) error {
+	c := *d
+	c.checking = &checking{work: maxCheckWork, risky: riskyTexts("", d.root["options"], before)}
+	if err := c.checkOptions(); err != nil {
+		return err
+	}
+	if err := c.checkPods(s); err != nil {
+		return err
+	}
+	return c.checking.err()
+}
+
+func (d *Definition) checkOptions() error {
 	r := d.renderer(nil)
 	for _, t := range d.spec.templates {
 		for _, path := range t.fields {
-			if rule := r.lookUp(path); path[0] == "options" && rule != "" {
-				r.add(t.line, t.path, "%s", rule)
+			if path[0] != "options" || len(r.found) >= maxProblems {
+				continue
+			}
+			if rule := r.lookUp(path); rule != "" {
+				if r.add(t.line, t.path, "%s", rule); r.spend(maxWork/(2*maxProblems)) != nil {
+					return r.err()
+				}
+			}
+		}
+	}
+	r.decide(true)
+	for _, t := range d.spec.refusals {
+		for line := range strings.Lines(r.text(t)) {
+			if line = strings.TrimSpace(line); line != "" {
+				d.checking.refuse(cut(line))
 			}
 		}
 	}
 	if err := r.err(); err != nil {
 		return err
 	}
+	return d.checking.err()
+}
+
+func (d *Definition) checkPods(s *dcos.Service) error {
+	r := d.renderer(nil)
 	for _, name := range d.ClientFiles() {
 		if _, err := d.ClientFile(s, name); r.take(err) != nil {
 			return err
+		}
+		if r.spend(0) != nil {
+			return r.tooMuch()
 		}
 	}
 	for i := range d.Pods {
@@ -38,6 +101,24 @@ func (d *Definition) Check(s *dcos.Service) error {
 				return err
 			}
 		}
+		// The engine renders all instances in one turn, so all count for the bound.
+		for n := uint32(1); n < t.Count && len(r.found) == 0; n++ {
+			m := dcos.Member{Service: s.ID, Pod: t.Name, Config: d.Config.Number, Index: n}
+			if _, err := d.Pod(s, Instance{Member: m, Count: t.Count}); r.take(err) != nil {
+				return err
+			}
+		}
+		if r.spend(0) != nil {
+			return r.tooMuch()
+		}
+	}
+	return r.err()
+}
+
+// tooMuch returns the problems of a check that has run out of work.
+func (r *renderer) tooMuch() error {
+	if len(r.found) == 0 {
+		r.add(1, "", "%v", errTooMuch)
 	}
 	return r.err()
 }
@@ -62,6 +143,9 @@ func (d *Definition) checkCommands(s *dcos.Service, m dcos.Member, r *renderer) 
 	p := d.spec.pod(m.Pod)
 	for i := range p.commands {
 		for _, params := range d.uses(p, p.commands[i].name) {
+			if r.spend(0) != nil {
+				return nil
+			}
 			run := CommandRun{Name: p.commands[i].name, Run: 1, Params: params, Node: "node", Volumes: make([]dcos.VolumeID, len(p.volumes))}
 			if _, _, _, err := d.Command(s, Instance{Member: m}, run); r.take(err) != nil {
 				return err
@@ -76,6 +160,9 @@ func (d *Definition) uses(p *podSpec, command string) []map[string]string {
 	var out []map[string]string
 	if command == p.gone.value {
 		out = append(out, map[string]string{"ip": someIP})
+	}
+	if command == p.settled.value || command == p.mayStop.value {
+		out = append(out, map[string]string{})
 	}
 	for _, plan := range d.Plans {
 		if !slices.ContainsFunc(plan.Phases, func(f PhaseType) bool { return f.Pod == p.name && f.Command == command }) {

@@ -28,6 +28,12 @@ func (d *Definition) Command(s *dcos.Service, in Instance, run CommandRun) (app 
 	if len(run.Volumes) != len(p.volumes) {
 		return dcos.App{}, 0, 0, fmt.Errorf("%w: %s-%d of service %s has %d volumes, expected %d", dcos.ErrConflict, p.name, in.Member.Index, s.ID, len(run.Volumes), len(p.volumes))
 	}
+	own, _ := r.data["port"].(map[string]any)
+	for _, port := range run.Ports {
+		if _, ok := own[port.Name]; ok {
+			own[port.Name] = int64(port.HostPort)
+		}
+	}
 	params := map[string]any{}
 	for _, name := range slices.Sorted(maps.Keys(run.Params)) {
 		if params[name] = run.Params[name]; hasMark(run.Params[name]) {

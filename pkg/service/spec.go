@@ -10,15 +10,25 @@ import (
 
 // spec is a parsed service.yaml. Its texts are not rendered yet.
 type spec struct {
-	job          text // the pod whose process is the service's work; "" if it has no end
+	level        uint64 // the feature level that the cluster must have
+	job          text   // the pod whose process is the service's work; "" if it has no end
 	replaceAfter text
 	small        map[string]any
 	values       map[string]string // name to kind
-	fixed        []word            // paths of options that cannot change
+	decided      []decidedSpec
+	refusals     []text
+	fixed        []word // paths of options that cannot change
 	pods         []podSpec
 	plans        []planSpec
 	clientFiles  []pair
 	templates    []text // all of them
+}
+
+// decidedSpec is a value that is rendered once: from install for a new service, from
+// update for one that was installed without it.
+type decidedSpec struct {
+	name            string
+	install, update text
 }
 
 // The kinds of values that are made once for a service.
@@ -36,6 +46,7 @@ type podSpec struct {
 	count       text
 	parallel    text
 	canary      text
+	keepZone    text
 	constraints []text
 	volumes     []volumeSpec
 	ports       []portSpec
@@ -46,7 +57,7 @@ type podSpec struct {
 	ready, live *probeSpec
 	commands    []commandSpec
 	// These name commands. See hook for joined and leave.
-	joined, leave, gone word
+	joined, leave, gone, settled, mayStop word
 }
 
 // word is a name that is no template.

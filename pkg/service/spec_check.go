@@ -12,6 +12,11 @@ var numbered = regexp.MustCompile(`-[0-9]+$`)
 
 // check checks what the parts of a service.yaml say about each other.
 func (r *reader) check(s *spec) {
+	if s.level < level4 {
+		for _, p := range r.newer {
+			r.put(p)
+		}
+	}
 	for i := range s.pods {
 		r.checkPod(&s.pods[i])
 		r.checkHooks(s, &s.pods[i])
@@ -35,8 +40,13 @@ func (r *reader) checkPod(p *podSpec) {
 	if numbered.MatchString(p.name) {
 		r.add(p.line, at, "must not end in a number, because its instances are numbered")
 	}
-	if names := podCommands(p); p.gone.line != 0 && !slices.Contains(names, p.gone.value) {
-		r.add(p.gone.line, at+".gone", "there is no command %q%s", p.gone.value, hint(p.gone.value, names))
+	for _, one := range []struct {
+		key  string
+		name word
+	}{{"gone", p.gone}, {"settled", p.settled}, {"may-stop", p.mayStop}} {
+		if w := one.name; w.line != 0 && p.command(w.value) == nil {
+			r.add(w.line, at+"."+one.key, "there is no command %q%s", w.value, hint(w.value, podCommands(p)))
+		}
 	}
 	ports := make([]string, len(p.ports))
 	for i := range p.ports {

@@ -34,8 +34,14 @@ func parseSpec(doc string) (*spec, error) {
 	if err != nil {
 		return nil, err
 	}
-	r, s := &reader{}, &spec{values: map[string]string{}}
+	r, s := &reader{}, &spec{level: firstLevel, values: map[string]string{}}
 	r.object("", root, fields{
+		"level": func(path string, n *yaml.Node) { s.level = r.level(path, n) },
+		"refuse": r.since4(func(path string, n *yaml.Node) {
+			for i, e := range r.list(path, n) {
+				s.refusals = append(s.refusals, r.text(at(path, i), e))
+			}
+		}),
 		"job":           r.textTo(&s.job),
 		"replace-after": r.textTo(&s.replaceAfter),
 		"small":         func(path string, n *yaml.Node) { s.small = r.options(path, n) },
@@ -48,6 +54,10 @@ func parseSpec(doc string) (*spec, error) {
 			r.each(path, n, func(key string, at, v *yaml.Node) {
 				if !variable.MatchString(key) {
 					r.add(at.Line, path, "got the name %.64q, expected letters, digits and _", key)
+				}
+				if v = r.follow(path, v); v.Kind == yaml.MappingNode {
+					s.decided = append(s.decided, r.decided(key, join(path, key), v))
+					return
 				}
 				s.values[key] = r.oneOf(join(path, key), v, valueKinds...)
 			})
@@ -66,6 +76,16 @@ func parseSpec(doc string) (*spec, error) {
 	r.check(s)
 	s.templates = r.templates
 	return s, r.err()
+}
+
+func (r *reader) decided(name, path string, n *yaml.Node) decidedSpec {
+	v := decidedSpec{name: name}
+	r.needsLevel(n.Line, path, "a value with install and update")
+	r.object(path, n, fields{"install": r.textTo(&v.install), "update": r.textTo(&v.update)})
+	if !v.install.given() || !v.update.given() {
+		r.add(n.Line, path, "must have install, for a new service, and update, for one that was installed without the value")
+	}
+	return v
 }
 
 var variable = regexp.MustCompile(`^[a-zA-Z_][a-zA-Z0-9_]{0,127}$`)
@@ -99,14 +119,17 @@ func (r *reader) pod(name, path string, n *yaml.Node) podSpec {
 	p := podSpec{name: name, line: n.Line, shared: containerSpec{name: mainContainer, line: n.Line}}
 	known := r.container(&p.shared)
 	maps.Copy(known, fields{
-		"count":    r.textTo(&p.count),
-		"parallel": r.textTo(&p.parallel),
-		"canary":   r.textTo(&p.canary),
-		"joined":   r.wordTo(&p.joined),
-		"leave":    r.wordTo(&p.leave),
-		"gone":     r.wordTo(&p.gone),
-		"ready":    func(path string, n *yaml.Node) { p.ready = r.probe(path, n, false) },
-		"live":     func(path string, n *yaml.Node) { p.live = r.probe(path, n, true) },
+		"count":     r.textTo(&p.count),
+		"parallel":  r.textTo(&p.parallel),
+		"canary":    r.textTo(&p.canary),
+		"joined":    r.wordTo(&p.joined),
+		"leave":     r.wordTo(&p.leave),
+		"gone":      r.wordTo(&p.gone),
+		"settled":   r.since4(r.wordTo(&p.settled)),
+		"may-stop":  r.since4(r.wordTo(&p.mayStop)),
+		"keep-zone": r.since4(r.textTo(&p.keepZone)),
+		"ready":     func(path string, n *yaml.Node) { p.ready = r.probe(path, n, false) },
+		"live":      func(path string, n *yaml.Node) { p.live = r.probe(path, n, true) },
 		"constraints": func(path string, n *yaml.Node) {
 			for i, e := range r.list(path, n) {
 				p.constraints = append(p.constraints, r.text(at(path, i), e))

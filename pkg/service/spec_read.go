@@ -15,14 +15,17 @@ import (
 // Limits of a service.yaml.
 const (
 	maxSpec  = 128 << 10
-	maxNodes = 20_000 // values, those of aliases counted each time
+	maxNodes = 20_000  // values, those of aliases counted each time
+	maxTexts = 4 << 20 // bytes of all texts, counted in the same way
 )
 
 // reader reads the nodes of a YAML document. It collects all mistakes.
 type reader struct {
 	problems
 	nodes     int // read so far
+	bytes     int // of the texts read so far
 	templates []text
+	newer     []Problem // what is a mistake without "level: 4"
 }
 
 // fields maps the keys of an object to the functions that read them.
@@ -182,6 +185,10 @@ func (r *reader) text(path string, n *yaml.Node) text {
 		r.add(n.Line, path, "got %s, %s", kindOf(n), rule)
 		return text{}
 	}
+	if r.bytes += len(n.Value); r.bytes > maxTexts {
+		r.add(1, "", "the file has more than %d bytes of text, that of aliases counted each time", maxTexts)
+		return text{}
+	}
 	t := text{path: path, line: n.Line, source: n.Value}
 	if n.Style&(yaml.LiteralStyle|yaml.FoldedStyle) != 0 {
 		t.line++ // the text begins below the key
@@ -191,6 +198,9 @@ func (r *reader) text(path string, n *yaml.Node) text {
 	}
 	if t.tree != nil {
 		r.templates = append(r.templates, t)
+	}
+	if t.newer != "" {
+		r.needsLevel(t.line, path, t.newer)
 	}
 	return t
 }

@@ -48,6 +48,7 @@ type PhaseStatus struct {
 type StepStatus struct {
 	Name, State string
 	Why         string     // what it waits for, or why it failed
+	Refused     bool       // it waits because the service cannot do without the instance
 	App         dcos.AppID // the pod that it works on
 }
 
@@ -57,10 +58,12 @@ type InstanceStatus struct {
 	App   dcos.AppID
 	Ready bool
 	Why   string // why it is not ready
-	Node  dcos.NodeID
-	Host  string
-	IP    string
-	Task  dcos.TaskID
+	// Advice is what an operator can do if nothing will happen by itself.
+	Advice string
+	Node   dcos.NodeID
+	Host   string
+	IP     string
+	Task   dcos.TaskID
 	// Config is the number of its configuration.
 	Config uint64
 }
@@ -95,12 +98,38 @@ func StatusOf(v state.View, id dcos.AppID, now dcos.Time) (Status, error) {
 			one.Host, one.IP = i.node.Hostname, i.node.IP
 		}
 		if i.down != "" {
-			down = append(down, i.name()+": "+i.down)
+			outlook, advice := e.outlook(i)
+			one.Why, one.Advice = i.down+outlook, advice
+			down = append(down, i.name()+": "+one.Why)
+		} else if i.node != nil && i.node.Drain != nil && i.node.Drain.Remove && e.onlyCopy(i) {
+			one.Advice = fmt.Sprintf("%s stays on %s, which is to leave, because no other instance has its data: add instances with `dcos package update`", i.name(), i.host())
 		}
 		out.Instances = append(out.Instances, one)
 	}
 	out.State, out.Why = e.stateOf(down)
 	return out, nil
+}
+
+// outlook returns whether and when an instance on a lost machine is replaced, as the end
+// of a sentence, and what an operator can do about it.
+func (e *engine) outlook(i *instance) (outlook, advice string) {
+	_, def := e.typeOf(i)
+	if def == nil || i.task == nil || i.task.Unreachable == 0 || i.row.App.Once || !i.exists() || e.beingReplaced(i) || e.uninstalling() {
+		return "", ""
+	}
+	advice = fmt.Sprintf("bring %s back; if it is gone for good, `dcos service pod replace %s %s` starts %[3]s with empty volumes", i.host(), short(e.s.ID), i.name())
+	const withheld = ", and it is not replaced by itself, because "
+	switch up, others := e.othersAtWork(i); {
+	case def.ReplaceAfter == 0:
+		return withheld + "the service's options say never", advice
+	case others == 0:
+		return withheld + "it has no peers", advice
+	case !e.mostOthersWork(i):
+		return fmt.Sprintf("%sonly %d of its %d peers can be reached and work", withheld, up, others), advice + ", without the data that only lost machines have"
+	case e.lostForLong(i):
+		return ", and it is replaced after the one that is being replaced now", ""
+	}
+	return ", and it is replaced at " + i.task.Unreachable.Add(def.ReplaceAfter).String() + " unless the machine returns", ""
 }
 
 func (e *engine) stateOf(down []string) (word, why string) {
@@ -162,6 +191,7 @@ func (e *engine) planStatus(p *dcos.Plan) PlanStatus {
 		for j := range ph.Steps {
 			st := &ph.Steps[j]
 			s := StepStatus{Name: stepName(st), State: stepState(st), Why: e.waits[st], App: podID(e.s.ID, st.Pod, st.Index)}
+			s.Refused = strings.HasPrefix(s.Why, refusal)
 			if st.State.Over() {
 				s.Why = ""
 			} else if s.Why == "" {

@@ -115,9 +115,9 @@ func (e *engine) step(p *dcos.Plan, ph *dcos.Phase, st *dcos.Step) {
 	case dcos.StepRestart:
 		o = e.restart(p, st)
 	case dcos.StepReplace:
-		o = e.replace(st)
+		o = e.replace(p, st)
 	case dcos.StepRemove:
-		o = e.remove(p, st)
+		o = e.remove(p, ph, st)
 	default:
 		o.fail = fmt.Sprintf("this build does not know the kind %d of the step", st.Kind)
 	}
@@ -204,17 +204,18 @@ func (e *engine) run(p *dcos.Plan, st *dcos.Step) outcome {
 	}
 	m := dcos.Member{Service: e.s.ID, Pod: st.Pod, Index: st.Index, Config: p.Config}
 	if i.row != nil {
-		m.Fresh, m.PreviousIP = i.row.App.Member.Fresh, i.row.App.Member.PreviousIP
+		m = *i.row.App.Member
+		m.Config = p.Config
 	}
 	want, err := e.render(m)
 	if err != nil {
 		return outcome{fail: err.Error()}
 	}
-	return e.settle(st, i, &want)
+	return e.settle(p, st, i, &want)
 }
 
 // settle brings the pod of an instance to a definition and waits until it works.
-func (e *engine) settle(st *dcos.Step, i *instance, want *dcos.App) outcome {
+func (e *engine) settle(p *dcos.Plan, st *dcos.Step, i *instance, want *dcos.App) outcome {
 	switch {
 	case i.row == nil:
 		e.begin(st)
@@ -235,7 +236,7 @@ func (e *engine) settle(st *dcos.Step, i *instance, want *dcos.App) outcome {
 			return waitFor("%s", err)
 		}
 		if restarts {
-			if why := e.mayStop(i); why != "" {
+			if why := e.consent(p, i); why != "" {
 				return waitFor("%s", why)
 			}
 			e.stop(i)
@@ -312,7 +313,7 @@ func (e *engine) command(p *dcos.Plan, st *dcos.Step) outcome {
 	if err != nil {
 		return outcome{fail: err.Error()}
 	}
-	run := CommandRun{Name: st.Command, Run: p.Run, Params: p.Params, Started: p.StartedAt, Node: i.task.Node}
+	run := CommandRun{Name: st.Command, Run: p.Run, Params: p.Params, Started: p.StartedAt, Node: i.task.Node, Ports: i.row.App.Ports}
 	if i.task.Hold != nil {
 		run.Volumes = i.task.Hold.Volumes
 	}
@@ -408,7 +409,7 @@ func (e *engine) restart(p *dcos.Plan, st *dcos.Step) outcome {
 	case !i.exists() || i.task == nil:
 		return waitFor("%s", i.down)
 	case st.Before == "":
-		if why := e.mayStop(i); why != "" {
+		if why := e.consent(p, i); why != "" {
 			return waitFor("%s", why)
 		}
 		e.begin(st)
@@ -428,15 +429,18 @@ func (e *engine) restart(p *dcos.Plan, st *dcos.Step) outcome {
 }
 
 // replace gives an instance up where it is and starts it elsewhere with empty
-// volumes. care frees its old volumes when it works.
-func (e *engine) replace(st *dcos.Step) outcome {
+// volumes. care frees its old volumes when it has got their data from its peers.
+func (e *engine) replace(p *dcos.Plan, st *dcos.Step) outcome {
 	i := e.instance(st.Pod, st.Index)
 	if !i.exists() {
 		return waitFor("%s", i.down)
 	}
 	m := *i.row.App.Member
 	if st.Before == "" {
-		if why := e.mayStop(i); why != "" {
+		if e.onlyCopy(i) {
+			return waitFor("no other instance of its type works, so its data would be lost")
+		}
+		if why := e.consent(p, i); why != "" {
 			return waitFor("%s", why)
 		}
 		e.begin(st)
@@ -446,12 +450,29 @@ func (e *engine) replace(st *dcos.Step) outcome {
 			st.Before = i.task.ID
 		}
 		m.Fresh, m.PreviousIP = dcos.FreshNow, e.s.Addresses[i.name()]
+		if typ, _ := e.typeOf(i); typ.KeepZone && e.s.Racks[i.name()] != noZone {
+			m.Zone = e.s.Racks[i.name()]
+		} else {
+			m.Zone = ""
+		}
+		m.KeepFormer = m.KeepFormer || levelOf(e.view) >= level4 && !e.mostOthersWork(i)
 	}
 	want, err := e.render(m)
 	if err != nil {
 		return outcome{fail: err.Error()}
 	}
-	return e.settle(st, i, &want)
+	return e.settle(p, st, i, &want)
+}
+
+// onlyCopy reports whether an instance has volumes on a machine that is still there, and
+// no peer from which a replacement could get their data.
+func (e *engine) onlyCopy(i *instance) bool {
+	home, ok := e.view.Home(i.row.App.ID)
+	if !ok || e.peerOf(i) != nil {
+		return false
+	}
+	n, ok := e.view.Node(home.Node)
+	return ok && (n.State == dcos.NodeActive || n.State == dcos.NodeSuspect)
 }
 
 // freeVolumes has the volumes of a pod destroyed whose last owner was placed at an
@@ -467,13 +488,15 @@ func (e *engine) freeVolumes(id dcos.AppID, upTo dcos.Epoch) {
 	}
 }
 
-// remove ends an instance for good.
-func (e *engine) remove(p *dcos.Plan, st *dcos.Step) outcome {
+// remove ends an instance for good. Its volumes stay if an operator has skipped the
+// command that hands their data over.
+func (e *engine) remove(p *dcos.Plan, ph *dcos.Phase, st *dcos.Step) outcome {
 	i := e.instance(st.Pod, st.Index)
 	id := podID(e.s.ID, st.Pod, st.Index)
 	switch {
 	case i.row == nil:
-		if !e.s.KeepVolumes {
+		skipped := slices.ContainsFunc(ph.Steps, func(o dcos.Step) bool { return o.Kind == dcos.StepCommand && o.State == dcos.StepSkipped })
+		if !e.s.KeepVolumes && !skipped {
 			e.freeVolumes(id, dcos.Epoch(e.view.Index()))
 		}
 		return outcome{done: true}

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"text/template/parse"
+
+	"github.com/dcos-go/dcos/pkg/dcos"
 )
 
 // text is a value in a service.yaml. It may be a template. The zero text is one
@@ -15,6 +17,9 @@ type text struct {
 	source string
 	tree   *parse.Tree // nil if it is no template
 	fields [][]string  // the keys that the template reads, to explain errors
+	nodes  int         // in the tree
+	newer  string      // something in it that needs level 4, "" if there is nothing
+	rack   bool        // whether it asks for the rack
 }
 
 func (t text) given() bool { return t.line != 0 }
@@ -24,8 +29,8 @@ func (t text) given() bool { return t.line != 0 }
 //
 // The tree differs from what the author wrote in two ways: the result of each
 // action passes through the function _text, which refuses what has no clear
-// form as text, and each turn of a loop begins with the function _step, which
-// ends templates that take too long.
+// form as text, and loops call the functions _size and _step, which end
+// templates that take too long.
 func (t *text) parseTemplate() (line int, err error) {
 	if !strings.Contains(t.source, "{{") {
 		return 0, nil
@@ -44,7 +49,7 @@ func (t *text) parseTemplate() (line int, err error) {
 	if w.err != nil {
 		return 1 + strings.Count(t.source[:min(int(w.at), len(t.source))], "\n"), w.err
 	}
-	t.tree = tree
+	t.tree, t.nodes = tree, w.nodes
 	return 0, nil
 }
 
@@ -66,13 +71,13 @@ func (w *treeWalk) list(l *parse.ListNode) {
 	if l == nil {
 		return
 	}
-	for _, n := range l.Nodes {
+	for i, n := range l.Nodes {
 		w.nodes++
 		switch n := n.(type) {
 		case *parse.ActionNode:
 			w.pipe(n.Pipe)
 			if len(n.Pipe.Decl) == 0 {
-				n.Pipe.Cmds = append(n.Pipe.Cmds, call("_text"))
+				n.Pipe.Cmds = append(n.Pipe.Cmds, call("_text", w.place(l, i)))
 			}
 		case *parse.IfNode:
 			w.branch(&n.BranchNode)
@@ -81,6 +86,7 @@ func (w *treeWalk) list(l *parse.ListNode) {
 		case *parse.RangeNode:
 			before := w.nodes
 			w.branch(&n.BranchNode)
+			n.Pipe.Cmds = append(n.Pipe.Cmds, call("_size"))
 			step := &parse.ActionNode{NodeType: parse.NodeAction, Pos: n.Pos, Line: n.Line, Pipe: &parse.PipeNode{
 				NodeType: parse.NodePipe, Pos: n.Pos, Line: n.Line, Cmds: []*parse.CommandNode{call("_step", w.nodes-before+1)},
 			}}
@@ -89,6 +95,28 @@ func (w *treeWalk) list(l *parse.ListNode) {
 			w.fail(n, "template is not supported")
 		}
 	}
+}
+
+// Where in its line an action is.
+const (
+	placeAlone = iota // it may give whole lines
+	placeKey          // before =
+	placeValue
+)
+
+// place returns where in its line a node of a list is.
+func (w *treeWalk) place(l *parse.ListNode, i int) int {
+	if i+1 < len(l.Nodes) {
+		if next, ok := l.Nodes[i+1].(*parse.TextNode); ok && len(next.Text) > 0 && next.Text[0] == '=' {
+			return placeKey
+		}
+	}
+	before := w.text.source[:min(int(l.Nodes[i].Position()), len(w.text.source))]
+	before = before[max(len(before)-200, 0):]
+	if before = before[strings.LastIndexByte(before, '\n')+1:]; strings.Contains(strings.ReplaceAll(before, ":=", ""), "=") {
+		return placeValue
+	}
+	return placeAlone
 }
 
 // call returns a call of an own function.
@@ -111,10 +139,19 @@ func (w *treeWalk) pipe(p *parse.PipeNode) {
 		return
 	}
 	for _, c := range p.Cmds {
+		if len(c.Args) == 2 && isFunction(c.Args[0], "fact") {
+			name, ok := c.Args[1].(*parse.StringNode)
+			w.text.rack = w.text.rack || ok && name.Text == dcos.FactRack
+		}
 		for _, a := range c.Args {
 			w.argument(a)
 		}
 	}
+}
+
+func isFunction(n parse.Node, name string) bool {
+	f, ok := n.(*parse.IdentifierNode)
+	return ok && f.Ident == name
 }
 
 func (w *treeWalk) argument(n parse.Node) {
@@ -131,8 +168,12 @@ func (w *treeWalk) argument(n parse.Node) {
 			w.text.fields = append(w.text.fields, n.Ident[1:])
 		}
 	case *parse.IdentifierNode:
-		if !slices.Contains(functionNames, n.Ident) {
-			w.fail(n, "there is no function %q%s", n.Ident, hint(n.Ident, functionNames))
+		switch {
+		case slices.Contains(functionNames, n.Ident), w.err != nil:
+		case slices.Contains(newerFunctions, n.Ident):
+			w.text.newer = "the function " + n.Ident
+		default:
+			w.fail(n, "there is no function %q%s", n.Ident, hint(n.Ident, slices.Concat(functionNames, newerFunctions)))
 		}
 	}
 }

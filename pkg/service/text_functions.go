@@ -1,21 +1,19 @@
 package service
 
 import (
-	"bytes"
 	"encoding/base64"
-	"encoding/json"
-	"encoding/xml"
 	"fmt"
 	"maps"
 	"math/big"
+	"regexp"
+	"regexp/syntax"
 	"slices"
 	"strconv"
 	"strings"
 	"text/template"
 
-	"go.yaml.in/yaml/v3"
-
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/quote"
 )
 
 // functionNames are the functions that authors can call. and, or, not, len and the
@@ -26,18 +24,26 @@ var functionNames = []string{
 	"add", "sub", "mul", "div", "mod", "min", "max", "secret", "fact",
 }
 
-// facts are those that a file can contain.
-var facts = []string{dcos.FactIP, dcos.FactHostname, dcos.FactNode, dcos.FactZone, dcos.FactRegion}
+// newerFunctions need level 4.
+var newerFunctions = []string{"property", "propertyKey", "jvm", "awk", "cql", "cqlName", "line", "has", "list", "matches"}
+
+// facts are those that a file can contain; newerFacts need level 4.
+var (
+	facts      = []string{dcos.FactIP, dcos.FactHostname, dcos.FactNode, dcos.FactZone, dcos.FactRegion}
+	newerFacts = []string{dcos.FactRack, dcos.FactRacks}
+)
 
 func (r *renderer) functions() template.FuncMap {
 	text := func(f func(v any) (string, error)) func(v any) (string, error) {
 		return func(v any) (string, error) {
 			s, err := f(v)
+			r.quoted = s
 			return s, r.charge(s, err)
 		}
 	}
-	return template.FuncMap{
-		"_text": text(scalarText), "_step": r.step,
+	all := template.FuncMap{
+		"_text": r.write, "_step": r.step, "_size": r.loopOver,
+		"has": r.has, "matches": r.matches, "list": func(all ...any) []any { return all },
 		"host": r.host, "hosts": r.hosts, "addresses": r.addresses,
 		"secret": r.secret, "fact": r.fact, "index": index,
 		"quote": text(func(v any) (string, error) {
@@ -60,7 +66,7 @@ func (r *renderer) functions() template.FuncMap {
 		},
 		"join": func(separator string, list any) (string, error) {
 			parts, err := texts(list)
-			if err == nil && len(separator)*len(parts) > maxResult {
+			if err == nil && (len(separator)*len(parts) > maxResult || r.spend(len(parts)) != nil) {
 				return "", errTooMuch
 			}
 			s := strings.Join(parts, separator)
@@ -81,6 +87,77 @@ func (r *renderer) functions() template.FuncMap {
 			return z.Set(b)
 		}),
 	}
+	if r.def.spec.level >= level4 {
+		all["json"], all["yaml"] = text(unmarked(jsonText)), text(unmarked(yamlText))
+		for _, name := range quote.Names() {
+			all[name] = text(quoting(name))
+		}
+	}
+	return all
+}
+
+// write returns the result of an action as text.
+func (r *renderer) write(place int, v any) (string, error) {
+	s, err := scalarText(v)
+	if err == nil {
+		err = r.checkUnquoted(place, s)
+	}
+	return s, r.charge(s, err)
+}
+
+// has reports whether an object has a key, or a list an element.
+func (r *renderer) has(in, v any) (bool, error) {
+	s, err := scalarText(v)
+	if err != nil {
+		return false, err
+	}
+	if object, ok := in.(map[string]any); ok {
+		_, ok = object[s]
+		return ok, nil
+	}
+	all, err := texts(in)
+	if err != nil {
+		return false, fmt.Errorf("expected an object or a list of texts")
+	}
+	return slices.Contains(all, s), r.spend(len(all))
+}
+
+// maxPattern bounds the instructions of a regular expression.
+const maxPattern = 2000
+
+// matches reports whether a regular expression matches a part of a text.
+func (r *renderer) matches(pattern string, v any) (bool, error) {
+	s, err := scalarText(v)
+	if err != nil {
+		return false, err
+	}
+	if len(pattern) > maxPattern {
+		return false, errTooMuch
+	}
+	tree, err := syntax.Parse(pattern, syntax.Perl)
+	if err != nil {
+		return false, err
+	}
+	size := patternSize(tree)
+	if size > maxPattern || r.spend(size+len(pattern)+size*len(s)/bytesPerWork) != nil {
+		return false, errTooMuch
+	}
+	return regexp.MatchString(pattern, s)
+}
+
+// patternSize estimates the instructions of a regular expression before it is compiled.
+func patternSize(re *syntax.Regexp) int {
+	n := 1 + len(re.Rune)/2
+	for _, sub := range re.Sub {
+		n += patternSize(sub)
+	}
+	return min(n*max(re.Min, re.Max, 1), maxPattern+1)
+}
+
+// loopOver is called before a loop, which sorts all keys of an object even if it ends early.
+func (r *renderer) loopOver(v any) (any, error) {
+	object, _ := v.(map[string]any)
+	return v, r.spend(4 * len(object))
 }
 
 // step is called in each turn of a loop with the number of nodes in it.
@@ -88,12 +165,13 @@ func (r *renderer) step(nodes int) (string, error) {
 	if r.steps -= nodes; r.steps < 0 {
 		return "", errTooMuch
 	}
-	return "", nil
+	return "", r.spend(nodes)
 }
 
 // charge returns err, or an error if functions have returned too much text.
 func (r *renderer) charge(s string, err error) error {
-	if r.bytes -= len(s); err == nil && (len(s) > maxResult || r.bytes < 0) {
+	over := r.spend(len(s)/bytesPerWork) != nil
+	if r.bytes -= len(s); err == nil && (len(s) > maxResult || r.bytes < 0 || over) {
 		return errTooMuch
 	}
 	return err
@@ -141,38 +219,6 @@ func texts(list any) ([]string, error) {
 	return nil, fmt.Errorf("expected a list")
 }
 
-func jsonText(v any) (string, error) {
-	var b bytes.Buffer
-	e := json.NewEncoder(&b)
-	e.SetEscapeHTML(false)
-	err := e.Encode(v)
-	return strings.TrimSuffix(b.String(), "\n"), err
-}
-
-func yamlText(v any) (string, error) {
-	if m, ok := v.(map[string]any); ok && len(m) == 0 {
-		return "", nil // so that it can follow other keys
-	}
-	b, err := yaml.Marshal(v)
-	return strings.TrimSuffix(string(b), "\n"), err
-}
-
-func xmlText(v any) (string, error) {
-	s, err := scalarText(v)
-	if err != nil {
-		return "", err
-	}
-	var b strings.Builder
-	err = xml.EscapeText(&b, []byte(s))
-	return b.String(), err
-}
-
-// shellText quotes a text as one word for /bin/sh.
-func shellText(v any) (string, error) {
-	s, err := scalarText(v)
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'", err
-}
-
 // index returns an element of a list or object. Unlike the function of
 // text/template, it refuses missing keys.
 func index(v any, keys ...any) (any, error) {
@@ -186,22 +232,30 @@ func index(v any, keys ...any) (any, error) {
 			}
 			v = e
 		case []any:
-			i, err := integer(k)
-			if err != nil || !i.IsInt64() || i.Int64() < 0 || i.Int64() >= int64(len(at)) {
-				return nil, fmt.Errorf("the list has %d elements, there is no number %v (they count from 0)", len(at), k)
+			i, err := position(k, len(at))
+			if err != nil {
+				return nil, err
 			}
-			v = at[i.Int64()]
+			v = at[i]
 		case []string:
-			all := make([]any, len(at))
-			for i := range at {
-				all[i] = at[i]
+			i, err := position(k, len(at))
+			if err != nil {
+				return nil, err
 			}
-			return index(all, keys...)
+			v = at[i]
 		default:
 			return nil, fmt.Errorf("the value is neither a list nor an object")
 		}
 	}
 	return v, nil
+}
+
+func position(k any, length int) (int64, error) {
+	i, err := integer(k)
+	if err != nil || i.Int64() < 0 || i.Int64() >= int64(length) {
+		return 0, fmt.Errorf("the list has %d elements, there is no number %v (they count from 0)", length, k)
+	}
+	return i.Int64(), nil
 }
 
 func integer(v any) (*big.Int, error) {
@@ -365,8 +419,12 @@ func (r *renderer) secret(path string) (string, error) {
 
 func (r *renderer) fact(name string) (string, error) {
 	switch {
+	case slices.Contains(newerFacts, name):
+		if r.def.spec.level < level4 || !r.inFile {
+			return "", fmt.Errorf("the fact %s can only be in files, and needs `level: 4` at the top of the file", name)
+		}
 	case !slices.Contains(facts, name):
-		return "", fmt.Errorf("there is no fact %q, only %s", name, strings.Join(facts, ", "))
+		return "", fmt.Errorf("there is no fact %q, only %s", name, strings.Join(slices.Concat(facts, newerFacts), ", "))
 	case !r.inFile:
 		return "", fmt.Errorf("facts can only be in files; in commands, a shell knows $DCOS_%s", strings.ToUpper(name))
 	}

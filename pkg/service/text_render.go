@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -20,30 +21,52 @@ const (
 	maxSteps   = 20_000  // nodes of templates in loops
 	maxResults = 4 << 20 // bytes that functions return
 	maxResult  = 64 << 10
+	maxWork    = 500_000 // nodes of all templates, elements of lists, and bytes by bytesPerWork
 )
+
+// bytesPerWork is how many bytes take about as long as a node of a template.
+const bytesPerWork = 64
 
 // renderer renders the texts of a definition with the same data. It collects
 // what is wrong with them.
 type renderer struct {
 	problems
-	def    *Definition
-	data   map[string]any
-	tmpl   *template.Template
-	steps  int // left
-	bytes  int // left
-	inFile bool
-	values map[string]string // of the service
-	counts map[string]uint32 // instances by type of pod
+	def      *Definition
+	data     map[string]any
+	tmpl     *template.Template
+	steps    int // left
+	bytes    int // left
+	work     int // left
+	inFile   bool
+	fileName string
+	quoted   string            // the last result of a function that quotes
+	values   map[string]string // of the service
+	counts   map[string]uint32 // instances by type of pod
 }
 
 func (d *Definition) renderer(data map[string]any) *renderer {
-	r := &renderer{def: d, data: maps.Clone(d.root), steps: maxSteps, bytes: maxResults, counts: map[string]uint32{}}
+	r := &renderer{def: d, data: maps.Clone(d.root), steps: maxSteps, bytes: maxResults, work: maxWork, counts: map[string]uint32{}}
 	maps.Copy(r.data, data)
 	for i := range d.Pods {
 		r.counts[d.Pods[i].Name] = d.Pods[i].Count
 	}
 	r.tmpl = template.New("t").Option("missingkey=error").Funcs(r.functions())
+	_ = r.spend(200 + 4*len(d.spec.pods) + len(d.ports) + len(d.spec.values) + len(d.spec.decided)) // the first text reports it
 	return r
+}
+
+// spend returns errTooMuch if this rendering, or the check of which it is a part, has
+// done too much.
+func (r *renderer) spend(work int) error {
+	r.work -= work
+	if c := r.def.checking; c != nil {
+		c.work -= work
+		r.work = min(r.work, c.work)
+	}
+	if r.work < 0 {
+		return errTooMuch
+	}
+	return nil
 }
 
 // errTooMuch is the error of a template without an end, or nearly so.
@@ -61,6 +84,12 @@ func (b *bounded) Write(p []byte) (int, error) {
 
 // text returns the rendered text, "" if it is not given or wrong.
 func (r *renderer) text(t text) string {
+	if r.spend(1+t.nodes+len(t.source)/bytesPerWork) != nil || len(r.found) >= maxProblems {
+		if len(r.found) == 0 {
+			r.add(max(t.line, 1), t.path, "%v", errTooMuch)
+		}
+		return ""
+	}
 	if t.tree == nil {
 		return t.source
 	}
@@ -70,7 +99,7 @@ func (r *renderer) text(t text) string {
 		return ""
 	}
 	var out bounded
-	if err := tmpl.Execute(&out, r.data); err != nil {
+	if err := cmp.Or(tmpl.Execute(&out, r.data), r.spend(out.Len()/bytesPerWork)); err != nil {
 		r.explain(t, err)
 		return ""
 	}
@@ -88,7 +117,7 @@ func (r *renderer) explain(t text, err error) {
 		line, rule = t.line+max(n, 1)-1, "{{ "+m[2]+" }}: "+m[3]
 	}
 	if errors.Is(err, errTooMuch) {
-		rule = errTooMuch.Error()
+		rule, r.work = errTooMuch.Error(), -1
 	}
 	if _, key, ok := strings.Cut(rule, "map has no entry for key "); ok {
 		if name, err := strconv.Unquote(key); err == nil {
@@ -141,16 +170,17 @@ func hint(name string, known []string) string {
 }
 
 // A mark is a place in a file where a secret or a fact goes. It is between two
-// characters that Unicode keeps for such purposes and that no text may contain.
+// characters that Unicode keeps for such purposes and that no text may contain, and
+// looks like "fact:zone" or, with formats to escape it for, "fact,property,shell:zone".
 const markBegin, markEnd = "\uFDD0", "\uFDD1"
 
 func hasMark(s string) bool { return strings.Contains(s, markBegin) || strings.Contains(s, markEnd) }
 
 // file returns the parts of a file.
-func (r *renderer) file(t text) []dcos.FilePart {
-	r.inFile = true
+func (r *renderer) file(name string, t text) []dcos.FilePart {
+	r.inFile, r.fileName = true, name
 	rest := r.text(t)
-	r.inFile = false
+	r.inFile, r.fileName = false, ""
 	if !utf8.ValidString(rest) || strings.ContainsRune(rest, 0) {
 		r.add(t.line, t.path, "must be text in UTF-8")
 		return nil
@@ -166,12 +196,16 @@ func (r *renderer) file(t text) []dcos.FilePart {
 		}
 		mark, tail, ended := strings.Cut(after, markEnd)
 		kind, name, _ := strings.Cut(mark, ":")
-		switch part := (dcos.FilePart{Fact: name}); {
+		var escapes []string
+		if words := strings.Split(kind, ","); len(words) > 1 {
+			kind, escapes = words[0], words[1:]
+		}
+		switch {
 		case ended && kind == "fact":
-			parts = append(parts, part)
+			parts = append(parts, dcos.FilePart{Fact: name, Escapes: escapes})
 		case ended && kind == "secret":
 			sealed, _ := r.sealed(name)
-			parts = append(parts, dcos.FilePart{Secret: sealed})
+			parts = append(parts, dcos.FilePart{Secret: sealed, Escapes: escapes})
 		default:
 			r.add(t.line, t.path, "a secret or fact was changed by a function")
 			return nil

@@ -27,25 +27,26 @@ func Install(v state.View, cfg dcos.ServiceConfig, values map[string]string) (st
 	if _, ok := v.Service(cfg.Service); ok {
 		return nil, fmt.Errorf("%w: service %s is installed already", dcos.ErrConflict, cfg.Service)
 	}
-	s := dcos.Service{ID: cfg.Service, Target: 1, Values: values}
+	s := dcos.Service{ID: cfg.Service, Target: 1, Values: merged(def.decided, values)}
 	if s.Ports, err = choosePorts(v, s.ID, def.WantedPorts(), nil, nil); err != nil {
 		return nil, err
 	}
-	return putRow(s, &cfg, "install "+cfg.Package+" "+cfg.Version)
+	if err := def.checkLevel(v); err != nil {
+		return nil, err
+	}
+	if err := def.Check(&s); err != nil {
+		return nil, err
+	}
+	return state.PutService{Service: s, Add: &cfg, By: "install " + cfg.Package + " " + cfg.Version}, nil
 }
 
-// putRow returns the command for a row. All pods of its target must be renderable.
-func putRow(s dcos.Service, add *dcos.ServiceConfig, by string) (state.Command, error) {
-	if add != nil {
-		def, err := Open(add)
-		if err != nil {
-			return nil, err
-		}
-		if err := def.Check(&s); err != nil {
-			return nil, err
-		}
+// merged returns the values of all maps. Later ones replace earlier ones.
+func merged(all ...map[string]string) map[string]string {
+	out := map[string]string{}
+	for _, values := range all {
+		maps.Copy(out, values)
 	}
-	return state.PutService{Service: s, Add: add, By: by}, nil
+	return out
 }
 
 // Ports that services may have. Those of dcos itself are not among them.
@@ -122,6 +123,9 @@ func Configure(v state.View, id dcos.AppID, cfg dcos.ServiceConfig, values map[s
 	if err != nil {
 		return nil, err
 	}
+	if err := def.checkLevel(v); err != nil {
+		return nil, err
+	}
 	if before.Job != "" || def.Job != "" {
 		return nil, errJob(id)
 	}
@@ -132,38 +136,48 @@ func Configure(v state.View, id dcos.AppID, cfg dcos.ServiceConfig, values map[s
 		return nil, err
 	}
 	s.Target = cfg.Number
-	all := maps.Clone(values)
-	if all == nil {
-		all = make(map[string]string, len(s.Values))
+	s.Values = merged(def.renderer(nil).decide(true), values, s.Values)
+	if err := def.checkAfter(&s, before.root["options"]); err != nil {
+		return nil, err
 	}
-	maps.Copy(all, s.Values)
-	s.Values = all
 	if err := checkVolumes(v, &s, def); err != nil {
 		return nil, err
 	}
-	return putRow(s, &cfg, "update to "+cfg.Package+" "+cfg.Version)
+	return state.PutService{Service: s, Add: &cfg, By: "update to " + cfg.Package + " " + cfg.Version}, nil
 }
 
 // checkFixed returns an error if an option changes that the package does not allow to
 // change once there is data.
 func checkFixed(before, after *Definition) error {
 	for _, w := range after.spec.fixed {
-		path := strings.Split(w.value, ".")
-		if was, is := option(before, path), option(after, path); !reflect.DeepEqual(was, is) {
-			return fmt.Errorf("%w: the option %s cannot be changed from %v to %v once the service has data", dcos.ErrConflict, w.value, was, is)
+		was, is := option(before.root["options"], w.value), option(after.root["options"], w.value)
+		if a, err := scalarText(was); err == nil {
+			if b, err := scalarText(is); err == nil && a == b { // as 50 and "50"
+				continue
+			}
+		}
+		if !reflect.DeepEqual(was, is) {
+			return fmt.Errorf("%w: the option %s cannot be changed from %v to %v once the service has data", dcos.ErrConflict, w.value, shown(was), shown(is))
 		}
 	}
 	return nil
 }
 
-// option returns the value of an option, nil if it is not set.
-func option(d *Definition, path []string) any {
-	v := d.root["options"]
-	for _, name := range path {
-		of, _ := v.(map[string]any)
-		v = of[name]
+func shown(option any) any {
+	if option == nil {
+		return "unset"
 	}
-	return v
+	return option
+}
+
+// option returns the value at a path, nil if it is not set. Its last name may have dots.
+func option(in any, path string) any {
+	of, _ := in.(map[string]any)
+	name, rest, more := strings.Cut(path, ".")
+	if v, ok := of[path]; ok || !more {
+		return v
+	}
+	return option(of[name], rest)
 }
 
 // checkVolumes returns an error if a definition asks for other volumes than the
@@ -313,9 +327,10 @@ const (
 	Stop                  // end the plan as it is
 	Retry                 // do steps again
 	Skip                  // take steps as done
+	Force                 // go on, and stop instances without asking the service
 )
 
-var actNames = [...]string{"", "pause", "resume", "stop", "retry", "skip"}
+var actNames = [...]string{"", "pause", "resume", "stop", "retry", "skip", "force"}
 
 // String returns the act as a verb.
 func (a Act) String() string {
@@ -347,8 +362,33 @@ func Control(v state.View, id dcos.AppID, act Act, plan, phase, step string) (st
 		if p.EndedAt != 0 && act != Retry {
 			return fmt.Errorf("%w: plan %s of %s has ended", dcos.ErrConflict, plan, id)
 		}
+		if act == Force { // below level 4 no service is asked
+			p.Forced = levelOf(v) >= level4
+			return e.control(p, Resume, phase, step)
+		}
+		if err := e.renew(p); err != nil {
+			return err
+		}
 		return e.control(p, act, phase, step)
 	})
+}
+
+// renew prepares a plan that has ended for another try. Its steps were made for the
+// instances of its time, and must not empty or remove those of today.
+func (e *engine) renew(p *dcos.Plan) error {
+	switch {
+	case p.EndedAt == 0:
+	case p.Name == PlanReplace:
+		return fmt.Errorf("%w: plan %s of %s has ended, and would empty an instance again: if you mean that, use `dcos service pod replace %s POD`",
+			dcos.ErrConflict, p.Name, e.s.ID, short(e.s.ID))
+	case e.overtaken(p):
+		def, err := e.defs.open(e.view, e.s.ID, e.s.Target)
+		if err != nil {
+			return err
+		}
+		p.Config, p.Phases = e.s.Target, e.targetPhases(def)
+	}
+	return nil
 }
 
 func (e *engine) control(p *dcos.Plan, act Act, phase, step string) error {
@@ -434,8 +474,8 @@ func ReplacePod(v state.View, id dcos.AppID, name string) (state.Command, error)
 		if err != nil {
 			return err
 		}
-		if i.down == "" && e.peerOf(i) == nil && i.row.App.Resident() {
-			return fmt.Errorf("%w: %s is the only instance that works, and its data would be lost: restart it instead, or add an instance first", dcos.ErrConflict, name)
+		if e.onlyCopy(i) {
+			return fmt.Errorf("%w: no other instance like %s works, so its data would be lost: restart it instead, or add an instance first", dcos.ErrConflict, name)
 		}
 		if p := e.planFor(PlanReplace); p != nil {
 			if !e.beingReplaced(i) {
