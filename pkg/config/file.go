@@ -26,7 +26,7 @@ func Settings(file []byte) (map[string]any, error) {
 	}
 	var doc yaml.Node
 	if err := yaml.Unmarshal(file, &doc); err != nil {
-		return nil, yamlFault(err)
+		return nil, input.YAMLError(file, err)
 	}
 	if len(doc.Content) == 0 || isNull(doc.Content[0]) {
 		return nil, nil
@@ -73,15 +73,12 @@ func Setting(name, text string) (any, error) {
 	case k.Kind == reflect.String && !(read && doc.Content[0].Style&quoted != 0):
 		return text, nil
 	case err != nil:
-		return nil, yamlFault(err)
+		_, words := input.ExplainYAML([]byte(text), err)
+		return nil, errors.New(words)
 	case !read || isNull(doc.Content[0]):
 		return nil, nil
 	}
 	return k.value(doc.Content[0])
-}
-
-func yamlFault(err error) error {
-	return errors.New(strings.TrimPrefix(err.Error(), "yaml: "))
 }
 
 // keyCalled finds a key by its name. As in JSON, case does not matter.

@@ -1,5 +1,7 @@
 package input
 
+import "strings"
+
 // Nearest returns the known name that is most similar to a mistyped one, or "" if
 // all differ in more than two letters.
 func Nearest(name string, known []string) string {
@@ -45,4 +47,39 @@ func lower(c byte) byte {
 		return c + 'a' - 'A'
 	}
 	return c
+}
+
+// Misspelt returns the known name of which name is very likely a misspelling, or "".
+// It is stricter than Nearest, for callers that refuse a name only for this reason:
+// case, dashes and underscores aside, the two differ in one letter or in the order of
+// two, or in two letters if they are long.
+func Misspelt(name string, known []string) string {
+	name = strings.NewReplacer("_", "", "-", "", " ", "").Replace(name)
+	best, least := "", 2
+	if len(name) >= longName {
+		least = 3
+	}
+	for _, k := range known {
+		d := distance(name, k, 3)
+		if d == 2 && swapped(name, k) {
+			d = 1
+		}
+		if d < least {
+			best, least = k, d
+		}
+	}
+	return best
+}
+
+// longName is the length from which two other letters rarely make another word.
+const longName = 7
+
+// swapped reports whether two names differ in the order of two neighbouring letters.
+func swapped(a, b string) bool {
+	for i := 0; len(a) == len(b) && i+1 < len(a); i++ {
+		if lower(a[i]) != lower(b[i]) {
+			return lower(a[i]) == lower(b[i+1]) && lower(a[i+1]) == lower(b[i]) && strings.EqualFold(a[i+2:], b[i+2:])
+		}
+	}
+	return false
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/input"
 	"github.com/dcos-go/dcos/pkg/sandbox"
 )
 
@@ -93,7 +94,7 @@ func (out *logQuery) choice(q url.Values) (err error) {
 			return errors.Join(err, fmt.Errorf("%w: grep: the pattern has more than %d bytes", dcos.ErrInvalid, maxGrep))
 		}
 		var e error
-		if out.grep, e = regexp.Compile(text); e != nil {
+		if out.grep, _, e = input.Regexp(text); e != nil {
 			err = errors.Join(err, fmt.Errorf("%w: grep: %w", dcos.ErrInvalid, e))
 		}
 	}
