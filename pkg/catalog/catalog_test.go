@@ -53,7 +53,7 @@ func TestNewestReleaseIsByReleaseNumber(t *testing.T) {
 	if got := len(c.Versions("cassandra")); got != 2 {
 		t.Errorf("%d versions, want 2", got)
 	}
-	for query, want := range map[string]int{"": 2, "KAF": 1, "db": 2, "k*": 1, "*a*thing": 2, "k": 1, "zz": 0} {
+	for query, want := range map[string]int{"": 2, "KAF": 1, "db": 2, "k*": 1, "*a*thing": 2, "k": 1, "zz": 0, "kaf*fka": 0, "*": 2} {
 		if got := c.Search(query); len(got) != want {
 			t.Errorf("Search(%q) finds %d, want %d", query, len(got), want)
 		}

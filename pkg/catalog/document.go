@@ -18,6 +18,10 @@ import (
 // have a limit of their own in the source layout.
 const maxRelease = 4 << 20
 
+// maxReleases is the maximum number of releases in a document, valid or not. Universe
+// had 1235.
+const maxReleases = 10_000
+
 // Flaw is a package that was left out of a catalog, and the reason.
 type Flaw struct {
 	Package string // its name and version, or its position
@@ -91,6 +95,9 @@ func (c *Catalog) readPackages(d *json.Decoder) (flaws []Flaw, err error) {
 		return nil, err
 	}
 	for n := 1; d.More(); n++ {
+		if n > maxReleases {
+			return nil, fmt.Errorf("%w: the document has more than %d releases of packages: split it into several repositories", dcos.ErrInvalid, maxReleases)
+		}
 		var doc json.RawMessage
 		if err := d.Decode(&doc); err != nil {
 			return nil, documentError(err)

@@ -4,10 +4,11 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"path"
-	"regexp"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -89,9 +90,9 @@ func read(repo map[string][]byte, dir string) (*Package, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &Package{}
-	if err := decodeStrict(doc, p); err != nil {
-		return nil, fmt.Errorf("package.json: %w", err)
+	p, err := decodePackage(doc)
+	if err != nil {
+		return nil, fmt.Errorf("%w: package.json: %w", dcos.ErrInvalid, err)
 	}
 	if p.Config, err = readJSON(repo, dir, "config.json"); err != nil {
 		return nil, err
@@ -149,13 +150,29 @@ func readJSON(repo map[string][]byte, dir, name string) (json.RawMessage, error)
 	return compact.Bytes(), nil
 }
 
-func decodeStrict(doc []byte, into any) error {
-	d := json.NewDecoder(bytes.NewReader(doc))
-	d.DisallowUnknownFields()
-	if err := d.Decode(into); err != nil {
-		return fmt.Errorf("%w: %s", dcos.ErrInvalid, input.Explain(doc, err))
+// decodePackage decodes a package.json. It refuses an unknown field only if it looks
+// like a misspelt one.
+func decodePackage(doc []byte) (*Package, error) {
+	p, all := &Package{}, map[string]json.RawMessage{}
+	if err := cmp.Or(json.Unmarshal(doc, p), json.Unmarshal(doc, &all)); err != nil {
+		return nil, errors.New(input.Explain(doc, err))
 	}
-	return nil
+	var known []string
+	for f := range reflect.TypeFor[Package]().Fields() {
+		if name, _, _ := strings.Cut(f.Tag.Get("json"), ","); len(name) > 1 {
+			known = append(known, name)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		switch near := input.Misspelt(name, known); {
+		case strings.EqualFold(name, near) && near != "": // encoding/json has read it
+		case near != "":
+			return nil, fmt.Errorf("unknown field %.80q, did you mean %q?", name, near)
+		case len(p.unread) < maxFindings:
+			p.unread = append(p.unread, name)
+		}
+	}
+	return p, nil
 }
 
 // Get returns the given version of a package, or the newest one for "". The
@@ -197,11 +214,13 @@ func (e *NotFound) Unwrap() error { return dcos.ErrNotFound }
 // Versions returns all releases of a package, newest first. They may lack their
 // large parts: Config, Marathon, Service and Command.
 func (c *Catalog) Versions(name string) []*Package {
+	first, _ := slices.BinarySearchFunc(c.packages, name, func(p *Package, name string) int { return strings.Compare(p.Name, name) })
 	var out []*Package
-	for _, p := range c.packages {
-		if p.Name == name {
-			out = append(out, p)
+	for _, p := range c.packages[first:] {
+		if p.Name != name {
+			break
 		}
+		out = append(out, p)
 	}
 	return out
 }
@@ -235,12 +254,14 @@ func (c *Catalog) Search(query string) []*Package {
 }
 
 func matcher(query string) func(string) bool {
-	if strings.Contains(query, "*") {
-		parts := strings.Split(query, "*")
-		for i, p := range parts {
-			parts[i] = regexp.QuoteMeta(p)
+	if parts := strings.Split(query, "*"); len(parts) > 1 {
+		return func(text string) bool {
+			text, ok := strings.CutPrefix(text, parts[0])
+			for i := 1; ok && i < len(parts)-1; i++ {
+				_, text, ok = strings.Cut(text, parts[i])
+			}
+			return ok && strings.HasSuffix(text, parts[len(parts)-1])
 		}
-		return regexp.MustCompile("(?s)^" + strings.Join(parts, ".*") + "$").MatchString
 	}
 	word := strings.ToLower(query)
 	return func(text string) bool { return strings.Contains(strings.ToLower(text), word) }

@@ -3,8 +3,9 @@
 //
 // Rendering depends only on the package and the options. Templates follow the
 // dialect of mustache.java, as those in Universe expect. Options that violate the
-// package's schema are rejected with a list of all violations. The package does
-// no I/O: its caller passes the contents of the files.
+// package's schema are rejected with a list of all violations. The work that a
+// template or a schema can cause is bounded. The package does no I/O: its caller
+// passes the contents of the files.
 package catalog
 
 import (
@@ -59,6 +60,8 @@ type Package struct {
 	Source string `json:"-"`
 	// packed holds the large parts of a package of a Catalog, see pack.
 	packed []byte
+	stop   func() error // see Until; may be nil
+	unread []string     // the unknown fields of package.json, see Warnings
 }
 
 // Template is the Mustache template of the app definition.
@@ -109,6 +112,22 @@ func (p *Package) checkFields() error {
 		return fmt.Errorf("%w: package %s %s has both a service.yaml and a marathon.json.mustache, expected one of them", dcos.ErrInvalid, p.Name, p.Version)
 	}
 	return nil
+}
+
+// Warnings names what a package contains without effect: unknown fields of
+// package.json, and keywords of config.json that check nothing.
+func (p *Package) Warnings() []string {
+	var out []string
+	for _, name := range p.unread {
+		out = append(out, fmt.Sprintf("package.json: unknown field %.80q is ignored", name))
+	}
+	if p.Config == nil {
+		return out
+	}
+	if s, err := p.schema(); err == nil { // whoever uses the package gets the error
+		out = append(out, s.idleKeywords()...)
+	}
+	return out
 }
 
 // Definition returns the package as one JSON document, as shown by describe and

@@ -2,40 +2,18 @@ package catalog
 
 import (
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
 	"strings"
-
-	"github.com/cbroglie/mustache"
-	"github.com/santhosh-tekuri/jsonschema/v6"
-	"golang.org/x/text/language"
-	"golang.org/x/text/message"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/input"
 )
-
-// SchemaMismatch is the error for options that violate a package's schema.
-type SchemaMismatch struct {
-	Violations []dcos.FieldError
-}
-
-// Error lists every violation.
-func (e *SchemaMismatch) Error() string {
-	parts := make([]string, len(e.Violations))
-	for i, v := range e.Violations {
-		parts[i] = v.Path + ": " + v.Rule
-	}
-	return "options do not match the package's schema: " + strings.Join(parts, "; ")
-}
-
-// Unwrap returns dcos.ErrInvalid.
-func (e *SchemaMismatch) Unwrap() error { return dcos.ErrInvalid }
 
 // ErrNoTemplate is the error for a package that has nothing to run on the
 // cluster.
@@ -52,28 +30,25 @@ func (p *Package) Render(source string, options []byte, appID string) ([]byte, e
 	if err != nil {
 		return nil, err
 	}
-	context := map[string]any{}
-	for k, v := range merged {
-		context[k] = templateValue(v, false)
-	}
 	if p.Resource != nil {
 		var resource any
-		if err := decodeNumbers(p.Resource, &resource); err != nil {
-			return nil, fmt.Errorf("package %s: resource: %w", p.Name, err)
+		err := decodeNumbers(p.Resource, &resource)
+		if err = cmp.Or(err, checkValue(resource, 0)); err != nil {
+			return nil, p.invalid("resource.json", err)
 		}
-		context["resource"] = templateValue(resource, false)
+		// Options may be called resource too. Those of the package win.
+		merged = MergeOptions(merged, map[string]any{"resource": resource})
 	}
-	template, err := mustache.ParseStringRaw(string(p.Marathon.V2AppMustacheTemplate), true)
+	text, err := p.fill(merged)
 	if err != nil {
-		return nil, fmt.Errorf("%w: package %s: template: %w", dcos.ErrInvalid, p.Name, err)
-	}
-	text, err := template.Render(context)
-	if err != nil {
-		return nil, fmt.Errorf("%w: package %s: render: %w", dcos.ErrInvalid, p.Name, err)
+		return nil, p.about("marathon.json.mustache", err)
 	}
 	var app map[string]any
-	if err := decodeNumbers([]byte(text), &app); err != nil || app == nil {
-		return nil, fmt.Errorf("%w: package %s: the rendered template is not a JSON object: %w", dcos.ErrInvalid, p.Name, err)
+	if err := decodeNumbers(text, &app); err != nil {
+		return nil, p.invalid("marathon.json.mustache with the options filled in", errors.New(input.Explain(text, err)))
+	}
+	if app == nil {
+		return nil, p.invalid("marathon.json.mustache", errors.New("got null, expected an object"))
 	}
 	if appID != "" {
 		app["id"] = appID
@@ -115,18 +90,57 @@ func (p *Package) options(options []byte) (merged map[string]any, user []byte, e
 		}
 		return given, user, nil
 	}
-	var schema map[string]any
-	if err := decodeNumbers(p.Config, &schema); err != nil {
-		return nil, nil, fmt.Errorf("%w: package %s: config: %w", dcos.ErrInvalid, p.Name, err)
+	s, err := p.schema()
+	if err != nil {
+		return nil, nil, err
 	}
-	unquote(schema, given)
-	merged = MergeOptions(defaults(schema), given)
-	err = p.validate(merged)
+	unquote(s.doc, given)
+	if err := checkValue(given, 0); err != nil {
+		return nil, nil, fmt.Errorf("%w: options: %w", dcos.ErrInvalid, err)
+	}
+	merged = MergeOptions(defaults(s.doc), given)
+	addGroups(s.doc, merged)
+	err = s.validate(merged)
 	var mismatch *SchemaMismatch
 	if errors.As(err, &mismatch) {
-		hideSecrets(schema, mismatch)
+		hideSecrets(s.doc, mismatch)
+	} else if err != nil {
+		err = p.about("config.json", err)
 	}
 	return merged, user, err
+}
+
+// invalid returns the error for a mistake in one of the package's files.
+func (p *Package) invalid(file string, err error) error {
+	return fmt.Errorf("%w: package %s: %s: %w", dcos.ErrInvalid, p.Name, file, err)
+}
+
+// about adds the package and its file to an error, which keeps its kind.
+func (p *Package) about(file string, err error) error {
+	if text, ok := strings.CutPrefix(err.Error(), dcos.ErrInvalid.Error()+": "); ok {
+		return p.invalid(file, errors.New(text))
+	}
+	return fmt.Errorf("package %s: %s: %w", p.Name, file, err)
+}
+
+// addGroups adds the required groups of options that are missing because none of their
+// options has a default, as DC/OS' page does.
+func addGroups(schema, options map[string]any) {
+	properties, _ := schema["properties"].(map[string]any)
+	required, _ := schema["required"].([]any)
+	for _, e := range required {
+		name, _ := e.(string)
+		property, _ := properties[name].(map[string]any)
+		if _, given := options[name]; !given && property["type"] == "object" && property["properties"] != nil {
+			options[name] = map[string]any{}
+		}
+	}
+	for name, v := range options {
+		property, _ := properties[name].(map[string]any)
+		if group, ok := v.(map[string]any); ok && property != nil {
+			addGroups(property, group)
+		}
+	}
 }
 
 // defaults returns the default of each property in a schema, or else the
@@ -193,112 +207,6 @@ func MergeOptions(base, over map[string]any) map[string]any {
 		out[k] = v
 	}
 	return out
-}
-
-// noLoader prevents schemas from referring to files or URLs.
-type noLoader struct{}
-
-// Load always returns an error.
-func (noLoader) Load(url string) (any, error) {
-	return nil, fmt.Errorf("a schema may not refer to %s", url)
-}
-
-func (p *Package) schema() (*jsonschema.Schema, error) {
-	doc, err := jsonschema.UnmarshalJSON(bytes.NewReader(p.Config))
-	if err != nil {
-		return nil, fmt.Errorf("%w: package %s: config: %w", dcos.ErrInvalid, p.Name, err)
-	}
-	c := jsonschema.NewCompiler()
-	c.DefaultDraft(jsonschema.Draft4)
-	c.UseLoader(noLoader{})
-	if err := c.AddResource("config.json", doc); err != nil {
-		return nil, fmt.Errorf("%w: package %s: config: %w", dcos.ErrInvalid, p.Name, err)
-	}
-	s, err := c.Compile("config.json")
-	if err != nil {
-		return nil, fmt.Errorf("%w: package %s: config is not a valid JSON schema: %w", dcos.ErrInvalid, p.Name, err)
-	}
-	return s, nil
-}
-
-func (p *Package) validate(options map[string]any) error {
-	s, err := p.schema()
-	if err != nil {
-		return err
-	}
-	err = s.Validate(options)
-	if err == nil {
-		return nil
-	}
-	var bad *jsonschema.ValidationError
-	if !errors.As(err, &bad) {
-		return fmt.Errorf("%w: options: %w", dcos.ErrInvalid, err)
-	}
-	e := &SchemaMismatch{}
-	collect(bad, e, message.NewPrinter(language.English))
-	return e
-}
-
-func collect(v *jsonschema.ValidationError, into *SchemaMismatch, words *message.Printer) {
-	if len(v.Causes) == 0 {
-		into.Violations = append(into.Violations, dcos.FieldError{
-			Path: "/" + strings.Join(v.InstanceLocation, "/"), Rule: v.ErrorKind.LocalizedString(words),
-		})
-	}
-	for _, c := range v.Causes {
-		collect(c, into, words)
-	}
-	slices.SortStableFunc(into.Violations, func(a, b dcos.FieldError) int { return strings.Compare(a.Path, b.Path) })
-}
-
-// list is printed as JSON if a template names it, and can be iterated by
-// sections.
-type list []any
-
-// String returns the list as a JSON array.
-func (l list) String() string {
-	parts := make([]string, len(l))
-	for i, v := range l {
-		parts[i] = fmt.Sprint(v)
-	}
-	return "[" + strings.Join(parts, ", ") + "]"
-}
-
-// templateValue converts a JSON value to what templates in the dialect of
-// mustache.java print: strings are escaped for JSON, without quotes except in
-// lists, and numbers keep their notation.
-func templateValue(v any, inList bool) any {
-	switch v := v.(type) {
-	case string:
-		quoted, err := jsonText(v)
-		if err != nil || inList {
-			return quoted
-		}
-		return quoted[1 : len(quoted)-1]
-	case []any:
-		out := make(list, len(v))
-		for i, e := range v {
-			out[i] = templateValue(e, true)
-		}
-		return out
-	case map[string]any:
-		out := map[string]any{}
-		for k, e := range v {
-			out[k] = templateValue(e, false)
-		}
-		return out
-	}
-	return v
-}
-
-func jsonText(s string) (string, error) {
-	var b bytes.Buffer
-	e := json.NewEncoder(&b)
-	e.SetEscapeHTML(false)
-	if err := e.Encode(s); err != nil {
-		return "", err
-	}
-	return strings.TrimSuffix(b.String(), "\n"), nil
 }
 
 // decodeNumbers decodes a single JSON document and keeps the notation of

@@ -34,6 +34,9 @@ func packageValidate(e *Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
+		for _, text := range p.Warnings() {
+			fmt.Fprintln(e.Err, "Warning:", printable(text))
+		}
 		var chosen []byte
 		if *options != "" {
 			if chosen, err = readFileOrStdin(e, *options); err != nil {

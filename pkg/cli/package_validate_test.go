@@ -45,6 +45,14 @@ func TestAPackageIsValidatedWithoutACluster(t *testing.T) {
 	}
 }
 
+func TestValidateNamesKeywordsWithoutEffect(t *testing.T) {
+	t.Parallel()
+	dir := packageCopy(t, "config.json", `"type": "integer"`, `"type": "integer", "const": 2`)
+	if _, warned := newWorld(t, false).run(exitOK, "", "package", "validate", dir); !strings.Contains(warned, "count/const has no effect") {
+		t.Errorf("got %q", warned)
+	}
+}
+
 func TestMistakesInAPackageAreNamedWithFileAndLine(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, false)
@@ -55,7 +63,7 @@ func TestMistakesInAPackageAreNamedWithFileAndLine(t *testing.T) {
 		{"service.yaml", "64MiB", "64MB", `service.yaml:8: pods.web.mem: got "64MB"`},
 		{"config.json", `"default": 2,`, `"default": 0,`, "options: /web/count"},
 		{"config.json", `"default": 2,`, `"default": 2,,`, "config.json: line 16 is not JSON"},
-		{"config.json", `"type": "integer"`, `"type": "whole"`, "config is not a valid JSON schema"},
+		{"config.json", `"type": "integer"`, `"type": "whole"`, `config.json: it is not a JSON schema: /properties/web/properties/count/type`},
 		{"package.json", `"name": "hello"`, `"name": "Hello"`, `package name "Hello"`},
 		{"package.json", `"version"`, `"vrsion"`, `unknown field "vrsion"`},
 	} {
