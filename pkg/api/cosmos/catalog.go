@@ -10,8 +10,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
 
-// maxQuery bounds a search, in bytes: matching a glob of a megabyte takes a
-// gigabyte of memory.
+// maxQuery bounds a search, in bytes.
 const maxQuery = 256
 
 func (s *server) search(r *request) (any, error) {
@@ -65,35 +64,33 @@ func (s *server) versions(r *request) (any, error) {
 }
 
 func (s *server) render(r *request) (any, error) {
-	if p, err := s.requested(r); err == nil && p.Service != "" {
+	p, err := s.requested(r)
+	if err != nil {
+		return nil, err
+	}
+	if p.Service != "" {
 		return s.renderService(r, p)
 	}
-	_, doc, err := s.renderApp(r)
+	doc, err := renderApp(r, p)
 	return client.PackageRendered{MarathonJSON: doc}, err
 }
 
-// renderApp returns the requested package and the definition of its app with
-// the given options.
-func (s *server) renderApp(r *request) (*catalog.Package, []byte, error) {
-	p, err := s.requested(r)
-	if err != nil {
-		return nil, nil, err
-	}
+// renderApp returns the definition of a package's app with the options of a request.
+func renderApp(r *request, p *catalog.Package) ([]byte, error) {
 	if err := runsHere(p); err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	if p.Marathon == nil {
-		return nil, nil, &apiError{
+		return nil, &apiError{
 			typ: "ServiceMarathonTemplateNotFound", message: "package " + p.Name + " " + p.Version + " has no app to run on the cluster",
 			data: map[string]string{"packageName": p.Name, "packageVersion": p.Version},
 		}
 	}
 	options := r.options()
 	if p.Config == nil && options != nil && string(options) != "{}" {
-		return nil, nil, &apiError{typ: "OptionsNotAllowed", message: "package " + p.Name + " has no options"}
+		return nil, &apiError{typ: "OptionsNotAllowed", message: "package " + p.Name + " has no options"}
 	}
-	doc, err := p.Render(p.Source, options, r.body.AppID)
-	return p, doc, err
+	return p.Render(p.Source, options, r.body.AppID)
 }
 
 // options returns the user's options, nil if there are none or if they are

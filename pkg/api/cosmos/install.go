@@ -22,10 +22,17 @@ import (
 var errInstalled = &apiError{status: http.StatusConflict, typ: "PackageAlreadyInstalled", message: "Package is already installed", kind: dcos.ErrConflict}
 
 func (s *server) install(r *request) (any, error) {
-	if p, err := s.requested(r); err == nil && p.Service != "" {
+	p, err := s.requested(r)
+	if err != nil {
+		return nil, err
+	}
+	if err := mayRunAnything(r); err != nil {
+		return nil, err
+	}
+	if p.Service != "" {
 		return s.installService(r, p)
 	}
-	p, doc, err := s.renderApp(r)
+	doc, err := renderApp(r, p)
 	if err != nil {
 		return nil, err
 	}

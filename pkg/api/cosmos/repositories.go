@@ -43,12 +43,39 @@ func (s *server) newest(r *request) state.View {
 	return v
 }
 
-// requested returns the package that a request contains or names.
+// requested returns the package that a request contains or names. Work on it ends with
+// the request.
 func (s *server) requested(r *request) (*catalog.Package, error) {
+	p, err := s.find(r)
+	if err != nil {
+		return nil, err
+	}
+	return p.Until(r.patience()), nil
+}
+
+// workTime bounds the work on a package's template and schema for a client that keeps
+// waiting. Real packages need milliseconds.
+const workTime = 20 * time.Second
+
+// patience returns a function that tells when to give up work that begins now.
+func (r *request) patience() func() error {
+	end := time.Now().Add(workTime)
+	return func() error {
+		if err := r.http.Context().Err(); err != nil {
+			return fmt.Errorf("%w: %w", dcos.ErrUnavailable, err)
+		}
+		if time.Now().After(end) {
+			return fmt.Errorf("%w: it takes longer than %s: simplify it, or give smaller options", dcos.ErrInvalid, workTime)
+		}
+		return nil
+	}
+}
+
+func (s *server) find(r *request) (*catalog.Package, error) {
 	if r.body.Package == nil {
 		return s.packages(r).Get(r.body.PackageName, r.body.PackageVersion)
 	}
-	if err := mayBringPackages(r); err != nil {
+	if err := mayRunAnything(r); err != nil {
 		return nil, err
 	}
 	p, err := catalog.Parse("uploaded", r.body.Package)
@@ -61,9 +88,9 @@ func (s *server) requested(r *request) (*catalog.Package, error) {
 	return p, nil
 }
 
-// mayBringPackages returns an error unless the user may create any app, since a
-// package of one's own can contain any.
-func mayBringPackages(r *request) error {
+// mayRunAnything returns an error unless the user may create any app. A package of
+// one's own can contain any, and the options of most others name an image or a command.
+func mayRunAnything(r *request) error {
 	return auth.Allow(api.PrincipalOf(r.http.Context()), auth.Permission{Path: "/apps", Action: auth.ActionWrite})
 }
 
@@ -97,7 +124,7 @@ func (s *server) addRepository(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := mayBringPackages(r); err != nil {
+	if err := mayRunAnything(r); err != nil {
 		return nil, err
 	}
 	if _, err := position(s.State.Feed.View(), &row, r.body.Index); err != nil {
@@ -198,7 +225,7 @@ func (s *server) moveRepository(r *request) (any, error) {
 	if name == "" || to == nil {
 		return nil, fmt.Errorf("%w: expected the name of a repository and its new index", dcos.ErrInvalid)
 	}
-	if err := mayBringPackages(r); err != nil {
+	if err := mayRunAnything(r); err != nil {
 		return nil, err
 	}
 	_, err := s.State.Decide(r.http, func(v state.View) (state.Command, error) {

@@ -1,9 +1,11 @@
 package cosmos
 
 import (
+	"context"
 	"crypto/rand"
 	"encoding/base64"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -193,11 +195,37 @@ func TestAPackageOfOnesOwnIsInstalledAndUpdated(t *testing.T) {
 }
 
 // A package can contain any app.
-func TestOnlyThoseWhoMayCreateAppsBringPackages(t *testing.T) {
+func TestOnlyThoseWhoMayCreateAppsInstallUpdateAndBringPackages(t *testing.T) {
 	t.Parallel()
-	_, h := withRepositories(t, api.Trusted(auth.Principal{ID: "ann", Kind: auth.KindUser, Grants: []dcos.Grant{{Path: "/packages", Actions: []string{auth.ActionFull}}}}))
+	c, admin := setup(t)
 	var ok any
-	post(t, h, 200, "install", `{"packageName":"db"}`, &ok)
+	post(t, admin, 200, "install", `{"packageName":"db"}`, &ok)
+	cat, err := catalog.Load("bundled", repo())
+	if err != nil {
+		t.Fatal(err)
+	}
+	ann := api.Trusted(auth.Principal{ID: "ann", Kind: auth.KindUser, Grants: []dcos.Grant{{Path: "/packages", Actions: []string{auth.ActionFull}}}})
+	h := apitest.Handler(ann, Routes(Config{State: c.State(), Repositories: only(cat), Log: apitest.Quiet()}))
+	post(t, h, 200, "render", `{"packageName":"db"}`, &ok)
+	for _, path := range []string{"/package/install", "/package/install?dryRun=1", "/cosmos/service/update", "/cosmos/service/update?dryRun=1"} {
+		if w := apitest.Do(h, "POST", path, `{"packageName":"db","options":{"service":{"count":2}}}`); w.Code != 403 || !strings.Contains(w.Body.String(), "/apps") {
+			t.Errorf("%s: %d %s", path, w.Code, w.Body)
+		}
+	}
 	post(t, h, 403, "install", `{"package":`+packageDoc("own", "1.0", "")+`}`, &ok)
 	post(t, h, 403, "repository/add", `{"name":"x","content":"eA=="}`, &ok)
+}
+
+func TestRenderingEndsWhenItsClientHasLeft(t *testing.T) {
+	t.Parallel()
+	ctx, cancel := context.WithCancel(t.Context())
+	cat, err := catalog.Load("bundled", repo())
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := &request{http: httptest.NewRequestWithContext(ctx, "POST", "/", nil), body: client.PackageRequest{PackageName: "db"}, packages: cat}
+	cancel()
+	if _, err := (&server{}).render(r); !errors.Is(err, context.Canceled) {
+		t.Errorf("got %v, want the end of the request", err)
+	}
 }

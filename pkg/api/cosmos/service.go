@@ -180,9 +180,12 @@ func (s *server) renderService(r *request, p *catalog.Package) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	pods := []client.Pod{}
+	pods, stop := []client.Pod{}, r.patience()
 	for _, t := range def.Pods {
 		for n := range t.Count {
+			if err := stop(); err != nil {
+				return nil, fmt.Errorf("render package %s: %w", p.Name, err)
+			}
 			pod, err := def.Pod(&put.Service, service.Instance{Member: dcos.Member{Service: put.Service.ID, Pod: t.Name, Index: n, Config: put.Add.Number}, Count: t.Count})
 			if err != nil {
 				return nil, err

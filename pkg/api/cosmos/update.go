@@ -55,7 +55,7 @@ func (s *server) describeInstalled(r *request) (any, error) {
 			out.DowngradesTo = append(out.DowngradesTo, p.Version)
 		}
 	}
-	out.ResolvedOptions, err = resolved(v, row, def)
+	out.ResolvedOptions, err = resolved(v, row, def.Until(r.patience()))
 	return out, err
 }
 
@@ -142,7 +142,10 @@ func (s *server) planUpdate(v state.View, r *request) (update, error) {
 	if err != nil {
 		return update{}, err
 	}
-	to := from
+	if err := mayRunAnything(r); err != nil {
+		return update{}, err
+	}
+	to := from.Until(r.patience())
 	if version := r.body.PackageVersion; version != "" && version != row.Version || r.body.Package != nil {
 		r.body.PackageName = row.Name
 		if to, err = s.requested(r); err != nil {
