@@ -179,7 +179,7 @@ func TestMachineUpgradeSurvivesAnyInterruption(t *testing.T) {
 	c.mustBeHealthy(t)
 	for _, h := range c.all() {
 		mustRunBinary(t, h, built)
-		if out := mustRun(t, h, "sh", "-c", "ls -d /var/tmp/dcos-* || true"); out != "" {
+		if out := mustRun(t, h, "sh", "-c", "ls -d /var/lib/dcos-* || true"); out != "" {
 			t.Errorf("%s: copies of the binary are left: %s", h.Name(), out)
 		}
 	}

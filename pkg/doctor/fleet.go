@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -90,7 +91,7 @@ func Probes(all []Machine) map[string][]Probe {
 
 // Examine returns what is wrong with the machines, the worst first, and the addresses of
 // those that have no finding. cluster is the id of the cluster to which they should
-// belong; "" means that of most of them.
+// belong; "" means that of most masters.
 func Examine(all []Machine, cluster string) (rows []Row, healthy []string) {
 	c := common(all, cluster)
 	for i := range all {
@@ -116,7 +117,8 @@ func Examine(all []Machine, cluster string) (rows []Row, healthy []string) {
 	return rows, healthy
 }
 
-// shared is what most machines have in common.
+// shared is what most machines have in common. Whatever ends up in advice for other machines
+// comes from masters only: root on an agent must not choose what the operator runs elsewhere.
 type shared struct {
 	cluster, version, server string
 	ahead                    time.Duration
@@ -132,10 +134,17 @@ func common(all []Machine, cluster string) shared {
 		if m.Error != "" {
 			continue
 		}
-		clusters, versions = append(clusters, m.Facts.Cluster), append(versions, m.Facts.Version)
-		servers = append(servers, m.Facts.NameServers...)
 		clocks = append(clocks, m.Ahead)
 		out.installed = out.installed || m.Facts.Unit.Installed
+		if m.Role == "agent" {
+			continue
+		}
+		clusters, versions = append(clusters, m.Facts.Cluster), append(versions, m.Facts.Version)
+		for _, s := range m.Facts.NameServers {
+			if a, err := netip.ParseAddr(s); err == nil && a.Zone() == "" && !a.IsLoopback() { // others mean nothing elsewhere
+				servers = append(servers, s)
+			}
+		}
 	}
 	out.cluster, out.version, out.server = cmp.Or(cluster, most(clusters)), most(versions), most(servers)
 	if slices.Sort(clocks); len(clocks) > 0 {
@@ -176,16 +185,16 @@ func (c shared) judge(m *Machine) []Finding {
 		}
 	}
 	c.judgeClock(&out, m)
-	out.check(f.Cluster != "" && f.Cluster != c.cluster, false, Finding{
+	out.check(f.Cluster != "" && c.cluster != "" && f.Cluster != c.cluster, false, Finding{
 		Area: "cluster", What: "it belongs to another cluster", Cause: "it is a member of " + f.Cluster + ", the others of " + c.cluster,
 		Fix: "take it off the list of machines; only if you can lose everything that dcos stores on it, run `dcos uninstall` there and install it again",
 	})
 	out.check(false, c.installed && !f.Unit.Installed, Finding{
 		Area: "cluster", What: "dcos is not installed", Cause: "the others have it", Fix: "run `dcos install --hosts FILE` here: it leaves the others as they are",
 	})
-	out.check(false, f.Version != "" && f.Version != c.version, Finding{
-		Area: "cluster", What: "it has another version of dcos than most machines", Cause: "it has " + f.Version + ", they have " + c.version,
-		Fix: "run `dcos upgrade --to FILE` here with the binary of the others: it leaves machines that have it as they are",
+	out.check(false, f.Version != "" && c.version != "" && f.Version != c.version, Finding{
+		Area: "cluster", What: "it has another version of dcos than most masters", Cause: "it has " + f.Version + ", they have " + c.version,
+		Fix: "run `dcos upgrade --to FILE` here with the binary of the masters: it leaves machines that have it as they are",
 	})
 	judgeReach(&out, m)
 	return out

@@ -156,3 +156,23 @@ func FuzzFactsOfAMachine(f *testing.F) {
 		}
 	})
 }
+
+func TestAgentsDoNotChooseTheAdviceForMasters(t *testing.T) {
+	t.Parallel()
+	all := cluster(4)
+	all[0].Facts.NameServers = nil
+	for i := 3; i < len(all); i++ {
+		f := &all[i].Facts
+		f.NameServers, f.Version, f.Cluster = []string{"10.0.0.66", "a'b"}, "theirs", "theirs"
+	}
+	rows, _ := Examine(all, "")
+	var advice []string
+	for _, r := range rows {
+		if r.Machines[0] != all[3].Address {
+			advice = append(advice, r.Fix)
+		}
+	}
+	if len(advice) != 1 || advice[0] != "echo 'nameserver 10.0.0.250' >>/etc/resolv.conf" {
+		t.Errorf("masters are told: %q", advice)
+	}
+}

@@ -61,29 +61,68 @@ func ReadBinary(path string) (*Binary, error) {
 	return &Binary{sum: hex.EncodeToString(sum[:]), arch: arch, packed: packed.Bytes()}, nil
 }
 
-// The installed binary is used if it is the same, so that nothing is copied then.
-const find = `for f in /usr/local/bin/dcos /usr/bin/dcos "$1/dcos"; do
-  if [ -x "$f" ] && echo "$2  $f" | sha256sum -c --status 2>/dev/null; then echo "$f"; exit; fi
+// shelves are the directories in which a machine may keep its copy of the binary, by
+// preference. None is for temporary files: there, any user can take a name first.
+const shelves = "/var/lib /usr/local/lib /usr/lib /run"
+
+// find prints the installed binary if it is the same, so that nothing is copied then.
+// Otherwise it prints the system.
+const find = `for f in /usr/local/bin/dcos /usr/bin/dcos; do
+  if [ -x "$f" ] && echo "$1  $f" | sha256sum -c --status 2>/dev/null; then echo "$f"; exit; fi
 done
 uname -sm`
 
-const unpack = `set -e; umask 022; trap 'rm -f "$1/part"; rmdir "$1" 2>/dev/null || true' EXIT; trap 'exit 1' HUP INT TERM
-mkdir -p "$1"; gzip -d >"$1/part"; echo "$2  $1/part" | sha256sum -c --status; chmod 755 "$1/part"; mv "$1/part" "$1/dcos"`
+// shelve makes a directory with the name $1 on the first of the shelves $3 that only root
+// can change and where programs may run. It prints the directory, followed by /dcos if
+// that file has the digest $2 already.
+const shelve = `umask 077
+guarded() {
+  while :; do
+    case $(stat -c %u%A "$1" 2>/dev/null) in 0d????-??-?) ;; *) return 1 ;; esac
+    if [ "$1" = / ]; then return 0; fi
+    set -- "$(dirname "$1")"
+  done
+}
+why=
+for shelf in $3; do
+  dir=$(readlink -f "$shelf")/$1
+  if [ ! -d "$shelf" ]; then why="$why; $shelf is missing"
+  elif ! guarded "${dir%/*}" || { ls -d "$dir" >/dev/null 2>&1 && ! guarded "$dir"; }; then why="$why; other users may write to $shelf"
+  elif ! { mkdir -p "$dir" && echo '#!/bin/sh' >"$dir/try$$"; } 2>/dev/null; then why="$why; $shelf is read-only or full"
+  elif chmod 700 "$dir/try$$" && "$dir/try$$" 2>/dev/null; then
+    rm -f "$dir/try$$"
+    if echo "$2  $dir/dcos" | sha256sum -c --status 2>/dev/null; then dir=$dir/dcos; fi
+    echo "$dir"; exit
+  else rm -rf "$dir"; why="$why; $shelf is mounted noexec"
+  fi
+done
+echo "root cannot keep a program anywhere (${why#; }): correct one of these" >&2; exit 1`
+
+const unpack = `set -e; part=$1/part$$; trap 'rm -f "$part"; rmdir "$1" 2>/dev/null || true' EXIT; trap 'exit 1' HUP INT TERM
+gzip -d >"$part"; echo "$2  $part" | sha256sum -c --status; chmod 755 "$part"; mv "$part" "$1/dcos"`
+
+const forget = `for shelf in $2; do rm -rf "$shelf/$1"; done`
 
 // Bring returns the path of the binary on a machine, after copying it there if
-// necessary. say is told how much has been copied.
+// necessary. No other user than root can have changed that file. say is told how much has
+// been copied.
 func (c *Conn) Bring(ctx context.Context, b *Binary, say func(string)) (string, error) {
-	dir := b.dir()
-	var out bytes.Buffer
-	if err := c.Run(ctx, nil, &out, nil, "sh", "-c", find, "sh", dir, b.sum); err != nil {
+	found, err := c.line(ctx, find, b.sum)
+	if err != nil {
 		return "", fmt.Errorf("look for the binary: %w", err)
 	}
-	found := strings.TrimSpace(out.String())
 	if strings.HasPrefix(found, "/") {
 		return found, nil
 	}
 	if !b.fits(found) {
 		return "", fmt.Errorf("%w: the machine is %s, but the binary is for Linux %s: name another one with --binary", dcos.ErrInvalid, found, b.arch)
+	}
+	dir, err := c.line(ctx, shelve, b.dir(), b.sum, shelves)
+	if err != nil {
+		return "", fmt.Errorf("copy the binary: %w", err)
+	}
+	if strings.HasSuffix(dir, "/dcos") {
+		return dir, nil
 	}
 	copied := &counted{r: bytes.NewReader(b.packed), all: len(b.packed), say: say}
 	if err := c.Run(ctx, copied, nil, nil, "sh", "-c", unpack, "sh", dir, b.sum); err != nil {
@@ -92,13 +131,20 @@ func (c *Conn) Bring(ctx context.Context, b *Binary, say func(string)) (string, 
 	return dir + "/dcos", nil
 }
 
-// Forget removes the copy of the binary that Bring has made, also in an earlier run.
-func (c *Conn) Forget(ctx context.Context, b *Binary) error {
-	return c.Run(ctx, nil, nil, nil, "rm", "-rf", b.dir())
+// line returns the one line that a script prints.
+func (c *Conn) line(ctx context.Context, script string, args ...string) (string, error) {
+	out := answer{limit: maxTail}
+	err := c.Run(ctx, nil, &out, nil, append([]string{"sh", "-c", script, "sh"}, args...)...)
+	return strings.TrimSpace(string(out.text)), err
 }
 
-// dir returns where a machine keeps the copy of the binary.
-func (b *Binary) dir() string { return "/var/tmp/dcos-" + b.sum[:16] }
+// Forget removes the copy of the binary that Bring has made, also in an earlier run.
+func (c *Conn) Forget(ctx context.Context, b *Binary) error {
+	return c.Run(ctx, nil, nil, nil, "sh", "-c", forget, "sh", b.dir(), shelves)
+}
+
+// dir returns the name of the directory in which a machine keeps the copy of the binary.
+func (b *Binary) dir() string { return "dcos-copy-" + b.sum[:16] }
 
 // fits reports whether a system can run the binary. It is named as by uname -sm.
 func (b *Binary) fits(system string) bool { return system == "Linux "+b.arch }

@@ -10,6 +10,7 @@ import (
 	"io"
 	"maps"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -169,7 +170,7 @@ func (f *Fleet) reach(ctx context.Context, hosts []*host, at map[string]*doctor.
 		}
 		mu.Lock()
 		defer mu.Unlock()
-		tried = append(tried, list...)
+		tried = append(tried, outcomes(probes[h.Address], list)...)
 		return nil
 	})
 	close(stop)
@@ -187,6 +188,17 @@ func (f *Fleet) reach(ctx context.Context, hosts []*host, at map[string]*doctor.
 	for _, h := range hosts {
 		at[h.Address].Error = h.result.Error
 	}
+}
+
+// outcomes returns the probes that a machine was asked to try, with the results that it
+// reports. The rest of its answer is dropped: the doctor would advise opening those ports on
+// other machines.
+func outcomes(asked, reported []doctor.Probe) []doctor.Probe {
+	out := slices.Clone(asked)
+	for i := range min(len(out), len(reported)) {
+		out[i].OK = reported[i].OK
+	}
+	return out
 }
 
 // maxListen bounds how long machines listen.

@@ -37,8 +37,9 @@ func (h *host) identify(ctx context.Context) error {
 	return nil
 }
 
-// programs sets the binary for each machine that has none: that of the cluster, so that
-// all have the same version. Only a new cluster gets the one that the user has chosen.
+// programs sets the binary for each machine that has none: that of the masters, so that
+// all have the same version. If no master has the machine's system, it gets the one that the
+// user has chosen.
 func (f *Fleet) programs(ctx context.Context, hosts []*host) {
 	fetched := map[string]*Binary{}
 	for _, h := range hosts {
@@ -67,13 +68,14 @@ func (f *Fleet) programs(ctx context.Context, hosts []*host) {
 	}
 }
 
-// model returns the member whose binary a new machine with a system gets, nil if there is
-// none: one that works, with the binary that most have.
+// model returns the master whose binary a new machine with a system gets, nil if there is
+// none: one that works, with the binary that most masters have. Agents have no say, since
+// root on one of them must not get a program onto another machine.
 func model(hosts []*host, system string) *host {
 	var members []*host
 	count := map[string]int{}
 	for _, h := range hosts {
-		if h.own != nil && h.result.err == nil && h.system == system {
+		if h.Role != roleAgent && h.own != nil && h.result.err == nil && h.system == system {
 			members = append(members, h)
 			count[h.own.sum]++
 		}
