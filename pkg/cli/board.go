@@ -59,3 +59,14 @@ func (b *board) end() {
 	}
 	b.drawn, b.names = 0, nil
 }
+
+// pause leaves the terminal to another program while do runs.
+func (b *board) pause(do func()) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.drawn > 0 {
+		fmt.Fprintf(b.e.Err, "\x1b[%dA\x1b[J", b.drawn)
+	}
+	b.drawn = 0
+	do()
+}

@@ -1,479 +1,331 @@
 package fleet
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"io/fs"
-	"net"
+	"net/netip"
 	"os"
+	"os/exec"
 	"os/user"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
-
-	"github.com/kevinburke/ssh_config"
-	"golang.org/x/crypto/ssh"
-	"golang.org/x/crypto/ssh/agent"
-	"golang.org/x/crypto/ssh/knownhosts"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
 
 // Times after which a machine is given up.
 const (
-	connectTimeout = 15 * time.Second
+	connectTimeout = 15 * time.Second // unless the user's configuration has another one
 	silence        = 20 * time.Second // of a connection
+	loginLimit     = 2 * time.Minute  // for everything before a command runs
 )
 
-// Dialer connects to machines like the ssh command does: with the keys, the agent, the
-// known hosts and the configuration in the user's home directory.
+// maxLogins is how many logins through other machines are under way at a time. By default,
+// sshd drops connections once ten have not logged in yet.
+const maxLogins = 8
+
+// Dialer connects to machines with the user's own ssh command, so that its whole
+// configuration applies.
 type Dialer struct {
-	dir       string // ~/.ssh
-	config    *ssh_config.Config
-	agentSock string
-	known     ssh.HostKeyCallback
-	keys      map[string]ssh.Signer // by file
-	mu        sync.Mutex            // guards keys
+	// Terminal calls login while nothing else uses the terminal, so that ssh can ask for a
+	// password there. It is nil if nobody can answer.
+	Terminal func(login func())
+
+	program string
+	environ []string
+	home    string        // whose .ssh counts
+	moved   bool          // home is not where ssh looks by itself
+	logins  chan struct{} // has an element for each login through another machine
+
+	mu    sync.Mutex
+	dir   string               // guarded by mu; private, and there while users > 0
+	users int                  // guarded by mu
+	gates map[SSH]func() error // guarded by mu; the outcome of a login to each jump host
 }
 
-// NewDialer reads the user's ssh files. agentSock is the value of SSH_AUTH_SOCK.
+// NewDialer finds the ssh command and has it check the user's configuration. agentSock is
+// the value of SSH_AUTH_SOCK.
 func NewDialer(home, agentSock string) (*Dialer, error) {
-	d := &Dialer{dir: filepath.Join(home, ".ssh"), agentSock: agentSock, keys: map[string]ssh.Signer{}}
-	if f, err := os.Open(filepath.Join(d.dir, "config")); err == nil {
-		d.config, err = ssh_config.Decode(f)
-		f.Close()
-		if err != nil {
-			return nil, fmt.Errorf("%w: read %s: %w", dcos.ErrInvalid, f.Name(), err)
+	program, err := exec.LookPath("ssh")
+	if err != nil {
+		return nil, fmt.Errorf("log in to the machines: %w: install the client of OpenSSH", err)
+	}
+	d := &Dialer{program: program, environ: os.Environ(), home: home, logins: make(chan struct{}, maxLogins), gates: map[SSH]func() error{}}
+	if agentSock != "" {
+		d.environ = append(d.environ, "SSH_AUTH_SOCK="+agentSock)
+	}
+	if u, err := user.Current(); err == nil && u.HomeDir != home {
+		if _, err := os.Stat(filepath.Join(home, ".ssh")); home != "" && err == nil {
+			d.moved = true
+		} else {
+			d.home = u.HomeDir
 		}
 	}
-	return d, d.readKnown()
+	r, err := d.route(context.Background(), SSH{Host: "localhost"})
+	if err != nil {
+		return nil, err
+	}
+	r.release()
+	return d, nil
 }
 
-// readKnown reads the known hosts.
-func (d *Dialer) readKnown() error {
-	var files []string
-	for _, name := range []string{d.knownFile(), "/etc/ssh/ssh_known_hosts"} {
-		if _, err := os.Stat(name); err == nil {
-			files = append(files, name)
-		}
-	}
-	known, err := knownhosts.New(files...)
-	if err != nil {
-		return fmt.Errorf("%w: read the known hosts: %w", dcos.ErrInvalid, err)
-	}
+// hold returns a private directory that exists until release is called.
+func (d *Dialer) hold() (dir string, release func(), err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.known = known
-	return nil
+	if d.users == 0 {
+		if d.dir, err = os.MkdirTemp("", "dcos-ssh-"); err == nil && d.moved {
+			if err = os.WriteFile(filepath.Join(d.dir, "config"), []byte(movedConfig(d.home)), 0o600); err != nil {
+				_ = os.RemoveAll(d.dir)
+			}
+		}
+		if err != nil {
+			return "", nil, fmt.Errorf("make a directory for ssh: %w", err)
+		}
+	}
+	d.users++
+	return d.dir, sync.OnceFunc(func() {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		if d.users--; d.users == 0 {
+			_ = os.RemoveAll(d.dir) // it has nothing of value
+		}
+	}), nil
 }
 
-func (d *Dialer) knownFile() string { return filepath.Join(d.dir, "known_hosts") }
+// movedConfig returns a configuration with which ssh uses the files in another home
+// directory: by itself, it ignores HOME. Unlike options, a file also applies to jump hosts.
+func movedConfig(home string) string {
+	text := "Include " + configPath(filepath.Join(home, ".ssh", "config")) + "\n"
+	add := func(key, name string) {
+		text += key + " " + strings.ReplaceAll(configPath(filepath.Join(home, ".ssh", name)), "%", "%%") + "\n"
+	}
+	add("UserKnownHostsFile", "known_hosts")
+	for _, name := range []string{"id_ed25519", "id_ecdsa", "id_rsa", "id_ed25519_sk", "id_ecdsa_sk"} {
+		if _, err := os.Stat(filepath.Join(home, ".ssh", name)); err == nil {
+			add("IdentityFile", name)
+		}
+	}
+	return text + "Include /etc/ssh/ssh_config\n"
+}
 
-// UnknownHost is the error for a machine whose key is not among the known hosts.
-type UnknownHost struct {
-	Addr string // as in the known hosts
-	Key  ssh.PublicKey
+// configPath returns a path as a value in the configuration of ssh.
+func configPath(path string) string { return `"` + filepath.ToSlash(path) + `"` }
+
+// restraints override the user's configuration. Root on a machine must get nothing with
+// which to log in to others: no agent, ticket, display or tunnel. The rest keeps the
+// streams of a command clean.
+var restraints = []string{
+	"-a", "-k", "-x", "-T", "-o", "ClearAllForwardings=yes", "-o", "Tunnel=no",
+	"-o", "PermitLocalCommand=no", "-o", "RemoteCommand=none", "-o", "LogLevel=ERROR",
+	"-o", "ServerAliveCountMax=4", "-o", "ServerAliveInterval=" + strconv.Itoa(int(silence.Seconds())/4),
+}
+
+// route is how ssh reaches one machine.
+type route struct {
+	d       *Dialer
+	to      SSH
+	options []string
+	config  map[string][]string // as ssh -G prints it
+	dir     string
+	release func()
+}
+
+// plainWord matches what is harmless in the commands of the user's configuration, where ssh
+// puts host and user unquoted. The address of a node is what its agent reports.
+var plainWord = regexp.MustCompile(`^[\pL\pN_\[:][\pL\pN_.:%@/+=,\[\]-]*$`)
+
+// route asks ssh what its configuration says of a machine. The caller calls release.
+func (d *Dialer) route(ctx context.Context, s SSH) (*route, error) {
+	if !plainWord.MatchString(s.Host) {
+		return nil, fmt.Errorf("%w: ssh host %.80q: expected an address or a name", dcos.ErrInvalid, s.Host)
+	}
+	options, err := d.options(s)
+	if err != nil {
+		return nil, err
+	}
+	r := &route{d: d, to: s, options: options, config: map[string][]string{}}
+	if r.dir, r.release, err = d.hold(); err != nil {
+		return nil, err
+	}
+	if d.moved {
+		r.options = append(r.options, "-F", filepath.Join(r.dir, "config"))
+	}
+	out, said, err := r.try(ctx, []string{"-G"})
+	if err != nil {
+		r.release()
+		if ctx.Err() != nil {
+			return nil, ctx.Err()
+		}
+		return nil, fmt.Errorf("%w: read the configuration of ssh: %s", dcos.ErrInvalid, sentence(said, err))
+	}
+	for line := range strings.Lines(out) {
+		key, value, _ := strings.Cut(strings.TrimSpace(line), " ")
+		r.config[key] = append(r.config[key], value)
+	}
+	if r.get("connecttimeout") == "" {
+		r.options = append(r.options, "-o", "ConnectTimeout="+strconv.Itoa(int(connectTimeout.Seconds())))
+	}
+	for _, name := range r.config["identityfile"] {
+		if rest, ok := strings.CutPrefix(name, "~/"); ok && d.moved {
+			r.options = append(r.options, "-o", "IdentityFile="+configPath(filepath.Join(d.home, rest)))
+		}
+	}
+	return r, nil
+}
+
+// options returns what the list of machines says, as options of ssh.
+func (d *Dialer) options(s SSH) ([]string, error) {
+	out := slices.Clone(restraints)
+	if s.User != "" {
+		out = append(out, "-l", s.User)
+	}
+	if s.Port != 0 {
+		out = append(out, "-p", strconv.Itoa(s.Port))
+	}
+	if s.Jump != "" {
+		if !plainWord.MatchString(s.Jump) {
+			return nil, fmt.Errorf("%w: ssh jump %.80q: expected [user@]host[:port]", dcos.ErrInvalid, s.Jump)
+		}
+		at := strings.LastIndexByte(s.Jump, '@') + 1
+		if a, err := netip.ParseAddr(s.Jump[at:]); err == nil && a.Is6() {
+			s.Jump = s.Jump[:at] + "[" + s.Jump[at:] + "]"
+		}
+		out = append(out, "-o", "ProxyJump="+s.Jump)
+	}
+	if s.Key != "" {
+		name := d.inHome(s.Key)
+		if _, err := os.Stat(name); err != nil && !strings.ContainsAny(name, `/\`) {
+			name = filepath.Join(d.home, ".ssh", name)
+		}
+		if _, err := os.Stat(name); err != nil {
+			return nil, fmt.Errorf("%w: read the key %s: %w", dcos.ErrInvalid, s.Key, err)
+		}
+		out = append(out, "-i", name)
+	}
+	return out, nil
+}
+
+// inHome expands the ~ with which a path begins.
+func (d *Dialer) inHome(path string) string {
+	if rest, ok := strings.CutPrefix(path, "~/"); ok {
+		return filepath.Join(d.home, rest)
+	}
+	return path
+}
+
+// get returns a value of the configuration, "" if there is none.
+func (r *route) get(key string) string {
+	if all := r.config[key]; len(all) > 0 && all[0] != "none" {
+		return all[0]
+	}
+	return ""
+}
+
+// command returns ssh for the machine. Of two values for an option, that in first counts.
+// Unless ssh may ask the user, it has no terminal, so that Ctrl-C leaves the connection for
+// the cleanup.
+func (r *route) command(ctx context.Context, asks bool, first []string, remote ...string) *exec.Cmd {
+	args := slices.Concat(first, r.options)
+	environ := r.d.environ
+	if !asks {
+		args = append(args, "-o", "BatchMode=yes")
+		if r.get("stricthostkeychecking") == "ask" { // so that it names a key that it does not know
+			args = append(args, "-o", "StrictHostKeyChecking=yes")
+		}
+		environ = append(slices.Clone(environ), "SSH_ASKPASS_REQUIRE=never") // jump hosts get no options
+	}
+	cmd := exec.CommandContext(ctx, r.d.program, slices.Concat(args, []string{"--", r.to.Host}, remote)...)
+	cmd.Env, cmd.WaitDelay = environ, time.Second
+	confine(cmd, asks)
+	return cmd
+}
+
+// try runs ssh without input, and returns what it has written.
+func (r *route) try(ctx context.Context, first []string, remote ...string) (stdout, stderr string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, loginLimit)
+	defer cancel()
+	out, said := answer{limit: 1 << 20}, tail{}
+	cmd := r.command(ctx, false, first, remote...)
+	cmd.Stdout, cmd.Stderr = &out, &said
+	if err = cmd.Run(); errors.Is(err, exec.ErrWaitDelay) { // a helper of the user's lives on
+		err = nil
+	}
+	return string(bytes.TrimSpace(out.text)), said.String(), err
+}
+
+// queue waits until another login may begin. The caller calls done when it is over.
+func (r *route) queue(ctx context.Context) (done func(), err error) {
+	if r.get("proxyjump") == "" && r.get("proxycommand") == "" {
+		return func() {}, nil
+	}
+	select {
+	case r.d.logins <- struct{}{}:
+		return sync.OnceFunc(func() { <-r.d.logins }), nil
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+// loginError is a login that ssh has given up.
+type loginError struct {
+	kind error // of package dcos
+	text string
+	// Whether the machine refuses the user, ssh does not know its key, or it has hung up at
+	// once, as sshd does when too many are logging in.
+	refused, unknown, crowded bool
 }
 
 // Error implements error.
-func (u *UnknownHost) Error() string {
-	return fmt.Sprintf("the key of %s is not known: %s %s", u.Addr, u.Key.Type(), ssh.FingerprintSHA256(u.Key))
-}
+func (e *loginError) Error() string { return e.kind.Error() + ": " + e.text }
 
-// Trust adds the keys of machines to the known hosts.
-func (d *Dialer) Trust(all []*UnknownHost) error {
-	if err := os.MkdirAll(d.dir, 0o700); err != nil {
-		return fmt.Errorf("remember host keys: %w", err)
-	}
-	f, err := os.OpenFile(d.knownFile(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
-	if err != nil {
-		return fmt.Errorf("remember host keys: %w", err)
-	}
-	for _, u := range all {
-		_, werr := fmt.Fprintln(f, knownhosts.Line([]string{u.Addr}, u.Key))
-		err = errors.Join(err, werr)
-	}
-	if err = errors.Join(err, f.Close()); err != nil {
-		return fmt.Errorf("remember host keys: %w", err)
-	}
-	return d.readKnown()
-}
+// Unwrap returns the kind.
+func (e *loginError) Unwrap() error { return e.kind }
 
-// resolve fills in what the user's configuration says of a host.
-func (d *Dialer) resolve(s SSH) SSH {
-	get := func(key string) string {
-		if d.config == nil {
-			return ""
-		}
-		v, _ := d.config.Get(s.Host, key) // an error means that there is none
-		return v
-	}
-	if s.User == "" {
-		s.User = get("User")
-	}
-	if s.User == "" {
-		if u, err := user.Current(); err == nil {
-			s.User = u.Username[strings.LastIndexByte(u.Username, '\\')+1:]
-		}
-	}
-	if s.Port == 0 {
-		s.Port, _ = strconv.Atoi(get("Port"))
-	}
-	if s.Port == 0 {
-		s.Port = 22
-	}
-	if file := get("IdentityFile"); s.Key == "" && file != "" {
-		if _, err := d.key(file); !errors.Is(err, fs.ErrNotExist) { // as the ssh command, which passes over it
-			s.Key = file
-		}
-	}
-	if s.Jump == "" {
-		s.Jump, _, _ = strings.Cut(get("ProxyJump"), ",")
-	}
-	if strings.EqualFold(s.Jump, "none") {
-		s.Jump = ""
-	}
-	if host := get("HostName"); host != "" {
-		s.Host = strings.ReplaceAll(host, "%h", s.Host)
-	}
-	return s
-}
+var (
+	saysRefused = regexp.MustCompile(`Permission denied \(|Too many authentication failures`)
+	saysChanged = regexp.MustCompile(`[Hh]ost key for (\S+) has changed`)
+	saysUnknown = regexp.MustCompile(`host key is known for (\S+)`)
+	saysHungUp  = regexp.MustCompile(`(kex|ssh)_exchange_identification|Exceeded MaxStartups`)
+)
 
-// Conn is a connection to a machine.
-type Conn struct {
-	client *ssh.Client
-	via    *ssh.Client // of the machine in between; nil if there is none
-	sudo   bool
-	stop   func()
-}
-
-// Dial connects to a machine.
-func (d *Dialer) Dial(ctx context.Context, s SSH) (*Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
-	defer cancel()
-	s = d.resolve(s)
-	c := &Conn{sudo: s.User != "root"}
-	dial := (&net.Dialer{}).DialContext
-	if s.Jump != "" {
-		between, err := parseJump(s.Jump)
-		if err != nil {
-			return nil, err
-		}
-		between = d.resolve(between)
-		between.Jump = ""
-		if c.via, err = d.client(ctx, between, dial); err != nil {
-			return nil, fmt.Errorf("connect through %s: %w", s.Jump, err)
-		}
-		dial = c.via.DialContext
+// failure interprets what ssh has said about a login that has failed.
+func (r *route) failure(said string, err error) *loginError {
+	name, words := r.get("hostname"), sentence(said, err)
+	if m := saysChanged.FindStringSubmatch(said); m != nil {
+		return &loginError{kind: dcos.ErrDenied, text: fmt.Sprintf("the key of %s is not the one that ssh knows: if the machine was reinstalled, "+
+			"remove the old key with `ssh-keygen -R '%s'`; otherwise something may intercept the connection", m[1], m[1])}
 	}
-	client, err := d.client(ctx, s, dial)
-	if err != nil {
-		c.closeVia()
-		return nil, err
-	}
-	c.client = client
-	c.stop = keepAlive(client)
-	return c, nil
-}
-
-func parseJump(text string) (SSH, error) {
-	var s SSH
-	at := strings.LastIndexByte(text, '@')
-	if at >= 0 {
-		s.User = text[:at]
-	}
-	s.Host = text[at+1:]
-	if host, port, err := net.SplitHostPort(s.Host); err == nil {
-		n, err := strconv.ParseUint(port, 10, 16)
-		if err != nil {
-			return s, fmt.Errorf("%w: ssh jump %.80q: expected [user@]host[:port]", dcos.ErrInvalid, text)
-		}
-		s.Host, s.Port = host, int(n)
-	}
-	return s, nil
-}
-
-// client makes one SSH connection.
-func (d *Dialer) client(ctx context.Context, s SSH, dial func(ctx context.Context, network, addr string) (net.Conn, error)) (*ssh.Client, error) {
-	addr := net.JoinHostPort(s.Host, strconv.Itoa(s.Port))
-	ways, closeAgent, err := d.auth(ctx, s)
-	if err != nil {
-		return nil, err
-	}
-	defer closeAgent()
-	d.mu.Lock()
-	known := d.known
-	d.mu.Unlock()
-	raw, err := dial(ctx, "tcp", addr)
-	if err != nil {
-		return nil, fmt.Errorf("%w: connect to %s: %w", dcos.ErrUnavailable, addr, err)
-	}
-	stop := context.AfterFunc(ctx, func() { raw.Close() })
-	defer stop()
-	var unknown *UnknownHost
-	conn, channels, requests, err := ssh.NewClientConn(raw, addr, &ssh.ClientConfig{
-		User: s.User, Auth: ways,
-		HostKeyAlgorithms: algorithms(known, addr),
-		HostKeyCallback: func(name string, remote net.Addr, key ssh.PublicKey) error {
-			err := known(name, remote, key)
-			var ke *knownhosts.KeyError
-			if errors.As(err, &ke) && len(ke.Want) == 0 {
-				unknown = &UnknownHost{Addr: knownhosts.Normalize(addr), Key: key}
-				return unknown
-			}
-			return err
-		},
-	})
-	var changed *knownhosts.KeyError
 	switch {
-	case err == nil:
-		return ssh.NewClient(conn, channels, requests), nil
-	case unknown != nil:
-		err = unknown
-	case ctx.Err() != nil:
-		err = fmt.Errorf("%w: log in to %s: no answer within %s", dcos.ErrUnavailable, addr, connectTimeout)
-	case errors.As(err, &changed):
-		err = fmt.Errorf("%w: the key of %s is not the one in %s: if the machine was reinstalled, remove the old key with `ssh-keygen -R %s`; otherwise something may intercept the connection",
-			dcos.ErrDenied, addr, changed.Want[0].Filename, knownhosts.Normalize(addr))
-	case strings.Contains(err.Error(), "unable to authenticate"):
-		err = fmt.Errorf("%w: %s accepts none of your keys for the user %s: check `ssh -p %d %s@%s`, or name user and key in the file under ssh", dcos.ErrDenied, addr, s.User, s.Port, s.User, s.Host)
-	default:
-		err = fmt.Errorf("%w: log in to %s: %w", dcos.ErrUnavailable, addr, err)
+	case strings.Contains(said, "Host key verification failed"):
+		return &loginError{kind: dcos.ErrDenied, unknown: saysUnknown.MatchString(said), text: fmt.Sprintf("log in to %s: %s", name, words)}
+	case saysRefused.MatchString(said):
+		return &loginError{kind: dcos.ErrDenied, refused: true, text: fmt.Sprintf("%s accepts none of your keys (%s): check `ssh -p %s -l %s %s`, "+
+			"add a key with a passphrase to your agent with ssh-add, or name user and key in the file under ssh", name, words, r.get("port"), r.get("user"), r.to.Host)}
 	}
-	return nil, errors.Join(err, ignoreClosed(raw.Close()))
+	return &loginError{
+		kind: dcos.ErrUnavailable, text: fmt.Sprintf("log in to %s: %s", name, words),
+		crowded: saysHungUp.MatchString(said) && !strings.Contains(said, "forwarding failed"),
+	}
 }
 
-func ignoreClosed(err error) error {
-	if errors.Is(err, net.ErrClosed) {
-		return nil
-	}
-	return err
-}
-
-// algorithms returns the kinds of key that are known of a host, so that the host shows
-// one of them.
-func algorithms(known ssh.HostKeyCallback, addr string) []string {
-	var ke *knownhosts.KeyError
-	if err := known(addr, &net.TCPAddr{}, noKey{}); !errors.As(err, &ke) || len(ke.Want) == 0 {
-		// As the ssh command, which later finds the key that it would have asked for.
-		return []string{ssh.KeyAlgoED25519, ssh.KeyAlgoECDSA256, ssh.KeyAlgoECDSA384, ssh.KeyAlgoECDSA521, ssh.KeyAlgoRSASHA512, ssh.KeyAlgoRSASHA256}
-	}
-	var out []string
-	for _, k := range ke.Want {
-		if k.Key.Type() == ssh.KeyAlgoRSA {
-			out = append(out, ssh.KeyAlgoRSASHA512, ssh.KeyAlgoRSASHA256)
-		}
-		out = append(out, k.Key.Type())
-	}
-	return out
-}
-
-// noKey equals no key.
-type noKey struct{}
-
-// Type returns a type that no key has.
-func (noKey) Type() string { return "none" }
-
-// Marshal returns what no key has.
-func (noKey) Marshal() []byte { return []byte("none") }
-
-// Verify returns an error.
-func (noKey) Verify([]byte, *ssh.Signature) error { return errors.New("not a key") }
-
-// auth returns the ways to log in: the given key, or those of the agent and the usual
-// files.
-func (d *Dialer) auth(ctx context.Context, s SSH) (ways []ssh.AuthMethod, closeAgent func(), err error) {
-	closeAgent = func() {}
-	var signers []ssh.Signer
-	if d.agentSock != "" {
-		if c, err := (&net.Dialer{}).DialContext(ctx, "unix", d.agentSock); err == nil {
-			closeAgent = func() { c.Close() }
-			signers, _ = agent.NewClient(c).Signers() // an agent that does not answer has no keys
+// sentence returns the last lines that a program has said as one, or else its error.
+func sentence(said string, err error) string {
+	var lines []string
+	for line := range strings.Lines(said) {
+		if line = strings.Trim(line, "@. \t\r\n"); line != "" {
+			lines = append(lines, line)
 		}
 	}
-	names := []string{"id_ed25519", "id_ecdsa", "id_rsa"}
-	if s.Key != "" {
-		names = []string{s.Key}
+	if len(lines) == 0 {
+		return fmt.Sprint(err)
 	}
-	for _, name := range names {
-		key, err := d.key(name)
-		var locked *ssh.PassphraseMissingError
-		switch {
-		case err == nil:
-			signers = append([]ssh.Signer{key}, signers...)
-		case errors.As(err, &locked) && len(signers) > 0: // the agent has it, or another one
-		case s.Key != "" && errors.As(err, &locked):
-			closeAgent()
-			return nil, nil, fmt.Errorf("%w: the key %s has a passphrase: add it to your agent with `ssh-add %s`", dcos.ErrDenied, s.Key, s.Key)
-		case s.Key != "":
-			closeAgent()
-			return nil, nil, fmt.Errorf("%w: read the key %s: %w", dcos.ErrInvalid, s.Key, err)
-		}
-	}
-	if len(signers) == 0 {
-		return nil, nil, fmt.Errorf("%w: there is no key to log in with: name one in the file (ssh: {key: FILE}), or add one to your agent with ssh-add", dcos.ErrDenied)
-	}
-	return []ssh.AuthMethod{ssh.PublicKeys(signers...)}, closeAgent, nil
-}
-
-func (d *Dialer) key(name string) (ssh.Signer, error) {
-	if rest, ok := strings.CutPrefix(name, "~/"); ok {
-		name = filepath.Join(filepath.Dir(d.dir), rest)
-	} else if !filepath.IsAbs(name) && !strings.ContainsAny(name, `/\`) {
-		if _, err := os.Stat(name); err != nil {
-			name = filepath.Join(d.dir, name)
-		}
-	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if k, ok := d.keys[name]; ok {
-		return k, nil
-	}
-	b, err := os.ReadFile(name)
-	if err != nil {
-		return nil, err
-	}
-	k, err := ssh.ParsePrivateKey(b)
-	if err == nil {
-		d.keys[name] = k
-	}
-	return k, err
-}
-
-// keepAlive closes a connection whose machine does not answer any more, so that nobody
-// waits for it.
-func keepAlive(c *ssh.Client) (stop func()) {
-	ctx, cancel := context.WithCancel(context.Background())
-	go func() { // ends with stop, or with the connection
-		for {
-			select {
-			case <-ctx.Done():
-				return
-			case <-time.After(silence / 4):
-			}
-			dead := time.AfterFunc(silence, func() { c.Close() })
-			_, _, err := c.SendRequest("keepalive@openssh.com", true, nil)
-			dead.Stop()
-			if err != nil {
-				return
-			}
-		}
-	}()
-	return cancel
-}
-
-// Close ends the connection.
-func (c *Conn) Close() {
-	c.stop()
-	_ = c.client.Close() // it may have ended already
-	c.closeVia()
-}
-
-func (c *Conn) closeVia() {
-	if c.via != nil {
-		_ = c.via.Close()
-	}
-}
-
-// Dial connects to an address as the machine sees it.
-func (c *Conn) Dial(ctx context.Context, addr string) (net.Conn, error) {
-	return c.client.DialContext(ctx, "tcp", addr)
-}
-
-// ExitError is a command that has ended with another code than 0.
-type ExitError struct {
-	Code   int
-	Stderr string // its end
-}
-
-// Error returns what the command said.
-func (e *ExitError) Error() string {
-	if text := strings.TrimSpace(e.Stderr); text != "" {
-		return text
-	}
-	return "exit code " + strconv.Itoa(e.Code)
-}
-
-// Run runs a command as root. Its words reach the program as they are. stdout and
-// stderr may be nil. When ctx ends, Run returns at once, and the command may still write to
-// them.
-func (c *Conn) Run(ctx context.Context, stdin io.Reader, stdout, stderr io.Writer, words ...string) error {
-	if c.sudo {
-		words = append([]string{"sudo", "-n", "--"}, words...)
-	}
-	s, err := c.client.NewSession()
-	if err != nil {
-		return fmt.Errorf("%w: the connection has ended: %w", dcos.ErrUnavailable, err)
-	}
-	end := &tail{to: stderr}
-	s.Stdin, s.Stdout, s.Stderr = stdin, stdout, end
-	ended := make(chan error, 1)
-	go func() { // ends with the connection at the latest
-		ended <- s.Run(quote(words))
-		_ = s.Close()
-	}()
-	select {
-	case err = <-ended:
-	case <-ctx.Done():
-		go func() { // sshd keeps the session until the command has ended, which may take long
-			_ = s.Signal(ssh.SIGTERM)
-			_ = s.Close()
-		}()
-		return ctx.Err()
-	}
-	var exit *ssh.ExitError
-	switch {
-	case err == nil:
-		return nil
-	case ctx.Err() != nil:
-		return ctx.Err()
-	case errors.As(err, &exit):
-		text := end.String()
-		if c.sudo && strings.Contains(text, "sudo:") {
-			return fmt.Errorf("%w: the user may not become root without a password: %s; allow it in /etc/sudoers, or log in as root", dcos.ErrDenied, strings.TrimSpace(text))
-		}
-		return &ExitError{Code: exit.ExitStatus(), Stderr: text}
-	}
-	return fmt.Errorf("%w: the connection was lost: %w", dcos.ErrUnavailable, err)
-}
-
-// tail passes on what is written and remembers its end.
-type tail struct {
-	mu   sync.Mutex
-	to   io.Writer
-	last []byte
-}
-
-const maxTail = 8 << 10
-
-func (t *tail) Write(b []byte) (int, error) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.last = append(t.last, b...)
-	if n := len(t.last) - maxTail; n > 0 {
-		t.last = append([]byte(nil), t.last[n:]...)
-	}
-	if t.to != nil {
-		return t.to.Write(b)
-	}
-	return len(b), nil
-}
-
-func (t *tail) String() string {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return string(t.last)
-}
-
-// quote returns a line that a POSIX shell splits into these words.
-func quote(words []string) string {
-	out := make([]string, len(words))
-	for i, w := range words {
-		out[i] = "'" + strings.ReplaceAll(w, "'", `'\''`) + "'"
-	}
-	return strings.Join(out, " ")
+	return strings.Join(lines[max(len(lines)-4, 0):], "; ")
 }
