@@ -24,9 +24,12 @@ import (
 //	volume.json  its record, including the epoch of its newest owner
 //	data         what tasks see
 //
-// Only Destroy removes a volume.
+// Only Destroy removes a volume. A register outside of the volumes' directory has an
+// empty file for each, so that a volume that has vanished, perhaps with a whole disk, is
+// not taken for a new one.
 type Volumes struct {
 	dir    string
+	known  string // the register
 	quotas bool // the kernel enforces project quotas on this file system
 
 	mu      sync.Mutex          // guards volume.json files and the choice of project ids
@@ -43,7 +46,8 @@ type volumeRecord struct {
 
 const volumeRecordFile, volumeData = "volume.json", "data"
 
-// OpenVolumes opens dir, creates it if necessary, and finishes interrupted removals.
+// OpenVolumes opens dir and the register beside it, creates them if necessary, and
+// finishes interrupted removals.
 func OpenVolumes(dir string) (*Volumes, error) {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
@@ -52,7 +56,61 @@ func OpenVolumes(dir string) (*Volumes, error) {
 	if err := Sweep(dir, 0o711); err != nil {
 		return nil, fmt.Errorf("volumes: %w", err)
 	}
-	return &Volumes{dir: dir, quotas: hasProjectQuota(dir), leaving: make(map[uint32]struct{})}, nil
+	v := &Volumes{dir: dir, known: dir + ".known", quotas: hasProjectQuota(dir), leaving: make(map[uint32]struct{})}
+	if err := v.registerAll(); err != nil {
+		return nil, fmt.Errorf("volumes: %w", err)
+	}
+	return v, nil
+}
+
+// registerAll registers the volumes that exist, which an earlier release may have made.
+func (v *Volumes) registerAll() error {
+	if err := os.MkdirAll(v.known, 0o700); err != nil {
+		return err
+	}
+	entries, err := os.ReadDir(v.dir)
+	if err != nil {
+		return err
+	}
+	for _, e := range entries {
+		if rec, err := readVolume(filepath.Join(v.dir, e.Name())); err == nil {
+			if err := v.register(rec.ID); err != nil {
+				return err
+			}
+		}
+	}
+	return journal.SyncDir(filepath.Dir(v.known))
+}
+
+func (v *Volumes) entry(id dcos.VolumeID) string {
+	return filepath.Join(v.known, DirName(dcos.TaskID(id)))
+}
+
+// register records that a volume exists. It must be on the disk already.
+func (v *Volumes) register(id dcos.VolumeID) error {
+	if _, err := os.Lstat(v.entry(id)); err == nil {
+		return nil
+	}
+	if err := os.WriteFile(v.entry(id), nil, 0o600); err != nil {
+		return err
+	}
+	return journal.SyncDir(v.known)
+}
+
+// checkVanished returns an error if a volume was made on this node and is not there.
+func (v *Volumes) checkVanished(id dcos.VolumeID) error {
+	data := filepath.Join(v.path(id), volumeData)
+	if _, err := os.Stat(data); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	switch _, err := os.Lstat(v.entry(id)); {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil
+	case err != nil:
+		return err
+	}
+	return fmt.Errorf("%w: its directory %s is missing: mount its disk or put the directory back; "+
+		"to start empty instead, run dcos volume destroy, or for a service dcos service pod replace", dcos.ErrNotFound, data)
 }
 
 // Enforced reports whether the kernel limits the size of volumes. If not, the caller
@@ -64,10 +122,10 @@ func (v *Volumes) path(id dcos.VolumeID) string {
 }
 
 // Attach gives a volume to the task of an epoch and returns its directory, which it
-// creates if necessary. The directory then belongs to the user (as in Create), unless
-// the task had the volume already. Attach returns dcos.ErrConflict if a task of a
-// higher epoch had it: then this task was replaced. The caller must make sure that the
-// previous task does not run.
+// creates the first time; if that is missing later, it returns dcos.ErrNotFound. The
+// directory then belongs to the user (as in Create), unless the task had the volume
+// already. Attach returns dcos.ErrConflict if a task of a higher epoch had it: then this
+// task was replaced. The caller must make sure that the previous task does not run.
 func (v *Volumes) Attach(id dcos.VolumeID, epoch dcos.Epoch, size int64, userName string) (string, error) {
 	data, err := v.attach(id, epoch, size, userName)
 	if errors.Is(err, unix.ENOSPC) || errors.Is(err, unix.EDQUOT) {
@@ -92,7 +150,10 @@ func (v *Volumes) attach(id dcos.VolumeID, epoch dcos.Epoch, size int64, userNam
 			return "", fmt.Errorf("quota: %w", err)
 		}
 	}
-	return data, journal.SyncDir(v.dir)
+	if err := journal.SyncDir(v.dir); err != nil {
+		return "", err
+	}
+	return data, v.register(id)
 }
 
 // enter creates a volume's directory, gives it to the user of a new task, and then
@@ -106,6 +167,9 @@ func (v *Volumes) enter(id dcos.VolumeID, epoch dcos.Epoch, size int64, userName
 	defer v.mu.Unlock()
 	dir := v.path(id)
 	data = filepath.Join(dir, volumeData)
+	if err := v.checkVanished(id); err != nil {
+		return "", 0, err
+	}
 	rec, err := readVolume(dir)
 	again := err == nil && rec.Epoch == epoch
 	switch {
@@ -194,6 +258,9 @@ func (v *Volumes) Destroy(id dcos.VolumeID) error {
 	}
 	if err == nil && project != 0 {
 		err = v.freed(project)
+	}
+	if err == nil {
+		err = os.RemoveAll(v.entry(id))
 	}
 	if err != nil {
 		return fmt.Errorf("destroy volume %s: %w", id, err)
