@@ -61,7 +61,7 @@ func (a *Agent) measure(ctx context.Context, e MeasureVolumes) {
 				return
 			}
 			if n > limit {
-				a.put(VolumesMeasured{Task: e.Task, Over: fmt.Sprintf("volume %s at %s holds more than its %d MiB (or too many files): free space in it, or start another app with a larger volume and copy the files, because the size of a volume cannot be changed", m.Volume, m.Target, limit>>20)})
+				a.put(VolumesMeasured{Task: e.Task, Over: fmt.Sprintf("volume %s at %s holds more than its %d MiB (or too many files): give it a larger size, or free space in it", m.Volume, m.Target, limit>>20)})
 				return
 			}
 		}

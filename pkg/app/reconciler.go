@@ -19,6 +19,8 @@ type Reconciler struct {
 	draining      map[dcos.NodeID]struct{} // nodes that are being drained
 	onEveryNode   map[dcos.AppID]struct{}  // apps that run on every node
 	remaining     map[dcos.AppID]int       // see reconcile
+	growing       map[dcos.AppID]struct{}  // apps with volumes whose deployment may wait for room
+	roomChanged   bool                     // since the last call of Due
 }
 
 // NewReconciler returns a reconciler to which every app is due.
@@ -29,6 +31,7 @@ func NewReconciler() *Reconciler {
 		draining:      make(map[dcos.NodeID]struct{}),
 		onEveryNode:   make(map[dcos.AppID]struct{}),
 		remaining:     make(map[dcos.AppID]int),
+		growing:       make(map[dcos.AppID]struct{}),
 	}
 }
 
@@ -39,9 +42,15 @@ func (r *Reconciler) Absorb(v state.View, ch *state.Change, due func(id string))
 	case state.TableNodes:
 		r.changedNodes[dcos.NodeID(ch.Key)] = struct{}{}
 		r.absorbDrain(ch)
+		r.roomChanged = true
+	case state.TableReservations, state.TableRoles:
+		r.roomChanged = true
 	case state.TableTasks:
 		before, _ := ch.Old.(*dcos.Task)
 		after, _ := ch.New.(*dcos.Task)
+		if before != nil && before.Live() && (after == nil || !after.Live() || after.Version != before.Version) {
+			r.roomChanged = true
+		}
 		switch {
 		case after == nil:
 			due(string(before.App))
@@ -55,6 +64,7 @@ func (r *Reconciler) Absorb(v state.View, ch *state.Change, due func(id string))
 		} else {
 			delete(r.onEveryNode, dcos.AppID(ch.Key))
 			delete(r.remaining, dcos.AppID(ch.Key))
+			delete(r.growing, dcos.AppID(ch.Key))
 		}
 	case state.TableDeployments:
 		for _, row := range []any{ch.Old, ch.New} {
@@ -132,8 +142,8 @@ func up(t *dcos.Task) bool { return t.State == dcos.TaskRunning && !t.Health.Not
 
 // Due calls due for the apps that are affected by the nodes that have changed:
 // apps that run on every node, apps whose deployment counts tasks there, and
-// apps with tasks on a node whose drain has changed. The first call names every
-// app.
+// apps with tasks on a node whose drain has changed; and for those that may wait
+// for room beside their volumes. The first call names every app.
 func (r *Reconciler) Due(v state.View, due func(id string)) {
 	if !r.started {
 		r.start(v, due)
@@ -156,6 +166,12 @@ func (r *Reconciler) Due(v state.View, due func(id string)) {
 			due(string(t.App))
 		}
 	}
+	if r.roomChanged {
+		for _, id := range slices.Sorted(maps.Keys(r.growing)) {
+			due(string(id))
+		}
+	}
+	r.roomChanged = false
 	clear(r.changedNodes)
 	clear(r.changedDrains)
 }
@@ -184,6 +200,11 @@ func (r *Reconciler) Reconcile(v state.View, nodes *placement.Index, id string, 
 	}
 	if cmds := followNodes(v, nodes, row); len(cmds) > 0 {
 		return cmds, 0, false
+	}
+	if _, deploying := v.DeploymentOf(row.App.ID); deploying && row.App.Member == nil && row.App.Resident() {
+		r.growing[row.App.ID] = struct{}{}
+	} else {
+		delete(r.growing, row.App.ID)
 	}
 	cmds, wake, remaining := reconcile(v, row, now)
 	if remaining > 0 {

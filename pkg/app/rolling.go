@@ -120,7 +120,7 @@ func (c *census) replace(stays func(member) bool, versionStays func(dcos.Version
 		return
 	}
 	slices.SortStableFunc(old, c.killOrder)
-	c.stop(append(over, old[:kill]...), why)
+	c.stop(append(over, c.replaceable(old, kill, olds+len(fresh)+reg.fresh-wanted)...), why)
 
 	// Every task that may still run counts, even if it was just told to stop.
 	room := maxCap - c.leaving - reg.fresh - reg.old

@@ -124,6 +124,8 @@ type Volume struct {
 	Path string `cbor:"20,keyasint,omitempty" since:"2"`
 	// Dropped means that the node is to destroy the volume. Written by state.
 	Dropped bool `cbor:"21,keyasint,omitempty" since:"2"`
+	// FreedAt is when its last task ended. Written by state.
+	FreedAt Time `cbor:"22,keyasint,omitempty" since:"4"`
 }
 
 // TaskHold holds the reservation and volumes that a task uses, and details that

@@ -245,6 +245,11 @@ func (c *Core) launch(id dcos.TaskID, node *dcos.Node) (dcos.Launch, error) {
 		return dcos.Launch{}, errNoDefinition
 	}
 	l := launch.New(app, t, node)
+	for i := range l.Mounts { // a volume that has grown keeps its size when its app is rolled back
+		if v, ok := c.view.Volume(l.Mounts[i].Volume); ok && !l.Mounts[i].Borrowed {
+			l.Mounts[i].Size = max(l.Mounts[i].Size, v.Size)
+		}
+	}
 	if row, ok := c.view.App(t.App); ok {
 		l.Image = dcos.Pinned(l.Image, dcos.PinnedDigest(row.Pins, app, 0))
 		for i := range l.Containers {

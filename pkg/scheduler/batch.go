@@ -225,6 +225,12 @@ func weight(cmd state.Command) int {
 	case state.Reserve:
 		r := &cmd.Reservation
 		return 4*itemBytes + len(r.ID) + len(r.App) + len(r.Instance) + len(r.Role) + len(r.Node)
+	case state.GrowHome:
+		n := 4*itemBytes + len(cmd.App) + len(cmd.Home)
+		for path := range cmd.Sizes {
+			n += len(path) + 16
+		}
+		return n
 	case state.CreateVolume:
 		return 4*itemBytes + len(cmd.Volume.ID) + len(cmd.Volume.Reservation) + len(cmd.Volume.Path)
 	case state.AddTasks:

@@ -1,10 +1,12 @@
 package scheduler
 
 import (
+	"errors"
 	"fmt"
 	"path"
 	"strings"
 
+	"github.com/dcos-go/dcos/pkg/app"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/placement"
 )
@@ -15,37 +17,81 @@ func (e *explainer) holdHome(h *Hold, def *dcos.App, g waitingGroup, r *placemen
 	homes, _ := homesOf(e.view, def, e.now)
 	housing := house(g.tasks, homes)
 	for _, id := range g.tasks {
-		at := housing.blocked[id]
-		if at == nil {
-			continue
+		if at := housing.homes[id]; at != nil {
+			if h.Words = e.keptFrom(at, def); h.Words != "" {
+				h.Cause = CausePlacement
+				return true
+			}
 		}
-		h.Cause = CausePlacement
-		switch {
-		case def.Member != nil && at.small && at.node != nil && at.node.Schedulable():
-			h.Words = fmt.Sprintf("its volumes and what is reserved for it on node %s must grow first; its service does that when there is room", at.node.Hostname)
-		case def.Member != nil:
-			h.Words = fmt.Sprintf("its volumes are on node %s, which %s; to give them up and start with empty ones elsewhere, run %s",
-				e.host(at.res.Node), awayWords(at.node), podCommand("replace", def))
-		default:
-			h.Words = fmt.Sprintf("volume %s is on node %s, which %s; %s, and the data is kept unless it is given up with `dcos volume destroy`",
-				at.volumes[0], at.res.Node, awayWords(at.node), untilWords(def, at.node))
-		}
-		return true
 	}
 	for _, id := range g.tasks {
-		at := housing.ready[id]
+		at := housing.homes[id]
 		if at == nil {
 			continue
 		}
-		h.Cause, h.Words = CauseSoon, fmt.Sprintf("its volume %s is on node %s; the scheduler is about to place it there", at.volumes[0], at.node.Hostname)
+		h.Cause, h.Words = CauseSoon, fmt.Sprintf("its volume %s is on node %s; the scheduler is about to place it there", at.Volumes[0].ID, at.node.Hostname)
 		if _, ok := e.nodes().PlaceOn(at.node.ID, r); !ok {
 			h.Cause = CausePlacement
-			h.Words = fmt.Sprintf("its volume %s is on node %s, where the host ports that the app asks for are taken or no images can run", at.volumes[0], at.node.Hostname)
+			h.Words = fmt.Sprintf("its volume %s is on node %s, where the host ports that the app asks for are taken or no images can run", at.Volumes[0].ID, at.node.Hostname)
 		}
 		e.index = nil // PlaceOn has taken ports from it
 		return true
 	}
 	return false
+}
+
+// keptFrom says what keeps an instance from its home, ports aside, or returns "".
+func (e *explainer) keptFrom(at *home, def *dcos.App) string {
+	away := at.node == nil || !at.node.Schedulable()
+	switch {
+	case away && def.Member != nil:
+		return fmt.Sprintf("its volumes are on node %s, which %s; to give them up and start with empty ones elsewhere, run %s",
+			e.host(at.Node), awayWords(at.node), podCommand("replace", def))
+	case away:
+		return fmt.Sprintf("volume %s is on node %s, which %s; %s, and the data is kept unless it is given up with `dcos volume destroy`",
+			at.Volumes[0].ID, e.host(at.Node), awayWords(at.node), untilWords(def, at.node))
+	case at.InUse:
+		return fmt.Sprintf("an earlier task still has its volumes on node %s", at.node.Hostname)
+	}
+	_, err := e.view.GrowthOf(&at.Home, def)
+	switch {
+	case err == nil:
+		return ""
+	case errors.Is(err, dcos.ErrExhausted):
+		return fmt.Sprintf("it stays with its volume %s, and %s; %s", at.Volumes[0].ID, app.Reason(err), makeRoom)
+	case def.Member != nil:
+		return fmt.Sprintf("%s; to start with empty volumes instead, run %s", app.Reason(err), podCommand("replace", def))
+	}
+	return fmt.Sprintf("%s; change the definition back, or give up the data with dcos volume destroy '%s'", app.Reason(err), at.Volumes[0].ID)
+}
+
+const makeRoom = "make room, or ask for less"
+
+// holdGrowth explains why a deployment does not replace instances with volumes.
+func (e *explainer) holdGrowth() {
+	if e.why.Deployment == nil || e.row.Deleting || !e.row.App.Resident() {
+		return
+	}
+	h := Hold{Cause: CausePlacement}
+	for k := range e.view.TasksOf(e.row.App.ID) {
+		if !k.Live() || k.Goal != dcos.GoalRun || k.Unreachable != 0 || !e.view.Outdated(e.row, k) {
+			continue
+		}
+		_, err := app.Growth(e.view, e.row, k)
+		if err == nil {
+			continue
+		}
+		if h.add(k.ID); h.Words != "" {
+			continue
+		}
+		h.Words = "it runs on unchanged, because it stays with its volumes and " + app.Reason(err)
+		if errors.Is(err, dcos.ErrExhausted) {
+			h.Words += "; " + makeRoom
+		}
+	}
+	if h.Count > 0 {
+		e.why.Holds = append(e.why.Holds, h)
+	}
 }
 
 // podCommand returns the command that restarts or replaces an instance of a service.

@@ -1,7 +1,6 @@
 package scheduler
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -12,40 +11,30 @@ import (
 
 // home is a reservation of an app, with its volumes, that no task uses.
 type home struct {
-	res     *dcos.Reservation
-	volumes []dcos.VolumeID // in the order of the definition
-	epoch   dcos.Epoch      // of the last task that used them
-	node    *dcos.Node      // nil if it was removed
-	small   bool            // it must grow before the instance can use it
+	state.Home
+	node *dcos.Node // nil if it was removed
 }
 
-// usable reports whether the home has room and its node takes tasks, ports aside.
-func (h *home) usable() bool { return h.node != nil && h.node.Schedulable() && !h.small }
-
-// homesOf returns the reservations that instances of a definition can use: those
-// with the volumes that it asks for and room for what it needs, the latest used
-// first. It leaves out what an instance left behind when it started again
-// elsewhere, and homes on nodes that have been lost for longer than the app
-// waits for them (dcos.Residency). wake is when the next of these waits ends, 0
-// if there is none.
+// homesOf returns the homes that instances of a definition get, in the order in which
+// they get them. Whether a home suits the definition does not matter: an instance never
+// starts with empty volumes because its data is in the wrong place. The only exception
+// is a home on a node that has been lost for longer than the app waits for it
+// (dcos.Residency). wake is when the next of these waits ends, 0 if there is none.
 func homesOf(v state.View, def *dcos.App, now dcos.Time) (homes []home, wake dcos.Time) {
-	if def.Member != nil {
-		return homeOfMember(v, def), 0
-	}
-	want, newest := def.Persistent(), make(map[string]dcos.Epoch) // by instance
-	for r := range v.ReservationsOf(def.ID) {
-		h := home{res: r}
-		free := false
-		if h.volumes, h.epoch, free = volumesFor(v, r.ID, want); h.volumes != nil {
-			newest[r.Instance] = max(newest[r.Instance], h.epoch)
+	if def.Member != nil { // it has only one, and gets another when its service gives that up
+		if r, ok := v.Home(def.ID); ok {
+			n, _ := v.Node(r.Node)
+			homes = append(homes, home{v.HomeIn(r), n})
 		}
-		unused, _ := v.UnusedReservation(r.ID)
-		if _, lacks := def.Need.Amounts().Lacking(unused); !free || lacks {
+		return homes, 0
+	}
+	for _, h := range v.Homes(def.ID) {
+		if h.InUse {
 			continue
 		}
-		h.node, _ = v.Node(r.Node)
-		if res := def.Residency; res != nil && res.Relaunch && h.node != nil && h.node.State == dcos.NodeLost {
-			until := h.node.Since + dcos.Time(res.TimeoutSeconds*1000)
+		n, _ := v.Node(h.Node)
+		if res := def.Residency; res != nil && res.Relaunch && n != nil && n.State == dcos.NodeLost {
+			until := n.Since + dcos.Time(res.TimeoutSeconds*1000)
 			if until <= now {
 				continue
 			}
@@ -53,100 +42,50 @@ func homesOf(v state.View, def *dcos.App, now dcos.Time) (homes []home, wake dco
 				wake = until
 			}
 		}
-		homes = append(homes, h)
+		homes = append(homes, home{h, n})
 	}
-	homes = slices.DeleteFunc(homes, func(h home) bool { return h.res.Instance != "" && h.epoch < newest[h.res.Instance] })
-	slices.SortStableFunc(homes, func(a, b home) int { return cmp.Compare(b.epoch, a.epoch) })
 	return homes, wake
 }
 
-// homeOfMember returns the home of an instance of a service. Unlike other apps it has
-// only one, and gets another only when the service has given up that one: it never
-// starts with empty volumes because its home does not suit it.
-func homeOfMember(v state.View, def *dcos.App) []home {
-	r, ok := v.Home(def.ID)
-	if !ok {
-		return nil
-	}
-	h := home{res: r}
-	h.node, _ = v.Node(r.Node)
-	for _, m := range def.Persistent() {
-		for vol := range v.VolumesOf(r.ID) {
-			if vol.Path == m.ContainerPath {
-				h.volumes, h.epoch = append(h.volumes, vol.ID), max(h.epoch, vol.Epoch)
-				h.small = h.small || vol.Size < m.Persistent.Size || vol.Task != ""
-			}
-		}
-	}
-	unused, _ := v.UnusedReservation(r.ID)
-	_, lacks := def.Need.Amounts().Lacking(unused)
-	h.small = h.small || lacks || len(h.volumes) != len(def.Persistent())
-	return []home{h}
-}
+// open reports whether the home is free and its node takes tasks.
+func (h *home) open() bool { return h.node != nil && h.node.Schedulable() && !h.InUse }
 
-// volumesFor returns the volumes of a reservation in the order of the mounts
-// that they are for, or nil if they do not match these one to one. epoch is that
-// of the last task that used them, and free reports that none does at present.
-func volumesFor(v state.View, id dcos.ReservationID, want []dcos.VolumeMount) (out []dcos.VolumeID, epoch dcos.Epoch, free bool) {
-	out, free = make([]dcos.VolumeID, len(want)), true
-	n := 0
-	for vol := range v.VolumesOf(id) {
-		i := slices.IndexFunc(want, func(m dcos.VolumeMount) bool {
-			return m.ContainerPath == vol.Path && m.Persistent.Size == vol.Size
-		})
-		if i < 0 || out[i] != "" || vol.Dropped {
-			return nil, 0, false
-		}
-		out[i] = vol.ID
-		epoch, free = max(epoch, vol.Epoch), free && vol.Task == ""
-		n++
+// placement returns the placement of a task in the home, which must suit its definition.
+func (h *home) placement(task dcos.TaskID, def *dcos.App, ports []uint16) state.Placement {
+	p := state.Placement{Task: task, Node: h.Node, Ports: ports, Reservation: h.ID}
+	volumes, _ := h.VolumesFor(def) // it suits
+	for _, v := range volumes {
+		p.Volumes = append(p.Volumes, v.ID)
 	}
-	if n != len(want) {
-		return nil, 0, false
-	}
-	return out, epoch, free
+	return p
 }
 
 // housing says which waiting task gets which home.
 type housing struct {
-	ready    map[dcos.TaskID]*home // on nodes that take tasks
-	blocked  map[dcos.TaskID]*home // on nodes that do not: the task waits
-	homeless []dcos.TaskID         // get new volumes
+	homes    map[dcos.TaskID]*home
+	homeless []dcos.TaskID // get new volumes
 }
 
-// house assigns homes to waiting tasks. An instance gets the home that was made
-// for it, and the others share the rest. A task gets new volumes only if there
-// are more tasks than homes: an instance waits for the node that has its data.
+// house assigns homes to waiting tasks. An instance gets the home that it had, and the
+// others get the rest in order. A task gets new volumes only if there are more tasks than
+// homes: an instance waits for the node that has its data.
 func house(tasks []dcos.TaskID, homes []home) housing {
-	h := housing{ready: make(map[dcos.TaskID]*home), blocked: make(map[dcos.TaskID]*home)}
+	h := housing{homes: make(map[dcos.TaskID]*home)}
 	own := make(map[string]int, len(homes))
-	for i := range homes {
-		if s := homes[i].res.Instance; s != "" {
-			own[s] = i
-		}
+	for i := range slices.Backward(homes) {
+		own[homes[i].User] = i
 	}
 	used := make([]bool, len(homes))
-	assign := func(id dcos.TaskID, i int) {
-		used[i] = true
-		if homes[i].usable() {
-			h.ready[id] = &homes[i]
-		} else {
-			h.blocked[id] = &homes[i]
-		}
-	}
 	for _, id := range tasks {
 		if i, ok := own[dcos.InstanceOf(id)]; ok && !used[i] {
-			assign(id, i)
+			h.homes[id], used[i] = &homes[i], true
 		} else {
 			h.homeless = append(h.homeless, id)
 		}
 	}
-	for _, usable := range []bool{true, false} {
-		for i := range homes {
-			if !used[i] && len(h.homeless) > 0 && homes[i].usable() == usable {
-				assign(h.homeless[0], i)
-				h.homeless = h.homeless[1:]
-			}
+	for i := range homes {
+		if !used[i] && len(h.homeless) > 0 {
+			h.homes[h.homeless[0]], h.homeless = &homes[i], h.homeless[1:]
 		}
 	}
 	return h
@@ -168,25 +107,22 @@ func (b *batch) placeResident(row *state.AppRow, def *dcos.App, rules *placement
 	all := g.tasks
 	g.tasks = nil
 	h := house(all, homes)
-	if len(h.blocked) > 0 {
-		unplaced = &resource.Set{} // try again whatever becomes free
-	}
 	r := w.request(row, def, rules, waitingGroup{version: g.version, tasks: all})
 	for _, id := range all {
-		at := h.ready[id]
+		at := h.homes[id]
 		if at == nil || placed >= limit || b.bytes >= maxBatch {
 			continue
 		}
-		p, ok := b.c.index.PlaceOn(at.node.ID, &r)
-		if !ok {
-			unplaced = least(unplaced, resource.Set{})
-			continue
+		switch cmd := b.moveIn(id, at, def, &r); cmd.(type) {
+		case nil:
+			unplaced = &resource.Set{} // try again whatever becomes free
+		case state.Place:
+			b.emit(s, cmd)
+			b.picked(w, at.Node)
+			placed++
+		default:
+			b.emit(s, cmd)
 		}
-		b.emit(s, state.Place{Items: []state.Placement{
-			{Task: id, Node: at.node.ID, Ports: p.Ports, Reservation: at.res.ID, Volumes: at.volumes},
-		}})
-		b.picked(w, at.node.ID)
-		placed++
 	}
 	need := def.ReservedResources()
 	role := row.App.EffectiveRole()
@@ -219,10 +155,26 @@ func (b *batch) placeResident(row *state.AppRow, def *dcos.App, rules *placement
 	if full {
 		b.bytes = max(b.bytes, maxBatch) // closes the batch
 	}
-	if (full || placed >= limit) && len(h.ready)+len(h.homeless) > placed {
+	if (full || placed >= limit) && len(all) > placed {
 		b.c.ready.push(s) // the next batch places the others
 	}
 	return placed, unplaced
+}
+
+// moveIn returns the next command that brings a task to its home: the home grows, or the
+// task is placed. It returns nil if the task has to wait.
+func (b *batch) moveIn(task dcos.TaskID, at *home, def *dcos.App, r *placement.Request) state.Command {
+	if !at.open() {
+		return nil
+	}
+	if grow, err := b.view.GrowthOf(&at.Home, def); grow != nil || err != nil {
+		return grow
+	}
+	p, ok := b.c.index.PlaceOn(at.Node, r)
+	if !ok {
+		return nil
+	}
+	return state.Place{Items: []state.Placement{at.placement(task, def, p.Ports)}}
 }
 
 // newHome returns a command that reserves what an instance needs, creates its

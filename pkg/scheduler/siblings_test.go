@@ -166,15 +166,9 @@ func TestInstanceNeverStartsEmptyBecauseItsVolumesAreTooSmall(t *testing.T) {
 	a := w.instance(0)
 	a.Container.Volumes[0].Persistent = &dcos.PersistentVolume{Size: 200_000}
 	w.must(state.PutApp{App: a})
-	for range 4 {
-		w.rest()
-		w.work()
-	}
-	if n := w.count(a.ID, dcos.TaskWaiting); n != 1 || len(w.volumes()) != 1 {
-		t.Fatalf("%d wait, volumes %v", n, w.volumes())
-	}
-	why, err := scheduler.Explain(w.store.View(), a.ID, w.now)
-	if err != nil || !strings.Contains(why.Summary, "must grow first") {
-		t.Errorf("why: %s, %v", why.Summary, err)
+	w.settle()
+	all := w.volumes()
+	if k := w.runningOf(a.ID)[0]; len(all) != 1 || all[k.Hold.Volumes[0]].Size != 200_000 {
+		t.Errorf("volumes: %v", all)
 	}
 }

@@ -7,27 +7,35 @@ import (
 	"github.com/dcos-go/dcos/pkg/resource"
 )
 
-// GrowHome raises what is reserved for an instance of a service, and the sizes of its
-// volumes, to what a new definition needs. It is refused if the node has no room for
-// that. A task that uses them goes on; the next one gets what is reserved then.
+// GrowHome raises what is reserved for an instance, and the sizes of its volumes, to what
+// a new definition needs. It is refused if the node has no room for that. A task that
+// uses them goes on; the next one gets what is reserved then.
 type GrowHome struct {
 	App dcos.AppID `cbor:"1,keyasint"`
 	// Need is what a task needs, besides its volumes.
 	Need resource.Set `cbor:"2,keyasint"`
 	// Sizes are those of the volumes in MiB, by their path. Volumes never shrink.
 	Sizes map[string]resource.Scalar `cbor:"3,keyasint,omitempty"`
+	// Home is one of the app's reservations, which also passes to the app's role. Without
+	// it, the app must be an instance of a service, which has only one.
+	Home dcos.ReservationID `cbor:"4,keyasint,omitempty" since:"4"`
 }
 
 func (GrowHome) isCommand() {}
 
-// Growth returns the command that makes room for a new definition of an instance where
-// its volumes are, or nil if there is room already or the instance has no volumes yet.
-// The error says what its node lacks.
-func (v View) Growth(def *dcos.App) (Command, error) {
+func growthFor(def *dcos.App) GrowHome {
 	c := GrowHome{App: def.ID, Need: def.Need.Amounts(), Sizes: make(map[string]resource.Scalar)}
 	for _, m := range def.Persistent() {
 		c.Sizes[m.ContainerPath] = m.Persistent.Size
 	}
+	return c
+}
+
+// Growth returns the command that makes room for a new definition of an instance of a
+// service where its volumes are, or nil if there is room already or the instance has no
+// volumes yet. The error says what its node lacks.
+func (v View) Growth(def *dcos.App) (Command, error) {
+	c := growthFor(def)
 	home, ok := v.Home(def.ID)
 	if m := def.Member; ok && m != nil { // it may give the home up
 		home, ok = v.homeAfter(def.ID, m.Fresh)
@@ -35,7 +43,7 @@ func (v View) Growth(def *dcos.App) (Command, error) {
 	if !ok {
 		return nil, nil
 	}
-	after, err := v.t.grown(home, c)
+	after, err := v.t.grown(home, c, home.Role)
 	if err != nil || after == home {
 		return nil, err
 	}
@@ -43,8 +51,8 @@ func (v View) Growth(def *dcos.App) (Command, error) {
 }
 
 // grown returns the home of an instance as it is to be, which is before itself if
-// neither it nor a volume has to grow.
-func (t *tables) grown(before *dcos.Reservation, c GrowHome) (*dcos.Reservation, error) {
+// it has the role and neither it nor a volume has to grow.
+func (t *tables) grown(before *dcos.Reservation, c GrowHome, role dcos.RoleID) (*dcos.Reservation, error) {
 	v := View{t}
 	want, found, grows := c.Need, 0, false
 	for vol := range v.VolumesOf(before.ID) {
@@ -65,15 +73,24 @@ func (t *tables) grown(before *dcos.Reservation, c GrowHome) (*dcos.Reservation,
 		return nil, fmt.Errorf("%w: %s has %d volumes and cannot get another one beside them: replace the instance to start with %d", dcos.ErrConflict, c.App, found, len(c.Sizes))
 	}
 	more := want.Excess(before.Resources)
-	if more.IsZero() && !grows {
+	if more.IsZero() && !grows && role == before.Role {
 		return before, nil
 	}
 	if err := t.checkGrowth(c.App, before.Node, more); err != nil {
 		return nil, err
 	}
 	r := *before
-	r.Resources = r.Resources.Plus(more)
-	return &r, t.checkQuota(r.Role, more)
+	r.Role, r.Resources = role, r.Resources.Plus(more)
+	for above := range withAncestors(role) {
+		added := r.Resources
+		if above.Covers(before.Role) {
+			added = more
+		}
+		if err := t.checkLimit(above, added); err != nil {
+			return nil, err
+		}
+	}
+	return &r, nil
 }
 
 // checkGrowth returns an error that says what a node lacks.
@@ -103,17 +120,26 @@ func (x *txn) growHome(c GrowHome) error {
 	if err := dcos.CheckSet(c.Need); err != nil {
 		return fmt.Errorf("%s: %w", c.App, err)
 	}
-	if _, err := x.visibleApp(c.App); err != nil {
+	row, err := x.visibleApp(c.App)
+	if err != nil {
 		return err
 	}
 	if err := x.checkUser(c.App); err != nil {
 		return err
 	}
 	home, ok := (View{x.t}).Home(c.App)
-	if !ok {
+	role := row.App.EffectiveRole()
+	switch {
+	case c.Home != "":
+		if home, ok = x.t.reservations.Get(string(c.Home)); !ok || home.App != c.App || len((View{x.t}).HomeIn(home).Volumes) == 0 {
+			return fmt.Errorf("%w: %s has no volumes in reservation %s", dcos.ErrNotFound, c.App, c.Home)
+		}
+	case !ok:
 		return nil
+	default:
+		role = home.Role
 	}
-	after, err := x.t.grown(home, c)
+	after, err := x.t.grown(home, c, role)
 	if err != nil || after == home {
 		return err
 	}
@@ -137,8 +163,8 @@ func (x *txn) resizeVolumes(id dcos.ReservationID, sizes map[string]resource.Sca
 	}
 }
 
-// fitHome gives up what is reserved for an instance of a service beyond what its new
-// task and its volumes need.
+// fitHome gives up what is reserved for an instance beyond what its new task and its
+// volumes need.
 func (x *txn) fitHome(id dcos.ReservationID) {
 	r, ok := x.t.reservations.Get(string(id))
 	if !ok || r.App == "" {

@@ -84,7 +84,7 @@ func (x *txn) place(p Placement) error {
 	x.putTask(old, &k)
 	if hold != nil {
 		x.attach(&k)
-		if def.Member != nil {
+		if def.Member != nil || x.t.level() >= 4 {
 			x.fitHome(hold.Reservation)
 		}
 	}
@@ -151,6 +151,9 @@ func (x *txn) detach(k *dcos.Task) {
 		if old, ok := x.t.volumes.Get(string(id)); ok && old.Task == k.ID {
 			v := *old
 			v.Task = ""
+			if x.t.level() >= 4 {
+				v.FreedAt = x.t.time
+			}
 			x.setVolume(old, &v)
 		}
 	}

@@ -170,15 +170,23 @@ func (t *tables) checkQuota(role dcos.RoleID, more resource.Set) error {
 		return nil
 	}
 	for r := range withAncestors(role) {
-		info, ok := roleRows.in(t).Get(string(r))
-		if !ok || info.Quota.Limit.IsZero() {
-			continue
+		if err := t.checkLimit(r, more); err != nil {
+			return err
 		}
-		u, _ := t.roleUse.Get(r)
-		if kind, over := info.Quota.Limit.Exceeded(u.consumed().plus(amountsOf(more)).set()); over {
-			return fmt.Errorf("%w: role %s consumes %s, with %s more it would be over its limit of %s",
-				dcos.ErrExhausted, r, u.consumed().set(), more.Amounts(), kind)
-		}
+	}
+	return nil
+}
+
+// checkLimit is checkQuota without the roles above.
+func (t *tables) checkLimit(r dcos.RoleID, more resource.Set) error {
+	info, ok := roleRows.in(t).Get(string(r))
+	if !ok || info.Quota.Limit.IsZero() {
+		return nil
+	}
+	u, _ := t.roleUse.Get(r)
+	if kind, over := info.Quota.Limit.Exceeded(u.consumed().plus(amountsOf(more)).set()); over {
+		return fmt.Errorf("%w: role %s consumes %s, with %s more it would be over its limit of %s",
+			dcos.ErrExhausted, r, u.consumed().set(), more.Amounts(), kind)
 	}
 	return nil
 }

@@ -124,7 +124,7 @@ func (x *txn) createVolume(c CreateVolume) error {
 	if err := x.t.checkDisk(r, v.Size); err != nil {
 		return err
 	}
-	v.Reservation, v.Node, v.CreatedAt, v.Task, v.Epoch, v.Dropped = r.ID, r.Node, x.t.time, "", 0, false
+	v.Reservation, v.Node, v.CreatedAt, v.Task, v.Epoch, v.Dropped, v.FreedAt = r.ID, r.Node, x.t.time, "", 0, false, 0
 	x.setVolume(nil, &v)
 	return nil
 }
