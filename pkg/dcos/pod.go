@@ -196,10 +196,13 @@ func (p *Pod) check(a *App) error {
 }
 
 // Container returns the state of container i of a pod's task. Until the agent
-// reports one, it is the state of the task.
+// reports one, it is the state of the task. So it is if the task has ended without a
+// last report, as on a lost node: no container outlives its task.
 func (t *Task) Container(i int) ContainerState {
-	if t.Hold != nil && i < len(t.Hold.Containers) && t.Hold.Containers[i].State != 0 {
-		return t.Hold.Containers[i]
+	if t.Hold != nil && i < len(t.Hold.Containers) {
+		if c := t.Hold.Containers[i]; c.State.Terminal() || c.State != 0 && !t.State.Terminal() {
+			return c
+		}
 	}
 	return ContainerState{State: t.State}
 }
