@@ -50,6 +50,11 @@ func (s *server) createUser(w http.ResponseWriter, r *http.Request) error {
 	if err := auth.CheckGrants(grants); err != nil {
 		return err
 	}
+	for _, g := range grants {
+		if err := auth.CheckEffect(g); err != nil {
+			return err
+		}
+	}
 	if err := mayGrant(api.PrincipalOf(r.Context()), grants); err != nil {
 		return err
 	}

@@ -390,7 +390,7 @@ func TestNobodyGivesMoreThanTheyHave(t *testing.T) {
 	if err := reader.RemoveUser(ctx, "admin"); !errors.Is(err, dcos.ErrDenied) {
 		t.Errorf("removal of the administrator by a reader: %v", err)
 	}
-	made, err := reader.CreateUser(ctx, client.User{ID: "second", Password: password, Grants: grant("/apps/web", "read")})
+	made, err := reader.CreateUser(ctx, client.User{ID: "second", Password: password, Grants: grant("/apps", "read")})
 	if err != nil || made.ID != "second" || made.Password != "" {
 		t.Errorf("made %+v, %v", made, err)
 	}

@@ -1,0 +1,40 @@
+package v1
+
+import (
+	"crypto/rand"
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/dcos-go/dcos/pkg/auth"
+	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/state"
+)
+
+func TestGrantThatAllowsNothingIsRefusedAndStoredOnesStay(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	for grant, want := range map[string]string{
+		"/apps/shop=read": "cannot be limited to a part of /apps",
+		"/app=full":       "the paths are /, /apps, /cluster",
+		"/logs=write":     "the actions there are read",
+	} {
+		path, action, _ := strings.Cut(grant, "=")
+		_, err := w.admin.CreateUser(t.Context(), client.User{ID: "ann", Password: password, Grants: []client.Grant{{Path: path, Actions: []string{action}}}})
+		if !errors.Is(err, dcos.ErrInvalid) || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v, want %q", grant, err, want)
+		}
+	}
+	old, err := auth.NewUser("old", password, []dcos.Grant{{Path: "/apps/shop", Actions: []string{"read"}}, {Path: "/nodes", Actions: []string{"read"}}}, rand.Reader)
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.Do(state.PutUser{User: old})
+	if _, err := w.as(t, "old").Nodes(t.Context(), client.Query{}); err != nil {
+		t.Errorf("a stored user reads the nodes: %v", err)
+	}
+	if err := w.admin.SetPassword(t.Context(), "old", password+"2"); err != nil {
+		t.Errorf("a stored user gets a new password: %v", err)
+	}
+}

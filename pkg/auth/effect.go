@@ -1,0 +1,64 @@
+package auth
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/dcos-go/dcos/pkg/dcos"
+)
+
+// Permissions returns every permission that a request may require, ordered by path.
+func Permissions() []Permission {
+	return []Permission{
+		{"/", ActionRead},
+		{"/apps", ActionRead},
+		{"/apps", ActionWrite},
+		{"/apps", ActionExec},
+		{"/cluster", ActionRead},
+		{"/cluster/gossip", ActionRead},
+		{"/cluster/gossip", ActionWrite},
+		{"/cluster/masters", ActionWrite},
+		{"/cluster/snapshot", ActionWrite},
+		{"/files", ActionRead},
+		{"/logs", ActionRead},
+		{"/metrics", ActionRead},
+		{"/nodes", ActionRead},
+		{"/nodes", ActionWrite},
+		{"/packages", ActionRead},
+		{"/packages", ActionWrite},
+		{"/roles", ActionRead},
+		{"/roles", ActionWrite},
+		{"/tokens", ActionRead},
+		{"/tokens", ActionWrite},
+		{"/users", ActionRead},
+		{"/users", ActionWrite},
+	}
+}
+
+// CheckEffect returns dcos.ErrInvalid for a grant that allows no request. It is for
+// grants that are being given: stored ones stay valid.
+func CheckEffect(g dcos.Grant) error {
+	var paths, actions []string
+	parent := ""
+	for _, p := range Permissions() {
+		want, _ := segments(p.Path)
+		switch {
+		case covers(g, want, p.Action):
+			return nil
+		case p.Path == g.Path:
+			actions = append(actions, p.Action)
+		case strings.HasPrefix(g.Path, p.Path+"/"):
+			parent = p.Path
+		}
+		paths = append(paths, p.Path)
+	}
+	advice := "the paths are " + strings.Join(slices.Compact(paths), ", ")
+	switch {
+	case len(actions) > 0:
+		advice = "the actions there are " + strings.Join(actions, ", ")
+	case parent != "":
+		advice = "a grant cannot be limited to a part of " + parent + "; grant " + parent + " if the user may have all of it"
+	}
+	return fmt.Errorf("%w: the grant %s=%s allows nothing: %s", dcos.ErrInvalid, g.Path, strings.Join(g.Actions, ","), advice)
+}
