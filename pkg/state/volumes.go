@@ -232,6 +232,14 @@ func (x *txn) dropVolume(c DropVolume) error {
 	return nil
 }
 
+// CheckDrop returns the error that a user would get for a DropVolume.
+func (v View) CheckDrop(c DropVolume) error {
+	head := *v.t // copy modifies its receiver, which others may be reading
+	x := newTxn(head.copy(), newHasher())
+	x.principal = "a user"
+	return x.dropVolume(c)
+}
+
 // checkGivenUp returns ErrMember if a user destroys a volume that an instance of a
 // service needs.
 func (x *txn) checkGivenUp(v *dcos.Volume, r *dcos.Reservation) error {

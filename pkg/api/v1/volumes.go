@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"iter"
 	"net/http"
+	"slices"
 
 	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/client"
@@ -68,15 +69,47 @@ func (s *server) destroyVolume(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	dry, err := api.DryRun(r)
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case dry:
-		return dryRun(w, fmt.Sprintf("destroy volume %s and the other volumes of its instance, with all their data", id))
 	}
-	if _, err := s.State.Propose(r, state.DropVolume{ID: id, Gone: gone}); err != nil {
+	drop := state.DropVolume{ID: id, Gone: gone}
+	if dry {
+		v, err := s.State.View(w, r)
+		if err != nil {
+			return err
+		}
+		would, err := wouldDestroy(v, drop)
+		if err != nil {
+			return err
+		}
+		api.WriteJSON(w, http.StatusOK, client.DryRun{DryRun: true, Would: would})
+		return nil
+	}
+	if _, err := s.State.Propose(r, drop); err != nil {
 		return err
 	}
 	w.WriteHeader(http.StatusNoContent)
 	return nil
+}
+
+// wouldDestroy says what would be lost with a volume, or why it cannot be destroyed.
+func wouldDestroy(v state.View, drop state.DropVolume) ([]string, error) {
+	if err := v.CheckDrop(drop); err != nil {
+		return nil, err
+	}
+	first, _ := v.Volume(drop.ID) // the check has found it
+	var would []string
+	var app string
+	for one := range v.VolumesOf(first.Reservation) {
+		row := volumeRow(v, one)
+		app = row.App
+		would = append(would, fmt.Sprintf("destroy volume %s of %s on %s (%v MiB, created %s) with all its data", row.ID, app, row.Hostname, row.SizeMiB, row.CreatedAt))
+	}
+	if row, ok := v.App(dcos.AppID(app)); ok && !row.Deleting && row.App.Member == nil {
+		homes := v.Homes(row.App.ID)
+		if slices.ContainsFunc(homes, func(h state.Home) bool { return h.ID == first.Reservation }) && len(homes) <= max(1, int(row.App.Instances)) {
+			would = append(would, fmt.Sprintf("leave an instance of %s without data: it starts with empty volumes", app))
+		}
+	}
+	return would, nil
 }

@@ -1,6 +1,8 @@
 package v1
 
 import (
+	"errors"
+	"strings"
 	"testing"
 
 	"github.com/dcos-go/dcos/pkg/client"
@@ -36,4 +38,30 @@ func TestVolumesThatALostNodeWillDestroyAreNotListed(t *testing.T) {
 	listed("")
 	w.Do(state.PutNode{Node: *n})
 	listed("destroying")
+}
+
+func TestDryRunOfDestroyingAVolumeChecksAndSaysWhatIsLost(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	r := dcos.Reservation{ID: "/db#1", Node: "n1", Role: dcos.DefaultRole, App: "/db", Resources: resource.Set{Disk: 2000}}
+	w.Do(state.Reserve{Reservation: r})
+	for _, name := range []string{"data", "wal"} {
+		w.Do(state.CreateVolume{Volume: dcos.Volume{ID: dcos.VolumeID("db-" + name), Reservation: r.ID, Size: 1000, Path: name}})
+	}
+	try := func(id string, gone bool) (string, error) {
+		out, err := w.admin.Try(func(c *client.Client) error { return c.DestroyVolume(t.Context(), id, gone) })
+		return strings.Join(out.Would, "\n"), err
+	}
+	if would, err := try("db-data", false); err != nil || !strings.Contains(would, "db-data of /db") || !strings.Contains(would, "db-wal of /db") {
+		t.Errorf("it would %q, %v", would, err)
+	}
+	if _, err := try("none", false); !errors.Is(err, dcos.ErrNotFound) {
+		t.Errorf("a volume that does not exist: %v", err)
+	}
+	if _, err := try("db-data", true); !errors.Is(err, dcos.ErrConflict) {
+		t.Errorf("gone, on a node that is active: %v", err)
+	}
+	if v, _ := w.View().Volume("db-data"); v.Dropped {
+		t.Error("the dry run has destroyed it")
+	}
 }
