@@ -61,7 +61,7 @@ func (a *Agent) measure(ctx context.Context, e MeasureVolumes) {
 				return
 			}
 			if n > limit {
-				a.put(VolumesMeasured{Task: e.Task, Over: fmt.Sprintf("volume %s at %s holds more than its %d MiB (or too many files): give it a larger size, or free space in it", m.Volume, m.Target, limit>>20)})
+				a.put(VolumesMeasured{Task: e.Task, Over: fmt.Sprintf("volume %s at %s holds more than its %d MiB (or too many files): free space in it, or raise its size in the app's definition, or for a package in its options with dcos package update", m.Volume, m.Target, limit>>20)})
 				return
 			}
 		}
