@@ -257,7 +257,7 @@ func (c *Core) launch(id dcos.TaskID, node *dcos.Node) (dcos.Launch, error) {
 			c.Image = dcos.Pinned(c.Image, dcos.PinnedDigest(row.Pins, app, i))
 		}
 	}
-	return l, launch.AddFiles(&l, app, node, c.openSecret)
+	return l, c.addFiles(&l, app, node)
 }
 
 // launchSize estimates the encoded size of a launch in bytes.
