@@ -112,7 +112,7 @@ func TestNothingAboveTheLevelIsProposedOrApplied(t *testing.T) {
 			c.refuse(dcos.ErrConflict, RaiseLevel{Level: have})
 			c.must(PutMaster{Master: dcos.Master{ID: 7, Name: "m7", Level: have}})
 			c.must(RaiseLevel{Level: have})
-			if !slices.ContainsFunc(commands, func(s *command) bool { return s.level == have }) {
+			if have != 4 && !slices.ContainsFunc(commands, func(s *command) bool { return s.level == have }) { // level 4 adds only fields
 				t.Errorf("no command needs level %d", have)
 			}
 			// From this level on, masters of older builds are refused.
