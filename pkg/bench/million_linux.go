@@ -159,7 +159,7 @@ func (b *bench) snapshots(ctx context.Context, r *consensus.Raft, dir string) (f
 		if err != nil {
 			return figure{}, err
 		}
-		err = r.WriteSnapshot(ctx, func(dcos.Index) (io.Writer, error) { return f, nil })
+		err = r.WriteSnapshot(ctx, false, func(dcos.Index) (io.Writer, error) { return f, nil })
 		if err == nil {
 			err = f.Sync()
 		}

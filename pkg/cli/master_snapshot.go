@@ -16,6 +16,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/consensus"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/state"
 )
 
 func snapshotSave(e *Env) *cobra.Command {
@@ -28,49 +29,57 @@ func snapshotSave(e *Env) *cobra.Command {
 	}
 	asJSON := jsonFlag(c)
 	c.RunE = withClient(e, func(ctx context.Context, api *client.Client, args []string) error {
-		if err := saveSnapshot(ctx, api, args[0]); err != nil {
+		index, err := saveSnapshot(ctx, api, args[0])
+		if err != nil {
 			return err
 		}
-		return inspectSnapshot(e, args[0], *asJSON)
+		if err := inspectSnapshot(e, args[0], *asJSON); !errors.Is(err, state.ErrNewer) {
+			return err
+		}
+		fmt.Fprintf(e.Err, "Saved %s; its checksum is right. To inspect or restore it, use the cluster's version of dcos.\n", printable(args[0]))
+		if *asJSON {
+			return printJSON(e, map[string]uint64{"index": index})
+		}
+		return nil
 	})
 	return c
 }
 
 // saveSnapshot writes a snapshot to a file. The file appears under its name
 // only when it is complete, checked and durable.
-func saveSnapshot(ctx context.Context, api *client.Client, name string) (err error) {
+func saveSnapshot(ctx context.Context, api *client.Client, name string) (index uint64, err error) {
 	part := name + ".part"
 	f, err := os.OpenFile(part, os.O_CREATE|os.O_TRUNC|os.O_RDWR, 0o600)
 	if err != nil {
-		return fileError(err)
+		return 0, fileError(err)
 	}
 	defer func() {
 		if err != nil {
-			err = errors.Join(err, os.Remove(part))
+			_ = os.Remove(part) // it may have been renamed
 		}
 	}()
-	_, err = api.Snapshot(ctx, f)
+	index, err = api.Snapshot(ctx, f)
 	if err == nil {
 		_, err = f.Seek(0, io.SeekStart)
 	}
 	if err == nil {
 		_, err = consensus.ReadSnapshot(f)
 	}
-	if err == nil {
+	if err == nil || errors.Is(err, state.ErrNewer) {
 		err = f.Sync()
 	}
 	if err = errors.Join(err, f.Close()); err != nil {
-		return fmt.Errorf("save snapshot: %w", err)
+		return 0, fmt.Errorf("save snapshot: %w", err)
 	}
 	if err := os.Rename(part, name); err != nil {
-		return err
+		return 0, err
 	}
 	dir, err := os.Open(filepath.Dir(name))
 	if err != nil {
-		return err
+		return 0, err
 	}
 	_ = dir.Sync() // not supported on every system
-	return dir.Close()
+	return index, dir.Close()
 }
 
 // snapshotInfo is the output of `snapshot inspect --json`.
@@ -109,6 +118,9 @@ func openSnapshot(name string) (b *consensus.Backup, sum string, size int64, err
 	h := sha256.New()
 	if b, err = consensus.ReadSnapshot(io.TeeReader(f, h)); err == nil {
 		size, err = f.Seek(0, io.SeekCurrent)
+	}
+	if errors.Is(err, state.ErrNewer) {
+		return nil, "", 0, fmt.Errorf("%s: %w", name, err)
 	}
 	if err != nil {
 		return nil, "", 0, badSnapshot(fmt.Errorf("%s: %w", name, err))

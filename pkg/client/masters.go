@@ -36,7 +36,7 @@ func (c *Client) ChangeMaster(ctx context.Context, id, change string) error {
 // Snapshot writes the cluster's whole state to a writer and returns its log
 // index. The stream contains a hash that tells whether it is complete.
 func (c *Client) Snapshot(ctx context.Context, into io.Writer) (index uint64, err error) {
-	res, err := c.send(ctx, call{method: http.MethodPost, path: "/dcos/v1/snapshot"})
+	res, err := c.send(ctx, call{method: http.MethodPost, path: "/dcos/v1/snapshot", query: url.Values{"plain": {"true"}}})
 	if err != nil {
 		return 0, err
 	}

@@ -1,6 +1,8 @@
 package consensus
 
 import (
+	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -28,17 +30,47 @@ func restoredAt(last uint64, now time.Time) uint64 {
 
 // WriteSnapshot writes a view to w in the format of a snapshot file.
 func WriteSnapshot(w io.Writer, v state.View, term dcos.Term, voters []dcos.MasterID) error {
+	return writeBackup(w, v, term, voters, nil)
+}
+
+// lastUncovered is the highest feature level that gets no cover. The last release
+// without covers can restore it, which is its way back from an unfinished upgrade.
+const lastUncovered = 3
+
+// WriteCoveredSnapshot is WriteSnapshot for the command lines of releases that know
+// only lower feature levels: see state.View.WriteCover. The marker's data holds the
+// length of the cover.
+func WriteCoveredSnapshot(w io.Writer, v state.View, term dcos.Term, voters []dcos.MasterID) error {
+	var cover bytes.Buffer
+	if info, _ := v.Cluster(); info.Level > lastUncovered {
+		if err := v.WriteCover(&cover); err != nil {
+			return err
+		}
+	}
+	return writeBackup(w, v, term, voters, cover.Bytes())
+}
+
+func writeBackup(w io.Writer, v state.View, term dcos.Term, voters []dcos.MasterID, cover []byte) error {
 	index, t := uint64(v.Index()), uint64(term)
 	conf := &pb.ConfState{}
 	for _, id := range voters {
 		conf.Voters = append(conf.Voters, uint64(id))
 	}
 	marker := &pb.Snapshot{Metadata: &pb.SnapshotMetadata{Index: &index, Term: &t, ConfState: conf}}
+	if len(cover) > 0 {
+		marker.Data = binary.AppendUvarint(nil, uint64(len(cover)))
+	}
 	head, err := proto.Marshal(marker)
 	if err != nil {
 		return fmt.Errorf("snapshot %d: %w", index, err)
 	}
-	if err := writeSnapFile(w, head, v.WriteSnapshot); err != nil {
+	err = writeSnapFile(w, head, func(w io.Writer) error {
+		if _, err := w.Write(cover); err != nil {
+			return err
+		}
+		return v.WriteSnapshot(w)
+	})
+	if err != nil {
 		return fmt.Errorf("snapshot %d: %w", index, err)
 	}
 	return nil
@@ -60,17 +92,23 @@ func (b *Backup) CheckCluster(id string) error {
 	return nil
 }
 
-// ReadSnapshot reads a snapshot file and checks its hashes. All its errors are
+// ReadSnapshot reads a snapshot file and checks its hashes. It returns
+// state.ErrNewer for an intact file of a later version; all its other errors are
 // journal.ErrDamaged.
 func ReadSnapshot(r io.Reader) (*Backup, error) {
 	body, err := newSnapReader(io.LimitReader(r, MaxSnapshot))
 	if err != nil {
 		return nil, fmt.Errorf("snapshot: %w: %w", err, journal.ErrDamaged)
 	}
+	cover, _ := binary.Uvarint(body.marker.GetData())                 // 0 without a cover
+	_, _ = io.CopyN(io.Discard, body, int64(min(cover, MaxSnapshot))) // Restore and Check see the same error
 	store, err := state.Restore(body)
 	// A wrong hash explains more than the place where the state could not be read.
 	if cerr := body.Check(); cerr != nil {
 		err = cerr
+	}
+	if errors.Is(err, state.ErrNewer) {
+		return nil, fmt.Errorf("snapshot: %w", err)
 	}
 	meta := body.marker.GetMetadata()
 	if err == nil && uint64(store.View().Index()) != meta.GetIndex() {

@@ -198,8 +198,8 @@ func (r *Raft) Proven() { r.events.put(Proven{}) }
 
 // WriteSnapshot writes the current state (a linearizable read) as a snapshot
 // file, which RestoreSnapshot accepts. open is called with its index. Writes to
-// the state continue.
-func (r *Raft) WriteSnapshot(ctx context.Context, open func(dcos.Index) (io.Writer, error)) error {
+// the state continue. covered selects WriteCoveredSnapshot.
+func (r *Raft) WriteSnapshot(ctx context.Context, covered bool, open func(dcos.Index) (io.Writer, error)) error {
 	v, err := r.Read(ctx)
 	if err != nil {
 		return err
@@ -208,6 +208,9 @@ func (r *Raft) WriteSnapshot(ctx context.Context, open func(dcos.Index) (io.Writ
 	w, err := open(v.Index())
 	if err != nil {
 		return err
+	}
+	if covered {
+		return WriteCoveredSnapshot(w, v, s.Term, s.Voters)
 	}
 	return WriteSnapshot(w, v, s.Term, s.Voters)
 }

@@ -9,6 +9,7 @@ import (
 	"io"
 	"net/http"
 	"strconv"
+	"strings"
 
 	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/auth"
@@ -149,7 +150,9 @@ func (m *master) snapshotRoute() api.Route {
 		Need: auth.Permission{Path: "/cluster/snapshot", Action: auth.ActionWrite},
 		Handler: func(w http.ResponseWriter, r *http.Request) {
 			begun := false
-			err := m.raft.WriteSnapshot(r.Context(), func(index dcos.Index) (io.Writer, error) {
+			// Command lines that can keep a snapshot of a later version say so.
+			covered := strings.HasPrefix(r.UserAgent(), "dcos/") && !r.URL.Query().Has("plain")
+			err := m.raft.WriteSnapshot(r.Context(), covered, func(index dcos.Index) (io.Writer, error) {
 				begun = true
 				w.Header().Set("Content-Type", "application/octet-stream")
 				w.Header().Set("X-Dcos-Index", strconv.FormatUint(uint64(index), 10))
