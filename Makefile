@@ -36,7 +36,7 @@ test: ## what CI runs: lint, unit tests, simulator, short integration; ends with
 proof: ## all there is, before an issue is resolved: race detector everywhere, new seeds, every planted bug, long integration tests
 	@.ci/stages lint race hunt integration
 
-lint: imports metrics cross ## formatting, analysers, import rule, command line for other systems
+lint: imports metrics cross released ## formatting, analysers, import rule, command line for other systems, compatibility
 	@.ci/need build
 	@# Without -trimpath: with it the build cache gives one clone the cgo sources of another, by a path that may be gone.
 	GOFLAGS= $$(.ci/tool golangci-lint) run --allow-parallel-runners --build-tags $(TAGS),proof ./...
@@ -46,6 +46,9 @@ fmt: ## format every Go file as the linter wants it
 
 imports: ## layout, import rule, package kinds, file sizes
 	go test -count=1 -run '^TestImports' ./integration
+
+released: ## pkg/client is compatible with that of every recorded release
+	@.ci/released
 
 cross: ## the command line builds without cgo for other systems
 	CGO_ENABLED=0 GOOS=darwin GOARCH=arm64 go build -o /dev/null ./cmd/dcos
@@ -109,4 +112,4 @@ release: ## snapshot of the release archives, checksums and SBOM in dist/
 	@.ci/need build release
 	.ci/release
 
-.PHONY: help build test proof lint fmt imports cross unit race sim hunt short integration guest bench fuzz ui docs up metrics vuln release
+.PHONY: help build test proof lint fmt imports released cross unit race sim hunt short integration guest bench fuzz ui docs up metrics vuln release

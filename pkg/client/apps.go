@@ -90,14 +90,14 @@ func (c *Client) CreateApp(ctx context.Context, doc []byte) (App, error) {
 
 // PutApp creates or updates an app.
 func (c *Client) PutApp(ctx context.Context, id string, doc []byte, w Write) (DeploymentResult, error) {
-	var out DeploymentResult
+	out := noDeployment()
 	return out, c.do(ctx, w.call(http.MethodPut, appPath(id), doc), &out)
 }
 
 // PatchApp changes the fields of an app that doc names. It returns
 // dcos.ErrNotFound if the app does not exist.
 func (c *Client) PatchApp(ctx context.Context, id string, doc []byte, w Write) (DeploymentResult, error) {
-	var out DeploymentResult
+	out := noDeployment()
 	return out, c.do(ctx, w.call(http.MethodPatch, appPath(id), doc), &out)
 }
 
@@ -109,19 +109,19 @@ func (c *Client) MergeApp(ctx context.Context, id string, doc []byte, w Write) (
 	var now struct{ App json.RawMessage }
 	h, err := c.full(ctx, call{method: http.MethodGet, path: marathonPath + appPath(id)}, &now)
 	if err != nil {
-		return DeploymentResult{}, err
+		return noDeployment(), err
 	}
 	have, err := fieldsOf(now.App)
 	if err != nil {
-		return DeploymentResult{}, err
+		return noDeployment(), err
 	}
 	change, err := fieldsOf(doc)
 	if err != nil {
-		return DeploymentResult{}, err
+		return noDeployment(), err
 	}
 	for name, value := range change {
 		if change[name], err = merged(name, have[name], value); err != nil {
-			return DeploymentResult{}, err
+			return noDeployment(), err
 		}
 	}
 	// An update that only changes amounts would remove the limits.
@@ -131,7 +131,7 @@ func (c *Client) MergeApp(ctx context.Context, id string, doc []byte, w Write) (
 	if w.IfMatch == "" {
 		w.IfMatch = strings.Trim(h.Get("ETag"), `"`)
 	}
-	var out DeploymentResult
+	out := noDeployment()
 	return out, c.do(ctx, w.call(http.MethodPatch, appPath(id), change), &out)
 }
 
@@ -202,19 +202,19 @@ func fieldsOf(doc []byte) (map[string]json.RawMessage, error) {
 
 // ScaleApp changes the number of instances of an existing app.
 func (c *Client) ScaleApp(ctx context.Context, id string, instances int, w Write) (DeploymentResult, error) {
-	var out DeploymentResult
+	out := noDeployment()
 	return out, c.do(ctx, w.call(http.MethodPatch, appPath(id), map[string]int{"instances": instances}), &out)
 }
 
 // RollBackApp restores an app's definition from an earlier version.
 func (c *Client) RollBackApp(ctx context.Context, id, version string, w Write) (DeploymentResult, error) {
-	var out DeploymentResult
+	out := noDeployment()
 	return out, c.do(ctx, w.call(http.MethodPut, appPath(id), map[string]string{"version": version}), &out)
 }
 
 // RestartApp replaces all tasks of an app.
 func (c *Client) RestartApp(ctx context.Context, id string, w Write) (DeploymentResult, error) {
-	var out DeploymentResult
+	out := noDeployment()
 	return out, c.do(ctx, w.call(http.MethodPost, appPath(id)+"/restart", struct{}{}), &out)
 }
 
@@ -223,7 +223,7 @@ func (c *Client) RestartApp(ctx context.Context, id string, w Write) (Deployment
 func (c *Client) DeleteApp(ctx context.Context, id string, w Write) (DeploymentResult, error) {
 	k := w.call(http.MethodDelete, appPath(id), nil)
 	k.query.Set("force", strconv.FormatBool(w.Force)) // the server defaults to true
-	var out DeploymentResult
+	out := noDeployment()
 	return out, c.do(ctx, k, &out)
 }
 
@@ -278,7 +278,7 @@ func (c *Client) Deployments(ctx context.Context) ([]DeploymentInfo, error) {
 // CancelDeployment starts a new deployment that reverts this one, and returns
 // the new one. With force it only stops the deployment.
 func (c *Client) CancelDeployment(ctx context.Context, id string, force bool) (DeploymentResult, error) {
-	var out DeploymentResult
+	out := noDeployment()
 	return out, c.do(ctx, Write{Force: force}.call(http.MethodDelete, "/deployments/"+url.PathEscape(id), nil), &out)
 }
 
@@ -354,4 +354,16 @@ func (c *Client) Ping(ctx context.Context) error {
 		err = errors.New("the server at this address is not a dcos master")
 	}
 	return err
+}
+
+// noDeployment returns an empty result whose Changed can be read.
+func noDeployment() DeploymentResult { return DeploymentResult{FieldChanges: &FieldChanges{}} }
+
+// UnmarshalJSON decodes a result so that its Changed can be read.
+func (d *DeploymentResult) UnmarshalJSON(b []byte) error {
+	type plain DeploymentResult
+	if d.FieldChanges == nil {
+		d.FieldChanges = &FieldChanges{}
+	}
+	return json.Unmarshal(b, (*plain)(d))
 }

@@ -53,7 +53,7 @@ type Client struct {
 	own   *http.Transport // nil if Config.HTTP was given
 	dry   *DryRun         // set on clients that only check writes; see Try
 	at    string          // set on clients that read an earlier state; see At
-	warn  func(string)    // may be nil; see Warned
+	warn  *func(string)   // may be nil; see Warned
 }
 
 // Try makes a dry run of write: the server checks the write and reports what it
@@ -168,15 +168,15 @@ func (c *Client) At(moment string) *Client {
 // tell: things that an accepted write asks for but does not get.
 func (c *Client) Warned(tell func(text string)) *Client {
 	other := *c
-	other.warn = tell
+	other.warn = &tell
 	return &other
 }
 
 // warnings passes on the warnings of an answer.
 func (c *Client) warnings(h http.Header) {
 	for _, line := range h.Values("Warning") {
-		if text, err := strconv.Unquote(strings.TrimPrefix(line, "299 - ")); err == nil && c.warn != nil {
-			c.warn(text)
+		if text, err := strconv.Unquote(strings.TrimPrefix(line, "299 - ")); err == nil && c.warn != nil && *c.warn != nil {
+			(*c.warn)(text)
 		}
 	}
 }

@@ -231,8 +231,13 @@ type (
 	DeploymentResult struct {
 		Version      string `json:"version"`
 		DeploymentID string `json:"deploymentId"`
-		// Changed maps apps to the fields that an update changed, such as
-		// "container.docker.image"; not part of Marathon's API.
+		// FieldChanges is a pointer so that results can be compared with ==. It is
+		// not nil in a result that was decoded, or returned by a Client.
+		*FieldChanges
+	}
+	// FieldChanges tells what an update changed; not part of Marathon's API.
+	FieldChanges struct {
+		// Changed maps apps to their changed fields, such as "container.docker.image".
 		Changed map[string][]string `json:"changed,omitempty"`
 	}
 	// DeploymentInfo is a deployment in progress.

@@ -76,7 +76,7 @@ func (c *Client) ScalePod(ctx context.Context, id string, instances int, w Write
 
 // RestartPod replaces all instances of a pod.
 func (c *Client) RestartPod(ctx context.Context, id string, w Write) (DeploymentResult, error) {
-	var out DeploymentResult
+	out := noDeployment()
 	return out, c.do(ctx, w.call(http.MethodPost, podPath(id)+"::restart", struct{}{}), &out)
 }
 

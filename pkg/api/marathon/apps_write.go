@@ -378,7 +378,7 @@ func writeDeployment(w http.ResponseWriter, status int, res state.Result, fields
 		version = res.Time
 	}
 	w.Header().Set("Marathon-Deployment-Id", string(item.Deployment))
-	api.WriteJSON(w, status, client.DeploymentResult{Version: version.String(), DeploymentID: string(item.Deployment), Changed: fields})
+	api.WriteJSON(w, status, client.DeploymentResult{Version: version.String(), DeploymentID: string(item.Deployment), FieldChanges: &client.FieldChanges{Changed: fields}})
 }
 
 // postApp handles POST /v2/apps/{id}/restart.
