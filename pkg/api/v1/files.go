@@ -119,11 +119,29 @@ func (a *agentServer) files(w http.ResponseWriter, r *http.Request) error {
 	case serve == nil:
 		return fmt.Errorf("%w: expected files/browse, read, download or debug", api.ErrNoRoute)
 	}
-	task, name, err := taskPath(q.Get("path"))
+	task, name, err := taskPath(a.virtualPath(q.Get("path")))
 	if err != nil {
 		return err
 	}
 	return serve(w, r, task, name)
+}
+
+// virtualPath turns a path in the real directory of a sandbox, which /files/debug shows
+// and DC/OS' command line sends, into /tasks/TASK/PATH. Other paths are unchanged.
+func (a *agentServer) virtualPath(text string) string {
+	top := path.Dir(a.Files.Dir("task")) + "/"
+	if !strings.HasPrefix(text, top) {
+		return text
+	}
+	ids, _ := a.Files.List() // without it the path is not found
+	out, longest := text, 0
+	for _, id := range ids { // a container's sandbox is inside that of its pod
+		dir := a.Files.Dir(id)
+		if name, ok := strings.CutPrefix(text+"/", dir+"/"); ok && len(dir) > longest {
+			out, longest = "/tasks/"+string(id)+"/"+name, len(dir)
+		}
+	}
+	return out
 }
 
 // sandboxes answers with the directory of each sandbox.

@@ -191,3 +191,25 @@ func TestFilesAnswerAsInMesos(t *testing.T) {
 		t.Errorf("a range: %d, %d bytes", w.Code, w.Body.Len())
 	}
 }
+
+func TestTheDirectoryThatDebugShowsCanBeBrowsedAndDownloaded(t *testing.T) {
+	t.Parallel()
+	logs := newLogs(t, "t.1", "one\n")
+	h := apitest.Handler(apitest.Admin(), AgentRoutes(AgentConfig{Node: "n1", Cluster: "c1", Logs: logs, Files: logs.Sandboxes, Log: apitest.Quiet()}))
+	var dirs map[string]string
+	if err := json.Unmarshal(apitest.Do(h, "GET", "/agent/n1/files/debug", "").Body.Bytes(), &dirs); err != nil {
+		t.Fatal(err)
+	}
+	dir := dirs["/slaves/n1/frameworks/c1/executors/t.1/runs/t.1"]
+	if w := apitest.Do(h, "GET", "/agent/n1/files/browse?path="+dir, ""); w.Code != 200 || !strings.Contains(w.Body.String(), dir+"/stdout") {
+		t.Errorf("browse %s: %d %s", dir, w.Code, w.Body)
+	}
+	if w := apitest.Do(h, "GET", "/agent/n1/files/download?path="+dir+"/stdout", ""); w.Body.String() != "one\n" {
+		t.Errorf("download: %d %s", w.Code, w.Body)
+	}
+	for _, outside := range []string{dir + "/..", dir + "/../t.1/stdout", filepath.Dir(dir), dir + "x"} {
+		if w := apitest.Do(h, "GET", "/agent/n1/files/browse?path="+outside, ""); w.Code == 200 {
+			t.Errorf("browse %s: %s", outside, w.Body)
+		}
+	}
+}
