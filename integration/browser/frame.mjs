@@ -101,6 +101,8 @@ export async function frame() {
         found.push(...await page.evaluate(async () => (await window.axe.run()).violations.map(v => `${v.id} (${v.impact}): ${v.nodes.map(n => n.target.join(' ')).join(' | ')}`)).then(all => all.map(v => `${size}, ${colorScheme}: ${v}`)))
       }
       const over = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth)
+      const covered = await page.evaluate(() => [...document.querySelectorAll('.list-head')].some(head => head.scrollHeight > head.clientHeight + 4))
+      if (covered) found.push(`${size}: the table covers the head of its list`)
       if (over > 0) found.push(`${size}: the page is ${over} px wider than the screen`)
     }
     await page.setViewportSize(wide)

@@ -189,8 +189,10 @@ export async function whole(kit) {
     await page.getByRole('link', { name: /^Open: \/too-big/ }).click()
     const panel = page.getByRole('region', { name: 'Why instances are not running' })
     const why = JSON.parse(await dcos('why', '/too-big', '--json'))
-    await panel.getByText(why.summary, { exact: true }).waitFor()
-    for (const text of why.suggest ?? []) await panel.getByText(text, { exact: true }).waitFor()
+    for (const text of [...why.details, ...why.funnel[0].reasons, ...why.suggest]) {
+      await panel.getByText(text, { exact: true }).waitFor()
+      must((await panel.innerText()).split(text).length === 2, `the page says more than once: ${text}`)
+    }
     must(/cpus/i.test(await panel.textContent()), `the panel does not mention cpus: ${await panel.textContent()}`)
     await look(page, 'why')
   })

@@ -42,7 +42,7 @@ func appList(e *Env) *cobra.Command {
 		}
 		t := newTable("ID", "MEM", "CPUS", "TASKS", "STATE", "DEPLOYMENT", "CONTAINER", "CMD")
 		for _, a := range apps {
-			t.add(a.ID, formatNumber(a.Mem), formatNumber(a.CPUs), tasksOf(a), words[a.ID], deploymentOf(a), containerOf(a), a.Cmd)
+			t.add(a.ID, formatNumber(a.Mem), formatNumber(a.CPUs), tasksOf(a), words[a.ID], deploymentOf(a), containerOf(a), excerpt(a.Cmd))
 		}
 		return t.write(e, "no apps; add one with `dcos marathon app add` or `dcos package install`")
 	})

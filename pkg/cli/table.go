@@ -87,6 +87,12 @@ func truncate(s string, width int) string {
 	return string([]rune(s)[:width-1]) + "\u2026"
 }
 
+// excerptWidth is the width of a column of free text.
+const excerptWidth = 60
+
+// excerpt shortens a text of any length, such as a script, to a cell of a table.
+func excerpt(s string) string { return truncate(strings.Join(strings.Fields(s), " "), excerptWidth) }
+
 // formatNumber formats a number with as few digits as possible.
 func formatNumber(f float64) string { return strconv.FormatFloat(f, 'f', -1, 64) }
 

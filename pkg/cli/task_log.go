@@ -246,11 +246,13 @@ func findLogged(ctx context.Context, e *Env, api *client.Client, want string, co
 	return live, nil
 }
 
-// print prints log entries. If one of several logs cannot be read, it reports
-// that and goes on with the others.
+// print prints log entries: made printable for a terminal, and as they were written
+// for a pipe or file. If one of several logs cannot be read, it reports that and goes on
+// with the others.
 func (l *logFlags) print(e *Env, lines iter.Seq2[client.LogEntry, error], prefix func(client.LogEntry) string) error {
 	wrote, failed := false, false
 	var parts client.LogText
+	var openAt int64 // the offset behind a line that was printed without an end; 0 if there is none
 	defer func() { fmt.Fprint(e.Out, parts.End()) }()
 	for line, err := range lines {
 		if err != nil {
@@ -268,9 +270,9 @@ func (l *logFlags) print(e *Env, lines iter.Seq2[client.LogEntry, error], prefix
 			}
 			continue
 		}
-		text := line.Text
-		if e.TTY {
-			text = printable(text)
+		text, ended := printable(line.Text), true
+		if !e.TTY {
+			text, ended = strings.CutSuffix(line.Written(), "\n")
 		}
 		head := ""
 		if l.times {
@@ -281,6 +283,12 @@ func (l *logFlags) print(e *Env, lines iter.Seq2[client.LogEntry, error], prefix
 		}
 		next, _ := strconv.ParseInt(line.Cursor, 10, 64) // 0 if the entry has no cursor
 		text = parts.Line(line.Fields["CONTAINER_ID"]+line.Fields["FILE"], line.Offset, next, line.LogPart, head, text)
+		if openAt > 0 && line.Offset != openAt { // the end of that line came later, or lines were left out
+			text = "\n" + text
+		}
+		if openAt = 0; head == "" && !ended && !line.Cut {
+			text, openAt = strings.TrimSuffix(text, "\n"), next
+		}
 		if _, err := fmt.Fprint(e.Out, text); err != nil {
 			return fmt.Errorf("write: %w", err)
 		}

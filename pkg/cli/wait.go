@@ -107,7 +107,7 @@ func (w *waitOptions) until(ctx context.Context, e *Env, api *client.Client, app
 		fmt.Fprintf(e.Err, "%s has been removed\n", app)
 		return nil
 	case err == nil:
-		fmt.Fprintf(e.Err, "%s: %d of %d running\n", app, row.Running, row.Instances)
+		fmt.Fprintf(e.Err, "%s: %s\n", app, runningOf(row.Running, row.Instances))
 		return nil
 	case errors.Is(err, errBlocked) && !w.mustRun:
 		fmt.Fprintf(e.Err, "%s is accepted but not running yet: %s\nTry: dcos why %s\n", app, row.Why, app)
@@ -191,7 +191,15 @@ func progressLine(app string, s client.Service) string {
 	if s.State == "waiting" || s.State == "deleting" {
 		return app + ": " + serviceStatus(s) + inParentheses(s.Why)
 	}
-	return fmt.Sprintf("%s: %s, %d of %d running", app, serviceStatus(s), s.Running, s.Instances)
+	return fmt.Sprintf("%s: %s, %s", app, serviceStatus(s), runningOf(s.Running, s.Instances))
+}
+
+// runningOf compares running with wanted instances. More run while old ones are replaced.
+func runningOf(running, wanted int) string {
+	if running > wanted {
+		return fmt.Sprintf("%d running, %d wanted", running, wanted)
+	}
+	return fmt.Sprintf("%d of %d running", running, wanted)
 }
 
 // inParentheses returns why with a leading space and in parentheses, or "" if

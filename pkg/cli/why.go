@@ -3,6 +3,9 @@ package cli
 import (
 	"context"
 	"fmt"
+	"regexp"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -29,27 +32,45 @@ func whyCommand(e *Env) *cobra.Command {
 	return c
 }
 
+// printWhy prints each fact once. The summary is left out if the details tell the same.
 func printWhy(e *Env, why client.Why) {
-	line := func(format string, args ...any) { fmt.Fprintln(e.Out, printable(fmt.Sprintf(format, args...))) }
-	line("%s: %d of %d running", why.App, why.Running, why.Wanted)
-	line("%s", why.Summary)
+	var said strings.Builder
+	line := func(format string, args ...any) {
+		text := printable(fmt.Sprintf(format, args...))
+		said.WriteString(text)
+		fmt.Fprintln(e.Out, text)
+	}
+	line("%s: %s", why.App, runningOf(why.Running, why.Wanted))
+	inSummary := func(detail string) bool {
+		return strings.Contains(why.Summary, instanceCount.ReplaceAllString(detail, ""))
+	}
+	if !slices.ContainsFunc(why.Details, inSummary) {
+		line("%s", why.Summary)
+	}
 	for _, d := range why.Details {
 		line("  %s", d)
 	}
 	for _, f := range why.Funnel {
-		nodes := "nodes"
-		if f.Rejected == 1 {
-			nodes = "node"
-		}
-		line("  %s: %d %s rejected, %d left", f.Filter, f.Rejected, nodes, f.Left)
+		line("  %s: %s rejected, %d left", f.Filter, count(f.Rejected, "node"), f.Left)
 		for _, r := range f.Reasons {
 			line("    %s", r)
 		}
 	}
-	if why.RetryAt != "" {
+	if f := why.LastError; f != nil && !strings.Contains(said.String(), printable(f.Message)) {
+		line("Last failure, at %s on %s: %s", f.Timestamp, f.Host, f.Message)
+	}
+	if l := why.Log; l != nil {
+		line("The %s of %s ends with:", l.File, l.Task)
+		for _, text := range l.Lines {
+			line("  %s", text)
+		}
+	}
+	if !strings.Contains(said.String(), why.RetryAt) {
 		line("Next try: %s", why.RetryAt)
 	}
 	for _, s := range why.Suggest {
 		line("Try: %s", s)
 	}
 }
+
+var instanceCount = regexp.MustCompile(`^\d+ instances?: `)

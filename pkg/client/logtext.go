@@ -1,5 +1,7 @@
 package client
 
+import "strconv"
+
 // cutMark marks a missing part of a long line. Agents use the same mark.
 const cutMark = "[dcos: cut]"
 
@@ -35,4 +37,21 @@ func (t *LogText) End() string {
 	}
 	t.open = false
 	return " " + cutMark + "\n"
+}
+
+// Written returns the bytes of an entry as the task wrote them, with the end of the line
+// if it has one.
+func (e LogEntry) Written() string {
+	text := e.Text
+	if e.Bytes != nil {
+		text = string(e.Bytes)
+	}
+	next, _ := strconv.ParseInt(e.Cursor, 10, 64) // 0 if the entry has no cursor
+	switch end := next - e.Offset - int64(len(text)); {
+	case e.Cut, end == 0 && text != "":
+		return text
+	case end == 2:
+		return text + "\r\n"
+	}
+	return text + "\n"
 }

@@ -191,12 +191,20 @@ type (
 		App       string       `json:"app"`
 		Running   int          `json:"running"`
 		Wanted    int          `json:"wanted"`
-		Summary   string       `json:"summary"` // one sentence
-		Details   []string     `json:"details"` // further sentences
+		Summary   string       `json:"summary"` // one sentence that stands alone; the other fields tell its parts
+		Details   []string     `json:"details"` // what holds instances back
 		Funnel    []WhyFilter  `json:"funnel"`  // nodes rejected by each filter
 		Suggest   []string     `json:"suggest"` // changes that would let it run, smallest first
 		RetryAt   string       `json:"retryAt,omitempty"`
 		LastError *TaskFailure `json:"lastError,omitempty"`
+		// Log is set for users who may read logs, if a task that fails has written something.
+		Log *WhyLog `json:"log,omitempty"`
+	}
+	// WhyLog is the end of the log of a task that has failed or is unhealthy.
+	WhyLog struct {
+		Task  string   `json:"task"`
+		File  string   `json:"file"` // stderr, or stdout if stderr is empty
+		Lines []string `json:"lines"`
 	}
 	// WhyFilter is one filter of the placement.
 	WhyFilter struct {
@@ -399,6 +407,8 @@ type (
 		LogPart
 		Fields map[string]string `json:"fields"` // MESSAGE, AGENT_ID, CONTAINER_ID, FILE
 		Cursor string            `json:"cursor"` // the offset after the line
+		// Bytes is the line as it was written if that is not UTF-8, which Text must be.
+		Bytes []byte `json:"bytes,omitempty"`
 		// Realtime is the time of the line in microseconds since 1970; 0 if unknown.
 		Realtime int64 `json:"realtime_timestamp,omitempty"`
 		// Error is set instead of a line if one of several logs cannot be read.

@@ -137,6 +137,7 @@ type hit struct {
 	most     amounts // the most that is free on one of them
 	whole    amounts // the most that one of them has in total
 	ports    int32   // the most ports that are free on one of them
+	offered  bool    // the agent of one of them offers all ports that are asked for by number
 	// The same for nodes that this obstacle alone rejects:
 	alone      int
 	reach      amounts
@@ -163,6 +164,9 @@ func (s *search) survey() *survey {
 		}
 		h.most, h.ports = h.most.max(s.x.free[slot]), max(h.ports, s.x.ports[slot].size)
 		h.whole = h.whole.max(s.x.classes[s.x.class[slot]].total)
+		if n := s.x.nodes[slot]; found[0].filter == FilterPorts && !h.offered {
+			h.offered = n.Total.Ports.Contains(s.ports.exact)
+		}
 		if len(found) == 1 {
 			h.aloneOn(found[0].filter, s.x.free[slot])
 			h.portsAlone = max(h.portsAlone, s.x.ports[slot].size)
@@ -283,6 +287,10 @@ func (v *survey) words(o obstacle, h *hit) string {
 		return "excluded by constraint " + v.constraint(o.constraint)
 	case FilterPorts:
 		if n := &v.s.ports; n.exacts > 0 {
+			if !h.offered {
+				return "the agent does not offer host port " + portList(n.exact) + ": list it in the agent's setting `resources`, as in ports:" +
+					n.exact.Union(resource.NewRanges(resource.Range{First: 31000, Last: 32000})).String()
+			}
 			if n.exact.Size() == 1 {
 				return "host port " + portList(n.exact) + " is not free"
 			}

@@ -52,6 +52,9 @@ type Hold struct {
 	Count int
 	Tasks []dcos.TaskID // the first few
 	Words string
+	// Brief is the beginning of Words, without what LastFailure and Placement tell
+	// too. It is "" if Words has none of that.
+	Brief string
 	// Until is when the cause ends by itself, 0 if that is not known.
 	Until dcos.Time
 	// Placement explains what each node lacks. It may be set for
@@ -142,7 +145,8 @@ func (e *explainer) sort() {
 	w := &e.why
 	e.starting = Hold{Cause: CauseStarting, Words: "placed; their agents are fetching what they need and starting them"}
 	e.stopping = Hold{Cause: CauseStopping, Words: "told to stop; their agents have not reported the end yet"}
-	e.looping = Hold{Cause: CauseLoop, Words: "failed repeatedly soon after they started" + e.lastFailure()}
+	e.looping = Hold{Cause: CauseLoop, Brief: "failed repeatedly soon after they started"}
+	e.looping.Words = e.looping.Brief + e.lastFailure()
 	silent, instances := 0, 0
 	for t := range e.view.TasksOf(e.row.App.ID) {
 		if !t.Final && e.row.App.Done(t) {
@@ -244,7 +248,8 @@ func (e *explainer) holdBack(h *Hold) {
 	if e.loop {
 		why = "the app is crashing"
 	}
-	h.Words = fmt.Sprintf("held back until %s because %s%s", h.Until, why, e.lastFailure())
+	h.Brief = fmt.Sprintf("held back until %s because %s", h.Until, why)
+	h.Words = h.Brief + e.lastFailure()
 }
 
 // lastFailure returns the end of a sentence about failures.
@@ -294,18 +299,20 @@ func (e *explainer) holdPlace(h *Hold, w *waiting, g waitingGroup) {
 		h.Cause, h.Words = CauseSoon, fmt.Sprintf("%s room; the scheduler is about to place them", plural(p.Fit, "node has", "nodes have"))
 		return
 	}
-	h.Cause, h.Words = CausePlacement, e.keptByUpgrade(&p, def, rules, g)
-	h.Words += refusal(&p)
+	h.Cause, h.Brief = CausePlacement, e.keptByUpgrade(&p, def, rules, g)+noNode(&p)
+	h.Words = h.Brief + obstacles(&p)
 }
 
-// refusal explains why no node can run another task, and names the smallest change
-// that helps.
-func refusal(p *placement.Explanation) string {
-	text := "the only node cannot run it"
-	if p.Nodes != 1 {
-		text = fmt.Sprintf("none of %d nodes can run it", p.Nodes)
+func noNode(p *placement.Explanation) string {
+	if p.Nodes == 1 {
+		return "the only node cannot run it"
 	}
-	text += " (" + counted(p.Reasons) + ")"
+	return fmt.Sprintf("none of %d nodes can run it", p.Nodes)
+}
+
+// obstacles continues noNode with the reasons and the smallest change that helps.
+func obstacles(p *placement.Explanation) string {
+	text := " (" + counted(p.Reasons) + ")"
 	if c := p.Smallest(); c != nil {
 		text += "; to let it run: " + Advice(c)
 	}
@@ -362,6 +369,9 @@ func (e *explainer) summarize() {
 		w.Summary = fmt.Sprintf("%s runs as wanted: %d of %s", w.App, w.Running, plural(w.Wanted, "instance", "instances"))
 	default:
 		w.Summary = fmt.Sprintf("%s: %d of %s running", w.App, w.Running, plural(w.Wanted, "instance", "instances"))
+		if w.Running > w.Wanted {
+			w.Summary = fmt.Sprintf("%s: %d running, %d wanted", w.App, w.Running, w.Wanted)
+		}
 		if len(w.Holds) > 0 {
 			h := w.Holds[0]
 			w.Summary += fmt.Sprintf("; %d %s: %s", h.Count, causeWords[h.Cause], h.Words)

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"time"
+	"unicode/utf8"
 
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -49,6 +50,9 @@ func (o *logOutput) entry(l sandbox.Line) client.LogEntry {
 	e := client.LogEntry{
 		LogLine: client.LogLine{Offset: l.At, Text: text}, LogPart: client.LogPart(l.Part), Cursor: strconv.FormatInt(l.Next, 10), Realtime: l.Millis * 1000,
 		Fields: map[string]string{"MESSAGE": text, "AGENT_ID": string(o.node), "EXECUTOR_ID": "", "CONTAINER_ID": string(o.task), "FRAMEWORK_ID": "", "FILE": o.file},
+	}
+	if !utf8.Valid(l.Text) {
+		e.Bytes = l.Text
 	}
 	if o.task == "" {
 		e.Fields = map[string]string{"MESSAGE": text, "AGENT_ID": string(o.node), "SYSLOG_IDENTIFIER": "dcos", "UNIT": componentName}

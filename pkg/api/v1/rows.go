@@ -199,6 +199,9 @@ func serviceState(row *state.AppRow, s client.Service, busy, unready int, deploy
 // checks keep from counting as running.
 func runningWords(row *state.AppRow, s client.Service, unready int) string {
 	words := fmt.Sprintf("%d of %d running", s.Running, s.Instances)
+	if s.Running > s.Instances {
+		words = fmt.Sprintf("%d running, %d wanted", s.Running, s.Instances)
+	}
 	if unready == 0 {
 		return words
 	}

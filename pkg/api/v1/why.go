@@ -1,14 +1,16 @@
 package v1
 
 import (
-	"fmt"
+	"cmp"
 	"net/http"
 
 	"github.com/dcos-go/dcos/pkg/api"
+	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/placement"
 	"github.com/dcos-go/dcos/pkg/scheduler"
+	"github.com/dcos-go/dcos/pkg/state"
 )
 
 // why explains why an app's instances do not run.
@@ -21,20 +23,23 @@ func (s *server) why(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if _, ok := v.Service(id); ok {
-		why, err := whyService(v, id, s.State.Time())
-		if err != nil {
-			return err
-		}
-		api.WriteJSON(w, http.StatusOK, why)
-		return nil
-	}
-	why, err := scheduler.Explain(v, id, s.State.Time())
+	why, err := explain(v, id, s.State.Time())
 	if err != nil {
 		return err
 	}
-	api.WriteJSON(w, http.StatusOK, whyRow(why))
+	if s.Agents != nil && auth.Allow(api.PrincipalOf(r.Context()), need("/logs", auth.ActionRead)) == nil {
+		why.Log = s.lastWords(r.Context(), v, id)
+	}
+	api.WriteJSON(w, http.StatusOK, why)
 	return nil
+}
+
+func explain(v state.View, id dcos.AppID, now dcos.Time) (client.Why, error) {
+	if _, ok := v.Service(id); ok {
+		return whyService(v, id, now)
+	}
+	why, err := scheduler.Explain(v, id, now)
+	return whyRow(why), err
 }
 
 func whyRow(why scheduler.Why) client.Why {
@@ -43,7 +48,11 @@ func whyRow(why scheduler.Why) client.Why {
 		Details: []string{}, Funnel: []client.WhyFilter{}, Suggest: []string{},
 	}
 	for _, h := range why.Holds {
-		out.Details = append(out.Details, count(h.Count, "instance")+": "+h.Words)
+		words := cmp.Or(h.Brief, h.Words)
+		if h.Placement != nil && len(out.Funnel) > 0 { // the funnel is that of an earlier hold
+			words = h.Words
+		}
+		out.Details = append(out.Details, count(h.Count, "instance")+": "+words)
 		if h.Until != 0 && out.RetryAt == "" {
 			out.RetryAt = h.Until.String()
 		}
@@ -62,7 +71,6 @@ func whyRow(why scheduler.Why) client.Why {
 			AppID: string(why.App), Host: f.Host, Message: f.Message, State: f.State.String(), TaskID: string(f.Task),
 			Timestamp: f.At.String(), Version: f.Version.String(), SlaveID: string(f.Node),
 		}
-		out.Details = append(out.Details, fmt.Sprintf("the last task that failed ran on %s: %s", f.Host, f.Message))
 	}
 	return out
 }

@@ -58,6 +58,7 @@ export interface Failure { host: string; message: string; state: string; taskId:
 export interface Why {
   app: string; running: number; wanted: number; summary: string; details: string[] | null
   funnel: WhyFilter[] | null; suggest: string[] | null; retryAt?: string; lastError?: Failure
+  log?: { task: string; file: string; lines: string[] }
 }
 
 export type Severity = 'ok' | 'working' | 'warn' | 'bad' | 'idle'

@@ -1,7 +1,7 @@
 import { keepPreviousData, useQuery } from '@tanstack/react-query'
 import * as calls from '../api/calls'
 import { asError } from '../api/http'
-import type { Service, Severity, WhyFilter } from '../api/types'
+import type { Service, Severity, Why, WhyFilter } from '../api/types'
 import { Ago } from '../design/ago'
 import { Cli } from '../design/cli'
 import { ErrorBox, Skeleton } from '../design/feedback'
@@ -25,8 +25,7 @@ export function WhyPanel({ service: s, severity }: { service: Service; severity:
       <h2 id="why">{s.running < s.instances ? 'Why instances are not running' : 'What is wrong'}</h2>
       {!w ? <Skeleton rows={3} /> : (
         <>
-          <p className="why-summary">{w.summary}</p>
-          {(w.details ?? []).filter(d => !saidIn(w.summary, d)).map(d => <p key={d} className="muted">{d}</p>)}
+          {reasons(w).map(d => <p key={d} className="why-summary">{d}</p>)}
           {(w.funnel?.length ?? 0) > 0 && <Funnel steps={w.funnel!} />}
           {(w.suggest?.length ?? 0) > 0 && (
             <>
@@ -34,7 +33,15 @@ export function WhyPanel({ service: s, severity }: { service: Service; severity:
               <ul className="suggest">{w.suggest!.map(x => <li key={x}>{x}</li>)}</ul>
             </>
           )}
-          {w.lastError && <p className="note">Last failure <Ago at={w.lastError.timestamp} />{w.lastError.host && ` on ${w.lastError.host}`}: {w.lastError.message}</p>}
+          {w.lastError && !reasons(w).join().includes(w.lastError.message) && (
+            <p className="note">Last failure <Ago at={w.lastError.timestamp} />{w.lastError.host && ` on ${w.lastError.host}`}: {w.lastError.message}</p>
+          )}
+          {w.log && (
+            <>
+              <h3>Its {w.log.file} ends with</h3>
+              <pre className="last-error why-log">{w.log.lines.join('\n')}</pre>
+            </>
+          )}
         </>
       )}
       <Cli command={calls.cli.why(s.id)} />
@@ -42,8 +49,11 @@ export function WhyPanel({ service: s, severity }: { service: Service; severity:
   )
 }
 
-// saidIn reports whether the summary already contains a detail, ignoring the detail's count.
-function saidIn(summary: string, detail: string): boolean { return summary.includes(detail.replace(/^\d+ instances?: /, '')) }
+// reasons returns the sentences to show. The summary is left out if the details tell the same.
+function reasons(w: Why): string[] {
+  const details = w.details ?? []
+  return details.some(d => w.summary.includes(d.replace(/^\d+ instances?: /, ''))) ? details : [w.summary, ...details]
+}
 
 // Funnel shows how many nodes remain after each filter.
 function Funnel({ steps }: { steps: WhyFilter[] }) {

@@ -116,7 +116,7 @@ function Head({ service: s }: { service: Service }) {
       <div className="service-title">
         <h1>{s.id}</h1>
         <State of="service" word={stateOf(s)} />
-        <span className="muted">{s.running} of {count(s.instances, 'instance')} running</span>
+        <span className="muted">{s.running > s.instances ? `${s.running} running, ${s.instances} wanted` : `${s.running} of ${count(s.instances, 'instance')} running`}</span>
         {s.why && <span className="muted">{humane(s.why)}</span>}
         {planned(s) && acts}
       </div>

@@ -1,0 +1,95 @@
+package v1
+
+import (
+	"context"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/sandbox"
+	"github.com/dcos-go/dcos/pkg/scheduler"
+	"github.com/dcos-go/dcos/pkg/state"
+)
+
+const (
+	whyLogRead  = 200             // lines read from the end of a log
+	whyLogShown = 5               // lines shown of those
+	whyLogWait  = 2 * time.Second // for the agent; the explanation does without the log then
+)
+
+// stackFrame matches the lines of a stack trace of the JVM or Node.js, which follow the
+// line that explains it.
+var stackFrame = regexp.MustCompile(`^\s+(at |\.\.\. \d+ )`)
+
+// lastWords returns the end of the log that most likely explains what is wrong with an
+// app or service, or nil.
+func (s *server) lastWords(ctx context.Context, v state.View, id dcos.AppID) *client.WhyLog {
+	k := failingTask(v, id, s.State.Time())
+	if k == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, whyLogWait)
+	defer cancel()
+	task := failingContainer(v, k)
+	for _, file := range []string{sandbox.Stderr, sandbox.Stdout} {
+		var lines []string
+		for e, err := range s.log(ctx, source{task: task, node: k.Node, file: file}, client.Logs{Lines: whyLogRead}) {
+			if err != nil {
+				return nil
+			}
+			if strings.TrimSpace(e.Text) != "" && !e.Continued && !stackFrame.MatchString(e.Text) {
+				lines = append(lines, lastLine(e.Text))
+			}
+		}
+		if len(lines) > 0 {
+			return &client.WhyLog{Task: string(task), File: file, Lines: lines[max(0, len(lines)-whyLogShown):]}
+		}
+	}
+	return nil
+}
+
+// failingTask returns an unhealthy task of an app or service, or the last one that failed
+// if the app has not recovered since. It returns nil if there is neither.
+func failingTask(v state.View, id dcos.AppID, now dcos.Time) *dcos.Task {
+	apps, _ := appsOf(v, id)
+	for _, id := range apps {
+		row, ok := v.App(id)
+		if !ok {
+			continue
+		}
+		running := 0
+		for k := range v.TasksOf(id) {
+			if isUnhealthy(k) {
+				return k
+			}
+			if k.State == dcos.TaskRunning && !k.Health.NotReady() {
+				running++
+			}
+		}
+		if f := row.LastFailure; f != nil && (running < int(row.App.Instances) || scheduler.LoopsUntil(v, row) > now) {
+			if k, ok := v.Task(f.Task); ok {
+				return k
+			}
+		}
+	}
+	return nil
+}
+
+// failingContainer returns the id of a task's log. Of a pod it is that of the container that
+// has failed, or else of the first.
+func failingContainer(v state.View, k *dcos.Task) dcos.TaskID {
+	def, ok := v.AppVersion(k.App, k.Version)
+	if !ok || def.Pod == nil {
+		return k.ID
+	}
+	at := 0
+	for i := range def.Pod.Containers {
+		if k.Container(i).State == dcos.TaskFailed {
+			at = i
+			break
+		}
+	}
+	return dcos.ContainerTaskID(k.ID, def.Pod.Containers[at].Name)
+}
