@@ -42,6 +42,7 @@ const (
 	ChangeNode                             // add a node
 	ChangeImages                           // let agents run images
 	ChangeUpgrade                          // let old instances end before new ones run; package scheduler finds it
+	ChangeNames                            // give machines host names of their own
 )
 
 // The weights of changes. What users can do themselves comes before what takes an
@@ -73,6 +74,7 @@ func (v *survey) changes(r *Request) []Change {
 	for _, o := range v.obstaclesMet() {
 		if h := v.hits[o]; h.alone > 0 {
 			keep(v.change(r, o, h))
+			keep(h.namesakes.change())
 		}
 	}
 	if n := len(r.Placed); n > 0 && r.Instances > n {

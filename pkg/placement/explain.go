@@ -142,6 +142,8 @@ type hit struct {
 	alone      int
 	reach      amounts
 	portsAlone int32
+
+	namesakes namesakes
 }
 
 func (s *search) survey() *survey {
@@ -159,6 +161,7 @@ func (s *search) survey() *survey {
 			h.whole = s.x.classes[s.x.class[slot]].total
 		}
 		h.nodes++
+		h.namesakes.note(s, slot, found)
 		if len(h.examples) < maxExamples {
 			h.examples = append(h.examples, s.x.nodes[slot].ID)
 		}
@@ -284,7 +287,7 @@ func (v *survey) words(o obstacle, h *hit) string {
 		if o.constraint < 0 {
 			return v.s.apart
 		}
-		return "excluded by constraint " + v.constraint(o.constraint)
+		return "excluded by constraint " + v.constraint(o.constraint) + h.namesakes.words()
 	case FilterPorts:
 		if n := &v.s.ports; n.exacts > 0 {
 			if !h.offered {

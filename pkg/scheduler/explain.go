@@ -103,6 +103,7 @@ func (x *Explainer) explain(id dcos.AppID, help bool) (Why, error) {
 	}
 	e.sort()
 	e.holdWaiting()
+	e.holdGrowth()
 	e.summarize()
 	return e.why, nil
 }
