@@ -1,6 +1,7 @@
 package app
 
 import (
+	"encoding/json"
 	"fmt"
 	"strings"
 
@@ -86,11 +87,15 @@ func (d *draft) healthCheck(path string, o *object) dcos.Check {
 		}
 		switch key {
 		case "path", "service":
-			c.Path = d.bounded(at, v)
 			grpc := c.Probe == dcos.ProbeGRPC || c.Probe == dcos.ProbeGRPCS
 			http := c.Probe == dcos.ProbeHTTP || c.Probe == dcos.ProbeHTTPS
-			if key == "path" && !http || key == "service" && !grpc {
+			switch s := d.bounded(at, v); {
+			case key == "path" && http, key == "service" && grpc:
+				c.Path = s
+			case key == "service" || grpc:
 				d.rule(at, "must not be given for protocol %s", protocolOf(&c))
+			case s != "/": // Marathon wrote its default into every check
+				d.noEffect(at, "a check with protocol "+protocolOf(&c)+" has no path")
 			}
 		case "command":
 			if cmd, ok := d.object(at, v); ok {
@@ -142,11 +147,17 @@ func (d *draft) patience(path string, o *object, c *dcos.Check) {
 func (d *draft) portOf(path string, o *object, c *dcos.Check) {
 	port, index := o.values["port"], o.values["portIndex"]
 	switch {
-	case port != nil && index != nil:
-		d.rule(path, "port and portIndex must not both be given")
-	case c.Probe == dcos.ProbeCommand && (port != nil || index != nil):
-		d.rule(path, "port and portIndex must not be given for a command")
+	case c.Probe == dcos.ProbeCommand:
+		if port != nil {
+			d.noEffect(path+"/port", "a command has no port")
+		}
+		if index != nil && index != json.Number("0") { // Marathon wrote its default into every check
+			d.noEffect(path+"/portIndex", "a command has no port")
+		}
 	case port != nil:
+		if index != nil {
+			d.noEffect(path+"/portIndex", "port is given too, and counts")
+		}
 		n, _ := d.whole(path+"/port", port, 65535)
 		c.Port = uint16(n)
 		if n == 0 {
@@ -305,7 +316,7 @@ func (d *draft) readinessCheck(path string, o *object) {
 			}
 		case "preserveLastResponse":
 			if d.flag(at, v) {
-				d.unsupported(at, "use false")
+				d.noEffect(at, "the answers to checks are not kept")
 			}
 		}
 	}

@@ -86,10 +86,10 @@ func TestChecksThatCannotBeAreRefusedByName(t *testing.T) {
 		{`"healthChecks":[{"protocol":"UDP"}]`, "/healthChecks(0)/protocol", "enum"},
 		{`"healthChecks":[{"protocol":"MESOS_COMMAND"}]`, "/healthChecks(0)/protocol", "enum"},
 		{`"healthChecks":[{"portIndex":2}]`, "/healthChecks(0)/portIndex", "the app has 2 ports"},
-		{`"healthChecks":[{"port":1,"portIndex":0}]`, "/healthChecks(0)", "must not both"},
+		{`"healthChecks":[{"port":1,"portIndex":0}]`, "/healthChecks(0)/portIndex", "has no effect"},
 		{`"healthChecks":[{"protocol":"COMMAND"}]`, "/healthChecks(0)/command", "must be given"},
 		{`"healthChecks":[{"command":{"value":"x"}}]`, "/healthChecks(0)/command", "for no other"},
-		{`"healthChecks":[{"protocol":"TCP","path":"/"}]`, "/healthChecks(0)/path", "must not be given"},
+		{`"healthChecks":[{"protocol":"TCP","path":"/up"}]`, "/healthChecks(0)/path", "has no effect"},
 		{`"healthChecks":[{"intervalSeconds":0}]`, "/healthChecks(0)/intervalSeconds", "error.min"},
 		{`"healthChecks":[{"timeoutSeconds":4000}]`, "/healthChecks(0)/timeoutSeconds", "error.max"},
 		{`"healthChecks":[{"ipProtocol":"IPv6"}]`, "/healthChecks(0)/ipProtocol", "IPv6 is for"},
@@ -102,7 +102,7 @@ func TestChecksThatCannotBeAreRefusedByName(t *testing.T) {
 		{`"readinessChecks":[{"protocol":"TCP"}]`, "/readinessChecks(0)/protocol", "enum"},
 		{`"readinessChecks":[{"intervalSeconds":5}]`, "/readinessChecks(0)/timeoutSeconds", "less than intervalSeconds"},
 		{`"readinessChecks":[{"httpStatusCodesForReady":[]}]`, "/readinessChecks(0)/httpStatusCodesForReady", "got 0 codes"},
-		{`"readinessChecks":[{"preserveLastResponse":true}]`, "/readinessChecks(0)/preserveLastResponse", "not supported"},
+		{`"readinessChecks":[{"preserveLastResponse":true}]`, "/readinessChecks(0)/preserveLastResponse", "has no effect"},
 	} {
 		_, err := app.Parse(withChecks(tt.fields))
 		var fields *dcos.InvalidFields

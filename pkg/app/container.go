@@ -23,7 +23,7 @@ func (d *draft) container(path string, v any) {
 		switch key {
 		case "type", "docker", "volumes", "portMappings", "linuxInfo":
 		default:
-			d.unknown(at, key, []string{"type", "docker", "volumes", "portMappings", "linuxInfo"})
+			d.unknown(at, key, v, []string{"type", "docker", "volumes", "portMappings", "linuxInfo"})
 			continue
 		}
 		if v == nil {
@@ -49,6 +49,8 @@ func (d *draft) container(path string, v any) {
 		d.rule(path+"/docker/image", "must not be empty for a container of type DOCKER")
 	}
 }
+
+const loginsOfAgents = "agents take the logins for registries from their setting image_credentials"
 
 // dockerFields lists the fields of container.docker.
 var dockerFields = []string{"image", "forcePullImage", "privileged", "parameters", "network", "portMappings", "pullConfig", "credential"}
@@ -84,7 +86,7 @@ func (d *draft) docker(path string, v any, c *dcos.Container) {
 			c.Parameters = d.parameters(at, v)
 		default: // pullConfig, credential
 			if !isEmpty(v) {
-				d.unsupported(at, "")
+				d.unsupported(at, loginsOfAgents)
 			}
 		}
 	}

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/input"
 	"github.com/dcos-go/dcos/pkg/resource"
 )
 
@@ -28,13 +27,17 @@ const (
 // draft is an app whose document is being read.
 type draft struct {
 	form
-	app   dcos.App
-	given map[string]bool // top-level fields that are not null
+	how    *Reading
+	app    dcos.App
+	fields *fields         // of the top level
+	given  map[string]bool // top-level fields that are not null
 	// legacy are the ports of the deprecated field "ports".
 	legacy []dcos.PortDef
 	net    network
 	// noMinHealth and noMaxOver are set if upgradeStrategy lacks that field.
 	noMinHealth, noMaxOver bool
+	warnings               []string // the first ones
+	warned                 int      // the number of all
 }
 
 // handler reads the value of a field, which is never null.
@@ -98,10 +101,10 @@ var appFields = fields{handlers: map[string]handler{
 	"healthChecks":               (*draft).healthChecks,
 	"readinessChecks":            (*draft).readinessChecks,
 	"check":                      (*draft).infoCheck,
-}, unsupported: map[string]func(v any) bool{
-	"storeUrls": isEmpty, "secrets": isEmpty,
-	"dependencies": isEmpty, "executorResources": never,
-}, readOnly: map[string]bool{
+	"dependencies":               idle("the app starts without waiting for others"),
+	"executorResources":          idle("an app has no executor"),
+	"storeUrls":                  idle("there is no store for artifacts; use fetch"),
+}, unsupported: map[string]func(v any) bool{"secrets": isEmpty}, readOnly: map[string]bool{
 	"version": true, "versionInfo": true, "imageDigest": true, "tasksStaged": true, "tasksRunning": true, "tasksHealthy": true,
 	"tasksUnhealthy": true, "deployments": true, "tasks": true, "lastTaskFailure": true,
 	"readinessCheckResults": true, "tasksStats": true, "taskStats": true,
@@ -114,7 +117,14 @@ func (f *fields) names() []string {
 	return all
 }
 
-func never(any) bool { return false }
+// idle returns the handler of a field without effect.
+func idle(why string) handler {
+	return func(d *draft, path string, v any) {
+		if !isEmpty(v) && v != false {
+			d.noEffect(path, why)
+		}
+	}
+}
 
 func isEmpty(v any) bool {
 	switch v := v.(type) {
@@ -129,7 +139,8 @@ func isEmpty(v any) bool {
 // read reads every field of the document.
 func (d *draft) read(o *object, f *fields) {
 	d.given = make(map[string]bool, len(o.keys))
-	d.net.stored = d.app.Ports
+	d.fields, d.net.stored = f, d.app.Ports
+	names := f.names()
 	for _, key := range o.keys {
 		v, path := o.values[key], "/"+key
 		handle, known := f.handlers[key]
@@ -144,19 +155,9 @@ func (d *draft) read(o *object, f *fields) {
 				d.unsupported(path, "")
 			}
 		case !f.readOnly[key]:
-			d.unknown(path, key, f.names())
+			d.unknown(path, key, v, names)
 		}
 	}
-}
-
-// unknown refuses an unknown field, and suggests the known one with the most
-// similar name.
-func (d *draft) unknown(path, key string, known []string) {
-	text := "unknown field"
-	if near := input.Nearest(key, known); near != "" {
-		text += fmt.Sprintf(", did you mean %q?", near)
-	}
-	d.schema(path, text)
 }
 
 func (d *draft) scalar(path string, v any, least float64, to *resource.Scalar) {
@@ -258,22 +259,31 @@ func (d *draft) roles(path string, v any) {
 	}
 }
 
-// checkRoles checks that an app accepts unreserved resources, and beside them at
-// most those of its own role. Only the persistent volumes of apps are reserved for
-// a role, so an app that accepted nothing else would never run.
+// checkRoles checks that an app accepts unreserved resources, and leaves out the roles
+// whose resources it never gets. Only the persistent volumes of apps are reserved for a
+// role, so an app that accepted nothing else would never run.
 func (d *draft) checkRoles(path string) {
 	roles, all, own := d.app.Roles, string(dcos.DefaultRole), string(d.app.EffectiveRole())
 	switch {
 	case len(roles) == 0:
-	case !slices.Contains(roles, all):
-		d.unsupported(path, `resources cannot be reserved for a role alone; leave the field out or give ["*"]`)
-	case d.app.Resident() && len(roles) > 1:
-		d.rule(path, `must be ["*"] for an app with persistent volumes`)
+		return
+	case slices.Contains(roles, all):
+	case slices.Contains(roles, string(PublicRole)):
+		d.unsupported(path, `there are no public agents; leave the field out, and choose machines with constraints`)
+		return
 	default:
-		for i, s := range roles {
-			if s != all && s != own {
-				d.rule(fmt.Sprintf("%s(%d)", path, i), `got %q, expected "*" or the app's own role, which is %q`, short(s), own)
-			}
+		d.unsupported(path, `resources cannot be reserved for a role alone; leave the field out or give ["*"]`)
+		return
+	}
+	d.app.Roles = nil
+	for i, s := range roles {
+		switch {
+		case s == all || s == own && !d.app.Resident():
+			d.app.Roles = append(d.app.Roles, s)
+		case s == own:
+			d.noEffect(path, `an app with persistent volumes uses only "*"`)
+		default:
+			d.noEffect(fmt.Sprintf("%s(%d)", path, i), fmt.Sprintf(`an app uses "*" and its own role, which is %q, and never %q`, own, cut(s)))
 		}
 	}
 }
@@ -293,6 +303,8 @@ func (d *draft) role(path string, v any) {
 	id, err := dcos.ParseRoleID(s)
 	if err != nil {
 		d.rule(path, "%s", strings.TrimPrefix(err.Error(), dcos.ErrInvalid.Error()+": "))
+	} else if id == PublicRole && !d.how.HasPublicRole && !d.how.Strict {
+		d.noEffect(path, "it is the default role of DC/OS, and this cluster's is used instead")
 	} else if id != dcos.DefaultRole {
 		d.app.Role = id
 	}
@@ -397,11 +409,11 @@ func (d *draft) killSelection(path string, v any) {
 	}
 }
 
-// onlyFields refuses every other field of a nested object.
+// onlyFields treats every other field of a nested object as unknown.
 func (d *draft) onlyFields(path string, o *object, known ...string) {
 	for _, key := range o.keys {
 		if !contains(known, key) {
-			d.unknown(path+"/"+key, key, known)
+			d.unknown(path+"/"+key, key, o.values[key], known)
 		}
 	}
 }

@@ -37,6 +37,7 @@ func (e *SyntaxError) Unwrap() error { return dcos.ErrInvalid }
 type object struct {
 	keys   []string
 	values map[string]any
+	twice  []string // keys that the document repeats
 }
 
 // has reports whether the object has a key, even with the value null.
@@ -45,9 +46,9 @@ func (o *object) has(key string) bool {
 	return ok
 }
 
-// readObject parses a document that is one JSON object. Duplicate keys are an
-// error, because parsers disagree about which value counts.
-func readObject(doc []byte) (*object, error) {
+// readObject parses a document that is one JSON object. Of duplicate keys the last
+// one counts, as in Marathon; if strict is set they are an error.
+func readObject(doc []byte, strict bool) (*object, error) {
 	if len(doc) > maxDocument {
 		return nil, &SyntaxError{fmt.Sprintf("%d bytes, expected %d or less", len(doc), maxDocument)}
 	}
@@ -58,7 +59,7 @@ func readObject(doc []byte) (*object, error) {
 	if err != nil {
 		return nil, &SyntaxError{err.Error()}
 	}
-	r := treeReader{json.NewDecoder(bytes.NewReader(doc))}
+	r := treeReader{json.NewDecoder(bytes.NewReader(doc)), strict}
 	r.UseNumber()
 	v, err := r.value(0)
 	if err != nil {
@@ -71,7 +72,10 @@ func readObject(doc []byte) (*object, error) {
 	return o, nil
 }
 
-type treeReader struct{ *json.Decoder }
+type treeReader struct {
+	*json.Decoder
+	strict bool
+}
 
 func (r treeReader) token() (json.Token, error) {
 	t, err := r.Token()
@@ -126,14 +130,18 @@ func (r treeReader) object(depth int) (any, error) {
 		if !ok {
 			return nil, &SyntaxError{fmt.Sprintf("expected a key at byte %d", r.InputOffset())}
 		}
-		if _, twice := o.values[key]; twice {
+		if o.has(key) && r.strict {
 			return nil, &SyntaxError{fmt.Sprintf("key %q is given twice, at byte %d", key, r.InputOffset())}
 		}
 		v, err := r.value(depth + 1)
 		if err != nil {
 			return nil, err
 		}
-		o.keys = append(o.keys, key)
+		if o.has(key) {
+			o.twice = append(o.twice, key)
+		} else {
+			o.keys = append(o.keys, key)
+		}
 		o.values[key] = v
 	}
 	_, err := r.token()

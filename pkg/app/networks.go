@@ -2,6 +2,8 @@ package app
 
 import (
 	"fmt"
+	"reflect"
+	"slices"
 
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -13,6 +15,7 @@ type network struct {
 	stored   []dcos.PortDef    // of the app that an update changes
 	mode     *dcos.NetworkMode // from networks
 	old      *dcos.NetworkMode // from container.docker.network
+	refused  bool              // the network that is asked for is not supported
 	address  bool              // ipAddress is given
 	maps     []dcos.PortDef    // from portMappings; nil if that is not given
 	mapsAt   string            // the path of maps
@@ -50,6 +53,7 @@ func (d *draft) network(at, mode string, o *object) {
 		is = dcos.NetworkBridge
 	case "container":
 		d.unsupported(at+"/mode", `"container" means a named network; use "host" or "container/bridge"`)
+		d.net.refused = true
 		return
 	default:
 		d.oneOf(at+"/mode", mode, "host", "container/bridge")
@@ -59,7 +63,7 @@ func (d *draft) network(at, mode string, o *object) {
 		d.rule(at+"/name", "must not be given for mode %s", mode)
 	}
 	if l := o.values["labels"]; l != nil && !isEmpty(l) {
-		d.rule(at+"/labels", "must not be given for mode %s", mode)
+		d.noEffect(at+"/labels", "only named networks have labels")
 	}
 	d.setMode(is)
 }
@@ -77,7 +81,8 @@ func (d *draft) dockerNetwork(path string, v any) {
 	case s == "BRIDGE":
 		is = dcos.NetworkBridge
 	case s == "USER", s == "NONE":
-		d.unsupported(path, `use "HOST" or "BRIDGE"`)
+		d.unsupported(path, `there are no named networks, and no tasks without a network; use "HOST" or "BRIDGE"`)
+		d.net.refused = true
 		return
 	default:
 		d.oneOf(path, s, "HOST", "BRIDGE")
@@ -152,10 +157,7 @@ func (d *draft) portMappings(path string, v any) {
 		d.rule(path, "got %d ports, expected %d or less", len(list), maxPorts)
 		return
 	}
-	if d.net.maps != nil {
-		d.rule(path, "must not be given together with %s", d.net.mapsAt)
-	}
-	d.net.maps, d.net.mapsAt = []dcos.PortDef{}, path
+	maps := []dcos.PortDef{}
 	for i, e := range list {
 		at := fmt.Sprintf("%s(%d)", path, i)
 		o, ok := d.object(at, e)
@@ -170,7 +172,13 @@ func (d *draft) portMappings(path string, v any) {
 		if v := o.values["networkNames"]; v != nil && !isEmpty(v) {
 			d.unsupported(at+"/networkNames", "")
 		}
-		d.net.maps = append(d.net.maps, def)
+		maps = append(maps, def)
+	}
+	switch { // Marathon wrote both fields
+	case len(d.net.maps) == 0:
+		d.net.maps, d.net.mapsAt = maps, path
+	case len(maps) > 0 && !reflect.DeepEqual(maps, d.net.maps):
+		d.rule(path, "must not be given together with %s, unless they are equal", d.net.mapsAt)
 	}
 }
 
@@ -198,8 +206,13 @@ func (d *draft) settleNetwork() {
 	if d.app.Network == dcos.NetworkHost {
 		// If the host network is asked for, port mappings have no effect, as in
 		// Marathon. If no network is, it was probably forgotten.
-		if len(n.maps) > 0 && n.mode == nil && n.old == nil {
-			d.rule(n.mapsAt, `must be empty for host networking; add "networks": [{"mode": "container/bridge"}] or use portDefinitions`)
+		const advice = `add "networks": [{"mode": "container/bridge"}] or use portDefinitions`
+		switch {
+		case len(n.maps) == 0 || n.mode != nil || n.old != nil || n.refused:
+		case n.mapsAt == "/container/docker/portMappings": // Marathon refused only the newer field
+			d.noEffect(n.mapsAt, "the app uses the host's network; "+advice)
+		default:
+			d.rule(n.mapsAt, "must be empty for host networking; %s", advice)
 		}
 		if before == dcos.NetworkBridge && !d.given["portDefinitions"] && !d.given["ports"] {
 			d.app.Ports = defaults().Ports
@@ -211,9 +224,7 @@ func (d *draft) settleNetwork() {
 
 func (d *draft) settleBridge(before dcos.NetworkMode) {
 	n := &d.net
-	if d.given["portDefinitions"] && len(d.app.Ports) > 0 {
-		d.rule("/portDefinitions", "must be empty for mode container/bridge: use container.portMappings")
-	}
+	defined := d.app.Ports
 	// These have no effect here, as in Marathon: hostPort asks for a port.
 	d.legacy, d.app.RequirePorts = nil, false
 	switch {
@@ -223,6 +234,13 @@ func (d *draft) settleBridge(before dcos.NetworkMode) {
 		d.app.Ports = n.stored
 	default: // Marathon's default: one port with the same number inside and outside
 		d.app.Ports = []dcos.PortDef{{Protocol: "tcp", Name: defaultPort}}
+	}
+	// Marathon wrote the service ports of the mappings into portDefinitions.
+	repeated := slices.EqualFunc(defined, d.app.Ports, func(def, m dcos.PortDef) bool {
+		return def.Port == m.Port && (def.Name == "" || def.Name == m.Name) && (def.Labels == nil || reflect.DeepEqual(def.Labels, m.Labels))
+	})
+	if d.given["portDefinitions"] && len(defined) > 0 && !(repeated && n.maps != nil) {
+		d.noEffect("/portDefinitions", "in mode container/bridge the ports are those of container.portMappings")
 	}
 	if d.app.Container == nil {
 		d.app.Container = &dcos.Container{Type: "MESOS"}

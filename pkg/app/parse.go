@@ -2,8 +2,8 @@
 // must happen for an app to match its definition: scaling, rolling upgrades,
 // restarts, replacement of lost tasks, deletion.
 //
-// Every field of a definition either takes effect or is refused by name. The
-// Reconciler, called again and again, makes the app match, keeps within the
+// Every field of a definition takes effect, causes a warning, or is refused by name.
+// The Reconciler, called again and again, makes the app match, keeps within the
 // upgrade strategy, and then asks for nothing more. It does not choose nodes for
 // tasks.
 package app
@@ -19,19 +19,14 @@ import (
 )
 
 // Parse parses a complete app definition in Marathon's JSON, sets the defaults and
-// checks it. It returns a *SyntaxError if the document is not JSON, and a
-// *dcos.InvalidFields that names every invalid field otherwise.
-func Parse(doc []byte) (dcos.App, error) { return parse("", doc) }
-
-// ParseAs is like Parse, but the app gets the given id whatever the document says.
-func ParseAs(id dcos.AppID, doc []byte) (dcos.App, error) { return parse(id, doc) }
-
-func parse(id dcos.AppID, doc []byte) (dcos.App, error) {
-	o, err := readObject(doc)
+// checks it. The app gets id whatever the document says, unless id is "". It returns a
+// *SyntaxError if the document is not JSON, and a *dcos.InvalidFields that names every
+// invalid field otherwise.
+func (r *Reading) Parse(id dcos.AppID, doc []byte) (dcos.App, error) {
+	o, d, err := r.open(doc, defaults())
 	if err != nil {
 		return dcos.App{}, err
 	}
-	d := &draft{app: defaults()}
 	d.read(o, &appFields)
 	if id == "" {
 		id = d.id(o.values["id"])
@@ -43,18 +38,18 @@ func parse(id dcos.AppID, doc []byte) (dcos.App, error) {
 			d.rule("/id", "app id %q must not have the reserved word %q before its last part", id, word)
 		}
 	}
-	return d.finish()
+	d.finish()
+	return d.result(r.Stored)
 }
 
 // Merge applies a partial update to a stored app. Each top-level field of the
 // document replaces the stored one, null resets it to its default, and the id does
 // not change. Merge checks the result and returns the same errors as Parse.
-func Merge(stored dcos.App, patch []byte) (dcos.App, error) {
-	o, err := readObject(patch)
+func (r *Reading) Merge(stored dcos.App, patch []byte) (dcos.App, error) {
+	o, d, err := r.open(patch, clone(stored))
 	if err != nil {
 		return dcos.App{}, err
 	}
-	d := &draft{app: clone(stored)}
 	d.unsetNulls(o)
 	d.read(o, &appFields)
 	if (o.has("cpus") || o.has("mem")) && !d.given["resourceLimits"] {
@@ -62,7 +57,8 @@ func Merge(stored dcos.App, patch []byte) (dcos.App, error) {
 		// update, so that even scaling an app restarts it.
 		d.app.Limits = nil
 	}
-	return d.finish()
+	d.finish()
+	return d.result(&stored)
 }
 
 // NamedVersion returns the version that an update names, or 0 if it names none. If
@@ -70,7 +66,7 @@ func Merge(stored dcos.App, patch []byte) (dcos.App, error) {
 // version. Otherwise it is the version that the update is based on, which must be
 // the current one.
 func NamedVersion(patch []byte) (at dcos.Version, alone bool, err error) {
-	o, err := readObject(patch)
+	o, err := readObject(patch, false)
 	if err != nil {
 		return 0, false, err
 	}
@@ -130,29 +126,28 @@ func (d *draft) id(v any) dcos.AppID {
 }
 
 // finish derives what fields imply for others, and checks the whole definition.
-func (d *draft) finish() (dcos.App, error) {
+func (d *draft) finish() {
 	if len(d.broken) > 0 {
-		return dcos.App{}, d.err()
+		return
 	}
 	d.settleNetwork()
 	d.settlePorts()
 	d.settleUpgrade()
 	d.settleSingleInstance()
 	d.settleFence()
+	if d.given["residency"] && !d.app.Resident() && !d.how.Strict {
+		d.noEffect("/residency", "the app has no persistent volumes, so it keeps no data")
+		d.app.Residency = nil
+	}
 	d.settleResidency()
 	d.settleEveryNode()
 	d.check()
-	if err := d.err(); err != nil {
-		return dcos.App{}, err
+	if len(d.app.Args) == 0 {
+		d.app.Args = nil
 	}
-	a := d.app
-	if len(a.Args) == 0 {
-		a.Args = nil
+	if len(d.app.Ports) == 0 {
+		d.app.Ports = nil
 	}
-	if len(a.Ports) == 0 {
-		a.Ports = nil
-	}
-	return a, nil
 }
 
 // settleUpgrade sets the missing fields of an upgrade strategy to the defaults of

@@ -236,9 +236,7 @@ func TestParseNamesWhatIsNotSupportedYetAndTakesItsNeutralValue(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct{ field, refused, neutral string }{
 		{"secrets", `{"s":{"source":"x"}}`, "{}"},
-		{"dependencies", `["/b"]`, "[]"},
 		{"ipAddress", `{"networkName":"dcos"}`, "null"},
-		{"executorResources", `{"cpus":1}`, "null"},
 		{"executor", `"/opt/x"`, `"//cmd"`},
 		{"acceptedResourceRoles", `["slave_public"]`, `["*"]`},
 		{"networks", `[{"mode":"container","name":"dcos"}]`, `[{"mode":"host"}]`},

@@ -64,7 +64,7 @@ func (d *draft) podContainer(at string, o *object) {
 	for _, key := range o.keys {
 		v, at := o.values[key], at+"/"+key
 		if read, known := containerFields[key]; !known {
-			d.unknown(at, key, slices.Sorted(maps.Keys(containerFields)))
+			d.unknown(at, key, v, slices.Sorted(maps.Keys(containerFields)))
 		} else if v != nil {
 			read(d, &p.Containers[len(p.Containers)-1], at, v)
 		}
@@ -156,9 +156,11 @@ func (d *draft) containerImage(c *dcos.PodContainer, path string, v any) {
 			c.Image = d.image(at, v)
 		case "forcePull":
 			c.ForcePull = d.flag(at, v)
-		default: // pullConfig, labels
+		case "labels":
+			idle("an image is chosen by its id alone")(d, at, v)
+		case "pullConfig":
 			if !isEmpty(v) {
-				d.unsupported(at, "")
+				d.unsupported(at, loginsOfAgents)
 			}
 		}
 	}
@@ -193,17 +195,26 @@ func (d *draft) endpoints(c *dcos.PodContainer, path string, v any) {
 	}
 }
 
-// protocols reads a list of protocols, or one string as in an app.
+// protocols reads a list of protocols, or one string as in an app. In the list Marathon
+// took any word, such as http.
 func (d *draft) protocols(path string, v any) string {
 	if s, ok := v.(string); ok {
 		return d.protocol(path, s)
 	}
 	var all []string
 	for i, e := range d.list(path, v) {
-		s, _ := d.text(fmt.Sprintf("%s(%d)", path, i), e)
-		all = append(all, s)
+		at := fmt.Sprintf("%s(%d)", path, i)
+		s, ok := d.text(at, e)
+		if s = strings.ToLower(s); !slices.Contains(portProtocols, s) {
+			if ok {
+				d.noEffect(at, fmt.Sprintf("a port has the protocol tcp or udp, so %q means tcp", cut(s)))
+			}
+			s = "tcp"
+		}
+		all = append(all, strings.Split(s, ",")...)
 	}
-	return d.protocol(path, strings.Join(all, ","))
+	slices.Sort(all)
+	return d.protocol(path, strings.Join(slices.Compact(all), ","))
 }
 
 func (d *draft) containerArtifacts(c *dcos.PodContainer, path string, v any) {

@@ -20,31 +20,28 @@ var (
 
 // podFields are the fields of a pod.
 var podFields = fields{handlers: map[string]handler{
-	"id":                func(d *draft, path string, v any) { d.text(path, v) }, // ParsePod reads its value
-	"labels":            func(d *draft, path string, v any) { d.app.Labels = d.texts(path, v) },
-	"user":              func(d *draft, path string, v any) { d.app.User, _ = d.text(path, v) },
-	"environment":       func(d *draft, path string, v any) { d.app.Env = d.environment(path, v) },
-	"containers":        (*draft).containers,
-	"volumes":           (*draft).podVolumes,
-	"networks":          (*draft).networks,
-	"scaling":           (*draft).scaling,
-	"scheduling":        (*draft).scheduling,
-	"executorResources": (*draft).executorResources,
-	"role":              (*draft).role,
-	"fence":             (*draft).fence,
-}, unsupported: map[string]func(v any) bool{
-	"secrets": isEmpty, "linuxInfo": isEmpty,
-	"legacySharedCgroups": func(v any) bool { return v == false },
-}, readOnly: map[string]bool{"version": true}}
+	"id":                  func(d *draft, path string, v any) { d.text(path, v) }, // ParsePod reads its value
+	"labels":              func(d *draft, path string, v any) { d.app.Labels = d.texts(path, v) },
+	"user":                func(d *draft, path string, v any) { d.app.User, _ = d.text(path, v) },
+	"environment":         func(d *draft, path string, v any) { d.app.Env = d.environment(path, v) },
+	"containers":          (*draft).containers,
+	"volumes":             (*draft).podVolumes,
+	"networks":            (*draft).networks,
+	"scaling":             (*draft).scaling,
+	"scheduling":          (*draft).scheduling,
+	"executorResources":   (*draft).executorResources,
+	"role":                (*draft).role,
+	"fence":               (*draft).fence,
+	"legacySharedCgroups": idle("each container has limits of its own"),
+}, unsupported: map[string]func(v any) bool{"secrets": isEmpty, "linuxInfo": isEmpty}, readOnly: map[string]bool{"version": true}}
 
 // ParsePod parses a complete pod definition in Marathon's JSON, sets the defaults
 // and checks it. It returns the same errors as Parse.
-func ParsePod(doc []byte) (dcos.App, error) {
-	o, err := readObject(doc)
+func (r *Reading) ParsePod(doc []byte) (dcos.App, error) {
+	o, d, err := r.open(doc, defaults())
 	if err != nil {
 		return dcos.App{}, err
 	}
-	d := &draft{app: defaults()}
 	d.app.Ports = nil
 	d.app.Pod = &dcos.Pod{Executor: resource.Set{CPUs: 100, Mem: resource.Whole(32), Disk: resource.Whole(10)}}
 	d.read(o, &podFields)
@@ -61,11 +58,10 @@ func ParsePod(doc []byte) (dcos.App, error) {
 		d.settleResidency()
 		d.checkPod()
 	}
-	if err := d.err(); err != nil {
-		return dcos.App{}, err
+	if d.err() == nil {
+		d.app.Need, d.app.Ports = d.app.Pod.Need(), d.app.Pod.Ports()
 	}
-	d.app.Need, d.app.Ports = d.app.Pod.Need(), d.app.Pod.Ports()
-	return d.app, nil
+	return d.result(r.Stored)
 }
 
 // environment reads environment variables. Pods have stricter rules for their
@@ -294,6 +290,7 @@ func (d *draft) checkEndpoints() {
 				d.rule(at+"/name", "must be unique in the pod, %q is not", e.Name)
 			}
 			switch {
+			case d.net.refused:
 			case d.app.Network == dcos.NetworkHost && e.ContainerPort != 0:
 				d.rule(at+"/containerPort", `must not be given for host networking: give hostPort, or add "networks": [{"mode": "container/bridge"}]`)
 			case d.app.Network != dcos.NetworkHost && e.ContainerPort == 0:

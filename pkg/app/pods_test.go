@@ -113,7 +113,7 @@ func TestParsePodRefusesAndNamesTheField(t *testing.T) {
 		{"a secret", podOf(`,"secrets":{"s":{"source":"x"}}`, ""), false, "/secrets", "is not supported yet"},
 		{"a variable from a secret", podOf(`,"environment":{"P":{"secret":"s"}}`, ""), false, "/environment/P", "is not supported yet"},
 		{"a variable with a dash", podOf("", `,"environment":{"A-B":"1"}`), false, "/containers(0)/environment", "not a valid variable name"},
-		{"one control group for all", podOf(`,"legacySharedCgroups":true`, ""), false, "/legacySharedCgroups", "is not supported yet"},
+		{"one control group for all", podOf(`,"legacySharedCgroups":true`, ""), false, "/legacySharedCgroups", "has no effect"},
 		{"another scaling", podOf(`,"scaling":{"kind":"elastic"}`, ""), true, "/scaling/kind", "error.unknown.enum.literal"},
 		{"too many instances", podOf(`,"scaling":{"instances":99999999}`, ""), true, "/scaling/instances", "error.max"},
 		{"an operator of nobody", podOf(`,"scheduling":{"placement":{"constraints":[{"fieldName":"hostname","operator":"NEARBY"}]}}`, ""), false, "/scheduling/placement/constraints(0)", "unknown, expected one of"},

@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
+	"slices"
+	"strings"
 
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -97,7 +99,7 @@ func (d *draft) seccomp(path string, v any) {
 	if v := o.values["unconfined"]; v != nil && d.flag(path+"/unconfined", v) {
 		d.unsupported(path+"/unconfined", "tasks always run with the default filter")
 	}
-	if v := o.values["profileName"]; v != nil {
+	if v := o.values["profileName"]; v != nil && v != "default.json" { // the name in DC/OS
 		d.unsupported(path+"/profileName", "tasks always run with the default profile")
 	}
 }
@@ -221,9 +223,28 @@ func (d *draft) resourceLimits(path string, v any) *dcos.ResourceLimits {
 
 const unlimited = "unlimited"
 
-// checkProcess checks the settings of an app's process.
+// idleParameters are the options of docker run that only concern Docker's own records,
+// or that a program cannot depend on.
+var idleParameters = strings.Fields("expose init interactive label log-driver log-opt memory-swappiness name restart rm")
+
+// checkProcess checks the settings of an app's process, and leaves out those without
+// effect.
 func (d *draft) checkProcess() {
-	for _, f := range launch.CheckProcess(&d.app) {
+	faults := launch.CheckProcess(&d.app)
+	if c := d.app.Container; c != nil {
+		var kept []dcos.Parameter
+		for i, p := range c.Parameters {
+			if !slices.Contains(idleParameters, p.Key) {
+				kept = append(kept, p)
+				continue
+			}
+			at := fmt.Sprintf("/container/docker/parameters(%d)", i)
+			d.noEffect(at, "tasks run without Docker, and the option "+p.Key+" is left out")
+			faults = slices.DeleteFunc(faults, func(f dcos.FieldError) bool { return f.Path == at+"/key" })
+		}
+		c.Parameters = kept
+	}
+	for _, f := range faults {
 		d.rule(f.Path, "%s", f.Rule)
 	}
 	d.checkLimits("", d.app.Limits, d.app.Need)

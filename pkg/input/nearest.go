@@ -52,7 +52,7 @@ func lower(c byte) byte {
 // Misspelt returns the known name of which name is very likely a misspelling, or "".
 // It is stricter than Nearest, for callers that refuse a name only for this reason:
 // case, dashes and underscores aside, the two differ in one letter or in the order of
-// two, or in two letters if they are long.
+// two. If name is long, they may differ in two letters, or name may lack the end.
 func Misspelt(name string, known []string) string {
 	name = strings.NewReplacer("_", "", "-", "", " ", "").Replace(name)
 	best, least := "", 2
@@ -63,6 +63,8 @@ func Misspelt(name string, known []string) string {
 		d := distance(name, k, 3)
 		if d == 2 && swapped(name, k) {
 			d = 1
+		} else if d > 2 && len(k) > len(name) && strings.EqualFold(k[:len(name)], name) {
+			d = 2
 		}
 		if d < least {
 			best, least = k, d

@@ -47,9 +47,9 @@ func TestMistakesInYAMLAreExplainedInPlainWords(t *testing.T) {
 
 func TestOnlyLikelyMisspellingsCount(t *testing.T) {
 	t.Parallel()
-	known := strings.Fields("id cmd args mem cpus fence role instances healthChecks")
+	known := strings.Fields("id cmd args mem cpus fence role instances healthChecks timeoutSeconds")
 	for name, want := range map[string]string{
-		"cpu": "cpus", "CMD": "cmd", "agrs": "args", "health_checks": "healthChecks", "helthCheck": "healthChecks", "instance": "instances",
+		"cpu": "cpus", "CMD": "cmd", "agrs": "args", "health_checks": "healthChecks", "helthCheck": "healthChecks", "instance": "instances", "timeout": "timeoutSeconds",
 		"tags": "", "fetch": "", "mode": "", "maintainer": "", "maxInstances": "",
 	} {
 		if got := Misspelt(name, known); got != want {

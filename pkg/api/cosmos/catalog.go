@@ -102,23 +102,15 @@ func (r *request) options() []byte {
 	return r.body.Options
 }
 
-// runsHere returns an error for a package that needs software of DC/OS that this
-// cluster does not have.
+// runsHere returns an error for a package that needs a package manager of its own.
 func runsHere(p *catalog.Package) error {
-	var manager struct{ PackageName string }
-	switch {
-	case p.Manager != nil:
-		_ = json.Unmarshal(p.Manager, &manager) // the name is only for the message
-		return &apiError{
-			typ: "CustomPackageManagerNotFound", data: map[string]any{"managerId": manager.PackageName},
-			message: fmt.Sprintf("package %s %s is installed by another package, %s, which cannot do so here", p.Name, p.Version, quote(manager.PackageName)),
-		}
-	case p.Framework && p.Marathon != nil:
-		return &apiError{
-			typ: "UnsupportedOperation", data: map[string]string{"packageName": p.Name, "packageVersion": p.Version},
-			message: fmt.Sprintf("package %s %s of %s is a framework for Mesos: it needs a Mesos master to start its tasks, and this cluster has none. "+
-				"`dcos package search` lists the bundled packages, which need none", p.Name, p.Version, p.Source),
-		}
+	if p.Manager == nil {
+		return nil
 	}
-	return nil
+	var manager struct{ PackageName string }
+	_ = json.Unmarshal(p.Manager, &manager) // the name is only for the message
+	return &apiError{
+		typ: "CustomPackageManagerNotFound", data: map[string]any{"managerId": manager.PackageName},
+		message: fmt.Sprintf("package %s %s is installed by another package, %s, which cannot do so here", p.Name, p.Version, quote(manager.PackageName)),
+	}
 }

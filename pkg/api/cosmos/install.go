@@ -36,7 +36,10 @@ func (s *server) install(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	def, err := app.Parse(doc)
+	if err := checkNeeds(r.w, p, doc); err != nil {
+		return nil, err
+	}
+	def, warnings, err := readApp(s.State.Feed.View(), r, doc, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -48,6 +51,7 @@ func (s *server) install(r *request) (any, error) {
 	if exists(v, def.ID) {
 		return nil, errInstalled
 	}
+	api.Warn(r.w, warnings...)
 	all := withPackage(v, state.PutApp{App: def, Mode: state.PutCreate}, s.packageRow(p, def.ID, r.options()))
 	if dryRun {
 		return s.dryRunInstall(v, p, &def, all)
@@ -61,6 +65,20 @@ func (s *server) install(r *request) (any, error) {
 		return nil, err
 	}
 	return client.PackageInstalled{PackageName: p.Name, PackageVersion: p.Version, AppID: string(def.ID), PostInstallNotes: p.PostInstall}, nil
+}
+
+// readApp reads the app of a package. It replaces stored, which may be nil.
+func readApp(v state.View, r *request, doc []byte, stored *dcos.App) (def dcos.App, warnings []string, err error) {
+	strict, err := api.Strict(r.http)
+	if err != nil {
+		return dcos.App{}, nil, err
+	}
+	how := api.Reading(v, strict)
+	how.Stored = stored
+	if def, err = how.Parse("", doc); err != nil {
+		return dcos.App{}, nil, err
+	}
+	return def, append(how.Warnings, app.Warnings(&def)...), nil
 }
 
 // dryRunInstall returns what an installation would do.

@@ -53,7 +53,7 @@ func withRepositories(t *testing.T, who api.Authenticator) (*apitest.Cluster, ht
 func TestRepositoriesAreAddedUsedAndRemoved(t *testing.T) {
 	t.Parallel()
 	doc := `{"packages":[` + packageDoc("db", "9.0", "") + `,` + packageDoc("extra", "1.0", "") + `,` + packageDoc("Bad", "1.0", "") + `,` +
-		packageDoc("mesos-thing", "1", `,"framework":true`) + `,` + packageDoc("managed", "1", `,"manager":{"packageName":"boss"}`) + `]}`
+		packageDoc("flagged", "1", `,"framework":true`) + `,` + packageDoc("managed", "1", `,"manager":{"packageName":"boss"}`) + `]}`
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if _, password, _ := r.BasicAuth(); r.URL.Path == "/private" && password != "secret" {
 			w.WriteHeader(http.StatusUnauthorized)
@@ -95,7 +95,7 @@ func TestRepositoriesAreAddedUsedAndRemoved(t *testing.T) {
 	if installed.PackageVersion != "9.0" || row == nil || row.App.Labels["DCOS_PACKAGE_SOURCE"] != srv.URL+"/private" {
 		t.Errorf("installed %+v, app %+v", installed, row)
 	}
-	for name, want := range map[string]string{"mesos-thing": "framework for Mesos", "managed": "[boss]"} {
+	for name, want := range map[string]string{"managed": "[boss]"} {
 		var e client.CosmosError
 		if post(t, h, 400, "install", `{"packageName":"`+name+`"}`, &e); !strings.Contains(e.Message, want) {
 			t.Errorf("%s: %+v", name, e)

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"strconv"
 	"strings"
 
 	"github.com/dcos-go/dcos/pkg/api"
@@ -63,7 +62,7 @@ func (s *server) installService(r *request, p *catalog.Package) (any, error) {
 		return nil, err
 	}
 	if set.small != "" {
-		r.w.Header().Add("Warning", "299 - "+strconv.QuoteToASCII(set.small))
+		api.Warn(r.w, set.small)
 	}
 	return client.PackageInstalled{PackageName: p.Name, PackageVersion: p.Version, AppID: string(id), PostInstallNotes: p.PostInstall}, nil
 }

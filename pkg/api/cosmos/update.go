@@ -173,7 +173,7 @@ func (s *server) planUpdate(v state.View, r *request) (update, error) {
 	if _, ok := v.Service(row.App); ok {
 		return u, s.planService(v, &u, chosen)
 	}
-	return u, s.planApp(v, &u, chosen)
+	return u, s.planApp(v, r, &u, chosen)
 }
 
 func (s *server) planService(v state.View, u *update, chosen map[string]any) error {
@@ -198,7 +198,7 @@ func (s *server) planService(v state.View, u *update, chosen map[string]any) err
 	return nil
 }
 
-func (s *server) planApp(v state.View, u *update, chosen map[string]any) error {
+func (s *server) planApp(v state.View, r *request, u *update, chosen map[string]any) error {
 	if u.to.Marathon == nil {
 		return &apiError{typ: "VersionUpgradeNotSupported", message: fmt.Sprintf("%s %s is no app, and %s is one", u.to.Name, u.to.Version, u.row.App)}
 	}
@@ -214,13 +214,15 @@ func (s *server) planApp(v state.View, u *update, chosen map[string]any) error {
 	if err != nil {
 		return err
 	}
-	def, err := app.Parse(doc)
+	def, warnings, err := readApp(v, r, doc, row.App)
 	if err != nil {
 		return err
 	}
 	if err := app.CheckChange(row.App, &def); err != nil {
 		return err
 	}
+	r.w.Header().Del("Warning") // of an earlier attempt
+	api.Warn(r.w, warnings...)
 	put := state.PutApp{App: def, Mode: state.PutUpdate, Force: true, IfVersion: row.App.Version}
 	u.change = withPackage(v, put, s.packageRow(u.to, u.row.App, user))
 	u.resolved, _, err = u.to.Options(user)

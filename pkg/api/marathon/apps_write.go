@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/dcos-go/dcos/pkg/api"
@@ -24,17 +23,18 @@ const maxAttempts = 5
 
 // options are the options of a write, from its query and headers.
 type options struct {
-	force, partial, dryRun bool
+	force, partial, dryRun, strict bool
 	// ifMatch is the version that the app must have, 0 for any.
 	ifMatch dcos.Version
 }
 
 func (s *server) options(r *http.Request, force bool) (options, error) {
 	o, q := options{}, r.URL.Query()
-	var errs [4]error
+	var errs [5]error
 	o.force, errs[0] = api.Flag(q, "force", force)
 	o.partial, errs[1] = api.Flag(q, "partialUpdate", true)
 	o.dryRun, errs[2] = api.DryRun(r)
+	o.strict, errs[4] = api.Strict(r)
 	if tag := r.Header.Get("If-Match"); tag != "" && tag != "*" {
 		o.ifMatch, errs[3] = dcos.ParseTime(strings.Trim(tag, `"`))
 	}
@@ -43,7 +43,7 @@ func (s *server) options(r *http.Request, force bool) (options, error) {
 
 // createApp handles POST /v2/apps.
 func (s *server) createApp(w http.ResponseWriter, r *http.Request) error {
-	return s.create(w, r, app.Parse, func(a *dcos.App, deployment dcos.DeploymentID) any {
+	return s.create(w, r, kindApp, func(a *dcos.App, deployment dcos.DeploymentID) any {
 		out := app.Render(a)
 		out.VersionInfo = nil
 		out.AppCounts = &client.AppCounts{}
@@ -54,7 +54,7 @@ func (s *server) createApp(w http.ResponseWriter, r *http.Request) error {
 }
 
 // create creates an app or a pod and responds with its definition.
-func (s *server) create(w http.ResponseWriter, r *http.Request, parse func([]byte) (dcos.App, error), render func(*dcos.App, dcos.DeploymentID) any) error {
+func (s *server) create(w http.ResponseWriter, r *http.Request, k kind, render func(*dcos.App, dcos.DeploymentID) any) error {
 	o, err := s.options(r, false)
 	if err != nil {
 		return err
@@ -63,7 +63,8 @@ func (s *server) create(w http.ResponseWriter, r *http.Request, parse func([]byt
 	if err != nil {
 		return err
 	}
-	a, err := parse(body)
+	how := api.Reading(s.State.Feed.View(), o.strict)
+	a, err := k.parse(how, "", body)
 	if err != nil {
 		return err
 	}
@@ -76,7 +77,7 @@ func (s *server) create(w http.ResponseWriter, r *http.Request, parse func([]byt
 	if err != nil {
 		return err
 	}
-	warn(w, v, []state.PutApp{{App: a}})
+	warn(w, v, how, []state.PutApp{{App: a}})
 	if o.dryRun {
 		return s.dryRun(w, v, o, []state.PutApp{{App: a, Mode: state.PutCreate}})
 	}
@@ -141,8 +142,8 @@ func (s *server) put(w http.ResponseWriter, r *http.Request, k kind, id dcos.App
 	if err != nil {
 		return err
 	}
-	return s.change(w, r, o, func(v state.View) ([]state.PutApp, error) {
-		put, err := planPut(v, k, id, body, o, r.Method == http.MethodPatch)
+	return s.change(w, r, o, func(v state.View, how *app.Reading) ([]state.PutApp, error) {
+		put, err := planPut(v, how, k, id, body, o, r.Method == http.MethodPatch)
 		return []state.PutApp{put}, err
 	}, reply)
 }
@@ -170,10 +171,10 @@ func (s *server) putApps(w http.ResponseWriter, r *http.Request) error {
 	case len(docs) == 0:
 		return badRequest("expected an array of at least one app")
 	}
-	return s.change(w, r, o, func(v state.View) ([]state.PutApp, error) {
+	return s.change(w, r, o, func(v state.View, how *app.Reading) ([]state.PutApp, error) {
 		puts := make([]state.PutApp, len(docs))
 		for i, doc := range docs {
-			if puts[i], err = planElement(v, doc, o, r.Method == http.MethodPatch); err != nil {
+			if puts[i], err = planElement(v, how, doc, o, r.Method == http.MethodPatch); err != nil {
 				return nil, addIndex(i, err)
 			}
 		}
@@ -182,7 +183,7 @@ func (s *server) putApps(w http.ResponseWriter, r *http.Request) error {
 }
 
 // planElement plans the change of the app that an element of an array names.
-func planElement(v state.View, doc []byte, o options, patch bool) (state.PutApp, error) {
+func planElement(v state.View, how *app.Reading, doc []byte, o options, patch bool) (state.PutApp, error) {
 	var element struct{ ID *string }
 	if err := json.Unmarshal(doc, &element); err != nil || element.ID == nil {
 		return state.PutApp{}, &dcos.InvalidFields{Parse: true, Fields: []dcos.FieldError{{Path: "/id", Rule: "must be given", Code: "error.path.missing"}}}
@@ -191,7 +192,7 @@ func planElement(v state.View, doc []byte, o options, patch bool) (state.PutApp,
 	if err != nil {
 		return state.PutApp{}, err
 	}
-	return planPut(v, kindApp, id, doc, o, patch)
+	return planPut(v, how, kindApp, id, doc, o, patch)
 }
 
 // addIndex puts the index of an array's element before the paths of its field
@@ -212,10 +213,13 @@ func addIndex(i int, err error) error {
 // planPut returns the change that a document asks for, given the current state
 // (marathon-api section 1.9). Documents of pods are always complete
 // definitions.
-func planPut(v state.View, k kind, id dcos.AppID, doc []byte, o options, patch bool) (state.PutApp, error) {
+func planPut(v state.View, how *app.Reading, k kind, id dcos.AppID, doc []byte, o options, patch bool) (state.PutApp, error) {
 	put, row, err := newPut(v, k, id, o)
 	if err != nil {
 		return put, err
+	}
+	if how.Stored = nil; row != nil {
+		how.Stored = row.App
 	}
 	var version dcos.Version
 	var restore bool
@@ -228,7 +232,7 @@ func planPut(v state.View, k kind, id dcos.AppID, doc []byte, o options, patch b
 	case row == nil && (patch || restore):
 		return put, k.errNotFound(string(id))
 	case row == nil:
-		put.App, err = k.parse(id, doc)
+		put.App, err = k.parse(how, id, doc)
 		return put, err
 	case restore:
 		stored, ok := v.AppVersion(id, version)
@@ -240,9 +244,9 @@ func planPut(v state.View, k kind, id dcos.AppID, doc []byte, o options, patch b
 		if version != 0 && version != row.App.Version {
 			return put, errOldVersion(version, row.App.Version)
 		}
-		put.App, err = app.Merge(*row.App, doc)
+		put.App, err = how.Merge(*row.App, doc)
 	default:
-		put.App, err = k.parse(id, doc)
+		put.App, err = k.parse(how, id, doc)
 		if o.ifMatch == 0 && !row.App.Resident() {
 			put.IfVersion = 0 // a complete definition replaces any other: the last one wins
 		}
@@ -283,11 +287,13 @@ type reply func(w http.ResponseWriter, puts []state.PutApp, res state.Result, fi
 
 // change proposes what plan returns for the current state. It plans again if
 // the state changes in the meantime. Reply writes the response.
-func (s *server) change(w http.ResponseWriter, r *http.Request, o options, plan func(state.View) ([]state.PutApp, error), reply reply) error {
+func (s *server) change(w http.ResponseWriter, r *http.Request, o options, plan func(state.View, *app.Reading) ([]state.PutApp, error), reply reply) error {
 	for try := 1; ; try++ {
 		var puts []state.PutApp
+		var how *app.Reading
 		v, err := s.State.Checked(r, func(v state.View) (err error) {
-			puts, err = plan(v)
+			how = api.Reading(v, o.strict)
+			puts, err = plan(v, how)
 			for i := 0; err == nil && i < len(puts); i++ {
 				err = checkRole(v, &puts[i].App)
 			}
@@ -296,7 +302,7 @@ func (s *server) change(w http.ResponseWriter, r *http.Request, o options, plan 
 		if err != nil {
 			return err
 		}
-		warn(w, v, puts)
+		warn(w, v, how, puts)
 		if o.dryRun {
 			return s.dryRun(w, v, o, puts)
 		}
@@ -345,10 +351,11 @@ func changedFields(v state.View, puts []state.PutApp) map[string][]string {
 	return out
 }
 
-// warn sets a Warning header for each setting without effect, unless the app's
-// current definition has it already.
-func warn(w http.ResponseWriter, v state.View, puts []state.PutApp) {
+// warn sets a Warning header for each part of the documents that was left out, and for
+// each setting without effect that the app's current definition does not have already.
+func warn(w http.ResponseWriter, v state.View, how *app.Reading, puts []state.PutApp) {
 	w.Header().Del("Warning") // of an earlier attempt
+	api.Warn(w, how.Warnings...)
 	for i := range puts {
 		var known []string
 		if row, ok := v.App(puts[i].App.ID); ok {
@@ -356,7 +363,7 @@ func warn(w http.ResponseWriter, v state.View, puts []state.PutApp) {
 		}
 		for _, text := range app.Warnings(&puts[i].App) {
 			if !slices.Contains(known, text) {
-				w.Header().Add("Warning", "299 - "+strconv.QuoteToASCII(text))
+				api.Warn(w, text)
 			}
 		}
 	}

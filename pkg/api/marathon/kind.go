@@ -72,13 +72,14 @@ func (k kind) all(v state.View) iter.Seq[*state.AppRow] {
 	}
 }
 
-// parse parses the complete definition of the app or pod with an id.
-func (k kind) parse(id dcos.AppID, doc []byte) (dcos.App, error) {
+// parse parses the complete definition of the app or pod with an id, or with that of
+// the document if id is "".
+func (k kind) parse(how *app.Reading, id dcos.AppID, doc []byte) (dcos.App, error) {
 	if k == kindApp {
-		return app.ParseAs(id, doc)
+		return how.Parse(id, doc)
 	}
-	a, err := app.ParsePod(doc)
-	if err == nil && a.ID != id {
+	a, err := how.ParsePod(doc)
+	if err == nil && id != "" && a.ID != id {
 		err = badRequest("the pod's id is %s in the path and %s in the document", id, a.ID)
 	}
 	return a, err

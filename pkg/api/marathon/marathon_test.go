@@ -17,6 +17,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/api/apitest"
+	"github.com/dcos-go/dcos/pkg/app"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -174,7 +175,7 @@ func TestErrorsHaveMarathonsStatusesAndWords(t *testing.T) {
 		{"NaN", "POST", "/v2/apps", `{"id":"/a","cmd":"sleep 1","cpus":NaN}`, 400, "Invalid JSON"},
 		{"negative", "POST", "/v2/apps", `{"id":"/a","cmd":"sleep 1","mem":-1}`, 422, `"error.min"`},
 		{"no command", "POST", "/v2/apps", `{"id":"/a"}`, 422, `"message":"Object is not valid"`},
-		{"not supported", "POST", "/v2/apps", `{"id":"/a","cmd":"sleep 1","dependencies":["/b"]}`, 422, `"/dependencies"`},
+		{"not supported", "POST", "/v2/apps", `{"id":"/a","cmd":"sleep 1","secrets":{"s":{"source":"x"}}}`, 422, `"/secrets"`},
 		{"bad id", "POST", "/v2/apps", `{"id":"/A b","cmd":"sleep 1"}`, 422, `"path":"/id"`},
 		{"large body", "POST", "/v2/apps", `{"id":"/a","cmd":"` + strings.Repeat("x", api.MaxBody) + `"}`, 413, "1048576"},
 		{"exists", "POST", "/v2/apps", web, 409, `{"message":"An app with id [/prod/web] already exists."}`},
@@ -451,7 +452,7 @@ func TestOnlyPartialChangesRequireAnUnchangedDefinition(t *testing.T) {
 		{"partial update", options{partial: true}, false, row.App.Version},
 		{"PATCH", options{}, true, row.App.Version},
 	} {
-		put, err := planPut(c.View(), kindApp, "/web", []byte(`{"cmd":"false"}`), tt.o, tt.patch)
+		put, err := planPut(c.View(), &app.Reading{}, kindApp, "/web", []byte(`{"cmd":"false"}`), tt.o, tt.patch)
 		if err != nil || put.IfVersion != tt.want {
 			t.Errorf("%s requires version %s (%v), want %s", tt.name, put.IfVersion, err, tt.want)
 		}

@@ -80,7 +80,7 @@ func (s *server) getPod(w http.ResponseWriter, r *http.Request) error {
 
 // createPod handles POST /v2/pods.
 func (s *server) createPod(w http.ResponseWriter, r *http.Request) error {
-	return s.create(w, r, app.ParsePod, func(a *dcos.App, _ dcos.DeploymentID) any { return app.RenderPod(a) })
+	return s.create(w, r, kindPod, func(a *dcos.App, _ dcos.DeploymentID) any { return app.RenderPod(a) })
 }
 
 // putPod handles PUT /v2/pods/{id}, a complete definition of a new or existing

@@ -1,0 +1,123 @@
+package app
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/dcos-go/dcos/pkg/input"
+)
+
+// unknown handles a field that its object does not have. It is refused if it looks like
+// a known one, misspelt or in the wrong place: the user then relies on an effect.
+func (d *draft) unknown(path, key string, v any, known []string) {
+	near, place := input.Misspelt(key, known), d.placeOf(path, key)
+	if v == nil || isEmpty(v) { // it asks for nothing
+		place = ""
+	}
+	if d.how.Strict && place == "" {
+		near = cmp.Or(near, input.Nearest(key, known))
+	}
+	switch {
+	case place != "":
+		d.schema(path, "unknown field here: "+place)
+	case near != "":
+		d.schema(path, fmt.Sprintf("unknown field, did you mean %q?", near))
+	case d.how.Strict:
+		d.schema(path, "unknown field")
+	default:
+		d.warn(path, "is an unknown field and is ignored; data of your own belongs in labels")
+	}
+}
+
+// placeOf tells where the meaning of a field belongs, or returns "".
+func (d *draft) placeOf(path, key string) string {
+	places, others := appPlaces, notOfApps
+	if d.app.Pod != nil {
+		places, others = podPlaces, notOfPods
+	}
+	switch atTop := len(path) == len(key)+1; {
+	case places[key] != "":
+		return "it belongs in " + places[key]
+	case atTop && others[key] != "":
+		return others[key]
+	case key != "id" && (d.fields.handlers[key] != nil || d.fields.unsupported[key] != nil):
+		return "it belongs at the top level of the definition"
+	}
+	return ""
+}
+
+// byName turns a map from texts to lists of names around.
+func byName(lists map[string]string) map[string]string {
+	out := map[string]string{}
+	for text, names := range lists {
+		for name := range strings.FieldsSeq(names) {
+			out[name] = text
+		}
+	}
+	return out
+}
+
+// appPlaces and podPlaces tell where fields belong. They leave out names such as "name"
+// and "type", which people also use for notes.
+var (
+	appPlaces = byName(map[string]string{
+		"container":              "docker volumes portMappings linuxInfo",
+		"container.docker":       "image forcePullImage privileged parameters network pullConfig",
+		"container.portMappings": "containerPort hostPort servicePort",
+		"container.volumes":      "containerPath hostPath persistent external",
+		"container.linuxInfo":    "seccomp ipcInfo rlimits effectiveCapabilities boundingCapabilities",
+		"upgradeStrategy":        "minimumHealthCapacity maximumOverCapacity",
+		"unreachableStrategy":    "inactiveAfterSeconds expungeAfterSeconds",
+		"residency":              "taskLostBehavior relaunchEscalationTimeoutSeconds",
+		"healthChecks":           "gracePeriodSeconds intervalSeconds timeoutSeconds delaySeconds maxConsecutiveFailures portIndex",
+		"fetch":                  "extract executable destPath checksum",
+
+		"container.volumes, as mode RO": "readOnly",
+		"fetch, as destPath":            "outputFile",
+	})
+	podPlaces = byName(map[string]string{
+		"scaling":                     "instances",
+		"scheduling":                  "backoff upgrade placement killSelection unreachableStrategy",
+		"scheduling, as upgrade":      "upgradeStrategy",
+		"scheduling.upgrade":          "minimumHealthCapacity maximumOverCapacity",
+		"scheduling.backoff":          "backoffSeconds backoffFactor maxLaunchDelay maxLaunchDelaySeconds",
+		"scheduling.placement":        "constraints acceptedResourceRoles",
+		"environment":                 "env",
+		"a container":                 "exec resources resourceLimits image endpoints artifacts volumeMounts healthCheck lifecycle tty container",
+		"a container's resources":     "cpus mem disk gpus",
+		"a container's exec":          "cmd args command shell argv overrideEntrypoint",
+		"a container's artifacts":     "fetch uris checksum",
+		"a container's endpoints":     "ports portDefinitions portMappings containerPort hostPort",
+		"a container's healthCheck":   "readinessChecks gracePeriodSeconds intervalSeconds timeoutSeconds maxConsecutiveFailures",
+		"a container's lifecycle":     "killGracePeriodSeconds taskKillGracePeriodSeconds",
+		"a container's volumeMounts":  "mountPath containerPath readOnly",
+		"volumes, as host":            "hostPath",
+		"volumes, as persistent.size": "size",
+		"volumes":                     "persistent",
+		"volumes, as persistent or host, since there are no drivers for external storage": "external",
+	})
+)
+
+// notOfApps and notOfPods explain fields at the top level that belong to other kinds of
+// documents, or are other words for known ones.
+var (
+	notOfApps = byName(map[string]string{
+		"use cmd":                        "command",
+		"use env":                        "environment",
+		"use mem":                        "memory",
+		"use cpus and mem":               "resources",
+		"use instances":                  "replicas scaling",
+		"use fetch":                      "artifacts",
+		"this is a pod: add it as one":   "containers",
+		"send only the object within it": "app",
+		aGroup:                           "apps groups pods",
+		aJob:                             "run schedules",
+	})
+	notOfPods = byName(map[string]string{"use scaling.instances": "replicas", aGroup: "apps groups pods", aJob: "run schedules"})
+)
+
+const (
+	aGroup = "this is a group, and groups are not supported yet: add its apps one by one"
+	aJob   = "this is a job, and jobs are not supported yet"
+)
