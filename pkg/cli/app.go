@@ -123,11 +123,11 @@ func appVersions(e *Env) *cobra.Command {
 }
 
 func appAdd(e *Env) *cobra.Command {
-	return deployCommand(e, &cobra.Command{
+	return deployCommand(e, withStrictFlag(&cobra.Command{
 		Use: "add [FILE]", Short: "Add an app defined in Marathon's JSON, from a file or standard input", Args: rangeArgs(0, 1),
 		Example: "  dcos marathon app add clock.json\n" +
 			"  dcos marathon app add <<< '{\"id\": \"/clock\", \"cmd\": \"while sleep 1; do date; done\", \"cpus\": 0.1, \"mem\": 32}'",
-	}, false, func(ctx context.Context, api *client.Client, args []string) (id, deployment string, err error) {
+	}), false, func(ctx context.Context, api *client.Client, args []string) (id, deployment string, err error) {
 		doc, err := readDocument(e, args)
 		if err != nil {
 			return "", "", err
@@ -149,7 +149,7 @@ func appUpdate(e *Env) *cobra.Command {
 		ValidArgsFunction: complete(e, appNames),
 	}
 	how := writeFlags(c, false)
-	return deployCommand(e, c, false, func(ctx context.Context, api *client.Client, args []string) (_, deployment string, err error) {
+	return deployCommand(e, withStrictFlag(c), false, func(ctx context.Context, api *client.Client, args []string) (_, deployment string, err error) {
 		id := appName(args[0])
 		doc, err := updateDocument(e, args[1:])
 		if err != nil {

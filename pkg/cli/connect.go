@@ -7,6 +7,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -78,8 +79,15 @@ func connect(e *Env) (*client.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return c.Warned(func(text string) { fmt.Fprintln(e.Err, "Warning:", printable(text)) }), nil
+	var told sync.Map // a command may try a write before it makes it
+	return c.Warned(func(text string) {
+		if _, again := told.LoadOrStore(text, true); !again {
+			printWarning(e, text)
+		}
+	}), nil
 }
+
+func printWarning(e *Env, text string) { fmt.Fprintln(e.Err, "Warning:", printable(text)) }
 
 func dial(cluster profile.Cluster) (*client.Client, error) {
 	c := client.Config{URL: cluster.URL, Token: cluster.Token, UserAgent: "dcos/" + config.Version}
@@ -157,8 +165,22 @@ func withClient(e *Env, body clientFunc) func(*cobra.Command, []string) error {
 		if moment != "" {
 			to = to.At(moment)
 		}
+		if isStrict(cmd) {
+			to = to.Strict()
+		}
 		return body(cmd.Context(), to, args)
 	}
+}
+
+// withStrictFlag adds --strict to a command that reads a definition.
+func withStrictFlag(c *cobra.Command) *cobra.Command {
+	c.Flags().Bool("strict", false, "refuse unknown fields and parts without effect, instead of warning of them")
+	return c
+}
+
+func isStrict(c *cobra.Command) bool {
+	strict, err := c.Flags().GetBool("strict")
+	return err == nil && strict
 }
 
 // atFlag is the flag that reads an earlier state.

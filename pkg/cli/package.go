@@ -112,9 +112,13 @@ func describe(ctx context.Context, api *client.Client, req client.PackageRequest
 
 // packageOptions are the flags that choose a package's version, app id and
 // options.
-type packageOptions struct{ file, appID, version string }
+type packageOptions struct {
+	file, appID, version string
+	command              *cobra.Command
+}
 
 func (o *packageOptions) flags(c *cobra.Command) {
+	o.command = c
 	c.Flags().StringVar(&o.file, "options", "", "file with the package's options as JSON; - reads standard input")
 	c.Flags().StringVar(&o.appID, "app-id", "", "id of the app; the default is chosen by the package")
 	c.Flags().StringVar(&o.version, "package-version", "", "version of the package; the default is the newest")
@@ -127,6 +131,9 @@ func (o *packageOptions) request(e *Env, name string) (client.PackageRequest, er
 			return req, usagef("--package-version is for packages of a repository, and %s is a folder with one version", name)
 		}
 		p, err := readPackageDir(e, name)
+		if err == nil {
+			err = warnOfPackage(e, name, p, isStrict(o.command))
+		}
 		if err != nil {
 			return req, err
 		}
@@ -152,7 +159,7 @@ func packageInstall(e *Env) *cobra.Command {
 			"  dcos package install hello-world --yes --options - <<< '{\"service\": {\"instances\": 2}}'",
 	}
 	var o packageOptions
-	o.flags(c)
+	o.flags(withStrictFlag(c))
 	w := packageWaitFlags(c, true)
 	yes := c.Flags().Bool("yes", false, "do not ask for confirmation")
 	c.Flags().Bool("app", true, "install the app; accepted for compatibility, a package has no other parts")

@@ -208,6 +208,9 @@ func readPackages(e *Env, root string) ([]*catalog.Package, error) {
 		}
 		dir := filepath.Dir(path)
 		p, err := readPackageDir(e, dir)
+		if err == nil {
+			err = warnOfPackage(e, dir, p, false)
+		}
 		if err != nil {
 			return err
 		}

@@ -22,7 +22,7 @@ func packageUpdate(e *Env) *cobra.Command {
 			"  dcos package update ./ring",
 	}
 	var o packageOptions
-	o.flags(c)
+	o.flags(withStrictFlag(c))
 	c.Flags().Lookup("app-id").Usage = "the app or service to update, if the package is installed more than once"
 	c.Flags().Lookup("package-version").Usage = "version to change to; the default is the installed one"
 	replace := c.Flags().Bool("replace", false, "return all options that are not given to their defaults; secrets stay")

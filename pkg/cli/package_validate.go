@@ -29,13 +29,13 @@ func packageValidate(e *Env) *cobra.Command {
 	}
 	options := c.Flags().String("options", "", "file with options as JSON; without it, the defaults are used")
 	show := c.Flags().String("show", "", "print an instance, such as web-0, with all templates filled in")
-	c.RunE = func(_ *cobra.Command, args []string) error {
+	withStrictFlag(c).RunE = func(_ *cobra.Command, args []string) error {
 		p, err := readPackageDir(e, args[0])
 		if err != nil {
 			return err
 		}
-		for _, text := range p.Warnings() {
-			fmt.Fprintln(e.Err, "Warning:", printable(text))
+		if err := warnOfPackage(e, args[0], p, isStrict(c)); err != nil {
+			return err
 		}
 		var chosen []byte
 		if *options != "" {
@@ -52,11 +52,15 @@ func packageValidate(e *Env) *cobra.Command {
 			return invalidPackage(args[0], errors.New("service.yaml is missing: it says what runs"))
 		}
 		doc, err := p.Render(args[0], chosen, "")
+		how := app.Reading{Strict: isStrict(c)}
 		if err == nil {
-			_, err = app.Parse(doc)
+			_, err = how.Parse("", doc)
 		}
 		if err != nil {
 			return invalidPackage(args[0], err)
+		}
+		for _, text := range how.Warnings {
+			printWarning(e, text)
 		}
 		_, err = fmt.Fprintf(e.Out, "%s %s is valid.\n", p.Name, p.Version)
 		return err
@@ -91,6 +95,19 @@ func readPackageDir(e *Env, dir string) (*catalog.Package, error) {
 		return nil, invalidPackage(dir, err)
 	}
 	return p, nil
+}
+
+// warnOfPackage prints what a package contains without effect. If strict is set, that
+// is an error.
+func warnOfPackage(e *Env, dir string, p *catalog.Package, strict bool) error {
+	warnings := p.Warnings()
+	if strict && len(warnings) > 0 {
+		return invalidPackage(dir, fmt.Errorf("%w: %s", dcos.ErrInvalid, strings.Join(warnings, "\n     ")))
+	}
+	for _, text := range warnings {
+		printWarning(e, filepath.Clean(dir)+string(filepath.Separator)+text)
+	}
+	return nil
 }
 
 // invalidPackage explains what is wrong with a package, one mistake a line.

@@ -15,10 +15,10 @@ func podCommand(e *Env) *cobra.Command {
 }
 
 func podAdd(e *Env) *cobra.Command {
-	return deployCommand(e, &cobra.Command{
+	return deployCommand(e, withStrictFlag(&cobra.Command{
 		Use: "add [FILE]", Short: "Add a pod defined in Marathon's JSON, from a file or standard input", Args: rangeArgs(0, 1),
 		Example: "  dcos marathon pod add shop.json",
-	}, false, func(ctx context.Context, api *client.Client, args []string) (id, deployment string, err error) {
+	}), false, func(ctx context.Context, api *client.Client, args []string) (id, deployment string, err error) {
 		doc, err := readDocument(e, args)
 		if err != nil {
 			return "", "", err
@@ -34,7 +34,7 @@ func podUpdate(e *Env) *cobra.Command {
 		ValidArgsFunction: complete(e, appNames),
 	}
 	how := writeFlags(c, false)
-	return deployCommand(e, c, false, func(ctx context.Context, api *client.Client, args []string) (_, deployment string, err error) {
+	return deployCommand(e, withStrictFlag(c), false, func(ctx context.Context, api *client.Client, args []string) (_, deployment string, err error) {
 		id := appName(args[0])
 		doc, err := readDocument(e, args[1:])
 		if err != nil {

@@ -14,6 +14,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"net/url"
@@ -46,14 +47,15 @@ type Config struct {
 
 // Client talks to one cluster. It is safe for concurrent use.
 type Client struct {
-	base  *url.URL
-	token string
-	agent string
-	http  *http.Client
-	own   *http.Transport // nil if Config.HTTP was given
-	dry   *DryRun         // set on clients that only check writes; see Try
-	at    string          // set on clients that read an earlier state; see At
-	warn  *func(string)   // may be nil; see Warned
+	base   *url.URL
+	token  string
+	agent  string
+	http   *http.Client
+	own    *http.Transport // nil if Config.HTTP was given
+	dry    *DryRun         // set on clients that only check writes; see Try
+	strict bool            // see Strict
+	at     string          // set on clients that read an earlier state; see At
+	warn   *func(string)   // may be nil; see Warned
 }
 
 // Try makes a dry run of write: the server checks the write and reports what it
@@ -172,6 +174,15 @@ func (c *Client) Warned(tell func(text string)) *Client {
 	return &other
 }
 
+// Strict returns a copy of the client whose definitions of apps and pods, and of the
+// apps of packages, are refused if they have unknown fields or parts without effect.
+// Otherwise those cause warnings; see Warned.
+func (c *Client) Strict() *Client {
+	other := *c
+	other.strict = true
+	return &other
+}
+
 // warnings passes on the warnings of an answer.
 func (c *Client) warnings(h http.Header) {
 	for _, line := range h.Values("Warning") {
@@ -271,6 +282,11 @@ func (c *Client) request(ctx context.Context, k call) (*http.Request, error) {
 		for name, v := range k.query {
 			q[name] = v
 		}
+		k.query = q
+	}
+	if c.strict && k.method != http.MethodGet {
+		q := url.Values{"strict": {"true"}}
+		maps.Copy(q, k.query)
 		k.query = q
 	}
 	target := c.base.String() + k.path
