@@ -41,7 +41,7 @@ export interface Outcome {
   app: string; wanted: number; kept: number; stopped: number; started: number; waiting: number
   nodes: number; spots: { node: string; hostname: string; tasks: number }[]; reasons: string[]; suggest: string[]
 }
-export interface Plan { would: string[]; apps?: Outcome[]; nodes?: number; fits?: number; changed?: Record<string, string[]> }
+export interface Plan { would: string[]; warnings?: string[]; apps?: Outcome[]; nodes?: number; fits?: number; changed?: Record<string, string[]> }
 
 // Edit is a change to send. Without a service it creates one. version is the version on which the change is
 // based: the cluster refuses it if somebody else has changed the service since.

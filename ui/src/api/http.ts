@@ -33,6 +33,14 @@ export async function errorOf(res: Response): Promise<ApiError> {
   return new ApiError(res.status, detail, text(b.hint), fieldsOf(b), res.status === 409 && list(b.deployments).length > 0)
 }
 
+// warningsOf returns the texts of the Warning headers, which the browser has joined. They are quoted as in Go.
+function warningsOf(res: Response): string[] {
+  const plain = (quoted: string) => quoted.replaceAll(/\\(x\w{2}|u\w{4}|U\w{8}|.)/g, (_, code: string) =>
+    (code.length > 1 ? String.fromCodePoint(parseInt(code.slice(1), 16)) : '"\\'.includes(code) ? code : ' '))
+  return [...new Set([...(res.headers.get('Warning') ?? '').matchAll(/299 - "((?:[^"\\]|\\.)*)"/g)].map(m => plain(m[1] ?? '')))]
+}
+
+// call adds to the answer of a dry run its warnings.
 export async function call<T>(method: string, path: string, body?: unknown, signal?: AbortSignal, version?: string): Promise<T> {
   const headers: Record<string, string> = { Accept: 'application/json' }
   if (body !== undefined) headers['Content-Type'] = 'application/json'
@@ -53,7 +61,8 @@ export async function call<T>(method: string, path: string, body?: unknown, sign
     throw err
   }
   const answer = await res.text()
-  return (answer ? JSON.parse(answer) : undefined) as T
+  const value: unknown = answer ? JSON.parse(answer) : undefined
+  return (record(value).dryRun === true ? { ...record(value), warnings: warningsOf(res) } : value) as T
 }
 
 export const get = <T>(path: string, signal?: AbortSignal) => call<T>('GET', path, undefined, signal)

@@ -75,7 +75,7 @@ export interface PackageDefinition {
   service?: string // how its software runs, if that is in several pods
 }
 export interface InstallResult { packageName: string; packageVersion: string; appId?: string; postInstallNotes?: string }
-export interface DryRun { dryRun: boolean; would: string[]; app?: Record<string, unknown>; nodes?: number; fits?: number }
+export interface DryRun { dryRun: boolean; would: string[]; warnings?: string[]; app?: Record<string, unknown>; nodes?: number; fits?: number }
 
 export const topics = ['cluster', 'nodes', 'services', 'tasks', 'packages', 'deployments'] as const
 export type Topic = (typeof topics)[number]

@@ -8,6 +8,7 @@ import { Cli } from '../../design/cli'
 import { Diff } from '../../design/diff'
 import { ErrorBox, Refusal } from '../../design/feedback'
 import { Glyph } from '../../design/state'
+import { Warnings } from '../../design/warnings'
 import { count } from '../../format'
 import { differences, mergePatch, type Doc } from '../../forms/document'
 import { useRefusal } from '../../session'
@@ -61,6 +62,7 @@ export function Review({ edit, before, after, missing, listed = false, planned: 
               <li key={e.text}><Glyph severity={e.severity} /><span>{e.text}{e.more && e.more.length > 0 && <ul className="suggest-list">{e.more.map(m => <li key={m}>{m}</li>)}</ul>}</span></li>
             ))}
           </ul>
+          <Warnings of={plan.warnings} />
         </>
       )}
       {edit && after && !error && <Command text={commandOf(s, before, after)} />}

@@ -7,6 +7,7 @@ import * as packages from '../../api/packages'
 import type { PackageDefinition } from '../../api/types'
 import { Cli } from '../../design/cli'
 import { Code, ErrorBox, Refusal, say } from '../../design/feedback'
+import { Warnings } from '../../design/warnings'
 import { count } from '../../format'
 import { defaults, type Field, type Options } from '../../forms/schema'
 import { SchemaForm } from '../../forms/schema-form'
@@ -30,7 +31,8 @@ export function Install({ definition: p, newest }: { definition: PackageDefiniti
   const navigate = useNavigate()
   const valid = errors.size === 0
   const taken = useTaken(options)
-  const installing = useRefusal('Installing a package', 'write', '/packages')
+  const creating = useRefusal('Installing a package', 'write', '/apps') // options can name any image
+  const installing = useRefusal('Installing a package', 'write', '/packages') || creating
   const install = useMutation({
     mutationFn: () => calls.install(p.name, p.version, changed),
     onSuccess: r => {
@@ -61,7 +63,7 @@ export function Install({ definition: p, newest }: { definition: PackageDefiniti
         {taken && <p className="note" role="status">Service <ServiceLink id={taken} /> already exists. Choose another name to install a second one.</p>}
         {valid && <NeedsPart name={p.name} version={p.version} options={changed} />}
         {valid && !taken && plan.isError && <ErrorBox title="It cannot be installed now" error={asError(plan.error)} />}
-        {valid && !taken && plan.data && !plan.isError && <><h3>What happens</h3><Would lines={plan.data.would} /></>}
+        {valid && !taken && plan.data && !plan.isError && <><h3>What happens</h3><Would lines={plan.data.would} /><Warnings of={plan.data.warnings} /></>}
         <h3>Changed options</h3>
         {Object.keys(changed).length === 0 ? <p className="muted">None.</p> : <Code label="Changed options" value={shown} />}
         {valid && !taken && plan.data?.app && !plan.isError && <details><summary>App definition</summary><Code label="App definition" value={plan.data.app} /></details>}

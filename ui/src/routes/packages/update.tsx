@@ -7,6 +7,7 @@ import type { PackageDefinition, Service } from '../../api/types'
 import { Cli } from '../../design/cli'
 import { Diff } from '../../design/diff'
 import { ErrorBox, Refusal, say, Skeleton } from '../../design/feedback'
+import { Warnings } from '../../design/warnings'
 import { count } from '../../format'
 import { differences, merge } from '../../forms/document'
 import type { Field, Options } from '../../forms/schema'
@@ -59,7 +60,8 @@ function Change({ service: s, to, version, resolved, done }: { service: Service;
   const schema = (to.config as Field | undefined) ?? none
   const before = useMemo(() => fit(schema, resolved), [schema, resolved])
   const { options, changed, shown, errors, set, reset } = useOptions(`update.${s.id}.${to.version}`, schema, before, true)
-  const refused = useRefusal('Changing a package', 'write', '/packages')
+  const changing = useRefusal('Changing a package', 'write', '/apps') // options can name any image
+  const refused = useRefusal('Changing a package', 'write', '/packages') || changing
   const any = version !== '' || Object.keys(changed).length > 0
   const wanted: packages.Update = { appId: s.id, ...(version && { packageVersion: version }), options: changed }
   const ready = any && errors.size === 0 && !refused
@@ -91,7 +93,7 @@ function Change({ service: s, to, version, resolved, done }: { service: Service;
         {errors.size > 0 && <p className="problem" role="status"><strong>{count(errors.size, 'invalid option')}</strong></p>}
         {Object.keys(changed).length > 0 && <Diff changes={differences(before, merge(before, shown))} before="Now" after="New" />}
         {ready && plan.isError && <ErrorBox title="This change is not possible now" error={asError(plan.error)} />}
-        {ready && plan.data && !plan.isError && <><h3>What happens</h3><Would lines={plan.data.would} /></>}
+        {ready && plan.data && !plan.isError && <><h3>What happens</h3><Would lines={plan.data.would} /><Warnings of={plan.data.warnings} /></>}
         {save.isError && <ErrorBox title="Nothing was changed" error={asError(save.error)} />}
         {ready && <Cli command={packages.cli.update(to.name, { ...wanted, options: shown })} />}
         <Refusal id="updating" why={refused} />
