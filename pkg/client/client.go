@@ -24,6 +24,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/input"
+	"github.com/dcos-go/dcos/pkg/proxy"
 )
 
 // Config tells which cluster to talk to, and as which user.
@@ -121,13 +122,14 @@ func New(c Config) (*Client, error) {
 		}
 	}
 	out.own = &http.Transport{
-		Proxy:                 http.ProxyFromEnvironment,
-		DialContext:           (&net.Dialer{Timeout: dialTimeout / time.Duration(len(all)), KeepAlive: 15 * time.Second}).DialContext,
-		TLSClientConfig:       conf,
-		TLSHandshakeTimeout:   10 * time.Second,
-		ResponseHeaderTimeout: 90 * time.Second,
-		IdleConnTimeout:       30 * time.Second,
-		MaxIdleConnsPerHost:   16,
+		Proxy:                  http.ProxyFromEnvironment,
+		OnProxyConnectResponse: proxy.Check,
+		DialContext:            (&net.Dialer{Timeout: dialTimeout / time.Duration(len(all)), KeepAlive: 15 * time.Second}).DialContext,
+		TLSClientConfig:        conf,
+		TLSHandshakeTimeout:    10 * time.Second,
+		ResponseHeaderTimeout:  90 * time.Second,
+		IdleConnTimeout:        30 * time.Second,
+		MaxIdleConnsPerHost:    16,
 	}
 	out.http = &http.Client{Transport: out.own}
 	if len(all) > 1 {
