@@ -166,15 +166,6 @@ func TestAPodWithPersistentVolumesKeepsWhatIsReservedForIt(t *testing.T) {
 	if a.Upgrade != (dcos.Upgrade{MinHealth: 0.5}) || !a.Unreachable.Disabled || a.Residency == nil || a.Residency.Relaunch {
 		t.Errorf("upgrade %+v, unreachable %+v, residency %+v: want that an instance waits for its volume", a.Upgrade, a.Unreachable, a.Residency)
 	}
-	if err := app.CheckChange(a, parse(`,"scaling":{"instances":2}`, `,"environment":{"A":"1"}`)); err != nil {
-		t.Error(err)
-	}
-	wantFault(t, app.CheckChange(a, parse(`,"executorResources":{"mem":64}`, "")), false, "/containers", "mem of an instance cannot be changed")
-	plain, err := app.ParsePod([]byte(podOf("", "")))
-	if err != nil {
-		t.Fatal(err)
-	}
-	wantFault(t, app.CheckChange(a, &plain), false, "/volumes", "cannot be changed")
 
 	later := parse(`,"scheduling":{"unreachableStrategy":{"inactiveAfterSeconds":60,"expungeAfterSeconds":60}}`, "")
 	if r := later.Residency; r == nil || *r != (dcos.Residency{Relaunch: true, TimeoutSeconds: 60}) {

@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/dcos"
 )
 
 func packageCommand(e *Env) *cobra.Command {
@@ -265,7 +267,7 @@ func packageUninstall(e *Env) *cobra.Command {
 			return dryRun(e, api, func(c *client.Client) error { _, err := c.UninstallPackage(ctx, req); return err })
 		}
 		if !*yes {
-			if err := confirm(e, uninstallWarning(ctx, api, args[0], *keep), args[0]); err != nil {
+			if err := confirm(e, uninstallWarning(ctx, api, &req), args[0]); err != nil {
 				return err
 			}
 		}
@@ -295,12 +297,19 @@ func packageUninstall(e *Env) *cobra.Command {
 }
 
 // uninstallWarning says what an uninstallation destroys.
-func uninstallWarning(ctx context.Context, api *client.Client, name string, keep bool) string {
-	words := "This stops the tasks of " + name + " and removes it."
-	if _, err := findService(ctx, api, name); err != nil {
+func uninstallWarning(ctx context.Context, api *client.Client, req *client.PackageRequest) string {
+	words := "This stops the tasks of " + req.PackageName + " and removes it."
+	found, err := api.Packages(ctx, req.PackageName, req.AppID)
+	service := err != nil // in doubt, warn
+	for _, p := range found {
+		if _, err := findService(ctx, api, p.AppID); !errors.Is(err, dcos.ErrConflict) {
+			service = true
+		}
+	}
+	if !service {
 		return words
 	}
-	if keep {
+	if req.KeepVolumes {
 		return words + " Its data stays on the nodes."
 	}
 	return words + " Its data is destroyed; --keep-volumes keeps it."

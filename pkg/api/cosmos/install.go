@@ -52,6 +52,9 @@ func (s *server) install(r *request) (any, error) {
 		return nil, errInstalled
 	}
 	api.Warn(r.w, warnings...)
+	if err := app.CheckVolumes(v, &def); err != nil {
+		return nil, err
+	}
 	all := withPackage(v, state.PutApp{App: def, Mode: state.PutCreate}, s.packageRow(p, def.ID, r.options()))
 	if dryRun {
 		return s.dryRunInstall(v, p, &def, all)

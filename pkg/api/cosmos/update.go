@@ -218,7 +218,7 @@ func (s *server) planApp(v state.View, r *request, u *update, chosen map[string]
 	if err != nil {
 		return err
 	}
-	if err := app.CheckChange(row.App, &def); err != nil {
+	if err := app.CheckVolumes(v, &def); err != nil {
 		return err
 	}
 	r.w.Header().Del("Warning") // of an earlier attempt

@@ -72,7 +72,7 @@ func (s *server) create(w http.ResponseWriter, r *http.Request, k kind, render f
 		if err := checkFree(v, &a); err != nil {
 			return err
 		}
-		return checkRole(v, &a)
+		return cmp.Or(checkRole(v, &a), app.CheckVolumes(v, &a))
 	})
 	if err != nil {
 		return err
@@ -251,9 +251,6 @@ func planPut(v state.View, how *app.Reading, k kind, id dcos.AppID, doc []byte, 
 			put.IfVersion = 0 // a complete definition replaces any other: the last one wins
 		}
 	}
-	if err == nil {
-		err = app.CheckChange(row.App, &put.App)
-	}
 	return put, err
 }
 
@@ -295,7 +292,7 @@ func (s *server) change(w http.ResponseWriter, r *http.Request, o options, plan 
 			how = api.Reading(v, o.strict)
 			puts, err = plan(v, how)
 			for i := 0; err == nil && i < len(puts); i++ {
-				err = checkRole(v, &puts[i].App)
+				err = cmp.Or(checkRole(v, &puts[i].App), app.CheckVolumes(v, &puts[i].App))
 			}
 			return err
 		})
