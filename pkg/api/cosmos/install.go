@@ -111,14 +111,13 @@ func exists(v state.View, id dcos.AppID) bool {
 }
 
 // installed returns the installed packages that match a request, sorted by name
-// and app. Jobs match only by their app: a user who names a package does not mean
-// the programs that were run with it.
+// and app. The programs that were run with a package match only by their app.
 func installed(v state.View, req *client.PackageRequest) []*dcos.Package {
 	var out []*dcos.Package
 	id := strings.Trim(req.AppID, "/")
 	for p := range v.Packages() {
 		if !exists(v, p.App) || req.PackageName != "" && p.Name != req.PackageName ||
-			id != "" && strings.Trim(string(p.App), "/") != id || id == "" && service.IsJob(v, p.App) || req.PackageVersion != "" && p.Version != req.PackageVersion {
+			id != "" && strings.Trim(string(p.App), "/") != id || id == "" && isRun(v, p) || req.PackageVersion != "" && p.Version != req.PackageVersion {
 			continue
 		}
 		out = append(out, p)

@@ -73,7 +73,7 @@ func (r *request) patience() func() error {
 
 func (s *server) find(r *request) (*catalog.Package, error) {
 	if r.body.Package == nil {
-		return s.packages(r).Get(r.body.PackageName, r.body.PackageVersion)
+		return s.release(r)
 	}
 	if err := mayRunAnything(r); err != nil {
 		return nil, err

@@ -225,7 +225,7 @@ func TestRenderingEndsWhenItsClientHasLeft(t *testing.T) {
 	}
 	r := &request{http: httptest.NewRequestWithContext(ctx, "POST", "/", nil), body: client.PackageRequest{PackageName: "db"}, packages: cat}
 	cancel()
-	if _, err := (&server{}).render(r); !errors.Is(err, context.Canceled) {
+	if _, err := (&server{Config{State: apitest.New().State()}}).render(r); !errors.Is(err, context.Canceled) {
 		t.Errorf("got %v, want the end of the request", err)
 	}
 }

@@ -35,7 +35,7 @@ func (s *server) installService(r *request, p *catalog.Package) (any, error) {
 	var forecast scheduler.Forecast
 	decide := func(v state.View) (state.Command, error) {
 		if exists(v, id) {
-			return nil, errInstalled
+			return nil, errServiceInstalled(v, id)
 		}
 		put, err := service.Install(v, set.config, values)
 		if err != nil {

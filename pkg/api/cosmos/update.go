@@ -169,6 +169,7 @@ func (s *server) planUpdate(v state.View, r *request) (update, error) {
 		}
 		chosen = catalog.MergeOptions(before, chosen)
 	}
+	dropNulls(chosen)
 	u := update{row: row, to: to}
 	if _, ok := v.Service(row.App); ok {
 		return u, s.planService(v, &u, chosen)
