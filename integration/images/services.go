@@ -7,7 +7,7 @@ import (
 // cassandra is the recipe for one version of Cassandra. There are no scripts in the
 // jars, so that the image has java and cqlsh, but no nodetool.
 func cassandra(version string, tags ...string) recipe {
-	return onJava(recipe{
+	return withLocale(onJava(recipe{
 		tags: append([]string{"cassandra:" + version}, tags...), path: ":/opt/cassandra/bin",
 		jars:   []jars{{"opt/cassandra/lib", []string{"org.apache.cassandra:cassandra-all:" + version}}},
 		wheels: []wheels{{"opt/cassandra/pylib", []string{"cqlsh==6.2.2"}}},
@@ -19,7 +19,7 @@ func cassandra(version string, tags ...string) recipe {
 			Volumes:      map[string]struct{}{"/var/lib/cassandra": {}},
 			ExposedPorts: map[string]struct{}{"7000/tcp": {}, "7001/tcp": {}, "7199/tcp": {}, "9042/tcp": {}, "9160/tcp": {}},
 		},
-	})
+	}))
 }
 
 // kafka has its jars where the official image has them, and none of its scripts.
@@ -101,7 +101,12 @@ func spark(version string) recipe {
 			User: "spark", WorkingDir: "/opt/spark/work-dir", Env: []string{"SPARK_HOME=/opt/spark"},
 		},
 	})
-	// Without its locale, Java replaces all letters of arguments that are not ASCII.
+	return withLocale(r)
+}
+
+// withLocale adds the locale, without which Java replaces all letters of arguments that
+// are not ASCII.
+func withLocale(r recipe) recipe {
 	r.packages, r.programs = append(r.packages, "libc-bin"), append(r.programs, "usr/lib/locale/C.utf8/")
 	return r
 }
