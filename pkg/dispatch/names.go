@@ -22,6 +22,7 @@ const (
 
 // names are the DNS names that agents watch.
 type names struct {
+	index   *dns.Index // nil until it is needed
 	watched map[string]*watched
 	byKey   map[string][]string // the same names by dns.Key
 	changed map[string]bool     // names whose answers may have changed
@@ -50,7 +51,7 @@ func (c *Core) onWatch(s *session, m wire.Watch) {
 		case len(s.names) >= wire.MaxNames || w == nil && len(c.names.watched) >= maxWatched:
 			continue
 		case w == nil:
-			w = &watched{answer: dns.Answer(c.view, c.master, name), sessions: make(map[uint64]bool)}
+			w = &watched{answer: c.answerTo(name), sessions: make(map[uint64]bool)}
 			c.names.watched[name] = w
 			key := dns.Key(name)
 			c.names.byKey[key] = append(c.names.byKey[key], name)
@@ -63,6 +64,13 @@ func (c *Core) onWatch(s *session, m wire.Watch) {
 		out = append(out, w.answer)
 	}
 	c.sendAnswers(s, out)
+}
+
+func (c *Core) answerTo(name string) wire.Answer {
+	if c.names.index == nil {
+		c.names.index = dns.NewIndex(c.view)
+	}
+	return c.names.index.Answer(c.view, c.master, name)
 }
 
 func (c *Core) sendAnswers(s *session, all []wire.Answer) {
@@ -92,7 +100,10 @@ func (c *Core) unwatch(s *session, name string) {
 // namesChanged notes the names that changes concern.
 func (c *Core) namesChanged(now time.Time, ev Changed) {
 	n := &c.names
-	if len(n.watched) == 0 {
+	if ev.Reset {
+		n.index = nil
+	}
+	if len(n.watched) == 0 && n.index == nil {
 		return
 	}
 	if ev.Reset || slices.ContainsFunc(ev.Changes, movesNode) {
@@ -121,7 +132,8 @@ func movesNode(ch state.Change) bool {
 	return ch.Table == state.TableNodes && (before == nil || after == nil || before.IP != after.IP)
 }
 
-// keysOf returns the keys of all names to which a row contributes.
+// keysOf returns the keys of all names to which a row contributes. It keeps the index
+// up to date.
 func (c *Core) keysOf(row any) []string {
 	switch row := row.(type) {
 	case *dcos.Task:
@@ -137,13 +149,11 @@ func (c *Core) keysOf(row any) []string {
 			}
 		}
 	case *state.AppRow:
-		if row != nil {
-			return dns.Keys(row)
+		if row != nil && c.names.index != nil { // without one, all names count as changed
+			return append(dns.Keys(row), c.names.index.Update(c.view, row.App.ID)...)
 		}
-	case *dcos.Service:
-		if row != nil {
-			return []string{dns.KeyOf(row.ID)}
-		}
+	case *dcos.Node:
+		return []string{dns.AgentsKey}
 	case *dcos.Master:
 		return []string{dns.MastersKey}
 	}
@@ -159,7 +169,7 @@ func (c *Core) answerChanges(now time.Time) {
 	n.at = time.Time{}
 	news := make(map[uint64][]wire.Answer)
 	for _, name := range sortedKeys(n.changed) {
-		w, next := n.watched[name], dns.Answer(c.view, c.master, name)
+		w, next := n.watched[name], c.answerTo(name)
 		if reflect.DeepEqual(w.answer, next) {
 			continue
 		}

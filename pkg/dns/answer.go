@@ -16,47 +16,46 @@ import (
 // They are the machines of the app's instances, because those can be reached from
 // everywhere, with the ports of the machines. Instances that are not ready are left out
 // unless none is ready: the first instances of a service have to find each other.
-func Answer(v state.View, leader dcos.MasterID, name string) wire.Answer {
+// A name that only has others below it exists too (RFC 8020).
+func (x *Index) Answer(v state.View, leading dcos.MasterID, name string) wire.Answer {
 	a := wire.Answer{Name: name}
 	q, ok := parse(name)
-	switch {
-	case !ok:
+	if !ok {
 		return a
-	case q.leader || q.masters:
-		a.Hosts = masters(v, leader, q.leader)
-		a.Exists = true
-	default:
-		f := finder{v: v, q: q, tries: maxTries}
-		f.find("", strings.Split(q.path, q.sep))
-		a.Hosts, a.Exists = f.hosts(), f.found
 	}
+	f := finder{v: v, q: q}
+	switch a.Exists = true; q.kind {
+	case leader, masters, oneMaster:
+		f.addMasters(leading)
+		a.Exists = q.kind != oneMaster || len(f.ready) > 0
+	case agents:
+		for n := range v.Nodes() {
+			if n.State != dcos.NodeLost {
+				f.addHost(&f.ready, n.ID, 0)
+			}
+		}
+	case apps:
+		found := x.find(q)
+		a.Exists = len(found) > 0 || !IsService(name) && x.below[q.path] > 0
+		for _, id := range found {
+			if !q.above {
+				f.addApp(id)
+			}
+		}
+	case parent:
+	}
+	a.Hosts = f.hosts()
 	slices.SortFunc(a.Hosts, netip.AddrPort.Compare)
 	a.Hosts = slices.Compact(a.Hosts)
 	a.Hosts = slices.Clip(a.Hosts[:min(len(a.Hosts), wire.MaxHosts)])
 	return a
 }
 
-func masters(v state.View, leader dcos.MasterID, onlyLeader bool) []netip.AddrPort {
-	var all []netip.AddrPort
-	for m := range v.Masters() {
-		if at, err := netip.ParseAddrPort(m.Peer); err == nil && (m.ID == leader || !onlyLeader) {
-			all = append(all, netip.AddrPortFrom(at.Addr(), 0))
-		}
-	}
-	return all
-}
-
-// maxTries bounds the search for ids that match a name: a label with many dashes can be
-// divided in many ways.
-const maxTries = 1000
-
-// finder collects the instances that a name stands for.
+// finder collects the hosts that a name stands for.
 type finder struct {
-	v     state.View
-	q     query
-	tries int
+	v state.View
+	q query
 
-	found  bool
 	ready  []netip.AddrPort // of instances that are ready
 	others []netip.AddrPort // of other instances with a machine
 }
@@ -68,50 +67,18 @@ func (f *finder) hosts() []netip.AddrPort {
 	return f.others
 }
 
-// find looks below a group for ids whose segments are the parts in reverse order. A
-// segment may contain the separator itself.
-func (f *finder) find(group string, parts []string) {
-	for i := len(parts) - 1; i >= 0 && f.tries > 0; i-- {
-		f.tries--
-		path := group + "/" + strings.Join(parts[i:], f.q.sep)
-		if i == 0 {
-			f.add(dcos.AppID(path))
-		} else if f.v.HasAppsBelow(dcos.AppID(path)) {
-			f.find(path, parts[:i])
+func (f *finder) addMasters(leading dcos.MasterID) {
+	for i, m := range slices.Collect(f.v.Masters()) {
+		wanted := f.q.kind == masters || f.q.kind == leader && m.ID == leading || f.q.kind == oneMaster && i == f.q.number
+		if at, err := netip.ParseAddrPort(m.Peer); err == nil && wanted {
+			f.ready = append(f.ready, netip.AddrPortFrom(at.Addr(), 0))
 		}
 	}
 }
 
-// add adds the instances of an app, of a service, or of one of a service's pods.
-func (f *finder) add(id dcos.AppID) {
-	if row, ok := f.v.App(id); ok && named(row) {
-		f.found = true
-		f.addApp(row)
-		return
-	}
-	service, pod := id, ""
-	if _, ok := f.v.Service(id); !ok {
-		at := strings.LastIndexByte(string(id), '/')
-		service, pod = id[:at], string(id[at+1:])
-		if _, ok := f.v.Service(service); !ok {
-			return
-		}
-	}
-	for row := range f.v.Members(service) {
-		if named(row) && (pod == "" || row.App.Member.Pod == pod) {
-			f.found = true
-			f.addApp(row)
-		}
-	}
-}
-
-// named reports whether an app has names. Commands that run beside a service's instance
-// have none.
-func named(row *state.AppRow) bool { return row.App.Member == nil || row.App.Member.Run == 0 }
-
-func (f *finder) addApp(row *state.AppRow) {
+func (f *finder) addApp(id dcos.AppID) {
 	some := false
-	for t := range f.v.TasksOf(row.App.ID) {
+	for t := range f.v.TasksOf(id) {
 		if !t.Live() {
 			continue
 		}
@@ -127,7 +94,7 @@ func (f *finder) addApp(row *state.AppRow) {
 	}
 	// While an instance with volumes restarts, it has no task. It will return to its
 	// machine, so its name stays.
-	for r := range f.v.ReservationsOf(row.App.ID) {
+	for r := range f.v.ReservationsOf(id) {
 		f.addHost(&f.others, r.Node, 0)
 	}
 }

@@ -6,6 +6,8 @@
 package dns
 
 import (
+	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -26,77 +28,101 @@ func Ours(name string) bool {
 // IsService reports whether a name asks for ports, as in SRV queries.
 func IsService(name string) bool { return strings.HasPrefix(name, "_") }
 
-// marathon is the name of the framework that runs all apps and pods, in the old forms.
-const marathon = "marathon"
+// kind is what a name asks for.
+type kind uint8
+
+const (
+	apps kind = iota
+	leader
+	masters
+	oneMaster
+	agents
+	parent // nothing: it exists for the names below it
+)
 
 // query is a parsed name.
 type query struct {
-	masters bool // all masters, or only the leading one
-	leader  bool
-	// path is the app's id in the reverse order, separated by dots or dashes.
-	path string
-	sep  string
+	kind   kind
+	number int // of one master
+	// path is the app's id in the reverse order, separated by dots. If mangled is set,
+	// it may also be the label for that.
+	path    string
+	mangled bool
 	// port and proto select ports; "" stands for all of them.
 	port, proto string
+	// above is set for _PROTO.PATH, which exists only for the names below it.
+	above bool
 }
+
+// frameworkZones are the domains of the old forms, TASK.FRAMEWORK.ZONE.
+var frameworkZones = []string{"slave.mesos", "mesos", "autoip.dcos.thisdcos.directory", "agentip.dcos.thisdcos.directory"}
 
 // parse returns the meaning of a name, or false if it has none.
 func parse(name string) (query, bool) {
 	switch name {
 	case "leader.mesos", "marathon.mesos":
-		return query{leader: true}, true
+		return query{kind: leader}, true
 	case "master.mesos":
-		return query{masters: true}, true
+		return query{kind: masters}, true
+	case "slave.mesos":
+		return query{kind: agents}, true
+	case "dcos", "thisdcos.directory", "dcos.thisdcos.directory", "ip.thisdcos.directory":
+		return query{kind: parent}, true
+	}
+	if text := strings.TrimSuffix(strings.TrimPrefix(name, "master"), ".mesos"); len(text) == 1 && name == "master"+text+".mesos" {
+		if n, err := strconv.Atoi(text); err == nil {
+			return query{kind: oneMaster, number: n}, true
+		}
 	}
 	if rest, ok := strings.CutSuffix(name, ".dcos"); ok {
-		return selected(rest, "", ".")
+		return selected(rest)
 	}
-	if rest, ok := strings.CutSuffix(name, ".mesos"); ok {
-		rest = strings.TrimSuffix(rest, ".slave")
-		return framework(rest)
-	}
-	for _, kind := range []string{"autoip", "agentip"} {
-		if rest, ok := strings.CutSuffix(name, "."+kind+".dcos.thisdcos.directory"); ok {
+	for _, zone := range frameworkZones {
+		if name == zone {
+			return query{kind: parent}, true
+		}
+		if rest, ok := strings.CutSuffix(name, "."+zone); ok {
 			return framework(rest)
 		}
 	}
 	return query{}, false
 }
 
-// framework parses TASK.FRAMEWORK. The tasks of marathon have the app's whole id in one
-// label. Each service used to be a framework of its own.
+// framework parses TASK.FRAMEWORK. All apps and pods are tasks of marathon. Each service
+// used to be a framework of its own.
 func framework(name string) (query, bool) {
-	if rest, ok := strings.CutSuffix(name, "."+marathon); ok {
-		if !IsService(rest) {
-			return selected(rest, "", "-")
-		}
-		// _TASK._PROTO or _PORT._TASK._PROTO
-		parts := strings.Split(rest, ".")
-		switch len(parts) {
-		case 2:
-			return selected(strings.TrimPrefix(parts[0], "_"), parts[1], "-")
-		case 3:
-			q, ok := selected(strings.TrimPrefix(parts[1], "_"), parts[2], "-")
-			q.port = strings.TrimPrefix(parts[0], "_")
-			return q, ok
-		}
-		return query{}, false
+	if slices.Contains([]string{"marathon", "_tcp.marathon", "_udp.marathon"}, name) {
+		return query{kind: parent}, true
 	}
-	return selected(name, "", ".")
-}
-
-// selected parses PATH or _PORT._PROTO.PATH. The protocol may be given apart.
-func selected(path, proto, sep string) (query, bool) {
-	q := query{path: path, sep: sep, proto: strings.TrimPrefix(proto, "_")}
-	if IsService(path) {
-		parts := strings.SplitN(path, ".", 3)
-		if len(parts) < 3 || !IsService(parts[1]) {
+	task, ok := strings.CutSuffix(name, ".marathon")
+	if !ok {
+		return selected(name)
+	}
+	q := query{path: task, mangled: true}
+	if IsService(task) { // _TASK._PROTO or _PORT._TASK._PROTO
+		parts := strings.Split(task[1:], "._")
+		if len(parts) == 3 {
+			q.port, parts = parts[0], parts[1:]
+		}
+		if len(parts) != 2 || !isProto(parts[1]) {
 			return query{}, false
 		}
-		q.port, q.proto, q.path = parts[0][1:], parts[1][1:], parts[2]
+		q.path, q.proto = parts[0], parts[1]
 	}
-	if sep == "-" && strings.Contains(q.path, ".") || strings.Contains(q.path, "_") {
-		return query{}, false
-	}
-	return q, q.path != "" && (q.proto == "" || q.proto == "tcp" || q.proto == "udp")
+	return q, true
 }
+
+// selected parses PATH, _PROTO.PATH or _PORT._PROTO.PATH.
+func selected(name string) (query, bool) {
+	if !IsService(name) {
+		return query{path: name}, true
+	}
+	first, rest, _ := strings.Cut(name[1:], ".")
+	if !IsService(rest) {
+		return query{path: rest, above: true}, isProto(first)
+	}
+	proto, path, _ := strings.Cut(rest[1:], ".")
+	return query{path: path, port: first, proto: proto}, isProto(proto)
+}
+
+func isProto(text string) bool { return text == "tcp" || text == "udp" }

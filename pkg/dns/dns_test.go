@@ -87,7 +87,7 @@ func (w *world) ready(id string, n int) {
 // name does not exist.
 func (w *world) want(name, want string) {
 	w.t.Helper()
-	a := dns.Answer(w.store.View(), 2, name)
+	a := dns.NewIndex(w.store.View()).Answer(w.store.View(), 2, name)
 	got := "none"
 	if a.Exists {
 		var all []string
@@ -121,9 +121,9 @@ func TestAppsHaveNamesInAllForms(t *testing.T) {
 	for name, want := range map[string]string{
 		"web.group.dcos":            "0 2",
 		"group.web.dcos":            "none",
-		"group.dcos":                "none",
+		"group.dcos":                "",
 		"web.dcos":                  "none",
-		"dcos":                      "none",
+		"dcos":                      "",
 		".dcos":                     "none",
 		"idle.dcos":                 "",
 		"db-1.my.app.dcos":          "1",
@@ -131,11 +131,18 @@ func TestAppsHaveNamesInAllForms(t *testing.T) {
 		"_http._udp.web.group.dcos": "",
 		"_ftp._tcp.web.group.dcos":  "",
 		"_http.web.group.dcos":      "none",
-		"_tcp.web.group.dcos":       "none",
+		"_tcp.web.group.dcos":       "",
+		"_tcp.group.dcos":           "none",
+		"app.dcos":                  "",
+		"web-group.dcos":            "none",
 
 		"web-group.marathon.mesos":             "0 2",
 		"web-group.marathon.slave.mesos":       "0 2",
-		"web.group.marathon.mesos":             "none",
+		"web.group.marathon.mesos":             "0 2",
+		"_web.group._tcp.marathon.mesos":       "0:31 2:31",
+		"group.marathon.mesos":                 "",
+		"_tcp.marathon.mesos":                  "",
+		"_web-group._sctp.marathon.mesos":      "none",
 		"_web-group._tcp.marathon.mesos":       "0:31 2:31",
 		"_http._web-group._tcp.marathon.mesos": "0:31 2:31",
 		"_ftp._web-group._tcp.marathon.mesos":  "",
@@ -144,9 +151,16 @@ func TestAppsHaveNamesInAllForms(t *testing.T) {
 		"web-group.marathon.agentip.dcos.thisdcos.directory": "0 2",
 		"web-group.marathon.l4lb.thisdcos.directory":         "none",
 
-		"leader.mesos":   "m1",
-		"marathon.mesos": "m1",
-		"master.mesos":   "m0 m1 m2",
+		"leader.mesos":         "m1",
+		"marathon.mesos":       "m1",
+		"master.mesos":         "m0 m1 m2",
+		"master2.mesos":        "m2",
+		"master3.mesos":        "none",
+		"slave.mesos":          "0 1 2",
+		"mesos":                "",
+		"marathon.slave.mesos": "",
+		"marathon.autoip.dcos.thisdcos.directory": "",
+		"dcos.thisdcos.directory":                 "",
 	} {
 		w.want(name, want)
 	}
@@ -192,17 +206,52 @@ func TestServicesHaveNamesForTheirPodsAndInstances(t *testing.T) {
 	w.want("node-0.cassandra.db.dcos", "0")
 }
 
-// A label with many dashes can be divided in many ways.
-func TestLongNamesTakeLittleWork(t *testing.T) {
+func TestEveryIDHasItsMesosName(t *testing.T) {
+	t.Parallel()
+	long := strings.Repeat("x", 62)
+	for id, label := range map[string]string{
+		"/my.app/db-1":              "db-1-my-app",
+		"/www.example.com":          "www-example-com",
+		"/a--b":                     "a--b",
+		"/marathon":                 "marathon",
+		"/slave/marathon":           "marathon-slave",
+		"/" + long + "yz":           long + "y",
+		"/shop/" + long:             long + "s",
+		"/prod/shop/" + long[:60]:   long[:60] + "-sh",
+		strings.Repeat("/a", 31):    strings.Repeat("a-", 30) + "a",
+		strings.Repeat("/a.b", 100): strings.Repeat("a-b-", 15) + "a-b",
+	} {
+		w := newWorld(t)
+		w.run(id, nil, 1)
+		row, _ := w.store.View().App(dcos.AppID(id))
+		for name, want := range map[string]string{
+			label + ".marathon.mesos": "1", "_" + label + "._tcp.marathon.mesos": "1:31", label + ".marathon.agentip.dcos.thisdcos.directory": "1",
+		} {
+			if w.want(name, want); !slices.Contains(dns.Keys(row), dns.Key(name)) {
+				t.Errorf("%s has key %q, its app has %q", name, dns.Key(name), dns.Keys(row))
+			}
+		}
+	}
+}
+
+func TestIndexTellsWhichNamesComeAndGoWithAnApp(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	id := ""
-	for range 30 {
-		id += "/a"
-		w.run(id+"/x", nil)
+	empty := w.store.View()
+	x := dns.NewIndex(empty)
+	w.run("/a.b/web", nil, 0)
+	for _, v := range []state.View{w.store.View(), empty} {
+		_, exists := v.App("/a.b/web")
+		keys := x.Update(v, "/a.b/web")
+		for _, name := range []string{"web.a.b.dcos", "a.b.dcos", "b.dcos", "_tcp.web.a.b.dcos", "web-a-b.marathon.mesos"} {
+			if a := x.Answer(v, 1, name); a.Exists != exists || !slices.Contains(keys, dns.Key(name)) {
+				t.Errorf("the app exists: %t; %+v; keys %q", exists, a, keys)
+			}
+		}
+		if again := x.Update(v, "/a.b/web"); again != nil {
+			t.Errorf("the same change again concerns %q", again)
+		}
 	}
-	w.want(strings.Repeat("a-", 31)+"a.marathon.mesos", "none")
-	w.want(strings.Repeat("a.", 100)+"dcos", "none")
 }
 
 // A change of an app is looked up by its keys, so these must find every name.
@@ -231,7 +280,7 @@ func FuzzAnswer(f *testing.F) {
 	}
 	v := state.New().View()
 	f.Fuzz(func(t *testing.T, name string) {
-		if a := dns.Answer(v, 1, name); a.Name != name || len(a.Hosts) > 0 {
+		if a := dns.NewIndex(v).Answer(v, 1, name); a.Name != name || len(a.Hosts) > 0 {
 			t.Errorf("%q: %+v", name, a)
 		}
 		dns.Key(name)

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"iter"
 	"slices"
-	"strings"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
@@ -145,16 +144,6 @@ func (v View) App(id dcos.AppID) (*AppRow, bool) { return v.t.apps.Get(string(id
 
 // Apps yields all apps in the order of their ids.
 func (v View) Apps() iter.Seq[*AppRow] { return v.t.apps.All() }
-
-// HasAppsBelow reports whether a group contains apps, also in groups of its own.
-func (v View) HasAppsBelow(group dcos.AppID) bool {
-	prefix, found := string(group)+"/", false
-	v.t.apps.Ascend(prefix, func(id string, _ *AppRow) bool {
-		found = strings.HasPrefix(id, prefix)
-		return false
-	})
-	return found
-}
 
 // Outdated reports whether a task runs another configuration than the current
 // one of its app. Restarting an app makes its tasks outdated, scaling does not.
