@@ -6,7 +6,9 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/miekg/dns"
 
@@ -60,7 +62,7 @@ func connectAgent(t *testing.T, s *server) (asked <-chan wire.Watch, say func(wi
 func TestServerAsksOnceAndFollowsChanges(t *testing.T) {
 	t.Parallel()
 	file := openFile(t, "answers", "")
-	s := newServer(file, upstreams{})
+	s := newServer(file, &upstreams{})
 	asked, say := connectAgent(t, s)
 	say(wire.Welcome{})
 	if w := <-asked; len(w.Add) != 0 {
@@ -93,7 +95,7 @@ func TestServerAsksOnceAndFollowsChanges(t *testing.T) {
 	if _, err := file.WriteString("\x00\x00\x10\x00half"); err != nil {
 		t.Fatal(err)
 	}
-	next := newServer(file, upstreams{})
+	next := newServer(file, &upstreams{})
 	if a := short(next.answer(query("web.dcos.", dns.TypeA), false)); a != "NOERROR; A 10.0.0.2" {
 		t.Errorf("after a restart: %s", a)
 	}
@@ -116,7 +118,7 @@ func TestOtherNamesAreForwardedToTheMachinesServers(t *testing.T) {
 	go func() { defer close(ended); _ = up.ActivateAndServe() }()
 	t.Cleanup(func() { _ = up.ShutdownContext(context.Background()); <-ended })
 	conf := openFile(t, "resolv.conf", "search example.com\nnameserver 127.0.54.1\nnameserver 127.0.0.1\n")
-	s := newServer(openFile(t, "answers", ""), upstreams{file: conf.Name(), port: port, not: map[string]bool{"127.0.54.1": true}})
+	s := newServer(openFile(t, "answers", ""), &upstreams{file: conf.Name(), port: port, not: map[string]bool{"127.0.54.1": true}})
 	if a := short(s.answer(query("example.com.", dns.TypeA), false)); a != "NOERROR; A 192.0.2.1" {
 		t.Errorf("example.com: %s", a)
 	}
@@ -126,5 +128,71 @@ func TestOtherNamesAreForwardedToTheMachinesServers(t *testing.T) {
 	}
 	if a := short(s.answer(new(dns.Msg), false)); a != "NOTIMP" {
 		t.Errorf("a message without a question: %s", a)
+	}
+}
+
+// nameServer listens at an address. It answers with a code, or not at all while that is
+// negative, and counts the queries.
+func nameServer(t *testing.T, addr string, code, asked *atomic.Int32) (port string) {
+	t.Helper()
+	udp, err := net.ListenPacket("udp", addr)
+	if err != nil {
+		t.Fatal(err)
+	}
+	started, ended := make(chan struct{}), make(chan struct{})
+	up := &dns.Server{PacketConn: udp, NotifyStartedFunc: func() { close(started) }, Handler: dns.HandlerFunc(func(w dns.ResponseWriter, q *dns.Msg) {
+		if asked.Add(1); code.Load() >= 0 {
+			_ = w.WriteMsg(new(dns.Msg).SetRcode(q, int(code.Load())))
+		}
+	})}
+	go func() { defer close(ended); _ = up.ActivateAndServe() }()
+	<-started
+	t.Cleanup(func() { _ = up.Shutdown(); <-ended })
+	_, port, _ = net.SplitHostPort(udp.LocalAddr().String())
+	return port
+}
+
+func TestQueriesPassADeadNameServerUntilItAnswersAgain(t *testing.T) {
+	t.Parallel()
+	var first, second, askedFirst, askedSecond atomic.Int32
+	first.Store(-1)
+	second.Store(dns.RcodeNameError)
+	port := nameServer(t, "127.0.55.1:0", &first, &askedFirst)
+	nameServer(t, "127.0.55.2:"+port, &second, &askedSecond)
+	u := &upstreams{file: openFile(t, "resolv.conf", "nameserver 127.0.55.1\nnameserver 127.0.55.2\noptions timeout:1\n").Name(), port: port}
+	const queries = 20
+	for range queries {
+		if m := u.forward(query("example.com.", dns.TypeA), false); m.Rcode != dns.RcodeNameError {
+			t.Fatalf("answer %s", short(m))
+		}
+	}
+	if n := askedFirst.Load(); n > queries/2 {
+		t.Errorf("the dead server got %d of %d queries", n, queries)
+	}
+	first.Store(dns.RcodeSuccess)
+	for deadline := time.Now().Add(time.Minute); u.forward(query("example.com.", dns.TypeA), false).Rcode != dns.RcodeSuccess; {
+		if <-time.After(20 * time.Millisecond); time.Now().After(deadline) {
+			t.Fatal("the first server is not asked again")
+		}
+	}
+}
+
+func TestMachinesNameResolvesWhereNoServerKnowsIt(t *testing.T) {
+	t.Parallel()
+	var code, asked atomic.Int32
+	port := nameServer(t, "127.0.0.1:0", &code, &asked)
+	s := newServer(openFile(t, "answers", ""), &upstreams{file: openFile(t, "resolv.conf", "").Name(), port: port})
+	watches, say := connectAgent(t, s)
+	say(wire.Answers{Answers: []wire.Answer{answer("node-7", "10.0.0.7:0")}})
+	say(wire.Welcome{})
+	<-watches
+	if a := short(s.answer(query("node-7.", dns.TypeA), false)); a != "NOERROR" {
+		t.Errorf("a server knows it: %s", a)
+	}
+	code.Store(dns.RcodeNameError)
+	for name, want := range map[string]string{"Node-7.": "NOERROR; A 10.0.0.7", "node-8.": "NXDOMAIN"} {
+		if a := short(s.answer(query(name, dns.TypeA), false)); a != want {
+			t.Errorf("%s: %s, want %s", name, a, want)
+		}
 	}
 }

@@ -72,7 +72,7 @@ func serve(addrs []string) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", ChildWord, err)
 	}
-	up := upstreams{file: "/etc/resolv.conf", port: "53", not: make(map[string]bool)}
+	up := &upstreams{file: "/etc/resolv.conf", port: "53", not: make(map[string]bool)}
 	for _, a := range addrs {
 		up.not[a] = true
 	}

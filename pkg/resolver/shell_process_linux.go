@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -31,6 +32,9 @@ type Config struct {
 	// Ask passes names on to the master.
 	Ask func(wire.Watch)
 	Log *slog.Logger
+	// Hostname resolves to Addr if the machine's name servers do not know it.
+	Hostname string
+	Addr     netip.Addr
 }
 
 // Resolver is the agent's side of the server: it starts the server, finds the one that an
@@ -156,6 +160,9 @@ func (r *Resolver) connect(ctx context.Context) error {
 	defer raw.Close()
 	defer context.AfterFunc(ctx, func() { raw.Close() })()
 	out := make(chan wire.Msg, sendBuffer)
+	if r.c.Addr.IsValid() {
+		out <- wire.Answers{Answers: []wire.Answer{{Name: strings.ToLower(r.c.Hostname), Exists: true, Hosts: []netip.AddrPort{netip.AddrPortFrom(r.c.Addr, 0)}}}}
+	}
 	out <- wire.Welcome{}
 	r.mu.Lock()
 	r.out = out

@@ -2,7 +2,6 @@ package resolver
 
 import (
 	"bytes"
-	"context"
 	"io"
 	"net"
 	"os"
@@ -18,29 +17,29 @@ import (
 
 // Times and limits of the server.
 const (
-	answerTimeout  = 3 * time.Second // for a master's first answer to a name
-	forwardTimeout = 2 * time.Second // for one of the machine's name servers
-	linkTimeout    = time.Second     // for a message to the agent
-	saveDelay      = time.Second     // between a change and its writing to the file
-	maxQueries     = 2048            // that are answered at the same time; more are dropped
-	expireEvery    = 5 * time.Minute
+	answerTimeout = 3 * time.Second // for a master's first answer to a name
+	linkTimeout   = time.Second     // for a message to the agent
+	saveDelay     = time.Second     // between a change and its writing to the file
+	maxQueries    = 2048            // that are answered at the same time; more are dropped
+	expireEvery   = 5 * time.Minute
 )
 
 // server answers queries. The agent connects to it to carry messages to and from the
 // masters.
 type server struct {
 	file      *os.File // holds the answers for the next process
-	upstreams upstreams
+	upstreams *upstreams
 	queries   chan struct{} // one for each query under way
 	turn      atomic.Uint32 // the first host of the next answer
 
 	mu    sync.Mutex
-	cache *cache   // guarded by mu
-	agent net.Conn // guarded by mu; nil while there is none
-	save  bool     // guarded by mu; a write to the file is planned
+	cache *cache      // guarded by mu
+	agent net.Conn    // guarded by mu; nil while there is none
+	self  wire.Answer // guarded by mu; the machine's own name
+	save  bool        // guarded by mu; a write to the file is planned
 }
 
-func newServer(file *os.File, up upstreams) *server {
+func newServer(file *os.File, up *upstreams) *server {
 	s := &server{file: file, upstreams: up, queries: make(chan struct{}, maxQueries), cache: newCache()}
 	s.cache.restore(time.Now(), load(file))
 	return s
@@ -66,7 +65,7 @@ func (s *server) answer(q *dns.Msg, tcp bool) *dns.Msg {
 	case !ok:
 		return failure(q, dns.RcodeNotImplemented)
 	case !names.Ours(name):
-		return s.upstreams.forward(q, tcp)
+		return s.foreign(q, name, tcp)
 	}
 	a, ok := hostOf(name)
 	if !ok {
@@ -75,6 +74,18 @@ func (s *server) answer(q *dns.Msg, tcp bool) *dns.Msg {
 		}
 	}
 	return reply(q, a, int(s.turn.Add(1)&0xffff))
+}
+
+// foreign answers a name that is not the cluster's. The machine's own, which tasks find
+// in HOST, resolves even if no name server knows it.
+func (s *server) foreign(q *dns.Msg, name string, tcp bool) *dns.Msg {
+	m := s.upstreams.forward(q, tcp)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if m.Rcode != dns.RcodeSuccess && s.self.Exists && name == s.self.Name {
+		return reply(q, s.self, 0)
+	}
+	return m
 }
 
 // lookup returns the answer to a name. If nobody has asked for it before, it asks the
@@ -139,6 +150,9 @@ func (s *server) serveAgent(c net.Conn) {
 		case wire.Welcome: // a session with a master has begun
 			s.tell(wire.Watch{Add: s.cache.all()})
 		case wire.Answers:
+			if len(m.Answers) == 1 && !names.Ours(m.Answers[0].Name) { // from the agent itself
+				s.self = m.Answers[0]
+			}
 			s.cache.put(m.Answers)
 			s.saveSoon()
 		}
@@ -203,40 +217,4 @@ func load(file *os.File) []wire.Answer {
 			all = append(all, a.Answers...)
 		}
 	}
-}
-
-// upstreams are the machine's name servers.
-type upstreams struct {
-	file string          // in the format of resolv.conf
-	port string          // "53" except in tests
-	not  map[string]bool // addresses of this server
-}
-
-// forward passes a query on, to one name server after the other until one knows.
-func (u upstreams) forward(q *dns.Msg, tcp bool) *dns.Msg {
-	last := failure(q, dns.RcodeServerFailure)
-	conf, err := dns.ClientConfigFromFile(u.file)
-	if err != nil {
-		return last
-	}
-	client := dns.Client{Net: "udp", Timeout: forwardTimeout}
-	if tcp {
-		client.Net = "tcp"
-	}
-	for _, host := range conf.Servers {
-		if u.not[host] {
-			continue
-		}
-		ctx, cancel := context.WithTimeout(context.Background(), forwardTimeout)
-		m, _, err := client.ExchangeContext(ctx, q, net.JoinHostPort(host, u.port))
-		cancel()
-		if err != nil {
-			continue
-		}
-		m.Compress = true
-		if last = m; m.Rcode != dns.RcodeServerFailure && m.Rcode != dns.RcodeRefused {
-			break
-		}
-	}
-	return last
 }
