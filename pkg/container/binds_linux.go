@@ -7,6 +7,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -187,15 +188,17 @@ func detach(source *os.File, readOnly bool) (*os.File, error) {
 	return f, nil
 }
 
-// planBinds adds the operations that attach a command's mounts. Relative targets
-// are created in the sandbox; absolute ones must exist on the host, whose files
-// the command sees.
+// planBinds adds the operations that attach a command's mounts. Targets are created
+// in the sandbox or in the volume above them; others must exist on the host, whose
+// files the command sees.
 func planBinds(p *plan, s dcos.Spec, mounts []*os.File) error {
 	for i, b := range s.Binds {
 		base, rel := "/", strings.TrimPrefix(path.Clean(b.Target), "/")
 		if !path.IsAbs(b.Target) {
 			base = s.Sandbox
-			if err := makeTarget(s.Sandbox, rel, mounts[i]); err != nil {
+		}
+		if dir, below := holderOf(s, mounts, i); dir != "" {
+			if err := makeTarget(dir, below, mounts[i]); err != nil {
 				return fmt.Errorf("volume at %s: %w", b.Target, err)
 			}
 		} else if _, err := os.Stat(b.Target); err != nil {
@@ -212,10 +215,25 @@ func planBinds(p *plan, s dcos.Spec, mounts []*os.File) error {
 	return nil
 }
 
-// makeTarget creates the mount point in the sandbox: a directory for a directory,
+// holderOf returns the directory that holds the target of bind i, and the target's
+// path in it. That is an earlier mount or the sandbox; dir is "" if it is neither.
+func holderOf(s dcos.Spec, mounts []*os.File, i int) (dir, below string) {
+	target := path.Clean(s.Binds[i].Target)
+	for j, above := range slices.Backward(s.Binds[:i]) {
+		if below, ok := strings.CutPrefix(target, path.Clean(above.Target)+"/"); ok {
+			return "/proc/self/fd/" + strconv.Itoa(int(mounts[j].Fd())), below
+		}
+	}
+	if path.IsAbs(target) {
+		return "", ""
+	}
+	return s.Sandbox, target
+}
+
+// makeTarget creates a mount point below a directory: a directory for a directory,
 // a file for a file.
-func makeTarget(sandbox, rel string, mount *os.File) error {
-	root, err := os.OpenRoot(sandbox)
+func makeTarget(dir, rel string, mount *os.File) error {
+	root, err := os.OpenRoot(dir)
 	if err != nil {
 		return err
 	}

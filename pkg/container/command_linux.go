@@ -139,7 +139,7 @@ func (r *Runtime) planMounts(p *plan, s dcos.Spec, name string, group cgroups.Ma
 	}
 	planGroups(p, r.groupPath(name), group)
 	p.add("readonly", "/sys")
-	planNameFiles(p)
+	planNameFiles(p, s)
 	const hidden = "mode=755,size=64k,nr_inodes=64"
 	for _, dir := range r.hide {
 		var own []view

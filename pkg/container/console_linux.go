@@ -224,7 +224,11 @@ func (r *Runtime) execute(ctx context.Context, p *plan, target *os.File, b saved
 		return 0, err
 	}
 	defer hold.Close()
-	pid, err := syscall.ForkExec(exe, []string{"dcos", execWord, group}, &syscall.ProcAttr{
+	argv := []string{"dcos", execWord, group}
+	if b.Kind == dcos.KindImage { // the first process of a command is ours, and reaps
+		argv = append(argv, "reap")
+	}
+	pid, err := syscall.ForkExec(exe, argv, &syscall.ProcAttr{
 		Dir:   "/",
 		Files: []uintptr{c.stdio[0].Fd(), c.stdio[1].Fd(), c.stdio[2].Fd(), file.Fd(), reportEnd.Fd(), held.Fd(), target.Fd()},
 		Sys:   &syscall.SysProcAttr{Setsid: true},
@@ -265,11 +269,7 @@ func (r *Runtime) serve(cancel context.CancelCauseFunc, c *console, program dcos
 	}
 	ended := make(chan struct{})
 	rest.Go(func() {
-		c.control(ended, program.Controls, func(signal int) {
-			for _, child := range childrenOf(pid) {
-				_ = unix.Kill(-child, unix.Signal(signal)) // it may have ended
-			}
-		})
+		c.control(ended, program.Controls, func(signal int) { signalBelow(pid, unix.Signal(signal)) })
 	})
 	r.waitProgram(pid)
 	for _, o := range c.outs {
@@ -320,14 +320,22 @@ func (c *console) control(ended <-chan struct{}, controls <-chan dcos.Control, s
 	}
 }
 
+// signalBelow signals the process groups that a process's children lead. A reaper
+// leads none, and stands for its own children.
+func signalBelow(pid int, signal unix.Signal) {
+	for _, child := range childrenOf(pid) {
+		if unix.Kill(-child, signal) != nil {
+			for _, program := range childrenOf(child) {
+				_ = unix.Kill(-program, signal) // it may have ended
+			}
+		}
+	}
+}
+
 // childrenOf returns the pids of a process's children.
 func childrenOf(pid int) []int {
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/task/%d/children", pid, pid))
-	if err != nil {
-		return nil
-	}
 	var pids []int
-	for word := range strings.FieldsSeq(string(text)) {
+	for word := range strings.FieldsSeq(procFile(pid, fmt.Sprintf("task/%d/children", pid))) {
 		if n, err := strconv.Atoi(word); err == nil {
 			pids = append(pids, n)
 		}

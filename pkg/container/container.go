@@ -52,8 +52,16 @@ type Config struct {
 	// these tasks can reach.
 	Subnet netip.Prefix
 	Open   resource.Ranges
+	// Machine is how these tasks reach the name in their HOST.
+	Machine Machine
 	// Log receives errors that no call can return.
 	Log *slog.Logger
+}
+
+// Machine is the name and the address of a node.
+type Machine struct {
+	Name string
+	Addr netip.Addr
 }
 
 // Names is a DNS server on this machine.
@@ -87,7 +95,7 @@ type Status struct {
 // Capabilities lists what this node can enforce.
 type Capabilities struct {
 	Root          bool
-	CgroupVersion int // 0 if there are none to use; 1 includes the hybrid layout
+	CgroupVersion int  // 0 if there are none to use; 1 includes the hybrid layout
 	CPU           bool // shares of the CPU
 	CPULimit      bool // an upper limit as well
 	Memory        bool

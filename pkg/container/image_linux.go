@@ -1,6 +1,7 @@
 package container
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -55,6 +56,9 @@ func (r *Runtime) planImage(p *plan, dir string, s dcos.Spec) error {
 		return err
 	}
 	p.add("oom", r.oomFile(m))
+	if dir := cmp.Or(m.Path("pids"), m.Path("memory"), m.Path("devices")); dir != "" {
+		p.add("procs", filepath.Join(dir, cgroups.CgroupProcesses))
+	}
 	text, err := json.Marshal(helperPlan{Dir: dir, Group: r.groupPath(r.groupName(dir)), Caps: r.caps, Spec: s})
 	if err != nil {
 		return err

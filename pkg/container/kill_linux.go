@@ -17,10 +17,10 @@ import (
 	"github.com/dcos-go/dcos/pkg/sandbox"
 )
 
-// Signal sends a signal to a task. In an image it goes to the first process, as
-// images expect; for a command it goes to the process group, to include what a
-// shell has started. A task that has ended ignores it; without a run directory
-// Signal returns dcos.ErrNotFound.
+// Signal sends a signal to a task's process group, to include what a shell has
+// started. Only an image's program that handles the signal gets it alone, as images
+// expect. A task that has ended ignores it; without a run directory Signal
+// returns dcos.ErrNotFound.
 func (r *Runtime) Signal(id dcos.TaskID, signal int) error {
 	if signal <= 0 || signal > 64 {
 		return fmt.Errorf("signal %s: %w: signal %d", id, dcos.ErrInvalid, signal)
@@ -73,10 +73,13 @@ func (r *Runtime) signal(dir string, kind dcos.Kind, signal unix.Signal) error {
 	if parent := parentOf(p.task); parent != p.shim && parentOf(parent) != p.shim {
 		return nil
 	}
-	if kind != dcos.KindImage && signal != unix.SIGKILL {
-		err = unix.Kill(-p.task, signal)
-	} else {
+	switch {
+	case signal == unix.SIGKILL:
 		err = unix.PidfdSendSignal(task, signal, nil, 0)
+	case kind == dcos.KindImage:
+		err = signalImage(p, task, signal)
+	default:
+		err = unix.Kill(-p.task, signal)
 	}
 	if err != nil && !errors.Is(err, unix.ESRCH) {
 		return err

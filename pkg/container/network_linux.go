@@ -5,14 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net/netip"
 	"os"
 	"path/filepath"
 	"runtime"
-	"slices"
 	"strings"
 
-	"github.com/opencontainers/runtime-spec/specs-go"
 	"golang.org/x/sys/unix"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -23,15 +20,7 @@ import (
 // inside them, and everything it starts is in them too. So nothing on disk holds
 // the namespaces, and they vanish with their last process, whoever is killed.
 
-const (
-	networkDir = ".network" // in Config.Dir; owned by package network
-	namesDir   = "etc"      // in a run directory; contains the nameFiles
-)
-
-// nameFiles are the host files that a task with its own network sees its own
-// versions of. All other tasks see their own version of the last one only, if there is a
-// DNS server for tasks.
-var nameFiles = []string{"/etc/hosts", "/etc/hostname", "/etc/resolv.conf"}
+const networkDir = ".network" // in Config.Dir; owned by package network
 
 // openNetwork restores the networks of existing tasks and removes those that no
 // task owns.
@@ -122,7 +111,7 @@ func (r *Runtime) inNetwork(ctx context.Context, dir string, s dcos.Spec, start 
 	}
 	defer ns.Close()
 	host := hostnameOf(s)
-	if err := os.WriteFile(filepath.Join(dir, namesDir, "hosts"), hosts(host, p.IP), 0o644); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, namesDir, "hosts"), r.hosts(host, p.IP), 0o644); err != nil {
 		return 0, err
 	}
 	if r.names != nil {
@@ -248,141 +237,4 @@ func hostnameOf(s dcos.Spec) string {
 	}, strings.ToLower(dcos.InstanceOf(s.Task)))
 	const most = 63
 	return strings.Trim(name[max(0, len(name)-most):], "-")
-}
-
-func hosts(name string, ip netip.Addr) []byte {
-	return fmt.Appendf(nil, "127.0.0.1\tlocalhost\n::1\tlocalhost ip6-localhost ip6-loopback\n%s\t%s\n", ip, name)
-}
-
-// writeNameFiles writes the nameFiles of a task.
-func (r *Runtime) writeNameFiles(p *plan, dir string, s dcos.Spec) error {
-	if inPod(s) {
-		return linkPodNameFiles(p, dir)
-	}
-	if s.Bridge == nil && (r.names == nil || s.Kind == dcos.KindProcess) {
-		return nil
-	}
-	p.names = filepath.Join(dir, namesDir)
-	if err := os.Mkdir(p.names, 0o755); err != nil {
-		return err
-	}
-	if s.Bridge == nil {
-		return os.WriteFile(filepath.Join(p.names, "resolv.conf"), resolvedBy(r.names.Host()), 0o644)
-	}
-	name := hostnameOf(s)
-	for file, text := range map[string][]byte{
-		"hosts":       hosts(name, netip.IPv4Unspecified()), // inNetwork writes it again with the real address
-		"hostname":    []byte(name + "\n"),
-		"resolv.conf": resolvConf("/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"),
-	} {
-		if err := os.WriteFile(filepath.Join(p.names, file), text, 0o644); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// withHostname returns the environment of a task. For images it includes
-// HOSTNAME, as with docker run, unless the task sets it.
-func withHostname(p *plan, s dcos.Spec) ([]string, error) {
-	if s.Kind != dcos.KindImage || slices.ContainsFunc(s.Env, func(kv string) bool { return strings.HasPrefix(kv, "HOSTNAME=") }) {
-		return s.Env, nil
-	}
-	name := s.Process.Hostname
-	if name == "" {
-		text, err := os.ReadFile(filepath.Join(p.names, "hostname"))
-		if p.names == "" || errors.Is(err, fs.ErrNotExist) {
-			text, err = os.ReadFile("/proc/sys/kernel/hostname")
-		}
-		if err != nil {
-			return nil, fmt.Errorf("host name: %w", err)
-		}
-		name = strings.TrimSpace(string(text))
-	}
-	return append(slices.Clone(s.Env), "HOSTNAME="+name), nil
-}
-
-// resolvConf returns the first file that names a DNS server which can be reached
-// from other networks than the host's, without the servers that cannot. If no
-// file does, it returns the first one, filtered the same way.
-func resolvConf(files ...string) []byte {
-	var first []byte
-	for i, file := range files {
-		text, err := os.ReadFile(file)
-		if err != nil {
-			continue
-		}
-		kept, servers := withoutLoopback(string(text))
-		if servers > 0 {
-			return kept
-		}
-		if i == 0 {
-			first = kept
-		}
-	}
-	return first
-}
-
-// resolvedBy returns the machine's resolv.conf with one name server in place of its own.
-// Others must not follow: some programs ask all of them and take the first answer.
-func resolvedBy(server netip.Addr) []byte {
-	text, _ := os.ReadFile("/etc/resolv.conf") // without it, there are no options
-	out := fmt.Appendf(nil, "nameserver %s\n", server)
-	for line := range strings.Lines(string(text)) {
-		if f := strings.Fields(line); len(f) > 1 && (f[0] == "search" || f[0] == "domain" || f[0] == "options") {
-			out = append(append(out, strings.TrimRight(line, "\n")...), '\n')
-		}
-	}
-	return out
-}
-
-func withoutLoopback(text string) (kept []byte, servers int) {
-	for line := range strings.Lines(text) {
-		if f := strings.Fields(line); len(f) > 1 && f[0] == "nameserver" {
-			if ip, err := netip.ParseAddr(f[1]); err != nil || ip.IsLoopback() || ip.Zone() != "" {
-				continue
-			}
-			servers++
-		}
-		kept = append(kept, line...)
-	}
-	return kept, servers
-}
-
-// planNameFiles mounts a task's nameFiles over the host's, for tasks on the
-// host's file system.
-func planNameFiles(p *plan) {
-	if p.names == "" {
-		return
-	}
-	for _, file := range nameFiles {
-		own := filepath.Join(p.names, filepath.Base(file))
-		if _, err := os.Stat(own); err != nil {
-			continue
-		}
-		if _, err := os.Stat(file); err == nil {
-			p.mount(own, file, "", unix.MS_BIND, "")
-		}
-	}
-}
-
-// withNameFiles replaces the mounts of the host's nameFiles by the task's own,
-// for images.
-func withNameFiles(dir string, mounts []specs.Mount) []specs.Mount {
-	for _, file := range nameFiles {
-		own := filepath.Join(dir, namesDir, filepath.Base(file))
-		if _, err := os.Stat(own); err != nil {
-			continue
-		}
-		found := false
-		for i := range mounts {
-			if mounts[i].Destination == file {
-				mounts[i].Source, found = own, true
-			}
-		}
-		if !found {
-			mounts = append(mounts, specs.Mount{Destination: file, Type: "bind", Source: own, Options: []string{"bind", "ro", "nosuid", "nodev", "noexec"}})
-		}
-	}
-	return mounts
 }

@@ -40,6 +40,7 @@ type Runtime struct {
 	filter    string    // path of the seccomp program; "" if there is none
 	started   time.Time // when the machine booted, by the wall clock at the time of New
 
+	self  Machine
 	names Names         // nil if tasks use the machine's name servers
 	net   *network.Host // nil if tasks cannot have networks of their own
 	noNet string        // the reason, if net is nil
@@ -75,7 +76,7 @@ func New(c Config) (*Runtime, error) {
 	if err != nil {
 		return nil, fmt.Errorf("boot id: %w", err)
 	}
-	r := &Runtime{dir: dir, exe: "/proc/self/exe", agent: c.AgentID, boot: strings.TrimSpace(string(boot)), log: c.Log, caps: Probe(c.AgentID), noRoot: c.RefuseRoot}
+	r := &Runtime{dir: dir, exe: "/proc/self/exe", agent: c.AgentID, boot: strings.TrimSpace(string(boot)), log: c.Log, caps: Probe(c.AgentID), noRoot: c.RefuseRoot, self: c.Machine}
 	r.started = time.Now().Round(0).Add(-Uptime())
 	if r.log == nil {
 		r.log = slog.New(slog.DiscardHandler)

@@ -50,6 +50,7 @@ struct kind { const char *name; int args; enum who who; };
 static const struct kind kinds[] = {
 	{"run", 1, SHIM}, {"sandbox", 1, SHIM}, {"log", 2, SHIM}, {"oom", 1, SHIM}, {"shimcg", 1, SHIM},
 	{"ns", 1, SHIM}, {"filter", 1, SHIM}, {"helper", 1, SHIM}, {"lease", 1, SHIM}, {"keep", 1, SHIM}, {"tty", 0, SHIM},
+	{"procs", 1, SHIM}, {"guard", 2, SHIM},
 	{"mount", 5, INIT}, {"mkdir", 2, INIT}, {"mknod", 3, INIT}, {"file", 1, INIT}, {"symlink", 2, INIT}, {"chown", 3, INIT},
 	{"hold", 1, INIT}, {"place", 1, INIT}, {"uncover", 1, INIT}, {"readonly", 1, INIT}, {"mask", 1, INIT}, {"attach", 3, INIT},
 	{"cgroup", 1, JOIN}, {"cgroupns", 0, TASK}, {"chdir", 1, TASK}, {"group", 1, TASK}, {"gid", 1, TASK},
@@ -62,11 +63,12 @@ static struct {
 	struct op ops[MAX_OPS];
 	int count;
 	int run, signals, lease;
-	const char *oom, *helper;
+	const char *oom, *helper, *procs; // procs: the file that lists the task's processes
 	int64_t oom_ago; // ms since the last OOM kill when the task's first process ended
 	int ns, init_fd, kept; // kept: number of inherited mounts, from FD_FIRST_FREE on
 	int life, over;        // life: a pidfd of the task; over: it has ended, even if a tracer holds back its status
 	int asked, killed;     // the agent has asked the task to end, or to be killed
+	int dropped;           // a signal that should have ended an image's first process, see signal_linux.go
 	int with_tty, tty, tty_socket; // the terminal's master side, and the socket that hands it out
 	struct sock_fprog filter;
 	pid_t init, task;
@@ -168,7 +170,9 @@ static int do_shim(const struct op *o) {
 	if (strcmp(name, "shimcg") == 0) return write_file(a, "0");
 	if (strcmp(name, "filter") == 0) return load_filter(a);
 	if (strcmp(name, "tty") == 0) return S.with_tty = 1;
+	if (strcmp(name, "guard") == 0) return shim_names_guard(a, o->a[1]);
 	if (strcmp(name, "oom") == 0) S.oom = a;
+	if (strcmp(name, "procs") == 0) S.procs = a;
 	if (strcmp(name, "ns") == 0) S.ns = atoi(a);
 	if (strcmp(name, "helper") == 0) S.helper = a;
 	if (strcmp(name, "log") == 0) return shim_log_bound(strtoull(a, NULL, 10), atoi(o->a[1]));
@@ -177,8 +181,12 @@ static int do_shim(const struct op *o) {
 
 static int do_init(const struct op *o) { return shim_mounts(o->kind->name, o->a); }
 
+// set_user gives the user the terminal or the pipes too: opening /dev/stdout needs
+// the right to.
 static int set_user(uid_t uid) {
-	if (S.with_tty && fchown(0, uid, -1) < 0) return -1;
+	struct stat st;
+	for (int fd = 0; fd < 3; fd++)
+		if ((S.with_tty || (fstat(fd, &st) == 0 && S_ISFIFO(st.st_mode))) && fchown(fd, uid, -1) < 0) return -1;
 	return setuid(uid);
 }
 
@@ -288,16 +296,15 @@ static void exec_helper(int result, int go) {
 	failed("start the helper");
 }
 
-static void exec_task(int result, int go) {
-	char c;
-	if (read(go, &c, 1) != 1) _exit(127); // the shim has exited
-	if (each(JOIN, do_join) < 0) return;
-	if (S.init > 0 && setns(S.init_fd, S.ns & ~CLONE_NEWPID) < 0) {
-		failed("enter the namespaces");
-		return;
-	}
-	if (each(TASK, do_task) < 0) return;
+static int enter_task(void) {
+	if (each(JOIN, do_join) < 0) return -1;
+	if (S.init > 0 && setns(S.init_fd, S.ns & ~CLONE_NEWPID) < 0) return failed("enter the namespaces");
+	if (each(TASK, do_task) < 0) return -1;
 	prctl(PR_SET_PDEATHSIG, SIGKILL); // changing the user cleared it
+	return 0;
+}
+
+static void exec_program(int result) {
 	environ = task_env;
 	if (arg_count == 0) hold();
 	execvp(task_argv[0], task_argv);
@@ -313,7 +320,10 @@ static void run_task(int result, int go, int in, int out, int err) {
 	if (dup2(in, 0) < 0 || dup2(out, 1) < 0 || dup2(err, 2) < 0) _exit(127);
 	if (S.tty >= 0 && ioctl(0, TIOCSCTTY, 0) < 0) _exit(127);
 	syscall(NR_CLOSE_RANGE, FD_PLAN, ~0U, RANGE_CLOEXEC);
-	S.helper != NULL ? exec_helper(result, go) : exec_task(result, go);
+	char c;
+	if (S.helper != NULL) exec_helper(result, go);
+	else if (read(go, &c, 1) != 1) _exit(127); // the shim has exited
+	else if (enter_task() == 0) exec_program(result);
 	write_all(result, S.failure, strlen(S.failure));
 	_exit(127);
 }
@@ -401,19 +411,23 @@ static int start_task(void) {
 
 // ---- the task's end
 
-// shim_kill_listed kills the processes whose pids are in a file and returns their
-// number.
-int shim_kill_listed(const char *path) {
+// count_listed counts the processes in a file of pids for which a function is true.
+static int count_listed(const char *path, int (*counts)(pid_t)) {
 	char *next, *p;
 	size_t size;
 	int fd = open(path, O_RDONLY | O_CLOEXEC), count = 0;
 	if (fd < 0) return 0;
 	char *text = p = read_file(fd, &size);
 	close(fd);
-	for (long pid; p && (pid = strtol(p, &next, 10)) > 0; p = next, count++) kill(pid, SIGKILL);
+	for (long pid; p && (pid = strtol(p, &next, 10)) > 0; p = next) count += counts(pid);
 	free(text);
 	return count;
 }
+
+static int kill_one(pid_t pid) { return kill(pid, SIGKILL), 1; }
+static int follows_task(pid_t pid) { return pid != S.task && getpgid(pid) == S.task; }
+
+int shim_kill_listed(const char *path) { return count_listed(path, kill_one); }
 
 // shim_kill_children kills what the task left behind: as subreaper, the shim
 // adopts all orphans.
@@ -451,12 +465,15 @@ static int reap(int *status, int *ended) {
 	}
 }
 
-// read_signals reads the agent's requests. SIGCHLD only has to wake up poll.
+// read_signals reads the agent's requests and the news of /etc. SIGCHLD only has to
+// wake up poll.
 static void read_signals(void) {
 	struct signalfd_siginfo info;
 	while (read(S.signals, &info, sizeof info) > 0) {
 		if (info.ssi_signo == SIG_ASKED) S.asked = 1;
+		if (info.ssi_signo == SIG_ASKED && info.ssi_code == SI_QUEUE && S.procs != NULL) S.dropped = info.ssi_errno;
 		if (info.ssi_signo == SIG_KILLED) S.killed = 1;
+		if (info.ssi_signo == SIGIO || info.ssi_signo == SIGALRM) shim_names_restore(S.init, S.init_fd);
 	}
 }
 
@@ -480,10 +497,13 @@ static int finishing(void) {
 }
 
 static int watch(void) {
-	int status = 127 << 8, ended = 0, left;
+	int status = 127 << 8, ended = 0, left, ended_by = 0;
 	S.life = syscall(NR_PIDFD_OPEN, S.task, 0); // poll ignores the -1 of old kernels
 	shim_oom_open(S.oom);
-	while ((left = reap(&status, &ended)) && !ended && !S.over && !*S.failure && !lease_over()) poll_once(S.lease < 0 ? -1 : 500);
+	while ((left = reap(&status, &ended)) && !ended && !S.over && !*S.failure && !lease_over()) {
+		poll_once(S.dropped ? 20 : S.lease < 0 ? -1 : 500);
+		if (S.dropped && !ended_by && count_listed(S.procs, follows_task) == 0 && kill(S.task, SIGKILL) == 0) ended_by = S.dropped;
+	}
 	S.oom_ago = shim_oom_ago();
 	for (int n = 0; left && finishing(); n++) { // poll, because SIGCHLD only tells of children
 		poll_once(n < 50 ? 10 : 100);
@@ -496,7 +516,7 @@ static int watch(void) {
 		left = reap(&status, &ended);
 	}
 	for (int i = 0; i < 2; i++) shim_log_pump(&S.out[i]);
-	return status;
+	return ended_by && status == SIGKILL ? ended_by : status;
 }
 
 static int prepare(void) {
@@ -507,6 +527,7 @@ static int prepare(void) {
 	S.out[0] = (struct stream){.name = "stdout", .pipe = -1, .file = -1, .times = -1}, S.out[1] = (struct stream){.name = "stderr", .pipe = -1, .file = -1, .times = -1};
 	S.run = S.lease = S.tty = S.tty_socket = -1;
 	sigemptyset(&heard), sigaddset(&heard, SIGCHLD), sigaddset(&heard, SIG_ASKED), sigaddset(&heard, SIG_KILLED);
+	sigaddset(&heard, SIGIO), sigaddset(&heard, SIGALRM);
 	sigprocmask(SIG_BLOCK, &heard, NULL);
 	char *text = read_file(FD_PLAN, &size);
 	if (text == NULL) return failed("read plan");
@@ -555,15 +576,19 @@ int shim_load_exec(int target) {
 	if (text == NULL) return failed("read plan");
 	if (parse(text, size) < 0 || each(SHIM, do_shim) < 0) return -1;
 	if (S.ns == 0) return 0;
-	S.init = 1, S.init_fd = target; // the namespaces exist: exec_task enters them
+	S.init = 1, S.init_fd = target; // the namespaces exist: enter_task enters them
 	return setns(target, CLONE_NEWPID) < 0 ? failed("enter the pid namespace") : 0;
 }
 
-void shim_exec(int report, int go) {
-	default_signals();
+int shim_enter(void) {
 	write_file("/proc/self/oom_score_adj", "0"); // the agent's is lower
+	return enter_task();
+}
+
+void shim_exec(int report) {
+	setsid(), umask(022), default_signals();
 	if (S.with_tty && ioctl(0, TIOCSCTTY, 0) < 0) return (void)failed("take the terminal");
-	exec_task(report, go);
+	exec_program(report);
 }
 
 const char *shim_failure(void) { return S.failure; }

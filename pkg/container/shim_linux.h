@@ -8,12 +8,13 @@ int shim_main(void);
 // The word in argv[1] that makes this binary run a program in a task, and the
 // parts of the shim used for it. shim_load_exec reads the plan and moves future
 // children into the pid namespace of the process behind the descriptor.
-// shim_exec, called in a child, becomes the program. shim_failure returns the
-// error of either.
+// In a child, shim_enter takes on the task's namespaces, limits and rights, and
+// shim_exec then becomes the program. shim_failure returns the error of any.
 #define EXEC_WORD "shim-exec"
 
 int shim_load_exec(int target);
-void shim_exec(int report, int go);
+int shim_enter(void);
+void shim_exec(int report);
 const char *shim_failure(void);
 
 // The socket through which the agent gets a task's terminal. shim_listen_tty
@@ -41,6 +42,17 @@ int64_t shim_oom_ago(void);
 // on errors.
 int shim_mounts(const char *name, char *const *args);
 int shim_chdir(const char *path);
+
+// shim_clone_mount returns a detached, private mount of a path. shim_place_mount
+// attaches it at another; if that is a symbolic link, it covers the link itself.
+int shim_clone_mount(const char *path);
+int shim_place_mount(int mount, const char *path);
+
+// shim_names_guard notes that a task's own file belongs at a path in /etc. From then
+// on, SIGIO or SIGALRM tell when to call shim_names_restore, with the pid and a pidfd
+// of the first process of the task's namespaces.
+int shim_names_guard(const char *own, const char *at);
+void shim_names_restore(int init, int init_fd);
 
 // Set the rights of a task's processes; each returns -1 and sets errno on errors.
 // In order: the capabilities that it and its programs can ever have; those it has

@@ -26,9 +26,18 @@ static int hold(const char *path) {
 	return held[holds++] = syscall(NR_OPEN_TREE, AT_FDCWD, path, OPEN_TREE_CLONED | TREE_RECURSIVE | O_CLOEXEC);
 }
 
+int shim_clone_mount(const char *path) {
+	uint64_t attr[4] = {0, 0, MS_PRIVATE, 0}; // struct mount_attr: set, clear, propagation, userns
+	int mount = syscall(NR_OPEN_TREE, AT_FDCWD, path, OPEN_TREE_CLONED | O_CLOEXEC);
+	if (mount < 0 || syscall(NR_MOUNT_SETATTR, mount, "", AT_EMPTY_PATH, attr, sizeof attr) == 0) return mount;
+	return close(mount), -1;
+}
+
+int shim_place_mount(int mount, const char *path) { return syscall(NR_MOVE_MOUNT, mount, "", AT_FDCWD, path, MOVE_FROM_EMPTY); }
+
 static int place(const char *path) {
 	int mount = held[placed++];
-	return syscall(NR_MOVE_MOUNT, mount, "", AT_FDCWD, path, MOVE_FROM_EMPTY) < 0 ? -1 : close(mount);
+	return shim_place_mount(mount, path) < 0 ? -1 : close(mount);
 }
 
 // uncover unmounts what is mounted on a path, and everything below it.

@@ -97,8 +97,9 @@ func planGroups(p *plan, name string, group cgroups.Manager) {
 const runDir = "/run"
 
 // planRun gives a task a private /run. It has the host's directories without
-// their contents, because programs create files in them. It also shows the files
-// of the DNS resolver and the host paths that tasks may see.
+// their contents, because programs create files in them. It also shows the host
+// paths that tasks may see and, unless the task has its own, the files of the DNS
+// resolver.
 func (r *Runtime) planRun(p *plan, s dcos.Spec) error {
 	if dcos.PathWithin(runDir, r.hostPaths) {
 		return nil
@@ -110,7 +111,11 @@ func (r *Runtime) planRun(p *plan, s dcos.Spec) error {
 	if err != nil {
 		return err
 	}
-	p.cover(runDir, "mode=755,size=65536k", runViews(append([]string{s.Sandbox, resolverDir()}, r.hostPaths...))...)
+	shown := append([]string{s.Sandbox}, r.hostPaths...)
+	if p.names == "" {
+		shown = append(shown, resolverDir())
+	}
+	p.cover(runDir, "mode=755,size=65536k", runViews(shown)...)
 	for _, e := range entries {
 		info, err := e.Info()
 		if errors.Is(err, fs.ErrNotExist) || !e.IsDir() {

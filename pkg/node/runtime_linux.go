@@ -23,13 +23,19 @@ func openContainers(conf *config.Config, id dcos.NodeID, p *process) (*container
 		return nil, err
 	}
 	if p != nil {
-		c.Log = p.log
+		c.Log, c.Machine = p.log, p.machine()
 	}
 	r, err := container.New(c)
 	if err != nil {
 		return nil, fmt.Errorf("open the container runtime: %w", err)
 	}
 	return r, nil
+}
+
+// machine returns the name and the address under which tasks know this node.
+func (p *process) machine() container.Machine {
+	addr, _ := netip.ParseAddr(p.advertise) // without one, tasks use their gateway
+	return container.Machine{Name: p.hostname, Addr: addr}
 }
 
 // networkConfig sets the fields of c that give tasks their own networks.
@@ -120,7 +126,7 @@ func (a *localAgent) startNames() {
 		return
 	}
 	names, err := resolver.Start(resolver.Config{
-		Dir: namesDir(a.c.DataDir), Shelter: a.runtime.Shelter, Log: a.log,
+		Dir: namesDir(a.c.DataDir), Shelter: a.runtime.Shelter, Log: a.log, Hostname: a.hostname, Addr: a.machine().Addr,
 		Ask: func(w wire.Watch) { a.core.AskNames(w) },
 	})
 	if err != nil {
