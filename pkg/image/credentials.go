@@ -8,8 +8,10 @@ import (
 	"io"
 	"io/fs"
 	"log/slog"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/google/go-containerregistry/pkg/name"
@@ -142,11 +144,12 @@ func readDockerConfig(path string) (dockerConfig, error) {
 }
 
 // login returns the login for a registry under any of the names that Docker uses
-// for it.
+// for it. One under the very same name wins.
 func (c dockerConfig) login(registry string) (Login, error) {
 	listed := false
-	for key, a := range c.Auths {
-		if !sameRegistry(key, registry) {
+	for _, key := range append([]string{registry}, slices.Sorted(maps.Keys(c.Auths))...) {
+		a, ok := c.Auths[key]
+		if !ok || !sameRegistry(key, registry) {
 			continue
 		}
 		listed = true
@@ -180,17 +183,17 @@ func (c dockerConfig) login(registry string) (Login, error) {
 // sameRegistry reports whether a key of auths, which may be a URL, means a
 // registry.
 func sameRegistry(key, registry string) bool {
-	_, rest, hasScheme := strings.Cut(key, "://")
+	scheme, rest, hasScheme := strings.Cut(key, "://")
 	if hasScheme {
 		key = rest
 	}
 	key, _, _ = strings.Cut(key, "/")
 	canonical := func(h string) string {
-		switch h {
-		case "docker.io", "registry-1.docker.io", "index.docker.io":
+		h = strings.TrimSuffix(strings.ToLower(h), ":443")
+		if h == "docker.io" || h == "registry-1.docker.io" {
 			return name.DefaultRegistry
 		}
 		return h
 	}
-	return canonical(key) == canonical(registry)
+	return canonical(key) == canonical(registry) || hasScheme && scheme == "http" && key+":80" == registry
 }

@@ -369,7 +369,7 @@ func TestBadImagesHaveClearErrorsAndLeaveNothing(t *testing.T) {
 		{reg.host() + "/x/large@sha256:" + strings.Repeat("0", 64), "check the name", dcos.ErrNotFound},
 		{gone.host() + "/x/y:1", "cannot connect", dcos.ErrUnavailable},
 		{reg.host() + "/x/other:1", "linux/s390x", dcos.ErrInvalid},
-		{reg.host() + "/x/index:1", "no variant for linux/" + runtime.GOARCH, dcos.ErrInvalid},
+		{reg.host() + "/x/index:1", "it is for linux/s390x, this node is linux/" + runtime.GOARCH, dcos.ErrInvalid},
 		{reg.host() + "/x/empty:1", "0 layers", dcos.ErrInvalid},
 		{reg.host() + "/x/deep:1", "directories deep", dcos.ErrInvalid},
 		{reg.host() + "/x/path:1", "file name of", dcos.ErrInvalid},
@@ -471,6 +471,9 @@ func TestLayerCannotReachOutOfItsDirectory(t *testing.T) {
 			t.Errorf("layer %d left %v outside", i, left)
 		}
 		if err != nil {
+			if _, err := s.Prune(); err != nil { // a link's target may be missing only in this image
+				t.Fatal(err)
+			}
 			whole(t, s, 0)
 			continue
 		}

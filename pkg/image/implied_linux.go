@@ -162,20 +162,8 @@ func dirsLayerName(dirs map[string]dirAttrs) string {
 	return fmt.Sprintf("%x", sum.Sum(nil))
 }
 
-// makeDirsLayer creates the layer that consists of dirs, unless it exists.
-func (s *Store) makeDirsLayer(hex string, dirs map[string]dirAttrs) error {
-	if _, err := os.Lstat(s.layerPath(hex)); err == nil {
-		return nil
-	}
-	tmp, err := os.MkdirTemp(s.path("tmp"), "layer-")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(tmp) // New deletes it if that fails
-	root := filepath.Join(tmp, "root")
-	if err := os.Mkdir(root, 0o755); err != nil {
-		return err
-	}
+// makeDirs creates the layer that consists of dirs in root.
+func makeDirs(root string, dirs map[string]dirAttrs) error {
 	for _, name := range slices.Sorted(maps.Keys(dirs)) { // parents first
 		at, l := filepath.Join(root, name), dirs[name]
 		if err := os.Mkdir(at, 0o700); err != nil {
@@ -185,5 +173,5 @@ func (s *Store) makeDirsLayer(hex string, dirs map[string]dirAttrs) error {
 			return fmt.Errorf("directory %s: %w", name, err)
 		}
 	}
-	return s.keepLayer(root, hex)
+	return nil
 }

@@ -1,6 +1,7 @@
 package image
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -65,6 +66,15 @@ func (s *Store) pull(ctx context.Context, as taskClient, n name.Reference) (mani
 		}
 		return manifest{}, err
 	}
+	var made []string
+	defer func() { s.pin(made, -1) }()
+	pin := func(hex string) {
+		s.pin([]string{hex}, 1)
+		made = append(made, hex)
+	}
+	if m.Layers, err = s.withLinks(m.Layers, pin); err != nil {
+		return manifest{}, err
+	}
 	m.Layers = dedupe(m.Layers)
 	dirs, err := s.implied(m.Layers)
 	if err != nil {
@@ -72,9 +82,8 @@ func (s *Store) pull(ctx context.Context, as taskClient, n name.Reference) (mani
 	}
 	if len(dirs) > 0 {
 		top := dirsLayerName(dirs)
-		s.pin([]string{top}, 1)
-		defer s.pin([]string{top}, -1)
-		if err := s.makeDirsLayer(top, dirs); err != nil {
+		pin(top)
+		if err := s.makeLayer(top, func(root string) error { return makeDirs(root, dirs) }); err != nil {
 			return manifest{}, err
 		}
 		m.Layers = slices.Insert(m.Layers, 0, top)
@@ -171,7 +180,7 @@ func (s *Store) describe(img v1.Image) (manifest, []v1.Layer, error) {
 		return none, nil, fmt.Errorf("%w: configuration: %w", dcos.ErrInvalid, err)
 	}
 	if conf.Architecture != "" && conf.Architecture != runtime.GOARCH || conf.OS != "" && conf.OS != "linux" {
-		return none, nil, fmt.Errorf("%w: it is for %s/%s, this node is linux/%s: build or choose one for this architecture", dcos.ErrInvalid, conf.OS, conf.Architecture, runtime.GOARCH)
+		return none, nil, wrongPlatform(cmp.Or(conf.OS, "linux") + "/" + conf.Architecture)
 	}
 	layers, err := img.Layers()
 	if err != nil {
@@ -190,6 +199,12 @@ func (s *Store) describe(img v1.Image) (manifest, []v1.Layer, error) {
 	return m, layers, nil
 }
 
+// wrongPlatform returns the error for an image that is only for other platforms.
+func wrongPlatform(has ...string) error {
+	return fmt.Errorf("%w: it is for %.200s, this node is linux/%s: choose an image for this architecture, or place the app on another node",
+		dcos.ErrInvalid, cmp.Or(strings.Join(has, " and "), "no known platform"), runtime.GOARCH)
+}
+
 // ensureLayer unpacks a layer unless it is in the store. The layer gets its name
 // only when it is complete, verified and on disk. If the transfer breaks and
 // cannot be resumed, ensureLayer starts it again once.
@@ -198,15 +213,20 @@ func (s *Store) ensureLayer(ctx context.Context, layer v1.Layer, diff string, b 
 		pr.skip(layer)
 		return nil
 	}
-	err := s.fetchLayer(ctx, layer, diff, b, pr)
+	fetch := func(root string) error { return s.fetchLayer(ctx, root, layer, diff, b, pr) }
+	err := s.makeLayer(diff, fetch)
 	if errors.Is(err, dcos.ErrUnavailable) && ctx.Err() == nil {
 		s.conf.Log.Warn("layer download failed, retrying", "layer", diff, "why", err)
-		err = s.fetchLayer(ctx, layer, diff, b, pr)
+		err = s.makeLayer(diff, fetch)
 	}
 	return err
 }
 
-func (s *Store) fetchLayer(ctx context.Context, layer v1.Layer, diff string, b *budget, pr *progress) (err error) {
+// makeLayer creates a layer with the files that fill writes, unless it exists.
+func (s *Store) makeLayer(hex string, fill func(root string) error) error {
+	if _, err := os.Lstat(s.layerPath(hex)); err == nil {
+		return nil
+	}
 	tmp, err := os.MkdirTemp(s.path("tmp"), "layer-")
 	if err != nil {
 		return err
@@ -216,6 +236,13 @@ func (s *Store) fetchLayer(ctx context.Context, layer v1.Layer, diff string, b *
 	if err := os.Mkdir(root, 0o755); err != nil { // the mode of the container's root
 		return err
 	}
+	if err := fill(root); err != nil {
+		return err
+	}
+	return s.keepLayer(root, hex)
+}
+
+func (s *Store) fetchLayer(ctx context.Context, root string, layer v1.Layer, diff string, b *budget, pr *progress) (err error) {
 	sent, err := layer.Compressed()
 	if err != nil {
 		return fmt.Errorf("%w: %w", dcos.ErrUnavailable, err)
@@ -238,10 +265,7 @@ func (s *Store) fetchLayer(ctx context.Context, layer v1.Layer, diff string, b *
 	}
 	defer stream.Close()
 	defer sent.Close() // before stream.Close, which waits for reads
-	if err = s.unpack(ctx, root, stream, diff, size, b); err != nil {
-		return err
-	}
-	return s.keepLayer(root, diff)
+	return s.unpack(ctx, root, stream, diff, size, b)
 }
 
 // keepLayer moves a complete layer to its final name.

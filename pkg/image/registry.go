@@ -23,6 +23,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/remote/transport"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/trust"
 )
 
 // client sends requests to registries, mirrors first.
@@ -42,7 +43,7 @@ type mirror struct {
 func newClient(c Config) (client, error) {
 	inner := c.Transport
 	if inner == nil {
-		inner = &http.Transport{
+		inner = trust.Current(&http.Transport{
 			Proxy:                 http.ProxyFromEnvironment,
 			DialContext:           (&net.Dialer{Timeout: 10 * time.Second, KeepAlive: 15 * time.Second, Control: notOfCloud}).DialContext,
 			TLSHandshakeTimeout:   10 * time.Second,
@@ -50,7 +51,7 @@ func newClient(c Config) (client, error) {
 			IdleConnTimeout:       30 * time.Second,
 			ForceAttemptHTTP2:     true,
 			MaxIdleConnsPerHost:   4,
-		}
+		})
 	}
 	g := newGuard(inner)
 	cl := client{guard: g, credentials: c.Credentials, node: c.Credentials}
@@ -256,7 +257,7 @@ func (c client) get(ctx context.Context, place name.Reference) (img v1.Image, ro
 	img, err = desc.Image()
 	if err != nil {
 		if desc.MediaType.IsIndex() && strings.Contains(err.Error(), "no child with platform") {
-			return nil, "", fmt.Errorf("%w: it has no variant for linux/%s: build or choose one for this architecture", dcos.ErrInvalid, runtime.GOARCH)
+			return nil, "", wrongPlatform(platformsOf(desc.Manifest)...)
 		}
 		return nil, "", err
 	}
@@ -265,6 +266,22 @@ func (c client) get(ctx context.Context, place name.Reference) (img v1.Image, ro
 		return nil, "", err
 	}
 	return img, desc.Digest.String(), unambiguous(raw)
+}
+
+// platformsOf returns the platforms of an index's images, sorted.
+func platformsOf(raw []byte) []string {
+	var index v1.IndexManifest
+	if json.Unmarshal(raw, &index) != nil {
+		return nil
+	}
+	var all []string
+	for _, m := range index.Manifests {
+		if p := m.Platform; p != nil && p.OS != "unknown" { // that marks attestations
+			all = append(all, p.OS+"/"+p.Architecture)
+		}
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
 }
 
 // unambiguous rejects documents that are an index and a manifest at the same
@@ -300,6 +317,8 @@ func explain(place name.Reference, err error) error {
 		return fmt.Errorf("%w: %w", dcos.ErrUnavailable, busy)
 	case errors.Is(err, dcos.ErrInvalid) || errors.Is(err, dcos.ErrDenied) || errors.Is(err, dcos.ErrExhausted):
 		return err
+	case errors.As(err, &certificate): // before the answer that a try without TLS may have got
+		return fmt.Errorf("%w: cannot connect to registry %s: %w: give it a certificate for this name, from an authority that this node trusts", dcos.ErrUnavailable, host, certificate)
 	case errors.As(err, &answer) && answer.StatusCode == http.StatusNotFound:
 		return fmt.Errorf("%w: %s has no %s: check the name and the tag", dcos.ErrNotFound, host, place.Context().RepositoryStr()+sign(place)+place.Identifier())
 	case errors.As(err, &answer) && (answer.StatusCode == http.StatusUnauthorized || answer.StatusCode == http.StatusForbidden):
@@ -310,8 +329,6 @@ func explain(place name.Reference, err error) error {
 		return fmt.Errorf("%w: %s sent data with another digest than requested: %w", dcos.ErrInvalid, host, err)
 	case strings.Contains(err.Error(), "link-local"):
 		return fmt.Errorf("%w: registry %s redirects to a private network: %w: if it is yours, name it in image_mirrors or image_credentials of the agent's configuration", dcos.ErrDenied, host, err)
-	case errors.As(err, &certificate):
-		return fmt.Errorf("%w: cannot connect to registry %s: %w: give it a certificate for this name, from an authority that this node trusts", dcos.ErrUnavailable, host, err)
 	case errors.Is(err, http.ErrSchemeMismatch):
 		return fmt.Errorf("%w: cannot connect to registry %s: it does not use TLS: set up TLS there, or check the port", dcos.ErrUnavailable, host)
 	}

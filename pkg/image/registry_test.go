@@ -2,12 +2,15 @@ package image
 
 import (
 	"context"
+	"encoding/pem"
 	"errors"
 	"io"
 	"log"
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -98,5 +101,54 @@ func TestCertificateThatIsNotTrustedIsSaidToBeWhatIsMissing(t *testing.T) {
 		if !errors.Is(err, dcos.ErrUnavailable) || !strings.Contains(err.Error(), "this node trusts") || adviceAgainstTLS(err) {
 			t.Errorf("%s: %v", host, err)
 		}
+	}
+}
+
+func TestLoginCountsForEveryWayToWriteItsRegistry(t *testing.T) {
+	for _, row := range []struct{ keys, registry, want string }{
+		{"reg.example", "reg.example:443", "reg.example"},
+		{"https://reg.example:443/v2/", "reg.example", "https://reg.example:443/v2/"},
+		{"Reg.Example", "reg.example", "Reg.Example"},
+		{"docker.io", "index.docker.io:443", "docker.io"},
+		{"http://reg.example", "reg.example:80", "http://reg.example"},
+		{"reg.example reg.example:443", "reg.example:443", "reg.example:443"},
+		{"reg.example reg.example:443", "reg.example", "reg.example"},
+		{"reg.example", "reg.example:80", ""},
+		{"reg.example", "reg.example:4430", ""},
+		{"reg.example:5000", "reg.example", ""},
+	} {
+		c := dockerConfig{Auths: map[string]dockerAuth{}}
+		for key := range strings.FieldsSeq(row.keys) {
+			c.Auths[key] = dockerAuth{Username: key}
+		}
+		if l, err := c.login(row.registry); err != nil || l.User != row.want {
+			t.Errorf("%s among %s: the login of %q, %v; want that of %q", row.registry, row.keys, l.User, err, row.want)
+		}
+	}
+}
+
+func TestAuthorityThatTheMachineGetsCountsAtTheNextPull(t *testing.T) {
+	plain := newServer(t)
+	plain.push("a/b:1", simple(t, "trusted"))
+	reg := httptest.NewUnstartedServer(plain.Config.Handler)
+	reg.Config.ErrorLog = log.New(io.Discard, "", 0)
+	reg.Config.SetKeepAlivesEnabled(false)
+	reg.StartTLS()
+	defer reg.Close()
+	bundle := filepath.Join(t.TempDir(), "bundle")
+	t.Setenv("SSL_CERT_FILE", bundle)
+	s, err := New(Config{Dir: t.TempDir()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	ref := reg.Listener.Addr().String() + "/a/b:1"
+	if _, err := s.Ensure(t.Context(), "", ref, false, "", noWait); err == nil || !strings.Contains(err.Error(), "this node trusts") {
+		t.Fatalf("with an unknown authority: %v", err)
+	}
+	if err := os.WriteFile(bundle, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: reg.Certificate().Raw}), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := s.Ensure(t.Context(), "", ref, false, "", noWait); err != nil {
+		t.Error(err)
 	}
 }

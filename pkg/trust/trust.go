@@ -1,0 +1,108 @@
+// Package trust makes HTTP clients follow the certificate authorities of the machine.
+//
+// The standard library reads them once per process, so a daemon would need a restart to
+// learn of a new one, or to forget one. It reads the same files, and decides nothing else
+// about a connection.
+package trust
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"sync"
+)
+
+// Where Linux distributions keep their authorities: the first of the bundles, and
+// everything in the directories.
+var (
+	bundles = []string{
+		"/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/ca-bundle.pem",
+		"/etc/pki/tls/cacert.pem", "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem", "/etc/ssl/cert.pem",
+	}
+	directories = []string{"/etc/ssl/certs", "/etc/pki/tls/certs"}
+)
+
+// Current returns a transport like base that trusts the authorities which the machine has
+// at the time of each request. SSL_CERT_FILE and SSL_CERT_DIR name other places.
+func Current(base *http.Transport) http.RoundTripper {
+	if runtime.GOOS != "linux" {
+		return base // the system verifies certificates itself
+	}
+	return &transport{base: base}
+}
+
+type transport struct {
+	base *http.Transport
+
+	mu    sync.Mutex
+	stamp string          // guarded by mu; of the files that now trusts
+	now   *http.Transport // guarded by mu; nil before the first request
+}
+
+// RoundTrip implements http.RoundTripper.
+func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
+	return t.current().RoundTrip(r)
+}
+
+func (t *transport) current() *http.Transport {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	files, stamp := authorities()
+	if t.now != nil && stamp == t.stamp {
+		return t.now
+	}
+	if t.now != nil {
+		t.now.CloseIdleConnections()
+	}
+	roots := x509.NewCertPool()
+	for _, file := range files {
+		if text, err := os.ReadFile(file); err == nil {
+			roots.AppendCertsFromPEM(text)
+		}
+	}
+	t.now, t.stamp = t.base.Clone(), stamp
+	if t.now.TLSClientConfig == nil {
+		t.now.TLSClientConfig = &tls.Config{MinVersion: tls.VersionTLS12}
+	}
+	t.now.TLSClientConfig.RootCAs = roots
+	return t.now
+}
+
+// authorities returns the files with the machine's authorities, and a text that changes
+// when they do.
+func authorities() (files []string, stamp string) {
+	var b strings.Builder
+	add := func(file string) bool {
+		info, err := os.Stat(file)
+		if err != nil || !info.Mode().IsRegular() {
+			return false
+		}
+		files = append(files, file)
+		fmt.Fprintln(&b, file, info.Size(), info.ModTime().UnixNano())
+		return true
+	}
+	for _, file := range places("SSL_CERT_FILE", bundles) {
+		if add(file) {
+			break
+		}
+	}
+	for _, dir := range places("SSL_CERT_DIR", directories) {
+		entries, _ := os.ReadDir(dir) // most machines lack some
+		for _, e := range entries {
+			add(filepath.Join(dir, e.Name()))
+		}
+	}
+	return files, b.String()
+}
+
+func places(variable string, usual []string) []string {
+	if list := os.Getenv(variable); list != "" {
+		return filepath.SplitList(list)
+	}
+	return usual
+}
