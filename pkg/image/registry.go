@@ -23,6 +23,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/remote/transport"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/proxy"
 	"github.com/dcos-go/dcos/pkg/trust"
 )
 
@@ -44,13 +45,14 @@ func newClient(c Config) (client, error) {
 	inner := c.Transport
 	if inner == nil {
 		inner = trust.Current(&http.Transport{
-			Proxy:                 http.ProxyFromEnvironment,
-			DialContext:           (&net.Dialer{Timeout: 10 * time.Second, KeepAlive: 15 * time.Second, Control: notOfCloud}).DialContext,
-			TLSHandshakeTimeout:   10 * time.Second,
-			ResponseHeaderTimeout: 30 * time.Second,
-			IdleConnTimeout:       30 * time.Second,
-			ForceAttemptHTTP2:     true,
-			MaxIdleConnsPerHost:   4,
+			Proxy:                  http.ProxyFromEnvironment,
+			OnProxyConnectResponse: proxy.Check,
+			DialContext:            (&net.Dialer{Timeout: 10 * time.Second, KeepAlive: 15 * time.Second, Control: notOfCloud}).DialContext,
+			TLSHandshakeTimeout:    10 * time.Second,
+			ResponseHeaderTimeout:  30 * time.Second,
+			IdleConnTimeout:        30 * time.Second,
+			ForceAttemptHTTP2:      true,
+			MaxIdleConnsPerHost:    4,
 		})
 	}
 	g := newGuard(inner)
