@@ -80,6 +80,7 @@ type (
 		Alive  bool
 		Exit   *dcos.Exit
 		Detail string // as in Exited
+		Said   string // as in Exited
 		IP     string // as in Started
 		Err    error
 	}
@@ -88,6 +89,7 @@ type (
 		Task   dcos.TaskID
 		Exit   dcos.Exit
 		Detail string // text that explains the exit further; may be empty
+		Said   string // the last line of standard error if a pod's container has failed
 	}
 	// Fitted answers FitProcess.
 	Fitted struct {

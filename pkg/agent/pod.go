@@ -174,7 +174,7 @@ func (c *Core) containersStarted(now time.Time, t *task) {
 func (c *Core) containerAdopted(now time.Time, t *task, p *process, ev Adopted) {
 	switch {
 	case ev.Exit != nil:
-		c.containerExited(now, t, p, *ev.Exit, ev.Detail)
+		c.containerExited(now, t, p, *ev.Exit, t.explained(ev.Detail, ev.Said))
 	case !ev.Alive:
 		c.containerExited(now, t, p, dcos.Exit{Code: -1, Unknown: true}, "")
 	case t.rec.Containers[p.container].State.State == dcos.TaskStarting:

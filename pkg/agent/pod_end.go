@@ -69,6 +69,15 @@ func (c *Core) containerExited(now time.Time, t *task, p *process, x dcos.Exit, 
 	}
 }
 
+// explained returns the detail of a container's exit. Output goes into the cluster's
+// state only if the launch asks for that, since more users may read it there.
+func (t *task) explained(detail, said string) string {
+	if detail == "" && t.rec.Launch.Explains {
+		return said
+	}
+	return detail
+}
+
 // mainsFinished reports whether all main containers have finished successfully.
 func (t *task) mainsFinished() bool {
 	for i, r := range t.rec.Containers {

@@ -226,7 +226,7 @@ func (a *Agent) adopt(ctx, jctx context.Context, id dcos.TaskID) {
 	}
 	ev := Adopted{Task: id, Alive: alive, Exit: exit, IP: a.address(id, alive || exit != nil), Err: err}
 	if exit != nil {
-		ev.Detail = a.detail(id, *exit)
+		ev.Detail, ev.Said = a.detail(id, *exit), a.said(id, *exit)
 	}
 	a.put(ev)
 	if err == nil && alive {
@@ -245,7 +245,7 @@ func (a *Agent) watch(ctx context.Context, id dcos.TaskID) {
 			}
 			if err == nil {
 				a.p.Log.Info("task ended", "task", id, "how", exit.String())
-				a.put(Exited{Task: id, Exit: exit, Detail: a.detail(id, exit)})
+				a.put(Exited{Task: id, Exit: exit, Detail: a.detail(id, exit), Said: a.said(id, exit)})
 				return
 			}
 			a.p.Log.Warn("task cannot be watched; will retry", "task", id, "why", err)

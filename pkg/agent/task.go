@@ -211,7 +211,7 @@ func (c *Core) onExited(now time.Time, ev Exited) {
 	switch {
 	case t == nil || t.ended():
 	case p != &t.own:
-		c.containerExited(now, t, p, ev.Exit, ev.Detail)
+		c.containerExited(now, t, p, ev.Exit, t.explained(ev.Detail, ev.Said))
 		c.advance(now, t)
 	case t.rec.Phase == phaseTaken && t.step != stepStart && t.step != stepAdopt:
 		// The process was never this task's.

@@ -41,6 +41,9 @@ type Launch struct {
 	Version Version `cbor:"110,keyasint,omitempty"`
 	// Files are written before the task starts.
 	Files []LaunchFile `cbor:"120,keyasint,omitempty"`
+	// Explains is set for the commands of services: if a container fails, the last line
+	// of its standard error belongs in the task's message.
+	Explains bool `cbor:"125,keyasint,omitempty"`
 }
 
 // LaunchFile is a File with its text for one machine.

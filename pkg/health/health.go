@@ -63,6 +63,7 @@ const (
 type Task struct {
 	checks   []check
 	reported dcos.Health // in the last Report
+	told     string      // the message of the last Report
 	tokens   int         // reports that may be made now
 	tokenAt  time.Time   // of the next token; zero if the bucket is full
 }
@@ -159,7 +160,7 @@ func (t *Task) Due() time.Time {
 			next = at
 		}
 	}
-	if at := t.tokenAt; !at.IsZero() && t.changed() && (next.IsZero() || at.Before(next)) {
+	if at := t.tokenAt; !at.IsZero() && (t.changed() || t.untold()) && (next.IsZero() || at.Before(next)) {
 		next = at
 	}
 	return next
@@ -283,6 +284,14 @@ func (t *Task) changed() bool {
 	return now != before
 }
 
+// untold reports whether a readiness check that asks for each failure has a new reason.
+// Health does not show that: the task is just not ready.
+func (t *Task) untold() bool {
+	return slices.ContainsFunc(t.checks, func(c check) bool {
+		return c.def.EachFailure && c.def.Purpose == dcos.ForReadiness && !c.seen && c.why != ""
+	}) && t.message() != t.told
+}
+
 // Report returns the task's health if it has changed and may be reported now.
 func (t *Task) Report(now time.Time) (Report, bool) {
 	for t.tokens < maxReports && !t.tokenAt.IsZero() && !t.tokenAt.After(now) {
@@ -292,7 +301,7 @@ func (t *Task) Report(now time.Time) (Report, bool) {
 	if t.tokens == maxReports {
 		t.tokenAt = time.Time{}
 	}
-	if !t.changed() {
+	if !t.changed() && (!t.untold() || t.tokens < maxReports) { // a mere reason leaves the tokens to changes
 		return Report{}, false
 	}
 	health := t.health()
@@ -311,7 +320,7 @@ func (t *Task) Report(now time.Time) (Report, bool) {
 	if a, b := t.reported.Results(), health.Results(); a.Seen == b.Seen && a.Failing == b.Failing && a.Failures == b.Failures && a.Ready == b.Ready {
 		r.Reason = dcos.ReasonCheck
 	}
-	t.reported = health
+	t.reported, t.told = health, r.Message
 	return r, true
 }
 

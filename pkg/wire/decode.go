@@ -330,6 +330,8 @@ func (d *decoder) launch(l *dcos.Launch, f field) error {
 			l.Version = dcos.Version(f.u)
 		case 120:
 			return d.file(&l.Files, f)
+		case 125:
+			l.Explains = f.u != 0
 		}
 		return nil
 	})

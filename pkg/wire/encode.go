@@ -330,6 +330,7 @@ func encodeLaunch(e *encoder, l dcos.Launch) {
 	for _, f := range l.Files {
 		e.msg(120, func(e *encoder) { e.str(1, f.Path); e.uint(2, uint64(f.Mode)); e.bytes(3, f.Text) })
 	}
+	e.bool(125, l.Explains)
 }
 
 func encodeStatus(e *encoder, s dcos.Status) {

@@ -116,6 +116,7 @@ func container(t *rapid.T) dcos.Launch {
 			text := rapid.SliceOfN(rapid.Byte(), 1, 20).Draw(t, "text") // need not be UTF-8
 			return dcos.LaunchFile{Path: str(t, "path"), Mode: rapid.Uint32().Draw(t, "mode"), Text: text}
 		}),
+		Explains: rapid.Bool().Draw(t, "explains"),
 	}
 }
 
