@@ -20,6 +20,9 @@ type (
 		Own      bool               `json:"own,omitempty"`
 		Schedule string             `json:"schedule,omitempty"`
 		Params   []ServicePlanParam `json:"params,omitempty"`
+		// Job is set if the service ends with the process of one instance. Only a single
+		// plan has it, not the list of all. The SDK did not have it.
+		Job bool `json:"job,omitempty"`
 	}
 	// ServicePlanParam is a parameter with which a plan is started.
 	ServicePlanParam struct {
@@ -42,6 +45,9 @@ type (
 		Status  string `json:"status"`
 		Name    string `json:"name"`    // "node-0:[server]"
 		Message string `json:"message"` // what it waits for, or why it failed
+		// Refused is set while the step waits because the service cannot do without the
+		// instance, see PlanForce. The SDK did not have it.
+		Refused bool `json:"refused,omitempty"`
 	}
 	// ServicePods are the instances of a service, by their kind.
 	ServicePods struct {

@@ -47,7 +47,8 @@ const (
 	PlanPause         PlanCommand = "interrupt"     // starts no further step
 	PlanResume        PlanCommand = "continue"      // goes on after a pause
 	PlanForceRestart  PlanCommand = "restart"       // does steps again
-	PlanForceComplete PlanCommand = "forceComplete" // goes on as if a step were complete
+	PlanForceComplete PlanCommand = "forceComplete" // goes on as if steps were complete
+	PlanForce         PlanCommand = "force"         // goes on, and stops instances without asking the service
 )
 
 // ControlPlan commands a plan. An empty phase or step means all of them.

@@ -1,7 +1,6 @@
 package service
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 	"time"
@@ -109,7 +108,7 @@ func (e *engine) answer(row *state.AppRow, timeout time.Duration) (no string, at
 	case t != nil && t.State == dcos.TaskFinished:
 		return "", t.EndedAt
 	case t != nil && t.State.Terminal() && (t.EndedItself() || t.Final):
-		return cmp.Or(t.Message, t.State.String()), t.EndedAt
+		return failure(t), t.EndedAt
 	case end > e.now:
 		e.wakeAt(end)
 		return "", 0

@@ -102,7 +102,7 @@ func (i *instance) whyDown(v state.View) string {
 	case t.State != dcos.TaskRunning:
 		return "it is starting on " + i.host()
 	case t.Health.Unhealthy():
-		i.ailing = i.row.App.Readiness == nil || t.Health.Results().Ready
+		i.ailing = t.Health.NotReady() && (i.row.App.Readiness == nil || t.Health.Results().Ready) // an image's own check gates nothing
 		return "it runs on " + i.host() + ", but its live check fails" + checkWords(t)
 	case t.Health.NotReady():
 		return "it runs on " + i.host() + " and is not ready yet" + checkWords(t)

@@ -243,6 +243,10 @@ func (e *engine) reconsider(p *dcos.Plan) {
 		e.end(p, "its new machine is lost too")
 		return
 	}
+	if _, others := e.othersAtWork(i); others == 0 && last.State == dcos.StepPending && i.exists() && e.onlyCopy(i) {
+		e.end(p, i.name()+" is the only instance by now, and its data would be lost")
+		return
+	}
 	if p.Params[paramLost] == "" || last.State != dcos.StepPending {
 		return
 	}

@@ -10,7 +10,7 @@ import (
 )
 
 // maxCheckWork bounds the renderings of a check together, see maxWork.
-const maxCheckWork = 8 * maxWork
+const maxCheckWork = 4 * maxWork
 
 // checking is what the renderings of one check share.
 type checking struct {

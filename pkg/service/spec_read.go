@@ -61,17 +61,11 @@ func readYAML(doc string) (*yaml.Node, error) {
 	case err == nil || errors.Is(err, io.EOF):
 		p.add(1, "", "the file is empty")
 	default:
-		line, rule := 1, strings.TrimPrefix(err.Error(), "yaml: ")
-		if m := yamlLine.FindStringSubmatch(rule); m != nil {
-			line, _ = strconv.Atoi(m[1])
-			rule = m[2]
-		}
-		p.add(line, "", "not valid YAML: %s", rule)
+		line, words := input.ExplainYAML(plain, err)
+		p.add(max(line, 1), "", "%s", words)
 	}
 	return nil, p.err()
 }
-
-var yamlLine = regexp.MustCompile(`(?s)^line (\d+): (.*)$`)
 
 // follow returns the node that an alias stands for.
 func (r *reader) follow(path string, n *yaml.Node) *yaml.Node {

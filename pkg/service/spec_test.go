@@ -16,7 +16,7 @@ func TestMistakesInAServiceAreNamedWithTheirLine(t *testing.T) {
 		"":                               "line 1: the file is empty",
 		"# nothing\n":                    "the file is empty",
 		"pods: {}":                       "pods: must have at least one pod",
-		"pods: [a":                       "not valid YAML",
+		"pods: [a":                       "not YAML",
 		"pods: {a: {image: i}}\n---\nx:": "expected one document",
 		"pod: {}":                        `line 1: pod: unknown key, did you mean "pods"?`,
 		"pods:\n  web: {image: i}\n  web: {image: j}":                            "line 3: pods.web: is given twice, first in line 2",

@@ -15,7 +15,8 @@ type Status struct {
 	State            string // running, deploying, degraded, uninstalling; of a job also finished, failed
 	Why              string // what it lacks
 	Package, Version string
-	Wanted           int // number of instances
+	Wanted           int  // number of instances
+	Job              bool // whether it ends with the process of one instance
 	Plans            []PlanStatus
 	Instances        []InstanceStatus
 }
@@ -81,6 +82,7 @@ func StatusOf(v state.View, id dcos.AppID, now dcos.Time) (Status, error) {
 		out.Package, out.Version = cfg.Package, cfg.Version
 	}
 	if def, err := e.defs.open(v, id, s.Target); err == nil {
+		out.Job = def.Job != ""
 		for _, t := range def.Pods {
 			out.Wanted += int(t.Count)
 		}

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -379,7 +380,16 @@ func (e *engine) watch(p *dcos.Plan, st *dcos.Step, row *state.AppRow, timeout t
 	case t.State == dcos.TaskFinished:
 		return outcome{done: true}
 	}
-	return e.again(p, st, row, t.Message, retries)
+	return e.again(p, st, row, failure(t), retries)
+}
+
+// failure returns why the task of a command has failed, without the name of its only
+// container.
+func failure(t *dcos.Task) string {
+	if name, rest, ok := strings.Cut(t.Message, ": "); ok && strings.HasPrefix(name, "container ") {
+		return rest
+	}
+	return cmp.Or(t.Message, t.State.String())
 }
 
 // again has a command tried again that has failed, unless that was its last attempt.

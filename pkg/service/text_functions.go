@@ -5,14 +5,13 @@ import (
 	"fmt"
 	"maps"
 	"math/big"
-	"regexp"
-	"regexp/syntax"
 	"slices"
 	"strconv"
 	"strings"
 	"text/template"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/input"
 	"github.com/dcos-go/dcos/pkg/quote"
 )
 
@@ -122,36 +121,17 @@ func (r *renderer) has(in, v any) (bool, error) {
 	return slices.Contains(all, s), r.spend(len(all))
 }
 
-// maxPattern bounds the instructions of a regular expression.
-const maxPattern = 2000
-
 // matches reports whether a regular expression matches a part of a text.
 func (r *renderer) matches(pattern string, v any) (bool, error) {
 	s, err := scalarText(v)
 	if err != nil {
 		return false, err
 	}
-	if len(pattern) > maxPattern {
-		return false, errTooMuch
+	re, size, err := input.Regexp(pattern)
+	if err == nil {
+		err = r.spend(size + len(pattern) + size*len(s)/bytesPerWork)
 	}
-	tree, err := syntax.Parse(pattern, syntax.Perl)
-	if err != nil {
-		return false, err
-	}
-	size := patternSize(tree)
-	if size > maxPattern || r.spend(size+len(pattern)+size*len(s)/bytesPerWork) != nil {
-		return false, errTooMuch
-	}
-	return regexp.MatchString(pattern, s)
-}
-
-// patternSize estimates the instructions of a regular expression before it is compiled.
-func patternSize(re *syntax.Regexp) int {
-	n := 1 + len(re.Rune)/2
-	for _, sub := range re.Sub {
-		n += patternSize(sub)
-	}
-	return min(n*max(re.Min, re.Max, 1), maxPattern+1)
+	return err == nil && re.MatchString(s), err
 }
 
 // loopOver is called before a loop, which sorts all keys of an object even if it ends early.

@@ -150,5 +150,5 @@ func (s *server) frameworkID(r *request) error {
 	}
 	cluster, _ := v.Cluster()
 	id := fmt.Sprintf("%s-%s-%x", cluster.ID, strings.ReplaceAll(strings.Trim(string(row.ID), "/"), "/", "-"), uint64(row.CreatedAt))
-	return r.answer(http.StatusOK, id)
+	return r.answer(http.StatusOK, []string{id})
 }

@@ -118,7 +118,9 @@ func (s *server) plan(r *request) error {
 		case service.StateError:
 			status = http.StatusExpectationFailed
 		}
-		return r.answer(status, planOf(p, own))
+		out := planOf(p, own)
+		out.Job = st.Job
+		return r.answer(status, out)
 	}
 	return errNoPlan(r.id, r.args[0], &st)
 }
@@ -146,7 +148,7 @@ func planOf(p *service.PlanStatus, own []service.PlanType) client.ServicePlan {
 		phase := &p.Phases[i]
 		row := client.ServicePhase{ID: phase.Name, Name: phase.Name, Strategy: phase.Strategy, Status: phase.State, Steps: []client.ServiceStep{}}
 		for _, step := range phase.Steps {
-			row.Steps = append(row.Steps, client.ServiceStep{ID: step.Name, Name: step.Name, Status: step.State, Message: step.Why})
+			row.Steps = append(row.Steps, client.ServiceStep{ID: step.Name, Name: step.Name, Status: step.State, Message: step.Why, Refused: step.Refused})
 			if step.State == service.StateError {
 				out.Errors = append(out.Errors, step.Name+": "+step.Why)
 			}
@@ -178,6 +180,7 @@ var control = map[string]struct {
 	"stop":          {service.Stop, "stopped"},
 	"interrupt":     {service.Pause, "paused"},
 	"continue":      {service.Resume, "resumed"},
+	"force":         {service.Force, "resumed without asking the service"}, // not in the SDK
 	"restart":       {service.Retry, "restarted"},
 	"forceComplete": {service.Skip, "marked as complete"},
 }
@@ -190,8 +193,8 @@ func (s *server) controlPlan(r *request) error {
 	}
 	q := r.URL.Query()
 	phase, step := q.Get("phase"), q.Get("step")
-	if word == "forceComplete" && (phase == "" || step == "") {
-		return fmt.Errorf("%w: forceComplete needs the parameters phase and step", dcos.ErrInvalid)
+	if word == "forceComplete" && phase == "" && step != "" {
+		return fmt.Errorf("%w: forceComplete of a step needs the parameter phase", dcos.ErrInvalid)
 	}
 	what := "plan " + plan
 	if phase != "" {

@@ -122,9 +122,9 @@ func TestAServiceIsSeenThroughTheSDKsAPI(t *testing.T) {
 	if strings.Contains(w.Body.String(), "sealed") {
 		t.Errorf("a secret is shown: %s", w.Body)
 	}
-	var id string
+	var id []string
 	ask(t, h, 200, "GET", base+"state/frameworkId", "", &id)
-	if !strings.Contains(id, "prod-ring") {
+	if len(id) != 1 || !strings.Contains(id[0], "prod-ring") {
 		t.Errorf("framework id %q", id)
 	}
 	ask(t, h, 200, "GET", base+"health", "", nil)
@@ -190,6 +190,18 @@ func TestOperatorsStartPauseAndStopPlans(t *testing.T) {
 	}
 }
 
+func TestAWholePhaseOrPlanIsForcedToComplete(t *testing.T) {
+	t.Parallel()
+	c, h := installed(t, "/ring", true)
+	for _, part := range []string{"?phase=repair", ""} {
+		for _, do := range []string{"start", "interrupt", "forceComplete" + part} {
+			ask(t, h, 200, "POST", "/ring/v1/plans/repair/"+do, "{}", nil)
+		}
+		c.Settle()
+		ask(t, h, 200, "GET", "/ring/v1/plans/repair", "", nil)
+	}
+}
+
 func TestAPodIsRestartedAndReplaced(t *testing.T) {
 	t.Parallel()
 	c, h := installed(t, "/ring", true)
@@ -239,7 +251,7 @@ func TestMistakesAreAnsweredAndChangeNothing(t *testing.T) {
 		{404, "POST", "/ring/v1/plans/repair/explode", "", "explode"},
 		{422, "POST", "/ring/v1/plans/repair/start", `{"width":"3"}`, "width"},
 		{422, "POST", "/ring/v1/plans/repair/start", `{"depth":3}`, "got a number, expected text"},
-		{422, "POST", "/ring/v1/plans/deploy/forceComplete?phase=node", "", "step"},
+		{422, "POST", "/ring/v1/plans/deploy/forceComplete?step=node-0", "", "phase"},
 		{409, "POST", "/ring/v1/plans/deploy/stop", "", "has ended"},
 		{404, "POST", "/ring/v1/pod/node-9/restart", "", "node-9"},
 		{422, "POST", "/ring/v1/pod/node-1/pause", "", "dcos task exec"},

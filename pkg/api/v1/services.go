@@ -110,7 +110,11 @@ func whyService(v state.View, id dcos.AppID, now dcos.Time) (client.Why, error) 
 		return client.Why{}, err
 	}
 	out := client.Why{App: string(id), Wanted: st.Wanted, Details: []string{}, Funnel: []client.WhyFilter{}, Suggest: []string{}}
+	var advice []string
 	for _, in := range st.Instances {
+		if in.Advice != "" {
+			advice = append(advice, in.Advice)
+		}
 		if in.Ready {
 			out.Running++
 			continue
@@ -133,6 +137,10 @@ func whyService(v state.View, id dcos.AppID, now dcos.Time) (client.Why, error) 
 		out.Details = append(out.Details, "plan "+p.Name+" is under way ("+p.State+")")
 		for _, phase := range p.Phases {
 			for _, step := range phase.Steps {
+				if step.Refused {
+					out.Details = append(out.Details, step.Name+": "+step.Why)
+					advice = append(advice, fmt.Sprintf("`dcos service plan resume %s %s --force` goes on all the same, although clients may then fail", strings.Trim(string(id), "/"), p.Name))
+				}
 				if step.State == service.StateError {
 					out.Details = append(out.Details, step.Name+" has failed: "+step.Why)
 					out.Suggest = append(out.Suggest, fmt.Sprintf("`dcos service plan force-restart %s %s %s %s` tries it again", strings.Trim(string(id), "/"), p.Name, phase.Name, step.Name))
@@ -140,7 +148,7 @@ func whyService(v state.View, id dcos.AppID, now dcos.Time) (client.Why, error) 
 			}
 		}
 	}
-	out.Summary = summaryOf(&st)
+	out.Summary, out.Suggest = summaryOf(&st), append(out.Suggest, advice...)
 	return out, nil
 }
 

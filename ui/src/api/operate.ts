@@ -2,7 +2,7 @@
 import { path, quote } from './calls'
 import { get, post } from './http'
 
-export interface Step { name: string; status: string; message: string }
+export interface Step { name: string; status: string; message: string; refused?: boolean }
 export interface Phase { name: string; status: string; strategy: string; steps: Step[] }
 export interface Param { name: string; description?: string; default?: string }
 export interface Plan {
@@ -13,7 +13,7 @@ export interface Pod { name: string; ready: boolean; message?: string; node?: st
 export interface Endpoint { name: string; address: string[]; dns: string[]; file?: string }
 
 // Act is what an operator does to a plan, or to one of its steps.
-export type Act = 'interrupt' | 'continue' | 'stop' | 'restart' | 'forceComplete'
+export type Act = 'interrupt' | 'continue' | 'stop' | 'restart' | 'forceComplete' | 'force'
 
 const at = (id: string) => `/service${path(id)}/v1`
 
@@ -37,14 +37,14 @@ export async function endpoints(id: string, signal?: AbortSignal): Promise<Endpo
 }
 
 const short = (id: string) => quote(id.replace(/^\//, ''))
-const verbs: Record<Act, string> = { interrupt: 'pause', continue: 'resume', stop: 'stop', restart: 'force-restart', forceComplete: 'force-complete' }
+const verbs: Record<Act, string> = { interrupt: 'pause', continue: 'resume', stop: 'stop', restart: 'force-restart', forceComplete: 'force-complete', force: 'resume' }
 const words = (...parts: string[]) => parts.filter(Boolean).map(quote).join(' ')
 
 export const cli = {
   plan: (id: string, plan: string) => `dcos service plan status ${short(id)} ${quote(plan)}`,
   start: (id: string, plan: string, params: Record<string, string>) =>
     `dcos service plan start ${short(id)} ${quote(plan)}${Object.entries(params).map(([name, value]) => ` --param ${quote(`${name}=${value}`)}`).join('')}`,
-  control: (id: string, plan: string, act: Act, phase = '', step = '') => `dcos service plan ${verbs[act]} ${short(id)} ${words(plan, phase, step)}`,
+  control: (id: string, plan: string, act: Act, phase = '', step = '') => `dcos service plan ${verbs[act]} ${short(id)} ${words(plan, phase, step)}${act === 'force' ? ' --force' : ''}`,
   changePod: (id: string, pod: string, act: 'restart' | 'replace') => `dcos service pod ${act} ${short(id)} ${quote(pod)}`,
   endpoint: (id: string, name: string) => `dcos service endpoints ${short(id)} ${quote(name)}`,
 }

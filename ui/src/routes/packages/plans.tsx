@@ -61,6 +61,7 @@ function PlanCard({ service: s, plan: p, open, toggle, may, ask, start }: CardPr
         {may && active && (p.status === 'WAITING'
           ? <button type="button" className="primary" aria-label={`Resume ${title}`} onClick={() => ask(controlling(s, p.name, 'continue'))}>Resume</button>
           : <button type="button" aria-label={`Pause ${title}`} onClick={() => ask(controlling(s, p.name, 'interrupt'))}>Pause</button>)}
+        {may && active && p.phases.some(x => x.steps.some(t => t.refused)) && <button type="button" className="danger" aria-label={`Force ${title}`} onClick={() => ask(controlling(s, p.name, 'force'))}>Force</button>}
         {may && active && <button type="button" className="danger" aria-label={`Stop ${title}`} onClick={() => ask(controlling(s, p.name, 'stop'))}>Stop</button>}
         {may && !active && p.own && <button type="button" aria-label={`Start ${title}`} onClick={start}>Start</button>}
         {may && !active && p.name === 'deploy' && <button type="button" onClick={() => ask(deployingAgain(s))}>Deploy again</button>}

@@ -20,6 +20,7 @@ const acts: Record<operate.Act, { act: string; title: (what: string) => string; 
   stop: { act: 'Stop', title: what => `Stop ${what}?`, text: 'The plan ends as it is. Steps that are complete are not undone, and the remaining ones never start.', danger: true },
   restart: { act: 'Try again', title: what => `Try ${what} again?`, text: 'The step starts from its beginning.' },
   forceComplete: { act: 'Skip', title: what => `Skip ${what}?`, text: 'The plan goes on as if the step were complete. Whatever the step had to do stays undone.', danger: true },
+  force: { act: 'Force', title: what => `Force ${what}?`, text: 'The plan stops instances although the service says that it cannot do without them. Its clients may fail meanwhile.', danger: true },
 }
 
 // controlling asks before a plan, or one of its steps, is controlled.
