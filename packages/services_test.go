@@ -204,3 +204,37 @@ func TestOptionsThatAreSaidToBeFinalAreFixed(t *testing.T) {
 		}
 	}
 }
+
+// A service of an earlier release must be able to go on with its options and volumes.
+func TestEveryReleaseOfAServiceUpdatesToTheNewest(t *testing.T) {
+	t.Parallel()
+	all := load(t)
+	for _, newest := range all.Search("") {
+		releases := all.Versions(newest.Name)
+		for _, p := range releases[1:] {
+			if p.Version == newest.Version {
+				t.Errorf("%s: releases %d and %d have the version %s, so no update can choose between them", p.Name, p.Release, newest.Release, p.Version)
+			}
+			if p.Service == "" {
+				continue
+			}
+			options, _, err := p.Options(nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			old, err := service.Open(&dcos.ServiceConfig{Service: dcos.AppID("/" + p.Name), Spec: p.Service, Options: options})
+			if err != nil {
+				t.Fatal(err)
+			}
+			now := define(t, p.Name, string(options))
+			if err := errors.Join(old.Check(installed(old)), now.Check(installed(now))); err != nil {
+				t.Errorf("%s with the defaults of %s: %v", p.Name, p.Version, err)
+			}
+			for _, pod := range old.Pods {
+				if diff := cmp.Diff(instance(t, old, pod.Name, 0, "").Pod.Volumes, instance(t, now, pod.Name, 0, "").Pod.Volumes); diff != "" {
+					t.Errorf("%s: the volumes of %s (-%s +%s):\n%s", p.Name, pod.Name, p.Version, newest.Version, diff)
+				}
+			}
+		}
+	}
+}
