@@ -15,7 +15,7 @@ import (
 
 func serviceCommand(e *Env) *cobra.Command {
 	return commandGroup("service", "Operate installed services: their plans, pods, endpoints and logs", "see",
-		serviceList(e), servicePlan(e), servicePod(e), serviceEndpoints(e), serviceLog(e))
+		serviceList(e), serviceOptions(e), servicePlan(e), servicePod(e), serviceEndpoints(e), serviceLog(e))
 }
 
 // kindService is the kind of services whose instances are pods.
@@ -38,7 +38,11 @@ func serviceList(e *Env) *cobra.Command {
 			found = append(found, s)
 			t.add(strings.TrimPrefix(s.ID, "/"), s.Package, s.PkgVersion, serviceStatus(s), fmt.Sprintf("%d/%d", s.Running, s.Instances), s.Why)
 		}
-		return printRows(e, *asJSON, found, t, "nothing is installed; `dcos package search` lists the available packages")
+		if err := printRows(e, *asJSON, found, t, "nothing is installed; `dcos package search` lists the available packages"); err != nil || *asJSON {
+			return err
+		}
+		tellUpdates(ctx, e, api, found)
+		return nil
 	})
 	return withAtFlag(c)
 }

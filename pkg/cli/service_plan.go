@@ -17,7 +17,7 @@ func servicePlan(e *Env) *cobra.Command {
 		planControl(e, client.PlanPause, "pause SERVICE PLAN [PHASE]", "Start no further step; steps under way go on"),
 		planControl(e, client.PlanResume, "resume SERVICE PLAN [PHASE]", "Go on with a paused plan"),
 		planControl(e, client.PlanForceRestart, "force-restart SERVICE PLAN [PHASE [STEP]]", "Do a plan, a phase or a step again"),
-		planControl(e, client.PlanForceComplete, "force-complete SERVICE PLAN PHASE STEP", "Go on as if a step were complete"))
+		planControl(e, client.PlanForceComplete, "force-complete SERVICE PLAN [PHASE [STEP]]", "Go on as if a plan, a phase or a step were complete"))
 }
 
 func planList(e *Env) *cobra.Command {
@@ -176,7 +176,14 @@ func planControl(e *Env, do client.PlanCommand, use, short string) *cobra.Comman
 	}
 	c := &cobra.Command{Use: use, Short: short, Args: rangeArgs(least, most), ValidArgsFunction: complete(e, serviceNames)}
 	asJSON := jsonFlag(c)
+	force := false
+	if do == client.PlanResume {
+		c.Flags().BoolVar(&force, "force", false, "stop instances even if the service says that it cannot do without them")
+	}
 	c.RunE = withService(e, func(ctx context.Context, api *client.Client, id string, args []string) error {
+		if force {
+			do = client.PlanForce
+		}
 		args = append(args, "", "")
 		out, err := api.ControlPlan(ctx, id, args[0], do, args[1], args[2])
 		return firstError(err, func() error { return printAnswer(e, out, *asJSON) })

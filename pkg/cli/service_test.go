@@ -1,11 +1,15 @@
 package cli
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/dcos-go/dcos/pkg/api/apitest"
 	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -119,7 +123,7 @@ func TestMistakesWithServicesSayWhatToDo(t *testing.T) {
 		{exitNotFound, "service plan status ring nope", []string{"only deploy, repair"}},
 		{exitFailed, "service plan start ring repair", []string{"needs the parameter depth"}},
 		{exitUsage, "service plan start ring repair --param depth", []string{"NAME=VALUE"}},
-		{exitUsage, "service plan force-complete ring deploy", []string{"PHASE STEP"}},
+		{exitUsage, "service plan force-complete ring", []string{"PLAN [PHASE [STEP]]"}},
 		{exitNotFound, "service pod restart ring node-7", []string{"node-7"}},
 		{exitNotFound, "service endpoints ring nope", []string{"only cql"}},
 		{exitUsage, "package update ring", []string{"--options"}},
@@ -152,5 +156,59 @@ func TestATreeIsDrawnAnewOnATerminal(t *testing.T) {
 	second := strings.TrimPrefix(errs.String(), first)
 	if !strings.HasPrefix(second, "\x1b[3A\x1b[J") || strings.Count(second, "\n") != maxTree || !strings.HasSuffix(second, "and 24 more\n") {
 		t.Errorf("the second tree: %q", second)
+	}
+}
+
+func TestAServiceShowsItsOptionsAndUpdatesToTheNextRelease(t *testing.T) {
+	t.Parallel()
+	w := newRing(t, "n1", "n2", "n3")
+	w.run(exitOK, `{"nodes":{"count":2}}`, "package", "install", "ring", "--yes", "--options", "-")
+	out, _ := w.run(exitOK, "", "service", "options", "ring")
+	contains(t, out, `"count": 2`, `"cpus": 0.5`)
+	if out, _ = w.run(exitOK, "", "service", "options", "ring", "--given"); !strings.Contains(out, `"count": 2`) || strings.Contains(out, "cpus") {
+		t.Errorf("the options that were given: %s", out)
+	}
+	dir := t.TempDir()
+	writeRing(t, filepath.Join(dir, "R", "ring", "1"), "1.0-1")
+	w.run(exitOK, "", "package", "repo", "add", "--index", "0", "mine", dir)
+	_, errs := w.run(exitOK, "", "service", "list")
+	_, command, found := strings.Cut(errs, "ring has an update: dcos ")
+	if !found {
+		t.Fatalf("no word of the update: %q", errs)
+	}
+	w.run(exitOK, "", strings.Fields(command)...)
+	if out, errs = w.run(exitOK, "", "service", "list"); errs != "" {
+		t.Errorf("after the update: %s", errs)
+	}
+	contains(t, out, "1.0-1", "2/2")
+}
+
+func TestTheInstallationOfAJobEndsAsTheJobDoes(t *testing.T) {
+	t.Parallel()
+	for end, code := range map[dcos.TaskState]int{dcos.TaskFinished: exitOK, dcos.TaskFailed: exitFailed} {
+		w, dir := newRing(t, "n1"), t.TempDir()
+		writeRing(t, dir, "2.0")
+		if err := os.WriteFile(filepath.Join(dir, "service.yaml"), []byte("job: work\npods: {work: {image: i}}"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		changes, err := w.cluster.Watch(t.Context(), w.cluster.View().Index())
+		if err != nil {
+			t.Fatal(err)
+		}
+		var ended sync.WaitGroup
+		ended.Go(func() { // the job ends only after it has been deployed
+			for _, err := range changes {
+				v := w.cluster.View()
+				if s, ok := v.Service("/ring"); err != nil || ok && s.Deployed != 0 {
+					for k := range v.Tasks() {
+						w.cluster.Status(k.ID, end)
+					}
+					return
+				}
+			}
+		})
+		_, errs := w.run(code, "", "package", "install", dir, "--yes")
+		ended.Wait()
+		contains(t, errs, "job /ring has "+strings.ToLower(strings.TrimPrefix(end.String(), "TASK_")))
 	}
 }

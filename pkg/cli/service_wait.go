@@ -43,6 +43,9 @@ func followPlan(ctx context.Context, e *Env, api *client.Client, id, plan string
 			last = p
 			show.update(&p)
 		}
+		if err == nil && p.Job && plan == "deploy" && p.EndedAt != "" {
+			return followJob(ctx, e, api, id)
+		}
 		if err == nil {
 			switch p.Status {
 			case "COMPLETE":
@@ -64,6 +67,33 @@ func followPlan(ctx context.Context, e *Env, api *client.Client, id, plan string
 			t.Stop()
 		}
 	}
+}
+
+// followJob waits for the end of a job, and returns an error if it has failed.
+func followJob(ctx context.Context, e *Env, api *client.Client, id string) error {
+	name := strings.TrimPrefix(id, "/")
+	var lostSince time.Time
+	for pause := firstPoll; ctx.Err() == nil; pause = min(pause*3/2, slowestPoll) {
+		s, err := api.Service(ctx, id)
+		switch {
+		case ctx.Err() != nil:
+		case isNotFound(err) || !retryable(err) || elapsed(&lostSince, err != nil, time.Now()) > unreachableAfter:
+			return err
+		case s.State == "finished":
+			fmt.Fprintf(e.Err, "The job %s has finished.\n", id)
+			return nil
+		case s.State == "failed":
+			return explanation{what: "the job " + id + " has failed", why: s.Why, next: "dcos service log " + name, err: errors.New("failed")}
+		case pause == firstPoll:
+			fmt.Fprintf(e.Err, "Waiting for the job %s to end.\n", id)
+		}
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+		}
+	}
+	fmt.Fprintf(e.Err, "\nStopped waiting; the job %s goes on. To look at it: dcos service log %s\n", id, name)
+	return quietExit(exitTimeout)
 }
 
 // stoppedFollowing returns the error for a wait that ended before the plan did.
