@@ -36,8 +36,9 @@ pods:
     constraints: ["{{ .options.nodes.constraint }}"]
     # A node serves clients only while it knows the leader.
     ready: {command: sh /etc/zookeeper/join, interval: 2s}
-    # A node answers even without a leader, and hangs up if this machine has too many connections. Only a hung one is silent.
-    live: {command: 'printf ruok | nc -w 60 {{ host "node" .pod.index }} {{ .port.client }}', interval: 5s, timeout: 10s}
+    # A node answers even without a leader, and hangs up if this machine has too many connections. Only a hung one is
+    # silent, so only the timeout fails the check.
+    live: {command: 'printf ruok | nc -w 60 {{ host "node" .pod.index }} {{ .port.client }} || true', interval: 5s, timeout: 10s}
 
     # ZooKeeper changes zoo.cfg: there it notes the file with the members. A node without data asks the others for them. It
     # must not vote before it has the data, because it might have been there when something was written; ZooKeeper
