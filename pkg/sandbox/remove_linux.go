@@ -33,6 +33,9 @@ func device(info fs.FileInfo) uint64 {
 
 // checkMounts returns an error if anything is mounted on or in a directory.
 func checkMounts(dir string) error {
+	if parent, err := filepath.EvalSymlinks(filepath.Dir(dir)); err == nil { // the data directory may be a link
+		dir = filepath.Join(parent, filepath.Base(dir))
+	}
 	f, err := os.Open("/proc/self/mountinfo")
 	if err != nil {
 		return err

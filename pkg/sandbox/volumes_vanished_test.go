@@ -50,3 +50,14 @@ func TestVolumeThatHasVanishedIsNotCreatedAgain(t *testing.T) {
 		}
 	}
 }
+
+func TestMountsAreFoundBehindALinkedDataDirectory(t *testing.T) {
+	t.Parallel()
+	link := filepath.Join(t.TempDir(), "data")
+	if err := os.Symlink("/", link); err != nil {
+		t.Fatal(err)
+	}
+	if err := checkMounts(filepath.Join(link, "proc")); !errors.Is(err, dcos.ErrConflict) {
+		t.Errorf("got %v, want ErrConflict", err)
+	}
+}
