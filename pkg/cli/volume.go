@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -12,7 +13,7 @@ import (
 func volumeCommand(e *Env) *cobra.Command {
 	list := &cobra.Command{
 		Use: "list", Short: "List persistent volumes, where they are and which tasks use them", Args: noArgs,
-		Long: "List persistent volumes, where they are and which tasks use them. The volumes of a removed app are kept\nuntil you destroy them. A new app with the same name and volume sizes gets them back.",
+		Long: "List persistent volumes, where they are and which tasks use them. The volumes of a removed app are kept\nuntil you destroy them. A new app or pod with the same id gets them back.",
 	}
 	asJSON := jsonFlag(list)
 	list.RunE = withClient(e, func(ctx context.Context, api *client.Client, _ []string) error {
@@ -28,12 +29,26 @@ func volumeCommand(e *Env) *cobra.Command {
 	})
 	destroy := &cobra.Command{
 		Use: "destroy ID", Short: "Delete an unused volume and all its data", Args: exactArgs(1), ValidArgsFunction: complete(e, volumeIDs),
-		Long:    "Delete a volume that no task uses, and all its data. The other volumes of the same instance are deleted\ntoo. The volume disappears from the list when its node has deleted it.",
+		Long:    "Delete a volume that no task uses, and all its data. The other volumes of the same instance are deleted\ntoo. This cannot be undone. At a terminal, the command says what will be lost and asks first. The volume\ndisappears from the list when its node has deleted it.",
 		Example: "  dcos volume destroy 'db#data#4a1f0c62-6a4e-8c55-9f0e-2f6a1c9b7d10'",
 	}
 	gone := destroy.Flags().Bool("gone", false, "the volume's node is lost and stays off: remove the volume from the list immediately")
+	yes, dry := destroy.Flags().Bool("yes", false, "do not ask for confirmation"), dryRunFlag(destroy)
 	destroy.RunE = withClient(e, func(ctx context.Context, api *client.Client, args []string) error {
-		return api.DestroyVolume(ctx, args[0], *gone)
+		write := func(c *client.Client) error { return c.DestroyVolume(ctx, args[0], *gone) }
+		if *dry {
+			return dryRun(e, api, write)
+		}
+		if e.TTY && !*yes { // scripts are not asked: they name the volume by its id
+			out, err := api.Try(write)
+			if err != nil {
+				return err
+			}
+			if err := confirm(e, "This will "+printable(strings.Join(out.Would, ", and "))+". It cannot be undone.", "destroy"); err != nil {
+				return err
+			}
+		}
+		return write(api)
 	})
 	return commandGroup("volume", "Manage persistent volumes", "use", withAtFlag(list), destroy)
 }
