@@ -1,0 +1,32 @@
+package node
+
+import (
+	"maps"
+	"slices"
+	"testing"
+
+	"github.com/dcos-go/dcos/pkg/api"
+	"github.com/dcos-go/dcos/pkg/auth"
+)
+
+// A grant is refused unless it covers a listed permission.
+func TestListedPermissionsAreThoseOfTheRoutes(t *testing.T) {
+	t.Parallel()
+	needed := make(map[auth.Permission]bool)
+	for _, d := range testMaster(t).dialects() {
+		for _, r := range d.Routes {
+			if r.Access == api.Permitted {
+				needed[r.Need] = true
+			}
+		}
+	}
+	for _, p := range auth.Permissions() {
+		if !needed[p] {
+			t.Errorf("no route needs %s", p)
+		}
+		delete(needed, p)
+	}
+	if len(needed) > 0 {
+		t.Errorf("auth.Permissions lacks %v", slices.Collect(maps.Keys(needed)))
+	}
+}
