@@ -253,6 +253,7 @@ func (c *checker) changed(commit state.Commit, ch *state.Change) {
 		c.deployment(commit.View, ch)
 	case state.TableReservations:
 		c.reservation(ch)
+		c.storeHomes(commit.View)
 	case state.TableServices:
 		c.serviceRow(commit.View, ch)
 	case state.TableApps:

@@ -110,6 +110,9 @@ func newClient(w *world) *client {
 		}
 		c.apps = append(c.apps, a)
 	}
+	if w.rules.store {
+		c.apps = append(c.apps, &userApp{id: storeID, kind: serves, most: storeInstances})
+	}
 	if w.rules.crowded {
 		c.crowd()
 	}
@@ -314,6 +317,9 @@ func (c *client) write(a *userApp, force bool) {
 	doc := fmt.Sprintf(`{"id":%q,"cmd":"run %d %d","instances":%d,"cpus":%s,"mem":64,"backoffSeconds":1,"maxLaunchDelaySeconds":5,`+
 		`"taskKillGracePeriodSeconds":%d,"upgradeStrategy":{"minimumHealthCapacity":0.5,"maximumOverCapacity":%s}%s}`,
 		a.id, a.kind, rev, n, cpus, grace, over, a.extra)
+	if a.id == storeID {
+		doc = storeOf(a, n)
+	}
 	def, err := app.Parse([]byte(doc))
 	if err != nil {
 		c.w.fail("the user's app: %v", err)

@@ -142,6 +142,7 @@ func expected() []string {
 		state.ActivateNode{},
 		state.Reserve{},
 		state.CreateVolume{},
+		state.GrowHome{},
 		state.DropVolume{},
 		state.VolumesGone{},
 		state.PutService{},

@@ -87,7 +87,7 @@ func (c *checker) unrest() string {
 	if why := c.appsUnrest(v); why != "" {
 		return why
 	}
-	if why := c.servicesUnrest(v); why != "" {
+	if why := c.servicesUnrest(v); why != "" && !w.rules.store { // which has no services, and keeps unused volumes
 		return why
 	}
 	return c.machinesUnrest(v)

@@ -29,6 +29,7 @@ type rules struct {
 	large    bool          // some writes are sent in parts
 	write    time.Duration // mean time between writes
 	service  bool          // there is a service
+	store    bool          // there is an app with volumes instead
 	job      bool          // there are jobs beside it
 }
 
@@ -80,6 +81,7 @@ func newWorld(r Run) *world {
 	}
 	w.rules = draw(&w.rng)
 	w.rules.serves(r.Seed)
+	w.rules.stores(r.Seed)
 	hosts := w.rules.masters + w.rules.spares
 	w.net = newNetwork(w, hosts+w.rules.machines+1)
 	w.operator = operator{w: w, next: dcos.MasterID(w.rules.masters), removing: map[dcos.MasterID]bool{}}
