@@ -25,7 +25,7 @@ export function removal(s: Service): Question {
     title: `${act} ${s.id}?`, act, danger: true, typed: s.id.replace(/^\//, ''), command: calls.cli.remove(s), forced: calls.cli.remove(s, true),
     body: s.kind === 'service'
       ? <p>{ends} The service, its settings and <b>all its data</b> will be destroyed. This cannot be undone. To keep the data on the machines, use the command with <code>--keep-volumes</code>.</p>
-      : <p>{ends} The service, its settings and its history will be deleted. This cannot be undone.</p>,
+      : <p>{ends} The service, its settings and its history will be deleted. This cannot be undone. Persistent volumes are kept.</p>,
     run: async force => { await calls.remove(s, force); say(`Removing ${s.id}.`) },
   }
 }
