@@ -97,9 +97,9 @@ func TestAgentPostgreSQLFindsItsRowsWhenItIsRedeployed(t *testing.T) {
 	if out, err := c.dcos(t, "volume", "list"); err != nil || !strings.Contains(out, volume) {
 		t.Errorf("want the volume to be listed after the service was uninstalled: %v\n%s", err, out)
 	}
-	c.packageInstall(t, "postgresql", `{"postgresql": {"password": "other.word", "max_connections": 33, "config": "work_mem = '7MB'"}, "volume": {"size": 512}, "service": {"cpus": 0.2, "mem": 192}}`)
+	c.packageInstall(t, "postgresql", `{"postgresql": {"password": "other.word", "max_connections": 33, "config": "work_mem = '7MB'"}, "volume": {"size": 512}, "service": {"cpus": 0.2, "mem": 256}}`)
 	fourth := c.follows(t, "/postgresql", third, volume)
-	if got, want := psql("anew", fourth, "other.word", count+"; show max_connections; show work_mem; show shared_buffers"), "1003|503506\n33\n7MB\n48MB"; got != want {
+	if got, want := psql("anew", fourth, "other.word", count+"; show max_connections; show work_mem; show shared_buffers"), "1003|503506\n33\n7MB\n64MB"; got != want {
 		t.Errorf("after reinstalling: %q, want %q", got, want)
 	}
 	wrong := c.by(t, "refused", fmt.Sprintf("! PGPASSWORD=first.word psql -h %s -p %d -U postgres -c 'select 1' 2>&1", c.nodes[fourth.Node].IP(), fourth.Ports[0]))

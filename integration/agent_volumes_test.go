@@ -131,13 +131,13 @@ func TestAgentPersistentVolumeOutlivesTaskAgentMachineAndApp(t *testing.T) {
 		t.Errorf("dcos task ls printed %q, %v; want lines", out, err)
 	}
 
-	// Reserved resources cannot be changed. The error names the field.
+	// The volume cannot be left behind. The error names the field.
 	err = c.ask(t.Context(), func(ctx context.Context, api *client.Client) error {
-		_, err := api.PutApp(ctx, "/db", []byte(`{"cpus": 0.2}`), client.Write{})
+		_, err := api.PutApp(ctx, "/db", []byte(`{"container": {"type": "MESOS", "volumes": []}}`), client.Write{})
 		return err
 	})
-	if err == nil || !strings.Contains(err.Error(), "/cpus") {
-		t.Errorf("change cpus: %v, want an error that names /cpus", err)
+	if err == nil || !strings.Contains(err.Error(), "/container/volumes") {
+		t.Errorf("remove the volume: %v, want an error that names /container/volumes", err)
 	}
 
 	// The app is removed and created again. Its lines are still there.

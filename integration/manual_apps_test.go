@@ -172,6 +172,8 @@ func TestManualVolumesLastUntilTheyAreDestroyed(t *testing.T) {
 	}
 	l.do(t)
 	l.await(t, "task log /store data/rows", "^kept$")
+	l.do(t)
+	l.await(t, "task log /db", "^3 data/starts")
 	l.do(t, "/db .* free")
 	l.substitute("db#data#4a1f0c62-6a4e-8c55-9f0e-2f6a1c9b7d10", volumes[0].ID)
 	l.do(t)
