@@ -39,7 +39,9 @@ func (r *retirement) Absorb(v state.View, ch *state.Change, due func(id string))
 	}
 }
 
-func retiring(n *dcos.Node) bool { return n.Drain != nil && n.Drain.Remove }
+func retiring(n *dcos.Node) bool {
+	return n.Drain != nil && n.Drain.Remove && n.Drain.Why != dcos.DrainToUninstall
+}
 
 // Due implements reconciler.
 func (r *retirement) Due(v state.View, due func(id string)) {

@@ -51,3 +51,19 @@ func TestADecommissionedNodeIsRemovedOnceItIsEmpty(t *testing.T) {
 		})
 	}
 }
+
+func TestAnEmptyNodeStaysAMemberUntilItIsUninstalled(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.addNodes(2, 4)
+	w.define("/web", 1, "")
+	w.settle()
+	id := w.tasks("/web")[0].Node
+	w.must(state.DrainNode{Node: id, Remove: true, Why: dcos.DrainToUninstall})
+	w.settle()
+	w.rest()
+	if _, ok := w.store.View().Node(id); !ok {
+		t.Fatal("forgotten while dcos is still installed there")
+	}
+	w.must(state.RetireNode{Node: id}) // fails unless it is empty
+}

@@ -1,0 +1,6 @@
+package dcos
+
+// DrainToUninstall is the reason of a drain that ends with `dcos uninstall` on the
+// machine. The masters keep such a node when it is empty, so that whoever removes it finds
+// it again after an interruption.
+const DrainToUninstall = "not in the list of machines any more; to be uninstalled"
