@@ -98,6 +98,8 @@ type Report struct {
 	Steps   []Done
 	// Settings are the configuration keys that have another value now, or would have.
 	Settings []string
+	// Advertise is the configured address of the machine, if there is one.
+	Advertise string
 }
 
 // Done is a step of a report.

@@ -52,6 +52,7 @@ func Install(ctx context.Context, o Options, p Paths, m Machine, r *Report) erro
 	if err != nil {
 		return err
 	}
+	r.Advertise = loaded.Advertise
 	if r.Settings, err = differences(old, conf); err != nil {
 		return err
 	}

@@ -123,20 +123,21 @@ func installHosts(ctx context.Context, e *Env, in *installing) error {
 	if err != nil {
 		return err
 	}
+	fl.Masters = func(ctx context.Context) ([]string, error) { return runningMasters(ctx, e, file) }
 	all, err := fl.Install(ctx, file, o.DryRun)
 	b.end()
 	if fl.KeptVersion {
 		fmt.Fprintln(e.Err, "The cluster has another version of dcos than this one, and keeps it; new machines get the same. `dcos upgrade --to FILE` changes it.")
 	}
 	master := func(r fleet.Result) bool { return r.Role != "agent" }
-	if err == nil && slices.ContainsFunc(all, func(r fleet.Result) bool { return master(r) && r.Member() && r.Err() == nil }) {
+	if err == nil && (fl.Moves || slices.ContainsFunc(all, func(r fleet.Result) bool { return master(r) && r.Member() && r.Err() == nil })) {
 		if !o.DryRun {
 			complete := !slices.ContainsFunc(all, func(r fleet.Result) bool { return master(r) && r.Err() != nil })
 			err = attachFounded(ctx, e, file, complete)
 		}
 		if err == nil {
 			var others []fleet.Result
-			others, err = in.removeOthers(ctx, e, file, fl, failures(all) == nil)
+			others, err = in.removeOthers(ctx, e, file, fl, all)
 			all = append(all, others...)
 		}
 	}
@@ -195,7 +196,7 @@ func failures(all []fleet.Result) error {
 
 // attachFounded connects this command line to the cluster of a file, unless it is
 // connected to it already. If all masters have the configuration of the file, a connection
-// follows them to another port.
+// follows them to another port or address.
 func attachFounded(ctx context.Context, e *Env, file *fleet.File, complete bool) error {
 	secret, err := auth.ParseClusterSecret(file.Secret)
 	if err != nil {
@@ -206,11 +207,11 @@ func attachFounded(ctx context.Context, e *Env, file *fleet.File, complete bool)
 		return err
 	}
 	if one, err := profiles.Read(secret.Cluster()); err == nil {
-		if url := currentURL(one.URL, file); complete && url != one.URL {
-			one.URL = url
-			for i := range one.Masters {
-				one.Masters[i] = currentURL(one.Masters[i], file)
-			}
+		was := one.URL
+		if complete {
+			one = follow(ctx, one, file)
+		}
+		if one.URL != was {
 			if err := profiles.Write(one); err != nil {
 				return err
 			}

@@ -72,7 +72,8 @@ func installLocal(ctx context.Context, e *Env, in *installing) error {
 	case err != nil:
 		return err
 	case in.json:
-		return printJSON(e, map[string]any{"changed": r.Changed > 0, "member": installer.Joined(p), "steps": r.Steps, "settings": append([]string{}, r.Settings...)})
+		address, _ := node.Advertised(ctx, r.Advertise) // a machine without one says so when it starts
+		return printJSON(e, map[string]any{"changed": r.Changed > 0, "member": installer.Joined(p), "steps": r.Steps, "settings": append([]string{}, r.Settings...), "advertise": address})
 	case o.DryRun:
 		return nil
 	case r.Changed == 0: // a repeated run creates no new tokens

@@ -4,27 +4,43 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/fleet"
 )
 
-// drainLimit is how long the tasks of a machine that is removed may take to move.
-const drainLimit = 15 * time.Minute
+const (
+	// drainLimit is how long the tasks of a machine that is removed may take to move.
+	drainLimit = 15 * time.Minute
+	// noticeLimit is how long a cluster may take to notice that a machine is off, or to let a
+	// new master vote.
+	noticeLimit = 30 * time.Second
+	// Limits of what an interruption does not end.
+	undoLimit      = 10 * time.Second
+	uninstallLimit = 3 * time.Minute
+)
 
-// leaving is why nodes are drained that the file does not list any more.
+// leaving is why earlier releases drain nodes that the file does not list any more.
 const leaving = "removed from the list of machines"
 
+// removal takes machines out of a cluster.
+type removal struct {
+	e      *Env
+	api    *client.Client
+	fleet  *fleet.Fleet
+	file   *fleet.File
+	listed []fleet.Result
+	dry    bool
+}
+
 // removeOthers deals with machines that belong to the cluster, but that the file does not
-// list any more. It only names them, unless the user asked for their removal. allowed is
-// false if machines of the file have failed: then nothing is removed.
-func (in *installing) removeOthers(ctx context.Context, e *Env, file *fleet.File, fl *fleet.Fleet, allowed bool) ([]fleet.Result, error) {
+// list any more. It only names them, unless the user asked for their removal and all listed
+// machines work.
+func (in *installing) removeOthers(ctx context.Context, e *Env, file *fleet.File, fl *fleet.Fleet, listed []fleet.Result) ([]fleet.Result, error) {
 	api, err := connectTo(ctx, e, file)
 	if err != nil && in.remove {
 		return nil, fmt.Errorf("ask the cluster for machines that are not in the file: %w", err)
@@ -33,87 +49,183 @@ func (in *installing) removeOthers(ctx context.Context, e *Env, file *fleet.File
 		return nil, nil // attachFounded has said that this command line is not connected
 	}
 	defer api.Close()
-	members, err := clusterMachines(ctx, api)
+	r := &removal{e: e, api: api, fleet: fl, file: file, listed: listed, dry: in.options.DryRun}
+	members, err := r.members(ctx)
 	if err != nil {
 		return nil, err
 	}
-	others, err := notListed(ctx, members, file)
-	if err != nil {
-		return nil, err
-	}
-	if !in.options.DryRun {
-		if err := readmit(ctx, api, others); err != nil {
+	others := fleet.Unlisted(members, listed)
+	if !r.dry {
+		if err := r.readmit(ctx, others); err != nil {
 			return nil, err
 		}
 	}
 	if len(others) == 0 {
 		return nil, nil
 	}
-	if !in.remove || !allowed {
+	if !in.remove || failures(listed) != nil {
 		var names []string
 		for _, m := range others {
-			names = append(names, m.Address)
+			names = append(names, m.String())
 		}
 		how := "--remove moves their tasks away and uninstalls them"
 		if in.remove {
-			how = "they stay until all machines in the file work"
+			how = "They stay until all machines in the file work"
 		}
-		fmt.Fprintf(e.Err, "Not in the file, but in the cluster: %s. %s%s.\n", strings.Join(names, ", "), strings.ToUpper(how[:1]), how[1:])
+		fmt.Fprintf(e.Err, "Not in the file, but in the cluster: %s. %s.\n", printable(strings.Join(names, ", ")), how)
 		return nil, nil
 	}
-	var out []fleet.Result
-	for _, m := range others {
-		r := fleet.Result{Address: m.Address, Role: m.Role, Why: "not in the file"}
-		if !in.options.DryRun {
-			r.Fail(removeMachine(ctx, e, api, fl, m))
-		}
-		r.Changed, r.Removed = r.Err() == nil, r.Err() == nil
-		if out = append(out, r); r.Err() != nil {
-			break // with more machines gone, the cluster may not have the room for their tasks
-		}
-	}
-	return out, nil
+	return r.run(ctx, others), nil
 }
 
-// connectTo returns a client for the cluster of a file, which need not be attached. If
-// the stored login has expired, it logs in with the secret of the file.
-func connectTo(ctx context.Context, e *Env, file *fleet.File) (*client.Client, error) {
-	secret, err := auth.ParseClusterSecret(file.Secret)
+// departure is a machine that may be removed.
+type departure struct {
+	fleet.Member
+	found fleet.Found
+	// absent is why it was not found. Then only the cluster forgets it.
+	absent  error
+	volumes []client.Volume
+}
+
+// run removes machines one after the other, and none unless all pass the check.
+func (r *removal) run(ctx context.Context, others []fleet.Member) []fleet.Result {
+	all, out := make([]departure, len(others)), make([]fleet.Result, len(others))
+	for i, m := range others {
+		all[i].Member = m
+		out[i] = fleet.Result{Address: m.Address, Role: m.Role()}
+		out[i].Fail(r.check(ctx, &all[i]))
+		out[i].Why = "not in the file; " + all[i].loss()
+	}
+	for i, d := range all {
+		if failures(out) != nil { // with more machines gone, the cluster may not have the room for their tasks
+			out[i].Why = "not in the file; stays until the failure is corrected"
+			continue
+		}
+		if !r.dry {
+			fmt.Fprintln(r.e.Err, printable(fmt.Sprintf("Removing %s: %s", d, d.loss())))
+			out[i].Fail(r.remove(ctx, d))
+		}
+		out[i].Changed, out[i].Removed = out[i].Err() == nil, out[i].Err() == nil
+	}
+	return out
+}
+
+// loss says what the removal of a machine costs.
+func (d departure) loss() string {
+	if d.absent != nil {
+		return "the cluster forgets it, and no machine is touched"
+	}
+	var lost []string
+	if d.Node != "" {
+		lost = append(lost, "its tasks' sandboxes and logs")
+	}
+	for _, v := range d.volumes {
+		lost = append(lost, fmt.Sprintf("volume %s of %s", v.ID, v.App))
+	}
+	if d.Master != "" {
+		lost = append(lost, "its copy of the cluster's state")
+	}
+	text := "deletes " + strings.Join(lost, ", ")
+	if d.Tasks > 0 {
+		text = fmt.Sprintf("replaces %s on other machines, then %s", count(d.Tasks, "task"), text)
+	}
+	return text
+}
+
+func (r *removal) members(ctx context.Context) ([]fleet.Member, error) {
+	s, err := r.api.Cluster(ctx)
 	if err != nil {
 		return nil, err
 	}
-	own := *e
-	own.Environ = append(slices.Clone(e.Environ), "DCOS_CLUSTER="+secret.Cluster())
-	stored, err := connect(&own)
-	if err == nil {
-		if _, err := stored.Cluster(ctx); !errors.Is(err, dcos.ErrUnauthenticated) {
-			return stored, nil
+	nodes, err := client.All(ctx, r.api.Nodes, client.Query{})
+	return fleet.Members(s, nodes), err
+}
+
+// await returns otherwise unless the members soon are as wanted.
+func (r *removal) await(ctx context.Context, wanted func([]fleet.Member) bool, otherwise error) error {
+	for end := time.Now().Add(noticeLimit); time.Now().Before(end); {
+		if members, err := r.members(ctx); err != nil || wanted(members) {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(slowestPoll):
 		}
 	}
-	one, ca, err := (&setup{}).find(ctx, file)
-	if stored != nil {
-		if err != nil {
-			return stored, nil // its errors tell the user to log in
+	return otherwise
+}
+
+// check finds a machine, and returns an error if it must not be removed. It changes nothing.
+func (r *removal) check(ctx context.Context, d *departure) error {
+	toCome := r.dry && slices.ContainsFunc(r.listed, func(l fleet.Result) bool { return l.Role != "agent" && !l.Member() })
+	if d.Master != "" && !toCome {
+		last := fmt.Errorf("%w: no master in the file votes in the cluster, so this one may have the only copy of its state: list it again", dcos.ErrConflict)
+		if err := r.await(ctx, func(all []fleet.Member) bool { return fleet.Stays(all, r.listed) }, last); err != nil {
+			return err
 		}
-		stored.Close()
 	}
-	if err != nil {
-		return nil, err
+	if d.found, d.absent = r.fleet.Locate(ctx, r.file, d.Member); d.absent != nil {
+		silent := func(all []fleet.Member) bool {
+			return !slices.ContainsFunc(all, func(m fleet.Member) bool {
+				return m.Answers && (m.Node != "" && m.Node == d.Node || m.Master != "" && m.Master == d.Master)
+			})
+		}
+		works := fmt.Errorf("it works in the cluster, but cannot be uninstalled from here: %w; correct that, or drain it and run `dcos uninstall` there", d.absent)
+		if err := r.await(ctx, silent, works); err != nil {
+			return err
+		}
+	} else if d.found.Node != d.Node && d.found.Node != "" || d.found.Master != d.Master && d.found.Master != "" {
+		return fmt.Errorf("%w: its disk has another node or master too (%.40s %.40s): run `dcos uninstall` there, which says what would be lost", dcos.ErrConflict, d.found.Node, d.found.Master)
 	}
-	return client.New(client.Config{URL: one.URL, CA: ca, Token: one.Token})
+	return r.checkVolumes(ctx, d)
+}
+
+// checkVolumes returns an error if a machine has data that nobody rebuilds elsewhere. Only
+// services do so, for their instances.
+func (r *removal) checkVolumes(ctx context.Context, d *departure) (err error) {
+	if d.volumes, err = volumesOn(ctx, r.api, d.Node); err != nil {
+		return err
+	}
+	for _, id := range d.found.Volumes {
+		if !slices.ContainsFunc(d.volumes, func(v client.Volume) bool { return v.ID == id }) {
+			return fmt.Errorf("%w: its disk has a volume that the cluster does not list (%.80s): save what you need from /var/lib/dcos/agent/volumes, and run `dcos uninstall` there", dcos.ErrConflict, id)
+		}
+	}
+	for _, v := range d.volumes {
+		var owner client.Service
+		if v.App != "" {
+			if owner, err = r.api.Service(ctx, v.App); err != nil && !isNotFound(err) {
+				return err
+			}
+		}
+		switch {
+		case v.State == "destroying":
+		case owner.Service == "":
+			return fmt.Errorf("%w: volume %s of %s would be lost: list the machine again, or copy the data and run `dcos volume destroy %[2]s`", dcos.ErrConflict, v.ID, v.App)
+		case d.Lost:
+			return fmt.Errorf("%w: it is lost, and has volume %s of %s: bring it back, or replace that instance first (dcos service pod replace)", dcos.ErrConflict, v.ID, v.App)
+		}
+	}
+	return nil
+}
+
+func volumesOn(ctx context.Context, api *client.Client, node string) ([]client.Volume, error) {
+	all, err := client.All(ctx, api.Volumes, client.Query{})
+	return slices.DeleteFunc(all, func(v client.Volume) bool { return v.Node != node }), err
 }
 
 // readmit lets nodes run tasks again whose removal was interrupted, and that are in the
 // file now.
-func readmit(ctx context.Context, api *client.Client, others []fleet.Target) error {
-	nodes, err := client.All(ctx, api.Nodes, client.Query{})
+func (r *removal) readmit(ctx context.Context, others []fleet.Member) error {
+	nodes, err := client.All(ctx, r.api.Nodes, client.Query{})
 	if err != nil {
 		return err
 	}
 	for _, n := range nodes {
-		listed := !slices.ContainsFunc(others, func(m fleet.Target) bool { return m.Address == n.IP })
-		if listed && n.Drain != nil && n.Drain.Why == leaving {
-			if err := api.ActivateNode(ctx, n.ID); err != nil {
+		listed := !slices.ContainsFunc(others, func(m fleet.Member) bool { return m.Node == n.ID })
+		if listed && n.Drain != nil && (n.Drain.Why == leaving || n.Drain.Why == dcos.DrainToUninstall) {
+			if err := r.api.ActivateNode(ctx, n.ID); err != nil {
 				return err
 			}
 		}
@@ -121,136 +233,99 @@ func readmit(ctx context.Context, api *client.Client, others []fleet.Target) err
 	return nil
 }
 
-// notListed returns the members that are not in the file, agents first. Names in the file
-// are resolved, since members are known by their addresses.
-func notListed(ctx context.Context, members []fleet.Target, file *fleet.File) ([]fleet.Target, error) {
-	targets, err := file.Targets()
-	if err != nil {
-		return nil, err
-	}
-	listed := map[string]bool{}
-	for _, t := range targets {
-		listed[t.Address] = true
-		if a, ok := t.Settings["advertise"]; ok {
-			listed[fmt.Sprint(a)] = true
-		}
-		if net.ParseIP(t.Address) == nil {
-			addrs, err := net.DefaultResolver.LookupHost(ctx, t.Address)
-			if err != nil {
-				return nil, fmt.Errorf("%w: resolve %s, to compare the file with the cluster: %w", dcos.ErrUnavailable, t.Address, err)
-			}
-			for _, a := range addrs {
-				listed[a] = true
-			}
-		}
-	}
-	var out []fleet.Target
-	for _, m := range members {
-		if !listed[m.Address] {
-			m.SSH = file.Login(m.Address)
-			out = append(out, m)
-		}
-	}
-	slices.SortStableFunc(out, func(a, b fleet.Target) int { return strings.Compare(a.Role, b.Role) })
-	return out, nil
-}
-
-// removeMachine moves the tasks of a machine away, uninstalls dcos there, and has the
-// cluster forget it, in this order: after an interruption, the next run finds the machine
-// among the members.
-func removeMachine(ctx context.Context, e *Env, api *client.Client, fl *fleet.Fleet, m fleet.Target) error {
-	nodes, err := client.All(ctx, api.Nodes, client.Query{})
-	if err != nil {
-		return err
-	}
-	nodes = slices.DeleteFunc(nodes, func(n client.Node) bool { return n.IP != m.Address })
-	for _, n := range nodes {
-		if n.State == "lost" {
-			continue
-		}
-		if err := vacate(ctx, e, api, n.ID); err != nil {
+// remove moves the tasks of a machine away, uninstalls dcos there, and has the cluster
+// forget it, in this order: after an interruption, the next run finds the machine among
+// the members.
+func (r *removal) remove(ctx context.Context, d departure) error {
+	if d.Node != "" && !d.Lost {
+		if err := r.vacate(ctx, d); err != nil {
 			return err
 		}
 	}
-	fmt.Fprintf(e.Err, "%s: uninstalling dcos\n", m.Address)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), uninstallLimit) // the first Ctrl-C does not end it half way
 	defer cancel()
-	err = fl.Uninstall(ctx, m)
-	if err != nil && !errors.Is(err, dcos.ErrUnavailable) {
+	if d.absent == nil {
+		fmt.Fprintf(r.e.Err, "%s: uninstalling dcos\n", printable(d.Address))
+		if err := r.fleet.Uninstall(ctx, d.found); err != nil {
+			return err
+		}
+	}
+	if err := r.forget(ctx, d.Identity); err != nil {
 		return err
 	}
-	if ferr := forget(ctx, api, m.Address); ferr != nil {
-		return errors.Join(err, ferr)
-	}
-	if err != nil {
-		fmt.Fprintf(e.Err, "%s does not answer: run `dcos uninstall` there if it comes back\n", m.Address)
+	if d.absent != nil {
+		fmt.Fprintln(r.e.Err, printable(fmt.Sprintf("%s was not found (%s): run `dcos uninstall` there if it comes back", d, explain(d.absent).what)))
 	}
 	return nil
 }
 
-// vacate moves the tasks of a node away. The node stays a member, unless it has volumes:
-// only the cluster knows when the data is on other machines, and then forgets the node at
-// once. If that is interrupted, the node works on as before.
-func vacate(ctx context.Context, e *Env, api *client.Client, id string) error {
-	data, err := hasVolumes(ctx, api, id)
-	if err != nil {
+// vacate waits until a node has neither tasks nor volumes. If that is interrupted, services
+// replace no further instances.
+func (r *removal) vacate(ctx context.Context, d departure) error {
+	data := len(d.volumes) > 0
+	if err := r.api.DrainNode(ctx, d.Node, client.DrainRequest{Remove: data, Why: dcos.DrainToUninstall}); err != nil {
 		return err
 	}
-	drain := drainOptions{DrainRequest: client.DrainRequest{Remove: data, Why: leaving}, wait: true, timeout: drainLimit}
-	err = drain.run(ctx, e, api, id)
-	if data {
-		if err != nil {
-			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoLimit)
-			defer cancel()
-			undone := api.ActivateNode(ctx, id)
-			if isNotFound(undone) { // it was forgotten at the last moment
-				return nil
-			}
-			err = errors.Join(err, undone)
+	err := r.awaitEmpty(ctx, d.Node, data)
+	if err == nil || !data {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoLimit)
+	defer cancel()
+	undone := r.api.ActivateNode(ctx, d.Node)
+	if isNotFound(undone) {
+		return nil
+	}
+	return errors.Join(err, undone)
+}
+
+func (r *removal) awaitEmpty(ctx context.Context, id string, data bool) error {
+	p := &progress{e: r.e}
+	defer p.end()
+	end := time.After(drainLimit)
+	for pause := firstPoll; ; pause = min(2*pause, slowestPoll) {
+		n, err := r.api.Node(ctx, id)
+		var left []client.Volume
+		if err == nil && n.Tasks == 0 {
+			left, err = volumesOn(ctx, r.api, id)
 		}
-		return err
+		switch {
+		case isNotFound(err): // masters of earlier releases forget it as soon as it is empty
+			return nil
+		case err != nil:
+			p.say("no master answers: %v", err)
+		case n.Drain == nil:
+			return fmt.Errorf("%w: somebody has undone its drain", dcos.ErrConflict)
+		case n.Tasks > 0:
+			p.say("%s: %s", n.Hostname, n.Why)
+		case len(left) == 0:
+			return nil
+		case !data:
+			return fmt.Errorf("%w: it has got volumes meanwhile: run the command again", dcos.ErrConflict)
+		default:
+			p.say("%s: waits until %s no longer needs volume %s", n.Hostname, left[0].App, left[0].ID)
+		}
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return fmt.Errorf("interrupted: %w", ctx.Err())
+		case <-end:
+			return fmt.Errorf("%w: it is not empty after %s (%s): `dcos why APP` shows what holds an app back", dcos.ErrConflict, drainLimit, p.last)
+		}
 	}
-	if err != nil {
-		return err
-	}
-	if data, err = hasVolumes(ctx, api, id); err == nil && data {
-		err = fmt.Errorf("%w: it has got volumes meanwhile: run the command again", dcos.ErrConflict)
-	}
-	return err
 }
 
-// Limits of what an interruption does not end.
-const (
-	undoLimit      = 10 * time.Second
-	uninstallLimit = 3 * time.Minute
-)
-
-func hasVolumes(ctx context.Context, api *client.Client, node string) (bool, error) {
-	all, err := client.All(ctx, api.Volumes, client.Query{})
-	return slices.ContainsFunc(all, func(v client.Volume) bool { return v.Node == node }), err
-}
-
-// forget removes what the cluster still lists at an address. Normally dcos has done that
+// forget removes what the cluster still lists of a machine. Normally dcos has done that
 // when it was uninstalled.
-func forget(ctx context.Context, api *client.Client, address string) error {
-	nodes, err := client.All(ctx, api.Nodes, client.Query{})
-	if err != nil {
-		return err
-	}
-	for _, n := range nodes {
-		if n.IP == address {
-			if err := api.RemoveNode(ctx, n.ID, false); err != nil && !isNotFound(err) {
-				return err
-			}
+func (r *removal) forget(ctx context.Context, id fleet.Identity) error {
+	if id.Node != "" {
+		if err := r.api.RemoveNode(ctx, id.Node, false); err != nil && !isNotFound(err) {
+			return err
 		}
 	}
-	s, err := api.Cluster(ctx)
-	if err != nil {
-		return err
-	}
-	for _, one := range s.Masters {
-		if host, _, _ := net.SplitHostPort(one.Peer); host == address {
-			return api.RemoveMaster(ctx, one.ID)
+	if id.Master != "" {
+		if err := r.api.RemoveMaster(ctx, id.Master); err != nil && !isNotFound(err) {
+			return err
 		}
 	}
 	return nil

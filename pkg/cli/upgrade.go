@@ -139,5 +139,9 @@ func clusterMachines(ctx context.Context, api *client.Client) ([]fleet.Target, e
 			list.Agents = append(list.Agents, fleet.Machine{Address: n.IP})
 		}
 	}
-	return list.Targets()
+	all, err := list.Targets()
+	for i := range all {
+		all[i].Cluster = s.ID
+	}
+	return all, err
 }

@@ -22,6 +22,8 @@ type report struct {
 	Member   bool             `json:"member"`
 	Settings []string         `json:"settings"` // that differ
 	Steps    []installer.Done `json:"steps"`
+	// Advertise is the address that the machine tells the others. Earlier releases omit it.
+	Advertise string `json:"advertise"`
 }
 
 // why names what a machine lacks.
@@ -60,14 +62,17 @@ func (f *Fleet) run(ctx context.Context, h *host, masters []string, secret auth.
 		words = append(words, "--exact")
 	}
 	if !h.joined { // a member knows the masters, and would restart for another list
-		words = append(words, "--join", strings.Join(masters, ","), "--token-file", "-")
+		words = append(words, "--join", strings.Join(masters, ","))
+	}
+	if !h.joined || h.Role == roleAgent { // an agent's certificate may have expired
+		words = append(words, "--token-file", "-")
 	}
 	settings := maps.Clone(h.Settings)
-	if _, given := settings["advertise"]; !given && net.ParseIP(h.Address) != nil {
+	if address := h.advertise(); address != "" {
 		if settings == nil {
 			settings = map[string]any{}
 		}
-		settings["advertise"] = h.Address
+		settings["advertise"] = address
 	}
 	for _, name := range slices.Sorted(maps.Keys(settings)) {
 		words = append(words, "--set", name+"="+settingText(settings[name]))
@@ -90,6 +95,17 @@ func (f *Fleet) run(ctx context.Context, h *host, masters []string, secret auth.
 		return out, fmt.Errorf("%w: the answer of dcos on the machine: %w", dcos.ErrUnknown, err)
 	}
 	return out, nil
+}
+
+// advertise returns the address that the file gives a machine, "" if it has to choose one.
+func (t Target) advertise() string {
+	if given, ok := t.Settings["advertise"]; ok {
+		return settingText(given)
+	}
+	if net.ParseIP(t.Address) != nil {
+		return t.Address
+	}
+	return ""
 }
 
 // settingText returns a value as --set takes it.

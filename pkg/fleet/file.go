@@ -65,6 +65,8 @@ type Target struct {
 	Role     string // master, agent or both
 	SSH      SSH
 	Settings map[string]any
+	// Cluster, if set, is the id of the cluster to which the machine must belong.
+	Cluster string
 }
 
 // UnmarshalYAML reads an address or an object.

@@ -25,6 +25,10 @@ type Fleet struct {
 	// KeptVersion is set by Install if the cluster has another version than Binary, and
 	// keeps it.
 	KeptVersion bool
+	// Masters is optional. It returns the peer addresses of the cluster's masters, if it
+	// knows any that run. Install asks if the file lists none of them, and then sets Moves.
+	Masters func(ctx context.Context) ([]string, error)
+	Moves   bool
 }
 
 // Result is what has become of a machine.
@@ -39,6 +43,7 @@ type Result struct {
 
 	err    error
 	member bool
+	is     Identity
 }
 
 // Err returns why the machine is not as wanted, nil if it is.
@@ -71,6 +76,10 @@ type host struct {
 	program *Binary  // of a machine that is no member yet
 	due     bool     // it differs from the file
 	plain   bool     // its dcos does not know --exact
+
+	disk       disk
+	advertised string   // the address that it tells the others, "" if its dcos does not say
+	unknown    []string // addresses of masters that it lacks
 
 	versions versions // only for the return to the previous version
 	returns  bool     // it has the version to which all return as its previous one
@@ -111,8 +120,17 @@ func (f *Fleet) Install(ctx context.Context, file *File, dry bool) ([]Result, er
 	f.programs(ctx, hosts)
 	f.each(ctx, hosts, func(h *host) error { return f.check(ctx, h, masters, secret) })
 	compareClocks(hosts)
+	distinct(hosts)
 	if err := whole(hosts); err != nil || ctx.Err() != nil {
 		return results(hosts), errors.Join(err, ctx.Err())
+	}
+	running, err := f.unlisted(ctx, hosts)
+	if err != nil {
+		return results(hosts), err
+	}
+	masters, f.Moves = append(running, masters...), len(running) > 0
+	for _, h := range hosts {
+		h.unknown = unknownMasters(hosts, h)
 	}
 	if dry {
 		for _, h := range hosts {
@@ -151,7 +169,7 @@ func results(hosts []*host) []Result {
 	out := make([]Result, len(hosts))
 	for i, h := range hosts {
 		out[i] = h.result
-		out[i].member = h.joined
+		out[i].member, out[i].is = h.joined, h.disk.Identity
 	}
 	return out
 }
@@ -277,6 +295,10 @@ func (f *Fleet) look(ctx context.Context, h *host, masters []string, secret auth
 	if err := h.readClock(ctx); err != nil {
 		return err
 	}
+	if h.disk, err = diskOf(ctx, h.conn); err != nil {
+		return err
+	}
+	h.joined = h.disk.Cluster == secret.Cluster()
 	if err := h.identify(ctx); err != nil || h.own == nil {
 		return err
 	}
@@ -308,24 +330,31 @@ func (f *Fleet) check(ctx context.Context, h *host, masters []string, secret aut
 func (f *Fleet) ask(ctx context.Context, h *host, masters []string, secret auth.ClusterSecret) error {
 	f.Say(h.Address, "checking")
 	r, err := f.run(ctx, h, masters, secret, "--dry-run")
-	if h.joined = r.Member; h.joined && r.Changed {
-		r, err = f.run(ctx, h, masters, secret, "--dry-run") // perhaps only the list of masters differs
+	if err == nil && h.joined != r.Member { // its files are incomplete
+		h.joined = r.Member
+		r, err = f.run(ctx, h, masters, secret, "--dry-run")
 	}
 	if err != nil {
 		return err
 	}
-	h.due, h.result.Why = r.Changed, r.why()
+	h.due, h.result.Why, h.advertised = r.Changed, r.why(), cmp.Or(r.Advertise, h.advertise())
 	f.Say(h.Address, "ready")
 	return nil
 }
 
 func (f *Fleet) install(ctx context.Context, h *host, masters []string, secret auth.ClusterSecret) error {
 	f.Say(h.Address, "installing")
+	if err := h.introduce(ctx); err != nil {
+		return err
+	}
 	r, err := f.run(ctx, h, masters, secret, "--wait", "5m")
 	if err != nil {
 		return err
 	}
 	h.result.Changed = r.Changed
+	if h.disk, err = diskOf(ctx, h.conn); err != nil { // a new machine has its ids only now
+		return err
+	}
 	f.Say(h.Address, map[bool]string{true: "installed", false: "unchanged"}[r.Changed])
 	return nil
 }

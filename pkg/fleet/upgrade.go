@@ -125,6 +125,12 @@ func (f *Fleet) connect(ctx context.Context, h *host) error {
 	if h.conn, err = f.Dialer.Dial(ctx, h.SSH); err != nil {
 		return err
 	}
+	if h.disk, err = diskOf(ctx, h.conn); err != nil {
+		return err
+	}
+	if h.Cluster != "" && h.disk.Cluster != h.Cluster {
+		return fmt.Errorf("%w: the machine that has this address now does not belong to the cluster: name the machines with --hosts FILE", dcos.ErrConflict)
+	}
 	text, err := h.status(ctx)
 	if err == nil && strings.HasSuffix(text, "\npackaged\n") {
 		err = fmt.Errorf("%w: dcos belongs to a package here: change its version with the package manager", dcos.ErrConflict)

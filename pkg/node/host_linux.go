@@ -31,8 +31,15 @@ func bootNonce() (string, error) {
 	return strings.TrimSpace(string(id)) + "-" + fields[19], nil
 }
 
-// hostAddress returns the address at which other machines reach this one: the
-// source address of the default route.
+// Advertised returns the address at which other machines reach this one: the
+// configured one, or else the source address of the default route.
+func Advertised(ctx context.Context, configured string) (string, error) {
+	if configured != "" {
+		return configured, nil
+	}
+	return hostAddress(ctx)
+}
+
 func hostAddress(ctx context.Context) (string, error) {
 	// Connecting a UDP socket sends nothing. It only consults the routing table.
 	c, err := (&net.Dialer{}).DialContext(ctx, "udp4", "192.0.2.1:9")

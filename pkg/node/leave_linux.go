@@ -81,11 +81,9 @@ func (u Uninstalling) Gone(ctx context.Context) string {
 func (u Uninstalling) leave(ctx context.Context, creds *link.Credentials, wait time.Duration) (alone bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	host := u.Advertise
-	if host == "" {
-		if host, err = hostAddress(ctx); err != nil {
-			return false, err
-		}
+	host, err := Advertised(ctx, u.Advertise)
+	if err != nil {
+		return false, err
 	}
 	for {
 		// Read the file each time, since others may be leaving too.

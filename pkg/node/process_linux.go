@@ -140,10 +140,8 @@ func (p *process) run(ctx context.Context, isMaster, isAgent bool) (err error) {
 
 // identify sets the name and address of this machine.
 func (p *process) identify(ctx context.Context) (err error) {
-	if p.advertise = p.c.Advertise; p.advertise == "" {
-		if p.advertise, err = hostAddress(ctx); err != nil {
-			return err
-		}
+	if p.advertise, err = Advertised(ctx, p.c.Advertise); err != nil {
+		return err
 	}
 	if p.hostname = p.c.NodeName; p.hostname == "" {
 		if p.hostname, err = os.Hostname(); err != nil {

@@ -222,11 +222,9 @@ func (s *Stopped) Restore(ctx context.Context, b *consensus.Backup, secrets []by
 		return 0, fmt.Errorf("%w: use the secrets.pem of a master of the snapshot's cluster", err)
 	}
 	m.held.Store(held)
-	host := s.c.Advertise
-	if host == "" {
-		if host, err = hostAddress(ctx); err != nil {
-			return 0, err
-		}
+	host, err := Advertised(ctx, s.c.Advertise)
+	if err != nil {
+		return 0, err
 	}
 	if err := s.openFiles(); err != nil {
 		return 0, err
@@ -258,12 +256,9 @@ func (s *Stopped) Restore(ctx context.Context, b *consensus.Backup, secrets []by
 // Join makes the directory that of a new master of an existing cluster. The
 // master is a learner until it has been started and has caught up.
 func (s *Stopped) Join(ctx context.Context) (dcos.MasterID, error) {
-	host := s.c.Advertise
-	if host == "" {
-		var err error
-		if host, err = hostAddress(ctx); err != nil {
-			return 0, err
-		}
+	host, err := Advertised(ctx, s.c.Advertise)
+	if err != nil {
+		return 0, err
 	}
 	if err := s.checkVacant(); err != nil {
 		return 0, err
