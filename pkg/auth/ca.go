@@ -42,6 +42,10 @@ type CA struct {
 
 // NewCA returns the CA of a new cluster.
 func NewCA(cluster string, now time.Time, random io.Reader) (*CA, error) {
+	return newCA(cluster, now.Add(-clockSkew), now.Add(caLife), random)
+}
+
+func newCA(cluster string, from, until time.Time, random io.Reader) (*CA, error) {
 	if err := (dcos.Identity{Cluster: cluster, Role: dcos.RoleAgent, ID: "x"}).Check(); err != nil {
 		return nil, err
 	}
@@ -62,8 +66,8 @@ func NewCA(cluster string, now time.Time, random io.Reader) (*CA, error) {
 		SerialNumber:          serial,
 		SubjectKeyId:          id[:20], // the library's choice depends on its version, see ClusterSecret
 		Subject:               pkix.Name{CommonName: "dcos cluster CA", Organization: []string{cluster}},
-		NotBefore:             now.Add(-clockSkew),
-		NotAfter:              now.Add(caLife),
+		NotBefore:             from,
+		NotAfter:              until,
 		KeyUsage:              x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 		BasicConstraintsValid: true,
 		IsCA:                  true,
@@ -274,6 +278,12 @@ func newSerial(random io.Reader) (*big.Int, error) {
 // lifetime.
 func RenewAt(cert *x509.Certificate) time.Time {
 	return cert.NotBefore.Add(cert.NotAfter.Sub(cert.NotBefore) / 3 * 2)
+}
+
+// due reports whether a certificate must be replaced: it is old, or it was issued while a
+// clock was ahead and is not valid yet.
+func due(cert *x509.Certificate, now time.Time) bool {
+	return now.Before(cert.NotBefore) || !now.Before(RenewAt(cert))
 }
 
 // Issue generates a key and its certificate for this machine. The first master

@@ -12,6 +12,7 @@ import (
 	"github.com/fxamacker/cbor/v2"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/link"
 )
 
 // maxJoinFrame bounds the size of each message of a join.
@@ -33,7 +34,7 @@ type JoinRequest struct {
 	Cluster string   `cbor:"6,keyasint,omitempty"`
 	CSR     []byte   `cbor:"7,keyasint"`
 	Hosts   []string `cbor:"8,keyasint,omitempty"` // names and addresses, for a master's certificate
-	Peer    string   `cbor:"9,keyasint,omitempty"` // a master's mTLS port, host:port
+	Peer    string   `cbor:"9,keyasint,omitempty"` // the mTLS port, host:port
 	API     string   `cbor:"10,keyasint,omitempty"`
 	Build   string   `cbor:"11,keyasint,omitempty"` // version of its binary
 	Level   uint64   `cbor:"12,keyasint,omitempty"` // highest feature level it supports
@@ -45,6 +46,11 @@ type JoinRequest struct {
 	Leave bool `cbor:"14,keyasint,omitempty"`
 	// Ask only asks whether the master belongs to a cluster yet. CSR is empty then.
 	Ask bool `cbor:"15,keyasint,omitempty"`
+	// Proof is set by an agent that is a member, but whose certificate is too old.
+	Proof *Proof `cbor:"16,keyasint,omitempty"`
+
+	had    *link.Credentials // from which the sender makes Proof
+	proven bool              // the receiver has checked Proof
 }
 
 // String omits the secret.
@@ -189,7 +195,12 @@ func AdmitJoin(roster Roster, cluster string, req JoinRequest, peer dcos.Identit
 	if req.Cluster != "" && req.Cluster != cluster {
 		return id, fmt.Errorf("%w: the machine has data of cluster %.64s, but this is cluster %s; join the masters of its own cluster, or use another data directory; only if you can lose the data of the old cluster, run `dcos uninstall` on it", dcos.ErrConflict, req.Cluster, cluster)
 	}
-	if isPermanent(roster, id) {
+	if node, ok := id.Node(); ok {
+		if n, member := roster.Node(node); member {
+			return id, admitAgain(n, id, req)
+		}
+	}
+	if votes(roster, id) {
 		return id, fmt.Errorf("%w: %s %s is already a member; if this machine is a copy of that one, move its data directory elsewhere so that it gets its own id; if it is the same machine, remove it from the cluster first", dcos.ErrConflict, id.Role, id.ID)
 	}
 	return id, nil
@@ -222,12 +233,12 @@ func isMember(roster Roster, id dcos.Identity) bool {
 	return false
 }
 
-// isPermanent reports whether a machine has completed its join. A master that
-// does not vote yet may never have received the answer, so it may ask again.
-func isPermanent(roster Roster, id dcos.Identity) bool {
+// votes reports whether a master has completed its join. One that does not vote
+// yet may never have received the answer, so it may ask again.
+func votes(roster Roster, id dcos.Identity) bool {
 	m, ok := id.Master()
 	if !ok {
-		return isMember(roster, id)
+		return false
 	}
 	for row := range roster.Masters() {
 		if row.ID == m {

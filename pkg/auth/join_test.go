@@ -145,7 +145,7 @@ func TestJoinIsRefusedWithTheNextStep(t *testing.T) {
 		{"agent's token for a master", agent, Joining{Role: "master", ID: "0000000000000002"}, dcos.ErrDenied, "use the token of that role"},
 		{"master's token for an agent", master, Joining{Role: "agent", ID: "n1"}, dcos.ErrDenied, "use the token of that role"},
 		{"data of another cluster", agent, Joining{Role: "agent", ID: "n1", Cluster: "c9"}, dcos.ErrConflict, "dcos uninstall"},
-		{"id that is a member's", agent, Joining{Role: "agent", ID: "old"}, dcos.ErrConflict, "remove it"},
+		{"id that is a member's", agent, Joining{Role: "agent", ID: "old"}, dcos.ErrConflict, "token that expires"},
 		{"master's number that is a member's", master, Joining{Role: "master", ID: "0000000000000001"}, dcos.ErrConflict, "remove it"},
 		{"bad id", agent, Joining{Role: "agent", ID: "../x"}, dcos.ErrInvalid, "expected"},
 		{"bad role", agent, Joining{Role: "admin", ID: "x"}, dcos.ErrInvalid, "expected"},
@@ -300,7 +300,7 @@ func TestExpiredCertificateIsRenewedForAgentsOnlyAndWithinTheGrace(t *testing.T)
 			t.Errorf("%s: renewed %t, %v; want %t", tt.name, err == nil, err, tt.renewed)
 		}
 	}
-	if _, err := Renew(t.Context(), j.addr, issue(agent, link.RenewGrace+time.Hour), Joining{}); !errors.Is(err, dcos.ErrDenied) || !strings.Contains(err.Error(), "delete agent/agent.pem") {
+	if _, err := Renew(t.Context(), j.addr, issue(agent, link.RenewGrace+time.Hour), Joining{}); !errors.Is(err, dcos.ErrDenied) || !strings.Contains(err.Error(), "keeps its id and volumes") {
 		t.Errorf("renewal after the grace period: %v, want the next step", err)
 	}
 }

@@ -48,6 +48,20 @@ func NewSecrets(cluster string, now time.Time, random io.Reader) (*Secrets, erro
 	if err != nil {
 		return nil, err
 	}
+	return secretsOf(ca, random)
+}
+
+// NewBackdatedSecrets is NewSecrets with a CA that has been valid for years. A CA cannot be
+// issued again, so it must outlast a clock that was ahead when the cluster was founded.
+func NewBackdatedSecrets(cluster string, now time.Time, random io.Reader) (*Secrets, error) {
+	ca, err := newCA(cluster, now.Add(-caLife), now.Add(caLife), random)
+	if err != nil {
+		return nil, err
+	}
+	return secretsOf(ca, random)
+}
+
+func secretsOf(ca *CA, random io.Reader) (*Secrets, error) {
 	seed, gossip := make([]byte, ed25519.SeedSize), make([]byte, gossipKey)
 	for _, b := range [][]byte{seed, gossip} {
 		if _, err := io.ReadFull(random, b); err != nil {

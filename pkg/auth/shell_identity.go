@@ -15,12 +15,14 @@ type Keeper struct {
 	dir string
 	log *slog.Logger
 	now atomic.Pointer[link.Credentials]
+	// failed is why the last renewal did.
+	failed atomic.Pointer[error]
 }
 
-// The keeper checks the clock at least every hour, because a timer does not notice
-// that the machine was suspended or that its clock was set.
+// The keeper checks the clock often, because a timer does not notice that the machine
+// was suspended or that its clock was set.
 const (
-	keeperInterval = time.Hour
+	keeperInterval = 10 * time.Second
 	keeperRetry    = time.Minute
 )
 
@@ -35,9 +37,17 @@ func NewKeeper(c *link.Credentials, dir string, log *slog.Logger) *Keeper {
 // link.Config needs.
 func (k *Keeper) Credentials() *link.Credentials { return k.now.Load() }
 
+// Trouble returns why the certificate is neither valid nor replaced, or nil.
+func (k *Keeper) Trouble() error {
+	if err := k.failed.Load(); err != nil && CheckCredentials(k.Credentials(), time.Now()) != nil {
+		return *err
+	}
+	return nil
+}
+
 // Run renews the certificate until ctx ends, and then returns nil. renew
 // requests a new certificate for the same identity, and is called every minute
-// until it succeeds. A new certificate is used after it has been stored.
+// until it succeeds, more often while the certificate is not valid. A new certificate is used after it has been stored.
 func (k *Keeper) Run(ctx context.Context, renew func(ctx context.Context) (*link.Credentials, error)) error {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -55,8 +65,8 @@ func (k *Keeper) Run(ctx context.Context, renew func(ctx context.Context) (*link
 // again.
 func (k *Keeper) renewIfDue(ctx context.Context, renew func(ctx context.Context) (*link.Credentials, error)) time.Duration {
 	old := k.Credentials()
-	if wait := time.Until(RenewAt(old.Certificate.Leaf)); wait > 0 {
-		return min(wait, keeperInterval)
+	if !due(old.Certificate.Leaf, time.Now()) {
+		return keeperInterval
 	}
 	c, err := renew(ctx)
 	if err == nil {
@@ -66,12 +76,17 @@ func (k *Keeper) renewIfDue(ctx context.Context, renew func(ctx context.Context)
 		err = SaveCredentials(k.dir, c)
 	}
 	if err != nil {
+		k.failed.Store(&err)
 		if ctx.Err() == nil {
 			k.log.Warn("cannot renew the certificate", "machine", old.Self.String(), "expires", old.Certificate.Leaf.NotAfter, "error", err)
+		}
+		if CheckCredentials(old, time.Now()) != nil {
+			return keeperInterval
 		}
 		return keeperRetry
 	}
 	k.now.Store(c)
+	k.failed.Store(nil)
 	k.log.Info("certificate renewed", "machine", c.Self.String(), "expires", c.Certificate.Leaf.NotAfter)
-	return keeperRetry
+	return keeperInterval
 }

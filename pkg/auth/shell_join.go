@@ -33,10 +33,12 @@ type Joining struct {
 	// Cluster is set if the machine already has data of a cluster.
 	Cluster string
 	Hosts   []string // names and addresses, for a master's certificate
-	Peer    string   // a master's mTLS port, host:port
+	Peer    string   // the mTLS port, host:port
 	API     string   // a master's API
 	Build   string   // version of the binary
 	Level   uint64   // highest feature level it supports
+	// Had is the certificate of an agent that joins again under its id.
+	Had *link.Credentials
 }
 
 // Joined is what a machine gets from a master. Printing it shows no keys.
@@ -53,6 +55,7 @@ type Joined struct {
 func Join(ctx context.Context, addr string, token Token, j Joining) (*Joined, error) {
 	req := j.request()
 	req.Token, req.Secret = token.id, token.secret
+	req.had = j.Had
 	got, err := exchange(ctx, addr, req, link.Config{}, token.Expect())
 	if errors.Is(err, link.ErrCA) {
 		return nil, fmt.Errorf("join %s: %w; the token belongs to another cluster, or something intercepts the connection: get a token from the cluster that you want to join", addr, err)
@@ -69,9 +72,8 @@ func Join(ctx context.Context, addr string, token Token, j Joining) (*Joined, er
 // Renew requests a new certificate for an agent with its current one, which may
 // have expired up to link.RenewGrace ago.
 func Renew(ctx context.Context, addr string, now *link.Credentials, j Joining) (*Joined, error) {
-	if end := now.Certificate.Leaf.NotAfter; time.Since(end) > link.RenewGrace {
-		return nil, fmt.Errorf("%w: the certificate of %s expired on %s, too long ago to be renewed: run `dcos node remove %s --gone` where you are logged in, delete agent/agent.pem in this machine's data directory, and install the machine with a new token",
-			dcos.ErrDenied, now.Self, end.UTC().Format(time.DateOnly), now.Self.ID)
+	if err := CheckExpiry(now, time.Now()); err != nil {
+		return nil, err
 	}
 	j.Role, j.ID, j.Cluster = now.Self.Role, now.Self.ID, now.Self.Cluster
 	cfg := link.Config{Credentials: func() *link.Credentials { return now }}
@@ -174,6 +176,11 @@ func exchange(ctx context.Context, addr string, req JoinRequest, cfg link.Config
 	}
 	if req.CSR, err = NewCSR(key); err != nil {
 		return nil, err
+	}
+	if req.had != nil {
+		if req.Proof, err = prove(req.had, req.CSR); err != nil {
+			return nil, err
+		}
 	}
 	a, peer, err := roundTrip(ctx, addr, req, cfg, want)
 	if err != nil {
@@ -390,6 +397,7 @@ func (s *JoinServer) answer(ctx context.Context, peer dcos.Identity, host string
 	if err != nil {
 		return JoinAnswer{}, dcos.Identity{}, fmt.Errorf("%w: this master cannot reach the others: %w", dcos.ErrUnavailable, err)
 	}
+	req.proven = req.proves(secrets.CA)
 	id, err := AdmitJoin(roster, secrets.CA.Cluster(), req, peer)
 	if errors.Is(err, errWrongToken) {
 		s.mu.Lock()

@@ -57,7 +57,7 @@ func ServeFiles(certFile, keyFile string, log *slog.Logger) (*Serving, error) {
 func ServeCA(issue func(now time.Time) (*tls.Certificate, error), log *slog.Logger) (*Serving, error) {
 	return serve(log, func(cert *tls.Certificate) (*tls.Certificate, error) {
 		now := time.Now()
-		if cert != nil && now.Before(RenewAt(cert.Leaf)) {
+		if cert != nil && !due(cert.Leaf, now) {
 			return cert, nil
 		}
 		c, err := issue(now)

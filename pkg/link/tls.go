@@ -95,12 +95,16 @@ func serverTLS(cfg Config, cr *Credentials, auth tls.ClientAuthType) *tls.Config
 const RenewGrace = 30 * 24 * time.Hour
 
 // renewalTime returns the time at which a certificate that is to be renewed is
-// checked. Masters have no grace, since they hold the CA and sign their own
-// certificates.
+// checked. One that is not valid yet was issued under a wrong clock. Masters have no
+// grace, since they hold the CA and sign their own certificates.
 func renewalTime(leaf *x509.Certificate, now time.Time) time.Time {
 	id, err := identityOf(leaf)
-	if late := now.Sub(leaf.NotAfter); err == nil && id.Role == dcos.RoleAgent && late > 0 && late <= RenewGrace {
+	switch late := now.Sub(leaf.NotAfter); {
+	case err != nil || id.Role != dcos.RoleAgent:
+	case late > 0 && late <= RenewGrace:
 		return leaf.NotAfter
+	case now.Before(leaf.NotBefore):
+		return leaf.NotBefore
 	}
 	return now
 }
