@@ -46,6 +46,10 @@ type Options struct {
 	DryRun bool
 	// NoStart leaves the start to the next boot, as for the image of a machine.
 	NoStart bool
+	// Expired is set if the machine is a member, but needs Token to get a certificate again.
+	Expired bool
+
+	forPackage bool // the unit is not for this machine
 }
 
 // Paths are the locations of installed files. Tests use another root.
@@ -82,7 +86,8 @@ type Machine interface {
 // Facts describe a host.
 type Facts struct {
 	OS, Arch      string
-	Systemd       bool // running as PID 1
+	Kernel        [2]int // major and minor version; zero if unknown
+	Systemd       bool   // running as PID 1
 	CPUs          int
 	MemBytes      int64
 	DiskFreeBytes int64 // on the file system of the data directory

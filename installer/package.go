@@ -17,8 +17,8 @@ func PackageUnits() map[string]string {
 	p := DefaultPaths()
 	p.Binary = packaged
 	return map[string]string{
-		Unit:      unitFile(Options{Role: RoleBoth}, p, config.Config{}), // a master that may be an agent too
-		agentUnit: unitFile(Options{Role: RoleAgent}, p, config.Config{}),
+		Unit:      unitFile(Options{Role: RoleBoth, forPackage: true}, p, config.Config{}), // a master that may be an agent too
+		agentUnit: unitFile(Options{Role: RoleAgent, forPackage: true}, p, config.Config{}),
 	}
 }
 

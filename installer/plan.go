@@ -37,6 +37,9 @@ func Install(ctx context.Context, o Options, p Paths, m Machine, r *Report) erro
 	if old, err = input.Text(old); err != nil {
 		return fmt.Errorf("read the current configuration: %w", err)
 	}
+	if err := o.checkData(p, old); err != nil {
+		return err
+	}
 	if Joined(p) {
 		if o.Join, err = o.checkInstalled(p, old); err != nil {
 			return err
@@ -68,7 +71,7 @@ func Install(ctx context.Context, o Options, p Paths, m Machine, r *Report) erro
 	last := ""       // invocation id of the unit's start before this run
 	steps := []step{
 		binaryStep(o, p, &changed),
-		fileStep("config", filepath.Join(p.ConfigDir, "config.yaml"), 0o600, content(conf), &changed),
+		configStep(p, old, conf, &changed),
 		tokenStep(o, p, &changed),
 		fileStep("unit", filepath.Join(p.UnitDir, Unit), 0o644, content([]byte(unit)), &changed),
 	}
@@ -191,6 +194,29 @@ func ports(role string, c config.Config) []int {
 
 func content(b []byte) func() (io.ReadCloser, error) {
 	return func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(b)), nil }
+}
+
+// previousConfig is the configuration that install has replaced last, with its comments.
+const previousConfig = "config.yaml.previous"
+
+// configStep installs the configuration and keeps the old one.
+func configStep(p Paths, old, conf []byte, changed *bool) step {
+	s := fileStep("config", filepath.Join(p.ConfigDir, "config.yaml"), 0o600, content(conf), changed)
+	install := s.do
+	s.do = func(ctx context.Context) (string, error) {
+		var err error
+		switch {
+		case len(old) == 0:
+			err = os.RemoveAll(p.joinedFile()) // the uninstall of an earlier release leaves it
+		case !bytes.Equal(old, conf):
+			err = writeFile(filepath.Join(p.ConfigDir, previousConfig), 0o600, content(old))
+		}
+		if err != nil {
+			return "", err
+		}
+		return install(ctx)
+	}
+	return s
 }
 
 // binaryStep installs the binary and records that it did, so that uninstall
@@ -369,7 +395,8 @@ func writeFile(path string, mode fs.FileMode, open func() (io.ReadCloser, error)
 }
 
 // tokenStep stores the token where only root can read it. healthyStep removes
-// it after the machine has joined, and a later run does not write it again.
+// it after the machine has joined, and a later run writes it again only for an
+// expired certificate.
 func tokenStep(o Options, p Paths, changed *bool) step {
 	path := tokenFile(p)
 	return step{
@@ -378,7 +405,7 @@ func tokenStep(o Options, p Paths, changed *bool) step {
 			if len(o.Join) == 0 {
 				return true, "not needed", nil
 			}
-			if Joined(p) {
+			if Joined(p) && !o.Expired {
 				return true, "the machine has joined", nil
 			}
 			b, err := os.ReadFile(path)

@@ -67,7 +67,7 @@ func Uninstall(ctx context.Context, p Paths, m Machine, c Cluster, keepBinary bo
 			}
 			return "systemd reloaded", nil
 		}},
-		ownStep("config", p.ConfigDir, "config.yaml", "join-token", recordName),
+		ownStep("config", p.ConfigDir, "config.yaml", previousConfig, "join-token", joinedName, recordName),
 	}
 	if disk, err := filepath.EvalSymlinks(p.DataDir); err == nil && disk != p.DataDir {
 		steps = append(steps, ownStep("data", disk, dataNames...), removeStep("link", p.DataDir))

@@ -20,7 +20,7 @@ import (
 // give up after five failures within ten seconds. A process that exits with
 // NeedsOperator is not restarted, and the end of its log has the reason. The
 // machine's own DNS server, if it has one, starts first: it may need port 53 on all
-// addresses.
+// addresses. So do the disks with the data, even those that the boot does not wait for.
 func unitFile(o Options, p Paths, c config.Config) string {
 	protections := ""
 	if o.Role == RoleMaster { // agents need more, to create namespaces, mounts and devices for tasks
@@ -34,12 +34,14 @@ Description=dcos %s
 Documentation=https://github.com/dcos-go/dcos
 After=network-online.target nss-lookup.target
 Wants=network-online.target
+RequiresMountsFor=%s
 StartLimitIntervalSec=0
 
 [Service]
 Type=notify
 NotifyAccess=main
 ExecStart=%s %s --config %s
+ExecStartPost=-+/bin/touch %s
 KillMode=process
 Delegate=yes
 Restart=always
@@ -53,7 +55,7 @@ OOMScoreAdjust=-500
 %s
 [Install]
 WantedBy=multi-user.target
-`, o.Role, p.Binary, o.process(), filepath.Join(p.ConfigDir, "config.yaml"), NeedsOperator, protections)
+`, o.Role, o.disks(p), p.Binary, o.process(), filepath.Join(p.ConfigDir, "config.yaml"), p.joinedFile(), NeedsOperator, protections)
 }
 
 // masterProtections restrict a process that is only a master to what it needs:
