@@ -88,7 +88,7 @@ func (f *agentFiles) issue(m *masterFiles) (*link.Credentials, error) {
 // join gets a certificate from a master. The certificate is written last: it
 // marks the machine as joined.
 func (f *agentFiles) join(ctx context.Context, p *process, log *slog.Logger) (*link.Credentials, error) {
-	got, err := joinCluster(ctx, p.c, auth.Joining{Role: dcos.RoleAgent, ID: string(f.id), Build: config.Version, Level: config.FeatureLevel}, log)
+	got, err := joinCluster(ctx, p.c, auth.Joining{Role: dcos.RoleAgent, ID: string(f.id), Peer: hostPort(p.advertise, p.c.AgentPort), Build: config.Version, Level: config.FeatureLevel}, log)
 	if err != nil {
 		return nil, err
 	}

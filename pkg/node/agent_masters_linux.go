@@ -2,9 +2,13 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
+	"path/filepath"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/config"
@@ -56,15 +60,60 @@ func (a *localAgent) renew(ctx context.Context) (*link.Credentials, error) {
 	if a.master != nil {
 		return a.files.issue(a.master.files)
 	}
-	var last error
+	had := a.files.keeper.Credentials()
+	j := auth.Joining{Role: dcos.RoleAgent, ID: string(a.files.id), Cluster: a.files.cluster, Build: config.Version, Level: config.FeatureLevel, Had: had}
+	ask := func(addr string) (*auth.Joined, error) { return auth.Renew(ctx, addr, had, j) }
+	if expired := auth.CheckExpiry(had, time.Now()); expired != nil {
+		text, err := tokenText(a.c)
+		if err != nil {
+			return nil, expired
+		}
+		token, err := tokenFor(text, dcos.RoleAgent)
+		if err != nil {
+			return nil, err
+		}
+		ask = func(addr string) (*auth.Joined, error) { return auth.Join(ctx, addr, token, j) }
+	}
+	last := fmt.Errorf("%w: no master is known", dcos.ErrUnavailable)
 	for _, addr := range a.knownMasters() {
-		got, err := auth.Renew(ctx, addr, a.files.keeper.Credentials(), auth.Joining{Role: dcos.RoleAgent, ID: string(a.files.id), Cluster: a.files.cluster, Build: config.Version, Level: config.FeatureLevel})
+		got, err := ask(addr)
 		if err == nil {
 			return got.Credentials, nil
 		}
-		last = err
+		if errors.Is(last, dcos.ErrUnavailable) { // a refusal says more
+			last = err
+		}
 	}
 	return nil, fmt.Errorf("renew the certificate: %w", last)
+}
+
+// whyAlone says what may keep the agent from the masters.
+func (a *localAgent) whyAlone() string {
+	if err := a.files.keeper.Trouble(); err != nil {
+		return ": " + err.Error()
+	}
+	if a.master != nil {
+		return ""
+	}
+	return a.mastersTried()
+}
+
+// mastersTried names the addresses at which this machine looks for masters.
+func (p *process) mastersTried() string {
+	all := slices.Compact(slices.Sorted(slices.Values(p.knownMasters())))
+	if len(all) == 0 {
+		return ""
+	}
+	return " at " + strings.Join(all, ", ") + " (if the masters have other addresses now, list those and run `dcos install --hosts FILE`, or use `dcos install --join`)"
+}
+
+// CheckExpiry returns an error if the agent in a data directory needs a join token to get a
+// certificate again.
+func CheckExpiry(dataDir string) error {
+	if c, err := auth.LoadCredentials(filepath.Join(dataDir, "agent"), dcos.RoleAgent); err == nil {
+		return auth.CheckExpiry(c, time.Now())
+	}
+	return nil
 }
 
 // fetchKeys asks the masters for the gossip keys and saves them for the next

@@ -115,8 +115,9 @@ func (p *process) gather(ctx context.Context) error {
 		founds, joins, wait := g.decide(askAll(ctx, *secret, g.masters))
 		if founds {
 			p.c.Join, p.c.Bootstrap = nil, true
+			return p.checkData(true)
 		}
-		if founds || joins {
+		if joins {
 			return nil
 		}
 		if wait != said && ctx.Err() == nil {

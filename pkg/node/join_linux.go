@@ -32,29 +32,40 @@ func joinCluster(ctx context.Context, c config.Config, j auth.Joining, log *slog
 	if err != nil {
 		return nil, err
 	}
-	for logged := false; ; {
+	for logged := ""; ; {
+		var reasons []string
 		for _, addr := range c.Join {
 			got, err := auth.Join(ctx, withPort(addr, config.Defaults().PeerPort), token, j)
 			if err == nil {
 				return got, nil
 			}
 			if ctx.Err() != nil {
-				return nil, ctx.Err()
+				return nil, gaveUp(ctx, logged)
 			}
 			if !errors.Is(err, dcos.ErrUnavailable) && !errors.Is(err, dcos.ErrExhausted) {
 				return nil, fmt.Errorf("join at %s: %w", addr, err)
 			}
-			if !logged {
+			reasons = append(reasons, err.Error())
+			if why := strings.Join(reasons, "; "); !strings.HasPrefix(logged, why) {
+				logged = why
 				log.Warn("cannot join yet, still trying", "master", addr, "err", err)
-				logged = true
+				newNotifier().status("cannot join yet: " + why)
 			}
 		}
 		select {
 		case <-ctx.Done():
-			return nil, ctx.Err()
+			return nil, gaveUp(ctx, logged)
 		case <-time.After(joinPause):
 		}
 	}
+}
+
+// gaveUp returns the error of a join that has ended with ctx. why may be empty.
+func gaveUp(ctx context.Context, why string) error {
+	if why == "" {
+		why = "no master has answered: check that its peer port is open"
+	}
+	return fmt.Errorf("stopped before it could join (%w): %s", ctx.Err(), why)
 }
 
 // tokenFor returns the join token in a text, or the one that follows from a cluster

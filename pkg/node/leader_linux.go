@@ -42,7 +42,11 @@ func (m *master) lead(ctx context.Context, l leadership) error {
 		m.log.Info("this master is the leader", "term", now.Term)
 		clear(m.deadSince) // observations from an earlier term are outdated
 		m.leadsSince = time.Now()
+		var catchUp time.Time
 		for logged := ""; term.Err() == nil; {
+			if !time.Now().Before(catchUp) {
+				catchUp = m.catchUp(term)
+			}
 			if err := m.maintain(term); err != nil && term.Err() == nil && err.Error() != logged {
 				logged = err.Error() // log a lasting error, such as a full disk, once
 				m.log.Warn("cannot maintain the group of masters", "err", err)

@@ -2,12 +2,15 @@ package node
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
 	"net/http"
+	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/auth"
@@ -31,6 +34,28 @@ type Uninstalling struct {
 	Advertise string
 	// Force uninstalls dcos even if the machine's master cannot leave.
 	Force bool
+}
+
+// Loss says what only this machine has, in a sentence each.
+func (u Uninstalling) Loss() []string {
+	var out []string
+	records, _ := filepath.Glob(filepath.Join(u.DataDir, "agent", "volumes", "[^.]*", "volume.json")) // the pattern is valid
+	for i, path := range records {
+		one := struct {
+			ID string `json:"id"`
+		}{path}
+		if text, err := os.ReadFile(path); err == nil {
+			_ = json.Unmarshal(text, &one) // a damaged one is named by its path
+		}
+		records[i] = one.ID
+	}
+	if len(records) > 0 {
+		out = append(out, fmt.Sprintf("The data in these volumes is lost for good: %s.", strings.Join(records, ", ")))
+	}
+	if _, err := auth.LoadSecrets(filepath.Join(u.DataDir, "master")); err == nil && len(readLines(filepath.Join(u.DataDir, mastersName))) == 0 {
+		out = append(out, "This is the last master: the cluster ends, with all its apps and users. Only a backup (docs/ops/restore.md) brings it back.")
+	}
+	return out
 }
 
 // Leave removes the machine's master, which may be running, from the group. If

@@ -29,6 +29,7 @@ import (
 //	use            the history of use (trend.Store)
 //	level          the feature level of the replicated state (installer.LevelFile)
 //	replaced       its number before `dcos master wipe`, until it is a member again
+//	wiped          its log and snapshots from before, for as long
 type masterFiles struct {
 	dir    string
 	id     dcos.MasterID
@@ -144,7 +145,7 @@ func newSecrets(c config.Config) (*auth.Secrets, error) {
 	if err != nil {
 		return nil, err
 	}
-	return auth.NewSecrets(cluster, time.Now(), rand.Reader)
+	return auth.NewBackdatedSecrets(cluster, time.Now(), rand.Reader)
 }
 
 // createCluster makes a new cluster with this master as its only member.

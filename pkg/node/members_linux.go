@@ -53,6 +53,12 @@ func (m *master) admit(ctx context.Context, id dcos.Identity, req auth.JoinReque
 func (m *master) register(ctx context.Context, id dcos.Identity, req auth.JoinRequest) error {
 	number, ok := id.Master()
 	if !ok {
+		for n := range m.raft.View().Nodes() {
+			if n.Addr == req.Peer && n.State == dcos.NodeActive && string(n.ID) != id.ID { // its predecessor soon is not active
+				return fmt.Errorf("%w: node %s (%s) has the same address, %s: give each machine the address at which the others reach it (--set advertise=ADDRESS)",
+					dcos.ErrUnavailable, n.Hostname, n.ID, n.Addr)
+			}
+		}
 		return m.readmit(ctx, id)
 	}
 	row := dcos.Master{ID: number, Name: nameOf(req.Hosts, id.ID), Peer: req.Peer, API: req.API, Level: req.Level, Version: req.Build}

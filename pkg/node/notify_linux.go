@@ -4,20 +4,22 @@ import (
 	"net"
 	"os"
 	"strings"
+	"sync"
 )
 
 // notifier reports the state of the process to systemd (see sd_notify(3)).
 // Without systemd it does nothing. Failures are ignored.
 type notifier struct{ addr string }
 
-func newNotifier() notifier {
+// newNotifier returns the notifier of this process.
+var newNotifier = sync.OnceValue(func() notifier {
 	addr := os.Getenv("NOTIFY_SOCKET")
 	_ = os.Unsetenv("NOTIFY_SOCKET") // tasks must not inherit it
 	if strings.HasPrefix(addr, "@") {
 		addr = "\x00" + addr[1:]
 	}
 	return notifier{addr}
-}
+})
 
 func (n notifier) send(lines ...string) {
 	if n.addr == "" {

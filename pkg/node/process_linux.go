@@ -30,6 +30,7 @@ type process struct {
 	ready     func(Ready) // called once by Dev
 	advertise string
 	hostname  string
+	dataDir   string // as configured, with its links
 
 	ownLogs *sandbox.Sandboxes // the log of this process; nil if it cannot be written
 
@@ -84,6 +85,12 @@ func (p *process) run(ctx context.Context, isMaster, isAgent bool) (err error) {
 			p.notify.status(installer.Failed + err.Error())
 		}
 	}()
+	p.dataDir = p.c.DataDir
+	if _, noToken := tokenText(p.c); len(p.c.Join) == 0 || noToken != nil { // a machine with a new disk may join again
+		if err := p.checkData(isMaster); err != nil {
+			return err
+		}
+	}
 	release, err := lockDir(p.c.DataDir)
 	if err != nil {
 		return err
@@ -136,6 +143,15 @@ func (p *process) run(ctx context.Context, isMaster, isAgent bool) (err error) {
 		err = errors.Join(err, p.agent.stopNames(context.WithoutCancel(ctx)))
 	}
 	return err
+}
+
+// checkData returns an error if this is an installed machine whose data is not there. systemd
+// then starts the process again, until the disk has come.
+func (p *process) checkData(isMaster bool) error {
+	if at := installer.DefaultPaths(); !p.dev && filepath.Clean(p.dataDir) == at.DataDir {
+		return installer.CheckData(at, isMaster)
+	}
+	return nil
 }
 
 // identify sets the name and address of this machine.

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/config"
 	"github.com/dcos-go/dcos/pkg/consensus"
@@ -84,9 +86,9 @@ func (s *Stopped) openFiles() error {
 	return nil
 }
 
-// Wipe deletes the replicated log and state of a master, so that its next start
+// Wipe takes away the replicated log and state of a master, so that its next start
 // joins the others again, with a new number that replaces the old one. It
-// refuses if no other master is known, unless alone is set.
+// refuses if no other master is known, unless alone is set. Unwipe undoes it.
 func (s *Stopped) Wipe(alone bool) error {
 	m := s.files
 	old, begun := m.replaced()
@@ -114,6 +116,15 @@ func (s *Stopped) Wipe(alone bool) error {
 		}
 		if err := writeFile(filepath.Join(m.dir, replacedFile), []byte(hex(m.id)+"\n")); err != nil {
 			return fmt.Errorf("save the old id: %w", err)
+		}
+		kept := filepath.Join(m.dir, wipedDir)
+		err = moveLog(m.dir, kept)
+		if errors.Is(err, unix.EXDEV) {
+			s.log.Warn("the log is on a disk of its own, so this cannot be undone")
+			err = os.RemoveAll(kept)
+		}
+		if err != nil {
+			return err
 		}
 	}
 	for _, fs := range []journal.FS{m.log, m.snaps} {
@@ -276,5 +287,5 @@ func (m *masterFiles) finishRejoin(c *link.Credentials) error {
 	if err := auth.SaveCredentials(m.dir, c); err != nil {
 		return err
 	}
-	return removeFile(filepath.Join(m.dir, replacedFile))
+	return m.forgetWipe()
 }

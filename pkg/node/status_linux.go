@@ -37,7 +37,9 @@ func (p *process) reportStatus(ctx context.Context) error {
 		}
 		text, healthy := p.statusText()
 		switch {
-		case p.master == nil:
+		case p.master == nil && healthy:
+		case p.master == nil: // the reason may change
+			tick = time.After(calmStatusInterval)
 		case !healthy:
 			tick = time.After(statusInterval)
 		case p.agent != nil || strings.Contains(text, doctor.NoVote):
@@ -75,7 +77,7 @@ func (p *process) statusText() (text string, healthy bool) {
 		_, exists := m.raft.View().Cluster()
 		switch {
 		case lead.Leader == 0 || !exists:
-			text, healthy = "master is waiting for a leader", false
+			text, healthy = "master is waiting for a leader"+p.mastersTried(), false
 		case lead.Leader == m.files.id && !lead.Ready:
 			text, healthy = "master is taking over leadership", false
 		case lead.Leader == m.files.id:
@@ -97,7 +99,7 @@ func (p *process) statusText() (text string, healthy bool) {
 		text += "; "
 	}
 	if on, _ := p.agent.core.Connected(); !on {
-		return text + "agent is looking for the leading master", false
+		return text + "agent is looking for the leading master" + p.agent.whyAlone(), false
 	}
 	if p.master != nil {
 		// A master in this process shows the node's state. Otherwise the session is enough.

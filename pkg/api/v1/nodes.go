@@ -70,7 +70,8 @@ func (s *server) drainNode(w http.ResponseWriter, r *http.Request) error {
 	return s.changeNode(w, r, would, func(id dcos.NodeID) state.Command {
 		c := state.DrainNode{Node: id, Remove: in.Remove, Why: in.Why}
 		if in.DeadlineSeconds > 0 {
-			c.Deadline = s.State.Time().Add(time.Duration(in.DeadlineSeconds * float64(time.Second)))
+			// After a wrong clock the cluster's time is ahead, and the deadline would have passed.
+			c.Deadline = max(s.State.Time(), s.State.Feed.View().Time()).Add(time.Duration(in.DeadlineSeconds * float64(time.Second)))
 		}
 		return c
 	})
