@@ -36,7 +36,12 @@ func runDev(ctx context.Context, e *Env, conf config.Config) (err error) {
 			return fmt.Errorf("make a temporary data directory: %w", err)
 		}
 		defer func() { err = errors.Join(err, removeData(conf.DataDir)) }()
+		if err := os.WriteFile(filepath.Join(conf.DataDir, temporaryName), nil, 0o600); err != nil {
+			return fmt.Errorf("make a temporary data directory: %w", err)
+		}
 		ctx = node.WithEphemeral(ctx)
+	} else if err := os.Remove(filepath.Join(conf.DataDir, temporaryName)); err == nil {
+		fmt.Fprintf(e.Err, "%s was temporary, and is kept from now on\n", conf.DataDir)
 	}
 	log, err := logger(e, conf)
 	if err != nil {
@@ -82,6 +87,10 @@ func welcomeAndWait(ctx context.Context, stop func(), e *Env, conf config.Config
 // devPrefix begins the names of temporary data directories.
 const devPrefix = "dcos-dev-"
 
+// temporaryName is the file that marks a data directory as temporary. The name of the
+// directory does not: users choose such names too.
+const temporaryName = "dcos-removes-this-directory"
+
 // cleanUpAbandoned removes this user's temporary clusters whose process was
 // killed, with their tasks and data. A running cluster locks its directory. A
 // directory without an agent id has no tasks, or is only just being created.
@@ -100,6 +109,9 @@ func cleanUpAbandoned(ctx context.Context, e *Env) {
 		}
 		dir := filepath.Join(os.TempDir(), d.Name())
 		if _, err := os.Stat(filepath.Join(dir, "agent", "id")); err != nil {
+			continue
+		}
+		if _, err := os.Stat(filepath.Join(dir, temporaryName)); err != nil {
 			continue
 		}
 		if err = node.Purge(ctx, dir); err == nil {

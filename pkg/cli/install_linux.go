@@ -67,6 +67,11 @@ func installLocal(ctx context.Context, e *Env, in *installing) error {
 			return err
 		}
 	}
+	if expired := node.CheckExpiry(p.DataDir); expired != nil && o.Role == installer.RoleAgent && !in.back {
+		if o.Expired = true; o.Token == "" {
+			return expired
+		}
+	}
 	err = installer.Install(ctx, o, p, host(p), r)
 	switch {
 	case err != nil:

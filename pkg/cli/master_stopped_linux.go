@@ -64,13 +64,21 @@ func masterJoin(e *Env) *cobra.Command {
 }
 
 func masterWipe(e *Env) *cobra.Command {
-	var yes, alone *bool
+	var yes, alone, undo *bool
 	c := stoppedCommand(e, "wipe", "Delete the log and state of this machine's master, so that it rejoins the others",
 		"Use this for a master whose files are damaged or were restored from an old copy, while a majority of the\n"+
 			"masters is running. At its next start it joins them under a new id, which replaces the old one, and copies\n"+
-			"the state from them. It keeps the cluster's secrets, so it needs no token.",
+			"the state from them. It keeps the cluster's secrets, so it needs no token. Until they have admitted it,\n"+
+			"--undo brings the old log back.",
 		"  systemctl stop dcos\n  dcos master wipe --yes\n  systemctl start dcos", noArgs,
 		func(_ context.Context, s *node.Stopped, _ []string) error {
+			if *undo {
+				err := s.Unwipe()
+				if err == nil {
+					fmt.Fprintln(e.Err, "The master has its log again. To start it: systemctl start dcos")
+				}
+				return err
+			}
 			if !*yes {
 				if err := confirm(e, "This deletes this machine's copy of the cluster's state.", "wipe"); err != nil {
 					return err
@@ -83,6 +91,7 @@ func masterWipe(e *Env) *cobra.Command {
 			return nil
 		})
 	yes = yesFlag(c)
+	undo = c.Flags().Bool("undo", false, "bring back the log of a wiped master that the others have not admitted yet")
 	alone = c.Flags().Bool("alone", false, "wipe even if no other master is known; the cluster's state is then lost")
 	return c
 }

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"os"
@@ -194,12 +195,18 @@ func (d *download) file(ctx context.Context, name string) error {
 			return fmt.Errorf("make %s: %w", printable(dir), err)
 		}
 	}
-	f, err := d.root.OpenFile(filepath.FromSlash(name), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644)
+	// A file that is there already stays until its successor is complete.
+	part := filepath.FromSlash(path.Join(path.Dir(name), ".dcos-"+rand.Text()))
+	f, err := d.root.OpenFile(part, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
 	if err != nil {
 		return fmt.Errorf("write %s: %w", printable(name), err)
 	}
 	n, err := d.api.Download(ctx, d.task.Node, d.task.ID, name, f)
-	if err := errors.Join(err, f.Close()); err != nil {
+	if err = errors.Join(err, f.Close()); err == nil {
+		err = d.root.Rename(part, filepath.FromSlash(name))
+	}
+	if err != nil {
+		_ = d.root.Remove(part) // the first error counts
 		return fmt.Errorf("copy %s: %w", printable(name), err)
 	}
 	d.count++

@@ -3,8 +3,10 @@
 package cli
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"sigs.k8s.io/yaml"
@@ -34,14 +36,15 @@ func uninstallCommand(e *Env) *cobra.Command {
 			"The machine leaves its cluster first: a master gives up its vote, an agent is removed from the list of nodes.\n" +
 			"If a master cannot leave because no majority of the masters answers, nothing is removed.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if !yes {
-				if err := confirm(e, "This stops all tasks on this machine and deletes dcos with all its data.", "uninstall"); err != nil {
-					return err
-				}
-			}
 			p := installer.DefaultPaths()
 			r := &installer.Report{Out: e.Err}
 			c := node.Uninstalling{DataDir: p.DataDir, Advertise: advertised(p), Force: force}
+			warning := strings.Join(append([]string{"This stops all tasks on this machine and deletes dcos with all its data."}, c.Loss()...), " ")
+			if yes {
+				fmt.Fprintln(e.Err, warning)
+			} else if err := confirm(e, warning, "uninstall"); err != nil {
+				return err
+			}
 			return installer.Uninstall(cmd.Context(), p, host(p), c, keepBinary, r)
 		},
 	}

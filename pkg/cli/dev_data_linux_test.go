@@ -1,0 +1,31 @@
+//go:build cgo
+
+package cli
+
+import (
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"testing"
+)
+
+func TestDevKeepsADataDirectoryThatIsOnlyNamedLikeATemporaryOne(t *testing.T) {
+	t.Setenv("TMPDIR", t.TempDir())
+	id := filepath.Join(os.TempDir(), devPrefix+"mine", "agent", "id")
+	if err := errors.Join(os.MkdirAll(filepath.Dir(id), 0o700), os.WriteFile(id, nil, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	e := &Env{Out: io.Discard, Err: io.Discard}
+	cleanUpAbandoned(t.Context(), e)
+	if _, err := os.Stat(id); err != nil {
+		t.Fatalf("the user's directory: %v", err)
+	}
+	if err := os.WriteFile(filepath.Join(os.TempDir(), devPrefix+"mine", temporaryName), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	cleanUpAbandoned(t.Context(), e)
+	if _, err := os.Stat(id); err == nil {
+		t.Error("an abandoned one stays")
+	}
+}

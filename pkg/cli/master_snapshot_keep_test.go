@@ -1,0 +1,26 @@
+package cli
+
+import (
+	"io"
+	"os"
+	"path/filepath"
+	"testing"
+)
+
+func TestASnapshotReplacesNoOtherFile(t *testing.T) {
+	t.Parallel()
+	e, dir := &Env{Err: io.Discard}, t.TempDir()
+	name := filepath.Join(dir, "cluster.yaml")
+	if err := os.WriteFile(name, []byte("secret"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if err := keepOther(e, name, name+".part"); err != nil {
+		t.Fatal(err)
+	}
+	if kept, _ := filepath.Glob(name + ".kept-*"); len(kept) != 1 {
+		t.Errorf("kept: %v", kept)
+	}
+	if err := keepOther(e, dir, dir+".part"); err == nil {
+		t.Error("a directory is accepted")
+	}
+}
