@@ -63,6 +63,8 @@ func (f *Fleet) run(ctx context.Context, h *host, masters []string, secret auth.
 	}
 	if !h.joined { // a member knows the masters, and would restart for another list
 		words = append(words, "--join", strings.Join(masters, ","))
+	} else if h.Role == roleAgent && len(h.moved) > 0 {
+		words = append(words, "--join", strings.Join(h.moved, ","))
 	}
 	if !h.joined || h.Role == roleAgent { // an agent's certificate may have expired
 		words = append(words, "--token-file", "-")

@@ -107,11 +107,15 @@ func Read(text []byte) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
+	// Decoding it as a whole first lets the library bound what aliases repeat.
+	if err := yaml.Unmarshal(text, new(any)); err != nil {
+		return bad("the list of machines: %w", input.YAMLError(text, err))
+	}
 	var f File
 	d := yaml.NewDecoder(bytes.NewReader(text))
 	d.KnownFields(true)
 	if err := d.Decode(&f); err != nil {
-		return bad("the list of machines: %s", strings.ReplaceAll(strings.TrimPrefix(err.Error(), "yaml: "), "type fleet.File", "a list of machines"))
+		return bad("the list of machines: %w", input.YAMLError(text, err))
 	}
 	if f.Secret != "" {
 		if _, err := auth.ParseClusterSecret(f.Secret); err != nil {

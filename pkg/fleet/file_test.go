@@ -62,7 +62,7 @@ func TestReadNamesWhatIsWrong(t *testing.T) {
 		"masters: [10.0.0.300]":                            "expected an address or name",
 		"masters: [10.0.0]":                                "expected an address or name",
 		"masters: [nonsense!!]":                            "expected an address or name",
-		"masters: [a]\nmaster: b":                          "line 2: field master not found",
+		"masters: [a]\nmaster: b":                          `line 2: unknown field "master"`,
 		"masters:\n- {address: a, user: x}":                `line 2: unknown key "user"`,
 		"masters: [a]\nssh: {username: x}":                 `unknown key "username"`,
 		"masters: [a]\nsettings: {api_prot: 1}":            `no configuration key "api_prot"`,

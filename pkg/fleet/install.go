@@ -79,7 +79,7 @@ type host struct {
 
 	disk       disk
 	advertised string   // the address that it tells the others, "" if its dcos does not say
-	unknown    []string // addresses of masters that it lacks
+	moved      []string // the addresses of the masters, if it knows others
 
 	versions versions // only for the return to the previous version
 	returns  bool     // it has the version to which all return as its previous one
@@ -130,7 +130,7 @@ func (f *Fleet) Install(ctx context.Context, file *File, dry bool) ([]Result, er
 	}
 	masters, f.Moves = append(running, masters...), len(running) > 0
 	for _, h := range hosts {
-		h.unknown = unknownMasters(hosts, h)
+		h.moved = movedMasters(hosts, h)
 	}
 	if dry {
 		for _, h := range hosts {

@@ -21,14 +21,17 @@ func (h *host) peer() string {
 	return net.JoinHostPort(cmp.Or(h.advertised, h.Address), fmt.Sprint(port))
 }
 
-// unknownMasters returns the addresses of the other masters that a member does not know.
+// movedMasters returns the addresses of the other masters, unless a member knows them all.
 // Members learn new addresses from each other, but not if all have moved at once.
-func unknownMasters(hosts []*host, h *host) []string {
+func movedMasters(hosts []*host, h *host) []string {
 	var out []string
 	for _, m := range hosts {
-		if h.joined && m != h && m.joined && m.Role != roleAgent && !slices.Contains(h.disk.masters, m.peer()) {
+		if h.joined && m != h && m.joined && m.Role != roleAgent {
 			out = append(out, m.peer())
 		}
+	}
+	if !slices.ContainsFunc(out, func(peer string) bool { return !slices.Contains(h.disk.masters, peer) }) {
+		return nil
 	}
 	return out
 }
@@ -36,12 +39,13 @@ func unknownMasters(hosts []*host, h *host) []string {
 // dcos replaces the file with what it learns from these masters.
 const writeMasters = `set -e; umask 077; cd /var/lib/dcos; cat >masters.new; sync masters.new; mv masters.new masters`
 
-// introduce adds addresses of masters to those that a member knows.
+// introduce adds the moved masters to those that a master knows. An agent gets them as its
+// setting join: until it restarts, gossip may put the old addresses back into its file.
 func (h *host) introduce(ctx context.Context) error {
-	if len(h.unknown) == 0 {
+	if len(h.moved) == 0 || h.Role == roleAgent {
 		return nil
 	}
-	text := strings.Join(slices.Concat(h.unknown, h.disk.masters), "\n") + "\n"
+	text := strings.Join(slices.Concat(h.moved, h.disk.masters), "\n") + "\n"
 	if err := h.conn.Run(ctx, strings.NewReader(text), nil, nil, "sh", "-c", writeMasters); err != nil {
 		return fmt.Errorf("tell it the addresses of the masters: %w", err)
 	}

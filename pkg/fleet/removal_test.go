@@ -77,8 +77,9 @@ func TestMembersAreToldTheNewAddressesOfTheOtherMasters(t *testing.T) {
 	all := due("master:m1 both:m2 master:new agent:a", "m1", "m2", "a")
 	all[0].advertised, all[1].Settings = "10.0.1.1", map[string]any{"peer_port": 9}
 	all[3].disk.masters = []string{"10.0.0.1:7444", "m2:9"}
-	for i, want := range [][]string{{"m2:9"}, {"10.0.1.1:7444"}, nil, {"10.0.1.1:7444"}} {
-		if got := unknownMasters(all, all[i]); !slices.Equal(got, want) {
+	all[1].disk.masters = []string{"10.0.1.1:7444"}
+	for i, want := range [][]string{{"m2:9"}, nil, nil, {"10.0.1.1:7444", "m2:9"}} {
+		if got := movedMasters(all, all[i]); !slices.Equal(got, want) {
 			t.Errorf("%s is told %v, want %v", all[i].Address, got, want)
 		}
 	}
