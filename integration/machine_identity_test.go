@@ -4,11 +4,13 @@ package integration
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/fstest"
 	"time"
 
 	"github.com/dcos-go/dcos/integration/hosts"
@@ -126,7 +128,7 @@ func TestMachinesAreRemovedByIdentityAndNeverWithData(t *testing.T) {
 	d.must(installAll...)
 	d.members(1, 2)
 	volume := d.keep(all[1])
-	if out := d.must(remove...); strings.Count(out, "unchanged\n") < 2 || strings.Contains(out, "in the file") {
+	if out := d.must(remove...); strings.Count(out, " unchanged ") != 2 || strings.Contains(out, "in the file") {
 		t.Errorf("all machines are listed:\n%s", out)
 	}
 
@@ -146,7 +148,7 @@ func TestMachinesAreRemovedByIdentityAndNeverWithData(t *testing.T) {
 
 	d.must("marathon", "app", "remove", "/keeps")
 	eventually(t, time.Minute, "the volume is destroyed", func() error {
-		out, stderr, err := d.run("volume", "destroy", volume.ID, "--yes")
+		out, stderr, err := d.run("volume", "destroy", volume.ID)
 		if err != nil {
 			return fmt.Errorf("%w: %s%s", err, out, stderr)
 		}
@@ -214,5 +216,95 @@ func TestMachinesThatAllGetNewAddressesFindEachOther(t *testing.T) {
 	mustContain(t, "the nodes", d.must("node", "list"), now[0], now[3])
 	if got := d.volume(); got.ID != volume.ID || got.Node != volume.Node {
 		t.Errorf("the volume is %+v, was %+v", got, volume)
+	}
+}
+
+// systemd knows the disk the first time, and not the second.
+func TestMachineWhoseDiskIsLateFoundsNoSecondCluster(t *testing.T) {
+	parallel(t)
+	h := bareHosts(t, "h1")[0]
+	binary, err := builtBinary()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := h.Copy(binary, installer); err != nil {
+		t.Fatal(err)
+	}
+	mustRun(t, h, "sh", "-ec", `mkdir /var/lib/disk /var/lib/dcos
+printf '[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/sh -c "until [ -e /run/spun-up ]; do sleep 0.2; done"\n' >/etc/systemd/system/disk.service
+echo '/var/lib/disk /var/lib/dcos none bind,nofail,x-systemd.requires=disk.service 0 0' >/etc/fstab
+touch /run/spun-up; systemctl daemon-reload; systemctl start var-lib-dcos.mount`)
+	mustRun(t, h, installer, "install", "--role", "both")
+	const secrets = "/var/lib/dcos/master/secrets.pem"
+	was := mustRun(t, h, "sha256sum", secrets)
+	untouched := func() error {
+		if out := mustRun(t, h, "ls", "-A", "/var/lib/dcos"); out != "" {
+			return fmt.Errorf("below the mount point: %s", out)
+		}
+		return nil
+	}
+	mustRun(t, h, "sh", "-ec", "rm /run/spun-up; systemctl stop dcos var-lib-dcos.mount disk; systemctl start --no-block var-lib-dcos.mount dcos")
+	throughout(t, 3*time.Second, "dcos waits for the disk", untouched)
+	mustContain(t, "the jobs", mustRun(t, h, "systemctl", "list-jobs"), "dcos.service")
+	mustRun(t, h, "touch", "/run/spun-up")
+	awaitStatus(t, h, "healthy")
+
+	mustRun(t, h, "sh", "-c", ": >/etc/fstab")
+	if err := errors.Join(h.PowerOff(), h.Boot(t.Context())); err != nil {
+		t.Fatal(err)
+	}
+	awaitStatus(t, h, "mount its disk")
+	mustContain(t, "a repair", mustRun(t, h, "sh", "-c", "dcos install 2>&1 || true"), "mount its disk")
+	if err := untouched(); err != nil {
+		t.Error(err)
+	}
+	mustRun(t, h, "mount", "--bind", "/var/lib/disk", "/var/lib/dcos")
+	awaitStatus(t, h, "healthy")
+	if now := mustRun(t, h, "sha256sum", secrets); now != was {
+		t.Error("the cluster has other secrets")
+	}
+}
+
+// The cluster empties the node after the command was killed, and the next run finds it.
+func TestMachineWithAServicesVolumeIsRemovedAfterAKill(t *testing.T) {
+	parallel(t)
+	all := bareHosts(t, "h1", "h2", "h3")
+	d := newDesk(t, all[0])
+	d.must("install", "init", all[0].IP())
+	listed := func(agents ...*hosts.Host) {
+		d.list("masters: [" + all[0].IP() + "]\nagents: [" + strings.Join(addresses(agents), ", ") + "]")
+	}
+	listed(all[0], all[1])
+	d.must(installAll...)
+	if err := os.CopyFS(filepath.Join(d.home, "store"), fstest.MapFS{
+		"package.json": {Data: []byte(`{"packagingVersion": "4.0", "name": "store", "version": "1", "description": "Keeps data.", "maintainer": "a@example.org", "tags": []}`)},
+		"service.yaml": {Data: []byte("pods:\n  node:\n    count: 2\n    cpus: 0.01\n    mem: 32MiB\n    command: exec sleep 100000\n    volumes:\n      data: {path: /data, size: 8MiB}\n")},
+	}); err != nil {
+		t.Fatal(err)
+	}
+	d.must("package", "install", "./store", "--yes")
+	listed(all...)
+	d.must(installAll...)
+
+	listed(all[0], all[2])
+	remove := append(installAll[:4:4], "--remove")
+	mustContain(t, "a dry run", d.must(append(remove, "--dry-run")...), "replaces 1 task on other machines", "of /store/node-")
+	d.interrupted("left to move", 0, strike{"kill -9", func(p *os.Process) { _ = p.Kill() }}, remove...)
+	eventually(t, 2*time.Minute, "the node is empty", func() error {
+		if out := d.must("volume", "list"); strings.Contains(out, "h2") {
+			return errors.New(out)
+		}
+		return nil
+	})
+	throughout(t, 2*time.Second, "it is still a member", func() error {
+		if out := d.must("node", "list"); !strings.Contains(out, "h2") {
+			return errors.New(out)
+		}
+		return nil
+	})
+	d.must(remove...)
+	d.members(1, 2)
+	if isInstalled(t, all[1]) {
+		t.Error("dcos is still on the removed machine")
 	}
 }
