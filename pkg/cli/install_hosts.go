@@ -68,6 +68,9 @@ func (f *fleetFlags) openWith(ctx context.Context, e *Env, machines []fleet.Targ
 	}
 	b := newBoard(e)
 	fl := &fleet.Fleet{Dialer: d, Binary: program, Parallel: f.parallel, Say: b.say}
+	if e.TTY {
+		defer func() { d.Terminal = b.pause }() // nobody is asked for a password only to compare keys
+	}
 	for range 3 { // machines behind an unknown one are seen later
 		strangers := fl.Strangers(ctx, machines)
 		if len(strangers) == 0 {
@@ -126,6 +129,9 @@ func installHosts(ctx context.Context, e *Env, in *installing) error {
 	fl.Masters = func(ctx context.Context) ([]string, error) { return runningMasters(ctx, e, file) }
 	all, err := fl.Install(ctx, file, o.DryRun)
 	b.end()
+	for _, w := range fl.Warnings {
+		fmt.Fprintln(e.Err, "warning:", printable(w))
+	}
 	if fl.KeptVersion {
 		fmt.Fprintln(e.Err, "The cluster has another version of dcos than this one, and keeps it; new machines get the same. `dcos upgrade --to FILE` changes it.")
 	}

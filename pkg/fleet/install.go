@@ -25,6 +25,8 @@ type Fleet struct {
 	// KeptVersion is set by Install if the cluster has another version than Binary, and
 	// keeps it.
 	KeptVersion bool
+	// Warnings are set by Install. They name what will stop some tasks.
+	Warnings []string
 	// Masters is optional. It returns the peer addresses of the cluster's masters, if it
 	// knows any that run. Install asks if the file lists none of them, and then sets Moves.
 	Masters func(ctx context.Context) ([]string, error)
@@ -117,6 +119,7 @@ func (f *Fleet) Install(ctx context.Context, file *File, dry bool) ([]Result, er
 	masters := file.MasterAddresses()
 	f.each(ctx, hosts, func(h *host) error { return f.look(ctx, h, masters, secret) })
 	f.KeptVersion = f.keepsVersion(hosts)
+	f.Warnings = f.warnings(ctx, hosts)
 	f.programs(ctx, hosts)
 	f.each(ctx, hosts, func(h *host) error { return f.check(ctx, h, masters, secret) })
 	compareClocks(hosts)
