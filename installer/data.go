@@ -30,7 +30,7 @@ func exists(path ...string) bool {
 func CheckData(p Paths, master bool) error {
 	there := exists(p.DataDir, "agent", "id")
 	if master {
-		there = exists(p.DataDir, "master", "secrets.pem") || exists(p.DataDir, "master", "master.pem")
+		there = exists(p.DataDir, "master", "secrets.pem") || exists(p.DataDir, "master", "raft", "incarnation") // a log that has run
 	}
 	if there || !exists(p.joinedFile()) || !exists(p.ConfigDir, "config.yaml") {
 		return nil

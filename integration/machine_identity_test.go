@@ -274,6 +274,9 @@ func TestMachineWithAServicesVolumeIsRemovedAfterAKill(t *testing.T) {
 	listed := func(agents ...*hosts.Host) {
 		d.list("masters: [" + all[0].IP() + "]\nagents: [" + strings.Join(addresses(agents), ", ") + "]")
 	}
+	for _, h := range all {
+		mustRun(t, h, "mkdir", "/data")
+	}
 	listed(all[0], all[1])
 	d.must(installAll...)
 	if err := os.CopyFS(filepath.Join(d.home, "store"), fstest.MapFS{
