@@ -29,7 +29,7 @@ func snapshotSave(e *Env) *cobra.Command {
 	}
 	asJSON := jsonFlag(c)
 	c.RunE = withClient(e, func(ctx context.Context, api *client.Client, args []string) error {
-		index, err := saveSnapshot(ctx, api, args[0])
+		index, err := saveSnapshot(ctx, e, api, args[0])
 		if err != nil {
 			return err
 		}
@@ -47,7 +47,7 @@ func snapshotSave(e *Env) *cobra.Command {
 
 // saveSnapshot writes a snapshot to a file. The file appears under its name
 // only when it is complete, checked and durable.
-func saveSnapshot(ctx context.Context, api *client.Client, name string) (index uint64, err error) {
+func saveSnapshot(ctx context.Context, e *Env, api *client.Client, name string) (index uint64, err error) {
 	part := name + ".part"
 	f, err := os.OpenFile(part, os.O_CREATE|os.O_TRUNC|os.O_RDWR, 0o600)
 	if err != nil {
@@ -70,6 +70,9 @@ func saveSnapshot(ctx context.Context, api *client.Client, name string) (index u
 	}
 	if err = errors.Join(err, f.Close()); err != nil {
 		return 0, fmt.Errorf("save snapshot: %w", err)
+	}
+	if err := keepOther(e, name, part); err != nil {
+		return 0, err
 	}
 	if err := os.Rename(part, name); err != nil {
 		return 0, err
