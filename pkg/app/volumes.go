@@ -259,39 +259,6 @@ func (d *draft) checkVolumes() {
 	}
 }
 
-// CheckChange checks whether the definition of an app or a pod may be replaced by
-// another one. What is reserved for instances with persistent volumes cannot change
-// (marathon-api 1.9). It returns a *dcos.InvalidFields.
-func CheckChange(from, to *dcos.App) error {
-	if !from.Resident() {
-		return nil
-	}
-	var f form
-	const why = "cannot be changed with persistent volumes"
-	if !slices.EqualFunc(from.Persistent(), to.Persistent(), func(a, b dcos.VolumeMount) bool {
-		return a.ContainerPath == b.ContainerPath && *a.Persistent == *b.Persistent
-	}) {
-		f.rule(pathIn(from, "/container/volumes", "/volumes"), "persistent volumes cannot be changed")
-	}
-	for _, need := range []struct {
-		field string
-		same  bool
-	}{
-		{"cpus", from.Need.CPUs == to.Need.CPUs},
-		{"mem", from.Need.Mem == to.Need.Mem},
-		{"disk", from.Need.Disk == to.Need.Disk},
-		{"gpus", from.Need.GPUs == to.Need.GPUs},
-	} {
-		if !need.same {
-			f.rule(pathIn(from, "/"+need.field, "/containers"), "%s of an instance %s", need.field, why)
-		}
-	}
-	if from.Role != to.Role {
-		f.rule("/role", why) // the reservations belong to it
-	}
-	return f.err()
-}
-
 // HostPaths checks that all host paths are below an allowed one. It returns a
 // *dcos.InvalidFields.
 func HostPaths(a *dcos.App, allowed []string) error {

@@ -92,33 +92,6 @@ func TestParseRefusesVolumesAndNamesTheField(t *testing.T) {
 	wantFault(t, err, false, "/residency", "without persistent volumes")
 }
 
-func TestWhatIsReservedForAnAppStaysAsItIs(t *testing.T) {
-	t.Parallel()
-	parse := func(more string) *dcos.App {
-		a, err := app.Parse([]byte(`{"id":"a","cmd":"xx","container":{"type":"MESOS","volumes":[{"containerPath":"data","mode":"RW","persistent":{"size":1}}]}` + more + `}`))
-		if err != nil {
-			t.Fatal(err)
-		}
-		return &a
-	}
-	from := parse("")
-	if err := app.CheckChange(from, parse(`,"instances":3,"env":{"A":"1"}`)); err != nil {
-		t.Error(err)
-	}
-	wantFault(t, app.CheckChange(from, parse(`,"cpus":2`)), false, "/cpus", "cannot be changed")
-	wantFault(t, app.CheckChange(from, parse(`,"mem":2`)), false, "/mem", "cannot be changed")
-	wantFault(t, app.CheckChange(from, parse(`,"disk":2`)), false, "/disk", "cannot be changed")
-	wantFault(t, app.CheckChange(from, parse(`,"role":"dev"`)), false, "/role", "cannot be changed")
-	plain, err := app.Parse([]byte(`{"id":"a","cmd":"xx"}`))
-	if err != nil {
-		t.Fatal(err)
-	}
-	wantFault(t, app.CheckChange(from, &plain), false, "/container/volumes", "cannot be changed")
-	if err := app.CheckChange(&plain, from); err != nil {
-		t.Error(err)
-	}
-}
-
 func TestHostPathsAreThoseOfTheOperator27(t *testing.T) {
 	t.Parallel()
 	a, err := app.Parse([]byte(`{"id":"a","cmd":"xx","container":{"type":"MESOS","volumes":[{"containerPath":"/x","hostPath":"/srv/data","mode":"RO"}]}}`))
