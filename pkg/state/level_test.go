@@ -148,7 +148,7 @@ func TestNothingAboveTheLevelIsProposedOrApplied(t *testing.T) {
 // entries during an upgrade, so their states must be equal.
 func TestLogsAndSnapshotsOfReleasesLeadToTheStateTheyLedToThere(t *testing.T) {
 	t.Parallel()
-	for _, release := range []string{"release-0.1.0", "b269411"} {
+	for _, release := range []string{"release-0.1.0", "b269411", "556ffe1e"} {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
 			replay(t, release)
@@ -227,7 +227,7 @@ func replay(t *testing.T, release string) {
 func finish(t *testing.T, name string, stores ...*Store) {
 	t.Helper()
 	install := PutService{Service: dcos.Service{ID: "/new-service", Target: 1}, Add: &dcos.ServiceConfig{Service: "/new-service", Number: 1}}
-	upgrade := []Command{install}
+	upgrade := []Command{GrowHome{App: "/db", Home: "/db#1"}}
 	for m := range stores[0].View().Masters() {
 		now := *m
 		now.Level = Level
@@ -242,7 +242,7 @@ func finish(t *testing.T, name string, stores ...*Store) {
 		}
 		items := results[0].Items
 		if err := items[0].Err; err == nil || !strings.Contains(err.Error(), "upgrade every master, then run `dcos upgrade finish`") {
-			t.Errorf("%s: a service before the upgrade is finished: %v", name, err)
+			t.Errorf("%s: growing an app's home before the upgrade is finished: %v", name, err)
 		}
 		for i, item := range items[1:] {
 			if item.Err != nil {
