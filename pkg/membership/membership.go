@@ -143,7 +143,7 @@ func (c Config) tags() (map[string]string, error) {
 		if len(v) > maxTag {
 			return nil, fmt.Errorf("%w: %.20q... is too long for gossip: %d bytes, expected at most %d", dcos.ErrInvalid, v, len(v), maxTag)
 		}
-		if v != "" {
+		if v != "" && plain(v) { // the gate would refuse this very member; a zone such as Köln is in the node's row
 			out[k] = v
 		}
 	}

@@ -234,6 +234,13 @@ func TestGossipRefusesToStartUnsafely(t *testing.T) {
 	}
 }
 
+func TestAMemberInAZoneThatIsNotASCIIStarts(t *testing.T) {
+	t.Parallel()
+	cfg := node("a")
+	cfg.Zone = "Köln"
+	start(t, cfg).await(t, "itself", states("a alive"))
+}
+
 func TestLongestTagsFit(t *testing.T) {
 	t.Parallel()
 	long := strings.Repeat("x", maxTag)
