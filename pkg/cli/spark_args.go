@@ -169,6 +169,9 @@ var sparkFlags = map[string]string{
 	"spark.submit.pyFiles":              "py-files",
 }
 
+// sparkVariable matches the names of variables that a program can be given.
+var sparkVariable = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
+
 // options returns the options of package spark that run a program with its arguments,
 // and the files to send. base are the options to which they are added.
 func (a *sparkArgs) options(f *pflag.FlagSet, program []string, base map[string]any) (map[string]any, []sparkFile, error) {
@@ -203,8 +206,9 @@ func (a *sparkArgs) options(f *pflag.FlagSet, program []string, base map[string]
 	env := map[string]any{}
 	for _, pair := range a.env {
 		name, value, ok := strings.Cut(pair, "=")
-		if !ok || name == "" {
-			return nil, nil, usagef("--env %q: expected NAME=VALUE", pair)
+		// The first release of the package, which an installed service may have, gives the name to a shell.
+		if !ok || !sparkVariable.MatchString(name) {
+			return nil, nil, usagef("--env %q: expected NAME=VALUE, with a name of letters, digits and _ that does not begin with a digit", pair)
 		}
 		env[name] = value
 	}

@@ -220,6 +220,7 @@ func TestFilesOfThisMachineAreSentAndAddressesAreNot(t *testing.T) {
 		"--mem 1g --executor-memory 1g local:/x.py":         "1536 MiB in all",
 		"--driver-memory much local:/x.py":                  "512m or 2g",
 		"--env X local:/x.py":                               "NAME=VALUE",
+		"--env A;x=1 local:/x.py":                           "letters, digits and _",
 		"--conf X local:/x.py":                              "NAME=VALUE",
 		"--workers 3":                                       "give the program",
 		"--workers=0 local:/x.py":                           "expected 1 or more",
