@@ -78,7 +78,7 @@ func (f *files) has(t *testing.T, name, sum string) {
 }
 
 func TestServiceHDFSKeepsFilesWhenTheLeadingNameNodeDies(t *testing.T) {
-	c := newCluster(t, 1, 5)
+	c := clusterAcross(t, "a", "b", "c", "a", "b")
 	c.offer(t, "apache/hadoop:3.5.0")
 	f := &files{service{c, "hdfs"}}
 	pods := f.install(t, hdfsOptions, 10*time.Minute, 8)
@@ -154,4 +154,25 @@ func TestServiceHDFSOnASingleMachine(t *testing.T) {
 	if out, err := f.sh(t, "sh /tmp/run fs.FsShell -cat /file"); err != nil || out != "kept" {
 		t.Errorf("the file has %q, %v", out, err)
 	}
+}
+
+func TestServiceHDFSInTwoZonesUpdatesFromItsFirstReleaseAndWaitsForAHungNode(t *testing.T) {
+	c := clusterAcross(t, "a", "b", "a")
+	c.offer(t, "apache/hadoop:3.5.0")
+	f := &files{service{c, "hdfs"}}
+	c.mustDcos(t, "package", "install", "hdfs", "--package-version", "3.5.0", "--yes", "--no-wait", "--options", c.file(t, hdfsOptions))
+	f.ready(t, 10*time.Minute, 8)
+	f.connect(t)
+	out, err := f.sh(t, "head -c 1000000 /dev/urandom | tee /tmp/file | sh /tmp/run fs.FsShell -put - /file && md5sum </tmp/file")
+	if err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	c.mustDcos(t, "package", "update", "hdfs", "--package-version", "3.5.0-1", "--yes", "--no-wait")
+	pods := f.ready(t, 15*time.Minute, 8)
+
+	f.hangJava(t, pods["name-1"], "namenode.NameNode")
+	f.update(t, `{"names": {"java_options": ["-Da=b"]}}`)
+	f.waitsFor(t, 8*time.Minute, pods, "name-1")
+	f.ready(t, 10*time.Minute, 8)
+	f.has(t, "/file", checksum.FindString(out))
 }

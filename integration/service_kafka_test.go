@@ -6,6 +6,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -175,5 +177,91 @@ func TestServiceKafkaGrowsFromOneBroker(t *testing.T) {
 		if n := strings.Count(voters, "directoryId"); n != count {
 			t.Errorf("%d controllers vote, want %d:\n%s", n, count, quorum)
 		}
+	}
+}
+
+var describedPartition = regexp.MustCompile(`Leader: (\d+)\tReplicas: ([\d,]+)`)
+
+// hasShares fails the test unless the brokers have these numbers of copies of the topic, in
+// any order, and lead as many partitions as each other. It asks Kafka's own tool.
+func hasShares(t *testing.T, k *service, want ...int) {
+	t.Helper()
+	out := k.c.mustDcos(t, "task", "exec", "kafka/broker-0", "sh", "/etc/kafka/tool", "TopicCommand", "--describe", "--topic", "numbers")
+	copies, leads := make([]int, len(want)), make([]int, len(want))
+	for _, p := range describedPartition.FindAllStringSubmatch(out, -1) {
+		for b := range want {
+			if p[1] == strconv.Itoa(b) {
+				leads[b]++
+			}
+			if slices.Contains(strings.Split(p[2], ","), strconv.Itoa(b)) {
+				copies[b]++
+			}
+		}
+	}
+	if !slices.Equal(slices.Sorted(slices.Values(copies)), want) || uneven(leads) {
+		t.Errorf("the brokers have %v copies and lead %v, want %v and even numbers:\n%s", copies, leads, want, out)
+	}
+}
+
+func TestServiceKafkaInTwoZonesUpdatesFromItsFirstReleaseAndWaitsForAHungBroker(t *testing.T) {
+	c := clusterAcross(t, "b", "a", "b")
+	c.offer(t, "apache/kafka:4.3.1")
+	k := &service{c, "kafka"}
+	ignored := strings.Replace(kafkaOptions, `"kafka": {`, `"kafka": {"retention.ms": 1, `, 1)
+	c.mustDcos(t, "package", "install", "kafka", "--package-version", "4.3.1", "--yes", "--no-wait", "--options", c.file(t, ignored))
+	k.ready(t, 10*time.Minute, 3)
+	c.mustDcos(t, "service", "plan", "start", "kafka", "topic", "--wait", "-p", "name=numbers", "-p", "partitions=6")
+	p := produce(t, k, 1)
+	update := []string{"package", "update", "kafka", "--package-version", "4.3.1-1", "--yes", "--no-wait"}
+	if _, err := c.dcos(t, update...); err == nil || !strings.Contains(err.Error(), "set it to null") {
+		t.Errorf("an update that keeps an option without effect: %v", err)
+	}
+	c.mustDcos(t, append(update, "--options", c.file(t, `{"kafka": {"retention.ms": null}}`))...)
+	pods := k.ready(t, 10*time.Minute, 3)
+
+	// The change comes before anyone has noticed, and begins with a broker that works.
+	k.hangJava(t, pods["broker-2"], "kafka.Kafka")
+	k.update(t, `{"kafka": {"log.retention.hours": 24, "min.insync.replicas": 1}}`)
+	k.waitsFor(t, 8*time.Minute, pods, "broker-2")
+	k.ready(t, 10*time.Minute, 3)
+	settings := c.mustDcos(t, "task", "exec", "kafka/broker-0", "sh", "/etc/kafka/tool", "ConfigCommand", "--describe", "--all", "--broker", "1")
+	for _, want := range []string{"log.retention.hours=24 ", "min.insync.replicas=1 "} {
+		if !strings.Contains(settings, "  "+want) {
+			t.Errorf("the broker has no %s:\n%s", want, settings)
+		}
+	}
+
+	c.joinIn(t, "a")
+	k.update(t, `{"brokers": {"count": 4}}`)
+	k.ready(t, 10*time.Minute, 4)
+	hasShares(t, k, 4, 4, 5, 5)
+	hasNumbers(t, k, p.end(t))
+}
+
+func TestServiceKafkaInThreeZonesKeepsACopyInEach(t *testing.T) {
+	c := clusterAcross(t, "a", "b", "c")
+	c.offer(t, "apache/kafka:4.3.1")
+	k := &service{c, "kafka"}
+	k.install(t, kafkaOptions, 10*time.Minute, 3)
+	c.mustDcos(t, "service", "plan", "start", "kafka", "topic", "--wait", "-p", "name=numbers", "-p", "partitions=6", "-p", "copies=3")
+	p := produce(t, k, 1)
+	c.joinIn(t, "a")
+	k.update(t, `{"brokers": {"count": 4}}`)
+	k.ready(t, 10*time.Minute, 4)
+	hasShares(t, k, 3, 3, 6, 6)
+	k.update(t, `{"brokers": {"count": 3}}`)
+	before := k.ready(t, 10*time.Minute, 3)["broker-1"]
+	hasShares(t, k, 6, 6, 6)
+
+	c.mustDcos(t, "service", "pod", "replace", "kafka", "broker-1")
+	k.moved(t, 10*time.Minute, before)
+	hasNumbers(t, k, p.end(t))
+
+	// Kafka's tools read the name as a pattern, which would match the other topic too.
+	c.mustDcos(t, "service", "plan", "start", "kafka", "topic", "--wait", "-p", "name=n.mbers", "-p", "partitions=1")
+	c.mustDcos(t, "service", "plan", "start", "kafka", "topic", "--wait", "-p", "name=n.mbers", "-p", "partitions=7")
+	state := c.mustDcos(t, "task", "exec", "kafka/broker-0", "sh", "/etc/kafka/state")
+	if strings.Count(state, "partition numbers ") != 6 || strings.Count(state, "partition n.mbers ") != 7 {
+		t.Errorf("want 6 partitions of numbers and 7 of n.mbers:\n%s", state)
 	}
 }

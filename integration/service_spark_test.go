@@ -102,7 +102,7 @@ func (c *cluster) spark(t *testing.T, args ...string) (out string, code int) {
 }
 
 func TestServiceSparkRunsPrograms(t *testing.T) {
-	c := newCluster(t, 1, 3)
+	c := clusterAcross(t, "a", "b", "c")
 	c.offer(t, sparkImage)
 	pi := sparkJar(t, "Pi")
 
@@ -229,4 +229,22 @@ func TestServiceSparkCountsWordsInHDFS(t *testing.T) {
 		}
 		return nil
 	})
+}
+
+func TestServiceSparkInTwoZonesUpdatesFromItsFirstReleaseAndRestartsAHungWorker(t *testing.T) {
+	c := clusterAcross(t, "a", "b")
+	c.offer(t, sparkImage)
+	s := &service{c, "spark"}
+	c.mustDcos(t, "package", "install", "spark", "--package-version", "4.1.2", "--yes", "--no-wait", "--options", c.file(t, `{
+		"workers": {"count": 1, "cpus": 0.5, "mem": 1024}, "driver": {"cpus": 0.5, "mem": 1024}, "master": {"secret": "hidden"},
+		"history": {"folder": "file:/tmp/history", "mem": 640}
+	}`))
+	s.ready(t, 5*time.Minute, 3)
+	c.mustDcos(t, "package", "update", "spark", "--package-version", "4.1.2-1", "--yes", "--no-wait")
+	pods := s.ready(t, 5*time.Minute, 3)
+	s.hangJava(t, pods["worker-0"], "worker.Worker")
+	s.waitsFor(t, 5*time.Minute, pods, "worker-0")
+	if out, code := c.spark(t, "--class", "Pi", sparkJar(t, "Pi"), "10"); code != 0 || out != "Pi is roughly 3.14\n" {
+		t.Errorf("exit code %d, output %q", code, out)
+	}
 }

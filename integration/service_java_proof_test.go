@@ -1,0 +1,78 @@
+//go:build proof
+
+package integration
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/dcos-go/dcos/integration/hosts"
+	"github.com/dcos-go/dcos/pkg/client"
+)
+
+// clusterAcross creates a cluster with one master, and an agent in each of the given zones.
+func clusterAcross(t *testing.T, zones ...string) *cluster {
+	t.Helper()
+	c := newCluster(t, 1, 0)
+	for _, zone := range zones {
+		c.joinIn(t, zone)
+	}
+	return c
+}
+
+// joinIn adds an agent in a zone.
+func (c *cluster) joinIn(t *testing.T, zone string) {
+	t.Helper()
+	h := c.more(t, fmt.Sprintf("a%d", len(c.agents)+1))[0]
+	c.agents = append(c.agents, h)
+	if _, err := install(t.Context(), h, slices.Concat(c.joinArgs["agent"], c.mirror(), []string{"--set", "zone=" + zone})...); err != nil {
+		t.Fatal(err)
+	}
+	if err := c.waitHealthy(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// hangJava stops the Java process with a main class on the host of an instance, as kill -STOP does.
+func (s *service) hangJava(t *testing.T, p client.ServicePod, class string) {
+	t.Helper()
+	h := s.host(t, p)
+	all, err := h.Processes()
+	at := slices.IndexFunc(all, func(p hosts.Process) bool {
+		return p.Name == "java" && slices.ContainsFunc(p.Args, func(arg string) bool { return strings.HasSuffix(arg, class) })
+	})
+	if at < 0 {
+		t.Fatalf("no %s runs on %s: %v", class, h.Name(), err)
+	}
+	if err := h.Kill(all[at].PID, syscall.SIGSTOP); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// waitsFor waits until a hung instance works again in a new process. It fails the test if
+// another one is stopped before.
+func (s *service) waitsFor(t *testing.T, limit time.Duration, before map[string]client.ServicePod, hung string) {
+	t.Helper()
+	began := time.Now()
+	eventually(t, limit, hung+" is restarted", func() error {
+		pods, err := s.pods(t.Context())
+		if err != nil {
+			return err
+		}
+		same := func(name string) bool { return slices.Equal(pods[name].Tasks, before[name].Tasks) }
+		if !same(hung) && pods[hung].Ready {
+			return nil
+		}
+		for name, p := range pods {
+			if name != hung && !same(name) {
+				t.Fatalf("%s was stopped (%s) while %s did not work (%s)", name, p.Message, hung, pods[hung].Message)
+			}
+		}
+		return fmt.Errorf("it is %+v", pods[hung])
+	})
+	t.Logf("%s worked again after %v", hung, time.Since(began).Round(time.Second))
+}

@@ -1,0 +1,569 @@
+# Apache Kafka without ZooKeeper. All nodes are brokers; the first three are also the controllers, which agree on the
+# metadata. The first one begins as the only controller, and the others join it.
+level: 4
+replace-after: "{{ .options.service.replace_after }}"
+small: {brokers: {count: 1, cpus: 0.5, mem: 768, disk: 2048}}
+values: {cluster: base64}
+fixed: [kafka.offsets.topic.num.partitions, kafka.transaction.state.log.num.partitions, kafka.share.coordinator.state.topic.num.partitions]
+
+pods:
+  broker:
+    count: "{{ .options.brokers.count }}"
+    image: "{{ .options.service.image }}"
+    user: appuser
+    cpus: "{{ .options.brokers.cpus }}"
+    mem: "{{ .options.brokers.mem }}"
+    volumes:
+      data: {path: /var/lib/kafka/data, size: "{{ .options.brokers.disk }}"}
+    ports:
+      client: "{{ .options.brokers.port }}"
+      controller: {port: 9093, internal: true}
+    constraints: ["{{ .options.brokers.constraint }}"]
+    # A broker hands its partitions over before it ends.
+    grace: 3m
+    # No check starts Java, which takes long on a busy machine.
+    ready: {command: sh /etc/kafka/ready, interval: 2s, timeout: 5m}
+    # A broker answers only when it has checked its logs, which can take hours after a crash.
+    live: {command: test -e /var/lib/kafka/data/left || sh /etc/kafka/ping, interval: 5s, timeout: 15s, failures: 4, grace: 24h}
+
+    # Files on the volume say that it is ready for use (formatted), that this controller votes (voter), and that the broker has
+    # left the cluster (left).
+    command: |
+      ulimit -n "$(ulimit -H -n)"
+      cd /var/lib/kafka/data
+      if [ ! -e formatted ]; then
+        rm -rf log
+        sh /etc/kafka/java kafka.tools.StorageTool format --cluster-id={{ .value.cluster }} --config=/etc/kafka/server.properties \
+          {{ if and (eq .pod.index 0) (or (not .previous.ip) (eq .pod.count 1)) }}--standalone{{ else }}--no-initial-controllers{{ end }} || exit
+        touch formatted
+      fi
+      trap exit TERM
+      while [ -e left ]; do sleep 1; done
+      (
+        {{- if lt .pod.index 3 }}
+        until [ -e voter ]; do sh /etc/kafka/ping 2>/dev/null && sh /etc/kafka/vote || sleep 2; done
+        {{- end }}
+        until [ -e left ]; do sleep 2; done
+        kill $$
+      ) &
+      exec java @/etc/kafka/java.options -cp "/opt/kafka/libs/*" kafka.Kafka /etc/kafka/server.properties
+
+    files:
+      # Later settings replace earlier ones.
+      /etc/kafka/server.properties: |
+        {{- $copies := min 3 .pod.count }}
+        default.replication.factor={{ $copies }}
+        # Kafka reads this one only when it founds the cluster. The command configure sets it from then on.
+        min.insync.replicas=2
+        offsets.topic.replication.factor={{ $copies }}
+        transaction.state.log.replication.factor={{ $copies }}
+        transaction.state.log.min.isr=2
+        share.coordinator.state.topic.replication.factor={{ $copies }}
+        share.coordinator.state.topic.min.isr=2
+        {{- range $key, $value := .options.kafka }}{{ if ne $key "min.insync.replicas" }}
+        {{ propertyKey $key }}={{ property $value }}
+        {{- end }}{{ end }}
+        node.id={{ .pod.index }}
+        broker.rack={{ fact "zone" | property }}
+        log.dirs=/var/lib/kafka/data/log
+        controller.quorum.bootstrap.servers={{ host "broker" 0 }}:{{ .port.controller }},{{ host "broker" 1 }}:{{ .port.controller }},{{ host "broker" 2 }}:{{ .port.controller }}
+        controller.listener.names=CONTROLLER
+        inter.broker.listener.name=CLIENT
+        listener.security.protocol.map=CLIENT:PLAINTEXT,CONTROLLER:PLAINTEXT
+        {{- if lt .pod.index 3 }}
+        process.roles=broker,controller
+        listeners=CLIENT://{{ fact "ip" }}:{{ .port.client }},CONTROLLER://{{ fact "ip" }}:{{ .port.controller }}
+        advertised.listeners=CLIENT://{{ fact "ip" }}:{{ .port.client }},CONTROLLER://{{ host "broker" .pod.index }}:{{ .port.controller }}
+        {{- else }}
+        process.roles=broker
+        listeners=CLIENT://{{ fact "ip" }}:{{ .port.client }}
+        {{- end }}
+      /etc/kafka/java.options: |
+        {{- $heap := .options.brokers.heap }}{{ if not $heap }}{{ $heap = min 6144 (div .options.brokers.mem 2) }}{{ end }}
+        -Xms{{ $heap }}m
+        -Xmx{{ $heap }}m
+        {{- $own := false }}{{ range .options.brokers.java_options }}{{ if matches `^-XX:\+Use(Serial|Parallel|G1|Z|Shenandoah)GC$` . }}{{ $own = true }}{{ end }}{{ end }}
+        {{ if $own }}{{ else if lt $heap 1024 }}-XX:+UseSerialGC{{ else }}-XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35{{ end }}
+        -XX:+ExitOnOutOfMemoryError
+        -XX:+PerfDisableSharedMem
+        -Djava.net.preferIPv4Stack=true
+        -Dlog4j2.configurationFile=/etc/kafka/log4j2.properties
+        # Java would otherwise remember the address of a broker for 30 seconds.
+        -Dsun.net.inetaddr.ttl=1
+        -Dsun.net.inetaddr.negative.ttl=1
+        {{- range .options.brokers.java_options }}
+        {{ jvm . }}
+        {{- end }}
+      /etc/kafka/log4j2.properties: |
+        rootLogger.level=${sys:level:-INFO}
+        rootLogger.appenderRefs=stdout
+        rootLogger.appenderRef.stdout.ref=stdout
+        appender.stdout.type=Console
+        appender.stdout.name=stdout
+        appender.stdout.layout.type=PatternLayout
+        appender.stdout.layout.pattern=%d %-5p %c{1}: %m%n
+      /etc/kafka/java: |
+        exec java -Xmx128m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -XX:-UsePerfData -Dlevel=ERROR \
+          -Dlog4j2.configurationFile=/etc/kafka/log4j2.properties -cp "/opt/kafka/libs/*" "$@"
+      # sh /etc/kafka/tool TopicCommand --list
+      /etc/kafka/tool: |
+        tool=org.apache.kafka.tools.$1
+        shift
+        servers=${BOOTSTRAP:-{{ fact "ip" | shell }}:{{ .port.client }}}
+        [ "$tool" != org.apache.kafka.tools.ConfigCommand ] || tool=kafka.admin.ConfigCommand
+        case $tool in
+        *.MetadataQuorumCommand | *.FeatureCommand) set -- --bootstrap-server "$servers" "$@" ;;
+        *) set -- "$@" --bootstrap-server "$servers" ;;
+        esac
+        exec sh /etc/kafka/java "$tool" "$@"
+      # sh /etc/kafka/ping [HOST PORT] succeeds if a broker answers a request: ApiVersions, version 0, with the id "ping". A
+      # process that hangs still accepts connections.
+      /etc/kafka/ping: |
+        [ $# -gt 0 ] || set -- {{ fact "ip" | shell }} {{ .port.client }}
+        printf '\0\0\0\12\0\22\0\0ping\0\0' | nc -w 15 "$1" "$2" | tr -dc a-z | grep -q ping && exit
+        echo "the broker at $1:$2 does not answer" >&2
+        exit 1
+      # Prints what this broker knows of the cluster, from its answer to Metadata, version 4, for all topics:
+      #   broker ID HOST PORT RACK                             for each broker that works
+      #   partition TOPIC NUMBER LEADER REPLICAS IN-SYNC       -1 is no leader, - an empty list
+      /etc/kafka/state: |
+        printf '\0\0\0\17\0\3\0\4\0\0\0\0\0\0\377\377\377\377\0' | nc -w 60 {{ fact "ip" | shell }} {{ .port.client }} |
+          od -An -v -tu1 | awk -f /etc/kafka/state.awk
+      /etc/kafka/state.awk: |
+        function byte() {
+          for (; at >= NF; at = 0) if ((getline) <= 0) {
+            print "the broker does not answer" | "cat 1>&2"
+            exit 1
+          }
+          return $(++at) + 0
+        }
+        function number(bytes,   n) {
+          if ((n = byte()) > 127) n -= 256
+          while (--bytes) n = n * 256 + byte()
+          return n
+        }
+        # The name of a rack can have any characters, but must be one word here.
+        function text(   n, c, s) {
+          for (n = number(2); n > 0; n--) {
+            c = byte()
+            s = s sprintf(c > 37 && c < 127 ? "%c" : "%%%02X", c)
+          }
+          return s == "" ? "-" : s
+        }
+        function list(   n, s) {
+          for (n = number(4); n > 0; n--) s = s "," number(4)
+          return s == "" ? "-" : substr(s, 2)
+        }
+        BEGIN {
+          number(4); number(4); number(4) # size, id of the request, delay
+          for (brokers = number(4); brokers > 0; brokers--) {
+            id = number(4); host = text(); port = number(4)
+            print "broker", id, host, port, text()
+          }
+          text(); number(4) # cluster, controller
+          for (topics = number(4); topics > 0; topics--) {
+            number(2); topic = text(); byte() # error, name, internal
+            for (partitions = number(4); partitions > 0; partitions--) {
+              number(2); id = number(4); leader = number(4); replicas = list()
+              print "partition", topic, id, leader, replicas, list()
+            }
+          }
+        }
+      # A broker is ready when it has all messages that it should have. Other brokers that are down must not matter.
+      /etc/kafka/ready: |
+        state=$(sh /etc/kafka/state) || exit
+        {{- if lt .pod.index 3 }}
+        [ -e /var/lib/kafka/data/voter ] || { echo "its controller does not vote yet" >&2; exit 1; }
+        {{- end }}
+        echo "$state" | awk -v me={{ .pod.index }} '
+          function among(list) { return index("," list ",", "," me ",") }
+          $1 == "broker" && $2 == me { member = 1 }
+          $1 == "partition" && $4 >= 0 && among($5) && !among($6) { behind++ }
+          END {
+            if (!member) print "the controllers have not admitted it yet"
+            else if (behind) print "it is catching up on " behind " of its partitions"
+            exit !member || behind
+          }' >&2
+      # Reads the controllers and the state, and says why the broker with the number me must not stop. Where all copies are in
+      # sync, waiting cannot help.
+      /etc/kafka/needed.awk: |
+        $7 == "Leader" { now = $6 }
+        $7 == "Follower" && $1 != me && now - $6 > 10000 { why = "the controller of broker-" $1 " is behind, and the others need a majority" }
+        $1 == "partition" && index("," $6 ",", "," me ",") && split($6, list, ",") < split($5, list, ",") {
+          why = "partition " $3 " of topic " $2 " is on the brokers " $5 ", but in sync only on " $6
+        }
+        END {
+          if (why != "") print why
+          exit why != ""
+        }
+      # Reads the state, and says why the broker at the address in the variable IP must not be replaced.
+      /etc/kafka/lost.awk: |
+        $1 == "broker" && $3 == ENVIRON["IP"] { why = "Kafka still reaches broker-" $2 }
+        $1 == "partition" && $4 < 0 && why == "" {
+          why = "no working broker has all messages of topic " $2 ": bring the machine back, or give them up with dcos service pod replace"
+        }
+        END {
+          if (why != "") print why
+          exit why != ""
+        }
+      # Makes this node a controller that votes, in place of the one that had its number before it was replaced.
+      /etc/kafka/vote: |
+        cd /var/lib/kafka/data
+        [ ! -e voter ] || exit 0
+        own=$(sed -n s/^directory.id=//p log/meta.properties)
+        all=$(sh /etc/kafka/tool MetadataQuorumCommand describe --replication) || exit
+        echo "$all" | grep -F -e "$own" || exit
+        before=$(echo "$all" | awk -v own="$own" '$1 == "{{ .pod.index }}" && $2 != own && $NF != "Observer" {print $2}')
+        if [ -n "$before" ]; then
+          sh /etc/kafka/tool MetadataQuorumCommand remove-controller --controller-id={{ .pod.index }} --controller-directory-id="$before" || exit
+        fi
+        if echo "$all" | grep -F -e "$own" | grep Observer; then
+          sh /etc/kafka/tool MetadataQuorumCommand --command-config /etc/kafka/server.properties add-controller || exit
+        fi
+        touch voter
+      # sh /etc/kafka/spread [-v count=BROKERS] [-v topic=NAME -v copies=NUMBER]
+      /etc/kafka/spread: |
+        cd "$MESOS_SANDBOX"
+        while :; do
+          sh /etc/kafka/state >state || exit
+          awk "$@" -f /etc/kafka/spread.awk /etc/kafka/server.properties state >next
+          case $? in
+          0) exit 0 ;;
+          3) sh /etc/kafka/tool reassign.ReassignPartitionsCommand --execute --reassignment-json-file next || exit ;;
+          4) sh /etc/kafka/tool LeaderElectionCommand --election-type preferred --path-to-json-file next || exit ;;
+          5) [ "$(cat next)" = "$said" ] || cat next; said=$(cat next) ;;
+          *) cat next >&2; exit 1 ;;
+          esac
+          sleep 3
+        done
+      # Reads the settings and the state, and says what to do next, by its exit code: nothing (0), give up (1), move these
+      # partitions (3), elect the leaders of these (4), or wait (5).
+      # With count, the brokers below that number get even shares of copies and of leaders, and the others none. With topic, only
+      # that topic changes. No move puts the copies of a partition closer together in the racks, even if the shares stay uneven.
+      /etc/kafka/spread.awk: |
+        /^offsets.topic.replication.factor=/ { least["__consumer_offsets"] = setting() }
+        /^transaction.state.log.replication.factor=/ { least["__transaction_state"] = setting() }
+        /^share.coordinator.state.topic.replication.factor=/ { least["__share_group_state"] = setting() }
+        $1 == "broker" && stays($2) { rack[$2] = $5 ""; brokers++ }
+        $1 == "partition" && (topic == "" || $2 "" == topic "") {
+          name[++n] = $2; number[n] = $3; leader[n] = $4; before[n] = $5; synced[n] = $6
+        }
+        function setting() { return substr($0, index($0, "=") + 1) + 0 }
+        function stays(b) { return count == "" || b + 0 < count + 0 }
+        function among(list, b) { return index("," list ",", "," b ",") }
+        function stop(code, why) { print why; exit code }
+        function add(p, b) { has[p, b] = 1; size[p]++; load[b]++; near[p, rack[b]]++ }
+        function drop(p, b) { delete has[p, b]; size[p]--; load[b]--; near[p, rack[b]]-- }
+
+        # Decides how many copies a partition gets, and keeps as many as it can, from different racks first. A partition that is
+        # being moved lists its old and its new brokers: its number of copies shows only when all are in sync.
+        function keep(p,   old, had, round, i) {
+          want[p] = had = split(before[p], old, ",")
+          if (topic != "") want[p] = copies + 0
+          else if (name[p] in least) {
+            if (want[p] < least[name[p]]) want[p] = least[name[p]]
+            if (want[p] > brokers) want[p] = brokers
+          }
+          for (i = 1; i <= had; i++) if (stays(old[i]) && !among(synced[p], old[i]) || leader[p] < 0)
+            stop(5, "waiting for partition " number[p] " of topic " name[p] " on broker-" old[i])
+          for (round = 0; round < had; round++) for (i = 1; i <= had && size[p] < want[p]; i++)
+            if ((old[i] in rack) && !((p, old[i]) in has) && near[p, rack[old[i]]] <= round) add(p, old[i])
+          if (want[p] > brokers)
+            stop(1, "topic " name[p] " needs " want[p] " brokers for its copies, but would have " brokers ": give it fewer copies with the plan topic")
+        }
+        # The broker for another copy: in the rack with the fewest copies of the partition, the one with the fewest in all.
+        function best(p,   b, score, lowest, found) {
+          for (b in rack) if (!((p, b) in has)) {
+            score = near[p, rack[b]] * 1000000000 + load[b]
+            if (found == "" || score < lowest) { lowest = score; found = b }
+          }
+          return found
+        }
+        # The brokers of a partition: its leader, those that it had, and the new ones.
+        function after(p,   old, had, all, i, b) {
+          if (p in lead) all = "," lead[p]
+          had = split(before[p], old, ",")
+          for (i = 1; i <= had; i++) if ((p, old[i]) in has && !among(all, old[i])) all = all "," old[i]
+          for (b in rack) if ((p, b) in has && !among(all, b)) all = all "," b
+          return substr(all, 2)
+        }
+
+        # What is shared out is first the copies, and then the lead among them.
+        function holds(p, b) { return leading ? lead[p] == b : ((p, b) in has) }
+        function takes(p, from, to) {
+          if (leading) return (p, to) in has
+          return !((p, to) in has) && (rack[to] == rack[from] || near[p, rack[to]] < near[p, rack[from]])
+        }
+        function pass(p, from, to) {
+          if (leading) { lead[p] = to; load[from]--; load[to]++ } else { drop(p, from); add(p, to) }
+        }
+        # Passes one from a broker to one with at least two fewer, by way of others if it must. Returns whether it could.
+        function relieve(high, mean,   queue, last, from, via, low, i, tries, b) {
+          queue[last = 1] = from[high] = low = high
+          for (i = 1; i <= last && load[high] - load[low] < 2; i++)
+            for (tries = 1; tries <= n && last < brokers && (load[high] - load[low] < 2 || load[low] >= mean); tries++) {
+              at = (at + 1000002) % n + 1 # steps of a large prime reach every partition, and mix the topics
+              if (holds(at, queue[i])) for (b in rack) if (!(b in from) && takes(at, queue[i], b)) {
+                queue[++last] = b; from[b] = queue[i]; via[b] = at
+                if (load[b] < load[low]) low = b
+              }
+            }
+          if (load[high] - load[low] < 2) return 0
+          for (; low != high; low = from[low]) pass(via[low], from[low], low)
+          return 1
+        }
+        # Relieves the broker with the most, again and again. Returns whether anything has changed.
+        function even(   stuck, b, high, sum, changed) {
+          for (b in rack) sum += load[b]
+          for (;;) {
+            high = ""
+            for (b in rack) if (!(b in stuck) && (high == "" || load[b] > load[high])) high = b
+            if (high == "") return changed
+            if (relieve(high, sum / brokers)) changed = 1
+            else stuck[high] = 1
+          }
+        }
+        function mention(p, more) {
+          printf "%s{\"topic\":\"%s\",\"partition\":%d%s}", mentioned++ ? "," : "{\"version\":1,\"partitions\":[", name[p], number[p], more
+        }
+        END {
+          for (i = 0; i < count + 0; i++) if (!(i in rack)) stop(5, "waiting for broker-" i)
+          for (p = 1; p <= n; p++) keep(p)
+          for (p = 1; p <= n; p++) while (size[p] < want[p]) add(p, best(p))
+          while (topic == "" && even());
+          leading = 1
+          for (b in rack) load[b] = 0
+          for (p = 1; p <= n; p++) { split(after(p), list, ","); lead[p] = list[1]; load[list[1]]++ }
+          while (topic == "" && even());
+          for (p = 1; p <= n; p++) if (after(p) != before[p] "") mention(p, ",\"replicas\":[" after(p) "]")
+          if (mentioned) stop(3, "]}")
+          for (p = 1; p <= n; p++) if (lead[p] != leader[p]) mention(p, "")
+          if (mentioned) stop(4, "]}")
+        }
+
+    joined: spread
+    leave: leave
+    gone: fenced
+    may-stop: spare
+    settled: configure
+    commands:
+      spread: {run: "sh /etc/kafka/spread -v count={{ .pod.count }}", timeout: 24h, mem: 384}
+      # Succeeds if the cluster can do without this broker. Kafka notices only after some seconds that one hangs, so all are asked.
+      spare:
+        timeout: 3m
+        mem: 384
+        run: |
+          {{- if and (lt .pod.index 3) (gt .pod.count 1) }}
+          quorum=$(sh /etc/kafka/tool MetadataQuorumCommand describe --replication) || { echo "the controllers do not answer" >&2; exit 1; }
+          {{- end }}
+          state=$(sh /etc/kafka/state) || exit
+          printf '%s\n' "$quorum" "$state" | awk -v me={{ .pod.index }} -f /etc/kafka/needed.awk >&2 || exit
+          echo "$state" | grep ^broker | while read -r _ id host port _; do
+            timeout 10 sh /etc/kafka/ping "$host" "$port" || { echo "broker-$id does not answer" >&2; exit 1; }
+          done
+      # Applies the settings that Kafka reads only once: when it founds the cluster, or creates one of its own topics.
+      configure:
+        timeout: 24h
+        mem: 384
+        run: |
+          set -e
+          alter() { sh /etc/kafka/tool ConfigCommand --alter "$@"; }
+          own() {
+            case $1 in
+            offsets.*) topic=__consumer_offsets ;;
+            transaction.*) topic=__transaction_state ;;
+            share.*) topic=__share_group_state ;;
+            esac
+            state=$(sh /etc/kafka/state)
+            echo "$state" | grep -q "^partition $topic " || return 0
+            case $1 in
+            *.replication.factor) sh /etc/kafka/spread -v topic=$topic -v copies="$2" ;;
+            *.min.isr) alter --topic $topic --add-config min.insync.replicas="$2" ;;
+            *.segment.bytes) alter --topic $topic --add-config segment.bytes="$2" ;;
+            esac
+          }
+          alter --broker-defaults --add-config min.insync.replicas={{ shell (index .options.kafka "min.insync.replicas") }}
+          {{- range $key, $value := .options.kafka }}
+          {{- if matches `^(offsets\.topic|transaction\.state\.log|share\.coordinator\.state\.topic)\.(replication\.factor|min\.isr|segment\.bytes)$` $key }}
+          own {{ shell $key }} {{ shell $value }}
+          {{- end }}{{ end }}
+      # The broker ends by itself when it finds the file left, and does nothing when it is started again.
+      leave:
+        timeout: 24h
+        mem: 384
+        env: {BOOTSTRAP: '{{ join "," (addresses "broker" "client") }}'}
+        run: |
+          cd /var/lib/kafka/data
+          if [ ! -e left ]; then
+            sh /etc/kafka/spread -v count={{ .pod.index }} || exit
+            {{- if lt .pod.index 3 }}
+            own=$(sed -n s/^directory.id=//p log/meta.properties)
+            all=$(sh /etc/kafka/tool MetadataQuorumCommand describe --replication) || exit
+            if ! echo "$all" | grep -F -e "$own" | grep Observer; then
+              sh /etc/kafka/tool MetadataQuorumCommand remove-controller --controller-id={{ .pod.index }} --controller-directory-id="$own" || exit
+            fi
+            {{- end }}
+            touch left
+          fi
+          while :; do
+            all=$(sh /etc/kafka/tool ClusterTool list-endpoints --include-fenced-brokers) || exit
+            case $(echo "$all" | grep '^{{ .pod.index }} ') in
+            "") exit 0 ;;
+            *" unfenced "*) sleep 1 ;;
+            *) sh /etc/kafka/tool ClusterTool unregister --id {{ .pod.index }} || exit ;;
+            esac
+          done
+      # A replacement starts empty. That must not happen by itself while messages are only on a lost machine, which may return.
+      fenced: |
+        state=$(sh /etc/kafka/state) || exit
+        echo "$state" | IP={{ shell .params.ip }} awk -f /etc/kafka/lost.awk >&2
+      topic:
+        timeout: 24h
+        mem: 384
+        run: |
+          set -e
+          name={{ shell .params.name }}
+          partitions={{ shell .params.partitions }}
+          copies={{ shell .params.copies }}
+          sh /etc/kafka/tool TopicCommand --create --if-not-exists --topic="$name" ${partitions:+--partitions="$partitions"} ${copies:+--replication-factor="$copies"}
+          # Kafka has checked the name. Where it is a pattern, a dot must not match other topics.
+          pattern=$(printf %s "$name" | sed 's/\./[.]/g')
+          until now=$(sh /etc/kafka/state | grep -c "^partition $pattern "); do sleep 1; done
+          if [ "${partitions:-0}" -gt "$now" ]; then
+            sh /etc/kafka/tool TopicCommand --alter --topic="$pattern" --partitions="$partitions"
+          fi
+          [ -n "$copies" ] || exit 0
+          sh /etc/kafka/spread -v topic="$name" -v copies="$copies"
+          # With two copies, one broker may be down. With more, the setting of the cluster counts.
+          if [ "$copies" -gt 2 ]; then set -- --delete-config min.insync.replicas; else set -- --add-config min.insync.replicas=1; fi
+          sh /etc/kafka/tool ConfigCommand --alter --topic="$name" "$@"
+      finish:
+        mem: 384
+        run: |
+          version=$(ls /opt/kafka/libs/kafka_*.jar | sed 's/.*-\([0-9]*\.[0-9]*\).*/\1/')
+          sh /etc/kafka/tool FeatureCommand upgrade --release-version "$version"
+
+plans:
+  # Creates a topic, or gives one more partitions or another number of copies.
+  topic:
+    params:
+      name: {description: Name of the topic}
+      partitions: {description: "Number of partitions; it can only grow", default: ""}
+      copies: {description: "On how many brokers each partition is", default: ""}
+    phases: [{command: topic, first: true}]
+  # Moves partitions so that all brokers have and lead as many.
+  spread:
+    phases: [{command: spread, first: true}]
+  # After an upgrade to another version has proved itself: there is no way back.
+  finish-upgrade:
+    phases: [{command: finish, first: true}]
+
+refuse:
+  - >-
+    {{ if eq .options.brokers.count 2 }}brokers.count cannot be 2: the controllers need a majority, so the cluster would stop whenever
+    either broker does. Choose 1, or 3 and more{{ end }}
+  - >-
+    {{ with .options.brokers }}{{ if gt .heap (sub .mem 192) }}brokers.heap is {{ .heap }} MiB and brokers.mem {{ .mem }} MiB, but Java
+    needs 192 MiB besides its heap: lower the heap, or raise mem to at least {{ add .heap 192 }}{{ end }}{{ end }}
+  - |-
+    {{- $count := .options.brokers.count }}
+    {{- range $key, $value := .options.kafka }}
+      {{- if not (matches `^[a-z.]+\.replication\.factor$` $key) }}
+      {{- else if not (matches `^[1-9][0-9]{0,3}$` (print $value)) }}
+    kafka.{{ $key }} is {{ quote $value }}: give a number of copies, such as 3
+      {{- else if gt (add $value) $count }}
+    kafka.{{ $key }} is {{ $value }}, but brokers.count only {{ $count }}: each copy needs a broker of its own
+      {{- end }}
+    {{- end }}
+  # Kafka ignores settings that it does not know. Another image may have a newer Kafka or plugins, and so other settings.
+  - |-
+    {{- $known := list
+      "add.partitions.to.txn.retry.backoff.max.ms" "add.partitions.to.txn.retry.backoff.ms" "allow.everyone.if.no.acl.found"
+      "alter.config.policy.class.name" "alter.log.dirs.replication.quota.window.num" "alter.log.dirs.replication.quota.window.size.seconds"
+      "authorizer.class.name" "auto.create.topics.enable" "auto.leader.rebalance.enable" "background.threads" "broker.heartbeat.interval.ms"
+      "broker.session.timeout.ms" "client.quota.callback.class" "compression.gzip.level" "compression.lz4.level" "compression.type"
+      "compression.zstd.level" "config.providers" "connection.failed.authentication.delay.ms" "connections.max.idle.ms" "connections.max.reauth.ms"
+      "controlled.shutdown.enable" "controller.performance.always.log.threshold.ms" "controller.performance.sample.period.ms"
+      "controller.quorum.append.linger.ms" "controller.quorum.election.backoff.max.ms" "controller.quorum.election.timeout.ms"
+      "controller.quorum.fetch.max.bytes" "controller.quorum.fetch.snapshot.max.bytes" "controller.quorum.fetch.timeout.ms"
+      "controller.quorum.request.timeout.ms" "controller.quorum.retry.backoff.ms" "controller.quota.window.num" "controller.quota.window.size.seconds"
+      "controller.socket.timeout.ms" "cordoned.log.dirs" "create.topic.policy.class.name" "default.replication.factor"
+      "delete.records.purgatory.purge.interval.requests" "delete.topic.enable" "early.start.listeners" "fetch.max.bytes"
+      "fetch.purgatory.purge.interval.requests" "follower.fetch.last.tiered.offset.enable" "group.consumer.assignment.interval.ms"
+      "group.consumer.assignors" "group.consumer.heartbeat.interval.ms" "group.consumer.max.assignment.interval.ms"
+      "group.consumer.max.heartbeat.interval.ms" "group.consumer.max.session.timeout.ms" "group.consumer.max.size" "group.consumer.migration.policy"
+      "group.consumer.min.assignment.interval.ms" "group.consumer.min.heartbeat.interval.ms" "group.consumer.min.session.timeout.ms"
+      "group.consumer.regex.refresh.interval.ms" "group.consumer.session.timeout.ms" "group.coordinator.append.linger.ms"
+      "group.coordinator.background.threads" "group.coordinator.cached.buffer.max.bytes" "group.coordinator.rebalance.protocols"
+      "group.coordinator.threads" "group.initial.rebalance.delay.ms" "group.max.session.timeout.ms" "group.max.size" "group.min.session.timeout.ms"
+      "group.share.assignment.interval.ms" "group.share.assignors" "group.share.delivery.count.limit" "group.share.heartbeat.interval.ms"
+      "group.share.initialize.retry.interval.ms" "group.share.max.assignment.interval.ms" "group.share.max.delivery.count.limit"
+      "group.share.max.heartbeat.interval.ms" "group.share.max.partition.max.record.locks" "group.share.max.record.lock.duration.ms"
+      "group.share.max.session.timeout.ms" "group.share.max.share.sessions" "group.share.max.size" "group.share.min.assignment.interval.ms"
+      "group.share.min.delivery.count.limit" "group.share.min.heartbeat.interval.ms" "group.share.min.partition.max.record.locks"
+      "group.share.min.record.lock.duration.ms" "group.share.min.session.timeout.ms" "group.share.partition.max.record.locks"
+      "group.share.persister.class.name" "group.share.record.lock.duration.ms" "group.share.session.timeout.ms" "group.streams.assignment.interval.ms"
+      "group.streams.heartbeat.interval.ms" "group.streams.initial.rebalance.delay.ms" "group.streams.max.assignment.interval.ms"
+      "group.streams.max.heartbeat.interval.ms" "group.streams.max.session.timeout.ms" "group.streams.max.size" "group.streams.max.standby.replicas"
+      "group.streams.min.assignment.interval.ms" "group.streams.min.heartbeat.interval.ms" "group.streams.min.session.timeout.ms"
+      "group.streams.num.standby.replicas" "group.streams.session.timeout.ms" "initial.broker.registration.timeout.ms"
+      "internal.metadata.delete.delay.millis" "internal.metadata.log.segment.bytes" "internal.metadata.max.batch.size.in.bytes"
+      "kafka.metrics.polling.interval.secs" "kafka.metrics.reporters" "leader.imbalance.check.interval.seconds" "log.cleaner.backoff.ms"
+      "log.cleaner.dedupe.buffer.size" "log.cleaner.delete.retention.ms" "log.cleaner.enable" "log.cleaner.io.buffer.load.factor"
+      "log.cleaner.io.buffer.size" "log.cleaner.io.max.bytes.per.second" "log.cleaner.max.compaction.lag.ms" "log.cleaner.min.cleanable.ratio"
+      "log.cleaner.min.compaction.lag.ms" "log.cleaner.threads" "log.cleanup.policy" "log.dir.failure.timeout.ms" "log.flush.interval.messages"
+      "log.flush.interval.ms" "log.flush.offset.checkpoint.interval.ms" "log.flush.scheduler.interval.ms"
+      "log.flush.start.offset.checkpoint.interval.ms" "log.index.interval.bytes" "log.index.size.max.bytes" "log.initial.task.delay.ms"
+      "log.local.retention.bytes" "log.local.retention.ms" "log.message.timestamp.after.max.ms" "log.message.timestamp.before.max.ms"
+      "log.message.timestamp.type" "log.preallocate" "log.retention.bytes" "log.retention.check.interval.ms" "log.retention.hours"
+      "log.retention.minutes" "log.retention.ms" "log.roll.hours" "log.roll.jitter.hours" "log.roll.jitter.ms" "log.roll.ms" "log.segment.bytes"
+      "log.segment.delete.delay.ms" "max.connection.creation.rate" "max.connections" "max.connections.per.ip" "max.connections.per.ip.overrides"
+      "max.incremental.fetch.session.cache.slots" "max.request.partition.size.limit" "message.max.bytes"
+      "metadata.log.max.record.bytes.between.snapshots" "metadata.log.max.snapshot.interval.ms" "metadata.log.segment.bytes" "metadata.log.segment.ms"
+      "metadata.max.idle.interval.ms" "metadata.max.retention.bytes" "metadata.max.retention.ms" "metric.reporters" "metrics.jmx.exclude"
+      "metrics.jmx.include" "metrics.num.samples" "metrics.recording.level" "metrics.sample.window.ms" "min.insync.replicas" "num.io.threads"
+      "num.network.threads" "num.partitions" "num.recovery.threads.per.data.dir" "num.replica.alter.log.dirs.threads" "num.replica.fetchers"
+      "offset.metadata.max.bytes" "offsets.commit.timeout.ms" "offsets.load.buffer.size" "offsets.retention.check.interval.ms"
+      "offsets.retention.minutes" "offsets.topic.compression.codec" "offsets.topic.num.partitions" "offsets.topic.replication.factor"
+      "offsets.topic.segment.bytes" "principal.builder.class" "producer.id.expiration.check.interval.ms" "producer.id.expiration.ms"
+      "producer.purgatory.purge.interval.requests" "queued.max.request.bytes" "queued.max.requests" "quota.window.num" "quota.window.size.seconds"
+      "remote.fetch.max.wait.ms" "remote.list.offsets.request.timeout.ms" "remote.log.index.file.cache.total.size.bytes"
+      "remote.log.index.file.cache.ttl.ms" "remote.log.manager.copier.thread.pool.size" "remote.log.manager.copy.max.bytes.per.second"
+      "remote.log.manager.copy.quota.window.num" "remote.log.manager.copy.quota.window.size.seconds" "remote.log.manager.expiration.thread.pool.size"
+      "remote.log.manager.fetch.max.bytes.per.second" "remote.log.manager.fetch.quota.window.num" "remote.log.manager.fetch.quota.window.size.seconds"
+      "remote.log.manager.follower.thread.pool.size" "remote.log.manager.task.interval.ms" "remote.log.manager.task.retry.backoff.max.ms"
+      "remote.log.manager.task.retry.backoff.ms" "remote.log.manager.task.retry.jitter" "remote.log.manager.thread.pool.size"
+      "remote.log.metadata.custom.metadata.max.bytes" "remote.log.metadata.manager.class.name" "remote.log.metadata.manager.class.path"
+      "remote.log.metadata.manager.impl.prefix" "remote.log.metadata.manager.listener.name" "remote.log.reader.max.pending.tasks"
+      "remote.log.reader.threads" "remote.log.storage.manager.class.name" "remote.log.storage.manager.class.path"
+      "remote.log.storage.manager.impl.prefix" "remote.log.storage.system.enable" "replica.fetch.backoff.ms" "replica.fetch.max.bytes"
+      "replica.fetch.min.bytes" "replica.fetch.response.max.bytes" "replica.fetch.wait.max.ms" "replica.high.watermark.checkpoint.interval.ms"
+      "replica.lag.time.max.ms" "replica.selector.class" "replica.socket.receive.buffer.bytes" "replica.socket.timeout.ms"
+      "replication.quota.window.num" "replication.quota.window.size.seconds" "request.timeout.ms" "security.providers" "server.max.startup.time.ms"
+      "share.coordinator.append.linger.ms" "share.coordinator.cached.buffer.max.bytes" "share.coordinator.cold.partition.snapshot.interval.ms"
+      "share.coordinator.load.buffer.size" "share.coordinator.snapshot.update.records.per.snapshot" "share.coordinator.state.topic.compression.codec"
+      "share.coordinator.state.topic.min.isr" "share.coordinator.state.topic.num.partitions" "share.coordinator.state.topic.prune.interval.ms"
+      "share.coordinator.state.topic.replication.factor" "share.coordinator.state.topic.segment.bytes" "share.coordinator.threads"
+      "share.coordinator.write.timeout.ms" "share.fetch.purgatory.purge.interval.requests" "socket.connection.setup.timeout.max.ms"
+      "socket.connection.setup.timeout.ms" "socket.listen.backlog.size" "socket.receive.buffer.bytes" "socket.request.max.bytes"
+      "socket.send.buffer.bytes" "super.users" "telemetry.max.bytes" "transaction.abort.timed.out.transaction.cleanup.interval.ms"
+      "transaction.max.timeout.ms" "transaction.partition.verification.enable" "transaction.remove.expired.transaction.cleanup.interval.ms"
+      "transaction.state.log.load.buffer.size" "transaction.state.log.min.isr" "transaction.state.log.num.partitions"
+      "transaction.state.log.replication.factor" "transaction.state.log.segment.bytes" "transaction.two.phase.commit.enable"
+      "transactional.id.expiration.ms" "unclean.leader.election.enable" "unclean.leader.election.interval.ms" "unstable.api.versions.enable"
+      "unstable.feature.versions.enable" }}
+    {{- $official := eq .options.service.image "apache/kafka:4.3.1" }}
+    {{- range $key, $value := .options.kafka }}
+      {{- $why := "" }}
+      {{- if matches `^((node|broker)\.id|broker\.rack|process\.roles|(metadata\.)?log\.dirs?|(advertised\.)?listeners|listener\.security\.protocol\.map|controller\.listener\.names|inter\.broker\.listener\.name|controller\.quorum\.(voters|bootstrap\.servers|auto\.join\.enable))$` $key }}
+        {{- $why = "cannot be set: the service chooses ids, racks, roles, listeners and directories" }}
+      {{- else if matches `^(listener\.name\.\w+\.)?(ssl|sasl|delegation\.token|security\.inter\.broker)\.` $key }}
+        {{- $why = "would have no effect: the listeners have neither TLS nor authentication" }}
+      {{- else if and $official (not (has $known $key)) (not (matches `^(listener\.name|config\.providers|metrics\.context|kafka\.csv\.metrics|rlmm\.config|rsm\.config)\.` $key)) }}
+        {{- $why = "would have no effect: the brokers of Kafka 4.3 have no such setting" }}
+        {{- if has $known (print "log." $key) }}{{ $why = print $why ", but log." $key }}{{ end }}
+      {{- end }}
+      {{- if $why }}
+    {{ quote (print "kafka." $key) }} {{ $why }} (leave it out; in an update, set it to null)
+      {{- end }}
+    {{- end }}
