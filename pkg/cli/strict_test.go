@@ -8,6 +8,7 @@ import (
 func TestStrictRefusesWhatIsOtherwiseAWarning(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, false)
+	w.attach()
 	const doc = `{"id":"/a","cmd":"sleep 1","instances":0,"owner":"x"}`
 	if _, said := w.run(exitFailed, doc, "marathon", "app", "add", "--strict"); !strings.Contains(said, "/owner: unknown field") {
 		t.Errorf("strict: %s", said)
