@@ -30,7 +30,7 @@ import (
 type Volumes struct {
 	dir    string
 	known  string // the register
-	quotas bool // the kernel enforces project quotas on this file system
+	quotas bool   // the kernel enforces project quotas on this file system
 
 	mu      sync.Mutex          // guards volume.json files and the choice of project ids
 	leaving map[uint32]struct{} // guarded by mu: project ids of volumes that are being removed
