@@ -63,6 +63,7 @@ type Facts struct {
 	Packager    string `json:"packager"` // apt-get, dnf, yum or zypper
 
 	Host        string   `json:"host"`
+	Name        string   `json:"name"`        // in the cluster
 	HostKnown   bool     `json:"hostKnown"`   // its own name can be resolved
 	Silent      []string `json:"silent"`      // name servers that do not answer
 	NameServers []string `json:"nameServers"` // those that do
@@ -70,10 +71,19 @@ type Facts struct {
 
 	Ports     map[string]int `json:"ports"` // by configuration key, those that the role needs
 	Taken     []Taken        `json:"taken"`
-	Running   bool           `json:"running"` // dcos uses the data directory
-	Foreign   []string       `json:"foreign"` // active units of DC/OS and Mesos
-	Second    []Process      `json:"second"`  // dcos processes besides that of the unit
-	Firewalls []Firewall     `json:"firewalls"`
+	Running   bool           `json:"running"`   // dcos uses the data directory
+	Foreign   []string       `json:"foreign"`   // active units of DC/OS and Mesos
+	Second    []Process      `json:"second"`    // dcos processes besides that of the unit
+	Firewalls []Firewall     `json:"firewalls"` // that drop packets for this machine
+
+	Network    string      `json:"network"` // in which Address is
+	TaskPorts  []TaskPorts `json:"taskPorts"`
+	Forwarding []Firewall  `json:"forwarding"` // that drop packets on their way through it
+	NoNames    bool        `json:"noNames"`    // tasks with their own network cannot ask for names
+	NoWayOut   bool        `json:"noWayOut"`   // they cannot connect to other machines
+
+	Now          time.Time     `json:"now"`
+	Certificates []Certificate `json:"certificates"`
 
 	Unit    Unit   `json:"unit"`
 	Version string `json:"version"` // of the installed binary, or ""
@@ -86,6 +96,7 @@ type Disk struct {
 	Err     string        `json:"err"`
 	Mount   string        `json:"mount"`
 	Remount string        `json:"remount"` // options that make it writable; "" if it is
+	NoExec  bool          `json:"noExec"`  // programs cannot run from it
 	Kind    string        `json:"kind"`    // tmpfs, overlay or network if it is one of these
 	Free    int64         `json:"free"`    // bytes
 	Size    int64         `json:"size"`
@@ -121,7 +132,26 @@ type Unit struct {
 type Firewall struct {
 	Tool  string `json:"tool"`  // ufw, firewalld, nftables or iptables
 	Chain string `json:"chain"` // of nftables, as in "inet filter input"
+	Zone  string `json:"zone"`  // of firewalld, for the cluster's interface; "" is the default
 }
+
+// TaskPorts is a range of ports that an agent offers to tasks.
+type TaskPorts struct {
+	First int `json:"first"`
+	Last  int `json:"last"`
+	Free  int `json:"free"` // the one that is tried for all
+}
+
+// Certificate is one with which a machine proves who it is.
+type Certificate struct {
+	Of     string    `json:"of"` // master, agent or CA
+	From   time.Time `json:"from"`
+	Until  time.Time `json:"until"`
+	Lapsed bool      `json:"lapsed"` // it has expired too long ago to be renewed
+}
+
+// CA is the owner of the certificate that signs the others.
+const CA = "cluster's CA"
 
 // maxFacts bounds the answer of a machine.
 const maxFacts = 1 << 20

@@ -3,10 +3,8 @@ package doctor
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"net/netip"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 )
@@ -84,6 +82,9 @@ func Probes(all []Machine) map[string][]Probe {
 					out[from.Address] = append(out[from.Address], p)
 				}
 			}
+			for _, r := range to.Facts.TaskPorts {
+				out[from.Address] = append(out[from.Address], Probe{From: from.Address, To: to.Address, Port: r.Free})
+			}
 		}
 	}
 	return out
@@ -123,12 +124,14 @@ type shared struct {
 	cluster, version, server string
 	ahead                    time.Duration
 	installed                bool
+	names, addresses         map[string]int // how many agents, or machines, have each
+	machines                 []netip.Addr
 }
 
 func common(all []Machine, cluster string) shared {
 	var clusters, versions, servers []string
 	var clocks []time.Duration
-	out := shared{}
+	out := shared{names: map[string]int{}, addresses: map[string]int{}}
 	for i := range all {
 		m := &all[i]
 		if m.Error != "" {
@@ -136,6 +139,15 @@ func common(all []Machine, cluster string) shared {
 		}
 		clocks = append(clocks, m.Ahead)
 		out.installed = out.installed || m.Facts.Unit.Installed
+		if out.addresses[m.Facts.Address]++; m.Role != "master" {
+			out.names[m.Facts.Name]++
+		}
+		for _, text := range []string{m.Address, m.Facts.Address} {
+			if a, err := netip.ParseAddr(text); err == nil {
+				out.machines = append(out.machines, a.WithZone(""))
+				break
+			}
+		}
 		if m.Role == "agent" {
 			continue
 		}
@@ -196,7 +208,9 @@ func (c shared) judge(m *Machine) []Finding {
 		Area: "cluster", What: "it has another version of dcos than most masters", Cause: "it has " + f.Version + ", they have " + c.version,
 		Fix: "run `dcos upgrade --to FILE` here with the binary of the masters: it leaves machines that have it as they are",
 	})
+	c.judgeTwins(&out, m)
 	judgeReach(&out, m)
+	judgeTaskPorts(&out, m, c.machines)
 	return out
 }
 
@@ -220,129 +234,4 @@ func (c shared) judgeClock(out *findings, m *Machine) {
 		}
 	}
 	out.check(d.Abs() > maxClockDifference, false, f)
-}
-
-// judgeReach says which ports of a machine others do not reach, and what opens them.
-func judgeReach(out *findings, m *Machine) {
-	type port struct {
-		number int
-		udp    bool
-	}
-	tried, failed := map[port]int{}, map[port][]string{}
-	for _, p := range m.Tried {
-		at := port{p.Port, p.UDP}
-		tried[at]++
-		if !p.OK {
-			failed[at] = append(failed[at], p.From)
-		}
-	}
-	by := map[string][2][]int{} // TCP and UDP ports, by who does not reach them
-	for at, from := range failed {
-		who := "the other machines do not reach"
-		if len(from) < tried[at] {
-			slices.Sort(from)
-			who = strings.Join(from, ", ") + map[bool]string{true: " does not reach", false: " do not reach"}[len(from) == 1]
-		}
-		ports := by[who]
-		kind := 0
-		if at.udp {
-			kind = 1
-		}
-		ports[kind] = append(ports[kind], at.number)
-		by[who] = ports
-	}
-	for _, who := range slices.Sorted(maps.Keys(by)) {
-		tcp, udp := by[who][0], by[who][1]
-		slices.Sort(tcp)
-		slices.Sort(udp)
-		f := Finding{Area: "ports", What: who + " its " + portsText(tcp, udp)}
-		if len(m.Facts.Firewalls) == 0 {
-			f.Cause = "something between the machines drops or refuses the packets, such as a security group or a router"
-			f.Fix = "allow " + portsText(tcp, udp) + " between the machines of the cluster there"
-		} else {
-			f.Cause = "the firewall of the machine drops the packets (" + m.Facts.Firewalls[0].String() + ")"
-			f.Command = openPorts(m.Facts.Firewalls, tcp, udp)
-			if m.Facts.Firewalls[0].Tool == "nftables" || m.Facts.Firewalls[0].Tool == "iptables" {
-				f.Fix = f.Command + ", and add the rule where the machine loads its rules from when it starts"
-			}
-		}
-		out.check(true, false, f)
-	}
-}
-
-func portsText(tcp, udp []int) string {
-	var parts []string
-	for _, one := range []struct {
-		name  string
-		ports []int
-	}{{"TCP", tcp}, {"UDP", udp}} {
-		if len(one.ports) > 0 {
-			word := " port "
-			if len(one.ports) > 1 {
-				word = " ports "
-			}
-			parts = append(parts, one.name+word+joinPorts(one.ports, ", "))
-		}
-	}
-	return strings.Join(parts, " and ")
-}
-
-func joinPorts(ports []int, by string) string {
-	words := make([]string, len(ports))
-	for i, p := range ports {
-		words[i] = strconv.Itoa(p)
-	}
-	return strings.Join(words, by)
-}
-
-// String describes a firewall for users.
-func (w Firewall) String() string {
-	if w.Chain != "" {
-		return w.Tool + ", chain " + w.Chain
-	}
-	return w.Tool
-}
-
-// openPorts returns a command that lets packets to these ports through.
-func openPorts(walls []Firewall, tcp, udp []int) string {
-	var commands []string
-	each := func(format string, by string) {
-		for _, one := range []struct {
-			name  string
-			ports []int
-		}{{"tcp", tcp}, {"udp", udp}} {
-			if len(one.ports) > 0 {
-				commands = append(commands, fmt.Sprintf(format, one.name, joinPorts(one.ports, by)))
-			}
-		}
-	}
-	for _, w := range walls {
-		switch w.Tool {
-		case "ufw":
-			for _, p := range tcp {
-				commands = append(commands, fmt.Sprintf("ufw allow %d/tcp", p))
-			}
-			for _, p := range udp {
-				commands = append(commands, fmt.Sprintf("ufw allow %d/udp", p))
-			}
-		case "firewalld":
-			line := "firewall-cmd --permanent"
-			for _, p := range tcp {
-				line += fmt.Sprintf(" --add-port=%d/tcp", p)
-			}
-			for _, p := range udp {
-				line += fmt.Sprintf(" --add-port=%d/udp", p)
-			}
-			commands = append(commands, line, "firewall-cmd --reload")
-		case "nftables":
-			var words []string
-			for word := range strings.FieldsSeq(w.Chain) {
-				words = append(words, quote(word))
-			}
-			each("nft insert rule "+strings.ReplaceAll(strings.Join(words, " "), "%", "%%")+" %s dport { %s } accept", ", ")
-		default:
-			each("iptables -I INPUT -p %s -m multiport --dports %s -j ACCEPT", ",")
-		}
-	}
-	return strings.Join(commands, " && ")
 }

@@ -12,6 +12,7 @@ func cluster(agents int) []Machine {
 	var out []Machine
 	for i := range 3 + agents {
 		m := Machine{Address: fmt.Sprintf("10.0.0.%d", i+1), Role: "master", Facts: running(), Ahead: 5 * time.Second}
+		m.Facts.Address, m.Facts.Name = m.Address, fmt.Sprint("h", i)
 		if i >= 3 {
 			m.Role = "agent"
 		}
@@ -50,7 +51,7 @@ func TestDoctorComparesTheMachines(t *testing.T) {
 		}, "10.0.0.2 does not reach its TCP port 7444", "between the machines", ""},
 		{"nftables", func(m *Machine) {
 			m.Tried = append(from(Probe{Port: 7946, UDP: true}, "10.0.0.2"), append(from(Probe{Port: 7946}, "10.0.0.2"), from(Probe{Port: 7444}, "10.0.0.2")...)...)
-			m.Facts.Firewalls = []Firewall{{"nftables", "inet filter in"}}
+			m.Facts.Firewalls = []Firewall{{Tool: "nftables", Chain: "inet filter in"}}
 		}, "reach its TCP ports 7444, 7946 and UDP port 7946", "chain inet filter in", "nft insert rule inet filter in tcp dport { 7444, 7946 } accept && nft insert rule inet filter in udp dport { 7946 } accept"},
 		{"ufw", func(m *Machine) {
 			m.Tried, m.Facts.Firewalls = from(Probe{Port: 7946, UDP: true}, "10.0.0.2"), []Firewall{{Tool: "ufw"}}
@@ -58,6 +59,17 @@ func TestDoctorComparesTheMachines(t *testing.T) {
 		{"firewalld", func(m *Machine) {
 			m.Tried, m.Facts.Firewalls = from(Probe{Port: 7444}, "10.0.0.2"), []Firewall{{Tool: "firewalld"}}
 		}, "TCP port 7444", "firewalld", "firewall-cmd --permanent --add-port=7444/tcp && firewall-cmd --reload"},
+		{"zone", func(m *Machine) {
+			m.Tried, m.Facts.Firewalls = from(Probe{Port: 7444}, "10.0.0.2"), []Firewall{{Tool: "firewalld", Zone: "work"}}
+		}, "TCP port 7444", "firewalld", "firewall-cmd --permanent --zone=work --add-port=7444/tcp"},
+		{"ports of tasks", func(m *Machine) {
+			m.Tried, m.Facts.Firewalls = append(from(Probe{Port: 30999}, "10.0.0.2"), from(Probe{Port: 32000}, "10.0.0.2")...), []Firewall{{Tool: "ufw"}}
+			m.Facts.TaskPorts, m.Facts.Network = []TaskPorts{{1025, 30999, 30999}, {31000, 32000, 32000}}, "10.0.0.0/24"
+		}, "ports of its tasks, 1025-32000", "ufw", "ufw allow from 10.0.0.0/24 to any port 1025:32000 proto tcp"},
+		{"a public network", func(m *Machine) {
+			m.Tried, m.Facts.Firewalls = from(Probe{Port: 90}, "10.0.0.2"), []Firewall{{Tool: "ufw"}}
+			m.Facts.TaskPorts, m.Facts.Network = []TaskPorts{{80, 90, 90}}, "192.0.2.0/24"
+		}, "80-90", "ufw", "ufw allow from 10.0.0.1/32 to"},
 		{"iptables", func(m *Machine) {
 			m.Tried, m.Facts.Firewalls = from(Probe{Port: 7444}, "10.0.0.2"), []Firewall{{Tool: "iptables"}}
 		}, "TCP port 7444", "iptables", "iptables -I INPUT -p tcp -m multiport --dports 7444 -j ACCEPT"},
@@ -174,5 +186,21 @@ func TestAgentsDoNotChooseTheAdviceForMasters(t *testing.T) {
 	}
 	if len(advice) != 1 || advice[0] != "echo 'nameserver 10.0.0.250' >>/etc/resolv.conf" {
 		t.Errorf("masters are told: %q", advice)
+	}
+}
+
+func TestDoctorNamesMachinesThatTheClusterCannotTellApart(t *testing.T) {
+	t.Parallel()
+	all := cluster(3)
+	all[0].Facts.Name, all[3].Facts.Name, all[4].Facts.Name = "debian", "debian", "debian" // the first runs no tasks
+	all[1].Facts.Address, all[5].Facts.Address = "10.0.2.15", "10.0.2.15"
+	rows, _ := Examine(all, "")
+	var got []string
+	for _, r := range rows {
+		got = append(got, fmt.Sprint(r.Machines, " ", r.Level, ": ", r.What))
+	}
+	want := "[10.0.0.2 10.0.0.6] bad: 2 machines tell the others that their address is 10.0.2.15\n[10.0.0.4 10.0.0.5] warn: 2 agents have the host name debian"
+	if strings.Join(got, "\n") != want {
+		t.Errorf("%q", got)
 	}
 }

@@ -17,6 +17,8 @@ func (f *Facts) Judge() []Finding {
 	f.judgeClock(&out)
 	f.judgeNames(&out)
 	f.judgePorts(&out)
+	f.judgeBridge(&out)
+	f.judgeCertificates(&out)
 	f.judgeSoftware(&out)
 	return out
 }
@@ -47,7 +49,7 @@ func (f *Facts) judgeKernel(out *findings) {
 		})
 	}
 	old := f.Kernel[0] < 5 || f.Kernel[0] == 5 && f.Kernel[1] < 12
-	out.check(old, false, Finding{Area: "kernel", What: fmt.Sprintf("Linux %d.%d", f.Kernel[0], f.Kernel[1]), Cause: "older kernels lack what isolates tasks", Fix: "use Linux 5.12 or newer"})
+	out.check(old && f.Role != "master", old, Finding{Area: "kernel", What: fmt.Sprintf("Linux %d.%d", f.Kernel[0], f.Kernel[1]), Cause: "older kernels lack what isolates tasks", Fix: "use Linux 5.12 or newer"})
 	out.check(!f.Overlay, false, Finding{
 		Area: "kernel", What: "overlayfs for images: " + availability(f.Overlay), Cause: "the kernel module is not loaded",
 		Command: "modprobe overlay && echo overlay >/etc/modules-load.d/overlay.conf",
@@ -92,6 +94,13 @@ func (f *Facts) judgeDisk(out *findings) {
 		Area: "disk", What: fmt.Sprintf("%s: the file system supports images: %s", d.Dir, yesNo(d.Kind != "overlay")),
 		Cause: "an overlay cannot hold the layers of another one", Fix: "put data_dir on ext4 or xfs, not on an overlay",
 	})
+	if d.NoExec && f.Role != "master" {
+		command := "mount -o remount,bind,exec " + quote(d.Mount)
+		out.check(true, false, Finding{
+			Area: "disk", What: d.Dir + `: programs in the sandboxes and volumes of tasks fail with "Permission denied"`, Cause: d.Mount + " is mounted noexec",
+			Command: command, Fix: command + ", remove noexec from /etc/fstab, and restart such tasks",
+		})
+	}
 	switch d.Kind {
 	case "tmpfs":
 		memory := Finding{Area: "disk", What: d.Dir + " is in memory: the next restart of the machine deletes it", Cause: "a tmpfs is mounted at " + d.Mount, Fix: "put data_dir on a disk"}

@@ -25,6 +25,17 @@ func running() Facts {
 	return f
 }
 
+// certified gives a machine a certificate that is valid between two days, counted from today.
+func certified(of string, from, until int) func(*Facts) {
+	return func(f *Facts) {
+		f.Now = time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
+		f.Certificates = []Certificate{
+			{Of: CA, From: f.Now.AddDate(-1, 0, 0), Until: f.Now.AddDate(9, 0, 0)},
+			{Of: of, From: f.Now.AddDate(0, 0, from), Until: f.Now.AddDate(0, 0, until)},
+		}
+	}
+}
+
 func TestDoctorSaysWhatIsWrongWhyAndWhatToDo(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct {
@@ -48,6 +59,13 @@ func TestDoctorSaysWhatIsWrongWhyAndWhatToDo(t *testing.T) {
 		{"data in memory", func(f *Facts) { f.Disk.Kind, f.Disk.Mount = "tmpfs", "/data" }, Bad, "/data is in memory", "umount /data"},
 		{"data elsewhere", func(f *Facts) { f.Disk.Kind = "network" }, Warn, "on another machine", ""},
 		{"read-only", func(f *Facts) { f.Disk.Remount, f.Disk.Mount = "remount,rw", "/my data" }, Bad, "read-only", "mount -o remount,rw '/my data'"},
+		{"noexec", func(f *Facts) { f.Disk.NoExec = true }, Bad, "Permission denied", "mount -o remount,bind,exec /"},
+		{"early certificate", certified("master", 400, 490), Bad, "master is not valid before 2031-02-05", ""},
+		{"expired certificate", certified("agent", -91, -1), Bad, "agent has expired on 2029-12-31", ""},
+		{"firewalld and bridge", func(f *Facts) {
+			f.NoNames, f.NoWayOut, f.Firewalls, f.Forwarding = true, true, []Firewall{{Tool: "firewalld"}}, []Firewall{{Tool: "firewalld"}}
+		}, Warn, "no DNS and no way out", "firewall-cmd --permanent --zone=trusted --add-interface=dc+"},
+		{"no forwarding", func(f *Facts) { f.NoWayOut, f.Forwarding = true, []Firewall{{Tool: "iptables"}} }, Warn, "have no way out", "iptables -I FORWARD -i dc+"},
 		{"no data directory", func(f *Facts) { f.Disk.Err = "no such file" }, Bad, "no such file", ""},
 		{"slow disk", func(f *Facts) { f.Disk.Sync = 300 * time.Millisecond }, Warn, "a sync takes 300ms", ""},
 		{"small machine", func(f *Facts) { f.Memory = 500 }, Bad, "500 MiB", ""},

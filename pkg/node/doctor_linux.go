@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -19,24 +20,27 @@ import (
 	"github.com/dcos-go/dcos/pkg/config"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/doctor"
+	"github.com/dcos-go/dcos/pkg/link"
 )
 
 // Examine collects the facts from which the doctor judges this machine. role is master,
 // agent or both; "" means every role. It changes nothing, except for a small temporary
-// file in the data directory.
+// file in the data directory and, behind a firewall, two interfaces for a moment.
 func Examine(ctx context.Context, c config.Config, role string) doctor.Facts {
 	f := examine(ctx, c, role)
+	readFirewalls(ctx, &f, c)
 	readNames(ctx, &f, "/etc/resolv.conf")
 	return f
 }
 
-// examine collects what can be found out without asking other machines.
+// examine collects what can be found out without sending packets.
 func examine(ctx context.Context, c config.Config, role string) doctor.Facts {
 	f := doctor.Facts{Root: os.Geteuid() == 0, Role: role, Address: c.Advertise, Reserved: int64(c.ReserveMemMB), Disk: doctor.Disk{Dir: c.DataDir}}
 	if f.Address == "" {
 		f.Address, _ = hostAddress(ctx) // only a proposal for /etc/hosts
 	}
 	f.Host, _ = os.Hostname()
+	f.Name = cmp.Or(c.NodeName, f.Host)
 	readKernel(&f)
 	readDisk(&f)
 	if _, err := os.Stat(filepath.Join(c.DataDir, lockName)); err == nil && f.Root {
@@ -48,14 +52,29 @@ func examine(ctx context.Context, c config.Config, role string) doctor.Facts {
 	readUnits(ctx, &f)
 	readProcesses(ctx, &f)
 	readPorts(ctx, &f, c)
-	f.Firewalls = firewalls(ctx)
-	for _, r := range []dcos.Role{dcos.RoleMaster, dcos.RoleAgent} {
-		if own, err := auth.LoadCredentials(filepath.Join(c.DataDir, string(r)), r); err == nil {
-			f.Cluster = own.Self.Cluster
-		}
-	}
+	readTaskPorts(ctx, &f, c)
+	readCertificates(&f, c.DataDir)
 	f.Version = installedVersion(ctx)
 	return f
+}
+
+// readCertificates notes to which cluster the machine belongs, and when it can prove that.
+func readCertificates(f *doctor.Facts, dataDir string) {
+	f.Now = time.Now()
+	for _, r := range []dcos.Role{dcos.RoleMaster, dcos.RoleAgent} {
+		own, err := auth.LoadCredentials(filepath.Join(dataDir, string(r)), r)
+		if err != nil {
+			continue // it has not joined, or dcos itself says what is damaged
+		}
+		if f.Cluster = own.Self.Cluster; len(f.Certificates) == 0 {
+			f.Certificates = append(f.Certificates, doctor.Certificate{Of: doctor.CA, From: own.CA.NotBefore, Until: own.CA.NotAfter})
+		}
+		leaf := own.Certificate.Leaf
+		byItself := r == dcos.RoleMaster || len(f.Certificates) > 1 // a master issues that of its agent too
+		f.Certificates = append(f.Certificates, doctor.Certificate{
+			Of: string(r), From: leaf.NotBefore, Until: leaf.NotAfter, Lapsed: !byItself && f.Now.Sub(leaf.NotAfter) > link.RenewGrace,
+		})
+	}
 }
 
 // installedVersion returns the version and commit of the installed binary, "" if there
@@ -167,6 +186,7 @@ func readDisk(f *doctor.Facts) {
 		return
 	}
 	d.Free, d.Size, d.Inodes = int64(disk.Bavail)*disk.Bsize, int64(disk.Blocks)*disk.Bsize, -1
+	d.NoExec = disk.Flags&unix.ST_NOEXEC != 0
 	if disk.Files > 0 {
 		d.Inodes = int64(disk.Ffree * 100 / disk.Files)
 	}

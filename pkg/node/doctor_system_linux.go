@@ -1,9 +1,7 @@
 package node
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"fmt"
 	"math"
 	"os"
@@ -270,57 +268,4 @@ func readNames(ctx context.Context, f *doctor.Facts, file string) {
 			f.NameServers = append(f.NameServers, server)
 		}
 	}
-}
-
-// firewalls returns what drops packets that come in. Tools that write rules of
-// nftables are named instead of the rules.
-func firewalls(ctx context.Context) []doctor.Firewall {
-	if out, err := output(ctx, "ufw", "status"); err == nil && strings.Contains(out, "Status: active") {
-		return []doctor.Firewall{{Tool: "ufw"}}
-	}
-	if out, err := output(ctx, "firewall-cmd", "--state"); err == nil && strings.Contains(out, "running") {
-		return []doctor.Firewall{{Tool: "firewalld"}}
-	}
-	if out, err := output(ctx, "nft", "-j", "list", "ruleset"); err == nil {
-		if found := droppingChains([]byte(out)); len(found) > 0 {
-			return found
-		}
-	}
-	out, err := output(ctx, "iptables", "-S", "INPUT")
-	if err == nil && (strings.Contains(out, "DROP") || strings.Contains(out, "REJECT")) {
-		return []doctor.Firewall{{Tool: "iptables"}}
-	}
-	return nil
-}
-
-// droppingChains returns the chains in the output of nft -j that see what comes in and
-// drop some of it.
-func droppingChains(ruleset []byte) []doctor.Firewall {
-	type chain struct{ Family, Table, Name, Chain, Hook, Policy string }
-	var all struct {
-		Nftables []struct {
-			Chain *chain
-			Rule  *struct {
-				chain
-				Expr json.RawMessage
-			}
-		}
-	}
-	if json.Unmarshal(ruleset, &all) != nil {
-		return nil
-	}
-	name := func(c chain, last string) string { return c.Family + " " + c.Table + " " + last }
-	drops := map[string]bool{}
-	for _, o := range all.Nftables {
-		if o.Rule != nil && (bytes.Contains(o.Rule.Expr, []byte(`"drop"`)) || bytes.Contains(o.Rule.Expr, []byte(`"reject"`)) || bytes.Contains(o.Rule.Expr, []byte(`"jump"`))) {
-			drops[name(o.Rule.chain, o.Rule.Chain)] = true
-		}
-	}
-	var out []doctor.Firewall
-	for _, o := range all.Nftables {
-		if o.Chain != nil && o.Chain.Hook == "input" && (o.Chain.Policy == "drop" || drops[name(*o.Chain, o.Chain.Name)]) {
-			out = append(out, doctor.Firewall{Tool: "nftables", Chain: name(*o.Chain, o.Chain.Name)})
-		}
-	}
-	return out
 }

@@ -1,11 +1,17 @@
 package node
 
 import (
+	"crypto/rand"
+	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
+	"time"
 
+	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/config"
+	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/doctor"
 )
 
@@ -55,13 +61,14 @@ func TestDoctorNamesTheChainsThatDrop(t *testing.T) {
 		{"chain": {"family": "ip", "table": "b", "name": "in", "hook": "input", "policy": "accept"}},
 		{"chain": {"family": "ip", "table": "c", "name": "in", "hook": "input", "policy": "accept"}},
 		{"chain": {"family": "ip", "table": "c", "name": "out", "hook": "output", "policy": "drop"}},
+		{"chain": {"family": "ip", "table": "dcos-1a2b3c4d", "name": "input", "hook": "input", "policy": "drop"}},
 		{"rule": {"family": "ip", "table": "b", "chain": "in", "expr": [{"match": {"op": "=="}}, {"drop": null}]}},
 		{"rule": {"family": "ip", "table": "c", "chain": "in", "expr": [{"accept": null}]}}]}`
-	got := droppingChains([]byte(ruleset))
+	got := droppingChains([]byte(ruleset), "input")
 	if len(got) != 2 || got[0] != (doctor.Firewall{Tool: "nftables", Chain: "inet a in"}) || got[1].Chain != "ip b in" {
 		t.Errorf("%+v", got)
 	}
-	if got := droppingChains([]byte("no rules")); got != nil {
+	if got := droppingChains([]byte("no rules"), "input"); got != nil {
 		t.Errorf("%+v", got)
 	}
 }
@@ -76,6 +83,39 @@ func TestDoctorReadsOnlyItsOwnPackets(t *testing.T) {
 	for _, b := range []string{"", "short", header, header + "something else"} {
 		if p, ok := parseProbe([]byte(b)); ok {
 			t.Errorf("%q: %+v", b, p)
+		}
+	}
+}
+
+func TestDoctorFindsCertificatesThatTheClockDoesNotAccept(t *testing.T) {
+	t.Parallel()
+	secret, err := auth.NewClusterSecret(time.Now(), rand.Reader)
+	if err != nil {
+		t.Fatal(err)
+	}
+	secrets, err := secret.Secrets()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for days, want := range map[int]string{0: "", 400: "is not valid before", -400: "--token-file"} {
+		creds, err := secrets.CA.Issue(dcos.AgentIdentity(secret.Cluster(), "n-0123456789ab"), nil, time.Now().AddDate(0, 0, days), rand.Reader)
+		if err != nil {
+			t.Fatal(err)
+		}
+		dir := t.TempDir()
+		if err := errors.Join(os.Mkdir(filepath.Join(dir, "agent"), 0o700), auth.SaveCredentials(filepath.Join(dir, "agent"), creds)); err != nil {
+			t.Fatal(err)
+		}
+		var f doctor.Facts
+		readCertificates(&f, dir)
+		got := ""
+		for _, found := range f.Judge() {
+			if found.Area == "cluster" && found.Level == doctor.Bad {
+				got += found.What + ": " + found.Fix
+			}
+		}
+		if !strings.Contains(got, want) || want == "" && got != "" {
+			t.Errorf("issued in %d days: %q", days, got)
 		}
 	}
 }
