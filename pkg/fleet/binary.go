@@ -101,7 +101,7 @@ echo "root cannot keep a program anywhere (${why#; }): correct one of these" >&2
 const unpack = `set -e; part=$1/part$$; trap 'rm -f "$part"; rmdir "$1" 2>/dev/null || true' EXIT; trap 'exit 1' HUP INT TERM
 gzip -d >"$part"; echo "$2  $part" | sha256sum -c --status; chmod 755 "$part"; mv "$part" "$1/dcos"`
 
-const forget = `for shelf in $2; do rm -rf "$shelf/$1"; done`
+const forget = `for shelf in $2; do rm -rf "$shelf/${1:?}"; done`
 
 // Bring returns the path of the binary on a machine, after copying it there if
 // necessary. No other user than root can have changed that file. say is told how much has

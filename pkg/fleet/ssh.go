@@ -139,7 +139,7 @@ type route struct {
 }
 
 // plainWord matches what is harmless in the commands of the user's configuration, where ssh
-// puts host and user unquoted. The address of a node is what its agent reports.
+// puts the host unquoted. The address of a node is what its agent reports.
 var plainWord = regexp.MustCompile(`^[\pL\pN_\[:][\pL\pN_.:%@/+=,\[\]-]*$`)
 
 // route asks ssh what its configuration says of a machine. The caller calls release.
