@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -146,7 +146,7 @@ func findMaster(ctx context.Context, api *client.Client, name string) (string, e
 	}
 	var found []string
 	for _, m := range masters {
-		host := m.API[:max(strings.LastIndexByte(m.API, ':'), 0)]
+		host, _, _ := net.SplitHostPort(m.API) // empty if the master has not said it yet
 		if m.ID == name {
 			return name, nil
 		}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"strconv"
 	"strings"
 	"time"
@@ -61,7 +62,7 @@ func nodeTable(masters []client.MasterStatus, nodes []client.Node) *table {
 		if !m.Alive {
 			status = "NOT ANSWERING"
 		}
-		host, _, _ := strings.Cut(m.API, ":")
+		host, _, _ := net.SplitHostPort(m.API) // empty if the master has not said it yet
 		t.add(m.Name, host, m.ID, kind, status, "", "", "", "", "", m.Problem)
 	}
 	for _, n := range nodes {

@@ -2,6 +2,7 @@ package v1
 
 import (
 	"cmp"
+	"net"
 	"slices"
 	"strings"
 	"time"
@@ -94,7 +95,7 @@ func portAttention(nodes []*dcos.Node) []client.Attention {
 	if len(nodes) == 0 {
 		return nil
 	}
-	_, port, _ := strings.Cut(nodes[0].Addr, ":")
+	_, port, _ := net.SplitHostPort(nodes[0].Addr) // the master has tried to connect to it
 	out := client.Attention{
 		Severity: "warn", Kind: kindClosedPorts, Title: "The port of " + many(len(nodes), "node") + " is closed", Count: len(nodes), Of: "node",
 		Cause: "A master cannot connect to port " + port + ": logs and terminals of tasks do not work, and tasks are replaced a minute later if the node fails.",
