@@ -14,6 +14,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/proxy"
 )
 
 // explanation is an error in three parts for the user: what went wrong, why,
@@ -43,6 +44,8 @@ func explain(err error) explanation {
 		return explanation{"the certificate of the cluster is not trusted", cert.Err.Error(), "set up the cluster again to check its CA certificate: dcos cluster setup URL", err}
 	case errors.As(err, &refusal):
 		return refusedBy(err, refusal)
+	case errors.As(err, &op) && op.Op == proxy.Op:
+		return explanation{"the cluster cannot be reached through the proxy", op.Err.Error(), "without the proxy: set NO_PROXY to the addresses of the masters", err}
 	case errors.As(err, &op) && op.Op == "dial":
 		return explanation{"the cluster cannot be reached", op.Error(), "is it running? `dcos cluster list` shows its address, `dcos cluster setup https://ADDRESS` connects to another master, `dcos dev` starts a cluster on this machine", err}
 	case errors.Is(err, context.DeadlineExceeded):

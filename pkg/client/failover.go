@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"net/url"
 	"sync/atomic"
+
+	"github.com/dcos-go/dcos/pkg/proxy"
 )
 
 // masters sends requests to the master that answered last, and to the next one
@@ -53,7 +55,7 @@ func (m *masters) RoundTrip(r *http.Request) (*http.Response, error) {
 // notConnected reports whether no connection could be made.
 func notConnected(err error) bool {
 	var dialing *net.OpError
-	return errors.As(err, &dialing) && dialing.Op == "dial"
+	return errors.As(err, &dialing) && (dialing.Op == "dial" || dialing.Op == proxy.Op)
 }
 
 // unsent reports whether a connection failed before anything was sent.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/proxy"
 )
 
 // ErrRedirect is wrapped by errors about redirects that are not followed.
@@ -24,7 +25,7 @@ func Client(redirects int, refuse func() []netip.AddrPort) *http.Client {
 	d := &net.Dialer{Timeout: 15 * time.Second, KeepAlive: 15 * time.Second, Control: control}
 	return &http.Client{
 		Transport: &http.Transport{
-			Proxy: http.ProxyFromEnvironment, DialContext: d.DialContext, ForceAttemptHTTP2: true,
+			Proxy: http.ProxyFromEnvironment, OnProxyConnectResponse: proxy.Check, DialContext: d.DialContext, ForceAttemptHTTP2: true,
 			TLSHandshakeTimeout: 15 * time.Second, ResponseHeaderTimeout: time.Minute, DisableCompression: true,
 			MaxResponseHeaderBytes: 64 << 10, IdleConnTimeout: time.Minute,
 		},
