@@ -11,6 +11,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/proxy"
+	"github.com/dcos-go/dcos/pkg/trust"
 )
 
 // ErrRedirect is wrapped by errors about redirects that are not followed.
@@ -24,11 +25,11 @@ func Client(redirects int, refuse func() []netip.AddrPort) *http.Client {
 	control := func(_, address string, _ syscall.RawConn) error { return checkAddress(address, refuse()) }
 	d := &net.Dialer{Timeout: 15 * time.Second, KeepAlive: 15 * time.Second, Control: control}
 	return &http.Client{
-		Transport: &http.Transport{
+		Transport: trust.Current(&http.Transport{
 			Proxy: http.ProxyFromEnvironment, OnProxyConnectResponse: proxy.Check, DialContext: d.DialContext, ForceAttemptHTTP2: true,
 			TLSHandshakeTimeout: 15 * time.Second, ResponseHeaderTimeout: time.Minute, DisableCompression: true,
 			MaxResponseHeaderBytes: 64 << 10, IdleConnTimeout: time.Minute,
-		},
+		}),
 		CheckRedirect: func(r *http.Request, via []*http.Request) error {
 			switch {
 			case len(via) > redirects:
