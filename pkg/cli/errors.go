@@ -68,6 +68,9 @@ func refusedBy(err error, e *client.Error) explanation {
 		}
 	}
 	out.why = strings.Join(why, "\n     ")
+	if len(e.Fields) > 0 { // Cosmos lists the fields in its message too
+		out.what, _, _ = strings.Cut(out.what, ": "+e.Fields[0].Path+": ")
+	}
 	if len(e.Fields) > 0 && out.what == "Invalid JSON" { // Marathon's message for a field of the wrong type
 		out.what = "the definition is not valid"
 	}
