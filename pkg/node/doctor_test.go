@@ -89,7 +89,7 @@ func TestDoctorReadsOnlyItsOwnPackets(t *testing.T) {
 
 func TestDoctorFindsCertificatesThatTheClockDoesNotAccept(t *testing.T) {
 	t.Parallel()
-	secret, err := auth.NewClusterSecret(time.Now(), rand.Reader)
+	secret, err := auth.NewClusterSecret(time.Now().AddDate(-2, 0, 0), rand.Reader)
 	if err != nil {
 		t.Fatal(err)
 	}
