@@ -46,11 +46,11 @@ func Try(ctx context.Context, subnet netip.Prefix) (p Passage, err error) {
 	}
 	to := netip.AddrPortFrom(other.ip, 443).String()
 	var server net.Listener
-	if err := within(spaces[1], func() (err error) { server, err = (&net.ListenConfig{}).Listen(ctx, "tcp4", to); return err }); err != nil {
+	if err := inNamespace(spaces[1], func() (err error) { server, err = (&net.ListenConfig{}).Listen(ctx, "tcp4", to); return err }); err != nil {
 		return p, err
 	}
 	defer server.Close()
-	err = within(spaces[0], func() error {
+	err = inNamespace(spaces[0], func() error {
 		c, err := (&net.Dialer{Timeout: tryLimit}).DialContext(ctx, "tcp4", to)
 		if p.Out = err == nil; p.Out {
 			return c.Close()
@@ -71,7 +71,7 @@ func tryNames(ctx context.Context, ns *os.File, task pair) (bool, error) {
 		return false, fmt.Errorf("watch the packets to %s: %w", task.gate, err)
 	}
 	defer seen.Close()
-	err = within(ns, func() error {
+	err = inNamespace(ns, func() error {
 		c, err := (&net.Dialer{}).DialContext(ctx, "udp4", netip.AddrPortFrom(task.gate, 53).String())
 		if err != nil {
 			return err
@@ -94,8 +94,8 @@ func tryNames(ctx context.Context, ns *os.File, task pair) (bool, error) {
 	return false, fmt.Errorf("send a packet to %s: %w", task.gate, err)
 }
 
-// within calls do in a network namespace. Sockets that it opens stay there.
-func within(ns *os.File, do func() error) error {
+// inNamespace calls do in a network namespace. Sockets that it opens stay there.
+func inNamespace(ns *os.File, do func() error) error {
 	done := make(chan error)
 	go func() { // until the answer is received
 		runtime.LockOSThread()
