@@ -30,6 +30,10 @@ func (h Host) Facts(context.Context) (Facts, error) {
 	if _, err := os.Stat("/run/systemd/system"); err == nil {
 		f.Systemd = true
 	}
+	var name unix.Utsname
+	if unix.Uname(&name) == nil {
+		_, _ = fmt.Sscanf(unix.ByteSliceToString(name.Release[:]), "%d.%d", &f.Kernel[0], &f.Kernel[1]) // otherwise it is unknown
+	}
 	var info unix.Sysinfo_t
 	if err := unix.Sysinfo(&info); err != nil {
 		return f, fmt.Errorf("read memory size: %w", err)

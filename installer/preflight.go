@@ -13,6 +13,9 @@ const (
 	minDisk = 1 << 30
 )
 
+// minKernel is the oldest Linux that can run tasks.
+var minKernel = [2]int{5, 12}
+
 // fault is a requirement that the machine does not meet.
 type fault struct{ what, fix string }
 
@@ -45,6 +48,10 @@ func preflight(ctx context.Context, o Options, m Machine, ports []int, running b
 	}
 	if o.Role != RoleMaster {
 		faults = append(faults, agentFaults(f)...)
+		// An agent that runs already must stay open to upgrades and repairs.
+		if !running && f.Kernel[0] > 0 && slices.Compare(f.Kernel[:], minKernel[:]) < 0 {
+			add(fmt.Sprintf("Linux %d.%d lacks what isolates tasks", f.Kernel[0], f.Kernel[1]), fmt.Sprintf("use Linux %d.%d or newer", minKernel[0], minKernel[1]))
+		}
 	}
 	if !running {
 		for _, p := range ports {

@@ -1,0 +1,29 @@
+package installer
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestANewAgentNeedsAKernelThatIsolatesTasks(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct {
+		kernel           [2]int
+		role             string
+		running, refused bool
+	}{
+		{[2]int{5, 11}, RoleAgent, false, true},
+		{[2]int{4, 18}, RoleBoth, false, true},
+		{[2]int{5, 12}, RoleAgent, false, false},
+		{[2]int{6, 1}, RoleAgent, false, false},
+		{[2]int{5, 10}, RoleMaster, false, false},
+		{[2]int{5, 10}, RoleAgent, true, false},
+	} {
+		m := &machine{facts: fit()}
+		m.facts.Kernel = tt.kernel
+		err := preflight(t.Context(), Options{Role: tt.role}, m, nil, tt.running)
+		if (err != nil) != tt.refused || err != nil && !strings.Contains(err.Error(), "use Linux 5.12 or newer") {
+			t.Errorf("%+v: %v", tt, err)
+		}
+	}
+}
