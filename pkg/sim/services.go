@@ -40,6 +40,12 @@ plans:
     phases: [{name: save, command: save, pod: node}, {name: again, pod: node}]
 `
 
+// laterRing is the next release. Its service is asked before an instance is stopped.
+var laterRing = "level: 4" + strings.NewReplacer(
+	"    commands:\n", "    may-stop: safe\n    settled: settle\n    commands:\n      safe: {run: [safe], timeout: 20s}\n      settle: {run: [settle], retries: 5}\n",
+	"word {{ .options.word }}", "word {{ .options.word }} in {{ fact `rack` }}",
+).Replace(ring)
+
 const ringID = dcos.AppID("/ring")
 
 // serviceTime is how much longer a cluster with a service needs to come to rest: a new
@@ -101,10 +107,10 @@ func (u *serviceUser) act() {
 		pod := service.InstanceName("node", uint32(g.below(u.most)))
 		switch n := g.below(20); {
 		case !ok:
-			c, err := service.Install(v, u.config(), nil)
+			c, err := service.Install(v, u.config(v), nil)
 			return "installed", c, err
 		case n < 6:
-			c, err := service.Configure(v, ringID, u.config(), nil)
+			c, err := service.Configure(v, ringID, u.config(v), nil)
 			return "configured", c, err
 		case n < 9:
 			c, err := service.ReplacePod(v, ringID, pod)
@@ -125,21 +131,25 @@ func (u *serviceUser) act() {
 		if len(s.Plans) == 0 {
 			return "", nil, dcos.ErrNotFound
 		}
-		act := []service.Act{service.Pause, service.Resume, service.Stop}[g.below(3)]
+		act := []service.Act{service.Pause, service.Resume, service.Stop, service.Force}[g.below(4)]
 		c, err := service.Control(v, ringID, act, s.Plans[g.below(len(s.Plans))].Name, "", "")
 		return "plan " + act.String(), c, err
 	})
 }
 
 // config returns a configuration that differs in the size, in what processes see, or in
-// nothing.
-func (u *serviceUser) config() dcos.ServiceConfig {
+// nothing. It is of the later release if the cluster allows that, except now and then.
+func (u *serviceUser) config(v state.View) dcos.ServiceConfig {
 	g := &u.w.rng
 	if g.one(2) {
 		u.word++
 	}
 	options := fmt.Appendf(nil, `{"count":%d,"word":"w%d"}`, 1+g.below(u.most), u.word)
-	return dcos.ServiceConfig{Service: ringID, Package: "ring", Version: "1", Spec: ring, Options: options}
+	c := dcos.ServiceConfig{Service: ringID, Package: "ring", Version: "1", Spec: ring, Options: options}
+	if !g.one(3) && !service.TooNew(v, laterRing) {
+		c.Version, c.Spec = "1-1", laterRing
+	}
+	return c
 }
 
 // ask sends what do makes from the state of any master, which may be old.
@@ -231,6 +241,9 @@ func (c *client) commandFate(argv []string) (after time.Duration, code int, ends
 	g := &c.w.rng
 	if !c.w.calm && g.one(8) || slices.Contains(argv, "missing") && g.one(4) {
 		code = 1
+	}
+	if slices.Contains(argv, "safe") {
+		return g.between(50*time.Millisecond, time.Second), code, true
 	}
 	return g.between(50*time.Millisecond, 6*time.Second), code, true
 }

@@ -96,9 +96,31 @@ func (c *checker) decided(m *master, v state.View, now dcos.Time, cmds []state.C
 	}
 	// The scheduler decides by command time, which may be ahead of its master's clock.
 	now = max(now, c.books.time.Add(c.w.now-c.books.at+time.Second))
-	if err := invariants.Stops(v, now, cmds); err != nil {
+	if err := invariants.Stops(v, now, cmds, func(m *dcos.Member) bool { return c.agrees(v, m) }); err != nil {
 		c.w.fail("master %d at index %d: %v", m.id, v.Index(), err)
 	}
+}
+
+// agrees reports whether an instance may be stopped as far as its package is concerned: it
+// does not want to be asked, an operator has forced a plan, or its command has said yes.
+func (c *checker) agrees(v state.View, m *dcos.Member) bool {
+	s, _ := v.Service(m.Service)
+	if cfg, ok := v.ServiceConfig(m.Service, m.Config); !ok || cfg.Spec != laterRing ||
+		slices.ContainsFunc(s.Plans, func(p dcos.Plan) bool { return p.Forced && p.EndedAt == 0 }) {
+		return true
+	}
+	for row := range v.Members(m.Service) {
+		if row.Deleting || commandName(row.App.ID) != "safe" || row.App.Member.Index != m.Index {
+			continue
+		}
+		for k := range v.TasksOf(row.App.ID) {
+			if k.State == dcos.TaskFinished {
+				c.w.count("service agrees to a stop")
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // noteService writes to the trace what the engine has decided.
@@ -417,7 +439,7 @@ func (c *checker) servicesUnrest(v state.View) string {
 		return fmt.Sprintf("the services have %d instances, want %d", len(on), wanted)
 	}
 	for vol := range v.Volumes() {
-		if vol.Task == "" {
+		if vol.Task == "" && !spared(v, vol, wanted) {
 			return fmt.Sprintf("volume %s on %s belongs to nobody (dropped %v)", vol.ID, vol.Node, vol.Dropped)
 		}
 	}
@@ -432,6 +454,17 @@ func (c *checker) servicesUnrest(v state.View) string {
 		}
 	}
 	return ""
+}
+
+// spared reports whether a volume is kept for the operator because its instance was
+// replaced without enough peers.
+func spared(v state.View, vol *dcos.Volume, instances int) bool {
+	r, ok := v.Reservation(vol.Reservation)
+	if !ok || vol.Dropped {
+		return false
+	}
+	row, ok := v.App(r.App)
+	return ok && row.App.Member != nil && vol.Epoch <= row.App.Member.Fresh && (row.App.Member.KeepFormer || instances == 1)
 }
 
 func waitingFor(v state.View, id dcos.AppID, now dcos.Time) string {

@@ -14,9 +14,10 @@ const uninstall = "uninstall"
 // instance of a service that works while another one of the service does not, or two
 // of them together. A drain whose deadline has passed and an uninstallation may. The
 // driver of a job that works is ended by nothing else, and when it has ended, its helpers
-// may be deleted together.
-func Stops(v state.View, now dcos.Time, cmds []state.Command) error {
-	s := stops{v: v, now: now, ended: map[dcos.AppID]dcos.AppID{}}
+// may be deleted together. agrees reports whether its service lets an instance be stopped;
+// one that is removed has left the service before.
+func Stops(v state.View, now dcos.Time, cmds []state.Command, agrees func(*dcos.Member) bool) error {
+	s := stops{v: v, now: now, agrees: agrees, ended: map[dcos.AppID]dcos.AppID{}}
 	for _, c := range cmds {
 		if err := s.command(c); err != nil {
 			return err
@@ -26,9 +27,10 @@ func Stops(v state.View, now dcos.Time, cmds []state.Command) error {
 }
 
 type stops struct {
-	v     state.View
-	now   dcos.Time
-	ended map[dcos.AppID]dcos.AppID // the instance that these commands end, by service
+	v      state.View
+	now    dcos.Time
+	agrees func(*dcos.Member) bool
+	ended  map[dcos.AppID]dcos.AppID // the instance that these commands end, by service
 }
 
 func (s *stops) command(c state.Command) error {
@@ -84,6 +86,9 @@ func (s *stops) ends(c state.Command, row *state.AppRow) error {
 	}
 	if row.App.Once {
 		return fmt.Errorf("%T ends %s, which does the work of a job", c, row.App.ID)
+	}
+	if _, removed := c.(state.DeleteApp); !removed && !s.agrees(m) {
+		return fmt.Errorf("%T ends %s, but its service has not agreed", c, row.App.ID)
 	}
 	if other, ok := s.ended[m.Service]; ok && other != row.App.ID {
 		return fmt.Errorf("%s and %s are stopped together", other, row.App.ID)
