@@ -10,11 +10,6 @@ import (
 	"github.com/dcos-go/dcos/pkg/quote"
 )
 
-// AddFiles is Files for a pod without a service.
-func AddFiles(l *dcos.Launch, pod *dcos.App, n *dcos.Node, open func(sealed []byte) ([]byte, error)) error {
-	return Files(l, pod, n, nil, open)
-}
-
 // Files adds the files of a pod's containers to its launch, with the facts filled in.
 // racks are those of its service. open decrypts the secrets.
 func Files(l *dcos.Launch, pod *dcos.App, n *dcos.Node, racks map[string]string, open func(sealed []byte) ([]byte, error)) error {

@@ -14,22 +14,29 @@ const maxCheckWork = 4 * maxWork
 
 // checking is what the renderings of one check share.
 type checking struct {
-	work    int // left
-	risky   []risky
-	refused []string // why the options are refused
+	work     int // left
+	risky    []risky
+	unquoted []string // risky texts that are written as they are
+	refused  []string // the package's own reasons to refuse the options
 }
 
-func (c *checking) refuse(why string) {
-	if len(c.refused) < maxProblems && !slices.Contains(c.refused, why) {
-		c.refused = append(c.refused, why)
+// note adds a text to a short list unless it is there.
+func note(list []string, s string) []string {
+	if len(list) >= maxProblems || slices.Contains(list, s) {
+		return list
 	}
+	return append(list, s)
 }
 
 func (c *checking) err() error {
-	if len(c.refused) == 0 {
-		return nil
+	switch {
+	case len(c.refused) > 0:
+		return fmt.Errorf("%w: options: %s", dcos.ErrInvalid, strings.Join(c.refused, "; "))
+	case len(c.unquoted) > 0:
+		return fmt.Errorf("%w: options: Java would misread %s, which this version of the package writes into a properties file without quoting: "+
+			"use a newer version, or only ASCII without backslashes and line breaks", dcos.ErrInvalid, strings.Join(c.unquoted, ", "))
 	}
-	return fmt.Errorf("%w: options: %s", dcos.ErrInvalid, strings.Join(c.refused, "; "))
+	return nil
 }
 
 // Check returns an error unless the package accepts the options, all pods and commands
@@ -70,7 +77,7 @@ func (d *Definition) checkOptions() error {
 	for _, t := range d.spec.refusals {
 		for line := range strings.Lines(r.text(t)) {
 			if line = strings.TrimSpace(line); line != "" {
-				d.checking.refuse(cut(line))
+				d.checking.refused = note(d.checking.refused, cut(line))
 			}
 		}
 	}

@@ -141,8 +141,7 @@ func (r *renderer) checkUnquoted(place int, s string) error {
 	}
 	for _, o := range r.def.checking.risky {
 		if (o.asValue || place == placeKey) && strings.Contains(s, o.text) {
-			r.def.checking.refuse(fmt.Sprintf("%.100q has %.50q, which Java would read as something else, because this version of the package writes it into %s without quoting: "+
-				"use a newer version, or only ASCII without backslashes and line breaks", o.path, o.text, r.fileName))
+			r.def.checking.unquoted = note(r.def.checking.unquoted, fmt.Sprintf("%.50q in %.100q", o.text, o.path))
 		}
 	}
 	return nil
