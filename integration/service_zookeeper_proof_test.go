@@ -36,3 +36,33 @@ func TestServiceZooKeeperGrowsAndShrinksWithAllItHas(t *testing.T) {
 		}
 	}
 }
+
+func TestServiceZooKeeperUpdatesFromItsFirstReleaseAndWaitsForAHungNode(t *testing.T) {
+	for _, zones := range []string{"a a a", "a b a", "a b c"} {
+		t.Run(zones, func(t *testing.T) {
+			c := clusterAcross(t, strings.Fields(zones)...)
+			c.offer(t, "zookeeper:3.9.5")
+			z := &service{c, "zookeeper"}
+			options := c.file(t, `{"nodes": {"cpus": 1, "mem": 256, "disk": 512}}`)
+			c.mustDcos(t, "package", "install", "zookeeper", "--package-version", "3.9.5", "--yes", "--no-wait", "--options", options)
+			z.ready(t, 6*time.Minute, 3)
+			if _, err := dialZooKeeper(t, z.endpoint(t, "client")...).Create("/kept", []byte("value"), 0, zk.WorldACL(zk.PermAll)); err != nil {
+				t.Fatal(err)
+			}
+			c.mustDcos(t, "package", "update", "zookeeper", "--package-version", "3.9.5-1", "--yes", "--no-wait")
+			before := z.ready(t, 6*time.Minute, 3)
+
+			z.hangJava(t, before["node-1"], "QuorumPeerMain")
+			c.mustDcos(t, "service", "pod", "restart", "zookeeper", "node-0")
+			z.waitsFor(t, 5*time.Minute, before, "node-1")
+			if after := z.ready(t, 6*time.Minute, 3); after["node-0"].Tasks[0].ID == before["node-0"].Tasks[0].ID {
+				t.Error("node-0 was not restarted in the end")
+			}
+			for _, address := range z.endpoint(t, "client") {
+				if v, _, err := dialZooKeeper(t, address).Get("/kept"); err != nil || string(v) != "value" {
+					t.Errorf("%s has %q, %v", address, v, err)
+				}
+			}
+		})
+	}
+}
