@@ -66,7 +66,7 @@ func apiErrorOf(err error) *apiError {
 	case errors.As(err, &mismatch):
 		return &apiError{typ: "JsonSchemaMismatch", message: mismatch.Error(), data: map[string]any{"errors": violations(mismatch.Violations)}}
 	case errors.As(err, &fields):
-		return &apiError{typ: "MarathonBadResponse", message: "the app of the package is not valid: " + fields.Error(), data: map[string]any{"errors": violations(fields.Fields)}}
+		return &apiError{typ: "MarathonBadResponse", message: "the app of the package is not valid" + strings.TrimPrefix(fields.Error(), dcos.ErrInvalid.Error()), data: map[string]any{"errors": violations(fields.Fields)}}
 	}
 	status, _, hint := api.StatusOf(err)
 	e := &apiError{status: status, typ: typesByStatus[status], message: err.Error()}
