@@ -196,7 +196,7 @@ func (r *ring) says(t *testing.T, plan, text string) string {
 // A cluster of the last release has an app with a volume, and a ring in three zones
 // whose roles have one replica.
 func TestServiceCassandraAndVolumesKeepAllThroughAnUpgrade(t *testing.T) {
-	old := binaryOf(t, "level3", "556ffe1ecb120113b472b23028e76b5a1cb79c69")
+	old := binaryOf(t, "level3", releases["level3"])
 	built, err := builtBinary()
 	if err != nil {
 		t.Fatal(err)
