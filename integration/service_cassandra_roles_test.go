@@ -177,20 +177,19 @@ func (r *ring) signal(t *testing.T, p client.ServicePod, sig syscall.Signal) {
 	}
 }
 
-// says waits until the status of a plan has a text, and returns the status.
-func (r *ring) says(t *testing.T, plan, text string) string {
+// says waits until the status of a plan has a text.
+func (r *ring) says(t *testing.T, plan, text string) {
 	t.Helper()
-	var out string
 	eventually(t, 5*time.Minute, fmt.Sprintf("the plan %s says %q", plan, text), func() error {
-		return r.c.ask(t.Context(), func(ctx context.Context, api *client.Client) error {
+		status, err := answer(t.Context(), r.c, func(ctx context.Context, api *client.Client) (string, error) {
 			p, err := api.ServicePlan(ctx, r.name, plan)
-			if out = fmt.Sprintf("%+v", p); err == nil && !strings.Contains(out, text) {
-				err = &client.Error{Message: out}
-			}
-			return err
+			return fmt.Sprintf("%+v", p), err
 		})
+		if err == nil && !strings.Contains(status, text) {
+			err = errors.New(status)
+		}
+		return err
 	})
-	return out
 }
 
 // A cluster of the last release has an app with a volume, and a ring in three zones
