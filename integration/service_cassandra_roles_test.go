@@ -307,6 +307,12 @@ func TestServiceCassandraStopsOnlyNodesThatTheRingCanSpare(t *testing.T) {
 
 	// This node answers clients, but for the ring it is down.
 	r.nodetool(t, "node-2", "disablegossip")
+	eventually(t, 3*time.Minute, "node-0 has noticed it", func() error {
+		if status := r.nodetool(t, "node-0", "status"); !strings.Contains(status, "\nDN ") {
+			return errors.New(status)
+		}
+		return nil
+	})
 	c.mustDcos(t, "service", "plan", "start", "cassandra", "restart")
 	r.says(t, "restart", "the ring cannot spare a node: "+r.host(t, pods["node-2"]).IP()+" is down")
 	c.mustDcos(t, "service", "plan", "stop", "cassandra", "restart")
