@@ -135,11 +135,12 @@ pods:
     gone: unreachable
     may-stop: majority
     commands:
-      # Succeeds if most members serve clients without this one, or if waiting cannot help.
+      # Succeeds if most members serve clients without this one, or if waiting cannot help. Not every nc gives up
+      # on a hung peer by itself.
       majority:
         timeout: 1m
         run: |
-          own=$(printf conf | nc -w 5 {{ host "node" .pod.index }} {{ .port.client }})
+          own=$(printf conf | timeout 10 nc -w 5 {{ host "node" .pod.index }} {{ .port.client }})
           case $own in
           *membership*) ;;
           *"not currently serving"*) exit 0 ;;
@@ -149,7 +150,7 @@ pods:
           for member in $(echo "$own" | sed -n 's/^server\.[0-9]*=\([^:]*\):.*:participant.*/\1/p'); do
             all=$((all + 1))
             [ "$member" != {{ host "node" .pod.index }} ] || continue
-            if printf srvr | nc -w 3 "$member" {{ .port.client }} | grep -E '^Mode: (leader|follower)'; then
+            if printf srvr | timeout 5 nc -w 3 "$member" {{ .port.client }} | grep -E '^Mode: (leader|follower)'; then
               up=$((up + 1))
             else
               down="$down ${member%%.*}"
@@ -169,4 +170,4 @@ pods:
         done
         exit 1
       unreachable: |
-        ! printf srvr | nc -w 3 {{ .params.ip }} {{ .port.client }} | grep ^Mode:
+        ! printf srvr | timeout 10 nc -w 3 {{ .params.ip }} {{ .port.client }} | grep ^Mode:
