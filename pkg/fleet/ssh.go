@@ -170,7 +170,8 @@ func (d *Dialer) route(ctx context.Context, s SSH) (*route, error) {
 		key, value, _ := strings.Cut(strings.TrimSpace(line), " ")
 		r.config[key] = append(r.config[key], value)
 	}
-	if r.get("connecttimeout") == "" {
+	// The timeout would include the login to a jump host, which may ask the user.
+	if r.get("connecttimeout") == "" && r.get("proxyjump") == "" && r.get("proxycommand") == "" {
 		r.options = append(r.options, "-o", "ConnectTimeout="+strconv.Itoa(int(connectTimeout.Seconds())))
 	}
 	for _, name := range r.config["identityfile"] {
@@ -293,7 +294,7 @@ var (
 	saysRefused = regexp.MustCompile(`Permission denied \(|Too many authentication failures`)
 	saysChanged = regexp.MustCompile(`[Hh]ost key for (\S+) has changed`)
 	saysUnknown = regexp.MustCompile(`host key is known for (\S+)`)
-	saysHungUp  = regexp.MustCompile(`(kex|ssh)_exchange_identification|Exceeded MaxStartups`)
+	saysHungUp  = regexp.MustCompile(`(kex|ssh)_exchange_identification|Exceeded MaxStartups|Connection (closed|reset) by \S+ port`)
 )
 
 // failure interprets what ssh has said about a login that has failed.
@@ -312,7 +313,7 @@ func (r *route) failure(said string, err error) *loginError {
 	}
 	return &loginError{
 		kind: dcos.ErrUnavailable, text: fmt.Sprintf("log in to %s: %s", name, words),
-		crowded: saysHungUp.MatchString(said) && !strings.Contains(said, "forwarding failed"),
+		crowded: saysHungUp.MatchString(said) && !strings.Contains(said, "forwarding failed") && !strings.Contains(said, "open failed"),
 	}
 }
 
