@@ -177,6 +177,18 @@ func TestQueriesPassADeadNameServerUntilItAnswersAgain(t *testing.T) {
 	}
 }
 
+func TestOneSlowLookupDoesNotMakeANameServerSilent(t *testing.T) {
+	t.Parallel()
+	var code, asked atomic.Int32
+	code.Store(-1)
+	u := &upstreams{file: openFile(t, "resolv.conf", "options timeout:1\n").Name(), port: nameServer(t, "127.0.0.1:0", &code, &asked)}
+	u.forward(query("lame.example.", dns.TypeA), false)
+	u.forward(query("lame.example.", dns.TypeAAAA), false)
+	if u.isSilent("127.0.0.1") || asked.Load() != 2 {
+		t.Errorf("after %d queries the server counts as silent: %v", asked.Load(), u.isSilent("127.0.0.1"))
+	}
+}
+
 func TestMachinesNameResolvesWhereNoServerKnowsIt(t *testing.T) {
 	t.Parallel()
 	var code, asked atomic.Int32

@@ -22,8 +22,13 @@ type upstreams struct {
 	not  map[string]bool // addresses of this server
 
 	mu     sync.Mutex
-	silent map[string]bool // guarded by mu; true while a query tries the server again
+	missed map[string]int  // guarded by mu; queries in a row that a server has not answered
+	trying map[string]bool // guarded by mu; a query tries a silent server again
 }
+
+// silentAfter is how many queries in a row a server must miss to be passed over. A lookup in a
+// broken domain, for both kinds of address, must not do that to a server that works.
+const silentAfter = 3
 
 // forward passes a query on, to one name server after the other until one knows.
 func (u *upstreams) forward(q *dns.Msg, tcp bool) *dns.Msg {
@@ -73,30 +78,30 @@ func (u *upstreams) ask(client *dns.Client, q *dns.Msg, host string) *dns.Msg {
 	m, _, err := client.Exchange(q, net.JoinHostPort(host, u.port))
 	u.mu.Lock()
 	defer u.mu.Unlock()
+	delete(u.trying, host)
 	if err == nil {
-		delete(u.silent, host)
+		delete(u.missed, host)
 		m.Compress = true
 		return m
 	}
-	if u.silent == nil {
-		u.silent = make(map[string]bool)
+	if u.missed == nil {
+		u.missed, u.trying = make(map[string]int), make(map[string]bool)
 	}
-	u.silent[host] = false
+	u.missed[host] = min(u.missed[host]+1, silentAfter)
 	return nil
 }
 
 func (u *upstreams) isSilent(host string) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	_, silent := u.silent[host]
-	return silent
+	return u.missed[host] == silentAfter
 }
 
 // retry asks a silent server, unless another query does, and waits only briefly.
 func (u *upstreams) retry(client *dns.Client, q *dns.Msg, host string) *dns.Msg {
 	u.mu.Lock()
-	busy := u.silent[host]
-	u.silent[host] = true
+	busy := u.trying[host]
+	u.trying[host] = true
 	u.mu.Unlock()
 	if busy {
 		return nil
