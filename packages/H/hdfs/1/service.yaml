@@ -392,7 +392,7 @@ pods:
         timeout: 5m
         run: |
           report=$(sh /etc/hdfs/hdfs dfsadmin -report -live) || { echo "no name node answers" >&2; exit 1; }
-          echo "$report" | grep -F 'Live datanodes (1)' && exit
+          [ {{ .pod.count }} != 1 ] || exit 0
           for blocks in $(echo "$report" | sed -n 's/.*with highest priority to recover: //p'); do
             [ "$blocks" = 0 ] || { echo "HDFS is still copying blocks that have only one copy left: $blocks" >&2; exit 1; }
           done
