@@ -265,7 +265,7 @@ func TestServiceKafkaTakesOnlyAWholeAnswerOfABroker(t *testing.T) {
 	for n := range len(answer) + 1 {
 		var in strings.Builder
 		for line := range slices.Chunk([]byte(answer[:n]), 16) {
-			in.WriteString(strings.Trim(fmt.Sprint(line), "[]") + "\n")
+			in.WriteString(strings.Trim(fmt.Sprintf("%d", line), "[]") + "\n")
 		}
 		got, code := state(t, "", in.String())
 		if whole := n == len(answer); whole != (code == 0) || whole && got != "broker 258 h 9092 K%C3%B6%20n\npartition t 7 -1 0,258 -\n" {

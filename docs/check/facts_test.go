@@ -28,7 +28,7 @@ var (
 	value  = `((?:\w+(?:[.,:/-]\w+)*|/[\w./-]*\w)(?: (?:` + anyOf(units) + `)s?)?)\b`
 	number = regexp.MustCompile(`\b\d+(?:,\d{3})*(?:\.\d+)?(?: (?:` + anyOf(units) + `)s?)?\b|(?i)\b(?:` + anyOf(spelled) + `) (?:seconds|(?:minute|hour|day|week|year)s?)\b`)
 	// noQuantity matches digits that are names: in code, links, versions, addresses and standards.
-	noQuantity = regexp.MustCompile(span.String() + "|" + link.String() + `|\d+(\.\d+){2,}(/\d+)?|\pL[-/]\d[\d.-]*|\d+-bit|\b(RFC|ISO|TLS|License) [\d.]+`)
+	noQuantity = regexp.MustCompile(span.String() + "|" + link.String() + `|\d+(\.\d+){2,}(/\d+)?|\pL[-/]\d[\d.-]*|\d+-bit|\b(RFC|ISO|TLS|License|[Ll]evel) [\d.]+`)
 	noLimit    = regexp.MustCompile(`^([01]|20[124]|40[013489]|41[03]|42[29]|50[23])$`) // and HTTP statuses
 )
 

@@ -9,7 +9,10 @@ import (
 )
 
 // The keys of the names of masters and of agents. No id has them.
-const MastersKey, AgentsKey = "/masters", "/agents"
+const (
+	MastersKey = "/masters"
+	AgentsKey  = "/agents"
+)
 
 // Key returns a key for finding the names that a change concerns: a name's answer
 // depends only on rows for which Keys or Index.Update returns the name's key.

@@ -95,10 +95,10 @@ func (s *Store) linkFiles(root, hex string, below []string) error {
 			return fmt.Errorf("%w: %q is a hard link to %q, which is not a file of the image: build the image again", dcos.ErrInvalid, name, target[:n])
 		}
 		l.note(&tar.Header{Name: name})
-		if err := os.MkdirAll(filepath.Dir(root+name), 0o755); err != nil {
+		if err := os.MkdirAll(filepath.Dir(root+name), 0o755); err != nil { //nolint:gosec // root is new, and its directories are those of the walk, so none is a link
 			return err
 		}
-		return os.Link(file, root+name)
+		return os.Link(file, root+name) //nolint:gosec // as above
 	})
 	if err != nil {
 		return err
