@@ -43,6 +43,8 @@ func (r *Runtime) Attach(ctx context.Context, id dcos.TaskID, s dcos.Streams) (i
 	}
 	var rest sync.WaitGroup
 	ended := make(chan struct{})
+	r.attached.Store(ended, id)
+	defer r.attached.Delete(ended)
 	if s.Input != nil {
 		rest.Go(func() { // until s.Input is closed below; the task outlives its input
 			if _, err := io.Copy(terminal, s.Input); err != nil {
@@ -71,6 +73,18 @@ func (r *Runtime) Attach(ctx context.Context, id dcos.TaskID, s dcos.Streams) (i
 		return 128 + exit.Signal, nil
 	}
 	return exit.Code, nil
+}
+
+// awaitAttached waits until those who are attached to a task that has ended have read its exit.
+func (r *Runtime) awaitAttached(ctx context.Context, id dcos.TaskID) {
+	for key, task := range r.attached.Range {
+		if ended, ok := key.(chan struct{}); ok && task == id {
+			select {
+			case <-ended:
+			case <-ctx.Done():
+			}
+		}
+	}
 }
 
 // CanExec returns nil if Exec can run programs in the task, and otherwise the reason

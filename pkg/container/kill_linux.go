@@ -138,6 +138,7 @@ func (r *Runtime) Remove(ctx context.Context, id dcos.TaskID) error {
 	if err := r.stop(ctx, dir, rec); err != nil {
 		return fmt.Errorf("remove %s: %w", id, err)
 	}
+	r.awaitAttached(ctx, id)
 	if rec.Kind != dcos.KindProcess && r.caps.CgroupVersion != 0 {
 		m, err := r.group(r.groupName(dir), &cgroups.Resources{SkipDevices: true})
 		if err != nil {

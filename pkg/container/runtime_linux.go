@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/opencontainers/cgroups"
@@ -44,6 +45,10 @@ type Runtime struct {
 	names Names         // nil if tasks use the machine's name servers
 	net   *network.Host // nil if tasks cannot have networks of their own
 	noNet string        // the reason, if net is nil
+
+	// attached maps a channel for each running Attach to its task's id. The channel is
+	// closed when Attach has the exit.
+	attached sync.Map
 }
 
 // record is the content of task.json.
