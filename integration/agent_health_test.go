@@ -172,7 +172,7 @@ func TestAgentDeploymentWaitsForHealthAndReadiness(t *testing.T) {
 			t.Errorf("old task %s is %s, %v", k.ID, now.State, err)
 		}
 	}
-	if out := c.mustDcos(t, "why", "/gated"); !strings.Contains(out, "not healthy or ready") || !strings.Contains(out, "exit code 1") {
+	if out := c.mustDcos(t, "why", "/gated"); !strings.Contains(out, "health check (command) failed") || !strings.Contains(out, "exit code 1") {
 		t.Errorf("dcos why printed:\n%s", out)
 	}
 

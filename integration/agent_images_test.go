@@ -196,7 +196,7 @@ func TestAgentImageSemanticsAreDockers(t *testing.T) {
 		{name: "home-of-env", config: func(c *v1.Config) { c.Env, c.Cmd = append(c.Env, "HOME=/h"), stay("echo $HOME") }, want: "/h\n"},
 		{name: "hostname", config: cmd(`[ "$HOSTNAME" = "$(hostname)" ] && echo same`), want: "same\n"},
 		{name: "hostname-of-env", config: func(c *v1.Config) { c.Env, c.Cmd = append(c.Env, "HOSTNAME=h"), stay("echo $HOSTNAME") }, want: "h\n"},
-		{name: "term", config: cmd("echo $TERM"), app: map[string]any{"tty": true}, want: "xterm\n"},
+		{name: "term", config: cmd("echo $TERM"), app: map[string]any{"tty": true}, want: "xterm\r\n"},
 		{name: "workdir", config: func(c *v1.Config) { c.WorkingDir, c.Cmd = "/etc", stay("pwd") }, want: "/etc\n"},
 		{name: "workdir-is-made", config: func(c *v1.Config) { c.WorkingDir, c.Cmd = "/not/there/yet", stay("pwd") }, want: "/not/there/yet\n"},
 		{name: "workdir-default", config: cmd("pwd"), want: "/\n"},

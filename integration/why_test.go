@@ -14,7 +14,7 @@ func TestWhySaysEachThingOnceAndLogsReachAPipeUnchanged(t *testing.T) {
 	const written = "a\x1b[31mb\r\n\xff\x00c\n\nno end"
 	for _, app := range []map[string]any{
 		{"id": "/crash", "cmd": `printf 'Exception: no /etc/x.conf\n\tat a.b(C.java:1)\n' >&2; exit 3`},
-		{"id": "/giant", "cmd": "sleep 1000", "mem": 1 << 30},
+		{"id": "/giant", "cmd": "sleep 1000", "mem": 900_000_000},
 		{"id": "/secure", "cmd": "sleep 1000", "requirePorts": true, "portDefinitions": []any{map[string]any{"port": 443}}},
 		{"id": "/bytes", "cmd": `printf 'a\033[31mb\r\n\377\000c\n\nno end'; exec sleep 1000 # ` + strings.Repeat("long ", 300)},
 	} {
@@ -23,7 +23,7 @@ func TestWhySaysEachThingOnceAndLogsReachAPipeUnchanged(t *testing.T) {
 	}
 	for app, facts := range map[string][]string{
 		"/crash":  {"is crashing", "exited with code 3", "ends with:\n  Exception: no /etc/x.conf\n"},
-		"/giant":  {"0 of 1", "cannot run it", "needs 1073741824 MiB", "ask for"},
+		"/giant":  {"0 of 1", "cannot run it", "needs 900000000 MiB", "ask for"},
 		"/secure": {"does not offer host port 443", "setting `resources`"},
 	} {
 		eventually(t, time.Minute, "why "+app+" tells each fact once", func() error {

@@ -18,7 +18,7 @@ func packageUpdate(e *Env) *cobra.Command {
 		ValidArgsFunction: complete(e, packageNames),
 		Long: "Change the options or the version of an installed package. It first shows what will be restarted. Options that\n" +
 			"are not given keep their values. PACKAGE may be the folder of a package that you write, such as ./ring.",
-		Example: "  dcos package update cassandra --options more.json\n  dcos package update cassandra --package-version 5.0.8\n" +
+		Example: "  dcos package update cassandra --options more.json\n  dcos package update cassandra --package-version 5.0.8-1\n" +
 			"  dcos package update ./ring",
 	}
 	var o packageOptions
