@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -19,16 +20,23 @@ func (s schema) has(option string) bool {
 	return false
 }
 
-// bundledOptions returns the schemas of the bundled packages by name.
+// bundledOptions returns the schemas of the newest releases of the bundled packages by name.
 func bundledOptions(t *testing.T) map[string]schema {
 	t.Helper()
-	all := map[string]schema{}
+	all, newest := map[string]schema{}, map[string]int{}
 	for name, text := range readAll(t, `^packages/.*/config\.json$`) {
 		var s schema
 		if err := json.Unmarshal([]byte(text), &s); err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
-		all[strings.Split(name, "/")[2]] = s
+		parts := strings.Split(name, "/")
+		release, err := strconv.Atoi(parts[3])
+		if err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+		if pkg := parts[2]; release >= newest[pkg] {
+			all[pkg], newest[pkg] = s, release
+		}
 	}
 	return all
 }
