@@ -23,6 +23,8 @@ func TestReleasedCommandLinesWorkWithThisMaster(t *testing.T) {
 			old.binary = binaryOf(t, name, commit)
 			doesTheDaysWork(t, &old)
 			savesASnapshot(t, &old, d)
+			old.must(t, "marathon", "app", "remove", "/clock")
+			d.allEnded(t)
 			if err := d.stop(syscall.SIGTERM); err != nil {
 				t.Error(err)
 			}
