@@ -68,7 +68,7 @@ func TestMistakesHaveTheirExitCodesAndSayWhatToDo(t *testing.T) {
 		{exitNotFound, "", "package uninstall redis --yes", []string{"redis"}},
 		{exitNotFound, "", "node show nope", []string{"nope"}},
 		{exitFailed, `{"id": "/a", "cmd": "x", "cpus": -1}`, "marathon app add", []string{"/cpus"}},
-		{exitFailed, `{"id": "/a", "cmd": "x", "whatever": 1}`, "marathon app add", []string{"/whatever"}},
+		{exitFailed, `{"id": "/a", "cmd": "true", "whatever": 1}`, "marathon app add --strict", []string{"/whatever"}},
 		{exitFailed, `{"nonsense": 1}`, "package install hello-world --yes --options -", []string{"nonsense"}},
 	} {
 		_, errs := w.run(tt.code, tt.in, strings.Fields(tt.args)...)
