@@ -223,6 +223,10 @@ func (c *Core) Step(now time.Time, ev Event) []Effect {
 		if c.link.state == linkOpen && c.link.names {
 			c.send(ev.Watch)
 		}
+	case TablesReported:
+		if c.link.state == linkOpen && c.link.tables {
+			c.send(ev.Report)
+		}
 	case Quit:
 		c.onQuit()
 	case TimerFired:

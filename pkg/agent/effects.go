@@ -129,6 +129,10 @@ type (
 	ResendNames struct{}
 	// AnswerNames passes on what a master says about names.
 	AnswerNames struct{ Answers wire.Answers }
+	// BeginTables asks for TablesReported with the node's tables, for a new session.
+	BeginTables struct{}
+	// UpdateTables passes on the master's changes of tables.
+	UpdateTables struct{ Tables wire.Tables }
 	// Probe tries to connect to another machine.
 	Probe struct {
 		Link   uint64
@@ -170,6 +174,8 @@ func (Disconnect) isEffect()      {}
 func (Send) isEffect()            {}
 func (ResendNames) isEffect()     {}
 func (AnswerNames) isEffect()     {}
+func (BeginTables) isEffect()     {}
+func (UpdateTables) isEffect()    {}
 func (Probe) isEffect()           {}
 func (ReadUsage) isEffect()       {}
 func (SetTimer) isEffect()        {}

@@ -146,6 +146,8 @@ type (
 	CapacityChanged struct{ Total resource.Set }
 	// NamesAsked carries DNS names that tasks ask for, or no longer ask for.
 	NamesAsked struct{ Watch wire.Watch }
+	// TablesReported carries what the node says about its tables.
+	TablesReported struct{ Report wire.TableReport }
 	// Quit reports that this process is about to end. Tasks go on.
 	Quit struct{}
 	// TimerFired answers SetTimer.
@@ -172,6 +174,7 @@ func (Probed) isEvent()          {}
 func (UsageRead) isEvent()       {}
 func (LeaderHint) isEvent()      {}
 func (NamesAsked) isEvent()      {}
+func (TablesReported) isEvent()  {}
 func (Quit) isEvent()            {}
 func (TimerFired) isEvent()      {}
 func (CapacityChanged) isEvent() {}

@@ -30,6 +30,7 @@ type link struct {
 	apps     appUse
 	port     wire.Port // whether the master reaches this machine's port
 	names    bool      // the master answers names
+	tables   bool      // the master sends tables
 }
 
 type linkState uint8
@@ -219,6 +220,8 @@ func (c *Core) onSessionMsg(now time.Time, m wire.Msg) {
 		c.do(Probe{Link: l.num, ID: m.ID, Target: m.Target})
 	case wire.Answers:
 		c.do(AnswerNames{Answers: m})
+	case wire.Tables:
+		c.do(UpdateTables{Tables: m})
 	}
 }
 
@@ -247,7 +250,7 @@ func (c *Core) onWelcome(now time.Time, m wire.Welcome) {
 		return
 	}
 	l.state, l.deadline, l.term = linkOpen, time.Time{}, m.Term
-	l.tries, l.hops, l.port, l.names = 0, 0, wire.PortUnknown, m.Names
+	l.tries, l.hops, l.port, l.names, l.tables = 0, 0, wire.PortUnknown, m.Names, m.Tables
 	l.every = beatEvery(m.BeatMillis)
 	l.answered = l.beat
 	c.lease.asked = false
@@ -255,6 +258,9 @@ func (c *Core) onWelcome(now time.Time, m wire.Welcome) {
 	l.apps = appUse{}
 	c.readUsage(now)
 	c.flushOutbox(now)
+	if m.Tables {
+		c.do(BeginTables{})
+	}
 	if m.Names {
 		c.do(ResendNames{})
 	}

@@ -106,6 +106,10 @@ func (a *Agent) CapacityChanged(total resource.Set) { a.put(CapacityChanged{Tota
 // HintLeader.
 func (a *Agent) AskNames(w wire.Watch) { a.put(NamesAsked{Watch: w}) }
 
+// ReportTables tells the master about the node's tables, if there is a session. It may be
+// called like HintLeader.
+func (a *Agent) ReportTables(r wire.TableReport) { a.put(TablesReported{Report: r}) }
+
 // put passes an event to the core. After the end of Run's loop the event is dropped.
 func (a *Agent) put(ev Event) {
 	select {
@@ -179,6 +183,14 @@ func (a *Agent) carryOut(ctx context.Context, effects []Effect) {
 		case AnswerNames:
 			if a.p.Names != nil {
 				a.p.Names.Answer(e.Answers)
+			}
+		case BeginTables:
+			if a.p.Tables != nil {
+				a.p.Tables.Begin()
+			}
+		case UpdateTables:
+			if a.p.Tables != nil {
+				a.p.Tables.Update(e.Tables)
 			}
 		case ReadUsage:
 			a.readUsage(ctx, e.Tasks)

@@ -131,6 +131,14 @@ type Names interface {
 	Answer(a wire.Answers)
 }
 
+// Tables keeps the tables of edges, virtual IPs and the overlay. Its methods do not block.
+type Tables interface {
+	// Begin makes it pass its first report of a session to Agent.ReportTables.
+	Begin()
+	// Update passes on a master's changes.
+	Update(m wire.Tables)
+}
+
 // Parts are the services that an Agent uses. Those marked as optional may be nil.
 type Parts struct {
 	Runtime   Runtime
@@ -140,6 +148,7 @@ type Parts struct {
 	Fetcher   Fetcher // optional: without it the node downloads no artifacts
 	Volumes   Volumes // optional: without it the node has no persistent volumes
 	Names     Names   // optional: without it tasks use the machine's name servers
+	Tables    Tables  // optional: without it the node directs no traffic
 	Journal   Journal // open; its records are passed to New
 	// Master returns the session port of a master to try if no leader is known, each
 	// time of another one, or "" if there is none.

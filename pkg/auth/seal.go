@@ -69,6 +69,9 @@ func (s *ClusterKeys) sealer(purpose string) (cipher.AEAD, error) {
 const (
 	// ForServices is the purpose for sealing the secret options of services.
 	ForServices = "service"
+	// ForCertificates is the purpose for sealing the keys of routes' certificates and of
+	// their issuers.
+	ForCertificates = "certificate"
 	// ForRepositories is the purpose for sealing the addresses of package
 	// repositories.
 	ForRepositories = "package repository"

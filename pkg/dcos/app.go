@@ -61,6 +61,8 @@ type App struct {
 	// Once means that a process that has ended by itself is not started again, whatever
 	// its exit code, see Done.
 	Once bool `cbor:"121,keyasint,omitempty" since:"3"`
+	// Routes are those of the field routes. Labels can ask for more; see package traffic.
+	Routes []Route `cbor:"130,keyasint,omitempty" since:"4"`
 }
 
 // Done reports whether a task has done the work of an app that runs once. A command of
@@ -251,6 +253,8 @@ type Deployment struct {
 	// for a new app.
 	Before    Version `cbor:"7,keyasint,omitempty"`
 	StartedAt Time    `cbor:"8,keyasint"`
+	// Trial is set while canaries run beside the old version.
+	Trial *Trial `cbor:"9,keyasint,omitempty" since:"4"`
 }
 
 // Package is an installed package.

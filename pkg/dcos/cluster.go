@@ -1,5 +1,7 @@
 package dcos
 
+import "net/netip"
+
 // ClusterInfo describes the cluster.
 type ClusterInfo struct {
 	ID        string `cbor:"1,keyasint"` // a UUID, created at the first start
@@ -9,6 +11,30 @@ type ClusterInfo struct {
 	// Gossip is nil until the gossip key changes for the first time. Until
 	// then, the key is the one that each master got when it joined.
 	Gossip *GossipRing `cbor:"5,keyasint,omitempty" since:"2"`
+	// VIPRange and OverlayRange are in CIDR form; "" means the default.
+	VIPRange     string `cbor:"6,keyasint,omitempty" since:"4"`
+	OverlayRange string `cbor:"7,keyasint,omitempty" since:"4"`
+}
+
+// The default ranges of virtual IPs and of the overlay.
+const (
+	DefaultVIPRange     = "198.18.0.0/16"
+	DefaultOverlayRange = "10.192.0.0/11"
+)
+
+// VIPPrefix returns the range from which named virtual IPs get their addresses.
+func (c ClusterInfo) VIPPrefix() netip.Prefix { return prefixOr(c.VIPRange, DefaultVIPRange) }
+
+// OverlayPrefix returns the range of all addresses on the overlay.
+func (c ClusterInfo) OverlayPrefix() netip.Prefix {
+	return prefixOr(c.OverlayRange, DefaultOverlayRange)
+}
+
+func prefixOr(text, otherwise string) netip.Prefix {
+	if p, err := netip.ParsePrefix(text); err == nil {
+		return p
+	}
+	return netip.MustParsePrefix(otherwise)
 }
 
 // Role is the kind of machine that a certificate, token or gossip member

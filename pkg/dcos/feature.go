@@ -12,7 +12,8 @@ import (
 //	1  0.2.0: fencing, checks, artifacts, volumes, process settings, separate limits,
 //	   GPUs, pods, bridge networks, resizing of running tasks
 //	2  files of services, borrowed volumes
-const AgentFeatures = 2
+//	3  edges, virtual IPs, the overlay
+const AgentFeatures = 3
 
 // Feature is something that not every build of the agent can do. Every build has
 // the zero Feature.

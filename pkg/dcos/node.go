@@ -70,6 +70,8 @@ type Node struct {
 	CreatedAt Time      `cbor:"23,keyasint,omitempty"`
 	// Drain is set while the node is being drained.
 	Drain *Drain `cbor:"24,keyasint,omitempty" since:"2"`
+	// Edge is the group of edges that the node is in, or "".
+	Edge string `cbor:"26,keyasint,omitempty" since:"4"`
 }
 
 // Drain is a request to move all tasks off a node, as fast as the upgrade

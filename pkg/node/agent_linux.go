@@ -21,6 +21,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/agent/image"
 	"github.com/dcos-go/dcos/pkg/agent/resolver"
 	"github.com/dcos-go/dcos/pkg/agent/sandbox"
+	"github.com/dcos-go/dcos/pkg/agent/subscriber"
 	"github.com/dcos-go/dcos/pkg/api"
 	mesosapi "github.com/dcos-go/dcos/pkg/api/mesos"
 	v1 "github.com/dcos-go/dcos/pkg/api/v1"
@@ -51,6 +52,7 @@ type localAgent struct {
 	core       *agent.Agent
 	dials      atomic.Uint64      // attempts to reach a master, to try them in turn
 	names      *resolver.Resolver // nil if tasks use the machine's name servers
+	tables     *subscriber.Subscriber
 	gpus       dcos.GPUs
 }
 
@@ -219,9 +221,10 @@ func (a *localAgent) parts() ([]part, error) {
 	if err != nil {
 		return nil, fmt.Errorf("task_capabilities: %w", err)
 	}
+	traffic := a.trafficParts()
 	var names agent.Names
 	if a.names != nil {
-		names = a.names
+		names = namesAfterTables{a.names, a.tables}
 	}
 	a.core, err = agent.New(agent.Config{
 		Lease: lease, Quotas: a.volumes.Enforced(),
@@ -230,7 +233,7 @@ func (a *localAgent) parts() ([]part, error) {
 		LogBytes: a.c.LogBytes, Pids: a.c.TaskPids, KeepPerApp: a.c.SandboxKeep,
 		KeepFor: time.Duration(a.c.SandboxHours) * time.Hour, KeepBytes: a.c.SandboxMB << 20,
 	}, agent.Parts{
-		Runtime: agentRuntime{a.runtime}, Images: a.images, Sandboxes: a.sandboxes, Fetcher: a.fetcher, Volumes: a.volumes, Journal: a.checkpoint, Names: names,
+		Runtime: agentRuntime{a.runtime}, Images: a.images, Sandboxes: a.sandboxes, Fetcher: a.fetcher, Volumes: a.volumes, Journal: a.checkpoint, Names: names, Tables: a.tables,
 		Prober: &health.Prober{Address: a.advertise, Commands: a.runtime, Network: a.runtime.NetworkNamespace},
 		Master: a.nextMaster, Dial: a.dial, Probe: link.Probe, Usage: nodeUse(a.c.DataDir, meter), TaskUse: tasksUse(meter), Weigh: weigher{a.runtime, a.sandboxes}.weigh, Now: a.runtime.Now, Log: a.log,
 	}, a.records)
@@ -252,6 +255,7 @@ func (a *localAgent) parts() ([]part, error) {
 	if err != nil {
 		return nil, err
 	}
+	more = append(more, traffic...)
 	if a.names != nil {
 		more = append(more, part{"names", a.names.Run})
 	}

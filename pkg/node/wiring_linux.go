@@ -39,6 +39,7 @@ func (m *master) newDispatcher() *dispatch.Dispatcher {
 		},
 		Probe:      link.Probe,
 		OpenSecret: func(sealed []byte) ([]byte, error) { return m.files.secrets().Open(auth.ForServices, sealed) },
+		OpenKey:    func(sealed []byte) ([]byte, error) { return m.files.secrets().Open(auth.ForCertificates, sealed) },
 		Used:       m.trend.used,
 	})
 }

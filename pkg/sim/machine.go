@@ -220,6 +220,7 @@ func (m *machine) carryOut(effects []agent.Effect) {
 		case agent.ReadUsage:
 			m.after(time.Millisecond, "usage", func() { m.step(agent.UsageRead{}) })
 		case agent.ResendNames: // its tasks ask for no names
+		case agent.BeginTables:
 		case agent.SetTimer:
 			m.timer++
 			timer := m.timer

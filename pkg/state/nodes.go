@@ -161,7 +161,7 @@ func (x *txn) putNode(c PutNode) error {
 		if old.State == dcos.NodeActive {
 			n.Since = old.Since
 		}
-		n.Drain = old.Drain
+		n.Drain, n.Edge = old.Drain, old.Edge
 		switch {
 		case old.State == dcos.NodeRemoved:
 			return fmt.Errorf("%w: node %s was removed from the cluster: join the machine again with a token", dcos.ErrDenied, n.ID)

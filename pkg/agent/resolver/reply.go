@@ -3,6 +3,7 @@ package resolver
 import (
 	"net/netip"
 	"strings"
+	"time"
 
 	"github.com/miekg/dns"
 
@@ -11,7 +12,7 @@ import (
 )
 
 // ttl is how long others may keep an answer, in seconds.
-const ttl = 1
+const ttl = uint32(wire.AnswerLife / time.Second)
 
 // hostZone contains a name for every address, such as 10-0-0-5.ip.thisdcos.directory. SRV
 // records need the names of hosts.

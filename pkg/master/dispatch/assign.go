@@ -14,15 +14,24 @@ import (
 )
 
 // wanted returns the tasks that a node must run and those that it must stop, both
-// sorted by id. fenced reports whether any of them is fenced.
-func (c *Core) wanted(id dcos.NodeID) (run, stop []wire.TaskRef, fenced bool) {
+// sorted by id. A held task runs on if it is among those that the agent runs. fenced
+// reports whether any of them is fenced.
+func (c *Core) wanted(id dcos.NodeID, runs []wire.TaskRef) (run, stop []wire.TaskRef, fenced bool) {
 	for t := range c.view.TasksOn(id) {
 		fenced = fenced || c.isFenced(t)
 		ref := wire.TaskRef{ID: t.ID, Epoch: t.Epoch, State: t.State}
-		if t.Goal == dcos.GoalRun {
+		held := -1
+		if c.holds[t.ID] != nil {
+			held = slices.IndexFunc(runs, func(r wire.TaskRef) bool { return r.ID == t.ID && r.Epoch == t.Epoch })
+		}
+		switch {
+		case t.Goal == dcos.GoalRun:
 			ref.Version = t.Version
 			run = append(run, ref)
-		} else {
+		case held >= 0:
+			ref.Version = runs[held].Version
+			run = append(run, ref)
+		default:
 			stop = append(stop, ref)
 		}
 	}
@@ -32,7 +41,7 @@ func (c *Core) wanted(id dcos.NodeID) (run, stop []wire.TaskRef, fenced bool) {
 // assignAll sends an agent its whole set of tasks, and the launches of those that
 // it does not have.
 func (c *Core) assignAll(now time.Time, s *session, holds []wire.TaskRef) {
-	want, stop, fenced := c.wanted(s.node())
+	want, stop, fenced := c.wanted(s.node(), slices.Concat(holds, s.sent))
 	s.fenced = fenced
 	n := c.nodes[s.node()]
 	has := make(map[dcos.TaskID]wire.TaskRef, len(holds))
@@ -43,7 +52,7 @@ func (c *Core) assignAll(now time.Time, s *session, holds []wire.TaskRef) {
 	keep := make([]wire.TaskRef, len(want))
 	for i, t := range want {
 		keep[i] = wire.TaskRef{ID: t.ID, Epoch: t.Epoch}
-		if slices.Contains(s.unknown, t.ID) || c.view.Index() < n.endedAt && slices.Contains(n.ended, t.ID) {
+		if c.holds[t.ID] != nil || slices.Contains(s.unknown, t.ID) || c.view.Index() < n.endedAt && slices.Contains(n.ended, t.ID) {
 			continue
 		}
 		if held, ok := has[t.ID]; !ok || held.Epoch != t.Epoch || held.Version != t.Version && launch.Resize.In(s.hello.Features) {
@@ -57,7 +66,7 @@ func (c *Core) assignAll(now time.Time, s *session, holds []wire.TaskRef) {
 // assignChanges sends the difference between what the agent was told and what the
 // state wants.
 func (c *Core) assignChanges(now time.Time, s *session) {
-	want, stop, fenced := c.wanted(s.node())
+	want, stop, fenced := c.wanted(s.node(), s.sent)
 	s.fenced = fenced
 	m := wire.Assign{Stop: missing(stop, s.stops)}
 	// A task that left the set and need not be stopped has ended or no longer

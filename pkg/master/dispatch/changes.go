@@ -16,6 +16,8 @@ func (c *Core) onChanged(now time.Time, ev Changed) {
 	}
 	c.view = ev.View
 	c.namesChanged(now, ev)
+	c.tablesChanged(now, ev)
+	c.holdChanged(now, ev)
 	if ev.Reset {
 		for _, id := range sortedKeys(c.nodes) {
 			c.sync(now, c.nodes[id], true)
@@ -69,6 +71,7 @@ func (c *Core) sync(now time.Time, n *node, tasks bool) {
 	if c.endRemoved(n) {
 		return
 	}
+	c.regroup(n.sess)
 	c.loseFenced(now, n)
 	c.reconcile(now, n)
 	c.arm(n)

@@ -4,6 +4,7 @@
 //
 // It guarantees that
 //   - every node ends up running exactly the tasks that the state assigns to it;
+//   - a task with clients is withdrawn from them before it is told to stop;
 //   - a status is acknowledged only once it is in the state, or can never be;
 //   - a node is lost only if its machine does not answer, has rebooted, or its agent
 //     stays away for too long.
@@ -21,6 +22,8 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/routing"
+	"github.com/dcos-go/dcos/pkg/peer/table"
 	"github.com/dcos-go/dcos/pkg/peer/wire"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -104,6 +107,8 @@ type Core struct {
 
 	// openSecret decrypts the secrets in files of services.
 	openSecret func(sealed []byte) ([]byte, error)
+	// openKey decrypts the keys of certificates.
+	openKey func(sealed []byte) ([]byte, error)
 
 	nextID    uint64
 	proposals map[uint64][]part
@@ -115,6 +120,8 @@ type Core struct {
 	flushAt time.Time
 	waiting map[dcos.NodeID]*node // nodes with statuses to propose
 	names   askedNames
+	tables  published
+	holds   map[dcos.TaskID]*hold
 	timers  timers
 	wakeAt  time.Time
 	out     []Effect
@@ -122,9 +129,10 @@ type Core struct {
 
 // New returns a core that does not lead.
 func New() *Core {
-	c := &Core{openSecret: func([]byte) ([]byte, error) {
+	noKeys := func([]byte) ([]byte, error) {
 		return nil, fmt.Errorf("%w: this master has no keys", dcos.ErrUnavailable)
-	}}
+	}
+	c := &Core{openSecret: noKeys, openKey: noKeys}
 	c.reset()
 	return c
 }
@@ -140,6 +148,8 @@ func (c *Core) reset() {
 	c.leases = leases{waiting: make(map[uint64]uint64)}
 	c.nodeQueue = nodeQueue{inFlight: make(map[uint64]bool)}
 	c.names = newNames()
+	c.tables = published{readers: make(map[table.Topic]map[uint64]bool)}
+	c.holds = make(map[dcos.TaskID]*hold)
 	c.timers = timers{}
 	c.flushAt, c.wakeAt = time.Time{}, time.Time{}
 }
@@ -191,12 +201,15 @@ func (c *Core) fire(now time.Time) {
 		c.flushStatuses()
 	}
 	c.answerChanges(now)
+	c.round(now)
 }
 
 func (c *Core) finish() []Effect {
 	next := c.flushAt
-	if at := c.names.at; !at.IsZero() && (next.IsZero() || at.Before(next)) {
-		next = at
+	for _, at := range [...]time.Time{c.names.at, c.tables.at} {
+		if !at.IsZero() && (next.IsZero() || at.Before(next)) {
+			next = at
+		}
 	}
 	if at, ok := c.timers.first(); ok && (next.IsZero() || at.Before(next)) {
 		next = at
@@ -224,6 +237,8 @@ func (c *Core) id() uint64 {
 func (c *Core) onLead(now time.Time, ev Lead) {
 	c.onFollow(NotLeading{})
 	c.leads, c.term, c.view, c.since, c.master = true, ev.Term, ev.View, now, ev.Master
+	c.tables.Publisher = routing.New(c.view, c.openKey)
+	c.holdAll(now)
 	for row := range c.view.Nodes() {
 		n := c.node(row.ID)
 		// The previous leader may have extended the node's lease until now.

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/peer/table"
 	"github.com/dcos-go/dcos/pkg/peer/wire"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -129,6 +130,17 @@ type (
 		Apps     []wire.AppUse
 		Measured bool
 	}
+	// Stands is how far a node follows its tables. It need not be stored. Standing is nil
+	// once the node's session has ended.
+	Stands struct {
+		Node     dcos.NodeID
+		Standing *table.Standing
+	}
+	// Held says what a task that must stop waits for; "" if it no longer does.
+	Held struct {
+		Task  dcos.TaskID
+		Waits string
+	}
 	// SetTimer requests Fired at a time. It replaces the previous request.
 	SetTimer struct{ At time.Time }
 	// Note is a log message for the operator.
@@ -156,5 +168,7 @@ func (Propose) isEffect()      {}
 func (Probe) isEffect()        {}
 func (Confirm) isEffect()      {}
 func (Used) isEffect()         {}
+func (Stands) isEffect()       {}
+func (Held) isEffect()         {}
 func (SetTimer) isEffect()     {}
 func (Note) isEffect()         {}

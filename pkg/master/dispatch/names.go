@@ -74,6 +74,7 @@ func (c *Core) answerTo(name string) wire.Answer {
 }
 
 func (c *Core) sendAnswers(s *session, all []wire.Answer) {
+	c.precedeAnswers(s, all)
 	for some := range slices.Chunk(all, answersPerMsg) {
 		c.send(s, wire.Answers{Answers: some})
 	}

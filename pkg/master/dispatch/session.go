@@ -34,6 +34,7 @@ type session struct {
 	destroy  []dcos.VolumeID // volumes that the agent was told to destroy
 	names    map[string]bool // DNS names that the agent watches
 	unknown  []dcos.TaskID   // live tasks that are missing from the hello although the agent reported them before
+	reader   *reader         // nil until the agent has reported on its tables
 }
 
 func (s *session) node() dcos.NodeID { return s.hello.Node.ID }
@@ -185,6 +186,7 @@ func (c *Core) forget(n *node) {
 	for name := range s.names {
 		c.unwatch(s, name)
 	}
+	c.endReading(s)
 	delete(c.sessions, s.id)
 	if i, ok := slices.BinarySearch(c.open, n.id); ok {
 		c.open = slices.Delete(c.open, i, i+1)
@@ -258,6 +260,7 @@ func (c *Core) loseUnknown(s *session) {
 // sameNode reports whether a node's row matches what its agent says.
 func sameNode(row, said dcos.Node) bool {
 	said.State, said.Why, said.Since, said.CreatedAt = row.State, row.Why, row.Since, row.CreatedAt
+	said.Edge = row.Edge
 	return reflect.DeepEqual(row, said)
 }
 
@@ -269,7 +272,7 @@ func (c *Core) welcome(now time.Time, n *node) {
 	}
 	s.open, s.heard = true, now
 	cluster, _ := c.view.Cluster()
-	c.send(s, wire.Welcome{Version: s.version, Term: c.term, BeatMillis: s.every.Milliseconds(), Level: cluster.Level, Names: true})
+	c.send(s, wire.Welcome{Version: s.version, Term: c.term, BeatMillis: s.every.Milliseconds(), Level: cluster.Level, Names: true, Tables: true})
 	if i, ok := slices.BinarySearch(c.open, n.id); !ok {
 		c.open = slices.Insert(c.open, i, n.id)
 	}
@@ -321,6 +324,8 @@ func (c *Core) onGot(now time.Time, ev Got) {
 		c.onAnswer(now, n, m)
 	case wire.Watch:
 		c.onWatch(s, m)
+	case wire.TableReport:
+		c.onTableReport(now, s, m)
 	case wire.Bye:
 		s.bye = true
 	default:

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/peer/table"
 	"github.com/dcos-go/dcos/pkg/peer/wire"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -40,6 +41,11 @@ type Config struct {
 	Probe func(ctx context.Context, addr string) (alive bool, err error)
 	// OpenSecret decrypts a secret of a service.
 	OpenSecret func(sealed []byte) ([]byte, error)
+	// OpenKey decrypts the key of a certificate; nil means that edges get none.
+	OpenKey func(sealed []byte) ([]byte, error)
+	// Requests are each told what an edge has served since its last report, every few
+	// seconds and also if that is nothing. They must neither block nor modify it.
+	Requests []func(edge dcos.NodeID, use []table.Use)
 	// Used is told what each node uses. It must not block. nil means that nobody asks.
 	Used func(Used)
 	Log  *slog.Logger
@@ -69,6 +75,9 @@ type Dispatcher struct {
 	conns map[uint64]*conn           // guarded by mu
 	open  map[string]int             // guarded by mu; connections by node
 	usage map[dcos.NodeID]wire.Usage // guarded by mu; cleared when this master stops leading
+
+	standings map[dcos.NodeID]table.Standing // like usage
+	held      map[dcos.TaskID]string         // like usage
 }
 
 // queuedEvent is an event on its way to the core.
@@ -82,9 +91,13 @@ type queuedEvent struct {
 func NewDispatcher(cfg Config) *Dispatcher {
 	core := New()
 	core.openSecret = cfg.OpenSecret
+	if cfg.OpenKey != nil {
+		core.openKey = cfg.OpenKey
+	}
 	return &Dispatcher{
 		cfg: cfg, core: core, events: make(chan queuedEvent, eventBuffer), done: make(chan struct{}),
 		large: make(chan struct{}, largeMessages), ports: newPorts(), conns: make(map[uint64]*conn), open: make(map[string]int), usage: make(map[dcos.NodeID]wire.Usage),
+		standings: make(map[dcos.NodeID]table.Standing), held: make(map[dcos.TaskID]string),
 	}
 }
 
@@ -151,6 +164,8 @@ func (d *Dispatcher) perform(ctx context.Context, work *sync.WaitGroup, timer *t
 	if _, ok := ev.(NotLeading); ok {
 		d.mu.Lock()
 		clear(d.usage)
+		clear(d.standings)
+		clear(d.held)
 		d.mu.Unlock()
 	}
 	for _, e := range effects {
@@ -173,6 +188,10 @@ func (d *Dispatcher) perform(ctx context.Context, work *sync.WaitGroup, timer *t
 			if d.cfg.Used != nil {
 				d.cfg.Used(e)
 			}
+		case Stands:
+			d.noteStanding(e)
+		case Held:
+			d.noteHold(e)
 		case SetTimer:
 			timer.Reset(max(0, time.Until(e.At)))
 		case Note:

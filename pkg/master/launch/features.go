@@ -9,6 +9,9 @@ import (
 // Resize is what an agent needs to change the size of a task without a restart.
 var Resize = dcos.Feature{Since: 1, Words: "change the size of a running task"}
 
+// Tables is what an agent needs to run an edge and to reach virtual IPs and the overlay.
+var Tables = dcos.Feature{Since: 3, Words: "run an edge, or reach virtual IPs and the overlay"}
+
 // Needs returns the newest feature that the launches of an app use. An agent
 // without it would silently ignore a part of them, so the scheduler places no
 // task on its node, and dispatch sends it none.

@@ -72,6 +72,10 @@ func (d *decoder) body(f field) (Msg, error) {
 		return d.watch(f)
 	case numAnswers:
 		return d.answers(f)
+	case numTables:
+		return d.tables(f)
+	case numTableReport:
+		return d.tableReport(f)
 	case numBye:
 		return Bye{}, d.each(f.b, func(field) error { return nil })
 	}
@@ -127,6 +131,8 @@ func (d *decoder) welcome(f field) (Msg, error) {
 			m.Level = f.u
 		case 130:
 			m.Names = f.u != 0
+		case 150:
+			m.Tables = f.u != 0
 		}
 		return nil
 	})

@@ -30,6 +30,9 @@ const (
 
 	numWatch   protowire.Number = 130
 	numAnswers protowire.Number = 131
+
+	numTables      protowire.Number = 150
+	numTableReport protowire.Number = 151
 )
 
 // encoder appends protobuf fields. As in proto3, zero values are omitted.
@@ -109,6 +112,7 @@ func appendMsg(b []byte, m Msg) ([]byte, error) {
 			e.int(3, m.BeatMillis)
 			e.uint(4, m.Level)
 			e.bool(130, m.Names)
+			e.bool(150, m.Tables)
 		})
 	case Redirect:
 		e.msg(numRedirect, func(e *encoder) { e.str(1, m.Leader) })
@@ -145,6 +149,10 @@ func appendMsg(b []byte, m Msg) ([]byte, error) {
 				e.msg(1, func(e *encoder) { encodeAnswer(e, a) })
 			}
 		})
+	case Tables:
+		e.msg(numTables, func(e *encoder) { encodeTables(e, m) })
+	case TableReport:
+		e.msg(numTableReport, func(e *encoder) { e.bytes(1, m.Body) })
 	case Bye:
 		e.msg(numBye, func(*encoder) {})
 	default:

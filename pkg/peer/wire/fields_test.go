@@ -46,6 +46,7 @@ var notSent = map[string]string{
 	"Node.Since":     "it is the masters' time of State",
 	"Node.CreatedAt": "the state sets it when the node first registers",
 	"Node.Drain":     "only operators drain a node",
+	"Node.Edge":      "only operators make a node an edge",
 }
 
 // inPod is the path of the containers of a pod, which have none of their own.

@@ -3,6 +3,7 @@ package wire
 import (
 	"fmt"
 	"net/netip"
+	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
@@ -15,6 +16,8 @@ const (
 	MaxNames = 4096
 	// MaxHosts is the maximum number of hosts in an answer.
 	MaxHosts = 128
+	// AnswerLife is how long clients may keep an answer.
+	AnswerLife = time.Second
 )
 
 func encodeAnswer(e *encoder, a Answer) {

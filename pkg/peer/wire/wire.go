@@ -67,6 +67,7 @@ type (
 		BeatMillis int64  // interval between the agent's beats
 		Level      uint64 // the feature level of the cluster
 		Names      bool   // the master answers Watch
+		Tables     bool   // the master answers TableReport
 	}
 	// Redirect answers a Hello sent to a master that does not lead.
 	Redirect struct {
@@ -178,6 +179,17 @@ type (
 		Exists bool
 		Hosts  []netip.AddrPort
 	}
+	// Tables carries encoded updates of package table, once the agent has sent its first
+	// TableReport. They take effect with the next message that has an Index, which is
+	// that of the state they come from.
+	Tables struct {
+		Index   dcos.Index
+		Updates [][]byte
+	}
+	// TableReport carries an encoded report of package table.
+	TableReport struct {
+		Body []byte
+	}
 	// Bye announces that the agent stops on purpose and will return, as for an
 	// upgrade.
 	Bye struct{}
@@ -222,4 +234,6 @@ func (ProbeAsk) isMsg()    {}
 func (ProbeAnswer) isMsg() {}
 func (Watch) isMsg()       {}
 func (Answers) isMsg()     {}
+func (Tables) isMsg()      {}
+func (TableReport) isMsg() {}
 func (Bye) isMsg()         {}

@@ -1,0 +1,32 @@
+package node
+
+import (
+	"path/filepath"
+
+	"github.com/dcos-go/dcos/pkg/agent"
+	"github.com/dcos-go/dcos/pkg/agent/subscriber"
+	"github.com/dcos-go/dcos/pkg/peer/wire"
+)
+
+// trafficParts returns what follows the leader's tables on this node.
+func (a *localAgent) trafficParts() []part {
+	c := subscriber.Config{
+		File: filepath.Join(a.files.dir, "tables"), Log: a.log,
+		Send: func(r wire.TableReport) { a.core.ReportTables(r) },
+	}
+	var parts []part
+	a.tables = subscriber.New(c)
+	return append(parts, part{"tables", a.tables.Run})
+}
+
+// namesAfterTables holds answers back until the virtual IPs that they name work.
+type namesAfterTables struct {
+	agent.Names
+	tables *subscriber.Subscriber
+}
+
+// Answer implements agent.Names.
+func (n namesAfterTables) Answer(a wire.Answers) { n.tables.After(func() { n.Names.Answer(a) }) }
+
+// Resend implements agent.Names. The leader must have heard of the tables first.
+func (n namesAfterTables) Resend() { n.tables.After(n.Names.Resend) }

@@ -1,0 +1,75 @@
+package table
+
+import (
+	"net/netip"
+	"time"
+
+	"github.com/dcos-go/dcos/pkg/dcos"
+)
+
+// MaxWatched bounds the virtual IPs that one node watches.
+const MaxWatched = 8192
+
+// Report is what a node tells the leader. It is never stored.
+type Report struct {
+	// First begins the exchange in a session. Have then holds the hashes of the node's topics.
+	First bool             `cbor:"1,keyasint,omitempty"`
+	Have  map[Topic]uint64 `cbor:"2,keyasint,omitempty"`
+	// Watch asks for virtual IPs, and Drop gives them up.
+	Watch []netip.Addr `cbor:"3,keyasint,omitempty"`
+	Drop  []netip.Addr `cbor:"4,keyasint,omitempty"`
+	// Standing, if set, replaces the node's last one.
+	Standing *Standing `cbor:"5,keyasint,omitempty"`
+}
+
+// Standing says how far a node follows its tables.
+type Standing struct {
+	// Applied is the index of the last message of this session that is in force.
+	Applied dcos.Index `cbor:"1,keyasint,omitempty"`
+	// Edge is set if an edge runs. It was read after Applied came into force.
+	Edge *EdgeStatus `cbor:"2,keyasint,omitempty"`
+	// Problems are sentences for the operator, each with the next step.
+	Problems []string `cbor:"3,keyasint,omitempty"`
+}
+
+// EdgeStatus is what an edge says about itself.
+type EdgeStatus struct {
+	// Busy lists the tasks that have left the table and still have requests or streams.
+	Busy []dcos.TaskID `cbor:"1,keyasint,omitempty"`
+	// Down lists the tasks in the table to which the edge cannot connect.
+	Down []dcos.TaskID `cbor:"2,keyasint,omitempty"`
+	// Deaf lists the ports on which the edge cannot listen.
+	Deaf []Deaf `cbor:"3,keyasint,omitempty"`
+	// Floating means that the node holds its group's floating address.
+	Floating bool `cbor:"4,keyasint,omitempty"`
+	// Use counts what has ended since the last status. Idle routes are left out.
+	Use []Use `cbor:"5,keyasint,omitempty"`
+}
+
+// Deaf is a port on which an edge cannot listen.
+type Deaf struct {
+	Port uint16 `cbor:"1,keyasint"`
+	Why  string `cbor:"2,keyasint"`
+}
+
+// Use counts the requests of one route, or its connections if it is for TCP.
+type Use struct {
+	App      dcos.AppID `cbor:"1,keyasint"`
+	Route    string     `cbor:"2,keyasint"` // its dcos.Route.Address
+	Canary   bool       `cbor:"3,keyasint,omitempty"`
+	Requests uint64     `cbor:"4,keyasint,omitempty"`
+	// Errors counts the answers from 500 on, whether the app's or the edge's, and failed
+	// connections.
+	Errors uint64 `cbor:"5,keyasint,omitempty"`
+	// Latency counts requests by the time until their answer began: up to each of
+	// LatencyBounds, and above the last. Micros is the sum of those times.
+	Latency [len(LatencyBounds) + 1]uint32 `cbor:"6,keyasint"`
+	Micros  uint64                         `cbor:"7,keyasint,omitempty"`
+}
+
+// LatencyBounds are the upper bounds of Use.Latency.
+var LatencyBounds = [...]time.Duration{
+	time.Millisecond, 2500 * time.Microsecond, 5 * time.Millisecond, 10 * time.Millisecond, 25 * time.Millisecond,
+	50 * time.Millisecond, 100 * time.Millisecond, 250 * time.Millisecond, 500 * time.Millisecond,
+	time.Second, 2500 * time.Millisecond, 5 * time.Second, 10 * time.Second, 30 * time.Second,
+}

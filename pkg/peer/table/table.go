@@ -1,0 +1,156 @@
+// Package table defines the tables by which nodes direct traffic, and how they travel.
+//
+// The leader publishes items under topics. A node gets the topics that concern it, whole
+// at first and then as changes, and reports what it has put into force. Items are never
+// modified, so an unchanged item is the same pointer.
+//
+// Decoding never panics and is bounded, whatever the bytes. The package does not know where
+// items come from or what is done with them.
+package table
+
+import (
+	"net/netip"
+	"strings"
+
+	"github.com/dcos-go/dcos/pkg/dcos"
+)
+
+// Topic names a set of items.
+type Topic string
+
+// Everyone is the topic of all nodes: the ranges, the blocks of the overlay and literal
+// virtual IPs. It is empty while the cluster has neither virtual IPs nor blocks.
+const Everyone Topic = "all"
+
+const edgePrefix, vipPrefix = "edge/", "vip/"
+
+// OfGroup returns the topic of a group's edges. It is empty while the group has no route.
+func OfGroup(name string) Topic { return Topic(edgePrefix + name) }
+
+// OfVIP returns the topic of the nodes that use a named virtual IP.
+func OfVIP(addr netip.Addr) Topic { return Topic(vipPrefix + addr.String()) }
+
+// IsGroup reports whether the topic is that of a group of edges.
+func (t Topic) IsGroup() bool { return strings.HasPrefix(string(t), edgePrefix) }
+
+// VIP returns the address of a virtual IP's topic.
+func (t Topic) VIP() (netip.Addr, bool) {
+	text, ok := strings.CutPrefix(string(t), vipPrefix)
+	addr, err := netip.ParseAddr(text)
+	return addr, ok && err == nil && addr.Is4()
+}
+
+// Item is one entry of a topic. At most one of its pointers is set: a newer leader may know
+// more kinds.
+type Item struct {
+	Key       string          `cbor:"1,keyasint"`
+	Group     *Group          `cbor:"2,keyasint,omitempty"`
+	App       *App            `cbor:"3,keyasint,omitempty"`
+	Cert      *Cert           `cbor:"4,keyasint,omitempty"`
+	Challenge *dcos.Challenge `cbor:"5,keyasint,omitempty"`
+	Ranges    *Ranges         `cbor:"6,keyasint,omitempty"`
+	Block     *Block          `cbor:"7,keyasint,omitempty"`
+	VIP       *VIP            `cbor:"8,keyasint,omitempty"`
+}
+
+// Items are the items of a topic, by key.
+type Items map[string]*Item
+
+// GroupKey is the key of the item with an edge's Group.
+const GroupKey = "group"
+
+// Group holds the settings of a group of edges.
+type Group struct {
+	Settings dcos.EdgeGroup `cbor:"1,keyasint"`
+	Members  []Member       `cbor:"2,keyasint,omitempty"` // in the order of their ids, lost ones too
+}
+
+// Member is one edge of a group.
+type Member struct {
+	Node dcos.NodeID `cbor:"1,keyasint"`
+	IP   netip.Addr  `cbor:"2,keyasint"`
+}
+
+// App holds the routes that one app has in a group, and where they lead.
+type App struct {
+	ID dcos.AppID `cbor:"1,keyasint"`
+	// Since decides between apps that claim the same address, as apps from before there
+	// were routes may. The lower one wins.
+	Since  dcos.Index   `cbor:"2,keyasint,omitempty"`
+	Routes []dcos.Route `cbor:"3,keyasint"`
+	Pools  []Pool       `cbor:"4,keyasint,omitempty"` // one for each Port of the routes
+	// Trial is set while the app has canaries. They get its share of the requests, or all
+	// if there is no other backend.
+	Trial *Trial `cbor:"5,keyasint,omitempty"`
+}
+
+// Trial says what canaries get.
+type Trial struct {
+	Share uint8 `cbor:"1,keyasint"` // in percent
+}
+
+// Pool lists the tasks that take new requests on one port of an app.
+type Pool struct {
+	Port     uint16    `cbor:"1,keyasint,omitempty"` // as in dcos.Route
+	Backends []Backend `cbor:"2,keyasint,omitempty"`
+}
+
+// Backend is a port of a task.
+type Backend struct {
+	Task   dcos.TaskID    `cbor:"1,keyasint"`
+	Addr   netip.AddrPort `cbor:"2,keyasint"`
+	Canary bool           `cbor:"3,keyasint,omitempty"`
+}
+
+// Cert is a certificate with its key.
+type Cert struct {
+	Source   dcos.CertificateSource `cbor:"1,keyasint"`
+	Hosts    []string               `cbor:"2,keyasint"`
+	Chain    []byte                 `cbor:"3,keyasint"`          // PEM
+	Key      []byte                 `cbor:"4,keyasint" json:"-"` // PEM
+	NotAfter dcos.Time              `cbor:"5,keyasint"`
+}
+
+// Ranges are the address ranges of the cluster. One that is not in use is invalid.
+type Ranges struct {
+	VIPs    netip.Prefix `cbor:"1,keyasint"`
+	Overlay netip.Prefix `cbor:"2,keyasint"`
+}
+
+// Block is a dcos.Block with the address of its node.
+type Block struct {
+	Subnet  netip.Prefix `cbor:"1,keyasint"`
+	Network string       `cbor:"2,keyasint"`
+	Node    dcos.NodeID  `cbor:"3,keyasint"`
+	At      netip.Addr   `cbor:"4,keyasint"`
+}
+
+// VIP is a virtual IP that some app names.
+type VIP struct {
+	Addr  netip.Addr `cbor:"1,keyasint"`
+	Ports []VIPPort  `cbor:"2,keyasint,omitempty"` // sorted; each port and protocol once
+}
+
+// VIPPort is a TCP or UDP port of a virtual IP.
+type VIPPort struct {
+	Port    uint16   `cbor:"1,keyasint"`
+	UDP     bool     `cbor:"2,keyasint,omitempty"`
+	Targets []Target `cbor:"3,keyasint,omitempty"`
+}
+
+// Target is a port of a task behind a virtual IP.
+type Target struct {
+	Node dcos.NodeID    `cbor:"1,keyasint"`
+	Addr netip.AddrPort `cbor:"2,keyasint"` // works from every machine
+	// Own is the task's own address and port; invalid if it uses its machine's network.
+	Own netip.AddrPort `cbor:"3,keyasint"`
+}
+
+// Network is what a node's kernel needs to know.
+type Network struct {
+	Ranges Ranges
+	Blocks map[netip.Prefix]*Block
+	// VIPs holds the literal virtual IPs and those that the node watches. A watched address
+	// that no app names has nil.
+	VIPs map[netip.Addr]*VIP
+}

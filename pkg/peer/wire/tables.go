@@ -1,0 +1,40 @@
+package wire
+
+import (
+	"bytes"
+
+	"github.com/dcos-go/dcos/pkg/dcos"
+)
+
+func encodeTables(e *encoder, m Tables) {
+	e.uint(1, uint64(m.Index))
+	for _, u := range m.Updates {
+		e.bytes(2, u)
+	}
+}
+
+func (d *decoder) tables(f field) (Msg, error) {
+	var m Tables
+	err := d.each(f.b, func(f field) error {
+		switch {
+		case f.num == 1:
+			m.Index = dcos.Index(f.u)
+		case f.num == 2 && len(f.b) > 0:
+			m.Updates = append(m.Updates, bytes.Clone(f.b))
+			return d.count()
+		}
+		return nil
+	})
+	return m, err
+}
+
+func (d *decoder) tableReport(f field) (Msg, error) {
+	var m TableReport
+	err := d.each(f.b, func(f field) error {
+		if f.num == 1 && len(f.b) > 0 {
+			m.Body = bytes.Clone(f.b)
+		}
+		return nil
+	})
+	return m, err
+}
