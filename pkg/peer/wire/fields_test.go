@@ -36,6 +36,8 @@ var messages = []wire.Msg{
 	wire.ProbeAnswer{},
 	wire.Watch{},
 	wire.Answers{},
+	wire.Tables{},
+	wire.TableReport{},
 	wire.Bye{},
 }
 
