@@ -3,13 +3,15 @@ package wire
 import (
 	"bytes"
 
+	"google.golang.org/protobuf/encoding/protowire"
+
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
 
 func encodeTables(e *encoder, m Tables) {
 	e.uint(1, uint64(m.Index))
 	for _, u := range m.Updates {
-		e.bytes(2, u)
+		e.b = protowire.AppendBytes(protowire.AppendTag(e.b, 2, protowire.BytesType), u)
 	}
 }
 
@@ -19,8 +21,8 @@ func (d *decoder) tables(f field) (Msg, error) {
 		switch {
 		case f.num == 1:
 			m.Index = dcos.Index(f.u)
-		case f.num == 2 && len(f.b) > 0:
-			m.Updates = append(m.Updates, bytes.Clone(f.b))
+		case f.num == 2:
+			m.Updates = append(m.Updates, append([]byte(nil), f.b...))
 			return d.count()
 		}
 		return nil
