@@ -4,9 +4,10 @@ import (
 	"fmt"
 	"reflect"
 
+	"github.com/fxamacker/cbor/v2"
+
 	"github.com/dcos-go/dcos/pkg/config"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/fxamacker/cbor/v2"
 )
 
 // All applies its commands atomically: if one of them fails, none has an

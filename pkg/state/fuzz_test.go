@@ -4,10 +4,11 @@ import (
 	"bytes"
 	"testing"
 
-	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/plaincbor"
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
+
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/plaincbor"
 )
 
 func FuzzApply(f *testing.F) {

@@ -30,6 +30,7 @@ var objects = []object{
 	packageObject,
 	repositoryObject,
 	edgeGroupObject,
+	issuerObject,
 	certificateObject,
 	virtualIPObject,
 	blockObject,

@@ -10,9 +10,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/opencontainers/cgroups"
 	"golang.org/x/sys/unix"
+
+	"github.com/dcos-go/dcos/pkg/dcos"
 )
 
 // Wait returns the exit of a task once all its processes have ended. Any number
