@@ -83,8 +83,8 @@ func TestLabelsWithoutEffectAreSaidWhenAnAppIsAdded(t *testing.T) {
 	w := newWorld(t, false)
 	w.attach()
 	w.live()
-	_, errs := w.run(exitOK, `{"id":"/vip","cmd":"sleep 1","instances":0,"portDefinitions":[{"port":0,"labels":{"VIP_0":"/vip:80"}}]}`, "marathon", "app", "add")
-	contains(t, errs, "Warning: /vip: labels without effect: VIP_0")
+	_, errs := w.run(exitOK, `{"id":"/vip","cmd":"sleep 1","instances":0,"portDefinitions":[{"port":0,"labels":{"VIP_0":"/vip"}}]}`, "marathon", "app", "add")
+	contains(t, errs, `Warning: /vip: label "VIP_0" has no effect`)
 }
 
 func TestAppsStartStopRestartAndShow(t *testing.T) {

@@ -179,10 +179,11 @@ func (x *txn) changeableApp(id dcos.AppID, force bool) (*AppRow, error) {
 func (x *txn) setAppRow(before, after *AppRow) {
 	put(x, TableApps, &x.t.apps, string(after.App.ID), after)
 	x.t.reindexApp(before, after)
+	x.followVIPs(before, after)
 }
 
-// reindexApp numbers the apps and counts the service ports that definitions
-// name.
+// reindexApp numbers the apps and counts the service ports and virtual IPs
+// that definitions name.
 func (t *tables) reindexApp(before, after *AppRow) {
 	count := func(row *AppRow, by int) {
 		for _, p := range row.App.Ports {
@@ -205,6 +206,7 @@ func (t *tables) reindexApp(before, after *AppRow) {
 	case before.App == after.App:
 		return
 	}
+	t.vips.reindexUser(before, after)
 	if after != nil {
 		count(after, 1)
 	}
@@ -419,6 +421,7 @@ func (x *txn) removeApp(c RemoveApp) error {
 	x.raiseFloor(row.App.Version)
 	remove(x, TableApps, &x.t.apps, string(c.App))
 	x.t.reindexApp(row, nil)
+	x.followVIPs(row, nil)
 	x.removedApps[c.App] = true
 	return nil
 }

@@ -76,6 +76,7 @@ func (x *txn) setCluster(info dcos.ClusterInfo) {
 	}
 	x.t.cluster = info
 	x.recordChange(TableCluster, "", before, &info)
+	x.settleVIPs() // they depend on the level and the ranges
 }
 
 func (x *txn) initCluster(c InitCluster) error {

@@ -78,6 +78,8 @@ func (x *txn) putMaster(c PutMaster) error {
 		m.Joined, m.Incarnation, m.Start, m.Hold = old.Joined, old.Incarnation, old.Start, old.Hold
 	}
 	masterRows.put(x, &m)
+	x.yieldVIP(hostIn(m.Peer))
+	x.yieldVIP(hostIn(m.API))
 	return nil
 }
 

@@ -176,6 +176,7 @@ func (x *txn) putNode(c PutNode) error {
 	}
 	put(x, TableNodes, &x.t.nodes, string(n.ID), &n)
 	x.t.updateOvercommitted(n.ID)
+	x.yieldVIP(n.IP)
 	return nil
 }
 

@@ -60,6 +60,7 @@ type tables struct {
 	overcommitted cow.Map[dcos.NodeID, struct{}] // see View.Overcommitted
 	servicePorts  cow.Map[uint16, int]           // in the managed range, with the number of definitions that name them
 	deploymentOf  cow.Map[dcos.AppID, *dcos.Deployment]
+	vips          vipIndex
 
 	// Usage of roles, reservations and volumes, see usage.go:
 	roleUse              cow.Map[dcos.RoleID, roleUse]
@@ -95,5 +96,6 @@ func (t *tables) copy() *tables {
 	c.progress, c.irregular, c.unsettled = t.progress.Copy(), t.irregular.Copy(), t.unsettled.Copy()
 	c.waiting, c.nodeUse, c.overcommitted = t.waiting.Copy(), t.nodeUse.Copy(), t.overcommitted.Copy()
 	c.servicePorts, c.deploymentOf = t.servicePorts.Copy(), t.deploymentOf.Copy()
+	c.vips = t.vips.copy()
 	return &c
 }

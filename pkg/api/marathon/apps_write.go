@@ -356,9 +356,9 @@ func warn(w http.ResponseWriter, v state.View, how *app.Reading, puts []state.Pu
 	for i := range puts {
 		var known []string
 		if row, ok := v.App(puts[i].App.ID); ok {
-			known = app.Warnings(row.App)
+			known = app.Warnings(v, row.App)
 		}
-		for _, text := range app.Warnings(&puts[i].App) {
+		for _, text := range app.Warnings(v, &puts[i].App) {
 			if !slices.Contains(known, text) {
 				api.Warn(w, text)
 			}

@@ -66,7 +66,7 @@ func TestAnEarlierVersionTogetherWithOtherFieldsIsRefused(t *testing.T) {
 func TestSettingsWithoutEffectCauseWarnings(t *testing.T) {
 	t.Parallel()
 	_, h := setup(t)
-	const vip = `{"id":"/vip","cmd":"sleep 1","portDefinitions":[{"port":0,"labels":{"VIP_0":"/vip:80"}}]}`
+	const vip = `{"id":"/vip","cmd":"sleep 1","portDefinitions":[{"port":0,"labels":{"VIP_0":"/vip"}}]}`
 	for _, path := range []string{"/v2/apps?dryRun=1", "/v2/apps"} {
 		if got := must(t, h, map[bool]int{true: 200, false: 201}[strings.Contains(path, "dry")], "POST", path, vip).header.Get("Warning"); !strings.Contains(got, "VIP_0") {
 			t.Errorf("%s: warning %q", path, got)

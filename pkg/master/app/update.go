@@ -3,11 +3,9 @@ package app
 import (
 	"bytes"
 	"encoding/json"
-	"fmt"
 	"maps"
 	"reflect"
 	"slices"
-	"strings"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
@@ -129,33 +127,4 @@ func diff(at string, from, to map[string]any, report func(path string)) {
 			report(at + key)
 		}
 	}
-}
-
-// Warnings explains which settings of a valid definition have no effect.
-func Warnings(a *dcos.App) []string {
-	var vips []string
-	note := func(labels map[string]string) {
-		for key := range labels {
-			if strings.HasPrefix(key, "VIP_") {
-				vips = append(vips, key)
-			}
-		}
-	}
-	note(a.Labels)
-	for _, p := range a.Ports {
-		note(p.Labels)
-	}
-	if a.Pod != nil {
-		for i := range a.Pod.Containers {
-			for _, e := range a.Pod.Containers[i].Endpoints {
-				note(e.Labels)
-			}
-		}
-	}
-	if len(vips) == 0 {
-		return nil
-	}
-	slices.Sort(vips)
-	return []string{fmt.Sprintf("%s: labels without effect: %s (there are no virtual IP addresses; use the host ports of its tasks)",
-		a.ID, strings.Join(slices.Compact(vips), ", "))}
 }

@@ -167,14 +167,3 @@ func TestPortsOfTheOtherNetworkAreDropped(t *testing.T) {
 		}
 	}
 }
-
-func TestLabelsForVirtualAddressesAreWarnedOf(t *testing.T) {
-	t.Parallel()
-	a := parsed(t, `"cmd":"sleep 1","portDefinitions":[{"port":0,"labels":{"VIP_0":"/web:80"}}],"labels":{"HAPROXY_GROUP":"external"}`)
-	if got := strings.Join(app.Warnings(&a), "\n"); !strings.Contains(got, "VIP_0") || !strings.Contains(got, "host ports") {
-		t.Errorf("warnings %q, want one of VIP_0", got)
-	}
-	if a = parsed(t, `"cmd":"sleep 1","labels":{"HAPROXY_GROUP":"external"}`); app.Warnings(&a) != nil {
-		t.Errorf("warnings %q, want none", app.Warnings(&a))
-	}
-}

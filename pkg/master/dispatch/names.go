@@ -153,6 +153,10 @@ func (c *Core) keysOf(row any) []string {
 		if row != nil && c.names.index != nil { // without one, all names count as changed
 			return append(names.Keys(row), c.names.index.Update(c.view, row.App.ID)...)
 		}
+	case *dcos.VirtualIP:
+		if row != nil && c.names.index != nil {
+			return c.names.index.UpdateVIP(c.view, row.Name)
+		}
 	case *dcos.Node:
 		return []string{names.AgentsKey}
 	case *dcos.Master:

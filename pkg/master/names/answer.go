@@ -42,6 +42,9 @@ func (x *Index) Answer(v state.View, leading dcos.MasterID, name string) wire.An
 				f.addApp(id)
 			}
 		}
+	case virtual:
+		x.answerVIP(v, &a, q.path)
+		return a
 	case parent:
 	}
 	a.Hosts = f.hosts()

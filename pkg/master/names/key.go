@@ -15,13 +15,15 @@ const (
 )
 
 // Key returns a key for finding the names that a change concerns: a name's answer
-// depends only on rows for which Keys or Index.Update returns the name's key.
+// depends only on rows for which Keys, Index.Update or Index.UpdateVIP returns the name's key.
 func Key(name string) string {
 	switch q, _ := parse(name); q.kind {
 	case leader, masters, oneMaster:
 		return MastersKey
 	case agents:
 		return AgentsKey
+	case virtual:
+		return vipKey(q.path)
 	default:
 		return label(q.path)
 	}
@@ -75,13 +77,17 @@ type Index struct {
 	paths map[dcos.AppID][]string
 	apps  map[string][]dcos.AppID // by key
 	below map[string]int          // the number of paths that end in a dot and this one
+	vips  map[string]bool         // the named virtual IPs; below counts them by their keys
 }
 
 // NewIndex returns the index of all apps in a view.
 func NewIndex(v state.View) *Index {
-	x := &Index{paths: make(map[dcos.AppID][]string), apps: make(map[string][]dcos.AppID), below: make(map[string]int)}
+	x := &Index{paths: make(map[dcos.AppID][]string), apps: make(map[string][]dcos.AppID), below: make(map[string]int), vips: make(map[string]bool)}
 	for row := range v.Apps() {
 		x.Update(v, row.App.ID)
+	}
+	for vip := range v.VirtualIPs() {
+		x.UpdateVIP(v, vip.Name)
 	}
 	return x
 }

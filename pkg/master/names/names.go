@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/dcos-go/dcos/pkg/dcos"
 )
 
 // zones are the domains whose names mean something in a cluster only.
@@ -37,7 +39,8 @@ const (
 	masters
 	oneMaster
 	agents
-	parent // nothing: it exists for the names below it
+	virtual // a virtual IP, whose name is the path
+	parent  // nothing: it exists for the names below it
 )
 
 // query is a parsed name.
@@ -66,13 +69,16 @@ func parse(name string) (query, bool) {
 		return query{kind: masters}, true
 	case "slave.mesos":
 		return query{kind: agents}, true
-	case "dcos", "thisdcos.directory", "dcos.thisdcos.directory", "ip.thisdcos.directory":
+	case "dcos", "thisdcos.directory", "dcos.thisdcos.directory", "ip.thisdcos.directory", dcos.VIPZone:
 		return query{kind: parent}, true
 	}
 	if text := strings.TrimSuffix(strings.TrimPrefix(name, "master"), ".mesos"); len(text) == 1 && name == "master"+text+".mesos" {
 		if n, err := strconv.Atoi(text); err == nil {
 			return query{kind: oneMaster, number: n}, true
 		}
+	}
+	if rest, ok := strings.CutSuffix(name, "."+dcos.VIPZone); ok {
+		return query{kind: virtual, path: rest}, true
 	}
 	if rest, ok := strings.CutSuffix(name, ".dcos"); ok {
 		return selected(rest)

@@ -1,0 +1,26 @@
+package app
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/state"
+	"github.com/dcos-go/dcos/pkg/traffic"
+)
+
+// Warnings explains which labels for virtual IPs have no effect in a cluster. They are never
+// refused: earlier releases took and stored any text.
+func Warnings(v state.View, a *dcos.App) []string {
+	texts := traffic.VIPProblems(a)
+	for _, vip := range traffic.VIPs(a) {
+		if why := v.VIPProblem(vip.Name); why != "" {
+			texts = append(texts, fmt.Sprintf("the virtual IP %s has no effect: %s", vip, why))
+		}
+	}
+	texts = slices.Compact(texts[:min(len(texts), maxWarnings)])
+	for i := range texts {
+		texts[i] = string(a.ID) + ": " + texts[i]
+	}
+	return texts
+}
