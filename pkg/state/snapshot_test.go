@@ -49,6 +49,7 @@ func populated(t testing.TB) *cluster {
 	c.must(PutService{Service: dcos.Service{ID: "/svc", Target: 1}, Add: &dcos.ServiceConfig{Service: "/svc", Number: 1}})
 	c.agreeTo("https://ca")
 	c.must(AddCertificate{Certificate: uploadedCertificate(200, "a")})
+	c.nameVIPs("/vip", "/vip:80")
 	c.must(PutApp{App: testApp("/gone", 0)})
 	c.must(DeleteApp{App: "/gone", Force: true})
 	c.must(RemoveApp{App: "/gone"})
