@@ -151,6 +151,8 @@ type (
 		Protocol      string            `json:"protocol"`
 		Name          string            `json:"name,omitempty"`
 		Labels        map[string]string `json:"labels,omitempty"`
+		// NoHostPort is set for a port that is reached only over the overlay.
+		NoHostPort bool `json:"-"`
 	}
 	// DockerContainer names the image and its options.
 	DockerContainer struct {

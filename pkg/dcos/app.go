@@ -63,6 +63,8 @@ type App struct {
 	Once bool `cbor:"121,keyasint,omitempty" since:"3"`
 	// Routes are those of the field routes. Labels can ask for more; see package traffic.
 	Routes []Route `cbor:"130,keyasint,omitempty" since:"4"`
+	// Overlay holds the networks of an app with NetworkOverlay.
+	Overlay Networks `cbor:"160,keyasint,omitempty" since:"4"`
 }
 
 // Done reports whether a task has done the work of an app that runs once. A command of
@@ -152,6 +154,8 @@ type PortDef struct {
 	// forwarded to ContainerPort, 0 for the same number.
 	HostPort      uint16 `cbor:"100,keyasint,omitempty" since:"2"`
 	ContainerPort uint16 `cbor:"101,keyasint,omitempty" since:"2"`
+	// Private ports, which only the overlay has, take no host port. Task.Ports has 0.
+	Private bool `cbor:"160,keyasint,omitempty" since:"4"`
 }
 
 // Operator is the operator of a placement constraint.

@@ -10,11 +10,17 @@ const (
 	// NetworkBridge gives each task a network namespace with an address that
 	// only its node can reach. Host ports are forwarded to the task's ports.
 	NetworkBridge
+	// NetworkOverlay is like NetworkBridge, but all nodes reach the address, and so do
+	// the tasks on the same networks.
+	NetworkOverlay
 )
 
 // Bridge asks for a network namespace of the task's own.
 type Bridge struct {
 	Ports []PortMap `cbor:"1,keyasint,omitempty"`
+	// IP and Networks are set for a task on the overlay.
+	IP       string   `cbor:"160,keyasint,omitempty"`
+	Networks Networks `cbor:"161,keyasint,omitempty"`
 }
 
 // PortMap forwards a port of the node to a port of a task.

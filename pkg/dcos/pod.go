@@ -97,6 +97,8 @@ type Endpoint struct {
 	// Mapped endpoints have a host port: HostPort, or any if that is 0.
 	Mapped   bool   `cbor:"5,keyasint,omitempty"`
 	HostPort uint16 `cbor:"6,keyasint,omitempty"`
+	// Private is as in PortDef. Such an endpoint is not Mapped.
+	Private bool `cbor:"160,keyasint,omitempty" since:"4"`
 }
 
 // ContainerState is the state of one container of a pod's task. A task has one
@@ -121,14 +123,14 @@ func (s ContainerState) Exit() Exit {
 	return Exit{Code: int(s.Code), Signal: int(s.Signal), OOM: s.OOM, Unknown: s.Code == -1 && s.Signal == 0 && !s.OOM, At: s.Since}
 }
 
-// Ports returns the host ports that an instance asks for, one for each mapped
+// Ports returns the ports that an instance asks for, one for each mapped or private
 // endpoint, in the order of the containers.
 func (p *Pod) Ports() []PortDef {
 	var out []PortDef
 	for i := range p.Containers {
 		for _, e := range p.Containers[i].Endpoints {
-			if e.Mapped {
-				out = append(out, PortDef{Protocol: e.Protocol, Name: e.Name, Labels: e.Labels, HostPort: e.HostPort, ContainerPort: e.ContainerPort})
+			if e.Mapped || e.Private {
+				out = append(out, PortDef{Protocol: e.Protocol, Name: e.Name, Labels: e.Labels, HostPort: e.HostPort, ContainerPort: e.ContainerPort, Private: e.Private})
 			}
 		}
 	}

@@ -139,6 +139,8 @@ type TaskHold struct {
 	// IP is the task's own address on its node, once the agent has reported it;
 	// "" means the node's address.
 	IP string `cbor:"100,keyasint,omitempty" since:"2"`
+	// Overlay means that the state has chosen IP, which no agent can change.
+	Overlay bool `cbor:"160,keyasint,omitempty" since:"4"`
 	// Containers are the states of a pod's containers, in the order of its
 	// definition; nil until the agent has reported them.
 	Containers []ContainerState `cbor:"61,keyasint,omitempty" since:"2"`
@@ -149,6 +151,9 @@ type TaskHold struct {
 // container returns to an earlier state. It does not modify h, which may be
 // nil.
 func (h *TaskHold) Updated(ip string, containers []ContainerState) *TaskHold {
+	if h != nil && h.Overlay {
+		ip = ""
+	}
 	if (ip == "" || h != nil && h.IP == ip) && len(containers) == 0 {
 		return h
 	}

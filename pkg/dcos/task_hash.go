@@ -42,6 +42,9 @@ func AppendTaskHash(b []byte, t *Task) []byte {
 		if h.IP != "" {
 			b = AppendText(append(b, 100), h.IP)
 		}
+		if h.Overlay {
+			b = append(b, 160)
+		}
 		for _, c := range h.Containers {
 			b = append(b, 61, byte(c.State), hashBit(c.OOM), c.Signal)
 			b = binary.LittleEndian.AppendUint32(b, uint32(c.Code))

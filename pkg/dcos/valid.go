@@ -124,6 +124,9 @@ func (a *App) Check() error {
 	if err := CheckSet(a.Need); err != nil {
 		return fmt.Errorf("app %s: %w", a.ID, err)
 	}
+	if err := a.checkOverlay(); err != nil {
+		return err
+	}
 	switch {
 	case a.Need.Ports != nil:
 		return fmt.Errorf("%w: app %s: ports must be requested by port definitions", ErrInvalid, a.ID)
@@ -140,16 +143,16 @@ func (a *App) Check() error {
 }
 
 // PortSet returns host ports as a set. It returns ErrInvalid if they do not
-// match the app's port definitions.
+// match HostPorts.
 func (a *App) PortSet(ports []uint16) (resource.Ranges, error) {
-	if len(ports) != len(a.Ports) {
-		return nil, fmt.Errorf("%w: %d host ports, but the app asks for %d", ErrInvalid, len(ports), len(a.Ports))
+	if want := len(a.HostPorts()); len(ports) != want {
+		return nil, fmt.Errorf("%w: %d host ports, but the app asks for %d", ErrInvalid, len(ports), want)
 	}
 	if len(ports) == 0 {
 		return nil, nil
 	}
-	for i, p := range ports {
-		if required := a.HostPort(i); p == 0 || required != 0 && p != required {
+	for i, p := range a.TaskPorts(ports) {
+		if required := a.HostPort(i); p == 0 && !a.Ports[i].Private || required != 0 && p != required {
 			return nil, fmt.Errorf("%w: host port %d, but the app requires %d", ErrInvalid, p, required)
 		}
 	}

@@ -17,7 +17,7 @@ type Place struct {
 }
 
 // Placement assigns a waiting task to a node. Ports are its host ports, in the
-// order of the app's port definitions.
+// order of dcos.App.HostPorts.
 type Placement struct {
 	Task  dcos.TaskID `cbor:"1,keyasint"`
 	Node  dcos.NodeID `cbor:"2,keyasint"`
@@ -79,10 +79,15 @@ func (x *txn) place(p Placement) error {
 	if err != nil {
 		return err
 	}
-	k.State, k.Node, k.Epoch, k.PlacedAt, k.Ports = dcos.TaskPlaced, n.ID, dcos.Epoch(x.t.index), x.t.time, p.Ports
+	if def.Overlay != "" {
+		if hold, err = x.takeAddress(n.ID, def.Overlay, hold); err != nil {
+			return err
+		}
+	}
+	k.State, k.Node, k.Epoch, k.PlacedAt, k.Ports = dcos.TaskPlaced, n.ID, dcos.Epoch(x.t.index), x.t.time, def.TaskPorts(p.Ports)
 	k.Hold = hold
 	x.putTask(old, &k)
-	if hold != nil {
+	if from != nil {
 		x.attach(&k)
 		if def.OwnerKeepsVolumes() || x.t.level() >= 4 {
 			x.fitHome(hold.Reservation)

@@ -168,6 +168,7 @@ func (x *txn) putTask(before, after *dcos.Task) {
 	x.t.reindex(before, after, s)
 	if before.Hold != nil && before.Live() && !after.Live() {
 		x.detach(before)
+		x.returnAddress(before)
 	}
 }
 

@@ -7,6 +7,8 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+
+	"github.com/dcos-go/dcos/pkg/client"
 )
 
 // SchemaPath is what precedes the name of a schema in a reference.
@@ -56,6 +58,7 @@ func (w walk) of(t reflect.Type) *Schema {
 		return &Schema{}
 	case t == reflect.TypeFor[[]byte]():
 		return &Schema{Type: "string", Encoding: "base64"}
+	case t == reflect.TypeFor[client.PortMapping](): // it encodes its fields, but may leave out hostPort
 	case p.Implements(reflect.TypeFor[json.Marshaler]()) || p.Implements(reflect.TypeFor[encoding.TextMarshaler]()):
 		panic(fmt.Sprintf("openapi: %v encodes itself, so its type does not tell its schema", t))
 	}

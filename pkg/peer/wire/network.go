@@ -15,6 +15,8 @@ func encodeBridge(e *encoder, b *dcos.Bridge) {
 			e.bool(4, p.UDP)
 		})
 	}
+	e.str(160, b.IP)
+	e.str(161, string(b.Networks))
 }
 
 func (d *decoder) bridge(l *dcos.Launch, f field) error {
@@ -22,7 +24,13 @@ func (d *decoder) bridge(l *dcos.Launch, f field) error {
 		l.Bridge = &dcos.Bridge{}
 	}
 	return d.each(f.b, func(f field) error {
-		if f.num != 1 {
+		switch f.num {
+		case 1:
+		case 160:
+			return set(&l.Bridge.IP, f)
+		case 161:
+			return set(&l.Bridge.Networks, f)
+		default:
 			return nil
 		}
 		if len(l.Bridge.Ports) == dcos.MaxPortMaps {
