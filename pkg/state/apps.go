@@ -207,6 +207,7 @@ func (t *tables) reindexApp(before, after *AppRow) {
 		return
 	}
 	t.vips.reindexUser(before, after)
+	t.overlay.countApp(before, after)
 	if after != nil {
 		count(after, 1)
 	}

@@ -25,6 +25,8 @@ func (x *txn) setOverlayRange(c SetOverlayRange) error {
 	info := x.t.cluster
 	p, err := netip.ParsePrefix(cmp.Or(c.Range, dcos.DefaultOverlayRange))
 	switch {
+	case info.ID == "":
+		return fmt.Errorf("%w: there is no cluster yet", dcos.ErrConflict)
 	case err != nil || !p.Addr().Is4() || p.Bits() < widestOverlay || p.Bits() > narrowestOverlay:
 		return fmt.Errorf("%w: overlay range %.64q: expected an IPv4 network from /%d to /%d, such as %s", dcos.ErrInvalid, c.Range, widestOverlay, narrowestOverlay, dcos.DefaultOverlayRange)
 	case p != p.Masked():
@@ -57,14 +59,14 @@ func (t *tables) checkOverlayRange(p netip.Prefix) error {
 		return err == nil && p.Contains(ip)
 	}
 	if why := traffic.Reserved(p); why != "" {
-		return refuse("cannot be used (%s)", why)
+		return refuse("has addresses that are reserved for %s", why)
 	}
 	if vips := t.cluster.VIPPrefix(); p.Overlaps(vips) {
 		return refuse("overlaps the range of virtual IPs, %s", vips)
 	}
 	v, nodes := View{t}, uint32(0)
 	for vip := range v.VirtualIPs() {
-		if holds(vip.Addr) {
+		if vip.Literal() && holds(vip.Addr) {
 			return refuse("contains the virtual IP %s", vip.Addr)
 		}
 	}

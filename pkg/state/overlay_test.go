@@ -78,7 +78,8 @@ func TestAddressesAndBlocksAreReusedLast(t *testing.T) {
 			t.Fatalf("after %d tasks, one gets %s", len(seen), ip)
 		}
 		seen[ip] = true
-		c.report(k.ID, dcos.TaskFinished)
+		c.must(StopTasks{Tasks: []dcos.TaskID{k.ID}, Final: true})
+		c.report(k.ID, dcos.TaskKilled)
 	}
 	if got := blocksIn(c.s.View()); len(got) != 2 {
 		t.Errorf("without tasks there are the blocks %v, want those of the machines", got)
@@ -131,6 +132,7 @@ func TestMachinesHaveAddressesWhileTheOverlayIsInUse(t *testing.T) {
 	c.place(k.ID, "n1")
 	c.must(PutApp{App: testApp("/a", 1), Force: true})
 	expect("with a task of an earlier version", "10.192.0.1/32 n1", "10.192.0.2/32 old", "10.196.0.0/27 n1 a")
+	c.must(StopTasks{Tasks: []dcos.TaskID{k.ID}, Final: true})
 	c.report(k.ID, dcos.TaskKilled)
 	expect("after its end")
 }
@@ -140,7 +142,7 @@ func TestTheOverlaysRangeChangesOnlyToAFreeOneAndWithoutTasks(t *testing.T) {
 	c := overlayCluster(t, Level, "n1")
 	for text, want := range map[string]string{
 		"ten": "expected an IPv4 network", "fd00::/16": "expected an IPv4 network", "10.0.0.0/25": "from /8 to /24", "10.1.2.3/16": "did you mean 10.1.0.0/16",
-		"127.0.0.0/8": "cannot be used", "198.18.0.0/15": "virtual IPs", "192.168.0.0/16": "192.168.7.1, the address of node n1.example",
+		"127.0.0.0/8": "reserved for loopback", "198.18.0.0/15": "virtual IPs", "192.168.0.0/16": "192.168.7.1, the address of node n1.example",
 	} {
 		if err := c.refusal(dcos.ErrInvalid, SetOverlayRange{Range: text}); !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", text, err, want)
@@ -150,7 +152,8 @@ func TestTheOverlaysRangeChangesOnlyToAFreeOneAndWithoutTasks(t *testing.T) {
 	c.place(tasks[0].ID, "n1")
 	c.must(SetOverlayRange{}) // the same
 	c.refuse(dcos.ErrConflict, SetOverlayRange{Range: "172.20.0.0/16"})
-	c.report(tasks[0].ID, dcos.TaskFinished)
+	c.must(StopTasks{Tasks: []dcos.TaskID{tasks[0].ID}, Final: true})
+	c.report(tasks[0].ID, dcos.TaskKilled)
 	c.must(SetOverlayRange{Range: "172.20.0.0/16"})
 	c.place(tasks[1].ID, "n1")
 	if diff := cmp.Diff([]string{"172.20.0.1/32 n1", "172.20.32.0/27 n1 a"}, blocksIn(c.s.View())); diff != "" {

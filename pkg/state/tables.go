@@ -61,6 +61,7 @@ type tables struct {
 	servicePorts  cow.Map[uint16, int]           // in the managed range, with the number of definitions that name them
 	deploymentOf  cow.Map[dcos.AppID, *dcos.Deployment]
 	vips          vipIndex
+	overlay       overlayIndex
 
 	// Usage of roles, reservations and volumes, see usage.go:
 	roleUse              cow.Map[dcos.RoleID, roleUse]
@@ -74,6 +75,7 @@ func newTables() *tables {
 	return &tables{
 		tasks:                slots.New(func(k *dcos.Task) string { return string(k.ID) }),
 		versions:             cow.NewSet(lessVersion),
+		overlay:              newOverlayIndex(),
 		irregular:            cow.NewSet(lessInstance),
 		endedByApp:           cow.NewSet(lessEndedByApp),
 		endedByTime:          cow.NewSet(lessEndedByTime),
@@ -97,5 +99,6 @@ func (t *tables) copy() *tables {
 	c.waiting, c.nodeUse, c.overcommitted = t.waiting.Copy(), t.nodeUse.Copy(), t.overcommitted.Copy()
 	c.servicePorts, c.deploymentOf = t.servicePorts.Copy(), t.deploymentOf.Copy()
 	c.vips = t.vips.copy()
+	c.overlay = t.overlay.copy()
 	return &c
 }

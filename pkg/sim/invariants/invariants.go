@@ -15,6 +15,8 @@
 //     newest.
 //   - An app has at most one deployment.
 //   - The pods of a service belong to one, with a configuration that is kept.
+//   - A live task on the overlay has an address of its own, in a block of its node and
+//     its networks. All other addresses of that block are free.
 //   - Every query of the view agrees with the rows.
 package invariants
 
@@ -49,6 +51,7 @@ func Check(v state.View) error {
 	c.roles()
 	c.deployments()
 	c.services()
+	c.overlay()
 	return errors.Join(c.found...)
 }
 
@@ -169,7 +172,7 @@ func (c *checker) live(k *dcos.Task) {
 	}
 	n.tasks = append(n.tasks, k.ID)
 	for _, p := range k.Ports {
-		if !k.Need.Ports.Has(p) || n.ports[p] {
+		if (p != 0 || k.OverlayIP() == "") && (!k.Need.Ports.Has(p) || n.ports[p]) {
 			c.fail("task %s: holds ports %s and uses %v, or port %d of node %s is held twice", k.ID, k.Need.Ports, k.Ports, p, k.Node)
 		}
 		n.ports[p] = true
