@@ -284,10 +284,15 @@ func (c *Client) CancelDeployment(ctx context.Context, id string, force bool) (D
 
 // WaitDeployment waits until a deployment has ended. progress, if not nil, is
 // called for each of its steps. The wait survives lost connections and changes
-// of the leader; it ends with ctx.
+// of the leader; it ends with ctx. It returns ErrTakenBack if the deployment is taken
+// back meanwhile, and goes on while canaries wait for a person: see DeploymentInfo.Care.
 func (c *Client) WaitDeployment(ctx context.Context, id string, progress func(DeploymentInfo)) error {
 	waiting := false
+	var last DeploymentInfo
 	seen := func(d DeploymentInfo) bool {
+		if d.ID == id {
+			last = d
+		}
 		if d.ID == id && progress != nil {
 			progress(d)
 		}
@@ -306,7 +311,7 @@ func (c *Client) WaitDeployment(ctx context.Context, id string, progress func(De
 		}
 		// A snapshot may come in several parts. A ping follows the last one.
 		if !waiting && (e.Op == "ping" || e.Op == "delete" && e.Key == id) {
-			return nil
+			return c.takenBack(ctx, last)
 		}
 	}
 	return fmt.Errorf("wait for deployment %s: %w: %w", id, dcos.ErrUnavailable, ctx.Err())

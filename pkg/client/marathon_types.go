@@ -183,6 +183,9 @@ type (
 	UpgradeStrategy struct {
 		MinimumHealthCapacity float64 `json:"minimumHealthCapacity"`
 		MaximumOverCapacity   float64 `json:"maximumOverCapacity"`
+		// Canary and Rollback make deployments careful; not part of Marathon's API.
+		Canary   *Canary   `json:"canary,omitempty"`
+		Rollback *Rollback `json:"rollback,omitempty"`
 	}
 	// VersionInfo tells when an app was last scaled and last changed.
 	VersionInfo struct {
@@ -252,6 +255,8 @@ type (
 		CurrentActions []DeploymentAction `json:"currentActions" null:"never"`
 		CurrentStep    int                `json:"currentStep"`
 		TotalSteps     int                `json:"totalSteps"`
+		// Care is set while it watches a new version; not part of Marathon's API.
+		Care *Care `json:"care,omitempty"`
 	}
 	// DeploymentStep is a set of actions that run at the same time.
 	DeploymentStep struct {

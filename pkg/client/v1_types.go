@@ -134,6 +134,8 @@ type (
 		Condition  string    `json:"condition,omitempty"` // unhealthy or crash-looping
 		Kind       string    `json:"kind,omitempty"`      // "service" for software in several pods, which /service/ID/v1 operates
 		Service    string    `json:"service,omitempty"`   // the service that a pod belongs to; only that changes the pod
+		Care       *Care     `json:"care,omitempty"`      // set while its deployment watches a new version
+		Return     *Return   `json:"return,omitempty"`    // set if its last new version was taken back
 	}
 	// ClusterStatus is a summary of the cluster.
 	ClusterStatus struct {
@@ -203,6 +205,9 @@ type (
 		LastError *TaskFailure `json:"lastError,omitempty"`
 		// Log is set for users who may read logs, if a task that fails has written something.
 		Log *WhyLog `json:"log,omitempty"`
+		// Care and Return are as in Service. Summary and Details tell them too.
+		Care   *Care   `json:"care,omitempty"`
+		Return *Return `json:"return,omitempty"`
 	}
 	// WhyLog is the end of the log of a task that has failed or is unhealthy.
 	WhyLog struct {

@@ -58,6 +58,10 @@ type App struct {
 	EveryNode bool `cbor:"111,keyasint,omitempty" since:"2"`
 	// Member is set for the pods of a service.
 	Member *Member `cbor:"120,keyasint,omitempty" since:"3"`
+	// Canary and Rollback make deployments careful. They are no part of the configuration:
+	// changing them replaces no task. A Canary needs a Rollback.
+	Canary   *Canary   `cbor:"140,keyasint,omitempty" since:"4"`
+	Rollback *Rollback `cbor:"141,keyasint,omitempty" since:"4"`
 	// Once means that a process that has ended by itself is not started again, whatever
 	// its exit code, see Done.
 	Once bool `cbor:"121,keyasint,omitempty" since:"3"`
@@ -257,6 +261,11 @@ type Deployment struct {
 	// for a new app.
 	Before    Version `cbor:"7,keyasint,omitempty"`
 	StartedAt Time    `cbor:"8,keyasint"`
+	// Good is the last version whose configuration all instances came to run, which may be
+	// Target itself; 0 if there is none.
+	Good Version `cbor:"140,keyasint,omitempty" since:"4"`
+	// Care is set while the deployment watches a version that is not Good yet.
+	Care *Care `cbor:"141,keyasint,omitempty" since:"4"`
 	// Trial is set while canaries run beside the old version.
 	Trial *Trial `cbor:"9,keyasint,omitempty" since:"4"`
 }

@@ -127,6 +127,9 @@ func (a *App) Check() error {
 	if err := a.checkOverlay(); err != nil {
 		return err
 	}
+	if err := a.checkCare(); err != nil {
+		return err
+	}
 	switch {
 	case a.Need.Ports != nil:
 		return fmt.Errorf("%w: app %s: ports must be requested by port definitions", ErrInvalid, a.ID)

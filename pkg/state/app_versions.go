@@ -89,7 +89,7 @@ func compareApps(a, b *dcos.App) difference {
 	switch {
 	case !bytes.Equal(encodeConfig(a), encodeConfig(b)):
 		return configDiffers
-	case a.Instances != b.Instances || configOf(a) != configOf(b):
+	case a.Instances != b.Instances || configOf(a) != configOf(b) || !sameCare(a, b):
 		return scaleDiffers
 	}
 	return sameDefinition
@@ -119,8 +119,8 @@ func (v View) Differs(def *dcos.App) (differs, restarts bool) {
 	return d != sameDefinition, d == configDiffers
 }
 
-// encodeConfig encodes a definition without its versions, its number of instances
-// and the number of its service's configuration.
+// encodeConfig encodes a definition without its versions, its number of instances,
+// the number of its service's configuration, and how careful its deployments are.
 func encodeConfig(a *dcos.App) []byte {
 	c := *a
 	if c.Member != nil {
@@ -128,6 +128,7 @@ func encodeConfig(a *dcos.App) []byte {
 		m.Config, c.Member = 0, &m
 	}
 	c.Version, c.LastScaling, c.LastConfigChange, c.Instances = 0, 0, 0, 0
+	c.Canary, c.Rollback = nil, nil
 	return encodeRow(&c)
 }
 
@@ -199,7 +200,7 @@ func (x *txn) putVersion(a *dcos.App) {
 		used[k.Version] = true
 	}
 	if d, ok := x.t.deploymentOf.Get(a.ID); ok {
-		used[d.Before], used[d.Target] = true, true
+		used[d.Before], used[d.Target], used[d.Good] = true, true, true
 	}
 	if row, ok := x.t.apps.Get(string(a.ID)); ok {
 		used[row.App.Version] = true

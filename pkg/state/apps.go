@@ -30,6 +30,7 @@ var appObject = object{
 			row := &AppRow{
 				App: app, Incarnation: r.Incarnation, NextOrdinal: r.NextOrdinal, Deleting: r.Deleting,
 				Backoff: r.Backoff, LastFailure: r.LastFailure, RestartAt: r.RestartAt, Pins: r.Pins,
+				Unproven: r.Unproven, Return: r.Return,
 			}
 			if err := appendRow(&t.apps, string(app.ID), row); err != nil {
 				return nil, err
@@ -60,6 +61,10 @@ type AppRow struct {
 	// RestartAt is the index of the last restart.
 	RestartAt dcos.Index      `cbor:"7,keyasint,omitempty"`
 	Pins      []dcos.ImagePin `cbor:"50,keyasint,omitempty"` // digests of its images, newest first
+	// Unproven matters only while no deployment holds the app.
+	Unproven *Unproven `cbor:"140,keyasint,omitempty"`
+	// Return is set from the return of a deployment until the configuration changes again.
+	Return *dcos.Return `cbor:"141,keyasint,omitempty"`
 }
 
 // PutApp creates or changes an app and starts its deployment. Apply sets
@@ -129,13 +134,16 @@ type appRowWire struct {
 	LastFailure *LastFailure `cbor:"7,keyasint,omitempty"`
 	RestartAt   dcos.Index   `cbor:"8,keyasint,omitempty"`
 
-	Pins []dcos.ImagePin `cbor:"50,keyasint,omitempty"`
+	Pins     []dcos.ImagePin `cbor:"50,keyasint,omitempty"`
+	Unproven *Unproven       `cbor:"140,keyasint,omitempty"`
+	Return   *dcos.Return    `cbor:"141,keyasint,omitempty"`
 }
 
 func (r *AppRow) wire() *appRowWire {
 	return &appRowWire{
 		App: r.App.ID, Version: r.App.Version, Incarnation: r.Incarnation, NextOrdinal: r.NextOrdinal,
 		Deleting: r.Deleting, Backoff: r.Backoff, LastFailure: r.LastFailure, RestartAt: r.RestartAt, Pins: r.Pins,
+		Unproven: r.Unproven, Return: r.Return,
 	}
 }
 
@@ -163,15 +171,16 @@ func (x *txn) visibleApp(id dcos.AppID) (*AppRow, error) {
 
 // changeableApp returns an app for a change of it, and cancels the deployment that
 // holds it if force is set.
-func (x *txn) changeableApp(id dcos.AppID, force bool) (*AppRow, error) {
+func (x *txn) changeableApp(id dcos.AppID, force bool) (*AppRow, origin, error) {
 	row, err := x.visibleApp(id)
+	from := x.originOf(row)
 	if err == nil {
 		err = x.checkUser(id)
 	}
 	if err == nil {
 		err = x.unlock(id, force)
 	}
-	return row, err
+	return row, from, err
 }
 
 // setAppRow writes an app. All writes must go through it. before is nil for a
@@ -235,11 +244,14 @@ func (x *txn) putApp(c PutApp) Item {
 	if row != nil && !row.Deleting && compareApps(row.App, &app) == sameDefinition {
 		return Item{Deployment: x.newDeploymentID(app.ID), Version: row.App.Version}
 	}
-	inRollout := x.inRollout(row)
+	from := x.originOf(row)
+	if row != nil && row.Deleting { // to its user it is a new app
+		from = origin{inRollout: from.inRollout}
+	}
 	if err := x.unlock(app.ID, c.Force); err != nil {
 		return Item{Err: err}
 	}
-	return x.changeApp(row, &app, 0, inRollout)
+	return x.changeApp(row, &app, x.goodConfig(&app, from), from)
 }
 
 // checkPut checks a PutApp and returns the row of the app, or nil if it is new.
@@ -310,33 +322,36 @@ func (x *txn) inRollout(row *AppRow) bool {
 
 // changeApp writes a new definition and starts its deployment. config is 0 for
 // a new configuration; otherwise it is the version that introduced it.
-func (x *txn) changeApp(row *AppRow, app *dcos.App, config dcos.Version, inRollout bool) Item {
+func (x *txn) changeApp(row *AppRow, app *dcos.App, config dcos.Version, from origin) Item {
 	app.Version = x.newVersion(app.ID)
 	app.LastScaling, app.LastConfigChange = app.Version, app.Version
 	if row == nil {
 		next := &AppRow{App: app, Incarnation: x.t.index}
 		x.putVersion(app)
 		x.setAppRow(nil, next)
-		return x.deploy(app, 0, dcos.ActionStart, dcos.ActionScale)
+		return x.deploy(app, 0, from, dcos.ActionStart, dcos.ActionScale)
 	}
 	before, action := row.App, dcos.ActionRestart
 	next := *row
 	next.App, next.Deleting = app, false
+	if row.Deleting {
+		next.Return = nil
+	}
 	if compareApps(before, app) == configDiffers {
-		next.Backoff = BackoffRow{}
+		next.Backoff, next.Return = BackoffRow{}, nil
 		if config != 0 {
 			app.LastConfigChange = config
 		}
 	} else {
 		app.LastConfigChange = before.LastConfigChange
-		if !inRollout {
+		if !from.inRollout {
 			action = dcos.ActionScale
 		}
 	}
 	if app.Instances == 0 {
 		action = dcos.ActionScale
 	}
-	item := x.deploy(app, before.Version, action)
+	item := x.deploy(app, before.Version, from, action)
 	x.putVersion(app)
 	x.setAppRow(row, &next)
 	return item
@@ -359,7 +374,7 @@ func (x *txn) followNodes(c FollowNodes) error {
 }
 
 func (x *txn) restartApp(c RestartApp) Item {
-	row, err := x.changeableApp(c.App, c.Force)
+	row, from, err := x.changeableApp(c.App, c.Force)
 	if err != nil {
 		return Item{Err: err}
 	}
@@ -367,31 +382,31 @@ func (x *txn) restartApp(c RestartApp) Item {
 	app.Version = x.newVersion(app.ID)
 	app.LastConfigChange = app.Version
 	next := *row
-	next.App, next.RestartAt, next.Backoff = &app, x.t.index, BackoffRow{}
+	next.App, next.RestartAt, next.Backoff, next.Return = &app, x.t.index, BackoffRow{}, nil
 	action := dcos.ActionRestart
 	if app.Instances == 0 {
 		action = dcos.ActionScale
 	}
-	item := x.deploy(&app, row.App.Version, action)
+	item := x.deploy(&app, row.App.Version, from, action)
 	x.putVersion(&app)
 	x.setAppRow(row, &next)
 	return item
 }
 
 func (x *txn) deleteApp(c DeleteApp) Item {
-	row, err := x.changeableApp(c.App, c.Force)
+	row, from, err := x.changeableApp(c.App, c.Force)
 	if err != nil {
 		return Item{Err: err}
 	}
-	return x.startDelete(row)
+	return x.startDelete(row, from)
 }
 
 // startDelete hides an app and starts the deployment that stops its tasks.
-func (x *txn) startDelete(row *AppRow) Item {
+func (x *txn) startDelete(row *AppRow, from origin) Item {
 	next := *row
 	next.Deleting = true
 	x.setAppRow(row, &next)
-	item := x.deploy(row.App, row.App.Version, dcos.ActionStop)
+	item := x.deploy(row.App, row.App.Version, from, dcos.ActionStop)
 	item.Version = 0
 	return item
 }

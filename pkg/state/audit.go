@@ -38,13 +38,24 @@ func (x *txn) recordAudit(c Command) {
 	if _, isAll := c.(All); isAll {
 		return // its commands are recorded one by one
 	}
-	key := fmt.Sprintf("%016x.%08x", uint64(x.t.index), x.audited)
-	x.audited++
 	kind, subject := byType[reflect.TypeOf(c)], ""
 	if kind.subject != nil {
 		subject = kind.subject(c)
 	}
-	auditRows.putAt(x, key, &AuditRow{Index: x.t.index, Time: x.t.time, Principal: x.principal, Act: kind.name, Subject: subject})
+	x.addAudit(x.principal, kind.name, subject)
+}
+
+// auditOwn adds a decision that the cluster has made in the place of a user.
+func (x *txn) auditOwn(act, subject string) {
+	if x.principal == "" {
+		x.addAudit("dcos", act, subject)
+	}
+}
+
+func (x *txn) addAudit(principal, act, subject string) {
+	key := fmt.Sprintf("%016x.%08x", uint64(x.t.index), x.audited)
+	x.audited++
+	auditRows.putAt(x, key, &AuditRow{Index: x.t.index, Time: x.t.time, Principal: principal, Act: act, Subject: subject})
 	if auditRows.in(x.t).Len() > maxAudit {
 		oldest, _, _ := auditRows.in(x.t).Min()
 		auditRows.remove(x, oldest)

@@ -63,7 +63,11 @@ func (x *txn) recordFailure(k *dcos.Task) {
 	}
 	switch {
 	case unhealthy, k.State == dcos.TaskFailed, k.State == dcos.TaskError, k.State == dcos.TaskFinished:
-		if x.sameConfig(old, k) {
+		current := x.sameConfig(old, k)
+		if current {
+			x.countFailure(old, k)
+		}
+		if current || x.inTrial(old) { // which starts the old version again
 			row.Backoff = x.nextBackoff(row.Backoff, row.App.Backoff)
 		}
 	}

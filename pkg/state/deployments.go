@@ -33,6 +33,10 @@ var deploymentObject = object{
 	commands: []*command{
 		define(12, "advance-deployment", (*txn).advanceDeployment, nil),
 		defineItem(13, "cancel-deployment", (*txn).cancelDeployment, func(c CancelDeployment) string { return string(c.ID) }),
+		define(140, actPromote, (*txn).promoteDeployment, func(c PromoteDeployment) string { return string(c.App) }).since(careLevel),
+		defineItem(141, actReturn, (*txn).returnDeployment, nil).since(careLevel),
+		define(142, "ready-trial", (*txn).readyTrial, nil).since(careLevel),
+		define(143, "count-trial", (*txn).countTrial, nil).since(careLevel),
 	},
 }
 
@@ -44,7 +48,8 @@ type AdvanceDeployment struct {
 }
 
 // CancelDeployment ends a deployment. Unless Force is set, it starts another
-// one that restores the previous definition.
+// one that restores the previous definition or, if it can be taken back (see
+// dcos.Care), the last good one.
 type CancelDeployment struct {
 	ID    dcos.DeploymentID `cbor:"1,keyasint"`
 	Force bool              `cbor:"2,keyasint,omitempty"`
@@ -105,14 +110,19 @@ func (x *txn) newDeploymentID(id dcos.AppID) dcos.DeploymentID {
 }
 
 // deploy starts a deployment of the definition target.
-func (x *txn) deploy(target *dcos.App, before dcos.Version, steps ...dcos.Action) Item {
+func (x *txn) deploy(target *dcos.App, before dcos.Version, from origin, steps ...dcos.Action) Item {
 	d := &dcos.Deployment{
 		ID: x.newDeploymentID(target.ID), App: target.ID, Version: target.Version, Steps: steps, Step: 1,
 		Target: target.Version, Before: before, StartedAt: x.t.time,
 	}
+	x.takeCare(d, target, from)
+	x.setDeployment(d)
+	return Item{Deployment: d.ID, Version: target.Version}
+}
+
+func (x *txn) setDeployment(d *dcos.Deployment) {
 	put(x, TableDeployments, &x.t.deployments, string(d.ID), d)
 	x.t.deploymentOf.Set(d.App, d)
-	return Item{Deployment: d.ID, Version: target.Version}
 }
 
 func (x *txn) removeDeployment(d *dcos.Deployment) {
@@ -128,13 +138,12 @@ func (x *txn) advanceDeployment(c AdvanceDeployment) error {
 	case c.Step != old.Step:
 		return fmt.Errorf("%w: deployment %s is at step %d, not %d", dcos.ErrConflict, c.ID, old.Step, c.Step)
 	case old.Step >= len(old.Steps):
-		x.removeDeployment(old)
+		x.endDeployment(old, true)
 		return nil
 	}
 	d := *old
 	d.Step++
-	put(x, TableDeployments, &x.t.deployments, string(d.ID), &d)
-	x.t.deploymentOf.Set(d.App, &d)
+	x.setDeployment(&d)
 	return nil
 }
 
@@ -153,24 +162,25 @@ func (x *txn) cancelDeployment(c CancelDeployment) Item {
 	if err := x.checkUser(d.App); err != nil {
 		return Item{Err: err}
 	}
-	if c.Force {
-		x.removeDeployment(d)
+	from := x.originOf(row)
+	switch {
+	case c.Force:
+		x.endDeployment(d, false)
 		return Item{}
-	}
-	if d.Before == 0 {
+	case d.Care != nil && d.Care.Returns:
+		return x.takeBack(row, d, x.cancelled())
+	case d.Before == 0:
 		x.removeDeployment(d)
-		return x.startDelete(row)
-	}
-	inRollout := x.inRollout(row)
-	if row.Deleting {
+		return x.startDelete(row, from)
+	case row.Deleting:
 		x.removeDeployment(d)
 		next := *row
 		next.Deleting = false
 		x.setAppRow(row, &next)
-		if inRollout {
-			return x.deploy(row.App, row.App.Version, dcos.ActionRestart)
+		if from.inRollout {
+			return x.deploy(row.App, row.App.Version, from, dcos.ActionRestart)
 		}
-		return x.deploy(row.App, row.App.Version, dcos.ActionScale)
+		return x.deploy(row.App, row.App.Version, from, dcos.ActionScale)
 	}
 	before, ok := x.t.appAt(d.App, d.Before)
 	if !ok {
@@ -179,10 +189,11 @@ func (x *txn) cancelDeployment(c CancelDeployment) Item {
 	if err := x.checkRoleChange(row, before.Role); err != nil {
 		return Item{Err: err}
 	}
-	x.removeDeployment(d)
 	if compareApps(row.App, before) == sameDefinition { // a restart: the definitions are equal
+		x.endDeployment(d, false)
 		return Item{Deployment: x.newDeploymentID(d.App), Version: row.App.Version}
 	}
+	x.removeDeployment(d)
 	app := *before
-	return x.changeApp(row, &app, before.LastConfigChange, inRollout)
+	return x.changeApp(row, &app, before.LastConfigChange, from)
 }

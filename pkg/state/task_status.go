@@ -64,7 +64,7 @@ func (x *txn) pin(k *dcos.Task, digests []string) error {
 	if !same {
 		return x.stopTask(k.ID, false, "its image is not what the other instances run: the tag moved meanwhile")
 	}
-	if !slices.Equal(pins, row.Pins) {
+	if pins = x.keepGoodPins(row, pins); !slices.Equal(pins, row.Pins) {
 		next := *row
 		next.Pins = pins
 		x.setAppRow(row, &next)
