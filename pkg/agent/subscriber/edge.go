@@ -22,7 +22,7 @@ func (s *Subscriber) serve(ctx context.Context) {
 		}
 		st := table.Standing{Applied: h.index, Problems: h.problems}
 		var err error
-		if st.Edge, err = s.ask(ctx, h, served != h.version); ctx.Err() != nil {
+		if st.Edge, err = s.ask(ctx, h, served != h.version, last.Edge != nil); ctx.Err() != nil {
 			return
 		}
 		if served = h.version; err != nil {
@@ -54,8 +54,9 @@ func (s *Subscriber) serve(ctx context.Context) {
 	}
 }
 
-// ask gives the edge its table if that is new, and returns its status if it has one.
-func (s *Subscriber) ask(ctx context.Context, h handover, changed bool) (*table.EdgeStatus, error) {
+// ask gives the edge its table if that is new, and returns its status as long as it
+// has a table or, if it ran before, requests.
+func (s *Subscriber) ask(ctx context.Context, h handover, changed, ran bool) (*table.EdgeStatus, error) {
 	if s.c.Edge == nil {
 		return nil, nil
 	}
@@ -66,10 +67,13 @@ func (s *Subscriber) ask(ctx context.Context, h handover, changed bool) (*table.
 			return nil, err
 		}
 	}
-	if h.items == nil {
+	if h.items == nil && !ran {
 		return nil, nil
 	}
 	status, err := s.c.Edge.Status(ctx)
+	if h.items == nil && (err != nil || len(status.Busy) == 0) {
+		return nil, nil //nolint:nilerr // the edge has ended, as it should
+	}
 	if err != nil && !changed { // the edge may have ended: do not wait to start it again
 		if err = s.c.Edge.Serve(ctx, h.items); err == nil {
 			status, err = s.c.Edge.Status(ctx)

@@ -33,13 +33,15 @@ func store(path string, updates []table.Update) error {
 			b = append(binary.BigEndian.AppendUint32(b, uint32(len(part))), part...)
 		}
 	}
-	err := os.WriteFile(path+".tmp", binary.BigEndian.AppendUint32(b, crc32.ChecksumIEEE(b)), 0o600)
+	err := os.WriteFile(path+".tmp", withSum(b), 0o600)
 	if err == nil {
 		return os.Rename(path+".tmp", path)
 	}
 	// An outdated copy could lead to ports that other apps have now.
 	return errors.Join(err, store(path+".tmp", nil), store(path, nil))
 }
+
+func withSum(b []byte) []byte { return binary.BigEndian.AppendUint32(b, crc32.ChecksumIEEE(b)) }
 
 // load returns the updates in the file, or none if it does not exist.
 func load(path string) ([]table.Update, error) {

@@ -27,7 +27,7 @@ type Edge interface {
 	// may still be in force, or no edge runs. It is then called again.
 	Serve(ctx context.Context, items table.Items) error
 	// Status is called every few seconds while there is a table, and more often while a task
-	// is busy. After an error, Serve is called again.
+	// is busy, also after the last table. After an error, Serve is called again.
 	Status(ctx context.Context) (table.EdgeStatus, error)
 }
 
@@ -201,6 +201,9 @@ func (s *Subscriber) commit(ctx context.Context, index dcos.Index) {
 	}
 	s.staged = nil
 	s.followNetwork(ctx) // first, since backends may be on the overlay
+	if routes && index != 0 {
+		s.save() // the edge outlives this process, and the next one must not give it an older table
+	}
 	s.hand(func(h *handover) {
 		if h.index = index; routes {
 			h.items, h.version = s.set.Edge(), h.version+1
