@@ -20,12 +20,13 @@ func topCommand(e *Env) *cobra.Command {
 		Use: "top [apps|nodes]", Short: "Show what uses the cluster, live", Args: rangeArgs(0, 1), GroupID: "see",
 		ValidArgs: []string{"apps", "nodes"},
 		Long: "Show what apps or nodes use, the greatest first. On a terminal, the view follows the cluster until you\n" +
-			"press q; elsewhere it is printed once. A dash means that the use is not known.",
-		Example: "  dcos top\n  dcos top nodes --sort mem --once",
+			"press q; elsewhere it is printed once. A dash means that the use is not known. Apps with routes\n" +
+			"also show their requests and errors per second, and the mean latency.",
+		Example: "  dcos top\n  dcos top --sort errors\n  dcos top nodes --sort mem --once",
 	}
 	asJSON := jsonFlag(c)
 	once := c.Flags().Bool("once", false, "print a table and end")
-	sort := c.Flags().String("sort", "cpus", "what to sort by: cpus, mem, disk, in, out, tasks or name")
+	sort := c.Flags().String("sort", "cpus", "what to sort by: "+topOrderNames)
 	c.RunE = withClient(e, func(ctx context.Context, api *client.Client, args []string) error {
 		v := &topView{of: "app", sort: *sort}
 		if len(args) > 0 {
@@ -36,7 +37,7 @@ func topCommand(e *Env) *cobra.Command {
 			v.of = of
 		}
 		if topOrders[v.sort] == nil {
-			return usagef("--sort %q: expected cpus, mem, disk, in, out, tasks or name", *sort)
+			return usagef("--sort %q: expected %s", *sort, topOrderNames)
 		}
 		if *asJSON {
 			now, err := api.UseNow(ctx, v.of)

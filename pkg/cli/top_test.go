@@ -66,6 +66,20 @@ func TestTopSortsTheGreatestFirstAndTheUnknownLast(t *testing.T) {
 	}
 }
 
+func TestTopShowsRequestsOnceAnAppHasSome(t *testing.T) {
+	t.Parallel()
+	v := busy()
+	if text := v.draw(0, 0); strings.Contains(text, "REQ/S") {
+		t.Errorf("without routes:\n%s", text)
+	}
+	v.rows[0].Requests, v.rows[0].Errors, v.rows[0].Latency = number(120), number(0.5), number(0.0123)
+	v.press('e')
+	contains(t, v.draw(100, 24), "REQ/S  ERR/S  LATENCY", "120.00   0.50  12.3 ms", "e errors")
+	if first := v.sorted()[0].ID; first != "/idle" {
+		t.Errorf("by errors, %s is first", first)
+	}
+}
+
 func TestTopFollowsUntilTheUserLeaves(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -21,14 +21,19 @@ type topView struct {
 	trouble  string            // why the last read failed
 }
 
+const topOrderNames = "cpus, mem, disk, in, out, requests, errors, latency, tasks or name"
+
 // topOrders returns the value by which rows are sorted, the greatest first. For name it is
 // the same for all.
 var topOrders = map[string]func(*client.UseRow) *float64{
-	"cpus": func(r *client.UseRow) *float64 { return r.CPUs },
-	"mem":  func(r *client.UseRow) *float64 { return r.Mem },
-	"disk": func(r *client.UseRow) *float64 { return r.Disk },
-	"in":   func(r *client.UseRow) *float64 { return r.NetIn },
-	"out":  func(r *client.UseRow) *float64 { return r.NetOut },
+	"cpus":     func(r *client.UseRow) *float64 { return r.CPUs },
+	"mem":      func(r *client.UseRow) *float64 { return r.Mem },
+	"disk":     func(r *client.UseRow) *float64 { return r.Disk },
+	"in":       func(r *client.UseRow) *float64 { return r.NetIn },
+	"out":      func(r *client.UseRow) *float64 { return r.NetOut },
+	"requests": func(r *client.UseRow) *float64 { return r.Requests },
+	"errors":   func(r *client.UseRow) *float64 { return r.Errors },
+	"latency":  func(r *client.UseRow) *float64 { return r.Latency },
 	"tasks": func(r *client.UseRow) *float64 {
 		n := float64(r.Tasks)
 		return &n
@@ -37,7 +42,9 @@ var topOrders = map[string]func(*client.UseRow) *float64{
 }
 
 // topKeys are the keys that change the order.
-var topKeys = map[byte]string{'c': "cpus", 'm': "mem", 'd': "disk", 'i': "in", 'o': "out", 't': "tasks", 's': "name"}
+var topKeys = map[byte]string{
+	'c': "cpus", 'm': "mem", 'd': "disk", 'i': "in", 'o': "out", 'r': "requests", 'e': "errors", 'l': "latency", 't': "tasks", 's': "name",
+}
 
 // press obeys a key. It returns false if the user wants to leave.
 func (v *topView) press(key byte) bool {
@@ -85,12 +92,7 @@ func (v *topView) draw(width, height int) string {
 	if height > 0 {
 		rows = rows[:min(len(rows), max(0, height-used-3))] // below: the header, an empty line, the keys
 	}
-	t := newTable(strings.ToUpper(v.of), "TASKS", "CPUS", "OF", "MEM", "OF", "DISK", "IN/S", "OUT/S")
-	for i := range rows {
-		r := &rows[i]
-		t.add(cmp.Or(r.Name, r.ID), fmt.Sprint(r.Tasks), cpuText(r.CPUs), cpuText(&r.Total.CPUs), byteText(r.Mem), byteText(&r.Total.Mem),
-			byteText(r.Disk), byteText(r.NetIn), byteText(r.NetOut))
-	}
+	t := v.table(rows)
 	var table bytes.Buffer
 	_ = t.write(&Env{Out: &table, Err: &table, Width: width}, "nothing runs") // a Buffer never fails
 	if height == 0 {
@@ -104,12 +106,50 @@ func (v *topView) draw(width, height int) string {
 	for range height - 1 - strings.Count(out.String(), "\n") {
 		line("")
 	}
-	if v.trouble != "" {
+	switch {
+	case v.trouble != "":
 		line("not up to date: " + strings.ReplaceAll(v.trouble, "\n", " "))
-	} else {
+	case v.routed():
+		line("q quit  n nodes  sort: c CPUs m memory r requests e errors l latency s name")
+	default:
 		line("q quit  a apps  n nodes  sort: c CPUs m memory d disk i in o out t tasks s name")
 	}
 	return out.String()
+}
+
+// routed reports whether the requests of some app are known.
+func (v *topView) routed() bool {
+	return slices.ContainsFunc(v.rows, func(r client.UseRow) bool { return r.Requests != nil })
+}
+
+// table returns some of the rows as a table. Requests take the place of the disk, which
+// is not known for apps.
+func (v *topView) table(rows []client.UseRow) *table {
+	routed, more := v.routed(), []string{"DISK"}
+	if routed {
+		more = []string{"REQ/S", "ERR/S", "LATENCY"}
+	}
+	t := newTable(slices.Concat([]string{strings.ToUpper(v.of), "TASKS", "CPUS", "OF", "MEM", "OF"}, more, []string{"IN/S", "OUT/S"})...)
+	for i := range rows {
+		r := &rows[i]
+		if more = []string{byteText(r.Disk)}; routed {
+			more = []string{cpuText(r.Requests), cpuText(r.Errors), latencyText(r.Latency)}
+		}
+		first := []string{cmp.Or(r.Name, r.ID), fmt.Sprint(r.Tasks), cpuText(r.CPUs), cpuText(&r.Total.CPUs), byteText(r.Mem), byteText(&r.Total.Mem)}
+		t.add(slices.Concat(first, more, []string{byteText(r.NetIn), byteText(r.NetOut)})...)
+	}
+	return t
+}
+
+// latencyText formats a time in seconds; nil is not known.
+func latencyText(v *float64) string {
+	switch {
+	case v == nil:
+		return "-"
+	case *v >= 1:
+		return fmt.Sprintf("%.1f s", *v)
+	}
+	return fmt.Sprintf("%.1f ms", *v*1000)
 }
 
 // sorted returns the rows by the chosen order. Those whose value is not known are last.
@@ -169,7 +209,7 @@ func sparks(values []*float64, total float64, n int) string {
 	return strings.TrimRight(string(out), " ")
 }
 
-// cpuText formats a number of cores; nil is not known.
+// cpuText formats a number of cores, or a rate; nil is not known.
 func cpuText(v *float64) string {
 	if v == nil {
 		return "-"

@@ -29,6 +29,13 @@ type UseSeries struct {
 	// What tasks reserve; nil for apps.
 	AllocatedCPUs []*float64 `json:"allocatedCpus,omitempty"`
 	AllocatedMem  []*float64 `json:"allocatedMem,omitempty"`
+	// What came through edges; nil except for apps that have or had routes. Latency is the
+	// time until an answer begins.
+	Requests  []*float64 `json:"requests,omitempty"`  // per second
+	Errors    []*float64 `json:"errors,omitempty"`    // per second
+	Latency   []*float64 `json:"latency,omitempty"`   // seconds, the mean
+	Latency95 []*float64 `json:"latency95,omitempty"` // seconds, the 95th percentile
+	Latency99 []*float64 `json:"latency99,omitempty"` // seconds, the 99th percentile
 }
 
 // UseTotal is what the cluster or a node offers, or what the tasks of an app reserve.
@@ -65,6 +72,10 @@ type UseRow struct {
 	NetIn  *float64 `json:"netIn"`
 	NetOut *float64 `json:"netOut"`
 	Total  UseTotal `json:"total"`
+	// What comes through edges, as in UseSeries.
+	Requests *float64 `json:"requests,omitempty"`
+	Errors   *float64 `json:"errors,omitempty"`
+	Latency  *float64 `json:"latency,omitempty"`
 }
 
 // UseNow returns the newest use of all nodes or apps, sorted by id. of is node or app.

@@ -45,7 +45,7 @@ func (u *useHistory) write(to io.Writer, since time.Time) error {
 			b = b[:0]
 		}
 		u.mu.Lock()
-		b = u.store.AppendRecord(b, k, since)
+		b = u.store.AppendRecord(usage.AppendBefore(b, keys, i), k, since)
 		u.mu.Unlock()
 	}
 	_, err := to.Write(usage.AppendEnd(b))
@@ -124,6 +124,7 @@ func (u *useHistory) follow(ctx context.Context) {
 	l, _ := u.m.raft.Leadership()
 	u.reports.Lock()
 	u.gauge.Reset()
+	u.meter = usage.Meter{}
 	u.reports.Unlock()
 	if l.Leader == 0 || l.Leader == u.m.files.id || u.copyFrom(ctx, l.Leader, u.complete) != nil {
 		return // the next copy has more

@@ -21,6 +21,7 @@ type useHistory struct {
 	// Reports have a lock of their own, so that sessions never wait for the store.
 	reports sync.Mutex
 	gauge   usage.Gauge // guarded by reports
+	meter   usage.Meter // guarded by reports
 
 	// complete is the time up to which this master has everything that the leader had.
 	// Used by run only, like troubled.
@@ -115,7 +116,7 @@ func (u *useHistory) run(ctx context.Context) error {
 	}
 }
 
-// record adds what the agents have reported to the history.
+// record adds what the agents and edges have reported to the history.
 func (u *useHistory) record() {
 	var nodes []usage.Active
 	v := u.m.raft.View()
@@ -130,6 +131,7 @@ func (u *useHistory) record() {
 	u.reports.Lock()
 	samples := u.gauge.Take(now, nodes)
 	u.reports.Unlock()
+	samples = append(samples, u.takeTraffic(v)...)
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	for _, s := range samples {

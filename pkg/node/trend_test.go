@@ -19,6 +19,7 @@ func remember(u *useHistory) {
 	p[usage.CPUs] = 2
 	for at := time.Now().Add(-time.Hour); at.Before(time.Now()); at = at.Add(usage.Hour.Step()) {
 		u.store.Add(at, usage.Key{Of: usage.Cluster}, p)
+		u.store.Add(at, usage.Key{Of: usage.Traffic, ID: "/shop"}, p)
 		for i := range 20 {
 			u.store.Add(at, usage.Key{Of: usage.Node, ID: string(rune('a' + i))}, p)
 		}
@@ -44,6 +45,9 @@ func TestTheHistoryOfUseIsThereAfterARestart(t *testing.T) {
 	next.load()
 	if n := knows(next, "t"); n < 238 || next.complete.IsZero() {
 		t.Errorf("%d values are left after a restart, complete up to %s", n, next.complete)
+	}
+	if _, ok := next.Newest(usage.Key{Of: usage.Traffic, ID: "/shop"}); !ok {
+		t.Error("the requests of an app are lost in a restart")
 	}
 	b, err := os.ReadFile(next.file())
 	if err != nil {

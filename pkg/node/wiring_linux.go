@@ -22,6 +22,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/master/dispatch"
 	"github.com/dcos-go/dcos/pkg/peer/link"
 	"github.com/dcos-go/dcos/pkg/peer/membership"
+	"github.com/dcos-go/dcos/pkg/peer/table"
 	"github.com/dcos-go/dcos/ui"
 )
 
@@ -41,6 +42,7 @@ func (m *master) newDispatcher() *dispatch.Dispatcher {
 		OpenSecret: func(sealed []byte) ([]byte, error) { return m.files.secrets().Open(auth.ForServices, sealed) },
 		OpenKey:    func(sealed []byte) ([]byte, error) { return m.files.secrets().Open(auth.ForCertificates, sealed) },
 		Used:       m.trend.used,
+		Requests:   []func(dcos.NodeID, []table.Use){m.trend.served},
 	})
 }
 

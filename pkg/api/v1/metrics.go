@@ -16,8 +16,14 @@ import (
 // exposition collects samples in Prometheus' text format, version 0.0.4. All samples of a
 // metric must be together, so each has a text of its own.
 type exposition struct {
-	names []string
-	texts map[string]*bytes.Buffer
+	metrics []*metric
+	byName  map[string]*metric
+}
+
+// metric is the text of one metric.
+type metric struct {
+	name string
+	text bytes.Buffer
 }
 
 // labelText escapes the value of a label.
@@ -32,19 +38,34 @@ func labels(pairs ...string) string {
 	return out + "}"
 }
 
-// add adds a sample of a gauge. help is used the first time. labels is "" if there are none.
-func (x *exposition) add(name, help string, value float64, labels string) {
-	b := x.texts[name]
-	if b == nil {
-		b = &bytes.Buffer{}
-		x.texts[name], x.names = b, append(x.names, name)
-		b.WriteString("# HELP " + name + " " + help + "\n# TYPE " + name + " gauge\n")
+// metric returns a metric. kind and help are used the first time.
+func (x *exposition) metric(name, kind, help string) *metric {
+	m := x.byName[name]
+	if m == nil {
+		if x.byName == nil {
+			x.byName = map[string]*metric{}
+		}
+		m = &metric{name: name}
+		x.byName[name], x.metrics = m, append(x.metrics, m)
+		m.text.WriteString("# HELP " + name + " " + help + "\n# TYPE " + name + " " + kind + "\n")
 	}
-	b.WriteString(name)
+	return m
+}
+
+// sample adds a sample. labels is "" if there are none.
+func (m *metric) sample(suffix string, value float64, labels string) {
+	b := &m.text
+	b.WriteString(m.name)
+	b.WriteString(suffix)
 	b.WriteString(labels)
 	b.WriteByte(' ')
 	b.Write(strconv.AppendFloat(b.AvailableBuffer(), value, 'g', -1, 64))
 	b.WriteByte('\n')
+}
+
+// add adds a sample of a gauge.
+func (x *exposition) add(name, help string, value float64, labels string) {
+	x.metric(name, "gauge", help).sample("", value, labels)
 }
 
 func (x *exposition) flag(name, help string, is bool, labels string) {
@@ -75,7 +96,7 @@ func (x *exposition) use(prefix string, p usage.Point, labels string) {
 
 // metrics answers GET /metrics.
 func (s *server) metrics(w http.ResponseWriter, r *http.Request) error {
-	x := &exposition{texts: map[string]*bytes.Buffer{}}
+	x := &exposition{}
 	v := s.State.Feed.View()
 	c := s.clusterStatus(v, seenBy(api.PrincipalOf(r.Context())))
 	x.add("dcos_build_info", "The version of the leading master.", 1, labels("version", c.Version))
@@ -117,11 +138,12 @@ func (s *server) metrics(w http.ResponseWriter, r *http.Request) error {
 		p, _ := s.UseHistory.Newest(usage.Key{Of: usage.App, ID: string(row.App.ID)})
 		x.use("dcos_app_", p, who)
 	}
+	s.trafficMetrics(x, v)
 	w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
 	out, end := api.Compress(w, r)
 	defer end()
-	for _, name := range x.names {
-		if _, err := out.Write(x.texts[name].Bytes()); err != nil {
+	for _, m := range x.metrics {
+		if _, err := out.Write(m.text.Bytes()); err != nil {
 			return nil // the client is gone
 		}
 	}

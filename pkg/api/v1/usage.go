@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/api"
@@ -13,12 +14,17 @@ import (
 	"github.com/dcos-go/dcos/pkg/master/usage"
 	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/state"
+	"github.com/dcos-go/dcos/pkg/traffic"
 )
 
 // UseHistory is the history of use that the leader keeps; see usage.Store.
 type UseHistory interface {
 	Window(k usage.Key, span usage.Span) (from time.Time, points []usage.Point)
 	Newest(k usage.Key) (usage.Point, bool)
+	// Served returns what edges have reported for an app since this master leads.
+	Served(app dcos.AppID) usage.Counts
+	// EdgeUp reports whether the edge of a node has reported lately.
+	EdgeUp(node dcos.NodeID) bool
 }
 
 // noHistory is a UseHistory that knows nothing.
@@ -32,10 +38,17 @@ func (n noHistory) Window(k usage.Key, span usage.Span) (time.Time, []usage.Poin
 // Newest implements UseHistory.
 func (noHistory) Newest(usage.Key) (usage.Point, bool) { return usage.Unknown(), false }
 
+// Served implements UseHistory.
+func (noHistory) Served(dcos.AppID) usage.Counts { return usage.Counts{} }
+
+// EdgeUp implements UseHistory.
+func (noHistory) EdgeUp(dcos.NodeID) bool { return false }
+
 // used is something whose use is asked for.
 type used struct {
 	keys  []usage.Key // the members of a service; one key otherwise
 	total resource.Set
+	app   *dcos.App // if it is one app
 }
 
 // kindOf returns the kind of thing that a request asks about, if its user may read it.
@@ -90,8 +103,41 @@ func (s *server) useHistory(w http.ResponseWriter, r *http.Request) error {
 	if of != "app" {
 		out.Series.AllocatedCPUs, out.Series.AllocatedMem = curve(points, usage.AllocatedCPUs), curve(points, usage.AllocatedMem)
 	}
+	if what.app != nil {
+		s.addTraffic(&out.Series, what.app, span)
+	}
 	api.WriteJSON(w, http.StatusOK, out)
 	return nil
+}
+
+// addTraffic adds the series of requests, if the app has routes or had some in the span.
+func (s *server) addTraffic(to *client.UseSeries, app *dcos.App, span usage.Span) {
+	_, points := s.UseHistory.Window(usage.Key{Of: usage.Traffic, ID: string(app.ID)}, span)
+	if len(traffic.Routes(app)) == 0 && !slices.ContainsFunc(points, func(p usage.Point) bool { return p.Known(usage.Requests) }) {
+		return
+	}
+	of := func(series usage.Series) []*float64 {
+		out := make([]*float64, len(points))
+		for i := range points {
+			out[i] = trafficValue(&points[i], series)
+		}
+		return out
+	}
+	to.Requests, to.Errors = of(usage.Requests), of(usage.Errors)
+	to.Latency, to.Latency95, to.Latency99 = of(usage.Latency), of(usage.Latency95), of(usage.Latency99)
+}
+
+// trafficValue is useValue for the series of requests.
+func trafficValue(p *usage.Point, s usage.Series) *float64 {
+	if !p.Known(s) {
+		return nil
+	}
+	parts := 1e6
+	if s == usage.Requests || s == usage.Errors {
+		parts = 1e3
+	}
+	v := math.Round(float64(p[s])*parts) / parts
+	return &v
 }
 
 // find returns the keys of the history of something, and what it offers or reserves.
@@ -107,21 +153,21 @@ func (s *server) find(v state.View, of, id string) (used, error) {
 				total = plusWithoutPorts(total, n.Total)
 			}
 		}
-		return used{[]usage.Key{{Of: usage.Cluster}}, total}, nil
+		return used{keys: []usage.Key{{Of: usage.Cluster}}, total: total}, nil
 	case "node":
 		n, ok := v.Node(dcos.NodeID(id))
 		if !ok {
 			return used{}, fmt.Errorf("node %.80q: %w", id, dcos.ErrNotFound)
 		}
-		return used{[]usage.Key{{Of: usage.Node, ID: id}}, n.Total}, nil
+		return used{keys: []usage.Key{{Of: usage.Node, ID: id}}, total: n.Total}, nil
 	}
 	app, err := dcos.ParseAppID(id)
 	if err != nil {
 		return used{}, err
 	}
-	if _, ok := v.App(app); ok {
+	if row, ok := v.App(app); ok {
 		total, _ := reserved(v, app)
-		return used{[]usage.Key{{Of: usage.App, ID: string(app)}}, total}, nil
+		return used{[]usage.Key{{Of: usage.App, ID: string(app)}}, total, row.App}, nil
 	}
 	var out used
 	for m := range v.Members(app) { // a service consists of several apps
@@ -183,10 +229,15 @@ func (s *server) useNow(w http.ResponseWriter, r *http.Request) error {
 	out := client.UseNow{Of: of, Items: []client.UseRow{}}
 	add := func(k usage.Key, name string, tasks int, total resource.Set) {
 		p, _ := s.UseHistory.Newest(k)
-		out.Items = append(out.Items, client.UseRow{
+		row := client.UseRow{
 			ID: k.ID, Name: name, Tasks: tasks, CPUs: useValue(&p, usage.CPUs), Mem: useValue(&p, usage.Mem), Disk: useValue(&p, usage.Disk),
 			NetIn: useValue(&p, usage.NetIn), NetOut: useValue(&p, usage.NetOut), Total: useTotal(total),
-		})
+		}
+		if k.Of == usage.App {
+			p, _ = s.UseHistory.Newest(usage.Key{Of: usage.Traffic, ID: k.ID})
+			row.Requests, row.Errors, row.Latency = trafficValue(&p, usage.Requests), trafficValue(&p, usage.Errors), trafficValue(&p, usage.Latency)
+		}
+		out.Items = append(out.Items, row)
 	}
 	if of == "node" {
 		for n := range v.Nodes() {

@@ -27,6 +27,10 @@ func (k kept) Window(key usage.Key, span usage.Span) (time.Time, []usage.Point) 
 
 func (k kept) Newest(key usage.Key) (usage.Point, bool) { return k.Store.Newest(key, k.now) }
 
+func (kept) Served(dcos.AppID) usage.Counts { return usage.Counts{} }
+
+func (kept) EdgeUp(dcos.NodeID) bool { return false }
+
 // useOf returns a point with a CPU use and a memory use in bytes.
 func useOf(cpus, mem float32) usage.Point {
 	p := usage.Unknown()

@@ -13,7 +13,8 @@ import (
 )
 
 // Header begins every copy of a Store, in files and between masters. After it come records,
-// each with its length and a checksum, and an empty record at the end.
+// each with its length and a checksum, and an empty record at the end. Those of Traffic
+// follow in a second part with an end of its own: earlier releases stop at the first end.
 const Header = "dcos use 1\n"
 
 const (
@@ -52,6 +53,15 @@ func (s *Store) AppendRecord(b []byte, k Key, since time.Time) []byte {
 	return appendFrame(b, body)
 }
 
+// AppendBefore appends what precedes the record of keys[i] in a copy. The keys are in the
+// order of Keys.
+func AppendBefore(b []byte, keys []Key, i int) []byte {
+	if keys[i].Of == Traffic && (i == 0 || keys[i-1].Of != Traffic) {
+		return AppendEnd(b)
+	}
+	return b
+}
+
 // AppendEnd appends the end of a copy.
 func AppendEnd(b []byte) []byte { return appendFrame(b, nil) }
 
@@ -80,6 +90,7 @@ func (l *lane) since(slot int64) []byte {
 type Reader struct {
 	r     *bufio.Reader
 	begun bool
+	ended bool // the first part
 	count int
 }
 
@@ -113,9 +124,23 @@ func (r *Reader) Next() (Record, error) {
 		return Record{}, errDamaged("a checksum is wrong")
 	}
 	if size == 0 {
-		return Record{}, io.EOF
+		return r.nextPart()
 	}
 	return parse(body)
+}
+
+// nextPart is Next after the end of a part.
+func (r *Reader) nextPart() (Record, error) {
+	if r.ended {
+		return Record{}, io.EOF
+	}
+	r.ended = true
+	if _, err := r.r.Peek(1); errors.Is(err, io.EOF) {
+		return Record{}, io.EOF
+	} else if err != nil {
+		return Record{}, cutOff(err, "")
+	}
+	return r.Next()
 }
 
 func cutOff(err error, why string) error {
@@ -132,7 +157,7 @@ func cutOff(err error, why string) error {
 func parse(b []byte) (Record, error) {
 	r := Record{key: Key{Of: Of(b[0])}}
 	id, b, ok := chunk(b[1:])
-	if r.key.ID = string(id); !ok || len(id) > maxID || r.key.Of < Cluster || r.key.Of > App {
+	if r.key.ID = string(id); !ok || len(id) > maxID || r.key.Of < Cluster || r.key.Of > Traffic {
 		return Record{}, errDamaged("a record has no valid name")
 	}
 	var points [maxPoints]Point

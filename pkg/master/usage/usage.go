@@ -1,11 +1,11 @@
 // Package usage keeps how much of its resources a cluster uses over time, in bounded
 // memory: every 15 seconds for an hour, every minute for a day, every hour for a month.
 //
-// A Store holds the history of the cluster, of each node and of each app. What was not
-// recorded stays unknown; it is never made up and never 0. A clock that jumps and comes
-// back costs at most what was recorded while it was wrong, and a few of the oldest
-// values. Stores of several masters can be merged in any order. The package has no clock
-// and no files.
+// A Store holds the history of the cluster, of each node, and of each app and its requests.
+// What was not recorded stays unknown; it is never made up and never 0. A clock that jumps
+// and comes back costs at most what was recorded while it was wrong, and a few of the
+// oldest values. Stores of several masters can be merged in any order. The package has no
+// clock and no files.
 package usage
 
 import (
@@ -23,6 +23,7 @@ const (
 	Cluster Of = iota + 1
 	Node
 	App
+	Traffic // the requests to an app; it has series of its own
 )
 
 // Key names one thing. ID is "" for the cluster.

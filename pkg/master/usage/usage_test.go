@@ -194,8 +194,9 @@ func TestTheNumberOfThingsIsLimited(t *testing.T) {
 // copyOf returns a copy of everything since a time.
 func copyOf(s *Store, since time.Time) []byte {
 	b := []byte(Header)
-	for _, k := range s.Keys() {
-		b = s.AppendRecord(b, k, since)
+	keys := s.Keys()
+	for i, k := range keys {
+		b = s.AppendRecord(AppendBefore(b, keys, i), k, since)
 	}
 	return AppendEnd(b)
 }

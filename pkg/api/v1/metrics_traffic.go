@@ -1,0 +1,68 @@
+package v1
+
+import (
+	"strconv"
+
+	"github.com/dcos-go/dcos/pkg/master/usage"
+	"github.com/dcos-go/dcos/pkg/peer/table"
+	"github.com/dcos-go/dcos/pkg/state"
+	"github.com/dcos-go/dcos/pkg/traffic"
+)
+
+// trafficMetrics adds the edges and the apps that have routes. An app has counters only
+// while one of its edges reports.
+func (s *server) trafficMetrics(x *exposition, v state.View) {
+	served, up := map[string]bool{}, map[string]bool{} // by group
+	for row := range v.Apps() {
+		for _, r := range traffic.Routes(row.App) {
+			served[r.Group] = true
+		}
+	}
+	if len(served) == 0 {
+		return
+	}
+	for n := range v.Nodes() {
+		if served[n.Edge] { // the edges of other groups do not run
+			is := s.UseHistory.EdgeUp(n.ID)
+			up[n.Edge] = up[n.Edge] || is
+			x.flag("dcos_edge_up", "Whether the edge runs and reports.", is, labels("node", string(n.ID), "hostname", n.Hostname, "group", n.Edge))
+		}
+	}
+	for row := range v.Apps() {
+		routes, known, ready := traffic.Routes(row.App), false, 0
+		if len(routes) == 0 {
+			continue
+		}
+		for _, r := range routes {
+			known = known || up[r.Group]
+		}
+		for k := range v.TasksOf(row.App.ID) {
+			if traffic.Serves(k) {
+				ready++
+			}
+		}
+		x.add("dcos_app_ready_backends", "Tasks of the app that take requests.", float64(ready), labels("app", string(row.App.ID)))
+		if known {
+			x.requests(string(row.App.ID), s.UseHistory.Served(row.App.ID))
+		}
+	}
+}
+
+// requests adds the counters and the histogram of an app.
+func (x *exposition) requests(app string, c usage.Counts) {
+	who := labels("app", app)
+	x.metric("dcos_app_requests_total", "counter", "Requests and TCP connections through edges.").sample("", float64(c.Requests), who)
+	x.metric("dcos_app_request_errors_total", "counter", "Answers from 500 on, and failed connections.").sample("", float64(c.Errors), who)
+	m := x.metric("dcos_app_request_duration_seconds", "histogram", "Time until the answer to a request begins.")
+	below := uint64(0)
+	for i, n := range c.Latency {
+		bound := "+Inf"
+		if i < len(table.LatencyBounds) {
+			bound = strconv.FormatFloat(table.LatencyBounds[i].Seconds(), 'g', -1, 64)
+		}
+		below += n
+		m.sample("_bucket", float64(below), labels("app", app, "le", bound))
+	}
+	m.sample("_sum", float64(c.Micros)/1e6, who)
+	m.sample("_count", float64(below), who)
+}
