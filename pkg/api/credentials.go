@@ -53,7 +53,7 @@ func RequireState(v state.View) error {
 
 func fromCookie(r *http.Request) (string, error) {
 	cookie, err := r.Cookie(auth.CookieName)
-	if err != nil || cookie.Value == "" {
+	if err != nil || cookie.Value == "" || FromOtherSite(r) {
 		return "", nil
 	}
 	// A page of any site may open a WebSocket here and read the answers, so an
@@ -63,6 +63,13 @@ func fromCookie(r *http.Request) (string, error) {
 		return "", fmt.Errorf("%w: a write by cookie must come from this cluster's own page (Origin and Host must match); programs send the token in the Authorization header", dcos.ErrUnauthenticated)
 	}
 	return cookie.Value, nil
+}
+
+// FromOtherSite reports whether a browser says that another site, or sandboxed content,
+// has made a request. Such a request neither uses nor sets the cookie: browsers differ in
+// whether SameSite keeps it from sandboxed content.
+func FromOtherSite(r *http.Request) bool {
+	return r.Header.Get("Sec-Fetch-Site") == "cross-site" || r.Header.Get("Origin") == "null"
 }
 
 // sameOrigin reports whether a page of this host made the request. Browsers send

@@ -29,6 +29,8 @@ func Permissions() []Permission {
 		{"/packages", ActionWrite},
 		{"/roles", ActionRead},
 		{"/roles", ActionWrite},
+		{"/service", ActionRead},
+		{"/service", ActionWrite},
 		{"/tokens", ActionRead},
 		{"/tokens", ActionWrite},
 		{"/users", ActionRead},

@@ -16,6 +16,7 @@ import (
 	"github.com/dcos-go/dcos/packages"
 	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/api/gateway"
+	"github.com/dcos-go/dcos/pkg/api/portal"
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/catalog"
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -47,6 +48,7 @@ type master struct {
 	lostWrites string // names acknowledged writes that are known to be lost, for the status
 	packages   *repository.Repositories
 	gateway    *gateway.Gateway
+	portal     *portal.Portal
 
 	memberLock ctxLock // held while this leader changes the group of masters
 	rowLock    ctxLock // held while this leader writes the masters' rows
@@ -126,6 +128,9 @@ func (m *master) close() {
 	if m.gateway != nil {
 		m.gateway.Close()
 	}
+	if m.portal != nil {
+		m.portal.Close()
+	}
 }
 
 // parts returns the master's parts in the order in which they start.
@@ -135,19 +140,24 @@ func (m *master) parts() ([]part, error) {
 	m.sched = scheduler.NewScheduler(m.raft, m.raft, lead, m.log)
 	m.dispatch = m.newDispatcher()
 	m.gateway = gateway.New(gateway.Config{Feed: m.raft, Dial: m.dialAgent, Log: m.log})
+	users := api.Credentials{Bearers: m.gate, Feed: m.raft}
+	var err error
+	if m.portal, err = portal.New(portal.Config{Feed: m.raft, Auth: users, ClusterKeys: m.files.secrets, Limits: m.limits(), Log: m.log}); err != nil {
+		return nil, err
+	}
 	table, err := m.table()
 	if err != nil {
 		return nil, err
 	}
-	public := api.New(api.Config{Table: table, Auth: api.Credentials{Bearers: m.gate, Feed: m.raft}, Leader: m, Log: m.log, Limits: m.limits()})
+	public := api.New(api.Config{Table: table, Auth: users, Leader: m, Log: m.log, Limits: m.limits()})
 	// Requests forwarded by other masters have limits of their own.
-	forwarded := api.New(api.Config{Table: table, Auth: peerAuth{api.Credentials{Bearers: m.gate, Feed: m.raft}, m.isMember}, Leader: m, Log: m.log, Limits: m.limits()})
+	forwarded := api.New(api.Config{Table: table, Auth: peerAuth{users, m.isMember}, Leader: m, Log: m.log, Limits: m.limits()})
 	joins := auth.NewJoinServer(auth.JoinConfig{
 		Roster:      m.roster,
 		ClusterKeys: m.files.secrets,
 		Admit:       m.admit, Leave: m.leave, Log: m.log,
 	})
-	front, err := m.publicAPI(public)
+	front, err := m.publicAPI(m.portal.Before(public))
 	if err != nil {
 		return nil, err
 	}

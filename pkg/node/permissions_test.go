@@ -14,7 +14,8 @@ import (
 func TestListedPermissionsAreThoseOfTheRoutes(t *testing.T) {
 	t.Parallel()
 	needed := make(map[auth.Permission]bool)
-	for _, d := range testMaster(t).dialects(apitest.New().State()) {
+	m := testMaster(t)
+	for _, d := range append(m.dialects(apitest.New().State()), api.Dialect{Routes: m.portal.Routes()}) {
 		for _, r := range d.Routes {
 			if r.Access == api.Permitted {
 				needed[r.Need] = true

@@ -81,7 +81,7 @@ func (m *master) table() (*api.Table, error) {
 	if err != nil {
 		return nil, fmt.Errorf("build the table of routes: %w", err)
 	}
-	for _, r := range t.Rows() {
+	for _, r := range append(t.Rows(), m.portal.Routes()...) {
 		row := client.Route{Method: r.Method, Path: r.Pattern, Access: r.Access.String()}
 		if r.Access == api.Permitted {
 			row.Permission, row.Action = r.Need.Path, r.Need.Action

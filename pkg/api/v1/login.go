@@ -91,7 +91,9 @@ func (s *server) login(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	http.SetCookie(w, cookie(r, token, int(auth.BearerLife.Seconds())))
+	if !api.FromOtherSite(r) { // or it could log the user in as somebody else
+		http.SetCookie(w, cookie(r, token, int(auth.BearerLife.Seconds())))
+	}
 	w.Header().Set("Cache-Control", "no-store")
 	api.WriteJSON(w, http.StatusOK, client.Login{Token: token})
 	return nil

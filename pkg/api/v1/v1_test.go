@@ -349,6 +349,9 @@ func TestLoginGivesATokenAndACookieThatWritesOnlyFromOurPage(t *testing.T) {
 	if !set.HttpOnly || set.SameSite != http.SameSiteStrictMode || set.Path != "/" || set.Name != auth.CookieName {
 		t.Errorf("cookie %+v", set)
 	}
+	if res := apitest.Do(h, "POST", "/acs/api/v1/auth/login", `{"uid":"admin","password":"`+password+`"}`, "Origin: null"); res.Code != 200 || len(res.Result().Cookies()) > 0 {
+		t.Errorf("a login from sandboxed content: %d, cookies %v", res.Code, res.Result().Cookies())
+	}
 	cookie := "Cookie: " + set.Name + "=" + set.Value
 	for _, tt := range []struct {
 		method, path string
@@ -357,6 +360,7 @@ func TestLoginGivesATokenAndACookieThatWritesOnlyFromOurPage(t *testing.T) {
 	}{
 		{"GET", "/dcos/v1/nodes", []string{cookie}, 200},
 		{"GET", "/dcos/v1/nodes", nil, 401},
+		{"GET", "/dcos/v1/nodes", []string{cookie, "Sec-Fetch-Site: cross-site"}, 401},
 		{"GET", "/dcos/v1/nodes", []string{"Authorization: token="}, 401},
 		{"GET", "/dcos/v1/nodes", []string{"Authorization: Bearer " + token}, 200},
 		{"GET", "/dcos/v1/nodes", []string{"Authorization: Basic eDp5"}, 401},
