@@ -133,4 +133,8 @@ type Master struct {
 	Incarnation uint64 `cbor:"9,keyasint,omitempty" since:"2"`  // number of the master's last start
 	Start       uint64 `cbor:"10,keyasint,omitempty" since:"2"` // random id of that start
 	Hold        bool   `cbor:"11,keyasint,omitempty" since:"2"` // stays a learner until an operator promotes it
+
+	// Node is the agent that runs in the master's process, or "". Older masters refuse the
+	// field in JSON, and the state below its level.
+	Node NodeID `cbor:"131,keyasint,omitempty" json:",omitempty" since:"4"`
 }

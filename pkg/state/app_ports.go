@@ -37,7 +37,7 @@ func (t *tables) assignPorts(a *dcos.App, before *AppRow) error {
 			continue
 		}
 		next = t.freePort(next)
-		for named[uint16(next)] {
+		for named[uint16(next)] || t.listenedOn(next) {
 			next = t.freePort(next + 1)
 		}
 		if next > lastServicePort {

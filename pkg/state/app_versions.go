@@ -86,10 +86,10 @@ const (
 )
 
 func compareApps(a, b *dcos.App) difference {
-	switch {
-	case !bytes.Equal(encodeConfig(a), encodeConfig(b)):
+	switch routes := compareRoutes(a, b); {
+	case routes == configDiffers || !bytes.Equal(encodeConfig(a), encodeConfig(b)):
 		return configDiffers
-	case a.Instances != b.Instances || configOf(a) != configOf(b) || !sameCare(a, b):
+	case routes == scaleDiffers || a.Instances != b.Instances || configOf(a) != configOf(b) || !sameCare(a, b):
 		return scaleDiffers
 	}
 	return sameDefinition
@@ -129,6 +129,7 @@ func encodeConfig(a *dcos.App) []byte {
 	}
 	c.Version, c.LastScaling, c.LastConfigChange, c.Instances = 0, 0, 0, 0
 	c.Canary, c.Rollback = nil, nil
+	c.Routes = nil // see compareRoutes
 	return encodeRow(&c)
 }
 

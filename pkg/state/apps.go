@@ -194,6 +194,7 @@ func (x *txn) setAppRow(before, after *AppRow) {
 // reindexApp numbers the apps and counts the service ports and virtual IPs
 // that definitions name.
 func (t *tables) reindexApp(before, after *AppRow) {
+	t.reindexRoutes(before, after)
 	count := func(row *AppRow, by int) {
 		for _, p := range row.App.Ports {
 			if p.Port < firstServicePort || p.Port > lastServicePort {
@@ -232,6 +233,9 @@ func (x *txn) putApp(c PutApp) Item {
 		return Item{Err: err}
 	}
 	if err := x.t.assignPorts(&app, row); err != nil {
+		return Item{Err: err}
+	}
+	if err := (View{x.t}).checkRoutes(&app); err != nil {
 		return Item{Err: err}
 	}
 	if m := app.Member; m != nil && m.Fresh == dcos.FreshNow {

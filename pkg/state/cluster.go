@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/traffic"
 )
 
 // TableCluster holds the cluster.
@@ -117,6 +118,9 @@ func (x *txn) raiseLevel(c RaiseLevel) error {
 	if err := checkLevel(c.Level); err != nil {
 		x.fatal = err
 		return err
+	}
+	if info.Level < traffic.Level && c.Level >= traffic.Level {
+		x.spareOwnBalancer()
 	}
 	info.Level = c.Level
 	x.setCluster(info)

@@ -74,10 +74,13 @@ func (x *txn) putMaster(c PutMaster) error {
 			dcos.ErrConflict, m.Name, m.Level, have)
 	}
 	m.Joined, m.Incarnation, m.Start, m.Hold = x.t.time, 0, 0, false
+	agents := []dcos.NodeID{m.Node}
 	if old, ok := masterRows.in(x.t).Get(masterKey(m.ID)); ok {
 		m.Joined, m.Incarnation, m.Start, m.Hold = old.Joined, old.Incarnation, old.Start, old.Hold
+		agents = append(agents, old.Node)
 	}
 	masterRows.put(x, &m)
+	x.regroup(agents...)
 	x.yieldVIP(hostIn(m.Peer))
 	x.yieldVIP(hostIn(m.API))
 	return nil
@@ -116,5 +119,11 @@ func (x *txn) holdMaster(c HoldMaster) error {
 }
 
 func (x *txn) removeMaster(c RemoveMaster) error {
-	return masterRows.removeOrFail(x, masterKey(c.ID), "master "+masterKey(c.ID))
+	old, ok := masterRows.in(x.t).Get(masterKey(c.ID))
+	if !ok {
+		return fmt.Errorf("%w: master %s", dcos.ErrNotFound, masterKey(c.ID))
+	}
+	masterRows.remove(x, masterKey(c.ID))
+	x.regroup(old.Node)
+	return nil
 }

@@ -156,12 +156,13 @@ func (x *txn) putNode(c PutNode) error {
 		return err
 	}
 	n.State, n.Why, n.Since, n.CreatedAt = dcos.NodeActive, "", x.t.time, x.t.time
+	n.Edge = View{x.t}.groupOf(n.ID)
 	if old, ok := x.t.nodes.Get(string(n.ID)); ok {
 		n.ID, n.CreatedAt = old.ID, old.CreatedAt
 		if old.State == dcos.NodeActive {
 			n.Since = old.Since
 		}
-		n.Drain, n.Edge = old.Drain, old.Edge
+		n.Drain = old.Drain
 		switch {
 		case old.State == dcos.NodeRemoved:
 			return fmt.Errorf("%w: node %s was removed from the cluster: join the machine again with a token", dcos.ErrDenied, n.ID)
@@ -223,6 +224,7 @@ func (x *txn) removeNode(c RemoveNode) error {
 	if err := x.releaseDropped(c.Node); err != nil {
 		return err
 	}
+	x.leaveEdges(n)
 	remove(x, TableNodes, &x.t.nodes, string(c.Node))
 	return nil
 }

@@ -51,6 +51,7 @@ func populated(t testing.TB) *cluster {
 	c.agreeTo("https://ca")
 	c.must(AddCertificate{Certificate: uploadedCertificate(200, "a")})
 	c.nameVIPs("/vip", "/vip:80")
+	c.must(PutEdgeGroup{Group: testEdges("inner", "n1")})
 	c.must(PutApp{App: testApp("/gone", 0)})
 	c.must(DeleteApp{App: "/gone", Force: true})
 	c.must(RemoveApp{App: "/gone"})

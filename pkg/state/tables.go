@@ -60,6 +60,7 @@ type tables struct {
 	overcommitted cow.Map[dcos.NodeID, struct{}] // see View.Overcommitted
 	servicePorts  cow.Map[uint16, int]           // in the managed range, with the number of definitions that name them
 	deploymentOf  cow.Map[dcos.AppID, *dcos.Deployment]
+	claims        cow.Map[string, *Claim] // by claimKey
 	vips          vipIndex
 	overlay       overlayIndex
 
@@ -97,7 +98,7 @@ func (t *tables) copy() *tables {
 	c.endedByTime = t.endedByTime.Copy()
 	c.progress, c.irregular, c.unsettled = t.progress.Copy(), t.irregular.Copy(), t.unsettled.Copy()
 	c.waiting, c.nodeUse, c.overcommitted = t.waiting.Copy(), t.nodeUse.Copy(), t.overcommitted.Copy()
-	c.servicePorts, c.deploymentOf = t.servicePorts.Copy(), t.deploymentOf.Copy()
+	c.servicePorts, c.deploymentOf, c.claims = t.servicePorts.Copy(), t.deploymentOf.Copy(), t.claims.Copy()
 	c.vips = t.vips.copy()
 	c.overlay = t.overlay.copy()
 	return &c

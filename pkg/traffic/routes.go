@@ -3,15 +3,115 @@ package traffic
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
 
-// Routes returns all routes of an app, each with its group.
-func Routes(a *dcos.App) []dcos.Route {
-	routes := slices.Clone(a.Routes)
-	for i := range routes {
-		routes[i].Group = cmp.Or(routes[i].Group, dcos.DefaultEdgeGroup)
+// Routes returns all routes of an app, each with its group: first those of its field routes,
+// then those that its labels ask for. No two have the same group and address.
+func Routes(a *dcos.App) []dcos.Route { return compile(a).routes }
+
+// Note says why a label of marathon-lb does not have its effect.
+type Note struct {
+	Label string
+	Text  string // continues the label's name
+	// Withholds means that something is not served for it, although the app has a group.
+	Withholds bool
+}
+
+// String returns the note as a sentence without its full stop.
+func (n Note) String() string { return "label " + n.Label + " " + n.Text }
+
+// Notes returns what the user must know about the labels of marathon-lb that an app has.
+func Notes(a *dcos.App) []Note {
+	c := compile(a)
+	for i := range a.Ports {
+		for _, key := range sortedLabels(a.Ports[i].Labels) {
+			c.note(key, "has no effect on a port: it belongs in the labels of the app")
+		}
 	}
-	return routes
+	return c.notes
+}
+
+// HasLabels reports whether an app has labels of marathon-lb.
+func HasLabels(a *dcos.App) bool {
+	for key := range a.Labels {
+		if strings.HasPrefix(key, labelPrefix) {
+			return true
+		}
+	}
+	return false
+}
+
+func compile(a *dcos.App) compiler {
+	c := compiler{app: a, routes: slices.Clone(a.Routes)}
+	for i := range c.routes {
+		c.routes[i].Group = cmp.Or(c.routes[i].Group, dcos.DefaultEdgeGroup)
+	}
+	if HasLabels(a) {
+		c.labels()
+	}
+	return c
+}
+
+// Awaited is a port of an app on which an instance must listen before it gets traffic.
+type Awaited struct {
+	Index int
+	// Optional means that only labels ask for the port. Definitions from before labels had an
+	// effect may name ports on which nothing ever listens.
+	Optional bool
+}
+
+// maxAwaited bounds the ports that an agent probes for one task.
+const maxAwaited = 8
+
+// AwaitedPorts returns the ports that make an instance ready, unless the app has checks that
+// say so: those behind its routes and its virtual IPs for TCP. Of the service ports that the
+// label of a group exposes, only the first counts, and only if there is no other port.
+func AwaitedPorts(a *dcos.App) []Awaited {
+	if len(a.HealthChecks) > 0 || a.Readiness != nil || a.Managed() {
+		return nil
+	}
+	var out []Awaited
+	add := func(i int, optional bool) {
+		if i < len(a.Ports) && len(out) < maxAwaited && !slices.ContainsFunc(out, func(p Awaited) bool { return p.Index == i }) {
+			out = append(out, Awaited{Index: i, Optional: optional})
+		}
+	}
+	routes := Routes(a)
+	for i, r := range routes {
+		if own := i < len(a.Routes); own || r.Host != "" {
+			add(int(r.Port), !own)
+		}
+	}
+	for _, vip := range VIPs(a) {
+		if vip.TCP {
+			add(vip.Index, true)
+		}
+	}
+	if len(out) == 0 && len(routes) > 0 {
+		add(int(routes[0].Port), true)
+	}
+	return out
+}
+
+// Match returns the route that an edge chooses for a request, as an index, or -1: an exact
+// host before a wildcard, then the longest path, then the first one.
+func Match(routes []dcos.Route, host, path string) int {
+	_, parent, _ := strings.Cut(host, ".")
+	for _, name := range []string{host, "*." + parent} {
+		best := -1
+		for i := range routes {
+			r := &routes[i]
+			rest, ok := strings.CutPrefix(path, r.Path)
+			if r.Host == name && ok && (r.PlainPrefix || rest == "" || rest[0] == '/') && (best < 0 || len(r.Path) > len(routes[best].Path)) {
+				best = i
+			}
+		}
+		if best >= 0 {
+			return best
+		}
+	}
+	return -1
 }

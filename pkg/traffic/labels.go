@@ -1,0 +1,329 @@
+package traffic
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/dcos-go/dcos/pkg/dcos"
+)
+
+const (
+	labelPrefix = "HAPROXY_"
+	groupLabel  = labelPrefix + "GROUP"
+	maxNotes    = 20
+	maxShown    = 80 // bytes of a label's name or value in a note
+)
+
+// compiler turns the labels of marathon-lb into routes.
+type compiler struct {
+	app    *dcos.App
+	routes []dcos.Route
+	notes  []Note
+}
+
+// port holds what the labels say about one port of an app.
+type port struct {
+	index  int
+	labels map[string]string // by what follows HAPROXY_n_; those that were read are deleted
+	// closed keeps the port from all routes, and unlisted from that of its service port.
+	closed, unlisted bool
+}
+
+func (p *port) key(name string) string { return labelPrefix + strconv.Itoa(p.index) + "_" + name }
+
+// take returns a label's value. Templates of packages write "" for what is not set.
+func (p *port) take(name string) string {
+	value := p.labels[name]
+	delete(p.labels, name)
+	return strings.TrimSpace(value)
+}
+
+func (c *compiler) note(label, format string, args ...any) { c.addNote(false, label, format, args...) }
+
+func (c *compiler) withhold(label, format string, args ...any) {
+	c.addNote(true, label, format, args...)
+}
+
+// addNote keeps room for the notes that explain a missing route.
+func (c *compiler) addNote(withholds bool, label, format string, args ...any) {
+	if len(c.notes) < maxNotes/2 || withholds && len(c.notes) < maxNotes {
+		c.notes = append(c.notes, Note{Label: shown(label), Text: fmt.Sprintf(format, args...), Withholds: withholds})
+	}
+}
+
+func shown(text string) string {
+	if len(text) > maxShown {
+		return strings.ToValidUTF8(text[:maxShown], "") + "..."
+	}
+	return text
+}
+
+// sortedLabels returns the names of the labels of marathon-lb.
+func sortedLabels(labels map[string]string) []string {
+	var keys []string
+	for key := range labels {
+		if strings.HasPrefix(key, labelPrefix) {
+			keys = append(keys, key)
+		}
+	}
+	slices.Sort(keys)
+	return keys
+}
+
+// labels adds the routes of all ports.
+func (c *compiler) labels() {
+	ports := make([]port, len(c.app.Ports))
+	stray := "" // a label that restricts access, and is for no port
+	for _, key := range sortedLabels(c.app.Labels) {
+		number, name, _ := strings.Cut(strings.TrimPrefix(key, labelPrefix), "_")
+		i, err := strconv.Atoi(number)
+		switch {
+		case key == groupLabel:
+		case err == nil && i >= 0 && i < len(ports) && number == strconv.Itoa(i):
+			if ports[i].labels == nil {
+				ports[i].labels = make(map[string]string)
+			}
+			ports[i].labels[name] = c.app.Labels[key]
+		case namesRestriction(key) && strings.TrimSpace(c.app.Labels[key]) != "":
+			stray = cmp.Or(stray, key)
+		case number == "DEPLOYMENT":
+			c.note(key, "has no effect: there are no blue-green deployments; a rolling update loses no request")
+		default:
+			c.note(key, "has no effect: expected HAPROXY_n_NAME, where n is the index of one of the app's %d ports", len(ports))
+		}
+	}
+	if stray != "" {
+		c.withhold(stray, "may restrict access but names no port of the app, so the labels make no route: correct or remove it")
+		return
+	}
+	if len(ports) == 0 && strings.TrimSpace(c.app.Labels[groupLabel]) != "" {
+		c.note(groupLabel, "has no effect: the app has no ports")
+	}
+	for i := range ports {
+		ports[i].index = i
+		c.port(&ports[i])
+	}
+}
+
+// port adds the routes of one port.
+func (c *compiler) port(p *port) {
+	groups := c.groups(p)
+	if enabled := p.take("ENABLED"); len(groups) == 0 || enabled != "" && !isTrue(enabled) {
+		return
+	}
+	if !strings.Contains(c.app.Ports[p.index].Protocol, "tcp") {
+		c.note(groupLabel, "has no effect on port %d: edges do not pass UDP on", p.index)
+		return
+	}
+	base := c.options(p)
+	routes := c.hosts(p, base)
+	listen := c.servicePort(p, base, len(routes) > 0)
+	c.others(p)
+	if listen.Listen != 0 && !p.unlisted {
+		routes = append(routes, listen)
+	}
+	if p.closed {
+		return
+	}
+	for _, group := range groups {
+		for _, r := range routes {
+			if r.Group = group; !c.add(r) {
+				c.withhold(groupLabel, "asks for more than %d routes: port %d lacks some", dcos.MaxRoutes, p.index)
+				return
+			}
+		}
+	}
+}
+
+// add adds a route unless the app has its address already. It returns false if there is no room.
+func (c *compiler) add(r dcos.Route) bool {
+	at := slices.IndexFunc(c.routes, func(o dcos.Route) bool {
+		return o.Group == r.Group && o.Host == r.Host && o.Path == r.Path && o.Listen == r.Listen
+	})
+	switch {
+	case at < 0 && len(c.routes) >= dcos.MaxRoutes:
+		return false
+	case at < 0:
+		c.routes = append(c.routes, r)
+	case at < len(c.app.Routes) || c.routes[at].Port != r.Port:
+		c.note(groupLabel, "makes no route %s for port %d: the app has one already", r.Address(), r.Port)
+	}
+	return true
+}
+
+func (c *compiler) groups(p *port) []string {
+	key, text := p.key("GROUP"), p.take("GROUP")
+	if text == "" {
+		key, text = groupLabel, strings.TrimSpace(c.app.Labels[groupLabel])
+	}
+	if text == "" && p.labels["VHOST"]+p.labels["PORT"] != "" {
+		c.note(p.key("*"), "has no effect without %s", groupLabel)
+	}
+	var groups []string
+	for _, name := range words(text) {
+		if err := CheckGroup(name); err != nil {
+			c.withhold(key, "names no group of edges: got %q, %v", shown(name), err)
+		} else {
+			groups = append(groups, name)
+		}
+	}
+	return groups
+}
+
+// words splits a list at commas and spaces. It cuts a long one after one word too many.
+func words(text string) []string {
+	var out []string
+	for word := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == ',' || r <= ' ' }) {
+		if out = append(out, word); len(out) > MaxRanges {
+			break
+		}
+	}
+	return out
+}
+
+func isTrue(text string) bool {
+	return slices.Contains([]string{"true", "t", "yes", "y"}, strings.ToLower(text))
+}
+
+// options returns what all routes of a port have in common.
+func (c *compiler) options(p *port) dcos.Route {
+	r := dcos.Route{Port: uint16(p.index), Sticky: isTrue(p.take("STICKY"))}
+	switch way := p.take("BALANCE"); way {
+	case "", "leastconn":
+	case "roundrobin", "static-rr":
+		r.Balance = dcos.BalanceRoundRobin
+	case "source":
+		r.Balance = dcos.BalanceSource
+	default:
+		c.note(p.key("BALANCE"), "has no effect: got %q, expected roundrobin, leastconn or source", shown(way))
+	}
+	if strip := strings.TrimRight(p.take("HTTP_BACKEND_PROXYPASS_PATH"), "/"); CheckPath(strip) == nil {
+		r.Strip = strip
+	} else if strip != "" {
+		c.note(p.key("HTTP_BACKEND_PROXYPASS_PATH"), "has no effect: got %q, %v", shown(strip), CheckPath(strip))
+	}
+	const acl = "BACKEND_NETWORK_ALLOWED_ACL"
+	for i, word := range words(p.take(acl)) {
+		allowed, err := ParseRange(word)
+		if i == MaxRanges {
+			err = fmt.Errorf("expected at most %d ranges", MaxRanges)
+		}
+		if r.Allow = append(r.Allow, allowed); err != nil {
+			c.close(p, p.key(acl), fmt.Sprintf("cannot be read (got %q, %v)", shown(word), err), "correct it")
+			break
+		}
+	}
+	return r
+}
+
+// close keeps a port from all routes, because of a label that cannot be honoured.
+func (c *compiler) close(p *port, label, why, help string) {
+	p.closed = true
+	c.withhold(label, "%s, so port %d gets no route: %s", why, p.index, help)
+}
+
+// hosts returns a route for each host and path of a port.
+func (c *compiler) hosts(p *port, r dcos.Route) []dcos.Route {
+	names := words(p.take("VHOST"))
+	if len(names) == 0 {
+		for _, name := range []string{"PATH", "REDIRECT_TO_HTTPS", "USE_HSTS"} {
+			if value := p.take(name); name == "PATH" && value != "" || isTrue(value) {
+				c.note(p.key(name), "has no effect without %s", p.key("VHOST"))
+			}
+		}
+		return nil
+	}
+	if r.HSTS = isTrue(p.take("USE_HSTS")); isTrue(p.take("REDIRECT_TO_HTTPS")) {
+		r.Redirect = 301
+	}
+	var out []dcos.Route
+	paths := c.paths(p)
+	for _, name := range names {
+		host, err := ParseHost(name)
+		if err != nil {
+			c.withhold(p.key("VHOST"), "makes no route: got %q, %v", shown(name), err)
+			continue
+		}
+		for _, path := range paths {
+			if r.Host, r.Path, r.PlainPrefix = host, path, path != ""; len(out) <= dcos.MaxRoutes {
+				out = append(out, r)
+			}
+		}
+	}
+	return out
+}
+
+// paths returns the prefixes of a port. One that cannot be read never widens to all paths.
+func (c *compiler) paths(p *port) []string {
+	given := strings.Fields(p.take("PATH"))
+	if len(given) == 0 {
+		return []string{""}
+	}
+	var out []string
+	for _, path := range given[:min(len(given), dcos.MaxRoutes+1)] {
+		switch err := CheckPath(path); {
+		case path == "-i":
+			c.note(p.key("PATH"), "has -i, which has no effect: paths match in their own case")
+		case err != nil:
+			c.withhold(p.key("PATH"), "makes no route: got %q, %v", shown(path), err)
+		case path == "/":
+			out = append(out, "")
+		default:
+			out = append(out, path)
+		}
+	}
+	return out
+}
+
+// servicePort returns the route of a port's service port. Its Listen is 0 if there is none.
+func (c *compiler) servicePort(p *port, r dcos.Route, hasHosts bool) dcos.Route {
+	key, listen := groupLabel, c.app.Ports[p.index].Port
+	if text := p.take("PORT"); text != "" {
+		n, err := strconv.ParseUint(text, 10, 16)
+		if err != nil {
+			n = 0
+			c.withhold(p.key("PORT"), "makes no route: got %q, expected a port from 1 to 65535", shown(text))
+		}
+		key, listen = p.key("PORT"), uint16(n)
+	}
+	if !c.speaksHTTP(p, hasHosts) {
+		r.Protocol, r.Strip = dcos.RouteTCP, ""
+	}
+	switch owner := c.ownerOf(listen); {
+	case listen == 0:
+	case owner == "":
+		r.Listen = listen
+	default:
+		c.addNote(!hasHosts, key, "makes no route for service port %d, which belongs to %s: give another one in %s", listen, owner, p.key("PORT"))
+	}
+	return r
+}
+
+// ownerOf names what keeps an edge from listening on a port for the app, or returns "".
+func (c *compiler) ownerOf(listen uint16) string {
+	for i := range c.app.Ports {
+		if c.app.HostPort(i) == listen {
+			return "the app's own tasks"
+		}
+	}
+	if listen == 80 || listen == 443 {
+		return "the routes with a host"
+	}
+	return PortOwner(listen)
+}
+
+func (c *compiler) speaksHTTP(p *port, hasHosts bool) bool {
+	switch mode := strings.ToLower(p.take("MODE")); mode {
+	case "http", "tcp":
+		return mode == "http"
+	case "":
+	default:
+		c.note(p.key("MODE"), "has no effect: got %q, expected http or tcp", shown(mode))
+	}
+	return hasHosts || slices.ContainsFunc(c.app.HealthChecks, func(k dcos.Check) bool {
+		return k.Probe == dcos.ProbeHTTP && k.Port == 0 && k.PortName == "" && int(k.PortIndex) == p.index
+	})
+}
