@@ -19,8 +19,9 @@ type (
 		Scheduling        PodScheduling     `json:"scheduling"`
 		ExecutorResources PodResources      `json:"executorResources"`
 		Role              string            `json:"role"`
-		// Fence is the same as in App.
-		Fence string `json:"fence,omitempty"`
+		// Fence and Routes are the same as in App.
+		Fence  string     `json:"fence,omitempty"`
+		Routes []AppRoute `json:"routes,omitempty"`
 	}
 	// PodContainer is one container of a pod.
 	PodContainer struct {

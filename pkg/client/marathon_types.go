@@ -47,6 +47,8 @@ type (
 		Resize string `json:"resize,omitempty"`
 		// EveryNode runs one instance on each node; not part of Marathon's API.
 		EveryNode bool `json:"everyNode,omitempty"`
+		// Routes bring requests to the app; not part of Marathon's API.
+		Routes []AppRoute `json:"routes,omitempty"`
 		// Checks that the agents run for each instance.
 		HealthChecks    []HealthCheck    `json:"healthChecks,omitempty"`
 		Check           *InfoCheck       `json:"check,omitempty"`

@@ -203,7 +203,7 @@ func (t *Task) Done(now time.Time, index int, n uint32, o Outcome) (kill string)
 	case o.Void:
 	case c.def.Purpose == dcos.ForInfo:
 		c.seen, c.code = true, max(o.Code, 0)
-	case o.OK:
+	case o.OK || c.givesUp(now):
 		c.seen, c.bad, c.succeeded, c.failures, c.why = true, false, true, 0, ""
 		if c.def.Purpose == dcos.ForReadiness {
 			c.due = time.Time{} // a task that was ready once stays ready
@@ -218,6 +218,12 @@ func (t *Task) Done(now time.Time, index int, n uint32, o Outcome) (kill string)
 		return c.fail(o.Why)
 	}
 	return ""
+}
+
+// givesUp reports whether a task has had its time to listen on a port, and counts as ready
+// without. Only the masters make readiness checks by TCP with a grace period.
+func (c *check) givesUp(now time.Time) bool {
+	return c.def.Purpose == dcos.ForReadiness && c.def.Probe == dcos.ProbeTCP && c.def.GraceMillis != 0 && !now.Before(c.grace)
 }
 
 func (c *check) fail(why string) (kill string) {
@@ -247,6 +253,7 @@ func (c *check) words() string {
 // health returns the current health of the task.
 func (t *Task) health() dcos.Health {
 	var f dcos.HealthResults
+	waits := false // for one of the readiness checks
 	for i := range t.checks {
 		c := &t.checks[i]
 		switch c.def.Purpose {
@@ -260,8 +267,8 @@ func (t *Task) health() dcos.Health {
 			}
 			f.NotReady = f.NotReady || c.def.Gates() && (!c.seen || c.bad)
 		case dcos.ForReadiness:
-			f.Ready = c.seen
-			f.NotReady = f.NotReady || !c.seen
+			waits = waits || !c.seen
+			f.Ready, f.NotReady = !waits, f.NotReady || waits
 		case dcos.ForInfo:
 			f.Checked, f.Result = c.seen, uint32(c.code)
 		}

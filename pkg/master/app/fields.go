@@ -34,6 +34,8 @@ type draft struct {
 	// legacy are the ports of the deprecated field "ports".
 	legacy []dcos.PortDef
 	net    network
+	// routePorts has for each of the given routes the name of its port, or "".
+	routePorts []string
 	// noMinHealth and noMaxOver are set if upgradeStrategy lacks that field.
 	noMinHealth, noMaxOver bool
 	warnings               []string // the first ones
@@ -97,6 +99,7 @@ var appFields = fields{handlers: map[string]handler{
 	"resourceLimits":             func(d *draft, path string, v any) { d.app.Limits = d.resourceLimits(path, v) },
 	"resize":                     (*draft).resize,
 	"everyNode":                  func(d *draft, path string, v any) { d.app.EveryNode = d.flag(path, v) },
+	"routes":                     (*draft).routes,
 	"tty":                        func(d *draft, path string, v any) { d.app.TTY = d.flag(path, v) },
 	"healthChecks":               (*draft).healthChecks,
 	"readinessChecks":            (*draft).readinessChecks,
@@ -259,7 +262,7 @@ func (d *draft) roles(path string, v any) {
 	}
 }
 
-// checkRoles checks that an app accepts unreserved resources, and leaves out the roles
+// checkRoles checks that an app accepts unreserved resources or edge nodes, and leaves out the roles
 // whose resources it never gets. Only the persistent volumes of apps are reserved for a
 // role, so an app that accepted nothing else would never run.
 func (d *draft) checkRoles(path string) {
@@ -268,9 +271,11 @@ func (d *draft) checkRoles(path string) {
 	case len(roles) == 0:
 		return
 	case slices.Contains(roles, all):
-	case slices.Contains(roles, string(PublicRole)):
-		d.unsupported(path, `there are no public agents; leave the field out, and choose machines with constraints`)
+	case slices.Contains(roles, string(PublicRole)) && d.how.NoEdges:
+		d.rule(path, "%s means on an edge node, and there are none until the upgrade is finished: run `dcos upgrade finish`", PublicRole)
 		return
+	case slices.Contains(roles, string(PublicRole)):
+		all = string(PublicRole)
 	default:
 		d.unsupported(path, `resources cannot be reserved for a role alone; leave the field out or give ["*"]`)
 		return

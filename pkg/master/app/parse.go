@@ -132,6 +132,7 @@ func (d *draft) finish() {
 	}
 	d.settleNetwork()
 	d.settlePorts()
+	d.settleRoutes()
 	d.settleUpgrade()
 	d.settleSingleInstance()
 	d.settleFence()

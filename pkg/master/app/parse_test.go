@@ -238,7 +238,7 @@ func TestParseNamesWhatIsNotSupportedYetAndTakesItsNeutralValue(t *testing.T) {
 		{"secrets", `{"s":{"source":"x"}}`, "{}"},
 		{"ipAddress", `{"networkName":"dcos"}`, "null"},
 		{"executor", `"/opt/x"`, `"//cmd"`},
-		{"acceptedResourceRoles", `["slave_public"]`, `["*"]`},
+		{"acceptedResourceRoles", `["dev"]`, `["*"]`},
 		{"networks", `[{"mode":"container","name":"dcos"}]`, `[{"mode":"host"}]`},
 		{"networks", `[{"name":"dcos"}]`, `[]`},
 		{"container", `{"type":"MESOS","volumes":[{"containerPath":"a","mode":"RW","external":{"name":"v"}}]}`, `{"type":"MESOS","volumes":[],"portMappings":[],"docker":null}`},

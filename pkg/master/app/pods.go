@@ -32,6 +32,7 @@ var podFields = fields{handlers: map[string]handler{
 	"executorResources":   (*draft).executorResources,
 	"role":                (*draft).role,
 	"fence":               (*draft).fence,
+	"routes":              (*draft).routes,
 	"legacySharedCgroups": idle("each container has limits of its own"),
 }, unsupported: map[string]func(v any) bool{"secrets": isEmpty, "linuxInfo": isEmpty}, readOnly: map[string]bool{"version": true}}
 
@@ -60,6 +61,7 @@ func (r *Reading) ParsePod(doc []byte) (dcos.App, error) {
 	}
 	if d.err() == nil {
 		d.app.Need, d.app.Ports = d.app.Pod.Need(), d.app.Pod.Ports()
+		d.settleRoutes()
 	}
 	return d.result(r.Stored)
 }

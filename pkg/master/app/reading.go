@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/placement"
 )
 
 // Reading reads the definitions of users. It takes what Marathon took or wrote, and
@@ -13,6 +14,8 @@ type Reading struct {
 	Strict bool
 	// HasPublicRole tells that the cluster has a role called PublicRole.
 	HasPublicRole bool
+	// NoEdges tells that the cluster is below the feature level of routes.
+	NoEdges bool
 	// Stored is the definition that a document replaces, or nil. What keeps it from
 	// starting is not refused again, so that it can still be scaled.
 	Stored *dcos.App
@@ -21,8 +24,8 @@ type Reading struct {
 }
 
 // PublicRole is the role that the Marathon of DC/OS writes into every definition that
-// names none, and for which public agents reserve their resources.
-const PublicRole dcos.RoleID = "slave_public"
+// names none. An app that accepts only its resources runs on edge nodes.
+const PublicRole dcos.RoleID = placement.EdgeRole
 
 // Parse is Reading.Parse with Strict set.
 func Parse(doc []byte) (dcos.App, error) { return (&Reading{Strict: true}).Parse("", doc) }
@@ -47,6 +50,7 @@ func (d *draft) result(stored *dcos.App) (dcos.App, error) {
 	if err := d.err(); err != nil {
 		return dcos.App{}, err
 	}
+	d.warnOfLabels(stored)
 	if more := d.warned - len(d.warnings); more > 0 {
 		d.warnings = append(d.warnings, fmt.Sprintf("%d more parts have no effect", more))
 	}

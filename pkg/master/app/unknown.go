@@ -87,6 +87,7 @@ var (
 		"unreachableStrategy":    "inactiveAfterSeconds expungeAfterSeconds",
 		"residency":              "taskLostBehavior relaunchEscalationTimeoutSeconds",
 		"healthChecks":           "gracePeriodSeconds intervalSeconds timeoutSeconds delaySeconds maxConsecutiveFailures portIndex",
+		"routes":                 "stripPath proxyProtocol hsts",
 		"fetch":                  "extract executable destPath checksum",
 
 		"container.volumes, as mode RO": "readOnly",
@@ -100,6 +101,7 @@ var (
 		"scheduling.backoff":          "backoffSeconds backoffFactor maxLaunchDelay maxLaunchDelaySeconds",
 		"scheduling.placement":        "constraints acceptedResourceRoles",
 		"environment":                 "env",
+		"routes":                      "stripPath proxyProtocol hsts",
 		"a container":                 "exec resources resourceLimits image endpoints artifacts volumeMounts healthCheck lifecycle tty container",
 		"a container's resources":     "cpus mem disk gpus",
 		"a container's exec":          "cmd args command shell argv overrideEntrypoint",

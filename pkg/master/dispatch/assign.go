@@ -11,6 +11,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/master/launch"
 	"github.com/dcos-go/dcos/pkg/peer/wire"
 	"github.com/dcos-go/dcos/pkg/state"
+	"github.com/dcos-go/dcos/pkg/traffic"
 )
 
 // wanted returns the tasks that a node must run and those that it must stop, both
@@ -221,6 +222,9 @@ func (c *Core) launch(id dcos.TaskID, node *dcos.Node, features uint32) (dcos.La
 		return dcos.Launch{}, fmt.Errorf("dcos %s on node %s cannot %s: upgrade it", node.Version, node.ID, f.Words)
 	}
 	l := launch.New(app, t, node)
+	if cluster, _ := c.view.Cluster(); cluster.Level >= traffic.Level {
+		l.Checks = append(l.Checks, launch.Listening(app, t, features)...)
+	}
 	for i := range l.Mounts { // a volume that has grown keeps its size when its app is rolled back
 		if v, ok := c.view.Volume(l.Mounts[i].Volume); ok && !l.Mounts[i].Borrowed {
 			l.Mounts[i].Size = max(l.Mounts[i].Size, v.Size)

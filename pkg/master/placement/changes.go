@@ -196,7 +196,7 @@ func (r *Rules) without(at int) *Rules {
 func (v *survey) newNode() (Change, bool) {
 	s := v.s
 	c := Change{Kind: ChangeNode, Constraint: -1, weight: weighNode, Nodes: 1}
-	if s.noRole || s.quota != nil {
+	if s.noRole || s.onEdge || s.quota != nil { // a new node is no edge
 		return c, false
 	}
 	seen := make(map[string]bool)

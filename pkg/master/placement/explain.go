@@ -194,7 +194,7 @@ func (a amounts) of(f Filter) resource.Scalar {
 
 // obstacles appends all filters that reject a node, in order.
 func (s *search) obstacles(out []obstacle, slot int32) []obstacle {
-	if s.noRole {
+	if !s.accepts(slot) {
 		out = append(out, obstacle{FilterRole, -1})
 	}
 	if s.quota != nil {
@@ -263,6 +263,9 @@ func (v *survey) reasons() []Reason {
 func (v *survey) words(o obstacle, h *hit) string {
 	switch o.filter {
 	case FilterRole:
+		if v.s.onEdge {
+			return "not an edge node, which the role " + EdgeRole + " in acceptedResourceRoles asks for (see `dcos edge list`)"
+		}
 		return "no resources are reserved for the roles it accepts"
 	case FilterQuota:
 		return v.s.quota.Words
@@ -277,10 +280,14 @@ func (v *survey) words(o obstacle, h *hit) string {
 				return "the agent does not offer host port " + portList(n.exact) + ": list it in the agent's setting `resources`, as in ports:" +
 					n.exact.Union(resource.NewRanges(resource.Range{First: 31000, Last: 32000})).String()
 			}
-			if n.exact.Size() == 1 {
-				return "host port " + portList(n.exact) + " is not free"
+			edge := ""
+			if v.s.x.status[v.s.x.slots[h.examples[0]]]&statusEdge != 0 {
+				edge = " (an edge node keeps the ports of its routes)"
 			}
-			return "host ports " + portList(n.exact) + " are not all free"
+			if n.exact.Size() == 1 {
+				return "host port " + portList(n.exact) + " is not free" + edge
+			}
+			return "host ports " + portList(n.exact) + " are not all free" + edge
 		}
 		return fmt.Sprintf("needs %d host ports, but none of them has more than %d free", v.s.ports.total, h.ports)
 	case FilterInactive:

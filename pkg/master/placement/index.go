@@ -76,6 +76,7 @@ const (
 	statusKnown                      // is not lost, so GROUP_BY counts its values
 	statusAway                       // takes no new tasks because it is not active
 	statusDrained                    // takes no new tasks because it is being drained
+	statusEdge                       // is in a group of edges
 )
 
 // column holds the values of one field for all nodes.
@@ -127,7 +128,7 @@ func (x *Index) Update(n *dcos.Node, free resource.Set) {
 		x.sorted = false
 	}
 	x.setFree(s, amountsOf(free))
-	x.ports[s] = newPortSet(free.Ports, n.Named)
+	x.ports[s] = newPortSet(free.Ports, namedPorts(n))
 	if old := x.nodes[s]; old == n {
 		return
 	} else if old == nil || !sameFields(old, n) {
@@ -143,6 +144,21 @@ func (x *Index) Update(n *dcos.Node, free resource.Set) {
 	if limit := 2*len(x.nodes) + 1024; len(x.classes) > limit || len(x.zoneOf) > limit || len(x.pools) > limit {
 		x.compact()
 	}
+}
+
+// servicePorts are the ports on which edges may have to listen for apps.
+var servicePorts = resource.Ranges{{First: 10_000, Last: 20_000}}
+
+// namedPorts returns the ports of a node that tasks get only by number. On an edge node the
+// service ports are among them, unless it offers no others.
+func namedPorts(n *dcos.Node) resource.Ranges {
+	if n.Edge == "" {
+		return n.Named
+	}
+	if all := n.Named.Union(servicePorts); len(n.Total.Ports.Minus(all)) > 0 {
+		return all
+	}
+	return n.Named
 }
 
 // Remove removes a node.
@@ -228,6 +244,9 @@ func statusOf(n *dcos.Node) status {
 	}
 	if n.Isolation == dcos.IsolationContainer {
 		st |= statusImages
+	}
+	if n.Edge != "" {
+		st |= statusEdge
 	}
 	return st
 }

@@ -1,6 +1,8 @@
 package placement
 
 import (
+	"slices"
+
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/resource"
 )
@@ -65,6 +67,7 @@ type search struct {
 	image  bool
 	needs  dcos.Feature
 	noRole bool
+	onEdge bool // only edge nodes are accepted
 	quota  *Refusal
 	rules  *Rules
 	wanted int64
@@ -92,9 +95,10 @@ type fixedRule struct {
 
 func (x *Index) search(r *Request, asked int) *search {
 	x.sort()
+	onEdge := !acceptsAny(r.Roles) && slices.Contains(r.Roles, EdgeRole)
 	s := &search{
 		x: x, need: amountsOf(r.Need), ports: newPortNeed(r), image: r.Image, needs: r.Feature,
-		noRole: !acceptsAny(r.Roles), quota: r.Quota, rules: r.Rules, apart: r.Apart,
+		noRole: !acceptsAny(r.Roles) && !onEdge, onEdge: onEdge, quota: r.Quota, rules: r.Rules, apart: r.Apart,
 		onHost: x.onHost, hosts: x.hosts, inZone: make([]int32, len(x.zoneOf)),
 		dominant: make([]int8, len(x.classes)), grain: make([]int64, len(x.classes)),
 	}
@@ -125,6 +129,15 @@ func (x *Index) search(r *Request, asked int) *search {
 		}
 	}
 	return s
+}
+
+// EdgeRole is the role of DC/OS' public agents. A request that accepts it, and no unreserved
+// resources, is placed on edge nodes.
+const EdgeRole = "slave_public"
+
+// accepts reports whether the request's roles allow a node.
+func (s *search) accepts(slot int32) bool {
+	return !s.noRole && (!s.onEdge || s.x.status[slot]&statusEdge != 0)
 }
 
 // acceptsAny reports whether unreserved resources are accepted. The index has no
@@ -166,7 +179,7 @@ func (s *search) hasRoom(slot int32) bool {
 		return false
 	}
 	st := s.x.status[slot]
-	return st&statusActive != 0 && (!s.image || st&statusImages != 0) && s.x.has(slot, &s.needs) &&
+	return st&statusActive != 0 && (!s.onEdge || st&statusEdge != 0) && (!s.image || st&statusImages != 0) && s.x.has(slot, &s.needs) &&
 		(s.ports.total == 0 || s.ports.fits(&s.x.ports[slot])) && s.mayJoin(slot)
 }
 
@@ -306,7 +319,7 @@ func (x *Index) Hosts(r *Request) map[dcos.NodeID]bool {
 	out := make(map[dcos.NodeID]bool, len(x.slots))
 	for id, slot := range x.slots {
 		st := x.status[slot]
-		if !s.noRole && st&statusKnown != 0 && st&statusDrained == 0 && (!s.image || st&statusImages != 0) &&
+		if s.accepts(slot) && st&statusKnown != 0 && st&statusDrained == 0 && (!s.image || st&statusImages != 0) &&
 			x.has(slot, &s.needs) && s.fixedAllow(slot) {
 			out[id] = true
 		}

@@ -41,6 +41,7 @@ func Rows(v state.View, s consensus.Status, own dcos.Master, now dcos.Time) []st
 func WithOwnFields(row *dcos.Master, own dcos.Master) dcos.Master {
 	out := *row
 	out.Name, out.Peer, out.API, out.Level, out.Version = own.Name, own.Peer, own.API, own.Level, own.Version
+	out.Node = own.Node
 	return out
 }
 

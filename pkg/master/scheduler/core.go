@@ -285,6 +285,7 @@ func (c *Core) absorb(v state.View, changes []state.Change) {
 	for i := range changes {
 		ch := &changes[i]
 		c.absorbRoom(ch)
+		c.absorbRoutes(v, ch)
 		for _, k := range c.kinds {
 			k.Absorb(v, ch, k.touch)
 			if ch.Table == k.table && ch.New == nil {
@@ -348,7 +349,7 @@ func (c *Core) refreshIndex(v state.View) {
 			c.index.Remove(id)
 			continue
 		}
-		free, _ := v.Free(id)
+		free, _ := v.Placeable(id)
 		c.index.Update(n, free)
 	}
 }

@@ -1,6 +1,7 @@
 package scheduler
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -204,7 +205,7 @@ func (e *explainer) addAiling(t *dcos.Task) {
 		e.ailing.Words, e.ailing.Cause = t.Message, CauseHealth
 	}
 	if e.ailing.Words == "" {
-		e.ailing.Words = "running; their checks have no result yet"
+		e.ailing.Words = cmp.Or(notListening(e.view, t), "running; their checks have no result yet")
 	}
 }
 
@@ -352,7 +353,7 @@ func Advice(c *placement.Change) string {
 func indexOf(v state.View) *placement.Index {
 	x := placement.New()
 	for n := range v.Nodes() {
-		free, _ := v.Free(n.ID)
+		free, _ := v.Placeable(n.ID)
 		x.Update(n, free)
 	}
 	return x

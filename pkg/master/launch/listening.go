@@ -1,0 +1,51 @@
+package launch
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/traffic"
+)
+
+const (
+	listenInterval = 200 * time.Millisecond
+	listenTimeout  = time.Second
+	// ListenPatience is how long a task waits for a port that only labels ask for.
+	ListenPatience = time.Minute
+)
+
+// Listening returns the readiness checks that a task gets without asking, so that it has no
+// traffic before it listens; see traffic.AwaitedPorts. features are those of its agent.
+func Listening(a *dcos.App, t *dcos.Task, features uint32) []dcos.Check {
+	var out []dcos.Check
+	for _, p := range traffic.AwaitedPorts(a) {
+		c := dcos.Check{
+			Purpose: dcos.ForReadiness, Probe: dcos.ProbeTCP, Port: awaitedPort(a, t, p.Index),
+			IntervalMillis: listenInterval.Milliseconds(), TimeoutMillis: listenTimeout.Milliseconds(),
+		}
+		// The way of the edges is probed, so that listening on the loopback alone does not count.
+		c.Local = p.Index >= len(t.Ports) || t.Ports[p.Index] == 0
+		if a.Pod != nil {
+			c.Container = uint8(max(0, slices.IndexFunc(a.Pod.Containers, func(in dcos.PodContainer) bool {
+				return slices.ContainsFunc(in.Endpoints, func(e dcos.Endpoint) bool { return e.Name == a.Ports[p.Index].Name })
+			})))
+		}
+		if p.Optional {
+			c.GraceMillis = ListenPatience.Milliseconds()
+		}
+		if features >= 1 && (!p.Optional || Tables.In(features)) { // older agents would never give up
+			out = append(out, c)
+		}
+	}
+	return out
+}
+
+// awaitedPort returns the number at which port i of a task is probed.
+func awaitedPort(a *dcos.App, t *dcos.Task, i int) uint16 {
+	if i >= len(t.Ports) {
+		return a.Ports[i].ContainerPort
+	}
+	return cmp.Or(t.Ports[i], a.Ports[i].ContainerPort)
+}

@@ -1,0 +1,61 @@
+package scheduler
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/launch"
+	"github.com/dcos-go/dcos/pkg/state"
+	"github.com/dcos-go/dcos/pkg/traffic"
+)
+
+// absorbRoutes records where a change may have changed the ports that edges keep from tasks.
+func (c *Core) absorbRoutes(v state.View, ch *state.Change) {
+	before, _ := ch.Old.(*state.AppRow)
+	after, _ := ch.New.(*state.AppRow)
+	routed := func(row *state.AppRow) bool {
+		return row != nil && (len(row.App.Routes) > 0 || traffic.HasLabels(row.App))
+	}
+	same := before != nil && after != nil && before.App == after.App && before.Deleting == after.Deleting
+	if ch.Table != state.TableEdgeGroups && (same || !routed(before) && !routed(after)) {
+		return
+	}
+	for _, g := range v.EdgeGroups() {
+		for _, n := range v.Edges(g.Name) {
+			c.staleNodes.push(n.ID)
+			c.stuck.releaseOn(n.ID)
+		}
+	}
+}
+
+// notListening describes a task that is not ready because of a port behind a route or a
+// virtual IP. It returns "" if the task has checks of its own.
+func notListening(v state.View, t *dcos.Task) string {
+	def, ok := v.AppVersion(t.App, t.Version)
+	if !ok {
+		return ""
+	}
+	var ports []string
+	end := fmt.Sprintf(" (for %v s at most)", launch.ListenPatience.Seconds())
+	for _, p := range traffic.AwaitedPorts(def) {
+		name := "$PORT" + strconv.Itoa(p.Index)
+		ports = append(ports, cmp.Or(numbered(def.Ports[p.Index].ContainerPort), name))
+		if !p.Optional {
+			end = ""
+		}
+	}
+	if len(ports) == 0 {
+		return ""
+	}
+	return "running, and waiting for the app to listen on " + strings.Join(ports, " and ") + ", on all addresses, before it gets traffic" + end
+}
+
+func numbered(port uint16) string {
+	if port == 0 {
+		return ""
+	}
+	return "port " + strconv.Itoa(int(port))
+}
