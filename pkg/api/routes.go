@@ -52,6 +52,9 @@ const (
 	// LeaderOnly is forwarded to the leader by other masters: writes, and reads of
 	// what only the leader knows.
 	LeaderOnly
+	// LeaderUnlessStale is for reads to which the leader adds what only it knows. Any master
+	// answers them with ?stale or ?t.
+	LeaderUnlessStale
 )
 
 // Route is one row of the table.

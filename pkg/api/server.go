@@ -252,7 +252,8 @@ func (s *Server) run(w http.ResponseWriter, r *http.Request, row *entry) error {
 	if c, ok := ConnOf(r.Context()).(patient); ok {
 		c.AllowSlowReader(patience(r.Context()))
 	}
-	if row.AnsweredBy == LeaderOnly && s.c.Leader != nil && !s.c.Leader.Leads() {
+	needsLeader := row.AnsweredBy == LeaderOnly || row.AnsweredBy == LeaderUnlessStale && !r.URL.Query().Has("stale") && !AsksForPast(r)
+	if needsLeader && s.c.Leader != nil && !s.c.Leader.Leads() {
 		if forwarded, _ := r.Context().Value(forwardedKey).(bool); forwarded {
 			return fmt.Errorf("forward %s %s a second time: %w", r.Method, r.URL.Path, dcos.NotLeader{})
 		}

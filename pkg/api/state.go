@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -181,7 +182,7 @@ func (s State) Propose(r *http.Request, cmds ...state.Command) (state.Result, er
 	if AsksForPast(r) {
 		return state.Result{}, fmt.Errorf("%w: t: a write cannot change the past", dcos.ErrInvalid)
 	}
-	if err := s.Allows(cmds...); err != nil {
+	if err := cmp.Or(s.Allows(cmds...), MayListen(r, s.Feed.View(), cmds...)); err != nil {
 		return state.Result{}, err
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), writePatience)
@@ -190,7 +191,7 @@ func (s State) Propose(r *http.Request, cmds ...state.Command) (state.Result, er
 	if err != nil {
 		return res, kindOf(err, dcos.ErrUnknown)
 	}
-	return res, res.Err()
+	return res, NameRival(r, res.Err())
 }
 
 // kindOf wraps the error of an ended context in kind.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/master/app"
 	"github.com/dcos-go/dcos/pkg/state"
+	"github.com/dcos-go/dcos/pkg/traffic"
 )
 
 // Strict reports whether a write should be refused if its definition has unknown fields
@@ -15,7 +16,8 @@ func Strict(r *http.Request) (bool, error) { return Flag(r.URL.Query(), "strict"
 // Reading returns how definitions are read in a state.
 func Reading(v state.View, strict bool) *app.Reading {
 	_, public := v.Role(app.PublicRole)
-	return &app.Reading{Strict: strict, HasPublicRole: public}
+	cluster, _ := v.Cluster()
+	return &app.Reading{Strict: strict, HasPublicRole: public, NoEdges: cluster.Level < traffic.Level}
 }
 
 // maxWarnings bounds the warnings of an answer, since clients limit its headers.

@@ -20,6 +20,8 @@ func Permissions() []Permission {
 		{"/cluster/gossip", ActionWrite},
 		{"/cluster/masters", ActionWrite},
 		{"/cluster/snapshot", ActionWrite},
+		{"/edges", ActionRead},
+		{"/edges", ActionWrite},
 		{"/files", ActionRead},
 		{"/logs", ActionRead},
 		{"/metrics", ActionRead},

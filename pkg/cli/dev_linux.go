@@ -219,6 +219,7 @@ func welcome(ctx context.Context, e *Env, conf config.Config, r node.Ready) {
 			// The web page is at 127.0.0.1, and browsers would send its cookie to every port there.
 			browser := strings.Replace(at, "127.0.0.1", "localhost", 1)
 			fmt.Fprintf(e.Out, "%s %s at %s (in a browser: %s)\n", app, map[bool]string{true: "answers", false: "does not answer yet"}[waitListening(ctx, at)], at, browser)
+			showRoute(ctx, e, api, row)
 		}
 	}
 	fmt.Fprintf(e.Out, "Web page, already logged in (the link works once): %s\n", r.LoginURL)

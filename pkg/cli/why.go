@@ -14,11 +14,14 @@ import (
 
 func whyCommand(e *Env) *cobra.Command {
 	c := &cobra.Command{
-		Use: "why APP", Short: "Explain why an app is not running and what would help", Args: exactArgs(1), GroupID: "see",
-		Example: "  dcos why /my-app", ValidArgsFunction: complete(e, appNames),
+		Use: "why APP|URL", Short: "Explain why an app is not running or a URL does not answer, and what would help", Args: exactArgs(1), GroupID: "see",
+		Example: "  dcos why /my-app\n  dcos why https://shop.example.com/cart", ValidArgsFunction: complete(e, appNames),
 	}
 	asJSON := jsonFlag(c)
 	c.RunE = withClient(e, func(ctx context.Context, api *client.Client, args []string) error {
+		if strings.Contains(args[0], "://") {
+			return whyURL(ctx, e, api, args[0], *asJSON)
+		}
 		why, err := api.Why(ctx, appName(args[0]))
 		if err != nil {
 			return err
@@ -49,6 +52,9 @@ func printWhy(e *Env, why client.Why) {
 	}
 	for _, d := range why.Details {
 		line("  %s", d)
+	}
+	for _, t := range why.Traffic {
+		line("  %s", t)
 	}
 	for _, f := range why.Funnel {
 		line("  %s: %s rejected, %d left", f.Filter, count(f.Rejected, "node"), f.Left)

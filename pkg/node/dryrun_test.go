@@ -39,6 +39,8 @@ var writes = []string{
 	`POST /dcos/v1/gossip/keys/rotate`,
 	`PUT /dcos/v1/roles/dev {}`,
 	`DELETE /dcos/v1/roles/dev`,
+	`PUT /dcos/v1/edges/inner {"nodes":["n1"]}`,
+	`DELETE /dcos/v1/edges/inner`,
 	`POST /dcos/v1/users {"id":"ann","password":"correct horse"}`,
 	`POST /dcos/v1/users/ann/password {"password":"battery staple"}`,
 	`DELETE /dcos/v1/users/ann`,

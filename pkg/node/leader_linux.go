@@ -100,12 +100,13 @@ func (m *master) writeRows(ctx context.Context, change func(state.View) []state.
 }
 
 func (m *master) changedRows(v state.View) []state.Command {
-	return roster.Rows(v, m.raft.Stats().Status, m.row(), dcos.TimeOf(time.Now()))
+	own := m.row()
+	return append(m.devEdges(v, own), roster.Rows(v, m.raft.Stats().Status, own, dcos.TimeOf(time.Now()))...)
 }
 
 // row returns what this master's row says about itself.
 func (m *master) row() dcos.Master {
-	return dcos.Master{ID: m.files.id, Name: m.hostname, Peer: m.peer, API: m.api, Level: config.FeatureLevel, Version: config.Version}
+	return dcos.Master{ID: m.files.id, Name: m.hostname, Peer: m.peer, API: m.api, Level: config.FeatureLevel, Version: config.Version, Node: m.ownAgent()}
 }
 
 func (m *master) propose(ctx context.Context, cmds ...state.Command) error {

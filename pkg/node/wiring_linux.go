@@ -109,7 +109,7 @@ func (m *master) dialects(st api.State) []api.Dialect {
 			LowDisk: func(id dcos.MasterID) bool { return slices.Contains(m.raft.Stats().LowDisks, id) },
 			Refuses: func() error { return m.raft.Stats().Refuses },
 			Alive:   m.alive, Usage: m.usage, UseHistory: m.trend, ClosedPorts: m.dispatch.ClosedPorts, Gate: m.gate, ClusterKeys: m.files.secrets, Agents: m.gateway, Own: m.ownLog(),
-			Version: version, Log: m.log,
+			Traffic: m.trafficFacts(), Version: version, Log: m.log,
 		}),
 		mesosapi.Routes(mesosapi.Config{State: st, Leader: leader, Log: m.log}),
 		m.gateway.Routes(),

@@ -81,7 +81,7 @@ func readApp(v state.View, r *request, doc []byte, stored *dcos.App) (def dcos.A
 	if def, err = how.Parse("", doc); err != nil {
 		return dcos.App{}, nil, err
 	}
-	return def, append(how.Warnings, app.Warnings(v, &def)...), nil
+	return def, slices.Concat(how.Warnings, app.Warnings(v, &def), api.RouteWarnings(r.http, v, &def)), nil
 }
 
 // dryRunInstall returns what an installation would do.

@@ -72,14 +72,14 @@ func (s *server) create(w http.ResponseWriter, r *http.Request, k kind, render f
 		if err := checkFree(v, &a); err != nil {
 			return err
 		}
-		return cmp.Or(checkRole(v, &a), app.CheckVolumes(v, &a))
+		return cmp.Or(checkRole(v, &a), app.CheckVolumes(v, &a), api.MayListen(r, v, state.PutApp{App: a}))
 	})
 	if err != nil {
 		return err
 	}
-	warn(w, v, how, []state.PutApp{{App: a}})
+	warn(w, r, v, how, []state.PutApp{{App: a}})
 	if o.dryRun {
-		return s.dryRun(w, v, o, []state.PutApp{{App: a, Mode: state.PutCreate}})
+		return api.NameRival(r, s.dryRun(w, v, o, []state.PutApp{{App: a, Mode: state.PutCreate}}))
 	}
 	res, err := s.State.Propose(r, state.PutApp{App: a, Mode: state.PutCreate, Force: o.force})
 	var locked state.ErrLocked
@@ -292,16 +292,16 @@ func (s *server) change(w http.ResponseWriter, r *http.Request, o options, plan 
 			how = api.Reading(v, o.strict)
 			puts, err = plan(v, how)
 			for i := 0; err == nil && i < len(puts); i++ {
-				err = cmp.Or(checkRole(v, &puts[i].App), app.CheckVolumes(v, &puts[i].App))
+				err = cmp.Or(checkRole(v, &puts[i].App), app.CheckVolumes(v, &puts[i].App), api.MayListen(r, v, puts[i]))
 			}
 			return err
 		})
 		if err != nil {
 			return err
 		}
-		warn(w, v, how, puts)
+		warn(w, r, v, how, puts)
 		if o.dryRun {
-			return s.dryRun(w, v, o, puts)
+			return api.NameRival(r, s.dryRun(w, v, o, puts))
 		}
 		cmds := make([]state.Command, len(puts))
 		for i, p := range puts {
@@ -350,10 +350,11 @@ func changedFields(v state.View, puts []state.PutApp) map[string][]string {
 
 // warn sets a Warning header for each part of the documents that was left out, and for
 // each setting without effect that the app's current definition does not have already.
-func warn(w http.ResponseWriter, v state.View, how *app.Reading, puts []state.PutApp) {
+func warn(w http.ResponseWriter, r *http.Request, v state.View, how *app.Reading, puts []state.PutApp) {
 	w.Header().Del("Warning") // of an earlier attempt
 	api.Warn(w, how.Warnings...)
 	for i := range puts {
+		api.Warn(w, api.RouteWarnings(r, v, &puts[i].App)...)
 		var known []string
 		if row, ok := v.App(puts[i].App.ID); ok {
 			known = app.Warnings(v, row.App)
@@ -370,7 +371,8 @@ func warn(w http.ResponseWriter, v state.View, how *app.Reading, puts []state.Pu
 // since it was planned.
 func isOutdated(err error) bool {
 	var locked state.ErrLocked
-	return (errors.Is(err, dcos.ErrConflict) || errors.Is(err, dcos.ErrNotFound)) && !errors.As(err, &locked)
+	var taken state.ErrTaken
+	return (errors.Is(err, dcos.ErrConflict) || errors.Is(err, dcos.ErrNotFound)) && !errors.As(err, &locked) && !errors.As(err, &taken)
 }
 
 // writeDeployment writes the response to a request that has started a

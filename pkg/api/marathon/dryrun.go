@@ -122,7 +122,7 @@ func countFits(v state.View, a *dcos.App, out *client.DryRun) {
 	}
 	x := placement.New()
 	for n := range v.Nodes() {
-		if free, ok := v.Free(n.ID); ok {
+		if free, ok := v.Placeable(n.ID); ok {
 			x.Update(n, free)
 		}
 	}

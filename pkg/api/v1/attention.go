@@ -38,8 +38,8 @@ const (
 )
 
 var kindOrder = []string{
-	kindNoLeader, kindRefused, kindMaster, kindNodes, kindNoNodes, kindCrashing, kindUnhealthy, kindPlanFailed, kindNoRoom, kindJobFailed,
-	kindClosedPorts, kindUpgrade,
+	kindNoLeader, kindRefused, kindMaster, kindNodes, kindNoNodes, kindEdge, kindRoutes, kindCrashing, kindUnhealthy, kindPlanFailed, kindNoRoom, kindJobFailed,
+	kindTables, kindClosedPorts, kindUpgrade,
 }
 
 // census is what the problems of a cluster follow from. It is counted once for each
@@ -47,8 +47,9 @@ var kindOrder = []string{
 type census struct {
 	status   client.ClusterStatus // without what only this master knows
 	troubles []trouble
-	away     []*dcos.Node   // nodes that do not answer or are lost
-	zones    map[string]int // nodes by zone
+	routes   []client.Attention // see routeAttention
+	away     []*dcos.Node       // nodes that do not answer or are lost
+	zones    map[string]int     // nodes by zone
 	// room has for each resource the most that is free on a node that accepts tasks,
 	// and accepting is the number of these nodes.
 	room      resource.Set

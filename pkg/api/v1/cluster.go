@@ -3,6 +3,7 @@ package v1
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 
@@ -83,6 +84,7 @@ func (s *server) clusterStatus(v state.View, sees func(of string) bool) client.C
 	}
 	refused, closed := s.Refuses(), s.closedNodes(v)
 	out.Problems = append(problems(&out, refused), closedPorts(closed)...)
+	services = slices.Concat(services, worstFirst(append(s.edgeFacts(v, false).standingAttention(), known.routes...)))
 	out.Attention = visible(attention(known, &out, refused, closed, services), sees)
 	out.Headline = headline(&out)
 	return out
@@ -137,7 +139,7 @@ func (m *statusMemo) attention(v state.View, known *census, now dcos.Time) ([]cl
 }
 
 func countAll(v state.View) *census {
-	known := &census{zones: map[string]int{}}
+	known := &census{zones: map[string]int{}, routes: routeAttention(v)}
 	out := client.ClusterStatus{Index: uint64(v.Index()), Nodes: map[string]int{}, Tasks: map[string]int{}, NodeStatus: map[string]int{}, TaskStatus: map[string]int{}}
 	if c, ok := v.Cluster(); ok {
 		out.ID, out.Name, out.Level = c.ID, c.Name, c.Level

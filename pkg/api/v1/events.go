@@ -96,6 +96,7 @@ var acts = map[string]string{
 	"drain-node": "drained node", "activate-node": "ended the drain of node", "retire-node": "removed node", "remove-node": "removed node",
 	"readmit-node": "let node join again:", "put-package": "set the package of", "remove-package": "removed the package of",
 	"put-repository": "set package repository", "remove-repository": "removed package repository", "put-role": "set role", "remove-role": "removed role",
+	"put-edges": "set the edges", "remove-edges": "removed the edges",
 	"put-quota": "set the limits of role", "put-token": "made join token", "remove-token": "removed join token", "put-user": "saved user",
 	"remove-user": "removed user", "destroy-volume": "destroyed volume", "raise-level": "raised the feature level to", "remove-master": "removed master",
 }

@@ -45,6 +45,7 @@ type Config struct {
 	// ClosedPorts returns the nodes whose agents this master cannot connect to. nil
 	// means none.
 	ClosedPorts func() []dcos.NodeID
+	Traffic     Traffic
 	Gate        *auth.Gate
 	// ClusterKeys returns the cluster's keys, of which only the CA is used.
 	ClusterKeys func() *auth.ClusterKeys
@@ -120,7 +121,7 @@ func Routes(c Config) api.Dialect {
 	read("services", "/apps", s.services, lists[client.Service]("List the apps, pods and services"))
 	read("services/{id...}", "/apps", s.service, views[client.Service]("Show an app, pod or service"))
 	read("deployments", "/apps", s.deployments, lists[client.DeploymentInfo]("List the deployments in progress"))
-	read("why/{app...}", "/apps", s.why, views[client.Why]("Explain why instances do not run"))
+	s.addRoutesAndEdges(add)
 	read("packages", "/packages", s.packages, lists[client.InstalledPackage]("List the installed packages"))
 	read("tokens", "/tokens", s.tokens, lists[client.TokenRow]("List the join tokens, without their secrets"))
 	write(http.MethodPost, "tokens", "/tokens", s.createToken, creates[client.TokenRequest, client.JoinToken]("Create a join token"))

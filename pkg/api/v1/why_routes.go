@@ -1,0 +1,136 @@
+package v1
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/state"
+	"github.com/dcos-go/dcos/pkg/traffic"
+)
+
+// The kinds of problems with traffic.
+const (
+	kindEdge   = "edge-failing"
+	kindRoutes = "routes-unserved"
+	kindTables = "node-network"
+)
+
+// maxTrafficLines bounds what an explanation says about the traffic of an app.
+const maxTrafficLines = 10
+
+// whyTraffic says what keeps requests from an app, and its tasks from stopping.
+func (s *server) whyTraffic(f *edgeFacts, id dcos.AppID) []string {
+	row, ok := f.App(id)
+	if !ok {
+		return nil
+	}
+	var out []string
+	say := func(format string, args ...any) {
+		if line := fmt.Sprintf(format, args...); len(out) < maxTrafficLines && !slices.Contains(out, line) {
+			out = append(out, line)
+		}
+	}
+	routes := traffic.Routes(row.App)
+	if !row.Deleting {
+		f.whyRoutes(row.App, routes, say)
+	}
+	follows := len(routes)+len(traffic.VIPs(row.App)) > 0 || row.App.Network > dcos.NetworkBridge
+	for k := range f.TasksOf(id) {
+		if k.Live() && k.Goal == dcos.GoalStop && f.live && s.Traffic.Held != nil {
+			if waits := s.Traffic.Held(k.ID); waits != "" {
+				say("task %s gets its stop signal later: it waits for %s", k.ID, waits)
+			}
+		}
+		if n, ok := f.Node(k.Node); ok && k.Live() && follows {
+			for _, p := range f.standings[n.ID].Problems {
+				say("node %s: %s", n.Hostname, p)
+			}
+		}
+	}
+	return out
+}
+
+func (f *edgeFacts) whyRoutes(a *dcos.App, routes []dcos.Route, say func(string, ...any)) {
+	for _, n := range withheld(a) {
+		say("%s", n)
+	}
+	for _, r := range routes {
+		c := &state.Claim{App: a.ID, Route: r}
+		if why := withCommand(f.problem(c)); why != "" {
+			say("route %s: %s", r.Address(), why)
+		} else if down, where := f.unreached(r.Group, f.backends(c)); down > 0 {
+			say("%s", where)
+		}
+		for _, n := range f.edges(r.Group) {
+			for _, p := range f.standings[n.ID].Problems {
+				say("node %s: %s", n.Hostname, p)
+			}
+		}
+	}
+}
+
+// routeAttention returns the rows for routes that cannot be served, as far as the state tells.
+// Labels for a group without edges are left out: they may be for a balancer of the user's own.
+func routeAttention(v state.View) []client.Attention {
+	f := &edgeFacts{View: v, members: make(map[string][]*dcos.Node)}
+	rows := make(map[string]*client.Attention)
+	add := func(id dcos.AppID, severity, cause, command string) {
+		if rows[cause] == nil {
+			rows[cause] = &client.Attention{Severity: severity, Kind: kindRoutes, Of: "service", Cause: sentence(cause), Command: command}
+		}
+		if r := rows[cause]; len(r.IDs) == 0 || r.IDs[len(r.IDs)-1] != string(id) {
+			r.Count, r.IDs = r.Count+1, append(r.IDs, string(id))
+		}
+	}
+	for row := range v.Apps() {
+		a := row.App
+		if row.Deleting || len(a.Routes) == 0 && !traffic.HasLabels(a) {
+			continue
+		}
+		for i, r := range traffic.Routes(a) {
+			if why, command := f.problem(&state.Claim{App: a.ID, Route: r}); why != "" && (i < len(a.Routes) || len(f.edges(r.Group)) > 0) {
+				add(a.ID, "bad", why, command)
+			}
+		}
+		if notes := withheld(a); len(notes) > 0 && len(f.edges(dcos.DefaultEdgeGroup)) > 0 {
+			add(a.ID, "warn", notes[0].String(), "dcos route list")
+		}
+	}
+	var out []client.Attention
+	for _, cause := range slices.Sorted(maps.Keys(rows)) {
+		r := *rows[cause]
+		if r.Title = "Routes of " + many(r.Count, "service") + " are not served"; r.Count == 1 {
+			r.Title = "A route of " + r.IDs[0] + " is not served"
+		}
+		r.IDs = r.IDs[:min(len(r.IDs), maxNamed)]
+		out = append(out, r)
+	}
+	return out
+}
+
+// standingAttention returns a row for each node that reports problems with its edge or its network.
+func (f *edgeFacts) standingAttention() []client.Attention {
+	var out []client.Attention
+	for _, id := range slices.Sorted(maps.Keys(f.standings)) {
+		n, ok := f.Node(id)
+		if !ok {
+			continue
+		}
+		node := f.nodeRow(n)
+		row := client.Attention{
+			Severity: "warn", Kind: kindTables, Title: "Node " + n.Hostname + " has a problem with its network", Count: 1, Of: "node", IDs: []string{string(id)},
+			Cause: sentence(strings.Join(node.Problems[:min(len(node.Problems), 3)], "; ")), Command: "dcos doctor",
+		}
+		if node.Status == edgeFailing {
+			row.Severity, row.Kind, row.Title, row.Command = "bad", kindEdge, "The edge on "+n.Hostname+" does not serve all routes", "dcos edge list"
+		}
+		if len(node.Problems) > 0 {
+			out = append(out, row)
+		}
+	}
+	return out
+}
