@@ -1,0 +1,223 @@
+package balancer
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"net"
+	"net/http"
+	"net/netip"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/peer/table"
+)
+
+// backend is a port of a task, with the idle connections to it.
+type backend struct {
+	ctx  context.Context // the balancer's
+	task dcos.TaskID
+	addr netip.AddrPort
+	name uint64 // stands for the task in cookies and hashes
+
+	active          atomic.Int64 // requests and streams
+	withdrawn, down atomic.Bool
+
+	mu       sync.Mutex
+	idle     []*link         // guarded by mu; the oldest first
+	sweeping bool            // guarded by mu; a timer will close old ones
+	http2    *http.Transport // guarded by mu; nil until it is needed
+}
+
+func newBackend(ctx context.Context, b table.Backend) *backend {
+	return &backend{ctx: ctx, task: b.Task, addr: b.Addr, name: hashOf(string(b.Task))}
+}
+
+// dialError says that nothing was sent.
+type dialError struct{ error }
+
+// Unwrap returns the reason.
+func (e dialError) Unwrap() error { return e.error }
+
+// isSilence reports whether an error means that a whole machine does not answer.
+func isSilence(err error) bool {
+	var timeout net.Error
+	return errors.As(err, &timeout) && timeout.Timeout() || errors.Is(err, syscall.EHOSTUNREACH) || errors.Is(err, syscall.ENETUNREACH)
+}
+
+// dial connects and sends a PROXY header, unless that is empty.
+func (be *backend) dial(ctx context.Context, last bool, header []byte) (*net.TCPConn, error) {
+	d := net.Dialer{Timeout: dialTimeout, KeepAlive: -1}
+	if last {
+		d.Timeout = lastDial
+	}
+	c, err := d.DialTCP(ctx, "tcp", netip.AddrPort{}, be.addr)
+	if err != nil {
+		return nil, dialError{err}
+	}
+	if len(header) > 0 {
+		if _, err := c.Write(header); err != nil {
+			c.Close()
+			return nil, dialError{err}
+		}
+	}
+	return c, nil
+}
+
+// markDown takes the backend out of the choice until it accepts a connection again.
+func (be *backend) markDown() {
+	if be.down.CompareAndSwap(false, true) {
+		be.closeIdle(0)
+		time.AfterFunc(probeEvery, be.probe)
+	}
+}
+
+func (be *backend) probe() {
+	if !be.withdrawn.Load() {
+		c, err := be.dial(be.ctx, false, nil)
+		if err != nil {
+			time.AfterFunc(probeEvery, be.probe)
+			return
+		}
+		c.Close()
+	}
+	be.down.Store(false)
+}
+
+func (be *backend) withdraw() {
+	be.withdrawn.Store(true)
+	be.closeIdle(0)
+}
+
+// link is a connection to a backend for HTTP/1.1.
+type link struct {
+	tcp       *net.TCPConn
+	raw       syscall.RawConn
+	in        *bufio.Reader
+	allowance int // bytes that may still be read
+	since     time.Time
+	reused    bool
+}
+
+var errLongHead = errors.New("the head of its answer is too long")
+
+// Read implements io.Reader for in.
+func (l *link) Read(p []byte) (int, error) {
+	if l.allowance <= 0 {
+		return 0, errLongHead
+	}
+	n, err := l.tcp.Read(p)
+	l.allowance -= n
+	return n, err
+}
+
+func (l *link) close() { l.tcp.Close() }
+
+// connect returns an idle connection or a new one. One with a PROXY header belongs to its client.
+func (be *backend) connect(ctx context.Context, last bool, header []byte) (*link, error) {
+	for header == nil {
+		l := be.take()
+		if l == nil {
+			break
+		}
+		if time.Since(l.since) < backendIdle && isQuiet(l.raw) {
+			return l, nil
+		}
+		l.close()
+	}
+	tcp, err := be.dial(ctx, last, header)
+	if err != nil {
+		return nil, err
+	}
+	l := &link{tcp: tcp}
+	l.raw, _ = tcp.SyscallConn() // fails only without a connection
+	l.in = bufio.NewReader(l)
+	bearSilence(tcp, silenceTimeout)
+	return l, nil
+}
+
+func (be *backend) take() *link {
+	be.mu.Lock()
+	defer be.mu.Unlock()
+	n := len(be.idle)
+	if n == 0 {
+		return nil
+	}
+	l := be.idle[n-1]
+	be.idle[n-1], be.idle = nil, be.idle[:n-1]
+	return l
+}
+
+// keep takes a connection back for the next request.
+func (be *backend) keep(l *link) {
+	be.mu.Lock()
+	defer be.mu.Unlock()
+	if be.withdrawn.Load() {
+		l.close()
+		return
+	}
+	l.since, l.reused = time.Now(), true
+	be.idle = append(be.idle, l)
+	if !be.sweeping {
+		be.sweeping = true
+		time.AfterFunc(backendIdle, be.sweep)
+	}
+}
+
+func (be *backend) sweep() {
+	be.closeIdle(backendIdle)
+	be.mu.Lock()
+	defer be.mu.Unlock()
+	if be.sweeping = len(be.idle) > 0; be.sweeping {
+		time.AfterFunc(backendIdle-time.Since(be.idle[0].since)+backendIdle/10, be.sweep)
+	}
+}
+
+// closeIdle closes the connections that have been idle for at least age.
+func (be *backend) closeIdle(age time.Duration) {
+	be.mu.Lock()
+	defer be.mu.Unlock()
+	be.idle = slices.DeleteFunc(be.idle, func(l *link) bool {
+		old := time.Since(l.since) >= age
+		if old {
+			l.close()
+		}
+		return old
+	})
+	if be.http2 != nil && age == 0 {
+		be.http2.CloseIdleConnections()
+	}
+}
+
+// lastKey marks the context of a request that has no other backend to try.
+type lastKey struct{}
+
+// transport returns the client for HTTP/2. With a PROXY header it serves one request.
+func (be *backend) transport(header []byte) *http.Transport {
+	be.mu.Lock()
+	defer be.mu.Unlock()
+	if header == nil && be.http2 != nil {
+		return be.http2
+	}
+	t := &http.Transport{
+		Protocols: new(http.Protocols), DisableCompression: true, DisableKeepAlives: header != nil,
+		IdleConnTimeout: backendIdle, MaxResponseHeaderBytes: maxAnswerHead,
+		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+			c, err := be.dial(ctx, ctx.Value(lastKey{}) == true, header)
+			if err != nil {
+				return nil, err
+			}
+			bearSilence(c, silenceTimeout)
+			return c, nil
+		},
+	}
+	t.Protocols.SetUnencryptedHTTP2(true)
+	if header == nil {
+		be.http2 = t
+	}
+	return t
+}

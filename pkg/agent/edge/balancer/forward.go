@@ -1,0 +1,241 @@
+package balancer
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"os"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/dcos-go/dcos/pkg/dcos"
+)
+
+var (
+	errSlow       = errors.New("it took too long to answer")
+	errNoInstance = errors.New("no instance is ready")
+)
+
+// badAnswer says that a task has begun to answer, so it has had the request.
+type badAnswer struct{ error }
+
+// Unwrap returns the reason.
+func (e badAnswer) Unwrap() error { return e.error }
+
+type buffer = [32 << 10]byte
+
+var buffers = sync.Pool{New: func() any { return new(buffer) }}
+
+func getBuffer() *buffer {
+	b, _ := buffers.Get().(*buffer)
+	return b
+}
+
+// forward sends the request to a task and its answer to the client.
+func (x *exchange) forward() {
+	x.upgrade = wantedUpgrade(x.r)
+	if x.route.Sticky {
+		x.readCookie()
+	}
+	ctx, cancel := context.WithCancelCause(x.r.Context())
+	defer cancel(nil)
+	x.ctx, x.clock = ctx, time.AfterFunc(x.route.timeout, func() { cancel(errSlow) })
+	defer x.clock.Stop()
+	if x.r.ContentLength != 0 {
+		if x.clock.Stop(); !x.takeBody(cancel) {
+			return
+		}
+		defer x.upload.stop()
+	}
+	defer x.dropLink()
+	res, err := x.send() //nolint:bodyclose // that of HTTP/1.1 is only a view of the link
+	x.upload.answered()
+	x.clock.Stop()
+	switch {
+	case err != nil:
+		x.explain(err)
+	case res.StatusCode == http.StatusSwitchingProtocols:
+		x.switchProtocols(res)
+	default:
+		x.relay(res)
+	}
+}
+
+// send tries backends until one answers. It tries another after a failure only if nothing
+// was sent, or the request changes nothing.
+func (x *exchange) send() (res *http.Response, err error) {
+	err = errNoInstance
+	resends, began := 0, time.Now()
+	for x.pick() {
+		if x.route.Protocol == dcos.RouteHTTP2 && x.upgrade == "" {
+			res, err = x.sendHTTP2()
+		} else {
+			res, err = x.sendHTTP1()
+		}
+		if err == nil || x.ctx.Err() != nil {
+			return res, err
+		}
+		unsent, reused := errors.As(err, &dialError{}), x.link != nil && x.link.reused
+		x.dropLink()
+		switch {
+		case isSilence(err) || unsent && !reused:
+			x.failed(err)
+		case reused: // it may just have closed its connections
+			x.to.closeIdle(0)
+		default:
+			x.tried = append(x.tried, x.to)
+		}
+		if !unsent {
+			if resends++; resends > maxResends || !x.repeatable() || errors.As(err, &badAnswer{}) {
+				break
+			}
+		}
+		if time.Since(began) > triesTimeout {
+			break
+		}
+		x.release()
+	}
+	return nil, err
+}
+
+func (x *exchange) repeatable() bool {
+	m := x.r.Method
+	return x.upload == nil && (m == http.MethodGet || m == http.MethodHead || m == http.MethodOptions)
+}
+
+// explain answers a request that no task has answered.
+func (x *exchange) explain(err error) {
+	if fault := x.upload.fault(); fault != nil {
+		x.refuseBody(fault)
+		return
+	}
+	slow := errors.Is(context.Cause(x.ctx), errSlow)
+	if x.ctx.Err() != nil && !slow {
+		panic(http.ErrAbortHandler) // the client has gone, or must not take silence for an empty answer
+	}
+	switch x.failure = err; {
+	case slow:
+		x.failure = errSlow
+		x.refuse(http.StatusGatewayTimeout, "timeout", fmt.Sprintf("The edge passed the request on, but the app did not answer within %v.", x.route.timeout))
+	case errors.Is(err, errNoInstance):
+		x.refuse(http.StatusServiceUnavailable, "no-instance", "The edge has a route for this request, but no instance of its app is ready.")
+	case errors.As(err, &dialError{}):
+		x.refuse(http.StatusBadGateway, "unreachable", "The edge has a route for this request, but cannot connect to any instance of its app.")
+	case errors.As(err, &badAnswer{}):
+		x.refuse(http.StatusBadGateway, "broken", "The edge passed the request on, but cannot read the app's answer as HTTP.")
+	default:
+		x.refuse(http.StatusBadGateway, "broken", "The edge passed the request on, but the connection to the app ended without an answer.")
+	}
+}
+
+func (x *exchange) refuseBody(err error) {
+	x.w.Header().Set("Connection", "close")
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		x.refuse(http.StatusRequestTimeout, "bad-request", "The body of the request did not reach the edge in time.")
+	} else {
+		x.refuse(http.StatusBadRequest, "bad-request", "The body of the request is incomplete or malformed.")
+	}
+}
+
+func (x *exchange) sendHTTP2() (*http.Response, error) {
+	to := &url.URL{Scheme: "http", Host: x.to.addr.String(), Opaque: x.sent, RawQuery: strings.TrimPrefix(x.query, "?")}
+	if strings.HasPrefix(x.sent, "//") { // as Opaque it would be read as a host
+		to.Opaque, to.Path, to.RawPath = "", decode(x.sent, "/"), x.sent
+	}
+	out := &http.Request{Method: x.r.Method, URL: to, Host: x.r.Host, Header: make(http.Header), ContentLength: x.r.ContentLength}
+	x.headers(out.Header.Add)
+	if out.Header["User-Agent"] == nil {
+		out.Header.Set("User-Agent", "") // or Go names itself
+	}
+	if x.upload != nil {
+		out.Body = io.NopCloser(x.upload)
+	} else if len(x.body) > 0 {
+		out.GetBody = func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(x.body)), nil }
+		out.Body, _ = out.GetBody()
+	}
+	x.clock.Reset(x.route.timeout)
+	res, err := x.to.transport(x.proxyHeader()).RoundTrip(out.WithContext(context.WithValue(x.ctx, lastKey{}, x.last)))
+	if err == nil && (res.StatusCode < http.StatusOK || res.StatusCode > 999) {
+		res.Body.Close()
+		return nil, badAnswer{fmt.Errorf("status %d", res.StatusCode)}
+	}
+	return res, err
+}
+
+// relay gives the client an answer as it arrives.
+func (x *exchange) relay(res *http.Response) {
+	x.passHeaders(res)
+	h := x.w.Header()
+	if _, ok := h["Content-Type"]; !ok {
+		h["Content-Type"] = nil // or the server guesses one
+	}
+	for name := range res.Trailer {
+		h.Add("Trailer", name)
+		delete(h, "Content-Length")
+	}
+	if x.link == nil {
+		defer res.Body.Close()
+	} else if res.ContentLength < 0 && strings.HasPrefix(h.Get("Content-Type"), "text/event-stream") {
+		x.relax()
+	}
+	x.begin(res.StatusCode)
+	if res.Body != http.NoBody && !x.copyBody(res) {
+		panic(http.ErrAbortHandler) // the client must not take a part for the whole
+	}
+	for name, values := range res.Trailer {
+		delete(h, name)
+		h[http.TrailerPrefix+name] = values
+	}
+	if x.link != nil && !res.Close {
+		x.keepLink()
+	}
+}
+
+// copyBody reports whether the client has got all of the body.
+func (x *exchange) copyBody(res *http.Response) bool {
+	buf, out := getBuffer(), http.NewResponseController(x.w)
+	defer buffers.Put(buf)
+	if res.ContentLength < 0 && (x.link == nil || x.link.in.Buffered() == 0) {
+		_ = out.Flush() // a stream may begin with a pause; Write reports errors
+	}
+	// Only a body with a length is known not to pause.
+	timed := res.ContentLength > 0 && (x.link == nil || int64(x.link.in.Buffered()) < res.ContentLength)
+	for {
+		if timed {
+			x.clock.Reset(x.route.timeout)
+		}
+		n, err := res.Body.Read(buf[:])
+		if timed {
+			x.clock.Stop()
+		}
+		end := errors.Is(err, io.EOF)
+		if n > 0 && x.write(out, buf[:n], !end || len(res.Trailer) > 0) != nil {
+			return false
+		}
+		if err != nil && !end && x.r.Context().Err() == nil && x.upload.fault() == nil {
+			x.failure = fmt.Errorf("the answer broke off: %w", err)
+		}
+		if err != nil {
+			return end
+		}
+	}
+}
+
+// write sends a part of the body. The kernel ends a connection whose client does not read,
+// but a stream of HTTP/2 can stall alone.
+func (x *exchange) write(out *http.ResponseController, p []byte, flush bool) error {
+	if x.r.ProtoMajor > 1 && (flush || len(p) > 4<<10) {
+		_ = out.SetWriteDeadline(time.Now().Add(x.b.stall)) // HTTP/2 has deadlines
+		defer func() { _ = out.SetWriteDeadline(time.Time{}) }()
+	}
+	n, err := x.w.Write(p)
+	if x.bytes += int64(n); err == nil && flush {
+		err = out.Flush()
+	}
+	return err
+}

@@ -1,0 +1,102 @@
+package balancer
+
+import (
+	"encoding/hex"
+	"strings"
+)
+
+// nextByte reads one byte of an escaped path, and returns how many it has used.
+func nextByte(s string) (c byte, n int) {
+	if len(s) >= 3 && s[0] == '%' {
+		var b [1]byte
+		if _, err := hex.Decode(b[:], []byte(s[1:3])); err == nil {
+			return b[0], 3
+		}
+	}
+	return s[0], 1
+}
+
+// decode replaces escapes. An escaped slash becomes the given text.
+func decode(s, slash string) string {
+	if strings.IndexByte(s, '%') < 0 {
+		return s
+	}
+	out := make([]byte, 0, len(s))
+	for s != "" {
+		c, n := nextByte(s)
+		if s = s[n:]; c == '/' && n > 1 {
+			out = append(out, slash...)
+		} else {
+			out = append(out, c)
+		}
+	}
+	return string(out)
+}
+
+// readPath returns the path by which a request is routed. An escaped slash does not end a
+// segment.
+func readPath(escaped string) string { return decode(escaped, "%2F") }
+
+// loosePath returns the loosest reading that an app may have of a result of readPath: decoded
+// again, in lower case, with backslashes as slashes, and without empty segments and parameters.
+func loosePath(path string) string {
+	path = strings.ToLower(strings.ReplaceAll(decode(path, "/"), `\`, "/"))
+	var out strings.Builder
+	for segment := range strings.SplitSeq(path, "/") {
+		if i := strings.IndexAny(segment, ";?#\x00"); i >= 0 {
+			segment = segment[:i]
+		}
+		if segment = strings.TrimSpace(segment); segment != "" {
+			out.WriteString("/")
+			out.WriteString(segment)
+		}
+	}
+	if strings.HasSuffix(path, "/") {
+		out.WriteString("/")
+	}
+	return out.String()
+}
+
+// climbs reports whether some reading of a result of readPath has a segment "." or "..".
+func climbs(path string) bool {
+	if !strings.Contains(path, "/.") && !strings.ContainsAny(path, "%\\ \t\r\n") {
+		return false
+	}
+	loose := loosePath(path) + "/"
+	return strings.Contains(loose, "/./") || strings.Contains(loose, "/../")
+}
+
+// stripPath removes a prefix, as readPath returns it, from an escaped path. The rest stays
+// as the client has written it.
+func (r *route) stripPath(escaped string) (rest string, stripped bool) {
+	if r.strip == "" || !r.covers(r.strip, readPath(escaped)) {
+		return escaped, false
+	}
+	for left := len(r.strip); left > 0; {
+		c, n := nextByte(escaped)
+		if escaped = escaped[n:]; c == '/' {
+			left -= n
+		} else {
+			left--
+		}
+	}
+	return "/" + strings.TrimPrefix(escaped, "/"), true
+}
+
+// consistsOf reports whether s has only letters, digits and the given other bytes.
+func consistsOf(s, others string) bool {
+	for i := range len(s) {
+		c := s[i]
+		if !('a' <= c|0x20 && c|0x20 <= 'z' || '0' <= c && c <= '9' || strings.IndexByte(others, c) >= 0) {
+			return false
+		}
+	}
+	return true
+}
+
+// fitsOneLine reports whether these parts of a request mean the same when they are written as
+// HTTP/1.1. HTTP/2 can carry bytes in them that would end a part, or the line.
+func fitsOneLine(method, host, uri string) bool {
+	return method != "" && consistsOf(method, "-_") && consistsOf(host, ".-_:[]") &&
+		!strings.ContainsFunc(uri, func(c rune) bool { return c <= ' ' || c == 0x7f })
+}

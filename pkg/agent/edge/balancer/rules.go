@@ -1,0 +1,216 @@
+package balancer
+
+import (
+	"cmp"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/peer/table"
+)
+
+// rules is a table in the form in which requests use it. It is never modified.
+type rules struct {
+	group      dcos.EdgeGroup
+	bind       netip.Addr // invalid for all addresses
+	floating   netip.Addr
+	trusted    ranges
+	sites      map[string][]*route // by host, the longest path first
+	ports      map[uint16]*route
+	certs      map[string][]*certificate // by host
+	challenges map[string]string
+}
+
+// route is a route of the table that has won its address.
+type route struct {
+	*dcos.Route
+	*target
+	path, strip string // as readPath returns them
+	loose       string // the path as loosePath returns it
+	allow       ranges
+	timeout     time.Duration
+	cookie      string // its name, if the route is sticky
+}
+
+type ranges []netip.Prefix
+
+// parseRanges reads ranges and single addresses, and leaves out what is neither.
+func parseRanges(texts []string) ranges {
+	var out ranges
+	for _, text := range texts {
+		if p, err := netip.ParsePrefix(text); err == nil {
+			out = append(out, p)
+		} else if a, err := netip.ParseAddr(text); err == nil {
+			out = append(out, netip.PrefixFrom(a, a.BitLen()))
+		}
+	}
+	return out
+}
+
+func (rs ranges) contain(a netip.Addr) bool {
+	return slices.ContainsFunc(rs, func(p netip.Prefix) bool { return p.Contains(a) })
+}
+
+// admits reports whether a client may use the route. An entry that cannot be read admits nobody.
+func (r *route) admits(client netip.Addr) bool { return len(r.Allow) == 0 || r.allow.contain(client) }
+
+// covers reports whether a path begins with prefix, which is the route's in the same reading.
+func (r *route) covers(prefix, path string) bool {
+	rest, ok := strings.CutPrefix(path, prefix)
+	return ok && (r.PlainPrefix || prefix == "" || rest == "" || rest[0] == '/')
+}
+
+// find returns the route of a request, or nil, and whether the client may use it.
+//
+// An app may read a path more loosely than the edge: "/ADMIN" or "//admin;x" as "/admin". So
+// the client must also be admitted by each route that would have won in such a reading.
+func (rs *rules) find(host, path string, client netip.Addr) (_ *route, admitted bool) {
+	admitted, loose := true, ""
+	for exact := true; ; exact, host = false, wildcard(host) {
+		var found *route
+		for _, r := range rs.sites[host] {
+			if found != nil && len(r.path) < len(found.path) {
+				break
+			}
+			if found == nil && r.covers(r.path, path) {
+				found, admitted = r, admitted && r.admits(client)
+			} else if !r.admits(client) {
+				if loose == "" {
+					loose = loosePath(path)
+				}
+				admitted = admitted && !r.covers(r.loose, loose)
+			}
+		}
+		if found != nil || !exact {
+			return found, admitted
+		}
+	}
+}
+
+// wildcard returns the wildcard that covers a host, or "" if none can.
+func wildcard(host string) string {
+	if i := strings.IndexByte(host, '.'); i > 0 {
+		return "*" + host[i:]
+	}
+	return ""
+}
+
+// splitHost returns the name in a Host header as tables have it, and the port or "".
+func splitHost(host string) (name, port string) {
+	if i := strings.LastIndexByte(host, ':'); i > strings.LastIndexByte(host, ']') {
+		host, port = host[:i], host[i+1:]
+	}
+	return strings.ToLower(strings.TrimSuffix(host, ".")), port
+}
+
+// compiler turns a table into rules. It keeps the counters, connections and parsed
+// certificates of what the last table had too.
+type compiler struct {
+	b       *Balancer
+	targets map[targetKey]*target
+	listed  map[*backend]bool
+}
+
+func (c *compiler) compile(items table.Items) *rules {
+	rs := &rules{
+		sites: make(map[string][]*route), ports: make(map[uint16]*route),
+		certs: make(map[string][]*certificate), challenges: make(map[string]string),
+	}
+	var apps []*table.App
+	certs := make(map[*table.Cert]*certificate)
+	for _, it := range items {
+		switch {
+		case it.Group != nil:
+			rs.group = it.Group.Settings
+		case it.App != nil:
+			apps = append(apps, it.App)
+		case it.Challenge != nil:
+			rs.challenges[it.Challenge.Token] = it.Challenge.Answer
+		case it.Cert != nil:
+			if certs[it.Cert] = c.b.certs[it.Cert]; certs[it.Cert] == nil {
+				certs[it.Cert] = newCertificate(it.Cert, &c.b.journal)
+			}
+			for _, host := range it.Cert.Hosts {
+				rs.certs[host] = append(rs.certs[host], certs[it.Cert])
+			}
+		}
+	}
+	c.b.certs = certs
+	rs.trusted = parseRanges(rs.group.Trusted)
+	rs.floating, _ = netip.ParseAddr(rs.group.Floating)
+	if bind, err := netip.ParseAddr(rs.group.Bind); err == nil && !bind.IsUnspecified() {
+		rs.bind = bind
+	}
+	slices.SortFunc(apps, func(a, b *table.App) int { return cmp.Or(cmp.Compare(a.Since, b.Since), cmp.Compare(a.ID, b.ID)) })
+	claimed := make(map[string]bool)
+	for _, app := range apps {
+		c.addApp(rs, app, claimed)
+	}
+	for _, site := range rs.sites {
+		slices.SortStableFunc(site, func(a, b *route) int { return cmp.Compare(len(b.path), len(a.path)) })
+	}
+	return rs
+}
+
+func (c *compiler) addApp(rs *rules, app *table.App, claimed map[string]bool) {
+	pools := make(map[uint16]*pool, len(app.Pools))
+	for _, p := range app.Pools {
+		pools[p.Port] = c.pool(app, p)
+	}
+	for i := range app.Routes {
+		def := &app.Routes[i]
+		key := targetKey{app.ID, def.Address()}
+		if claimed[key.address] || def.Host != "" && def.Protocol == dcos.RouteTCP {
+			continue
+		}
+		claimed[key.address] = true
+		t := c.b.targets[key]
+		if t == nil {
+			t = &target{targetKey: key}
+		}
+		t.pool.Store(cmp.Or(pools[def.Port], &pool{}))
+		c.targets[key] = t
+		if r := newRoute(def, t); def.Host == "" {
+			rs.ports[def.Listen] = r
+		} else {
+			rs.sites[def.Host] = append(rs.sites[def.Host], r)
+		}
+	}
+}
+
+func newRoute(def *dcos.Route, t *target) *route {
+	r := &route{
+		Route: def, target: t, path: readPath(def.Path), strip: readPath(strings.TrimRight(def.Strip, "/")),
+		allow: parseRanges(def.Allow), timeout: cmp.Or(time.Duration(def.TimeoutSeconds)*time.Second, answerTimeout),
+	}
+	if r.loose = loosePath(r.path); !def.PlainPrefix {
+		r.path, r.loose = strings.TrimRight(r.path, "/"), strings.TrimRight(r.loose, "/")
+	}
+	if def.Sticky { // apps that share a host must not share a cookie
+		r.cookie = fmt.Sprintf("dcos-instance-%08x", uint32(hashOf(string(t.app))))
+	}
+	return r
+}
+
+func (c *compiler) pool(app *table.App, p table.Pool) *pool {
+	out := &pool{}
+	if app.Trial != nil {
+		out.share = uint64(app.Trial.Share)
+	}
+	for _, key := range p.Backends {
+		side := sideOf(key.Canary)
+		key.Canary = false
+		be := c.b.backends[key]
+		if be == nil {
+			be = newBackend(c.b.ctx, key)
+			c.b.backends[key] = be
+		}
+		be.withdrawn.Store(false)
+		c.listed[be] = true
+		out.sides[side] = append(out.sides[side], be)
+	}
+	return out
+}

@@ -1,0 +1,140 @@
+package balancer
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/dcos-go/dcos/pkg/dcos"
+)
+
+// lingerTimeout is how long a client may go on sending after its answer, so that it reads
+// the answer before the connection is reset.
+const lingerTimeout = 500 * time.Millisecond
+
+// takeBody reads a small body, so that a slow client holds no task and the request goes out
+// in one piece. It prepares any other for streaming. It returns false if it has answered.
+func (x *exchange) takeBody(cancel context.CancelCauseFunc) bool {
+	r, rc := x.r, http.NewResponseController(x.w)
+	if r.ContentLength < 0 || r.ContentLength > smallBody {
+		_ = rc.EnableFullDuplex() // both versions of HTTP can
+		x.upload = &upload{x: x, rc: rc, cancel: cancel}
+		return true
+	}
+	x.body = make([]byte, r.ContentLength)
+	_ = rc.SetReadDeadline(time.Now().Add(x.b.stall)) // both have deadlines
+	if _, err := io.ReadFull(r.Body, x.body); err != nil {
+		x.refuseBody(err)
+		return false
+	}
+	_ = rc.SetReadDeadline(time.Time{})
+	return true
+}
+
+// upload is the body of a request that another goroutine sends while the answer is awaited.
+// The route's timeout runs only while the task is the one who is waited for. Its methods
+// other than Read do nothing if it is nil.
+type upload struct {
+	x       *exchange
+	rc      *http.ResponseController
+	cancel  context.CancelCauseFunc
+	reading sync.Mutex // held during Read
+
+	mu                     sync.Mutex // guards the rest
+	begun, whole, finished bool       // the answer; the body; the exchange
+	err                    error
+}
+
+var errFinished = errors.New("the exchange has ended")
+
+// Read implements io.Reader.
+func (u *upload) Read(p []byte) (int, error) {
+	u.reading.Lock()
+	defer u.reading.Unlock()
+	if err := u.before(); err != nil {
+		return 0, err
+	}
+	n, err := u.x.r.Body.Read(p)
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if !u.finished {
+		_ = u.rc.SetReadDeadline(time.Time{})
+	}
+	if !u.begun {
+		u.x.clock.Reset(u.x.route.timeout)
+	}
+	if u.whole = errors.Is(err, io.EOF); err != nil && !u.whole {
+		u.err = err
+		u.cancel(err)
+	}
+	return n, err
+}
+
+func (u *upload) before() error {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	switch {
+	case u.whole:
+		return io.EOF
+	case u.finished:
+		return errFinished
+	case !u.begun:
+		u.x.clock.Stop()
+	}
+	var limit time.Time
+	if u.x.route.Protocol != dcos.RouteHTTP2 { // the streams of gRPC may pause
+		limit = time.Now().Add(u.x.b.stall)
+	}
+	return u.rc.SetReadDeadline(limit)
+}
+
+// answered leaves the clock to the exchange.
+func (u *upload) answered() {
+	if u != nil {
+		u.mu.Lock()
+		defer u.mu.Unlock()
+		u.begun = true
+	}
+}
+
+func (u *upload) isWhole() bool {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return u.whole
+}
+
+// fault returns what has gone wrong on the client's side.
+func (u *upload) fault() error {
+	if u == nil {
+		return nil
+	}
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return u.err
+}
+
+// stop returns once nothing reads the body any more, as the server demands of a handler.
+func (u *upload) stop() {
+	if u == nil {
+		return
+	}
+	u.mu.Lock()
+	u.begun, u.finished = true, true
+	whole := u.whole
+	u.mu.Unlock()
+	switch {
+	case whole:
+	case u.x.r.ProtoMajor > 1:
+		u.x.r.Body.Close()
+	default:
+		if u.x.status != 0 {
+			_ = u.rc.Flush() // the client may have gone
+		}
+		_ = u.rc.SetReadDeadline(time.Now().Add(lingerTimeout))
+	}
+	u.reading.Lock()
+	defer u.reading.Unlock()
+}
