@@ -1,0 +1,59 @@
+// Package floating keeps a group's floating address on the first of its edges that lives.
+//
+// Members only watch each other's edges, so the address moves without a master. It stays while
+// an agent is away, and a member whose own edge is dead gives it up. A member lets go for an
+// earlier one only once that holds it, so the move back leaves no gap.
+//
+// The package removes no address that it has not added. Without a floating address it has no
+// timer and no file.
+package floating
+
+// patience is the number of probes in a row after which a member no longer counts.
+const patience = 3
+
+// answer is what a probe finds out. The zero value is that of a dead edge.
+type answer struct {
+	alive   bool
+	holds   bool
+	willing bool // its agent can take the address and give it up
+}
+
+// view is what one member knows of another. At first it counts as willing, so that members
+// that start together do not all take the address.
+type view struct {
+	holds, stuck bool // stuck: it cannot give the address up
+	misses       int  // probes in a row in which it neither held nor was willing
+}
+
+func (v view) counts() bool { return v.misses < patience }
+
+// after returns the view of another member after a probe.
+func (v view) after(a answer) view {
+	if a.holds || a.willing {
+		return view{holds: a.holds, stuck: a.holds && !a.willing}
+	}
+	v.misses = min(v.misses+1, patience)
+	if a.alive || !v.counts() {
+		v.holds, v.stuck = false, false
+	}
+	return v
+}
+
+// wanted reports whether a member should hold the address. ownMisses counts the last probes
+// that its own edge has not answered.
+func wanted(holds bool, ownMisses int, earlier, later []view) bool {
+	if ownMisses >= patience || !holds && ownMisses > 0 {
+		return false
+	}
+	for _, v := range earlier {
+		if v.holds && v.misses == 0 || !holds && v.counts() {
+			return false
+		}
+	}
+	for _, v := range later {
+		if !holds && v.stuck {
+			return false
+		}
+	}
+	return true
+}

@@ -1,0 +1,128 @@
+package floating
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"net/netip"
+	"os"
+	"slices"
+
+	"github.com/vishvananda/netlink"
+	"golang.org/x/sys/unix"
+)
+
+// recorded returns the address in a Config.File, or an invalid one.
+func recorded(file string) netip.Addr {
+	text, _ := os.ReadFile(file) // mostly there is none
+	addr, _ := netip.ParseAddr(string(text))
+	return addr
+}
+
+func isLocal(addr netip.Addr) bool {
+	routes, err := netlink.RouteGet(addr.AsSlice())
+	return err == nil && len(routes) > 0 && routes[0].Type == unix.RTN_LOCAL
+}
+
+// find returns the first address of the machine that fits the first of the conditions that
+// any fits, or nil.
+func find(conditions ...func(netlink.Addr) bool) (*netlink.Addr, error) {
+	all, err := netlink.AddrList(nil, netlink.FAMILY_ALL)
+	for try := 0; errors.Is(err, netlink.ErrDumpInterrupted) && try < 5; try++ { // tasks come and go
+		all, err = netlink.AddrList(nil, netlink.FAMILY_ALL)
+	}
+	for _, fits := range conditions {
+		if i := slices.IndexFunc(all, fits); i >= 0 {
+			return &all[i], nil
+		}
+	}
+	return nil, err
+}
+
+// alone is the form in which the machine has the address. Since it has no subnet, the kernel
+// never chooses it as a source.
+func alone(addr netip.Addr) *net.IPNet {
+	return &net.IPNet{IP: addr.AsSlice(), Mask: net.CIDRMask(addr.BitLen(), addr.BitLen())}
+}
+
+func held(addr netip.Addr) (*netlink.Addr, error) {
+	return find(func(a netlink.Addr) bool { return a.IPNet.String() == alone(addr).String() })
+}
+
+func linkOf(a *netlink.Addr) netlink.Link {
+	return &netlink.Device{LinkAttrs: netlink.LinkAttrs{Index: a.LinkIndex}}
+}
+
+// take adds the address to the interface whose subnet has it, or else to that of the node's
+// own address.
+func take(file string, addr, own netip.Addr) error {
+	if !addr.Is4() {
+		return fmt.Errorf("the floating address %s is not an IPv4 address: choose one", addr)
+	}
+	beside, err := find(func(a netlink.Addr) bool { return a.Contains(addr.AsSlice()) }, func(a netlink.Addr) bool { return a.IP.Equal(own.AsSlice()) })
+	if err == nil && beside == nil {
+		err = fmt.Errorf("no interface is in its subnet or has the node's address %s", own)
+	}
+	if err == nil {
+		err = os.WriteFile(file, []byte(addr.String()), 0o600)
+	}
+	if err == nil {
+		err = netlink.AddrReplace(linkOf(beside), &netlink.Addr{IPNet: alone(addr)})
+	}
+	if errors.Is(err, unix.EPERM) {
+		return fmt.Errorf("cannot take the floating address %s: run the agent as root", addr)
+	}
+	if err != nil {
+		return fmt.Errorf("cannot take the floating address %s: %w", addr, err)
+	}
+	return nil
+}
+
+// Release gives up the address in a Config.File, if there is one, and removes the file.
+func Release(file string) error {
+	if addr := recorded(file); addr.IsValid() {
+		a, err := held(addr)
+		if a != nil {
+			err = netlink.AddrDel(linkOf(a), &netlink.Addr{IPNet: alone(addr)})
+		}
+		if err != nil {
+			return fmt.Errorf("cannot give up the floating address %s: %w", addr, err)
+		}
+	}
+	if err := os.Remove(file); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("give up the floating address: %w", err)
+	}
+	return nil
+}
+
+// announce tells the neighbours by gratuitous ARP where the address is now. Some heed only
+// requests and some only replies.
+func announce(addr netip.Addr) error {
+	a, err := held(addr)
+	if a == nil {
+		return err
+	}
+	link, err := netlink.LinkByIndex(a.LinkIndex)
+	if err != nil || len(link.Attrs().HardwareAddr) != 6 { // without Ethernet there is no ARP
+		return err
+	}
+	fd, err := unix.Socket(unix.AF_PACKET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0)
+	if err != nil {
+		return fmt.Errorf("open a socket for ARP: %w", err)
+	}
+	defer unix.Close(fd)
+	everyone := &unix.SockaddrLinklayer{
+		Protocol: binary.NativeEndian.Uint16(binary.BigEndian.AppendUint16(nil, unix.ETH_P_ARP)),
+		Ifindex:  a.LinkIndex, Halen: 6, Addr: [8]byte{0xff, 0xff, 0xff, 0xff, 0xff, 0xff},
+	}
+	mac := []byte(link.Attrs().HardwareAddr)
+	for i, target := range [][]byte{make([]byte, 6), mac} {
+		packet := slices.Concat([]byte{0, 1, 8, 0, 6, 4, 0, byte(i + 1)}, mac, addr.AsSlice(), target, addr.AsSlice())
+		if err := unix.Sendto(fd, packet, 0, everyone); err != nil {
+			return fmt.Errorf("send ARP on %s: %w", link.Attrs().Name, err)
+		}
+	}
+	return nil
+}
