@@ -217,8 +217,8 @@ func taskProcesses(h *hosts.Host) (map[string][]hosts.Process, error) {
 	}
 	out := map[string][]hosts.Process{}
 	for _, p := range all {
-		if slices.Contains(p.Args, "shim-names") {
-			continue // the DNS server is there as long as the agent
+		if slices.Contains(p.Args, "shim-names") || slices.Contains(p.Args, "shim-edge") {
+			continue // the DNS server and the edge belong to no task
 		}
 		groups, err := os.ReadFile(fmt.Sprintf("/proc/%d/cgroup", p.Machine))
 		if err != nil {

@@ -136,6 +136,9 @@ func (p *process) run(ctx context.Context, isMaster, isAgent bool) (err error) {
 	})
 	err = runParts(running, p.log, parts)
 	stop()
+	if p.dev {
+		err = errors.Join(err, stopEdge(context.WithoutCancel(ctx), p.c.DataDir))
+	}
 	switch {
 	case isAgent && isEphemeral(ctx):
 		// No later start adopts these tasks.

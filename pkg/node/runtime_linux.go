@@ -80,8 +80,8 @@ func (r agentRuntime) Adopt(ctx context.Context, id dcos.TaskID) (alive bool, ex
 	return s.State == container.Alive, nil, nil
 }
 
-// Purge ends every task below a data directory and frees what the kernel holds
-// for them. It does nothing if there are no tasks.
+// Purge ends the edge and every task below a data directory, and frees what the
+// kernel holds for them. It does nothing if no agent has run there.
 func Purge(ctx context.Context, dataDir string) error {
 	id := readLines(filepath.Join(dataDir, "agent", "id"))
 	if len(id) != 1 {
@@ -92,6 +92,9 @@ func Purge(ctx context.Context, dataDir string) error {
 		return err
 	}
 	defer release()
+	if err := stopEdge(ctx, dataDir); err != nil {
+		return err
+	}
 	r, err := openContainers(&config.Config{DataDir: dataDir, BridgeSubnet: config.DefaultBridgeSubnet}, dcos.NodeID(id[0]), nil)
 	if err != nil {
 		return err

@@ -14,7 +14,7 @@ func (a *localAgent) trafficParts() []part {
 		File: filepath.Join(a.files.dir, "tables"), Log: a.log,
 		Send: func(r wire.TableReport) { a.core.ReportTables(r) },
 	}
-	var parts []part
+	parts := a.edgeParts(&c)
 	a.tables = subscriber.New(c)
 	return append(parts, part{"tables", a.tables.Run})
 }

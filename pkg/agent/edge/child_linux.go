@@ -1,0 +1,212 @@
+package edge
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"os"
+	"os/signal"
+	"sync"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/dcos-go/dcos/pkg/agent/edge/balancer"
+	"github.com/dcos-go/dcos/pkg/peer/table"
+)
+
+// ChildWord in argv[1] makes this binary the edge.
+const ChildWord = "shim-edge"
+
+// The files with which the process starts.
+const (
+	fdRecord  = 2 // its standard error, which it keeps locked
+	fdControl = 3 // where agents connect
+)
+
+// user is the user and group of the process. It holds private keys, so it is not nobody, as
+// whom tasks and the DNS server run. Neither Debian nor systemd ever gives this number out.
+const user = 65530
+
+// endTimeout is how long requests and streams may go on once the edge ends.
+const endTimeout = 30 * time.Second
+
+// init takes over before the rest of the program is initialized, which would only cost memory.
+func init() {
+	if len(os.Args) == 2 && os.Args[1] == ChildWord {
+		if err := runChild(); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			os.Exit(1)
+		}
+		os.Exit(0)
+	}
+}
+
+// child is the process. All its fields are guarded by mu.
+type child struct {
+	mu       sync.Mutex
+	b        *balancer.Balancer
+	set      table.Set
+	attended bool
+	retired  bool
+	ended    time.Time
+}
+
+// runChild serves until an agent kills the process, or there is no agent and no more to do.
+func runChild() error {
+	if err := unix.FcntlFlock(fdRecord, unix.F_SETLK, &unix.Flock_t{Type: unix.F_WRLCK}); err != nil {
+		return fmt.Errorf("lock the record: %w", err)
+	}
+	if err := dropRights(); err != nil {
+		return fmt.Errorf("become user %d: %w", user, err)
+	}
+	control, err := listenerOf(fdControl)
+	if err != nil {
+		return err
+	}
+	c := &child{b: balancer.New()}
+	term := make(chan os.Signal, 1)
+	signal.Notify(term, syscall.SIGTERM)
+	go c.acceptAgents(control) // as long as the process
+	for look := time.Tick(time.Second); !c.isOver(); {
+		select {
+		case <-look:
+		case <-term:
+			c.mu.Lock()
+			c.end()
+			c.mu.Unlock()
+		}
+	}
+	return nil
+}
+
+func dropRights() error {
+	if os.Getuid() == 0 {
+		if err := errors.Join(syscall.Setgroups(nil), syscall.Setgid(user), syscall.Setuid(user)); err != nil {
+			return err
+		}
+	}
+	return unix.Prctl(unix.PR_SET_DUMPABLE, 0, 0, 0, 0)
+}
+
+// listenerOf turns a socket into a listener, and closes it.
+func listenerOf(fd int) (net.Listener, error) {
+	f := os.NewFile(uintptr(fd), "socket")
+	defer f.Close()
+	return net.FileListener(f)
+}
+
+func (c *child) isOver() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	var record unix.Stat_t
+	removed := unix.Fstat(fdRecord, &record) == nil && record.Nlink == 0
+	return !c.ended.IsZero() && time.Since(c.ended) > endTimeout || !c.attended && (removed || c.retired && c.b.Idle())
+}
+
+// end must be called with mu held.
+func (c *child) end() {
+	if c.ended.IsZero() {
+		c.retired, c.ended = true, time.Now()
+		c.b.Keep(nil)
+		c.b.End()
+	}
+}
+
+func (c *child) acceptAgents(control net.Listener) {
+	for {
+		conn, err := control.Accept()
+		if agent, ok := conn.(*net.UnixConn); ok && err == nil {
+			c.obey(agent)
+		} else {
+			<-time.After(100 * time.Millisecond) // out of files; there may be some again
+		}
+	}
+}
+
+// obey does what an agent says until it has gone.
+func (c *child) obey(agent *net.UnixConn) {
+	var updates []table.Update
+	sockets := make(map[netip.AddrPort]*net.TCPListener)
+	defer func() {
+		agent.Close()
+		for _, l := range sockets {
+			l.Close()
+		}
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.attended = false
+		c.b.SetWilling(false)
+	}()
+	for err := c.greet(agent); err == nil; {
+		var m message
+		var file int
+		switch m, file, err = receive(agent); {
+		case err != nil:
+		case m.Socket != nil:
+			var l net.Listener
+			if l, err = listenerOf(file); err == nil {
+				sockets[*m.Socket], _ = l.(*net.TCPListener)
+			}
+		case m.Update != nil:
+			var u table.Update
+			u, err = table.Decode[table.Update](m.Update)
+			updates = append(updates, u)
+		case m.Order != nil:
+			err = send(agent, message{Report: c.carryOut(*m.Order, updates, sockets)}, noFile)
+			updates = nil
+			clear(sockets)
+		}
+	}
+}
+
+// greet gives an agent the sockets, so that it can pass them on to a successor.
+func (c *child) greet(agent *net.UnixConn) error {
+	c.mu.Lock()
+	c.attended = true
+	sockets, retired := c.b.Sockets(), c.retired
+	c.mu.Unlock()
+	for at, l := range sockets {
+		raw, err := l.SyscallConn()
+		if err != nil {
+			return err
+		}
+		var sendErr error
+		err = raw.Control(func(fd uintptr) { sendErr = send(agent, message{Socket: &at}, int(fd)) })
+		if err := errors.Join(err, sendErr); err != nil {
+			return err
+		}
+	}
+	return send(agent, message{Report: &report{Retired: retired}}, noFile)
+}
+
+func (c *child) carryOut(o order, updates []table.Update, sockets map[netip.AddrPort]*net.TCPListener) *report {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, u := range updates {
+		c.set.Apply(u)
+	}
+	if len(updates) > 0 {
+		c.b.Serve(c.set.Edge())
+	}
+	for at, l := range sockets {
+		c.b.Listen(at, l)
+	}
+	if o.End {
+		c.end()
+	}
+	if c.retired = c.retired || o.Retire; c.retired {
+		o.Keep = nil
+		c.b.Retire()
+	}
+	c.b.Keep(o.Keep)
+	c.b.SetWilling(o.Willing)
+	r := &report{Retired: c.retired}
+	if o.Status {
+		r.Done = c.retired && c.b.Idle() // first, so that the status has the last request
+		r.Status, r.Log = c.b.Status(), c.b.Log()
+	}
+	return r
+}

@@ -1,0 +1,37 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"path/filepath"
+
+	"github.com/dcos-go/dcos/pkg/agent/edge"
+	"github.com/dcos-go/dcos/pkg/agent/floating"
+	"github.com/dcos-go/dcos/pkg/agent/subscriber"
+	"github.com/dcos-go/dcos/pkg/peer/table"
+)
+
+func edgeDir(dataDir string) string      { return filepath.Join(dataDir, "agent", "edge") }
+func floatingFile(dataDir string) string { return filepath.Join(dataDir, "agent", "floating") }
+
+// edgeParts adds the node's edge to c, and returns the parts that it needs.
+func (a *localAgent) edgeParts(c *subscriber.Config) []part {
+	keeper := floating.New(floating.Config{
+		Node: a.node.ID, File: floatingFile(a.c.DataDir), Log: a.log, Changed: func() { a.tables.Recheck() },
+	})
+	e := edge.New(edge.Config{Dir: edgeDir(a.c.DataDir), Node: a.node.ID, Shelter: a.runtime.Shelter, Floating: keeper, Log: a.log})
+	c.Edge, c.Kernels = e, append(c.Kernels, floatingProblem{keeper})
+	return []part{{"edge", e.Run}, {"floating address", keeper.Run}}
+}
+
+// floatingProblem shows the operator what is wrong with the floating address.
+type floatingProblem struct{ keeper *floating.Keeper }
+
+// Follow implements subscriber.Kernel.
+func (f floatingProblem) Follow(context.Context, table.Network) error { return f.keeper.Problem() }
+
+// stopEdge gives up the floating address and ends the edge. An agent that only restarts must
+// not call it, even if it has no tasks: its edge leads to those of other nodes.
+func stopEdge(ctx context.Context, dataDir string) error {
+	return errors.Join(floating.Release(floatingFile(dataDir)), edge.Stop(ctx, edgeDir(dataDir)))
+}
