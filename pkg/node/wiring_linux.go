@@ -42,7 +42,7 @@ func (m *master) newDispatcher() *dispatch.Dispatcher {
 		OpenSecret: func(sealed []byte) ([]byte, error) { return m.files.secrets().Open(auth.ForServices, sealed) },
 		OpenKey:    func(sealed []byte) ([]byte, error) { return m.files.secrets().Open(auth.ForCertificates, sealed) },
 		Used:       m.trend.used,
-		Requests:   []func(dcos.NodeID, []table.Use){m.trend.served},
+		Requests:   []func(dcos.NodeID, []table.Use){m.trend.served, m.sched.Served},
 	})
 }
 

@@ -18,6 +18,9 @@ type regular struct {
 // countedCensus returns a census that examines only irregular instances. It returns
 // nil if that is not enough.
 func countedCensus(v state.View, row *state.AppRow, now dcos.Time) *census {
+	if careful(v, row) != nil { // it matters since when each instance runs
+		return nil
+	}
 	standing := v.Progress(row.App.ID)
 	c := newCensus(v, row, now)
 	total := 0

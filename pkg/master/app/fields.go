@@ -344,7 +344,8 @@ func (d *draft) upgrade(path string, v any) {
 	}
 	d.noMinHealth = share("minimumHealthCapacity", &d.app.Upgrade.MinHealth)
 	d.noMaxOver = share("maximumOverCapacity", &d.app.Upgrade.MaxOver)
-	d.onlyFields(path, o, "minimumHealthCapacity", "maximumOverCapacity")
+	d.care(path, o)
+	d.onlyFields(path, o, "minimumHealthCapacity", "maximumOverCapacity", "canary", "rollback")
 }
 
 func (d *draft) unreachable(path string, v any) {

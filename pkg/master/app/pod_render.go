@@ -21,7 +21,7 @@ func RenderPod(a *dcos.App) client.Pod {
 			Backoff: client.PodBackoff{
 				Backoff: seconds(a.Backoff.InitialMillis), BackoffFactor: float64(a.Backoff.FactorMilli) / 1000, MaxLaunchDelay: seconds(a.Backoff.MaxMillis),
 			},
-			Upgrade:       client.UpgradeStrategy{MinimumHealthCapacity: a.Upgrade.MinHealth, MaximumOverCapacity: a.Upgrade.MaxOver},
+			Upgrade:       renderUpgrade(a),
 			Placement:     client.PodPlacement{Constraints: []client.PodConstraint{}, AcceptedResourceRoles: append([]string{}, a.Roles...)},
 			KillSelection: renderKillSelection(a.KillSelection), UnreachableStrategy: renderUnreachable(a.Unreachable),
 		},

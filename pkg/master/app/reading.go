@@ -46,6 +46,7 @@ func (r *Reading) open(doc []byte, from dcos.App) (*object, *draft, error) {
 func (d *draft) result(stored *dcos.App) (dcos.App, error) {
 	if d.err() == nil {
 		d.checkStart(stored)
+		d.checkCanary(stored)
 	}
 	if err := d.err(); err != nil {
 		return dcos.App{}, err

@@ -16,6 +16,8 @@ const (
 	maxAdds    = 10_000
 )
 
+const movedWhy = "moved: its node is being drained"
+
 // reconcile returns the next commands that bring an app closer to its definition,
 // or none if it has to wait. Any part of them may be carried out, once or twice.
 // The caller places the waiting tasks. wake is when to ask again though nothing
@@ -38,7 +40,9 @@ func reconcile(v state.View, row *state.AppRow, now dcos.Time) (cmds []state.Com
 // reconcileAll is like reconcile, but always examines every instance.
 func reconcileAll(v state.View, row *state.AppRow, now dcos.Time) (cmds []state.Command, wake dcos.Time, remaining int) {
 	c := takeCensus(v, row, now)
-	c.decide()
+	if c.decide(); c.watched != nil { // every start matters: it has a time to wait for
+		c.remaining = 0
+	}
 	return c.cmds, c.wake, c.remaining
 }
 
@@ -49,7 +53,9 @@ func (c *census) decide() {
 		c.delete()
 	case c.overdue():
 	default:
-		c.deploy()
+		if !c.takeCare() {
+			c.deploy()
+		}
 		if c.waiting > 0 && c.row.Backoff.Until > c.now {
 			c.wakeAt(c.row.Backoff.Until)
 		}
@@ -61,6 +67,8 @@ type census struct {
 	view state.View
 	row  *state.AppRow
 	now  dcos.Time
+	// watched is the app's deployment if it is a careful one.
+	watched *dcos.Deployment
 
 	members []member // instances that stay
 	// regular counts members that were not examined one by one. A decision that
@@ -86,6 +94,7 @@ type member struct {
 	current bool   // the task has the app's current configuration
 	moving  bool   // its node is being drained
 	done    bool   // the app runs once, and the task has ended by itself
+	young   bool   // see census.young
 	why     string // the reason for stopping it, if it has one of its own
 }
 
@@ -96,13 +105,14 @@ func (m member) ended() bool { return m.task.State.Terminal() && !m.done }
 func (m member) dying() bool { return m.task.Goal == dcos.GoalStop && !m.task.State.Terminal() }
 
 // running reports whether the task does what the app asks for: it runs, is wanted,
-// and is not held back by its checks, or it is done.
+// and is neither held back by its checks nor young, or it is done.
 func (m member) running() bool {
-	return m.done || m.task.State == dcos.TaskRunning && m.task.Goal == dcos.GoalRun && !m.task.Health.NotReady()
+	return m.done || m.task.State == dcos.TaskRunning && m.task.Goal == dcos.GoalRun && !m.task.Health.NotReady() && !m.young
 }
 
 func takeCensus(v state.View, row *state.AppRow, now dcos.Time) *census {
 	c := newCensus(v, row, now)
+	c.watched = careful(v, row)
 	for t := range v.TasksOf(row.App.ID) {
 		c.see(t)
 	}
@@ -130,7 +140,7 @@ func (c *census) see(t *dcos.Task) {
 	if t.State == dcos.TaskWaiting {
 		c.waiting++
 	}
-	m := member{task: t, current: c.current(t.Version), moving: c.drained(t), done: c.row.App.Done(t)}
+	m := member{task: t, current: c.current(t.Version), moving: c.drained(t), done: c.row.App.Done(t), young: c.young(t)}
 	if m.moving {
 		c.moving++
 	}
@@ -166,7 +176,7 @@ func (c *census) deploy() {
 	d, deploying := c.view.DeploymentOf(c.row.App.ID)
 	if !deploying {
 		if c.moving > 0 {
-			c.replace(func(m member) bool { return !m.moving }, everyVersion, "moved: its node is being drained")
+			c.replace(func(m member) bool { return !m.moving }, everyVersion, movedWhy)
 		} else {
 			c.scale(c.row.App.Version)
 		}

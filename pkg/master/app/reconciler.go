@@ -11,7 +11,8 @@ import (
 )
 
 // Reconciler finds the apps that a change affects, and what each of them needs
-// next. It implements the scheduler's reconciler for apps. What it remembers
+// next. It implements the scheduler's reconciler for apps. Except for what
+// edges have reported on canaries, which a new one observes anew, what it remembers
 // only spares it work: a new one does the same from any view.
 type Reconciler struct {
 	started       bool
@@ -22,6 +23,7 @@ type Reconciler struct {
 	remaining     map[dcos.AppID]int       // see reconcile
 	growing       map[dcos.AppID]struct{}  // apps with volumes whose deployment may wait for room
 	roomChanged   bool                     // since the last call of Due
+	trials        map[dcos.AppID]*observation
 }
 
 // NewReconciler returns a reconciler to which every app is due.
@@ -33,6 +35,7 @@ func NewReconciler() *Reconciler {
 		onEveryNode:   make(map[dcos.AppID]struct{}),
 		remaining:     make(map[dcos.AppID]int),
 		growing:       make(map[dcos.AppID]struct{}),
+		trials:        make(map[dcos.AppID]*observation),
 	}
 }
 
@@ -66,6 +69,7 @@ func (r *Reconciler) Absorb(v state.View, ch *state.Change, due func(id string))
 			delete(r.onEveryNode, dcos.AppID(ch.Key))
 			delete(r.remaining, dcos.AppID(ch.Key))
 			delete(r.growing, dcos.AppID(ch.Key))
+			delete(r.trials, dcos.AppID(ch.Key))
 		}
 	case state.TableDeployments:
 		for _, row := range []any{ch.Old, ch.New} {
@@ -213,6 +217,7 @@ func (r *Reconciler) Reconcile(v state.View, nodes *placement.Index, id string, 
 	} else {
 		delete(r.remaining, row.App.ID)
 	}
+	cmds, wake = r.judge(v, row, now, cmds, wake)
 	return cmds, wake, !row.Deleting
 }
 

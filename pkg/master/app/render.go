@@ -23,7 +23,7 @@ func Render(a *dcos.App) client.App {
 		PortDefinitions: make([]client.PortDefinition, 0, len(a.Ports)), RequirePorts: a.RequirePorts,
 		BackoffSeconds: seconds(a.Backoff.InitialMillis), BackoffFactor: float64(a.Backoff.FactorMilli) / 1000,
 		MaxLaunchDelaySeconds: seconds(a.Backoff.MaxMillis),
-		UpgradeStrategy:       client.UpgradeStrategy{MinimumHealthCapacity: a.Upgrade.MinHealth, MaximumOverCapacity: a.Upgrade.MaxOver},
+		UpgradeStrategy:       renderUpgrade(a),
 		UnreachableStrategy:   renderUnreachable(a.Unreachable),
 		KillSelection:         renderKillSelection(a.KillSelection),
 		Fence:                 renderFence(a.Fence),

@@ -74,6 +74,7 @@ func (d *draft) unsetNulls(o *object) {
 	}
 	if o.has("upgradeStrategy") && o.values["upgradeStrategy"] == nil { // its default depends on the rest
 		d.noMinHealth, d.noMaxOver = true, true
+		d.app.Canary, d.app.Rollback = nil, nil
 	}
 }
 

@@ -3,6 +3,7 @@ package placement
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -25,6 +26,8 @@ type Outcome struct {
 	// what would help, the smallest first.
 	Reasons []string
 	Changes []string
+	// Care says what a careful deployment would do on its way.
+	Care []string
 }
 
 // Spot is how many new tasks a node or a zone gets.
@@ -47,7 +50,7 @@ func plural(n int, one, many string) string {
 
 // Sentences describes the outcome to a user.
 func (o *Outcome) Sentences() []string {
-	var out []string
+	out := slices.Clone(o.Care)
 	if o.Started > 0 {
 		names := make([]string, 0, namedSpots)
 		for _, s := range o.Spots[:min(len(o.Spots), namedSpots)] {

@@ -6,8 +6,8 @@
 // explains why an app does not run. At most one batch is in flight, no app
 // starves another, and a batch may be applied twice or never without harm. All
 // that it remembers can be rebuilt from a state.View, and is when leadership
-// begins and when the outcome of a batch is unknown. Only its shell reads a
-// clock, and it never talks to agents.
+// begins and when the outcome of a batch is unknown; canaries are then observed
+// anew. Only its shell reads a clock, and it never talks to agents.
 package scheduler
 
 import (
@@ -16,7 +16,9 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/app"
 	"github.com/dcos-go/dcos/pkg/master/placement"
+	"github.com/dcos-go/dcos/pkg/peer/table"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -29,6 +31,7 @@ const (
 type Core struct {
 	fresh bool // the next turn starts from its view alone
 	kinds []kind
+	apps  *app.Reconciler // one of kinds
 	index *placement.Index
 	rules map[dcos.AppID]compiledRules
 
@@ -75,8 +78,9 @@ func New() *Core {
 
 // Reset forgets everything, so that the next turn starts from its view alone.
 func (c *Core) Reset() {
+	apps := app.NewReconciler()
 	*c = Core{
-		fresh: true, kinds: kinds(), index: placement.New(), rules: make(map[dcos.AppID]compiledRules),
+		fresh: true, kinds: kinds(apps), apps: apps, index: placement.New(), rules: make(map[dcos.AppID]compiledRules),
 		timers: newTimers(), faults: make(map[subject]fault), partlyPlaced: make(map[subject]*waiting),
 	}
 	for i := range c.kinds {
@@ -99,6 +103,13 @@ func (c *Core) Turn(now dcos.Time, v state.View, changes []state.Change) (cmds [
 		wake = wake.Add(-c.clockAhead)
 	}
 	return cmds, wake
+}
+
+// Served takes in a report of an edge, by which canaries are judged in the next turn.
+func (c *Core) Served(now dcos.Time, v state.View, use []table.Use) {
+	if !c.fresh {
+		c.apps.Served(v, c.syncClock(now, v), use, func(id string) { c.touch(appSubject(dcos.AppID(id))) })
+	}
 }
 
 // syncClock compares the caller's clock with the time in the view, and returns

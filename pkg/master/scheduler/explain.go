@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/app"
 	"github.com/dcos-go/dcos/pkg/master/placement"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -100,7 +101,9 @@ func (x *Explainer) explain(id dcos.AppID, help bool) (Why, error) {
 		e.why.Wanted = 0
 	}
 	if d, ok := x.view.DeploymentOf(id); ok {
-		e.why.Deployment = d
+		if e.why.Deployment = d; d.Trial != nil {
+			e.why.Wanted = int(d.Care.Instances) + app.Canaries(row.App)
+		}
 	}
 	e.sort()
 	e.holdWaiting()
@@ -377,7 +380,7 @@ func (e *explainer) summarize() {
 		if len(w.Holds) > 0 {
 			h := w.Holds[0]
 			w.Summary += fmt.Sprintf("; %d %s: %s", h.Count, causeWords[h.Cause], h.Words)
-		} else if w.Deployment != nil {
+		} else if w.Deployment != nil && w.Deployment.Care == nil {
 			w.Summary += fmt.Sprintf("; the deployment %s (%s) is about to end", w.Deployment.ID, actionOf(w.Deployment))
 		}
 	}

@@ -15,7 +15,7 @@ import (
 // ones run. It returns the start of a sentence that names this rule, and puts the
 // way out first in p.Changes. Otherwise it returns "".
 func (e *explainer) keptByUpgrade(p *placement.Explanation, def *dcos.App, rules *placement.Rules, g waitingGroup) string {
-	if d := e.why.Deployment; !e.help || d == nil || actionOf(d) != dcos.ActionRestart || def.StopFirst() {
+	if d := e.why.Deployment; !e.help || d == nil || d.Trial != nil || actionOf(d) != dcos.ActionRestart || def.StopFirst() {
 		return ""
 	}
 	old, keeps := e.oldInstances()

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/app"
 	"github.com/dcos-go/dcos/pkg/master/placement"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -51,13 +52,22 @@ func Try(v state.View, now dcos.Time, cmds ...state.Command) (Forecast, error) {
 	for _, id := range t.services {
 		t.core.dirty.push(subject{state.TableServices, string(id)})
 	}
+	care := make(map[dcos.AppID][]string)
+	for _, id := range ids {
+		if d, ok := v.DeploymentOf(id); ok {
+			t.earlier = append(t.earlier, d.ID)
+		}
+		if t.begun(id) {
+			care[id] = app.PlanOfCare(after, id)
+		}
+	}
 	t.run()
 	for _, id := range t.services {
 		f.Services = append(f.Services, t.serviceOutcome(v, id))
 	}
 	for _, id := range ids {
 		a := t.outcome(v, id)
-		a.Untried = untried[id]
+		a.Untried, a.Care = untried[id], care[id]
 		f.Apps = append(f.Apps, a)
 	}
 	return f, nil
@@ -100,6 +110,8 @@ func appsOf(v state.View, cmds []state.Command) []dcos.AppID {
 		case state.PutApp:
 			add(c.App.ID)
 		case state.RestartApp:
+			add(c.App)
+		case state.PromoteDeployment:
 			add(c.App)
 		case state.DeleteApp:
 			add(c.App)
@@ -152,6 +164,7 @@ type trial struct {
 	now      dcos.Time
 	apps     []dcos.AppID
 	services []dcos.AppID
+	earlier  []dcos.DeploymentID // of apps, before the write
 	seq      uint64
 }
 
@@ -204,9 +217,16 @@ func (t *trial) run() {
 	var changes []state.Change
 	end := t.now.Add(maxServiceTime)
 	for range maxRounds {
+		if cmds := t.promotions(); len(cmds) > 0 {
+			var more []state.Change
+			t.view, _, more = t.view.Try(t.now, cmds...)
+			changes = append(changes, more...)
+		}
 		cmds, wake := t.core.Turn(t.now, t.view, changes)
 		changes = nil
 		switch {
+		case slices.ContainsFunc(cmds, t.verdict):
+			return
 		case len(cmds) > 0:
 			var res state.Result
 			t.view, res, changes = t.view.Try(t.now, cmds...)

@@ -34,11 +34,11 @@ type kind struct {
 	touch func(id string) // see Core.touch; the core sets it
 }
 
-// kinds returns new reconcilers for everything that the scheduler looks after.
+// kinds returns the reconcilers for everything that the scheduler looks after.
 // Another kind is one more line.
-func kinds() []kind {
+func kinds(apps *app.Reconciler) []kind {
 	return []kind{
-		{table: state.TableApps, reconciler: app.NewReconciler()},
+		{table: state.TableApps, reconciler: apps},
 		{table: state.TableNodes, reconciler: &retirement{}},
 		{table: state.TableServices, reconciler: service.NewReconciler()},
 	}

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/peer/table"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -43,11 +44,12 @@ type Scheduler struct {
 	feed     state.Feed
 	lead     Leadership
 	log      *slog.Logger
+	served   chan []table.Use
 }
 
 // NewScheduler returns a scheduler. It does nothing until Run is called.
 func NewScheduler(p state.Proposer, f state.Feed, l Leadership, log *slog.Logger) *Scheduler {
-	return &Scheduler{proposer: p, feed: f, lead: l, log: log}
+	return &Scheduler{proposer: p, feed: f, lead: l, log: log, served: make(chan []table.Use, reportBuffer)}
 }
 
 // Run schedules whenever this master leads. It returns nil when ctx ends.
@@ -103,6 +105,7 @@ func (s *Scheduler) watchState(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("watch the state: %w", err)
 	}
+	s.dropReports()
 	l := &loop{s: s, core: New(), begun: time.Now(), view: v, commits: make(chan state.Commit, feedBuffer), done: make(chan outcome, 1), group: g}
 	g.Go(func() error { return pump(ctx, commits, l.commits) })
 	g.Go(func() error { return l.run(ctx) })
@@ -164,6 +167,9 @@ func (l *loop) run(ctx context.Context) error {
 			if len(l.pending) > maxPending {
 				return errBehind
 			}
+			wakeBy(time.Now().Add(debounce))
+		case use := <-l.s.served:
+			l.core.Served(l.now(), l.view, use)
 			wakeBy(time.Now().Add(debounce))
 		case o := <-l.done:
 			if o.err != nil {
