@@ -30,6 +30,7 @@ func deployCommand(e *Env, c *cobra.Command, gone bool, act change) *cobra.Comma
 			return err
 		}
 		fmt.Fprintf(e.Out, "Created deployment %s\n", deployment)
+		w.deployment = deployment
 		return w.until(ctx, e, api, appName(id), gone)
 	})
 	return c

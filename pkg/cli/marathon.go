@@ -17,7 +17,8 @@ func marathonCommand(e *Env) *cobra.Command {
 		appAdd(e), withAtFlag(appList(e)), withAtFlag(appShow(e)), appUpdate(e), appStart(e), appStop(e), appRestart(e), appRemove(e), appKill(e),
 		commandGroup("version", "Show earlier versions of an app", "", withAtFlag(appVersions(e))))
 	return commandGroup("marathon", "Manage apps, pods and deployments", "use", app, podCommand(e),
-		commandGroup("deployment", "Manage deployments in progress", "", withAtFlag(deploymentList(e)), deploymentCancel(e, "stop", true), deploymentCancel(e, "rollback", false)),
+		commandGroup("deployment", "Manage deployments in progress", "", withAtFlag(deploymentList(e)), deploymentPromote(e),
+			deploymentCancel(e, "stop", true), deploymentCancel(e, "rollback", false)),
 		commandGroup("task", "List tasks as Marathon reports them", "", withAtFlag(marathonTasks(e))))
 }
 
@@ -42,6 +43,9 @@ func deploymentList(e *Env) *cobra.Command {
 			if len(d.CurrentActions) > 0 {
 				action = d.CurrentActions[0].Action
 			}
+			if d.Care != nil && d.Care.Trial != nil {
+				action = "canary " + d.Care.Trial.State
+			}
 			t.add(strings.Join(affected(d), ","), action, fmt.Sprintf("%d/%d", d.CurrentStep, d.TotalSteps), d.ID)
 		}
 		if *quiet {
@@ -62,13 +66,25 @@ func deploymentCancel(e *Env, word string, force bool) *cobra.Command {
 	if force {
 		short = "Stop a deployment and leave its apps as they are"
 	}
-	c := &cobra.Command{Use: word + " ID", Short: short, Args: exactArgs(1), ValidArgsFunction: complete(e, deploymentIDs)}
+	c := &cobra.Command{Use: word + " /APP|ID", Short: short, Args: exactArgs(1), ValidArgsFunction: complete(e, deploymentIDs)}
+	dry := dryRunFlag(c)
 	c.RunE = withClient(e, func(ctx context.Context, api *client.Client, args []string) error {
-		d, err := api.CancelDeployment(ctx, args[0], force)
+		id := args[0]
+		if strings.HasPrefix(id, "/") {
+			d, err := findDeployment(ctx, api, id)
+			if err != nil {
+				return err
+			}
+			id = d.ID
+		}
+		if *dry {
+			return dryRun(e, api, func(c *client.Client) error { _, err := c.CancelDeployment(ctx, id, force); return err })
+		}
+		d, err := api.CancelDeployment(ctx, id, force)
 		if err != nil {
 			return err
 		}
-		if d.DeploymentID == "" || d.DeploymentID == args[0] {
+		if d.DeploymentID == "" || d.DeploymentID == id {
 			fmt.Fprintln(e.Err, "the deployment has stopped")
 			return nil
 		}

@@ -21,11 +21,13 @@ type waitOptions struct {
 	// mustRun makes it an error if the app is blocked, even without --wait.
 	mustRun bool
 	flags   *pflag.FlagSet
+	// deployment is the one that the command has started, if that is known.
+	deployment string
 }
 
 func waitFlags(c *cobra.Command, mustRun bool) *waitOptions {
 	w := &waitOptions{mustRun: mustRun, flags: c.Flags()}
-	c.Flags().BoolVar(&w.wait, "wait", false, "wait until it is done, even if the app cannot be placed yet")
+	c.Flags().BoolVar(&w.wait, "wait", false, "wait until it is done, even if the app cannot be placed yet or its canary waits for a person")
 	c.Flags().BoolVar(&w.noWait, "no-wait", false, "do not wait")
 	c.Flags().DurationVar(&w.timeout, "timeout", 5*time.Minute, "how long to wait")
 	c.MarkFlagsMutuallyExclusive("wait", "no-wait")
@@ -69,7 +71,8 @@ func (w *waitOptions) plan(ctx context.Context, e *Env, api *client.Client, id, 
 
 // settled waits until an app runs as wanted: it has no deployment and all its
 // instances are running. Progress goes to standard error. Without --wait it
-// returns as soon as the app is blocked.
+// returns as soon as the app is blocked or waits for a person. It is an error if
+// the deployment is taken back.
 func (w *waitOptions) settled(ctx context.Context, e *Env, api *client.Client, app string) error {
 	return w.until(ctx, e, api, app, false)
 }
@@ -83,10 +86,18 @@ func (w *waitOptions) until(ctx context.Context, e *Env, api *client.Client, app
 	if w.noWait {
 		return nil
 	}
-	p := &progress{e: e}
-	ctx, cancel := context.WithTimeoutCause(ctx, w.timeout, context.DeadlineExceeded)
-	defer cancel()
+	p, r := &progress{e: e}, &returns{deployment: w.deployment}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	limit := time.AfterFunc(w.timeout, func() { cancel(context.DeadlineExceeded) })
+	defer limit.Stop()
 	row, err := w.watch(ctx, api, app, func(s client.Service, err error) (bool, error) {
+		if err == nil && !gone {
+			r.see(s)
+		}
+		if decidedLater(s, time.Now()) && w.flags != nil && !w.flags.Changed("timeout") {
+			limit.Reset(w.timeout) // the definition says how long this may take
+		}
 		switch {
 		case err != nil && !isNotFound(err):
 			p.say("no master answers: %v", err)
@@ -95,6 +106,8 @@ func (w *waitOptions) until(ctx context.Context, e *Env, api *client.Client, app
 			return true, nil
 		case err != nil:
 			return true, notFound("app "+app+" was removed in the meantime", "dcos events")
+		case waitsForPerson(s) && !w.wait:
+			return true, errUndecided
 		case gone || s.Deployment != "" || s.State != "running" && s.State != "suspended":
 			p.say("%s", progressLine(app, s))
 			return false, nil
@@ -102,7 +115,18 @@ func (w *waitOptions) until(ctx context.Context, e *Env, api *client.Client, app
 		return true, nil
 	})
 	p.end()
+	if r.back != nil {
+		return r.failure(app)
+	}
+	return w.report(ctx, e, app, gone, row, err)
+}
+
+// report tells how a wait has ended, given the app's last row and the error of watch.
+func (w *waitOptions) report(ctx context.Context, e *Env, app string, gone bool, row client.Service, err error) error {
 	switch {
+	case errors.Is(err, errUndecided):
+		fmt.Fprintf(e.Err, "%s: %s\n%s", app, row.Care.Text, howToDecide(app))
+		return nil
 	case err == nil && gone:
 		fmt.Fprintf(e.Err, "%s has been removed\n", app)
 		return nil
@@ -154,7 +178,9 @@ func (w *waitOptions) watch(ctx context.Context, api *client.Client, app string,
 		if ok, err := done(row, err); ok || err != nil {
 			return row, err
 		}
-		if elapsed(&heldSince, row.State == "waiting", now) > blockedAfter && !w.wait {
+		// A deployment with a deadline comes to an end by itself.
+		held := row.State == "waiting" && (row.Care == nil || row.Care.Deadline == "")
+		if elapsed(&heldSince, held, now) > blockedAfter && !w.wait {
 			return row, errBlocked
 		}
 		t := time.NewTimer(pause)
@@ -190,6 +216,9 @@ func retryable(err error) bool {
 func progressLine(app string, s client.Service) string {
 	if s.State == "waiting" || s.State == "deleting" {
 		return app + ": " + serviceStatus(s) + inParentheses(s.Why)
+	}
+	if s.Care != nil && s.Care.Trial != nil {
+		return app + ": " + s.Care.Text
 	}
 	return fmt.Sprintf("%s: %s, %s", app, serviceStatus(s), runningOf(s.Running, s.Instances))
 }

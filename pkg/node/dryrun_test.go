@@ -61,6 +61,8 @@ var writes = []string{
 	`PUT /v2/apps/a {"cpus":1000}`,
 	`DELETE /v2/queue/a/delay`,
 	`DELETE /v2/deployments/DEPLOYMENT`,
+	`PUT /v2/apps/a {"mem":44,"upgradeStrategy":{"canary":{}}}`,
+	`POST /dcos/v1/deployments/DEPLOYMENT/promote`,
 	`DELETE /v2/apps/a`,
 	`POST /v2/pods ` + aPod + `}`,
 	`PUT /v2/pods/p ` + aPod + `,"labels":{"a":"b"}}`,

@@ -199,6 +199,7 @@ func (m *mapper) deployment(before, after *dcos.Deployment) {
 	switch {
 	case before == nil:
 		m.step("deployment_info", after, after.Step)
+	case after != nil && after.Step == before.Step: // Marathon has no events for trials
 	case after != nil:
 		m.step("deployment_step_success", before, before.Step)
 		m.step("deployment_info", after, after.Step)

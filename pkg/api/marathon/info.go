@@ -50,6 +50,8 @@ func (s *server) cancelDeployment(w http.ResponseWriter, r *http.Request) error 
 		switch {
 		case o.force:
 			would = fmt.Sprintf("cancel deployment %s and leave app %s as it is now", id, d.App)
+		case d.Care != nil && d.Care.Returns:
+			would = fmt.Sprintf("cancel deployment %s and return app %s to its last good version, %s", id, d.App, d.Good)
 		case d.Before == 0:
 			would = fmt.Sprintf("cancel deployment %s and delete app %s, which it created", id, d.App)
 		}

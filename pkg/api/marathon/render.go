@@ -154,7 +154,7 @@ func renderDeployment(v state.View, d *dcos.Deployment) client.DeploymentInfo {
 	pod := ok && row.App.Pod != nil
 	out := client.DeploymentInfo{
 		ID: string(d.ID), Version: d.Version.String(), AffectedApps: []string{string(d.App)}, AffectedPods: []string{},
-		Steps: steps(d, pod), CurrentActions: []client.DeploymentAction{}, CurrentStep: d.Step, TotalSteps: len(d.Steps),
+		Steps: steps(d, pod), CurrentActions: []client.DeploymentAction{}, CurrentStep: d.Step, TotalSteps: len(d.Steps), Care: app.RenderCare(v, d),
 	}
 	if pod {
 		out.AffectedApps, out.AffectedPods = out.AffectedPods, out.AffectedApps

@@ -38,8 +38,8 @@ const (
 )
 
 var kindOrder = []string{
-	kindNoLeader, kindRefused, kindMaster, kindNodes, kindNoNodes, kindEdge, kindRoutes, kindCrashing, kindUnhealthy, kindPlanFailed, kindNoRoom, kindJobFailed,
-	kindTables, kindClosedPorts, kindUpgrade,
+	kindNoLeader, kindRefused, kindMaster, kindNodes, kindNoNodes, kindEdge, kindRoutes, kindCrashing, kindUnhealthy, kindPlanFailed, kindNoRoom,
+	kindTakenBack, kindCanaryWaits, kindJobFailed, kindTables, kindClosedPorts, kindUpgrade,
 }
 
 // census is what the problems of a cluster follow from. It is counted once for each

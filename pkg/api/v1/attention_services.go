@@ -57,6 +57,7 @@ func serviceAttention(v state.View, known *census, now dcos.Time) []client.Atten
 		t := &known.troubles[i]
 		owner := string(cmp.Or(t.row.App.Owner(), t.row.App.ID))
 		s := client.Service{Instances: int(t.row.App.Instances), Running: t.running, Condition: t.condition(now)}
+		cs.addCare(v, t, now)
 		switch appStatus(t, &s, now) {
 		case statusCrashing:
 			cs.addCrash(v, t, owner)

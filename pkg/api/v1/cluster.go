@@ -171,7 +171,8 @@ func countAll(v state.View) *census {
 			t.add(row.App, k)
 		}
 		t.keepsEnding = t.endsUntil(v)
-		if t.unhealthy > 0 || t.keepsEnding > 0 || t.loopsUntil > 0 || t.waiting > 0 || t.failed > 0 {
+		t.trialFrom, t.returnUntil = attendTo(v, row)
+		if t.trialFrom+t.returnUntil > 0 || t.unhealthy > 0 || t.keepsEnding > 0 || t.loopsUntil > 0 || t.waiting > 0 || t.failed > 0 {
 			known.troubles = append(known.troubles, t)
 		}
 	}

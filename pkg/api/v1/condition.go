@@ -22,6 +22,8 @@ type trouble struct {
 	loopsUntil dcos.Time // see scheduler.LoopsUntil
 	// keepsEnding is the time that endsUntil returned.
 	keepsEnding dcos.Time
+	// trialFrom and returnUntil are what attendTo returned.
+	trialFrom, returnUntil dcos.Time
 }
 
 // delayed returns how many of the waiting tasks wait for the end of the app's
@@ -51,7 +53,7 @@ func (t *trouble) condition(now dcos.Time) string {
 // commit, or 0 if it does not.
 func (t *trouble) nextChange(now dcos.Time) dcos.Time {
 	next := dcos.Time(0)
-	for _, at := range []dcos.Time{t.loopsUntil, t.keepsEnding, t.noRoomAt()} {
+	for _, at := range []dcos.Time{t.loopsUntil, t.keepsEnding, t.noRoomAt(), t.trialFrom, t.returnUntil} {
 		if at > now && (next == 0 || at < next) {
 			next = at
 		}

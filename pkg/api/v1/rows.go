@@ -8,6 +8,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/app"
 	"github.com/dcos-go/dcos/pkg/master/scheduler"
 	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -161,6 +162,9 @@ func serviceAndTrouble(v state.View, row *state.AppRow, now dcos.Time) (client.S
 		out.Deployment = string(d.ID)
 	}
 	out.State, out.Why = serviceState(row, out, is.busy, is.unready, deploying, now)
+	if out.Care, out.Return = careOf(v, row); out.State == "deploying" && out.Care != nil && out.Care.Trial != nil {
+		out.Why = out.Care.Text
+	}
 	t := trouble{row: row, tally: is, loopsUntil: scheduler.LoopsUntil(v, row)}
 	t.keepsEnding = t.endsUntil(v)
 	addCondition(&out, &t, now)
@@ -213,10 +217,11 @@ func runningWords(row *state.AppRow, s client.Service, unready int) string {
 	return words + "not healthy yet"
 }
 
-func deploymentRow(_ state.View, d *dcos.Deployment) client.DeploymentInfo {
+func deploymentRow(v state.View, d *dcos.Deployment) client.DeploymentInfo {
 	out := client.DeploymentInfo{
 		ID: string(d.ID), Version: d.Version.String(), AffectedApps: []string{string(d.App)}, AffectedPods: []string{},
 		Steps: []client.DeploymentStep{}, CurrentActions: []client.DeploymentAction{}, CurrentStep: d.Step, TotalSteps: len(d.Steps),
+		Care: app.RenderCare(v, d),
 	}
 	for i, a := range d.Steps {
 		step := []client.DeploymentAction{{Action: string(a), App: string(d.App), ReadinessCheckResults: []client.ReadinessCheckResult{}}}

@@ -121,6 +121,7 @@ func Routes(c Config) api.Dialect {
 	read("services", "/apps", s.services, lists[client.Service]("List the apps, pods and services"))
 	read("services/{id...}", "/apps", s.service, views[client.Service]("Show an app, pod or service"))
 	read("deployments", "/apps", s.deployments, lists[client.DeploymentInfo]("List the deployments in progress"))
+	write(http.MethodPost, "deployments/{id}/promote", "/apps", s.promote, does("Let the canaries of a deployment replace the old version", nil))
 	s.addRoutesAndEdges(add)
 	read("packages", "/packages", s.packages, lists[client.InstalledPackage]("List the installed packages"))
 	read("tokens", "/tokens", s.tokens, lists[client.TokenRow]("List the join tokens, without their secrets"))

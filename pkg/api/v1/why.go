@@ -40,7 +40,9 @@ func explain(v state.View, id dcos.AppID, now dcos.Time) (client.Why, error) {
 		return whyService(v, id, now)
 	}
 	why, err := scheduler.Explain(v, id, now)
-	return whyRow(why), err
+	out := whyRow(why)
+	explainCare(v, &out)
+	return out, err
 }
 
 func whyRow(why scheduler.Why) client.Why {

@@ -51,7 +51,8 @@ func (s *server) lastWords(ctx context.Context, v state.View, id dcos.AppID) *cl
 }
 
 // failingTask returns an unhealthy task of an app or service, or the last one that failed
-// if the app has not recovered since. It returns nil if there is neither.
+// if the app has not recovered since, or one of a version that was taken back. It returns
+// nil if there is none.
 func failingTask(v state.View, id dcos.AppID, now dcos.Time) *dcos.Task {
 	apps, _ := appsOf(v, id)
 	for _, id := range apps {
@@ -70,6 +71,11 @@ func failingTask(v state.View, id dcos.AppID, now dcos.Time) *dcos.Task {
 		}
 		if f := row.LastFailure; f != nil && (running < int(row.App.Instances) || scheduler.LoopsUntil(v, row) > now) {
 			if k, ok := v.Task(f.Task); ok {
+				return k
+			}
+		}
+		if r := row.Return; r != nil {
+			if k, ok := v.Task(r.Task); ok {
 				return k
 			}
 		}

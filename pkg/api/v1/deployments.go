@@ -1,0 +1,129 @@
+package v1
+
+import (
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/dcos-go/dcos/pkg/api"
+	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/app"
+	"github.com/dcos-go/dcos/pkg/master/scheduler"
+	"github.com/dcos-go/dcos/pkg/state"
+)
+
+// The kinds of problems of careful deployments.
+const (
+	kindTakenBack   = "taken-back"
+	kindCanaryWaits = "canary-waits"
+)
+
+const (
+	// takenBackFor is how long a return needs attention.
+	takenBackFor = 24 * time.Hour
+	// promotionLate is how long after its time a promotion that has not come needs attention.
+	promotionLate = time.Minute
+)
+
+// promote ends the trial of a deployment.
+func (s *server) promote(w http.ResponseWriter, r *http.Request) error {
+	dry, err := api.DryRun(r)
+	if err != nil {
+		return err
+	}
+	cmd := state.PromoteDeployment{ID: dcos.DeploymentID(r.PathValue("id"))}
+	v, err := s.State.Checked(r, func(v state.View) error {
+		d, ok := v.Deployment(cmd.ID)
+		if !ok {
+			return fmt.Errorf("%w: deployment %.80q; `dcos marathon deployment list` shows those in progress", dcos.ErrNotFound, cmd.ID)
+		}
+		cmd.App = d.App
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	if dry {
+		f, err := scheduler.Try(v, s.State.Time(), cmd)
+		if err != nil {
+			return err
+		}
+		out := client.DryRun{DryRun: true, Would: []string{fmt.Sprintf("promote the canaries of %s, and replace its old instances", cmd.App)}}
+		api.AddOutcomes(&out, f.Apps)
+		api.WriteJSON(w, http.StatusOK, out)
+		return nil
+	}
+	if _, err := s.State.Propose(r, cmd); err != nil {
+		return err
+	}
+	w.WriteHeader(http.StatusNoContent)
+	return nil
+}
+
+// careOf returns how an app's deployment fares if it is a careful one, and its last return.
+func careOf(v state.View, row *state.AppRow) (care *client.Care, back *client.Return) {
+	if d, ok := v.DeploymentOf(row.App.ID); ok {
+		care = app.RenderCare(v, d)
+	}
+	return care, app.RenderReturn(row)
+}
+
+// explainCare adds what careOf returns to an explanation.
+func explainCare(v state.View, why *client.Why) {
+	row, ok := v.App(dcos.AppID(why.App))
+	if !ok {
+		return
+	}
+	say := func(text string) {
+		why.Summary += "; " + text
+		why.Details = append(why.Details, text)
+	}
+	if why.Care, why.Return = careOf(v, row); why.Return != nil {
+		say(why.Return.Text)
+	}
+	if why.Care == nil {
+		return
+	}
+	if say(why.Care.Text); why.Care.Trial != nil && why.Care.Trial.State != client.TrialStarting {
+		why.Suggest = append(why.Suggest,
+			"go on with the new version: dcos marathon deployment promote "+why.App, "keep the old one: dcos marathon deployment rollback "+why.App)
+	}
+}
+
+// attendTo returns from when a trial needs a person, and until when a return does. Either is
+// 0 if there is none.
+func attendTo(v state.View, row *state.AppRow) (trialFrom, returnUntil dcos.Time) {
+	if r := row.Return; r != nil && r.Cause != dcos.ReturnCancelled && !row.Deleting {
+		returnUntil = r.At.Add(takenBackFor)
+	}
+	if row.App.Canary == nil {
+		return 0, returnUntil
+	}
+	if d, ok := v.DeploymentOf(row.App.ID); ok && d.Trial != nil && d.Trial.Since != 0 {
+		trialFrom = d.Trial.Since
+		if after := row.App.Canary.PromoteMillis; after > 0 {
+			trialFrom = (trialFrom + dcos.Time(after)).Add(promotionLate)
+		}
+	}
+	return trialFrom, returnUntil
+}
+
+// addCare adds an app whose canaries wait, or whose deployment was taken back.
+func (cs *causes) addCare(v state.View, t *trouble, now dcos.Time) {
+	if t.trialFrom == 0 && t.returnUntil == 0 {
+		return
+	}
+	id := string(t.row.App.ID)
+	care, back := careOf(v, t.row)
+	if care != nil && t.trialFrom != 0 && (t.row.App.Canary.PromoteMillis == 0 || t.trialFrom <= now) {
+		c := cs.of(kindCanaryWaits, "warn", id, id)
+		c.Title, c.Cause, c.Since = "The canary of "+id+" waits", sentence(care.Text), t.trialFrom.String()
+		c.Act, c.Command = "Promote the deployment, or roll it back.", "dcos why "+id
+	}
+	if back != nil && now < t.returnUntil {
+		c := cs.of(kindTakenBack, "warn", id, id)
+		c.Title, c.Cause, c.Since, c.Task = "The new version of "+id+" was taken back", sentence(lastLine(back.Why)), back.At, back.Task
+		c.Act, c.Command = "Mend the new version and deploy it again.", "dcos why "+id
+	}
+}

@@ -1,0 +1,61 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+)
+
+func carefulWorld(t *testing.T) *world {
+	t.Helper()
+	w := newWorld(t, false)
+	w.attach()
+	w.live()
+	_, errs := w.run(exitOK, `{"id":"/web","cmd":"serve 1","cpus":0.1,"instances":2,"upgradeStrategy":{"canary":{},"rollback":{"stableSeconds":0}}}`, "marathon", "app", "add")
+	contains(t, errs, "the app has no routes")
+	return w
+}
+
+func TestACanaryThatWaitsForAPersonSaysSoAndIsPromotedOrRolledBack(t *testing.T) {
+	t.Parallel()
+	w := carefulWorld(t)
+	out, _ := w.run(exitOK, "", "marathon", "app", "update", "/web", "cmd=serve 2", "--dry-run")
+	contains(t, out, "first run 1 new instance of /web beside 2 old, until you promote")
+	_, errs := w.run(exitOK, "", "marathon", "app", "update", "/web", "cmd=serve 2")
+	contains(t, errs, "waits for you", "dcos marathon deployment promote /web", "dcos marathon deployment rollback /web")
+	for command, want := range map[string]string{
+		"why /web":                 "/web: 3 of 3 running\n  1 canary runs beside the old instances; the deployment waits for you",
+		"status":                   "The canary of /web waits",
+		"marathon deployment list": "canary waiting",
+		"marathon deployment promote /web --dry-run":  "promote the canaries of /web",
+		"marathon deployment rollback /web --dry-run": "return app /web to its last good version",
+	} {
+		out, _ = w.run(exitOK, "", strings.Fields(command)...)
+		contains(t, out, want)
+	}
+	_, errs = w.run(exitTimeout, "", "marathon", "app", "update", "/web", "cmd=serve 2", "--wait", "--timeout", "1s")
+	contains(t, errs, "waits for you")
+	_, errs = w.run(exitOK, "", "marathon", "deployment", "promote", "web")
+	contains(t, errs, "/web: 2 of 2 running")
+	w.run(exitNotFound, "", "marathon", "deployment", "promote", "web")
+
+	w.run(exitOK, "", "marathon", "app", "update", "/web", "cmd=serve 3")
+	w.run(exitOK, "", "marathon", "deployment", "rollback", "/web")
+	out, _ = w.run(exitOK, "", "why", "/web")
+	contains(t, out, "was taken back", "because admin cancelled it")
+	out, _ = w.run(exitOK, "", "marathon", "app", "show", "/web")
+	contains(t, out, `"serve 2"`)
+	out, _ = w.run(exitOK, "", "events")
+	contains(t, out, "promoted the canary of /web")
+}
+
+func TestACommandWhoseDeploymentIsTakenBackFails(t *testing.T) {
+	t.Parallel()
+	w := carefulWorld(t)
+	_, errs := w.run(exitFailed, "", "marathon", "app", "update", "/web", "cpus=1000", `upgradeStrategy={"rollback":{"deadlineSeconds":1}}`)
+	contains(t, errs, "Error: the new version of /web was taken back", "Why: only 0 of 1 new instance ran after 1s: no node could take", "Try: dcos why /web")
+	out, _ := w.run(exitOK, "", "status")
+	contains(t, out, "The new version of /web was taken back")
+	out, _ = w.run(exitOK, "", "events")
+	contains(t, out, "took back the new version of /web")
+	w.run(exitOK, "", "marathon", "app", "update", "/web", "instances=3") // the return is not that of this command
+}
