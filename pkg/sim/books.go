@@ -192,10 +192,15 @@ func (c *checker) deployment(v state.View, ch *state.Change) {
 			c.w.fail("deployment %s of %s ends at step %d of %v", before.ID, before.App, before.Step, before.Steps)
 		}
 		c.deployed(v, before, ch.Cause)
+		c.careEnded(v, before, ch.Cause)
 	case before == nil:
 		c.w.count("deployment started")
 		if after.Step != 1 {
 			c.w.fail("deployment %s starts at step %d", after.ID, after.Step)
+		}
+	case before.Care != nil && after.Step == before.Step && after.Target == before.Target && after.Good == before.Good:
+		if ch.Cause == "promote-deployment" {
+			c.w.count("deployment promoted")
 		}
 	case after.Step != before.Step+1 || after.App != before.App || after.Target != before.Target:
 		c.w.fail("deployment %s of %s goes from step %d to %d", after.ID, after.App, before.Step, after.Step)

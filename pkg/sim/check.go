@@ -37,11 +37,12 @@ type checker struct {
 	copied map[dcos.NodeID]bool       // nodes of which there was a copy
 	// mistaken are the tasks that the copy of a node has reported as ended. After a
 	// reboot the copy cannot be told from the node, where they may still run.
-	mistaken map[dcos.TaskID]bool
-	halted   map[dcos.AppID]bool // apps for which a cancelled deployment may have left old tasks
-	services services
-	rest     rest
-	vitals   vitals
+	mistaken  map[dcos.TaskID]bool
+	halted    map[dcos.AppID]bool    // apps for which a cancelled deployment may have left old tasks
+	completed map[configuration]bool // by a deployment
+	services  services
+	rest      rest
+	vitals    vitals
 }
 
 // entry is an applied log entry.
@@ -70,7 +71,7 @@ func newChecker(w *world) checker {
 	return checker{
 		w: w, leaders: map[dcos.Term]dcos.MasterID{}, entries: make([]entry, 2), terms: map[dcos.Term]dcos.Index{},
 		ackedAt: map[string]dcos.Term{}, logs: map[position]uint64{}, seed: maphash.MakeSeed(), books: newBooks(), placed: map[seat]dcos.Epoch{}, procs: map[seat]*proc{}, pods: map[seat][]seat{}, fenced: map[string][]seat{}, wiped: map[dcos.NodeID]dcos.Epoch{}, copied: map[dcos.NodeID]bool{}, mistaken: map[dcos.TaskID]bool{},
-		halted: map[dcos.AppID]bool{}, services: newServices(),
+		halted: map[dcos.AppID]bool{}, completed: map[configuration]bool{}, services: newServices(),
 	}
 }
 

@@ -43,6 +43,7 @@ type userApp struct {
 	gone             bool
 	excess           bool // takes resources that others need; removed when the faults are over
 	follows          bool // runs on every node
+	careful          bool // has a rollback, and often a canary
 	live             bool // its revisions differ only in size, and its tasks are resized
 }
 
@@ -116,6 +117,7 @@ func newClient(w *world) *client {
 	if w.rules.crowded {
 		c.crowd()
 	}
+	c.beCareful()
 	return c
 }
 
@@ -166,6 +168,7 @@ func (c *client) begin() {
 			w.after(w.rng.between(0, 2*time.Second), "power on", m.host, m.start)
 		}
 		c.loop()
+		c.attendTrials()
 		w.service.begin()
 		if w.rng.one(3) {
 			c.rivals()
@@ -326,6 +329,9 @@ func (c *client) write(a *userApp, force bool) {
 	}
 	if a.pod {
 		def = podOf(def)
+	}
+	if a.careful {
+		c.withCare(&def)
 	}
 	if a.follows && n > 0 {
 		n = -1 // depends on the number of nodes

@@ -128,6 +128,10 @@ func expected() []string {
 		state.RemoveApp{},
 		state.AdvanceDeployment{},
 		state.CancelDeployment{},
+		state.PromoteDeployment{},
+		state.ReturnDeployment{},
+		state.ReadyTrial{},
+		state.CountTrial{},
 		state.ResetBackoff{},
 		state.AddTasks{},
 		state.RetryTasks{},
@@ -169,7 +173,8 @@ func expected() []string {
 	for _, what := range serviceEvents {
 		all = append(all, "service "+what)
 	}
-	all = append(all, "deployment started", "deployment advanced", "deployment ended")
+	all = append(all, "deployment started", "deployment advanced", "deployment ended", "deployment promoted",
+		"deployment taken back for errors", "deployment taken back for failures", "deployment taken back for deadline")
 	for _, what := range events {
 		all = append(all, "event "+what)
 	}

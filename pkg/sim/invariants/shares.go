@@ -151,6 +151,7 @@ func (c *checker) deployments() {
 			c.fail("deployment %s: not the one that holds app %s", d.ID, d.App)
 		}
 		of[d.App] = true
+		c.care(d)
 		if d.Step < 1 || d.Step > len(d.Steps) {
 			c.fail("deployment %s: step %d of %d", d.ID, d.Step, len(d.Steps))
 		}
