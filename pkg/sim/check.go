@@ -43,6 +43,8 @@ type checker struct {
 	services  services
 	rest      rest
 	vitals    vitals
+
+	withdrawals withdrawals
 }
 
 // entry is an applied log entry.
@@ -236,6 +238,7 @@ func (c *checker) installed(m *master) {
 
 // changed checks a change of a row.
 func (c *checker) changed(commit state.Commit, ch *state.Change) {
+	c.withdrawn(commit, ch)
 	switch ch.Table {
 	case state.TableNodes:
 		c.nodeRow(ch)

@@ -169,6 +169,7 @@ func (c *client) begin() {
 		}
 		c.loop()
 		c.attendTrials()
+		c.nameEdges()
 		w.service.begin()
 		if w.rng.one(3) {
 			c.rivals()
@@ -330,6 +331,7 @@ func (c *client) write(a *userApp, force bool) {
 	if a.pod {
 		def = podOf(def)
 	}
+	c.w.route(&def)
 	if a.careful {
 		c.withCare(&def)
 	}

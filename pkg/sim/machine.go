@@ -29,6 +29,7 @@ type machine struct {
 	fs     *journaltest.FS
 	stall  time.Duration
 	containers
+	edge edge
 
 	core  *agent.Core
 	log   *journal.Journal
@@ -155,6 +156,7 @@ func (m *machine) restartPower(d time.Duration) {
 	m.fs.Crash()
 	m.w.net.hostEnds(m.host)
 	m.containers.reboot()
+	m.edge.busy = nil
 	m.w.after(d, "power on", m.host, func() { m.powerOn() })
 }
 
@@ -221,6 +223,9 @@ func (m *machine) carryOut(effects []agent.Effect) {
 			m.after(time.Millisecond, "usage", func() { m.step(agent.UsageRead{}) })
 		case agent.ResendNames: // its tasks ask for no names
 		case agent.BeginTables:
+			m.beginTables()
+		case agent.UpdateTables:
+			m.updateTables(f.Tables)
 		case agent.SetTimer:
 			m.timer++
 			timer := m.timer

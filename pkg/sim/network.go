@@ -282,6 +282,7 @@ func (s *session) arriveDown(m wire.Msg) {
 		case m == nil:
 			s.lostAtAgent("closed by the master")
 		default:
+			s.agent.w.check.ordered(s.agent, m)
 			s.agent.step(agent.Received{Link: s.link, Msg: m})
 		}
 	})

@@ -90,6 +90,9 @@ func (c *checker) unrest() string {
 	if why := c.servicesUnrest(v); why != "" && !w.rules.store { // which has no services, and keeps unused volumes
 		return why
 	}
+	if why := c.edgesUnrest(v); why != "" {
+		return why
+	}
 	return c.machinesUnrest(v)
 }
 

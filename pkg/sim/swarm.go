@@ -31,6 +31,7 @@ type rules struct {
 	service  bool          // there is a service
 	store    bool          // there is an app with volumes instead
 	job      bool          // there are jobs beside it
+	edges    bool          // some apps have routes, and two machines are edges
 }
 
 // draw returns the rules of a seed. They are independent of each other, so that
@@ -82,6 +83,7 @@ func newWorld(r Run) *world {
 	w.rules = draw(&w.rng)
 	w.rules.serves(r.Seed)
 	w.rules.stores(r.Seed)
+	w.rules.edges = w.rules.level == state.Level && r.Seed%3 == 2
 	hosts := w.rules.masters + w.rules.spares
 	w.net = newNetwork(w, hosts+w.rules.machines+1)
 	w.operator = operator{w: w, next: dcos.MasterID(w.rules.masters), removing: map[dcos.MasterID]bool{}}
