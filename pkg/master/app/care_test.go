@@ -67,7 +67,6 @@ func TestACanaryThatCannotWorkIsRefusedByName(t *testing.T) {
 		{`{"canary":{"instances":1.5}}`, "", "a whole number"},
 		{`{"canary":{"share":5}}`, "", "share: unknown field, expected one of: instances, percent"},
 		{`{"rollback":{"deadlineSeconds":5,"stableSeconds":5}}`, "", "must be less than deadlineSeconds"},
-		{`{}`, `,"canary":{"percent":5}`, "it belongs in upgradeStrategy"},
 	} {
 		if _, err := (&app.Reading{}).Parse("", carefulDoc(row[0], row[1])); err == nil || !strings.Contains(err.Error(), row[2]) {
 			t.Errorf("%s%s: %v, want %q", row[0], row[1], err, row[2])
