@@ -1,8 +1,11 @@
 package cli
 
 import (
+	"errors"
 	"strings"
 	"testing"
+
+	"github.com/dcos-go/dcos/pkg/client"
 )
 
 func carefulWorld(t *testing.T) *world {
@@ -58,4 +61,27 @@ func TestACommandWhoseDeploymentIsTakenBackFails(t *testing.T) {
 	out, _ = w.run(exitOK, "", "events")
 	contains(t, out, "took back the new version of /web")
 	w.run(exitOK, "", "marathon", "app", "update", "/web", "instances=3") // the return is not that of this command
+}
+
+func TestAProgramThatWaitsForADeploymentLearnsOfItsReturn(t *testing.T) {
+	t.Parallel()
+	w := carefulWorld(t)
+	e, _, _ := w.env("")
+	api, err := connect(e)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer api.Close()
+	d, err := api.PatchApp(t.Context(), "/web", []byte(`{"cmd":"serve 2"}`), client.Write{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = api.WaitDeployment(t.Context(), d.DeploymentID, func(now client.DeploymentInfo) {
+		if now.Care.Trial.State == client.TrialWaiting {
+			_, _ = api.CancelDeployment(t.Context(), now.ID, false) // a second call finds nothing
+		}
+	})
+	if !errors.Is(err, client.ErrTakenBack) {
+		t.Errorf("the wait ends with %v", err)
+	}
 }

@@ -368,3 +368,18 @@ func TestTheForecastOfACarefulDeploymentShowsItsWayAndItsEnd(t *testing.T) {
 		}
 	}
 }
+
+func TestAReturnKeepsTheVolumeThatTheFailedVersionHasGrown(t *testing.T) {
+	t.Parallel()
+	const strategy = `,"upgradeStrategy":{"rollback":{"stableSeconds":1,"failures":1}}`
+	w := worldAt(t, state.Level)
+	w.put(w.database(1, "data", 10, strategy))
+	volume := w.onlyTask().Hold.Volumes[0]
+	w.put(w.database(2, "data", 20, strings.Replace(strategy, `"stableSeconds":1`, `"stableSeconds":60`, 1)))
+	w.report(w.onlyTask(), dcos.TaskFailed)
+	w.proceed()
+	k := w.onlyTask()
+	if v, ok := w.store.View().Volume(volume); !ok || v.Task != k.ID || v.Size != resource.Whole(20) || k.Need.CPUs != resource.Whole(1) {
+		t.Errorf("after the return a task with %s CPUs runs, and the volume is %+v", k.Need.CPUs, v)
+	}
+}
