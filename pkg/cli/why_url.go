@@ -85,9 +85,9 @@ func lookupSoon(ctx context.Context, lookup lookupFunc, host string) ([]string, 
 }
 
 func printHops(e *Env, why client.WhyURL) {
-	verdict := "nothing is in the way"
+	verdict, fails := "nothing is in the way", false
 	if i := slices.IndexFunc(why.Hops, func(h client.Hop) bool { return h.Result == "bad" }); i >= 0 {
-		verdict = "it fails at the " + why.Hops[i].Name
+		verdict, fails = "it fails at the "+why.Hops[i].Name, true
 	} else if i := slices.IndexFunc(why.Hops, func(h client.Hop) bool { return h.Result != "ok" }); i >= 0 {
 		verdict = "it may fail at the " + why.Hops[i].Name
 	}
@@ -96,7 +96,7 @@ func printHops(e *Env, why client.WhyURL) {
 		fmt.Fprintln(e.Out, printable(fmt.Sprintf("  %-11s  %-4s  %s", h.Name, h.Result, h.Text)))
 	}
 	for _, h := range why.Hops {
-		if h.Try != "" {
+		if h.Try != "" && (!fails || h.Result == "bad") {
 			fmt.Fprintln(e.Out, "Try:", printable(h.Try))
 		}
 	}

@@ -24,6 +24,20 @@ func (m *master) ownAgent() dcos.NodeID {
 	return m.agent.files.id
 }
 
+// labelWarnings says what finishing an upgrade does to the apps with labels of marathon-lb.
+func labelWarnings(v state.View) []string {
+	if cluster, _ := v.Cluster(); cluster.Level >= traffic.Level || !v.HasRoutes(dcos.DefaultEdgeGroup) {
+		return nil
+	}
+	after, _, _ := v.Try(v.Time(), state.RaiseLevel{Level: traffic.Level})
+	if g, _ := after.EdgeGroup(dcos.DefaultEdgeGroup); !g.Automatic {
+		return []string{"an app asks for a host port that edges would take, so they stay off, and the labels of marathon-lb are left to it: " +
+			"to switch them on, run `dcos edge set external --automatic`"}
+	}
+	return []string{"with the new level, machines that are both master and agent serve the apps with labels of marathon-lb to everybody who reaches them: " +
+		"see `dcos route list`; `dcos edge set external --nodes none` ends that"}
+}
+
 // The edge of a dev cluster has two ports above the service ports, and below those of tasks
 // and of outgoing connections.
 const firstDevPort, devPorts = 20_001, 10_000

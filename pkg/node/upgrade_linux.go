@@ -139,8 +139,10 @@ func (m *master) upgradeRoutes(st api.State) api.Dialect {
 			Method: http.MethodPost, Pattern: "/dcos/v1/upgrade/finish", Access: api.Permitted, AnsweredBy: api.LeaderOnly, Need: need, DryRun: true,
 			Doc: api.Doc{Summary: "Raise the feature level after an upgrade", Answers: api.JSON(http.StatusOK, client.UpgradeFinished{}), SameWhenDry: true},
 			Handler: api.Handle(m.log, api.WriteProblem, func(w http.ResponseWriter, r *http.Request) error {
+				warnings := labelWarnings(st.Feed.View())
 				out, err := m.finishUpgrade(r, st)
 				if err == nil {
+					api.Warn(w, warnings...)
 					api.WriteJSON(w, http.StatusOK, out)
 				}
 				return err

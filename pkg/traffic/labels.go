@@ -3,6 +3,7 @@ package traffic
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,10 +12,11 @@ import (
 )
 
 const (
-	labelPrefix = "HAPROXY_"
-	groupLabel  = labelPrefix + "GROUP"
-	maxNotes    = 20
-	maxShown    = 80 // bytes of a label's name or value in a note
+	labelPrefix  = "HAPROXY_"
+	groupLabel   = labelPrefix + "GROUP"
+	allowedLabel = "BACKEND_NETWORK_ALLOWED_ACL"
+	maxNotes     = 20
+	maxShown     = 80 // bytes of a label's name or value in a note
 )
 
 // compiler turns the labels of marathon-lb into routes.
@@ -26,10 +28,10 @@ type compiler struct {
 
 // port holds what the labels say about one port of an app.
 type port struct {
-	index  int
-	labels map[string]string // by what follows HAPROXY_n_; those that were read are deleted
-	// closed keeps the port from all routes, and unlisted from that of its service port.
-	closed, unlisted bool
+	index    int
+	labels   map[string]string // by what follows HAPROXY_n_; those that were read are deleted
+	closed   string            // a label that keeps the port from all routes, or ""
+	unlisted bool              // its service port gets no route
 }
 
 func (p *port) key(name string) string { return labelPrefix + strconv.Itoa(p.index) + "_" + name }
@@ -73,10 +75,13 @@ func sortedLabels(labels map[string]string) []string {
 	return keys
 }
 
-// labels adds the routes of all ports.
-func (c *compiler) labels() {
-	ports := make([]port, len(c.app.Ports))
-	stray := "" // a label that restricts access, and is for no port
+// split sorts the labels by their ports. stray is one that restricts access and is for no
+// port, or "".
+func (c *compiler) split() (ports []port, stray string) {
+	ports = make([]port, len(c.app.Ports))
+	for i := range ports {
+		ports[i].index = i
+	}
 	for _, key := range sortedLabels(c.app.Labels) {
 		number, name, _ := strings.Cut(strings.TrimPrefix(key, labelPrefix), "_")
 		i, err := strconv.Atoi(number)
@@ -95,6 +100,12 @@ func (c *compiler) labels() {
 			c.note(key, "has no effect: expected HAPROXY_n_NAME, where n is the index of one of the app's %d ports", len(ports))
 		}
 	}
+	return ports, stray
+}
+
+// labels adds the routes of all ports.
+func (c *compiler) labels() {
+	ports, stray := c.split()
 	if stray != "" {
 		c.withhold(stray, "may restrict access but names no port of the app, so the labels make no route: correct or remove it")
 		return
@@ -103,29 +114,25 @@ func (c *compiler) labels() {
 		c.note(groupLabel, "has no effect: the app has no ports")
 	}
 	for i := range ports {
-		ports[i].index = i
 		c.port(&ports[i])
 	}
 }
 
 // port adds the routes of one port.
 func (c *compiler) port(p *port) {
+	if enabled := p.take("ENABLED"); enabled != "" && !isTrue(enabled) {
+		return
+	}
 	groups := c.groups(p)
-	if enabled := p.take("ENABLED"); len(groups) == 0 || enabled != "" && !isTrue(enabled) {
+	if len(groups) == 0 {
 		return
 	}
 	if !strings.Contains(c.app.Ports[p.index].Protocol, "tcp") {
 		c.note(groupLabel, "has no effect on port %d: edges do not pass UDP on", p.index)
 		return
 	}
-	base := c.options(p)
-	routes := c.hosts(p, base)
-	listen := c.servicePort(p, base, len(routes) > 0)
-	c.others(p)
-	if listen.Listen != 0 && !p.unlisted {
-		routes = append(routes, listen)
-	}
-	if p.closed {
+	routes := c.asked(p)
+	if p.closed != "" {
 		return
 	}
 	for _, group := range groups {
@@ -136,6 +143,18 @@ func (c *compiler) port(p *port) {
 			}
 		}
 	}
+}
+
+// asked reads the labels of a port, and returns the routes that they ask for in each group.
+func (c *compiler) asked(p *port) []dcos.Route {
+	base := c.options(p)
+	routes := c.hosts(p, base)
+	listen := c.servicePort(p, base, len(routes) > 0)
+	c.others(p)
+	if listen.Listen != 0 && !p.unlisted {
+		routes = append(routes, listen)
+	}
+	return routes
 }
 
 // add adds a route unless the app has its address already. It returns false if there is no room.
@@ -159,8 +178,10 @@ func (c *compiler) groups(p *port) []string {
 	if text == "" {
 		key, text = groupLabel, strings.TrimSpace(c.app.Labels[groupLabel])
 	}
-	if text == "" && p.labels["VHOST"]+p.labels["PORT"] != "" {
-		c.note(p.key("*"), "has no effect without %s", groupLabel)
+	for _, name := range slices.Sorted(maps.Keys(p.labels)) {
+		if text == "" && strings.TrimSpace(p.labels[name]) != "" {
+			c.note(p.key(name), "has no effect without %s", groupLabel)
+		}
 	}
 	var groups []string
 	for _, name := range words(text) {
@@ -205,14 +226,13 @@ func (c *compiler) options(p *port) dcos.Route {
 	} else if strip != "" {
 		c.note(p.key("HTTP_BACKEND_PROXYPASS_PATH"), "has no effect: got %q, %v", shown(strip), CheckPath(strip))
 	}
-	const acl = "BACKEND_NETWORK_ALLOWED_ACL"
-	for i, word := range words(p.take(acl)) {
+	for i, word := range words(p.take(allowedLabel)) {
 		allowed, err := ParseRange(word)
 		if i == MaxRanges {
 			err = fmt.Errorf("expected at most %d ranges", MaxRanges)
 		}
 		if r.Allow = append(r.Allow, allowed); err != nil {
-			c.close(p, p.key(acl), fmt.Sprintf("cannot be read (got %q, %v)", shown(word), err), "correct it")
+			c.close(p, p.key(allowedLabel), fmt.Sprintf("cannot be read (got %q, %v)", shown(word), err), "correct it")
 			break
 		}
 	}
@@ -221,7 +241,7 @@ func (c *compiler) options(p *port) dcos.Route {
 
 // close keeps a port from all routes, because of a label that cannot be honoured.
 func (c *compiler) close(p *port, label, why, help string) {
-	p.closed = true
+	p.closed = label
 	c.withhold(label, "%s, so port %d gets no route: %s", why, p.index, help)
 }
 

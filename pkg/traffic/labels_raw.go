@@ -1,9 +1,12 @@
 package traffic
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/dcos-go/dcos/pkg/dcos"
 )
 
 // idleLabels are the labels of a port that change nothing about who gets in, with the reason
@@ -44,6 +47,21 @@ func (c *compiler) others(p *port) {
 			c.close(p, key, "may restrict access, but is a label of the port", "move it to the labels of the app")
 		}
 	}
+}
+
+// Bypassed returns a label that restricts access to the port of a route from the field routes,
+// and that the route would get around. It returns "" if there is none.
+func Bypassed(a *dcos.App, r *dcos.Route) string {
+	c := compiler{app: a}
+	ports, stray := c.split()
+	p := &ports[r.Port]
+	if len(r.Allow) == 0 && p.take(allowedLabel) != "" {
+		return p.key(allowedLabel)
+	}
+	p.take("GROUP")
+	p.take("ENABLED")
+	c.asked(p)
+	return shown(cmp.Or(stray, p.closed))
 }
 
 // namesRestriction reports whether a label is about who gets in, to judge by its name.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"iter"
+	"net"
 	"net/http"
 	"slices"
 	"strings"
@@ -80,7 +81,7 @@ func (f *edgeFacts) unserved(group string) (why, command string) {
 	case !ok:
 		return "there is no group of edges called " + group, command
 	case len(edges) == 0 && g.Automatic:
-		return "the group " + group + " has no edges, because no machine is both master and agent", command
+		return "the group " + group + " has no edges, because no machine outside other groups is both master and agent", command
 	case len(edges) == 0:
 		return "the group " + group + " has no edges", command
 	case !slices.ContainsFunc(edges, func(n *dcos.Node) bool { return n.State != dcos.NodeLost }):
@@ -186,6 +187,8 @@ func (s *server) putEdgeGroup(w http.ResponseWriter, r *http.Request) error {
 			put.Group, put.If = *old, old
 		} else if in.Nodes == nil && in.Automatic == nil {
 			return nil, fmt.Errorf("%w: group of edges %.64q: to create it, name its nodes", dcos.ErrNotFound, put.Group.Name)
+		} else if usual, _ := v.EdgeGroup(dcos.DefaultEdgeGroup); net.ParseIP(usual.Bind).IsLoopback() {
+			put.Group.Bind = usual.Bind // a dev cluster stays on loopback
 		}
 		err := cmp.Or(setMembers(v, &put.Group, in), setListening(&put.Group, in))
 		return put, err

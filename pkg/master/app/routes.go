@@ -198,6 +198,9 @@ func (d *draft) settleRoutes() {
 			d.rule(at, "routes must be unique, %s is not", r.Address())
 		default:
 			r.Port = uint16(index)
+			if label := traffic.Bypassed(a, r); label != "" {
+				d.rule(at, "would get around the label %s, which may restrict access: remove the label, and give allow if only some clients may come", label)
+			}
 		}
 	}
 }

@@ -107,6 +107,21 @@ func TestLabelsOfMarathonLBAreWarnedOfOnceAndNeverRefused(t *testing.T) {
 	}
 }
 
+func TestARouteDoesNotGetAroundALabel(t *testing.T) {
+	t.Parallel()
+	for patch, refused := range map[string]bool{
+		`"labels":{"HAPROXY_0_AUTH":"ann:x"}`:                                                                            true,
+		`"labels":{"HAPROXY_1_AUTH":"ann:x","HAPROXY_0_VHOST":"b","HAPROXY_0_GROUP":"a"}`:                                false,
+		`"labels":{"HAPROXY_0_BACKEND_NETWORK_ALLOWED_ACL":"10.0.0.0/8"}`:                                                true,
+		`"labels":{"HAPROXY_0_BACKEND_NETWORK_ALLOWED_ACL":"10.0.0.0/8"},"routes":[{"host":"a","allow":["10.0.0.0/8"]}]`: false,
+	} {
+		stored, _ := app.Parse(withRoutes(`{"host":"a"}`))
+		if _, err := app.Merge(stored, []byte("{"+patch+"}")); (err != nil) != refused {
+			t.Errorf("%s: got %v", patch, err)
+		}
+	}
+}
+
 func TestThePublicRoleNeedsEdges(t *testing.T) {
 	t.Parallel()
 	doc := []byte(`{"id":"a","cmd":"serve","acceptedResourceRoles":["slave_public"]}`)

@@ -1,7 +1,6 @@
 package scheduler
 
 import (
-	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -42,7 +41,12 @@ func notListening(v state.View, t *dcos.Task) string {
 	end := fmt.Sprintf(" (for %v s at most)", launch.ListenPatience.Seconds())
 	for _, p := range traffic.AwaitedPorts(def) {
 		name := "$PORT" + strconv.Itoa(p.Index)
-		ports = append(ports, cmp.Or(numbered(def.Ports[p.Index].ContainerPort), name))
+		if port := &def.Ports[p.Index]; port.ContainerPort != 0 {
+			name = "port " + strconv.Itoa(int(port.ContainerPort))
+		} else if def.Pod != nil {
+			name = "its endpoint " + port.Name
+		}
+		ports = append(ports, name)
 		if !p.Optional {
 			end = ""
 		}
@@ -51,11 +55,4 @@ func notListening(v state.View, t *dcos.Task) string {
 		return ""
 	}
 	return "running, and waiting for the app to listen on " + strings.Join(ports, " and ") + ", on all addresses, before it gets traffic" + end
-}
-
-func numbered(port uint16) string {
-	if port == 0 {
-		return ""
-	}
-	return "port " + strconv.Itoa(int(port))
 }
