@@ -151,6 +151,7 @@ func TestDevWithoutRootSaysWhatIsNotEnforced(t *testing.T) {
 	d.url = found[1]
 	d.api = d.admin(t)
 	d.says(t, 10*time.Second, `(?i)without root`)
+	routesAwait(t, d.says(t, time.Minute, `answers at (http://hello-world\.localhost:\d+)`)[1], "Hello, world")
 	tasks := d.runningTasks(t, "/hello-world", 1)
 	eventually(t, 20*time.Second, "hello-world answers", func() error {
 		_, err := page(t.Context(), tasks[0].Ports[0])
