@@ -122,6 +122,19 @@ func TestARouteDoesNotGetAroundALabel(t *testing.T) {
 	}
 }
 
+func TestStrayFieldsOfRoutesGetAHint(t *testing.T) {
+	t.Parallel()
+	for _, field := range []string{`"route":{"host":"a"}`, `"rutes":[1]`, `"hsts":true`, `"container":{"type":"MESOS","routes":[1]}`} {
+		doc, how := []byte(`{"id":"a","cmd":"serve",`+field+`}`), &app.Reading{}
+		if _, err := how.Parse("", doc); err != nil || len(how.Warnings) != 1 || !strings.Contains(how.Warnings[0], `"routes": [`) {
+			t.Errorf("%s: got %q, %v", field, how.Warnings, err)
+		}
+		if _, err := app.Parse(doc); err == nil {
+			t.Errorf("%s: accepted although strict", field)
+		}
+	}
+}
+
 func TestThePublicRoleNeedsEdges(t *testing.T) {
 	t.Parallel()
 	doc := []byte(`{"id":"a","cmd":"serve","acceptedResourceRoles":["slave_public"]}`)

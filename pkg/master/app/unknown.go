@@ -19,6 +19,9 @@ func (d *draft) unknown(path, key string, v any, known []string) {
 		near = cmp.Or(near, input.Nearest(key, known))
 	}
 	switch {
+	case !d.how.Strict && (near == "routes" || spelling(key) == "route" || strings.HasSuffix(place, " routes")):
+		// Releases without routes accept these names.
+		d.warn(path, `is an unknown field and is ignored; routes belong at the top level, as in "routes": [{"host": "shop.example.com"}]`)
 	case place != "":
 		d.schema(path, "unknown field here: "+place)
 	case near != "":
