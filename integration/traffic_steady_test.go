@@ -18,6 +18,7 @@ import (
 	"github.com/coder/websocket"
 
 	"github.com/dcos-go/dcos/integration/hosts"
+	"github.com/dcos-go/dcos/pkg/client"
 )
 
 // storefront is a cluster with one edge and testdata/webapp behind it.
@@ -189,7 +190,17 @@ func noRequestFails(t *testing.T, deployments int) {
 		survived(fmt.Sprint("scaling to ", instances))
 	}
 
-	s.mustDcos(t, "marathon", "task", "kill", s.running(t, time.Minute, "/shop", 3)[0].ID)
+	victim := s.running(t, time.Minute, "/shop", 3)[0].ID
+	if _, err := answer(t.Context(), s.cluster, func(ctx context.Context, api *client.Client) (client.Task, error) { return api.KillTask(ctx, victim) }); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, time.Minute, "the killed task has ended", func() error {
+		k, err := s.task(t.Context(), victim)
+		if err == nil && !ended(k) {
+			err = fmt.Errorf("it is %s", k.State)
+		}
+		return err
+	})
 	s.settled(t, "/shop", 3)
 	survived("a kill")
 
