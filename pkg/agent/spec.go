@@ -53,7 +53,7 @@ func MakeSpec(l *dcos.Launch, img *dcos.Unpacked, f Facts) (dcos.Spec, error) {
 		return dcos.Spec{}, err
 	}
 	if s.Bridge = l.Bridge; s.Bridge != nil && f.Isolation != dcos.IsolationContainer {
-		return dcos.Spec{}, fmt.Errorf("%w: this node's agent runs plain processes, which cannot have a network of their own (networks: container/bridge): start it as root, or use host networking", dcos.ErrInvalid)
+		return dcos.Spec{}, fmt.Errorf("%w: this node's agent runs plain processes, which cannot have a network of their own (networks: container or container/bridge): start it as root, or use host networking", dcos.ErrInvalid)
 	}
 	if s.Kind == dcos.KindPod {
 		s.Limits = podLimits(l, f)

@@ -13,6 +13,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/config"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/machine/facts"
+	"github.com/dcos-go/dcos/pkg/peer/table"
 	"github.com/dcos-go/dcos/pkg/peer/wire"
 )
 
@@ -53,6 +54,7 @@ func networkConfig(conf *config.Config, c *container.Config) error {
 		return err
 	}
 	c.Subnet, c.Open = subnet, total.Ports.Union(facts.NamedPorts(*conf))
+	c.NoOffload = conf.Offload == "off"
 	return nil
 }
 
@@ -114,6 +116,9 @@ func purge(ctx context.Context, r *container.Runtime, names string) error {
 		if err := r.Remove(ctx, t); err != nil {
 			return fmt.Errorf("end task %s: %w", t, err)
 		}
+	}
+	if err := r.Follow(ctx, table.Network{}); err != nil { // leaves the overlay
+		return err
 	}
 	if err := resolver.Stop(ctx, names); err != nil {
 		return err

@@ -15,7 +15,9 @@ func (a *localAgent) trafficParts() []part {
 		Send: func(r wire.TableReport) { a.core.ReportTables(r) },
 	}
 	parts := a.edgeParts(&c)
+	c.Kernels = append(c.Kernels, a.runtime) // the overlay
 	a.tables = subscriber.New(c)
+	a.runtime.SetRecheck(a.tables.Recheck)
 	return append(parts, part{"tables", a.tables.Run})
 }
 

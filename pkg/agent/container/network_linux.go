@@ -34,7 +34,7 @@ func (r *Runtime) openNetwork(c Config) error {
 		return nil
 	}
 	n, err := network.New(network.Config{
-		Dir: filepath.Join(r.dir, networkDir), Agent: r.agent, Subnet: c.Subnet, Open: c.Open, Boot: r.boot, Log: r.log,
+		Dir: filepath.Join(r.dir, networkDir), Agent: r.agent, Subnet: c.Subnet, Open: c.Open, NoOffload: c.NoOffload, Boot: r.boot, Log: r.log,
 	})
 	if err != nil {
 		return err
@@ -105,7 +105,7 @@ func (r *Runtime) inNetwork(ctx context.Context, dir string, s dcos.Spec, start 
 	default:
 		return start()
 	}
-	p, ns, err := r.net.Plug(ctx, filepath.Base(dir), s.Bridge.Ports)
+	p, ns, err := r.plug(ctx, filepath.Base(dir), s.Bridge)
 	if err != nil {
 		return 0, err
 	}

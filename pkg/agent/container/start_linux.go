@@ -63,7 +63,7 @@ func (r *Runtime) check(s dcos.Spec) error {
 		return fmt.Errorf("%w: an image task without image layers", dcos.ErrInvalid)
 	}
 	if s.Bridge != nil && (s.Kind == dcos.KindProcess || r.net == nil) {
-		return fmt.Errorf("%w: this agent cannot give tasks their own network (networks: container/bridge): %s", dcos.ErrInvalid, r.noNet)
+		return fmt.Errorf("%w: this agent cannot give tasks their own network (networks: container or container/bridge): %s", dcos.ErrInvalid, r.noNet)
 	}
 	if s.Kind != dcos.KindProcess && s.Kind != dcos.KindPod && len(r.caps.Kinds()) == 1 {
 		return fmt.Errorf("%w: this agent runs plain processes only: %s", dcos.ErrInvalid, strings.Join(r.caps.NotEnforced, "; "))

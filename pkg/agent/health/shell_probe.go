@@ -2,6 +2,7 @@ package health
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -40,6 +41,9 @@ type Prober struct {
 	// Network returns the file of a task's network namespace, or "" if the task
 	// uses the host's. If Network is nil, all tasks do.
 	Network func(id dcos.TaskID) (string, error)
+	// Overlay returns a task's address on the overlay, which then takes the place of
+	// Address, or "". If Overlay is nil, no task has one.
+	Overlay func(id dcos.TaskID) string
 }
 
 // The limits of what a probe reads.
@@ -117,11 +121,14 @@ func ask(ctx context.Context, target string, dial dialer, c *dcos.Check) Outcome
 type dialer func(ctx context.Context, network, addr string) (net.Conn, error)
 
 // target returns the address of a check and how to connect to it. It is always an
-// address of this node or the loopback, and never a name, so that nobody can direct
+// address of this node, the task or the loopback, and never a name, so that nobody can direct
 // a probe elsewhere.
 func (p *Prober) target(id dcos.TaskID, c *dcos.Check) (string, dialer, error) {
 	d := net.Dialer{Timeout: Timeout(c), KeepAlive: -1}
 	host := p.Address
+	if p.Overlay != nil {
+		host = cmp.Or(p.Overlay(id), host)
+	}
 	dial := d.DialContext
 	if c.Local {
 		host = "127.0.0.1"

@@ -17,6 +17,7 @@ import (
 	"github.com/vishvananda/netns"
 	"golang.org/x/sys/unix"
 
+	"github.com/dcos-go/dcos/pkg/agent/nft"
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
 
@@ -26,28 +27,14 @@ type kernel struct{}
 // taskLink is the name of the interface on a task's side of its pair.
 const taskLink = "eth0"
 
-// maxDumps limits how often a list is requested that changes while it is read.
-const maxDumps = 100
-
-// listAll returns a complete list. If interfaces come and go while the kernel lists
-// them, it reports that the list may be incomplete, and listAll requests it again.
-func listAll[T any](list func() ([]T, error)) (all []T, err error) {
-	for range maxDumps {
-		if all, err = list(); !errors.Is(err, netlink.ErrDumpInterrupted) {
-			break
-		}
-	}
-	return all, err
-}
-
 func routes() ([]netlink.Route, error) {
-	return listAll(func() ([]netlink.Route, error) {
+	return nft.Dump(func() ([]netlink.Route, error) {
 		return netlink.RouteListFiltered(netlink.FAMILY_V4, &netlink.Route{}, 0)
 	})
 }
 
 func (kernel) uplinks(except string) ([]string, error) {
-	links, err := listAll(netlink.LinkList)
+	links, err := nft.Dump(netlink.LinkList)
 	if err != nil {
 		return nil, fmt.Errorf("list interfaces: %w", err)
 	}
@@ -57,7 +44,7 @@ func (kernel) uplinks(except string) ([]string, error) {
 		if a.Flags&net.FlagLoopback != 0 || a.Flags&net.FlagUp == 0 || strings.HasPrefix(a.Name, except) {
 			continue
 		}
-		addrs, err := listAll(func() ([]netlink.Addr, error) { return netlink.AddrList(l, netlink.FAMILY_V4) })
+		addrs, err := nft.Dump(func() ([]netlink.Addr, error) { return netlink.AddrList(l, netlink.FAMILY_V4) })
 		if err != nil && !isGone(err) {
 			return nil, fmt.Errorf("addresses of %s: %w", a.Name, err)
 		}
@@ -143,7 +130,7 @@ func (kernel) portFree(p dcos.PortMap) error {
 }
 
 func (kernel) links(prefix string) ([]string, error) {
-	links, err := listAll(netlink.LinkList)
+	links, err := nft.Dump(netlink.LinkList)
 	if err != nil {
 		return nil, fmt.Errorf("list interfaces: %w", err)
 	}
@@ -231,7 +218,10 @@ func unshareNetwork() (ns *os.File, back bool, err error) {
 // like those of all pairs, and a route to the task.
 func (k kernel) addPair(w pair, ns *os.File) error {
 	attrs := netlink.NewLinkAttrs()
-	attrs.Name, attrs.MTU = w.link, uplinkMTU()
+	attrs.Name, attrs.MTU = w.link, w.mtu
+	if w.mtu == 0 {
+		attrs.MTU = uplinkMTU()
+	}
 	veth := &netlink.Veth{LinkAttrs: attrs, PeerName: taskLink, PeerNamespace: netlink.NsFd(int(ns.Fd()))}
 	veth.PeerMTU = uint32(attrs.MTU)
 	if err := netlink.LinkAdd(veth); err != nil {
@@ -253,7 +243,18 @@ func (k kernel) addPair(w pair, ns *os.File) error {
 			return fmt.Errorf("interface %s: %w", w.link, err)
 		}
 	}
-	err = errors.Join(
+	if err := routeToTask(own, w); err != nil {
+		return err
+	}
+	if err := setUpTaskLink(w, ns); err != nil {
+		return fmt.Errorf("task's side of interface %s: %w", w.link, err)
+	}
+	return nil
+}
+
+// routeToTask sets up the machine's side of a pair.
+func routeToTask(own netlink.Link, w pair) error {
+	err := errors.Join(
 		netlink.AddrReplace(own, &netlink.Addr{IPNet: host(w.gate)}),
 		netlink.LinkSetUp(own),
 	)
@@ -262,9 +263,6 @@ func (k kernel) addPair(w pair, ns *os.File) error {
 	}
 	if err != nil {
 		return fmt.Errorf("interface %s: %w", w.link, err)
-	}
-	if err := setUpTaskLink(w, ns); err != nil {
-		return fmt.Errorf("task's side of interface %s: %w", w.link, err)
 	}
 	return nil
 }

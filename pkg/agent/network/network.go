@@ -1,12 +1,14 @@
 // Package network gives tasks networks of their own on a Linux node.
 //
 // It owns the tasks' network namespaces, the pair of interfaces that connects each of
-// them to the machine, their addresses, and one nftables table. It guarantees that
+// them to the machine, their addresses, the node's end of the overlay, and the nftables
+// tables of both. It guarantees that
 //
 //   - no two tasks have the same address,
+//   - a task is connected to the overlay only after the rules for its networks are in force,
 //   - the rules are exactly those of the tasks that are plugged in, also after this process
 //     was killed or somebody else flushed the rules,
-//   - the machine is restored when the last task is unplugged.
+//   - the machine is restored when the last task is unplugged and the cluster has no overlay.
 //
 // It does not decide which tasks get a network. It changes no interfaces, addresses,
 // routes or rules but its own. The only setting of the machine that it changes is the
@@ -14,11 +16,12 @@
 //
 // There is no bridge. Each pair of interfaces is a link between two hosts, and the
 // machine routes. So tasks cannot see or answer each other's packets, and the kernel's
-// filtering of bridges makes no difference (docs/design/bridge.md).
+// filtering of bridges makes no difference (docs/design/bridge.md and overlay.md).
 //
 // Config.Dir contains these files:
 //
 //	node.json    the subnet, and the interfaces whose forwarding was switched on
+//	overlay.json the overlay's range: written before anything is created for it
 //	KEY.json     one for each plugged task: written before anything is created for it,
 //	             removed when everything is removed
 package network
@@ -44,7 +47,8 @@ import (
 type Config struct {
 	// Dir is used by the Host alone. Its contents are worthless after a reboot.
 	Dir string
-	// Agent distinguishes the tables and interfaces of several agents on one machine.
+	// Agent is the node's id. It distinguishes the tables and interfaces of several agents on
+	// one machine.
 	Agent string
 	// Subnet is the range of the tasks' addresses. If the machine uses it for something
 	// else, another one is chosen.
@@ -54,7 +58,9 @@ type Config struct {
 	Open resource.Ranges
 	// Boot identifies the boot of the machine.
 	Boot string
-	Log  *slog.Logger
+	// NoOffload makes the kernel compute the checksums of the overlay's packets.
+	NoOffload bool
+	Log       *slog.Logger
 }
 
 // Plug is a task's connection to the network.
@@ -62,6 +68,8 @@ type Plug struct {
 	Key   string         `json:"key"`
 	IP    netip.Addr     `json:"ip"`
 	Ports []dcos.PortMap `json:"ports,omitempty"`
+	// Networks is set for a task on the overlay.
+	Networks dcos.Networks `json:"networks,omitempty"`
 }
 
 // Host manages the tasks' networks on this machine. It is safe for concurrent use.
@@ -69,7 +77,8 @@ type Host struct {
 	c     Config
 	sys   system
 	table string
-	links string // prefix of the names of its interfaces
+	links string        // prefix of the names of its interfaces
+	wake  chan struct{} // tells Run that there may be something to guard
 
 	mu    sync.Mutex
 	plugs map[string]Plug // by key; guarded by mu
@@ -77,6 +86,7 @@ type Host struct {
 	// written holds node.Forwards as in the table's rules; nil if this process has not
 	// written the table; guarded by mu.
 	written []string
+	overlay overlay // guarded by mu
 }
 
 // node is the contents of node.json.
@@ -103,12 +113,18 @@ func open(c Config, sys system) (*Host, error) {
 		return nil, fmt.Errorf("%w: subnet %s: expected one of IPv4 from /8 to /30", dcos.ErrInvalid, c.Subnet)
 	}
 	c.Subnet = c.Subnet.Masked()
-	h := fnv.New32a()
-	h.Write([]byte(c.Agent))
-	id := fmt.Sprintf("%08x", h.Sum32())
-	n := &Host{c: c, sys: sys, table: "dcos-" + id, links: "dc" + id[:5], plugs: make(map[string]Plug)}
+	n := &Host{c: c, sys: sys, table: "dcos-" + idOf(c.Agent), links: Links(c.Agent), wake: make(chan struct{}, 1), plugs: make(map[string]Plug)}
 	return n, n.load()
 }
+
+func idOf(agent string) string {
+	h := fnv.New32a()
+	h.Write([]byte(agent))
+	return fmt.Sprintf("%08x", h.Sum32())
+}
+
+// Links returns what the names of an agent's interfaces to its tasks begin with.
+func Links(agent string) string { return "dc" + idOf(agent)[:5] }
 
 func (h *Host) load() error {
 	files, err := os.ReadDir(h.c.Dir)
@@ -128,13 +144,17 @@ func (h *Host) load() error {
 		name, isPlug := strings.CutSuffix(f.Name(), ".json")
 		switch {
 		case f.Name() == nodeFile && json.Unmarshal(text, &h.node) == nil:
+		case f.Name() == overlayFile && json.Unmarshal(text, &h.overlay.claim) == nil && h.overlay.claim.Boot == h.c.Boot:
 		case isPlug && json.Unmarshal(text, &p) == nil && p.Key == name:
 			h.plugs[name] = p
-		default: // its writing was interrupted by a kill or a power loss
+		default: // its writing was interrupted by a kill, or it is from before a reboot
 			if err := os.Remove(path); err != nil {
 				return fmt.Errorf("network: %w", err)
 			}
 		}
+	}
+	if h.overlay.claim.Boot != h.c.Boot {
+		h.overlay.claim = claim{}
 	}
 	if h.node.Boot != h.c.Boot {
 		h.node = node{} // the reboot has removed all of it
@@ -173,6 +193,19 @@ func (h *Host) removeFile(name string) error {
 
 // Link returns the name of the interface on the machine's side of a task's pair.
 func (h *Host) Link(key string) string {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.link(key)
+}
+
+// onOverlay follows Links in the names of the interfaces to tasks on the overlay. It is no
+// hexadecimal digit.
+const onOverlay = "o"
+
+func (h *Host) link(key string) string {
+	if p := h.plugs[key]; p.Networks != "" {
+		return fmt.Sprintf("%s%s%x", h.links, onOverlay, p.IP.AsSlice()[1:]) // the range is at most a /8
+	}
 	sum := fnv.New64a()
 	sum.Write([]byte(key))
 	return h.links + fmt.Sprintf("%016x", sum.Sum64())[:8]

@@ -2,7 +2,6 @@ package network
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/netip"
 	"os"
@@ -53,6 +52,7 @@ type system interface {
 type pair struct {
 	link     string // name of the machine's side
 	ip, gate netip.Addr
+	mtu      int // 0 means that of the uplink
 }
 
 // rules is the contents of the table.
@@ -73,6 +73,12 @@ const portWait = 10 * time.Second
 // file is closed and no process is in it. It replaces what an earlier call for the same
 // key created. After an error, the caller must call Unplug.
 func (h *Host) Plug(ctx context.Context, key string, ports []dcos.PortMap) (Plug, *os.File, error) {
+	return h.plug(ctx, Plug{Key: key, Ports: ports})
+}
+
+// plug connects a task. One on the overlay brings its address.
+func (h *Host) plug(ctx context.Context, p Plug) (Plug, *os.File, error) {
+	key, ports := p.Key, p.Ports
 	for _, p := range ports {
 		if p.Host == 0 || p.Task == 0 || !p.TCP && !p.UDP {
 			return Plug{}, nil, fmt.Errorf("%w: port map %+v", dcos.ErrInvalid, p)
@@ -91,10 +97,9 @@ func (h *Host) Plug(ctx context.Context, key string, ports []dcos.PortMap) (Plug
 	if err := h.prepare(); err != nil {
 		return Plug{}, nil, err
 	}
-	p := Plug{Key: key, Ports: ports}
 	if old, again := h.plugs[key]; again {
 		p.IP = old.IP
-	} else {
+	} else if p.Networks == "" {
 		ip, err := h.freeAddr()
 		if err != nil {
 			return Plug{}, nil, err
@@ -108,20 +113,36 @@ func (h *Host) Plug(ctx context.Context, key string, ports []dcos.PortMap) (Plug
 		return Plug{}, nil, err
 	}
 	h.plugs[key] = p
-	link := h.Link(key)
-	if err := h.sys.removeLink(link); err != nil {
-		return Plug{}, nil, err
-	}
-	ns, err := h.sys.connect(pair{link: link, ip: p.IP, gate: h.gateway()})
+	signal(h.wake)
+	ns, err := h.connect(p)
 	if err != nil {
 		return Plug{}, nil, err
 	}
-	h.sys.forgetConnections(p.IP, ports)
+	return p, ns, nil
+}
+
+// connect creates the pair and the rules of a plug that is recorded.
+func (h *Host) connect(p Plug) (*os.File, error) {
+	w := pair{link: h.link(p.Key), ip: p.IP, gate: h.gateway()}
+	if p.Networks != "" {
+		if h.syncOverlay(); h.overlay.err != nil {
+			return nil, h.overlay.err
+		}
+		w.mtu = h.overlay.mtu
+	}
+	if err := h.sys.removeLink(w.link); err != nil {
+		return nil, err
+	}
+	ns, err := h.sys.connect(w)
+	if err != nil {
+		return nil, err
+	}
+	h.sys.forgetConnections(p.IP, p.Ports)
 	if err := h.updateRules([]Plug{p}, nil); err != nil {
 		ns.Close()
-		return Plug{}, nil, err
+		return nil, err
 	}
-	return p, ns, nil
+	return ns, nil
 }
 
 // updateRules changes the ports of the table, or writes all of it if anything else in
@@ -284,7 +305,7 @@ func (h *Host) Unplug(key string) error {
 	if !ok {
 		return nil
 	}
-	if err := h.sys.removeLink(h.Link(key)); err != nil {
+	if err := h.sys.removeLink(h.link(key)); err != nil {
 		return err
 	}
 	delete(h.plugs, key)
@@ -297,6 +318,9 @@ func (h *Host) Unplug(key string) error {
 	if err != nil {
 		h.plugs[key] = p // the address stays in use until everything is removed
 		return err
+	}
+	if p.Networks != "" {
+		h.syncOverlay() // Heal repeats it after an error
 	}
 	h.sys.forgetConnections(p.IP, p.Ports)
 	if err := h.removeFile(key + ".json"); err != nil {
@@ -360,7 +384,7 @@ func (h *Host) Restore(exists func(key string) bool) error {
 	}
 	known := make(map[string]bool)
 	for key := range h.plugs {
-		known[h.Link(key)] = true
+		known[h.link(key)] = true
 	}
 	for _, link := range own {
 		if !known[link] {
@@ -369,44 +393,6 @@ func (h *Host) Restore(exists func(key string) bool) error {
 			}
 		}
 	}
+	signal(h.wake)
 	return h.sync()
-}
-
-// healEvery is the time between two calls of Heal.
-const healEvery = 30 * time.Second
-
-// Run repairs the rules regularly until ctx ends.
-func (h *Host) Run(ctx context.Context) error {
-	t := time.NewTicker(healEvery)
-	defer t.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-t.C:
-			if err := h.Heal(); err != nil {
-				h.c.Log.Warn("the rules of the tasks' networks could not be checked; will retry", "why", err)
-			}
-		}
-	}
-}
-
-// Heal writes the machine's rules again if somebody else has changed them. It also
-// covers new interfaces.
-func (h *Host) Heal() error {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if len(h.plugs) == 0 {
-		return nil
-	}
-	err := h.prepare() // there may be new interfaces
-	same, err2 := h.sys.tableMatches(h.rules())
-	if err := errors.Join(err, err2); err != nil {
-		return err
-	}
-	if same {
-		return nil
-	}
-	h.c.Log.Warn("somebody else has changed the rules of the tasks' networks: writing them again", "table", h.table)
-	return h.writeRules()
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/google/nftables"
 	"github.com/google/nftables/expr"
 
+	"github.com/dcos-go/dcos/pkg/agent/nft"
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
 
@@ -43,7 +44,7 @@ func apply(t *testing.T, rule []expr.Any, p packet) (expr.VerdictKind, bool) {
 				copy(reg, "eth0")
 			}
 		case *expr.Payload:
-			header := append(make([]byte, toAddr), p.to.Addr().AsSlice()...)
+			header := append(make([]byte, nft.To), p.to.Addr().AsSlice()...)
 			if e.Base == expr.PayloadBaseTransportHeader {
 				header = binary.BigEndian.AppendUint16(make([]byte, 2), p.to.Port())
 			}
@@ -77,8 +78,8 @@ func apply(t *testing.T, rule []expr.Any, p packet) (expr.VerdictKind, bool) {
 func TestRulesCloseTheServicesOfCloudsToTasks(t *testing.T) {
 	var forward [][]expr.Any
 	for _, c := range chains(rules{links: "dc01234", subnet: netip.MustParsePrefix("172.31.254.0/24")}, mapOf(&nftables.Table{})) {
-		if c.chain.Name == "forward" {
-			forward = c.rules
+		if c.Chain.Name == "forward" {
+			forward = c.Rules
 		}
 	}
 	for _, tt := range []struct {

@@ -1,0 +1,47 @@
+package container
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/dcos-go/dcos/pkg/agent/network"
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/peer/table"
+)
+
+// Follow makes the machine follow the cluster's overlay. See network.Host.Follow.
+func (r *Runtime) Follow(ctx context.Context, n table.Network) error {
+	switch {
+	case r.net != nil:
+		return r.net.Follow(ctx, n)
+	case n.Ranges.Overlay.IsValid():
+		return fmt.Errorf("this node cannot join the overlay (%s): run its agent as root, with isolation container and a bridge_subnet", r.noNet)
+	}
+	return nil
+}
+
+// SetRecheck is network.Host.SetRecheck.
+func (r *Runtime) SetRecheck(f func()) {
+	if r.net != nil {
+		r.net.SetRecheck(f)
+	}
+}
+
+// OverlayAddress returns a task's address on the overlay, or "" if it has none.
+func (r *Runtime) OverlayAddress(id dcos.TaskID) string {
+	if r.net != nil {
+		if p, _ := r.net.Lookup(filepath.Base(r.taskDir(id.Row()))); p.Networks != "" {
+			return p.IP.String()
+		}
+	}
+	return ""
+}
+
+func (r *Runtime) plug(ctx context.Context, key string, b *dcos.Bridge) (network.Plug, *os.File, error) {
+	if b.Networks != "" {
+		return r.net.PlugOverlay(ctx, key, *b)
+	}
+	return r.net.Plug(ctx, key, b.Ports)
+}
