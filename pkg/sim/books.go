@@ -107,7 +107,9 @@ func (b *books) enter(k *dcos.Task) {
 	a.tasks[k.ID] = true
 	a.add(k, 1)
 	for _, p := range k.Ports {
-		a.ports[p] = k.ID
+		if p != 0 { // a port on the overlay may have none
+			a.ports[p] = k.ID
+		}
 	}
 	b.owners[dcos.InstanceOf(k.ID)] = owner{task: k.ID, epoch: k.Epoch, live: true}
 }

@@ -103,6 +103,9 @@ func newClient(w *world) *client {
 				a.extra += `,"resize":"live"`
 			}
 		}
+		if w.rules.level >= 4 && !a.pod && !a.live && i%2 == 1 {
+			a.extra += onOverlay(i)
+		}
 		for a.most > 1 && int64(a.most)*need > room {
 			a.most--
 		}
@@ -266,7 +269,7 @@ func (c *client) rival() {
 		return
 	}
 	p := state.Placement{Task: k.ID, Node: nodes[g.below(len(nodes))]}
-	for range def.Ports {
+	for range def.HostPorts() {
 		p.Ports = append(p.Ports, uint16(31000+g.below(20)))
 	}
 	c.w.count("rival places")

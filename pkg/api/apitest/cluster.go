@@ -206,7 +206,7 @@ func (c *Cluster) Run(app dcos.AppID, node dcos.NodeID) []dcos.TaskID {
 			continue
 		}
 		var ports []uint16
-		for range row.App.Ports {
+		for range row.App.HostPorts() {
 			ports = append(ports, port)
 			port++
 		}

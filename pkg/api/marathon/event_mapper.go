@@ -165,10 +165,13 @@ func (m *mapper) task(before, after *dcos.Task) {
 	})
 }
 
+// ports returns the host ports of a task. As in Marathon, a port without one leaves no gap.
 func ports(k *dcos.Task) []int {
-	out := make([]int, len(k.Ports))
-	for i, p := range k.Ports {
-		out[i] = int(p)
+	out := make([]int, 0, len(k.Ports))
+	for _, p := range k.Ports {
+		if p != 0 {
+			out = append(out, int(p))
+		}
 	}
 	return out
 }

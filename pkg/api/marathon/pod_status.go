@@ -2,7 +2,9 @@ package marathon
 
 import (
 	"encoding/json"
+	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -90,9 +92,11 @@ func podInstance(v state.View, k *dcos.Task, def *dcos.App, pins []dcos.ImagePin
 		if k.Hold != nil && k.Hold.IP != "" {
 			ip = k.Hold.IP
 		}
-		out.Networks = append(out.Networks, client.PodNetwork{Addresses: []string{ip}})
+		for name := range strings.SplitSeq(string(def.Overlay), ",") { // one without a name, off the overlay
+			out.Networks = append(out.Networks, client.PodNetwork{Name: name, Addresses: []string{ip}})
+		}
 	}
-	ports := k.Ports
+	ports := slices.DeleteFunc(slices.Clone(k.Ports), func(p uint16) bool { return p == 0 })
 	for i := range def.Pod.Containers {
 		out.Containers[i], ports = podContainer(k, def, i, ports)
 		out.Containers[i].ImageDigest = dcos.PinnedDigest(pins, def, i)

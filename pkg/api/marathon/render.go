@@ -116,9 +116,7 @@ func renderTask(v state.View, k *dcos.Task, servicePorts bool) client.AppTask {
 	}
 	if k.Live() {
 		out.StagedAt, out.StartedAt, out.Version = k.PlacedAt.String(), k.StartedAt.String(), k.Version.String()
-		for _, p := range k.Ports {
-			out.Ports = append(out.Ports, int(p))
-		}
+		out.Ports = ports(k)
 	}
 	if def, ok := v.AppVersion(k.App, k.Version); ok {
 		out.Role = string(def.EffectiveRole())

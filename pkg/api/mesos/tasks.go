@@ -212,7 +212,7 @@ func (out *task) addDefinition(t mesosTask) {
 	out.Discovery.Ports.Ports = []port{}
 	for i, def := range ports {
 		if i < len(t.Ports) {
-			out.Discovery.Ports.Ports = append(out.Discovery.Ports.Ports, port{int(t.Ports[i]), def.Name, def.Protocol})
+			out.Discovery.Ports.Ports = append(out.Discovery.Ports.Ports, port{int(cmp.Or(t.Ports[i], def.ContainerPort)), def.Name, def.Protocol})
 		}
 	}
 }

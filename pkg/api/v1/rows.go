@@ -146,7 +146,7 @@ func serviceAndTrouble(v state.View, row *state.AppRow, now dcos.Time) (client.S
 	var is tally
 	for k := range v.TasksOf(a.ID) {
 		is.add(a, k)
-		if k.State != dcos.TaskRunning || k.Goal != dcos.GoalRun || len(k.Ports) == 0 {
+		if k.State != dcos.TaskRunning || k.Goal != dcos.GoalRun || len(k.Ports) == 0 || k.Ports[0] == 0 {
 			continue
 		}
 		if n, ok := v.Node(k.Node); ok {

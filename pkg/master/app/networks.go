@@ -17,9 +17,12 @@ type network struct {
 	old      *dcos.NetworkMode // from container.docker.network
 	refused  bool              // the network that is asked for is not supported
 	address  bool              // ipAddress is given
+	addrName string            // ipAddress.networkName
 	maps     []dcos.PortDef    // from portMappings; nil if that is not given
 	mapsAt   string            // the path of maps
 	addrMaps []dcos.PortDef    // from ipAddress.discovery.ports
+	names    []string          // of the networks with mode container
+	ofPorts  []portNetworks
 }
 
 func (d *draft) networks(path string, v any) {
@@ -35,10 +38,15 @@ func (d *draft) networks(path string, v any) {
 		if v := o.values["mode"]; v != nil {
 			mode, _ = d.text(at+"/mode", v)
 		}
-		if i > 0 {
-			d.rule(path, "got %d networks, expected one", len(list))
-		}
 		d.network(at, mode, o)
+	}
+	switch n := len(d.net.names); {
+	case len(list) > 1 && n < len(list):
+		d.rule(path, `got %d networks, expected one, or only those with mode "container"`, len(list))
+	case n > dcos.MaxNetworks:
+		d.rule(path, "got %d networks, expected %d or less", n, dcos.MaxNetworks)
+	case len(dcos.NetworksOf(d.net.names...).Names()) < n:
+		d.rule(path, "must not name a network twice")
 	}
 	if v != nil && len(list) == 0 {
 		d.setMode(dcos.NetworkHost)
@@ -52,18 +60,17 @@ func (d *draft) network(at, mode string, o *object) {
 	case "container/bridge":
 		is = dcos.NetworkBridge
 	case "container":
-		d.unsupported(at+"/mode", `"container" means a named network; use "host" or "container/bridge"`)
-		d.net.refused = true
-		return
+		is = dcos.NetworkOverlay
+		d.net.names = append(d.net.names, d.networkName(at+"/name", o.values["name"]))
 	default:
-		d.oneOf(at+"/mode", mode, "host", "container/bridge")
+		d.oneOf(at+"/mode", mode, "host", "container/bridge", "container")
 		return
 	}
-	if o.values["name"] != nil {
+	if o.values["name"] != nil && is != dcos.NetworkOverlay {
 		d.rule(at+"/name", "must not be given for mode %s", mode)
 	}
 	if l := o.values["labels"]; l != nil && !isEmpty(l) {
-		d.noEffect(at+"/labels", "only named networks have labels")
+		d.noEffect(at+"/labels", "networks have no settings")
 	}
 	d.setMode(is)
 }
@@ -80,19 +87,20 @@ func (d *draft) dockerNetwork(path string, v any) {
 	case s == "HOST":
 	case s == "BRIDGE":
 		is = dcos.NetworkBridge
-	case s == "USER", s == "NONE":
-		d.unsupported(path, `there are no named networks, and no tasks without a network; use "HOST" or "BRIDGE"`)
+	case s == "USER":
+		is = dcos.NetworkOverlay
+	case s == "NONE":
+		d.unsupported(path, `there are no tasks without a network; use "HOST", "BRIDGE" or "USER"`)
 		d.net.refused = true
 		return
 	default:
-		d.oneOf(path, s, "HOST", "BRIDGE")
+		d.oneOf(path, s, "HOST", "BRIDGE", "USER")
 		return
 	}
 	d.net.old = &is
 }
 
-// ipAddress reads the deprecated field ipAddress. Apart from the ports, its fields
-// are about named networks.
+// ipAddress reads the deprecated field ipAddress.
 func (d *draft) ipAddress(path string, v any) {
 	o, ok := d.object(path, v)
 	if !ok {
@@ -100,10 +108,14 @@ func (d *draft) ipAddress(path string, v any) {
 	}
 	d.net.address = true
 	d.onlyFields(path, o, "networkName", "labels", "groups", "discovery")
-	for _, key := range []string{"networkName", "labels", "groups"} {
-		if v := o.values[key]; v != nil && v != "" && !isEmpty(v) {
-			d.unsupported(path+"/"+key, "")
-		}
+	if v := o.values["networkName"]; v != nil && v != "" {
+		d.net.addrName = d.networkName(path+"/networkName", v)
+	}
+	if v := o.values["labels"]; v != nil && v != "" && !isEmpty(v) {
+		d.noEffect(path+"/labels", "networks have no settings")
+	}
+	if v := o.values["groups"]; v != nil && v != "" && !isEmpty(v) {
+		d.unsupported(path+"/groups", "to keep tasks apart, give them networks with different names")
 	}
 	v, has := o.values["discovery"]
 	if !has || v == nil {
@@ -127,9 +139,10 @@ func (d *draft) ipAddress(path string, v any) {
 	}
 }
 
-// portDef reads the fields that all forms of a port have.
+// portDef reads the fields that all forms of a mapping have. One without hostPort is private
+// until settleMappings knows better.
 func (d *draft) portDef(at string, o *object) dcos.PortDef {
-	def := dcos.PortDef{Protocol: "tcp"}
+	def := dcos.PortDef{Protocol: "tcp", Private: o.values["hostPort"] == nil}
 	if v := o.values["protocol"]; v != nil {
 		def.Protocol = d.protocol(at+"/protocol", v)
 	}
@@ -169,16 +182,39 @@ func (d *draft) portMappings(path string, v any) {
 		d.portNumber(at, o, "containerPort", &def.ContainerPort)
 		d.portNumber(at, o, "hostPort", &def.HostPort)
 		d.portNumber(at, o, "servicePort", &def.Port)
-		if v := o.values["networkNames"]; v != nil && !isEmpty(v) {
-			d.unsupported(at+"/networkNames", "")
-		}
+		d.networkNames(at, o)
 		maps = append(maps, def)
 	}
 	switch { // Marathon wrote both fields
 	case len(d.net.maps) == 0:
 		d.net.maps, d.net.mapsAt = maps, path
-	case len(maps) > 0 && !reflect.DeepEqual(maps, d.net.maps):
+	case len(maps) > 0 && !slices.EqualFunc(maps, d.net.maps, sameMapping):
 		d.rule(path, "must not be given together with %s, unless they are equal", d.net.mapsAt)
+	}
+}
+
+func sameMapping(a, b dcos.PortDef) bool {
+	a.Private = b.Private
+	return reflect.DeepEqual(a, b)
+}
+
+// settleAddress applies ipAddress, which asks for the overlay unless the app is on a bridge.
+func (d *draft) settleAddress() {
+	switch n := &d.net; {
+	case d.given["networks"]:
+		d.rule("/ipAddress", "must not be given together with networks")
+	case n.old != nil && (*n.old == dcos.NetworkHost || *n.old == dcos.NetworkBridge && n.addrName != ""):
+		d.rule("/ipAddress", `asks for a named network, so container.docker.network must be "USER"`)
+	default:
+		if n.addrName != "" {
+			n.names = []string{n.addrName}
+		}
+		if n.addrName != "" || d.app.Network == dcos.NetworkHost {
+			d.app.Network = dcos.NetworkOverlay
+		}
+		if n.maps == nil && n.addrMaps != nil {
+			n.maps, n.mapsAt = n.addrMaps, "/ipAddress/discovery/ports"
+		}
 	}
 }
 
@@ -194,15 +230,9 @@ func (d *draft) settleNetwork() {
 		}
 	}
 	if n.address {
-		switch {
-		case d.given["networks"]:
-			d.rule("/ipAddress", "must not be given together with networks")
-		case d.app.Network != dcos.NetworkBridge:
-			d.unsupported("/ipAddress", `it asks for a named network; use "networks": [{"mode": "container/bridge"}]`)
-		case n.maps == nil && n.addrMaps != nil:
-			n.maps, n.mapsAt = n.addrMaps, "/ipAddress/discovery/ports"
-		}
+		d.settleAddress()
 	}
+	d.settleOverlay()
 	if d.app.Network == dcos.NetworkHost {
 		// If the host network is asked for, port mappings have no effect, as in
 		// Marathon. If no network is, it was probably forgotten.
@@ -214,15 +244,16 @@ func (d *draft) settleNetwork() {
 		default:
 			d.rule(n.mapsAt, "must be empty for host networking; %s", advice)
 		}
-		if before == dcos.NetworkBridge && !d.given["portDefinitions"] && !d.given["ports"] {
+		if before != dcos.NetworkHost && !d.given["portDefinitions"] && !d.given["ports"] {
 			d.app.Ports = defaults().Ports
 		}
 		return
 	}
-	d.settleBridge(before)
+	d.settleOwnNetwork(before)
 }
 
-func (d *draft) settleBridge(before dcos.NetworkMode) {
+// settleOwnNetwork sets the ports of an app on a bridge or on the overlay.
+func (d *draft) settleOwnNetwork(before dcos.NetworkMode) {
 	n := &d.net
 	defined := d.app.Ports
 	// These have no effect here, as in Marathon: hostPort asks for a port.
@@ -230,17 +261,18 @@ func (d *draft) settleBridge(before dcos.NetworkMode) {
 	switch {
 	case n.maps != nil:
 		d.app.Ports = n.maps
-	case before == dcos.NetworkBridge && !d.given["container"]:
+	case before != dcos.NetworkHost && !d.given["container"] && d.app.Container != nil:
 		d.app.Ports = n.stored
-	default: // Marathon's default: one port with the same number inside and outside
-		d.app.Ports = []dcos.PortDef{{Protocol: "tcp", Name: defaultPort}}
+	default: // Marathon's default: one mapping without numbers
+		d.app.Ports = []dcos.PortDef{{Protocol: "tcp", Name: defaultPort, Private: true}}
 	}
+	d.settleMappings()
 	// Marathon wrote the service ports of the mappings into portDefinitions.
 	repeated := slices.EqualFunc(defined, d.app.Ports, func(def, m dcos.PortDef) bool {
 		return def.Port == m.Port && (def.Name == "" || def.Name == m.Name) && (def.Labels == nil || reflect.DeepEqual(def.Labels, m.Labels))
 	})
 	if d.given["portDefinitions"] && len(defined) > 0 && !(repeated && n.maps != nil) {
-		d.noEffect("/portDefinitions", "in mode container/bridge the ports are those of container.portMappings")
+		d.noEffect("/portDefinitions", "in the modes container and container/bridge the ports are those of container.portMappings")
 	}
 	if d.app.Container == nil {
 		d.app.Container = &dcos.Container{Type: "MESOS"}
@@ -256,7 +288,7 @@ func (d *draft) settleBridge(before dcos.NetworkMode) {
 
 // portsPath returns the path of the field with the app's ports.
 func (d *draft) portsPath() string {
-	if d.app.Network == dcos.NetworkBridge {
+	if d.app.Network != dcos.NetworkHost {
 		return "/container/portMappings"
 	}
 	return "/portDefinitions"
@@ -264,20 +296,18 @@ func (d *draft) portsPath() string {
 
 // renderNetwork writes an app's network and ports in Marathon's form.
 func renderNetwork(a *dcos.App, out *client.App) {
-	if a.Network != dcos.NetworkBridge {
-		out.Networks = []client.Network{{Mode: "host"}}
+	if out.Networks = renderNetworks(a); a.Network == dcos.NetworkHost {
 		for _, p := range a.Ports {
 			out.PortDefinitions = append(out.PortDefinitions,
 				client.PortDefinition{Port: int(p.Port), Protocol: p.Protocol, Name: p.Name, Labels: p.Labels})
 		}
 		return
 	}
-	out.Networks = []client.Network{{Mode: "container/bridge"}}
 	maps := []client.PortMapping{}
 	for _, p := range a.Ports {
 		maps = append(maps, client.PortMapping{
 			ContainerPort: int(p.ContainerPort), HostPort: int(p.HostPort), ServicePort: int(p.Port),
-			Protocol: p.Protocol, Name: p.Name, Labels: p.Labels,
+			Protocol: p.Protocol, Name: p.Name, Labels: p.Labels, NoHostPort: p.Private,
 		})
 	}
 	if out.Container != nil {

@@ -16,8 +16,12 @@ func TestWhatIsWrongWithANetworkIsRefusedByItsField(t *testing.T) {
 	t.Parallel()
 	const bridge = `"networks":[{"mode":"container/bridge"}]`
 	for _, tt := range []struct{ name, doc, path, words string }{
-		{"a named network", `"networks":[{"mode":"container","name":"dcos"}]`, "/networks(0)/mode", "not supported yet"},
-		{"no mode, which is the same", `"networks":[{}]`, "/networks(0)/mode", "not supported yet"},
+		{"a name that is none", `"networks":[{"mode":"container","name":"a,b"}]`, "/networks(0)/name", "small letters"},
+		{"IPv6", `"networks":[{"name":"dcos6"}]`, "/networks(0)/name", "not supported yet"},
+		{"one network twice", `"networks":[{},{"name":"dcos"}]`, "/networks", "twice"},
+		{"a named network and a bridge", `"networks":[{},{"mode":"container/bridge"}]`, "/networks", "expected one"},
+		{"too many networks", `"networks":[` + strings.Repeat(`{},`, dcos.MaxNetworks) + `{}]`, "/networks", "8 or less"},
+		{"a port for one of the networks", `"networks":[{},{"name":"a"}],"container":{"type":"MESOS","portMappings":[{"networkNames":["a"]}]}`, "/container/portMappings(0)/networkNames", "open on all"},
 		{"another mode", `"networks":[{"mode":"overlay"}]`, "/networks(0)/mode", "enum"},
 		{"a bridge with a name", `"networks":[{"mode":"container/bridge","name":"x"}]`, "/networks(0)/name", "must not be given"},
 		{"a bridge with labels", `"networks":[{"mode":"container/bridge","labels":{"a":"b"}}]`, "/networks(0)/labels", "has no effect"},
@@ -28,15 +32,14 @@ func TestWhatIsWrongWithANetworkIsRefusedByItsField(t *testing.T) {
 		{"a host port out of range", bridge + `,"container":{"type":"MESOS","portMappings":[{"hostPort":-1}]}`, "/container/portMappings(0)/hostPort", ""},
 		{"a protocol", bridge + `,"container":{"type":"MESOS","portMappings":[{"protocol":"sctp"}]}`, "/container/portMappings(0)/protocol", "enum"},
 		{"an unknown field", bridge + `,"container":{"type":"MESOS","portMappings":[{"containerport":80}]}`, "/container/portMappings(0)/containerport", "containerPort"},
-		{"named networks of a mapping", bridge + `,"container":{"type":"MESOS","portMappings":[{"networkNames":["a"]}]}`, "/container/portMappings(0)/networkNames", "not supported yet"},
+		{"named networks of a mapping", bridge + `,"container":{"type":"MESOS","portMappings":[{"networkNames":["a"]}]}`, "/container/portMappings(0)/networkNames", "not among"},
 		{"one host port twice", bridge + `,"container":{"type":"MESOS","portMappings":[{"hostPort":8000},{"hostPort":8000,"protocol":"udp"}]}`, "/container/portMappings(1)/hostPort", "twice"},
 		{"one name twice", bridge + `,"container":{"type":"MESOS","portMappings":[{"name":"a"},{"name":"a"}]}`, "/container/portMappings", "unique"},
 		{"one service port twice", bridge + `,"container":{"type":"MESOS","portMappings":[{"servicePort":80},{"servicePort":80}]}`, "/container/portMappings", "unique"},
 		{"mappings in both places", `"container":{"docker":{"image":"x","network":"BRIDGE","portMappings":[{}]},"portMappings":[{},{}]}`, "/container/portMappings", "together"},
 		{"networks and the deprecated field for another", `"networks":[{"mode":"host"}],"container":{"docker":{"image":"x","network":"BRIDGE"}}`, "/container/docker/network", "must not contradict"},
-		{"an old named network", `"container":{"docker":{"image":"x","network":"USER"}}`, "/container/docker/network", "not supported yet"},
-		{"an address of a named network", `"ipAddress":{"networkName":"dcos"}`, "/ipAddress/networkName", "not supported yet"},
-		{"an address without a bridge", `"ipAddress":{}`, "/ipAddress", "not supported yet"},
+		{"no network", `"container":{"docker":{"image":"x","network":"NONE"}}`, "/container/docker/network", "not supported yet"},
+		{"an address on the host's network", `"ipAddress":{},"container":{"docker":{"image":"x","network":"HOST"}}`, "/ipAddress", "USER"},
 		{"an address beside networks", bridge + `,"ipAddress":{}`, "/ipAddress", "together"},
 		{"an address with groups", `"ipAddress":{"groups":["a"]}`, "/ipAddress/groups", "not supported yet"},
 	} {

@@ -236,14 +236,14 @@ func TestParseNamesWhatIsNotSupportedYetAndTakesItsNeutralValue(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct{ field, refused, neutral string }{
 		{"secrets", `{"s":{"source":"x"}}`, "{}"},
-		{"ipAddress", `{"networkName":"dcos"}`, "null"},
+		{"ipAddress", `{"groups":["a"]}`, "null"},
 		{"executor", `"/opt/x"`, `"//cmd"`},
 		{"acceptedResourceRoles", `["dev"]`, `["*"]`},
-		{"networks", `[{"mode":"container","name":"dcos"}]`, `[{"mode":"host"}]`},
-		{"networks", `[{"name":"dcos"}]`, `[]`},
+		{"networks", `[{"mode":"container","name":"dcos6"}]`, `[{"mode":"host"}]`},
+		{"networks", `[{"name":"dcos6"}]`, `[]`},
 		{"container", `{"type":"MESOS","volumes":[{"containerPath":"a","mode":"RW","external":{"name":"v"}}]}`, `{"type":"MESOS","volumes":[],"portMappings":[],"docker":null}`},
 		{"container", `{"docker":{"image":"x","privileged":true}}`, `{"docker":{"image":"x","privileged":false,"parameters":[]}}`},
-		{"container", `{"docker":{"image":"x","network":"USER"}}`, `{"docker":{"image":"x","network":"HOST","portMappings":[]}}`},
+		{"container", `{"docker":{"image":"x","network":"NONE"}}`, `{"docker":{"image":"x","network":"HOST","portMappings":[]}}`},
 		{"container", `{"docker":{"image":"x","pullConfig":{"secret":"s"}}}`, `{"docker":{"image":"x","pullConfig":null}}`},
 	} {
 		_, err := app.Parse([]byte(`{"id":"a","cmd":"sleep 1","` + tt.field + `":` + tt.refused + `}`))

@@ -179,7 +179,7 @@ func (d *draft) endpoints(c *dcos.PodContainer, path string, v any) {
 			continue
 		}
 		d.onlyFields(at, o, "name", "containerPort", "hostPort", "protocol", "labels", "networkNames")
-		end := dcos.Endpoint{Name: d.name(at, o), Protocol: "tcp", Mapped: true}
+		end := dcos.Endpoint{Name: d.name(at, o), Protocol: "tcp", Private: o.values["hostPort"] == nil} // see settlePodNetwork
 		d.portNumber(at, o, "containerPort", &end.ContainerPort)
 		d.portNumber(at, o, "hostPort", &end.HostPort)
 		if v := o.values["protocol"]; v != nil && !isEmpty(v) {
@@ -188,9 +188,7 @@ func (d *draft) endpoints(c *dcos.PodContainer, path string, v any) {
 		if v := o.values["labels"]; v != nil {
 			end.Labels = d.texts(at+"/labels", v)
 		}
-		if v := o.values["networkNames"]; v != nil && !isEmpty(v) {
-			d.unsupported(at+"/networkNames", "")
-		}
+		d.networkNames(at, o)
 		c.Endpoints = append(c.Endpoints, end)
 	}
 }

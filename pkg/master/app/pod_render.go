@@ -14,7 +14,7 @@ func RenderPod(a *dcos.App) client.Pod {
 	out := client.Pod{
 		ID: string(a.ID), Version: a.Version.String(), Labels: a.Labels, User: a.User, Environment: a.Env, Role: string(a.EffectiveRole()),
 		Containers: make([]client.PodContainer, len(a.Pod.Containers)), Volumes: make([]client.PodVolume, len(a.Pod.Volumes)),
-		Networks: []client.Network{{Mode: "host"}}, Fence: renderFence(a.Fence), Routes: renderRoutes(a),
+		Networks: renderNetworks(a), Fence: renderFence(a.Fence), Routes: renderRoutes(a),
 		ExecutorResources: renderAmounts(a.Pod.Executor),
 		Scaling:           client.PodScaling{Kind: "fixed", Instances: int(a.Instances)},
 		Scheduling: client.PodScheduling{
@@ -25,9 +25,6 @@ func RenderPod(a *dcos.App) client.Pod {
 			Placement:     client.PodPlacement{Constraints: []client.PodConstraint{}, AcceptedResourceRoles: append([]string{}, a.Roles...)},
 			KillSelection: renderKillSelection(a.KillSelection), UnreachableStrategy: renderUnreachable(a.Unreachable),
 		},
-	}
-	if a.Network == dcos.NetworkBridge {
-		out.Networks[0].Mode = "container/bridge"
 	}
 	for _, c := range a.Constraints {
 		out.Scheduling.Placement.Constraints = append(out.Scheduling.Placement.Constraints,
@@ -87,6 +84,9 @@ func renderPodContainer(c *dcos.PodContainer) client.PodContainer {
 	for _, e := range c.Endpoints {
 		host := int(e.HostPort)
 		one := client.PodEndpoint{Name: e.Name, Protocol: strings.Split(e.Protocol, ","), Labels: e.Labels, HostPort: &host}
+		if e.Private {
+			one.HostPort = nil
+		}
 		if port := int(e.ContainerPort); port != 0 {
 			one.ContainerPort = &port
 		}

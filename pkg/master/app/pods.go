@@ -51,9 +51,7 @@ func (r *Reading) ParsePod(doc []byte) (dcos.App, error) {
 		d.schema("/containers", "error.path.missing")
 	}
 	if len(d.broken) == 0 {
-		if d.net.mode != nil {
-			d.app.Network = *d.net.mode
-		}
+		d.settlePodNetwork()
 		d.settleUpgrade()
 		d.settleFence()
 		d.settleResidency()
@@ -292,11 +290,10 @@ func (d *draft) checkEndpoints() {
 				d.rule(at+"/name", "must be unique in the pod, %q is not", e.Name)
 			}
 			switch {
-			case d.net.refused:
 			case d.app.Network == dcos.NetworkHost && e.ContainerPort != 0:
 				d.rule(at+"/containerPort", `must not be given for host networking: give hostPort, or add "networks": [{"mode": "container/bridge"}]`)
 			case d.app.Network != dcos.NetworkHost && e.ContainerPort == 0:
-				d.rule(at+"/containerPort", "must be given for mode container/bridge")
+				d.rule(at+"/containerPort", "must be given for mode container/bridge or container")
 			case e.ContainerPort != 0 && ports[e.ContainerPort]:
 				d.rule(at+"/containerPort", "must be unique in the pod, %d is not", e.ContainerPort)
 			}

@@ -92,7 +92,7 @@ func TestParsePodRefusesAndNamesTheField(t *testing.T) {
 		{"a host port twice", podOf("", `,"endpoints":[{"name":"x","hostPort":80},{"name":"y","hostPort":80}]`), false, "/containers(0)/endpoints(1)/hostPort", "must be unique"},
 		{"a container port on the host", podOf("", `,"endpoints":[{"name":"x","containerPort":80}]`), false, "/containers(0)/endpoints(0)/containerPort", "host networking"},
 		{"no container port on a bridge", podOf(`,"networks":[{"mode":"container/bridge"}]`, `,"endpoints":[{"name":"x"}]`), false, "/containers(0)/endpoints(0)/containerPort", "must be given"},
-		{"a named network", podOf(`,"networks":[{"mode":"container","name":"dcos"}]`, ""), false, "/networks(0)/mode", "is not supported yet"},
+		{"a network of IPv6", podOf(`,"networks":[{"mode":"container","name":"dcos6"}]`, ""), false, "/networks(0)/name", "is not supported yet"},
 		{"a check of no endpoint", podOf("", `,"healthCheck":{"tcp":{"endpoint":"x"}}`), false, "/containers(0)/healthCheck", "not the name of one of the container's endpoints"},
 		{"two checks in one", podOf("", `,"healthCheck":{"tcp":{"endpoint":"x"},"exec":{"command":{"shell":"x"}}}`), false, "/containers(0)/healthCheck", "exactly one"},
 		{"a check slower than its rhythm", podOf("", `,"healthCheck":{"exec":{"command":{"shell":"x"}},"intervalSeconds":5}`), false, "/containers(0)/healthCheck/timeoutSeconds", "less than intervalSeconds"},

@@ -136,7 +136,7 @@ func (s *starter) origin(variable string) string {
 	switch {
 	case strings.HasPrefix(variable, "MARATHON_APP_LABEL"):
 		return "/labels"
-	case strings.HasPrefix(variable, "PORT_") && s.app.Network == dcos.NetworkBridge:
+	case strings.HasPrefix(variable, "PORT_") && s.app.Network != dcos.NetworkHost:
 		return "/container/portMappings"
 	case strings.HasPrefix(variable, "PORT_"):
 		return "/portDefinitions"

@@ -99,30 +99,37 @@ func labelName(key string) string {
 }
 
 // addPorts sets PORT, PORTS, PORT<index>, PORT_<number> and PORT_<NAME> to host
-// ports.
+// ports, or to the container port where there is none. Those come last in PORTS.
 func addPorts(env map[string]string, a *dcos.App, ports []uint16) {
 	if len(ports) == 0 {
 		return
 	}
-	all := make([]string, len(ports))
+	var all, private []string
 	for i, p := range ports {
-		all[i] = fmt.Sprint(p)
-		env[fmt.Sprintf("PORT%d", i)] = all[i]
+		text := fmt.Sprint(p)
+		if i < len(a.Ports) && a.Ports[i].Private {
+			text = fmt.Sprint(a.Ports[i].ContainerPort)
+			private = append(private, text)
+		} else {
+			all = append(all, text)
+		}
+		env[fmt.Sprintf("PORT%d", i)] = text
 		if i >= len(a.Ports) {
 			continue
 		}
 		number := a.Ports[i].Port
-		if a.Network == dcos.NetworkBridge {
+		if a.Network != dcos.NetworkHost {
 			number = a.Ports[i].ContainerPort
 		}
 		if number == 0 {
 			number = p
 		}
-		env[fmt.Sprintf("PORT_%d", number)] = all[i]
+		env[fmt.Sprintf("PORT_%d", number)] = text
 		if name := a.Ports[i].Name; name != "" {
-			env["PORT_"+strings.ToUpper(name)] = all[i]
+			env["PORT_"+strings.ToUpper(name)] = text
 		}
 	}
+	all = append(all, private...)
 	env["PORT"], env["PORTS"] = all[0], strings.Join(all, ",")
 }
 
@@ -132,8 +139,10 @@ func addEndpoints(env map[string]string, p *dcos.Pod, ports []uint16) {
 	for i := range p.Containers {
 		for _, e := range p.Containers[i].Endpoints {
 			name, hostPort := strings.Map(endpointRune, e.Name), uint16(0)
-			if e.Mapped && len(ports) > 0 {
+			if (e.Mapped || e.Private) && len(ports) > 0 {
 				hostPort, ports = ports[0], ports[1:]
+			}
+			if e.Mapped {
 				env["EP_HOST_"+name] = fmt.Sprint(hostPort)
 			}
 			containerPort := e.ContainerPort

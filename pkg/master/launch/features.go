@@ -18,6 +18,8 @@ var Tables = dcos.Feature{Since: 3, Words: "run an edge, or reach virtual IPs an
 func Needs(a *dcos.App) dcos.Feature {
 	volumes := a.VolumeMounts()
 	switch { // the newest first
+	case a.Network == dcos.NetworkOverlay:
+		return dcos.Feature{Since: Tables.Since, Words: "run tasks on the overlay"}
 	case a.Pod != nil && slices.ContainsFunc(a.Pod.Containers, func(c dcos.PodContainer) bool { return len(c.Files) > 0 }):
 		return dcos.Feature{Since: 2, Words: "write the configuration files of services"}
 	case slices.ContainsFunc(volumes, func(v dcos.VolumeMount) bool { return v.Borrow != "" }):

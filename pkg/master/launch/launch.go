@@ -31,7 +31,7 @@ func New(a *dcos.App, t *dcos.Task, n *dcos.Node) dcos.Launch {
 	maps.Copy(l.Env, a.Env)
 	l.Checks = checks(a, t)
 	l.Mounts = mounts(a, t)
-	l.Bridge = bridge(a, t.Ports)
+	l.Bridge = bridge(a, t)
 	if a.Pod != nil {
 		l.Containers = containers(a, t, n, l.Mounts)
 		l.Explains = a.IsCommand()
@@ -119,12 +119,18 @@ func checks(a *dcos.App, t *dcos.Task) []dcos.Check {
 		}
 		if c.Port == 0 && c.Probe != dcos.ProbeCommand && int(c.PortIndex) < len(t.Ports) {
 			c.Port = t.Ports[c.PortIndex]
-			if i := int(c.PortIndex); c.Local && a.Network == dcos.NetworkBridge && i < len(a.Ports) && a.Ports[i].ContainerPort != 0 {
-				c.Port = a.Ports[i].ContainerPort // a local check runs inside the task's network
+			if i := int(c.PortIndex); probesInside(a, c) && i < len(a.Ports) && a.Ports[i].ContainerPort != 0 {
+				c.Port = a.Ports[i].ContainerPort
 			}
 		}
 	}
 	return all
+}
+
+// probesInside reports whether a check connects to the task's own network: a local one runs
+// inside it, and any other uses the task's address on the overlay.
+func probesInside(a *dcos.App, c *dcos.Check) bool {
+	return a.Network == dcos.NetworkOverlay || a.Network == dcos.NetworkBridge && c.Local
 }
 
 // mounts returns the mounts of a placed task. The task holds its persistent
@@ -157,16 +163,19 @@ func mounts(a *dcos.App, t *dcos.Task) []dcos.Mount {
 
 // bridge returns the task's own network with its port mappings, nil if the task
 // uses the node's network.
-func bridge(a *dcos.App, ports []uint16) *dcos.Bridge {
-	if a.Network != dcos.NetworkBridge {
+func bridge(a *dcos.App, t *dcos.Task) *dcos.Bridge {
+	if a.Network == dcos.NetworkHost {
 		return nil
 	}
-	b := &dcos.Bridge{}
-	for i, p := range ports {
+	b := &dcos.Bridge{IP: t.OverlayIP(), Networks: a.Overlay}
+	for i, p := range t.Ports {
 		if i >= len(a.Ports) {
 			break
 		}
 		d := &a.Ports[i]
+		if d.Private {
+			continue
+		}
 		m := dcos.PortMap{Host: p, Task: d.ContainerPort, TCP: strings.Contains(d.Protocol, "tcp"), UDP: strings.Contains(d.Protocol, "udp")}
 		if m.Task == 0 {
 			m.Task = p

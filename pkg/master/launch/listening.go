@@ -26,7 +26,6 @@ func Listening(a *dcos.App, t *dcos.Task, features uint32) []dcos.Check {
 			IntervalMillis: listenInterval.Milliseconds(), TimeoutMillis: listenTimeout.Milliseconds(),
 		}
 		// The way of the edges is probed, so that listening on the loopback alone does not count.
-		c.Local = p.Index >= len(t.Ports) || t.Ports[p.Index] == 0
 		if a.Pod != nil {
 			c.Container = uint8(max(0, slices.IndexFunc(a.Pod.Containers, func(in dcos.PodContainer) bool {
 				return slices.ContainsFunc(in.Endpoints, func(e dcos.Endpoint) bool { return e.Name == a.Ports[p.Index].Name })
@@ -44,8 +43,11 @@ func Listening(a *dcos.App, t *dcos.Task, features uint32) []dcos.Check {
 
 // awaitedPort returns the number at which port i of a task is probed.
 func awaitedPort(a *dcos.App, t *dcos.Task, i int) uint16 {
-	if i >= len(t.Ports) {
+	switch {
+	case i >= len(t.Ports):
 		return a.Ports[i].ContainerPort
+	case a.Network == dcos.NetworkOverlay: // at its own address
+		return cmp.Or(a.Ports[i].ContainerPort, t.Ports[i])
 	}
-	return cmp.Or(t.Ports[i], a.Ports[i].ContainerPort)
+	return t.Ports[i]
 }

@@ -14,7 +14,8 @@ import (
 // Answer returns the hosts that a name stands for.
 //
 // They are the machines of the app's instances, because those can be reached from
-// everywhere, with the ports of the machines. Instances that are not ready are left out
+// everywhere, with the ports of the machines. Instances on the overlay have addresses of
+// their own that serve as well (see which). Instances that are not ready are left out
 // unless none is ready: the first instances of a service have to find each other.
 // A name that only has others below it exists too (RFC 8020).
 func (x *Index) Answer(v state.View, leading dcos.MasterID, name string) wire.Answer {
@@ -92,7 +93,7 @@ func (f *finder) addApp(id dcos.AppID) {
 		}
 		f.addTask(to, t)
 	}
-	if some || f.q.proto != "" {
+	if some || f.q.proto != "" || !f.staysPut(id) {
 		return
 	}
 	// While an instance with volumes restarts, it has no task. It will return to its
@@ -104,7 +105,9 @@ func (f *finder) addApp(id dcos.AppID) {
 
 func (f *finder) addTask(to *[]netip.AddrPort, t *dcos.Task) {
 	if f.q.proto == "" {
-		f.addHost(to, t.Node, 0)
+		if !f.addOverlaid(to, nil, t, -1) {
+			f.addHost(to, t.Node, 0)
+		}
 		return
 	}
 	def, ok := f.v.AppVersion(t.App, t.Version)
@@ -113,7 +116,9 @@ func (f *finder) addTask(to *[]netip.AddrPort, t *dcos.Task) {
 	}
 	for i, p := range def.Ports {
 		if i < len(t.Ports) && (f.q.port == "" || strings.EqualFold(p.Name, f.q.port)) && strings.Contains(cmp.Or(p.Protocol, "tcp"), f.q.proto) {
-			f.addHost(to, t.Node, t.Ports[i])
+			if !f.addOverlaid(to, def, t, i) {
+				f.addHost(to, t.Node, t.Ports[i])
+			}
 		}
 	}
 }

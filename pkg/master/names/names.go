@@ -55,10 +55,20 @@ type query struct {
 	port, proto string
 	// above is set for _PROTO.PATH, which exists only for the names below it.
 	above bool
+	which which
 }
 
 // frameworkZones are the domains of the old forms, TASK.FRAMEWORK.ZONE.
-var frameworkZones = []string{"slave.mesos", "mesos", "autoip.dcos.thisdcos.directory", "agentip.dcos.thisdcos.directory"}
+var frameworkZones = []struct {
+	name  string
+	which which
+}{
+	{"slave.mesos", machineAddress},
+	{"mesos", eitherAddress},
+	{"autoip.dcos.thisdcos.directory", eitherAddress},
+	{"agentip.dcos.thisdcos.directory", machineAddress},
+	{"containerip.dcos.thisdcos.directory", ownAddress},
+}
 
 // parse returns the meaning of a name, or false if it has none.
 func parse(name string) (query, bool) {
@@ -84,11 +94,13 @@ func parse(name string) (query, bool) {
 		return selected(rest)
 	}
 	for _, zone := range frameworkZones {
-		if name == zone {
+		if name == zone.name {
 			return query{kind: parent}, true
 		}
-		if rest, ok := strings.CutSuffix(name, "."+zone); ok {
-			return framework(rest)
+		if rest, ok := strings.CutSuffix(name, "."+zone.name); ok {
+			q, ok := framework(rest)
+			q.which = zone.which
+			return q, ok
 		}
 	}
 	return query{}, false

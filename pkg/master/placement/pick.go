@@ -43,7 +43,7 @@ type Refusal struct {
 // launch.Needs for it.
 func NewRequest(a *dcos.App, rules *Rules, needs dcos.Feature) Request {
 	return Request{
-		Need: a.Need, Ports: a.Ports, RequirePorts: a.RequirePorts, Rules: rules, Roles: a.Roles,
+		Need: a.Need, Ports: a.HostPorts(), RequirePorts: a.RequirePorts, Rules: rules, Roles: a.Roles,
 		Image: a.RunsInContainer(), Feature: needs, Wanted: int(a.Instances), Instances: int(a.Instances),
 	}
 }

@@ -300,6 +300,9 @@ func (e *explainer) holdPlace(h *Hold, w *waiting, g waitingGroup) {
 		})
 	}
 	h.Placement = &p
+	if p.Fit > 0 && e.holdAddress(h, def) {
+		return
+	}
 	if p.Fit > 0 {
 		h.Cause, h.Words = CauseSoon, fmt.Sprintf("%s room; the scheduler is about to place them", plural(p.Fit, "node has", "nodes have"))
 		return
