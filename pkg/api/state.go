@@ -182,7 +182,7 @@ func (s State) Propose(r *http.Request, cmds ...state.Command) (state.Result, er
 	if AsksForPast(r) {
 		return state.Result{}, fmt.Errorf("%w: t: a write cannot change the past", dcos.ErrInvalid)
 	}
-	if err := cmp.Or(s.Allows(cmds...), MayListen(r, s.Feed.View(), cmds...)); err != nil {
+	if err := cmp.Or(s.Allows(cmds...), MayListen(r, s.Feed.View(), cmds...), MayJoin(r, s.Feed.View(), cmds...)); err != nil {
 		return state.Result{}, err
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), writePatience)

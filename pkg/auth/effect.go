@@ -8,6 +8,10 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
 
+// NetworksPath has a path below it for each network of the overlay, on which apps need write
+// to join it.
+const NetworksPath = "/networks"
+
 // Permissions returns every permission that a request may require, ordered by path.
 func Permissions() []Permission {
 	return []Permission{
@@ -25,6 +29,8 @@ func Permissions() []Permission {
 		{"/files", ActionRead},
 		{"/logs", ActionRead},
 		{"/metrics", ActionRead},
+		{NetworksPath, ActionRead},
+		{NetworksPath, ActionWrite},
 		{"/nodes", ActionRead},
 		{"/nodes", ActionWrite},
 		{"/packages", ActionRead},
@@ -44,8 +50,11 @@ func Permissions() []Permission {
 // grants that are being given: stored ones stay valid.
 func CheckEffect(g dcos.Grant) error {
 	var paths, actions []string
-	parent := ""
-	for _, p := range Permissions() {
+	parent, all := "", Permissions()
+	if name, ok := strings.CutPrefix(g.Path, NetworksPath+"/"); ok && dcos.ValidNetwork(name) {
+		all = append(all, Permission{g.Path, ActionWrite})
+	}
+	for _, p := range all {
 		want, _ := segments(p.Path)
 		switch {
 		case covers(g, want, p.Action):

@@ -242,7 +242,7 @@ func noArgs(cmd *cobra.Command, args []string) error {
 func apiCommands(e *Env) []*cobra.Command {
 	return []*cobra.Command{
 		marathonCommand(e), packageCommand(e), taskCommand(e), serviceCommand(e), sparkCommand(e),
-		statusCommand(e), withAtFlag(whyCommand(e)), nodeCommand(e), volumeCommand(e), routeCommand(e), edgeGroupCommand(e), eventsCommand(e), topCommand(e),
+		statusCommand(e), withAtFlag(whyCommand(e)), nodeCommand(e), volumeCommand(e), networkCommand(e), routeCommand(e), edgeGroupCommand(e), eventsCommand(e), topCommand(e),
 		clusterCommand(e), authCommand(e), tokenCommand(e), userCommand(e), upgradeCommand(e), doctorCommand(e), gossipCommand(e),
 	}
 }

@@ -39,6 +39,7 @@ var writes = []string{
 	`POST /dcos/v1/gossip/keys/rotate`,
 	`PUT /dcos/v1/roles/dev {}`,
 	`DELETE /dcos/v1/roles/dev`,
+	`PUT /dcos/v1/networks/ranges {"overlayRange":"198.51.100.0/24"}`,
 	`PUT /dcos/v1/edges/inner {"nodes":["n1"]}`,
 	`DELETE /dcos/v1/edges/inner`,
 	`POST /dcos/v1/users {"id":"ann","password":"correct horse"}`,

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/dcos-go/dcos/pkg/agent/network"
 	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/api/cosmos"
 	"github.com/dcos-go/dcos/pkg/api/marathon"
@@ -109,7 +110,7 @@ func (m *master) dialects(st api.State) []api.Dialect {
 			LowDisk: func(id dcos.MasterID) bool { return slices.Contains(m.raft.Stats().LowDisks, id) },
 			Refuses: func() error { return m.raft.Stats().Refuses },
 			Alive:   m.alive, Usage: m.usage, UseHistory: m.trend, ClosedPorts: m.dispatch.ClosedPorts, Gate: m.gate, ClusterKeys: m.files.secrets, Agents: m.gateway, Own: m.ownLog(),
-			Traffic: m.trafficFacts(), Version: version, Log: m.log,
+			Traffic: m.trafficFacts(), RouteInto: network.RouteInto, Version: version, Log: m.log,
 		}),
 		mesosapi.Routes(mesosapi.Config{State: st, Leader: leader, Log: m.log}),
 		m.gateway.Routes(),

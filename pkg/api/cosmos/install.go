@@ -56,6 +56,9 @@ func (s *server) install(r *request) (any, error) {
 		return nil, err
 	}
 	all := withPackage(v, state.PutApp{App: def, Mode: state.PutCreate}, s.packageRow(p, def.ID, r.options()))
+	if err := api.MayJoin(r.http, v, all); err != nil {
+		return nil, err
+	}
 	if dryRun {
 		return s.dryRunInstall(v, p, &def, all)
 	}

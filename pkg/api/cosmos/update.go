@@ -102,6 +102,9 @@ func (s *server) updatePackage(r *request) (any, error) {
 		if u, err = s.planUpdate(v, r); err != nil {
 			return nil, err
 		}
+		if err := api.MayJoin(r.http, v, u.change); err != nil {
+			return nil, err
+		}
 		if _, ok := v.Service(u.row.App); !ok && !dryRun {
 			return u.change, nil
 		}

@@ -72,7 +72,7 @@ func (s *server) create(w http.ResponseWriter, r *http.Request, k kind, render f
 		if err := checkFree(v, &a); err != nil {
 			return err
 		}
-		return cmp.Or(checkRole(v, &a), app.CheckVolumes(v, &a), api.MayListen(r, v, state.PutApp{App: a}))
+		return cmp.Or(checkRole(v, &a), app.CheckVolumes(v, &a), api.MayListen(r, v, state.PutApp{App: a}), api.MayJoin(r, v, state.PutApp{App: a}))
 	})
 	if err != nil {
 		return err
@@ -292,7 +292,7 @@ func (s *server) change(w http.ResponseWriter, r *http.Request, o options, plan 
 			how = api.Reading(v, o.strict)
 			puts, err = plan(v, how)
 			for i := 0; err == nil && i < len(puts); i++ {
-				err = cmp.Or(checkRole(v, &puts[i].App), app.CheckVolumes(v, &puts[i].App), api.MayListen(r, v, puts[i]))
+				err = cmp.Or(checkRole(v, &puts[i].App), app.CheckVolumes(v, &puts[i].App), api.MayListen(r, v, puts[i]), api.MayJoin(r, v, puts[i]))
 			}
 			return err
 		})

@@ -13,6 +13,7 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"net/netip"
 
 	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/auth"
@@ -46,7 +47,10 @@ type Config struct {
 	// means none.
 	ClosedPorts func() []dcos.NodeID
 	Traffic     Traffic
-	Gate        *auth.Gate
+	// RouteInto describes a route of this machine that overlaps a range, or returns "". nil
+	// means that there is none.
+	RouteInto func(netip.Prefix) (string, error)
+	Gate      *auth.Gate
 	// ClusterKeys returns the cluster's keys, of which only the CA is used.
 	ClusterKeys func() *auth.ClusterKeys
 	// Own is the log of this process; nil if none is kept.
@@ -123,6 +127,7 @@ func Routes(c Config) api.Dialect {
 	read("deployments", "/apps", s.deployments, lists[client.DeploymentInfo]("List the deployments in progress"))
 	write(http.MethodPost, "deployments/{id}/promote", "/apps", s.promote, does("Let the canaries of a deployment replace the old version", nil))
 	s.addRoutesAndEdges(add)
+	s.addNetworks(add)
 	read("packages", "/packages", s.packages, lists[client.InstalledPackage]("List the installed packages"))
 	read("tokens", "/tokens", s.tokens, lists[client.TokenRow]("List the join tokens, without their secrets"))
 	write(http.MethodPost, "tokens", "/tokens", s.createToken, creates[client.TokenRequest, client.JoinToken]("Create a join token"))

@@ -1,0 +1,52 @@
+package api
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+
+	"github.com/dcos-go/dcos/pkg/auth"
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/app"
+	"github.com/dcos-go/dcos/pkg/state"
+)
+
+// MayJoin returns an error if commands define an app on a network for which the request's
+// principal has no grant. Whoever may change what an app runs reaches its networks, so only
+// scaling is exempt.
+func MayJoin(r *http.Request, v state.View, cmds ...state.Command) error {
+	for _, c := range cmds {
+		var err error
+		switch c := c.(type) {
+		case state.All:
+			err = MayJoin(r, v, c.Commands...)
+		case state.PutApp:
+			if err = mayJoin(PrincipalOf(r.Context()), &c.App); err != nil && onlyScales(v, &c.App) {
+				err = nil
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func mayJoin(p auth.Principal, a *dcos.App) error {
+	for _, name := range a.Overlay.Names() {
+		if name == dcos.DefaultNetwork {
+			continue
+		}
+		if err := auth.Allow(p, auth.Permission{Path: auth.NetworksPath + "/" + name, Action: auth.ActionWrite}); err != nil {
+			return fmt.Errorf("%s is on the network %s: %w", a.ID, name, err)
+		}
+	}
+	return nil
+}
+
+func onlyScales(v state.View, a *dcos.App) bool {
+	row, ok := v.App(a.ID)
+	return ok && !row.Deleting && !slices.ContainsFunc(app.Changed(row.App, a), func(field string) bool {
+		return field != "instances" && field != "scaling.instances"
+	})
+}
