@@ -82,6 +82,13 @@ type Facts struct {
 	NoNames    bool        `json:"noNames"`    // tasks with their own network cannot ask for names
 	NoWayOut   bool        `json:"noWayOut"`   // they cannot connect to other machines
 
+	// MTU is that of the interface with Address; 0 if the machine cannot join the overlay.
+	MTU int `json:"mtu"`
+	// OverlayAddress is the machine's own address on the overlay; "" while that is not in use.
+	OverlayAddress string `json:"overlayAddress"`
+	OverlayMTU     int    `json:"overlayMtu"`
+	EdgePorts      []int  `json:"edgePorts"`
+
 	Now          time.Time     `json:"now"`
 	Certificates []Certificate `json:"certificates"`
 

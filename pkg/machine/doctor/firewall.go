@@ -23,7 +23,7 @@ func judgeReach(out *findings, m *Machine) {
 	}
 	tried, failed := map[port]int{}, map[port][]string{}
 	for _, p := range m.Tried {
-		if slices.ContainsFunc(m.Facts.TaskPorts, func(r TaskPorts) bool { return r.Free == p.Port }) {
+		if p.Kind != "" || slices.ContainsFunc(m.Facts.TaskPorts, func(r TaskPorts) bool { return r.Free == p.Port }) {
 			continue
 		}
 		at := port{p.Port, p.UDP}
@@ -168,7 +168,7 @@ func (w Firewall) firewalld(changes []string) string {
 func judgeTaskPorts(out *findings, m *Machine, machines []netip.Addr) {
 	var closed [][2]int
 	for _, r := range m.Facts.TaskPorts {
-		if !slices.ContainsFunc(m.Tried, func(p Probe) bool { return p.Port == r.Free && !p.OK }) {
+		if !slices.ContainsFunc(m.Tried, func(p Probe) bool { return p.Kind == "" && p.Port == r.Free && !p.OK }) {
 			continue
 		}
 		if n := len(closed) - 1; n >= 0 && closed[n][1]+1 == r.First {
@@ -275,7 +275,11 @@ func (f *Facts) judgeBridge(out *findings) {
 		found.Cause, found.Fix, found.Command = dropsHere(walls), "", strings.Join(slices.Compact(commands), " && ")
 		found = persist(found, walls)
 	}
-	out.check(false, true, found)
+	cut := f.NoWayOut && f.OverlayAddress != ""
+	if cut {
+		found.What += ", and are cut off from the overlay"
+	}
+	out.check(cut, true, found)
 }
 
 // admitTasks returns the command that accepts what the interfaces of tasks send to the

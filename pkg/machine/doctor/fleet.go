@@ -26,6 +26,9 @@ type Probe struct {
 	Port int    `json:"port"`
 	UDP  bool   `json:"udp"`
 	OK   bool   `json:"ok"`
+	Kind string `json:"kind,omitempty"` // ProbeTunnel and so on
+	Size int    `json:"size,omitempty"` // of its packets, with their headers; 0 for small ones
+	Via  string `json:"via,omitempty"`  // the address of To on the overlay
 }
 
 // Row is a finding that some machines have in common.
@@ -85,6 +88,7 @@ func Probes(all []Machine) map[string][]Probe {
 			for _, r := range to.Facts.TaskPorts {
 				out[from.Address] = append(out[from.Address], Probe{From: from.Address, To: to.Address, Port: r.Free})
 			}
+			out[from.Address] = append(out[from.Address], trafficProbes(from, to)...)
 		}
 	}
 	return out
@@ -211,6 +215,7 @@ func (c shared) judge(m *Machine) []Finding {
 	c.judgeTwins(&out, m)
 	judgeReach(&out, m)
 	judgeTaskPorts(&out, m, c.machines)
+	judgeTraffic(&out, m)
 	return out
 }
 

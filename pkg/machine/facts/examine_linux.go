@@ -48,6 +48,7 @@ func examine(ctx context.Context, c config.Config, role string, running bool) do
 	readProcesses(ctx, &f)
 	readPorts(ctx, &f, c)
 	readTaskPorts(ctx, &f, c)
+	readOverlay(&f, c)
 	readCertificates(&f, c.DataDir)
 	f.Version = installedVersion(ctx)
 	return f

@@ -15,7 +15,8 @@ import (
 )
 
 // probeText starts the UDP packets with which the doctor tries a port. The address of
-// the machine that sends it follows. Where dcos runs already, its gossip drops them.
+// the machine that sends it follows, and then a line with its kind, if it has one.
+// Where dcos runs already, its gossip drops them.
 const probeText = "dcos doctor "
 
 func joinPort(host string, port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }
@@ -28,7 +29,7 @@ func Listen(ctx context.Context, ports []doctor.Probe, ready func() error, stop 
 	var mu sync.Mutex
 	var seen []doctor.Probe
 	for _, p := range ports {
-		if p.UDP {
+		if p.UDP || p.Kind == doctor.ProbeEdge { // an edge that starts must find its ports free
 			continue
 		}
 		l, err := (&net.ListenConfig{}).Listen(ctx, "tcp", joinPort("", p.Port))
@@ -42,7 +43,7 @@ func Listen(ctx context.Context, ports []doctor.Probe, ready func() error, stop 
 				if err != nil { // it was closed
 					return
 				}
-				_ = c.Close()
+				all.Go(func() { swallow(c) })
 			}
 		})
 	}
@@ -91,8 +92,10 @@ func parseProbe(b []byte) (doctor.Probe, bool) {
 	if len(b) < 8 {
 		return doctor.Probe{}, false
 	}
-	from, ok := strings.CutPrefix(string(b[8:min(len(b), 300)]), probeText)
-	return doctor.Probe{From: from, Port: int(binary.BigEndian.Uint16(b[2:])), UDP: true, OK: true}, ok
+	text, ok := strings.CutPrefix(string(b[8:min(len(b), 300)]), probeText)
+	from, rest, _ := strings.Cut(text, "\n")
+	kind, _, _ := strings.Cut(rest, "\n")
+	return doctor.Probe{From: from, Kind: kind, Port: int(binary.BigEndian.Uint16(b[2:])), UDP: true, OK: true}, ok
 }
 
 // Reach tries ports of other machines. The result of a UDP port is known to the other
@@ -111,9 +114,9 @@ func Reach(ctx context.Context, probes []doctor.Probe) []doctor.Probe {
 				return
 			}
 			for range 2 { // the first packets may be lost
-				c, err := (&net.Dialer{Timeout: 3 * time.Second}).DialContext(ctx, "tcp", joinPort(p.To, p.Port))
+				c, err := dialProbe(ctx, "tcp", *p)
 				if err == nil {
-					p.OK = true
+					p.OK = p.Size == 0 || carries(c)
 					_ = c.Close()
 					return
 				}
@@ -125,13 +128,19 @@ func Reach(ctx context.Context, probes []doctor.Probe) []doctor.Probe {
 }
 
 func sendProbe(ctx context.Context, p doctor.Probe) {
-	c, err := (&net.Dialer{}).DialContext(ctx, "udp", joinPort(p.To, p.Port))
+	c, err := dialProbe(ctx, "udp", p)
 	if err != nil {
 		return // the other machine misses it
 	}
 	defer c.Close()
+	text := []byte(probeText + p.From)
+	if p.Kind != "" {
+		const headers, largest = 20 + 8, 1<<16 - 1
+		text = append(text, "\n"+p.Kind+"\n"...)
+		text = append(text, make([]byte, max(0, min(p.Size, largest)-headers-len(text)))...)
+	}
 	for range 3 { // some may be lost
-		_, _ = c.Write([]byte(probeText + p.From)) // an error tells that an earlier one was refused
+		_, _ = c.Write(text) // an error tells that an earlier one was refused
 		select {
 		case <-ctx.Done():
 			return

@@ -182,7 +182,7 @@ func (f *Fleet) reach(ctx context.Context, hosts []*host, at map[string]*doctor.
 			continue // so a port that is closed says nothing
 		}
 		if p.UDP {
-			p.OK = seen[doctor.Probe{From: p.From, To: p.To, Port: p.Port, UDP: true, OK: true}]
+			p.OK = seen[doctor.Probe{From: p.From, To: p.To, Port: p.Port, UDP: true, OK: true, Kind: p.Kind}]
 		}
 		m.Tried = append(m.Tried, p)
 	}
