@@ -125,8 +125,10 @@ func TestTrafficDoctorFindsWhatIsInTheWayOfTheOverlay(t *testing.T) {
 	all := bareHosts(t, "h1", "h2")
 	d := &sshDesk{desk: newDesk(t, all[0]), fill: strings.NewReplacer()}
 	d.must(append([]string{"install", "init"}, addresses(all)...)...)
-	d.must("install", "--hosts", "cluster.yaml")
-	d.put("web.json", `{"id": "/web", "cmd": "exec python3 -m http.server $PORT0", "cpus": 0.1, "mem": 64, "networks": [{"mode": "container"}], "routes": [{"listen": 5000}]}`)
+	d.must("install", "--hosts", "cluster.yaml", "--accept-new")
+	const serve = `$l = IO::Socket::INET->new(LocalPort => $ENV{PORT0}, Listen => 9); $SIG{PIPE} = "IGNORE"; while ($c = $l->accept) { sysread $c, $_, 999; print $c "HTTP/1.0 200 OK\r\n\r\n"; close $c }`
+	d.put("web.json", fmt.Sprintf(`{"id": "/web", "args": ["perl", "-MIO::Socket::INET", "-e", %q], "cpus": 0.1, "mem": 64,
+		"networks": [{"mode": "container"}], "routes": [{"listen": 5000}]}`, serve))
 	d.must("marathon", "app", "add", "web.json")
 	for _, h := range all {
 		eventually(t, time.Minute, h.Name()+" is on the overlay", func() error { return matchesAll(mustRun(t, h, "ip", "route"), "10.196.0.") })

@@ -79,7 +79,7 @@ func (c *claim) cgroup() string { return fmt.Sprintf("dcos-test-%d", c.n) }
 func (c *claim) outside() string { return fmt.Sprintf("dcostest%d", c.n) }
 
 // prefix returns the first three bytes of the Net's addresses.
-func (c *claim) prefix() [3]byte { return [3]byte{10, 211, byte(c.n)} }
+func (c *claim) prefix() [3]byte { return [3]byte{10, 111, byte(c.n)} } // outside the overlay's range
 
 // taken reports whether something other than a Net uses the subnet.
 func taken(n int) bool {

@@ -194,15 +194,16 @@ func (s *Subscriber) follow(ctx context.Context) {
 
 // commit applies the staged updates.
 func (s *Subscriber) commit(ctx context.Context, index dcos.Index) {
-	routes := false
+	routes, blocks := false, false
 	for _, u := range s.staged {
 		s.set.Apply(u)
+		blocks = blocks || u.Topic == table.Everyone
 		routes, s.netStale, s.unsaved = routes || u.Topic.IsGroup(), s.netStale || !u.Topic.IsGroup(), true
 	}
 	s.staged = nil
 	s.followNetwork(ctx) // first, since backends may be on the overlay
-	if routes && index != 0 {
-		s.save() // the edge outlives this process, and the next one must not give it an older table
+	if (routes || blocks) && index != 0 {
+		s.save() // edge and overlay outlive this process, and the next one must not give them an older table
 	}
 	s.hand(func(h *handover) {
 		if h.index = index; routes {
