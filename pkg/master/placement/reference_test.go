@@ -457,6 +457,14 @@ func checkChange(t *rapid.T, w *slow, c *placement.Change) {
 			t.Fatalf("%+v: %d of %d are placed", c, len(w.r.Placed), w.r.Wanted)
 		}
 		return
+	case placement.ChangeNames:
+		namesakes := slices.DeleteFunc(slices.Clone(w.nodes), func(n *dcos.Node) bool {
+			return slices.Contains(w.r.Placed, n.ID) || !slices.ContainsFunc(w.r.Placed, func(id dcos.NodeID) bool { return w.node(id) != nil && w.node(id).Hostname == n.Hostname })
+		})
+		if c.Nodes == 0 || c.Nodes > len(namesakes) {
+			t.Fatalf("%+v: %d nodes have the name of one with an instance", c, len(namesakes))
+		}
+		return
 	case placement.ChangeNode:
 		checkNewNode(t, w, c)
 		return
