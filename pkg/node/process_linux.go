@@ -142,9 +142,9 @@ func (p *process) run(ctx context.Context, isMaster, isAgent bool) (err error) {
 	switch {
 	case isAgent && isEphemeral(ctx):
 		// No later start adopts these tasks.
-		err = errors.Join(err, purge(context.WithoutCancel(ctx), p.agent.runtime, namesDir(p.c.DataDir)))
+		err = errors.Join(err, purge(context.WithoutCancel(ctx), p.agent.runtime, namesDir(p.c.DataDir)), removeVIPs(p.c.DataDir, p.agent.files.id))
 	case isAgent:
-		err = errors.Join(err, p.agent.stopNames(context.WithoutCancel(ctx)))
+		err = errors.Join(err, p.agent.stopNames(context.WithoutCancel(ctx)), p.agent.stopVIPs())
 	}
 	return err
 }

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/netip"
 	"path/filepath"
@@ -94,7 +95,7 @@ func Purge(ctx context.Context, dataDir string) error {
 		return err
 	}
 	defer release()
-	if err := stopEdge(ctx, dataDir); err != nil {
+	if err := errors.Join(stopEdge(ctx, dataDir), removeVIPs(dataDir, dcos.NodeID(id[0]))); err != nil {
 		return err
 	}
 	r, err := openContainers(&config.Config{DataDir: dataDir, BridgeSubnet: config.DefaultBridgeSubnet}, dcos.NodeID(id[0]), nil)

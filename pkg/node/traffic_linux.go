@@ -15,10 +15,11 @@ func (a *localAgent) trafficParts() []part {
 		Send: func(r wire.TableReport) { a.core.ReportTables(r) },
 	}
 	parts := a.edgeParts(&c)
-	c.Kernels = append(c.Kernels, a.runtime) // the overlay
+	vips := a.virtualIPs()
+	c.Kernels = append(c.Kernels, a.runtime, vips) // the overlay first, since backends may be on it
 	a.tables = subscriber.New(c)
 	a.runtime.SetRecheck(a.tables.Recheck)
-	return append(parts, part{"tables", a.tables.Run})
+	return append(parts, part{"virtual IPs", vips.Run}, part{"tables", a.tables.Run})
 }
 
 // namesAfterTables holds answers back until the virtual IPs that they name work.

@@ -1,0 +1,35 @@
+package node
+
+import (
+	"net/netip"
+	"path/filepath"
+
+	"github.com/dcos-go/dcos/pkg/agent/network"
+	"github.com/dcos-go/dcos/pkg/agent/vip"
+	"github.com/dcos-go/dcos/pkg/dcos"
+)
+
+func vipMarker(dataDir string) string { return filepath.Join(dataDir, "agent", "vips") }
+
+// virtualIPs returns what keeps the virtual IPs in force on this node.
+func (a *localAgent) virtualIPs() *vip.Host {
+	bridge, _ := netip.ParsePrefix(a.c.BridgeSubnet) // it may be "none"
+	return vip.New(vip.Config{
+		Node: a.files.id, Addr: a.machine().Addr, Links: network.Links(string(a.files.id)), Bridge: bridge, Marker: vipMarker(a.c.DataDir), Log: a.log,
+		Watch: func(add, drop []netip.Addr) { a.tables.Watch(add, drop) }, Recheck: func() { a.tables.Recheck() },
+	})
+}
+
+// removeVIPs takes the virtual IPs of a node out of the kernel.
+func removeVIPs(dataDir string, id dcos.NodeID) error {
+	return vip.New(vip.Config{Node: id, Marker: vipMarker(dataDir)}).Remove()
+}
+
+// stopVIPs removes the virtual IPs of a dev cluster that has no tasks. On other machines they
+// stay for the machine's own programs, since the agent will be back.
+func (a *localAgent) stopVIPs() error {
+	if tasks, err := a.runtime.List(); err != nil || len(tasks) > 0 || !a.dev {
+		return err
+	}
+	return removeVIPs(a.c.DataDir, a.files.id)
+}
