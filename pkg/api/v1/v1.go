@@ -138,6 +138,7 @@ func Routes(c Config) api.Dialect {
 	read("volumes", "/apps", s.volumes, lists[client.Volume]("List the persistent volumes"))
 	write(http.MethodDelete, "volumes/{id}", "/apps", s.destroyVolume, does("Destroy a volume and its data", nil,
 		flagParam("gone", "The volume's node is lost and stays off: remove the volume from the list at once.")))
+	read("vips", "/apps", s.vips, lists[client.VIP]("List the virtual IPs"))
 	read("users", "/users", s.users, lists[client.User]("List the users"))
 	write(http.MethodPost, "users", "/users", s.createUser, creates[client.User, client.User]("Create a user"))
 	write(http.MethodDelete, "users/{id}", "/users", s.removeUser, does("Remove a user", nil))

@@ -27,7 +27,7 @@ func (s *server) why(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	why.Traffic = s.whyTraffic(s.edgeFacts(v, api.AsksForPast(r)), id)
+	why.Traffic = append(whyVIPs(v, id), s.whyTraffic(s.edgeFacts(v, api.AsksForPast(r)), id)...)
 	if s.Agents != nil && auth.Allow(api.PrincipalOf(r.Context()), need("/logs", auth.ActionRead)) == nil {
 		why.Log = s.lastWords(r.Context(), v, id)
 	}

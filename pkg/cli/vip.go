@@ -1,0 +1,38 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/dcos-go/dcos/pkg/client"
+)
+
+func vipCommand(e *Env) *cobra.Command {
+	list := &cobra.Command{
+		Use: "list", Short: "List virtual IPs with their addresses, apps and ready instances", Args: noArgs,
+		Long: "List virtual IPs with their addresses, apps and ready instances. A port of an app gets one by a label\nsuch as \"VIP_0\": \"/web:80\".",
+	}
+	asJSON := jsonFlag(list)
+	list.RunE = withClient(e, func(ctx context.Context, api *client.Client, _ []string) error {
+		all, err := client.All(ctx, api.VIPs, client.Query{})
+		if err != nil {
+			return err
+		}
+		t := newTable("NAME", "ADDRESS", "PORT", "READY", "APPS")
+		for _, v := range all {
+			for _, p := range v.Ports {
+				t.add(v.Name, cmp.Or(v.Address, "none"), fmt.Sprintf("%d/%s", p.Port, p.Protocol), strconv.Itoa(p.Backends), strings.Join(p.Apps, ", "))
+			}
+			if v.Problem != "" && !*asJSON {
+				fmt.Fprintf(e.Err, "Warning: %s has no effect: %s\n", printable(v.Name), printable(v.Problem))
+			}
+		}
+		return printRows(e, *asJSON, all, t, "no virtual IPs")
+	})
+	return commandGroup("vip", "Show virtual IPs", "see", withAtFlag(list))
+}
