@@ -86,6 +86,8 @@ type (
 	ServiceEndpoint struct {
 		Address []string `json:"address" null:"never"` // ip:port
 		DNS     []string `json:"dns" null:"never"`     // name:port, for tasks of the cluster
+		// VIP is name:port of a virtual IP that leads to all of them, if the package has one.
+		VIP string `json:"vip,omitempty"`
 		// File is the text of a file for clients, such as hdfs-site.xml. It has no
 		// addresses.
 		File string `json:"file,omitempty"`

@@ -13,6 +13,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/service"
+	"github.com/dcos-go/dcos/pkg/traffic"
 )
 
 // definition returns the service's definition as it is wanted.
@@ -84,6 +85,9 @@ func (s *server) endpoint(r *request) error {
 	}
 	port := strconv.Itoa(int(row.Ports[all[i].Port]))
 	out := client.ServiceEndpoint{Address: []string{}, DNS: []string{}}
+	if vip, err := traffic.ParseVIP(all[i].VIP, r.id); err == nil {
+		out.VIP = vip.String()
+	}
 	for _, in := range st.Instances {
 		if !in.Ready || typeOf(in.Name) != all[i].Pod {
 			continue

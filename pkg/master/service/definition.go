@@ -131,6 +131,7 @@ type Endpoint struct {
 	// itself.
 	Advertised bool
 	Protocol   string // see dcos.PortDef
+	VIP        string // the label of its virtual IP, or ""
 }
 
 // maxCount bounds the instances of a type of pod.
@@ -245,7 +246,7 @@ func (d *Definition) Endpoints() []Endpoint {
 	for i := range d.spec.pods {
 		pod := d.spec.pods[i].name
 		for _, port := range d.spec.pods[i].ports {
-			e := Endpoint{Name: port.name, Pod: pod, Port: pod + "." + port.name, Advertised: !port.internal, Protocol: port.protocol}
+			e := Endpoint{Name: port.name, Pod: pod, Port: pod + "." + port.name, Advertised: !port.internal, Protocol: port.protocol, VIP: port.vip}
 			if count[port.name] > 1 {
 				e.Name = pod + "-" + port.name
 			}

@@ -25,7 +25,11 @@ func (d *Definition) Pod(s *dcos.Service, in Instance) (dcos.App, error) {
 	}
 	for _, port := range p.ports {
 		c := &a.Pod.Containers[main]
-		c.Endpoints = append(c.Endpoints, dcos.Endpoint{Name: port.name, Protocol: port.protocol, Mapped: true, HostPort: r.port(s, p.name, port.name)})
+		e := dcos.Endpoint{Name: port.name, Protocol: port.protocol, Mapped: true, HostPort: r.port(s, p.name, port.name)}
+		if port.vip != "" {
+			e.Labels = map[string]string{"VIP_0": port.vip}
+		}
+		c.Endpoints = append(c.Endpoints, e)
 	}
 	if p.ready != nil {
 		c := r.check(p.ready, dcos.ForReadiness, 5*time.Second)

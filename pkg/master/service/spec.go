@@ -78,6 +78,7 @@ type portSpec struct {
 	number   text
 	internal bool
 	protocol string
+	vip      string // NAME:PORT, or ""
 }
 
 type pair struct {

@@ -11,6 +11,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/traffic"
 )
 
 func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
@@ -252,6 +253,12 @@ func (r *reader) port(name, path string, n *yaml.Node) portSpec {
 		"port":     r.textTo(&p.number),
 		"internal": r.flagTo(&p.internal),
 		"protocol": func(path string, n *yaml.Node) { p.protocol = r.oneOf(path, n, "tcp", "udp", "udp,tcp") },
+		"vip": r.since4(func(path string, n *yaml.Node) {
+			p.vip = r.word(path, n).value
+			if _, err := traffic.ParseVIP(p.vip, ""); err != nil {
+				r.add(n.Line, path, "%v", err)
+			}
+		}),
 	})
 	if !p.number.given() {
 		r.add(n.Line, join(path, "port"), "is missing")

@@ -16,7 +16,7 @@ pods:
     volumes:
       data: {path: /var/lib/kafka/data, size: "{{ .options.brokers.disk }}"}
     ports:
-      client: "{{ .options.brokers.port }}"
+      client: {port: "{{ .options.brokers.port }}", vip: "broker:9092"}
       controller: {port: 9093, internal: true}
     constraints: ["{{ .options.brokers.constraint }}"]
     # A broker hands its partitions over before it ends.
