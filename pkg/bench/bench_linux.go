@@ -101,6 +101,8 @@ func suite() []benchmark {
 		{[]string{"write-3-masters"}, apiSpeedOfThree},
 		{fleetRows(), withFleet},
 		{[]string{"fleet-reconnect"}, reconnect},
+		{[]string{"vip-connect"}, vipConnect},
+		{[]string{"vip-change", "vip-work"}, vipFleet},
 		{[]string{"failover-killed", "failover-killed-p99", "failover-silent"}, failover},
 		{[]string{"million-memory", "million-snapshot", "million-restart"}, million},
 	}

@@ -132,6 +132,18 @@ rows:
     what: end of the old leader to 5,000 agents with a session to the new one
     unit: s
     atMost: 10
+  - name: vip-connect
+    what: a TCP connection through a virtual IP, against a direct one
+    unit: times
+    atMost: 1.1
+  - name: vip-change
+    what: request that withdraws a backend to the last of 5,000 watchers, 5,000 virtual IPs
+    unit: s
+    atMost: 1
+  - name: vip-work
+    what: master's CPU for a change with 10 watchers, 5,000 agents against 500
+    unit: times
+    atMost: 2
   - name: failover-killed
     what: leader's process killed to the next accepted write, 3 masters, p50
     unit: s

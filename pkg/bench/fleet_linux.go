@@ -32,6 +32,7 @@ type FleetOptions struct {
 	Masters []string // peer addresses, host:port
 	Token   string   // join token for agents
 	Zones   int      // number of zones for the agents; 0 means 3
+	VIPs    int      // number of virtual IPs, called bench-0 and so on, of which each agent looks up some
 	// Status is a file to which the fleet keeps writing its FleetStatus; "" means
 	// none.
 	Status string
@@ -44,6 +45,11 @@ type FleetStatus struct {
 	Online  int   `json:"online"` // agents with a session to the leader
 	Running int64 `json:"running"`
 	Started int64 `json:"started"` // tasks started since the fleet started
+	// Backends counts those of virtual IPs in the tables of all agents. Tables counts the
+	// messages about them, of which the last came at TablesAt.
+	Backends int64 `json:"backends"`
+	Tables   int64 `json:"tables"`
+	TablesAt int64 `json:"tablesAt"`
 	// AllOnline is when all agents were last online again after one was not, in
 	// nanoseconds since 1970; 0 while an agent is offline.
 	AllOnline int64 `json:"whole"`
@@ -72,6 +78,8 @@ type fleet struct {
 	joined  atomic.Int64
 	running atomic.Int64
 	started atomic.Int64
+
+	backends, tables, tablesAt atomic.Int64 // as in FleetStatus
 }
 
 // Fleet joins simulated agents to a cluster and runs them until ctx is done. They
@@ -148,9 +156,10 @@ func (f *fleet) newAgent(ctx context.Context, token auth.Token, i int) (*agent.A
 	var turn atomic.Uint64
 	turn.Store(uint64(i))
 	tasks := &fakeRuntime{fleet: f, tasks: map[dcos.TaskID]*fakeTask{}}
+	tables := &fleetTables{fleet: f, index: i}
 	creds := link.Config{Credentials: func() *link.Credentials { return got.Credentials }}
 	a, err := agent.New(agent.Config{Node: f.node(id, i), Cluster: got.Credentials.Self.Cluster, Seed: uint64(i), Binary: "/dcos"}, agent.Parts{
-		Runtime: tasks, Sandboxes: noSandboxes{}, Journal: noDisk{}, Probe: link.Probe, Log: slog.New(slog.DiscardHandler),
+		Runtime: tasks, Sandboxes: noSandboxes{}, Journal: noDisk{}, Tables: tables, Names: tables, Probe: link.Probe, Log: slog.New(slog.DiscardHandler),
 		Usage: func(context.Context) (wire.Usage, error) {
 			return wire.Usage{CPUMilli: int64(i % 8000), MemBytes: 1 << 30}, nil
 		},
@@ -169,6 +178,7 @@ func (f *fleet) newAgent(ctx context.Context, token auth.Token, i int) (*agent.A
 	if err != nil {
 		return nil, fmt.Errorf("simulated agent %s: %w", id, err)
 	}
+	tables.agent = a
 	return a, nil
 }
 
@@ -234,6 +244,7 @@ func (f *fleet) report(ctx context.Context, out io.Writer) error {
 
 func (f *fleet) status() FleetStatus {
 	s := FleetStatus{At: time.Now().UnixNano(), Joined: int(f.joined.Load()), Running: f.running.Load(), Started: f.started.Load()}
+	s.Backends, s.Tables, s.TablesAt = f.backends.Load(), f.tables.Load(), f.tablesAt.Load()
 	for i, a := range f.agents {
 		if on, _ := a.Connected(); on {
 			s.Online++

@@ -198,7 +198,7 @@ func (g *group) end() error {
 }
 
 // agents starts the fleet and waits until all its agents have sessions.
-func (g *group) agents(ctx context.Context, count int) error {
+func (g *group) agents(ctx context.Context, count int, flags ...string) error {
 	token, err := g.masters[0].client.CreateToken(ctx, string(dcos.RoleAgent))
 	if err != nil {
 		return fmt.Errorf("create a join token: %w", err)
@@ -208,7 +208,7 @@ func (g *group) agents(ctx context.Context, count int) error {
 		return fmt.Errorf("create a directory: %w", err)
 	}
 	g.count, g.status = count, filepath.Join(dir, "status")
-	args := []string{"bench", "agents", "--count", strconv.Itoa(count), "--status", g.status}
+	args := append([]string{"bench", "agents", "--count", strconv.Itoa(count), "--status", g.status}, flags...)
 	for _, m := range g.masters {
 		args = append(args, "--master", m.peer)
 	}

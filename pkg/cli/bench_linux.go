@@ -48,6 +48,7 @@ func benchAgents(e *Env) *cobra.Command {
 	c.Flags().StringSliceVar(&o.Masters, "master", nil, "peer address of a master, as HOST:PORT; can be repeated")
 	c.Flags().StringVar(&file, "token-file", "", "file that holds the join token")
 	c.Flags().IntVar(&o.Zones, "zones", 3, "number of zones to spread the agents over")
+	c.Flags().IntVar(&o.VIPs, "vips", 0, "number of virtual IPs, called bench-0 and so on, of which each agent looks up some")
 	c.Flags().StringVar(&o.Status, "status", "", "file to which the agents' status is written as JSON")
 	c.RunE = func(cmd *cobra.Command, _ []string) error {
 		o.Token = e.Get("DCOS_TOKEN")
