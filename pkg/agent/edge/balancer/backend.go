@@ -1,7 +1,6 @@
 package balancer
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"net"
@@ -95,24 +94,10 @@ func (be *backend) withdraw() {
 
 // link is a connection to a backend for HTTP/1.1.
 type link struct {
-	tcp       *net.TCPConn
-	raw       syscall.RawConn
-	in        *bufio.Reader
-	allowance int // bytes that may still be read
-	since     time.Time
-	reused    bool
-}
-
-var errLongHead = errors.New("the head of its answer is too long")
-
-// Read implements io.Reader for in.
-func (l *link) Read(p []byte) (int, error) {
-	if l.allowance <= 0 {
-		return 0, errLongHead
-	}
-	n, err := l.tcp.Read(p)
-	l.allowance -= n
-	return n, err
+	tcp    *net.TCPConn
+	raw    syscall.RawConn
+	since  time.Time // it is idle
+	reused bool
 }
 
 func (l *link) close() { l.tcp.Close() }
@@ -135,7 +120,6 @@ func (be *backend) connect(ctx context.Context, last bool, header []byte) (*link
 	}
 	l := &link{tcp: tcp}
 	l.raw, _ = tcp.SyscallConn() // fails only without a connection
-	l.in = bufio.NewReader(l)
 	bearSilence(tcp, silenceTimeout)
 	return l, nil
 }

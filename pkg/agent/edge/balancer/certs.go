@@ -19,18 +19,20 @@ import (
 // certificate is parsed when a client first asks for one of its hosts.
 type certificate struct {
 	*table.Cert
-	parsed func() *tls.Certificate // nil if it is unusable
+	journal     *journal
+	once        sync.Once
+	pair        *tls.Certificate // nil if it is unusable
+	from, until time.Time
 }
 
-func newCertificate(c *table.Cert, j *journal) *certificate {
-	return &certificate{Cert: c, parsed: sync.OnceValue(func() *tls.Certificate {
-		pair, err := tls.X509KeyPair(c.Chain, c.Key)
-		if err != nil {
-			j.warn("the edge cannot use a certificate; see dcos certificate list", "hosts", strings.Join(c.Hosts, ","), "why", err.Error())
-			return nil
-		}
-		return &pair
-	})}
+func (c *certificate) parse() {
+	pair, err := tls.X509KeyPair(c.Chain, c.Key)
+	if err != nil {
+		c.journal.warn("the edge cannot use a certificate; see dcos certificate list", "hosts", strings.Join(c.Hosts, ","), "why", err.Error())
+		return
+	}
+	c.pair, c.from, c.until = &pair, pair.Leaf.NotBefore, pair.Leaf.NotAfter
+	pair.Leaf = nil // handshakes do not need it, and it is the largest part
 }
 
 // certificateOf returns the valid certificate of a host with the highest source, else an
@@ -43,11 +45,10 @@ func (rs *rules) certificateOf(host string) *tls.Certificate {
 	var fallback *tls.Certificate
 	now := time.Now()
 	for _, c := range all {
-		pair := c.parsed()
-		if pair != nil && !now.Before(pair.Leaf.NotBefore) && !now.After(pair.Leaf.NotAfter) {
-			return pair
+		if c.once.Do(c.parse); c.pair != nil && !now.Before(c.from) && !now.After(c.until) {
+			return c.pair
 		}
-		fallback = cmp.Or(fallback, pair)
+		fallback = cmp.Or(fallback, c.pair)
 	}
 	return fallback
 }

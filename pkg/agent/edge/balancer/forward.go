@@ -16,10 +16,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
 
-var (
-	errSlow       = errors.New("it took too long to answer")
-	errNoInstance = errors.New("no instance is ready")
-)
+var errNoInstance = errors.New("no instance is ready")
 
 // badAnswer says that a task has begun to answer, so it has had the request.
 type badAnswer struct{ error }
@@ -42,20 +39,15 @@ func (x *exchange) forward() {
 	if x.route.Sticky {
 		x.readCookie()
 	}
-	ctx, cancel := context.WithCancelCause(x.r.Context())
-	defer cancel(nil)
-	x.ctx, x.clock = ctx, time.AfterFunc(x.route.timeout, func() { cancel(errSlow) })
-	defer x.clock.Stop()
-	if x.r.ContentLength != 0 {
-		if x.clock.Stop(); !x.takeBody(cancel) {
-			return
-		}
-		defer x.upload.stop()
+	if x.r.ContentLength != 0 && !x.takeBody() {
+		return
 	}
+	defer x.endWatch()
+	defer x.upload.stop()
 	defer x.dropLink()
 	res, err := x.send() //nolint:bodyclose // that of HTTP/1.1 is only a view of the link
 	x.upload.answered()
-	x.clock.Stop()
+	x.await(false)
 	switch {
 	case err != nil:
 		x.explain(err)
@@ -158,7 +150,8 @@ func (x *exchange) sendHTTP2() (*http.Response, error) {
 		out.GetBody = func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(x.body)), nil }
 		out.Body, _ = out.GetBody()
 	}
-	x.clock.Reset(x.route.timeout)
+	x.watch()
+	x.await(true)
 	res, err := x.to.transport(x.proxyHeader()).RoundTrip(out.WithContext(context.WithValue(x.ctx, lastKey{}, x.last)))
 	if err == nil && (res.StatusCode < http.StatusOK || res.StatusCode > 999) {
 		res.Body.Close()
@@ -180,7 +173,7 @@ func (x *exchange) relay(res *http.Response) {
 	}
 	if x.link == nil {
 		defer res.Body.Close()
-	} else if res.ContentLength < 0 && strings.HasPrefix(h.Get("Content-Type"), "text/event-stream") {
+	} else if isEventStream(res) {
 		x.relax()
 	}
 	x.begin(res.StatusCode)
@@ -196,23 +189,28 @@ func (x *exchange) relay(res *http.Response) {
 	}
 }
 
+func isEventStream(res *http.Response) bool {
+	return res.ContentLength < 0 && strings.HasPrefix(res.Header.Get("Content-Type"), "text/event-stream")
+}
+
 // copyBody reports whether the client has got all of the body.
 func (x *exchange) copyBody(res *http.Response) bool {
-	buf, out := getBuffer(), http.NewResponseController(x.w)
-	defer buffers.Put(buf)
-	if res.ContentLength < 0 && (x.link == nil || x.link.in.Buffered() == 0) {
+	var buf []byte
+	if isEventStream(res) { // mostly idle, and there may be many
+		buf = make([]byte, 2<<10)
+	} else {
+		pooled := getBuffer()
+		defer buffers.Put(pooled)
+		buf = pooled[:]
+	}
+	out := http.NewResponseController(x.w)
+	if res.ContentLength < 0 && (x.link == nil || x.in.Buffered() == 0) {
 		_ = out.Flush() // a stream may begin with a pause; Write reports errors
 	}
-	// Only a body with a length is known not to pause.
-	timed := res.ContentLength > 0 && (x.link == nil || int64(x.link.in.Buffered()) < res.ContentLength)
 	for {
-		if timed {
-			x.clock.Reset(x.route.timeout)
-		}
-		n, err := res.Body.Read(buf[:])
-		if timed {
-			x.clock.Stop()
-		}
+		x.await(res.ContentLength > 0) // only a body with a length is known not to pause
+		n, err := res.Body.Read(buf)
+		x.await(false)
 		end := errors.Is(err, io.EOF)
 		if n > 0 && x.write(out, buf[:n], !end || len(res.Trailer) > 0) != nil {
 			return false

@@ -2,8 +2,6 @@ package balancer
 
 import (
 	"bufio"
-	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -13,27 +11,31 @@ import (
 	"net/http/httputil"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 )
 
 // maxInterim bounds the answers with a status below 200 that may precede the real one.
 const maxInterim = 8
 
+var readers = sync.Pool{New: func() any { return bufio.NewReader(nil) }}
+
 // sendHTTP1 writes the request and reads the head of the answer in the caller's goroutine.
 // http.Transport would use two more, and could not say whether anything was sent.
 func (x *exchange) sendHTTP1() (*http.Response, error) {
-	x.clock.Stop() // connecting has limits of its own
+	x.await(false) // connecting has limits of its own
 	l, err := x.to.connect(x.ctx, x.last, x.proxyHeader())
 	if err != nil {
 		return nil, err
 	}
-	x.link, x.relaxed, x.unwatch = l, false, context.AfterFunc(x.ctx, l.close)
+	x.link, x.relaxed = l, false
+	_ = l.tcp.SetReadDeadline(time.Now().Add(glance)) // Write reports a closed one
 	buf := getBuffer()
 	request := append(x.appendHead(buf[:0]), x.body...)
 	if x.upload != nil || len(request) > len(buf) {
 		x.relax() // the task may take its time to read
 	}
-	x.clock.Reset(x.route.timeout)
+	x.await(true)
 	n, err := l.tcp.Write(request)
 	buffers.Put(buf)
 	if n == 0 {
@@ -44,7 +46,7 @@ func (x *exchange) sendHTTP1() (*http.Response, error) {
 		x.sending = sending
 		go func() { sending <- sendBody(l, x.upload, x.r.ContentLength < 0) }() // until the upload ends or is stopped
 	}
-	return x.readAnswer(l) // also after an error: the task may have refused the request early
+	return x.readAnswer() // also after an error: the task may have refused the request early
 }
 
 func (x *exchange) appendHead(b []byte) []byte {
@@ -92,19 +94,21 @@ func sendBody(l *link, body io.Reader, chunked bool) bool {
 	}
 }
 
-func (x *exchange) readAnswer(l *link) (*http.Response, error) {
-	l.allowance = maxAnswerHead
-	if _, err := l.in.Peek(1); err != nil {
+func (x *exchange) readAnswer() (*http.Response, error) {
+	x.in, _ = readers.Get().(*bufio.Reader)
+	x.in.Reset(x)
+	x.allowance = maxAnswerHead
+	if _, err := x.in.Peek(1); err != nil {
 		return nil, err
 	}
 	for range maxInterim {
-		res, err := http.ReadResponse(l.in, x.r)
+		res, err := http.ReadResponse(x.in, x.r)
 		switch {
 		case err != nil:
 			return nil, badAnswer{err}
 		case res.StatusCode >= http.StatusOK,
 			res.StatusCode == http.StatusSwitchingProtocols && x.upgrade != "" && hasToken(x.r.Header["Upgrade"], res.Header.Get("Upgrade")):
-			l.allowance = math.MaxInt
+			x.allowance = math.MaxInt
 			return res, nil
 		case res.StatusCode < http.StatusContinue || res.StatusCode == http.StatusSwitchingProtocols:
 			return nil, badAnswer{fmt.Errorf("status %d, which was not asked for", res.StatusCode)}
@@ -119,6 +123,7 @@ func (x *exchange) readAnswer(l *link) (*http.Response, error) {
 
 // relax lets the link bear the pauses of a stream.
 func (x *exchange) relax() {
+	x.watch()
 	x.relaxed = true
 	bearSilence(x.link.tcp, x.b.stall)
 }
@@ -135,18 +140,20 @@ func (x *exchange) keepLink() {
 			return
 		}
 	}
-	if x.route.SendProxy == 0 && x.link.in.Buffered() == 0 && x.unwatch() {
+	if x.route.SendProxy == 0 && x.in.Buffered() == 0 && x.spareLink() {
 		if x.relaxed {
 			bearSilence(x.link.tcp, silenceTimeout)
 		}
 		x.to.keep(x.link)
-		x.link = nil
+		x.in.Reset(nil)
+		readers.Put(x.in)
+		x.link, x.in = nil, nil
 	}
 }
 
 func (x *exchange) dropLink() {
 	if x.link != nil {
-		x.unwatch()
+		x.spareLink()
 		x.link.close()
 		x.link = nil
 	}
@@ -155,12 +162,12 @@ func (x *exchange) dropLink() {
 // switchProtocols joins the client and the task, as for a WebSocket.
 func (x *exchange) switchProtocols(res *http.Response) {
 	x.status, x.latency = res.StatusCode, time.Since(x.began)
-	x.unwatch() // a client that has only stopped sending has not gone
 	x.relax()
+	x.spareLink() // a client that has only stopped sending has not gone
 	x.passHeaders(res)
 	h := x.w.Header()
 	h.Set("Connection", "Upgrade")
-	h.Set("Upgrade", cmp.Or(res.Header.Get("Upgrade"), x.upgrade))
+	h.Set("Upgrade", res.Header.Get("Upgrade"))
 	var head strings.Builder
 	head.WriteString("HTTP/1.1 101 Switching Protocols\r\n")
 	_ = h.Write(&head) // a Builder does not fail
@@ -171,7 +178,7 @@ func (x *exchange) switchProtocols(res *http.Response) {
 	}
 	defer conn.Close()
 	if near, ok := conn.(duplex); ok {
-		x.bytes = join(x.b.ctx, near, unread(buffered.Reader), x.link.tcp, append([]byte(head.String()), unread(x.link.in)...))
+		x.bytes = join(x.b.ctx, near, unread(buffered.Reader), x.link.tcp, append([]byte(head.String()), unread(x.in)...))
 	}
 }
 

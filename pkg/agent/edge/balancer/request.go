@@ -1,6 +1,7 @@
 package balancer
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"fmt"
@@ -40,15 +41,20 @@ type exchange struct {
 	stripped    bool
 	upgrade     string // the protocol to which the client wants to switch
 
-	// These are set by forward.
-	body    []byte  // all of a small one
-	upload  *upload // any other
-	ctx     context.Context
-	clock   *time.Timer // ends ctx when the task takes too long
-	link    *link
-	unwatch func() bool // keeps ctx from closing link
-	relaxed bool        // link bears more silence than usual
-	sending chan bool   // yields whether the upload was sent whole; nil unless one is under way
+	body    []byte    // all of a small one
+	upload  *upload   // any other
+	sending chan bool // yields whether the upload was sent whole; nil unless one is under way
+
+	link      *link         // nil for HTTP/2
+	in        *bufio.Reader // of link
+	allowance int           // bytes that may still be read from link
+	relaxed   bool          // link bears more silence than usual
+
+	ctx      context.Context
+	cancel   context.CancelCauseFunc // nil until watch, like clock
+	clock    *time.Timer
+	awaiting bool        // the task is the one who is waited for
+	unwatch  func() bool // nil unless link is watched
 
 	status  int
 	bytes   int64
@@ -57,7 +63,7 @@ type exchange struct {
 }
 
 func (b *Balancer) handle(w http.ResponseWriter, r *http.Request) {
-	x := &exchange{b: b, rules: b.rules.Load(), w: w, r: r, began: time.Now()}
+	x := &exchange{b: b, rules: b.rules.Load(), w: w, r: r, ctx: r.Context(), began: time.Now()}
 	x.conn, _ = r.Context().Value(clientKey{}).(*client)
 	if r.ContentLength != 0 && r.ProtoMajor == 1 { // the server reads on after a refusal
 		_ = http.NewResponseController(w).SetReadDeadline(x.began.Add(b.stall))

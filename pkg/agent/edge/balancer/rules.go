@@ -131,7 +131,7 @@ func (c *compiler) compile(items table.Items) *rules {
 			rs.challenges[it.Challenge.Token] = it.Challenge.Answer
 		case it.Cert != nil:
 			if certs[it.Cert] = c.b.certs[it.Cert]; certs[it.Cert] == nil {
-				certs[it.Cert] = newCertificate(it.Cert, &c.b.journal)
+				certs[it.Cert] = &certificate{Cert: it.Cert, journal: &c.b.journal}
 			}
 			for _, host := range it.Cert.Hosts {
 				rs.certs[host] = append(rs.certs[host], certs[it.Cert])

@@ -1,7 +1,6 @@
 package balancer
 
 import (
-	"context"
 	"errors"
 	"io"
 	"net/http"
@@ -17,11 +16,12 @@ const lingerTimeout = 500 * time.Millisecond
 
 // takeBody reads a small body, so that a slow client holds no task and the request goes out
 // in one piece. It prepares any other for streaming. It returns false if it has answered.
-func (x *exchange) takeBody(cancel context.CancelCauseFunc) bool {
+func (x *exchange) takeBody() bool {
 	r, rc := x.r, http.NewResponseController(x.w)
 	if r.ContentLength < 0 || r.ContentLength > smallBody {
 		_ = rc.EnableFullDuplex() // both versions of HTTP can
-		x.upload = &upload{x: x, rc: rc, cancel: cancel}
+		x.watch()
+		x.upload = &upload{x: x, rc: rc}
 		return true
 	}
 	x.body = make([]byte, r.ContentLength)
@@ -40,7 +40,6 @@ func (x *exchange) takeBody(cancel context.CancelCauseFunc) bool {
 type upload struct {
 	x       *exchange
 	rc      *http.ResponseController
-	cancel  context.CancelCauseFunc
 	reading sync.Mutex // held during Read
 
 	mu                     sync.Mutex // guards the rest
@@ -68,7 +67,7 @@ func (u *upload) Read(p []byte) (int, error) {
 	}
 	if u.whole = errors.Is(err, io.EOF); err != nil && !u.whole {
 		u.err = err
-		u.cancel(err)
+		u.x.cancel(err)
 	}
 	return n, err
 }
