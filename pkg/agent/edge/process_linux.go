@@ -31,8 +31,6 @@ const socketSuffix = ".socket"
 const (
 	callTimeout = 5 * time.Second
 	stopTimeout = 5 * time.Second
-	// gcPercent trades some memory for speed: nearly all that the edge allocates dies young.
-	gcPercent = "200"
 )
 
 // topic is the topic under which a process keeps its table.
@@ -122,7 +120,7 @@ func (p *process) start(binary string) error {
 		err := unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0)
 		if err == nil {
 			p.pid, err = syscall.ForkExec(binary, []string{"dcos", ChildWord}, &syscall.ProcAttr{
-				Dir: "/", Env: []string{"GOGC=" + gcPercent}, Sys: &syscall.SysProcAttr{Setsid: true},
+				Dir: "/", Sys: &syscall.SysProcAttr{Setsid: true},
 				Files: []uintptr{null.Fd(), null.Fd(), record.Fd(), uintptr(control)},
 			})
 		}
