@@ -175,18 +175,23 @@ func eventually(t testing.TB, what string, ok func() bool) {
 	}
 }
 
-// otherBinary returns a copy of this program, which is another version to an agent.
-func otherBinary(t *testing.T) string {
+// copyOf returns a copy of a binary, which is another version to an agent.
+func copyOf(t testing.TB, binary string) string {
 	t.Helper()
-	path := filepath.Join(t.TempDir(), "dcos")
-	content, err := os.ReadFile("/proc/self/exe")
-	if err == nil {
-		err = os.WriteFile(path, content, 0o755)
-	}
+	from, err := os.Open(binary)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return path
+	defer from.Close()
+	to, err := os.OpenFile(filepath.Join(t.TempDir(), "dcos"), os.O_CREATE|os.O_WRONLY, 0o755)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = io.Copy(to, from)
+	if err := errors.Join(err, to.Close()); err != nil {
+		t.Fatal(err)
+	}
+	return to.Name()
 }
 
 func TestNoRequestFailsWhileAgentsRestartAndUpgrade(t *testing.T) {
@@ -221,7 +226,7 @@ func TestNoRequestFailsWhileAgentsRestartAndUpgrade(t *testing.T) {
 		}
 		return st
 	}
-	for i, binary := range slices.Repeat([]string{"/proc/self/exe", otherBinary(t)}, 3) {
+	for i, binary := range slices.Repeat([]string{"/proc/self/exe", copyOf(t, "/proc/self/exe")}, 3) {
 		before := sent.Load()
 		m.restart(binary)
 		eventually(t, "requests pass without an agent", func() bool { return sent.Load() > before+50 || t.Failed() })
