@@ -93,8 +93,13 @@ integration: build ## black-box tests of bin/dcos, the long ones too: make integ
 guest: build ## the core of the agent's tests on cgroup v2, in a virtual machine (QEMU)
 	@go run ./integration/tools/guest $(ARGS)
 
-bench: build ## measured against the budgets: make bench ARGS=--json
+bench: build ## measured against the budgets: make bench ARGS=--json; without ARGS also the edge
 	bin/dcos bench $(ARGS)
+	@$(if $(ARGS),,$(MAKE) proxies)
+
+proxies: build ## the edge beside those of haproxy, traefik and caddy that are in PATH (needs root)
+	@.ci/need bench
+	go test -count=1 -tags '$(TAGS)' -run '^$$' -bench BesideOtherProxies -benchtime 1x -exec 'unshare --net' ./pkg/agent/edge $(ARGS)
 
 fuzz: ## every fuzz target for FUZZTIME
 	.ci/fuzz $(FUZZTIME) $(UNIT)
@@ -124,4 +129,4 @@ release: ## snapshot of the release archives, checksums and SBOM in dist/
 	@.ci/need build release
 	.ci/release
 
-.PHONY: help build test proof lint fmt page imports released cross unit race sim hunt short integration guest bench fuzz ui docs up metrics vuln release
+.PHONY: help build test proof lint fmt page imports released cross unit race sim hunt short integration guest bench proxies fuzz ui docs up metrics vuln release

@@ -113,7 +113,7 @@ type contender struct {
 	rates  [len(schemes)][]float64 // requests per CPU second, by round
 }
 
-// BenchmarkBesideOtherProxies prints requests per CPU second and memory. `make bench` runs it.
+// BenchmarkBesideOtherProxies prints requests per CPU second and memory. `make proxies` runs it.
 // Each proxy has one core, and wrk keeps 64 connections busy with answers of 1 kB.
 func BenchmarkBesideOtherProxies(b *testing.B) {
 	enterLab(b)
@@ -159,7 +159,7 @@ func enterLab(b *testing.B) {
 	}
 	for _, l := range links {
 		if l.Attrs().Flags&net.FlagUp != 0 {
-			b.Fatal("this benchmark needs a new network namespace: run make bench")
+			b.Fatal("this benchmark needs a new network namespace: run make proxies")
 		}
 	}
 	if err := netlink.LinkSetUp(links[0]); err != nil {
