@@ -51,7 +51,7 @@ var loopback = netip.AddrFrom4([4]byte{127, 80, byte(os.Getpid() >> 8), byte(os.
 
 func newMachine(t testing.TB) *machine {
 	m := &machine{t: t, dir: filepath.Join(t.TempDir(), "edge"), end: func() {}}
-	m.group.Settings = dcos.EdgeGroup{Bind: loopback.String(), HTTPPort: 8080}
+	m.group.Settings = dcos.EdgeGroup{Bind: loopback.String(), HTTPPort: 7980}
 	t.Cleanup(func() {
 		m.end()
 		if err := Stop(context.Background(), m.dir); err != nil {
@@ -148,7 +148,7 @@ func post(c *http.Client, port uint16, path string) string {
 // openStream upgrades a connection, and returns a function that reports whether it still works.
 func openStream(t *testing.T) (net.Conn, func() bool) {
 	t.Helper()
-	c, err := net.Dial("tcp", loopback.String()+":8080")
+	c, err := net.Dial("tcp", loopback.String()+":7980")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -200,7 +200,7 @@ func TestNoRequestFailsWhileAgentsRestartAndUpgrade(t *testing.T) {
 	first := m.pids()
 	stream, works := openStream(t)
 	resting := newClient(t, true, false)
-	post(resting, 8080, "/")
+	post(resting, 7980, "/")
 
 	var sent, counted atomic.Uint64
 	var done atomic.Bool
@@ -211,7 +211,7 @@ func TestNoRequestFailsWhileAgentsRestartAndUpgrade(t *testing.T) {
 		c := newClient(t, i%3 > 0, i%3 == 2)
 		load.Go(func() {
 			for ; !done.Load(); sent.Add(1) {
-				if got := post(c, 8080, "/"); got != "old" && got != "young" {
+				if got := post(c, 7980, "/"); got != "old" && got != "young" {
 					t.Errorf("client %d: %s", i, got)
 					return
 				}
@@ -238,7 +238,7 @@ func TestNoRequestFailsWhileAgentsRestartAndUpgrade(t *testing.T) {
 
 	// The first process still has the stream and the resting client.
 	m.serve(m.table(web, young))
-	if got := post(resting, 8080, "/"); got != "young" {
+	if got := post(resting, 7980, "/"); got != "young" {
 		t.Errorf("the predecessor follows its old table: %s", got)
 	}
 	done.Store(true)
@@ -274,25 +274,25 @@ func TestTheProcessHasNoPrivileges(t *testing.T) {
 
 func TestAPortThatIsTakenIsReportedAndTriedAgain(t *testing.T) {
 	m, one, c := newMachine(t), task(t, "one"), newClient(t, false, false)
-	other, err := net.Listen("tcp", loopback.String()+":8081")
+	other, err := net.Listen("tcp", loopback.String()+":7981")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer other.Close()
-	m.serve(m.table(append([]dcos.Route{{Listen: 8081}, {Listen: 8080}}, web...), one))
+	m.serve(m.table(append([]dcos.Route{{Listen: 7981}, {Listen: 7980}}, web...), one))
 	first := m.pids()
-	if deaf := fmt.Sprint(m.status().Deaf); !strings.Contains(deaf, "{8081 another program uses port 8081") || !strings.Contains(deaf, "{8080 /web wants port 8080") {
+	if deaf := fmt.Sprint(m.status().Deaf); !strings.Contains(deaf, "{7981 another program uses port 7981") || !strings.Contains(deaf, "{7980 /web wants port 7980") {
 		t.Errorf("deaf are %s", deaf)
 	}
-	if got := post(c, 8080, "/"); got != "one" {
+	if got := post(c, 7980, "/"); got != "one" {
 		t.Errorf("the other port: %s", got)
 	}
 	other.Close()
-	if deaf := m.status().Deaf; len(deaf) != 1 || post(c, 8081, "/") != "one" {
+	if deaf := m.status().Deaf; len(deaf) != 1 || post(c, 7981, "/") != "one" {
 		t.Errorf("deaf are %v", deaf)
 	}
 	m.serve(m.table(web, one))
-	if got := post(c, 8081, "/"); !strings.Contains(got, "refused") || !slices.Equal(m.pids(), first) {
+	if got := post(c, 7981, "/"); !strings.Contains(got, "refused") || !slices.Equal(m.pids(), first) {
 		t.Errorf("a port without a route: %s; processes %v, before %v", got, m.pids(), first)
 	}
 	m.group.Settings.Bind = "192.0.2.1"
@@ -307,11 +307,11 @@ func TestAGroupThatIsBoundToItsFloatingAddressCanBeProbed(t *testing.T) {
 	m.group.Settings.Bind, m.group.Settings.Floating = "192.0.2.1", "192.0.2.1"
 	m.group.Members = []table.Member{{Node: "self", IP: loopback}}
 	m.serve(m.table(web, task(t, "one")))
-	if deaf, got := m.status().Deaf, post(c, 8080, "/"); len(deaf) > 0 || !strings.Contains(got, "only answers health checks") {
+	if deaf, got := m.status().Deaf, post(c, 7980, "/"); len(deaf) > 0 || !strings.Contains(got, "only answers health checks") {
 		t.Errorf("deaf are %v; the node's own address answers %s", deaf, got)
 	}
 	words := func() string {
-		res, err := c.Head("http://" + loopback.String() + ":8080" + balancer.HealthPath)
+		res, err := c.Head("http://" + loopback.String() + ":7980" + balancer.HealthPath)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -331,7 +331,7 @@ func TestAProcessThatHasCrashedIsReplacedWhileClientsWait(t *testing.T) {
 		t.Fatal(err)
 	}
 	eventually(t, "it has ended", func() bool { return m.pids()[0] == 0 })
-	waiting, err := net.Dial("tcp", loopback.String()+":8080")
+	waiting, err := net.Dial("tcp", loopback.String()+":7980")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -354,14 +354,14 @@ func TestTheOldProcessGoesOnIfTheNewOneCannotStart(t *testing.T) {
 	m.serve(m.table(web, task(t, "old")))
 	m.restart("/bin/false")
 	m.serve(m.table(web, task(t, "young")))
-	if got := post(newClient(t, false, false), 8080, "/"); got != "young" || len(m.pids()) != 1 || !strings.Contains(m.log.String(), "previous version goes on") {
+	if got := post(newClient(t, false, false), 7980, "/"); got != "young" || len(m.pids()) != 1 || !strings.Contains(m.log.String(), "previous version goes on") {
 		t.Errorf("got %s; processes %v; log:\n%s", got, m.pids(), &m.log)
 	}
 	if err := unix.Kill(m.pids()[0], unix.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
 	eventually(t, "it has ended", func() bool { return m.pids()[0] == 0 })
-	if _, err := m.Status(t.Context()); err == nil || !strings.Contains(post(newClient(t, false, false), 8080, "/"), "refused") {
+	if _, err := m.Status(t.Context()); err == nil || !strings.Contains(post(newClient(t, false, false), 7980, "/"), "refused") {
 		t.Errorf("without any process: %v", err)
 	}
 }
@@ -374,10 +374,10 @@ func TestWithoutATableTheProcessFinishesAndLeavesNothing(t *testing.T) {
 	}
 	m.serve(m.table(web, task(t, "one")))
 	pid := m.pids()[0]
-	post(c, 8080, "/")
+	post(c, 7980, "/")
 	stream, works := openStream(t)
 	m.serve(nil)
-	if got := post(newClient(t, false, false), 8080, "/"); !strings.Contains(got, "refused") || !works() || len(m.status().Busy) != 1 {
+	if got := post(newClient(t, false, false), 7980, "/"); !strings.Contains(got, "refused") || !works() || len(m.status().Busy) != 1 {
 		t.Errorf("a new client: %s; the stream works: %v; status %+v", got, works(), m.status())
 	}
 	stream.Close()
@@ -392,7 +392,7 @@ func TestWithoutATableTheProcessFinishesAndLeavesNothing(t *testing.T) {
 	m.serve(m.table(web))
 	pid = m.pids()[0]
 	m.end()
-	if err := Stop(t.Context(), m.dir); err != nil || unix.Kill(pid, 0) == nil || !strings.Contains(post(c, 8080, "/"), "refused") {
+	if err := Stop(t.Context(), m.dir); err != nil || unix.Kill(pid, 0) == nil || !strings.Contains(post(c, 7980, "/"), "refused") {
 		t.Errorf("Stop has left the process or its port: %v", err)
 	}
 }

@@ -116,6 +116,26 @@ func TestThePROXYProtocolNamesTheClientOnBothSides(t *testing.T) {
 	}
 }
 
+func TestEachRequestByHTTP2GetsItsOwnPROXYHeader(t *testing.T) {
+	r, inner := newRig(t), task(t, "inner", echo)
+	seen := make(chan netip.AddrPort, 2)
+	r.serve(app("/a", dcos.Route{Host: "web.test", Protocol: dcos.RouteHTTP2, SendProxy: 2}, rawTask(t, "one", func(c *net.TCPConn) {
+		h, rest, _ := readProxy(c)
+		if far, err := net.DialTCP("tcp", nil, net.TCPAddrFromAddrPort(inner.Addr)); err == nil {
+			defer far.Close()
+			seen <- h.from
+			join(t.Context(), c, rest, far, nil)
+		}
+	})))
+	for range 2 {
+		c := dial(t, r.plain, "GET / HTTP/1.1\r\nHost: web.test\r\n\r\n")
+		res, err := http.ReadResponse(bufio.NewReader(c), nil)
+		if a := read(t, res, err); a.StatusCode != 200 || len(seen) != 1 || <-seen != addrOf(c.LocalAddr()) {
+			t.Fatalf("the task was not told this client: %v", a)
+		}
+	}
+}
+
 func TestMalformedPROXYHeadersAreRefused(t *testing.T) {
 	for text, valid := range map[string]bool{
 		headerV1: true, headerV2: true, "PROXY UNKNOWN whatever\r\n": true, proxyV2 + "\x20\x00\x00\x02ab": true,
