@@ -83,20 +83,6 @@ func binaryOf(t *testing.T, version, commit string) string {
 	return binary
 }
 
-// replace replaces a host's binary and restarts dcos.
-func replace(t *testing.T, h *hosts.Host, binary string) {
-	t.Helper()
-	if err := h.Copy(binary, installer); err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	const script = "install -m 755 " + installer + " /usr/local/bin/dcos.new && mv /usr/local/bin/dcos.new /usr/local/bin/dcos && systemctl restart --no-block dcos"
-	if out, errs, err := h.Run(ctx, "sh", "-c", script); err != nil {
-		t.Fatalf("%s: replace the binary: %v %s%s", h.Name(), err, out, errs)
-	}
-}
-
 // upgrade replaces a master's binary and waits until the new one responds.
 func (c *cluster) upgrade(t *testing.T, h *hosts.Host, binary string) {
 	t.Helper()

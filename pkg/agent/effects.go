@@ -133,6 +133,8 @@ type (
 	BeginTables struct{}
 	// UpdateTables passes on the master's changes of tables.
 	UpdateTables struct{ Tables wire.Tables }
+	// DropTables makes the node forget its tables, with the keys in them.
+	DropTables struct{}
 	// Probe tries to connect to another machine.
 	Probe struct {
 		Link   uint64
@@ -176,6 +178,7 @@ func (ResendNames) isEffect()     {}
 func (AnswerNames) isEffect()     {}
 func (BeginTables) isEffect()     {}
 func (UpdateTables) isEffect()    {}
+func (DropTables) isEffect()      {}
 func (Probe) isEffect()           {}
 func (ReadUsage) isEffect()       {}
 func (SetTimer) isEffect()        {}

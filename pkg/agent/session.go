@@ -195,6 +195,7 @@ func (c *Core) onGot(now time.Time, ev Received) {
 		c.do(Disconnect{Link: l.num, Why: "refused: " + m.Why})
 		if m.Removed {
 			c.stopAll(now, "this machine was removed from the cluster")
+			c.do(DropTables{})
 		}
 		wait := time.Duration(min(max(m.RetryMillis, refusedLeast.Milliseconds()), refusedMost.Milliseconds())) * time.Millisecond
 		c.down(wait, now)

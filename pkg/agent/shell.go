@@ -192,6 +192,10 @@ func (a *Agent) carryOut(ctx context.Context, effects []Effect) {
 			if a.p.Tables != nil {
 				a.p.Tables.Update(e.Tables)
 			}
+		case DropTables:
+			if a.p.Tables != nil {
+				a.p.Tables.Drop()
+			}
 		case ReadUsage:
 			a.readUsage(ctx, e.Tasks)
 		case WeighTasks:

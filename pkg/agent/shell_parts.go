@@ -137,6 +137,8 @@ type Tables interface {
 	Begin()
 	// Update passes on a master's changes.
 	Update(m wire.Tables)
+	// Drop ends what the tables have set up, and forgets them.
+	Drop()
 }
 
 // Parts are the services that an Agent uses. Those marked as optional may be nil.

@@ -224,6 +224,8 @@ func (m *machine) carryOut(effects []agent.Effect) {
 		case agent.ResendNames: // its tasks ask for no names
 		case agent.BeginTables:
 			m.beginTables()
+		case agent.DropTables:
+			m.edge = edge{}
 		case agent.UpdateTables:
 			m.updateTables(f.Tables)
 		case agent.SetTimer:

@@ -133,6 +133,18 @@ func (s *Subscriber) Update(m wire.Tables) {
 	})
 }
 
+// Drop forgets all tables, for a node that no longer belongs to the cluster.
+func (s *Subscriber) Drop() {
+	s.enqueue(func(ctx context.Context) {
+		s.staged = nil
+		for topic := range s.set.Hashes() {
+			s.staged = append(s.staged, table.Update{Change: table.Change{Topic: topic, Gone: true}})
+		}
+		s.commit(ctx, 0)
+		s.save()
+	})
+}
+
 // After calls f once all earlier messages are in the kernel. The calls keep their order.
 func (s *Subscriber) After(f func()) { s.enqueue(func(context.Context) { f() }) }
 

@@ -181,3 +181,17 @@ func FuzzParse(f *testing.F) {
 		}
 	})
 }
+
+func TestRemovedNodeStopsItsEdgeAndKeepsNoKeys(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		file := filepath.Join(t.TempDir(), "tables")
+		m := start(t, file)
+		m.Update(put(9, external, group))
+		m.after(0)
+		m.Drop()
+		st := m.after(0)
+		if _, err := os.Stat(file); err == nil || st.Edge != nil || m.items != nil {
+			t.Errorf("the file: %v, the edge: %+v with %v", err, st.Edge, m.items)
+		}
+	})
+}
