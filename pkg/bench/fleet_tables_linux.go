@@ -85,3 +85,6 @@ func (*fleetTables) Resend() {}
 
 // Answer implements agent.Names.
 func (*fleetTables) Answer(wire.Answers) {}
+
+// Drop implements agent.Tables.
+func (*fleetTables) Drop() {}
