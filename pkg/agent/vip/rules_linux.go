@@ -39,7 +39,7 @@ import (
 //	chain unknown                                add @wanted { ip daddr }
 //	                                             drop
 //	chain postrouting             nat, srcnat+1: ct status dnat ip saddr . ip daddr @selves masquerade
-//	                                             ct status dnat ip daddr @remote fib saddr type local masquerade
+//	                                             ct status dnat ip saddr != NODE ip daddr @remote fib saddr type local masquerade
 //	chain input                   nat, srcnat:   iifname dcXXXXX* meta l4proto udp ct status dnat snat to ip daddr
 //
 // The chains for the rest come later, so that another agent on the machine can translate
@@ -54,11 +54,15 @@ type layout struct {
 	table *nftables.Table
 	sets  [allSets]*nftables.Set
 	links string
+	own   [4]byte // the node's address
 }
 
-func newLayout(name, links string) layout {
+func newLayout(name, links string, addr netip.Addr) layout {
 	ip, port, both := nftables.TypeIPAddr, nftables.TypeInetService, nftables.MustConcatSetType
 	l := layout{table: &nftables.Table{Family: nftables.TableFamilyIPv4, Name: name}, links: links}
+	if addr.Is4() {
+		l.own = addr.As4()
+	}
 	l.sets = [allSets]*nftables.Set{
 		addressSet: {Name: "addresses", KeyType: ip},
 		closedSet:  {Name: "closed", KeyType: ip},
@@ -100,7 +104,8 @@ func (l layout) chains(named netip.Prefix) []nft.Chain {
 		natChain("postrouting", nftables.ChainHookPostrouting, *nftables.ChainPriorityNATSource+1,
 			nft.All(nft.Translated(), nft.LoadAddr(nft.From, 1), nft.LoadAddr(nft.To, 9),
 				nft.One(&expr.Lookup{SourceRegister: 1, SetName: l.sets[selfSet].Name, SetID: l.sets[selfSet].ID}), nft.One(&expr.Masq{})),
-			nft.All(nft.Translated(), nft.In(l.sets[remoteSet], nft.To), nft.FromLocal(), nft.One(&expr.Masq{}))),
+			nft.All(nft.Translated(), nft.LoadAddr(nft.From, 1), nft.One(&expr.Cmp{Op: expr.CmpOpNeq, Register: 1, Data: l.own[:]}),
+				nft.In(l.sets[remoteSet], nft.To), nft.FromLocal(), nft.One(&expr.Masq{}))),
 		// A server on all addresses of the machine would answer a task from that of its gateway.
 		natChain("input", nftables.ChainHookInput, *nftables.ChainPriorityNATSource,
 			nft.All(nft.By(expr.MetaKeyIIFNAME, l.links), nft.Proto(udp), nft.Translated(), nft.LoadAddr(nft.To, 1),

@@ -68,7 +68,7 @@ func New(c Config) *Host {
 	sum := fnv.New32a()
 	sum.Write([]byte(c.Node))
 	return &Host{
-		c: c, place: place{c.Node, c.Addr}, layout: newLayout(fmt.Sprintf("dcos-vip-%08x", sum.Sum32()), c.Links),
+		c: c, place: place{c.Node, c.Addr}, layout: newLayout(fmt.Sprintf("dcos-vip-%08x", sum.Sum32()), c.Links, c.Addr),
 		metric: 1000 + int(sum.Sum32()%1_000_000), wake: make(chan struct{}, 1), stale: flows{},
 	}
 }

@@ -217,6 +217,14 @@ func TestLiteralAddressLeavesOtherPortsToTheirServer(t *testing.T) {
 	here.reaches(t, "tcp4", literalIP+":81", "real")
 }
 
+func TestBackendAnswersAMachineWhoseDefaultRouteLeadsElsewhere(t *testing.T) {
+	m := newMachine(t)
+	here.sh(t, "ip route add default via "+taskIP)
+	m.far.sh(t, "ip route del default")
+	m.follows(t, vipAt(literalIP, m.serve(t, m.far, "far")))
+	here.reaches(t, "tcp4", literalIP+":80", "far")
+}
+
 func TestAgentsShareAMachineAndLeaveNothing(t *testing.T) {
 	m := newMachine(t)
 	const show = "nft list ruleset; ip -4 route show table all"
