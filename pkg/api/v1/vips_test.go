@@ -13,8 +13,8 @@ import (
 func TestVirtualIPsAreListedAndExplained(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	w.app(t, `{"id":"/a","cmd":"x","cpus":0.1,"instances":2,"portDefinitions":[{"protocol":"udp,tcp","labels":{"VIP_0":"/web:80","VIP_1":"10.0.0.1:8443","VIP_2":"web"}}]}`)
-	w.app(t, `{"id":"/b","cmd":"x","cpus":0.1,"portDefinitions":[{"labels":{"VIP_0":"/web:80","VIP_1":"/web:79"}}]}`)
+	w.app(t, `{"id":"/a","cmd":"serve","cpus":0.1,"instances":2,"portDefinitions":[{"protocol":"udp,tcp","labels":{"VIP_0":"/web:80","VIP_1":"10.0.0.1:8443","VIP_2":"web"}}]}`)
+	w.app(t, `{"id":"/b","cmd":"serve","cpus":0.1,"portDefinitions":[{"labels":{"VIP_0":"/web:80","VIP_1":"/web:79"}}]}`)
 	w.Run("/a", "n1")
 	all, err := w.as(t, "reader").VIPs(t.Context(), client.Query{})
 	if err != nil || len(all.Items) != 2 {
