@@ -130,18 +130,21 @@ type shared struct {
 	installed                bool
 	names, addresses         map[string]int // how many agents, or machines, have each
 	machines                 []netip.Addr
+	walled                   map[string]bool // the overlay's port of these machines is closed
 }
 
 func common(all []Machine, cluster string) shared {
 	var clusters, versions, servers []string
 	var clocks []time.Duration
-	out := shared{names: map[string]int{}, addresses: map[string]int{}}
+	out := shared{names: map[string]int{}, addresses: map[string]int{}, walled: map[string]bool{}}
 	for i := range all {
 		m := &all[i]
 		if m.Error != "" {
 			continue
 		}
 		clocks = append(clocks, m.Ahead)
+		lost, _ := m.failed(ProbeTunnel, nil)
+		out.walled[m.Address] = len(lost) > 0
 		out.installed = out.installed || m.Facts.Unit.Installed
 		if out.addresses[m.Facts.Address]++; m.Role != "master" {
 			out.names[m.Facts.Name]++
@@ -215,7 +218,7 @@ func (c shared) judge(m *Machine) []Finding {
 	c.judgeTwins(&out, m)
 	judgeReach(&out, m)
 	judgeTaskPorts(&out, m, c.machines)
-	judgeTraffic(&out, m)
+	judgeTraffic(&out, m, c.walled)
 	return out
 }
 

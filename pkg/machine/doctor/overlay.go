@@ -43,11 +43,12 @@ func trafficProbes(from, to *Machine) (out []Probe) {
 	return out
 }
 
-// failed returns the probes of a kind that have not arrived, and who has sent them.
-func (m *Machine) failed(kind string) (probes []Probe, from string) {
+// failed returns the probes of a kind that have not arrived, and who has sent them. It leaves
+// out those from some machines.
+func (m *Machine) failed(kind string, except map[string]bool) (probes []Probe, from string) {
 	var senders []string
 	for _, p := range m.Tried {
-		if p.Kind == kind && !p.OK {
+		if p.Kind == kind && !p.OK && !except[p.From] {
 			probes, senders = append(probes, p), append(senders, p.From)
 		}
 	}
@@ -70,8 +71,8 @@ func (m *Machine) closed(f Finding, tcp, udp []int, to string) Finding {
 }
 
 // judgeTraffic says what keeps requests from an edge, and packets from the overlay.
-func judgeTraffic(out *findings, m *Machine) {
-	if lost, _ := m.failed(ProbeEdge); len(lost) > 0 {
+func judgeTraffic(out *findings, m *Machine, walled map[string]bool) {
+	if lost, _ := m.failed(ProbeEdge, nil); len(lost) > 0 {
 		var ports []int
 		for _, p := range lost {
 			ports = append(ports, p.Port)
@@ -80,25 +81,25 @@ func judgeTraffic(out *findings, m *Machine) {
 		// A warning, since the ports may be open to clients only.
 		out.check(false, true, m.closed(Finding{Area: "ports", What: "other machines do not reach its edge at " + portsText(ports, nil)}, ports, nil, "for the clients"))
 	}
-	if f, broken := m.overlayFault(); broken {
+	if f, broken := m.overlayFault(walled); broken {
 		out.check(m.Facts.OverlayAddress != "", true, f) // serious only if the cluster uses it
 	}
 }
 
 // overlayFault returns the first thing in the way of the overlay, since it explains the others.
-func (m *Machine) overlayFault() (Finding, bool) {
+func (m *Machine) overlayFault(walled map[string]bool) (Finding, bool) {
 	f := Finding{Area: "ports"}
-	if lost, from := m.failed(ProbeTunnel); len(lost) > 0 {
+	if lost, from := m.failed(ProbeTunnel, nil); len(lost) > 0 {
 		f.What = fmt.Sprintf("the overlay's packets from %s do not reach its UDP port %d", from, overlayPort)
 		return m.closed(f, nil, []int{overlayPort}, "between the agents"), true
 	}
-	if lost, from := m.failed(ProbeFull); len(lost) > 0 {
+	if lost, from := m.failed(ProbeFull, nil); len(lost) > 0 {
 		f.What = fmt.Sprintf("packets of %d bytes from %s do not reach it, so connections on the overlay hang when they carry data", lost[0].Size, from)
 		f.Cause = fmt.Sprintf("its own MTU is %d, and the way between them takes less than the sender's", m.Facts.MTU)
 		f.Fix = "give the interfaces of all agents the same MTU, no larger than the network between them takes, and restart the apps on the overlay"
 		return f, true
 	}
-	lost, from := m.failed(ProbeOverlay)
+	lost, from := m.failed(ProbeOverlay, walled) // those machines get no answers, which is their own finding
 	if len(lost) == 0 {
 		return f, false
 	}

@@ -40,6 +40,9 @@ func TestDoctorNamesTheFirstThingInTheWayOfTheOverlayAndTheEdge(t *testing.T) {
 				}
 			}
 		}
+		if slices.Contains(tt.lost, ProbeTunnel) { // so the answers to its own connections are lost too
+			all[4].Tried = []Probe{{From: m.Address, To: all[4].Address, Kind: ProbeOverlay}}
+		}
 		rows, _ := Examine(all, "")
 		if len(rows) != min(len(tt.lost), 1) || len(rows) == 1 && (rows[0].Level != tt.level || !strings.Contains(rows[0].What+rows[0].Fix, tt.want)) {
 			t.Errorf("without %v the doctor finds %+v, want %s and %q", tt.lost, rows, tt.level, tt.want)
