@@ -92,10 +92,13 @@ func taskList(e *Env) *cobra.Command {
 	return c
 }
 
+// portsOf returns a task's host ports. A port on the overlay may have none.
 func portsOf(k client.Task) string {
-	ports := make([]string, len(k.Ports))
-	for i, p := range k.Ports {
-		ports[i] = strconv.Itoa(p)
+	var ports []string
+	for _, p := range k.Ports {
+		if p != 0 {
+			ports = append(ports, strconv.Itoa(p))
+		}
 	}
 	return strings.Join(ports, ",")
 }

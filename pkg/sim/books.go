@@ -91,6 +91,9 @@ func (c *checker) allocated(k *dcos.Task) {
 			c.w.fail("port %d of node %s is allocated to %s while %s has it", p, k.Node, k.ID, other)
 		}
 	}
+	if k.OverlayIP() != "" {
+		c.w.count("overlay address given")
+	}
 	o := b.owners[dcos.InstanceOf(k.ID)]
 	switch {
 	case o.live:

@@ -206,7 +206,7 @@ var events = []string{
 	"proposal repeated", "proposal answered again", "clone refused", "leader elected", "write acknowledged", "outcome unknown",
 	"master stops on a disk error", "agent stops on a disk error", "master's disk fails at its start", "agent's disk fails at its start",
 	"process started", "user writes", "user restarts", "user cancels", "user deletes", "user reads", "read answered", "read refused",
-	"drain begun", "routed task stopped", "fenced process started", "container started", "pod ended", "lease expired", "agent killed before it acts", "master killed before it acts",
+	"drain begun", "overlay address given", "routed task stopped", "fenced process started", "container started", "pod ended", "lease expired", "agent killed before it acts", "master killed before it acts",
 }
 
 // serviceEvents are the names of what must happen to services.

@@ -94,6 +94,9 @@ func (h *Host) plug(ctx context.Context, p Plug) (Plug, *os.File, error) {
 			return Plug{}, nil, err
 		}
 	}
+	if p.Networks != "" && h.overlay.err != nil { // before anything is created
+		return Plug{}, nil, h.overlay.err
+	}
 	if err := h.prepare(); err != nil {
 		return Plug{}, nil, err
 	}
