@@ -2,6 +2,7 @@ package balancer
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -145,10 +146,15 @@ func (x *exchange) sendHTTP2() (*http.Response, error) {
 		out.Header.Set("User-Agent", "") // or Go names itself
 	}
 	if x.upload != nil {
-		out.Body = io.NopCloser(x.upload)
+		out.GetBody = x.upload.lend
 	} else if len(x.body) > 0 {
 		out.GetBody = func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(x.body)), nil }
-		out.Body, _ = out.GetBody()
+	}
+	if out.GetBody != nil {
+		var err error
+		if out.Body, err = out.GetBody(); err != nil {
+			return nil, err
+		}
 	}
 	x.watch()
 	x.await(true)
@@ -184,9 +190,21 @@ func (x *exchange) relay(res *http.Response) {
 		delete(h, name)
 		h[http.TrailerPrefix+name] = values
 	}
-	if x.link != nil && !res.Close {
+	if x.link == nil {
+		x.failure = grpcFault(res)
+	} else if !res.Close {
 		x.keepLink()
 	}
+}
+
+// grpcFault returns an error if a whole answer has a status of gRPC that stands for one from
+// 500 on. Its status in HTTP is 200 in any case.
+func grpcFault(res *http.Response) error {
+	switch code := cmp.Or(res.Trailer.Get("Grpc-Status"), res.Header.Get("Grpc-Status")); code {
+	case "2", "4", "12", "13", "14", "15": // unknown, deadline exceeded, unimplemented, internal, unavailable, data loss
+		return fmt.Errorf("gRPC status %s", code)
+	}
+	return nil
 }
 
 func isEventStream(res *http.Response) bool {

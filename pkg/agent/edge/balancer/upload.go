@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -36,18 +37,53 @@ func (x *exchange) takeBody() bool {
 
 // upload is the body of a request that another goroutine sends while the answer is awaited.
 // The route's timeout runs only while the task is the one who is waited for. Its methods
-// other than Read do nothing if it is nil.
+// other than Read and lend do nothing if it is nil.
 type upload struct {
 	x       *exchange
 	rc      *http.ResponseController
-	reading sync.Mutex // held during Read
+	reading sync.Mutex  // held during Read
+	lent    atomic.Bool // a loan has begun to read
 
 	mu                     sync.Mutex // guards the rest
 	begun, whole, finished bool       // the answer; the body; the exchange
 	err                    error
 }
 
-var errFinished = errors.New("the exchange has ended")
+var (
+	errFinished = errors.New("the exchange has ended")
+	errSpent    = errors.New("it has turned the request away after a part of its body")
+)
+
+// loan is an upload as http.Transport needs it. That waits for its Read to return before it
+// ends a stream, so Close must not wait for the client. Before the first Read, Close leaves
+// the upload for another try.
+type loan struct {
+	*io.PipeReader
+	start func()
+}
+
+// Read implements io.Reader.
+func (l loan) Read(p []byte) (int, error) {
+	l.start()
+	return l.PipeReader.Read(p)
+}
+
+// lend returns a loan, unless an earlier one was read.
+func (u *upload) lend() (io.ReadCloser, error) {
+	if u.lent.Load() {
+		return nil, errSpent
+	}
+	r, w := io.Pipe()
+	return loan{r, sync.OnceFunc(func() {
+		u.lent.Store(true)
+		go func() { // until the upload ends or is stopped, or the loan is closed
+			buf := getBuffer()
+			defer buffers.Put(buf)
+			_, err := io.CopyBuffer(w, u, buf[:])
+			w.CloseWithError(err)
+		}()
+	})}, nil
+}
 
 // Read implements io.Reader.
 func (u *upload) Read(p []byte) (int, error) {
