@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -55,6 +56,8 @@ type choice struct {
 	to   *backend
 	side int
 	last bool // there is no other to try
+	// judged is the time of the pick if the app has canaries, and else zero.
+	judged time.Time
 }
 
 // pick chooses a backend and counts the request as active there, until release. It returns
@@ -68,10 +71,22 @@ func (c *choice) pick() bool {
 		}
 		// Serve sets withdrawn before Status reads active, so one of the two sides sees the other.
 		if be.active.Add(1); !be.withdrawn.Load() {
+			c.judge(p)
 			c.to, c.side, c.last = be, side, len(c.tried)+1 >= len(p.sides[stable])+len(p.sides[canary])
 			return true
 		}
 		be.active.Add(-1)
+	}
+}
+
+// judge counts the previous try, if the app has canaries. Otherwise the old version would
+// answer for a canary that drops its connections, and nothing would speak against that.
+func (c *choice) judge(p *pool) {
+	if !c.judged.IsZero() {
+		c.route.use[c.side].add(time.Since(c.judged), true)
+	}
+	if c.judged = (time.Time{}); len(p.sides[canary]) > 0 {
+		c.judged = time.Now()
 	}
 }
 

@@ -186,10 +186,12 @@ func (x *exchange) begin(status int) {
 
 // finish counts and logs a request that had a route.
 func (x *exchange) finish() {
+	failed := x.status >= http.StatusInternalServerError || x.failure != nil
 	if x.status == 0 {
 		x.status, x.latency = statusGone, time.Since(x.began)
+		failed = !x.judged.IsZero() // most clients have less patience with a canary that hangs than its route
 	}
-	x.route.use[x.side].add(x.latency, x.status >= http.StatusInternalServerError || x.failure != nil)
+	x.route.use[x.side].add(x.latency, failed)
 	if x.route.Log {
 		x.logAccess(&x.b.journal, x.began, x.failure,
 			"method", x.r.Method, "host", x.host, "path", x.path, "status", strconv.Itoa(x.status), "bytes", strconv.FormatInt(x.bytes, 10))
