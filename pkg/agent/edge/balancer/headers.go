@@ -31,11 +31,7 @@ func isHopByHop(name string, connection []string) bool {
 
 // isFromProxy reports whether apps believe a header because a proxy has written it.
 func isFromProxy(name string) bool {
-	switch name {
-	case "Forwarded", "X-Real-Ip", "X-Original-Url", "X-Rewrite-Url":
-		return true
-	}
-	return strings.HasPrefix(name, "X-Forwarded-")
+	return name == "Forwarded" || name == "X-Real-Ip" || strings.HasPrefix(name, "X-Forwarded-")
 }
 
 // passes reports whether the task gets a header of the client.
@@ -44,6 +40,8 @@ func (x *exchange) passes(name string, connection []string) bool {
 	case "Host", "Content-Length", "Expect", "X-Forwarded-For", "X-Real-Ip": // the edge deals with these
 		return false
 	case "Proxy": // CGI would make it the app's HTTP_PROXY
+		return false
+	case "X-Original-Url", "X-Rewrite-Url": // some apps take them for the path, past its allow list
 		return false
 	}
 	if strings.IndexByte(name, '_') >= 0 { // many servers read it as a dash

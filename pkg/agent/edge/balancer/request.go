@@ -146,7 +146,7 @@ func (x *exchange) identify() {
 	if x.trusted = x.rules.trusted.contain(x.client); !x.trusted {
 		return
 	}
-	if proto := x.r.Header.Get("X-Forwarded-Proto"); proto != "" {
+	if proto, _, _ := strings.Cut(x.r.Header.Get("X-Forwarded-Proto"), ","); proto != "" { // a chain of proxies may make a list
 		x.secure = strings.EqualFold(proto, "https") || strings.EqualFold(proto, "wss")
 	}
 	hops := strings.Join(x.r.Header["X-Forwarded-For"], ",")
