@@ -24,6 +24,7 @@ type compiler struct {
 	app    *dcos.App
 	routes []dcos.Route
 	notes  []Note
+	closed []dcos.Route // what closed ports have asked for
 }
 
 // port holds what the labels say about one port of an app.
@@ -116,6 +117,23 @@ func (c *compiler) labels() {
 	for i := range ports {
 		c.port(&ports[i])
 	}
+	c.guard()
+}
+
+// nobody is an entry of an allow list that is no range, and so admits no client.
+const nobody = "no network"
+
+// guard refuses the requests for closed ports that another route of the app would get. Two
+// ports often lead to one server, with a login for only some of its paths.
+func (c *compiler) guard() {
+	for _, r := range c.closed {
+		others := slices.DeleteFunc(slices.Clone(c.routes), func(o dcos.Route) bool { return o.Group != r.Group })
+		if r.Allow = []string{nobody}; r.Host != "" && Match(others, r.Host, r.Path) >= 0 && !c.add(r) {
+			c.routes = c.routes[:len(c.app.Routes)]
+			c.withhold(groupLabel, "asks for more than %d routes, and port %d restricts access: the labels make no route", dcos.MaxRoutes, r.Port)
+			return
+		}
+	}
 }
 
 // port adds the routes of one port.
@@ -132,12 +150,11 @@ func (c *compiler) port(p *port) {
 		return
 	}
 	routes := c.asked(p)
-	if p.closed != "" {
-		return
-	}
 	for _, group := range groups {
 		for _, r := range routes {
-			if r.Group = group; !c.add(r) {
+			if r.Group = group; p.closed != "" {
+				c.closed = append(c.closed, r)
+			} else if !c.add(r) {
 				c.withhold(groupLabel, "asks for more than %d routes: port %d lacks some", dcos.MaxRoutes, p.index)
 				return
 			}
