@@ -129,6 +129,7 @@ func (x *exchange) request(r *httputil.ProxyRequest) {
 	plain, _ := url.PathUnescape(path) // no error: claim has tried
 	r.Out.URL = &url.URL{Scheme: x.app.scheme, Path: plain, RawPath: path, RawQuery: x.query}
 	r.SetXForwarded()
+	r.Out.Header["X-Real-Ip"] = r.Out.Header["X-Forwarded-For"] // apps from behind Admin Router believe it
 	x.withoutLogin(r.Out)
 }
 
