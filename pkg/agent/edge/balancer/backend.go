@@ -3,6 +3,7 @@ package balancer
 import (
 	"context"
 	"errors"
+	"io"
 	"net"
 	"net/http"
 	"net/netip"
@@ -25,6 +26,8 @@ type backend struct {
 
 	active          atomic.Int64 // requests and streams
 	withdrawn, down atomic.Bool
+	reuses          atomic.Bool // it has answered twice on one connection
+	hasty           atomic.Bool // it has closed the idle connection that was last looked at
 
 	mu       sync.Mutex
 	idle     []*link         // guarded by mu; the oldest first
@@ -103,13 +106,17 @@ type link struct {
 func (l *link) close() { l.tcp.Close() }
 
 // connect returns an idle connection or a new one. One with a PROXY header belongs to its client.
-func (be *backend) connect(ctx context.Context, last bool, header []byte) (*link, error) {
+// A request that is sent only once gets none that the task may be about to close.
+func (be *backend) connect(ctx context.Context, last, once bool, header []byte) (*link, error) {
 	for header == nil {
-		l := be.take()
+		l := be.take(once && !be.reuses.Load())
 		if l == nil {
 			break
 		}
-		if time.Since(l.since) < backendIdle && isQuiet(l.raw) {
+		switch idle := time.Since(l.since); {
+		case !isQuiet(l.raw):
+			be.hasty.Store(true)
+		case idle < backendIdle && (idle < hastyIdle || !once || !be.hasty.Load()):
 			return l, nil
 		}
 		l.close()
@@ -124,16 +131,30 @@ func (be *backend) connect(ctx context.Context, last bool, header []byte) (*link
 	return l, nil
 }
 
-func (be *backend) take() *link {
+// take returns the newest idle connection. With aged, it must have been idle for proofIdle.
+func (be *backend) take(aged bool) *link {
 	be.mu.Lock()
 	defer be.mu.Unlock()
 	n := len(be.idle)
+	for aged && n > 0 && time.Since(be.idle[n-1].since) < proofIdle {
+		n--
+	}
 	if n == 0 {
 		return nil
 	}
 	l := be.idle[n-1]
-	be.idle[n-1], be.idle = nil, be.idle[:n-1]
+	be.idle = slices.Delete(be.idle, n-1, n)
 	return l
+}
+
+// learn notes how a request on a reused connection has ended.
+func (be *backend) learn(err error) {
+	switch {
+	case err == nil && !be.reuses.Load():
+		be.reuses.Store(true)
+	case errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET):
+		be.hasty.Store(true)
+	}
 }
 
 // keep takes a connection back for the next request.
@@ -167,6 +188,9 @@ func (be *backend) closeIdle(age time.Duration) {
 	defer be.mu.Unlock()
 	be.idle = slices.DeleteFunc(be.idle, func(l *link) bool {
 		old := time.Since(l.since) >= age
+		if old && age > 0 {
+			be.hasty.Store(!isQuiet(l.raw))
+		}
 		if old {
 			l.close()
 		}

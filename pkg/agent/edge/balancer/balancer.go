@@ -44,6 +44,12 @@ const (
 	// backendIdle is shorter than the time after which any common server closes a connection.
 	// A request that met such a close would fail, and could not be sent again.
 	backendIdle = time.Second
+	// proofIdle is how long a connection must have stayed open after an answer before a request
+	// that cannot be sent again is the first to reuse one. Some servers, like uWSGI, close
+	// each without saying so.
+	proofIdle = 50 * time.Millisecond
+	// hastyIdle replaces backendIdle for such requests to a task that closes connections sooner.
+	hastyIdle = 10 * time.Millisecond
 	// smallBody is read whole before a task is chosen.
 	smallBody  = 16 << 10
 	maxResends = 2

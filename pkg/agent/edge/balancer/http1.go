@@ -24,7 +24,7 @@ var readers = sync.Pool{New: func() any { return bufio.NewReader(nil) }}
 // http.Transport would use two more, and could not say whether anything was sent.
 func (x *exchange) sendHTTP1() (*http.Response, error) {
 	x.await(false) // connecting has limits of its own
-	l, err := x.to.connect(x.ctx, x.last, x.proxyHeader())
+	l, err := x.to.connect(x.ctx, x.last, !x.repeatable(), x.proxyHeader())
 	if err != nil {
 		return nil, err
 	}
@@ -46,7 +46,11 @@ func (x *exchange) sendHTTP1() (*http.Response, error) {
 		x.sending = sending
 		go func() { sending <- sendBody(l, x.upload, x.r.ContentLength < 0) }() // until the upload ends or is stopped
 	}
-	return x.readAnswer() // also after an error: the task may have refused the request early
+	res, err := x.readAnswer() // also after an error: the task may have refused the request early
+	if l.reused {
+		x.to.learn(err)
+	}
+	return res, err
 }
 
 func (x *exchange) appendHead(b []byte) []byte {
