@@ -72,7 +72,10 @@ func (x *exchange) answer(res *http.Response) error {
 		return err
 	}
 	cookies := res.Cookies()
-	h.Del("Set-Cookie")
+	// With the last two, a proxy in front of the masters would ask the API in the user's name.
+	for _, name := range []string{"Set-Cookie", "X-Accel-Redirect", "X-Reproxy-Url"} {
+		h.Del(name)
+	}
 	if x.program {
 		for _, c := range cookies {
 			if c.Domain, c.Path = "", x.prefix(); c.Name != auth.CookieName {

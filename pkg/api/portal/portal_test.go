@@ -212,7 +212,7 @@ func TestABrowserGetsOnlyWhatConcernsTheAnswer(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	w.serve("a", func(w http.ResponseWriter, r *http.Request) {
-		for _, name := range []string{"Clear-Site-Data", "Alt-Svc", "Service-Worker-Allowed", "Www-Authenticate", "X-Frame-Options", "X-Own"} {
+		for _, name := range []string{"Clear-Site-Data", "Alt-Svc", "Service-Worker-Allowed", "Www-Authenticate", "X-Frame-Options", "X-Accel-Redirect", "X-Own"} {
 			w.Header().Set(name, "x")
 		}
 		w.Header()["Set-Cookie"] = []string{"session=1; Path=/; Domain=example.com", auth.CookieName + "=theirs"}
@@ -222,7 +222,7 @@ func TestABrowserGetsOnlyWhatConcernsTheAnswer(t *testing.T) {
 	})
 	pass := w.enter("admin", "a")
 	h := w.want(200, `href="`+pass+`/service/a/x"> http://example.com`, "POST "+pass+"/service/a/", "Origin: null").Header()
-	for _, name := range []string{"Clear-Site-Data", "Alt-Svc", "Service-Worker-Allowed", "Www-Authenticate", "X-Frame-Options", "Set-Cookie"} {
+	for _, name := range []string{"Clear-Site-Data", "Alt-Svc", "Service-Worker-Allowed", "Www-Authenticate", "X-Frame-Options", "X-Accel-Redirect", "Set-Cookie"} {
 		if h.Get(name) != "" {
 			t.Errorf("%s has come through", name)
 		}
