@@ -3,7 +3,7 @@ import react from '@vitejs/plugin-react'
 
 // `DCOS_URL=http://127.0.0.1:8443 npm run dev` shows the sources live against a running cluster.
 const cluster = process.env.DCOS_URL ?? 'http://127.0.0.1:8443'
-const paths = ['/dcos/', '/acs/', '/agent/', '/package/', '/cosmos/', '/service/', '/system/']
+const paths = ['/dcos/', '/acs/', '/agent/', '/package/', '/cosmos/', '/service/', '/system/', '/visit/']
 
 // xterm writes style elements and attributes, which the page's policy forbids. The plugin makes it use style
 // sheets that scripts may change.

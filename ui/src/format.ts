@@ -24,6 +24,20 @@ export function rate(n: number): string {
   return `${bytes(n)}/s`
 }
 
+const significant = (n: number) =>
+  n.toLocaleString('en', n >= 1000 ? { maximumFractionDigits: 0 } : { maximumSignificantDigits: 3 })
+
+export const perSecond = (n: number) => `${significant(n)}/s`
+
+// duration formats a short time given in seconds.
+export const duration = (s: number) => (s < 1 ? `${significant(s * 1000)} ms` : `${significant(s)} s`)
+
+// share formats a part of a whole in percent. A part that exists never looks like none.
+export function share(part: number, whole: number): string {
+  const p = percent(part, whole)
+  return p > 0 && p < 0.1 ? '< 0.1%' : `${trim(p, p < 10 ? 1 : 0)}%`
+}
+
 // mibOf formats a part of a whole, both given in MiB. It names the unit once if both have the same.
 export function mibOf(part: number, whole: number): string {
   const [n, unit] = mib(part).split(' '),

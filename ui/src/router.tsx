@@ -108,6 +108,11 @@ const catalog = createRoute({
   path: '/catalog',
   component: lazyRouteComponent(() => import('./routes/packages/catalog'), 'Catalog'),
 })
+const traffic = createRoute({
+  ...parent,
+  path: '/traffic',
+  component: lazyRouteComponent(() => import('./routes/traffic/page'), 'TrafficPage'),
+})
 const activity = createRoute({
   ...parent,
   path: '/activity',
@@ -120,7 +125,19 @@ const people = createRoute({
 })
 
 export const router = createRouter({
-  routeTree: root.addChildren([overview, nodes, node, services, service, create, tasks, catalog, activity, people]),
+  routeTree: root.addChildren([
+    overview,
+    nodes,
+    node,
+    services,
+    service,
+    create,
+    tasks,
+    traffic,
+    catalog,
+    activity,
+    people,
+  ]),
   history: createHashHistory(),
   defaultPreload: 'intent',
   defaultErrorComponent: Failed,

@@ -67,6 +67,7 @@ const titles: Record<string, string> = {
   '/nodes': 'Nodes',
   '/services': 'Services',
   '/tasks': 'Tasks',
+  '/traffic': 'Traffic',
   '/catalog': 'Catalog',
   '/activity': 'Activity',
   '/people': 'People',
@@ -95,6 +96,7 @@ function Side() {
       <Item to="/services" icon="services" text="Services" n={services} />
       <Item to="/tasks" icon="tasks" text="Tasks" n={running} />
       <Item to="/nodes" icon="nodes" text="Nodes" n={nodes} />
+      <Item to="/traffic" icon="traffic" text="Traffic" />
       <Item to="/catalog" icon="catalog" text="Catalog" />
       {!noActivity && <Item to="/activity" icon="activity" text="Activity" />}
       {!noPeople && <Item to="/people" icon="people" text="People" />}
@@ -109,7 +111,7 @@ function Item({
   text,
   n,
 }: {
-  to: '/' | '/services' | '/tasks' | '/nodes' | '/catalog' | '/activity' | '/people'
+  to: '/' | '/services' | '/tasks' | '/nodes' | '/traffic' | '/catalog' | '/activity' | '/people'
   icon: Parameters<typeof Icon>[0]['name']
   text: string
   n?: number

@@ -58,6 +58,10 @@ export const save = (e: Edit, force: boolean) => send<unknown>(e, force ? { forc
 export const cancel = (deployment: string, stay: boolean) =>
   call<unknown>('DELETE', `${marathon}/deployments/${encodeURIComponent(deployment)}${stay ? '?force=true' : ''}`)
 
+// promote lets the version of a deployment's canaries replace the old one.
+export const promote = (deployment: string) =>
+  call<unknown>('POST', `/dcos/v1/deployments/${encodeURIComponent(deployment)}/promote`)
+
 const given = (command: string, doc: unknown) => `${command} <<< ${quote(JSON.stringify(doc))}`
 export const cli = {
   create: (doc: Doc) => given(`dcos marathon ${Array.isArray(doc.containers) ? 'pod' : 'app'} add`, doc),
@@ -65,5 +69,6 @@ export const cli = {
   change: (s: Service, doc: Doc, force: boolean) =>
     given(`dcos marathon ${s.pod ? 'pod' : 'app'} update ${quote(s.id)}${force ? ' --force' : ''}`, doc),
   rollback: (deployment: string) => `dcos marathon deployment rollback ${quote(deployment)}`,
+  promote: (deployment: string) => `dcos marathon deployment promote ${quote(deployment)}`,
   stop: (deployment: string) => `dcos marathon deployment stop ${quote(deployment)}`,
 }

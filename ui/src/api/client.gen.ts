@@ -1,5 +1,24 @@
 // Generated from pkg/client by `make ui`; do not edit. `go doc` explains the fields.
 
+export interface ACME {
+  account?: string
+  agreedAt?: string
+  agreedBy?: string
+  bindingId?: string
+  directory?: string
+  email?: string
+  on: boolean
+  privateNames?: boolean
+  privateRoot?: boolean
+  terms?: string
+  trouble?: string
+}
+
+export interface Answers {
+  errors: number
+  requests: number
+}
+
 export interface App {
   acceptedResourceRoles?: string[]
   args?: string[]
@@ -35,6 +54,7 @@ export interface App {
   resize?: string
   resourceLimits?: ResourceLimits
   role: string
+  routes?: AppRoute[]
   taskKillGracePeriodSeconds?: number
   tasks?: AppTask[] | null
   tasksHealthy?: number
@@ -55,6 +75,24 @@ export interface AppContainer {
   portMappings?: PortMapping[] | null
   type: string
   volumes: AppVolume[] | null
+}
+
+export interface AppRoute {
+  accessLog?: boolean
+  allow?: string[]
+  balance?: 'leastBusy' | 'roundRobin' | 'source'
+  group?: string
+  host?: string
+  hsts?: boolean
+  listen?: number
+  path?: string
+  port?: unknown
+  protocol?: 'http' | 'http2' | 'tcp'
+  proxyProtocol?: number
+  redirect?: boolean
+  sticky?: boolean
+  stripPath?: boolean
+  timeoutSeconds?: number
 }
 
 export interface AppTask {
@@ -106,6 +144,42 @@ export interface Attention {
   since?: string
   task?: string
   title: string
+}
+
+export interface Canary {
+  instances?: number
+  minimumRequests?: number
+  percent?: number
+  promoteAfterSeconds?: number
+}
+
+export interface Care {
+  deadline?: string
+  failures?: number
+  returnsTo?: string
+  text: string
+  trial?: Trial
+}
+
+export interface Certificate {
+  fingerprint?: string
+  hosts: string[] | null
+  issuer?: string
+  name: string
+  notAfter?: string
+  notBefore?: string
+  renewAt?: string
+  serves: string[] | null
+  source: 'own' | 'acme' | 'uploaded'
+  status: 'valid' | 'ordering' | 'failing' | 'expiring' | 'expired' | 'unused'
+  trouble?: string
+}
+
+export interface CertificateList {
+  cursor?: string
+  index: number
+  items: Certificate[]
+  total: number
 }
 
 export interface CheckResult {
@@ -184,6 +258,7 @@ export interface DeploymentAction {
 export interface DeploymentInfo {
   affectedApps: string[]
   affectedPods: string[]
+  care?: Care
   currentActions: DeploymentAction[]
   currentStep: number
   id: string
@@ -234,6 +309,36 @@ export interface DryRun {
   nodes?: number
   pod?: Pod
   would: string[]
+}
+
+export interface EdgeGroup {
+  acceptProxy?: boolean
+  automatic: boolean
+  bind?: string
+  floating?: string
+  httpPort: number
+  httpsPort: number
+  name: string
+  nodes: EdgeNode[]
+  problem?: string
+  routes: number
+  trusted?: string[]
+}
+
+export interface EdgeGroupList {
+  cursor?: string
+  index: number
+  items: EdgeGroup[]
+  total: number
+}
+
+export interface EdgeNode {
+  floating?: boolean
+  hostname: string
+  id: string
+  ip: string
+  problems?: string[]
+  status: 'serving' | 'idle' | 'starting' | 'failing' | 'away' | 'unknown'
 }
 
 export interface Enums {
@@ -339,6 +444,13 @@ export interface HealthCommand {
   value: string
 }
 
+export interface Hop {
+  name: 'name' | 'edge' | 'certificate' | 'route' | 'backends'
+  result: 'ok' | 'warn' | 'bad'
+  text: string
+  try?: string
+}
+
 export interface IPAddress {
   ipAddress: string
   protocol: string
@@ -418,6 +530,28 @@ export interface MasterStatus {
 export interface Network {
   mode: string
   name?: string
+}
+
+export interface NetworkProblem {
+  hostname: string
+  node: string
+  problem: string
+}
+
+export interface NetworkUse {
+  apps: string[] | null
+  name: string
+  nodes: number
+  tasks: number
+}
+
+export interface Networks {
+  blocks: number
+  blocksUsed: number
+  networks: NetworkUse[] | null
+  overlayRange: string
+  problems: NetworkProblem[] | null
+  vipRange: string
 }
 
 export interface Node {
@@ -522,6 +656,7 @@ export interface Pod {
   labels?: Record<string, string>
   networks: Network[] | null
   role: string
+  routes?: AppRoute[]
   scaling: PodScaling
   scheduling: PodScheduling
   user?: string
@@ -700,10 +835,55 @@ export interface Resources {
   ports?: string
 }
 
+export interface Return {
+  at: string
+  cause: 'errors' | 'failures' | 'deadline' | 'cancelled'
+  deployment: string
+  from: string
+  task?: string
+  text: string
+  to: string
+  why: string
+}
+
 export interface Rlimit {
   hard?: number
   soft?: number
   type: string
+}
+
+export interface Rollback {
+  deadlineSeconds?: number
+  failures?: number
+  stableSeconds?: number
+}
+
+export interface RouteStatus {
+  address: string
+  app: string
+  certificate?: string
+  certificateSource?: string
+  certificateUntil?: string
+  errors?: number
+  group?: string
+  host?: string
+  labels?: boolean
+  listen?: number
+  path?: string
+  port: number
+  problem?: string
+  protocol?: 'http' | 'http2' | 'tcp'
+  ready: number
+  requests?: number
+  url?: string
+  wanted: number
+}
+
+export interface RouteStatusList {
+  cursor?: string
+  index: number
+  items: RouteStatus[]
+  total: number
 }
 
 export interface Seccomp {
@@ -711,6 +891,7 @@ export interface Seccomp {
 }
 
 export interface Service {
+  care?: Care
   condition?: string
   deployment?: string
   endpoints?: string[]
@@ -721,6 +902,7 @@ export interface Service {
   package?: string
   packageVersion?: string
   pod?: boolean
+  return?: Return
   running: number
   service?: string
   state: string
@@ -742,6 +924,7 @@ export interface ServiceEndpoint {
   address: string[]
   dns: string[]
   file?: string
+  vip?: string
 }
 
 export interface ServicePhase {
@@ -901,9 +1084,21 @@ export interface TokenRowList {
   total: number
 }
 
+export interface Trial {
+  canary: Answers
+  instances: number
+  old: Answers
+  percent: number
+  promoteAt?: string
+  since?: string
+  state: 'starting' | 'watching' | 'waiting'
+}
+
 export interface UpgradeStrategy {
+  canary?: Canary
   maximumOverCapacity: number
   minimumHealthCapacity: number
+  rollback?: Rollback
 }
 
 export interface Usage {
@@ -929,9 +1124,14 @@ export interface UseSeries {
   allocatedMem?: (number | null)[]
   cpus: (number | null)[]
   disk: (number | null)[]
+  errors?: (number | null)[]
+  latency?: (number | null)[]
+  latency95?: (number | null)[]
+  latency99?: (number | null)[]
   mem: (number | null)[]
   netIn: (number | null)[]
   netOut: (number | null)[]
+  requests?: (number | null)[]
 }
 
 export interface UseTotal {
@@ -951,6 +1151,27 @@ export interface UserList {
   index: number
   items: User[]
   total: number
+}
+
+export interface VIP {
+  address?: string
+  name: string
+  ports: VIPPort[] | null
+  problem?: string
+}
+
+export interface VIPList {
+  cursor?: string
+  index: number
+  items: VIP[]
+  total: number
+}
+
+export interface VIPPort {
+  apps: string[] | null
+  backends: number
+  port: number
+  protocol: string
 }
 
 export interface Version {
@@ -987,14 +1208,17 @@ export interface VolumeList {
 
 export interface Why {
   app: string
+  care?: Care
   details: string[] | null
   funnel: WhyFilter[] | null
   lastError?: TaskFailure
   log?: WhyLog
   retryAt?: string
+  return?: Return
   running: number
   suggest: string[] | null
   summary: string
+  traffic?: string[]
   wanted: number
 }
 
@@ -1009,4 +1233,11 @@ export interface WhyLog {
   file: string
   lines: string[]
   task: string
+}
+
+export interface WhyURL {
+  addresses: string[]
+  app?: string
+  hops: Hop[]
+  url: string
 }

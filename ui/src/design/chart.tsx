@@ -82,7 +82,7 @@ export function Chart({ title, from, step, curves, text, base = 1000, marks = []
             return {
               stroke: ink,
               width: dash ? 1.25 : 1.75,
-              points: { show: false },
+              points: { show: false, filter: lone, size: 5, fill: ink },
               ...(dash && { dash }),
               ...(area && { fill: ink.replace(/^rgb\((.*)\)$/, 'rgba($1, .12)') }),
             }
@@ -144,6 +144,13 @@ export function Chart({ title, from, step, curves, text, base = 1000, marks = []
   )
 }
 
+// lone returns the values between two gaps, which no line would show.
+function lone(u: uPlot, series: number): number[] | null {
+  const values = u.data[series] as Values
+  const found = values.flatMap((v, i) => (v != null && values[i - 1] == null && values[i + 1] == null ? [i] : []))
+  return found.length > 0 ? found : null
+}
+
 function said({ name, values }: Curve, text: (n: number) => string): string {
   const { now, most } = extentOf(values)
   return now === null ? `${name}: not known` : `${name}: now ${text(now)}, at most ${text(most)}`
@@ -173,7 +180,7 @@ function moment(s: number, day: boolean): string {
 // steps returns the distances between two lines of a scale: 1, 2 and 5 times a power of ten, or powers of two for bytes.
 function steps(base: 1000 | 1024): number[] {
   if (base === 1024) return Array.from({ length: 56 }, (_, i) => 2 ** i)
-  return Array.from({ length: 12 }, (_, i) => 10 ** (i - 3)).flatMap(p => [p, 2 * p, 5 * p])
+  return Array.from({ length: 14 }, (_, i) => 10 ** (i - 5)).flatMap(p => [p, 2 * p, 5 * p])
 }
 
 // drawMarks draws a dashed line with a triangle on top at each time.

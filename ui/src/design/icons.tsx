@@ -4,6 +4,7 @@ const paths = {
   services: 'M4 4h7v7H4zM13 4h7v7h-7zM4 13h7v7H4zM13 13h7v7h-7z',
   tasks: 'M4 6h2M4 12h2M4 18h2M9 6h11M9 12h11M9 18h11',
   nodes: 'M4 4h16v6H4zM4 14h16v6H4zM7.5 7h.01M7.5 17h.01',
+  traffic: 'M3 12h7c4 0 3-6 7-6h4M10 12c4 0 3 6 7 6h4M18 3l3 3-3 3M18 15l3 3-3 3',
   catalog: 'M12 3 20 7.5v9L12 21l-8-4.5v-9zM4 7.5l8 4.5 8-4.5M12 12v9',
   activity: 'M12 3a9 9 0 1 0 0 18 9 9 0 0 0 0-18M12 7v5l3.5 2',
   people:

@@ -27,6 +27,7 @@ const screens: readonly (Entry & { need?: string })[] = [
   { title: 'Create a service', to: '/new', need: 'write /apps' },
   { title: 'Tasks', to: '/tasks' },
   { title: 'Nodes', to: '/nodes' },
+  { title: 'Traffic: routes and networks', to: '/traffic' },
   { title: 'Catalog', to: '/catalog', need: 'read /packages' },
   { title: 'Activity', to: '/activity', need: 'read /cluster' },
   { title: 'People', to: '/people', need: 'read /users' },

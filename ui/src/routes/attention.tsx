@@ -58,6 +58,11 @@ function Problem({ of: p }: { of: Attention }) {
             Open
           </ServiceLink>
         )}
+        {p.of === 'certificate' && (
+          <Link to="/traffic" search={{ tab: 'certificates' }} aria-label={`Show certificates: ${p.title}`}>
+            Show
+          </Link>
+        )}
         {p.of === 'node' &&
           first &&
           (p.count === 1 ? (

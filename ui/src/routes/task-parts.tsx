@@ -6,7 +6,9 @@ import { say } from '../design/feedback'
 import { shortTask } from '../format'
 import { reach } from '../reach'
 
-export const addressOf = (t: Task) => (t.ip && t.ports?.length ? reach(`${t.ip}:${t.ports[0]}`) : '')
+// addressOf returns where the first port of a task is reached. On the overlay it may have no host port.
+export const addressOf = (t: Task) =>
+  t.ip && t.ports?.[0] ? reach(`${t.ip}:${t.ports[0]}`) : t.ports?.length ? (t.ownIp ?? '') : ''
 export const sinceOf = (t: Task) => t.endedAt ?? t.startedAt ?? t.createdAt
 
 export function ending(t: Task): Question {

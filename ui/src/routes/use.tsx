@@ -20,15 +20,14 @@ const clock = (s: number, step: number) =>
 
 const cores = (n: number) => (n > 0 && n < 0.005 ? '< 0.01' : cpus(n))
 
-interface Graph {
+export interface Graph {
   title: string
   curves: Curve[]
   text: (n: number) => string
   base?: 1024
 }
 
-// graphsOf returns the charts that there is data for.
-function graphsOf(h: UseHistory): Graph[] {
+function resources(h: UseHistory): Graph[] {
   const { series: s, total } = h
   const length = s.cpus?.length ?? 0
   const used = (name: string, values: Values): Curve => ({ name, values, ink: '--used', area: true })
@@ -45,7 +44,7 @@ function graphsOf(h: UseHistory): Graph[] {
         ]
       : []),
   ]
-  const all: Graph[] = [
+  return [
     { title: 'CPU cores', text: cores, curves: [used('in use', s.cpus ?? []), ...level(s.allocatedCpus, total.cpus)] },
     {
       title: 'Memory',
@@ -61,15 +60,24 @@ function graphsOf(h: UseHistory): Graph[] {
     },
     { title: 'Disk', text: bytes, base: 1024, curves: [used('in use', s.disk ?? [])] },
   ]
-  return all.filter(g => extentOf(g.curves[0]!.values).known > 0)
 }
 
-// Use shows the history of one thing. marks are the times of its deployments in seconds since 1970.
-export function Use({ of, id, marks = none }: { of: UseOf; id: string; marks?: readonly number[] }) {
+interface Props {
+  of: UseOf
+  id: string
+  marks?: readonly number[] | undefined // the times of its deployments in seconds since 1970
+  graphsOf?: (h: UseHistory) => Graph[]
+}
+
+// Use shows the history of one thing, in those of the graphs that there is data for.
+export function Use({ of, id, marks = none, graphsOf = resources }: Props) {
   const [{ show }, go] = useAddress()
   const span = spans.find(s => s === show) ?? 'hour'
   const { history: h, error, missing } = useUse(of, id, span)
-  const graphs = useMemo(() => (h ? graphsOf(h) : []), [h])
+  const graphs = useMemo(
+    () => (h ? graphsOf(h).filter(g => extentOf(g.curves[0]!.values).known > 0) : []),
+    [h, graphsOf],
+  )
   const from = h ? Date.parse(h.from) / 1000 : 0
   const within = h ? marks.filter(m => m >= from) : none
   if (missing)
@@ -113,7 +121,7 @@ export function Use({ of, id, marks = none }: { of: UseOf; id: string; marks?: r
           />
         ))}
       </div>
-      {of === 'app' && graphs.length > 0 && !graphs.some(g => g.title === 'Network') && (
+      {of === 'app' && graphsOf === resources && graphs.length > 0 && !graphs.some(g => g.title === 'Network') && (
         <p className="muted">The network is measured for tasks that have a network of their own.</p>
       )}
       {h && graphs.length > 0 && <Table graphs={graphs} from={from} step={h.step} />}

@@ -9,11 +9,16 @@ export interface Preset {
   grants: Grants
 }
 
+const ofTraffic = ['/edges', '/certificates', '/networks']
+
 export const presets: readonly Preset[] = [
   {
     name: 'Viewer',
     text: 'Sees everything but the users and their permissions, and changes nothing.',
-    grants: ['/apps', '/packages', '/nodes', '/cluster', '/logs', '/files'].map(path => ({ path, actions: ['read'] })),
+    grants: ['/apps', '/packages', '/nodes', '/cluster', '/logs', '/files', ...ofTraffic, '/service'].map(path => ({
+      path,
+      actions: ['read'],
+    })),
   },
   {
     name: 'Operator',
@@ -25,6 +30,8 @@ export const presets: readonly Preset[] = [
       { path: '/cluster', actions: ['read'] },
       { path: '/logs', actions: ['read'] },
       { path: '/files', actions: ['read'] },
+      ...ofTraffic.map(path => ({ path, actions: ['read'] })),
+      { path: '/service', actions: ['read', 'write'] },
     ],
   },
   {
@@ -45,6 +52,10 @@ const things: Record<string, string> = {
   '/users': 'users',
   '/tokens': 'join tokens',
   '/roles': 'quotas',
+  '/edges': 'edges',
+  '/certificates': 'certificates',
+  '/networks': 'networks',
+  '/service': 'apps behind the login',
 }
 const verbs: Record<string, string> = {
   read: 'sees',

@@ -7,7 +7,7 @@ import { nameOf } from './names'
 const groups: [title: string, fields: string[]][] = [
   ['What runs', ['cmd', 'args', 'container', 'containers', 'user', 'fetch', 'tty']],
   ['Size', ['instances', 'scaling', 'cpus', 'mem', 'disk', 'gpus', 'resourceLimits', 'everyNode']],
-  ['Network', ['networks', 'portDefinitions', 'requirePorts']],
+  ['Network', ['routes', 'networks', 'portDefinitions', 'requirePorts']],
   ['Health', ['healthChecks', 'readinessChecks', 'check']],
   ['Environment', ['env', 'environment', 'secrets']],
   ['Placement', ['constraints', 'role', 'acceptedResourceRoles', 'residency', 'volumes']],

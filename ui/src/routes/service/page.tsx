@@ -15,6 +15,8 @@ import { useAddress } from '../list'
 import { removal, restarting, ScaleForm } from '../service-acts'
 import { Endpoints } from '../services'
 import { WhyPanel } from '../why'
+import { Addresses } from './addresses'
+import { Returned } from './careful'
 import { Instances } from './instances'
 import { Rollout } from './rollout'
 import './page.css'
@@ -41,6 +43,7 @@ const panels: { key: string; title: string; panel: Panel; only?: (s: Service) =>
     panel: lazy(() => import('./terminal').then(m => ({ default: m.ServiceTerminal }))),
   },
   { key: 'use', title: 'Use', panel: lazy(() => import('./use')) },
+  { key: 'traffic', title: 'Traffic', panel: lazy(() => import('./traffic')), only: s => !planned(s) },
   { key: 'options', title: 'Options', panel: lazy(() => import('../packages/update')), only: s => Boolean(s.package) },
   {
     key: 'config',
@@ -105,6 +108,7 @@ function Page({ service: s }: { service: Service }) {
       <Crumbs id={s.id} />
       <Head service={s} />
       <Rollout service={s} />
+      <Returned service={s} />
       <Tabs
         label={`About ${s.id}`}
         tabs={shown}
@@ -191,9 +195,10 @@ function Head({ service: s }: { service: Service }) {
             ? `${s.running} running, ${s.instances} wanted`
             : `${s.running} of ${count(s.instances, 'instance')} running`}
         </span>
-        {s.why && <span className="muted">{humane(s.why)}</span>}
+        {s.why && s.why !== s.care?.text && <span className="muted">{humane(s.why)}</span>}
         {planned(s) && acts}
       </div>
+      {!planned(s) && !removed && <Addresses service={s} />}
       {(s.endpoints?.length ?? 0) > 0 && (
         <p>
           <Endpoints of={s} most={6} />

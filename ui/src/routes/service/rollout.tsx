@@ -14,6 +14,7 @@ import { stateOf, useWord } from '../../design/words'
 import { count, humane } from '../../format'
 import { useTopic } from '../../live/live'
 import { useRefusal } from '../../session'
+import { Comparison, promoting, Said, takingBack } from './careful'
 import { creates, progress, removes, replaces, sentence, steps } from './steps'
 import './rollout.css'
 
@@ -43,7 +44,10 @@ function Running({ service: s, deployment: d }: { service: Service; deployment: 
     [all, s.id, s.version, since.data],
   )
   const { severity } = useWord('service', stateOf(s))
-  const waits = now.ready < s.instances && s.running >= s.instances && severity !== 'bad' && severity !== 'warn' // otherwise the page says more
+  const { care } = s,
+    trial = care?.trial
+  const waits =
+    !care && now.ready < s.instances && s.running >= s.instances && severity !== 'bad' && severity !== 'warn' // otherwise the page says more
   const why = useQuery({
     queryKey: ['why', s.id, s.version, now.fresh, now.ready, s.why],
     queryFn: ({ signal }) => calls.why(s.id, signal),
@@ -57,19 +61,27 @@ function Running({ service: s, deployment: d }: { service: Service; deployment: 
     <section className="rollout" aria-label="Deployment in progress">
       <div className="rollout-head">
         <h2>
-          <Glyph severity="working" /> {removes(d) ? 'Removing' : creates(d) ? 'Starting' : 'Changing'}
+          <Glyph severity="working" />{' '}
+          {removes(d) ? 'Removing' : creates(d) ? 'Starting' : trial ? 'Trying a canary' : 'Changing'}
         </h2>
-        <span>{sentence(s, d, now)}</span>
+        <span>
+          {trial ? `${now.ready} of ${count(trial.instances, 'canary', 'canaries')} ready.` : sentence(s, d, now)}
+        </span>
         <span className="muted">
           <Lasting from={Date.parse(d.version)} />
         </span>
         <span className="grow" />
         {!refused && (
           <>
-            <button type="button" onClick={() => setQuestion(undoing(s, d))}>
-              Undo
+            {trial && (
+              <button type="button" className="primary" onClick={() => setQuestion(promoting(s, d, trial))}>
+                Promote
+              </button>
+            )}
+            <button type="button" onClick={() => setQuestion(care?.returnsTo ? takingBack(s, d) : undoing(s, d))}>
+              {care?.returnsTo ? 'Take back' : 'Undo'}
             </button>
-            {!removes(d) && (
+            {!removes(d) && !trial && (
               <button type="button" onClick={() => setQuestion(stopping(s, d, now.old))}>
                 Stop here
               </button>
@@ -77,9 +89,11 @@ function Running({ service: s, deployment: d }: { service: Service; deployment: 
           </>
         )}
       </div>
-      {!removes(d) && <Bar part={now.ready} whole={s.instances} />}
+      {!removes(d) && !trial && <Bar part={now.ready} whole={s.instances} />}
+      {care && <Said text={care.text} />}
+      {trial && <Comparison trial={trial} />}
       {waits && why.data && <p>{humane(why.data.summary.replace(`${s.id}: `, ''))}</p>}
-      {list.length > 1 && (
+      {list.length > 1 && !trial && (
         <ol className="rollout-steps">
           {list.map((x, i) => (
             <li key={i}>

@@ -1,14 +1,17 @@
 // What a service uses, with marks where its definition changed.
 import { useQuery } from '@tanstack/react-query'
+import type { Service } from '../../api/types'
 import { versions } from '../../api/usage'
 import { Use } from '../use'
 import type { PanelProps } from './page'
 
-export default function ServiceUse({ service: s }: PanelProps) {
-  const marks = useQuery({
+export const useMarks = (s: Service) =>
+  useQuery({
     queryKey: ['versions', s.id, s.version],
     enabled: s.kind !== 'service',
     queryFn: ({ signal }) => versions(s, signal),
-  })
-  return <Use of="app" id={s.id} {...(marks.data && { marks: marks.data })} />
+  }).data
+
+export default function ServiceUse({ service: s }: PanelProps) {
+  return <Use of="app" id={s.id} marks={useMarks(s)} />
 }

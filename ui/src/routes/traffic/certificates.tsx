@@ -1,0 +1,156 @@
+// The certificates of routes, and where new ones come from.
+import { useState } from 'react'
+import { useQuery, useQueryClient } from '@tanstack/react-query'
+import * as traffic from '../../api/traffic'
+import type { Certificate, DryRun, Severity } from '../../api/types'
+import { Cli } from '../../design/cli'
+import { Confirm, type Question } from '../../design/confirm'
+import { Empty, Refusal, say } from '../../design/feedback'
+import { usePolled } from '../../live/traffic'
+import { useRefusal } from '../../session'
+import { matches } from '../list'
+import { dash, day, Loaded, Mark, Sentence, sources, Table } from './parts'
+
+const severities: Record<Certificate['status'], Severity> = {
+  valid: 'ok',
+  ordering: 'working',
+  failing: 'warn',
+  expiring: 'warn',
+  expired: 'bad',
+  unused: 'idle',
+}
+
+const agree = 'dcos certificate acme --agree --email ops@example.com'
+
+export function Certificates({ filter }: { filter: string }) {
+  const acme = usePolled('acme', traffic.acme).data
+  return (
+    <Loaded what="certificates" query={usePolled('certificates', traffic.certificates)}>
+      {({ items, total }) =>
+        total === 0 ? (
+          <Empty title="No certificates yet" {...(acme?.on === false && { command: agree })}>
+            Each host of a route gets one by itself.
+            {acme?.on === false &&
+              " It comes from the cluster's own CA, which browsers do not know, until you agree to the terms of a public one."}
+          </Empty>
+        ) : (
+          <>
+            <List
+              rows={items.filter(c => matches(filter, c.name, c.status, c.issuer, ...(c.hosts ?? [])))}
+              total={total}
+            />
+            {acme?.trouble && (
+              <p className="note">
+                <Sentence text={acme.trouble} />
+              </p>
+            )}
+            {acme?.on && <p className="muted">Certificates are ordered from {acme.directory}.</p>}
+            {acme?.on === false && (
+              <>
+                <p className="muted">
+                  Browsers do not know the cluster&apos;s own CA. For public names, agree to the terms of a public one:
+                </p>
+                <Cli command={agree} />
+              </>
+            )}
+          </>
+        )
+      }
+    </Loaded>
+  )
+}
+
+function List({ rows, total }: { rows: Certificate[]; total: number }) {
+  const refused = useRefusal('Renewing or removing a certificate', 'write', '/certificates')
+  const [question, setQuestion] = useState<Question | null>(null)
+  const cache = useQueryClient()
+  const close = () => {
+    setQuestion(null)
+    void cache.invalidateQueries({ queryKey: ['traffic'] })
+  }
+  const act = (text: string, c: Certificate, ask: (name: string) => Question) => (
+    <button type="button" className="plain" aria-label={`${text} ${c.name}`} onClick={() => setQuestion(ask(c.name))}>
+      {text}
+    </button>
+  )
+  return (
+    <>
+      <Table
+        label="certificates"
+        rows={rows}
+        total={total}
+        keyOf={c => c.name}
+        problem={c => c.trouble}
+        fields={[
+          { title: 'Hosts', cell: c => <Hosts of={c} /> },
+          { title: 'State', cell: c => <Mark severity={severities[c.status]}>{c.status}</Mark> },
+          { title: 'From', cell: c => <span title={c.issuer}>{sources[c.source]}</span> },
+          { title: 'Valid until', cell: c => (c.notAfter ? day(c.notAfter) : dash) },
+          { title: 'Renewal', cell: c => (c.renewAt ? day(c.renewAt) : dash) },
+          !refused && {
+            title: 'Actions',
+            number: true,
+            cell: c => (
+              <>
+                {c.source !== 'uploaded' && act('Renew', c, renewal)}
+                {act('Remove', c, removal)}
+              </>
+            ),
+          },
+        ]}
+      />
+      <Refusal id="changing-certificates" why={refused} />
+      {question && <Confirm question={question} close={close} />}
+    </>
+  )
+}
+
+function Hosts({ of: c }: { of: Certificate }) {
+  const hosts = c.hosts ?? []
+  return (
+    <span title={hosts.join(', ')}>
+      <code>{hosts.slice(0, 2).join(', ')}</code>
+      {hosts.length > 2 && <span className="muted"> +{hosts.length - 2}</span>}
+    </span>
+  )
+}
+
+// Would says what a dry run has found.
+function Would({ name, ask }: { name: string; ask: (name: string, signal: AbortSignal) => Promise<DryRun> }) {
+  const dry = useQuery({ queryKey: ['would', name], queryFn: ({ signal }) => ask(name, signal), gcTime: 0 })
+  return (
+    <Loaded what="consequences" query={dry}>
+      {({ would }) =>
+        would?.map(w => (
+          <p key={w}>
+            This would <Sentence text={w} />.
+          </p>
+        ))
+      }
+    </Loaded>
+  )
+}
+
+const renewal = (name: string): Question => ({
+  title: `Renew ${name} now?`,
+  act: 'Renew',
+  command: traffic.cli.renew(name),
+  body: <Would name={name} ask={traffic.tryRenew} />,
+  run: async () => {
+    await traffic.renew(name)
+    say(`Renewing ${name}.`)
+  },
+})
+
+const removal = (name: string): Question => ({
+  title: `Remove ${name}?`,
+  act: 'Remove',
+  danger: true,
+  typed: name,
+  command: traffic.cli.removeCertificate(name),
+  body: <Would name={name} ask={traffic.tryRemoveCertificate} />,
+  run: async () => {
+    await traffic.removeCertificate(name)
+    say(`Removed ${name}.`)
+  },
+})

@@ -1,0 +1,155 @@
+// Routes: where they lead, and how they fare.
+import { useState } from 'react'
+import * as traffic from '../../api/traffic'
+import type { RouteStatus } from '../../api/types'
+import { Cli } from '../../design/cli'
+import { Dialog } from '../../design/dialog'
+import { Empty } from '../../design/feedback'
+import { label, share } from '../../format'
+import { usePolled } from '../../live/traffic'
+import { matches } from '../list'
+import { linkOf } from './addresses'
+import { Apps, dash, day, Loaded, Mark, Outward, Sentence, sources, Table } from './parts'
+
+export function Routes({ filter }: { filter: string }) {
+  return (
+    <Loaded what="routes" query={usePolled('routes', signal => traffic.routes('', signal))}>
+      {({ items, total }) =>
+        total === 0 ? (
+          <Empty title="No app has a route yet" command={traffic.cli.addRoute('/shop/web')}>
+            A route brings the requests for a host name to an app, with HTTPS. Add one to the definition of an app, and
+            point the name at the edges.
+          </Empty>
+        ) : (
+          <RouteTable
+            rows={items.filter(r => matches(filter, r.address, r.app, r.group, r.problem))}
+            total={total}
+            apps
+          />
+        )
+      }
+    </Loaded>
+  )
+}
+
+// RouteTable shows routes, and with apps the app of each.
+export function RouteTable({ rows, total, apps = false }: { rows: RouteStatus[]; total: number; apps?: boolean }) {
+  const [asked, ask] = useState('')
+  return (
+    <>
+      <Table
+        label="routes"
+        rows={rows}
+        total={total}
+        keyOf={r => `${r.address} ${r.group ?? ''} ${r.app}`}
+        problem={r => r.problem}
+        fields={[
+          { title: 'Route', cell: r => <Address of={r} /> },
+          apps && { title: 'App', cell: r => <Apps ids={[r.app]} /> },
+          { title: 'Backends', cell: r => <Backends of={r} /> },
+          { title: 'Certificate', cell: r => <Certificate of={r} /> },
+          { title: 'Edges', cell: r => r.group ?? dash },
+          { title: 'Requests/min', number: true, cell: r => r.requests?.toLocaleString('en') ?? dash },
+          { title: 'Errors/min', number: true, cell: r => <Errors of={r} /> },
+          {
+            title: 'Actions',
+            number: true,
+            cell: r =>
+              r.address && (
+                <button type="button" className="plain" aria-label={`Check ${r.address}`} onClick={() => ask(urlOf(r))}>
+                  Check
+                </button>
+              ),
+          },
+        ]}
+      />
+      {asked && <Way url={asked} close={() => ask('')} />}
+    </>
+  )
+}
+
+// urlOf returns an address that the route serves, or would serve if it had an edge.
+const urlOf = (r: RouteStatus) =>
+  (r.url ?? (r.host ? `https://${r.address}` : `tcp://localhost${r.address}`)).replace('//*.', '//www.')
+
+function Address({ of: r }: { of: RouteStatus }) {
+  const link = linkOf(r)
+  if (!r.address) return <span className="muted">asked for by labels</span>
+  return (
+    <span className="endpoints">
+      {link ? <Outward href={link} text={r.address} /> : <code>{r.address}</code>}
+      {r.protocol !== 'http' && <span className="tag">{r.protocol === 'tcp' ? 'TCP' : 'HTTP/2'}</span>}
+    </span>
+  )
+}
+
+function Backends({ of: r }: { of: RouteStatus }) {
+  if (!r.address) return dash
+  if (r.wanted === 0 && r.ready === 0) return <Mark severity="idle">stopped</Mark>
+  return (
+    <Mark severity={r.ready >= r.wanted ? 'ok' : r.ready > 0 ? 'warn' : 'bad'}>
+      {r.ready > r.wanted ? r.ready : `${r.ready} of ${r.wanted}`} ready
+    </Mark>
+  )
+}
+
+function Certificate({ of: r }: { of: RouteStatus }) {
+  if (!r.host) return dash
+  if (!r.certificateUntil) return <span className="muted">none yet</span>
+  return (
+    <span title={r.certificate}>
+      {sources[r.certificateSource ?? ''] ?? r.certificateSource}{' '}
+      <span className="muted">until {day(r.certificateUntil)}</span>
+    </span>
+  )
+}
+
+// Errors shows a number of errors with their share of the requests.
+export function Errors({ of: { errors, requests = 0 } }: { of: { errors?: number; requests?: number } }) {
+  if (errors === undefined) return dash
+  return errors === 0 ? (
+    '0'
+  ) : (
+    <span className="bad">{`${errors.toLocaleString('en')} (${share(errors, requests)})`}</span>
+  )
+}
+
+// Way follows a request from the edge to the backends.
+function Way({ url, close }: { url: string; close: () => void }) {
+  return (
+    <Dialog title={`The way to ${url}`} close={close} submit={close}>
+      <Loaded what="answer" query={usePolled(`why ${url}`, signal => traffic.whyURL(url, signal))}>
+        {({ hops, addresses }) => (
+          <>
+            <dl className="hops">
+              {hops.map((h, i) => (
+                <div key={i}>
+                  <dt>
+                    <Mark severity={h.result}>
+                      {label(h.name)} <span className="hidden">{h.result}</span>
+                    </Mark>
+                  </dt>
+                  <dd>
+                    <Sentence text={h.text} />
+                    {h.try && (
+                      <p className="muted">
+                        Next: <Sentence text={h.try} />
+                      </p>
+                    )}
+                  </dd>
+                </div>
+              ))}
+            </dl>
+            {addresses.length > 0 && (
+              <p className="muted">The name must point at {addresses.join(' or ')}. The command checks that too.</p>
+            )}
+          </>
+        )}
+      </Loaded>
+      <Cli command={traffic.cli.why(url)} />
+      <div className="buttons">
+        <button type="submit">Close</button>
+      </div>
+    </Dialog>
+  )
+}
