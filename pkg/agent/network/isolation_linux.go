@@ -41,6 +41,7 @@ import (
 //	chain postrouting ip saddr RANGE ip daddr != RANGE masquerade
 //	                  oifname DEVICE ip saddr != RANGE masquerade
 //	                  ip saddr . ip daddr @selves masquerade
+//	chain leaving     udp sport 4789 ct status snat ct direction original drop        (after postrouting)
 //
 // Every packet of the side that has opened a connection is judged, and by both nodes. So a
 // connection that began while one node had no rules does not outlive that moment.
@@ -234,6 +235,10 @@ func (f frame) chains(sets map[string]*nftables.Set) []nft.Chain {
 			nft.All(nft.Addr(nft.From, f.all), not(nft.Addr(nft.To, f.all)), masquerade),
 			nft.All(nft.By(out, device), not(nft.Addr(nft.From, f.all)), masquerade),
 			nft.All(nft.LoadAddr(nft.From, 1), nft.LoadAddr(nft.To, 9), member(sets[selvesSet]), masquerade)),
+		// A task's flow that left from the node's port would get the packets of other nodes as its
+		// answers. Masquerade keeps the task's port or draws one, so only its result can be judged.
+		hooked("leaving", nftables.ChainTypeFilter, nftables.ChainHookPostrouting, nftables.ChainPriorityRef(*nftables.ChainPriorityNATSource+10),
+			nft.All(nft.Proto(unix.IPPROTO_UDP), fromPort(Port), masqueraded(), not(reply()), nft.Drop())),
 	}
 }
 
@@ -267,9 +272,21 @@ func portIn(set *nftables.Set) []expr.Any {
 	}, member(set))
 }
 
-func ctState(bit uint32) []expr.Any {
+func fromPort(port uint16) []expr.Any {
 	return []expr.Any{
-		&expr.Ct{Key: expr.CtKeySTATE, Register: 1},
+		&expr.Payload{DestRegister: 1, Base: expr.PayloadBaseTransportHeader, Len: 2},
+		&expr.Cmp{Op: expr.CmpOpEq, Register: 1, Data: binary.BigEndian.AppendUint16(nil, port)},
+	}
+}
+
+func ctState(bit uint32) []expr.Any { return ctBit(expr.CtKeySTATE, bit) }
+
+// masqueraded matches connections whose source a rule has changed (IPS_SRC_NAT).
+func masqueraded() []expr.Any { return ctBit(expr.CtKeySTATUS, 1<<4) }
+
+func ctBit(key expr.CtKey, bit uint32) []expr.Any {
+	return []expr.Any{
+		&expr.Ct{Key: key, Register: 1},
 		&expr.Bitwise{SourceRegister: 1, DestRegister: 1, Len: 4, Mask: binaryutil.NativeEndian.PutUint32(bit), Xor: make([]byte, 4)},
 		&expr.Cmp{Op: expr.CmpOpNeq, Register: 1, Data: make([]byte, 4)},
 	}

@@ -31,6 +31,10 @@ type overlay struct {
 	recheck func() // may be nil
 }
 
+// outside reports whether the cluster has an overlay and this node has none of its rules. The
+// other nodes still accept what it sends to their Port, so its tasks must send nothing there.
+func (o *overlay) outside() bool { return o.all.IsValid() && !o.claim.Range.IsValid() }
+
 // claim is the contents of overlay.json. With it, the machine may have the overlay's table
 // and interface.
 type claim struct {
@@ -55,8 +59,12 @@ func (h *Host) Follow(_ context.Context, n table.Network) error {
 	defer h.mu.Unlock()
 	o := &h.overlay
 	if !o.followed || o.err != nil || o.all != n.Ranges.Overlay || !maps.Equal(o.blocks, n.Blocks) {
+		outside := o.outside()
 		o.followed, o.all, o.blocks = true, n.Ranges.Overlay, n.Blocks
 		h.syncOverlay()
+		if o.outside() != outside && len(h.plugs) > 0 {
+			o.err = errors.Join(o.err, h.writeRules()) // Heal repeats it after an error
+		}
 		signal(h.wake)
 	}
 	if o.err == nil && o.all.IsValid() && !h.self().own.IsValid() {

@@ -63,6 +63,7 @@ type rules struct {
 	plugs    []Plug // by key
 	forwards []string
 	open     [][2]uint16
+	outside  bool // see overlay.outside
 }
 
 // portWait is the time for which Plug waits for a host port of a task that is being
@@ -288,7 +289,7 @@ func below(p netip.Prefix) netip.Prefix {
 
 // rules returns the rules for the tasks that are plugged in.
 func (h *Host) rules() rules {
-	r := rules{table: h.table, links: h.links, subnet: h.node.Subnet, forwards: h.node.Forwards}
+	r := rules{table: h.table, links: h.links, subnet: h.node.Subnet, forwards: h.node.Forwards, outside: h.overlay.outside()}
 	for _, o := range h.c.Open {
 		r.open = append(r.open, [2]uint16{o.First, o.Last})
 	}

@@ -22,7 +22,8 @@ import (
 //	chain output      nat, dstnat:        fib daddr type local dnat ip to meta l4proto . th dport map @ports
 //	chain postrouting nat, srcnat:        ip saddr SUBNET masquerade
 //	                                      oifname dcXXXXX* ip saddr 127.0.0.0/8 masquerade
-//	chain forward     filter:             ct state established,related accept
+//	chain forward     filter:             iifname dcXXXXX* udp dport 4789 drop   (if the node stays out of the overlay)
+//	                                      ct state established,related accept
 //	                                      oifname dcXXXXXo* accept       (the overlay's table decides)
 //	                                      oifname dcXXXXX* ct status dnat accept
 //	                                      oifname dcXXXXX* drop
@@ -201,6 +202,9 @@ func chains(r rules, ports *nftables.Set) []nft.Chain {
 		nft.All(nft.By(expr.MetaKeyOIFNAME, ours), nft.Translated(), nft.Accept()),
 		nft.All(nft.By(expr.MetaKeyOIFNAME, ours), nft.Drop()),
 		nft.All(nft.By(expr.MetaKeyIIFNAME, ours), nft.Addr(nft.To, netip.MustParsePrefix("169.254.0.0/16")), nft.Drop()),
+	}
+	if r.outside {
+		forward = slices.Insert(forward, 0, nft.All(nft.By(expr.MetaKeyIIFNAME, ours), nft.Proto(unix.IPPROTO_UDP), nft.DPort(Port, Port), nft.Drop()))
 	}
 	for _, s := range dcos.CloudServices() {
 		if ip := s.Addrs.Addr(); !ip.Is4() || ip.IsLinkLocalUnicast() {
