@@ -219,6 +219,8 @@ func unshareNetwork() (ns *os.File, back bool, err error) {
 func (k kernel) addPair(w pair, ns *os.File) error {
 	attrs := netlink.NewLinkAttrs()
 	attrs.Name, attrs.MTU = w.link, w.mtu
+	// udev replaces an address that the kernel has drawn, perhaps after the task has learned it.
+	attrs.HardwareAddr = macOf(w.ip)
 	if w.mtu == 0 {
 		attrs.MTU = uplinkMTU()
 	}

@@ -34,7 +34,7 @@ const (
 
 func (h *Host) device() string { return DevicePrefix + idOf(h.c.Agent)[:5] }
 
-// macOf returns the hardware address of a node's VXLAN interface.
+// macOf returns the hardware address of a node's VXLAN interface, or of a task's gateway.
 func macOf(node netip.Addr) net.HardwareAddr { return append([]byte{0x02, 0xdc}, node.AsSlice()...) }
 
 // paths is what leads to the other nodes.

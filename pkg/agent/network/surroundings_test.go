@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net"
 	"os/exec"
+	"strings"
 	"testing"
 	"time"
 
@@ -76,4 +77,20 @@ func TestSavedRulesOfTheOverlayLoadAgain(t *testing.T) {
 		return nil
 	})
 	s.try(way{"the same network", web, dbAddr + ":80", "db to " + webAddr}, way{"another network", other, dbAddr + ":80", ""})
+}
+
+// udev replaces a hardware address that the kernel has drawn, perhaps after the task has learned it.
+func TestUdevHasNoReasonToChangeTheAddressOfAGateway(t *testing.T) {
+	s := newSite(t)
+	s.task("near", 1, "", "")
+	const drawn = "1" // NET_ADDR_RANDOM
+	s.in(1, func() error {
+		// sysfs shows the namespace in which it was mounted.
+		script := `mount -t sysfs none "$0"; cat "$0/class/net/$1/addr_assign_type"`
+		out, err := exec.CommandContext(t.Context(), "unshare", "--mount", "sh", "-ec", script, t.TempDir(), s.node(1).Link("near")).CombinedOutput()
+		if err != nil || strings.TrimSpace(string(out)) == drawn {
+			t.Errorf("addr_assign_type: %s %v", out, err)
+		}
+		return nil
+	})
 }
