@@ -36,11 +36,12 @@ func (c *certificate) parse() {
 }
 
 // certificateOf returns the valid certificate of a host with the highest source, else an
-// invalid one, else nil.
+// invalid one, else nil. Within a source, one that names the host comes before a wildcard.
 func (rs *rules) certificateOf(host string) *tls.Certificate {
 	all := slices.Concat(rs.certs[host], rs.certs[wildcard(host)])
+	named := func(c *certificate) int { return min(slices.Index(rs.certs[host], c), 0) }
 	slices.SortFunc(all, func(a, b *certificate) int {
-		return cmp.Or(cmp.Compare(b.Source, a.Source), cmp.Compare(b.NotAfter, a.NotAfter))
+		return cmp.Or(cmp.Compare(b.Source, a.Source), named(b)-named(a), cmp.Compare(b.NotAfter, a.NotAfter))
 	})
 	var fallback *tls.Certificate
 	now := time.Now()

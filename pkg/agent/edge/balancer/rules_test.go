@@ -185,6 +185,7 @@ func TestTheBestValidCertificateIsShown(t *testing.T) {
 		cert(t, "own", dcos.CertificateOwn, 2*time.Hour, "x.a.test"), cert(t, "wildcard", dcos.CertificateUploaded, time.Hour, "*.a.test"),
 		cert(t, "expired", dcos.CertificateUploaded, -time.Hour, "b.test"), cert(t, "future", dcos.CertificateUploaded, 48*time.Hour, "b.test"),
 		cert(t, "older", dcos.CertificateACME, time.Hour, "b.test"), cert(t, "newer", dcos.CertificateACME, 2*time.Hour, "b.test"),
+		cert(t, "exact", dcos.CertificateUploaded, time.Hour/2, "y.a.test"), cert(t, "over", dcos.CertificateUploaded, -time.Hour, "z.a.test"),
 		keyless, cert(t, "usable", dcos.CertificateOwn, time.Hour, "c.test"),
 		cert(t, "last", dcos.CertificateACME, -time.Hour, "d.test"), cert(t, "address", dcos.CertificateOwn, time.Hour, "127.0.0.1"),
 	)
@@ -192,7 +193,8 @@ func TestTheBestValidCertificateIsShown(t *testing.T) {
 		t.Errorf("a certificate was parsed before its use: %v", log)
 	}
 	for host, want := range map[string]string{
-		"X.A.test": "wildcard", "b.test": "newer", "c.test": "usable", "d.test": "last", "": "address", "e.test": "dcos edge: no certificate for this name",
+		"X.A.test": "wildcard", "y.a.test": "exact", "z.a.test": "wildcard",
+		"b.test": "newer", "c.test": "usable", "d.test": "last", "": "address", "e.test": "dcos edge: no certificate for this name",
 	} {
 		c := tls.Client(dial(t, r.secure, ""), &tls.Config{ServerName: host, InsecureSkipVerify: true})
 		if err := c.Handshake(); err != nil {
