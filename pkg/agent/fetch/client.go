@@ -22,8 +22,7 @@ var ErrRedirect = errors.New("redirects")
 // that refuse returns. It follows up to so many redirects, and none from https to
 // http.
 func Client(redirects int, refuse func() []netip.AddrPort) *http.Client {
-	control := func(_, address string, _ syscall.RawConn) error { return checkAddress(address, refuse()) }
-	d := &net.Dialer{Timeout: 15 * time.Second, KeepAlive: 15 * time.Second, Control: control}
+	d := Dialer(refuse)
 	return &http.Client{
 		Transport: trust.Current(&http.Transport{
 			Proxy: http.ProxyFromEnvironment, OnProxyConnectResponse: proxy.Check, DialContext: d.DialContext, ForceAttemptHTTP2: true,
@@ -43,6 +42,12 @@ func Client(redirects int, refuse func() []netip.AddrPort) *http.Client {
 			return nil
 		},
 	}
+}
+
+// Dialer returns the dialer of Client. What it refuses fails with dcos.ErrDenied.
+func Dialer(refuse func() []netip.AddrPort) *net.Dialer {
+	control := func(_, address string, _ syscall.RawConn) error { return checkAddress(address, refuse()) }
+	return &net.Dialer{Timeout: 15 * time.Second, KeepAlive: 15 * time.Second, Control: control}
 }
 
 // checkAddress checks the address of a connection after name resolution. It refuses

@@ -51,8 +51,8 @@ type choices struct{ uploaded, acme, own *dcos.Certificate }
 func choicesFor(v state.View, host string) choices {
 	var c choices
 	for up := range v.CertificatesFrom(dcos.CertificateUploaded) {
-		if up.Covers(host) && (c.uploaded == nil || up.NotAfter > c.uploaded.NotAfter) {
-			c.uploaded = up
+		if up.Covers(host) {
+			c.uploaded = longer(c.uploaded, up)
 		}
 	}
 	c.acme, _ = v.Certificate(dcos.CertificateACME.Name(host))
@@ -144,7 +144,7 @@ func (c choices) orderTrouble(ca *dcos.Issuer, host string, now dcos.Time) Verdi
 	if c.uploaded != nil && c.uploaded.NotAfter > row.NotAfter {
 		last = c.uploaded
 	}
-	out := Verdict{Severity: Warn, About: row, Cause: host + " has no certificate from ACME yet"}
+	out := Verdict{Severity: Warn, About: row, Cause: "there is no certificate from ACME for " + host + " yet"}
 	if len(last.Chain) > 0 {
 		out.Severity, out.Cause = urgency(last, now), "the certificate of "+host+" "+expiry(last, now)+" and has not been renewed"
 	}
