@@ -19,6 +19,8 @@ func Permissions() []Permission {
 		{"/apps", ActionRead},
 		{"/apps", ActionWrite},
 		{"/apps", ActionExec},
+		{"/certificates", ActionRead},
+		{"/certificates", ActionWrite},
 		{"/cluster", ActionRead},
 		{"/cluster/gossip", ActionRead},
 		{"/cluster/gossip", ActionWrite},

@@ -46,6 +46,11 @@ var writes = []string{
 	`POST /dcos/v1/users/ann/password {"password":"battery staple"}`,
 	`DELETE /dcos/v1/users/ann`,
 	`POST /dcos/v1/me/password {"present":"correct horse","password":"battery staple"}`,
+	`POST /dcos/v1/certificates {"certificate":PEM}`,
+	`DELETE /dcos/v1/certificates/shop`,
+	`POST /dcos/v1/certificates/own:db/renew`,
+	`PUT /dcos/v1/acme {"agree":true,"directory":"https://ca.test"}`,
+	`DELETE /dcos/v1/acme`,
 	`POST /dcos/v1/tokens {"role":"agent"}`,
 	`DELETE /dcos/v1/tokens/TOKEN`,
 
@@ -106,7 +111,7 @@ func TestNoDryRunChangesTheState(t *testing.T) {
 		mux.Handle(strings.TrimSpace(r.Method+" "+r.Pattern), http.NotFoundHandler())
 	}
 	for _, line := range writes {
-		words := append(strings.SplitN(fillIn(line, c.View(), repository.URL), " ", 3), "")
+		words := append(strings.SplitN(withCertificate(t, c, fillIn(line, c.View(), repository.URL)), " ", 3), "")
 		method, path, body := words[0], words[1], words[2]
 		_, route := mux.Handler(httptest.NewRequest(method, path, http.NoBody))
 		tried[route] = true

@@ -39,7 +39,7 @@ const (
 
 var kindOrder = []string{
 	kindNoLeader, kindRefused, kindMaster, kindNodes, kindNoNodes, kindEdge, kindRoutes, kindCrashing, kindUnhealthy, kindPlanFailed, kindNoRoom,
-	kindTakenBack, kindCanaryWaits, kindJobFailed, kindTables, kindClosedPorts, kindUpgrade,
+	kindTakenBack, kindCanaryWaits, kindJobFailed, kindCertificate, kindTables, kindClosedPorts, kindUpgrade,
 }
 
 // census is what the problems of a cluster follow from. It is counted once for each
@@ -120,7 +120,7 @@ func rest(rows []client.Attention) client.Attention {
 	first := rows[0]
 	out := client.Attention{
 		Severity: first.Severity, Kind: first.Kind, Of: first.Of, IDs: []string{}, Cause: "Each has a cause of its own.", Act: first.Act,
-		Command: map[string]string{"service": "dcos service list", "node": "dcos node list"}[first.Of],
+		Command: map[string]string{"service": "dcos service list", "node": "dcos node list", kindCertificate: "dcos certificate list"}[first.Of],
 	}
 	for _, r := range rows {
 		out.Count += r.Count

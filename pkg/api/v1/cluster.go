@@ -84,7 +84,7 @@ func (s *server) clusterStatus(v state.View, sees func(of string) bool) client.C
 	}
 	refused, closed := s.Refuses(), s.closedNodes(v)
 	out.Problems = append(problems(&out, refused), closedPorts(closed)...)
-	services = slices.Concat(services, worstFirst(append(s.edgeFacts(v, false).standingAttention(), known.routes...)))
+	services = slices.Concat(services, worstFirst(append(s.edgeFacts(v, false).standingAttention(), known.routes...)), certificateAttention(v, now))
 	out.Attention = visible(attention(known, &out, refused, closed, services), sees)
 	out.Headline = headline(&out)
 	return out
@@ -98,6 +98,8 @@ func seenBy(p auth.Principal) func(of string) bool {
 			return auth.Allow(p, need("/apps", auth.ActionRead)) == nil
 		case "node":
 			return auth.Allow(p, need("/nodes", auth.ActionRead)) == nil
+		case kindCertificate:
+			return auth.Allow(p, need("/certificates", auth.ActionRead)) == nil
 		}
 		return true
 	}

@@ -132,6 +132,7 @@ func Routes(c Config) api.Dialect {
 	read("tokens", "/tokens", s.tokens, lists[client.TokenRow]("List the join tokens, without their secrets"))
 	write(http.MethodPost, "tokens", "/tokens", s.createToken, creates[client.TokenRequest, client.JoinToken]("Create a join token"))
 	write(http.MethodDelete, "tokens/{id}", "/tokens", s.removeToken, does("Revoke a join token", nil))
+	s.certificateRoutes(add)
 	read("roles", "/roles", s.roles, lists[client.Role]("List the roles"))
 	write(http.MethodPut, "roles/{role...}", "/roles", s.putRole, does("Create or change a role", (*client.RoleSettings)(nil)))
 	write(http.MethodDelete, "roles/{role...}", "/roles", s.removeRole, does("Remove a role", nil))

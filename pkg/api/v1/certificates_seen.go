@@ -1,0 +1,58 @@
+package v1
+
+import (
+	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/issuer"
+	"github.com/dcos-go/dcos/pkg/state"
+)
+
+// kindCertificate is a kind of problem, and also what such a problem is of.
+const kindCertificate = "certificate"
+
+// certificateAttention returns a row for each certificate that fails or is near its end.
+func certificateAttention(v state.View, now dcos.Time) []client.Attention {
+	var rows []client.Attention
+	for _, t := range issuer.Troubles(v, now) {
+		c := t.About
+		row := client.Attention{
+			Severity: "warn", Kind: kindCertificate, Of: kindCertificate, Count: 1, IDs: []string{c.Name}, Since: c.Setback.Since.String(),
+			Title: "Certificate " + c.Name + " expires soon", Cause: sentence(t.Cause), Act: sentence(t.Next), Command: "dcos certificate list",
+		}
+		switch {
+		case len(c.Chain) == 0:
+			row.Title = "Certificate " + c.Name + " cannot be obtained"
+		case !c.ValidAt(now):
+			row.Title = "Certificate " + c.Name + " has expired"
+		case c.Source == dcos.CertificateACME:
+			row.Title = "Certificate " + c.Name + " is not being renewed"
+		}
+		if t.Severity == issuer.Bad {
+			row.Severity = "bad"
+		}
+		rows = append(rows, row)
+	}
+	if ca, ok := v.Issuer(dcos.CertificateACME); ok && len(rows) == 0 && ca.Account == "" && issuer.AccountTrouble(ca) != "" {
+		rows = append(rows, client.Attention{
+			Severity: "warn", Kind: kindCertificate, Of: kindCertificate, IDs: []string{}, Since: ca.Setback.Since.String(),
+			Title: "The cluster has no account with its CA", Cause: sentence(issuer.AccountTrouble(ca)), Command: "dcos certificate acme",
+		})
+	}
+	return worstFirst(rows)
+}
+
+// certificateMetrics adds the certificates that routes need.
+func certificateMetrics(x *exposition, v state.View, now dcos.Time) {
+	survey := issuer.Survey(v, now)
+	for c := range v.Certificates() {
+		st := survey[c.Name]
+		if len(st.Serves) == 0 && st.Next == 0 && st.Verdict.Severity == issuer.Fine {
+			continue
+		}
+		who := labels("certificate", c.Name, "source", c.Source.String())
+		if len(c.Chain) > 0 {
+			x.add("dcos_certificate_expiry_timestamp_seconds", "When the certificate expires.", float64(c.NotAfter.Std().Unix()), who)
+		}
+		x.flag("dcos_certificate_trouble", "Whether the certificate cannot be obtained, or is near its end without a successor.", st.Verdict.Severity >= issuer.Warn, who)
+	}
+}
