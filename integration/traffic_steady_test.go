@@ -156,7 +156,7 @@ func noRequestFails(t *testing.T, deployments int) {
 	revision := 0
 	s.deploy(t, "shop", 2, revision, s.workers...)
 	load := s.load(t)
-	socket, res, err := websocket.Dial(t.Context(), "ws://chat.test/socket", &websocket.DialOptions{HTTPClient: s.web}) //nolint:bodyclose // it is the socket
+	socket, res, err := websocket.Dial(t.Context(), "ws://chat.test/socket", &websocket.DialOptions{HTTPClient: s.web})
 	if err != nil {
 		t.Fatalf("open a WebSocket: %v, %+v", err, res)
 	}

@@ -54,7 +54,7 @@ func (m *master) devEdges(v state.View, own dcos.Master) []state.Command {
 	// An edge listens only once it has a route, so a free port may be another cluster's
 	// choice. Chance keeps them apart.
 	for range 100 {
-		g.HTTPPort = firstDevPort + 2*rand.N[uint16](devPorts/2) //nolint:gosec // it is no secret
+		g.HTTPPort = firstDevPort + 2*rand.N[uint16](devPorts/2)
 		if g.HTTPSPort = g.HTTPPort + 1; isFreePort(g.Bind, g.HTTPPort) && isFreePort(g.Bind, g.HTTPSPort) {
 			break
 		}

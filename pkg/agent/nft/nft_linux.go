@@ -89,8 +89,11 @@ func By(key expr.MetaKey, name string) []expr.Any {
 	return []expr.Any{&expr.Meta{Key: key, Register: 1}, &expr.Cmp{Op: expr.CmpOpEq, Register: 1, Data: []byte(name)}}
 }
 
-// From and To are the offsets of the addresses in the IPv4 header.
-const From, To = 12, 16
+// The offsets of the addresses in the IPv4 header.
+const (
+	From = 12
+	To   = 16
+)
 
 // LoadAddr loads an address of the packet into a register.
 func LoadAddr(at, register uint32) []expr.Any {

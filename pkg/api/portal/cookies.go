@@ -54,7 +54,7 @@ func (j *jars) put(g guest, cookies []*http.Cookie, now time.Time) {
 	in.used = now
 	for _, c := range cookies {
 		if c.MaxAge > 0 {
-			c.Expires = now.Add(time.Duration(min(c.MaxAge, 1<<25)) * time.Second)
+			c.Expires = now.Add(time.Duration(min(c.MaxAge, 1<<25)) * time.Second) //nolint:gosec // the cookie is the app's, and never reaches a browser as it is
 		}
 		in.cookies = slices.DeleteFunc(in.cookies, func(old *http.Cookie) bool { return old.Name == c.Name })
 		if !expired(c, now) {

@@ -22,7 +22,7 @@ import (
 const (
 	passRoot    = "/visit/"
 	passLife    = 4 * time.Hour
-	passPurpose = "pass to an app"
+	passPurpose = "pass to an app" //nolint:gosec // it is no secret
 	maxPass     = 512
 )
 

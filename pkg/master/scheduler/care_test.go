@@ -174,7 +174,7 @@ func TestATrialBringsBackTheGoodVersionWhereAnUnfinishedOneHasReplacedIt(t *test
 func TestCanariesAreJudgedAgainstTheOldVersion(t *testing.T) {
 	t.Parallel()
 	type stretch struct {
-		seconds     time.Duration
+		seconds     int
 		canary, old dcos.Answers
 	}
 	fine := func(seconds time.Duration) stretch { return stretch{seconds, answers(0, 10), answers(0, 90)} }
@@ -203,7 +203,7 @@ func TestCanariesAreJudgedAgainstTheOldVersion(t *testing.T) {
 			s.deploy(2, 3)
 			s.pass(11 * time.Second)
 			for _, part := range row.served {
-				s.serve(part.seconds*time.Second, part.canary, part.old)
+				s.serve(time.Duration(part.seconds)*time.Second, part.canary, part.old)
 			}
 			s.pass(100 * time.Second)
 			s.has(row.tasks, row.phase)

@@ -18,10 +18,10 @@ func encodeTables(e *encoder, m Tables) {
 func (d *decoder) tables(f field) (Msg, error) {
 	var m Tables
 	err := d.each(f.b, func(f field) error {
-		switch {
-		case f.num == 1:
+		switch f.num {
+		case 1:
 			m.Index = dcos.Index(f.u)
-		case f.num == 2:
+		case 2:
 			m.Updates = append(m.Updates, append([]byte(nil), f.b...))
 			return d.count()
 		}

@@ -46,7 +46,7 @@ func (x *exchange) forward() {
 	defer x.endWatch()
 	defer x.upload.stop()
 	defer x.dropLink()
-	res, err := x.send() //nolint:bodyclose // that of HTTP/1.1 is only a view of the link
+	res, err := x.send()
 	x.upload.answered()
 	x.await(false)
 	switch {

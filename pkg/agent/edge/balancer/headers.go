@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net/http"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -51,6 +52,18 @@ func (x *exchange) passes(name string, connection []string) bool {
 	return !isHopByHop(name, connection) && (x.trusted || !isFromProxy(name))
 }
 
+// loginCookie holds the token of the masters' web page. Cookies know no ports, so a browser
+// also sends it to an edge that has the same name as a master.
+const loginCookie = "dcos-acs-auth-cookie="
+
+func withoutLogin(cookies string) string {
+	if !strings.Contains(cookies, loginCookie) {
+		return cookies
+	}
+	others := slices.DeleteFunc(strings.Split(cookies, ";"), func(c string) bool { return strings.HasPrefix(strings.TrimSpace(c), loginCookie) })
+	return strings.TrimSpace(strings.Join(others, ";"))
+}
+
 // headers calls put for the headers that the task gets, except Host and those of the body.
 func (x *exchange) headers(put func(name, value string)) {
 	h := x.r.Header
@@ -58,6 +71,11 @@ func (x *exchange) headers(put func(name, value string)) {
 	for name, values := range h {
 		if x.passes(name, connection) {
 			for _, v := range values {
+				if name == "Cookie" {
+					if v = withoutLogin(v); v == "" {
+						continue
+					}
+				}
 				put(name, v)
 			}
 		}

@@ -27,3 +27,13 @@ func TestHTTPSThroughAChainOfProxiesIsNotRedirected(t *testing.T) {
 		}
 	}
 }
+
+func TestAnAppNeverGetsTheLoginOfTheMastersPage(t *testing.T) {
+	r := newRig(t)
+	r.serve(app("/a", web, task(t, "one", echo)))
+	for sent, want := range map[string]string{"dcos-acs-auth-cookie=token; a=1": "a=1", "a=1; dcos-acs-auth-cookie=token; b=2": "a=1; b=2", "dcos-acs-auth-cookie=token": ""} {
+		if a := r.get("web.test", "/", "Cookie: "+sent); a.StatusCode != 200 || a.Header.Get("Got-Cookie") != want {
+			t.Errorf("%s: %v %v", sent, a, a.Header)
+		}
+	}
+}
