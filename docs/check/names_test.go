@@ -37,10 +37,14 @@ func programWords(t *testing.T) map[string]bool {
 // routes, which an integration test compares with a running master.
 func routed(t *testing.T) func(string) bool {
 	t.Helper()
-	mux := http.NewServeMux()
+	mux, known := http.NewServeMux(), map[string]bool{}
 	for _, m := range regexp.MustCompile("(?m)^\\| `(/[^`]+)` \\| ([A-Z, ]+) \\|").FindAllStringSubmatch(read(t, "docs/reference/routes.md"), -1) {
 		for method := range strings.SplitSeq(m[2], ", ") {
-			mux.Handle(method+" "+m[1], http.NotFoundHandler())
+			// The API of services and the apps behind the login share a pattern.
+			if pattern := method + " " + strings.Replace(m[1], "{name...}", "{path...}", 1); !known[pattern] {
+				known[pattern] = true
+				mux.Handle(pattern, http.NotFoundHandler())
+			}
 		}
 	}
 	return func(request string) bool {
