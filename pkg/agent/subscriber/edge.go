@@ -57,7 +57,7 @@ func (s *Subscriber) serve(ctx context.Context) {
 // ask gives the edge its table if that is new, and returns its status as long as it
 // has a table or, if it ran before, requests.
 func (s *Subscriber) ask(ctx context.Context, h handover, changed, ran bool) (*table.EdgeStatus, error) {
-	if s.c.Edge == nil {
+	if s.c.Edge == nil || h.version == 0 {
 		return nil, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)

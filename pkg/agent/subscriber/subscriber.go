@@ -4,6 +4,7 @@
 // It guarantees that the leader hears of an index only once everything up to it is in force,
 // and that a name reaches tasks only after the virtual IP that it stands for works. The copy
 // is kept on disk, so a machine that starts without masters serves what it served before.
+// Without a copy, whatever an earlier agent has left running stays until the leader has spoken.
 //
 // It decides nothing about the contents. A node without tables has no file and no timer.
 package subscriber
@@ -34,8 +35,8 @@ type Edge interface {
 // Kernel is something that follows the node's virtual IPs or the overlay.
 type Kernel interface {
 	// Follow returns once new connections follow n, which it must not modify. It is called
-	// at the start, after each change, and again after an error. Its error is shown to the
-	// operator.
+	// once the tables are known, after each change, and again after an error. Its error is
+	// shown to the operator.
 	Follow(ctx context.Context, n table.Network) error
 }
 
@@ -61,9 +62,11 @@ const (
 type Subscriber struct {
 	c                 Config
 	wake, wakeEdge    chan struct{}
-	set               table.Set      // used by follow only, like the next two
+	set               table.Set      // used by follow only, like the next ones
 	staged            []table.Update // wait for the message that completes them
 	netStale, unsaved bool
+	known             bool // set is from the copy or the leader, and not just empty
+	saveFails         bool
 
 	mu    sync.Mutex
 	queue []func(context.Context) // guarded by mu; for follow
@@ -73,7 +76,7 @@ type Subscriber struct {
 // handover is what the edge's goroutine needs of the other.
 type handover struct {
 	items    table.Items
-	version  int // counts the changes of items
+	version  int // counts the changes of items; 0 until they are known
 	session  int
 	index    dcos.Index
 	problems []string
@@ -81,7 +84,7 @@ type handover struct {
 
 // New returns a subscriber that does nothing until Run.
 func New(c Config) *Subscriber {
-	return &Subscriber{c: c, wake: make(chan struct{}, 1), wakeEdge: make(chan struct{}, 1), netStale: true}
+	return &Subscriber{c: c, wake: make(chan struct{}, 1), wakeEdge: make(chan struct{}, 1)}
 }
 
 func signal(c chan struct{}) {
@@ -157,7 +160,7 @@ func (s *Subscriber) Watch(add, drop []netip.Addr) {
 // has overcome it.
 func (s *Subscriber) Recheck() {
 	s.enqueue(func(ctx context.Context) {
-		s.netStale = true
+		s.netStale = s.known
 		s.followNetwork(ctx)
 	})
 }
@@ -168,8 +171,10 @@ func (s *Subscriber) Run(ctx context.Context) error {
 	if s.staged, err = load(s.c.File); err != nil {
 		s.c.Log.Warn("routes and virtual IPs wait for a master", "why", err)
 	}
-	s.commit(ctx, 0)
-	s.unsaved = false
+	if len(s.staged) > 0 { // a full disk leaves no copy, though the edge runs
+		s.commit(ctx, 0)
+		s.unsaved = false
+	}
 	var edge sync.WaitGroup
 	defer edge.Wait()
 	edge.Go(func() { s.serve(ctx) }) // until ctx ends
@@ -206,7 +211,8 @@ func (s *Subscriber) follow(ctx context.Context) {
 
 // commit applies the staged updates.
 func (s *Subscriber) commit(ctx context.Context, index dcos.Index) {
-	routes, blocks := false, false
+	routes, blocks := !s.known, false
+	s.netStale, s.known = s.netStale || !s.known, true
 	for _, u := range s.staged {
 		s.set.Apply(u)
 		blocks = blocks || u.Topic == table.Everyone
@@ -248,8 +254,9 @@ func (s *Subscriber) save() {
 	if !s.unsaved {
 		return
 	}
-	s.unsaved = false
-	if err := store(s.c.File, s.set.Updates()); err != nil {
-		s.c.Log.Warn("after a restart, routes and virtual IPs will wait for a master", "why", err)
+	err := store(s.c.File, s.set.Updates())
+	if err != nil && !s.saveFails {
+		s.c.Log.Warn("after a reboot, routes and virtual IPs will wait for a master", "why", err)
 	}
+	s.unsaved, s.saveFails = err != nil, err != nil
 }

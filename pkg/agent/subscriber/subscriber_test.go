@@ -65,8 +65,9 @@ func (m *machine) Follow(_ context.Context, n table.Network) error {
 	return nil
 }
 
-func start(t *testing.T, file string) *machine {
-	m := &machine{}
+func start(t *testing.T, file string) *machine { return new(machine).run(t, file) }
+
+func (m *machine) run(t *testing.T, file string) *machine {
 	m.Subscriber = New(Config{File: file, Edge: m, Kernels: []Kernel{m}, Log: slog.New(slog.DiscardHandler), Send: func(r wire.TableReport) {
 		report, err := table.Decode[table.Report](r.Body)
 		if err != nil {
