@@ -91,6 +91,7 @@ func (b *Balancer) handle(w http.ResponseWriter, r *http.Request) {
 		x.identify()
 		x.dispatch()
 	}
+	x.linger()
 }
 
 // dispatch finds the route and does what it says.

@@ -35,6 +35,25 @@ func (x *exchange) takeBody() bool {
 	return true
 }
 
+// lingers reports whether a client of HTTP/2 has been refused while it may still be sending a
+// file. Streams without a length, like those of gRPC, end at once.
+func (x *exchange) lingers() bool {
+	return x.r.ProtoMajor > 1 && x.r.ContentLength > smallBody && x.status >= http.StatusMultipleChoices
+}
+
+// linger lets such a client read its answer and stop. The server resets a stream that is still
+// open when the handler returns, and curl then drops the answer.
+func (x *exchange) linger() {
+	if !x.lingers() || x.upload != nil && x.upload.isWhole() {
+		return
+	}
+	if rc := http.NewResponseController(x.w); x.upload == nil {
+		_ = rc.Flush() // the client may have gone
+		_ = rc.SetReadDeadline(time.Now().Add(lingerTimeout))
+	}
+	_, _ = io.Copy(io.Discard, x.r.Body) // until the deadline at most
+}
+
 // upload is the body of a request that another goroutine sends while the answer is awaited.
 // The route's timeout runs only while the task is the one who is waited for. Its methods
 // other than Read and lend do nothing if it is nil.
@@ -163,7 +182,12 @@ func (u *upload) stop() {
 	switch {
 	case whole:
 	case u.x.r.ProtoMajor > 1:
-		u.x.r.Body.Close()
+		if u.x.lingers() {
+			_ = u.rc.Flush() // the client may have gone
+			_ = u.rc.SetReadDeadline(time.Now().Add(lingerTimeout))
+		} else {
+			u.x.r.Body.Close()
+		}
 	default:
 		if u.x.status != 0 {
 			_ = u.rc.Flush() // the client may have gone
