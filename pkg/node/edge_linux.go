@@ -19,7 +19,9 @@ func (a *localAgent) edgeParts(c *subscriber.Config) []part {
 	keeper := floating.New(floating.Config{
 		Node: a.node.ID, File: floatingFile(a.c.DataDir), Log: a.log, Changed: func() { a.tables.Recheck() },
 	})
-	e := edge.New(edge.Config{Dir: edgeDir(a.c.DataDir), Node: a.node.ID, Shelter: a.runtime.Shelter, Floating: keeper, Log: a.log})
+	e := edge.New(edge.Config{
+		Dir: edgeDir(a.c.DataDir), Node: a.node.ID, Shelter: a.runtime.Shelter, Floating: keeper, Listens: a.runtime.OpenEdge, Log: a.log,
+	})
 	c.Edge, c.Kernels = e, append(c.Kernels, floatingProblem{keeper})
 	return []part{{"edge", e.Run}, {"floating address", keeper.Run}}
 }

@@ -3,6 +3,7 @@ package container
 import (
 	"context"
 	"fmt"
+	"net/netip"
 	"os"
 	"path/filepath"
 
@@ -26,6 +27,13 @@ func (r *Runtime) Follow(ctx context.Context, n table.Network) error {
 func (r *Runtime) SetRecheck(f func()) {
 	if r.net != nil {
 		r.net.SetRecheck(f)
+	}
+}
+
+// OpenEdge is network.Host.OpenEdge.
+func (r *Runtime) OpenEdge(sockets []netip.AddrPort) {
+	if r.net != nil {
+		r.net.OpenEdge(sockets)
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
@@ -40,6 +41,8 @@ type Config struct {
 	// Shelter moves a process to where it outlives the agent.
 	Shelter  func(pid int) error
 	Floating Floating
+	// Listens, if set, is told again and again on which sockets the edge listens.
+	Listens func([]netip.AddrPort)
 	// Log also gets the access log.
 	Log *slog.Logger
 }
@@ -140,6 +143,9 @@ func (e *Edge) align(ctx context.Context, withStatus bool) (st table.EdgeStatus,
 		if again, err = e.pass(ctx, withStatus, &st); !again || ctx.Err() != nil {
 			break
 		}
+	}
+	if e.c.Listens != nil {
+		e.c.Listens(e.sockets.addrs())
 	}
 	if err == nil && e.needs.group != nil && e.current() == nil {
 		err = errEnded

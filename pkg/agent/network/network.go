@@ -86,7 +86,8 @@ type Host struct {
 	// written holds node.Forwards as in the table's rules; nil if this process has not
 	// written the table; guarded by mu.
 	written []string
-	overlay overlay // guarded by mu
+	overlay overlay          // guarded by mu
+	edge    []netip.AddrPort // guarded by mu; see OpenEdge
 }
 
 // node is the contents of node.json.

@@ -63,6 +63,7 @@ type rules struct {
 	plugs    []Plug // by key
 	forwards []string
 	open     [][2]uint16
+	edge     []netip.AddrPort
 	outside  bool // see overlay.outside
 }
 
@@ -289,7 +290,7 @@ func below(p netip.Prefix) netip.Prefix {
 
 // rules returns the rules for the tasks that are plugged in.
 func (h *Host) rules() rules {
-	r := rules{table: h.table, links: h.links, subnet: h.node.Subnet, forwards: h.node.Forwards, outside: h.overlay.outside()}
+	r := rules{table: h.table, links: h.links, subnet: h.node.Subnet, forwards: h.node.Forwards, edge: h.edge, outside: h.overlay.outside()}
 	for _, o := range h.c.Open {
 		r.open = append(r.open, [2]uint16{o.First, o.Last})
 	}
