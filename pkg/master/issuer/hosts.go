@@ -58,7 +58,7 @@ func Hosts(v state.View) []string {
 // delegated.
 var privateZones = []string{
 	"alt", "arpa", "corp", "example", "home", "internal", "intranet", "invalid", "lan", "local", "localdomain", "localhost",
-	"mesos", "onion", "private", "test", "dcos.directory", "thisdcos.directory",
+	"dcos", "mesos", "onion", "private", "test", "dcos.directory", "thisdcos.directory",
 }
 
 func within(host, zone string) bool { return host == zone || strings.HasSuffix(host, "."+zone) }

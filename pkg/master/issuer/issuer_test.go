@@ -322,6 +322,28 @@ func TestAnotherCAReplacesAllAndAForgottenAccountComesBack(t *testing.T) {
 	})
 }
 
+func TestAnUploadThatNamesAHostComesBeforeAWildcard(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.upload(3000*day, "*.example.com")
+		w.upload(90*day, shop)
+		w.route("/web", shop)
+		for _, want := range []string{shop, "*.example.com"} {
+			if c := w.shows(shop, dcos.CertificateUploaded); c.Hosts[0] != want {
+				w.t.Errorf("the certificate of %s is shown, want that of %s", c.Hosts[0], want)
+			}
+			w.pass(90 * day)
+		}
+	})
+}
+
+func TestTheClustersOwnNamesAreNotOrdered(t *testing.T) {
+	for _, host := range []string{"web.shop.dcos", "web.marathon.mesos", "web.marathon.l4lb.thisdcos.directory"} {
+		if orderable(&dcos.Issuer{}, host) {
+			t.Errorf("a public CA would be asked for %s", host)
+		}
+	}
+}
+
 func TestAnUploadComesFirstAndHasASuccessor(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.upload(90*day, "*.example.com", "db.internal")

@@ -57,6 +57,9 @@ func ReadPair(cert, key []byte, now dcos.Time) (*Pair, error) {
 	if err := usable(leaf, &p.Row, now); err != nil {
 		return nil, err
 	}
+	if kind := rareKey(leaf); kind != "" {
+		p.Warnings = append(p.Warnings, "its key is of the kind "+kind+", which Chrome refuses: for browsers, get a certificate for RSA or ECDSA with P-256")
+	}
 	p.Row.Chain = encodeChain(p.chainOf(leaf, c.certs, now))
 	if len(p.Row.Chain) > dcos.MaxCertificateBytes {
 		return nil, invalid("the chain has more than %d KiB: leave out certificates that clients do not need", dcos.MaxCertificateBytes>>10)
@@ -136,6 +139,17 @@ func usable(leaf *x509.Certificate, row *dcos.Certificate, now dcos.Time) error 
 		return invalid("the key of %s is too weak for clients: get a certificate for RSA with %d bits or ECDSA with P-256", name, minRSABits)
 	}
 	return nil
+}
+
+// rareKey names the kind of a certificate's key if only some clients accept it.
+func rareKey(leaf *x509.Certificate) string {
+	if leaf.PublicKeyAlgorithm == x509.Ed25519 {
+		return "Ed25519"
+	}
+	if key, ok := leaf.PublicKey.(*ecdsa.PublicKey); ok && key.Params().BitSize > 384 {
+		return key.Params().Name
+	}
+	return ""
 }
 
 // issues reports whether parent seems to have signed c. Clients check the signature.

@@ -1,7 +1,10 @@
 package issuer
 
 import (
+	"crypto"
 	"crypto/ecdsa"
+	"crypto/ed25519"
+	"crypto/elliptic"
 	"crypto/rand"
 	"crypto/rsa"
 	"crypto/tls"
@@ -61,6 +64,23 @@ func TestUploadsAreReadAsPeopleHaveThem(t *testing.T) {
 	}
 	if p, err := ReadPair([]byte(leaf.certPEM()), []byte(key), dcos.TimeOf(today)); err != nil || len(p.Warnings) != 1 || !strings.Contains(p.Warnings[0], "full chain") {
 		t.Errorf("without its issuer: %v", err)
+	}
+}
+
+func TestAKeyThatBrowsersRefuseIsUploadedWithAWarning(t *testing.T) {
+	t.Parallel()
+	_, middle, _ := testChain(t)
+	_, edwards, err := ed25519.GenerateKey(nil)
+	long, err2 := ecdsa.GenerateKey(elliptic.P521(), rand.Reader)
+	if err := errors.Join(err, err2); err != nil {
+		t.Fatal(err)
+	}
+	for name, key := range map[string]crypto.Signer{"Ed25519": edwards, "P-521": long} {
+		s := signedKey(t, middle, x509.Certificate{DNSNames: []string{shop}}, key)
+		p, err := ReadPair([]byte(s.certPEM()+middle.certPEM()), []byte(s.keyPEM()), dcos.TimeOf(today))
+		if err != nil || len(p.Warnings) != 1 || !strings.Contains(p.Warnings[0], name) {
+			t.Errorf("%s: no warning (%v)", name, err)
+		}
 	}
 }
 

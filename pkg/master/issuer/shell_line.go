@@ -1,6 +1,7 @@
 package issuer
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -119,6 +120,7 @@ func (l *line) explain(err error, late bool) *failure {
 	var unreached *url.Error
 	var unknown x509.UnknownAuthorityError
 	problem, told := problemIn(err)
+	problem.Status = cmp.Or(problem.Status, l.status) // a document may lack it, and the library does not always add it
 	down := &failure{kind: dcos.SetbackDown, told: l.told}
 	switch {
 	case errors.As(err, &own):

@@ -90,6 +90,8 @@ func TestAServerThatIsNoCAIsNamedAndNotQuoted(t *testing.T) {
 			fmt.Fprint(w, `{"newNonce":"x","newOrder":"x","meta":{"externalAccountRequired":true}}`)
 		case "/plain":
 			fmt.Fprintf(w, `{"newNonce":"http://%s/nonce","newOrder":"x"}`, r.Host)
+		case "/maintenance": // as Let's Encrypt announces it: without a status, and without Retry-After
+			problem(w, http.StatusServiceUnavailable, "serverInternal", "down for maintenance")
 		default:
 			http.Error(w, "a secret page", http.StatusNotFound)
 		}
@@ -111,6 +113,7 @@ func TestAServerThatIsNoCAIsNamedAndNotQuoted(t *testing.T) {
 	}{
 		{"/page", root, "the last status was 404"},
 		{"/huge", root, "does not answer as ACME requires"},
+		{"/maintenance", root, "out of service (status 503)"},
 		{"/binding", root, "--eab-id"},
 		{"/plain", root, "without https"},
 		{"/page", []byte(signed(t, nil, authority("Other")).certPEM()), "--root"},

@@ -1,6 +1,7 @@
 package issuer
 
 import (
+	"slices"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -46,13 +47,19 @@ const (
 )
 
 // choices are the certificates for one host. Each may be nil, and may have expired.
-type choices struct{ uploaded, acme, own *dcos.Certificate }
+type choices struct {
+	uploaded, acme, own *dcos.Certificate
+	named               *dcos.Certificate // uploaded for this very host, which edges prefer to a wildcard
+}
 
 func choicesFor(v state.View, host string) choices {
 	var c choices
 	for up := range v.CertificatesFrom(dcos.CertificateUploaded) {
 		if up.Covers(host) {
 			c.uploaded = longer(c.uploaded, up)
+		}
+		if slices.Contains(up.Hosts, host) {
+			c.named = longer(c.named, up)
 		}
 	}
 	c.acme, _ = v.Certificate(dcos.CertificateACME.Name(host))
@@ -82,7 +89,7 @@ func urgency(c *dcos.Certificate, now dcos.Time) Severity {
 func For(v state.View, host string, now dcos.Time) Verdict {
 	c, ca := choicesFor(v, host), agreed(v)
 	out := c.trouble(ca, host, now)
-	for _, cert := range []*dcos.Certificate{c.own, c.acme, c.uploaded} {
+	for _, cert := range []*dcos.Certificate{c.own, c.acme, c.uploaded, c.named} {
 		if valid(cert, now) {
 			out.Shown = cert
 		}
