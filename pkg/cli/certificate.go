@@ -2,8 +2,10 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"strings"
 
@@ -69,12 +71,27 @@ func certificateNames(ctx context.Context, e *Env) ([]string, error) {
 	}, func(c client.Certificate) string { return c.Name })
 }
 
-// readCertificates returns the certificates and keys in a file as PEM; "-" means standard input.
-func readCertificates(e *Env, name string) (string, error) {
+// longestQuotedName is less than any private key takes in base64.
+const longestQuotedName = 60
+
+// unquotedFileError is fileError for a flag that people may give a key in place of its file.
+func unquotedFileError(flag string, err error) error {
+	var path *fs.PathError
+	if !errors.As(err, &path) {
+		return err
+	}
+	return usagef("the file that --%s names cannot be read (%w): give the name of a file, not what is in it, or - for standard input", flag, path.Err)
+}
+
+// readCertificates returns the certificates and keys in the file that a flag names as PEM; "-"
+// means standard input.
+func readCertificates(e *Env, flag, name string) (string, error) {
 	in, what := e.In, "standard input"
 	if name != "-" {
 		f, err := os.Open(name)
-		if err != nil {
+		if err != nil && len(name) > longestQuotedName {
+			return "", unquotedFileError(flag, err)
+		} else if err != nil {
 			return "", fileError(err)
 		}
 		defer f.Close()
@@ -108,8 +125,8 @@ func addCertificateCommand(e *Env) *cobra.Command {
 		if *cert == "" {
 			return usagef("--cert is missing: name the file with the certificate")
 		}
-		if in.Certificate, err = readCertificates(e, *cert); err == nil && *key != "" && *key != *cert {
-			in.Key, err = readCertificates(e, *key)
+		if in.Certificate, err = readCertificates(e, "cert", *cert); err == nil && *key != "" && *key != *cert {
+			in.Key, err = readCertificates(e, "key", *key)
 		}
 		if err != nil {
 			return err

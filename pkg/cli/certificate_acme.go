@@ -92,7 +92,7 @@ func readACMESettings(e *Env, c *cobra.Command) (in client.ACMESettings, err err
 		Email: ifGiven(c, "email", new(text("email"))), PrivateNames: ifGiven(c, "private-names", new(is("private-names"))), Root: ifGiven(c, "root", new("")),
 	}
 	if file := text("root"); file != "" && file != "none" {
-		if *in.Root, err = readCertificates(e, file); err != nil {
+		if *in.Root, err = readCertificates(e, "root", file); err != nil {
 			return in, err
 		}
 		if _, err := issuer.Roots([]byte(*in.Root)); err != nil { // a key in it must not leave this machine
@@ -102,7 +102,7 @@ func readACMESettings(e *Env, c *cobra.Command) (in client.ACMESettings, err err
 	if file := text("eab-key-file"); file != "" {
 		key, err := readFileOrStdin(e, file)
 		in.BindingKey = strings.TrimSpace(string(key))
-		return in, err
+		return in, unquotedFileError("eab-key-file", err)
 	}
 	return in, nil
 }

@@ -105,6 +105,31 @@ func TestCertificatesAreUploadedListedAndRemoved(t *testing.T) {
 	w.run(exitNotFound, "", "certificate", "ca")
 }
 
+func TestAKeyInPlaceOfItsFileIsNotQuoted(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, false)
+	w.attach()
+	cert, file := certificateFiles(t, 10, "example.com")
+	key, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	secret := strings.Split(string(key), "\n")[1]
+	for _, args := range [][]string{
+		{"add", "--cert", cert, "--key", string(key)},
+		{"add", "--cert", cert, "--key", secret},
+		{"add", "--cert", string(key)},
+		{"acme", "--agree", "--dry-run", "--eab-id", "k", "--eab-key-file", secret[:44]},
+	} {
+		out, errs := w.run(exitUsage, "", append([]string{"certificate"}, args...)...)
+		if contains(t, errs, args[len(args)-2]+" names", "not what is in it"); strings.Contains(out+errs, secret[:44]) {
+			t.Errorf("the key is quoted: %s", errs)
+		}
+	}
+	_, errs := w.run(exitUsage, "", "certificate", "add", "--cert", cert, "--key", "privkye.pem")
+	contains(t, errs, "privkye.pem")
+}
+
 // No leader runs in this test, so no CA is called.
 func TestACMENeedsAnAgreementAndKeepsItsAccount(t *testing.T) {
 	t.Parallel()
