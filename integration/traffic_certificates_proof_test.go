@@ -24,6 +24,10 @@ func TestTrafficPebbleIssuesForTwoEdgesAndRenewsAcrossAChangeOfLeader(t *testing
 	for _, edge := range edges {
 		certVerified(t, visitor, edge, certHost, "/root/pebble.pem", "")
 	}
+	mustContain(t, "why", s.certWhy(t, visitor, certHost), "nothing is in the way", "certificate  ok    acme:"+certHost+" is valid until")
+	routes := s.mustDcos(t, "route", "list")
+	t.Log(routes, s.mustDcos(t, "certificate", "list"))
+	mustContain(t, "the routes", routes, "https://"+certHost, "1/1", "acme, until ")
 
 	old := s.mustLeader(t)
 	s.holdDown(t, old)

@@ -21,7 +21,10 @@ import (
 	"github.com/dcos-go/dcos/pkg/client"
 )
 
-const certHost = "shop.example.com"
+const (
+	certHost    = "shop.example.com"
+	certBinding = "dGhlIGtleSBvZiBhbiBleHRlcm5hbCBhY2NvdW50LCBpbiBhIHRlc3Q"
+)
 
 // certSelfSigned writes a certificate for a name or an address, and its key.
 func certSelfSigned(t *testing.T, name string) (cert, key string) {
@@ -86,7 +89,6 @@ func (c *cluster) certPebble(t *testing.T, h *hosts.Host, lifetime time.Duration
 	if err != nil {
 		t.Fatalf("install pebble: %v", err)
 	}
-	const binding = "dGhlIGtleSBvZiBhbiBleHRlcm5hbCBhY2NvdW50LCBpbiBhIHRlc3Q"
 	cert, key := certSelfSigned(t, h.IP())
 	certCopy(t, h, strings.TrimSpace(string(tool)), "/usr/local/bin/pebble")
 	certCopy(t, h, cert, "/root/server.pem")
@@ -94,7 +96,7 @@ func (c *cluster) certPebble(t *testing.T, h *hosts.Host, lifetime time.Duration
 	certWrite(t, h, "/root/pebble.json", fmt.Appendf(nil, `{"pebble": {
 		"listenAddress": ":14000", "managementListenAddress": ":15000", "certificate": "/root/server.pem", "privateKey": "/root/server.key",
 		"httpPort": 80, "keyAlgorithm": "ecdsa", "retryAfter": {"authz": 1, "order": 1}, "profiles": {"default": {"validityPeriod": %.0f}},
-		"externalAccountBindingRequired": true, "externalAccountMACKeys": {"ops": %q}}}`, lifetime.Seconds(), binding))
+		"externalAccountBindingRequired": true, "externalAccountMACKeys": {"ops": %q}}}`, lifetime.Seconds(), certBinding))
 	mustRun(t, h, "systemd-run", "--unit=pebble", "-E", "PEBBLE_VA_NOSLEEP=1", "-E", "PEBBLE_AUTHZREUSE=0", "/usr/local/bin/pebble", "-config", "/root/pebble.json")
 	eventually(t, time.Minute, "Pebble runs", func() error {
 		_, _, err := h.Run(t.Context(), "curl", "-fsS", "--cacert", "/root/server.pem", "-o", "/root/pebble.pem", "https://"+h.IP()+":15000/roots/0")
@@ -106,7 +108,7 @@ func (c *cluster) certPebble(t *testing.T, h *hosts.Host, lifetime time.Duration
 		remedy  []string
 	}{
 		{"a certificate that the leader does not trust", []string{"--root", cert}},
-		{"requires an external account", []string{"--eab-id", "ops", "--eab-key-file", certFile(t, []byte(binding+"\n"))}},
+		{"requires an external account", []string{"--eab-id", "ops", "--eab-key-file", certFile(t, []byte(certBinding+"\n"))}},
 	} {
 		if _, err := c.dcos(t, agree...); err == nil || !strings.Contains(err.Error(), step.refusal) {
 			t.Fatalf("%v, want %q", err, step.refusal)
@@ -116,10 +118,10 @@ func (c *cluster) certPebble(t *testing.T, h *hosts.Host, lifetime time.Duration
 	mustContain(t, "the agreement", c.mustDcos(t, agree...), "/my-account/")
 }
 
-// certCurl has curl on a host verify an edge by a root there. It returns the status and the
-// serial number of the certificate.
+// certCurl has curl on a host post to an edge and verify it by a root there. It returns the status
+// and the serial number of the certificate.
 func certCurl(t *testing.T, from, edge *hosts.Host, name, root string) (status, serial string, err error) {
-	out, _, err := from.Run(t.Context(), "curl", "-sS", "-m", "20", "-o", "/dev/null", "-w", "%{http_code}\n%{certs}",
+	out, _, err := from.Run(t.Context(), "curl", "-sS", "-m", "20", "-d", "order", "-o", "/dev/null", "-w", "%{http_code}\n%{certs}",
 		"--cacert", root, "--resolve", name+":443:"+edge.IP(), "https://"+name+"/")
 	status, rest, _ := strings.Cut(out, "\n")
 	_, rest, _ = strings.Cut(rest, "Serial Number:")
@@ -137,6 +139,16 @@ func certVerified(t *testing.T, from, edge *hosts.Host, name, root, old string) 
 		return err
 	})
 	return serial
+}
+
+// certWhy runs dcos why on a host, because the command looks the name up.
+func (c *cluster) certWhy(t *testing.T, from *hosts.Host, name string) string {
+	t.Helper()
+	certWrite(t, from, "/root/cluster.pem", c.ca)
+	out := mustRun(t, from, "env", "DCOS_URL="+c.someURL(t.Context()), "DCOS_ACS_TOKEN="+c.token, "DCOS_TLS_CA_PATH=/root/cluster.pem",
+		"dcos", "why", "https://"+name+"/cart")
+	t.Log(out)
+	return out
 }
 
 func (c *cluster) certNamed(t *testing.T, name string) (client.Certificate, error) {
@@ -197,6 +209,8 @@ func TestTrafficAHostGetsTheBestCertificateThatThereIs(t *testing.T) {
 		}
 		return err
 	})
+	mustContain(t, "why", c.certWhy(t, edge, astray), "it fails at the name", "certificate  warn  own:"+astray, "because the CA has not found its challenge")
+	mustContain(t, "the status", c.mustDcos(t, "status"), "Certificate acme:"+astray+" cannot be obtained")
 	c.mustDcos(t, "certificate", "renew", certHost)
 	ordered = certVerified(t, edge, edge, certHost, "/root/pebble.pem", ordered)
 
@@ -209,7 +223,7 @@ func TestTrafficAHostGetsTheBestCertificateThatThereIs(t *testing.T) {
 		t.Errorf("certificate %s was ordered, though there was %s", again, ordered)
 	}
 	for _, h := range c.all() {
-		if log := mustRun(t, h, "journalctl", "--no-pager", "-u", "dcos*"); strings.Contains(log, "PRIVATE KEY") {
+		if log := mustRun(t, h, "journalctl", "--no-pager", "-u", "dcos*"); strings.Contains(log, "PRIVATE KEY") || strings.Contains(log, certBinding) {
 			t.Errorf("the log of %s has a key", h.Name())
 		}
 	}
