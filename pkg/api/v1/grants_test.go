@@ -17,7 +17,7 @@ func TestGrantThatAllowsNothingIsRefusedAndStoredOnesStay(t *testing.T) {
 	w := newWorld(t)
 	for grant, want := range map[string]string{
 		"/apps/shop=read": "cannot be limited to a part of /apps",
-		"/app=full":       "the paths are /, /apps, /cluster",
+		"/app=full":       "the paths are /, /apps, /certificates, /cluster",
 		"/logs=write":     "the actions there are read",
 	} {
 		path, action, _ := strings.Cut(grant, "=")
