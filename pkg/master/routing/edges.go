@@ -180,7 +180,7 @@ func (w writer) certificates(v state.View) {
 	for name, g := range w.groups {
 		needed := set[string]{}
 		for c := range v.Certificates() {
-			if !slices.ContainsFunc(c.Hosts, func(h string) bool { return g.hosts[h]+g.below[h]+g.hosts[wildcard(h)] > 0 }) {
+			if !g.needs(c) {
 				continue
 			}
 			if needed[c.Name] = struct{}{}; g.certs[c.Name] != c {
@@ -193,6 +193,14 @@ func (w writer) certificates(v state.View) {
 			}
 		}
 	}
+}
+
+// needs reports whether a certificate is for the group's hosts. One that was issued for a
+// host below the group's wildcard belongs to the route of that host, in whatever group.
+func (g *group) needs(c *dcos.Certificate) bool {
+	return slices.ContainsFunc(c.Hosts, func(h string) bool {
+		return g.hosts[h]+g.below[h] > 0 || c.Source == dcos.CertificateUploaded && g.hosts[wildcard(h)] > 0
+	})
 }
 
 func (w writer) certificate(group string, c *dcos.Certificate) {
