@@ -14,14 +14,24 @@ func TestRoutedPortsAreProbedWhereEdgesReachThem(t *testing.T) {
 		Routes: []dcos.Route{{Host: "a.example"}}, Labels: map[string]string{"HAPROXY_1_GROUP": "external", "HAPROXY_1_VHOST": "b.example"},
 		Pod: &dcos.Pod{Containers: []dcos.PodContainer{{Kind: dcos.ContainerInit}, {Endpoints: []dcos.Endpoint{{Name: "a"}, {Name: "b"}}}}},
 	}
-	// Old agents cannot probe, or cannot give up.
-	for features, want := range map[uint32]string{0: "", 2: "31000 false 1 0;", 3: "31000 false 1 0;81 true 1 60000;"} {
+	for _, row := range []struct {
+		network  dcos.NetworkMode
+		second   uint16 // host port
+		features uint32 // old agents cannot probe, or cannot give up
+		want     string
+	}{
+		{dcos.NetworkBridge, 31001, 0, ""},
+		{dcos.NetworkBridge, 31001, 2, "31000 false 1 0;"},
+		{dcos.NetworkBridge, 31001, 3, "31000 false 1 0;31001 false 1 60000;"},
+		{dcos.NetworkOverlay, 0, 3, "80 false 1 0;81 false 1 60000;"},
+	} {
 		got := ""
-		for _, c := range Listening(a, &dcos.Task{Ports: []uint16{31000, 0}}, features) {
+		a.Network = row.network
+		for _, c := range Listening(a, &dcos.Task{Ports: []uint16{31000, row.second}}, row.features) {
 			got += fmt.Sprintf("%d %v %d %d;", c.Port, c.Local, c.Container, c.GraceMillis)
 		}
-		if got != want {
-			t.Errorf("features %d: got %q, want %q", features, got, want)
+		if got != row.want {
+			t.Errorf("%+v: got %q", row, got)
 		}
 	}
 }
