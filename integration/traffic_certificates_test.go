@@ -198,6 +198,7 @@ func TestTrafficAHostGetsTheBestCertificateThatThereIs(t *testing.T) {
 	certPoint(t, edge, astray, master)
 	c.certRoutes(t, edge, certHost, astray, "shop.internal")
 	certVerified(t, edge, edge, certHost, "/root/own.pem", "")
+	mustContain(t, "why", c.certWhy(t, edge, certHost), "certificate  warn  own:"+certHost, "browsers do not trust")
 
 	c.certPebble(t, edge, 90*24*time.Hour)
 	ordered := certVerified(t, edge, edge, certHost, "/root/pebble.pem", "")

@@ -149,7 +149,8 @@ func (f *edgeFacts) certificateHop(host string) client.Hop {
 	hop := client.Hop{Name: "certificate", Result: hopBad, Text: cmp.Or(verdict.Cause, "there is none for "+host), Try: verdict.Next}
 	if cert := verdict.Shown; cert != nil {
 		hop.Result, hop.Text = hopOK, strings.TrimSuffix(fmt.Sprintf("%s is valid until %s; %s", cert.Name, cert.NotAfter, verdict.Cause), "; ")
-		if verdict.Severity >= issuer.Warn {
+		untrusted := cert.Source == dcos.CertificateOwn && verdict.Severity == issuer.Note // by the clients of a public name
+		if untrusted || verdict.Severity >= issuer.Warn {
 			hop.Result = hopWarn
 		}
 	}
