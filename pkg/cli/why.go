@@ -23,6 +23,9 @@ func whyCommand(e *Env) *cobra.Command {
 			return whyURL(ctx, e, api, args[0], *asJSON)
 		}
 		why, err := api.Why(ctx, appName(args[0]))
+		if isNotFound(err) && strings.Contains(args[0], ".") && !strings.HasPrefix(args[0], "/") {
+			return notFound("app "+args[0]+" does not exist", "For a host, give the whole URL: dcos why https://"+args[0])
+		}
 		if err != nil {
 			return err
 		}

@@ -162,7 +162,10 @@ func (f *edgeFacts) routeHop(q asked, group string, c *state.Claim) client.Hop {
 		return f.noRouteHop(q, group)
 	}
 	r := &c.Route
-	hop := client.Hop{Name: "route", Result: hopOK, Text: fmt.Sprintf("%s leads to port %d of %s", r.Address(), r.Port, c.App)}
+	hop := client.Hop{Name: "route", Result: hopOK, Text: fmt.Sprintf("%s leads to %s", r.Address(), c.App)}
+	if r.Port > 0 {
+		hop.Text += fmt.Sprintf(", at its port with the index %d", r.Port)
+	}
 	if r.Strip != "" {
 		hop.Text += ", without the prefix " + r.Strip
 	}
