@@ -216,7 +216,7 @@ func noRequestFails(t *testing.T, deployments int) {
 	s.mustDcos(t, "node", "drain", s.workers[1].Name(), "--undo")
 	survived("a drain")
 
-	s.upgradeAgents(t)
+	s.upgradeAll(t)
 	roll(3) // the edge's old process still has the clients' connections
 	survived("an upgrade of dcos")
 
@@ -246,8 +246,8 @@ func noRequestFails(t *testing.T, deployments int) {
 	load.mu.Unlock()
 }
 
-// upgradeAgents gives the agents a binary with other bytes, and waits until the edge runs it.
-func (s *storefront) upgradeAgents(t *testing.T) {
+// upgradeAll gives one machine after the other a binary with other bytes, and waits until the edge runs it.
+func (s *storefront) upgradeAll(t *testing.T) {
 	t.Helper()
 	built, err := builtBinary()
 	if err != nil {
@@ -262,13 +262,14 @@ func (s *storefront) upgradeAgents(t *testing.T) {
 		t.Fatal(err)
 	}
 	before := s.edgePids(t)
-	for _, h := range s.agents {
+	for _, h := range s.all() {
 		pid, err := mainPid(h)
 		if err != nil {
 			t.Fatal(err)
 		}
 		replace(t, h, next)
 		s.restarted(t, h, pid, time.Minute)
+		s.mustBeHealthy(t)
 	}
 	eventually(t, time.Minute, "a new edge runs", func() error {
 		if now := s.edgePids(t); !slices.ContainsFunc(now, func(pid string) bool { return !slices.Contains(before, pid) }) {
@@ -276,7 +277,6 @@ func (s *storefront) upgradeAgents(t *testing.T) {
 		}
 		return nil
 	})
-	s.mustBeHealthy(t)
 }
 
 func (s *storefront) edgePids(t *testing.T) []string {

@@ -173,7 +173,7 @@ func (f *edgeFacts) routeHop(q asked, group string, c *state.Claim) client.Hop {
 		hop.Text += ", after a redirect to HTTPS"
 	}
 	if len(r.Allow) > 0 {
-		hop.Text += "; it allows only clients in " + strings.Join(r.Allow[:min(len(r.Allow), maxNamed)], ", ")
+		hop.Text += "; it allows only clients in " + strings.Join(r.Allow[:min(len(r.Allow), maxNamed)], ", ") + ", and refuses all others"
 	}
 	if all := f.Claimants(group, r.Address()); len(all) > 1 {
 		hop.Result, hop.Try = hopWarn, "remove the route from one of them"
@@ -206,7 +206,7 @@ func (f *edgeFacts) noRouteHop(q asked, group string) client.Hop {
 func (s *server) backendsHop(f *edgeFacts, c *state.Claim) client.Hop {
 	row, _ := f.App(c.App)
 	ready := f.backends(c)
-	hop := client.Hop{Name: "backends", Result: hopWarn, Text: fmt.Sprintf("%d of %s ready", len(ready), count(int(row.App.Instances), "instance")), Try: "dcos why " + string(c.App)}
+	hop := client.Hop{Name: "backends", Result: hopWarn, Text: fmt.Sprintf("%d of %s ready", len(ready), count(max(len(ready), int(row.App.Instances)), "instance")), Try: "dcos why " + string(c.App)}
 	down, where := f.unreached(c.Route.Group, ready)
 	var requests, errors uint64
 	if f.live && s.Traffic.RouteUse != nil {

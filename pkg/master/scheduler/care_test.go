@@ -177,7 +177,7 @@ func TestCanariesAreJudgedAgainstTheOldVersion(t *testing.T) {
 		seconds     int
 		canary, old dcos.Answers
 	}
-	fine := func(seconds time.Duration) stretch { return stretch{seconds, answers(0, 10), answers(0, 90)} }
+	fine := func(seconds int) stretch { return stretch{seconds, answers(0, 10), answers(0, 90)} }
 	for name, row := range map[string]struct {
 		strategy     string
 		served       []stretch
