@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"strings"
 	"testing"
-
 )
 
 // A definition that is read and sent back must not gain a host port, which everybody reaches.
