@@ -47,8 +47,7 @@ func TestTrafficOverlayStartsAndStopsLeaveNothing(t *testing.T) {
 	for n := 0; n < cycles; n += each {
 		id := fmt.Sprint("/round-", n/each)
 		vips := map[string]string{"VIP_0": id + ":80", "VIP_1": "198.51.100.7:80"} // every node gets the second
-		app := bridged(sleeper(id, each), map[string]any{"containerPort": 80, "labels": vips}, map[string]any{"containerPort": 81, "hostPort": 0})
-		app["healthChecks"] = []map[string]any{{"protocol": "COMMAND", "command": map[string]string{"value": "true"}, "delaySeconds": 0}} // it never listens
+		app := bridged(sleeper(id, each), map[string]any{"containerPort": 80, "protocol": "udp", "labels": vips}, map[string]any{"containerPort": 81, "hostPort": 0})
 		app["networks"] = []map[string]any{{"name": "dcos"}, {"name": fmt.Sprint("team-", n/each%5)}}[:1+n/each%2]
 		c.create(t, app)
 		c.running(t, 3*time.Minute, id, each)

@@ -24,7 +24,7 @@ func whyCommand(e *Env) *cobra.Command {
 		}
 		why, err := api.Why(ctx, appName(args[0]))
 		if isNotFound(err) && strings.Contains(args[0], ".") && !strings.HasPrefix(args[0], "/") {
-			return notFound("app "+args[0]+" does not exist", "For a host, give the whole URL: dcos why https://"+args[0])
+			return notFound("app "+args[0]+" does not exist", "dcos why https://"+args[0]+", if you mean a host")
 		}
 		if err != nil {
 			return err
