@@ -75,12 +75,13 @@ func (c *checker) joined(m *machine, id dcos.TaskID) {
 	if p := c.procs[this]; p != nil && !p.elsewhere(m, placed) && (p.alive || !c.forgot(m.id, placed) && p.epoch == placed) {
 		w.fail("agent %s starts %s, which was started on %s before", m.addr(), id, p.on.addr())
 	}
+	ofUser := !c.isMember(pod.task) && !c.services.former[pod.task]
 	if c.isMember(pod.task) {
 		c.instanceStarts(m, pod.task)
-	} else if name == serve && c.procs[pod.container(sidecar)] == nil {
+	} else if ofUser && name == serve && c.procs[pod.container(sidecar)] == nil {
 		w.fail("agent %s starts %s before its sidecar", m.addr(), id)
 	}
-	if p := c.procs[pod.container(setup)]; name != setup && !c.isMember(pod.task) && (p == nil || p.exit == nil || p.exit.Code != 0) {
+	if p := c.procs[pod.container(setup)]; name != setup && ofUser && (p == nil || p.exit == nil || p.exit.Code != 0) {
 		w.fail("agent %s starts %s, but %s has not succeeded", m.addr(), id, setup)
 	}
 	c.pods[pod] = append(c.pods[pod], this)

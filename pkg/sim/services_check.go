@@ -16,6 +16,8 @@ import (
 // services is the checker's own record of the services: what their steps have done,
 // where their instances have their data, and which jobs have begun.
 type services struct {
+	// former are the tasks of services before a restore. Their agents may still start them.
+	former  map[dcos.TaskID]bool
 	members map[dcos.TaskID]dcos.Member // of tasks that were placed
 	steps   map[stepID]*stepDone
 	data    map[dcos.AppID]datum      // by instance
@@ -381,7 +383,13 @@ func (c *checker) instanceStarts(m *machine, task dcos.TaskID) {
 // restored makes the checker know the services of a state from which the masters
 // continue.
 func (s *services) restored(v state.View) {
+	former := map[dcos.TaskID]bool{}
+	maps.Copy(former, s.former)
+	for id := range s.members {
+		former[id] = true
+	}
 	*s = newServices()
+	s.former = former
 	for k := range v.Tasks() {
 		if def, ok := v.AppVersion(k.App, k.Version); ok && def.Member != nil {
 			if s.place(v, k, def); k.StartedAt != 0 && s.drives(k.ID) {

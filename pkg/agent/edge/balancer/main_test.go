@@ -20,7 +20,10 @@ import (
 	"github.com/dcos-go/dcos/pkg/peer/table"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+// The server pauses for half a second before it closes the connection of a refused request.
+func TestMain(m *testing.M) {
+	goleak.VerifyTestMain(m, goleak.IgnoreAnyFunction("net/http.(*conn).closeWriteAndWait"))
+}
 
 // patience bounds what must happen. No test waits that long unless it fails.
 const patience = 30 * time.Second

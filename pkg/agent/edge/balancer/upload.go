@@ -165,6 +165,10 @@ func (u *upload) fault() error {
 	if u == nil {
 		return nil
 	}
+	if u.x.r.Context().Err() != nil { // the server cancels it inside a Read that fails, before that has noted why
+		u.reading.Lock()
+		defer u.reading.Unlock()
+	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	return u.err
