@@ -30,7 +30,7 @@ func (x *exchange) watch() {
 	}
 }
 
-// await starts the route's timeout anew, or stops it.
+// await restarts the route's timeout, or stops it.
 func (x *exchange) await(task bool) {
 	switch x.awaiting = task; {
 	case x.clock == nil:
