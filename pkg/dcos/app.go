@@ -69,6 +69,19 @@ type App struct {
 	Routes []Route `cbor:"130,keyasint,omitempty" since:"4"`
 	// Overlay holds the networks of an app with NetworkOverlay.
 	Overlay Networks `cbor:"160,keyasint,omitempty" since:"4"`
+	// Secrets are those that the app names, by their keys. SecretEnv holds the key for each
+	// variable whose value is a secret.
+	Secrets   map[string]SecretRef `cbor:"170,keyasint,omitempty" since:"4"`
+	SecretEnv map[string]string    `cbor:"171,keyasint,omitempty" since:"4"`
+	// Files are written before the task starts. Those of a pod are in its containers.
+	Files []File `cbor:"172,keyasint,omitempty" since:"4"`
+	// Dependencies are the apps and groups that a deployment of a group brings up first.
+	// They are no part of the configuration.
+	Dependencies []AppID `cbor:"173,keyasint,omitempty" since:"4"`
+	// Run is set for the apps of runs.
+	Run *RunOf `cbor:"174,keyasint,omitempty" since:"4"`
+	// Aliases are short names by which tasks on the app's networks find it.
+	Aliases []string `cbor:"175,keyasint,omitempty" since:"4"`
 }
 
 // Done reports whether a task has done the work of an app that runs once. A command of
@@ -145,6 +158,8 @@ type Container struct {
 
 	Parameters []Parameter `cbor:"60,keyasint,omitempty" since:"2"`
 	Linux      *LinuxInfo  `cbor:"61,keyasint,omitempty" since:"2"`
+	// PullSecret is the key of the secret that holds the logins for the image's registry.
+	PullSecret string `cbor:"170,keyasint,omitempty" since:"4"`
 }
 
 // PortDef asks for one host port.

@@ -77,6 +77,9 @@ type PodContainer struct {
 	KillGraceMillis *int64            `cbor:"18,keyasint,omitempty"`
 	// Files are written before the container starts.
 	Files []File `cbor:"120,keyasint,omitempty" since:"3"`
+
+	SecretEnv  map[string]string `cbor:"170,keyasint,omitempty" since:"4"`
+	PullSecret string            `cbor:"171,keyasint,omitempty" since:"4"`
 }
 
 // PodMount mounts a volume of the pod into a container.
