@@ -109,23 +109,24 @@ var mergedLinks = map[string]string{"bin": "usr/bin", "sbin": "usr/sbin", "lib":
 const postgresBin = "usr/lib/postgresql/15/bin/"
 
 // services are the images of the bundled packages other than redis, and of the
-// clients that their tests use. They have no entry points, since the packages
+// clients that their tests use. Most have no entry point, since the packages
 // specify the commands.
 var services = []recipe{
 	{
 		tags:     []string{"postgres:15", "postgres:latest"},
-		packages: []string{"postgresql-15", "postgresql-client-15", "tzdata", "busybox-static"},
+		packages: []string{"postgresql-15", "postgresql-client-15", "tzdata", "busybox-static", "util-linux"},
 		programs: []string{
 			postgresBin + "postgres", postgresBin + "initdb", postgresBin + "pg_ctl", postgresBin + "pg_controldata", postgresBin + "psql",
 			postgresBin + "pg_isready", postgresBin + "pg_dump", postgresBin + "pg_restore", postgresBin + "pg_basebackup",
-			"usr/lib/postgresql/15/lib/", "usr/share/postgresql/15/", "usr/share/zoneinfo/", "usr/bin/busybox",
+			"usr/lib/postgresql/15/lib/", "usr/share/postgresql/15/", "usr/share/zoneinfo/", "usr/bin/busybox", "usr/bin/setpriv",
 		},
 		without: []string{"usr/lib/postgresql/15/lib/bitcode", "usr/lib/postgresql/15/lib/llvmjit.so", "usr/lib/postgresql/15/lib/llvmjit_types.bc", "usr/share/postgresql/15/man", "usr/share/zoneinfo/localtime", "usr/share/zoneinfo/posix", "usr/share/zoneinfo/right"},
 		applets: "usr/bin", links: mergedLinks,
 		files: append(skeleton("postgres:x:999:999::/var/lib/postgresql:/bin/sh\n", "postgres:x:999:\n"),
-			dir("usr/bin", 0o755, 0), dir("usr/sbin", 0o755, 0), dir("var/lib", 0o755, 0), dir("var/lib/postgresql", 0o755, 999), dir("var/lib/postgresql/data", 0o1777, 999)),
+			dir("usr/bin", 0o755, 0), dir("usr/sbin", 0o755, 0), dir("var/lib", 0o755, 0), dir("var/lib/postgresql", 0o755, 999), dir("var/lib/postgresql/data", 0o1777, 999),
+			script("usr/local/bin/docker-entrypoint.sh", postgresEntrypoint)),
 		config: v1.Config{
-			Cmd: []string{"postgres"}, Env: []string{path + ":/usr/lib/postgresql/15/bin", "PG_MAJOR=15", "PGDATA=/var/lib/postgresql/data"},
+			Entrypoint: []string{"docker-entrypoint.sh"}, Cmd: []string{"postgres"}, Env: []string{path + ":/usr/lib/postgresql/15/bin", "PG_MAJOR=15", "PGDATA=/var/lib/postgresql/data"},
 			Volumes: map[string]struct{}{"/var/lib/postgresql/data": {}}, ExposedPorts: map[string]struct{}{"5432/tcp": {}}, StopSignal: "SIGINT",
 		},
 	},
@@ -175,8 +176,30 @@ umask 077
 exec "$@"
 `
 
+// postgresEntrypoint behaves like the official one: at the first start it makes the
+// database and its user from the variables, and it runs the server as user postgres.
+const postgresEntrypoint = `#!/bin/sh
+set -e
+[ "$1" = postgres ] || exec "$@"
+if [ "$(id -u)" = 0 ]; then
+	mkdir -p "$PGDATA"
+	chown -R postgres:postgres "$PGDATA"
+	chmod 700 "$PGDATA"
+	exec /usr/bin/setpriv --reuid=postgres --regid=postgres --clear-groups -- "$0" "$@"
+fi
+if [ ! -s "$PGDATA/PG_VERSION" ]; then
+	user=${POSTGRES_USER:-postgres}
+	[ -z "${POSTGRES_PASSWORD_FILE:-}" ] || POSTGRES_PASSWORD=$(cat "$POSTGRES_PASSWORD_FILE")
+	echo "${POSTGRES_PASSWORD:?is not set}" | initdb --username="$user" --pwfile=/dev/fd/0 --auth-local=trust --auth-host=scram-sha-256 --encoding=UTF8
+	[ "${POSTGRES_DB:-$user}" = postgres ] || echo "CREATE DATABASE \"${POSTGRES_DB:-$user}\"" | postgres --single postgres >/dev/null
+	echo 'host all all all scram-sha-256' >>"$PGDATA/pg_hba.conf"
+	printf '%s\n' "listen_addresses = '*'" "unix_socket_directories = '/tmp'" >>"$PGDATA/postgresql.conf"
+fi
+exec "$@"
+`
+
 // recipes returns all recipes.
-func recipes() []recipe { return slices.Concat(catalog, services, onJavaServices) }
+func recipes() []recipe { return slices.Concat(catalog, services, onJavaServices, []recipe{rails}) }
 
 // Names returns the sorted references that Get accepts.
 func Names() []string {
