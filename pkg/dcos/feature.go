@@ -13,7 +13,8 @@ import (
 //	   GPUs, pods, bridge networks, resizing of running tasks
 //	2  files of services, borrowed volumes
 //	3  edges, virtual IPs, the overlay
-const AgentFeatures = 3
+//	4  secrets, files of apps
+const AgentFeatures = 4
 
 // Feature is something that not every build of the agent can do. Every build has
 // the zero Feature.

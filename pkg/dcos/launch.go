@@ -44,6 +44,10 @@ type Launch struct {
 	// Explains is set for the commands of services: if a container fails, the last line
 	// of its standard error belongs in the task's message.
 	Explains bool `cbor:"125,keyasint,omitempty"`
+	// SecretEnv holds the variables whose values are secrets; they win over Env. Logins is
+	// Docker's config.json for the image's registry. An agent keeps both in memory only.
+	SecretEnv map[string]string `cbor:"185,keyasint,omitempty"`
+	Logins    []byte            `cbor:"186,keyasint,omitempty"`
 }
 
 // LaunchFile is a File with its text for one machine.
@@ -51,6 +55,19 @@ type LaunchFile struct {
 	Path string `cbor:"1,keyasint"` // absolute, or relative to the sandbox
 	Mode uint32 `cbor:"2,keyasint"` // permission bits
 	Text []byte `cbor:"3,keyasint,omitempty"`
+	// Plain means that the text holds no secret. Any other is kept in memory only.
+	Plain bool `cbor:"185,keyasint,omitempty"`
+	// InPlace means that a later launch of the running task replaces the text.
+	InPlace bool `cbor:"186,keyasint,omitempty"`
+}
+
+// Logins are an app's own credentials for registries, as docker login writes them.
+type Logins struct {
+	App AppID
+	// Config is the text of a config.json. Without it, Dir is a home directory with
+	// .docker/config.json or .dockercfg.
+	Config []byte
+	Dir    string
 }
 
 // ContainerLaunch is one container of a pod. Its Task is the container's own

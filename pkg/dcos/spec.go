@@ -47,6 +47,8 @@ type Spec struct {
 	Bridge *Bridge `cbor:"100,keyasint,omitempty"`
 	// Files are shown to the task read-only. They belong to its user.
 	Files []LaunchFile `cbor:"120,keyasint,omitempty"`
+	// SecretEnv holds variables that must not be written to a disk. They win over Env.
+	SecretEnv map[string]string `cbor:"185,keyasint,omitempty"`
 }
 
 // Limits bounds a task on its node; 0 means unlimited.

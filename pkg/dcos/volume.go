@@ -134,6 +134,8 @@ type Bind struct {
 	FromImage   bool   `cbor:"6,keyasint,omitempty"`
 	// Borrowed directories keep their owner. Others are given to the task's user.
 	Borrowed bool `cbor:"120,keyasint,omitempty"`
+	// Link means that Dir is a symbolic link, and that the task sees the link itself.
+	Link bool `cbor:"185,keyasint,omitempty"`
 }
 
 // maxVolumeApp bounds the part of an app's id in the id of a volume, in bytes.

@@ -332,6 +332,10 @@ func (d *decoder) launch(l *dcos.Launch, f field) error {
 			return d.file(&l.Files, f)
 		case 125:
 			l.Explains = f.u != 0
+		case 185:
+			return d.strMap(&l.SecretEnv, f)
+		case 186:
+			l.Logins = bytes.Clone(f.b)
 		}
 		return nil
 	})
@@ -353,6 +357,10 @@ func (d *decoder) file(to *[]dcos.LaunchFile, f field) error {
 				return fmt.Errorf("file of %d bytes, expected at most %d", len(f.b), dcos.MaxFiles)
 			}
 			file.Text = bytes.Clone(f.b)
+		case 185:
+			file.Plain = f.u != 0
+		case 186:
+			file.InPlace = f.u != 0
 		}
 		return nil
 	})

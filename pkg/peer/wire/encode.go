@@ -336,9 +336,19 @@ func encodeLaunch(e *encoder, l dcos.Launch) {
 	}
 	e.int(110, int64(l.Version))
 	for _, f := range l.Files {
-		e.msg(120, func(e *encoder) { e.str(1, f.Path); e.uint(2, uint64(f.Mode)); e.bytes(3, f.Text) })
+		e.msg(120, func(e *encoder) { encodeFile(e, f) })
 	}
 	e.bool(125, l.Explains)
+	e.strMap(185, l.SecretEnv)
+	e.bytes(186, l.Logins)
+}
+
+func encodeFile(e *encoder, f dcos.LaunchFile) {
+	e.str(1, f.Path)
+	e.uint(2, uint64(f.Mode))
+	e.bytes(3, f.Text)
+	e.bool(185, f.Plain)
+	e.bool(186, f.InPlace)
 }
 
 func encodeStatus(e *encoder, s dcos.Status) {

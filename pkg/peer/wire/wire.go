@@ -57,7 +57,7 @@ type (
 		Epoch dcos.Epoch
 		State dcos.TaskState
 		// Version is the version of the app whose size the task has. It is sent
-		// only in Hello.
+		// only in Hello, and is 0 if the agent needs the launch again.
 		Version dcos.Version
 	}
 	// Welcome accepts a Hello. The session is open.
@@ -91,7 +91,8 @@ type (
 	// If the agent does not have a task in Keep, its launch follows in the Run of a
 	// later message. If it does not have a task in Stop, the task was stopped before
 	// its launch arrived; the agent reports its end, unless State is terminal. If it
-	// has a task in Run already, it changes the size of that task.
+	// has a task in Run already, it changes the size of that task, and those of its
+	// files that change in place.
 	Assign struct {
 		Term dcos.Term
 		Seq  uint64
