@@ -19,9 +19,10 @@ type (
 		Scheduling        PodScheduling     `json:"scheduling"`
 		ExecutorResources PodResources      `json:"executorResources"`
 		Role              string            `json:"role"`
-		// Fence and Routes are the same as in App.
-		Fence  string     `json:"fence,omitempty"`
-		Routes []AppRoute `json:"routes,omitempty"`
+		// Fence, Routes and Aliases are the same as in App.
+		Fence   string     `json:"fence,omitempty"`
+		Routes  []AppRoute `json:"routes,omitempty"`
+		Aliases []string   `json:"aliases,omitempty"`
 	}
 	// PodContainer is one container of a pod.
 	PodContainer struct {

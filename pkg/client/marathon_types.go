@@ -49,6 +49,8 @@ type (
 		EveryNode bool `json:"everyNode,omitempty"`
 		// Routes bring requests to the app; not part of Marathon's API.
 		Routes []AppRoute `json:"routes,omitempty"`
+		// Aliases are short names on the app's networks; not part of Marathon's API.
+		Aliases []string `json:"aliases,omitempty"`
 		// Checks that the agents run for each instance.
 		HealthChecks    []HealthCheck    `json:"healthChecks,omitempty"`
 		Check           *InfoCheck       `json:"check,omitempty"`

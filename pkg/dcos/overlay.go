@@ -43,6 +43,18 @@ var networkName = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$`)
 // ValidNetwork reports whether a network may have a name.
 func ValidNetwork(name string) bool { return networkName.MatchString(name) }
 
+// AliasZone is the domain of short names: an app's alias on a network is ALIAS.NETWORK below it.
+const AliasZone = "net.thisdcos.directory"
+
+// MaxAliases bounds the short names of one app.
+const MaxAliases = 32
+
+// ValidAlias reports whether an app may have a short name. It has no dots, because musl does
+// not use its search list for such names.
+func ValidAlias(name string) bool {
+	return name != "" && len(name) <= 63 && name[0] != '_' && name[0] != '-' && strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789_-") == ""
+}
+
 // checkOverlay returns an error if the state could not give the app's tasks addresses.
 func (a *App) checkOverlay() error {
 	names := a.Overlay.Names()
@@ -50,6 +62,8 @@ func (a *App) checkOverlay() error {
 	switch on := a.Network == NetworkOverlay; {
 	case on != (len(names) > 0), len(names) > MaxNetworks, NetworksOf(names...) != a.Overlay, slices.ContainsFunc(names, invalid):
 		return fmt.Errorf("%w: app %s: networks %.100q: expected 1 to %d sorted names on the overlay, and none elsewhere", ErrInvalid, a.ID, a.Overlay, MaxNetworks)
+	case len(a.Aliases) > MaxAliases:
+		return fmt.Errorf("%w: app %s: %d aliases, expected at most %d", ErrInvalid, a.ID, len(a.Aliases), MaxAliases)
 	case !on && slices.ContainsFunc(a.Ports, PortDef.private):
 		return fmt.Errorf("%w: app %s: only on the overlay can a port do without a host port", ErrInvalid, a.ID)
 	}

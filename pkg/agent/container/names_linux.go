@@ -75,7 +75,7 @@ func (r *Runtime) writeNameFiles(p *plan, dir string, s dcos.Spec) error {
 		}
 	}
 	if s.Bridge == nil {
-		return os.WriteFile(filepath.Join(p.names, "resolv.conf"), resolvedBy(r.names.Host()), 0o644)
+		return os.WriteFile(filepath.Join(p.names, "resolv.conf"), resolvedBy(r.names.Host(), ""), 0o644)
 	}
 	name := hostnameOf(s)
 	for file, text := range map[string][]byte{
@@ -133,7 +133,7 @@ func resolvConf(files ...string) []byte {
 
 // resolvedBy returns the machine's resolv.conf with one name server in place of its own.
 // Others must not follow: some programs ask all of them and take the first answer.
-func resolvedBy(server netip.Addr) []byte {
+func resolvedBy(server netip.Addr, on dcos.Networks) []byte {
 	text, _ := os.ReadFile("/etc/resolv.conf") // without it, there are no options
 	out := fmt.Appendf(nil, "nameserver %s\n", server)
 	for line := range strings.Lines(string(text)) {
@@ -141,7 +141,37 @@ func resolvedBy(server netip.Addr) []byte {
 			out = append(append(out, strings.TrimRight(line, "\n")...), '\n')
 		}
 	}
-	return out
+	return searching(out, on)
+}
+
+// maxSearchLine is the longest line that musl reads from resolv.conf.
+const maxSearchLine = 254
+
+// searching returns a resolv.conf whose search list begins with the short names on some networks.
+func searching(conf []byte, on dcos.Networks) []byte {
+	if on == "" {
+		return conf
+	}
+	var out []byte
+	var theirs []string
+	for line := range strings.Lines(string(conf)) {
+		if f := strings.Fields(line); len(f) > 1 && (f[0] == "search" || f[0] == "domain") {
+			theirs = f[1:] // the last line counts
+		} else if len(f) > 1 && f[0] == "options" { // with ndots:0, musl would not search
+			out = append(out, strings.Replace(line, "ndots:0", "ndots:1", 1)...)
+		} else {
+			out = append(out, line...)
+		}
+	}
+	words := []string{"search"}
+	for _, network := range on.Names() {
+		words = append(words, network+"."+dcos.AliasZone)
+	}
+	line := strings.Join(append(words, theirs...), " ")
+	if len(line) > maxSearchLine { // musl skips the whole list, and keeps the part that fits
+		out = append(out, line[:strings.LastIndexByte(line[:maxSearchLine+1], ' ')]+"\n"...)
+	}
+	return append(out, line+"\n"...)
 }
 
 func withoutLoopback(text string) (kept []byte, servers int) {

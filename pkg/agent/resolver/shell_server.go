@@ -66,6 +66,8 @@ func (s *server) answer(q *dns.Msg, tcp bool) *dns.Msg {
 		return failure(q, dns.RcodeNotImplemented)
 	case !names.Ours(name):
 		return s.foreign(q, name, tcp)
+	case names.Never(name):
+		return reply(q, wire.Answer{Name: name}, 0)
 	}
 	a, ok := hostOf(name)
 	if !ok {

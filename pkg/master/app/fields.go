@@ -99,6 +99,7 @@ var appFields = fields{handlers: map[string]handler{
 	"resourceLimits":             func(d *draft, path string, v any) { d.app.Limits = d.resourceLimits(path, v) },
 	"resize":                     (*draft).resize,
 	"everyNode":                  func(d *draft, path string, v any) { d.app.EveryNode = d.flag(path, v) },
+	"aliases":                    (*draft).aliases,
 	"routes":                     (*draft).routes,
 	"tty":                        func(d *draft, path string, v any) { d.app.TTY = d.flag(path, v) },
 	"healthChecks":               (*draft).healthChecks,

@@ -52,6 +52,7 @@ func (d *draft) settleOverlay() {
 	} else {
 		a.Overlay = ""
 	}
+	d.checkAliases()
 	joined := a.Overlay.Names()
 	for _, p := range d.net.ofPorts {
 		if i := slices.IndexFunc(p.names, func(name string) bool { return !slices.Contains(joined, name) }); i >= 0 {

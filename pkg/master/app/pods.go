@@ -32,6 +32,7 @@ var podFields = fields{handlers: map[string]handler{
 	"executorResources":   (*draft).executorResources,
 	"role":                (*draft).role,
 	"fence":               (*draft).fence,
+	"aliases":             (*draft).aliases,
 	"routes":              (*draft).routes,
 	"legacySharedCgroups": idle("each container has limits of its own"),
 }, unsupported: map[string]func(v any) bool{"secrets": isEmpty, "linuxInfo": isEmpty}, readOnly: map[string]bool{"version": true}}

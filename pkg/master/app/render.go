@@ -36,7 +36,7 @@ func Render(a *dcos.App) client.App {
 	if out.Labels == nil {
 		out.Labels = map[string]string{}
 	}
-	out.Fetch, out.Routes = renderFetch(a.Fetch), renderRoutes(a)
+	out.Fetch, out.Routes, out.Aliases = renderFetch(a.Fetch), renderRoutes(a), a.Aliases
 	for _, c := range a.Constraints {
 		one := []string{c.Field, string(c.Operator)}
 		if c.Value != "" {

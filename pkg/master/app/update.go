@@ -40,6 +40,7 @@ var unset = map[string]func(a, def *dcos.App){
 	"resourceLimits":             func(a, def *dcos.App) { a.Limits = def.Limits },
 	"resize":                     func(a, def *dcos.App) { a.Resize = def.Resize },
 	"everyNode":                  func(a, def *dcos.App) { a.EveryNode = def.EveryNode },
+	"aliases":                    func(a, def *dcos.App) { a.Aliases = def.Aliases },
 	"routes":                     func(a, def *dcos.App) { a.Routes = def.Routes },
 	"tty":                        func(a, def *dcos.App) { a.TTY = def.TTY },
 	"healthChecks":               func(a, def *dcos.App) { a.HealthChecks = def.HealthChecks },

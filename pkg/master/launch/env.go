@@ -10,6 +10,10 @@ import (
 	"github.com/dcos-go/dcos/pkg/resource"
 )
 
+// LabelCompose holds the name of the service that an app or job was made of. Such a task does
+// not get HOST and PORT, which many images take for the address to listen on.
+const LabelCompose = "DCOS_COMPOSE_SERVICE"
+
 // appEnv returns the variables that Marathon sets for an app's task.
 func appEnv(a *dcos.App, t *dcos.Task, n *dcos.Node) map[string]string {
 	env := map[string]string{
@@ -27,7 +31,11 @@ func appEnv(a *dcos.App, t *dcos.Task, n *dcos.Node) map[string]string {
 		env["MARATHON_APP_DOCKER_IMAGE"] = a.Container.Image
 	}
 	addLabels(env, a.Labels)
-	addPorts(env, a, t.Ports)
+	if a.Labels[LabelCompose] != "" {
+		delete(env, "HOST")
+	} else {
+		addPorts(env, a, t.Ports)
+	}
 	return env
 }
 

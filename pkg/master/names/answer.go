@@ -43,6 +43,12 @@ func (x *Index) Answer(v state.View, leading dcos.MasterID, name string) wire.An
 				f.addApp(id)
 			}
 		}
+	case alias:
+		found := x.apps[aliasKey(q.path)]
+		a.Exists = len(found) > 0
+		for _, id := range found {
+			f.addApp(id)
+		}
 	case virtual:
 		x.answerVIP(v, &a, q.path)
 		return a

@@ -24,6 +24,8 @@ func Key(name string) string {
 		return AgentsKey
 	case virtual:
 		return vipKey(q.path)
+	case alias:
+		return aliasKey(q.path)
 	default:
 		return label(q.path)
 	}
@@ -35,7 +37,7 @@ func Keys(row *state.AppRow) []string {
 	for i := range keys {
 		keys[i] = label(keys[i])
 	}
-	return keys
+	return append(keys, aliasKeys(row)...)
 }
 
 // pathsOf returns the paths that stand for an app's instances: its own, and those of its
@@ -74,15 +76,19 @@ func label(path string) string {
 // Index finds apps by their names. A label does not tell how to divide it into an id,
 // and may have lost its end.
 type Index struct {
-	paths map[dcos.AppID][]string
-	apps  map[string][]dcos.AppID // by key
-	below map[string]int          // the number of paths that end in a dot and this one
-	vips  map[string]bool         // the named virtual IPs; below counts them by their keys
+	paths   map[dcos.AppID][]string
+	aliases map[dcos.AppID][]string // the keys of short names
+	apps    map[string][]dcos.AppID // by key
+	below   map[string]int          // the number of paths that end in a dot and this one
+	vips    map[string]bool         // the named virtual IPs; below counts them by their keys
 }
 
 // NewIndex returns the index of all apps in a view.
 func NewIndex(v state.View) *Index {
-	x := &Index{paths: make(map[dcos.AppID][]string), apps: make(map[string][]dcos.AppID), below: make(map[string]int), vips: make(map[string]bool)}
+	x := &Index{
+		paths: make(map[dcos.AppID][]string), aliases: make(map[dcos.AppID][]string), apps: make(map[string][]dcos.AppID),
+		below: make(map[string]int), vips: make(map[string]bool),
+	}
 	for row := range v.Apps() {
 		x.Update(v, row.App.ID)
 	}
@@ -95,19 +101,18 @@ func NewIndex(v state.View) *Index {
 // Update makes the index agree with a view about one app, which may be gone. It returns
 // the keys of the names that may have begun or ceased to exist.
 func (x *Index) Update(v state.View, id dcos.AppID) (keys []string) {
-	var paths []string
+	var paths, aliases []string
 	if row, ok := v.App(id); ok {
-		paths = pathsOf(row)
+		paths, aliases = pathsOf(row), aliasKeys(row)
 	}
+	keys = x.updateAliases(id, aliases)
 	old := x.paths[id]
 	if slices.Equal(old, paths) {
-		return nil
+		return keys
 	}
 	for _, path := range old {
 		key := label(path)
-		if x.apps[key] = slices.DeleteFunc(x.apps[key], func(a dcos.AppID) bool { return a == id }); len(x.apps[key]) == 0 {
-			delete(x.apps, key)
-		}
+		x.unfile(key, id)
 		keys = append(x.count(keys, path, -1), key)
 	}
 	for _, path := range paths {
@@ -119,6 +124,13 @@ func (x *Index) Update(v state.View, id dcos.AppID) (keys []string) {
 		delete(x.paths, id)
 	}
 	return keys
+}
+
+// unfile takes an app out from under a key.
+func (x *Index) unfile(key string, id dcos.AppID) {
+	if x.apps[key] = slices.DeleteFunc(x.apps[key], func(a dcos.AppID) bool { return a == id }); len(x.apps[key]) == 0 {
+		delete(x.apps, key)
+	}
 }
 
 // count counts a path below each of its parents, and appends their keys.

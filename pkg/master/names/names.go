@@ -40,6 +40,7 @@ const (
 	oneMaster
 	agents
 	virtual // a virtual IP, whose name is the path
+	alias   // a short name: the path is ALIAS.NETWORK
 	parent  // nothing: it exists for the names below it
 )
 
@@ -79,7 +80,7 @@ func parse(name string) (query, bool) {
 		return query{kind: masters}, true
 	case "slave.mesos":
 		return query{kind: agents}, true
-	case "dcos", "thisdcos.directory", "dcos.thisdcos.directory", "ip.thisdcos.directory", dcos.VIPZone:
+	case "dcos", "thisdcos.directory", "dcos.thisdcos.directory", "ip.thisdcos.directory", dcos.VIPZone, dcos.AliasZone:
 		return query{kind: parent}, true
 	}
 	if text := strings.TrimSuffix(strings.TrimPrefix(name, "master"), ".mesos"); len(text) == 1 && name == "master"+text+".mesos" {
@@ -89,6 +90,9 @@ func parse(name string) (query, bool) {
 	}
 	if rest, ok := strings.CutSuffix(name, "."+dcos.VIPZone); ok {
 		return query{kind: virtual, path: rest}, true
+	}
+	if rest, ok := strings.CutSuffix(name, "."+dcos.AliasZone); ok {
+		return aliased(rest)
 	}
 	if rest, ok := strings.CutSuffix(name, ".dcos"); ok {
 		return selected(rest)

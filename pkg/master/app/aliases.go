@@ -1,0 +1,37 @@
+package app
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/dcos-go/dcos/pkg/dcos"
+)
+
+// aliases reads the short names of an app or pod. Marathon has no such field.
+func (d *draft) aliases(path string, v any) {
+	d.app.Aliases = nil
+	list := d.list(path, v)
+	if len(list) > dcos.MaxAliases {
+		d.rule(path, "got %d aliases, expected %d or less", len(list), dcos.MaxAliases)
+		return
+	}
+	for i, e := range list {
+		at := fmt.Sprintf("%s(%d)", path, i)
+		name, ok := d.text(at, e)
+		switch name = strings.ToLower(name); {
+		case !ok, slices.Contains(d.app.Aliases, name):
+		case !dcos.ValidAlias(name):
+			d.rule(at, "got %q, expected up to 63 letters, digits, dashes and underscores, with a letter or digit first", cut(name))
+		default:
+			d.app.Aliases = append(d.app.Aliases, name)
+		}
+	}
+}
+
+// checkAliases refuses short names that nobody could ask for.
+func (d *draft) checkAliases() {
+	if len(d.app.Aliases) > 0 && d.app.Network != dcos.NetworkOverlay {
+		d.rule("/aliases", `are names on a network of the overlay: add "networks": [{"mode": "container", "name": "NAME"}]`)
+	}
+}

@@ -1,0 +1,65 @@
+package names
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/state"
+)
+
+// The short names of the overlay are ALIAS.NETWORK in dcos.AliasZone. A task has the domains
+// of its networks in its search list, so that it finds them by the alias alone.
+
+// Never reports whether a name is one that a search list has made of a longer name. It cannot
+// exist, so no master needs to be asked.
+func Never(name string) bool {
+	rest, ok := strings.CutSuffix(name, "."+dcos.AliasZone)
+	return ok && strings.Count(rest, ".") > 1
+}
+
+// aliased parses NETWORK or ALIAS.NETWORK.
+func aliased(name string) (query, bool) {
+	switch strings.Count(name, ".") {
+	case 0:
+		return query{kind: parent}, true
+	case 1:
+		return query{kind: alias, path: name}, true
+	}
+	return query{}, false
+}
+
+// aliasKey returns the key of ALIAS.NETWORK. No id has it.
+func aliasKey(name string) string { return "/alias/" + name }
+
+// aliasKeys returns the keys of an app's short names on all of its networks.
+func aliasKeys(row *state.AppRow) (keys []string) {
+	if !row.App.Named() {
+		return nil
+	}
+	for _, alias := range row.App.Aliases {
+		for _, network := range row.App.Overlay.Names() {
+			keys = append(keys, aliasKey(alias+"."+network))
+		}
+	}
+	return keys
+}
+
+// updateAliases files an app under the keys of its short names, and returns those that it had
+// or has if they differ.
+func (x *Index) updateAliases(id dcos.AppID, keys []string) []string {
+	old := x.aliases[id]
+	if slices.Equal(old, keys) {
+		return nil
+	}
+	for _, key := range old {
+		x.unfile(key, id)
+	}
+	for _, key := range keys {
+		x.apps[key] = append(x.apps[key], id)
+	}
+	if x.aliases[id] = keys; keys == nil {
+		delete(x.aliases, id)
+	}
+	return slices.Concat(old, keys)
+}
