@@ -40,6 +40,7 @@ func TestANullInAnUpdateTakesTheFieldAway(t *testing.T) {
 		"checks": `"healthChecks":[{"protocol":"TCP"}],"readinessChecks":[{"portName":"default"}],"check":{"tcp":{"portIndex":0}},
 			"fence":"lease","resize":"live","fetch":[{"uri":"http://127.0.0.1/x"}]`,
 		"every node": `"everyNode":true`,
+		"aliases":    `"networks":[{}],"aliases":["db"]`,
 		"routes":     `"routes":[{"host":"a.example"}]`,
 		"volumes":    `"container":{"type":"MESOS","volumes":[{"containerPath":"d","mode":"RW","persistent":{"size":9}}]},"residency":{"taskLostBehavior":"RELAUNCH_AFTER_TIMEOUT"}`,
 	} {
