@@ -1,0 +1,128 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"net/url"
+)
+
+// The JSON types of POST /dcos/v1/apply and GET /dcos/v1/export.
+type (
+	// Apply asks that the cluster be made to match some documents.
+	Apply struct {
+		// Source names where the documents come from. The cluster remembers what each source
+		// has made. It is "" if nothing is to be remembered.
+		Source string `json:"source,omitempty"`
+		// Partial tells that the documents are only some of the source's, so that nothing
+		// counts as left over.
+		Partial   bool       `json:"partial,omitempty"`
+		Documents []Document `json:"documents"`
+		// Values holds values of secrets by their ids. Each needs a document of the kind secret.
+		Values map[string][]byte `json:"values,omitempty"`
+		// Prune removes what the source has made and no longer has, unless it holds data.
+		Prune bool `json:"prune,omitempty"`
+		// Force overrides deployments that are in the way.
+		Force bool `json:"force,omitempty"`
+		// Plan, if set, is that of an earlier answer. The request is refused as a conflict if
+		// it would now do anything else.
+		Plan string `json:"plan,omitempty"`
+	}
+	// Document is one definition.
+	Document struct {
+		Kind string `json:"kind" enum:"app,pod,group,job,package,secret"`
+		// Definition is in the form of its kind's API.
+		Definition json.RawMessage `json:"definition"`
+		// Origin tells where it is written, like shop/web.yaml:1. Messages about other documents use it.
+		Origin string `json:"origin,omitempty"`
+	}
+	// Applied tells what an Apply does, or would do.
+	Applied struct {
+		DryRun bool `json:"dryRun"`
+		// Problems are what is wrong with the documents. If there are any, nothing has changed.
+		Problems []Remark `json:"problems,omitempty"`
+		Warnings []Remark `json:"warnings,omitempty"`
+		// Changes has an entry for each definition, and for each thing that is left over.
+		Changes []Difference `json:"changes" null:"never"`
+		// Plan stands for the changes; see Apply.
+		Plan string `json:"plan,omitempty"`
+		// Deployment is the one that carries the changes out. It is "" if none is needed.
+		Deployment string `json:"deployment,omitempty"`
+		// UnderWay tells that an earlier request for the same changes has started it.
+		UnderWay bool `json:"underWay,omitempty"`
+	}
+	// Remark is a problem or a warning.
+	Remark struct {
+		// Document is the index of the one that it concerns, or -1.
+		Document int `json:"document"`
+		// Pointer is the JSON pointer of the field; "" stands for the whole document.
+		Pointer string `json:"pointer,omitempty"`
+		Text    string `json:"text"`
+	}
+	// Difference tells what happens to one thing.
+	Difference struct {
+		Kind string `json:"kind" enum:"app,pod,job,package,secret"`
+		ID   string `json:"id"` // as a path, also for jobs
+		// Action is "leftover" for what the source no longer has and Prune would remove, and
+		// "keep" for what Prune does not remove.
+		Action string `json:"action" enum:"create,update,unchanged,delete,leftover,keep"`
+		// Fields are those that change. They never hold the value of a secret.
+		Fields []FieldDifference `json:"fields,omitempty"`
+		// Runs tells that a job runs as a step of the deployment.
+		Runs bool `json:"runs,omitempty"`
+		// Note says in words what else there is to know, such as why it is kept.
+		Note string `json:"note,omitempty"`
+	}
+	// FieldDifference is a field that changes. From is missing if it is added, and To if it is removed.
+	FieldDifference struct {
+		Path string          `json:"path"` // like container.docker.image or routes[0].host
+		From json.RawMessage `json:"from,omitempty"`
+		To   json.RawMessage `json:"to,omitempty"`
+	}
+	// Export holds documents that apply unchanged.
+	Export struct {
+		Documents []Document `json:"documents" null:"never"`
+		// Notes tell what the documents leave out.
+		Notes []string `json:"notes,omitempty"`
+	}
+)
+
+// The actions of a Difference.
+const (
+	ApplyCreate    = "create"
+	ApplyUpdate    = "update"
+	ApplyUnchanged = "unchanged"
+	ApplyDelete    = "delete"
+	ApplyLeftover  = "leftover"
+	ApplyKeep      = "keep"
+)
+
+// Changes reports whether an Apply does anything to the thing.
+func (d Difference) Changes() bool {
+	return d.Runs || d.Action == ApplyCreate || d.Action == ApplyUpdate || d.Action == ApplyDelete
+}
+
+// Apply makes the cluster match documents. If some are invalid it changes nothing, and
+// returns their Problems together with an error that wraps dcos.ErrInvalid.
+func (c *Client) Apply(ctx context.Context, a Apply) (Applied, error) { return c.apply(ctx, a, nil) }
+
+// Diff returns what Apply would return, and changes nothing.
+func (c *Client) Diff(ctx context.Context, a Apply) (Applied, error) {
+	return c.apply(ctx, a, url.Values{"dryRun": {"1"}})
+}
+
+func (c *Client) apply(ctx context.Context, a Apply, q url.Values) (Applied, error) {
+	var out Applied
+	err := c.do(ctx, call{method: http.MethodPost, path: "/dcos/v1/apply", query: q, body: a, also: http.StatusUnprocessableEntity}, &out)
+	if err == nil && len(out.Problems) > 0 {
+		err = &Error{Status: http.StatusUnprocessableEntity, Code: "invalid", Message: out.Problems[0].Text, kind: kindOfStatus[http.StatusUnprocessableEntity]}
+	}
+	return out, err
+}
+
+// Export returns the definitions of everything at or below a path, without their defaults.
+func (c *Client) Export(ctx context.Context, path string) (Export, error) {
+	var out Export
+	err := c.do(ctx, call{method: http.MethodGet, path: "/dcos/v1/export", query: url.Values{"id": {path}}}, &out)
+	return out, err
+}
