@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"slices"
@@ -11,9 +12,9 @@ import (
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
-// MayJoin returns an error if commands define an app on a network for which the request's
-// principal has no grant. Whoever may change what an app runs reaches its networks, so only
-// scaling is exempt.
+// MayJoin returns an error if commands define an app on a network, or with a secret, for which
+// the request's principal has no grant. Whoever may change what an app runs reaches its networks
+// and reads its secrets, so only scaling is exempt.
 func MayJoin(r *http.Request, v state.View, cmds ...state.Command) error {
 	for _, c := range cmds {
 		var err error
@@ -21,7 +22,7 @@ func MayJoin(r *http.Request, v state.View, cmds ...state.Command) error {
 		case state.All:
 			err = MayJoin(r, v, c.Commands...)
 		case state.PutApp:
-			if err = mayJoin(PrincipalOf(r.Context()), &c.App); err != nil && onlyScales(v, &c.App) {
+			if err = cmp.Or(mayJoin(PrincipalOf(r.Context()), &c.App), MayUseSecrets(r, &c.App)); err != nil && onlyScales(v, &c.App) {
 				err = nil
 			}
 		}

@@ -12,6 +12,14 @@ import (
 // to join it.
 const NetworksPath = "/networks"
 
+// SecretsPath has the path of each secret below it. Read shows a secret without its value,
+// write changes it, and exec lets a definition name it.
+const SecretsPath = "/secrets"
+
+// SecretValuesPath has the path of each secret below it, on which read shows the value. No
+// grant on "/" covers it.
+const SecretValuesPath = "/secret-values"
+
 // Permissions returns every permission that a request may require, ordered by path.
 func Permissions() []Permission {
 	return []Permission{
@@ -39,6 +47,10 @@ func Permissions() []Permission {
 		{"/packages", ActionWrite},
 		{"/roles", ActionRead},
 		{"/roles", ActionWrite},
+		{SecretValuesPath, ActionRead},
+		{SecretsPath, ActionRead},
+		{SecretsPath, ActionWrite},
+		{SecretsPath, ActionExec},
 		{"/service", ActionRead},
 		{"/service", ActionWrite},
 		{"/tokens", ActionRead},
@@ -55,6 +67,11 @@ func CheckEffect(g dcos.Grant) error {
 	parent, all := "", Permissions()
 	if name, ok := strings.CutPrefix(g.Path, NetworksPath+"/"); ok && dcos.ValidNetwork(name) {
 		all = append(all, Permission{g.Path, ActionWrite})
+	}
+	for _, p := range Permissions() {
+		if rest, ok := strings.CutPrefix(g.Path, p.Path+"/"); ok && (p.Path == SecretsPath || p.Path == SecretValuesPath) && dcos.SecretID("/"+rest).Check() == nil {
+			all = append(all, Permission{g.Path, p.Action})
+		}
 	}
 	for _, p := range all {
 		want, _ := segments(p.Path)

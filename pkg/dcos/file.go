@@ -8,11 +8,32 @@ import (
 	"strings"
 )
 
-// Limits of a pod's files, besides MaxFiles.
+// Limits of the files of an app or pod, besides MaxFiles.
 const (
 	maxFileCount = 256
 	maxFilePath  = MaxName
 )
+
+// CheckFiles returns ErrInvalid if the app's Files cannot be written.
+func (a *App) CheckFiles() error {
+	if len(a.Files) == 0 {
+		return nil
+	}
+	if a.Pod != nil {
+		return fmt.Errorf("%w: the files of a pod belong to its containers", ErrInvalid)
+	}
+	var mounts []string
+	if a.Container != nil {
+		for i := range a.Container.Volumes {
+			mounts = append(mounts, a.Container.Volumes[i].ContainerPath)
+		}
+	}
+	size, err := checkFiles(a.Files, mounts, a.Container != nil && a.Container.Image != "")
+	if err != nil {
+		return err
+	}
+	return checkFileTotals(len(a.Files), size)
+}
 
 // checkFiles returns an error if the files of the pod's containers cannot be
 // written.
@@ -20,24 +41,41 @@ func (p *Pod) checkFiles() error {
 	size, count := 0, 0
 	for i := range p.Containers {
 		c := &p.Containers[i]
-		taken := make(map[string]bool, len(c.Mounts)+len(c.Files))
-		for _, m := range c.Mounts {
-			taken[pathInContainer(m.Path)] = true
+		mounts := make([]string, len(c.Mounts))
+		for j, m := range c.Mounts {
+			mounts[j] = m.Path
 		}
-		for j := range c.Files {
-			f := &c.Files[j]
-			if err := f.check(c.Image != ""); err != nil {
-				return fmt.Errorf("container %s: file %.128q: %w", c.Name, f.Path, err)
-			}
-			at := pathInContainer(f.Path)
-			if taken[at] {
-				return fmt.Errorf("%w: container %s: file %s: another file or a volume has this path", ErrInvalid, c.Name, f.Path)
-			}
-			taken[at] = true
-			size += f.size()
+		n, err := checkFiles(c.Files, mounts, c.Image != "")
+		if err != nil {
+			return fmt.Errorf("container %s: %w", c.Name, err)
 		}
-		count += len(c.Files)
+		size, count = size+n, count+len(c.Files)
 	}
+	return checkFileTotals(count, size)
+}
+
+// checkFiles checks the files of one container, and returns their size.
+func checkFiles(files []File, mounts []string, image bool) (size int, err error) {
+	taken := make(map[string]bool, len(mounts)+len(files))
+	for _, m := range mounts {
+		taken[pathInContainer(m)] = true
+	}
+	for i := range files {
+		f := &files[i]
+		if err := f.check(image); err != nil {
+			return 0, fmt.Errorf("file %.128q: %w", f.Path, err)
+		}
+		at := pathInContainer(f.Path)
+		if taken[at] {
+			return 0, fmt.Errorf("%w: file %s: another file or a volume has this path", ErrInvalid, f.Path)
+		}
+		taken[at] = true
+		size += f.size()
+	}
+	return size, nil
+}
+
+func checkFileTotals(count, size int) error {
 	if size > MaxFiles || count > maxFileCount {
 		return fmt.Errorf("%w: %d files with %d bytes, expected at most %d with %d bytes", ErrInvalid, count, size, maxFileCount, MaxFiles)
 	}

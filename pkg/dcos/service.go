@@ -55,6 +55,8 @@ type ServiceConfig struct {
 	// "cassandra.password".
 	Secrets   map[string][]byte `cbor:"7,keyasint,omitempty" since:"3"`
 	CreatedAt Time              `cbor:"8,keyasint" since:"3"`
+	// Named tells for options in Secrets from which secret they have their value.
+	Named map[string]SecretAt `cbor:"180,keyasint,omitempty" since:"4"`
 }
 
 // Plan is a procedure that changes a service step by step.

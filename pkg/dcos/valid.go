@@ -130,6 +130,12 @@ func (a *App) Check() error {
 	if err := a.checkCare(); err != nil {
 		return err
 	}
+	if err := a.checkSecrets(); err != nil {
+		return err
+	}
+	if err := a.CheckFiles(); err != nil {
+		return fmt.Errorf("app %s: %w", a.ID, err)
+	}
 	switch {
 	case a.Need.Ports != nil:
 		return fmt.Errorf("%w: app %s: ports must be requested by port definitions", ErrInvalid, a.ID)

@@ -67,6 +67,7 @@ func (s *Store) Apply(index dcos.Index, entry []byte) (Commit, []Result, error) 
 	x.expire(before)
 	x.expireEnded()
 	x.expireVIPs()
+	x.expireSecrets(before)
 	x.settleMachines()
 	s.t, s.view = x.t, x.t.copy()
 	c := Commit{Index: index, Time: s.t.time, Changes: x.changes, View: View{s.view}}

@@ -34,6 +34,7 @@ var objects = []object{
 	certificateObject,
 	virtualIPObject,
 	blockObject,
+	secretObject,
 	userObject,
 	tokenObject,
 	auditObject,

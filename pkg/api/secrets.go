@@ -1,0 +1,20 @@
+package api
+
+import (
+	"fmt"
+	"net/http"
+
+	"github.com/dcos-go/dcos/pkg/auth"
+	"github.com/dcos-go/dcos/pkg/dcos"
+)
+
+// MayUseSecrets returns an error if the tasks of a definition get a secret for which the
+// request's principal has no grant. MayJoin includes it for apps and pods.
+func MayUseSecrets(r *http.Request, a *dcos.App) error {
+	for _, id := range a.UsedSecrets() {
+		if err := auth.AllowSecret(PrincipalOf(r.Context()), id, auth.ActionExec); err != nil {
+			return fmt.Errorf("%s uses the secret %s: %w", a.ID, id, err)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,136 @@
+package state
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/dcos-go/dcos/pkg/dcos"
+)
+
+// The kinds of SecretUser.
+const (
+	UserApp     = "app"
+	UserPod     = "pod"
+	UserJob     = "job"
+	UserRun     = "run"
+	UserService = "service"
+)
+
+// SecretUser is something that needs a secret to start tasks.
+type SecretUser struct {
+	Kind string
+	ID   string
+	// App is the definition that names the secret; nil for a service.
+	App *dcos.App
+	// Option is the option of a service that names it.
+	Option string
+}
+
+// SecretUsers returns the users of each secret, whether it exists or not. It reads all
+// definitions.
+func (v View) SecretUsers() map[dcos.SecretID][]SecretUser {
+	out := map[dcos.SecretID][]SecretUser{}
+	add := func(kind, id string, a *dcos.App) {
+		for _, secret := range a.UsedSecrets() {
+			out[secret] = append(out[secret], SecretUser{Kind: kind, ID: id, App: a})
+		}
+	}
+	for row := range v.Apps() {
+		switch a := row.App; {
+		case row.Deleting || len(a.Secrets) == 0:
+		case a.Run != nil:
+			if a.Run.Job == "" {
+				add(UserRun, string(a.Run.Run), a)
+			}
+		case a.Pod != nil:
+			add(UserPod, string(a.ID), a)
+		default:
+			add(UserApp, string(a.ID), a)
+		}
+	}
+	for s := range v.Services() {
+		if c, ok := v.ServiceConfig(s.ID, s.Target); ok {
+			for _, option := range slices.Sorted(maps.Keys(c.Named)) {
+				id := c.Named[option].ID
+				out[id] = append(out[id], SecretUser{Kind: UserService, ID: string(s.ID), Option: option})
+			}
+		}
+	}
+	return out
+}
+
+// MissingSecrets returns the secrets that the tasks of a definition would wait for, sorted.
+func (v View) MissingSecrets(a *dcos.App) []dcos.SecretID {
+	return slices.DeleteFunc(a.UsedSecrets(), func(id dcos.SecretID) bool {
+		_, ok := v.Secret(id)
+		return ok
+	})
+}
+
+// StaleTasks returns the tasks of an app that should run on, but were placed before a
+// secret got its current value.
+func (v View) StaleTasks(app dcos.AppID, s *dcos.Secret) []*dcos.Task {
+	var out []*dcos.Task
+	for k := range v.TasksOf(app) {
+		if k.Live() && k.Goal == dcos.GoalRun && dcos.Index(k.Epoch) < s.Changed {
+			out = append(out, k)
+		}
+	}
+	return out
+}
+
+// RestartDue returns a secret whose current value only a restart brings to all tasks of an
+// app. A change makes one restart due: if that is cancelled or taken back, the tasks stay.
+// The apps of owners are never due: a run keeps its values, and a service has its plans.
+func (v View) RestartDue(row *AppRow) (dcos.SecretID, bool) {
+	if len(row.App.Secrets) == 0 || row.Deleting || row.App.Managed() || row.App.Run != nil || row.App.Instances == 0 {
+		return "", false
+	}
+	for _, id := range row.App.RestartingSecrets() {
+		if s, ok := v.Secret(id); ok && row.RestartAt < s.Changed && len(v.StaleTasks(row.App.ID, s)) > 0 {
+			return id, len(v.MissingSecrets(row.App)) == 0 // no new task could start
+		}
+	}
+	return "", false
+}
+
+// RestartForSecrets restarts an app if that is due, see View.RestartDue. It is refused while
+// the app is locked.
+type RestartForSecrets struct {
+	App dcos.AppID `cbor:"1,keyasint"`
+}
+
+func (RestartForSecrets) isCommand() {}
+
+func (x *txn) restartForSecrets(c RestartForSecrets) Item {
+	row, err := x.visibleApp(c.App)
+	if err != nil {
+		return Item{Err: err}
+	}
+	id, due := View{x.t}.RestartDue(row)
+	if !due {
+		return Item{Err: fmt.Errorf("%w: app %s needs no restart for its secrets", dcos.ErrConflict, c.App)}
+	}
+	item := x.restartApp(RestartApp{App: c.App})
+	if item.Err == nil {
+		x.auditOwn("restart-app", fmt.Sprintf("%s: secret %s has changed", c.App, id))
+	}
+	return item
+}
+
+// retryUsersOf ends the backoff of the apps that use a secret: its value may be why they
+// have failed.
+func (x *txn) retryUsersOf(id dcos.SecretID) {
+	var delayed []*AppRow
+	for row := range x.t.apps.All() {
+		if row.Backoff != (BackoffRow{}) && slices.Contains(row.App.UsedSecrets(), id) {
+			delayed = append(delayed, row)
+		}
+	}
+	for _, row := range delayed {
+		next := *row
+		next.Backoff = BackoffRow{}
+		x.setAppRow(row, &next)
+	}
+}
