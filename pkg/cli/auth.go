@@ -131,26 +131,29 @@ func authLogin(e *Env) *cobra.Command {
 	var l login
 	c := &cobra.Command{Use: "login", Short: "Log in to the attached cluster", Args: noArgs}
 	l.flags(c)
-	c.RunE = func(cmd *cobra.Command, _ []string) error {
-		cluster, err := target(e)
-		if err != nil {
-			return err
-		}
-		if cluster.ID == "" {
-			return usagef("DCOS_URL names a cluster that this command line does not know yet: run `dcos cluster setup %s`", cluster.URL)
-		}
-		api, err := dial(cluster)
-		if err != nil {
-			return err
-		}
-		defer api.Close()
-		token, err := l.token(cmd.Context(), e, api.As(""))
-		if err != nil {
-			return err
-		}
-		return changeToken(e, cluster.ID, token)
-	}
+	c.RunE = func(cmd *cobra.Command, _ []string) error { return l.again(cmd.Context(), e) }
 	return c
+}
+
+// again logs in to the attached cluster.
+func (l *login) again(ctx context.Context, e *Env) error {
+	cluster, err := target(e)
+	if err != nil {
+		return err
+	}
+	if cluster.ID == "" {
+		return usagef("DCOS_URL names a cluster that this command line does not know yet: run `dcos cluster setup %s`", cluster.URL)
+	}
+	api, err := dial(cluster)
+	if err != nil {
+		return err
+	}
+	defer api.Close()
+	token, err := l.token(ctx, e, api.As(""))
+	if err != nil {
+		return err
+	}
+	return changeToken(e, cluster.ID, token)
 }
 
 func authLogout(e *Env) *cobra.Command {

@@ -30,9 +30,19 @@ func deployCommand(e *Env, c *cobra.Command, gone bool, act change) *cobra.Comma
 			return err
 		}
 		fmt.Fprintf(e.Out, "Created deployment %s\n", deployment)
-		w.deployment = deployment
+		_, w.mustLast = c.Annotations[mustLastMark]
+		w.deployment, w.mustRun = deployment, w.mustLast
 		return w.until(ctx, e, api, appName(id), gone)
 	})
+	return c
+}
+
+// mustLastMark is the annotation that mustLast sets.
+const mustLastMark = "must-last"
+
+// mustLast makes a deployCommand fail if the tasks that it starts crash or find no room.
+func mustLast(c *cobra.Command) *cobra.Command {
+	c.Annotations = map[string]string{mustLastMark: ""}
 	return c
 }
 

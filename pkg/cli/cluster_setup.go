@@ -28,8 +28,9 @@ type setup struct {
 	machines                  fleetFlags
 }
 
-func clusterSetup(e *Env) *cobra.Command {
-	var s setup
+func clusterSetup(e *Env) *cobra.Command { return new(setup).command(e) }
+
+func (s *setup) command(e *Env) *cobra.Command {
 	c := &cobra.Command{
 		Use: "setup URL", Short: "Connect to a cluster, log in and attach it", Args: rangeArgs(0, 1),
 		Long: "Connect to a cluster, log in and attach it, so that further commands use it.\n\n" +

@@ -22,7 +22,7 @@ func taskCommand(e *Env) *cobra.Command {
 var endedStates = map[string]bool{"finished": true, "failed": true, "killed": true, "error": true, "lost": true}
 
 // matchesTask reports whether want, as typed by the user, selects a task: it
-// may be the task's id or a part of it, an app, a folder of apps, or a pattern.
+// may be the task's id, its short id or a part of it, an app, a folder of apps, or a pattern.
 func matchesTask(k client.Task, want string) bool {
 	if want == "" || k.ID == want || k.App == appName(want) || strings.HasPrefix(k.App, appName(want)+"/") {
 		return true
@@ -35,7 +35,7 @@ func matchesTask(k client.Task, want string) bool {
 		}
 		return false
 	}
-	return strings.Contains(k.ID, want) || !strings.HasSuffix(want, "/") && strings.HasPrefix(k.App, appName(want))
+	return strings.Contains(k.ID, want) || isTask(k.ID, want) || !strings.HasSuffix(want, "/") && strings.HasPrefix(k.App, appName(want))
 }
 
 // findTasks returns the tasks that want selects. If it is exactly the id of a

@@ -28,10 +28,8 @@ func taskExec(e *Env) *cobra.Command {
 			"ctrl-p,ctrl-q) to end the session.",
 		Example: "  dcos task exec web cat /etc/hosts\n  dcos task exec -it web sh\n  tar c conf | dcos task exec -i web tar x",
 	}
-	c.Flags().SetInterspersed(false) // flags after the task belong to the program
-	interactive := c.Flags().BoolP("interactive", "i", false, "pass standard input to the program")
-	tty := c.Flags().BoolP("tty", "t", false, "run the program in a terminal")
-	user := c.Flags().StringP("user", "u", "", "run the program as this user instead of the task's")
+	var x execFlags
+	x.add(c)
 	c.RunE = withClient(e, func(ctx context.Context, api *client.Client, args []string) error {
 		command, err := program(args[1:])
 		if err != nil {
@@ -41,20 +39,37 @@ func taskExec(e *Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		s := client.Console{ConsoleStart: client.ConsoleStart{Command: command, User: *user, Input: *interactive}}
-		if *tty {
-			s.Env = map[string]string{"TERM": cmp.Or(e.Get("TERM"), "xterm")}
-		}
-		err = runConsole(ctx, e, s, *tty, func(ctx context.Context, s client.Console) (int, error) {
-			return api.Exec(ctx, k.Node, k.ID, s)
-		})
-		if errors.Is(err, dcos.ErrInvalid) {
-			printError(e, err)
-			return quietExit(exitNoProgram)
-		}
-		return err
+		return x.run(ctx, e, api, k, command)
 	})
 	return c
+}
+
+// execFlags say how a program runs in a task.
+type execFlags struct {
+	interactive, tty bool
+	user             string
+}
+
+func (x *execFlags) add(c *cobra.Command) {
+	c.Flags().SetInterspersed(false) // flags after the task belong to the program
+	c.Flags().BoolVarP(&x.interactive, "interactive", "i", false, "pass standard input to the program")
+	c.Flags().BoolVarP(&x.tty, "tty", "t", false, "run the program in a terminal")
+	c.Flags().StringVarP(&x.user, "user", "u", "", "run the program as this user instead of the task's")
+}
+
+func (x *execFlags) run(ctx context.Context, e *Env, api *client.Client, k client.Task, command []string) error {
+	s := client.Console{ConsoleStart: client.ConsoleStart{Command: command, User: x.user, Input: x.interactive}}
+	if x.tty {
+		s.Env = map[string]string{"TERM": cmp.Or(e.Get("TERM"), "xterm")}
+	}
+	err := runConsole(ctx, e, s, x.tty, func(ctx context.Context, s client.Console) (int, error) {
+		return api.Exec(ctx, k.Node, k.ID, s)
+	})
+	if errors.Is(err, dcos.ErrInvalid) {
+		printError(e, err)
+		return quietExit(exitNoProgram)
+	}
+	return err
 }
 
 // program returns the command line to run. A leading -- is dropped.

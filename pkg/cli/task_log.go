@@ -26,10 +26,12 @@ type logFlags struct {
 	all, times, json bool
 }
 
-func (l *logFlags) add(c *cobra.Command) {
+func (l *logFlags) add(c *cobra.Command) { l.addWith(c, 10) }
+
+func (l *logFlags) addWith(c *cobra.Command, lines int) {
 	f := c.Flags()
 	f.BoolVarP(&l.Follow, "follow", "f", false, "keep showing new lines as they are written")
-	f.IntVar(&l.Lines, "lines", 10, "show only the last N lines; with --since, the default is all")
+	f.IntVar(&l.Lines, "lines", lines, "show only the last N lines; with --since, the default is all")
 	f.BoolVar(&l.all, "all", false, "show all lines that are kept")
 	f.StringVar(&l.Since, "since", "", "show only lines written since then: 10m or 2d ago, or a time such as 2026-01-31T12:00:00Z")
 	f.StringVar(&l.Until, "until", "", "show only lines written until then")

@@ -20,7 +20,9 @@ type waitOptions struct {
 	timeout      time.Duration
 	// mustRun makes it an error if the app is blocked, even without --wait.
 	mustRun bool
-	flags   *pflag.FlagSet
+	// mustLast makes it an error if the tasks of the new version crash.
+	mustLast bool
+	flags    *pflag.FlagSet
 	// deployment is the one that the command has started, if that is known.
 	deployment string
 }
@@ -110,11 +112,17 @@ func (w *waitOptions) until(ctx context.Context, e *Env, api *client.Client, app
 			return true, errUndecided
 		case gone || s.Deployment != "" || s.State != "running" && s.State != "suspended":
 			p.say("%s", progressLine(app, s))
+			if w.mustLast && s.Care == nil { // a careful deployment decides for itself
+				return false, crashOf(ctx, api, s)
+			}
 			return false, nil
 		}
 		return true, nil
 	})
 	p.end()
+	if err == nil && w.mustLast && r.back == nil {
+		err = lasts(ctx, e, api, app)
+	}
 	if r.back != nil {
 		return r.failure(app)
 	}

@@ -1,0 +1,62 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"reflect"
+
+	"github.com/dcos-go/dcos/pkg/dcos"
+)
+
+// ErrNoEarlierVersion reports that an app or pod has only ever had one configuration. It
+// wraps dcos.ErrNotFound.
+var ErrNoEarlierVersion = fmt.Errorf("%w: no earlier version has another configuration", dcos.ErrNotFound)
+
+// Revert gives an app or pod the configuration of an earlier version, and keeps its number of
+// instances. With "" that is the newest version that differs in more than that number. It
+// returns the version and the id of the deployment, or dcos.ErrConflict if the app is changed
+// at the same time.
+func (c *Client) Revert(ctx context.Context, s Service, version string, w Write) (to, deployment string, err error) {
+	path, below, scale := appPath(s.ID), "/versions", "instances"
+	if s.Pod {
+		path, below, scale = podPath(s.ID), "::versions", "scaling"
+	}
+	read := func(version string) (def map[string]any, err error) { // keeps fields that this version does not know
+		_, err = c.full(ctx, call{method: http.MethodGet, path: marathonPath + path + below + "/" + url.PathEscape(version)}, &def)
+		delete(def, "version")
+		delete(def, "versionInfo")
+		return def, err
+	}
+	now, err := read(s.Version)
+	if err != nil {
+		return "", "", err
+	}
+	versions := []string{version}
+	if version == "" {
+		if versions, err = c.versionsOf(ctx, s); err != nil {
+			return "", "", err
+		}
+	}
+	for _, to := range versions {
+		def, err := read(to)
+		if err != nil {
+			return "", "", err
+		}
+		if def[scale] = now[scale]; version == "" && reflect.DeepEqual(def, now) {
+			continue
+		}
+		w.Replace, w.IfMatch = true, s.Version
+		h, err := c.full(ctx, w.call(http.MethodPut, path, def), new(any))
+		return to, h.Get("Marathon-Deployment-Id"), err
+	}
+	return "", "", fmt.Errorf("%s: %w", s.ID, ErrNoEarlierVersion)
+}
+
+func (c *Client) versionsOf(ctx context.Context, s Service) ([]string, error) {
+	if s.Pod {
+		return c.PodVersions(ctx, s.ID)
+	}
+	return c.AppVersions(ctx, s.ID)
+}
