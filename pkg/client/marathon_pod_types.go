@@ -20,9 +20,12 @@ type (
 		ExecutorResources PodResources      `json:"executorResources"`
 		Role              string            `json:"role"`
 		// Fence, Routes and Aliases are the same as in App.
-		Fence   string     `json:"fence,omitempty"`
-		Routes  []AppRoute `json:"routes,omitempty"`
-		Aliases []string   `json:"aliases,omitempty"`
+		Fence  string     `json:"fence,omitempty"`
+		Routes []AppRoute `json:"routes,omitempty"`
+		// Secrets and SecretEnv are the same as in App.
+		Secrets   map[string]SecretSource `json:"secrets,omitempty"`
+		SecretEnv map[string]string       `json:"-"`
+		Aliases   []string                `json:"aliases,omitempty"`
 	}
 	// PodContainer is one container of a pod.
 	PodContainer struct {
@@ -48,6 +51,8 @@ type (
 		// Files are the paths of the files that the package of a service puts into the
 		// container; not part of Marathon's API.
 		Files []string `json:"files,omitempty"`
+		// SecretEnv is the same as in App.
+		SecretEnv map[string]string `json:"-"`
 	}
 	// PodExec is the command that a container runs.
 	PodExec struct {
@@ -75,6 +80,8 @@ type (
 		Kind      string `json:"kind"`
 		ID        string `json:"id"`
 		ForcePull bool   `json:"forcePull"`
+		// PullConfig names the secret with the logins for the image's registry.
+		PullConfig *SecretKey `json:"pullConfig,omitempty"`
 	}
 	// PodMount mounts a volume of the pod in a container.
 	PodMount struct {
@@ -83,11 +90,12 @@ type (
 		ReadOnly  bool   `json:"readOnly"`
 	}
 	// PodVolume is a volume of a pod: a directory of the instance, a directory
-	// of the host (Host), or a persistent volume.
+	// of the host (Host), a persistent volume, or a file with the value of a secret.
 	PodVolume struct {
 		Name       string            `json:"name"`
 		Host       string            `json:"host,omitempty"`
 		Persistent *PersistentVolume `json:"persistent,omitempty"`
+		Secret     string            `json:"secret,omitempty"` // a key of the pod's secrets
 	}
 	// PodLifecycle controls how a container is stopped.
 	PodLifecycle struct {

@@ -51,6 +51,12 @@ type (
 		Routes []AppRoute `json:"routes,omitempty"`
 		// Aliases are short names on the app's networks; not part of Marathon's API.
 		Aliases []string `json:"aliases,omitempty"`
+		// Secrets are those that the app names by their keys. SecretEnv has the key for each
+		// variable whose value is a secret; in JSON it is part of env.
+		Secrets   map[string]SecretSource `json:"secrets,omitempty"`
+		SecretEnv map[string]string       `json:"-"`
+		// Files are written before a task starts; not part of Marathon's API.
+		Files []AppFile `json:"files,omitempty"`
 		// Checks that the agents run for each instance.
 		HealthChecks    []HealthCheck    `json:"healthChecks,omitempty"`
 		Check           *InfoCheck       `json:"check,omitempty"`
@@ -93,12 +99,13 @@ type (
 		PortMappings *[]PortMapping `json:"portMappings,omitempty"`
 	}
 	// AppVolume is a volume from the host (absolute HostPath), from the
-	// sandbox (relative HostPath), or persistent.
+	// sandbox (relative HostPath), persistent, or a file with the value of a secret.
 	AppVolume struct {
 		ContainerPath string            `json:"containerPath"`
 		Mode          string            `json:"mode"`
 		HostPath      string            `json:"hostPath,omitempty"`
 		Persistent    *PersistentVolume `json:"persistent,omitempty"`
+		Secret        string            `json:"secret,omitempty"` // a key of the app's secrets
 	}
 	// PersistentVolume describes a persistent volume. Size is in MiB.
 	PersistentVolume struct {
@@ -164,6 +171,8 @@ type (
 		ForcePullImage bool              `json:"forcePullImage"`
 		Privileged     bool              `json:"privileged"`
 		Parameters     []DockerParameter `json:"parameters"`
+		// PullConfig names the secret with the logins for the image's registry.
+		PullConfig *SecretKey `json:"pullConfig,omitempty"`
 	}
 	// DockerParameter is one option of docker run.
 	DockerParameter struct {

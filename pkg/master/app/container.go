@@ -50,8 +50,6 @@ func (d *draft) container(path string, v any) {
 	}
 }
 
-const loginsOfAgents = "agents take the logins for registries from their setting image_credentials"
-
 // dockerFields lists the fields of container.docker.
 var dockerFields = []string{"image", "forcePullImage", "privileged", "parameters", "network", "portMappings", "pullConfig", "credential"}
 
@@ -84,9 +82,11 @@ func (d *draft) docker(path string, v any, c *dcos.Container) {
 			d.portMappings(at, v)
 		case "parameters":
 			c.Parameters = d.parameters(at, v)
-		default: // pullConfig, credential
+		case "pullConfig":
+			c.PullSecret = d.pullConfig(at, v)
+		default: // credential
 			if !isEmpty(v) {
-				d.unsupported(at, loginsOfAgents)
+				d.unsupported(at, "put the login into a secret, and name that in pullConfig")
 			}
 		}
 	}

@@ -73,7 +73,9 @@ var appFields = fields{handlers: map[string]handler{
 	"gpus":                       (*draft).gpus,
 	"instances":                  (*draft).instances,
 	"user":                       func(d *draft, path string, v any) { d.app.User, _ = d.text(path, v) },
-	"env":                        func(d *draft, path string, v any) { d.app.Env = d.env(path, v) },
+	"env":                        func(d *draft, path string, v any) { d.app.Env, d.app.SecretEnv = d.env(path, v) },
+	"secrets":                    (*draft).secrets,
+	"files":                      (*draft).files,
 	"labels":                     func(d *draft, path string, v any) { d.app.Labels = d.texts(path, v) },
 	"executor":                   (*draft).executor,
 	"constraints":                (*draft).constraints,
@@ -108,7 +110,7 @@ var appFields = fields{handlers: map[string]handler{
 	"dependencies":               idle("the app starts without waiting for others"),
 	"executorResources":          idle("an app has no executor"),
 	"storeUrls":                  idle("there is no store for artifacts; use fetch"),
-}, unsupported: map[string]func(v any) bool{"secrets": isEmpty}, readOnly: map[string]bool{
+}, readOnly: map[string]bool{
 	"version": true, "versionInfo": true, "imageDigest": true, "tasksStaged": true, "tasksRunning": true, "tasksHealthy": true,
 	"tasksUnhealthy": true, "deployments": true, "tasks": true, "lastTaskFailure": true,
 	"readinessCheckResults": true, "tasksStats": true, "taskStats": true,
@@ -201,25 +203,31 @@ func (d *draft) instances(path string, v any) {
 	}
 }
 
-// env reads environment variables. It returns nil if there are none.
-func (d *draft) env(path string, v any) map[string]string {
+// env reads environment variables: the values of plain ones, and the keys of secret ones.
+// A map without elements is nil.
+func (d *draft) env(path string, v any) (plain, secret map[string]string) {
 	o, ok := d.object(path, v)
-	if !ok || len(o.keys) == 0 {
-		return nil
+	if !ok {
+		return nil, nil
 	}
-	out := make(map[string]string, len(o.keys))
+	set := func(in *map[string]string, name, value string) {
+		if *in == nil {
+			*in = map[string]string{}
+		}
+		(*in)[name] = value
+	}
 	for _, name := range o.keys {
 		at := path + "/" + name
 		switch v := o.values[name].(type) {
 		case string:
-			out[name] = v
+			set(&plain, name, v)
 		case *object:
-			d.unsupported(at, "values from secrets")
+			set(&secret, name, d.secretKey(at, v))
 		default:
 			d.otherType(at, "error.expected.jsstring", v, "text in quotes")
 		}
 	}
-	return out
+	return plain, secret
 }
 
 func (d *draft) executor(path string, v any) {

@@ -261,10 +261,7 @@ func (d *draft) check() {
 		d.word("/args", s)
 	}
 	for _, k := range slices.Sorted(maps.Keys(a.Env)) {
-		if k == "" || strings.Contains(k, "=") {
-			d.rule("/env", "%q is not a valid variable name: it must not be empty or contain \"=\"", k)
-		}
-		d.word("/env", k)
+		d.checkVariableName("/env", k)
 		d.word("/env/"+k, k+"="+a.Env[k])
 	}
 	d.checkPorts()
@@ -274,6 +271,20 @@ func (d *draft) check() {
 	d.checkChecks()
 	d.checkMigration()
 	d.checkProcess()
+	d.checkSecrets()
+	d.checkFiles()
+}
+
+// checkVariableName checks the name of a variable. Pods have stricter rules than apps.
+func (d *draft) checkVariableName(path, name string) {
+	switch {
+	case d.app.Pod != nil && !variableName.MatchString(name):
+		d.rule(path, "%q is not a valid variable name: it must consist of letters, digits and _, and not begin with a digit", name)
+	case name == "" || strings.Contains(name, "="):
+		d.rule(path, "%q is not a valid variable name: it must not be empty or contain \"=\"", name)
+	default:
+		d.word(path, name)
+	}
 }
 
 // maxWord is the longest argument or variable that Linux accepts (MAX_ARG_STRLEN).

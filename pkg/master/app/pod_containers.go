@@ -24,7 +24,7 @@ var containerFields = map[string]containerReader{
 	"resourceLimits": func(d *draft, c *dcos.PodContainer, path string, v any) { c.Limits = d.resourceLimits(path, v) },
 	"image":          (*draft).containerImage,
 	"endpoints":      (*draft).endpoints,
-	"environment":    func(d *draft, c *dcos.PodContainer, path string, v any) { c.Env = d.environment(path, v) },
+	"environment":    func(d *draft, c *dcos.PodContainer, path string, v any) { c.Env, c.SecretEnv = d.environment(path, v) },
 	"user":           func(d *draft, c *dcos.PodContainer, path string, v any) { c.User, _ = d.text(path, v) },
 	"labels":         func(d *draft, c *dcos.PodContainer, path string, v any) { c.Labels = d.texts(path, v) },
 	"artifacts":      (*draft).containerArtifacts,
@@ -159,9 +159,7 @@ func (d *draft) containerImage(c *dcos.PodContainer, path string, v any) {
 		case "labels":
 			idle("an image is chosen by its id alone")(d, at, v)
 		case "pullConfig":
-			if !isEmpty(v) {
-				d.unsupported(at, loginsOfAgents)
-			}
+			c.PullSecret = d.pullConfig(at, v)
 		}
 	}
 }

@@ -31,7 +31,7 @@ func RenderPod(a *dcos.App) client.Pod {
 			client.PodConstraint{FieldName: c.Field, Operator: string(c.Operator), Value: c.Value})
 	}
 	for i, v := range a.Pod.Volumes {
-		out.Volumes[i] = client.PodVolume{Name: v.ContainerPath, Host: v.HostPath, Persistent: renderPersistent(v.Persistent)}
+		out.Volumes[i] = client.PodVolume{Name: v.ContainerPath, Host: v.HostPath, Persistent: renderPersistent(v.Persistent), Secret: v.Secret}
 	}
 	for i := range a.Pod.Containers {
 		out.Containers[i] = renderPodContainer(&a.Pod.Containers[i])
@@ -55,7 +55,7 @@ func renderAmounts(s resource.Set) client.PodResources {
 func renderPodContainer(c *dcos.PodContainer) client.PodContainer {
 	out := client.PodContainer{
 		Name: c.Name, Resources: renderAmounts(c.Need), ResourceLimits: renderLimits(c.Limits), Environment: c.Env, User: c.User,
-		Labels: c.Labels, Artifacts: renderFetch(c.Fetch), TTY: c.TTY,
+		Labels: c.Labels, Artifacts: renderFetch(c.Fetch), TTY: c.TTY, SecretEnv: c.SecretEnv,
 	}
 	if c.Kind != dcos.ContainerMain {
 		out.Kind = c.Kind.String()
@@ -67,7 +67,7 @@ func renderPodContainer(c *dcos.PodContainer) client.PodContainer {
 		}
 	}
 	if c.Image != "" {
-		out.Image = &client.PodImage{Kind: "DOCKER", ID: c.Image, ForcePull: c.ForcePull}
+		out.Image = &client.PodImage{Kind: "DOCKER", ID: c.Image, ForcePull: c.ForcePull, PullConfig: renderPullConfig(c.PullSecret)}
 	}
 	if c.Linux != nil {
 		out.LinuxInfo = renderLinux(c.Linux)

@@ -23,7 +23,8 @@ var podFields = fields{handlers: map[string]handler{
 	"id":                  func(d *draft, path string, v any) { d.text(path, v) }, // ParsePod reads its value
 	"labels":              func(d *draft, path string, v any) { d.app.Labels = d.texts(path, v) },
 	"user":                func(d *draft, path string, v any) { d.app.User, _ = d.text(path, v) },
-	"environment":         func(d *draft, path string, v any) { d.app.Env = d.environment(path, v) },
+	"environment":         func(d *draft, path string, v any) { d.app.Env, d.app.SecretEnv = d.environment(path, v) },
+	"secrets":             (*draft).secrets,
 	"containers":          (*draft).containers,
 	"volumes":             (*draft).podVolumes,
 	"networks":            (*draft).networks,
@@ -35,7 +36,7 @@ var podFields = fields{handlers: map[string]handler{
 	"aliases":             (*draft).aliases,
 	"routes":              (*draft).routes,
 	"legacySharedCgroups": idle("each container has limits of its own"),
-}, unsupported: map[string]func(v any) bool{"secrets": isEmpty, "linuxInfo": isEmpty}, readOnly: map[string]bool{"version": true}}
+}, unsupported: map[string]func(v any) bool{"linuxInfo": isEmpty}, readOnly: map[string]bool{"version": true}}
 
 // ParsePod parses a complete pod definition in Marathon's JSON, sets the defaults
 // and checks it. It returns the same errors as Parse.
@@ -65,17 +66,14 @@ func (r *Reading) ParsePod(doc []byte) (dcos.App, error) {
 	return d.result(r.Stored)
 }
 
-// environment reads environment variables. Pods have stricter rules for their
-// names than apps.
-func (d *draft) environment(path string, v any) map[string]string {
-	env := d.env(path, v)
-	for _, k := range slices.Sorted(maps.Keys(env)) {
-		if !variableName.MatchString(k) {
-			d.rule(path, "%q is not a valid variable name: it must consist of letters, digits and _, and not begin with a digit", k)
-		}
-		d.word(path+"/"+k, k+"="+env[k])
+// environment reads the variables of a pod or of one of its containers.
+func (d *draft) environment(path string, v any) (plain, secret map[string]string) {
+	plain, secret = d.env(path, v)
+	for _, k := range slices.Sorted(maps.Keys(plain)) {
+		d.checkVariableName(path, k)
+		d.word(path+"/"+k, k+"="+plain[k])
 	}
-	return env
+	return plain, secret
 }
 
 func (d *draft) podVolumes(at string, v any) {
@@ -106,7 +104,9 @@ func (d *draft) podVolumes(at string, v any) {
 			}
 		}
 		if o.values["secret"] != nil {
-			d.unsupported(at+"/secret", "")
+			if v.Secret = d.neededText(at, o, "secret"); v.HostPath != "" || v.Persistent != nil {
+				d.rule(at, "must not have host or persistent beside secret")
+			}
 		}
 		d.app.Pod.Volumes = append(d.app.Pod.Volumes, v)
 	}
@@ -279,6 +279,7 @@ func (d *draft) checkPod() {
 	}
 	d.checkEndpoints()
 	d.checkPodChecks()
+	d.checkSecrets()
 }
 
 // checkEndpoints checks the ports of all containers, which share them.

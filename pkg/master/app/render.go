@@ -84,7 +84,7 @@ func seconds(millis int64) float64 { return (time.Duration(millis) * time.Millis
 func renderContainer(c *dcos.Container) *client.AppContainer {
 	out := &client.AppContainer{Type: c.Type, Volumes: renderVolumes(c.Volumes)}
 	if c.Image != "" {
-		out.Docker = &client.DockerContainer{Image: c.Image, ForcePullImage: c.ForcePull, Parameters: []client.DockerParameter{}}
+		out.Docker = &client.DockerContainer{Image: c.Image, ForcePullImage: c.ForcePull, Parameters: []client.DockerParameter{}, PullConfig: renderPullConfig(c.PullSecret)}
 		for _, p := range c.Parameters {
 			out.Docker.Parameters = append(out.Docker.Parameters, client.DockerParameter{Key: p.Key, Value: p.Value})
 		}
@@ -98,7 +98,7 @@ func renderContainer(c *dcos.Container) *client.AppContainer {
 func renderVolumes(volumes []dcos.VolumeMount) []client.AppVolume {
 	out := make([]client.AppVolume, 0, len(volumes))
 	for _, v := range volumes {
-		one := client.AppVolume{ContainerPath: v.ContainerPath, Mode: "RW", HostPath: v.HostPath + v.SandboxPath}
+		one := client.AppVolume{ContainerPath: v.ContainerPath, Mode: "RW", HostPath: v.HostPath + v.SandboxPath, Secret: v.Secret}
 		if v.ReadOnly {
 			one.Mode = "RO"
 		}

@@ -45,7 +45,7 @@ func (d *draft) volume(at string, o *object) dcos.VolumeMount {
 	}
 	kinds := slices.DeleteFunc(slices.Clone(volumeKinds), func(k string) bool { return o.values[k] == nil })
 	if len(kinds) != 1 {
-		d.rule(at, "expected exactly one of hostPath and persistent, got %s", orNone(kinds))
+		d.rule(at, "expected exactly one of hostPath, persistent and secret, got %s", orNone(kinds))
 		return v
 	}
 	v.ReadOnly = d.volumeMode(at, o, kinds[0])
@@ -63,7 +63,9 @@ func (d *draft) volume(at string, o *object) dcos.VolumeMount {
 	case "external":
 		d.unsupported(at, "there are no drivers for external storage (dvdi, csi); use persistent, or a hostPath where the machine mounts the storage")
 	default: // secret
-		d.unsupported(at, "")
+		if v.Secret, _ = d.text(at, from); from == "" {
+			d.schema(at, "error.minLength")
+		}
 	}
 	return v
 }
@@ -83,10 +85,13 @@ func (d *draft) volumeMode(at string, o *object, kind string) (readOnly bool) {
 		if kind != "secret" {
 			d.schema(at+"/mode", "error.path.missing")
 		}
-		return false
+		return kind == "secret"
 	}
 	s, ok := d.text(at+"/mode", m)
 	switch {
+	case s == "RW" && kind == "secret":
+		d.noEffect(at+"/mode", "tasks cannot change the file of a secret")
+		return true
 	case !ok, s == "RW":
 	case s != "RO":
 		d.oneOf(at+"/mode", s, "RW", "RO")
