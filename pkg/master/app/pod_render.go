@@ -26,6 +26,7 @@ func RenderPod(a *dcos.App) client.Pod {
 			KillSelection: renderKillSelection(a.KillSelection), UnreachableStrategy: renderUnreachable(a.Unreachable),
 		},
 	}
+	out.Secrets, out.SecretEnv = renderSecrets(a.Secrets), a.SecretEnv
 	for _, c := range a.Constraints {
 		out.Scheduling.Placement.Constraints = append(out.Scheduling.Placement.Constraints,
 			client.PodConstraint{FieldName: c.Field, Operator: string(c.Operator), Value: c.Value})

@@ -37,6 +37,7 @@ func Render(a *dcos.App) client.App {
 		out.Labels = map[string]string{}
 	}
 	out.Fetch, out.Routes, out.Aliases = renderFetch(a.Fetch), renderRoutes(a), a.Aliases
+	out.Secrets, out.SecretEnv, out.Files = renderSecrets(a.Secrets), a.SecretEnv, renderFiles(a.Files)
 	for _, c := range a.Constraints {
 		one := []string{c.Field, string(c.Operator)}
 		if c.Value != "" {
