@@ -4,7 +4,7 @@ package dcos
 // the owner asks one of these questions, each of which a new kind of owner may answer in
 // its own way.
 
-// Owner returns the id of the app's owner, or "" if it is a user's.
+// Owner returns the id of the service that owns the app, or "" if none does.
 func (a *App) Owner() AppID {
 	if a.Member == nil {
 		return ""
@@ -13,10 +13,15 @@ func (a *App) Owner() AppID {
 }
 
 // Managed reports whether only its owner changes the app and reports how it fares.
-func (a *App) Managed() bool { return a.Member != nil }
+func (a *App) Managed() bool { return a.Member != nil || a.Run != nil }
+
+// Listed reports whether users see the app among apps and in groups. Of a run they see only
+// the tasks.
+func (a *App) Listed() bool { return a.Run == nil }
 
 // MovesItself reports whether the app's tasks leave a node that is drained or lost by the
-// app's own strategies. Otherwise its owner decides when.
+// app's own strategies. Otherwise its owner decides when. The tasks of a run do: they end by
+// themselves, at the deadline of the drain, or when they are given up.
 func (a *App) MovesItself() bool { return a.Member == nil }
 
 // OwnerKeepsVolumes reports whether the app has one set of volumes, which its owner grows
@@ -24,7 +29,7 @@ func (a *App) MovesItself() bool { return a.Member == nil }
 func (a *App) OwnerKeepsVolumes() bool { return a.Member != nil }
 
 // Named reports whether the app's tasks can be found by name.
-func (a *App) Named() bool { return !a.IsCommand() }
+func (a *App) Named() bool { return !a.IsCommand() && a.Run == nil }
 
 // IsInstance reports whether the app is an instance of a service.
 func (a *App) IsInstance() bool { return a.Member != nil && a.Member.Run == 0 }

@@ -150,8 +150,15 @@ func (r *AppRow) wire() *appRowWire {
 // App returns an app, even if it is being deleted.
 func (v View) App(id dcos.AppID) (*AppRow, bool) { return v.t.apps.Get(string(id)) }
 
-// Apps yields all apps in the order of their ids.
-func (v View) Apps() iter.Seq[*AppRow] { return v.t.apps.All() }
+// Apps yields all apps but those of runs, in the order of their ids.
+func (v View) Apps() iter.Seq[*AppRow] {
+	return func(yield func(*AppRow) bool) {
+		v.t.apps.Scan(func(_ string, row *AppRow) bool { return !row.App.Listed() || yield(row) })
+	}
+}
+
+// AllApps is like Apps, but includes the apps of runs.
+func (v View) AllApps() iter.Seq[*AppRow] { return v.t.apps.All() }
 
 // Outdated reports whether a task runs another configuration than the current
 // one of its app. Restarting an app makes its tasks outdated, scaling does not.
@@ -269,6 +276,8 @@ func (x *txn) checkPut(c *PutApp) (*AppRow, error) {
 	switch {
 	case c.Mode > PutUpdate:
 		return nil, fmt.Errorf("%w: app %s: mode %d", dcos.ErrInvalid, id, c.Mode)
+	case c.App.Run != nil:
+		return nil, fmt.Errorf("%w: app %s: only a run makes the app of a run", dcos.ErrInvalid, id)
 	case c.Mode == PutCreate && visible:
 		return nil, fmt.Errorf("%w: app %s exists already", dcos.ErrConflict, id)
 	case c.Mode == PutUpdate && !visible:
@@ -423,25 +432,30 @@ func (x *txn) removeApp(c RemoveApp) error {
 	case !row.Deleting:
 		return fmt.Errorf("%w: app %s is not being deleted", dcos.ErrConflict, c.App)
 	}
-	tasks := slices.Collect(x.t.tasksOf(c.App))
-	for _, k := range tasks {
+	for k := range x.t.tasksOf(c.App) {
 		if k.Live() {
 			return fmt.Errorf("%w: task %s of app %s is live", dcos.ErrConflict, k.ID, c.App)
 		}
 	}
-	for _, k := range slices.Concat(tasks, slices.Collect(x.t.endedOf(c.App))) {
+	x.dropApp(row)
+	return nil
+}
+
+// dropApp removes an app that has no live tasks, with all that belongs to it.
+func (x *txn) dropApp(row *AppRow) {
+	id := row.App.ID
+	for _, k := range slices.AppendSeq(slices.Collect(x.t.tasksOf(id)), x.t.endedOf(id)) {
 		x.removeTask(k)
 	}
-	for _, a := range slices.Collect(x.t.appVersions(c.App)) {
+	for _, a := range slices.Collect(x.t.appVersions(id)) {
 		x.removeVersion(a)
 	}
-	if d, ok := x.t.deploymentOf.Get(c.App); ok {
+	if d, ok := x.t.deploymentOf.Get(id); ok {
 		x.removeDeployment(d)
 	}
 	x.raiseFloor(row.App.Version)
-	remove(x, TableApps, &x.t.apps, string(c.App))
+	remove(x, TableApps, &x.t.apps, string(id))
 	x.t.reindexApp(row, nil)
 	x.followVIPs(row, nil)
-	x.removedApps[c.App] = true
-	return nil
+	x.removedApps[id] = true
 }

@@ -26,19 +26,23 @@ func (e ErrMember) Error() string {
 // Unwrap returns dcos.ErrConflict.
 func (e ErrMember) Unwrap() error { return dcos.ErrConflict }
 
-// CheckUser returns ErrMember if an app is a pod of a service, so that users must
-// not change it.
+// CheckUser returns an error if an app has an owner, so that users must not change it. For
+// a pod of a service it is ErrMember.
 func (v View) CheckUser(id dcos.AppID) error {
-	if row, ok := v.App(id); ok && row.App.Managed() {
+	switch row, ok := v.App(id); {
+	case !ok || !row.App.Managed():
+		return nil
+	case row.App.Run != nil:
+		return errRunApp(row.App)
+	default:
 		return ErrMember{Pod: id, Service: row.App.Owner()}
 	}
-	return nil
 }
 
-// checkUser is View.CheckUser for the present command. The system may change every
-// app, and so may users together with the service.
+// checkUser is View.CheckUser for the present command. The system may change the pods of
+// services, and so may users together with the service.
 func (x *txn) checkUser(id dcos.AppID) error {
-	if x.principal == "" || x.withService {
+	if row, ok := x.t.apps.Get(string(id)); !ok || row.App.Run == nil && (x.principal == "" || x.withService) {
 		return nil
 	}
 	return View{x.t}.CheckUser(id)

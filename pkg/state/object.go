@@ -35,6 +35,9 @@ var objects = []object{
 	virtualIPObject,
 	blockObject,
 	secretObject,
+	jobObject,
+	jobStatusObject,
+	runObject,
 	userObject,
 	tokenObject,
 	auditObject,
@@ -258,4 +261,19 @@ func (p plain[T]) kind() rowKind {
 			return row, appendRow(p.mutable(t), key, row)
 		},
 	}
+}
+
+// indexedKind is kind for a table with an index. index checks a row from a snapshot and
+// adds it.
+func (p plain[T]) indexedKind(index func(*tables, *T) error) rowKind {
+	kind := p.kind()
+	read := kind.read
+	kind.read = func(t *tables, key string, body []byte) (any, error) {
+		row, err := read(t, key, body)
+		if err != nil {
+			return nil, err
+		}
+		return row, index(t, row.(*T)) //nolint:forcetypeassert // made by kind
+	}
+	return kind
 }

@@ -139,6 +139,11 @@ func (t *tables) checkRoleUnused(id dcos.RoleID) error {
 	if below != "" {
 		return fmt.Errorf("%w: role %s has role %s below it: remove that first", dcos.ErrConflict, id, below)
 	}
+	for j := range jobRows.in(t).All() {
+		if j.Work.Task.Role == id {
+			return fmt.Errorf("%w: role %s is that of job %s: remove the job first", dcos.ErrConflict, id, j.ID)
+		}
+	}
 	for row := range t.apps.All() {
 		if row.App.Role == id {
 			return fmt.Errorf("%w: role %s is that of app %s: delete the app first", dcos.ErrConflict, id, row.App.ID)

@@ -48,10 +48,10 @@ func (v View) coverRows(row func(Table, any)) {
 	for n := range v.Nodes() {
 		row(TableNodes, &dcos.Node{ID: n.ID})
 	}
-	for a := range v.Apps() {
+	for a := range v.AllApps() {
 		row(TableVersions, &dcos.App{ID: a.App.ID, Version: a.App.Version})
 	}
-	for a := range v.Apps() {
+	for a := range v.AllApps() {
 		row(TableApps, &AppRow{App: &dcos.App{ID: a.App.ID, Version: a.App.Version}})
 	}
 	for k := range v.Tasks() {

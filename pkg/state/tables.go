@@ -63,6 +63,7 @@ type tables struct {
 	claims        cow.Map[string, *Claim] // by claimKey
 	vips          vipIndex
 	overlay       overlayIndex
+	jobs          jobIndex
 
 	// Usage of roles, reservations and volumes, see usage.go:
 	roleUse              cow.Map[dcos.RoleID, roleUse]
@@ -77,6 +78,7 @@ func newTables() *tables {
 		tasks:                slots.New(func(k *dcos.Task) string { return string(k.ID) }),
 		versions:             cow.NewSet(lessVersion),
 		overlay:              newOverlayIndex(),
+		jobs:                 newJobIndex(),
 		irregular:            cow.NewSet(lessInstance),
 		endedByApp:           cow.NewSet(lessEndedByApp),
 		endedByTime:          cow.NewSet(lessEndedByTime),
@@ -101,5 +103,6 @@ func (t *tables) copy() *tables {
 	c.servicePorts, c.deploymentOf, c.claims = t.servicePorts.Copy(), t.deploymentOf.Copy(), t.claims.Copy()
 	c.vips = t.vips.copy()
 	c.overlay = t.overlay.copy()
+	c.jobs = t.jobs.copy()
 	return &c
 }

@@ -93,6 +93,9 @@ func (x *txn) place(p Placement) error {
 			x.fitHome(hold.Reservation)
 		}
 	}
+	if def.Run != nil {
+		x.notePlaced(def.Run.Run)
+	}
 	x.refreshBackoff(&k)
 	return nil
 }

@@ -109,7 +109,7 @@ func (t *tables) hasNews(old *dcos.Task, s *dcos.Status) bool {
 func (x *txn) endTask(before, after *dcos.Task) {
 	after.Unreachable = 0
 	x.putTask(before, after)
-	if after.Goal == dcos.GoalRun {
+	if after.Goal == dcos.GoalRun && !x.t.ofRun(after) { // a run has pauses and a record of its own
 		x.recordFailure(after)
 	}
 	if history(after) {

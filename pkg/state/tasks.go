@@ -229,6 +229,8 @@ func (x *txn) addTasks(c AddTasks) error {
 	switch {
 	case err != nil:
 		return err
+	case def.Run != nil:
+		return errRunApp(def)
 	case c.Count == 0 || c.Count > MaxAddTasks:
 		return fmt.Errorf("%w: %d tasks at once, expected 1 to %d", dcos.ErrInvalid, c.Count, MaxAddTasks)
 	case c.First != row.NextOrdinal:
@@ -236,16 +238,26 @@ func (x *txn) addTasks(c AddTasks) error {
 	case c.First+c.Count < c.First:
 		return fmt.Errorf("%w: app %s has used up its instance numbers: create it anew", dcos.ErrExhausted, c.App)
 	}
-	x.changes = slices.Grow(x.changes, int(c.Count))
-	var ids taskIDs
-	for n := range c.Count {
-		ids.fill(row, c.First+n, c.First+c.Count)
-		x.putTask(nil, x.newTask(row, def, ids.next(), c.First+n, 1))
-	}
-	next := *row
-	next.NextOrdinal += c.Count
-	x.setAppRow(row, &next)
+	x.addInstances(row, def, c.Count)
 	return nil
+}
+
+// addInstances gives an app its next instances.
+func (x *txn) addInstances(row *AppRow, def *dcos.App, count uint32) {
+	x.newTasks(row, def, row.NextOrdinal, count)
+	next := *row
+	next.NextOrdinal += count
+	x.setAppRow(row, &next)
+}
+
+// newTasks writes the first attempts at instances with successive ordinals.
+func (x *txn) newTasks(row *AppRow, def *dcos.App, first, count uint32) {
+	x.changes = slices.Grow(x.changes, int(count))
+	var ids taskIDs
+	for n := range count {
+		ids.fill(row, first+n, first+count)
+		x.putTask(nil, x.newTask(row, def, ids.next(), first+n, 1))
+	}
 }
 
 // taskIDs creates ids of first attempts, a few dozen per allocation. A million
@@ -307,6 +319,9 @@ func (x *txn) retryTask(id dcos.TaskID, at dcos.Version) error {
 	if err != nil {
 		return err
 	}
+	if def.Run != nil {
+		return errRunApp(def)
+	}
 	past := *old
 	past.Final = true
 	x.putTask(old, &past)
@@ -328,6 +343,9 @@ func (x *txn) stopTask(id dcos.TaskID, final bool, message string) error {
 	old, ok := x.task(id)
 	if !ok {
 		return fmt.Errorf("%w: task %s", dcos.ErrNotFound, id)
+	}
+	if final && x.t.ofRun(old) {
+		final = false // its run decides whether another attempt follows
 	}
 	k := *old
 	k.Final = k.Final || final

@@ -1,0 +1,94 @@
+package job
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/dcos-go/dcos/pkg/cron"
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/state"
+)
+
+// Why returns sentences about when a job starts next, and about the last times of its
+// schedule that started no run.
+func Why(v state.View, j *dcos.Job, now dcos.Time) []string {
+	lines := whyStart(v, j, now)
+	for _, g := range slices.Backward(v.JobStatus(j.ID).Gaps) {
+		lines = append(lines, "it "+g.String())
+	}
+	return lines
+}
+
+func whyStart(v state.View, j *dcos.Job, now dcos.Time) []string {
+	switch {
+	case len(j.Dependencies) > 0:
+		return whyDependencies(v, j)
+	case len(j.Schedules) > 0:
+		return []string{whySchedule(&j.Schedules[0], now)}
+	case len(j.Before)+len(j.After) > 0:
+		return []string{"it runs as a step of deployments, or by hand: dcos job run " + string(j.ID)}
+	}
+	return []string{"it has no schedule and no dependencies, so it runs only by hand: dcos job run " + string(j.ID)}
+}
+
+func whySchedule(plan *dcos.Schedule, now dcos.Time) string {
+	if plan.Disabled {
+		return fmt.Sprintf("its schedule %s is disabled", plan.ID)
+	}
+	times, err := cron.Parse(plan.Cron, plan.Zone)
+	if err != nil {
+		return fmt.Sprintf("its schedule %s starts no runs: %v", plan.ID, err)
+	}
+	if next := times.Next(now); next != 0 {
+		return fmt.Sprintf("its schedule %s starts it next at %s", plan.ID, next)
+	}
+	return fmt.Sprintf("its schedule %s has no times left", plan.ID)
+}
+
+func whyDependencies(v state.View, j *dcos.Job) (lines []string) {
+	for _, id := range v.Awaited(j) {
+		if s := v.JobStatus(id); s.LastRun != "" && s.Success == 0 {
+			lines = append(lines, fmt.Sprintf("it waits for job %s, whose last run %s failed", id, s.LastRun))
+		} else {
+			lines = append(lines, fmt.Sprintf("it waits for the next success of job %s", id))
+		}
+	}
+	if len(lines) > 0 {
+		return lines
+	}
+	for r := range v.ActiveRunsOf(j.ID) {
+		return []string{fmt.Sprintf("its dependencies have succeeded, and it starts when its run %s has ended", r.ID)}
+	}
+	return []string{"its dependencies have succeeded, and it is about to start"}
+}
+
+// WhyRun returns sentences about what a run waits for, or why it has failed. Why a task gets
+// no node is for the scheduler to explain, given the run's app.
+func WhyRun(v state.View, r *dcos.Run) (lines []string) {
+	switch {
+	case r.State() == dcos.RunFailed:
+		return []string{"it failed: " + r.Failure()}
+	case r.Ended():
+		return nil
+	case r.Stopped != "":
+		return []string{"it ends when its tasks have ended (" + r.Stopped + ")"}
+	case r.StartedAt == 0 && r.StartBy != 0:
+		lines = append(lines, fmt.Sprintf("it fails unless it gets a node by %s, its starting deadline", r.StartBy))
+	}
+	if n := v.Unbegun(r); n > 0 {
+		lines = append(lines, fmt.Sprintf("%d of %d elements have not begun: %d are under way at a time", n, r.Elements(), r.Array.Window()))
+	}
+	for k := range v.Irregular(r.App) {
+		if at := RetryAt(r, k); at != 0 {
+			return append(lines, fmt.Sprintf("attempt %d%s ended (%s), and the next begins at %s", k.Attempt, ofElement(r, k), k.Message, at))
+		}
+	}
+	return lines
+}
+
+func ofElement(r *dcos.Run, k *dcos.Task) string {
+	if r.Array == nil {
+		return ""
+	}
+	return fmt.Sprintf(" at element %d", k.Ordinal)
+}
