@@ -92,6 +92,9 @@ func (a *App) Done(t *Task) bool {
 	if !a.Once {
 		return false
 	}
+	if a.Run != nil { // the run decides about another attempt
+		return t.State.Terminal()
+	}
 	mayHaveRun := t.StartedAt != 0 || t.Exit != nil || t.State == TaskLost
 	return t.EndedItself() || a.IsInstance() && t.State.Terminal() && mayHaveRun
 }

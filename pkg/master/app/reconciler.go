@@ -188,7 +188,7 @@ func (r *Reconciler) start(v state.View, due func(id string)) {
 			r.draining[n.ID] = struct{}{}
 		}
 	}
-	for row := range v.Apps() {
+	for row := range v.AllApps() {
 		due(string(row.App.ID))
 		r.noteEveryNode(row.App)
 	}

@@ -36,7 +36,21 @@ func appEnv(a *dcos.App, t *dcos.Task, n *dcos.Node) map[string]string {
 	} else {
 		addPorts(env, a, t.Ports)
 	}
+	if a.Run != nil {
+		addRun(env, a.Run, t)
+	}
 	return env
+}
+
+// addRun sets the variables that tell a task of a run what it is.
+func addRun(env map[string]string, r *dcos.RunOf, t *dcos.Task) {
+	env["DCOS_RUN_ID"], env["DCOS_RUN_ATTEMPT"] = string(r.Run), fmt.Sprint(t.Attempt)
+	if r.Job != "" {
+		env["DCOS_JOB_ID"] = string(r.Job)
+	}
+	if r.Array {
+		env["DCOS_ARRAY_INDEX"] = fmt.Sprint(t.Ordinal)
+	}
 }
 
 // containerEnv returns the environment of one container of a pod. As in Marathon,

@@ -76,15 +76,25 @@ func (b *batch) reconcile() {
 
 // place finds nodes for waiting tasks, one app after the other. An app that
 // does not fit into the batch goes to the end of the queue, so that it does not
-// keep the others waiting.
+// keep the others waiting. Runs get the room that apps leave.
 func (b *batch) place() {
 	c := b.c
-	failing := 0
-	for remaining := maxPlaced; c.ready.len() > 0 && remaining > 0 && failing < maxFailing && b.bytes < maxBatch; {
+	failing, remaining := 0, maxPlaced
+	for c.ready.len() > 0 && remaining > 0 && failing < maxFailing && b.bytes < maxBatch {
 		s := c.ready.pop()
+		if s.table == state.TableRuns {
+			c.line.reopen(s.id)
+			continue
+		}
 		row, ok := b.view.App(dcos.AppID(s.id))
 		if !ok || row.Deleting || c.paused(s, b.now) {
 			continue // after a pause it is reconciled first
+		}
+		if row.App.Run != nil {
+			if b.view.Waiting(row.App.ID) > 0 {
+				c.line.enter(row)
+			}
+			continue
 		}
 		if row.Backoff.Until > b.now {
 			// Command time may have gone back since the app became ready.
@@ -101,6 +111,7 @@ func (b *batch) place() {
 			c.stuck.push(s, *unplaced)
 		}
 	}
+	b.placeRuns(remaining)
 }
 
 // placeApp places up to limit waiting tasks of an app. more reports whether
@@ -221,6 +232,10 @@ func weight(cmd state.Command) int {
 		return idBytes(cmd.Tasks)
 	case state.RetryTasks:
 		return 2 * idBytes(cmd.Tasks) // each makes a row
+	case state.AdvanceRun:
+		return idBytes(cmd.Close) + 2*idBytes(cmd.Retry) + 16*int(cmd.Add)
+	case state.FireSchedule, state.FollowDependencies:
+		return 16 * itemBytes // each may make a run with its app and tasks
 	case state.All:
 		n := 0
 		for _, c := range cmd.Commands {

@@ -39,6 +39,7 @@ type Core struct {
 	dirty        queue[subject]     // to be reconciled
 	ready        queue[subject]     // apps whose waiting tasks may be placed
 	stuck        stuck              // apps with tasks that fit on no node
+	line         line               // of runs with waiting tasks
 	timers       timers
 	faults       map[subject]fault
 	partlyPlaced map[subject]*waiting // apps that need more than one batch
@@ -275,7 +276,7 @@ func (c *Core) ringTimers(now dcos.Time) {
 }
 
 func (c *Core) nextWake(now dcos.Time) dcos.Time {
-	if c.dirty.len() > 0 || c.ready.len() > 0 {
+	if c.dirty.len() > 0 || c.ready.len() > 0 || len(c.line.open) > 0 {
 		return now
 	}
 	return c.timers.next()
@@ -288,6 +289,11 @@ func (c *Core) start(v state.View) {
 	c.fresh, c.viewTime, c.clockAhead, c.lastNow = false, viewTime, ahead, last
 	for n := range v.Nodes() {
 		c.staleNodes.push(n.ID)
+	}
+	for id := range v.WaitingApps() { // all at once, so that the oldest is first
+		if row, ok := v.App(id); ok && row.App.Run != nil {
+			c.line.enter(row)
+		}
 	}
 }
 
@@ -312,6 +318,7 @@ func (c *Core) forget(s subject) {
 	c.timers.drop(s)
 	if s.table == state.TableApps {
 		delete(c.rules, dcos.AppID(s.id))
+		c.line.leave(dcos.AppID(s.id))
 	}
 }
 
@@ -343,7 +350,7 @@ func (c *Core) absorbRoom(ch *state.Change) {
 		c.stuck.releaseAll()
 	case state.TableApps:
 		for _, row := range []any{ch.Old, ch.New} {
-			if r, ok := row.(*state.AppRow); ok && r.App.Managed() {
+			if r, ok := row.(*state.AppRow); ok && r.App.Owner() != "" {
 				c.stuck.releaseAll() // its siblings may go where it was
 			}
 		}

@@ -100,6 +100,12 @@ func (x *Explainer) explain(id dcos.AppID, help bool) (Why, error) {
 	if row.Deleting {
 		e.why.Wanted = 0
 	}
+	if row.App.Run != nil { // it wants the tasks that it has
+		e.why.Wanted = 0
+		for range x.view.TasksOf(id) {
+			e.why.Wanted++
+		}
+	}
 	if d, ok := x.view.DeploymentOf(id); ok {
 		if e.why.Deployment = d; d.Trial != nil {
 			e.why.Wanted = int(d.Care.Instances) + app.Canaries(row.App)

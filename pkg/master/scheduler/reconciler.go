@@ -3,6 +3,7 @@ package scheduler
 import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/app"
+	"github.com/dcos-go/dcos/pkg/master/job"
 	"github.com/dcos-go/dcos/pkg/master/placement"
 	"github.com/dcos-go/dcos/pkg/master/service"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -41,6 +42,8 @@ func kinds(apps *app.Reconciler) []kind {
 		{table: state.TableApps, reconciler: apps},
 		{table: state.TableNodes, reconciler: &retirement{}},
 		{table: state.TableServices, reconciler: service.NewReconciler()},
+		{table: state.TableJobs, reconciler: &job.Jobs{}},
+		{table: state.TableRuns, reconciler: &job.Runs{}},
 	}
 }
 

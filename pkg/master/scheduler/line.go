@@ -1,0 +1,164 @@
+package scheduler
+
+import (
+	"cmp"
+	"container/heap"
+	"fmt"
+	"slices"
+
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/launch"
+	"github.com/dcos-go/dcos/pkg/state"
+)
+
+// line holds the apps of runs that have waiting tasks. The oldest run that fits is placed
+// first.
+//
+// Runs that ask the same of a node share a lane. If the first of a lane fits nowhere, the
+// others are not tried, so the end of a task costs a search for each lane and not for each
+// run.
+type line struct {
+	lanes map[string]*lane
+	of    map[dcos.AppID]ticket
+	open  openLanes // those that are not stuck
+}
+
+// lane holds runs that fit on the same nodes, oldest first. It is never empty.
+type lane struct {
+	key     string
+	tickets []ticket
+	at      int // in line.open; -1 while it is stuck
+}
+
+// ticket is the place of a run's app in a lane.
+type ticket struct {
+	created dcos.Index
+	app     dcos.AppID
+	lane    *lane
+}
+
+func compareTickets(a, b ticket) int {
+	return cmp.Or(cmp.Compare(a.created, b.created), cmp.Compare(a.app, b.app))
+}
+
+// laneKey returns all that decides whether a task of a run fits on a node.
+func laneKey(a *dcos.App) string {
+	for _, c := range a.Constraints {
+		if c.Operator != dcos.Is && c.Operator != dcos.Like && c.Operator != dcos.Unlike {
+			return string(a.ID) // it depends on where its other tasks are
+		}
+	}
+	return fmt.Sprintf("%v %q %q %q %t %d %q", a.Need, a.Role, a.Roles, a.Constraints, a.RunsInContainer(), launch.Needs(a).Since, a.Overlay)
+}
+
+// subject stands for the lane in stuck and in Core.ready.
+func (n *lane) subject() subject { return subject{state.TableRuns, n.key} }
+
+// enter adds the app of a run, unless it is in line already.
+func (l *line) enter(row *state.AppRow) {
+	if _, ok := l.of[row.App.ID]; ok {
+		return
+	}
+	if l.of == nil {
+		l.lanes, l.of = map[string]*lane{}, map[dcos.AppID]ticket{}
+	}
+	key := laneKey(row.App)
+	n, known := l.lanes[key]
+	if !known {
+		n = &lane{key: key, at: -1}
+		l.lanes[key] = n
+	}
+	t := ticket{row.Incarnation, row.App.ID, n}
+	i, _ := slices.BinarySearchFunc(n.tickets, t, compareTickets)
+	n.tickets, l.of[t.app] = slices.Insert(n.tickets, i, t), t
+	switch {
+	case !known:
+		heap.Push(&l.open, n)
+	case n.at >= 0:
+		heap.Fix(&l.open, n.at)
+	}
+}
+
+// leave removes an app, if it is in line.
+func (l *line) leave(id dcos.AppID) {
+	t, ok := l.of[id]
+	if !ok {
+		return
+	}
+	delete(l.of, id)
+	n := t.lane
+	if i, _ := slices.BinarySearchFunc(n.tickets, t, compareTickets); i == 0 {
+		n.tickets = n.tickets[1:]
+	} else {
+		n.tickets = slices.Delete(n.tickets, i, i+1)
+	}
+	if len(n.tickets) == 0 {
+		delete(l.lanes, n.key)
+		l.close(n)
+	} else if n.at >= 0 {
+		heap.Fix(&l.open, n.at)
+	}
+}
+
+// reopen has a stuck lane tried again.
+func (l *line) reopen(key string) {
+	if n, ok := l.lanes[key]; ok && n.at < 0 {
+		heap.Push(&l.open, n)
+	}
+}
+
+func (l *line) close(n *lane) {
+	if n.at >= 0 {
+		heap.Remove(&l.open, n.at)
+	}
+}
+
+// openLanes is a heap with the lane of the oldest run on top.
+type openLanes []*lane
+
+func (h openLanes) Len() int { return len(h) }
+
+func (h openLanes) Less(i, j int) bool { return compareTickets(h[i].tickets[0], h[j].tickets[0]) < 0 }
+
+func (h openLanes) Swap(i, j int) {
+	h[i], h[j] = h[j], h[i]
+	h[i].at, h[j].at = i, j
+}
+
+func (h *openLanes) Push(x any) {
+	n := x.(*lane) //nolint:forcetypeassert // pushed in this file alone
+	n.at, *h = len(*h), append(*h, n)
+}
+
+func (h *openLanes) Pop() any {
+	last := len(*h) - 1
+	n := (*h)[last]
+	n.at, (*h)[last], *h = -1, nil, (*h)[:last]
+	return n
+}
+
+// placeRuns finds nodes for up to remaining tasks of runs.
+func (b *batch) placeRuns(remaining int) {
+	c, l := b.c, &b.c.line
+	for failing := 0; len(l.open) > 0 && remaining > 0 && failing < maxFailing && b.bytes < maxBatch; {
+		n := l.open[0]
+		id := n.tickets[0].app
+		row, ok := b.view.App(id)
+		if !ok || c.paused(appSubject(id), b.now) {
+			l.leave(id) // after a pause it enters again
+			continue
+		}
+		placed, more, unplaced := b.placeApp(appSubject(id), row, remaining)
+		remaining -= placed
+		switch {
+		case more:
+			return
+		case unplaced != nil:
+			failing++
+			l.close(n)
+			c.stuck.push(n.subject(), *unplaced)
+		default:
+			l.leave(id)
+		}
+	}
+}
