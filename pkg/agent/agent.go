@@ -7,7 +7,8 @@
 //   - nothing is acted on before it is in the checkpoint,
 //   - no task is started twice, and no two tasks of one instance run at once,
 //   - a status is sent until a master acknowledges it,
-//   - a task's record is deleted only after the task was cleaned up.
+//   - a task's record is deleted only after the task was cleaned up,
+//   - no secret is written to the checkpoint.
 //
 // It does not decide what runs, except that it ends a task when the disk is full, and
 // does not know how images, sandboxes and processes work.
@@ -98,6 +99,7 @@ type Core struct {
 	checks   checkHeap // tasks by the time of their next check
 	volumes  volumes
 	measured map[dcos.TaskID]*task // running tasks whose volumes are measured
+	outdated map[dcos.TaskID]*task // tasks whose files could not be updated
 
 	outbox     outbox
 	kept       kept
@@ -128,6 +130,7 @@ func Restore(cfg Config, now time.Time, records [][]byte) (*Core, []Effect, erro
 		kept:      newKept(),
 		volumes:   newVolumes(),
 		measured:  make(map[dcos.TaskID]*task),
+		outdated:  make(map[dcos.TaskID]*task),
 	}
 	for i, b := range records {
 		if err := c.replay(b); err != nil {
@@ -189,6 +192,8 @@ func (c *Core) Step(now time.Time, ev Event) []Effect {
 		c.onStarted(now, ev)
 	case Fitted:
 		c.onFitted(now, ev)
+	case FilesNotUpdated:
+		c.onFilesNotUpdated(ev)
 	case Adopted:
 		c.onAdopted(now, ev)
 	case Exited:

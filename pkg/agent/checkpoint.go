@@ -105,6 +105,8 @@ type checkpoint struct {
 	records int           // number of records in the journal
 	acks    []uint64      // acknowledged statuses that are not in the checkpoint yet
 	ackAt   time.Time     // when acks are written, if no other records are before
+	// exposed means that the journal holds secrets, which an earlier version wrote.
+	exposed bool
 }
 
 type heldEffects struct {
@@ -114,6 +116,10 @@ type heldEffects struct {
 
 // record adds a record to the next checkpoint.
 func (c *Core) record(r record) {
+	if r.Task != nil && r.Task.Launch != nil {
+		task := *r.Task
+		task.Launch, r.Task = withoutSecrets(task.Launch), &task
+	}
 	b, err := encMode.Marshal(r)
 	if err != nil {
 		// Records hold only types that CBOR can encode.
@@ -142,11 +148,11 @@ func (c *Core) writeCheckpoint() {
 		c.record(record{Acked: d.acks})
 		d.acks, d.ackAt = nil, time.Time{}
 	}
-	if len(d.pending) > 0 {
+	if len(d.pending) > 0 || d.exposed {
 		d.seq++
-		if live := len(c.tasks) + len(c.outbox.items); d.records+len(d.pending) > 1000+8*live {
+		if live := len(c.tasks) + len(c.outbox.items); d.exposed || d.records+len(d.pending) > 1000+8*live {
 			d.pending = c.snapshot()
-			d.records = len(d.pending)
+			d.records, d.exposed = len(d.pending), false
 			c.do(Compact{Seq: d.seq, Records: d.pending})
 		} else {
 			d.records += len(d.pending)
@@ -247,6 +253,7 @@ func (c *Core) replayTask(r taskRecord) error {
 	old := c.tasks[r.ID]
 	switch {
 	case r.Launch != nil:
+		c.checkpoint.exposed = c.checkpoint.exposed || slices.ContainsFunc(launches(r.Launch), hasSecrets)
 	case old != nil:
 		r.Launch = old.rec.Launch
 	default:

@@ -34,6 +34,8 @@ type (
 		App    dcos.AppID
 		User   string
 		Logins []dcos.Artifact
+		// Config is a config.json from a secret, which takes the place of Logins.
+		Config []byte
 	}
 	// CreateSandbox creates the task's directory, unless it exists. Shared names
 	// directories that all containers of a pod can write to.
@@ -73,6 +75,12 @@ type (
 		Task    dcos.TaskID
 		Version dcos.Version
 		Limits  dcos.Limits
+	}
+	// UpdateFiles replaces the text of those Files that change in place, if the process
+	// was started. It is idempotent.
+	UpdateFiles struct {
+		Task  dcos.TaskID
+		Files []dcos.LaunchFile
 	}
 	// Adopt finds the process of a task that an earlier run of the agent may have
 	// started, and watches it if it is alive.
@@ -163,6 +171,7 @@ func (AttachVolumes) isEffect()   {}
 func (MeasureVolumes) isEffect()  {}
 func (DestroyVolume) isEffect()   {}
 func (FitProcess) isEffect()      {}
+func (UpdateFiles) isEffect()     {}
 func (Adopt) isEffect()           {}
 func (Signal) isEffect()          {}
 func (Kill) isEffect()            {}

@@ -97,6 +97,11 @@ type (
 		Version dcos.Version
 		Err     error
 	}
+	// FilesNotUpdated answers an UpdateFiles that has failed.
+	FilesNotUpdated struct {
+		Task dcos.TaskID
+		Err  error
+	}
 	// Checked answers RunCheck.
 	Checked struct {
 		Task    dcos.TaskID
@@ -165,6 +170,7 @@ func (Fetched) isEvent()         {}
 func (Started) isEvent()         {}
 func (Adopted) isEvent()         {}
 func (Exited) isEvent()          {}
+func (FilesNotUpdated) isEvent() {}
 func (Fitted) isEvent()          {}
 func (Checked) isEvent()         {}
 func (Cleaned) isEvent()         {}

@@ -157,7 +157,7 @@ func (c *Core) hello(link uint64) wire.Hello {
 	}
 	for _, id := range sortedKeys(c.tasks) {
 		if t := c.tasks[id]; !t.rec.Acked {
-			m.Tasks = append(m.Tasks, wire.TaskRef{ID: id, Epoch: t.rec.Launch.Epoch, State: t.rec.State, Version: t.rec.Launch.Version})
+			m.Tasks = append(m.Tasks, wire.TaskRef{ID: id, Epoch: t.rec.Launch.Epoch, State: t.rec.State, Version: t.helloVersion()})
 		}
 	}
 	return m
@@ -305,6 +305,7 @@ func (c *Core) onBeatTime(now time.Time) {
 		c.disconnect(now, fmt.Sprintf("%d beats were not answered", missedBeats))
 		return
 	}
+	c.updateFilesAgain()
 	c.beat(now)
 }
 

@@ -56,15 +56,21 @@ type Resizer interface {
 	Resize(id dcos.TaskID, l dcos.Limits) error
 }
 
+// FileUpdater is a Runtime that can change the files of running tasks.
+type FileUpdater interface {
+	// UpdateFiles replaces the text of those files that change in place. files are all
+	// that the task was started with. It succeeds if the task was not started.
+	UpdateFiles(id dcos.TaskID, files []dcos.LaunchFile) error
+}
+
 // Images makes images available on the node.
 type Images interface {
 	// Ensure makes an image available to the task until Release, and pulls it if
 	// necessary. Before it pulls, it calls turn, which waits until the task may pull
 	// and returns a function that ends its turn, or nil if ctx ended first. Ensure
-	// itself limits how long a pull takes. logins is a directory with registry
-	// credentials as docker login writes them, or "". They are untrusted and used for
-	// this image only.
-	Ensure(ctx context.Context, task dcos.TaskID, ref string, forcePull bool, logins string, turn func(context.Context) func()) (dcos.Unpacked, error)
+	// itself limits how long a pull takes. logins may be nil. They are untrusted and
+	// used for this image only.
+	Ensure(ctx context.Context, task dcos.TaskID, ref string, forcePull bool, logins *dcos.Logins, turn func(context.Context) func()) (dcos.Unpacked, error)
 	// Release is idempotent, and allowed for any task. Processes that still use the
 	// image's layers keep them.
 	Release(task dcos.TaskID)

@@ -39,6 +39,8 @@ func (a *Agent) taskEffect(ctx context.Context, e Effect) {
 		add(e.Spec.Task, kind, timeout, func(jctx context.Context) { a.start(ctx, jctx, e.Spec) })
 	case FitProcess:
 		add(e.Task, p.others, adoptTimeout, func(context.Context) { a.fit(e) })
+	case UpdateFiles:
+		add(e.Task, p.others, adoptTimeout, func(context.Context) { a.updateFiles(e) })
 	case Adopt:
 		add(e.Task, p.others, adoptTimeout, func(jctx context.Context) { a.adopt(ctx, jctx, e.Task) })
 	case Signal:
@@ -120,7 +122,7 @@ func (a *Agent) pull(ctx context.Context, e PullImage) {
 		a.put(ImageReady{Task: e.Task, Err: fmt.Errorf("%w: this node cannot run images", dcos.ErrInvalid)})
 		return
 	}
-	logins, remove, err := a.fetchLogins(ctx, e)
+	logins, remove, err := a.logins(ctx, e)
 	if err != nil {
 		a.put(ImageReady{Task: e.Task, Err: err})
 		return
@@ -133,12 +135,15 @@ func (a *Agent) pull(ctx context.Context, e PullImage) {
 	a.put(ImageReady{Task: e.Task, Image: img, Err: err})
 }
 
-// fetchLogins downloads the registry credentials for an image into a directory of their
-// own, which remove removes. If the agent is killed before, its next start removes the
-// directory, as a sandbox without a task.
-func (a *Agent) fetchLogins(ctx context.Context, e PullImage) (dir string, remove func(), err error) {
-	if len(e.Logins) == 0 {
-		return "", func() {}, nil
+// logins returns the app's own credentials for an image, or nil. It downloads artifacts
+// into a directory of their own, which remove removes. If the agent is killed before, its
+// next start removes the directory, as a sandbox without a task.
+func (a *Agent) logins(ctx context.Context, e PullImage) (_ *dcos.Logins, remove func(), err error) {
+	switch {
+	case len(e.Config) > 0:
+		return &dcos.Logins{App: e.App, Config: e.Config}, func() {}, nil
+	case len(e.Logins) == 0:
+		return nil, func() {}, nil
 	}
 	id := "logins-" + e.Task.Row()
 	remove = func() {
@@ -146,14 +151,15 @@ func (a *Agent) fetchLogins(ctx context.Context, e PullImage) (dir string, remov
 			a.p.Log.Error("the registry credentials for an image could not be removed: they stay on the disk until the agent is restarted", "task", e.Task, "why", err)
 		}
 	}
-	if dir, err = a.p.Sandboxes.Create(id, e.User); err == nil {
+	dir, err := a.p.Sandboxes.Create(id, e.User)
+	if err == nil {
 		err = a.fetch(ctx, e.App, dir, e.Logins)
 	}
 	if err != nil {
 		remove()
-		return "", nil, fmt.Errorf("logins for image %s: %w", e.Ref, err)
+		return nil, nil, fmt.Errorf("logins for image %s: %w", e.Ref, err)
 	}
-	return dir, remove, nil
+	return &dcos.Logins{App: e.App, Dir: dir}, remove, nil
 }
 
 func (a *Agent) fetchArtifacts(ctx context.Context, e FetchArtifacts) {
@@ -206,6 +212,14 @@ func (a *Agent) fit(e FitProcess) {
 		a.p.Log.Info("task resized", "task", e.Task, "cpus", e.Limits.CPUs, "mem", e.Limits.MemBytes)
 	}
 	a.put(Fitted{Task: e.Task, Version: e.Version, Err: err})
+}
+
+func (a *Agent) updateFiles(e UpdateFiles) {
+	if u, ok := a.p.Runtime.(FileUpdater); ok {
+		if err := u.UpdateFiles(e.Task, e.Files); err != nil {
+			a.put(FilesNotUpdated{Task: e.Task, Err: err})
+		}
+	}
 }
 
 // address returns a task's address in its own network, or "" if it has none or was not

@@ -103,7 +103,7 @@ func (n *node) Fetch(ctx context.Context, _ string, all []dcos.Artifact) error {
 	return ctx.Err()
 }
 
-func (n *node) Ensure(ctx context.Context, _ dcos.TaskID, ref string, _ bool, _ string, turn func(context.Context) func()) (dcos.Unpacked, error) {
+func (n *node) Ensure(ctx context.Context, _ dcos.TaskID, ref string, _ bool, _ *dcos.Logins, turn func(context.Context) func()) (dcos.Unpacked, error) {
 	leave := turn(ctx)
 	if leave == nil {
 		return dcos.Unpacked{}, ctx.Err()

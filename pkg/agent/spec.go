@@ -36,7 +36,7 @@ const (
 func MakeSpec(l *dcos.Launch, img *dcos.Unpacked, f Facts) (dcos.Spec, error) {
 	s := dcos.Spec{
 		Task: l.Task, Kind: kindOf(l, f), Sandbox: f.Sandbox, WorkDir: f.Sandbox, User: userOf(l, img),
-		Limits: limitsOf(l), Files: l.Files,
+		Limits: limitsOf(l), Files: l.Files, SecretEnv: l.SecretEnv,
 	}
 	s.Limits.Pids, s.Limits.LogBytes = f.Pids, f.LogBytes
 	if s.Kind == dcos.KindImage {
@@ -164,11 +164,11 @@ func sandboxOwner(l *dcos.Launch, img *dcos.Unpacked) string {
 }
 
 // pullOf returns the request to pull a launch's image, with the registry credentials
-// among the launch's artifacts.
+// from its secret, or else those among its artifacts.
 func pullOf(l *dcos.Launch) PullImage {
-	p := PullImage{Task: l.Task, Ref: l.Image, Force: l.ForcePull, App: l.App}
+	p := PullImage{Task: l.Task, Ref: l.Image, Force: l.ForcePull, App: l.App, Config: l.Logins}
 	for _, a := range l.Fetch {
-		if holdsLogins(a) {
+		if len(p.Config) == 0 && holdsLogins(a) {
 			p.Logins, p.User = append(p.Logins, a), sandboxOwner(l, &dcos.Unpacked{})
 		}
 	}

@@ -113,6 +113,7 @@ func (c *Core) advance(now time.Time, t *task) {
 func (c *Core) prepare(now time.Time, t *task, p *process) {
 	l, volumes := t.launchOf(p), t.volumes()
 	switch {
+	case lacksSecrets(l): // until the leader sends them again
 	case l.Image != "" && p.image == nil:
 		c.await(t, p, stepImage, pullOf(l))
 	case len(volumes) > 0 && t.dirs == nil:

@@ -81,6 +81,7 @@ func (c *Core) take(now time.Time, l dcos.Launch) {
 		c.answerFor(now, t, l.Epoch)
 		if !t.ended() {
 			c.resize(t, l)
+			c.takeSecrets(now, t, &l)
 		} else if !c.outbox.holdsEnd(l.Task, l.Epoch) {
 			c.report(now, t)
 		}
@@ -272,6 +273,7 @@ func (c *Core) end(now time.Time, t *task, state dcos.TaskState, why dcos.Reason
 	t.rec.EndedAt = dcos.TimeOf(now)
 	delete(c.fenced, t.id())
 	delete(c.measured, t.id())
+	delete(c.outdated, t.id())
 	c.endChecks(t)
 	// Only what names the task is kept of the launch, since the rest may be large, and
 	// its volumes, which it has until nothing of it runs.
@@ -358,8 +360,7 @@ func (c *Core) terminate(now time.Time, t *task) {
 // extendGrace raises the grace period of a task that is about to be stopped, or those
 // of its containers, to the given milliseconds. It shortens none.
 func (c *Core) extendGrace(t *task, millis []uint64) {
-	l := *t.rec.Launch
-	l.Containers = slices.Clone(l.Containers)
+	l := copyOf(t.rec.Launch)
 	periods := []*int64{&l.KillGraceMillis}
 	if len(l.Containers) > 0 {
 		periods = nil
@@ -374,7 +375,7 @@ func (c *Core) extendGrace(t *task, millis []uint64) {
 		}
 	}
 	if longer {
-		t.rec.Launch = &l
+		t.rec.Launch = l
 		c.putLaunch(t)
 	}
 }

@@ -66,6 +66,7 @@ type agentRuntime struct{ *container.Runtime }
 // unnoticed.
 var _ interface {
 	agent.Fencer
+	agent.FileUpdater
 	agent.MemoryExplainer
 	agent.Networked
 	agent.Resizer

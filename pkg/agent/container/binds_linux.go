@@ -49,6 +49,10 @@ func (r *Runtime) openBinds(s dcos.Spec) (_ []*os.File, err error) {
 		if err != nil {
 			return nil, fmt.Errorf("volume at %s: %w", b.Target, err)
 		}
+		if r.memory != "" && strings.HasPrefix(b.Dir, r.memory) {
+			// /run often forbids programs. Where that is locked, files can still be read.
+			_ = unix.MountSetattr(int(mount.Fd()), "", unix.AT_EMPTY_PATH, &unix.MountAttr{Attr_clr: unix.MOUNT_ATTR_NOEXEC})
+		}
 		mounts = append(mounts, mount)
 	}
 	return mounts, nil
@@ -63,6 +67,8 @@ func closeAll(files []*os.File) {
 // openSource opens the source of a bind with O_PATH.
 func (r *Runtime) openSource(s dcos.Spec, b dcos.Bind) (*os.File, error) {
 	switch {
+	case b.Link:
+		return openLink(b.Dir)
 	case b.Dir != "" && b.SandboxPath != "":
 		return openInSandbox(b.Dir, b.SandboxPath)
 	case b.Dir != "":
@@ -203,6 +209,8 @@ func planBinds(p *plan, s dcos.Spec, mounts []*os.File) error {
 			if err := makeTarget(dir, below, mounts[i]); err != nil {
 				return fmt.Errorf("volume at %s: %w", b.Target, err)
 			}
+		} else if b.Target == liveDir { // the task has its own /dev
+			p.mountPoint("/dev", liveDir, true)
 		} else if _, err := os.Stat(b.Target); err != nil {
 			return fmt.Errorf("%w: volume at %s: a command sees the host's files, and %s does not exist: create it on the node, or use a relative path, which lies in the sandbox", dcos.ErrInvalid, b.Target, b.Target)
 		} else if target := path.Clean(b.Target); strings.HasPrefix(target, runDir+"/") { // the task has its own /run
@@ -301,21 +309,22 @@ const stageDir = "mnt"
 
 // stageBinds attaches the inherited mounts, and those of the volumes of the image
 // at root, where libcontainer will find them, and returns their paths. Volumes
-// are chowned to the task's user.
-func stageBinds(h helperPlan, root string, who identity) ([]string, error) {
+// are chowned to the task's user. For a link, libcontainer finds an empty file; its
+// mount is returned by its target.
+func stageBinds(h helperPlan, root string, who identity) (places []string, links map[string]*os.File, err error) {
 	binds := h.Spec.Binds
 	if len(binds) == 0 {
-		return nil, nil
+		return nil, nil, nil
 	}
 	base := filepath.Join(h.Dir, stageDir)
 	if err := os.MkdirAll(base, 0o700); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	own, err := imageVolumes(root, h.Spec.Sandbox, binds)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	places := make([]string, len(binds))
+	places, links = make([]string, len(binds)), make(map[string]*os.File)
 	next := firstBind
 	for i, b := range binds {
 		mount := own[b.Target]
@@ -324,13 +333,18 @@ func stageBinds(h helperPlan, root string, who identity) ([]string, error) {
 			next++
 		}
 		places[i] = filepath.Join(base, strconv.Itoa(i))
-		err := stage(mount, places[i], b, who)
-		mount.Close()
+		if b.Link {
+			unix.CloseOnExec(int(mount.Fd()))
+			links[b.Target], err = mount, os.WriteFile(places[i], nil, 0o600)
+		} else {
+			err = stage(mount, places[i], b, who)
+			mount.Close()
+		}
 		if err != nil {
-			return nil, fmt.Errorf("volume at %s: %w", b.Target, err)
+			return nil, nil, fmt.Errorf("volume at %s: %w", b.Target, err)
 		}
 	}
-	return places, nil
+	return places, links, nil
 }
 
 // stage attaches one mount. It gives the task's user a writable volume, and a

@@ -14,7 +14,8 @@
 //	task.json   written first: the task, its kind and the boot id; locked
 //	            (flock) by the starter, then by the shim until it exits
 //	pids        written by the shim before the task's program may run
-//	files       the files that the task gets (dcos.Spec.Files)
+//	memory      a link to the directory in memory that holds its secrets
+//	files       the files without secrets that the task gets (dcos.Spec.Files)
 //	ov, lc      image tasks only: the overlay and libcontainer's state
 //	exit.json   written and synced by the shim once all processes have ended
 //

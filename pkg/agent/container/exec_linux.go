@@ -28,7 +28,7 @@ import (
 const execWord = "shim-exec"
 
 // specFile, in a run directory, holds what Exec and Volumes need to know about
-// the task. It may contain secrets, so only the agent can read it.
+// the task. Only the agent can read it.
 const specFile = "spec.json"
 
 // savedSpec is the part of a spec that is kept while its task exists.
@@ -43,6 +43,8 @@ type savedSpec struct {
 	Process   dcos.Process `json:"process"`
 	// Volumes is the result of Runtime.Volumes.
 	Volumes map[string]string `json:"volumes,omitempty"`
+	// SecretEnv reports whether the memory directory holds more variables.
+	SecretEnv bool `json:"secretEnv,omitempty"`
 
 	as *identity // who the task runs as, if recorded
 }
@@ -51,7 +53,7 @@ func saveSpec(dir string, s dcos.Spec) error {
 	text, err := json.Marshal(savedSpec{
 		Kind: s.Kind, Env: s.Env, WorkDir: s.WorkDir, Sandbox: s.Sandbox, User: s.User, Process: s.Process,
 		HostPaths: slices.ContainsFunc(s.Binds, func(b dcos.Bind) bool { return b.HostPath != "" }),
-		Volumes:   volumesIn(s),
+		Volumes:   volumesIn(s), SecretEnv: len(s.SecretEnv) > 0,
 	})
 	if err != nil {
 		return err
@@ -167,6 +169,9 @@ func (r *Runtime) exec(ctx context.Context, id dcos.TaskID, program dcos.Program
 		return 0, err
 	}
 	defer target.Close()
+	if err := b.addSecretEnv(dir); err != nil {
+		return 0, err
+	}
 	p := &plan{}
 	for _, file := range r.shimProcs { // not the agent's group: a kill of that whole group would leave the program without its parent
 		p.add("shimcg", file)
@@ -191,6 +196,16 @@ func (r *Runtime) exec(ctx context.Context, id dcos.TaskID, program dcos.Program
 	}
 	p.program(dcos.Spec{Env: withEnv(b.Env, program.Env), Argv: program.Argv})
 	return r.execute(ctx, p, target, b, group, program)
+}
+
+// addSecretEnv completes the environment from the memory directory.
+func (b *savedSpec) addSecretEnv(dir string) error {
+	if !b.SecretEnv {
+		return nil
+	}
+	env, err := readSecretEnv(dir)
+	b.Env = withEnv(b.Env, env)
+	return err
 }
 
 // setUser changes the user that the program runs as. In an image, any user may be

@@ -114,7 +114,7 @@ func createContainer(plan io.ReadCloser, tell *os.File, ready io.Reader) error {
 	if err := giveFiles(h.Dir, who); err != nil {
 		return fmt.Errorf("files: %w", err)
 	}
-	places, err := stageBinds(h, root, who)
+	places, links, err := stageBinds(h, root, who)
 	if err != nil {
 		return err
 	}
@@ -146,15 +146,17 @@ func createContainer(plan io.ReadCloser, tell *os.File, ready io.Reader) error {
 		}
 		return err
 	}
-	err = limitProgram(h)
+	pid, err := p.Pid()
 	if err == nil {
-		err = release(c, p, tell, console, ready)
+		err = errors.Join(attachLinks(pid, links), limitProgram(h))
+	}
+	if err == nil {
+		err = release(c, pid, tell, console, ready)
 	}
 	if err != nil {
 		_ = c.Destroy()
-		return err
 	}
-	return nil
+	return err
 }
 
 // chownSandbox gives the sandbox, and what was fetched into it, to the task's
@@ -226,11 +228,7 @@ func limitProgram(h helperPlan) error {
 }
 
 // release starts the container's program once its pid is on disk.
-func release(c *libcontainer.Container, p *libcontainer.Process, tell, console *os.File, ready io.Reader) error {
-	pid, err := p.Pid()
-	if err != nil {
-		return err
-	}
+func release(c *libcontainer.Container, pid int, tell, console *os.File, ready io.Reader) (err error) {
 	var rights []byte
 	if console != nil {
 		if rights, err = takeConsole(console); err != nil {

@@ -218,16 +218,20 @@ func bindMounts(s dcos.Spec, places []string) []specs.Mount {
 		if b.ReadOnly {
 			options[1] = "rro"
 		}
-		target := b.Target
-		if !filepath.IsAbs(target) {
-			target = filepath.Join(sandboxInside, target)
-		}
-		mounts = append(mounts, specs.Mount{Destination: target, Type: "bind", Source: places[i], Options: options})
+		mounts = append(mounts, specs.Mount{Destination: targetInImage(b.Target), Type: "bind", Source: places[i], Options: options})
 	}
 	slices.SortStableFunc(mounts, func(a, b specs.Mount) int {
 		return strings.Count(a.Destination, "/") - strings.Count(b.Destination, "/")
 	})
 	return mounts
+}
+
+// targetInImage returns the absolute path of a bind's target in a task with an image.
+func targetInImage(target string) string {
+	if filepath.IsAbs(target) {
+		return target
+	}
+	return filepath.Join(sandboxInside, target)
 }
 
 // imageCaps converts a task's capabilities for libcontainer.

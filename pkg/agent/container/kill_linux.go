@@ -156,6 +156,9 @@ func (r *Runtime) Remove(ctx context.Context, id dcos.TaskID) error {
 	if err := r.unplug(filepath.Base(dir)); err != nil {
 		return fmt.Errorf("remove %s: %w", id, err)
 	}
+	if err := removeMemory(dir); err != nil {
+		return fmt.Errorf("remove %s: %w", id, err)
+	}
 	if err := sandbox.Discard(dir); err != nil {
 		return fmt.Errorf("remove %s: %w", id, err)
 	}

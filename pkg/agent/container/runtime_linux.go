@@ -33,7 +33,8 @@ type Runtime struct {
 	agent     string
 	hide      []string
 	hostPaths []string
-	noRoot    bool // refuse tasks that would be root on the host's files
+	memory    string // see memoryPrefix
+	noRoot    bool   // refuse tasks that would be root on the host's files
 	boot      string
 	log       *slog.Logger
 	caps      Capabilities
@@ -98,6 +99,7 @@ func New(c Config) (*Runtime, error) {
 		}
 		r.hostPaths = append(r.hostPaths, filepath.Clean(p), leads)
 	}
+	r.memory = memoryPrefix(r.hostPaths)
 	if err := r.prepare(); err != nil {
 		return nil, err
 	}

@@ -92,10 +92,7 @@ func (r *Runtime) start(ctx context.Context, dir string, s dcos.Spec) (int, erro
 	if s.WorkDir != "" { // the kernel would resolve ".." after a symbolic link differently
 		s.WorkDir = filepath.Clean(s.WorkDir)
 	}
-	if err := saveSpec(dir, s); err != nil {
-		return 0, err
-	}
-	if s, err = r.writeFiles(dir, s); err != nil { // after saveSpec: nobody else may see them
+	if s, err = r.store(dir, s); err != nil {
 		return 0, err
 	}
 	lock, busy, err := tryLock(dir)
@@ -135,6 +132,19 @@ func (r *Runtime) start(ctx context.Context, dir string, s dcos.Spec) (int, erro
 		return r.withPod(s, spawn)
 	}
 	return r.inNetwork(ctx, dir, s, spawn)
+}
+
+// store writes what is kept of a spec while its task exists. It returns the spec with
+// its secret variables in Env, and its files in Binds.
+func (r *Runtime) store(dir string, s dcos.Spec) (dcos.Spec, error) {
+	if err := r.saveSecretEnv(dir, s.SecretEnv); err != nil {
+		return s, err
+	}
+	if err := saveSpec(dir, s); err != nil {
+		return s, err
+	}
+	s.Env, s.SecretEnv = withEnv(s.Env, s.SecretEnv), nil
+	return r.writeFiles(dir, s) // after saveSpec: readers of the sandbox must not see them
 }
 
 // tryLock opens a run directory's record and locks it, unless a shim, or a

@@ -47,7 +47,7 @@ func TestMovedTagIsNoticedWithoutTheDigestInAnswersToHEAD(t *testing.T) {
 			pushing.Store(true)
 			want := reg.push("a/b:1", simple(t, text))
 			pushing.Store(false)
-			if u, err := s.Ensure(t.Context(), "", reg.host()+"/a/b:1", false, "", noWait); err != nil || u.Digest != want {
+			if u, err := s.Ensure(t.Context(), "", reg.host()+"/a/b:1", false, nil, noWait); err != nil || u.Digest != want {
 				t.Errorf("%s: %s, %v, want %s for %q", name, u.Digest, err, want, text)
 			}
 		}
@@ -146,7 +146,7 @@ func TestWordsOfARegistryAreInTheError(t *testing.T) {
 			_, _ = io.WriteString(w, row.body)
 			return true
 		}
-		_, err := newStore(t, Config{}).Ensure(t.Context(), "", reg.host()+"/a/b:1", false, "", noWait)
+		_, err := newStore(t, Config{}).Ensure(t.Context(), "", reg.host()+"/a/b:1", false, nil, noWait)
 		if err == nil || !strings.Contains(err.Error(), row.want) || len(err.Error()) > 600 {
 			t.Errorf("%d: %v, want %q in it", row.code, err, row.want)
 		}
@@ -210,7 +210,7 @@ func TestRegistryThatIsNamedMayLeadToAPrivateNetwork(t *testing.T) {
 		{"not named", "https", Config{Transport: overTLS}, false},
 	} {
 		scheme = row.scheme
-		u, err := newStore(t, row.c).Ensure(t.Context(), "", "registry.example/a/b:1", false, "", noWait)
+		u, err := newStore(t, row.c).Ensure(t.Context(), "", "registry.example/a/b:1", false, nil, noWait)
 		if row.works && (err != nil || u.Digest != want) || !row.works && (!errors.Is(err, dcos.ErrDenied) || !strings.Contains(err.Error(), "image_credentials")) {
 			t.Errorf("%s: %s, %v", row.name, u.Digest, err)
 		}

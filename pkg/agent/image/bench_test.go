@@ -47,7 +47,7 @@ func BenchmarkPull(b *testing.B) {
 				if err != nil {
 					b.Fatal(err)
 				}
-				if _, err := s.Ensure(b.Context(), "", ref.Name(), false, "", noWait); err != nil {
+				if _, err := s.Ensure(b.Context(), "", ref.Name(), false, nil, noWait); err != nil {
 					b.Fatal(err)
 				}
 				b.StopTimer()

@@ -1,6 +1,7 @@
 package image
 
 import (
+	"bytes"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
@@ -62,6 +63,18 @@ type dockerAuth struct {
 // directory. The second is the format before Docker 1.7, which contains only the
 // auths.
 var loginFiles = []string{".docker/config.json", ".dockercfg"}
+
+// ownLogins reads the credentials that an app brings.
+func ownLogins(l *dcos.Logins) (c dockerConfig, err error) {
+	if len(l.Config) == 0 {
+		return readLogins(l.Dir)
+	}
+	if json.Unmarshal(bytes.TrimPrefix(l.Config, []byte("\uFEFF")), &c) != nil || len(c.Auths)+len(c.CredHelpers) == 0 {
+		// The JSON error could quote secrets.
+		return c, fmt.Errorf(`%w: the secret of its pullConfig is not a config.json with "auths", as docker login writes it: set the secret to that file`, dcos.ErrInvalid)
+	}
+	return c, nil
+}
 
 // readLogins reads the file written by docker login from a home directory with
 // untrusted files.

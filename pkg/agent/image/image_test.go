@@ -192,7 +192,7 @@ func TestImageComesByItsCanonicalNameFromTheMirror(t *testing.T) {
 		layer(t, file{name: "etc/.wh.gone"}, file{name: "old/"}, file{name: "old/.wh..wh..opq"}, file{name: "old/new", body: "n"}))
 	digest := reg.push("library/redis:7", img)
 	s := newStore(t, Config{Mirrors: []string{reg.URL}})
-	u, err := s.Ensure(t.Context(), "", "redis:7", false, "", noWait)
+	u, err := s.Ensure(t.Context(), "", "redis:7", false, nil, noWait)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -252,38 +252,38 @@ func TestImageThatIsHereNeedsNoNetwork(t *testing.T) {
 	ref := reg.host() + "/a/b"
 	s := newStore(t, Config{})
 	for _, n := range []string{ref + ":1", ref + "@" + digest} {
-		if u, err := s.Ensure(t.Context(), "", n, false, "", noWait); err != nil || u.Digest != digest {
+		if u, err := s.Ensure(t.Context(), "", n, false, nil, noWait); err != nil || u.Digest != digest {
 			t.Fatalf("%s: %+v, %v", n, u, err)
 		}
 	}
 	gets := reg.manifests.Load()
-	if u, err := s.Ensure(t.Context(), "", ref+":1", false, "", noWait); err != nil || u.Pin != digest || reg.manifests.Load() != gets {
+	if u, err := s.Ensure(t.Context(), "", ref+":1", false, nil, noWait); err != nil || u.Pin != digest || reg.manifests.Load() != gets {
 		t.Errorf("an unchanged tag: %s, %v, after %d manifests", u.Pin, err, reg.manifests.Load()-gets)
 	}
 	// The tag moves on.
 	second := reg.push("a/b:1", simple(t, "two"))
-	if u, err := s.Ensure(t.Context(), "", ref+"@"+digest, false, "", noWait); err != nil || u.Digest != digest || u.Pin != digest {
+	if u, err := s.Ensure(t.Context(), "", ref+"@"+digest, false, nil, noWait); err != nil || u.Digest != digest || u.Pin != digest {
 		t.Errorf("by digest: %+v, %v, want %s", u, err, digest)
 	}
-	if u, err := s.Ensure(t.Context(), "", ref+":1@"+digest, false, "", noWait); err != nil || u.Digest != digest {
+	if u, err := s.Ensure(t.Context(), "", ref+":1@"+digest, false, nil, noWait); err != nil || u.Digest != digest {
 		t.Errorf("by tag and digest: %+v, %v, want %s", u, err, digest)
 	}
-	if u, err := s.Ensure(t.Context(), "", ref+":1", false, "", noWait); err != nil || u.Digest != second || u.Pin != second {
+	if u, err := s.Ensure(t.Context(), "", ref+":1", false, nil, noWait); err != nil || u.Digest != second || u.Pin != second {
 		t.Errorf("by tag: %+v, %v, want %s", u, err, second)
 	}
 	third := reg.push("a/b:1", simple(t, "three"))
-	if u, err := s.Ensure(t.Context(), "", ref+":1", true, "", noWait); err != nil || u.Digest != third {
+	if u, err := s.Ensure(t.Context(), "", ref+":1", true, nil, noWait); err != nil || u.Digest != third {
 		t.Errorf("with force: %s, %v, want %s", u.Digest, err, third)
 	}
 	reg.Close()
 	s = newStore(t, Config{Dir: s.conf.Dir})
-	if u, err := s.Ensure(t.Context(), "", ref+":1", false, "", noWait); err != nil || u.Digest != third || u.Pin != third {
+	if u, err := s.Ensure(t.Context(), "", ref+":1", false, nil, noWait); err != nil || u.Digest != third || u.Pin != third {
 		t.Errorf("without network: %+v, %v", u, err)
 	}
-	if u, err := s.Ensure(t.Context(), "", ref+"@"+digest, true, "", noWait); err != nil || u.Digest != digest {
+	if u, err := s.Ensure(t.Context(), "", ref+"@"+digest, true, nil, noWait); err != nil || u.Digest != digest {
 		t.Errorf("a digest cannot change, even with force: %s, %v", u.Digest, err)
 	}
-	if _, err := s.Ensure(t.Context(), "", ref+":1", true, "", noWait); !errors.Is(err, dcos.ErrUnavailable) {
+	if _, err := s.Ensure(t.Context(), "", ref+":1", true, nil, noWait); !errors.Is(err, dcos.ErrUnavailable) {
 		t.Errorf("forced without network: %v", err)
 	}
 	whole(t, s, 3)
@@ -314,12 +314,12 @@ func TestTagOfSeveralPlatformsIsPinnedToTheirIndex(t *testing.T) {
 	}
 	s := newStore(t, Config{})
 	for _, n := range []string{reg.host() + "/x/index:1", reg.host() + "/x/index:1@" + root.String()} {
-		if u, err := s.Ensure(t.Context(), "", n, false, "", noWait); err != nil || u.Pin != root.String() || u.Digest != own.String() {
+		if u, err := s.Ensure(t.Context(), "", n, false, nil, noWait); err != nil || u.Pin != root.String() || u.Digest != own.String() {
 			t.Errorf("%s: %+v, %v; want %s from index %s", n, u, err, own, root)
 		}
 	}
 	reg.Close() // the image is also stored under the digest of the index
-	if u, err := s.Ensure(t.Context(), "", reg.host()+"/x/index@"+root.String(), false, "", noWait); err != nil || u.Digest != own.String() {
+	if u, err := s.Ensure(t.Context(), "", reg.host()+"/x/index@"+root.String(), false, nil, noWait); err != nil || u.Digest != own.String() {
 		t.Errorf("by the index, without network: %+v, %v", u, err)
 	}
 	all, err := s.Images()
@@ -376,13 +376,13 @@ func TestBadImagesHaveClearErrorsAndLeaveNothing(t *testing.T) {
 		{reg.host() + "/x/large:1", "too large", dcos.ErrExhausted},
 		{reg.host() + "/x/many:1", "too many files", dcos.ErrExhausted},
 	} {
-		_, err := s.Ensure(t.Context(), "", row.ref, false, "", noWait)
+		_, err := s.Ensure(t.Context(), "", row.ref, false, nil, noWait)
 		if !errors.Is(err, row.kind) || !strings.Contains(err.Error(), row.want) {
 			t.Errorf("%.60s: %v, want %v with %q", row.ref, err, row.kind, row.want)
 		}
 	}
 	whole(t, s, 0)
-	if _, err := s.Ensure(t.Context(), "", reg.host()+"/x/signal:1", false, "", noWait); !errors.Is(err, dcos.ErrInvalid) {
+	if _, err := s.Ensure(t.Context(), "", reg.host()+"/x/signal:1", false, nil, noWait); !errors.Is(err, dcos.ErrInvalid) {
 		t.Errorf("unknown stop signal: %v", err)
 	}
 }
@@ -415,7 +415,7 @@ func TestWrongBytesAreNeverUnpackedUnderAGoodName(t *testing.T) {
 		return false
 	}
 	s := newStore(t, Config{})
-	if _, err := s.Ensure(t.Context(), "", reg.host()+"/a/b:1", false, "", noWait); err == nil || !strings.Contains(err.Error(), "layer 1 of 1") {
+	if _, err := s.Ensure(t.Context(), "", reg.host()+"/a/b:1", false, nil, noWait); err == nil || !strings.Contains(err.Error(), "layer 1 of 1") {
 		t.Errorf("a layer with other bytes: %v", err)
 	}
 	whole(t, s, 0)
@@ -428,11 +428,11 @@ func TestWrongBytesAreNeverUnpackedUnderAGoodName(t *testing.T) {
 		}
 		return false
 	}
-	if _, err := s.Ensure(t.Context(), "", reg.host()+"/a/b@"+digest, false, "", noWait); !errors.Is(err, dcos.ErrInvalid) {
+	if _, err := s.Ensure(t.Context(), "", reg.host()+"/a/b@"+digest, false, nil, noWait); !errors.Is(err, dcos.ErrInvalid) {
 		t.Errorf("a manifest with another digest: %v", err)
 	}
 	manifest = []byte(`{"schemaVersion":2,"mediaType":"application/vnd.oci.image.index.v1+json","manifests":[],"layers":[],"config":{}}`)
-	if _, err := s.Ensure(t.Context(), "", reg.host()+"/a/b:1", false, "", noWait); !errors.Is(err, dcos.ErrInvalid) || !strings.Contains(err.Error(), "ambiguous") {
+	if _, err := s.Ensure(t.Context(), "", reg.host()+"/a/b:1", false, nil, noWait); !errors.Is(err, dcos.ErrInvalid) || !strings.Contains(err.Error(), "ambiguous") {
 		t.Errorf("an ambiguous manifest: %v", err)
 	}
 	whole(t, s, 0)
@@ -461,7 +461,7 @@ func TestLayerCannotReachOutOfItsDirectory(t *testing.T) {
 		repo := fmt.Sprintf("evil/l%d:1", i)
 		reg.push(repo, imageOf(t, runtime.GOARCH, v1.Config{}, layer(t, files...)))
 		s := newStore(t, Config{})
-		u, err := s.Ensure(t.Context(), "", reg.host()+"/"+repo, false, "", noWait)
+		u, err := s.Ensure(t.Context(), "", reg.host()+"/"+repo, false, nil, noWait)
 		info, serr := os.Stat(canary)
 		text, rerr := os.ReadFile(canary)
 		if serr != nil || rerr != nil || string(text) != "alive" || info.Mode() != 0o600 {
@@ -521,7 +521,7 @@ func TestCallersOfTheSameImageShareOnePull(t *testing.T) {
 		wg.Add(1)
 		go func() {
 			defer wg.Done()
-			if _, err := s.Ensure(t.Context(), "", reg.host()+"/a/b:1", false, "", noWait); err != nil {
+			if _, err := s.Ensure(t.Context(), "", reg.host()+"/a/b:1", false, nil, noWait); err != nil {
 				t.Error(err)
 			}
 		}()
@@ -547,7 +547,7 @@ func TestPullWaitsForItsTurnAndForNoOtherPull(t *testing.T) {
 	here := reg.push("a/here:1", simple(t, "here"))
 	other := reg.host() + "/a/other@" + reg.push("a/other:1", simple(t, "other"))
 	s := newStore(t, Config{})
-	if _, err := s.Ensure(t.Context(), "", reg.host()+"/a/here:1", false, "", noWait); err != nil {
+	if _, err := s.Ensure(t.Context(), "", reg.host()+"/a/here:1", false, nil, noWait); err != nil {
 		t.Fatal(err)
 	}
 	requests := make(chan struct{})
@@ -563,28 +563,28 @@ func TestPullWaitsForItsTurnAndForNoOtherPull(t *testing.T) {
 	var wg sync.WaitGroup
 	for i := range 10 {
 		wg.Go(func() {
-			if _, err := s.Ensure(ctx, "", fmt.Sprintf("%s/slow%d:1", reg.host(), i), false, "", noWait); !errors.Is(err, context.Canceled) {
+			if _, err := s.Ensure(ctx, "", fmt.Sprintf("%s/slow%d:1", reg.host(), i), false, nil, noWait); !errors.Is(err, context.Canceled) {
 				t.Errorf("slow image %d: %v", i, err)
 			}
 		})
 		<-requests
 	}
 	never := func(context.Context) func() { cancel(); return nil }
-	if u, err := s.Ensure(t.Context(), "", reg.host()+"/a/here:1", false, "", never); err != nil || u.Digest != here || ctx.Err() != nil {
+	if u, err := s.Ensure(t.Context(), "", reg.host()+"/a/here:1", false, nil, never); err != nil || u.Digest != here || ctx.Err() != nil {
 		t.Errorf("an image in the store: %v, %v", u.Digest, err)
 	}
 	var once int64
 	late := func(ctx context.Context) func() { // while it waits, another caller pulls the image
-		if _, err := s.Ensure(ctx, "", other, false, "", noWait); err != nil {
+		if _, err := s.Ensure(ctx, "", other, false, nil, noWait); err != nil {
 			t.Errorf("another image: %v", err)
 		}
 		once = reg.manifests.Load()
 		return func() {}
 	}
-	if _, err := s.Ensure(t.Context(), "", other, false, "", late); err != nil || reg.manifests.Load() != once {
+	if _, err := s.Ensure(t.Context(), "", other, false, nil, late); err != nil || reg.manifests.Load() != once {
 		t.Errorf("the same image, later: %v, after %d more manifests", err, reg.manifests.Load()-once)
 	}
-	if _, err := s.Ensure(ctx, "", reg.host()+"/a/new:1", false, "", never); !errors.Is(err, context.Canceled) {
+	if _, err := s.Ensure(ctx, "", reg.host()+"/a/new:1", false, nil, never); !errors.Is(err, context.Canceled) {
 		t.Errorf("an image that never gets a slot: %v", err)
 	}
 	wg.Wait()
@@ -607,7 +607,7 @@ func TestPullEndsWithItsLastCallerAndLeavesNothing(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error)
 	go func() {
-		_, err := s.Ensure(ctx, "", reg.host()+"/a/b:1", false, "", noWait)
+		_, err := s.Ensure(ctx, "", reg.host()+"/a/b:1", false, nil, noWait)
 		done <- err
 	}()
 	<-requests
@@ -617,7 +617,7 @@ func TestPullEndsWithItsLastCallerAndLeavesNothing(t *testing.T) {
 	}
 	whole(t, s, 0)
 	reg.before = nil
-	if _, err := s.Ensure(t.Context(), "", reg.host()+"/a/b:1", false, "", noWait); err != nil {
+	if _, err := s.Ensure(t.Context(), "", reg.host()+"/a/b:1", false, nil, noWait); err != nil {
 		t.Errorf("the next caller: %v", err)
 	}
 }
@@ -636,7 +636,7 @@ func TestEqualLayersAreMountedOnce(t *testing.T) {
 	twice := layer(t, file{name: "a", body: "x"})
 	reg.push("a/b:1", imageOf(t, runtime.GOARCH, v1.Config{}, twice, layer(t, file{name: "b"}), twice))
 	s := newStore(t, Config{})
-	u, err := s.Ensure(t.Context(), "", reg.host()+"/a/b:1", false, "", noWait)
+	u, err := s.Ensure(t.Context(), "", reg.host()+"/a/b:1", false, nil, noWait)
 	if err != nil || len(u.Lower) != 2 {
 		t.Fatalf("%+v, %v", u, err)
 	}
@@ -650,29 +650,29 @@ func TestMirrorsAreTriedInOrderAndThenTheRegistryItself(t *testing.T) {
 	digest := second.push("library/web:1", simple(t, "second"))
 	other := own.push("team/app:1", simple(t, "own"))
 	s := newStore(t, Config{Mirrors: []string{first.URL, second.URL + "/"}})
-	if u, err := s.Ensure(t.Context(), "", "web:1", false, "", noWait); err != nil || u.Digest != digest {
+	if u, err := s.Ensure(t.Context(), "", "web:1", false, nil, noWait); err != nil || u.Digest != digest {
 		t.Errorf("%s, %v", u.Digest, err)
 	}
 	if first.manifests.Load() == 0 {
 		t.Error("the first mirror got no request")
 	}
-	if u, err := s.Ensure(t.Context(), "", own.host()+"/team/app:1", false, "", noWait); err != nil || u.Digest != other {
+	if u, err := s.Ensure(t.Context(), "", own.host()+"/team/app:1", false, nil, noWait); err != nil || u.Digest != other {
 		t.Errorf("the image's own registry: %s, %v", u.Digest, err)
 	}
 	// A mirror stores other registries' images below their names.
 	mirrored := first.push(strings.ReplaceAll(own.host(), ":", "_")+"/team/app:2", simple(t, "mirrored"))
-	if u, err := s.Ensure(t.Context(), "", own.host()+"/team/app:2", false, "", noWait); err != nil || u.Digest != mirrored {
+	if u, err := s.Ensure(t.Context(), "", own.host()+"/team/app:2", false, nil, noWait); err != nil || u.Digest != mirrored {
 		t.Errorf("another registry's image in the mirror: %s, %v", u.Digest, err)
 	}
 	// If several have an image, it comes from the first of them.
 	earlier := first.push("library/web:2", simple(t, "earlier"))
 	second.push("library/web:2", simple(t, "later"))
-	if u, err := s.Ensure(t.Context(), "", "web:2", false, "", noWait); err != nil || u.Digest != earlier {
+	if u, err := s.Ensure(t.Context(), "", "web:2", false, nil, noWait); err != nil || u.Digest != earlier {
 		t.Errorf("an image in both mirrors: %s, %v, want that of the first", u.Digest, err)
 	}
 	earlier = second.push(strings.ReplaceAll(own.host(), ":", "_")+"/team/app:3", simple(t, "last mirror"))
 	own.push("team/app:3", simple(t, "origin"))
-	if u, err := s.Ensure(t.Context(), "", own.host()+"/team/app:3", false, "", noWait); err != nil || u.Digest != earlier {
+	if u, err := s.Ensure(t.Context(), "", own.host()+"/team/app:3", false, nil, noWait); err != nil || u.Digest != earlier {
 		t.Errorf("an image in a mirror and its registry: %s, %v, want that of the mirror", u.Digest, err)
 	}
 	for _, bad := range []string{"", "ftp://x", "http://", "a b"} {

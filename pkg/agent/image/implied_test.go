@@ -57,14 +57,14 @@ func TestDirectoryWithoutAnEntryKeepsModeAndOwnerOfTheLayerBelow(t *testing.T) {
 	} {
 		repo := "a/" + strings.ReplaceAll(name, " ", "-") + ":1"
 		reg.push(repo, imageOf(t, runtime.GOARCH, v1.Config{}, row.layers...))
-		u, err := s.Ensure(t.Context(), "", reg.host()+"/"+repo, false, "", noWait)
+		u, err := s.Ensure(t.Context(), "", reg.host()+"/"+repo, false, nil, noWait)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if got := modes(t, u.Lower); got != row.want {
 			t.Errorf("%s:\n%s\nwant\n%s", name, got, row.want)
 		}
-		again, err := s.Ensure(t.Context(), "", reg.host()+"/"+repo, true, "", noWait)
+		again, err := s.Ensure(t.Context(), "", reg.host()+"/"+repo, true, nil, noWait)
 		if err != nil || strings.Join(again.Lower, " ") != strings.Join(u.Lower, " ") {
 			t.Errorf("%s, pulled again: %v, %v, was %v", name, again.Lower, err, u.Lower)
 		}

@@ -37,7 +37,7 @@ func TestHardLinksReachTheFilesOfLowerLayers(t *testing.T) {
 		"outside": {[]v1.Layer{layer(t, file{name: "out", head: tar.Header{Typeflag: tar.TypeSymlink, Linkname: "../../../../../../../etc"}}), layer(t, hard("x", "out/passwd"))}, ""},
 	} {
 		reg.push("a/"+name+":1", imageOf(t, runtime.GOARCH, v1.Config{}, row.layers...))
-		u, err := s.Ensure(t.Context(), "", reg.host()+"/a/"+name+":1", false, "", noWait)
+		u, err := s.Ensure(t.Context(), "", reg.host()+"/a/"+name+":1", false, nil, noWait)
 		if row.want == "" {
 			if !errors.Is(err, dcos.ErrInvalid) || !strings.Contains(err.Error(), "is a hard link to") {
 				t.Errorf("%s: %v", name, err)

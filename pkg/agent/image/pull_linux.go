@@ -91,7 +91,7 @@ func (s *Store) pull(ctx context.Context, as taskClient, n name.Reference) (mani
 	if m.Bytes, err = s.diskUsage(m.Layers); err != nil {
 		return manifest{}, err
 	}
-	if err := s.remember(n, m); err != nil {
+	if err := s.remember(as, n, m); err != nil {
 		return manifest{}, err
 	}
 	return m, nil

@@ -57,7 +57,7 @@ func TestMirrorGetsNoPasswordWithoutTLSUnlessItIsSetWithHTTP(t *testing.T) {
 			Mirrors: []string{mirror}, Transport: leadTo(t, reg.Server),
 			Credentials: func(string) (Login, error) { return Login{User: "user", password: "password"}, nil },
 		})
-		u, err := s.Ensure(t.Context(), "", "own.example:5000/a/b:1", false, "", noWait)
+		u, err := s.Ensure(t.Context(), "", "own.example:5000/a/b:1", false, nil, noWait)
 		switch {
 		case plain && (err != nil || u.Digest != want || passwords.Load() == 0):
 			t.Errorf("%s: %s, %v, %d passwords", mirror, u.Digest, err, passwords.Load())
@@ -84,7 +84,7 @@ func TestRegistryThatCannotBeReachedIsNotSaidToLackTLS(t *testing.T) {
 	refused := errors.New("connection refused")
 	tr := &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) { return nil, refused }}
 	for _, host := range []string{"registry.example", "registry.local:5000", "10.0.0.1:5000"} {
-		_, err := newStore(t, Config{Transport: tr}).Ensure(t.Context(), "", host+"/a/b:1", false, "", noWait)
+		_, err := newStore(t, Config{Transport: tr}).Ensure(t.Context(), "", host+"/a/b:1", false, nil, noWait)
 		if !errors.Is(err, dcos.ErrUnavailable) || errors.Is(err, dcos.ErrDenied) || !errors.Is(err, refused) || strings.Contains(err.Error(), "TLS") || adviceAgainstTLS(err) {
 			t.Errorf("%s: %v", host, err)
 		}
@@ -97,7 +97,7 @@ func TestCertificateThatIsNotTrustedIsSaidToBeWhatIsMissing(t *testing.T) {
 	reg.StartTLS()
 	defer reg.Close()
 	for _, host := range []string{"registry.example", "registry.local:5000"} {
-		_, err := newStore(t, Config{Transport: leadTo(t, reg)}).Ensure(t.Context(), "", host+"/a/b:1", false, "", noWait)
+		_, err := newStore(t, Config{Transport: leadTo(t, reg)}).Ensure(t.Context(), "", host+"/a/b:1", false, nil, noWait)
 		if !errors.Is(err, dcos.ErrUnavailable) || !strings.Contains(err.Error(), "this node trusts") || adviceAgainstTLS(err) {
 			t.Errorf("%s: %v", host, err)
 		}
@@ -142,13 +142,13 @@ func TestAuthorityThatTheMachineGetsCountsAtTheNextPull(t *testing.T) {
 		t.Fatal(err)
 	}
 	ref := reg.Listener.Addr().String() + "/a/b:1"
-	if _, err := s.Ensure(t.Context(), "", ref, false, "", noWait); err == nil || !strings.Contains(err.Error(), "this node trusts") {
+	if _, err := s.Ensure(t.Context(), "", ref, false, nil, noWait); err == nil || !strings.Contains(err.Error(), "this node trusts") {
 		t.Fatalf("with an unknown authority: %v", err)
 	}
 	if err := os.WriteFile(bundle, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: reg.Certificate().Raw}), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := s.Ensure(t.Context(), "", ref, false, "", noWait); err != nil {
+	if _, err := s.Ensure(t.Context(), "", ref, false, nil, noWait); err != nil {
 		t.Error(err)
 	}
 }

@@ -102,6 +102,7 @@ type Store struct {
 	pulls  map[string]*pull         // guarded by mu; running pulls and tag lookups, by request
 	pinned map[string]int           // guarded by mu; number of running pulls that rely on each layer
 	spared map[string]bool          // guarded by mu; layers requested since the running Collect began; nil if none runs
+	naming sync.Mutex               // held while the record of a name is replaced
 	prune  sync.Mutex               // held by the running Collect
 }
 
@@ -112,7 +113,8 @@ type manifest struct {
 	Config v1.Config `json:"config"`
 	Bytes  int64     `json:"bytes,omitempty"` // all layers, unpacked
 
-	root string // what the requested name stands for; see tag.Root
+	root string       // what the requested name stands for; see tag.Root
+	only []dcos.AppID // see tag.Only
 }
 
 // tag records what a name last resolved to.
@@ -122,6 +124,9 @@ type tag struct {
 	// Root is the digest that the registry returned for the name: either Digest
 	// or that of an index that includes it for this platform.
 	Root string `json:"root,omitempty"`
+	// Only lists the apps that have pulled the image with logins of their own. Others must
+	// ask the registry. It is empty if the node can pull the image itself.
+	Only []dcos.AppID `json:"only,omitempty"`
 }
 
 // New opens the directory, creating it if necessary, and deletes what interrupted
@@ -171,8 +176,8 @@ func (s *Store) layerPath(hex string) string { return s.path("layers", hex) }
 // fails, the local image is used, unless force is set. Callers that want the same
 // image share one pull, which is cancelled when none of them waits any longer.
 //
-// logins is a directory with .docker/config.json or .dockercfg for registries
-// that need a login; "" means the node's own logins.
+// logins are an app's own; nil means the node's. An image that was pulled with an app's
+// logins is not here for other apps until the registry has given it to them, too.
 //
 // acquire is called before anything is pulled. It waits for a free slot and
 // returns the function that releases it, or nil if ctx ended first. Every caller
@@ -180,18 +185,14 @@ func (s *Store) layerPath(hex string) string { return s.path("layers", hex) }
 // the slot of another.
 //
 // The task holds the image until Release.
-func (s *Store) Ensure(ctx context.Context, task dcos.TaskID, ref string, force bool, logins string, acquire func(context.Context) func()) (dcos.Unpacked, error) {
+func (s *Store) Ensure(ctx context.Context, task dcos.TaskID, ref string, force bool, logins *dcos.Logins, acquire func(context.Context) func()) (dcos.Unpacked, error) {
 	n, err := parse(ref)
 	if err != nil {
 		return dcos.Unpacked{}, err
 	}
-	as := taskClient{client: s.client}
-	if logins != "" {
-		own, err := readLogins(logins)
-		if err != nil {
-			return dcos.Unpacked{}, fmt.Errorf("image %s: %w", ref, err)
-		}
-		as = taskClient{client: s.client.with(own), key: fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, own)))}
+	as, err := s.clientFor(logins)
+	if err != nil {
+		return dcos.Unpacked{}, fmt.Errorf("image %s: %w", ref, err)
 	}
 	if _, pinned := n.(name.Digest); pinned {
 		force = false // a digest always stands for the same image
@@ -200,7 +201,8 @@ func (s *Store) Ensure(ctx context.Context, task dcos.TaskID, ref string, force 
 		var m manifest
 		ok := false
 		if !force {
-			if m, ok = s.cached(n); ok && !retried {
+			m, ok = s.cached(n)
+			if ok = ok && as.mayUse(m); ok && !retried {
 				ok = !s.moved(ctx, as, n, m)
 			}
 		}
@@ -231,13 +233,6 @@ func (s *Store) Ensure(ctx context.Context, task dcos.TaskID, ref string, force 
 		s.Release(task)
 		force, retried = false, true
 	}
-}
-
-// taskClient is the registry client for one task. Tasks with the same logins
-// share running pulls.
-type taskClient struct {
-	client
-	key string // identifies the task's own logins; "" if it has none
 }
 
 // pullTimeout limits the duration of one pull.
@@ -354,7 +349,7 @@ func (s *Store) cached(n name.Reference) (manifest, bool) {
 		return manifest{}, false
 	}
 	m, ok := s.manifest(t.Digest)
-	m.root = t.Root
+	m.root, m.only = t.Root, t.Only
 	return m, ok
 }
 
@@ -398,15 +393,14 @@ func (s *Store) manifest(digest string) (manifest, bool) {
 
 // remember writes an image's manifest, then its name. A crash in between leaves a
 // complete image that only needs its name again.
-func (s *Store) remember(n name.Reference, m manifest) error {
+func (s *Store) remember(as taskClient, n name.Reference, m manifest) error {
 	if err := writeJSON(s.manifestPath(m.Digest), m); err != nil {
 		return err
 	}
-	err := writeJSON(s.namePath(n), tag{Name: n.Name(), Digest: m.Digest, Root: m.root})
+	err := s.name(as, n, m)
 	if _, pinned := n.(name.Digest); err == nil && !pinned && m.root != "" {
 		// Other instances of the app ask for the image by this digest.
-		n = n.Context().Digest(m.root)
-		err = writeJSON(s.namePath(n), tag{Name: n.Name(), Digest: m.Digest, Root: m.root})
+		err = s.name(as, n.Context().Digest(m.root), m)
 	}
 	return err
 }

@@ -109,7 +109,7 @@ func TestBrokenTransferGoesOnWhereItBroke(t *testing.T) {
 				return false
 			}
 			s := newStore(t, Config{})
-			u, err := s.Ensure(t.Context(), "", reg.host()+"/a/b:1", false, "", noWait)
+			u, err := s.Ensure(t.Context(), "", reg.host()+"/a/b:1", false, nil, noWait)
 			if !row.works {
 				if !errors.Is(err, dcos.ErrUnavailable) || !strings.Contains(err.Error(), "broke") {
 					t.Errorf("got %v", err)
@@ -170,7 +170,7 @@ func TestBrokenTransferGoesOnWhenItsTokenHasExpired(t *testing.T) {
 			}
 			return true
 		}
-		if _, err := newStore(t, Config{}).Ensure(t.Context(), "", reg.host()+"/a/b:1", false, "", noWait); err != nil {
+		if _, err := newStore(t, Config{}).Ensure(t.Context(), "", reg.host()+"/a/b:1", false, nil, noWait); err != nil {
 			t.Errorf("signed URLs %v: %v", signed, err)
 		}
 		if requests, sent := c.requests.Load(), c.sent.Load(); requests != 3 || sent != int64(len(c.blob)) {
@@ -193,7 +193,7 @@ func TestRedirectsInACircleEnd(t *testing.T) {
 			return true
 		}
 		s := newStore(t, Config{})
-		_, err := s.Ensure(t.Context(), "", reg.host()+"/a/b:1", false, "", noWait)
+		_, err := s.Ensure(t.Context(), "", reg.host()+"/a/b:1", false, nil, noWait)
 		if !errors.Is(err, dcos.ErrUnavailable) || !strings.Contains(err.Error(), "redirects more than 10 times") {
 			t.Errorf("%s: %v", part, err)
 		}
@@ -203,7 +203,7 @@ func TestRedirectsInACircleEnd(t *testing.T) {
 		whole(t, s, 0)
 		own := newServer(t)
 		own.push("a/b:2", imageOf(t, runtime.GOARCH, v1.Config{}, layer(t, file{name: "a", body: "b"})))
-		if _, err := newStore(t, Config{Mirrors: []string{reg.URL}}).Ensure(t.Context(), "", own.host()+"/a/b:2", false, "", noWait); err != nil {
+		if _, err := newStore(t, Config{Mirrors: []string{reg.URL}}).Ensure(t.Context(), "", own.host()+"/a/b:2", false, nil, noWait); err != nil {
 			t.Errorf("%s of a mirror: %v", part, err)
 		}
 	}
@@ -358,7 +358,7 @@ func TestLayersComeInEveryCompression(t *testing.T) {
 		repo := fmt.Sprintf("c/l%d:1", i)
 		reg.push(repo, described(t, l, row.blob, row.kind))
 		s := newStore(t, Config{})
-		u, err := s.Ensure(t.Context(), "", reg.host()+"/"+repo, false, "", noWait)
+		u, err := s.Ensure(t.Context(), "", reg.host()+"/"+repo, false, nil, noWait)
 		if err != nil {
 			t.Errorf("%s: %v", row.kind, err)
 			continue
@@ -404,7 +404,7 @@ func TestForeignLayerComesFromItsAddressWithoutTheRegistrysCredentials(t *testin
 		img := described(t, l, blob, types.DockerForeignLayer, row.url)
 		reg.push(repo, img)
 		s := newStore(t, Config{Credentials: login})
-		_, err := s.Ensure(t.Context(), "", reg.host()+"/"+repo, false, "", noWait)
+		_, err := s.Ensure(t.Context(), "", reg.host()+"/"+repo, false, nil, noWait)
 		if row.want == "" && err != nil || row.want != "" && (err == nil || !strings.Contains(err.Error(), row.want)) {
 			t.Errorf("%s: %v, want %q", row.name, err, row.want)
 		}
@@ -425,13 +425,13 @@ func TestBombsAreStoppedLongBeforeTheDiskIsFull(t *testing.T) {
 	reg.push("bomb/zstd:1", described(t, zeros, zstdOf(t, zeros), types.OCILayerZStd))
 	s := newStore(t, Config{Limits: Limits{GrowBytes: 1 << 20}})
 	for _, repo := range []string{"bomb/gzip:1", "bomb/zstd:1"} {
-		if _, err := s.Ensure(t.Context(), "", reg.host()+"/"+repo, false, "", noWait); !errors.Is(err, dcos.ErrExhausted) || !strings.Contains(err.Error(), "its compressed size") {
+		if _, err := s.Ensure(t.Context(), "", reg.host()+"/"+repo, false, nil, noWait); !errors.Is(err, dcos.ErrExhausted) || !strings.Contains(err.Error(), "its compressed size") {
 			t.Errorf("%s: %v", repo, err)
 		}
 	}
 	whole(t, s, 0)
 	s.disk = func() (int64, int64, error) { return 1000 << 20, 1100 << 20, nil }
-	if _, err := s.Ensure(t.Context(), "", reg.host()+"/bomb/gzip:1", false, "", noWait); !errors.Is(err, dcos.ErrExhausted) || !strings.Contains(err.Error(), "must stay free") {
+	if _, err := s.Ensure(t.Context(), "", reg.host()+"/bomb/gzip:1", false, nil, noWait); !errors.Is(err, dcos.ErrExhausted) || !strings.Contains(err.Error(), "must stay free") {
 		t.Errorf("on a full disk: %v", err)
 	}
 }
@@ -483,7 +483,7 @@ func TestLayersOfAnImageCountTogether(t *testing.T) {
 	reg.push("a/sum:1", imageOf(t, runtime.GOARCH, v1.Config{},
 		layer(t, file{name: "a", body: noise(1 << 20)}), layer(t, file{name: "b", body: noise(1<<20 + 1)}), layer(t, file{name: "c", body: noise(1<<20 + 2)})))
 	s := newStore(t, Config{Limits: Limits{UnpackedBytes: 5 << 19}})
-	if _, err := s.Ensure(t.Context(), "", reg.host()+"/a/sum:1", false, "", noWait); !errors.Is(err, dcos.ErrExhausted) {
+	if _, err := s.Ensure(t.Context(), "", reg.host()+"/a/sum:1", false, nil, noWait); !errors.Is(err, dcos.ErrExhausted) {
 		t.Errorf("three layers of 1 MiB with 2.5 MiB allowed: %v", err)
 	}
 	tmp, _ := os.ReadDir(s.path("tmp"))
@@ -529,14 +529,14 @@ func TestPrivateRegistryIsAskedWithTheLoginOfTheDockerConfig(t *testing.T) {
 		if row.mode != 0 {
 			write(row.text, row.mode)
 		}
-		_, err := s.Ensure(t.Context(), "", ref, false, "", noWait)
+		_, err := s.Ensure(t.Context(), "", ref, false, nil, noWait)
 		if !errors.Is(err, dcos.ErrDenied) || !strings.Contains(err.Error(), row.want) || strings.Contains(err.Error(), "s3cret") {
 			t.Errorf("%s: %v", row.name, err)
 		}
 	}
 	auth, _ := json.Marshal([]byte("robot:s3cret:with:colons"))
 	write(`{"auths":{"http://`+reg.host()+`/v1/":{"auth":`+string(auth)+`}}}`, 0o600)
-	if _, err := s.Ensure(t.Context(), "", ref, false, "", noWait); err != nil {
+	if _, err := s.Ensure(t.Context(), "", ref, false, nil, noWait); err != nil {
 		t.Errorf("with the login: %v", err)
 	}
 	l := Login{User: "robot", password: "s3cret"}
@@ -582,14 +582,18 @@ func TestLoginsOfATaskAreUsedForItsImageAlone(t *testing.T) {
 		".dockercfg":  {home(".dockercfg", entry), ""},
 	} {
 		s := newStore(t, Config{Credentials: func(string) (Login, error) { return Login{User: "node", password: "x"}, nil }})
-		_, err := s.Ensure(t.Context(), "", ref, false, row.logins, noWait)
+		var logins *dcos.Logins
+		if row.logins != "" {
+			logins = &dcos.Logins{App: "/a", Dir: row.logins}
+		}
+		_, err := s.Ensure(t.Context(), "", ref, false, logins, noWait)
 		if (err == nil) != (row.want == "") || err != nil && (!strings.Contains(err.Error(), row.want) || strings.Contains(err.Error(), "s3cret")) {
 			t.Errorf("%s: %v, want %q", name, err, row.want)
 		}
 		if err != nil || row.logins == "" {
 			continue
 		}
-		if _, err := s.Ensure(t.Context(), "", ref, true, "", noWait); err == nil || !strings.Contains(err.Error(), "credentials") {
+		if _, err := s.Ensure(t.Context(), "", ref, true, nil, noWait); err == nil || !strings.Contains(err.Error(), "credentials") {
 			t.Errorf("%s: another task got the image without the login, or the error is another: %v", name, err)
 		}
 	}
@@ -624,7 +628,7 @@ func TestCollectDeletesTheLongestUnusedAndNeverWhatIsInUse(t *testing.T) {
 		if i == 2 {
 			task = "holder"
 		}
-		u, err := s.Ensure(t.Context(), task, ref(i), false, "", noWait)
+		u, err := s.Ensure(t.Context(), task, ref(i), false, nil, noWait)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -682,7 +686,7 @@ func TestImagesMakeRoomOnADiskThatTakesNoMoreFiles(t *testing.T) {
 	reg := newServer(t)
 	reg.push("a/b:1", simple(t, "hello"))
 	s := newStore(t, Config{Dir: filepath.Join(dir, "images"), Limits: Limits{FreeBytes: 1 << 20}})
-	if _, err := s.Ensure(t.Context(), "", reg.host()+"/a/b:1", false, "", noWait); err != nil {
+	if _, err := s.Ensure(t.Context(), "", reg.host()+"/a/b:1", false, nil, noWait); err != nil {
 		t.Fatal(err)
 	}
 	if n, err := s.Collect(0); err != nil || n != 0 {
@@ -696,7 +700,7 @@ func TestImagesMakeRoomOnADiskThatTakesNoMoreFiles(t *testing.T) {
 	if n, err := s.Collect(0); err != nil || n != 1 {
 		t.Errorf("collected %d, %v, want the unused image", n, err)
 	}
-	if _, err := s.Ensure(t.Context(), "", reg.host()+"/a/b:1", false, "", noWait); !errors.Is(err, dcos.ErrExhausted) || !strings.Contains(err.Error(), "of the inodes") {
+	if _, err := s.Ensure(t.Context(), "", reg.host()+"/a/b:1", false, nil, noWait); !errors.Is(err, dcos.ErrExhausted) || !strings.Contains(err.Error(), "of the inodes") {
 		t.Errorf("another pull: %v", err)
 	}
 }
@@ -708,7 +712,7 @@ func TestPullMakesRoomAndPruneDeletesWhatNobodyUses(t *testing.T) {
 	for i := range 3 {
 		reg.push(fmt.Sprintf("a/i%d:1", i), imageOf(t, runtime.GOARCH, v1.Config{}, base, layer(t, file{name: "own", body: noise(1<<20 + i)})))
 		fill(s, 5<<19) // 2.5 MiB: two images fit
-		if _, err := s.Ensure(t.Context(), dcos.TaskID(fmt.Sprint("t", i)), fmt.Sprintf("%s/a/i%d:1", reg.host(), i), false, "", noWait); err != nil {
+		if _, err := s.Ensure(t.Context(), dcos.TaskID(fmt.Sprint("t", i)), fmt.Sprintf("%s/a/i%d:1", reg.host(), i), false, nil, noWait); err != nil {
 			t.Fatal(err)
 		}
 		s.Release("t0")
