@@ -23,10 +23,7 @@ func secretFile(path string) []dcos.LaunchFile {
 }
 
 func TestFilesAreShownToTheTaskAndToNobodyElse(t *testing.T) {
-	needRoot(t)
-	if _, err := readOnlySelf.open(); err != nil { // stays open, so that the final check does not count it
-		t.Fatal(err)
-	}
+	openSelf(t)
 	b := newBench(t)
 	b.both(func(name string, spec func(dcos.TaskID, string) dcos.Spec) {
 		s := spec("files", filesRun)
@@ -50,7 +47,7 @@ func TestFilesAreShownToTheTaskAndToNobodyElse(t *testing.T) {
 			t.Errorf("%s: a program in the task sees %q, exit %d, %v", name, out, code, err)
 		}
 		b.remove(s.Task)
-		if _, err := os.Stat(filepath.Join(b.r.Dir(s.Task), filesDir)); !errors.Is(err, os.ErrNotExist) {
+		if _, err := os.Stat(b.r.Dir(s.Task)); !errors.Is(err, os.ErrNotExist) {
 			t.Errorf("%s: the files outlive the task: %v", name, err)
 		}
 	})
