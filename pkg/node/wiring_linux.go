@@ -41,6 +41,7 @@ func (m *master) newDispatcher() *dispatch.Dispatcher {
 		},
 		Probe:      link.Probe,
 		OpenSecret: func(sealed []byte) ([]byte, error) { return m.files.secrets().Open(auth.ForServices, sealed) },
+		OpenValue:  func(id dcos.SecretID, sealed []byte) ([]byte, error) { return m.files.secrets().OpenSecret(id, sealed) },
 		OpenKey:    func(sealed []byte) ([]byte, error) { return m.files.secrets().Open(auth.ForCertificates, sealed) },
 		Used:       m.trend.used,
 		Requests:   []func(dcos.NodeID, []table.Use){m.trend.served, m.sched.Served},

@@ -145,6 +145,7 @@ func (r *containers) do(e agent.Effect) {
 			}
 			return agent.Fitted{Task: e.Task, Version: e.Version, Err: err}
 		}})
+	case agent.UpdateFiles: // simulated tasks read no files
 	case agent.Adopt:
 		r.add(e.Task, job{took: ms(20), do: func(abandoned bool) agent.Event { return r.adopt(e.Task, abandoned) }})
 	case agent.Signal:

@@ -44,7 +44,6 @@ func (c *Core) wanted(id dcos.NodeID, runs []wire.TaskRef) (run, stop []wire.Tas
 func (c *Core) assignAll(now time.Time, s *session, holds []wire.TaskRef) {
 	want, stop, fenced := c.wanted(s.node(), slices.Concat(holds, s.sent))
 	s.fenced = fenced
-	n := c.nodes[s.node()]
 	has := make(map[dcos.TaskID]wire.TaskRef, len(holds))
 	for _, t := range holds {
 		has[t.ID] = t
@@ -53,7 +52,7 @@ func (c *Core) assignAll(now time.Time, s *session, holds []wire.TaskRef) {
 	keep := make([]wire.TaskRef, len(want))
 	for i, t := range want {
 		keep[i] = wire.TaskRef{ID: t.ID, Epoch: t.Epoch}
-		if c.holds[t.ID] != nil || slices.Contains(s.unknown, t.ID) || c.view.Index() < n.endedAt && slices.Contains(n.ended, t.ID) {
+		if !c.mayLaunch(s, t.ID) {
 			continue
 		}
 		if held, ok := has[t.ID]; !ok || held.Epoch != t.Epoch || held.Version != t.Version && launch.Resize.In(s.hello.Features) {
@@ -61,7 +60,14 @@ func (c *Core) assignAll(now time.Time, s *session, holds []wire.TaskRef) {
 		}
 	}
 	s.sent, s.stops, s.hash = want, stop, wire.SetHash(want)
-	c.assign(now, s, wire.Assign{Full: true, Keep: keep, Stop: stop}, run, nil)
+	c.assign(now, s, wire.Assign{Full: true, Keep: keep, Stop: stop}, run, c.withNewFiles(s, want, run, nil))
+}
+
+// mayLaunch reports whether the launch of a wanted task may be sent. An agent that does
+// not have the task would start it, although it is about to be stopped or has run before.
+func (c *Core) mayLaunch(s *session, id dcos.TaskID) bool {
+	n := c.nodes[s.node()]
+	return c.holds[id] == nil && !slices.Contains(s.unknown, id) && (c.view.Index() >= n.endedAt || !slices.Contains(n.ended, id))
 }
 
 // assignChanges sends the difference between what the agent was told and what the
@@ -75,13 +81,14 @@ func (c *Core) assignChanges(now time.Time, s *session) {
 	for _, t := range missing(missing(s.sent, want), stop) {
 		m.Stop = append(m.Stop, wire.TaskRef{ID: t.ID, Epoch: t.Epoch, State: dcos.TaskLost})
 	}
-	run, resized := missing(want, s.sent), resized(want, s.sent)
+	run, again := missing(want, s.sent), resized(want, s.sent)
 	if !launch.Resize.In(s.hello.Features) { // the agent would take it for another launch
-		resized = nil
+		again = nil
 	}
+	again = c.withNewFiles(s, want, run, again)
 	s.sent, s.stops, s.hash = want, stop, wire.SetHash(want)
-	if len(run) > 0 || len(resized) > 0 || len(m.Stop) > 0 || !slices.Equal(s.destroy, c.droppedVolumes(s.node())) {
-		c.assign(now, s, m, run, resized)
+	if len(run) > 0 || len(again) > 0 || len(m.Stop) > 0 || !slices.Equal(s.destroy, c.droppedVolumes(s.node())) {
+		c.assign(now, s, m, run, again)
 	}
 }
 
@@ -116,10 +123,10 @@ func missing(a, b []wire.TaskRef) []wire.TaskRef {
 	return out
 }
 
-// assign sends m with the launches of run and resized, in as many messages as
-// they need. The agent has the tasks of resized already. The hash of each message
+// assign sends m with the launches of run and again, in as many messages as
+// they need. The agent has the tasks of again already. The hash of each message
 // is that of the agent's set after it.
-func (c *Core) assign(now time.Time, s *session, m wire.Assign, run, resized []wire.TaskRef) {
+func (c *Core) assign(now time.Time, s *session, m wire.Assign, run, again []wire.TaskRef) {
 	node := c.row(s.node())
 	// A full assignment names every task in its first message. Otherwise each
 	// launch adds its task.
@@ -142,10 +149,14 @@ func (c *Core) assign(now time.Time, s *session, m wire.Assign, run, resized []w
 		c.send(s, m)
 		m, total = wire.Assign{}, 0
 	}
-	for i, ref := range slices.Concat(run, resized) {
+	for i, ref := range slices.Concat(run, again) {
 		l, err := c.launch(ref.ID, node, s.hello.Features)
 		if errors.Is(err, errNoDefinition) {
 			lost = append(lost, ref.ID)
+			continue
+		}
+		if errors.As(err, &contentError{}) && (ref.State == dcos.TaskRunning || i >= len(run)) {
+			c.do(Note{Node: s.node(), Text: fmt.Sprintf("task %s keeps the files and the size that it has: %v", ref.ID, err)})
 			continue
 		}
 		if err != nil {
@@ -154,7 +165,7 @@ func (c *Core) assign(now time.Time, s *session, m wire.Assign, run, resized []w
 		}
 		size := launchSize(&l)
 		if size > maxLaunch { // no frame could hold it, and the session would end
-			refuse(ref, "its definition has %d KB, expected at most %d (the environment of a pod counts once for each container): shorten its environment", size>>10, maxLaunch>>10)
+			refuse(ref, "its definition has %d KB, expected at most %d (with its secrets; the environment of a pod counts once for each container): shorten its environment", size>>10, maxLaunch>>10)
 			continue
 		}
 		if len(m.Run) == assignRun || len(m.Run) > 0 && total+size > assignBytes {
@@ -242,9 +253,11 @@ func (c *Core) launch(id dcos.TaskID, node *dcos.Node, features uint32) (dcos.La
 
 // launchSize estimates the encoded size of a launch in bytes.
 func launchSize(l *dcos.Launch) int {
-	n := 256 + len(l.Cmd) + len(strings.Join(l.Args, "    "))
-	for k, v := range l.Env {
-		n += len(k) + len(v) + 8
+	n := 256 + len(l.Cmd) + len(strings.Join(l.Args, "    ")) + len(l.Logins)
+	for _, env := range [...]map[string]string{l.Env, l.SecretEnv} {
+		for k, v := range env {
+			n += len(k) + len(v) + 8
+		}
 	}
 	for i := range l.Checks {
 		c := &l.Checks[i]

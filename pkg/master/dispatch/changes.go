@@ -39,6 +39,8 @@ func (c *Core) onChanged(now time.Time, ev Changed) {
 					tasks[v.Node], touched[v.Node] = true, true
 				}
 			}
+		case state.TableSecrets:
+			c.touchHoldersOfFiles(tasks, touched)
 		case state.TableNodes:
 			touched[dcos.NodeID(ch.Key)] = true
 		case state.TableCluster: // its feature level decides what rows may say

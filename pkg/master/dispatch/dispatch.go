@@ -107,6 +107,8 @@ type Core struct {
 
 	// openSecret decrypts the secrets in files of services.
 	openSecret func(sealed []byte) ([]byte, error)
+	// openValue decrypts a value of a secret.
+	openValue func(id dcos.SecretID, sealed []byte) ([]byte, error)
 	// openKey decrypts the keys of certificates.
 	openKey func(sealed []byte) ([]byte, error)
 
@@ -133,6 +135,7 @@ func New() *Core {
 		return nil, fmt.Errorf("%w: this master has no keys", dcos.ErrUnavailable)
 	}
 	c := &Core{openSecret: noKeys, openKey: noKeys}
+	c.openValue = func(_ dcos.SecretID, sealed []byte) ([]byte, error) { return noKeys(sealed) }
 	c.reset()
 	return c
 }

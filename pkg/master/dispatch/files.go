@@ -5,11 +5,22 @@ import (
 	"github.com/dcos-go/dcos/pkg/master/launch"
 )
 
-// addFiles adds the files of a pod to its launch, with what its service knows.
+// addFiles adds the files and secrets of an app to its launch, with what its service knows.
 func (c *Core) addFiles(l *dcos.Launch, app *dcos.App, node *dcos.Node) error {
 	var racks map[string]string
 	if s, ok := c.view.Service(app.Owner()); ok {
 		racks = s.Racks
 	}
-	return launch.Files(l, app, node, racks, c.openSecret)
+	err := launch.Files(l, app, node, racks, c.openSecret)
+	if err == nil {
+		err = launch.Secrets(l, app, c.secretValue)
+	}
+	if err != nil {
+		return contentError{err}
+	}
+	return nil
 }
+
+// contentError says why a file or a secret cannot be added to a launch. A task that runs
+// has them already.
+type contentError struct{ error }

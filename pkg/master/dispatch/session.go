@@ -35,6 +35,10 @@ type session struct {
 	names    map[string]bool // DNS names that the agent watches
 	unknown  []dcos.TaskID   // live tasks that are missing from the hello although the agent reported them before
 	reader   *reader         // nil until the agent has reported on its tables
+
+	// files holds the last change that the agent was told, for each task with files that
+	// change in place.
+	files map[dcos.TaskID]dcos.Index
 }
 
 func (s *session) node() dcos.NodeID { return s.hello.Node.ID }

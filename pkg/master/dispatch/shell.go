@@ -41,6 +41,8 @@ type Config struct {
 	Probe func(ctx context.Context, addr string) (alive bool, err error)
 	// OpenSecret decrypts a secret of a service.
 	OpenSecret func(sealed []byte) ([]byte, error)
+	// OpenValue decrypts a value of a secret; nil means that tasks with secrets fail.
+	OpenValue func(id dcos.SecretID, sealed []byte) ([]byte, error)
 	// OpenKey decrypts the key of a certificate; nil means that edges get none.
 	OpenKey func(sealed []byte) ([]byte, error)
 	// Requests are each told what an edge has served since its last report, every few
@@ -91,6 +93,9 @@ type queuedEvent struct {
 func NewDispatcher(cfg Config) *Dispatcher {
 	core := New()
 	core.openSecret = cfg.OpenSecret
+	if cfg.OpenValue != nil {
+		core.openValue = cfg.OpenValue
+	}
 	if cfg.OpenKey != nil {
 		core.openKey = cfg.OpenKey
 	}

@@ -18,6 +18,10 @@ var Tables = dcos.Feature{Since: 3, Words: "run an edge, or reach virtual IPs an
 func Needs(a *dcos.App) dcos.Feature {
 	volumes := a.VolumeMounts()
 	switch { // the newest first
+	case len(a.Secrets) > 0 && len(a.SecretUses()) > 0:
+		return dcos.Feature{Since: 4, Words: "give secrets to tasks"}
+	case len(a.Files) > 0:
+		return dcos.Feature{Since: 4, Words: "write the files of apps"}
 	case a.Network == dcos.NetworkOverlay:
 		return dcos.Feature{Since: Tables.Since, Words: "run tasks on the overlay"}
 	case a.Pod != nil && slices.ContainsFunc(a.Pod.Containers, func(c dcos.PodContainer) bool { return len(c.Files) > 0 }):

@@ -3,6 +3,7 @@ package launch
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -10,28 +11,36 @@ import (
 	"github.com/dcos-go/dcos/pkg/quote"
 )
 
-// Files adds the files of a pod's containers to its launch, with the facts filled in.
-// racks are those of its service. open decrypts the secrets.
-func Files(l *dcos.Launch, pod *dcos.App, n *dcos.Node, racks map[string]string, open func(sealed []byte) ([]byte, error)) error {
-	if len(l.Containers) == 0 {
+// Files adds the files of an app, or of a pod's containers, to its launch, with the facts
+// filled in. racks are those of its service. open decrypts the secrets.
+func Files(l *dcos.Launch, a *dcos.App, n *dcos.Node, racks map[string]string, open func(sealed []byte) ([]byte, error)) error {
+	if len(l.Containers) == 0 && len(a.Files) == 0 {
 		return nil
 	}
 	known := facts(n)
-	if pod.Managed() {
-		addRacks(known, pod.Member, racks)
+	if a.Managed() {
+		addRacks(known, a.Member, racks)
 	}
 	for i := range l.Containers {
-		c := &pod.Pod.Containers[i]
-		for j := range c.Files {
-			f := &c.Files[j]
-			text, err := fileText(f, known, open)
-			if err != nil {
-				return fmt.Errorf("file %s of container %s: %w", f.Path, c.Name, err)
-			}
-			l.Containers[i].Launch.Files = append(l.Containers[i].Launch.Files, dcos.LaunchFile{
-				Path: f.Path, Mode: cmp.Or(f.Mode, dcos.DefaultFileMode), Text: text,
-			})
+		c := &a.Pod.Containers[i]
+		if err := addFiles(&l.Containers[i].Launch, c.Files, known, open); err != nil {
+			return fmt.Errorf("container %s: %w", c.Name, err)
 		}
+	}
+	return addFiles(l, a.Files, known, open)
+}
+
+func addFiles(l *dcos.Launch, files []dcos.File, facts map[string]string, open func([]byte) ([]byte, error)) error {
+	for i := range files {
+		f := &files[i]
+		text, err := fileText(f, facts, open)
+		if err != nil {
+			return fmt.Errorf("file %s: %w", f.Path, err)
+		}
+		l.Files = append(l.Files, dcos.LaunchFile{
+			Path: f.Path, Mode: cmp.Or(f.Mode, dcos.DefaultFileMode), Text: text,
+			Plain: !slices.ContainsFunc(f.Parts, func(p dcos.FilePart) bool { return len(p.Secret) > 0 }),
+		})
 	}
 	return nil
 }

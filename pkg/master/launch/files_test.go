@@ -36,7 +36,7 @@ func TestFilesHaveFactsOfTheNodeAndOpenedSecrets(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := []dcos.LaunchFile{
-		{Path: "/etc/db.conf", Mode: 0o444, Text: []byte("ip=10.0.0.7\nzone=default")},
+		{Path: "/etc/db.conf", Mode: 0o444, Text: []byte("ip=10.0.0.7\nzone=default"), Plain: true},
 		{Path: "/etc/key", Mode: 0o400, Text: []byte("opened sealed")},
 	}
 	if d := cmp.Diff(want, l.Containers[0].Launch.Files); d != "" {

@@ -1,6 +1,6 @@
 // Package launch turns an app's definition, a placed task and its node into
-// what the node's agent runs: the command with its environment, checks, mounts
-// and ports.
+// what the node's agent runs: the command with its environment, checks, mounts,
+// files, secrets and ports.
 //
 // It owns the environment variables that Marathon promises to apps and pods,
 // and the options of docker run that apps may give. The same input always makes
@@ -133,8 +133,8 @@ func probesInside(a *dcos.App, c *dcos.Check) bool {
 	return a.Network == dcos.NetworkOverlay || a.Network == dcos.NetworkBridge && c.Local
 }
 
-// mounts returns the mounts of a placed task. The task holds its persistent
-// volumes in the order of the definition.
+// mounts returns the mounts of a placed task, without secrets, which are files. The task
+// holds its persistent volumes in the order of the definition.
 func mounts(a *dcos.App, t *dcos.Task) []dcos.Mount {
 	all := a.VolumeMounts()
 	if len(all) == 0 {
@@ -146,6 +146,9 @@ func mounts(a *dcos.App, t *dcos.Task) []dcos.Mount {
 	}
 	out := make([]dcos.Mount, 0, len(all))
 	for _, v := range all {
+		if v.Secret != "" {
+			continue
+		}
 		m := dcos.Mount{Target: v.ContainerPath, ReadOnly: v.ReadOnly, HostPath: v.HostPath, SandboxPath: v.SandboxPath}
 		if v.Persistent != nil {
 			m.Size = v.Persistent.Size
