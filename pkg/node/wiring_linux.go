@@ -21,6 +21,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/config"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/dispatch"
+	"github.com/dcos-go/dcos/pkg/master/secret"
 	"github.com/dcos-go/dcos/pkg/peer/link"
 	"github.com/dcos-go/dcos/pkg/peer/membership"
 	"github.com/dcos-go/dcos/pkg/peer/table"
@@ -41,7 +42,7 @@ func (m *master) newDispatcher() *dispatch.Dispatcher {
 		},
 		Probe:      link.Probe,
 		OpenSecret: func(sealed []byte) ([]byte, error) { return m.files.secrets().Open(auth.ForServices, sealed) },
-		OpenValue:  func(id dcos.SecretID, sealed []byte) ([]byte, error) { return m.files.secrets().OpenSecret(id, sealed) },
+		Keys:       func() secret.Keys { return m.files.secrets() },
 		OpenKey:    func(sealed []byte) ([]byte, error) { return m.files.secrets().Open(auth.ForCertificates, sealed) },
 		Used:       m.trend.used,
 		Requests:   []func(dcos.NodeID, []table.Use){m.trend.served, m.sched.Served},

@@ -23,6 +23,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/routing"
+	"github.com/dcos-go/dcos/pkg/master/secret"
 	"github.com/dcos-go/dcos/pkg/peer/table"
 	"github.com/dcos-go/dcos/pkg/peer/wire"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -107,8 +108,8 @@ type Core struct {
 
 	// openSecret decrypts the secrets in files of services.
 	openSecret func(sealed []byte) ([]byte, error)
-	// openValue decrypts a value of a secret.
-	openValue func(id dcos.SecretID, sealed []byte) ([]byte, error)
+	// keys open the values of secrets; nil if there are none.
+	keys func() secret.Keys
 	// openKey decrypts the keys of certificates.
 	openKey func(sealed []byte) ([]byte, error)
 
@@ -129,13 +130,12 @@ type Core struct {
 	out     []Effect
 }
 
+var errNoKeys = fmt.Errorf("%w: this master has no keys", dcos.ErrUnavailable)
+
 // New returns a core that does not lead.
 func New() *Core {
-	noKeys := func([]byte) ([]byte, error) {
-		return nil, fmt.Errorf("%w: this master has no keys", dcos.ErrUnavailable)
-	}
+	noKeys := func([]byte) ([]byte, error) { return nil, errNoKeys }
 	c := &Core{openSecret: noKeys, openKey: noKeys}
-	c.openValue = func(_ dcos.SecretID, sealed []byte) ([]byte, error) { return noKeys(sealed) }
 	c.reset()
 	return c
 }

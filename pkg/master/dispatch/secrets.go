@@ -1,29 +1,23 @@
 package dispatch
 
 import (
-	"encoding/base64"
-	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/secret"
 	"github.com/dcos-go/dcos/pkg/peer/wire"
 )
 
-// secretValue returns the current value of a secret, as tasks get it.
-func (c *Core) secretValue(id dcos.SecretID) ([]byte, error) {
-	s, ok := c.view.Secret(id)
-	if !ok {
-		return nil, c.view.NoSecret(id)
+// UseKeys tells the core where to get the keys that open secrets. Without them, tasks with
+// secrets fail.
+func (c *Core) UseKeys(keys func() secret.Keys) { c.keys = keys }
+
+// secretValue returns the current value of a secret, as the tasks of an app get it.
+func (c *Core) secretValue(app dcos.AppID, id dcos.SecretID) ([]byte, error) {
+	if c.keys == nil {
+		return nil, errNoKeys
 	}
-	value, err := c.openValue(id, s.Current().Sealed)
-	if err != nil || !id.Encoded() {
-		return value, err
-	}
-	if value, err = base64.StdEncoding.DecodeString(strings.TrimSpace(string(value))); err != nil {
-		return nil, fmt.Errorf("%w: secret %s is not base64, as its name says: set it again", dcos.ErrInvalid, id)
-	}
-	return value, nil
+	return secret.Value(c.view, c.keys(), app, id)
 }
 
 // filesChangedAt returns the last change of a secret that a task has as a file which
@@ -38,15 +32,24 @@ func (c *Core) filesChangedAt(id dcos.TaskID) dcos.Index {
 		return 0
 	}
 	var last dcos.Index
+	inPlace, missing := false, false
 	for _, u := range app.SecretUses() {
-		if ref := app.Secrets[u.Key]; u.Form == dcos.SecretFile && ref.InPlace {
-			if s, ok := c.view.KeptSecret(ref.ID()); ok {
-				last = max(last, s.Changed)
-			}
+		ref := app.Secrets[u.Key]
+		changes := u.Form == dcos.SecretFile && ref.InPlace
+		s, ok := c.view.Secret(ref.ID())
+		if inPlace, missing = inPlace || changes, missing || !ok; ok && changes {
+			last = max(last, s.Changed)
 		}
+	}
+	if inPlace && missing {
+		return secretMissing
 	}
 	return last
 }
+
+// secretMissing stands for the time while no launch can be made, so that one is sent when
+// the secret is back. No secret has changed at this index: it created the cluster.
+const secretMissing dcos.Index = 1
 
 // touchHoldersOfFiles adds the nodes with files that change in place to both sets.
 func (c *Core) touchHoldersOfFiles(tasks, touched map[dcos.NodeID]bool) {

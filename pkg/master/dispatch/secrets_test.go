@@ -7,15 +7,21 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/secret"
 	"github.com/dcos-go/dcos/pkg/peer/wire"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
-// secretRig has an app with a secret as a file, and the secret /other. Sealing changes nothing.
+// clearKeys open a value to itself.
+type clearKeys struct{ secret.Keys }
+
+func (clearKeys) OpenSecret(_ dcos.SecretID, sealed []byte) ([]byte, error) { return sealed, nil }
+
+// secretRig has an app with a secret as a file, and the secret /other.
 func secretRig(t *testing.T, ref dcos.SecretRef, value string) *rig {
 	t.Helper()
 	r := newRig(t)
-	r.core.openValue = func(_ dcos.SecretID, sealed []byte) ([]byte, error) { return sealed, nil }
+	r.core.UseKeys(func() secret.Keys { return clearKeys{} })
 	r.set(ref.ID(), value)
 	r.set("/other", "x")
 	row, _ := r.store.View().App("/a")

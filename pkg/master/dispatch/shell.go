@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/secret"
 	"github.com/dcos-go/dcos/pkg/peer/table"
 	"github.com/dcos-go/dcos/pkg/peer/wire"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -41,8 +42,8 @@ type Config struct {
 	Probe func(ctx context.Context, addr string) (alive bool, err error)
 	// OpenSecret decrypts a secret of a service.
 	OpenSecret func(sealed []byte) ([]byte, error)
-	// OpenValue decrypts a value of a secret; nil means that tasks with secrets fail.
-	OpenValue func(id dcos.SecretID, sealed []byte) ([]byte, error)
+	// Keys returns the keys that open secrets; see Core.UseKeys.
+	Keys func() secret.Keys
 	// OpenKey decrypts the key of a certificate; nil means that edges get none.
 	OpenKey func(sealed []byte) ([]byte, error)
 	// Requests are each told what an edge has served since its last report, every few
@@ -93,9 +94,7 @@ type queuedEvent struct {
 func NewDispatcher(cfg Config) *Dispatcher {
 	core := New()
 	core.openSecret = cfg.OpenSecret
-	if cfg.OpenValue != nil {
-		core.openValue = cfg.OpenValue
-	}
+	core.UseKeys(cfg.Keys)
 	if cfg.OpenKey != nil {
 		core.openKey = cfg.OpenKey
 	}

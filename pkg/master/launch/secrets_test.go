@@ -10,7 +10,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
 
-var named = map[string]dcos.SecretRef{"a": {Source: "a"}, "b": {Source: "/shop/b", InPlace: true}}
+var twoSecrets = map[string]dcos.SecretRef{"a": {Source: "a"}, "b": {Source: "/shop/b", InPlace: true}}
 
 // withSecrets returns the whole launch of an app. The value of each secret is its path.
 func withSecrets(t *testing.T, a *dcos.App) dcos.Launch {
@@ -27,7 +27,7 @@ func withSecrets(t *testing.T, a *dcos.App) dcos.Launch {
 func TestAnAppGetsSecretsAsVariablesFilesAndLogins(t *testing.T) {
 	t.Parallel()
 	l := withSecrets(t, &dcos.App{
-		Secrets: named, SecretEnv: map[string]string{"A": "a"}, Files: []dcos.File{{Path: "/conf", Parts: []dcos.FilePart{{Text: "x"}}}},
+		Secrets: twoSecrets, SecretEnv: map[string]string{"A": "a"}, Files: []dcos.File{{Path: "/conf", Parts: []dcos.FilePart{{Text: "x"}}}},
 		Container: &dcos.Container{Image: "i", PullSecret: "a", Volumes: []dcos.VolumeMount{{ContainerPath: "b", Secret: "b"}, {ContainerPath: "/h", HostPath: "/h"}}},
 	})
 	want := dcos.Launch{
@@ -42,7 +42,7 @@ func TestAnAppGetsSecretsAsVariablesFilesAndLogins(t *testing.T) {
 func TestAContainerGetsOnlyItsOwnSecretsAndThoseOfItsPod(t *testing.T) {
 	t.Parallel()
 	l := withSecrets(t, &dcos.App{
-		Secrets: named, Env: map[string]string{"PLAIN": "x"}, SecretEnv: map[string]string{"POD": "a", "HOST": "a"},
+		Secrets: twoSecrets, Env: map[string]string{"PLAIN": "x"}, SecretEnv: map[string]string{"POD": "a", "HOST": "a"},
 		Pod: &dcos.Pod{Volumes: []dcos.VolumeMount{{ContainerPath: "v", Secret: "b"}}, Containers: []dcos.PodContainer{
 			{Name: "one", PullSecret: "a", SecretEnv: map[string]string{"POD": "b", "PLAIN": "b"}, Mounts: []dcos.PodMount{{Volume: "v", Path: "key"}}},
 			{Name: "two", Env: map[string]string{"POD": "own"}},
@@ -64,7 +64,7 @@ func TestAContainerGetsOnlyItsOwnSecretsAndThoseOfItsPod(t *testing.T) {
 func TestAVariableCannotHoldBytesThatAreNoText(t *testing.T) {
 	t.Parallel()
 	for _, value := range []string{"s3cret\x00", "s3cret\xff"} {
-		a := &dcos.App{Secrets: named, SecretEnv: map[string]string{"KEY": "a"}}
+		a := &dcos.App{Secrets: twoSecrets, SecretEnv: map[string]string{"KEY": "a"}}
 		err := Secrets(&dcos.Launch{}, a, func(dcos.SecretID) ([]byte, error) { return []byte(value), nil })
 		if !errors.Is(err, dcos.ErrInvalid) || !strings.Contains(err.Error(), "variable KEY") || strings.Contains(err.Error(), "s3cret") {
 			t.Errorf("%q: %v", value, err)
