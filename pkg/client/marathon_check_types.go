@@ -21,6 +21,8 @@ type (
 	// HealthCommand is the shell command of a health check.
 	HealthCommand struct {
 		Value string `json:"value"`
+		// Argv runs without a shell, in place of Value; not part of Marathon's API.
+		Argv *[]string `json:"argv,omitempty"`
 	}
 	// InfoCheck is the informational check of an app or of a pod's container.
 	// Exactly one of HTTP, TCP and Exec is set.

@@ -224,11 +224,13 @@ func (v View) checkMembers(g *dcos.EdgeGroup) error {
 			return fmt.Errorf("%w: %s is the address of node %s: a floating address must be a free one", dcos.ErrConflict, g.Floating, n.Hostname)
 		}
 	}
+	old, known := v.EdgeGroup(g.Name)
 	for _, port := range []uint16{g.HTTPPort, g.HTTPSPort} {
 		if owner := v.ownerOfPort(g, port); owner != "" {
 			return fmt.Errorf("%w: edges %s: port %d belongs to %s: take another one", dcos.ErrConflict, g.Name, port, owner)
 		}
-		if len(v.Claimants(g.Name, (&dcos.Route{Listen: port}).Address())) > 0 {
+		stays := known && (port == g.HTTPPort && port == old.HTTPPort || port == g.HTTPSPort && port == old.HTTPSPort)
+		if !stays && len(v.Claimants(g.Name, (&dcos.Route{Listen: port}).Address())) > 0 {
 			return fmt.Errorf("%w: edges %s: a route listens on port %d (see `dcos route list`): take another one", dcos.ErrConflict, g.Name, port)
 		}
 	}

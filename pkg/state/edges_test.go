@@ -143,9 +143,11 @@ func TestAnAddressBelongsToOneAppOfAGroup(t *testing.T) {
 			t.Errorf("got %v, want an error that knows the other app and does not name it", err)
 		}
 	}
-	for _, port := range []uint16{80, 443, 9443, 7946} {
+	for _, port := range []uint16{9443, 7946} {
 		c.refuse(dcos.ErrConflict, PutApp{App: routedApp("/b", dcos.Route{Listen: port})})
 	}
+	c.must(PutApp{App: routedApp("/rest", dcos.Route{Listen: 80}, dcos.Route{Listen: 443})})
+	c.must(PutEdgeGroup{Group: dcos.EdgeGroup{Name: dcos.DefaultEdgeGroup, Automatic: true, HTTPPort: 80, HTTPSPort: 443, Bind: "10.0.0.1"}})
 	c.must(PutApp{App: labelledApp("/labels", "other.example")})
 	if row, _ := c.s.View().App("/labels"); row.App.Ports[0].Port != 10_003 {
 		t.Errorf("service port %d, want the first that is neither a service port nor a route's", row.App.Ports[0].Port)

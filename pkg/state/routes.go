@@ -166,11 +166,7 @@ func (v View) checkRoutes(a *dcos.App) error {
 func (v View) blocks(g *dcos.EdgeGroup, r *dcos.Route, app dcos.AppID) (other dcos.AppID, text string) {
 	var ports []uint16
 	if r.Listen != 0 {
-		owner := v.ownerOfPort(g, r.Listen)
-		if r.Listen == g.HTTPPort || r.Listen == g.HTTPSPort {
-			owner = "the routes with a host"
-		}
-		if owner != "" {
+		if owner := v.ownerOfPort(g, r.Listen); owner != "" {
 			return "", "the port belongs to " + owner + "; take another one"
 		}
 		ports = append(ports, r.Listen)

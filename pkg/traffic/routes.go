@@ -63,6 +63,11 @@ type Awaited struct {
 	Optional bool
 }
 
+// LabelCompose holds the name of the service in a compose file that an app or job was made of.
+// Its tasks expect what they would find with Docker: no variables HOST and PORT, and no need to
+// listen on all of their published ports.
+const LabelCompose = "DCOS_COMPOSE_SERVICE"
+
 // maxAwaited bounds the ports that an agent probes for one task.
 const maxAwaited = 8
 
@@ -82,7 +87,7 @@ func AwaitedPorts(a *dcos.App) []Awaited {
 	routes := Routes(a)
 	for i, r := range routes {
 		if own := i < len(a.Routes); own || r.Host != "" {
-			add(int(r.Port), !own)
+			add(int(r.Port), !own || len(a.Routes) > 1 && a.Labels[LabelCompose] != "")
 		}
 	}
 	for _, vip := range VIPs(a) {

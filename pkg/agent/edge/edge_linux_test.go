@@ -281,14 +281,14 @@ func TestAPortThatIsTakenIsReportedAndTriedAgain(t *testing.T) {
 	defer other.Close()
 	m.serve(m.table(append([]dcos.Route{{Listen: 7981}, {Listen: 7980}}, web...), one))
 	first := m.pids()
-	if deaf := fmt.Sprint(m.status().Deaf); !strings.Contains(deaf, "{7981 another program uses port 7981") || !strings.Contains(deaf, "{7980 /web wants port 7980") {
+	if deaf := fmt.Sprint(m.status().Deaf); !strings.Contains(deaf, "{7981 another program uses port 7981") {
 		t.Errorf("deaf are %s", deaf)
 	}
 	if got := post(c, 7980, "/"); got != "one" {
 		t.Errorf("the other port: %s", got)
 	}
 	other.Close()
-	if deaf := m.status().Deaf; len(deaf) != 1 || post(c, 7981, "/") != "one" {
+	if deaf := m.status().Deaf; len(deaf) != 0 || post(c, 7981, "/") != "one" {
 		t.Errorf("deaf are %v", deaf)
 	}
 	m.serve(m.table(web, one))

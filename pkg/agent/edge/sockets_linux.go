@@ -123,9 +123,7 @@ func needsOf(items table.Items, node dcos.NodeID) (n needs) {
 	ports := map[uint16]bool{s.HTTPPort: true, s.HTTPSPort: true}
 	for _, it := range items {
 		for i := 0; it.App != nil && i < len(it.App.Routes); i++ {
-			if r := &it.App.Routes[i]; r.Host == "" && (r.Listen == s.HTTPPort || r.Listen == s.HTTPSPort) {
-				n.deaf = append(n.deaf, table.Deaf{Port: r.Listen, Why: fmt.Sprintf("%s wants port %d, on which the group serves hosts: give its route a host or another port", it.App.ID, r.Listen)})
-			} else if r.Host == "" {
+			if r := &it.App.Routes[i]; r.Host == "" {
 				ports[r.Listen] = true
 			}
 		}

@@ -92,13 +92,15 @@ func (f *edgeFacts) route(q asked) (string, *state.Claim) {
 }
 
 func (f *edgeFacts) routeIn(q asked, group string) *state.Claim {
-	if own := f.Claimants(group, (&dcos.Route{Listen: q.port}).Address()); len(own) > 0 {
-		return own[0]
-	}
 	_, parent, _ := strings.Cut(q.host, ".")
 	var routes []dcos.Route
 	for _, c := range append(f.ClaimsOfHost(group, q.host), f.ClaimsOfHost(group, "*."+parent)...) {
 		routes = append(routes, f.Claimants(group, c.Route.Address())[0].Route)
+	}
+	g, known := f.EdgeGroup(group)
+	byHost := known && len(routes) > 0 && q.scheme != "tcp" && (q.port == g.HTTPPort || q.port == g.HTTPSPort)
+	if own := f.Claimants(group, (&dcos.Route{Listen: q.port}).Address()); len(own) > 0 && !byHost {
+		return own[0]
 	}
 	if i := traffic.Match(routes, q.host, q.path); i >= 0 && q.scheme != "tcp" {
 		return f.Claimants(group, routes[i].Address())[0]

@@ -99,8 +99,7 @@ func (d *draft) healthCheck(path string, o *object) dcos.Check {
 			}
 		case "command":
 			if cmd, ok := d.object(at, v); ok {
-				d.onlyFields(at, cmd, "value")
-				c.Shell = d.bounded(at+"/value", cmd.values["value"])
+				d.healthCommand(at, cmd, &c)
 			}
 		case "ignoreHttp1xx":
 			c.Ignore1xx = d.flag(at, v)
@@ -112,6 +111,22 @@ func (d *draft) healthCheck(path string, o *object) dcos.Check {
 		}
 	}
 	return c
+}
+
+// healthCommand reads what a check runs: a line for the shell or, which Marathon does not have,
+// a program with its arguments.
+func (d *draft) healthCommand(at string, o *object, c *dcos.Check) {
+	d.onlyFields(at, o, "value", "argv")
+	if o.values["argv"] == nil {
+		c.Shell = d.bounded(at+"/value", o.values["value"])
+		return
+	}
+	if v := o.values["value"]; v != nil && v != "" {
+		d.rule(at, "must have either value or argv")
+	}
+	for i, e := range d.list(at+"/argv", o.values["argv"]) {
+		c.Argv = append(c.Argv, d.bounded(fmt.Sprintf("%s/argv(%d)", at, i), e))
+	}
 }
 
 // times reads the intervals that all kinds of checks have.
@@ -331,7 +346,7 @@ func (d *draft) checkChecks() {
 	a := &d.app
 	for i := range a.HealthChecks {
 		c, path := &a.HealthChecks[i], fmt.Sprintf("/healthChecks(%d)", i)
-		if (c.Probe == dcos.ProbeCommand) != (c.Shell != "") {
+		if (c.Probe == dcos.ProbeCommand) != (len(c.Command()) > 0) {
 			d.rule(path+"/command", "must be given for protocol COMMAND, and for no other")
 		}
 		if c.IPv6 && (!c.Local || a.Container == nil || a.Container.Type != "DOCKER") {
@@ -412,6 +427,8 @@ func renderHealthCheck(c *dcos.Check) client.HealthCheck {
 	}
 	if c.Shell != "" {
 		out.Command = &client.HealthCommand{Value: c.Shell}
+	} else if argv := c.Argv; len(argv) > 0 {
+		out.Command = &client.HealthCommand{Argv: &argv}
 	}
 	out.IPProtocol = "IPv4"
 	if c.IPv6 {

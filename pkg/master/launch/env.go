@@ -8,11 +8,8 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/resource"
+	"github.com/dcos-go/dcos/pkg/traffic"
 )
-
-// LabelCompose holds the name of the service that an app or job was made of. Such a task does
-// not get HOST and PORT, which many images take for the address to listen on.
-const LabelCompose = "DCOS_COMPOSE_SERVICE"
 
 // appEnv returns the variables that Marathon sets for an app's task.
 func appEnv(a *dcos.App, t *dcos.Task, n *dcos.Node) map[string]string {
@@ -31,7 +28,7 @@ func appEnv(a *dcos.App, t *dcos.Task, n *dcos.Node) map[string]string {
 		env["MARATHON_APP_DOCKER_IMAGE"] = a.Container.Image
 	}
 	addLabels(env, a.Labels)
-	if a.Labels[LabelCompose] != "" {
+	if a.Labels[traffic.LabelCompose] != "" { // many images take HOST and PORT for where to listen
 		delete(env, "HOST")
 	} else {
 		addPorts(env, a, t.Ports)

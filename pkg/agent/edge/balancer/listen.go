@@ -83,6 +83,8 @@ func (b *Balancer) greet(at netip.AddrPort, c *client) {
 	case c.port == rs.group.HTTPPort:
 		c.byHost = true
 		b.clients.put(c)
+	case c.port == rs.group.HTTPSPort && r != nil && c.onlyHealth == "" && !c.wantsSite(rs, b.head):
+		b.stream(c, r)
 	case c.port == rs.group.HTTPSPort:
 		c.byHost, c.secure = true, true
 		b.clients.put(tls.Server(c, b.tls))

@@ -97,7 +97,7 @@ func (b *Balancer) handle(w http.ResponseWriter, r *http.Request) {
 // dispatch finds the route and does what it says.
 func (x *exchange) dispatch() {
 	path, admitted := readPath(x.path), false
-	if x.conn.byHost {
+	if x.conn.byHost && (x.conn.secure || x.rules.hasSite(x.host)) {
 		x.route, admitted = x.rules.find(x.host, path, x.client)
 	} else if x.route = x.rules.ports[x.conn.port]; x.route != nil {
 		admitted = x.route.admits(x.client)
