@@ -28,39 +28,35 @@ type (
 	}
 	// JobWork is what a run of a job does.
 	JobWork struct {
-		Cmd  string   `json:"cmd,omitempty"`
-		Args []string `json:"args,omitempty"`
-		User string   `json:"user,omitempty"`
-		CPUs float64  `json:"cpus"`
-		Mem  float64  `json:"mem"`
-		Disk float64  `json:"disk"`
-		GPUs int64    `json:"gpus"`
-		// Env holds for each variable a text, or {"secret": KEY} with a key of Secrets.
-		Env              map[string]any       `json:"env" null:"never"`
-		Secrets          map[string]JobSecret `json:"secrets" null:"never"`
-		Placement        JobPlacement         `json:"placement"`
-		Artifacts        []Artifact           `json:"artifacts" null:"never"`
-		MaxLaunchDelay   int64                `json:"maxLaunchDelay"`
-		Docker           *JobDocker           `json:"docker,omitempty"`
-		UCR              *JobUCR              `json:"ucr,omitempty"`
-		Volumes          []JobVolume          `json:"volumes" null:"never"`
-		Restart          JobRestart           `json:"restart"`
-		KillGraceSeconds *float64             `json:"taskKillGracePeriodSeconds,omitempty"`
-		Networks         []Network            `json:"networks" null:"never"`
+		Cmd              string                  `json:"cmd,omitempty"`
+		Args             []string                `json:"args,omitempty"`
+		User             string                  `json:"user,omitempty"`
+		CPUs             float64                 `json:"cpus"`
+		Mem              float64                 `json:"mem"`
+		Disk             float64                 `json:"disk"`
+		GPUs             int64                   `json:"gpus"`
+		Env              Variables               `json:"env" null:"never"`
+		Secrets          map[string]SecretSource `json:"secrets" null:"never"`
+		Placement        JobPlacement            `json:"placement"`
+		Artifacts        []Artifact              `json:"artifacts" null:"never"`
+		MaxLaunchDelay   int64                   `json:"maxLaunchDelay"`
+		Docker           *JobDocker              `json:"docker,omitempty"`
+		UCR              *JobUCR                 `json:"ucr,omitempty"`
+		Volumes          []JobVolume             `json:"volumes" null:"never"`
+		Restart          JobRestart              `json:"restart"`
+		KillGraceSeconds *float64                `json:"taskKillGracePeriodSeconds,omitempty"`
+		Networks         []Network               `json:"networks" null:"never"`
 
 		// The rest is not part of Metronome's API. Array, such as "1-1000%50", asks for a
-		// task for each number, at most 50 at a time. The others are as in an app.
+		// task for each number, at most 50 at a time. TimeoutSeconds stops a run that takes
+		// longer. The others are as in an app.
+		TimeoutSeconds int64           `json:"timeoutSeconds,omitempty"`
 		Array          string          `json:"array,omitempty"`
 		Role           string          `json:"role,omitempty"`
 		ResourceLimits *ResourceLimits `json:"resourceLimits,omitempty"`
 		LinuxInfo      *LinuxInfo      `json:"linuxInfo,omitempty"`
-		Files          json.RawMessage `json:"files,omitempty"`
+		Files          []AppFile       `json:"files,omitempty"`
 		TTY            bool            `json:"tty,omitempty"`
-	}
-	// JobSecret names a secret by its path.
-	JobSecret struct {
-		Source   string `json:"source"`
-		OnChange string `json:"onChange,omitempty"`
 	}
 	// JobPlacement chooses the nodes of a job's tasks.
 	JobPlacement struct {
@@ -78,7 +74,7 @@ type (
 		ForcePullImage bool              `json:"forcePullImage"`
 		Privileged     bool              `json:"privileged"`
 		Parameters     []DockerParameter `json:"parameters" null:"never"`
-		PullConfig     *JobPullConfig    `json:"pullConfig,omitempty"`
+		PullConfig     *SecretKey        `json:"pullConfig,omitempty"`
 	}
 	// JobUCR names an image, in the form for Mesos' runtime. Both forms run alike.
 	JobUCR struct {
@@ -87,14 +83,10 @@ type (
 	}
 	// JobImage is the image of a JobUCR.
 	JobImage struct {
-		ID         string         `json:"id"`
-		Kind       string         `json:"kind"`
-		ForcePull  bool           `json:"forcePull"`
-		PullConfig *JobPullConfig `json:"pullConfig,omitempty"`
-	}
-	// JobPullConfig holds the key of the secret with the logins for an image's registry.
-	JobPullConfig struct {
-		Secret string `json:"secret"`
+		ID         string     `json:"id"`
+		Kind       string     `json:"kind"`
+		ForcePull  bool       `json:"forcePull"`
+		PullConfig *SecretKey `json:"pullConfig,omitempty"`
 	}
 	// JobVolume is a path of the host, or a file with the value of a secret.
 	JobVolume struct {
@@ -188,14 +180,16 @@ type (
 		Failures     int64      `json:"failures"`
 		Last         *Run       `json:"last,omitempty"` // the run that ended last, without its tasks
 	}
-	// Run is one execution of a job, or of a command without a job. It is also a row of
-	// the stream's topic runs.
+	// Run is one execution of a job, or of a command without a job.
 	Run struct {
 		ID    string `json:"id"`
 		Job   string `json:"job,omitempty"`
 		State string `json:"state" enum:"waiting,running,stopping,succeeded,failed"`
-		// Cause says what started it, Why what it waits for or why it has failed.
-		Cause     string `json:"cause,omitempty"`
+		// By is the user, schedule or deployment that started it.
+		Cause   string `json:"cause" enum:"manual,schedule,dependencies,deployment"`
+		By      string `json:"by,omitempty"`
+		Command string `json:"command,omitempty"` // its beginning
+		// Why says what it waits for, or why it has failed.
 		Why       string `json:"why,omitempty"`
 		CreatedAt string `json:"createdAt"`
 		StartedAt string `json:"startedAt,omitempty"`
@@ -240,8 +234,10 @@ type (
 		Run json.RawMessage `json:"run,omitempty"`
 		// Array, such as "1-1000%50", replaces that of the job.
 		Array string `json:"array,omitempty"`
-		// Input keeps the task's standard input open for Attach.
-		Input bool `json:"input,omitempty"`
+		// Attached says that a client will read all output. Its tasks then wait for a slow one,
+		// instead of dropping old output. Input also keeps standard input open for Attach.
+		Attached bool `json:"attached,omitempty"`
+		Input    bool `json:"input,omitempty"`
 		// LeaseSeconds, unless 0, stops the run when RenewRun has not been called for so long.
 		LeaseSeconds int64 `json:"leaseSeconds,omitempty"`
 	}

@@ -19,6 +19,8 @@ type Reading struct {
 	// Stored is the definition that a document replaces, or nil. What keeps it from
 	// starting is not refused again, so that it can still be scaled.
 	Stored *dcos.App
+	// Now is the time after which a schedule must still fire.
+	Now dcos.Time
 	// Warnings are those of all valid documents so far.
 	Warnings []string
 }
