@@ -112,6 +112,8 @@ type Work struct {
 	MaxLaunchDelaySeconds int64 `cbor:"6,keyasint,omitempty" since:"4"`
 	// TimeoutSeconds stops the run that long after its first task got a node; 0 means never.
 	TimeoutSeconds int64 `cbor:"7,keyasint,omitempty" since:"4"`
+	// Session says what the client of a run without a job does with its task.
+	Session Session `cbor:"195,keyasint,omitempty" since:"4"`
 }
 
 const (
@@ -149,7 +151,7 @@ func (w *Work) Check() error {
 func (w *Work) App(job JobID, run RunID) *App {
 	a := w.Task
 	a.ID += "/" + AppID(run)
-	a.Run, a.Once, a.Instances = &RunOf{Job: job, Run: run, Array: w.Array != nil}, true, w.Array.Window()
+	a.Run, a.Once, a.Instances = &RunOf{Job: job, Run: run, Array: w.Array != nil, Session: w.Session}, true, w.Array.Window()
 	a.Unreachable = Unreachable{InactiveSeconds: RunUnreachableSeconds, ExpungeSeconds: RunUnreachableSeconds}
 	a.EveryNode, a.Residency, a.Canary, a.Rollback, a.Dependencies, a.Aliases = false, nil, nil, nil, nil, nil
 	return &a

@@ -23,7 +23,19 @@ type Process struct {
 	NoEntrypoint bool     `cbor:"9,keyasint,omitempty" since:"2"`
 	Hostname     string   `cbor:"10,keyasint,omitempty" since:"2"`
 	ReadOnly     bool     `cbor:"11,keyasint,omitempty" since:"2"` // mount the image's file system read-only
+	Session      Session  `cbor:"195,keyasint,omitempty" since:"4"`
 }
+
+// Session says that a task is started for a client that attaches to it.
+type Session uint8
+
+// The kinds of sessions.
+const (
+	// SessionOutput lets the task wait rather than lose output that the client has not read.
+	SessionOutput Session = iota + 1
+	// SessionInput also keeps standard input open until the client ends it.
+	SessionInput
+)
 
 // Caps are the capabilities of a task. The kernel's number of a capability is
 // its bit.

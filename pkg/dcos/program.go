@@ -27,6 +27,14 @@ type Streams struct {
 	// Controls are obeyed until the channel is closed or the program has ended.
 	// It may be nil.
 	Controls <-chan Control
+	// From, if set, is where a session with a task's own streams begins, instead of at their
+	// ends. Such a session also reads a task that has ended.
+	From *Offsets
+}
+
+// Offsets count the bytes of a task's stdout and stderr from their beginnings.
+type Offsets struct {
+	Output, Errors int64
 }
 
 // Control resizes a program's terminal or sends it a signal.

@@ -28,6 +28,9 @@ func (s *settings) errorf(path, format string, args ...any) {
 // fields, linuxInfo, the options of docker run.
 func settingsOf(a *dcos.App) *settings {
 	s := &settings{Process: dcos.Process{TTY: a.TTY}}
+	if a.Run != nil {
+		s.Session = a.Run.Session
+	}
 	c := a.Container
 	if c == nil {
 		return s
@@ -66,7 +69,7 @@ func CheckProcess(a *dcos.App) []dcos.FieldError {
 func (s *settings) process() *dcos.Process {
 	p := s.Process
 	if p.Caps == nil && len(p.Rlimits) == 0 && !p.TTY && p.WorkDir == "" && p.StopSignal == 0 && p.Pids == 0 && p.ShmBytes == 0 &&
-		len(p.Entrypoint) == 0 && !p.NoEntrypoint && p.Hostname == "" && !p.ReadOnly {
+		len(p.Entrypoint) == 0 && !p.NoEntrypoint && p.Hostname == "" && !p.ReadOnly && p.Session == 0 {
 		return nil
 	}
 	return &p

@@ -26,6 +26,7 @@ func encodeProcess(e *encoder, p *dcos.Process) {
 	e.bool(9, p.NoEntrypoint)
 	e.str(10, p.Hostname)
 	e.bool(11, p.ReadOnly)
+	e.uint(195, uint64(p.Session))
 }
 
 func (d *decoder) limits(l *dcos.ResourceLimits, f field) error {
@@ -92,6 +93,8 @@ func (d *decoder) process(p *dcos.Process, f field) error {
 			return set(&p.Hostname, f)
 		case 11:
 			p.ReadOnly = f.u != 0
+		case 195:
+			return small(&p.Session, f)
 		}
 		return nil
 	})
