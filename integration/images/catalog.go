@@ -62,7 +62,26 @@ func skeleton(users, groups string) []file {
 	}
 }
 
+// javaStandIn answers the checks of Spark's master and workers, and runs programs with a shell.
+const javaStandIn = `#!/bin/sh
+for word; do
+	case $before in --port | --webui-port) port=${port:-$word} ;; esac
+	case $word in *.sh) exec sh "$word" ;; esac
+	before=$word
+done
+mkdir -p /tmp/www/json && echo {} >/tmp/www/json/index.html
+exec httpd -f -p "0.0.0.0:$port" -h /tmp/www
+`
+
 var catalog = []recipe{
+	{
+		tags:     []string{"spark-stand-in:1"},
+		packages: []string{"busybox-static"},
+		programs: []string{"bin/busybox"},
+		applets:  "bin",
+		files:    append(skeleton("", ""), dir("bin", 0o755, 0), script("bin/java", javaStandIn)),
+		config:   v1.Config{Env: []string{path}},
+	},
 	{
 		tags:     []string{"busybox:1", "busybox:latest"},
 		packages: []string{"busybox-static"},

@@ -186,6 +186,13 @@ func sparkLog(e *Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
+		if k.Node == "" && l.Follow && !sparkJobOver(&s) {
+			r := submission{e: e, api: api, id: s.ID}
+			if err := r.begin(ctx); err != nil {
+				return err
+			}
+			k = r.driver
+		}
 		if k.Node == "" {
 			return notFound("the driver of "+sparkJobName(s.ID)+" has no machine yet", "dcos why "+s.ID)
 		}

@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"context"
 	"crypto/sha256"
+	"encoding/base64"
 	"encoding/hex"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -73,6 +75,60 @@ func (s *sparkFiles) addAll(lists []string) []string {
 		}
 	}
 	return out
+}
+
+// maxInline is how many bytes of files a job may carry in its options.
+const maxInline = 64 << 10
+
+// inlineFiles puts the files into a job's options if they are small and its package takes them
+// there: the job then begins without this command. It returns the files that remain to be sent.
+func inlineFiles(ctx context.Context, api *client.Client, req client.PackageRequest, options map[string]any, files []sparkFile) ([]sparkFile, error) {
+	job, ok := options["job"].(map[string]any)
+	if len(files) == 0 || !ok {
+		return files, nil
+	}
+	var lines strings.Builder
+	left := int64(maxInline)
+	for _, f := range files {
+		content, err := readUpTo(f.path, left+1)
+		if left -= int64(len(content) + len(f.name)); err != nil || left < 0 {
+			return files, err
+		}
+		fmt.Fprintln(&lines, base64.StdEncoding.EncodeToString([]byte(f.name)), base64.StdEncoding.EncodeToString(content))
+	}
+	if takes, err := takesInline(ctx, api, req.Package); err != nil || !takes {
+		return files, err
+	}
+	job["inline"], job["wait"] = lines.String(), false
+	return nil, nil
+}
+
+func readUpTo(path string, n int64) ([]byte, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, fileError(err)
+	}
+	defer f.Close()
+	return io.ReadAll(io.LimitReader(f, n))
+}
+
+// takesInline reports whether a release of the package has the option job.inline, which the
+// first one lacks. Without a definition it looks at the newest release.
+func takesInline(ctx context.Context, api *client.Client, definition json.RawMessage) (bool, error) {
+	if len(definition) == 0 {
+		newest, err := api.DescribePackage(ctx, sparkPackage, "")
+		if err != nil {
+			return false, err
+		}
+		definition = newest.Package
+	}
+	type schema struct{ Properties map[string]*schema }
+	var p struct{ Config schema }
+	if err := json.Unmarshal(definition, &p); err != nil {
+		return false, fmt.Errorf("read the definition of package %s: %w", sparkPackage, err)
+	}
+	job := p.Config.Properties["job"]
+	return job != nil && job.Properties["inline"] != nil, nil
 }
 
 // The driver's working directory is job. It waits for the file complete.

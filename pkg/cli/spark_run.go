@@ -21,8 +21,8 @@ func sparkRun(e *Env) *cobra.Command {
 		Long: "Run a program with Spark, print its output and return its exit code. PROGRAM is a jar or a Python script: a file of\n" +
 			"this machine, or an address that Spark can read, such as https://host/app.jar, hdfs://hdfs/app.jar, or local:/opt/app.jar\n" +
 			"in the image. The program gets a Spark cluster of its own, which is removed when it ends. The options of the installed\n" +
-			"package spark apply, if there is one. Flags are those of spark-submit and come before the program. Ctrl-C stops only\n" +
-			"the watching.",
+			"package spark apply, if there is one. Flags are those of spark-submit and come before the program. A job without room\n" +
+			"waits in a queue. Ctrl-C stops only the watching.",
 		Example: "  dcos spark run --class org.example.Main app.jar 100\n" +
 			"  dcos spark run --workers 4 --mem 4g --py-files lib.zip script.py\n" +
 			"  dcos spark run --submit-args=\"--conf spark.executor.memory=1g --class org.example.Main https://host/app.jar 100\"",
@@ -49,14 +49,18 @@ func sparkRun(e *Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
+		local := len(files) > 0
+		if files, err = inlineFiles(ctx, api, req, options, files); err != nil {
+			return err
+		}
 		if req.Options, err = json.Marshal(options); err != nil {
 			return err
 		}
-		r := submission{e: e, api: api, files: files}
+		r := submission{e: e, api: api, files: files, leaveQueued: *noWait && len(files) == 0}
 		if err := r.start(ctx, req, func(try int) string { return a.id(args[0], time.Now(), try) }); err != nil {
 			return err
 		}
-		if !*noWait || len(files) > 0 {
+		if !*noWait || local {
 			if err := r.begin(ctx); err != nil {
 				return err
 			}
@@ -105,6 +109,8 @@ type submission struct {
 	id     string
 	files  []sparkFile
 	driver client.Task
+	// leaveQueued ends the wait for the driver if the job has to wait in the queue.
+	leaveQueued bool
 }
 
 // maxTries bounds the search for an id that is free.
@@ -158,7 +164,7 @@ func (r *submission) begin(ctx context.Context) error {
 // removeTime is how long the removal of a job may take to be accepted.
 const removeTime = 10 * time.Second
 
-// placed waits until the driver runs, or has ended already.
+// placed waits until the driver runs, or has ended already. The time in the queue has no limit.
 func (r *submission) placed(ctx context.Context, p *progress) error {
 	var lostSince time.Time
 	limit := time.Now().Add(serviceTimeout)
@@ -182,6 +188,12 @@ func (r *submission) placed(ctx context.Context, p *progress) error {
 		case sparkJobOver(&row): // the driver may have run since it was read
 			r.driver, err = driverTask(ctx, r.api, r.id)
 			return err
+		case k.ID == "" && row.Status == "no room":
+			limit = time.Now().Add(serviceTimeout)
+			p.say("%s: %s%s", sparkJobName(r.id), row.Why, r.stayNote())
+			if r.leaveQueued {
+				return nil
+			}
 		case time.Now().After(limit):
 			return explanation{what: "the driver of " + sparkJobName(r.id) + " was not running in time", why: row.Why, next: "dcos why " + r.id, err: context.DeadlineExceeded}
 		default:
@@ -189,6 +201,14 @@ func (r *submission) placed(ctx context.Context, p *progress) error {
 		}
 		pauseFor(ctx, pause)
 	}
+}
+
+// stayNote says that a job in the queue depends on this command, if it does.
+func (r *submission) stayNote() string {
+	if len(r.files) == 0 {
+		return ""
+	}
+	return ". Keep this command running: it sends the files when the job begins"
 }
 
 // left tells the user that the job continues, and returns the exit code.

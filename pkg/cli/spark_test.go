@@ -296,7 +296,7 @@ func TestAJobWhoseFilesWereNotSentIsRemoved(t *testing.T) {
 	t.Parallel()
 	w := newRing(t, "n1")
 	file := filepath.Join(t.TempDir(), "job.py")
-	if err := os.WriteFile(file, nil, 0o600); err != nil {
+	if err := os.WriteFile(file, make([]byte, maxInline+1), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())

@@ -11,13 +11,14 @@ import (
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/app"
+	"github.com/dcos-go/dcos/pkg/master/placement"
 	"github.com/dcos-go/dcos/pkg/master/scheduler"
 	"github.com/dcos-go/dcos/pkg/master/service"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
 // installService installs a package whose software runs in several pods. It refuses a
-// service that has no place, before anything starts.
+// service that has no place, before anything starts; a job only if it could never have one.
 func (s *server) installService(r *request, p *catalog.Package) (any, error) {
 	dryRun, err := api.DryRun(r.http)
 	if err != nil {
@@ -42,10 +43,8 @@ func (s *server) installService(r *request, p *catalog.Package) (any, error) {
 			return nil, err
 		}
 		all := withPackage(v, put, s.packageRow(p, id, set.user))
-		if forecast, err = scheduler.Try(v, s.State.Time(), all); err != nil {
-			return nil, err
-		}
-		return all, errNoPlace(v, p, id, &forecast)
+		forecast, err = s.tryInstall(v, p, id, all)
+		return all, err
 	}
 	if dryRun {
 		if _, err := decide(s.State.Feed.View()); err != nil {
@@ -65,6 +64,22 @@ func (s *server) installService(r *request, p *catalog.Package) (any, error) {
 		api.Warn(r.w, set.small)
 	}
 	return client.PackageInstalled{PackageName: p.Name, PackageVersion: p.Version, AppID: string(id), PostInstallNotes: p.PostInstall}, nil
+}
+
+// tryInstall returns what the installation of a service would do, or why it is refused.
+func (s *server) tryInstall(v state.View, p *catalog.Package, id dcos.AppID, install state.Command) (scheduler.Forecast, error) {
+	finite, m, err := scheduler.CheckQueue(v, s.State.Time(), id, install)
+	if err != nil {
+		return scheduler.Forecast{}, err
+	}
+	if m != nil {
+		return scheduler.Forecast{}, noPlace(p, id, m.Placed, &placement.Outcome{App: m.Pod, Reasons: []string{m.Reason}, Changes: m.Changes})
+	}
+	f, err := scheduler.Try(v, s.State.Time(), install)
+	if err != nil || finite {
+		return f, err
+	}
+	return f, errNoPlace(v, p, id, &f)
 }
 
 // withPackage returns a command that also records the package, in place of an earlier
@@ -97,20 +112,25 @@ func errNoPlace(v state.View, p *catalog.Package, id dcos.AppID, f *scheduler.Fo
 				placed++
 				continue
 			}
-			words := fmt.Sprintf("%s has no place for %s; %d of its instances have one", p.Name, strings.TrimPrefix(string(o.App), string(id)+"/"), placed)
-			if len(o.Reasons) > 0 {
-				words += ": " + strings.TrimPrefix(o.Reasons[0], "1: ")
-			}
-			if len(o.Changes) > 0 && !strings.Contains(words, o.Changes[0]) {
-				words += "; smallest change that lets it run: " + o.Changes[0]
-			}
-			return &apiError{
-				status: http.StatusConflict, typ: "ServiceHasNoPlace", message: words + ". Nothing was changed", kind: dcos.ErrConflict,
-				data: map[string]any{"appId": string(id), "pod": string(o.App), "reasons": o.Reasons, "suggest": o.Changes},
-			}
+			return noPlace(p, id, placed, o)
 		}
 	}
 	return nil
+}
+
+// noPlace returns the error for an instance that fits nowhere after others were placed.
+func noPlace(p *catalog.Package, id dcos.AppID, placed int, o *placement.Outcome) error {
+	words := fmt.Sprintf("%s has no place for %s; %d of its instances have one", p.Name, strings.TrimPrefix(string(o.App), string(id)+"/"), placed)
+	if len(o.Reasons) > 0 {
+		words += ": " + strings.TrimPrefix(o.Reasons[0], "1: ")
+	}
+	if len(o.Changes) > 0 && !strings.Contains(words, o.Changes[0]) {
+		words += "; smallest change that lets it run: " + o.Changes[0]
+	}
+	return &apiError{
+		status: http.StatusConflict, typ: "ServiceHasNoPlace", message: words + ". Nothing was changed", kind: dcos.ErrConflict,
+		data: map[string]any{"appId": string(id), "pod": string(o.App), "reasons": o.Reasons, "suggest": o.Changes},
+	}
 }
 
 // addServices adds to the answer of a dry run which instances start, restart, stop and
@@ -136,6 +156,9 @@ func addServices(out *client.DryRun, f *scheduler.Forecast) {
 			if len(names) > 0 {
 				out.Would = append(out.Would, what+": "+strings.Join(names, ", "))
 			}
+		}
+		if one.Queued != "" {
+			out.Would = append(out.Would, "start nothing yet: "+one.Queued)
 		}
 		say("start", added)
 		say("restart, one at a time", restarted)

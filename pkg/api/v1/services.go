@@ -67,6 +67,9 @@ func podsRow(v state.View, s *dcos.Service, now dcos.Time) client.Service {
 		out.State = "deleting" // the word for all services
 	}
 	out.Status = podsStatus(v, s.ID, out.State, now)
+	if st.Queued {
+		out.Status = statusNoRoom
+	}
 	for _, in := range st.Instances {
 		if in.Ready {
 			out.Running++
@@ -157,6 +160,9 @@ func summaryOf(st *service.Status) string {
 	case "running":
 		return "it runs as wanted"
 	case "deploying":
+		if st.Queued {
+			return st.Why
+		}
 		return "it is being deployed" + colon(st.Why)
 	}
 	return cmp.Or(st.Why, "it is "+st.State)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/placement"
+	"github.com/dcos-go/dcos/pkg/master/service"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -19,6 +20,8 @@ type ServiceOutcome struct {
 	// Instances are the outcomes of all pods that are instances of the service,
 	// before or after the write.
 	Instances []placement.Outcome
+	// Queued is what a finite service would wait for, "" if it would begin.
+	Queued string
 }
 
 // servicesOf returns the services that commands change.
@@ -65,6 +68,9 @@ func (t *trial) command(k *dcos.Task) bool {
 
 func (t *trial) serviceOutcome(before state.View, id dcos.AppID) ServiceOutcome {
 	out := ServiceOutcome{Service: id}
+	if s, ok := t.view.Service(id); ok {
+		out.Queued = service.WhyQueued(s)
+	}
 	var pods []dcos.AppID
 	for _, v := range []state.View{before, t.view} {
 		for row := range v.Members(id) {

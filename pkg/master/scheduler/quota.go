@@ -77,10 +77,15 @@ func (b *batch) take(role dcos.RoleID, need resource.Set, n int) {
 	if b.taken == nil {
 		b.taken = make(map[dcos.RoleID]resource.Set)
 	}
+	charge(b.taken, role, need, n)
+}
+
+// charge adds the need of n tasks to what a role and its parents have taken.
+func charge(taken map[dcos.RoleID]resource.Set, role dcos.RoleID, need resource.Set, n int) {
 	k := resource.Scalar(n)
 	for r := role; r != ""; r = r.Parent() {
-		s := b.taken[r]
+		s := taken[r]
 		s.CPUs, s.Mem, s.Disk, s.GPUs = s.CPUs+k*need.CPUs, s.Mem+k*need.Mem, s.Disk+k*need.Disk, s.GPUs+int64(n)*need.GPUs
-		b.taken[r] = s
+		taken[r] = s
 	}
 }

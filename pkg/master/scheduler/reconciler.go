@@ -44,6 +44,7 @@ func kinds(apps *app.Reconciler) []kind {
 		{table: state.TableServices, reconciler: service.NewReconciler()},
 		{table: state.TableJobs, reconciler: &job.Jobs{}},
 		{table: state.TableRuns, reconciler: &job.Runs{}},
+		{table: state.TableServiceConfigs, reconciler: &admission{}},
 	}
 }
 

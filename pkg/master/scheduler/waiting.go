@@ -66,9 +66,13 @@ func (w *waiting) request(row *state.AppRow, def *dcos.App, rules *placement.Rul
 	r.Wanted = max(r.Instances, w.members)
 	r.Seed = seedOf(g.tasks[0])
 	if w.kin != (kin{}) {
-		r.Apart = "another instance of " + string(w.kin.service) + " runs there"
+		r.Apart = apartWords(w.kin.service)
 	}
 	return r
+}
+
+func apartWords(service dcos.AppID) string {
+	return "another instance of " + string(service) + " runs there"
 }
 
 // seedOf hashes a task id with FNV-1a, so that different tasks get different

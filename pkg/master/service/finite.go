@@ -35,11 +35,16 @@ func (e *engine) workOver() bool {
 	if err != nil || def.Driver == "" {
 		return false
 	}
-	i := e.instance(def.Driver, 0)
-	why, over := e.result(i)
-	if !over {
-		return false
+	why, over := e.result(e.instance(def.Driver, 0))
+	if over {
+		e.takeDown(def, why)
 	}
+	return over
+}
+
+// takeDown starts the plan that ends a job. why is "" if the job has succeeded.
+func (e *engine) takeDown(def *Definition, why string) {
+	i := e.instance(def.Driver, 0)
 	for j := range e.s.Plans {
 		if p := &e.s.Plans[j]; p.EndedAt == 0 {
 			e.end(p, "the job has ended")
@@ -53,7 +58,6 @@ func (e *engine) workOver() bool {
 	}
 	e.start(dcos.Plan{Name: PlanFinish, Config: e.s.Target, Why: cut(why), Phases: []dcos.Phase{ph}})
 	e.retire(def.Config.Package)
-	return true
 }
 
 // result reports whether the process of a job has ended, and why it has failed, "" if it

@@ -96,11 +96,14 @@ func (e *engine) planTarget() {
 	if err != nil {
 		return // the API accepts no such configuration
 	}
-	name := PlanUpdate
+	p := dcos.Plan{Name: PlanUpdate, Config: e.s.Target, Phases: e.targetPhases(def)}
 	if e.s.Deployed == 0 {
-		name = PlanDeploy
+		p.Name = PlanDeploy
 	}
-	e.start(dcos.Plan{Name: name, Config: e.s.Target, Phases: e.targetPhases(def)})
+	if def.Driver != "" {
+		p.Why = awaitsTurn
+	}
+	e.start(p)
 }
 
 // leaves reports whether an instance has begun to leave for good in a phase. It can not

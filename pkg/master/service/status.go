@@ -17,6 +17,7 @@ type Status struct {
 	Package, Version string
 	Wanted           int  // number of instances
 	Finite           bool // whether it ends with the process of one instance
+	Queued           bool // whether it is a job that has to wait in the queue; Why says for what
 	Plans            []PlanStatus
 	Instances        []InstanceStatus
 }
@@ -109,6 +110,9 @@ func StatusOf(v state.View, id dcos.AppID, now dcos.Time) (Status, error) {
 		out.Instances = append(out.Instances, one)
 	}
 	out.State, out.Why = e.stateOf(down)
+	if why := WhyQueued(&e.s); why != "" {
+		out.Queued, out.Why = why != awaitsTurn, why
+	}
 	return out, nil
 }
 

@@ -15,6 +15,10 @@ import (
 // advance carries out as much of a plan as is possible now, and ends it when it is
 // complete.
 func (e *engine) advance(p *dcos.Plan) {
+	if held(p) {
+		e.waits[&p.Phases[0].Steps[0]] = p.Why
+		return
+	}
 	for i := range p.Phases {
 		ph := &p.Phases[i]
 		if e.overtaken(p) && !begun(ph) {

@@ -89,6 +89,9 @@ pods:
     # The program takes the place of the shell: the driver ends with its exit code.
     command: |
       mkdir -p "$MESOS_SANDBOX/job" && cd "$MESOS_SANDBOX/job" || exit
+      while read -r name content; do
+        [ -z "$name" ] || echo "$content" | base64 -d >"$(echo "$name" | base64 -d)" || exit
+      done </etc/spark/inline
       sh /etc/spark/java -Xmx96m -XX:TieredStopAtLevel=1 org.apache.spark.deploy.master.Master \
         --host "$DCOS_IP" --port {{ .port.cluster }} --webui-port 0 >../master.log 2>&1 &
       {{- if .options.history.folder }}
@@ -112,6 +115,8 @@ pods:
       /etc/spark/log4j2.properties: *log
       /etc/spark/core-site.xml: *hdfs
       /etc/spark/spark-defaults.conf: *defaults
+      /etc/spark/inline: |
+        {{ secret "job.inline" }}
       /etc/spark/submit: |
         {{- $heap := .options.driver.heap }}{{ if not $heap }}{{ $heap = sub .options.driver.mem 192 (max 320 (div .options.driver.mem 5)) }}{{ end }}
         {{- $executor := .options.workers.heap }}{{ if not $executor }}{{ $executor = sub .options.workers.mem 192 (max 320 (div .options.workers.mem 5)) }}{{ end }}

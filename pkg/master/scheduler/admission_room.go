@@ -1,0 +1,186 @@
+package scheduler
+
+import (
+	"fmt"
+	"maps"
+
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/launch"
+	"github.com/dcos-go/dcos/pkg/master/placement"
+	"github.com/dcos-go/dcos/pkg/master/service"
+	"github.com/dcos-go/dcos/pkg/resource"
+	"github.com/dcos-go/dcos/pkg/state"
+)
+
+// room is what nodes and quotas have left under some assumption. Jobs take from it all that
+// they need, or nothing.
+type room struct {
+	view  state.View
+	index *placement.Index
+	nodes map[dcos.NodeID]*dcos.Node
+	free  map[dcos.NodeID]resource.Set
+	taken map[dcos.RoleID]resource.Set // besides what the view says; may be negative
+}
+
+func newRoom(v state.View) *room {
+	return &room{
+		view: v, index: placement.New(), nodes: map[dcos.NodeID]*dcos.Node{},
+		free: map[dcos.NodeID]resource.Set{}, taken: map[dcos.RoleID]resource.Set{},
+	}
+}
+
+func (r *room) set(n *dcos.Node, free resource.Set) {
+	r.nodes[n.ID], r.free[n.ID] = n, free
+	r.index.Update(n, free)
+}
+
+// freeRoom returns the room that there is now.
+func freeRoom(v state.View) *room {
+	r := newRoom(v)
+	for n := range v.Nodes() {
+		free, _ := v.Placeable(n.ID)
+		r.set(n, free)
+	}
+	return r
+}
+
+// roomAfterJobs returns the room that there is once everything has ended that ends by itself.
+func roomAfterJobs(v state.View) *room {
+	r := freeRoom(v)
+	for row := range v.AllApps() {
+		if m := row.App.Member; !row.App.Once && (m == nil || !service.IsFinite(v, m.Service)) {
+			continue
+		}
+		need := row.App.ReservedResources()
+		for t := range v.TasksOf(row.App.ID) {
+			if n := r.nodes[t.Node]; n != nil && t.Live() {
+				r.set(n, r.free[n.ID].Plus(need))
+				charge(r.taken, row.App.EffectiveRole(), need, -1)
+			}
+		}
+	}
+	return r
+}
+
+// idleRoom returns the room of a cluster on which nothing runs. Machines that are drained for
+// a while or slow to answer count, since they are expected back.
+func idleRoom(v state.View) *room {
+	r := newRoom(v)
+	for n := range v.Nodes() {
+		back := *n
+		if back.State == dcos.NodeSuspect {
+			back.State = dcos.NodeActive
+		}
+		if back.Drain != nil && !back.Drain.Remove {
+			back.Drain = nil
+		}
+		r.set(&back, n.Total)
+	}
+	for role := range v.Roles() {
+		open, reserved := v.Consumed(role.ID)
+		used := open.Plus(reserved)
+		r.taken[role.ID] = resource.Set{CPUs: -used.CPUs, Mem: -used.Mem, Disk: -used.Disk, GPUs: -used.GPUs}
+	}
+	return r
+}
+
+// lack is the first instance of a job that does not fit.
+type lack struct {
+	name    string
+	placed  int // instances before it
+	request placement.Request
+	invalid error
+}
+
+// String names what is missing, the instance and its size.
+func (l *lack) String() string {
+	what := "room"
+	if l.request.Quota != nil {
+		what = "quota"
+	}
+	return fmt.Sprintf("%s for %s (%s cpus, %s MiB)", what, l.name, l.request.Need.CPUs, l.request.Need.Mem)
+}
+
+// claim is what a job would take of a room.
+type claim struct {
+	free  map[dcos.NodeID]resource.Set // what it leaves on the nodes that it uses
+	taken map[dcos.RoleID]resource.Set
+}
+
+// try places the instances of a job in the index, up to the first that does not fit.
+func (r *room) try(demands []service.Demand) (claim, *lack) {
+	c := claim{map[dcos.NodeID]resource.Set{}, maps.Clone(r.taken)}
+	placed := 0
+	for i := range demands {
+		d := &demands[i]
+		rules, err := placement.Compile(d.Pod.Constraints)
+		q := placement.NewRequest(&d.Pod, rules, launch.Needs(&d.Pod))
+		q.Need, q.Placed, q.Wanted = d.Pod.ReservedResources(), d.Placed, len(d.Placed)+len(d.Names)
+		q.Apart = apartWords(d.Pod.Member.Service)
+		if err != nil {
+			return c, &lack{name: d.Names[0], placed: placed, request: q, invalid: err}
+		}
+		role := d.Pod.EffectiveRole()
+		got := r.index.Place(&q, min(len(d.Names), quotaOf(r.view, role, q.Need, c.taken).more))
+		for _, p := range got {
+			left, ok := c.free[p.Node]
+			if !ok {
+				left = r.free[p.Node]
+			}
+			c.free[p.Node] = left.Minus(q.Need)
+			q.Placed = append(q.Placed, p.Node)
+		}
+		charge(c.taken, role, q.Need, len(got))
+		if placed += len(got); len(got) < len(d.Names) {
+			q.Quota = quotaOf(r.view, role, q.Need, c.taken).refusal()
+			return c, &lack{name: d.Names[len(got)], placed: placed, request: q}
+		}
+	}
+	return c, nil
+}
+
+// undo gives back to the index what try has placed.
+func (r *room) undo(c claim) {
+	for id := range c.free {
+		r.index.Update(r.nodes[id], r.free[id])
+	}
+}
+
+// take sets aside all that a job needs, or nothing and returns what it lacks.
+func (r *room) take(demands []service.Demand) *lack {
+	c, l := r.try(demands)
+	if l != nil {
+		r.undo(c)
+		return l
+	}
+	maps.Copy(r.free, c.free)
+	r.taken = c.taken
+	return nil
+}
+
+// has reports whether a job fits, and takes nothing.
+func (r *room) has(demands []service.Demand) bool {
+	c, l := r.try(demands)
+	r.undo(c)
+	return l == nil
+}
+
+// misfit explains why a job does not fit, or returns nil if it does.
+func (r *room) misfit(id dcos.AppID, demands []service.Demand) *Misfit {
+	c, l := r.try(demands)
+	defer r.undo(c)
+	if l == nil {
+		return nil
+	}
+	m := &Misfit{Pod: id + "/" + dcos.AppID(l.name), Placed: l.placed}
+	if l.invalid != nil {
+		m.Reason = fmt.Sprintf("its constraints are invalid: %v", l.invalid)
+		return m
+	}
+	p := r.index.Explain(&l.request)
+	m.Reason = noNode(&p) + " even if nothing else runs" + obstacles(&p)
+	for i := range p.Changes {
+		m.Changes = append(m.Changes, Advice(&p.Changes[i]))
+	}
+	return m
+}
