@@ -21,6 +21,8 @@ func MayJoin(r *http.Request, v state.View, cmds ...state.Command) error {
 		switch c := c.(type) {
 		case state.All:
 			err = MayJoin(r, v, c.Commands...)
+		case state.PutService:
+			err = mayNameSecrets(r, c.Add)
 		case state.PutApp:
 			if err = cmp.Or(mayJoin(PrincipalOf(r.Context()), &c.App), MayUseSecrets(r, &c.App)); err != nil && onlyScales(v, &c.App) {
 				err = nil

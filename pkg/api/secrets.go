@@ -18,3 +18,16 @@ func MayUseSecrets(r *http.Request, a *dcos.App) error {
 	}
 	return nil
 }
+
+// mayNameSecrets is MayUseSecrets for the new configuration of a service, which may be nil.
+func mayNameSecrets(r *http.Request, cfg *dcos.ServiceConfig) error {
+	if cfg == nil {
+		return nil
+	}
+	for option, id := range cfg.NamedSecrets() {
+		if err := auth.AllowSecret(PrincipalOf(r.Context()), id, auth.ActionExec); err != nil {
+			return fmt.Errorf("the option %s uses the secret %s: %w", option, id, err)
+		}
+	}
+	return nil
+}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
@@ -32,8 +33,32 @@ func (s *ClusterKeys) OpenSecret(id dcos.SecretID, sealed []byte) ([]byte, error
 	return value, nil
 }
 
+// OpenOption decrypts a secret option of a service, which is sealed for services or has its
+// value from a secret.
+func (s *ClusterKeys) OpenOption(option []byte) ([]byte, error) {
+	id, sealed, named := dcos.SplitOption(option)
+	if !named {
+		return s.Open(ForServices, option)
+	}
+	value, err := s.OpenSecret(id, sealed)
+	if err != nil {
+		return nil, err
+	}
+	return id.Decode(value)
+}
+
 func errNoKeys(id dcos.SecretID) error {
 	return fmt.Errorf("%w: secret %s: this master does not have the cluster's keys yet: try again", dcos.ErrUnavailable, id)
+}
+
+// AllowBelow is Allow, but a grant on a path below the needed one is enough too.
+func AllowBelow(p Principal, need Permission) error {
+	for _, g := range p.Grants {
+		if strings.HasPrefix(g.Path, need.Path+"/") && Allow(p, Permission{g.Path, need.Action}) == nil {
+			return nil
+		}
+	}
+	return Allow(p, need)
 }
 
 // AllowSecret is Allow for an action on a secret, or on a group of secrets.

@@ -50,6 +50,9 @@ func (p *Package) Render(source string, options []byte, appID string) ([]byte, e
 	if app == nil {
 		return nil, p.invalid("marathon.json.mustache", errors.New("got null, expected an object"))
 	}
+	if err := p.useSecrets(app); err != nil {
+		return nil, err
+	}
 	if appID != "" {
 		app["id"] = appID
 	}
@@ -98,12 +101,17 @@ func (p *Package) options(options []byte) (merged map[string]any, user []byte, e
 	if err := checkValue(given, 0); err != nil {
 		return nil, nil, fmt.Errorf("%w: options: %w", dcos.ErrInvalid, err)
 	}
+	marked, err := markSecrets(s.doc, given, "")
+	if err != nil {
+		return nil, nil, err
+	}
 	merged = MergeOptions(defaults(s.doc), given)
 	addGroups(s.doc, merged)
 	err = s.validate(merged)
 	var mismatch *SchemaMismatch
 	if errors.As(err, &mismatch) {
 		hideSecrets(s.doc, mismatch)
+		err = mismatch.excuse(marked)
 	} else if err != nil {
 		err = p.about("config.json", err)
 	}

@@ -17,7 +17,8 @@ const secretMedia = "application/x-secret+string"
 // by their path, such as "cassandra.password".
 //
 // An option is secret if its schema has "media": {"type":
-// "application/x-secret+string"}.
+// "application/x-secret+string"}. If it is given as {"secret": PATH}, its value in secrets is
+// one for NamedSecret.
 func (p *Package) Options(options []byte) (merged []byte, secrets map[string]string, err error) {
 	all, _, err := p.options(options)
 	if err != nil {
@@ -32,6 +33,9 @@ func (p *Package) Options(options []byte) (merged []byte, secrets map[string]str
 		if err := takeSecrets(schema, all, nil, secrets); err != nil {
 			return nil, nil, err
 		}
+	}
+	if err := p.unmark(all); err != nil {
+		return nil, nil, err
 	}
 	merged, err = json.Marshal(all)
 	return merged, secrets, err

@@ -1,7 +1,10 @@
 package dcos
 
 import (
+	"bytes"
+	"encoding/base64"
 	"fmt"
+	"iter"
 	"maps"
 	"path"
 	"slices"
@@ -74,6 +77,18 @@ func (id SecretID) CheckOpenTo(app AppID) error {
 // Encoded reports whether the value is base64, which tasks get decoded. As in DC/OS, the
 // secret's name says so.
 func (id SecretID) Encoded() bool { return strings.HasPrefix(path.Base(string(id)), "__dcos_base64__") }
+
+// Decode returns a value of the secret as tasks get it.
+func (id SecretID) Decode(value []byte) ([]byte, error) {
+	if !id.Encoded() {
+		return value, nil
+	}
+	out, err := base64.StdEncoding.AppendDecode(nil, bytes.TrimSpace(value))
+	if err != nil {
+		return nil, fmt.Errorf("%w: secret %s: its name says that the value is base64, which it is not: encode it, or take another name", ErrInvalid, id)
+	}
+	return out, nil
+}
 
 // Secret is a value that only masters can read, and that only tasks are given.
 type Secret struct {
@@ -223,8 +238,37 @@ func (a *App) checkSecrets() error {
 	return nil
 }
 
-// SecretAt names a secret as it was when its value was taken.
-type SecretAt struct {
-	ID      SecretID `cbor:"1,keyasint" since:"4"`
-	Changed Index    `cbor:"2,keyasint" since:"4"` // see Secret.Changed
+// optionMark begins a sealed option of a service that has its value from a secret. What a
+// service seals itself begins with random bytes.
+const optionMark = "\x00named secret\x00"
+
+// AsOption returns the current value as an element of ServiceConfig.Secrets. It stays sealed
+// for the secret, so making it needs no keys.
+func (s *Secret) AsOption() []byte {
+	return append([]byte(optionMark+string(s.ID)+"\x00"), s.Current().Sealed...)
+}
+
+// SplitOption is the reverse of Secret.AsOption. It reports false for any other sealed option.
+func SplitOption(option []byte) (id SecretID, sealed []byte, named bool) {
+	rest, named := bytes.CutPrefix(option, []byte(optionMark))
+	if !named {
+		return "", nil, false
+	}
+	name, sealed, named := bytes.Cut(rest, []byte{0})
+	return SecretID(name), sealed, named
+}
+
+// NamedSecrets yields the options that have their values from secrets, sorted, each with its
+// secret.
+func (c *ServiceConfig) NamedSecrets() iter.Seq2[string, SecretID] {
+	return func(yield func(string, SecretID) bool) {
+		if len(c.Secrets) == 0 {
+			return
+		}
+		for _, option := range slices.Sorted(maps.Keys(c.Secrets)) {
+			if id, _, named := SplitOption(c.Secrets[option]); named && !yield(option, id) {
+				return
+			}
+		}
+	}
 }

@@ -52,11 +52,9 @@ type ServiceConfig struct {
 	// without secrets.
 	Options []byte `cbor:"6,keyasint,omitempty" since:"3"`
 	// Secrets are the sealed values of secret options, by their path:
-	// "cassandra.password".
+	// "cassandra.password". See also Secret.AsOption.
 	Secrets   map[string][]byte `cbor:"7,keyasint,omitempty" since:"3"`
 	CreatedAt Time              `cbor:"8,keyasint" since:"3"`
-	// Named tells for options in Secrets from which secret they have their value.
-	Named map[string]SecretAt `cbor:"180,keyasint,omitempty" since:"4"`
 }
 
 // Plan is a procedure that changes a service step by step.

@@ -2,7 +2,6 @@ package state
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -36,11 +35,11 @@ func (v View) SecretUsers() map[dcos.SecretID][]SecretUser {
 			out[secret] = append(out[secret], SecretUser{Kind: kind, ID: id, App: a})
 		}
 	}
-	for row := range v.Apps() {
+	for row := range v.AllApps() {
 		switch a := row.App; {
 		case row.Deleting || len(a.Secrets) == 0:
 		case a.Run != nil:
-			if a.Run.Job == "" {
+			if a.Run.Job == "" { // otherwise its job stands for it
 				add(UserRun, string(a.Run.Run), a)
 			}
 		case a.Pod != nil:
@@ -49,10 +48,12 @@ func (v View) SecretUsers() map[dcos.SecretID][]SecretUser {
 			add(UserApp, string(a.ID), a)
 		}
 	}
+	for j := range v.Jobs() {
+		add(UserJob, string(j.ID), &j.Work.Task)
+	}
 	for s := range v.Services() {
 		if c, ok := v.ServiceConfig(s.ID, s.Target); ok {
-			for _, option := range slices.Sorted(maps.Keys(c.Named)) {
-				id := c.Named[option].ID
+			for option, id := range c.NamedSecrets() {
 				out[id] = append(out[id], SecretUser{Kind: UserService, ID: string(s.ID), Option: option})
 			}
 		}
@@ -84,11 +85,12 @@ func (v View) StaleTasks(app dcos.AppID, s *dcos.Secret) []*dcos.Task {
 // app. A change makes one restart due: if that is cancelled or taken back, the tasks stay.
 // The apps of owners are never due: a run keeps its values, and a service has its plans.
 func (v View) RestartDue(row *AppRow) (dcos.SecretID, bool) {
-	if len(row.App.Secrets) == 0 || row.Deleting || row.App.Managed() || row.App.Run != nil || row.App.Instances == 0 {
+	if len(row.App.Secrets) == 0 || row.Deleting || row.App.Managed() || row.App.Instances == 0 {
 		return "", false
 	}
+	current := func(k *dcos.Task) bool { return !v.Outdated(row, k) } // the others are a deployment's to replace
 	for _, id := range row.App.RestartingSecrets() {
-		if s, ok := v.Secret(id); ok && row.RestartAt < s.Changed && len(v.StaleTasks(row.App.ID, s)) > 0 {
+		if s, ok := v.Secret(id); ok && row.RestartAt < s.Changed && slices.ContainsFunc(v.StaleTasks(row.App.ID, s), current) {
 			return id, len(v.MissingSecrets(row.App)) == 0 // no new task could start
 		}
 	}
@@ -124,7 +126,7 @@ func (x *txn) restartForSecrets(c RestartForSecrets) Item {
 func (x *txn) retryUsersOf(id dcos.SecretID) {
 	var delayed []*AppRow
 	for row := range x.t.apps.All() {
-		if row.Backoff != (BackoffRow{}) && slices.Contains(row.App.UsedSecrets(), id) {
+		if row.Backoff != (BackoffRow{}) && row.App.Listed() && slices.Contains(row.App.UsedSecrets(), id) {
 			delayed = append(delayed, row)
 		}
 	}

@@ -119,6 +119,11 @@ func (x *txn) putService(c PutService) error {
 		if _, ok := (View{x.t}).ServiceConfig(s.ID, add.Number); ok || add.Service != s.ID || add.Number == 0 {
 			return fmt.Errorf("%w: configuration %d of service %s", dcos.ErrInvalid, add.Number, s.ID)
 		}
+		for option, id := range add.NamedSecrets() {
+			if err := id.CheckOpenTo(s.ID); err != nil {
+				return fmt.Errorf("option %s: %w", option, err)
+			}
+		}
 		add.CreatedAt = x.t.time
 		serviceConfigRows.put(x, &add)
 	}

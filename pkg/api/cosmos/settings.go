@@ -48,7 +48,7 @@ func (s *server) newSettings(v state.View, p *catalog.Package, user []byte, appI
 			chosen = catalog.MergeOptions(least, chosen)
 		}
 	}
-	set, err := s.settingsOf(p, chosen, nil)
+	set, err := s.settingsOf(v, p, chosen, nil)
 	if err != nil {
 		return set, err
 	}
@@ -69,12 +69,16 @@ func countNodes(v state.View) int {
 	return n
 }
 
-// settingsOf checks options against a package's schema. Secrets that are not given keep
-// their value from the configuration before, if there is one.
-func (s *server) settingsOf(p *catalog.Package, chosen map[string]any, before *dcos.ServiceConfig) (settings, error) {
+// settingsOf checks options against a package's schema. Secret options that are not given
+// keep their value from the configuration before, if there is one. Those that name a secret stay
+// among the user's options.
+func (s *server) settingsOf(v state.View, p *catalog.Package, chosen map[string]any, before *dcos.ServiceConfig) (settings, error) {
 	old := map[string]string{}
 	if before != nil {
 		for _, path := range slices.Sorted(maps.Keys(before.Secrets)) {
+			if _, _, named := dcos.SplitOption(before.Secrets[path]); named || !p.IsSecret(path) {
+				continue // a version for which it is no secret would store it in clear
+			}
 			plain, err := s.ClusterKeys().Open(auth.ForServices, before.Secrets[path])
 			if err != nil {
 				return settings{}, fmt.Errorf("secret option %s: %w", path, err)
@@ -93,12 +97,21 @@ func (s *server) settingsOf(p *catalog.Package, chosen map[string]any, before *d
 	}
 	out := settings{config: dcos.ServiceConfig{Package: p.Name, Version: p.Version, Spec: p.Service, Options: merged}}
 	for _, path := range slices.Sorted(maps.Keys(secrets)) {
-		removeOption(chosen, strings.Split(path, "."))
-		sealed := []byte(nil)
-		if plain, ok := old[path]; ok && plain == secrets[path] {
+		var sealed []byte
+		id, named := catalog.NamedSecret(secrets[path])
+		switch plain, known := old[path]; {
+		case named:
+			sealed, err = namedOption(v, path, id)
+		case known && plain == secrets[path]:
 			sealed = before.Secrets[path] // a new seal would look like a change of the process
-		} else if sealed, err = s.seal(secrets[path]); err != nil {
+		default:
+			sealed, err = s.seal(secrets[path])
+		}
+		if err != nil {
 			return settings{}, err
+		}
+		if !named {
+			removeOption(chosen, strings.Split(path, "."))
 		}
 		if out.config.Secrets == nil {
 			out.config.Secrets = map[string][]byte{}
@@ -107,6 +120,15 @@ func (s *server) settingsOf(p *catalog.Package, chosen map[string]any, before *d
 	}
 	out.user, err = json.Marshal(chosen)
 	return out, err
+}
+
+// namedOption returns the sealed value for an option that names a secret.
+func namedOption(v state.View, option string, id dcos.SecretID) ([]byte, error) {
+	row, ok := v.Secret(id)
+	if !ok {
+		return nil, fmt.Errorf("%w: option %s names the secret %s, which does not exist: set it with `dcos secret set %[3]s`", dcos.ErrInvalid, option, id)
+	}
+	return row.AsOption(), nil
 }
 
 func (s *server) seal(plain string) ([]byte, error) {

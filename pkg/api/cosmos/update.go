@@ -186,7 +186,7 @@ func (s *server) planService(v state.View, u *update, chosen map[string]any) err
 	}
 	row, _ := v.Service(u.row.App)
 	before, _ := v.ServiceConfig(row.ID, row.Target)
-	set, err := s.settingsOf(u.to, chosen, before)
+	set, err := s.settingsOf(v, u.to, chosen, before)
 	if err != nil {
 		return err
 	}

@@ -15,27 +15,31 @@ import (
 // edges have reported on canaries, which a new one observes anew, what it remembers
 // only spares it work: a new one does the same from any view.
 type Reconciler struct {
-	started       bool
-	changedNodes  map[dcos.NodeID]struct{} // since the last call of Due
-	changedDrains map[dcos.NodeID]struct{} // likewise: nodes whose drain began, changed or ended
-	draining      map[dcos.NodeID]struct{} // nodes that are being drained
-	onEveryNode   map[dcos.AppID]struct{}  // apps that run on every node
-	remaining     map[dcos.AppID]int       // see reconcile
-	growing       map[dcos.AppID]struct{}  // apps with volumes whose deployment may wait for room
-	roomChanged   bool                     // since the last call of Due
-	trials        map[dcos.AppID]*observation
+	started        bool
+	changedNodes   map[dcos.NodeID]struct{} // since the last call of Due
+	changedDrains  map[dcos.NodeID]struct{} // likewise: nodes whose drain began, changed or ended
+	draining       map[dcos.NodeID]struct{} // nodes that are being drained
+	onEveryNode    map[dcos.AppID]struct{}  // apps that run on every node
+	remaining      map[dcos.AppID]int       // see reconcile
+	growing        map[dcos.AppID]struct{}  // apps with volumes whose deployment may wait for room
+	roomChanged    bool                     // since the last call of Due
+	trials         map[dcos.AppID]*observation
+	changedSecrets map[dcos.SecretID]bool // since the last call of Due
+	rotating       map[dcos.AppID]bool    // apps whose tasks may have an old value of a secret
 }
 
 // NewReconciler returns a reconciler to which every app is due.
 func NewReconciler() *Reconciler {
 	return &Reconciler{
-		changedNodes:  make(map[dcos.NodeID]struct{}),
-		changedDrains: make(map[dcos.NodeID]struct{}),
-		draining:      make(map[dcos.NodeID]struct{}),
-		onEveryNode:   make(map[dcos.AppID]struct{}),
-		remaining:     make(map[dcos.AppID]int),
-		growing:       make(map[dcos.AppID]struct{}),
-		trials:        make(map[dcos.AppID]*observation),
+		changedNodes:   make(map[dcos.NodeID]struct{}),
+		changedDrains:  make(map[dcos.NodeID]struct{}),
+		draining:       make(map[dcos.NodeID]struct{}),
+		onEveryNode:    make(map[dcos.AppID]struct{}),
+		remaining:      make(map[dcos.AppID]int),
+		growing:        make(map[dcos.AppID]struct{}),
+		trials:         make(map[dcos.AppID]*observation),
+		changedSecrets: make(map[dcos.SecretID]bool),
+		rotating:       make(map[dcos.AppID]bool),
 	}
 }
 
@@ -47,6 +51,8 @@ func (r *Reconciler) Absorb(v state.View, ch *state.Change, due func(id string))
 		r.changedNodes[dcos.NodeID(ch.Key)] = struct{}{}
 		r.absorbDrain(ch)
 		r.roomChanged = true
+	case state.TableSecrets:
+		r.changedSecrets[dcos.SecretID(ch.Key)] = true
 	case state.TableReservations, state.TableRoles:
 		r.roomChanged = true
 	case state.TableTasks:
@@ -70,6 +76,7 @@ func (r *Reconciler) Absorb(v state.View, ch *state.Change, due func(id string))
 			delete(r.remaining, dcos.AppID(ch.Key))
 			delete(r.growing, dcos.AppID(ch.Key))
 			delete(r.trials, dcos.AppID(ch.Key))
+			delete(r.rotating, dcos.AppID(ch.Key))
 		}
 	case state.TableDeployments:
 		for _, row := range []any{ch.Old, ch.New} {
@@ -176,6 +183,7 @@ func (r *Reconciler) Due(v state.View, due func(id string)) {
 			due(string(id))
 		}
 	}
+	r.dueForSecrets(v, due)
 	r.roomChanged = false
 	clear(r.changedNodes)
 	clear(r.changedDrains)
@@ -191,6 +199,9 @@ func (r *Reconciler) start(v state.View, due func(id string)) {
 	for row := range v.AllApps() {
 		due(string(row.App.ID))
 		r.noteEveryNode(row.App)
+		if len(row.App.Secrets) > 0 {
+			r.rotating[row.App.ID] = true
+		}
 	}
 }
 
@@ -204,6 +215,9 @@ func (r *Reconciler) Reconcile(v state.View, nodes *placement.Index, id string, 
 		return nil, 0, false
 	}
 	if cmds := followNodes(v, nodes, row); len(cmds) > 0 {
+		return cmds, 0, false
+	}
+	if cmds := r.rotate(v, row); len(cmds) > 0 {
 		return cmds, 0, false
 	}
 	if _, deploying := v.DeploymentOf(row.App.ID); deploying && !row.App.OwnerKeepsVolumes() && row.App.Resident() {

@@ -139,6 +139,10 @@ func (b *batch) placeApp(s subject, row *state.AppRow, limit int) (placed int, m
 		if !ok {
 			continue
 		}
+		if len(b.view.MissingSecrets(def)) > 0 {
+			unplaced = least(unplaced, def.Need) // until a secret changes
+			continue
+		}
 		rules, err := b.c.rulesOf(def)
 		if err != nil {
 			unplaced = least(unplaced, def.Need) // Explain reports the error

@@ -346,7 +346,7 @@ func (c *Core) absorbRoom(ch *state.Change) {
 			}
 		}
 		c.stuck.releaseAll()
-	case state.TableRoles, state.TableVolumes:
+	case state.TableRoles, state.TableVolumes, state.TableSecrets:
 		c.stuck.releaseAll()
 	case state.TableApps:
 		for _, row := range []any{ch.Old, ch.New} {

@@ -9,6 +9,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/app"
 	"github.com/dcos-go/dcos/pkg/master/placement"
+	"github.com/dcos-go/dcos/pkg/master/secret"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -19,6 +20,7 @@ type Cause string
 const (
 	CauseBackoff    Cause = "backoff"    // the app failed and waits before it is tried again
 	CauseNoNodes    Cause = "no-nodes"   // the cluster has no agents
+	CauseSecret     Cause = "secret"     // a secret that it needs is missing
 	CausePlacement  Cause = "placement"  // no node can run it
 	CauseSoon       Cause = "soon"       // nothing: the scheduler is about to place it
 	CauseDeployment Cause = "deployment" // the deployment creates it later
@@ -277,6 +279,10 @@ func (e *explainer) holdPlace(h *Hold, w *waiting, g waitingGroup) {
 		h.Cause, h.Words = CauseDeployment, "their version of the app is no longer stored; they are about to be replaced"
 		return
 	}
+	if words := secret.Waiting(e.view, def); words != "" {
+		h.Cause, h.Words = CauseSecret, words
+		return
+	}
 	rules, err := placement.Compile(def.Constraints)
 	if err != nil {
 		h.Cause, h.Words = CausePlacement, fmt.Sprintf("the app's constraints are invalid: %v; change them", err)
@@ -398,7 +404,7 @@ func (e *explainer) summarize() {
 var causeWords = map[Cause]string{
 	CauseBackoff: "waiting", CauseNoNodes: "waiting", CausePlacement: "waiting", CauseSoon: "waiting",
 	CauseDeployment: "to come", CauseStarting: "starting", CauseStopping: "stopping", CauseLost: "on lost nodes", CauseDrain: "moving",
-	CauseHealth: "not healthy or ready", CauseLoop: "crashing",
+	CauseHealth: "not healthy or ready", CauseLoop: "crashing", CauseSecret: "waiting",
 }
 
 func actionOf(d *dcos.Deployment) dcos.Action {

@@ -29,7 +29,7 @@ func Set(keys Keys, id dcos.SecretID, value []byte, random io.Reader) (state.Set
 	if len(value) > dcos.MaxSecretBytes {
 		return state.SetSecret{}, fmt.Errorf("%w: secret %s: a value of %d bytes, expected at most %d", dcos.ErrInvalid, id, len(value), dcos.MaxSecretBytes)
 	}
-	if _, err := decode(id, value); err != nil {
+	if _, err := id.Decode(value); err != nil {
 		return state.SetSecret{}, err
 	}
 	sealed, err := keys.SealSecret(id, value, random)
@@ -91,18 +91,7 @@ func Value(v state.View, keys Keys, app dcos.AppID, id dcos.SecretID) ([]byte, e
 	if err != nil {
 		return nil, err
 	}
-	return decode(id, value)
-}
-
-func decode(id dcos.SecretID, value []byte) ([]byte, error) {
-	if !id.Encoded() {
-		return value, nil
-	}
-	out, err := base64.StdEncoding.AppendDecode(nil, bytes.TrimSpace(value))
-	if err != nil {
-		return nil, fmt.Errorf("%w: secret %s: its name says that the value is base64, which it is not: encode it, or take another name", dcos.ErrInvalid, id)
-	}
-	return out, nil
+	return id.Decode(value)
 }
 
 // Waiting returns a sentence that says for which secrets the tasks of a definition wait, and
@@ -129,4 +118,23 @@ func Waiting(v state.View, a *dcos.App) string {
 		text += fmt.Sprintf(" and %d more", more)
 	}
 	return text
+}
+
+// CheckUse returns an error if the users of a secret could not start with a value.
+func CheckUse(v state.View, id dcos.SecretID, value []byte) error {
+	if value, err := id.Decode(value); err != nil || !bytes.ContainsRune(value, 0) {
+		return err
+	}
+	for _, u := range v.SecretUsers()[id] {
+		if u.App == nil {
+			continue
+		}
+		for _, use := range u.App.SecretUses() {
+			if use.Form == dcos.SecretVariable && u.App.Secrets[use.Key].ID() == id {
+				return fmt.Errorf("%w: secret %s: the value has a zero byte, which the variable %s of %s %s cannot hold: use a file there, or encode the value",
+					dcos.ErrInvalid, id, use.Name, u.Kind, u.ID)
+			}
+		}
+	}
+	return nil
 }

@@ -34,10 +34,14 @@ func NewReconciler() *Reconciler {
 }
 
 // Absorb records a change and calls due for the service that it affects.
-func (r *Reconciler) Absorb(_ state.View, ch *state.Change, due func(id string)) {
+func (r *Reconciler) Absorb(v state.View, ch *state.Change, due func(id string)) {
 	switch ch.Table {
 	case state.TableServices:
 		due(ch.Key)
+	case state.TableSecrets:
+		for s := range v.Services() {
+			due(string(s.ID))
+		}
 	case state.TableApps:
 		id := dcos.AppID(ch.Key)
 		if row, ok := ch.New.(*state.AppRow); ok && row.App.Member != nil {
@@ -108,6 +112,9 @@ func (r *Reconciler) Reconcile(v state.View, _ *placement.Index, id string, now 
 	}
 	if cmds := finish(v, s); cmds != nil {
 		return cmds, 0, false
+	}
+	if cmd := followSecrets(v, s); cmd != nil {
+		return []state.Command{cmd}, 0, false
 	}
 	if r.calm == 0 {
 		r.calm = now.Add(calmAfter)
