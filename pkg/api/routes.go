@@ -59,10 +59,13 @@ const (
 
 // Route is one row of the table.
 type Route struct {
-	Method     string // "" means every method
-	Pattern    string // path pattern of http.ServeMux, with {wildcards}
-	Access     Access
-	Need       auth.Permission // for Permitted
+	Method  string // "" means every method
+	Pattern string // path pattern of http.ServeMux, with {wildcards}
+	Access  Access
+	Need    auth.Permission // for Permitted
+	// Below admits grants on paths below that of Need. The handler must then check the path of
+	// whatever it shows or changes.
+	Below      bool
 	AnsweredBy Place
 	// Stream marks routes that answer for as long as the client listens.
 	Stream bool
@@ -130,6 +133,9 @@ func (r Route) Row() string {
 	who := r.Access.String()
 	if r.Access == Permitted {
 		who = r.Need.Action + " " + r.Need.Path
+	}
+	if r.Below {
+		who += " or below"
 	}
 	return fmt.Sprintf("%-7s %s: %s", r.Method, r.Pattern, who)
 }

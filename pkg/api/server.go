@@ -209,7 +209,11 @@ func (s *Server) run(w http.ResponseWriter, r *http.Request, row *entry) error {
 			return err
 		}
 		if row.Access == Permitted {
-			if err := auth.Allow(who, row.Need); err != nil {
+			allow := auth.Allow
+			if row.Below {
+				allow = auth.AllowBelow
+			}
+			if err := allow(who, row.Need); err != nil {
 				return err
 			}
 		}

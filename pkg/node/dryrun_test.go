@@ -51,6 +51,12 @@ var writes = []string{
 	`POST /dcos/v1/certificates/own:db/renew`,
 	`PUT /dcos/v1/acme {"agree":true,"directory":"https://ca.test"}`,
 	`DELETE /dcos/v1/acme`,
+	`PUT /dcos/v1/secrets/shop/key {"generate":true}`,
+	`DELETE /dcos/v1/secrets/shop/key`,
+	`POST /dcos/v1/secrets/shop/key`,
+	`PUT /secrets/v1/secret/default/key {"value":"one"}`,
+	`PATCH /secrets/v1/secret/default/key {"value":"two"}`,
+	`DELETE /secrets/v1/secret/default/key`,
 	`POST /dcos/v1/tokens {"role":"agent"}`,
 	`DELETE /dcos/v1/tokens/TOKEN`,
 

@@ -13,7 +13,9 @@ import (
 // A grant is refused unless it covers a listed permission.
 func TestListedPermissionsAreThoseOfTheRoutes(t *testing.T) {
 	t.Parallel()
-	needed := make(map[auth.Permission]bool)
+	needed := map[auth.Permission]bool{ // handlers ask for these
+		{Path: auth.SecretsPath, Action: auth.ActionExec}: true, {Path: auth.SecretValuesPath, Action: auth.ActionRead}: true,
+	}
 	m := testMaster(t)
 	for _, d := range append(m.dialects(apitest.New().State()), api.Dialect{Routes: m.portal.Routes()}) {
 		for _, r := range d.Routes {

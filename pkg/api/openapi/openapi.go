@@ -122,6 +122,9 @@ func operation(r api.Route, schemas Schemas) Operation {
 	case api.Permitted:
 		grant := r.Need.Path + "=" + r.Need.Action
 		op.Security, op.Description = []map[string][]string{{"bearer": {grant}}}, "Needs the grant `"+grant+"`."
+		if r.Below {
+			op.Description += " One on a path below counts for what lies there."
+		}
 	}
 	if r.Acts() && !r.DryRun {
 		op.Description += " Refuses `dryRun`."

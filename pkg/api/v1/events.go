@@ -99,6 +99,7 @@ var acts = map[string]string{
 	"put-repository": "set package repository", "remove-repository": "removed package repository", "put-role": "set role", "remove-role": "removed role",
 	"put-edges": "set the edges", "remove-edges": "removed the edges",
 	"add-certificate": "uploaded certificate", "remove-certificate": "removed certificate", "renew-certificate": "asked to renew certificate",
+	"set-secret": "set secret", "remove-secret": "removed secret", "restore-secret": "restored secret", "read-secret": "read the value of secret",
 	"agree-to-acme": "agreed to the terms of the CA at", "stop-acme": "turned ACME off",
 	"put-quota": "set the limits of role", "put-token": "made join token", "remove-token": "removed join token", "put-user": "saved user",
 	"remove-user": "removed user", "destroy-volume": "destroyed volume", "raise-level": "raised the feature level to", "remove-master": "removed master",

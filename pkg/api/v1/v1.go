@@ -5,7 +5,7 @@
 //
 // A row looks the same in a list and on the stream, and a client that was slow or
 // disconnected can always continue. The package makes no decisions. Answers contain no
-// secrets, except those of the routes that create one.
+// secrets, except those of the routes that create one, and DC/OS' route for a value.
 package v1
 
 import (
@@ -51,7 +51,7 @@ type Config struct {
 	// means that there is none.
 	RouteInto func(netip.Prefix) (string, error)
 	Gate      *auth.Gate
-	// ClusterKeys returns the cluster's keys, of which only the CA is used.
+	// ClusterKeys returns the cluster's keys.
 	ClusterKeys func() *auth.ClusterKeys
 	// Own is the log of this process; nil if none is kept.
 	Own Logs
@@ -133,6 +133,7 @@ func Routes(c Config) api.Dialect {
 	write(http.MethodPost, "tokens", "/tokens", s.createToken, creates[client.TokenRequest, client.JoinToken]("Create a join token"))
 	write(http.MethodDelete, "tokens/{id}", "/tokens", s.removeToken, does("Revoke a join token", nil))
 	s.certificateRoutes(add)
+	s.secretRoutes(add)
 	read("roles", "/roles", s.roles, lists[client.Role]("List the roles"))
 	write(http.MethodPut, "roles/{role...}", "/roles", s.putRole, does("Create or change a role", (*client.RoleSettings)(nil)))
 	write(http.MethodDelete, "roles/{role...}", "/roles", s.removeRole, does("Remove a role", nil))
