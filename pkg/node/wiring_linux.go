@@ -41,7 +41,7 @@ func (m *master) newDispatcher() *dispatch.Dispatcher {
 			return r, changed
 		},
 		Probe:      link.Probe,
-		OpenSecret: func(sealed []byte) ([]byte, error) { return m.files.secrets().Open(auth.ForServices, sealed) },
+		OpenSecret: func(sealed []byte) ([]byte, error) { return m.files.secrets().OpenOption(sealed) },
 		Keys:       func() secret.Keys { return m.files.secrets() },
 		OpenKey:    func(sealed []byte) ([]byte, error) { return m.files.secrets().Open(auth.ForCertificates, sealed) },
 		Used:       m.trend.used,

@@ -38,7 +38,7 @@ const (
 )
 
 var kindOrder = []string{
-	kindNoLeader, kindRefused, kindMaster, kindNodes, kindNoNodes, kindEdge, kindRoutes, kindCrashing, kindUnhealthy, kindPlanFailed, kindNoRoom,
+	kindNoLeader, kindRefused, kindMaster, kindNodes, kindNoNodes, kindEdge, kindRoutes, kindCrashing, kindUnhealthy, kindPlanFailed, kindNoSecret, kindNoRoom,
 	kindTakenBack, kindCanaryWaits, kindJobFailed, kindCertificate, kindTables, kindClosedPorts, kindUpgrade,
 }
 

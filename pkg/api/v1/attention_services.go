@@ -58,6 +58,9 @@ func serviceAttention(v state.View, known *census, now dcos.Time) []client.Atten
 		owner := string(cmp.Or(t.row.App.Owner(), t.row.App.ID))
 		s := client.Service{Instances: int(t.row.App.Instances), Running: t.running, Condition: t.condition(now)}
 		cs.addCare(v, t, now)
+		if cs.addNoSecret(v, t, owner) {
+			continue
+		}
 		switch appStatus(t, &s, now) {
 		case statusCrashing:
 			cs.addCrash(v, t, owner)

@@ -10,6 +10,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/app"
 	"github.com/dcos-go/dcos/pkg/master/scheduler"
+	"github.com/dcos-go/dcos/pkg/master/secret"
 	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -170,6 +171,9 @@ func serviceAndTrouble(v state.View, row *state.AppRow, now dcos.Time) (client.S
 	addCondition(&out, &t, now)
 	out.Status = appStatus(&t, &out, now)
 	out.Why = cmp.Or(whyStatus(&t, &out), out.Why)
+	if words := secret.Waiting(v, a); words != "" && is.waiting > 0 {
+		out.Why = words
+	}
 	return out, t
 }
 
