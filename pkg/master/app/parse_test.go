@@ -126,7 +126,7 @@ func TestParseRefusesAndNamesTheField(t *testing.T) {
 		{"constraint twice", `{"id":"a","cmd":"xx","constraints":[["rack","UNIQUE"],["rack","unique"]]}`, false, "/constraints(1)", "unique"},
 		{"upgrade above 1", `{"id":"a","cmd":"xx","upgradeStrategy":{"minimumHealthCapacity":1.1,"maximumOverCapacity":0}}`, true, "/upgradeStrategy/minimumHealthCapacity", "error.max"},
 		{"kill selection", `{"id":"a","cmd":"xx","killSelection":"RANDOM"}`, true, "/killSelection", "error.unknown.enum.literal"},
-		{"env with a secret", `{"id":"a","cmd":"xx","env":{"P":{"secret":"s"}}}`, false, "/env/P", "is not supported yet"},
+		{"env with a secret", `{"id":"a","cmd":"xx","env":{"P":{"secret":"s"}}}`, false, "/env/P", "undefined secret"},
 		{"env of another type", `{"id":"a","cmd":"xx","env":{"P":1}}`, true, "/env/P", "error.expected.jsstring"},
 		{"env name", `{"id":"a","cmd":"xx","env":{"A=B":"1"}}`, false, "/env", "not a valid variable name"},
 		{"zero byte", `{"id":"a","cmd":"x\u0000x"}`, false, "/cmd", "zero byte"},
@@ -235,7 +235,6 @@ func TestParseTakesUnreachableStrategyAndFence(t *testing.T) {
 func TestParseNamesWhatIsNotSupportedYetAndTakesItsNeutralValue(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct{ field, refused, neutral string }{
-		{"secrets", `{"s":{"source":"x"}}`, "{}"},
 		{"ipAddress", `{"groups":["a"]}`, "null"},
 		{"executor", `"/opt/x"`, `"//cmd"`},
 		{"acceptedResourceRoles", `["dev"]`, `["*"]`},
@@ -244,7 +243,7 @@ func TestParseNamesWhatIsNotSupportedYetAndTakesItsNeutralValue(t *testing.T) {
 		{"container", `{"type":"MESOS","volumes":[{"containerPath":"a","mode":"RW","external":{"name":"v"}}]}`, `{"type":"MESOS","volumes":[],"portMappings":[],"docker":null}`},
 		{"container", `{"docker":{"image":"x","privileged":true}}`, `{"docker":{"image":"x","privileged":false,"parameters":[]}}`},
 		{"container", `{"docker":{"image":"x","network":"NONE"}}`, `{"docker":{"image":"x","network":"HOST","portMappings":[]}}`},
-		{"container", `{"docker":{"image":"x","pullConfig":{"secret":"s"}}}`, `{"docker":{"image":"x","pullConfig":null}}`},
+		{"container", `{"docker":{"image":"x","credential":{"principal":"p"}}}`, `{"docker":{"image":"x","pullConfig":null}}`},
 	} {
 		_, err := app.Parse([]byte(`{"id":"a","cmd":"sleep 1","` + tt.field + `":` + tt.refused + `}`))
 		var bad *dcos.InvalidFields

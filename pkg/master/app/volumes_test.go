@@ -60,7 +60,7 @@ func TestParseRefusesVolumesAndNamesTheField(t *testing.T) {
 		{"target root", `{"containerPath":"/","hostPath":"x","mode":"RO"}`, false, v0 + "/containerPath", "below the root"},
 		{"zero byte", `{"containerPath":"/x\u0000","hostPath":"x","mode":"RO"}`, false, v0 + "/containerPath", "zero byte"},
 		{"external", `{"containerPath":"/x","mode":"RW","external":{"name":"v","provider":"dvdi"}}`, false, v0 + "/external", "no drivers for external storage"},
-		{"secret", `{"containerPath":"/x","secret":"s"}`, false, v0 + "/secret", "not supported"},
+		{"secret", `{"containerPath":"/x","secret":"s"}`, false, v0 + "/secret", "undefined secret"},
 		{"persistent elsewhere", `{"containerPath":"/data","mode":"RW","persistent":{"size":1}}`, false, v0 + "/containerPath", "name without /"},
 		{"persistent read-only", `{"containerPath":"data","mode":"RO","persistent":{"size":1}}`, false, v0 + "/mode", "expected RW"},
 		{"persistent over the log", `{"containerPath":"stdout","mode":"RW","persistent":{"size":1}}`, false, v0 + "/containerPath", "task's output"},
