@@ -59,6 +59,7 @@ func (w walk) of(t reflect.Type) *Schema {
 	case t == reflect.TypeFor[[]byte]():
 		return &Schema{Type: "string", Encoding: "base64"}
 	case t == reflect.TypeFor[client.PortMapping](): // it encodes its fields, but may leave out hostPort
+	case hasVariables(t): // it encodes its fields, see fields
 	case p.Implements(reflect.TypeFor[json.Marshaler]()) || p.Implements(reflect.TypeFor[encoding.TextMarshaler]()):
 		panic(fmt.Sprintf("openapi: %v encodes itself, so its type does not tell its schema", t))
 	}
@@ -137,6 +138,9 @@ func (w walk) fields(s *Schema, t reflect.Type, present bool) {
 		default:
 			s.Properties[name] = w.orNull(f.Type)
 		}
+		if hasVariables(t) && (name == "env" || name == "environment") {
+			s.Properties[name].Others = &Schema{AnyOf: []*Schema{{Type: "string"}, w.of(reflect.TypeFor[client.SecretKey]())}}
+		}
 		if values := f.Tag.Get("enum"); values != "" {
 			s.Properties[name].Enum = strings.Split(values, ",")
 		}
@@ -144,6 +148,11 @@ func (w walk) fields(s *Schema, t reflect.Type, present bool) {
 			s.Required = append(s.Required, name)
 		}
 	}
+}
+
+// hasVariables reports whether t is a definition whose variables may name secrets.
+func hasVariables(t reflect.Type) bool {
+	return t == reflect.TypeFor[client.App]() || t == reflect.TypeFor[client.Pod]() || t == reflect.TypeFor[client.PodContainer]()
 }
 
 // nameOf returns the name of a struct's schema, or "" if it has none.
