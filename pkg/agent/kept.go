@@ -3,7 +3,9 @@ package agent
 import (
 	"cmp"
 	"fmt"
+	"path"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -13,7 +15,7 @@ import (
 // kept holds the tasks that are cleaned up except for their sandboxes. Only collect
 // decides which sandboxes are removed.
 type kept struct {
-	apps  map[dcos.AppID][]*task // in the order of their ends
+	apps  map[dcos.AppID][]*task // by shelfOf, in the order of their ends
 	ids   map[dcos.TaskID]bool
 	bytes map[dcos.TaskID]int64 // sizes of the sandboxes, where measured
 	total int64                 // sum of bytes
@@ -26,8 +28,30 @@ func newKept() kept {
 
 func (k *kept) holds(id dcos.TaskID) bool { return k.ids[id] }
 
+// keepPerJob is how many times as many sandboxes a job keeps as an app: an array has many
+// tasks, and each has a log of its own to be read.
+const keepPerJob = 100
+
+// shelfOf returns the key under which the sandbox of a task is counted: the id of its app.
+// Each run has an app of its own, so those of one job share the part up to the last slash.
+func shelfOf(t *task) dcos.AppID {
+	app, run := t.rec.Launch.App, t.id().Run()
+	if job, last := path.Split(string(app)); last == string(run) && run.Check() == nil {
+		return dcos.AppID(job)
+	}
+	return app
+}
+
+// room returns how many sandboxes are kept under a key of shelfOf.
+func (c *Core) room(shelf dcos.AppID) int {
+	if strings.HasSuffix(string(shelf), "/") {
+		return min(c.cfg.KeepPerApp, maxKept) * keepPerJob
+	}
+	return c.cfg.KeepPerApp
+}
+
 func (k *kept) add(t *task) {
-	app := t.rec.Launch.App
+	app := shelfOf(t)
 	list := k.apps[app]
 	i, _ := slices.BinarySearchFunc(list, t, func(a, b *task) int {
 		if a.rec.EndedAt <= b.rec.EndedAt {
@@ -41,7 +65,7 @@ func (k *kept) add(t *task) {
 
 // remove forgets a task whose sandbox was removed.
 func (k *kept) remove(t *task) {
-	app := t.rec.Launch.App
+	app := shelfOf(t)
 	list := slices.DeleteFunc(k.apps[app], func(o *task) bool { return o == t })
 	if len(list) == 0 {
 		delete(k.apps, app)
@@ -90,7 +114,7 @@ func (c *Core) collect(now time.Time) {
 		list := k.apps[app]
 		for i, t := range list {
 			due := t.rec.EndedAt.Std().Add(c.cfg.KeepFor)
-			if len(list)-i > c.cfg.KeepPerApp || !due.After(now) {
+			if len(list)-i > c.room(app) || !due.After(now) {
 				c.removeSandbox(t)
 				continue
 			}

@@ -1,0 +1,38 @@
+package agent
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/peer/wire"
+)
+
+func TestTheRunsOfAJobShareTheirNumberOfSandboxes(t *testing.T) {
+	t.Parallel()
+	const more = 7
+	for name, runOf := range map[string]func(int) int{"many runs": func(i int) int { return i }, "one array": func(int) int { return 0 }} {
+		x := newTrace(t)
+		x.open()
+		for i := range config().KeepPerApp*keepPerJob + more {
+			app := "/nightly/" + dcos.AppID(dcos.NewRunID(1, fmt.Sprint(runOf(i))))
+			l := launch(string(dcos.NewTaskID(app, 1, uint32(i), 1)), dcos.Epoch(i+1))
+			l.App = app
+			x.assign(wire.Assign{Run: []dcos.Launch{l}})
+			x.assign(wire.Assign{Stop: []wire.TaskRef{{ID: l.Task}}})
+			x.ackAll()
+			x.now = x.now.Add(time.Millisecond)
+			x.do(Cleaned{Task: l.Task})
+		}
+		gone := 0
+		for _, e := range x.out {
+			if _, ok := e.(RemoveSandbox); ok {
+				gone++
+			}
+		}
+		if gone != more {
+			t.Errorf("%s: %d sandboxes were removed, want %d", name, gone, more)
+		}
+	}
+}
