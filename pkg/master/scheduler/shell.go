@@ -92,6 +92,7 @@ var errBehind = errors.New("too many changes at once")
 
 // watchState reads the state and schedules until the context ends or the feed breaks.
 func (s *Scheduler) watchState(ctx context.Context) error {
+	s.catchUp(ctx)
 	// This is a linearizable read, so the view has everything that was acknowledged
 	// under earlier leaders.
 	v, err := s.feed.Read(ctx)
@@ -108,6 +109,7 @@ func (s *Scheduler) watchState(ctx context.Context) error {
 	s.dropReports()
 	l := &loop{s: s, core: New(), begun: time.Now(), view: v, commits: make(chan state.Commit, feedBuffer), done: make(chan outcome, 1), group: g}
 	g.Go(func() error { return pump(ctx, commits, l.commits) })
+	g.Go(func() error { return s.keepTime(ctx) })
 	g.Go(func() error { return l.run(ctx) })
 	return g.Wait()
 }
