@@ -36,9 +36,9 @@ func readPlanted(t *testing.T, name string) planted {
 	return planted{filepath.FromSlash(file), before, strings.TrimSuffix(after, "\n")}
 }
 
-// build builds dcos with the bug, like `make build`. It does not change the source
-// tree.
-func (p planted) build(t *testing.T) string {
+// overlay returns a file for the flag -overlay of go, which plants the bug without a change
+// of the source tree.
+func (p planted) overlay(t *testing.T) string {
 	t.Helper()
 	top, err := filepath.Abs(root)
 	if err != nil {
@@ -52,7 +52,7 @@ func (p planted) build(t *testing.T) string {
 	if n := strings.Count(string(source), p.before); n != 1 {
 		t.Fatalf("the text to replace occurs %d times in %s, want once: update the mutant", n, p.file)
 	}
-	bad, overlay, out := filepath.Join(dir, "bad.go"), filepath.Join(dir, "overlay.json"), filepath.Join(dir, "dcos")
+	bad, overlay := filepath.Join(dir, "bad.go"), filepath.Join(dir, "overlay.json")
 	spec, err := json.Marshal(map[string]map[string]string{"Replace": {place: bad}})
 	if err != nil {
 		t.Fatal(err)
@@ -62,9 +62,16 @@ func (p planted) build(t *testing.T) string {
 			t.Fatal(err)
 		}
 	}
-	cmd := exec.CommandContext(t.Context(), "go", "build", "-overlay", overlay, "-trimpath", "-buildvcs=false", "-tags", "seccomp,netgo,osusergo",
+	return overlay
+}
+
+// build builds dcos with the bug, like `make build`.
+func (p planted) build(t *testing.T) string {
+	t.Helper()
+	out := filepath.Join(t.TempDir(), "dcos")
+	cmd := exec.CommandContext(t.Context(), "go", "build", "-overlay", p.overlay(t), "-trimpath", "-buildvcs=false", "-tags", "seccomp,netgo,osusergo",
 		"-ldflags", "-s -w -linkmode external -extldflags '-static -no-pie'", "-o", out, "./cmd/dcos")
-	cmd.Dir, cmd.Env = top, append(os.Environ(), "CGO_ENABLED=1")
+	cmd.Dir, cmd.Env = root, append(os.Environ(), "CGO_ENABLED=1")
 	if text, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("the mutant does not build: %v\n%s", err, text)
 	}

@@ -59,7 +59,7 @@ func (c *client) attend(m *master, d *dcos.Deployment) {
 	if faulty(row.App.LastConfigChange) {
 		use[1].Errors = use[1].Requests
 	}
-	t.core.Served(dcos.TimeOf(t.now()), m.store.View(), use)
+	t.core.Served(dcos.TimeOf(t.now()), t.view, use)
 	t.wakeIn(debounce)
 }
 

@@ -41,6 +41,7 @@ type checker struct {
 	halted    map[dcos.AppID]bool    // apps for which a cancelled deployment may have left old tasks
 	completed map[configuration]bool // by a deployment
 	services  services
+	runs      runBook
 	rest      rest
 	vitals    vitals
 
@@ -73,7 +74,7 @@ func newChecker(w *world) checker {
 	return checker{
 		w: w, leaders: map[dcos.Term]dcos.MasterID{}, entries: make([]entry, 2), terms: map[dcos.Term]dcos.Index{},
 		ackedAt: map[string]dcos.Term{}, logs: map[position]uint64{}, seed: maphash.MakeSeed(), books: newBooks(), placed: map[seat]dcos.Epoch{}, procs: map[seat]*proc{}, pods: map[seat][]seat{}, fenced: map[string][]seat{}, wiped: map[dcos.NodeID]dcos.Epoch{}, copied: map[dcos.NodeID]bool{}, mistaken: map[dcos.TaskID]bool{},
-		halted: map[dcos.AppID]bool{}, completed: map[configuration]bool{}, services: newServices(),
+		halted: map[dcos.AppID]bool{}, completed: map[configuration]bool{}, services: newServices(), runs: newRunBook(),
 	}
 }
 
@@ -89,6 +90,10 @@ func (c *checker) leads(m *master, f consensus.Lead) {
 	if _, ok := c.leaders[f.Term]; !ok {
 		c.w.count("leader elected")
 		c.takesOver(m.store.View())
+		for range m.store.View().ActiveRuns() {
+			c.w.count("leader elected during runs")
+			break
+		}
 	}
 	c.leaders[f.Term] = m.id
 	if !f.Ready {
@@ -253,6 +258,11 @@ func (c *checker) changed(commit state.Commit, ch *state.Change) {
 		after, _ := ch.New.(*dcos.Task)
 		c.task(commit, before, after)
 		c.book(before, after)
+		c.runTask(commit.View, before, after)
+	case state.TableRuns:
+		c.runRow(commit, ch)
+	case state.TableJobStatuses:
+		c.jobStatus(commit, ch)
 	case state.TableDeployments:
 		c.deployment(commit.View, ch)
 	case state.TableReservations:
@@ -404,6 +414,7 @@ func (c *checker) started(m *machine, id dcos.TaskID, fenced bool) {
 		}
 	}
 	c.procs[this] = &proc{on: m, epoch: placed, alive: true}
+	c.runStarts(id)
 	w.count("process started")
 }
 

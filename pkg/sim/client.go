@@ -174,6 +174,7 @@ func (c *client) begin() {
 		c.attendTrials()
 		c.nameEdges()
 		w.service.begin()
+		c.beginJobs()
 		if w.rng.one(3) {
 			c.rivals()
 		}
@@ -577,6 +578,9 @@ func (c *client) fate(s dcos.Spec) (after time.Duration, code int, ends bool) {
 	g := &c.w.rng
 	if containerOf(s.Task) == setup {
 		return c.setupFate()
+	}
+	if c.w.check.runs.tasks[s.Task] {
+		return c.runFate()
 	}
 	if m, ok := c.w.check.services.members[s.Task.Row()]; ok && m.Run != 0 && s.Kind != dcos.KindPod {
 		return c.commandFate(s.Argv)

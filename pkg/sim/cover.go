@@ -151,6 +151,14 @@ func expected() []string {
 		state.VolumesGone{},
 		state.PutService{},
 		state.RemoveService{},
+		state.PutJob{},
+		state.DeleteJob{},
+		state.FireSchedule{},
+		state.FollowDependencies{},
+		state.StartRun{},
+		state.StopRun{},
+		state.RenewRun{},
+		state.AdvanceRun{},
 	} {
 		all = append(all, nameOf(reflect.TypeOf(f)))
 	}
@@ -206,6 +214,8 @@ var events = []string{
 	"proposal repeated", "proposal answered again", "clone refused", "leader elected", "write acknowledged", "outcome unknown",
 	"master stops on a disk error", "agent stops on a disk error", "master's disk fails at its start", "agent's disk fails at its start",
 	"process started", "user writes", "user restarts", "user cancels", "user deletes", "user reads", "read answered", "read refused",
+	"run started by manual", "run started by schedule", "run started by dependencies", "run retried", "run succeeded", "run failed",
+	"time of a schedule skipped", "time of a schedule missed", "leader elected during runs",
 	"drain begun", "overlay address given", "routed task stopped", "fenced process started", "container started", "pod ended", "lease expired", "agent killed before it acts", "master killed before it acts",
 }
 

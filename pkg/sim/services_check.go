@@ -168,7 +168,7 @@ func (c *checker) isMember(id dcos.TaskID) bool { _, ok := c.services.members[id
 
 // mayEnd reports whether a container may end by itself when the faults are over.
 func (c *checker) mayEnd(id dcos.TaskID) bool {
-	return containerOf(id) == setup || c.services.members[id.Row()].Run != 0 || c.services.drives(id)
+	return containerOf(id) == setup || c.services.members[id.Row()].Run != 0 || c.services.drives(id) || c.runs.tasks[id]
 }
 
 // commandEnded counts the successes of a step's command.

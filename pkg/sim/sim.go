@@ -25,6 +25,9 @@ type Run struct {
 	Seed uint64
 	// Length is the virtual duration, including the phase without faults at the end.
 	Length time.Duration
+	// Burst, if set, replaces the faults of the seed by changes of the leader, during which
+	// that many jobs are due at once.
+	Burst int
 	// Trace, if set, is called with every line of the trace.
 	Trace func(line string)
 }

@@ -31,6 +31,8 @@ type rules struct {
 	service  bool          // there is a service
 	store    bool          // there is an app with volumes instead
 	job      bool          // there are jobs beside it
+	runs     bool          // there are jobs with schedules, and runs
+	burst    int           // see Run.Burst
 	edges    bool          // some apps have routes, and two machines are edges
 }
 
@@ -84,6 +86,7 @@ func newWorld(r Run) *world {
 	w.rules.serves(r.Seed)
 	w.rules.stores(r.Seed)
 	w.rules.edges = w.rules.level == state.Level && r.Seed%3 == 2
+	w.rules.runsJobs(r)
 	hosts := w.rules.masters + w.rules.spares
 	w.net = newNetwork(w, hosts+w.rules.machines+1)
 	w.operator = operator{w: w, next: dcos.MasterID(w.rules.masters), removing: map[dcos.MasterID]bool{}}

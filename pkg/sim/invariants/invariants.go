@@ -17,6 +17,8 @@
 //   - The pods of a service belong to one, with a configuration that is kept.
 //   - A live task on the overlay has an address of its own, in a block of its node and
 //     its networks. All other addresses of that block are free.
+//   - A run has an app exactly while it is under way. Each of its elements has ended, has a
+//     task or is still to come, and the history is within its limits.
 //   - Every query of the view agrees with the rows.
 package invariants
 
@@ -52,6 +54,7 @@ func Check(v state.View) error {
 	c.deployments()
 	c.services()
 	c.overlay()
+	c.jobs()
 	return errors.Join(c.found...)
 }
 
@@ -227,7 +230,7 @@ func withAncestors(role dcos.RoleID) iter.Seq[dcos.RoleID] {
 
 func (c *checker) apps() {
 	instances, irregular := 0, 0
-	for row := range c.v.Apps() {
+	for row := range c.v.AllApps() {
 		id := row.App.ID
 		for newest := range c.v.AppVersions(id) {
 			if at, ok := c.v.AppVersion(id, row.App.Version); !ok || at != row.App || newest != row.App {
