@@ -51,8 +51,10 @@ func (u *useHistory) used(e dispatch.Used) {
 	if e.Measured {
 		apps = make(map[string]usage.Point, len(e.Apps))
 		runs := map[dcos.AppID]bool{} // an agent cannot speak for apps of other nodes
-		for k := range u.m.raft.View().TasksOn(e.Node) {
-			runs[k.App] = true
+		v := u.m.raft.View()
+		for k := range v.TasksOn(e.Node) {
+			row, ok := v.App(k.App)
+			runs[k.App] = ok && row.App.Listed() // each run would leave a history behind
 		}
 		for _, a := range e.Apps {
 			if runs[a.App] {

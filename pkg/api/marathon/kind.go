@@ -55,7 +55,7 @@ func (k kind) parseID(path string) (dcos.AppID, error) {
 // deleted, nor those of the other kind.
 func (k kind) find(v state.View, id dcos.AppID) (*state.AppRow, error) {
 	row, ok := v.App(id)
-	if !ok || row.Deleting || kindOf(row.App) != k {
+	if !ok || row.Deleting || !row.App.Listed() || kindOf(row.App) != k {
 		return nil, k.errNotFound(string(id))
 	}
 	return row, nil

@@ -101,7 +101,7 @@ func checks(a *dcos.App, t *dcos.Task) []dcos.Check {
 	}
 	for i := range all {
 		c := &all[i]
-		c.EachFailure = a.Managed() && c.Gates() // the service engine counts and shows them
+		c.EachFailure = a.Owner() != "" && c.Gates() // the service engine counts and shows them
 		if a.Pod != nil {
 			setEndpointPort(a.Pod, c)
 		}
