@@ -15,6 +15,7 @@ func TestTheRunsOfAJobShareTheirNumberOfSandboxes(t *testing.T) {
 	for name, runOf := range map[string]func(int) int{"many runs": func(i int) int { return i }, "one array": func(int) int { return 0 }} {
 		x := newTrace(t)
 		x.open()
+		gone := 0
 		for i := range config().KeepPerApp*keepPerJob + more {
 			app := "/nightly/" + dcos.AppID(dcos.NewRunID(1, fmt.Sprint(runOf(i))))
 			l := launch(string(dcos.NewTaskID(app, 1, uint32(i), 1)), dcos.Epoch(i+1))
@@ -24,10 +25,7 @@ func TestTheRunsOfAJobShareTheirNumberOfSandboxes(t *testing.T) {
 			x.ackAll()
 			x.now = x.now.Add(time.Millisecond)
 			x.do(Cleaned{Task: l.Task})
-		}
-		gone := 0
-		for _, e := range x.out {
-			if _, ok := e.(RemoveSandbox); ok {
+			if _, ok := find[RemoveSandbox](x.out); ok {
 				gone++
 			}
 		}
