@@ -54,6 +54,13 @@ func (s State) Allows(cmds ...state.Command) error {
 	return nil
 }
 
+// May returns an error if this master's configuration, or the grants of the request's principal
+// for ports, networks and secrets, forbid what commands define.
+func (s State) May(r *http.Request, v state.View, cmds ...state.Command) error {
+	cmds = state.Effects(cmds...)
+	return cmp.Or(s.Allows(cmds...), MayListen(r, v, cmds...), MayJoin(r, v, cmds...))
+}
+
 // Time returns the present time.
 func (s State) Time() dcos.Time {
 	if s.Now == nil {
@@ -182,7 +189,7 @@ func (s State) Propose(r *http.Request, cmds ...state.Command) (state.Result, er
 	if AsksForPast(r) {
 		return state.Result{}, fmt.Errorf("%w: t: a write cannot change the past", dcos.ErrInvalid)
 	}
-	if err := cmp.Or(s.Allows(cmds...), MayListen(r, s.Feed.View(), cmds...), MayJoin(r, s.Feed.View(), cmds...)); err != nil {
+	if err := s.May(r, s.Feed.View(), cmds...); err != nil {
 		return state.Result{}, err
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), writePatience)

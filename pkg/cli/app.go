@@ -92,16 +92,21 @@ func appShow(e *Env) *cobra.Command {
 // versionOf resolves a version given by the user: 0 is the current one and -N
 // is N versions before it.
 func versionOf(ctx context.Context, api *client.Client, id, version string) (string, error) {
+	return versionAmong(version, "app "+id, "dcos marathon app version list "+id, func() ([]string, error) { return api.AppVersions(ctx, id) })
+}
+
+// versionAmong is versionOf for a thing whose versions a function returns, and a command lists.
+func versionAmong(version, thing, command string, versions func() ([]string, error)) (string, error) {
 	back, err := strconv.Atoi(version)
 	if err != nil || back > 0 {
 		return version, nil
 	}
-	all, err := api.AppVersions(ctx, id)
+	all, err := versions()
 	if err != nil {
 		return "", err
 	}
 	if -back >= len(all) {
-		return "", notFound(fmt.Sprintf("app %s has only %d versions", id, len(all)), "dcos marathon app version list "+id)
+		return "", notFound(fmt.Sprintf("%s has only %d versions", thing, len(all)), command)
 	}
 	return all[-back], nil
 }

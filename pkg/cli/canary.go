@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -36,14 +37,15 @@ func deploymentPromote(e *Env) *cobra.Command {
 	return c
 }
 
-// findDeployment returns the deployment with an id, or that of an app or pod.
+// findDeployment returns the deployment with an id, or that of an app, a pod or a group.
 func findDeployment(ctx context.Context, api *client.Client, name string) (client.DeploymentInfo, error) {
 	all, err := api.Deployments(ctx)
 	if err != nil {
 		return client.DeploymentInfo{}, err
 	}
+	slices.SortStableFunc(all, func(a, b client.DeploymentInfo) int { return strings.Compare(a.Group, b.Group) }) // an app's own comes first
 	for _, d := range all {
-		if d.ID == name || slices.Contains(affected(d), appName(name)) {
+		if d.ID == name || concerns(d, name) {
 			return d, nil
 		}
 	}

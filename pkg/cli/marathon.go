@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -16,7 +17,7 @@ func marathonCommand(e *Env) *cobra.Command {
 	app := commandGroup("app", "Manage apps", "",
 		appAdd(e), withAtFlag(appList(e)), withAtFlag(appShow(e)), appUpdate(e), appStart(e), appStop(e), appRestart(e), appRemove(e), appKill(e),
 		commandGroup("version", "Show earlier versions of an app", "", withAtFlag(appVersions(e))))
-	return commandGroup("marathon", "Manage apps, pods and deployments", "use", app, podCommand(e),
+	return commandGroup("marathon", "Manage apps, pods, groups and deployments", "use", app, podCommand(e), groupCommand(e),
 		commandGroup("deployment", "Manage deployments in progress", "", withAtFlag(deploymentList(e)), deploymentPromote(e),
 			deploymentCancel(e, "stop", true), deploymentCancel(e, "rollback", false)),
 		commandGroup("task", "List tasks as Marathon reports them", "", withAtFlag(marathonTasks(e))))
@@ -32,7 +33,7 @@ func deploymentList(e *Env) *cobra.Command {
 			return err
 		}
 		if len(args) > 0 {
-			all = slices.DeleteFunc(all, func(d client.DeploymentInfo) bool { return !slices.Contains(affected(d), appName(args[0])) })
+			all = slices.DeleteFunc(all, func(d client.DeploymentInfo) bool { return !concerns(d, args[0]) })
 		}
 		t := newTable("APP", "ACTION", "PROGRESS", "ID")
 		for _, d := range all {
@@ -46,7 +47,7 @@ func deploymentList(e *Env) *cobra.Command {
 			if d.Care != nil && d.Care.Trial != nil {
 				action = "canary " + d.Care.Trial.State
 			}
-			t.add(strings.Join(affected(d), ","), action, fmt.Sprintf("%d/%d", d.CurrentStep, d.TotalSteps), d.ID)
+			t.add(cmp.Or(d.Group, strings.Join(affected(d), ",")), action, fmt.Sprintf("%d/%d", d.CurrentStep, d.TotalSteps), d.ID)
 		}
 		if *quiet {
 			return nil
@@ -58,6 +59,11 @@ func deploymentList(e *Env) *cobra.Command {
 
 // affected returns the ids of the apps and pods that a deployment changes.
 func affected(d client.DeploymentInfo) []string { return slices.Concat(d.AffectedApps, d.AffectedPods) }
+
+// concerns reports whether a deployment is that of a group, or changes an app or pod.
+func concerns(d client.DeploymentInfo, name string) bool {
+	return d.Group == appName(name) || slices.Contains(affected(d), appName(name))
+}
 
 // deploymentCancel returns `deployment stop`, which leaves the apps as they
 // are, or `deployment rollback`, which undoes the changes.

@@ -91,8 +91,12 @@ func (c *Client) PromoteDeployment(ctx context.Context, id string) error {
 }
 
 // takenBack returns ErrTakenBack if that is how a deployment has ended. last is what was
-// known about it.
+// known about it. For a group deployment it returns its Err.
 func (c *Client) takenBack(ctx context.Context, last DeploymentInfo) error {
+	if last.Group != "" {
+		_, err := c.WaitGroupDeployment(ctx, last.ID, nil)
+		return err
+	}
 	if last.Care == nil {
 		return nil
 	}

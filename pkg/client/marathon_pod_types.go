@@ -26,6 +26,8 @@ type (
 		Secrets   map[string]SecretSource `json:"secrets,omitempty"`
 		SecretEnv map[string]string       `json:"-"`
 		Aliases   []string                `json:"aliases,omitempty"`
+		// Dependencies are as in App; not part of Marathon's API.
+		Dependencies []string `json:"dependencies,omitempty"`
 	}
 	// PodContainer is one container of a pod.
 	PodContainer struct {

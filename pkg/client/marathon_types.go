@@ -49,6 +49,8 @@ type (
 		EveryNode bool `json:"everyNode,omitempty"`
 		// Routes bring requests to the app; not part of Marathon's API.
 		Routes []AppRoute `json:"routes,omitempty"`
+		// Dependencies are the apps and groups that a deployment of a group brings up first.
+		Dependencies []string `json:"dependencies,omitempty"`
 		// Aliases are short names on the app's networks; not part of Marathon's API.
 		Aliases []string `json:"aliases,omitempty"`
 		// Secrets are those that the app names by their keys. SecretEnv has the key for each
@@ -270,6 +272,10 @@ type (
 		TotalSteps     int                `json:"totalSteps"`
 		// Care is set while it watches a new version; not part of Marathon's API.
 		Care *Care `json:"care,omitempty"`
+		// Group is set if it is a GroupDeployment. PartOf is the id of the one that has started it,
+		// while that runs. Neither is part of Marathon's API.
+		Group  string `json:"group,omitempty"`
+		PartOf string `json:"partOf,omitempty"`
 	}
 	// DeploymentStep is a set of actions that run at the same time.
 	DeploymentStep struct {

@@ -286,6 +286,8 @@ type Deployment struct {
 	Care *Care `cbor:"141,keyasint,omitempty" since:"4"`
 	// Trial is set while canaries run beside the old version.
 	Trial *Trial `cbor:"9,keyasint,omitempty" since:"4"`
+	// Group is the group deployment that has started it, if any.
+	Group DeploymentID `cbor:"198,keyasint,omitempty" since:"4"`
 }
 
 // Package is an installed package.

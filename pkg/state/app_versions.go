@@ -89,7 +89,8 @@ func compareApps(a, b *dcos.App) difference {
 	switch routes := compareRoutes(a, b); {
 	case routes == configDiffers || !bytes.Equal(encodeConfig(a), encodeConfig(b)):
 		return configDiffers
-	case routes == scaleDiffers || a.Instances != b.Instances || configOf(a) != configOf(b) || !sameCare(a, b):
+	case routes == scaleDiffers || a.Instances != b.Instances || configOf(a) != configOf(b) || !sameCare(a, b) ||
+		!slices.Equal(a.Dependencies, b.Dependencies):
 		return scaleDiffers
 	}
 	return sameDefinition
@@ -120,7 +121,7 @@ func (v View) Differs(def *dcos.App) (differs, restarts bool) {
 }
 
 // encodeConfig encodes a definition without its versions, its number of instances,
-// the number of its service's configuration, and how careful its deployments are.
+// the number of its service's configuration, and how its deployments go.
 func encodeConfig(a *dcos.App) []byte {
 	c := *a
 	if c.Member != nil {
@@ -128,7 +129,7 @@ func encodeConfig(a *dcos.App) []byte {
 		m.Config, c.Member = 0, &m
 	}
 	c.Version, c.LastScaling, c.LastConfigChange, c.Instances = 0, 0, 0, 0
-	c.Canary, c.Rollback = nil, nil
+	c.Canary, c.Rollback, c.Dependencies = nil, nil, nil
 	c.Routes = nil // see compareRoutes
 	return encodeRow(&c)
 }
@@ -151,9 +152,13 @@ func (m resizeCache) onlySizeDiffers(a, b *dcos.App) bool {
 }
 
 // newVersion returns a version above all that the app ever had, even before it
-// was deleted and created again.
+// was deleted and created again. If it can, that is the version of the group
+// deployment that changes the app.
 func (x *txn) newVersion(id dcos.AppID) dcos.Version {
 	at := x.t.time
+	if x.group != nil {
+		at = x.group.Version
+	}
 	for a := range x.t.appVersions(id) {
 		return max(at, a.Version+1)
 	}

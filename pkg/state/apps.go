@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"fmt"
 	"iter"
 	"slices"
@@ -259,10 +260,13 @@ func (x *txn) putApp(c PutApp) Item {
 	if row != nil && row.Deleting { // to its user it is a new app
 		from = origin{inRollout: from.inRollout}
 	}
+	if err := x.unlockGroup(Target{KindApp, app.ID}, c.Force); err != nil {
+		return Item{Err: err}
+	}
 	if err := x.unlock(app.ID, c.Force); err != nil {
 		return Item{Err: err}
 	}
-	return x.changeApp(row, &app, x.goodConfig(&app, from), from)
+	return x.changeApp(row, &app, cmp.Or(x.goodConfig(&app, from), x.returnsTo(&app)), from)
 }
 
 // checkPut checks a PutApp and returns the row of the app, or nil if it is new.
@@ -295,7 +299,7 @@ func (x *txn) checkPut(c *PutApp) (*AppRow, error) {
 	if _, taken := (View{x.t}).Service(id); taken {
 		return nil, fmt.Errorf("%w: %s is a service already: take another id, or uninstall it first", dcos.ErrConflict, id)
 	}
-	if err := x.checkRoleChange(row, c.App.Role); err != nil {
+	if err := cmp.Or(x.t.checkNoGroup(id), x.checkRoleChange(row, c.App.Role)); err != nil {
 		return nil, err
 	}
 	if _, held := x.t.deploymentOf.Get(id); exists && !visible && !held && !c.Force {
@@ -408,6 +412,9 @@ func (x *txn) restartApp(c RestartApp) Item {
 
 func (x *txn) deleteApp(c DeleteApp) Item {
 	row, from, err := x.changeableApp(c.App, c.Force)
+	if err == nil {
+		err = x.unlockGroup(Target{KindApp, c.App}, c.Force)
+	}
 	if err != nil {
 		return Item{Err: err}
 	}

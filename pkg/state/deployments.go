@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"fmt"
 	"iter"
 	"strings"
@@ -69,8 +70,10 @@ func (v View) Deployments() iter.Seq[*dcos.Deployment] { return v.t.deployments.
 // DeploymentOf returns the deployment that holds an app.
 func (v View) DeploymentOf(id dcos.AppID) (*dcos.Deployment, bool) { return v.t.deploymentOf.Get(id) }
 
-// ErrLocked reports that deployments hold an app. It wraps dcos.ErrConflict.
+// ErrLocked reports that deployments hold an app, or something of another Kind. It wraps
+// dcos.ErrConflict.
 type ErrLocked struct {
+	Kind        Kind // "" for an app
 	App         dcos.AppID
 	Deployments []dcos.DeploymentID
 }
@@ -81,7 +84,11 @@ func (e ErrLocked) Error() string {
 	for i, id := range e.Deployments {
 		ids[i] = string(id)
 	}
-	return fmt.Sprintf("%v: app %s is locked by deployment %s: wait for its end, or use force", dcos.ErrConflict, e.App, strings.Join(ids, ", "))
+	way := "use force"
+	if e.Kind == KindJob { // a change of a job alone cannot be forced
+		way = "stop it with `dcos marathon deployment stop`"
+	}
+	return fmt.Sprintf("%v: %s %s is locked by deployment %s: wait for its end, or %s", dcos.ErrConflict, cmp.Or(e.Kind, KindApp), e.App, strings.Join(ids, ", "), way)
 }
 
 // Unwrap returns dcos.ErrConflict.
@@ -96,7 +103,7 @@ func (x *txn) unlock(id dcos.AppID, force bool) error {
 	case !held:
 		return nil
 	case !force:
-		return ErrLocked{App: id, Deployments: []dcos.DeploymentID{d.ID}}
+		return ErrLocked{App: id, Deployments: []dcos.DeploymentID{View{x.t}.Outermost(d)}}
 	}
 	x.removeDeployment(d)
 	return nil
@@ -114,6 +121,9 @@ func (x *txn) deploy(target *dcos.App, before dcos.Version, from origin, steps .
 	d := &dcos.Deployment{
 		ID: x.newDeploymentID(target.ID), App: target.ID, Version: target.Version, Steps: steps, Step: 1,
 		Target: target.Version, Before: before, StartedAt: x.t.time,
+	}
+	if x.group != nil {
+		d.Group = x.group.ID
 	}
 	x.takeCare(d, target, from)
 	x.setDeployment(d)
@@ -147,14 +157,22 @@ func (x *txn) advanceDeployment(c AdvanceDeployment) error {
 	return nil
 }
 
-// cancelDeployment restores the previous definition under a new version. With
-// force it leaves everything as it is; a deletion still continues, because
-// users no longer see the app.
 func (x *txn) cancelDeployment(c CancelDeployment) Item {
 	d, ok := x.t.deployments.Get(string(c.ID))
 	if !ok {
 		return Item{Err: fmt.Errorf("%w: deployment %s", dcos.ErrNotFound, c.ID)}
 	}
+	item := x.cancel(d, c.Force)
+	if item.Err == nil {
+		x.interrupt(d.App, x.cancelled().Why)
+	}
+	return item
+}
+
+// cancel restores the previous definition under a new version. With
+// force it leaves everything as it is; a deletion still continues, because
+// users no longer see the app.
+func (x *txn) cancel(d *dcos.Deployment, force bool) Item {
 	row, ok := x.t.apps.Get(string(d.App))
 	if !ok {
 		return Item{Err: fmt.Errorf("%w: app %s", dcos.ErrNotFound, d.App)}
@@ -164,7 +182,7 @@ func (x *txn) cancelDeployment(c CancelDeployment) Item {
 	}
 	from := x.originOf(row)
 	switch {
-	case c.Force:
+	case force:
 		x.endDeployment(d, false)
 		return Item{}
 	case d.Care != nil && d.Care.Returns:
@@ -174,6 +192,9 @@ func (x *txn) cancelDeployment(c CancelDeployment) Item {
 		return x.startDelete(row, from)
 	case row.Deleting:
 		x.removeDeployment(d)
+		if app, taken := (View{x.t}).WithoutTakenRoutes(row.App); len(taken) > 0 {
+			return x.changeApp(row, &app, app.LastConfigChange, from)
+		}
 		next := *row
 		next.Deleting = false
 		x.setAppRow(row, &next)
@@ -194,6 +215,6 @@ func (x *txn) cancelDeployment(c CancelDeployment) Item {
 		return Item{Deployment: x.newDeploymentID(d.App), Version: row.App.Version}
 	}
 	x.removeDeployment(d)
-	app := *before
+	app, _ := View{x.t}.WithoutTakenRoutes(before)
 	return x.changeApp(row, &app, before.LastConfigChange, from)
 }

@@ -107,6 +107,9 @@ func (x *txn) putJob(c PutJob) Item {
 	if exists && SameJob(old, &j) {
 		return Item{Version: old.Version}
 	}
+	if err := x.unlockGroup(Target{KindJob, j.ID.Path()}, false); err != nil {
+		return Item{Err: err}
+	}
 	j.Version = x.t.time
 	if exists {
 		j.Version = max(j.Version, old.Version+1)
@@ -192,6 +195,9 @@ func (x *txn) deleteJob(c DeleteJob) error {
 	old, ok := v.Job(c.ID)
 	if !ok {
 		return noJob(c.ID)
+	}
+	if err := x.unlockGroup(Target{KindJob, c.ID.Path()}, false); err != nil {
+		return err
 	}
 	for child := range v.Dependents(c.ID) {
 		return fmt.Errorf("%w: job %s depends on job %s: remove it, or its dependency, first", dcos.ErrConflict, child, c.ID)

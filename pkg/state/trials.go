@@ -1,7 +1,6 @@
 package state
 
 import (
-	"cmp"
 	"fmt"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -137,13 +136,14 @@ func (x *txn) returnDeployment(c ReturnDeployment) Item {
 	item := x.takeBack(row, d, dcos.Return{Cause: c.Cause, Why: c.Why, Task: c.Task})
 	if item.Err == nil {
 		x.auditOwn(actReturn, string(c.App))
+		x.interrupt(c.App, c.Why)
 	}
 	return item
 }
 
 // cancelled returns the record of a deployment that the author of a command takes back.
 func (x *txn) cancelled() dcos.Return {
-	return dcos.Return{Cause: dcos.ReturnCancelled, Why: cmp.Or(x.principal, "a user") + " cancelled it"}
+	return dcos.Return{Cause: dcos.ReturnCancelled, Why: x.author() + " cancelled it"}
 }
 
 // takeBack stores the last good definition under a new version and deploys it. It keeps its
@@ -153,7 +153,7 @@ func (x *txn) takeBack(row *AppRow, d *dcos.Deployment, r dcos.Return) Item {
 	if !ok {
 		return Item{Err: fmt.Errorf("%w: version %s of app %s", dcos.ErrNotFound, d.Good, d.App)}
 	}
-	app := *good
+	app, _ := View{x.t}.WithoutTakenRoutes(good)
 	app.Version, app.Instances = x.newVersion(app.ID), d.Care.Instances
 	app.LastScaling = app.Version
 	r.Deployment, r.From, r.To, r.At = d.ID, d.Target, d.Good, x.t.time

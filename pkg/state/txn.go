@@ -20,6 +20,8 @@ type txn struct {
 	serial      uint64 // distinguishes deployments started in this entry
 	audited     int    // audit rows written in this entry
 	withService bool   // the commands being applied together change a service
+	// group is the deployment whose action is being carried out, if any.
+	group *GroupDeployment
 	// fatal is an error that must stop the process. The whole entry is then
 	// discarded.
 	fatal error

@@ -14,6 +14,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/input"
 	"github.com/dcos-go/dcos/pkg/master/app"
+	"github.com/dcos-go/dcos/pkg/master/group"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -72,7 +73,7 @@ func (s *server) create(w http.ResponseWriter, r *http.Request, k kind, render f
 		if err := checkFree(v, &a); err != nil {
 			return err
 		}
-		return cmp.Or(checkRole(v, &a), app.CheckVolumes(v, &a), api.MayListen(r, v, state.PutApp{App: a}), api.MayJoin(r, v, state.PutApp{App: a}))
+		return cmp.Or(checkRole(v, &a), group.CheckCycles(v, &a), app.CheckVolumes(v, &a), api.MayListen(r, v, state.PutApp{App: a}), api.MayJoin(r, v, state.PutApp{App: a}))
 	})
 	if err != nil {
 		return err
@@ -291,10 +292,12 @@ func (s *server) change(w http.ResponseWriter, r *http.Request, o options, plan 
 		v, err := s.State.Checked(r, func(v state.View) (err error) {
 			how = api.Reading(v, o.strict)
 			puts, err = plan(v, how)
+			var apps []*dcos.App
 			for i := 0; err == nil && i < len(puts); i++ {
+				apps = append(apps, &puts[i].App)
 				err = cmp.Or(checkRole(v, &puts[i].App), app.CheckVolumes(v, &puts[i].App), api.MayListen(r, v, puts[i]), api.MayJoin(r, v, puts[i]))
 			}
-			return err
+			return cmp.Or(err, group.CheckCycles(v, apps...))
 		})
 		if err != nil {
 			return err

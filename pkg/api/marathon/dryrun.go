@@ -77,7 +77,7 @@ func (s *server) dryRunCommand(w http.ResponseWriter, v state.View, o options, i
 // checkLock returns an error if a deployment locks the app.
 func checkLock(v state.View, id dcos.AppID, force bool) error {
 	if d, ok := v.DeploymentOf(id); ok && !force {
-		return state.ErrLocked{App: id, Deployments: []dcos.DeploymentID{d.ID}}
+		return state.ErrLocked{App: id, Deployments: []dcos.DeploymentID{v.Outermost(d)}}
 	}
 	return nil
 }

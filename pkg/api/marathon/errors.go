@@ -1,6 +1,7 @@
 package marathon
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -84,7 +85,8 @@ func (s *server) writeError(w http.ResponseWriter, _ *http.Request, err error) {
 	case errors.As(err, &syntax):
 		status, body.Message, body.Details = http.StatusBadRequest, "Invalid JSON", encoded(syntax.Text)
 	case errors.As(err, &locked):
-		body.Message = fmt.Sprintf("App %s is locked by one or more deployments. Override with the option '?force=true'. View details at '/v2/deployments/<DEPLOYMENT_ID>'.", locked.App)
+		body.Message = fmt.Sprintf("%s %s is locked by one or more deployments. Override with the option '?force=true'. View details at '/v2/deployments/<DEPLOYMENT_ID>'.",
+			capitalize(string(cmp.Or(locked.Kind, state.KindApp))), locked.App)
 		for _, id := range locked.Deployments {
 			body.Deployments = append(body.Deployments, client.DeploymentRef{ID: string(id)})
 		}

@@ -1,6 +1,7 @@
 package marathon
 
 import (
+	"cmp"
 	"maps"
 	"strings"
 
@@ -28,7 +29,7 @@ func eventsOf(c *state.Commit) []event {
 	for _, ch := range c.Changes {
 		m.note(ch)
 	}
-	for _, table := range []state.Table{state.TableApps, state.TableTasks, state.TableDeployments} {
+	for _, table := range []state.Table{state.TableApps, state.TableTasks, state.TableDeployments, state.TableGroupDeployments} {
 		for _, ch := range c.Changes {
 			if ch.Table == table {
 				m.change(ch)
@@ -86,7 +87,13 @@ func (m *mapper) change(ch state.Change) {
 	case state.TableDeployments:
 		before, _ := ch.Old.(*dcos.Deployment)
 		after, _ := ch.New.(*dcos.Deployment)
-		m.deployment(before, after)
+		if !m.ofGroup(cmp.Or(after, before)) {
+			m.deployment(before, after)
+		}
+	case state.TableGroupDeployments:
+		before, _ := ch.Old.(*state.GroupDeployment)
+		after, _ := ch.New.(*state.GroupDeployment)
+		m.groupDeployment(before, after)
 	}
 }
 

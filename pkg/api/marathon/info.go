@@ -11,6 +11,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/app"
+	"github.com/dcos-go/dcos/pkg/master/group"
 	"github.com/dcos-go/dcos/pkg/master/placement"
 	"github.com/dcos-go/dcos/pkg/master/scheduler"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -24,7 +25,19 @@ func (s *server) listDeployments(w http.ResponseWriter, r *http.Request) error {
 	}
 	out := []client.DeploymentInfo{}
 	for d := range v.Deployments() {
-		out = append(out, renderDeployment(v, d))
+		if v.Outermost(d) == d.ID || d.Trial != nil { // canaries are decided on one app at a time
+			out = append(out, renderDeployment(v, d))
+		}
+	}
+	for _, d := range v.GroupDeployments() {
+		if d.State == state.GroupRunning {
+			info := group.Info(v, d)
+			for i := range info.CurrentActions {
+				a := &info.CurrentActions[i]
+				a.ReadinessCheckResults = readiness(v, dcos.AppID(a.App+a.Pod))
+			}
+			out = append(out, info)
+		}
 	}
 	slices.SortStableFunc(out, func(a, b client.DeploymentInfo) int { return strings.Compare(a.Version, b.Version) })
 	api.WriteJSON(w, http.StatusOK, out)
@@ -41,6 +54,9 @@ func (s *server) cancelDeployment(w http.ResponseWriter, r *http.Request) error 
 	}
 	id := dcos.DeploymentID(r.PathValue("id"))
 	noDeployment := &apiError{http.StatusNotFound, fmt.Sprintf("Deployment '%s' does not exist", id), dcos.ErrNotFound}
+	if g, ok := s.State.Feed.View().GroupDeployment(id); ok && g.State == state.GroupRunning {
+		return s.cancelGroupDeployment(w, r, o, id, noDeployment)
+	}
 	d, ok := s.State.Feed.View().Deployment(id)
 	if !ok {
 		return noDeployment

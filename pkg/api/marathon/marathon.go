@@ -1,4 +1,4 @@
-// Package marathon serves Marathon's HTTP API, version 2: apps, pods, tasks,
+// Package marathon serves Marathon's HTTP API, version 2: apps, pods, groups, tasks,
 // deployments, the launch queue and the event stream.
 //
 // It keeps the documents, statuses and headers on which clients of Marathon
@@ -77,15 +77,13 @@ func Routes(c Config) api.Dialect {
 	read("/v2/info", s.info)
 	read("/v2/leader", s.leader)
 	read("/v2/plugins", s.plugins)
-	read("/v2/groups", s.getGroup)
-	read("/v2/groups/{id...}", s.getGroup)
-	for _, method := range []string{http.MethodPost, http.MethodPut, http.MethodDelete} {
-		for _, pattern := range []string{"/v2/groups", "/v2/groups/{id...}"} {
-			d.Routes = append(d.Routes, api.Route{
-				Method: method, Pattern: pattern, Access: api.Permitted, Need: writeApps, AnsweredBy: api.LeaderOnly, Handler: s.handle(s.changeGroup),
-			})
-		}
+	for _, pattern := range []string{"/v2/groups", "/v2/groups/{id...}"} {
+		read(pattern, s.getGroup)
+		write(http.MethodPost, pattern, s.createGroup)
+		write(http.MethodPut, pattern, s.putGroup)
+		write(http.MethodDelete, pattern, s.deleteGroup)
 	}
+	write(http.MethodPatch, "/v2/groups/{id...}", s.patchGroup)
 	d.Routes = append(d.Routes,
 		api.Route{Method: http.MethodGet, Pattern: "/v2/events", Access: api.Permitted, Need: readApps, Stream: true, Handler: s.handle(s.events)},
 		api.Route{Method: http.MethodGet, Pattern: "/ping", Access: api.Public, Handler: s.handle(s.ping)},

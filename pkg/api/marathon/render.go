@@ -68,7 +68,9 @@ func renderApp(v state.View, row *state.AppRow, e embed) client.App {
 	}
 	out.AppCounts = &counts
 	deployments := []client.DeploymentRef{}
-	if d, ok := v.DeploymentOf(row.App.ID); ok {
+	if g, _, ok := v.HeldBy(state.Target{Kind: state.KindApp, ID: row.App.ID}); ok {
+		deployments = append(deployments, client.DeploymentRef{ID: string(g.ID)})
+	} else if d, ok := v.DeploymentOf(row.App.ID); ok {
 		deployments = append(deployments, client.DeploymentRef{ID: string(d.ID)})
 	}
 	out.Deployments = &deployments

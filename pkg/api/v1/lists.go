@@ -172,7 +172,7 @@ func (s *server) timeOf(v state.View, r *http.Request) dcos.Time {
 }
 
 func (s *server) deployments(w http.ResponseWriter, r *http.Request) error {
-	return page(s, w, r, state.View.Deployments, func(d *dcos.Deployment) string { return string(d.ID) }, deploymentRow, map[string]api.Column[client.DeploymentInfo]{
+	return page(s, w, r, allDeployments, func(d client.DeploymentInfo) string { return d.ID }, asItIs, map[string]api.Column[client.DeploymentInfo]{
 		"app":     text(func(d client.DeploymentInfo) string { return strings.Join(d.AffectedApps, " ") }),
 		"version": text(func(d client.DeploymentInfo) string { return d.Version }),
 	})

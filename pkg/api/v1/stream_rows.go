@@ -12,6 +12,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/group"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -66,6 +67,8 @@ func (st *stream) note(c *state.Commit) {
 					st.touch("services", string(d.App))
 				}
 			}
+		case state.TableGroupDeployments:
+			st.touch("deployments", ch.Key)
 		case state.TableTasks:
 			st.noteTask(ch)
 		}
@@ -160,6 +163,9 @@ func (st *stream) row(k rowKey) any {
 		if d, ok := v.Deployment(dcos.DeploymentID(k.key)); ok {
 			return deploymentRow(v, d)
 		}
+		if d, ok := v.GroupDeployment(dcos.DeploymentID(k.key)); ok && d.State == state.GroupRunning {
+			return group.Info(v, d)
+		}
 	}
 	return nil
 }
@@ -190,7 +196,7 @@ func (st *stream) snapshot() error {
 		case "packages":
 			err = sendAll(st, t.name, oneByOne(v, v.Packages(), packageRow))
 		case "deployments":
-			err = sendAll(st, t.name, oneByOne(v, v.Deployments(), deploymentRow))
+			err = sendAll(st, t.name, allDeployments(v))
 		}
 		if err != nil {
 			return err

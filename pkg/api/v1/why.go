@@ -39,9 +39,13 @@ func explain(v state.View, id dcos.AppID, now dcos.Time) (client.Why, error) {
 	if _, ok := v.Service(id); ok {
 		return whyService(v, id, now)
 	}
+	if why, ok := whyGroup(v, id, now); ok {
+		return why, nil
+	}
 	why, err := scheduler.Explain(v, id, now)
 	out := whyRow(why)
 	explainCare(v, &out)
+	explainTurn(v, &out)
 	return out, err
 }
 

@@ -107,7 +107,7 @@ var appFields = fields{handlers: map[string]handler{
 	"healthChecks":               (*draft).healthChecks,
 	"readinessChecks":            (*draft).readinessChecks,
 	"check":                      (*draft).infoCheck,
-	"dependencies":               idle("the app starts without waiting for others"),
+	"dependencies":               func(*draft, string, any) {}, // see settleDependencies
 	"executorResources":          idle("an app has no executor"),
 	"storeUrls":                  idle("there is no store for artifacts; use fetch"),
 }, readOnly: map[string]bool{

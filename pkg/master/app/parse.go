@@ -27,6 +27,11 @@ func (r *Reading) Parse(id dcos.AppID, doc []byte) (dcos.App, error) {
 	if err != nil {
 		return dcos.App{}, err
 	}
+	return d.complete(id, o, r.Stored)
+}
+
+// complete reads a complete app definition that replaces stored, which may be nil.
+func (d *draft) complete(id dcos.AppID, o *object, stored *dcos.App) (dcos.App, error) {
 	d.read(o, &appFields)
 	if id == "" {
 		id = d.id(o.values["id"])
@@ -38,8 +43,9 @@ func (r *Reading) Parse(id dcos.AppID, doc []byte) (dcos.App, error) {
 			d.rule("/id", "app id %q must not have the reserved word %q before its last part", id, word)
 		}
 	}
+	d.settleDependencies(o)
 	d.finish()
-	return d.result(r.Stored)
+	return d.result(stored)
 }
 
 // Merge applies a partial update to a stored app. Each top-level field of the
@@ -57,6 +63,7 @@ func (r *Reading) Merge(stored dcos.App, patch []byte) (dcos.App, error) {
 		// update, so that even scaling an app restarts it.
 		d.app.Limits = nil
 	}
+	d.settleDependencies(o)
 	d.finish()
 	return d.result(&stored)
 }

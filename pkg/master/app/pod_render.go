@@ -15,6 +15,7 @@ func RenderPod(a *dcos.App) client.Pod {
 		ID: string(a.ID), Version: a.Version.String(), Labels: a.Labels, User: a.User, Environment: a.Env, Role: string(a.EffectiveRole()),
 		Containers: make([]client.PodContainer, len(a.Pod.Containers)), Volumes: make([]client.PodVolume, len(a.Pod.Volumes)),
 		Networks: renderNetworks(a), Fence: renderFence(a.Fence), Routes: renderRoutes(a), Aliases: a.Aliases,
+		Dependencies:      renderDependencies(a.Dependencies),
 		ExecutorResources: renderAmounts(a.Pod.Executor),
 		Scaling:           client.PodScaling{Kind: "fixed", Instances: int(a.Instances)},
 		Scheduling: client.PodScheduling{

@@ -33,6 +33,7 @@ var podFields = fields{handlers: map[string]handler{
 	"executorResources":   (*draft).executorResources,
 	"role":                (*draft).role,
 	"fence":               (*draft).fence,
+	"dependencies":        func(*draft, string, any) {}, // see settleDependencies
 	"aliases":             (*draft).aliases,
 	"routes":              (*draft).routes,
 	"legacySharedCgroups": idle("each container has limits of its own"),
@@ -49,6 +50,7 @@ func (r *Reading) ParsePod(doc []byte) (dcos.App, error) {
 	d.app.Pod = &dcos.Pod{Executor: resource.Set{CPUs: 100, Mem: resource.Whole(32), Disk: resource.Whole(10)}}
 	d.read(o, &podFields)
 	d.app.ID = d.id(o.values["id"])
+	d.settleDependencies(o)
 	if o.values["containers"] == nil {
 		d.schema("/containers", "error.path.missing")
 	}

@@ -42,7 +42,6 @@ func TestFormsOfMarathonMeanTheirPlainForm(t *testing.T) {
 		{`"healthChecks":[{"port":80,"portIndex":0}]`, `"healthChecks":[{"port":80}]`, "/healthChecks(0)/portIndex"},
 		{`"readinessChecks":[{"portName":"default","preserveLastResponse":true}]`, `"readinessChecks":[{"portName":"default"}]`, "/readinessChecks(0)/preserveLastResponse"},
 		{`"uris":["http://h/a"],"fetch":[{"uri":"http://h/a","cache":true}]`, `"fetch":[{"uri":"http://h/a","cache":true}]`, ""},
-		{`"dependencies":["/b"]`, `"dependencies":[]`, "/dependencies"},
 		{`"residency":{}`, `"residency":null`, "/residency"},
 		{`"maintainer":"someone"`, `"mem":128`, "/maintainer"},
 		{`"mem":1,"mem":64`, `"mem":64`, "/mem"},

@@ -30,6 +30,7 @@ func Render(a *dcos.App) client.App {
 		EveryNode:             a.EveryNode,
 		Version:               a.Version.String(),
 	}
+	out.Dependencies = renderDependencies(a.Dependencies)
 	if a.Resize == dcos.ResizeInPlace {
 		out.Resize = "live"
 	}

@@ -1,0 +1,170 @@
+package v1
+
+import (
+	"fmt"
+	"iter"
+	"math"
+	"net/http"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/dcos-go/dcos/pkg/api"
+	"github.com/dcos-go/dcos/pkg/auth"
+	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/group"
+	"github.com/dcos-go/dcos/pkg/state"
+)
+
+// longestPoll is how long a request waits for a group deployment to get further. The answer also
+// tells how its apps fare, which changes more often.
+const longestPoll = time.Second
+
+// addGroups adds the API of groups and their deployments.
+func (s *server) addGroups(add func(api.Route, api.Handler)) {
+	read := api.Route{Method: http.MethodGet, Access: api.Permitted, Need: need("/apps", auth.ActionRead)}
+	read.Pattern, read.Doc = "/dcos/v1/group-deployments", lists[client.GroupDeployment]("List the deployments of groups, newest first, without their steps")
+	add(read, s.groupDeployments)
+	read.Pattern, read.Doc = "/dcos/v1/group-deployments/{id}", shows[client.GroupDeployment]("Show a deployment of a group, running or ended",
+		append(api.ViewParams(), textParam("after", "The ETag of an earlier answer: wait up to a second for the deployment to get further."))...)
+	add(read, s.groupDeployment)
+	write := api.Route{Method: http.MethodPost, Access: api.Permitted, Need: need("/apps", auth.ActionWrite), AnsweredBy: api.LeaderOnly, DryRun: true}
+	force := flagParam("force", "Supersede the deployments that are in the way.")
+	write.Pattern, write.Doc = "/dcos/v1/groups/scale/{id...}", shows[client.GroupDeployment]("Multiply the instances of a group's apps", force)
+	write.Doc.Body = (*client.GroupScale)(nil)
+	add(write, s.scaleGroup)
+	write.Pattern, write.Doc = "/dcos/v1/groups/rollback/{id...}", shows[client.GroupDeployment]("Take a group back to earlier definitions", force)
+	write.Doc.Body = (*client.GroupRollback)(nil)
+	add(write, s.rollBackGroup)
+}
+
+func (s *server) groupDeployments(w http.ResponseWriter, r *http.Request) error {
+	all := func(v state.View) iter.Seq[*state.GroupDeployment] { return slices.Values(v.GroupDeployments()) }
+	newestFirst := func(d *state.GroupDeployment) string { return fmt.Sprintf("%016x", math.MaxInt64-int64(d.Version)) }
+	return page(s, w, r, all, newestFirst, group.Summary, map[string]api.Column[client.GroupDeployment]{
+		"group":   text(func(d client.GroupDeployment) string { return d.Group }),
+		"state":   text(func(d client.GroupDeployment) string { return d.State }),
+		"by":      text(func(d client.GroupDeployment) string { return d.By }),
+		"version": text(func(d client.GroupDeployment) string { return d.Version }),
+	})
+}
+
+func (s *server) groupDeployment(w http.ResponseWriter, r *http.Request) error {
+	v, err := s.State.View(w, r)
+	if err != nil {
+		return err
+	}
+	id := dcos.DeploymentID(r.PathValue("id"))
+	if after := r.URL.Query().Get("after"); after != "" && !api.AsksForPast(r) {
+		v = s.further(r, v, id, after)
+	}
+	d, ok := v.GroupDeployment(id)
+	if !ok {
+		return fmt.Errorf("%w: group deployment %.80q; `dcos marathon group history` shows those that are kept", dcos.ErrNotFound, id)
+	}
+	w.Header().Set("ETag", strconv.Quote(progressTag(d)))
+	api.WriteJSON(w, http.StatusOK, groupRow(v, d, s.State.Time()))
+	return nil
+}
+
+func progressTag(d *state.GroupDeployment) string {
+	return fmt.Sprintf("%s-%d-%d", d.State, d.Step, d.Left)
+}
+
+// further returns the first view in which a deployment no longer has a tag, or the newest one after
+// longestPoll.
+func (s *server) further(r *http.Request, v state.View, id dcos.DeploymentID, tag string) state.View {
+	watch, err := api.StartWatch(r.Context(), s.State.Feed, v.Index())
+	if err != nil {
+		return v // the client asks again
+	}
+	defer watch.Stop()
+	limit := time.NewTimer(longestPoll)
+	defer limit.Stop()
+	for {
+		if d, ok := v.GroupDeployment(id); !ok || progressTag(d) != tag {
+			return v
+		}
+		select {
+		case c, ok := <-watch.C:
+			if !ok {
+				return v
+			}
+			v = c.View
+		case <-limit.C:
+			return v
+		}
+	}
+}
+
+func (s *server) scaleGroup(w http.ResponseWriter, r *http.Request) error {
+	var in client.GroupScale
+	if err := api.ReadJSON(r, &in); err != nil {
+		return err
+	}
+	if in.Factor == nil {
+		return fmt.Errorf("%w: factor must be given", dcos.ErrInvalid)
+	}
+	return s.changeGroup(w, r, func(v state.View, id dcos.AppID) (group.Wanted, error) { return group.Scale(v, id, *in.Factor) })
+}
+
+func (s *server) rollBackGroup(w http.ResponseWriter, r *http.Request) error {
+	var in client.GroupRollback
+	if err := api.ReadJSON(r, &in); err != nil {
+		return err
+	}
+	if in.Version == "" {
+		return s.changeGroup(w, r, group.Previous)
+	}
+	at, err := dcos.ParseTime(in.Version)
+	if err != nil {
+		return err
+	}
+	return s.changeGroup(w, r, func(v state.View, id dcos.AppID) (group.Wanted, error) { return group.To(v, id, at) })
+}
+
+// changeGroup answers a write with the deployment of what it wants for the group in its path.
+func (s *server) changeGroup(w http.ResponseWriter, r *http.Request, wanted func(state.View, dcos.AppID) (group.Wanted, error)) error {
+	id, err := group.ParseID(r.PathValue("id"))
+	if err != nil {
+		return err
+	}
+	force, err := api.Flag(r.URL.Query(), "force", false)
+	if err != nil {
+		return err
+	}
+	done, err := s.State.Deploy(w, r, func(v state.View) (group.Wanted, error) {
+		want, err := wanted(v, id)
+		want.Force = want.Force || force
+		return want, err
+	})
+	if err != nil {
+		return err
+	}
+	if done.Dry {
+		return dryRun(w, group.Would(done.View, &done.Plan)...)
+	}
+	now := s.State.Time()
+	out := client.GroupDeployment{Group: string(id), Version: done.Item.Version.String(), State: client.GroupSucceeded, StartedAt: now.String(), EndedAt: now.String()}
+	v := s.State.Feed.View()
+	if d, ok := v.GroupDeployment(done.Item.Deployment); ok {
+		out = groupRow(v, d, now)
+	}
+	api.WriteJSON(w, http.StatusOK, out)
+	return nil
+}
+
+// groupMetrics adds how many group deployments are in each state, and how far the running ones are.
+func groupMetrics(x *exposition, v state.View) {
+	counts := map[state.GroupState]int{}
+	for _, d := range v.GroupDeployments() {
+		if counts[d.State]++; d.State == state.GroupRunning {
+			x.add("dcos_group_deployment_start_time_seconds", "When a running group deployment began.", float64(d.StartedAt)/1000,
+				labels("group", string(d.Group), "deployment", string(d.ID)))
+		}
+	}
+	for _, st := range []state.GroupState{state.GroupRunning, state.GroupSucceeded, state.GroupFailed, state.GroupCancelled, state.GroupSuperseded} {
+		x.add("dcos_group_deployments", "Group deployments that are kept, by state.", float64(counts[st]), labels("state", string(st)))
+	}
+}
