@@ -227,6 +227,9 @@ func deploymentRow(v state.View, d *dcos.Deployment) client.DeploymentInfo {
 		Steps: []client.DeploymentStep{}, CurrentActions: []client.DeploymentAction{}, CurrentStep: d.Step, TotalSteps: len(d.Steps),
 		Care: app.RenderCare(v, d),
 	}
+	if id := v.Outermost(d); id != d.ID {
+		out.PartOf = string(id)
+	}
 	for i, a := range d.Steps {
 		step := []client.DeploymentAction{{Action: string(a), App: string(d.App), ReadinessCheckResults: []client.ReadinessCheckResult{}}}
 		out.Steps = append(out.Steps, client.DeploymentStep{Actions: step})

@@ -128,6 +128,7 @@ func Routes(c Config) api.Dialect {
 	write(http.MethodPost, "deployments/{id}/promote", "/apps", s.promote, does("Let the canaries of a deployment replace the old version", nil))
 	s.addRoutesAndEdges(add)
 	s.addNetworks(add)
+	s.addGroups(add)
 	read("packages", "/packages", s.packages, lists[client.InstalledPackage]("List the installed packages"))
 	read("tokens", "/tokens", s.tokens, lists[client.TokenRow]("List the join tokens, without their secrets"))
 	write(http.MethodPost, "tokens", "/tokens", s.createToken, creates[client.TokenRequest, client.JoinToken]("Create a join token"))
