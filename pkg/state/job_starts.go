@@ -139,18 +139,11 @@ func (x *txn) followDependencies(c FollowDependencies) error {
 	return nil
 }
 
-// startOwnRun starts a run that nobody has asked for. There is nobody to refuse it to
-// either, so a run that cannot start is recorded as failed.
+// startOwnRun gives a run that no caller has named an id, and starts it.
 func (x *txn) startOwnRun(j *dcos.Job, r *dcos.Run) {
 	r.Job = j.ID
 	for n := 0; r.ID == "" || x.runIDTaken(r.ID, &j.Work); n++ {
 		r.ID = dcos.NewRunID(x.t.time, fmt.Sprint(j.ID, " ", x.t.index, " ", n))
-	}
-	if err := x.checkWork(&j.Work); err != nil {
-		x.describeRun(r, &j.Work)
-		r.Stopped = shorten("it could not start: "+err.Error(), dcos.MaxMessage)
-		x.endRun(nil, r)
-		return
 	}
 	x.beginRun(r, &j.Work)
 }

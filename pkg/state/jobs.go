@@ -147,15 +147,10 @@ func (x *txn) checkJob(c *PutJob, old, j *dcos.Job) error {
 	case c.IfVersion != 0 && (old == nil || old.Version != c.IfVersion):
 		return fmt.Errorf("%w: job %s is not at version %s any more: read it again", dcos.ErrConflict, j.ID, c.IfVersion)
 	}
-	if err := x.checkWork(&j.Work); err != nil {
+	if err := x.checkRoleChange(nil, j.Work.Task.Role); err != nil {
 		return err
 	}
 	return View{x.t}.checkDependencies(j)
-}
-
-// checkWork returns an error if the state lacks something that the work needs.
-func (x *txn) checkWork(w *dcos.Work) error {
-	return x.checkRoleChange(nil, w.Task.Role)
 }
 
 // checkDependencies returns an error if a dependency of a job is missing or leads back to it.

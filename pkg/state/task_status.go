@@ -108,8 +108,12 @@ func (t *tables) hasNews(old *dcos.Task, s *dcos.Status) bool {
 // that was requested is not a failure.
 func (x *txn) endTask(before, after *dcos.Task) {
 	after.Unreachable = 0
+	ofRun := x.t.ofRun(after)
+	if ofRun && after.State == dcos.TaskKilled && before.Goal == dcos.GoalStop && before.Message != "" {
+		after.Message = before.Message // the run's history tells why; its agent knows only how
+	}
 	x.putTask(before, after)
-	if after.Goal == dcos.GoalRun && !x.t.ofRun(after) { // a run has pauses and a record of its own
+	if after.Goal == dcos.GoalRun && !ofRun { // a run has pauses and a record of its own
 		x.recordFailure(after)
 	}
 	if history(after) {

@@ -31,7 +31,7 @@ func eventsOf(c *state.Commit) []event {
 	}
 	for _, table := range []state.Table{state.TableApps, state.TableTasks, state.TableDeployments, state.TableGroupDeployments} {
 		for _, ch := range c.Changes {
-			if ch.Table == table {
+			if ch.Table == table && !m.ofRun(ch) {
 				m.change(ch)
 			}
 		}
@@ -95,6 +95,16 @@ func (m *mapper) change(ch state.Change) {
 		after, _ := ch.New.(*state.GroupDeployment)
 		m.groupDeployment(before, after)
 	}
+}
+
+// ofRun reports whether a change is about the app of a run or one of its tasks, which
+// Marathon does not know.
+func (m *mapper) ofRun(ch state.Change) bool {
+	if row, ok := cmp.Or(ch.New, ch.Old).(*state.AppRow); ok {
+		return !row.App.Listed()
+	}
+	_, ok := m.c.View.Run(dcos.TaskID(ch.Key).Run())
+	return ok
 }
 
 // isPod reports whether an id belongs to a pod.

@@ -98,7 +98,7 @@ func (s *server) queue(w http.ResponseWriter, r *http.Request) error {
 	explainer := scheduler.NewExplainer(v, now) // shared, because it has to read all nodes
 	for id, n := range v.WaitingApps() {
 		row, ok := v.App(id)
-		if !ok || row.Deleting {
+		if !ok || row.Deleting || !row.App.Listed() {
 			continue
 		}
 		entry := client.QueueEntry{App: app.Render(row.App), Count: n, Role: string(row.App.EffectiveRole()), Since: waitingSince(v, id), Delay: delayOf(row, now)}
@@ -198,11 +198,8 @@ func (s *server) resetDelay(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	waits := false
-	for waiting := range s.State.Feed.View().WaitingApps() {
-		waits = waits || waiting == id
-	}
-	if !waits {
+	v := s.State.Feed.View()
+	if row, ok := v.App(id); !ok || !row.App.Listed() || v.Waiting(id) == 0 {
 		return &apiError{http.StatusNotFound, fmt.Sprintf("App '%s' not found in task queue", id), dcos.ErrNotFound}
 	}
 	if o.dryRun {

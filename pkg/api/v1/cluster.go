@@ -178,6 +178,12 @@ func countAll(v state.View) *census {
 			known.troubles = append(known.troubles, t)
 		}
 	}
+	for r := range v.ActiveRuns() {
+		for k := range v.TasksOf(r.App) {
+			out.Tasks[taskWord(k)]++
+			out.TaskStatus[taskStatus(k)]++
+		}
+	}
 	known.status = out
 	return known
 }

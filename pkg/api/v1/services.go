@@ -97,7 +97,7 @@ func (s *server) service(w http.ResponseWriter, r *http.Request) error {
 	var from serviceSource
 	if from.pods, _ = v.Service(id); from.pods == nil {
 		ok := false
-		if from.app, ok = v.App(id); !ok {
+		if from.app, ok = v.App(id); !ok || !from.app.App.Listed() {
 			return fmt.Errorf("service %s: %w", id, dcos.ErrNotFound)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"iter"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -94,6 +95,9 @@ func (st *stream) noteTask(ch state.Change) {
 
 // touchService marks an app as changed, and the service whose pod it is.
 func (st *stream) touchService(id dcos.AppID) {
+	if _, ok := st.view.Run(dcos.RunID(path.Base(string(id)))); ok {
+		return // a run is no service
+	}
 	st.touch("services", string(id))
 	if row, ok := st.view.App(id); ok && row.App.Owner() != "" {
 		st.touch("services", string(row.App.Owner()))

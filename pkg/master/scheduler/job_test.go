@@ -208,7 +208,7 @@ func TestADrainWaitsForARunUntilItsDeadline(t *testing.T) {
 	w.pass(2 * time.Second)
 	w.work()
 	w.rest()
-	w.expectRun(id, dcos.RunFailed, "")
+	w.expectRun(id, dcos.RunFailed, "the deadline for draining its node")
 }
 
 func TestARunOnALostNodeFailsAndIsNotRepeated(t *testing.T) {
