@@ -97,6 +97,9 @@ type (
 		// Containers are the containers of a pod's instance. Their ids give access to
 		// their logs, files and usage.
 		Containers []TaskContainer `json:"containers,omitempty"`
+		// Run is set for the task of a run, and Job too if that is the run of a job.
+		Run string `json:"run,omitempty"`
+		Job string `json:"job,omitempty"`
 	}
 	// TaskContainer is one container of an instance of a pod.
 	TaskContainer struct {
@@ -171,7 +174,7 @@ type (
 		Title     string   `json:"title"` // what is wrong
 		Cause     string   `json:"cause,omitempty"`
 		Count     int      `json:"count"` // of what Of names
-		Of        string   `json:"of"`    // node, service, master, cluster
+		Of        string   `json:"of"`    // node, service, job, group, master, cluster
 		IDs       []string `json:"ids"`   // the first 20
 		Since     string   `json:"since,omitempty"`
 		LastError string   `json:"lastError,omitempty"` // one line

@@ -31,6 +31,7 @@ const (
 	kindCrashing    = "crashing"
 	kindUnhealthy   = "unhealthy"
 	kindPlanFailed  = "plan-failed"
+	kindGroupFailed = "group-failed"
 	kindNoRoom      = "no-room"
 	kindJobFailed   = "job-failed"
 	kindClosedPorts = "ports-closed"
@@ -39,7 +40,7 @@ const (
 
 var kindOrder = []string{
 	kindNoLeader, kindRefused, kindMaster, kindNodes, kindNoNodes, kindEdge, kindRoutes, kindCrashing, kindUnhealthy, kindPlanFailed, kindNoSecret, kindNoRoom,
-	kindTakenBack, kindCanaryWaits, kindJobFailed, kindCertificate, kindTables, kindClosedPorts, kindUpgrade,
+	kindGroupFailed, kindTakenBack, kindCanaryWaits, kindJobFailed, kindCertificate, kindTables, kindClosedPorts, kindUpgrade,
 }
 
 // census is what the problems of a cluster follow from. It is counted once for each
@@ -93,7 +94,7 @@ func byKind(a, b client.Attention) int {
 // worstFirst sorts rows, and merges the last ones of a kind that has too many.
 func worstFirst(rows []client.Attention) []client.Attention {
 	slices.SortStableFunc(rows, func(a, b client.Attention) int {
-		return cmp.Or(byKind(a, b), cmp.Compare(b.Count, a.Count), strings.Compare(a.Title, b.Title))
+		return cmp.Or(byKind(a, b), strings.Compare(a.Of, b.Of), cmp.Compare(b.Count, a.Count), strings.Compare(a.Title, b.Title))
 	})
 	return shorten(rows)
 }
@@ -102,7 +103,9 @@ func worstFirst(rows []client.Attention) []client.Attention {
 func shorten(rows []client.Attention) []client.Attention {
 	var out []client.Attention
 	for len(rows) > 0 {
-		n := slices.IndexFunc(rows, func(r client.Attention) bool { return r.Kind != rows[0].Kind || r.Severity != rows[0].Severity })
+		n := slices.IndexFunc(rows, func(r client.Attention) bool {
+			return r.Kind != rows[0].Kind || r.Of != rows[0].Of || r.Severity != rows[0].Severity
+		})
 		if n < 0 {
 			n = len(rows)
 		}
@@ -120,7 +123,7 @@ func rest(rows []client.Attention) client.Attention {
 	first := rows[0]
 	out := client.Attention{
 		Severity: first.Severity, Kind: first.Kind, Of: first.Of, IDs: []string{}, Cause: "Each has a cause of its own.", Act: first.Act,
-		Command: map[string]string{"service": "dcos service list", "node": "dcos node list", kindCertificate: "dcos certificate list"}[first.Of],
+		Command: listCommands[first.Of],
 	}
 	for _, r := range rows {
 		out.Count += r.Count
@@ -133,6 +136,12 @@ func rest(rows []client.Attention) client.Attention {
 		out.Title = many(out.Count, "more "+first.Of) + " " + plural(out.Count, "is ", "are ") + of
 	}
 	return out
+}
+
+// listCommands list the things that problems are of.
+var listCommands = map[string]string{
+	"service": "dcos service list", "node": "dcos node list", kindCertificate: "dcos certificate list",
+	ofJob: "dcos job list", ofGroup: "dcos marathon group history",
 }
 
 // alikeWords name the state of services in a row for many.

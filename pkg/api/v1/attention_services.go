@@ -2,6 +2,7 @@ package v1
 
 import (
 	"cmp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -81,7 +82,7 @@ func serviceAttention(v state.View, known *census, now dcos.Time) []client.Atten
 	for i, c := range cs.order {
 		out[i] = c.row(known)
 	}
-	return worstFirst(out)
+	return worstFirst(slices.Concat(out, jobAttention(v, now), groupAttention(v, now)))
 }
 
 // addCrash adds an app whose instances fail again and again. Processes that end by

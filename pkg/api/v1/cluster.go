@@ -94,7 +94,7 @@ func (s *server) clusterStatus(v state.View, sees func(of string) bool) client.C
 func seenBy(p auth.Principal) func(of string) bool {
 	return func(of string) bool {
 		switch of {
-		case "service":
+		case "service", ofJob, ofGroup:
 			return auth.Allow(p, need("/apps", auth.ActionRead)) == nil
 		case "node":
 			return auth.Allow(p, need("/nodes", auth.ActionRead)) == nil

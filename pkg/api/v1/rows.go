@@ -109,8 +109,12 @@ func taskRow(v state.View, k *dcos.Task) client.Task {
 	if k.Exit != nil {
 		out.Exit = exitOf(*k.Exit)
 	}
-	if def, ok := v.AppVersion(k.App, k.Version); ok && def.Pod != nil {
+	def, ok := v.AppVersion(k.App, k.Version)
+	if ok && def.Pod != nil {
 		out.Containers = containerRows(k, def.Pod)
+	}
+	if ok && def.Run != nil {
+		out.Run, out.Job = string(def.Run.Run), string(def.Run.Job)
 	}
 	return out
 }

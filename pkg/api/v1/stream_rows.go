@@ -70,6 +70,7 @@ func (st *stream) note(c *state.Commit) {
 			}
 		case state.TableGroupDeployments:
 			st.touch("deployments", ch.Key)
+			st.touch("cluster", "")
 		case state.TableTasks:
 			st.noteTask(ch)
 		}

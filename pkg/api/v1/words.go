@@ -72,6 +72,17 @@ var words = []client.StateWord{
 	{Of: "node", Word: "active", Status: true, Severity: "ok", Meaning: "its agent is connected and accepts tasks"},
 	{Of: "node", Word: "drained", Status: true, Severity: "idle", Meaning: "it accepts no tasks and has none left", Act: "`dcos node drain NODE --undo` lets it accept tasks again"},
 
+	{Of: ofJob, Word: "waiting", Status: true, Severity: "warn", Meaning: "a run waits for a node", Act: "`dcos why JOB` shows what it waits for"},
+	{Of: ofJob, Word: statusRunning, Status: true, Severity: "working", Meaning: "a run is under way"},
+	{Of: ofJob, Word: "scheduled", Status: true, Severity: "ok", Meaning: "its schedule will start the next run"},
+	{Of: ofJob, Word: "unscheduled", Status: true, Severity: "idle", Meaning: "it runs only when asked, after other jobs, or in a deployment"},
+
+	{Of: "run", Word: statusFailed, Status: true, Severity: "bad", Meaning: "a task has failed and is not tried again, or the run was stopped", Act: "`dcos logs RUN` shows what it wrote"},
+	{Of: "run", Word: "waiting", Status: true, Severity: "warn", Meaning: "it has no node yet", Act: "`dcos why RUN` shows what it waits for"},
+	{Of: "run", Word: statusRunning, Status: true, Severity: "working", Meaning: "its tasks are under way"},
+	{Of: "run", Word: "stopping", Status: true, Severity: "working", Meaning: "its tasks were told to stop"},
+	{Of: "run", Word: "succeeded", Status: true, Severity: "ok", Meaning: "each of its tasks has ended with exit code 0"},
+
 	{Of: "node", Word: "suspect", Severity: "warn", Meaning: "its agent does not answer; its tasks are not replaced yet"},
 	{Of: "task", Word: "placed", Severity: "working", Meaning: "assigned to a node that has not confirmed it yet"},
 	{Of: "task", Word: "staging", Severity: "working", Meaning: "its node is fetching what it needs"},

@@ -1,0 +1,80 @@
+package v1
+
+import (
+	"testing"
+	"time"
+
+	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/group"
+	"github.com/dcos-go/dcos/pkg/state"
+)
+
+// endRuns lets the tasks of all runs start and end.
+func (w *world) endRuns(t *testing.T, job string, how dcos.TaskState) {
+	t.Helper()
+	w.Settle()
+	for r := range w.View().ActiveRuns() {
+		for k := range w.View().TasksOf(r.App) {
+			if row := taskRow(w.View(), k); row.Run != string(r.ID) || row.Job != job {
+				t.Errorf("the task does not name its run and job: %+v", row)
+			}
+			w.Status(k.ID, how)
+		}
+	}
+	w.Settle()
+}
+
+func (w *world) problems(t *testing.T) []client.Attention {
+	t.Helper()
+	s, err := w.admin.Cluster(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s.Attention
+}
+
+func TestAFailedJobNeedsAttentionForADayOrUntilItSucceeds(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.Do(state.PutJob{Job: dcos.Job{ID: "shop.nightly", Work: dcos.Work{Task: dcos.App{ID: "/shop/nightly", Cmd: "work"}}}})
+	w.Do(state.StartRun{ID: dcos.NewRunID(w.State().Time(), "1"), Job: "shop.nightly"})
+	w.endRuns(t, "shop.nightly", dcos.TaskFailed)
+	if p := find(t, w.problems(t), "The job /shop/nightly has failed"); p.Task == "" || p.LastError == "" || p.Of != ofJob {
+		t.Errorf("%+v", p)
+	}
+	if rows := jobAttention(w.View(), w.State().Time().Add(25*time.Hour)); len(rows) != 0 {
+		t.Errorf("a day later: %+v", rows)
+	}
+	w.Do(state.StartRun{ID: dcos.NewRunID(w.State().Time(), "2"), Job: "shop.nightly"})
+	w.endRuns(t, "shop.nightly", dcos.TaskFinished)
+	if rows := w.problems(t); len(rows) != 0 {
+		t.Errorf("after a success: %+v", rows)
+	}
+}
+
+func TestAFailedDeploymentOfAGroupIsOneProblemUntilTheNextOne(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	deploy := func(id dcos.AppID, put ...state.Definition) {
+		plan, err := group.Make(w.View(), group.Wanted{Group: id, Put: put})
+		if err != nil {
+			t.Fatal(err)
+		}
+		w.Do(plan.Start)
+	}
+	app := func(id dcos.AppID) state.Definition { return state.Definition{App: &dcos.App{ID: id, Cmd: "serve"}} }
+	migration := dcos.Job{ID: "a.shop.migrate", Before: []dcos.AppID{"/a/shop/web"}, Work: dcos.Work{Task: dcos.App{ID: "/a/shop/migrate", Cmd: "work"}}}
+	deploy("/a/shop", app("/a/shop/web"), state.Definition{Job: &migration})
+	w.endRuns(t, "a.shop.migrate", dcos.TaskFailed)
+	deploy("/a/shopping", app("/a/shopping/web"))
+	w.Settle()
+	if rows := w.problems(t); len(rows) != 1 || rows[0].Title != "The deployment of /a/shop has failed" || rows[0].Cause == "" {
+		t.Errorf("%+v", rows)
+	}
+	deploy("/a", app("/a/other"))
+	w.Settle()
+	if rows := w.problems(t); len(rows) != 0 {
+		t.Errorf("after a deployment of the group around it: %+v", rows)
+	}
+}
