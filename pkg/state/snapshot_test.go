@@ -50,6 +50,7 @@ func populated(t testing.TB) *cluster {
 	c.must(PutService{Service: dcos.Service{ID: "/svc", Target: 1}, Add: &dcos.ServiceConfig{Service: "/svc", Number: 1}})
 	c.agreeTo("https://ca")
 	c.must(AddCertificate{Certificate: uploadedCertificate(200, "a")})
+	c.must(SetSecret{ID: "/key", Sealed: []byte{1}})
 	c.nameVIPs("/vip", "/vip:80")
 	c.must(PutEdgeGroup{Group: testEdges("inner", "n1")})
 	c.must(PutApp{App: testApp("/gone", 0)})

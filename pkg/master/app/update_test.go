@@ -39,6 +39,7 @@ func TestANullInAnUpdateTakesTheFieldAway(t *testing.T) {
 	for name, fields := range map[string]string{
 		"checks": `"healthChecks":[{"protocol":"TCP"}],"readinessChecks":[{"portName":"default"}],"check":{"tcp":{"portIndex":0}},
 			"fence":"lease","resize":"live","fetch":[{"uri":"http://127.0.0.1/x"}]`,
+		"secrets":    `"secrets":{"k":{"source":"k"}},"env":{"A":{"secret":"k"}},"files":[{"path":"a","text":"b"}]`,
 		"every node": `"everyNode":true`,
 		"aliases":    `"networks":[{}],"aliases":["db"]`,
 		"routes":     `"routes":[{"host":"a.example"}]`,

@@ -96,11 +96,16 @@ func TestARestartThatIsTakenBackIsNotRepeated(t *testing.T) {
 	w.rest()
 	d, _ := w.store.View().DeploymentOf("/web")
 	w.must(state.CancelDeployment{ID: d.ID})
-	if w.settle(); w.staleTasks("/web") != 2 {
-		t.Errorf("%d tasks keep the old value, want both", w.staleTasks("/web"))
+	restartAt := func() dcos.Index {
+		row, _ := w.store.View().App("/web")
+		return row.RestartAt
+	}
+	first := restartAt()
+	if w.settle(); w.staleTasks("/web") != 2 || restartAt() != first {
+		t.Errorf("%d tasks keep the old value, want both and no other restart", w.staleTasks("/web"))
 	}
 	w.setKey()
-	if w.settle(); w.staleTasks("/web") != 0 {
+	if w.rest(); restartAt() == first {
 		t.Error("the next value restarts nothing")
 	}
 }
