@@ -107,13 +107,14 @@ func (w *world) handler() http.Handler {
 	logs := v1.AgentRoutes(v1.AgentConfig{Node: "n1", Logs: w.boxes, Files: w.boxes, Usage: meter{w}, Log: apitest.Quiet()})
 	agent := httptest.NewServer(apitest.Handler(apitest.Admin(), logs))
 	w.t.Cleanup(agent.Close)
+	manager := cosmos.Config{State: st, Repositories: w.repositories(cat), ClusterKeys: secrets, Log: apitest.Quiet()}
 	return apitest.Handler(api.Credentials{Bearers: gate, Feed: w.cluster},
 		mara, mara.Mount("/service/marathon"), logs,
-		cosmos.Routes(cosmos.Config{State: st, Repositories: w.repositories(cat), ClusterKeys: secrets, Log: apitest.Quiet()}),
+		cosmos.Routes(manager),
 		sdk.Routes(sdk.Config{State: st, Log: apitest.Quiet()}),
 		v1.Routes(v1.Config{
 			State: st, Leader: leader, Term: func() dcos.Term { return 1 }, Gate: gate, ClusterKeys: secrets, Agents: agentAt(agent.Listener.Addr().String()),
-			Version: client.Version{Version: "0.1.0", Level: 1}, Log: apitest.Quiet(),
+			Packages: manager.Define, Version: client.Version{Version: "0.1.0", Level: 1}, Log: apitest.Quiet(),
 		}))
 }
 

@@ -3,20 +3,20 @@ package client
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"net/url"
+	"strconv"
+	"strings"
 )
 
 // The JSON types of POST /dcos/v1/apply and GET /dcos/v1/export.
 type (
 	// Apply asks that the cluster be made to match some documents.
 	Apply struct {
-		// Source names where the documents come from. The cluster remembers what each source
-		// has made. It is "" if nothing is to be remembered.
-		Source string `json:"source,omitempty"`
-		// Partial tells that the documents are only some of the source's, so that nothing
-		// counts as left over.
-		Partial   bool       `json:"partial,omitempty"`
+		// Source is where the documents come from. The cluster remembers what each source has
+		// made, unless this is nil.
+		Source    *Source    `json:"source,omitempty"`
 		Documents []Document `json:"documents"`
 		// Values holds values of secrets by their ids. Each needs a document of the kind secret.
 		Values map[string][]byte `json:"values,omitempty"`
@@ -27,6 +27,15 @@ type (
 		// Plan, if set, is that of an earlier answer. The request is refused as a conflict if
 		// it would now do anything else.
 		Plan string `json:"plan,omitempty"`
+	}
+	// Source identifies a folder or a file.
+	Source struct {
+		Name string `json:"name"`
+		// Place tells sources of one name apart; it may be any short text. Sources in two places
+		// are the same one if more than half of the smaller one's definitions are in the other.
+		Place string `json:"place,omitempty"`
+		// Within names the sources of which this one may be a part. What they have made stays theirs.
+		Within []string `json:"within,omitempty"`
 	}
 	// Document is one definition.
 	Document struct {
@@ -39,8 +48,9 @@ type (
 	// Applied tells what an Apply does, or would do.
 	Applied struct {
 		DryRun bool `json:"dryRun"`
-		// Problems are what is wrong with the documents. If there are any, nothing has changed.
-		Problems []Remark `json:"problems,omitempty"`
+		// Problems are what is wrong with the documents. The API sends them as the fields of a
+		// Problem, with paths like /documents/2/env/HOME.
+		Problems []Remark `json:"-"`
 		Warnings []Remark `json:"warnings,omitempty"`
 		// Changes has an entry for each definition, and for each thing that is left over.
 		Changes []Difference `json:"changes" null:"never"`
@@ -61,7 +71,7 @@ type (
 	}
 	// Difference tells what happens to one thing.
 	Difference struct {
-		Kind string `json:"kind" enum:"app,pod,job,package,secret"`
+		Kind string `json:"kind" enum:"app,pod,group,job,package,secret"`
 		ID   string `json:"id"` // as a path, also for jobs
 		// Action is "leftover" for what the source no longer has and Prune would remove, and
 		// "keep" for what Prune does not remove.
@@ -113,9 +123,20 @@ func (c *Client) Diff(ctx context.Context, a Apply) (Applied, error) {
 
 func (c *Client) apply(ctx context.Context, a Apply, q url.Values) (Applied, error) {
 	var out Applied
-	err := c.do(ctx, call{method: http.MethodPost, path: "/dcos/v1/apply", query: q, body: a, also: http.StatusUnprocessableEntity}, &out)
-	if err == nil && len(out.Problems) > 0 {
-		err = &Error{Status: http.StatusUnprocessableEntity, Code: "invalid", Message: out.Problems[0].Text, kind: kindOfStatus[http.StatusUnprocessableEntity]}
+	err := c.do(ctx, call{method: http.MethodPost, path: "/dcos/v1/apply", query: q, body: a}, &out)
+	if refusal := new(Error); errors.As(err, &refusal) {
+		for _, f := range refusal.Fields {
+			r := Remark{Document: -1}
+			if rest, ok := strings.CutPrefix(f.Path, "/documents/"); ok {
+				number, _, _ := strings.Cut(rest, "/")
+				if n, err := strconv.Atoi(number); err == nil && n >= 0 && n < len(a.Documents) {
+					r.Document, r.Pointer = n, rest[len(number):]
+				}
+			}
+			for _, r.Text = range f.Words() {
+				out.Problems = append(out.Problems, r)
+			}
+		}
 	}
 	return out, err
 }

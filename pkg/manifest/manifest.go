@@ -63,6 +63,22 @@ func Pointer(path string) string {
 	return strings.TrimSuffix(strings.NewReplacer("(", "/", ")", "").Replace(path), "/")
 }
 
+// FieldName returns a JSON pointer as people write it, like routes[0].host.
+func FieldName(pointer string) string {
+	var out strings.Builder
+	for part := range strings.SplitSeq(strings.TrimPrefix(pointer, "/"), "/") {
+		switch {
+		case part != "" && strings.Trim(part, "0123456789") == "":
+			out.WriteString("[" + part + "]")
+		case out.Len() > 0:
+			out.WriteString("." + part)
+		default:
+			out.WriteString(part)
+		}
+	}
+	return out.String()
+}
+
 // below returns the pointer to a key of the object at a pointer.
 func below(pointer, key string) string {
 	return pointer + "/" + strings.ReplaceAll(strings.ReplaceAll(key, "~", "~0"), "/", "~1")

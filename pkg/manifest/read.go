@@ -64,6 +64,9 @@ func parse(name string, text []byte) (out []*value, m *mistake) {
 	}
 	var all []*value
 	if !isJSON(name, text) {
+		if m = tooManyValues(text); m != nil {
+			return nil, m
+		}
 		all, m = readYAML(text)
 	} else if v, failed := readJSON(text); failed == nil {
 		all = []*value{v}

@@ -33,6 +33,23 @@ func readYAML(text []byte) ([]*value, *mistake) {
 	}
 }
 
+// tooManyValues refuses a text that has more lines and commas than a file may have values. The
+// library builds all nodes before any can be counted, and that takes seconds and gigabytes.
+func tooManyValues(text []byte) *mistake {
+	line, n := 1, 0
+	for _, c := range text {
+		if c == '\n' || c == ',' {
+			if n++; n > maxValues {
+				return mistakef(line, "the file has more than %d lines and values up to here: split it", maxValues)
+			}
+		}
+		if c == '\n' {
+			line++
+		}
+	}
+	return nil
+}
+
 // yamlReader turns the nodes of the library into values. It writes aliases out.
 type yamlReader struct{ budget }
 

@@ -84,6 +84,8 @@ var writes = []string{
 	`DELETE /v2/apps/db`,
 	`DELETE /dcos/v1/volumes/VOLUME`,
 
+	`POST /dcos/v1/apply {"documents":[{"kind":"app","definition":{"id":"/applied","cmd":"serve","instances":0}}]}`,
+
 	`POST /package/repository/add {"name":"r","uri":"REPOSITORY"}`,
 	`POST /package/repository/move {"name":"r","index":0}`,
 	`POST /package/repository/delete {"name":"r"}`,

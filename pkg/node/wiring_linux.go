@@ -103,16 +103,17 @@ func (m *master) dialects(st api.State) []api.Dialect {
 		scheme = "http"
 	}
 	mara := marathon.Routes(marathon.Config{State: st, Leader: leader, Scheme: scheme, Version: version, Log: m.log})
+	packages := cosmos.Config{State: st, Repositories: m.packages, ClusterKeys: m.files.secrets, Log: m.log}
 	return []api.Dialect{
 		mara, mara.Mount("/service/marathon"),
-		cosmos.Routes(cosmos.Config{State: st, Repositories: m.packages, ClusterKeys: m.files.secrets, Log: m.log}),
+		cosmos.Routes(packages),
 		sdk.Routes(sdk.Config{State: st, Log: m.log}),
 		v1.Routes(v1.Config{
 			State: st, Leader: leader, Term: func() dcos.Term { return m.raft.Stats().Term },
 			LowDisk: func(id dcos.MasterID) bool { return slices.Contains(m.raft.Stats().LowDisks, id) },
 			Refuses: func() error { return m.raft.Stats().Refuses },
 			Alive:   m.alive, Usage: m.usage, UseHistory: m.trend, ClosedPorts: m.dispatch.ClosedPorts, Gate: m.gate, ClusterKeys: m.files.secrets, Agents: m.gateway, Own: m.ownLog(),
-			Traffic: m.trafficFacts(), RouteInto: network.RouteInto, Version: version, Log: m.log,
+			Traffic: m.trafficFacts(), RouteInto: network.RouteInto, Packages: packages.Define, Version: version, Log: m.log,
 		}),
 		mesosapi.Routes(mesosapi.Config{State: st, Leader: leader, Log: m.log}),
 		m.gateway.Routes(),

@@ -21,7 +21,7 @@ func (t *tables) assignPorts(a *dcos.App, before *AppRow) error {
 	var own []uint16
 	if before != nil {
 		for _, p := range before.App.Ports {
-			if p.Port >= firstServicePort && p.Port <= lastServicePort && !named[p.Port] {
+			if MayAssignPort(p.Port) && !named[p.Port] {
 				own = append(own, p.Port)
 			}
 		}
@@ -49,6 +49,9 @@ func (t *tables) assignPorts(a *dcos.App, before *AppRow) error {
 	}
 	return nil
 }
+
+// MayAssignPort reports whether a service port is among those that apps get which name none.
+func MayAssignPort(port uint16) bool { return port >= firstServicePort && port <= lastServicePort }
 
 // freePort returns the lowest service port, starting at from, that no app uses.
 func (t *tables) freePort(from int) int {

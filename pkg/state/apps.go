@@ -197,6 +197,9 @@ func (x *txn) setAppRow(before, after *AppRow) {
 	put(x, TableApps, &x.t.apps, string(after.App.ID), after)
 	x.t.reindexApp(before, after)
 	x.followVIPs(before, after)
+	if existed := before != nil && !before.Deleting; existed == after.Deleting {
+		x.noteExistence(Target{KindApp, after.App.ID}, !existed)
+	}
 }
 
 // reindexApp numbers the apps and counts the service ports and virtual IPs

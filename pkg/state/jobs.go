@@ -121,6 +121,9 @@ func (x *txn) putJob(c PutJob) Item {
 	if !exists || !slices.Equal(old.Dependencies, j.Dependencies) {
 		s.Followed = x.t.index
 	}
+	if !exists {
+		x.noteExistence(Target{KindJob, j.ID.Path()}, true)
+	}
 	jobRows.put(x, &j)
 	x.t.jobs.reindexJob(old, &j)
 	jobStatusRows.put(x, &s)
@@ -210,6 +213,7 @@ func (x *txn) deleteJob(c DeleteJob) error {
 		x.stopRun(&next, "stopped: its job "+string(c.ID)+" was removed")
 		x.setRun(r, &next)
 	}
+	x.noteExistence(Target{KindJob, c.ID.Path()}, false)
 	jobRows.remove(x, string(c.ID))
 	x.t.jobs.reindexJob(old, nil)
 	jobStatusRows.remove(x, string(c.ID))

@@ -42,6 +42,7 @@ var objects = []object{
 	groupDeploymentObject,
 	groupActionObject,
 	groupLockObject,
+	originObject,
 	userObject,
 	tokenObject,
 	auditObject,

@@ -53,6 +53,8 @@ type Config struct {
 	Gate      *auth.Gate
 	// ClusterKeys returns the cluster's keys.
 	ClusterKeys func() *auth.ClusterKeys
+	// Packages defines the packages of an apply; nil means that there are none.
+	Packages Packages
 	// Own is the log of this process; nil if none is kept.
 	Own Logs
 	// Agents gives access to the agents; nil turns merged logs off.
@@ -129,6 +131,7 @@ func Routes(c Config) api.Dialect {
 	s.addRoutesAndEdges(add)
 	s.addNetworks(add)
 	s.addGroups(add)
+	s.applyRoutes(add)
 	read("packages", "/packages", s.packages, lists[client.InstalledPackage]("List the installed packages"))
 	read("tokens", "/tokens", s.tokens, lists[client.TokenRow]("List the join tokens, without their secrets"))
 	write(http.MethodPost, "tokens", "/tokens", s.createToken, creates[client.TokenRequest, client.JoinToken]("Create a join token"))

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/state"
 )
 
 // unset has for each field a function that resets it to its value in def, the
@@ -84,20 +85,25 @@ func (d *draft) unsetNulls(o *object) {
 // Changed returns the fields in which two definitions of an app or a pod differ,
 // sorted, in the form "container.docker.image". A list counts as one field.
 func Changed(from, to *dcos.App) []string {
-	next := *to
-	next.Ports = slices.Clone(to.Ports)
-	for i := range next.Ports {
-		if next.Ports[i].Port == 0 && i < len(from.Ports) { // the state keeps the port
-			next.Ports[i].Port = from.Ports[i].Port
-		}
-	}
 	out := []string{}
-	diff("", userFields(from), userFields(&next), func(path string) { out = append(out, path) })
+	diff("", UserFields(from), UserFields(WithPortsOf(from, to)), func(path string) { out = append(out, path) })
 	return out
 }
 
-// userFields returns a definition as decoded JSON, without what the state adds.
-func userFields(a *dcos.App) map[string]any {
+// WithPortsOf returns a new definition with the service ports that it keeps from the stored one.
+func WithPortsOf(stored, a *dcos.App) *dcos.App {
+	next := *a
+	next.Ports = slices.Clone(a.Ports)
+	for i := range next.Ports {
+		if next.Ports[i].Port == 0 && i < len(stored.Ports) && state.MayAssignPort(stored.Ports[i].Port) {
+			next.Ports[i].Port = stored.Ports[i].Port
+		}
+	}
+	return &next
+}
+
+// UserFields returns a definition as decoded JSON, without what the state adds.
+func UserFields(a *dcos.App) map[string]any {
 	c := *a
 	c.Version, c.LastScaling, c.LastConfigChange = 0, 0, 0
 	var doc any

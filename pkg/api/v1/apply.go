@@ -1,0 +1,139 @@
+package v1
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"github.com/dcos-go/dcos/pkg/api"
+	"github.com/dcos-go/dcos/pkg/auth"
+	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/manifest"
+	"github.com/dcos-go/dcos/pkg/master/apply"
+	"github.com/dcos-go/dcos/pkg/state"
+)
+
+// Packages returns the definition of a package for a request, with warnings. Package cosmos provides it.
+type Packages func(*http.Request, state.View, apply.Package) (state.Definition, []string, error)
+
+func (s *server) applyRoutes(add func(api.Route, api.Handler)) {
+	add(api.Route{
+		Method: http.MethodPost, Pattern: "/dcos/v1/apply", Access: api.Permitted, Need: need("/apps", auth.ActionWrite),
+		AnsweredBy: api.LeaderOnly, DryRun: true, Upload: apply.MaxBytes,
+		Doc: api.Doc{
+			Summary: "Make the cluster match the documents of an application",
+			Details: "Checks all documents and starts one group deployment, or changes nothing. Packages, secrets, networks and " +
+				"privileged ports need their own grants. The fields of an error have paths like `/documents/2/env/HOME`.",
+			Body: (*client.Apply)(nil), Answers: api.JSON(http.StatusOK, (*client.Applied)(nil)),
+		},
+	}, s.apply)
+	add(api.Route{
+		Method: http.MethodGet, Pattern: "/dcos/v1/export", Access: api.Permitted, Need: need("/apps", auth.ActionRead),
+		Doc: shows[client.Export]("Show definitions as documents that apply unchanged",
+			append(api.ViewParams(), textParam("id", "Only what is at or below this path."))...),
+	}, s.export)
+	add(api.Route{
+		Method: http.MethodGet, Pattern: "/dcos/v1/schemas/{kind}", Access: api.LoggedIn,
+		Doc: shows[map[string]any]("Show the JSON Schema of app, pod, group, job, package or secret, or that of any of them: all"),
+	}, schema)
+}
+
+// maxPlans bounds how often an apply is planned because the state has changed in the meantime.
+const maxPlans = 5
+
+func (s *server) apply(w http.ResponseWriter, r *http.Request) error {
+	dry, err := api.DryRun(r)
+	if err != nil {
+		return err
+	}
+	var request client.Apply
+	if err := api.ReadJSON(r, &request); err != nil {
+		return err
+	}
+	for try := 1; ; try++ {
+		// Even the answer that nothing differs must hold for the newest state.
+		v, err := s.State.View(w, r)
+		if err != nil {
+			return err
+		}
+		plan, err := apply.Make(v, &request, s.applyEnv(r, v))
+		if err != nil {
+			return api.NameRival(r, err)
+		}
+		if plan.DryRun = dry; !dry && plan.Command != nil {
+			res, err := s.State.Propose(r, plan.Command)
+			if errors.Is(err, dcos.ErrConflict) && try < maxPlans {
+				continue
+			} else if err != nil {
+				return err
+			}
+			if plan.Deploys {
+				plan.Deployment = string(res.Items[0].Deployment)
+			}
+		}
+		api.WriteJSON(w, http.StatusOK, plan.Applied)
+		return nil
+	}
+}
+
+func (s *server) applyEnv(r *http.Request, v state.View) apply.Env {
+	return apply.Env{
+		Now: s.State.Time(), Reading: *api.Reading(v, true), Keys: s.ClusterKeys(), Random: s.Random,
+		MaySet: func(id dcos.SecretID) error {
+			return auth.AllowSecret(api.PrincipalOf(r.Context()), id, auth.ActionWrite)
+		},
+		Package: func(v state.View, p apply.Package) (state.Definition, []string, error) {
+			if s.Packages == nil {
+				return state.Definition{}, nil, fmt.Errorf("%w: this master has no packages", dcos.ErrInvalid)
+			}
+			return s.Packages(r, v, p)
+		},
+		Check: func(v state.View, def state.Definition) ([]string, error) {
+			switch {
+			case def.App != nil:
+				return api.RouteWarnings(r, v, def.App), s.State.May(r, v, state.PutApp{App: *def.App})
+			case def.Service != nil:
+				return nil, s.State.May(r, v, state.PutService{Add: def.Service})
+			case def.Job != nil:
+				return nil, errors.Join(s.State.May(r, v, state.PutJob{Job: *def.Job}), api.MayUseSecrets(r, &def.Job.Work.Task))
+			}
+			return nil, nil
+		},
+		MayChangePackages: auth.Allow(api.PrincipalOf(r.Context()), need("/packages", auth.ActionWrite)),
+	}
+}
+
+func (s *server) export(w http.ResponseWriter, r *http.Request) error {
+	below := state.RootGroup
+	if text := r.URL.Query().Get("id"); strings.Trim(text, "/") != "" {
+		var err error
+		if below, err = dcos.ParseAppID(text); err != nil {
+			return err
+		}
+	}
+	v, err := s.State.View(w, r)
+	if err != nil {
+		return err
+	}
+	who := api.PrincipalOf(r.Context())
+	out, err := apply.Export(v, below, apply.Sight{
+		Packages: auth.Allow(who, need("/packages", auth.ActionRead)) == nil,
+		Secret:   func(id dcos.SecretID) bool { return auth.AllowSecret(who, id, auth.ActionRead) == nil },
+	})
+	if err != nil {
+		return err
+	}
+	api.WriteJSON(w, http.StatusOK, out)
+	return nil
+}
+
+func schema(w http.ResponseWriter, r *http.Request) error {
+	doc, err := manifest.Schema(strings.TrimSuffix(r.PathValue("kind"), ".json"))
+	if err != nil {
+		return err
+	}
+	api.WriteJSON(w, http.StatusOK, doc)
+	return nil
+}

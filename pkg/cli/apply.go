@@ -1,0 +1,185 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/manifest"
+)
+
+// applying is one use of `dcos apply` or `dcos diff`.
+type applying struct {
+	e            *Env
+	name         string
+	prune, force bool
+	asJSON       *bool
+	args         []string
+	files        bundle
+	request      client.Apply
+}
+
+// applyReport is what --json prints.
+type applyReport struct {
+	DryRun     bool                `json:"dryRun"`
+	Problems   []manifest.Problem  `json:"problems"`
+	Warnings   []manifest.Problem  `json:"warnings"`
+	Changes    []client.Difference `json:"changes"`
+	Deployment string              `json:"deployment,omitempty"`
+}
+
+// applyFlags adds the flags that say what files mean.
+func applyFlags(e *Env, c *cobra.Command) *applying {
+	a := &applying{e: e, asJSON: jsonFlag(c)}
+	c.GroupID, c.Args = "use", rangeArgs(1, -1)
+	c.ValidArgsFunction = cobra.FixedCompletions([]string{"yaml", "yml", "json"}, cobra.ShellCompDirectiveFilterFileExt)
+	c.Flags().BoolVar(&a.prune, "prune", false, "remove what these files once made and no longer have, unless it holds data")
+	c.Flags().StringVar(&a.name, "name", "", "the name by which the cluster remembers these files, and that of a compose project (default: the folder's)")
+	return a
+}
+
+func applyCommand(e *Env) *cobra.Command {
+	c := &cobra.Command{
+		Use: "apply FILE|FOLDER...", Short: "Make the cluster match files: apps, pods, groups, jobs, packages, or a compose file",
+		Long: "Make the cluster match files in YAML or JSON; - is standard input. It checks all of them, shows the difference,\n" +
+			"and follows the deployment. The cluster carries that out, even if the command is stopped.\n" +
+			"The exit code is 0 only if everything in the files is up.",
+		Example: "  dcos apply shop/\n  dcos apply shop/ --prune\n  dcos apply compose.yaml",
+	}
+	a, w, dry := applyFlags(e, c), waitFlags(c, true), dryRunFlag(c)
+	c.Flags().BoolVar(&a.force, "force", false, "override a deployment that is in progress")
+	c.RunE = withClient(e, func(ctx context.Context, api *client.Client, args []string) error {
+		answer, err := a.diff(ctx, api, args)
+		if err != nil {
+			return err
+		}
+		if a.show(&answer); *dry {
+			return a.report(&answer, nil)
+		}
+		a.request.Plan = answer.Plan
+		if answer, err = api.Apply(ctx, a.request); err != nil {
+			return a.refused(&answer, err)
+		}
+		if err := a.report(&answer, nil); err != nil {
+			return err
+		}
+		return a.follow(ctx, api, w, &answer)
+	})
+	return c
+}
+
+func diffCommand(e *Env) *cobra.Command {
+	c := &cobra.Command{
+		Use: "diff FILE|FOLDER...", Short: "Show what dcos apply would change",
+		Long:    "Show what dcos apply would change, and change nothing.\nThe exit code is 0 if nothing differs, 1 if something does, and higher after an error.",
+		Example: "  dcos diff shop/",
+	}
+	a := applyFlags(e, c)
+	a.force = true // a deployment in the way is no reason to hide the difference
+	run := withClient(e, func(ctx context.Context, api *client.Client, args []string) error {
+		answer, err := a.diff(ctx, api, args)
+		if err != nil {
+			return err
+		}
+		a.show(&answer)
+		if err := a.report(&answer, nil); err != nil || !slices.ContainsFunc(answer.Changes, client.Difference.Changes) {
+			return err
+		}
+		return quietExit(exitFailed)
+	})
+	c.RunE = func(cmd *cobra.Command, args []string) error {
+		err := run(cmd, args)
+		if err == nil || errors.As(err, new(quietExit)) || exitCode(err) != exitFailed || cmd.Context().Err() != nil {
+			return err
+		}
+		printError(e, err)
+		return quietExit(exitUsage)
+	}
+	return c
+}
+
+// diff reads the files and asks the cluster what they would change.
+func (a *applying) diff(ctx context.Context, api *client.Client, args []string) (client.Applied, error) {
+	a.args, a.files = args, readBundle(ctx, a.e, args, a.name)
+	a.request = client.Apply{Source: sourceOf(args, a.name, a.files.source), Values: a.files.values, Prune: a.prune, Force: a.force}
+	for _, doc := range a.files.documents {
+		a.request.Documents = append(a.request.Documents, client.Document{Kind: string(doc.Kind), Definition: doc.JSON, Origin: fmt.Sprintf("%s:%d", doc.File, doc.Line(""))})
+	}
+	var answer client.Applied
+	switch broken := len(a.files.problems) > 0; {
+	case a.prune && a.request.Source == nil:
+		return answer, usagef("--prune needs --name with standard input: it removes what was applied under that name")
+	case len(a.request.Documents) == 0 && broken:
+		return answer, a.refused(&answer, nil)
+	case len(a.request.Documents) == 0:
+		return answer, usagef("%s: no definitions in files that end in .yaml, .yml or .json; nothing was changed. To remove an application: dcos marathon group remove GROUP", strings.Join(args, ", "))
+	case broken:
+		// The other files may have problems too. What they refer to may be in those that cannot be read.
+		a.request.Prune = false
+		answer, _ = api.Diff(ctx, a.request)
+		answer.Problems = slices.DeleteFunc(answer.Problems, func(r client.Remark) bool {
+			return strings.Contains(r.Text, " refers to ") || strings.Contains(r.Text, " does not exist")
+		})
+		return answer, a.refused(&client.Applied{Problems: answer.Problems}, nil)
+	}
+	answer, err := api.Diff(ctx, a.request)
+	if err != nil {
+		err = a.refused(&answer, err)
+	}
+	return answer, err
+}
+
+// locate gives the cluster's remarks their files and lines.
+func (a *applying) locate(remarks []client.Remark) (out manifest.Problems) {
+	for _, r := range remarks {
+		if r.Document < 0 || r.Document >= len(a.files.documents) {
+			out = append(out, manifest.Problem{Text: r.Text})
+			continue
+		}
+		if r.Pointer != "" {
+			r.Text = manifest.FieldName(r.Pointer) + ": " + r.Text
+		}
+		out = append(out, a.files.documents[r.Document].At(r.Pointer, r.Text))
+	}
+	return out
+}
+
+// refused reports the problems of the files. It returns err if that is about something else.
+func (a *applying) refused(answer *client.Applied, err error) error {
+	problems := slices.Concat(a.files.problems, a.locate(answer.Problems)).Sorted()
+	if len(problems) == 0 {
+		if refusal := new(client.Error); errors.As(err, &refusal) && refusal.Hint == "" && strings.Contains(refusal.Message, "locked") {
+			refusal.Hint = "again when it has finished (dcos marathon deployment list), or override it with --force"
+		}
+		return err
+	}
+	if err := a.report(answer, problems); err != nil {
+		return err
+	}
+	const most = 100
+	for _, p := range problems[:min(len(problems), most)] {
+		fmt.Fprintln(a.e.Err, printable(p.String()))
+	}
+	fmt.Fprintf(a.e.Err, "Error: %s; nothing was changed\n", count(len(problems), "problem"))
+	return quietExit(exitUsage)
+}
+
+func (a *applying) warnings(answer *client.Applied) manifest.Problems {
+	return slices.Concat(a.files.warnings, a.locate(answer.Warnings)).Sorted()
+}
+
+// report prints an answer if --json is given.
+func (a *applying) report(answer *client.Applied, problems manifest.Problems) error {
+	if !*a.asJSON {
+		return nil
+	}
+	return printJSON(a.e, applyReport{
+		DryRun: answer.DryRun, Deployment: answer.Deployment, Changes: append([]client.Difference{}, answer.Changes...),
+		Problems: append([]manifest.Problem{}, problems...), Warnings: append([]manifest.Problem{}, a.warnings(answer)...),
+	})
+}

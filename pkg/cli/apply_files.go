@@ -1,0 +1,266 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/input"
+	"github.com/dcos-go/dcos/pkg/manifest"
+	"github.com/dcos-go/dcos/pkg/master/apply"
+)
+
+// bundle is what files ask of a cluster.
+type bundle struct {
+	source    string // the name by which the cluster remembers them
+	documents []manifest.Document
+	// values holds the values of secrets by their ids. Each has a document of the kind secret.
+	values             map[string][]byte
+	problems, warnings manifest.Problems
+}
+
+// maxWalked bounds the entries of the folders that one command reads.
+const maxWalked = 50_000
+
+// fileReader reads the files and folders that a user has named.
+type fileReader struct {
+	bundle
+	e             *Env
+	composed      []string // the compose files among them
+	stdin         []byte
+	seen          map[string]bool // real paths
+	walked, bytes int
+}
+
+// readBundle reads files and folders; "-" is standard input. name is that of a compose project, or "".
+func readBundle(ctx context.Context, e *Env, args []string, name string) bundle {
+	r := &fileReader{e: e, seen: map[string]bool{}}
+	for _, arg := range args {
+		switch info, err := os.Stat(arg); {
+		case arg == "-":
+			r.standardInput()
+		case err != nil:
+			r.fail(arg, err)
+		case !info.IsDir():
+			r.file(arg, true)
+		case !r.composeProject(arg):
+			r.folder(arg, nil)
+		}
+	}
+	if len(r.composed) > 0 {
+		c := readCompose(ctx, e, r.composed, r.stdin, name)
+		r.source, r.values, r.documents = c.source, c.values, append(c.documents, r.documents...)
+		r.problems, r.warnings = append(r.problems, c.problems...), append(r.warnings, c.warnings...)
+	}
+	return r.bundle
+}
+
+func (r *fileReader) fail(name string, err error) {
+	if inner := new(fs.PathError); errors.As(err, &inner) {
+		err = inner.Err
+	}
+	r.problems = append(r.problems, manifest.Problem{File: name, Text: err.Error()})
+}
+
+// first reports whether a file or folder has not been read yet, under any name.
+func (r *fileReader) first(name string) bool {
+	key := realPath(name)
+	defer func() { r.seen[key] = true }()
+	return !r.seen[key]
+}
+
+func realPath(name string) string {
+	abs, err := filepath.Abs(name)
+	if err != nil {
+		return name
+	}
+	resolved, _ := filepath.EvalSymlinks(abs) // "" for a pipe
+	return cmp.Or(resolved, abs)
+}
+
+func (r *fileReader) standardInput() {
+	const name = "standard input"
+	if r.e.TTY {
+		fmt.Fprintln(r.e.Err, "Reading JSON or YAML from standard input; finish with Ctrl-D")
+	}
+	text, err := io.ReadAll(io.LimitReader(r.e.In, manifest.MaxFile+1))
+	switch {
+	case err != nil:
+		r.fail(name, err)
+	case manifest.IsCompose(name, text):
+		r.composed, r.stdin = append(r.composed, "-"), text
+	default:
+		r.add(name, text)
+	}
+}
+
+// file reads a file, which the user has named or which lies in a folder.
+func (r *fileReader) file(name string, named bool) {
+	if !r.first(name) {
+		return
+	}
+	text, err := readAtMost(name, manifest.MaxFile+1)
+	switch {
+	case err != nil:
+		r.fail(name, err)
+	case len(text) == 0: // an editor or a redirection may just have emptied it
+		r.fail(name, errors.New("it is empty: remove it, or write a definition into it"))
+	case !manifest.IsCompose(name, text):
+		r.add(name, text)
+	case named:
+		r.composed = append(r.composed, name)
+	default:
+		r.fail(name, fmt.Errorf("this is a compose file: apply it by its own name, or name it in %s", manifest.IgnoreFile))
+	}
+}
+
+func readAtMost(name string, limit int64) ([]byte, error) {
+	f, err := os.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return io.ReadAll(io.LimitReader(f, limit))
+}
+
+func (r *fileReader) add(name string, text []byte) {
+	if r.bytes > apply.MaxBytes {
+		return
+	}
+	docs, problems := manifest.Read(name, text)
+	r.documents, r.problems = append(r.documents, docs...), append(r.problems, problems...)
+	for _, doc := range docs {
+		r.bytes += len(doc.JSON)
+	}
+	if r.bytes > apply.MaxBytes {
+		r.fail(name, fmt.Errorf("with this file the definitions have more than %d MiB: apply them in parts", apply.MaxBytes>>20))
+	}
+}
+
+// composeProject takes the compose files at the top of a folder, and reports whether there are any.
+// The other files there are those of the project's programs.
+func (r *fileReader) composeProject(dir string) bool {
+	entries, _ := os.ReadDir(dir) // folder reports the error
+	ignored := readIgnored(dir)
+	var found []string
+	for _, entry := range entries {
+		if name := filepath.Join(dir, entry.Name()); manifest.HasComposeName(name) && !ignored.covers(name) {
+			found = append(found, name)
+		}
+	}
+	r.composed = append(r.composed, found...)
+	return len(found) > 0
+}
+
+// folder reads the definitions in a folder and below it.
+func (r *fileReader) folder(dir string, above []ignoreList) {
+	if !r.first(dir) {
+		return
+	}
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		r.fail(dir, err)
+	}
+	lists := append(slices.Clip(above), readIgnored(dir))
+	for _, entry := range entries {
+		name := filepath.Join(dir, entry.Name())
+		if r.walked++; r.walked == maxWalked {
+			r.fail(dir, fmt.Errorf("there are more than %d files: name the folder that holds the definitions", maxWalked))
+		}
+		if r.walked >= maxWalked || isLitter(entry.Name()) || slices.ContainsFunc(lists, func(l ignoreList) bool { return l.covers(name) }) {
+			continue
+		}
+		defines := slices.Contains([]string{".json", ".yaml", ".yml"}, strings.ToLower(filepath.Ext(name)))
+		switch info, err := os.Stat(name); {
+		case err == nil && info.IsDir():
+			r.folder(name, lists)
+		case !defines:
+		case err != nil:
+			r.fail(name, err)
+		case info.Mode().IsRegular():
+			r.file(name, false)
+		}
+	}
+}
+
+// isLitter reports whether a name is that of a hidden file, of what editors and archivers leave
+// behind, or of a schema.
+func isLitter(name string) bool {
+	return strings.ContainsAny(name[:1], ".~#") || name == "__MACOSX" || name == "node_modules" || strings.HasSuffix(strings.ToLower(name), ".schema.json")
+}
+
+// ignoreList holds the patterns of a folder's manifest.IgnoreFile.
+type ignoreList struct {
+	dir      string
+	patterns []string
+}
+
+func readIgnored(dir string) ignoreList {
+	list := ignoreList{dir: dir}
+	text, _ := readAtMost(filepath.Join(dir, manifest.IgnoreFile), 1<<16) // without it, more is read and refused
+	text, _ = input.Text(text)
+	for line := range strings.Lines(string(text)) {
+		if line = strings.TrimSuffix(strings.TrimSpace(line), "/"); line != "" && line[0] != '#' {
+			list.patterns = append(list.patterns, line)
+		}
+	}
+	return list
+}
+
+// covers reports whether a pattern matches a file's name, or its path from the list's folder.
+func (l ignoreList) covers(name string) bool {
+	return slices.ContainsFunc(l.patterns, func(pattern string) bool {
+		rel, _ := filepath.Rel(l.dir, name) // it lies below
+		if !strings.Contains(pattern, "/") {
+			rel = filepath.Base(name)
+		}
+		ok, _ := path.Match(strings.TrimPrefix(pattern, "/"), filepath.ToSlash(rel)) // a malformed pattern matches nothing
+		return ok
+	})
+}
+
+// maxSourceName bounds the name that is made from those of files.
+const maxSourceName = 50
+
+// sourceOf returns how the cluster knows the files and folders that a user has named. A name, if
+// given, stands for them wherever they are. It returns nil for standard input without a name.
+func sourceOf(args []string, name, project string) *client.Source {
+	if name != "" {
+		return &client.Source{Name: name}
+	}
+	if slices.Contains(args, "-") && project == "" {
+		return nil
+	}
+	host, _ := os.Hostname() // without it, the paths must do
+	var source client.Source
+	var paths, names []string
+	for _, arg := range args {
+		paths = append(paths, realPath(arg))
+	}
+	slices.Sort(paths)
+	for i, p := range paths {
+		names = append(names, filepath.Base(p))
+		for dir := filepath.Dir(p); dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+			source.Within = append(source.Within, filepath.Base(dir))
+		}
+		if project != "" && manifest.HasComposeName(p) { // a project is the same by its folder and by its file
+			paths[i] = filepath.Dir(p)
+		}
+	}
+	slices.Sort(source.Within)
+	source.Within = slices.Compact(source.Within)
+	source.Name = truncate(cmp.Or(project, strings.Join(slices.Compact(names), "+")), maxSourceName)
+	source.Within = slices.DeleteFunc(source.Within, func(name string) bool { return name == source.Name })
+	source.Place = fmt.Sprintf("%.8x", sha256.Sum256([]byte(host+"\n"+strings.Join(slices.Compact(paths), "\n"))))
+	return &source
+}

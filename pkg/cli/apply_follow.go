@@ -1,0 +1,189 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/dcos-go/dcos/pkg/client"
+)
+
+// follow waits until everything in the files is up, whether it has changed or not.
+func (a *applying) follow(ctx context.Context, api *client.Client, w *waitOptions, answer *client.Applied) error {
+	switch {
+	case answer.UnderWay:
+		fmt.Fprintf(a.e.Err, "Deployment %s is making these changes already\n", answer.Deployment)
+	case answer.Deployment != "":
+		fmt.Fprintf(a.e.Err, "Created deployment %s\n", answer.Deployment)
+	}
+	if w.noWait {
+		return nil
+	}
+	var err error
+	if answer.Deployment != "" {
+		if err = w.group(ctx, a.e, api, answer.Deployment); ctx.Err() == nil {
+			err = a.outcome(ctx, api, answer.Deployment, err)
+		}
+	}
+	if err == nil {
+		err = a.allUp(ctx, api, w, answer)
+	}
+	if err != nil && ctx.Err() != nil {
+		if !errors.As(err, new(quietExit)) {
+			fmt.Fprintln(a.e.Err, "Stopped waiting; the cluster keeps working on it.")
+		}
+		fmt.Fprintf(a.e.Err, "To follow it again: %s\n", a.again())
+		return quietExit(exitTimeout)
+	}
+	return err
+}
+
+// again returns the command that applies the same files.
+func (a *applying) again() string {
+	return printable(strings.Join(append([]string{"dcos"}, slices.DeleteFunc(slices.Clone(a.e.Args), func(arg string) bool { return arg == "--force" })...), " "))
+}
+
+// outcome returns nil if a deployment has succeeded. Otherwise it adds to the error of the wait
+// what the task at fault has written last.
+func (a *applying) outcome(ctx context.Context, api *client.Client, id string, waited error) error {
+	d, err := api.GroupDeployment(ctx, id)
+	if err != nil || d.State == client.GroupSucceeded {
+		return waited
+	}
+	if waited == nil { // its canaries wait for a person
+		return explanation{what: "not everything is up yet", next: "once you have decided: " + a.again(), err: context.DeadlineExceeded}
+	}
+	out := explain(waited)
+	for _, step := range d.Steps {
+		for _, action := range step.Actions {
+			if action.State != client.ActionFailed && action.Stuck == "" {
+				continue
+			}
+			if action.Run != "" {
+				out.why += runLog(ctx, api, action.Run)
+			} else if why, err := api.Why(ctx, action.ID); err == nil && why.Log != nil {
+				out.why += logEnd(why.Log.File, why.Log.Lines)
+			}
+			if action.Stuck == client.StuckCrashing {
+				out.err = client.ErrNotDeployed // waiting longer would not help
+			}
+			out.next = fmt.Sprintf("dcos logs %s; mend the files and apply them again, or go back with dcos rollback %s", action.ID, d.Group)
+			return out
+		}
+	}
+	return waited
+}
+
+// runLog returns the end of the log of a run's last failed task, or "".
+func runLog(ctx context.Context, api *client.Client, id string) string {
+	const lines = 10
+	run, _ := api.Run(ctx, id) // the log is only an addition
+	for _, k := range slices.Backward(run.Tasks) {
+		if k.State == "finished" {
+			continue
+		}
+		for _, file := range []string{"stderr", "stdout"} {
+			var tail []string
+			for entry, err := range api.Log(ctx, k.ID, client.Logs{File: file, Lines: lines, Node: k.Node}) {
+				if err != nil {
+					break
+				}
+				tail = append(tail, entry.Text)
+			}
+			if len(tail) > 0 {
+				return logEnd(file, tail)
+			}
+		}
+		break
+	}
+	return ""
+}
+
+func logEnd(file string, lines []string) string {
+	return fmt.Sprintf("\nIts %s ends with:\n  %s", file, strings.Join(lines, "\n  "))
+}
+
+// allUp waits until the apps, pods and packages of the files run, and until those that have just
+// started have not crashed for a moment.
+func (a *applying) allUp(ctx context.Context, api *client.Client, w *waitOptions, answer *client.Applied) error {
+	ctx, cancel := context.WithTimeout(ctx, w.timeout)
+	defer cancel()
+	restarts := answer.UnderWay || slices.ContainsFunc(answer.Changes, func(d client.Difference) bool { return d.Kind == "secret" && d.Action == client.ApplyUpdate })
+	fresh := map[string]bool{} // by id
+	for _, d := range answer.Changes {
+		if slices.Contains([]string{"app", "pod", "package"}, d.Kind) && slices.Contains([]string{client.ApplyCreate, client.ApplyUpdate, client.ApplyUnchanged}, d.Action) {
+			fresh[d.ID] = restarts || d.Changes()
+		}
+	}
+	u := upWatch{progress: progress{e: a.e}, api: api, fresh: fresh, patient: w.wait}
+	err := u.wait(ctx)
+	if u.end(); errors.Is(ctx.Err(), context.DeadlineExceeded) && err != nil {
+		return stoppedWaiting(ctx, a.e, u.behind.ID, u.behind, err)
+	}
+	if err == nil && len(fresh) > 0 {
+		fmt.Fprintln(a.e.Err, "Everything is up")
+	}
+	return err
+}
+
+// upWatch waits until apps run.
+type upWatch struct {
+	progress
+	api *client.Client
+	// fresh has all apps, and is true for those whose tasks may yet crash.
+	fresh   map[string]bool
+	patient bool           // wait even for what finds no node
+	behind  client.Service // the one that it waits for
+}
+
+func (u *upWatch) wait(ctx context.Context) error {
+	var heldSince, lostSince time.Time
+	for pause := firstPoll; ; pause = min(pause*3/2, slowestPoll) {
+		rows, err := client.All(ctx, u.api.Services, client.Query{})
+		if !retryable(err) || elapsed(&lostSince, err != nil, time.Now()) > unreachableAfter {
+			return err
+		}
+		if err == nil {
+			if done, err := u.look(ctx, rows); done || err != nil {
+				return err
+			}
+		}
+		if row := u.behind; elapsed(&heldSince, row.State == "waiting", time.Now()) > blockedAfter && !u.patient {
+			return explanation{what: row.ID + " is not running", why: row.Why, next: "dcos why " + row.ID, err: context.DeadlineExceeded}
+		}
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// look reports whether all apps are up. It returns an error if one crashes or is gone.
+func (u *upWatch) look(ctx context.Context, rows []client.Service) (done bool, err error) {
+	rows = slices.DeleteFunc(rows, func(row client.Service) bool { _, ours := u.fresh[row.ID]; return !ours })
+	if len(rows) < len(u.fresh) {
+		for id := range u.fresh {
+			if !slices.ContainsFunc(rows, func(row client.Service) bool { return row.ID == id }) {
+				return false, notFound(id+" was removed in the meantime", "dcos events")
+			}
+		}
+	}
+	var young []string
+	for _, row := range rows {
+		down := row.Deployment != "" || row.State != "running" && row.State != "suspended" || row.Condition == "unhealthy"
+		if u.fresh[row.ID] = u.fresh[row.ID] || down || row.Condition != ""; down {
+			u.behind = row
+			u.say("%s", progressLine(row.ID, row))
+			return false, crashOf(ctx, u.api, row)
+		}
+		if u.fresh[row.ID] && row.Kind != kindService {
+			young, u.behind = append(young, row.ID), row
+		}
+	}
+	u.end()
+	return true, lasts(ctx, u.e, u.api, young...)
+}

@@ -1,0 +1,134 @@
+package apply
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/state"
+)
+
+// origins is what a request means for the record of what its source has made.
+type origins struct {
+	record    state.RecordSource
+	leftovers []client.Difference
+}
+
+func (o *origins) removals() (out []state.Target) {
+	for _, m := range o.record.Pruned {
+		out = append(out, m.Target)
+	}
+	return out
+}
+
+// command returns the change of the record, if there is one.
+func (o *origins) command() (state.RecordSource, bool) {
+	return o.record, len(o.record.Made)+len(o.record.Pruned)+len(o.record.Gone) > 0
+}
+
+func (p *planner) origins() *origins {
+	o, from := &origins{}, p.request.Source
+	if from == nil {
+		return o
+	}
+	places := p.ownPlaces()
+	own := func(m *state.Made) bool { return m.Source.Name == from.Name && slices.Contains(places, m.Source.Place) }
+	o.record.Source = state.Source{Name: from.Name, Place: places[0]}
+	for _, t := range p.things {
+		m, known := p.view.MadeBy(t.target)
+		switch exists := present(p.before, t.target); {
+		case exists && known && (own(m) || slices.Contains(from.Within, m.Source.Name)):
+		case exists && t.target.Kind == state.KindSecret: // many may ask for it, and only one makes it
+		default:
+			o.record.Made = append(o.record.Made, t.target)
+			if exists && known {
+				p.warn(t.at, fmt.Sprintf("%s was last applied from %s, and now belongs to these files", t.target, p.nameOf(m.Source)))
+			}
+		}
+	}
+	for m := range p.view.Origins() {
+		if own(m) && p.byID[m.Target] == nil {
+			p.leftOver(o, m)
+		}
+	}
+	return o
+}
+
+func (p *planner) nameOf(s state.Source) string {
+	if s.Name == p.request.Source.Name {
+		return fmt.Sprintf("another %q", s.Name)
+	}
+	return fmt.Sprintf("%q", s.Name)
+}
+
+// ownPlaces returns the places under which the request's source is known; first the one to record.
+// A folder is checked out in many places, and many folders are called deploy: those are the same
+// that share more than half of the smaller one's apps, jobs and services.
+func (p *planner) ownPlaces() []string {
+	from := p.request.Source
+	counts := func(t state.Target) bool { return t.Kind != state.KindSecret && t.Kind != state.KindGroup }
+	defined, made, shared := 0, map[string]int{}, map[string]int{}
+	for _, t := range p.things {
+		if counts(t.target) {
+			defined++
+		}
+	}
+	for m := range p.view.Origins() {
+		if m.Source.Name == from.Name && counts(m.Target) {
+			if made[m.Source.Place]++; p.byID[m.Target] != nil {
+				shared[m.Source.Place]++
+			}
+		}
+	}
+	var places []string
+	for place, n := range shared {
+		if 2*n > min(defined, made[place]) {
+			places = append(places, place)
+		}
+	}
+	slices.Sort(places)
+	return append(places, from.Place)
+}
+
+func present(v state.View, t state.Target) bool {
+	if t.Kind == state.KindSecret {
+		_, ok := v.Secret(dcos.SecretID(t.ID))
+		return ok
+	}
+	return v.Definition(t).Target() == t
+}
+
+// leftOver decides about a thing that the source has made and no longer has.
+func (p *planner) leftOver(o *origins, m *state.Made) {
+	t, def := m.Target, p.view.Definition(m.Target)
+	d := client.Difference{Kind: string(kindOf(t, def)), ID: string(t.ID), Action: client.ApplyKeep}
+	_, _, coming := p.view.HeldBy(t)
+	switch exists := present(p.view, t); {
+	case !exists && !coming:
+		o.record.Gone = append(o.record.Gone, *m)
+		return
+	case t.Kind == state.KindSecret:
+		d.Note = fmt.Sprintf("to remove it: dcos secret remove %s", t.ID)
+	case t.Kind == state.KindService || def.Package != nil && def.App.Resident():
+		d.Note = "it has data; to remove it: dcos package uninstall" + uninstallArgs(t.ID, def.Package)
+	case def.App != nil && def.App.Resident():
+		d.Note = fmt.Sprintf("it has data; to remove it: dcos marathon %s remove %s", d.Kind, t.ID)
+	case p.request.Prune && def.Package != nil && p.MayChangePackages != nil:
+		p.fail(nowhere, fmt.Errorf("remove package %s: %w", t.ID, p.MayChangePackages))
+	case p.request.Prune:
+		d.Action, o.record.Pruned = client.ApplyDelete, append(o.record.Pruned, *m)
+	default:
+		d.Action = client.ApplyLeftover
+	}
+	o.leftovers = append(o.leftovers, d)
+}
+
+func uninstallArgs(id dcos.AppID, p *dcos.Package) string {
+	args := []string{"", "--app-id", string(id)}
+	if p != nil {
+		args = slices.Insert(args, 1, p.Name)
+	}
+	return strings.Join(args, " ")
+}
