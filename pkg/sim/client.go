@@ -173,6 +173,7 @@ func (c *client) begin() {
 		c.loop()
 		c.attendTrials()
 		c.nameEdges()
+		c.changeSecretFile(0)
 		w.service.begin()
 		c.beginJobs()
 		if w.rng.one(3) {
@@ -336,6 +337,9 @@ func (c *client) write(a *userApp, force bool) {
 		def = podOf(def)
 	}
 	c.w.route(&def)
+	if a.id != storeID {
+		c.w.withSecretFile(&def)
+	}
 	if a.careful {
 		c.withCare(&def)
 	}

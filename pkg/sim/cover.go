@@ -103,6 +103,7 @@ func expected() []string {
 		agent.StartProcess{},
 		agent.Adopt{},
 		agent.FitProcess{},
+		agent.UpdateFiles{},
 		agent.Signal{},
 		agent.Kill{},
 		agent.ExtendLease{},

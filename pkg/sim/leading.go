@@ -10,6 +10,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/master/dispatch"
 	"github.com/dcos-go/dcos/pkg/master/roster"
 	"github.com/dcos-go/dcos/pkg/master/scheduler"
+	"github.com/dcos-go/dcos/pkg/master/secret"
 	"github.com/dcos-go/dcos/pkg/peer/wire"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -37,7 +38,11 @@ type leading struct {
 	feeds int
 }
 
-func newLeading() leading { return leading{disp: dispatch.New()} }
+func newLeading() leading {
+	disp := dispatch.New()
+	disp.UseKeys(func() secret.Keys { return clearKeys{} })
+	return leading{disp: disp}
+}
 
 // role is called when the leader may have changed.
 func (m *master) role() {

@@ -282,6 +282,7 @@ func (m *machine) connect(f agent.Connect) {
 }
 
 func (m *machine) put(j diskJob) {
+	m.checkNoSecrets(j.records)
 	m.jobs = append(m.jobs, j)
 	m.write()
 }

@@ -96,6 +96,9 @@ func (c *checker) unrest() string {
 	if why := c.edgesUnrest(v); why != "" {
 		return why
 	}
+	if why := c.secretFileUnrest(v); why != "" {
+		return why
+	}
 	return c.machinesUnrest(v)
 }
 

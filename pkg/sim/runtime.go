@@ -35,6 +35,7 @@ type container struct {
 	stopping bool
 	lease    time.Time // of a fenced task, by its machine's clock
 	cpus     resource.Scalar
+	file     []byte // see fileSecret
 }
 
 // lane holds the jobs for one task, which are carried out one by one.
@@ -145,7 +146,8 @@ func (r *containers) do(e agent.Effect) {
 			}
 			return agent.Fitted{Task: e.Task, Version: e.Version, Err: err}
 		}})
-	case agent.UpdateFiles: // simulated tasks read no files
+	case agent.UpdateFiles:
+		r.updateFiles(e, ms(5))
 	case agent.Adopt:
 		r.add(e.Task, job{took: ms(20), do: func(abandoned bool) agent.Event { return r.adopt(e.Task, abandoned) }})
 	case agent.Signal:
@@ -323,7 +325,7 @@ func (r *containers) start(s dcos.Spec) error {
 			return fmt.Errorf("%w: its pod has ended", dcos.ErrUnavailable)
 		}
 	}
-	c := &container{id: s.Task, alive: true, fenced: !s.Lease.IsZero(), lease: s.Lease, cpus: s.Limits.CPUs}
+	c := &container{id: s.Task, alive: true, fenced: !s.Lease.IsZero(), lease: s.Lease, cpus: s.Limits.CPUs, file: secretFileOf(s.Files)}
 	if c.fenced && !r.m.clock.mono().Before(c.lease) {
 		w.count("start after its lease")
 		return fmt.Errorf("%w: its lease has expired", dcos.ErrUnavailable)

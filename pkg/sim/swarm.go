@@ -34,6 +34,8 @@ type rules struct {
 	runs     bool          // there are jobs with schedules, and runs
 	burst    int           // see Run.Burst
 	edges    bool          // some apps have routes, and two machines are edges
+
+	secretFile bool // see fileSecret
 }
 
 // draw returns the rules of a seed. They are independent of each other, so that
@@ -86,6 +88,7 @@ func newWorld(r Run) *world {
 	w.rules.serves(r.Seed)
 	w.rules.stores(r.Seed)
 	w.rules.edges = w.rules.level == state.Level && r.Seed%3 == 2
+	w.rules.secretFile = w.rules.level == state.Level && r.Seed%4 == 1
 	w.rules.runsJobs(r)
 	hosts := w.rules.masters + w.rules.spares
 	w.net = newNetwork(w, hosts+w.rules.machines+1)
