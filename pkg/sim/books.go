@@ -224,7 +224,7 @@ func (c *checker) deployed(v state.View, d *dcos.Deployment, cause string) {
 		delete(c.halted, d.App)
 		return
 	case cause != "advance-deployment":
-		if info, _ := v.Cluster(); cause == "cancel-deployment" || info.Level < 2 {
+		if info, _ := v.Cluster(); cause == "cancel-deployment" || cause == "cancel-group-deployment" || info.Level < 2 {
 			c.halted[d.App] = true
 		}
 		return

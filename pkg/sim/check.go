@@ -244,6 +244,7 @@ func (c *checker) installed(m *master) {
 // changed checks a change of a row.
 func (c *checker) changed(commit state.Commit, ch *state.Change) {
 	c.withdrawn(commit, ch)
+	c.groupOrder(commit.View, ch)
 	switch ch.Table {
 	case state.TableNodes:
 		c.nodeRow(ch)

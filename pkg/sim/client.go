@@ -176,6 +176,7 @@ func (c *client) begin() {
 		c.changeSecretFile(0)
 		w.service.begin()
 		c.beginJobs()
+		c.beginGroups()
 		if w.rng.one(3) {
 			c.rivals()
 		}

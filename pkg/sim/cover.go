@@ -160,6 +160,10 @@ func expected() []string {
 		state.StopRun{},
 		state.RenewRun{},
 		state.AdvanceRun{},
+		state.StartGroupDeployment{},
+		state.FinishGroupActions{},
+		state.FailGroupDeployment{},
+		state.CancelGroupDeployment{},
 	} {
 		all = append(all, nameOf(reflect.TypeOf(f)))
 	}
@@ -216,6 +220,7 @@ var events = []string{
 	"master stops on a disk error", "agent stops on a disk error", "master's disk fails at its start", "agent's disk fails at its start",
 	"process started", "user writes", "user restarts", "user cancels", "user deletes", "user reads", "read answered", "read refused",
 	"run started by manual", "run started by schedule", "run started by dependencies", "run retried", "run succeeded", "run failed",
+	"group deployment succeeded", "group deployment failed", "group deployment superseded", "group deployment cancelled",
 	"time of a schedule skipped", "time of a schedule missed", "leader elected during runs",
 	"drain begun", "overlay address given", "routed task stopped", "fenced process started", "container started", "pod ended", "lease expired", "agent killed before it acts", "master killed before it acts",
 }

@@ -134,13 +134,16 @@ func (x *txn) begin(d *GroupDeployment, a GroupAction, service *PutService) erro
 	return nil
 }
 
-// command returns the command that carries out an action for an app or a job, or nil.
+// command returns the command that carries out an action, or nil. That for a service is only complete
+// enough for Effects.
 func (a *GroupAction) command() Command {
 	switch {
 	case a.Target.Kind == KindJob:
 		return a.jobCommand()
 	case a.Verb == VerbPut && a.Put.App != nil:
 		return PutApp{App: *a.Put.App, Force: true}
+	case a.Verb == VerbPut && a.Put.Service != nil:
+		return PutService{Service: dcos.Service{ID: a.Target.ID}, Add: a.Put.Service}
 	case a.Verb == VerbRemove && a.Target.Kind == KindApp:
 		return DeleteApp{App: a.Target.ID, Force: true}
 	}

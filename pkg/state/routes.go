@@ -54,8 +54,7 @@ func (v View) claims(prefix string) iter.Seq[*Claim] {
 }
 
 // Claimants returns the claims to an address in a group. Edges serve the first: that of the
-// oldest app. There are several only if they are older than the group, or if an app has
-// returned to an earlier definition.
+// oldest app. There are several only if they are older than the group.
 func (v View) Claimants(group, address string) []*Claim {
 	all := slices.Collect(v.claims(claimKey(group, address, "")))
 	slices.SortStableFunc(all, func(a, b *Claim) int {

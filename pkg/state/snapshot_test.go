@@ -56,6 +56,8 @@ func populated(t testing.TB) *cluster {
 	c.must(PutApp{App: testApp("/gone", 0)})
 	c.must(DeleteApp{App: "/gone", Force: true})
 	c.must(RemoveApp{App: "/gone"})
+	member := testApp("/group/member", 0)
+	c.must(StartGroupDeployment{Group: "/group", Actions: ActionList{putAction(1, Definition{Group: &Group{ID: "/group"}}), putAction(1, Definition{App: &member})}})
 	for _, o := range objects {
 		if o.rows.count(c.s.View().t) == 0 && len(o.commands) > 0 { // text in all fields is enough for most rows
 			cmd := reflect.New(o.commands[0].typ).Elem()

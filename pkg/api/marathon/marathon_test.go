@@ -198,7 +198,7 @@ func TestErrorsHaveMarathonsStatusesAndWords(t *testing.T) {
 		{"bulk no id", "PUT", "/v2/apps", `[{"instances":1}]`, 422, `"path":"(0)/id"`},
 		{"bulk bad field", "PUT", "/v2/apps", `[{"id":"/b","cmd":"sleep 1"},{"id":"/c","cmd":"sleep 1","cpus":"x"}]`, 422, `"path":"(1)/cpus"`},
 		{"nothing waits", "DELETE", "/v2/queue/prod/web/delay", ``, 404, "not found in task queue"},
-		{"groups", "POST", "/v2/groups", `{}`, 422, "not supported yet"},
+		{"groups", "POST", "/v2/groups", `{}`, 422, "must be given"},
 		{"events without Accept", "GET", "/v2/events", ``, 405, "text/event-stream"},
 		{"plain text only", "GET", "/v2/tasks", ``, 406, "application/json"},
 		{"PUT to a sub-resource", "PUT", "/v2/apps/prod/web/tasks", `{}`, 405, "method not allowed"},

@@ -83,8 +83,8 @@ func TestFieldsThatLookLikeKnownOnesAreRefused(t *testing.T) {
 		{`"Volume":[{}]`, "/Volume", "it belongs in container"},
 		{podOf(`,"volumes":[{"name":"v","host_path":"/srv"}]`, ""), "/volumes(0)/host_path", "as host"},
 		{`"container":{"docker":{"image":"x","requirePorts":true}}`, "/container/docker/requirePorts", "top level"},
-		{`"apps":[{}]`, "/apps", "groups are not supported yet"},
-		{`"run":{"cmd":"x"}`, "/run", "jobs are not supported yet"},
+		{`"apps":[{}]`, "/apps", "dcos marathon group add"},
+		{`"run":{"cmd":"x"}`, "/run", "dcos job add"},
 		{podOf(`,"instances":2`, ""), "/instances", "it belongs in scaling"},
 		{podOf("", `,"mem":2`), "/containers(0)/mem", "resources"},
 		// These volumes would silently lose their data with their instance.

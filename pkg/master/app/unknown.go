@@ -139,6 +139,6 @@ var (
 )
 
 const (
-	aGroup = "this is a group, and groups are not supported yet: add its apps one by one"
-	aJob   = "this is a job, and jobs are not supported yet"
+	aGroup = "this is a group: add it with `dcos marathon group add`"
+	aJob   = "this is a job: add it with `dcos job add`"
 )

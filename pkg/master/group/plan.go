@@ -165,7 +165,7 @@ func (p *planner) chooseRuns() {
 		t := jobTarget(job.ID)
 		_, changed := p.changes[t]
 		_, wanted := p.wanted[t]
-		if changed || p.triggers(job) || wanted && lastRunFailed(p.view, t) {
+		if changed || p.triggers(job) || wanted && owesRun(p.view, t) {
 			p.runs[t] = true
 		}
 	}
@@ -185,16 +185,15 @@ func (p *planner) triggers(job *dcos.Job) bool {
 	return false
 }
 
-// lastRunFailed reports whether the last deployment that was to run a job has ended before that
-// run succeeded.
-func lastRunFailed(v state.View, job state.Target) bool {
+// owesRun reports whether the last deployment that was to run a job has not seen it succeed.
+func owesRun(v state.View, job state.Target) bool {
 	for _, d := range v.GroupDeployments() {
 		if !state.Within(job.ID, d.Group) {
 			continue
 		}
 		for a := range v.GroupActions(d.ID, 0) {
 			if a.Target == job && (a.Verb == state.VerbRun || d.Back) {
-				return a.State != state.ActionDone && d.State != state.GroupRunning && !d.Back
+				return a.State != state.ActionDone && !d.Back
 			}
 		}
 	}

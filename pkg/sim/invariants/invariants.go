@@ -55,6 +55,7 @@ func Check(v state.View) error {
 	c.services()
 	c.overlay()
 	c.jobs()
+	c.groups()
 	return errors.Join(c.found...)
 }
 
