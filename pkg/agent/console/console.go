@@ -3,7 +3,8 @@
 //
 // It limits the number of sessions on a node and their idle time, and logs who started
 // what in which task. A session ends with its client, its task or its idle time,
-// whichever is first. A client that does not read blocks only its own session. The data
+// whichever is first. A client that does not read blocks only its own session, and a task that
+// was started for it. The data
 // of a session is neither inspected nor stored. The package does not decide who may
 // start a session, and does not know how it reaches this machine.
 package console
@@ -34,6 +35,7 @@ type Runtime interface {
 // Logs gives access to what tasks write. *sandbox.Sandboxes implements it.
 type Logs interface {
 	Watch(ctx context.Context, id dcos.TaskID, stream string) (*sandbox.Log, error)
+	Resume(ctx context.Context, id dcos.TaskID, stream string, offset int64) (*sandbox.Log, error)
 }
 
 // Limits limit the sessions of a node; 0 means the default.
@@ -87,19 +89,27 @@ func (s *Sessions) Exec(ctx context.Context, user string, task dcos.TaskID, p dc
 func (s *Sessions) CanExec(task dcos.TaskID) error { return s.c.Runtime.CanExec(task) }
 
 // Attach copies what a task writes from now on to a user, and the user's input to the
-// task, until the task ends. It returns the task's exit code. The task never waits for a
+// task, until the task ends. It returns the task's exit code. The task does not wait for a
 // slow user, who misses output that rotation removes from the log.
+//
+// With streams.From it misses nothing, or returns dcos.ErrNotFound. The task may then have ended
+// already, in which case the code is 0.
 func (s *Sessions) Attach(ctx context.Context, user string, task dcos.TaskID, streams dcos.Streams) (int, error) {
-	return s.session(ctx, task, &streams, func(ctx context.Context) (int, error) {
+	return s.session(ctx, task, &streams, func(ctx context.Context) (code int, err error) {
 		s.c.Log.Info("attached to a task", "user", user, "task", task, "input", streams.Input != nil)
 		ctx, cancel := context.WithCancelCause(ctx)
 		defer cancel(nil)
 		// The logs outlive ctx: they are read to their end after the task has ended.
 		reading, stop := context.WithCancel(context.WithoutCancel(ctx))
 		var outputs sync.WaitGroup
-		defer func() { stop(); outputs.Wait() }()
+		defer func() {
+			stop()
+			if outputs.Wait(); ctx.Err() != nil {
+				err = context.Cause(ctx)
+			}
+		}()
 		for name, to := range map[string]io.Writer{sandbox.Stdout: streams.Output, sandbox.Stderr: streams.Errors} {
-			l, err := s.c.Logs.Watch(reading, task, name)
+			l, err := s.open(reading, task, name, streams.From)
 			if err != nil {
 				return 0, err
 			}
@@ -110,12 +120,40 @@ func (s *Sessions) Attach(ctx context.Context, user string, task dcos.TaskID, st
 				}
 			})
 		}
-		code, err := s.c.Runtime.Attach(ctx, task, streams)
-		if ctx.Err() != nil {
-			err = context.Cause(ctx)
+		code, err = s.c.Runtime.Attach(ctx, task, streams)
+		if err != nil && streams.From != nil && s.c.Runtime.CanExec(task) != nil {
+			return 0, nil
 		}
 		return code, err
 	})
+}
+
+func (s *Sessions) open(ctx context.Context, task dcos.TaskID, stream string, from *dcos.Offsets) (io.ReadCloser, error) {
+	if from == nil {
+		return s.c.Logs.Watch(ctx, task, stream)
+	}
+	at := from.Output
+	if stream == sandbox.Stderr {
+		at = from.Errors
+	}
+	l, err := s.c.Logs.Resume(ctx, task, stream, at)
+	return wholeLog{l, stream}, err
+}
+
+// wholeLog fails instead of passing over a gap.
+type wholeLog struct {
+	*sandbox.Log
+	stream string
+}
+
+// Read implements io.Reader.
+func (l wholeLog) Read(p []byte) (int, error) {
+	at := l.Offset()
+	n, err := l.Log.Read(p)
+	if lost := l.Offset() - int64(n) - at; lost > 0 {
+		return 0, fmt.Errorf("%w: %d bytes of %s were dropped before they were read: the node keeps only task_log_bytes of it", dcos.ErrNotFound, lost, l.stream)
+	}
+	return n, err
 }
 
 // session runs a session within the limits. It ends the session when it has been idle for

@@ -49,6 +49,12 @@ func (r *Runtime) planCommon(p *plan, dir string, s dcos.Spec) {
 	p.add("run", dir)
 	p.add("sandbox", s.Sandbox)
 	p.add("log", strconv.FormatInt(size, 10), strconv.Itoa(count))
+	if s.Process.Session != 0 {
+		p.add("paced")
+	}
+	if s.Process.Session == dcos.SessionInput && !s.Process.TTY {
+		p.add("input")
+	}
 }
 
 // program completes a plan with a program to run.

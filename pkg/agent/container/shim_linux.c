@@ -50,7 +50,7 @@ struct kind { const char *name; int args; enum who who; };
 static const struct kind kinds[] = {
 	{"run", 1, SHIM}, {"sandbox", 1, SHIM}, {"log", 2, SHIM}, {"oom", 1, SHIM}, {"shimcg", 1, SHIM},
 	{"ns", 1, SHIM}, {"filter", 1, SHIM}, {"helper", 1, SHIM}, {"lease", 1, SHIM}, {"keep", 1, SHIM}, {"tty", 0, SHIM},
-	{"procs", 1, SHIM}, {"guard", 2, SHIM},
+	{"procs", 1, SHIM}, {"guard", 2, SHIM}, {"paced", 0, SHIM}, {"input", 0, SHIM},
 	{"mount", 5, INIT}, {"mkdir", 2, INIT}, {"mknod", 3, INIT}, {"file", 1, INIT}, {"symlink", 2, INIT}, {"chown", 3, INIT},
 	{"hold", 1, INIT}, {"place", 1, INIT}, {"uncover", 1, INIT}, {"readonly", 1, INIT}, {"mask", 1, INIT}, {"attach", 3, INIT},
 	{"cgroup", 1, JOIN}, {"cgroupns", 0, TASK}, {"chdir", 1, TASK}, {"group", 1, TASK}, {"gid", 1, TASK},
@@ -70,6 +70,7 @@ static struct {
 	int asked, killed;     // the agent has asked the task to end, or to be killed
 	int dropped;           // a signal that should have ended an image's first process, see signal_linux.go
 	int with_tty, tty, tty_socket; // the terminal's master side, and the socket that hands it out
+	int with_input, input;         // our end of standard input, which the same socket hands out
 	struct sock_fprog filter;
 	pid_t init, task;
 	struct stream out[2];
@@ -170,6 +171,8 @@ static int do_shim(const struct op *o) {
 	if (strcmp(name, "shimcg") == 0) return write_file(a, "0");
 	if (strcmp(name, "filter") == 0) return load_filter(a);
 	if (strcmp(name, "tty") == 0) return S.with_tty = 1;
+	if (strcmp(name, "input") == 0) return S.with_input = 1;
+	if (strcmp(name, "paced") == 0) return shim_log_pace(1), 0;
 	if (strcmp(name, "guard") == 0) return shim_names_guard(a, o->a[1]);
 	if (strcmp(name, "oom") == 0) S.oom = a;
 	if (strcmp(name, "procs") == 0) S.procs = a;
@@ -341,7 +344,7 @@ static int lease_over(void) {
 // streams, far holds the child's. A terminal is opened in the task's own
 // /dev/pts; for an image, the helper sends it.
 static int open_streams(int far[3]) {
-	int out[2], err[2], unlock = 0;
+	int in[2], out[2], err[2], unlock = 0;
 	char path[64] = "/dev/ptmx";
 	if ((far[0] = open("/dev/null", (S.with_tty ? O_RDWR : O_RDONLY) | O_CLOEXEC)) < 0) return failed("open /dev/null");
 	if (S.with_tty && S.helper != NULL) return far[1] = dup(far[0]), far[2] = dup(far[0]), 0;
@@ -357,6 +360,9 @@ static int open_streams(int far[3]) {
 	// A program that gives up root may still open /dev/stdout. Only the task can reach the pipes.
 	if (fchmod(out[1], 0622) < 0 || fchmod(err[1], 0622) < 0) return failed("pipe");
 	S.out[0].pipe = out[0], S.out[1].pipe = err[0], far[1] = out[1], far[2] = err[1];
+	if (!S.with_input) return 0;
+	if (pipe2(in, O_CLOEXEC) < 0 || fchmod(in[0], 0644) < 0 || fcntl(in[1], F_SETFL, O_NONBLOCK) < 0) return failed("pipe");
+	close(far[0]), far[0] = in[0], S.input = in[1];
 	return 0;
 }
 
@@ -479,13 +485,23 @@ static void read_signals(void) {
 	}
 }
 
+// hand_out answers the agent with the terminal or with standard input. The input
+// ends only when the agent says so, by a file: an agent or a client that fails
+// must not make half of it look like the whole.
+static void hand_out(void) {
+	shim_send_tty(S.tty_socket, S.tty >= 0 ? S.tty : S.input);
+	if (S.input >= 0 && faccessat(S.run, "input-ended", F_OK, 0) == 0) close(S.input), S.input = -1;
+}
+
 static void poll_once(int timeout) {
 	struct pollfd p[6] = {{S.signals, POLLIN, 0}, {S.out[0].pipe, POLLIN, 0}, {S.out[1].pipe, POLLIN, 0}, {S.tty_socket, POLLIN, 0}, {S.life, POLLIN, 0}, shim_oom_poll(&timeout)};
+	for (int i = 0; i < 2; i++)
+		if (S.out[i].waits) p[i + 1].fd = -1, timeout = timeout < 0 || timeout > 10 ? 10 : timeout;
 	poll(p, 6, timeout);
 	read_signals();
 	for (int i = 0; i < 2; i++)
-		if (p[i + 1].revents) shim_log_pump(&S.out[i]);
-	if (p[3].revents) shim_send_tty(S.tty_socket, S.tty);
+		if (p[i + 1].revents || S.out[i].waits) shim_log_pump(&S.out[i]);
+	if (p[3].revents) hand_out();
 	if (p[4].revents) close(S.life), S.life = -1, S.over = 1;
 	if (p[5].revents) shim_oom_look();
 }
@@ -517,6 +533,7 @@ static int watch(void) {
 		poll_once(n < 20 ? 1 : 50);
 		left = reap(&status, &ended);
 	}
+	shim_log_pace(0);
 	for (int i = 0; i < 2; i++) shim_log_pump(&S.out[i]);
 	return ended_by && status == SIGKILL ? ended_by : status;
 }
@@ -527,7 +544,7 @@ static int prepare(void) {
 	static const int ignored[] = {SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGPIPE, SIGXFSZ, SIGALRM};
 	for (size_t i = 0; i < sizeof ignored / sizeof *ignored; i++) signal(ignored[i], SIG_IGN);
 	S.out[0] = (struct stream){.name = "stdout", .pipe = -1, .file = -1, .times = -1}, S.out[1] = (struct stream){.name = "stderr", .pipe = -1, .file = -1, .times = -1};
-	S.run = S.lease = S.tty = S.tty_socket = -1;
+	S.run = S.lease = S.tty = S.tty_socket = S.input = -1;
 	sigemptyset(&heard), sigaddset(&heard, SIGCHLD), sigaddset(&heard, SIG_ASKED), sigaddset(&heard, SIG_KILLED);
 	sigaddset(&heard, SIGIO), sigaddset(&heard, SIGALRM);
 	sigprocmask(SIG_BLOCK, &heard, NULL);
@@ -559,7 +576,7 @@ int shim_main(void) {
 		dprintf(FD_REPORT, "err %s\n", failure);
 		return 1;
 	}
-	if (S.tty >= 0) S.tty_socket = shim_listen_tty(S.run);
+	if (S.tty >= 0 || S.input >= 0) S.tty_socket = shim_listen_tty(S.run);
 	dprintf(FD_REPORT, "ok %d\n", S.task);
 	close(FD_REPORT);
 	if (S.kept > 0) syscall(NR_CLOSE_RANGE, FD_FIRST_FREE, FD_FIRST_FREE + S.kept - 1, 0); // open mounts keep disks busy

@@ -21,6 +21,28 @@ int shim_log_bound(uint64_t bytes, int count) {
 	return bytes == 0 || count < 1 || count > MAX_SEGMENTS ? -1 : 0;
 }
 
+static int paced;
+
+void shim_log_pace(int on) {
+	if (paced && !on) segment_bytes += 2 << 20; // what a pipe still holds fits in, so nothing unread is dropped
+	paced = on;
+}
+
+// locked reports whether a client has locked some of a stream's first bytes, see
+// hold_linux.go in package sandbox.
+static int locked(const struct stream *s, uint64_t bytes) {
+	struct flock l = {.l_type = F_WRLCK, .l_start = strcmp(s->name, "stderr") == 0 ? 1LL << 61 : 0, .l_len = bytes};
+	return fcntl(log_dir, F_OFD_GETLK, &l) == 0 && l.l_type != F_UNLCK;
+}
+
+// unread reports whether the next segment would displace one that a client has
+// yet to read. The first client has ten seconds to come.
+static int unread(const struct stream *s) {
+	if (!paced || s->count < segments || s->count < 2) return 0;
+	if (locked(s, s->live[1].offset)) return 1;
+	return s->live[0].number == 0 && (uint64_t)(now_ms() - s->live[0].at) < 10000 && !locked(s, 1LL << 61);
+}
+
 static char sink[65536];
 
 // end_stream is called when no process has the stream open. A terminal stays open:
@@ -129,10 +151,11 @@ static void note_loss(struct stream *s) {
 
 // shim_log_pump moves the output from the pipe to the log. It never waits for the
 // task, and the task never waits for a full disk: output that cannot be written
-// is dropped and counted.
+// is dropped and counted. Only a paced task waits, for its client.
 void shim_log_pump(struct stream *s) {
 	if (s->stale) write_index(s);
 	for (int turn = 0; turn < 64 && s->pipe >= 0; turn++) {
+		if ((s->waits = s->size >= segment_bytes && unread(s))) return;
 		if ((s->file < 0 || s->size >= segment_bytes) && shim_log_begin(s) < 0) return drop_output(s);
 		if (s->dropped > s->noted) note_loss(s);
 		if (s->size >= segment_bytes) continue;

@@ -23,6 +23,7 @@ struct stream {
 	uint64_t noted;   // how many of these the log mentions
 	int cause;        // errno of the last loss
 	int stale;        // the index is older than the newest segment
+	int waits;        // the pipe is not read until a client has caught up
 	int count;
 	struct segment live[MAX_SEGMENTS]; // oldest first; the last is being written
 };
@@ -30,6 +31,10 @@ struct stream {
 // Set where the segments lie, how large they grow and how many are kept.
 int shim_log_dir(const char *path);
 int shim_log_bound(uint64_t bytes, int count);
+
+// shim_log_pace says whether the task waits for clients that read its log. It is
+// turned off for the last output.
+void shim_log_pace(int on);
 
 // shim_log_begin starts a stream or its next segment.
 int shim_log_begin(struct stream *s);

@@ -26,7 +26,8 @@ type Log struct {
 	times  marks
 	ctx    context.Context
 	follow bool
-	hurry  bool // look for new bytes often
+	hurry  bool     // look for new bytes often
+	held   *os.File // the directory, for the locks of Resume; nil for other readers
 }
 
 // tailLimit is the highest number of bytes that Tail returns.
@@ -125,6 +126,9 @@ func (l *Log) Close() error {
 	if l.file != nil {
 		l.file.Close()
 	}
+	if l.held != nil {
+		l.held.Close()
+	}
 	l.times.close()
 	return l.root.Close()
 }
@@ -139,11 +143,13 @@ func (l *Log) Read(p []byte) (int, error) {
 		longest = firstWait
 	}
 	for wait := firstWait; ; wait = min(wait*2, longest) {
+		over := !l.follow || l.ctx.Err() != nil // before the read, which then finds all that was written until the end
 		n, err := l.read(p)
+		l.release()
 		if n > 0 || len(p) == 0 || err != nil && !errors.Is(err, io.EOF) {
 			return n, err
 		}
-		if !l.follow || l.ctx.Err() != nil {
+		if over {
 			return 0, io.EOF
 		}
 		timer := time.NewTimer(wait)
