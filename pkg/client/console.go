@@ -22,6 +22,16 @@ type ConsoleStart struct {
 	Input   bool              `json:"input,omitempty"`   // the client will send input
 	// Terminal, if set, runs the program in a terminal of this size.
 	Terminal *ConsoleSize `json:"terminal,omitempty"`
+	// From, for attach and output only, begins at these offsets instead of at the end of what
+	// the task has written. The session then leaves nothing out, and also reads a task that has
+	// ended, for which it returns the code 0.
+	From *ConsoleOffsets `json:"from,omitempty"`
+}
+
+// ConsoleOffsets count the bytes of a task's stdout and stderr from their beginnings.
+type ConsoleOffsets struct {
+	Output int64 `json:"output"`
+	Errors int64 `json:"errors"`
 }
 
 // ConsoleSize is the size of a terminal in characters.
@@ -72,6 +82,11 @@ func (c *Client) Exec(ctx context.Context, node, task string, s Console) (int, e
 // running.
 func (c *Client) Attach(ctx context.Context, node, task string, s Console) (int, error) {
 	return c.console(ctx, "attach", node, task, s)
+}
+
+// Output is Attach without input, for which the permission to read logs is enough.
+func (c *Client) Output(ctx context.Context, node, task string, s Console) (int, error) {
+	return c.console(ctx, "output", node, task, s)
 }
 
 func (c *Client) console(ctx context.Context, what, node, task string, s Console) (code int, err error) {

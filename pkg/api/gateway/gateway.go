@@ -76,6 +76,10 @@ func (g *Gateway) Routes() api.Dialect {
 		Method: http.MethodGet, Pattern: "/system/v1/agent/{node}/attach/{task}", Access: api.Permitted, Stream: true,
 		Need:    auth.Permission{Path: "/apps", Action: auth.ActionExec},
 		Handler: api.Handle(g.c.Log, api.WriteProblem, g.agent),
+	}, api.Route{
+		Method: http.MethodGet, Pattern: "/system/v1/agent/{node}/output/{task}", Access: api.Permitted, Stream: true,
+		Need:    auth.Permission{Path: "/logs", Action: auth.ActionRead},
+		Handler: api.Handle(g.c.Log, api.WriteProblem, g.agent),
 	})
 	// Mesos' agent API for consoles and its files API, by the newer and the older name of
 	// an agent.

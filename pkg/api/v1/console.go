@@ -34,6 +34,9 @@ func (a *agentServer) consoleRoutes() []api.Route {
 	}, {
 		Method: http.MethodGet, Pattern: "/system/v1/agent/{node}/attach/{task}", Access: api.Permitted, Need: need("/apps", auth.ActionExec), Stream: true,
 		Handler: api.Handle(a.Log, api.WriteProblem, a.attach),
+	}, {
+		Method: http.MethodGet, Pattern: "/system/v1/agent/{node}/output/{task}", Access: api.Permitted, Need: need("/logs", auth.ActionRead), Stream: true,
+		Handler: api.Handle(a.Log, api.WriteProblem, a.output),
 	}}
 }
 
@@ -43,6 +46,17 @@ func (a *agentServer) attach(w http.ResponseWriter, r *http.Request) error {
 		if len(start.Command) > 0 || len(start.Env) > 0 || start.User != "" {
 			return 0, fmt.Errorf("%w: command, env and user: attach uses those of the task; use exec to run another program", dcos.ErrInvalid)
 		}
+		return a.Console.Attach(ctx, api.UserOf(r), dcos.TaskID(r.PathValue("task")), streams)
+	})
+}
+
+// output is attach for those who may only read logs: it passes nothing to the task.
+func (a *agentServer) output(w http.ResponseWriter, r *http.Request) error {
+	return a.session(w, r, func(ctx context.Context, start client.ConsoleStart, streams dcos.Streams) (int, error) {
+		if len(start.Command) > 0 || len(start.Env) > 0 || start.User != "" || start.Input || start.Terminal != nil {
+			return 0, fmt.Errorf("%w: output takes only from; use attach for input", dcos.ErrInvalid)
+		}
+		streams.Controls = nil
 		return a.Console.Attach(ctx, api.UserOf(r), dcos.TaskID(r.PathValue("task")), streams)
 	})
 }
@@ -121,6 +135,7 @@ func (s *socket) run(ctx context.Context, run sessionFunc, helpers *sync.WaitGro
 		return 0, err
 	}
 	streams := dcos.Streams{Output: output{ctx, s, client.ConsoleOutput}, Errors: output{ctx, s, client.ConsoleErrors}, Controls: s.controls}
+	streams.From = (*dcos.Offsets)(start.From)
 	if start.Terminal != nil { // attach resizes the task's terminal
 		s.controls <- dcos.Control{Size: (*dcos.TerminalSize)(start.Terminal)}
 	}

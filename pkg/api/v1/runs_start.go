@@ -1,0 +1,154 @@
+package v1
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"path"
+	"strings"
+
+	"github.com/dcos-go/dcos/pkg/api"
+	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/scheduler"
+	"github.com/dcos-go/dcos/pkg/state"
+)
+
+func (s *server) startRun(w http.ResponseWriter, r *http.Request) error {
+	var in client.RunRequest
+	if err := api.ReadJSON(r, &in); err != nil {
+		return err
+	}
+	strict, err := api.Strict(r)
+	if err != nil {
+		return err
+	}
+	cmd := state.StartRun{ID: s.State.NewRunID(), LeaseSeconds: in.LeaseSeconds}
+	if in.Array != "" {
+		if cmd.Array, err = dcos.ParseArray(in.Array); err != nil {
+			return err
+		}
+	}
+	var work dcos.Work
+	var warnings []string
+	v, err := s.State.Checked(r, func(v state.View) (err error) {
+		if in.Job == "" {
+			work, warnings, err = commandWork(v, &in, strict)
+			cmd.Work = &work
+			return err
+		}
+		j, err := jobOf(v, &in)
+		if err == nil {
+			cmd.Job, work = j.ID, j.Work
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	api.Warn(w, warnings...)
+	api.WarnOfWork(w, v, &work)
+	if dry, _ := api.DryRun(r); dry { // the server has checked it
+		return s.tryRun(w, r, v, cmd, &work)
+	}
+	if _, err := s.State.Propose(r, cmd); err != nil {
+		return err
+	}
+	return s.writeRun(w, http.StatusCreated, s.State.Feed.View(), cmd.ID)
+}
+
+func jobOf(v state.View, in *client.RunRequest) (*dcos.Job, error) {
+	if in.Like != "" || in.Group != "" || in.Run != nil || in.Attached || in.Input {
+		return nil, fmt.Errorf("%w: a run of a job takes only array and leaseSeconds: for another command, name the job in like", dcos.ErrInvalid)
+	}
+	return findJob(v, in.Job)
+}
+
+// commandWork returns the work of a run without a job.
+func commandWork(v state.View, in *client.RunRequest, strict bool) (work dcos.Work, warnings []string, err error) {
+	var like *dcos.App
+	var id dcos.AppID
+	switch {
+	case in.Like != "" && in.Group != "":
+		err = fmt.Errorf("%w: give like or group, not both: a run is in the group of the app that it is like", dcos.ErrInvalid)
+	case in.Like != "":
+		if like, err = likeness(v, in.Like); err == nil {
+			id = like.ID
+		}
+	default:
+		id, err = dcos.ParseAppID(path.Join("/", in.Group, "run"))
+	}
+	if err != nil {
+		return work, nil, err
+	}
+	how := api.Reading(v, strict)
+	if work, err = how.ParseWork(id, like, []byte(cmp.Or(string(in.Run), "{}"))); err != nil {
+		return work, nil, err
+	}
+	switch {
+	case in.Input && (in.Array != "" || work.Array != nil || work.Retry):
+		return work, nil, fmt.Errorf("%w: input goes to one task, so it cannot be used with an array or with retries", dcos.ErrInvalid)
+	case in.Input:
+		work.Session = dcos.SessionInput
+	case in.Attached:
+		work.Session = dcos.SessionOutput
+	}
+	return work, how.Warnings, nil
+}
+
+// likeness returns the task of the app or job of a name. An app's image is the very one that
+// its tasks run, even if its tag has moved.
+func likeness(v state.View, name string) (*dcos.App, error) {
+	id := dcos.AppID("/" + strings.Trim(name, "/"))
+	row, isApp := v.App(id)
+	_, isService := v.Service(id)
+	switch {
+	case isService || isApp && (row.App.Pod != nil || row.App.Managed()):
+		return nil, fmt.Errorf("%w: a run cannot be like %s, which is a pod, a service or a part of one: name an image, or use `dcos task exec`", dcos.ErrInvalid, id)
+	case isApp:
+		like := *row.App
+		if digest := dcos.PinnedDigest(row.Pins, row.App, 0); digest != "" && !strings.Contains(like.Container.Image, "@") {
+			c := *like.Container
+			c.Image, c.ForcePull, like.Container = c.Image+"@"+digest, false, &c
+		}
+		return &like, nil
+	}
+	if j, err := findJob(v, name); err == nil {
+		return &j.Work.Task, nil
+	}
+	return nil, fmt.Errorf("app or job %.200q: %w", id, dcos.ErrNotFound)
+}
+
+// tryRun answers a dry run with what would start, and whether it has room.
+func (s *server) tryRun(w http.ResponseWriter, r *http.Request, v state.View, cmd state.StartRun, work *dcos.Work) error {
+	if err := s.State.May(r, v, cmd); err != nil {
+		return err
+	}
+	after, res, _ := v.Try(max(s.State.Time(), v.Time()), cmd)
+	if err := res.Err(); err != nil {
+		return err
+	}
+	run, err := findRun(after, cmd.ID)
+	if err != nil {
+		return err
+	}
+	what, need := "a run", work.Task.Need
+	if cmd.Job != "" {
+		what += " of job " + string(cmd.Job)
+	}
+	would := []string{fmt.Sprintf("start %s with %s of %s CPUs and %s MiB: %s", what, count(int(run.Elements()), "task"), need.CPUs, need.Mem, run.Command)}
+	if c := work.Task.Container; c != nil && c.Image != "" {
+		would = append(would, "use the image "+c.Image)
+	}
+	for _, id := range work.Task.UsedSecrets() {
+		would = append(would, "give it the secret "+string(id))
+	}
+	if why, err := scheduler.Explain(after, run.App, s.State.Time()); err == nil {
+		for _, h := range why.Holds {
+			if h.Placement != nil || h.Cause == scheduler.CauseNoNodes {
+				would = append(would, "keep it in the queue: "+h.Words)
+			}
+		}
+	}
+	return dryRun(w, would...)
+}
