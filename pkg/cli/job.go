@@ -1,0 +1,232 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/manifest"
+)
+
+func jobCommand(e *Env) *cobra.Command {
+	show := withAtFlag(jobShow(e))
+	show.AddCommand(withAtFlag(jobShowRuns(e)))
+	c := commandGroup("job", "Manage jobs: work that runs to its end, by hand or by a schedule", "use",
+		jobAdd(e), jobUpdate(e), jobRemove(e), withAtFlag(jobList(e)), show, withAtFlag(jobHistory(e)),
+		jobRun(e), jobKill(e), jobQueue(e), jobLog(e), jobSchedule(e))
+	c.Long = "Manage jobs: work that runs to its end, by hand, by a schedule or after other jobs. A job is named as\n" +
+		"shop.nightly or as /shop/nightly. To run a command once, without a job, see `dcos run`."
+	return c
+}
+
+func jobNames(ctx context.Context, e *Env) ([]string, error) {
+	return listNames(ctx, e, func(c *client.Client) func(context.Context, client.Query) (client.List[client.JobStatus], error) {
+		return c.JobStatuses
+	}, func(j client.JobStatus) string { return j.ID })
+}
+
+// jobError replaces Metronome's short errors by those that name the job.
+func jobError(job string, err error) error {
+	var refusal *client.Error
+	switch {
+	case !errors.As(err, &refusal):
+	case refusal.Message == "Job not found":
+		return notFound("job "+job+" does not exist", "dcos job list")
+	case refusal.Message == "Schedule not found":
+		return notFound("job "+job+" has no such schedule", "dcos job schedule show "+job)
+	}
+	return err
+}
+
+// readJob reads the definition that a command is given, as JSON or YAML.
+func readJob(e *Env, args []string) (manifest.Document, error) {
+	name, shown := "-", "standard input"
+	if len(args) > 0 && args[0] != "-" {
+		name, shown = args[0], args[0]
+	} else if e.TTY {
+		fmt.Fprintln(e.Err, "Reading JSON or YAML from standard input; finish with Ctrl-D")
+	}
+	text, err := readFileOrStdin(e, name)
+	if err != nil {
+		return manifest.Document{}, err
+	}
+	doc, err := manifest.ReadOne(shown, text, manifest.Job)
+	if err != nil {
+		return doc, usageError{err}
+	}
+	return doc, nil
+}
+
+// inFile adds the lines of a document to the fields that the cluster has refused.
+func inFile(doc manifest.Document, err error) error {
+	var refusal *client.Error
+	if errors.As(err, &refusal) && len(refusal.Fields) > 0 && doc.File != "" {
+		refusal.Message = "the definition is not valid"
+		for i, f := range refusal.Fields {
+			refusal.Fields[i].Path = doc.At(manifest.Pointer(f.Path), f.Path).String()
+		}
+	}
+	return err
+}
+
+// jobWrite makes c a command that makes one write. prepare returns it, and done tells the
+// user of its answer.
+func jobWrite[T any](e *Env, c *cobra.Command, prepare func(context.Context, *client.Client, []string) (func(*client.Client) (T, error), error), done func(T) string) *cobra.Command {
+	dry, asJSON := dryRunFlag(c), jsonFlag(c)
+	c.RunE = withClient(e, func(ctx context.Context, api *client.Client, args []string) error {
+		write, err := prepare(ctx, api, args)
+		if err != nil {
+			return err
+		}
+		if *dry {
+			return dryRun(e, api, func(c *client.Client) error { _, err := write(c); return err })
+		}
+		answer, err := write(api)
+		switch {
+		case err != nil:
+			return err
+		case *asJSON:
+			return printJSON(e, answer)
+		}
+		fmt.Fprintln(e.Err, printable(done(answer)))
+		return nil
+	})
+	return c
+}
+
+type putJob = func(*client.Client) (client.Job, error)
+
+// definitionWrite makes c a command that sends the definition of a job.
+func definitionWrite(e *Env, c *cobra.Command, verb string, send func(context.Context, *client.Client, []byte) (client.Job, error)) *cobra.Command {
+	strict := c.Flags().Bool("strict", false, "refuse parts that have no effect, instead of warning of them")
+	return jobWrite(e, c, func(ctx context.Context, _ *client.Client, args []string) (putJob, error) {
+		doc, err := readJob(e, args)
+		return func(api *client.Client) (client.Job, error) {
+			if *strict {
+				api = api.Strict()
+			}
+			j, err := send(ctx, api, doc.JSON)
+			return j, inFile(doc, err)
+		}, err
+	}, func(j client.Job) string {
+		if len(j.Schedules) > 0 {
+			return fmt.Sprintf("%s job %s; %s", verb, j.ID, nextOf(j.Schedules[0]))
+		}
+		return fmt.Sprintf("%s job %s; to run it now: dcos job run %[2]s", verb, j.ID)
+	})
+}
+
+func jobAdd(e *Env) *cobra.Command {
+	return definitionWrite(e, &cobra.Command{
+		Use: "add [FILE]", Short: "Create a job from a file of JSON or YAML, or from standard input", Args: rangeArgs(0, 1),
+		Example: "  dcos job add nightly.yaml\n  echo '{\"id\": \"hello\", \"run\": {\"cmd\": \"echo hello\"}}' | dcos job add",
+	}, "Added", func(ctx context.Context, api *client.Client, doc []byte) (client.Job, error) {
+		return api.CreateJob(ctx, doc)
+	})
+}
+
+func jobUpdate(e *Env) *cobra.Command {
+	return definitionWrite(e, &cobra.Command{
+		Use: "update [FILE]", Short: "Replace the definition of a job", Args: rangeArgs(0, 1),
+		Long: "Replace the definition of the job that the file names. Its schedule stays as it is unless the file has the\n" +
+			"field schedules. Runs under way keep the definition that they began with.",
+	}, "Updated", func(ctx context.Context, api *client.Client, doc []byte) (j client.Job, err error) {
+		var has struct {
+			ID        string `json:"id"`
+			Schedules any    `json:"schedules"`
+		}
+		if json.Unmarshal(doc, &has) != nil || strings.Trim(has.ID, "/") == "" {
+			return j, usagef("the definition needs the id of the job, as text")
+		}
+		if has.Schedules != nil {
+			j, err = api.ReplaceJob(ctx, has.ID, doc)
+		} else {
+			j, err = api.UpdateJob(ctx, has.ID, doc)
+		}
+		return j, jobError(has.ID, err)
+	})
+}
+
+func jobRemove(e *Env) *cobra.Command {
+	c := &cobra.Command{
+		Use: "remove JOB", Short: "Remove a job and its history", Args: exactArgs(1), ValidArgsFunction: complete(e, jobNames),
+		Long: "Remove a job, its schedule and its history. With --json it prints the definition, which `dcos job add` takes.",
+	}
+	stop := c.Flags().Bool("stop-current-job-runs", false, "stop the runs that are under way, instead of refusing")
+	return jobWrite(e, c, func(ctx context.Context, api *client.Client, args []string) (putJob, error) {
+		j, err := api.Job(ctx, args[0], "activeRuns")
+		if err == nil && !*stop && j.ActiveRuns != nil && len(*j.ActiveRuns) > 0 {
+			what := fmt.Sprintf("job %s has %s under way", j.ID, count(len(*j.ActiveRuns), "run"))
+			err = explanation{what: what, next: "dcos job remove " + j.ID + " --stop-current-job-runs", err: conflict(what)}
+		}
+		j.ActiveRuns = nil
+		return func(c *client.Client) (client.Job, error) { return j, c.RemoveJob(ctx, j.ID, *stop) }, jobError(args[0], err)
+	}, func(j client.Job) string { return "Removed job " + j.ID })
+}
+
+// listFlags are the ways in which the commands of jobs print a list.
+type listFlags struct{ json, quiet *bool }
+
+func addListFlags(c *cobra.Command) listFlags {
+	f := listFlags{jsonFlag(c), c.Flags().BoolP("quiet", "q", false, "print only the ids")}
+	c.MarkFlagsMutuallyExclusive("json", "quiet")
+	return f
+}
+
+// write prints a table, or only the column with its ids.
+func (f listFlags) write(e *Env, t *table, ids int, empty string) error {
+	if !*f.quiet {
+		return t.write(e, empty)
+	}
+	for _, row := range t.rows {
+		fmt.Fprintln(e.Out, row[ids])
+	}
+	return nil
+}
+
+func jobList(e *Env) *cobra.Command {
+	c := &cobra.Command{Use: "list", Short: "List the jobs with their last results and next times", Args: noArgs}
+	f := addListFlags(c)
+	c.RunE = withClient(e, func(ctx context.Context, api *client.Client, _ []string) error {
+		if *f.json {
+			all, err := api.Jobs(ctx, "activeRuns", "historySummary")
+			if err != nil {
+				return err
+			}
+			return printRows(e, true, all, nil, "")
+		}
+		all, err := client.All(ctx, api.JobStatuses, client.Query{})
+		if err != nil {
+			return err
+		}
+		t := newTable("ID", "STATUS", "LAST RUN", "ENDED", "NEXT RUN")
+		for _, j := range all {
+			var last client.Run
+			if j.Last != nil {
+				last = *j.Last
+			}
+			t.add(j.ID, j.State, last.State, last.EndedAt, cmp.Or(j.Next...))
+		}
+		return f.write(e, t, 0, "no jobs; add one with `dcos job add FILE`")
+	})
+	return c
+}
+
+func jobShow(e *Env) *cobra.Command {
+	c := &cobra.Command{Use: "show JOB", Short: "Print the definition of a job", Args: exactArgs(1), ValidArgsFunction: complete(e, jobNames)}
+	jsonFlag(c) // it prints nothing else
+	c.RunE = withClient(e, func(ctx context.Context, api *client.Client, args []string) error {
+		j, err := api.Job(ctx, args[0])
+		if err != nil {
+			return jobError(args[0], err)
+		}
+		return printJSON(e, j)
+	})
+	return c
+}
