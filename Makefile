@@ -93,13 +93,16 @@ integration: build ## black-box tests of bin/dcos, the long ones too: make integ
 guest: build ## the core of the agent's tests on cgroup v2, in a virtual machine (QEMU)
 	@go run ./integration/tools/guest $(ARGS)
 
-bench: build ## measured against the budgets: make bench ARGS=--json; without ARGS also the edge
+bench: build ## measured against the budgets: make bench ARGS=--json; without ARGS also beside other programs
 	bin/dcos bench $(ARGS)
-	@$(if $(ARGS),,$(MAKE) proxies)
+	@$(if $(ARGS),,$(MAKE) proxies batch)
 
 proxies: build ## the edge beside those of haproxy, traefik and caddy that are in PATH (needs root)
 	@.ci/need bench
 	go test -count=1 -tags '$(TAGS)' -run '^$$' -bench BesideOtherProxies -benchtime 1x -exec 'unshare --net' ./pkg/agent/edge $(ARGS)
+
+batch: build ## runs of jobs beside Nomad's batch jobs, if nomad is in PATH (needs root)
+	go test -count=1 -tags '$(TAGS)' -run '^$$' -bench BesideNomad -benchtime 1x -timeout 1h -exec 'unshare --net' ./pkg/bench $(ARGS)
 
 fuzz: ## every fuzz target for FUZZTIME
 	.ci/fuzz $(FUZZTIME) $(UNIT)
@@ -129,4 +132,4 @@ release: ## snapshot of the release archives, checksums and SBOM in dist/
 	@.ci/need build release
 	.ci/release
 
-.PHONY: help build test proof lint fmt page imports released cross unit race sim hunt short integration guest bench proxies fuzz ui docs up metrics vuln release
+.PHONY: help build test proof lint fmt page imports released cross unit race sim hunt short integration guest bench proxies batch fuzz ui docs up metrics vuln release

@@ -55,6 +55,8 @@ type sizes struct {
 	tasks     int           // tasks on simulated agents for fleet-memory
 	batch     int           // tasks of fleet-batch
 	million   int           // tasks of the million rows
+	runs      int           // in one round of job-runs
+	history   int           // finished runs of run-history
 	failovers int           // rounds of the failover rows
 	delay     time.Duration // Options.FsyncDelay
 }
@@ -66,7 +68,7 @@ func fullSizes(rounds int) sizes {
 	return sizes{
 		rounds: rounds, nodes: 5000, instances: 10_000, submits: 30,
 		window: 10 * time.Second, settle: 3 * time.Second, writers: 128, few: 20, many: 100, crowd: 500, logParts: 128, image: 100_000_000,
-		fleet: 5000, tasks: 50_000, batch: 1000, million: 1_000_000, failovers: 10 * rounds,
+		fleet: 5000, tasks: 50_000, batch: 1000, million: 1_000_000, failovers: 10 * rounds, runs: 500, history: 100_000,
 	}
 }
 
@@ -91,6 +93,9 @@ func suite() []benchmark {
 		{[]string{"image-start"}, imageStart},
 		{[]string{"image-pull"}, imagePull},
 		{[]string{"exec-true"}, execTrue},
+		{[]string{"run-true", "run-overhead"}, runTrue},
+		{[]string{"job-runs"}, jobRuns},
+		{[]string{"run-history"}, runHistory},
 		{[]string{"task-memory-20", "task-memory-100", "agent-rss", "agent-cpu"}, agentCosts},
 		{[]string{"agent-rss-500", "agent-cpu-500", "shim-memory"}, crowded},
 		{[]string{"log-throughput"}, logSpeed},

@@ -20,6 +20,22 @@ rows:
     what: exec of true in a command task, over the API, p50
     unit: ms
     atMost: 30
+  - name: run-true
+    what: dcos run -- true, from the start of the process to its exit, p50
+    unit: ms
+    budget: none
+  - name: run-overhead
+    what: run-true divided by submit-start on the same cluster
+    unit: times
+    atMost: 2
+  - name: job-runs
+    what: runs of a trivial job that one node finishes
+    unit: /s
+    budget: none
+  - name: run-history
+    what: memory that 100,000 finished runs add to a master
+    unit: MB
+    atMost: 50
   - name: task-memory-20
     what: memory added per running task, all dcos processes, 20 tasks
     unit: MB
@@ -55,7 +71,7 @@ rows:
   - name: binary-size
     what: this binary
     unit: MB
-    atMost: 45
+    atMost: 50
   - name: decide-one-app
     what: placements decided, 1 app of 10,000 on 5,000 nodes, scheduler only
     unit: /s

@@ -30,18 +30,18 @@ func TestBenchmarksOfTheBinaryMeasureAndLeaveNothing(t *testing.T) {
 	// With the race detector, each child would wait a second before it exits.
 	t.Setenv("GORACE", "atexit_sleep_ms=0 "+os.Getenv("GORACE"))
 	var out bytes.Buffer
-	err := bench.MeasureTiny(t.Context(), bench.Options{JSON: true, Run: "^(dev|submit|image|exec|task|agent|shim|log)-"}, &out)
+	err := bench.MeasureTiny(t.Context(), bench.Options{JSON: true, Run: "^(dev|submit|image|exec|run|job|task|agent|shim|log)-"}, &out)
 	rows := rowsOf(t, err, out.Bytes())
 	for _, r := range rows {
 		// The memory of a few tasks may disappear in the noise, and an idle agent
 		// may use no CPU at all for a moment.
-		mayBeZero := strings.HasPrefix(r.Name, "task-memory") || strings.HasPrefix(r.Name, "agent-cpu")
+		mayBeZero := strings.HasPrefix(r.Name, "task-memory") || strings.HasPrefix(r.Name, "agent-cpu") || r.Name == "run-history"
 		if r.Value == nil || *r.Value <= 0 && !mayBeZero {
 			t.Errorf("row %s has the value %v: %s", r.Name, r.Value, r.Note)
 		}
 	}
-	if len(rows) != 13 {
-		t.Errorf("%d rows, want 13", len(rows))
+	if len(rows) != 17 {
+		t.Errorf("%d rows, want 17", len(rows))
 	}
 	left, err := os.ReadDir(temp)
 	if err != nil || len(left) > 0 {
