@@ -2,6 +2,7 @@ package app
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -160,6 +161,17 @@ func (d *draft) task(id dcos.AppID, labels map[string]string, def *object, ucr b
 		d.warn(inJob(at, ucr), text)
 	}
 	return t.app
+}
+
+// WorkHostPaths is HostPaths for the work of a job or a run.
+func WorkHostPaths(w *dcos.Work, allowed []string) error {
+	err := HostPaths(&w.Task, allowed)
+	if invalid := (*dcos.InvalidFields)(nil); errors.As(err, &invalid) {
+		for i, f := range invalid.Fields {
+			invalid.Fields[i].Path = inJob(f.Path, false)
+		}
+	}
+	return err
 }
 
 var inJobWords = strings.NewReplacer("a container with an image", "an image in docker or ucr", "; an update removes one by setting it to null", "")
