@@ -220,8 +220,11 @@ func ownRun(ctx context.Context, f *follower, id string) error {
 	case run.Ended():
 		return f.outcome(run)
 	}
-	err = cmp.Or(unstopped, err)
-	return explanation{what: "run " + id + " may still be under way", why: explain(err).what, next: "dcos job log " + id + " --follow   or   dcos job kill " + id, err: fmt.Errorf("%w: %v", dcos.ErrUnavailable, err)} //nolint:errorlint // it must not count as an interruption
+	err = cmp.Or(unstopped, err, dcos.ErrUnknown)
+	return explanation{
+		what: "run " + id + " may still be under way", why: explain(err).what,
+		next: "dcos job log " + id + " --follow   or   dcos job kill " + id, err: dcos.ErrUnavailable,
+	}
 }
 
 // keepRun renews the lease of a run with input. It returns true when own ends, and false when

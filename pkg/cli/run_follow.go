@@ -42,6 +42,8 @@ type follower struct {
 	mu       sync.Mutex // guards the streams of e and what follows
 	progress progress
 	shown    map[string]bool // the tasks whose output was or is being read
+	run      client.Run      // as it was last seen
+	telling  bool            // quietStart has passed
 	ended    bool
 	failed   error // the first reason for which output is missing
 }
@@ -52,28 +54,25 @@ func (f *follower) follow(ctx context.Context, id string) (run client.Run, err e
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var sessions sync.WaitGroup
-	slots, began := make(chan struct{}, maxSessions), time.Now()
+	slots := make(chan struct{}, maxSessions)
+	defer time.AfterFunc(quietStart, func() { f.note(func() { f.telling = true }) }).Stop()
 	for now, failure := range f.api.WatchRun(ctx, id) {
 		if err = failure; err != nil {
 			cancel()
 			break
 		}
+		var unread []client.RunTask
 		run = now
-		for _, k := range f.unread(run) {
+		f.note(func() { f.run, unread = now, f.unread(now) })
+		for _, k := range unread {
 			sessions.Go(func() {
 				slots <- struct{}{}
 				f.show(ctx, k)
 				<-slots
 			})
 		}
-		if time.Since(began) > quietStart {
-			f.tell(run)
-		}
 	}
-	f.mu.Lock()
-	f.ended = true
-	f.quiet()
-	f.mu.Unlock()
+	f.note(func() { f.ended = true })
 	sessions.Wait()
 	return run, cmp.Or(err, ctx.Err())
 }
@@ -88,12 +87,17 @@ func (f *follower) unread(run client.Run) (tasks []client.RunTask) {
 	return tasks
 }
 
-// tell says what a run waits for, or how far it is. It leaves the screen to the run's output.
-func (f *follower) tell(run client.Run) {
+// note makes a change, and then says what the run waits for, or how far it is. It leaves the
+// screen to the run's output.
+func (f *follower) note(change func()) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	change()
+	run := &f.run
 	switch a := run.Array; {
-	case run.Ended() || len(f.shown) > 0:
+	case !f.telling || f.ended || run.Ended() || len(f.shown) > 0:
+		f.progress.end()
+		f.progress.last = ""
 	case run.State == "waiting":
 		f.progress.say("Waiting: %s", run.Why)
 	case a != nil && f.e.TTY:
@@ -105,17 +109,8 @@ func (f *follower) tell(run client.Run) {
 	}
 }
 
-// quiet removes the line of progress. The caller holds f.mu.
-func (f *follower) quiet() {
-	f.progress.end()
-	f.progress.last = ""
-}
-
 // show copies the output of a task until it has ended.
 func (f *follower) show(ctx context.Context, k client.RunTask) {
-	f.mu.Lock()
-	f.quiet()
-	f.mu.Unlock()
 	out, errs := f.writers(k)
 	s := client.Console{ConsoleStart: client.ConsoleStart{Input: f.input}}
 	err := runConsole(ctx, f.e, s, f.tty, func(ctx context.Context, s client.Console) (int, error) {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/dcos-go/dcos/pkg/api"
+	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/scheduler"
@@ -46,6 +47,9 @@ func (s *server) startRun(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	if err := mayAttach(r, &work); err != nil {
+		return err
+	}
 	api.Warn(w, warnings...)
 	api.WarnOfWork(w, v, &work)
 	if dry, _ := api.DryRun(r); dry { // the server has checked it
@@ -55,6 +59,21 @@ func (s *server) startRun(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	return s.writeRun(w, http.StatusCreated, s.State.Feed.View(), cmd.ID)
+}
+
+// mayAttach refuses a run whose client could not attach to it, before it has done anything.
+func mayAttach(r *http.Request, work *dcos.Work) error {
+	wanted := need("/logs", auth.ActionRead)
+	switch {
+	case work.Session == 0:
+		return nil
+	case work.Session == dcos.SessionInput || work.Task.TTY:
+		wanted = need("/apps", auth.ActionExec)
+	}
+	if err := auth.Allow(api.PrincipalOf(r.Context()), wanted); err != nil {
+		return fmt.Errorf("attach to the run: %w", err)
+	}
+	return nil
 }
 
 func jobOf(v state.View, in *client.RunRequest) (*dcos.Job, error) {

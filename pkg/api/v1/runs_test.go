@@ -118,6 +118,7 @@ func TestARunNeedsTheGrantsOfAnApp(t *testing.T) {
 	c.Do(state.PutApp{App: web})
 	for want, in := range map[string]client.RunRequest{
 		"secret /p":    {Like: "/web", Run: []byte(`{"args":["env"]}`)},
+		"/logs":        {Attached: true, Run: []byte(`{"cmd":"work"}`)},
 		"network bank": {Run: []byte(`{"cmd":"work","networks":[{"name":"bank"}]}`)},
 		"/run/volumes": {Run: []byte(`{"cmd":"work","volumes":[{"containerPath":"e","hostPath":"/etc","mode":"RO"}]}`)},
 	} {
