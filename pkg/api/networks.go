@@ -27,6 +27,10 @@ func MayJoin(r *http.Request, v state.View, cmds ...state.Command) error {
 			if err = cmp.Or(mayJoin(PrincipalOf(r.Context()), &c.App), MayUseSecrets(r, &c.App)); err != nil && onlyScales(v, &c.App) {
 				err = nil
 			}
+		default:
+			if w := workOf(c); w != nil && !keepsWork(v, c) {
+				err = cmp.Or(mayJoin(PrincipalOf(r.Context()), &w.Task), MayUseSecrets(r, &w.Task))
+			}
 		}
 		if err != nil {
 			return err

@@ -46,6 +46,10 @@ func (s State) Allows(cmds ...state.Command) error {
 			err = s.Allows(c.Commands...)
 		case state.PutApp:
 			err = app.HostPaths(&c.App, s.HostPaths)
+		default:
+			if w := workOf(c); w != nil {
+				err = app.WorkHostPaths(w, s.HostPaths)
+			}
 		}
 		if err != nil {
 			return err

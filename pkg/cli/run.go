@@ -88,13 +88,13 @@ func runCommand(e *Env) *cobra.Command {
 		case *asJSON && !o.detach:
 			return usagef("--json needs --detach: otherwise standard output is the command's")
 		case *dry:
-			return dryRun(e, api, func(c *client.Client) error { _, err := c.StartRun(ctx, in); return err })
+			return refusedRun(dryRun(e, api, func(c *client.Client) error { _, err := c.StartRun(ctx, in); return err }))
 		}
 		// Ctrl-C must not lose the id of a run that has started.
 		run, err := api.StartRun(context.WithoutCancel(ctx), in)
 		switch {
 		case err != nil:
-			return err
+			return refusedRun(err)
 		case !o.detach:
 			return ownRun(ctx, &follower{e: e, api: api, output: true, input: o.input, tty: o.tty}, run.ID)
 		case *asJSON:
@@ -104,6 +104,14 @@ func runCommand(e *Env) *cobra.Command {
 		return nil
 	})
 	return c
+}
+
+// refusedRun says that the fields in a refusal are those of a job's run, which the flags set.
+func refusedRun(err error) error {
+	if refusal := (*client.Error)(nil); errors.As(err, &refusal) && len(refusal.Fields) > 0 {
+		refusal.Message = "the flags ask for a run that is not valid"
+	}
+	return err
 }
 
 // request checks the flags, and returns what they ask for.

@@ -14,7 +14,7 @@ import (
 
 func whyCommand(e *Env) *cobra.Command {
 	c := &cobra.Command{
-		Use: "why APP|URL", Short: "Explain why an app is not running or a URL does not answer, and what would help", Args: exactArgs(1), GroupID: "see",
+		Use: "why APP|JOB|RUN|URL", Short: "Explain why an app or job is not running or a URL does not answer, and what would help", Args: exactArgs(1), GroupID: "see",
 		Example: "  dcos why /my-app\n  dcos why https://shop.example.com/cart", ValidArgsFunction: complete(e, appNames),
 	}
 	asJSON := jsonFlag(c)
@@ -46,7 +46,11 @@ func printWhy(e *Env, why client.Why) {
 		said.WriteString(text)
 		fmt.Fprintln(e.Out, text)
 	}
-	line("%s: %s", why.App, runningOf(why.Running, why.Wanted))
+	if why.Kind == "" {
+		line("%s: %s", why.App, runningOf(why.Running, why.Wanted))
+	} else {
+		line("%s %s", why.Kind, why.App)
+	}
 	inSummary := func(detail string) bool {
 		return strings.Contains(why.Summary, instanceCount.ReplaceAllString(detail, ""))
 	}

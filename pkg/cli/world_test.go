@@ -26,6 +26,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/api/apitest"
 	"github.com/dcos-go/dcos/pkg/api/cosmos"
 	"github.com/dcos-go/dcos/pkg/api/marathon"
+	"github.com/dcos-go/dcos/pkg/api/metronome"
 	"github.com/dcos-go/dcos/pkg/api/sdk"
 	v1 "github.com/dcos-go/dcos/pkg/api/v1"
 	"github.com/dcos-go/dcos/pkg/auth"
@@ -111,6 +112,7 @@ func (w *world) handler() http.Handler {
 	return apitest.Handler(api.Credentials{Bearers: gate, Feed: w.cluster},
 		mara, mara.Mount("/service/marathon"), logs,
 		cosmos.Routes(manager),
+		metronome.Routes(metronome.Config{State: st, Leader: leader, Log: apitest.Quiet()}),
 		sdk.Routes(sdk.Config{State: st, Log: apitest.Quiet()}),
 		v1.Routes(v1.Config{
 			State: st, Leader: leader, Term: func() dcos.Term { return 1 }, Gate: gate, ClusterKeys: secrets, Agents: agentAt(agent.Listener.Addr().String()),

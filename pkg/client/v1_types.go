@@ -206,6 +206,8 @@ type (
 		Suggest   []string     `json:"suggest"` // changes that would let it run, smallest first
 		RetryAt   string       `json:"retryAt,omitempty"`
 		LastError *TaskFailure `json:"lastError,omitempty"`
+		// Kind is "job" or "run" if App names one of those.
+		Kind string `json:"kind,omitempty"`
 		// Traffic says what keeps requests from the app, and which tasks wait for their clients.
 		Traffic []string `json:"traffic,omitempty"`
 		// Log is set for users who may read logs, if a task that fails has written something.

@@ -86,6 +86,20 @@ var writes = []string{
 
 	`POST /dcos/v1/apply {"documents":[{"kind":"app","definition":{"id":"/applied","cmd":"serve","instances":0}}]}`,
 
+	`POST /service/metronome/v1/jobs {"id":"j","run":{"cmd":"work"}}`,
+	`PUT /service/metronome/v1/jobs/j {"run":{"cmd":"other"}}`,
+	`POST /service/metronome/v1/jobs/j/schedules {"id":"s","cron":"0 3 1 1 *"}`,
+	`PUT /service/metronome/v1/jobs/j/schedules/s {"cron":"0 4 1 1 *"}`,
+	`DELETE /service/metronome/v1/jobs/j/schedules/s`,
+	`POST /service/metronome/v1/jobs/j/runs`,
+	`POST /service/metronome/v1/jobs/j/runs/RUN_ID/actions/stop`,
+	`DELETE /service/metronome/v1/jobs/j`,
+	`POST /service/metronome/v0/scheduled-jobs {"id":"k","run":{"cmd":"work"}}`,
+	`PUT /service/metronome/v0/scheduled-jobs/k {"run":{"cmd":"other"}}`,
+	`POST /dcos/v1/runs {"run":{"cmd":"work"},"leaseSeconds":86400}`,
+	`POST /dcos/v1/runs/RUN_ID/renew`,
+	`POST /dcos/v1/runs/RUN_ID/stop`,
+
 	`POST /package/repository/add {"name":"r","uri":"REPOSITORY"}`,
 	`POST /package/repository/move {"name":"r","index":0}`,
 	`POST /package/repository/delete {"name":"r"}`,
@@ -207,6 +221,9 @@ func fillIn(line string, v state.View, repository string) string {
 		if k.State == dcos.TaskRunning {
 			pairs = append(pairs, "TASK", string(k.ID))
 		}
+	}
+	for r := range v.ActiveRuns() {
+		pairs = append(pairs, "RUN_ID", string(r.ID))
 	}
 	for token := range v.Tokens() {
 		pairs = append(pairs, "TOKEN", token.ID)

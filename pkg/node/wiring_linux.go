@@ -13,6 +13,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/api/cosmos"
 	"github.com/dcos-go/dcos/pkg/api/marathon"
 	mesosapi "github.com/dcos-go/dcos/pkg/api/mesos"
+	"github.com/dcos-go/dcos/pkg/api/metronome"
 	"github.com/dcos-go/dcos/pkg/api/openapi"
 	"github.com/dcos-go/dcos/pkg/api/sdk"
 	v1 "github.com/dcos-go/dcos/pkg/api/v1"
@@ -107,6 +108,7 @@ func (m *master) dialects(st api.State) []api.Dialect {
 	return []api.Dialect{
 		mara, mara.Mount("/service/marathon"),
 		cosmos.Routes(packages),
+		metronome.Routes(metronome.Config{State: st, Leader: leader, Log: m.log}),
 		sdk.Routes(sdk.Config{State: st, Log: m.log}),
 		v1.Routes(v1.Config{
 			State: st, Leader: leader, Term: func() dcos.Term { return m.raft.Stats().Term },

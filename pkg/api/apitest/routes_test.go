@@ -19,6 +19,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/api/gateway"
 	"github.com/dcos-go/dcos/pkg/api/marathon"
 	"github.com/dcos-go/dcos/pkg/api/mesos"
+	"github.com/dcos-go/dcos/pkg/api/metronome"
 	"github.com/dcos-go/dcos/pkg/api/sdk"
 	v1 "github.com/dcos-go/dcos/pkg/api/v1"
 	"github.com/dcos-go/dcos/pkg/auth"
@@ -45,6 +46,7 @@ func everything(t *testing.T) (*apitest.Cluster, *auth.Gate, []api.Dialect) {
 	return c, gate, []api.Dialect{
 		m, m.Mount("/service/marathon"),
 		cosmos.Routes(cosmos.Config{State: c.State(), Repositories: repository.New(repository.Config{Bundled: &catalog.Catalog{Source: "empty"}, Log: apitest.Quiet()}), Log: apitest.Quiet()}),
+		metronome.Routes(metronome.Config{State: c.State(), Leader: leader, Log: apitest.Quiet()}),
 		sdk.Routes(sdk.Config{State: c.State(), Log: apitest.Quiet()}),
 		v1.Routes(v1.Config{
 			State: c.State(), Leader: leader, Term: func() dcos.Term { return 1 }, Gate: gate, ClusterKeys: func() *auth.ClusterKeys { return secrets }, Log: apitest.Quiet(),

@@ -111,7 +111,7 @@ func (s *server) tasks(w http.ResponseWriter, r *http.Request) error {
 }
 
 func findTask(v state.View, r *http.Request) (*dcos.Task, error) {
-	k, ok := v.Task(dcos.TaskID(r.PathValue("id")).Row())
+	k, ok := v.RecordedTask(dcos.TaskID(r.PathValue("id")).Row())
 	if !ok {
 		return nil, fmt.Errorf("task %.120q: %w", r.PathValue("id"), dcos.ErrNotFound)
 	}

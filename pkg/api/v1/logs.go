@@ -57,7 +57,7 @@ func (s *server) findLog(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	k, ok := v.Task(task.Row())
+	k, ok := v.RecordedTask(task.Row())
 	switch {
 	case !ok:
 		return fmt.Errorf("task %.120q: %w", task, dcos.ErrNotFound)

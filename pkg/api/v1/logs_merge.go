@@ -125,7 +125,7 @@ func (m *mergeQuery) sources(v state.View) ([]source, error) {
 		addLog(k.ID, k)
 	}
 	for _, id := range m.tasks {
-		k, ok := v.Task(id.Row())
+		k, ok := v.RecordedTask(id.Row())
 		switch {
 		case !ok && len(m.tasks)+len(m.apps) > 1: // report it, but still show the other logs
 			out = append(out, source{task: id, file: m.files[0]})
@@ -180,7 +180,7 @@ func appsOf(v state.View, id dcos.AppID) (apps []dcos.AppID, ok bool) {
 func (m *mergeQuery) remaining(v state.View) ([]source, error) {
 	rest := *m
 	rest.apps = slices.DeleteFunc(slices.Clone(m.apps), func(id dcos.AppID) bool { _, ok := appsOf(v, id); return !ok })
-	rest.tasks = slices.DeleteFunc(slices.Clone(m.tasks), func(id dcos.TaskID) bool { _, ok := v.Task(id.Row()); return !ok })
+	rest.tasks = slices.DeleteFunc(slices.Clone(m.tasks), func(id dcos.TaskID) bool { _, ok := v.RecordedTask(id.Row()); return !ok })
 	if len(rest.apps)+len(rest.tasks) == 0 {
 		return nil, errAllRemoved
 	}

@@ -138,6 +138,7 @@ func (s *server) metrics(w http.ResponseWriter, r *http.Request) error {
 		p, _ := s.UseHistory.Newest(usage.Key{Of: usage.App, ID: string(row.App.ID)})
 		x.use("dcos_app_", p, who)
 	}
+	jobMetrics(x, v)
 	s.trafficMetrics(x, v)
 	groupMetrics(x, v)
 	s.secretMetrics(x, v)

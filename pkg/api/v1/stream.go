@@ -46,6 +46,7 @@ var topics = []topic{
 	{"tasks", need("/apps", auth.ActionRead)},
 	{"packages", need("/packages", auth.ActionRead)},
 	{"deployments", need("/apps", auth.ActionRead)},
+	{"jobs", need("/apps", auth.ActionRead)},
 }
 
 // stream answers GET /dcos/v1/stream?topics=nodes,tasks&app=/only/this.
@@ -135,7 +136,7 @@ func (s *server) newStream(r *http.Request) (*stream, string, error) {
 		for _, name := range strings.Split(list, ",") {
 			i := slices.IndexFunc(topics, func(t topic) bool { return t.name == name })
 			if i < 0 {
-				return nil, "", fmt.Errorf("%w: topic %.40q, expected one of cluster, nodes, services, tasks, packages, deployments", dcos.ErrInvalid, name)
+				return nil, "", fmt.Errorf("%w: topic %.40q, expected one of cluster, nodes, services, tasks, packages, deployments, jobs", dcos.ErrInvalid, name)
 			}
 			if _, again := st.topics[name]; again {
 				continue

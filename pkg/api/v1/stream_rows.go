@@ -71,6 +71,8 @@ func (st *stream) note(c *state.Commit) {
 		case state.TableGroupDeployments:
 			st.touch("deployments", ch.Key)
 			st.touch("cluster", "")
+		case state.TableJobs, state.TableJobStatuses, state.TableRuns:
+			st.noteJob(ch)
 		case state.TableTasks:
 			st.noteTask(ch)
 		}
@@ -160,6 +162,10 @@ func (st *stream) row(k rowKey) any {
 		if t, ok := v.Task(dcos.TaskID(k.key)); ok {
 			return taskRow(v, t)
 		}
+	case "jobs":
+		if j, ok := v.Job(dcos.JobID(k.key)); ok {
+			return st.streamedJob(v, j)
+		}
 	case "packages":
 		if p, ok := v.Package(dcos.AppID(k.key)); ok {
 			return packageRow(v, p)
@@ -198,6 +204,8 @@ func (st *stream) snapshot() error {
 			}))
 		case "tasks":
 			err = sendAll(st, t.name, st.taskRows())
+		case "jobs":
+			err = sendAll(st, t.name, oneByOne(v, v.Jobs(), st.streamedJob))
 		case "packages":
 			err = sendAll(st, t.name, oneByOne(v, v.Packages(), packageRow))
 		case "deployments":

@@ -130,6 +130,7 @@ func Routes(c Config) api.Dialect {
 	write(http.MethodPost, "deployments/{id}/promote", "/apps", s.promote, does("Let the canaries of a deployment replace the old version", nil))
 	s.addRoutesAndEdges(add)
 	s.addNetworks(add)
+	s.addJobs(add)
 	s.addGroups(add)
 	s.applyRoutes(add)
 	read("packages", "/packages", s.packages, lists[client.InstalledPackage]("List the installed packages"))

@@ -5,7 +5,6 @@ import (
 	"net/http"
 
 	"github.com/dcos-go/dcos/pkg/api"
-	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/placement"
@@ -23,14 +22,17 @@ func (s *server) why(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	if why, failed, ok := whyJobOrRun(v, string(id), s.State.Time()); ok {
+		why.Log = s.lastWords(r, v, failed)
+		api.WriteJSON(w, http.StatusOK, why)
+		return nil
+	}
 	why, err := explain(v, id, s.State.Time())
 	if err != nil {
 		return err
 	}
 	why.Traffic = append(whyVIPs(v, id), s.whyTraffic(s.edgeFacts(v, api.AsksForPast(r)), id)...)
-	if s.Agents != nil && auth.Allow(api.PrincipalOf(r.Context()), need("/logs", auth.ActionRead)) == nil {
-		why.Log = s.lastWords(r.Context(), v, id)
-	}
+	why.Log = s.lastWords(r, v, failingTask(v, id, s.State.Time()))
 	api.WriteJSON(w, http.StatusOK, why)
 	return nil
 }

@@ -2,11 +2,14 @@ package v1
 
 import (
 	"context"
+	"net/http"
 	"regexp"
 	"strings"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/agent/sandbox"
+	"github.com/dcos-go/dcos/pkg/api"
+	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/scheduler"
@@ -23,14 +26,13 @@ const (
 // line that explains it.
 var stackFrame = regexp.MustCompile(`^\s+(at |\.\.\. \d+ )`)
 
-// lastWords returns the end of the log that most likely explains what is wrong with an
-// app or service, or nil.
-func (s *server) lastWords(ctx context.Context, v state.View, id dcos.AppID) *client.WhyLog {
-	k := failingTask(v, id, s.State.Time())
-	if k == nil {
+// lastWords returns the end of the log of a task that fails. It returns nil if k is nil, or
+// the user may not read logs.
+func (s *server) lastWords(r *http.Request, v state.View, k *dcos.Task) *client.WhyLog {
+	if k == nil || s.Agents == nil || auth.Allow(api.PrincipalOf(r.Context()), need("/logs", auth.ActionRead)) != nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, whyLogWait)
+	ctx, cancel := context.WithTimeout(r.Context(), whyLogWait)
 	defer cancel()
 	task := failingContainer(v, k)
 	for _, file := range []string{sandbox.Stderr, sandbox.Stdout} {

@@ -18,6 +18,8 @@ var Tables = dcos.Feature{Since: 3, Words: "run an edge, or reach virtual IPs an
 func Needs(a *dcos.App) dcos.Feature {
 	volumes := a.VolumeMounts()
 	switch { // the newest first
+	case a.Run != nil && a.Run.Session != 0:
+		return dcos.Feature{Since: 4, Words: "run commands for dcos run"}
 	case len(a.Secrets) > 0 && len(a.SecretUses()) > 0:
 		return dcos.Feature{Since: 4, Words: "give secrets to tasks"}
 	case len(a.Files) > 0:
