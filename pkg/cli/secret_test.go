@@ -44,7 +44,7 @@ func TestSecretsAreSetShownRemovedAndRestored(t *testing.T) {
 	w.run(exitOK, `{"id":"/web","cmd":"serve","secrets":{"k":{"source":"key"}},"env":{"KEY":{"secret":"k"}}}`, "marathon", "app", "add", "--no-wait")
 	run(exitOK, "", "show /key", "restored from 1", "generated", "variable KEY")
 	run(exitOK, "", "list /shop --json", "[]")
-	run(exitFailed, "", "remove /key", "is used by app /web")
+	run(exitConflict, "", "remove /key", "is used by app /web")
 	run(exitOK, "", "remove /key --force", "`dcos secret restore /key` brings it back")
 	run(exitOK, "", "list", "removed", "/web")
 	run(exitOK, "", "restore /key", "version 3")
