@@ -172,6 +172,7 @@ func (c *client) begin() {
 		}
 		c.loop()
 		c.attendTrials()
+		c.rotate(1)
 		c.nameEdges()
 		c.changeSecretFile(0)
 		w.service.begin()
@@ -338,6 +339,7 @@ func (c *client) write(a *userApp, force bool) {
 		def = podOf(def)
 	}
 	c.w.route(&def)
+	c.withRotated(&def)
 	if a.id != storeID {
 		c.w.withSecretFile(&def)
 	}

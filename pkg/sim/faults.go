@@ -142,6 +142,7 @@ func (w *world) calmDown() {
 		}
 	}
 	w.client.makeRoom()
+	w.client.keepRotated()
 	w.client.endJobs()
 	if w.rules.service {
 		w.service.finish()

@@ -96,6 +96,9 @@ func (c *checker) unrest() string {
 	if why := groupsUnrest(v); why != "" {
 		return why
 	}
+	if why := c.rotationUnrest(v); why != "" {
+		return why
+	}
 	if why := c.edgesUnrest(v); why != "" {
 		return why
 	}

@@ -36,6 +36,7 @@ type container struct {
 	lease    time.Time // of a fenced task, by its machine's clock
 	cpus     resource.Scalar
 	file     []byte // see fileSecret
+	rotated  string // the value of rotatedVariable
 }
 
 // lane holds the jobs for one task, which are carried out one by one.
@@ -325,7 +326,7 @@ func (r *containers) start(s dcos.Spec) error {
 			return fmt.Errorf("%w: its pod has ended", dcos.ErrUnavailable)
 		}
 	}
-	c := &container{id: s.Task, alive: true, fenced: !s.Lease.IsZero(), lease: s.Lease, cpus: s.Limits.CPUs, file: secretFileOf(s.Files)}
+	c := &container{id: s.Task, alive: true, fenced: !s.Lease.IsZero(), lease: s.Lease, cpus: s.Limits.CPUs, file: secretFileOf(s.Files), rotated: s.SecretEnv[rotatedVariable]}
 	if c.fenced && !r.m.clock.mono().Before(c.lease) {
 		w.count("start after its lease")
 		return fmt.Errorf("%w: its lease has expired", dcos.ErrUnavailable)

@@ -35,6 +35,7 @@ type rules struct {
 	burst    int           // see Run.Burst
 	edges    bool          // some apps have routes, and two machines are edges
 
+	rotates    bool // see rotated
 	secretFile bool // see fileSecret
 }
 
@@ -88,6 +89,7 @@ func newWorld(r Run) *world {
 	w.rules.serves(r.Seed)
 	w.rules.stores(r.Seed)
 	w.rules.edges = w.rules.level == state.Level && r.Seed%3 == 2
+	w.rules.rotates = w.rules.level == state.Level && r.Seed%4 == 3
 	w.rules.secretFile = w.rules.level == state.Level && r.Seed%4 == 1
 	w.rules.runsJobs(r)
 	hosts := w.rules.masters + w.rules.spares
