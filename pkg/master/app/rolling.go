@@ -41,7 +41,8 @@ func (c *census) resize() {
 	resizable := c.view.Resizable(c.row)
 	for i := range c.members {
 		m := &c.members[i]
-		if m.current || m.moving || resizable(m.task) != nil {
+		restarted := dcos.Index(m.task.Epoch) < c.row.RestartAt // asks for a new process
+		if m.current || m.moving || restarted || resizable(m.task) != nil {
 			continue
 		}
 		if n, ok := c.view.Node(m.task.Node); ok && !launch.Resize.In(n.Features()) {

@@ -54,6 +54,7 @@ func TestANewValueRestartsOnlyWhatCannotGetItOtherwise(t *testing.T) {
 	t.Parallel()
 	w := worldWithKey(t)
 	w.define("/variable", 3, keyAsVariable)
+	w.define("/resizable", 3, keyAsVariable+`,"resize":"live"`)
 	w.define("/file", 3, keyInPlace)
 	w.define("/login", 3, keyAsLogin)
 	w.define("/plain", 3, "")
@@ -63,7 +64,7 @@ func TestANewValueRestartsOnlyWhatCannotGetItOtherwise(t *testing.T) {
 		t.Error("old tasks are stopped before new ones run")
 	}
 	w.settle()
-	for id, want := range map[dcos.AppID]int{"/variable": 0, "/file": 3, "/login": 3, "/plain": 3} {
+	for id, want := range map[dcos.AppID]int{"/variable": 0, "/resizable": 0, "/file": 3, "/login": 3, "/plain": 3} {
 		if got := w.staleTasks(id); got != want {
 			t.Errorf("%s has %d tasks from before the change, want %d", id, got, want)
 		}
