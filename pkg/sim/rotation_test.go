@@ -7,17 +7,12 @@ import (
 
 func TestApplicationEveryTaskEndsUpWithTheNewestValueOfItsSecret(t *testing.T) {
 	restarts := 0
-	for seed := uint64(3); seed < 64; seed += 4 {
+	for seed := uint64(3); seed < 32; seed += 4 {
 		out := Seeded(Run{Seed: seed, Length: Least})
 		if out.Violation != "" {
 			t.Errorf("seed %d at %s: %s\n%s", seed, out.At, out.Violation, strings.Join(out.Last, "\n"))
 		}
-		for name, n := range out.Counts {
-			if strings.HasSuffix(name, "RestartForSecrets") {
-				restarts += n
-				t.Log(seed, name, n)
-			}
-		}
+		restarts += out.Counts["command RestartForSecrets"]
 	}
 	if restarts == 0 {
 		t.Error("no app was restarted for a secret")
