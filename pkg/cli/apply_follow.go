@@ -62,19 +62,37 @@ func (a *applying) outcome(ctx context.Context, api *client.Client, id string, w
 			if action.State != client.ActionFailed && action.Stuck == "" {
 				continue
 			}
-			if action.Run != "" {
+			look := "dcos logs "
+			switch {
+			case action.Stuck == client.StuckCanary:
+				return waited
+			case action.Stuck == client.StuckUnplaced:
+				look = "dcos why "
+			case action.Run != "":
 				out.why += runLog(ctx, api, action.Run)
-			} else if why, err := api.Why(ctx, action.ID); err == nil && why.Log != nil {
-				out.why += logEnd(why.Log.File, why.Log.Lines)
+			case action.Stuck == client.StuckCrashing: // waiting longer would not help
+				out.what, out.err = fmt.Sprintf("%s crashes, in step %d of %d", action.ID, d.CurrentStep, d.TotalSteps), client.ErrNotDeployed
+				fallthrough
+			default:
+				out.why = withLastTask(ctx, api, action.ID, out.why)
 			}
-			if action.Stuck == client.StuckCrashing {
-				out.err = client.ErrNotDeployed // waiting longer would not help
-			}
-			out.next = fmt.Sprintf("dcos logs %s; mend the files and apply them again, or go back with dcos rollback %s", action.ID, d.Group)
+			out.next = fmt.Sprintf("%s%s; mend the files and apply them again, or go back with dcos rollback %s", look, action.ID, d.Group)
 			return out
 		}
 	}
 	return waited
+}
+
+// withLastTask adds to a reason how the last task of an app has failed, and the end of its log.
+func withLastTask(ctx context.Context, api *client.Client, app, reason string) string {
+	why, _ := api.Why(ctx, app) // it is only an addition
+	if k := why.LastError; k != nil && !strings.Contains(reason, k.Message) {
+		reason += fmt.Sprintf("\nTask %s has ended: %s", shortTask(k.TaskID), k.Message)
+	}
+	if why.Log != nil {
+		reason += logEnd(why.Log.File, why.Log.Lines)
+	}
+	return reason
 }
 
 // runLog returns the end of the log of a run's last failed task, or "".

@@ -75,7 +75,7 @@ const (
 func fieldLines(f client.FieldDifference) []string {
 	var before, after string
 	_, _ = json.Unmarshal(f.From, &before), json.Unmarshal(f.To, &after) // only texts have lines
-	from, to := truncate(string(f.From), maxShownValue), truncate(string(f.To), maxShownValue)
+	from, to := shownValue(f.From), shownValue(f.To)
 	switch {
 	case f.From == nil:
 		return []string{"+ " + f.Path + ": " + to}
@@ -85,6 +85,11 @@ func fieldLines(f client.FieldDifference) []string {
 		return append([]string{"~ " + f.Path + ":"}, changedLines(strings.Split(before, "\n"), strings.Split(after, "\n"))...)
 	}
 	return []string{"~ " + f.Path + ": " + from + " -> " + to}
+}
+
+// shownValue returns JSON without the escapes that are only for HTML.
+func shownValue(doc json.RawMessage) string {
+	return truncate(strings.NewReplacer(`\\`, `\\`, `\u003c`, "<", `\u003e`, ">", `\u0026`, "&").Replace(string(doc)), maxShownValue)
 }
 
 // changedLines returns what lies between the common beginning and the common end of two texts.

@@ -97,7 +97,7 @@ func (s *server) applyEnv(r *http.Request, v state.View) apply.Env {
 			case def.Service != nil:
 				return nil, s.State.May(r, v, state.PutService{Add: def.Service})
 			case def.Job != nil:
-				return nil, errors.Join(s.State.May(r, v, state.PutJob{Job: *def.Job}), api.MayUseSecrets(r, &def.Job.Work.Task))
+				return nil, s.State.May(r, v, state.PutJob{Job: *def.Job})
 			}
 			return nil, nil
 		},

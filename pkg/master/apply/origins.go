@@ -1,8 +1,11 @@
 package apply
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/dcos-go/dcos/pkg/client"
@@ -36,6 +39,7 @@ func (p *planner) origins() *origins {
 	places := p.ownPlaces()
 	own := func(m *state.Made) bool { return m.Source.Name == from.Name && slices.Contains(places, m.Source.Place) }
 	o.record.Source = state.Source{Name: from.Name, Place: places[0]}
+	taken := map[state.Source][]*thing{}
 	for _, t := range p.things {
 		m, known := p.view.MadeBy(t.target)
 		switch exists := present(p.before, t.target); {
@@ -44,10 +48,11 @@ func (p *planner) origins() *origins {
 		default:
 			o.record.Made = append(o.record.Made, t.target)
 			if exists && known {
-				p.warn(t.at, fmt.Sprintf("%s was last applied from %s, and now belongs to these files", t.target, p.nameOf(m.Source)))
+				taken[m.Source] = append(taken[m.Source], t)
 			}
 		}
 	}
+	p.warnOfTaken(taken)
 	for m := range p.view.Origins() {
 		if own(m) && p.byID[m.Target] == nil {
 			p.leftOver(o, m)
@@ -56,11 +61,19 @@ func (p *planner) origins() *origins {
 	return o
 }
 
-func (p *planner) nameOf(s state.Source) string {
-	if s.Name == p.request.Source.Name {
-		return fmt.Sprintf("another %q", s.Name)
+// warnOfTaken warns once for each other source whose things the request takes over.
+func (p *planner) warnOfTaken(taken map[state.Source][]*thing) {
+	for _, from := range slices.SortedFunc(maps.Keys(taken), func(a, b state.Source) int { return cmp.Compare(a.Name+a.Place, b.Name+b.Place) }) {
+		first, name := taken[from][0], strconv.Quote(from.Name)
+		if from.Name == p.request.Source.Name {
+			name = "another " + name
+		}
+		what := first.target.String()
+		if more := len(taken[from]) - 1; more > 0 {
+			what += fmt.Sprintf(" and %d more", more)
+		}
+		p.warn(first.at, fmt.Sprintf("these files take over %s from %s", what, name))
 	}
-	return fmt.Sprintf("%q", s.Name)
 }
 
 // ownPlaces returns the places under which the request's source is known; first the one to record.

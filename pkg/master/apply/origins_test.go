@@ -87,9 +87,8 @@ func TestAPartOfAFolderTakesNothingFromIt(t *testing.T) {
 func TestAVolumeIsNotGivenUpInSilence(t *testing.T) {
 	w := newWorld(t)
 	w.apply(w.files("a", app("db", withVolume)), "create /db")
-	plan, err := w.plan(w.files("a", app("db")))
-	if err == nil && (len(plan.Warnings) == 0 || !strings.Contains(plan.Warnings[0].Text, "gives up its volume data")) {
+	plan := w.apply(w.files("a", app("db")), "update /db")
+	if len(plan.Warnings) != 1 || !strings.Contains(plan.Warnings[0].Text, "gives up its volume data") {
 		t.Errorf("got the warnings %v", plan.Warnings)
 	}
-	t.Log(err)
 }

@@ -25,9 +25,11 @@ import (
 
 // The limits of a request.
 const (
-	MaxDocuments = state.MaxGroupActions
-	MaxBytes     = 16 << 20
-	level        = 4 // the feature level that it needs
+	MaxDocuments  = state.MaxGroupActions
+	MaxBytes      = 16 << 20
+	maxDefinition = 1 << 20
+	maxWithin     = 256
+	level         = 4 // the feature level that it needs
 )
 
 // Env is what a plan needs besides the state.
@@ -107,6 +109,8 @@ func checkRequest(v state.View, r *client.Apply) error {
 		return fmt.Errorf("%w: there are no documents; to remove a whole application, remove its group", dcos.ErrInvalid)
 	case len(r.Documents) > MaxDocuments:
 		return fmt.Errorf("%w: %d documents, expected at most %d: apply them in parts", dcos.ErrInvalid, len(r.Documents), MaxDocuments)
+	case r.Source != nil && len(r.Source.Within) > maxWithin:
+		return fmt.Errorf("%w: the source is within %d others, expected at most %d", dcos.ErrInvalid, len(r.Source.Within), maxWithin)
 	case r.Prune && r.Source == nil:
 		return fmt.Errorf("%w: prune needs a source, since it removes only what that has made", dcos.ErrInvalid)
 	}

@@ -156,7 +156,7 @@ func TestTheSameFilesFollowTheirDeploymentAndOthersWait(t *testing.T) {
 		t.Errorf("got %+v, want to follow %s", again, first.Deployment)
 	}
 	other := w.files("shop", shop("2")...)
-	if _, err := w.plan(other); !errors.As(err, new(state.ErrLocked)) {
+	if _, err := w.plan(other); !errors.Is(err, dcos.ErrConflict) {
 		t.Errorf("other files: %v", err)
 	}
 	other.Force = true
@@ -180,7 +180,7 @@ func TestMendedFilesReplaceADeploymentThatIsStuck(t *testing.T) {
 		"has not become healthy": func(w *world) {
 			w.start(w.files("a", app("web", "healthChecks: [{protocol: TCP}]")))
 			w.Run("/web", "n1")
-			if _, err := w.plan(w.files("a", app("web"))); !errors.As(err, new(state.ErrLocked)) {
+			if _, err := w.plan(w.files("a", app("web"))); !errors.Is(err, dcos.ErrConflict) {
 				t.Errorf("it has only just started: %v", err)
 			}
 			w.late = apply.MoveWithin

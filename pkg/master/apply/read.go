@@ -41,13 +41,17 @@ type outline struct {
 // read reads all documents. Secrets come first, because the others use them.
 func (p *planner) read() {
 	for i, doc := range p.request.Documents {
-		if doc.Kind == string(manifest.Secret) {
+		if doc.Kind == string(manifest.Secret) && len(doc.Definition) <= maxDefinition {
 			p.readSecret(place{document: i}, doc.Definition)
 		}
 	}
 	p.settleSecrets()
 	for i, doc := range p.request.Documents {
 		at := place{document: i}
+		if len(doc.Definition) > maxDefinition {
+			p.problem(at, "the definition has more than %d MiB: split it", maxDefinition>>20)
+			continue
+		}
 		var o outline
 		_ = json.Unmarshal(doc.Definition, &o) // the parsers report mistakes
 		how := p.Reading
@@ -206,11 +210,10 @@ func (p *planner) readGroup(at place, how *app.Reading, o *outline, doc []byte) 
 // addGroup adds a group with all that is in it. What its document leaves out is taken away.
 func (p *planner) addGroup(top place, g *app.Group, o *outline) {
 	at := top.field(g.At)
-	if settings := (state.Group{ID: g.ID, EnforceRole: g.EnforceRole != nil && *g.EnforceRole}); g.ID != state.RootGroup {
-		if len(g.Dependencies) > 0 {
-			settings.Dependencies = g.Dependencies
-		}
-		p.add(&thing{at: at, kind: manifest.Group, target: state.Target{Kind: state.KindGroup, ID: g.ID}, def: state.Definition{Group: &settings}})
+	if g.ID != state.RootGroup {
+		settings := g.Settings(p.view)
+		settings.Dependencies = append([]dcos.AppID(nil), g.Dependencies...)
+		p.add(&thing{at: at, kind: manifest.Group, target: state.Target{Kind: state.KindGroup, ID: g.ID}, def: state.Definition{Group: settings}})
 	} else if len(g.Dependencies) > 0 {
 		p.problem(at.field("/dependencies"), "needs a group with an id")
 	}

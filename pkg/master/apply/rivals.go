@@ -74,10 +74,11 @@ func (p *planner) makeWay(start *state.StartGroupDeployment) error {
 
 // busy returns the error for a deployment that is in the way.
 func (p *planner) busy(id dcos.DeploymentID, locked state.ErrLocked) error {
+	what := fmt.Sprintf("deployment %s is changing %s", id, locked.App)
 	if d, ok := p.view.GroupDeployment(id); ok {
-		return fmt.Errorf("%w; %s started deployment %s %s ago, and its %s", locked, d.By, id, p.Now.Sub(d.StartedAt).Round(time.Second), group.Summary(p.view, d).Why)
+		what = fmt.Sprintf("%s started deployment %s of %s %s ago, and its %s", d.By, id, d.Group, p.Now.Sub(d.StartedAt).Round(time.Second), group.Summary(p.view, d).Why)
 	}
-	return locked
+	return fmt.Errorf("%w: %s; nothing was changed: apply again when it has ended, or replace it with --force", dcos.ErrConflict, what)
 }
 
 // stuck says why a deployment, of a group or of an app, gets no further with something that the
