@@ -96,6 +96,7 @@ func suite() []benchmark {
 		{[]string{"run-true", "run-overhead"}, runTrue},
 		{[]string{"job-runs"}, jobRuns},
 		{[]string{"run-history"}, runHistory},
+		{[]string{"apply-unchanged"}, applyUnchanged},
 		{[]string{"task-memory-20", "task-memory-100", "agent-rss", "agent-cpu"}, agentCosts},
 		{[]string{"agent-rss-500", "agent-cpu-500", "shim-memory"}, crowded},
 		{[]string{"log-throughput"}, logSpeed},

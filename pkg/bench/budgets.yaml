@@ -36,6 +36,10 @@ rows:
     what: memory that 100,000 finished runs add to a master
     unit: MB
     atMost: 50
+  - name: apply-unchanged
+    what: dcos apply of 1,000 files with unchanged apps, the whole command
+    unit: s
+    atMost: 1
   - name: task-memory-20
     what: memory added per running task, all dcos processes, 20 tasks
     unit: MB

@@ -93,7 +93,7 @@ func eventOf(v state.View, a *state.AuditRow) client.Event {
 var acts = map[string]string{
 	"put-app": "deployed", "restart-app": "restarted", "delete-app": "deleted", "reset-backoff": "ended the wait after failures of",
 	"cancel-deployment": "cancelled deployment", "stop-tasks": "killed task", "put-service": "on",
-	"start-group-deployment": "deployed group", "cancel-group-deployment": "cancelled deployment",
+	"record-source": "applied", "start-group-deployment": "deployed group", "cancel-group-deployment": "cancelled deployment",
 	"promote-deployment": "promoted the canary of", "return-deployment": "took back the new version of",
 	"drain-node": "drained node", "activate-node": "ended the drain of node", "retire-node": "removed node", "remove-node": "removed node",
 	"readmit-node": "let node join again:", "put-package": "set the package of", "remove-package": "removed the package of",
