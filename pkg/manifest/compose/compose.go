@@ -1,0 +1,75 @@
+// Package compose turns the files of Docker Compose into documents for apply.
+//
+// compose-go reads them, so that variables, override files, profiles, include and extends mean
+// what they mean to Docker. Every key then has its effect, causes a warning, or is refused with
+// its file and line. The package reads local files only, and knows nothing of a cluster: whether
+// the documents are valid there is for the masters to say.
+package compose
+
+import (
+	"context"
+	"path/filepath"
+	"slices"
+
+	"github.com/dcos-go/dcos/pkg/manifest"
+)
+
+// Options say what to read.
+type Options struct {
+	// Files are merged in their order. Relative paths in them start at the folder of the first.
+	Files []string
+	// Stdin is the text of the file "-", which lies in the current folder.
+	Stdin []byte
+	// Name names the project. Without it COMPOSE_PROJECT_NAME does, the key name, or the folder.
+	Name string
+	// Profiles are those to switch on. Without any, COMPOSE_PROFILES names them.
+	Profiles []string
+	// EnvFiles replace the file .env.
+	EnvFiles []string
+	// Environ holds variables as NAME=VALUE. They win over those of files.
+	Environ []string
+}
+
+// Project is what compose files ask of a cluster.
+type Project struct {
+	// Name is that of the project's group, without a slash.
+	Name      string
+	Documents []manifest.Document
+	// Values holds the values of the secrets among the documents, by their ids.
+	Values   map[string][]byte
+	Warnings manifest.Problems
+}
+
+// Load reads a project. Its error is of the type manifest.Problems.
+func Load(ctx context.Context, o Options) (Project, error) {
+	r, err := read(ctx, o)
+	if err != nil {
+		return Project{}, err
+	}
+	c := &converter{reading: r, name: slug(r.project.Name), values: map[string][]byte{}}
+	c.convert()
+	if len(c.problems) > 0 {
+		return Project{}, c.problems.Sorted()
+	}
+	return Project{Name: c.name, Documents: c.documents, Values: c.values, Warnings: r.warnings.Sorted()}, nil
+}
+
+// Pick returns those among the files of a folder that Docker Compose would read if it were
+// given none: the main file and its override. It returns nil if there is no main file.
+func Pick(files []string) (picked []string) {
+	for _, names := range [][]string{
+		{"compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml"},
+		{"compose.override.yml", "compose.override.yaml", "docker-compose.override.yml", "docker-compose.override.yaml"},
+	} {
+		for _, name := range names {
+			if i := slices.IndexFunc(files, func(f string) bool { return filepath.Base(f) == name }); i >= 0 {
+				picked = append(picked, files[i])
+				break
+			}
+		}
+		if picked == nil {
+			break
+		}
+	}
+	return picked
+}

@@ -1,0 +1,216 @@
+package compose
+
+import (
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/compose-spec/compose-go/v2/types"
+
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/manifest"
+)
+
+// Limits of a project.
+const (
+	maxServices = 500
+	maxProblems = 50 // and as many warnings for each service
+)
+
+// extension is the key under which a file says what only dcos understands.
+const extension = "x-dcos"
+
+// object is a JSON object.
+type object = map[string]any
+
+// converter turns a project into documents.
+type converter struct {
+	*reading
+	name      string
+	services  map[string]*service
+	users     map[string][]user // of each volume and each directory for data
+	documents []manifest.Document
+	values    map[string][]byte
+	problems  manifest.Problems
+}
+
+// service is a service or a job on its way to a document.
+type service struct {
+	types.ServiceConfig
+	*converter
+	at       key
+	id       string
+	once     bool                 // it becomes a job
+	triggers *types.TriggerConfig // of one among the jobs
+	// fields are those that apps have at their top, and jobs in their run.
+	fields                          object
+	parameters, mounts, files, maps []object
+	secrets                         object
+	fileBytes                       int
+	from                            map[string]key // what the fields were made of, by their JSON pointers in an app
+}
+
+func (c *converter) refuse(at key, format string, args ...any) {
+	if len(c.problems) < maxProblems {
+		c.problems = append(c.problems, c.about(at, fmt.Sprintf(format, args...)))
+	}
+}
+
+func (c *converter) warn(at key, format string, args ...any) {
+	if len(c.warnings) < maxProblems*(1+len(c.services)) {
+		c.warnings = append(c.warnings, c.about(at, fmt.Sprintf(format, args...)))
+	}
+}
+
+func (c *converter) about(at key, text string) manifest.Problem {
+	return c.problem(at, strings.Join(at, ".")+": "+text)
+}
+
+func (c *converter) convert() {
+	p := c.project
+	switch n := len(p.Services) + len(p.Jobs); {
+	case n == 0:
+		c.refuse(key{"services"}, "there is none to run; those with profiles need --profile")
+	case n > maxServices:
+		c.refuse(key{"services"}, "got %d, expected at most %d", n, maxServices)
+		return
+	}
+	if _, depth := c.find(key{"version"}); depth > 0 {
+		c.warn(key{"version"}, "has no effect, in Docker either")
+	}
+	if p.Extensions[extension] != nil {
+		c.refuse(key{extension}, "belongs in a service or a volume")
+	}
+	c.gather()
+	c.screen(projectKeys(), nil, "", reflect.ValueOf(*p))
+	c.users = map[string][]user{}
+	for _, name := range sortedKeys(c.services) {
+		c.services[name].convert()
+	}
+	c.checkSharing()
+}
+
+// gather gives each service and job its id, and decides which services become jobs.
+func (c *converter) gather() {
+	c.services = map[string]*service{}
+	keys := serviceKeys()
+	for name, s := range c.project.Services {
+		c.services[name] = &service{ServiceConfig: s, at: key{"services", name}}
+		c.screen(keys, key{"services", name}, "", reflect.ValueOf(s))
+	}
+	for name, j := range c.project.Jobs {
+		s := types.ServiceConfig{Name: name, ContainerSpec: j.ContainerSpec, WorkloadSpec: j.WorkloadSpec, Extensions: j.Extensions}
+		c.services[name] = &service{ServiceConfig: s, at: key{"jobs", name}, once: true, triggers: j.Triggers}
+		c.screen(keys, key{"jobs", name}, "", reflect.ValueOf(j))
+	}
+	owners := map[string]string{}
+	for _, name := range sortedKeys(c.services) {
+		s := c.services[name]
+		s.converter, s.id = c, "/"+c.name+"/"+slug(name)
+		if _, err := dcos.ParseAppID(s.id); err != nil { // a word that Marathon's API reserves
+			s.id += "-service"
+		}
+		if other, taken := owners[s.id]; taken {
+			c.refuse(s.at, "would be %s in the cluster, like the service %s: rename one of them", s.id, other)
+		}
+		owners[s.id] = name
+		s.once = s.once || s.Deploy != nil && strings.HasSuffix(s.Deploy.Mode, "-job")
+		for other, d := range s.DependsOn {
+			if target := c.services[other]; target != nil && d.Condition == types.ServiceConditionCompletedSuccessfully {
+				target.once = true
+			}
+		}
+	}
+}
+
+// slug returns a name that can be part of an id, and that of a network.
+func slug(name string) string {
+	const longest = 63
+	out := strings.Trim(strings.Map(func(r rune) rune {
+		if r >= 'a' && r <= 'z' || r >= '0' && r <= '9' {
+			return r
+		}
+		return '-'
+	}, strings.ToLower(name)), "-")
+	if out == "" || len(out) > longest {
+		return fmt.Sprintf("%.55s%.4x", out, sha256.Sum256([]byte(name)))
+	}
+	return out
+}
+
+// convert adds the service's document.
+func (s *service) convert() {
+	s.fields, s.secrets, s.from = object{}, object{}, map[string]key{"": s.at}
+	docker := s.image()
+	s.process()
+	s.resources()
+	s.network()
+	s.volumes()
+	s.configs()
+	s.secretFiles()
+	if len(s.parameters) > 0 {
+		docker["parameters"] = s.parameters
+	}
+	if len(s.files) > 0 {
+		s.fields["files"] = s.files
+	}
+	if len(s.secrets) > 0 {
+		s.fields["secrets"] = s.secrets
+	}
+	if s.once {
+		s.emit(manifest.Job, s.job(docker))
+	} else {
+		s.emit(manifest.App, s.app(docker))
+	}
+}
+
+// set sets a field, and notes the key that it was made of.
+func (s *service) set(field string, value any, from ...string) {
+	s.fields[field], s.from["/"+field] = value, s.at.in(from...)
+}
+
+// extend lets the fields under x-dcos replace those that the other keys have made.
+func (s *service) extend() {
+	own, ok := s.Extensions[extension].(object)
+	if !ok && s.Extensions[extension] != nil {
+		s.refuse(s.at.in(extension), "expected fields of an app, such as routes or constraints")
+	}
+	for field, value := range own {
+		if field == "id" {
+			s.refuse(s.at.in(extension, field), "follows from the names of the project and the service")
+		}
+		for pointer := range s.from {
+			if strings.HasPrefix(pointer, "/"+field+"/") {
+				delete(s.from, pointer)
+			}
+		}
+		s.set(field, value, extension, field)
+	}
+}
+
+// emit adds the document of the service.
+func (s *service) emit(kind manifest.Kind, definition object) {
+	if kind == manifest.Job {
+		for _, pointer := range sortedKeys(s.from) {
+			s.from["/run"+strings.TrimPrefix(pointer, "/container")] = s.from[pointer]
+		}
+	}
+	s.document(kind, definition, s.at.in("image"), s.from)
+}
+
+// document adds a document. Its lines are those in the file that has a key.
+func (c *converter) document(kind manifest.Kind, definition object, home key, from map[string]key) {
+	text, err := json.Marshal(definition)
+	if err != nil {
+		c.refuse(from[""], "%v", err)
+	}
+	doc := manifest.Document{Kind: kind, JSON: text, File: c.problem(home, "").File, Lines: map[string]int{}}
+	file := &c.sources.files[slices.IndexFunc(c.sources.files, func(f source) bool { return f.name == doc.File })]
+	for pointer, k := range from {
+		doc.Lines[pointer], _ = file.find(k)
+	}
+	c.documents = append(c.documents, doc)
+}

@@ -1,0 +1,276 @@
+package compose
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/compose-spec/compose-go/v2/consts"
+	"github.com/compose-spec/compose-go/v2/dotenv"
+	"github.com/compose-spec/compose-go/v2/loader"
+	"github.com/compose-spec/compose-go/v2/template"
+	"github.com/compose-spec/compose-go/v2/types"
+	"github.com/sirupsen/logrus" //nolint:depguard // compose-go warns through it
+
+	"github.com/dcos-go/dcos/pkg/input"
+	"github.com/dcos-go/dcos/pkg/manifest"
+)
+
+// maxText bounds a compose file and a file of variables, in bytes.
+const maxText = 1 << 20
+
+// reading is a project as compose-go has read it.
+type reading struct {
+	sources
+	project *types.Project
+	// absolute holds the values of the files that begin with a slash. compose-go makes all
+	// paths absolute, and only these were meant for a machine of the cluster.
+	absolute []string
+	warnings manifest.Problems
+}
+
+// loading lets one project be read at a time: compose-go's logger and formats are global.
+var loading sync.Mutex
+
+func read(ctx context.Context, o Options) (*reading, error) {
+	loading.Lock()
+	defer loading.Unlock()
+	r := &reading{sources: sources{stdin: o.Stdin}}
+	details, err := r.open(o)
+	if err != nil {
+		return nil, err
+	}
+	defer r.captureLog()()
+	dotenv.RegisterFormat(dotenv.DotEnv, readVariables)
+	dotenv.RegisterFormat("raw", readRawVariables)
+	if err := r.load(ctx, details, o); err != nil {
+		return nil, r.explain(err)
+	}
+	return r, nil
+}
+
+// open reads the compose files and the variables.
+func (r *reading) open(o Options) (details types.ConfigDetails, err error) {
+	if len(o.Files) == 0 {
+		return details, manifest.Problems{{Text: "there is no compose file"}}
+	}
+	for _, name := range o.Files {
+		text, err := r.add(name)
+		if err != nil {
+			return details, err
+		}
+		abs, _ := filepath.Abs(name) // it has been read
+		details.ConfigFiles = append(details.ConfigFiles, types.ConfigFile{Filename: abs, Content: append(text, '\n')})
+	}
+	details.WorkingDir, details.Environment = filepath.Dir(details.ConfigFiles[0].Filename), types.NewMapping(o.Environ)
+	files := o.EnvFiles
+	if usual := filepath.Join(filepath.Dir(o.Files[0]), ".env"); len(files) == 0 {
+		if info, err := os.Stat(usual); err == nil && !info.IsDir() { // Python's environments have that name too
+			files = []string{usual}
+		}
+	}
+	found := types.Mapping{}
+	for _, name := range files {
+		text, err := readFile(name, maxText)
+		if err == nil {
+			err = readVariables(strings.NewReader(string(text)), "", found, details.Environment.Resolve)
+		}
+		if err != nil {
+			return details, manifest.Problems{withLine(name, err.Error())}
+		}
+	}
+	details.Environment.Merge(found)
+	return details, nil
+}
+
+func (r *reading) load(ctx context.Context, details types.ConfigDetails, o Options) (err error) {
+	defer func() { // compose-go asserts the types of some values before it has checked them
+		if p := recover(); p != nil {
+			err = fmt.Errorf("a value has a form that its key does not allow (%v)", p)
+		}
+	}()
+	r.project, err = loader.LoadWithContext(ctx, details, func(l *loader.Options) {
+		name := cmp.Or(o.Name, details.Environment[consts.ComposeProjectName])
+		l.SetProjectName(cmp.Or(loader.NormalizeProjectName(cmp.Or(name, filepath.Base(details.WorkingDir))), "compose"), name != "")
+		if l.Profiles = o.Profiles; len(o.Profiles) == 0 {
+			l.Profiles = strings.Fields(strings.ReplaceAll(details.Environment[consts.ComposeProfiles], ",", " "))
+		}
+		l.ResourceLoaders = []loader.ResourceLoader{remote{}}
+		l.Listeners = []loader.Listener{r.onInclude}
+		l.Interpolate.Substitute = func(text string, m template.Mapping) (string, error) {
+			text, err := template.Substitute(text, m)
+			if strings.HasPrefix(text, "/") {
+				source, _, _ := strings.Cut(text, ":")
+				r.absolute = append(r.absolute, filepath.Clean(source))
+			}
+			return text, err
+		}
+	})
+	if err != nil {
+		return err
+	}
+	return r.resolveJobs()
+}
+
+// resolveJobs reads the files of variables of jobs, which compose-go does only for services.
+func (r *reading) resolveJobs() error {
+	as := &types.Project{Services: types.Services{}, Environment: r.project.Environment}
+	for name, job := range r.project.Jobs {
+		as.Services[name] = types.ServiceConfig{Name: name, ContainerSpec: job.ContainerSpec}
+	}
+	as, err := as.WithServicesEnvironmentResolved(false)
+	if err == nil {
+		as, err = as.WithServicesLabelsResolved(false)
+	}
+	if err != nil {
+		return err
+	}
+	for name, job := range r.project.Jobs {
+		job.ContainerSpec = as.Services[name].ContainerSpec
+		r.project.Jobs[name] = job
+	}
+	return nil
+}
+
+// onInclude learns the lines of included files.
+func (r *reading) onInclude(event string, about map[string]any) {
+	paths, _ := about["path"].(types.StringList)
+	for _, name := range paths {
+		if !filepath.IsAbs(name) {
+			name = filepath.Join(filepath.Dir(r.files[0].name), name)
+		}
+		if event == "include" {
+			_, _ = r.add(name) // compose-go reports what is wrong with it
+		}
+	}
+}
+
+// remote refuses files that are not on this computer.
+type remote struct{}
+
+// Accept implements loader.ResourceLoader.
+func (remote) Accept(path string) bool {
+	return strings.Contains(path, "://") || strings.HasPrefix(path, "git@")
+}
+
+// Load implements loader.ResourceLoader.
+func (remote) Load(context.Context, string) (string, error) {
+	return "", errors.New("include and extends take only local files: download the remote one, and name its path")
+}
+
+// Dir implements loader.ResourceLoader.
+func (remote) Dir(path string) string { return path }
+
+// captureLog turns what compose-go logs into warnings, until the result is called.
+func (r *reading) captureLog() (restore func()) {
+	log := logrus.StandardLogger()
+	out, hooks := log.Out, log.ReplaceHooks(logrus.LevelHooks{logrus.WarnLevel: {logHook{r}}})
+	log.SetOutput(io.Discard)
+	return func() {
+		log.SetOutput(out)
+		log.ReplaceHooks(hooks)
+	}
+}
+
+type logHook struct{ *reading }
+
+// Levels implements logrus.Hook.
+func (logHook) Levels() []logrus.Level { return []logrus.Level{logrus.WarnLevel} }
+
+// Fire implements logrus.Hook.
+func (h logHook) Fire(e *logrus.Entry) error {
+	var name string
+	p := manifest.Problem{File: h.files[0].name, Text: e.Message}
+	if _, err := fmt.Sscanf(e.Message, "The %q variable is not set", &name); err == nil {
+		p = h.mention(fmt.Sprintf("the variable %s is not set and counts as empty: set it in the shell or in .env", name), "${"+name+"}", "$"+name)
+	}
+	if !strings.Contains(e.Message, "`version` is obsolete") && !slices.Contains(h.warnings, p) { // that is said once in a process
+		h.warnings = append(h.warnings, p)
+	}
+	return nil
+}
+
+// readVariables reads a file like .env into vars. Its errors quote no value.
+func readVariables(from io.Reader, name string, vars map[string]string, lookup func(string) (string, bool)) error {
+	text, err := readText(from)
+	var found map[string]string
+	if err == nil {
+		found, err = dotenv.UnmarshalWithLookup(text, func(key string) (string, bool) {
+			if value, ok := lookup(key); ok {
+				return value, true
+			}
+			value, ok := vars[key]
+			return value, ok
+		})
+	}
+	if err != nil {
+		words := err.Error()
+		if p := withLine("", words); p.Line > 0 && !errors.Is(err, input.ErrEncoding) {
+			words = fmt.Sprintf("line %d: expected NAME=VALUE, with quotes in pairs", p.Line)
+		}
+		return errors.New(strings.TrimPrefix(name+": "+words, ": "))
+	}
+	for key, value := range found {
+		vars[key] = value
+	}
+	return nil
+}
+
+// readRawVariables reads a file in which quotes and dollar signs mean nothing.
+func readRawVariables(from io.Reader, name string, vars map[string]string, lookup func(string) (string, bool)) error {
+	text, err := readText(from)
+	if err != nil {
+		return fmt.Errorf("%s: %w", name, err)
+	}
+	for line := range strings.Lines(text) {
+		key, value, given := strings.Cut(strings.TrimRight(strings.TrimLeft(line, " \t"), "\n"), "=")
+		if !given {
+			value, given = lookup(key)
+		}
+		if given && key != "" && key[0] != '#' {
+			vars[key] = value
+		}
+	}
+	return nil
+}
+
+// readText returns text as people save it in UTF-8, with the line ends of Unix.
+func readText(from io.Reader) (string, error) {
+	text, err := readAll(from, maxText)
+	if err == nil {
+		text, err = input.Text(text)
+	}
+	return strings.ReplaceAll(string(text), "\r\n", "\n"), err
+}
+
+// errTooLarge reports that something is beyond its limit.
+var errTooLarge = errors.New("it is too large")
+
+func readAll(from io.Reader, limit int) ([]byte, error) {
+	data, err := io.ReadAll(io.LimitReader(from, int64(limit)+1))
+	if len(data) > limit {
+		return nil, fmt.Errorf("%w: expected at most %d KiB", errTooLarge, limit>>10)
+	}
+	return data, err
+}
+
+// readFile returns a file of at most limit bytes. Its error does not name the file.
+func readFile(name string, limit int) (data []byte, err error) {
+	f, err := os.Open(name)
+	if err == nil {
+		defer f.Close()
+		data, err = readAll(f, limit)
+	}
+	if failed, ok := errors.AsType[*fs.PathError](err); ok {
+		err = failed.Err
+	}
+	return data, err
+}

@@ -1,0 +1,235 @@
+package compose
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/compose-spec/compose-go/v2/loader"
+	"github.com/compose-spec/compose-go/v2/types"
+
+	"github.com/dcos-go/dcos/pkg/dcos"
+)
+
+// usualVolumeMiB is the size of a volume whose file names none.
+const usualVolumeMiB = 2048
+
+// storage is what x-dcos says about a volume, or about the mount of a directory.
+type storage struct {
+	Size types.UnitBytes `yaml:"size"`
+	// HostPath is a directory that all machines have, in place of a volume.
+	HostPath string `yaml:"host_path"`
+	// Separate gives each service a volume of its own.
+	Separate bool `yaml:"separate"`
+}
+
+// user is a mount of something that holds data.
+type user struct {
+	service  string
+	at       key
+	readOnly bool
+}
+
+func (c *converter) storageOf(ext types.Extensions, at key) (st storage) {
+	own, ok := ext[extension].(object)
+	for name := range own {
+		ok = ok && slices.Contains([]string{"size", "host_path", "separate"}, name)
+	}
+	if ext[extension] != nil && (!ok || loader.Transform(own, &st) != nil || st.Size < 0 || st.HostPath != "" && !path.IsAbs(st.HostPath)) {
+		c.refuse(at.in(extension), "expected size (like 10g), host_path (an absolute path) or separate (true)")
+	} else if st.Size > 0 && st.Size < 1<<20 {
+		c.refuse(at.in(extension, "size"), "got %d bytes, expected a size with its unit, like 10g", st.Size)
+	}
+	return st
+}
+
+func (s *service) volumes() {
+	all := slices.Clone(s.Volumes)
+	for _, text := range s.Tmpfs {
+		target, _, _ := strings.Cut(text, ":")
+		all = append(all, types.ServiceVolumeConfig{Type: types.VolumeTypeTmpfs, Source: "tmpfs", Target: path.Clean(target)})
+	}
+	slices.SortStableFunc(all, func(a, b types.ServiceVolumeConfig) int { return cmp.Compare(a.Target, b.Target) }) // directories before what is in them
+	for _, v := range all {
+		at := s.at.in("volumes", v.Target)
+		switch {
+		case v.Type == types.VolumeTypeTmpfs:
+			s.temporary(v, s.at.in(cmp.Or(v.Source, "volumes"), v.Target))
+		case v.Type == types.VolumeTypeBind:
+			s.bind(v, at)
+		case v.Type != types.VolumeTypeVolume:
+			s.refuse(at, "got the type %s, expected volume, bind or tmpfs", v.Type)
+		case v.Source != "":
+			s.named(v, at)
+		default:
+			s.warn(at, "has no name, so its files are lost whenever the task is replaced; name it to keep them")
+			if s.ReadOnly { // otherwise the image's directory serves, with its files
+				s.scratch(v.Target, at)
+			}
+		}
+	}
+}
+
+// mount adds a volume to the container.
+func (s *service) mount(volume object, at key) {
+	s.from[fmt.Sprintf("/container/volumes/%d", len(s.mounts))] = at
+	s.mounts = append(s.mounts, volume)
+}
+
+// mountPath mounts a path of the machine or, if it is relative, of the sandbox.
+func (s *service) mountPath(source string, v types.ServiceVolumeConfig, at key) {
+	mode := "RW"
+	if v.ReadOnly {
+		mode = "RO"
+	}
+	s.mount(object{"containerPath": v.Target, "hostPath": source, "mode": mode}, at)
+}
+
+// scratch mounts an empty directory that ends with the task.
+func (s *service) scratch(target string, at key) {
+	s.mountPath(path.Join(".mounts", fmt.Sprint(len(s.mounts))), types.ServiceVolumeConfig{Target: target}, at)
+}
+
+func (s *service) temporary(v types.ServiceVolumeConfig, at key) {
+	if dcos.PathWithin(v.Target, dcos.ReservedPaths()) {
+		s.warn(at, "has no effect: nothing can be mounted there; for /dev/shm, give shm_size")
+		return
+	}
+	s.warn(at, "is a directory on disk, not in memory, and ends with the task")
+	if v.Target != "/tmp" || s.ReadOnly { // the image's own is open to all of its users
+		s.scratch(v.Target, at)
+	}
+}
+
+func (s *service) named(v types.ServiceVolumeConfig, at key) {
+	declared, home := s.project.Volumes[v.Source], key{"volumes", v.Source}
+	st := s.storageOf(declared.Extensions, home)
+	const instead = "remove the key to start with an empty volume, or mount the storage on the machines and give its path as x-dcos.host_path"
+	switch {
+	case v.Extensions[extension] != nil:
+		s.refuse(at.in(extension), "belongs under volumes.%s", v.Source)
+	case st.HostPath != "":
+	case bool(declared.External):
+		s.refuse(home.in("external"), "the cluster does not have Docker's volumes: %s", instead)
+	case len(declared.DriverOpts) > 0:
+		s.refuse(home.in("driver_opts"), "there are no drivers for volumes: %s", instead)
+	case declared.Driver != "" && declared.Driver != "local":
+		s.refuse(home.in("driver"), "there are no drivers for volumes: %s", instead)
+	}
+	if declared.Name != s.project.Name+"_"+v.Source && !declared.External {
+		s.warn(home.in("name"), "has no effect: the volume belongs to its service, and no other project can use it")
+	}
+	s.persistent(v.Source, "the volume "+v.Source, st, v, at)
+}
+
+// persistent mounts something that keeps data. what names it for users.
+func (s *service) persistent(name, what string, st storage, v types.ServiceVolumeConfig, at key) {
+	below := cmp.Or(v.Volume, &types.ServiceVolumeVolume{}).Subpath
+	if below != "" && !filepath.IsLocal(below) {
+		s.refuse(at, "got the subpath %q, expected one within the volume", below)
+	}
+	switch {
+	case st.HostPath != "":
+		s.mountPath(path.Join(st.HostPath, below), v, at)
+		return
+	case s.once && st.Separate:
+		s.scratch(v.Target, at)
+		return
+	case s.once:
+		s.refuse(at, "the service runs as a job, which cannot keep %s: %s", what, sharingAdvice)
+		return
+	case !st.Separate:
+		s.users[what] = append(s.users[what], user{s.Name, at, v.ReadOnly})
+	}
+	if s.GetScale() > 1 && !st.Separate {
+		s.warn(at, "each of the %d instances gets a volume of its own", s.GetScale())
+	}
+	if len(name) > 63 || dcos.LogPath(name) || strings.HasPrefix(name, ".") {
+		name = slug("volume-" + name)
+	}
+	if !slices.ContainsFunc(s.mounts, func(m object) bool { return m["containerPath"] == name }) {
+		s.mount(object{"containerPath": name, "mode": "RW", "persistent": object{"size": cmp.Or(mebibytes(st.Size), usualVolumeMiB)}}, at)
+	}
+	s.mountPath(path.Join(name, below), v, at)
+}
+
+const sharingAdvice = "under its x-dcos, give host_path for a directory that all machines mount, or separate: true if each service can have files of its own"
+
+// checkSharing refuses data that several services use. Each would get a volume of its own, and
+// miss the other's files without any error.
+func (c *converter) checkSharing() {
+	for _, what := range sortedKeys(c.users) {
+		all := c.users[what]
+		other := slices.IndexFunc(all, func(u user) bool { return u.service != all[0].service })
+		if other > 0 && slices.ContainsFunc(all, func(u user) bool { return !u.readOnly }) {
+			c.refuse(all[other].at, "%s uses %s too, and may run on another machine: %s", all[0].service, what, sharingAdvice)
+		}
+	}
+}
+
+// bind converts the mount of a path. One of the project's travels with the definition.
+func (s *service) bind(v types.ServiceVolumeConfig, at key) {
+	st := s.storageOf(v.Extensions, at)
+	shown, err := filepath.Rel(s.project.WorkingDir, v.Source)
+	if outside := err != nil || !filepath.IsLocal(shown); outside && st == (storage{}) && slices.Contains(s.absolute, filepath.Clean(v.Source)) {
+		s.hostPath(v, at)
+		return
+	} else if outside {
+		shown = v.Source
+	}
+	name, what := slug(v.Target), "the directory "+shown // data stays when the source is renamed
+	if st != (storage{}) {
+		s.persistent(name, what, st, v, at)
+		return
+	}
+	found, err := gatherFiles(v.Source, dcos.MaxFiles-s.fileBytes, maxFiles-len(s.files))
+	missing := errors.Is(err, fs.ErrNotExist)
+	switch {
+	case missing && (v.ReadOnly || looksLikeFile(v.Source) || looksLikeFile(v.Target) || v.Bind != nil && !bool(v.Bind.CreateHostPath)):
+		s.refuse(at, "%s does not exist: create it, or remove the mount", shown)
+	case errors.Is(err, errTooLarge):
+		s.refuse(at, "%s is too large to travel with the service, which takes %d files with %d KiB in all: put code into the image, and data into a named volume", shown, maxFiles, dcos.MaxFiles>>10)
+	case err != nil && !missing:
+		s.refuse(at, "%s: %v; if it holds data, use a named volume", shown, err)
+	case len(found) == 0 && v.ReadOnly:
+		s.users[what] = append(s.users[what], user{s.Name, at, true})
+		s.scratch(v.Target, at)
+	case len(found) == 0:
+		s.warn(at, "%s has no files, so it counts as a place for data: the service gets a persistent volume of %d MiB in the cluster, and the directory here stays empty", shown, usualVolumeMiB)
+		s.persistent(name, what, st, v, at)
+	default:
+		s.copyFiles(found, shown, v, at)
+	}
+}
+
+func looksLikeFile(name string) bool {
+	base := strings.TrimPrefix(filepath.Base(name), ".")
+	return path.Ext(base) != "" && path.Ext(base) != ".d" || strings.HasSuffix(base, "file") || filepath.Base(name) == ".env"
+}
+
+// hostPath mounts a path of the machine that runs the task.
+func (s *service) hostPath(v types.ServiceVolumeConfig, at key) {
+	switch {
+	case path.Base(v.Source) == "docker.sock":
+		s.refuse(at, "the cluster runs no Docker that the service could talk to: remove the mount; routes and `dcos logs` do what most such services are for")
+	case v.Source == "/etc/localtime" || v.Source == "/etc/timezone":
+		s.warn(at, "has no effect: to choose a time zone, set the variable TZ")
+	default:
+		s.mountPath(v.Source, v, at)
+	}
+}
+
+// isDirectory reports whether a path leads to a directory.
+func isDirectory(name string) (bool, error) {
+	info, err := os.Stat(name)
+	if err != nil {
+		return false, errors.Unwrap(err)
+	}
+	return info.IsDir(), nil
+}
