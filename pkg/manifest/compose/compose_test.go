@@ -185,7 +185,7 @@ func TestMistakesAreRefusedWithFileAndLine(t *testing.T) {
 	t.Parallel()
 	one := func(text string) map[string]string { return map[string]string{"compose.yaml": text} }
 	with := func(files map[string]string, name, text string) map[string]string { files[name] = text; return files }
-	const sharing = "services:\n  a: {image: a, volumes: [v:/v]}\n  b: {image: b, volumes: [v:/v]}\nvolumes:\n  v:\n"
+	const sharing = "services:\n  a: {image: a, volumes: [vol:/v]}\n  b: {image: b, volumes: [vol:/v]}\nvolumes:\n  vol:\n"
 	laughs := "x-0: &a0 [a, a, a, a, a, a, a, a, a]\n"
 	for i := range 12 {
 		laughs += fmt.Sprintf("x-%d: &a%[1]d [%s]\n", i+1, strings.Repeat(fmt.Sprintf("*a%d,", i), 9))
@@ -207,9 +207,9 @@ func TestMistakesAreRefusedWithFileAndLine(t *testing.T) {
 		"compose.yaml:4: services.web.volumes./app: . is too large":                                    with(web("volumes: ['.:/app']"), "big", strings.Repeat("x", dcos.MaxFiles)),
 		"compose.yaml:4: services.web.volumes./s: the cluster runs no Docker":                          web("volumes: [/var/run/docker.sock:/s]"),
 		"compose.yaml:4: services.web.ports: got 2001, expected at most 100":                           web("ports: ['2000-4000:2000-4000']"),
-		"compose.yaml:3: services.b.volumes./v: a uses the volume v too":                               one(sharing),
-		"compose.yaml:6: volumes.v.external":                                                           one(sharing + "    external: true\n"),
-		"compose.yaml:6: volumes.v.x-dcos: expected size":                                              one(sharing + "    x-dcos: {sise: 1g}\n"),
+		"compose.yaml:3: services.b.volumes./v: a uses the volume vol too":                             one(sharing),
+		"compose.yaml:6: volumes.vol.external":                                                         one(sharing + "    external: true\n"),
+		"compose.yaml:6: volumes.vol.x-dcos: expected size":                                            one(sharing + "    x-dcos: {sise: 1g}\n"),
 		"compose.yaml:3: services.a_b: would be /shop/a-b":                                             one("services:\n  a-b: {image: a}\n  a_b: {image: a}\n"),
 		"compose.yaml:3: secrets.p.file: p.txt: no such file":                                          one("services: {a: {image: a, secrets: [p]}}\nsecrets:\n  p: {file: p.txt}\n"),
 		"compose.yaml: it is too large":                                                                one(strings.Repeat("#", maxText+1)),

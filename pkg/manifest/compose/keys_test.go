@@ -61,7 +61,7 @@ services:
     user: u
     working_dir: /w
     hostname: h
-    container_name: c
+    container_name: cc
     links: ["b:other"]
     tty: true
     read_only: true

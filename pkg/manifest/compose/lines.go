@@ -187,11 +187,9 @@ func (s *sources) place(text string) manifest.Problem {
 		k = key{m[1] + "s", m[2]}
 	}
 	if m := find(`additional properties '([^']+)'`); m != nil {
-		words := strings.Join(k.in(m[1]), ".") + ": compose files have no such key"
-		if near := input.Nearest(m[1], keyNames()); near != "" && near != m[1] {
-			words += fmt.Sprintf(", did you mean %q?", near)
-		}
-		return s.problem(k.in(m[1]), words)
+		return s.unknown(k.in(m[1]))
+	} else if strings.HasSuffix(text, " false schema") && len(k) > 0 {
+		return s.unknown(k)
 	}
 	if m := find(`(depends on|undefined) (?:undefined )?(\w+) "?([\w.-]+)`); m != nil && len(k) == 2 {
 		list := m[2] + "s"
@@ -202,7 +200,7 @@ func (s *sources) place(text string) manifest.Problem {
 	} else if m := find(`cycle detected: ([\w.-]+) -> ([\w.-]+)`); m != nil {
 		k = key{"services", m[1], "depends_on", m[2]}
 	}
-	if m := find(`^yaml: .*?line (\d+): (.*)`); m != nil {
+	if m := find(`^(?:yaml: .*?)?line (\d+): (.*)`); m != nil {
 		line, _ := strconv.Atoi(m[1])
 		return manifest.Problem{File: s.files[0].name, Line: line, Text: m[2]}
 	}
@@ -217,6 +215,14 @@ func (s *sources) place(text string) manifest.Problem {
 		needles = []string{"://", "git@"}
 	}
 	return s.mention(text, needles...)
+}
+
+func (s *sources) unknown(k key) manifest.Problem {
+	words, last := strings.Join(k, ".")+": compose files have no such key", k[len(k)-1]
+	if near := input.Nearest(last, keyNames()); near != "" && near != last {
+		words += fmt.Sprintf(", did you mean %q?", near)
+	}
+	return s.problem(k, words)
 }
 
 // keyNames returns the last part of each key that this package knows.
