@@ -200,7 +200,7 @@ func (s *sources) place(text string) manifest.Problem {
 	} else if m := find(`cycle detected: ([\w.-]+) -> ([\w.-]+)`); m != nil {
 		k = key{"services", m[1], "depends_on", m[2]}
 	}
-	if m := find(`^(?:yaml: .*?)?line (\d+): (.*)`); m != nil {
+	if m := find(`^(?:yaml: .*)?line (\d+): (.*)`); m != nil {
 		line, _ := strconv.Atoi(m[1])
 		return manifest.Problem{File: s.files[0].name, Line: line, Text: m[2]}
 	}
