@@ -45,6 +45,9 @@ func (d *draft) container(path string, v any) {
 			d.portMappings(at, v)
 		}
 	}
+	if o.values["type"] == nil && o.values["docker"] == nil { // as in Marathon's manual
+		c.Type = "MESOS"
+	}
 	if c.Type == "DOCKER" && c.Image == "" && len(d.broken) == 0 {
 		d.rule(path+"/docker/image", "must not be empty for a container of type DOCKER")
 	}
@@ -57,6 +60,10 @@ func (d *draft) docker(path string, v any, c *dcos.Container) {
 	o, ok := d.object(path, v)
 	if !ok {
 		return
+	}
+	if o.values["requirePorts"] != nil { // misplaced, but it would mean nothing in its place either
+		d.noEffect(path+"/requirePorts", "a mapping's hostPort is always required")
+		o.keys = slices.DeleteFunc(o.keys, func(key string) bool { return key == "requirePorts" })
 	}
 	d.onlyFields(path, o, dockerFields...)
 	if o.values["image"] == nil {
