@@ -208,6 +208,7 @@ func TestManualNameOfAnAppResolvesInItsTask(t *testing.T) {
 	parallel(t)
 	l := startLesson(t, readRunbook(t, "names.md"))
 	l.do(t, "^127.0.0.1 +web.shop.dcos")
+	l.do(t, `^10\.\S+ +redis\.blog\.net\.thisdcos\.directory`)
 	l.end(t)
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/manifest"
+	"github.com/dcos-go/dcos/pkg/manifest/compose"
 )
 
 // applying is one use of `dcos apply` or `dcos diff`.
@@ -18,6 +19,7 @@ type applying struct {
 	e            *Env
 	name         string
 	prune, force bool
+	compose      compose.Options
 	asJSON       *bool
 	args         []string
 	files        bundle
@@ -40,6 +42,7 @@ func applyFlags(e *Env, c *cobra.Command) *applying {
 	c.ValidArgsFunction = cobra.FixedCompletions([]string{"yaml", "yml", "json"}, cobra.ShellCompDirectiveFilterFileExt)
 	c.Flags().BoolVar(&a.prune, "prune", false, "remove what these files once made and no longer have, unless it holds data")
 	c.Flags().StringVar(&a.name, "name", "", "the name by which the cluster remembers these files, and that of a compose project (default: the folder's)")
+	composeFlags(c, &a.compose)
 	return a
 }
 
@@ -105,7 +108,7 @@ func diffCommand(e *Env) *cobra.Command {
 
 // diff reads the files and asks the cluster what they would change.
 func (a *applying) diff(ctx context.Context, api *client.Client, args []string) (client.Applied, error) {
-	a.args, a.files = args, readBundle(ctx, a.e, args, a.name)
+	a.args, a.files = args, readBundle(ctx, a.e, args, a.name, a.compose)
 	a.request = client.Apply{Source: sourceOf(args, a.name, a.files.source), Values: a.files.values, Prune: a.prune, Force: a.force}
 	for _, doc := range a.files.documents {
 		a.request.Documents = append(a.request.Documents, client.Document{Kind: string(doc.Kind), Definition: doc.JSON, Origin: fmt.Sprintf("%s:%d", doc.File, doc.Line(""))})

@@ -17,6 +17,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/input"
 	"github.com/dcos-go/dcos/pkg/manifest"
+	"github.com/dcos-go/dcos/pkg/manifest/compose"
 	"github.com/dcos-go/dcos/pkg/master/apply"
 )
 
@@ -43,7 +44,7 @@ type fileReader struct {
 }
 
 // readBundle reads files and folders; "-" is standard input. name is that of a compose project, or "".
-func readBundle(ctx context.Context, e *Env, args []string, name string) bundle {
+func readBundle(ctx context.Context, e *Env, args []string, name string, o compose.Options) bundle {
 	r := &fileReader{e: e, seen: map[string]bool{}}
 	for _, arg := range args {
 		switch info, err := os.Stat(arg); {
@@ -58,7 +59,8 @@ func readBundle(ctx context.Context, e *Env, args []string, name string) bundle 
 		}
 	}
 	if len(r.composed) > 0 {
-		c := readCompose(ctx, e, r.composed, r.stdin, name)
+		o.Files, o.Stdin, o.Name, o.Environ = r.composed, r.stdin, name, e.Environ
+		c := readCompose(ctx, o)
 		r.source, r.values, r.documents = c.source, c.values, append(c.documents, r.documents...)
 		r.problems, r.warnings = append(r.problems, c.problems...), append(r.warnings, c.warnings...)
 	}
@@ -158,7 +160,7 @@ func (r *fileReader) composeProject(dir string) bool {
 			found = append(found, name)
 		}
 	}
-	r.composed = append(r.composed, found...)
+	r.composed = append(r.composed, pickCompose(found)...)
 	return len(found) > 0
 }
 

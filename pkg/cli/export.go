@@ -73,23 +73,43 @@ func printDocuments(e *Env, docs []client.Document) error {
 // schemaFolder is where writeFolder puts the schemas. It is hidden, so apply does not read it.
 const schemaFolder = ".schemas"
 
-// writeFolder writes a file in YAML for each document, in folders like their groups, and the schemas
-// that editors need for them. Unless overwrite is set, it writes nothing if a file has other contents.
+// writeFolder writes a file in YAML for each document; see addDocuments and writeFiles.
 func writeFolder(e *Env, dir string, docs []client.Document, overwrite bool) error {
-	files, names := map[string][]byte{}, fileNames(docs)
+	files := map[string][]byte{}
+	if err := addDocuments(files, "", docs); err != nil {
+		return err
+	}
+	if err := writeFiles(dir, files, overwrite); err != nil {
+		return err
+	}
+	fmt.Fprintf(e.Err, "Wrote %s to %s\n", count(len(docs), "file"), dir)
+	return nil
+}
+
+// addDocuments adds a file for each document, below a folder in others like their groups, and the
+// schemas that editors need for them.
+func addDocuments(files map[string][]byte, below string, docs []client.Document) error {
+	names := fileNames(docs)
 	for i, doc := range docs {
 		text, err := manifest.YAML(manifest.Kind(doc.Kind), doc.Definition)
 		if err != nil {
 			return err
 		}
-		schema := path.Join(schemaFolder, doc.Kind+".json")
-		files[names[i]] = fmt.Appendf(nil, "# yaml-language-server: $schema=%s%s\n%s", strings.Repeat("../", strings.Count(names[i], "/")), schema, text)
+		name, schema := path.Join(below, names[i]), path.Join(schemaFolder, doc.Kind+".json")
+		files[name] = fmt.Appendf(nil, "# yaml-language-server: $schema=%s%s\n%s", strings.Repeat("../", strings.Count(name, "/")), schema, text)
 		if files[schema] == nil {
 			if files[schema], err = schemaText(doc.Kind); err != nil {
 				return err
 			}
 		}
 	}
+	return nil
+}
+
+// writeFiles writes files into a folder. Unless overwrite is set, it writes nothing if one that is no
+// schema has other contents.
+func writeFiles(dir string, files map[string][]byte, overwrite bool) error {
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(files)), func(name string) bool { return path.Dir(name) == schemaFolder })
 	if err := checkFree(dir, names, files); err != nil && !overwrite {
 		return err
 	}
@@ -98,7 +118,6 @@ func writeFolder(e *Env, dir string, docs []client.Document, overwrite bool) err
 			return fileError(err)
 		}
 	}
-	fmt.Fprintf(e.Err, "Wrote %s to %s\n", count(len(docs), "file"), dir)
 	return nil
 }
 
