@@ -82,7 +82,7 @@ func TestFieldsThatLookLikeKnownOnesAreRefused(t *testing.T) {
 		{`"volumes":[{}]`, "/volumes", "it belongs in container"},
 		{`"Volume":[{}]`, "/Volume", "it belongs in container"},
 		{podOf(`,"volumes":[{"name":"v","host_path":"/srv"}]`, ""), "/volumes(0)/host_path", "as host"},
-		{`"container":{"docker":{"image":"x","requirePorts":true}}`, "/container/docker/requirePorts", "top level"},
+		{`"container":{"docker":{"image":"x","instances":1}}`, "/container/docker/instances", "top level"},
 		{`"apps":[{}]`, "/apps", "dcos marathon group add"},
 		{`"run":{"cmd":"x"}`, "/run", "dcos job add"},
 		{podOf(`,"instances":2`, ""), "/instances", "it belongs in scaling"},
