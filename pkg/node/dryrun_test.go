@@ -27,7 +27,6 @@ var withoutDryRun = []string{
 	"POST /dcos/v1/internal/masters", "POST /dcos/v1/internal/masters/row", "POST /dcos/v1/internal/masters/start", "POST /dcos/v1/internal/usage",
 	"DELETE /dcos/v1/masters/{id}", "POST /dcos/v1/masters/{id}/demote", "POST /dcos/v1/masters/{id}/lead", "POST /dcos/v1/masters/{id}/promote",
 	"POST /dcos/v1/snapshot", "POST /service/{path...}",
-	"POST /v2/groups", "PUT /v2/groups", "DELETE /v2/groups", "POST /v2/groups/{id...}", "PUT /v2/groups/{id...}", "DELETE /v2/groups/{id...}",
 }
 
 const aPod = `{"id":"/p","containers":[{"name":"c","resources":{"cpus":0.1,"mem":32},"exec":{"command":{"shell":"serve"}}}]`
@@ -80,6 +79,15 @@ var writes = []string{
 	`PUT /v2/pods/p ` + aPod + `,"labels":{"a":"b"}}`,
 	`POST /v2/pods/p::restart`,
 	`DELETE /v2/pods/p`,
+	`POST /v2/groups {"id":"/g","apps":[{"id":"a","cmd":"serve","cpus":0.1}]}`,
+	`POST /v2/groups/g {"id":"h"}`,
+	`PUT /v2/groups {"id":"/g","scaleBy":2}`,
+	`PUT /v2/groups/g {"scaleBy":2}`,
+	`PATCH /v2/groups/g {"enforceRole":true}`,
+	`POST /dcos/v1/groups/scale/g {"factor":0.5}`,
+	`POST /dcos/v1/groups/rollback/g {}`,
+	`DELETE /v2/groups/g/h`,
+	`DELETE /v2/groups`,
 	`POST /v2/apps {"id":"/db","cmd":"serve","container":{"type":"MESOS","volumes":[{"containerPath":"d","mode":"RW","persistent":{"size":1}}]}}`,
 	`DELETE /v2/apps/db`,
 	`DELETE /dcos/v1/volumes/VOLUME`,

@@ -34,7 +34,7 @@ func groupRow(v state.View, d *state.GroupDeployment, now dcos.Time) client.Grou
 		}
 		if a.Stuck = stuck(v, id, now); a.Stuck != "" && explained < maxExplained {
 			if why, err := explain(v, id, now); err == nil {
-				a.Why = why.Summary
+				a.Why = strings.TrimPrefix(why.Summary, why.App+": ")
 			}
 			explained++
 		}
@@ -118,11 +118,11 @@ func whyGroup(v state.View, id dcos.AppID, now dcos.Time) (client.Why, bool) {
 			continue
 		}
 		if why, err := explain(v, row.App.ID, now); err == nil {
-			out.Details = append(out.Details, why.App+": "+why.Summary)
+			out.Details = append(out.Details, why.Summary)
 		}
 	}
 	if out.Summary = "all its apps and pods are up"; down > 0 {
-		out.Summary = fmt.Sprintf("%d of its apps and pods are not up", down)
+		out.Summary = fmt.Sprintf("not up: %d of its apps and pods", down)
 	}
 	explainDeployment(v, last, &out)
 	return out, true
