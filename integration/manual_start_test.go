@@ -36,11 +36,11 @@ func tour(t *testing.T, b *runbook) string {
 }
 
 func TestManualReadme(t *testing.T) {
-	mustContain(t, "the README", tour(t, readRunbook(t, "../README.md")), "hello-world.instance-")
+	mustContain(t, "the README", tour(t, readRunbook(t, "../README.md")), "3/3")
 }
 
 func TestManualGetStarted(t *testing.T) {
-	mustContain(t, "the tour", tour(t, readRunbook(t, "get-started.md")), "cassandra", "greeter.instance-", "clock.instance-", "1000 cpus")
+	mustContain(t, "the tour", tour(t, readRunbook(t, "get-started.md")), "cassandra", "/greeter", "3 of 3 running", "1000 cpus")
 }
 
 func TestManualUsers(t *testing.T) {

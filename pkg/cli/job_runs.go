@@ -92,22 +92,6 @@ func namedRun(ctx context.Context, api *client.Client, args []string) (client.Ru
 	return newest.Items[0], nil
 }
 
-// runTasks returns the tasks, with a node, of a run or of a job's newest run. It returns
-// dcos.ErrNotFound if nothing has the name.
-func runTasks(ctx context.Context, api *client.Client, name ...string) (client.Run, []client.Task, error) {
-	if _, err := dcos.ParseJobID(name[0]); err != nil {
-		return client.Run{}, nil, notFound(fmt.Sprintf("no job or run is called %q", name[0]), "dcos job list")
-	}
-	run, err := namedRun(ctx, api, name)
-	var tasks []client.Task
-	for _, k := range run.Tasks {
-		if k.Node != "" {
-			tasks = append(tasks, client.Task{ID: k.ID, Node: k.Node, Hostname: k.Hostname, State: k.State, Message: k.Message, Exit: k.Exit, EndedAt: k.EndedAt, Job: run.Job, Run: run.ID})
-		}
-	}
-	return run, tasks, err
-}
-
 func jobKill(e *Env) *cobra.Command {
 	c := &cobra.Command{
 		Use: "kill JOB [RUN]", Short: "Stop runs of a job", Args: rangeArgs(1, 2), ValidArgsFunction: complete(e, jobNames),

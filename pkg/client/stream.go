@@ -142,6 +142,7 @@ func (c *Client) NodeLog(ctx context.Context, node string, l Logs) iter.Seq2[Log
 // MergedLogs selects tasks whose logs are read as one.
 type MergedLogs struct {
 	Apps, Tasks []string // the live tasks of these apps, and these tasks
+	Groups      []string // the live tasks of all apps and runs in these groups
 	Ended       bool     // include ended tasks of the apps
 	Stream      string   // stdout, stderr or all; "" means stdout
 	Logs                 // File, Stderr, From and Node have no effect
@@ -152,7 +153,7 @@ type MergedLogs struct {
 // the stream ends with dcos.ErrNotFound once everything that was asked for has
 // been removed.
 func (c *Client) Logs(ctx context.Context, m MergedLogs) iter.Seq2[LogEntry, error] {
-	q := url.Values{"app": m.Apps, "task": m.Tasks}
+	q := url.Values{"app": m.Apps, "group": m.Groups, "task": m.Tasks}
 	for name, value := range map[string]string{"since": m.Since, "until": m.Until, "grep": m.Grep, "stream": m.Stream} {
 		if value != "" {
 			q.Set(name, value)

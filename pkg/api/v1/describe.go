@@ -88,6 +88,7 @@ func logsDoc() api.Doc {
 			{Name: "app", Type: []string{}, Text: "The live tasks of this app."},
 			{Name: "task", Type: []string{}, Text: "This task."},
 			flagParam("ended", "Include the ended tasks of the apps."),
+			{Name: "group", Type: []string{}, Text: "A group, for the tasks of all apps and runs in it."},
 			{Name: "stream", Type: "", OneOf: []string{"stdout", "stderr", "all"}, Text: "Which logs of each task; stdout by default."},
 			{Name: "lines", Type: 0, Text: fmt.Sprintf("Only the last lines, at most %d.", maxLines)},
 			textParam("since", "Only lines from this time on, written as for t."),

@@ -57,6 +57,7 @@ func (s source) key() string { return string(s.task) + "/" + s.file }
 // mergeQuery is a request for the logs of several tasks.
 type mergeQuery struct {
 	apps   []dcos.AppID
+	groups []dcos.AppID // a group without tasks may get some later, so it always exists
 	tasks  []dcos.TaskID
 	files  []string
 	ended  bool        // include the ended tasks of apps
@@ -73,11 +74,14 @@ func parseMergeQuery(r *http.Request) (mergeQuery, error) {
 	for _, a := range q["app"] {
 		m.apps = append(m.apps, dcos.AppID("/"+strings.Trim(a, "/")))
 	}
+	for _, g := range q["group"] {
+		m.groups = append(m.groups, dcos.AppID("/"+strings.Trim(g, "/")))
+	}
 	for _, t := range q["task"] {
 		m.tasks = append(m.tasks, dcos.TaskID(t))
 	}
-	if len(m.apps)+len(m.tasks) == 0 || len(m.apps)+len(m.tasks) > maxMerged {
-		err = errors.Join(err, fmt.Errorf("%w: expected ?app= or ?task=, at most %d of them", dcos.ErrInvalid, maxMerged))
+	if m.names() == 0 || m.names() > maxMerged {
+		err = errors.Join(err, fmt.Errorf("%w: expected ?app=, ?group= or ?task=, at most %d of them", dcos.ErrInvalid, maxMerged))
 	}
 	switch stream := cmp.Or(q.Get("stream"), sandbox.Stdout); stream {
 	case "all":
@@ -99,6 +103,29 @@ func parseMergeQuery(r *http.Request) (mergeQuery, error) {
 	m.ended = ended
 	m.saved, e = api.Flag(q, "download", false)
 	return m, errors.Join(err, e)
+}
+
+// names returns how many apps, groups and tasks the query names.
+func (m *mergeQuery) names() int { return len(m.apps) + len(m.groups) + len(m.tasks) }
+
+// wholeApps returns the apps of which the query asks for all tasks.
+func (m *mergeQuery) wholeApps(v state.View) ([]dcos.AppID, error) {
+	var out []dcos.AppID
+	for _, id := range m.apps {
+		pods, ok := appsOf(v, id)
+		if !ok {
+			return nil, fmt.Errorf("app %.120q: %w", id, dcos.ErrNotFound)
+		}
+		out = append(out, pods...)
+	}
+	for _, id := range m.groups {
+		for row := range v.Apps() {
+			if state.Within(row.App.ID, id) {
+				out = append(out, row.App.ID)
+			}
+		}
+	}
+	return out, nil
 }
 
 // sources returns the logs that the query asks for: those of the tasks that it names
@@ -127,7 +154,7 @@ func (m *mergeQuery) sources(v state.View) ([]source, error) {
 	for _, id := range m.tasks {
 		k, ok := v.RecordedTask(id.Row())
 		switch {
-		case !ok && len(m.tasks)+len(m.apps) > 1: // report it, but still show the other logs
+		case !ok && m.names() > 1: // report it, but still show the other logs
 			out = append(out, source{task: id, file: m.files[0]})
 		case !ok:
 			return nil, fmt.Errorf("task %.120q: %w", id, dcos.ErrNotFound)
@@ -137,21 +164,19 @@ func (m *mergeQuery) sources(v state.View) ([]source, error) {
 			add(k)
 		}
 	}
-	for _, id := range m.apps {
-		pods, ok := appsOf(v, id)
-		if !ok {
-			return nil, fmt.Errorf("app %.120q: %w", id, dcos.ErrNotFound)
-		}
-		for _, id := range pods {
-			for k := range v.TasksOf(id) {
-				if k.Live() || m.ended {
-					add(k)
-				}
+	apps, err := m.wholeApps(v)
+	if err != nil {
+		return nil, err
+	}
+	for _, id := range apps {
+		for k := range v.TasksOf(id) {
+			if k.Live() || m.ended {
+				add(k)
 			}
-			if m.ended {
-				for k := range v.EndedTasksOf(id) {
-					add(k)
-				}
+		}
+		if m.ended {
+			for k := range v.EndedTasksOf(id) {
+				add(k)
 			}
 		}
 	}
@@ -181,7 +206,7 @@ func (m *mergeQuery) remaining(v state.View) ([]source, error) {
 	rest := *m
 	rest.apps = slices.DeleteFunc(slices.Clone(m.apps), func(id dcos.AppID) bool { _, ok := appsOf(v, id); return !ok })
 	rest.tasks = slices.DeleteFunc(slices.Clone(m.tasks), func(id dcos.TaskID) bool { _, ok := v.RecordedTask(id.Row()); return !ok })
-	if len(rest.apps)+len(rest.tasks) == 0 {
+	if rest.names() == 0 {
 		return nil, errAllRemoved
 	}
 	return rest.sources(v)
@@ -248,7 +273,7 @@ func saveLogs(w http.ResponseWriter, m *mergeQuery, entries iter.Seq[client.LogE
 	for e := range entries {
 		key := e.Fields["CONTAINER_ID"] + "/" + e.Fields["FILE"]
 		head := stamp(e.Realtime / 1000)
-		if len(m.apps) > 0 || len(m.tasks) > 1 {
+		if len(m.tasks) != 1 || m.names() > 1 {
 			head += e.Fields["CONTAINER_ID"] + ": "
 		}
 		to, _ := strconv.ParseInt(e.Cursor, 10, 64) // an entry with an error has none

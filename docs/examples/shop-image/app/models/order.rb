@@ -1,0 +1,3 @@
+class Order < ActiveRecord::Base
+  validates :item, presence: true
+end

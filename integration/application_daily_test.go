@@ -1,0 +1,28 @@
+package integration
+
+import (
+	"regexp"
+	"testing"
+)
+
+func TestApplicationDailyCommandsTakeShortNamesAndFailOnACrash(t *testing.T) {
+	parallel(t)
+	l := startLesson(t, readRunbook(t, "daily.md"))
+	l.do(t, "2 of 2 running", `^/demo/clock +running +2/2`, `^clock [0-9a-f]{8}\.1 \| tick$`, `^tick$`)
+	short := regexp.MustCompile(`(?m)^[0-9a-f]{8}\.1`).FindString(l.must(t, "app", "show", "clock"))
+	if out := l.must(t, "logs", short, "--lines", "1"); out != "tick\n" {
+		t.Errorf("the log of task %q is %q, want its last line", short, out)
+	}
+	l.do(t, "back to the configuration", "2 of 2 running", `^tick$`)
+
+	if _, errs, code := l.run(t, `{"id": "/crash", "cmd": "echo out of coffee >&2; exit 3", "cpus": 0.1, "mem": 32, "instances": 0}`, "apply", "-"); code != 0 {
+		t.Fatalf("apply ended with code %d: %s", code, errs)
+	}
+	_, errs, code := l.run(t, "", "scale", "crash", "1")
+	if err := matchesAll(errs, "/crash crashes", "out of coffee"); err != nil || code != 1 {
+		t.Errorf("starting an app that crashes ended with code %d: %v", code, err)
+	}
+	mustContain(t, "the log of an app that crashes", l.must(t, "logs", "crash"), "out of coffee")
+	l.do(t, "/demo/clock has been removed")
+	l.end(t)
+}

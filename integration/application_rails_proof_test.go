@@ -1,0 +1,226 @@
+//go:build proof
+
+package integration
+
+import (
+	"archive/tar"
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/google/go-containerregistry/pkg/v1/mutate"
+	"github.com/google/go-containerregistry/pkg/v1/tarball"
+
+	"github.com/dcos-go/dcos/integration/images"
+)
+
+const failingMigration = `class AddTax < ActiveRecord::Migration[6.1]
+  def change
+    add_column :invoices, :tax, :integer
+  end
+end
+`
+
+// TestApplicationRailsShopIsReleasedUnderLoad follows the tutorial.
+func TestApplicationRailsShopIsReleasedUnderLoad(t *testing.T) {
+	parallel(t)
+	c := newCluster(t, 1, 3)
+	edge := c.agents[0]
+	c.mustDcos(t, "edge", "set", "external", "--nodes", edge.Name())
+	w := c.walkThrough(t, readRunbook(t, "tutorial.md"))
+	if err := os.CopyFS(w.dir, os.DirFS(filepath.Join(root, "docs", "examples"))); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(filepath.Join(w.dir, ".curlrc"), []byte("connect-to = ::"+edge.IP()+":80\nnoproxy = *\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	w.env = append(w.env, "REGISTRY=docker.io/example", "URL=http://shop.localhost", "CURL_HOME="+w.dir)
+	pushShop(t, c, filepath.Join(w.dir, "shop-image"))
+	sql := func(query string) string {
+		t.Helper()
+		return strings.TrimSpace(c.mustDcos(t, "exec", "db", "--", "psql", "-h", "/tmp", "-U", "shop", "-Atc", query))
+	}
+	releaseIs := func(tag string, instances int) {
+		t.Helper()
+		for _, app := range []string{"/shop/web", "/shop/worker"} {
+			mustContain(t, app, c.mustDcos(t, "marathon", "app", "show", app), "example/shop:"+tag)
+		}
+		for _, k := range c.running(t, time.Minute, "/shop/web", instances) {
+			if got := strings.TrimSpace(c.mustDcos(t, "exec", k.ID, "cat", "/shop/RELEASE")); got != tag {
+				t.Errorf("task %s runs release %s, want %s", k.ID, got, tag)
+			}
+		}
+	}
+
+	w.next(t, `^/shop/db +running`, `^/shop/web +running +1/1`, `^/shop/worker +running`)
+	load := orderLoad(t, edge.IP())
+	w.next(t, `"item":"book"`, `^orders: [1-9]`, `^web [0-9a-f]{8}\.1 \| .*Listening`)
+	load.survived(t, "the start")
+	w.run(t, "dcos diff shop/")
+
+	w.next(t)
+	load.survived(t, "the release")
+	releaseIs("2", 1)
+	if got := sql("SELECT count(*) FROM information_schema.columns WHERE table_name = 'orders' AND column_name = 'note'"); got != "1" {
+		t.Errorf("the release has added %s columns, want 1", got)
+	}
+
+	w.next(t, "10 of 10 running", "3 of 3 running")
+	load.survived(t, "scaling")
+
+	w.next(t)
+	load.survived(t, "the rollback")
+	releaseIs("1", 3)
+
+	before := c.running(t, time.Minute, "/shop/web", 3)
+	w.run(t, `sed -i 's/shop:2/shop:3/' shop/*.yaml; dcos apply shop/ || echo "exit code $?"`, `^exit code 1$`, `"invoices" does not exist`)
+	load.survived(t, "a failing migration")
+	releaseIs("1", 3)
+	for i, k := range c.running(t, time.Minute, "/shop/web", 3) {
+		if k.ID != before[i].ID {
+			t.Errorf("a failing migration has replaced task %s by %s", before[i].ID, k.ID)
+		}
+	}
+
+	w.next(t, `nightly`, `^orders in the last day: [1-9]`)
+	taken := load.stop(t)
+	stored := strings.Fields(sql("SELECT item FROM orders WHERE item <> 'book'"))
+	slices.Sort(stored)
+	if !slices.Equal(stored, taken) {
+		t.Errorf("the database has %d orders, which differ from the %d that the shop has taken", len(stored), len(taken))
+	}
+	eventually(t, time.Minute, "the worker has shipped all orders", func() error {
+		if left := sql("SELECT count(*) FROM orders WHERE shipped_at IS NULL"); left != "0" {
+			return fmt.Errorf("%s are left", left)
+		}
+		return nil
+	})
+	t.Logf("%d orders, no failed request", len(taken))
+}
+
+// pushShop does what the example's Dockerfile does, for three releases: the source, that with
+// the tutorial's migration, and that with one that fails.
+func pushShop(t *testing.T, c *cluster, source string) {
+	t.Helper()
+	tutorial, err := os.ReadFile(filepath.Join(root, "docs", "tutorial.md"))
+	must(t, err)
+	postgres, err := images.Get(t.Context(), "postgres:15")
+	must(t, err)
+	must(t, c.registry.Push(t.Context(), "postgres:15", postgres))
+	base, err := images.Get(t.Context(), "rails:6.1")
+	must(t, err)
+	file, err := base.ConfigFile()
+	must(t, err)
+	config := file.Config
+	config.WorkingDir, config.User, config.Env = "/shop", "nobody", append(config.Env, "RAILS_ENV=production", "RACK_ENV=production")
+	base, err = mutate.Config(base, config)
+	must(t, err)
+	for i, added := range []struct{ name, text string }{
+		{},
+		{"20260201000000_add_note.rb", regexp.MustCompile("(?s)```ruby\n(.*?)```").FindStringSubmatch(string(tutorial))[1]},
+		{"20260301000000_add_tax.rb", failingMigration},
+	} {
+		tag := fmt.Sprint(i + 1)
+		must(t, os.WriteFile(filepath.Join(source, "RELEASE"), []byte(tag), 0o644))
+		if added.name != "" {
+			must(t, os.WriteFile(filepath.Join(source, "db", "migrate", added.name), []byte(added.text), 0o644))
+		}
+		dir := t.TempDir()
+		must(t, os.CopyFS(filepath.Join(dir, "shop"), os.DirFS(source)))
+		var files bytes.Buffer
+		archive := tar.NewWriter(&files)
+		must(t, archive.AddFS(os.DirFS(dir)))
+		must(t, archive.Close())
+		layer, err := tarball.LayerFromOpener(func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(files.Bytes())), nil })
+		must(t, err)
+		image, err := mutate.AppendLayers(base, layer)
+		must(t, err)
+		must(t, c.registry.Push(t.Context(), "example/shop:"+tag, image))
+	}
+}
+
+// orders places orders without a pause, and remembers those that the shop has taken.
+type orders struct {
+	*steadyLoad
+	taken []string // guarded by mu
+	end   func()   // lets the requests under way finish
+}
+
+func orderLoad(t *testing.T, edge string) *orders {
+	t.Helper()
+	web := &http.Client{Timeout: patient(time.Minute), Transport: &http.Transport{
+		DialContext: func(ctx context.Context, network, _ string) (net.Conn, error) {
+			return dialer.DialContext(ctx, network, edge+":80")
+		},
+	}}
+	t.Cleanup(web.CloseIdleConnections)
+	order := func(item string) error {
+		req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://shop.localhost/orders?item="+item, http.NoBody)
+		if err != nil {
+			return err
+		}
+		res, err := web.Do(req)
+		if err != nil {
+			return err
+		}
+		defer res.Body.Close()
+		body, err := io.ReadAll(res.Body)
+		if err == nil && res.StatusCode != http.StatusCreated {
+			err = fmt.Errorf("status %d: %.200s", res.StatusCode, body)
+		}
+		return err
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	var clients sync.WaitGroup
+	o := &orders{steadyLoad: &steadyLoad{}, end: func() { cancel(); clients.Wait() }}
+	t.Cleanup(o.end)
+	for i := range 2 {
+		clients.Go(func() {
+			for n := 0; ctx.Err() == nil; n++ {
+				item := fmt.Sprintf("item-%d-%d", i, n)
+				err := order(item)
+				o.mu.Lock()
+				if err == nil {
+					o.answered, o.taken = o.answered+1, append(o.taken, item)
+				} else if len(o.failures) < 100 {
+					o.failures = append(o.failures, fmt.Sprintf("%s %v", time.Now().Format("15:04:05.000"), err))
+				}
+				o.mu.Unlock()
+			}
+		})
+	}
+	return o
+}
+
+func (o *orders) survived(t *testing.T, what string) {
+	t.Helper()
+	if failures := o.goesOn(t, 20); len(failures) > 0 {
+		t.Fatalf("requests failed during %s:\n%s", what, strings.Join(failures, "\n"))
+	}
+}
+
+// stop ends the load and returns the orders that were taken, sorted.
+func (o *orders) stop(t *testing.T) []string {
+	t.Helper()
+	o.survived(t, "the last step")
+	o.end()
+	return slices.Sorted(slices.Values(o.taken))
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

@@ -1,0 +1,157 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/dcos"
+)
+
+// namedChange changes an app or pod and returns the id of its deployment, or changes a group.
+type namedChange struct {
+	act   string // for the refusal of other kinds of thing
+	app   func(ctx context.Context, api *client.Client, s client.Service, args []string) (deployment string, err error)
+	group func(ctx context.Context, api *client.Client, id string, args []string) (client.GroupDeployment, error)
+}
+
+// command makes c the command for the change. It fails if what it starts crashes.
+func (n namedChange) command(e *Env, c *cobra.Command) *cobra.Command {
+	w, dry := waitFlags(c, true), dryRunFlag(c)
+	w.mustLast = true
+	c.RunE = withNamed(e, func(ctx context.Context, api *client.Client, what named, args []string) error {
+		var group client.GroupDeployment
+		var write func(*client.Client) error
+		switch what.kind {
+		case namesApp, namesPod:
+			write = func(api *client.Client) (err error) { w.deployment, err = n.app(ctx, api, what.rows[0], args); return err }
+		case namesGroup:
+			write = func(api *client.Client) (err error) { group, err = n.group(ctx, api, what.id, args); return err }
+		default:
+			return what.refuse(n.act)
+		}
+		if *dry {
+			return dryRun(e, api, write)
+		}
+		if err := write(api); err != nil {
+			return err
+		}
+		if what.kind == namesGroup {
+			return w.group(ctx, e, api, group)
+		}
+		return w.settled(ctx, e, api, what.id)
+	})
+	return c
+}
+
+func scaleByName(e *Env) *cobra.Command {
+	c := &cobra.Command{
+		Use: "scale NAME [INSTANCES]", Short: "Set the number of instances of an app, or multiply those of a group", GroupID: "use", Args: rangeArgs(1, 2),
+		Example: "  dcos scale /shop/web 10\n  dcos scale /shop --by 0.5", ValidArgsFunction: complete(e, dailyNames),
+	}
+	how := writeFlags(c, false)
+	by := c.Flags().Float64("by", 1, "for a group: multiply the instances of each app by this `factor`, and round up")
+	return namedChange{
+		act: "scale",
+		app: func(ctx context.Context, api *client.Client, s client.Service, args []string) (string, error) {
+			if len(args) == 0 || c.Flags().Changed("by") {
+				return "", usagef("give the number of instances, as in `dcos scale %s 3`; --by is for groups", s.ID)
+			}
+			n, err := strconv.Atoi(args[0])
+			if err != nil || n < 0 {
+				return "", usagef("INSTANCES %q: expected a number of at least 0", args[0])
+			}
+			if s.Pod {
+				return api.ScalePod(ctx, s.ID, n, *how)
+			}
+			d, err := api.ScaleApp(ctx, s.ID, n, *how)
+			return d.DeploymentID, err
+		},
+		group: func(ctx context.Context, api *client.Client, id string, args []string) (client.GroupDeployment, error) {
+			if len(args) > 0 || !c.Flags().Changed("by") {
+				return client.GroupDeployment{}, usagef("%s is a group: give a factor, as in `dcos scale %s --by 2`, or name one of its apps", id, id)
+			}
+			return api.ScaleGroup(ctx, id, *by, *how)
+		},
+	}.command(e, c)
+}
+
+func rollbackCommand(e *Env) *cobra.Command {
+	c := &cobra.Command{
+		Use: "rollback NAME", Short: "Return an app or a group to its previous definition", GroupID: "use", Args: exactArgs(1),
+		Long: "Return an app or pod to its previous configuration, or a group to the definitions before its last deployment. A\n" +
+			"deployment that is still under way is taken back. Volumes keep their data, and no job runs.",
+		Example: "  dcos rollback /shop\n  dcos rollback /shop/web --list\n  dcos rollback /shop/web --to 2026-01-31T12:00:00.000Z", ValidArgsFunction: complete(e, dailyNames),
+	}
+	how := writeFlags(c, false)
+	to := c.Flags().String("to", "", "return to this `version`")
+	list := c.Flags().Bool("list", false, "only print the versions, newest first")
+	c.MarkFlagsMutuallyExclusive("to", "list")
+	namedChange{
+		act: "roll back",
+		app: func(ctx context.Context, api *client.Client, s client.Service, _ []string) (string, error) {
+			return rollBackApp(ctx, e, api, s, *to, *how)
+		},
+		group: func(ctx context.Context, api *client.Client, id string, _ []string) (client.GroupDeployment, error) {
+			return api.RollBackGroup(ctx, id, *to, *how)
+		},
+	}.command(e, c)
+	rollBack := c.RunE
+	c.RunE = func(cmd *cobra.Command, args []string) error {
+		if !*list {
+			return rollBack(cmd, args)
+		}
+		return withNamed(e, func(ctx context.Context, api *client.Client, n named, _ []string) error {
+			return printVersions(ctx, e, api, n)
+		})(cmd, args)
+	}
+	return c
+}
+
+func rollBackApp(ctx context.Context, e *Env, api *client.Client, s client.Service, to string, how client.Write) (string, error) {
+	if to == "" && s.Deployment != "" {
+		all, err := api.Deployments(ctx)
+		if err != nil {
+			return "", err
+		}
+		// Cancelling leaves the old tasks alone. It would remove a new app, and undo no more than a scaling.
+		if slices.ContainsFunc(all, func(d client.DeploymentInfo) bool { return d.ID == s.Deployment && replacesTasks(d) }) {
+			d, err := api.CancelDeployment(ctx, s.Deployment, false)
+			return d.DeploymentID, err
+		}
+	}
+	how.Force = how.Force || s.Deployment != ""
+	to, deployment, err := api.Revert(ctx, s, to, how)
+	if errors.Is(err, client.ErrNoEarlierVersion) {
+		return "", explanation{what: s.ID + " has never had another configuration", next: "dcos rollback " + s.ID + " --list", err: dcos.ErrNotFound}
+	}
+	if err == nil {
+		fmt.Fprintf(e.Err, "%s: back to the configuration of %s\n", s.ID, printable(to))
+	}
+	return deployment, err
+}
+
+// replacesTasks reports whether a deployment changes the configuration of one app or pod.
+func replacesTasks(d client.DeploymentInfo) bool {
+	return len(affected(d)) == 1 && len(d.CurrentActions) == 1 && strings.HasPrefix(d.CurrentActions[0].Action, "Restart")
+}
+
+func printVersions(ctx context.Context, e *Env, api *client.Client, n named) error {
+	versions, ok := map[kindOfName]func(context.Context, string) ([]string, error){
+		namesApp: api.AppVersions, namesPod: api.PodVersions, namesGroup: api.GroupVersions,
+	}[n.kind]
+	if !ok {
+		return n.refuse("list the versions of")
+	}
+	all, err := versions(ctx, n.id)
+	for _, version := range all {
+		fmt.Fprintln(e.Out, printable(version))
+	}
+	return err
+}

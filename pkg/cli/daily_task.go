@@ -1,0 +1,164 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/dcos-go/dcos/pkg/client"
+)
+
+const (
+	// dailyLines is how many lines `dcos logs` shows by default.
+	dailyLines = 50
+	// maxLogged is the number of tasks whose two streams a master merges.
+	maxLogged = 32
+)
+
+func logsCommand(e *Env) *cobra.Command {
+	c := &cobra.Command{
+		Use: "logs NAME", Short: "Show the output of an app, group, job or task", GroupID: "see", Args: exactArgs(1), ValidArgsFunction: complete(e, dailyNames),
+		Long: "Show the standard output and error of an app, pod, service, group, job or task, merged in order of time. Of an app\n" +
+			"without a running task, it shows the task that ended last. --follow includes tasks that start later.",
+		Example: "  dcos logs /shop --follow\n  dcos logs web --since 10m --grep 'error|warn'\n  dcos logs 1a2b3c4d.1",
+	}
+	var l logFlags
+	l.addWith(c, dailyLines)
+	stream := c.Flags().String("stream", "all", "stdout, stderr or all")
+	c.RunE = withNamed(e, func(ctx context.Context, api *client.Client, n named, _ []string) error {
+		if err := l.check(c); err != nil {
+			return err
+		}
+		tasks, err := n.allTasks(ctx, api)
+		if err != nil {
+			return err
+		}
+		m, err := n.logsOf(e, tasks, client.MergedLogs{Logs: l.Logs, Stream: *stream})
+		if err != nil {
+			return err
+		}
+		err = l.print(e, api.Logs(ctx, m), n.logPrefix())
+		if m.Follow && isNotFound(err) { // it existed when the command started
+			fmt.Fprintf(e.Err, "The log ends here: %s was removed\n", printable(n.id))
+			return nil
+		}
+		return err
+	})
+	return withAtFlag(c)
+}
+
+// logsOf completes the request for the logs of a name.
+func (n named) logsOf(e *Env, tasks []client.Task, m client.MergedLogs) (client.MergedLogs, error) {
+	tasks = logged(tasks, n.kind == namesJob || n.kind == namesRun)
+	whole := m.Follow && n.kind != namesTask && n.kind != namesRun && len(tasks) <= maxLogged
+	if len(tasks) > maxLogged {
+		fmt.Fprintf(e.Err, "%s has %d tasks; showing the %d newest\n", n.id, len(tasks), maxLogged)
+		tasks = tasks[:maxLogged]
+	}
+	switch {
+	case whole && (n.kind == namesGroup || n.kind == namesJob):
+		m.Groups = []string{n.id}
+	case whole:
+		m.Apps = []string{n.id}
+	case len(tasks) == 0:
+		return m, notFound(n.id+" has no task that has been placed on a node, and so no log", "dcos why "+n.id)
+	default:
+		m.Follow = m.Follow && slices.ContainsFunc(tasks, func(k client.Task) bool { return !endedStates[k.State] })
+	}
+	for _, k := range tasks {
+		if !whole || endedStates[k.State] {
+			m.Tasks = append(m.Tasks, k.ID)
+		}
+	}
+	return m, nil
+}
+
+// logged returns the tasks whose logs to show, newest first: those that have not ended and,
+// for each app without one, the instance that ended last, or all of them.
+func logged(tasks []client.Task, all bool) []client.Task {
+	tasks = slices.DeleteFunc(tasks, func(k client.Task) bool { return k.Node == "" })
+	live, lastEnd := map[string]bool{}, map[string]string{}
+	for _, k := range tasks {
+		live[k.App] = live[k.App] || !endedStates[k.State]
+		lastEnd[k.App] = max(lastEnd[k.App], k.EndedAt)
+	}
+	tasks = slices.DeleteFunc(tasks, func(k client.Task) bool {
+		return !all && endedStates[k.State] && (live[k.App] || k.EndedAt != lastEnd[k.App])
+	})
+	slices.SortStableFunc(tasks, func(a, b client.Task) int { return strings.Compare(b.CreatedAt, a.CreatedAt) })
+	return tasks
+}
+
+// logPrefix returns what stands before each line: the task, and in a group also its app.
+func (n named) logPrefix() func(client.LogEntry) string {
+	if len(n.tasks) == 1 {
+		return nil
+	}
+	return func(line client.LogEntry) string {
+		id := line.Fields["CONTAINER_ID"]
+		if n.kind != namesGroup && n.kind != namesService {
+			return shortTask(id) + " | "
+		}
+		return strings.TrimPrefix(appOfTask(id), strings.TrimSuffix(n.id, "/")+"/") + " " + shortTask(id) + " | "
+	}
+}
+
+func execCommand(e *Env) *cobra.Command {
+	c := &cobra.Command{
+		Use: "exec [-i] [-t] NAME [--] [COMMAND [ARG]...]", Short: "Run a program, or a shell, in a running task", GroupID: "use",
+		ValidArgsFunction: complete(e, appNames),
+		Long: "Run a program in a task, or in one of the tasks of an app, pod or service, and return its exit code. Without\n" +
+			"COMMAND it runs sh. On a terminal, -i and -t are the default. For a task of its own, use `dcos run --like`.",
+		Example: "  dcos exec /shop/web\n  dcos exec db -- psql -U shop\n  dcos exec -i 1a2b3c4d.1 tar x < conf.tar",
+	}
+	c.Args = func(cmd *cobra.Command, args []string) error { return rangeArgs(1, 1)(cmd, args[:min(len(args), 1)]) }
+	var x execFlags
+	x.add(c)
+	container := c.Flags().StringP("container", "c", "", "the container of a pod; the default is its first")
+	c.RunE = withNamed(e, func(ctx context.Context, api *client.Client, n named, args []string) error {
+		if len(args) == 0 {
+			args, x.interactive = []string{"sh"}, true
+		}
+		command, err := program(args)
+		if err != nil {
+			return err
+		}
+		if n.kind == namesGroup {
+			return n.refuse("run a program in")
+		}
+		tasks, err := n.allTasks(ctx, api)
+		if err != nil {
+			return err
+		}
+		k, others, ok := execTarget(tasks, *container)
+		if !ok {
+			return notFound(n.id+" has no running task"+inParentheses(*container), "dcos app show "+n.id)
+		}
+		if e.TTY && !c.Flags().Changed("interactive") && !c.Flags().Changed("tty") {
+			x.interactive, x.tty = true, true
+		}
+		if others && e.TTY {
+			fmt.Fprintf(e.Err, "In %s on %s\n", shortTask(k.ID), printable(cmp.Or(k.Hostname, k.IP)))
+		}
+		return x.run(ctx, e, api, k, command)
+	})
+	return c
+}
+
+// execTarget chooses a running task: one that is not stopping or unhealthy if there is one,
+// and of those the oldest. others reports whether there was a choice.
+func execTarget(tasks []client.Task, container string) (_ client.Task, others, ok bool) {
+	tasks = slices.DeleteFunc(tasks, func(k client.Task) bool {
+		return k.State != "running" && k.State != "stopping" || container != "" && !strings.HasPrefix(shortTask(k.ID), container+".")
+	})
+	if len(tasks) == 0 {
+		return client.Task{}, false, false
+	}
+	slices.SortStableFunc(tasks, func(a, b client.Task) int { return strings.Compare(a.CreatedAt, b.CreatedAt) })
+	sound := slices.IndexFunc(tasks, func(k client.Task) bool { return k.Goal == "run" && (k.Health == "" || passesChecks(k)) })
+	return tasks[max(sound, 0)], len(tasks) > 1, true
+}
