@@ -43,11 +43,31 @@ func (n namedChange) command(e *Env, c *cobra.Command) *cobra.Command {
 			return err
 		}
 		if what.kind == namesGroup {
-			return w.group(ctx, e, api, group)
+			return groupLasts(ctx, e, api, w, group)
 		}
 		return w.settled(ctx, e, api, what.id)
 	})
 	return c
+}
+
+// groupLasts waits for a group's deployment, and then for the tasks that it has started to last.
+func groupLasts(ctx context.Context, e *Env, api *client.Client, w *waitOptions, d client.GroupDeployment) error {
+	if err := w.group(ctx, e, api, d.ID); err != nil || w.noWait || d.ID == "" {
+		return err
+	}
+	d, err := api.GroupDeployment(ctx, d.ID)
+	if err != nil || d.State != client.GroupSucceeded { // its canaries wait for a person
+		return err
+	}
+	var started []string
+	for _, step := range d.Steps {
+		for _, a := range step.Actions {
+			if (a.Kind == "app" || a.Kind == "pod") && a.Action != "remove" && a.Action != "await" {
+				started = append(started, a.ID)
+			}
+		}
+	}
+	return lasts(ctx, e, api, started...)
 }
 
 func scaleByName(e *Env) *cobra.Command {

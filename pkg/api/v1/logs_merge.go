@@ -119,7 +119,7 @@ func (m *mergeQuery) wholeApps(v state.View) ([]dcos.AppID, error) {
 		out = append(out, pods...)
 	}
 	for _, id := range m.groups {
-		for row := range v.Apps() {
+		for row := range v.AllApps() {
 			if state.Within(row.App.ID, id) {
 				out = append(out, row.App.ID)
 			}
