@@ -30,7 +30,10 @@ func (n namedChange) command(e *Env, c *cobra.Command) *cobra.Command {
 		var write func(*client.Client) error
 		switch what.kind {
 		case namesApp, namesPod:
-			write = func(api *client.Client) (err error) { w.deployment, err = n.app(ctx, api, what.rows[0], args); return err }
+			write = func(api *client.Client) (err error) {
+				w.deployment, err = n.app(ctx, api, what.rows[0], args)
+				return err
+			}
 		case namesGroup:
 			write = func(api *client.Client) (err error) { group, err = n.group(ctx, api, what.id, args); return err }
 		default:

@@ -190,7 +190,7 @@ func tasksOfRuns(runs ...client.Run) []client.Task {
 	for _, run := range runs {
 		for _, k := range run.Tasks {
 			out = append(out, client.Task{
-				ID: k.ID, App: appOfTask(k.ID), State: k.State, Goal: "run", Node: k.Node, Hostname: k.Hostname, Message: k.Message, Exit: k.Exit,
+				ID: k.ID, App: appOfTask(k.ID), State: k.State, Goal: "run", Job: run.Job, Run: run.ID, Node: k.Node, Hostname: k.Hostname, Message: k.Message, Exit: k.Exit,
 				CreatedAt: cmp.Or(k.StartedAt, run.CreatedAt), StartedAt: k.StartedAt, EndedAt: k.EndedAt,
 			})
 		}
