@@ -139,8 +139,8 @@ func (s *Schedule) read(expression string) error {
 // unrestricted reports whether a field has a star for all its values.
 func unrestricted(text string) bool {
 	return slices.ContainsFunc(strings.Split(text, ","), func(item string) bool {
-		item = strings.TrimSuffix(item, "/1")
-		return item == "*" || item == "?"
+		_, step, stepped := strings.Cut(item, "/")
+		return strings.IndexAny(item, "*?") == 0 && (!stepped || strings.TrimLeft(step, "+0") == "1")
 	})
 }
 
