@@ -58,6 +58,7 @@ func tuneGC(ctx context.Context) error {
 	sum := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}}
 	var pace gcPace
 	var freed time.Time
+	owed := false // the memory of the last burst has not been returned yet
 	for {
 		var at time.Time
 		select {
@@ -66,17 +67,16 @@ func tuneGC(ctx context.Context) error {
 		case at = <-t.C:
 		}
 		metrics.Read(sum)
-		if !pace.observe(sum[0].Value.Uint64()) {
-			continue
-		}
-		if pace.idle {
-			debug.SetGCPercent(idlePercent)
-			if freed.IsZero() || at.Sub(freed) >= freeInterval { // FreeOSMemory runs a full collection
-				freed = at
-				debug.FreeOSMemory()
+		if pace.observe(sum[0].Value.Uint64()) {
+			if owed = pace.idle; pace.idle {
+				debug.SetGCPercent(idlePercent)
+			} else {
+				debug.SetGCPercent(busyPercent)
 			}
-		} else {
-			debug.SetGCPercent(busyPercent)
+		}
+		if owed && (freed.IsZero() || at.Sub(freed) >= freeInterval) { // FreeOSMemory runs a full collection
+			freed, owed = at, false
+			debug.FreeOSMemory()
 		}
 	}
 }

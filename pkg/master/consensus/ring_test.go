@@ -24,6 +24,17 @@ func views(g *Ring) (own, sum int) {
 	return own, sum
 }
 
+func TestFewerChangesOfRunsAreKept(t *testing.T) {
+	t.Parallel()
+	g := NewRing(state.New().View(), 10*runWeight, time.Hour)
+	for i := range 100 {
+		g.Push(state.Commit{Index: dcos.Index(i + 1), Changes: []state.Change{{Table: state.TableRuns}}})
+	}
+	if len(g.commits) != 10 || g.changes != 10*runWeight {
+		t.Errorf("%d commits are kept, counted as %d changes", len(g.commits), g.changes)
+	}
+}
+
 func TestOldViewsAreDroppedByCountAndChanges(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct {

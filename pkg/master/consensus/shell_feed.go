@@ -21,6 +21,22 @@ const (
 	ringViewChanges = 8192
 )
 
+// runWeight is how many changes that of a run counts as. Every run makes and drops an app
+// with its definition and tasks. Thousands of those among the rows that stay would leave the
+// heap in pieces that cannot be given back.
+const runWeight = 16
+
+// weight returns how many changes a commit counts as.
+func weight(c *state.Commit) int {
+	n := len(c.Changes)
+	for i := range c.Changes {
+		if c.Changes[i].Table == state.TableRuns {
+			n += runWeight - 1
+		}
+	}
+	return n
+}
+
 // Ring holds the latest view of the state and the recent commits that changed
 // it. A reader that takes the view and then watches from its index misses no
 // change.
@@ -66,17 +82,18 @@ func (g *Ring) Push(c state.Commit) {
 		return
 	}
 	g.commits = append(g.commits, c)
-	g.changes += len(c.Changes)
-	for g.viewed += len(c.Changes); g.exact < len(g.commits)-1 && (len(g.commits)-g.exact > ringViews || g.viewed > ringViewChanges); g.exact++ {
-		g.viewed -= len(g.commits[g.exact].Changes)
+	n := weight(&c)
+	g.changes += n
+	for g.viewed += n; g.exact < len(g.commits)-1 && (len(g.commits)-g.exact > ringViews || g.viewed > ringViewChanges); g.exact++ {
+		g.viewed -= weight(&g.commits[g.exact])
 		g.commits[g.exact].View = state.View{}
 	}
 	drop := 0
 	for drop < len(g.commits)-1 && (g.changes > g.limit || c.Time.Sub(g.commits[drop].Time) > g.age) {
-		g.changes -= len(g.commits[drop].Changes)
+		g.changes -= weight(&g.commits[drop])
 		g.base = g.commits[drop].Index
 		if drop >= g.exact {
-			g.viewed -= len(g.commits[drop].Changes)
+			g.viewed -= weight(&g.commits[drop])
 		}
 		g.commits[drop] = state.Commit{}
 		drop++
