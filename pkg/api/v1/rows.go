@@ -113,8 +113,8 @@ func taskRow(v state.View, k *dcos.Task) client.Task {
 	if ok && def.Pod != nil {
 		out.Containers = containerRows(k, def.Pod)
 	}
-	if ok && def.Run != nil {
-		out.Run, out.Job = string(def.Run.Run), string(def.Run.Job)
+	if r, ok := v.Run(k.ID.Run()); ok && r.App == k.App { // the app of an ended run is gone
+		out.Run, out.Job = string(r.ID), string(r.Job)
 	}
 	return out
 }
