@@ -60,6 +60,11 @@ var used = []any{
 	client.ServicePlan{},
 	client.ServicePods{},
 	client.ServiceEndpoint{},
+	client.List[client.GroupDeployment]{},
+	client.JobStatus{},
+	client.List[client.Run]{},
+	client.List[client.Secret]{},
+	client.SecretWrite{},
 }
 
 func TestThePagesTypesAreThoseOfTheClient(t *testing.T) {

@@ -113,7 +113,7 @@ export async function whole(kit) {
   await step('scaling on the page is visible on the command line', async () => {
     await row(page, '/hello-world').getByRole('button').click()
     await page.getByRole('button', { name: 'One more' }).click()
-    await page.getByText('dcos marathon app update /hello-world instances=3').waitFor()
+    await page.getByText('dcos scale /hello-world 3').waitFor()
     await page.getByRole('button', { name: 'Scale', exact: true }).click()
     await head(page, '/hello-world').getByText('3 of 3 instances running').waitFor()
     await until('three instances', async () => JSON.parse(await dcos('marathon', 'app', 'show', '/hello-world')).instances === 3)
@@ -163,7 +163,7 @@ export async function whole(kit) {
     await row(page, '/pair').getByRole('button').click()
     await head(page, '/pair').waitFor()
     await page.getByRole('button', { name: 'One more' }).click()
-    await page.getByText('dcos marathon pod scale /pair 2').waitFor()
+    await page.getByText('dcos scale /pair 2').waitFor()
     await page.getByRole('button', { name: 'Scale', exact: true }).click()
     await head(page, '/pair').getByText('2 of 2 instances running').waitFor()
     const before = (await instances()).map(i => i.specReference)

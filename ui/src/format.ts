@@ -126,3 +126,22 @@ export function ports(ranges: string | undefined): number {
   for (const [, from, to] of (ranges ?? '').matchAll(/(\d+)(?:-(\d+))?/g)) n += to ? Number(to) - Number(from) + 1 : 1
   return n
 }
+
+// lasted formats a duration given in milliseconds, to two units.
+export function lasted(ms: number): string {
+  const s = Math.round(ms / 1000)
+  if (ms < 10_000) return `${trim(Math.max(0, ms) / 1000, 1)} s`
+  if (s < 60) return `${s} s`
+  if (s < 3600) return `${Math.floor(s / 60)} min ${s % 60} s`
+  return `${Math.floor(s / 3600)} h ${Math.floor((s % 3600) / 60)} min`
+}
+
+// inZone formats a time as the clocks of a time zone show it. A zone that the browser does not know gives UTC.
+export function inZone(at: string, timeZone: string): string {
+  const how = { weekday: 'short', day: 'numeric', month: 'short', hour: '2-digit', minute: '2-digit' } as const
+  try {
+    return new Date(at).toLocaleString('en-GB', { ...how, timeZone, timeZoneName: 'short' })
+  } catch {
+    return inZone(at, 'UTC')
+  }
+}

@@ -10,3 +10,8 @@ export function covers(grants: User['grants'], action: string, path: string): bo
     g => (g.actions.includes(action) || g.actions.includes('full')) && segments(g.path).every((s, i) => s === want[i]),
   )
 }
+
+// coversSome reports whether grants allow an action on a path or on anything below it.
+export function coversSome(grants: User['grants'], action: string, path: string): boolean {
+  return covers(grants, action, path) || grants.some(g => g.path.startsWith(`${path}/`) && covers([g], action, g.path))
+}

@@ -102,6 +102,31 @@ const create = createRoute({
   path: '/new',
   component: lazyRouteComponent(() => import('./routes/edit/new')),
 })
+const group = createRoute({
+  ...parent,
+  path: '/group/$',
+  component: lazyRouteComponent(() => import('./routes/group/page'), 'GroupPage'),
+})
+const jobs = createRoute({
+  ...parent,
+  path: '/jobs',
+  component: lazyRouteComponent(() => import('./routes/jobs/list'), 'Jobs'),
+})
+const job = createRoute({
+  ...parent,
+  path: '/job/$',
+  component: lazyRouteComponent(() => import('./routes/jobs/page'), 'JobPage'),
+})
+const createJob = createRoute({
+  ...parent,
+  path: '/new-job',
+  component: lazyRouteComponent(() => import('./routes/jobs/edit'), 'NewJob'),
+})
+const secrets = createRoute({
+  ...parent,
+  path: '/secrets',
+  component: lazyRouteComponent(() => import('./routes/secrets/page'), 'Secrets'),
+})
 const tasks = createRoute({ ...parent, path: '/tasks', component: Tasks })
 const catalog = createRoute({
   ...parent,
@@ -132,6 +157,11 @@ export const router = createRouter({
     services,
     service,
     create,
+    group,
+    jobs,
+    job,
+    createJob,
+    secrets,
     tasks,
     traffic,
     catalog,

@@ -4,7 +4,7 @@ import * as calls from './api/calls'
 import { asError, onSignedOut, type ApiError } from './api/http'
 import type { User } from './api/types'
 import { startLive, stopLive } from './live/live'
-import { covers } from './rights'
+import { covers, coversSome } from './rights'
 
 export type Session =
   { state: 'unknown' } | { state: 'out'; problem?: ApiError | undefined } | { state: 'in'; user: User }
@@ -41,6 +41,12 @@ export function useRefusal(doing: string, action: 'read' | 'write' | 'exec', pat
   const now = useSession()
   if (now.state !== 'in' || covers(now.user.grants, action, path)) return ''
   return `${doing} requires a grant for ${action} on ${path}, which ${now.user.id} does not have. Ask an administrator for it.`
+}
+
+// useSomewhere reports whether the user may do something on a path, or on a part of it.
+export function useSomewhere(action: 'read' | 'write', path: string): boolean {
+  const now = useSession()
+  return now.state === 'in' && coversSome(now.user.grants, action, path)
 }
 
 async function enter() {

@@ -8,7 +8,7 @@ import { Icon, Logo } from './design/icons'
 import { Glyph } from './design/state'
 import { WordsContext, wordsOf, type Words } from './design/words'
 import { useCluster, useStatus, useServices, useTopic } from './live/live'
-import { signOut, useRefusal, useSession } from './session'
+import { signOut, useRefusal, useSession, useSomewhere } from './session'
 import { useTheme } from './theme'
 
 const none: Words = new Map()
@@ -66,6 +66,9 @@ const titles: Record<string, string> = {
   '/': 'Overview',
   '/nodes': 'Nodes',
   '/services': 'Services',
+  '/jobs': 'Jobs',
+  '/new-job': 'Create a job',
+  '/secrets': 'Secrets',
   '/tasks': 'Tasks',
   '/traffic': 'Traffic',
   '/catalog': 'Catalog',
@@ -83,7 +86,10 @@ function Side() {
   const services = useServices().length
   const cluster = useCluster()
   const noActivity = useRefusal('Activity', 'read', '/cluster'),
-    noPeople = useRefusal('People', 'read', '/users')
+    noPeople = useRefusal('People', 'read', '/users'),
+    noJobs = useRefusal('Jobs', 'read', '/apps'),
+    noSecrets = !useSomewhere('read', '/secrets')
+  const jobs = useTopic('jobs').length
   const tasks = useTopic('tasks')
   const running = useMemo(() => tasks.reduce((n, t) => n + (t.state === 'running' ? 1 : 0), 0), [tasks])
   return (
@@ -94,6 +100,8 @@ function Side() {
       </Link>
       <Item to="/" icon="overview" text="Overview" />
       <Item to="/services" icon="services" text="Services" n={services} />
+      {!noJobs && <Item to="/jobs" icon="jobs" text="Jobs" n={jobs} />}
+      {!noSecrets && <Item to="/secrets" icon="secrets" text="Secrets" />}
       <Item to="/tasks" icon="tasks" text="Tasks" n={running} />
       <Item to="/nodes" icon="nodes" text="Nodes" n={nodes} />
       <Item to="/traffic" icon="traffic" text="Traffic" />
@@ -111,12 +119,14 @@ function Item({
   text,
   n,
 }: {
-  to: '/' | '/services' | '/tasks' | '/nodes' | '/traffic' | '/catalog' | '/activity' | '/people'
+  to: '/' | '/services' | '/jobs' | '/secrets' | '/tasks' | '/nodes' | '/traffic' | '/catalog' | '/activity' | '/people'
   icon: Parameters<typeof Icon>[0]['name']
   text: string
   n?: number
 }) {
-  const page = useRouterState({ select: s => to !== '/' && s.location.pathname.startsWith(`${to.slice(0, -1)}/`) }) // the page of one of its rows
+  const page = useRouterState({
+    select: s => to !== '/' && s.location.pathname.replace(/^\/group\//, '/service/').startsWith(`${to.slice(0, -1)}/`),
+  }) // the page of one of its rows
   return (
     <Link to={to} activeOptions={{ exact: true, includeSearch: false }} className={page ? 'item active' : 'item'}>
       <Icon name={icon} />

@@ -1,7 +1,7 @@
 // Definitions of apps and pods, their versions and deployments.
 import type { Doc } from '../forms/document'
 import { own } from '../forms/document'
-import { quote } from './calls'
+import { given, quote } from './calls'
 import { call, get } from './http'
 import type { DryRun, EventList, Service } from './types'
 
@@ -62,7 +62,6 @@ export const cancel = (deployment: string, stay: boolean) =>
 export const promote = (deployment: string) =>
   call<unknown>('POST', `/dcos/v1/deployments/${encodeURIComponent(deployment)}/promote`)
 
-const given = (command: string, doc: unknown) => `${command} <<< ${quote(JSON.stringify(doc))}`
 export const cli = {
   create: (doc: Doc) => given(`dcos marathon ${Array.isArray(doc.containers) ? 'pod' : 'app'} add`, doc),
   // change takes the smallest change for an app, and the whole definition for a pod.

@@ -41,17 +41,16 @@ export function quote(word: string): string {
   return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`
 }
 
+// given returns a command that reads a document from its standard input.
+export const given = (command: string, doc: unknown) => `${command} <<< ${quote(JSON.stringify(doc))}`
+
 export const cli = {
-  show: (s: Service) => `dcos marathon ${kind(s)} show ${quote(s.id)}`,
-  scale: (s: Service, n: number, force = false) =>
-    (s.pod ? `dcos marathon pod scale ${quote(s.id)} ${n}` : `dcos marathon app update ${quote(s.id)} instances=${n}`) +
-    (force ? ' --force' : ''),
-  restart: (s: Service, force = false) => `dcos marathon ${kind(s)} restart ${quote(s.id)}${force ? ' --force' : ''}`,
+  scale: (s: Service, n: number, force = false) => `dcos scale ${quote(s.id)} ${n}${force ? ' --force' : ''}`,
+  restart: (s: Service, force = false) => `dcos app restart ${quote(s.id)}${force ? ' --force' : ''}`,
   remove: (s: Service, force = false) =>
     s.package
       ? `dcos package uninstall ${quote(s.package)} --app-id=${quote(s.id)} --yes`
-      : `dcos marathon ${kind(s)} remove ${quote(s.id)}${force ? ' --force' : ''}`,
+      : `dcos app remove ${quote(s.id)}${force ? ' --force' : ''}`,
   why: (id: string) => `dcos why ${quote(id)}`,
-  log: (task: string, file: string) => `dcos task log --follow ${quote(task)} ${file}`,
   kill: (task: string) => `dcos task kill ${quote(task)}`,
 }

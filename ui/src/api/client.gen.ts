@@ -21,6 +21,7 @@ export interface Answers {
 
 export interface App {
   acceptedResourceRoles?: string[]
+  aliases?: string[]
   args?: string[]
   backoffFactor: number
   backoffSeconds: number
@@ -31,11 +32,12 @@ export interface App {
   cpus: number
   deployments?: DeploymentRef[] | null
   disk: number
-  env?: Record<string, string>
+  env?: Record<string, string | SecretKey>
   everyNode?: boolean
   executor: string
   fence?: string
   fetch?: Artifact[]
+  files?: AppFile[]
   gpus: number
   healthChecks?: HealthCheck[]
   id: string
@@ -55,6 +57,7 @@ export interface App {
   resourceLimits?: ResourceLimits
   role: string
   routes?: AppRoute[]
+  secrets?: Record<string, SecretSource>
   taskKillGracePeriodSeconds?: number
   tasks?: AppTask[] | null
   tasksHealthy?: number
@@ -75,6 +78,13 @@ export interface AppContainer {
   portMappings?: PortMapping[] | null
   type: string
   volumes: AppVolume[] | null
+}
+
+export interface AppFile {
+  base64?: string
+  mode?: string
+  path: string
+  text?: string
 }
 
 export interface AppRoute {
@@ -120,6 +130,7 @@ export interface AppVolume {
   hostPath?: string
   mode: string
   persistent?: PersistentVolume
+  secret?: string
 }
 
 export interface Artifact {
@@ -261,6 +272,7 @@ export interface DeploymentInfo {
   care?: Care
   currentActions: DeploymentAction[]
   currentStep: number
+  group?: string
   id: string
   steps: DeploymentStep[] | null
   totalSteps: number
@@ -280,6 +292,7 @@ export interface DockerContainer {
   image: string
   parameters: DockerParameter[] | null
   privileged: boolean
+  pullConfig?: SecretKey
 }
 
 export interface DockerParameter {
@@ -405,6 +418,43 @@ export interface Grant {
   path: string
 }
 
+export interface GroupAction {
+  action: 'create' | 'update' | 'scale' | 'remove' | 'run' | 'await'
+  deployment?: string
+  id: string
+  kind: 'app' | 'pod' | 'service' | 'job' | 'group'
+  run?: string
+  state: 'pending' | 'running' | 'done' | 'failed' | 'skipped' | 'left'
+  stuck?: 'unplaced' | 'crashing' | 'canary'
+  why?: string
+}
+
+export interface GroupDeployment {
+  by?: string
+  currentStep: number
+  endedAt?: string
+  group: string
+  id: string
+  rollback?: boolean
+  startedAt: string
+  state: 'running' | 'succeeded' | 'failed' | 'cancelled' | 'superseded'
+  steps?: GroupStep[]
+  totalSteps: number
+  version: string
+  why?: string
+}
+
+export interface GroupDeploymentList {
+  cursor?: string
+  index: number
+  items: GroupDeployment[]
+  total: number
+}
+
+export interface GroupStep {
+  actions: GroupAction[]
+}
+
 export interface HTTPCheck {
   endpoint?: string
   path?: string
@@ -441,6 +491,7 @@ export interface HealthCheckResult {
 }
 
 export interface HealthCommand {
+  argv?: string[] | null
   value: string
 }
 
@@ -476,6 +527,23 @@ export interface InstalledPackage {
   name: string
   release: number
   version: string
+}
+
+export interface JobStatus {
+  active: number
+  dependencies?: string[]
+  description?: string
+  failures: number
+  id: string
+  last?: Run
+  need: Resources
+  next: string[]
+  path: string
+  schedules: Schedule[]
+  state: 'running' | 'waiting' | 'scheduled' | 'unscheduled'
+  successes: number
+  version: string
+  why?: string
 }
 
 export interface JoinToken {
@@ -648,8 +716,9 @@ export interface PersistentVolume {
 }
 
 export interface Pod {
+  aliases?: string[]
   containers: PodContainer[] | null
-  environment?: Record<string, string>
+  environment?: Record<string, string | SecretKey>
   executorResources: PodResources
   fence?: string
   id: string
@@ -659,6 +728,7 @@ export interface Pod {
   routes?: AppRoute[]
   scaling: PodScaling
   scheduling: PodScheduling
+  secrets?: Record<string, SecretSource>
   user?: string
   version?: string
   volumes: PodVolume[] | null
@@ -680,7 +750,7 @@ export interface PodContainer {
   artifacts?: Artifact[]
   check?: InfoCheck
   endpoints?: PodEndpoint[]
-  environment?: Record<string, string>
+  environment?: Record<string, string | SecretKey>
   exec?: PodExec
   files?: string[]
   healthCheck?: ContainerCheck
@@ -714,6 +784,7 @@ export interface PodImage {
   forcePull: boolean
   id: string
   kind: string
+  pullConfig?: SecretKey
 }
 
 export interface PodLifecycle {
@@ -755,6 +826,7 @@ export interface PodVolume {
   host?: string
   name: string
   persistent?: PersistentVolume
+  secret?: string
 }
 
 export interface PortCheck {
@@ -886,8 +958,114 @@ export interface RouteStatusList {
   total: number
 }
 
+export interface Run {
+  array?: RunArray
+  by?: string
+  cause: 'manual' | 'schedule' | 'dependencies' | 'deployment'
+  command?: string
+  createdAt: string
+  endedAt?: string
+  exitCode?: number
+  id: string
+  job?: string
+  startedAt?: string
+  state: 'waiting' | 'running' | 'stopping' | 'succeeded' | 'failed'
+  tasks: RunTask[]
+  why?: string
+}
+
+export interface RunArray {
+  failed: number
+  range: string
+  running: number
+  succeeded: number
+  total: number
+}
+
+export interface RunList {
+  cursor?: string
+  index: number
+  items: Run[]
+  total: number
+}
+
+export interface RunTask {
+  endedAt?: string
+  exit?: Exit
+  hostname?: string
+  id: string
+  index?: number
+  message?: string
+  node?: string
+  startedAt?: string
+  state: string
+}
+
+export interface Schedule {
+  concurrencyPolicy: 'ALLOW' | 'FORBID'
+  cron: string
+  enabled: boolean
+  id: string
+  nextRunAt?: string
+  startingDeadlineSeconds: number
+  timezone: string
+}
+
 export interface Seccomp {
   unconfined: boolean
+}
+
+export interface Secret {
+  changedAt?: string
+  changedBy?: string
+  id: string
+  keptUntil?: string
+  removedAt?: string
+  removedBy?: string
+  status: 'set' | 'removed' | 'missing' | 'unreadable'
+  users: SecretUser[]
+  version: number
+  versions: SecretVersion[]
+}
+
+export interface SecretKey {
+  secret: string
+}
+
+export interface SecretList {
+  cursor?: string
+  index: number
+  items: Secret[]
+  total: number
+}
+
+export interface SecretSource {
+  onChange?: string
+  source: string
+}
+
+export interface SecretUser {
+  as: string[]
+  id: string
+  kind: 'app' | 'pod' | 'job' | 'run' | 'service'
+  onChange: 'restart' | 'update' | 'later'
+  stale?: number
+}
+
+export interface SecretVersion {
+  at: string
+  by?: string
+  generated?: boolean
+  restores?: number
+  version: number
+}
+
+export interface SecretWrite {
+  base64?: string
+  generate?: boolean
+  length?: number
+  replace?: boolean
+  value?: string
 }
 
 export interface Service {
@@ -1025,6 +1203,7 @@ export interface Task {
   id: string
   instance: string
   ip?: string
+  job?: string
   message?: string
   need: Resources
   node?: string
@@ -1032,6 +1211,7 @@ export interface Task {
   placedAt?: string
   ports?: number[]
   reason?: string
+  run?: string
   startedAt?: string
   state: string
   status?: string

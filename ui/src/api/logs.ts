@@ -7,6 +7,7 @@ export type Stream = 'all' | 'stdout' | 'stderr'
 
 export interface LogQuery {
   app?: string // its instances, also those that start later
+  group?: string // the same for all apps in it
   ended?: boolean // and those that have ended
   tasks?: readonly string[]
   stream: Stream
@@ -20,6 +21,7 @@ export const mostLogs = 64
 const path = (q: LogQuery, more: Record<string, string>) => {
   const p = new URLSearchParams({ stream: q.stream, ...more })
   if (q.app) p.set('app', q.app)
+  if (q.group) p.set('group', q.group)
   if (q.ended) p.set('ended', 'true')
   for (const t of q.tasks ?? []) p.append('task', t)
   if (q.grep) p.set('grep', q.grep)
@@ -96,11 +98,10 @@ export async function olderLogs(q: LogQuery, lines: number, until: number, signa
 
 // logCommand returns the command that shows the same log.
 export function logCommand(q: LogQuery): string {
-  const one = !q.app && q.tasks?.length === 1
   return [
-    'dcos task log --follow',
-    quote(q.app ?? q.tasks?.[0] ?? ''),
-    q.stream === 'stderr' ? 'stderr' : q.stream === 'all' && !one ? 'all' : '',
+    'dcos logs --follow',
+    quote(q.app ?? q.group ?? q.tasks?.[0] ?? ''),
+    q.stream !== 'all' && `--stream ${q.stream}`,
     q.grep && `--grep ${quote(q.grep)}`,
     q.since && `--since ${q.since.replace(/^-/, '')}`,
   ]

@@ -14,7 +14,7 @@ export interface Shell {
 const shell = ['sh', '-c', 'command -v bash >/dev/null 2>&1 && exec bash; exec sh']
 const most = 64 << 10 // bytes of input in one message
 
-export const shellCommand = (task: string) => `dcos task exec -it ${quote(task)} sh`
+export const shellCommand = (task: string) => `dcos exec ${quote(task)}`
 
 // openShell starts a shell. ended is called once, unless the session is closed here.
 export function openShell(

@@ -24,7 +24,7 @@ export interface DryRun extends client.DryRun {
   warnings?: string[] // call adds them from the headers
 }
 
-export const topics = ['cluster', 'nodes', 'services', 'tasks', 'packages', 'deployments'] as const
+export const topics = ['cluster', 'nodes', 'services', 'tasks', 'packages', 'deployments', 'jobs'] as const
 export type Topic = (typeof topics)[number]
 export interface Rows {
   cluster: client.ClusterStatus
@@ -33,6 +33,7 @@ export interface Rows {
   tasks: client.Task
   packages: client.InstalledPackage
   deployments: client.DeploymentInfo
+  jobs: client.JobStatus
 }
 
 // One frame of /dcos/v1/stream.

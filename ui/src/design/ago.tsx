@@ -25,14 +25,15 @@ export function useNow(): number {
   return useSyncExternalStore(subscribe, () => now)
 }
 
-export function Ago({ at }: { at: string | undefined }) {
+// Ago shows a past time, even if the reader's clock is behind, or with ahead one that is to come.
+export function Ago({ at, ahead = false }: { at: string | undefined; ahead?: boolean }) {
   const t = useNow()
   const when = at ? Date.parse(at) : NaN
   if (Number.isNaN(when)) return <span className="muted">–</span>
   const d = new Date(when)
   return (
     <time dateTime={d.toISOString()} title={`${d.toLocaleString()} (${d.toISOString()})`}>
-      {ago(Math.max(0, t - when))}
+      {ago(ahead ? Math.min(-1000, t - when) : Math.max(0, t - when))}
     </time>
   )
 }

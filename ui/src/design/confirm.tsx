@@ -9,6 +9,7 @@ export interface Question {
   body: ReactNode
   act: string // the text of the button
   danger?: boolean
+  blocked?: boolean // something in the body has to be filled in first
   typed?: string // the text that the user has to type first
   command: string
   forced?: string // the command that replaces a running deployment
@@ -19,11 +20,11 @@ export interface Question {
 export function Confirm({ question: q, close }: { question: Question; close: () => void }) {
   const field = useId()
   const [typed, setTyped] = useState('')
-  const confirmed = !q.typed || typed.trim().replace(/^\//, '') === q.typed // screens show services with a slash
+  const confirmed = !q.blocked && (!q.typed || typed.trim().replace(/^\//, '') === q.typed) // screens show services with a slash
   const [busy, setBusy] = useState(false)
   const [error, setError] = useState<ApiError | null>(null)
   const cancel = useRef<HTMLButtonElement>(null),
-    typing = Boolean(q.typed)
+    typing = Boolean(q.typed) || q.blocked !== undefined
   useEffect(() => {
     if (!typing) cancel.current?.focus()
   }, [typing]) // the dialog itself would choose the first of its controls

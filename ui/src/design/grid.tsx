@@ -22,6 +22,9 @@ interface Props<T> {
   selected: string | undefined
   open: (key: string) => void
   empty: ReactNode
+  arrange?: (sorted: readonly T[]) => readonly T[] // the rows to show and their order, as of a tree
+  // sideways answers the left and right arrow keys, and returns the key of the row that gets the focus.
+  sideways?: (row: T, right: boolean) => string | undefined
 }
 
 const rowHeight = 40
@@ -34,14 +37,16 @@ function leastWidth<T>(columns: Column<T>[]): number {
 
 // Grid is a live table. It renders only visible rows, and keeps their order while the pointer is over
 // it, so that no row moves under the cursor.
-export function Grid<T>({ label, rows, columns: allColumns, keyOf, nameOf, first, selected, open, empty }: Props<T>) {
+export function Grid<T>(props: Props<T>) {
+  const { label, rows, columns: allColumns, keyOf, nameOf, first, selected, open, empty, arrange, sideways } = props
   const [holder, room] = useRoom()
   const columns = useMemo(() => allColumns.filter(c => !c.room || c.room <= room), [allColumns, room])
   const [sort, setSort] = useState({ key: first.key, down: first.down ?? false })
   const [held, setHeld] = useState<readonly string[] | null>(null)
   const by = columns.find(c => c.key === sort.key) ?? columns[0]!
   const fresh = useMemo(() => sorted(rows, by.sort, sort.down, keyOf), [rows, by, sort.down, keyOf])
-  const shown = useMemo(() => (held ? keepOrder(fresh, keyOf, held) : fresh), [fresh, held, keyOf])
+  const steady = useMemo(() => (held ? keepOrder(fresh, keyOf, held) : fresh), [fresh, held, keyOf])
+  const shown = useMemo(() => arrange?.(steady) ?? steady, [steady, arrange])
   const body = useRef<HTMLDivElement>(null)
   // eslint-disable-next-line react-hooks/incompatible-library -- the virtualizer is read during render on purpose
   const virtual = useVirtualizer({
@@ -62,11 +67,21 @@ export function Grid<T>({ label, rows, columns: allColumns, keyOf, nameOf, first
     setSort(s => ({ key, down: s.key === key ? !s.down : false }))
   }
   const move = (e: KeyboardEvent<HTMLElement>, at: number) => {
-    const to = e.key === 'ArrowDown' ? at + 1 : e.key === 'ArrowUp' ? at - 1 : -1
+    let to = { ArrowDown: at + 1, ArrowUp: at - 1, Home: 0, End: shown.length - 1 }[e.key] ?? -1
+    if (sideways && !e.altKey && !e.metaKey && (e.key === 'ArrowLeft' || e.key === 'ArrowRight')) {
+      const key = sideways(shown[at]!, e.key === 'ArrowRight') ?? keyOf(shown[at]!)
+      to = shown.findIndex(r => keyOf(r) === key)
+    }
     if (to < 0 || to >= shown.length) return
     e.preventDefault()
     virtual.scrollToIndex(to)
-    requestAnimationFrame(() => body.current?.querySelector<HTMLElement>(`[data-row="${to}"]`)?.focus())
+    const focus = (frames: number) => {
+      // a row far away is drawn only after the table has scrolled
+      const button = body.current?.querySelector<HTMLElement>(`[data-row="${to}"]`)
+      if (button) button.focus()
+      else if (frames > 0) requestAnimationFrame(() => focus(frames - 1))
+    }
+    focus(10)
   }
   if (rows.length === 0) return <div ref={holder}>{empty}</div>
   return (
@@ -74,7 +89,7 @@ export function Grid<T>({ label, rows, columns: allColumns, keyOf, nameOf, first
       className="grid"
       ref={holder}
       onPointerEnter={e => {
-        if (e.pointerType === 'mouse') setHeld(shown.map(keyOf))
+        if (e.pointerType === 'mouse') setHeld(steady.map(keyOf))
       }}
       onPointerLeave={() => setHeld(null)}
     >

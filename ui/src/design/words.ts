@@ -1,5 +1,5 @@
 // The names of states come from the cluster, so that the page and the command line use the same ones.
-import { createContext, useContext } from 'react'
+import { createContext, useCallback, useContext } from 'react'
 import type { Severity, StateWord } from '../api/types'
 
 export type Words = ReadonlyMap<string, StateWord>
@@ -22,5 +22,5 @@ export const stateOf = (row: { state: string; status?: string; condition?: strin
 // useRank returns a function that ranks states for sorting, worst first.
 export function useRank(of: string): (word: string) => number {
   const words = useContext(WordsContext)
-  return word => ranks[words.get(`${of} ${word}`)?.severity ?? 'idle']
+  return useCallback(word => ranks[words.get(`${of} ${word}`)?.severity ?? 'idle'], [words, of])
 }

@@ -82,7 +82,7 @@ beforeEach(() => {
 
 test('one connection asks for every topic and goes live when it opens', () => {
   expect(sources).toHaveLength(1)
-  expect(last().url).toBe('/dcos/v1/stream?topics=cluster,nodes,services,tasks,packages,deployments')
+  expect(last().url).toBe('/dcos/v1/stream?topics=cluster,nodes,services,tasks,packages,deployments,jobs')
   last().onopen?.()
   expect(phases.at(-1)).toBe('live')
 })

@@ -10,6 +10,7 @@ const keyOf: { [T in Topic]: (row: Rows[T]) => string } = {
   tasks: r => r.id,
   packages: r => r.app,
   deployments: r => r.id,
+  jobs: r => r.id,
 }
 
 export class Tables {

@@ -7,7 +7,9 @@ import type { Question } from '../design/confirm'
 import { stateOf } from '../design/words'
 import { shortTask } from '../format'
 import { useTopic } from '../live/live'
-import { atService } from '../routes/links'
+import { useSecrets } from '../live/secrets'
+import { groupsOf } from '../routes/branches'
+import { atGroup, atJob, atSecret, atService } from '../routes/links'
 import { removal, restarting, scaling } from '../routes/service-acts'
 import { covers } from '../rights'
 import { useSession } from '../session'
@@ -25,6 +27,9 @@ const screens: readonly (Entry & { need?: string })[] = [
   { title: 'Overview', to: '/' },
   { title: 'Services', to: '/services' },
   { title: 'Create a service', to: '/new', need: 'write /apps' },
+  { title: 'Jobs', to: '/jobs', need: 'read /apps' },
+  { title: 'Create a job', to: '/new-job', need: 'write /apps' },
+  { title: 'Secrets', to: '/secrets', need: 'read /secrets' },
   { title: 'Tasks', to: '/tasks' },
   { title: 'Nodes', to: '/nodes' },
   { title: 'Traffic: routes and networks', to: '/traffic' },
@@ -39,7 +44,9 @@ const most = 12
 export function useEntries(query: string): Entry[] {
   const services = useTopic('services'),
     nodes = useTopic('nodes'),
-    tasks = useTopic('tasks')
+    tasks = useTopic('tasks'),
+    jobs = useTopic('jobs')
+  const secrets = useSecrets(false).data
   const session = useSession()
   const may = useMemo(() => {
     const grants = session.state === 'in' ? session.user.grants : []
@@ -63,6 +70,21 @@ export function useEntries(query: string): Entry[] {
           state: { of: 'service', word: stateOf(s) },
           go: atService(s.id),
         })),
+        ...groupsOf([...services.filter(s => !s.service).map(s => s.id), ...jobs.map(j => j.path)]).map(id => ({
+          key: `group ${id}`,
+          kind: 'group',
+          title: id,
+          go: atGroup(id),
+        })),
+        ...jobs.map(j => ({
+          key: `job ${j.id}`,
+          kind: 'job',
+          title: j.path,
+          more: `${j.id} ${j.description ?? ''}`,
+          state: { of: 'job', word: stateOf(j) },
+          go: atJob(j.id),
+        })),
+        ...(secrets ?? []).map(s => ({ key: `secret ${s.id}`, kind: 'secret', title: s.id, go: atSecret(s.id) })),
         ...nodes.map(n => ({
           key: `node ${n.id}`,
           kind: 'node',
@@ -89,7 +111,7 @@ export function useEntries(query: string): Entry[] {
             go: { to: '/tasks', search: { sel: t.id } },
           })),
       ]),
-    [services, nodes, tasks, packages, may],
+    [services, nodes, tasks, jobs, secrets, packages, may],
   )
   return useMemo(() => {
     const wanted = order(query)

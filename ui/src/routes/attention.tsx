@@ -8,7 +8,7 @@ import { Cli } from '../design/cli'
 import { Glyph } from '../design/state'
 import { count } from '../format'
 import { useRefusal } from '../session'
-import { ServiceLink } from './links'
+import { GroupLink, JobLink, ServiceLink } from './links'
 
 export function Problems({ rows }: { rows: readonly Attention[] }) {
   return (
@@ -57,6 +57,16 @@ function Problem({ of: p }: { of: Attention }) {
           <ServiceLink id={first} label={`Open: ${p.title}`}>
             Open
           </ServiceLink>
+        )}
+        {p.of === 'job' && first && (
+          <JobLink id={first} label={`Open: ${p.title}`}>
+            Open
+          </JobLink>
+        )}
+        {p.of === 'group' && first && (
+          <GroupLink id={first} label={`Open: ${p.title}`}>
+            Open
+          </GroupLink>
         )}
         {p.of === 'certificate' && (
           <Link to="/traffic" search={{ tab: 'certificates' }} aria-label={`Show certificates: ${p.title}`}>

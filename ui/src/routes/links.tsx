@@ -1,6 +1,7 @@
-// Links to the pages of services and nodes, whose addresses contain ids.
+// Links to the pages of services, groups, jobs and nodes, whose addresses contain ids.
 import type { ReactNode } from 'react'
 import { Link } from '@tanstack/react-router'
+import type { Task } from '../api/types'
 import type { Search } from '../router'
 
 // atService returns where the router finds the page of a service.
@@ -32,5 +33,68 @@ export function NodeLink({ id, search, className, label, title, children = id }:
     <Link {...atNode(id, search)} className={className} aria-label={label} title={title}>
       {children}
     </Link>
+  )
+}
+
+// atGroup returns where the router finds the page of a group.
+export const atGroup = (id: string, search: Search = {}) =>
+  ({ to: '/group/$', params: { _splat: id.replace(/^\/|\/$/g, '') }, search }) as const
+
+export function GroupLink({ id, search, className, label, title, children = id }: Props) {
+  return (
+    <Link {...atGroup(id, search)} className={className} aria-label={label} title={title}>
+      {children}
+    </Link>
+  )
+}
+
+// jobId returns the id of a job that may be named by its path: /shop/nightly is shop.nightly.
+export const jobId = (name: string) => name.replace(/^\//, '').replaceAll('/', '.')
+
+// atJob returns where the router finds the page of a job.
+export const atJob = (name: string, search: Search = {}) =>
+  ({ to: '/job/$', params: { _splat: jobId(name).replaceAll('.', '/') }, search }) as const
+
+export function JobLink({ id, search, className, label, title, children = id }: Props) {
+  return (
+    <Link {...atJob(id, search)} className={className} aria-label={label} title={title}>
+      {children}
+    </Link>
+  )
+}
+
+// OwnerLink links to what a task belongs to: its service, or its run.
+export function OwnerLink({ of: t }: { of: Task }) {
+  if (!t.run) return <ServiceLink id={t.app} />
+  if (t.job)
+    return (
+      <JobLink id={t.job} search={{ sel: t.run }}>
+        {t.app}
+      </JobLink>
+    )
+  return (
+    <Link to="/jobs" search={{ show: 'runs', sel: t.run }}>
+      {t.app}
+    </Link>
+  )
+}
+
+export const atSecret = (id: string) => ({ to: '/secrets', search: { sel: id.replace(/^\/*/, '/') } }) as const
+
+// Crumbs links to a list, and to each group that a service, job or group is in.
+export function Crumbs({ id, list = 'Services' }: { id: string; list?: 'Services' | 'Jobs' }) {
+  const groups = id.split('/').slice(1, -1)
+  return (
+    <nav className="crumbs" aria-label="Groups">
+      <Link to={list === 'Jobs' ? '/jobs' : '/services'}>{list}</Link>
+      {groups.map((name, i) => {
+        const path = `/${groups.slice(0, i + 1).join('/')}`
+        return (
+          <span key={path}>
+            / <GroupLink id={path}>{name}</GroupLink>
+          </span>
+        )
+      })}
+    </nav>
   )
 }

@@ -13,7 +13,7 @@ import { useBegun, useCluster, useDenied, useTopic } from '../live/live'
 import { useRefusal } from '../session'
 import { Activity } from './activity'
 import { Problems } from './attention'
-import { ServiceLink } from './links'
+import { GroupLink, ServiceLink } from './links'
 import { inUse } from './in-use'
 
 export function Overview() {
@@ -218,19 +218,25 @@ function Changes({ deployments }: { deployments: readonly DeploymentInfo[] }) {
         </p>
       )}
       <ul className="needs">
-        {deployments.slice(0, 12).map(d => (
+        {deployments.filter(d => !d.partOf).slice(0, 12).map(d => (
           <li key={d.id}>
             <Glyph severity="working" />
             <span>
-              <b>{d.affectedApps.join(', ')}</b>
+              <b>{d.group ? `Group ${d.group}` : d.affectedApps.join(', ')}</b>
               <small className="muted">
-                {d.currentActions.map(a => words(a.action)).join(', ') || 'waiting'} · step {d.currentStep} of{' '}
-                {d.totalSteps} · <Ago at={d.version} />
+                {[...new Set(d.currentActions.map(a => words(a.action)))].join(', ') || 'waiting'} · step{' '}
+                {d.currentStep} of {d.totalSteps} · <Ago at={d.version} />
               </small>
             </span>
-            <ServiceLink id={d.affectedApps[0] ?? ''} label={`Open ${d.affectedApps.join(', ')}`}>
-              Open
-            </ServiceLink>
+            {d.group ? (
+              <GroupLink id={d.group} label={`Open group ${d.group}`}>
+                Open
+              </GroupLink>
+            ) : (
+              <ServiceLink id={d.affectedApps[0] ?? ''} label={`Open ${d.affectedApps.join(', ')}`}>
+                Open
+              </ServiceLink>
+            )}
           </li>
         ))}
       </ul>

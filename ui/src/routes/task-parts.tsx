@@ -17,7 +17,12 @@ export function ending(t: Task): Question {
     act: 'End task',
     danger: true,
     command: calls.cli.kill(t.id),
-    body: <p>Its process is asked to stop, and {t.app} starts a new task in its place.</p>,
+    body: (
+      <p>
+        Its process is asked to stop, and{' '}
+        {t.run ? 'its run fails unless it may try again' : `${t.app} starts a new task in its place`}.
+      </p>
+    ),
     run: async () => {
       await calls.kill(t.id)
       say(`Ending task ${shortTask(t.id)}.`)

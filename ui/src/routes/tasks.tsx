@@ -11,7 +11,7 @@ import { stateOf, useRank } from '../design/words'
 import { cpus, exitText, mib, shortTask } from '../format'
 import { useBegun, useComplete, useDenied, useTopic } from '../live/live'
 import { useRefusal } from '../session'
-import { NodeLink, ServiceLink } from './links'
+import { NodeLink, OwnerLink } from './links'
 import { ListHead, matches, NoMatch, useAddress } from './list'
 import { addressOf, ending, sinceOf } from './task-parts'
 
@@ -179,7 +179,7 @@ function Details({ task: t, close }: { task: Task; close: () => void }) {
       }
     >
       <div className="facts-line">
-        <ServiceLink id={t.app} />
+        <OwnerLink of={t} />
         {t.node && <NodeLink id={t.node}>{t.hostname ?? t.node}</NodeLink>}
         {addressOf(t) && <code>{addressOf(t)}</code>}
         <span className="muted">

@@ -15,7 +15,7 @@ import {
   type Probe,
 } from '../../forms/app'
 import { put } from '../../forms/schema'
-import { Field, NumberField, Pairs, TextField } from './fields'
+import { Field, NumberField, Pairs, TextField, Variables } from './fields'
 
 const probes: Record<Probe, string> = {
   none: 'None',
@@ -97,7 +97,7 @@ export function AppForm({ doc, set, create }: { doc: Doc; set: (next: Doc) => vo
           holder="/"
         />
       )}
-      <Pairs label="Environment" what="variable" at="/env" value={doc.env} set={v => set(put(doc, ['env'], v))} />
+      <Variables at="" work={doc} set={set} />
       <details className="more">
         <summary>More settings</summary>
         <div className="app-form">

@@ -1,8 +1,8 @@
 // A definition as a form and as JSON. Both show the same text: a change in one is seen in the other.
-import { lazy, Suspense, useMemo } from 'react'
+import { lazy, Suspense, useMemo, type ComponentType } from 'react'
 import { Skeleton } from '../../design/feedback'
 import { isPod } from '../../forms/app'
-import { parse, print } from '../../forms/document'
+import { parse, print, type Doc } from '../../forms/document'
 import { AppForm } from './app-form'
 import { Errors, type FieldError } from './fields'
 import './edit.css'
@@ -16,9 +16,10 @@ interface Props {
   json: boolean
   setJson: (json: boolean) => void
   create: boolean
+  form?: ComponentType<{ doc: Doc; set: (next: Doc) => void; create: boolean }> // that of apps by default
 }
 
-export function Editor({ text, change, errors, json, setJson, create }: Props) {
+export function Editor({ text, change, errors, json, setJson, create, form: Form = AppForm }: Props) {
   const { doc, problem } = useMemo(() => parse(text), [text])
   const pod = doc !== undefined && isPod(doc)
   const code = json || pod
@@ -42,7 +43,7 @@ export function Editor({ text, change, errors, json, setJson, create }: Props) {
         </Suspense>
       ) : doc ? (
         <Errors.Provider value={errors}>
-          <AppForm doc={doc} set={next => change(print(next))} create={create} />
+          <Form doc={doc} set={next => change(print(next))} create={create} />
         </Errors.Provider>
       ) : (
         <p className="problem" role="alert">
@@ -51,7 +52,11 @@ export function Editor({ text, change, errors, json, setJson, create }: Props) {
           <span>Mend it under JSON.</span>
         </p>
       )}
-      {code && create && <p className="muted small">You can paste a definition for Marathon here.</p>}
+      {code && create && (
+        <p className="muted small">
+          You can paste a definition for {Form === AppForm ? 'Marathon' : 'Metronome'} here.
+        </p>
+      )}
     </div>
   )
 }

@@ -1,6 +1,8 @@
 // The inputs of the form for apps. Each shows the errors that the cluster found in its part of the definition.
 import { createContext, useContext, useId, useState, type ReactNode } from 'react'
+import type { Doc } from '../../forms/document'
 import { same } from '../../forms/schema'
+import { plainVariables, secretVariables, setPlainVariables, setSecretVariables } from '../../forms/secrets'
 
 export interface FieldError {
   path: string
@@ -127,8 +129,10 @@ export function Pairs({
   at,
   value,
   set,
+  holder = 'value',
 }: {
   label: string
+  holder?: string
   what: string
   at: string
   value: unknown
@@ -162,7 +166,7 @@ export function Pairs({
           <input
             className="mono"
             aria-label={`Value of ${name || `${what} ${i + 1}`}`}
-            placeholder="value"
+            placeholder={holder}
             value={typeof v === 'string' ? v : JSON.stringify(v)}
             readOnly={typeof v !== 'string'}
             title={typeof v === 'string' ? undefined : 'Change it as JSON'}
@@ -194,5 +198,28 @@ export function Pairs({
         + Add {what}
       </button>
     </fieldset>
+  )
+}
+
+// Variables edits the environment of an app, or of the run of a job, which is at a path of the definition.
+export function Variables({ at, work, set }: { at: string; work: Doc; set: (next: Doc) => void }) {
+  return (
+    <>
+      <Pairs
+        label="Environment"
+        what="variable"
+        at={`${at}/env`}
+        value={plainVariables(work)}
+        set={v => set(setPlainVariables(work, v ?? {}))}
+      />
+      <Pairs
+        label="Environment from secrets"
+        what="secret"
+        holder="/shop/db-password"
+        at={`${at}/secrets`}
+        value={secretVariables(work)}
+        set={v => set(setSecretVariables(work, (v ?? {}) as Record<string, string>))}
+      />
+    </>
   )
 }

@@ -1,4 +1,4 @@
-// What a change of a service would do, asked from the cluster while the user types.
+// What a change of a service or job would do, asked from the cluster while the user types.
 import { keepPreviousData, useQuery } from '@tanstack/react-query'
 import * as apps from '../../api/apps'
 import { ApiError, asError } from '../../api/http'
@@ -28,26 +28,34 @@ export type Planned = ReturnType<typeof usePlan>
 
 const none: ApiError['fields'] = []
 
-// usePlan asks nothing while edit is null, or if the user may not change services. ready is false while the plan is
-// that of an earlier edit. It recovers by itself when the cluster answers again.
+// usePlan asks nothing while edit is null, or if the user may not change services.
 export function usePlan(edit: apps.Edit | null) {
   const may = useRefusal('', 'write', '/apps') === ''
+  return useDryRun(
+    [edit?.service?.id, edit?.version, edit?.body],
+    edit && may ? signal => apps.plan(edit, signal) : null,
+  )
+}
+
+// useDryRun asks again whenever the key changes, unless ask is null. ready is false while the plan is that of an
+// earlier key. It recovers by itself when the cluster answers again.
+export function useDryRun(key: readonly unknown[], ask: ((signal: AbortSignal) => Promise<DryRun>) | null) {
   const query = useQuery<DryRun>({
-    queryKey: ['plan', edit?.service?.id, edit?.version, edit?.body],
-    enabled: edit !== null && may,
+    queryKey: ['plan', ...key],
+    enabled: ask !== null,
     staleTime: 10_000,
     placeholderData: keepPreviousData,
     refetchInterval: q => (q.state.error && unreachable(q.state.error) ? again : false),
     queryFn: async ({ signal }) => {
       await new Promise(r => setTimeout(r, pause))
       signal.throwIfAborted()
-      return apps.plan(edit!, signal)
+      return ask!(signal)
     },
   })
-  const error = edit && query.error ? plain(asError(query.error)) : null
+  const error = ask && query.error ? plain(asError(query.error)) : null
   return {
     fields: error?.fields ?? none,
-    plan: edit && !error ? query.data : undefined,
+    plan: ask && !error ? query.data : undefined,
     error,
     ready: !query.isPlaceholderData,
     ask: () => void query.refetch(),

@@ -38,7 +38,7 @@ function commandOf(s: Service | undefined, before: Doc | null, after: Doc) {
 const short = 400 // characters
 
 // Command folds a long command away.
-function Command({ text }: { text: string }) {
+export function Command({ text }: { text: string }) {
   return text.length <= short ? (
     <Cli command={text} />
   ) : (

@@ -11,7 +11,7 @@ import {
   type ReactNode,
 } from 'react'
 import { useVirtualizer } from '@tanstack/react-virtual'
-import { count, shortTask } from '../../format'
+import { count } from '../../format'
 import type { Line } from '../../live/logbook'
 
 const rowHeight = 18
@@ -21,6 +21,7 @@ const nearStart = 400 // px from the beginning at which older lines are loaded
 export interface Look {
   wrap: boolean
   times: boolean
+  nameOf: (task: string) => string
   names: number // width of the names of instances in characters; 0 shows none
   files: boolean // mark lines of stderr
   find: RegExp | null
@@ -136,7 +137,7 @@ function clock(at: number): string {
 }
 
 const Row = memo(function Row({ line: l, look }: { line: Line; look: Look }) {
-  const name = shortTask(l.task)
+  const name = look.nameOf(l.task)
   return (
     <p className={l.error ? 'log-line bad' : 'log-line'}>
       {look.times && (

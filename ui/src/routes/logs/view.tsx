@@ -20,10 +20,11 @@ export interface Choice {
 }
 
 interface Props {
-  of: Pick<LogQuery, 'app' | 'tasks' | 'ended'> // the logs
+  of: Pick<LogQuery, 'app' | 'group' | 'tasks' | 'ended'> // the logs
   id: string // of these logs; another id begins a new log
   name: string // of what the logs belong to
   tasks: readonly string[] // whose lines are told apart; none if there is only one
+  nameOf?: (task: string) => string // their short ids by default
   over: boolean // all of them have ended
   choice: Choice
   choose: (next: Choice) => void
@@ -37,7 +38,7 @@ const streams: { key: Stream; text: string }[] = [
 ]
 const spans = { '': 'Newest', '-5m': 'Last 5 minutes', '-1h': 'Last hour', '-24h': 'Last day' }
 
-export function LogView({ of, id, name, tasks, over, choice, choose, children }: Props) {
+export function LogView({ of, id, name, tasks, nameOf = shortTask, over, choice, choose, children }: Props) {
   const field = useId()
   const reading = useRefusal('Reading logs', 'read', '/logs')
   const [wrap, setWrap] = useState(() => remembered('wrap', true))
@@ -60,13 +61,14 @@ export function LogView({ of, id, name, tasks, over, choice, choose, children }:
       wrap,
       times,
       find,
+      nameOf,
       files: stream === 'all',
       names: Math.min(
         24,
-        tasks.reduce((n, t) => Math.max(n, shortTask(t).length), 0),
+        tasks.reduce((n, t) => Math.max(n, nameOf(t).length), 0),
       ),
     }),
-    [wrap, times, find, stream, tasks],
+    [wrap, times, find, stream, tasks, nameOf],
   )
   const empty = reading
     ? 'You do not have access to this log.'
@@ -191,7 +193,7 @@ export function LogView({ of, id, name, tasks, over, choice, choose, children }:
         older={log.more ? older : undefined}
         empty={<p className="muted">{empty}</p>}
       />
-      {(of.app || of.tasks?.length === 1) && <Cli command={logCommand(query)} />}
+      {(of.app || of.group || of.tasks?.length === 1) && <Cli command={logCommand(query)} />}
     </section>
   )
 }

@@ -8,7 +8,7 @@ import { stateOf, useRank } from '../../design/words'
 import { cpus, mib, shortTask } from '../../format'
 import { useDenied, useTopic } from '../../live/live'
 import { Denied } from '../../design/feedback'
-import { ServiceLink } from '../links'
+import { OwnerLink } from '../links'
 import type { PanelProps } from './page'
 
 const keyOf = (t: Task) => t.id
@@ -34,7 +34,7 @@ export function NodeTasks({ node: n }: PanelProps) {
         title: 'Service',
         width: 'minmax(130px,1.6fr)',
         sort: t => t.app,
-        cell: t => <ServiceLink id={t.app} />,
+        cell: t => <OwnerLink of={t} />,
       },
       {
         key: 'id',

@@ -13,7 +13,7 @@ export const useDefinition = (s: Service) =>
   useQuery({
     queryKey: ['traffic definition', s.id, s.version],
     queryFn: ({ signal }) => definition(s, s.version, signal),
-    enabled: s.state !== 'deleting' && !s.service,
+    enabled: s.state !== 'deleting' && !s.service && !s.kind,
     staleTime: Infinity,
     placeholderData: old => old,
   }).data

@@ -6,7 +6,7 @@ import type { Question } from '../../design/confirm'
 import { say } from '../../design/feedback'
 import { count, humane, share } from '../../format'
 import { ServiceLink } from '../links'
-import { Sentence } from '../traffic/parts'
+import { Sentence } from '../../design/sheet'
 
 // Comparison shows how the canaries and the old version have answered. Without routes there is nothing to compare.
 export function Comparison({ trial: t }: { trial: Trial }) {

@@ -9,7 +9,7 @@ const groups: [title: string, fields: string[]][] = [
   ['Size', ['instances', 'scaling', 'cpus', 'mem', 'disk', 'gpus', 'resourceLimits', 'everyNode']],
   ['Network', ['routes', 'networks', 'portDefinitions', 'requirePorts']],
   ['Health', ['healthChecks', 'readinessChecks', 'check']],
-  ['Environment', ['env', 'environment', 'secrets']],
+  ['Environment', ['env', 'environment', 'secrets', 'files']],
   ['Placement', ['constraints', 'role', 'acceptedResourceRoles', 'residency', 'volumes']],
   ['Labels', ['labels']],
 ]

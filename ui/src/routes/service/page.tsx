@@ -10,12 +10,13 @@ import { stateOf, useWord } from '../../design/words'
 import { count, humane } from '../../format'
 import { useComplete, useDenied, useTopic } from '../../live/live'
 import { useRefusal } from '../../session'
-import { ServiceLink } from '../links'
+import { Crumbs, ServiceLink } from '../links'
 import { useAddress } from '../list'
 import { removal, restarting, ScaleForm } from '../service-acts'
-import { Endpoints } from '../services'
+import { Endpoints } from '../tree'
+import { Ties } from '../ties'
 import { WhyPanel } from '../why'
-import { Addresses } from './addresses'
+import { Addresses, useDefinition } from './addresses'
 import { Returned } from './careful'
 import { Instances } from './instances'
 import { Rollout } from './rollout'
@@ -123,31 +124,11 @@ function Page({ service: s }: { service: Service }) {
   )
 }
 
-// Crumbs links to the list of services, and to that of each group that the service is in.
-function Crumbs({ id }: { id: string }) {
-  const groups = id.split('/').slice(1, -1)
-  return (
-    <nav className="crumbs" aria-label="Groups">
-      <Link to="/services">Services</Link>
-      {groups.map((name, i) => {
-        const path = `/${groups.slice(0, i + 1).join('/')}/`
-        return (
-          <span key={path}>
-            /{' '}
-            <Link to="/services" search={{ q: path }}>
-              {name}
-            </Link>
-          </span>
-        )
-      })}
-    </nav>
-  )
-}
-
 function Head({ service: s }: { service: Service }) {
   const [question, setQuestion] = useState<Question | null>(null)
   const [, go] = useAddress()
   const { severity } = useWord('service', stateOf(s))
+  const definition = useDefinition(s)
   const removed = s.state === 'deleting'
   const changing = useRefusal('Scaling, restarting or removing a service', 'write', '/apps')
   const uninstalling = useRefusal('Uninstalling a package', 'write', '/packages')
@@ -204,6 +185,7 @@ function Head({ service: s }: { service: Service }) {
           <Endpoints of={s} most={6} />
         </p>
       )}
+      {!planned(s) && !removed && <Ties id={s.id} doc={definition} />}
       {s.service && (
         <p className="muted">
           It is an instance of <ServiceLink id={s.service} />, which restarts and replaces it.

@@ -9,7 +9,8 @@ import { Empty, Refusal, say } from '../../design/feedback'
 import { usePolled } from '../../live/traffic'
 import { useRefusal } from '../../session'
 import { matches } from '../list'
-import { dash, day, Loaded, Mark, Sentence, sources, Table } from './parts'
+import { dash, Loaded, Mark, Sentence, Table } from '../../design/sheet'
+import { day, sources } from './parts'
 
 const severities: Record<Certificate['status'], Severity> = {
   valid: 'ok',

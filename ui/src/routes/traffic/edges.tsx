@@ -7,7 +7,7 @@ import { count } from '../../format'
 import { usePolled } from '../../live/traffic'
 import { NodeLink } from '../links'
 import { matches } from '../list'
-import { Loaded, Mark, Sentence, Table } from './parts'
+import { Loaded, Mark, Sentence, Table } from '../../design/sheet'
 
 const severities: Record<EdgeNode['status'], Severity> = {
   serving: 'ok',

@@ -5,7 +5,8 @@ import { Empty } from '../../design/feedback'
 import { usePolled } from '../../live/traffic'
 import { NodeLink } from '../links'
 import { matches } from '../list'
-import { Apps, dash, Loaded, Mark, Sentence, Table } from './parts'
+import { dash, Loaded, Mark, Sentence, Table } from '../../design/sheet'
+import { Apps } from './parts'
 
 export type Port = VIPPort & Omit<VIP, 'ports'>
 

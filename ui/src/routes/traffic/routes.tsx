@@ -9,7 +9,8 @@ import { label, share } from '../../format'
 import { usePolled } from '../../live/traffic'
 import { matches } from '../list'
 import { linkOf } from './addresses'
-import { Apps, dash, day, Loaded, Mark, Outward, Sentence, sources, Table } from './parts'
+import { dash, Loaded, Mark, Sentence, Table } from '../../design/sheet'
+import { Apps, day, Outward, sources } from './parts'
 
 export function Routes({ filter }: { filter: string }) {
   return (

@@ -1,0 +1,178 @@
+// The page of a group: its totals, what can be done with it as a whole, its deployment, and all that is in it.
+import { useMemo, useState } from 'react'
+import { Link, useParams } from '@tanstack/react-router'
+import { mostLogs } from '../../api/logs'
+import type { GroupDeployment, Service } from '../../api/types'
+import { Confirm, type Question } from '../../design/confirm'
+import { Denied, Skeleton } from '../../design/feedback'
+import { State } from '../../design/state'
+import { Tabs } from '../../design/tabs'
+import { useRank } from '../../design/words'
+import { count, cpus, mib, shortTask } from '../../format'
+import { useGroupDeployments, useTroubledGroups } from '../../live/groups'
+import { useBegun, useDenied, useServices, useTopic } from '../../live/live'
+import { useSecrets } from '../../live/secrets'
+import { useRefusal } from '../../session'
+import { branchesOf } from '../branches'
+import { JobGrid } from '../jobs/list'
+import { Crumbs } from '../links'
+import { useAddress } from '../list'
+import { LogView } from '../logs/view'
+import { newestFirst, partsOf } from '../service/pick'
+import { SecretGrid } from '../secrets/grid'
+import { Tree } from '../tree'
+import { ScaleDialog, useActs } from './acts'
+import { Deployment, History } from './deployment'
+import '../service/page.css'
+
+export function GroupPage() {
+  const id = `/${useParams({ from: '/group/$' })._splat ?? ''}`
+  const begun = useBegun('services')
+  const denied = useDenied('services')
+  if (begun && !denied) return <Page key={id} id={id} />
+  return (
+    <div className="screen">
+      <h1>{id}</h1>
+      {denied ? <Denied what="groups" why={denied} /> : <Skeleton rows={8} />}
+    </div>
+  )
+}
+
+function Page({ id }: { id: string }) {
+  const root = id.replace(/\/?$/, '/')
+  const everything = useServices()
+  const services = useMemo(() => everything.filter(s => s.id.startsWith(root)), [everything, root])
+  const jobs = useTopic('jobs').filter(j => j.path.startsWith(root))
+  const secrets = useSecrets(false).data?.filter(s => s.id.startsWith(root))
+  const troubled = useTroubledGroups()
+  const past = useGroupDeployments().data?.filter(d => d.group === id || d.group.startsWith(root)) ?? []
+  const shown = past.filter((d, i) => d.state === 'running' || (i === 0 && d.state !== 'succeeded'))
+  const [{ tab = '' }, go] = useAddress()
+  const badge = (n: number) => (n ? n.toLocaleString('en') : undefined)
+  const tabs = [
+    { key: 'services', title: 'Services', badge: badge(services.length) },
+    { key: 'jobs', title: 'Jobs', badge: badge(jobs.length) },
+    ...(secrets ? [{ key: 'secrets', title: 'Secrets', badge: badge(secrets.length) }] : []),
+    { key: 'logs', title: 'Logs' },
+    { key: 'deployments', title: 'Deployments', badge: badge(past.length) },
+  ]
+  const chosen = tabs.find(t => t.key === tab)?.key ?? 'services'
+  const none = (what: string) => (
+    <p className="muted">
+      There are no {what} in {id}.
+    </p>
+  )
+  return (
+    <div className="screen service-page">
+      <Crumbs id={id} />
+      <Head id={id} services={services} last={past[0]} />
+      {shown.slice(0, 3).map(d => (
+        <Deployment key={d.id} of={d} />
+      ))}
+      <Tabs label={`About ${id}`} tabs={tabs} chosen={chosen} choose={key => go({ tab: key, sel: '' })}>
+        <div className="members">
+          {chosen === 'services' && (
+            <Tree root={root} services={services} deployments={troubled}>
+              <p className="muted">
+                There are no services in {id}. <Link to="/services">Show all services</Link>
+              </p>
+            </Tree>
+          )}
+          {chosen === 'jobs' && <JobGrid rows={jobs} empty={none('jobs')} />}
+          {chosen === 'secrets' && <SecretGrid rows={secrets ?? []} empty={none('secrets')} />}
+          {chosen === 'logs' && <Logs id={id} root={root} />}
+          {chosen === 'deployments' && (past.length > 0 ? <History id={id} past={past} /> : none('deployments'))}
+        </div>
+      </Tabs>
+    </div>
+  )
+}
+
+// nameOf tells the tasks of different apps apart. A task's id begins with that of its app, with _ for each slash.
+const nameOf = (task: string) =>
+  `${task
+    .replace(/\.instance-.*/, '')
+    .replace(/.*_/, '')
+    .slice(0, 12)} ${shortTask(task)}`
+
+// Logs shows what the tasks of a group write; of too many, the newest.
+function Logs({ id, root }: { id: string; root: string }) {
+  const all = useTopic('tasks')
+  const [{ q, show, since }, go] = useAddress()
+  const logs = useMemo(
+    () =>
+      all
+        .filter(t => t.app.startsWith(root) && t.node && !t.endedAt)
+        .sort(newestFirst)
+        .flatMap(partsOf),
+    [all, root],
+  )
+  const most = mostLogs / 2 // each has two files
+  const many = logs.length > most
+  return (
+    <LogView
+      of={many ? { tasks: logs.slice(0, most) } : { group: id }}
+      id={`${id} ${many}`}
+      name={id}
+      tasks={logs}
+      nameOf={nameOf}
+      over={false}
+      choice={{ ...(q && { q }), ...(show && { show }), ...(since && { since }) }}
+      choose={go}
+    >
+      {many && (
+        <span className="muted">
+          Newest {most} of {count(logs.length, 'task')}
+        </span>
+      )}
+    </LogView>
+  )
+}
+
+function Head({ id, services, last }: { id: string; services: readonly Service[]; last: GroupDeployment | undefined }) {
+  const all = useTopic('services')
+  const rank = useRank('service')
+  const total = useMemo(
+    () => branchesOf('/', services, all, last?.state === 'running' ? [last] : [], rank).find(b => b.key === `${id}/`),
+    [id, services, all, last, rank],
+  )
+  const refused = useRefusal('Changing a group', 'write', '/apps')
+  const acts = useActs()
+  const [scaling, setScaling] = useState(false)
+  const [question, setQuestion] = useState<Question | null>(null)
+  const apps = services.some(s => !s.kind)
+  return (
+    <header className="service-head">
+      <div className="service-title">
+        <h1>{id}</h1>
+        {total && (
+          <>
+            <State of="service" word={total.word} />
+            <span className="muted">
+              {total.running.toLocaleString('en')} of {count(total.instances, 'instance')} running · {cpus(total.cpus)}{' '}
+              CPU · {mib(total.mem)}
+            </span>
+          </>
+        )}
+        <span className="grow" />
+        {!refused && (
+          <span className="service-acts">
+            <button type="button" disabled={!apps} onClick={() => setScaling(true)}>
+              Scale
+            </button>
+            <button type="button" disabled={!last} onClick={() => setQuestion(acts.rollingBack(id, ''))}>
+              Roll back
+            </button>
+            {id !== '/' && (
+              <button type="button" className="danger" disabled={!apps} onClick={() => setQuestion(acts.removing(id))}>
+                Remove
+              </button>
+            )}
+          </span>
+        )}
+      </div>
+      {scaling && <ScaleDialog id={id} close={() => setScaling(false)} />}
+      {question && <Confirm question={question} close={() => setQuestion(null)} />}
+    </header>
+  )
+}

@@ -1,0 +1,188 @@
+// The runs of a job, and one of them with its tasks and their logs.
+import { useState } from 'react'
+import { useQuery, useQueryClient } from '@tanstack/react-query'
+import * as jobs from '../../api/jobs'
+import type { JobStatus, Run, RunArray, RunTask } from '../../api/types'
+import { Ago, useNow } from '../../design/ago'
+import { Confirm, type Question } from '../../design/confirm'
+import { say } from '../../design/feedback'
+import { foreseen } from '../../design/foreseen'
+import { Bar } from '../../design/meter'
+import { dash, Loaded, Sentence, Table } from '../../design/sheet'
+import { State } from '../../design/state'
+import { exitText, humane, lasted, shortTask } from '../../format'
+import { useRefusal } from '../../session'
+import { JobLink, NodeLink } from '../links'
+import { useAddress } from '../list'
+import { LogView, type Choice } from '../logs/view'
+import '../service/page.css'
+import './jobs.css'
+
+const every = 1000 // ms between two looks at runs under way
+
+// Runs shows those of a job, or without one all, also those of `dcos run`.
+export function Runs({ job }: { job?: JobStatus }) {
+  const runs = useQuery({
+    queryKey: ['jobs', 'runs', job?.id, job?.active, job?.last?.id],
+    queryFn: ({ signal }) => jobs.runs(job?.id ?? '', signal),
+    placeholderData: old => old,
+    refetchInterval: job ? job.active > 0 && every : 3 * every,
+  })
+  const [{ sel }, go] = useAddress()
+  const chosen = sel ?? (job && runs.data?.items[0]?.id)
+  return (
+    <div className="members">
+      {chosen && <Details key={chosen} id={chosen} />}
+      <Loaded what="runs" query={runs}>
+        {({ items, total }) =>
+          items.length === 0 ? (
+            <p className="muted">{job ? 'It has not run yet.' : 'Nothing has run yet.'}</p>
+          ) : (
+            <Table
+              label="runs"
+              rows={items}
+              total={total}
+              keyOf={r => r.id}
+              fields={[
+                { title: 'State', cell: r => <State of="run" word={r.state} /> },
+                {
+                  title: 'Run',
+                  cell: r => (
+                    <button
+                      type="button"
+                      className="plain"
+                      aria-pressed={r.id === chosen}
+                      onClick={() => go({ sel: r.id, task: '' })}
+                    >
+                      <code>{r.id}</code>
+                    </button>
+                  ),
+                },
+                !job && { title: 'Of', cell: r => (r.job ? <JobLink id={r.job} /> : <code>{r.command}</code>) },
+                { title: 'Created', cell: r => <Ago at={r.createdAt} /> },
+                { title: 'Took', cell: r => <Took of={r} />, number: true },
+                { title: 'Exit code', cell: r => r.exitCode ?? dash, number: true },
+                items.some(r => r.array) && {
+                  title: 'Elements',
+                  cell: r => (r.array ? <Elements of={r.array} /> : dash),
+                },
+                { title: 'Started by', cell: r => (r.cause === 'manual' ? (r.by ?? dash) : r.cause) },
+              ]}
+            />
+          )
+        }
+      </Loaded>
+    </div>
+  )
+}
+
+function Took({ of: r }: { of: Pick<Run, 'startedAt' | 'endedAt'> }) {
+  const now = useNow()
+  if (!r.startedAt) return dash
+  return lasted((r.endedAt ? Date.parse(r.endedAt) : now) - Date.parse(r.startedAt))
+}
+
+function Elements({ of: a }: { of: RunArray }) {
+  const n = (x: number) => x.toLocaleString('en')
+  return (
+    <span className="elements">
+      <span>
+        {n(a.succeeded)} of {n(a.total)} done
+        {a.running > 0 && `, ${n(a.running)} running`}
+        {a.failed > 0 && <span className="bad">, {n(a.failed)} failed</span>}
+      </span>
+      <Bar part={a.succeeded + a.failed} whole={a.total} thin />
+    </span>
+  )
+}
+
+function Details({ id }: { id: string }) {
+  const run = useQuery({
+    queryKey: ['jobs', 'runs', 'one', id],
+    queryFn: ({ signal }) => jobs.run(id, signal),
+    refetchInterval: q => !q.state.data?.endedAt && !q.state.error && every,
+  })
+  const cache = useQueryClient()
+  const refused = useRefusal('Stopping a run', 'write', '/apps')
+  const [question, setQuestion] = useState<Question | null>(null)
+  const stopping = () =>
+    foreseen({ title: `Stop run ${id}?`, act: 'Stop', danger: true, command: jobs.cli.stop(id) }, jobs.stop(id), () => {
+      void cache.invalidateQueries({ queryKey: ['jobs', 'runs'] })
+      say('The run is being stopped.')
+    })
+  return (
+    <Loaded what="run" query={run}>
+      {r => (
+        <section className="card run" aria-label={`Run ${r.id}`}>
+          <div className="facts-line">
+            <h2>Run {r.id}</h2>
+            <State of="run" word={r.state} />
+            {r.exitCode !== undefined && <span>exit code {r.exitCode}</span>}
+            <span className="muted">
+              <Ago at={r.createdAt} />
+              {r.startedAt && (
+                <>
+                  {' '}
+                  · <Took of={r} />
+                </>
+              )}
+            </span>
+            <span className="grow" />
+            {!refused && (r.state === 'waiting' || r.state === 'running') && (
+              <button type="button" className="danger" onClick={() => setQuestion(stopping())}>
+                Stop
+              </button>
+            )}
+          </div>
+          {r.why && (
+            <p className="note">
+              <Sentence text={humane(r.why)} />
+            </p>
+          )}
+          {r.array && <Elements of={r.array} />}
+          <Output of={r} />
+          {question && <Confirm question={question} close={() => setQuestion(null)} />}
+        </section>
+      )}
+    </Loaded>
+  )
+}
+
+const nameOf = (t: RunTask) =>
+  [t.index === undefined ? shortTask(t.id) : `element ${t.index}`, exitText(t.exit) || t.state].join(': ')
+
+// Output shows the log of one task. Unless the reader chooses, that is the last one that failed, or else any.
+function Output({ of: r }: { of: Run }) {
+  const [{ task }, go] = useAddress()
+  const [choice, setChoice] = useState<Choice>({})
+  const placed = r.tasks.filter(t => t.node)
+  const usual = r.array ? (placed.findLast(t => t.state === 'failed') ?? placed[0]) : placed.at(-1)
+  const t = placed.find(x => x.id === task) ?? usual
+  if (!t) return r.startedAt && r.endedAt ? <p className="muted">Its logs are no longer kept.</p> : null
+  return (
+    <div className="run-log">
+      <LogView
+        of={{ tasks: [t.id] }}
+        id={t.id}
+        name={shortTask(t.id)}
+        tasks={none}
+        over={Boolean(t.endedAt)}
+        choice={choice}
+        choose={next => setChoice(c => ({ ...c, ...next }))}
+      >
+        {placed.length > 1 && (
+          <select aria-label="Task" value={t.id} onChange={e => go({ sel: r.id, task: e.target.value })}>
+            {placed.map(x => (
+              <option key={x.id} value={x.id}>
+                {nameOf(x)}
+              </option>
+            ))}
+          </select>
+        )}
+        <NodeLink id={t.node!}>{t.hostname ?? t.node}</NodeLink>
+      </LogView>
+    </div>
+  )
+}
+
+const none: readonly string[] = []
