@@ -30,6 +30,7 @@ export interface App {
   constraints?: (string[] | null)[]
   container?: AppContainer
   cpus: number
+  dependencies?: string[]
   deployments?: DeploymentRef[] | null
   disk: number
   env?: Record<string, string | SecretKey>
@@ -235,6 +236,11 @@ export interface ConsoleEnd {
   problem?: Problem
 }
 
+export interface ConsoleOffsets {
+  errors: number
+  output: number
+}
+
 export interface ConsoleSize {
   cols: number
   rows: number
@@ -243,6 +249,7 @@ export interface ConsoleSize {
 export interface ConsoleStart {
   command?: string[]
   env?: Record<string, string>
+  from?: ConsoleOffsets
   input?: boolean
   terminal?: ConsoleSize
   user?: string
@@ -274,6 +281,7 @@ export interface DeploymentInfo {
   currentStep: number
   group?: string
   id: string
+  partOf?: string
   steps: DeploymentStep[] | null
   totalSteps: number
   version: string
@@ -718,6 +726,7 @@ export interface PersistentVolume {
 export interface Pod {
   aliases?: string[]
   containers: PodContainer[] | null
+  dependencies?: string[]
   environment?: Record<string, string | SecretKey>
   executorResources: PodResources
   fence?: string
@@ -1391,6 +1400,7 @@ export interface Why {
   care?: Care
   details: string[] | null
   funnel: WhyFilter[] | null
+  kind?: string
   lastError?: TaskFailure
   log?: WhyLog
   retryAt?: string

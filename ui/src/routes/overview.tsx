@@ -218,27 +218,30 @@ function Changes({ deployments }: { deployments: readonly DeploymentInfo[] }) {
         </p>
       )}
       <ul className="needs">
-        {deployments.filter(d => !d.partOf).slice(0, 12).map(d => (
-          <li key={d.id}>
-            <Glyph severity="working" />
-            <span>
-              <b>{d.group ? `Group ${d.group}` : d.affectedApps.join(', ')}</b>
-              <small className="muted">
-                {[...new Set(d.currentActions.map(a => words(a.action)))].join(', ') || 'waiting'} · step{' '}
-                {d.currentStep} of {d.totalSteps} · <Ago at={d.version} />
-              </small>
-            </span>
-            {d.group ? (
-              <GroupLink id={d.group} label={`Open group ${d.group}`}>
-                Open
-              </GroupLink>
-            ) : (
-              <ServiceLink id={d.affectedApps[0] ?? ''} label={`Open ${d.affectedApps.join(', ')}`}>
-                Open
-              </ServiceLink>
-            )}
-          </li>
-        ))}
+        {deployments
+          .filter(d => !d.partOf)
+          .slice(0, 12)
+          .map(d => (
+            <li key={d.id}>
+              <Glyph severity="working" />
+              <span>
+                <b>{d.group ? `Group ${d.group}` : d.affectedApps.join(', ')}</b>
+                <small className="muted">
+                  {[...new Set(d.currentActions.map(a => words(a.action)))].join(', ') || 'waiting'} · step{' '}
+                  {d.currentStep} of {d.totalSteps} · <Ago at={d.version} />
+                </small>
+              </span>
+              {d.group ? (
+                <GroupLink id={d.group} label={`Open group ${d.group}`}>
+                  Open
+                </GroupLink>
+              ) : (
+                <ServiceLink id={d.affectedApps[0] ?? ''} label={`Open ${d.affectedApps.join(', ')}`}>
+                  Open
+                </ServiceLink>
+              )}
+            </li>
+          ))}
       </ul>
     </section>
   )
