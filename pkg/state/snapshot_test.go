@@ -51,6 +51,8 @@ func populated(t testing.TB) *cluster {
 	c.agreeTo("https://ca")
 	c.must(AddCertificate{Certificate: uploadedCertificate(200, "a")})
 	c.must(SetSecret{ID: "/key", Sealed: []byte{1}})
+	c.must(PutJob{Job: testJob("nightly")})
+	c.begin("nightly")
 	c.nameVIPs("/vip", "/vip:80")
 	c.must(PutEdgeGroup{Group: testEdges("inner", "n1")})
 	c.must(PutApp{App: testApp("/gone", 0)})
@@ -58,6 +60,7 @@ func populated(t testing.TB) *cluster {
 	c.must(RemoveApp{App: "/gone"})
 	member := testApp("/group/member", 0)
 	c.must(StartGroupDeployment{Group: "/group", Actions: ActionList{putAction(1, Definition{Group: &Group{ID: "/group"}}), putAction(1, Definition{App: &member})}})
+	c.must(RecordSource{Source: Source{Name: "shop"}, Made: []Target{{KindJob, "/nightly"}}})
 	for _, o := range objects {
 		if o.rows.count(c.s.View().t) == 0 && len(o.commands) > 0 { // text in all fields is enough for most rows
 			cmd := reflect.New(o.commands[0].typ).Elem()
