@@ -22,7 +22,7 @@ func TestCoverCountsTheSameRowsAtLevelTwoAndIsOfAnotherCluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	counts := func(v View) []int {
-		return []int{int(v.Index()), rowsIn(v.Masters()), rowsIn(v.Nodes()), rowsIn(v.Apps()), rowsIn(v.Tasks()), rowsIn(v.Packages()), rowsIn(v.Users())}
+		return []int{int(v.Index()), rowsIn(v.Masters()), rowsIn(v.Nodes()), rowsIn(v.AllApps()), rowsIn(v.Tasks()), rowsIn(v.Packages()), rowsIn(v.Users())}
 	}
 	if got, want := counts(s.View()), counts(whole); !slices.Equal(got, want) || slices.Contains(want, 0) {
 		t.Errorf("the cover has %v, the state %v", got, want)
