@@ -84,11 +84,10 @@ func TestAPartOfAFolderTakesNothingFromIt(t *testing.T) {
 	}
 }
 
-func TestAVolumeIsNotGivenUpInSilence(t *testing.T) {
+func TestFilesThatGiveUpAVolumeWithDataAreRefused(t *testing.T) {
 	w := newWorld(t)
 	w.apply(w.files("a", app("db", withVolume)), "create /db")
-	plan := w.apply(w.files("a", app("db")), "update /db")
-	if len(plan.Warnings) != 1 || !strings.Contains(plan.Warnings[0].Text, "gives up its volume data") {
-		t.Errorf("got the warnings %v", plan.Warnings)
+	if _, err := w.plan(w.files("a", app("db"))); err == nil || !strings.Contains(err.Error(), "/db has data in the persistent volumes") {
+		t.Errorf("got %v", err)
 	}
 }

@@ -160,25 +160,12 @@ func (p *planner) check(t *thing) {
 	}
 	if a := t.def.App; a != nil && err == nil {
 		err = app.CheckVolumes(p.view, a)
-		warnings = slices.Concat(warnings, app.Warnings(p.view, a), givenUp(p.view.Definition(t.target).App, a))
+		warnings = append(warnings, app.Warnings(p.view, a)...)
 	}
 	if err != nil {
 		p.fail(t.at, err)
 	}
 	p.warn(t.at, warnings...)
-}
-
-// givenUp returns a warning for each persistent volume that a new definition lacks.
-func givenUp(stored, a *dcos.App) (warnings []string) {
-	if stored == nil {
-		return nil
-	}
-	for _, had := range stored.Persistent() {
-		if !slices.ContainsFunc(a.Persistent(), func(m dcos.VolumeMount) bool { return m.ContainerPath == had.ContainerPath }) {
-			warnings = append(warnings, fmt.Sprintf("%s gives up its volume %s: the data stays on its node, but new tasks do not see it; `dcos volume list` shows it", a.ID, had.ContainerPath))
-		}
-	}
-	return warnings
 }
 
 // checkSecrets reports the secrets that a task needs and that neither exist nor are being made.
