@@ -21,7 +21,6 @@ type applying struct {
 	prune, force bool
 	compose      compose.Options
 	asJSON       *bool
-	args         []string
 	files        bundle
 	request      client.Apply
 }
@@ -108,7 +107,7 @@ func diffCommand(e *Env) *cobra.Command {
 
 // diff reads the files and asks the cluster what they would change.
 func (a *applying) diff(ctx context.Context, api *client.Client, args []string) (client.Applied, error) {
-	a.args, a.files = args, readBundle(ctx, a.e, args, a.name, a.compose)
+	a.files = readBundle(ctx, a.e, args, a.name, a.compose)
 	a.request = client.Apply{Source: sourceOf(args, a.name, a.files.source), Values: a.files.values, Prune: a.prune, Force: a.force}
 	for _, doc := range a.files.documents {
 		a.request.Documents = append(a.request.Documents, client.Document{Kind: string(doc.Kind), Definition: doc.JSON, Origin: fmt.Sprintf("%s:%d", doc.File, doc.Line(""))})
@@ -156,9 +155,6 @@ func (a *applying) locate(remarks []client.Remark) (out manifest.Problems) {
 func (a *applying) refused(answer *client.Applied, err error) error {
 	problems := slices.Concat(a.files.problems, a.locate(answer.Problems)).Sorted()
 	if len(problems) == 0 {
-		if refusal := new(client.Error); errors.As(err, &refusal) && refusal.Hint == "" && strings.Contains(refusal.Message, "locked") {
-			refusal.Hint = "again when it has finished (dcos marathon deployment list), or override it with --force"
-		}
 		return err
 	}
 	if err := a.report(answer, problems); err != nil {
