@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -45,7 +46,7 @@ func TestApplicationComposeFileRunsUnchangedAcrossHosts(t *testing.T) {
 
 	// Another project has a redis of its own, and does not know the names of the first.
 	other := filepath.Join(t.TempDir(), "compose.yaml")
-	if err := os.WriteFile(other, []byte("name: blog\nservices:\n  redis: {image: 'redis:7.0'}\n"), 0o600); err != nil {
+	if err := os.WriteFile(other, []byte("name: blog\nservices:\n  redis: {image: 'redis:7.0', command: --protected-mode no}\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	c.mustDcos(t, "apply", other)
@@ -72,7 +73,12 @@ func TestApplicationComposeManualRunsOnALaptop(t *testing.T) {
 
 func TestApplicationImportMovesAGroupToAnotherCluster(t *testing.T) {
 	parallel(t)
-	old := startDev(t, "--data-dir", t.TempDir())
+	old := startDev(t)
+	defer func() {
+		if err := old.stop(syscall.SIGTERM); err != nil { // without a data directory, that ends its tasks
+			t.Error(err)
+		}
+	}()
 	const shop = `[
 		{"id": "/shop/web", "cmd": "sleep 1000", "cpus": 0.1, "mem": 32, "env": {"SMTP_PASSWORD": "hunter2"}, "dependencies": ["pair"]},
 		{"id": "/shop/pair", "containers": [{"name": "one", "exec": {"command": {"shell": "sleep 1000"}}, "resources": {"cpus": 0.1, "mem": 32}}]},
@@ -104,8 +110,6 @@ func TestApplicationImportMovesAGroupToAnotherCluster(t *testing.T) {
 	if _, errs, code := l.run(t, "", "import", l.url, "--dry-run"); code != 4 {
 		t.Errorf("an import without a login ended with code %d: %s", code, errs)
 	}
-	for _, d := range []*dev{old, l.dev} {
-		d.must(t, "marathon", "group", "remove", "/shop")
-	}
+	l.must(t, "marathon", "group", "remove", "/shop")
 	l.end(t)
 }
