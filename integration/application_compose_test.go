@@ -87,8 +87,8 @@ func TestApplicationImportMovesAGroupToAnotherCluster(t *testing.T) {
 	if _, errs, code := old.run(t, shop, "apply", "-"); code != 0 {
 		t.Fatalf("apply ended with code %d: %s", code, errs)
 	}
-	l := startLesson(t, readRunbook(t, "move.md"))
-	if err := os.WriteFile(filepath.Join(l.dir, "token"), []byte(old.token(t)), 0o600); err != nil {
+	l, token := startLesson(t, readRunbook(t, "move.md")), old.token(t)
+	if err := os.WriteFile(filepath.Join(l.dir, "token"), []byte(token), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	l.env = append(l.env, "OLD="+old.url)
@@ -102,7 +102,7 @@ func TestApplicationImportMovesAGroupToAnotherCluster(t *testing.T) {
 	if err := os.WriteFile(edited, []byte("mine"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	_, errs, code := l.run(t, old.token(t), "import", old.url, folder, "--group", "/shop", "--token-file", "-")
+	_, errs, code := l.run(t, token, "import", old.url, folder, "--group", "/shop", "--token-file", "-")
 	if kept, _ := os.ReadFile(edited); code != 5 || string(kept) != "mine" {
 		t.Errorf("a second import ended with code %d and left %q: %s", code, kept, errs)
 	}
