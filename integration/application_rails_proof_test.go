@@ -42,7 +42,7 @@ func TestApplicationRailsShopIsReleasedUnderLoad(t *testing.T) {
 	if err := os.CopyFS(w.dir, os.DirFS(filepath.Join(root, "docs", "examples"))); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(filepath.Join(w.dir, ".curlrc"), []byte("connect-to = ::"+edge.IP()+":80\nnoproxy = *\n"), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(w.dir, ".curlrc"), fmt.Appendf(nil, "connect-to = \"::%s:80\"\nnoproxy = *\n", edge.IP()), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	w.env = append(w.env, "REGISTRY=docker.io/example", "URL=http://shop.localhost", "CURL_HOME="+w.dir)

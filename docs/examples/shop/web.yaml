@@ -5,6 +5,7 @@ cmd: exec puma --port 3000
 cpus: 0.1
 mem: 192
 resourceLimits: {cpus: unlimited}
+constraints: [[hostname, GROUP_BY]]
 networks: [{mode: container, name: shop}]
 container:
   docker: {image: "registry.example.com/shop:1"}
