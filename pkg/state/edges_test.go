@@ -146,12 +146,12 @@ func TestAnAddressBelongsToOneAppOfAGroup(t *testing.T) {
 	for _, port := range []uint16{9443, 7946} {
 		c.refuse(dcos.ErrConflict, PutApp{App: routedApp("/b", dcos.Route{Listen: port})})
 	}
-	c.must(PutApp{App: routedApp("/rest", dcos.Route{Listen: 80}, dcos.Route{Listen: 443})})
-	c.must(PutEdgeGroup{Group: dcos.EdgeGroup{Name: dcos.DefaultEdgeGroup, Automatic: true, HTTPPort: 80, HTTPSPort: 443, Bind: "10.0.0.1"}})
 	c.must(PutApp{App: labelledApp("/labels", "other.example")})
 	if row, _ := c.s.View().App("/labels"); row.App.Ports[0].Port != 10_003 {
 		t.Errorf("service port %d, want the first that is neither a service port nor a route's", row.App.Ports[0].Port)
 	}
+	c.must(PutApp{App: routedApp("/rest", dcos.Route{Listen: 80}, dcos.Route{Listen: 443})})
+	c.must(PutEdgeGroup{Group: dcos.EdgeGroup{Name: dcos.DefaultEdgeGroup, Automatic: true, HTTPPort: 80, HTTPSPort: 443, Bind: "10.0.0.1"}})
 	c.must(PutApp{App: routedApp("/cart", dcos.Route{Host: "shop.example", Path: "/cart"}, dcos.Route{Host: "shop.example", Group: "inner"})})
 	c.must(DeleteApp{App: "/first", Force: true})
 	c.must(PutApp{App: routedApp("/b", shop)})
