@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"crypto/md5"
 	"crypto/rand"
 	"encoding/base64"
 	"errors"
@@ -94,6 +95,9 @@ const (
 			"volumeMounts": [{"name": "live", "mountPath": "live"}]},
 		{"name": "image", "resources": {"cpus": 0.1, "mem": 32}, "exec": {"command": {"shell": "exec sleep 100000"}},
 			"environment": {"OWN": {"secret": "file"}}, "image": {"kind": "DOCKER", "id": "IMAGE", "pullConfig": {"secret": "login"}}}], ` + markedSecrets + `}`
+	markedJob = `{"id": "shop.nightly", "run": {"cpus": 0.1, "mem": 32, "disk": 0, "cmd": "echo $KEY $(cat file) | md5sum",
+		"env": {"KEY": {"secret": "variable"}}, "volumes": [{"containerPath": "file", "secret": "file"}],
+		"secrets": {"variable": {"source": "/shop/variable"}, "file": {"source": "/shop/file"}}}}`
 )
 
 // markedPackage has secret options.
@@ -151,6 +155,24 @@ func (s *markedShop) open(t *testing.T, registry string) {
 			err = errors.New("the task is not healthy")
 		}
 		return err
+	})
+}
+
+// work runs a job and a command like the app. They print checksums, because their logs
+// are searched.
+func (s *markedShop) work(t *testing.T) {
+	t.Helper()
+	want := fmt.Sprintf("%x", md5.Sum([]byte(s.fill("MARKvariable MARKfile\n"))))
+	mustContain(t, "the run", s.must(t, "run", "--like", "/shop/web", "--", "sh", "-c", "echo $KEY $(cat $MESOS_SANDBOX/file) | md5sum"), want)
+	if _, err := s.api.CreateJob(t.Context(), []byte(markedJob)); err != nil {
+		t.Fatal(err)
+	}
+	s.must(t, "job", "run", "shop.nightly")
+	eventually(t, time.Minute, "the job has its secrets", func() error {
+		if found := filesIn(t, filepath.Join(s.dataDir, "agent", "sandboxes")).holders(want); len(found) != 2 {
+			return fmt.Errorf("the checksum is in %q, want the logs of the run and of the job", found)
+		}
+		return nil
 	})
 }
 
@@ -224,6 +246,7 @@ func TestApplicationSecretsAreFoundOnlyInsideTheirTasks(t *testing.T) {
 	p := newProber(t, s.dev)
 	streams := p.follow(t)
 	s.open(t, registry)
+	s.work(t)
 	s.add(t, s.fill(`{"id": "/other", "cmd": "true", "cpus": 0.1, "mem": 32, "backoffSeconds": 300, "container": {"docker": {"image": "IMAGE"}}}`))
 	s.fails(t, "/other", "credentials") // the image is on the node, but not for this app
 

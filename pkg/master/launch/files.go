@@ -18,7 +18,7 @@ func Files(l *dcos.Launch, a *dcos.App, n *dcos.Node, racks map[string]string, o
 		return nil
 	}
 	known := facts(n)
-	if a.Managed() {
+	if a.Member != nil {
 		addRacks(known, a.Member, racks)
 	}
 	for i := range l.Containers {

@@ -111,3 +111,12 @@ func TestFactsAndSecretsAreEscapedAndAnInstanceKeepsItsRack(t *testing.T) {
 		}
 	}
 }
+
+func TestTheTaskOfARunGetsItsFiles(t *testing.T) {
+	t.Parallel()
+	var l dcos.Launch
+	a := &dcos.App{Run: &dcos.RunOf{}, Files: []dcos.File{{Path: "conf"}}}
+	if err := Files(&l, a, &dcos.Node{}, nil, nil); err != nil || len(l.Files) != 1 {
+		t.Errorf("files %+v, %v", l.Files, err)
+	}
+}
