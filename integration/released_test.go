@@ -22,6 +22,7 @@ func TestReleasedCommandLinesWorkWithThisMaster(t *testing.T) {
 			old := *d
 			old.binary = binaryOf(t, name, commit)
 			doesTheDaysWork(t, &old)
+			keepsSecretVariables(t, &old, d)
 			savesASnapshot(t, &old, d)
 			old.must(t, "marathon", "app", "remove", "/clock")
 			d.allEnded(t)
@@ -66,6 +67,22 @@ func doesTheDaysWork(t *testing.T, d *dev) {
 	}
 	if _, errs, code := d.run(t, "", "marathon", "app", "show", "/none"); code != 3 {
 		t.Errorf("show a missing app: exit code %d, want 3: %s", code, errs)
+	}
+}
+
+// keepsSecretVariables checks that the old command line reads and changes an app that has a
+// variable from a secret.
+func keepsSecretVariables(t *testing.T, old, built *dev) {
+	const app = `{"id": "/shop", "cmd": "true", "instances": 0, "env": {"KEY": {"secret": "k"}}, "secrets": {"k": {"source": "/key"}}}`
+	if _, errs, code := built.run(t, app, "marathon", "app", "add", "--wait"); code != 0 {
+		t.Fatalf("add an app: exit code %d: %s", code, errs)
+	}
+	old.must(t, "marathon", "app", "list")
+	if _, errs, code := old.run(t, old.must(t, "marathon", "app", "show", "/shop"), "marathon", "app", "update", "/shop", "--wait"); code != 0 {
+		t.Errorf("send back what was shown: exit code %d: %s", code, errs)
+	}
+	if out := built.must(t, "marathon", "app", "show", "/shop"); !strings.Contains(out, `"secret": "k"`) {
+		t.Errorf("the variable is gone:\n%s", out)
 	}
 }
 

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bufio"
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"strconv"
@@ -9,6 +10,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
+
+	"github.com/dcos-go/dcos/pkg/client"
 )
 
 // table is a table for people: upper-case headers, two spaces between columns,
@@ -129,10 +132,17 @@ func printRows[T any](e *Env, asJSON bool, rows []T, t *table, empty string) err
 func mebibytes(n int64) string { return fmt.Sprintf("%.1f MiB", float64(n)/(1<<20)) }
 
 func printJSON(e *Env, v any) error {
-	enc := json.NewEncoder(e.Out)
-	enc.SetIndent("", "  ")
+	var line, out bytes.Buffer
+	enc := json.NewEncoder(&line)
 	enc.SetEscapeHTML(false)
-	return enc.Encode(v)
+	if err := enc.Encode(v); err != nil {
+		return err
+	}
+	if err := json.Indent(&out, client.MarathonJSON(line.Bytes()), "", "  "); err != nil {
+		return err
+	}
+	_, err := out.WriteTo(e.Out)
+	return err
 }
 
 // printJSONLine prints a value as JSON on one line, for streams.

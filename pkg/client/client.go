@@ -301,6 +301,7 @@ func (c *Client) request(ctx context.Context, k call) (*http.Request, error) {
 	}
 	r.Header.Set("Accept", "application/json")
 	r.Header.Set("User-Agent", c.agent)
+	r.Header.Set(HeaderVariables, "text")
 	if body != nil {
 		r.Header.Set("Content-Type", "application/json")
 	}

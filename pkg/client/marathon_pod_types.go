@@ -22,10 +22,9 @@ type (
 		// Fence, Routes and Aliases are the same as in App.
 		Fence  string     `json:"fence,omitempty"`
 		Routes []AppRoute `json:"routes,omitempty"`
-		// Secrets and SecretEnv are the same as in App.
-		Secrets   map[string]SecretSource `json:"secrets,omitempty"`
-		SecretEnv map[string]string       `json:"-"`
-		Aliases   []string                `json:"aliases,omitempty"`
+		// Secrets are the same as in App.
+		Secrets map[string]SecretSource `json:"secrets,omitempty"`
+		Aliases []string                `json:"aliases,omitempty"`
 		// Dependencies are as in App; not part of Marathon's API.
 		Dependencies []string `json:"dependencies,omitempty"`
 	}
@@ -53,8 +52,6 @@ type (
 		// Files are the paths of the files that the package of a service puts into the
 		// container; not part of Marathon's API.
 		Files []string `json:"files,omitempty"`
-		// SecretEnv is the same as in App.
-		SecretEnv map[string]string `json:"-"`
 	}
 	// PodExec is the command that a container runs.
 	PodExec struct {

@@ -53,10 +53,8 @@ type (
 		Dependencies []string `json:"dependencies,omitempty"`
 		// Aliases are short names on the app's networks; not part of Marathon's API.
 		Aliases []string `json:"aliases,omitempty"`
-		// Secrets are those that the app names by their keys. SecretEnv has the key for each
-		// variable whose value is a secret; in JSON it is part of env.
-		Secrets   map[string]SecretSource `json:"secrets,omitempty"`
-		SecretEnv map[string]string       `json:"-"`
+		// Secrets are those that the app names by their keys; in Env, see SecretVariable.
+		Secrets map[string]SecretSource `json:"secrets,omitempty"`
 		// Files are written before a task starts; not part of Marathon's API.
 		Files []AppFile `json:"files,omitempty"`
 		// Checks that the agents run for each instance.

@@ -3,6 +3,7 @@ package client
 import (
 	"bytes"
 	"encoding/json"
+	"strings"
 )
 
 // The parts of definitions that name secrets and hold files.
@@ -49,7 +50,7 @@ func (v *variable) UnmarshalJSON(b []byte) error {
 	return err
 }
 
-// Variables are the variables of a definition in Marathon's JSON, where each is a text or
+// Variables are the variables of a job in Metronome's JSON, where each is a text or
 // names a secret.
 type Variables map[string]variable
 
@@ -65,22 +66,6 @@ func JoinVariables(plain, secret map[string]string) Variables {
 	return out
 }
 
-// Split adds the variables to two maps, which it makes if they are needed. It is the reverse
-// of JoinVariables.
-func (all Variables) Split(plain, secret *map[string]string) {
-	for name, v := range all {
-		to, other, value := plain, secret, v.text
-		if v.secret != "" {
-			to, other, value = secret, plain, v.secret
-		}
-		if *to == nil {
-			*to = map[string]string{}
-		}
-		(*to)[name] = value
-		delete(*other, name)
-	}
-}
-
 // unescaped encodes a value, and leaves the escaping of HTML to the outermost encoder.
 func unescaped(v any) ([]byte, error) {
 	var b bytes.Buffer
@@ -90,74 +75,60 @@ func unescaped(v any) ([]byte, error) {
 	return bytes.TrimSuffix(b.Bytes(), []byte("\n")), err
 }
 
-// MarshalJSON writes SecretEnv into env.
-func (a App) MarshalJSON() ([]byte, error) {
-	type fields App
-	if len(a.SecretEnv) == 0 {
-		return unescaped((*fields)(&a))
+// In apps and pods, all variables are texts. One that names a secret is this mark and the key. No
+// other value can have a zero byte. Masters take it back, so a program keeps such variables when it
+// changes others, even if it knows nothing of secrets.
+const (
+	secretMark     = "\x00secret:"
+	secretMarkJSON = `":"\u0000secret:` // with the end of the variable's name
+)
+
+// HeaderVariables asks a master, with the value "text", to write the variables of apps and pods as
+// SecretVariable does. A Client sends it.
+const HeaderVariables = "X-Dcos-Variables"
+
+// SecretVariable returns the value that stands for {"secret": key} in App.Env and in the
+// Environment of pods and their containers.
+func SecretVariable(key string) string { return secretMark + key }
+
+// SecretOf is the reverse of SecretVariable. It reports false for a plain value.
+func SecretOf(value string) (key string, ok bool) {
+	if key, ok = strings.CutPrefix(value, secretMark); !ok || key == "" {
+		return "", false
 	}
-	return unescaped(struct {
-		fields
-		Env Variables `json:"env"`
-	}{fields(a), JoinVariables(a.Env, a.SecretEnv)})
+	return key, true
 }
 
-// UnmarshalJSON reads env into Env and SecretEnv.
-func (a *App) UnmarshalJSON(b []byte) error {
-	type fields App
-	in := struct {
-		*fields
-		Env Variables `json:"env"`
-	}{fields: (*fields)(a)}
-	err := json.Unmarshal(b, &in)
-	in.Env.Split(&a.Env, &a.SecretEnv)
-	return err
-}
-
-// MarshalJSON writes SecretEnv into environment.
-func (p Pod) MarshalJSON() ([]byte, error) {
-	type fields Pod
-	if len(p.SecretEnv) == 0 {
-		return unescaped((*fields)(&p))
+// MarathonJSON returns a result of json.Marshal with {"secret": KEY} for each SecretVariable in
+// its apps and pods. It leaves labels and other texts as they are.
+func MarathonJSON(doc []byte) []byte {
+	if !bytes.Contains(doc, []byte(secretMarkJSON)) {
+		return doc
 	}
-	return unescaped(struct {
-		fields
-		Environment Variables `json:"environment"`
-	}{fields(p), JoinVariables(p.Environment, p.SecretEnv)})
-}
-
-// UnmarshalJSON reads environment into Environment and SecretEnv.
-func (p *Pod) UnmarshalJSON(b []byte) error {
-	type fields Pod
-	in := struct {
-		*fields
-		Environment Variables `json:"environment"`
-	}{fields: (*fields)(p)}
-	err := json.Unmarshal(b, &in)
-	in.Environment.Split(&p.Environment, &p.SecretEnv)
-	return err
-}
-
-// MarshalJSON writes SecretEnv into environment.
-func (c PodContainer) MarshalJSON() ([]byte, error) {
-	type fields PodContainer
-	if len(c.SecretEnv) == 0 {
-		return unescaped((*fields)(&c))
+	out := make([]byte, 0, len(doc))
+	inVariables := false
+	for {
+		start := bytes.IndexByte(doc, '"')
+		if start < 0 {
+			return append(out, doc...)
+		}
+		end := start + 1
+		for ; end < len(doc) && doc[end] != '"'; end++ {
+			if doc[end] == '\\' {
+				end++
+			}
+		}
+		end = min(end+1, len(doc))
+		before, text := doc[:start], doc[start:end]
+		doc, out = doc[end:], append(out, before...)
+		inVariables = inVariables && bytes.IndexByte(before, '}') < 0
+		if key, marked := bytes.CutPrefix(text, []byte(secretMarkJSON[2:])); marked && inVariables && string(before) == ":" {
+			out = append(append(append(out, `{"secret":"`...), key...), '}')
+			continue
+		}
+		out = append(out, text...)
+		if bytes.HasPrefix(doc, []byte(`:{"`)) {
+			inVariables = string(text) == `"env"` || string(text) == `"environment"`
+		}
 	}
-	return unescaped(struct {
-		fields
-		Environment Variables `json:"environment"`
-	}{fields(c), JoinVariables(c.Environment, c.SecretEnv)})
-}
-
-// UnmarshalJSON reads environment into Environment and SecretEnv.
-func (c *PodContainer) UnmarshalJSON(b []byte) error {
-	type fields PodContainer
-	in := struct {
-		*fields
-		Environment Variables `json:"environment"`
-	}{fields: (*fields)(c)}
-	err := json.Unmarshal(b, &in)
-	in.Environment.Split(&c.Environment, &c.SecretEnv)
-	return err
 }

@@ -133,7 +133,7 @@ func (s *server) serve(c call) api.Handler {
 			return err
 		}
 		w.Header().Set("Content-Type", c.media(r.Header.Get("Accept")))
-		_, _ = w.Write(append(b, '\n')) // the client may be gone
+		_, _ = api.WithVariables(w, r).Write(append(b, '\n')) // the client may be gone
 		return nil
 	}
 }

@@ -96,7 +96,7 @@ func (s *server) handle(h api.Handler) http.HandlerFunc {
 	inner := api.Handle(s.Log, s.writeError, h)
 	return func(w http.ResponseWriter, r *http.Request) {
 		s.setHeaders(w)
-		inner(w, r)
+		inner(api.WithVariables(w, r), r)
 	}
 }
 

@@ -59,7 +59,6 @@ func (w walk) of(t reflect.Type) *Schema {
 	case t == reflect.TypeFor[[]byte]():
 		return &Schema{Type: "string", Encoding: "base64"}
 	case t == reflect.TypeFor[client.PortMapping](): // it encodes its fields, but may leave out hostPort
-	case hasVariables(t): // it encodes its fields, see fields
 	case p.Implements(reflect.TypeFor[json.Marshaler]()) || p.Implements(reflect.TypeFor[encoding.TextMarshaler]()):
 		panic(fmt.Sprintf("openapi: %v encodes itself, so its type does not tell its schema", t))
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/resource"
 )
@@ -220,7 +221,11 @@ func (d *draft) env(path string, v any) (plain, secret map[string]string) {
 		at := path + "/" + name
 		switch v := o.values[name].(type) {
 		case string:
-			set(&plain, name, v)
+			if key, ok := client.SecretOf(v); ok {
+				set(&secret, name, key)
+			} else {
+				set(&plain, name, v)
+			}
 		case *object:
 			set(&secret, name, d.secretKey(at, v))
 		default:

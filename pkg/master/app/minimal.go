@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
 
@@ -37,6 +38,7 @@ func MinimalJob(j *dcos.Job) json.RawMessage {
 // first tries to leave out all fields that usual has too.
 func minimal(full, usual any, parse func([]byte) (any, error)) json.RawMessage {
 	doc, _ := json.Marshal(full) // definitions can always be encoded
+	doc = client.MarathonJSON(doc)
 	want, invalid := parse(doc)
 	root, err := readObject(doc, false)
 	if invalid != nil || err != nil {

@@ -12,7 +12,7 @@ import (
 // ParsePod of its JSON returns the same pod.
 func RenderPod(a *dcos.App) client.Pod {
 	out := client.Pod{
-		ID: string(a.ID), Version: a.Version.String(), Labels: a.Labels, User: a.User, Environment: a.Env, Role: string(a.EffectiveRole()),
+		ID: string(a.ID), Version: a.Version.String(), Labels: a.Labels, User: a.User, Role: string(a.EffectiveRole()),
 		Containers: make([]client.PodContainer, len(a.Pod.Containers)), Volumes: make([]client.PodVolume, len(a.Pod.Volumes)),
 		Networks: renderNetworks(a), Fence: renderFence(a.Fence), Routes: renderRoutes(a), Aliases: a.Aliases,
 		Dependencies:      renderDependencies(a.Dependencies),
@@ -27,7 +27,7 @@ func RenderPod(a *dcos.App) client.Pod {
 			KillSelection: renderKillSelection(a.KillSelection), UnreachableStrategy: renderUnreachable(a.Unreachable),
 		},
 	}
-	out.Secrets, out.SecretEnv = renderSecrets(a.Secrets), a.SecretEnv
+	out.Secrets, out.Environment = renderSecrets(a.Secrets), renderEnv(a.Env, a.SecretEnv)
 	for _, c := range a.Constraints {
 		out.Scheduling.Placement.Constraints = append(out.Scheduling.Placement.Constraints,
 			client.PodConstraint{FieldName: c.Field, Operator: string(c.Operator), Value: c.Value})
@@ -56,8 +56,8 @@ func renderAmounts(s resource.Set) client.PodResources {
 
 func renderPodContainer(c *dcos.PodContainer) client.PodContainer {
 	out := client.PodContainer{
-		Name: c.Name, Resources: renderAmounts(c.Need), ResourceLimits: renderLimits(c.Limits), Environment: c.Env, User: c.User,
-		Labels: c.Labels, Artifacts: renderFetch(c.Fetch), TTY: c.TTY, SecretEnv: c.SecretEnv,
+		Name: c.Name, Resources: renderAmounts(c.Need), ResourceLimits: renderLimits(c.Limits), User: c.User,
+		Labels: c.Labels, Artifacts: renderFetch(c.Fetch), TTY: c.TTY, Environment: renderEnv(c.Env, c.SecretEnv),
 	}
 	if c.Kind != dcos.ContainerMain {
 		out.Kind = c.Kind.String()

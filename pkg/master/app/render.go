@@ -16,7 +16,7 @@ func itoa(n int) string { return strconv.Itoa(n) }
 // of its JSON returns the same app.
 func Render(a *dcos.App) client.App {
 	out := client.App{
-		ID: string(a.ID), Cmd: a.Cmd, Args: a.Args, User: a.User, Env: a.Env,
+		ID: string(a.ID), Cmd: a.Cmd, Args: a.Args, User: a.User, Env: renderEnv(a.Env, a.SecretEnv),
 		Instances: int(a.Instances), CPUs: a.Need.CPUs.Float(), Mem: a.Need.Mem.Float(), Disk: a.Need.Disk.Float(), GPUs: a.Need.GPUs,
 		AcceptedResourceRoles: a.Roles, Role: string(a.EffectiveRole()),
 		Labels:          a.Labels,
@@ -38,7 +38,7 @@ func Render(a *dcos.App) client.App {
 		out.Labels = map[string]string{}
 	}
 	out.Fetch, out.Routes, out.Aliases = renderFetch(a.Fetch), renderRoutes(a), a.Aliases
-	out.Secrets, out.SecretEnv, out.Files = renderSecrets(a.Secrets), a.SecretEnv, renderFiles(a.Files)
+	out.Secrets, out.Files = renderSecrets(a.Secrets), renderFiles(a.Files)
 	for _, c := range a.Constraints {
 		one := []string{c.Field, string(c.Operator)}
 		if c.Value != "" {

@@ -180,6 +180,19 @@ func renderSecrets(secrets map[string]dcos.SecretRef) map[string]client.SecretSo
 	return out
 }
 
+// renderEnv returns plain variables together with those that have the key of a secret.
+func renderEnv(plain, secret map[string]string) map[string]string {
+	if len(secret) == 0 {
+		return plain
+	}
+	out := make(map[string]string, len(plain)+len(secret))
+	maps.Copy(out, plain)
+	for name, key := range secret {
+		out[name] = client.SecretVariable(key)
+	}
+	return out
+}
+
 func renderPullConfig(key string) *client.SecretKey {
 	if key == "" {
 		return nil

@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -117,7 +118,7 @@ func UserFields(a *dcos.App) map[string]any {
 		return nil // cannot happen
 	}
 	var out map[string]any
-	d := json.NewDecoder(bytes.NewReader(text))
+	d := json.NewDecoder(bytes.NewReader(client.MarathonJSON(text)))
 	d.UseNumber()
 	if err := d.Decode(&out); err != nil {
 		return nil // cannot happen

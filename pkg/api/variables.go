@@ -1,0 +1,31 @@
+package api
+
+import (
+	"net/http"
+	"strings"
+
+	"github.com/dcos-go/dcos/pkg/client"
+)
+
+// WithVariables returns a writer for answers with apps and pods, each in one call of Write. It gives
+// variables that name secrets Marathon's form, except for package client, which can only read texts.
+// Its releases before client.HeaderVariables are known by their user agent.
+func WithVariables(w http.ResponseWriter, r *http.Request) http.ResponseWriter {
+	if agent := r.UserAgent(); agent == "dcos" || strings.HasPrefix(agent, "dcos/") || r.Header.Get(client.HeaderVariables) == "text" {
+		return w
+	}
+	return marathonVariables{w}
+}
+
+type marathonVariables struct{ http.ResponseWriter }
+
+// Write writes a whole document or event.
+func (m marathonVariables) Write(doc []byte) (int, error) {
+	if _, err := m.ResponseWriter.Write(client.MarathonJSON(doc)); err != nil {
+		return 0, err
+	}
+	return len(doc), nil
+}
+
+// Unwrap is for http.ResponseController.
+func (m marathonVariables) Unwrap() http.ResponseWriter { return m.ResponseWriter }
