@@ -50,7 +50,8 @@ func (p *planner) underWay(steps *group.Plan) *state.GroupDeployment {
 }
 
 // makeWay lets a deployment supersede those in its way if the request says so, or if all of them
-// are stuck: mended files must not wait for the mistake that they mend.
+// are stuck or only restart: mended files must not wait for the mistake that they mend, nor a
+// release for the restart that its new secret has caused.
 func (p *planner) makeWay(start *state.StartGroupDeployment) error {
 	start.Force = false
 	_, res, _ := p.view.Try(p.Now, *start)
@@ -62,6 +63,8 @@ func (p *planner) makeWay(start *state.StartGroupDeployment) error {
 		switch why := p.stuck(id); {
 		case why != "":
 			p.warn(nowhere, fmt.Sprintf("this replaces deployment %s, in which %s", id, why))
+		case p.onlyRestarts(id):
+			p.warn(nowhere, fmt.Sprintf("this completes the restart that deployment %s has begun", id))
 		case p.request.Force:
 			p.warn(nowhere, fmt.Sprintf("deployment %s is under way, and only force replaces it", id))
 		default:
@@ -70,6 +73,18 @@ func (p *planner) makeWay(start *state.StartGroupDeployment) error {
 	}
 	start.Force = true
 	return nil
+}
+
+// onlyRestarts reports whether a deployment replaces the tasks of an app and leaves its definition
+// as it was. Whatever supersedes it replaces the remaining ones.
+func (p *planner) onlyRestarts(id dcos.DeploymentID) bool {
+	d, ok := p.view.Deployment(id)
+	if !ok || d.Group != "" || d.Trial != nil || !slices.Equal(d.Steps, []dcos.Action{dcos.ActionRestart}) {
+		return false
+	}
+	before, known := p.view.AppVersion(d.App, d.Before)
+	now := p.view.Definition(appTarget(d.App))
+	return known && now.App != nil && len(fieldsBetween(state.Definition{App: before}, state.Definition{App: now.App})) == 0
 }
 
 // busy returns the error for a deployment that is in the way.
