@@ -44,6 +44,11 @@ type MemoryExplainer interface {
 	OOMDetails(id dcos.TaskID) string
 }
 
+// LossCounter is a Runtime that knows how much of an ended task's output is not in its log.
+type LossCounter interface {
+	LostOutput(id dcos.TaskID) (bytes uint64)
+}
+
 // Networked is a Runtime that gives tasks networks of their own (dcos.Spec.Bridge).
 type Networked interface {
 	// Address returns the address of a started task, or "" if it uses the machine's.

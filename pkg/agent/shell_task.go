@@ -273,6 +273,11 @@ func (a *Agent) detail(id dcos.TaskID, exit dcos.Exit) string {
 	if m, ok := a.p.Runtime.(MemoryExplainer); ok && exit.OOM {
 		return m.OOMDetails(id)
 	}
+	if c, ok := a.p.Runtime.(LossCounter); ok {
+		if n := c.LostOutput(id); n > 0 { // `dcos run` looks for "bytes of output were lost"
+			return fmt.Sprintf("%d bytes of output were lost, because the node's disk was full or failed", n)
+		}
+	}
 	return ""
 }
 

@@ -193,7 +193,16 @@ func (f *follower) tellOfUnknown(run client.Run) {
 	}
 }
 
+// lostOutput is in the message of a task whose node could not store all that it wrote. Offsets
+// show no gap then, since they count only what was stored.
+const lostOutput = "bytes of output were lost"
+
 func (f *follower) missing(run client.Run) error {
+	for _, k := range run.Tasks {
+		if f.failed == nil && f.shown[k.ID] && strings.Contains(k.Message, lostOutput) {
+			f.failed = fmt.Errorf("on %s: %s", k.Hostname, k.Message)
+		}
+	}
 	if f.failed == nil {
 		return nil
 	}

@@ -37,16 +37,29 @@ const maxExitFile = 16 << 10
 
 // readExit returns fs.ErrNotExist if no exit is recorded.
 func readExit(dir string) (dcos.Exit, error) {
-	f, err := os.Open(filepath.Join(dir, exitFile))
-	if err != nil {
-		return dcos.Exit{}, err
-	}
-	defer f.Close()
-	text, err := io.ReadAll(io.LimitReader(f, maxExitFile))
+	text, err := exitText(dir)
 	if err != nil {
 		return dcos.Exit{}, err
 	}
 	return decodeExit(text)
+}
+
+func exitText(dir string) ([]byte, error) {
+	f, err := os.Open(filepath.Join(dir, exitFile))
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return io.ReadAll(io.LimitReader(f, maxExitFile))
+}
+
+// LostOutput returns how many bytes of an ended task's output could not be written to its log.
+func (r *Runtime) LostOutput(id dcos.TaskID) uint64 {
+	var e struct{ Dropped [2]uint64 }
+	if text, err := exitText(r.taskDir(id)); err != nil || json.Unmarshal(text, &e) != nil {
+		return 0 // then its exit is unknown too
+	}
+	return e.Dropped[0] + e.Dropped[1]
 }
 
 func decodeExit(text []byte) (dcos.Exit, error) {
