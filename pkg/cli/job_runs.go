@@ -101,6 +101,8 @@ func jobKill(e *Env) *cobra.Command {
 	all := c.Flags().Bool("all", false, "stop all runs of the job that are under way")
 	return killCommand(e, c, "run(s)", func(r client.Run) string { return r.ID }, func(ctx context.Context, api *client.Client, args []string) (runs []client.Run, err error) {
 		switch one := len(args) > 1 || isRunID(args[0]); {
+		case args[0] == "": // as from a variable that is not set; to runsOf it means every job
+			return nil, usagef("the job's name is empty; `dcos job list` shows the jobs")
 		case one == *all:
 			return nil, usagef("name either a run or --all; `dcos job show runs %s` lists the runs", args[0])
 		case one:

@@ -33,6 +33,7 @@ func TestJobIsAddedScheduledRunAndRemoved(t *testing.T) {
 	if out, _ = w.run(exitOK, "", "job", "queue", "-q"); out != run+"\n" {
 		t.Errorf("the queue is %q, want %s", out, run)
 	}
+	w.run(exitUsage, "", "job", "kill", "", "--all")
 	w.cluster.Settle()
 	task := slices.Collect(w.cluster.View().TasksOn("n1"))[0].ID
 	w.writeLog(task, "stdout", "half way\nno end")
