@@ -20,7 +20,7 @@ func TestApplicationGoMarathonCreatesScalesRollsBackAndDeletesAGroup(t *testing.
 		t.Fatalf("%v: %s", err, out)
 	}
 	d := startDev(t)
-	out, err := exec.CommandContext(t.Context(), program, d.url+"/service", d.token(t)).CombinedOutput() // with a token, it appends /marathon
+	out, err := exec.CommandContext(t.Context(), program, d.url, d.token(t)).CombinedOutput() // with a token, it appends /marathon
 	if err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}

@@ -169,7 +169,7 @@ func TestNoDryRunChangesTheState(t *testing.T) {
 
 	before := c.View().Index()
 	for _, r := range table.Rows() {
-		route := r.Method + " " + strings.TrimPrefix(r.Pattern, "/service/marathon")
+		route := r.Method + " " + strings.TrimPrefix(strings.TrimPrefix(r.Pattern, "/service/marathon"), "/marathon")
 		switch {
 		case !r.Acts():
 		case r.DryRun:

@@ -120,6 +120,16 @@ func TestEveryRouteIsClosedToThoseWhoMayNotUseIt(t *testing.T) {
 	}
 }
 
+func TestMarathonAnswersAtThePathsOfDCOS(t *testing.T) {
+	t.Parallel()
+	h := apitest.Handler(api.Trusted(auth.System()), testMaster(t).dialects(apitest.New().State())...)
+	for _, prefix := range []string{"", "/service/marathon", "/marathon"} {
+		if w := apitest.Do(h, http.MethodGet, prefix+"/v2/groups", ""); w.Code != http.StatusOK || !strings.Contains(w.Body.String(), `"apps"`) {
+			t.Errorf("%s/v2/groups: %d %s", prefix, w.Code, w.Body)
+		}
+	}
+}
+
 func wantStatus(r api.Route, kinds tokens, who string) int {
 	_, known := kinds[who]
 	switch {

@@ -107,6 +107,7 @@ func (m *master) dialects(st api.State) []api.Dialect {
 	packages := cosmos.Config{State: st, Repositories: m.packages, ClusterKeys: m.files.secrets, Log: m.log}
 	return []api.Dialect{
 		mara, mara.Mount("/service/marathon"),
+		mara.Mount("/marathon"), // DC/OS's older path, which go-marathon takes when it has a token
 		cosmos.Routes(packages),
 		metronome.Routes(metronome.Config{State: st, Leader: leader, Log: m.log}),
 		sdk.Routes(sdk.Config{State: st, Log: m.log}),
