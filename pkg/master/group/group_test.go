@@ -259,6 +259,51 @@ func TestWhatHappensToAnAppEndsItsGroupDeployment(t *testing.T) {
 	}
 }
 
+func TestLaterStepsWaitUntilACanaryIsPromoted(t *testing.T) {
+	w := newWorld(t)
+	release := func(cmd string) group.Wanted {
+		return put(app("/g/b", cmd, "/g/a"), with(app("/g/a", cmd), func(a *dcos.App) {
+			a.Canary, a.Rollback = &dcos.Canary{Instances: 1, Share: 10}, &dcos.Rollback{DeadlineMillis: 60_000, Failures: 1}
+		}))
+	}
+	w.deploy(release("v1"), "create /g/a; create /g/b")
+	id := w.deploy(release("v2"), "update /g/a; update /g/b")
+	w.is(id, state.GroupRunning, "step 1 of 2 waits for app /g/a")
+	inner, _ := w.View().DeploymentOf("/g/a")
+	w.Do(state.PromoteDeployment{App: "/g/a", ID: inner.ID})
+	w.Settle()
+	w.is(id, state.GroupSucceeded, "")
+
+	old := w.tasks("/g/a")
+	id = w.deploy(release("v3"), "update /g/a; update /g/b")
+	w.is(w.deploy(w.previous("/g"), "update /g/a"), state.GroupSucceeded, "")
+	w.is(id, state.GroupSuperseded, "")
+	if w.app("/g/a").Cmd != "v2" || w.app("/g/b").Cmd != "v2" || !slices.Equal(old, w.tasks("/g/a")) {
+		t.Errorf("after a rollback during the trial: %+v with the tasks %v, before %v", w.app("/g/a"), w.tasks("/g/a"), old)
+	}
+}
+
+func TestAServiceIsInstalledUpdatedAndRemovedAtItsTurn(t *testing.T) {
+	w := newWorld(t)
+	release := func(cmd string, cpus int) group.Wanted {
+		spec := fmt.Sprintf(`pods: {node: {image: "busybox:1", cpus: %d, mem: 100, command: %q}}`, cpus, cmd)
+		db := &dcos.ServiceConfig{Service: "/g/db", Package: "db", Version: "1", Spec: spec}
+		return put(app("/g/web", cmd, "/g/db"), state.Definition{Service: db})
+	}
+	w.is(w.deploy(release("v1", 1), "create /g/db; create /g/web"), state.GroupSucceeded, "")
+	w.plan(release("v1", 1), "")
+	w.is(w.deploy(release("v2", 1), "update /g/db; update /g/web"), state.GroupSucceeded, "")
+	w.is(w.deploy(release("v3", 100), "update /g/db; update /g/web"), state.GroupRunning, "step 1 of 2 waits for service /g/db")
+	if cmd := w.app("/g/web").Cmd; cmd != "v2" {
+		t.Errorf("the app has %s before its service is up", cmd)
+	}
+	gone := group.Wanted{Remove: append(apps("/g/web"), state.Target{Kind: state.KindService, ID: "/g/db"}), Force: true}
+	w.is(w.deploy(gone, "remove /g/web; remove /g/db"), state.GroupSucceeded, "")
+	if group.Exists(w.View(), "/g") {
+		t.Errorf("left: %v", group.Contents(w.View(), "/g"))
+	}
+}
+
 func TestACancelledMigrationEndsBeforeTheNextOneBegins(t *testing.T) {
 	w := newWorld(t)
 	w.openShop()

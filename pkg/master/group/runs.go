@@ -21,8 +21,12 @@ func runOutcome(v state.View, a *state.GroupAction) (done bool, failure string) 
 
 // runProgress is progress for a run.
 func runProgress(v state.View, a *state.GroupAction) string {
-	if r, ok := v.Run(a.Run); ok {
+	switch r, ok := v.Run(a.Run); {
+	case !ok:
+		return "the run of an earlier deployment is ending"
+	case r.Ended():
+		return fmt.Sprintf("run %s has %s", r.ID, r.State())
+	default:
 		return fmt.Sprintf("run %s is %s", r.ID, r.State())
 	}
-	return "the run of an earlier deployment is ending"
 }
