@@ -57,13 +57,14 @@ var (
 )
 
 // Parse reads an expression as Metronome has them: minute, hour, day of the month, month,
-// day of the week and, optionally, year. zone is as for Zone. Errors wrap dcos.ErrInvalid.
+// day of the week and, optionally, year. A day must match both of its fields. zone is as for
+// Zone. Errors wrap dcos.ErrInvalid.
 func Parse(expression, zone string) (*Schedule, error) {
 	loc, err := Zone(zone)
 	if err != nil {
 		return nil, err
 	}
-	s := &Schedule{zone: loc}
+	s := &Schedule{zone: loc, bothDays: true}
 	if err := s.read(expression); err != nil {
 		return nil, fmt.Errorf("%w: cron expression %.100q: %w", dcos.ErrInvalid, expression, err)
 	}
@@ -80,7 +81,8 @@ func Check(expression, zone string, now dcos.Time) error {
 }
 
 // ParseCrontab is like Parse, but also takes words such as @daily, and finds the zone in a
-// prefix CRON_TZ=ZONE or TZ=ZONE. Without one it is UTC.
+// prefix CRON_TZ=ZONE or TZ=ZONE. Without one it is UTC. If both fields of days are
+// restricted, it is enough that one matches.
 func ParseCrontab(text string) (*Schedule, error) {
 	zone := ""
 	if name, rest, _ := strings.Cut(text, "="); name == "TZ" || name == "CRON_TZ" {
@@ -98,7 +100,13 @@ func ParseCrontab(text string) (*Schedule, error) {
 	case "@hourly":
 		text = "0 * * * *"
 	}
-	return Parse(text, zone)
+	s, err := Parse(text, zone)
+	if err != nil {
+		return nil, err
+	}
+	f := strings.Fields(text)
+	s.bothDays = unrestricted(f[2]) || unrestricted(f[4])
+	return s, nil
 }
 
 func (s *Schedule) read(expression string) error {
@@ -109,7 +117,6 @@ func (s *Schedule) read(expression string) error {
 	if len(f) != 5 && len(f) != 6 {
 		return errors.New(`expected minute, hour, day of the month, month, day of the week and optionally year, like "0 3 * * SUN" for Sundays at 3:00`)
 	}
-	s.bothDays = unrestricted(f[2]) || unrestricted(f[4])
 	items := []func(string) error{
 		func(item string) error { return minuteField.read(item, s.minutes.add) },
 		func(item string) error { return hourField.read(item, s.hours.add) },

@@ -38,7 +38,7 @@ SCHEDULES = {
     "0 12 L * *": lambda t: at(t, 12, 0) and t.date() == days(t)[-1],
     "0 9 1W,15W,LW * *": lambda t: at(t, 9, 0) and t.date() in [working_day_near(t, d) for d in (1, 15, days(t)[-1].day)],
     "30 6 * * 5#3,5L": lambda t: at(t, 6, 30) and t.date() in (fridays(t)[2], fridays(t)[-1]),
-    "0 4 13 * 7": lambda t: at(t, 4, 0) and (t.day == 13 or t.weekday() == 6),
+    "0 4 8-14 * 7": lambda t: at(t, 4, 0) and 8 <= t.day <= 14 and t.weekday() == 6,
     "0 0 29 2 * 2028": lambda t: at(t, 0, 0) and (t.year, t.month, t.day) == (2028, 2, 29),
 }
 
