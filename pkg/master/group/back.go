@@ -103,8 +103,12 @@ func Undo(v state.View, d *state.GroupDeployment) Wanted {
 
 // Previous returns the way back to the definitions before the last deployment that has changed
 // something in a group, and before those that this one has superseded. If it still runs, it is
-// superseded.
+// superseded. After one that was given up before it changed anything, there is nothing to do.
 func Previous(v state.View, group dcos.AppID) (Wanted, error) {
+	if d := Last(v, group); d != nil && d.State != state.GroupRunning && d.State != state.GroupSucceeded && len(changesIn(v, d, group)) == 0 {
+		text := fmt.Sprintf("the last deployment of %s ended before it changed anything; to go further back, name one of `dcos marathon group versions %[1]s`", group)
+		return Wanted{Group: group, Back: true, Warnings: []string{text}}, nil
+	}
 	var last *state.GroupDeployment
 	var changes []*state.GroupAction
 	for _, d := range v.GroupDeployments() {

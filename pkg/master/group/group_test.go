@@ -170,6 +170,9 @@ func TestApplicationFailedMigrationLeavesTheOldVersionAndRunsAgain(t *testing.T)
 	if nightly, _ := w.View().Job("shop.nightly"); w.app("/shop/web").Cmd != "v1" || nightly.Work.Task.Cmd != "v1" || !slices.Equal(old, w.tasks("/shop/web")) {
 		t.Errorf("later steps have happened: %+v, %+v", w.app("/shop/web"), nightly)
 	}
+	if back := w.plan(w.previous("/shop"), ""); len(back.Warnings) != 1 { // not to the release before the one that serves
+		t.Errorf("a rollback after it warns of %q", back.Warnings)
+	}
 	w.deploy(shop("v1"), "run /shop/migrate")
 	w.endRun(dcos.TaskFinished)
 	w.plan(shop("v1"), "")
