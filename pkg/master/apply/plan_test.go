@@ -233,3 +233,11 @@ func BenchmarkUnchanged(b *testing.B) {
 		w.start(request)
 	}
 }
+
+func TestNewJobsThatStartEachOtherAreNamedAsACycle(t *testing.T) {
+	w := newWorld(t)
+	_, err := w.plan(w.files("a", "{id: j, run: {cmd: date}, dependencies: [{id: k}]}", "{id: k, run: {cmd: date}, dependencies: [{id: j}]}"))
+	if err == nil || !strings.Contains(err.Error(), "cyclic dependencies: /j -> /k -> /j") || strings.Contains(err.Error(), "does not exist") {
+		t.Errorf("got %v", err)
+	}
+}

@@ -245,28 +245,39 @@ func (p *planner) order() error {
 	slices.SortStableFunc(p.found, func(a, b found) int { return cmp.Compare(a.level, b.level) })
 	for _, f := range p.found {
 		if f.verb == state.VerbRun {
-			p.addJob(phaseDeploy, f.level, f.target)
+			if err := p.addJob(phaseDeploy, f.level, f.target, nil); err != nil {
+				return err
+			}
 		}
 		p.add(phaseDeploy, f.level, f.verb, f.target)
 	}
 	for _, t := range changed {
 		if t.Kind == state.KindJob {
-			p.addJob(phaseJobs, 1, t)
+			if err := p.addJob(phaseJobs, 1, t, nil); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
 }
 
-// addJob adds the change of a job, if it has one, after those of the jobs that start it.
-func (p *planner) addJob(phase, level int, t state.Target) {
-	if _, changed := p.changes[t]; !changed || p.written[t] {
-		return
+// addJob adds the change of a job, if it has one, after those of the jobs that start it. waiting holds
+// the jobs whose changes wait for this one.
+func (p *planner) addJob(phase, level int, t state.Target, waiting []state.Target) error {
+	if i := slices.Index(waiting, t); i >= 0 {
+		return state.ErrAction{Target: t, Err: Cycle(waiting[i:])}
 	}
-	p.written[t] = true
+	if _, changed := p.changes[t]; !changed || p.written[t] {
+		return nil
+	}
+	p.written[t], waiting = true, append(waiting, t)
 	for _, id := range p.wanted[t].Job.Dependencies {
-		p.addJob(phase, level, jobTarget(id))
+		if err := p.addJob(phase, level, jobTarget(id), waiting); err != nil {
+			return err
+		}
 	}
 	p.add(phase, level, state.VerbPut, t)
+	return nil
 }
 
 // orderRemovals places the removals: jobs, then what depends on others before these, then groups.
