@@ -130,10 +130,23 @@ func (a *applying) diff(ctx context.Context, api *client.Client, args []string) 
 		return answer, a.refused(&client.Applied{Problems: answer.Problems}, nil)
 	}
 	answer, err := api.Diff(ctx, a.request)
-	if err != nil {
+	if a.spareSwitchedOff(&answer); err != nil || len(a.files.problems) > 0 {
 		err = a.refused(&answer, err)
 	}
 	return answer, err
+}
+
+// spareSwitchedOff deals with the services of a compose file whose profiles are off. The cluster
+// takes them for gone from the file: to list them as that would be wrong, and to prune them worse.
+func (a *applying) spareSwitchedOff(answer *client.Applied) {
+	answer.Changes = slices.DeleteFunc(answer.Changes, func(d client.Difference) bool {
+		at, off := a.files.off[d.ID]
+		if off && d.Action == client.ApplyDelete {
+			at.Text = fmt.Sprintf("--prune would remove %s only because its profile is off: give --profile, or delete it from the file", d.ID)
+			a.files.problems = append(a.files.problems, at)
+		}
+		return off && d.Kind != string(manifest.Secret) && slices.Contains([]string{client.ApplyDelete, client.ApplyLeftover, client.ApplyKeep}, d.Action)
+	})
 }
 
 // locate gives the cluster's remarks their files and lines.

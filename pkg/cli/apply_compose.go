@@ -20,7 +20,7 @@ func composeFlags(c *cobra.Command, o *compose.Options) {
 func readCompose(ctx context.Context, o compose.Options) bundle {
 	p, err := compose.Load(ctx, o)
 	problems, _ := errors.AsType[manifest.Problems](err) // it has no other errors
-	return bundle{source: p.Name, documents: p.Documents, values: p.Values, problems: problems, warnings: p.Warnings}
+	return bundle{source: p.Name, documents: p.Documents, values: p.Values, off: p.Off, problems: problems, warnings: p.Warnings}
 }
 
 // pickCompose returns those among the compose files of a folder that make its project. Where none

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -28,6 +29,7 @@ type bundle struct {
 	// values holds the values of secrets by their ids. Each has a document of the kind secret.
 	values             map[string][]byte
 	problems, warnings manifest.Problems
+	off                map[string]manifest.Problem // see compose.Project
 }
 
 // maxWalked bounds the entries of the folders that one command reads.
@@ -61,7 +63,7 @@ func readBundle(ctx context.Context, e *Env, args []string, name string, o compo
 	if len(r.composed) > 0 {
 		o.Files, o.Stdin, o.Name, o.Environ = r.composed, r.stdin, name, e.Environ
 		c := readCompose(ctx, o)
-		r.source, r.values, r.documents = c.source, c.values, append(c.documents, r.documents...)
+		r.source, r.values, r.off, r.documents = c.source, c.values, c.off, append(c.documents, r.documents...)
 		r.problems, r.warnings = append(r.problems, c.problems...), append(r.warnings, c.warnings...)
 	}
 	return r.bundle
@@ -154,14 +156,42 @@ func (r *fileReader) add(name string, text []byte) {
 func (r *fileReader) composeProject(dir string) bool {
 	entries, _ := os.ReadDir(dir) // folder reports the error
 	ignored := readIgnored(dir)
-	var found []string
+	var found, others []string
 	for _, entry := range entries {
-		if name := filepath.Join(dir, entry.Name()); manifest.HasComposeName(name) && !ignored.covers(name) {
+		switch name := filepath.Join(dir, entry.Name()); {
+		case ignored.covers(name):
+		case manifest.HasComposeName(name):
 			found = append(found, name)
+		case entry.Type().IsRegular() && !isLitter(entry.Name()) && mayDefine(name):
+			others = append(others, name)
 		}
 	}
+	if len(found) == 0 {
+		return false
+	}
+	// Otherwise a compose file that is added for work on a laptop would take the place of the application.
+	if i := slices.IndexFunc(others, holdsDefinition); i >= 0 {
+		r.fail(others[i], fmt.Errorf("this definition lies beside the compose file %s, and a folder is read as only one of the two: name the files to apply, or name the others in %s",
+			filepath.Base(found[0]), manifest.IgnoreFile))
+		return true
+	}
 	r.composed = append(r.composed, pickCompose(found)...)
-	return len(found) > 0
+	return true
+}
+
+// mayDefine reports whether a name ends like that of a file with definitions.
+func mayDefine(name string) bool {
+	return slices.Contains([]string{".json", ".yaml", ".yml"}, strings.ToLower(filepath.Ext(name)))
+}
+
+// holdsDefinition reports whether a file is plainly meant for dcos: it has an id that is a path.
+func holdsDefinition(name string) bool {
+	text, _ := readAtMost(name, manifest.MaxFile+1) // what cannot be read has none
+	docs, _ := manifest.Read(name, text)
+	return slices.ContainsFunc(docs, func(doc manifest.Document) bool {
+		var named struct{ ID string }
+		return json.Unmarshal(doc.JSON, &named) == nil && strings.HasPrefix(named.ID, "/")
+	})
 }
 
 // folder reads the definitions in a folder and below it.
@@ -182,11 +212,10 @@ func (r *fileReader) folder(dir string, above []ignoreList) {
 		if r.walked >= maxWalked || isLitter(entry.Name()) || slices.ContainsFunc(lists, func(l ignoreList) bool { return l.covers(name) }) {
 			continue
 		}
-		defines := slices.Contains([]string{".json", ".yaml", ".yml"}, strings.ToLower(filepath.Ext(name)))
 		switch info, err := os.Stat(name); {
 		case err == nil && info.IsDir():
 			r.folder(name, lists)
-		case !defines:
+		case !mayDefine(name):
 		case err != nil:
 			r.fail(name, err)
 		case info.Mode().IsRegular():

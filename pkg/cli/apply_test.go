@@ -225,3 +225,33 @@ func TestExportWritesAFolderAndOverwritesNothing(t *testing.T) {
 	w.run(exitNotFound, "", "export", "/nothing")
 	w.run(exitNotFound, "", "schema", "nothing")
 }
+
+const idleCompose = "services:\n  web: {image: a, scale: 0, network_mode: host}\n"
+
+func TestAComposeFileDoesNotTakeThePlaceOfAFoldersDefinitions(t *testing.T) {
+	w := applyWorld(t)
+	w.live()
+	dir := folderOf(t, "db.yaml", idleApp("/shop/db"), "realm.json", `{"id": "master"}`, ".dcosignore", "realm.json")
+	w.run(exitOK, "", "apply", dir)
+	saveFiles(t, dir, "compose.dev.yaml", idleCompose)
+	_, errs := w.run(exitUsage, "", "apply", dir, "--prune")
+	contains(t, errs, "db.yaml: this definition lies beside the compose file compose.dev.yaml", "1 problem")
+	saveFiles(t, dir, ".dcosignore", "db.yaml")
+	out, _ := w.run(exitFailed, "", "diff", dir)
+	contains(t, out, "+ app /shop/web")
+}
+
+func TestPruneSparesAServiceWhoseProfileIsOff(t *testing.T) {
+	w := applyWorld(t)
+	w.live()
+	dir := folderOf(t, "compose.yaml", idleCompose+"  admin: {image: a, scale: 0, network_mode: host, profiles: [tools]}\n")
+	w.run(exitOK, "", "apply", dir, "--profile", "tools")
+	if out, _ := w.run(exitOK, "", "apply", dir); out != "" {
+		t.Errorf("without the profile: %q", out)
+	}
+	_, errs := w.run(exitUsage, "", "apply", dir, "--prune")
+	contains(t, errs, "compose.yaml:3: --prune would remove /shop/admin only because its profile is off")
+	saveFiles(t, dir, "compose.yaml", idleCompose)
+	out, _ := w.run(exitOK, "", "apply", dir, "--prune")
+	contains(t, out, "- app /shop/admin")
+}

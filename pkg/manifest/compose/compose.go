@@ -36,7 +36,9 @@ type Project struct {
 	Name      string
 	Documents []manifest.Document
 	// Values holds the values of the secrets among the documents, by their ids.
-	Values   map[string][]byte
+	Values map[string][]byte
+	// Off tells where the services stand whose profiles are off, by their ids. They have no documents.
+	Off      map[string]manifest.Problem
 	Warnings manifest.Problems
 }
 
@@ -51,7 +53,7 @@ func Load(ctx context.Context, o Options) (Project, error) {
 	if len(c.problems) > 0 {
 		return Project{}, c.problems.Sorted()
 	}
-	return Project{Name: c.name, Documents: c.documents, Values: c.values, Warnings: r.warnings.Sorted()}, nil
+	return Project{Name: c.name, Documents: c.documents, Values: c.values, Off: c.switchedOff(), Warnings: r.warnings.Sorted()}, nil
 }
 
 // Pick returns those among the files of a folder that Docker Compose would read if it were

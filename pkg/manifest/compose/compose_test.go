@@ -168,6 +168,27 @@ func TestMountsTravelOrKeepDataOrStayOnTheMachine(t *testing.T) {
 	l.says(t, ":5: services.web.volumes./data: data has no files", ":7: services.web.volumes./site: site is copied into each task", "set the variable TZ")
 }
 
+func TestADirectoryAndAVolumeNeverShareTheirData(t *testing.T) {
+	t.Parallel()
+	const file = "services:\n  web: {image: a, volumes: [%s, 'data:/var/lib/rows']}\nvolumes: {data: }\n"
+	l, err := try(t, map[string]string{"compose.yaml": fmt.Sprintf(file, "'./uploads:/data'")}, Options{})
+	if l.says(t, "the directory uploads and the volume data would be one volume"); err == nil {
+		t.Error("the file was taken")
+	}
+	a := mustLoad(t, map[string]string{"compose.yaml": fmt.Sprintf(file, "'data:/again'")}).apps["/shop/web"]
+	if kept := a.Persistent(); len(kept) != 1 {
+		t.Errorf("a volume that is mounted twice gives %v", kept)
+	}
+}
+
+func TestAHostNameWithAnUnderscoreIsTaken(t *testing.T) {
+	t.Parallel()
+	l := mustLoad(t, web("hostname: redis_main"))
+	l.has(t, "/shop/web", "container/docker/parameters", `[{"key":"hostname","value":"redis-main"}]`)
+	l.has(t, "/shop/web", "aliases", `["web","redis_main"]`)
+	l.says(t, ":4: services.web.hostname: ")
+}
+
 func TestALinkOutOfAMountedDirectoryIsNotFollowed(t *testing.T) {
 	t.Parallel()
 	files := web("volumes: [./site:/site]")

@@ -50,7 +50,8 @@ type service struct {
 	parameters, mounts, files, maps []object
 	secrets                         object
 	fileBytes                       int
-	from                            map[string]key // what the fields were made of, by their JSON pointers in an app
+	kept                            map[string]string // what each persistent volume stands for, by its name
+	from                            map[string]key    // what the fields were made of, by their JSON pointers in an app
 }
 
 func (c *converter) refuse(at key, format string, args ...any) {
@@ -109,10 +110,7 @@ func (c *converter) gather() {
 	owners := map[string]string{}
 	for _, name := range sortedKeys(c.services) {
 		s := c.services[name]
-		s.converter, s.id = c, "/"+c.name+"/"+slug(name)
-		if _, err := dcos.ParseAppID(s.id); err != nil { // a word that Marathon's API reserves
-			s.id += "-service"
-		}
+		s.converter, s.id = c, c.idOf(name)
 		if other, taken := owners[s.id]; taken {
 			c.refuse(s.at, "would be %s in the cluster, like the service %s: rename one of them", s.id, other)
 		}
@@ -124,6 +122,27 @@ func (c *converter) gather() {
 			}
 		}
 	}
+}
+
+// idOf returns the id of a service or a job.
+func (c *converter) idOf(name string) string {
+	id := "/" + c.name + "/" + slug(name)
+	if _, err := dcos.ParseAppID(id); err != nil { // a word that Marathon's API reserves
+		id += "-service"
+	}
+	return id
+}
+
+// switchedOff returns the places of the services and jobs whose profiles are off, by their ids.
+func (c *converter) switchedOff() map[string]manifest.Problem {
+	off := map[string]manifest.Problem{}
+	for name := range c.project.DisabledServices {
+		off[c.idOf(name)] = c.problem(key{"services", name, "profiles"}, "")
+	}
+	for name := range c.project.DisabledJobs {
+		off[c.idOf(name)] = c.problem(key{"jobs", name, "profiles"}, "")
+	}
+	return off
 }
 
 // slug returns a name that can be part of an id, and that of a network.
@@ -143,7 +162,7 @@ func slug(name string) string {
 
 // convert adds the service's document.
 func (s *service) convert() {
-	s.fields, s.secrets, s.from = object{}, object{}, map[string]key{"": s.at}
+	s.fields, s.secrets, s.kept, s.from = object{}, object{}, map[string]string{}, map[string]key{"": s.at}
 	docker := s.image()
 	s.process()
 	s.resources()

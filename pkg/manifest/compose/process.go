@@ -68,7 +68,10 @@ func (s *service) process() {
 	}
 	s.set("taskKillGracePeriodSeconds", seconds(s.StopGracePeriod, usualGrace), "stop_grace_period")
 	s.parameter("workdir", s.WorkingDir, "working_dir")
-	s.parameter("hostname", s.Hostname, "hostname")
+	hostname := strings.ReplaceAll(s.Hostname, "_", "-")
+	if s.parameter("hostname", hostname, "hostname"); hostname != s.Hostname {
+		s.warn(s.at.in("hostname"), "a host name has no underscores, so the task calls itself %s", hostname)
+	}
 	s.parameter("stop-signal", s.StopSignal, "stop_signal")
 	if s.ReadOnly {
 		s.parameter("read-only", "true", "read_only")

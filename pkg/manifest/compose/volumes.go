@@ -153,7 +153,10 @@ func (s *service) persistent(name, what string, st storage, v types.ServiceVolum
 	if len(name) > 63 || dcos.LogPath(name) || strings.HasPrefix(name, ".") {
 		name = slug("volume-" + name)
 	}
-	if !slices.ContainsFunc(s.mounts, func(m object) bool { return m["containerPath"] == name }) {
+	if other := s.kept[name]; other != "" && other != what {
+		s.refuse(at, "%s and %s would be one volume in the cluster, called %s: use named volumes with different names", other, what, name)
+	} else if other == "" {
+		s.kept[name] = what
 		s.mount(object{"containerPath": name, "mode": "RW", "persistent": object{"size": cmp.Or(mebibytes(st.Size), usualVolumeMiB)}}, at)
 	}
 	s.mountPath(path.Join(name, below), v, at)
