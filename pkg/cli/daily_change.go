@@ -138,6 +138,12 @@ func rollbackCommand(e *Env) *cobra.Command {
 }
 
 func rollBackApp(ctx context.Context, e *Env, api *client.Client, s client.Service, to string, how client.Write) (string, error) {
+	if s.Package != "" { // its options would stay, and `dcos diff` would see no difference to them
+		return "", explanation{
+			what: s.ID + " is an installed package, whose options and version decide its definition", err: conflict(s.ID),
+			next: fmt.Sprintf("dcos package update %s --app-id %s with the earlier ones, or dcos rollback GROUP after a dcos apply", s.Package, s.ID),
+		}
+	}
 	if to == "" && s.Deployment != "" {
 		all, err := api.Deployments(ctx)
 		if err != nil {

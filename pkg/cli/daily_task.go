@@ -119,7 +119,7 @@ func execCommand(e *Env) *cobra.Command {
 	var x execFlags
 	x.add(c)
 	container := c.Flags().StringP("container", "c", "", "the container of a pod; the default is its first")
-	c.RunE = withNamed(e, func(ctx context.Context, api *client.Client, n named, args []string) error {
+	c.RunE = flagsAfterName(withNamed(e, func(ctx context.Context, api *client.Client, n named, args []string) error {
 		if len(args) == 0 {
 			args, x.interactive = []string{"sh"}, true
 		}
@@ -145,8 +145,24 @@ func execCommand(e *Env) *cobra.Command {
 			fmt.Fprintf(e.Err, "In %s on %s\n", shortTask(k.ID), printable(cmp.Or(k.Hostname, k.IP)))
 		}
 		return x.run(ctx, e, api, k, command)
-	})
+	}))
 	return c
+}
+
+// flagsAfterName reads the flags between a name and a program, as in `dcos exec web -it -- sh`.
+func flagsAfterName(run func(*cobra.Command, []string) error) func(*cobra.Command, []string) error {
+	return func(c *cobra.Command, args []string) error {
+		if len(args) == 1 || args[1] == "--" {
+			return run(c, args)
+		}
+		if err := c.Flags().Parse(args[1:]); err != nil {
+			return usageError{err}
+		}
+		if c.Flags().Changed("help") {
+			return c.Help()
+		}
+		return run(c, append(args[:1:1], c.Flags().Args()...))
+	}
 }
 
 // execTarget chooses a running task: one that is not stopping or unhealthy if there is one,
