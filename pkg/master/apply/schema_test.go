@@ -27,7 +27,7 @@ var leftOut = map[string]string{
 	"secret":       "value",
 	"package":      "value",
 	"container":    "appc",
-	"docker":       "credential",
+	"docker":       "credential requirePorts",
 	"volume":       "external",
 	"jobVolume":    "external persistent",
 	"persistent":   "constraints maxSize profileName",
