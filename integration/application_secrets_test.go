@@ -215,7 +215,10 @@ func (s *markedShop) commands(t *testing.T, processes []string) (printed, downlo
 	files, backup := t.TempDir(), t.TempDir()
 	all := [][]string{
 		{"master", "snapshot", "save", filepath.Join(backup, "snapshot")},
-		{"marathon", "app", "show", "/shop/web"}, {"why", "/shop/web"}, {"events"}, {"service", "options", "vault"},
+		{"marathon", "app", "show", "/shop/web"},
+		{"why", "/shop/web"},
+		{"events"},
+		{"service", "options", "vault"},
 	}
 	for i, id := range processes {
 		all = append(all, []string{"task", "download", id, "--target-dir", filepath.Join(files, fmt.Sprint(i))})

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -36,8 +37,10 @@ const (
 func Main() int {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	// A second signal ends the process immediately.
-	go func() { <-ctx.Done(); stop() }()
+	// A second signal ends the process immediately, unless it is the same one again: timeout
+	// and sudo signal both a process and its group.
+	const echo = 200 * time.Millisecond
+	go func() { <-ctx.Done(); time.AfterFunc(echo, stop) }()
 	return Run(ctx, FromOS())
 }
 

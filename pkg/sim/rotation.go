@@ -11,7 +11,7 @@ import (
 // In some runs every app of the users has a variable from a secret whose value keeps changing.
 const (
 	rotated         dcos.SecretID = "/rotated"
-	rotatedVariable               = "ROTATED"
+	rotatedVariable string        = "ROTATED"
 )
 
 // withRotated gives a definition the variable.

@@ -52,7 +52,10 @@ func deploymentEvents(t *testing.T, c *apitest.Cluster, from dcos.Index) string 
 		t.Fatal(err)
 	}
 	var kinds []string
-	for commit := range commits {
+	for commit, err := range commits {
+		if err != nil {
+			t.Fatal(err)
+		}
 		for _, e := range eventsOf(&commit) {
 			if kind, ok := strings.CutPrefix(e.kind(), "deployment_"); ok {
 				kinds = append(kinds, kind)

@@ -39,7 +39,10 @@ func TestRunsAreNoAppsButTheirTasksCanBeKilled(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for commit := range commits {
+	for commit, err := range commits {
+		if err != nil {
+			t.Fatal(err)
+		}
 		if events := eventsOf(&commit); len(events) > 0 {
 			t.Errorf("a run makes the events %v", events)
 		}

@@ -143,7 +143,10 @@ func TestARunWithoutRoomWaitsInTheQueueUntilItIsStopped(t *testing.T) {
 	settled := make(chan struct{})
 	go func() { // the answer waits for the scheduler
 		defer close(settled)
-		for range changes {
+		for _, err := range changes {
+			if err != nil {
+				t.Error(err)
+			}
 			break
 		}
 		w.Settle()

@@ -80,7 +80,7 @@ func TestAProjectBecomesAGroupWithANetworkOfItsOwn(t *testing.T) {
 	} {
 		l.has(t, tt[0], tt[1], tt[2])
 	}
-	if got := string(l.Values["/shop/password"]); got != "s3cret\n" || strings.Contains(fmt.Sprintf("%s", l.Documents[0].JSON), "s3cret") {
+	if got := string(l.Values["/shop/password"]); got != "s3cret\n" || strings.Contains(string(l.Documents[0].JSON), "s3cret") {
 		t.Errorf("the secret's value is %q, and must be in no document", got)
 	}
 	if len(l.Warnings) != 1 {

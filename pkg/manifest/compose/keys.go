@@ -57,7 +57,7 @@ func serviceKeys() map[string]treatment {
 }
 
 func ignoredKeys() map[string]string {
-	return map[string]string{
+	return map[string]string{ //nolint:gosec // names of keys, not credentials
 		"privileged devices device_cgroup_rules use_api_socket":                          "no task gets the privileges or devices of its machine",
 		"cgroup cgroup_parent ipc pid uts userns_mode isolation runtime":                 "each task has namespaces and control groups of its own",
 		"cpu_count cpu_percent cpu_period cpu_quota cpu_rt_period cpu_rt_runtime cpuset": "limit the CPU with cpus",

@@ -110,13 +110,13 @@ func (d *draft) exactly(path string, o *object, known []string, ignored ...strin
 
 // jobWords explain fields that people bring along from apps and from other schedulers.
 var jobWords = byName(map[string]string{
-	"use run.cmd":                              "command",
-	"use run.env":                              "environment",
-	"use run.mem":                              "memory",
-	"use run.docker.image":                     "image container",
-	"use run.artifacts":                        "fetch uris",
-	"use run.placement.constraints":            "constraints",
-	"use run.array":                            "instances",
+	"use run.cmd":                   "command",
+	"use run.env":                   "environment",
+	"use run.mem":                   "memory",
+	"use run.docker.image":          "image container",
+	"use run.artifacts":             "fetch uris",
+	"use run.placement.constraints": "constraints",
+	"use run.array":                 "instances",
 	`use "schedules": [{"cron": "0 3 * * *"}]`: "schedule cron",
 })
 

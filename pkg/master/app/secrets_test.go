@@ -78,21 +78,21 @@ func TestMistakesWithSecretsAndFilesAreNamed(t *testing.T) {
 	t.Parallel()
 	const k = `"secrets":{"k":{"source":"k"}},`
 	for fields, want := range map[string]string{
-		`"env":{"A":{"secret":"k"}}`:                                                       "/env/A: references an undefined secret",
-		k + `"env":{"A=":{"secret":"k"}}`:                                                  "not a valid variable name",
-		k + `"env":{"A":{}}`:                                                               "/env/A/secret: must be given",
-		`"secrets":{"k":"hunter2"}`:                                                        "/secrets/k: expected an object",
-		`"secrets":{"k":{"source":"/bank/k"}}`:                                             "only for what lies in /bank, and /shop/web does not",
-		`"secrets":{"k":{"source":"../k"}}`:                                                "not the path of a secret",
-		`"secrets":{"k":{"source":"k","onChange":"no"}}`:                                   "expected restart or update",
+		`"env":{"A":{"secret":"k"}}`:                     "/env/A: references an undefined secret",
+		k + `"env":{"A=":{"secret":"k"}}`:                "not a valid variable name",
+		k + `"env":{"A":{}}`:                             "/env/A/secret: must be given",
+		`"secrets":{"k":"hunter2"}`:                      "/secrets/k: expected an object",
+		`"secrets":{"k":{"source":"/bank/k"}}`:           "only for what lies in /bank, and /shop/web does not",
+		`"secrets":{"k":{"source":"../k"}}`:              "not the path of a secret",
+		`"secrets":{"k":{"source":"k","onChange":"no"}}`: "expected restart or update",
 		`"secrets":{"k":{"source":"k","onChange":"update"}},"env":{"A":{"secret":"k"}}`:    "cannot change",
 		k + `"container":{"type":"MESOS","volumes":[{"containerPath":"/k","secret":"k"}]}`: "relative to its sandbox",
-		`"files":[{"path":"a"}]`:                                                           "exactly one of text and base64",
-		`"files":[{"path":"a","text":"","mode":644}]`:                                      "an octal mode in quotes",
-		`"files":[{"path":"a","text":"","mode":"4755"}]`:                                   "an octal mode in quotes",
-		`"files":[{"path":"../a","text":""}]`:                                              "a path in the sandbox",
-		`"files":[{"path":"a","text":""},{"path":"./a","text":""}]`:                        "another file or a volume has this path",
-		`"files":[{"path":"a","text":"` + strings.Repeat("x", dcos.MaxFiles+1) + `"}]`:     "expected at most",
+		`"files":[{"path":"a"}]`:                                                       "exactly one of text and base64",
+		`"files":[{"path":"a","text":"","mode":644}]`:                                  "an octal mode in quotes",
+		`"files":[{"path":"a","text":"","mode":"4755"}]`:                               "an octal mode in quotes",
+		`"files":[{"path":"../a","text":""}]`:                                          "a path in the sandbox",
+		`"files":[{"path":"a","text":""},{"path":"./a","text":""}]`:                    "another file or a volume has this path",
+		`"files":[{"path":"a","text":"` + strings.Repeat("x", dcos.MaxFiles+1) + `"}]`: "expected at most",
 	} {
 		_, err := app.Parse([]byte(`{"id":"/shop/web","cmd":"serve",` + fields + `}`))
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hunter2") {

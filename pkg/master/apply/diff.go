@@ -33,11 +33,12 @@ func (p *planner) differences(steps *group.Plan) []client.Difference {
 		}
 	}
 	for i := range steps.Start.Actions {
-		switch a := &steps.Start.Actions[i]; {
-		case a.Verb == state.VerbRun:
+		switch a := &steps.Start.Actions[i]; a.Verb {
+		case state.VerbRun:
 			entry(a.Target, a.Put).Runs = true
-		case a.Verb == state.VerbPut:
+		case state.VerbPut:
 			describe(entry(a.Target, a.Put), p.view.Definition(a.Target), a.Put)
+		default:
 		}
 	}
 	for _, t := range p.things {

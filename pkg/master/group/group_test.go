@@ -214,7 +214,9 @@ func TestApplicationStuckDeploymentIsSupersededAndRolledBack(t *testing.T) {
 	stuck := w.deploy(put(with(app("/g/a", "v2"), tooLarge), app("/g/b", "v2", "/g/a")), "update /g/a; update /g/b")
 	w.is(stuck, state.GroupRunning, "app /g/a (0 of 1 instances are up)")
 	for _, cmd := range []state.Command{
-		state.PutApp{App: *app("/g/b", "other").App}, state.DeleteApp{App: "/g/b"}, state.RestartApp{App: "/g/a"},
+		state.PutApp{App: *app("/g/b", "other").App},
+		state.DeleteApp{App: "/g/b"},
+		state.RestartApp{App: "/g/a"},
 		w.plan(put(app("/g/b", "other")), "update /g/b").Start,
 		w.plan(put(app("/g/b", "v1", "/g/a")), "").Start, // as it is now, but not for long
 	} {

@@ -38,7 +38,9 @@ func NewReconciler(services Services) *Reconciler {
 func (r *Reconciler) Absorb(_ state.View, ch *state.Change, due func(id string)) {
 	if ch.Table == state.TableGroupDeployments {
 		if d, ok := ch.New.(*state.GroupDeployment); ok && d.State == state.GroupRunning {
-			r.running[d.ID] = r.running[d.ID]
+			if _, known := r.running[d.ID]; !known {
+				r.running[d.ID] = nil
+			}
 			due(ch.Key)
 		} else {
 			delete(r.running, dcos.DeploymentID(ch.Key))

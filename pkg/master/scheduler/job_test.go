@@ -153,11 +153,11 @@ func TestAnArrayRunsEachElementOnceWithinItsWindow(t *testing.T) {
 func TestRetriesPauseLongerEachTimeUntilTheirLimit(t *testing.T) {
 	for name, tt := range map[string]struct {
 		work   dcos.Work
-		pauses []time.Duration // in seconds
+		pauses []int // in seconds
 	}{
 		"never":    {dcos.Work{}, nil},
-		"count":    {dcos.Work{Retry: true, MaxRetries: 5, MaxLaunchDelaySeconds: 6}, []time.Duration{1, 2, 4, 6, 6}},
-		"deadline": {dcos.Work{Retry: true, DeadlineSeconds: 10}, []time.Duration{1, 2, 4, 3}},
+		"count":    {dcos.Work{Retry: true, MaxRetries: 5, MaxLaunchDelaySeconds: 6}, []int{1, 2, 4, 6, 6}},
+		"deadline": {dcos.Work{Retry: true, DeadlineSeconds: 10}, []int{1, 2, 4, 3}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := jobWorld(t, 1)
@@ -166,7 +166,7 @@ func TestRetriesPauseLongerEachTimeUntilTheirLimit(t *testing.T) {
 			for _, want := range tt.pauses {
 				w.endTasks(dcos.TaskFailed)
 				w.expectWords(jobs.WhyRun(w.store.View(), w.runOf(id)), "the next begins at")
-				w.pass(want*time.Second - 100*time.Millisecond)
+				w.pass(time.Duration(want)*time.Second - 100*time.Millisecond)
 				early := len(w.placedTasks())
 				if w.pass(100 * time.Millisecond); early != 0 || len(w.placedTasks()) != 1 {
 					t.Fatalf("no pause of %d seconds after the attempts %+v", want, w.runOf(id).Tasks)

@@ -125,11 +125,13 @@ func (h openLanes) Swap(i, j int) {
 	h[i].at, h[j].at = i, j
 }
 
+// Push implements heap.Interface.
 func (h *openLanes) Push(x any) {
 	n := x.(*lane) //nolint:forcetypeassert // pushed in this file alone
 	n.at, *h = len(*h), append(*h, n)
 }
 
+// Pop implements heap.Interface.
 func (h *openLanes) Pop() any {
 	last := len(*h) - 1
 	n := (*h)[last]
