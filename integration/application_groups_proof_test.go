@@ -41,7 +41,7 @@ func TestApplicationGroupDeploymentOutlivesItsLeader(t *testing.T) {
 	c := sharedCluster(t)
 	res, err := answer(t.Context(), c, func(ctx context.Context, api *client.Client) (client.DeploymentResult, error) {
 		return api.CreateGroup(ctx, []byte(`{"id": "/tiers", "apps": [
-			{"id": "a", "cmd": "sleep 10; touch up; sleep 3600", "cpus": 0.01, "mem": 16,
+			{"id": "a", "cmd": "sleep 3600", "cpus": 0.01, "mem": 16,
 			 "healthChecks": [{"protocol": "COMMAND", "command": {"value": "test -e up"}, "intervalSeconds": 2, "timeoutSeconds": 1}]},
 			{"id": "b", "cmd": "sleep 3600", "cpus": 0.01, "mem": 16, "dependencies": ["a"]}]}`), client.Write{})
 	})
@@ -61,6 +61,14 @@ func TestApplicationGroupDeploymentOutlivesItsLeader(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer api.Close()
+	eventually(t, time.Minute, "a runs", func() error {
+		_, err := c.dcos(t, "exec", "/tiers/a", "true")
+		return err
+	})
+	if b, err := api.Service(t.Context(), "/tiers/b"); err == nil {
+		t.Fatalf("b exists before a is healthy: %+v", b)
+	}
+	c.mustDcos(t, "exec", "/tiers/a", "touch", "up")
 	ctx, cancel := context.WithTimeout(t.Context(), patient(2*time.Minute))
 	defer cancel()
 	if d, err := api.WaitGroupDeployment(ctx, res.DeploymentID, nil); err != nil || d.CurrentStep != 2 {

@@ -160,7 +160,7 @@ func rollBackApp(ctx context.Context, e *Env, api *client.Client, s client.Servi
 	if errors.Is(err, client.ErrNoEarlierVersion) {
 		return "", explanation{what: s.ID + " has never had another configuration", next: "dcos rollback " + s.ID + " --list", err: dcos.ErrNotFound}
 	}
-	if err == nil {
+	if deployment != "" { // a dry run has none
 		fmt.Fprintf(e.Err, "%s: back to the configuration of %s\n", s.ID, printable(to))
 	}
 	return deployment, err

@@ -4,6 +4,7 @@ package cli
 
 import (
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"encoding/pem"
 	"errors"
@@ -212,7 +213,8 @@ func printJoinLines(ctx context.Context, e *Env, p installer.Paths) error {
 	defer cancel()
 	for {
 		err := tryJoinLines(ctx, e, p)
-		if !errors.Is(err, dcos.ErrUnavailable) && !errors.Is(err, dcos.ErrUnknown) {
+		var foreign *tls.CertificateVerificationError // another server has the port, and will keep it
+		if errors.As(err, &foreign) || !errors.Is(err, dcos.ErrUnavailable) && !errors.Is(err, dcos.ErrUnknown) {
 			return err
 		}
 		select {

@@ -96,6 +96,9 @@ func Routes(c Config) api.Dialect {
 	if c.ClosedPorts == nil {
 		c.ClosedPorts = func() []dcos.NodeID { return nil }
 	}
+	if c.ClusterKeys == nil {
+		c.ClusterKeys = func() *auth.ClusterKeys { return nil }
+	}
 	s := &server{Config: c}
 	d := api.Dialect{Name: "dcos", WriteError: api.WriteProblem}
 	add := func(r api.Route, h api.Handler) {
