@@ -23,6 +23,13 @@ func TestApplicationDailyCommandsTakeShortNamesAndFailOnACrash(t *testing.T) {
 		t.Errorf("starting an app that crashes ended with code %d: %v", code, err)
 	}
 	mustContain(t, "the log of an app that crashes", l.must(t, "logs", "crash"), "out of coffee")
+
+	if _, errs, code := l.run(t, `{"id": "/demo/clock", "cmd": "sleep 1000", "cpus": 1000, "mem": 32}`, "apply", "--no-wait", "-"); code != 0 {
+		t.Fatalf("apply ended with code %d: %s", code, errs)
+	}
+	if _, errs, code := l.run(t, "", "rollback", "clock"); code != 5 {
+		t.Errorf("rolling back an app that an apply is changing ended with code %d, want a conflict: %s", code, errs)
+	}
 	l.do(t, "/demo/clock has been removed")
 	l.end(t)
 }

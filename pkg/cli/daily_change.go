@@ -144,18 +144,20 @@ func rollBackApp(ctx context.Context, e *Env, api *client.Client, s client.Servi
 			next: fmt.Sprintf("dcos package update %s --app-id %s with the earlier ones, or dcos rollback GROUP after a dcos apply", s.Package, s.ID),
 		}
 	}
-	if to == "" && s.Deployment != "" {
+	if s.Deployment != "" {
 		all, err := api.Deployments(ctx)
 		if err != nil {
 			return "", err
 		}
+		// The list lacks a deployment that is part of a group's, which only --force may end.
+		own := slices.IndexFunc(all, func(d client.DeploymentInfo) bool { return d.ID == s.Deployment })
 		// Cancelling leaves the old tasks alone. It would remove a new app, and undo no more than a scaling.
-		if slices.ContainsFunc(all, func(d client.DeploymentInfo) bool { return d.ID == s.Deployment && replacesTasks(d) }) {
+		if to == "" && own >= 0 && replacesTasks(all[own]) {
 			d, err := api.CancelDeployment(ctx, s.Deployment, false)
 			return d.DeploymentID, err
 		}
+		how.Force = how.Force || own >= 0
 	}
-	how.Force = how.Force || s.Deployment != ""
 	to, deployment, err := api.Revert(ctx, s, to, how)
 	if errors.Is(err, client.ErrNoEarlierVersion) {
 		return "", explanation{what: s.ID + " has never had another configuration", next: "dcos rollback " + s.ID + " --list", err: dcos.ErrNotFound}
