@@ -63,7 +63,7 @@ func crashAmong(ctx context.Context, api *client.Client, app string, tasks []cli
 
 func passesChecks(k client.Task) bool { return k.Health == "healthy" || k.Health == "ready" }
 
-// crashError explains a crash, with the end of the log for those who may read it.
+// crashError explains a crash, with the end of the log if the user may read logs.
 func crashError(ctx context.Context, api *client.Client, app string, k client.Task) error {
 	why := fmt.Sprintf("task %s has ended, like the one before it: %s", shortTask(k.ID), messageOf(k))
 	if w, err := api.Why(ctx, app); err == nil && w.Log != nil {

@@ -147,7 +147,7 @@ func (o *runFlags) request(e *Env, command []string) (in client.RunRequest, err 
 	return in, nil
 }
 
-// work returns the fields of a job's run that the flags set, but for its variables.
+// work returns the fields of a job's run that the flags set, except its variables.
 func (o *runFlags) work() map[string]any {
 	work := map[string]any{"tty": o.tty, "timeoutSeconds": int64((o.timeout + time.Second - 1) / time.Second), "restart": map[string]int{"maxRetries": o.retries}}
 	for name, value := range map[string]any{"cpus": o.cpus, "mem": o.mem, "gpus": o.gpus, "user": o.user} {

@@ -41,7 +41,7 @@ func (c *Client) CreateJob(ctx context.Context, doc []byte) (Job, error) {
 	return out, c.do(ctx, call{method: http.MethodPost, path: metronomePath + "/v1/jobs", body: doc}, &out)
 }
 
-// UpdateJob replaces a job's definition, but for its schedule. Runs under way keep theirs.
+// UpdateJob replaces a job's definition, except its schedule. Runs under way keep theirs.
 func (c *Client) UpdateJob(ctx context.Context, id string, doc []byte) (Job, error) {
 	var out Job
 	return out, c.do(ctx, call{method: http.MethodPut, path: jobPath(id), body: doc}, &out)

@@ -50,7 +50,7 @@ func (a *agentServer) attach(w http.ResponseWriter, r *http.Request) error {
 	})
 }
 
-// output is attach for those who may only read logs: it passes nothing to the task.
+// output is attach for users who may only read logs: it passes nothing to the task.
 func (a *agentServer) output(w http.ResponseWriter, r *http.Request) error {
 	return a.session(w, r, func(ctx context.Context, start client.ConsoleStart, streams dcos.Streams) (int, error) {
 		if len(start.Command) > 0 || len(start.Env) > 0 || start.User != "" || start.Input || start.Terminal != nil {

@@ -117,6 +117,7 @@ var jobWords = byName(map[string]string{
 	"use run.artifacts":             "fetch uris",
 	"use run.placement.constraints": "constraints",
 	"use run.array":                 "instances",
+
 	`use "schedules": [{"cron": "0 3 * * *"}]`: "schedule cron",
 })
 

@@ -85,8 +85,10 @@ func TestMistakesWithSecretsAndFilesAreNamed(t *testing.T) {
 		`"secrets":{"k":{"source":"/bank/k"}}`:           "only for what lies in /bank, and /shop/web does not",
 		`"secrets":{"k":{"source":"../k"}}`:              "not the path of a secret",
 		`"secrets":{"k":{"source":"k","onChange":"no"}}`: "expected restart or update",
+
 		`"secrets":{"k":{"source":"k","onChange":"update"}},"env":{"A":{"secret":"k"}}`:    "cannot change",
 		k + `"container":{"type":"MESOS","volumes":[{"containerPath":"/k","secret":"k"}]}`: "relative to its sandbox",
+
 		`"files":[{"path":"a"}]`:                                                       "exactly one of text and base64",
 		`"files":[{"path":"a","text":"","mode":644}]`:                                  "an octal mode in quotes",
 		`"files":[{"path":"a","text":"","mode":"4755"}]`:                               "an octal mode in quotes",
