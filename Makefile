@@ -113,6 +113,11 @@ ui: ## the page's types from pkg/client, then the web files in ui/dist, which th
 	npm --prefix ui ci
 	npm --prefix ui run pack
 
+proto: ## the Go code of Mesos' messages, from the .proto files in pkg/mesos
+	@.ci/need proto
+	go build -o bin/protoc-gen-go google.golang.org/protobuf/cmd/protoc-gen-go
+	cd pkg/mesos && protoc --plugin=../../bin/protoc-gen-go --go_out=. --go_opt=paths=source_relative */*.proto
+
 docs: build ## generate docs/reference, then check the manual against the program
 	go test -count=1 -run '^TestManualListsEveryRoute$$' ./integration -update
 	go test -count=1 -tags '$(TAGS)' -run '^TestReference' ./docs/check -update
