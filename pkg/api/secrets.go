@@ -11,8 +11,12 @@ import (
 // MayUseSecrets returns an error if the tasks of a definition get a secret for which the
 // request's principal has no grant. MayJoin includes it for apps and pods.
 func MayUseSecrets(r *http.Request, a *dcos.App) error {
+	return mayUseSecrets(PrincipalOf(r.Context()), a)
+}
+
+func mayUseSecrets(p auth.Principal, a *dcos.App) error {
 	for _, id := range a.UsedSecrets() {
-		if err := auth.AllowSecret(PrincipalOf(r.Context()), id, auth.ActionExec); err != nil {
+		if err := auth.AllowSecret(p, id, auth.ActionExec); err != nil {
 			return fmt.Errorf("%s uses the secret %s: %w", a.ID, id, err)
 		}
 	}

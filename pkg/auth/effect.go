@@ -37,6 +37,7 @@ func Permissions() []Permission {
 		{"/edges", ActionRead},
 		{"/edges", ActionWrite},
 		{"/files", ActionRead},
+		{FrameworksPath, ActionWrite},
 		{"/logs", ActionRead},
 		{"/metrics", ActionRead},
 		{NetworksPath, ActionRead},
@@ -66,6 +67,9 @@ func CheckEffect(g dcos.Grant) error {
 	var paths, actions []string
 	parent, all := "", Permissions()
 	if name, ok := strings.CutPrefix(g.Path, NetworksPath+"/"); ok && dcos.ValidNetwork(name) {
+		all = append(all, Permission{g.Path, ActionWrite})
+	}
+	if role, ok := strings.CutPrefix(g.Path, FrameworksPath+"/"); ok && !strings.ContainsAny(role, " \t") {
 		all = append(all, Permission{g.Path, ActionWrite})
 	}
 	for _, p := range Permissions() {

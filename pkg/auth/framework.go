@@ -1,0 +1,29 @@
+package auth
+
+import "fmt"
+
+// FrameworksPath has the name of each role below it. Write lets a user subscribe Mesos
+// frameworks in that role and in those below it.
+const FrameworksPath = "/frameworks"
+
+// AllowFrameworkRoles returns nil if the principal may subscribe a framework in all these roles.
+func AllowFrameworkRoles(p Principal, roles []string) error {
+	for _, role := range roles {
+		if err := Allow(p, Permission{FrameworksPath + "/" + role, ActionWrite}); err != nil {
+			return fmt.Errorf("use the role %s: %w", role, err)
+		}
+	}
+	return nil
+}
+
+// AllowFramework returns nil if the principal may tear down or take over a framework that the
+// user owner has subscribed. Besides that user, whoever may kill any task may.
+func AllowFramework(p Principal, owner string) error {
+	if p.ID != "" && p.ID == owner {
+		return nil
+	}
+	if err := Allow(p, Permission{"/apps", ActionWrite}); err != nil {
+		return fmt.Errorf("the framework belongs to another user: %w", err)
+	}
+	return nil
+}
