@@ -137,4 +137,4 @@ release: ## snapshot of the release archives, checksums and SBOM in dist/
 	@.ci/need build release
 	.ci/release
 
-.PHONY: help build test proof lint fmt page imports released cross unit race sim hunt short integration guest bench proxies batch fuzz ui docs up metrics vuln release
+.PHONY: help build test proof lint fmt page imports released cross unit race sim hunt short integration guest bench proxies batch fuzz ui proto docs up metrics vuln release
