@@ -17,6 +17,35 @@ type (
 		Guarantee Resources `json:"guarantee"`
 		Consumed  Resources `json:"consumed"`
 		Reserved  Resources `json:"reserved"`
+		// Implicit means that the role has no settings of its own: work names
+		// it, and it has weight 1.
+		Implicit bool `json:"implicit,omitempty"`
+		// Share is the largest part of any of the cluster's resources that the
+		// role consumes, from 0 to 1.
+		Share float64 `json:"share"`
+		// FairShare is the part that its weight gives it if all roles with work
+		// want more than there is. It is 0 for a role without work.
+		FairShare float64 `json:"fairShare"`
+		// Kept is the part of its guarantee that it does not consume, and that
+		// is kept free.
+		Kept Resources `json:"kept"`
+		// WaitingTasks is how many tasks of apps and runs wait for a node, and
+		// Waiting is what they need together. Both include the roles below.
+		WaitingTasks int       `json:"waitingTasks"`
+		Waiting      Resources `json:"waiting"`
+		// Work is nil if no framework has this very role and nothing waits in it.
+		Work *RoleWork `json:"work,omitempty"`
+	}
+	// RoleWork names who wants resources in a role, without the roles below it.
+	RoleWork struct {
+		Frameworks []RoleFramework `json:"frameworks,omitempty"`
+		// Waiting has the first 20 apps and runs with tasks that wait.
+		Waiting []string `json:"waiting,omitempty"`
+	}
+	// RoleFramework is a framework that has subscribed to a role.
+	RoleFramework struct {
+		ID   string `json:"id"`
+		Name string `json:"name"`
 	}
 	// Limit bounds amounts. Fields that are not set have no limit.
 	Limit struct {
