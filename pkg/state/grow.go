@@ -90,6 +90,9 @@ func (t *tables) grown(before *dcos.Reservation, c GrowHome, role dcos.RoleID) (
 			return nil, err
 		}
 	}
+	if err := t.checkPromises(role, more); err != nil {
+		return nil, err
+	}
 	return &r, nil
 }
 

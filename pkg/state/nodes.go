@@ -140,8 +140,10 @@ func unsettled(n *dcos.Node) bool {
 	return n != nil && (n.Drain != nil && n.State != dcos.NodeRemoved || n.State == dcos.NodeSuspect)
 }
 
-// reindexNode updates the index of unsettled nodes.
+// reindexNode updates the index of unsettled nodes, and the sums over all nodes.
 func (t *tables) reindexNode(before, after *dcos.Node) {
+	t.pool.countNode(before, -1)
+	t.pool.countNode(after, 1)
 	switch {
 	case unsettled(after):
 		t.unsettled.Set(after.ID, struct{}{})

@@ -14,7 +14,10 @@ const TableRoles Table = 12
 var roleRows = plain[dcos.RoleInfo]{table: TableRoles, name: "roles", key: func(r *dcos.RoleInfo) string { return string(r.ID) }}
 
 var roleObject = object{
-	rows: roleRows.kind(),
+	rows: roleRows.indexedKind(func(t *tables, r *dcos.RoleInfo) error {
+		t.setGuarantee(r.ID, r.Quota.Guarantee)
+		return nil
+	}),
 	commands: []*command{
 		define(28, "put-role", (*txn).putRole, func(c PutRole) string { return string(c.Role) }).since(2),
 		define(29, "remove-role", (*txn).removeRole, func(c RemoveRole) string { return string(c.Role) }).since(2),
@@ -122,6 +125,7 @@ func (x *txn) removeRole(c RemoveRole) error {
 		}
 	}
 	roleRows.remove(x, string(c.Role))
+	x.t.setGuarantee(c.Role, resource.Set{})
 	return nil
 }
 
@@ -182,6 +186,7 @@ func (x *txn) putQuota(c PutQuota) error {
 	row := *old
 	row.Quota, row.Forced = c.Quota, over
 	roleRows.put(x, &row)
+	x.t.setGuarantee(c.Role, c.Quota.Guarantee)
 	return nil
 }
 

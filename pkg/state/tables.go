@@ -66,6 +66,7 @@ type tables struct {
 	jobs          jobIndex
 
 	// Usage of roles, reservations and volumes, see usage.go:
+	pool                 pool
 	roleUse              cow.Map[dcos.RoleID, roleUse]
 	reserved             cow.Map[dcos.NodeID, *reservedOn]
 	reservationUse       cow.Map[dcos.ReservationID, reservationUse]
@@ -104,5 +105,6 @@ func (t *tables) copy() *tables {
 	c.vips = t.vips.copy()
 	c.overlay = t.overlay.copy()
 	c.jobs = t.jobs.copy()
+	c.pool = t.pool.copy()
 	return &c
 }

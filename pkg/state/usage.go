@@ -86,6 +86,8 @@ func (t *tables) useRole(role dcos.RoleID, change func(*roleUse)) {
 			t.roleUse.Set(r, u)
 		}
 	}
+	change(&t.pool.use)
+	t.updatePromises(role)
 }
 
 // bookUse updates the usage of the role or the reservation of a task. sign is 1
@@ -164,7 +166,8 @@ func (t *tables) bookVolume(id dcos.ReservationID, size resource.Scalar, n int) 
 	t.setUse(id, u)
 }
 
-// checkQuota returns an error if a role cannot consume more.
+// checkQuota returns an error if a role cannot consume more, because of a limit
+// or of what is guaranteed to others.
 func (t *tables) checkQuota(role dcos.RoleID, more resource.Set) error {
 	if roleRows.in(t).Len() == 0 {
 		return nil
@@ -174,10 +177,10 @@ func (t *tables) checkQuota(role dcos.RoleID, more resource.Set) error {
 			return err
 		}
 	}
-	return nil
+	return t.checkPromises(role, more)
 }
 
-// checkLimit is checkQuota without the roles above.
+// checkLimit returns an error if more would take a role over its own limit.
 func (t *tables) checkLimit(r dcos.RoleID, more resource.Set) error {
 	info, ok := roleRows.in(t).Get(string(r))
 	if !ok || info.Quota.Limit.IsZero() {
