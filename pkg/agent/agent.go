@@ -100,6 +100,7 @@ type Core struct {
 	volumes  volumes
 	measured map[dcos.TaskID]*task // running tasks whose volumes are measured
 	outdated map[dcos.TaskID]*task // tasks whose files could not be updated
+	limited  map[dcos.TaskID]*task // running tasks with a limit on their time
 
 	outbox     outbox
 	kept       kept
@@ -131,6 +132,7 @@ func Restore(cfg Config, now time.Time, records [][]byte) (*Core, []Effect, erro
 		volumes:   newVolumes(),
 		measured:  make(map[dcos.TaskID]*task),
 		outdated:  make(map[dcos.TaskID]*task),
+		limited:   make(map[dcos.TaskID]*task),
 	}
 	for i, b := range records {
 		if err := c.replay(b); err != nil {
@@ -251,6 +253,7 @@ func (c *Core) onFired(now time.Time) {
 	}
 	c.checksDue(now)
 	c.measureDue(now)
+	c.endOverdue(now)
 	if !c.volumes.dueAt.IsZero() && !c.volumes.dueAt.After(now) {
 		c.destroyDue(now)
 	}
@@ -291,6 +294,10 @@ func (c *Core) nextDue() time.Time {
 	}
 	for _, t := range c.measured {
 		add(t.measureAt)
+	}
+	for _, t := range c.limited {
+		at, _ := t.deadline()
+		add(at)
 	}
 	add(c.volumes.dueAt)
 	add(c.sweep.wakeAt)

@@ -34,8 +34,8 @@ func (c *Core) onAssign(now time.Time, m wire.Assign) {
 		c.want(m.Run[i].Task, m.Run[i].Epoch)
 	}
 	for _, g := range m.Graces {
-		if t := c.tasks[g.Task]; t != nil && !t.ended() && t.rec.Stop == "" {
-			c.extendGrace(t, g.Millis)
+		if t := c.tasks[g.Task]; t != nil && !t.ended() && (t.rec.Stop == "" || g.Exact) {
+			c.setGrace(now, t, g)
 		}
 	}
 	for _, r := range m.Stop {

@@ -82,6 +82,8 @@ type taskRecord struct {
 
 	// Fits is the version of the launch whose size its process has.
 	Fits dcos.Version `cbor:"110,keyasint,omitempty"`
+	// Deadline is when its process has run for the launch's MaxRunMillis, or 0.
+	Deadline dcos.Time `cbor:"226,keyasint,omitempty"`
 }
 
 var encMode, decMode = func() (cbor.EncMode, cbor.DecMode) {

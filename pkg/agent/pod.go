@@ -18,6 +18,7 @@ type containerRecord struct {
 	// State is TaskStarting from just before StartProcess until its answer.
 	State      dcos.ContainerState `cbor:"1,keyasint"`
 	StopSignal int                 `cbor:"2,keyasint,omitempty"`
+	Overdue    bool                `cbor:"226,keyasint,omitempty"` // it is killed for its MaxRunMillis
 }
 
 // createContainers prepares the process states of a pod's containers.
@@ -147,6 +148,7 @@ func (t *task) gpusOf(p *process) []int {
 // reported, because it may run for long.
 func (c *Core) containerRuns(now time.Time, t *task, p *process) {
 	t.rec.Containers[p.container].State = dcos.ContainerState{State: dcos.TaskRunning, Since: dcos.TimeOf(now)}
+	c.watchTime(t)
 	if t.rec.Launch.Containers[p.container].Kind == dcos.ContainerInit {
 		t.rec.State = dcos.TaskStarting
 		c.report(now, t)
@@ -179,6 +181,8 @@ func (c *Core) containerAdopted(now time.Time, t *task, p *process, ev Adopted) 
 		c.containerExited(now, t, p, dcos.Exit{Code: -1, Unknown: true}, "")
 	case t.rec.Containers[p.container].State.State == dcos.TaskStarting:
 		c.containerRuns(now, t, p)
+	default:
+		c.watchTime(t)
 	}
 }
 

@@ -49,7 +49,9 @@ func (c *Core) containerExited(now time.Time, t *task, p *process, x dcos.Exit, 
 	state, why := outcome(x)
 	r.State = dcos.ContainerState{State: state, OOM: x.OOM, Signal: uint8(x.Signal), Code: int32(x.Code), Since: dcos.TimeOf(now)}
 	if t.rec.Verdict != nil || t.rec.Stop != "" {
-		r.State.State = dcos.TaskKilled
+		if r.State.State = dcos.TaskKilled; r.Overdue {
+			r.State.State = dcos.TaskFailed
+		}
 		c.putTask(t)
 		return
 	}
@@ -113,7 +115,7 @@ func (c *Core) endContainers(now time.Time, t *task) {
 			}
 			killAt := &t.containers[i].killAt
 			switch {
-			case t.rec.Stop == stopLease || !killAt.IsZero() && !killAt.After(now):
+			case t.rec.Stop == stopLease || t.rec.Containers[i].Overdue && killAt.IsZero() || !killAt.IsZero() && !killAt.After(now):
 				c.do(Kill{Task: all[i].Launch.Task})
 				*killAt = now.Add(killAgain)
 			case killAt.IsZero():

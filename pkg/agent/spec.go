@@ -72,9 +72,12 @@ func MakeSpec(l *dcos.Launch, img *dcos.Unpacked, f Facts) (dcos.Spec, error) {
 
 // podLimits returns the limits for all containers of a pod together. If any container
 // may exceed what it needs, the pod has no upper limits, and each container has only
-// its own limits.
+// its own limits, unless the pod has Limits too: its containers then share what it needs.
 func podLimits(l *dcos.Launch, f Facts) dcos.Limits {
 	all := dcos.Limits{CPUs: l.Need.CPUs, MemBytes: mebibytes(l.Need.Mem), LogBytes: f.LogBytes}
+	if l.Limits != nil {
+		return all
+	}
 	for i := range l.Containers {
 		if l.Containers[i].Launch.Limits != nil {
 			all.MaxCPUs, all.MemBytes = dcos.NoLimit, 0

@@ -2,7 +2,6 @@ package agent
 
 import (
 	"cmp"
-	"math"
 	"slices"
 	"strings"
 	"time"
@@ -198,6 +197,8 @@ func (c *Core) running(now time.Time, t *task) {
 		return
 	}
 	t.rec.Phase, t.rec.State, t.rec.Message = phaseRunning, dcos.TaskRunning, ""
+	t.rec.Deadline = deadlineOf(t.rec.Launch, dcos.TimeOf(now))
+	c.watchTime(t)
 	c.beginChecks(now, t, false)
 	c.watchVolumes(now, t)
 	c.report(now, t)
@@ -274,6 +275,7 @@ func (c *Core) end(now time.Time, t *task, state dcos.TaskState, why dcos.Reason
 	delete(c.fenced, t.id())
 	delete(c.measured, t.id())
 	delete(c.outdated, t.id())
+	delete(c.limited, t.id())
 	c.endChecks(t)
 	// Only what names the task is kept of the launch, since the rest may be large, and
 	// its volumes, which it has until nothing of it runs.
@@ -348,46 +350,13 @@ func (c *Core) terminate(now time.Time, t *task) {
 	case t.step == stepAdopt: // repeated once the task is known to run
 	case t.containers != nil:
 		c.advance(now, t)
-	case t.rec.Stop == stopLease:
+	case t.rec.Stop == stopLease || t.rec.StopReason == dcos.ReasonMaxTime:
 		c.do(Kill{Task: t.id()})
 		c.wake(t, now.Add(killAgain))
 	default:
 		c.hold(Signal{Task: t.id(), Sig: t.rec.StopSignal})
 		c.wake(t, now.Add(grace(t.rec.Launch)))
 	}
-}
-
-// extendGrace raises the grace period of a task that is about to be stopped, or those
-// of its containers, to the given milliseconds. It shortens none.
-func (c *Core) extendGrace(t *task, millis []uint64) {
-	l := copyOf(t.rec.Launch)
-	periods := []*int64{&l.KillGraceMillis}
-	if len(l.Containers) > 0 {
-		periods = nil
-		for i := range l.Containers {
-			periods = append(periods, &l.Containers[i].Launch.KillGraceMillis)
-		}
-	}
-	longer := false
-	for i := range min(len(periods), len(millis)) {
-		if ms := int64(min(millis[i], math.MaxInt64)); ms > *periods[i] {
-			*periods[i], longer = ms, true
-		}
-	}
-	if longer {
-		t.rec.Launch = l
-		c.putLaunch(t)
-	}
-}
-
-// grace returns the grace period of a launch.
-func grace(l *dcos.Launch) time.Duration {
-	const longest = 24 * time.Hour
-	ms := max(l.KillGraceMillis, 0)
-	if ms > longest.Milliseconds() {
-		return longest
-	}
-	return time.Duration(ms) * time.Millisecond
 }
 
 // onTaskTimer does what a task waited to do.
@@ -477,6 +446,7 @@ func (c *Core) adopted(now time.Time, t *task, ev Adopted) {
 	} else if ev.Alive && t.rec.Stop != "" {
 		c.terminate(now, t)
 	} else if ev.Alive {
+		c.watchTime(t)
 		c.beginChecks(now, t, true)
 		c.watchVolumes(now, t)
 		c.fit(t)

@@ -82,6 +82,11 @@ type App struct {
 	Run *RunOf `cbor:"174,keyasint,omitempty" since:"4"`
 	// Aliases are short names by which tasks on the app's networks find it.
 	Aliases []string `cbor:"175,keyasint,omitempty" since:"4"`
+	// MaxRunMillis is how long the process may run before its task fails; 0 means for ever.
+	// Argv0 is the name under which the program in Args starts, if that is not its path.
+	// Only frameworks can ask for these two.
+	MaxRunMillis int64  `cbor:"226,keyasint,omitempty" since:"4"`
+	Argv0        string `cbor:"227,keyasint,omitempty" since:"4"`
 }
 
 // Done reports whether a task has done the work of an app that runs once. A command of

@@ -48,6 +48,8 @@ type Launch struct {
 	// Docker's config.json for the image's registry. An agent keeps both in memory only.
 	SecretEnv map[string]string `cbor:"185,keyasint,omitempty"`
 	Logins    []byte            `cbor:"186,keyasint,omitempty"`
+	// MaxRunMillis is as in App.
+	MaxRunMillis int64 `cbor:"226,keyasint,omitempty"`
 }
 
 // LaunchFile is a File with its text for one machine.

@@ -80,6 +80,9 @@ type PodContainer struct {
 
 	SecretEnv  map[string]string `cbor:"170,keyasint,omitempty" since:"4"`
 	PullSecret string            `cbor:"171,keyasint,omitempty" since:"4"`
+
+	MaxRunMillis int64  `cbor:"226,keyasint,omitempty" since:"4"`
+	Argv0        string `cbor:"227,keyasint,omitempty" since:"4"`
 }
 
 // PodMount mounts a volume of the pod into a container.

@@ -24,6 +24,7 @@ type Process struct {
 	Hostname     string   `cbor:"10,keyasint,omitempty" since:"2"`
 	ReadOnly     bool     `cbor:"11,keyasint,omitempty" since:"2"` // mount the image's file system read-only
 	Session      Session  `cbor:"195,keyasint,omitempty" since:"4"`
+	Argv0        string   `cbor:"227,keyasint,omitempty" since:"4"` // as in App; not with an image
 }
 
 // Session says that a task is started for a client that attaches to it.

@@ -127,10 +127,21 @@ type SecretRef struct {
 	// InPlace means that a new value changes the files of running tasks. Otherwise it
 	// replaces the tasks.
 	InPlace bool `cbor:"2,keyasint,omitempty" since:"4"`
+	// Sealed takes the place of Source if a framework has sent the value with its task. It is
+	// that value, sealed for InlineSecret, in base64.
+	Sealed string `cbor:"226,keyasint,omitempty" since:"4"`
 }
 
+// InlineSecret is what the values in SecretRef.Sealed are sealed for. No secret has this id.
+const InlineSecret SecretID = "given with the task"
+
 // ID returns the secret that the entry names.
-func (r SecretRef) ID() SecretID { return SecretID(path.Join("/", r.Source)) }
+func (r SecretRef) ID() SecretID {
+	if r.Sealed != "" {
+		return InlineSecret
+	}
+	return SecretID(path.Join("/", r.Source))
+}
 
 // SecretForm is the form in which a task gets a secret.
 type SecretForm string
@@ -182,7 +193,7 @@ func (a *App) SecretUses() []SecretUse {
 }
 
 // UsedSecrets returns the secrets that a task of the app needs to start, sorted. An entry
-// that nothing names is not among them.
+// that nothing names is not among them, nor one with a value of its own.
 func (a *App) UsedSecrets() []SecretID {
 	return a.secretsFor(func(SecretUse) bool { return true })
 }
@@ -203,8 +214,8 @@ func (a *App) secretsFor(counts func(SecretUse) bool) []SecretID {
 	}
 	var out []SecretID
 	for _, u := range a.SecretUses() {
-		if counts(u) {
-			out = append(out, a.Secrets[u.Key].ID())
+		if ref := a.Secrets[u.Key]; ref.Sealed == "" && counts(u) {
+			out = append(out, ref.ID())
 		}
 	}
 	slices.Sort(out)
@@ -227,6 +238,9 @@ func (a *App) checkSecrets() error {
 		return fmt.Errorf("%w: app %s: %d secrets, expected at most %d", ErrInvalid, a.ID, n, MaxSecretsOfApp)
 	}
 	for _, key := range slices.Sorted(maps.Keys(a.Secrets)) {
+		if a.Secrets[key].Sealed != "" {
+			continue
+		}
 		id, err := ParseSecretID(a.Secrets[key].Source)
 		if err == nil {
 			err = id.CheckOpenTo(a.ID)

@@ -75,6 +75,7 @@ const (
 	ReasonInvalid        Reason = "TASK_INVALID"
 	ReasonHealth         Reason = "TASK_HEALTH_CHECK_STATUS_UPDATED" // the result of a health check changed, or killed the task
 	ReasonCheck          Reason = "TASK_CHECK_STATUS_UPDATED"        // the result of an informational check changed
+	ReasonMaxTime        Reason = "MAX_COMPLETION_TIME_REACHED"      // see App.MaxRunMillis
 )
 
 // Interned returns r, but as one of the constants above if it equals one. Rows in

@@ -65,6 +65,9 @@ func (p *plan) program(s dcos.Spec) {
 	for _, a := range s.Argv {
 		p.add("arg", a)
 	}
+	if s.Process.Argv0 != "" {
+		p.add("argv0", s.Process.Argv0)
+	}
 }
 
 // maxPlan limits the size of a plan. The kernel limits a program's environment

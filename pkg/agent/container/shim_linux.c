@@ -55,7 +55,7 @@ static const struct kind kinds[] = {
 	{"hold", 1, INIT}, {"place", 1, INIT}, {"uncover", 1, INIT}, {"readonly", 1, INIT}, {"mask", 1, INIT}, {"attach", 3, INIT},
 	{"cgroup", 1, JOIN}, {"cgroupns", 0, TASK}, {"chdir", 1, TASK}, {"group", 1, TASK}, {"gid", 1, TASK},
 	{"uid", 1, TASK}, {"rlimit", 3, TASK}, {"bound", 1, TASK}, {"keepcaps", 0, TASK}, {"caps", 1, TASK}, {"ambient", 1, TASK},
-	{"nonewprivs", 0, TASK}, {"seccomp", 0, TASK}, {"env", 1, TASK}, {"arg", 1, TASK},
+	{"nonewprivs", 0, TASK}, {"seccomp", 0, TASK}, {"env", 1, TASK}, {"arg", 1, TASK}, {"argv0", 1, TASK},
 };
 
 struct op { const struct kind *kind; char *a[5]; };
@@ -194,13 +194,14 @@ static int set_user(uid_t uid) {
 }
 
 static gid_t groups[64];
-static char *task_argv[MAX_ARGS + 1], *task_env[MAX_ARGS + 1];
+static char *task_argv[MAX_ARGS + 1], *task_env[MAX_ARGS + 1], *task_argv0;
 static int group_count, arg_count, env_count;
 
 static int do_task(const struct op *o) {
 	const char *name = o->kind->name, *a = o->a[0];
 	errno = E2BIG;
 	if (strcmp(name, "arg") == 0) return arg_count == MAX_ARGS ? -1 : (task_argv[arg_count++] = o->a[0], 0);
+	if (strcmp(name, "argv0") == 0) return task_argv0 = o->a[0], 0;
 	if (strcmp(name, "env") == 0) return env_count == MAX_ARGS ? -1 : (task_env[env_count++] = o->a[0], 0);
 	if (strcmp(name, "group") == 0) return group_count == 64 ? -1 : (groups[group_count++] = strtoul(a, NULL, 10), 0);
 	if (strcmp(name, "gid") == 0) return setgroups(group_count, groups) < 0 ? -1 : setgid(strtoul(a, NULL, 10));
@@ -310,9 +311,11 @@ static int enter_task(void) {
 static void exec_program(int result) {
 	environ = task_env;
 	if (arg_count == 0) hold();
-	execvp(task_argv[0], task_argv);
+	const char *program = task_argv[0];
+	if (task_argv0) task_argv[0] = task_argv0;
+	execvp(program, task_argv);
 	int missing = errno == ENOENT || errno == ENOTDIR;
-	failed("command %s", task_argv[0]);
+	failed("command %s", program);
 	write_all(result, S.failure, strlen(S.failure));
 	_exit(missing ? 127 : 126);
 }

@@ -202,7 +202,8 @@ func (t *Task) Done(now time.Time, index int, n uint32, o Outcome) (kill string)
 	switch {
 	case o.Void:
 	case c.def.Purpose == dcos.ForInfo:
-		c.seen, c.code = true, max(o.Code, 0)
+		// A command that did not end has no exit code, and 0 would say that it succeeded.
+		c.seen, c.code = o.OK || o.Code > 0 || c.def.Probe != dcos.ProbeCommand, max(o.Code, 0)
 	case o.OK || c.givesUp(now):
 		c.seen, c.bad, c.succeeded, c.failures, c.why = true, false, true, 0, ""
 		if c.def.Purpose == dcos.ForReadiness {

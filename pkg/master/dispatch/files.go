@@ -13,7 +13,7 @@ func (c *Core) addFiles(l *dcos.Launch, app *dcos.App, node *dcos.Node) error {
 	}
 	err := launch.Files(l, app, node, racks, c.openSecret)
 	if err == nil {
-		err = launch.Secrets(l, app, func(id dcos.SecretID) ([]byte, error) { return c.secretValue(app.ID, id) })
+		err = launch.Secrets(l, app, func(ref dcos.SecretRef) ([]byte, error) { return c.secretValue(app.ID, ref) })
 	}
 	if err != nil {
 		return contentError{err}

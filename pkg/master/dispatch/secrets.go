@@ -13,11 +13,14 @@ import (
 func (c *Core) UseKeys(keys func() secret.Keys) { c.keys = keys }
 
 // secretValue returns the current value of a secret, as the tasks of an app get it.
-func (c *Core) secretValue(app dcos.AppID, id dcos.SecretID) ([]byte, error) {
+func (c *Core) secretValue(app dcos.AppID, ref dcos.SecretRef) ([]byte, error) {
 	if c.keys == nil {
 		return nil, errNoKeys
 	}
-	return secret.Value(c.view, c.keys(), app, id)
+	if ref.Sealed != "" {
+		return secret.OpenInline(c.keys(), ref)
+	}
+	return secret.Value(c.view, c.keys(), app, ref.ID())
 }
 
 // filesChangedAt returns the last change of a secret that a task has as a file which

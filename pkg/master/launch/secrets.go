@@ -12,7 +12,7 @@ import (
 
 // Secrets adds the values of an app's secrets to its launch: variables, files, and logins
 // for registries. value returns the current value of a secret. No error quotes a value.
-func Secrets(l *dcos.Launch, a *dcos.App, value func(dcos.SecretID) ([]byte, error)) error {
+func Secrets(l *dcos.Launch, a *dcos.App, value func(dcos.SecretRef) ([]byte, error)) error {
 	if len(a.Secrets) == 0 {
 		return nil
 	}
@@ -67,13 +67,13 @@ func secretMountsOf(p *dcos.Pod, c *dcos.PodContainer) []dcos.VolumeMount {
 // giver gives the secrets of an app to its processes.
 type giver struct {
 	app   *dcos.App
-	value func(dcos.SecretID) ([]byte, error)
+	value func(dcos.SecretRef) ([]byte, error)
 }
 
 // give gives one process its variables, the secrets among volumes, and the logins.
 func (g giver) give(l *dcos.Launch, env map[string]string, volumes []dcos.VolumeMount, pull string) (err error) {
 	for _, name := range slices.Sorted(maps.Keys(env)) {
-		if err := g.variable(l, name, g.app.Secrets[env[name]].ID()); err != nil {
+		if err := g.variable(l, name, g.app.Secrets[env[name]]); err != nil {
 			return fmt.Errorf("variable %s: %w", name, err)
 		}
 	}
@@ -83,27 +83,27 @@ func (g giver) give(l *dcos.Launch, env map[string]string, volumes []dcos.Volume
 			continue
 		}
 		ref := g.app.Secrets[v.Secret]
-		text, err := g.value(ref.ID())
+		text, err := g.value(ref)
 		if err != nil {
 			return fmt.Errorf("file %s: %w", v.ContainerPath, err)
 		}
 		l.Files = append(l.Files, dcos.LaunchFile{Path: v.ContainerPath, Mode: dcos.DefaultFileMode, Text: text, InPlace: ref.InPlace})
 	}
 	if pull != "" {
-		if l.Logins, err = g.value(g.app.Secrets[pull].ID()); err != nil {
+		if l.Logins, err = g.value(g.app.Secrets[pull]); err != nil {
 			return fmt.Errorf("pullConfig: %w", err)
 		}
 	}
 	return nil
 }
 
-func (g giver) variable(l *dcos.Launch, name string, id dcos.SecretID) error {
-	text, err := g.value(id)
+func (g giver) variable(l *dcos.Launch, name string, ref dcos.SecretRef) error {
+	text, err := g.value(ref)
 	if err != nil {
 		return err
 	}
 	if bytes.IndexByte(text, 0) >= 0 || !utf8.Valid(text) {
-		return fmt.Errorf("%w: secret %s is not text, which a variable must be: give it to the task as a file", dcos.ErrInvalid, id)
+		return fmt.Errorf("%w: secret %s is not text, which a variable must be: give it to the task as a file", dcos.ErrInvalid, ref.ID())
 	}
 	if l.SecretEnv == nil {
 		l.SecretEnv = make(map[string]string)

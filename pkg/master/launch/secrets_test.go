@@ -17,7 +17,7 @@ func withSecrets(t *testing.T, a *dcos.App) dcos.Launch {
 	t.Helper()
 	n := &dcos.Node{Hostname: "h1"}
 	l := New(a, &dcos.Task{ID: "a.instance-1._app.1", App: a.ID}, n)
-	err := errors.Join(Files(&l, a, n, nil, nil), Secrets(&l, a, func(id dcos.SecretID) ([]byte, error) { return []byte(id), nil }))
+	err := errors.Join(Files(&l, a, n, nil, nil), Secrets(&l, a, func(r dcos.SecretRef) ([]byte, error) { return []byte(r.ID()), nil }))
 	if f := Needs(a); err != nil || f.Since != 4 {
 		t.Fatalf("needs %+v: %v", f, err)
 	}
@@ -65,7 +65,7 @@ func TestAVariableCannotHoldBytesThatAreNoText(t *testing.T) {
 	t.Parallel()
 	for _, value := range []string{"s3cret\x00", "s3cret\xff"} {
 		a := &dcos.App{Secrets: twoSecrets, SecretEnv: map[string]string{"KEY": "a"}}
-		err := Secrets(&dcos.Launch{}, a, func(dcos.SecretID) ([]byte, error) { return []byte(value), nil })
+		err := Secrets(&dcos.Launch{}, a, func(dcos.SecretRef) ([]byte, error) { return []byte(value), nil })
 		if !errors.Is(err, dcos.ErrInvalid) || !strings.Contains(err.Error(), "variable KEY") || strings.Contains(err.Error(), "s3cret") {
 			t.Errorf("%q: %v", value, err)
 		}

@@ -336,6 +336,8 @@ func (d *decoder) launch(l *dcos.Launch, f field) error {
 			return d.strMap(&l.SecretEnv, f)
 		case 186:
 			l.Logins = bytes.Clone(f.b)
+		case 226:
+			l.MaxRunMillis = int64(f.u)
 		}
 		return nil
 	})

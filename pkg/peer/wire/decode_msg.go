@@ -200,6 +200,8 @@ func (d *decoder) grace(to *[]Grace, f field) error {
 			return set(&g.Task, f)
 		case 2:
 			return d.uints(f, func(v uint64) error { g.Millis = append(g.Millis, v); return nil })
+		case 226:
+			g.Exact = f.u != 0
 		}
 		return nil
 	})

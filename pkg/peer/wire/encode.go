@@ -208,7 +208,7 @@ func encodeAssign(e *encoder, m Assign) {
 	encodeRefs(e, 5, m.Keep)
 	encodeRefs(e, 6, m.Stop)
 	for _, g := range m.Graces {
-		e.msg(120, func(e *encoder) { e.str(1, string(g.Task)); e.uints(2, g.Millis) })
+		e.msg(120, func(e *encoder) { e.str(1, string(g.Task)); e.uints(2, g.Millis); e.bool(226, g.Exact) })
 	}
 	e.uint(7, m.Hash)
 	for _, v := range m.Destroy {
@@ -341,6 +341,7 @@ func encodeLaunch(e *encoder, l dcos.Launch) {
 	e.bool(125, l.Explains)
 	e.strMap(185, l.SecretEnv)
 	e.bytes(186, l.Logins)
+	e.int(226, l.MaxRunMillis)
 }
 
 func encodeFile(e *encoder, f dcos.LaunchFile) {

@@ -27,6 +27,7 @@ func encodeProcess(e *encoder, p *dcos.Process) {
 	e.str(10, p.Hostname)
 	e.bool(11, p.ReadOnly)
 	e.uint(195, uint64(p.Session))
+	e.str(227, p.Argv0)
 }
 
 func (d *decoder) limits(l *dcos.ResourceLimits, f field) error {
@@ -95,6 +96,8 @@ func (d *decoder) process(p *dcos.Process, f field) error {
 			p.ReadOnly = f.u != 0
 		case 195:
 			return small(&p.Session, f)
+		case 227:
+			return set(&p.Argv0, f)
 		}
 		return nil
 	})

@@ -101,7 +101,7 @@ type (
 		Keep []TaskRef // only if Full; State is unused
 		Stop []TaskRef // if Full, the tasks whose end has not been reported
 		// Graces are the grace periods of the tasks in Stop whose app has changed
-		// since their launch.
+		// since their launch, or whose framework has named one with its kill.
 		Graces []Grace
 		// Hash is the SetHash of the whole set after this message.
 		Hash uint64
@@ -114,6 +114,9 @@ type (
 	Grace struct {
 		Task   dcos.TaskID
 		Millis []uint64
+		// Exact means that Millis also counts where the launch allows more, and shortens a
+		// grace period that has begun.
+		Exact bool
 	}
 	// Report carries statuses from the agent's outbox. The agent sends them again
 	// until they are acknowledged.
