@@ -10,8 +10,10 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -59,7 +61,8 @@ func Install(ctx context.Context, o Options, p Paths, m Machine, r *Report) erro
 	if r.Settings, err = differences(old, conf); err != nil {
 		return err
 	}
-	if err := preflight(ctx, o, m, ports(o.Role, loaded), unitState(ctx, m).active); err != nil {
+	running := unitState(ctx, m).active
+	if err := preflight(ctx, o, m, o.portsToBind(loaded, old, running), running); err != nil {
 		return err
 	}
 	if err := o.checkLevel(p); err != nil {
@@ -178,6 +181,21 @@ func (o Options) checkInstalled(p Paths, conf []byte) ([]string, error) {
 		return nil, o.check()
 	}
 	return o.Join, nil
+}
+
+// portsToBind returns the ports that must be free. A running dcos has its ports already,
+// except those of old clients that its configuration does not name yet.
+func (o *Options) portsToBind(c config.Config, old []byte, running bool) []int {
+	plain := slices.Sorted(maps.Values(c.PlainPorts(o.Role != RoleAgent, o.Role != RoleMaster)))
+	if !running {
+		return append(ports(o.Role, c), plain...)
+	}
+	had, err := config.Load(o.process(), old, nil, nil)
+	if err != nil {
+		return nil // which ports it has is not known
+	}
+	bound := slices.Collect(maps.Values(had.PlainPorts(true, true)))
+	return slices.DeleteFunc(plain, func(p int) bool { return slices.Contains(bound, p) })
 }
 
 func ports(role string, c config.Config) []int {

@@ -53,11 +53,9 @@ func preflight(ctx context.Context, o Options, m Machine, ports []int, running b
 			add(fmt.Sprintf("Linux %d.%d lacks what isolates tasks", f.Kernel[0], f.Kernel[1]), fmt.Sprintf("use Linux %d.%d or newer", minKernel[0], minKernel[1]))
 		}
 	}
-	if !running {
-		for _, p := range ports {
-			if p != 0 && !m.PortFree(p) {
-				add(fmt.Sprintf("port %d is in use", p), "stop the program that uses it (see ss -ltnp), or choose another port with --set")
-			}
+	for _, p := range ports {
+		if p != 0 && !m.PortFree(p) {
+			add(fmt.Sprintf("port %d is in use", p), "stop the program that uses it (see ss -ltnp), or choose another port with --set")
 		}
 	}
 	if len(faults) == 0 {

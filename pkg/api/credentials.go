@@ -1,6 +1,7 @@
 package api
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -40,6 +41,21 @@ func (c Credentials) Authenticate(r *http.Request) (auth.Principal, error) {
 		return auth.Principal{}, err
 	}
 	return c.Bearers.Authenticate(v, token)
+}
+
+// WithLogin makes the server call login before it authenticates the request, unless the
+// route is public. login may give the request credentials, or refuse it.
+func WithLogin(ctx context.Context, login Handler) context.Context {
+	return context.WithValue(ctx, loginKey, login)
+}
+
+func (s *Server) authenticate(w http.ResponseWriter, r *http.Request) (auth.Principal, error) {
+	if login, ok := r.Context().Value(loginKey).(Handler); ok {
+		if err := login(w, r); err != nil {
+			return auth.Principal{}, err
+		}
+	}
+	return s.c.Auth.Authenticate(r)
 }
 
 // RequireState returns dcos.ErrUnavailable until this master has the cluster's state:

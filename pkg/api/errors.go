@@ -81,7 +81,9 @@ func Headers(w http.ResponseWriter, status int) {
 	case http.StatusServiceUnavailable, http.StatusTooManyRequests:
 		w.Header().Set("Retry-After", "2")
 	case http.StatusUnauthorized:
-		w.Header().Set("WWW-Authenticate", "acsjwt")
+		if w.Header().Get("WWW-Authenticate") == "" {
+			w.Header().Set("WWW-Authenticate", "acsjwt")
+		}
 	}
 }
 

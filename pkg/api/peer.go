@@ -177,6 +177,16 @@ func Serve(ctx context.Context, l net.Listener, h http.Handler, forwarded bool, 
 			inner.ServeHTTP(w, r.WithContext(WithForwarded(r.Context())))
 		})
 	}
+	return serve(ctx, l, h, 2*time.Minute, log)
+}
+
+// ServePatiently is Serve for clients that fail if their connection is closed between
+// two requests, as Mesos' do. An idle connection stays until l needs its place.
+func ServePatiently(ctx context.Context, l *Conns, h http.Handler, log *slog.Logger) error {
+	return serve(ctx, l, h, -1, log)
+}
+
+func serve(ctx context.Context, l net.Listener, h http.Handler, idle time.Duration, log *slog.Logger) error {
 	base, stop := context.WithCancel(context.WithoutCancel(ctx))
 	defer stop()
 	srv := &http.Server{
@@ -184,7 +194,7 @@ func Serve(ctx context.Context, l net.Listener, h http.Handler, forwarded bool, 
 		ConnContext:       func(ctx context.Context, c net.Conn) context.Context { return context.WithValue(ctx, connKey{}, c) },
 		ReadHeaderTimeout: 5 * time.Second, // limits TLS handshakes too
 		ReadTimeout:       0,               // Server sets a deadline for each body; streams have none
-		IdleTimeout:       2 * time.Minute,
+		IdleTimeout:       idle,
 		MaxHeaderBytes:    64 << 10,
 		ConnState:         noteState,
 		BaseContext:       func(net.Listener) context.Context { return base },

@@ -74,6 +74,7 @@ const (
 	principalKey contextKey = iota
 	forwardedKey
 	streamKey
+	loginKey
 )
 
 // PrincipalOf returns the authenticated principal of a request, or the zero value
@@ -204,7 +205,7 @@ func (s *Server) run(w http.ResponseWriter, r *http.Request, row *entry) error {
 		limit = maxPublicBody
 	} else {
 		var err error
-		if who, err = s.c.Auth.Authenticate(r); err != nil {
+		if who, err = s.authenticate(w, r); err != nil {
 			dropBody(w, r)
 			return err
 		}

@@ -20,6 +20,7 @@ type Gate struct {
 	hashing   chan struct{} // bounds concurrent verifications of passwords, which use 19 MiB each
 	waiting   chan struct{} // bounds the logins that wait for a verification
 	dummyHash string        // verified for users who do not exist
+	proofKey  [32]byte      // of the hashes in regulars
 
 	mu      sync.Mutex
 	wrong   *attempts      // guarded by mu; wrong passwords per user and host
@@ -27,6 +28,8 @@ type Gate struct {
 	cacheOf *ClusterKeys   // guarded by mu
 	links   loginLinks     // guarded by mu
 	active  map[string]int // guarded by mu; current logins per host
+
+	regulars map[string]regular // guarded by mu; by user
 }
 
 // Limits of concurrent logins. Verifying a password takes 19 MiB and about 20 ms,
@@ -45,7 +48,10 @@ func NewGate(secrets func() *ClusterKeys, now func() time.Time) *Gate {
 	}
 	var salt [SaltSize]byte
 	rand.Read(salt[:]) // never fails
+	var proofKey [32]byte
+	rand.Read(proofKey[:])
 	return &Gate{
+		proofKey: proofKey, regulars: map[string]regular{},
 		secrets: secrets, now: now, hashing: make(chan struct{}, maxVerifying), waiting: make(chan struct{}, maxWaiting),
 		// Longer than any accepted password, so that none matches.
 		dummyHash: HashPassword(string(make([]byte, maxPassword+1)), salt[:]),
@@ -69,13 +75,12 @@ func (g *Gate) Login(ctx context.Context, users Users, uid, password, host strin
 		return "", fmt.Errorf("log in %s: %w: %d logins from %s are already in progress, try again", uid, dcos.ErrExhausted, maxLoginsPerHost, host)
 	}
 	defer g.leave(host)
-	key := uid + "\x00" + host
 	u, ok := users.User(uid)
 	hash := g.dummyHash // takes as long as for an existing user
 	if ok && u.PasswordHash != "" {
 		hash = u.PasswordHash
 	}
-	if err := g.attempt(ctx, key, hash, password); err != nil {
+	if err := g.attempt(ctx, attemptKey(uid, host), hash, password); err != nil {
 		return "", fmt.Errorf("log in %s: %w", uid, err)
 	}
 	if !ok || u.PasswordHash == "" {
@@ -83,6 +88,9 @@ func (g *Gate) Login(ctx context.Context, users Users, uid, password, host strin
 	}
 	return g.Issue(u)
 }
+
+// attemptKey returns what wrong passwords are counted by.
+func attemptKey(uid, host string) string { return uid + "\x00" + host }
 
 // enter reports whether another login from host may start. Logins from this
 // machine are not limited, since a local proxy serves many users.

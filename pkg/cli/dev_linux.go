@@ -201,6 +201,12 @@ func waitListening(ctx context.Context, address string) bool {
 // out why.
 func welcome(ctx context.Context, e *Env, conf config.Config, r node.Ready) {
 	fmt.Fprintf(e.Out, "The cluster %q is running at %s\n", r.ClusterName, r.URL)
+	if r.Mesos != "" {
+		fmt.Fprintf(e.Out, "Mesos is at %s, its agent at %s, Marathon at %s\n", r.Mesos, r.MesosAgent, r.Marathon)
+		if len(conf.MesosTrust) == 0 {
+			fmt.Fprintln(e.Out, "Every program on this machine can use them as admin, without a login; --mesos-trust changes that")
+		}
+	}
 	var apps []string
 	api, err := client.New(client.Config{URL: r.URL, Token: r.Token})
 	if err == nil {

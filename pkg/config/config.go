@@ -29,6 +29,13 @@ type Config struct {
 	AgentPort  int `json:"agent_port" default:"7445" roles:"agent,dev" doc:"Port of the agent's own API, which only masters use (mutual TLS). 0 picks a free port."`
 	GossipPort int `json:"gossip_port" default:"7946" roles:"master,agent,dev" doc:"Port of gossip, TCP and UDP. 0 picks a free port."`
 
+	Mesos          bool     `json:"mesos" roles:"master,agent,dev" doc:"Open the ports of Mesos and Marathon for old clients. They speak plain HTTP, so the network can read their passwords."`
+	MesosPort      int      `json:"mesos_port" default:"5050" roles:"master,dev" doc:"Port of Mesos' master, if mesos is set. 0 picks a free port."`
+	MarathonPort   int      `json:"marathon_port" default:"8080" roles:"master,dev" doc:"Port of Marathon, if mesos is set. 0 picks a free port."`
+	MesosAgentPort int      `json:"mesos_agent_port" default:"5051" roles:"agent,dev" doc:"Port of Mesos' agent, if mesos is set. 0 picks a free port."`
+	MesosTrust     []string `json:"mesos_trust" roles:"master,dev" doc:"Who may use these ports without a login, and as which user: NETWORK=USER or /APP=USER. Default: nobody; in dev, this machine as admin."`
+	MesosNames     []string `json:"mesos_names" roles:"master,dev" doc:"Further host names by which clients without a login may call these ports. IP addresses, localhost, the machine's node_name and names that end in .mesos always work."`
+
 	Bootstrap bool     `json:"bootstrap" roles:"master" doc:"Create a new cluster if the data directory is empty. Cannot be combined with join."`
 	Join      []string `json:"join" roles:"master,agent" doc:"Masters to join, as ADDRESS or ADDRESS:PORT of their peer port. Only needed for the first start."`
 	Token     string   `json:"token" secret:"true" roles:"master,agent" doc:"Join token, as printed by a master. Only needed for the first start. Prefer token_file or DCOS_TOKEN to the flag."`
@@ -154,7 +161,10 @@ func (c *Config) Check(role string) error {
 	for _, p := range []struct {
 		key  string
 		port int
-	}{{"api_port", c.APIPort}, {"peer_port", c.PeerPort}, {"agent_port", c.AgentPort}, {"gossip_port", c.GossipPort}} {
+	}{
+		{"api_port", c.APIPort}, {"peer_port", c.PeerPort}, {"agent_port", c.AgentPort}, {"gossip_port", c.GossipPort},
+		{"mesos_port", c.MesosPort}, {"marathon_port", c.MarathonPort}, {"mesos_agent_port", c.MesosAgentPort},
+	} {
 		if p.port < 0 || p.port > 65535 {
 			fault(p.key, "got %d, expected a port from 0 to 65535", p.port)
 		}
@@ -170,6 +180,9 @@ func (c *Config) Check(role string) error {
 	oneOf("isolation", c.Isolation, "auto", "container", "process")
 	if err := checkSubnet(c.BridgeSubnet); err != nil {
 		fault("bridge_subnet", "%w", err)
+	}
+	if _, err := c.Trusted(); err != nil {
+		fault("mesos_trust", "%w", err)
 	}
 	oneOf("overlay_offload", c.Offload, "on", "off")
 	oneOf("dns", c.DNS, "on", "off")

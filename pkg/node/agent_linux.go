@@ -23,6 +23,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/agent/sandbox"
 	"github.com/dcos-go/dcos/pkg/agent/subscriber"
 	"github.com/dcos-go/dcos/pkg/api"
+	"github.com/dcos-go/dcos/pkg/api/door"
 	mesosapi "github.com/dcos-go/dcos/pkg/api/mesos"
 	v1 "github.com/dcos-go/dcos/pkg/api/v1"
 	"github.com/dcos-go/dcos/pkg/auth"
@@ -242,7 +243,7 @@ func (a *localAgent) parts() ([]part, error) {
 	}
 	a.records = nil
 	sessions := console.New(console.Config{Runtime: a.runtime, Logs: a.sandboxes, Log: a.log})
-	table, err := api.NewTable(mesosapi.AgentRoutes(mesosapi.AgentConfig{Node: a.node.ID, Console: sessions, Log: a.log}), v1.AgentRoutes(v1.AgentConfig{
+	table, err := api.NewTable(door.AgentRoutes(a.runtime, a.log), mesosapi.AgentRoutes(mesosapi.AgentConfig{Node: a.node.ID, Console: sessions, Log: a.log}), v1.AgentRoutes(v1.AgentConfig{
 		Node: a.node.ID, Cluster: a.files.cluster, Logs: a.sandboxes, Files: a.sandboxes, Own: a.ownLog(), Images: a.images,
 		Usage: taskUsage{meter, a.sandboxes}, Console: sessions, Log: a.log,
 	}))
@@ -255,7 +256,11 @@ func (a *localAgent) parts() ([]part, error) {
 	if err != nil {
 		return nil, err
 	}
-	more = append(more, traffic...)
+	relay, err := a.relay()
+	if err != nil {
+		return nil, err
+	}
+	more = slices.Concat(more, traffic, relay)
 	if a.names != nil {
 		more = append(more, part{"names", a.names.Run})
 	}

@@ -157,7 +157,11 @@ func (m *master) parts() ([]part, error) {
 		ClusterKeys: m.files.secrets,
 		Admit:       m.admit, Leave: m.leave, Log: m.log,
 	})
-	front, err := m.publicAPI(m.portal.Before(public))
+	secure, plain, err := m.door(public)
+	if err != nil {
+		return nil, err
+	}
+	front, err := m.publicAPI(m.portal.Before(secure))
 	if err != nil {
 		return nil, err
 	}
@@ -186,7 +190,7 @@ func (m *master) parts() ([]part, error) {
 	if m.agent == nil { // the agent has this part too
 		all = append(all, part{"masters", m.trackMasters})
 	}
-	return all, nil
+	return append(all, plain...), nil
 }
 
 // roster returns what decides about joins. A cluster that is being created has no join

@@ -29,6 +29,8 @@ type Ready struct {
 	LoginURL    string // opens the web page logged in; works once
 	DataDir     string
 	NotEnforced []string // what the runtime cannot enforce on this machine
+	// Mesos, Marathon and MesosAgent are the addresses for old clients, if those are open.
+	Mesos, Marathon, MesosAgent string
 }
 
 // part is one long-running piece of a process. Its run function returns nil

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
 	"net/netip"
 	"os"
@@ -38,6 +39,7 @@ type process struct {
 	master *master     // nil if this is only an agent
 	agent  *localAgent // nil if this is only a master
 	gossip *membership.Gossip
+	plain  plainPorts
 }
 
 // Master runs a master until ctx ends.
@@ -56,6 +58,10 @@ func Agent(ctx context.Context, c config.Config, log *slog.Logger) error {
 // calls ready once the cluster accepts work.
 func Dev(ctx context.Context, c config.Config, log *slog.Logger, ready func(Ready)) error {
 	c = c.ForDev()
+	c.WithAgent = true
+	if c.Mesos && len(c.MesosTrust) == 0 {
+		c.MesosTrust = []string{"127.0.0.0/8=" + adminName}
+	}
 	p := &process{c: c, log: log, notify: newNotifier(), dev: true, ready: ready}
 	err := p.run(ctx, true, true)
 	if err != nil && strings.Contains(err.Error(), consensus.Repair) {
@@ -106,6 +112,10 @@ func (p *process) run(ctx context.Context, isMaster, isAgent bool) (err error) {
 		return err
 	}
 	p.notify.status("starting")
+	defer p.plain.close()
+	if err := p.openPlain(ctx, isMaster, isAgent); err != nil {
+		return err
+	}
 	if isMaster {
 		if p.master, err = newMaster(ctx, p); err != nil {
 			return err
@@ -235,7 +245,7 @@ func (p *process) listen(ctx context.Context, port int) (net.Listener, error) {
 	var lc net.ListenConfig
 	l, err := lc.Listen(ctx, "tcp", hostPort(p.c.Bind, port))
 	d := config.Defaults()
-	if err != nil && p.dev && slices.Contains([]int{d.APIPort, d.PeerPort, d.AgentPort}, port) {
+	if err != nil && p.dev && slices.Contains([]int{d.APIPort, d.PeerPort, d.AgentPort, d.MesosPort, d.MarathonPort, d.MesosAgentPort}, port) {
 		l, err = lc.Listen(ctx, "tcp", hostPort(p.c.Bind, 0))
 	}
 	if err != nil {
@@ -290,12 +300,15 @@ func (p *process) clusterPorts(masters []string) []netip.AddrPort {
 	if p.master != nil {
 		ports = append(ports, p.c.APIPort)
 	}
+	// These may trust this machine for its address.
+	ports = slices.AppendSeq(ports, maps.Values(p.c.PlainPorts(p.master != nil, true)))
+	onMasters := slices.AppendSeq([]int{p.c.APIPort, p.c.GossipPort}, maps.Values(p.c.PlainPorts(true, true)))
 	add("127.0.0.1", ports...)
 	add(p.advertise, ports...)
 	for _, addr := range masters {
 		if to, err := netip.ParseAddrPort(addr); err == nil {
 			all = append(all, to)
-			add(to.Addr().String(), p.c.APIPort, p.c.GossipPort)
+			add(to.Addr().String(), onMasters...)
 		}
 	}
 	return all

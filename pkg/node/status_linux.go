@@ -133,6 +133,9 @@ func (p *process) reportReady() error {
 	if p.agent != nil {
 		r.NotEnforced = p.agent.node.NotEnforced
 	}
+	if p.c.Mesos {
+		r.Mesos, r.Marathon, r.MesosAgent = p.plain.mesos.Addr().String(), p.plain.marathon.Addr().String(), p.plain.agent.Addr().String()
+	}
 	p.ready(r)
 	return nil
 }

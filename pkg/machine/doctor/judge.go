@@ -224,6 +224,9 @@ func (f *Facts) judgePorts(out *findings) {
 	if free {
 		out.check(false, false, Finding{Area: "ports", What: map[bool]string{true: "used by dcos", false: "all free"}[len(f.Taken) > 0]})
 	}
+	if port := f.Ports["mesos_port"]; port != 0 {
+		out.check(false, false, Finding{Area: "ports", What: fmt.Sprintf("old clients may use plain HTTP on ports %d and %d (key mesos)", port, f.Ports["marathon_port"])})
+	}
 }
 
 const dcosUnit = "dcos.service"

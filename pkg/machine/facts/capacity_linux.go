@@ -36,7 +36,20 @@ func NamedPorts(c config.Config) resource.Ranges {
 			own = append(own, uint16(p))
 		}
 	}
-	return lowPorts.Minus(resource.PortSet(own...))
+	return lowPorts.Minus(resource.PortSet(own...)).Minus(plainPorts(c))
+}
+
+// plainPorts returns the ports of old clients on an agent's machine. No task gets them,
+// whatever resources says: an edge would pass a task's clients on to them, from an
+// address that they may trust.
+func plainPorts(c config.Config) resource.Ranges {
+	var own []uint16
+	for _, p := range c.PlainPorts(c.WithAgent, true) {
+		if p > 0 {
+			own = append(own, uint16(p))
+		}
+	}
+	return resource.PortSet(own...)
 }
 
 // Capacity returns the resources that the agent offers: those in the
@@ -68,6 +81,9 @@ func Capacity(c config.Config, gpus, volumes int64) (resource.Set, error) {
 	}
 	if s, err = override(s, c.Resources); err == nil && s.GPUs > gpus {
 		err = fmt.Errorf("%w: resources: %d gpus are configured, but gpu_dir %q has %d", dcos.ErrInvalid, s.GPUs, c.GPUDir, gpus)
+	}
+	if c.Mesos {
+		s.Ports = s.Ports.Minus(plainPorts(c))
 	}
 	return s, err
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net"
 	"os"
 	"path/filepath"
@@ -259,7 +260,9 @@ func syncTime(dir string) (time.Duration, error) {
 func readPorts(ctx context.Context, f *doctor.Facts, c config.Config) {
 	all := map[string]int{"api_port": c.APIPort, "peer_port": c.PeerPort, "agent_port": c.AgentPort, "gossip_port": c.GossipPort}
 	f.Ports = map[string]int{}
-	for _, key := range doctor.Needs(f.Role) {
+	plain := c.PlainPorts(f.Role != "agent", f.Role != "master")
+	maps.Copy(all, plain)
+	for _, key := range slices.Concat(doctor.Needs(f.Role), slices.Sorted(maps.Keys(plain))) {
 		port := all[key]
 		if port == 0 {
 			continue

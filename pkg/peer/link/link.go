@@ -33,6 +33,7 @@ const (
 	ProtoAgent = "dcos-agent/1" // an agent's session with the leading master
 	ProtoJoin  = "dcos-join/1"  // a machine that wants a certificate
 	ProtoAPI   = "dcos-api/1"   // HTTP from a master: passed on to the leader, or to an agent's own API
+	ProtoRelay = "dcos-relay/1" // HTTP from an agent: what old clients have sent to its port of Mesos
 )
 
 // speakers lists the roles that may use each protocol. ProtoJoin has none: its
@@ -42,6 +43,7 @@ var speakers = map[string][]dcos.Role{
 	ProtoAgent: {dcos.RoleAgent},
 	ProtoJoin:  nil,
 	ProtoAPI:   {dcos.RoleMaster},
+	ProtoRelay: {dcos.RoleAgent},
 }
 
 // Credentials hold a machine's certificate and the CA that it trusts. They are
