@@ -72,6 +72,11 @@ type Node struct {
 	Drain *Drain `cbor:"24,keyasint,omitempty" since:"2"`
 	// Edge is the group of edges that the node is in, or "".
 	Edge string `cbor:"26,keyasint,omitempty" since:"4"`
+	// Deactivated is since when the node gets no new tasks, but keeps those that it has;
+	// 0 if that is not so.
+	Deactivated Time `cbor:"238,keyasint,omitempty" json:",omitempty" since:"4"`
+	// Maintenance is what the schedule of maintenance says about its machine, or nil.
+	Maintenance *Maintenance `cbor:"239,keyasint,omitempty" json:",omitempty" since:"4"`
 }
 
 // Drain is a request to move all tasks off a node, as fast as the upgrade
@@ -84,10 +89,20 @@ type Drain struct {
 	// Remove removes the node from the cluster once it has no tasks.
 	Remove bool   `cbor:"3,keyasint,omitempty"`
 	Why    string `cbor:"4,keyasint,omitempty"` // the operator's reason
+	// Kill kills the tasks of frameworks at once. Otherwise their frameworks are asked to
+	// move them, and have until Deadline.
+	Kill bool `cbor:"240,keyasint,omitempty" json:",omitempty" since:"4"`
+	// MaxGraceMillis bounds the grace period of the tasks of frameworks, unless it is 0.
+	MaxGraceMillis int64 `cbor:"241,keyasint,omitempty" json:",omitempty" since:"4"`
 }
 
 // Schedulable reports whether tasks may be placed on the node.
-func (n *Node) Schedulable() bool { return n.State == NodeActive && n.Drain == nil }
+func (n *Node) Schedulable() bool {
+	return n.State == NodeActive && n.Drain == nil && n.Deactivated == 0
+}
+
+// Down reports whether the node's machine is down for maintenance. It is drained then.
+func (n *Node) Down() bool { return n.Maintenance != nil && n.Maintenance.Down }
 
 // FieldNode is the field that stands for the node's id in constraints.
 const FieldNode = "@node"

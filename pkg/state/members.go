@@ -81,15 +81,15 @@ func (v View) homeAfter(id dcos.AppID, latest dcos.Epoch) (home *dcos.Reservatio
 	return home, home != nil
 }
 
-// DrainedHost returns the node of a service's command if that node is being drained and
-// takes the command all the same, and otherwise "". From level 4 on it does, because the
-// drain waits for the command that says whether the instance may stop.
+// DrainedHost returns the node of a service's command if that node is being drained or is
+// deactivated, and takes the command all the same, and otherwise "". From level 4 on it does,
+// because the drain waits for the command that says whether the instance may stop.
 func (v View) DrainedHost(def *dcos.App) dcos.NodeID {
 	if !def.IsCommand() || v.t.level() < 4 {
 		return ""
 	}
 	for _, c := range def.Constraints {
-		if n, ok := v.Node(dcos.NodeID(c.Value)); ok && c.Field == dcos.FieldNode && n.State == dcos.NodeActive && n.Drain != nil {
+		if n, ok := v.Node(dcos.NodeID(c.Value)); ok && c.Field == dcos.FieldNode && n.State == dcos.NodeActive && !n.Schedulable() {
 			return n.ID
 		}
 	}

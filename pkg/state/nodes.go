@@ -34,6 +34,7 @@ var nodeObject = object{
 		define(42, "activate-node", (*txn).activateNode, func(c ActivateNode) string { return string(c.Node) }).since(2),
 		define(43, "retire-node", (*txn).retireNode, func(c RetireNode) string { return string(c.Node) }).since(2),
 		define(44, "readmit-node", (*txn).readmitNode, func(c ReadmitNode) string { return string(c.Node) }).since(2),
+		define(248, "deactivate-node", (*txn).deactivateNode, func(c DeactivateNode) string { return string(c.Node) }).since(4),
 	},
 }
 
@@ -72,9 +73,20 @@ type DrainNode struct {
 	Deadline dcos.Time   `cbor:"2,keyasint,omitempty"` // 0 means none
 	Remove   bool        `cbor:"3,keyasint,omitempty"` // from the cluster, once drained
 	Why      string      `cbor:"4,keyasint,omitempty"`
+	// Kill and MaxGraceMillis are those of dcos.Drain.
+	Kill           bool  `cbor:"240,keyasint,omitempty" since:"4"`
+	MaxGraceMillis int64 `cbor:"241,keyasint,omitempty" since:"4"`
 }
 
-// ActivateNode ends a drain. It does nothing if the node is not being drained.
+// DeactivateNode makes a node accept no new tasks. It keeps those that it has.
+type DeactivateNode struct {
+	Node dcos.NodeID `cbor:"1,keyasint"`
+}
+
+func (DeactivateNode) isCommand() {}
+
+// ActivateNode ends a drain and a deactivation, if there is one. It is refused while the
+// node's machine is down for maintenance.
 type ActivateNode struct {
 	Node dcos.NodeID `cbor:"1,keyasint"`
 }
@@ -164,7 +176,7 @@ func (x *txn) putNode(c PutNode) error {
 		if old.State == dcos.NodeActive {
 			n.Since = old.Since
 		}
-		n.Drain = old.Drain
+		n.Drain, n.Deactivated, n.Maintenance = old.Drain, old.Deactivated, old.Maintenance
 		switch {
 		case old.State == dcos.NodeRemoved:
 			return fmt.Errorf("%w: node %s was removed from the cluster: join the machine again with a token", dcos.ErrDenied, n.ID)
@@ -177,7 +189,8 @@ func (x *txn) putNode(c PutNode) error {
 			}
 		}
 	}
-	put(x, TableNodes, &x.t.nodes, string(n.ID), &n)
+	x.setMaintenance(&n)
+	x.putDrained(&n)
 	x.t.updateOvercommitted(n.ID)
 	x.yieldVIP(n.IP)
 	return nil

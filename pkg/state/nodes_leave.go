@@ -11,8 +11,8 @@ import (
 // Its certificate is not renewed and expires earlier.
 const forgetAfter dcos.Time = 31 * 24 * 3600 * 1000
 
+// memberNode returns a node that has not been removed.
 func (x *txn) memberNode(id dcos.NodeID) (*dcos.Node, error) {
-	// memberNode returns a node that has not been removed.
 	n, ok := x.t.nodes.Get(string(id))
 	if !ok || n.State == dcos.NodeRemoved {
 		return nil, fmt.Errorf("%w: node %s", dcos.ErrNotFound, id)
@@ -29,8 +29,13 @@ func (x *txn) drainNode(c DrainNode) error {
 		return fmt.Errorf("%w: node %s: a reason of over %d bytes", dcos.ErrInvalid, c.Node, dcos.MaxMessage)
 	case c.Deadline < 0:
 		return fmt.Errorf("%w: node %s: a deadline before time began", dcos.ErrInvalid, c.Node)
+	case c.MaxGraceMillis < 0:
+		return fmt.Errorf("%w: node %s: a negative grace period", dcos.ErrInvalid, c.Node)
 	}
-	d := dcos.Drain{Since: x.t.time, Deadline: c.Deadline, Remove: c.Remove, Why: c.Why}
+	d := dcos.Drain{Since: x.t.time, Deadline: c.Deadline, Remove: c.Remove, Why: c.Why, Kill: c.Kill, MaxGraceMillis: c.MaxGraceMillis}
+	if old.Down() { // nothing may stay on it any longer
+		d.Deadline, d.Kill = old.Drain.Deadline, true
+	}
 	if old.Drain != nil {
 		d.Since = old.Drain.Since
 		if d == *old.Drain {
@@ -39,17 +44,36 @@ func (x *txn) drainNode(c DrainNode) error {
 	}
 	n := *old
 	n.Drain = &d
+	x.putDrained(&n)
+	return nil
+}
+
+// putDrained writes the row of a node whose drain may have begun.
+func (x *txn) putDrained(n *dcos.Node) {
+	put(x, TableNodes, &x.t.nodes, string(n.ID), n)
+}
+
+func (x *txn) deactivateNode(c DeactivateNode) error {
+	old, err := x.memberNode(c.Node)
+	if err != nil || old.Deactivated != 0 {
+		return err
+	}
+	n := *old
+	n.Deactivated = x.t.time
 	put(x, TableNodes, &x.t.nodes, string(n.ID), &n)
 	return nil
 }
 
 func (x *txn) activateNode(c ActivateNode) error {
 	old, err := x.memberNode(c.Node)
-	if err != nil || old.Drain == nil {
+	if err != nil || old.Drain == nil && old.Deactivated == 0 {
 		return err
 	}
+	if old.Down() {
+		return fmt.Errorf("%w: node %s is down for maintenance: end that with STOP_MAINTENANCE or POST /mesos/machine/up", dcos.ErrConflict, c.Node)
+	}
 	n := *old
-	n.Drain = nil
+	n.Drain, n.Deactivated = nil, 0
 	put(x, TableNodes, &x.t.nodes, string(n.ID), &n)
 	return nil
 }

@@ -18,6 +18,7 @@ var objects = []object{
 	clusterObject,
 	masterObject,
 	nodeObject,
+	maintenanceObject,
 	roleObject,
 	reservationObject,
 	volumeObject,

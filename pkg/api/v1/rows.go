@@ -53,15 +53,25 @@ func nodeRowWithoutUsage(v state.View, n *dcos.Node) client.Node {
 	if out.State = nodeWord(n, out.Tasks); out.Drain != nil && n.State == dcos.NodeActive {
 		out.Why = drainWords(n, out.Tasks)
 	}
+	if out.State == stateDeactivated {
+		out.Why = "keeps its tasks, and accepts no new ones until `dcos node reactivate " + string(n.ID) + "`"
+	}
+	if m := n.Maintenance; m != nil && !m.Down && out.Why == "" {
+		out.Why = "maintenance is planned from " + m.Start().String()
+	}
 	out.Status = nodeStatus(out.State)
 	return out
 }
 
+const stateDeactivated = "deactivated"
+
 // nodeWord returns the state of a node that has tasks.
 func nodeWord(n *dcos.Node, tasks int) string {
 	switch {
-	case n.State != dcos.NodeActive || n.Drain == nil:
+	case n.State != dcos.NodeActive || n.Schedulable():
 		return n.State.String()
+	case n.Drain == nil:
+		return stateDeactivated
 	case tasks > 0:
 		return "draining"
 	}
@@ -78,6 +88,8 @@ func drainWords(n *dcos.Node, tasks int) string {
 		}
 	case d.Remove:
 		words = "about to be removed"
+	case n.Down():
+		words = "drained: accepts no tasks until its maintenance is stopped"
 	}
 	if d.Why != "" {
 		words += " (" + d.Why + ")"

@@ -124,6 +124,9 @@ func (v *survey) change(r *Request, o obstacle, h *hit) (Change, bool) {
 		return c, true
 	case FilterDrained:
 		c.Kind, c.weight, c.Words = ChangeUndrain, weighActivate, "end the drain of a node (dcos node drain NODE --undo)"
+		if h.first.Drain == nil {
+			c.Words = "let a deactivated node accept tasks again (dcos node reactivate NODE)"
+		}
 		return c, true
 	case FilterImages:
 		c.Kind, c.weight, c.Words = ChangeImages, weighImages, "run the agents as root, so that they can run images"

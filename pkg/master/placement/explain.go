@@ -227,7 +227,7 @@ func (s *search) obstacles(out []obstacle, slot int32) []obstacle {
 	if s.x.status[slot]&statusAway != 0 {
 		out = append(out, obstacle{FilterInactive, -1})
 	}
-	if s.x.status[slot]&statusDrained != 0 {
+	if s.x.status[slot]&(statusDrained|statusClosed) != 0 {
 		out = append(out, obstacle{FilterDrained, -1})
 	}
 	if s.image && s.x.status[slot]&statusImages == 0 {
@@ -249,6 +249,22 @@ func (v *survey) obstaclesMet() []obstacle {
 		return cmp.Or(cmp.Compare(a.filter, b.filter), cmp.Compare(a.constraint, b.constraint))
 	})
 	return out
+}
+
+// drainedWords says why the nodes that FilterDrained rejects take no tasks.
+func (v *survey) drainedWords() string {
+	var closed, drained bool
+	for _, slot := range v.s.x.slots {
+		st := v.s.x.status[slot]
+		closed, drained = closed || st&(statusClosed|statusDrained) == statusClosed, drained || st&statusDrained != 0
+	}
+	switch {
+	case closed && drained:
+		return "deactivated or being drained"
+	case closed:
+		return "deactivated"
+	}
+	return "being drained"
 }
 
 func (v *survey) reasons() []Reason {
@@ -293,7 +309,7 @@ func (v *survey) words(o obstacle, h *hit) string {
 	case FilterInactive:
 		return "not active"
 	case FilterDrained:
-		return "being drained"
+		return v.drainedWords()
 	case FilterImages:
 		return "cannot run images or give tasks a network of their own: the agent runs without root"
 	case FilterVersion:

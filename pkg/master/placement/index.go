@@ -77,6 +77,7 @@ const (
 	statusAway                       // takes no new tasks because it is not active
 	statusDrained                    // takes no new tasks because it is being drained
 	statusEdge                       // is in a group of edges
+	statusClosed                     // takes no new tasks because it is deactivated
 )
 
 // column holds the values of one field for all nodes.
@@ -238,6 +239,9 @@ func statusOf(n *dcos.Node) status {
 	}
 	if n.Drain != nil {
 		st |= statusDrained
+	}
+	if n.Deactivated != 0 {
+		st |= statusClosed
 	}
 	if n.State != dcos.NodeLost {
 		st |= statusKnown

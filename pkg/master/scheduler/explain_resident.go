@@ -109,6 +109,8 @@ func awayWords(n *dcos.Node) string {
 		return "is not part of the cluster"
 	case n.State != dcos.NodeActive:
 		return fmt.Sprintf("has been %s since %s (%s)", n.State, n.Since, n.Why)
+	case n.Drain == nil:
+		return "is deactivated"
 	}
 	return "is being drained"
 }
