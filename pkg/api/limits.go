@@ -76,7 +76,7 @@ func (g *gates) enter(r *http.Request, row *entry, who auth.Principal) (leave fu
 		return func() {}, nil
 	case row.Stream:
 		return g.streams.enter(who.ID)
-	case r.Method != http.MethodGet && r.Method != http.MethodHead:
+	case r.Method != http.MethodGet && r.Method != http.MethodHead && !row.reads:
 		return g.writes.enter(r.Context())
 	case r.URL.Query().Has("stale"):
 		return g.stale.enter(r.Context())
@@ -157,13 +157,13 @@ func (s *streams) enter(user string) (leave func(), err error) {
 // body reads a request's body into memory before the request enters its gate, so
 // that a slow client holds up nothing but its own connection. The caller calls
 // drop once the body is no longer needed. Handlers read the bodies of streams and
-// of uploads over MaxBody themselves.
+// of uploads over MaxBody themselves, unless their route has calls.
 func (g *gates) body(r *http.Request, row *entry) (drop func(), err error) {
-	if r.ContentLength == 0 || row.Upload > MaxBody || row.Stream {
+	if r.ContentLength == 0 || row.Calls == nil && (row.Upload > MaxBody || row.Stream) {
 		return func() {}, nil
 	}
 	c := &counted{from: r.Body, total: &g.bodies}
-	drop = func() { g.bodies.Add(-c.n) }
+	drop = sync.OnceFunc(func() { g.bodies.Add(-c.n) })
 	b, err := readAll(c)
 	if err != nil {
 		drop()

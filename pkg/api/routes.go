@@ -77,6 +77,9 @@ type Route struct {
 	// Doc is required if the route is Documented.
 	Doc     Doc
 	Handler http.HandlerFunc
+	// Calls takes the place of Handler on a route whose body says what is asked for. It
+	// gets the whole body of an authenticated request, and must change nothing.
+	Calls func(r *http.Request, body []byte) (Call, error)
 }
 
 // Acts reports whether the route may do more than read.
@@ -149,6 +152,7 @@ type Table struct {
 type entry struct {
 	Route
 	dialect *Dialect
+	reads   bool // a Call that only reads, whatever its method
 }
 
 // NewTable returns the routes of all dialects. It returns an error if a route lacks
@@ -159,7 +163,7 @@ func NewTable(dialects ...Dialect) (*Table, error) {
 	for i := range dialects {
 		d := &dialects[i]
 		for _, r := range d.Routes {
-			if r.Access < Public || r.Access > Permitted || r.Handler == nil {
+			if r.Access < Public || r.Access > Permitted || (r.Handler == nil) == (r.Calls == nil) {
 				return nil, fmt.Errorf("route %s %s of %s has no access or no handler", r.Method, r.Pattern, d.Name)
 			}
 			if r.Access == Permitted && (r.Need.Path == "" || r.Need.Action == "") {
@@ -168,7 +172,7 @@ func NewTable(dialects ...Dialect) (*Table, error) {
 			if r.Documented() && (r.Method == "" || r.Doc.Summary == "" || len(r.Doc.Answers) == 0) {
 				return nil, fmt.Errorf("route %s %s of %s is not described: it needs a method, and a Doc with a summary and answers", r.Method, r.Pattern, d.Name)
 			}
-			if err := t.add(entry{r, d}); err != nil {
+			if err := t.add(entry{Route: r, dialect: d}); err != nil {
 				return nil, err
 			}
 		}

@@ -196,8 +196,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, row *entry) {
 	}
 }
 
-// run checks the principal, its permission and the size of the body, waits at the
-// gate, and then lets the handler or the leader answer.
+// run checks the principal, its permission and the size of the body, and answers.
 func (s *Server) run(w http.ResponseWriter, r *http.Request, row *entry) error {
 	var who auth.Principal
 	limit := row.Upload
@@ -210,11 +209,7 @@ func (s *Server) run(w http.ResponseWriter, r *http.Request, row *entry) error {
 			return err
 		}
 		if row.Access == Permitted {
-			allow := auth.Allow
-			if row.Below {
-				allow = auth.AllowBelow
-			}
-			if err := allow(who, row.Need); err != nil {
+			if err := row.allow(who); err != nil {
 				return err
 			}
 		}
@@ -235,6 +230,19 @@ func (s *Server) run(w http.ResponseWriter, r *http.Request, row *entry) error {
 		return err
 	}
 	defer drop()
+	if row.Calls != nil {
+		if row, err = row.call(r, who); err != nil {
+			return err
+		}
+		if row.Stream { // the limit of streams bounds their bodies
+			drop()
+		}
+	}
+	return s.answer(w, r, row, who)
+}
+
+// answer waits at the gate, and then lets the handler or the leader answer.
+func (s *Server) answer(w http.ResponseWriter, r *http.Request, row *entry, who auth.Principal) error {
 	// A master's own requests do not wait behind those of clients.
 	if who.Kind != auth.KindNode {
 		leave, err := s.gates.enter(r, row, who)
