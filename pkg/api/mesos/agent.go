@@ -3,7 +3,6 @@ package mesos
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -51,31 +50,6 @@ func AgentRoutes(c AgentConfig) api.Dialect {
 		})
 	}
 	return d
-}
-
-// Errors whose statuses only Mesos' API uses.
-var (
-	errMedia  = errors.New("media type not supported")
-	errAccept = errors.New("no acceptable media type")
-)
-
-// writeError writes an error as Mesos does: as plain text, with status 400 for
-// invalid calls.
-func writeError(w http.ResponseWriter, _ *http.Request, err error) {
-	status, _, _ := api.StatusOf(err)
-	text := err.Error()
-	switch {
-	case errors.Is(err, errMedia):
-		status = http.StatusUnsupportedMediaType
-	case errors.Is(err, errAccept):
-		status = http.StatusNotAcceptable
-	case status == http.StatusUnprocessableEntity:
-		status = http.StatusBadRequest
-	case status == http.StatusInternalServerError:
-		text = "internal error"
-	}
-	api.Headers(w, status)
-	http.Error(w, text, status)
 }
 
 // The media types of messages and of streams of messages.
