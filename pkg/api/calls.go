@@ -20,6 +20,10 @@ type Call struct {
 	Stream     bool
 	AnsweredBy Place
 	Handler    http.HandlerFunc
+	// Subscription marks a Stream that is a framework's. Those have limits of their own.
+	Subscription bool
+	// Relay, if set, wraps the answer on a master that forwards the call.
+	Relay func(http.ResponseWriter) http.ResponseWriter
 }
 
 // call returns the row for the call in a request's body, which is in memory, if the
@@ -33,7 +37,7 @@ func (e *entry) call(r *http.Request, who auth.Principal) (*entry, error) {
 	if err != nil {
 		return nil, err
 	}
-	row := &entry{dialect: e.dialect, reads: !c.Writes, Route: Route{
+	row := &entry{dialect: e.dialect, reads: !c.Writes, subscription: c.Subscription, relay: c.Relay, Route: Route{
 		Method: e.Method, Pattern: e.Pattern, Access: e.Access, Need: c.Need, Below: c.Below,
 		AnsweredBy: c.AnsweredBy, Stream: c.Stream, Handler: c.Handler,
 	}}

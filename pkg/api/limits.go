@@ -39,6 +39,10 @@ const (
 	// answerTimeout bounds how long a client may take to read an answer that is
 	// not a stream.
 	answerTimeout = 30 * time.Second
+	// maxSubscriptions is the number of frameworks' streams, and maxSubscriptionsPerUser
+	// that of one user. They stay below the connections that a master has to the leader.
+	maxSubscriptions        = 512
+	maxSubscriptionsPerUser = 256
 )
 
 func (l Limits) withDefaults() Limits {
@@ -58,6 +62,7 @@ func (l Limits) withDefaults() Limits {
 type gates struct {
 	reads, stale, writes *gate
 	streams              *streams
+	subscriptions        *streams
 	bodies               atomic.Int64 // bytes
 }
 
@@ -66,6 +71,7 @@ func newGates(l Limits) *gates {
 	return &gates{
 		reads: newGate("reads", l.Requests, l.Queue), stale: newGate("stale reads", l.Requests, l.Queue),
 		writes: newGate("writes", l.Requests, l.Queue), streams: &streams{limits: l, byUser: map[string]int{}},
+		subscriptions: &streams{limits: Limits{Streams: maxSubscriptions, StreamsPerUser: maxSubscriptionsPerUser}, byUser: map[string]int{}},
 	}
 }
 
@@ -74,6 +80,8 @@ func (g *gates) enter(r *http.Request, row *entry, who auth.Principal) (leave fu
 	switch {
 	case row.Access == Public: // cheap, or limited by its handler
 		return func() {}, nil
+	case row.subscription:
+		return g.subscriptions.enter(who.ID)
 	case row.Stream:
 		return g.streams.enter(who.ID)
 	case r.Method != http.MethodGet && r.Method != http.MethodHead && !row.reads:

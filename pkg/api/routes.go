@@ -153,6 +153,9 @@ type entry struct {
 	Route
 	dialect *Dialect
 	reads   bool // a Call that only reads, whatever its method
+
+	subscription bool // these two are a Call's
+	relay        func(http.ResponseWriter) http.ResponseWriter
 }
 
 // NewTable returns the routes of all dialects. It returns an error if a route lacks

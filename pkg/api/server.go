@@ -90,6 +90,12 @@ func WithForwarded(ctx context.Context) context.Context {
 	return context.WithValue(ctx, forwardedKey, true)
 }
 
+// Forwarded reports whether another master has forwarded a request.
+func Forwarded(ctx context.Context) bool {
+	forwarded, _ := ctx.Value(forwardedKey).(bool)
+	return forwarded
+}
+
 // ServeHTTP finds the route, checks its permission and runs its handler.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	start := time.Now()
@@ -267,8 +273,11 @@ func (s *Server) answer(w http.ResponseWriter, r *http.Request, row *entry, who 
 	}
 	needsLeader := row.AnsweredBy == LeaderOnly || row.AnsweredBy == LeaderUnlessStale && !r.URL.Query().Has("stale") && !AsksForPast(r)
 	if needsLeader && s.c.Leader != nil && !s.c.Leader.Leads() {
-		if forwarded, _ := r.Context().Value(forwardedKey).(bool); forwarded {
+		if Forwarded(r.Context()) {
 			return fmt.Errorf("forward %s %s a second time: %w", r.Method, r.URL.Path, dcos.NotLeader{})
+		}
+		if row.relay != nil {
+			w = row.relay(w)
 		}
 		return s.c.Leader.Forward(w, r)
 	}
