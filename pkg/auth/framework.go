@@ -1,17 +1,19 @@
 package auth
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/dcos-go/dcos/pkg/dcos"
+)
 
 // FrameworksPath has the name of each role below it. Write lets a user subscribe Mesos
 // frameworks in that role and in those below it.
 const FrameworksPath = "/frameworks"
 
-// AllowFrameworkRoles returns nil if the principal may subscribe a framework in all these roles.
-func AllowFrameworkRoles(p Principal, roles []string) error {
-	for _, role := range roles {
-		if err := Allow(p, Permission{FrameworksPath + "/" + role, ActionWrite}); err != nil {
-			return fmt.Errorf("use the role %s: %w", role, err)
-		}
+// AllowFrameworkRole returns nil if the principal may subscribe a framework in a role.
+func AllowFrameworkRole(p Principal, role dcos.RoleID) error {
+	if err := Allow(p, Permission{FrameworksPath + "/" + string(role), ActionWrite}); err != nil {
+		return fmt.Errorf("use the role %s: %w", role, err)
 	}
 	return nil
 }
