@@ -13,6 +13,7 @@
 //
 //	task.json   written first: the task, its kind and the boot id; locked
 //	            (flock) by the starter, then by the shim until it exits
+//	endpoint    executors only: where the agent listens for the task
 //	pids        written by the shim before the task's program may run
 //	memory      a link to the directory in memory that holds its secrets
 //	files       the files without secrets that the task gets (dcos.Spec.Files)

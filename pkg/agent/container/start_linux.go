@@ -23,6 +23,11 @@ import (
 // runs. If it fails, nothing is left behind. It returns dcos.ErrConflict if the
 // task already has a run directory: adopt or remove the task first.
 func (r *Runtime) Start(ctx context.Context, s dcos.Spec) (int, error) {
+	return r.startTask(ctx, s, nil)
+}
+
+// startTask is Start with an endpoint, which may be nil.
+func (r *Runtime) startTask(ctx context.Context, s dcos.Spec, e *endpoint) (int, error) {
 	if err := r.check(s); err != nil {
 		return 0, fmt.Errorf("start %s: %w", s.Task, err)
 	}
@@ -33,7 +38,7 @@ func (r *Runtime) Start(ctx context.Context, s dcos.Spec) (int, error) {
 		}
 		return 0, fmt.Errorf("start %s: %w", s.Task, err)
 	}
-	pid, err := r.start(ctx, dir, s)
+	pid, err := r.start(ctx, dir, s, e)
 	if err != nil {
 		// Clean up even if ctx is done.
 		clean, cancel := context.WithTimeout(context.WithoutCancel(ctx), 30*time.Second)
@@ -74,12 +79,15 @@ func (r *Runtime) check(s dcos.Spec) error {
 	return nil
 }
 
-func (r *Runtime) start(ctx context.Context, dir string, s dcos.Spec) (int, error) {
+func (r *Runtime) start(ctx context.Context, dir string, s dcos.Spec, e *endpoint) (int, error) {
 	text, err := json.Marshal(record{Task: s.Task, Kind: s.Kind, Boot: r.boot})
 	if err != nil {
 		return 0, err
 	}
 	if err := replaceFile(filepath.Join(dir, recordFile), text); err != nil {
+		return 0, err
+	}
+	if s.Env, err = e.prepare(ctx, dir, s); err != nil {
 		return 0, err
 	}
 	p := &plan{}
@@ -127,7 +135,12 @@ func (r *Runtime) start(ctx context.Context, dir string, s dcos.Spec) (int, erro
 	if err != nil {
 		return 0, err
 	}
-	spawn := func() (int, error) { return r.spawn(ctx, p, lock, mounts, s) }
+	spawn := func() (int, error) {
+		if err := e.listen(ctx); err != nil {
+			return 0, fmt.Errorf("open the task's endpoint: %w", err)
+		}
+		return r.spawn(ctx, p, lock, mounts, s)
+	}
 	if inPod(s) {
 		return r.withPod(s, spawn)
 	}
