@@ -106,6 +106,24 @@ func (v View) Placeable(id dcos.NodeID) (resource.Set, bool) {
 	return free, ok
 }
 
+// EdgesChangedBy returns the edge nodes whose Placeable ports a change of routes or of a
+// group of edges may have changed.
+func (v View) EdgesChangedBy(ch *Change) (nodes []*dcos.Node) {
+	before, _ := ch.Old.(*AppRow)
+	after, _ := ch.New.(*AppRow)
+	routed := func(row *AppRow) bool {
+		return row != nil && (len(row.App.Routes) > 0 || traffic.HasLabels(row.App))
+	}
+	same := before != nil && after != nil && before.App == after.App && before.Deleting == after.Deleting
+	if ch.Table != TableEdgeGroups && (same || !routed(before) && !routed(after)) {
+		return nil
+	}
+	for _, g := range v.EdgeGroups() {
+		nodes = append(nodes, v.Edges(g.Name)...)
+	}
+	return nodes
+}
+
 // NewRoutes returns the routes of a definition whose addresses its app does not have yet. It
 // leaves out those of labels for a group that is missing or switched off: they are meant for
 // a balancer of the user's own.

@@ -9,6 +9,7 @@ package placement
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
@@ -109,6 +110,9 @@ func New() *Index {
 // Len returns the number of nodes.
 func (x *Index) Len() int { return len(x.slots) }
 
+// Nodes returns the ids of the nodes, in order.
+func (x *Index) Nodes() []dcos.NodeID { return slices.Sorted(maps.Keys(x.slots)) }
+
 // Free returns what is free on a node according to the index, without ports.
 func (x *Index) Free(id dcos.NodeID) (resource.Set, bool) {
 	s, ok := x.slots[id]
@@ -129,7 +133,7 @@ func (x *Index) Update(n *dcos.Node, free resource.Set) {
 		x.sorted = false
 	}
 	x.setFree(s, amountsOf(free))
-	x.ports[s] = newPortSet(free.Ports, namedPorts(n))
+	x.ports[s] = newPortSet(free.Ports, NamedPorts(n))
 	if old := x.nodes[s]; old == n {
 		return
 	} else if old == nil || !sameFields(old, n) {
@@ -150,9 +154,9 @@ func (x *Index) Update(n *dcos.Node, free resource.Set) {
 // servicePorts are the ports on which edges may have to listen for apps.
 var servicePorts = resource.Ranges{{First: 10_000, Last: 20_000}}
 
-// namedPorts returns the ports of a node that tasks get only by number. On an edge node the
+// NamedPorts returns the ports of a node that tasks get only by number. On an edge node the
 // service ports are among them, unless it offers no others.
-func namedPorts(n *dcos.Node) resource.Ranges {
+func NamedPorts(n *dcos.Node) resource.Ranges {
 	if n.Edge == "" {
 		return n.Named
 	}

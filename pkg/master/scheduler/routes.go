@@ -13,20 +13,9 @@ import (
 
 // absorbRoutes records where a change may have changed the ports that edges keep from tasks.
 func (c *Core) absorbRoutes(v state.View, ch *state.Change) {
-	before, _ := ch.Old.(*state.AppRow)
-	after, _ := ch.New.(*state.AppRow)
-	routed := func(row *state.AppRow) bool {
-		return row != nil && (len(row.App.Routes) > 0 || traffic.HasLabels(row.App))
-	}
-	same := before != nil && after != nil && before.App == after.App && before.Deleting == after.Deleting
-	if ch.Table != state.TableEdgeGroups && (same || !routed(before) && !routed(after)) {
-		return
-	}
-	for _, g := range v.EdgeGroups() {
-		for _, n := range v.Edges(g.Name) {
-			c.staleNodes.push(n.ID)
-			c.stuck.releaseOn(n.ID)
-		}
+	for _, n := range v.EdgesChangedBy(ch) {
+		c.staleNodes.push(n.ID)
+		c.stuck.releaseOn(n.ID)
 	}
 }
 
