@@ -149,7 +149,7 @@ func (t *tables) checkPromises(role dcos.RoleID, more resource.Set) error {
 	if t.pool.promises.Len() == 0 || t.level() < 4 {
 		return nil
 	}
-	rest := amountsOf(more).excess(amounts{})
+	rest, own := amountsOf(more).excess(amounts{}), amounts{}
 	for r := range withAncestors(role) {
 		p, _ := t.pool.promises.Get(r)
 		if info, ok := roleRows.in(t).Get(string(r)); ok && p.below != (amounts{}) {
@@ -158,10 +158,10 @@ func (t *tables) checkPromises(role dcos.RoleID, more resource.Set) error {
 				return fmt.Errorf("%w: the %s that role %s has left within its limit are kept for the guarantees of roles below it", dcos.ErrExhausted, kind, r)
 			}
 		}
-		rest = rest.excess(p.own)
+		rest, own = rest.excess(p.own), own.plus(p.own)
 	}
 	all, _ := t.pool.promises.Get("")
-	wanted := rest.plus(all.below).where(rest).where(all.below).set()
+	wanted := rest.plus(all.below).where(rest).where(all.below.minus(own)).set()
 	if wanted.FitsIn(t.pool.open.minus(t.pool.use.consumed()).excess(amounts{}).set()) { // spare has at least that
 		return nil
 	}

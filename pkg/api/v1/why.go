@@ -62,6 +62,9 @@ func whyRow(why scheduler.Why) client.Why {
 			words = h.Words
 		}
 		out.Details = append(out.Details, count(h.Count, "instance")+": "+words)
+		if h.Turn != "" && words == h.Brief {
+			out.Details = append(out.Details, h.Turn)
+		}
 		if h.Until != 0 && out.RetryAt == "" {
 			out.RetryAt = h.Until.String()
 		}

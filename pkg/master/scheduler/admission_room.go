@@ -8,6 +8,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/master/launch"
 	"github.com/dcos-go/dcos/pkg/master/placement"
 	"github.com/dcos-go/dcos/pkg/master/service"
+	"github.com/dcos-go/dcos/pkg/master/share"
 	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -15,18 +16,14 @@ import (
 // room is what nodes and quotas have left under some assumption. Jobs take from it all that
 // they need, or nothing.
 type room struct {
-	view  state.View
-	index *placement.Index
-	nodes map[dcos.NodeID]*dcos.Node
-	free  map[dcos.NodeID]resource.Set
-	taken map[dcos.RoleID]resource.Set // besides what the view says; may be negative
+	index  *placement.Index
+	nodes  map[dcos.NodeID]*dcos.Node
+	free   map[dcos.NodeID]resource.Set
+	shares *share.Tree
 }
 
-func newRoom(v state.View) *room {
-	return &room{
-		view: v, index: placement.New(), nodes: map[dcos.NodeID]*dcos.Node{},
-		free: map[dcos.NodeID]resource.Set{}, taken: map[dcos.RoleID]resource.Set{},
-	}
+func newRoom(shares *share.Tree) *room {
+	return &room{index: placement.New(), nodes: map[dcos.NodeID]*dcos.Node{}, free: map[dcos.NodeID]resource.Set{}, shares: shares}
 }
 
 func (r *room) set(n *dcos.Node, free resource.Set) {
@@ -36,7 +33,7 @@ func (r *room) set(n *dcos.Node, free resource.Set) {
 
 // freeRoom returns the room that there is now.
 func freeRoom(v state.View) *room {
-	r := newRoom(v)
+	r := newRoom(share.New(v))
 	for n := range v.Nodes() {
 		free, _ := v.Placeable(n.ID)
 		r.set(n, free)
@@ -55,7 +52,7 @@ func roomAfterJobs(v state.View) *room {
 		for t := range v.TasksOf(row.App.ID) {
 			if n := r.nodes[t.Node]; n != nil && t.Live() {
 				r.set(n, r.free[n.ID].Plus(need))
-				charge(r.taken, row.App.EffectiveRole(), need, -1)
+				r.shares.Role(row.App.EffectiveRole()).Return(need)
 			}
 		}
 	}
@@ -65,7 +62,7 @@ func roomAfterJobs(v state.View) *room {
 // idleRoom returns the room of a cluster on which nothing runs. Machines that are drained for
 // a while or slow to answer count, since they are expected back.
 func idleRoom(v state.View) *room {
-	r := newRoom(v)
+	r := newRoom(share.Idle(v))
 	for n := range v.Nodes() {
 		back := *n
 		if back.State == dcos.NodeSuspect {
@@ -75,11 +72,6 @@ func idleRoom(v state.View) *room {
 			back.Drain = nil
 		}
 		r.set(&back, n.Total)
-	}
-	for role := range v.Roles() {
-		open, reserved := v.Consumed(role.ID)
-		used := open.Plus(reserved)
-		r.taken[role.ID] = resource.Set{CPUs: -used.CPUs, Mem: -used.Mem, Disk: -used.Disk, GPUs: -used.GPUs}
 	}
 	return r
 }
@@ -104,12 +96,12 @@ func (l *lack) String() string {
 // claim is what a job would take of a room.
 type claim struct {
 	free  map[dcos.NodeID]resource.Set // what it leaves on the nodes that it uses
-	taken map[dcos.RoleID]resource.Set
+	taken map[*share.Role]resource.Set
 }
 
 // try places the instances of a job in the index, up to the first that does not fit.
 func (r *room) try(demands []service.Demand) (claim, *lack) {
-	c := claim{map[dcos.NodeID]resource.Set{}, maps.Clone(r.taken)}
+	c := claim{map[dcos.NodeID]resource.Set{}, map[*share.Role]resource.Set{}}
 	placed := 0
 	for i := range demands {
 		d := &demands[i]
@@ -120,29 +112,33 @@ func (r *room) try(demands []service.Demand) (claim, *lack) {
 		if err != nil {
 			return c, &lack{name: d.Names[0], placed: placed, request: q, invalid: err}
 		}
-		role := d.Pod.EffectiveRole()
-		got := r.index.Place(&q, min(len(d.Names), quotaOf(r.view, role, q.Need, c.taken).more))
+		role := r.shares.Role(d.Pod.EffectiveRole())
+		got := r.index.Place(&q, allowed(role, q.Need, len(d.Names)))
 		for _, p := range got {
 			left, ok := c.free[p.Node]
 			if !ok {
 				left = r.free[p.Node]
 			}
 			c.free[p.Node] = left.Minus(q.Need)
+			c.taken[role] = c.taken[role].Plus(q.Need.Amounts())
 			q.Placed = append(q.Placed, p.Node)
 		}
-		charge(c.taken, role, q.Need, len(got))
+		role.TakeEach(q.Need, len(got))
 		if placed += len(got); len(got) < len(d.Names) {
-			q.Quota = quotaOf(r.view, role, q.Need, c.taken).refusal()
+			q.Quota = refusal(role, q.Need)
 			return c, &lack{name: d.Names[len(got)], placed: placed, request: q}
 		}
 	}
 	return c, nil
 }
 
-// undo gives back to the index what try has placed.
+// undo gives back what try has placed.
 func (r *room) undo(c claim) {
 	for id := range c.free {
 		r.index.Update(r.nodes[id], r.free[id])
+	}
+	for role, taken := range c.taken {
+		role.Return(taken)
 	}
 }
 
@@ -154,7 +150,6 @@ func (r *room) take(demands []service.Demand) *lack {
 		return l
 	}
 	maps.Copy(r.free, c.free)
-	r.taken = c.taken
 	return nil
 }
 

@@ -1,7 +1,10 @@
 package scheduler
 
 import (
+	"cmp"
+
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/share"
 	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -14,9 +17,11 @@ const (
 	// maxPlaced is how many tasks are placed, so that a batch is applied
 	// within a few milliseconds.
 	maxPlaced = 2000
-	// maxFailing is how many apps may find no room before the batch is
-	// closed: each of them costs a search of all nodes.
+	// maxFailing is how many apps, and how many lanes of runs, may find no room
+	// in a batch: each of them costs a search of all nodes. The roles divide it
+	// up, but each has at least minFailing.
 	maxFailing = 256
+	minFailing = 4
 	// maxReconciled is how many subjects are reconciled.
 	maxReconciled = 1000
 	// maxPartlyPlaced is how many apps' waiting tasks are remembered between
@@ -32,9 +37,13 @@ type batch struct {
 	cmds     []state.Command
 	owners   []owner // of cmds
 	bytes    int
-	stopping map[dcos.TaskID]bool // by commands of this batch
-	taken    map[dcos.RoleID]resource.Set
+	stopping map[dcos.TaskID]bool  // by commands of this batch
 	near     map[kin][]dcos.NodeID // nodes that this batch gives to instances of services
+
+	shares    *share.Tree          // with what this batch gives to roles
+	remaining int                  // how many more tasks may be placed
+	contested bool                 // several roles wait
+	begun     map[subject]*waiting // apps that may get another turn in this batch
 }
 
 func (b *batch) emit(s subject, cmd state.Command) {
@@ -74,52 +83,12 @@ func (b *batch) reconcile() {
 	}
 }
 
-// place finds nodes for waiting tasks, one app after the other. An app that
-// does not fit into the batch goes to the end of the queue, so that it does not
-// keep the others waiting. Runs get the room that apps leave.
-func (b *batch) place() {
-	c := b.c
-	failing, remaining := 0, maxPlaced
-	for c.ready.len() > 0 && remaining > 0 && failing < maxFailing && b.bytes < maxBatch {
-		s := c.ready.pop()
-		if s.table == state.TableRuns {
-			c.line.reopen(s.id)
-			continue
-		}
-		row, ok := b.view.App(dcos.AppID(s.id))
-		if !ok || row.Deleting || c.paused(s, b.now) {
-			continue // after a pause it is reconciled first
-		}
-		if row.App.Run != nil {
-			if b.view.Waiting(row.App.ID) > 0 {
-				c.line.enter(row)
-			}
-			continue
-		}
-		if row.Backoff.Until > b.now {
-			// Command time may have gone back since the app became ready.
-			c.wakeAt(s, row.Backoff.Until)
-			continue
-		}
-		placed, more, unplaced := b.placeApp(s, row, remaining)
-		remaining -= placed
-		switch {
-		case more: // whether it is stuck shows when all have been tried
-			c.ready.push(s)
-		case unplaced != nil:
-			failing++
-			c.stuck.push(s, *unplaced)
-		}
-	}
-	b.placeRuns(remaining)
-}
-
 // placeApp places up to limit waiting tasks of an app. more reports whether
-// others remain to be tried in the next batch. unplaced is nil unless some tasks
+// others remain to be tried in its next turn. unplaced is nil unless some tasks
 // fit on no node; each of these needs at least that much.
 func (b *batch) placeApp(s subject, row *state.AppRow, limit int) (placed int, more bool, unplaced *resource.Set) {
 	id := row.App.ID
-	w := b.c.partlyPlaced[s]
+	w := cmp.Or(b.begun[s], b.c.partlyPlaced[s])
 	delete(b.c.partlyPlaced, s)
 	if b.view.Waiting(id) == 0 {
 		return 0, false, nil
@@ -166,15 +135,15 @@ func (b *batch) placeApp(s subject, row *state.AppRow, limit int) (placed int, m
 			more = true
 			break
 		}
-		role := row.App.EffectiveRole()
+		role := b.shares.Role(row.App.EffectiveRole())
 		asked := n
-		if n = min(n, quotaOf(b.view, role, def.Need, b.taken).more); n < asked {
-			// Any task that ends may belong to the role.
+		if n = allowed(role, def.Need, n); n < asked {
+			// The end of any task may lift the bound.
 			unplaced = &resource.Set{}
 		}
 		r := w.request(row, def, rules, *g)
 		got := b.c.index.Place(&r, n)
-		b.take(role, def.Need, len(got))
+		role.TakeEach(def.Need, len(got))
 		for i, p := range got {
 			items = append(items, state.Placement{Task: g.tasks[i], Node: p.Node, Ports: p.Ports})
 			b.picked(w, p.Node)
@@ -190,10 +159,23 @@ func (b *batch) placeApp(s subject, row *state.AppRow, limit int) (placed int, m
 	if len(items) > 0 {
 		b.emit(s, state.Place{Items: items})
 	}
-	if more && unplaced == nil && w.kin == (kin{}) && len(b.c.partlyPlaced) < maxPartlyPlaced {
-		b.c.partlyPlaced[s] = w
+	if more {
+		b.resumeLater(s, w, unplaced == nil)
 	}
 	return len(items) + residents, more, unplaced
+}
+
+// resumeLater remembers the tasks of an app that wait for its next turn. The
+// view does not show what this batch has placed. Later batches are only spared
+// work, if everything has found a place so far.
+func (b *batch) resumeLater(s subject, w *waiting, smooth bool) {
+	if b.begun == nil {
+		b.begun = make(map[subject]*waiting)
+	}
+	b.begun[s] = w
+	if smooth && w.kin == (kin{}) && len(b.c.partlyPlaced) < maxPartlyPlaced {
+		b.c.partlyPlaced[s] = w
+	}
 }
 
 // picked records that a task is placed on a node. The index must be refreshed

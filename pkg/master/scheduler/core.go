@@ -39,7 +39,7 @@ type Core struct {
 	dirty        queue[subject]     // to be reconciled
 	ready        queue[subject]     // apps whose waiting tasks may be placed
 	stuck        stuck              // apps with tasks that fit on no node
-	line         line               // of runs with waiting tasks
+	line         line               // of the apps and runs that are to be placed
 	timers       timers
 	faults       map[subject]fault
 	partlyPlaced map[subject]*waiting // apps that need more than one batch
@@ -276,7 +276,7 @@ func (c *Core) ringTimers(now dcos.Time) {
 }
 
 func (c *Core) nextWake(now dcos.Time) dcos.Time {
-	if c.dirty.len() > 0 || c.ready.len() > 0 || len(c.line.open) > 0 {
+	if c.dirty.len() > 0 || c.ready.len() > 0 || len(c.line.backlogs) > 0 {
 		return now
 	}
 	return c.timers.next()
@@ -333,7 +333,7 @@ func (c *Core) absorbRoom(ch *state.Change) {
 		after, _ := ch.New.(*dcos.Task)
 		held, holds := before != nil && before.Live(), after != nil && after.Live()
 		switch {
-		case held && (!holds || before.Version != after.Version): // ended or resized
+		case held && (!holds || before.Version != after.Version || !before.Need.Equal(after.Need)): // ended or resized
 			c.staleNodes.push(before.Node)
 			c.stuck.releaseOn(before.Node)
 		case holds && !held:

@@ -10,6 +10,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/master/app"
 	"github.com/dcos-go/dcos/pkg/master/placement"
 	"github.com/dcos-go/dcos/pkg/master/secret"
+	"github.com/dcos-go/dcos/pkg/master/share"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -59,6 +60,8 @@ type Hold struct {
 	// Brief is the beginning of Words, without what LastFailure and Placement tell
 	// too. It is "" if Words has none of that.
 	Brief string
+	// Turn is the end of Words if another role gets room first, and otherwise "".
+	Turn string
 	// Until is when the cause ends by itself, 0 if that is not known.
 	Until dcos.Time
 	// Placement explains what each node lacks. It may be set for
@@ -78,13 +81,17 @@ func Explain(v state.View, id dcos.AppID, now dcos.Time) (Why, error) {
 // Explainer explains several apps of one view, and indexes its nodes only once.
 // It must not be used by several goroutines at once.
 type Explainer struct {
-	view  state.View
-	now   dcos.Time
-	index *placement.Index // nil until it is needed
+	view   state.View
+	now    dcos.Time
+	index  *placement.Index // nil until it is needed
+	shares *share.Tree
+	work   share.Work // nil until it is needed
 }
 
 // NewExplainer returns an explainer for a view.
-func NewExplainer(v state.View, now dcos.Time) *Explainer { return &Explainer{view: v, now: now} }
+func NewExplainer(v state.View, now dcos.Time) *Explainer {
+	return &Explainer{view: v, now: now, shares: share.New(v)}
+}
 
 // Explain explains what keeps an app from running as wanted, and what would help.
 func (x *Explainer) Explain(id dcos.AppID) (Why, error) { return x.explain(id, true) }
@@ -299,7 +306,7 @@ func (e *explainer) holdPlace(h *Hold, w *waiting, g waitingGroup) {
 			return
 		}
 	}
-	r.Quota = quotaOf(e.view, e.row.App.EffectiveRole(), r.Need, nil).refusal()
+	r.Quota = refusal(e.shares.Role(e.row.App.EffectiveRole()), r.Need)
 	var p placement.Explanation
 	if e.help {
 		p = x.Explain(&r)
@@ -321,6 +328,9 @@ func (e *explainer) holdPlace(h *Hold, w *waiting, g waitingGroup) {
 	}
 	h.Cause, h.Brief = CausePlacement, e.keptByUpgrade(&p, def, rules, g)+noNode(&p)
 	h.Words = h.Brief + obstacles(&p)
+	if h.Turn = e.turnWords(e.row.App.EffectiveRole(), &p); h.Turn != "" {
+		h.Words += "; " + h.Turn
+	}
 }
 
 func noNode(p *placement.Explanation) string {

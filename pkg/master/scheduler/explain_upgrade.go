@@ -7,6 +7,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/placement"
+	"github.com/dcos-go/dcos/pkg/master/share"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -28,7 +29,7 @@ func (e *explainer) keptByUpgrade(p *placement.Explanation, def *dcos.App, rules
 		return ""
 	}
 	r := waitingOf(after, row, nil).request(row, def, rules, g)
-	r.Quota = quotaOf(after, row.App.EffectiveRole(), r.Need, nil).refusal()
+	r.Quota = refusal(share.New(after).Role(row.App.EffectiveRole()), r.Need)
 	fit := indexOf(after).Count(&r).Fit
 	if fit == 0 {
 		return ""

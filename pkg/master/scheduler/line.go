@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"container/heap"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -11,8 +12,8 @@ import (
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
-// line holds the apps of runs that have waiting tasks. The oldest run that fits is placed
-// first.
+// line holds the work that waits to be placed, by role. Of a role's runs, the oldest that fits
+// is placed first.
 //
 // Runs that ask the same of a node share a lane. If the first of a lane fits nowhere, the
 // others are not tried, so the end of a task costs a search for each lane and not for each
@@ -20,14 +21,40 @@ import (
 type line struct {
 	lanes map[string]*lane
 	of    map[dcos.AppID]ticket
-	open  openLanes // those that are not stuck
+	// backlogs has the roles with work that is not stuck. Empty ones stay until tidy.
+	backlogs map[dcos.RoleID]*backlog
+}
+
+// backlog is the work of a role that is not known to be stuck.
+type backlog struct {
+	apps queue[subject]
+	open openLanes
+}
+
+// backlog returns the backlog of a role, which may be new.
+func (l *line) backlog(role dcos.RoleID) *backlog {
+	q, ok := l.backlogs[role]
+	if !ok {
+		if l.backlogs == nil {
+			l.backlogs = map[dcos.RoleID]*backlog{}
+		}
+		q = &backlog{}
+		l.backlogs[role] = q
+	}
+	return q
+}
+
+// tidy drops the backlogs that are empty.
+func (l *line) tidy() {
+	maps.DeleteFunc(l.backlogs, func(_ dcos.RoleID, q *backlog) bool { return q.apps.len()+len(q.open) == 0 })
 }
 
 // lane holds runs that fit on the same nodes, oldest first. It is never empty.
 type lane struct {
 	key     string
+	role    dcos.RoleID
 	tickets []ticket
-	at      int // in line.open; -1 while it is stuck
+	at      int // in backlog.open; -1 while it is stuck
 }
 
 // ticket is the place of a run's app in a lane.
@@ -65,7 +92,7 @@ func (l *line) enter(row *state.AppRow) {
 	key := laneKey(row.App)
 	n, known := l.lanes[key]
 	if !known {
-		n = &lane{key: key, at: -1}
+		n = &lane{key: key, role: row.App.EffectiveRole(), at: -1}
 		l.lanes[key] = n
 	}
 	t := ticket{row.Incarnation, row.App.ID, n}
@@ -73,9 +100,9 @@ func (l *line) enter(row *state.AppRow) {
 	n.tickets, l.of[t.app] = slices.Insert(n.tickets, i, t), t
 	switch {
 	case !known:
-		heap.Push(&l.open, n)
+		heap.Push(&l.backlog(n.role).open, n)
 	case n.at >= 0:
-		heap.Fix(&l.open, n.at)
+		heap.Fix(&l.backlog(n.role).open, n.at)
 	}
 }
 
@@ -96,20 +123,20 @@ func (l *line) leave(id dcos.AppID) {
 		delete(l.lanes, n.key)
 		l.close(n)
 	} else if n.at >= 0 {
-		heap.Fix(&l.open, n.at)
+		heap.Fix(&l.backlog(n.role).open, n.at)
 	}
 }
 
 // reopen has a stuck lane tried again.
 func (l *line) reopen(key string) {
 	if n, ok := l.lanes[key]; ok && n.at < 0 {
-		heap.Push(&l.open, n)
+		heap.Push(&l.backlog(n.role).open, n)
 	}
 }
 
 func (l *line) close(n *lane) {
 	if n.at >= 0 {
-		heap.Remove(&l.open, n.at)
+		heap.Remove(&l.backlog(n.role).open, n.at)
 	}
 }
 
@@ -137,30 +164,4 @@ func (h *openLanes) Pop() any {
 	n := (*h)[last]
 	n.at, (*h)[last], *h = -1, nil, (*h)[:last]
 	return n
-}
-
-// placeRuns finds nodes for up to remaining tasks of runs.
-func (b *batch) placeRuns(remaining int) {
-	c, l := b.c, &b.c.line
-	for failing := 0; len(l.open) > 0 && remaining > 0 && failing < maxFailing && b.bytes < maxBatch; {
-		n := l.open[0]
-		id := n.tickets[0].app
-		row, ok := b.view.App(id)
-		if !ok || c.paused(appSubject(id), b.now) {
-			l.leave(id) // after a pause it enters again
-			continue
-		}
-		placed, more, unplaced := b.placeApp(appSubject(id), row, remaining)
-		remaining -= placed
-		switch {
-		case more:
-			return
-		case unplaced != nil:
-			failing++
-			l.close(n)
-			c.stuck.push(n.subject(), *unplaced)
-		default:
-			l.leave(id)
-		}
-	}
 }

@@ -125,10 +125,10 @@ func (b *batch) placeResident(row *state.AppRow, def *dcos.App, rules *placement
 		}
 	}
 	need := def.ReservedResources()
-	role := row.App.EffectiveRole()
+	role := b.shares.Role(row.App.EffectiveRole())
 	n := min(len(h.homeless), limit-placed, max(0, maxBatch-b.bytes)/homeBytes)
 	if asked := n; n > 0 {
-		if n = min(n, quotaOf(b.view, role, need, b.taken).more); n < asked {
+		if n = allowed(role, need, n); n < asked {
 			unplaced = &resource.Set{}
 		}
 	}
@@ -142,7 +142,7 @@ func (b *batch) placeResident(row *state.AppRow, def *dcos.App, rules *placement
 	if len(got) == 0 {
 		got = b.c.index.Place(&r, n)
 	}
-	b.take(role, need, len(got))
+	role.TakeEach(need, len(got))
 	for i, p := range got {
 		b.emit(s, newHome(row, def, h.homeless[i], p))
 		b.picked(w, p.Node)

@@ -45,7 +45,7 @@ func (r *Role) bounds(yield func(Bound) bool) {
 		own = own.plus(at.unmet())
 	}
 	for k, kept := range at.below {
-		if kept > 0 && !yield(Bound{Kind: kinds[k], Guarantee: true, of: r, at: at, k: k, left: own[k] + max(0, r.tree.free()[k]-kept)}) {
+		if kept > own[k] && !yield(Bound{Kind: kinds[k], Guarantee: true, of: r, at: at, k: k, left: own[k] + max(0, r.tree.free()[k]-kept)}) {
 			return
 		}
 	}
@@ -109,9 +109,6 @@ func (b Bound) Words() string {
 		free, where = b.at.limit[b.k]-b.at.consumed[b.k], fmt.Sprintf("role %s has left within its limit", b.Role)
 	}
 	whom, kept := b.keptFor()
-	if kept == 0 {
-		return fmt.Sprintf("%s %s is all that %s", max(0, free), b.Kind, where)
-	}
 	return fmt.Sprintf("%s %s are kept for the guarantee of %s, and %s is all that %s", kept, b.Kind, whom, max(0, free), where)
 }
 
@@ -127,10 +124,7 @@ func (b Bound) Help() string {
 	if b.Role != "" {
 		more = "raise the limit of role " + string(b.Role)
 	}
-	whom, kept := b.keptFor()
-	if kept == 0 {
-		return more
-	}
+	whom, _ := b.keptFor()
 	return fmt.Sprintf("lower the guarantee of %s, or %s", whom, more)
 }
 
