@@ -248,6 +248,6 @@ func apiCommands(e *Env) []*cobra.Command {
 		applyCommand(e), diffCommand(e), exportCommand(e), importCommand(e), schemaCommand(e),
 		marathonCommand(e), packageCommand(e), taskCommand(e), serviceCommand(e), jobCommand(e), runCommand(e), sparkCommand(e), vipCommand(e), certificateCommand(e), secretCommand(e),
 		statusCommand(e), withAtFlag(whyCommand(e)), nodeCommand(e), volumeCommand(e), networkCommand(e), routeCommand(e), edgeGroupCommand(e), eventsCommand(e), topCommand(e),
-		clusterCommand(e), authCommand(e), tokenCommand(e), userCommand(e), upgradeCommand(e), doctorCommand(e), gossipCommand(e),
+		clusterCommand(e), authCommand(e), tokenCommand(e), userCommand(e), roleCommand(e), quotaCommand(e), upgradeCommand(e), doctorCommand(e), gossipCommand(e),
 	}
 }

@@ -33,7 +33,8 @@ type (
 		// Waiting is what they need together. Both include the roles below.
 		WaitingTasks int       `json:"waitingTasks"`
 		Waiting      Resources `json:"waiting"`
-		// Work is nil if no framework has this very role and nothing waits in it.
+		// Work is nil if no framework has this very role and nothing waits in it,
+		// and for users who may not list apps.
 		Work *RoleWork `json:"work,omitempty"`
 	}
 	// RoleWork names who wants resources in a role, without the roles below it.

@@ -141,6 +141,7 @@ func (s *server) metrics(w http.ResponseWriter, r *http.Request) error {
 	jobMetrics(x, v)
 	s.trafficMetrics(x, v)
 	groupMetrics(x, v)
+	roleMetrics(x, v)
 	s.secretMetrics(x, v)
 	certificateMetrics(x, v, s.State.Time())
 	w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")

@@ -1,28 +1,73 @@
 package v1
 
 import (
+	"cmp"
 	"fmt"
+	"iter"
 	"net/http"
+	"reflect"
+	"slices"
+	"strings"
 
 	"github.com/dcos-go/dcos/pkg/api"
+	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/share"
 	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
 func (s *server) roles(w http.ResponseWriter, r *http.Request) error {
-	return page(s, w, r, state.View.Roles, func(r *dcos.RoleInfo) string { return string(r.ID) }, roleRow, map[string]api.Column[client.Role]{
+	all := func(v state.View) iter.Seq[share.Standing] { return slices.Values(share.Standings(v)) }
+	// Names of apps and frameworks are for those who may list them.
+	named := auth.Allow(api.PrincipalOf(r.Context()), need("/apps", auth.ActionRead)) == nil
+	row := func(_ state.View, s share.Standing) client.Role { return roleRow(&s, named) }
+	return page(s, w, r, all, func(s share.Standing) string { return string(s.ID) }, row, map[string]api.Column[client.Role]{
 		"id": text(func(r client.Role) string { return r.ID }),
 	})
 }
 
-func roleRow(v state.View, r *dcos.RoleInfo) client.Role {
-	open, reserved := v.Consumed(r.ID)
-	return client.Role{
-		ID: string(r.ID), Weight: float64(r.Weight) / 1000, Guarantee: resources(r.Quota.Guarantee),
-		Limit: limitOf(r.Quota.Limit), Consumed: resources(open.Plus(reserved)), Reserved: resources(reserved),
+// maxWaitingNamed is how many waiting apps and runs a role names.
+const maxWaitingNamed = 20
+
+func roleRow(s *share.Standing, named bool) client.Role {
+	out := client.Role{
+		ID: string(s.ID), Implicit: s.Info == nil, Weight: s.Weight, Share: s.Share, FairShare: s.Fair,
+		Consumed: resources(s.Consumed), Reserved: resources(s.Reserved), Kept: resources(s.Kept), WaitingTasks: s.Tasks, Waiting: resources(s.Need),
 	}
+	if s.Info != nil {
+		out.Guarantee, out.Limit = resources(s.Info.Quota.Guarantee), limitOf(s.Info.Quota.Limit)
+	}
+	if !named || len(s.Frameworks)+len(s.Apps) == 0 {
+		return out
+	}
+	out.Work = &client.RoleWork{}
+	for _, f := range s.Frameworks {
+		out.Work.Frameworks = append(out.Work.Frameworks, client.RoleFramework{ID: string(f.ID), Name: f.Name})
+	}
+	for _, id := range s.Apps[:min(len(s.Apps), maxWaitingNamed)] {
+		out.Work.Waiting = append(out.Work.Waiting, string(id))
+	}
+	return out
+}
+
+// settingWords describes a weight, in thousandths, and a quota.
+func settingWords(weight uint32, q dcos.Quota) string {
+	guarantee, limit := "no guarantee", "no limit"
+	if !q.Guarantee.IsZero() {
+		guarantee = "a guarantee of " + q.Guarantee.String()
+	}
+	var limits []string
+	for i, most := range limitAmounts(q.Limit) {
+		if most != nil {
+			limits = append(limits, fmt.Sprintf("%s:%s", roleUnits[i].kind, most))
+		}
+	}
+	if len(limits) > 0 {
+		limit = "a limit of " + strings.Join(limits, "; ")
+	}
+	return fmt.Sprintf("weight %s, %s and %s", resource.Scalar(cmp.Or(weight, 1000)), guarantee, limit)
 }
 
 func limitOf(l resource.Limit) client.Limit {
@@ -53,8 +98,13 @@ func (s *server) putRole(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return fmt.Errorf("role %s: %w", id, err)
 	}
-	return s.changeRole(w, r, fmt.Sprintf("set weight, limit and guarantee of role %s", id), state.All{Commands: []state.Command{
-		state.PutRole{Role: id, Weight: weight}, state.PutQuota{Role: id, Quota: quota, Force: in.Force},
+	would, force := fmt.Sprintf("create role %s with %s", id, settingWords(weight, quota)), in.Force
+	if old, ok := s.State.Feed.View().Role(id); ok {
+		would = fmt.Sprintf("give role %s %s; it has %s", id, settingWords(weight, quota), settingWords(old.Weight, old.Quota))
+		force = force || reflect.DeepEqual(old.Quota, quota) // what was forced once does not keep the weight from changing
+	}
+	return s.changeRole(w, r, would, state.All{Commands: []state.Command{
+		state.PutRole{Role: id, Weight: weight}, state.PutQuota{Role: id, Quota: quota, Force: force},
 	}})
 }
 
@@ -109,5 +159,9 @@ func quotaOf(in client.RoleSettings) (q dcos.Quota, weight uint32, err error) {
 
 func (s *server) removeRole(w http.ResponseWriter, r *http.Request) error {
 	id := dcos.RoleID(r.PathValue("role"))
-	return s.changeRole(w, r, fmt.Sprintf("remove role %s", id), state.RemoveRole{Role: id})
+	would := fmt.Sprintf("remove role %s", id)
+	if old, ok := s.State.Feed.View().Role(id); ok {
+		would += ", which has " + settingWords(old.Weight, old.Quota)
+	}
+	return s.changeRole(w, r, would, state.RemoveRole{Role: id})
 }
