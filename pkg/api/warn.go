@@ -17,7 +17,7 @@ func Strict(r *http.Request) (bool, error) { return Flag(r.URL.Query(), "strict"
 func Reading(v state.View, strict bool) *app.Reading {
 	_, public := v.Role(app.PublicRole)
 	cluster, _ := v.Cluster()
-	return &app.Reading{Strict: strict, HasPublicRole: public, NoEdges: cluster.Level < traffic.Level, Now: v.Time()}
+	return &app.Reading{Strict: strict, HasPublicRole: public, NoEdges: cluster.Level < traffic.Level, Now: v.Time(), State: &v}
 }
 
 // maxWarnings bounds the warnings of an answer, since clients limit its headers.

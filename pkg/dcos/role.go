@@ -56,6 +56,15 @@ func (r RoleID) Covers(other RoleID) bool {
 	return other == r || len(other) > len(r) && other[:len(r)] == r && other[len(r)] == '/'
 }
 
+// GroupRole returns the role with the name of the top-level group around an id,
+// or "" if there is no such group.
+func GroupRole(id AppID) RoleID {
+	if top, _, ok := strings.Cut(strings.TrimPrefix(string(id), "/"), "/"); ok {
+		return RoleID(top)
+	}
+	return ""
+}
+
 // RoleInfo holds the settings of a role.
 type RoleInfo struct {
 	ID RoleID `cbor:"1,keyasint"`

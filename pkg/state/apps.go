@@ -302,7 +302,7 @@ func (x *txn) checkPut(c *PutApp) (*AppRow, error) {
 	if _, taken := (View{x.t}).Service(id); taken {
 		return nil, fmt.Errorf("%w: %s is a service already: take another id, or uninstall it first", dcos.ErrConflict, id)
 	}
-	if err := cmp.Or(x.t.checkNoGroup(id), x.checkRoleChange(row, c.App.Role)); err != nil {
+	if err := cmp.Or(x.t.checkNoGroup(id), x.checkRoleChange(id, row, c.App.Role)); err != nil {
 		return nil, err
 	}
 	if _, held := x.t.deploymentOf.Get(id); exists && !visible && !held && !c.Force {
@@ -314,11 +314,11 @@ func (x *txn) checkPut(c *PutApp) (*AppRow, error) {
 // checkRoleChange returns an error if an app cannot have a role. row is nil for
 // a new app. An app with live tasks must keep its role, because their resources
 // count for it.
-func (x *txn) checkRoleChange(row *AppRow, role dcos.RoleID) error {
+func (x *txn) checkRoleChange(id dcos.AppID, row *AppRow, role dcos.RoleID) error {
 	if role == dcos.DefaultRole {
 		return fmt.Errorf("%w: role %s is what an app has that names none", dcos.ErrInvalid, role)
 	}
-	if err := x.t.checkRole(role); err != nil || row == nil || row.App.Role == role {
+	if err := (View{x.t}).CheckRoleOf(id, role); err != nil || row == nil || row.App.Role == role {
 		return err
 	}
 	for k := range x.t.tasksOf(row.App.ID) {

@@ -207,7 +207,7 @@ func (x *txn) cancel(d *dcos.Deployment, force bool) Item {
 	if !ok {
 		return Item{Err: fmt.Errorf("%w: version %s of app %s", dcos.ErrNotFound, d.Before, d.App)}
 	}
-	if err := x.checkRoleChange(row, before.Role); err != nil {
+	if err := x.checkRoleChange(before.ID, row, before.Role); err != nil {
 		return Item{Err: err}
 	}
 	if compareApps(row.App, before) == sameDefinition { // a restart: the definitions are equal

@@ -30,7 +30,7 @@ type Group struct {
 	ID dcos.AppID `cbor:"1,keyasint"`
 	// Dependencies are those of every app below the group.
 	Dependencies []dcos.AppID `cbor:"2,keyasint,omitempty"`
-	// EnforceRole is kept for Marathon's clients.
+	// EnforceRole gives new definitions in a top-level group its dcos.GroupRole.
 	EnforceRole bool `cbor:"3,keyasint,omitempty"`
 }
 
@@ -39,6 +39,15 @@ func (v View) Group(id dcos.AppID) (*Group, bool) { return groupRows.in(v.t).Get
 
 // Groups yields the groups that have settings, in the order of their ids.
 func (v View) Groups() iter.Seq[*Group] { return groupRows.in(v.t).All() }
+
+// EnforcedRole returns the role that the top-level group around an id enforces, or "".
+func (v View) EnforcedRole(id dcos.AppID) dcos.RoleID {
+	role := dcos.GroupRole(id)
+	if g, ok := v.Group("/" + dcos.AppID(role)); ok && g.EnforceRole {
+		return role
+	}
+	return ""
+}
 
 // Within reports whether an id is that of a group, or lies below it.
 func Within(id, group dcos.AppID) bool {

@@ -150,7 +150,7 @@ func (x *txn) checkJob(c *PutJob, old, j *dcos.Job) error {
 	case c.IfVersion != 0 && (old == nil || old.Version != c.IfVersion):
 		return fmt.Errorf("%w: job %s is not at version %s any more: read it again", dcos.ErrConflict, j.ID, c.IfVersion)
 	}
-	if err := x.checkRoleChange(nil, j.Work.Task.Role); err != nil {
+	if err := x.checkRoleChange(j.ID.Path(), nil, j.Work.Task.Role); err != nil {
 		return err
 	}
 	return View{x.t}.checkDependencies(j)

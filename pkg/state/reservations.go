@@ -127,7 +127,7 @@ func (x *txn) reserve(c Reserve) error {
 	if err := r.Check(); err != nil {
 		return err
 	}
-	if err := x.t.checkRole(r.Role); err != nil {
+	if err := (View{x.t}).CheckRoleOf(r.App, r.Role); err != nil {
 		return err
 	}
 	n, ok := x.t.nodes.Get(string(r.Node))

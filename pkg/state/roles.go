@@ -115,6 +115,15 @@ func (t *tables) checkRole(id dcos.RoleID) error {
 	return nil
 }
 
+// CheckRoleOf returns an error if an app or a job cannot have a role because it
+// does not exist. The role of its top-level group needs no settings.
+func (v View) CheckRoleOf(id dcos.AppID, role dcos.RoleID) error {
+	if role == dcos.GroupRole(id) && v.t.level() >= groupLevel {
+		return nil
+	}
+	return v.t.checkRole(role)
+}
+
 func (x *txn) removeRole(c RemoveRole) error {
 	if _, ok := roleRows.in(x.t).Get(string(c.Role)); !ok {
 		return fmt.Errorf("%w: role %s", dcos.ErrNotFound, c.Role)

@@ -106,7 +106,7 @@ func (x *txn) startRun(c StartRun) error {
 	if x.runIDTaken(c.ID, &w) {
 		return fmt.Errorf("%w: run %s exists already", dcos.ErrConflict, c.ID)
 	}
-	if err := cmp.Or(w.Check(), x.checkRoleChange(nil, w.Task.Role), x.t.checkRunLimit()); err != nil {
+	if err := cmp.Or(w.Check(), x.checkRoleChange(w.Task.ID, nil, w.Task.Role), x.t.checkRunLimit()); err != nil {
 		return err
 	}
 	r := &dcos.Run{ID: c.ID, Job: c.Job, Cause: dcos.RunByHand, By: x.principal, LeaseSeconds: c.LeaseSeconds}

@@ -37,10 +37,10 @@ func (k kind) errNoVersion(id dcos.AppID, version string) error {
 
 // checkRole returns an error if the app's role does not exist.
 func checkRole(v state.View, a *dcos.App) error {
-	if _, ok := v.Role(a.Role); ok || a.Role == "" {
+	if v.CheckRoleOf(a.ID, a.Role) == nil {
 		return nil
 	}
-	return &apiError{http.StatusUnprocessableEntity, fmt.Sprintf("app %s: role %s does not exist: create it first with PUT /dcos/v1/roles/%[2]s", a.ID, a.Role), dcos.ErrNotFound}
+	return &apiError{http.StatusUnprocessableEntity, fmt.Sprintf("app %s: role %s does not exist: create it first with `dcos role create %[2]s` or PUT /dcos/v1/roles/%[2]s", a.ID, a.Role), dcos.ErrNotFound}
 }
 
 func badRequest(format string, args ...any) error {

@@ -12,6 +12,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/state"
 )
 
 // plain returns an app of a group. more are further fields.
@@ -226,7 +227,7 @@ func TestApplicationBadGroupWritesAreRefused(t *testing.T) {
 	}
 	var g client.Group
 	res := must(t, h, 200, "PATCH", "/v2/groups/g", `{"enforceRole":true}`)
-	if must(t, h, 200, "GET", "/v2/groups/g", "").into(t, &g); !g.EnforceRole || len(deployments(t, h)) != 0 || !strings.Contains(res.header.Get("Warning"), "no effect") {
+	if must(t, h, 200, "GET", "/v2/groups/g", "").into(t, &g); !g.EnforceRole || len(deployments(t, h)) != 0 || res.header.Get("Warning") != "" {
 		t.Errorf("after PATCH: %+v, warning %q", g, res.header.Get("Warning"))
 	}
 }
@@ -242,4 +243,41 @@ func TestAGroupNeedsTheGrantsThatItsAppsNeed(t *testing.T) {
 		}
 	}
 	must(t, h, 201, "POST", "/v2/groups", groupOf("/g", plain("a", "")))
+}
+
+func TestAGroupEnforcesItsRoleOnNewDefinitions(t *testing.T) {
+	t.Parallel()
+		c, h := setup(t)
+	c.Do(state.PutRole{Role: "ops"}, state.PutRole{Role: "eng"}, state.PutRole{Role: "eng/search"})
+	const rest = `"cmd":"serve","instances":0`
+	must(t, h, 201, "POST", "/v2/apps", `{"id":"/eng/old",`+rest+`}`)
+	must(t, h, 200, "PATCH", "/v2/groups/eng", `{"enforceRole":true}`)
+	for _, tt := range []struct {
+		request string
+		status  int
+		id      dcos.AppID
+		role    dcos.RoleID
+	}{
+		{`POST /v2/apps {"id":"/eng/deep/web",` + rest + `}`, 201, "/eng/deep/web", "eng"},
+		{`POST /v2/apps {"id":"/eng/moved","role":"slave_public",` + rest + `}`, 201, "/eng/moved", "eng"},
+		{`POST /v2/apps {"id":"/eng/part","role":"eng/search",` + rest + `}`, 201, "/eng/part", "eng/search"},
+		{`POST /v2/apps {"id":"/eng/other","role":"ops",` + rest + `}`, 422, "", ""},
+		{`POST /v2/apps {"id":"/eng/other","role":"*",` + rest + `}`, 422, "", ""},
+		{`POST /v2/apps {"id":"/engine/free",` + rest + `}`, 201, "/engine/free", "*"},
+		{`POST /v2/pods {"id":"/eng/pod","containers":[{"name":"a","exec":{"command":{"shell":"serve"}},"resources":{"cpus":0.1,"mem":32}}]}`, 201, "/eng/pod", "eng"},
+		{`PUT /v2/apps/eng/old?force=true {"cmd":"other"}`, 200, "/eng/old", "*"},
+		{`PUT /v2/apps/eng/old?force=true&partialUpdate=false {"role":"*",` + rest + `}`, 200, "/eng/old", "*"},
+		{`PUT /v2/apps/eng/old?force=true {"role":"ops"}`, 422, "/eng/old", "*"},
+		{`PUT /v2/apps/eng/old?force=true {"role":"eng"}`, 200, "/eng/old", "eng"},
+		{`POST /v2/groups {"id":"/new","apps":[{"id":"a",` + rest + `}],"enforceRole":true}`, 201, "/new/a", "new"},
+	} {
+		words := strings.SplitN(tt.request, " ", 3)
+		res := must(t, h, tt.status, words[0], words[1], words[2])
+		if tt.status == 422 && !strings.Contains(string(res.body), "the group /eng enforces its role") {
+			t.Errorf("%s: %s", tt.request, res.body)
+		}
+		if row, ok := c.View().App(tt.id); tt.id != "" && (!ok || row.App.EffectiveRole() != tt.role) {
+			t.Errorf("%s: got %+v, want role %s", tt.request, row, tt.role)
+		}
+	}
 }

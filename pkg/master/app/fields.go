@@ -32,6 +32,8 @@ type draft struct {
 	app    dcos.App
 	fields *fields         // of the top level
 	given  map[string]bool // top-level fields that are not null
+	// namesRole is set if the document asks for a role, which may be the default one.
+	namesRole bool
 	// legacy are the ports of the deprecated field "ports".
 	legacy []dcos.PortDef
 	net    network
@@ -324,7 +326,7 @@ func (d *draft) role(path string, v any) {
 		d.rule(path, "%s", strings.TrimPrefix(err.Error(), dcos.ErrInvalid.Error()+": "))
 	} else if id == PublicRole && !d.how.HasPublicRole && !d.how.Strict {
 		d.noEffect(path, "it is the default role of DC/OS, and this cluster's is used instead")
-	} else if id != dcos.DefaultRole {
+	} else if d.namesRole = true; id != dcos.DefaultRole {
 		d.app.Role = id
 	}
 }

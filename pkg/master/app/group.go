@@ -178,12 +178,16 @@ func renderDependencies(ids []dcos.AppID) (out []string) {
 }
 
 func (d *groupReader) group(g *Group, o *object) {
+	if v, at := o.values["enforceRole"], g.At+"/enforceRole"; v != nil { // first, since it applies to the apps
+		d.enforceRole(at, g, d.flag(at, v))
+	}
 	for _, key := range o.keys {
 		v, at := o.values[key], g.At+"/"+key
 		if v == nil {
 			continue
 		}
 		switch key {
+		case "enforceRole":
 		case "id", "version": // clients send back the versions that they have read
 		case "apps":
 			g.Apps = []dcos.App{}
@@ -196,8 +200,6 @@ func (d *groupReader) group(g *Group, o *object) {
 			})
 		case "dependencies":
 			g.Dependencies = d.dependencyList(at, g.ID, v)
-		case "enforceRole":
-			d.enforceRole(at, g, d.flag(at, v))
 		case "pods":
 			idle("a group's definition holds no pods; those in the group stay")(&d.draft, at, v)
 		case "scaleBy":
@@ -212,11 +214,10 @@ func (d *groupReader) group(g *Group, o *object) {
 
 func (d *groupReader) enforceRole(at string, g *Group, enforce bool) {
 	switch g.EnforceRole = &enforce; {
-	case !enforce:
-	case g.ID == state.RootGroup || path.Dir(string(g.ID)) != "/":
+	case g.ID != state.RootGroup && path.Dir(string(g.ID)) == "/":
+		d.how.Enforce(g.ID, enforce)
+	case enforce:
 		d.rule(at, "may only be set for a group at the top level, which %s is not", g.ID)
-	default:
-		d.noEffect(at, "it is only stored; give each app its role")
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/input"
+	"github.com/dcos-go/dcos/pkg/state"
 )
 
 // The limits of a job's own fields.
@@ -57,7 +58,7 @@ func (r *Reading) ParseJob(id dcos.JobID, doc []byte) (dcos.Job, error) {
 	if v := o.values["run"]; v == nil {
 		d.schema("/run", "error.path.missing")
 	} else if run, ok := d.object("/run", v); ok && id != "" {
-		job.Work = d.work(id.Path(), job.Labels, run)
+		job.Work = d.work(id.Path(), job.Labels, run, r.existing(state.KindJob, id.Path()))
 	}
 	d.checkJob(&job)
 	if err := d.close(string(id)); err != nil {

@@ -32,7 +32,7 @@ func (r *Reading) ParseWork(id dcos.AppID, like *dcos.App, doc []byte) (dcos.Wor
 			return dcos.Work{}, err
 		}
 	}
-	work := d.work(id, labels, o)
+	work := d.work(id, labels, o, like)
 	return work, d.close("run")
 }
 
@@ -89,7 +89,8 @@ func (o *object) merge(changes *object) {
 	}
 }
 
-func (d *draft) work(id dcos.AppID, labels map[string]string, run *object) (w dcos.Work) {
+// work reads the field run. before is the task that it succeeds or is like, or nil.
+func (d *draft) work(id dcos.AppID, labels map[string]string, run *object, before *dcos.App) (w dcos.Work) {
 	d.exactly("/run", run, workFields)
 	def, container := newObject(), newObject()
 	for key, v := range given(run) {
@@ -131,16 +132,17 @@ func (d *draft) work(id dcos.AppID, labels map[string]string, run *object) (w dc
 	if run.values["docker"] != nil && run.values["ucr"] != nil {
 		d.rule("/run", "must not have both docker and ucr")
 	}
-	w.Task = d.task(id, labels, def, run.values["ucr"] != nil)
+	w.Task = d.task(id, labels, def, run.values["ucr"] != nil, before)
 	return w
 }
 
 // task reads the app that run was rewritten as.
-func (d *draft) task(id dcos.AppID, labels map[string]string, def *object, ucr bool) dcos.App {
+func (d *draft) task(id dcos.AppID, labels map[string]string, def *object, ucr bool, before *dcos.App) dcos.App {
 	t := &draft{how: d.how, app: defaults()}
 	t.app.Ports = nil
 	t.read(def, &appFields)
 	t.app.ID = id
+	t.settleRole(func() *dcos.App { return before })
 	t.finish()
 	t.wrong = slices.DeleteFunc(t.wrong, func(f dcos.FieldError) bool { return f.Path == "/cmd" && len(t.app.Cmd) == 1 && t.app.Cmd != "\x00" }) // Marathon's rule only
 	t.app.Ports, t.app.Labels = nil, labels                                                                                                      // a network gives it a port, and no label has a meaning here

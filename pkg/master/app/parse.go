@@ -44,6 +44,7 @@ func (d *draft) complete(id dcos.AppID, o *object, stored *dcos.App) (dcos.App, 
 		}
 	}
 	d.settleDependencies(o)
+	d.settleAppRole()
 	d.finish()
 	return d.result(stored)
 }
@@ -64,6 +65,7 @@ func (r *Reading) Merge(stored dcos.App, patch []byte) (dcos.App, error) {
 		d.app.Limits = nil
 	}
 	d.settleDependencies(o)
+	d.settleAppRole()
 	d.finish()
 	return d.result(&stored)
 }

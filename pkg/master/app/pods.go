@@ -51,6 +51,7 @@ func (r *Reading) ParsePod(doc []byte) (dcos.App, error) {
 	d.read(o, &podFields)
 	d.app.ID = d.id(o.values["id"])
 	d.settleDependencies(o)
+	d.settleAppRole()
 	if o.values["containers"] == nil {
 		d.schema("/containers", "error.path.missing")
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/placement"
+	"github.com/dcos-go/dcos/pkg/state"
 )
 
 // Reading reads the definitions of users. It takes what Marathon took or wrote, and
@@ -21,8 +22,12 @@ type Reading struct {
 	Stored *dcos.App
 	// Now is the time after which a schedule must still fire.
 	Now dcos.Time
+	// State tells which groups enforce their roles; nil means none.
+	State *state.View
 	// Warnings are those of all valid documents so far.
 	Warnings []string
+
+	enforces map[dcos.AppID]bool // see Enforce
 }
 
 // PublicRole is the role that the Marathon of DC/OS writes into every definition that

@@ -31,11 +31,12 @@ type thing struct {
 // outline is the part of a document that counts before it is parsed, and that parsers fill in
 // with defaults.
 type outline struct {
-	ID        string
-	Instances any
-	Scaling   struct{ Instances any }
-	Apps      []outline
-	Groups    []outline
+	ID          string
+	EnforceRole *bool
+	Instances   any
+	Scaling     struct{ Instances any }
+	Apps        []outline
+	Groups      []outline
 }
 
 // read reads all documents. Secrets come first, because the others use them.
@@ -46,6 +47,7 @@ func (p *planner) read() {
 		}
 	}
 	p.settleSecrets()
+	reading := p.enforcing()
 	for i, doc := range p.request.Documents {
 		at := place{document: i}
 		if len(doc.Definition) > maxDefinition {
@@ -54,7 +56,7 @@ func (p *planner) read() {
 		}
 		var o outline
 		_ = json.Unmarshal(doc.Definition, &o) // the parsers report mistakes
-		how := p.Reading
+		how := reading
 		switch kind := manifest.Kind(doc.Kind); kind {
 		case manifest.Secret:
 		case manifest.App, manifest.Pod:
@@ -70,6 +72,29 @@ func (p *planner) read() {
 		}
 		p.warn(at, how.Warnings...)
 	}
+}
+
+// enforcing returns how documents are read: the role that one of them enforces applies to all
+// others, whatever their order.
+func (p *planner) enforcing() app.Reading {
+	how := p.Reading
+	for _, doc := range p.request.Documents {
+		var o outline
+		if doc.Kind != string(manifest.Group) || len(doc.Definition) > maxDefinition {
+			continue
+		}
+		_ = json.Unmarshal(doc.Definition, &o) // the parser reports mistakes
+		tops := []outline{o}
+		if resolve(state.RootGroup, o.ID) == state.RootGroup {
+			tops = o.Groups
+		}
+		for _, g := range tops {
+			if g.EnforceRole != nil {
+				how.Enforce(resolve(state.RootGroup, g.ID), *g.EnforceRole)
+			}
+		}
+	}
+	return how
 }
 
 // add adds a thing, and reports whether it is the first with its id.

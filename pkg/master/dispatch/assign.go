@@ -233,6 +233,9 @@ func (c *Core) launch(id dcos.TaskID, node *dcos.Node, features uint32) (dcos.La
 		return dcos.Launch{}, fmt.Errorf("dcos %s on node %s cannot %s: upgrade it", node.Version, node.ID, f.Words)
 	}
 	l := launch.New(app, t, node)
+	if c.view.EnforcedRole(app.ID) != "" {
+		launch.InEnforcingGroup(&l)
+	}
 	if cluster, _ := c.view.Cluster(); cluster.Level >= traffic.Level {
 		l.Checks = append(l.Checks, launch.Listening(app, t, features)...)
 	}
