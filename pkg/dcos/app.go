@@ -87,6 +87,8 @@ type App struct {
 	// Only frameworks can ask for these two.
 	MaxRunMillis int64  `cbor:"226,keyasint,omitempty" since:"4"`
 	Argv0        string `cbor:"227,keyasint,omitempty" since:"4"`
+	// Framework is set for the apps of frameworks.
+	Framework *FrameworkOf `cbor:"213,keyasint,omitempty" since:"4"`
 }
 
 // Done reports whether a task has done the work of an app that runs once. A command of
@@ -97,7 +99,7 @@ func (a *App) Done(t *Task) bool {
 	if !a.Once {
 		return false
 	}
-	if a.Run != nil { // the run decides about another attempt
+	if a.Transient() { // the owner decides about another attempt
 		return t.State.Terminal()
 	}
 	mayHaveRun := t.StartedAt != 0 || t.Exit != nil || t.State == TaskLost

@@ -13,23 +13,27 @@ func (a *App) Owner() AppID {
 }
 
 // Managed reports whether only its owner changes the app and reports how it fares.
-func (a *App) Managed() bool { return a.Member != nil || a.Run != nil }
+func (a *App) Managed() bool { return a.Member != nil || a.Transient() }
 
-// Listed reports whether users see the app among apps and in groups. Of a run they see only
-// the tasks.
-func (a *App) Listed() bool { return a.Run == nil }
+// Transient reports whether the app lasts only as long as its tasks, which its owner, a run or
+// a framework, alone makes.
+func (a *App) Transient() bool { return a.Run != nil || a.Framework != nil }
+
+// Listed reports whether users see the app among apps and in groups. Of a run or a framework
+// they see only the tasks.
+func (a *App) Listed() bool { return !a.Transient() }
 
 // MovesItself reports whether the app's tasks leave a node that is drained or lost by the
-// app's own strategies. Otherwise its owner decides when. The tasks of a run do: they end by
-// themselves, at the deadline of the drain, or when they are given up.
+// app's own strategies. Otherwise its owner decides when. The tasks of runs and frameworks do: they
+// end by themselves, at the deadline of the drain, or when they are given up.
 func (a *App) MovesItself() bool { return a.Member == nil }
 
 // OwnerKeepsVolumes reports whether the app has one set of volumes, which its owner grows
 // and gives up. Other apps have a set for each instance, which users give up.
 func (a *App) OwnerKeepsVolumes() bool { return a.Member != nil }
 
-// Named reports whether the app's tasks can be found by name.
-func (a *App) Named() bool { return !a.IsCommand() && a.Run == nil }
+// Named reports whether the app's tasks can be found by its name.
+func (a *App) Named() bool { return !a.IsCommand() && !a.Transient() }
 
 // IsInstance reports whether the app is an instance of a service.
 func (a *App) IsInstance() bool { return a.Member != nil && a.Member.Run == 0 }

@@ -107,6 +107,8 @@ type Reservation struct {
 	// Instance is the instance that it was made for. Another one may use it
 	// later.
 	Instance string `cbor:"9,keyasint,omitempty" since:"2"`
+	// Below holds the levels that the reservation refines.
+	Below Stack `cbor:"213,keyasint,omitempty" since:"4"`
 }
 
 // VolumeID identifies a persistent volume. The proposer chooses it and never
@@ -135,6 +137,12 @@ type Volume struct {
 	Dropped bool `cbor:"21,keyasint,omitempty" since:"2"`
 	// FreedAt is when its last task ended. Written by state.
 	FreedAt Time `cbor:"22,keyasint,omitempty" since:"4"`
+	// Name and Shared are as in PortionVolume. A shared volume has no Task.
+	Name   string `cbor:"213,keyasint,omitempty" since:"4"`
+	Shared bool   `cbor:"214,keyasint,omitempty" since:"4"`
+	// Borrowers counts the live containers of frameworks that use it without being its Task.
+	// Written by state.
+	Borrowers uint32 `cbor:"215,keyasint,omitempty" since:"4"`
 }
 
 // TaskHold holds the reservation and volumes that a task uses, and details that
@@ -153,6 +161,14 @@ type TaskHold struct {
 	// Containers are the states of a pod's containers, in the order of its
 	// definition; nil until the agent has reported them.
 	Containers []ContainerState `cbor:"61,keyasint,omitempty" since:"2"`
+
+	// Draws take the place of Reservation in the container of a framework. What they leave
+	// of its Need is unreserved.
+	Draws []Draw `cbor:"213,keyasint,omitempty" since:"4"`
+	// KillGraceMillis, if set, replaces the grace period of the task's app and its containers.
+	KillGraceMillis *int64 `cbor:"214,keyasint,omitempty" since:"4"`
+	// Guest means that an older group of the same default executor holds the executor's resources.
+	Guest bool `cbor:"215,keyasint,omitempty" since:"4"`
 }
 
 // Updated returns the hold of a task after its agent has reported an address and

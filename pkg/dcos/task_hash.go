@@ -50,6 +50,7 @@ func AppendTaskHash(b []byte, t *Task) []byte {
 			b = binary.LittleEndian.AppendUint32(b, uint32(c.Code))
 			b = binary.LittleEndian.AppendUint64(b, uint64(c.Since))
 		}
+		b = h.appendFrameworkHash(b)
 	}
 	if t.Unreachable != 0 {
 		b = append(b, 3)
@@ -58,6 +59,23 @@ func AppendTaskHash(b []byte, t *Task) []byte {
 	if t.Health != 0 {
 		b = append(b, 4)
 		b = binary.LittleEndian.AppendUint32(b, uint32(t.Health))
+	}
+	return b
+}
+
+// appendFrameworkHash appends the fields that only the containers of frameworks have.
+func (h *TaskHold) appendFrameworkHash(b []byte) []byte {
+	for _, d := range h.Draws {
+		b = AppendText(append(b, 213), string(d.Reservation))
+		for _, n := range [...]int64{int64(d.Resources.CPUs), int64(d.Resources.Mem), int64(d.Resources.Disk), d.Resources.GPUs} {
+			b = binary.LittleEndian.AppendUint64(b, uint64(n))
+		}
+	}
+	if h.KillGraceMillis != nil {
+		b = binary.LittleEndian.AppendUint64(append(b, 214), uint64(*h.KillGraceMillis))
+	}
+	if h.Guest {
+		b = append(b, 215)
 	}
 	return b
 }

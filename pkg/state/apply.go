@@ -54,6 +54,8 @@ func (s *Store) Apply(index dcos.Index, entry []byte) (Commit, []Result, error) 
 	}
 	x := newTxn(s.t, s.sums)
 	x.taskSlots = &s.taskSlots
+	x.cause = causeExpire
+	x.sweepContainers()
 	results := make([]Result, 0, len(proposals))
 	for _, p := range proposals {
 		results = append(results, x.propose(p))
@@ -125,6 +127,7 @@ func (x *txn) do(c Command) Item {
 	}
 	function := x.t.hashFunction()
 	item := kind.apply(x, c)
+	x.followContainers()
 	if x.t.hashFunction() != function { // the command has raised the level
 		x.t.sum = x.t.hashAll(x.sums)
 	}

@@ -151,14 +151,14 @@ func (r *AppRow) wire() *appRowWire {
 // App returns an app, even if it is being deleted.
 func (v View) App(id dcos.AppID) (*AppRow, bool) { return v.t.apps.Get(string(id)) }
 
-// Apps yields all apps but those of runs, in the order of their ids.
+// Apps yields all apps but those of runs and frameworks, in the order of their ids.
 func (v View) Apps() iter.Seq[*AppRow] {
 	return func(yield func(*AppRow) bool) {
 		v.t.apps.Scan(func(_ string, row *AppRow) bool { return !row.App.Listed() || yield(row) })
 	}
 }
 
-// AllApps is like Apps, but includes the apps of runs.
+// AllApps is like Apps, but includes the apps of runs and frameworks.
 func (v View) AllApps() iter.Seq[*AppRow] { return v.t.apps.All() }
 
 // Outdated reports whether a task runs another configuration than the current
@@ -205,7 +205,11 @@ func (x *txn) setAppRow(before, after *AppRow) {
 // reindexApp numbers the apps and counts the service ports and virtual IPs
 // that definitions name.
 func (t *tables) reindexApp(before, after *AppRow) {
-	t.reindexRoutes(before, after)
+	if cmp.Or(after, before).App.Framework != nil { // its labels claim no routes
+		t.frameworks.reindexApp(before, after)
+	} else {
+		t.reindexRoutes(before, after)
+	}
 	count := func(row *AppRow, by int) {
 		for _, p := range row.App.Ports {
 			if p.Port < firstServicePort || p.Port > lastServicePort {
@@ -283,8 +287,8 @@ func (x *txn) checkPut(c *PutApp) (*AppRow, error) {
 	switch {
 	case c.Mode > PutUpdate:
 		return nil, fmt.Errorf("%w: app %s: mode %d", dcos.ErrInvalid, id, c.Mode)
-	case c.App.Run != nil:
-		return nil, fmt.Errorf("%w: app %s: only a run makes the app of a run", dcos.ErrInvalid, id)
+	case c.App.Transient():
+		return nil, fmt.Errorf("%w: app %s: only a run or a framework makes such an app", dcos.ErrInvalid, id)
 	case c.Mode == PutCreate && visible:
 		return nil, fmt.Errorf("%w: app %s exists already", dcos.ErrConflict, id)
 	case c.Mode == PutUpdate && !visible:

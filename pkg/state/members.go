@@ -32,8 +32,8 @@ func (v View) CheckUser(id dcos.AppID) error {
 	switch row, ok := v.App(id); {
 	case !ok || !row.App.Managed():
 		return nil
-	case row.App.Run != nil:
-		return errRunApp(row.App)
+	case row.App.Transient():
+		return errOwnedApp(row.App)
 	default:
 		return ErrMember{Pod: id, Service: row.App.Owner()}
 	}
@@ -42,7 +42,7 @@ func (v View) CheckUser(id dcos.AppID) error {
 // checkUser is View.CheckUser for the present command. The system may change the pods of
 // services, and so may users together with the service.
 func (x *txn) checkUser(id dcos.AppID) error {
-	if row, ok := x.t.apps.Get(string(id)); !ok || row.App.Run == nil && (x.principal == "" || x.withService) {
+	if row, ok := x.t.apps.Get(string(id)); !ok || !row.App.Transient() && (x.principal == "" || x.withService) {
 		return nil
 	}
 	return View{x.t}.CheckUser(id)

@@ -220,11 +220,6 @@ func (x *txn) stopRun(r *dcos.Run, why string) {
 	}
 }
 
-// errRunApp is the answer to a command for apps that names the app of a run.
-func errRunApp(a *dcos.App) error {
-	return fmt.Errorf("%w: %s is the work of run %s, which alone changes it: stop the run instead", dcos.ErrConflict, a.ID, a.Run.Run)
-}
-
 // ofRun reports whether a task belongs to a run.
 func (t *tables) ofRun(k *dcos.Task) bool {
 	if t.jobs.active.Len() == 0 {

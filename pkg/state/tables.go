@@ -64,6 +64,7 @@ type tables struct {
 	vips          vipIndex
 	overlay       overlayIndex
 	jobs          jobIndex
+	frameworks    frameworkIndex
 
 	// Usage of roles, reservations and volumes, see usage.go:
 	pool                 pool
@@ -80,6 +81,7 @@ func newTables() *tables {
 		versions:             cow.NewSet(lessVersion),
 		overlay:              newOverlayIndex(),
 		jobs:                 newJobIndex(),
+		frameworks:           newFrameworkIndex(),
 		irregular:            cow.NewSet(lessInstance),
 		endedByApp:           cow.NewSet(lessEndedByApp),
 		endedByTime:          cow.NewSet(lessEndedByTime),
@@ -104,7 +106,7 @@ func (t *tables) copy() *tables {
 	c.servicePorts, c.deploymentOf, c.claims = t.servicePorts.Copy(), t.deploymentOf.Copy(), t.claims.Copy()
 	c.vips = t.vips.copy()
 	c.overlay = t.overlay.copy()
-	c.jobs = t.jobs.copy()
+	c.jobs, c.frameworks = t.jobs.copy(), t.frameworks.copy()
 	c.pool = t.pool.copy()
 	return &c
 }

@@ -75,7 +75,10 @@ func history(k *dcos.Task) bool { return k.Final && k.State.Terminal() }
 // for a new task, after for a removed one.
 func (t *tables) reindex(before, after *dcos.Task, s slots.Slot) {
 	t.countTask(before, after)
-	if before != nil && after != nil && before.Version != after.Version && before.Live() && after.Live() { // resized
+	if of := t.frameworkOf(cmp.Or(after, before)); of != nil {
+		t.frameworks.reindexContainer(of, before, after)
+	}
+	if before != nil && after != nil && before.Live() && after.Live() && resized(before, after) {
 		t.unbookTask(before, s)
 		t.bookTask(after, s)
 	}
@@ -99,6 +102,11 @@ func (t *tables) reindex(before, after *dcos.Task, s slots.Slot) {
 		n, _ := t.waiting.Get(after.App)
 		t.waiting.Set(after.App, n+1)
 	}
+}
+
+// resized reports whether a task may hold other resources than before.
+func resized(before, after *dcos.Task) bool {
+	return before.Version != after.Version || !before.Need.Equal(after.Need)
 }
 
 // unindex removes the index entries that apply to before but not to after.

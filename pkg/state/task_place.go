@@ -156,7 +156,13 @@ func (x *txn) attach(k *dcos.Task) {
 // detach releases the volumes of a task that ends.
 func (x *txn) detach(k *dcos.Task) {
 	for _, id := range k.Hold.Volumes {
-		if old, ok := x.t.volumes.Get(string(id)); ok && old.Task == k.ID {
+		old, ok := x.t.volumes.Get(string(id))
+		if ok && old.Task != k.ID && old.Borrowers > 0 {
+			v := *old
+			v.Borrowers, v.FreedAt = v.Borrowers-1, x.t.time
+			x.setVolume(old, &v)
+		}
+		if ok && old.Task == k.ID {
 			v := *old
 			v.Task = ""
 			if x.t.level() >= 4 {

@@ -113,7 +113,7 @@ func (x *txn) endTask(before, after *dcos.Task) {
 		after.Message = before.Message // the run's history tells why; its agent knows only how
 	}
 	x.putTask(before, after)
-	if after.Goal == dcos.GoalRun && !ofRun { // a run has pauses and a record of its own
+	if after.Goal == dcos.GoalRun && !ofRun && x.t.frameworkApp(after) == nil { // their owners have pauses and records of their own
 		x.recordFailure(after)
 	}
 	if history(after) {

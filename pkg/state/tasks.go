@@ -125,6 +125,9 @@ func (t *tables) linkTask(k *dcos.Task) error {
 			}
 		}
 	}
+	if err := t.checkDraws(k); err != nil {
+		return err
+	}
 	if !slices.Equal(resource.NewRanges(k.Need.Ports...), k.Need.Ports) {
 		return fmt.Errorf("task %s: ports %s are not sorted, disjoint ranges", k.ID, k.Need.Ports)
 	}
@@ -169,6 +172,9 @@ func (x *txn) putTask(before, after *dcos.Task) {
 	if before.Hold != nil && before.Live() && !after.Live() {
 		x.detach(before)
 		x.returnAddress(before)
+	}
+	if a := x.t.frameworkApp(after); a != nil {
+		x.unfollowed = append(x.unfollowed, containerChange{a, before, after})
 	}
 }
 
@@ -229,8 +235,8 @@ func (x *txn) addTasks(c AddTasks) error {
 	switch {
 	case err != nil:
 		return err
-	case def.Run != nil:
-		return errRunApp(def)
+	case def.Transient():
+		return errOwnedApp(def)
 	case c.Count == 0 || c.Count > MaxAddTasks:
 		return fmt.Errorf("%w: %d tasks at once, expected 1 to %d", dcos.ErrInvalid, c.Count, MaxAddTasks)
 	case c.First != row.NextOrdinal:
@@ -319,8 +325,8 @@ func (x *txn) retryTask(id dcos.TaskID, at dcos.Version) error {
 	if err != nil {
 		return err
 	}
-	if def.Run != nil {
-		return errRunApp(def)
+	if def.Transient() {
+		return errOwnedApp(def)
 	}
 	past := *old
 	past.Final = true
@@ -344,8 +350,8 @@ func (x *txn) stopTask(id dcos.TaskID, final bool, message string) error {
 	if !ok {
 		return fmt.Errorf("%w: task %s", dcos.ErrNotFound, id)
 	}
-	if final && x.t.ofRun(old) {
-		final = false // its run decides whether another attempt follows
+	if final && (x.t.ofRun(old) || x.t.frameworkApp(old) != nil) {
+		final = false // its owner decides whether another attempt follows
 	}
 	k := *old
 	k.Final = k.Final || final

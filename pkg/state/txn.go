@@ -20,6 +20,10 @@ type txn struct {
 	serial      uint64 // distinguishes deployments started in this entry
 	audited     int    // audit rows written in this entry
 	withService bool   // the commands being applied together change a service
+	serials     uint64 // see nextSerial
+	acceptedAt  uint64 // the serial at which the current Accept began
+	// unfollowed are the changes of containers that their frameworks' tasks have yet to follow.
+	unfollowed []containerChange
 	// group is the deployment whose action is being carried out, if any.
 	group *GroupDeployment
 	// fatal is an error that must stop the process. The whole entry is then

@@ -93,22 +93,26 @@ func (t *tables) useRole(role dcos.RoleID, change func(*roleUse)) {
 // bookUse updates the usage of the role or the reservation of a task. sign is 1
 // when the task becomes live and -1 when it ends.
 func (t *tables) bookUse(k *dcos.Task, sign int) {
-	need := amountsOf(k.Need)
-	if sign < 0 {
-		need = amounts{}.minus(need)
-	}
-	if k.Hold == nil || k.Hold.Reservation == "" {
+	need := signed(k.Need, sign)
+	switch a := t.frameworkApp(k); {
+	case a != nil:
+		t.bookContainer(a, k, need, sign)
+	case k.Hold == nil || k.Hold.Reservation == "":
 		t.useRole(t.roleOf(k.App), func(u *roleUse) { u.unreserved = u.unreserved.plus(need) })
-		return
+	default:
+		t.bookReserved(k.Node, k.Hold.Reservation, need, sign)
 	}
-	id := k.Hold.Reservation
+}
+
+// bookReserved is bookUse for what a task takes from one reservation. need has the sign already.
+func (t *tables) bookReserved(node dcos.NodeID, id dcos.ReservationID, need amounts, sign int) {
 	u, _ := t.reservationUse.Get(id)
 	u.used, u.tasks = u.used.plus(need), u.tasks+sign
 	t.setUse(id, u)
-	if old, ok := t.reserved.Get(k.Node); ok {
+	if old, ok := t.reserved.Get(node); ok {
 		next := *old
 		next.used = next.used.plus(need)
-		t.reserved.Set(k.Node, &next)
+		t.reserved.Set(node, &next)
 	}
 }
 

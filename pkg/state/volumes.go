@@ -125,6 +125,7 @@ func (x *txn) createVolume(c CreateVolume) error {
 		return err
 	}
 	v.Reservation, v.Node, v.CreatedAt, v.Task, v.Epoch, v.Dropped, v.FreedAt = r.ID, r.Node, x.t.time, "", 0, false, 0
+	v.Borrowers = 0
 	x.setVolume(nil, &v)
 	return nil
 }
@@ -157,6 +158,8 @@ func (x *txn) unusedVolume(id dcos.VolumeID) (*dcos.Volume, error) {
 		return nil, fmt.Errorf("%w: volume %s", dcos.ErrNotFound, id)
 	case v.Task != "":
 		return nil, fmt.Errorf("%w: volume %s is in use by task %s", dcos.ErrConflict, id, v.Task)
+	case v.Borrowers > 0:
+		return nil, fmt.Errorf("%w: volume %s is in use by %d tasks", dcos.ErrConflict, id, v.Borrowers)
 	case v.Dropped:
 		return nil, fmt.Errorf("%w: volume %s is being destroyed", dcos.ErrConflict, id)
 	}
@@ -197,6 +200,12 @@ func (x *txn) dropVolume(c DropVolume) error {
 		return fmt.Errorf("%w: volume %s", dcos.ErrNotFound, c.ID)
 	}
 	r, ok := x.t.reservations.Get(string(v.Reservation))
+	if ok && dynamic(r) && v.Dropped {
+		return nil
+	}
+	if ok && dynamic(r) {
+		return x.discardVolume(v.ID)
+	}
 	if !ok || r.App == "" {
 		return fmt.Errorf("%w: volume %s was not made for an app: destroy-volume is for it", dcos.ErrConflict, c.ID)
 	}
@@ -257,7 +266,7 @@ func (x *txn) volumesGone(c VolumesGone) error {
 		}
 		x.setVolume(v, nil)
 		r, ok := x.t.reservations.Get(string(v.Reservation))
-		if u, used := x.t.reservationUse.Get(v.Reservation); ok && r.App != "" && (!used || u == (reservationUse{})) {
+		if u, used := x.t.reservationUse.Get(v.Reservation); ok && (r.App != "" || r.Role == "") && (!used || u == (reservationUse{})) {
 			x.setReservation(r, nil)
 		}
 	}

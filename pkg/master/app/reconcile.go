@@ -52,7 +52,7 @@ func (c *census) decide() {
 	case c.row.Deleting:
 		c.delete()
 	case c.overdue():
-	case c.row.App.Run != nil: // its run makes and ends its tasks
+	case c.row.App.Transient(): // its owner makes and ends its tasks
 	default:
 		if !c.takeCare() {
 			c.deploy()
