@@ -30,7 +30,7 @@ func (r *Runtime) madeBy(id dcos.TaskID, c net.Conn) (bool, error) {
 		return false, nil
 	}
 	link := fmt.Sprintf("socket:[%d]", inode)
-	return slices.ContainsFunc(pids, func(pid int) bool { return holds(pid, link) }), err
+	return slices.ContainsFunc(pids, func(pid int) bool { return hasDescriptor(pid, link) }), err
 }
 
 // The layout of inet_diag_req_v2 and inet_diag_msg, see sock_diag(7).
@@ -116,8 +116,8 @@ func descendants(shim int) ([]int, error) {
 	return all, err
 }
 
-// holds reports whether a process has a descriptor whose link in /proc reads as given.
-func holds(pid int, link string) bool {
+// hasDescriptor reports whether a process has a descriptor whose link in /proc reads as given.
+func hasDescriptor(pid int, link string) bool {
 	dir := fmt.Sprintf("/proc/%d/fd", pid)
 	entries, _ := os.ReadDir(dir) // the process may have ended
 	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
