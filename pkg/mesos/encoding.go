@@ -1,3 +1,7 @@
+// Package mesos has the encodings of Mesos' v1 API: Mesos' own JSON, protobuf, and the
+// records in which both are streamed. The packages below it have the messages.
+//
+// Decoding never panics, and its memory is bounded by MaxValues and the size of the input.
 package mesos
 
 import (

@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
+	"slices"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -60,6 +62,30 @@ func (t taskUsage) Newest() map[dcos.TaskID]client.UsageSample {
 
 // Measure implements v1.TaskUsage.
 func (t taskUsage) Measure(ctx context.Context, id dcos.TaskID) (client.TaskUsage, error) {
+	out, err := t.counters(id)
+	if err != nil {
+		return out, err
+	}
+	// Measuring a sandbox with very many files takes too long.
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	if n, err := t.boxes.Usage(ctx, id); err == nil {
+		out.DiskBytes = &n
+	}
+	return out, nil
+}
+
+// all returns what each running task uses, without its disk.
+func (t taskUsage) all() (out []client.TaskUsage) {
+	for _, id := range slices.Sorted(maps.Keys(t.meter.Newest())) {
+		if u, err := t.counters(id); err == nil { // or it has just ended
+			out = append(out, u)
+		}
+	}
+	return out
+}
+
+func (t taskUsage) counters(id dcos.TaskID) (client.TaskUsage, error) {
 	m, err := t.meter.Measure(id)
 	if err != nil {
 		return client.TaskUsage{}, err
@@ -71,12 +97,6 @@ func (t taskUsage) Measure(ctx context.Context, id dcos.TaskID) (client.TaskUsag
 	}
 	for i, s := range m.Window {
 		out.Window[i] = sampleOf(s)
-	}
-	// Measuring a sandbox with very many files takes too long.
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
-	defer cancel()
-	if n, err := t.boxes.Usage(ctx, id); err == nil {
-		out.DiskBytes = &n
 	}
 	return out, nil
 }

@@ -1,19 +1,23 @@
 package mesos
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
+	"io"
 	"log/slog"
 	"net/http"
-	"slices"
 	"strings"
+	"time"
 
 	"github.com/dcos-go/dcos/pkg/agent/console"
 	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/auth"
+	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/mesos"
+	"github.com/dcos-go/dcos/pkg/mesos/agentpb"
+	"github.com/dcos-go/dcos/pkg/mesos/mesospb"
 )
 
 // Console runs programs in the containers of tasks and attaches to their
@@ -30,7 +34,9 @@ var _ Console = (*console.Sessions)(nil)
 type AgentConfig struct {
 	Node    dcos.NodeID
 	Console Console
-	Log     *slog.Logger
+	// Usage returns what each running container uses.
+	Usage func() []client.TaskUsage
+	Log   *slog.Logger
 }
 
 type agentServer struct {
@@ -39,7 +45,8 @@ type agentServer struct {
 }
 
 // AgentRoutes returns the calls of Mesos' agent API that give people access to
-// running tasks. The id of a task's container is the task's id.
+// running tasks. The id of a task's container is the task's id. Masters answer the calls
+// that only read; see NodeRoutes.
 func AgentRoutes(c AgentConfig) api.Dialect {
 	a := &agentServer{AgentConfig: c, sessions: sessions{byName: map[string]*session{}}}
 	d := api.Dialect{Name: "mesos agent", WriteError: writeError}
@@ -49,113 +56,130 @@ func AgentRoutes(c AgentConfig) api.Dialect {
 			Stream: true, Upload: api.Endless, Handler: api.Handle(c.Log, writeError, a.call),
 		})
 	}
+	d.Routes = append(d.Routes, api.Route{Method: http.MethodGet, Pattern: statisticsRoute, Access: api.LoggedIn, Handler: a.statistics})
 	return d
 }
 
-// The media types of messages and of streams of messages.
-const (
-	typeJSON   = "application/json"
-	typePB     = "application/x-protobuf"
-	typeStream = "application/recordio"
-)
+// typeStream is the media type of a stream of records.
+const typeStream = "application/recordio"
 
-// codec is the media type of a message: typeJSON or typePB.
-type codec string
-
-func parseCodec(name string) (codec, bool) {
-	name, _, _ = strings.Cut(name, ";")
-	return codec(name), name == typeJSON || name == typePB
-}
-
-func (c codec) decode(b []byte, into any) error {
-	if c == typePB {
-		return mesos.Unmarshal(b, into)
-	}
-	return api.DecodeJSON(b, into)
-}
-
-func (c codec) encode(message any) ([]byte, error) {
-	if c == typePB {
-		return mesos.Marshal(message), nil
-	}
-	return json.Marshal(message)
-}
-
-// negotiate returns the codec of a request, whether the request is a stream of
-// records, and the codec for the response.
-func negotiate(h http.Header) (in codec, stream bool, out codec, err error) {
-	kind, _, _ := strings.Cut(h.Get("Content-Type"), ";")
-	message := h.Get("Message-Content-Type")
-	var known bool
+// negotiate returns the encoding of a call to an agent, whether it is a stream of records,
+// and the encoding for the answer.
+func negotiate(r *http.Request) (in mesos.Encoding, stream bool, out mesos.Encoding, err error) {
+	kind, _, _ := strings.Cut(r.Header.Get("Content-Type"), ";")
+	message := r.Header.Get("Message-Content-Type")
+	in, known := mesos.EncodingOf(message)
 	switch stream = kind == typeStream; {
-	case kind == "" || stream && message == "":
-		return "", false, "", fmt.Errorf("%w: expected a Content-Type and, for %s, a Message-Content-Type", dcos.ErrInvalid, typeStream)
-	case stream:
-		in, known = parseCodec(message)
-	default:
-		in, known = parseCodec(kind)
-		known = known && message == ""
+	case stream && message == "":
+		err = fmt.Errorf("%w: expected a Message-Content-Type with %s", dcos.ErrInvalid, typeStream)
+	case stream && !known, !stream && message != "":
+		err = fmt.Errorf("%w: Message-Content-Type %.80q: expected JSON or protobuf, and only with %s", errMedia, message, typeStream)
+	case !stream:
+		in, err = requestEncoding(r)
 	}
-	if !known {
-		return "", false, "", fmt.Errorf("%w: %.80q: expected %s or %s", errMedia, kind+" "+message, typeJSON, typePB)
+	if err != nil {
+		return in, stream, out, err
 	}
-	accept := strings.Split(strings.ReplaceAll(strings.Join(h.Values("Accept"), ","), " ", ""), ",")
-	accepts := func(name string) bool {
-		return accept[0] == "" || slices.ContainsFunc(accept, func(a string) bool { a, _, _ = strings.Cut(a, ";"); return a == name || a == "*/*" })
-	}
-	if wanted := h.Get("Message-Accept"); wanted != "" {
-		if out, known = parseCodec(wanted); !known || !accepts(typeStream) {
-			return "", false, "", fmt.Errorf("%w: Message-Accept %.80q", errAccept, wanted)
+	accept := r.Header.Values("Accept")
+	if wanted := r.Header.Get("Message-Accept"); wanted != "" {
+		if out, known = mesos.EncodingOf(wanted); !known || !mesos.Accepts(accept, typeStream) {
+			err = fmt.Errorf("%w: Message-Accept %.80q: expected JSON or protobuf, and %s in Accept", errAccept, wanted, typeStream)
 		}
-		return in, stream, out, nil
+		return in, stream, out, err
 	}
-	for _, name := range []string{string(in), typeJSON, typePB} {
-		if accepts(name) {
-			return in, stream, codec(name), nil
-		}
+	if mesos.Accepts(accept, in.MediaType()) {
+		return in, stream, in, nil
 	}
-	return "", false, "", fmt.Errorf("%w: Accept %.80q: expected %s or %s, or %s with Message-Accept", errAccept, h.Get("Accept"), typeJSON, typePB, typeStream)
+	out, err = answerEncoding(r)
+	return in, stream, out, err
 }
 
-// maxCall bounds a call, and a record in a stream of calls, in bytes.
-const maxCall = 1 << 20
+// maxAgentCall bounds a call, and a record in a stream of calls, in bytes.
+const maxAgentCall = 1 << 20
+
+// readAgentCall reads a call that is not a stream.
+func readAgentCall(r *http.Request, in mesos.Encoding) (*agentpb.Call, error) {
+	b, err := io.ReadAll(io.LimitReader(r.Body, maxAgentCall+1))
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("%w: read the call: %w", dcos.ErrInvalid, err)
+	case len(b) > maxAgentCall:
+		return nil, fmt.Errorf("%w: expected at most %d bytes", api.ErrTooLarge, maxAgentCall)
+	}
+	c := &agentpb.Call{}
+	return c, in.Unmarshal(b, c)
+}
 
 func (a *agentServer) call(w http.ResponseWriter, r *http.Request) error {
 	if node := r.PathValue("node"); node != string(a.Node) {
 		return fmt.Errorf("this is node %s, not %.80q: %w", a.Node, node, dcos.ErrNotFound)
 	}
-	in, stream, out, err := negotiate(r.Header)
+	in, stream, out, err := negotiate(r)
 	if err != nil {
 		return err
 	}
 	if stream {
 		return a.attachInput(w, r, in)
 	}
-	var c mesos.Call
-	b, err := readAtMost(r.Body, maxCall)
-	if err == nil {
-		err = in.decode(b, &c)
-	}
+	c, err := readAgentCall(r, in)
 	if err != nil {
 		return err
 	}
-	switch {
-	case c.Type == "LAUNCH_NESTED_CONTAINER_SESSION" && c.LaunchSession != nil:
-		return a.launch(w, r, c.LaunchSession, out)
-	case c.Type == "ATTACH_CONTAINER_OUTPUT" && c.AttachOutput != nil:
-		return a.attachOutput(w, r, c.AttachOutput.ContainerID, out)
-	case c.Type == "WAIT_NESTED_CONTAINER" && c.WaitNested != nil:
-		return a.wait(w, r, c.WaitNested.ContainerID, out, func(s *mesos.WaitResult) *mesos.Response { return &mesos.Response{Type: c.Type, WaitNested: s} })
-	case c.Type == "WAIT_CONTAINER" && c.Wait != nil:
-		return a.wait(w, r, c.Wait.ContainerID, out, func(s *mesos.WaitResult) *mesos.Response { return &mesos.Response{Type: c.Type, Wait: s} })
-	case c.Type == "KILL_NESTED_CONTAINER" && c.KillNested != nil:
-		return a.sessions.kill(c.KillNested)
-	case c.Type == "KILL_CONTAINER" && c.Kill != nil:
-		return a.sessions.kill(c.Kill)
-	case c.Type == "REMOVE_NESTED_CONTAINER" && c.RemoveNested != nil:
-		return a.sessions.remove(c.RemoveNested.ContainerID)
-	case c.Type == "REMOVE_CONTAINER" && c.Remove != nil:
-		return a.sessions.remove(c.Remove.ContainerID)
+	switch c.GetType() { // a missing field is refused as a missing container_id
+	case agentpb.Call_LAUNCH_NESTED_CONTAINER_SESSION:
+		return a.launch(w, r, c.GetLaunchNestedContainerSession(), out)
+	case agentpb.Call_ATTACH_CONTAINER_OUTPUT:
+		return a.attachOutput(w, r, c.GetAttachContainerOutput().GetContainerId(), out)
+	case agentpb.Call_WAIT_NESTED_CONTAINER:
+		return a.wait(w, r, c.GetWaitNestedContainer().GetContainerId(), out, func(status *int32) *agentpb.Response {
+			return &agentpb.Response{Type: new(agentpb.Response_WAIT_NESTED_CONTAINER), WaitNestedContainer: &agentpb.Response_WaitNestedContainer{ExitStatus: status}}
+		})
+	case agentpb.Call_WAIT_CONTAINER:
+		return a.wait(w, r, c.GetWaitContainer().GetContainerId(), out, func(status *int32) *agentpb.Response {
+			return &agentpb.Response{Type: new(agentpb.Response_WAIT_CONTAINER), WaitContainer: &agentpb.Response_WaitContainer{ExitStatus: status}}
+		})
+	case agentpb.Call_KILL_NESTED_CONTAINER:
+		return a.sessions.kill(c.GetKillNestedContainer().GetContainerId(), c.GetKillNestedContainer().GetSignal())
+	case agentpb.Call_KILL_CONTAINER:
+		return a.sessions.kill(c.GetKillContainer().GetContainerId(), c.GetKillContainer().GetSignal())
+	case agentpb.Call_REMOVE_NESTED_CONTAINER:
+		return a.sessions.remove(c.GetRemoveNestedContainer().GetContainerId())
+	case agentpb.Call_REMOVE_CONTAINER:
+		return a.sessions.remove(c.GetRemoveContainer().GetContainerId())
 	}
-	return fmt.Errorf("%w: call of type %.80q: the type is not supported, or its field is missing", dcos.ErrInvalid, c.Type)
+	return noAgentCall(c)
+}
+
+// noAgentCall returns the refusal of a call that agents do not have.
+func noAgentCall(c *agentpb.Call) error {
+	switch {
+	case c.Type == nil:
+		return fmt.Errorf("%w: expected the field type, with the name of a call", dcos.ErrInvalid)
+	case c.GetType() == agentpb.Call_LAUNCH_CONTAINER || c.GetType() == agentpb.Call_LAUNCH_NESTED_CONTAINER:
+		return fmt.Errorf("%w: %s: a container that outlives its caller must be a task; use LAUNCH_NESTED_CONTAINER_SESSION, or launch a task group", errNoCall, c.GetType())
+	}
+	return fmt.Errorf("%w: dcos' agents do not have the call %s", errNoCall, c.GetType())
+}
+
+// statisticsRoute is where masters ask an agent what its containers use.
+const statisticsRoute = "/system/v1/statistics"
+
+// statistics answers with the containers that run, in protobuf. The master adds whose they are.
+func (a *agentServer) statistics(w http.ResponseWriter, _ *http.Request) {
+	var out agentpb.Response_GetContainers
+	now := seconds(dcos.TimeOf(time.Now()))
+	for _, u := range a.Usage() {
+		s := &mesospb.ResourceStatistics{
+			Timestamp: &now, CpusUserTimeSecs: &u.CPUSeconds, CpusSystemTimeSecs: new(0.0), CpusThrottledTimeSecs: &u.ThrottledSeconds,
+			CpusLimit: new(cmp.Or(u.CPULimit, u.CPUs)), CpusSoftLimit: &u.CPUs,
+			MemLimitBytes: new(uint64(u.MemLimit)), MemSoftLimitBytes: new(uint64(u.MemReserved)), MemCacheBytes: new(uint64(u.MemCache)),
+		}
+		if len(u.Window) > 0 {
+			last := u.Window[len(u.Window)-1]
+			s.MemRssBytes, s.MemTotalBytes, s.Threads = new(uint64(last.MemBytes)), new(uint64(last.MemBytes+u.MemCache)), new(uint32(last.Pids))
+		}
+		out.Containers = append(out.Containers, &agentpb.Response_GetContainers_Container{ContainerId: &mesospb.ContainerID{Value: &u.Task}, ResourceStatistics: s})
+	}
+	w.Header().Set("Content-Type", mesos.Protobuf.MediaType())
+	_, _ = w.Write(mesos.Protobuf.Marshal(&out)) // fails only if the master is gone
 }

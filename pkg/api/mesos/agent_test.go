@@ -14,6 +14,8 @@ import (
 	"github.com/dcos-go/dcos/pkg/api/apitest"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/mesos"
+	"github.com/dcos-go/dcos/pkg/mesos/agentpb"
+	"github.com/dcos-go/dcos/pkg/mesos/mesospb"
 )
 
 // fakeConsole has a single task "t". Every program behaves like cat.
@@ -79,80 +81,92 @@ func text(t *testing.T, res *http.Response) string {
 	return string(b)
 }
 
-func container(name string) *mesos.ContainerID {
-	return &mesos.ContainerID{Value: name, Parent: &mesos.ContainerID{Value: "t"}}
+// encoded returns an agent's call, written in JSON, in an encoding.
+func encoded(t *testing.T, form mesos.Encoding, call string) []byte {
+	t.Helper()
+	var c agentpb.Call
+	if err := mesos.JSON.Unmarshal([]byte(call), &c); err != nil {
+		t.Fatal(err)
+	}
+	return form.Marshal(&c)
 }
 
-func input(io *mesos.ProcessIO) mesos.Call {
-	return mesos.Call{Type: "ATTACH_CONTAINER_INPUT", AttachInput: &mesos.AttachInput{Type: "PROCESS_IO", ProcessIO: io}}
+// inputFor returns the records of ATTACH_CONTAINER_INPUT with these values of process_io.
+func inputFor(t *testing.T, form mesos.Encoding, container string, all ...string) io.Reader {
+	t.Helper()
+	const call = `{"type":"ATTACH_CONTAINER_INPUT","attach_container_input":{"type":%s}}`
+	b := mesos.AppendRecord(nil, encoded(t, form, fmt.Sprintf(call, `"CONTAINER_ID","container_id":`+container)))
+	for _, one := range all {
+		b = mesos.AppendRecord(b, encoded(t, form, fmt.Sprintf(call, `"PROCESS_IO","process_io":`+one)))
+	}
+	return bytes.NewReader(b)
 }
 
-// The calls are those of the DC/OS command line. It uses protobuf.
+const typedInput = `{"type":"DATA","data":{"type":"STDIN","data":"dHlwZWQ="}}`
+
+// The calls are those of the DC/OS command line (scenario 74).
 func TestASessionRunsAProgramWithInputAndOutput(t *testing.T) {
 	t.Parallel()
-	for _, form := range []codec{typePB, typeJSON} {
-		url := serve(t, fakeConsole{})
-		encode := func(message any) []byte {
-			b, err := form.encode(message)
-			if err != nil {
-				t.Fatal(err)
-			}
-			return b
+	const id = `{"value":"s","parent":{"value":"t"}}`
+	for _, form := range []mesos.Encoding{mesos.Protobuf, mesos.JSON} {
+		url, media := serve(t, fakeConsole{}), form.MediaType()
+		call := func(name, more string, headers ...string) *http.Response {
+			body := encoded(t, form, fmt.Sprintf(`{"type":%q,%q:{"container_id":%s%s}}`, name, strings.ToLower(name), id, more))
+			return post(t, url, bytes.NewReader(body), append(headers, "Content-Type: "+media, "Accept: "+media)...)
 		}
-		call := func(c mesos.Call) *http.Response {
-			return post(t, url, bytes.NewReader(encode(&c)), "Content-Type: "+string(form), "Accept: "+string(form))
+		out := call("LAUNCH_NESTED_CONTAINER_SESSION", `,"command":{"value":"cat","arguments":["cat","-u"],"shell":false},"container":{"type":"MESOS","tty_info":{}}`,
+			"Accept: "+typeStream, "Message-Accept: "+media)
+		if out.StatusCode != 200 || out.Header.Get("Content-Type") != typeStream || out.Header.Get("Message-Content-Type") != media {
+			t.Fatalf("%s: %s %v: %s", media, out.Status, out.Header, text(t, out))
 		}
-		shell := false
-		session := mesos.Call{Type: "LAUNCH_NESTED_CONTAINER_SESSION", LaunchSession: &mesos.LaunchSession{
-			ContainerID: container("s"), Command: &mesos.CommandInfo{Value: "cat", Arguments: []string{"cat", "-u"}, Shell: &shell},
-			Container: &mesos.ContainerInfo{Type: "MESOS", TTYInfo: &mesos.TTYInfo{}},
-		}}
-		out := post(t, url, bytes.NewReader(encode(&session)), "Content-Type: "+string(form), "Accept: "+string(form), "Accept: "+typeStream, "Message-Accept: "+string(form))
-		if out.StatusCode != 200 || out.Header.Get("Content-Type") != typeStream || out.Header.Get("Message-Content-Type") != string(form) {
-			t.Fatalf("%s: %s %v: %s", form, out.Status, out.Header, text(t, out))
-		}
-		var in []byte
-		first := mesos.Call{Type: "ATTACH_CONTAINER_INPUT", AttachInput: &mesos.AttachInput{Type: "CONTAINER_ID", ContainerID: container("s")}}
-		for _, c := range []mesos.Call{
-			first,
-			input(&mesos.ProcessIO{Type: "CONTROL", Control: &mesos.Control{Type: "HEARTBEAT", Heartbeat: &mesos.Heartbeat{Interval: &mesos.Duration{Nanoseconds: 30e9}}}}),
-			input(&mesos.ProcessIO{Type: "CONTROL", Control: &mesos.Control{Type: "TTY_INFO", TTYInfo: &mesos.TTYInfo{WindowSize: &mesos.WindowSize{Rows: 5, Columns: 6}}}}),
-			input(&mesos.ProcessIO{Type: "DATA", Data: &mesos.Data{Type: "STDIN", Data: []byte("typed")}}),
-			input(&mesos.ProcessIO{Type: "DATA", Data: &mesos.Data{Type: "STDIN"}}),
-		} {
-			in = mesos.AppendRecord(in, encode(&c))
-		}
-		if res := post(t, url, bytes.NewReader(in), "Content-Type: "+typeStream, "Message-Content-Type: "+string(form), "Accept: "+string(form)); res.StatusCode != 200 {
-			t.Errorf("%s: input: %s %s", form, res.Status, text(t, res))
+		in := inputFor(t, form, id, `{"type":"CONTROL","control":{"type":"HEARTBEAT","heartbeat":{"interval":{"nanoseconds":30000000000}}}}`,
+			`{"type":"CONTROL","control":{"type":"TTY_INFO","tty_info":{"window_size":{"rows":5,"columns":6}}}}`, typedInput, `{"type":"DATA","data":{"type":"STDIN"}}`)
+		if res := post(t, url, in, "Content-Type: "+typeStream, "Message-Content-Type: "+media, "Accept: "+media); res.StatusCode != 200 {
+			t.Errorf("%s: input: %s %s", media, res.Status, text(t, res))
 		}
 		got := map[string]string{}
-		for records := mesos.NewRecords(out.Body, maxCall); ; {
+		for records := mesos.NewRecords(out.Body, maxAgentCall); ; {
 			record, err := records.Next()
 			if err != nil {
 				break
 			}
-			var p mesos.ProcessIO
-			if err := form.decode(record, &p); err != nil {
+			var p agentpb.ProcessIO
+			if err := form.Unmarshal(record, &p); err != nil {
 				t.Fatal(err)
 			}
-			got[p.Data.Type] += string(p.Data.Data)
+			got[p.GetData().GetType().String()] += string(p.GetData().GetData())
 		}
 		if got["STDOUT"] != "{24 80} {5 6}typed" || got["STDERR"] != "[cat -u]" {
-			t.Errorf("%s: output %q", form, got)
+			t.Errorf("%s: output %q", media, got)
 		}
-		var answer mesos.Response
-		res := call(mesos.Call{Type: "WAIT_CONTAINER", Wait: &mesos.ContainerRequest{ContainerID: container("s")}})
-		if err := form.decode([]byte(text(t, res)), &answer); err != nil || answer.Wait == nil || answer.Wait.ExitStatus != 7<<8 {
-			t.Errorf("%s: wait: %+v, %v", form, answer, err)
+		var answer agentpb.Response
+		if err := form.Unmarshal([]byte(text(t, call("WAIT_CONTAINER", ""))), &answer); err != nil || answer.GetWaitContainer().GetExitStatus() != 7<<8 {
+			t.Errorf("%s: wait: %v, %v", media, &answer, err)
 		}
 		for range 2 {
-			if res = call(mesos.Call{Type: "REMOVE_CONTAINER", Remove: &mesos.ContainerRequest{ContainerID: container("s")}}); res.StatusCode != 200 {
-				t.Errorf("%s: remove: %s", form, res.Status)
+			if res := call("REMOVE_CONTAINER", ""); res.StatusCode != 200 {
+				t.Errorf("%s: remove: %s", media, res.Status)
 			}
 		}
-		if res = call(mesos.Call{Type: "KILL_CONTAINER", Kill: &mesos.Kill{ContainerID: container("s")}}); res.StatusCode != 404 {
-			t.Errorf("%s: kill a removed session: %s", form, res.Status)
+		if res := call("KILL_CONTAINER", ""); res.StatusCode != 404 {
+			t.Errorf("%s: kill a removed session: %s", media, res.Status)
 		}
+	}
+}
+
+func TestATaskInAGroupMayNameItsPodAsItsParent(t *testing.T) {
+	t.Parallel()
+	const pod, member = "p.instance-1._app.1", "p.instance-1.web.1"
+	id := func(value string, parent *mesospb.ContainerID) *mesospb.ContainerID {
+		return &mesospb.ContainerID{Value: &value, Parent: parent}
+	}
+	for want, c := range map[string]*mesospb.ContainerID{"": id(member, id(pod, nil)), member + "/s": id("s", id(member, id(pod, nil)))} {
+		if name, task, err := parseContainerID(c); name != want || task != member || err != nil {
+			t.Errorf("%v: %q, %q, %v", c, name, task, err)
+		}
+	}
+	if _, _, err := parseContainerID(id("s", id(member, id("other", nil)))); !errors.Is(err, dcos.ErrInvalid) {
+		t.Errorf("below another parent: %v", err)
 	}
 }
 
@@ -209,18 +223,7 @@ func TestTheInputOfARefusedSessionIsClosed(t *testing.T) {
 	text(t, post(t, url, strings.NewReader(`{"type":"LAUNCH_NESTED_CONTAINER_SESSION","launch_nested_container_session":`+
 		`{"container_id":{"value":"s","parent":{"value":"t"}},"command":{"value":"cat"}}}`), "Content-Type: application/json"))
 	wantClosed("launch")
-	var in []byte
-	for _, c := range []mesos.Call{
-		{Type: "ATTACH_CONTAINER_INPUT", AttachInput: &mesos.AttachInput{Type: "CONTAINER_ID", ContainerID: &mesos.ContainerID{Value: "t"}}},
-		input(&mesos.ProcessIO{Type: "DATA", Data: &mesos.Data{Type: "STDIN", Data: []byte("typed")}}),
-	} {
-		record, err := codec(typeJSON).encode(&c)
-		if err != nil {
-			t.Fatal(err)
-		}
-		in = mesos.AppendRecord(in, record)
-	}
-	text(t, post(t, url, bytes.NewReader(in), "Content-Type: "+typeStream, "Message-Content-Type: application/json"))
+	text(t, post(t, url, inputFor(t, mesos.JSON, `{"value":"t"}`, typedInput), "Content-Type: "+typeStream, "Message-Content-Type: application/json"))
 	wantClosed("attach")
 }
 
@@ -244,6 +247,7 @@ func TestInvalidCallsGetMesosStatuses(t *testing.T) {
 		{`{"type":"WAIT_CONTAINER","wait_container":{"other":1}}`, []string{"Content-Type: application/json"}, 400},
 		{strings.Replace(session, `"T"`, `"other"`, 1), []string{"Content-Type: application/json"}, 404},
 		{strings.Replace(session, `"s"`, `"../s"`, 1), []string{"Content-Type: application/json"}, 400},
+		{`{"type":"LAUNCH_CONTAINER"}`, []string{"Content-Type: application/json"}, 501},
 		{"3\n{}x", []string{"Content-Type: application/recordio", "Message-Content-Type: application/json"}, 400},
 		{
 			string(mesos.AppendRecord(nil, []byte(`{"type":"ATTACH_CONTAINER_INPUT","attach_container_input":{"type":"PROCESS_IO"}}`))),

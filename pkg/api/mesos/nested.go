@@ -9,7 +9,7 @@ import (
 	"sync"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/mesos"
+	"github.com/dcos-go/dcos/pkg/mesos/mesospb"
 )
 
 // session is a program that runs in the container of a task. In Mesos' terms,
@@ -34,18 +34,26 @@ const maxEnded = 256
 
 // parseContainerID returns the name of a session, "" for the container of a
 // task itself, and the task.
-func parseContainerID(id *mesos.ContainerID) (name string, task dcos.TaskID, err error) {
+func parseContainerID(id *mesospb.ContainerID) (name string, task dcos.TaskID, err error) {
+	value, parent := id.GetValue(), id.GetParent()
 	switch {
-	case id == nil || id.Value == "" || len(id.Value) > 242:
-		return "", "", fmt.Errorf("%w: container_id.value: expected 1 to 242 characters", dcos.ErrInvalid)
-	case id.Parent == nil:
-		return "", dcos.TaskID(id.Value), nil
-	case id.Parent.Parent != nil || id.Parent.Value == "":
+	case value == "":
+		return "", "", fmt.Errorf("%w: expected the call's field, with a container_id", dcos.ErrInvalid)
+	case isTask(id):
+		return "", dcos.TaskID(value), nil
+	case !isTask(parent) || parent.GetValue() == "":
 		return "", "", fmt.Errorf("%w: container_id.parent: expected the container of a task", dcos.ErrInvalid)
-	case strings.ContainsAny(id.Value, "./ "):
-		return "", "", fmt.Errorf("%w: container_id.value: must not contain dots, slashes or spaces", dcos.ErrInvalid)
+	case len(value) > 242 || strings.ContainsAny(value, "./ "):
+		return "", "", fmt.Errorf("%w: container_id.value: expected at most 242 characters, without dots, slashes or spaces", dcos.ErrInvalid)
 	}
-	return id.Parent.Value + "/" + id.Value, dcos.TaskID(id.Parent.Value), nil
+	return parent.GetValue() + "/" + value, dcos.TaskID(parent.GetValue()), nil
+}
+
+// isTask reports whether a container is that of a task. One in a pod may name the pod as
+// its parent.
+func isTask(id *mesospb.ContainerID) bool {
+	task, parent := dcos.TaskID(id.GetValue()), id.GetParent()
+	return parent == nil || parent.Parent == nil && task.Row() != task && string(task.Row()) == parent.GetValue()
 }
 
 func (a *sessions) add(name string, s *session) error {
@@ -71,7 +79,7 @@ func (a *sessions) end(name string, s *session, status int32) {
 	}
 }
 
-func (a *sessions) find(id *mesos.ContainerID) (*session, error) {
+func (a *sessions) find(id *mesospb.ContainerID) (*session, error) {
 	name, _, err := parseContainerID(id)
 	if err != nil {
 		return nil, err
@@ -81,22 +89,22 @@ func (a *sessions) find(id *mesos.ContainerID) (*session, error) {
 	if s := a.byName[name]; s != nil {
 		return s, nil
 	}
-	return nil, fmt.Errorf("container %.300s: %w", id.Value, dcos.ErrNotFound)
+	return nil, fmt.Errorf("container %.300s: %w", id.GetValue(), dcos.ErrNotFound)
 }
 
-func (a *sessions) kill(k *mesos.Kill) error {
-	s, err := a.find(k.ContainerID)
+func (a *sessions) kill(id *mesospb.ContainerID, signal int32) error {
+	s, err := a.find(id)
 	switch {
 	case err != nil:
 		return err
-	case k.Signal < 0 || k.Signal > 64:
-		return fmt.Errorf("%w: signal %d, expected 1 to 64", dcos.ErrInvalid, k.Signal)
-	case k.Signal == 0 || k.Signal == 9:
+	case signal < 0 || signal > 64:
+		return fmt.Errorf("%w: signal %d, expected 1 to 64", dcos.ErrInvalid, signal)
+	case signal == 0 || signal == 9:
 		s.cancel()
 		return nil
 	}
 	select {
-	case s.controls <- dcos.Control{Signal: int(k.Signal)}:
+	case s.controls <- dcos.Control{Signal: int(signal)}:
 	case <-s.ended:
 	}
 	return nil
@@ -104,7 +112,7 @@ func (a *sessions) kill(k *mesos.Kill) error {
 
 // remove removes a session that has ended. It succeeds if the session does not
 // exist.
-func (a *sessions) remove(id *mesos.ContainerID) error {
+func (a *sessions) remove(id *mesospb.ContainerID) error {
 	name, _, err := parseContainerID(id)
 	if err != nil {
 		return err

@@ -1,6 +1,7 @@
 package mesos
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,50 +13,40 @@ import (
 	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/mesos"
+	"github.com/dcos-go/dcos/pkg/mesos/agentpb"
+	"github.com/dcos-go/dcos/pkg/mesos/mesospb"
 )
-
-func readAtMost(from io.Reader, limit int64) ([]byte, error) {
-	b, err := io.ReadAll(io.LimitReader(from, limit+1))
-	if err != nil {
-		return nil, fmt.Errorf("%w: read the call: %w", dcos.ErrInvalid, err)
-	}
-	if int64(len(b)) > limit {
-		return nil, fmt.Errorf("%w: expected at most %d bytes", api.ErrTooLarge, limit)
-	}
-	return b, nil
-}
 
 // recordStream writes the output of a program as a stream of ProcessIO records.
 type recordStream struct {
 	mu  sync.Mutex // standard output and standard error may be written at the same time
 	w   http.ResponseWriter
 	rc  *http.ResponseController
-	out codec
+	out mesos.Encoding
 }
 
 // startRecords sends the response's header immediately, because clients wait
 // for it before they send input.
-func startRecords(w http.ResponseWriter, out codec) (*recordStream, error) {
+func startRecords(w http.ResponseWriter, out mesos.Encoding) (*recordStream, error) {
 	w.Header().Set("Content-Type", typeStream)
-	w.Header().Set("Message-Content-Type", string(out))
+	w.Header().Set("Message-Content-Type", out.MediaType())
 	w.WriteHeader(http.StatusOK)
 	s := &recordStream{w: w, rc: http.NewResponseController(w), out: out}
 	return s, s.rc.Flush()
 }
 
-func (s *recordStream) writer(name string) io.Writer { return recordWriter{s, name} }
+func (s *recordStream) writer(name agentpb.ProcessIO_Data_Type) io.Writer {
+	return recordWriter{s, name}
+}
 
 type recordWriter struct {
 	*recordStream
-	name string // STDOUT or STDERR
+	name agentpb.ProcessIO_Data_Type // STDOUT or STDERR
 }
 
 // Write sends p as one record.
 func (s recordWriter) Write(p []byte) (int, error) {
-	message, err := s.out.encode(&mesos.ProcessIO{Type: "DATA", Data: &mesos.Data{Type: s.name, Data: p}})
-	if err != nil {
-		return 0, err
-	}
+	message := s.out.Marshal(&agentpb.ProcessIO{Type: new(agentpb.ProcessIO_DATA), Data: &agentpb.ProcessIO_Data{Type: &s.name, Data: p}})
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if _, err := s.w.Write(mesos.AppendRecord(nil, message)); err != nil {
@@ -67,8 +58,8 @@ func (s recordWriter) Write(p []byte) (int, error) {
 // launch runs a program in the container of a task until the client
 // disconnects. Errors after the start of the response are sent as the program's
 // standard error.
-func (a *agentServer) launch(w http.ResponseWriter, r *http.Request, l *mesos.LaunchSession, out codec) error {
-	name, task, err := parseContainerID(l.ContainerID)
+func (a *agentServer) launch(w http.ResponseWriter, r *http.Request, l *agentpb.Call_LaunchNestedContainerSession, out mesos.Encoding) error {
+	name, task, err := parseContainerID(l.GetContainerId())
 	if err != nil {
 		return err
 	}
@@ -97,7 +88,7 @@ func (a *agentServer) launch(w http.ResponseWriter, r *http.Request, l *mesos.La
 	if err != nil {
 		return nil // the client is gone
 	}
-	p.Output, p.Errors = records.writer("STDOUT"), records.writer("STDERR")
+	p.Output, p.Errors = records.writer(agentpb.ProcessIO_Data_STDOUT), records.writer(agentpb.ProcessIO_Data_STDERR)
 	code, err := a.Console.Exec(ctx, api.UserOf(r), task, p)
 	switch {
 	case err == nil:
@@ -111,50 +102,46 @@ func (a *agentServer) launch(w http.ResponseWriter, r *http.Request, l *mesos.La
 }
 
 // programOf returns the program of a session.
-func programOf(l *mesos.LaunchSession) (dcos.Program, error) {
-	c := l.Command
-	if c == nil || c.Value == "" {
+func programOf(l *agentpb.Call_LaunchNestedContainerSession) (dcos.Program, error) {
+	c := l.GetCommand()
+	if c.GetValue() == "" {
 		return dcos.Program{}, fmt.Errorf("%w: command.value: expected a command", dcos.ErrInvalid)
 	}
-	p := dcos.Program{Argv: []string{"/bin/sh", "-c", c.Value}, User: c.User, Env: map[string]string{}}
+	p := dcos.Program{Argv: []string{"/bin/sh", "-c", c.GetValue()}, User: c.GetUser(), Env: map[string]string{}}
 	if c.Shell != nil && !*c.Shell {
-		p.Argv = []string{c.Value}
+		p.Argv = []string{c.GetValue()}
 		if len(c.Arguments) > 1 { // the first argument is the program's name
 			p.Argv = append(p.Argv, c.Arguments[1:]...)
 		}
 	}
-	if c.Environment != nil {
-		for _, v := range c.Environment.Variables {
-			if v.Type == "SECRET" {
-				return p, fmt.Errorf("%w: command.environment: %.80s: secrets are not supported", dcos.ErrInvalid, v.Name)
-			}
-			p.Env[v.Name] = v.Value
+	for _, v := range c.GetEnvironment().GetVariables() {
+		if v.Secret != nil || v.GetType() == mesospb.Environment_Variable_SECRET {
+			return p, fmt.Errorf("%w: command.environment: %.80s: secrets are not supported", dcos.ErrInvalid, v.GetName())
 		}
+		p.Env[v.GetName()] = v.GetValue()
 	}
-	if l.Container == nil {
-		return p, nil
-	}
-	if l.Container.Type == "DOCKER" {
+	in := l.GetContainer()
+	switch {
+	case len(c.Uris) > 0 || len(in.GetVolumes()) > 0 || in.GetMesos().GetImage() != nil:
+		return p, fmt.Errorf("%w: a session has the files of its task: expected no command.uris, container.volumes or image", dcos.ErrInvalid)
+	case in != nil && in.GetType() != mesospb.ContainerInfo_MESOS:
 		return p, fmt.Errorf("%w: container.type: expected MESOS", dcos.ErrInvalid)
-	}
-	if l.Container.TTYInfo != nil {
-		p.Terminal = &dcos.TerminalSize{Rows: 24, Cols: 80}
-		if size := sizeOf(l.Container.TTYInfo); size != nil {
-			p.Terminal = size
-		}
+	case in.GetTtyInfo() != nil:
+		p.Terminal = cmp.Or(sizeOf(in.TtyInfo), &dcos.TerminalSize{Rows: 24, Cols: 80})
 	}
 	return p, nil
 }
 
-func sizeOf(t *mesos.TTYInfo) *dcos.TerminalSize {
-	if t == nil || t.WindowSize == nil {
+func sizeOf(t *mesospb.TTYInfo) *dcos.TerminalSize {
+	size := t.GetWindowSize()
+	if size == nil {
 		return nil
 	}
-	return &dcos.TerminalSize{Rows: uint16(min(t.WindowSize.Rows, 1<<16-1)), Cols: uint16(min(t.WindowSize.Columns, 1<<16-1))}
+	return &dcos.TerminalSize{Rows: uint16(min(size.GetRows(), 1<<16-1)), Cols: uint16(min(size.GetColumns(), 1<<16-1))}
 }
 
 // attachOutput sends the output of a task until the task ends.
-func (a *agentServer) attachOutput(w http.ResponseWriter, r *http.Request, id *mesos.ContainerID, out codec) error {
+func (a *agentServer) attachOutput(w http.ResponseWriter, r *http.Request, id *mesospb.ContainerID, out mesos.Encoding) error {
 	name, task, err := parseContainerID(id)
 	if err != nil {
 		return err
@@ -169,7 +156,7 @@ func (a *agentServer) attachOutput(w http.ResponseWriter, r *http.Request, id *m
 	if err != nil {
 		return nil // the client is gone
 	}
-	streams := dcos.Streams{Output: records.writer("STDOUT"), Errors: records.writer("STDERR")}
+	streams := dcos.Streams{Output: records.writer(agentpb.ProcessIO_Data_STDOUT), Errors: records.writer(agentpb.ProcessIO_Data_STDERR)}
 	if _, err := a.Console.Attach(r.Context(), api.UserOf(r), task, streams); err != nil && r.Context().Err() == nil {
 		fmt.Fprintln(streams.Errors, err)
 	}
@@ -177,12 +164,12 @@ func (a *agentServer) attachOutput(w http.ResponseWriter, r *http.Request, id *m
 }
 
 // wait responds when a session has ended.
-func (a *agentServer) wait(w http.ResponseWriter, r *http.Request, id *mesos.ContainerID, out codec, answer func(*mesos.WaitResult) *mesos.Response) error {
+func (a *agentServer) wait(w http.ResponseWriter, r *http.Request, id *mesospb.ContainerID, out mesos.Encoding, answer func(status *int32) *agentpb.Response) error {
 	s, err := a.sessions.find(id)
 	if err != nil {
 		return err
 	}
-	w.Header().Set("Content-Type", string(out))
+	w.Header().Set("Content-Type", out.MediaType())
 	w.WriteHeader(http.StatusOK)
 	if http.NewResponseController(w).Flush() != nil { // a master that forwards the call waits only briefly for the header
 		return nil
@@ -192,11 +179,7 @@ func (a *agentServer) wait(w http.ResponseWriter, r *http.Request, id *mesos.Con
 	case <-r.Context().Done():
 		return nil
 	}
-	text, err := out.encode(answer(&mesos.WaitResult{ExitStatus: s.status}))
-	if err == nil {
-		_, err = w.Write(text)
-	}
-	if err != nil {
+	if _, err := w.Write(out.Marshal(answer(&s.status))); err != nil {
 		panic(http.ErrAbortHandler) // the response has already started
 	}
 	return nil
@@ -204,21 +187,21 @@ func (a *agentServer) wait(w http.ResponseWriter, r *http.Request, id *mesos.Con
 
 // attachInput reads the input for a session, or for the terminal of a task, as
 // a stream of calls. The first call names the container.
-func (a *agentServer) attachInput(w http.ResponseWriter, r *http.Request, in codec) error {
-	from := mesos.NewRecords(r.Body, maxCall)
+func (a *agentServer) attachInput(w http.ResponseWriter, r *http.Request, in mesos.Encoding) error {
+	from := mesos.NewRecords(r.Body, maxAgentCall)
 	first, err := nextInput(from, in)
 	if err != nil {
 		return err
 	}
-	if first.Type != "CONTAINER_ID" {
+	if first.GetType() != agentpb.Call_AttachContainerInput_CONTAINER_ID {
 		return fmt.Errorf("%w: first record: expected the type CONTAINER_ID", dcos.ErrInvalid)
 	}
-	name, task, err := parseContainerID(first.ContainerID)
+	name, task, err := parseContainerID(first.GetContainerId())
 	if err != nil {
 		return err
 	}
 	if name != "" {
-		s, err := a.sessions.find(first.ContainerID)
+		s, err := a.sessions.find(first.GetContainerId())
 		if err != nil {
 			return err
 		}
@@ -247,24 +230,24 @@ func (a *agentServer) attachInput(w http.ResponseWriter, r *http.Request, in cod
 }
 
 // nextInput reads the next call of the stream.
-func nextInput(from *mesos.Records, in codec) (*mesos.AttachInput, error) {
+func nextInput(from *mesos.Records, in mesos.Encoding) (*agentpb.Call_AttachContainerInput, error) {
 	record, err := from.Next()
 	if err != nil {
 		return nil, err
 	}
-	var c mesos.Call
-	if err := in.decode(record, &c); err != nil {
+	var c agentpb.Call
+	if err := in.Unmarshal(record, &c); err != nil {
 		return nil, err
 	}
-	if c.Type != "ATTACH_CONTAINER_INPUT" || c.AttachInput == nil {
-		return nil, fmt.Errorf("%w: call of type %.80q in a stream, expected ATTACH_CONTAINER_INPUT", dcos.ErrInvalid, c.Type)
+	if c.GetType() != agentpb.Call_ATTACH_CONTAINER_INPUT || c.AttachContainerInput == nil {
+		return nil, fmt.Errorf("%w: call of type %s in a stream, expected ATTACH_CONTAINER_INPUT", dcos.ErrInvalid, c.GetType())
 	}
-	return c.AttachInput, nil
+	return c.AttachContainerInput, nil
 }
 
 // feedUntilEnd is like feed, but does not wait for more input once the session
 // has ended.
-func (s *session) feedUntilEnd(w http.ResponseWriter, from *mesos.Records, in codec) error {
+func (s *session) feedUntilEnd(w http.ResponseWriter, from *mesos.Records, in mesos.Encoding) error {
 	var watch sync.WaitGroup
 	fed := make(chan struct{})
 	watch.Go(func() {
@@ -280,7 +263,7 @@ func (s *session) feedUntilEnd(w http.ResponseWriter, from *mesos.Records, in co
 
 // feed passes input and controls to the session until the stream or the session
 // ends.
-func (s *session) feed(from *mesos.Records, in codec) error {
+func (s *session) feed(from *mesos.Records, in mesos.Encoding) error {
 	for {
 		next, err := nextInput(from, in)
 		select {
@@ -293,22 +276,23 @@ func (s *session) feed(from *mesos.Records, in codec) error {
 			return err
 		case err != nil: // the end of the stream, or the client is gone
 			return nil
-		case next.ProcessIO == nil:
+		case next.ProcessIo == nil:
 			return fmt.Errorf("%w: record without process_io", dcos.ErrInvalid)
 		}
-		switch p := next.ProcessIO; {
-		case p.Data != nil && p.Data.Type == "STDIN" && len(p.Data.Data) == 0:
+		p := next.ProcessIo
+		switch stdin := p.GetData().GetType() == agentpb.ProcessIO_Data_STDIN; {
+		case stdin && len(p.Data.Data) == 0:
 			s.in.Close()
-		case p.Data != nil && p.Data.Type == "STDIN":
+		case stdin:
 			_, _ = s.in.Write(p.Data.Data) // fails only if the program has ended
-		case p.Control != nil && p.Control.TTYInfo != nil:
+		case p.GetControl().GetTtyInfo() != nil:
 			select {
-			case s.controls <- dcos.Control{Size: sizeOf(p.Control.TTYInfo)}:
+			case s.controls <- dcos.Control{Size: sizeOf(p.Control.TtyInfo)}:
 			case <-s.ended:
 			}
 		case p.Control != nil: // a heartbeat
 		default:
-			return fmt.Errorf("%w: process_io of type %.40q: expected data for STDIN, or a control", dcos.ErrInvalid, p.Type)
+			return fmt.Errorf("%w: process_io of type %s: expected data for STDIN, or a control", dcos.ErrInvalid, p.GetType())
 		}
 	}
 }
