@@ -86,6 +86,18 @@ func (m *master) door(public http.Handler) (http.Handler, []part, error) {
 	return http.HandlerFunc(d.Secure), parts, nil
 }
 
+// wayIn returns the port at which frameworks find the master, 0 if it is closed, and the
+// apps that need no login there.
+func (m *master) wayIn() (port int, apps []string) {
+	trust, _ := m.c.Trusted() // door reports the error
+	for _, t := range trust {
+		if t.App != "" {
+			apps = append(apps, t.App)
+		}
+	}
+	return m.c.PlainPorts(true, false)["mesos_port"], apps
+}
+
 // relayTries is how many masters are tried for one request.
 const relayTries = 4
 

@@ -30,6 +30,10 @@ type Config struct {
 	Repositories Repositories
 	// ClusterKeys returns the cluster's keys, which seal the secret options of services.
 	ClusterKeys func() *auth.ClusterKeys
+	// MesosPort is where frameworks find the master with plain HTTP, 0 if nowhere.
+	// TrustedApps need no login there.
+	MesosPort   int
+	TrustedApps []string
 	Log         *slog.Logger
 }
 

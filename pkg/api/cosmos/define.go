@@ -159,7 +159,7 @@ func (d *definer) app(p *catalog.Package, chosen map[string]any) (def state.Defi
 	if err != nil {
 		return def, err
 	}
-	if err := checkNeeds(d.request.w, p, doc); err != nil {
+	if err := d.checkNeeds(d.request.w, p, doc); err != nil {
 		return def, err
 	}
 	how := api.Reading(d.view, false) // its mistakes are not the user's

@@ -36,7 +36,7 @@ func (s *server) install(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := checkNeeds(r.w, p, doc); err != nil {
+	if err := s.checkNeeds(r.w, p, doc); err != nil {
 		return nil, err
 	}
 	def, warnings, err := readApp(s.State.Feed.View(), r, doc, nil)

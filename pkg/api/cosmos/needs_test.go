@@ -21,9 +21,11 @@ func TestAPackageIsJudgedByWhatItsAppNeeds(t *testing.T) {
 		{"false", named, "", 200, ""},
 		{"true", named, "", 200, "may want to start tasks"},
 		{"false", `"env":{"MASTER":"leader.mesos:5050"}`, "", 200, "may want to start tasks"},
+		{"true", `"env":{"MASTER":"leader.mesos:5050"}`, "", 200, "mesos_trust=/a=USER"},
+		{"false", `"env":{"LIBPROCESS_IP":"a"}`, "", 200, "may need libmesos"},
 		{"false", `"env":{"ZK":"master.mesos:2181"}`, "", 200, "install the package zookeeper"},
-		{"false", `"labels":{"DCOS_COMMONS_API_VERSION":"v1"}`, "", 400, "framework for Mesos"},
-		{"false", named + `,"env":{"MASTER":"zk://a:2181,b:2181/mesos"}`, "", 400, "framework for Mesos"},
+		{"false", `"labels":{"DCOS_COMMONS_API_VERSION":"v1"}`, "", 400, "needs libmesos"},
+		{"false", named + `,"env":{"MASTER":"zk://a:2181,b:2181/mesos"}`, "", 400, "give it this address"},
 		{"true", `"uris":["http://h/libmesos-bundle.tar.gz"]`, "", 400, "its app has libmesos"},
 		{"false", `"maintainer":"someone"`, "", 200, "/maintainer is an unknown field"},
 		{"false", `"maintainer":"someone"`, "&strict", 400, "/maintainer: unknown field"},
@@ -37,6 +39,17 @@ func TestAPackageIsJudgedByWhatItsAppNeeds(t *testing.T) {
 		}
 		if w.Code != tt.status || !strings.Contains(got, tt.want) || tt.want == "" && got != "" {
 			t.Errorf("framework %s with %s: %d %s, want %d %q", tt.flag, tt.fields, w.Code, got, tt.status, tt.want)
+		}
+	}
+}
+
+func TestAPackageThatNeedsLibmesosIsToldWhatReplacesIt(t *testing.T) {
+	t.Parallel()
+	for name, want := range map[string]string{
+		"spark": "dcos spark run", "confluent-kafka": "bundled package kafka", "kafka-zookeeper": "bundled package zookeeper", "chronos": "dcos job", "other": "dcos package search",
+	} {
+		if got := wayForward(name, "libmesos"); !strings.Contains(got, want) {
+			t.Errorf("%s: %s, want %s", name, got, want)
 		}
 	}
 }
