@@ -27,6 +27,7 @@ var withoutDryRun = []string{
 	"POST /dcos/v1/internal/masters", "POST /dcos/v1/internal/masters/row", "POST /dcos/v1/internal/masters/start", "POST /dcos/v1/internal/usage",
 	"DELETE /dcos/v1/masters/{id}", "POST /dcos/v1/masters/{id}/demote", "POST /dcos/v1/masters/{id}/lead", "POST /dcos/v1/masters/{id}/promote",
 	"POST /dcos/v1/snapshot", "POST /service/{path...}",
+	"PUT /system/health/v1/diagnostics/{id}", "DELETE /system/health/v1/diagnostics/{id}", "POST /system/health/v1/report/diagnostics/{rest...}",
 }
 
 const aPod = `{"id":"/p","containers":[{"name":"c","resources":{"cpus":0.1,"mem":32},"exec":{"command":{"shell":"serve"}}}]`

@@ -16,6 +16,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/api/metronome"
 	"github.com/dcos-go/dcos/pkg/api/openapi"
 	"github.com/dcos-go/dcos/pkg/api/sdk"
+	"github.com/dcos-go/dcos/pkg/api/system"
 	v1 "github.com/dcos-go/dcos/pkg/api/v1"
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
@@ -105,6 +106,7 @@ func (m *master) dialects(st api.State) []api.Dialect {
 	}
 	mara := marathon.Routes(marathon.Config{State: st, Leader: leader, Scheme: scheme, Version: version, Log: m.log})
 	packages := cosmos.Config{State: st, Repositories: m.packages, ClusterKeys: m.files.secrets, Log: m.log}
+	packages.MesosPort, packages.TrustedApps = m.wayIn()
 	return []api.Dialect{
 		mara, mara.Mount("/service/marathon"),
 		mara.Mount("/marathon"), // DC/OS's older path, which go-marathon takes when it has a token
@@ -119,6 +121,7 @@ func (m *master) dialects(st api.State) []api.Dialect {
 			Traffic: m.trafficFacts(), RouteInto: network.RouteInto, Packages: packages.Define, Version: version, Log: m.log,
 		}),
 		mesosapi.Routes(mesosapi.Config{State: st, Leader: leader, Log: m.log}),
+		system.Routes(system.Config{State: st, Leader: leader, Alive: m.alive, Usage: m.dispatch.Usage, Ask: m.gateway.Ask, Log: m.log}),
 		m.gateway.Routes(),
 		m.members(), m.trend.routes(), m.upgradeRoutes(st), m.gossipRoutes(st),
 		page(),

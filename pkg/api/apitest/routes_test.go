@@ -21,6 +21,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/api/mesos"
 	"github.com/dcos-go/dcos/pkg/api/metronome"
 	"github.com/dcos-go/dcos/pkg/api/sdk"
+	"github.com/dcos-go/dcos/pkg/api/system"
 	v1 "github.com/dcos-go/dcos/pkg/api/v1"
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/catalog"
@@ -52,6 +53,7 @@ func everything(t *testing.T) (*apitest.Cluster, *auth.Gate, []api.Dialect) {
 			State: c.State(), Leader: leader, Term: func() dcos.Term { return 1 }, Gate: gate, ClusterKeys: func() *auth.ClusterKeys { return secrets }, Log: apitest.Quiet(),
 		}),
 		mesos.Routes(mesos.Config{State: c.State(), Leader: leader, Log: apitest.Quiet()}),
+		system.Routes(system.Config{State: c.State(), Leader: leader, Alive: func(dcos.MasterID) bool { return true }, Log: apitest.Quiet()}),
 		gateway.New(gateway.Config{Feed: c, Log: apitest.Quiet()}).Routes(),
 	}
 }
