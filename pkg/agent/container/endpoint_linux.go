@@ -149,7 +149,7 @@ func (g guarded) Accept() (net.Conn, error) {
 		if err != nil {
 			return nil, err
 		}
-		own, err := g.runtime.madeBy(g.task, c)
+		own, err := g.runtime.madeBy(g.task, c.RemoteAddr(), c.LocalAddr())
 		if own {
 			return c, nil
 		}

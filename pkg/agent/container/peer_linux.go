@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"net"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
@@ -15,13 +16,28 @@ import (
 	"github.com/opencontainers/cgroups"
 	"golang.org/x/sys/unix"
 
+	"github.com/dcos-go/dcos/pkg/agent/network"
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
 
-// madeBy reports whether a process of a task holds the other end of a connection on the
-// machine's loopback.
-func (r *Runtime) madeBy(id dcos.TaskID, c net.Conn) (bool, error) {
-	inode, err := peerSocket(c)
+// Opened reports whether a task has opened the TCP connection whose other end, on any
+// machine, sees it going from one address to another. What cannot be found out counts as false.
+func (r *Runtime) Opened(id dcos.TaskID, from, to netip.AddrPort) bool {
+	if own := r.Address(id); own != "" {
+		origin, ok := network.Origin(from, to)
+		return ok && origin.String() == own
+	}
+	if !from.Addr().Is4() || !to.Addr().Is4() {
+		return false
+	}
+	own, err := r.madeBy(id, net.TCPAddrFromAddrPort(from), net.TCPAddrFromAddrPort(to))
+	return own && err == nil
+}
+
+// madeBy reports whether a process of a task holds the end at from of a connection in the
+// machine's own network.
+func (r *Runtime) madeBy(id dcos.TaskID, from, to net.Addr) (bool, error) {
+	inode, err := peerSocket(from, to)
 	if err != nil || inode == 0 {
 		return false, err
 	}
@@ -39,11 +55,11 @@ const (
 	diagStateAt, diagInodeAt        = 1, 68
 )
 
-// peerSocket returns the inode of the socket at the other end of a local IPv4 connection,
+// peerSocket returns the inode of the socket at this machine's end of an IPv4 connection,
 // or 0 if it has been closed.
-func peerSocket(c net.Conn) (uint32, error) {
-	from, _ := c.RemoteAddr().(*net.TCPAddr)
-	to, _ := c.LocalAddr().(*net.TCPAddr)
+func peerSocket(here, there net.Addr) (uint32, error) {
+	from, _ := here.(*net.TCPAddr)
+	to, _ := there.(*net.TCPAddr)
 	if from == nil || to == nil {
 		return 0, nil
 	}
