@@ -13,6 +13,7 @@ package scheduler
 import (
 	"errors"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -43,6 +44,8 @@ type Core struct {
 	timers       timers
 	faults       map[subject]fault
 	partlyPlaced map[subject]*waiting // apps that need more than one batch
+
+	sharing sharing
 
 	inFlight bool
 	owners   []owner    // of the commands in flight
@@ -83,6 +86,7 @@ func (c *Core) Reset() {
 	*c = Core{
 		fresh: true, kinds: kinds(apps), apps: apps, index: placement.New(), rules: make(map[dcos.AppID]compiledRules),
 		timers: newTimers(), faults: make(map[subject]fault), partlyPlaced: make(map[subject]*waiting),
+		sharing: sharing{room: c.sharing.room},
 	}
 	for i := range c.kinds {
 		k := &c.kinds[i]
@@ -151,6 +155,10 @@ func (c *Core) turn(now dcos.Time, v state.View, changes []state.Change) (cmds [
 	if c.inFlight || v.Index() < c.minIndex {
 		return nil, 0
 	}
+	if until := c.sharing.awaits(now); until != 0 {
+		return nil, until
+	}
+	c.sharing.seen = c.sharing.room.Round
 	c.refreshIndex(v)
 	c.stuck.release(c.index, c.ready.push)
 	for _, k := range c.kinds {
@@ -188,6 +196,9 @@ func (c *Core) Done(now dcos.Time, res state.Result, err error) {
 		return
 	}
 	c.minIndex = res.Index
+	if slices.ContainsFunc(owners, func(o owner) bool { return o.places }) {
+		c.sharing.placed, c.sharing.placedAt = res.Index, now
+	}
 	for i, o := range owners {
 		var item state.Item
 		if i < len(res.Items) {
@@ -368,7 +379,7 @@ func (c *Core) refreshIndex(v state.View) {
 			continue
 		}
 		free, _ := v.Placeable(id)
-		c.index.Update(n, free)
+		c.index.Update(n, c.sharing.bound(id, free))
 	}
 }
 

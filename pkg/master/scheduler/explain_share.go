@@ -29,7 +29,9 @@ func allowed(r *share.Role, need resource.Set, n int) int {
 // turnWords says who gets room before a role's tasks do. It returns "" if nobody
 // does, or if it is not room that they lack.
 func (x *Explainer) turnWords(role dcos.RoleID, p *placement.Explanation) string {
-	if !slices.ContainsFunc(p.Reasons, func(r placement.Reason) bool { return r.Filter >= placement.FilterCPUs && r.Filter <= placement.FilterGPUs }) {
+	if !slices.ContainsFunc(p.Reasons, func(r placement.Reason) bool {
+		return r.Filter >= placement.FilterCPUs && r.Filter <= placement.FilterGPUs
+	}) {
 		return ""
 	}
 	if x.work == nil {

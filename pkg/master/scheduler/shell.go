@@ -45,11 +45,12 @@ type Scheduler struct {
 	lead     Leadership
 	log      *slog.Logger
 	served   chan []table.Use
+	rooms    rooms
 }
 
 // NewScheduler returns a scheduler. It does nothing until Run is called.
 func NewScheduler(p state.Proposer, f state.Feed, l Leadership, log *slog.Logger) *Scheduler {
-	return &Scheduler{proposer: p, feed: f, lead: l, log: log, served: make(chan []table.Use, reportBuffer)}
+	return &Scheduler{proposer: p, feed: f, lead: l, log: log, served: make(chan []table.Use, reportBuffer), rooms: rooms{ready: make(chan struct{}, 1)}}
 }
 
 // Run schedules whenever this master leads. It returns nil when ctx ends.
@@ -108,6 +109,7 @@ func (s *Scheduler) watchState(ctx context.Context) error {
 	}
 	s.dropReports()
 	l := &loop{s: s, core: New(), begun: time.Now(), view: v, commits: make(chan state.Commit, feedBuffer), done: make(chan outcome, 1), group: g}
+	s.rooms.pass(l.core, true)
 	g.Go(func() error { return pump(ctx, commits, l.commits) })
 	g.Go(func() error { return s.keepTime(ctx) })
 	g.Go(func() error { return l.run(ctx) })
@@ -173,6 +175,9 @@ func (l *loop) run(ctx context.Context) error {
 		case use := <-l.s.served:
 			l.core.Served(l.now(), l.view, use)
 			wakeBy(time.Now().Add(debounce))
+		case <-l.s.rooms.ready:
+			l.s.rooms.pass(l.core, false)
+			wakeBy(time.Now().Add(debounce))
 		case o := <-l.done:
 			if o.err != nil {
 				l.s.log.Warn("scheduler's batch failed", "cause", o.err)
@@ -184,6 +189,7 @@ func (l *loop) run(ctx context.Context) error {
 			// This master has applied the batch. The feed may be behind, and it
 			// skips a batch that changed nothing.
 			l.see(l.s.feed.View())
+			l.answer()
 			wakeBy(time.Now())
 		case <-timer.C:
 			next = time.Time{}
@@ -209,6 +215,7 @@ func (l *loop) turn(ctx context.Context) (wake dcos.Time) {
 	cmds, wake := l.core.Turn(l.now(), l.view, l.pending)
 	l.pending = l.pending[:0]
 	if len(cmds) == 0 {
+		l.answer()
 		return wake
 	}
 	// This goroutine ends with the outcome of the batch, at the latest when the
