@@ -260,8 +260,11 @@ func TestManualLogsAreSearchedAndDownloaded(t *testing.T) {
 func TestManualRoleLimitsItsApps(t *testing.T) {
 	parallel(t)
 	l := startLesson(t, readRunbook(t, "roles.md"))
-	l.exportLogin(t)
-	l.do(t, "raise the limit of role eng to 96 mem")
+	l.do(t)
+	l.await(t, "why /build", "raise the limit of role eng to 96 mem")
 	l.runningTasks(t, "/build", 2)
+	l.do(t, `eng +3 `, "Role eng has weight 3")
+	l.runningTasks(t, "/build", 3)
+	l.do(t, `shop +2\.50% \(0\.1 of 4\)`)
 	l.end(t)
 }
