@@ -6,9 +6,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/scheduler"
+	"github.com/dcos-go/dcos/pkg/state"
 )
 
 func TestRolesAreMadeBoundedAndRemoved(t *testing.T) {
@@ -98,5 +101,40 @@ func TestALimitOfARoleKeepsItsAppWaitingAndWhyTellsIt(t *testing.T) {
 	limit(3)
 	if n := placed(); n != 3 {
 		t.Errorf("%d instances were placed after the limit was raised, want 3", n)
+	}
+}
+
+func TestRolesShowTheirSharesAndWhoWantsResources(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	ctx := t.Context()
+	if err := w.admin.PutRole(ctx, "eng", client.RoleSettings{Weight: 3, Guarantee: client.Resources{CPUs: 1}}); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := w.admin.CreateApp(ctx, []byte(`{"id":"/huge","cmd":"serve","cpus":100,"mem":32,"instances":2,"role":"eng"}`)); err != nil {
+		t.Fatal(err)
+	}
+	w.Do(state.SubscribeFramework{Framework: dcos.Framework{ID: "f1", Name: "toil", Roles: []dcos.RoleID{"batch/toil"}, Session: 1}})
+	w.Settle()
+	rows, err := w.admin.Roles(ctx, client.Query{})
+	want := []client.Role{
+		{ID: "batch", Implicit: true, Weight: 1, FairShare: 0.25},
+		{ID: "batch/toil", Implicit: true, Weight: 1, FairShare: 0.25, Work: &client.RoleWork{Frameworks: []client.RoleFramework{{ID: "f1", Name: "toil"}}}},
+		{
+			ID: "eng", Weight: 3, FairShare: 0.75, Guarantee: client.Resources{CPUs: 1}, Kept: client.Resources{CPUs: 1},
+			WaitingTasks: 2, Waiting: client.Resources{CPUs: 200, Mem: 64}, Work: &client.RoleWork{Waiting: []string{"/huge"}},
+		},
+	}
+	if diff := cmp.Diff(want, rows.Items); err != nil || diff != "" {
+		t.Errorf("%v\n%s", err, diff)
+	}
+	x := &exposition{}
+	roleMetrics(x, w.View())
+	for name, want := range map[string]string{
+		"dcos_role_fair_share": `{role="eng"} 0.75`, "dcos_role_guarantee_cpus": `{role="eng"} 1`, "dcos_role_frameworks": `{role="batch/toil"} 1`,
+	} {
+		if got := x.byName[name].text.String(); !strings.Contains(got, want) {
+			t.Errorf("no %s in %s", want, got)
+		}
 	}
 }

@@ -17,7 +17,7 @@ type Work map[dcos.RoleID]*Wants
 
 // Wants is who wants resources in one role.
 type Wants struct {
-	Frameworks []struct{ ID, Name string } // of exactly this role
+	Frameworks []*dcos.Framework // of exactly this role
 	Apps       []dcos.AppID      // of exactly this role, with waiting tasks; those of runs too
 	// Tasks wait in the role and the roles below it, and need Need together.
 	Tasks int
@@ -37,6 +37,15 @@ func WorkOf(v state.View) Work {
 		own.Apps = append(own.Apps, id)
 		for need := amountsOf(row.App.ReservedResources()).times(n).set(); role != ""; role = role.Parent() {
 			w[role].Tasks, w[role].Need = w[role].Tasks+n, w[role].Need.Plus(need)
+		}
+	}
+	for f := range v.Frameworks() {
+		if f.Removed() {
+			continue
+		}
+		for _, role := range f.Roles {
+			own := w.of(role)
+			own.Frameworks = append(own.Frameworks, f)
 		}
 	}
 	return w
