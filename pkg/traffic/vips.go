@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -74,9 +75,13 @@ func vipKeys(labels map[string]string) (keys []string) {
 }
 
 func readVIPs(a *dcos.App, bad func(key string, why error)) (out []VIP) {
+	owner := a.Owner()
+	if a.Framework != nil { // its apps lie in a group with its name
+		owner = dcos.AppID(path.Base(path.Dir(string(a.ID))))
+	}
 	for i, p := range a.Ports {
 		for _, key := range vipKeys(p.Labels) {
-			v, err := ParseVIP(p.Labels[key], a.Owner())
+			v, err := ParseVIP(p.Labels[key], owner)
 			v.Index, v.TCP, v.UDP = i, p.Protocol != "udp", strings.Contains(p.Protocol, "udp")
 			switch {
 			case err != nil:
@@ -94,7 +99,7 @@ func readVIPs(a *dcos.App, bad func(key string, why error)) (out []VIP) {
 }
 
 // ParseVIP returns the name and the port in the value of a label. service is the id of the
-// app's service, or "".
+// app's service, the name of its framework, or "".
 func ParseVIP(value string, service dcos.AppID) (VIP, error) {
 	host, text, _ := strings.Cut(value, ":")
 	port, err := strconv.ParseUint(text, 10, 16)

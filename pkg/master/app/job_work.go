@@ -144,8 +144,8 @@ func (d *draft) task(id dcos.AppID, labels map[string]string, def *object, ucr b
 	t.app.ID = id
 	t.settleRole(func() *dcos.App { return before })
 	t.finish()
-	t.wrong = slices.DeleteFunc(t.wrong, func(f dcos.FieldError) bool { return f.Path == "/cmd" && len(t.app.Cmd) == 1 && t.app.Cmd != "\x00" }) // Marathon's rule only
-	t.app.Ports, t.app.Labels = nil, labels                                                                                                      // a network gives it a port, and no label has a meaning here
+	t.allowShortCommand()
+	t.app.Ports, t.app.Labels = nil, labels // a network gives it a port, and no label has a meaning here
 	if t.app.Resident() {
 		t.rule("/container/volumes", "must not be persistent: a run keeps nothing; use a hostPath, or an app")
 	}

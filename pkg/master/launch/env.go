@@ -11,8 +11,11 @@ import (
 	"github.com/dcos-go/dcos/pkg/traffic"
 )
 
-// appEnv returns the variables that Marathon sets for an app's task.
+// appEnv returns the variables that Marathon sets for an app's task, or Mesos for a framework's.
 func appEnv(a *dcos.App, t *dcos.Task, n *dcos.Node) map[string]string {
+	if a.Framework != nil {
+		return frameworkEnv(a, t, n)
+	}
 	env := map[string]string{
 		"MESOS_TASK_ID":                   string(t.ID),
 		"MARATHON_APP_ID":                 string(a.ID),
@@ -51,8 +54,13 @@ func addRun(env map[string]string, r *dcos.RunOf, t *dcos.Task) {
 }
 
 // containerEnv returns the environment of one container of a pod. As in Marathon,
-// and unlike for apps, the system's variables win over the definition's.
-func containerEnv(a *dcos.App, c *dcos.PodContainer, t *dcos.Task, ports []uint16, n *dcos.Node) map[string]string {
+// and unlike for apps and frameworks, the system's variables win over the definition's.
+func containerEnv(a *dcos.App, c *dcos.PodContainer, t, pod *dcos.Task, n *dcos.Node) map[string]string {
+	if a.Framework != nil {
+		env := frameworkEnv(a, pod, n)
+		maps.Copy(env, c.Env)
+		return env
+	}
 	env := make(map[string]string, len(a.Env)+len(c.Env)+16)
 	maps.Copy(env, a.Env)
 	maps.Copy(env, c.Env)
@@ -80,7 +88,7 @@ func containerEnv(a *dcos.App, c *dcos.PodContainer, t *dcos.Task, ports []uint1
 	}
 	maps.Copy(labels, c.Labels)
 	addLabels(env, labels)
-	addEndpoints(env, a.Pod, ports)
+	addEndpoints(env, a.Pod, pod.Ports)
 	return env
 }
 

@@ -30,7 +30,7 @@ func containers(pod *dcos.App, t *dcos.Task, n *dcos.Node, volumes []dcos.Mount)
 		ct := dcos.Task{ID: dcos.ContainerTaskID(t.ID, c.Name), App: t.App, Version: t.Version, Epoch: t.Epoch, Need: c.Need}
 		a := ContainerApp(pod, i)
 		l := command(a, &ct, settingsOf(a))
-		l.Env = containerEnv(pod, c, &ct, t.Ports, n)
+		l.Env = containerEnv(pod, c, &ct, t, n)
 		for _, m := range c.Mounts {
 			for _, v := range volumes {
 				if v.Target != m.Volume {
