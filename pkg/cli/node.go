@@ -48,7 +48,7 @@ func nodeCommand(e *Env) *cobra.Command {
 		}
 		return printJSON(e, n)
 	})
-	all := append([]*cobra.Command{withAtFlag(list), withAtFlag(show), nodeLog(e), nodeImages(e), nodeDrain(e), nodeDecommission(e), nodeRemove(e)}, nodeDoctor(e)...)
+	all := append([]*cobra.Command{withAtFlag(list), withAtFlag(show), nodeLog(e), nodeImages(e), nodeDrain(e), nodeDeactivate(e), nodeReactivate(e), nodeDecommission(e), nodeRemove(e)}, nodeDoctor(e)...)
 	return commandGroup("node", "Manage nodes", "see", all...)
 }
 
@@ -139,6 +139,27 @@ func nodeDrain(e *Env) *cobra.Command {
 			return api.ActivateNode(ctx, node)
 		}
 		return d.run(ctx, e, api, node)
+	})
+	return c
+}
+
+func nodeDeactivate(e *Env) *cobra.Command {
+	return nodeSwitch(e, "deactivate", "Place no new tasks on a node, and leave it those that it has", (*client.Client).DeactivateNode)
+}
+
+func nodeReactivate(e *Env) *cobra.Command {
+	return nodeSwitch(e, "reactivate", "Let a deactivated or drained node accept tasks again", (*client.Client).ActivateNode)
+}
+
+// nodeSwitch returns a command that makes one change to a node.
+func nodeSwitch(e *Env, name, short string, change func(*client.Client, context.Context, string) error) *cobra.Command {
+	c := &cobra.Command{Use: name + " NODE", Short: short, Args: exactArgs(1), ValidArgsFunction: complete(e, nodeIDs), Example: "  dcos node " + name + " node-7"}
+	dry := dryRunFlag(c)
+	c.RunE = withNode(e, func(ctx context.Context, api *client.Client, node string) error {
+		if *dry {
+			return dryRun(e, api, func(api *client.Client) error { return change(api, ctx, node) })
+		}
+		return change(api, ctx, node)
 	})
 	return c
 }

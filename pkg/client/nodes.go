@@ -33,7 +33,12 @@ func (c *Client) DrainNode(ctx context.Context, id string, how DrainRequest) err
 	return c.do(ctx, call{method: http.MethodPost, path: "/dcos/v1/nodes/" + url.PathEscape(id) + "/drain", body: how}, nil)
 }
 
-// ActivateNode ends a drain.
+// DeactivateNode keeps new tasks off a node. Those that it has stay.
+func (c *Client) DeactivateNode(ctx context.Context, id string) error {
+	return c.do(ctx, call{method: http.MethodPost, path: "/dcos/v1/nodes/" + url.PathEscape(id) + "/deactivate"}, nil)
+}
+
+// ActivateNode ends a drain and a deactivation.
 func (c *Client) ActivateNode(ctx context.Context, id string) error {
 	return c.do(ctx, call{method: http.MethodPost, path: "/dcos/v1/nodes/" + url.PathEscape(id) + "/activate"}, nil)
 }

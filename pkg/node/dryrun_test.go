@@ -119,6 +119,7 @@ var writes = []string{
 	`POST /cosmos/service/update {"appId":"/zookeeper","options":{"nodes":{"cpus":0.75}}}`,
 	`POST /package/uninstall {"packageName":"zookeeper"}`,
 
+	`POST /dcos/v1/nodes/n1/deactivate`,
 	`POST /dcos/v1/nodes/n1/drain`,
 	`POST /dcos/v1/nodes/n1/activate`,
 	`DELETE /dcos/v1/nodes/lost`,

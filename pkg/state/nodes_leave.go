@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -48,9 +49,39 @@ func (x *txn) drainNode(c DrainNode) error {
 	return nil
 }
 
-// putDrained writes the row of a node whose drain may have begun.
+// putDrained writes the row of a node, and stops the containers of frameworks on it if its
+// drain says so. Those that are unreachable are stopped when the node registers again.
 func (x *txn) putDrained(n *dcos.Node) {
 	put(x, TableNodes, &x.t.nodes, string(n.ID), n)
+	if n.Drain == nil || !n.Drain.Kill {
+		return
+	}
+	for _, k := range slices.Collect(x.t.tasksOn(n.ID)) {
+		def := x.t.frameworkApp(k)
+		if def == nil || k.Unreachable != 0 {
+			continue
+		}
+		var grace *int64
+		if most := n.Drain.MaxGraceMillis; most != 0 && most < longestGrace(def, k) {
+			grace = &most
+		}
+		x.stopContainer(k.ID, grace, "stopped: its node is being drained")
+	}
+}
+
+// longestGrace returns how long a framework's container may take to stop, in milliseconds.
+func longestGrace(def *dcos.App, k *dcos.Task) (longest int64) {
+	fallback := new(int64(dcos.DefaultKillGraceMillis))
+	switch {
+	case k.Hold != nil && k.Hold.KillGraceMillis != nil:
+		return *k.Hold.KillGraceMillis
+	case def.Pod == nil:
+		return *cmp.Or(def.KillGraceMillis, fallback)
+	}
+	for i := range def.Pod.Containers {
+		longest = max(longest, *cmp.Or(def.Pod.Containers[i].KillGraceMillis, fallback))
+	}
+	return longest
 }
 
 func (x *txn) deactivateNode(c DeactivateNode) error {

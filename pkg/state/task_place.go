@@ -52,8 +52,8 @@ func (x *txn) place(p Placement) error {
 		return fmt.Errorf("%w: node %s", dcos.ErrNotFound, p.Node)
 	case n.State != dcos.NodeActive:
 		return fmt.Errorf("%w: node %s is %s", dcos.ErrConflict, p.Node, n.State)
-	case n.Drain != nil && (View{x.t}).DrainedHost(def) != n.ID:
-		return fmt.Errorf("%w: node %s is being drained", dcos.ErrConflict, p.Node)
+	case !n.Schedulable() && (View{x.t}).DrainedHost(def) != n.ID:
+		return fmt.Errorf("%w: node %s is being drained, or is deactivated", dcos.ErrConflict, p.Node)
 	}
 	ports, err := def.PortSet(p.Ports)
 	if err != nil {

@@ -96,6 +96,8 @@ var acts = map[string]string{
 	"record-source": "applied", "start-group-deployment": "deployed group", "cancel-group-deployment": "cancelled deployment",
 	"promote-deployment": "promoted the canary of", "return-deployment": "took back the new version of",
 	"drain-node": "drained node", "activate-node": "ended the drain of node", "retire-node": "removed node", "remove-node": "removed node",
+	"deactivate-node": "deactivated node", "schedule-maintenance": "scheduled maintenance for", "start-maintenance": "took down for maintenance:",
+	"stop-maintenance": "ended the maintenance of",
 	"readmit-node": "let node join again:", "put-package": "set the package of", "remove-package": "removed the package of",
 	"put-repository": "set package repository", "remove-repository": "removed package repository", "put-role": "set role", "remove-role": "removed role",
 	"put-edges": "set the edges", "remove-edges": "removed the edges",
@@ -164,7 +166,7 @@ func topicOfAct(act string) string {
 		return "deployments"
 	case strings.Contains(act, "package"):
 		return "packages"
-	case strings.Contains(act, "node"):
+	case strings.Contains(act, "node") || strings.Contains(act, "maintenance"):
 		return "nodes"
 	}
 	return "cluster"

@@ -78,7 +78,15 @@ func (s *server) drainNode(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (s *server) activateNode(w http.ResponseWriter, r *http.Request) error {
-	return s.changeNode(w, r, "end the drain of", func(id dcos.NodeID) state.Command { return state.ActivateNode{Node: id} })
+	would := "end the drain of"
+	if n, ok := s.State.Feed.View().Node(dcos.NodeID(r.PathValue("id"))); ok && n.Drain == nil && n.Deactivated != 0 {
+		would = "reactivate"
+	}
+	return s.changeNode(w, r, would, func(id dcos.NodeID) state.Command { return state.ActivateNode{Node: id} })
+}
+
+func (s *server) deactivateNode(w http.ResponseWriter, r *http.Request) error {
+	return s.changeNode(w, r, "deactivate", func(id dcos.NodeID) state.Command { return state.DeactivateNode{Node: id} })
 }
 
 func (s *server) removeNode(w http.ResponseWriter, r *http.Request) error {

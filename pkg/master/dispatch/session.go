@@ -264,7 +264,7 @@ func (c *Core) loseUnknown(s *session) {
 // sameNode reports whether a node's row matches what its agent says.
 func sameNode(row, said dcos.Node) bool {
 	said.State, said.Why, said.Since, said.CreatedAt = row.State, row.Why, row.Since, row.CreatedAt
-	said.Edge = row.Edge
+	said.Edge, said.Deactivated, said.Maintenance = row.Edge, row.Deactivated, row.Maintenance
 	return reflect.DeepEqual(row, said)
 }
 

@@ -17,7 +17,7 @@ import (
 
 // DefaultKillGraceMillis is Mesos' default for the time between SIGTERM and
 // SIGKILL.
-const DefaultKillGraceMillis = 3000
+const DefaultKillGraceMillis = dcos.DefaultKillGraceMillis
 
 // New returns the launch of a placed task. Its environment is made in Marathon's
 // order: context, ports and HOST, then the app's own variables, which
