@@ -51,17 +51,16 @@ type candidate struct {
 	late bool
 }
 
-// promising reports whether the candidate is likely to take what it is offered.
-func (k *candidate) promising() bool {
-	return k.mood == keen || k.mood == asking && k.declines < patience
-}
-
-// before reports whether it is a candidate's turn before another's, if neither is keen.
-func (k *candidate) before(o *candidate) bool {
-	if k.promising() != o.promising() {
-		return k.promising()
+// turn orders the candidates that are not keen: promising ones first, those that sit last,
+// and otherwise the one that has waited longest.
+func (k *candidate) turn() uint64 {
+	switch {
+	case k.mood == sits:
+		return 2<<62 | k.lastOffer
+	case k.spurned >= patience:
+		return 1<<62 | k.lastOffer
 	}
-	return cmp.Or(cmp.Compare(k.mood, o.mood), cmp.Compare(k.lastOffer, o.lastOffer)) < 0
+	return k.lastOffer
 }
 
 func (c *Core) budget(m mood) *int64 { return &c.budgets[min(m, declines)-asking] }
@@ -135,7 +134,7 @@ func (c *Core) first() (k *candidate, detour bool) {
 	for _, k := range c.candidates {
 		switch {
 		case k.mood == keen:
-		case other != nil && !k.before(other):
+		case other != nil && k.turn() >= other.turn():
 		case best != nil && (k.late || k.mood == sits && c.probeAt > c.now || c.compare(k.member, best.member) > 0):
 		default:
 			other = k

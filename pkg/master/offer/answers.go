@@ -43,7 +43,9 @@ func (c *Core) declined(m *member, n *node, what *bundle, cut bool, refusal Refu
 	if refusal == Unspecified && n.takers[0].framework == m.f.ID && c.now.Sub(n.grewAt) < afterthought {
 		wait = askAgain
 	}
-	m.declines++
+	if m.declines++; m.bite.FitsIn(what.amounts()) {
+		m.spurned++
+	}
 	c.refuse(m, n, what, wait, cut)
 }
 

@@ -34,19 +34,22 @@ func (c *Core) settleDemand() {
 		d := c.demands[0]
 		c.demands = slices.Delete(c.demands, 0, 1)
 		c.invited = c.invited || d.Index > c.index
+		for _, o := range c.builtin.outstanding() {
+			c.markStale(o.n.id) // the changes may lag behind the view
+		}
+		c.restock()
 		for o := c.builtin.oldest(); o != nil && o.round <= d.Round; o = c.builtin.oldest() {
 			c.pass(o)
-			c.markStale(o.n.id)
 		}
 		c.setWants(d.Wants)
 	}
 }
 
-// pass ends an offer to the built-in scheduler. What it has left is of no use to it,
-// until more becomes free there.
+// pass ends an offer to the built-in scheduler. If it has taken nothing, the node is of no
+// use to it until more becomes free there.
 func (c *Core) pass(o *offer) {
 	c.end(o)
-	if o.n.grewAt <= o.Made {
+	if o.n.stock == o.stock {
 		c.refuse(o.m, o.n, o.what, defaultRefusal, o.cut)
 	}
 }

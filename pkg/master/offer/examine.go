@@ -72,20 +72,19 @@ func (c *Core) examine(m *member, n *node) (*bundle, verdict) {
 	}
 	what := c.usablePart(m, n.available)
 	for _, o := range n.offers {
-		switch {
-		case o.m.f == m.f:
+		if o.m.f == m.f {
 			// Its own offers never overlap, or it could lose a race against itself.
 			if v.own++; !o.exclusive {
 				what = what.minus(o.what)
 			}
-		case o.trial && o.Made < c.now && m.mood(c.now) != keen:
-			// Those who may want nothing try a node in rounds. If each passed its piece on
-			// to the next, the pieces would never come together for a large task.
-			return nil, verdict{obstacle: othersFirst}
 		}
 	}
-	if !m.content(what) {
+	switch {
+	case !m.content(what):
 		v.obstacle = tooSmall
+		return nil, v
+	case c.waitsForRest(m, n, what):
+		v.obstacle = othersFirst
 		return nil, v
 	}
 	if allowed := c.allowed(m, what.open); !allowed.Equal(what.open) {
@@ -98,6 +97,18 @@ func (c *Core) examine(m *member, n *node) (*bundle, verdict) {
 		v.obstacle = refused
 	}
 	return what, v
+}
+
+// waitsForRest reports whether a member is better not offered a piece of a node until the
+// other pieces are answered. If members that will not use them kept passing them on, the pieces
+// would never come together for a large task.
+func (c *Core) waitsForRest(m *member, n *node, piece *bundle) bool {
+	return slices.ContainsFunc(n.offers, func(o *offer) bool {
+		if !o.exclusive || o.Made == c.now {
+			return false
+		}
+		return !m.bite.FitsIn(piece.amounts()) || !m.promising(m.mood(c.now)) && o.m.mood(c.now) != keen
+	})
 }
 
 func (c *Core) usablePart(m *member, b *bundle) *bundle {
@@ -156,12 +167,12 @@ const grains = 64
 // nil. It deals the node out grain by grain, each to whoever is first.
 func (c *Core) fairPart(k *candidate, n *node, what *bundle) *bundle {
 	steps := int64(min(c.shares().Dominant(what.open), 1) * grains)
-	if steps < 2 || !k.promising() || k.refusedCut(n, c.now) {
+	if steps < 2 || !k.promising(k.mood) || k.refusedCut(n, c.now) {
 		return nil
 	}
 	players := []*member{k.member}
 	for _, r := range c.candidates {
-		if r.promising() && r.f != k.f && r.pending.has(n.slot) {
+		if r.promising(r.mood) && r.f != k.f && r.pending.has(n.slot) {
 			if theirs, v := c.examine(r.member, n); v.obstacle == none && !theirs.open.IsZero() {
 				players = append(players, r.member)
 			}

@@ -242,13 +242,14 @@ type habits struct {
 	askedAt    dcos.Time // when it last subscribed or revived
 	acceptedAt dcos.Time // when it last took something; 0 if it never has
 	declines   int       // since then
+	spurned    int       // those of them that were large enough for bite
 	sitting    bool      // its last head start ran out, and it has answered nothing in time since
 	pace       time.Duration
 	bite       resource.Set // what one of its last tasks took
 	lastOffer  uint64       // Core.seq at its last offer
 }
 
-// A mood is how much demand a member shows. Lower ones are served first.
+// A mood is how much demand a member shows.
 type mood uint8
 
 const (
@@ -283,6 +284,9 @@ func (h *habits) mood(now dcos.Time) mood {
 	return declines
 }
 
+// promising reports whether the member is likely to take an offer that is large enough.
+func (h *habits) promising(m mood) bool { return m == keen || m != sits && h.spurned < patience }
+
 // headStart returns how long the member has an offer to itself. That follows its pace,
 // so that a framework does not lose by being slow.
 func (h *habits) headStart(now dcos.Time) time.Duration {
@@ -294,7 +298,7 @@ func (h *habits) headStart(now dcos.Time) time.Duration {
 
 // accepted records that the member has launched tasks on an offer of some age.
 func (h *habits) accepted(now dcos.Time, age time.Duration, used resource.Set, tasks int) {
-	h.acceptedAt, h.declines, h.sitting = now, 0, false
+	h.acceptedAt, h.declines, h.spurned, h.sitting = now, 0, 0, false
 	if age < maxHeadStart { // otherwise no head start would have helped
 		h.pace = max(age, h.pace-h.pace/8)
 	}

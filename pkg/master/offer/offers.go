@@ -25,15 +25,15 @@ const (
 // offer is an Offer with what the core knows about it.
 type offer struct {
 	Offer
-	m    *member
-	n    *node
-	what *bundle
-	cut  bool // it is only the member's share of what was available
+	m     *member
+	n     *node
+	what  *bundle
+	stock *bundle // of the node, when it was made
+	cut   bool    // it is only the member's share of what was available
 
 	until     dcos.Time // the end of its head start; 0 if it has none any more
 	exclusive bool      // nobody else is offered these resources
 	keepsApps bool      // the built-in scheduler leaves them alone
-	trial     bool      // its member was not keen
 	round     uint64    // of the first Room after it was made
 
 	ended       bool
@@ -97,7 +97,7 @@ func (g *graveyard) take(id ID) *offer {
 // give makes an offer.
 func (c *Core) give(m *member, n *node, what *bundle, cut, headStart bool) {
 	f, mood := m.f, m.mood(c.now)
-	o := &offer{m: m, n: n, what: what, cut: cut, round: c.round + 1}
+	o := &offer{m: m, n: n, what: what, stock: n.stock, cut: cut, round: c.round + 1}
 	o.Offer = Offer{ID: c.newID(), Framework: f.ID, Role: m.role, Node: n.row, Made: c.now}
 	m.lastOffer = c.seq
 	if headStart {
@@ -108,7 +108,6 @@ func (c *Core) give(m *member, n *node, what *bundle, cut, headStart bool) {
 		if mood != keen && n.wave > 0 && n.missedAt == c.now {
 			n.wave, o.exclusive = n.wave-1, false
 		}
-		o.trial = mood != keen
 		o.keepsApps = f != c.builtin && (mood <= asking || len(c.builtin.members) > 0)
 		m.fresh = append(m.fresh, o)
 		c.charge(m, what.open, 1)
@@ -136,10 +135,8 @@ func (c *Core) dropHeadStart(o *offer) {
 	m := o.m
 	i := slices.Index(m.fresh, o)
 	m.fresh = slices.Delete(m.fresh, i, i+1)
-	if o.trial {
-		c.recall(o.n, c.members)
-	}
-	o.until, o.exclusive, o.keepsApps, o.trial = 0, false, false, false
+	o.until, o.exclusive, o.keepsApps = 0, false, false
+	c.recall(o.n, c.members)
 	c.charge(m, o.what.open, -1)
 	m.overdue = added(m.overdue, o.what.open, 1)
 	c.markDirty(o.n)
@@ -156,7 +153,6 @@ func (c *Core) endHeadStart(o *offer) {
 	o.m.sitting = true
 	c.count(o.m.f, func(s *Stats) { s.Overdue++ })
 	n := o.n
-	c.recall(n, o.m.f.members)
 	if n.missedAt == c.now {
 		return
 	}

@@ -499,8 +499,8 @@ func TestSubscribingAThousandTimesLeavesNothingBehind(t *testing.T) {
 }
 
 func TestOutstandingOffersAreBounded(t *testing.T) {
-	w := newWorld(t, 300, 4)
-	for i := range 400 {
+	w := newWorld(t, 1500, 4)
+	for i := range 40 {
 		w.connect(fmt.Sprint("sitter-", i), "*")
 	}
 	if w.pass(4 * time.Minute); w.core.Totals().Outstanding != 50_000 {
@@ -508,8 +508,8 @@ func TestOutstandingOffersAreBounded(t *testing.T) {
 	}
 	w.frameworks["sitter-7"].says("no more offers until it answers")
 	late := w.connect("late", "*", greedy(4, moment))
-	if w.pass(time.Second); late.launched != 300 {
-		t.Errorf("a newcomer launched %d tasks, want 300", late.launched)
+	if w.pass(time.Second); late.launched != 1500 {
+		t.Errorf("a newcomer launched %d tasks, want 1500", late.launched)
 	}
 }
 
