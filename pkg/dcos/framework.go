@@ -74,8 +74,8 @@ type Framework struct {
 	WebUI          string `cbor:"11,keyasint,omitempty"`
 	// Info is its FrameworkInfo in protobuf.
 	Info []byte `cbor:"12,keyasint,omitempty"`
-	// Path is the group below which its apps lie. It never changes. The default is
-	// FrameworkPath of its first name.
+	// Path is the group below which its apps lie. It is within FrameworksPath, and never
+	// changes. The default is FrameworkPath of its first name.
 	Path AppID `cbor:"13,keyasint,omitempty"`
 	// Session tells its subscriptions apart. The proposer chooses it; it is not 0.
 	Session uint64 `cbor:"14,keyasint,omitempty"`
@@ -150,14 +150,23 @@ func (f *Framework) Check() error {
 	if f.Path == "" {
 		return nil
 	}
-	if id, err := ParseAppID(string(f.Path) + "/" + strings.Repeat("x", maxContainerSegment)); err != nil || !strings.HasPrefix(string(id), string(f.Path)+"/") {
-		return fmt.Errorf("%w: framework %s: no apps can lie below %.80q", ErrInvalid, f.ID, f.Path)
+	if app := f.Path + "/" + AppID(strings.Repeat("0", ContainerDigits)); app.Check() != nil || !app.OfFramework() {
+		return fmt.Errorf("%w: framework %s: its apps cannot lie below %.80q", ErrInvalid, f.ID, f.Path)
 	}
 	return nil
 }
 
-// maxContainerSegment bounds the last part of the id of a framework's app, in bytes.
-const maxContainerSegment = 32
+// ContainerDigits is the length of the last part of the id of a framework's app: a number in
+// base 36, which begins with a decimal digit.
+const ContainerDigits = 11
+
+// OfFramework reports whether the id has the form of those of frameworks' apps. It is for
+// code that cannot look up the app.
+func (id AppID) OfFramework() bool {
+	last := len(id) - ContainerDigits
+	return last > len(FrameworksPath)+1 && id[:len(FrameworksPath)+1] == FrameworksPath+"/" && id[last-1] == '/' &&
+		id[last] >= '0' && id[last] <= '9' && !strings.ContainsAny(string(id[last:]), "/-.")
+}
 
 // ExecutorKind says what runs the tasks in a container of a framework.
 type ExecutorKind uint8

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/dcos-go/dcos/pkg/resource"
 )
@@ -47,6 +48,12 @@ func (s Stack) Role() RoleID {
 func (r *Reservation) Stack() Stack {
 	return append(slices.Clip(r.Below), Reserver{r.Role, r.Principal, r.Labels})
 }
+
+// DynamicPrefix begins the ids of the reservations that Mesos' operations make.
+const DynamicPrefix ReservationID = "dynamic-"
+
+// Dynamic reports whether an operation of a framework or an operator has made the reservation.
+func (r *Reservation) Dynamic() bool { return strings.HasPrefix(string(r.ID), string(DynamicPrefix)) }
 
 // Is reports whether the reservation is the one that a stack names. That of an app never is.
 func (r *Reservation) Is(s Stack) bool {

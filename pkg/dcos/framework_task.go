@@ -204,6 +204,19 @@ func (t *FrameworkTask) Told() *TaskUpdate {
 	return &t.Latest
 }
 
+// AsTask returns the container of an ended task, as far as the task remembers it.
+func (t *FrameworkTask) AsTask() *Task {
+	k := &Task{
+		ID: t.Container.Row(), App: t.App, Version: t.CreatedAt, Attempt: 1, Goal: GoalRun, State: TaskLost, Final: true,
+		Node: t.Node, Epoch: t.Epoch, Need: SumPortions(t.Resources), Reason: t.Latest.Reason, Message: t.Latest.Message, Exit: t.Exit,
+		CreatedAt: t.CreatedAt, PlacedAt: t.CreatedAt, StartedAt: t.StartedAt, EndedAt: t.Latest.At,
+	}
+	if state, ok := map[MesosState]TaskState{MesosFinished: TaskFinished, MesosFailed: TaskFailed, MesosKilled: TaskKilled, MesosError: TaskError}[t.State()]; ok {
+		k.State = state
+	}
+	return k
+}
+
 // Check returns ErrInvalid if the state cannot hold a new task.
 func (t *FrameworkTask) Check() error {
 	if err := CheckMesosID("task", t.ID); err != nil {

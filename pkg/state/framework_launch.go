@@ -184,7 +184,7 @@ func (x *txn) startContainer(l *launching) error {
 func (x *txn) containerApp(l *launching) *dcos.App {
 	a, of, f := l.App, *l.App.Framework, l.framework
 	for taken := true; taken; _, taken = x.t.apps.Get(string(a.ID)) {
-		a.ID = f.Path + "/" + dcos.AppID(serialText(x.nextSerial(), 9))
+		a.ID = f.Path + "/" + dcos.AppID(serialText(x.nextSerial(), dcos.ContainerDigits))
 	}
 	a.Version, a.LastScaling, a.LastConfigChange = x.t.time, x.t.time, x.t.time
 	a.Framework, a.Instances, a.Once, a.Role, a.Unreachable, a.Routes = &of, 1, true, "", dcos.Unreachable{}, nil

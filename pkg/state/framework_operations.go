@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/resource"
@@ -17,8 +16,6 @@ const (
 	tableAccepts Table = 136
 	// maxAccepts is how many ids an acceptRow holds.
 	maxAccepts = 64
-	// dynamicPrefix begins the ids of the reservations that operations make.
-	dynamicPrefix = "dynamic-"
 )
 
 var (
@@ -277,11 +274,8 @@ func (x *txn) moveResources(n *dcos.Node, set resource.Set, from, to dcos.Stack)
 }
 
 func (x *txn) newReservationID() dcos.ReservationID {
-	return dcos.ReservationID(dynamicPrefix + serialText(x.nextSerial(), 9))
+	return dcos.DynamicPrefix + dcos.ReservationID(serialText(x.nextSerial(), 9))
 }
-
-// dynamic reports whether an operation has made a reservation.
-func dynamic(r *dcos.Reservation) bool { return strings.HasPrefix(string(r.ID), dynamicPrefix) }
 
 func (x *txn) takeResources(n *dcos.Node, set resource.Set, from dcos.Stack) error {
 	if len(from) == 0 {

@@ -93,10 +93,14 @@ func (v View) ReservationsOf(app dcos.AppID) iter.Seq[*dcos.Reservation] {
 }
 
 // KeepsData reports whether a node cannot be removed because of what is reserved
-// there. On a lost node, volumes that it was to destroy do not count.
+// there. On a lost node, volumes that it was to destroy do not count. Nor do dynamic
+// reservations without volumes.
 func (v View) KeepsData(n dcos.NodeID) bool {
 	at, ok := v.Node(n)
 	for r := range v.ReservationsOn(n) {
+		if u, _ := v.t.reservationUse.Get(r.ID); r.Dynamic() && u.volumes == 0 {
+			continue
+		}
 		if !ok || at.State != dcos.NodeLost || r.Role != "" {
 			return true
 		}

@@ -189,8 +189,8 @@ func (v View) RunTasks(r *dcos.Run) iter.Seq[*dcos.Task] {
 	}
 }
 
-// RecordedTask is like Task, but also finds the ended tasks that only their run remembers.
-// The app of such a task may be gone.
+// RecordedTask is like Task, but also finds the ended tasks that only their run or their
+// framework remembers. The app of such a task may be gone.
 func (v View) RecordedTask(id dcos.TaskID) (*dcos.Task, bool) {
 	if k, ok := v.Task(id); ok {
 		return k, true
@@ -202,5 +202,5 @@ func (v View) RecordedTask(id dcos.TaskID) (*dcos.Task, bool) {
 			}
 		}
 	}
-	return nil, false
+	return v.recordedContainer(id)
 }

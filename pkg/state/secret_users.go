@@ -14,6 +14,8 @@ const (
 	UserJob     = "job"
 	UserRun     = "run"
 	UserService = "service"
+	// UserFramework stands for all containers of a framework.
+	UserFramework = "framework"
 )
 
 // SecretUser is something that needs a secret to start tasks.
@@ -32,7 +34,9 @@ func (v View) SecretUsers() map[dcos.SecretID][]SecretUser {
 	out := map[dcos.SecretID][]SecretUser{}
 	add := func(kind, id string, a *dcos.App) {
 		for _, secret := range a.UsedSecrets() {
-			out[secret] = append(out[secret], SecretUser{Kind: kind, ID: id, App: a})
+			if kind != UserFramework || !slices.ContainsFunc(out[secret], func(u SecretUser) bool { return u.Kind == kind && u.ID == id }) {
+				out[secret] = append(out[secret], SecretUser{Kind: kind, ID: id, App: a})
+			}
 		}
 	}
 	for row := range v.AllApps() {
@@ -42,6 +46,8 @@ func (v View) SecretUsers() map[dcos.SecretID][]SecretUser {
 			if a.Run.Job == "" { // otherwise its job stands for it
 				add(UserRun, string(a.Run.Run), a)
 			}
+		case a.Framework != nil:
+			add(UserFramework, string(a.Framework.ID), a)
 		case a.Pod != nil:
 			add(UserPod, string(a.ID), a)
 		default:

@@ -61,6 +61,8 @@ func populated(t testing.TB) *cluster {
 	member := testApp("/group/member", 0)
 	c.must(StartGroupDeployment{Group: "/group", Actions: ActionList{putAction(1, Definition{Group: &Group{ID: "/group"}}), putAction(1, Definition{App: &member})}})
 	c.must(RecordSource{Source: Source{Name: "shop"}, Made: []Target{{KindJob, "/nightly"}}})
+	c.must(ScheduleMaintenance{Machines: []dcos.ScheduledMachine{{ID: dcos.MachineID{Hostname: "elsewhere"}}}})
+	c.populateFrameworks()
 	for _, o := range objects {
 		if o.rows.count(c.s.View().t) == 0 && len(o.commands) > 0 { // text in all fields is enough for most rows
 			cmd := reflect.New(o.commands[0].typ).Elem()
@@ -266,6 +268,7 @@ func TestViewsAreReadWhileTheStoreGoesOn(t *testing.T) {
 func TestHashSeesEveryFieldOfATask(t *testing.T) {
 	t.Parallel()
 	base := dcos.Task{Exit: &dcos.Exit{}, Need: resource.Set{Ports: resource.Ranges{{}}}, Ports: []uint16{0}, Hold: &dcos.TaskHold{Volumes: []dcos.VolumeID{""}, Containers: []dcos.ContainerState{{}}}}
+	base.Hold.Draws, base.Hold.KillGraceMillis = []dcos.Draw{{}}, new(int64)
 	seen := map[string]string{string(dcos.AppendTaskHash(nil, &base)): "nothing"}
 	var walk func(path string, v reflect.Value)
 	walk = func(path string, v reflect.Value) {
@@ -279,7 +282,9 @@ func TestHashSeesEveryFieldOfATask(t *testing.T) {
 			walk(path, v.Elem())
 			return
 		case reflect.Slice:
-			walk(path+"[0]", v.Index(0))
+			if path != "task.Hold.Draws[0].Resources.Ports" { // a draw has none
+				walk(path+"[0]", v.Index(0))
+			}
 			return
 		}
 		old := reflect.New(v.Type()).Elem()

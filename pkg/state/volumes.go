@@ -67,7 +67,8 @@ type DestroyVolume struct {
 // all others in the same reservation. It is refused while a task uses one of
 // them. The reservation keeps only the disk space of the volumes, and counts for no
 // role any more. VolumesGone then removes the rows. Gone removes them immediately;
-// the node must be lost, and must not come back.
+// the node must be lost, and must not come back. A volume in a dynamic reservation is
+// destroyed alone, and its reservation stays.
 type DropVolume struct {
 	ID   dcos.VolumeID `cbor:"1,keyasint"`
 	Gone bool          `cbor:"2,keyasint,omitempty"`
@@ -200,10 +201,10 @@ func (x *txn) dropVolume(c DropVolume) error {
 		return fmt.Errorf("%w: volume %s", dcos.ErrNotFound, c.ID)
 	}
 	r, ok := x.t.reservations.Get(string(v.Reservation))
-	if ok && dynamic(r) && v.Dropped {
+	if ok && r.Dynamic() && v.Dropped {
 		return nil
 	}
-	if ok && dynamic(r) {
+	if ok && r.Dynamic() {
 		return x.discardVolume(v.ID)
 	}
 	if !ok || r.App == "" {

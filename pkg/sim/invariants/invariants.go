@@ -19,6 +19,9 @@
 //     its networks. All other addresses of that block are free.
 //   - A run has an app exactly while it is under way. Each of its elements has ended, has a
 //     task or is still to come, and the history is within its limits.
+//   - The container of a framework holds what its executor and its live tasks have, and each
+//     of those has a live container. An ended task keeps its last update until that is
+//     acknowledged, and queues and histories are within their limits.
 //   - Every query of the view agrees with the rows.
 package invariants
 
@@ -42,7 +45,8 @@ const maxEnded = 11
 func Check(v state.View) error {
 	c := &checker{
 		v: v, nodes: map[dcos.NodeID]*onNode{}, inside: map[dcos.ReservationID]*inReservation{}, unreserved: map[dcos.RoleID]resource.Set{},
-		waiting: map[dcos.AppID]int{}, progress: map[dcos.AppID]*state.Progress{}, irregular: map[dcos.TaskID]bool{}, newest: map[instance]*dcos.Task{}, endedOf: map[dcos.AppID]int{},
+		borrowers: map[dcos.VolumeID]int{},
+		waiting:   map[dcos.AppID]int{}, progress: map[dcos.AppID]*state.Progress{}, irregular: map[dcos.TaskID]bool{}, newest: map[instance]*dcos.Task{}, endedOf: map[dcos.AppID]int{},
 	}
 	for k := range v.Tasks() {
 		c.task(k)
@@ -55,6 +59,7 @@ func Check(v state.View) error {
 	c.services()
 	c.overlay()
 	c.jobs()
+	c.frameworks()
 	c.groups()
 	return errors.Join(c.found...)
 }
@@ -67,6 +72,7 @@ type checker struct {
 	inside     map[dcos.ReservationID]*inReservation
 	unreserved map[dcos.RoleID]resource.Set // held by live tasks outside reservations
 	owned      int                          // volumes that live tasks hold
+	borrowers  map[dcos.VolumeID]int
 	waiting    map[dcos.AppID]int
 	progress   map[dcos.AppID]*state.Progress
 	irregular  map[dcos.TaskID]bool
@@ -181,12 +187,19 @@ func (c *checker) live(k *dcos.Task) {
 		}
 		n.ports[p] = true
 	}
+	if n.held.Ports.Overlaps(k.Need.Ports) {
+		c.fail("task %s: a port of %s on node %s is held twice", k.ID, k.Need.Ports, k.Node)
+	}
 	n.held.Ports = n.held.Ports.Union(k.Need.Ports)
 	role := c.role(k.App)
 	if k.Hold == nil || k.Hold.Reservation == "" {
-		n.held = n.held.Plus(k.Need.Amounts())
+		need := k.Need.Amounts()
+		if row, ok := c.v.App(k.App); ok && row.App.Framework != nil {
+			need = c.container(k, row.App)
+		}
+		n.held = n.held.Plus(need)
 		for r := range withAncestors(role) {
-			c.unreserved[r] = c.unreserved[r].Plus(k.Need.Amounts())
+			c.unreserved[r] = c.unreserved[r].Plus(need)
 		}
 		return
 	}
@@ -239,7 +252,7 @@ func (c *checker) apps() {
 			}
 			break
 		}
-		if row.App.Pod == nil {
+		if row.App.Pod == nil && row.App.Framework == nil {
 			for _, p := range row.App.Ports {
 				if p.Port == 0 {
 					c.fail("app %s: a service port was not assigned", id)

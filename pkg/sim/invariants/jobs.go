@@ -29,7 +29,12 @@ func (c *checker) jobs() {
 			active++
 		}
 	}
-	apps := len(slices.Collect(c.v.AllApps())) - len(slices.Collect(c.v.Apps()))
+	apps := 0
+	for row := range c.v.AllApps() {
+		if row.App.Run != nil {
+			apps++
+		}
+	}
 	if n := len(slices.Collect(c.v.ActiveRuns())); n != active || apps != active || listed != ended || tasks > state.MaxEndedRunTasks {
 		c.fail("%d runs are under way with %d apps, and %d are listed; %d have ended with %d tasks, and %d are listed", active, apps, n, ended, tasks, listed)
 	}

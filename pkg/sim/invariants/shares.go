@@ -14,7 +14,7 @@ func (c *checker) reservations() {
 	for v := range c.v.Volumes() {
 		volumes++
 		r, ok := c.v.Reservation(v.Reservation)
-		if !ok || r.Node != v.Node || v.Size <= 0 {
+		if !ok || r.Node != v.Node || v.Size <= 0 && !v.Dropped {
 			c.fail("volume %s: reservation %s is not on its node %s", v.ID, v.Reservation, v.Node)
 		}
 		c.use(v.Reservation, resource.Set{Disk: v.Size})
@@ -108,7 +108,8 @@ func (c *checker) allNodes() {
 func (c *checker) roles() {
 	reserved := map[dcos.RoleID]resource.Set{}
 	for r := range c.reserved() {
-		if _, ok := c.v.Role(r.Role); r.Role == "" && !c.dropped(r) || !ok && r.Role != dcos.DefaultRole && r.Role != "" {
+		// The roles of frameworks need not exist.
+		if _, ok := c.v.Role(r.Role); r.Role == "" && !c.dropped(r) || !ok && r.Role != dcos.DefaultRole && r.Role != "" && !r.Dynamic() {
 			c.fail("reservation %s: role %s does not exist", r.ID, r.Role)
 		}
 		for role := range withAncestors(r.Role) {
