@@ -51,7 +51,7 @@ func (d *Door) trusted(r *http.Request, v state.View, c caller) (*dcos.User, err
 	}
 	u, ok := v.User(entry.User)
 	if !ok {
-		return nil, fmt.Errorf("%w: mesos_trust names the user %s for this client, and there is no such user: `dcos user add` makes one", dcos.ErrUnauthenticated, entry.User)
+		return nil, fmt.Errorf("%w: mesos_trust names the user %s for this client, and there is no such user: `dcos user create` makes one", dcos.ErrUnauthenticated, entry.User)
 	}
 	return u, nil
 }
