@@ -185,7 +185,7 @@ func (o Options) checkInstalled(p Paths, conf []byte) ([]string, error) {
 
 // portsToBind returns the ports that must be free. A running dcos has its ports already,
 // except those of old clients that its configuration does not name yet.
-func (o *Options) portsToBind(c config.Config, old []byte, running bool) []int {
+func (o Options) portsToBind(c config.Config, old []byte, running bool) []int {
 	plain := slices.Sorted(maps.Values(c.PlainPorts(o.Role != RoleAgent, o.Role != RoleMaster)))
 	if !running {
 		return append(ports(o.Role, c), plain...)

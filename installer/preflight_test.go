@@ -1,8 +1,11 @@
 package installer
 
 import (
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/dcos-go/dcos/pkg/config"
 )
 
 func TestANewAgentNeedsAKernelThatIsolatesTasks(t *testing.T) {
@@ -24,6 +27,25 @@ func TestANewAgentNeedsAKernelThatIsolatesTasks(t *testing.T) {
 		err := preflight(t.Context(), Options{Role: tt.role}, m, nil, tt.running)
 		if (err != nil) != tt.refused || err != nil && !strings.Contains(err.Error(), "use Linux 5.12 or newer") {
 			t.Errorf("%+v: %v", tt, err)
+		}
+	}
+}
+
+func TestThePortsOfOldClientsMustBeFreeUnlessDcosHasThem(t *testing.T) {
+	t.Parallel()
+	c := config.Defaults()
+	c.Mesos = true
+	for _, tt := range []struct {
+		role, old string
+		running   bool
+		want      []int
+	}{
+		{RoleAgent, "", false, []int{7445, 7946, 5051}},
+		{RoleMaster, "mesos: false", true, []int{5050, 8080}},
+		{RoleBoth, "mesos: true\nmarathon_port: 8081", true, []int{8080}},
+	} {
+		if got := (Options{Role: tt.role}).portsToBind(c, []byte(tt.old), tt.running); !slices.Equal(got, tt.want) {
+			t.Errorf("%+v: %v", tt, got)
 		}
 	}
 }

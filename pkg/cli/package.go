@@ -299,6 +299,12 @@ func packageUninstall(e *Env) *cobra.Command {
 // uninstallWarning says what an uninstallation destroys.
 func uninstallWarning(ctx context.Context, api *client.Client, req *client.PackageRequest) string {
 	words := "This stops the tasks of " + req.PackageName + " and removes it."
+	tried, _ := api.Try(func(c *client.Client) error { _, err := c.UninstallPackage(ctx, *req); return err }) // the real request reports errors
+	for _, line := range tried.Would {
+		if strings.HasPrefix(line, "tear down ") {
+			words += " It will " + printable(line) + "."
+		}
+	}
 	found, err := api.Packages(ctx, req.PackageName, req.AppID)
 	service := err != nil // in doubt, warn
 	for _, p := range found {

@@ -173,12 +173,17 @@ func (s *server) uninstall(r *request) (any, error) {
 	if err := checkFound(&r.body, found); err != nil {
 		return nil, err
 	}
-	if dryRun {
-		out := client.DryRun{DryRun: true, Would: []string{}}
-		for _, p := range found {
-			out.Would = append(out.Would, wouldUninstall(v, p, r.body.KeepVolumes))
+	would := []string{}
+	for _, p := range found {
+		would = append(would, wouldUninstall(v, p, r.body.KeepVolumes))
+		if f, warning := frameworkOf(v, r, p); f != nil {
+			would = append(would, wouldTearDown(v, f))
+		} else if warning != "" {
+			api.Warn(r.w, warning)
 		}
-		return out, nil
+	}
+	if dryRun {
+		return client.DryRun{DryRun: true, Would: would}, nil
 	}
 	out := client.PackageUninstalled{Results: []client.PackageUninstallResult{}}
 	for _, p := range found {
@@ -186,21 +191,7 @@ func (s *server) uninstall(r *request) (any, error) {
 			PackageName: p.Name, PackageVersion: p.Version, AppID: string(p.App), PostUninstallNotes: postUninstall(p),
 		})
 	}
-	_, err = s.State.Decide(r.http, func(v state.View) (state.Command, error) {
-		all := state.All{}
-		for _, p := range found {
-			if _, ok := v.Service(p.App); !ok {
-				all.Commands = append(all.Commands, state.DeleteApp{App: p.App, Force: true}, state.RemovePackage{App: p.App})
-				continue
-			}
-			cmd, err := service.Uninstall(v, p.App, r.body.KeepVolumes) // the record goes with the service
-			if err != nil {
-				return nil, err
-			}
-			all.Commands = append(all.Commands, cmd)
-		}
-		return all, nil
-	})
+	_, err = s.State.Decide(r.http, func(v state.View) (state.Command, error) { return removal(v, r, found) })
 	if err != nil {
 		if errors.Is(err, dcos.ErrNotFound) { // it was uninstalled in the meantime
 			return nil, errNotInstalled(&r.body)
@@ -208,6 +199,26 @@ func (s *server) uninstall(r *request) (any, error) {
 		return nil, err
 	}
 	return out, nil
+}
+
+// removal returns the command that uninstalls packages.
+func removal(v state.View, r *request, found []*dcos.Package) (state.Command, error) {
+	all := state.All{}
+	for _, p := range found {
+		if _, ok := v.Service(p.App); ok {
+			cmd, err := service.Uninstall(v, p.App, r.body.KeepVolumes) // the record goes with the service
+			if err != nil {
+				return nil, err
+			}
+			all.Commands = append(all.Commands, cmd)
+			continue
+		}
+		all.Commands = append(all.Commands, state.DeleteApp{App: p.App, Force: true}, state.RemovePackage{App: p.App})
+		if f, _ := frameworkOf(v, r, p); f != nil {
+			all.Commands = append(all.Commands, state.TeardownFramework{ID: f.ID, Why: "its package " + p.Name + " was uninstalled"})
+		}
+	}
+	return all, nil
 }
 
 func wouldUninstall(v state.View, p *dcos.Package, keepVolumes bool) string {
