@@ -22,6 +22,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/consensus"
 	"github.com/dcos-go/dcos/pkg/master/dispatch"
+	"github.com/dcos-go/dcos/pkg/master/framework"
 	"github.com/dcos-go/dcos/pkg/master/history"
 	"github.com/dcos-go/dcos/pkg/master/repository"
 	"github.com/dcos-go/dcos/pkg/master/scheduler"
@@ -43,6 +44,7 @@ type master struct {
 	gate       *auth.Gate
 	dispatch   *dispatch.Dispatcher
 	sched      *scheduler.Scheduler
+	frameworks *framework.Server
 	history    *history.History // nil if no history is kept
 	trend      *useHistory
 	lostWrites string // names acknowledged writes that are known to be lost, for the status
@@ -138,6 +140,8 @@ func (m *master) parts() ([]part, error) {
 	lead := leadership{m.raft, m.files.id}
 	m.trend = newUseHistory(m)
 	m.sched = scheduler.NewScheduler(m.raft, m.raft, lead, m.log)
+	m.frameworks = m.newFrameworks(lead)
+	m.sched.OnDemand(m.frameworks.Want)
 	m.dispatch = m.newDispatcher()
 	m.gateway = gateway.New(gateway.Config{Feed: m.raft, Dial: m.dialAgent, Log: m.log})
 	users := api.Credentials{Bearers: m.gate, Feed: m.raft}
@@ -190,7 +194,8 @@ func (m *master) parts() ([]part, error) {
 	if m.agent == nil { // the agent has this part too
 		all = append(all, part{"masters", m.trackMasters})
 	}
-	return append(all, plain...), nil
+	// Frameworks stop first, so that the end of their streams is not taken for their own.
+	return append(append(all, plain...), part{"frameworks", m.frameworks.Run}), nil
 }
 
 // roster returns what decides about joins. A cluster that is being created has no join

@@ -122,6 +122,7 @@ func (m *master) dialects(st api.State) []api.Dialect {
 		}),
 		mesosapi.Routes(mesosapi.Config{State: st, Leader: leader, Log: m.log}),
 		system.Routes(system.Config{State: st, Leader: leader, Alive: m.alive, Usage: m.dispatch.Usage, Ask: m.gateway.Ask, Log: m.log}),
+		mesosapi.SchedulerRoutes(mesosapi.SchedulerConfig{Schedulers: m.frameworks, Log: m.log}),
 		m.gateway.Routes(),
 		m.members(), m.trend.routes(), m.upgradeRoutes(st), m.gossipRoutes(st),
 		page(),

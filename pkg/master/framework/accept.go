@@ -1,0 +1,120 @@
+package framework
+
+import (
+	"errors"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/accept"
+	"github.com/dcos-go/dcos/pkg/master/offer"
+	"github.com/dcos-go/dcos/pkg/mesos/convert"
+	"github.com/dcos-go/dcos/pkg/state"
+)
+
+// maxNoted is how many different lines about its calls a framework gets in the log.
+const maxNoted = 50
+
+// uncommitted counts the commands under way that launch a task or carry out an operation.
+type uncommitted struct {
+	commands int
+	node     dcos.NodeID // of the newest
+}
+
+func (c *Core) accept(s *session, e Called) {
+	f, call := s.framework, e.Call.Accept
+	if len(call.Operations) == 0 {
+		c.offers.Decline(c.now, f.id, offerIDs(call.OfferIds), refusalOf(call.Filters))
+		return
+	}
+	o, err := c.offers.Claim(c.now, f.id, offerIDs(call.OfferIds))
+	if err != nil {
+		c.reject(f, accept.Drop(f.row, call.Operations, c.now, convert.ReasonInvalidOffers, err.Error()))
+		return
+	}
+	r := accept.Request{View: c.view, Framework: f.row, ID: string(o.ID), Node: o.Node, Role: o.Role, Offered: o.Resources, Now: c.now, Seal: c.Seal}
+	if c.May != nil {
+		r.May = func(a *dcos.App) error { return c.May(e.Who, a) }
+	}
+	plan := accept.Check(r, call.Operations)
+	taken := c.offers.Take(c.now, o, plan.Used, plan.Tasks, refusalOf(call.Filters))
+	c.reject(f, plan.Refused)
+	for _, text := range plan.Warnings {
+		c.noteOnce(f, text)
+	}
+	if len(plan.Command.Operations) == 0 {
+		c.offers.Done(taken, 0, false)
+		return
+	}
+	f.track(&plan.Command, 1)
+	c.enqueue(f, step{command: plan.Command, size: proto.Size(call), done: func(o outcome) { c.accepted(f, plan, taken, o) }})
+}
+
+// accepted tells the allocator and the framework what has become of a plan.
+func (c *Core) accepted(f *framework, plan *accept.Plan, taken offer.Ticket, o outcome) {
+	f.track(&plan.Command, -1)
+	lost, winner := o.index != 0 && slices.ContainsFunc(o.Errs, lostRace), ""
+	if lost {
+		winner = c.offers.Winner(plan.Command.Node, f.id)
+	}
+	c.offers.Done(taken, o.index, lost)
+	c.reject(f, plan.Failed(c.now, o.Errs, o.Err, winner))
+}
+
+// lostRace reports whether an operation has failed because somebody else has the resources.
+func lostRace(err error) bool { return errors.Is(err, dcos.ErrExhausted) }
+
+// track counts a command in or out.
+func (f *framework) track(command *state.Accept, by int) {
+	if f.uncommitted == nil {
+		f.uncommitted = map[subject]uncommitted{}
+	}
+	count := func(of subject) {
+		if n := f.uncommitted[of].commands + by; n > 0 {
+			f.uncommitted[of] = uncommitted{n, command.Node}
+		} else {
+			delete(f.uncommitted, of)
+		}
+	}
+	for _, op := range command.Operations {
+		if op.Launch != nil {
+			for i := range op.Launch.Tasks {
+				count(subject{id: op.Launch.Tasks[i].ID})
+			}
+		} else if op.ID != "" {
+			count(subject{op.ID, true})
+		}
+	}
+}
+
+// reject sends refusals. A framework that is disconnected learns of them by reconciliation.
+func (c *Core) reject(f *framework, r accept.Refusals) {
+	f.counters.Rejected += uint64(len(r.Tasks))
+	c.Totals.Rejected += uint64(len(r.Tasks))
+	for _, text := range r.Notes {
+		c.noteRefusal(f, text)
+		c.noteOnce(f, text)
+	}
+	if len(r.Tasks) > 0 {
+		last := r.Tasks[len(r.Tasks)-1]
+		c.noteRefusal(f, "task "+last.TaskId.GetValue()+" was not launched: "+last.GetMessage())
+	}
+	if f.session == nil {
+		return
+	}
+	for _, status := range r.Tasks {
+		c.send(f.session, updateEvent(status))
+	}
+	for _, status := range r.Operations {
+		c.send(f.session, operationEvent(status))
+	}
+}
+
+// noteOnce logs a line unless the framework has caused it, or too many others, before.
+func (c *Core) noteOnce(f *framework, text string) {
+	if len(f.noted) < maxNoted && !slices.Contains(f.noted, text) {
+		f.noted = append(f.noted, text)
+		c.effect(Note{f.id, text})
+	}
+}

@@ -1,0 +1,26 @@
+package node
+
+import (
+	"crypto/rand"
+
+	"github.com/dcos-go/dcos/pkg/api"
+	mesosapi "github.com/dcos-go/dcos/pkg/api/mesos"
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/framework"
+)
+
+// newFrameworks returns the master's end of the scheduler API.
+func (m *master) newFrameworks(lead leadership) *framework.Server {
+	return framework.NewServer(framework.Config{
+		Proposer: m.raft, Feed: m.raft, Lead: lead.Lead, Log: m.log, Share: m.sched.Leave,
+		ToExecutor: func(dcos.TaskID, []byte) {},
+		Options: func(id string) framework.Options {
+			return framework.Options{
+				ID: id, Master: mesosapi.MasterInfo(m.row(), m.c.Region, m.c.Zone), May: api.State{HostPaths: m.c.HostPaths}.MayDefine,
+				Seal: func(value []byte) ([]byte, error) {
+					return m.files.secrets().SealSecret(dcos.InlineSecret, value, rand.Reader)
+				},
+			}
+		},
+	})
+}
