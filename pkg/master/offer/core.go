@@ -167,7 +167,7 @@ func (c *Core) tell(f *framework) *News {
 
 func (c *Core) newID() ID {
 	c.seq++
-	return ID(c.opt.Prefix + "-O" + strconv.FormatUint(c.seq, 10))
+	return ID(c.opt.Prefix + strconv.FormatUint(c.seq, 10))
 }
 
 // Stats counts what has become of offers.

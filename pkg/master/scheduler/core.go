@@ -168,7 +168,7 @@ func (c *Core) turn(now dcos.Time, v state.View, changes []state.Change) (cmds [
 	b := batch{c: c, now: now, view: v, stopping: make(map[dcos.TaskID]bool)}
 	b.reconcile()
 	b.place()
-	c.owners = b.owners
+	c.owners, c.sharing.placing = b.owners, c.staleNodes.len() > 0 // see picked
 	c.inFlight = len(b.cmds) > 0
 	return b.cmds, c.nextWake(now)
 }
@@ -196,7 +196,7 @@ func (c *Core) Done(now dcos.Time, res state.Result, err error) {
 		return
 	}
 	c.minIndex = res.Index
-	if slices.ContainsFunc(owners, func(o owner) bool { return o.places }) {
+	if c.sharing.placing && slices.ContainsFunc(res.Items, func(i state.Item) bool { return !refused(i) }) {
 		c.sharing.placed, c.sharing.placedAt = res.Index, now
 	}
 	for i, o := range owners {

@@ -25,6 +25,7 @@ const (
 type sharing struct {
 	room     share.Room // whole
 	seen     uint64     // the round of which the last turn took what it could
+	placing  bool       // the batch in flight has placements
 	placed   dcos.Index // of the last batch that was applied with placements
 	placedAt dcos.Time
 	told     share.Demand
