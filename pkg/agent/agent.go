@@ -8,6 +8,7 @@
 //   - no task is started twice, and no two tasks of one instance run at once,
 //   - a status is sent until a master acknowledges it,
 //   - a task's record is deleted only after the task was cleaned up,
+//   - a custom executor gets no task twice, and its updates reach the state in order,
 //   - no secret is written to the checkpoint.
 //
 // It does not decide what runs, except that it ends a task when the disk is full, and
@@ -96,11 +97,12 @@ type Core struct {
 	fenced map[dcos.TaskID]*task // tasks that may run only under the lease
 	lease  lease
 
-	checks   checkHeap // tasks by the time of their next check
-	volumes  volumes
-	measured map[dcos.TaskID]*task // running tasks whose volumes are measured
-	outdated map[dcos.TaskID]*task // tasks whose files could not be updated
-	limited  map[dcos.TaskID]*task // running tasks with a limit on their time
+	checks    checkHeap // tasks by the time of their next check
+	volumes   volumes
+	measured  map[dcos.TaskID]*task // running tasks whose volumes are measured
+	outdated  map[dcos.TaskID]*task // tasks whose files could not be updated
+	executors map[dcos.TaskID]*task // custom executors that have not ended
+	limited   map[dcos.TaskID]*task // running tasks with a limit on their time
 
 	outbox     outbox
 	kept       kept
@@ -132,6 +134,7 @@ func Restore(cfg Config, now time.Time, records [][]byte) (*Core, []Effect, erro
 		volumes:   newVolumes(),
 		measured:  make(map[dcos.TaskID]*task),
 		outdated:  make(map[dcos.TaskID]*task),
+		executors: make(map[dcos.TaskID]*task),
 		limited:   make(map[dcos.TaskID]*task),
 	}
 	for i, b := range records {
@@ -234,6 +237,10 @@ func (c *Core) Step(now time.Time, ev Event) []Effect {
 		if c.link.state == linkOpen && c.link.tables {
 			c.send(ev.Report)
 		}
+	case ExecutorCalled:
+		c.onExecutorCalled(now, ev)
+	case ExecutorLeft:
+		c.onExecutorLeft(now, ev)
 	case Quit:
 		c.onQuit()
 	case TimerFired:
@@ -253,6 +260,7 @@ func (c *Core) onFired(now time.Time) {
 	}
 	c.checksDue(now)
 	c.measureDue(now)
+	c.executorsDue(now)
 	c.endOverdue(now)
 	if !c.volumes.dueAt.IsZero() && !c.volumes.dueAt.After(now) {
 		c.destroyDue(now)
@@ -298,6 +306,9 @@ func (c *Core) nextDue() time.Time {
 	for _, t := range c.limited {
 		at, _ := t.deadline()
 		add(at)
+	}
+	for _, t := range c.executors {
+		add(t.exec.dueAt)
 	}
 	add(c.volumes.dueAt)
 	add(c.sweep.wakeAt)

@@ -54,6 +54,9 @@ func (c *Core) onAssign(now time.Time, m wire.Assign) {
 			c.take(now, m.Run[i])
 		}
 	}
+	for _, x := range m.Executors {
+		c.takeTasks(now, x)
+	}
 	c.setDoomed(now, m.Destroy)
 	if c.hash != m.Hash {
 		c.beat(now) // the beat shows the difference, and a full assignment follows

@@ -27,7 +27,8 @@ type record struct {
 	Acked  []uint64     `cbor:"5,keyasint,omitempty"`
 	Drop   dcos.TaskID  `cbor:"6,keyasint,omitempty"`
 	// NextSeq is a lower bound for the number of the next status.
-	NextSeq uint64 `cbor:"7,keyasint,omitempty"`
+	NextSeq  uint64          `cbor:"7,keyasint,omitempty"`
+	Executor *executorRecord `cbor:"231,keyasint,omitempty"`
 }
 
 // seen identifies an assignment.
@@ -152,7 +153,7 @@ func (c *Core) writeCheckpoint() {
 	}
 	if len(d.pending) > 0 || d.exposed {
 		d.seq++
-		if live := len(c.tasks) + len(c.outbox.items); d.exposed || d.records+len(d.pending) > 1000+8*live {
+		if live := len(c.tasks) + len(c.outbox.items) + c.heldTasks(); d.exposed || d.records+len(d.pending) > 1000+8*live {
 			d.pending = c.snapshot()
 			d.records, d.exposed = len(d.pending), false
 			c.do(Compact{Seq: d.seq, Records: d.pending})
@@ -202,6 +203,9 @@ func (c *Core) snapshot() [][]byte {
 	for _, t := range c.sorted() {
 		r := t.rec
 		c.record(record{Task: &r})
+		if t.exec != nil {
+			c.snapshotExecutor(t)
+		}
 	}
 	for _, i := range c.outbox.items {
 		c.record(record{Status: &i.status})
@@ -228,6 +232,9 @@ func (c *Core) replay(b []byte) error {
 		if err := c.replayTask(*r.Task); err != nil {
 			return err
 		}
+	}
+	if r.Executor != nil && c.tasks[r.Executor.Task] != nil {
+		c.tasks[r.Executor.Task].applyToExecutor(r.Executor)
 	}
 	if r.Status != nil {
 		c.outbox.add(*r.Status, 0)
@@ -264,7 +271,11 @@ func (c *Core) replayTask(r taskRecord) error {
 	if old != nil && old.rec.Launch.Epoch == r.Launch.Epoch {
 		r.Acked = r.Acked || old.rec.Acked
 	}
-	c.tasks[r.ID] = &task{rec: r, recorded: true}
+	t := &task{rec: r, recorded: true}
+	if old != nil && !t.ended() {
+		t.exec = old.exec
+	}
+	c.tasks[r.ID] = t
 	return nil
 }
 

@@ -67,8 +67,11 @@ type (
 	}
 	// DestroyVolume deletes a volume and its contents. It is idempotent.
 	DestroyVolume struct{ ID dcos.VolumeID }
-	// StartProcess starts a task, or a container of a pod.
-	StartProcess struct{ Spec dcos.Spec }
+	// StartProcess starts a task, or a container of a pod. An Executor gets an endpoint.
+	StartProcess struct {
+		Spec     dcos.Spec
+		Executor *dcos.ExecutorLaunch
+	}
 	// FitProcess changes the limits of a running task to those of another version of
 	// its app.
 	FitProcess struct {
@@ -83,8 +86,11 @@ type (
 		Files []dcos.LaunchFile
 	}
 	// Adopt finds the process of a task that an earlier run of the agent may have
-	// started, and watches it if it is alive.
-	Adopt struct{ Task dcos.TaskID }
+	// started, and watches it if it is alive. An Executor gets its endpoint back.
+	Adopt struct {
+		Task     dcos.TaskID
+		Executor *dcos.ExecutorLaunch
+	}
 	// Signal asks a running task to end. A Kill follows if it does not.
 	Signal struct {
 		Task dcos.TaskID

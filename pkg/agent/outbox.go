@@ -10,16 +10,18 @@ import (
 )
 
 // resendAfter is how long a status waits for its acknowledgement on an open session.
-// reportMax is the number of statuses in one message.
+// reportMax is the number of statuses in one message, and reportBytes limits the updates of
+// executors among them.
 const (
 	resendAfter = 10 * time.Second
 	reportMax   = 128
+	reportBytes = 1 << 20
 	ackDelay    = time.Second
 )
 
 // outbox holds the statuses that no master has acknowledged, in the order of Seq. Its
 // length is limited by the number of tasks: each has at most three statuses in it, and
-// a pod one more for each init container.
+// a pod one more for each init container. The updates of executors have limits of their own.
 type outbox struct {
 	items    []outItem
 	next     uint64 // Seq of the next status
@@ -128,15 +130,17 @@ func (c *Core) flushOutbox(now time.Time) {
 		return
 	}
 	var batch []dcos.Status
+	var order turns
+	size := 0
 	flush := func() {
 		if len(batch) > 0 {
 			c.send(wire.Report{Statuses: batch})
-			batch = nil
+			batch, size = nil, 0
 		}
 	}
 	for i := range c.outbox.items {
 		it := &c.outbox.items[i]
-		if it.saved > c.checkpoint.durable || it.link == c.link.num {
+		if order.waits(&it.status) || it.saved > c.checkpoint.durable || it.link == c.link.num {
 			continue
 		}
 		it.link, it.sentAt = c.link.num, now
@@ -144,7 +148,10 @@ func (c *Core) flushOutbox(now time.Time) {
 		if c.outbox.resendAt.IsZero() {
 			c.outbox.resendAt = now.Add(resendAfter)
 		}
-		if len(batch) == reportMax {
+		if u := it.status.Update; u != nil {
+			size += len(u.Status)
+		}
+		if len(batch) == reportMax || size >= reportBytes {
 			flush()
 		}
 	}
@@ -171,7 +178,9 @@ func (c *Core) resend(now time.Time) {
 }
 
 func (c *Core) onAck(now time.Time, m wire.Ack) {
+	updates := false
 	for _, s := range c.outbox.remove(m.Seqs) {
+		updates = updates || s.Update != nil
 		c.checkpoint.acks = append(c.checkpoint.acks, s.Seq)
 		if c.checkpoint.ackAt.IsZero() {
 			c.checkpoint.ackAt = now.Add(ackDelay)
@@ -180,6 +189,9 @@ func (c *Core) onAck(now time.Time, m wire.Ack) {
 			t.rec.Acked = true
 			c.dropIfDone(t)
 		}
+	}
+	if updates { // others have waited for them
+		c.flushOutbox(now)
 	}
 }
 

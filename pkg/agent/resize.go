@@ -38,6 +38,9 @@ func (c *Core) onFitted(now time.Time, ev Fitted) {
 	}
 	message := ""
 	if ev.Err != nil {
+		if t.exec != nil { // its sizes share a version, and an earlier one may have fitted
+			t.rec.Fits = 0
+		}
 		message = cut("not resized yet: " + ev.Err.Error())
 		c.wake(t, now.Add(t.retryIn()))
 	} else {

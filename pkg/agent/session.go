@@ -223,6 +223,8 @@ func (c *Core) onSessionMsg(now time.Time, m wire.Msg) {
 		c.do(AnswerNames{Answers: m})
 	case wire.Tables:
 		c.do(UpdateTables{Tables: m})
+	case wire.ExecutorMessage:
+		c.onFrameworkMessage(m)
 	}
 }
 

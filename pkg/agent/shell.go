@@ -48,6 +48,7 @@ type Agent struct {
 	changed chan struct{} // guarded by mu; closed when online or port changes
 
 	netChecks, commandChecks *shares
+	calls                    executorCalls
 }
 
 // New restores an agent from the records of its journal. It has no effects before Run.

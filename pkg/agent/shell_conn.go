@@ -38,6 +38,9 @@ func (c *conn) send(m wire.Msg) {
 	if c == nil || c.shut {
 		return
 	}
+	if x, ok := m.(wire.ExecutorMessage); ok && !x.MayQueue(len(c.out)) {
+		return
+	}
 	select {
 	case c.out <- m:
 	default:

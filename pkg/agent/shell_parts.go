@@ -177,6 +177,9 @@ type Parts struct {
 	TaskUse func() map[dcos.TaskID]TaskUse
 	// Weigh returns how much of the node's disk a task's files use. Optional.
 	Weigh func(ctx context.Context, id dcos.TaskID) (Weight, error)
+	// ServeExecutor serves the endpoint of a custom executor until ctx ends, and closes it.
+	// Optional: without it the node runs no such executors.
+	ServeExecutor func(ctx context.Context, l net.Listener, x *Executor)
 	// Now is the clock; nil means time.Now. Leases need a clock that cannot be set and
 	// that does not stop while the machine is suspended.
 	Now func() time.Time

@@ -36,13 +36,13 @@ func (a *Agent) taskEffect(ctx context.Context, e Effect) {
 		if slices.ContainsFunc(e.Spec.Binds, func(b dcos.Bind) bool { return b.FromImage }) {
 			kind, timeout = p.copies, copyTimeout
 		}
-		add(e.Spec.Task, kind, timeout, func(jctx context.Context) { a.start(ctx, jctx, e.Spec) })
+		add(e.Spec.Task, kind, timeout, func(jctx context.Context) { a.start(ctx, jctx, e) })
 	case FitProcess:
 		add(e.Task, p.others, adoptTimeout, func(context.Context) { a.fit(e) })
 	case UpdateFiles:
 		add(e.Task, p.others, adoptTimeout, func(context.Context) { a.updateFiles(e) })
 	case Adopt:
-		add(e.Task, p.others, adoptTimeout, func(jctx context.Context) { a.adopt(ctx, jctx, e.Task) })
+		add(e.Task, p.others, adoptTimeout, func(jctx context.Context) { a.adopt(ctx, jctx, e) })
 	case Signal:
 		add(e.Task, p.others, adoptTimeout, func(context.Context) { a.signal(e) })
 	case Kill:
@@ -51,6 +51,10 @@ func (a *Agent) taskEffect(ctx context.Context, e Effect) {
 				a.p.Log.Warn("task could not be killed", "task", e.Task, "why", err)
 			}
 		})
+	case AnswerExecutor:
+		a.answerExecutor(e)
+	case TellExecutor:
+		a.tellExecutor(ctx, e)
 	case RunCheck:
 		a.check(ctx, e)
 	case ExtendLease:
@@ -186,10 +190,13 @@ func (a *Agent) fetch(ctx context.Context, app dcos.AppID, dir string, all []dco
 
 // start starts a process and, after Started, watches it. ctx ends with the agent, jctx
 // with the job.
-func (a *Agent) start(ctx, jctx context.Context, s dcos.Spec) {
-	begin := time.Now()
-	pid, err := a.p.Runtime.Start(jctx, s)
+func (a *Agent) start(ctx, jctx context.Context, e StartProcess) {
+	begin, s := time.Now(), &e.Spec
+	pid, endpoint, err := a.startProcess(jctx, e)
 	if ctx.Err() != nil {
+		if endpoint != nil {
+			endpoint.Close()
+		}
 		return // the next run of the agent finds out whether the task runs
 	}
 	a.put(Started{Task: s.Task, Pid: pid, IP: a.address(s.Task, err == nil), Err: err})
@@ -198,7 +205,7 @@ func (a *Agent) start(ctx, jctx context.Context, s dcos.Spec) {
 		return
 	}
 	a.p.Log.Info("task started", "task", s.Task, "pid", pid, "took", time.Since(begin))
-	a.watch(ctx, s.Task)
+	a.watch(ctx, s.Task, a.serveEndpoint(ctx, s.Task, e.Executor, endpoint))
 }
 
 func (a *Agent) fit(e FitProcess) {
@@ -233,7 +240,8 @@ func (a *Agent) address(id dcos.TaskID, started bool) string {
 
 // adopt looks for a process and, after Adopted, watches it if it is alive. The contexts
 // are those of start.
-func (a *Agent) adopt(ctx, jctx context.Context, id dcos.TaskID) {
+func (a *Agent) adopt(ctx, jctx context.Context, e Adopt) {
+	id := e.Task
 	alive, exit, err := a.p.Runtime.Adopt(jctx, id)
 	if ctx.Err() != nil {
 		return
@@ -245,19 +253,22 @@ func (a *Agent) adopt(ctx, jctx context.Context, id dcos.TaskID) {
 	a.put(ev)
 	if err == nil && alive {
 		a.p.Log.Info("task adopted", "task", id)
-		a.watch(ctx, id)
+		a.watch(ctx, id, a.serveEndpoint(ctx, id, e.Executor, a.reopenEndpoint(jctx, e)))
 	}
 }
 
-// watch reports the end of a running process to the core.
-func (a *Agent) watch(ctx context.Context, id dcos.TaskID) {
+// watch reports the end of a running process to the core. Before that, and when ctx ends, it
+// calls over.
+func (a *Agent) watch(ctx context.Context, id dcos.TaskID, over func()) {
 	a.work.Go(func() { // until the process or ctx ends
 		for {
 			exit, err := a.p.Runtime.Wait(ctx, id)
 			if ctx.Err() != nil {
+				over()
 				return
 			}
 			if err == nil {
+				over()
 				a.p.Log.Info("task ended", "task", id, "how", exit.String())
 				a.put(Exited{Task: id, Exit: exit, Detail: a.detail(id, exit), Said: a.said(id, exit)})
 				return

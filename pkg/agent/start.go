@@ -149,7 +149,7 @@ func (c *Core) start(now time.Time, t *task, p *process) {
 		c.putTask(t)
 	}
 	p.image = nil
-	c.await(t, p, stepStart, StartProcess{Spec: spec})
+	c.await(t, p, stepStart, StartProcess{Spec: spec, Executor: l.Executor})
 }
 
 // recordStart records what a later run of the agent must know of a task's own process,

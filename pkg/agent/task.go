@@ -35,6 +35,8 @@ type task struct {
 	health    *health.Task // nil if it has no checks or does not run
 	checkAt   time.Time    // when its checks are due next
 	checkSlot int          // position in Core.checks plus 1; 0 if it is not in there
+
+	exec *executor // nil unless it is a custom executor that has not ended
 }
 
 func (t *task) id() dcos.TaskID { return t.rec.ID }
@@ -142,6 +144,7 @@ func (c *Core) add(t *task) {
 	c.instances[t.rec.Launch.Instance] = in
 	c.useVolumes(t)
 	t.createContainers()
+	c.addExecutor(t)
 	if t.rec.Launch.Fenced && !t.ended() {
 		c.fenced[t.id()] = t
 	}
@@ -201,6 +204,7 @@ func (c *Core) running(now time.Time, t *task) {
 	c.watchTime(t)
 	c.beginChecks(now, t, false)
 	c.watchVolumes(now, t)
+	t.awaitExecutor(now)
 	c.report(now, t)
 	c.fit(t)
 	if t.rec.Stop != "" {
@@ -252,6 +256,9 @@ func describe(x dcos.Exit, detail string) string {
 func (c *Core) exited(now time.Time, t *task, x dcos.Exit, detail string) {
 	state, why := outcome(x)
 	switch {
+	case t.gaveUpWithAgent():
+		state, why = dcos.TaskLost, dcos.ReasonReboot
+		detail = "the agent was restarted, and the framework has not set checkpoint"
 	case t.rec.Stop == stopLease:
 		state, why = dcos.TaskKilled, dcos.ReasonAgentLost
 	case strings.HasPrefix(t.rec.Stop, stopUnhealthy):
@@ -275,13 +282,14 @@ func (c *Core) end(now time.Time, t *task, state dcos.TaskState, why dcos.Reason
 	delete(c.fenced, t.id())
 	delete(c.measured, t.id())
 	delete(c.outdated, t.id())
+	delete(c.executors, t.id())
 	delete(c.limited, t.id())
 	c.endChecks(t)
 	// Only what names the task is kept of the launch, since the rest may be large, and
 	// its volumes, which it has until nothing of it runs.
 	l := t.rec.Launch
 	t.rec.Launch = &dcos.Launch{Task: l.Task, App: l.App, Epoch: l.Epoch, Instance: l.Instance, Version: l.Version, Mounts: t.volumes()}
-	t.own, t.containers = process{}, nil
+	t.own, t.containers, t.exec = process{}, nil, nil
 	t.rec.ImageCheck, t.rec.Verdict = nil, nil
 	c.report(now, t)
 	c.cleanup(t)
@@ -353,6 +361,9 @@ func (c *Core) terminate(now time.Time, t *task) {
 	case t.rec.Stop == stopLease || t.rec.StopReason == dcos.ReasonMaxTime:
 		c.do(Kill{Task: t.id()})
 		c.wake(t, now.Add(killAgain))
+	case t.exec != nil && t.exec.stream != 0:
+		c.tell(t, ExecutorEvent{Kind: EventShutdown})
+		c.wake(t, now.Add(grace(t.rec.Launch)))
 	default:
 		c.hold(Signal{Task: t.id(), Sig: t.rec.StopSignal})
 		c.wake(t, now.Add(grace(t.rec.Launch)))
@@ -366,7 +377,7 @@ func (c *Core) onTaskTimer(now time.Time, t *task) {
 	case stepCleanup, stepScrub:
 		c.do(Cleanup{Task: t.stepID()})
 	case stepAdopt:
-		c.do(Adopt{Task: t.stepID()})
+		c.do(Adopt{Task: t.stepID(), Executor: t.rec.Launch.Executor})
 	case stepRemove:
 		c.do(RemoveSandbox{Task: t.id()})
 	default:
@@ -398,7 +409,7 @@ func (c *Core) resume(now time.Time, t *task, sameBoot bool) {
 		c.end(now, t, dcos.TaskLost, dcos.ReasonReboot, "the machine was restarted", nil)
 	default:
 		t.begin(stepAdopt, &t.own)
-		c.do(Adopt{Task: t.id()})
+		c.do(Adopt{Task: t.id(), Executor: t.rec.Launch.Executor})
 	}
 }
 
@@ -449,6 +460,7 @@ func (c *Core) adopted(now time.Time, t *task, ev Adopted) {
 		c.watchTime(t)
 		c.beginChecks(now, t, true)
 		c.watchVolumes(now, t)
+		t.awaitExecutor(now)
 		c.fit(t)
 	}
 	switch {

@@ -14,7 +14,8 @@ import (
 //	2  files of services, borrowed volumes
 //	3  edges, virtual IPs, the overlay
 //	4  secrets, files of apps
-const AgentFeatures = 4
+//	5  tasks and executors of frameworks
+const AgentFeatures = 5
 
 // Feature is something that not every build of the agent can do. Every build has
 // the zero Feature.

@@ -48,6 +48,8 @@ type Launch struct {
 	// Docker's config.json for the image's registry. An agent keeps both in memory only.
 	SecretEnv map[string]string `cbor:"185,keyasint,omitempty"`
 	Logins    []byte            `cbor:"186,keyasint,omitempty"`
+	// Executor is set if the task is a framework's custom executor.
+	Executor *ExecutorLaunch `cbor:"231,keyasint,omitempty"`
 	// MaxRunMillis is as in App.
 	MaxRunMillis int64 `cbor:"226,keyasint,omitempty"`
 }

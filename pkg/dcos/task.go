@@ -190,6 +190,9 @@ type Status struct {
 	// Containers are the states of all containers of a pod, in the order of its
 	// definition.
 	Containers []ContainerState `cbor:"61,keyasint,omitempty" since:"2"`
+	// Update is set if the status is about a task that this task runs as a custom executor.
+	// The leader records such statuses with a command of their own.
+	Update *ExecutorUpdate `cbor:"231,keyasint,omitempty" since:"4"`
 }
 
 // MaxMessage bounds the message of a status, in bytes. The agent cuts longer

@@ -235,8 +235,9 @@ func (a *localAgent) parts() ([]part, error) {
 		KeepFor: time.Duration(a.c.SandboxHours) * time.Hour, KeepBytes: a.c.SandboxMB << 20,
 	}, agent.Parts{
 		Runtime: agentRuntime{a.runtime}, Images: a.images, Sandboxes: a.sandboxes, Fetcher: a.fetcher, Volumes: a.volumes, Journal: a.checkpoint, Names: names, Tables: a.tables,
-		Prober: &health.Prober{Address: a.advertise, Commands: a.runtime, Network: a.runtime.NetworkNamespace, Overlay: a.runtime.OverlayAddress},
-		Master: a.nextMaster, Dial: a.dial, Probe: link.Probe, Usage: nodeUse(a.c.DataDir, meter), TaskUse: tasksUse(meter), Weigh: weigher{a.runtime, a.sandboxes}.weigh, Now: a.runtime.Now, Log: a.log,
+		Prober:        &health.Prober{Address: a.advertise, Commands: a.runtime, Network: a.runtime.NetworkNamespace, Overlay: a.runtime.OverlayAddress},
+		ServeExecutor: a.serveExecutor,
+		Master:        a.nextMaster, Dial: a.dial, Probe: link.Probe, Usage: nodeUse(a.c.DataDir, meter), TaskUse: tasksUse(meter), Weigh: weigher{a.runtime, a.sandboxes}.weigh, Now: a.runtime.Now, Log: a.log,
 	}, a.records)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", a.files.checkpoint(), err)

@@ -4,16 +4,19 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"net/netip"
 	"path/filepath"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/agent"
 	"github.com/dcos-go/dcos/pkg/agent/container"
+	"github.com/dcos-go/dcos/pkg/agent/executor"
 	"github.com/dcos-go/dcos/pkg/agent/resolver"
 	"github.com/dcos-go/dcos/pkg/config"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/machine/facts"
+	"github.com/dcos-go/dcos/pkg/mesos/convert"
 	"github.com/dcos-go/dcos/pkg/peer/table"
 	"github.com/dcos-go/dcos/pkg/peer/wire"
 )
@@ -65,6 +68,7 @@ type agentRuntime struct{ *container.Runtime }
 // The agent finds these abilities by type assertion, so a missing method would go
 // unnoticed.
 var _ interface {
+	agent.Endpoints
 	agent.Fencer
 	agent.FileUpdater
 	agent.MemoryExplainer
@@ -82,6 +86,11 @@ func (r agentRuntime) Adopt(ctx context.Context, id dcos.TaskID) (alive bool, ex
 		return false, &s.Exit, nil
 	}
 	return s.State == container.Alive, nil, nil
+}
+
+// serveExecutor serves the endpoint of a custom executor until ctx ends.
+func (a *localAgent) serveExecutor(ctx context.Context, l net.Listener, x *agent.Executor) {
+	executor.Serve(ctx, l, executor.Config{Task: x.Task, Launch: x.Launch, Node: convert.AgentInfo(&a.node), Agent: x, Log: a.log})
 }
 
 // Purge ends the edge and every task below a data directory, and frees what the

@@ -60,7 +60,8 @@ func (c *Core) assignAll(now time.Time, s *session, holds []wire.TaskRef) {
 		}
 	}
 	s.sent, s.stops, s.hash = want, stop, wire.SetHash(want)
-	c.assign(now, s, wire.Assign{Full: true, Keep: keep, Stop: stop}, run, c.withNewFiles(s, want, run, nil))
+	s.executors = nil
+	c.assign(now, s, wire.Assign{Full: true, Keep: keep, Stop: stop, Executors: c.executorChanges(s)}, run, c.withNewFiles(s, want, run, nil))
 }
 
 // mayLaunch reports whether the launch of a wanted task may be sent. An agent that does
@@ -87,7 +88,8 @@ func (c *Core) assignChanges(now time.Time, s *session) {
 	}
 	again = c.withNewFiles(s, want, run, again)
 	s.sent, s.stops, s.hash = want, stop, wire.SetHash(want)
-	if len(run) > 0 || len(again) > 0 || len(m.Stop) > 0 || !slices.Equal(s.destroy, c.droppedVolumes(s.node())) {
+	m.Executors = c.executorChanges(s)
+	if len(m.Executors) > 0 || len(run) > 0 || len(again) > 0 || len(m.Stop) > 0 || !slices.Equal(s.destroy, c.droppedVolumes(s.node())) {
 		c.assign(now, s, m, run, again)
 	}
 }
@@ -137,6 +139,8 @@ func (c *Core) assign(now time.Time, s *session, m wire.Assign, run, again []wir
 	s.sentAt = now
 	s.destroy = c.droppedVolumes(s.node())
 	m.Graces = c.graces(m.Stop)
+	executors := m.Executors // follow the launches
+	m.Executors = nil
 	total, lost, unable := 0, []dcos.TaskID(nil), []dcos.Status(nil)
 	refuse := func(ref wire.TaskRef, format string, args ...any) {
 		unable = append(unable, dcos.Status{
@@ -176,6 +180,12 @@ func (c *Core) assign(now time.Time, s *session, m wire.Assign, run, again []wir
 		}
 		m.Run = append(m.Run, l)
 		total += size
+	}
+	for x, size := range pieces(executors) {
+		if total > 0 && total+size > assignBytes {
+			flush()
+		}
+		m.Executors, total = append(m.Executors, x), total+size
 	}
 	flush()
 	if len(unable) > 0 {
@@ -233,6 +243,9 @@ func (c *Core) launch(id dcos.TaskID, node *dcos.Node, features uint32) (dcos.La
 		return dcos.Launch{}, fmt.Errorf("dcos %s on node %s cannot %s: upgrade it", node.Version, node.ID, f.Words)
 	}
 	l := launch.New(app, t, node)
+	if err := c.addExecutor(&l, app); err != nil {
+		return l, err
+	}
 	if c.view.EnforcedRole(app.ID) != "" {
 		launch.InEnforcingGroup(&l)
 	}
@@ -257,6 +270,9 @@ func (c *Core) launch(id dcos.TaskID, node *dcos.Node, features uint32) (dcos.La
 // launchSize estimates the encoded size of a launch in bytes.
 func launchSize(l *dcos.Launch) int {
 	n := 256 + len(l.Cmd) + len(strings.Join(l.Args, "    ")) + len(l.Logins)
+	if x := l.Executor; x != nil {
+		n += len(x.Info) + len(x.FrameworkInfo)
+	}
 	for _, env := range [...]map[string]string{l.Env, l.SecretEnv} {
 		for k, v := range env {
 			n += len(k) + len(v) + 8

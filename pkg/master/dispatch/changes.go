@@ -39,6 +39,10 @@ func (c *Core) onChanged(now time.Time, ev Changed) {
 					tasks[v.Node], touched[v.Node] = true, true
 				}
 			}
+		case state.TableFrameworkTasks:
+			if id := executorNode(ch); id != "" {
+				tasks[id], touched[id] = true, true
+			}
 		case state.TableSecrets:
 			c.touchHoldersOfFiles(tasks, touched)
 		case state.TableNodes:

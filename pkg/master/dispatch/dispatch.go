@@ -179,6 +179,8 @@ func (c *Core) Step(now time.Time, ev Event) []Effect {
 		c.onDone(now, ev)
 	case Confirmed:
 		c.onConfirmed(ev)
+	case ToExecutor:
+		c.onToExecutor(ev)
 	case Fired:
 		c.wakeAt = time.Time{}
 	}

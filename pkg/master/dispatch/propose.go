@@ -25,6 +25,7 @@ const (
 	partState                        // SetNodeState, or PutNode for an open session
 	partOther                        // repeated, if still needed, by whoever proposed it
 	partStatuses                     // TaskStatuses
+	partUpdates                      // ExecutorReports, which are acknowledged with the partStatuses before them
 )
 
 // nodeQueue holds commands about the state of nodes. Thousands come at the same
@@ -118,7 +119,7 @@ func (c *Core) onDone(now time.Time, ev Done) {
 			err = ev.Result.Items[i].Err
 		}
 		n := c.nodes[p.node]
-		if n == nil {
+		if n == nil || p.kind == partUpdates {
 			continue
 		}
 		if p.kind == partStatuses {

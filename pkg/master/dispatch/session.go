@@ -39,6 +39,8 @@ type session struct {
 	// files holds the last change that the agent was told, for each task with files that
 	// change in place.
 	files map[dcos.TaskID]dcos.Index
+	// executors holds what the agent was told about each custom executor.
+	executors map[dcos.TaskID]told
 }
 
 func (s *session) node() dcos.NodeID { return s.hello.Node.ID }
@@ -330,6 +332,8 @@ func (c *Core) onGot(now time.Time, ev Got) {
 		c.onWatch(s, m)
 	case wire.TableReport:
 		c.onTableReport(now, s, m)
+	case wire.ExecutorMessage:
+		c.onExecutorMessage(s, m)
 	case wire.Bye:
 		s.bye = true
 	default:

@@ -51,7 +51,9 @@ type Config struct {
 	Requests []func(edge dcos.NodeID, use []table.Use)
 	// Used is told what each node uses. It must not block. nil means that nobody asks.
 	Used func(Used)
-	Log  *slog.Logger
+	// FromExecutor gets the messages of custom executors. It must not block. nil drops them.
+	FromExecutor func(container dcos.TaskID, data []byte)
+	Log          *slog.Logger
 }
 
 // Limits of the shell.
@@ -112,6 +114,17 @@ func (d *Dispatcher) Usage(id dcos.NodeID) (wire.Usage, bool) {
 	defer d.mu.Unlock()
 	u, ok := d.usage[id]
 	return u, ok
+}
+
+// ToExecutor sends a message to the custom executor in a container, or drops it. It does not
+// block.
+func (d *Dispatcher) ToExecutor(container dcos.TaskID, data []byte) {
+	if m := (wire.ExecutorMessage{Task: container, Data: data}); m.MayQueue(len(d.events)) {
+		select {
+		case d.events <- queuedEvent{Event: ToExecutor(m)}:
+		default:
+		}
+	}
 }
 
 // post passes an event to the core. It blocks while the queue is full, and drops
@@ -191,6 +204,10 @@ func (d *Dispatcher) perform(ctx context.Context, work *sync.WaitGroup, timer *t
 			d.mu.Unlock()
 			if d.cfg.Used != nil {
 				d.cfg.Used(e)
+			}
+		case FromExecutor:
+			if d.cfg.FromExecutor != nil {
+				d.cfg.FromExecutor(e.Task, e.Data)
 			}
 		case Stands:
 			d.noteStanding(e)

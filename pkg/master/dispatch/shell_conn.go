@@ -51,8 +51,8 @@ func (c *conn) send(m wire.Msg) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	switch {
-	case c.shut:
+	switch x, droppable := m.(wire.ExecutorMessage); {
+	case c.shut || droppable && !x.MayQueue(len(c.queue)):
 	case len(c.queue) >= sendBuffer:
 		// Closing TLS blocks while the peer does not read. Neither the core nor the
 		// lock may wait for that.

@@ -35,7 +35,7 @@ func (c *Core) onReport(now time.Time, n *node, m wire.Report) {
 // agent could send without end, and each one is an entry in the log of every
 // master. They are limited to a rate that normal agents never reach.
 func (c *Core) allows(now time.Time, n *node, st *dcos.Status) bool {
-	if c.view.ChangesState(n.id, st) {
+	if c.advances(n.id, st) {
 		return true
 	}
 	if n.updatesAt.After(now) {
@@ -76,6 +76,9 @@ func (c *Core) flushStatuses() {
 		}
 		n.inFlight = p.n
 		parts = append(parts, p)
+		if reports := c.executorReports(n.id, n.pending[:p.n]); len(reports) > 0 {
+			parts = append(parts, part{node: n.id, kind: partUpdates, cmd: state.ExecutorReports{Node: n.id, Reports: reports}})
+		}
 		count += p.n
 		size += bytes
 	}
@@ -86,14 +89,18 @@ func (c *Core) flushStatuses() {
 
 // nextBatch folds the first pending statuses of a node into a command, sorted by
 // number, and estimates its size. Of each task it keeps the newest status and the
-// newest that reports it running.
+// newest that reports it running. Updates of executors count, but are left out.
 func nextBatch(n *node) (part, int) {
 	p := part{node: n.id, kind: partStatuses, sess: n.sess.id}
 	size, newest, ran := 0, make(map[dcos.TaskID]uint64), make(map[dcos.TaskID]uint64)
 	for p.n < len(n.pending) && p.n < batchNode && (p.n == 0 || size < batchBytes) {
 		st := &n.pending[p.n]
 		size += statusBytes + len(st.Task) + len(st.Reason) + len(st.Message) + len(strings.Join(st.Digests, "")) + len(st.IP) + len(st.Containers)*containerBytes
-		newest[st.Task] = max(newest[st.Task], st.Seq)
+		if u := st.Update; u != nil {
+			size += len(u.Task) + len(u.Status)
+		} else {
+			newest[st.Task] = max(newest[st.Task], st.Seq)
+		}
 		if st.State == dcos.TaskRunning {
 			ran[st.Task] = max(ran[st.Task], st.Seq)
 		}
@@ -102,7 +109,7 @@ func nextBatch(n *node) (part, int) {
 	}
 	cmd := state.TaskStatuses{Node: n.id}
 	for _, st := range n.pending[:p.n] {
-		if newest[st.Task] == st.Seq || ran[st.Task] == st.Seq {
+		if st.Update == nil && (newest[st.Task] == st.Seq || ran[st.Task] == st.Seq) {
 			cmd.Statuses = append(cmd.Statuses, st)
 		}
 	}

@@ -12,12 +12,17 @@ var Resize = dcos.Feature{Since: 1, Words: "change the size of a running task"}
 // Tables is what an agent needs to run an edge and to reach virtual IPs and the overlay.
 var Tables = dcos.Feature{Since: 3, Words: "run an edge, or reach virtual IPs and the overlay"}
 
+// Frameworks is what an agent needs to run the tasks and executors of frameworks.
+var Frameworks = dcos.Feature{Since: 5, Words: "run the tasks of frameworks"}
+
 // Needs returns the newest feature that the launches of an app use. An agent
 // without it would silently ignore a part of them, so the scheduler places no
 // task on its node, and dispatch sends it none.
 func Needs(a *dcos.App) dcos.Feature {
 	volumes := a.VolumeMounts()
 	switch { // the newest first
+	case a.Framework != nil:
+		return Frameworks
 	case a.Run != nil && a.Run.Session != 0:
 		return dcos.Feature{Since: 4, Words: "run commands for dcos run"}
 	case len(a.Secrets) > 0 && len(a.SecretUses()) > 0:

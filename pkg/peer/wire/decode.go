@@ -336,6 +336,9 @@ func (d *decoder) launch(l *dcos.Launch, f field) error {
 			return d.strMap(&l.SecretEnv, f)
 		case 186:
 			l.Logins = bytes.Clone(f.b)
+		case 231:
+			l.Executor = &dcos.ExecutorLaunch{}
+			return d.executor(l.Executor, f)
 		case 226:
 			l.MaxRunMillis = int64(f.u)
 		}
@@ -464,6 +467,9 @@ func (d *decoder) status(s *dcos.Status, f field) error {
 			return d.containerState(s, f)
 		case 100:
 			return set(&s.IP, f)
+		case 231:
+			s.Update = &dcos.ExecutorUpdate{}
+			return d.update(s.Update, f)
 		}
 		return nil
 	})

@@ -76,6 +76,8 @@ func (d *decoder) body(f field) (Msg, error) {
 		return d.tables(f)
 	case numTableReport:
 		return d.tableReport(f)
+	case numExecutorMessage:
+		return d.executorMessage(f)
 	case numBye:
 		return Bye{}, d.each(f.b, func(field) error { return nil })
 	}
@@ -181,6 +183,8 @@ func (d *decoder) assign(f field) (Msg, error) {
 			m.Hash = f.u
 		case 70:
 			return d.volumes(&m.Destroy, f)
+		case 231:
+			return d.executorTasks(&m.Executors, f)
 		case 120:
 			return d.grace(&m.Graces, f)
 		}

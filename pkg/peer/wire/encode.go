@@ -33,6 +33,8 @@ const (
 
 	numTables      protowire.Number = 150
 	numTableReport protowire.Number = 151
+
+	numExecutorMessage protowire.Number = 231
 )
 
 // encoder appends protobuf fields. As in proto3, zero values are omitted.
@@ -153,6 +155,8 @@ func appendMsg(b []byte, m Msg) ([]byte, error) {
 		e.msg(numTables, func(e *encoder) { encodeTables(e, m) })
 	case TableReport:
 		e.msg(numTableReport, func(e *encoder) { e.bytes(1, m.Body) })
+	case ExecutorMessage:
+		e.msg(numExecutorMessage, func(e *encoder) { e.str(1, string(m.Task)); e.bytes(2, m.Data) })
 	case Bye:
 		e.msg(numBye, func(*encoder) {})
 	default:
@@ -213,6 +217,9 @@ func encodeAssign(e *encoder, m Assign) {
 	e.uint(7, m.Hash)
 	for _, v := range m.Destroy {
 		e.elem(70, string(v))
+	}
+	for _, x := range m.Executors {
+		e.msg(231, func(e *encoder) { encodeExecutorTasks(e, x) })
 	}
 }
 
@@ -341,6 +348,9 @@ func encodeLaunch(e *encoder, l dcos.Launch) {
 	e.bool(125, l.Explains)
 	e.strMap(185, l.SecretEnv)
 	e.bytes(186, l.Logins)
+	if l.Executor != nil {
+		e.msg(231, func(e *encoder) { encodeExecutor(e, l.Executor) })
+	}
 	e.int(226, l.MaxRunMillis)
 }
 
@@ -375,4 +385,7 @@ func encodeStatus(e *encoder, s dcos.Status) {
 		e.msg(61, func(e *encoder) { encodeContainerState(e, c) })
 	}
 	e.str(100, s.IP)
+	if s.Update != nil {
+		e.msg(231, func(e *encoder) { encodeUpdate(e, s.Update) })
+	}
 }

@@ -38,17 +38,20 @@ var messages = []wire.Msg{
 	wire.Answers{},
 	wire.Tables{},
 	wire.TableReport{},
+	wire.ExecutorMessage{},
 	wire.Bye{},
 }
 
 // notSent lists the fields that must not reach the peer, each with the reason.
 var notSent = map[string]string{
-	"Node.State":     "only the masters judge whether a node is alive",
-	"Node.Why":       "it is the masters' reason for State",
-	"Node.Since":     "it is the masters' time of State",
-	"Node.CreatedAt": "the state sets it when the node first registers",
-	"Node.Drain":     "only operators drain a node",
-	"Node.Edge":      "only operators make a node an edge",
+	"Node.State":       "only the masters judge whether a node is alive",
+	"Node.Why":         "it is the masters' reason for State",
+	"Node.Since":       "it is the masters' time of State",
+	"Node.CreatedAt":   "the state sets it when the node first registers",
+	"Node.Drain":       "only operators drain a node",
+	"Node.Edge":        "only operators make a node an edge",
+	"Node.Deactivated": "only operators deactivate a node",
+	"Node.Maintenance": "only operators schedule maintenance",
 }
 
 // inPod is the path of the containers of a pod, which have none of their own.

@@ -108,6 +108,8 @@ type (
 		// Destroy lists all persistent volumes that the node must destroy, whether
 		// the message is Full or not.
 		Destroy []dcos.VolumeID
+		// Executors are about custom executors that the agent has, or gets in Run.
+		Executors []ExecutorTasks
 	}
 	// Grace is the minimum grace period of a task between SIGTERM and SIGKILL, in
 	// milliseconds. A pod has one for each container. The launch may allow more.
