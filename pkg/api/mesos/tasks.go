@@ -23,6 +23,8 @@ const (
 	listEnded       = "completed_tasks"
 )
 
+var taskLists = [...]string{listLive, listUnreachable, listEnded}
+
 type (
 	// task is a task as Mesos' master shows it.
 	task struct {
@@ -112,41 +114,55 @@ func (t mesosTask) state() dcos.TaskState {
 	return t.State
 }
 
-// mesosTasks returns all tasks that have or had an agent, in the order of their
-// rows.
-func mesosTasks(v state.View) iter.Seq[mesosTask] {
+// appTasks returns the tasks in rows that have or had an agent, without the containers
+// of frameworks.
+func appTasks(v state.View, rows iter.Seq[*dcos.Task]) iter.Seq[mesosTask] {
 	return func(yield func(mesosTask) bool) {
-		for k := range v.Tasks() {
-			if k.State == dcos.TaskWaiting {
-				continue
+		var def *dcos.App
+		for k := range rows {
+			if def == nil || def.ID != k.App || def.Version != k.Version { // neighbours mostly share it
+				def, _ = v.AppVersion(k.App, k.Version)
 			}
-			t, n := mesosTask{Task: k}, 1
-			if def, ok := v.AppVersion(k.App, k.Version); ok {
-				if t.def, t.pod = def, def.Pod != nil; t.pod {
-					n = len(def.Pod.Containers)
-				}
-			}
-			for t.container = range n {
-				switch {
-				case t.state().Terminal():
-					t.list = listEnded
-				case k.Unreachable != 0:
-					t.list = listUnreachable
-				default:
-					t.list = listLive
-				}
-				if !yield(t) {
-					return
-				}
+			if !splitTask(k, def, yield) {
+				return
 			}
 		}
 	}
 }
 
-// tasksOf returns the tasks of one list of a framework.
-func tasksOf(v state.View, list, framework string) iter.Seq[task] {
-	return func(yield func(task) bool) {
-		for t := range mesosTasks(v) {
+// splitTask yields what appTasks makes of one row, and reports whether to go on. Its
+// definition may be nil.
+func splitTask(k *dcos.Task, def *dcos.App, yield func(mesosTask) bool) bool {
+	if k.State == dcos.TaskWaiting || def != nil && def.Framework != nil {
+		return true
+	}
+	t, n := mesosTask{Task: k, def: def, pod: def != nil && def.Pod != nil}, 1
+	if t.pod {
+		n = len(def.Pod.Containers)
+	}
+	for t.container = range n {
+		t.list = listOf(t.state().Terminal(), k.Unreachable != 0)
+		if !yield(t) {
+			return false
+		}
+	}
+	return true
+}
+
+func listOf(ended, unreachable bool) string {
+	switch {
+	case ended:
+		return listEnded
+	case unreachable:
+		return listUnreachable
+	}
+	return listLive
+}
+
+// tasksOf returns the tasks of one list of the framework marathon.
+func tasksOf(v state.View, list, framework string) iter.Seq[any] {
+	return func(yield func(any) bool) {
+		for t := range appTasks(v, v.Tasks()) {
 			if t.list == list && !yield(taskOf(v, t, framework)) {
 				return
 			}
@@ -247,31 +263,60 @@ func (s *server) tasks(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	info, _ := v.Cluster()
-	var all []mesosTask
-	if f := q.Get("framework_id"); f == "" || f == info.ID {
-		id := dcos.TaskID(q.Get("task_id"))
-		for t := range mesosTasks(v) {
-			if id == "" || t.id() == id {
-				all = append(all, t)
-			}
-		}
-	}
-	slices.SortStableFunc(all, func(a, b mesosTask) int {
+	all := findTasks(v, q.Get("framework_id"), q.Get("task_id"))
+	slices.SortStableFunc(all, func(a, b foundTask) int {
 		if order == "asc" {
-			return cmp.Compare(a.PlacedAt, b.PlacedAt)
+			return cmp.Compare(a.placed, b.placed)
 		}
-		return cmp.Compare(b.PlacedAt, a.PlacedAt)
+		return cmp.Compare(b.placed, a.placed)
 	})
 	out := struct {
-		Tasks []task `json:"tasks"`
-	}{[]task{}}
+		Tasks []any `json:"tasks"`
+	}{[]any{}}
 	all = all[min(offset, len(all)):]
 	for _, t := range all[:min(limit, len(all), api.MaxPage)] {
-		out.Tasks = append(out.Tasks, taskOf(v, t, info.ID))
+		out.Tasks = append(out.Tasks, t.document(v))
 	}
 	api.WriteJSON(w, http.StatusOK, out)
 	return nil
+}
+
+// foundTask is a task of a framework, or else one of an app.
+type foundTask struct {
+	placed      dcos.Time
+	ofFramework *dcos.FrameworkTask
+	ofApp       mesosTask
+}
+
+func (t foundTask) document(v state.View) any {
+	if t.ofFramework != nil {
+		f, _ := v.Framework(t.ofFramework.Framework) // findTasks came by it
+		return frameworkTaskOf(v, f, t.ofFramework)
+	}
+	info, _ := v.Cluster()
+	return taskOf(v, t.ofApp, info.ID)
+}
+
+// findTasks returns the tasks of a framework that have an id. "" stands for any.
+func findTasks(v state.View, framework, id string) (all []foundTask) {
+	if info, _ := v.Cluster(); framework == "" || framework == info.ID {
+		for t := range appTasks(v, v.Tasks()) {
+			if id == "" || string(t.id()) == id {
+				all = append(all, foundTask{placed: t.PlacedAt, ofApp: t})
+			}
+		}
+	}
+	for f := range v.Frameworks() {
+		if framework != "" && framework != string(f.ID) {
+			continue
+		}
+		for t := range frameworkTasks(v, f.ID) {
+			if id == "" || t.ID == id {
+				all = append(all, foundTask{placed: t.CreatedAt, ofFramework: t})
+			}
+		}
+	}
+	return all
 }
 
 func queryInt(q url.Values, name string, byDefault int) (int, error) {
