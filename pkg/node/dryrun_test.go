@@ -32,6 +32,11 @@ var withoutDryRun = []string{
 
 const aPod = `{"id":"/p","containers":[{"name":"c","resources":{"cpus":0.1,"mem":32},"exec":{"command":{"shell":"serve"}}}]`
 
+const (
+	aDisk   = `{"name":"disk","type":"SCALAR","scalar":{"value":1},"role":"db","reservation":{}`
+	aVolume = aDisk + `,"disk":{"persistence":{"id":"v"},"volume":{"container_path":"d","mode":"RW"}}}`
+)
+
 // writes holds requests that change the state when they are made in this order: method, path
 // and body. Words in capitals stand for what earlier ones have made.
 var writes = []string{
@@ -119,6 +124,16 @@ var writes = []string{
 	`POST /cosmos/service/update {"appId":"/zookeeper","options":{"nodes":{"cpus":0.75}}}`,
 	`POST /package/uninstall {"packageName":"zookeeper"}`,
 
+	`POST /mesos/reserve slaveId=n1&resources=[` + aDisk + `}]`,
+	`POST /mesos/create-volumes slaveId=n1&volumes=[` + aVolume + `]`,
+	`POST /mesos/destroy-volumes slaveId=n1&volumes=[` + aVolume + `]`,
+	`POST /mesos/unreserve slaveId=n1&resources=[` + aDisk + `}]`,
+	`POST /mesos/teardown frameworkId=f`,
+	`POST /mesos/maintenance/schedule {"windows":[{"machine_ids":[{"hostname":"h"}],"unavailability":{"start":{"nanoseconds":1}}}]}`,
+	`POST /mesos/machine/down [{"hostname":"h"}]`,
+	`POST /mesos/machine/up [{"hostname":"h"}]`,
+	`POST /mesos/api/v1 {"type":"DEACTIVATE_AGENT","deactivate_agent":{"agent_id":{"value":"lost"}}}`,
+
 	`POST /dcos/v1/nodes/n1/deactivate`,
 	`POST /dcos/v1/nodes/n1/drain`,
 	`POST /dcos/v1/nodes/n1/activate`,
@@ -147,16 +162,23 @@ func TestNoDryRunChangesTheState(t *testing.T) {
 		method, path, body := words[0], words[1], words[2]
 		_, route := mux.Handler(httptest.NewRequest(method, path, http.NoBody))
 		tried[route] = true
+		var headers []string
+		switch path {
+		case "/mesos/api/v1":
+			headers = []string{"Content-Type: application/json"}
+		case "/mesos/teardown":
+			c.Do(state.SubscribeFramework{Framework: dcos.Framework{ID: "f", Session: 1}})
+		}
 		before := c.View().Index()
-		if w := apitest.Do(h, method, path+"?dryRun", body); w.Code/100 != 2 || c.View().Index() != before {
+		if w := apitest.Do(h, method, path+"?dryRun", body, headers...); w.Code/100 != 2 || c.View().Index() != before {
 			t.Fatalf("%s as a dry run: index %d, then %d; %d %s", line, before, c.View().Index(), w.Code, w.Body)
 		}
 		for _, query := range []string{"?dry-run", "?DryRun=1", "?dryRun=1;force", "?dryRun=1%", "?dryRun=false&dryRun=true"} {
-			if w := apitest.Do(h, method, path+query, body); w.Code/100 != 4 || c.View().Index() != before {
+			if w := apitest.Do(h, method, path+query, body, headers...); w.Code/100 != 4 || c.View().Index() != before {
 				t.Fatalf("%s with %s: %d %s", line, query, w.Code, w.Body)
 			}
 		}
-		if w := apitest.Do(h, method, path, body); w.Code/100 != 2 || c.View().Index() == before {
+		if w := apitest.Do(h, method, path, body, headers...); w.Code/100 != 2 || c.View().Index() == before {
 			t.Fatalf("%s changes nothing, so its dry run shows nothing: %d %s", line, w.Code, w.Body)
 		}
 		c.Settle()
@@ -172,6 +194,7 @@ func TestNoDryRunChangesTheState(t *testing.T) {
 	before := c.View().Index()
 	for _, r := range table.Rows() {
 		route := r.Method + " " + strings.TrimPrefix(strings.TrimPrefix(r.Pattern, "/service/marathon"), "/marathon")
+		route = strings.Replace(route, "/mesos/master/", "/mesos/", 1)
 		switch {
 		case !r.Acts():
 		case r.DryRun:
