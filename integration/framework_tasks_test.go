@@ -76,7 +76,7 @@ func TestFrameworkCommandsAndGroupsEndAsUnderMesos(t *testing.T) {
 	s := startDev(t).mesos(t).subscribe(t, objectOf(t, `"capabilities":[{"type":"TASK_KILLING_STATE"}]`))
 	o := s.offer()
 	s.accept(o, mesosObject{"type": "LAUNCH", "launch": mesosObject{"task_infos": []mesosObject{
-		o.task("plain", `test "$MESOS_EXECUTOR_ID $MESOS_FRAMEWORK_ID $MARATHON_APP_ID" = "plain `+s.id+` " && test "$PWD" = "$MESOS_SANDBOX"`),
+		o.task("plain", `test "$MESOS_EXECUTOR_ID $MESOS_FRAMEWORK_ID $MARATHON_APP_ID" = "plain `+s.id+` " && test "$PWD $PWD" = "$MESOS_SANDBOX $MESOS_DIRECTORY"`),
 		o.taskWith(t, "wrong", "true", `"resources":[]`),
 		o.taskWith(t, "three", "", `"command":{"shell":false,"value":"/bin/sh","arguments":["mine","-c","test $0 = mine && exit 3"]}`),
 		o.taskWith(t, "early", "", `"command":{"value":"true","uris":[{"value":"`+web.URL+`/slow"}]}`),

@@ -246,6 +246,9 @@ func environ(l *dcos.Launch, img *dcos.Unpacked, f Facts, kind dcos.Kind) ([]str
 	}
 	env["MESOS_SANDBOX"] = sandbox
 	env["MESOS_CONTAINER_NAME"] = "mesos-" + string(l.Task)
+	if l.Env["MESOS_FRAMEWORK_ID"] != "" {
+		env["MESOS_DIRECTORY"] = f.Sandbox
+	}
 	maps.Copy(env, l.Env)
 	out := make([]string, 0, len(env))
 	for _, k := range sortedKeys(env) {

@@ -96,19 +96,28 @@ func (d *definition) checkHTTP(at, scheme string, port uint32, path string, c *d
 	}
 }
 
+// ownVariables returns those variables of a check that its task does not have, as NAME=VALUE.
+func (d *definition) ownVariables(at string, check, task *mesospb.Environment) (own []string) {
+	inherited := map[string]*mesospb.Environment_Variable{}
+	for _, v := range task.GetVariables() {
+		inherited[v.GetName()] = v
+	}
+	for _, v := range check.GetVariables() {
+		switch o := inherited[v.GetName()]; {
+		case o != nil && o.GetValue() == v.GetValue() && proto.Equal(o.Secret, v.Secret):
+		case v.Secret != nil:
+			d.refuse(at, "variable %.64q: a check has the secrets of its task, and no others", v.GetName())
+		default:
+			own = append(own, v.GetName()+"="+v.GetValue())
+		}
+	}
+	return own
+}
+
 // checkCommand reads the command of a check. It runs with the variables of its task, so only
 // those that differ are set in front of it.
 func (d *definition) checkCommand(at string, given, task *mesospb.CommandInfo, c *dcos.Check) {
-	var own []string
-	for _, v := range given.Environment.GetVariables() {
-		switch value, plain := d.app.Env[v.GetName()]; {
-		case v.Secret == nil && (!plain || value != v.GetValue()):
-			own = append(own, v.GetName()+"="+v.GetValue())
-		case v.Secret != nil && !slices.ContainsFunc(task.GetEnvironment().GetVariables(), func(o *mesospb.Environment_Variable) bool { return proto.Equal(o, v) }):
-			d.refuse(at+".environment", "variable %.64q: a check has the secrets of its task, and no others", v.GetName())
-			return
-		}
-	}
+	own := d.ownVariables(at+".environment", given.Environment, task.GetEnvironment())
 	c.Probe = dcos.ProbeCommand
 	switch {
 	case given.GetValue() == "":

@@ -26,6 +26,7 @@ type definition struct {
 	// ports are those among its resources. portOwners has a task's index for each of app.Ports.
 	ports      resource.Ranges
 	portOwners []int
+	portsRead  int
 	// parents holds the paths in the executor's sandbox that a task of a group mounts, by the
 	// index of the volume.
 	parents map[int]string

@@ -30,6 +30,7 @@ func (l *launching) defineGroup() error {
 	if g.readExecutor(); g.err != nil {
 		return g.err
 	}
+	g.at = "" // the other fields are those of the tasks
 	for i, t := range l.infos {
 		if err := g.readMember(i, t); err != nil {
 			return l.about(t, err)
@@ -61,6 +62,9 @@ func (g *group) readExecutor() {
 	if in := g.inside(); len(in.Parameters) > 0 || g.app.TTY || in.Linux != nil && (len(in.Linux.Rlimits) > 0 || in.Linux.ShmMiB > 0 || in.Linux.Effective != nil || in.Linux.Bounding != nil) {
 		g.noEffect("container: hostname, tty_info, rlimit_info, shm_size or capabilities", "no process runs for the DEFAULT executor; give them to its tasks")
 	}
+	if g.executor.ShutdownGracePeriod != nil {
+		g.noEffect("shutdown_grace_period", "each task of a group ends within the grace period of its kill_policy")
+	}
 	g.app.Container, g.app.TTY = nil, false
 	g.persistent(g.of.Resources)
 	g.volumes(c)
@@ -91,7 +95,8 @@ func (g *group) addVolume(v dcos.VolumeMount) string {
 func (g *group) readMember(i int, t *mesospb.TaskInfo) error {
 	d := g.newDefinition("", g.Tasks[i].Resources)
 	d.task(t, g.Tasks[i].Resources)
-	if names := d.networkNames(t.Container); len(names) > 0 {
+	mapped := slices.ContainsFunc(t.Container.GetNetworkInfos(), func(n *mesospb.NetworkInfo) bool { return len(n.PortMappings) > 0 })
+	if len(d.networkNames(t.Container)) > 0 || mapped {
 		d.refuse("container.network_infos", "the tasks of a group share one network: give it to the executor")
 	}
 	if d.app.InfoCheck != nil && g.app.InfoCheck != nil || len(d.app.HealthChecks)+len(g.app.HealthChecks) > dcos.MaxHealthChecks {

@@ -78,13 +78,16 @@ func (d *definition) mapping(at string, host, inside uint32, protocol string) {
 		d.noEffect(at, "the task uses the network of its node")
 		return
 	}
+	if d.countPort(at); d.err != nil {
+		return
+	}
 	switch i := slices.IndexFunc(d.app.Ports, func(o dcos.PortDef) bool { return o.HostPort == p.HostPort }); {
 	case host == 0 || host > math.MaxUint16 || !d.ports.Has(p.HostPort):
 		d.refuse(at, "host_port %d is not among the ports in resources", host)
 	case inside > math.MaxUint16 || p.Protocol != "tcp" && p.Protocol != "udp":
 		d.refuse(at, "got container_port %d and protocol %.16q, expected a port and tcp or udp", inside, protocol)
 	case i < 0:
-		d.addPort(at, p, 0)
+		d.addPort(p, 0)
 	case d.app.Ports[i].ContainerPort != p.ContainerPort:
 		d.refuse(at, "host_port %d leads to two ports of the container", host)
 	default:
@@ -92,11 +95,14 @@ func (d *definition) mapping(at string, host, inside uint32, protocol string) {
 	}
 }
 
-func (d *definition) addPort(at string, p dcos.PortDef, owner int) {
-	if len(d.app.Ports) == dcos.MaxPorts {
-		d.refuse(at, "expected at most %d ports", dcos.MaxPorts)
-		return
+// countPort bounds the mappings and the announced ports together.
+func (d *definition) countPort(at string) {
+	if d.portsRead++; d.portsRead > dcos.MaxPorts {
+		d.refuse(at, "expected at most %d mappings and ports in discovery together", dcos.MaxPorts)
 	}
+}
+
+func (d *definition) addPort(p dcos.PortDef, owner int) {
 	d.app.Ports, d.portOwners = append(d.app.Ports, p), append(d.portOwners, owner)
 }
 
@@ -110,13 +116,16 @@ func addProtocol(p *dcos.PortDef, protocol string) {
 // IPs lead to them. The rest of the message is only shown. owner is the index of the task.
 func (d *definition) discover(info *mesospb.DiscoveryInfo, owner int) {
 	for _, given := range info.GetPorts().GetPorts() {
+		if d.countPort("discovery.ports"); d.err != nil {
+			return
+		}
 		protocol := "tcp" // also for http and the like
 		if strings.EqualFold(given.GetProtocol(), "udp") {
 			protocol = "udp"
 		}
 		i := d.announced(given.GetNumber(), protocol, owner)
-		if i < 0 || d.err != nil {
-			d.noEffect("a port in discovery.ports", "other machines cannot reach it, since it is neither among the task's resources nor mapped")
+		if i < 0 {
+			d.noEffect("discovery.ports", "other machines cannot reach a port that is neither among the task's resources nor mapped")
 			continue
 		}
 		p, name := &d.app.Ports[i], given.GetName()
@@ -146,9 +155,9 @@ func (d *definition) announced(number uint32, protocol string, owner int) int {
 	}
 	switch {
 	case a.Network == dcos.NetworkOverlay:
-		d.addPort("discovery.ports", dcos.PortDef{ContainerPort: port, Protocol: protocol, Private: true}, owner)
+		d.addPort(dcos.PortDef{ContainerPort: port, Protocol: protocol, Private: true}, owner)
 	case a.Network == dcos.NetworkHost && d.ports.Has(port):
-		d.addPort("discovery.ports", dcos.PortDef{HostPort: port, Protocol: protocol}, owner)
+		d.addPort(dcos.PortDef{HostPort: port, Protocol: protocol}, owner)
 	default:
 		return -1
 	}

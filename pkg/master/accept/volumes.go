@@ -57,7 +57,7 @@ func (d *definition) source(at string, s *mesospb.Volume_Source, m *dcos.VolumeM
 		case mesospb.MountPropagation_BIDIRECTIONAL:
 			d.refuse(at+".host_path.mount_propagation", "no task's mounts reach its node")
 		case mesospb.MountPropagation_HOST_TO_CONTAINER:
-			d.noEffect("mount_propagation of a volume", "a task sees what is mounted when it starts")
+			d.noEffect("container.volumes: mount_propagation", "a task sees what is mounted when it starts")
 		}
 	case kind == mesospb.Volume_Source_SANDBOX_PATH && s.SandboxPath != nil:
 		d.sandboxPath(at+".sandbox_path", s.SandboxPath, m)
