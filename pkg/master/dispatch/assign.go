@@ -76,7 +76,7 @@ func (c *Core) mayLaunch(s *session, id dcos.TaskID) bool {
 func (c *Core) assignChanges(now time.Time, s *session) {
 	want, stop, fenced := c.wanted(s.node(), s.sent)
 	s.fenced = fenced
-	m := wire.Assign{Stop: missing(stop, s.stops)}
+	m := wire.Assign{Stop: c.stopsToSend(s, stop)}
 	// A task that left the set and need not be stopped has ended or no longer
 	// exists.
 	for _, t := range missing(missing(s.sent, want), stop) {
@@ -196,33 +196,6 @@ func (c *Core) assign(now time.Time, s *session, m wire.Assign, run, again []wir
 			Node: s.node(), Tasks: lost, Reason: dcos.ReasonReconciliation, Message: "the app definition that it runs is no longer stored",
 		})
 	}
-}
-
-// graces returns the current grace periods of tasks that run an earlier
-// definition of their app. An update that allows more time is meant for the very
-// tasks that it stops.
-func (c *Core) graces(stop []wire.TaskRef) []wire.Grace {
-	var out []wire.Grace
-	for _, ref := range stop {
-		t, ok := c.view.Task(ref.ID)
-		if !ok {
-			continue
-		}
-		row, ok := c.view.App(t.App)
-		if !ok || row.App.Version == t.Version {
-			continue
-		}
-		earlier, ok := c.view.AppVersion(t.App, t.Version)
-		if !ok {
-			continue
-		}
-		g := wire.Grace{Task: t.ID}
-		for _, ms := range launch.KillGrace(row.App, earlier) {
-			g.Millis = append(g.Millis, uint64(max(ms, 0)))
-		}
-		out = append(out, g)
-	}
-	return out
 }
 
 var errNoDefinition = errors.New("the task or its definition is no longer stored")

@@ -39,6 +39,8 @@ type session struct {
 	// files holds the last change that the agent was told, for each task with files that
 	// change in place.
 	files map[dcos.TaskID]dcos.Index
+	// graces holds the grace periods that were named with the tasks of stops, as of the last change.
+	graces map[dcos.TaskID]uint64
 	// executors holds what the agent was told about each custom executor.
 	executors map[dcos.TaskID]told
 }
