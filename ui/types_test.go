@@ -65,6 +65,9 @@ var used = []any{
 	client.List[client.Run]{},
 	client.List[client.Secret]{},
 	client.SecretWrite{},
+	client.List[client.Role]{},
+	client.List[client.Framework]{},
+	client.List[client.FrameworkTask]{},
 }
 
 func TestThePagesTypesAreThoseOfTheClient(t *testing.T) {

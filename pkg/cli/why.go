@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -10,11 +11,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/dcos"
 )
 
 func whyCommand(e *Env) *cobra.Command {
 	c := &cobra.Command{
-		Use: "why APP|JOB|RUN|URL", Short: "Explain why an app or job is not running or a URL does not answer, and what would help", Args: exactArgs(1), GroupID: "see",
+		Use: "why APP|JOB|RUN|FRAMEWORK|URL", Short: "Explain why something does not run, get offers or answer, and what would help", Args: exactArgs(1), GroupID: "see",
 		Example: "  dcos why /my-app\n  dcos why https://shop.example.com/cart", ValidArgsFunction: complete(e, appNames),
 	}
 	asJSON := jsonFlag(c)
@@ -22,7 +24,7 @@ func whyCommand(e *Env) *cobra.Command {
 		if strings.Contains(args[0], "://") {
 			return whyURL(ctx, e, api, args[0], *asJSON)
 		}
-		why, err := api.Why(ctx, appName(args[0]))
+		why, err := whyAppOrFramework(ctx, api, args[0])
 		if isNotFound(err) && strings.Contains(args[0], ".") && !strings.HasPrefix(args[0], "/") {
 			return notFound("app "+args[0]+" does not exist", "dcos why https://"+args[0]+", if you mean a host")
 		}
@@ -36,6 +38,17 @@ func whyCommand(e *Env) *cobra.Command {
 		return nil
 	})
 	return c
+}
+
+// whyAppOrFramework tries a framework second. Its name need not be a valid id of an app.
+func whyAppOrFramework(ctx context.Context, api *client.Client, name string) (client.Why, error) {
+	why, err := api.Why(ctx, appName(name))
+	if isNotFound(err) || errors.Is(err, dcos.ErrInvalid) {
+		if why, other := api.WhyFramework(ctx, name); other == nil || errors.Is(other, dcos.ErrConflict) {
+			return why, other
+		}
+	}
+	return why, err
 }
 
 // printWhy prints each fact once. The summary is left out if the details tell the same.

@@ -206,7 +206,7 @@ type (
 		Suggest   []string     `json:"suggest"` // changes that would let it run, smallest first
 		RetryAt   string       `json:"retryAt,omitempty"`
 		LastError *TaskFailure `json:"lastError,omitempty"`
-		// Kind is "job" or "run" if App names one of those.
+		// Kind is "job", "run" or "framework" if App names one of those.
 		Kind string `json:"kind,omitempty"`
 		// Traffic says what keeps requests from the app, and which tasks wait for their clients.
 		Traffic []string `json:"traffic,omitempty"`

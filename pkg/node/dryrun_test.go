@@ -135,6 +135,8 @@ var writes = []string{
 	`POST /mesos/api/v1 {"type":"DEACTIVATE_AGENT","deactivate_agent":{"agent_id":{"value":"lost"}}}`,
 
 	`POST /dcos/v1/nodes/n1/deactivate`,
+	`DELETE /dcos/v1/frameworks/leaving`,
+
 	`POST /dcos/v1/nodes/n1/drain`,
 	`POST /dcos/v1/nodes/n1/activate`,
 	`DELETE /dcos/v1/nodes/lost`,
@@ -168,6 +170,8 @@ func TestNoDryRunChangesTheState(t *testing.T) {
 			headers = []string{"Content-Type: application/json"}
 		case "/mesos/teardown":
 			c.Do(state.SubscribeFramework{Framework: dcos.Framework{ID: "f", Session: 1}})
+		case "/dcos/v1/frameworks/leaving":
+			c.Do(state.SubscribeFramework{Framework: dcos.Framework{ID: "leaving", Session: 1}})
 		}
 		before := c.View().Index()
 		if w := apitest.Do(h, method, path+"?dryRun", body, headers...); w.Code/100 != 2 || c.View().Index() != before {

@@ -138,6 +138,11 @@ const traffic = createRoute({
   path: '/traffic',
   component: lazyRouteComponent(() => import('./routes/traffic/page'), 'TrafficPage'),
 })
+const shares = createRoute({
+  ...parent,
+  path: '/shares',
+  component: lazyRouteComponent(() => import('./routes/shares/page'), 'Shares'),
+})
 const activity = createRoute({
   ...parent,
   path: '/activity',
@@ -164,6 +169,7 @@ export const router = createRouter({
     secrets,
     tasks,
     traffic,
+    shares,
     catalog,
     activity,
     people,

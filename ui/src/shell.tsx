@@ -70,6 +70,7 @@ const titles: Record<string, string> = {
   '/new-job': 'Create a job',
   '/secrets': 'Secrets',
   '/tasks': 'Tasks',
+  '/shares': 'Shares',
   '/traffic': 'Traffic',
   '/catalog': 'Catalog',
   '/activity': 'Activity',
@@ -104,6 +105,7 @@ function Side() {
       {!noSecrets && <Item to="/secrets" icon="secrets" text="Secrets" />}
       <Item to="/tasks" icon="tasks" text="Tasks" n={running} />
       <Item to="/nodes" icon="nodes" text="Nodes" n={nodes} />
+      <Item to="/shares" icon="shares" text="Shares" />
       <Item to="/traffic" icon="traffic" text="Traffic" />
       <Item to="/catalog" icon="catalog" text="Catalog" />
       {!noActivity && <Item to="/activity" icon="activity" text="Activity" />}
@@ -119,7 +121,18 @@ function Item({
   text,
   n,
 }: {
-  to: '/' | '/services' | '/jobs' | '/secrets' | '/tasks' | '/nodes' | '/traffic' | '/catalog' | '/activity' | '/people'
+  to:
+    | '/'
+    | '/services'
+    | '/jobs'
+    | '/secrets'
+    | '/tasks'
+    | '/nodes'
+    | '/shares'
+    | '/traffic'
+    | '/catalog'
+    | '/activity'
+    | '/people'
   icon: Parameters<typeof Icon>[0]['name']
   text: string
   n?: number

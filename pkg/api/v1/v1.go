@@ -9,6 +9,7 @@
 package v1
 
 import (
+	"context"
 	"crypto/rand"
 	"io"
 	"log/slog"
@@ -47,6 +48,9 @@ type Config struct {
 	// means none.
 	ClosedPorts func() []dcos.NodeID
 	Traffic     Traffic
+	// WhyOffers says why a framework gets no offers or what it does with them, which only the
+	// leader knows. nil means that nothing is known.
+	WhyOffers func(context.Context, dcos.FrameworkID) ([]string, error)
 	// RouteInto describes a route of this machine that overlaps a range, or returns "". nil
 	// means that there is none.
 	RouteInto func(netip.Prefix) (string, error)
@@ -136,6 +140,7 @@ func Routes(c Config) api.Dialect {
 	s.addNetworks(add)
 	s.addJobs(add)
 	s.addGroups(add)
+	s.addFrameworks(add)
 	s.applyRoutes(add)
 	read("packages", "/packages", s.packages, lists[client.InstalledPackage]("List the installed packages"))
 	read("tokens", "/tokens", s.tokens, lists[client.TokenRow]("List the join tokens, without their secrets"))

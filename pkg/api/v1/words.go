@@ -84,6 +84,13 @@ var words = []client.StateWord{
 	{Of: "run", Word: "stopping", Status: true, Severity: "working", Meaning: "its tasks were told to stop"},
 	{Of: "run", Word: "succeeded", Status: true, Severity: "ok", Meaning: "each of its tasks has ended with exit code 0"},
 
+	{
+		Of: ofFramework, Word: statusDisconnected, Status: true, Severity: "warn", Meaning: "its scheduler has no connection; its tasks run on until its failover timeout",
+		Act: "start its scheduler again, or `dcos framework teardown FRAMEWORK`",
+	},
+	{Of: ofFramework, Word: statusConnected, Status: true, Severity: "ok", Meaning: "its scheduler has subscribed"},
+	{Of: ofFramework, Word: statusRemoved, Status: true, Severity: "idle", Meaning: "it was torn down, and its id cannot subscribe again"},
+
 	{Of: "node", Word: "suspect", Severity: "warn", Meaning: "its agent does not answer; its tasks are not replaced yet"},
 	{Of: "task", Word: "placed", Severity: "working", Meaning: "assigned to a node that has not confirmed it yet"},
 	{Of: "task", Word: "staging", Severity: "working", Meaning: "its node is fetching what it needs"},

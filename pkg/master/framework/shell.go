@@ -184,6 +184,19 @@ func (s *Server) Inspect(ctx context.Context, f func(*offer.Core)) error {
 	})
 }
 
+// WhyOffers says in sentences why a framework is not offered more, and what it does with its offers.
+func (s *Server) WhyOffers(ctx context.Context, id dcos.FrameworkID) ([]string, error) {
+	var why []string
+	if err := s.look(ctx, func(t *term) {
+		if t.core != nil {
+			why = t.core.Offers().Why(t.now(), id)
+		}
+	}); err != nil {
+		return nil, err
+	}
+	return why, nil
+}
+
 // look runs f on the loop. Once it has returned, f does not run any more.
 func (s *Server) look(ctx context.Context, f func(*term)) error {
 	t, err := s.term(ctx)

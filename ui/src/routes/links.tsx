@@ -63,8 +63,17 @@ export function JobLink({ id, search, className, label, title, children = id }: 
   )
 }
 
-// OwnerLink links to what a task belongs to: its service, or its run.
+export function FrameworkLink({ id, children = id }: Props) {
+  return (
+    <Link to="/shares" search={{ sel: id }}>
+      {children}
+    </Link>
+  )
+}
+
+// OwnerLink links to what a task belongs to: its service, its run or its framework.
 export function OwnerLink({ of: t }: { of: Task }) {
+  if (t.framework) return <FrameworkLink id={t.framework}>{t.app}</FrameworkLink>
   if (!t.run) return <ServiceLink id={t.app} />
   if (t.job)
     return (

@@ -20,7 +20,12 @@ export function ending(t: Task): Question {
     body: (
       <p>
         Its process is asked to stop, and{' '}
-        {t.run ? 'its run fails unless it may try again' : `${t.app} starts a new task in its place`}.
+        {t.framework
+          ? 'its framework is told'
+          : t.run
+            ? 'its run fails unless it may try again'
+            : `${t.app} starts a new task in its place`}
+        .
       </p>
     ),
     run: async () => {

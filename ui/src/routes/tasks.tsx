@@ -45,7 +45,7 @@ function useColumns(): Column<Task>[] {
         title: 'Task',
         width: '116px',
         sort: t => t.id,
-        cell: t => <code title={t.id}>{shortTask(t.id)}</code>,
+        cell: t => <code title={t.id}>{t.name ?? shortTask(t.id)}</code>,
       },
       {
         key: 'node',
@@ -101,7 +101,10 @@ export function Tasks() {
     [rows, kind],
   )
   const shown = useMemo(
-    () => (q ? ofKind.filter(t => matches(q, t.id, t.app, stateOf(t), t.hostname, t.ip, t.message, t.reason)) : ofKind),
+    () =>
+      q
+        ? ofKind.filter(t => matches(q, t.id, t.name, t.app, stateOf(t), t.hostname, t.ip, t.message, t.reason))
+        : ofKind,
     [ofKind, q],
   )
   const task = sel ? rows.find(t => t.id === sel) : undefined
@@ -166,7 +169,7 @@ function Details({ task: t, close }: { task: Task; close: () => void }) {
       id={t.id}
       title={
         <>
-          {t.app} <span className="muted">{shortTask(t.id)}</span>
+          {t.app} <span className="muted">{t.name ?? shortTask(t.id)}</span>
         </>
       }
       close={close}

@@ -1,0 +1,121 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/dcos"
+)
+
+func frameworkCommand(e *Env) *cobra.Command {
+	show := &cobra.Command{Use: "show FRAMEWORK", Short: "Print all about a framework, as JSON", Args: exactArgs(1), ValidArgsFunction: complete(e, frameworkNames)}
+	jsonFlag(show) // it prints nothing else
+	show.RunE = withClient(e, func(ctx context.Context, api *client.Client, args []string) error {
+		f, err := api.Framework(ctx, args[0])
+		if err != nil {
+			return frameworkError(args[0], err)
+		}
+		return printJSON(e, f)
+	})
+	return commandGroup("framework", "See and tear down Mesos frameworks", "use", withAtFlag(frameworkList(e)), withAtFlag(show), withAtFlag(frameworkTasks(e)), frameworkTeardown(e))
+}
+
+func frameworkList(e *Env) *cobra.Command {
+	c := &cobra.Command{Use: "list", Short: "List the frameworks and what they hold", Args: noArgs}
+	all := c.Flags().Bool("all", false, "also list the newest of those that were removed")
+	asJSON := jsonFlag(c)
+	c.RunE = withClient(e, func(ctx context.Context, api *client.Client, _ []string) error {
+		q := client.Query{Sort: "name"}
+		if !*all {
+			q.Filter = "state!=removed"
+		}
+		rows, err := client.All(ctx, api.Frameworks, q)
+		if err != nil {
+			return err
+		}
+		t := newTable("NAME", "STATE", "ROLES", "OWNER", "TASKS", "CPUS", "MEM", "ID")
+		for _, f := range rows {
+			t.add(f.Name, f.State, excerpt(strings.Join(f.Roles, ",")), f.Owner, strconv.Itoa(f.Tasks), formatNumber(f.Holds.CPUs), formatNumber(f.Holds.Mem), f.ID)
+		}
+		return printRows(e, *asJSON, rows, t, "no frameworks")
+	})
+	return c
+}
+
+func frameworkTasks(e *Env) *cobra.Command {
+	c := &cobra.Command{
+		Use: "tasks FRAMEWORK", Short: "List the tasks of a framework, newest first", Args: exactArgs(1), ValidArgsFunction: complete(e, frameworkNames),
+		Long: "List the tasks of a framework, newest first, with the last that have ended. CONTAINER is the id for `dcos logs`\nand `dcos exec`. The tasks of a custom executor share one container.",
+	}
+	asJSON := jsonFlag(c)
+	c.RunE = withClient(e, func(ctx context.Context, api *client.Client, args []string) error {
+		rows, err := client.All(ctx, func(ctx context.Context, q client.Query) (client.List[client.FrameworkTask], error) {
+			return api.FrameworkTasks(ctx, args[0], q)
+		}, client.Query{})
+		if err != nil {
+			return frameworkError(args[0], err)
+		}
+		t := newTable("ID", "NAME", "STATE", "HOST", "CONTAINER", "MESSAGE")
+		for _, k := range rows {
+			t.add(k.ID, k.Name, k.Status, k.Hostname, k.Container, excerpt(k.Message))
+		}
+		return printRows(e, *asJSON, rows, t, "it has launched no tasks")
+	})
+	return c
+}
+
+func frameworkTeardown(e *Env) *cobra.Command {
+	c := &cobra.Command{
+		Use: "teardown FRAMEWORK", Short: "Remove a framework for good and kill its tasks", Args: exactArgs(1), ValidArgsFunction: complete(e, frameworkNames),
+		Long: "Remove a framework for good and kill its tasks. Its id can never subscribe again. Its reservations and\nvolumes stay; `dcos volume list` shows the volumes.",
+	}
+	yes := c.Flags().Bool("yes", false, "do not ask")
+	dry := dryRunFlag(c)
+	c.RunE = withClient(e, func(ctx context.Context, api *client.Client, args []string) error {
+		f, err := api.Framework(ctx, args[0])
+		if errors.Is(err, dcos.ErrDenied) { // its owner may tear it down by its id without being allowed to see it
+			f, err = client.Framework{ID: args[0]}, nil
+		}
+		if err != nil {
+			return frameworkError(args[0], err)
+		}
+		write := func(c *client.Client) error { return c.TeardownFramework(ctx, f.ID) }
+		if *dry {
+			return dryRun(e, api, write)
+		}
+		if !*yes {
+			out, err := api.Try(write)
+			if err != nil {
+				return err
+			}
+			if err := confirm(e, "This will "+printable(strings.Join(out.Would, "; "))+".", "teardown"); err != nil {
+				return err
+			}
+		}
+		if err := write(api); err != nil {
+			return err
+		}
+		fmt.Fprintf(e.Out, "Framework %s is removed.\n", printable(f.ID))
+		return nil
+	})
+	return c
+}
+
+func frameworkError(name string, err error) error {
+	if isNotFound(err) {
+		return notFound("framework "+name+" does not exist", "dcos framework list --all")
+	}
+	return err
+}
+
+func frameworkNames(ctx context.Context, e *Env) ([]string, error) {
+	return listNames(ctx, e, func(c *client.Client) func(context.Context, client.Query) (client.List[client.Framework], error) {
+		return c.Frameworks
+	}, func(f client.Framework) string { return f.Name })
+}
