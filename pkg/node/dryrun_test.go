@@ -22,7 +22,7 @@ import (
 // them, and have a line in writes.
 var withoutDryRun = []string{
 	"POST /acs/api/v1/auth/login", "POST /acs/api/v1/auth/logout",
-	"POST /agent/{node}/api/v1", "POST /slave/{node}/api/v1",
+	"POST /agent/{node}/api/v1", "POST /slave/{node}/api/v1", "POST /agent/{node}/slave(1)/api/v1", "POST /slave/{node}/slave(1)/api/v1",
 	"GET /system/v1/agent/{node}/attach/{task}", "GET /system/v1/agent/{node}/exec/{task}",
 	"POST /dcos/v1/internal/masters", "POST /dcos/v1/internal/masters/row", "POST /dcos/v1/internal/masters/start", "POST /dcos/v1/internal/usage",
 	"DELETE /dcos/v1/masters/{id}", "POST /dcos/v1/masters/{id}/demote", "POST /dcos/v1/masters/{id}/lead", "POST /dcos/v1/masters/{id}/promote",

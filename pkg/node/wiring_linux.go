@@ -123,7 +123,7 @@ func (m *master) dialects(st api.State) []api.Dialect {
 		mesosapi.Routes(mesosapi.Config{State: st, Leader: leader, Leads: m.Leads, Frameworks: m.frameworks, Settings: m.c, Log: m.log}),
 		system.Routes(system.Config{State: st, Leader: leader, Alive: m.alive, Usage: m.dispatch.Usage, Ask: m.gateway.Ask, Log: m.log}),
 		mesosapi.SchedulerRoutes(mesosapi.SchedulerConfig{Schedulers: m.frameworks, Log: m.log}),
-		m.gateway.Routes(),
+		m.gateway.Routes(), mesosapi.NodeRoutes(mesosapi.Config{State: st, Leader: leader, Settings: m.c, Log: m.log}, m.gateway),
 		m.members(), m.trend.routes(), m.upgradeRoutes(st), m.gossipRoutes(st),
 		page(),
 	}

@@ -44,6 +44,7 @@ func everything(t *testing.T) (*apitest.Cluster, *auth.Gate, []api.Dialect) {
 	gate := auth.NewGate(func() *auth.ClusterKeys { return secrets }, nil)
 	leader := func() dcos.MasterID { return 1 }
 	m := marathon.Routes(marathon.Config{State: c.State(), Leader: leader, Log: apitest.Quiet()})
+	agents := gateway.New(gateway.Config{Feed: c, Log: apitest.Quiet()})
 	return c, gate, []api.Dialect{
 		m, m.Mount("/service/marathon"),
 		cosmos.Routes(cosmos.Config{State: c.State(), Repositories: repository.New(repository.Config{Bundled: &catalog.Catalog{Source: "empty"}, Log: apitest.Quiet()}), Log: apitest.Quiet()}),
@@ -54,7 +55,7 @@ func everything(t *testing.T) (*apitest.Cluster, *auth.Gate, []api.Dialect) {
 		}),
 		mesos.Routes(mesos.Config{State: c.State(), Leader: leader, Log: apitest.Quiet()}),
 		system.Routes(system.Config{State: c.State(), Leader: leader, Alive: func(dcos.MasterID) bool { return true }, Log: apitest.Quiet()}),
-		gateway.New(gateway.Config{Feed: c, Log: apitest.Quiet()}).Routes(),
+		agents.Routes(), mesos.NodeRoutes(mesos.Config{State: c.State(), Leader: leader, Log: apitest.Quiet()}, agents),
 	}
 }
 

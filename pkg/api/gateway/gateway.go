@@ -58,42 +58,29 @@ func (g *Gateway) Routes() api.Dialect {
 	}, {
 		Method: http.MethodGet, Pattern: "/system/v1/agent/{node}/images", Access: api.Permitted,
 		Need:    auth.Permission{Path: "/nodes", Action: auth.ActionRead},
-		Handler: api.Handle(g.c.Log, api.WriteProblem, g.agent),
+		Handler: api.Handle(g.c.Log, api.WriteProblem, g.Pass),
 	}, {
 		Method: http.MethodGet, Pattern: "/system/v1/agent/{node}/usage", Access: api.Permitted,
 		Need:    auth.Permission{Path: "/apps", Action: auth.ActionRead},
-		Handler: api.Handle(g.c.Log, api.WriteProblem, g.agent),
+		Handler: api.Handle(g.c.Log, api.WriteProblem, g.Pass),
 	}, {
 		Method: http.MethodGet, Pattern: "/system/v1/agent/{node}/usage/{task}", Access: api.Permitted,
 		Need:    auth.Permission{Path: "/apps", Action: auth.ActionRead},
-		Handler: api.Handle(g.c.Log, api.WriteProblem, g.agent),
+		Handler: api.Handle(g.c.Log, api.WriteProblem, g.Pass),
 	}, {
 		Method: http.MethodGet, Pattern: "/system/v1/agent/{node}/exec/{task}", Access: api.Permitted, Stream: true,
 		Need:    auth.Permission{Path: "/apps", Action: auth.ActionExec},
-		Handler: api.Handle(g.c.Log, api.WriteProblem, g.agent),
+		Handler: api.Handle(g.c.Log, api.WriteProblem, g.Pass),
 	}}}
 	d.Routes = append(d.Routes, api.Route{
 		Method: http.MethodGet, Pattern: "/system/v1/agent/{node}/attach/{task}", Access: api.Permitted, Stream: true,
 		Need:    auth.Permission{Path: "/apps", Action: auth.ActionExec},
-		Handler: api.Handle(g.c.Log, api.WriteProblem, g.agent),
+		Handler: api.Handle(g.c.Log, api.WriteProblem, g.Pass),
 	}, api.Route{
 		Method: http.MethodGet, Pattern: "/system/v1/agent/{node}/output/{task}", Access: api.Permitted, Stream: true,
 		Need:    auth.Permission{Path: "/logs", Action: auth.ActionRead},
-		Handler: api.Handle(g.c.Log, api.WriteProblem, g.agent),
+		Handler: api.Handle(g.c.Log, api.WriteProblem, g.Pass),
 	})
-	// Mesos' agent API for consoles and its files API, by the newer and the older name of
-	// an agent.
-	for _, agent := range []string{"/agent", "/slave"} {
-		d.Routes = append(d.Routes, api.Route{
-			Method: http.MethodPost, Pattern: agent + "/{node}/api/v1", Access: api.Permitted, Stream: true, Upload: api.Endless,
-			Need:    auth.Permission{Path: "/apps", Action: auth.ActionExec},
-			Handler: api.Handle(g.c.Log, api.WriteProblem, g.agent),
-		}, api.Route{
-			Method: http.MethodGet, Pattern: agent + "/{node}/files/{what}", Access: api.Permitted, Stream: true,
-			Need:    auth.Permission{Path: "/files", Action: auth.ActionRead},
-			Handler: api.Handle(g.c.Log, api.WriteProblem, g.agent),
-		})
-	}
 	return d
 }
 
@@ -118,7 +105,7 @@ func (g *Gateway) logs(w http.ResponseWriter, r *http.Request) error {
 			return err
 		}
 	}
-	return g.agent(w, r)
+	return g.Pass(w, r)
 }
 
 // isLog reports whether a path asks for stdout or stderr and not for another file.
@@ -131,7 +118,8 @@ func isLog(path string) bool {
 	return file == sandbox.Stdout || file == sandbox.Stderr
 }
 
-func (g *Gateway) agent(w http.ResponseWriter, r *http.Request) error {
+// Pass forwards a request, whose permission has been checked, to the node in its path.
+func (g *Gateway) Pass(w http.ResponseWriter, r *http.Request) error {
 	id := dcos.NodeID(r.PathValue("node"))
 	n, ok := g.c.Feed.View().Node(id)
 	if !ok {

@@ -111,7 +111,7 @@ func (a *agentServer) files(w http.ResponseWriter, r *http.Request) error {
 	}
 	q := r.URL.Query()
 	serve := map[string]func(http.ResponseWriter, *http.Request, dcos.TaskID, string) error{
-		"browse": a.browse, "read": a.readFile, "download": a.download,
+		"browse": a.browse, "read": a.readFile, "bytes": a.readFile, "download": a.download,
 	}[r.PathValue("what")]
 	switch {
 	case r.PathValue("what") == "debug":
@@ -250,6 +250,11 @@ func (a *agentServer) readFile(w http.ResponseWriter, r *http.Request, task dcos
 	n, err := io.ReadFull(l, text)
 	if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
 		return err
+	}
+	if r.PathValue("what") == "bytes" { // for READ_FILE: JSON has only text
+		asFile(w, path.Base(name))
+		_, _ = w.Write(text[:n]) // fails only if the client is gone
+		return nil
 	}
 	api.WriteJSON(w, http.StatusOK, client.FileData{Data: string(wholeRunes(text[:n])), Offset: l.Offset() - int64(n)})
 	return nil

@@ -14,6 +14,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/agent/sandbox"
 	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/state"
 )
 
 // Logs gives access to what tasks have written.
@@ -58,6 +59,11 @@ func (s *server) findLog(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	k, ok := v.RecordedTask(task.Row())
+	if !ok {
+		if m := newestFrameworkTask(v, string(task)); m != nil {
+			task, k, ok = m.Container, &dcos.Task{Node: m.Node}, true
+		}
+	}
 	switch {
 	case !ok:
 		return fmt.Errorf("task %.120q: %w", task, dcos.ErrNotFound)
@@ -77,6 +83,27 @@ func (s *server) findLog(w http.ResponseWriter, r *http.Request) error {
 	w.Header().Set("Location", to) // relative, because the Host header cannot be trusted
 	w.WriteHeader(http.StatusSeeOther)
 	return nil
+}
+
+// newestFrameworkTask returns the task that a framework has launched last under an id, or
+// nil. One that has not ended comes first. Clients of Mesos know no other ids.
+func newestFrameworkTask(v state.View, id string) (found *dcos.FrameworkTask) {
+	consider := func(m *dcos.FrameworkTask) {
+		if m.ID == id && (found == nil || m.Serial > found.Serial) {
+			found = m
+		}
+	}
+	for f := range v.Frameworks() {
+		if m, ok := v.FrameworkTask(f.ID, id); ok && !m.Ended() {
+			consider(m)
+		}
+	}
+	if found == nil {
+		for m := range v.EndedFrameworkTasks() {
+			consider(m)
+		}
+	}
+	return found
 }
 
 // agentLog returns the path of a task's log on its agent.
