@@ -22,6 +22,7 @@ import (
 // them, and have a line in writes.
 var withoutDryRun = []string{
 	"POST /acs/api/v1/auth/login", "POST /acs/api/v1/auth/logout",
+	"POST /api/v1/scheduler", "POST /mesos/api/v1/scheduler",
 	"POST /agent/{node}/api/v1", "POST /slave/{node}/api/v1", "POST /agent/{node}/slave(1)/api/v1", "POST /slave/{node}/slave(1)/api/v1",
 	"GET /system/v1/agent/{node}/attach/{task}", "GET /system/v1/agent/{node}/exec/{task}",
 	"POST /dcos/v1/internal/masters", "POST /dcos/v1/internal/masters/row", "POST /dcos/v1/internal/masters/start", "POST /dcos/v1/internal/usage",

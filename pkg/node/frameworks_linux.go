@@ -13,7 +13,7 @@ import (
 func (m *master) newFrameworks(lead leadership) *framework.Server {
 	return framework.NewServer(framework.Config{
 		Proposer: m.raft, Feed: m.raft, Lead: lead.Lead, Log: m.log, Share: m.sched.Leave,
-		ToExecutor: func(dcos.TaskID, []byte) {},
+		ToExecutor: func(container dcos.TaskID, data []byte) { m.dispatch.ToExecutor(container, data) },
 		Options: func(id string) framework.Options {
 			return framework.Options{
 				ID: id, Master: mesosapi.MasterInfo(m.row(), m.c.Region, m.c.Zone), May: api.State{HostPaths: m.c.HostPaths}.MayDefine,

@@ -48,6 +48,8 @@ func (m *master) newDispatcher() *dispatch.Dispatcher {
 		OpenKey:    func(sealed []byte) ([]byte, error) { return m.files.secrets().Open(auth.ForCertificates, sealed) },
 		Used:       m.trend.used,
 		Requests:   []func(dcos.NodeID, []table.Use){m.trend.served, m.sched.Served},
+
+		FromExecutor: m.frameworks.FromExecutor,
 	})
 }
 

@@ -54,6 +54,7 @@ func everything(t *testing.T) (*apitest.Cluster, *auth.Gate, []api.Dialect) {
 			State: c.State(), Leader: leader, Term: func() dcos.Term { return 1 }, Gate: gate, ClusterKeys: func() *auth.ClusterKeys { return secrets }, Log: apitest.Quiet(),
 		}),
 		mesos.Routes(mesos.Config{State: c.State(), Leader: leader, Log: apitest.Quiet()}),
+		mesos.SchedulerRoutes(mesos.SchedulerConfig{Log: apitest.Quiet()}),
 		system.Routes(system.Config{State: c.State(), Leader: leader, Alive: func(dcos.MasterID) bool { return true }, Log: apitest.Quiet()}),
 		agents.Routes(), mesos.NodeRoutes(mesos.Config{State: c.State(), Leader: leader, Log: apitest.Quiet()}, agents),
 	}

@@ -43,6 +43,7 @@ func TestBadCallsGetMesosStatusesAndChangeNothing(t *testing.T) {
 			{other + `"type":"DANCE"}`, []string{json}, 400, "type"},
 			{other + `"type":"ACCEPT"}`, []string{json}, 400, "accept"},
 			{other + `"type":"ACCEPT","accept":{}}`, []string{json, "Accept: text/html"}, 400, "no framework has the id"},
+			{other + `"type":"MESSAGE","message":{"agent_id":{"value":"a"},"executor_id":{"value":"e"},"data":"` + strings.Repeat("A", 2<<20) + `"}}`, []string{json}, 400, "at most"},
 			{other + `"type":"ACKNOWLEDGE","acknowledge":{"agent_id":{"value":"a"},"task_id":{"value":"t"},"uuid":"AAAA"}}`, []string{json}, 400, "16 bytes"},
 		} {
 			if w := apitest.Do(l.handler, http.MethodPost, path, c.body, c.headers...); w.Code != c.status || !strings.Contains(w.Body.String(), c.says) {

@@ -48,6 +48,8 @@ func validateBody(c *schedulerpb.Call) error {
 		return invalid("%s needs the %d bytes of the update's uuid", kind, uuidSize)
 	case kind == schedulerpb.Call_ACKNOWLEDGE_OPERATION_STATUS && c.AcknowledgeOperationStatus.AgentId == nil:
 		return invalid("%s needs agent_id", kind)
+	case kind == schedulerpb.Call_MESSAGE && len(c.Message.Data) > dcos.MaxExecutorMessage:
+		return invalid("a message has at most %d bytes, not %d", dcos.MaxExecutorMessage, len(c.Message.Data))
 	}
 	return nil
 }
