@@ -40,25 +40,26 @@ var ErrNotMeasured = errors.New("some rows could not be measured")
 
 // sizes determine how much is measured. Tests use small ones.
 type sizes struct {
-	rounds    int
-	nodes     int // simulated nodes without agents
-	instances int // in all apps together
-	submits   int // in one round
-	window    time.Duration
-	settle    time.Duration
-	writers   int           // connections
-	few, many int           // tasks
-	crowd     int           // tasks on one agent for the rows that end with -500
-	logParts  int           // parts of 16 MiB that a task writes
-	image     int           // compressed size of the pulled image in bytes
-	fleet     int           // simulated agents
-	tasks     int           // tasks on simulated agents for fleet-memory
-	batch     int           // tasks of fleet-batch
-	million   int           // tasks of the million rows
-	runs      int           // in one round of job-runs
-	history   int           // finished runs of run-history
-	failovers int           // rounds of the failover rows
-	delay     time.Duration // Options.FsyncDelay
+	rounds     int
+	nodes      int // simulated nodes without agents
+	instances  int // in all apps together
+	submits    int // in one round
+	window     time.Duration
+	settle     time.Duration
+	writers    int           // connections
+	few, many  int           // tasks
+	crowd      int           // tasks on one agent for the rows that end with -500
+	logParts   int           // parts of 16 MiB that a task writes
+	image      int           // compressed size of the pulled image in bytes
+	fleet      int           // simulated agents
+	tasks      int           // tasks on simulated agents for fleet-memory
+	batch      int           // tasks of fleet-batch
+	frameworks int           // of offer-pass and framework-memory
+	million    int           // tasks of the million rows
+	runs       int           // in one round of job-runs
+	history    int           // finished runs of run-history
+	failovers  int           // rounds of the failover rows
+	delay      time.Duration // Options.FsyncDelay
 }
 
 func fullSizes(rounds int) sizes {
@@ -69,6 +70,7 @@ func fullSizes(rounds int) sizes {
 		rounds: rounds, nodes: 5000, instances: 10_000, submits: 30,
 		window: 10 * time.Second, settle: 3 * time.Second, writers: 128, few: 20, many: 100, crowd: 500, logParts: 128, image: 100_000_000,
 		fleet: 5000, tasks: 50_000, batch: 1000, million: 1_000_000, failovers: 10 * rounds, runs: 500, history: 100_000,
+		frameworks: 200,
 	}
 }
 
@@ -107,6 +109,8 @@ func suite() []benchmark {
 		{[]string{"write-3-masters"}, apiSpeedOfThree},
 		{fleetRows(), withFleet},
 		{[]string{"fleet-reconnect"}, reconnect},
+		{[]string{"offer-pass"}, offerPass},
+		{[]string{"framework-memory", "framework-offer", "framework-launch"}, withFrameworks},
 		{[]string{"vip-connect"}, vipConnect},
 		{[]string{"vip-change", "vip-work"}, vipFleet},
 		{[]string{"failover-killed", "failover-killed-p99", "failover-silent"}, failover},

@@ -16,7 +16,7 @@ import (
 func tiny() sizes {
 	return sizes{
 		rounds: 2, nodes: 30, instances: 60, submits: 2, window: time.Millisecond, settle: time.Millisecond, writers: 4, few: 1, many: 3, crowd: 3, logParts: 1, image: 1 << 20,
-		fleet: 8, tasks: 100, batch: 10, million: 1000, failovers: 2, runs: 3, history: 50,
+		fleet: 8, tasks: 100, batch: 10, million: 1000, failovers: 2, runs: 3, history: 50, frameworks: 4,
 	}
 }
 
@@ -43,9 +43,9 @@ func measured(t *testing.T, o Options) []Row {
 
 func TestBenchmarksInThisProcessMeasureAndLeaveNothing(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
-	rows := measured(t, Options{Run: "^(decide|commit|binary)-"})
-	if len(rows) != 7 {
-		t.Errorf("%d rows, want 7: %+v", len(rows), rows)
+	rows := measured(t, Options{Run: "^(decide|commit|binary|offer)-"})
+	if len(rows) != 8 {
+		t.Errorf("%d rows, want 8: %+v", len(rows), rows)
 	}
 	for _, r := range rows {
 		if strings.HasPrefix(r.Name, "commit-") && !strings.Contains(r.Note, "fsyncs") {

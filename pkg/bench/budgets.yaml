@@ -152,6 +152,22 @@ rows:
     what: end of the old leader to 5,000 agents with a session to the new one
     unit: s
     atMost: 10
+  - name: offer-pass
+    what: slowest pass that offers 5,000 nodes to 200 frameworks, without the API
+    unit: ms
+    atMost: 200
+  - name: framework-offer
+    what: a framework's KILL to the offer of what the task held, 5,000 agents, p50
+    unit: ms
+    atMost: 20
+  - name: framework-launch
+    what: a framework's tasks, offered to running and acknowledged, 50,000 on 5,000 agents
+    unit: /s
+    atLeast: 5000
+  - name: framework-memory
+    what: master's resident memory, 5,000 agents and 200 frameworks with 10,000 tasks
+    unit: MB
+    atMost: 600
   - name: vip-connect
     what: a TCP connection through a virtual IP, against a direct one
     unit: times

@@ -117,7 +117,7 @@ func TestBenchmarksAtScaleMeasureAndLeaveNothing(t *testing.T) {
 	// With the race detector, each child would wait a second before it exits.
 	t.Setenv("GORACE", "atexit_sleep_ms=0 "+os.Getenv("GORACE"))
 	var out bytes.Buffer
-	err := bench.MeasureTiny(t.Context(), bench.Options{JSON: true, Run: "^(read|write|list|fleet|failover|million)-"}, &out)
+	err := bench.MeasureTiny(t.Context(), bench.Options{JSON: true, Run: "^(read|write|list|fleet|framework|failover|million)-"}, &out)
 	rows := rowsOf(t, err, out.Bytes())
 	for _, r := range rows {
 		// An idle master may use no CPU for a moment.
@@ -128,8 +128,8 @@ func TestBenchmarksAtScaleMeasureAndLeaveNothing(t *testing.T) {
 			t.Errorf("row %s has no range", r.Name)
 		}
 	}
-	if len(rows) != 19 {
-		t.Errorf("%d rows, want 19", len(rows))
+	if len(rows) != 22 {
+		t.Errorf("%d rows, want 22", len(rows))
 	}
 	left, err := os.ReadDir(temp)
 	if err != nil || len(left) > 0 {

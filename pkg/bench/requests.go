@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"sync"
 	"sync/atomic"
@@ -38,8 +39,6 @@ type request struct{ method, path, body string }
 // run sends the requests that next returns until d has passed, and waits for the
 // last responses.
 func (a loadClient) run(ctx context.Context, d time.Duration, next func(n int64) request) (loadResult, error) {
-	pool := x509.NewCertPool()
-	pool.AppendCertsFromPEM(a.ca)
 	var out loadResult
 	var n, good, bad, bytes atomic.Int64
 	var mu sync.Mutex // guards out.first and errs
@@ -48,7 +47,7 @@ func (a loadClient) run(ctx context.Context, d time.Duration, next func(n int64)
 	var all sync.WaitGroup
 	for range a.conns {
 		all.Go(func() {
-			err := a.runConnection(ctx, pool, from.Add(d), func() request { return next(n.Add(1)) }, func(status int, body []byte) {
+			err := a.runConnection(ctx, from.Add(d), func() request { return next(n.Add(1)) }, func(status int, body []byte) {
 				bytes.Add(int64(len(body)))
 				if status/100 == 2 {
 					good.Add(1)
@@ -71,33 +70,70 @@ func (a loadClient) run(ctx context.Context, d time.Duration, next func(n int64)
 }
 
 // runConnection sends requests over one connection.
-func (a loadClient) runConnection(ctx context.Context, pool *x509.CertPool, until time.Time, next func() request, answered func(status int, body []byte)) error {
-	conn, err := (&tls.Dialer{Config: &tls.Config{RootCAs: pool, MinVersion: tls.VersionTLS13}}).DialContext(ctx, "tcp", a.addr)
+func (a loadClient) runConnection(ctx context.Context, until time.Time, next func() request, answered func(status int, body []byte)) error {
+	c, err := a.dial(ctx)
 	if err != nil {
-		return fmt.Errorf("request to %s: %w", a.addr, err)
+		return err
 	}
-	defer conn.Close() // all requests were answered
-	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
-	defer stop()
-	in := bufio.NewReaderSize(conn, 64<<10)
-	var out, body []byte
+	defer c.close()
 	for first := true; first || time.Now().Before(until); first = false {
-		r := next()
-		out = fmt.Appendf(out[:0], "%s %s HTTP/1.1\r\nHost: x\r\nAuthorization: token=%s\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n%s",
-			r.method, r.path, a.token, len(r.body), r.body)
-		if _, err := conn.Write(out); err != nil {
-			return fmt.Errorf("request to %s: %w", a.addr, err)
-		}
-		res, err := http.ReadResponse(in, nil) //nolint:bodyclose // read to its end to reuse the connection
-		if err == nil {
-			body, err = readInto(body, res.Body)
-		}
+		status, body, err := c.do(next(), "Content-Type: application/json\r\n")
 		if err != nil {
-			return fmt.Errorf("request to %s: %w", a.addr, err)
+			return err
 		}
-		answered(res.StatusCode, body)
+		answered(status, body)
 	}
 	return nil
+}
+
+// connection is one connection of a loadClient.
+type connection struct {
+	to        loadClient
+	conn      net.Conn
+	in        *bufio.Reader
+	out, body []byte
+	stop      func() bool
+}
+
+// dial returns a connection that ends with the context at the latest.
+func (a loadClient) dial(ctx context.Context) (*connection, error) {
+	pool := x509.NewCertPool()
+	pool.AppendCertsFromPEM(a.ca)
+	conn, err := (&tls.Dialer{Config: &tls.Config{RootCAs: pool, MinVersion: tls.VersionTLS13}}).DialContext(ctx, "tcp", a.addr)
+	if err != nil {
+		return nil, fmt.Errorf("request to %s: %w", a.addr, err)
+	}
+	return &connection{to: a, conn: conn, in: bufio.NewReaderSize(conn, 64<<10), stop: context.AfterFunc(ctx, func() { _ = conn.Close() })}, nil
+}
+
+func (c *connection) close() {
+	c.stop()
+	_ = c.conn.Close() // nothing is still to be sent
+}
+
+// send sends a request with some header lines, and returns when its answer begins.
+func (c *connection) send(r request, headers string) (res *http.Response, err error) {
+	c.out = fmt.Appendf(c.out[:0], "%s %s HTTP/1.1\r\nHost: x\r\nAuthorization: token=%s\r\n%sContent-Length: %d\r\n\r\n%s",
+		r.method, r.path, c.to.token, headers, len(r.body), r.body)
+	if _, err = c.conn.Write(c.out); err == nil {
+		res, err = http.ReadResponse(c.in, nil)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("request to %s: %w", c.to.addr, err)
+	}
+	return res, nil
+}
+
+// do is send, but returns the whole answer. Its body is valid until the next call.
+func (c *connection) do(r request, headers string) (status int, body []byte, err error) {
+	res, err := c.send(r, headers) //nolint:bodyclose // read to its end to reuse the connection
+	if err != nil {
+		return 0, nil, err
+	}
+	if c.body, err = readInto(c.body, res.Body); err != nil {
+		return 0, nil, fmt.Errorf("request to %s: %w", c.to.addr, err)
+	}
+	return res.StatusCode, c.body, nil
 }
 
 // readInto reads everything into a buffer, which it reuses.
