@@ -19,9 +19,10 @@ const (
 	maxQueuedByAll = 64 << 20
 	fairQueued     = 256 << 10
 
-	// batchSteps and batchBytes end a proposal, so that it does not hold up the log.
+	// batchSteps and batchBytes end a proposal, so that it does not hold up the log. Commands
+	// are larger than their calls, and must fit into state.MaxEntry together.
 	batchSteps = 512
-	batchBytes = 1 << 20
+	batchBytes = 128 << 10
 	// acksPerCommand is the number of acknowledgements in one command.
 	acksPerCommand = 1024
 
@@ -84,10 +85,10 @@ func (c *Core) propose(f *framework) {
 	c.tickets++
 	p, size := Propose{Ticket: c.tickets, Principal: f.waiting[0].principal}, 0
 	for _, s := range f.waiting {
-		if s.principal != p.Principal || len(p.Commands) == batchSteps || size >= batchBytes {
+		if s.principal != p.Principal || len(p.Commands) == batchSteps || size > 0 && size+s.weight() > batchBytes {
 			break
 		}
-		p.Commands, size = append(p.Commands, s.command), size+s.size
+		p.Commands, size = append(p.Commands, s.command), size+s.weight()
 	}
 	f.flying = slices.Clone(f.waiting[:len(p.Commands)])
 	if f.waiting = slices.Delete(f.waiting, 0, len(p.Commands)); len(f.waiting) == 0 {
@@ -142,4 +143,18 @@ func (c *Core) done(e Done) {
 		}
 	}
 	c.follow(f)
+}
+
+// weight returns roughly how many bytes a step adds to a proposal.
+func (s *step) weight() int {
+	const ackBytes = 24 // besides its id
+	n := s.size
+	if command, ok := s.command.(state.Acknowledge); ok {
+		for _, acks := range [][]state.Ack{command.Tasks, command.Operations} {
+			for i := range acks {
+				n += len(acks[i].ID) + ackBytes
+			}
+		}
+	}
+	return n
 }
