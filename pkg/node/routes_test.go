@@ -76,7 +76,7 @@ func TestEveryRouteIsClosedToThoseWhoMayNotUseIt(t *testing.T) {
 		for j := range ds[i].Routes {
 			// Only whether a handler is reached matters, not what it does.
 			ds[i].Routes[j].Handler = func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusTeapot) }
-			ds[i].Routes[j].AnsweredBy = api.AnyMaster
+			ds[i].Routes[j].AnsweredBy, ds[i].Routes[j].Calls = api.AnyMaster, nil
 		}
 	}
 	table, err := api.NewTable(ds...)
