@@ -82,7 +82,7 @@ func (x testExecutor) follow(in *bufio.Reader) {
 			panic("got task " + id + " twice")
 		case e.Type == "LAUNCH":
 			x.seen[id] = true
-			x.update(id, "TASK_RUNNING", fmt.Sprintf("DATA=%s\nPID=%d\n%s\n", e.Launch.Task.Data, os.Getpid(), strings.Join(os.Environ(), "\n")))
+			x.update(id, "TASK_RUNNING", fmt.Sprintf("DATA=%s\nMEMORY=%s\n%s\n", e.Launch.Task.Data, executorMemory(), strings.Join(os.Environ(), "\n")))
 		case e.Type == "KILL":
 			x.update(e.Kill.ID.Value, "TASK_KILLED", "as asked")
 		case e.Type == "MESSAGE" && x.seen[text]:
@@ -93,6 +93,13 @@ func (x testExecutor) follow(in *bufio.Reader) {
 			os.Exit(0)
 		}
 	}
+}
+
+// executorMemory returns the limit of this task, in either version of control groups.
+func executorMemory() []byte {
+	old, _ := os.ReadFile("/sys/fs/cgroup/memory/memory.limit_in_bytes") // one of both exists
+	current, _ := os.ReadFile("/sys/fs/cgroup/memory.max")
+	return append(old, current...)
 }
 
 // executorTask returns a task for the testExecutor with an id, whose program is binary.
@@ -146,8 +153,8 @@ func TestFrameworkRunsTasksInItsOwnExecutor(t *testing.T) {
 	neighbour := fmt.Sprintf("bash -c 'exec 3<>/dev/tcp/%s && head -1 <&3' | grep 403", strings.Replace(endpoint, ":", "/", 1))
 	s.launch(o, o.executorTask("c", "e", self), o.task("neighbour", neighbour))
 	s.reaches("neighbour", "TASK_FINISHED")
-	if got := s.reaches("c", "TASK_RUNNING").variable("MESOS_AGENT_ENDPOINT"); got != endpoint {
-		t.Errorf("a later task runs in the executor at %s, not in that at %s", got, endpoint)
+	if c := s.reaches("c", "TASK_RUNNING"); c.variable("MESOS_AGENT_ENDPOINT") != endpoint || c.variable("MEMORY") != strconv.Itoa((128+3*32)<<20) {
+		t.Errorf("a later task does not find the executor at %s with the memory of three tasks: %s", endpoint, c.Message)
 	}
 
 	s.tell(a, "ping")

@@ -89,3 +89,17 @@ func TestAnEndpointAnswersOnlyItsTaskAndOutlivesTheAgent(t *testing.T) {
 		stop()
 	}
 }
+
+func TestTheProgramOfAnImageReachesItsEndpoint(t *testing.T) {
+	needRoot(t)
+	b := newBench(t)
+	s := b.image("image", b.layers(), "sleep 1000 | busybox nc $HOST $PORT")
+	_, l, err := b.r.StartServed(t.Context(), s, func(a netip.AddrPort) map[string]string {
+		return map[string]string{"HOST": a.Addr().String(), "PORT": fmt.Sprint(a.Port())}
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer greet(l, "welcome")()
+	b.until(s.Task, "welcome")
+}
