@@ -59,6 +59,11 @@ func TestFrameworkIsWatchedDrainedAndTornDownByAnOperator(t *testing.T) {
 	ask(http.MethodPost, "api/v1", `{"type":"REACTIVATE_AGENT","reactivate_agent":{`+agent+`}}`)
 	shows("frameworks", `"offers":[{`)
 
+	ask(http.MethodPost, "api/v1", `{"type":"DEACTIVATE_AGENT","deactivate_agent":{`+agent+`}}`)
+	d.app(t, `{"id":"/waits","cmd":"true","cpus":0.1,"mem":32}`)
+	d.whyText(t, "/waits", "dcos node reactivate")
+	d.must(t, "marathon", "app", "remove", "/waits", "--force")
+
 	var metrics map[string]float64
 	if err := json.Unmarshal([]byte(ask(http.MethodGet, "metrics/snapshot", "")), &metrics); err != nil {
 		t.Fatal(err)

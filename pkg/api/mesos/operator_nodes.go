@@ -79,7 +79,7 @@ func (s *server) drainAgent(q *request) (state.Command, error) {
 		return nil, err
 	}
 	c := drainOf(n, in.GetMarkGone(), 0)
-	if d := in.MaxGracePeriod; d != nil {
+	if d := in.MaxGracePeriod; d.GetSeconds() != 0 || d.GetNanos() != 0 { // clients may send 0 for none
 		if d.GetSeconds() < 0 || d.GetNanos() < 0 || d.GetSeconds() > int64(maxGrace/time.Second) {
 			return nil, fmt.Errorf("%w: max_grace_period, expected 0 to %.0f seconds", dcos.ErrInvalid, maxGrace.Seconds())
 		}

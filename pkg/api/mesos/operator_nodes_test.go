@@ -22,6 +22,7 @@ func TestADrainKillsTasksAndEndsWithTheirAcknowledgement(t *testing.T) { // scen
 	slow := w.launch("f", "n1", "slow", aCommand+`,"kill_policy":{"grace_period":{"nanoseconds":600000000000}}`)
 	quick, other := w.launch("f", "n1", "quick", aCommand), w.launch("f", "n2", "other", aCommand)
 	w.write(http.StatusBadRequest, "REACTIVATE_AGENT", agentArgument("n1"))
+	w.write(http.StatusOK, "DRAIN_AGENT", `{"agent_id":{"value":"n1"},"max_grace_period":{"seconds":0}}`)
 	w.write(http.StatusOK, "DRAIN_AGENT", `{"agent_id":{"value":"n1"},"max_grace_period":"10s"}`)
 	for id, want := range map[dcos.TaskID][2]int64{slow: {int64(dcos.GoalStop), 10_000}, quick: {int64(dcos.GoalStop), 0}, other: {int64(dcos.GoalRun), 0}} {
 		k, _ := w.View().Task(id)

@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/api/apitest"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/mesos"
@@ -180,6 +181,40 @@ func TestEveryCallNeedsThePermissionOfItsKind(t *testing.T) {
 			}
 		}
 	}
+}
+
+// standbyMaster answers what it would pass on to the leader with a status of its own.
+type standbyMaster struct{}
+
+func (standbyMaster) Leads() bool { return false }
+
+func (standbyMaster) Forward(w http.ResponseWriter, _ *http.Request) error {
+	w.WriteHeader(http.StatusTeapot)
+	return nil
+}
+
+func TestAStandbyPassesOnOnlyWritesAndReadsOfOffers(t *testing.T) {
+	t.Parallel()
+	w := newOperatorWorld(t)
+	table, err := api.NewTable(w.dialect)
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.standby = true
+	h := api.New(api.Config{Table: table, Auth: apitest.Admin(), Leader: standbyMaster{}, Log: apitest.Quiet()})
+	expect := func(offers int) {
+		t.Helper()
+		got := []int{
+			postCall(h, "", "DEACTIVATE_AGENT", agentArgument("n1")).Code, postCall(h, "", "GET_TASKS", "").Code, postCall(h, "?stale", "GET_AGENTS", "").Code,
+			postCall(h, "", "GET_AGENTS", "").Code, apitest.Do(h, http.MethodGet, "/mesos/state", "").Code,
+		}
+		if want := []int{http.StatusTeapot, http.StatusOK, http.StatusOK, offers, offers}; !slices.Equal(got, want) {
+			t.Errorf("%v, want %v", got, want)
+		}
+	}
+	expect(http.StatusOK)
+	w.subscribe("f")
+	expect(http.StatusTeapot)
 }
 
 func TestBadCallsGetMesosStatuses(t *testing.T) {

@@ -236,7 +236,7 @@ func (o *offers) of(n dcos.NodeID) []dcos.Portion {
 	return o.byNode[n].Resources
 }
 
-// offersNow returns the offers to the frameworks of a view.
+// offersNow returns the offers to the frameworks of a view, or nil if there are none.
 func (s *server) offersNow(ctx context.Context, v state.View) (*offers, error) {
 	now := s.State.Time()
 	s.mu.Lock()
@@ -260,6 +260,9 @@ func (s *server) offersNow(ctx context.Context, v state.View) (*offers, error) {
 	defer s.mu.Unlock()
 	if s.offers = nil; n > manyOffers {
 		s.offers = out
+	}
+	if n == 0 { // so that the cached summary holds
+		return nil, nil
 	}
 	return out, nil
 }

@@ -55,7 +55,7 @@ type census struct {
 	// and accepting is the number of these nodes.
 	room      resource.Set
 	accepting int
-	drained   *dcos.Node // one that is connected but drained or being drained, or nil
+	drained   *dcos.Node // one that is connected but drained, being drained or deactivated, or nil
 }
 
 // addNode counts a node and what is free on it.
@@ -64,7 +64,7 @@ func (c *census) addNode(n *dcos.Node, free resource.Set) {
 	if n.State != dcos.NodeActive {
 		c.away = append(c.away, n)
 	}
-	if n.State == dcos.NodeActive && n.Drain != nil {
+	if n.State == dcos.NodeActive && !n.Schedulable() {
 		c.drained = n
 	}
 	if n.Schedulable() {

@@ -30,9 +30,13 @@ func nodeAttention(known *census, c *client.ClusterStatus) []client.Attention {
 		away = away[n:]
 	}
 	if n := known.drained; n != nil && known.accepting == 0 {
+		cause, command := "All connected nodes are drained or being drained.", "dcos node drain "+string(n.ID)+" --undo"
+		if n.Drain == nil {
+			cause, command = "All connected nodes are deactivated or drained.", "dcos node reactivate "+string(n.ID)
+		}
 		out = append(out, client.Attention{
-			Severity: "warn", Kind: kindNoNodes, Title: "No node accepts tasks", Cause: "All connected nodes are drained or being drained.", Of: "cluster", IDs: []string{},
-			Act: "Let one accept tasks again, or add a machine.", Command: "dcos node drain " + string(n.ID) + " --undo",
+			Severity: "warn", Kind: kindNoNodes, Title: "No node accepts tasks", Cause: cause, Of: "cluster", IDs: []string{},
+			Act: "Let one accept tasks again, or add a machine.", Command: command,
 		})
 	}
 	if c.Nodes[dcos.NodeActive.String()] == 0 {

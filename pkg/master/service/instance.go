@@ -140,6 +140,8 @@ func whyWaiting(v state.View, id dcos.AppID) string {
 		return "its machine " + n.Hostname + " is being drained"
 	case n.State != dcos.NodeActive:
 		return "its machine " + n.Hostname + " is " + n.State.String()
+	case n.Deactivated != 0:
+		return "its machine " + n.Hostname + " is deactivated"
 	}
 	return "it waits for room on its machine " + n.Hostname
 }
