@@ -189,9 +189,8 @@ type FrameworkOf struct {
 	Kind ExecutorKind `cbor:"1,keyasint"`
 	// Executor is the task's id for ExecutorCommand.
 	Executor ExecutorID `cbor:"2,keyasint,omitempty"`
-	// Info is the ExecutorInfo in protobuf, without secrets. Sealed holds those.
-	Info   []byte `cbor:"3,keyasint,omitempty"`
-	Sealed []byte `cbor:"4,keyasint,omitempty"`
+	// Info is the ExecutorInfo in protobuf, without secrets.
+	Info []byte `cbor:"3,keyasint,omitempty"`
 	// Resources are the executor's own.
 	Resources []Portion `cbor:"5,keyasint,omitempty"`
 

@@ -1,9 +1,11 @@
 package dcos
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
+	"slices"
 )
 
 // MesosState is the state of a framework's task. It has Mesos' numbers.
@@ -215,6 +217,11 @@ func (t *FrameworkTask) AsTask() *Task {
 		k.State = state
 	}
 	return k
+}
+
+// EndedContainer is AsTask for the last to end of the tasks of one container, which are not none.
+func EndedContainer(tasks []*FrameworkTask) *Task {
+	return slices.MaxFunc(tasks, func(a, b *FrameworkTask) int { return cmp.Compare(a.Latest.At, b.Latest.At) }).AsTask()
 }
 
 // Check returns ErrInvalid if the state cannot hold a new task.

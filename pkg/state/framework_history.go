@@ -2,7 +2,6 @@ package state
 
 import (
 	"iter"
-	"slices"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
@@ -46,7 +45,7 @@ func (v View) EndedTasksIn(container dcos.TaskID) []*dcos.FrameworkTask {
 // remember it.
 func (v View) recordedContainer(id dcos.TaskID) (*dcos.Task, bool) {
 	if tasks := v.EndedTasksIn(id); len(tasks) > 0 {
-		return slices.MaxFunc(tasks, func(a, b *dcos.FrameworkTask) int { return int(a.Latest.At - b.Latest.At) }).AsTask(), true
+		return dcos.EndedContainer(tasks), true
 	}
 	return nil, false
 }

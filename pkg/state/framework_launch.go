@@ -76,7 +76,7 @@ func (l *launching) check() error {
 			return fmt.Errorf("%w: the group has two tasks with the id %s", dcos.ErrInvalid, m.ID)
 		}
 	}
-	if size := len(of.Info) + len(of.Sealed); size > dcos.MaxTaskInfo {
+	if size := len(of.Info); size > dcos.MaxTaskInfo {
 		return fmt.Errorf("%w: an ExecutorInfo of %d bytes, expected at most %d", dcos.ErrInvalid, size, dcos.MaxTaskInfo)
 	}
 	if of.Kind == dcos.ExecutorCommand {

@@ -139,8 +139,11 @@ func readRows(r *rowfile.Reader, t *tables, h snapshotHeader) error {
 // and have their own encoding; all others are encoded as in snapshots.
 func newHasher() *rowfile.Hasher {
 	return &rowfile.Hasher{Append: func(b []byte, row any) []byte {
-		if t, ok := row.(*dcos.Task); ok {
+		switch t := row.(type) {
+		case *dcos.Task:
 			return dcos.AppendTaskHash(b, t)
+		case *dcos.FrameworkTask:
+			return t.AppendHash(b)
 		}
 		return append(b, encodeRow(row)...)
 	}}

@@ -269,7 +269,33 @@ func TestHashSeesEveryFieldOfATask(t *testing.T) {
 	t.Parallel()
 	base := dcos.Task{Exit: &dcos.Exit{}, Need: resource.Set{Ports: resource.Ranges{{}}}, Ports: []uint16{0}, Hold: &dcos.TaskHold{Volumes: []dcos.VolumeID{""}, Containers: []dcos.ContainerState{{}}}}
 	base.Hold.Draws, base.Hold.KillGraceMillis = []dcos.Draw{{}}, new(int64)
-	seen := map[string]string{string(dcos.AppendTaskHash(nil, &base)): "nothing"}
+	seen := hashesOfChanges(t, &base, func() []byte { return dcos.AppendTaskHash(nil, &base) })
+	without := base
+	without.Exit = nil
+	if _, ok := seen[string(dcos.AppendTaskHash(nil, &without))]; ok {
+		t.Error("a task without an exit has the same hash as another one")
+	}
+}
+
+func TestHashSeesEveryFieldOfTheTaskOfAFramework(t *testing.T) {
+	t.Parallel()
+	labels := map[string]string{}
+	base := dcos.FrameworkTask{
+		Resources: []dcos.Portion{{Stack: dcos.Stack{{Labels: labels}}, Resources: resource.Set{Ports: resource.Ranges{{}}}, Volume: &dcos.PortionVolume{}}},
+		Info:      []byte{0}, Sealed: []byte{0}, Data: []byte{0}, Latest: dcos.TaskUpdate{Status: []byte{0}}, Updates: []dcos.TaskUpdate{{Status: []byte{0}}},
+		Reported: []dcos.UpdateID{{}}, Kill: &dcos.TaskKill{GraceMillis: new(int64)}, Exit: &dcos.Exit{},
+	}
+	seen := hashesOfChanges(t, &base, func() []byte { return base.AppendHash(nil) })
+	if labels["a"] = ""; seen[string(base.AppendHash(nil))] != "" {
+		t.Error("a label does not change the hash")
+	}
+}
+
+// hashesOfChanges changes each field of a row in turn, except maps, and expects a new input of
+// the hash each time. It returns the fields by those inputs.
+func hashesOfChanges(t *testing.T, row any, input func() []byte) map[string]string {
+	t.Helper()
+	seen := map[string]string{string(input()): "nothing"}
 	var walk func(path string, v reflect.Value)
 	walk = func(path string, v reflect.Value) {
 		switch v.Kind() {
@@ -281,7 +307,9 @@ func TestHashSeesEveryFieldOfATask(t *testing.T) {
 		case reflect.Pointer:
 			walk(path, v.Elem())
 			return
-		case reflect.Slice:
+		case reflect.Map:
+			return
+		case reflect.Slice, reflect.Array:
 			if path != "task.Hold.Draws[0].Resources.Ports" { // a draw has none
 				walk(path+"[0]", v.Index(0))
 			}
@@ -301,19 +329,15 @@ func TestHashSeesEveryFieldOfATask(t *testing.T) {
 		default:
 			t.Fatalf("%s: a field of kind %s", path, v.Kind())
 		}
-		text := string(dcos.AppendTaskHash(nil, &base))
+		text := string(input())
 		if twin, ok := seen[text]; ok {
 			t.Errorf("a change of %s looks like a change of %s", path, twin)
 		}
 		seen[text] = path
 		v.Set(old)
 	}
-	walk("task", reflect.ValueOf(&base).Elem())
-	without := base
-	without.Exit = nil
-	if _, ok := seen[string(dcos.AppendTaskHash(nil, &without))]; ok {
-		t.Error("a task without an exit has the same hash as another one")
-	}
+	walk("task", reflect.ValueOf(row).Elem())
+	return seen
 }
 
 // A checker proves nothing unless it finds faults, so each of these is planted.
