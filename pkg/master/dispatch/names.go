@@ -1,6 +1,7 @@
 package dispatch
 
 import (
+	"cmp"
 	"reflect"
 	"slices"
 	"time"
@@ -113,8 +114,8 @@ func (c *Core) namesChanged(now time.Time, ev Changed) {
 		}
 	}
 	for _, ch := range ev.Changes {
-		for _, row := range [...]any{ch.Old, ch.New} {
-			for _, key := range c.keysOf(row) {
+		for _, keys := range [...][]string{c.keysOf(ch.Old), c.keysOf(ch.New), c.frameworkKeys(ch)} {
+			for _, key := range keys {
 				for _, name := range n.byKey[key] {
 					n.changed[name] = true
 				}
@@ -161,6 +162,26 @@ func (c *Core) keysOf(row any) []string {
 		return []string{names.AgentsKey}
 	case *dcos.Master:
 		return []string{names.MastersKey}
+	}
+	return nil
+}
+
+// frameworkKeys is keysOf for a change of a framework or of one of its tasks.
+func (c *Core) frameworkKeys(ch state.Change) []string {
+	if c.names.index == nil {
+		return nil
+	}
+	switch row := cmp.Or(ch.New, ch.Old).(type) {
+	case *dcos.Framework:
+		if old, ok := ch.Old.(*dcos.Framework); ok && old.Name != row.Name {
+			return c.names.index.UpdateFramework(c.view, row.ID)
+		}
+	case *dcos.FrameworkTask:
+		old, known := ch.Old.(*dcos.FrameworkTask)
+		acknowledged := known && ch.New != nil && len(row.Updates) < len(old.Updates)
+		if ch.Table == state.TableFrameworkTasks && !acknowledged {
+			return c.names.index.UpdateTask(c.view, row.Framework, row.ID)
+		}
 	}
 	return nil
 }

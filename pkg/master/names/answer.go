@@ -43,6 +43,9 @@ func (x *Index) Answer(v state.View, leading dcos.MasterID, name string) wire.An
 				f.addApp(id)
 			}
 		}
+		if len(found) == 0 && q.old && x.addFrameworkTasks(&f) {
+			a.Exists = true
+		}
 	case alias:
 		found := x.apps[aliasKey(q.path)]
 		a.Exists = len(found) > 0

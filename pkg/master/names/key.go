@@ -15,7 +15,7 @@ const (
 )
 
 // Key returns a key for finding the names that a change concerns: a name's answer
-// depends only on rows for which Keys, Index.Update or Index.UpdateVIP returns the name's key.
+// depends only on rows for which Keys or a method Update of Index returns the name's key.
 func Key(name string) string {
 	switch q, _ := parse(name); q.kind {
 	case leader, masters, oneMaster:
@@ -81,6 +81,9 @@ type Index struct {
 	apps    map[string][]dcos.AppID // by key
 	below   map[string]int          // the number of paths that end in a dot and this one
 	vips    map[string]bool         // the named virtual IPs; below counts them by their keys
+
+	taskPaths map[taskRef]string          // of the tasks of frameworks; below counts them too
+	tasks     map[string]map[taskRef]bool // by path
 }
 
 // NewIndex returns the index of all apps in a view.
@@ -88,6 +91,10 @@ func NewIndex(v state.View) *Index {
 	x := &Index{
 		paths: make(map[dcos.AppID][]string), aliases: make(map[dcos.AppID][]string), apps: make(map[string][]dcos.AppID),
 		below: make(map[string]int), vips: make(map[string]bool),
+		taskPaths: make(map[taskRef]string), tasks: make(map[string]map[taskRef]bool),
+	}
+	for f := range v.Frameworks() {
+		x.UpdateFramework(v, f.ID)
 	}
 	for row := range v.Apps() {
 		x.Update(v, row.App.ID)

@@ -1,5 +1,5 @@
-// Package names decides which hosts the DNS names of apps, pods, services and masters
-// stand for. It is a pure function of the state and knows nothing of DNS messages or
+// Package names decides which hosts the DNS names of apps, pods, services, masters and the
+// tasks of frameworks stand for. It is a pure function of the state and knows nothing of DNS messages or
 // of who asks.
 //
 // Names are in lower case and have no dot at the end. docs/names.md lists their forms.
@@ -57,6 +57,8 @@ type query struct {
 	// above is set for _PROTO.PATH, which exists only for the names below it.
 	above bool
 	which which
+	// old is set in frameworkZones, where a name that no app has may be that of a framework's task.
+	old bool
 }
 
 // frameworkZones are the domains of the old forms, TASK.FRAMEWORK.ZONE.
@@ -103,7 +105,7 @@ func parse(name string) (query, bool) {
 		}
 		if rest, ok := strings.CutSuffix(name, "."+zone.name); ok {
 			q, ok := framework(rest)
-			q.which = zone.which
+			q.which, q.old = zone.which, !q.mangled
 			return q, ok
 		}
 	}
@@ -117,6 +119,10 @@ func framework(name string) (query, bool) {
 		return query{kind: parent}, true
 	}
 	task, ok := strings.CutSuffix(name, ".marathon")
+	if parts := strings.SplitN(name, "._", 3); !ok && IsService(name) && len(parts) == 3 { // _PORT._TASK._PROTO.FRAMEWORK
+		proto, rest, _ := strings.Cut(parts[2], ".")
+		return query{path: parts[1] + "." + rest, port: parts[0][1:], proto: proto}, isProto(proto)
+	}
 	if !ok {
 		return selected(name)
 	}
