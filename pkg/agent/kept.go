@@ -33,10 +33,11 @@ func (k *kept) holds(id dcos.TaskID) bool { return k.ids[id] }
 const keepPerJob = 100
 
 // shelfOf returns the key under which the sandbox of a task is counted: the id of its app.
-// Each run has an app of its own, so those of one job share the part up to the last slash.
+// Each run has an app of its own, and so has each container of a framework: those of one job
+// or framework share the part up to the last slash.
 func shelfOf(t *task) dcos.AppID {
 	app, run := t.rec.Launch.App, t.id().Run()
-	if job, last := path.Split(string(app)); last == string(run) && run.Check() == nil {
+	if job, last := path.Split(string(app)); app.OfFramework() || last == string(run) && run.Check() == nil {
 		return dcos.AppID(job)
 	}
 	return app

@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -19,12 +20,25 @@ func (a *Agent) attach(e AttachVolumes) {
 			break
 		}
 		if m.Borrowed {
-			out.Dirs[m.Volume], out.Err = a.p.Volumes.Find(m.Volume)
+			out.Dirs[m.Volume], out.Err = a.borrow(m, e.User)
 		} else {
 			out.Dirs[m.Volume], out.Err = a.p.Volumes.Attach(m.Volume, e.Epoch, mebibytes(m.Size), e.User)
 		}
 	}
 	a.put(out)
+}
+
+// borrow returns the directory of a volume that a task uses beside others. One with a size is a
+// framework's, which may have no owner: its first borrower creates it, with an epoch below all.
+func (a *Agent) borrow(m dcos.Mount, user string) (string, error) {
+	dir, err := a.p.Volumes.Find(m.Volume)
+	if m.Size == 0 || !errors.Is(err, dcos.ErrNotFound) {
+		return dir, err
+	}
+	if dir, err = a.p.Volumes.Attach(m.Volume, 0, mebibytes(m.Size), user); errors.Is(err, dcos.ErrConflict) { // its owner has just come
+		return a.p.Volumes.Find(m.Volume)
+	}
+	return dir, err
 }
 
 func (a *Agent) destroy(e DestroyVolume) {
