@@ -1,6 +1,7 @@
 package app
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -58,17 +59,20 @@ func (r *Reconciler) Absorb(v state.View, ch *state.Change, due func(id string))
 	case state.TableTasks:
 		before, _ := ch.Old.(*dcos.Task)
 		after, _ := ch.New.(*dcos.Task)
-		if before != nil && before.Live() && (after == nil || !after.Live() || after.Version != before.Version) {
+		if before != nil && before.Live() && (after == nil || !after.Live() || !after.Need.Equal(before.Need) || after.Version != before.Version) {
 			r.roomChanged = true
 		}
-		switch {
+		switch k := cmp.Or(after, before); {
+		case k.Unreachable == 0 && k.App.OfFramework() && !listed(v, k.App): // only a lost or drained node gives us work
 		case after == nil:
 			due(string(before.App))
 		case before == nil || r.matters(v, before, after):
 			due(string(after.App))
 		}
 	case state.TableApps:
-		due(ch.Key)
+		if row, ok := ch.New.(*state.AppRow); !ok || row.App.Framework == nil {
+			due(ch.Key)
+		}
 		if row, ok := ch.New.(*state.AppRow); ok {
 			r.noteEveryNode(row.App)
 		} else {
@@ -85,6 +89,11 @@ func (r *Reconciler) Absorb(v state.View, ch *state.Change, due func(id string))
 			}
 		}
 	}
+}
+
+func listed(v state.View, id dcos.AppID) bool {
+	row, ok := v.App(id)
+	return ok && row.App.Listed()
 }
 
 func (r *Reconciler) noteEveryNode(a *dcos.App) {

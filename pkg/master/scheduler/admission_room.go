@@ -45,7 +45,7 @@ func freeRoom(v state.View) *room {
 func roomAfterJobs(v state.View) *room {
 	r := freeRoom(v)
 	for row := range v.AllApps() {
-		if m := row.App.Member; !row.App.Once && (m == nil || !service.IsFinite(v, m.Service)) {
+		if m := row.App.Member; row.App.Framework != nil || !row.App.Once && (m == nil || !service.IsFinite(v, m.Service)) {
 			continue
 		}
 		need := row.App.ReservedResources()

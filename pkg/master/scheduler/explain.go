@@ -109,7 +109,7 @@ func (x *Explainer) explain(id dcos.AppID, help bool) (Why, error) {
 	if row.Deleting {
 		e.why.Wanted = 0
 	}
-	if row.App.Run != nil { // it wants the tasks that it has
+	if row.App.Transient() { // it wants the tasks that it has
 		e.why.Wanted = 0
 		for range x.view.TasksOf(id) {
 			e.why.Wanted++

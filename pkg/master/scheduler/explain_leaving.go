@@ -29,6 +29,9 @@ func (e *explainer) lostRule(t *dcos.Task, h *Hold) string {
 	case !def.MovesItself():
 		return fmt.Sprintf("its service %s replaces it if the node stays away and the other instances work; to do that now, run %s",
 			def.Owner(), podCommand("replace", def))
+	case def.Framework != nil:
+		h.Until = at(u.ExpungeSeconds)
+		return fmt.Sprintf("its framework knows, and may kill it; it is given up unless the node is back by %s; %s", h.Until, gone)
 	case def.Run != nil:
 		h.Until = at(u.ExpungeSeconds)
 		return fmt.Sprintf("it counts as failed unless the node is back by %s; %s", h.Until, gone)
@@ -55,8 +58,8 @@ func (e *explainer) addMoving(t *dcos.Task) {
 	if h.Count == 0 {
 		h.Cause = CauseDrain
 		h.Words = fmt.Sprintf("node %s is being drained; they end when their replacements run elsewhere, within the upgrade strategy", e.host(t.Node))
-		if e.row.App.Run != nil {
-			h.Words = fmt.Sprintf("node %s is being drained, which waits for the tasks of runs: they end by themselves", e.host(t.Node))
+		if e.row.App.Transient() {
+			h.Words = fmt.Sprintf("node %s is being drained, which waits for the tasks of runs and frameworks: they end by themselves", e.host(t.Node))
 		}
 		if !e.row.App.MovesItself() {
 			h.Words = fmt.Sprintf("node %s is being drained; service %s moves its instances one after the other", e.host(t.Node), e.row.App.Owner())
