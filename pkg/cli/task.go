@@ -22,13 +22,14 @@ func taskCommand(e *Env) *cobra.Command {
 var endedStates = map[string]bool{"finished": true, "failed": true, "killed": true, "error": true, "lost": true}
 
 // matchesTask reports whether want, as typed by the user, selects a task: it
-// may be the task's id, its short id or a part of it, an app, a folder of apps, or a pattern.
+// may be the task's id, its short id or a part of it, an app, a folder of apps, or a pattern. For
+// the task of a framework it may also be its own id or name, or the framework's id.
 func matchesTask(k client.Task, want string) bool {
-	if want == "" || k.ID == want || k.App == appName(want) || strings.HasPrefix(k.App, appName(want)+"/") {
+	if want == "" || isCalled(k, want) || k.Framework == want || strings.HasPrefix(k.App, appName(want)+"/") {
 		return true
 	}
 	if strings.ContainsAny(want, "*?[") {
-		for _, s := range []string{k.ID, k.App, strings.TrimPrefix(k.App, "/")} {
+		for _, s := range append([]string{k.ID, k.App, strings.TrimPrefix(k.App, "/"), k.Name, k.Title}, k.Runs...) {
 			if ok, err := path.Match(want, s); err == nil && ok {
 				return true
 			}
@@ -38,21 +39,32 @@ func matchesTask(k client.Task, want string) bool {
 	return strings.Contains(k.ID, want) || isTask(k.ID, want) || !strings.HasSuffix(want, "/") && strings.HasPrefix(k.App, appName(want))
 }
 
-// findTasks returns the tasks that want selects. If it is exactly the id of a
-// task or an app, nothing else is selected: /db does not select /db2.
-func findTasks(ctx context.Context, api *client.Client, want string) ([]client.Task, error) {
-	all, err := client.All(ctx, api.Tasks, client.Query{})
+// isCalled reports whether want is exactly the id of a task or its app, or what a framework
+// calls the task.
+func isCalled(k client.Task, want string) bool {
+	return k.ID == want || k.App == appName(want) || k.Framework != "" && (k.Name == want || k.Title == want || taskName(k) == want || slices.Contains(k.Runs, want))
+}
+
+// findTasks returns the tasks that want selects, with history also those that only frameworks
+// remember. If it names a task or an app exactly, nothing else is selected: /db does not
+// select /db2.
+func findTasks(ctx context.Context, api *client.Client, want string, history bool) ([]client.Task, error) {
+	all, err := client.All(ctx, api.Tasks, client.Query{History: history})
 	if err != nil {
 		return nil, err
 	}
 	all = client.Containers(all)
-	exact := slices.ContainsFunc(all, func(k client.Task) bool { return k.ID == want || k.App == appName(want) })
-	return slices.DeleteFunc(all, func(k client.Task) bool {
-		if want != "" && exact {
-			return k.ID != want && k.App != appName(want)
-		}
-		return !matchesTask(k, want)
-	}), nil
+	exact := want != "" && slices.ContainsFunc(all, func(k client.Task) bool { return isCalled(k, want) })
+	return slices.DeleteFunc(all, func(k client.Task) bool { return exact && !isCalled(k, want) || !matchesTask(k, want) }), nil
+}
+
+// taskName returns what the list calls a task: its app, or for that of a framework the group of
+// the framework and the task's own name.
+func taskName(k client.Task) string {
+	if k.Framework == "" {
+		return strings.TrimPrefix(k.App, "/")
+	}
+	return strings.TrimPrefix(path.Dir(k.App), "/") + "/" + cmp.Or(k.Title, k.Name)
 }
 
 func taskList(e *Env) *cobra.Command {
@@ -70,7 +82,7 @@ func taskList(e *Env) *cobra.Command {
 		if len(args) > 0 {
 			want = args[0]
 		}
-		found, err := findTasks(ctx, api, want)
+		found, err := findTasks(ctx, api, want, *all || *completed)
 		if err != nil {
 			return err
 		}
@@ -82,7 +94,7 @@ func taskList(e *Env) *cobra.Command {
 			if *quiet {
 				fmt.Fprintln(e.Out, k.ID)
 			}
-			t.add(strings.TrimPrefix(k.App, "/"), cmp.Or(k.Hostname, k.IP), cmp.Or(k.Status, k.State), k.Health, k.ID, portsOf(k), k.Node, messageOf(k))
+			t.add(taskName(k), cmp.Or(k.Hostname, k.IP), cmp.Or(k.Status, k.State), k.Health, k.ID, portsOf(k), k.Node, messageOf(k))
 		}
 		if *quiet {
 			return nil
@@ -145,7 +157,7 @@ func taskKill(e *Env) *cobra.Command {
 // findLiveTasks returns the selected tasks that have not ended. It returns
 // dcos.ErrNotFound if there are none.
 func findLiveTasks(ctx context.Context, api *client.Client, want string) ([]client.Task, error) {
-	found, err := findTasks(ctx, api, want)
+	found, err := findTasks(ctx, api, want, false)
 	if err != nil {
 		return nil, err
 	}

@@ -223,7 +223,11 @@ func checkFile(ctx context.Context, api *client.Client, k client.Task, name stri
 // findLogged returns the tasks whose logs to show: the selected ones that are
 // placed and have not ended or, if there are none, the one that ended last.
 func findLogged(ctx context.Context, e *Env, api *client.Client, want string, completed bool) ([]client.Task, error) {
-	found, err := findTasks(ctx, api, want)
+	found, err := findTasks(ctx, api, want, completed)
+	// The history is long, and worth asking for only if nothing has this very name.
+	if err == nil && !completed && !slices.ContainsFunc(found, func(k client.Task) bool { return isCalled(k, want) }) {
+		found, err = findTasks(ctx, api, want, true)
+	}
 	if err != nil {
 		return nil, err
 	}

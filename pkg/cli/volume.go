@@ -23,7 +23,11 @@ func volumeCommand(e *Env) *cobra.Command {
 		}
 		t := newTable("ID", "APP", "SIZE", "HOST", "STATE", "TASK")
 		for _, v := range all {
-			t.add(v.ID, v.App, fmt.Sprintf("%v MiB", v.SizeMiB), v.Hostname, v.State, v.Task)
+			owner := v.App
+			if v.Role != "" {
+				owner = "role " + v.Role
+			}
+			t.add(v.ID, owner, fmt.Sprintf("%v MiB", v.SizeMiB), v.Hostname, v.State, v.Task)
 		}
 		return printRows(e, *asJSON, all, t, "no persistent volumes")
 	})

@@ -15,6 +15,8 @@ type Query struct {
 	Cursor string // from the previous page
 	Stale  bool   // accept the state of the master that answers, even without a leader
 	Object string // for Events: only changes of this app, service or node
+	// History adds to Tasks the ended tasks that only the histories of frameworks remember.
+	History bool
 }
 
 func (q Query) values() url.Values {
@@ -26,6 +28,9 @@ func (q Query) values() url.Values {
 	}
 	if q.Limit > 0 {
 		out.Set("limit", strconv.Itoa(q.Limit))
+	}
+	if q.History {
+		out.Set("history", "true")
 	}
 	if q.Stale {
 		out.Set("stale", "true")

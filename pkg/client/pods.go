@@ -126,6 +126,9 @@ func Containers(tasks []Task) []Task {
 		for _, c := range k.Containers {
 			one := k
 			one.ID, one.State, one.Status, one.Need, one.Exit, one.Containers = c.ID, c.State, c.Status, c.Need, c.Exit, nil
+			if c.Task != "" {
+				one.Name, one.Title = c.Task, c.Title
+			}
 			out = append(out, one)
 		}
 		if len(k.Containers) == 0 {

@@ -100,6 +100,13 @@ type (
 		// Run is set for the task of a run, and Job too if that is the run of a job.
 		Run string `json:"run,omitempty"`
 		Job string `json:"job,omitempty"`
+		// Framework is set for a container of a framework. Name is then the framework's id for
+		// its one task or for its executor, and Title the name that it has given that task.
+		// Runs are the ids of the tasks in a custom executor.
+		Framework string   `json:"framework,omitempty"`
+		Name      string   `json:"name,omitempty"`
+		Title     string   `json:"title,omitempty"`
+		Runs      []string `json:"runs,omitempty"`
 	}
 	// TaskContainer is one container of an instance of a pod.
 	TaskContainer struct {
@@ -109,6 +116,9 @@ type (
 		Status string    `json:"status,omitempty"` // as in Task
 		Need   Resources `json:"need"`
 		Exit   *Exit     `json:"exit,omitempty"`
+		// Task and Title are a framework's id and name for a task of a group.
+		Task  string `json:"task,omitempty"`
+		Title string `json:"title,omitempty"`
 	}
 	// Exit is how a task's process ended.
 	Exit struct {

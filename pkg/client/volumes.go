@@ -21,6 +21,10 @@ type Volume struct {
 	State       string `json:"state"`
 	Reservation string `json:"reservation"`
 	CreatedAt   string `json:"createdAt"`
+	// Role and Name are set for a volume of frameworks: the role for which it is reserved,
+	// and its persistence id.
+	Role string `json:"role,omitempty"`
+	Name string `json:"name,omitempty"`
 }
 
 // Volumes lists persistent volumes.

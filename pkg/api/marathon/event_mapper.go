@@ -31,7 +31,7 @@ func eventsOf(c *state.Commit) []event {
 	}
 	for _, table := range []state.Table{state.TableApps, state.TableTasks, state.TableDeployments, state.TableGroupDeployments} {
 		for _, ch := range c.Changes {
-			if ch.Table == table && !m.ofRun(ch) {
+			if ch.Table == table && !m.unlisted(ch) {
 				m.change(ch)
 			}
 		}
@@ -97,11 +97,15 @@ func (m *mapper) change(ch state.Change) {
 	}
 }
 
-// ofRun reports whether a change is about the app of a run or one of its tasks, which
-// Marathon does not know.
-func (m *mapper) ofRun(ch state.Change) bool {
+// unlisted reports whether a change is about the app of a run or a framework, or one of its
+// tasks, which Marathon does not know.
+func (m *mapper) unlisted(ch state.Change) bool {
 	if row, ok := cmp.Or(ch.New, ch.Old).(*state.AppRow); ok {
 		return !row.App.Listed()
+	}
+	if k, ok := cmp.Or(ch.New, ch.Old).(*dcos.Task); ok && k.App.OfFramework() {
+		row, ok := m.c.View.App(k.App)
+		return !ok || !row.App.Listed()
 	}
 	_, ok := m.c.View.Run(dcos.TaskID(ch.Key).Run())
 	return ok

@@ -33,18 +33,20 @@ var nodeColumns = map[string]api.Column[client.Node]{
 }
 
 var taskColumns = map[string]api.Column[client.Task]{
-	"id":       text(func(k client.Task) string { return k.ID }),
-	"app":      text(func(k client.Task) string { return k.App }),
-	"state":    text(func(k client.Task) string { return k.State }),
-	"status":   text(func(k client.Task) string { return k.Status }),
-	"node":     text(func(k client.Task) string { return k.Node }),
-	"hostname": text(func(k client.Task) string { return k.Hostname }),
-	"created":  text(func(k client.Task) string { return k.CreatedAt }),
-	"started":  text(func(k client.Task) string { return k.StartedAt }),
-	"ended":    text(func(k client.Task) string { return k.EndedAt }),
-	"attempt":  number(func(k client.Task) float64 { return float64(k.Attempt) }),
-	"cpus":     number(func(k client.Task) float64 { return k.Need.CPUs }),
-	"mem":      number(func(k client.Task) float64 { return k.Need.Mem }),
+	"id":        text(func(k client.Task) string { return k.ID }),
+	"app":       text(func(k client.Task) string { return k.App }),
+	"framework": text(func(k client.Task) string { return k.Framework }),
+	"name":      text(func(k client.Task) string { return k.Name }),
+	"state":     text(func(k client.Task) string { return k.State }),
+	"status":    text(func(k client.Task) string { return k.Status }),
+	"node":      text(func(k client.Task) string { return k.Node }),
+	"hostname":  text(func(k client.Task) string { return k.Hostname }),
+	"created":   text(func(k client.Task) string { return k.CreatedAt }),
+	"started":   text(func(k client.Task) string { return k.StartedAt }),
+	"ended":     text(func(k client.Task) string { return k.EndedAt }),
+	"attempt":   number(func(k client.Task) float64 { return float64(k.Attempt) }),
+	"cpus":      number(func(k client.Task) float64 { return k.Need.CPUs }),
+	"mem":       number(func(k client.Task) float64 { return k.Need.Mem }),
 }
 
 var serviceColumns = map[string]api.Column[client.Service]{
@@ -107,8 +109,16 @@ func (s *server) node(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (s *server) tasks(w http.ResponseWriter, r *http.Request) error {
-	return page(s, w, r, state.View.Tasks, func(k *dcos.Task) string { return string(k.ID) }, taskRow, taskColumns)
+	switch history, err := api.Flag(r.URL.Query(), "history", false); {
+	case err != nil:
+		return err
+	case history:
+		return s.tasksWithHistory(w, r)
+	}
+	return page(s, w, r, state.View.Tasks, taskKey, taskRow, taskColumns)
 }
+
+func taskKey(k *dcos.Task) string { return string(k.ID) }
 
 func findTask(v state.View, r *http.Request) (*dcos.Task, error) {
 	k, ok := v.RecordedTask(dcos.TaskID(r.PathValue("id")).Row())
@@ -127,11 +137,15 @@ func (s *server) task(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	api.WriteJSON(w, http.StatusOK, taskRow(v, k))
+	var ended []*dcos.FrameworkTask
+	if k.App.OfFramework() {
+		ended = v.EndedTasksIn(k.ID)
+	}
+	api.WriteJSON(w, http.StatusOK, recordedRow(v, k, ended))
 	return nil
 }
 
-// killTask ends a task. A new one takes its place.
+// killTask ends a task. A new one takes its place, unless its owner decides otherwise.
 func (s *server) killTask(w http.ResponseWriter, r *http.Request) error {
 	dry, err := api.DryRun(r)
 	if err != nil {
@@ -144,6 +158,8 @@ func (s *server) killTask(w http.ResponseWriter, r *http.Request) error {
 		return err
 	case k.State.Terminal():
 		return fmt.Errorf("task %s has ended already: %w", k.ID, dcos.ErrConflict)
+	case dry && v.FrameworkOf(k) != nil:
+		return dryRun(w, fmt.Sprintf("end container %s with all tasks in it; framework %s is told", k.ID, v.FrameworkOf(k).ID))
 	case dry:
 		return dryRun(w, fmt.Sprintf("end task %s; app %s replaces it", k.ID, k.App))
 	}

@@ -97,7 +97,10 @@ func drainWords(n *dcos.Node, tasks int) string {
 	return words
 }
 
-func taskRow(v state.View, k *dcos.Task) client.Task {
+func taskRow(v state.View, k *dcos.Task) client.Task { return recordedRow(v, k, nil) }
+
+// plainTaskRow is taskRow without what a framework knows.
+func plainTaskRow(v state.View, k *dcos.Task) client.Task {
 	out := client.Task{
 		ID: string(k.ID), App: string(k.App), Instance: dcos.InstanceOf(k.ID), Attempt: int(k.Attempt), State: taskWord(k), Status: taskStatus(k), Goal: "run",
 		Node: string(k.Node), Need: resources(k.Need), Version: k.Version.String(), Reason: string(k.Reason), Message: k.Message,

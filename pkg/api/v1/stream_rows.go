@@ -101,6 +101,9 @@ func (st *stream) touchService(id dcos.AppID) {
 	if _, ok := st.view.Run(dcos.RunID(path.Base(string(id)))); ok {
 		return // a run is no service
 	}
+	if row, ok := st.view.App(id); ok && !row.App.Listed() || !ok && id.OfFramework() {
+		return
+	}
 	st.touch("services", string(id))
 	if row, ok := st.view.App(id); ok && row.App.Owner() != "" {
 		st.touch("services", string(row.App.Owner()))

@@ -125,7 +125,7 @@ func Routes(c Config) api.Dialect {
 	write(http.MethodPost, "nodes/{id}/drain", "/nodes", s.drainNode, does("Move the tasks off a node", (*client.DrainRequest)(nil)))
 	write(http.MethodPost, "nodes/{id}/activate", "/nodes", s.activateNode, does("End the drain or deactivation of a node", nil))
 	write(http.MethodPost, "nodes/{id}/deactivate", "/nodes", s.deactivateNode, does("Keep new tasks off a node", nil))
-	read("tasks", "/apps", s.tasks, lists[client.Task]("List the tasks"))
+	read("tasks", "/apps", s.tasks, lists[client.Task]("List the tasks", historyParam()))
 	read("tasks/{id}", "/apps", s.task, views[client.Task]("Show a task"))
 	write(http.MethodPost, "tasks/{id}/kill", "/apps", s.killTask, shows[client.Task]("End a task, which its app then replaces"))
 	read("services", "/apps", s.services, lists[client.Service]("List the apps, pods and services"))

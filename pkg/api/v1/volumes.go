@@ -43,7 +43,9 @@ func volumeRow(v state.View, row *dcos.Volume) client.Volume {
 		Reservation: string(row.Reservation), CreatedAt: row.CreatedAt.String(), State: "free",
 	}
 	if r, ok := v.Reservation(row.Reservation); ok {
-		out.App = string(r.App)
+		if out.App = string(r.App); r.Dynamic() {
+			out.Role, out.Name = string(r.Role), row.Name
+		}
 	}
 	n, ok := v.Node(row.Node)
 	if ok {
@@ -52,7 +54,7 @@ func volumeRow(v state.View, row *dcos.Volume) client.Volume {
 	switch {
 	case row.Dropped:
 		out.State = "destroying"
-	case row.Task != "":
+	case row.Task != "" || row.Borrowers > 0:
 		out.State = "attached"
 	case !ok || !n.Schedulable():
 		out.State = "away"
@@ -98,6 +100,9 @@ func wouldDestroy(v state.View, drop state.DropVolume) ([]string, error) {
 		return nil, err
 	}
 	first, _ := v.Volume(drop.ID) // the check has found it
+	if row := volumeRow(v, first); row.Name != "" {
+		return []string{fmt.Sprintf("destroy volume %s of role %s on %s (%v MiB, created %s) with all its data", row.Name, row.Role, row.Hostname, row.SizeMiB, row.CreatedAt)}, nil
+	}
 	var would []string
 	var app string
 	for one := range v.VolumesOf(first.Reservation) {
