@@ -9,6 +9,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/consensus"
+	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -65,7 +66,7 @@ func (b *books) of(id dcos.NodeID) *account {
 func (c *checker) book(before, after *dcos.Task) {
 	was, is := before != nil && before.Live(), after != nil && after.Live()
 	switch {
-	case was && is && before.Version != after.Version: // resized
+	case was && is && (before.Version != after.Version || !before.Need.Equal(after.Need)): // resized
 		a := c.books.of(after.Node)
 		a.add(before, -1)
 		a.add(after, 1)
@@ -134,17 +135,8 @@ func (c *checker) released(k *dcos.Task) {
 	}
 }
 
-// add counts what a task takes of its node. A task in a reservation takes nothing: the
-// reservation has it already.
-func (a *account) add(k *dcos.Task, sign int64) {
-	if k.Hold != nil && k.Hold.Reservation != "" {
-		return
-	}
-	a.cpus += sign * int64(k.Need.CPUs)
-	a.mem += sign * int64(k.Need.Mem)
-	a.disk += sign * int64(k.Need.Disk)
-	a.gpus += sign * k.Need.GPUs
-}
+// add counts what a task takes of its node. What it draws from reservations, they have already.
+func (a *account) add(k *dcos.Task, sign int64) { a.count(unreservedOf(k), sign) }
 
 // reservation records what a reservation takes of its node.
 func (c *checker) reservation(ch *state.Change) {
@@ -155,11 +147,13 @@ func (c *checker) reservation(ch *state.Change) {
 	}
 }
 
-func (a *account) reserve(r *dcos.Reservation, sign int64) {
-	a.cpus += sign * int64(r.Resources.CPUs)
-	a.mem += sign * int64(r.Resources.Mem)
-	a.disk += sign * int64(r.Resources.Disk)
-	a.gpus += sign * r.Resources.GPUs
+func (a *account) reserve(r *dcos.Reservation, sign int64) { a.count(r.Resources, sign) }
+
+func (a *account) count(s resource.Set, sign int64) {
+	a.cpus += sign * int64(s.CPUs)
+	a.mem += sign * int64(s.Mem)
+	a.disk += sign * int64(s.Disk)
+	a.gpus += sign * s.GPUs
 }
 
 // balance compares the accounts that a commit has changed with the free

@@ -37,13 +37,15 @@ type checker struct {
 	copied map[dcos.NodeID]bool       // nodes of which there was a copy
 	// mistaken are the tasks that the copy of a node has reported as ended. After a
 	// reboot the copy cannot be told from the node, where they may still run.
-	mistaken  map[dcos.TaskID]bool
-	halted    map[dcos.AppID]bool    // apps for which a cancelled deployment may have left old tasks
-	completed map[configuration]bool // by a deployment
-	services  services
-	runs      runBook
-	rest      rest
-	vitals    vitals
+	mistaken   map[dcos.TaskID]bool
+	halted     map[dcos.AppID]bool    // apps for which a cancelled deployment may have left old tasks
+	completed  map[configuration]bool // by a deployment
+	services   services
+	runs       runBook
+	frameworks frameworkBook
+	roles      roleBook
+	rest       rest
+	vitals     vitals
 
 	withdrawals withdrawals
 }
@@ -75,6 +77,7 @@ func newChecker(w *world) checker {
 		w: w, leaders: map[dcos.Term]dcos.MasterID{}, entries: make([]entry, 2), terms: map[dcos.Term]dcos.Index{},
 		ackedAt: map[string]dcos.Term{}, logs: map[position]uint64{}, seed: maphash.MakeSeed(), books: newBooks(), placed: map[seat]dcos.Epoch{}, procs: map[seat]*proc{}, pods: map[seat][]seat{}, fenced: map[string][]seat{}, wiped: map[dcos.NodeID]dcos.Epoch{}, copied: map[dcos.NodeID]bool{}, mistaken: map[dcos.TaskID]bool{},
 		halted: map[dcos.AppID]bool{}, completed: map[configuration]bool{}, services: newServices(), runs: newRunBook(),
+		frameworks: newFrameworkBook(), roles: newRoleBook(),
 	}
 }
 
@@ -221,6 +224,7 @@ func (c *checker) applied(m *master, e consensus.Entry, commit state.Commit) {
 		c.changed(commit, &commit.Changes[i])
 	}
 	c.balance(commit)
+	c.quotas(commit.View)
 	// The books check only the changes; check the whole state from time to time.
 	if c.checked++; c.checked%wholeEvery == 0 {
 		if err := invariants.Check(commit.View); err != nil {
@@ -245,6 +249,7 @@ func (c *checker) installed(m *master) {
 func (c *checker) changed(commit state.Commit, ch *state.Change) {
 	c.withdrawn(commit, ch)
 	c.groupOrder(commit.View, ch)
+	c.roles.changed(commit.View, ch)
 	switch ch.Table {
 	case state.TableNodes:
 		c.nodeRow(ch)
@@ -260,6 +265,8 @@ func (c *checker) changed(commit state.Commit, ch *state.Change) {
 		c.task(commit, before, after)
 		c.book(before, after)
 		c.runTask(commit.View, before, after)
+	case state.TableFrameworkTasks:
+		c.frameworkTask(commit.View, ch)
 	case state.TableRuns:
 		c.runRow(commit, ch)
 	case state.TableJobStatuses:
@@ -284,6 +291,9 @@ func (c *checker) task(commit state.Commit, before, after *dcos.Task) {
 			w.fail("task %s is removed while it is %s", before.ID, before.State)
 		}
 		return
+	case before == nil && commit.View.FrameworkOf(after) != nil: // written and placed at once
+		c.frameworks.containers[after.ID] = true
+		before = &dcos.Task{State: dcos.TaskWaiting}
 	case before == nil:
 		if after.State != dcos.TaskWaiting {
 			w.fail("task %s starts as %s", after.ID, after.State)

@@ -58,6 +58,9 @@ const (
 
 func newClient(w *world) *client {
 	c := &client{w: w}
+	if w.rules.contest != nil {
+		return c
+	}
 	room := int64(0)
 	for _, m := range w.machines {
 		room += m.cpus * 1000
@@ -178,7 +181,8 @@ func (c *client) begin() {
 		w.service.begin()
 		c.beginJobs()
 		c.beginGroups()
-		if w.rng.one(3) {
+		c.beginFrameworks()
+		if w.rng.one(3) && w.rules.contest == nil {
 			c.rivals()
 		}
 	})
@@ -583,6 +587,9 @@ func (c *client) at(m *master, by state.Origin, cmds []state.Command, forward bo
 // fate decides whether, when and how a process exits by itself.
 func (c *client) fate(s dcos.Spec) (after time.Duration, code int, ends bool) {
 	g := &c.w.rng
+	if after, code, ok := lastingFate(s.Argv); ok && s.Kind != dcos.KindPod {
+		return after, code, true
+	}
 	if containerOf(s.Task) == setup {
 		return c.setupFate()
 	}

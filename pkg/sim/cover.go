@@ -64,7 +64,7 @@ func nameOf(t reflect.Type) string {
 }
 
 // groups are the groups of the table, in order.
-var groups = []string{"fault", "effect", "command", "task", "node", "deployment", "service", "refusal", "event"}
+var groups = []string{"fault", "effect", "command", "task", "node", "deployment", "service", "framework", "refusal", "event"}
 
 // expected returns all names that must occur in a large number of runs. If one
 // never does, some fault does not reach its target.
@@ -168,6 +168,13 @@ func expected() []string {
 		state.FinishGroupActions{},
 		state.FailGroupDeployment{},
 		state.CancelGroupDeployment{},
+		state.PutQuota{},
+		state.SubscribeFramework{},
+		state.DisconnectFramework{},
+		state.TeardownFramework{},
+		state.Accept{},
+		state.Acknowledge{},
+		state.KillFrameworkTasks{},
 	} {
 		all = append(all, nameOf(reflect.TypeOf(f)))
 	}
@@ -189,6 +196,9 @@ func expected() []string {
 	}
 	for _, what := range serviceEvents {
 		all = append(all, "service "+what)
+	}
+	for _, what := range frameworkEvents {
+		all = append(all, "framework "+what)
 	}
 	all = append(all, "deployment started", "deployment advanced", "deployment ended", "deployment promoted",
 		"deployment taken back for errors", "deployment taken back for failures", "deployment taken back for deadline")
@@ -237,6 +247,13 @@ var serviceEvents = []string{
 	"leader changes in deploy", "leader changes in update", "leader changes in replace", "leader changes in restart", "leader changes in backup",
 	"leader changes in uninstall",
 	"job started", "job uninstalled", "driver started",
+}
+
+// frameworkEvents are the names of what must happen to frameworks.
+var frameworkEvents = []string{
+	"hangs up", "loses a call", "loses a race", "overlooks an update", "hears an update again", "uses a volume", "keeps its guarantee",
+	"hears RESCIND", "hears FAILURE", "hears ERROR", "hears UPDATE_OPERATION_STATUS",
+	"hears TASK_FINISHED", "hears TASK_FAILED", "hears TASK_KILLED", "hears TASK_LOST", "hears TASK_DROPPED", "hears TASK_UNREACHABLE", "hears TASK_GONE",
 }
 
 // stateNames distinguishes states that have the same name for users.

@@ -35,6 +35,9 @@ var allFaults = slices.Concat(masterFaults, diskFaults, memberFaults, restoreFau
 // faults makes faults happen. It prefers kinds that have not happened yet until
 // there were LeastKinds.
 func (w *world) faults() {
+	if len(w.rules.faults) == 0 {
+		return
+	}
 	w.after(w.rng.between(0, 2*w.rules.every), "fault", 0, func() {
 		if w.now > w.length-w.rules.calm-longest {
 			return
@@ -144,6 +147,7 @@ func (w *world) calmDown() {
 	w.client.makeRoom()
 	w.client.keepRotated()
 	w.client.endJobs()
+	w.client.endFrameworks()
 	if w.rules.service {
 		w.service.finish()
 	}

@@ -199,6 +199,7 @@ func (c *checker) restored(v state.View, kept []string) {
 	}
 	c.services.restored(v)
 	c.runs.restored()
+	c.roles.restored(v)
 	for row := range v.Apps() {
 		c.halted[row.App.ID] = true // a deployment may have been cancelled before
 	}

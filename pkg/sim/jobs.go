@@ -129,6 +129,9 @@ func (c *client) startRun() {
 	start := state.StartRun{ID: dcos.NewRunID(dcos.TimeOf(w.time()), fmt.Sprint(g.next())), Job: []dcos.JobID{everyMinute, oneAtATime, fleeting, ""}[g.below(4)]}
 	if start.Job == "" {
 		work := c.someWork("/run")
+		if w.rules.frameworks {
+			work.Task.Role = batchRole
+		}
 		start.Work, start.LeaseSeconds = &work, int64(g.below(2)*8)
 	}
 	for range 1 + g.below(2) {

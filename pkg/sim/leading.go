@@ -8,6 +8,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/dispatch"
+	"github.com/dcos-go/dcos/pkg/master/framework"
 	"github.com/dcos-go/dcos/pkg/master/roster"
 	"github.com/dcos-go/dcos/pkg/master/scheduler"
 	"github.com/dcos-go/dcos/pkg/master/secret"
@@ -34,8 +35,9 @@ type leading struct {
 	dispFeed  int // current subscription; 0 if there is none
 	dispFrom  dcos.Index
 
-	turns *turns // nil if the master does not lead or is still reading the state
-	feeds int
+	turns   *turns   // nil if the master does not lead or is still reading the state
+	serving *serving // likewise, and nil in a run without frameworks
+	feeds   int
 }
 
 func newLeading() leading {
@@ -51,6 +53,7 @@ func (m *master) role() {
 	leads := m.lead.Ready && m.lead.Leader == m.id
 	if !leads {
 		l.leads, l.dispFeed, l.turns = false, 0, nil
+		m.stopServing()
 		leader := dcos.MasterID(0)
 		if m.lead.Leader != m.id {
 			leader = m.lead.Leader
@@ -64,6 +67,7 @@ func (m *master) role() {
 	l.leads, l.term = true, m.lead.Term
 	m.followDispatch(true)
 	m.followTurns()
+	m.serveFrameworks()
 	m.keep(l.role, roster.Begin(roster.Policy{DeadMaster: deadMasterAfter}, m.clock.mono()))
 	for _, a := range m.w.machines {
 		a.hears(l.term, m.id)
@@ -109,6 +113,9 @@ func (m *master) publish(c state.Commit) {
 			}
 		})
 	}
+	if l.serving != nil {
+		l.serving.publish(c)
+	}
 	if t := l.turns; t != nil && c.Index > t.from {
 		m.after(feedDelay, "feed", func() {
 			if l.turns == t {
@@ -127,6 +134,9 @@ func (m *master) feedBreaks() {
 	}
 	role := l.role
 	l.dispFeed, l.turns = 0, nil
+	if l.serving != nil {
+		l.serving.feedBreaks()
+	}
 	m.after(readAgain, "read again", func() {
 		if m.valid(role) {
 			m.followDispatch(false)
@@ -218,14 +228,13 @@ func (n *network) reach(from int, addr string) (time.Duration, bool) {
 
 // turns simulates the loop of the scheduler's shell.
 type turns struct {
+	alarm
 	m        *master
 	core     *scheduler.Core
 	set      time.Duration // error of the wall clock at the start
 	view     state.View
 	from     dcos.Index
 	pending  []state.Change
-	next     time.Duration // when the timer fires; 0 if there is none
-	timer    int
 	inFlight bool // a batch is proposed and not answered
 }
 
@@ -241,7 +250,9 @@ func (m *master) followTurns() {
 			m.turnsAgain(role)
 		default:
 			t := &turns{m: m, core: scheduler.New(), set: m.clock.set, view: v, from: v.Index()}
-			l.turns = t
+			if l.turns = t; l.serving != nil {
+				t.core.Leave(l.serving.wholeRoom())
+			}
 			t.wakeIn(0)
 		}
 	})
@@ -272,17 +283,32 @@ func (t *turns) see(v state.View) {
 }
 
 func (t *turns) wakeIn(d time.Duration) {
-	at := t.m.w.now + max(d, time.Microsecond)
-	if t.next != 0 && t.next <= at {
+	t.ringIn(t.m, max(d, time.Microsecond), "turn", func() {
+		if t.m.leader.turns == t {
+			t.turn()
+		}
+	})
+}
+
+// alarm is the timer of a loop.
+type alarm struct {
+	next  time.Duration // when it rings; 0 if it is not set
+	timer int
+}
+
+// ringIn runs f after d, unless the alarm rings by then anyway.
+func (a *alarm) ringIn(m *master, d time.Duration, what string, f func()) {
+	at := m.w.now + d
+	if a.next != 0 && a.next <= at {
 		return
 	}
-	t.next = at
-	t.timer++
-	timer := t.timer
-	t.m.after(at-t.m.w.now, "turn", func() {
-		if timer == t.timer && t.m.leader.turns == t {
-			t.next = 0
-			t.turn()
+	a.next = at
+	a.timer++
+	timer := a.timer
+	m.after(d, what, func() {
+		if timer == a.timer {
+			a.next = 0
+			f()
 		}
 	})
 }
@@ -292,6 +318,7 @@ func (t *turns) turn() {
 	cmds, wake := t.core.Turn(dcos.TimeOf(t.now()), t.view, t.pending)
 	t.pending = nil
 	if len(cmds) == 0 {
+		t.answerOffers()
 		if wake != 0 {
 			t.wakeIn(wake.Std().Sub(t.now()))
 		}
@@ -320,5 +347,14 @@ func (t *turns) done(r state.Result, err error, role int) {
 	// The batch is applied. The feed may be behind, and does not report a batch
 	// without changes at all.
 	t.see(t.m.store.View())
+	t.answerOffers()
 	t.wakeIn(0)
+}
+
+// answerOffers tells the core for frameworks what apps and runs wait for.
+func (t *turns) answerOffers() {
+	if d, ok := t.core.Demand(t.view); ok && t.m.leader.serving != nil {
+		s := t.m.leader.serving
+		t.m.after(feedDelay, "demand", func() { s.handle(framework.Wanted{Demand: d}) })
+	}
 }

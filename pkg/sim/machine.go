@@ -59,6 +59,9 @@ func newMachine(w *world, i, host int, seed uint64) *machine {
 		id: dcos.NodeID(fmt.Sprintf("a0c4d000-0000-4000-8000-%012d", i+1)), fs: journaltest.New(seed*64 + 16 + uint64(i)),
 		durable: map[dcos.TaskID]bool{},
 	}
+	if w.rules.contest != nil {
+		m.cpus = contestCPUs
+	}
 	m.containers = newContainers(m)
 	return m
 }

@@ -75,7 +75,7 @@ func (c *checker) joined(m *machine, id dcos.TaskID) {
 	if p := c.procs[this]; p != nil && !p.elsewhere(m, placed) && (p.alive || !c.forgot(m.id, placed) && p.epoch == placed) {
 		w.fail("agent %s starts %s, which was started on %s before", m.addr(), id, p.on.addr())
 	}
-	ofUser := !c.isMember(pod.task) && !c.services.former[pod.task]
+	ofUser := !c.isMember(pod.task) && !c.services.former[pod.task] && !c.frameworks.containers[pod.task]
 	if c.isMember(pod.task) {
 		c.instanceStarts(m, pod.task)
 	} else if ofUser && name == serve && c.procs[pod.container(sidecar)] == nil {
@@ -107,7 +107,7 @@ func (c *checker) podEnded(k *dcos.Task) {
 		failed = failed || containerOf(part.task) != sidecar && (p.exit.Code != 0 || p.exit.Signal != 0)
 	}
 	done := c.procs[pod.container(serve)]
-	if c.isMember(k.ID) && len(c.pods[pod]) > 0 { // it has a single container
+	if (c.isMember(k.ID) || c.frameworks.containers[k.ID]) && len(c.pods[pod]) > 0 { // it has no container of that name
 		done = c.procs[c.pods[pod][0]]
 	}
 	switch {

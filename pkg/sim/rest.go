@@ -84,6 +84,9 @@ func (c *checker) unrest() string {
 	if !w.client.last {
 		return "a write is not acknowledged"
 	}
+	if why := c.frameworksUnrest(v); why != "" {
+		return why
+	}
 	if why := c.appsUnrest(v); why != "" {
 		return why
 	}
@@ -188,7 +191,7 @@ func (c *checker) machinesUnrest(v state.View) string {
 		if len(m.tasks) != len(want) {
 			return fmt.Sprintf("agent %s: the runtime has %d containers for %d tasks", m.addr(), len(m.tasks), len(want))
 		}
-		if most := len(want) + 3*(len(c.w.client.apps)+len(c.services.apps)) + 3*shopApps + len(c.runs.tasks) + len(m.unremoved); len(m.sandboxes) > most {
+		if most := len(want) + 3*(len(c.w.client.apps)+len(c.services.apps)) + 3*shopApps + len(c.runs.tasks) + len(c.frameworks.containers) + len(m.unremoved); len(m.sandboxes) > most {
 			return fmt.Sprintf("agent %s keeps %d sandboxes, expected at most %d", m.addr(), len(m.sandboxes), most)
 		}
 	}

@@ -1,5 +1,5 @@
 // Package sim runs a whole cluster in virtual time: masters and agents with the
-// real cores of consensus, state, scheduler, dispatch and agent, on a network,
+// real cores of consensus, state, scheduler, frameworks, dispatch and agent, on a network,
 // disks, clocks and a container runtime whose faults are determined by a seed.
 //
 // It owns the event loop, the faults, a workload and the invariants, which are
@@ -28,6 +28,8 @@ type Run struct {
 	// Burst, if set, replaces the faults of the seed by changes of the leader, during which
 	// that many jobs are due at once.
 	Burst int
+	// Contest, if set, replaces the faults and the workload of the seed.
+	Contest *Contest
 	// Trace, if set, is called with every line of the trace.
 	Trace func(line string)
 }

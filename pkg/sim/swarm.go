@@ -35,6 +35,9 @@ type rules struct {
 	burst    int           // see Run.Burst
 	edges    bool          // some apps have routes, and two machines are edges
 
+	frameworks bool
+	contest    *Contest // see Run.Contest
+
 	rotates    bool // see rotated
 	secretFile bool // see fileSecret
 }
@@ -92,6 +95,7 @@ func newWorld(r Run) *world {
 	w.rules.rotates = w.rules.level == state.Level && r.Seed%4 == 3
 	w.rules.secretFile = w.rules.level == state.Level && r.Seed%4 == 1
 	w.rules.runsJobs(r)
+	w.rules.hasFrameworks(r)
 	hosts := w.rules.masters + w.rules.spares
 	w.net = newNetwork(w, hosts+w.rules.machines+1)
 	w.operator = operator{w: w, next: dcos.MasterID(w.rules.masters), removing: map[dcos.MasterID]bool{}}

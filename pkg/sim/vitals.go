@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/share"
 	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -149,11 +150,13 @@ func (c *checker) difference(m *machine, view state.View, id dcos.TaskID) (why s
 }
 
 // placeable checks that no task keeps waiting while an active node has the
-// resources for it. It ignores apps with constraints and apps in backoff.
+// resources for it. It ignores apps with constraints, apps in backoff, and tasks
+// that a quota holds back.
 func (c *checker) placeable(leader *master, view state.View) {
 	now, before := c.w.now, c.vitals.unplaced
 	at := max(view.Time(), dcos.TimeOf(leader.clock.wall()))
 	c.vitals.unplaced = overdues{}
+	shares := share.New(view)
 	var room []resource.Set
 	for n := range view.Nodes() {
 		if free, ok := view.Free(n.ID); ok && n.Schedulable() {
@@ -166,6 +169,10 @@ func (c *checker) placeable(leader *master, view state.View) {
 		}
 		for k := range view.TasksOf(id) {
 			def, ok := view.AppVersion(id, k.Version)
+			if ok {
+				allowed, _ := shares.Role(def.Role).Fit(k.Need)
+				ok = allowed > 0
+			}
 			fits := func(free resource.Set) bool { return k.Need.FitsIn(free) && free.Ports.Size() >= len(def.Ports) }
 			if !ok || k.State != dcos.TaskWaiting || k.Goal != dcos.GoalRun || k.Final || len(def.Constraints) > 0 || !slices.ContainsFunc(room, fits) {
 				continue

@@ -25,18 +25,19 @@ type world struct {
 	counts map[string]int
 	rules  rules
 
-	masters  []*master // machines for masters, including spares
-	machines []*machine
-	copy     *machine // with a copy of another machine's disk; nil if there is none
-	clones   int
-	net      network
-	client   *client
-	operator operator
-	service  serviceUser
-	check    checker
-	cover    cover
-	drained  map[dcos.NodeID]bool // nodes that a user has drained
-	struck   map[string]bool      // kinds of faults that have happened
+	masters   []*master // machines for masters, including spares
+	machines  []*machine
+	copy      *machine // with a copy of another machine's disk; nil if there is none
+	clones    int
+	net       network
+	client    *client
+	outsiders []*outsider
+	operator  operator
+	service   serviceUser
+	check     checker
+	cover     cover
+	drained   map[dcos.NodeID]bool // nodes that a user has drained
+	struck    map[string]bool      // kinds of faults that have happened
 
 	calm      bool // the faults are over
 	converged time.Duration
