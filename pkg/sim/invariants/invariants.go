@@ -55,6 +55,7 @@ func Check(v state.View) error {
 	c.reservations()
 	c.allNodes()
 	c.roles()
+	c.pool()
 	c.deployments()
 	c.services()
 	c.overlay()
