@@ -2,6 +2,7 @@ package sim
 
 import (
 	"hash/maphash"
+	"slices"
 	"time"
 
 	"github.com/fxamacker/cbor/v2"
@@ -69,6 +70,7 @@ func (c *checker) book(before, after *dcos.Task) {
 	case was && is && (before.Version != after.Version || !before.Need.Equal(after.Need)): // resized
 		a := c.books.of(after.Node)
 		a.add(before, -1)
+		c.checkPorts(after)
 		a.add(after, 1)
 	case was == is:
 	case is:
@@ -87,11 +89,7 @@ func (c *checker) allocated(k *dcos.Task) {
 	if a.tasks[k.ID] {
 		c.w.fail("task %s is placed twice", k.ID)
 	}
-	for _, p := range k.Ports {
-		if other, ok := a.ports[p]; ok {
-			c.w.fail("port %d of node %s is allocated to %s while %s has it", p, k.Node, k.ID, other)
-		}
-	}
+	c.checkPorts(k)
 	if k.OverlayIP() != "" {
 		c.w.count("overlay address given")
 	}
@@ -110,11 +108,6 @@ func (b *books) enter(k *dcos.Task) {
 	a := b.of(k.Node)
 	a.tasks[k.ID] = true
 	a.add(k, 1)
-	for _, p := range k.Ports {
-		if p != 0 { // a port on the overlay may have none
-			a.ports[p] = k.ID
-		}
-	}
 	b.owners[dcos.InstanceOf(k.ID)] = owner{task: k.ID, epoch: k.Epoch, live: true}
 }
 
@@ -125,9 +118,6 @@ func (c *checker) released(k *dcos.Task) {
 	}
 	delete(a.tasks, k.ID)
 	a.add(k, -1)
-	for _, p := range k.Ports {
-		delete(a.ports, p)
-	}
 	instance := dcos.InstanceOf(k.ID)
 	if o := c.books.owners[instance]; o.task == k.ID {
 		o.live = false
@@ -136,7 +126,36 @@ func (c *checker) released(k *dcos.Task) {
 }
 
 // add counts what a task takes of its node. What it draws from reservations, they have already.
-func (a *account) add(k *dcos.Task, sign int64) { a.count(unreservedOf(k), sign) }
+func (a *account) add(k *dcos.Task, sign int64) {
+	a.count(unreservedOf(k), sign)
+	for _, p := range portsOf(k) {
+		if a.ports[p] = k.ID; sign < 0 {
+			delete(a.ports, p)
+		}
+	}
+}
+
+// portsOf returns the ports that a task is given. The container of a framework has those of its
+// tasks, whether or not its definition names them.
+func portsOf(k *dcos.Task) []uint16 {
+	ports := slices.DeleteFunc(slices.Clone(k.Ports), func(p uint16) bool { return p == 0 }) // a port on the overlay may have none
+	if len(ports) == 0 {
+		for _, r := range k.Need.Ports {
+			for p := int(r.First); p <= int(r.Last); p++ {
+				ports = append(ports, uint16(p))
+			}
+		}
+	}
+	return ports
+}
+
+func (c *checker) checkPorts(k *dcos.Task) {
+	for _, p := range portsOf(k) {
+		if other, ok := c.books.of(k.Node).ports[p]; ok {
+			c.w.fail("port %d of node %s is allocated to %s while %s has it", p, k.Node, k.ID, other)
+		}
+	}
+}
 
 // reservation records what a reservation takes of its node.
 func (c *checker) reservation(ch *state.Change) {
