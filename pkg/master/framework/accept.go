@@ -48,7 +48,20 @@ func (c *Core) accept(s *session, e Called) {
 		return
 	}
 	f.track(&plan.Command, 1)
-	c.enqueue(f, step{command: plan.Command, size: proto.Size(call), done: func(o outcome) { c.accepted(f, plan, taken, o) }})
+	c.enqueue(f, c.acceptStep(f, plan, taken, proto.Size(call)))
+}
+
+func (c *Core) acceptStep(f *framework, plan *accept.Plan, taken offer.Ticket, size int) step {
+	s := step{command: plan.Command, size: size, done: func(o outcome) { c.accepted(f, plan, taken, o) }}
+	if ops := plan.Command.Operations; len(ops) > 1 {
+		s.halves = func() []step {
+			first, second := *plan, *plan
+			first.Command.Operations, second.Command.Operations = ops[:len(ops)/2], ops[len(ops)/2:]
+			first.Command.ID, second.Command.ID = plan.Command.ID+"a", plan.Command.ID+"b" // or the second would be a repeat
+			return []step{c.acceptStep(f, &first, 0, size/2), c.acceptStep(f, &second, taken, size-size/2)}
+		}
+	}
+	return s
 }
 
 // accepted tells the allocator and the framework what has become of a plan.

@@ -104,3 +104,15 @@ func TestNothingIsFollowedWhileNoFrameworkExists(t *testing.T) {
 		}
 	})
 }
+
+func TestAnAcceptThatIsTooLargeForTheLogIsWrittenInParts(t *testing.T) {
+	withLeader(t, func(t *testing.T, l *leader) {
+		s := l.subscribe("", "")
+		s.call("ACCEPT", acceptCall(s.offer(), launchOf(executor+`,"data":"`+strings.Repeat("A", 200<<10)+`"`, ids(15)...)))
+		s.updates("")
+		if got := l.View().FrameworkUse(s.id).Tasks; got != 15 {
+			t.Errorf("%d of 15 tasks were launched", got)
+		}
+		s.run("next")
+	})
+}

@@ -49,6 +49,9 @@ type step struct {
 	size      int
 	// done is told the outcome. A step without it is repeated until the masters take it.
 	done func(outcome)
+	// halves, if set, returns two steps that do the same. Alone keeps it out of batches.
+	halves func() []step
+	alone  bool
 }
 
 // outcome is what has become of a step. Its index is 0 unless the command was applied.
@@ -85,10 +88,13 @@ func (c *Core) propose(f *framework) {
 	c.tickets++
 	p, size := Propose{Ticket: c.tickets, Principal: f.waiting[0].principal}, 0
 	for _, s := range f.waiting {
-		if s.principal != p.Principal || len(p.Commands) == batchSteps || size > 0 && size+s.weight() > batchBytes {
+		if s.principal != p.Principal || len(p.Commands) == batchSteps || len(p.Commands) > 0 && (s.alone || size+s.weight() > batchBytes) {
 			break
 		}
 		p.Commands, size = append(p.Commands, s.command), size+s.weight()
+		if s.alone {
+			break
+		}
 	}
 	f.flying = slices.Clone(f.waiting[:len(p.Commands)])
 	if f.waiting = slices.Delete(f.waiting, 0, len(p.Commands)); len(f.waiting) == 0 {
@@ -123,6 +129,9 @@ func (c *Core) done(e Done) {
 	c.offers.Absorb(c.view, nil) // the feed skips an entry that has changed nothing
 	steps := f.flying
 	f.flying = nil
+	if errors.Is(e.Err, dcos.ErrInvalid) && (len(steps) > 1 || steps[0].halves != nil) { // too large for the log
+		steps, f.waiting = nil, append(apart(steps), f.waiting...)
+	}
 	refused := errors.Is(e.Err, dcos.ErrUnavailable)
 	if refused { // calls must not wait behind steps that are repeated
 		steps, f.waiting, f.notBefore = append(steps, f.waiting...), nil, c.now.Add(refusedPause)
@@ -157,4 +166,15 @@ func (s *step) weight() int {
 		}
 	}
 	return n
+}
+
+// apart returns the steps of a proposal as smaller proposals.
+func apart(steps []step) []step {
+	if len(steps) == 1 {
+		steps = steps[0].halves()
+	}
+	for i := range steps {
+		steps[i].alone = true
+	}
+	return steps
 }
