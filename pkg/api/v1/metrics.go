@@ -142,6 +142,7 @@ func (s *server) metrics(w http.ResponseWriter, r *http.Request) error {
 	s.trafficMetrics(x, v)
 	groupMetrics(x, v)
 	roleMetrics(x, v)
+	s.frameworkMetrics(r.Context(), x, v)
 	s.secretMetrics(x, v)
 	certificateMetrics(x, v, s.State.Time())
 	w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")

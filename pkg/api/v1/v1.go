@@ -20,6 +20,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/framework"
 )
 
 // Config configures the API. A field is required unless its comment says what nil
@@ -51,6 +52,8 @@ type Config struct {
 	// WhyOffers says why a framework gets no offers or what it does with them, which only the
 	// leader knows. nil means that nothing is known.
 	WhyOffers func(context.Context, dcos.FrameworkID) ([]string, error)
+	// Sessions returns the leader's counts of frameworks. nil means that there are none.
+	Sessions func(context.Context) (framework.Snapshot, error)
 	// RouteInto describes a route of this machine that overlaps a range, or returns "". nil
 	// means that there is none.
 	RouteInto func(netip.Prefix) (string, error)

@@ -1,0 +1,47 @@
+package v1
+
+import (
+	"context"
+
+	"github.com/dcos-go/dcos/pkg/mesos/schedulerpb"
+	"github.com/dcos-go/dcos/pkg/state"
+)
+
+// frameworkMetrics adds the frameworks and what the leader has counted, once there has been one.
+func (s *server) frameworkMetrics(ctx context.Context, x *exposition, v state.View) {
+	if s.Sessions == nil {
+		return
+	}
+	all, err := s.Sessions(ctx)
+	if err != nil || len(all.Sessions) == 0 && all.Totals.Calls[schedulerpb.Call_SUBSCRIBE] == 0 {
+		return // the error is that of a master that has just lost the lead
+	}
+	for _, one := range all.Sessions {
+		f, ok := v.Framework(one.ID)
+		if !ok {
+			continue
+		}
+		who, use := labels("framework", string(f.ID), "name", f.Name), v.FrameworkUse(f.ID)
+		x.flag("dcos_framework_connected", "Whether the framework has a stream.", one.Connected, who)
+		x.add("dcos_framework_tasks", "Tasks of the framework that have not ended.", float64(use.Tasks), who)
+		x.add("dcos_framework_unacknowledged", "Ended tasks and operations that wait for the framework's acknowledgement.", float64(use.Unacknowledged), who)
+		x.add("dcos_framework_allocated_cpus", "CPU cores that the framework's tasks and executors reserve.", use.Holds.CPUs.Float(), who)
+		x.add("dcos_framework_allocated_memory_bytes", "Memory that the framework's tasks and executors reserve.", useTotal(use.Holds).Mem, who)
+	}
+	count := func(name, help string, n uint64, labels string) {
+		x.metric("dcos_framework_"+name+"_total", "counter", help).sample("", float64(n), labels)
+	}
+	for kind, n := range all.Totals.Calls[1:] {
+		count("calls", "Calls of schedulers, by type.", n, labels("type", schedulerpb.Call_Type(kind+1).String()))
+	}
+	for i, n := range all.Totals.Events[1:] {
+		if kind := schedulerpb.Event_Type(i + 1); kind != schedulerpb.Event_HEARTBEAT {
+			count("events", "Events for schedulers, by type.", n, labels("type", kind.String()))
+		}
+	}
+	count("refused_calls", "Well-formed calls that were answered with an error.", all.Totals.Refused, "")
+	count("rejected_tasks", "Tasks that were accepted and not launched.", all.Totals.Rejected, "")
+	count("repeated_updates", "Updates that were sent again for lack of an acknowledgement.", all.Totals.Repeated, "")
+	count("lost_messages", "Messages between schedulers and executors that the master has dropped.", all.Totals.LostMessages, "")
+	count("overflows", "Streams that were closed because they were not read.", all.Totals.Overflows, "")
+}
