@@ -47,11 +47,13 @@ type line struct {
 type candidate struct {
 	*member
 	mood mood
-	// late means that only nodes are left which keen members see first.
+	// proven means that it is keen, or has been and has declined only what was too small since.
+	proven bool
+	// late means that only nodes are left which proven members see first.
 	late bool
 }
 
-// turn orders the candidates that are not keen: promising ones first, those that sit last,
+// turn orders the candidates that are not proven: promising ones first, those that sit last,
 // and otherwise the one that has waited longest.
 func (k *candidate) turn() uint64 {
 	switch {
@@ -85,7 +87,8 @@ func (c *Core) allocate() {
 			m.capped = nil
 		}
 		if _, ok := next(m.pending, c.open, c.open, 0); ok {
-			c.candidates = append(c.candidates, &candidate{member: m, mood: m.mood(c.now)})
+			mood := m.mood(c.now)
+			c.candidates = append(c.candidates, &candidate{member: m, mood: mood, proven: m.acceptedAt != 0 && m.promising(mood)})
 		}
 	}
 	for {
@@ -108,7 +111,11 @@ func (c *Core) mayHaveMore(k *candidate) bool {
 	if k.f == c.builtin {
 		return true
 	}
-	if k.mood != keen && *c.budget(k.mood) < 1000 {
+	least := int64(1000)
+	if k.proven {
+		least = -1000 * idleRate // it may overdraw, and so comes first
+	}
+	if k.mood != keen && *c.budget(k.mood) < least {
 		c.wakeBy(c.soon(refillStep))
 		return false
 	}
@@ -121,19 +128,19 @@ func (c *Core) full(f *framework) bool {
 	return n >= minOutstanding && (n >= maxOutstanding/len(c.connected) || c.totals.Outstanding >= maxOutstanding)
 }
 
-// first returns the candidate to serve next, or nil. Keen ones go by their shares.
-// The others take turns, and pass the first keen one only if their share is lower:
+// first returns the candidate to serve next, or nil. Proven ones go by their shares.
+// The others take turns, and pass the first proven one only if their share is lower:
 // that is a detour.
 func (c *Core) first() (k *candidate, detour bool) {
 	var best, other *candidate
 	for _, k := range c.candidates {
-		if k.mood == keen && (best == nil || c.compare(k.member, best.member) < 0) {
+		if k.proven && (best == nil || c.compare(k.member, best.member) < 0) {
 			best = k
 		}
 	}
 	for _, k := range c.candidates {
 		switch {
-		case k.mood == keen:
+		case k.proven:
 		case other != nil && k.turn() >= other.turn():
 		case best != nil && (k.late || k.mood == sits && c.probeAt > c.now || c.compare(k.member, best.member) > 0):
 		default:

@@ -107,7 +107,8 @@ func (c *Core) waitsForRest(m *member, n *node, piece *bundle) bool {
 		if !o.exclusive || o.Made == c.now {
 			return false
 		}
-		return !m.bite.FitsIn(piece.amounts()) || !m.promising(m.mood(c.now)) && o.m.mood(c.now) != keen
+		passedOn := o.m.mood(c.now) != keen && !c.young.has(n.slot)
+		return !m.bite.FitsIn(piece.amounts()) || passedOn && !m.promising(m.mood(c.now))
 	})
 }
 

@@ -136,6 +136,30 @@ func TestFiftyIdleFrameworksStarveNobody(t *testing.T) {
 	}
 }
 
+// Each node has some CPU left that holds no task, and idle frameworks keep passing that on.
+func TestCrumbsCostNoFrameworkItsShare(t *testing.T) {
+	w := newWorld(t, 0, 0)
+	for i := range 4 {
+		n := node(i, 8)
+		n.Total.CPUs += 50
+		n.Total.Mem *= 8
+		w.must(state.PutNode{Node: n})
+	}
+	w.must(state.PutRole{Role: "a", Weight: 2000})
+	w.lifetime = 40 * time.Second
+	w.queue("", 1000)
+	for i := range 10 {
+		w.connect(fmt.Sprint("idle-", i), "idle", func(f *framework) {
+			f.delay, f.answer = 50*time.Millisecond, func(f *framework, o *offer.Offer) { f.decline(0, o) }
+		})
+	}
+	w.pass(time.Second)
+	w.connect("a", "a", greedy(1, moment))
+	w.connect("b", "b", greedy(1, moment))
+	w.pass(100 * time.Second)
+	near(t, w.average(time.Minute, w.role("a"), w.role("b"), w.role("*")), 16, 8, 8)
+}
+
 func TestAFrameworkThatFindsWorkAgainGetsItsShareWithoutReviving(t *testing.T) {
 	for name, habit := range map[string]func(*framework){"declining": idle, "silent": func(*framework) {}} {
 		t.Run(name, func(t *testing.T) {

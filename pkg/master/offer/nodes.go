@@ -11,7 +11,7 @@ import (
 
 // minFeatures is the feature version of the first agents that run the tasks of
 // frameworks.
-const minFeatures = min(5, dcos.AgentFeatures)
+const minFeatures = 5
 
 // pool holds the nodes. It is empty while no framework is connected.
 type pool struct {

@@ -266,7 +266,7 @@ func TestNodesThatAFrameworkMayNotHaveAreNotOffered(t *testing.T) {
 			only(offer.Constraint{Field: "os", Test: offer.Matches, Value: "lin"}),
 			only(offer.Constraint{Field: "rack", Test: offer.Equals, Value: "8"}), "offer constraints",
 		},
-		{func(n *dcos.Node) { n.SetFeatures(3) }, can(0), nil, "too old"},
+		{func(n *dcos.Node) { n.SetFeatures(4) }, can(0), nil, "too old"},
 	} {
 		w, n := newWorld(t, 0, 0), node(0, 4)
 		c.node(&n)
