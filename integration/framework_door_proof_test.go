@@ -97,7 +97,7 @@ func TestFrameworkListedAppsFindTheMasterFromEveryKindOfNetwork(t *testing.T) {
 // The last core plugin of the DC/OS command line cannot be installed from a package. These are its
 // requests for the commands that version 0.6.1 lacks or makes in another way.
 func TestFrameworkRequestsOfTheLastCorePluginAreAnswered(t *testing.T) {
-	d, at := startDevForOldClients(t)
+	d, at := startDevForOldClients(t, "--log-level=info")
 	s := d.mesos(t).subscribe(t, mesosObject{"name": "batch", "failover_timeout": 600})
 	o := s.offer()
 	s.launch(o, o.task("step-1", "echo hello; sleep 600"))
@@ -124,7 +124,7 @@ func TestFrameworkRequestsOfTheLastCorePluginAreAnswered(t *testing.T) {
 	// service log marathon
 	get("/service/marathon/v2/leader", `"127.0.0.1:`)
 	get("/net/v1/nodes", `"private_ip":"127.0.0.1","public_ips":["`+strings.TrimPrefix(d.url, "http://")+`"]`)
-	get("/system/v1/leader/mesos/logs/v2/component/dcos-marathon.service?skip=-10", "")
+	get("/system/v1/leader/mesos/logs/v2/component/dcos-marathon.service?skip=-10", "msg=")
 
 	// task ls, download, attach, metrics
 	var tasks struct {

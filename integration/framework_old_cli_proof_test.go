@@ -112,7 +112,7 @@ func TestFrameworkOldCommandLineWorksUnchanged(t *testing.T) {
 	s.reaches("step-1", "TASK_RUNNING")
 	c, node := newOldCLI(t, d), o.Agent.Value
 
-	c.want(node+` +agent.*master \(leader\)`, "node")
+	c.want(`master \(leader\).*`+node+` +agent`, "node")
 	c.want(`"type": "agent"`, "node --json")
 	c.want(`127\.0\.0\.1`, "node dns leader.mesos")
 	c.want(`dcos\.service`, "node list-components --leader")
@@ -151,9 +151,7 @@ func TestFrameworkOldCommandLineWorksUnchanged(t *testing.T) {
 	c.soon("from the framework", "task log --completed step-1")
 	c.want("stdout", "task ls --completed step-1")
 
-	if out, err := c.run(`{"id":"nightly","run":{"cmd":"true","cpus":0.05,"mem":32,"disk":0}}`, "job add"); err != nil {
-		t.Errorf("dcos job add: %v: %s", err, out)
-	}
+	c.want("", "job add "+jsonFile(t, mesosObject{"id": "nightly", "run": mesosObject{"cmd": "true", "cpus": 0.05, "mem": 32, "disk": 0}}))
 	c.want("nightly", "job list")
 	c.want(`"cmd": "true"`, "job show nightly")
 	c.want("Run ID", "job run nightly")

@@ -166,7 +166,7 @@ func capabilities(w http.ResponseWriter, _ *http.Request) error {
 	type capability struct {
 		Name string `json:"name"`
 	}
-	b, err := json.Marshal(map[string]any{"capabilities": []capability{{"PACKAGE_MANAGEMENT"}, {"LOGGING"}, {"LOGGING_V2"}}})
+	b, err := json.Marshal(map[string]any{"capabilities": []capability{{"PACKAGE_MANAGEMENT"}, {"LOGGING"}, {"LOGGING_V2"}, {"METRONOME"}}})
 	if err != nil {
 		return err
 	}
