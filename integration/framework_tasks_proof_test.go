@@ -105,8 +105,7 @@ func TestFrameworkTasksHaveImagesNetworksAndSecrets(t *testing.T) {
 		t.Errorf("the task on the bridge serves %q", page)
 	}
 	o = s.offerWith("cpus")
-	s.launch(o, o.taskWith(t, "client", "for i in $(seq 100); do wget -qO- -T 2 shelf.shop.l4lb.thisdcos.directory:8080 | grep -x 'hunter2 hunter2 shelf' && exit; sleep 0.2; done; false",
-		`"container":{"type":"DOCKER","docker":{"image":"busybox:1"}}`))
+	s.launch(o, o.task("client", "for i in $(seq 100); do curl -sS -m 2 shelf.shop.l4lb.thisdcos.directory:8080 | grep -qx 'hunter. hunter. shelf' && exit; sleep 0.2; done; false"))
 	s.reaches("client", "TASK_FINISHED")
 
 	for _, h := range c.all() { // the tasks have written it into their own files, which lie on the agent

@@ -79,7 +79,7 @@ func (p *Publisher) Reset(v state.View) {
 	for id := range p.apps {
 		p.stale.apps[id] = struct{}{}
 	}
-	for row := range v.Apps() {
+	for row := range v.AllApps() {
 		p.appChanged(row)
 	}
 	p.members = make(map[string]set[dcos.NodeID])
