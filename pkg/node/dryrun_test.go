@@ -22,7 +22,8 @@ import (
 // them, and have a line in writes.
 var withoutDryRun = []string{
 	"POST /acs/api/v1/auth/login", "POST /acs/api/v1/auth/logout",
-	"POST /agent/{node}/api/v1", "POST /slave/{node}/api/v1",
+	"POST /api/v1/scheduler", "POST /mesos/api/v1/scheduler",
+	"POST /agent/{node}/api/v1", "POST /slave/{node}/api/v1", "POST /agent/{node}/slave(1)/api/v1", "POST /slave/{node}/slave(1)/api/v1",
 	"GET /system/v1/agent/{node}/attach/{task}", "GET /system/v1/agent/{node}/exec/{task}",
 	"POST /dcos/v1/internal/masters", "POST /dcos/v1/internal/masters/row", "POST /dcos/v1/internal/masters/start", "POST /dcos/v1/internal/usage",
 	"DELETE /dcos/v1/masters/{id}", "POST /dcos/v1/masters/{id}/demote", "POST /dcos/v1/masters/{id}/lead", "POST /dcos/v1/masters/{id}/promote",
@@ -135,6 +136,8 @@ var writes = []string{
 	`POST /mesos/api/v1 {"type":"DEACTIVATE_AGENT","deactivate_agent":{"agent_id":{"value":"lost"}}}`,
 
 	`POST /dcos/v1/nodes/n1/deactivate`,
+	`DELETE /dcos/v1/frameworks/leaving`,
+
 	`POST /dcos/v1/nodes/n1/drain`,
 	`POST /dcos/v1/nodes/n1/activate`,
 	`DELETE /dcos/v1/nodes/lost`,
@@ -168,6 +171,8 @@ func TestNoDryRunChangesTheState(t *testing.T) {
 			headers = []string{"Content-Type: application/json"}
 		case "/mesos/teardown":
 			c.Do(state.SubscribeFramework{Framework: dcos.Framework{ID: "f", Session: 1}})
+		case "/dcos/v1/frameworks/leaving":
+			c.Do(state.SubscribeFramework{Framework: dcos.Framework{ID: "leaving", Session: 1}})
 		}
 		before := c.View().Index()
 		if w := apitest.Do(h, method, path+"?dryRun", body, headers...); w.Code/100 != 2 || c.View().Index() != before {
