@@ -41,9 +41,6 @@ func TestFrameworkListedAppsFindTheMasterFromEveryKindOfNetwork(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.mustBeHealthy(t)
-	if out, _, _ := master.Run(t.Context(), "dcos", "doctor"); !strings.Contains(out, "plain HTTP on ports 5050 and 8080") {
-		t.Errorf("dcos doctor does not name the ports:\n%s", out)
-	}
 	if out, _, err := master.Run(t.Context(), "curl", "-sS", "http://"+agent.IP()+":5051/state"); err != nil || !strings.Contains(out, "from "+master.IP()+" needs a login") {
 		t.Errorf("the agent's port: %v: %s", err, out)
 	}

@@ -3,6 +3,7 @@ package network
 import (
 	"encoding/binary"
 	"net/netip"
+	"time"
 
 	"github.com/mdlayher/netlink"
 	"github.com/vishvananda/netlink/nl"
@@ -42,12 +43,16 @@ func Origin(from, to netip.AddrPort) (netip.Addr, bool) {
 		return netip.Addr{}, false
 	}
 	defer c.Close()
+	if c.SetDeadline(time.Now().Add(time.Second)) != nil {
+		return netip.Addr{}, false
+	}
+	// The kernel marks its answer as a part, so only an acknowledgement ends the wait for more.
 	head := []byte{unix.AF_INET, unix.NFNETLINK_V0, 0, 0}
 	found, err := c.Execute(netlink.Message{
-		Header: netlink.Header{Type: unix.NFNL_SUBSYS_CTNETLINK<<8 | nl.IPCTNL_MSG_CT_GET, Flags: netlink.Request},
+		Header: netlink.Header{Type: unix.NFNL_SUBSYS_CTNETLINK<<8 | nl.IPCTNL_MSG_CT_GET, Flags: netlink.Request | netlink.Acknowledge},
 		Data:   append(head, tuple...),
 	})
-	if err != nil || len(found) != 1 || len(found[0].Data) < len(head) {
+	if err != nil || len(found) == 0 || len(found[0].Data) < len(head) {
 		return netip.Addr{}, false
 	}
 	return netip.AddrFromSlice(attribute(found[0].Data[len(head):], nl.CTA_TUPLE_ORIG, nl.CTA_TUPLE_IP, nl.CTA_IP_V4_SRC))
