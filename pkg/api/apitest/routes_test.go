@@ -44,6 +44,7 @@ func everything(t *testing.T) (*apitest.Cluster, *auth.Gate, []api.Dialect) {
 	gate := auth.NewGate(func() *auth.ClusterKeys { return secrets }, nil)
 	leader := func() dcos.MasterID { return 1 }
 	m := marathon.Routes(marathon.Config{State: c.State(), Leader: leader, Log: apitest.Quiet()})
+	agents := gateway.New(gateway.Config{Feed: c, Log: apitest.Quiet()})
 	return c, gate, []api.Dialect{
 		m, m.Mount("/service/marathon"),
 		cosmos.Routes(cosmos.Config{State: c.State(), Repositories: repository.New(repository.Config{Bundled: &catalog.Catalog{Source: "empty"}, Log: apitest.Quiet()}), Log: apitest.Quiet()}),
@@ -53,8 +54,9 @@ func everything(t *testing.T) (*apitest.Cluster, *auth.Gate, []api.Dialect) {
 			State: c.State(), Leader: leader, Term: func() dcos.Term { return 1 }, Gate: gate, ClusterKeys: func() *auth.ClusterKeys { return secrets }, Log: apitest.Quiet(),
 		}),
 		mesos.Routes(mesos.Config{State: c.State(), Leader: leader, Log: apitest.Quiet()}),
+		mesos.SchedulerRoutes(mesos.SchedulerConfig{Log: apitest.Quiet()}),
 		system.Routes(system.Config{State: c.State(), Leader: leader, Alive: func(dcos.MasterID) bool { return true }, Log: apitest.Quiet()}),
-		gateway.New(gateway.Config{Feed: c, Log: apitest.Quiet()}).Routes(),
+		agents.Routes(), mesos.NodeRoutes(mesos.Config{State: c.State(), Leader: leader, Log: apitest.Quiet()}, agents),
 	}
 }
 
@@ -176,6 +178,7 @@ func TestThePublicRoutesAreFew(t *testing.T) {
 	}
 	want := []string{
 		"GET /ping", "POST /acs/api/v1/auth/login", "GET /acs/api/v1/auth/providers", "GET /ca/dcos-ca.crt", "GET /dcos-metadata/dcos-version.json",
+		"GET /mesos/version", "GET /mesos/health", "GET /mesos/redirect", "GET /mesos/master/version", "GET /mesos/master/health", "GET /mesos/master/redirect",
 	}
 	if d := cmp.Diff(want, public); d != "" {
 		t.Errorf("public routes (-want +got):\n%s", d)
