@@ -62,7 +62,7 @@ func (s *server) endpoints() []endpoint {
 func (s *server) routes() (out []api.Route) {
 	for _, base := range []string{"/mesos/", "/mesos/master/"} {
 		out = append(out, api.Route{Method: http.MethodPost, Pattern: base + "api/v1", Access: api.LoggedIn, DryRun: true, Calls: s.parseCall})
-		for _, e := range s.endpoints() {
+		for _, e := range append(s.endpoints(), s.roleEndpoints()...) {
 			out = append(out, s.route(base, e))
 		}
 	}

@@ -102,6 +102,9 @@ func operatorCallOf(t masterpb.Call_Type) (operatorCall, error) {
 	case masterpb.Call_LIST_FILES, masterpb.Call_READ_FILE:
 		return operatorCall{}, fmt.Errorf("%w: %s: a master shares no files; `dcos node log --leader` shows its log", errNoCall, t)
 	}
+	if c, ok := roleCall(t); ok {
+		return c, nil
+	}
 	if c, ok := nodeCall(t); ok {
 		return c, nil
 	}

@@ -42,7 +42,7 @@ func TestEveryReadWorksInBothEncodingsAndAgreesWithState(t *testing.T) { // scen
 	t.Parallel()
 	w := busyWorld(t)
 	for _, kind := range masterpb.Call_Type_name {
-		if strings.HasPrefix(kind, "GET_") && kind != "GET_ROLES" && kind != "GET_WEIGHTS" && kind != "GET_QUOTA" {
+		if strings.HasPrefix(kind, "GET_") {
 			if text := string(mesos.JSON.Marshal(w.read(kind))); !strings.Contains(text, strings.ToLower(kind)) || strings.Contains(text, "hush") || strings.Contains(text, "aHVzaA") {
 				t.Errorf("%s lacks its answer, or shows a secret: %s", kind, text)
 			}
