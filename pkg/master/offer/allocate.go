@@ -234,7 +234,7 @@ func (c *Core) serve(k *candidate, detour bool) bool {
 		if k.mood == sits && detour {
 			c.probeAt = c.soon(probeEvery)
 		}
-		c.give(m, n, what, cut, k.mood != sits || detour)
+		c.give(k, n, what, cut, detour)
 		c.refresh()
 		return true
 	}

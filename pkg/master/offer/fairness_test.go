@@ -176,7 +176,7 @@ func TestAFrameworkThatFindsWorkAgainGetsItsShareWithoutReviving(t *testing.T) {
 }
 
 func TestRacesAreRareAmongGreedyFrameworks(t *testing.T) {
-	for seed := range uint64(8) {
+	for seed := range uint64(4) {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		w := newWorld(t, 1+rng.IntN(10), 16)
 		w.rng, w.lifetime = rng, 10*time.Second

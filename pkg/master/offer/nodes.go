@@ -246,6 +246,7 @@ func (c *Core) setStock(n *node, stock *bundle) {
 		for _, m := range c.builtin.members {
 			c.dropFilters(m, n)
 		}
+		c.reclaimLeftovers(n)
 	}
 	if shrank {
 		c.rescindOutgrown(n)

@@ -34,6 +34,7 @@ type offer struct {
 	until     dcos.Time // the end of its head start; 0 if it has none any more
 	exclusive bool      // nobody else is offered these resources
 	keepsApps bool      // the built-in scheduler leaves them alone
+	leftover  bool      // all who show demand had passed on it
 	round     uint64    // of the first Room after it was made
 
 	ended       bool
@@ -95,12 +96,13 @@ func (g *graveyard) take(id ID) *offer {
 }
 
 // give makes an offer.
-func (c *Core) give(m *member, n *node, what *bundle, cut, headStart bool) {
-	f, mood := m.f, m.mood(c.now)
+func (c *Core) give(k *candidate, n *node, what *bundle, cut, detour bool) {
+	m, f, mood := k.member, k.f, k.mood
 	o := &offer{m: m, n: n, what: what, stock: n.stock, cut: cut, round: c.round + 1}
 	o.Offer = Offer{ID: c.newID(), Framework: f.ID, Role: m.role, Node: n.row, Made: c.now}
 	m.lastOffer = c.seq
-	if headStart {
+	if mood != sits || detour {
+		o.leftover = !detour && !m.promising(mood)
 		o.until, o.exclusive = c.soon(m.headStart(c.now)), true
 		if last := len(m.fresh) - 1; last >= 0 {
 			o.until = max(o.until, m.fresh[last].until)
@@ -161,6 +163,16 @@ func (c *Core) endHeadStart(o *offer) {
 	}
 	n.wave = 1<<(2*min(n.misses, 5)) - 1
 	n.misses, n.missedAt = n.misses+1, c.now
+}
+
+// reclaimLeftovers opens the leftovers of a node to all again when more has become free there,
+// if anybody shows demand. They are often most of its memory, which the next task may need.
+func (c *Core) reclaimLeftovers(n *node) {
+	for _, o := range n.offers {
+		if o.leftover && o.until != 0 && slices.ContainsFunc(c.members, func(m *member) bool { return m.wants() && m.promising(m.mood(c.now)) }) {
+			o.exclusive, o.keepsApps = false, false
+		}
+	}
 }
 
 // end removes an outstanding offer.

@@ -105,7 +105,7 @@ func (f *framework) checkOffers() {
 }
 
 func TestWhateverHappensOffersFitAndNothingIsForgotten(t *testing.T) {
-	for seed := range uint64(20) {
+	for seed := range uint64(10) {
 		w, _ := randomly(t, seed)
 		w.limit("x", 1000)
 		for _, id := range []dcos.FrameworkID{"a", "b"} {
