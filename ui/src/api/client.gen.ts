@@ -421,6 +421,60 @@ export interface FileData {
   offset: number
 }
 
+export interface Framework {
+  capabilities?: string[]
+  createdAt: string
+  failoverSeconds: number
+  holds: Resources
+  hostname?: string
+  id: string
+  name: string
+  owner: string
+  path: string
+  principal?: string
+  removedAt?: string
+  roles: string[]
+  state: string
+  subscribedAt: string
+  tasks: number
+  webui?: string
+  why?: string
+}
+
+export interface FrameworkList {
+  cursor?: string
+  index: number
+  items: Framework[]
+  total: number
+}
+
+export interface FrameworkTask {
+  container: string
+  createdAt: string
+  endedAt?: string
+  executor?: string
+  exit?: Exit
+  hostname?: string
+  id: string
+  message?: string
+  name: string
+  need: Resources
+  node: string
+  reason?: string
+  role: string
+  startedAt?: string
+  state: string
+  status: string
+  unacknowledged?: number
+}
+
+export interface FrameworkTaskList {
+  cursor?: string
+  index: number
+  items: FrameworkTask[]
+  total: number
+}
+
 export interface Grant {
   actions: string[]
   path: string
@@ -561,6 +615,13 @@ export interface JoinToken {
   once?: boolean
   role: string
   token: string
+}
+
+export interface Limit {
+  cpus?: number
+  disk?: number
+  gpus?: number
+  mem?: number
 }
 
 export interface LinuxInfo {
@@ -933,6 +994,39 @@ export interface Rlimit {
   type: string
 }
 
+export interface Role {
+  consumed: Resources
+  fairShare: number
+  guarantee: Resources
+  id: string
+  implicit?: boolean
+  kept: Resources
+  limit: Limit
+  reserved: Resources
+  share: number
+  waiting: Resources
+  waitingTasks: number
+  weight: number
+  work?: RoleWork
+}
+
+export interface RoleFramework {
+  id: string
+  name: string
+}
+
+export interface RoleList {
+  cursor?: string
+  index: number
+  items: Role[]
+  total: number
+}
+
+export interface RoleWork {
+  frameworks?: RoleFramework[]
+  waiting?: string[]
+}
+
 export interface Rollback {
   deadlineSeconds?: number
   failures?: number
@@ -1206,6 +1300,7 @@ export interface Task {
   createdAt: string
   endedAt?: string
   exit?: Exit
+  framework?: string
   goal: string
   health?: string
   hostname?: string
@@ -1214,6 +1309,7 @@ export interface Task {
   ip?: string
   job?: string
   message?: string
+  name?: string
   need: Resources
   node?: string
   ownIp?: string
@@ -1221,9 +1317,11 @@ export interface Task {
   ports?: number[]
   reason?: string
   run?: string
+  runs?: string[]
   startedAt?: string
   state: string
   status?: string
+  title?: string
   version: string
 }
 
@@ -1234,6 +1332,8 @@ export interface TaskContainer {
   need: Resources
   state: string
   status?: string
+  task?: string
+  title?: string
 }
 
 export interface TaskFailure {
@@ -1380,9 +1480,11 @@ export interface Volume {
   createdAt: string
   hostname?: string
   id: string
+  name?: string
   node: string
   path?: string
   reservation: string
+  role?: string
   sizeMiB: number
   state: string
   task?: string
