@@ -67,10 +67,16 @@ func TestFrameworkListedAppsFindTheMasterFromEveryKindOfNetwork(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	out := c.mustDcos(t, "package", "install", "--yes", jsonFile(t, mesosObject{
-		"packagingVersion": "4.0", "name": "batch", "version": "1", "maintainer": "m", "description": "d", "framework": true,
-		"marathon": mesosObject{"v2AppMustacheTemplate": base64.StdEncoding.EncodeToString(template)},
-	}))
+	dir := t.TempDir()
+	for name, text := range map[string]string{
+		"package.json":           `{"packagingVersion":"4.0","name":"batch","version":"1","maintainer":"m","description":"d","framework":true}`,
+		"marathon.json.mustache": string(template),
+	} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	out := c.mustDcos(t, "package", "install", "--yes", dir)
 	if strings.Contains(out, "leader.mesos") {
 		t.Errorf("a listed app gets a warning: %s", out)
 	}
