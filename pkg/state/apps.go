@@ -205,10 +205,9 @@ func (x *txn) setAppRow(before, after *AppRow) {
 // reindexApp numbers the apps and counts the service ports and virtual IPs
 // that definitions name.
 func (t *tables) reindexApp(before, after *AppRow) {
-	if cmp.Or(after, before).App.Framework != nil { // its labels claim no routes
+	t.reindexRoutes(before, after)
+	if cmp.Or(after, before).App.Framework != nil {
 		t.frameworks.reindexApp(before, after)
-	} else {
-		t.reindexRoutes(before, after)
 	}
 	count := func(row *AppRow, by int) {
 		for _, p := range row.App.Ports {

@@ -151,8 +151,10 @@ func (x *txn) teardownFramework(c TeardownFramework) error {
 		}
 		x.complete(m, &next)
 	}
-	for _, k := range slices.Collect(v.Executors(f.ID)) { // those without tasks
-		x.stopContainer(k.ID, nil, message)
+	for _, first := range slices.Collect(v.Executors(f.ID)) { // those without tasks
+		for _, k := range slices.Collect(x.t.containersOf(f.ID, first.Node, x.t.frameworkOf(first).Executor)) {
+			x.stopContainer(k.ID, nil, message)
+		}
 	}
 	for _, op := range slices.Collect(v.Operations(f.ID)) {
 		x.setOperation(op, nil)

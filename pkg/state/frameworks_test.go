@@ -311,6 +311,30 @@ func TestTeardownStopsEverythingButKeepsVolumesAndRefusesTheID(t *testing.T) {
 	c.wantUnused("eng: disk:10 v")
 }
 
+func TestTeardownStopsAGroupWhoseTasksHaveAllEnded(t *testing.T) {
+	t.Parallel()
+	c := frameworkCluster(t, 0)
+	c.must(c.accept(taskGroup(nil, "a"), taskGroup(nil, "b")))
+	id := c.container("b").ID
+	c.status("b", dcos.Status{State: dcos.TaskRunning, Containers: []dcos.ContainerState{{State: dcos.TaskFinished, Since: 1}}})
+	c.must(TeardownFramework{ID: "f"})
+	if k, _ := c.s.View().Task(id); k.Goal != dcos.GoalStop {
+		t.Errorf("the second group of the executor goes on: %+v", k)
+	}
+}
+
+func TestLabelsOfAContainerClaimNoRoute(t *testing.T) {
+	t.Parallel()
+	c := frameworkCluster(t, 0)
+	op := commandTask("a", dcos.Portion{Resources: resource.Set{Ports: resource.PortSet(31000)}})
+	op.Launch.App.Ports = []dcos.PortDef{{Protocol: "tcp", Port: 10001, HostPort: 31000}}
+	op.Launch.App.Labels = map[string]string{"HAPROXY_GROUP": "external", "HAPROXY_0_VHOST": "shop.example"}
+	c.must(c.accept(op))
+	if claims := slices.Collect(c.s.View().Claims()); len(claims) > 0 {
+		t.Errorf("the container claims %+v", claims[0])
+	}
+}
+
 func TestAFrameworkThatNeverAcknowledgesIsStoppedAndItsHistoryIsBounded(t *testing.T) {
 	t.Parallel()
 	c := frameworkCluster(t, 0)

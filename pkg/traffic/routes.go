@@ -10,7 +10,12 @@ import (
 
 // Routes returns all routes of an app, each with its group: first those of its field routes,
 // then those that its labels ask for. No two have the same group and address.
-func Routes(a *dcos.App) []dcos.Route { return compile(a).routes }
+func Routes(a *dcos.App) []dcos.Route {
+	if a.Framework != nil { // nobody has checked its labels against the routes of others
+		return nil
+	}
+	return compile(a).routes
+}
 
 // Note says why a label of marathon-lb does not have its effect.
 type Note struct {
