@@ -35,6 +35,22 @@ func TestFewerChangesOfRunsAreKept(t *testing.T) {
 	}
 }
 
+func TestFewerChangesOfLargeTasksOfFrameworksAreKept(t *testing.T) {
+	t.Parallel()
+	large := make([]byte, 9*bytesPerChange)
+	updated := &dcos.FrameworkTask{Latest: dcos.TaskUpdate{ID: dcos.UpdateID{1}}, Updates: []dcos.TaskUpdate{{Status: large}}}
+	for _, ch := range []state.Change{{New: &dcos.FrameworkTask{Data: large}}, {Old: &dcos.FrameworkTask{}, New: updated}} {
+		g := NewRing(state.New().View(), 100, time.Hour)
+		ch.Table = state.TableFrameworkTasks
+		for i := range 100 {
+			g.Push(state.Commit{Index: dcos.Index(i + 1), Changes: []state.Change{ch}})
+		}
+		if len(g.commits) != 10 {
+			t.Errorf("%d commits are kept, want 10", len(g.commits))
+		}
+	}
+}
+
 func TestOldViewsAreDroppedByCountAndChanges(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct {

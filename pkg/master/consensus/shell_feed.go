@@ -30,11 +30,31 @@ const runWeight = 16
 func weight(c *state.Commit) int {
 	n := len(c.Changes)
 	for i := range c.Changes {
-		if c.Changes[i].Table == state.TableRuns {
+		switch ch := &c.Changes[i]; ch.Table {
+		case state.TableRuns:
 			n += runWeight - 1
+		case state.TableFrameworkTasks:
+			n += addedBytes(ch) / bytesPerChange
 		}
 	}
 	return n
+}
+
+// bytesPerChange is how many opaque bytes of a framework's task count as one more change.
+const bytesPerChange = 1024
+
+// addedBytes returns the size of what a change of a framework's task brings into the state.
+func addedBytes(ch *state.Change) int {
+	before, known := ch.Old.(*dcos.FrameworkTask)
+	switch m, ok := ch.New.(*dcos.FrameworkTask); {
+	case !ok:
+		return 0
+	case !known:
+		return len(m.Info) + len(m.Sealed) + len(m.Data)
+	case len(m.Updates) > 0 && m.Latest.ID != before.Latest.ID:
+		return len(m.Updates[len(m.Updates)-1].Status)
+	}
+	return 0
 }
 
 // Ring holds the latest view of the state and the recent commits that changed
