@@ -10,6 +10,9 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -72,9 +75,15 @@ type mesosMaster struct {
 // mesos returns the way to Mesos' API on the cluster's API port, as the first admin.
 func (d *dev) mesos(t *testing.T) mesosMaster {
 	t.Helper()
+	files, _ := filepath.Glob(filepath.Join(d.home(), ".dcos", "clusters", "*", "dcos.toml")) // startDev has found one
+	b, err := os.ReadFile(files[0])
+	if err != nil {
+		t.Fatal(err)
+	}
+	token := regexp.MustCompile(`dcos_acs_token\s*=\s*["']([^"']+)`).FindSubmatch(b)[1]
 	web := &http.Client{Transport: &http.Transport{DialContext: dialer.DialContext}}
 	t.Cleanup(web.CloseIdleConnections)
-	return mesosMaster{d.url + "/mesos", d.token(t), web}
+	return mesosMaster{d.url + "/mesos", string(token), web}
 }
 
 // mesosScheduler is a small scheduler that speaks JSON. It keeps every event until a test takes

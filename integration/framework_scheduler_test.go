@@ -26,7 +26,7 @@ func TestFrameworkRunsCommandsAndOutlivesARestartOfItsMaster(t *testing.T) {
 	s = d.mesos(t).subscribe(t, mesosObject{"checkpoint": true, "id": mesosID{s.id}})
 	s.call("RECONCILE", mesosObject{})
 	s.reaches("waits", "TASK_RUNNING")
-	_, metrics := d.send(t, "GET", "/metrics", d.token(t), "")
+	_, metrics := d.send(t, "GET", "/metrics", s.token, "")
 	for _, want := range []string{`dcos_framework_tasks{framework="` + s.id + `",name="test"} 1`, `dcos_framework_calls_total{type="RECONCILE"} 1`} {
 		if !strings.Contains(metrics, want+"\n") {
 			t.Errorf("the metrics lack %s", want)
