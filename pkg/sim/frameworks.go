@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -56,6 +57,11 @@ func (c *client) startFrameworks() {
 			o.most, o.sits = 0, g.one(2)
 		}
 		o.start(g.between(0, 20*time.Second))
+	}
+	if g.one(2) { // one that fills the cluster, up to what is guaranteed to others
+		o := newOutsider(w, dcos.DefaultRole)
+		o.most, o.cpus, o.longest, o.sloppy = math.MaxInt, 0.9, 30*time.Second, true
+		o.start(g.between(0, time.Minute))
 	}
 	c.changeRoles()
 }
