@@ -173,6 +173,7 @@ func expected() []string {
 		state.DisconnectFramework{},
 		state.TeardownFramework{},
 		state.Accept{},
+		state.ChangeResources{},
 		state.Acknowledge{},
 		state.KillFrameworkTasks{},
 	} {

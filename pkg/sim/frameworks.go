@@ -64,6 +64,19 @@ func (c *client) startFrameworks() {
 		o.start(g.between(0, time.Minute))
 	}
 	c.changeRoles()
+	c.reserve()
+}
+
+// reserve reserves CPUs as an operator does, without an offer and so without regard for quotas.
+// The framework of the role gives them up again.
+func (c *client) reserve() {
+	w := c.w
+	if w.now > w.length-w.rules.calm-quiet {
+		return
+	}
+	some := dcos.Portion{Stack: dcos.Stack{{Role: dataRole}}, Resources: resource.Set{CPUs: resource.Scalar(100 + 100*w.rng.below(8))}}
+	c.send(state.ChangeResources{Node: w.aMachine().id, Operation: state.Operation{Kind: dcos.OperationReserve, Resources: []dcos.Portion{some}}}, func(state.Item, error) {})
+	w.after(w.rng.between(0, 4*time.Second), "operator", 0, c.reserve)
 }
 
 // changeRoles sets the weights and quotas again and again. It forces none, so no role may ever be
