@@ -126,6 +126,8 @@ func (v *survey) change(r *Request, o obstacle, h *hit) (Change, bool) {
 		c.Kind, c.weight, c.Words = ChangeUndrain, weighActivate, "end the drain of a node (dcos node drain NODE --undo)"
 		if h.first.Drain == nil {
 			c.Words = "let a deactivated node accept tasks again (dcos node reactivate NODE)"
+		} else if h.first.Down() {
+			c.Words = "end the maintenance of a machine that is down (POST /mesos/machine/up)"
 		}
 		return c, true
 	case FilterImages:

@@ -59,12 +59,13 @@ func roomAfterJobs(v state.View) *room {
 	return r
 }
 
-// idleRoom returns the room of a cluster on which nothing runs. Machines that are drained for
-// a while or slow to answer count, since they are expected back.
+// idleRoom returns the room of a cluster on which nothing runs. Machines that are drained or
+// deactivated for a while, or slow to answer, count, since they are expected back.
 func idleRoom(v state.View) *room {
 	r := newRoom(share.Idle(v))
 	for n := range v.Nodes() {
 		back := *n
+		back.Deactivated = 0
 		if back.State == dcos.NodeSuspect {
 			back.State = dcos.NodeActive
 		}
