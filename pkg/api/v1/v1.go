@@ -20,6 +20,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/framework"
 )
 
 // Config configures the API. A field is required unless its comment says what nil
@@ -51,6 +52,8 @@ type Config struct {
 	// WhyOffers says why a framework gets no offers or what it does with them, which only the
 	// leader knows. nil means that nothing is known.
 	WhyOffers func(context.Context, dcos.FrameworkID) ([]string, error)
+	// Sessions returns the leader's counts of frameworks. nil means that there are none.
+	Sessions func(context.Context) (framework.Snapshot, error)
 	// RouteInto describes a route of this machine that overlaps a range, or returns "". nil
 	// means that there is none.
 	RouteInto func(netip.Prefix) (string, error)
@@ -129,7 +132,7 @@ func Routes(c Config) api.Dialect {
 	write(http.MethodPost, "nodes/{id}/drain", "/nodes", s.drainNode, does("Move the tasks off a node", (*client.DrainRequest)(nil)))
 	write(http.MethodPost, "nodes/{id}/activate", "/nodes", s.activateNode, does("End the drain or deactivation of a node", nil))
 	write(http.MethodPost, "nodes/{id}/deactivate", "/nodes", s.deactivateNode, does("Keep new tasks off a node", nil))
-	read("tasks", "/apps", s.tasks, lists[client.Task]("List the tasks"))
+	read("tasks", "/apps", s.tasks, lists[client.Task]("List the tasks", historyParam()))
 	read("tasks/{id}", "/apps", s.task, views[client.Task]("Show a task"))
 	write(http.MethodPost, "tasks/{id}/kill", "/apps", s.killTask, shows[client.Task]("End a task, which its app then replaces"))
 	read("services", "/apps", s.services, lists[client.Service]("List the apps, pods and services"))
