@@ -178,14 +178,27 @@ func countAll(v state.View) *census {
 			known.troubles = append(known.troubles, t)
 		}
 	}
-	for r := range v.ActiveRuns() {
-		for k := range v.TasksOf(r.App) {
+	countUnlisted(v, &out)
+	known.status = out
+	return known
+}
+
+// countUnlisted counts the tasks of runs and the containers of frameworks.
+func countUnlisted(v state.View, out *client.ClusterStatus) {
+	count := func(app dcos.AppID) {
+		for k := range v.TasksOf(app) {
 			out.Tasks[taskWord(k)]++
 			out.TaskStatus[taskStatus(k)]++
 		}
 	}
-	known.status = out
-	return known
+	for r := range v.ActiveRuns() {
+		count(r.App)
+	}
+	for row := range v.AllApps() {
+		if row.App.Framework != nil {
+			count(row.App.ID)
+		}
+	}
 }
 
 // plusWithoutPorts adds resources of different nodes, whose ports cannot be added.
