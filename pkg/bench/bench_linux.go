@@ -110,7 +110,7 @@ func suite() []benchmark {
 		{fleetRows(), withFleet},
 		{[]string{"fleet-reconnect"}, reconnect},
 		{[]string{"offer-pass"}, offerPass},
-		{[]string{"framework-memory", "framework-offer", "framework-launch"}, withFrameworks},
+		{[]string{"framework-offer", "framework-launch", "framework-memory"}, withFrameworks},
 		{[]string{"vip-connect"}, vipConnect},
 		{[]string{"vip-change", "vip-work"}, vipFleet},
 		{[]string{"failover-killed", "failover-killed-p99", "failover-silent"}, failover},
