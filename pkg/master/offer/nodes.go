@@ -51,6 +51,7 @@ type node struct {
 	missedAt     dcos.Time
 
 	stale, dirty bool
+	released     bool // a head start has ended since the last refresh
 }
 
 // taker is a framework or an app.
@@ -265,7 +266,7 @@ func (c *Core) age() {
 }
 
 // refresh works out what is available on the nodes on which something has happened.
-// Where that is more than before, all members look again.
+// Where that is more than before, or a head start has ended, all members look again.
 func (c *Core) refresh() {
 	for _, n := range c.dirty {
 		if n.dirty = false; n.row == nil {
@@ -283,10 +284,10 @@ func (c *Core) refresh() {
 				left = without(left, o.what.open)
 			}
 		}
-		if !available.within(n.available) {
+		if n.released || !available.within(n.available) {
 			c.recall(n, c.members)
 		}
-		n.available = available
+		n.available, n.released = available, false
 		c.open.put(n.slot, !available.isZero())
 		c.reserved.put(n.slot, len(available.reserved) > 0)
 		if !left.Equal(n.left) {

@@ -138,7 +138,7 @@ func (c *Core) dropHeadStart(o *offer) {
 	i := slices.Index(m.fresh, o)
 	m.fresh = slices.Delete(m.fresh, i, i+1)
 	o.until, o.exclusive, o.keepsApps = 0, false, false
-	c.recall(o.n, c.members)
+	o.n.released = true
 	c.charge(m, o.what.open, -1)
 	m.overdue = added(m.overdue, o.what.open, 1)
 	c.markDirty(o.n)
