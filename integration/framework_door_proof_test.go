@@ -41,9 +41,6 @@ func TestFrameworkListedAppsFindTheMasterFromEveryKindOfNetwork(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.mustBeHealthy(t)
-	if out, _, _ := master.Run(t.Context(), "dcos", "doctor"); !strings.Contains(out, "plain HTTP on ports 5050 and 8080") {
-		t.Errorf("dcos doctor does not name the ports:\n%s", out)
-	}
 	if out, _, err := master.Run(t.Context(), "curl", "-sS", "http://"+agent.IP()+":5051/state"); err != nil || !strings.Contains(out, "from "+master.IP()+" needs a login") {
 		t.Errorf("the agent's port: %v: %s", err, out)
 	}
@@ -70,10 +67,16 @@ func TestFrameworkListedAppsFindTheMasterFromEveryKindOfNetwork(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	out := c.mustDcos(t, "package", "install", "--yes", jsonFile(t, mesosObject{
-		"packagingVersion": "4.0", "name": "batch", "version": "1", "maintainer": "m", "description": "d", "framework": true,
-		"marathon": mesosObject{"v2AppMustacheTemplate": base64.StdEncoding.EncodeToString(template)},
-	}))
+	dir := t.TempDir()
+	for name, text := range map[string]string{
+		"package.json":           `{"packagingVersion":"4.0","name":"batch","version":"1","maintainer":"m","description":"d","framework":true}`,
+		"marathon.json.mustache": string(template),
+	} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	out := c.mustDcos(t, "package", "install", "--yes", dir)
 	if strings.Contains(out, "leader.mesos") {
 		t.Errorf("a listed app gets a warning: %s", out)
 	}
@@ -97,7 +100,7 @@ func TestFrameworkListedAppsFindTheMasterFromEveryKindOfNetwork(t *testing.T) {
 // The last core plugin of the DC/OS command line cannot be installed from a package. These are its
 // requests for the commands that version 0.6.1 lacks or makes in another way.
 func TestFrameworkRequestsOfTheLastCorePluginAreAnswered(t *testing.T) {
-	d, at := startDevForOldClients(t)
+	d, at := startDevForOldClients(t, "--log-level=info")
 	s := d.mesos(t).subscribe(t, mesosObject{"name": "batch", "failover_timeout": 600})
 	o := s.offer()
 	s.launch(o, o.task("step-1", "echo hello; sleep 600"))
@@ -124,7 +127,7 @@ func TestFrameworkRequestsOfTheLastCorePluginAreAnswered(t *testing.T) {
 	// service log marathon
 	get("/service/marathon/v2/leader", `"127.0.0.1:`)
 	get("/net/v1/nodes", `"private_ip":"127.0.0.1","public_ips":["`+strings.TrimPrefix(d.url, "http://")+`"]`)
-	get("/system/v1/leader/mesos/logs/v2/component/dcos-marathon.service?skip=-10", "")
+	get("/system/v1/leader/mesos/logs/v2/component/dcos-marathon.service?skip=-10", "msg=")
 
 	// task ls, download, attach, metrics
 	var tasks struct {

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -57,7 +58,25 @@ func (c *client) startFrameworks() {
 		}
 		o.start(g.between(0, 20*time.Second))
 	}
+	if g.one(2) { // one that fills the cluster, up to what is guaranteed to others
+		o := newOutsider(w, dcos.DefaultRole)
+		o.most, o.cpus, o.longest, o.sloppy = math.MaxInt, 0.9, 30*time.Second, true
+		o.start(g.between(0, time.Minute))
+	}
 	c.changeRoles()
+	c.reserve()
+}
+
+// reserve reserves CPUs as an operator does, without an offer and so without regard for quotas.
+// The framework of the role gives them up again.
+func (c *client) reserve() {
+	w := c.w
+	if w.now > w.length-w.rules.calm-quiet {
+		return
+	}
+	some := dcos.Portion{Stack: dcos.Stack{{Role: dataRole}}, Resources: resource.Set{CPUs: resource.Scalar(100 + 100*w.rng.below(8))}}
+	c.send(state.ChangeResources{Node: w.aMachine().id, Operation: state.Operation{Kind: dcos.OperationReserve, Resources: []dcos.Portion{some}}}, func(state.Item, error) {})
+	w.after(w.rng.between(0, 4*time.Second), "operator", 0, c.reserve)
 }
 
 // changeRoles sets the weights and quotas again and again. It forces none, so no role may ever be
