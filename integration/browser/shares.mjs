@@ -12,8 +12,8 @@ export async function shares({ open, look, dcos, must, step, add, link, enter })
   await step('each role has its share', async () => {
     await nav(page, 'Shares')
     await rowOf(page, 'roles', 'eng').getByText('0.2 CPU, 64 MiB').waitFor()
-    await rowOf(page, 'roles', 'eng').getByText('of a fair 75%').waitFor()
-    await rowOf(page, 'roles', '*').getByText('of a fair 25%').waitFor()
+    await rowOf(page, 'roles', 'eng').getByText('fair: 75%').waitFor()
+    await rowOf(page, 'roles', '*').getByText('fair: 25%').waitFor()
   })
 
   await step('a task leads to its framework, which shows how it fares and what its tasks wrote', async () => {

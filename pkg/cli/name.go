@@ -141,12 +141,32 @@ func resolveTask(ctx context.Context, api *client.Client, name string) (named, e
 	}
 	switch {
 	case len(found) == 0:
-		return resolveRun(ctx, api, name)
+		return resolveOwned(ctx, api, name)
 	case slices.ContainsFunc(found, func(k client.Task) bool { return k.Instance != found[0].Instance }):
 		return named{}, usagef("%q matches %d tasks; use the full id of one of them (dcos task list)", name, len(found))
 	}
 	newest := slices.MaxFunc(found, func(a, b client.Task) int { return a.Attempt - b.Attempt })
 	return named{kind: namesTask, id: newest.ID, tasks: client.Containers([]client.Task{newest})}, nil
+}
+
+// resolveOwned finds a run, or else a task by what its framework calls it. Of several with one
+// name, one that has not ended wins, and else the newest.
+func resolveOwned(ctx context.Context, api *client.Client, name string) (named, error) {
+	run, unknown := resolveRun(ctx, api, name)
+	if !isNotFound(unknown) {
+		return run, unknown
+	}
+	found, err := findTasks(ctx, api, name, true)
+	found = slices.DeleteFunc(found, func(k client.Task) bool { return k.Framework == "" || !isCalled(k, name) && !isTask(k.ID, name) })
+	if len(found) == 0 {
+		return named{}, cmp.Or(err, unknown)
+	}
+	live := slices.DeleteFunc(slices.Clone(found), func(k client.Task) bool { return endedStates[k.State] })
+	if len(live) > 1 {
+		return named{}, usagef("%q matches %d tasks; use the full id of one of them (dcos task list)", name, len(live))
+	}
+	k := append(live, slices.MaxFunc(found, func(a, b client.Task) int { return strings.Compare(a.CreatedAt, b.CreatedAt) }))[0]
+	return named{kind: namesTask, id: k.ID, tasks: []client.Task{k}}, nil
 }
 
 // jobPaths returns the paths of all jobs. A master of an older build has none.

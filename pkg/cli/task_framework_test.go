@@ -41,6 +41,9 @@ func TestTasksOfAFrameworkAreFoundByTheirOwnNamesEvenAfterTheirEnd(t *testing.T)
 		if out, _ := w.run(exitOK, "", "task", "log", name); out != want {
 			t.Errorf("the log of %s is %q, want %q", name, out, want)
 		}
+		if out, _ := w.run(exitOK, "", "logs", name); !strings.Contains(out, want) {
+			t.Errorf("dcos logs %s gives %q, want %q", name, out, want)
+		}
 	}
 	if out, _ = w.run(exitOK, "", "task", "list", "--completed"); !strings.Contains(out, "frameworks/queue/sort") || strings.Contains(out, "runner") {
 		t.Errorf("the ended tasks are\n%s", out)

@@ -247,7 +247,7 @@ func TestAGroupNeedsTheGrantsThatItsAppsNeed(t *testing.T) {
 
 func TestAGroupEnforcesItsRoleOnNewDefinitions(t *testing.T) {
 	t.Parallel()
-		c, h := setup(t)
+	c, h := setup(t)
 	c.Do(state.PutRole{Role: "ops"}, state.PutRole{Role: "eng"}, state.PutRole{Role: "eng/search"})
 	const rest = `"cmd":"serve","instances":0`
 	must(t, h, 201, "POST", "/v2/apps", `{"id":"/eng/old",`+rest+`}`)

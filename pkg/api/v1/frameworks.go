@@ -156,7 +156,9 @@ func (s *server) frameworkTasks(w http.ResponseWriter, r *http.Request) error {
 	all := slices.SortedFunc(tasksOfFramework(v, f.ID), func(a, b *dcos.FrameworkTask) int {
 		return cmp.Or(cmp.Compare(b.Epoch, a.Epoch), strings.Compare(a.ID, b.ID))
 	})
-	key := func(k *dcos.FrameworkTask) string { return fmt.Sprintf("%016x%s", math.MaxUint64-uint64(k.Epoch), k.ID) } // in the same order
+	key := func(k *dcos.FrameworkTask) string {
+		return fmt.Sprintf("%016x%s", math.MaxUint64-uint64(k.Epoch), k.ID)
+	} // in the same order
 	list, err := api.Page(r.URL.Query(), v.Index(), all, key, func(k *dcos.FrameworkTask) client.FrameworkTask { return frameworkTaskRow(v, k) }, frameworkTaskColumns)
 	if err == nil {
 		api.WriteJSON(w, http.StatusOK, list)

@@ -41,7 +41,7 @@ const flags = (d: Drain) =>
 
 export const cli = {
   drain: (n: Node, d: Drain) => `dcos node ${d.remove ? 'decommission' : 'drain'} ${quote(n.id)}${flags(d)}`,
-  activate: (n: Node) => `dcos node drain ${quote(n.id)} --undo`,
+  activate: (n: Node) => (n.drain ? `dcos node drain ${quote(n.id)} --undo` : `dcos node reactivate ${quote(n.id)}`),
   remove: (n: Node, gone: boolean) => `dcos node remove ${quote(n.id)}${gone ? ' --gone' : ''}`,
   log: (id: string, grep: string) => `dcos node log ${quote(id)} --follow${grep ? ` --grep ${quote(grep)}` : ''}`,
   token: 'dcos token create agent',

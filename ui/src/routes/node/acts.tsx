@@ -29,7 +29,7 @@ export function Acts({ node: n }: { node: Node }) {
   return (
     <>
       <div className="node-acts">
-        {n.drain && !lost && button('return', 'Return to service')}
+        {(n.drain ?? n.status === 'deactivated') && !lost && button('return', 'Return to service')}
         {!lost && button('drain', n.drain ? 'Change the drain' : 'Drain')}
         {lost && button('remove', 'Remove from the cluster', true)}
       </div>

@@ -80,7 +80,7 @@ function Share({ of: r }: { of: Role }) {
   return (
     <span className="role-share">
       <span>
-        {share(r.share, 1)} {r.fairShare > 0 && <span className="muted">of a fair {share(r.fairShare, 1)}</span>}
+        {share(r.share, 1)} {r.fairShare > 0 && <span className="muted">· fair: {share(r.fairShare, 1)}</span>}
       </span>
       <Bar part={r.share} whole={1} />
       <Bar part={r.fairShare} whole={1} thin />
