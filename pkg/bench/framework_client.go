@@ -162,12 +162,19 @@ func (c *mesosClient) decline(o *mesospb.Offer, seconds *float64) {
 	})
 }
 
-// launch accepts an offer for n tasks with a tenth of a core, like those of load.
+// launch accepts an offer for up to n tasks with a tenth of a core, like those of load.
 func (c *mesosClient) launch(o *mesospb.Offer, n int, refuseSeconds *float64) {
 	scalar := func(name string, v float64) *mesospb.Resource {
 		return &mesospb.Resource{Name: &name, Type: new(mesospb.Value_SCALAR), Scalar: &mesospb.Value_Scalar{Value: &v}}
 	}
 	resources := []*mesospb.Resource{scalar("cpus", 0.1), scalar("mem", 64)}
+	offered := map[string]float64{}
+	for _, r := range o.GetResources() {
+		offered[r.GetName()] += r.GetScalar().GetValue()
+	}
+	for _, r := range resources {
+		n = min(n, int(offered[r.GetName()]/r.GetScalar().GetValue()))
+	}
 	tasks := make([]*mesospb.TaskInfo, n)
 	for i := range tasks {
 		c.tasks++
