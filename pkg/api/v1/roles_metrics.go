@@ -15,17 +15,17 @@ func roleMetrics(x *exposition, v state.View) {
 		x.add("dcos_role_fair_share", "The part that the role's weight gives it among the roles with work.", s.Fair, who)
 		x.add("dcos_role_waiting_tasks", "Tasks of apps and runs of the role that wait for a node.", float64(s.Tasks), who)
 		x.add("dcos_role_frameworks", "Frameworks that have subscribed to the role.", float64(len(s.Frameworks)), who)
-		x.amounts("consumed", "What the role uses and has reserved", s.Consumed, who)
+		x.amounts(consumedMetrics, "What the role uses and has reserved", s.Consumed, who)
 		if s.Info == nil {
 			continue
 		}
 		q := s.Info.Quota
 		if !q.Guarantee.IsZero() {
-			x.amounts("guarantee", "What is guaranteed to the role", q.Guarantee, who)
+			x.amounts(guaranteeMetrics, "What is guaranteed to the role", q.Guarantee, who)
 		}
 		for i, most := range limitAmounts(q.Limit) {
 			if most != nil {
-				x.amount("limit", "The most that the role may consume", i, *most, who)
+				x.amount(limitMetrics[i], "The most that the role may consume", i, *most, who)
 			}
 		}
 	}
@@ -33,15 +33,22 @@ func roleMetrics(x *exposition, v state.View) {
 
 // roleUnits are the kinds of resource in the metrics of roles.
 var roleUnits = [...]struct {
-	kind        resource.Kind
-	name, words string
-	factor      float64
+	kind   resource.Kind
+	words  string
+	factor float64
 }{
-	{resource.CPUs, "cpus", "CPU cores", 1},
-	{resource.Mem, "memory_bytes", "memory", 1 << 20},
-	{resource.Disk, "disk_bytes", "disk space", 1 << 20},
-	{resource.GPUs, "gpus", "GPUs", 1},
+	{resource.CPUs, "CPU cores", 1},
+	{resource.Mem, "memory", 1 << 20},
+	{resource.Disk, "disk space", 1 << 20},
+	{resource.GPUs, "GPUs", 1},
 }
+
+// The names of the metrics of amounts, in the order of roleUnits.
+var (
+	consumedMetrics  = [...]string{"dcos_role_consumed_cpus", "dcos_role_consumed_memory_bytes", "dcos_role_consumed_disk_bytes", "dcos_role_consumed_gpus"}
+	guaranteeMetrics = [...]string{"dcos_role_guarantee_cpus", "dcos_role_guarantee_memory_bytes", "dcos_role_guarantee_disk_bytes", "dcos_role_guarantee_gpus"}
+	limitMetrics     = [...]string{"dcos_role_limit_cpus", "dcos_role_limit_memory_bytes", "dcos_role_limit_disk_bytes", "dcos_role_limit_gpus"}
+)
 
 // limitAmounts returns a limit in the order of roleUnits.
 func limitAmounts(l resource.Limit) []*resource.Scalar {
@@ -52,13 +59,13 @@ func limitAmounts(l resource.Limit) []*resource.Scalar {
 	return []*resource.Scalar{l.CPUs, l.Mem, l.Disk, gpus}
 }
 
-func (x *exposition) amounts(what, help string, s resource.Set, labels string) {
+func (x *exposition) amounts(names [len(roleUnits)]string, help string, s resource.Set, labels string) {
 	for i, n := range []resource.Scalar{s.CPUs, s.Mem, s.Disk, resource.Whole(s.GPUs)} {
-		x.amount(what, help, i, n, labels)
+		x.amount(names[i], help, i, n, labels)
 	}
 }
 
-func (x *exposition) amount(what, help string, unit int, n resource.Scalar, labels string) {
+func (x *exposition) amount(name, help string, unit int, n resource.Scalar, labels string) {
 	u := roleUnits[unit]
-	x.add("dcos_role_"+what+"_"+u.name, help+": "+u.words+".", n.Float()*u.factor, labels)
+	x.add(name, help+": "+u.words+".", n.Float()*u.factor, labels)
 }
