@@ -48,9 +48,6 @@ func (v View) Promised(below dcos.RoleID) resource.Set {
 	return p.below.set()
 }
 
-// HasGuarantees reports whether any role has a guarantee, met or not.
-func (v View) HasGuarantees() bool { return v.t.pool.promises.Len() > 0 }
-
 // ConsumingRoles yields the roles at any depth below a role that consume
 // anything, in the order of their names; "" stands for the cluster. They need
 // not have settings.
