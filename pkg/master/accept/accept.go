@@ -27,6 +27,9 @@ type Request struct {
 	Role    dcos.RoleID
 	Offered []dcos.Portion
 	Now     dcos.Time
+	// Starting, if set, returns the Info of an executor that an earlier command starts on the
+	// node, while that is not committed.
+	Starting func(dcos.ExecutorID) ([]byte, bool)
 	// May returns an error if the framework's user may not define an app. Nil allows all.
 	May func(*dcos.App) error
 	// Seal seals a value for dcos.InlineSecret. Without it, tasks that bring secrets are refused.

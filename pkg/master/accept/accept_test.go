@@ -181,12 +181,15 @@ func groupOf(executor string, tasks ...string) string {
 func TestAWrongTaskIsAnErrorAndTheRestOfTheAcceptGoesOn(t *testing.T) {
 	t.Parallel()
 	for wrong, want := range map[string]string{
-		task("first", sleep):                             "a task with the id first already",
-		task("earlier", sleep):                           "a task with the id earlier already",
-		task("a/b", sleep):                               "no slashes",
-		strings.Replace(task("x", sleep), "n1", "n2", 1): `agent_id is "n2"`,
-		task("x", sleep, custom):                         "either command or executor",
-		task("x"):                                        "either command or executor",
+		task("first", sleep):                                      "a task with the id first already",
+		task("earlier", sleep):                                    "a task with the id earlier already",
+		task("a/b", sleep):                                        "no slashes",
+		strings.Replace(task("x", sleep), "n1", "n2", 1):          `agent_id is "n2"`,
+		task("x", sleep, custom):                                  "either command or executor",
+		strings.ReplaceAll(task("x", custom), `"x"`, "\"x\xff\""): "expected text in UTF-8",
+		task("x", `"command":{"value":"a","uris":[{"value":"http://a/`+"\xff"+`"}]}`):                    "command.uris.value: expected text in UTF-8",
+		task("x", `"command":{"shell":false,"value":"a","arguments":["`+strings.Repeat("a", 2049)+`"]}`): "arguments[0]: got 2049 bytes",
+		task("x"): "either command or executor",
 		task("x", sleep, resources(amount("cpus", 0), amount("fpga", 0))):                                       "uses no resources",
 		task("x", sleep, resources(amount("cpus", 2.001))):                                                      "more resources than were offered: cpus:2.001 (unreserved), of which the offer has cpus:2;",
 		task("x", sleep, resources(amount("fpga", 1))):                                                          `resource "fpga"`,
@@ -261,6 +264,31 @@ func TestAnExecutorIsChargedOnceAndItsTasksKeepTheirData(t *testing.T) {
 	}
 	other := w.accept(launchOf(task("c", strings.Replace(custom, "run-executor", "other", 1), resources(amount("mem", 1)))))
 	wantText(t, said(other.Refused), "executor e runs on the node with another ExecutorInfo")
+}
+
+func TestAnExecutorIsTheSameHoweverItIsWritten(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, 0)
+	const a, b = `{"name":"A","value":"1"}`, `{"name":"B","value":"2"}`
+	first := `"executor":{"executor_id":{"value":"e"},"command":{"value":"run","environment":{"variables":[` + a + `,` + b + `]}},` +
+		resources(amount("cpus", 0.1), amount("mem", 32)) + `}`
+	second := `"executor":{"type":"CUSTOM","executor_id":{"value":"e"},"labels":{"labels":[{"key":"k"}]},` +
+		`"command":{"shell":true,"value":"run","environment":{"variables":[` + b + `,` + a + `]}},` +
+		resources(amount("mem", 32, `"role":"*"`), amount("cpus", 0.1, `"allocation_info":{"role":"eng"}`)) + `}`
+	w.pass(launchOf(task("a", first)))
+	if w.pass(launchOf(task("b", second))); w.launched("a").Task != w.launched("b").Task {
+		t.Error("the tasks have two executors")
+	}
+
+	v, other := volume("v", 10), strings.Replace(volume("w", 20), `"data"`, `"logs"`, 1)
+	group := func(id string, volumes ...string) string {
+		return groupOf(strings.Replace(defaultExecutor(resources(volumes...)), `"e"`, `"d"`, 1), task(id, sleep, inParent("data", "d"), resources(amount("mem", 64))))
+	}
+	w.pass(change("RESERVE", "", amount("disk", 30, reserved)), change("CREATE", "", v, other), group("c", v, other))
+	w.pass(group("d", other, v))
+	if c, d := w.launched("c").Containers[0].Launch.Mounts[0], w.launched("d").Containers[0].Launch.Mounts[0]; c.Volume == "" || c.Volume != d.Volume {
+		t.Errorf("the groups mount %+v and %+v", c, d)
+	}
 }
 
 func FuzzWhatPassesIsValidForTheState(f *testing.F) {

@@ -16,6 +16,9 @@ import (
 	"github.com/dcos-go/dcos/pkg/traffic"
 )
 
+// maxArgv0 is the longest name of a program that an agent takes in its assignment.
+const maxArgv0 = 2048
+
 // definition is the app of one process while its messages are read. Its methods note the
 // first error and go on.
 type definition struct {
@@ -112,6 +115,9 @@ func (d *definition) command(c *mesospb.CommandInfo) {
 		if image {
 			a.Container.Parameters = append(a.Container.Parameters, dcos.Parameter{Key: entrypoint})
 		}
+	}
+	if n := len(a.Argv0); n > maxArgv0 {
+		d.refuse("command.arguments[0]", "got %d bytes, expected at most %d: it is the name of the program, which its arguments follow", n, maxArgv0)
 	}
 }
 

@@ -1,7 +1,6 @@
 package accept
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 	"slices"
@@ -123,27 +122,35 @@ func (l *launching) readExecutor() (err error) {
 		return fmt.Errorf("executor: %w", err)
 	}
 	l.of.Info = convert.StoredExecutor(l.Framework.ID, e)
-	return cmp.Or(dcos.CheckMesosID("executor", string(l.of.Executor)), l.findExecutor())
+	return cmp.Or(checkText(e), dcos.CheckMesosID("executor", string(l.of.Executor)), l.findExecutor())
 }
 
-// findExecutor charges the executor's resources, unless it runs already.
-func (l *launching) findExecutor() error {
+// findExecutor charges the executor's resources, unless it runs already. Then the launch takes
+// over its description, which the state compares byte by byte and whose order is that of its volumes.
+func (l *launching) findExecutor() (err error) {
 	info, runs := l.executors[l.of.Executor]
 	if k, ok := l.View.Executor(l.Framework.ID, l.Node.ID, l.of.Executor); ok && !runs {
 		info, runs = l.View.FrameworkOf(k).Info, true
 	}
-	if l.runs = runs; !runs {
-		l.charged = slices.Clone(l.of.Resources)
-	} else if !bytes.Equal(info, l.of.Info) {
-		return invalid("executor %s runs on the node with another ExecutorInfo: give the same, or take another id", l.of.Executor)
+	if !runs && l.Starting != nil {
+		info, runs = l.Starting(l.of.Executor)
 	}
-	return nil
+	switch l.runs = runs; {
+	case !runs:
+		l.charged = slices.Clone(l.of.Resources)
+	case !sameExecutor(info, l.of.Info):
+		err = invalid("executor %s runs on the node with another ExecutorInfo: give the same, or take another id", l.of.Executor)
+	case !slices.Equal(info, l.of.Info):
+		l.of.Info = info
+		l.of.Resources, err = convert.Portions(executorOf(info).Resources, "")
+	}
+	return err
 }
 
 // readTask checks what Mesos asks of every task, and adds its row.
 func (l *launching) readTask(t *mesospb.TaskInfo) (err error) {
 	row := dcos.FrameworkTask{ID: t.GetTaskId().GetValue(), Name: t.GetName(), Discovery: t.Discovery.GetName()}
-	if err := cmp.Or(l.checkIDs(t), l.checkRunner(t)); err != nil {
+	if err := cmp.Or(checkText(t), l.checkIDs(t), l.checkRunner(t)); err != nil {
 		return err
 	}
 	if row.Resources, err = convert.Portions(t.Resources, l.Role); err != nil {
@@ -187,7 +194,8 @@ func (l *launching) checkRunner(t *mesospb.TaskInfo) error {
 	case !l.Group && (t.Command != nil) == (t.Executor != nil):
 		return invalid("a task needs either command or executor, and not both")
 	case !l.Group:
-	case t.Executor != nil && !bytes.Equal(convert.StoredExecutor(l.Framework.ID, t.Executor), l.of.Info):
+	case t.Executor != nil && (t.Executor.GetExecutorId().GetValue() != string(l.of.Executor) ||
+		!sameExecutor(l.of.Info, convert.StoredExecutor(l.Framework.ID, t.Executor))):
 		return invalid("executor differs from that of the group: leave it out")
 	case t.Command == nil && l.of.Kind == dcos.ExecutorDefault:
 		return invalid("a task of the DEFAULT executor needs a command")
