@@ -28,8 +28,8 @@ type SchedulerConfig struct {
 }
 
 const (
-	// maxSchedulerCall bounds the body of a call, and maxSubscribe that of a SUBSCRIBE, which
-	// stays in memory for as long as its stream.
+	// maxSchedulerCall bounds the body of a call, and maxSubscribe that of a SUBSCRIBE or an
+	// UPDATE_FRAMEWORK, which stay in memory for as long as their stream.
 	maxSchedulerCall = 4 << 20
 	maxSubscribe     = 128 << 10
 
@@ -66,6 +66,9 @@ func (s schedulerAPI) parse(r *http.Request, body []byte) (api.Call, error) {
 	if err := leader.Validate(call); err != nil {
 		return api.Call{}, err
 	}
+	if kind := call.GetType(); len(body) > maxSubscribe && (kind == schedulerpb.Call_SUBSCRIBE || kind == schedulerpb.Call_UPDATE_FRAMEWORK) {
+		return api.Call{}, fmt.Errorf("%w: %s with %d bytes, expected at most %d", api.ErrTooLarge, kind, len(body), maxSubscribe)
+	}
 	out := api.Call{Writes: true, AnsweredBy: api.LeaderOnly}
 	handler := func(w http.ResponseWriter, r *http.Request) error { return s.call(w, r, from, call) }
 	if call.GetType() == schedulerpb.Call_SUBSCRIBE {
@@ -75,8 +78,6 @@ func (s schedulerAPI) parse(r *http.Request, body []byte) (api.Call, error) {
 			return out, err
 		case len(r.Header.Values(streamHeader)) > 0:
 			return out, fmt.Errorf("%w: SUBSCRIBE must not have the header %s", dcos.ErrInvalid, streamHeader)
-		case len(body) > maxSubscribe:
-			return out, fmt.Errorf("%w: a SUBSCRIBE of %d bytes, expected at most %d", api.ErrTooLarge, len(body), maxSubscribe)
 		}
 		out.Stream, out.Subscription, out.Relay = true, true, newRecordRelay
 		handler = func(w http.ResponseWriter, r *http.Request) error { return s.subscribe(w, r, to, call.Subscribe) }

@@ -6,6 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/accept"
 	"github.com/dcos-go/dcos/pkg/master/offer"
@@ -22,6 +23,18 @@ type uncommitted struct {
 	node     dcos.NodeID // of the newest
 }
 
+// executorAt names an executor.
+type executorAt struct {
+	node dcos.NodeID
+	id   dcos.ExecutorID
+}
+
+// starting counts the launches under way that name an executor.
+type starting struct {
+	launches int
+	info     []byte
+}
+
 func (c *Core) accept(s *session, e Called) {
 	f, call := s.framework, e.Call.Accept
 	if len(call.Operations) == 0 {
@@ -33,7 +46,16 @@ func (c *Core) accept(s *session, e Called) {
 		c.reject(f, accept.Drop(f.row, call.Operations, c.now, convert.ReasonInvalidOffers, err.Error()))
 		return
 	}
+	if err := auth.AllowFrameworkRole(e.Who, o.Role); err != nil { // the grant was taken away since it subscribed
+		c.offers.Take(c.now, o, nil, 0, offer.Unspecified)
+		c.reject(f, accept.Drop(f.row, call.Operations, c.now, convert.ReasonUnauthorized, err.Error()))
+		return
+	}
 	r := accept.Request{View: c.view, Framework: f.row, ID: string(o.ID), Node: o.Node, Role: o.Role, Offered: o.Resources, Now: c.now, Seal: c.Seal}
+	r.Starting = func(id dcos.ExecutorID) ([]byte, bool) {
+		s, ok := f.starting[executorAt{o.Node.ID, id}]
+		return s.info, ok
+	}
 	if c.May != nil {
 		r.May = func(a *dcos.App) error { return c.May(e.Who, a) }
 	}
@@ -81,7 +103,7 @@ func lostRace(err error) bool { return errors.Is(err, dcos.ErrExhausted) }
 // track counts a command in or out.
 func (f *framework) track(command *state.Accept, by int) {
 	if f.uncommitted == nil {
-		f.uncommitted = map[subject]uncommitted{}
+		f.uncommitted, f.starting = map[subject]uncommitted{}, map[executorAt]starting{}
 	}
 	count := func(of subject) {
 		if n := f.uncommitted[of].commands + by; n > 0 {
@@ -92,12 +114,22 @@ func (f *framework) track(command *state.Accept, by int) {
 	}
 	for _, op := range command.Operations {
 		if op.Launch != nil {
+			f.trackExecutor(command.Node, op.Launch.App.Framework, by)
 			for i := range op.Launch.Tasks {
 				count(subject{id: op.Launch.Tasks[i].ID})
 			}
 		} else if op.ID != "" {
 			count(subject{op.ID, true})
 		}
+	}
+}
+
+func (f *framework) trackExecutor(node dcos.NodeID, of *dcos.FrameworkOf, by int) {
+	at := executorAt{node, of.Executor}
+	if n := f.starting[at].launches + by; n > 0 && of.Kind != dcos.ExecutorCommand {
+		f.starting[at] = starting{n, of.Info}
+	} else {
+		delete(f.starting, at)
 	}
 }
 

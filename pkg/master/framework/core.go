@@ -64,6 +64,7 @@ type framework struct {
 	row     *dcos.Framework // nil before its first subscription is committed, and after its removal
 	session *session        // nil while it is disconnected
 	issued  uint64          // the number of the newest subscription that was proposed
+	pending int             // the subscriptions whose outcome is not known yet
 
 	deadline dcos.Time // of its failover; 0 while it is connected, or being torn down
 	since    dcos.Time // when it connected or disconnected
@@ -77,6 +78,7 @@ type framework struct {
 
 	proposer
 	uncommitted map[subject]uncommitted
+	starting    map[executorAt]starting
 }
 
 // New returns the core of a leader that knows no streams yet.

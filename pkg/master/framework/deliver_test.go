@@ -235,3 +235,18 @@ func TestUpdatesArriveThoughTheFeedHasDroppedThem(t *testing.T) {
 		s.updates("a FINISHED")
 	})
 }
+
+func TestAnExecutorIsChargedOnceThoughItsLaunchIsNotCommitted(t *testing.T) {
+	withLeader(t, func(t *testing.T, l *leader) {
+		const large = `"executor":{"executor_id":{"value":"e"},"command":{"value":"run"},"resources":[{"name":"cpus","type":"SCALAR","scalar":{"value":3}}]}`
+		s := l.subscribe("", "")
+		release := l.holdLog()
+		for _, id := range []string{"a", "b"} {
+			s.call("ACCEPT", acceptCall(s.offer(), launchOf(large, id)))
+		}
+		release()
+		if s.updates(""); l.View().FrameworkUse(s.id).Tasks != 2 {
+			t.Errorf("got %+v", l.View().FrameworkUse(s.id))
+		}
+	})
+}

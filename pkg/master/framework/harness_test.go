@@ -45,6 +45,7 @@ type leader struct {
 	mu       sync.Mutex
 	resign   func()        // guarded by mu; ends the term
 	gate     chan struct{} // guarded by mu; proposals wait until it is closed
+	slow     chan struct{} // guarded by mu; the outcomes of proposals wait until it is closed
 	messages []string      // guarded by mu; those for executors
 	watching int           // guarded by mu
 	blind    bool          // guarded by mu; the feed drops commits
@@ -109,7 +110,7 @@ func (l *leader) failOver() {
 // Propose waits while the log is held.
 func (l *leader) Propose(ctx context.Context, by state.Origin, cmds ...state.Command) (state.Result, error) {
 	l.mu.Lock()
-	gate := l.gate
+	gate, slow := l.gate, l.slow
 	l.mu.Unlock()
 	if gate != nil {
 		select {
@@ -117,6 +118,9 @@ func (l *leader) Propose(ctx context.Context, by state.Origin, cmds ...state.Com
 		case <-ctx.Done():
 			return state.Result{}, dcos.ErrUnknown
 		}
+	}
+	if slow != nil {
+		defer func() { <-slow }()
 	}
 	return l.Cluster.Propose(ctx, by, cmds...)
 }

@@ -39,6 +39,7 @@ func TestBadCallsGetMesosStatusesAndChangeNothing(t *testing.T) {
 			{other + good[1:], []string{json}, 400, "differs"},
 			{subscribeCall("", `"hostname":"`+strings.Repeat("x", 200<<10)+`"`), []string{json}, 413, "at most"},
 			{other + `"type":"REVIVE","x":"` + strings.Repeat("x", 5<<20) + `"}`, []string{json}, 413, "at most"},
+			{other + `"type":"UPDATE_FRAMEWORK","update_framework":{"framework_info":{"id":{"value":"x"},"user":"u","name":"` + strings.Repeat("x", 200<<10) + `"}}}`, []string{json}, 413, "at most"},
 			{`{"type":"TEARDOWN"}`, []string{json}, 400, "framework_id"},
 			{other + `"type":"DANCE"}`, []string{json}, 400, "type"},
 			{other + `"type":"ACCEPT"}`, []string{json}, 400, "accept"},

@@ -66,6 +66,7 @@ func (c *Core) subscribe(e Subscribed) {
 	}
 	f.counters.Calls[schedulerpb.Call_SUBSCRIBE]++
 	f.issued++
+	f.pending++
 	row.ID, wants.ID, row.Owner, row.Session = f.id, f.id, f.owner, f.issued
 	s := &session{stream: e.Stream, framework: f, user: e.Who.ID, number: row.Session, relayed: e.Relayed, deliveries: map[subject]*delivery{}}
 	c.streams[s.stream] = s
@@ -74,7 +75,7 @@ func (c *Core) subscribe(e Subscribed) {
 		next.principal = e.Who.ID
 	}
 	next.done = func(o outcome) {
-		if o.Err != nil {
+		if f.pending--; o.Err != nil {
 			delete(c.streams, s.stream)
 			c.refuse(e, o.Err)
 			return
@@ -194,10 +195,10 @@ func (c *Core) disconnect(s *session, text, why string) {
 	}
 }
 
-// watchFailover tears down a framework that has stayed away for too long. A subscription that is
-// committed first makes that command fail.
+// watchFailover tears down a framework that has stayed away for too long. It waits for the outcome
+// of a subscription, which the row may show already.
 func (c *Core) watchFailover(f *framework) {
-	if f.row == nil || f.deadline == 0 || !c.due(f.deadline) {
+	if f.row == nil || f.deadline == 0 || f.pending > 0 || !c.due(f.deadline) {
 		return
 	}
 	f.deadline = 0

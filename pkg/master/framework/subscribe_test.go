@@ -202,3 +202,33 @@ func TestAFrameworkThatNeverLearnsItsIDIsTornDown(t *testing.T) {
 		}
 	})
 }
+
+func TestAnOldStreamThatEndsAsTheNewOneIsCommittedEndsNoFramework(t *testing.T) {
+	withLeader(t, func(t *testing.T, l *leader) {
+		old, slow := l.subscribe("", ""), make(chan struct{})
+		l.mu.Lock()
+		l.slow = slow
+		l.mu.Unlock()
+		next := l.try(subscribeCall(old.id, ""))
+		old.hangUp()
+		close(slow)
+		if settle(); l.removed(old) {
+			t.Fatal("it was torn down")
+		}
+		next.subscribed().run("a")
+	})
+}
+
+func TestAFrameworkLosesARoleWithItsUser(t *testing.T) {
+	withLeader(t, func(t *testing.T, l *leader) {
+		s := l.subscribe("", `"role":"dev"`, "User: ann")
+		u, _ := l.View().User("ann")
+		less := *u
+		less.Grants = []dcos.Grant{{Path: "/frameworks/other", Actions: []string{"write"}}}
+		l.Do(state.PutUser{User: less})
+		s.launch("a")
+		if u := s.updates("a LOST")[0]; u.GetReason().String() != "REASON_TASK_UNAUTHORIZED" {
+			t.Errorf("got %v", u)
+		}
+	})
+}
