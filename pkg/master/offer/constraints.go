@@ -39,6 +39,8 @@ const (
 	maxConstraints  = 1000
 	maxRegexpBytes  = 4096
 	maxInstructions = 100 // as in Mesos
+	// maxRanges bounds the memory of an expression: a class like \pL has hundreds.
+	maxRanges = 512
 )
 
 // Constraints select the nodes that a framework is offered in a role. They never
@@ -96,6 +98,13 @@ func compile(c Constraint) (compiled, error) {
 	}
 	if n := len(program.Inst); n > maxInstructions {
 		return compiled{}, fmt.Errorf("a regular expression of %d instructions, expected at most %d: split it over several groups", n, maxInstructions)
+	}
+	ranges := 0
+	for i := range program.Inst {
+		ranges += len(program.Inst[i].Rune) / 2
+	}
+	if ranges > maxRanges {
+		return compiled{}, fmt.Errorf("a regular expression with %d ranges of characters, expected at most %d: use simpler classes", ranges, maxRanges)
 	}
 	re, err := regexp.Compile(`^(?:` + c.Value + `)$`)
 	return compiled{c, re}, err

@@ -291,6 +291,7 @@ func TestConstraintsThatMesosRefusesAreRefused(t *testing.T) {
 		"no selector":     {{{Pseudo: true, Test: offer.Exists}}},
 		"bad expression":  {{{Field: "a", Test: offer.Matches, Value: "a)|(b"}}},
 		"huge expression": {{{Field: "a", Test: offer.NotMatches, Value: "a{500}"}}},
+		"huge classes":    {{{Field: "a", Test: offer.Matches, Value: `\pL{90}`}}},
 		"too many":        {slices.Repeat([]offer.Constraint{{Field: "a", Test: offer.Exists}}, 1001)},
 	} {
 		if _, err := offer.Compile(groups); !errors.Is(err, dcos.ErrInvalid) {
