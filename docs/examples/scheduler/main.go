@@ -5,6 +5,7 @@
 package main
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"log"
@@ -37,6 +38,9 @@ func main() {
 	if flag.NArg() != 1 {
 		log.Fatal("usage: scheduler [flags] COMMAND")
 	}
+	if *tasks < 1 {
+		log.Fatalf("-tasks: got %d, expected 1 or more", *tasks)
+	}
 	s := &scheduler{master: &master{url: *url}, role: *role, command: flag.Arg(0), running: map[string]int{}}
 	for part := range *tasks {
 		s.waiting = append(s.waiting, part+1)
@@ -62,7 +66,7 @@ func (s *scheduler) run() error {
 		case e, open := <-events:
 			switch {
 			case !open:
-				events, err = s.subscribeAgain()
+				events, err = s.subscribeAgain(interrupt)
 			case e.Type == "ERROR":
 				err = fmt.Errorf("the master says: %s", e.Error.Message)
 			default:
@@ -87,9 +91,13 @@ func (s *scheduler) subscribe() (<-chan event, error) {
 }
 
 // subscribeAgain waits for the masters to have a leader again.
-func (s *scheduler) subscribeAgain() (events <-chan event, err error) {
+func (s *scheduler) subscribeAgain(interrupt <-chan os.Signal) (events <-chan event, err error) {
 	for range 60 {
-		<-time.After(time.Second)
+		select {
+		case <-interrupt:
+			return nil, errors.New("interrupted without a master; the tasks end with the failover timeout")
+		case <-time.After(time.Second):
+		}
 		if events, err = s.subscribe(); err == nil {
 			break
 		}
