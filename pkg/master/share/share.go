@@ -22,6 +22,7 @@ import (
 type Tree struct {
 	view  state.View
 	idle  bool // see Idle
+	keeps bool // guarantees count
 	total amounts
 	root  Role // stands for the cluster
 	roles map[dcos.RoleID]*Role
@@ -53,10 +54,15 @@ type rank struct {
 	weighted float64 // dominant share over weight
 }
 
+// guaranteeLevel is the feature level from which guarantees count. Earlier
+// releases stored them without effect, and Apply ignores them below it too.
+const guaranteeLevel = 4
+
 // New returns the tree of a view.
 func New(v state.View) *Tree {
-	t := &Tree{view: v, total: amountsOf(v.Capacity()), roles: map[dcos.RoleID]*Role{}}
-	t.root = Role{tree: t, below: amountsOf(v.Promised(""))}
+	cluster, _ := v.Cluster()
+	t := &Tree{view: v, keeps: cluster.Level >= guaranteeLevel, total: amountsOf(v.Capacity()), roles: map[dcos.RoleID]*Role{}}
+	t.root = Role{tree: t, below: t.promised("")}
 	return t
 }
 
@@ -64,7 +70,7 @@ func New(v state.View) *Tree {
 // only limits bound its roles.
 func Idle(v state.View) *Tree {
 	t := New(v)
-	t.idle, t.root.below = true, amounts{}
+	t.idle, t.keeps, t.root.below = true, false, amounts{}
 	return t
 }
 
@@ -82,16 +88,25 @@ func (t *Tree) Role(id dcos.RoleID) *Role {
 	r.depth = r.parent.depth + 1
 	if info, ok := t.view.Role(id); ok {
 		r.weight, r.limit = float64(info.Weight)/1000, limitOf(info.Quota.Limit)
-		if !t.idle {
+		if t.keeps {
 			r.guarantee = amountsOf(info.Quota.Guarantee)
 		}
 	}
 	if !t.idle {
-		r.consumed, r.below = t.consumed(id), amountsOf(t.view.Promised(id))
+		r.consumed, r.below = t.consumed(id), t.promised(id)
 	}
 	r.updateRank()
 	t.roles[id] = r
 	return r
+}
+
+// promised returns what is kept free for the roles below one; "" stands for the
+// cluster.
+func (t *Tree) promised(id dcos.RoleID) amounts {
+	if !t.keeps {
+		return amounts{}
+	}
+	return amountsOf(t.view.Promised(id))
 }
 
 func (t *Tree) consumed(id dcos.RoleID) amounts {

@@ -242,3 +242,16 @@ func TestFairSharesDivideTheClusterAmongRolesWithWork(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestAStoredGuaranteeKeepsNothingFreeUntilTheUpgradeIsFinished(t *testing.T) {
+	t.Parallel()
+	for level, want := range map[uint64]int{3: 10, 4: 2} {
+		c := &cluster{t: t, view: state.New().View()}
+		c.must(state.InitCluster{Info: dcos.ClusterInfo{ID: "5ee70a5c-0000-4000-8000-000000000001", Name: "test", Level: level}}, putNode(node, set(10, 10)))
+		c.must(state.PutRole{Role: "a"})
+		c.quota("a", set(8, 8), 0)
+		if got := c.fill(map[dcos.RoleID]resource.Set{dcos.DefaultRole: set(1, 1)})[dcos.DefaultRole]; got != want {
+			t.Errorf("at level %d another role gets %d tasks, want %d", level, got, want)
+		}
+	}
+}
