@@ -172,7 +172,7 @@ func (c *Core) onExecutorCalled(now time.Time, ev ExecutorCalled) {
 		err = fmt.Errorf("%w: the executor has ended", dcos.ErrNotFound)
 	case call.Subscribe:
 		c.subscribe(now, t, ev.N, call)
-	case t.exec.stream == 0:
+	case t.exec.stream == 0 && (t.exec.delivered == 0 || t.exec.restarted): // one that has closed its stream may still report
 		err = fmt.Errorf("%w: the executor is not subscribed: send SUBSCRIBE first", dcos.ErrDenied)
 	case len(call.Updates) > 0:
 		err = c.takeUpdate(now, t, call.Updates[0])

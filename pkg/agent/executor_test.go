@@ -336,3 +336,18 @@ func TestMessagesForAnExecutorThatDoesNotReadAreDroppedButItsTasksAreNot(t *test
 		t.Error("the stream goes on although an event was dropped")
 	}
 }
+
+func TestAnExecutorThatHasClosedItsStreamCanStillReport(t *testing.T) {
+	t.Parallel()
+	x := newExecutorTrace(t, dcos.ExecutorLaunch{Checkpoint: true})
+	x.subscribe(nil)
+	x.give(given(1, "a"), given(2, "b"))
+	x.do(ExecutorLeft{Task: executorID, N: x.calls})
+	x.update("a", 1, dcos.MesosFinished)
+	x.expect("ack a", "a TASK_FINISHED")
+
+	x.restart() // its SUBSCRIBE may bring earlier updates
+	if err := x.call(ExecutorCall{Updates: []TaskUpdate{update("b", 2, dcos.MesosFinished)}}); !errors.Is(err, dcos.ErrDenied) {
+		t.Errorf("an update between a restart of the agent and SUBSCRIBE: %v", err)
+	}
+}
