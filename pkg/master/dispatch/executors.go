@@ -182,13 +182,18 @@ func (c *Core) updatedTask(from dcos.NodeID, st *dcos.Status) *dcos.FrameworkTas
 }
 
 // advances reports whether a status changes the state of its task. Of the updates of an
-// executor's task, which may go back and forth, only the first and the last do.
+// executor's task, which may go back and forth, only the first, the first TASK_RUNNING and
+// the last do.
 func (c *Core) advances(from dcos.NodeID, st *dcos.Status) bool {
 	if st.Update == nil {
 		return c.view.ChangesState(from, st)
 	}
 	m := c.updatedTask(from, st)
-	return m != nil && (st.Update.State.Terminal() || m.State() == dcos.MesosStaging && st.Update.State <= dcos.MesosRunning)
+	if m == nil {
+		return false
+	}
+	next := st.Update.State
+	return next.Terminal() || next == dcos.MesosStarting && m.State() == dcos.MesosStaging || next == dcos.MesosRunning && m.StartedAt == 0
 }
 
 // executorReports returns the updates among a node's statuses that the state can use.

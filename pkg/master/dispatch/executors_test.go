@@ -143,3 +143,26 @@ func TestOnlyAnExecutorsNodeSpeaksForItAndNoUpdateCountsTwice(t *testing.T) {
 		t.Errorf("to the framework: %v; to the executor: %v", up, down)
 	}
 }
+
+func TestAnExecutorThatReportsTooMuchDelaysNeitherAppsNorTheStartOfTasks(t *testing.T) {
+	t.Parallel()
+	r := newExecutorRig(t)
+	app := r.place("n", 1)[0]
+	r.launch("chatty", 1)
+	r.launch("new", 1)
+	r.report(1, r.status(app, 1, dcos.TaskRunning), r.update("chatty", 2, dcos.MesosRunning), r.update("new", 3, dcos.MesosStarting))
+	r.later(time.Second)
+	allows := func(st dcos.Status) bool { return r.core.allows(r.now, r.core.nodes["n"], &st) }
+	for range 2 * updateBurst {
+		allows(r.update("chatty", 4, dcos.MesosRunning))
+	}
+	if allows(r.update("chatty", 4, dcos.MesosRunning)) {
+		t.Error("the updates of an executor have no limit")
+	}
+	if !allows(r.status(app, 5, dcos.TaskRunning)) {
+		t.Error("the health of an app must wait")
+	}
+	if !allows(r.update("new", 6, dcos.MesosRunning)) {
+		t.Error("the first TASK_RUNNING of a task must wait")
+	}
+}

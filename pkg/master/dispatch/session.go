@@ -69,6 +69,7 @@ type node struct {
 	queued    map[uint64]bool // numbers of pending; nil while nothing is pending
 	inFlight  int             // length of the prefix of pending that is being proposed
 	updatesAt time.Time       // up to when its rate limit is used; see allows
+	reportsAt time.Time       // the same for the updates of executors
 
 	ended   []dcos.TaskID // tasks that ended after the view; see recordEnds
 	endedAt dcos.Index    // index that shows their end

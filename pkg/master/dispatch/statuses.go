@@ -33,18 +33,23 @@ func (c *Core) onReport(now time.Time, n *node, m wire.Report) {
 // allows reports whether a status may be proposed now. Statuses that advance a
 // task always may, since there are few. All others, such as changes of health, an
 // agent could send without end, and each one is an entry in the log of every
-// master. They are limited to a rate that normal agents never reach.
+// master. They are limited to a rate that normal agents never reach. Executors
+// may reach it, so their updates are counted apart from the health of apps.
 func (c *Core) allows(now time.Time, n *node, st *dcos.Status) bool {
 	if c.advances(n.id, st) {
 		return true
 	}
-	if n.updatesAt.After(now) {
+	used := &n.updatesAt
+	if st.Update != nil {
+		used = &n.reportsAt
+	}
+	if used.After(now) {
 		return false
 	}
-	if full := now.Add(-updateBurst * updateEvery); n.updatesAt.Before(full) {
-		n.updatesAt = full
+	if full := now.Add(-updateBurst * updateEvery); used.Before(full) {
+		*used = full
 	}
-	n.updatesAt = n.updatesAt.Add(updateEvery)
+	*used = used.Add(updateEvery)
 	return true
 }
 
