@@ -26,7 +26,7 @@ import (
 type Files interface {
 	ReadDir(id dcos.TaskID, name string) ([]sandbox.Entry, error)
 	OpenFile(id dcos.TaskID, name string) (*os.File, error)
-	List() ([]dcos.TaskID, error)
+	ListWithContainers() ([]dcos.TaskID, error)
 	Dir(id dcos.TaskID) string
 }
 
@@ -133,7 +133,7 @@ func (a *agentServer) virtualPath(text string) string {
 	if !strings.HasPrefix(text, top) {
 		return text
 	}
-	ids, _ := a.Files.List() // without it the path is not found
+	ids, _ := a.Files.ListWithContainers() // without it the path is not found
 	out, longest := text, 0
 	for _, id := range ids { // a container's sandbox is inside that of its pod
 		dir := a.Files.Dir(id)
@@ -146,7 +146,7 @@ func (a *agentServer) virtualPath(text string) string {
 
 // sandboxes answers with the directory of each sandbox.
 func (a *agentServer) sandboxes(w http.ResponseWriter) error {
-	ids, err := a.Files.List()
+	ids, err := a.Files.ListWithContainers()
 	if err != nil {
 		return err
 	}

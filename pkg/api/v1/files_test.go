@@ -192,6 +192,29 @@ func TestFilesAnswerAsInMesos(t *testing.T) {
 	}
 }
 
+// Mesos' clients know only the containers of a pod, as tasks.
+func TestDebugShowsTheContainersOfAPod(t *testing.T) {
+	t.Parallel()
+	const pod, member = "p.instance-1._app.1", "p.instance-1.c.1"
+	logs := newLogs(t, pod, "")
+	dir, err := logs.Create(member, "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(filepath.Join(dir, "result"), []byte("42"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	h := apitest.Handler(apitest.Admin(), AgentRoutes(AgentConfig{Node: "n1", Cluster: "c1", Logs: logs, Files: logs.Sandboxes, Log: apitest.Quiet()}))
+	var dirs map[string]string
+	if err := json.Unmarshal(apitest.Do(h, "GET", "/agent/n1/files/debug", "").Body.Bytes(), &dirs); err != nil {
+		t.Fatal(err)
+	}
+	shown := dirs["/slaves/n1/frameworks/c1/executors/"+member+"/runs/"+member]
+	if w := apitest.Do(h, "GET", "/agent/n1/files/download?path="+shown+"/result", ""); w.Body.String() != "42" {
+		t.Errorf("download from %v: %d %s", dirs, w.Code, w.Body)
+	}
+}
+
 func TestTheDirectoryThatDebugShowsCanBeBrowsedAndDownloaded(t *testing.T) {
 	t.Parallel()
 	logs := newLogs(t, "t.1", "one\n")
