@@ -78,11 +78,17 @@ func frameworkTaskMessage(v state.View, f *dcos.Framework, t *dcos.FrameworkTask
 	return out
 }
 
-// agentInfo is convert.AgentInfo with the port that /state shows.
+// agentInfo is convert.AgentInfo with the port that /state shows. It always has a domain, if only
+// one of empty names: `task list` of DC/OS' command line crashes without one.
 func (c *scene) agentInfo(n *dcos.Node) *mesospb.AgentInfo {
 	info := convert.AgentInfo(n)
 	port, _ := c.agentAddress(n)
 	info.Port = new(int32(port))
+	if info.Domain == nil {
+		info.Domain = &mesospb.DomainInfo{FaultDomain: &mesospb.DomainInfo_FaultDomain{
+			Region: &mesospb.DomainInfo_FaultDomain_RegionInfo{Name: new("")}, Zone: &mesospb.DomainInfo_FaultDomain_ZoneInfo{Name: new("")},
+		}}
+	}
 	return info
 }
 

@@ -155,3 +155,13 @@ func TestAnAgentThatIsGoneCannotReturn(t *testing.T) { // scenario 79
 		})
 	}
 }
+
+func TestAnAgentWithoutRegionAndZoneHasAnEmptyDomain(t *testing.T) {
+	t.Parallel()
+	w, n := newOperatorWorld(t), apitest.Node("n3")
+	n.Region, n.Zone = "", ""
+	w.Do(state.PutNode{Node: n})
+	if d := w.agent("n3").AgentInfo.Domain.GetFaultDomain(); d.GetRegion() == nil || d.GetZone() == nil || d.Region.GetName()+d.Zone.GetName() != "" {
+		t.Errorf("got the domain %v", d)
+	}
+}
