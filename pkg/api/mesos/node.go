@@ -3,6 +3,7 @@ package mesos
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -41,9 +42,9 @@ var (
 // older /slave/NODE.
 func NodeRoutes(c Config, agents Agents) api.Dialect {
 	s := &nodeServer{&server{Config: c}, agents}
-	d := api.Dialect{Name: "mesos agents", WriteError: writeError}
+	d := api.Dialect{Name: "mesos agents", WriteError: api.WriteProblem}
 	add := func(r api.Route, h func(http.ResponseWriter, *visit) error, names ...string) {
-		r.Handler = api.Handle(c.Log, writeError, func(w http.ResponseWriter, r *http.Request) error {
+		r.Handler = api.Handle(c.Log, writeNodeError, func(w http.ResponseWriter, r *http.Request) error {
 			q, err := s.visit(r)
 			if err != nil {
 				return err
@@ -76,6 +77,18 @@ func NodeRoutes(c Config, agents Agents) api.Dialect {
 		return nil
 	}, "metrics/snapshot")
 	return d
+}
+
+// writeNodeError writes a mistake in a call as an agent would. The master's own refusals are
+// problem documents, whose codes and hints dcos' clients read.
+func writeNodeError(w http.ResponseWriter, r *http.Request, err error) {
+	for _, kind := range []error{errMedia, errAccept, dcos.ErrInvalid, api.ErrTooLarge} {
+		if errors.Is(err, kind) {
+			writeError(w, r, err)
+			return
+		}
+	}
+	api.WriteProblem(w, r, err)
 }
 
 // visit is a request for one node.

@@ -139,3 +139,21 @@ func TestEachCallToAnAgentNeedsItsOwnPermission(t *testing.T) {
 		}
 	}
 }
+
+func TestAMastersOwnRefusalsForAnAgentAreProblemDocuments(t *testing.T) {
+	t.Parallel()
+	admin, _, _, _ := busyNode(t, apitest.Admin())
+	nobody, _, _, _ := busyNode(t, api.Trusted{ID: "u", Kind: auth.KindUser})
+	for what, w := range map[string]*httptest.ResponseRecorder{
+		"files without the grant":   toNode(nobody, "files/browse?path=/tasks/x"),
+		"a session without a grant": toNode(nobody, `{"type":"WAIT_CONTAINER"}`),
+		"an unknown node":           apitest.Do(admin, "GET", "/agent/n9/files/debug", ""),
+	} {
+		if w.Header().Get("Content-Type") != "application/problem+json" {
+			t.Errorf("%s: %d %s", what, w.Code, w.Body)
+		}
+	}
+	if w := toNode(admin, "{"); w.Code != http.StatusBadRequest {
+		t.Errorf("a malformed call: %d %s", w.Code, w.Body)
+	}
+}
