@@ -270,7 +270,16 @@ func (s *Sandboxes) ListWithContainers() ([]dcos.TaskID, error) {
 
 // root opens a task's directory. No name in it leads out of the returned root.
 func (s *Sandboxes) root(id dcos.TaskID) (*os.Root, error) {
-	r, err := os.OpenRoot(s.Dir(id))
+	r, err := os.OpenRoot(s.Dir(id.Row()))
+	if err == nil && id.Row() != id {
+		// Readers name the id. If its row is no pod, a task may have put a link here.
+		pod := r
+		defer pod.Close()
+		name := filepath.Base(s.Dir(id))
+		if r, err = pod.OpenRoot(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return nil, s.pathError(id, name, err)
+		}
+	}
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("sandbox of %s: %w: it was removed or the task never ran on this node", id, dcos.ErrNotFound)
 	}
