@@ -143,16 +143,26 @@ func (g *group) frameworkMemory(ctx context.Context, row string) (figure, error)
 		}
 	}
 	defer closeAll()
-	var running, offers atomic.Int64
+	var running, offers, lost atomic.Int64
 	each := g.b.instances / g.b.frameworks
 	for i := range g.b.frameworks {
 		c := newMesosClient(ctx, 1024)
 		clients = append(clients, c)
 		countRunning(c, &running)
+		count, wanted := c.update, each
+		c.update = func(s *mesospb.TaskStatus) {
+			if s.GetReason() != mesospb.TaskStatus_REASON_INVALID_OFFERS {
+				count(s)
+				return
+			}
+			lost.Add(1)
+			wanted++
+			c.call(schedulerpb.Call_REVIVE, &schedulerpb.Call{})
+		}
 		c.offer = func(o *mesospb.Offer) {
 			switch offers.Add(1); {
-			case c.tasks < each:
-				c.launch(o, min(5, each-c.tasks), nil)
+			case c.tasks < wanted:
+				c.launch(o, min(5, wanted-c.tasks), nil)
 			case i%2 == 0:
 				c.decline(o, nil)
 			}
@@ -180,8 +190,8 @@ func (g *group) frameworkMemory(ctx context.Context, row string) (figure, error)
 	}
 	took := time.Since(from)
 	peak, err := procBytes(pid, "status", "VmHWM:")
-	note := fmt.Sprintf("peak %s MB; %s offers a second, for %s %% of a core",
-		number(peak/1e6), number(float64(offers.Load()-offered)/took.Seconds()), number(100*float64(cpuOf(pid)-cpu)/float64(took)))
+	note := fmt.Sprintf("peak %s MB; %d tasks lost a race; then %s offers a second, for %s %% of a core",
+		number(peak/1e6), lost.Load(), number(float64(offers.Load()-offered)/took.Seconds()), number(100*float64(cpuOf(pid)-cpu)/float64(took)))
 	closeAll()
 	return summarize(row, sizes, note), errors.Join(err, g.awaitEmpty(ctx))
 }

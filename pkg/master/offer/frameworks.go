@@ -133,7 +133,8 @@ func (c *Core) configure(f *framework, info Framework) {
 	for _, role := range info.Roles {
 		m, known := old[role]
 		if delete(old, role); !known {
-			m = &member{f: f, role: role, suppressed: true}
+			// Members begin at different nodes, so that those who answer late seldom meet.
+			m = &member{f: f, role: role, suppressed: true, cursor: len(c.members) * 257 % max(1, len(c.slots))}
 			c.members = append(c.members, m)
 		}
 		f.members = append(f.members, m)
