@@ -100,6 +100,8 @@ linters:
       - path: ^(cmd|integration/tools)/
         linters: [forbidigo]
         text: fmt\.Print
+      - path: ^docs/examples/ # programs of their own
+        linters: [forbidigo]
 formatters:
   enable: [gofumpt]
   exclusions:

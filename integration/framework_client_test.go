@@ -203,7 +203,7 @@ func (s *mesosScheduler) next(kind string, matches func(mesosEvent) bool) (found
 			s.events = slices.Delete(s.events, i, i+1)
 			return nil
 		}
-		err := errors.New("other events:")
+		err := errors.New("there are other events")
 		for _, e := range s.events[max(0, len(s.events)-10):] {
 			err = fmt.Errorf("%w\n%.600s", err, e.Raw)
 		}

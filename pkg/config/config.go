@@ -162,8 +162,13 @@ func (c *Config) Check(role string) error {
 		key  string
 		port int
 	}{
-		{"api_port", c.APIPort}, {"peer_port", c.PeerPort}, {"agent_port", c.AgentPort}, {"gossip_port", c.GossipPort},
-		{"mesos_port", c.MesosPort}, {"marathon_port", c.MarathonPort}, {"mesos_agent_port", c.MesosAgentPort},
+		{"api_port", c.APIPort},
+		{"peer_port", c.PeerPort},
+		{"agent_port", c.AgentPort},
+		{"gossip_port", c.GossipPort},
+		{"mesos_port", c.MesosPort},
+		{"marathon_port", c.MarathonPort},
+		{"mesos_agent_port", c.MesosAgentPort},
 	} {
 		if p.port < 0 || p.port > 65535 {
 			fault(p.key, "got %d, expected a port from 0 to 65535", p.port)

@@ -49,16 +49,22 @@ func TestJSONIsReadAsClientsSendIt(t *testing.T) {
 		into       proto.Message
 		sent, want string
 	}{
-		{&mesospb.FrameworkInfo{}, `{"user":"","name":7,"roles":"eng","checkpoint":"true","failover_timeout":"10","id":null,"labels":null,"offer_filters":null}`,
-			`{"user":"","name":"7","failover_timeout":10.0,"checkpoint":true,"roles":["eng"]}`},
-		{&mesospb.FrameworkInfo{}, ` {"user":"u", "name":"n", "more":[{"a":"]}\""}, 1e3], "capabilities":{"type":"NEXT_YEAR"}, "webuiUrl":"x", "roles":[null]} `,
-			`{"user":"u","name":"n","failover_timeout":0.0,"checkpoint":false,"webui_url":"x","capabilities":[{}]}`},
+		{
+			&mesospb.FrameworkInfo{}, `{"user":"","name":7,"roles":"eng","checkpoint":"true","failover_timeout":"10","id":null,"labels":null,"offer_filters":null}`,
+			`{"user":"","name":"7","failover_timeout":10.0,"checkpoint":true,"roles":["eng"]}`,
+		},
+		{
+			&mesospb.FrameworkInfo{}, ` {"user":"u", "name":"n", "more":[{"a":"]}\""}, 1e3], "capabilities":{"type":"NEXT_YEAR"}, "webuiUrl":"x", "roles":[null]} `,
+			`{"user":"u","name":"n","failover_timeout":0.0,"checkpoint":false,"webui_url":"x","capabilities":[{}]}`,
+		},
 		{&mesospb.Value_Range{}, `{"begin":"31000","end":31001.0}`, `{"begin":31000,"end":31001}`},
 		{&mesospb.DurationInfo{}, `{"nanoseconds":1.5e9}`, `{"nanoseconds":1500000000}`},
 		{&mesospb.Secret_Value{}, `{"data":"-_8"}`, `{"data":"+/8="}`},
 		{&mesospb.Secret_Value{}, `{"data":"aGk=\n"}`, `{"data":"aGk="}`},
-		{&masterpb.Call_DrainAgent{}, `{"agent_id":{"value":"a"},"max_grace_period":"600.5s"}`,
-			`{"agent_id":{"value":"a"},"max_grace_period":{"seconds":600,"nanos":500000000},"mark_gone":false}`},
+		{
+			&masterpb.Call_DrainAgent{}, `{"agent_id":{"value":"a"},"max_grace_period":"600.5s"}`,
+			`{"agent_id":{"value":"a"},"max_grace_period":{"seconds":600,"nanos":500000000},"mark_gone":false}`,
+		},
 		{&schedulerpb.Call{}, `{"type":5}`, `{"type":"REVIVE"}`},
 	} {
 		if err := mesos.JSON.Unmarshal([]byte(c.sent), c.into); err != nil {

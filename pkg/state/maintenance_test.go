@@ -90,8 +90,11 @@ func TestBadMaintenanceChangesNothing(t *testing.T) {
 		scheduleOf(down, dcos.MachineID{Hostname: "a b"}), scheduleOf(down, dcos.MachineID{Hostname: strings.Repeat("x", dcos.MaxName+1)}),
 		scheduleOf(make([]dcos.MachineID, MaxScheduledMachines+1)...),
 		during(dcos.Maintenance{DurationNanos: -1, Ends: true}), during(dcos.Maintenance{StartNanos: 1, DurationNanos: math.MaxInt64, Ends: true}),
-		StartMaintenance{}, StartMaintenance{Machines: []dcos.MachineID{up, down}}, StartMaintenance{Machines: []dcos.MachineID{up, {Hostname: "unknown"}}},
-		StopMaintenance{}, StopMaintenance{Machines: []dcos.MachineID{down, up}},
+		StartMaintenance{},
+		StartMaintenance{Machines: []dcos.MachineID{up, down}},
+		StartMaintenance{Machines: []dcos.MachineID{up, {Hostname: "unknown"}}},
+		StopMaintenance{},
+		StopMaintenance{Machines: []dcos.MachineID{down, up}},
 	} {
 		c.refuse(dcos.ErrInvalid, cmd)
 	}

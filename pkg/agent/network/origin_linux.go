@@ -63,10 +63,11 @@ func attribute(b []byte, path ...uint16) []byte {
 	if len(path) == 0 {
 		return b
 	}
+	first, rest := path[0], path[1:]
 	d, err := netlink.NewAttributeDecoder(b)
 	for err == nil && d.Next() {
-		if d.Type() == path[0] {
-			return attribute(d.Bytes(), path[1:]...)
+		if d.Type() == first {
+			return attribute(d.Bytes(), rest...)
 		}
 	}
 	return nil

@@ -82,8 +82,10 @@ func echo(who api.Authenticator) http.Handler {
 		fmt.Fprintf(w, "%s as %s", r.URL.Path, api.PrincipalOf(r.Context()).ID)
 	}
 	for _, path := range []string{"/mesos/state", "/v2/apps", "/dcos/v1/users", "/agent/{node}/state"} {
-		d.Routes = append(d.Routes, api.Route{Pattern: path, Access: api.LoggedIn, Handler: answer, Method: http.MethodGet,
-			Doc: api.Doc{Summary: "Echo", Answers: api.JSON(http.StatusOK, "")}})
+		d.Routes = append(d.Routes, api.Route{
+			Pattern: path, Access: api.LoggedIn, Handler: answer, Method: http.MethodGet,
+			Doc: api.Doc{Summary: "Echo", Answers: api.JSON(http.StatusOK, "")},
+		})
 	}
 	d.Routes = append(d.Routes, api.Route{Pattern: "/mesos/version", Access: api.Public, Handler: answer})
 	return apitest.Unchecked(who, d)

@@ -98,6 +98,9 @@ func (s *server) putRole(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return fmt.Errorf("role %s: %w", id, err)
 	}
+	if err := s.State.Try(r, state.PutRole{Role: id, Weight: weight}); err != nil { // alone, its error is in the user's words
+		return err
+	}
 	would, force := fmt.Sprintf("create role %s with %s", id, settingWords(weight, quota)), in.Force
 	if old, ok := s.State.Feed.View().Role(id); ok {
 		would = fmt.Sprintf("give role %s %s; it has %s", id, settingWords(weight, quota), settingWords(old.Weight, old.Quota))

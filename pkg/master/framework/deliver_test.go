@@ -27,8 +27,8 @@ func TestAnUpdateIsRepeatedUntilItIsAcknowledgedAndHoldsBackTheNext(t *testing.T
 		l.report(s, "a", dcos.TaskRunning)
 		l.report(s, "a", dcos.TaskFinished)
 		pass(time.Second / 2)
-		for _, wait := range []time.Duration{10, 20, 40, 80, 160, 320, 600, 600} {
-			pass(wait*time.Second - 2*time.Second)
+		for _, wait := range []int{10, 20, 40, 80, 160, 320, 600, 600} {
+			pass(time.Duration(wait-2) * time.Second)
 			s.updates("")
 			pass(2 * time.Second)
 			s.updates("a STARTING")

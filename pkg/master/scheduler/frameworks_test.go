@@ -35,7 +35,12 @@ func TestSchedulerTakesOnlyWhatOffersLeaveAndSaysWhatItLacks(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
 		done := make(chan error)
 		go func() { done <- s.Run(ctx) }()
-		defer func() { stop(); <-done }()
+		defer func() {
+			stop()
+			if err := <-done; err != nil {
+				t.Error(err)
+			}
+		}()
 
 		leave(1, 2) // before its loop begins
 		defer c.lead(ctx)()

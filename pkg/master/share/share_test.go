@@ -105,7 +105,8 @@ func TestGreedyRolesGetWhatTheirWeightsAndQuotasGiveThem(t *testing.T) {
 		{"scenario 36, equal weights", func(*cluster) {}, map[dcos.RoleID]resource.Set{"a": one, "b": one}, "map[a:45 b:45]"},
 		{
 			"scenario 36, two to one", func(c *cluster) { c.must(state.PutRole{Role: "a", Weight: 2000}) },
-			map[dcos.RoleID]resource.Set{"a": one, "b": one}, "map[a:60 b:30]",
+			map[dcos.RoleID]resource.Set{"a": one, "b": one},
+			"map[a:60 b:30]",
 		},
 		{"the dominant resource counts", func(*cluster) {}, map[dcos.RoleID]resource.Set{"a": set(1, 4), "b": set(3, 1)}, "map[a:30 b:20]"},
 		{"a role without settings has weight 1", func(*cluster) {}, map[dcos.RoleID]resource.Set{"a": one, "new/deep": one}, "map[a:45 new/deep:45]"},
@@ -116,11 +117,13 @@ func TestGreedyRolesGetWhatTheirWeightsAndQuotasGiveThem(t *testing.T) {
 		{"a guarantee above the share", func(c *cluster) { c.quota("a", set(80, 0), 0) }, map[dcos.RoleID]resource.Set{"a": one, "b": one}, "map[a:80 b:10]"},
 		{
 			"a guarantee within a limit", func(c *cluster) { c.quota("a", set(6, 0), 10); c.quota("a/x", set(6, 0), 0) },
-			map[dcos.RoleID]resource.Set{"a/y": one}, "map[a/y:4]",
+			map[dcos.RoleID]resource.Set{"a/y": one},
+			"map[a/y:4]",
 		},
 		{
 			"more is guaranteed than there is", func(c *cluster) { c.quota("a", set(90, 0), 0); c.quota("b", set(90, 0), 0) },
-			map[dcos.RoleID]resource.Set{"*": one, "a": one, "b": one}, "map[a:45 b:45]",
+			map[dcos.RoleID]resource.Set{"*": one, "a": one, "b": one},
+			"map[a:45 b:45]",
 		},
 	} {
 		c := newCluster(t, set(90, 180), "a", "a/x", "a/y", "b")
