@@ -29,19 +29,19 @@ func (s *server) frameworkMetrics(ctx context.Context, x *exposition, v state.Vi
 		x.add("dcos_framework_allocated_memory_bytes", "Memory that the framework's tasks and executors reserve.", useTotal(use.Holds).Mem, who)
 	}
 	count := func(name, help string, n uint64, labels string) {
-		x.metric("dcos_framework_"+name+"_total", "counter", help).sample("", float64(n), labels)
+		x.metric(name, "counter", help).sample("", float64(n), labels)
 	}
 	for kind, n := range all.Totals.Calls[1:] {
-		count("calls", "Calls of schedulers, by type.", n, labels("type", schedulerpb.Call_Type(kind+1).String()))
+		count("dcos_framework_calls_total", "Calls of schedulers, by type.", n, labels("type", schedulerpb.Call_Type(kind+1).String()))
 	}
 	for i, n := range all.Totals.Events[1:] {
 		if kind := schedulerpb.Event_Type(i + 1); kind != schedulerpb.Event_HEARTBEAT {
-			count("events", "Events for schedulers, by type.", n, labels("type", kind.String()))
+			count("dcos_framework_events_total", "Events for schedulers, by type.", n, labels("type", kind.String()))
 		}
 	}
-	count("refused_calls", "Well-formed calls that were answered with an error.", all.Totals.Refused, "")
-	count("rejected_tasks", "Tasks that were accepted and not launched.", all.Totals.Rejected, "")
-	count("repeated_updates", "Updates that were sent again for lack of an acknowledgement.", all.Totals.Repeated, "")
-	count("lost_messages", "Messages between schedulers and executors that the master has dropped.", all.Totals.LostMessages, "")
-	count("overflows", "Streams that were closed because they were not read.", all.Totals.Overflows, "")
+	count("dcos_framework_refused_calls_total", "Well-formed calls that were answered with an error.", all.Totals.Refused, "")
+	count("dcos_framework_rejected_tasks_total", "Tasks that were accepted and not launched.", all.Totals.Rejected, "")
+	count("dcos_framework_repeated_updates_total", "Updates that were sent again for lack of an acknowledgement.", all.Totals.Repeated, "")
+	count("dcos_framework_lost_messages_total", "Messages between schedulers and executors that the master has dropped.", all.Totals.LostMessages, "")
+	count("dcos_framework_overflows_total", "Streams that were closed because they were not read.", all.Totals.Overflows, "")
 }
