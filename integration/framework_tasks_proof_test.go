@@ -7,22 +7,25 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 )
 
-// offerWith takes offers until one has a text in the JSON of its resources.
-func (s *mesosScheduler) offerWith(text string) mesosOffer {
+// offerWith takes offers until one has all texts in the JSON of its resources. As in Mesos, what is
+// freed while an offer is outstanding comes in an offer of its own.
+func (s *mesosScheduler) offerWith(texts ...string) mesosOffer {
 	s.t.Helper()
 	for range 100 {
 		o := s.offer()
-		if b, _ := json.Marshal(o.Resources); strings.Contains(string(b), text) { // they came as JSON
+		b, _ := json.Marshal(o.Resources) // they came as JSON
+		if !slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(string(b), text) }) {
 			return o
 		}
 		s.call("DECLINE", mesosObject{"offer_ids": []mesosID{o.ID}, "filters": mesosObject{"refuse_seconds": 0.2}})
 	}
-	s.t.Fatalf("no offer has %s", text)
+	s.t.Fatalf("no offer has %q", texts)
 	return mesosOffer{}
 }
 
@@ -61,7 +64,7 @@ func TestFrameworkVolumesOutliveTheirTasksAndTheMachine(t *testing.T) {
 	mount := func(at string) string {
 		return `"volumes":[{"mode":"RW","container_path":"` + at + `","source":{"type":"SANDBOX_PATH","sandbox_path":{"type":"PARENT","path":"data"}}}]`
 	}
-	o = s.offerWith("books")
+	o = s.offerWith("books", "cpus", "mem")
 	s.accept(o, launchGroup("e", objectOf(t, takes),
 		o.taskWith(t, "read", "grep -qx first /books/book && echo second > /books/next", `"container":{"type":"MESOS","mesos":{"image":{"type":"DOCKER","docker":{"name":"busybox:1"}}},`+mount("/books")+`}`),
 		o.taskWith(t, "wait", "until test -e here/last; do sleep 0.1; done", `"container":{"type":"MESOS",`+mount("here")+`}`)))

@@ -75,6 +75,7 @@ func TestEachFormatOfResourcesReadsBack(t *testing.T) {
 	}
 }
 
+// Scenario 26.
 func TestAnOfferHasOnlyWhatItsFrameworkUnderstands(t *testing.T) {
 	t.Parallel()
 	offer := func(can dcos.Capabilities) string {
