@@ -77,6 +77,7 @@ race: ## unit tests, the long ones too, all with the race detector
 
 sim: build ## the simulator over SEEDS fixed seeds, with some planted BUGS
 	bin/dcos sim --seeds $(SEEDS)
+	go test -tags '$(TAGS)' -run '^TestFramework' ./pkg/sim
 	bin/dcos sim --mutant $(BUGS)
 
 hunt: build ## the simulator over 1,000 seeds that are new each time, with every planted bug

@@ -31,7 +31,7 @@ func TestMistakesHaveTheirExitCodesAndSayWhatToDo(t *testing.T) {
 		{exitUsage, "", "marathn", []string{"Try: dcos marathon"}},
 		{exitUsage, "", "marathon app lst", []string{"Try: dcos marathon app list"}},
 		{exitUsage, "", "task lst --help", []string{`unknown command "lst"`, "Try: dcos task list"}},
-		{exitUsage, "", "quota --help", []string{`unknown command "quota"`}},
+		{exitUsage, "", "calico --help", []string{`unknown command "calico"`}},
 		{exitUsage, "", "help task lst", []string{`unknown command "lst"`, "Try: dcos task list"}},
 		{exitUsage, "", "events --lines many", []string{`--lines "many": expected a whole number` + "\n"}},
 		{exitUsage, "", "events --lines 99999999999999999999", []string{"at most 18 digits"}},

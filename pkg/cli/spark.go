@@ -186,7 +186,7 @@ func sparkLog(e *Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if k.Node == "" && l.Follow && !sparkJobOver(&s) {
+		if k.State != "running" && !endedStates[k.State] && l.Follow && !sparkJobOver(&s) { // it may have no sandbox yet
 			r := submission{e: e, api: api, id: s.ID}
 			if err := r.begin(ctx); err != nil {
 				return err

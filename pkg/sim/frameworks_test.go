@@ -1,3 +1,7 @@
+// Contests have no goroutines and take minutes with the race detector. `make sim` runs them.
+
+//go:build !race
+
 package sim
 
 import (
