@@ -50,6 +50,9 @@ func TestFrameworkVolumesOutliveTheirTasksAndTheMachine(t *testing.T) {
 	s.accept(o, operation("RESERVE", "resources", disk+"}"), operation("CREATE", "volumes", volume),
 		mesosObject{"type": "LAUNCH", "launch": mesosObject{"task_infos": []mesosObject{o.taskWith(t, "write", "echo first > data/book && sync data/book data", takes)}}})
 	s.reaches("write", "TASK_FINISHED")
+	o = s.offerWith("cpus", "mem")
+	s.launch(o, o.task("witness", "sleep 600")) // its loss shows that the master knows of the reboot
+	s.reaches("witness", "TASK_RUNNING")
 
 	if err := agent.PowerOff(); err != nil {
 		t.Fatal(err)
@@ -57,9 +60,7 @@ func TestFrameworkVolumesOutliveTheirTasksAndTheMachine(t *testing.T) {
 	if err := agent.Boot(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if err := c.waitHealthy(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	s.reaches("witness", "TASK_LOST")
 	// The executor has the volume, and its tasks reach it through the executor's sandbox.
 	mount := func(at string) string {
 		return `"volumes":[{"mode":"RW","container_path":"` + at + `","source":{"type":"SANDBOX_PATH","sandbox_path":{"type":"PARENT","path":"data"}}}]`
