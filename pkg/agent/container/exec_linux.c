@@ -40,10 +40,12 @@ static int kill_rest(const char *group, pid_t child, struct pollfd *end) {
 	int status = SIGKILL, held = 1, st;
 	snprintf(procs, sizeof procs, "%s/cgroup.procs", group);
 	for (int n = 0; n < 200; n++) {
+		// Asked first: only a program that has ended has handed its children to this process.
+		int ended = poll(end, 1, 0) > 0;
 		for (pid_t pid; (pid = waitpid(-1, &st, WNOHANG)) > 0;)
 			if (pid == child) status = st, held = 0;
 		int remaining = shim_kill_children() + (*group ? shim_kill_listed(procs) : 0);
-		if (held && remaining == 1 && poll(end, 1, 0) > 0) remaining = 0;
+		if (held && ended && remaining == 1) remaining = 0;
 		if (remaining == 0 && (!*group || rmdir(group) == 0 || errno != EBUSY)) break;
 		usleep(n < 20 ? 1000 : 50000);
 	}
