@@ -49,6 +49,8 @@ type Spec struct {
 	Files []LaunchFile `cbor:"120,keyasint,omitempty"`
 	// SecretEnv holds variables that must not be written to a disk. They win over Env.
 	SecretEnv map[string]string `cbor:"185,keyasint,omitempty"`
+	// BestEffort lets the task have only the CPU time and memory that others leave.
+	BestEffort bool `cbor:"260,keyasint,omitempty"`
 }
 
 // Limits bounds a task on its node; 0 means unlimited.

@@ -50,6 +50,8 @@ func (d *decoder) body(f field) (Msg, error) {
 				if f.u <= uint64(PortClosed) {
 					m.Port = Port(f.u)
 				}
+			case 260:
+				m.Measure = f.u != 0
 			}
 			return nil
 		})
@@ -268,6 +270,14 @@ func (d *decoder) usage(u *Usage, f field) error {
 		if i := int(f.num) - 1; i < len(to) {
 			*to[i] = int64(f.u)
 		}
+		switch f.num {
+		case 260:
+			u.Lend.CPUMilli = int64(f.u)
+		case 261:
+			u.Lend.MemBytes = int64(f.u)
+		case 262:
+			u.Lend.Known = f.u != 0
+		}
 		u.Net.set(f)
 		return nil
 	})
@@ -282,6 +292,12 @@ func (d *decoder) appUse(a *AppUse, f field) error {
 			a.CPUMilli = int64(f.u)
 		case 3:
 			a.MemBytes = int64(f.u)
+		case 260:
+			a.Tasks = int64(f.u)
+		case 261:
+			a.PeakCPUMilli = int64(f.u)
+		case 262:
+			a.PeakMemBytes = int64(f.u)
 		}
 		a.Net.set(f)
 		return nil

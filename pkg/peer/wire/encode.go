@@ -138,6 +138,7 @@ func appendMsg(b []byte, m Msg) ([]byte, error) {
 			e.int(2, m.BeatMillis)
 			e.uint(3, m.Lease)
 			e.uint(4, uint64(m.Port))
+			e.bool(260, m.Measure)
 		})
 	case ProbeAsk:
 		e.msg(numProbeAsk, func(e *encoder) { e.uint(1, m.ID); e.str(2, m.Target) })
@@ -234,6 +235,9 @@ func encodeBeat(e *encoder, m Beat) {
 			e.int(protowire.Number(i+1), v)
 		}
 		encodeNet(e, u.Net)
+		e.int(260, u.Lend.CPUMilli)
+		e.int(261, u.Lend.MemBytes)
+		e.bool(262, u.Lend.Known)
 	})
 	e.bool(140, m.Measured)
 	for _, a := range m.Apps {
@@ -242,6 +246,9 @@ func encodeBeat(e *encoder, m Beat) {
 			e.int(2, a.CPUMilli)
 			e.int(3, a.MemBytes)
 			encodeNet(e, a.Net)
+			e.int(260, a.Tasks)
+			e.int(261, a.PeakCPUMilli)
+			e.int(262, a.PeakMemBytes)
 		})
 	}
 	for _, v := range m.Destroyed {

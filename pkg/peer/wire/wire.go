@@ -156,6 +156,9 @@ type (
 		Lease uint64
 		// Port is the state of the agent's own port as seen by the master.
 		Port Port
+		// Measure asks for fresh Apps in the next beat, because an app on the node
+		// scales by them.
+		Measure bool
 	}
 	// ProbeAsk asks an agent to probe another machine.
 	ProbeAsk struct {
@@ -211,6 +214,15 @@ type Usage struct {
 	DiskTotal int64
 	LoadMilli int64
 	Net       NetUse
+	Lend      Lend
+}
+
+// Lend is how much all best-effort tasks of a node may have together, including
+// those that run there already.
+type Lend struct {
+	CPUMilli int64
+	MemBytes int64
+	Known    bool // the agent measures its tasks; zero then means that it lends nothing
 }
 
 // NetUse is the traffic of a node or an app, in bytes per second.
@@ -225,6 +237,12 @@ type AppUse struct {
 	CPUMilli int64
 	MemBytes int64
 	Net      NetUse // of the tasks that have a network of their own
+	// Tasks is the number of tasks in the sums. Tasks without a measurement are in
+	// neither. Earlier agents send 0, and no peaks.
+	Tasks int64
+	// The most that any one task used at a sample since the last report.
+	PeakCPUMilli int64
+	PeakMemBytes int64
 }
 
 func (Hello) isMsg()       {}
