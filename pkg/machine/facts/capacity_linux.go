@@ -146,39 +146,9 @@ func cgroupMemory() (int64, bool) {
 // override replaces the resources that the configuration names, as in
 // "cpus:4;mem:8192;ports:[31000-32000]".
 func override(s resource.Set, text string) (resource.Set, error) {
-	for _, part := range strings.Split(text, ";") {
-		if part = strings.TrimSpace(part); part == "" {
-			continue
-		}
-		kind, value, _ := strings.Cut(part, ":")
-		if resource.Kind(kind) == resource.Ports {
-			ports, err := resource.ParseRanges(value)
-			if err != nil {
-				return s, fmt.Errorf("resources: %w", err)
-			}
-			s.Ports = ports
-			continue
-		}
-		number, err := strconv.ParseFloat(strings.TrimSpace(value), 64)
-		if err != nil {
-			return s, fmt.Errorf("resources: %q, expected KIND:NUMBER", part)
-		}
-		amount, err := resource.FromFloat(number)
-		if err != nil {
-			return s, fmt.Errorf("resources: %s: %w", kind, err)
-		}
-		switch resource.Kind(kind) {
-		case resource.CPUs:
-			s.CPUs = amount
-		case resource.Mem:
-			s.Mem = amount
-		case resource.Disk:
-			s.Disk = amount
-		case resource.GPUs:
-			s.GPUs = int64(number)
-		default:
-			return s, fmt.Errorf("resources: %q is not one of cpus, mem, disk, gpus, ports", kind)
-		}
+	s, err := s.With(text)
+	if err != nil {
+		return s, fmt.Errorf("resources: %w", err)
 	}
 	return s, nil
 }
