@@ -30,6 +30,7 @@ var objects = []object{
 	serviceObject,
 	packageObject,
 	repositoryObject,
+	priceObject,
 	edgeGroupObject,
 	issuerObject,
 	certificateObject,
