@@ -184,6 +184,7 @@ func (m *master) parts() ([]part, error) {
 		{"change of the gossip key", func(ctx context.Context) error { return m.rotateKeys(ctx, lead) }},
 		{"scheduler", m.sched.Run},
 		{"dispatch", m.dispatch.Run},
+		{"steering", func(ctx context.Context) error { return m.steer(ctx, lead) }},
 		{"certificates of routes", m.newIssuer(lead).Run},
 		{"package repositories", func(ctx context.Context) error { return m.packages.Run(ctx, m.raft) }},
 		{"sessions", m.serveAgents},

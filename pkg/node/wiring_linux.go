@@ -46,7 +46,7 @@ func (m *master) newDispatcher() *dispatch.Dispatcher {
 		OpenSecret: func(sealed []byte) ([]byte, error) { return m.files.secrets().OpenOption(sealed) },
 		Keys:       func() secret.Keys { return m.files.secrets() },
 		OpenKey:    func(sealed []byte) ([]byte, error) { return m.files.secrets().Open(auth.ForCertificates, sealed) },
-		Used:       m.trend.used,
+		Used:       m.used,
 		Requests:   []func(dcos.NodeID, []table.Use){m.trend.served, m.sched.Served},
 
 		FromExecutor: m.frameworks.FromExecutor,
