@@ -1,0 +1,111 @@
+package replay
+
+import (
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/resource"
+	"github.com/dcos-go/dcos/pkg/state"
+)
+
+// judge compares what apps use with what the state has booked for them, and with their machines.
+type judge struct {
+	apps   []*app
+	number map[dcos.AppID]int // in apps
+	booked []dcos.Size        // for each app
+	hosts  []host
+
+	cpus, mem           tally
+	intervals           int
+	samples, overloaded int
+}
+
+// host is a machine with apps whose use is known.
+type host struct {
+	size dcos.Size
+	// others is what its other tasks ask for. They are taken to use all of it.
+	others dcos.Size
+	apps   []int
+}
+
+// tally sums up one resource over all intervals.
+type tally struct {
+	counts, above         []bool // for each app
+	asked, reserved, used float64
+}
+
+func newJudge(apps []*app, ids []dcos.AppID) *judge {
+	j := &judge{apps: apps, number: make(map[dcos.AppID]int), booked: make([]dcos.Size, len(apps))}
+	j.cpus.above, j.mem.above = make([]bool, len(apps)), make([]bool, len(apps))
+	for i, a := range apps {
+		j.number[ids[i]] = i
+		j.cpus.counts, j.mem.counts = append(j.cpus.counts, a.cpu.whole()), append(j.mem.counts, a.mem.whole())
+	}
+	return j
+}
+
+// look reads from the state where tasks run, and what is booked for them.
+func (j *judge) look(v state.View) {
+	if j.hosts = j.hosts[:0]; len(j.apps) == 0 {
+		return
+	}
+	for n := range v.Nodes() {
+		h := host{size: dcos.SizeOf(n.Total)}
+		for k := range v.TasksOn(n.ID) {
+			if i, ok := j.number[k.App]; ok {
+				h.apps, j.booked[i] = append(h.apps, i), dcos.SizeOf(k.Need)
+			} else {
+				h.others = h.others.Plus(dcos.SizeOf(k.Need))
+			}
+		}
+		if len(h.apps) > 0 {
+			j.hosts = append(j.hosts, h)
+		}
+	}
+}
+
+// sample judges one interval.
+func (j *judge) sample(interval int) {
+	j.intervals++
+	for _, h := range j.hosts {
+		sum := h.others
+		for _, i := range h.apps {
+			a := j.apps[i]
+			used, _ := a.use(interval)
+			sum = sum.Plus(used)
+			j.cpus.add(i, a.asked.CPUs, j.booked[i].CPUs, used.CPUs)
+			j.mem.add(i, a.asked.Mem, j.booked[i].Mem, used.Mem)
+		}
+		if j.samples++; sum.CPUs > h.size.CPUs || sum.Mem > h.size.Mem {
+			j.overloaded++
+		}
+	}
+}
+
+func (t *tally) add(app int, asked, reserved, used resource.Scalar) {
+	if t.counts[app] {
+		t.asked, t.reserved, t.used = t.asked+asked.Float(), t.reserved+reserved.Float(), t.used+used.Float()
+		t.above[app] = t.above[app] || used > reserved
+	}
+}
+
+// verdict writes the figures into an outcome.
+func (j *judge) verdict(o *Outcome) {
+	o.Samples, o.Overloaded = j.samples, j.overloaded
+	o.CPUs, o.Mem = j.cpus.amounts(j.intervals), j.mem.amounts(j.intervals)
+}
+
+func (t *tally) amounts(intervals int) *Amounts {
+	if t.asked == 0 {
+		return nil
+	}
+	n := float64(intervals)
+	return &Amounts{Apps: countOf(t.counts), Asked: t.asked / n, Reserved: t.reserved / n, Used: t.used / n, Above: countOf(t.above)}
+}
+
+func countOf(flags []bool) (n int) {
+	for _, set := range flags {
+		if set {
+			n++
+		}
+	}
+	return n
+}
