@@ -82,6 +82,9 @@ type Check struct {
 	// EachFailure has the agent report every failure in a row, not only the first
 	// ones and then fewer and fewer.
 	EachFailure bool `cbor:"120,keyasint,omitempty" since:"3"`
+	// Eager has the agent probe a new task at once and often, until the first success.
+	// Only launches have it.
+	Eager bool `cbor:"280,keyasint,omitempty" since:"4"`
 }
 
 // ImageHealth is the HEALTHCHECK in the configuration of an image.

@@ -55,6 +55,18 @@ type ServiceConfig struct {
 	// "cassandra.password". See also Secret.AsOption.
 	Secrets   map[string][]byte `cbor:"7,keyasint,omitempty" since:"3"`
 	CreatedAt Time              `cbor:"8,keyasint" since:"3"`
+	// Grows names the types of pod that the options allow to grow by themselves.
+	Grows []string `cbor:"281,keyasint,omitempty" since:"4"`
+	// Grown holds the counts to which types of pod have grown by themselves, by their names.
+	// They take the place of the counts that the options give.
+	Grown map[string]Growth `cbor:"280,keyasint,omitempty" since:"4"`
+}
+
+// Growth is the last time that a type of pod got another instance by itself.
+type Growth struct {
+	Count uint32 `cbor:"1,keyasint" since:"4"`
+	At    Time   `cbor:"2,keyasint" since:"4"`
+	Why   string `cbor:"3,keyasint" since:"4"`
 }
 
 // Plan is a procedure that changes a service step by step.

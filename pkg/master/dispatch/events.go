@@ -130,6 +130,11 @@ type (
 		Apps     []wire.AppUse
 		Measured bool
 	}
+	// Gauged holds figures of tasks that run on a node. They need not be stored.
+	Gauged struct {
+		Node     dcos.NodeID
+		Readings []wire.Reading
+	}
 	// Stands is how far a node follows its tables. It need not be stored. Standing is nil
 	// once the node's session has ended.
 	Stands struct {
@@ -168,6 +173,7 @@ func (Propose) isEffect()      {}
 func (Probe) isEffect()        {}
 func (Confirm) isEffect()      {}
 func (Used) isEffect()         {}
+func (Gauged) isEffect()       {}
 func (Stands) isEffect()       {}
 func (Held) isEffect()         {}
 func (SetTimer) isEffect()     {}

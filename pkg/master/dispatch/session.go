@@ -43,6 +43,8 @@ type session struct {
 	graces map[dcos.TaskID]uint64
 	// executors holds what the agent was told about each custom executor.
 	executors map[dcos.TaskID]told
+	// numbersAt and disksAt are the earliest times at which the agent is asked for them again.
+	numbersAt, disksAt time.Time
 }
 
 func (s *session) node() dcos.NodeID { return s.hello.Node.ID }
@@ -335,6 +337,8 @@ func (c *Core) onGot(now time.Time, ev Got) {
 		c.onWatch(s, m)
 	case wire.TableReport:
 		c.onTableReport(now, s, m)
+	case wire.Readings:
+		c.onReadings(s, m)
 	case wire.ExecutorMessage:
 		c.onExecutorMessage(s, m)
 	case wire.Bye:
@@ -350,6 +354,7 @@ func (c *Core) onBeat(now time.Time, s *session, m wire.Beat) {
 	c.send(s, wire.BeatAck{N: m.N, BeatMillis: s.every.Milliseconds()})
 	c.requestLease(s, m.N)
 	c.do(Used{Node: s.node(), Usage: m.Usage, Apps: m.Apps, Measured: m.Measured})
+	c.askGauges(now, s)
 	c.volumesDestroyed(s, m.Destroyed)
 	c.loseUnknown(s)
 	same := m.Term == c.term && m.Seq == s.seq

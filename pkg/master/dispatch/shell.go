@@ -49,6 +49,12 @@ type Config struct {
 	// Requests are each told what an edge has served since its last report, every few
 	// seconds and also if that is nothing. They must neither block nor modify it.
 	Requests []func(edge dcos.NodeID, use []table.Use)
+	// Demand is told what clients want of scaled apps at an edge, with each of its reports.
+	// An app that is left out has had no client over that time. It must neither block nor
+	// modify the list. nil means that nobody asks.
+	Demand func(edge dcos.NodeID, over time.Duration, apps []table.Demand)
+	// Readings gets the figures that scaling needs of a node's tasks, like Demand.
+	Readings func(node dcos.NodeID, all []wire.Reading)
 	// Used is told what each node uses. It must not block. nil means that nobody asks.
 	Used func(Used)
 	// FromExecutor gets the messages of custom executors. It must not block. nil drops them.
@@ -208,6 +214,10 @@ func (d *Dispatcher) perform(ctx context.Context, work *sync.WaitGroup, timer *t
 		case FromExecutor:
 			if d.cfg.FromExecutor != nil {
 				d.cfg.FromExecutor(e.Task, e.Data)
+			}
+		case Gauged:
+			if d.cfg.Readings != nil {
+				d.cfg.Readings(e.Node, e.Readings)
 			}
 		case Stands:
 			d.noteStanding(e)

@@ -36,6 +36,9 @@ func (d *Dispatcher) noteStanding(e Stands) {
 		for _, count := range d.cfg.Requests {
 			count(e.Node, st.Edge.Use)
 		}
+		if d.cfg.Demand != nil && st.Edge.Over > 0 {
+			d.cfg.Demand(e.Node, st.Edge.Over, st.Edge.Demand)
+		}
 	}
 }
 

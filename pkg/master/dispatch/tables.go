@@ -262,6 +262,7 @@ func (c *Core) onStanding(s *session, st table.Standing) {
 			r.busy[id] = true
 		}
 		e.Use = slices.DeleteFunc(e.Use, func(u table.Use) bool { return !c.tables.Routed(r.group, u.App, u.Route) })
+		e.Demand = slices.DeleteFunc(e.Demand, func(d table.Demand) bool { return !c.tables.InGroup(r.group, d.App) })
 	}
 	c.do(Stands{Node: s.node(), Standing: &st})
 }

@@ -230,3 +230,9 @@ func (p *Publisher) Routed(group string, app dcos.AppID, address string) bool {
 	x := p.apps[app]
 	return x != nil && slices.ContainsFunc(x.routes, func(r dcos.Route) bool { return r.Group == group && r.Address() == address })
 }
+
+// InGroup reports whether an app has a route in a group.
+func (p *Publisher) InGroup(group string, app dcos.AppID) bool {
+	x := p.apps[app]
+	return x != nil && slices.ContainsFunc(x.routes, func(r dcos.Route) bool { return r.Group == group })
+}

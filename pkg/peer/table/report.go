@@ -44,6 +44,23 @@ type EdgeStatus struct {
 	Floating bool `cbor:"4,keyasint,omitempty"`
 	// Use counts what has ended since the last status. Idle routes are left out.
 	Use []Use `cbor:"5,keyasint,omitempty"`
+	// Demand lists the scaled apps that are in use, each once. Over is the time since the last
+	// status. It is 0 if the edge does not know the demand.
+	Demand []Demand      `cbor:"6,keyasint,omitempty"`
+	Over   time.Duration `cbor:"7,keyasint,omitempty"`
+}
+
+// Demand is what clients want of an app at one edge. It counts requests, and the connections
+// of routes for TCP.
+type Demand struct {
+	App dcos.AppID `cbor:"1,keyasint"`
+	// Arrived counts those that have begun since the last status. An app that is overloaded
+	// ends fewer.
+	Arrived uint64 `cbor:"2,keyasint,omitempty"`
+	// Open counts those that have not ended, and Waiting those of them that wait for an
+	// instance.
+	Open    uint64 `cbor:"3,keyasint,omitempty"`
+	Waiting uint64 `cbor:"4,keyasint,omitempty"`
 }
 
 // Deaf is a port on which an edge cannot listen.

@@ -82,6 +82,10 @@ type App struct {
 	// Trial is set while the app has canaries. They get its share of the requests, or all
 	// if there is no other backend.
 	Trial *Trial `cbor:"5,keyasint,omitempty"`
+	// Scaled asks for the app's Demand.
+	Scaled bool `cbor:"6,keyasint,omitempty"`
+	// Wakes means that requests wait while there is no backend, since they make one start.
+	Wakes bool `cbor:"7,keyasint,omitempty"`
 }
 
 // Trial says what canaries get.

@@ -27,6 +27,7 @@ func encodeCheck(e *encoder, c dcos.Check) {
 	e.str(18, c.PortName)
 	e.uint(19, uint64(c.Container))
 	e.bool(120, c.EachFailure)
+	e.bool(280, c.Eager)
 }
 
 func (d *decoder) check(c *dcos.Check, f field) error {
@@ -77,6 +78,8 @@ func (d *decoder) check(c *dcos.Check, f field) error {
 			return small(&c.Container, f)
 		case 120:
 			c.EachFailure = f.u != 0
+		case 280:
+			c.Eager = f.u != 0
 		}
 		return nil
 	})

@@ -76,6 +76,10 @@ func (d *decoder) body(f field) (Msg, error) {
 		return d.answers(f)
 	case numTables:
 		return d.tables(f)
+	case numRead:
+		return d.read(f)
+	case numReadings:
+		return d.readings(f)
 	case numTableReport:
 		return d.tableReport(f)
 	case numExecutorMessage:

@@ -35,6 +35,9 @@ const (
 	numTableReport protowire.Number = 151
 
 	numExecutorMessage protowire.Number = 231
+
+	numRead     protowire.Number = 280
+	numReadings protowire.Number = 281
 )
 
 // encoder appends protobuf fields. As in proto3, zero values are omitted.
@@ -154,6 +157,10 @@ func appendMsg(b []byte, m Msg) ([]byte, error) {
 		})
 	case Tables:
 		e.msg(numTables, func(e *encoder) { encodeTables(e, m) })
+	case Read:
+		e.msg(numRead, func(e *encoder) { encodeRead(e, m) })
+	case Readings:
+		e.msg(numReadings, func(e *encoder) { encodeReadings(e, m) })
 	case TableReport:
 		e.msg(numTableReport, func(e *encoder) { e.bytes(1, m.Body) })
 	case ExecutorMessage:

@@ -39,6 +39,8 @@ var messages = []wire.Msg{
 	wire.Tables{},
 	wire.TableReport{},
 	wire.ExecutorMessage{},
+	wire.Read{},
+	wire.Readings{},
 	wire.Bye{},
 }
 
