@@ -21,6 +21,7 @@ func (a *localAgent) edgeParts(c *subscriber.Config) []part {
 	})
 	e := edge.New(edge.Config{
 		Dir: edgeDir(a.c.DataDir), Node: a.node.ID, Shelter: a.runtime.Shelter, Floating: keeper, Listens: a.runtime.OpenEdge, Log: a.log,
+		Waiting: func() { a.tables.Report() },
 	})
 	c.Edge, c.Kernels = e, append(c.Kernels, floatingProblem{keeper})
 	return []part{{"edge", e.Run}, {"floating address", keeper.Run}}

@@ -53,6 +53,7 @@ type child struct {
 	attended bool
 	retired  bool
 	ended    time.Time
+	bell     int // the agent's, or noFile
 }
 
 // runChild serves until an agent kills the process, or there is no agent and no more to do.
@@ -68,13 +69,15 @@ func runChild() error {
 	if err != nil {
 		return err
 	}
-	c := &child{b: balancer.New()}
+	c := &child{b: balancer.New(), bell: noFile}
 	term := make(chan os.Signal, 1)
 	signal.Notify(term, syscall.SIGTERM)
 	go c.acceptAgents(control) // as long as the process
 	for look := time.Tick(time.Second); !c.isOver(); {
 		select {
 		case <-look:
+		case <-c.b.Waiting():
+			c.ring()
 		case <-term:
 			c.mu.Lock()
 			c.end()
@@ -134,6 +137,7 @@ func (c *child) obey(agent *net.UnixConn) {
 	sockets := make(map[netip.AddrPort]*net.TCPListener)
 	defer func() {
 		agent.Close()
+		c.setBell(noFile)
 		for _, l := range sockets {
 			l.Close()
 		}
@@ -152,6 +156,8 @@ func (c *child) obey(agent *net.UnixConn) {
 			if l, err = listenerOf(file); err == nil {
 				sockets[*m.Socket], _ = l.(*net.TCPListener)
 			}
+		case m.Bell:
+			c.setBell(file)
 		case m.Update != nil:
 			var u table.Update
 			u, err = table.Decode[table.Update](m.Update)

@@ -27,6 +27,8 @@ type message struct {
 	Socket *netip.AddrPort `cbor:"2,keyasint,omitempty"`
 	Order  *order          `cbor:"3,keyasint,omitempty"`
 	Report *report         `cbor:"4,keyasint,omitempty"`
+	// Bell says that the agent's bell comes with the message.
+	Bell bool `cbor:"5,keyasint,omitempty"`
 }
 
 type order struct {
@@ -64,7 +66,8 @@ func send(c *net.UnixConn, m message, file int) error {
 	return err
 }
 
-// receive reads a message. The caller owns the file, which is there exactly if Socket is set.
+// receive reads a message. The caller owns the file, which is there exactly if Socket or Bell
+// is set.
 func receive(c *net.UnixConn) (m message, file int, err error) {
 	length, rights := make([]byte, 4), make([]byte, unix.CmsgSpace(4))
 	n, rightsLen, _, _, err := c.ReadMsgUnix(length, rights)
@@ -78,11 +81,12 @@ func receive(c *net.UnixConn) (m message, file int, err error) {
 	if _, err = io.ReadFull(c, length[n:]); err == nil {
 		m, err = readMessage(c, binary.BigEndian.Uint32(length))
 	}
-	if err == nil && m.Socket != nil && len(files) == 1 {
+	hasFile := err == nil && (m.Socket != nil || m.Bell)
+	if hasFile && len(files) == 1 {
 		return m, files[0], nil
 	}
 	closeAll(files...)
-	if err == nil && m.Socket != nil {
+	if hasFile {
 		err = errors.New("a socket was lost on its way: there may be too many open files")
 	}
 	return m, noFile, err

@@ -9,6 +9,7 @@
 package edge
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -43,6 +44,9 @@ type Config struct {
 	Floating Floating
 	// Listens, if set, is told again and again on which sockets the edge listens.
 	Listens func([]netip.AddrPort)
+	// Waiting, if set, is called when a request waits for a sleeping app, so that Status should
+	// be called at once. It must not block.
+	Waiting func()
 	// Log also gets the access log.
 	Log *slog.Logger
 }
@@ -69,12 +73,13 @@ type Edge struct {
 	version   int // counts the tables
 	needs     needs
 	deaf      []table.Deaf
+	bell      int       // or noFile
 	failed    time.Time // when a successor last failed to start
 }
 
 // New returns an Edge that does nothing until Serve. Run must run beside it.
 func New(c Config) *Edge {
-	return &Edge{c: c, binary: "/proc/self/exe", ending: make(chan struct{}, 1), sockets: make(sockets)}
+	return &Edge{c: c, binary: "/proc/self/exe", ending: make(chan struct{}, 1), sockets: make(sockets), bell: noFile}
 }
 
 // Serve returns once new requests follow the items in all processes. With nil, they finish
@@ -105,6 +110,11 @@ func (e *Edge) Status(ctx context.Context) (table.EdgeStatus, error) {
 // Run cleans up after processes that end for lack of a table. When ctx ends it lets go of the
 // others, which serve on.
 func (e *Edge) Run(ctx context.Context) error {
+	var bell sync.WaitGroup
+	defer bell.Wait()
+	if e.c.Waiting != nil {
+		bell.Go(func() { e.answerBell(ctx) }) // until ctx ends
+	}
 	var again <-chan time.Time
 	for ctx.Err() == nil {
 		select {
@@ -155,6 +165,7 @@ func (e *Edge) align(ctx context.Context, withStatus bool) (st table.EdgeStatus,
 	}
 	slices.Sort(st.Busy)
 	st.Busy, st.Deaf = slices.Compact(st.Busy), slices.Concat(e.needs.deaf, e.deaf)
+	st.Demand = byApp(st.Demand)
 	st.Floating, _ = e.c.Floating.State()
 	return st, nil
 }
@@ -184,7 +195,7 @@ func (e *Edge) pass(ctx context.Context, withStatus bool, st *table.EdgeStatus) 
 		if !o.End && !o.Retire && !p.retired {
 			o.Keep = e.sockets.addrs()
 		}
-		r, err := p.tell(ctx, e.items, e.version, e.sockets, o)
+		r, err := p.tell(ctx, e.items, e.version, e.sockets, e.bell, o)
 		if err != nil {
 			again = again || !errors.Is(err, os.ErrDeadlineExceeded)
 			errs = append(errs, e.blame(ctx, p, err))
@@ -192,13 +203,28 @@ func (e *Edge) pass(ctx context.Context, withStatus bool, st *table.EdgeStatus) 
 		}
 		if p.strikes = 0; p == current {
 			taken, again, st.Down = !r.Retired, again || r.Retired && !o.End, r.Status.Down
+			st.Over += r.Status.Over
 		}
 		st.Busy, st.Use = append(st.Busy, r.Status.Busy...), append(st.Use, r.Status.Use...)
+		st.Demand = append(st.Demand, r.Status.Demand...)
 		if e.log(ctx, r.Log); r.Done {
 			errs = append(errs, e.remove(ctx, p))
 		}
 	}
 	return again, errors.Join(errs...)
+}
+
+// byApp adds up the demand of several processes, and sorts it.
+func byApp(all []table.Demand) (out []table.Demand) {
+	slices.SortFunc(all, func(a, b table.Demand) int { return cmp.Compare(a.App, b.App) })
+	for _, d := range all {
+		if len(out) == 0 || out[len(out)-1].App != d.App {
+			out = append(out, table.Demand{App: d.App})
+		}
+		sum := &out[len(out)-1]
+		sum.Arrived, sum.Open, sum.Waiting = sum.Arrived+d.Arrived, sum.Open+d.Open, sum.Waiting+d.Waiting
+	}
+	return out
 }
 
 // current returns the process that takes new connections, or nil.

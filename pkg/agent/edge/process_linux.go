@@ -49,6 +49,7 @@ type process struct {
 	items   table.Items   // what it has got on conn
 	version int           // that of items, or 0
 	sockets []netip.AddrPort
+	hasBell bool
 }
 
 // findProcesses returns the processes that have records in a directory, the oldest first.
@@ -176,7 +177,7 @@ func (p *process) hangUp() {
 	if p.conn != nil {
 		p.conn.Close()
 	}
-	p.conn, p.items, p.version, p.sockets = nil, nil, 0, nil
+	p.conn, p.items, p.version, p.sockets, p.hasBell = nil, nil, 0, nil, false
 }
 
 // errEnded says that nobody listens at the socket of a process.
@@ -201,9 +202,15 @@ func (p *process) connect(ctx context.Context, held sockets) error {
 	return err
 }
 
-// tell gives the process what it lacks of a table and of the sockets to keep, and an order.
-func (p *process) tell(ctx context.Context, items table.Items, version int, held sockets, o order) (*report, error) {
+// tell gives the process what it lacks of a table, the sockets to keep and the bell, and an order.
+func (p *process) tell(ctx context.Context, items table.Items, version int, held sockets, bell int, o order) (*report, error) {
 	return p.talk(ctx, held, func() error {
+		if !p.hasBell && bell != noFile {
+			if err := send(p.conn, message{Bell: true}, bell); err != nil {
+				return err
+			}
+			p.hasBell = true
+		}
 		if p.version != version {
 			for _, part := range difference(p.items, items) {
 				if err := send(p.conn, message{Update: part}, noFile); err != nil {
@@ -239,6 +246,8 @@ func (p *process) talk(ctx context.Context, held sockets, say func() error) (*re
 		case m.Socket != nil:
 			held.adopt(*m.Socket, file)
 			p.sockets = append(p.sockets, *m.Socket)
+		case m.Bell: // only agents have one
+			closeAll(file)
 		case m.Report != nil:
 			p.retired = m.Report.Retired
 			return m.Report, nil

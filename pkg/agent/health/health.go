@@ -50,6 +50,12 @@ const (
 	lateAnswer = time.Minute
 	maxWhy     = 300
 
+	// An eager check pauses for a share of the task's age, so a task is found ready a little
+	// after it is, with a few dozen probes at most.
+	eagerFor   = time.Minute
+	eagerShare = 8
+	eagerPause = 10 * time.Millisecond // at least; commands cost more, and have minInterval
+
 	// Reports are rate-limited by a token bucket with maxReports tokens, enough
 	// for the first results of all checks that a task can have, and a new token
 	// every reportEvery. The last token is reserved for bad news, so that a
@@ -77,8 +83,11 @@ type check struct {
 	succeeded bool      // at least once
 	grace     time.Time // until then failures do not count, unless a probe has succeeded
 	failures  uint32    // in a row
-	code      int
-	why       string
+	// An eager check makes extra probes from started until hurry, whose failures do not count.
+	started, hurry time.Time
+	extra          bool // the last probe is one of them
+	code           int
+	why            string
 }
 
 // New returns the checks of a task that has just started. phase is any number that
@@ -87,7 +96,14 @@ func New(checks []dcos.Check, now time.Time, phase uint64) *Task {
 	t := begin(checks, now)
 	for i := range t.checks {
 		c := &t.checks[i]
-		if c.def.Purpose != dcos.ForReadiness {
+		if c.def.Eager {
+			span := eagerFor
+			if c.def.Purpose != dcos.ForReadiness { // no failure that would count may be hidden
+				span = min(span, millis(max(c.def.GraceMillis, c.def.DelayMillis)))
+			}
+			c.started, c.hurry = now, now.Add(span)
+		}
+		if c.def.Purpose != dcos.ForReadiness && !c.hurries(now) {
 			c.due = now.Add(millis(c.def.DelayMillis) + share(min(c.interval()/10, firstSpread), phase))
 		}
 	}
@@ -141,6 +157,20 @@ func share(d time.Duration, phase uint64) time.Duration {
 
 func (c *check) interval() time.Duration { return max(millis(c.def.IntervalMillis), minInterval) }
 
+func (c *check) hurries(now time.Time) bool { return !c.succeeded && now.Before(c.hurry) }
+
+// pause returns the time until the next probe, after one that has not succeeded.
+func (c *check) pause(now time.Time) time.Duration {
+	if !c.extra {
+		return c.interval()
+	}
+	least := eagerPause
+	if c.def.Probe == dcos.ProbeCommand {
+		least = minInterval
+	}
+	return min(max(now.Sub(c.started)/eagerShare, least), c.interval())
+}
+
 // Timeout returns how long a probe may take.
 func Timeout(c *dcos.Check) time.Duration {
 	if c.TimeoutMillis <= 0 {
@@ -176,7 +206,7 @@ func (t *Task) Begin(now time.Time) []Run {
 		case c.busy: // the probe is given up
 			c.busy, c.due = false, now.Add(c.interval())
 		default:
-			c.busy = true
+			c.busy, c.extra = true, c.hurries(now)
 			c.begun++
 			c.due = now.Add(AnswerTimeout(&c.def))
 			runs = append(runs, Run{Index: i, N: c.begun, Check: c.def})
@@ -195,7 +225,8 @@ func (t *Task) Done(now time.Time, index int, n uint32, o Outcome) (kill string)
 	if !c.busy || c.begun != n {
 		return "" // the probe was given up
 	}
-	c.busy, c.due = false, now.Add(c.interval())
+	c.extra = c.extra && !o.OK
+	c.busy, c.due = false, now.Add(c.pause(now))
 	if len(o.Why) > maxWhy {
 		o.Why = o.Why[:maxWhy]
 	}
@@ -211,7 +242,7 @@ func (t *Task) Done(now time.Time, index int, n uint32, o Outcome) (kill string)
 		}
 	case c.def.Purpose == dcos.ForReadiness:
 		c.why = o.Why
-	case !c.succeeded && now.Before(c.grace):
+	case !c.succeeded && (c.extra || now.Before(c.grace)):
 		if !c.bad {
 			c.why = o.Why
 		}

@@ -208,9 +208,8 @@ func client(dial dialer) (*http.Transport, func()) {
 	return t, func() { t.CloseIdleConnections(); c.end() }
 }
 
-// httpCheck makes a GET request and judges the status code. It does not follow
-// redirects and does not read the body.
-func httpCheck(ctx context.Context, target string, dial dialer, c *dcos.Check) Outcome {
+// newRequest returns the GET request of a check.
+func newRequest(ctx context.Context, target string, c *dcos.Check) (*http.Request, error) {
 	scheme := "http"
 	if c.Probe == dcos.ProbeHTTPS {
 		scheme = "https"
@@ -221,12 +220,22 @@ func httpCheck(ctx context.Context, target string, dial dialer, c *dcos.Check) O
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, scheme+"://"+target+path, http.NoBody)
 	if err != nil {
-		return Outcome{Why: "invalid path: " + plain(err)}
+		return nil, errors.New("invalid path: " + plain(err))
 	}
 	req.Header.Set("User-Agent", "dcos-health-check")
 	req.Header.Set("Accept", "*/*")
 	req.Close = true
-	code, err := askStatus(ctx, req, target, dial)
+	return req, nil
+}
+
+// httpCheck makes a GET request and judges the status code. It does not follow
+// redirects and does not read the body.
+func httpCheck(ctx context.Context, target string, dial dialer, c *dcos.Check) Outcome {
+	req, err := newRequest(ctx, target, c)
+	if err != nil {
+		return Outcome{Why: err.Error()}
+	}
+	code, err := askStatus(ctx, req, target, dial, nil)
 	switch {
 	case code == 0:
 		return Outcome{Why: plain(err)}
@@ -244,8 +253,9 @@ const maxEarly = 10
 
 // askStatus sends a request and returns the status code of the answer. If only early
 // answers came, it returns the last of these. It does not use http.Transport, which
-// logs what a misbehaving server sends.
-func askStatus(ctx context.Context, req *http.Request, target string, dial dialer) (code int, err error) {
+// logs what a misbehaving server sends. body, if set, gets the final answer and must
+// limit what it reads of it.
+func askStatus(ctx context.Context, req *http.Request, target string, dial dialer, body func(*http.Response) error) (code int, err error) {
 	conn, err := dial(ctx, "tcp", target)
 	if err != nil {
 		return 0, err
@@ -263,14 +273,19 @@ func askStatus(ctx context.Context, req *http.Request, target string, dial diale
 	if err := req.Write(conn); err != nil {
 		return 0, err
 	}
-	in := bufio.NewReader(io.LimitReader(conn, maxHeaders))
+	limited := &io.LimitedReader{R: conn, N: maxHeaders}
+	in := bufio.NewReader(limited)
 	for range maxEarly {
 		res, err := http.ReadResponse(in, req) //nolint:bodyclose // it ends with the connection
 		if err != nil {
 			return code, err
 		}
 		if code = res.StatusCode; code >= 200 || code == http.StatusSwitchingProtocols {
-			return code, nil
+			if body != nil {
+				limited.N = 2 * maxPage // with room for the sizes of chunks
+				err = body(res)
+			}
+			return code, err
 		}
 	}
 	return code, nil

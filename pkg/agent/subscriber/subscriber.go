@@ -165,6 +165,9 @@ func (s *Subscriber) Recheck() {
 	})
 }
 
+// Report makes the edge's status go to the leader at once.
+func (s *Subscriber) Report() { signal(s.wakeEdge) }
+
 // Run follows the tables until ctx ends. What is in force then stays so.
 func (s *Subscriber) Run(ctx context.Context) error {
 	var err error

@@ -4,7 +4,8 @@
 // A new table replaces the old one at once and touches no connection. When Serve returns,
 // nothing new reaches a task that the table has dropped, and Status names the task until its
 // last request has ended. A request is sent twice only if that cannot change anything. No
-// client and no task can make another wait.
+// client and no task can make another wait. Requests for an app that sleeps wait for a table in
+// which it has a task.
 //
 // The package opens no listening socket, needs no privileges and writes no file.
 package balancer
@@ -20,6 +21,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/peer/table"
 )
 
@@ -65,6 +67,7 @@ type Balancer struct {
 	clients     *queue
 	journal     journal
 	floating    floating
+	hall        hall
 	standIn     func() (*tls.Certificate, error)
 
 	rules   atomic.Pointer[rules]
@@ -88,6 +91,8 @@ func newBalancer(head, stall time.Duration) *Balancer {
 	}
 	b.ctx, b.cancel = context.WithCancel(context.Background())
 	b.rules.Store(&rules{})
+	b.hall.waiting, b.hall.counted = make(chan struct{}, 1), time.Now()
+	b.hall.announce()
 	b.tls = &tls.Config{MinVersion: tls.VersionTLS12, NextProtos: []string{"h2", "http/1.1"}, GetCertificate: b.certificate}
 	var protocols http.Protocols
 	protocols.SetHTTP1(true)
@@ -104,14 +109,15 @@ func newBalancer(head, stall time.Duration) *Balancer {
 
 // Serve makes new requests follow the items, which it does not modify.
 func (b *Balancer) Serve(items table.Items) {
-	c := compiler{b: b, targets: make(map[targetKey]*target), listed: make(map[*backend]bool)}
+	c := compiler{b: b, targets: make(map[targetKey]*target), listed: make(map[*backend]bool), demands: make(map[dcos.AppID]*demand)}
 	b.rules.Store(c.compile(items))
 	for key, t := range b.targets {
 		if c.targets[key] == nil {
 			t.pool.Store(&pool{})
 		}
 	}
-	b.targets = c.targets
+	b.targets, b.hall.demands = c.targets, c.demands
+	b.hall.announce()
 	// No pool has them any more, so a request that finds one withdrawn just picks again.
 	for key, be := range b.backends {
 		if c.listed[be] {

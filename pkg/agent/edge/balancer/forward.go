@@ -62,9 +62,11 @@ func (x *exchange) forward() {
 // send tries backends until one answers. It tries another after a failure only if nothing
 // was sent, or the request changes nothing.
 func (x *exchange) send() (res *http.Response, err error) {
-	err = errNoInstance
+	if err = x.first(x.ctx, &x.b.hall); err != nil {
+		return nil, err
+	}
 	resends, began := 0, time.Now()
-	for x.pick() {
+	for more := true; more; more = x.pick() {
 		if x.route.Protocol == dcos.RouteHTTP2 && x.upgrade == "" {
 			res, err = x.sendHTTP2()
 		} else {
@@ -117,6 +119,11 @@ func (x *exchange) explain(err error) {
 		x.refuse(http.StatusGatewayTimeout, "timeout", fmt.Sprintf("The edge passed the request on, but the app did not answer within %v.", x.route.timeout))
 	case errors.Is(err, errNoInstance):
 		x.refuse(http.StatusServiceUnavailable, "no-instance", "The edge has a route for this request, but no instance of its app is ready.")
+	case errors.Is(err, errAsleep):
+		x.refuse(http.StatusServiceUnavailable, "no-instance", fmt.Sprintf("The app was asleep, and no instance became ready within %v.", x.route.timeout))
+	case errors.Is(err, errCrowded):
+		x.w.Header().Set("Retry-After", "1")
+		x.refuse(http.StatusServiceUnavailable, "no-instance", "The app is waking up, and too many requests wait for it already.")
 	case errors.As(err, &dialError{}):
 		x.refuse(http.StatusBadGateway, "unreachable", "The edge has a route for this request, but cannot connect to any instance of its app.")
 	case errors.As(err, &badAnswer{}):

@@ -29,6 +29,7 @@ func sideOf(isCanary bool) int {
 type pool struct {
 	sides [2][]*backend
 	share uint64 // of the canaries, in percent
+	wakes bool   // requests wait while it is empty
 }
 
 type targetKey struct {

@@ -32,7 +32,8 @@ type route struct {
 	loose       string // the path as loosePath returns it
 	allow       ranges
 	timeout     time.Duration
-	cookie      string // its name, if the route is sticky
+	cookie      string  // its name, if the route is sticky
+	demand      *demand // nil unless its app is scaled
 }
 
 type ranges []netip.Prefix
@@ -112,6 +113,7 @@ type compiler struct {
 	b       *Balancer
 	targets map[targetKey]*target
 	listed  map[*backend]bool
+	demands map[dcos.AppID]*demand
 }
 
 func (c *compiler) compile(items table.Items) *rules {
@@ -160,6 +162,7 @@ func (c *compiler) addApp(rs *rules, app *table.App, claimed map[string]bool) {
 	for _, p := range app.Pools {
 		pools[p.Port] = c.pool(app, p)
 	}
+	d := c.demand(app, pools)
 	for i := range app.Routes {
 		def := &app.Routes[i]
 		key := targetKey{app.ID, def.Address()}
@@ -173,7 +176,7 @@ func (c *compiler) addApp(rs *rules, app *table.App, claimed map[string]bool) {
 		}
 		t.pool.Store(cmp.Or(pools[def.Port], &pool{}))
 		c.targets[key] = t
-		if r := newRoute(def, t); def.Host == "" {
+		if r := newRoute(def, t, d); def.Host == "" {
 			rs.ports[def.Listen] = r
 		} else {
 			rs.sites[def.Host] = append(rs.sites[def.Host], r)
@@ -181,9 +184,22 @@ func (c *compiler) addApp(rs *rules, app *table.App, claimed map[string]bool) {
 	}
 }
 
-func newRoute(def *dcos.Route, t *target) *route {
+// demand returns the counters of a scaled app, or nil.
+func (c *compiler) demand(app *table.App, pools map[uint16]*pool) *demand {
+	if !app.Scaled {
+		return nil
+	}
+	d := cmp.Or(c.b.hall.demands[app.ID], &demand{})
+	c.demands[app.ID], d.backends = d, nil
+	for _, p := range pools {
+		d.backends = append(append(d.backends, p.sides[stable]...), p.sides[canary]...)
+	}
+	return d
+}
+
+func newRoute(def *dcos.Route, t *target, d *demand) *route {
 	r := &route{
-		Route: def, target: t, path: readPath(def.Path), strip: readPath(strings.TrimRight(def.Strip, "/")),
+		Route: def, target: t, demand: d, path: readPath(def.Path), strip: readPath(strings.TrimRight(def.Strip, "/")),
 		allow: parseRanges(def.Allow), timeout: cmp.Or(time.Duration(def.TimeoutSeconds)*time.Second, answerTimeout),
 	}
 	if r.loose = loosePath(r.path); !def.PlainPrefix {
@@ -196,7 +212,7 @@ func newRoute(def *dcos.Route, t *target) *route {
 }
 
 func (c *compiler) pool(app *table.App, p table.Pool) *pool {
-	out := &pool{}
+	out := &pool{wakes: app.Wakes}
 	if app.Trial != nil {
 		out.share = uint64(app.Trial.Share)
 	}

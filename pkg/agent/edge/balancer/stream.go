@@ -19,6 +19,9 @@ func (b *Balancer) stream(c *client, r *route) {
 	var far *net.TCPConn
 	err := errNotAllowed
 	if r.admits(ch.client) {
+		err = ch.first(b.ctx, &b.hall)
+	}
+	if err == nil {
 		far, err = ch.dial(b.ctx, proxyHeader{c.peer, c.local}.encode(r.SendProxy))
 	}
 	latency, sent := time.Since(began), int64(0)
@@ -33,16 +36,17 @@ func (b *Balancer) stream(c *client, r *route) {
 	}
 }
 
-// dial tries backends until one accepts.
+// dial tries the chosen backend, and then others until one accepts.
 func (c *choice) dial(ctx context.Context, header []byte) (far *net.TCPConn, err error) {
-	err = errNoInstance
-	for began := time.Now(); time.Since(began) < triesTimeout && c.pick(); c.release() {
+	for began := time.Now(); ; {
 		if far, err = c.to.dial(ctx, c.last, header); err == nil || ctx.Err() != nil {
-			break
+			return far, err
 		}
 		c.failed(err)
+		if c.release(); time.Since(began) >= triesTimeout || !c.pick() {
+			return nil, err
+		}
 	}
-	return far, err
 }
 
 // duplex is a connection whose directions end separately.
