@@ -17,7 +17,7 @@ type App struct {
 	Env       map[string]string `cbor:"6,keyasint,omitempty"`
 	Labels    map[string]string `cbor:"7,keyasint,omitempty"`
 	Instances uint32            `cbor:"8,keyasint"`
-	// Need is per instance, without ports.
+	// Need is what each instance asks for, without ports. See Booking for what it takes.
 	Need         resource.Set `cbor:"9,keyasint"`
 	Container    *Container   `cbor:"10,keyasint,omitempty"`
 	Ports        []PortDef    `cbor:"11,keyasint,omitempty"`
@@ -56,6 +56,10 @@ type App struct {
 	// EveryNode asks for one instance on each node that the constraints allow.
 	// Instances then follows the number of those nodes, unless it is 0.
 	EveryNode bool `cbor:"111,keyasint,omitempty" since:"2"`
+	// Priority and Rightsize are no part of the configuration, except for whether the
+	// priority is best-effort.
+	Priority  Priority  `cbor:"245,keyasint,omitempty" since:"4"`
+	Rightsize Rightsize `cbor:"246,keyasint,omitempty" since:"4"`
 	// Member is set for the pods of a service.
 	Member *Member `cbor:"120,keyasint,omitempty" since:"3"`
 	// Canary and Rollback make deployments careful. They are no part of the configuration:

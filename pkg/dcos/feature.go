@@ -15,7 +15,8 @@ import (
 //	3  edges, virtual IPs, the overlay
 //	4  secrets, files of apps
 //	5  tasks and executors of frameworks
-const AgentFeatures = 5
+//	6  best-effort tasks
+const AgentFeatures = 6
 
 // Feature is something that not every build of the agent can do. Every build has
 // the zero Feature.

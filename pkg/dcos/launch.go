@@ -52,6 +52,9 @@ type Launch struct {
 	Executor *ExecutorLaunch `cbor:"231,keyasint,omitempty"`
 	// MaxRunMillis is as in App.
 	MaxRunMillis int64 `cbor:"226,keyasint,omitempty"`
+	// BestEffort tasks run in what others leave idle. Need is what any task has asked for,
+	// whatever is booked for it.
+	BestEffort bool `cbor:"245,keyasint,omitempty"`
 }
 
 // LaunchFile is a File with its text for one machine.

@@ -73,10 +73,12 @@ type RoleInfo struct {
 	Weight uint32 `cbor:"2,keyasint"`
 	Quota  Quota  `cbor:"3,keyasint"`
 	// Written by state only. Forced means that the limit was set below the
-	// role's consumption at that time. The role keeps what it has but gets
-	// nothing more.
+	// role's consumption at that time, or that right-sized tasks have outgrown
+	// it. The role keeps what it has but gets nothing more.
 	Forced    bool `cbor:"4,keyasint,omitempty"`
 	CreatedAt Time `cbor:"5,keyasint,omitempty"`
+	// Rightsize holds for the apps of the role, and of those below it, that have no setting.
+	Rightsize Rightsize `cbor:"245,keyasint,omitempty" json:",omitempty" since:"4"`
 }
 
 // Quota limits the consumption of a role, including the roles below it, and
@@ -169,6 +171,10 @@ type TaskHold struct {
 	KillGraceMillis *int64 `cbor:"214,keyasint,omitempty" since:"4"`
 	// Guest means that an older group of the same default executor holds the executor's resources.
 	Guest bool `cbor:"215,keyasint,omitempty" since:"4"`
+
+	// Asked and BestEffort are those of the task's Booking.
+	Asked      Size `cbor:"245,keyasint,omitempty" since:"4"`
+	BestEffort bool `cbor:"246,keyasint,omitempty" since:"4"`
 }
 
 // Updated returns the hold of a task after its agent has reported an address and

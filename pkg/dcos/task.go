@@ -76,6 +76,8 @@ const (
 	ReasonHealth         Reason = "TASK_HEALTH_CHECK_STATUS_UPDATED" // the result of a health check changed, or killed the task
 	ReasonCheck          Reason = "TASK_CHECK_STATUS_UPDATED"        // the result of an informational check changed
 	ReasonMaxTime        Reason = "MAX_COMPLETION_TIME_REACHED"      // see App.MaxRunMillis
+	ReasonEvicted        Reason = "CONTAINER_PREEMPTED"              // its agent took back what a best-effort task had borrowed
+	ReasonDisplaced      Reason = "TASK_DISPLACED"                   // it gave way to a higher priority; Mesos has no such reason
 )
 
 // Interned returns r, but as one of the constants above if it equals one. Rows in
@@ -110,6 +112,10 @@ func (r Reason) Interned() Reason {
 		return ReasonHealth
 	case ReasonCheck:
 		return ReasonCheck
+	case ReasonEvicted:
+		return ReasonEvicted
+	case ReasonDisplaced:
+		return ReasonDisplaced
 	}
 	return r
 }
@@ -136,7 +142,7 @@ type Task struct {
 
 	Node  NodeID       `cbor:"8,keyasint,omitempty"`
 	Epoch Epoch        `cbor:"9,keyasint,omitempty"`
-	Need  resource.Set `cbor:"10,keyasint"` // includes its host ports once it is placed
+	Need  resource.Set `cbor:"10,keyasint"` // what is booked, with its host ports once it is placed; see Asked
 	// Ports are the host ports in the order of the app's port definitions.
 	Ports []uint16 `cbor:"11,keyasint,omitempty"`
 

@@ -51,6 +51,10 @@ func AppendTaskHash(b []byte, t *Task) []byte {
 			b = binary.LittleEndian.AppendUint64(b, uint64(c.Since))
 		}
 		b = h.appendFrameworkHash(b)
+		if h.Asked != (Size{}) || h.BestEffort {
+			b = binary.LittleEndian.AppendUint64(append(b, 245, hashBit(h.BestEffort)), uint64(h.Asked.CPUs))
+			b = binary.LittleEndian.AppendUint64(b, uint64(h.Asked.Mem))
+		}
 	}
 	if t.Unreachable != 0 {
 		b = append(b, 3)

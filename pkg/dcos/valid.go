@@ -130,6 +130,9 @@ func (a *App) Check() error {
 	if err := a.checkCare(); err != nil {
 		return err
 	}
+	if err := a.checkPriority(); err != nil {
+		return err
+	}
 	if err := a.checkSecrets(); err != nil {
 		return err
 	}

@@ -90,7 +90,7 @@ func compareApps(a, b *dcos.App) difference {
 	case routes == configDiffers || !bytes.Equal(encodeConfig(a), encodeConfig(b)):
 		return configDiffers
 	case routes == scaleDiffers || a.Instances != b.Instances || configOf(a) != configOf(b) || !sameCare(a, b) ||
-		!slices.Equal(a.Dependencies, b.Dependencies):
+		!slices.Equal(a.Dependencies, b.Dependencies) || a.Priority != b.Priority || a.Rightsize != b.Rightsize:
 		return scaleDiffers
 	}
 	return sameDefinition
@@ -116,12 +116,13 @@ func (v View) Differs(def *dcos.App) (differs, restarts bool) {
 	if v.t.assignPorts(&a, row) != nil {
 		return true, true
 	}
+	keepRightsize(&a, row)
 	d := compareApps(row.App, &a)
 	return d != sameDefinition, d == configDiffers
 }
 
 // encodeConfig encodes a definition without its versions, its number of instances,
-// the number of its service's configuration, and how its deployments go.
+// the number of its service's configuration, and how it is deployed, sized and ranked.
 func encodeConfig(a *dcos.App) []byte {
 	c := *a
 	if c.Member != nil {
@@ -130,6 +131,9 @@ func encodeConfig(a *dcos.App) []byte {
 	}
 	c.Version, c.LastScaling, c.LastConfigChange, c.Instances = 0, 0, 0, 0
 	c.Canary, c.Rollback, c.Dependencies = nil, nil, nil
+	if c.Rightsize = dcos.RightsizeUnset; !c.BestEffort() {
+		c.Priority = dcos.PriorityNormal
+	}
 	c.Routes = nil // see compareRoutes
 	return encodeRow(&c)
 }

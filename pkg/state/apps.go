@@ -31,7 +31,7 @@ var appObject = object{
 			row := &AppRow{
 				App: app, Incarnation: r.Incarnation, NextOrdinal: r.NextOrdinal, Deleting: r.Deleting,
 				Backoff: r.Backoff, LastFailure: r.LastFailure, RestartAt: r.RestartAt, Pins: r.Pins,
-				Unproven: r.Unproven, Return: r.Return,
+				Unproven: r.Unproven, Return: r.Return, Size: r.Size,
 			}
 			if err := appendRow(&t.apps, string(app.ID), row); err != nil {
 				return nil, err
@@ -47,6 +47,8 @@ var appObject = object{
 		define(11, "remove-app", (*txn).removeApp, nil),
 		define(14, "reset-backoff", (*txn).resetBackoff, func(c ResetBackoff) string { return string(c.App) }),
 		define(111, "follow-nodes", (*txn).followNodes, nil).since(2),
+		defineItem(260, "set-sizes", (*txn).setSizes, nil).since(4),
+		define(261, "set-app-rightsize", (*txn).setAppRightsize, func(c SetAppRightsize) string { return string(c.App) }).since(4),
 	},
 }
 
@@ -66,6 +68,9 @@ type AppRow struct {
 	Unproven *Unproven `cbor:"140,keyasint,omitempty"`
 	// Return is set from the return of a deployment until the configuration changes again.
 	Return *dcos.Return `cbor:"141,keyasint,omitempty"`
+	// Size is what is booked for each task of the current configuration. An amount that is
+	// zero means as asked; the others are less than that. See SetSizes.
+	Size dcos.Size `cbor:"245,keyasint,omitempty"`
 }
 
 // PutApp creates or changes an app and starts its deployment. Apply sets
@@ -138,13 +143,14 @@ type appRowWire struct {
 	Pins     []dcos.ImagePin `cbor:"50,keyasint,omitempty"`
 	Unproven *Unproven       `cbor:"140,keyasint,omitempty"`
 	Return   *dcos.Return    `cbor:"141,keyasint,omitempty"`
+	Size     dcos.Size       `cbor:"245,keyasint,omitempty"`
 }
 
 func (r *AppRow) wire() *appRowWire {
 	return &appRowWire{
 		App: r.App.ID, Version: r.App.Version, Incarnation: r.Incarnation, NextOrdinal: r.NextOrdinal,
 		Deleting: r.Deleting, Backoff: r.Backoff, LastFailure: r.LastFailure, RestartAt: r.RestartAt, Pins: r.Pins,
-		Unproven: r.Unproven, Return: r.Return,
+		Unproven: r.Unproven, Return: r.Return, Size: r.Size,
 	}
 }
 
@@ -230,6 +236,7 @@ func (t *tables) reindexApp(before, after *AppRow) {
 	case before.App == after.App:
 		return
 	}
+	t.countBestEffort(before, after)
 	t.vips.reindexUser(before, after)
 	t.overlay.countApp(before, after)
 	if after != nil {
@@ -259,6 +266,7 @@ func (x *txn) putApp(c PutApp) Item {
 	if row != nil && app.EveryNode && row.App.EveryNode && min(app.Instances, row.App.Instances) > 0 {
 		app.Instances = row.App.Instances // set by FollowNodes
 	}
+	keepRightsize(&app, row)
 	if row != nil && !row.Deleting && compareApps(row.App, &app) == sameDefinition {
 		return Item{Deployment: x.newDeploymentID(app.ID), Version: row.App.Version}
 	}
@@ -361,7 +369,7 @@ func (x *txn) changeApp(row *AppRow, app *dcos.App, config dcos.Version, from or
 		next.Return = nil
 	}
 	if compareApps(before, app) == configDiffers {
-		next.Backoff, next.Return = BackoffRow{}, nil
+		next.Backoff, next.Return, next.Size = BackoffRow{}, nil, dcos.Size{}
 		if config != 0 {
 			app.LastConfigChange = config
 		}
@@ -377,6 +385,7 @@ func (x *txn) changeApp(row *AppRow, app *dcos.App, config dcos.Version, from or
 	item := x.deploy(app, before.Version, from, action)
 	x.putVersion(app)
 	x.setAppRow(row, &next)
+	x.followSize(before, &next)
 	return item
 }
 

@@ -12,9 +12,10 @@ import (
 // pool holds sums over all nodes and roles, so that keeping guarantees costs a
 // placement the same in a cluster of any size. It is derived from rows.
 type pool struct {
-	total  amounts // of the nodes that are neither lost nor removed
-	open   amounts // of the nodes that take tasks
-	use    roleUse // of all roles, on any node
+	total  amounts         // of the nodes that are neither lost nor removed
+	open   amounts         // of the nodes that take tasks
+	use    roleUse         // of all roles, on any node
+	burst  resource.Scalar // the memory kept for bursts, on any node
 	closed cow.Map[dcos.NodeID, struct{}]
 	// promises has the roles with a guarantee and those above them. The key ""
 	// stands for the cluster.
@@ -37,8 +38,7 @@ func (p *pool) copy() pool {
 // Capacity returns the resources of all nodes that are not lost, without ports.
 func (v View) Capacity() resource.Set { return v.t.pool.total.set() }
 
-// Spare returns what is neither used nor reserved on the nodes that take tasks,
-// without ports.
+// Spare returns what is Free on the nodes that take tasks, without ports.
 func (v View) Spare() resource.Set { return v.t.spare().set() }
 
 // Promised returns what is kept free for the guarantees of the roles below a
@@ -85,8 +85,13 @@ func (p *pool) countNode(n *dcos.Node, sign int) {
 	}
 }
 
+// leastSpare returns what is spare if nothing is on the nodes that take no tasks.
+func (p *pool) leastSpare() amounts {
+	return p.open.minus(p.use.consumed()).minus(amounts{mem: p.burst})
+}
+
 func (t *tables) spare() amounts {
-	spare := t.pool.open.minus(t.pool.use.consumed())
+	spare := t.pool.leastSpare()
 	t.pool.closed.Scan(func(id dcos.NodeID, _ struct{}) bool {
 		spare = spare.plus(amountsOf(t.load(id)))
 		return true
@@ -159,7 +164,7 @@ func (t *tables) checkPromises(role dcos.RoleID, more resource.Set) error {
 	}
 	all, _ := t.pool.promises.Get("")
 	wanted := rest.plus(all.below).where(rest).where(all.below.minus(own)).set()
-	if wanted.FitsIn(t.pool.open.minus(t.pool.use.consumed()).excess(amounts{}).set()) { // spare has at least that
+	if wanted.FitsIn(t.pool.leastSpare().excess(amounts{}).set()) {
 		return nil
 	}
 	if kind, lacks := wanted.Lacking(t.spare().excess(amounts{}).set()); lacks {

@@ -18,21 +18,32 @@ type nodeUse struct {
 	tasks int
 	live  []slots.Slot // slots of the tasks, ordered by task id
 	age   uint64       // of the tables that created it
+
+	burst    resource.Scalar // as in dcos.Slack
+	bursting int             // tasks whose gap is burst, if that is not 0
+	borrowed dcos.Size
 }
 
-// Free returns the resources of a node that are neither held by live tasks nor
-// reserved, and whether the node exists.
+// Free returns the resources of a node that are neither held by live tasks, nor
+// reserved, nor kept as room for a burst (see dcos.Slack), and whether the node exists.
 func (v View) Free(n dcos.NodeID) (resource.Set, bool) { return v.t.free(n) }
 
 // TasksOn yields the live tasks on a node in the order of their ids.
 func (v View) TasksOn(n dcos.NodeID) iter.Seq[*dcos.Task] { return v.t.tasksOn(n) }
 
 // Overcommitted reports whether more is held and reserved on a node than it
-// has. That happens when a node becomes smaller: its tasks stay, and nothing is
-// placed there until they fit again.
+// has, with the room for a burst. That happens when a node becomes smaller or the sizes
+// of its tasks rise: the tasks stay, and nothing is placed there until they fit again.
 func (v View) Overcommitted(n dcos.NodeID) bool {
 	_, shrunk := v.t.overcommitted.Get(n)
 	return shrunk
+}
+
+// OvercommittedNodes yields the nodes that are Overcommitted, in the order of their ids.
+func (v View) OvercommittedNodes() iter.Seq[dcos.NodeID] {
+	return func(yield func(dcos.NodeID) bool) {
+		v.t.overcommitted.Scan(func(id dcos.NodeID, _ struct{}) bool { return yield(id) })
+	}
 }
 
 func (t *tables) free(id dcos.NodeID) (resource.Set, bool) {
@@ -57,12 +68,12 @@ func (t *tables) tasksOn(id dcos.NodeID) iter.Seq[*dcos.Task] {
 	}
 }
 
-// load returns the resources of a node that live tasks hold or that are
-// reserved.
+// load returns the resources of a node that are not Free.
 func (t *tables) load(id dcos.NodeID) resource.Set {
 	var load resource.Set
 	if h, ok := t.nodeUse.Get(id); ok {
 		load = h.set
+		load.Mem += h.burst
 	}
 	if r, ok := t.reserved.Get(id); ok {
 		idle := r.idle().set()
@@ -102,8 +113,13 @@ func (t *tables) bookTask(k *dcos.Task, s slots.Slot) {
 	t.bookUse(k, 1)
 	h := t.mutableNodeUse(k.Node)
 	if h == nil {
-		t.nodeUse.Set(k.Node, &nodeUse{tasks: 1, live: []slots.Slot{s}, set: k.Need, age: t.age})
-		return
+		h = &nodeUse{age: t.age}
+		t.nodeUse.Set(k.Node, h)
+	}
+	if k.Hold != nil {
+		b := k.Booking()
+		h.borrowed = h.borrowed.Plus(b.Borrowed())
+		t.countGap(h, b.Gap())
 	}
 	h.live = slices.Insert(h.live, t.liveIndex(h, k.ID), s)
 	h.tasks++
@@ -134,6 +150,11 @@ func (t *tables) unbookTask(k *dcos.Task, s slots.Slot) {
 	if len(k.Need.Ports) > 0 {
 		h.set.Ports = h.set.Ports.Minus(k.Need.Ports)
 	}
+	if k.Hold != nil {
+		b := k.Booking()
+		h.borrowed = h.borrowed.Minus(b.Borrowed())
+		t.uncountGap(h, b.Gap())
+	}
 	if h.tasks == 0 {
 		t.nodeUse.Delete(k.Node)
 	}
@@ -142,6 +163,32 @@ func (t *tables) unbookTask(k *dcos.Task, s slots.Slot) {
 	}
 	if _, ok := t.overcommitted.Get(k.Node); ok {
 		t.updateOvercommitted(k.Node)
+	}
+}
+
+// countGap keeps room on a node for the gap of one more task.
+func (t *tables) countGap(h *nodeUse, gap resource.Scalar) {
+	switch {
+	case gap > h.burst:
+		t.pool.burst += gap - h.burst
+		h.burst, h.bursting = gap, 1
+	case gap == h.burst && gap > 0:
+		h.bursting++
+	}
+}
+
+// uncountGap reverses countGap for a task that is no longer among the node's live ones.
+func (t *tables) uncountGap(h *nodeUse, gap resource.Scalar) {
+	if gap == 0 || gap < h.burst {
+		return
+	}
+	if h.bursting--; h.bursting > 0 {
+		return
+	}
+	t.pool.burst -= h.burst
+	h.burst = 0
+	for _, s := range h.live {
+		t.countGap(h, t.tasks.At(s).Booking().Gap())
 	}
 }
 
@@ -154,7 +201,31 @@ func (t *tables) updateOvercommitted(id dcos.NodeID) {
 	t.overcommitted.Delete(id)
 }
 
-// checkRoom returns an error if a task does not fit on a node.
+// checkBooking returns an error if a node cannot take a task.
+func (t *tables) checkBooking(n *dcos.Node, b *dcos.Booking) error {
+	if b.Asked == (dcos.Size{}) {
+		return t.checkRoom(n, b.Need)
+	}
+	need, slack := b.Need, t.slack(n.ID)
+	need.Mem += slack.Widening(b.Gap())
+	if err := t.checkRoom(n, need); err != nil {
+		return err
+	}
+	return t.checkLendable(n, b.Borrowed())
+}
+
+// checkLendable returns an error if best-effort tasks cannot borrow that much more on a node.
+func (t *tables) checkLendable(n *dcos.Node, more dcos.Size) error {
+	if more == (dcos.Size{}) {
+		return nil
+	}
+	if kind, lacks := more.Set().Lacking(View{t}.Lendable(n.ID).Set()); lacks {
+		return fmt.Errorf("%w: node %s has too little idle %s to lend", dcos.ErrExhausted, n.ID, kind)
+	}
+	return nil
+}
+
+// checkRoom returns an error if resources cannot be booked on a node.
 func (t *tables) checkRoom(n *dcos.Node, need resource.Set) error {
 	remaining := amountsOf(n.Total)
 	if h, ok := t.nodeUse.Get(n.ID); ok {
@@ -164,6 +235,7 @@ func (t *tables) checkRoom(n *dcos.Node, need resource.Set) error {
 			return fmt.Errorf("%w: node %s: a port of %s is in use", dcos.ErrConflict, n.ID, need.Ports)
 		}
 		remaining = remaining.minus(amountsOf(h.set))
+		remaining.mem -= h.burst
 	}
 	if r, ok := t.reserved.Get(n.ID); ok {
 		if need.Ports != nil && r.set.Ports.Overlaps(need.Ports) {

@@ -182,6 +182,7 @@ func (x *txn) putNode(c PutNode) error {
 			return fmt.Errorf("%w: node %s was removed from the cluster: join the machine again with a token", dcos.ErrDenied, n.ID)
 		case old.Boot != n.Boot:
 			n.Since = x.t.time
+			x.forgetIdle(n.ID)
 			x.loseTasksOn(n.ID, dcos.ReasonReboot, "the machine was started anew")
 		default:
 			for _, k := range slices.Collect(x.t.tasksOn(n.ID)) {
@@ -214,6 +215,7 @@ func (x *txn) setNodeState(c SetNodeState) error {
 	n.State, n.Why, n.Since = c.State, c.Why, x.t.time
 	put(x, TableNodes, &x.t.nodes, string(n.ID), &n)
 	if n.State == dcos.NodeLost {
+		x.forgetIdle(n.ID)
 		for _, k := range slices.Collect(x.t.tasksOn(n.ID)) {
 			if x.outlivesNode(k) {
 				x.setUnreachable(k, x.t.time)
@@ -240,6 +242,7 @@ func (x *txn) removeNode(c RemoveNode) error {
 		return err
 	}
 	x.leaveEdges(n)
+	x.forgetIdle(n.ID)
 	remove(x, TableNodes, &x.t.nodes, string(c.Node))
 	return nil
 }

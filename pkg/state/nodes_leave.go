@@ -135,6 +135,7 @@ func (x *txn) retireNode(c RetireNode) error {
 		return err
 	}
 	x.leaveEdges(old)
+	x.forgetIdle(old.ID)
 	x.loseTasksOn(c.Node, dcos.ReasonAgentRemoved, "the node was removed")
 	n := dcos.Node{ID: old.ID, Hostname: old.Hostname, Boot: old.Boot, State: dcos.NodeRemoved, Why: c.Why, Since: x.t.time}
 	put(x, TableNodes, &x.t.nodes, string(n.ID), &n)

@@ -19,6 +19,7 @@ var objects = []object{
 	masterObject,
 	nodeObject,
 	maintenanceObject,
+	idleObject,
 	roleObject,
 	reservationObject,
 	volumeObject,

@@ -22,6 +22,7 @@ var roleObject = object{
 		define(28, "put-role", (*txn).putRole, func(c PutRole) string { return string(c.Role) }).since(2),
 		define(29, "remove-role", (*txn).removeRole, func(c RemoveRole) string { return string(c.Role) }).since(2),
 		define(30, "put-quota", (*txn).putQuota, func(c PutQuota) string { return string(c.Role) }).since(2),
+		define(262, "set-role-rightsize", (*txn).setRoleRightsize, func(c SetRoleRightsize) string { return string(c.Role) }).since(4),
 	},
 }
 
@@ -133,6 +134,7 @@ func (x *txn) removeRole(c RemoveRole) error {
 			return err
 		}
 	}
+	x.changeRoleRightsize(c.Role, dcos.RightsizeUnset)
 	roleRows.remove(x, string(c.Role))
 	x.t.setGuarantee(c.Role, resource.Set{})
 	return nil

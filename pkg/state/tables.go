@@ -66,6 +66,8 @@ type tables struct {
 	jobs          jobIndex
 	frameworks    frameworkIndex
 
+	bestEffortApps int
+
 	// Usage of roles, reservations and volumes, see usage.go:
 	pool                 pool
 	roleUse              cow.Map[dcos.RoleID, roleUse]

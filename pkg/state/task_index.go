@@ -81,6 +81,7 @@ func (t *tables) reindex(before, after *dcos.Task, s slots.Slot) {
 	if before != nil && after != nil && before.Live() && after.Live() && resized(before, after) {
 		t.unbookTask(before, s)
 		t.bookTask(after, s)
+		t.updateOvercommitted(after.Node)
 	}
 	if before != nil {
 		t.unindex(before, after, s)
@@ -106,7 +107,8 @@ func (t *tables) reindex(before, after *dcos.Task, s slots.Slot) {
 
 // resized reports whether a task may hold other resources than before.
 func resized(before, after *dcos.Task) bool {
-	return before.Version != after.Version || !before.Need.Equal(after.Need)
+	return before.Version != after.Version || !before.Need.Equal(after.Need) ||
+		before.Hold != after.Hold && before.Booking().Asked != after.Booking().Asked
 }
 
 // unindex removes the index entries that apply to before but not to after.

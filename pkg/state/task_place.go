@@ -59,21 +59,19 @@ func (x *txn) place(p Placement) error {
 	if err != nil {
 		return fmt.Errorf("place %s: %w", p.Task, err)
 	}
-	k := *old
-	k.Need.Ports = ports
-	role := row.App.Role
-	if role == "" {
-		role = dcos.DefaultRole
-	}
+	k, booking := *old, row.Booking(def)
+	k.Need.Ports, booking.Need.Ports = ports, ports
+	role := row.App.EffectiveRole()
 	hold, from, err := x.checkHold(p, n, def, role)
 	switch {
 	case err != nil:
 		return fmt.Errorf("place %s: %w", p.Task, err)
 	case from != nil:
+		booking = k.Booking() // tasks in reservations are booked as asked
 		err = x.t.checkReservedRoom(n, from, k.Need)
 	default:
-		if err = x.t.checkRoom(n, k.Need); err == nil {
-			err = x.t.checkQuota(role, k.Need)
+		if err = x.t.checkBooking(n, &booking); err == nil {
+			err = x.t.checkQuota(role, booking.Need)
 		}
 	}
 	if err != nil {
@@ -86,6 +84,7 @@ func (x *txn) place(p Placement) error {
 	}
 	k.State, k.Node, k.Epoch, k.PlacedAt, k.Ports = dcos.TaskPlaced, n.ID, dcos.Epoch(x.t.index), x.t.time, def.TaskPorts(p.Ports)
 	k.Hold = hold
+	k.Book(booking)
 	x.putTask(old, &k)
 	if from != nil {
 		x.attach(&k)
@@ -116,6 +115,8 @@ func (x *txn) checkHold(p Placement, n *dcos.Node, def *dcos.App, role dcos.Role
 	switch {
 	case !ok:
 		return nil, nil, fmt.Errorf("%w: reservation %s", dcos.ErrNotFound, p.Reservation)
+	case def.BestEffort():
+		return nil, nil, fmt.Errorf("%w: a best-effort task cannot use reservation %s", dcos.ErrInvalid, r.ID)
 	case r.Node != n.ID:
 		return nil, nil, fmt.Errorf("%w: reservation %s is on node %s, not %s", dcos.ErrConflict, r.ID, r.Node, n.ID)
 	case r.App != "" && r.App != def.ID:

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/resource"
 )
 
 // Resizable returns a function that checks tasks of an app. It returns nil if a
@@ -30,15 +31,37 @@ func (t *tables) resized(row *AppRow, k *dcos.Task, m resizeCache) (*dcos.Task, 
 		return nil, fmt.Errorf("%w: task %s has a reservation of its size", dcos.ErrConflict, k.ID)
 	}
 	next := *k
-	next.Version, next.Need.CPUs, next.Need.Mem = row.App.Version, row.App.Need.CPUs, row.App.Need.Mem
-	more := next.Need.Excess(k.Need)
-	if more.IsZero() { // possible even on an overcommitted node
-		return &next, nil
-	}
-	if err := t.checkRoom(n, more); err != nil {
+	next.Version = row.App.Version
+	next.Book(row.Booking(row.App))
+	if err := t.checkLendable(n, next.Booking().Borrowed().Excess(k.Booking().Borrowed())); err != nil {
 		return nil, err
 	}
+	more := next.Need.Excess(k.Need)
+	room := more
+	if room.Mem = max(next.Need.Mem-k.Need.Mem+t.burstChange(k, &next), 0); !room.IsZero() { // less is possible even on an overcommitted node
+		if err := t.checkRoom(n, room); err != nil {
+			return nil, err
+		}
+	}
+	if more.IsZero() {
+		return &next, nil
+	}
 	return &next, t.checkQuota(t.roleOf(k.App), more)
+}
+
+// burstChange returns by how much the room for a burst grows on a node if a live task is
+// booked anew.
+func (t *tables) burstChange(k, next *dcos.Task) resource.Scalar {
+	burst := next.Booking().Gap()
+	if burst == k.Booking().Gap() {
+		return 0
+	}
+	for other := range t.tasksOn(k.Node) {
+		if other.ID != k.ID {
+			burst = max(burst, other.Booking().Gap())
+		}
+	}
+	return burst - t.slack(k.Node).Burst
 }
 
 func (x *txn) resizeTask(id dcos.TaskID, to dcos.Version, m resizeCache) error {

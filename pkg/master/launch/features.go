@@ -15,12 +15,17 @@ var Tables = dcos.Feature{Since: 3, Words: "run an edge, or reach virtual IPs an
 // Frameworks is what an agent needs to run the tasks and executors of frameworks.
 var Frameworks = dcos.Feature{Since: 5, Words: "run the tasks of frameworks"}
 
+// BestEffort is what an agent needs to keep best-effort tasks from harming others.
+var BestEffort = dcos.Feature{Since: 6, Words: "run best-effort tasks"}
+
 // Needs returns the newest feature that the launches of an app use. An agent
 // without it would silently ignore a part of them, so the scheduler places no
 // task on its node, and dispatch sends it none.
 func Needs(a *dcos.App) dcos.Feature {
 	volumes := a.VolumeMounts()
 	switch { // the newest first
+	case a.BestEffort():
+		return BestEffort
 	case a.Framework != nil:
 		return Frameworks
 	case a.Run != nil && a.Run.Session != 0:

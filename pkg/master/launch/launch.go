@@ -45,7 +45,7 @@ func command(a *dcos.App, t *dcos.Task, s *settings) dcos.Launch {
 	l := dcos.Launch{
 		Task: t.ID, App: t.App, Epoch: t.Epoch, Instance: dcos.InstanceOf(t.ID), Version: t.Version,
 		Cmd: a.Cmd, Args: a.Args, User: a.User,
-		Need: t.Need, Ports: t.Ports, Fenced: a.Fence == dcos.FenceLease, Fetch: a.Fetch,
+		Need: t.Asked(), BestEffort: a.BestEffort(), Ports: t.Ports, Fenced: a.Fence == dcos.FenceLease, Fetch: a.Fetch,
 		Process: s.process(), Limits: a.Limits, KillGraceMillis: killGrace(a, s.killGrace), MaxRunMillis: a.MaxRunMillis,
 	}
 	if a.Container != nil {

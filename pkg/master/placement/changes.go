@@ -137,14 +137,13 @@ func (v *survey) change(r *Request, o obstacle, h *hit) (Change, bool) {
 		c.Kind, c.weight, c.Words = ChangeVersion, weighActivate, UpgradeAdvice(h.first)
 		return c, true
 	default:
-		need := v.s.need.of(o.filter)
 		c.Kind, c.To = ChangeNeed, h.reach.of(o.filter)
 		if c.To < 0 || c.To == 0 && o.filter != FilterGPUs {
 			return c, false
 		}
+		need := changed.ask(o.filter, c.To)
 		c.weight = float64(need-c.To) / float64(need)
 		c.Words = fmt.Sprintf("ask for %s %s instead of %s", c.To, unit(o.filter), need)
-		changed.Need = with(r.Need, o.filter, c.To)
 	}
 	c.Nodes = v.s.x.fits(&changed)
 	return c, c.Nodes > 0
@@ -309,7 +308,7 @@ func (t *tally) allowsNew() bool {
 
 // modelHolds reports whether the task would fit on an empty node like this one.
 func (v *survey) modelHolds(slot int32) bool {
-	total, need := &v.s.x.classes[v.s.x.class[slot]].total, &v.s.need
+	total, need := &v.s.x.classes[v.s.x.class[slot]].total, v.s.alone()
 	if need.cpus > total.cpus || need.mem > total.mem || need.disk > total.disk || need.gpus > total.gpus {
 		return false
 	}
@@ -345,7 +344,7 @@ func where(n *dcos.Node) string {
 func (v *survey) atLeast() string {
 	var parts []string
 	for f := FilterCPUs; f <= FilterGPUs; f++ {
-		if need := v.s.need.of(f); need > 0 {
+		if need := v.s.alone().of(f); need > 0 {
 			parts = append(parts, need.String()+" "+unit(f))
 		}
 	}

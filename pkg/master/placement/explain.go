@@ -134,9 +134,9 @@ func (s *search) survey() *survey {
 			v.fit++
 			continue
 		}
-		h := v.at(found[0])
+		h, room := v.at(found[0]), s.room(slot)
 		if h.nodes == 0 {
-			h.most, h.ports = s.x.free[slot], s.x.ports[slot].size
+			h.most, h.ports = room, s.x.ports[slot].size
 			h.whole = s.x.classes[s.x.class[slot]].total
 		}
 		h.nodes++
@@ -144,14 +144,14 @@ func (s *search) survey() *survey {
 		if len(h.examples) < maxExamples {
 			h.examples = append(h.examples, s.x.nodes[slot].ID)
 		}
-		h.most, h.ports = h.most.max(s.x.free[slot]), max(h.ports, s.x.ports[slot].size)
+		h.most, h.ports = h.most.max(room), max(h.ports, s.x.ports[slot].size)
 		h.whole = h.whole.max(s.x.classes[s.x.class[slot]].total)
 		if n := s.x.nodes[slot]; found[0].filter == FilterPorts && !h.offered {
 			h.offered = n.Total.Ports.Contains(s.ports.exact)
 		}
 		if len(found) == 1 {
 			h.first = cmp.Or(h.first, s.x.nodes[slot])
-			h.aloneOn(found[0].filter, s.x.free[slot])
+			h.aloneOn(found[0].filter, room)
 			h.portsAlone = max(h.portsAlone, s.x.ports[slot].size)
 		}
 	}
@@ -215,9 +215,9 @@ func (s *search) obstacles(out []obstacle, slot int32) []obstacle {
 		out = append(out, obstacle{FilterConstraint, -1})
 	}
 	slices.SortFunc(out[n:], func(a, b obstacle) int { return cmp.Compare(a.constraint, b.constraint) })
-	free := s.x.free[slot]
+	want, room := s.want(), s.room(slot)
 	for f := FilterCPUs; f <= FilterGPUs; f++ {
-		if s.need.of(f) > free.of(f) {
+		if want.of(f) > room.of(f) {
 			out = append(out, obstacle{f, -1})
 		}
 	}
@@ -319,9 +319,8 @@ func (v *survey) words(o obstacle, h *hit) string {
 		}
 		return text
 	}
-	text := fmt.Sprintf("needs %s %s, but none of them has more than %s free",
-		v.s.need.of(o.filter), unit(o.filter), max(h.most.of(o.filter), 0))
-	if whole := h.whole.of(o.filter); v.s.need.of(o.filter) > whole {
+	text := v.s.shortage(o.filter, max(h.most.of(o.filter), 0))
+	if whole := h.whole.of(o.filter); v.s.alone().of(o.filter) > whole {
 		text += fmt.Sprintf(", or more than %s in total", whole)
 	}
 	return text

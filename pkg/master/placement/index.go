@@ -29,6 +29,7 @@ type Index struct {
 	class  []int32
 	zone   []int32
 	free   []amounts
+	slack  []dcos.Slack
 	ports  []portSet
 	status []status
 
@@ -123,9 +124,12 @@ func (x *Index) Free(id dcos.NodeID) (resource.Set, bool) {
 	return resource.Set{CPUs: f.cpus, Mem: f.mem, Disk: f.disk, GPUs: f.gpus}, true
 }
 
-// Update adds or replaces a node and what is free on it. That undoes the effect of
-// earlier placements on the node. The row must not change afterwards.
-func (x *Index) Update(n *dcos.Node, free resource.Set) {
+// Update is Set for a node without slack.
+func (x *Index) Update(n *dcos.Node, free resource.Set) { x.Set(n, free, dcos.Slack{}) }
+
+// Set adds or replaces a node, what is free on it, and its slack. That undoes the effect
+// of earlier placements on the node. The row must not change afterwards.
+func (x *Index) Set(n *dcos.Node, free resource.Set, slack dcos.Slack) {
 	s, ok := x.slots[n.ID]
 	if !ok {
 		s = x.newSlot()
@@ -133,6 +137,7 @@ func (x *Index) Update(n *dcos.Node, free resource.Set) {
 		x.sorted = false
 	}
 	x.setFree(s, amountsOf(free))
+	x.slack[s] = slack
 	x.ports[s] = newPortSet(free.Ports, NamedPorts(n))
 	if old := x.nodes[s]; old == n {
 		return
@@ -191,6 +196,7 @@ func (x *Index) newSlot() int32 {
 	x.class = append(x.class, 0)
 	x.zone = append(x.zone, 0)
 	x.free = append(x.free, amounts{})
+	x.slack = append(x.slack, dcos.Slack{})
 	x.ports = append(x.ports, portSet{})
 	x.status = append(x.status, 0)
 	x.onHost = append(x.onHost, 0)

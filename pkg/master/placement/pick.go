@@ -9,7 +9,11 @@ import (
 
 // Request asks for nodes for a number of equal tasks.
 type Request struct {
-	Need         resource.Set   // of each, without ports
+	// Need, Asked and BestEffort are the dcos.Booking of each, without ports.
+	Need       resource.Set
+	Asked      dcos.Size
+	BestEffort bool
+
 	Ports        []dcos.PortDef // of each
 	RequirePorts bool           // the definitions' numbers are the host ports
 	Rules        *Rules         // nil if there are none
@@ -40,12 +44,24 @@ type Refusal struct {
 }
 
 // NewRequest returns a request for instances of an app. needs is the result of
-// launch.Needs for it.
+// launch.Needs for it. For an app that may be right-sized, the caller calls Book.
 func NewRequest(a *dcos.App, rules *Rules, needs dcos.Feature) Request {
-	return Request{
-		Need: a.Need, Ports: a.HostPorts(), RequirePorts: a.RequirePorts, Rules: rules, Roles: a.Roles,
+	r := Request{
+		Ports: a.HostPorts(), RequirePorts: a.RequirePorts, Rules: rules, Roles: a.Roles,
 		Image: a.RunsInContainer(), Feature: needs, Wanted: int(a.Instances), Instances: int(a.Instances),
 	}
+	r.Book(a.Booking(dcos.Size{}))
+	return r
+}
+
+// Book sets what each task takes of its node.
+func (r *Request) Book(b dcos.Booking) {
+	r.Need, r.Asked, r.BestEffort = b.Need.Amounts(), b.Asked, b.BestEffort
+}
+
+// Booking returns what each task takes of its node.
+func (r *Request) Booking() dcos.Booking {
+	return dcos.Booking{Need: r.Need, Asked: r.Asked, BestEffort: r.BestEffort}
 }
 
 // Placement is the node and the host ports for one task.
@@ -61,8 +77,12 @@ const spread = 16
 
 // search finds nodes for one request.
 type search struct {
-	x      *Index
-	need   amounts
+	x    *Index
+	need amounts
+	// gap and borrow are those of the request's booking. slack means that one of them is set.
+	gap    resource.Scalar
+	borrow dcos.Size
+	slack  bool
 	ports  portNeed
 	image  bool
 	needs  dcos.Feature
@@ -102,6 +122,8 @@ func (x *Index) search(r *Request, asked int) *search {
 		onHost: x.onHost, hosts: x.hosts, inZone: make([]int32, len(x.zoneOf)),
 		dominant: make([]int8, len(x.classes)), grain: make([]int64, len(x.classes)),
 	}
+	s.gap, s.borrow = r.Booking().Gap(), r.Booking().Borrowed()
+	s.slack = s.gap > 0 || s.borrow != dcos.Size{}
 	for i := range x.classes {
 		d := x.classes[i].dominant(s.need)
 		s.dominant[i] = int8(d)
@@ -180,7 +202,7 @@ func (s *search) hasRoom(slot int32) bool {
 	}
 	st := s.x.status[slot]
 	return st&statusActive != 0 && (!s.onEdge || st&statusEdge != 0) && (!s.image || st&statusImages != 0) && s.x.has(slot, &s.needs) &&
-		(s.ports.total == 0 || s.ports.fits(&s.x.ports[slot])) && s.mayJoin(slot)
+		(s.ports.total == 0 || s.ports.fits(&s.x.ports[slot])) && s.mayJoin(slot) && (!s.slack || s.slackAllows(slot))
 }
 
 // mayJoin reports whether the instances that are on a node allow another one.
@@ -344,7 +366,14 @@ func (x *Index) PlaceOn(id dcos.NodeID, r *Request) (Placement, bool) {
 // take places one task on a node.
 func (s *search) take(slot int32, seed uint64) Placement {
 	x := s.x
-	x.setFree(slot, x.free[slot].minus(s.need))
+	left := x.free[slot].minus(s.need)
+	if s.slack {
+		slack := &x.slack[slot]
+		more := slack.Widening(s.gap)
+		left.mem -= more
+		slack.Burst, slack.Borrowed = slack.Burst+more, slack.Borrowed.Plus(s.borrow)
+	}
+	x.setFree(slot, left)
 	p := Placement{Node: x.nodes[slot].ID, Ports: s.ports.pick(&x.ports[slot], mix(seed^uint64(slot)))}
 	s.add(slot)
 	return p

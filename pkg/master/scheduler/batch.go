@@ -108,13 +108,14 @@ func (b *batch) placeApp(s subject, row *state.AppRow, limit int) (placed int, m
 		if !ok {
 			continue
 		}
+		need := row.Booking(def).Need
 		if len(b.view.MissingSecrets(def)) > 0 {
-			unplaced = least(unplaced, def.Need) // until a secret changes
+			unplaced = least(unplaced, need) // until a secret changes
 			continue
 		}
 		rules, err := b.c.rulesOf(def)
 		if err != nil {
-			unplaced = least(unplaced, def.Need) // Explain reports the error
+			unplaced = least(unplaced, need) // Explain reports the error
 			continue
 		}
 		if def.Resident() {
@@ -137,13 +138,13 @@ func (b *batch) placeApp(s subject, row *state.AppRow, limit int) (placed int, m
 		}
 		role := b.shares.Role(row.App.EffectiveRole())
 		asked := n
-		if n = allowed(role, def.Need, n); n < asked {
+		if n = allowed(role, need, n); n < asked {
 			// The end of any task may lift the bound.
 			unplaced = &resource.Set{}
 		}
 		r := w.request(row, def, rules, *g)
 		got := b.c.index.Place(&r, n)
-		role.TakeEach(def.Need, len(got))
+		role.TakeEach(need, len(got))
 		for i, p := range got {
 			items = append(items, state.Placement{Task: g.tasks[i], Node: p.Node, Ports: p.Ports})
 			b.picked(w, p.Node)
@@ -151,7 +152,7 @@ func (b *batch) placeApp(s subject, row *state.AppRow, limit int) (placed int, m
 		g.tasks = g.tasks[len(got):]
 		switch {
 		case len(got) < n:
-			unplaced = least(unplaced, def.Need)
+			unplaced = least(unplaced, need)
 		case len(g.tasks) > 0 && n == asked:
 			more = true
 		}

@@ -350,6 +350,9 @@ func (c *Core) absorbRoom(ch *state.Change) {
 		case holds && !held:
 			c.staleNodes.push(after.Node)
 		}
+	case state.TableIdle:
+		c.staleNodes.push(dcos.NodeID(ch.Key))
+		c.stuck.releaseOn(dcos.NodeID(ch.Key))
 	case state.TableReservations:
 		for _, row := range []any{ch.Old, ch.New} {
 			if r, ok := row.(*dcos.Reservation); ok {
@@ -379,7 +382,7 @@ func (c *Core) refreshIndex(v state.View) {
 			continue
 		}
 		free, _ := v.Placeable(id)
-		c.index.Update(n, c.sharing.bound(id, free))
+		c.index.Set(n, c.sharing.bound(id, free), v.Slack(id))
 	}
 }
 

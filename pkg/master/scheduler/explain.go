@@ -382,7 +382,7 @@ func indexOf(v state.View) *placement.Index {
 	x := placement.New()
 	for n := range v.Nodes() {
 		free, _ := v.Placeable(n.ID)
-		x.Update(n, free)
+		x.Set(n, free, v.Slack(n.ID))
 	}
 	return x
 }

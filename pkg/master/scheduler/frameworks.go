@@ -102,7 +102,7 @@ func (c *Core) wants(v state.View) []share.Want {
 		if !ok || v.Waiting(id) == 0 {
 			continue
 		}
-		role, need := row.App.EffectiveRole(), row.App.Need.Amounts()
+		role, need := row.App.EffectiveRole(), row.Booking(row.App).Need.Amounts()
 		if !slices.ContainsFunc(needs[role], need.Equal) {
 			needs[role] = append(needs[role], need)
 		}

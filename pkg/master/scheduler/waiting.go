@@ -61,6 +61,7 @@ func waitingOf(v state.View, row *state.AppRow, stopping map[dcos.TaskID]bool) *
 // not be empty.
 func (w *waiting) request(row *state.AppRow, def *dcos.App, rules *placement.Rules, g waitingGroup) placement.Request {
 	r := placement.NewRequest(def, rules, launch.Needs(def))
+	r.Book(row.Booking(def))
 	r.Placed = w.placed
 	r.Instances = int(row.App.Instances)
 	r.Wanted = max(r.Instances, w.members)

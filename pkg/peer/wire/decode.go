@@ -341,6 +341,8 @@ func (d *decoder) launch(l *dcos.Launch, f field) error {
 			return d.executor(l.Executor, f)
 		case 226:
 			l.MaxRunMillis = int64(f.u)
+		case 245:
+			l.BestEffort = f.u != 0
 		}
 		return nil
 	})

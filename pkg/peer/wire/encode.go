@@ -359,6 +359,7 @@ func encodeLaunch(e *encoder, l dcos.Launch) {
 		e.msg(231, func(e *encoder) { encodeExecutor(e, l.Executor) })
 	}
 	e.int(226, l.MaxRunMillis)
+	e.bool(245, l.BestEffort)
 }
 
 func encodeFile(e *encoder, f dcos.LaunchFile) {
