@@ -99,6 +99,7 @@ type Core struct {
 
 	checks    checkHeap // tasks by the time of their next check
 	volumes   volumes
+	gauging   [2]bool               // numbers and disks are being read
 	measured  map[dcos.TaskID]*task // running tasks whose volumes are measured
 	outdated  map[dcos.TaskID]*task // tasks whose files could not be updated
 	executors map[dcos.TaskID]*task // custom executors that have not ended
@@ -205,6 +206,8 @@ func (c *Core) Step(now time.Time, ev Event) []Effect {
 		c.onExited(now, ev)
 	case Checked:
 		c.onChecked(now, ev)
+	case GaugesRead:
+		c.onGaugesRead(ev)
 	case Cleaned:
 		c.onCleaned(now, ev)
 	case Listed:

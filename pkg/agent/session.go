@@ -219,6 +219,8 @@ func (c *Core) onSessionMsg(now time.Time, m wire.Msg) {
 		c.onLease(now, m)
 	case wire.ProbeAsk:
 		c.do(Probe{Link: l.num, ID: m.ID, Target: m.Target})
+	case wire.Read:
+		c.onRead(m)
 	case wire.Answers:
 		c.do(AnswerNames{Answers: m})
 	case wire.Tables:

@@ -199,6 +199,8 @@ func (a *Agent) carryOut(ctx context.Context, effects []Effect) {
 			}
 		case ReadUsage:
 			a.readUsage(ctx, e.Tasks)
+		case ReadGauges:
+			a.readGauges(ctx, e)
 		case WeighTasks:
 			a.weigh(ctx, e)
 		case SetTimer:

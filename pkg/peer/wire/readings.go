@@ -111,7 +111,7 @@ func (d *decoder) readings(f field) (Msg, error) {
 		case 4:
 			r.Milli = int64(f.u)
 		case 5:
-			return set(&r.Why, f)
+			return setLong(&r.Why, f, dcos.MaxMessage)
 		}
 		return nil
 	})
