@@ -116,7 +116,7 @@ func FuzzPath(f *testing.F) {
 		f.Add(seed, "/a%2Fb")
 	}
 	f.Fuzz(func(t *testing.T, path, prefix string) {
-		r := newRoute(&dcos.Route{Strip: prefix, PlainPrefix: true}, nil)
+		r := newRoute(&dcos.Route{Strip: prefix, PlainPrefix: true}, nil, nil)
 		if rest, stripped := r.stripPath(path); stripped && rest[0] != '/' {
 			t.Errorf("%q without %q is %q", path, prefix, rest)
 		}
