@@ -93,6 +93,8 @@ type App struct {
 	Argv0        string `cbor:"227,keyasint,omitempty" since:"4"`
 	// Framework is set for the apps of frameworks.
 	Framework *FrameworkOf `cbor:"213,keyasint,omitempty" since:"4"`
+	// Autoscale, if set, lets the leader set Instances.
+	Autoscale *Autoscale `cbor:"270,keyasint,omitempty" since:"4"`
 }
 
 // Done reports whether a task has done the work of an app that runs once. A command of

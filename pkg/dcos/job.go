@@ -153,7 +153,7 @@ func (w *Work) App(job JobID, run RunID) *App {
 	a.ID += "/" + AppID(run)
 	a.Run, a.Once, a.Instances = &RunOf{Job: job, Run: run, Array: w.Array != nil, Session: w.Session}, true, w.Array.Window()
 	a.Unreachable = Unreachable{InactiveSeconds: RunUnreachableSeconds, ExpungeSeconds: RunUnreachableSeconds}
-	a.EveryNode, a.Residency, a.Canary, a.Rollback, a.Dependencies, a.Aliases = false, nil, nil, nil, nil, nil
+	a.EveryNode, a.Autoscale, a.Residency, a.Canary, a.Rollback, a.Dependencies, a.Aliases = false, nil, nil, nil, nil, nil, nil
 	return &a
 }
 

@@ -133,6 +133,9 @@ func (a *App) Check() error {
 	if err := a.checkPriority(); err != nil {
 		return err
 	}
+	if err := a.checkAutoscale(); err != nil {
+		return err
+	}
 	if err := a.checkSecrets(); err != nil {
 		return err
 	}

@@ -90,7 +90,7 @@ func compareApps(a, b *dcos.App) difference {
 	case routes == configDiffers || !bytes.Equal(encodeConfig(a), encodeConfig(b)):
 		return configDiffers
 	case routes == scaleDiffers || a.Instances != b.Instances || configOf(a) != configOf(b) || !sameCare(a, b) ||
-		!slices.Equal(a.Dependencies, b.Dependencies) || a.Priority != b.Priority || a.Rightsize != b.Rightsize:
+		!slices.Equal(a.Dependencies, b.Dependencies) || !sameAutoscale(a, b) || a.Priority != b.Priority || a.Rightsize != b.Rightsize:
 		return scaleDiffers
 	}
 	return sameDefinition
@@ -117,6 +117,7 @@ func (v View) Differs(def *dcos.App) (differs, restarts bool) {
 		return true, true
 	}
 	keepRightsize(&a, row)
+	settleScale(&a, row)
 	d := compareApps(row.App, &a)
 	return d != sameDefinition, d == configDiffers
 }
@@ -134,6 +135,7 @@ func encodeConfig(a *dcos.App) []byte {
 	if c.Rightsize = dcos.RightsizeUnset; !c.BestEffort() {
 		c.Priority = dcos.PriorityNormal
 	}
+	c.Autoscale = nil
 	c.Routes = nil // see compareRoutes
 	return encodeRow(&c)
 }

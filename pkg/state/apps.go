@@ -266,6 +266,7 @@ func (x *txn) putApp(c PutApp) Item {
 	if row != nil && app.EveryNode && row.App.EveryNode && min(app.Instances, row.App.Instances) > 0 {
 		app.Instances = row.App.Instances // set by FollowNodes
 	}
+	settleScale(&app, row)
 	keepRightsize(&app, row)
 	if row != nil && !row.Deleting && compareApps(row.App, &app) == sameDefinition {
 		return Item{Deployment: x.newDeploymentID(app.ID), Version: row.App.Version}
@@ -397,11 +398,7 @@ func (x *txn) followNodes(c FollowNodes) error {
 	case !row.App.EveryNode || row.App.Version != c.Version || row.App.Instances == 0 || c.Instances == 0 || c.Instances > dcos.MaxInstances:
 		return fmt.Errorf("%w: app %s at version %s does not follow the nodes to %d instances", dcos.ErrConflict, c.App, c.Version, c.Instances)
 	}
-	app, next := *row.App, *row
-	app.Instances, next.App = c.Instances, &app
-	x.t.versions.Set(&app)
-	x.recordChange(TableVersions, versionKey(&app), row.App, &app)
-	x.setAppRow(row, &next)
+	x.setInstances(row, c.Instances)
 	return nil
 }
 
@@ -475,6 +472,7 @@ func (x *txn) dropApp(row *AppRow) {
 	if d, ok := x.t.deploymentOf.Get(id); ok {
 		x.removeDeployment(d)
 	}
+	scalingRows.remove(x, string(id))
 	x.raiseFloor(row.App.Version)
 	remove(x, TableApps, &x.t.apps, string(id))
 	x.t.reindexApp(row, nil)

@@ -210,6 +210,11 @@ func (x *txn) cancel(d *dcos.Deployment, force bool) Item {
 	if err := x.checkRoleChange(before.ID, row, before.Role); err != nil {
 		return Item{Err: err}
 	}
+	if before.LastConfigChange != row.App.LastConfigChange { // a scaling by hand is taken back, but not the leader's
+		scaled := *before
+		scaled.KeepScale(row.App)
+		before = &scaled
+	}
 	if compareApps(row.App, before) == sameDefinition { // a restart: the definitions are equal
 		x.endDeployment(d, false)
 		return Item{Deployment: x.newDeploymentID(d.App), Version: row.App.Version}

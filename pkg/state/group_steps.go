@@ -124,7 +124,7 @@ func (x *txn) begin(d *GroupDeployment, a GroupAction, service *PutService) erro
 	if err := x.carryOut(d, &a); err != nil {
 		return err
 	}
-	a.Scaled = a.Put.App != nil && a.Before.App != nil && a.Put.App.Instances != a.Before.App.Instances
+	a.Scaled = a.Put.App != nil && a.Before.App != nil && scales(a.Put.App, a.Before.App)
 	a.Put, a.State = Definition{}, ActionBegun
 	if d.Begun++; a.Changes() && (a.Target.Kind == KindJob || a.Target.Kind == KindGroup) {
 		a.State = ActionDone

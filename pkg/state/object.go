@@ -27,6 +27,7 @@ var objects = []object{
 	appObject,
 	taskObject,
 	deploymentObject,
+	scalingObject,
 	serviceConfigObject,
 	serviceObject,
 	packageObject,

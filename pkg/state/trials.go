@@ -156,6 +156,7 @@ func (x *txn) takeBack(row *AppRow, d *dcos.Deployment, r dcos.Return) Item {
 	app, _ := View{x.t}.WithoutTakenRoutes(good)
 	app.Version, app.Instances = x.newVersion(app.ID), d.Care.Instances
 	app.LastScaling = app.Version
+	returnScale(&app)
 	r.Deployment, r.From, r.To, r.At = d.ID, d.Target, d.Good, x.t.time
 	next := *row
 	next.App, next.Backoff, next.Return = &app, BackoffRow{}, &r
