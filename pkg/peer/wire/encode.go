@@ -35,6 +35,9 @@ const (
 	numTableReport protowire.Number = 151
 
 	numExecutorMessage protowire.Number = 231
+
+	numRead     protowire.Number = 280
+	numReadings protowire.Number = 281
 )
 
 // encoder appends protobuf fields. As in proto3, zero values are omitted.
@@ -154,6 +157,10 @@ func appendMsg(b []byte, m Msg) ([]byte, error) {
 		})
 	case Tables:
 		e.msg(numTables, func(e *encoder) { encodeTables(e, m) })
+	case Read:
+		e.msg(numRead, func(e *encoder) { encodeRead(e, m) })
+	case Readings:
+		e.msg(numReadings, func(e *encoder) { encodeReadings(e, m) })
 	case TableReport:
 		e.msg(numTableReport, func(e *encoder) { e.bytes(1, m.Body) })
 	case ExecutorMessage:
@@ -359,6 +366,7 @@ func encodeLaunch(e *encoder, l dcos.Launch) {
 		e.msg(231, func(e *encoder) { encodeExecutor(e, l.Executor) })
 	}
 	e.int(226, l.MaxRunMillis)
+	e.bool(245, l.BestEffort)
 }
 
 func encodeFile(e *encoder, f dcos.LaunchFile) {
