@@ -18,26 +18,42 @@ const inputLimit = 16 << 20
 // readFileOrStdin reads a text file named by the user; "-" means standard
 // input.
 func readFileOrStdin(e *Env, name string) ([]byte, error) {
-	in, what := e.In, "standard input"
+	b, err := readRaw(e, name, inputLimit)
+	if err != nil {
+		return nil, err
+	}
+	if b, err = input.Text(b); err != nil {
+		return nil, usagef("%s: %w", nameOfInput(name), err)
+	}
+	return b, nil
+}
+
+// readRaw is like readFileOrStdin, but returns the bytes as they are.
+func readRaw(e *Env, name string, limit int) ([]byte, error) {
+	in := e.In
 	if name != "-" {
 		f, err := os.Open(name)
 		if err != nil {
 			return nil, fileError(err)
 		}
 		defer f.Close()
-		in, what = f, name
+		in = f
 	}
-	b, err := io.ReadAll(io.LimitReader(in, inputLimit+1))
+	b, err := io.ReadAll(io.LimitReader(in, int64(limit)+1))
 	if err != nil {
-		return nil, fmt.Errorf("read %s: %w", what, err)
+		return nil, fmt.Errorf("read %s: %w", nameOfInput(name), err)
 	}
-	if len(b) > inputLimit {
-		return nil, usagef("%s is larger than %d MiB", what, inputLimit>>20)
-	}
-	if b, err = input.Text(b); err != nil {
-		return nil, usagef("%s: %w", what, err)
+	if len(b) > limit {
+		return nil, usagef("%s is larger than %d MiB", nameOfInput(name), limit>>20)
 	}
 	return b, nil
+}
+
+func nameOfInput(name string) string {
+	if name == "-" {
+		return "standard input"
+	}
+	return name
 }
 
 // confirm asks the user to type a word before something that cannot be undone.
