@@ -34,6 +34,7 @@ const (
 type runFlags struct {
 	set                             *pflag.FlagSet
 	image, like, group, user, array string
+	priority                        string
 	env, secrets, networks          []string
 	cpus, mem                       float64
 	gpus, retries                   int
@@ -55,6 +56,8 @@ func (o *runFlags) add(c *cobra.Command) {
 	f.Float64Var(&o.cpus, "cpus", runCPUs, "the CPUs that it gets; unless this is given it may also use idle ones")
 	f.Float64Var(&o.mem, "mem", runMem, "the memory that it gets, in MiB")
 	f.IntVar(&o.gpus, "gpus", 0, "the GPUs that it gets")
+	f.StringVar(&o.priority, "priority", "", "best-effort (in what others leave idle), low, normal, high or critical")
+	_ = c.RegisterFlagCompletionFunc("priority", cobra.FixedCompletions(dcos.PriorityNames(), cobra.ShellCompDirectiveNoFileComp)) // the flag exists
 	f.IntVar(&o.retries, "retries", 0, "try again this many times if it fails")
 	f.DurationVar(&o.timeout, "timeout", 0, "stop it when it has run for so long")
 	f.StringVar(&o.array, "array", "", arrayUsage)
@@ -157,6 +160,9 @@ func (o *runFlags) work() map[string]any {
 	}
 	if o.like == "" && !o.set.Changed("cpus") {
 		work["resourceLimits"] = map[string]string{"cpus": "unlimited"}
+	}
+	if o.priority != "" {
+		work["priority"] = o.priority
 	}
 	if o.image != "" {
 		work["docker"] = map[string]string{"image": o.image}

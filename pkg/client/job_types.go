@@ -52,6 +52,7 @@ type (
 		// longer. The others are as in an app.
 		TimeoutSeconds int64           `json:"timeoutSeconds,omitempty"`
 		Array          string          `json:"array,omitempty"`
+		Priority       string          `json:"priority,omitempty"`
 		Role           string          `json:"role,omitempty"`
 		ResourceLimits *ResourceLimits `json:"resourceLimits,omitempty"`
 		LinuxInfo      *LinuxInfo      `json:"linuxInfo,omitempty"`

@@ -45,6 +45,11 @@ type (
 		// Resize "live" resizes running tasks in place if their nodes have room, instead
 		// of replacing them; not part of Marathon's API.
 		Resize string `json:"resize,omitempty"`
+		// Priority is best-effort, low, high or critical, and absent for normal. Rightsize is
+		// off, cpu or all, and absent if the role decides; a write without it keeps the setting,
+		// and "role" removes it. Neither is part of Marathon's API.
+		Priority  string `json:"priority,omitempty"`
+		Rightsize string `json:"rightsize,omitempty"`
 		// EveryNode runs one instance on each node; not part of Marathon's API.
 		EveryNode bool `json:"everyNode,omitempty"`
 		// Routes bring requests to the app; not part of Marathon's API.

@@ -38,6 +38,18 @@ type (
 		NotEnforced []string          `json:"notEnforced,omitempty"`
 		Usage       *Usage            `json:"usage,omitempty"` // current usage; only the leader knows it
 		Drain       *Drain            `json:"drain,omitempty"` // set while the node is draining or drained
+		// Burst is the part of Allocated's memory that is kept so that any one right-sized task
+		// can take all that it asks for, in MiB.
+		Burst float64 `json:"burst,omitempty"`
+		// Lending is set while the node has best-effort tasks or an idle figure.
+		Lending *Lending `json:"lending,omitempty"`
+	}
+	// Lending is what best-effort tasks have on a node. None of it is Allocated.
+	Lending struct {
+		Borrowed Resources `json:"borrowed"` // what they have asked for together
+		Lendable Resources `json:"lendable"` // to further ones
+		// Measured means that the agent has found it idle. Otherwise what is not reserved is lendable.
+		Measured bool `json:"measured"`
 	}
 	// Drain describes the drain of a node.
 	Drain struct {
@@ -94,6 +106,10 @@ type (
 		PlacedAt  string    `json:"placedAt,omitempty"`
 		StartedAt string    `json:"startedAt,omitempty"`
 		EndedAt   string    `json:"endedAt,omitempty"`
+		// Asked is what the task may use, if Need, which is reserved for it, is less: it is
+		// right-sized or best-effort. Priority is absent if it is normal.
+		Asked    *Resources `json:"asked,omitempty"`
+		Priority string     `json:"priority,omitempty"`
 		// Containers are the containers of a pod's instance. Their ids give access to
 		// their logs, files and usage.
 		Containers []TaskContainer `json:"containers,omitempty"`
@@ -130,25 +146,27 @@ type (
 	// Service is an app with the package it was installed from, or a service:
 	// software in several pods.
 	Service struct {
-		ID         string    `json:"id"`
-		State      string    `json:"state"`            // running, deploying, waiting, suspended, deleting, degraded
-		Status     string    `json:"status,omitempty"` // the state in a word for users: see StateWord
-		Why        string    `json:"why,omitempty"`
-		Instances  int       `json:"instances"`
-		Running    int       `json:"running"`
-		Waiting    int       `json:"waiting"`
-		Package    string    `json:"package,omitempty"`
-		PkgVersion string    `json:"packageVersion,omitempty"`
-		Pod        bool      `json:"pod,omitempty"` // change it through /v2/pods
-		Version    string    `json:"version"`
-		Need       Resources `json:"need"`                // per instance
-		Endpoints  []string  `json:"endpoints,omitempty"` // ip:port of running tasks, starting with the first port
-		Deployment string    `json:"deployment,omitempty"`
-		Condition  string    `json:"condition,omitempty"` // unhealthy or crash-looping
-		Kind       string    `json:"kind,omitempty"`      // "service" for software in several pods, which /service/ID/v1 operates
-		Service    string    `json:"service,omitempty"`   // the service that a pod belongs to; only that changes the pod
-		Care       *Care     `json:"care,omitempty"`      // set while its deployment watches a new version
-		Return     *Return   `json:"return,omitempty"`    // set if its last new version was taken back
+		ID         string     `json:"id"`
+		State      string     `json:"state"`            // running, deploying, waiting, suspended, deleting, degraded
+		Status     string     `json:"status,omitempty"` // the state in a word for users: see StateWord
+		Why        string     `json:"why,omitempty"`
+		Instances  int        `json:"instances"`
+		Running    int        `json:"running"`
+		Waiting    int        `json:"waiting"`
+		Package    string     `json:"package,omitempty"`
+		PkgVersion string     `json:"packageVersion,omitempty"`
+		Pod        bool       `json:"pod,omitempty"` // change it through /v2/pods
+		Version    string     `json:"version"`
+		Need       Resources  `json:"need"`                // per instance
+		Endpoints  []string   `json:"endpoints,omitempty"` // ip:port of running tasks, starting with the first port
+		Deployment string     `json:"deployment,omitempty"`
+		Condition  string     `json:"condition,omitempty"` // unhealthy or crash-looping
+		Kind       string     `json:"kind,omitempty"`      // "service" for software in several pods, which /service/ID/v1 operates
+		Service    string     `json:"service,omitempty"`   // the service that a pod belongs to; only that changes the pod
+		Care       *Care      `json:"care,omitempty"`      // set while its deployment watches a new version
+		Return     *Return    `json:"return,omitempty"`    // set if its last new version was taken back
+		Priority   string     `json:"priority,omitempty"`  // absent if it is normal
+		Booked     *Resources `json:"booked,omitempty"`    // what is reserved per instance, if that is less than Need
 	}
 	// ClusterStatus is a summary of the cluster.
 	ClusterStatus struct {

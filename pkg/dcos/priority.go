@@ -80,6 +80,14 @@ func (r Rightsize) Stored() Rightsize {
 	return r
 }
 
+// Over returns the setting that an app has after a write that names r.
+func (r Rightsize) Over(stored Rightsize) Rightsize {
+	if r == RightsizeUnset {
+		return stored
+	}
+	return r.Stored()
+}
+
 // Allowed returns the part of a size that the setting lets be booked. The rest is zero.
 func (r Rightsize) Allowed(s Size) Size {
 	switch r {

@@ -370,7 +370,7 @@ func (x *txn) changeApp(row *AppRow, app *dcos.App, config dcos.Version, from or
 		next.Return = nil
 	}
 	if compareApps(before, app) == configDiffers {
-		next.Backoff, next.Return, next.Size = BackoffRow{}, nil, dcos.Size{}
+		next.Backoff, next.Return = BackoffRow{}, nil
 		if config != 0 {
 			app.LastConfigChange = config
 		}
@@ -385,8 +385,7 @@ func (x *txn) changeApp(row *AppRow, app *dcos.App, config dcos.Version, from or
 	}
 	item := x.deploy(app, before.Version, from, action)
 	x.putVersion(app)
-	x.setAppRow(row, &next)
-	x.followSize(before, &next)
+	x.redefine(row, &next)
 	return item
 }
 

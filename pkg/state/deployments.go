@@ -221,5 +221,6 @@ func (x *txn) cancel(d *dcos.Deployment, force bool) Item {
 	}
 	x.removeDeployment(d)
 	app, _ := View{x.t}.WithoutTakenRoutes(before)
+	keepRightsize(&app, row)
 	return x.changeApp(row, &app, before.LastConfigChange, from)
 }

@@ -88,10 +88,11 @@ func (v View) PriorityOf(k *dcos.Task) dcos.Priority {
 
 // keepRightsize gives a definition that names no setting that of its app. row may be nil.
 func keepRightsize(def *dcos.App, row *AppRow) {
-	if def.Rightsize == dcos.RightsizeUnset && row != nil && !row.Deleting {
-		def.Rightsize = row.App.Rightsize
+	var stored dcos.Rightsize
+	if row != nil && !row.Deleting {
+		stored = row.App.Rightsize
 	}
-	def.Rightsize = def.Rightsize.Stored()
+	def.Rightsize = def.Rightsize.Over(stored)
 }
 
 func (x *txn) setSizes(c SetSizes) Item {
@@ -177,11 +178,16 @@ func (x *txn) forceLimits(role dcos.RoleID) {
 	}
 }
 
-// followSize keeps the bookings of an app right after a new definition. A new configuration
-// starts from what it asks for, while the tasks that it replaces keep their bookings. An
-// earlier one that returns gets the size of the tasks that still run it.
-func (x *txn) followSize(before *dcos.App, row *AppRow) {
-	if row.App.LastConfigChange != before.LastConfigChange && row.App.LastConfigChange != row.App.Version {
+// redefine writes the row of an app with a new definition, and keeps its bookings right. A
+// new configuration starts from what it asks for, while the tasks that it replaces keep their
+// bookings. An earlier one that returns gets the size of the tasks that still run it.
+func (x *txn) redefine(before, row *AppRow) {
+	config := row.App.LastConfigChange
+	if config != before.App.LastConfigChange {
+		row.Size = dcos.Size{}
+	}
+	x.setAppRow(before, row)
+	if config != before.App.LastConfigChange && config != row.App.Version && x.t.level() >= 4 {
 		for k := range x.t.tasksOf(row.App.ID) {
 			if k.Live() && !k.BestEffort() && k.Booking().Asked != (dcos.Size{}) && !(View{x.t}).Outdated(row, k) {
 				x.setSize(row, dcos.SizeOf(k.Need))
@@ -189,7 +195,7 @@ func (x *txn) followSize(before *dcos.App, row *AppRow) {
 			}
 		}
 	}
-	x.followSetting(row, x.t.rightsize(before))
+	x.followSetting(row, x.t.rightsize(before.App))
 }
 
 func (t *tables) rightsize(a *dcos.App) dcos.Rightsize {
@@ -199,7 +205,7 @@ func (t *tables) rightsize(a *dcos.App) dcos.Rightsize {
 
 // followSetting books as asked what an app's setting no longer allows to be sized.
 func (x *txn) followSetting(row *AppRow, was dcos.Rightsize) {
-	if is := x.t.rightsize(row.App); is != was && is != dcos.RightsizeAll && was != dcos.RightsizeOff {
+	if is := x.t.rightsize(row.App); is != was && is != dcos.RightsizeAll && was != dcos.RightsizeOff && row.App.Sizable() {
 		x.setSize(row, row.Size)
 	}
 }

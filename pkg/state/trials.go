@@ -156,6 +156,7 @@ func (x *txn) takeBack(row *AppRow, d *dcos.Deployment, r dcos.Return) Item {
 	app, _ := View{x.t}.WithoutTakenRoutes(good)
 	app.Version, app.Instances = x.newVersion(app.ID), d.Care.Instances
 	app.LastScaling = app.Version
+	keepRightsize(&app, row)
 	returnScale(&app)
 	r.Deployment, r.From, r.To, r.At = d.ID, d.Target, d.Good, x.t.time
 	next := *row
@@ -167,6 +168,6 @@ func (x *txn) takeBack(row *AppRow, d *dcos.Deployment, r dcos.Return) Item {
 	x.removeDeployment(d)
 	item := x.deploy(&app, row.App.Version, origin{good: d.Good}, action)
 	x.putVersion(&app)
-	x.setAppRow(row, &next)
+	x.redefine(row, &next)
 	return item
 }

@@ -110,6 +110,9 @@ func describe(v state.View, a *dcos.App) string {
 	if before := row.App.Instances; before != a.Instances {
 		return fmt.Sprintf("change %s %s and scale it from %d to %s", kindOf(a), a.ID, before, count(int(a.Instances), "instance"))
 	}
+	if _, restarts := v.Differs(a); !restarts {
+		return fmt.Sprintf("change %s %s and keep its tasks", kindOf(a), a.ID)
+	}
 	return fmt.Sprintf("change %s %s and replace its tasks that have another definition (at most %d)", kindOf(a), a.ID, countLive(v, a.ID))
 }
 
@@ -123,10 +126,15 @@ func countFits(v state.View, a *dcos.App, out *client.DryRun) {
 	x := placement.New()
 	for n := range v.Nodes() {
 		if free, ok := v.Placeable(n.ID); ok {
-			x.Update(n, free)
+			x.Set(n, free, v.Slack(n.ID))
 		}
 	}
 	req := placement.NewRequest(a, rules, launch.Needs(a))
+	if row, ok := v.App(a.ID); ok && !row.Deleting {
+		if _, restarts := v.Differs(a); !restarts {
+			req.Book(row.Booking(row.App))
+		}
+	}
 	e := x.Count(&req)
 	out.Nodes, out.Fits = e.Nodes, e.Fit
 	if e.Fit > 0 {

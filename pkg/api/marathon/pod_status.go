@@ -82,7 +82,7 @@ func podInstance(v state.View, k *dcos.Task, def *dcos.App, pins []dcos.ImagePin
 	out := client.PodInstance{
 		ID: dcos.InstanceOf(k.ID), Status: instanceStatus(k), StatusSince: since, Message: k.Message, Conditions: []client.PodCondition{},
 		AgentID: string(k.Node), Networks: []client.PodNetwork{}, LocalVolumes: localVolumes(v, k), Role: string(def.EffectiveRole()),
-		Resources:     client.PodResources{CPUs: k.Need.CPUs.Float(), Mem: k.Need.Mem.Float(), Disk: k.Need.Disk.Float(), GPUs: k.Need.GPUs},
+		Resources:     client.PodResources{CPUs: k.Asked().CPUs.Float(), Mem: k.Asked().Mem.Float(), Disk: k.Need.Disk.Float(), GPUs: k.Need.GPUs},
 		SpecReference: "/v2/pods" + string(k.App) + "::versions/" + k.Version.String(), LastChanged: since, LastUpdated: since,
 		Containers: make([]client.PodContainerStatus, len(def.Pod.Containers)),
 	}

@@ -47,6 +47,7 @@ func nodeRowWithoutUsage(v state.View, n *dcos.Node) client.Node {
 	if free, ok := v.Free(n.ID); ok {
 		out.Free, out.Allocated = resources(free), resources(n.Total.Minus(free))
 	}
+	addSlack(&out, v, n.ID)
 	for range v.TasksOn(n.ID) {
 		out.Tasks++
 	}
@@ -118,6 +119,7 @@ func plainTaskRow(v state.View, k *dcos.Task) client.Task {
 	if k.Hold != nil {
 		out.OwnIP = k.Hold.IP
 	}
+	addBooking(&out, v, k)
 	for _, p := range k.Ports {
 		out.Ports = append(out.Ports, int(p))
 	}
@@ -163,6 +165,7 @@ func serviceAndTrouble(v state.View, row *state.AppRow, now dcos.Time) (client.S
 	a := row.App
 	out := client.Service{ID: string(a.ID), Instances: int(a.Instances), Version: a.Version.String(), Need: resources(a.Need), Pod: a.Pod != nil}
 	out.Service = string(a.Owner())
+	addAppBooking(&out, row)
 	var is tally
 	for k := range v.TasksOf(a.ID) {
 		is.add(a, k)

@@ -52,6 +52,8 @@ func (st *stream) note(c *state.Commit) {
 		case state.TableNodes:
 			st.touch("nodes", ch.Key)
 			st.touch("cluster", "")
+		case state.TableIdle:
+			st.touch("nodes", ch.Key)
 		case state.TableServices:
 			st.touch("services", ch.Key)
 			st.touch("cluster", "")

@@ -103,6 +103,8 @@ var appFields = fields{handlers: map[string]handler{
 	"uris":                       (*draft).uris,
 	"resourceLimits":             func(d *draft, path string, v any) { d.app.Limits = d.resourceLimits(path, v) },
 	"resize":                     (*draft).resize,
+	"priority":                   (*draft).priority,
+	"rightsize":                  (*draft).rightsize,
 	"everyNode":                  func(d *draft, path string, v any) { d.app.EveryNode = d.flag(path, v) },
 	"aliases":                    (*draft).aliases,
 	"routes":                     (*draft).routes,

@@ -20,7 +20,7 @@ const (
 
 // jobFields are the fields of a job. Those that only the API writes follow in jobStatus.
 var (
-	jobFields = []string{"id", "description", "labels", "dependencies", "before", "after", "schedules", "run"}
+	jobFields = []string{"id", "description", "labels", "dependencies", "before", "after", "schedules", "run", "priority"}
 	jobStatus = []string{"activeRuns", "history", "historySummary"}
 )
 
@@ -58,6 +58,7 @@ func (r *Reading) ParseJob(id dcos.JobID, doc []byte) (dcos.Job, error) {
 	if v := o.values["run"]; v == nil {
 		d.schema("/run", "error.path.missing")
 	} else if run, ok := d.object("/run", v); ok && id != "" {
+		d.liftPriority(o, run)
 		job.Work = d.work(id.Path(), job.Labels, run, r.existing(state.KindJob, id.Path()))
 	}
 	d.checkJob(&job)

@@ -150,6 +150,7 @@ func (d *draft) finish() {
 		d.app.Residency = nil
 	}
 	d.settleResidency()
+	d.settlePriority()
 	d.settleEveryNode()
 	d.check()
 	if len(d.app.Args) == 0 {

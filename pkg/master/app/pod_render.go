@@ -27,6 +27,7 @@ func RenderPod(a *dcos.App) client.Pod {
 			KillSelection: renderKillSelection(a.KillSelection), UnreachableStrategy: renderUnreachable(a.Unreachable),
 		},
 	}
+	out.Priority, out.Rightsize = RenderPriority(a.Priority), string(a.Rightsize)
 	out.Secrets, out.Environment = renderSecrets(a.Secrets), renderEnv(a.Env, a.SecretEnv)
 	for _, c := range a.Constraints {
 		out.Scheduling.Placement.Constraints = append(out.Scheduling.Placement.Constraints,

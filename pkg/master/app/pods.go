@@ -33,6 +33,8 @@ var podFields = fields{handlers: map[string]handler{
 	"executorResources":   (*draft).executorResources,
 	"role":                (*draft).role,
 	"fence":               (*draft).fence,
+	"priority":            (*draft).priority,
+	"rightsize":           (*draft).rightsize,
 	"dependencies":        func(*draft, string, any) {}, // see settleDependencies
 	"aliases":             (*draft).aliases,
 	"routes":              (*draft).routes,
@@ -60,6 +62,7 @@ func (r *Reading) ParsePod(doc []byte) (dcos.App, error) {
 		d.settleUpgrade()
 		d.settleFence()
 		d.settleResidency()
+		d.settlePriority()
 		d.checkPod()
 	}
 	if d.err() == nil {

@@ -31,6 +31,7 @@ func Render(a *dcos.App) client.App {
 		Version:               a.Version.String(),
 	}
 	out.Dependencies = renderDependencies(a.Dependencies)
+	out.Priority, out.Rightsize = RenderPriority(a.Priority), string(a.Rightsize)
 	if a.Resize == dcos.ResizeInPlace {
 		out.Resize = "live"
 	}

@@ -43,6 +43,8 @@ var unset = map[string]func(a, def *dcos.App){
 	"fetch":                      func(a, def *dcos.App) { a.Fetch = def.Fetch },
 	"resourceLimits":             func(a, def *dcos.App) { a.Limits = def.Limits },
 	"resize":                     func(a, def *dcos.App) { a.Resize = def.Resize },
+	"priority":                   func(a, def *dcos.App) { a.Priority = def.Priority },
+	"rightsize":                  func(a, _ *dcos.App) { a.Rightsize = dcos.RightsizeRole },
 	"everyNode":                  func(a, def *dcos.App) { a.EveryNode = def.EveryNode },
 	"aliases":                    func(a, def *dcos.App) { a.Aliases = def.Aliases },
 	"routes":                     func(a, def *dcos.App) { a.Routes = def.Routes },
@@ -91,10 +93,11 @@ func Changed(from, to *dcos.App) []string {
 	return out
 }
 
-// WithPortsOf returns a new definition with the service ports that it keeps from the stored one.
+// WithPortsOf returns a new definition with what it keeps from the stored one: its service ports,
+// and its setting for right-sizing.
 func WithPortsOf(stored, a *dcos.App) *dcos.App {
 	next := *a
-	next.Ports = slices.Clone(a.Ports)
+	next.Ports, next.Rightsize = slices.Clone(a.Ports), a.Rightsize.Over(stored.Rightsize)
 	for i := range next.Ports {
 		if next.Ports[i].Port == 0 && i < len(stored.Ports) && state.MayAssignPort(stored.Ports[i].Port) {
 			next.Ports[i].Port = stored.Ports[i].Port

@@ -35,7 +35,7 @@ func WorkOf(v state.View) Work {
 		role := row.App.EffectiveRole()
 		own := w.of(role)
 		own.Apps = append(own.Apps, id)
-		for need := amountsOf(row.App.ReservedResources()).times(n).set(); role != ""; role = role.Parent() {
+		for need := amountsOf(Booked(row)).times(n).set(); role != ""; role = role.Parent() {
 			w[role].Tasks, w[role].Need = w[role].Tasks+n, w[role].Need.Plus(need)
 		}
 	}
@@ -49,6 +49,14 @@ func WorkOf(v state.View) Work {
 		}
 	}
 	return w
+}
+
+// Booked returns what one more instance of an app adds to what its role consumes.
+func Booked(row *state.AppRow) resource.Set {
+	if row.App.Resident() {
+		return row.App.ReservedResources()
+	}
+	return row.Booking(row.App).Need
 }
 
 // of returns the entry of a role, and makes those that are missing.
