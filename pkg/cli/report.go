@@ -1,0 +1,167 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"encoding/csv"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/dcos-go/dcos/pkg/client"
+)
+
+func reportCommand(e *Env) *cobra.Command {
+	c := &cobra.Command{
+		Use: "report [GROUP]", Short: "Show who reserves and uses how much, and what that costs", GroupID: "run", Args: rangeArgs(0, 1),
+		Long: "Show what is asked for, reserved, used and idle, in cores, GiB and money, and what would save the most.\n" +
+			"Idle is what is reserved and not used. Money is an estimate for a month, from the list in `dcos price list`.",
+		Example: "  dcos report\n  dcos report /shop --span day\n  dcos report --by role --csv >teams.csv", ValidArgsFunction: complete(e, appNames),
+	}
+	var q client.ReportQuery
+	wordFlag(c, &q.By, "by", "what a row stands for", "group", "role", "app")
+	wordFlag(c, &q.Span, "span", "average use over the last", "hour", "day", "month")
+	asJSON, asCSV := jsonFlag(c), csvFlag(c)
+	c.RunE = withClient(e, func(ctx context.Context, api *client.Client, args []string) error {
+		q.Group = strings.Join(args, "")
+		r, err := api.Report(ctx, q)
+		switch {
+		case err != nil:
+			return err
+		case *asJSON:
+			return printJSON(e, r)
+		case *asCSV:
+			return printCSV(e, reportSheet(&r))
+		}
+		return printReport(e, &r)
+	})
+	return c
+}
+
+// word is a flag that takes one of a few words.
+type word struct {
+	to    *string
+	oneOf []string
+}
+
+// wordFlag adds such a flag. The first word is its default.
+func wordFlag(c *cobra.Command, to *string, name, help string, oneOf ...string) {
+	*to = oneOf[0]
+	c.Flags().Var(word{to, oneOf}, name, help+": "+strings.Join(oneOf, ", "))
+	_ = c.RegisterFlagCompletionFunc(name, cobra.FixedCompletions(oneOf, cobra.ShellCompDirectiveNoFileComp)) // the flag exists
+}
+
+// String implements pflag.Value.
+func (w word) String() string { return *w.to }
+
+// Type implements pflag.Value.
+func (word) Type() string { return "word" }
+
+// Set implements pflag.Value.
+func (w word) Set(s string) error {
+	if !slices.Contains(w.oneOf, s) {
+		return fmt.Errorf("expected one of %s", strings.Join(w.oneOf, ", "))
+	}
+	*w.to = s
+	return nil
+}
+
+// csvFlag adds --csv to a command that has --json.
+func csvFlag(c *cobra.Command) *bool {
+	asCSV := c.Flags().Bool("csv", false, "print CSV, for a spreadsheet")
+	c.PreRunE = func(c *cobra.Command, _ []string) error {
+		if *asCSV && c.Flags().Changed("json") {
+			return usagef("give either --json or --csv")
+		}
+		return nil
+	}
+	return asCSV
+}
+
+// printCSV prints rows. A cell that a spreadsheet would take for a formula gets an apostrophe.
+func printCSV(e *Env, rows [][]string) error {
+	for _, row := range rows {
+		for i, cell := range row {
+			if cell != "" && strings.ContainsAny(cell[:1], "=+-@\t\r") {
+				row[i] = "'" + cell
+			}
+		}
+	}
+	return csv.NewWriter(e.Out).WriteAll(rows)
+}
+
+var reportKinds = []string{"asked", "reserved", "used", "idle"}
+
+func amountsOf(r *client.ReportRow) []*client.ReportAmount {
+	return []*client.ReportAmount{&r.Asked, &r.Reserved, r.Used, r.Idle}
+}
+
+func reportSheet(r *client.Report) [][]string {
+	head := []string{r.By, "tasks", "unmeasured_tasks"}
+	for _, kind := range reportKinds {
+		head = append(head, kind+"_cores", kind+"_gib", kind+"_estimated_cost")
+	}
+	rows := [][]string{append(head, "own_vms_estimated_cost", "currency")}
+	for i := range r.Rows {
+		row := &r.Rows[i]
+		cells := []string{row.Name, strconv.Itoa(row.Tasks), strconv.Itoa(row.Unmeasured)}
+		for _, a := range amountsOf(row) {
+			if a == nil {
+				cells = append(cells, "", "", "")
+			} else {
+				cells = append(cells, formatNumber(a.CPUs), formatNumber(a.GiB), formatNumber(a.Cost))
+			}
+		}
+		rows = append(rows, append(cells, formatNumber(row.OwnVMs), r.Currency))
+	}
+	return rows
+}
+
+func twoDecimals(n float64) string { return strconv.FormatFloat(n, 'f', 2, 64) }
+
+func printReport(e *Env, r *client.Report) error {
+	currency := printable(r.Currency)
+	t := newTable(strings.ToUpper(r.By), "UNIT", "ASKED", "RESERVED", "USED", "IDLE", "ON OWN VMS")
+	rows := r.Rows
+	if len(rows) > 1 {
+		r.Total.Name = "total"
+		rows = append(rows, r.Total)
+	}
+	for i := range rows {
+		lines := [][]string{{rows[i].Name, "cores"}, {" ", "GiB"}, {" ", "~" + currency}}
+		for _, a := range amountsOf(&rows[i]) {
+			cells := make([]string, len(lines))
+			if a != nil {
+				cells = []string{twoDecimals(a.CPUs), twoDecimals(a.GiB), twoDecimals(a.Cost)}
+			}
+			for line := range lines {
+				lines[line] = append(lines[line], cells[line])
+			}
+		}
+		for line, last := range []string{"", "", twoDecimals(rows[i].OwnVMs)} {
+			t.add(append(lines[line], last)...)
+		}
+	}
+	if err := t.write(e, "no tasks run in "+cmp.Or(printable(r.Group), "the cluster")); err != nil {
+		return err
+	}
+	fmt.Fprintf(e.Out, "\nThe cluster: %s, %s. Unreserved: %s.\n", count(r.Nodes, "node"), amountWords(r.Capacity, currency), amountWords(r.Unreserved, currency))
+	if r.Group == "" && r.Total.OwnVMs > 0 {
+		fmt.Fprintf(e.Out, "A VM for each task would cost ~%.2f %s; the cluster costs %.0f%% of that.\n", r.Total.OwnVMs, currency, 100*r.Capacity.Cost/r.Total.OwnVMs)
+	}
+	if len(r.Savings) > 0 {
+		fmt.Fprintln(e.Out, "\nWhat would save the most:")
+	}
+	for _, s := range r.Savings {
+		fmt.Fprintf(e.Out, "  %s: %s\n    %s\n", printable(s.Text), amountWords(s.Amount, currency), printable(s.Command))
+	}
+	fmt.Fprintf(e.Out, "\n%s\n", printable(strings.Join(r.Estimates, "\n")))
+	return nil
+}
+
+func amountWords(a client.ReportAmount, currency string) string {
+	return fmt.Sprintf("%.2f cores, %.2f GiB, ~%.2f %s", a.CPUs, a.GiB, a.Cost, currency)
+}
