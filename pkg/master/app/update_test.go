@@ -41,6 +41,7 @@ func TestANullInAnUpdateTakesTheFieldAway(t *testing.T) {
 			"fence":"lease","resize":"live","fetch":[{"uri":"http://127.0.0.1/x"}]`,
 		"secrets":    `"secrets":{"k":{"source":"k"}},"env":{"A":{"secret":"k"}},"files":[{"path":"a","text":"b"}]`,
 		"every node": `"everyNode":true`,
+		"priority":   `"priority":"high","rightsize":"cpu"`,
 		"aliases":    `"networks":[{}],"aliases":["db"]`,
 		"routes":     `"routes":[{"host":"a.example"}]`,
 		"volumes":    `"container":{"type":"MESOS","volumes":[{"containerPath":"d","mode":"RW","persistent":{"size":9}}]},"residency":{"taskLostBehavior":"RELAUNCH_AFTER_TIMEOUT"}`,
@@ -69,6 +70,8 @@ func TestANullInAnUpdateTakesTheFieldAway(t *testing.T) {
 				want = stored // the id cannot be removed
 			case err != nil:
 				continue // the rest is invalid without it
+			case key == "rightsize":
+				want.Rightsize = dcos.RightsizeRole // without it, the state would keep the setting
 			case key == "cpus" || key == "mem":
 				want.Limits = nil // they belong to the old amounts
 			}
