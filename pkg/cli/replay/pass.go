@@ -12,6 +12,9 @@ import (
 	"github.com/dcos-go/dcos/pkg/resource"
 )
 
+// enoughPercent is the share of the steps for which a cluster is sized.
+const enoughPercent = 99
+
 // Outcome is what one way of running the workloads takes.
 type Outcome struct {
 	// Machines were enough at 99 % of the steps. Only machines with tasks count.
@@ -101,7 +104,7 @@ func (o *Outcome) count(machines []int) {
 		sum += n
 	}
 	slices.Sort(machines)
-	o.Machines, o.Peak = machines[(len(machines)*99+99)/100-1], machines[len(machines)-1]
+	o.Machines, o.Peak = machines[(len(machines)*enoughPercent+99)/100-1], machines[len(machines)-1]
 	o.Mean = float64(sum) / float64(len(machines))
 }
 
