@@ -11,8 +11,8 @@
 //   - a custom executor gets no task twice, and its updates reach the state in order,
 //   - no secret is written to the checkpoint.
 //
-// It does not decide what runs, except that it ends a task when the disk is full, and
-// does not know how images, sandboxes and processes work.
+// It does not decide what runs, except that it ends a task when the disk is full and
+// evicts best-effort tasks. It does not know how images, sandboxes and processes work.
 //
 // The core (Core) is pure: Step takes one event and returns effects. The files named
 // shell*.go own goroutines, the connection, the journal and the clock.
@@ -60,6 +60,9 @@ type Config struct {
 	Lease time.Time
 	// Quotas reports whether the kernel enforces the size of volumes.
 	Quotas bool
+	// LendWindow is the window of the node's guard. With 0 there is no guard, and the core
+	// asks for no Look.
+	LendWindow time.Duration
 }
 
 // Defaults and limits.
@@ -108,6 +111,7 @@ type Core struct {
 	outbox     outbox
 	kept       kept
 	pressure   pressure
+	protection protection
 	sweep      sweep
 	link       link
 	rumor      rumor
@@ -138,6 +142,7 @@ func Restore(cfg Config, now time.Time, records [][]byte) (*Core, []Effect, erro
 		executors: make(map[dcos.TaskID]*task),
 		limited:   make(map[dcos.TaskID]*task),
 	}
+	c.protection = newProtection(cfg.LendWindow)
 	for i, b := range records {
 		if err := c.replay(b); err != nil {
 			return nil, nil, fmt.Errorf("%w: checkpoint record %d of %d: %w", dcos.ErrInvalid, i+1, len(records), err)
@@ -155,6 +160,7 @@ func Restore(cfg Config, now time.Time, records [][]byte) (*Core, []Effect, erro
 	}
 	c.collect(now)
 	c.do(List{})
+	c.look(now)
 	c.link.retryAt = now
 	c.onFired(now)
 	return c, c.finish(), nil
@@ -226,6 +232,8 @@ func (c *Core) Step(now time.Time, ev Event) []Effect {
 		if !c.makeRoom(ev.Usage) {
 			c.relievePressure(now, ev.Usage)
 		}
+	case Looked:
+		c.onLooked(now, ev)
 	case Weighed:
 		c.onWeighed(now, ev)
 	case LeaderHint:
@@ -265,6 +273,8 @@ func (c *Core) onFired(now time.Time) {
 	c.measureDue(now)
 	c.executorsDue(now)
 	c.endOverdue(now)
+	c.lookDue(now)
+	c.readTasksDue(now)
 	if !c.volumes.dueAt.IsZero() && !c.volumes.dueAt.After(now) {
 		c.destroyDue(now)
 	}
@@ -313,6 +323,8 @@ func (c *Core) nextDue() time.Time {
 	for _, t := range c.executors {
 		add(t.exec.dueAt)
 	}
+	add(c.protection.due())
+	add(c.link.apps.readAt)
 	add(c.volumes.dueAt)
 	add(c.sweep.wakeAt)
 	add(c.kept.dueAt)

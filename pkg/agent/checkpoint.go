@@ -67,7 +67,8 @@ type taskRecord struct {
 	Health     dcos.Health    `cbor:"20,keyasint,omitempty"` // last reported
 	// ImageCheck is the health check that its image defines.
 	ImageCheck *dcos.Check `cbor:"21,keyasint,omitempty"`
-	// StopReason, if set, makes the end of a stopped task a failure for this reason.
+	// StopReason, if set, makes the end of a stopped task a failure for this reason, or
+	// an eviction.
 	StopReason dcos.Reason `cbor:"70,keyasint,omitempty"`
 	// GPUs are the indexes of the GPUs that it holds until nothing of it runs.
 	GPUs []int `cbor:"60,keyasint,omitempty"`

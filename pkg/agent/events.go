@@ -76,13 +76,14 @@ type (
 	// Adopted answers Adopt. If Err is nil, the process is alive, has an Exit, or
 	// (neither) was never started.
 	Adopted struct {
-		Task   dcos.TaskID
-		Alive  bool
-		Exit   *dcos.Exit
-		Detail string // as in Exited
-		Said   string // as in Exited
-		IP     string // as in Started
-		Err    error
+		Task    dcos.TaskID
+		Alive   bool
+		Exit    *dcos.Exit
+		Detail  string // as in Exited
+		Said    string // as in Exited
+		IP      string // as in Started
+		Err     error
+		Crowded bool // as in Exited
 	}
 	// Exited reports that a started or adopted process has ended.
 	Exited struct {
@@ -90,6 +91,9 @@ type (
 		Exit   dcos.Exit
 		Detail string // text that explains the exit further; may be empty
 		Said   string // the last line of standard error if a pod's container has failed
+		// Crowded means that the task is best-effort and has lost a process to the OOM
+		// killer, although it was within its own limit.
+		Crowded bool
 	}
 	// Fitted answers FitProcess.
 	Fitted struct {

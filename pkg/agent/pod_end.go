@@ -139,7 +139,11 @@ func (c *Core) endContainers(now time.Time, t *task) {
 		c.exited(now, t, *x, "")
 		return
 	}
-	c.end(now, t, dcos.TaskKilled, dcos.ReasonKilled, t.rec.Stop, nil)
+	why := dcos.ReasonKilled
+	if t.rec.StopReason == dcos.ReasonEvicted {
+		why = dcos.ReasonEvicted
+	}
+	c.end(now, t, dcos.TaskKilled, why, t.rec.Stop, nil)
 }
 
 // podExit returns the exit that a stopped pod reports: that of its first main

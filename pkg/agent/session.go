@@ -217,6 +217,9 @@ func (c *Core) onSessionMsg(now time.Time, m wire.Msg) {
 		l.answered = max(l.answered, min(m.N, l.beat))
 		l.every, l.port = beatEvery(m.BeatMillis), m.Port
 		c.onLease(now, m)
+		if m.Measure {
+			l.apps.readAt = l.beatAt.Add(-l.every / 8)
+		}
 	case wire.ProbeAsk:
 		c.do(Probe{Link: l.num, ID: m.ID, Target: m.Target})
 	case wire.Read:
@@ -318,7 +321,7 @@ func (c *Core) beat(now time.Time) {
 	l.beat++
 	l.beatAt = now.Add(l.every)
 	u := l.usage
-	u.Tasks = int64(c.live)
+	u.Tasks, u.Lend = int64(c.live), c.lendable(now)
 	c.lease.sent(l.beat, now)
 	c.send(wire.Beat{
 		N: l.beat, Term: c.seen.Term, Seq: c.seen.Seq, Hash: c.hash, Usage: u, Destroyed: c.destroyed(), Apps: l.apps.list, Measured: l.apps.known,

@@ -201,6 +201,11 @@ func (a *Agent) carryOut(ctx context.Context, effects []Effect) {
 			a.readUsage(ctx, e.Tasks)
 		case ReadGauges:
 			a.readGauges(ctx, e)
+		case Look:
+			a.work.Go(func() {
+				r, err := a.p.Look(e.Reins, e.Weigh)
+				a.put(Looked{Reading: r, Err: err})
+			})
 		case WeighTasks:
 			a.weigh(ctx, e)
 		case SetTimer:

@@ -6,6 +6,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/dcos-go/dcos/pkg/agent/guard"
 	"github.com/dcos-go/dcos/pkg/agent/health"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/peer/wire"
@@ -42,6 +43,12 @@ type Fencer interface {
 // MemoryExplainer is a Runtime that can describe how a task exceeded its memory.
 type MemoryExplainer interface {
 	OOMDetails(id dcos.TaskID) string
+}
+
+// CrowdingJudge is a Runtime that knows whether the kernel has killed a process of a
+// best-effort task to make room for others.
+type CrowdingJudge interface {
+	Crowded(id dcos.TaskID) bool
 }
 
 // LossCounter is a Runtime that knows how much of an ended task's output is not in its log.
@@ -175,6 +182,8 @@ type Parts struct {
 	Usage func(ctx context.Context) (wire.Usage, error)
 	// TaskUse returns what each task has used since the last call. Optional.
 	TaskUse func() map[dcos.TaskID]TaskUse
+	// Look carries out the effect of that name. It is needed only with Config.LendWindow.
+	Look func(reins guard.Reins, weigh bool) (guard.Reading, error)
 	// Weigh returns how much of the node's disk a task's files use. Optional.
 	Weigh func(ctx context.Context, id dcos.TaskID) (Weight, error)
 	// ServeExecutor serves the endpoint of a custom executor until ctx ends, and closes it.

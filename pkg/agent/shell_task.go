@@ -248,7 +248,8 @@ func (a *Agent) adopt(ctx, jctx context.Context, e Adopt) {
 	}
 	ev := Adopted{Task: id, Alive: alive, Exit: exit, IP: a.address(id, alive || exit != nil), Err: err}
 	if exit != nil {
-		ev.Detail, ev.Said = a.detail(id, *exit), a.said(id, *exit)
+		x := a.exited(id, *exit)
+		ev.Exit, ev.Detail, ev.Said, ev.Crowded = &x.Exit, x.Detail, x.Said, x.Crowded
 	}
 	a.put(ev)
 	if err == nil && alive {
@@ -270,7 +271,7 @@ func (a *Agent) watch(ctx context.Context, id dcos.TaskID, over func()) {
 			if err == nil {
 				over()
 				a.p.Log.Info("task ended", "task", id, "how", exit.String())
-				a.put(Exited{Task: id, Exit: exit, Detail: a.detail(id, exit), Said: a.said(id, exit)})
+				a.put(a.exited(id, exit))
 				return
 			}
 			a.p.Log.Warn("task cannot be watched; will retry", "task", id, "why", err)
@@ -279,7 +280,16 @@ func (a *Agent) watch(ctx context.Context, id dcos.TaskID, over func()) {
 	})
 }
 
-// detail explains an exit. It must be called before the task is removed.
+// exited returns the event for an exit. It must be called before the task is removed.
+func (a *Agent) exited(id dcos.TaskID, exit dcos.Exit) Exited {
+	if j, ok := a.p.Runtime.(CrowdingJudge); ok && j.Crowded(id) {
+		exit.OOM = false // it was not its own limit
+		return Exited{Task: id, Exit: exit, Crowded: true}
+	}
+	return Exited{Task: id, Exit: exit, Detail: a.detail(id, exit), Said: a.said(id, exit)}
+}
+
+// detail explains an exit.
 func (a *Agent) detail(id dcos.TaskID, exit dcos.Exit) string {
 	if m, ok := a.p.Runtime.(MemoryExplainer); ok && exit.OOM {
 		return m.OOMDetails(id)

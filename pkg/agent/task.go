@@ -29,6 +29,7 @@ type task struct {
 	// next task of its instance may start.
 	freed     bool
 	wantsGPUs bool      // it waits for GPUs that other tasks still have
+	seenAt    time.Time // when the guard first saw it run
 	tries     int       // failed attempts at the present step
 	wakeAt    time.Time // zero if it waits for no time
 
@@ -101,6 +102,9 @@ func (c *Core) take(now time.Time, l dcos.Launch) {
 	c.report(now, t)
 	if newest != nil && newest.rec.Launch.Epoch > l.Epoch {
 		c.end(now, t, dcos.TaskKilled, dcos.ReasonReconciliation, "the node has a newer task of the same instance: "+string(newest.id()), nil)
+		return
+	}
+	if !c.admit(now, t) {
 		return
 	}
 	c.stopUsers(now, t)
@@ -214,6 +218,9 @@ func (c *Core) running(now time.Time, t *task) {
 
 func (c *Core) onExited(now time.Time, ev Exited) {
 	t, p := c.find(ev.Task)
+	if t != nil && ev.Crowded {
+		c.crowdedOut(now, t)
+	}
 	switch {
 	case t == nil || t.ended():
 	case p != &t.own:
@@ -263,6 +270,8 @@ func (c *Core) exited(now time.Time, t *task, x dcos.Exit, detail string) {
 		state, why = dcos.TaskKilled, dcos.ReasonAgentLost
 	case strings.HasPrefix(t.rec.Stop, stopUnhealthy):
 		state, why = dcos.TaskKilled, dcos.ReasonHealth
+	case t.rec.StopReason == dcos.ReasonEvicted:
+		state, why = dcos.TaskKilled, dcos.ReasonEvicted
 	case t.rec.StopReason != "":
 		state, why = dcos.TaskFailed, t.rec.StopReason
 	case t.rec.Stop != "":
@@ -425,6 +434,9 @@ func (c *Core) onAdopted(now time.Time, ev Adopted) {
 	}
 	t.step, t.tries = stepNone, 0
 	c.wake(t, time.Time{})
+	if ev.Crowded {
+		c.crowdedOut(now, t)
+	}
 	starting := t.rec.Phase == phaseTaken
 	if p != &t.own {
 		p.unadopted = false

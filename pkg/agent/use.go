@@ -15,6 +15,8 @@ type TaskUse struct {
 	CPUMilli int64
 	MemBytes int64
 	Net      wire.NetUse // not known for tasks that use the machine's network
+	// The highest samples since the last report.
+	PeakCPUMilli, PeakMemBytes int64
 }
 
 // appUse is what the next beat says about apps.
@@ -22,6 +24,8 @@ type appUse struct {
 	list  []wire.AppUse
 	known bool
 	next  time.Time // when to measure again
+	// readAt is shortly before the next beat if the master wants fresh figures in it, or zero.
+	readAt time.Time
 }
 
 // readUsage asks for the node's usage, and for that of its tasks when it is due. The next
@@ -33,6 +37,15 @@ func (c *Core) readUsage(now time.Time) {
 		a.next = now.Add(useEvery - c.link.every/2) // beats are not exactly on time
 	}
 	c.do(ReadUsage{Tasks: due})
+	c.look(now)
+}
+
+// readTasksDue reads the use of tasks for a master that has asked for it.
+func (c *Core) readTasksDue(now time.Time) {
+	if a := &c.link.apps; !a.readAt.IsZero() && !a.readAt.After(now) {
+		a.readAt, a.next = time.Time{}, now.Add(useEvery)
+		c.do(ReadUsage{Tasks: true})
+	}
 }
 
 // onTaskUse sums up the use of tasks by app.
@@ -43,7 +56,7 @@ func (c *Core) onTaskUse(tasks map[dcos.TaskID]TaskUse) {
 	sums := map[dcos.AppID]wire.AppUse{}
 	for _, id := range sortedKeys(tasks) {
 		t, ok := c.tasks[id]
-		if !ok { // the container of a pod, which counts for its pod, or a task that has ended
+		if !ok || t.ended() { // the container of a pod, which counts for its pod, or a task that has ended
 			continue
 		}
 		use, app := tasks[id], t.rec.Launch.App
@@ -51,6 +64,9 @@ func (c *Core) onTaskUse(tasks map[dcos.TaskID]TaskUse) {
 		sum.App = app
 		sum.CPUMilli += use.CPUMilli
 		sum.MemBytes += use.MemBytes
+		sum.Tasks++
+		sum.PeakCPUMilli = max(sum.PeakCPUMilli, use.PeakCPUMilli, use.CPUMilli)
+		sum.PeakMemBytes = max(sum.PeakMemBytes, use.PeakMemBytes, use.MemBytes)
 		if use.Net.Known {
 			sum.Net = wire.NetUse{In: sum.Net.In + use.Net.In, Out: sum.Net.Out + use.Net.Out, Known: true}
 		}

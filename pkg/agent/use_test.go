@@ -18,7 +18,7 @@ func TestABeatTellsWhatAppsUseEvery15Seconds(t *testing.T) {
 	x.run("b._app.1", 1)
 	net := wire.NetUse{In: 5, Out: 7, Known: true}
 	use := UsageRead{Tasks: map[dcos.TaskID]TaskUse{
-		"a._app.1": {CPUMilli: 100, MemBytes: 10, Net: net}, "b._app.1": {CPUMilli: 50, MemBytes: 1}, "gone._app.1": {CPUMilli: 9},
+		"a._app.1": {CPUMilli: 100, MemBytes: 10, Net: net}, "b._app.1": {CPUMilli: 50, MemBytes: 1, PeakCPUMilli: 400}, "gone._app.1": {CPUMilli: 9},
 	}}
 	asked, told := 0, 0
 	for range 60 {
@@ -36,7 +36,7 @@ func TestABeatTellsWhatAppsUseEvery15Seconds(t *testing.T) {
 		x.do(Received{Link: x.link, Msg: wire.BeatAck{N: beat.N, BeatMillis: 2000}})
 		if beat.Measured {
 			told++
-			if d := cmp.Diff([]wire.AppUse{{App: "/a", CPUMilli: 150, MemBytes: 11, Net: net}}, beat.Apps); d != "" {
+			if d := cmp.Diff([]wire.AppUse{{App: "/a", CPUMilli: 150, MemBytes: 11, Net: net, Tasks: 2, PeakCPUMilli: 400, PeakMemBytes: 10}}, beat.Apps); d != "" {
 				t.Fatal(d)
 			}
 		}

@@ -62,6 +62,7 @@ type Config struct {
 	Resources    string            `json:"resources" roles:"agent,dev" doc:"Resources that the agent offers, for example cpus:4;mem:8192;disk:20000;ports:[31000-32000]. Kinds that are not listed are detected; for ports, tasks that ask for one by number get any from 1025 to 32000, others one from 31000 on."`
 	ReserveCPUs  float64           `json:"reserve_cpus" default:"0" roles:"agent,dev" doc:"CPUs reserved for the host, subtracted from those detected."`
 	ReserveMemMB int               `json:"reserve_mem_mb" default:"512" roles:"agent,dev" doc:"Memory in MiB reserved for the host, subtracted from that detected."`
+	LendSeconds  int               `json:"lend_window_seconds" default:"60" roles:"agent,dev" doc:"Best-effort tasks get what guaranteed tasks have left idle for this many seconds. After an eviction the node takes none for as long, and up to five times as long if evictions recur."`
 	Attributes   map[string]string `json:"attributes" roles:"agent,dev" doc:"Attributes for placement constraints, as name=value."`
 	HostPaths    []string          `json:"host_paths" roles:"master,agent,dev" doc:"Absolute paths on the hosts that tasks may use as volumes, including everything below them. Masters refuse apps that request other paths, and agents refuse such tasks. Tasks without an image can see paths below /run without requesting them. Default: none."`
 	BridgeSubnet string            `json:"bridge_subnet" default:"172.31.254.0/24" roles:"agent,dev" doc:"Addresses for tasks with their own network (mode container/bridge). They are only known on their machine. If the machine already uses them, the next lower network of the same size is used. none gives no task its own network."`
@@ -230,6 +231,9 @@ func (c *Config) Check(role string) error {
 	}
 	if c.DiskReserveMB < 0 || c.ReserveMemMB < 0 || c.ReserveCPUs < 0 || c.SandboxKeep < 0 || c.SandboxHours < 0 || c.SandboxMB < 0 {
 		fault("disk_reserve_mb, reserve_mem_mb, reserve_cpus, sandbox_keep, sandbox_keep_hours, sandbox_keep_mb", "must not be negative")
+	}
+	if c.LendSeconds < 1 || c.LendSeconds > 86400 {
+		fault("lend_window_seconds", "got %d, expected 1 to 86400", c.LendSeconds)
 	}
 	for _, p := range c.HostPaths {
 		if !filepath.IsAbs(p) {

@@ -228,7 +228,7 @@ func (a *localAgent) parts() ([]part, error) {
 		names = namesAfterTables{a.names, a.tables}
 	}
 	a.core, err = agent.New(agent.Config{
-		Lease: lease, Quotas: a.volumes.Enforced(),
+		Lease: lease, Quotas: a.volumes.Enforced(), LendWindow: time.Duration(a.c.LendSeconds) * time.Second,
 		Caps: caps, GPUs: a.gpus,
 		Node: a.node, Cluster: a.files.cluster, Seed: seed, Start: uint64(container.Uptime()), Binary: self,
 		LogBytes: a.c.LogBytes, Pids: a.c.TaskPids, KeepPerApp: a.c.SandboxKeep,
@@ -236,8 +236,8 @@ func (a *localAgent) parts() ([]part, error) {
 	}, agent.Parts{
 		Runtime: agentRuntime{a.runtime}, Images: a.images, Sandboxes: a.sandboxes, Fetcher: a.fetcher, Volumes: a.volumes, Journal: a.checkpoint, Names: names, Tables: a.tables,
 		Prober:        &health.Prober{Address: a.advertise, Commands: a.runtime, Network: a.runtime.NetworkNamespace, Overlay: a.runtime.OverlayAddress},
-		ServeExecutor: a.serveExecutor,
-		Master:        a.nextMaster, Dial: a.dial, Probe: link.Probe, Usage: nodeUse(a.c.DataDir, meter), TaskUse: tasksUse(meter), Weigh: weigher{a.runtime, a.sandboxes}.weigh, Now: a.runtime.Now, Log: a.log,
+		ServeExecutor: a.serveExecutor, Look: a.watch(meter).Look,
+		Master: a.nextMaster, Dial: a.dial, Probe: link.Probe, Usage: nodeUse(a.c.DataDir, meter), TaskUse: tasksUse(meter), Weigh: weigher{a.runtime, a.sandboxes}.weigh, Now: a.runtime.Now, Log: a.log,
 	}, a.records)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", a.files.checkpoint(), err)

@@ -68,6 +68,7 @@ type agentRuntime struct{ *container.Runtime }
 // The agent finds these abilities by type assertion, so a missing method would go
 // unnoticed.
 var _ interface {
+	agent.CrowdingJudge
 	agent.Endpoints
 	agent.Fencer
 	agent.FileUpdater

@@ -37,12 +37,26 @@ func nodeUse(dir string, tasks *container.Meter) func(context.Context) (wire.Usa
 func tasksUse(m *container.Meter) func() map[dcos.TaskID]agent.TaskUse {
 	return func() map[dcos.TaskID]agent.TaskUse {
 		all := m.Use()
+		if all == nil {
+			return nil
+		}
 		out := make(map[dcos.TaskID]agent.TaskUse, len(all))
 		for id, t := range all {
-			out[id] = agent.TaskUse{CPUMilli: t.CPUMilli, MemBytes: t.MemBytes, Net: wire.NetUse{In: t.NetIn, Out: t.NetOut, Known: t.NetKnown}}
+			out[id] = agent.TaskUse{
+				CPUMilli: t.CPUMilli, MemBytes: t.MemBytes, PeakCPUMilli: t.PeakCPUMilli, PeakMemBytes: t.PeakMemBytes,
+				Net: wire.NetUse{In: t.NetIn, Out: t.NetOut, Known: t.NetKnown},
+			}
 		}
 		return out
 	}
+}
+
+// watch returns what the node's guard reads from. Plain processes are not measured.
+func (a *localAgent) watch(meter *container.Meter) *container.Watch {
+	if a.node.Isolation != dcos.IsolationContainer {
+		meter = nil
+	}
+	return a.runtime.NewWatch(meter)
 }
 
 // taskUsage adapts the meter of tasks to the API.

@@ -27,6 +27,9 @@ const shimsName = ".shims"
 // groupPath returns the path of one of this agent's control groups, relative to
 // the root of each hierarchy.
 func (r *Runtime) groupPath(name string) string {
+	if r.bestEffort(name) {
+		return filepath.Join("/dcos", r.agent, idleName, name)
+	}
 	return filepath.Join("/dcos", r.agent, name)
 }
 
@@ -174,6 +177,8 @@ func pause(ctx context.Context, d time.Duration) error {
 // creates the agent's control groups if it may.
 func Probe(agentID string) Capabilities {
 	c := Capabilities{Root: os.Geteuid() == 0, Seccomp: seccompSupported()}
+	_, err := os.ReadFile(memoryPressure) // the file may exist and be turned off
+	c.Pressure = err == nil
 	if !c.Root {
 		c.listNotEnforced(nil)
 		return c
@@ -190,6 +195,7 @@ func Probe(agentID string) Capabilities {
 		list := strings.Fields(string(have))
 		c.CPU, c.Memory, c.Pids = slices.Contains(list, "cpu"), slices.Contains(list, "memory"), slices.Contains(list, "pids")
 		c.CPULimit = c.CPU && cgroups.PathExists(filepath.Join(m.Path(""), "cpu.max"))
+		c.IdleCPU = c.CPU && cgroups.PathExists(filepath.Join(m.Path(""), "cpu.idle"))
 		c.SoftMemory = c.Memory
 		c.Swap = c.Memory // the library skips it if the kernel has no swap accounting
 		c.Devices = true  // enforced by a BPF program; a start fails if it cannot be attached
@@ -197,6 +203,7 @@ func Probe(agentID string) Capabilities {
 		c.CPU, c.Memory, c.Pids, c.Devices = m.Path("cpu") != "", m.Path("memory") != "", m.Path("pids") != "", m.Path("devices") != ""
 		c.Swap = c.Memory && cgroups.PathExists(filepath.Join(m.Path("memory"), "memory.memsw.limit_in_bytes"))
 		c.CPULimit = c.CPU && cgroups.PathExists(filepath.Join(m.Path("cpu"), "cpu.cfs_quota_us"))
+		c.IdleCPU = c.CPU && cgroups.PathExists(filepath.Join(m.Path("cpu"), "cpu.idle"))
 		c.SoftMemory = c.Memory && keepsSoftLimit(m.Path("memory"))
 	}
 	c.listNotEnforced(nil)
@@ -246,6 +253,8 @@ func (c *Capabilities) listNotEnforced(noGroups error) {
 	miss(noGroups == nil, fmt.Sprintf("isolation: control groups cannot be created, tasks run as plain processes: %v", noGroups))
 	miss(c.CPU, "cpus: no cpu controller")
 	miss(c.CPULimit || !c.CPU, "upper limit of cpus: the kernel has no CPU bandwidth control, so tasks get their share and may use idle CPUs too")
+	miss(c.IdleCPU || !c.CPU, "idle class of best-effort tasks: the kernel has no cpu.idle (Linux 5.15), so they get the lowest weight and may delay other tasks by some milliseconds")
+	miss(c.Pressure, "eviction for memory stalls: the kernel reports no pressure (boot it with psi=1), so best-effort tasks are evicted only when memory runs short")
 	miss(c.Memory, "mem: no memory controller")
 	miss(c.SoftMemory || !c.Memory, "mem below resourceLimits: the kernel has no soft limit in cgroup version 1, so it reclaims memory from all tasks alike")
 	miss(c.Pids, "number of processes: no pids controller")

@@ -11,7 +11,8 @@
 //
 // A task's run directory, <dir>/<task>/ (mode 0700), fills up in this order:
 //
-//	task.json   written first: the task, its kind and the boot id; locked
+//	best-effort an empty file, if the task's control groups lie in the common one
+//	task.json   the task, its kind and the boot id; locked
 //	            (flock) by the starter, then by the shim until it exits
 //	endpoint    executors only: where the agent listens for the task
 //	pids        written by the shim before the task's program may run
@@ -102,6 +103,8 @@ type Capabilities struct {
 	CgroupVersion int  // 0 if there are none to use; 1 includes the hybrid layout
 	CPU           bool // shares of the CPU
 	CPULimit      bool // an upper limit as well
+	IdleCPU       bool // a class of groups that yields to all others at once
+	Pressure      bool // the kernel tells how long work waits for memory
 	Memory        bool
 	SoftMemory    bool // memory below SoftMemBytes is reclaimed last
 	Swap          bool // counted together with memory

@@ -176,6 +176,7 @@ func (r *Runtime) exec(ctx context.Context, id dcos.TaskID, program dcos.Program
 	for _, file := range r.shimProcs { // not the agent's group: a kill of that whole group would leave the program without its parent
 		p.add("shimcg", file)
 	}
+	r.planIdle(p, dir, b.Kind)
 	if program.Terminal != nil {
 		p.add("tty")
 	}

@@ -153,6 +153,9 @@ func (r *Runtime) Remove(ctx context.Context, id dcos.TaskID) error {
 			}
 		}
 	}
+	if r.caps.CgroupVersion != 0 && r.bestEffort(r.groupName(dir)) {
+		r.dropIdleGroup()
+	}
 	if err := r.unplug(filepath.Base(dir)); err != nil {
 		return fmt.Errorf("remove %s: %w", id, err)
 	}

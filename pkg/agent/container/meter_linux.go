@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/opencontainers/cgroups"
@@ -55,27 +56,37 @@ const (
 // Meter samples the resource usage of a Runtime's tasks. It takes about 5 kB per
 // task.
 type Meter struct {
-	r     *Runtime
-	now   func() time.Time
-	mu    sync.Mutex
-	tasks map[string]*meter // by run directory; guarded by mu
-	buf   []byte            // guarded by mu
+	r      *Runtime
+	now    func() time.Time
+	mu     sync.Mutex
+	tasks  map[string]*meter // by run directory; guarded by mu
+	reader                   // guarded by mu
+	began  time.Time         // guarded by mu; when tasks were first looked for
+	// working is the memory of all guaranteed tasks at the last sample.
+	working atomic.Int64
 }
+
+// reader reads small files of the kernel.
+type reader struct{ buf []byte }
+
+func newReader() reader { return reader{make([]byte, 16<<10)} }
 
 // meter holds the samples of one task.
 type meter struct {
-	task  dcos.TaskID
-	pod   bool      // its containers are sampled too
-	files [7]string // by the constants below
-	at    time.Time // time of the newest sample
-	cpu   int64     // CPU time at that moment, in nanoseconds
-	ring  []point   // the newest is at next-1
-	next  int
-	mark  mark
+	task       dcos.TaskID
+	guaranteed bool      // it counts for Meter.working
+	pod        bool      // its containers are sampled too
+	files      [7]string // by the constants below
+	at         time.Time // time of the newest sample
+	cpu        int64     // CPU time at that moment, in nanoseconds
+	ring       []point   // the newest is at next-1
+	next       int
+	mark       mark
 
 	// Values that are read in every fullEvery-th sample only.
 	count    int   // samples so far
 	inactive int64 // bytes of inactive file cache
+	usedThen int64 // all its memory when that was read
 	waits    [3]uint16
 }
 
@@ -102,7 +113,7 @@ const (
 
 // NewMeter returns a Meter; call Run to start sampling.
 func (r *Runtime) NewMeter() *Meter {
-	return &Meter{r: r, now: time.Now, tasks: make(map[string]*meter), buf: make([]byte, 16<<10)}
+	return &Meter{r: r, now: time.Now, tasks: make(map[string]*meter), reader: newReader()}
 }
 
 // Run samples all tasks until ctx is done.
@@ -141,12 +152,27 @@ func (m *Meter) names() ([]string, error) {
 
 // sample samples every task once.
 func (m *Meter) sample() error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	working := int64(0)
+	err := m.each(func(_ string, t *meter) {
+		if used := m.sampleTask(t, false); t.guaranteed {
+			working += used
+		}
+	})
+	m.working.Store(working)
+	return err
+}
+
+// each visits every task and container, and forgets those that are gone. The caller holds mu.
+func (m *Meter) each(visit func(name string, t *meter)) error {
 	names, err := m.names()
 	if err != nil {
 		return err
 	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
+	if m.began.IsZero() {
+		m.began = m.now()
+	}
 	here := make(map[string]bool, len(names))
 	for i := 0; i < len(names); i++ { // the loop appends the containers of pods
 		name := names[i]
@@ -158,7 +184,7 @@ func (m *Meter) sample() error {
 			}
 			m.tasks[name] = t
 		}
-		m.sampleTask(t, false)
+		visit(name, t)
 		if t.pod {
 			dirs, _ := sandbox.Containers(filepath.Join(m.r.dir, name)) // the pod may be gone
 			for _, dir := range dirs {
@@ -185,7 +211,7 @@ func (m *Meter) newTask(name string) *meter {
 	if err != nil {
 		return nil
 	}
-	t := &meter{task: rec.Task, pod: rec.Kind == dcos.KindPod}
+	t := &meter{task: rec.Task, pod: rec.Kind == dcos.KindPod, guaranteed: rec.Task == rec.Task.Row() && !m.r.bestEffort(name)}
 	unified := g.Path("")
 	if m.r.caps.CgroupVersion == 2 {
 		t.files = [...]string{
@@ -204,16 +230,32 @@ func (m *Meter) newTask(name string) *meter {
 	return t
 }
 
-// sampleTask adds a sample of one task, unless its control group is gone.
-func (m *Meter) sampleTask(t *meter, full bool) {
-	now := m.now()
+// cpuTime returns a task's CPU time in nanoseconds, unless its control group is gone.
+func (m *Meter) cpuTime(t *meter) (int64, bool) {
 	text := m.read(t.files[fileCPU])
-	if text == nil {
-		return
-	}
-	cpu := number(text)
 	if m.r.caps.CgroupVersion == 2 {
-		cpu = field(text, "usage_usec ") * 1000
+		return field(text, "usage_usec ") * 1000, text != nil
+	}
+	return number(text), text != nil
+}
+
+// memory returns a task's memory without the cache that can be dropped. It reads that anew
+// if asked to, and after a marked change: a file that was just read is no peak.
+func (m *Meter) memory(t *meter, full bool) int64 {
+	used := number(m.read(t.files[fileMem]))
+	if full || max(used-t.usedThen, t.usedThen-used) > t.usedThen/16 {
+		t.inactive, t.usedThen = field(m.read(t.files[fileMemStat]), m.r.memoryNames().inactive), used
+	}
+	return max(0, used-t.inactive)
+}
+
+// sampleTask adds a sample of one task, unless its control group is gone. It returns the
+// task's memory.
+func (m *Meter) sampleTask(t *meter, full bool) int64 {
+	now := m.now()
+	cpu, ok := m.cpuTime(t)
+	if !ok {
+		return 0
 	}
 	var p point
 	if since := now.Sub(t.at); !t.at.IsZero() && since > 0 {
@@ -221,19 +263,21 @@ func (m *Meter) sampleTask(t *meter, full bool) {
 		p.cpu = uint32(max(0, (cpu-t.cpu)*1000/int64(since)))
 	}
 	t.at, t.cpu = now, cpu
-	if full || t.count%fullEvery == 0 {
-		inactive := "total_inactive_file "
-		if m.r.caps.CgroupVersion == 2 {
-			inactive = "inactive_file "
-		}
-		t.inactive = field(m.read(t.files[fileMemStat]), inactive)
+	if full = full || t.count%fullEvery == 0; full {
 		for i := range t.waits {
 			t.waits[i] = pressure(m.read(t.files[fileWaitCPU+i]))
 		}
 	}
 	t.count++
-	used := number(m.read(t.files[fileMem]))
-	p.memKiB, p.pids, p.waits = uint32(max(0, used-t.inactive)>>10), uint32(number(m.read(t.files[filePids]))), t.waits
+	used := m.memory(t, full)
+	p.memKiB, p.pids, p.waits = uint32(used>>10), uint32(number(m.read(t.files[filePids]))), t.waits
+	t.mark.sampled(now, cpu, p)
+	t.add(p)
+	return used
+}
+
+// add appends a point, in place of the oldest if the window is full.
+func (t *meter) add(p point) {
 	if len(t.ring) < window {
 		t.ring = append(t.ring, p)
 		return
@@ -244,7 +288,7 @@ func (m *Meter) sampleTask(t *meter, full bool) {
 
 // read reads a small kernel file with as few system calls as possible. It returns
 // nil on errors. The bytes are valid until the next read.
-func (m *Meter) read(path string) []byte {
+func (m *reader) read(path string) []byte {
 	fd, err := unix.Open(path, unix.O_RDONLY|unix.O_CLOEXEC, 0)
 	if err != nil {
 		return nil
@@ -277,8 +321,11 @@ func field(text []byte, name string) int64 {
 }
 
 // pressure returns avg10 of the line "some", in hundredths of a percent.
-func pressure(text []byte) uint16 {
-	_, rest, _ := bytes.Cut(text, []byte("some avg10="))
+func pressure(text []byte) uint16 { return average(text, "some") }
+
+// average returns avg10 of a line of a pressure file, in hundredths of a percent.
+func average(text []byte, line string) uint16 {
+	_, rest, _ := bytes.Cut(text, []byte(line+" avg10="))
 	value, _, _ := bytes.Cut(rest, []byte(" "))
 	f, err := strconv.ParseFloat(string(value), 64)
 	if err != nil || f < 0 || f > 100 {

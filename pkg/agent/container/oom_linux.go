@@ -60,7 +60,8 @@ func readNumber(path string) (int64, bool) {
 type oomKill struct {
 	pid     string
 	process string
-	rss     int64 // bytes; 0 if unknown
+	limitOf string // the control group whose limit was reached; "" for the machine
+	rss     int64  // bytes; 0 if unknown
 }
 
 // String describes the kill.
@@ -73,8 +74,9 @@ func (k oomKill) String() string {
 }
 
 var (
-	oomLine  = regexp.MustCompile(`oom-kill:.*task_memcg=([^,]+),task=(.*),pid=(\d+),uid=\d+`)
-	killLine = regexp.MustCompile(`Killed process (\d+) .*anon-rss:(\d+)kB, file-rss:(\d+)kB, shmem-rss:(\d+)kB`)
+	oomLine   = regexp.MustCompile(`oom-kill:.*task_memcg=([^,]+),task=(.*),pid=(\d+),uid=\d+`)
+	limitLine = regexp.MustCompile(`oom_memcg=([^,]+),`)
+	killLine  = regexp.MustCompile(`Killed process (\d+) .*anon-rss:(\d+)kB, file-rss:(\d+)kB, shmem-rss:(\d+)kB`)
 )
 
 // lastKill returns the last kill in a control group. The log names groups from
@@ -86,6 +88,9 @@ func lastKill(log []byte, group string) (oomKill, bool) {
 		if f := oomLine.FindSubmatch(line); f != nil {
 			if strings.HasSuffix(string(f[1]), group) {
 				last = oomKill{process: string(f[2]), pid: string(f[3])}
+				if of := limitLine.FindSubmatch(line); of != nil {
+					last.limitOf = string(of[1])
+				}
 			}
 			continue
 		}

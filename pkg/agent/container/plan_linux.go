@@ -46,6 +46,7 @@ func (r *Runtime) planCommon(p *plan, dir string, s dcos.Spec) {
 	for _, file := range r.shimProcs {
 		p.add("shimcg", file)
 	}
+	r.planIdle(p, dir, s.Kind)
 	p.add("run", dir)
 	p.add("sandbox", s.Sandbox)
 	p.add("log", strconv.FormatInt(size, 10), strconv.Itoa(count))

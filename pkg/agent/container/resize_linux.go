@@ -28,6 +28,11 @@ func (r *Runtime) Resize(id dcos.TaskID, l dcos.Limits) error {
 	if rec.Kind == dcos.KindProcess {
 		return nil
 	}
+	release, err := r.holdIdleGroup(dir, rec.Kind)
+	if err != nil {
+		return fmt.Errorf("resize %s: %w", id, err)
+	}
+	defer release()
 	m, err := r.group(r.groupName(dir), &cgroups.Resources{SkipDevices: true})
 	if err == nil {
 		err = r.fitCPU(m, l)

@@ -42,6 +42,8 @@ type Runtime struct {
 	filter    string    // path of the seccomp program; "" if there is none
 	started   time.Time // when the machine booted, by the wall clock at the time of New
 
+	idlers idleGroup
+
 	self  Machine
 	names Names         // nil if tasks use the machine's name servers
 	net   *network.Host // nil if tasks cannot have networks of their own
@@ -128,6 +130,9 @@ func (r *Runtime) prepare() error {
 		_, err := os.Stat(file) // version 2 has no devices hierarchy
 		return err != nil
 	})
+	if err := r.resetIdleGroup(); err != nil {
+		return fmt.Errorf("control group of best-effort tasks: %w", err)
+	}
 	program, err := seccompProgram()
 	if err != nil || program == nil {
 		return err

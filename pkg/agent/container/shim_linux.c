@@ -28,6 +28,7 @@
 #include <sys/ioctl.h>
 #include <sys/mount.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -50,12 +51,12 @@ struct kind { const char *name; int args; enum who who; };
 static const struct kind kinds[] = {
 	{"run", 1, SHIM}, {"sandbox", 1, SHIM}, {"log", 2, SHIM}, {"oom", 1, SHIM}, {"shimcg", 1, SHIM},
 	{"ns", 1, SHIM}, {"filter", 1, SHIM}, {"helper", 1, SHIM}, {"lease", 1, SHIM}, {"keep", 1, SHIM}, {"tty", 0, SHIM},
-	{"procs", 1, SHIM}, {"guard", 2, SHIM}, {"paced", 0, SHIM}, {"input", 0, SHIM},
+	{"procs", 1, SHIM}, {"guard", 2, SHIM}, {"paced", 0, SHIM}, {"input", 0, SHIM}, {"score", 1, SHIM},
 	{"mount", 5, INIT}, {"mkdir", 2, INIT}, {"mknod", 3, INIT}, {"file", 1, INIT}, {"symlink", 2, INIT}, {"chown", 3, INIT},
 	{"hold", 1, INIT}, {"place", 1, INIT}, {"uncover", 1, INIT}, {"readonly", 1, INIT}, {"mask", 1, INIT}, {"attach", 3, INIT},
 	{"cgroup", 1, JOIN}, {"cgroupns", 0, TASK}, {"chdir", 1, TASK}, {"group", 1, TASK}, {"gid", 1, TASK},
 	{"uid", 1, TASK}, {"rlimit", 3, TASK}, {"bound", 1, TASK}, {"keepcaps", 0, TASK}, {"caps", 1, TASK}, {"ambient", 1, TASK},
-	{"nonewprivs", 0, TASK}, {"seccomp", 0, TASK}, {"env", 1, TASK}, {"arg", 1, TASK}, {"argv0", 1, TASK},
+	{"nice", 1, TASK}, {"nonewprivs", 0, TASK}, {"seccomp", 0, TASK}, {"env", 1, TASK}, {"arg", 1, TASK}, {"argv0", 1, TASK},
 };
 
 struct op { const struct kind *kind; char *a[5]; };
@@ -64,6 +65,7 @@ static struct {
 	int count;
 	int run, signals, lease;
 	const char *oom, *helper, *procs; // procs: the file that lists the task's processes
+	const char *score; // the task's oom_score_adj; NULL means 0
 	int64_t oom_ago; // ms since the last OOM kill when the task's first process ended
 	int ns, init_fd, kept; // kept: number of inherited mounts, from FD_FIRST_FREE on
 	int life, over;        // life: a pidfd of the task; over: it has ended, even if a tracer holds back its status
@@ -175,6 +177,7 @@ static int do_shim(const struct op *o) {
 	if (strcmp(name, "paced") == 0) return shim_log_pace(1), 0;
 	if (strcmp(name, "guard") == 0) return shim_names_guard(a, o->a[1]);
 	if (strcmp(name, "oom") == 0) S.oom = a;
+	if (strcmp(name, "score") == 0) S.score = a;
 	if (strcmp(name, "procs") == 0) S.procs = a;
 	if (strcmp(name, "ns") == 0) S.ns = atoi(a);
 	if (strcmp(name, "helper") == 0) S.helper = a;
@@ -207,6 +210,7 @@ static int do_task(const struct op *o) {
 	if (strcmp(name, "gid") == 0) return setgroups(group_count, groups) < 0 ? -1 : setgid(strtoul(a, NULL, 10));
 	if (strcmp(name, "uid") == 0) return set_user(strtoul(a, NULL, 10));
 	if (strcmp(name, "rlimit") == 0) return shim_set_rlimit(o->a);
+	if (strcmp(name, "nice") == 0) return setpriority(PRIO_PROCESS, 0, atoi(a));
 	if (strcmp(name, "keepcaps") == 0) return prctl(PR_SET_KEEPCAPS, 1, 0, 0, 0);
 	if (strcmp(name, "ambient") == 0) return shim_set_ambient(strtoull(a, NULL, 16));
 	if (strcmp(name, "cgroupns") == 0) return unshare(CLONE_NEWCGROUP) < 0 && errno != EINVAL ? -1 : 0;
@@ -322,7 +326,7 @@ static void exec_program(int result) {
 
 static void run_task(int result, int go, int in, int out, int err) {
 	setsid(), umask(022), default_signals();
-	write_file("/proc/self/oom_score_adj", "0");
+	write_file("/proc/self/oom_score_adj", S.score ? S.score : "0");
 	if (dup2(in, 0) < 0 || dup2(out, 1) < 0 || dup2(err, 2) < 0) _exit(127);
 	if (S.tty >= 0 && ioctl(0, TIOCSCTTY, 0) < 0) _exit(127);
 	syscall(NR_CLOSE_RANGE, FD_PLAN, ~0U, RANGE_CLOEXEC);
@@ -603,7 +607,7 @@ int shim_load_exec(int target) {
 }
 
 int shim_enter(void) {
-	write_file("/proc/self/oom_score_adj", "0"); // the agent's is lower
+	write_file("/proc/self/oom_score_adj", S.score ? S.score : "0"); // the agent's is lower
 	return enter_task();
 }
 

@@ -38,7 +38,7 @@ func (r *Runtime) startTask(ctx context.Context, s dcos.Spec, e *endpoint) (int,
 		}
 		return 0, fmt.Errorf("start %s: %w", s.Task, err)
 	}
-	pid, err := r.start(ctx, dir, s, e)
+	pid, err := r.startInClass(ctx, dir, s, e)
 	if err != nil {
 		// Clean up even if ctx is done.
 		clean, cancel := context.WithTimeout(context.WithoutCancel(ctx), 30*time.Second)
@@ -77,6 +77,21 @@ func (r *Runtime) check(s dcos.Spec) error {
 		return checkNotRoot(s)
 	}
 	return nil
+}
+
+// startInClass is start for guaranteed and best-effort tasks. A pod decides for its containers.
+func (r *Runtime) startInClass(ctx context.Context, dir string, s dcos.Spec, e *endpoint) (int, error) {
+	if s.BestEffort && !inPod(s) {
+		if err := os.WriteFile(filepath.Join(dir, idleMark), nil, 0o600); err != nil {
+			return 0, fmt.Errorf("write state: %w", err)
+		}
+	}
+	release, err := r.holdIdleGroup(dir, s.Kind)
+	if err != nil {
+		return 0, err
+	}
+	defer release()
+	return r.start(ctx, dir, s, e)
 }
 
 func (r *Runtime) start(ctx context.Context, dir string, s dcos.Spec, e *endpoint) (int, error) {

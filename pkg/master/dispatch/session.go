@@ -351,7 +351,7 @@ func (c *Core) onGot(now time.Time, ev Got) {
 
 func (c *Core) onBeat(now time.Time, s *session, m wire.Beat) {
 	s.every = c.every()
-	c.send(s, wire.BeatAck{N: m.N, BeatMillis: s.every.Milliseconds()})
+	c.send(s, wire.BeatAck{N: m.N, BeatMillis: s.every.Milliseconds(), Measure: c.scalesByUse(s)})
 	c.requestLease(s, m.N)
 	c.do(Used{Node: s.node(), Usage: m.Usage, Apps: m.Apps, Measured: m.Measured})
 	c.askGauges(now, s)

@@ -1,0 +1,211 @@
+package container
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/dcos-go/dcos/pkg/agent/guard"
+	"github.com/dcos-go/dcos/pkg/dcos"
+)
+
+// hold is a command that takes some MiB of memory, says so, and keeps them.
+func hold(mib int) string {
+	return fmt.Sprintf("dd if=/dev/zero bs=%dM count=1 2>/dev/null | { head -c 1 >/dev/null; echo held; sleep 1000; }", mib)
+}
+
+func (b *bench) bestEffort(kind dcos.Kind, id dcos.TaskID, cmd string) dcos.Spec {
+	b.t.Helper()
+	s := b.spec(kind, id, cmd)
+	s.BestEffort, s.Limits.CPUs, s.Limits.MemBytes = true, 1000, 128<<20
+	return s
+}
+
+// common returns a file of the best-effort tasks' common group, by its names in both versions.
+func (b *bench) common(v1, v2 string) string {
+	b.t.Helper()
+	m, err := b.r.idleManager()
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	controller, _, _ := strings.Cut(v1, ".")
+	text, err := os.ReadFile(filepath.Join(b.r.dirOf(m, controller), map[int]string{1: v1, 2: v2}[b.r.caps.CgroupVersion]))
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	return strings.Fields(string(text))[0]
+}
+
+func (b *bench) rein(to guard.Reins) {
+	b.t.Helper()
+	if err := b.r.Rein(to); err != nil {
+		b.t.Fatal(err)
+	}
+}
+
+// class returns the CPU class and limit of the common group.
+func (b *bench) class() string {
+	b.t.Helper()
+	idle := b.r.caps.IdleCPU && b.common("cpu.idle", "cpu.idle") == "1" || !b.r.caps.IdleCPU && len(b.common("cpu.shares", "cpu.weight")) == 1
+	return fmt.Sprintf("idle %t, quota %s", idle, strings.Replace(b.common("cpu.cfs_quota_us", "cpu.max"), "-1", "max", 1))
+}
+
+// lookUntil takes readings until one is as wanted.
+func (b *bench) lookUntil(w *Watch, what string, ok func(guard.Reading) bool) {
+	b.t.Helper()
+	ctx, cancel := context.WithTimeout(b.t.Context(), time.Minute)
+	defer cancel()
+	for {
+		r, err := w.Look(guard.Reins{}, true)
+		if err == nil && ok(r) {
+			return
+		}
+		if err != nil || pause(ctx, 50*time.Millisecond) != nil {
+			b.t.Fatalf("want %s: %+v, %v", what, r, err)
+		}
+	}
+}
+
+func TestEfficiencyBestEffortProcessesAreTheFirstForTheOOMKiller(t *testing.T) {
+	needRoot(t)
+	b := newExecBench(t)
+	const script = `cat /proc/self/oom_score_adj; read -r stat </proc/self/stat; set -- $stat; echo ${19}; echo ready; sleep 1000`
+	image := b.image("image", b.layers(), script)
+	image.BestEffort = true
+	for want, specs := range map[string][]dcos.Spec{
+		"1000 idle":    {b.bestEffort(dcos.KindCommand, "command", script), image},
+		"1000 nice":    {b.bestEffort(dcos.KindProcess, "process", script)},
+		"0 guaranteed": {b.spec(dcos.KindCommand, "other", script)},
+	} {
+		for _, s := range specs {
+			groups, err := os.ReadFile(fmt.Sprintf("/proc/%d/cgroup", b.start(s)))
+			if err != nil {
+				t.Fatal(err)
+			}
+			said, class := strings.Fields(b.until(s.Task, "ready")), "guaranteed"
+			if strings.Contains(string(groups), "/"+idleName+"/") {
+				class = "idle"
+			} else if s.Kind == dcos.KindProcess && said[1] == "19" {
+				class = "nice"
+			}
+			if got := said[0] + " " + class; got != want {
+				t.Errorf("%s: %s, want %s", s.Task, got, want)
+			}
+			if code, out, err := b.r.Run(t.Context(), s.Task, []string{"cat", "/proc/self/oom_score_adj"}, 100); err != nil || code != 0 || strings.TrimSpace(string(out)) != said[0] {
+				t.Errorf("a program in %s has the score %q: %d, %v", s.Task, out, code, err)
+			}
+		}
+	}
+	if got := b.class(); got != "idle true, quota max" {
+		t.Errorf("the common group: %s", got)
+	}
+}
+
+func TestEfficiencyThrottlingEndsWithTheAgentAndHindersNoStart(t *testing.T) {
+	needRoot(t)
+	b := newBench(t)
+	b.rein(guard.Reins{Amount: guard.Amount{CPU: 100, Mem: 1 << 30}}) // there is no group yet
+	for _, idle := range []bool{b.r.caps.IdleCPU, false} {
+		b.r.caps.IdleCPU = idle
+		small := b.bestEffort(dcos.KindCommand, "small", "sleep 1000")
+		small.Limits.CPUs = 200
+		b.start(small)
+		want := func(class string) {
+			t.Helper()
+			if got := b.class(); got != class {
+				t.Fatalf("%s, want %s", got, class)
+			}
+		}
+		b.rein(guard.Reins{Amount: guard.Amount{CPU: 300, Mem: 64 << 20}})
+		want("idle true, quota 30000")
+		b.start(b.bestEffort(dcos.KindCommand, "large", "sleep 1000"))
+		b.rein(guard.Reins{Amount: guard.Amount{CPU: 300}})
+		want(map[int]string{1: "idle true, quota 100000", 2: "idle true, quota 30000"}[b.r.caps.CgroupVersion])
+		if err := b.r.Resize("large", dcos.Limits{CPUs: 1500, MemBytes: 32 << 20}); err != nil {
+			t.Fatal(err)
+		}
+		b.rein(guard.Reins{Amount: guard.Amount{CPU: 300}, Hurry: true})
+		want("idle false, quota max")
+		b.rein(guard.Reins{Amount: guard.Amount{CPU: 1600}})
+		want("idle true, quota 160000")
+		b.restart()
+		b.r.caps.IdleCPU = Probe(b.conf.AgentID).IdleCPU
+		want("idle true, quota max")
+		if got := b.common("memory.limit_in_bytes", "memory.max"); got != fmt.Sprint(64<<20) {
+			t.Errorf("after a restart the bound is %s", got)
+		}
+		b.remove("small")
+		b.remove("large")
+	}
+}
+
+func TestEfficiencyTheCommonBoundCrowdsOutOnlyBestEffortTasks(t *testing.T) {
+	needRoot(t)
+	b := newBench(t)
+	w := b.r.NewWatch(b.r.NewMeter())
+	b.start(b.spec(dcos.KindCommand, "guaranteed", hold(40)))
+	b.start(b.bestEffort(dcos.KindCommand, "quiet", hold(10)))
+	b.until("guaranteed", "held")
+	b.until("quiet", "held")
+	b.lookUntil(w, "40 MiB guaranteed and 10 MiB best-effort", func(r guard.Reading) bool {
+		near := func(got, mib int64) bool { return got > (mib-2)<<20 && got < (mib+8)<<20 }
+		return r.Measured && near(r.Guaranteed.Mem, 40) && near(r.BestEffort.Mem, 10) && near(r.Tasks["quiet"].Mem, 10) && len(r.Tasks) == 1 &&
+			r.Machine.Available > 0 && r.Machine.Available < r.Machine.Total
+	})
+	greedy := b.bestEffort(dcos.KindCommand, "greedy", "exec dd if=/dev/zero of=/dev/null bs=64M count=1")
+	greedy.Limits.MemBytes = 16 << 20
+	if exit, _ := b.run(greedy); !exit.OOM || b.r.Crowded("greedy") {
+		t.Errorf("a task over its own limit: %v, crowded %t", exit, b.r.Crowded("greedy"))
+	}
+	b.rein(guard.Reins{Amount: guard.Amount{Mem: 48 << 20}})
+	b.rein(guard.Reins{Amount: guard.Amount{Mem: 1 << 20}}) // below what is held
+	if got := b.common("memory.limit_in_bytes", "memory.max"); got != fmt.Sprint(48<<20) {
+		t.Fatalf("the bound is %s", got)
+	}
+	b.start(b.bestEffort(dcos.KindCommand, "late", "dd if=/dev/zero of=/dev/null bs=64M count=1; echo survived; sleep 1000"))
+	b.until("late", "survived")
+	b.lookUntil(w, "only late crowded", func(r guard.Reading) bool { return r.Tasks["late"].Crowded && !r.Tasks["quiet"].Crowded })
+	if !b.r.Crowded("late") || b.r.Crowded("guaranteed") {
+		t.Error("Crowded disagrees with the reading")
+	}
+	for _, id := range []dcos.TaskID{"guaranteed", "quiet"} {
+		if st, err := b.r.Adopt(t.Context(), id); err != nil || st.State != Alive {
+			t.Errorf("%s is %v, %v", id, st.State, err)
+		}
+	}
+}
+
+func TestEfficiencyAPodsContainersAreBestEffortWithIt(t *testing.T) {
+	needRoot(t)
+	b := newBench(t)
+	pod := b.bestEffort(dcos.KindPod, podID, "")
+	pod.Argv = nil
+	b.start(pod)
+	b.rein(guard.Reins{Amount: guard.Amount{Mem: 32 << 20}})
+	id := dcos.ContainerTaskID(podID, "hog")
+	if exit, _ := b.run(b.spec(dcos.KindCommand, id, "exec dd if=/dev/zero of=/dev/null bs=64M count=1")); !exit.OOM || !b.r.Crowded(id) {
+		t.Errorf("a container over the common bound: %v, crowded %t", exit, b.r.Crowded(id))
+	}
+}
+
+func TestEfficiencyTheWatchTellsWhoseCPUTimeItIs(t *testing.T) {
+	needRoot(t)
+	b := newBench(t)
+	w := b.r.NewWatch(b.r.NewMeter())
+	const spin = "while :; do :; done"
+	busy := b.bestEffort(dcos.KindCommand, "borrower", spin)
+	busy.Limits.CPUs, busy.Limits.MaxCPUs = 1000, 100
+	b.start(busy)
+	b.lookUntil(w, "a throttled best-effort task", func(r guard.Reading) bool {
+		return r.BestEffort.CPU > 20 && r.Guaranteed.CPU < 10 && !r.Sated
+	})
+	b.remove("borrower")
+	busy = b.spec(dcos.KindCommand, "owner", spin)
+	busy.Limits.CPUs, busy.Limits.MaxCPUs = 1000, 100
+	b.start(busy)
+	b.lookUntil(w, "a busy guaranteed task", func(r guard.Reading) bool { return r.Guaranteed.CPU > 20 && r.BestEffort == guard.Amount{} })
+}

@@ -1,0 +1,217 @@
+package container
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/opencontainers/cgroups"
+
+	"github.com/dcos-go/dcos/pkg/agent/guard"
+	"github.com/dcos-go/dcos/pkg/agent/sandbox"
+	"github.com/dcos-go/dcos/pkg/dcos"
+)
+
+const (
+	memoryPressure = "/proc/pressure/memory"
+	// rateOver is the shortest time over which CPU use is averaged.
+	rateOver = time.Second
+	// satedBelow is the wait for CPUs, in hundredths of a percent, up to which tasks have
+	// what they want.
+	satedBelow = 2000
+)
+
+// Watch reads what a node's guaranteed and best-effort tasks use, each kind as a whole.
+// The cost of that does not grow with the number of tasks. It has one user.
+type Watch struct {
+	reader
+	r     *Runtime
+	meter *Meter // nil if tasks are not measured
+	// The agent's control group and those in it that hold no guaranteed tasks.
+	all, shims, idle watched
+	root             string // the memory controller's topmost group
+
+	at                     time.Time // when the counters below were read
+	gone                   int       // as in idleGroup
+	allCPU, idleCPU        int64     // nanoseconds, without the shims'
+	guaranteed, bestEffort int64     // thousandths of a core
+}
+
+// watched has the directories of a control group.
+type watched struct{ cpu, memory, pressure string }
+
+// NewWatch returns a Watch. Without a meter, as for plain processes, it reads only the
+// machine's memory.
+func (r *Runtime) NewWatch(meter *Meter) *Watch {
+	w := &Watch{reader: newReader(), r: r}
+	m, err := r.idleManager()
+	if err != nil || !r.caps.Memory {
+		return w
+	}
+	w.meter = meter
+	w.idle = watched{r.dirOf(m, "cpuacct"), r.dirOf(m, "memory"), m.Path("")}
+	w.all = watched{cpu: filepath.Dir(w.idle.cpu), memory: filepath.Dir(w.idle.memory)}
+	w.shims = watched{cpu: filepath.Join(w.all.cpu, shimsName), memory: filepath.Join(w.all.memory, shimsName)}
+	w.root = strings.TrimSuffix(w.idle.memory, r.groupPath(idleName))
+	return w
+}
+
+// Look puts reins on the best-effort tasks and takes a reading, with weigh also of each of
+// these tasks. An error is about the reins only.
+func (w *Watch) Look(reins guard.Reins, weigh bool) (guard.Reading, error) {
+	out := guard.Reading{Measured: w.meter != nil}
+	if !out.Measured {
+		out.Machine = w.machine()
+		return out, nil
+	}
+	err := w.r.Rein(reins)
+	w.rates(w.meter.now())
+	// Best-effort tasks are read before and after the whole, so that their growth or end
+	// in between does not look like that of guaranteed tasks.
+	idle := w.held(w.idle.memory)
+	all := w.held(w.all.memory)
+	if idle > 0 {
+		idle = max(idle, w.held(w.idle.memory))
+	}
+	out.Guaranteed = guard.Amount{CPU: w.guaranteed, Mem: max(0, all-idle-w.held(w.shims.memory))}
+	out.BestEffort = guard.Amount{CPU: w.bestEffort, Mem: idle}
+	out.Working, out.Machine = w.meter.working.Load(), w.machine()
+	if text := w.read(w.idle.pressure + "/cpu.pressure"); text != nil {
+		out.Sated = pressure(text) < satedBelow
+	}
+	if weigh {
+		out.Tasks = w.tasks()
+	}
+	return out, err
+}
+
+// rates updates the CPU use of both kinds of task.
+func (w *Watch) rates(now time.Time) {
+	since := now.Sub(w.at)
+	if since < rateOver {
+		return
+	}
+	g := &w.r.idlers
+	g.mu.Lock()
+	idle, gone := w.cpuTime(w.idle.cpu), g.gone
+	all := w.cpuTime(w.all.cpu) - w.cpuTime(w.shims.cpu)
+	g.mu.Unlock()
+	if !w.at.IsZero() && gone == w.gone { // the whole keeps the time of a removed group
+		w.bestEffort = max(0, (idle-w.idleCPU)*1000/int64(since))
+		w.guaranteed = max(0, (all-w.allCPU)*1000/int64(since)-w.bestEffort)
+	}
+	w.at, w.gone, w.allCPU, w.idleCPU = now, gone, all, idle
+}
+
+func (w *Watch) cpuTime(dir string) int64 {
+	if w.r.caps.CgroupVersion == 2 {
+		return field(w.read(dir+"/cpu.stat"), "usage_usec ") * 1000
+	}
+	return number(w.read(dir + "/cpuacct.usage"))
+}
+
+// held returns the memory of a group that the kernel cannot drop, or 0 if there is no such group.
+func (w *Watch) held(dir string) int64 {
+	names, stat := w.r.memoryNames(), w.read(dir+"/memory.stat")
+	return field(stat, names.anonymous) + field(stat, names.shared)
+}
+
+// machine reads the machine's memory, or that of the container that the agent runs in if
+// that is scarcer.
+func (w *Watch) machine() guard.Machine {
+	text := w.read("/proc/meminfo")
+	kib := func(name string) int64 {
+		_, rest, _ := bytes.Cut(text, []byte(name))
+		value, _, _ := bytes.Cut(rest, []byte("kB"))
+		return number(value) << 10
+	}
+	m := guard.Machine{Total: kib("MemTotal:"), Available: kib("MemAvailable:"), Free: kib("MemFree:")}
+	m.Stall = int64(average(w.read(memoryPressure), "full") / 100)
+	if w.root == "" {
+		return m
+	}
+	names := w.r.memoryNames()
+	if limit := number(w.read(w.root + "/" + names.limit)); limit > 0 && limit < m.Total {
+		m.Total = limit
+		m.Available = max(0, min(m.Available, limit-w.held(w.root)))
+		m.Free = max(0, min(m.Free, limit-number(w.read(w.root+"/"+names.usage))))
+	}
+	return m
+}
+
+// tasks reads every best-effort task.
+func (w *Watch) tasks() map[dcos.TaskID]guard.Held {
+	entries, _ := os.ReadDir(w.idle.memory) // there may be none
+	out := make(map[dcos.TaskID]guard.Held)
+	for _, e := range entries {
+		if !e.IsDir() {
+			continue
+		}
+		rec, err := w.r.record(filepath.Join(w.r.dir, e.Name()))
+		if err != nil {
+			continue // it was just removed
+		}
+		dir := filepath.Join(w.idle.memory, e.Name())
+		out[rec.Task] = guard.Held{Mem: w.held(dir), Crowded: w.r.crowded(dir, rec.Kind == dcos.KindPod)}
+	}
+	return out
+}
+
+// Crowded reports whether the kernel has killed a process of a best-effort task, or of its
+// pod, for want of memory although it was within its own limits. It may be called until Remove.
+func (r *Runtime) Crowded(id dcos.TaskID) bool {
+	name := sandbox.RelPath(id.Row())
+	if !r.caps.Memory || !r.bestEffort(name) {
+		return false
+	}
+	m, err := r.group(name, &cgroups.Resources{SkipDevices: true})
+	return err == nil && r.crowded(r.dirOf(m, "memory"), id != id.Row())
+}
+
+// crowded is Crowded for the directory of a task's memory controller.
+func (r *Runtime) crowded(dir string, pod bool) bool {
+	if r.caps.CgroupVersion == 2 {
+		events, _ := os.ReadFile(dir + "/memory.events") // they include those of the groups within
+		return field(events, "oom_kill ") > 0 && field(events, "oom ") == 0
+	}
+	dirs := []string{dir}
+	if pod {
+		below, _ := sandbox.Containers(dir) // it may be gone
+		dirs = append(dirs, below...)
+	}
+	kills := int64(0)
+	for _, d := range dirs {
+		control, _ := os.ReadFile(d + "/memory.oom_control")
+		kills += field(control, "oom_kill ")
+	}
+	return kills > 0 && !blamed(dirs)
+}
+
+// blamed reports whether one of some groups of cgroup version 1, in which there was an OOM
+// kill, ran into its own limit. That version does not count such events. A group that never
+// came near its limit is clear. One that did may only have cached files, so the kernel's log
+// decides, as far as it knows.
+func blamed(dirs []string) bool {
+	const near = 2 << 20
+	full := false
+	for _, d := range dirs {
+		limit, _ := readNumber(d + "/memory.limit_in_bytes")
+		peak, _ := readNumber(d + "/memory.max_usage_in_bytes")
+		withSwap, _ := readNumber(d + "/memory.memsw.max_usage_in_bytes")
+		full = full || max(peak, withSwap) > limit-near
+	}
+	if !full {
+		return false
+	}
+	log := kernelLog()
+	_, task, _ := strings.Cut(dirs[0], "/"+idleName+"/")
+	for _, d := range dirs {
+		_, name, _ := strings.Cut(d, "/"+idleName+"/")
+		if k, ok := lastKill(log, "/"+idleName+"/"+name); ok {
+			return strings.Contains(k.limitOf, "/"+idleName+"/"+task)
+		}
+	}
+	return true
+}
