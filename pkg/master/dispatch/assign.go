@@ -225,6 +225,9 @@ func (c *Core) launch(id dcos.TaskID, node *dcos.Node, features uint32) (dcos.La
 	if cluster, _ := c.view.Cluster(); cluster.Level >= traffic.Level {
 		l.Checks = append(l.Checks, launch.Listening(app, t, features)...)
 	}
+	if row, ok := c.view.App(t.App); ok && row.App.Scaled() {
+		launch.Hurry(&l)
+	}
 	for i := range l.Mounts { // a volume that has grown keeps its size when its app is rolled back
 		if v, ok := c.view.Volume(l.Mounts[i].Volume); ok && !l.Mounts[i].Borrowed {
 			l.Mounts[i].Size = max(l.Mounts[i].Size, v.Size)

@@ -108,7 +108,7 @@ func wildcard(host string) string {
 
 // routed returns the item of an app with some of its routes.
 func (w writer) routed(v state.View, row *state.AppRow, routes []dcos.Route) *table.App {
-	app := &table.App{ID: row.App.ID, Since: row.Incarnation, Routes: routes}
+	app := &table.App{ID: row.App.ID, Since: row.Incarnation, Routes: routes, Scaled: row.App.Scaled(), Wakes: row.App.Wakes()}
 	if d, ok := v.DeploymentOf(app.ID); ok && d.Trial != nil {
 		app.Trial = &table.Trial{Share: d.Trial.Share}
 	}
