@@ -53,6 +53,8 @@ var objects = []object{
 	groupActionObject,
 	groupLockObject,
 	originObject,
+	rebalanceObject,
+	moveObject,
 	userObject,
 	tokenObject,
 	auditObject,

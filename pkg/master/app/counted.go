@@ -23,6 +23,9 @@ func countedCensus(v state.View, row *state.AppRow, now dcos.Time) *census {
 	}
 	standing := v.Progress(row.App.ID)
 	c := newCensus(v, row, now)
+	if c.move != nil {
+		return nil
+	}
 	total := 0
 	for _, s := range standing.Versions {
 		c.regular = append(c.regular, regular{version: s.Version, waiting: s.Waiting, coming: s.Starting, running: s.Running})

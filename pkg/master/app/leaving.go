@@ -72,6 +72,11 @@ func (c *census) drained(t *dcos.Task) bool {
 	return ok && n.Drain != nil
 }
 
+// rebalanced reports whether a task is the old instance of a move that is under way.
+func (c *census) rebalanced(t *dcos.Task) bool {
+	return c.move != nil && c.move.Task == t.ID && c.view.Stays(t.ID)
+}
+
 // overdue stops tasks on nodes whose drain has passed its deadline, and reports
 // whether there were any. Their instances get new tasks elsewhere.
 func (c *census) overdue() bool {
@@ -80,7 +85,7 @@ func (c *census) overdue() bool {
 	}
 	var ids []dcos.TaskID
 	for _, m := range c.members {
-		if !m.moving {
+		if !m.moving || !c.drained(m.task) {
 			continue
 		}
 		n, _ := c.view.Node(m.task.Node)

@@ -82,7 +82,8 @@ type census struct {
 	waiting   int
 	live      int          // all live tasks, leaving or not
 	remaining int          // instances that must start to run before a scale step is done
-	moving    int          // members whose node is being drained
+	moving    int          // members that are moving
+	move      *state.Move  // of rebalancing, if one is under way
 	lost      []*dcos.Task // unreachable tasks that have expired
 
 	cmds []state.Command
@@ -93,7 +94,7 @@ type census struct {
 type member struct {
 	task    *dcos.Task
 	current bool   // the task has the app's current configuration
-	moving  bool   // its node is being drained
+	moving  bool   // its node is being drained, or rebalancing moves it
 	done    bool   // the app runs once, and the task has ended by itself
 	young   bool   // see census.young
 	why     string // the reason for stopping it, if it has one of its own
@@ -121,7 +122,7 @@ func takeCensus(v state.View, row *state.AppRow, now dcos.Time) *census {
 }
 
 func newCensus(v state.View, row *state.AppRow, now dcos.Time) *census {
-	return &census{view: v, row: row, now: now, known: map[dcos.Version]bool{row.App.Version: true}}
+	return &census{view: v, row: row, now: now, move: v.MoveOf(row.App.ID), known: map[dcos.Version]bool{row.App.Version: true}}
 }
 
 // see adds an instance to the census.
@@ -142,6 +143,9 @@ func (c *census) see(t *dcos.Task) {
 		c.waiting++
 	}
 	m := member{task: t, current: c.current(t.Version), moving: c.drained(t), done: c.row.App.Done(t), young: c.young(t)}
+	if !m.moving && c.rebalanced(t) {
+		m.moving, m.why = true, "moved "+MoveWords(c.move.Goal)
+	}
 	if m.moving {
 		c.moving++
 	}

@@ -82,6 +82,10 @@ func (r *Reconciler) Absorb(v state.View, ch *state.Change, due func(id string))
 			delete(r.trials, dcos.AppID(ch.Key))
 			delete(r.rotating, dcos.AppID(ch.Key))
 		}
+	case state.TableMoves:
+		if m, ok := ch.Old.(*state.Move); ok && m.State == state.MoveActive {
+			due(string(m.App))
+		}
 	case state.TableDeployments:
 		for _, row := range []any{ch.Old, ch.New} {
 			if d, ok := row.(*dcos.Deployment); ok {
@@ -132,8 +136,8 @@ func (r *Reconciler) matters(v state.View, before, after *dcos.Task) bool {
 	if before.Version != after.Version || before.Goal != after.Goal || before.Final != after.Final || after.State.Terminal() || after.Goal == dcos.GoalStop || before.Unreachable != after.Unreachable {
 		return true
 	}
-	if len(r.draining) > 0 && after.State == dcos.TaskRunning {
-		return true // a task on a draining node may end in return
+	if after.State == dcos.TaskRunning && (len(r.draining) > 0 || v.MoveOf(after.App) != nil) {
+		return true // a task that is moving may end in return
 	}
 	d, deploying := v.DeploymentOf(after.App)
 	if !deploying {

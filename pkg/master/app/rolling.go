@@ -66,7 +66,7 @@ func (c *census) resize() {
 }
 
 // replace replaces instances that do not stay, because they have an earlier
-// configuration or their node is being drained, as far as the upgrade strategy
+// configuration or are moving, as far as the upgrade strategy
 // allows at the moment. Like Marathon, it keeps minimumHealthCapacity healthy and
 // stays within maximumOverCapacity. It is a function of the state rather than of a
 // sequence of events, so that a new leader can continue. versionStays is the same as
@@ -112,6 +112,9 @@ func (c *census) replace(stays func(member) bool, versionStays func(dcos.Version
 		} else {
 			minHealthy--
 		}
+	}
+	if c.move != nil && c.moving == 1 && slices.ContainsFunc(old, func(m member) bool { return c.rebalanced(m.task) }) {
+		minHealthy = wanted // nothing forces the move, so it must cost no capacity at all
 	}
 	kill := max(0, olds+running-minHealthy, olds-wanted)
 	kill = min(kill, olds)

@@ -4,7 +4,11 @@ import (
 	"fmt"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/app"
 )
+
+// CauseMove is the cause of an instance that rebalancing is moving.
+const CauseMove Cause = "move"
 
 // addLost adds a task on a lost node. The words are about the first one.
 func (e *explainer) addLost(t *dcos.Task) {
@@ -48,13 +52,22 @@ func (e *explainer) lostRule(t *dcos.Task, h *Hold) string {
 	return fmt.Sprintf("it has a replacement; if it comes back before %s, one of the two is stopped", h.Until)
 }
 
-// addMoving adds a task if its node is being drained.
+// addMoving adds a task if its node is being drained, or if rebalancing moves it.
 func (e *explainer) addMoving(t *dcos.Task) {
 	n, ok := e.view.Node(t.Node)
-	if !ok || n.Drain == nil || !t.Live() || t.Goal != dcos.GoalRun || t.Unreachable != 0 {
+	if !ok || !t.Live() || t.Goal != dcos.GoalRun || t.Unreachable != 0 {
 		return
 	}
 	h := &e.moving
+	if n.Drain == nil {
+		if m := e.view.MoveOf(t.App); m != nil && m.Task == t.ID && h.Count == 0 {
+			h.Cause, h.Until = CauseMove, m.Since.Add(app.MoveDeadline)
+			h.Words = fmt.Sprintf("rebalancing moves it from %s to %s %s; it ends when all other instances are ready (dcos rebalance status)",
+				e.host(m.From), e.host(m.To), app.MoveWords(m.Goal))
+			h.add(t.ID)
+		}
+		return
+	}
 	if h.Count == 0 {
 		h.Cause = CauseDrain
 		h.Words = fmt.Sprintf("node %s is being drained; they end when their replacements run elsewhere, within the upgrade strategy", e.host(t.Node))

@@ -47,6 +47,7 @@ func kinds(apps *app.Reconciler) []kind {
 		{table: state.TableJobs, reconciler: &job.Jobs{}},
 		{table: state.TableRuns, reconciler: &job.Runs{}},
 		{table: state.TableServiceConfigs, reconciler: &admission{}},
+		{table: state.TableRebalance, reconciler: &app.Mover{}},
 	}
 }
 
