@@ -37,8 +37,17 @@ func priceColumns() []input.Column {
 
 // Read reads a price list from a sheet with the columns name, cpus, mem_gib and price_per_hour,
 // and perhaps gpus and currency. The currency is "" if the sheet names none; the list passes
-// dcos.PriceList.Check once it has one.
+// dcos.PriceList.Check once it has one. All errors are dcos.ErrInvalid.
 func Read(file []byte) (*dcos.PriceList, error) {
+	list, err := read(file)
+	if err != nil {
+		return nil, fmt.Errorf("%w: price list: %w", dcos.ErrInvalid, err)
+	}
+	named := dcos.PriceList{Currency: "any", Types: list.Types}
+	return list, named.Check()
+}
+
+func read(file []byte) (*dcos.PriceList, error) {
 	if len(file) > MaxFile {
 		return nil, fmt.Errorf("it is larger than %d MiB: keep only the types of machine that matter", MaxFile>>20)
 	}
@@ -60,8 +69,7 @@ func Read(file []byte) (*dcos.PriceList, error) {
 	if len(r.list.Types) == 0 {
 		return nil, errors.New("it has no rows below the names of the columns")
 	}
-	named := dcos.PriceList{Currency: "any", Types: r.list.Types}
-	return r.list, named.Check()
+	return r.list, nil
 }
 
 type reader struct {

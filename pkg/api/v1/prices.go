@@ -1,0 +1,79 @@
+package v1
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"github.com/dcos-go/dcos/pkg/api"
+	"github.com/dcos-go/dcos/pkg/auth"
+	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/cost"
+	"github.com/dcos-go/dcos/pkg/state"
+)
+
+func (s *server) addPrices(add func(api.Route, api.Handler)) {
+	const pattern = "/dcos/v1/prices"
+	add(api.Route{
+		Method: http.MethodGet, Pattern: pattern, Access: api.Permitted, Need: need("/nodes", auth.ActionRead), Doc: shows[client.Prices]("Show the price list"),
+	}, s.prices)
+	write := func(method string, h api.Handler, doc api.Doc) {
+		add(api.Route{
+			Method: method, Pattern: pattern, Access: api.Permitted, Need: need("/nodes", auth.ActionWrite), AnsweredBy: api.LeaderOnly, DryRun: true, Doc: doc,
+		}, h)
+	}
+	write(http.MethodPut, s.setPrices, does("Replace the price list", (*client.PriceSheet)(nil)))
+	write(http.MethodDelete, s.resetPrices, does("Go back to the built-in price list", nil))
+}
+
+func (s *server) prices(w http.ResponseWriter, _ *http.Request) error {
+	v := s.State.Feed.View()
+	_, own := v.Prices()
+	list := cost.PricesOf(v)
+	out := client.Prices{BuiltIn: !own, Currency: list.Currency}
+	for _, t := range list.Types {
+		out.Types = append(out.Types, client.MachineType{
+			Name: t.Name, CPUs: t.Size.CPUs.Float(), GiB: t.Size.Mem.Float() / 1024, GPUs: t.Size.GPUs, Hourly: float64(t.Hourly) / 1e6,
+		})
+	}
+	api.WriteJSON(w, http.StatusOK, out)
+	return nil
+}
+
+func (s *server) setPrices(w http.ResponseWriter, r *http.Request) error {
+	var in client.PriceSheet
+	if err := api.ReadJSON(r, &in); err != nil {
+		return err
+	}
+	list, err := cost.Read([]byte(in.CSV))
+	if err != nil {
+		return err
+	}
+	if list.Currency != "" && in.Currency != "" && !strings.EqualFold(list.Currency, in.Currency) {
+		return fmt.Errorf("%w: the price list is in %.20s, not in %.20s: name the currency once", dcos.ErrInvalid, list.Currency, in.Currency)
+	}
+	v := s.State.Feed.View()
+	list.Currency = cmp.Or(list.Currency, in.Currency, cost.PricesOf(v).Currency)
+	return s.change(w, r, fmt.Sprintf("replace %s by one with %s", priceWords(v), typeWords(list)), state.PutPrices{List: *list})
+}
+
+func (s *server) resetPrices(w http.ResponseWriter, r *http.Request) error {
+	v := s.State.Feed.View()
+	if _, own := v.Prices(); !own {
+		return fmt.Errorf("%w: there is no price list of your own: the built-in one applies already", dcos.ErrNotFound)
+	}
+	return s.change(w, r, fmt.Sprintf("replace %s by the built-in one", priceWords(v)), state.RemovePrices{})
+}
+
+func priceWords(v state.View) string {
+	if list, own := v.Prices(); own {
+		return "your price list with " + typeWords(list)
+	}
+	return "the built-in price list"
+}
+
+func typeWords(l *dcos.PriceList) string {
+	return fmt.Sprintf("%s of machine in %s", count(len(l.Types), "type"), l.Currency)
+}

@@ -1,0 +1,120 @@
+package v1
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/dcos-go/dcos/pkg/api"
+	"github.com/dcos-go/dcos/pkg/auth"
+	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/cost"
+	"github.com/dcos-go/dcos/pkg/master/usage"
+)
+
+func (s *server) addReport(add func(api.Route, api.Handler)) {
+	doc := shows[client.Report]("Show who asks for, reserves and uses how much, and what that costs",
+		api.Param{Name: "by", Type: "", Text: "What a row stands for; group by default.", OneOf: []string{"group", "role", "app"}},
+		textParam("group", "Only what lies in this group."),
+		api.Param{Name: "span", Type: "", Text: "The time over which use is averaged; hour by default.", OneOf: []string{"hour", "day", "month"}})
+	doc.Details = "It also needs the grant `/nodes=read`."
+	add(api.Route{
+		Method: http.MethodGet, Pattern: "/dcos/v1/report", Access: api.Permitted, Need: need("/apps", auth.ActionRead), AnsweredBy: api.LeaderOnly, Doc: doc,
+	}, s.report)
+	s.addPrices(add)
+}
+
+func spanOf(word string) (usage.Span, error) {
+	span, ok := map[string]usage.Span{"hour": usage.Hour, "day": usage.Day, "month": usage.Month}[word]
+	if !ok {
+		return 0, fmt.Errorf("%w: span=%.40s: expected hour, day or month", dcos.ErrInvalid, word)
+	}
+	return span, nil
+}
+
+func (s *server) report(w http.ResponseWriter, r *http.Request) error {
+	if err := auth.Allow(api.PrincipalOf(r.Context()), need("/nodes", auth.ActionRead)); err != nil {
+		return err
+	}
+	params := r.URL.Query()
+	out := client.Report{By: cmp.Or(params.Get("by"), "group"), Span: cmp.Or(params.Get("span"), "hour"), Rows: []client.ReportRow{}, Savings: []client.Saving{}}
+	q := cost.Question{By: cost.By(out.By), Advice: s.adviceToTake}
+	span, err := spanOf(out.Span)
+	switch group := params.Get("group"); {
+	case err != nil:
+	case !slices.Contains([]cost.By{cost.ByGroup, cost.ByRole, cost.ByApp}, q.By):
+		err = fmt.Errorf("%w: by=%.40s: expected group, role or app", dcos.ErrInvalid, out.By)
+	case api.AsksForPast(r):
+		err = fmt.Errorf("%w: t: the report is always about now", dcos.ErrInvalid)
+	case strings.Trim(group, "/") != "":
+		q.Group, err = dcos.ParseAppID(group)
+	}
+	if err != nil {
+		return err
+	}
+	q.Use = func(app dcos.AppID, instances int) (float64, float64, bool) {
+		_, points := s.UseHistory.Window(usage.Key{Of: usage.App, ID: string(app)}, span)
+		return usage.MeanFor(points, instances)
+	}
+	v := s.State.Feed.View()
+	made := cost.Make(v, q)
+	out.Group, out.Currency, out.Nodes = string(q.Group), made.Prices.Currency, made.Nodes
+	out.Capacity, out.Unreserved, out.Total = reportAmount(made.Capacity), reportAmount(made.Unreserved), reportRow(&made.Total)
+	for i := range made.Rows {
+		out.Rows = append(out.Rows, reportRow(&made.Rows[i]))
+	}
+	for _, saving := range made.Savings {
+		out.Savings = append(out.Savings, savingOf(saving))
+	}
+	_, own := v.Prices()
+	out.Estimates = estimates(&made, own, out.Span)
+	api.WriteJSON(w, http.StatusOK, out)
+	return nil
+}
+
+func reportAmount(a cost.Amount) client.ReportAmount {
+	return client.ReportAmount{CPUs: math.Round(a.CPUs*1000) / 1000, GiB: math.Round(a.GiB*1000) / 1000, GPUs: a.GPUs, Cost: cents(a.Cost)}
+}
+
+func cents(money float64) float64 { return math.Round(money*100) / 100 }
+
+func reportRow(r *cost.Row) client.ReportRow {
+	out := client.ReportRow{
+		Name: r.Name, Tasks: r.Tasks, Unmeasured: r.Unmeasured, Asked: reportAmount(r.Asked), Reserved: reportAmount(r.Reserved), OwnVMs: cents(r.OwnVMs),
+	}
+	if r.Unmeasured < r.Tasks {
+		out.Used, out.Idle = new(reportAmount(r.Used)), new(reportAmount(r.Idle))
+	}
+	return out
+}
+
+func savingOf(s cost.Saving) client.Saving {
+	out := client.Saving{App: string(s.App), Amount: reportAmount(s.Amount)}
+	if s.App != "" {
+		out.Text, out.Command = fmt.Sprintf("Reserve what %s uses", s.App), fmt.Sprintf("dcos rightsize %s --apply", s.App)
+	} else {
+		out.Text, out.Command = "Empty up to "+count(s.Machines, "machine"), "dcos rebalance"
+	}
+	return out
+}
+
+func estimates(r *cost.Report, ownPrices bool, span string) []string {
+	source := "the built-in prices, those of Amazon EC2 on demand; `dcos price set FILE` replaces them"
+	if ownPrices {
+		source = "your price list"
+	}
+	out := []string{fmt.Sprintf("Money is an estimate in %s a month, from %s.", r.Prices.Currency, source)}
+	if unnamed := r.Nodes - r.Named; unnamed > 0 {
+		out = append(out, fmt.Sprintf("A node costs as much as the cheapest type of its size, unless its attribute %s names a type in the list; %d of %d do.",
+			cost.TypeAttribute, r.Named, r.Nodes))
+	}
+	out = append(out, fmt.Sprintf("Use is the mean of the last %s, for the instances that run now.", span))
+	if r.Total.Unmeasured > 0 {
+		out = append(out, fmt.Sprintf("Used and idle leave out %s without figures: new apps, runs and frameworks have none.", count(r.Total.Unmeasured, "task")))
+	}
+	return out
+}

@@ -1,0 +1,86 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/master/cost"
+)
+
+func priceCommand(e *Env) *cobra.Command {
+	list := &cobra.Command{Use: "list", Short: "List the types of machine with their prices", Args: noArgs, Example: "  dcos price list --csv >prices.csv"}
+	asJSON, asCSV := jsonFlag(list), csvFlag(list)
+	list.RunE = withClient(e, func(ctx context.Context, api *client.Client, _ []string) error {
+		p, err := api.Prices(ctx)
+		switch {
+		case err != nil:
+			return err
+		case *asJSON:
+			return printJSON(e, p)
+		case *asCSV:
+			return printCSV(e, priceSheet(p))
+		}
+		t := newTable("NAME", "CPUS", "MEM GIB", "GPUS", "PER HOUR", "CURRENCY")
+		for _, row := range priceSheet(p)[1:] {
+			t.add(row...)
+		}
+		return t.write(e, "")
+	})
+	reset := &cobra.Command{Use: "reset", Short: "Go back to the built-in prices", Args: noArgs, Long: "Go back to the built-in prices. " + printsOldPrices}
+	dry := dryRunFlag(reset)
+	reset.RunE = withClient(e, func(ctx context.Context, api *client.Client, _ []string) error {
+		return replacePrices(ctx, e, api, *dry, func(c *client.Client) error { return c.ResetPrices(ctx) })
+	})
+	return commandGroup("price", "Set the prices from which costs are estimated", "run", list, priceSetCommand(e), reset)
+}
+
+const printsOldPrices = "If that replaces a list of your own, it is printed as CSV."
+
+func priceSetCommand(e *Env) *cobra.Command {
+	c := &cobra.Command{
+		Use: "set FILE", Short: "Replace the price list", Args: exactArgs(1), Example: "  dcos price set prices.csv --currency EUR",
+		Long: "Replace the price list by a CSV file with the columns name, cpus, mem_gib and price_per_hour, and perhaps gpus and\ncurrency. " + printsOldPrices,
+	}
+	currency := c.Flags().String("currency", "", "the currency, if the file names none; by default the present one")
+	dry := dryRunFlag(c)
+	c.RunE = withClient(e, func(ctx context.Context, api *client.Client, args []string) error {
+		file, err := readFileOrStdin(e, args[0])
+		if err != nil {
+			return err
+		}
+		if _, err := cost.Read(file); err != nil {
+			return usagef("%s: %w", args[0], err)
+		}
+		in := client.PriceSheet{CSV: string(file), Currency: *currency}
+		return replacePrices(ctx, e, api, *dry, func(c *client.Client) error { return c.SetPrices(ctx, in) })
+	})
+	return c
+}
+
+// replacePrices makes a write, and prints the list that it has replaced as the way back.
+func replacePrices(ctx context.Context, e *Env, api *client.Client, dry bool, write func(*client.Client) error) error {
+	if dry {
+		return dryRun(e, api, write)
+	}
+	old, err := api.Prices(ctx)
+	if err != nil {
+		return err
+	}
+	if err := write(api); err != nil || old.BuiltIn {
+		return err
+	}
+	fmt.Fprintln(e.Err, "The list that was replaced:")
+	return printCSV(e, priceSheet(old))
+}
+
+func priceSheet(p client.Prices) [][]string {
+	rows := [][]string{{"name", "cpus", "mem_gib", "gpus", "price_per_hour", "currency"}}
+	for _, t := range p.Types {
+		rows = append(rows, []string{t.Name, formatNumber(t.CPUs), formatNumber(t.GiB), strconv.FormatInt(t.GPUs, 10), formatNumber(t.Hourly), p.Currency})
+	}
+	return rows
+}
