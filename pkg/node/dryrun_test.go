@@ -43,6 +43,8 @@ const (
 var writes = []string{
 	`POST /dcos/v1/upgrade/finish`,
 	`POST /dcos/v1/gossip/keys/rotate`,
+	`PUT /dcos/v1/prices {"csv":"name,cpus,mem_gib,price_per_hour\nbox,2,4,0.1"}`,
+	`DELETE /dcos/v1/prices`,
 	`PUT /dcos/v1/roles/dev {}`,
 	`DELETE /dcos/v1/roles/dev`,
 	`PUT /dcos/v1/networks/ranges {"overlayRange":"198.51.100.0/24"}`,

@@ -60,6 +60,9 @@ func (u *useHistory) used(e dispatch.Used) {
 			if runs[a.App] {
 				p := withNet(usage.Unknown(), a.Net)
 				p[usage.CPUs], p[usage.Mem] = float32(a.CPUMilli)/1000, float32(a.MemBytes)
+				if a.Tasks > 0 {
+					p[usage.Instances] = float32(a.Tasks)
+				}
 				apps[string(a.App)] = p
 			}
 		}

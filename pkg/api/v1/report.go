@@ -14,6 +14,8 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/cost"
 	"github.com/dcos-go/dcos/pkg/master/usage"
+	"github.com/dcos-go/dcos/pkg/resource"
+	"github.com/dcos-go/dcos/pkg/state"
 )
 
 func (s *server) addReport(add func(api.Route, api.Handler)) {
@@ -117,4 +119,9 @@ func estimates(r *cost.Report, ownPrices bool, span string) []string {
 		out = append(out, fmt.Sprintf("Used and idle leave out %s without figures: new apps, runs and frameworks have none.", count(r.Total.Unmeasured, "task")))
 	}
 	return out
+}
+
+// adviceToTake implements cost.Question.Advice.
+func (s *server) adviceToTake(v state.View, row *state.AppRow) (resource.Set, bool) {
+	return resource.Set{}, false
 }

@@ -74,10 +74,10 @@ func (s *server) useHistory(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	q := r.URL.Query()
-	span, ok := map[string]usage.Span{"hour": usage.Hour, "day": usage.Day, "month": usage.Month}[q.Get("span")]
+	span, err := spanOf(q.Get("span"))
 	switch {
-	case !ok:
-		return fmt.Errorf("%w: span=%.40s: expected hour, day or month", dcos.ErrInvalid, q.Get("span"))
+	case err != nil:
+		return err
 	case api.AsksForPast(r):
 		return fmt.Errorf("%w: t: the history of use always ends now; choose a longer span", dcos.ErrInvalid)
 	}

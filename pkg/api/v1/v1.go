@@ -143,6 +143,7 @@ func Routes(c Config) api.Dialect {
 	s.addNetworks(add)
 	s.addJobs(add)
 	s.addGroups(add)
+	s.addReport(add)
 	s.addFrameworks(add)
 	s.applyRoutes(add)
 	read("packages", "/packages", s.packages, lists[client.InstalledPackage]("List the installed packages"))

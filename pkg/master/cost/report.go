@@ -52,7 +52,7 @@ type Question struct {
 	Use func(app dcos.AppID, instances int) (cpus, bytes float64, known bool)
 	// Advice returns the CPUs and memory that an instance should book, if right-sizing could
 	// bring that about and does not yet.
-	Advice func(*state.AppRow) (resource.Set, bool)
+	Advice func(state.View, *state.AppRow) (resource.Set, bool)
 }
 
 // Row is what the tasks of a group, role or app take.
@@ -112,7 +112,7 @@ func Make(v state.View, q Question) Report {
 		}
 		rows[name].add(one)
 		out.Total.add(one)
-		out.Savings = append(out.Savings, bySizing(app, one, q, rate)...)
+		out.Savings = append(out.Savings, bySizing(v, app, one, q, rate)...)
 	}
 	for _, r := range rows {
 		out.Rows = append(out.Rows, *r)

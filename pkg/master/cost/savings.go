@@ -19,8 +19,8 @@ type Saving struct {
 	Amount   Amount
 }
 
-func bySizing(app *state.AppRow, now Row, q Question, rate rates) []Saving {
-	advice, ok := q.Advice(app)
+func bySizing(v state.View, app *state.AppRow, now Row, q Question, rate rates) []Saving {
+	advice, ok := q.Advice(v, app)
 	if !ok {
 		return nil
 	}
