@@ -1,0 +1,224 @@
+package scale
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/peer/table"
+	"github.com/dcos-go/dcos/pkg/peer/wire"
+	"github.com/dcos-go/dcos/pkg/state"
+)
+
+const (
+	// How long the reports of agents, of instances and of edges count.
+	useFreshFor     = 40 * time.Second
+	readingFreshFor = 15 * time.Second
+	edgeFreshFor    = 10 * time.Second
+	// shortestRate is the least time over which requests are counted for a rate.
+	shortestRate = 1500 * time.Millisecond
+	// forgetEvery is the number of steps after which nodes that are silent are forgotten.
+	forgetEvery = 64
+)
+
+// reporter is a node or an edge. Each of its reports replaces the last one whole.
+type reporter struct {
+	at      dcos.Time
+	reports uint64
+	span    time.Duration // that the last report of an edge covers
+}
+
+// edge is a reporter, with the requests that it has counted towards its next rate.
+type edge struct {
+	reporter
+	arrived map[dcos.AppID]uint64
+	over    time.Duration
+}
+
+// source is the last figure of one node, edge or instance for one signal.
+type source struct {
+	key       string
+	at        dcos.Time
+	by        *reporter // nil for an instance
+	report    uint64
+	value     float64
+	before    float64 // in the report before, or 0
+	instances int     // that value covers
+	why       string  // set if an instance has given no number that can be used
+}
+
+// counts reports whether the figure is still the newest word of its source.
+func (f *source) counts(now dcos.Time, freshFor time.Duration) bool {
+	return fresh(f.at, now, freshFor) && (f.by == nil || f.by.reports == f.report)
+}
+
+func fresh(at, now dcos.Time, freshFor time.Duration) bool { return now.Sub(at).Abs() < freshFor }
+
+// note records a figure in place of the last one of its source.
+func (g *signal) note(f source) {
+	i, known := slices.BinarySearchFunc(g.sources, f.key, func(f source, key string) int { return strings.Compare(f.key, key) })
+	if f.by != nil {
+		f.report = f.by.reports
+	}
+	if !known {
+		g.sources = slices.Insert(g.sources, i, f)
+		return
+	}
+	if last := &g.sources[i]; last.by == f.by && (f.by == nil || last.report+1 == f.report) {
+		f.before = last.value
+	}
+	g.sources[i] = f
+}
+
+// Use notes what the apps on a node use. It ignores apps that have no ready task there.
+func (s *Scaler) Use(v state.View, now dcos.Time, node dcos.NodeID, use []wire.AppUse) {
+	n := s.nodes[node]
+	if n != nil {
+		n.at, n.reports = now, n.reports+1
+	}
+	var tasks map[dcos.AppID]tasksOnNode
+	for _, u := range use {
+		w := s.watchID(v, u.App)
+		if w == nil || w.signal(dcos.ScaleCPU) == nil && w.signal(dcos.ScaleMemory) == nil || u.CPUMilli < 0 || u.MemBytes < 0 {
+			continue
+		}
+		if tasks == nil {
+			tasks = countTasks(v, node)
+		}
+		if n == nil {
+			n = &reporter{at: now}
+			s.nodes[node] = n
+		}
+		here := tasks[u.App]
+		measured := int(u.Tasks)
+		if measured <= 0 { // earlier agents do not say
+			measured = here.running
+		}
+		if here.ready == 0 {
+			continue
+		}
+		// What tasks use while they start or stop is no load. Only the sum is known, so they count as average ones.
+		f := source{key: string(node), at: now, by: n, instances: min(here.ready, measured)}
+		share := float64(f.instances) / float64(measured)
+		if g := w.signal(dcos.ScaleCPU); g != nil {
+			f.value = share * float64(u.CPUMilli) / 1000 / w.size.cpus * 100
+			g.note(f)
+		}
+		if g := w.signal(dcos.ScaleMemory); g != nil {
+			f.value = share * float64(u.MemBytes) / (1 << 20) / w.size.mem * 100
+			g.note(f)
+		}
+	}
+}
+
+type tasksOnNode struct{ running, ready int }
+
+func countTasks(v state.View, node dcos.NodeID) map[dcos.AppID]tasksOnNode {
+	out := map[dcos.AppID]tasksOnNode{}
+	for k := range v.TasksOn(node) {
+		if k.State != dcos.TaskRunning {
+			continue
+		}
+		n := out[k.App]
+		if n.running++; k.Goal == dcos.GoalRun && !k.Health.NotReady() {
+			n.ready++
+		}
+		out[k.App] = n
+	}
+	return out
+}
+
+// Readings notes the numbers that instances report. The caller has checked that they come from the
+// nodes of those instances.
+func (s *Scaler) Readings(v state.View, now dcos.Time, readings []wire.Reading) {
+	for _, r := range readings {
+		w := s.watchID(v, r.App)
+		if w == nil || r.Disk {
+			continue
+		}
+		g := w.signal(dcos.ScaleMetric)
+		if g == nil {
+			continue
+		}
+		f := source{key: string(r.Task), at: now, why: r.Why}
+		switch value := float64(r.Milli) / 1000; {
+		case f.why != "":
+		case value < 0:
+			f.why = fmt.Sprintf("it reports %.6g, and a negative number is no load", value)
+		case value/g.target > dcos.MaxInstances:
+			f.why = fmt.Sprintf("it reports %.6g, which is too much to be true", value)
+		default:
+			f.value, f.instances = value, 1
+		}
+		g.note(f)
+	}
+}
+
+// Demand notes what clients have asked of an edge during the time over. Apps that it does not name
+// were idle there. It reports whether Wake has something to do.
+func (s *Scaler) Demand(v state.View, now dcos.Time, node dcos.NodeID, over time.Duration, demand []table.Demand) bool {
+	e := s.edges[node]
+	if e == nil || !fresh(e.at, now, edgeFreshFor) {
+		e = &edge{arrived: map[dcos.AppID]uint64{}}
+		s.edges[node] = e
+	}
+	e.at, e.over = now, e.over+over
+	for _, d := range demand {
+		w := s.watchID(v, d.App)
+		if w == nil || d.Arrived == 0 && d.Open == 0 && d.Waiting == 0 {
+			continue
+		}
+		if w.app.Asleep() && !slices.Contains(s.woken, w) {
+			s.woken = append(s.woken, w)
+		}
+		w.asked, w.busy = true, now
+		e.arrived[d.App] += d.Arrived
+	}
+	if e.over >= shortestRate {
+		e.reports, e.span = e.reports+1, e.over
+		for id, n := range e.arrived {
+			if g := s.apps[id].signal(dcos.ScaleRequests); g != nil {
+				g.note(source{key: string(node), at: now, by: &e.reporter, value: float64(n) / e.over.Seconds()})
+			}
+		}
+		clear(e.arrived)
+		e.over = 0
+	}
+	return len(s.woken) > 0
+}
+
+// blindSpot says why not all requests to an app are known, or returns "".
+func (s *Scaler) blindSpot(v state.View, w *watch, now dcos.Time) string {
+	if len(w.groups) == 0 {
+		return "the app has no routes, and only edges count requests"
+	}
+	if s.silent == nil {
+		s.silent = map[string]string{}
+		for n := range v.Nodes() {
+			if n.Edge == "" || n.State != dcos.NodeActive || s.silent[n.Edge] != "" {
+				continue
+			}
+			if e := s.edges[n.ID]; e != nil && e.reports > 0 && fresh(e.at, now, edgeFreshFor) {
+				s.silent[n.Edge] = ""
+			} else {
+				s.silent[n.Edge] = "the edge on " + n.Hostname + " does not report"
+			}
+		}
+	}
+	for _, group := range w.groups {
+		if why, served := s.silent[group]; !served {
+			return "no edge of the group " + group + " is up"
+		} else if why != "" {
+			return why
+		}
+	}
+	return ""
+}
+
+func (s *Scaler) forget(now dcos.Time) {
+	maps.DeleteFunc(s.nodes, func(_ dcos.NodeID, n *reporter) bool { return !fresh(n.at, now, useFreshFor) })
+	maps.DeleteFunc(s.edges, func(_ dcos.NodeID, e *edge) bool { return !fresh(e.at, now, edgeFreshFor) })
+}

@@ -1,0 +1,145 @@
+package scale
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"github.com/dcos-go/dcos/pkg/dcos"
+)
+
+const (
+	// A mean covers a tenth of the calm period, and at most longestMean.
+	meansPerCalm = 10
+	longestMean  = 30 * time.Second
+	// saturated is the share of their CPU limit from which instances cannot show how much they need.
+	saturated = 0.9
+	// A number that an app reports doubles its ready instances at most, or adds leastStep.
+	leastStep = 4
+)
+
+// signal is one target of a rule, with its figures.
+type signal struct {
+	name    dcos.ScaleCause
+	target  float64
+	sources []source // by key
+	mean    float64  // of the need
+	meanAt  dcos.Time
+	estimate
+}
+
+// estimate is what a signal's figures came to at the last look. Needs are in instances.
+type estimate struct {
+	known bool
+	// need is by the last reports. The load needs at least low and at most high.
+	need, low, high float64
+	covered         int    // instances with a figure
+	lacking         int    // placed instances without one
+	missing         string // why figures are missing, if that is known
+	atLimit         bool   // the instances use all the CPU that they may
+}
+
+// sums adds up the figures that count. Two reports in a row have shown sure.
+type sums struct{ now, sure, variance float64 }
+
+// gather drops old figures and adds up the others, in units of the target.
+func (g *signal) gather(now dcos.Time, freshFor time.Duration) (total sums) {
+	g.estimate = estimate{high: math.Inf(1)}
+	g.sources = slices.DeleteFunc(g.sources, func(f source) bool { return !f.counts(now, freshFor) })
+	for i := range g.sources {
+		f := &g.sources[i]
+		sure := min(f.value, f.before) / g.target
+		total.now, total.sure, g.covered = total.now+f.value/g.target, total.sure+sure, g.covered+f.instances
+		if f.by != nil && f.by.span > 0 { // requests come at random, so the variance of a count is the count
+			total.variance += sure / g.target / f.by.span.Seconds()
+		}
+		if g.missing == "" && f.why != "" {
+			g.missing = f.key + ": " + f.why
+		}
+	}
+	return total
+}
+
+// smooth moves the mean towards a need. The mean begins with what is sure.
+func (g *signal) smooth(now dcos.Time, calm time.Duration, need, sure float64) {
+	if gap := now.Sub(g.meanAt); gap < 0 || gap > longestGap {
+		g.mean = sure
+	} else {
+		g.mean += (need - g.mean) * float64(gap) / float64(gap+min(calm/meansPerCalm, longestMean))
+	}
+	if g.meanAt = now; need == 0 && g.mean < 0.01 {
+		g.mean = 0
+	}
+}
+
+// weighRequests estimates the need from what edges have counted. blind is as from blindSpot.
+func (g *signal) weighRequests(w *watch, now dcos.Time, blind string) {
+	total := g.gather(now, edgeFreshFor)
+	g.missing = blind
+	if g.known = blind == "" || len(g.sources) > 0; !g.known {
+		return
+	}
+	g.smooth(now, w.calm(), total.now, total.sure)
+	burst := total.sure
+	if unlikely := burst - 2*math.Sqrt(total.variance); !exceeds(unlikely, w.app.Instances) {
+		burst = unlikely // a few requests in a row are no trend
+	}
+	if g.need, g.low = total.now, max(burst, g.mean); blind == "" {
+		g.high = g.low
+	}
+}
+
+// weighUse estimates the need from the figures of instances. Those without one may need nothing, or
+// all of themselves.
+func (g *signal) weighUse(w *watch, now dcos.Time, freshFor time.Duration) {
+	total := g.gather(now, freshFor)
+	g.lacking = max(0, int(w.app.Instances)-w.waiting-g.covered)
+	if g.known = g.covered > 0; !g.known {
+		return
+	}
+	if g.covered > w.ready { // some have stopped, and the others have their load by now
+		share := float64(max(w.ready, 1)) / float64(g.covered)
+		total.now, total.sure, g.covered = total.now*share, total.sure*share, max(w.ready, 1)
+	}
+	g.settle(w, now, total)
+	g.high += float64(g.lacking)
+	full := saturated * w.size.ceiling * 100 / g.target
+	if g.atLimit = g.name == dcos.ScaleCPU && full > 1 && total.sure >= full*float64(g.covered); g.atLimit {
+		g.low = max(g.low, 2*float64(g.covered))
+	}
+}
+
+// weighShared estimates the need from a total that every instance reports. The median counts, so
+// one instance that is wrong changes nothing.
+func (g *signal) weighShared(w *watch, now dcos.Time, room *[]float64) {
+	g.gather(now, readingFreshFor)
+	g.lacking = max(0, w.ready-g.covered)
+	if g.known = g.covered > 0; !g.known {
+		return
+	}
+	median := func(of func(*source) float64) float64 {
+		all := (*room)[:0]
+		for i := range g.sources {
+			if f := &g.sources[i]; f.why == "" {
+				all = append(all, of(f))
+			}
+		}
+		slices.Sort(all)
+		*room = all
+		return all[(len(all)-1)/2] / g.target
+	}
+	g.settle(w, now, sums{
+		now:  median(func(f *source) float64 { return f.value }),
+		sure: median(func(f *source) float64 { return min(f.value, f.before) }),
+	})
+}
+
+func (g *signal) settle(w *watch, now dcos.Time, total sums) {
+	// One report alone never lifts the mean above what there is.
+	g.smooth(now, w.calm(), min(total.now, max(2*total.sure, float64(w.app.Instances))), total.sure)
+	g.need, g.low = total.now, max(total.sure, g.mean)
+	g.high = g.low
+	if g.name == dcos.ScaleMetric {
+		g.low = min(g.low, float64(max(2*w.ready, w.ready+leastStep)))
+	}
+}
