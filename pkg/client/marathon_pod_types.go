@@ -28,6 +28,8 @@ type (
 		// Secrets are the same as in App.
 		Secrets map[string]SecretSource `json:"secrets,omitempty"`
 		Aliases []string                `json:"aliases,omitempty"`
+		// Autoscale is as in App.
+		Autoscale *Autoscale `json:"autoscale,omitempty"`
 		// Dependencies are as in App; not part of Marathon's API.
 		Dependencies []string `json:"dependencies,omitempty"`
 	}

@@ -54,6 +54,8 @@ type (
 		EveryNode bool `json:"everyNode,omitempty"`
 		// Routes bring requests to the app; not part of Marathon's API.
 		Routes []AppRoute `json:"routes,omitempty"`
+		// Autoscale lets the cluster set Instances; not part of Marathon's API.
+		Autoscale *Autoscale `json:"autoscale,omitempty"`
 		// Dependencies are the apps and groups that a deployment of a group brings up first.
 		Dependencies []string `json:"dependencies,omitempty"`
 		// Aliases are short names on the app's networks; not part of Marathon's API.

@@ -69,6 +69,9 @@ func (c *Client) ScalePod(ctx context.Context, id string, instances int, w Write
 		return "", err
 	}
 	def["scaling"] = map[string]any{"instances": instances}
+	if rule, scaled := def["autoscale"].(map[string]any); scaled { // 0 alone would leave a sleeping pod as it is
+		rule["suspended"] = instances == 0
+	}
 	w.IfMatch = strings.Trim(h.Get("ETag"), `"`)
 	_, deployment, err := c.writePod(ctx, w.call(http.MethodPut, podPath(id), def))
 	return deployment, err

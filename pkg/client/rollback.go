@@ -27,6 +27,9 @@ func (c *Client) Revert(ctx context.Context, s Service, version string, w Write)
 		_, err = c.full(ctx, call{method: http.MethodGet, path: marathonPath + path + below + "/" + url.PathEscape(version)}, &def)
 		delete(def, "version")
 		delete(def, "versionInfo")
+		if rule, scaled := def["autoscale"].(map[string]any); scaled {
+			delete(rule, "suspended") // it belongs to the number of instances
+		}
 		return def, err
 	}
 	now, err := read(s.Version)
@@ -46,6 +49,9 @@ func (c *Client) Revert(ctx context.Context, s Service, version string, w Write)
 		}
 		if def[scale] = now[scale]; version == "" && reflect.DeepEqual(def, now) {
 			continue
+		}
+		if s.Autoscale != nil && !s.Autoscale.Suspended && s.Instances == 0 {
+			delete(def, scale) // it sleeps, and 0 would stop a version without autoscale
 		}
 		w.Replace, w.IfMatch = true, s.Version
 		h, err := c.full(ctx, w.call(http.MethodPut, path, def), new(any))

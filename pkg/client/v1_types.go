@@ -146,27 +146,29 @@ type (
 	// Service is an app with the package it was installed from, or a service:
 	// software in several pods.
 	Service struct {
-		ID         string     `json:"id"`
-		State      string     `json:"state"`            // running, deploying, waiting, suspended, deleting, degraded
-		Status     string     `json:"status,omitempty"` // the state in a word for users: see StateWord
-		Why        string     `json:"why,omitempty"`
-		Instances  int        `json:"instances"`
-		Running    int        `json:"running"`
-		Waiting    int        `json:"waiting"`
-		Package    string     `json:"package,omitempty"`
-		PkgVersion string     `json:"packageVersion,omitempty"`
-		Pod        bool       `json:"pod,omitempty"` // change it through /v2/pods
-		Version    string     `json:"version"`
-		Need       Resources  `json:"need"`                // per instance
-		Endpoints  []string   `json:"endpoints,omitempty"` // ip:port of running tasks, starting with the first port
-		Deployment string     `json:"deployment,omitempty"`
-		Condition  string     `json:"condition,omitempty"` // unhealthy or crash-looping
-		Kind       string     `json:"kind,omitempty"`      // "service" for software in several pods, which /service/ID/v1 operates
-		Service    string     `json:"service,omitempty"`   // the service that a pod belongs to; only that changes the pod
-		Care       *Care      `json:"care,omitempty"`      // set while its deployment watches a new version
-		Return     *Return    `json:"return,omitempty"`    // set if its last new version was taken back
-		Priority   string     `json:"priority,omitempty"`  // absent if it is normal
-		Booked     *Resources `json:"booked,omitempty"`    // what is reserved per instance, if that is less than Need
+		ID         string    `json:"id"`
+		State      string    `json:"state"`            // running, deploying, waiting, suspended, deleting, degraded
+		Status     string    `json:"status,omitempty"` // the state in a word for users: see StateWord
+		Why        string    `json:"why,omitempty"`
+		Instances  int       `json:"instances"`
+		Running    int       `json:"running"`
+		Waiting    int       `json:"waiting"`
+		Package    string    `json:"package,omitempty"`
+		PkgVersion string    `json:"packageVersion,omitempty"`
+		Pod        bool      `json:"pod,omitempty"` // change it through /v2/pods
+		Version    string    `json:"version"`
+		Need       Resources `json:"need"`                // per instance
+		Endpoints  []string  `json:"endpoints,omitempty"` // ip:port of running tasks, starting with the first port
+		Deployment string    `json:"deployment,omitempty"`
+		Condition  string    `json:"condition,omitempty"` // unhealthy or crash-looping
+		Kind       string    `json:"kind,omitempty"`      // "service" for software in several pods, which /service/ID/v1 operates
+		Service    string    `json:"service,omitempty"`   // the service that a pod belongs to; only that changes the pod
+		Care       *Care     `json:"care,omitempty"`      // set while its deployment watches a new version
+		Return     *Return   `json:"return,omitempty"`    // set if its last new version was taken back
+		// Autoscale is set if the cluster chooses Instances.
+		Autoscale *Autoscale `json:"autoscale,omitempty"`
+		Priority  string     `json:"priority,omitempty"` // absent if it is normal
+		Booked    *Resources `json:"booked,omitempty"`   // what is reserved per instance, if that is less than Need
 	}
 	// ClusterStatus is a summary of the cluster.
 	ClusterStatus struct {
@@ -243,6 +245,8 @@ type (
 		// Care and Return are as in Service. Summary and Details tell them too.
 		Care   *Care   `json:"care,omitempty"`
 		Return *Return `json:"return,omitempty"`
+		// Autoscale is set for an app or pod that has it. Summary tells its Why too.
+		Autoscale *AutoscaleStatus `json:"autoscale,omitempty"`
 	}
 	// WhyLog is the end of the log of a task that has failed or is unhealthy.
 	WhyLog struct {

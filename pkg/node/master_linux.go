@@ -47,6 +47,7 @@ type master struct {
 	frameworks *framework.Server
 	history    *history.History // nil if no history is kept
 	trend      *useHistory
+	scaling    *scaling
 	lostWrites string // names acknowledged writes that are known to be lost, for the status
 	packages   *repository.Repositories
 	gateway    *gateway.Gateway
@@ -93,6 +94,7 @@ func newMaster(ctx context.Context, p *process) (_ *master, err error) {
 		return nil, fmt.Errorf("open the replicated log in %s: %w", m.files.dir, err)
 	}
 	m.compareHistory()
+	m.scaling = newScaling(m.raft.View)
 	m.listener = link.NewListener(m.peerPort, p.linkConfig(m.files.keeper.Credentials))
 	m.gate = auth.NewGate(m.files.secrets, nil)
 	bundled, err := catalog.Load(packages.Source, packages.Files())

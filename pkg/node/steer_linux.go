@@ -29,12 +29,13 @@ type steering struct {
 
 // steerings returns all that the leader decides from figures.
 func (m *master) steerings() []steering {
-	return []steering{}
+	return []steering{m.scaling.steering()}
 }
 
 // used passes on what an agent reports.
 func (m *master) used(e dispatch.Used) {
 	m.trend.used(e)
+	m.scaling.used(e)
 }
 
 // steerBatch bounds the commands of one proposal, so that other writes get their turn.

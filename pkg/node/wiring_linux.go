@@ -49,6 +49,8 @@ func (m *master) newDispatcher() *dispatch.Dispatcher {
 		Used:       m.used,
 		Requests:   []func(dcos.NodeID, []table.Use){m.trend.served, m.sched.Served},
 
+		Demand:       m.scaling.demand,
+		Readings:     m.scaling.readings,
 		FromExecutor: m.frameworks.FromExecutor,
 	})
 }

@@ -196,7 +196,8 @@ func scaleDown(v state.View, tasks []*dcos.Task, force bool) []state.Command {
 			continue
 		}
 		a := *row.App
-		a.Instances -= min(a.Instances, killed[id])
+		a.SetInstances(a.Instances - min(a.Instances, killed[id]))
+		a.KeepScale(row.App)
 		out = append(out, state.PutApp{App: a, Mode: state.PutUpdate, IfVersion: row.App.Version, Force: force})
 	}
 	return out

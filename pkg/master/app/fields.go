@@ -37,6 +37,8 @@ type draft struct {
 	// legacy are the ports of the deprecated field "ports".
 	legacy []dcos.PortDef
 	net    network
+	top    *object // the document
+	scale  scaleDraft
 	// routePorts has for each of the given routes the name of its port, or "".
 	routePorts []string
 	// noMinHealth and noMaxOver are set if upgradeStrategy lacks that field.
@@ -106,6 +108,7 @@ var appFields = fields{handlers: map[string]handler{
 	"priority":                   (*draft).priority,
 	"rightsize":                  (*draft).rightsize,
 	"everyNode":                  func(d *draft, path string, v any) { d.app.EveryNode = d.flag(path, v) },
+	"autoscale":                  (*draft).autoscale,
 	"aliases":                    (*draft).aliases,
 	"routes":                     (*draft).routes,
 	"tty":                        func(d *draft, path string, v any) { d.app.TTY = d.flag(path, v) },
@@ -150,7 +153,7 @@ func isEmpty(v any) bool {
 // read reads every field of the document.
 func (d *draft) read(o *object, f *fields) {
 	d.given = make(map[string]bool, len(o.keys))
-	d.fields, d.net.stored = f, d.app.Ports
+	d.top, d.fields, d.net.stored = o, f, d.app.Ports
 	names := f.names()
 	for _, key := range o.keys {
 		v, path := o.values[key], "/"+key
@@ -204,7 +207,7 @@ func (d *draft) gpus(path string, v any) {
 
 func (d *draft) instances(path string, v any) {
 	if n, ok := d.whole(path, v, maxInstances); ok {
-		d.app.Instances = uint32(n)
+		d.app.Instances, d.scale.counted = uint32(n), true
 	}
 }
 

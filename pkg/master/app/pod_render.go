@@ -16,6 +16,7 @@ func RenderPod(a *dcos.App) client.Pod {
 		Containers: make([]client.PodContainer, len(a.Pod.Containers)), Volumes: make([]client.PodVolume, len(a.Pod.Volumes)),
 		Networks: renderNetworks(a), Fence: renderFence(a.Fence), Routes: renderRoutes(a), Aliases: a.Aliases,
 		Dependencies:      renderDependencies(a.Dependencies),
+		Autoscale:         RenderAutoscale(a.Autoscale),
 		ExecutorResources: renderAmounts(a.Pod.Executor),
 		Scaling:           client.PodScaling{Kind: "fixed", Instances: int(a.Instances)},
 		Scheduling: client.PodScheduling{

@@ -36,6 +36,7 @@ var podFields = fields{handlers: map[string]handler{
 	"priority":            (*draft).priority,
 	"rightsize":           (*draft).rightsize,
 	"dependencies":        func(*draft, string, any) {}, // see settleDependencies
+	"autoscale":           (*draft).autoscale,
 	"aliases":             (*draft).aliases,
 	"routes":              (*draft).routes,
 	"legacySharedCgroups": idle("each container has limits of its own"),

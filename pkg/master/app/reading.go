@@ -54,6 +54,7 @@ func (d *draft) result(stored *dcos.App) (dcos.App, error) {
 	if d.err() == nil {
 		d.checkStart(stored)
 		d.checkCanary(stored)
+		d.settleAutoscale(stored)
 	}
 	if err := d.err(); err != nil {
 		return dcos.App{}, err

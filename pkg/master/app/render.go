@@ -30,7 +30,7 @@ func Render(a *dcos.App) client.App {
 		EveryNode:             a.EveryNode,
 		Version:               a.Version.String(),
 	}
-	out.Dependencies = renderDependencies(a.Dependencies)
+	out.Dependencies, out.Autoscale = renderDependencies(a.Dependencies), RenderAutoscale(a.Autoscale)
 	out.Priority, out.Rightsize = RenderPriority(a.Priority), string(a.Rightsize)
 	if a.Resize == dcos.ResizeInPlace {
 		out.Resize = "live"

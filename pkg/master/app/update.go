@@ -46,6 +46,7 @@ var unset = map[string]func(a, def *dcos.App){
 	"priority":                   func(a, def *dcos.App) { a.Priority = def.Priority },
 	"rightsize":                  func(a, _ *dcos.App) { a.Rightsize = dcos.RightsizeRole },
 	"everyNode":                  func(a, def *dcos.App) { a.EveryNode = def.EveryNode },
+	"autoscale":                  func(a, def *dcos.App) { a.Autoscale = def.Autoscale },
 	"aliases":                    func(a, def *dcos.App) { a.Aliases = def.Aliases },
 	"routes":                     func(a, def *dcos.App) { a.Routes = def.Routes },
 	"tty":                        func(a, def *dcos.App) { a.TTY = def.TTY },

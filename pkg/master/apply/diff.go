@@ -79,6 +79,8 @@ func summary(a *dcos.App) string {
 	text := fmt.Sprintf("%d instances", a.Instances)
 	if a.EveryNode {
 		text = "an instance on every node"
+	} else if a.Scaled() {
+		text = fmt.Sprintf("%d to %d instances", a.Autoscale.Min, a.Autoscale.Max)
 	} else if a.Instances == 1 {
 		text = "1 instance"
 	}

@@ -161,7 +161,11 @@ func (p *planner) addApp(at place, kind manifest.Kind, a *dcos.App, o *outline) 
 	if now.Package != nil {
 		p.problem(at.field("/id"), "%s is installed from the package %s: describe it with kind: package, or take another id", a.ID, now.Package.Name)
 	}
-	if stored := now.App; stored != nil {
+	switch stored := now.App; {
+	case stored == nil:
+	case a.Autoscale != nil:
+		p.keepScale(at, a, stored)
+	case !stored.Asleep():
 		counted := o.Instances != nil || o.Scaling.Instances != nil
 		if a.EveryNode && stored.EveryNode && min(a.Instances, stored.Instances) > 0 || !counted && !stored.EveryNode {
 			a.Instances = min(stored.Instances, app.MostInstances(a))
@@ -172,6 +176,18 @@ func (p *planner) addApp(at place, kind manifest.Kind, a *dcos.App, o *outline) 
 	}
 	p.checkSecrets(at, a)
 	p.check(t)
+}
+
+// keepScale leaves the number of instances to the leader, even if the file was saved from the
+// cluster, with the number that the app had then.
+func (p *planner) keepScale(at place, a, stored *dcos.App) {
+	switch {
+	case a.Scaled() && stored.Scaled():
+		a.Autoscale.ByHand = false
+		a.KeepScale(stored)
+	case !a.Scaled() && !a.Autoscale.ByHand:
+		p.warn(at, fmt.Sprintf("%s is suspended, and stays so because its file gives no instances; to start it: dcos scale %[1]s %d", a.ID, max(a.Autoscale.Min, 1)))
+	}
 }
 
 // check reports what stands against a definition that changes.

@@ -71,7 +71,12 @@ func Scale(v state.View, group dcos.AppID, factor float64) (Wanted, error) {
 		if n > dcos.MaxInstances {
 			return Wanted{}, fmt.Errorf("%w: %s would have %.0f instances, expected at most %d", dcos.ErrInvalid, app.ID, n, dcos.MaxInstances)
 		}
-		app.Instances = uint32(max(n, 0))
+		if factor == 0 || !app.Asleep() {
+			app.SetInstances(uint32(max(n, 0)))
+		}
+		if app.KeepScale(row.App); app.Scaled() && app.Instances != uint32(max(n, 0)) {
+			w.Warnings = append(w.Warnings, fmt.Sprintf("app %s gets %d instances, not %.0f: its autoscale keeps %d to %d", app.ID, app.Instances, n, app.Autoscale.Min, app.Autoscale.Max))
+		}
 		w.Put = append(w.Put, state.Definition{App: &app})
 	}
 	return w, nil
@@ -152,6 +157,10 @@ func undo(v state.View, group dcos.AppID, changes []*state.GroupAction) Wanted {
 		if now := v.Definition(t).App; d.App != nil && now != nil && !scaled[t] {
 			app := *d.App
 			app.Instances, d.App = now.Instances, &app
+			before[t] = d
+		} else if d.App != nil && d.App.Autoscale != nil {
+			app, rule := *d.App, *d.App.Autoscale
+			rule.ByHand, app.Autoscale, d.App = true, &rule, &app
 			before[t] = d
 		}
 	}
