@@ -162,3 +162,23 @@ func TestInitramfsHasTheKernelsFormat(t *testing.T) {
 		t.Error(diff)
 	}
 }
+
+func TestAPatternSelectsTestsOfEverySuite(t *testing.T) {
+	all := suites
+	defer func() { suites = all }()
+	root := filepath.Join("..", "..", "..")
+	if err := narrow(root, "MemoryHog|TestWindowKeeps|Sanitizers"); err != nil {
+		t.Fatal(err)
+	}
+	var got []string
+	for _, s := range suites {
+		got = append(got, s.name+" "+strings.Join(s.tests, " "))
+	}
+	want := []string{"container TestWindowKeepsTheNewestSamples", "integration TestAgentTellsWhichLimitAMemoryHogBroke"}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Error(diff)
+	}
+	if err := narrow(root, "NoSuchTest"); err == nil {
+		t.Error("a pattern that matches nothing would pass")
+	}
+}

@@ -27,10 +27,14 @@ func main() {
 	limit := flag.Duration("limit", 30*time.Minute, "time limit of the virtual machine")
 	pin := flag.Bool("pin", false, "pin the packages that apt currently offers, and run nothing")
 	only := flag.String("only", "", "run only this suite")
+	pattern := flag.String("run", "", "run only the tests that match this regular expression")
 	keep := flag.String("keep", "", "keep console log, report and disk in this directory")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	err := choose(*only)
+	if err == nil {
+		err = narrow(".", *pattern)
+	}
 	if err == nil {
 		err = run(ctx, os.Stdout, *limit, *pin, *keep)
 	}

@@ -2,6 +2,10 @@ package main
 
 import (
 	"fmt"
+	"go/build"
+	"os"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -30,6 +34,7 @@ var suites = []suite{
 			"TestAgentImageSemanticsAreDockers",
 			"TestAgentLiveResizeKeepsTheTasks",
 			"TestAgentTellsWhichLimitAMemoryHogBroke",
+			"TestEfficiencyAJobRunsInIdleReservationsUntilTheirOwnerWakes",
 		},
 	},
 }
@@ -45,6 +50,55 @@ func choose(name string) error {
 	}
 	suites = suites[i : i+1]
 	return nil
+}
+
+// narrow restricts suites to the tests whose names match a pattern, and drops the suites
+// that have none. It reads the sources below root. "" selects all.
+func narrow(root, pattern string) error {
+	if pattern == "" {
+		return nil
+	}
+	re, err := regexp.Compile(pattern)
+	if err != nil {
+		return fmt.Errorf("-run: %w", err)
+	}
+	var kept []suite
+	for _, s := range suites {
+		names := slices.Clone(s.tests)
+		if len(names) == 0 {
+			if names, err = testsIn(filepath.Join(root, s.dir)); err != nil {
+				return err
+			}
+		}
+		s.tests = slices.DeleteFunc(names, func(n string) bool { return !re.MatchString(n) || slices.Contains(s.without, n) })
+		if len(s.tests) > 0 {
+			kept = append(kept, s)
+		}
+	}
+	if suites = kept; len(kept) == 0 {
+		return fmt.Errorf("-run: no test of the guest matches %s", pattern)
+	}
+	return nil
+}
+
+// testsIn returns the top-level tests of a package that have no build tag.
+func testsIn(dir string) ([]string, error) {
+	p, err := build.ImportDir(dir, 0)
+	if err != nil {
+		return nil, err
+	}
+	var names []string
+	test := regexp.MustCompile(`(?m)^func (Test\w+)\(t \*testing\.T\)`)
+	for _, file := range slices.Concat(p.TestGoFiles, p.XTestGoFiles) {
+		text, err := os.ReadFile(filepath.Join(dir, file))
+		if err != nil {
+			return nil, err
+		}
+		for _, m := range test.FindAllSubmatch(text, -1) {
+			names = append(names, string(m[1]))
+		}
+	}
+	return names, nil
 }
 
 // flags returns the flags that select the tests of the suite.

@@ -192,20 +192,67 @@ func TestEfficiencyAPodsContainersAreBestEffortWithIt(t *testing.T) {
 	}
 }
 
-func TestEfficiencyTheWatchTellsWhoseCPUTimeItIs(t *testing.T) {
+// The agent's own group stands in for the machine.
+func TestEfficiencyAFullMachineTakesTheSmallerBestEffortTask(t *testing.T) {
+	needRoot(t)
+	b := newBench(t)
+	w := b.r.NewWatch(b.r.NewMeter())
+	w.root = w.all.memory
+	limits := []string{b.r.memoryNames().limit}
+	if b.r.caps.CgroupVersion == 1 && b.r.caps.Swap {
+		limits = append(limits, "memory.memsw.limit_in_bytes")
+	}
+	for _, file := range limits {
+		if err := os.WriteFile(filepath.Join(w.root, file), []byte("128M"), 0); err != nil {
+			t.Fatal(err)
+		}
+	}
+	_ = os.WriteFile(filepath.Join(w.root, "memory.swap.max"), []byte("0"), 0) // only version 2 has it
+	b.start(b.bestEffort(dcos.KindCommand, "borrower", hold(40)))
+	b.until("borrower", "held")
+	b.lookUntil(w, "a machine of 128 MiB with less than 90 available", func(r guard.Reading) bool {
+		return r.Machine.Total == 128<<20 && r.Machine.Available < 90<<20 && r.Machine.Available > 60<<20
+	})
+	if exit, _ := b.run(b.spec(dcos.KindCommand, "owner", "exec dd if=/dev/zero of=/dev/null bs=100M count=1")); exit != (dcos.Exit{}) {
+		t.Errorf("the guaranteed task: %v", exit)
+	}
+	if !b.r.Crowded("borrower") {
+		t.Error("the best-effort task is not crowded out")
+	}
+}
+
+func TestEfficiencyABusyOwnerThrottlesAndThenEvictsWhatWantsItsCPU(t *testing.T) {
 	needRoot(t)
 	b := newBench(t)
 	w := b.r.NewWatch(b.r.NewMeter())
 	const spin = "while :; do :; done"
-	busy := b.bestEffort(dcos.KindCommand, "borrower", spin)
-	busy.Limits.CPUs, busy.Limits.MaxCPUs = 1000, 100
-	b.start(busy)
-	b.lookUntil(w, "a throttled best-effort task", func(r guard.Reading) bool {
-		return r.BestEffort.CPU > 20 && r.Guaranteed.CPU < 10 && !r.Sated
+	borrower := b.bestEffort(dcos.KindCommand, "borrower", "until [ -e spin ]; do sleep 1; done; "+spin)
+	borrower.Limits.MaxCPUs = 100
+	b.start(borrower)
+	b.lookUntil(w, "a best-effort task that sleeps", func(r guard.Reading) bool { return r.Sated })
+	if err := os.WriteFile(filepath.Join(borrower.Sandbox, "spin"), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	b.lookUntil(w, "a best-effort task that waits for CPUs", func(r guard.Reading) bool {
+		return r.BestEffort.CPU > 10 && r.Guaranteed.CPU < 10 && !r.Sated
 	})
-	b.remove("borrower")
-	busy = b.spec(dcos.KindCommand, "owner", spin)
-	busy.Limits.CPUs, busy.Limits.MaxCPUs = 1000, 100
-	b.start(busy)
-	b.lookUntil(w, "a busy guaranteed task", func(r guard.Reading) bool { return r.Guaranteed.CPU > 20 && r.BestEffort == guard.Amount{} })
+	owner := b.spec(dcos.KindCommand, "owner", spin)
+	owner.Limits.CPUs, owner.Limits.MaxCPUs = 1000, 100
+	b.start(owner)
+	size, began := guard.Amount{CPU: 20, Mem: 1 << 30}, time.Now() // so small that a busy machine has that much
+	tasks := []guard.Task{{ID: "owner", Asked: size, Since: began}, {ID: "borrower", Asked: guard.Amount{CPU: 10}, BestEffort: true, Since: began}}
+	g := guard.New(time.Second)
+	var v guard.Verdict
+	b.lookUntil(w, "an eviction", func(r guard.Reading) bool {
+		r.Machine = guard.Machine{} // other tests may have filled it
+		v = g.Judge(time.Now(), size, tasks, r)
+		return len(v.Evict) > 0
+	})
+	if e := v.Evict[0]; e.Task != "borrower" || !strings.Contains(e.Why, "too little CPU time") {
+		t.Errorf("evicted: %+v", v.Evict)
+	}
+	b.rein(v.Reins)
+	if got, want := b.class(), map[int]string{1: "idle true, quota 10000", 2: "idle true, quota 5000"}[b.r.caps.CgroupVersion]; got != want {
+		t.Errorf("%s, want %s", got, want)
+	}
 }
