@@ -22,6 +22,9 @@
 //   - The container of a framework holds what its executor and its live tasks have, and each
 //     of those has a live container. An ended task keeps its last update until that is
 //     acknowledged, and queues and histories are within their limits.
+//   - A task books no more than it asks for, and just its app's size if it is up to date. Its
+//     node keeps the largest gap between the two free. A best-effort task books no CPUs and no
+//     memory.
 //   - Every query of the view agrees with the rows.
 package invariants
 
@@ -54,6 +57,7 @@ func Check(v state.View) error {
 	c.apps()
 	c.reservations()
 	c.allNodes()
+	c.sizes()
 	c.roles()
 	c.pool()
 	c.deployments()
@@ -92,6 +96,9 @@ type onNode struct {
 	tasks []dcos.TaskID
 	held  resource.Set // outside reservations, but with the ports of all tasks
 	ports map[uint16]bool
+
+	burst    resource.Scalar
+	borrowed dcos.Size
 }
 
 // inReservation is what tasks and volumes use of a reservation.
@@ -182,6 +189,7 @@ func (c *checker) live(k *dcos.Task) {
 		c.nodes[k.Node] = n
 	}
 	n.tasks = append(n.tasks, k.ID)
+	c.booking(k, n)
 	for _, p := range k.Ports {
 		if (p != 0 || k.OverlayIP() == "") && (!k.Need.Ports.Has(p) || n.ports[p]) {
 			c.fail("task %s: holds ports %s and uses %v, or port %d of node %s is held twice", k.ID, k.Need.Ports, k.Ports, p, k.Node)

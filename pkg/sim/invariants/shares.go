@@ -90,6 +90,8 @@ func (c *checker) allNodes() {
 			ports = ports.Union(r.Resources.Ports)
 			load = load.Plus(r.Resources)
 		}
+		c.slack(n, h, load)
+		load.Mem += h.burst
 		if free, ok := c.v.Free(n.ID); !ok || !free.Equal(n.Total.Minus(load)) {
 			c.fail("node %s: %s of %s is held or reserved, the view says that %s is free", n.ID, load, n.Total, free)
 		}
