@@ -12,9 +12,9 @@ import (
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
-// MayJoin returns an error if commands define an app on a network, or with a secret, for which
-// the request's principal has no grant. Whoever may change what an app runs reaches its networks
-// and reads its secrets, so only scaling is exempt.
+// MayJoin returns an error if commands define an app on a network, or with a secret or a priority,
+// for which the request's principal has no grant. Whoever may change what an app runs reaches its
+// networks, reads its secrets and has its priority, so only scaling is exempt.
 func MayJoin(r *http.Request, v state.View, cmds ...state.Command) error {
 	for _, c := range cmds {
 		var err error
@@ -24,12 +24,12 @@ func MayJoin(r *http.Request, v state.View, cmds ...state.Command) error {
 		case state.PutService:
 			err = mayNameSecrets(r, c.Add)
 		case state.PutApp:
-			if err = cmp.Or(mayJoin(PrincipalOf(r.Context()), &c.App), MayUseSecrets(r, &c.App)); err != nil && onlyScales(v, &c.App) {
+			if err = cmp.Or(mayJoin(PrincipalOf(r.Context()), &c.App), MayUseSecrets(r, &c.App), mayRank(r, &c.App)); err != nil && onlyScales(v, &c.App) {
 				err = nil
 			}
 		default:
 			if w := workOf(c); w != nil && !keepsWork(v, c) {
-				err = cmp.Or(mayJoin(PrincipalOf(r.Context()), &w.Task), MayUseSecrets(r, &w.Task))
+				err = cmp.Or(mayJoin(PrincipalOf(r.Context()), &w.Task), MayUseSecrets(r, &w.Task), mayRank(r, &w.Task))
 			}
 		}
 		if err != nil {
@@ -53,6 +53,17 @@ func mayJoin(p auth.Principal, a *dcos.App) error {
 		if err := auth.Allow(p, auth.Permission{Path: auth.NetworksPath + "/" + name, Action: auth.ActionWrite}); err != nil {
 			return fmt.Errorf("%s is on the network %s: %w", a.ID, name, err)
 		}
+	}
+	return nil
+}
+
+// mayRank returns an error if the request's principal may not give a definition its priority.
+func mayRank(r *http.Request, a *dcos.App) error {
+	if a.Priority <= dcos.PriorityNormal {
+		return nil
+	}
+	if err := auth.Allow(PrincipalOf(r.Context()), auth.Permission{Path: auth.PrioritiesPath + "/" + a.Priority.String(), Action: auth.ActionWrite}); err != nil {
+		return fmt.Errorf("%s has the priority %s, with which it displaces other work: %w", a.ID, a.Priority, err)
 	}
 	return nil
 }

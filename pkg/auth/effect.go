@@ -12,6 +12,10 @@ import (
 // to join it.
 const NetworksPath = "/networks"
 
+// PrioritiesPath has a path below it for each priority above normal, on which a definition needs
+// write to have that priority.
+const PrioritiesPath = "/priorities"
+
 // SecretsPath has the path of each secret below it. Read shows a secret without its value,
 // write changes it, and exec lets a definition name it.
 const SecretsPath = "/secrets"
@@ -46,6 +50,8 @@ func Permissions() []Permission {
 		{"/nodes", ActionWrite},
 		{"/packages", ActionRead},
 		{"/packages", ActionWrite},
+		{PrioritiesPath + "/critical", ActionWrite},
+		{PrioritiesPath + "/high", ActionWrite},
 		{"/roles", ActionRead},
 		{"/roles", ActionWrite},
 		{SecretValuesPath, ActionRead},

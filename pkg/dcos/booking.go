@@ -96,7 +96,7 @@ func (t *Task) Book(b Booking) {
 // onlyBooks reports whether the hold has nothing but Asked and BestEffort.
 func (h *TaskHold) onlyBooks() bool {
 	return h.Reservation == "" && len(h.Volumes) == 0 && h.IP == "" && !h.Overlay && len(h.Containers) == 0 &&
-		len(h.Draws) == 0 && h.KillGraceMillis == nil && !h.Guest
+		len(h.Draws) == 0 && h.KillGraceMillis == nil && !h.Guest && h.Claim == nil
 }
 
 // Asked returns what the task has asked for, which makes its limits. It is Need unless the

@@ -68,6 +68,9 @@ type Portion struct {
 	// Resources of a volume are only Disk, its size.
 	Resources resource.Set   `cbor:"2,keyasint"`
 	Volume    *PortionVolume `cbor:"3,keyasint,omitempty"`
+	// Revocable resources are CPUs and memory that other tasks leave idle. A task that has them
+	// is best-effort.
+	Revocable bool `cbor:"255,keyasint,omitempty" since:"4"`
 }
 
 // PortionVolume makes a Portion a persistent volume.
@@ -89,6 +92,28 @@ func SumPortions(portions []Portion) (sum resource.Set) {
 		}
 	}
 	return sum
+}
+
+// Revocable reports whether any of the portions is revocable.
+func Revocable(portions []Portion) bool {
+	return slices.ContainsFunc(portions, func(p Portion) bool { return p.Revocable })
+}
+
+// CheckRevocable returns ErrInvalid if the portions of one container mix revocable resources with
+// guaranteed CPUs or memory, or with reservations.
+func CheckRevocable(portions []Portion) error {
+	if !Revocable(portions) {
+		return nil
+	}
+	for i := range portions {
+		switch p := &portions[i]; {
+		case len(p.Stack) > 0:
+			return fmt.Errorf("%w: a task with revocable resources cannot use reservations or persistent volumes", ErrInvalid)
+		case !p.Revocable && SizeOf(p.Resources) != Size{}:
+			return fmt.Errorf("%w: the cpus and mem of an executor and its tasks must all be revocable, or none", ErrInvalid)
+		}
+	}
+	return nil
 }
 
 // CheckPortions returns ErrInvalid if no node can have the portions.
@@ -113,6 +138,9 @@ func CheckPortions(portions []Portion) error {
 func (p *Portion) check() error {
 	if err := CheckSet(p.Resources); err != nil {
 		return err
+	}
+	if p.Revocable && (len(p.Stack) > 0 || p.Volume != nil || !p.Resources.Equal(SizeOf(p.Resources).Set())) {
+		return fmt.Errorf("%w: only unreserved cpus and mem can be revocable", ErrInvalid)
 	}
 	if err := p.Stack.check(); err != nil || p.Volume == nil {
 		return err

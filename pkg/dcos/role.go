@@ -175,6 +175,9 @@ type TaskHold struct {
 	// Asked and BestEffort are those of the task's Booking.
 	Asked      Size `cbor:"245,keyasint,omitempty" since:"4"`
 	BestEffort bool `cbor:"246,keyasint,omitempty" since:"4"`
+
+	// Claim is all that a waiting task can hold.
+	Claim *Claim `cbor:"255,keyasint,omitempty" since:"4"`
 }
 
 // Updated returns the hold of a task after its agent has reported an address and

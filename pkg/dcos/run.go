@@ -120,6 +120,9 @@ type Run struct {
 	// Tasks are ended attempts in the order of their ends, at most MaxRunTasks. Those that
 	// succeeded or were tried again make room first.
 	Tasks []RunTask `cbor:"24,keyasint,omitempty"`
+	// Preempted counts, by element, the attempts that were evicted or displaced. They count as
+	// no retries. An array forgets the elements that have ended.
+	Preempted map[uint32]uint32 `cbor:"255,keyasint,omitempty" since:"4"`
 }
 
 // MaxRunTasks is how many ended tasks a run remembers.
@@ -142,6 +145,9 @@ type RunTask struct {
 
 // Elements returns how many tasks must succeed.
 func (r *Run) Elements() uint32 { return r.Array.Len() }
+
+// Tries returns how many attempts at an element count, up to the one with that number.
+func (r *Run) Tries(element, attempt uint32) uint32 { return attempt - r.Preempted[element] }
 
 // Ended reports whether the run has succeeded or failed.
 func (r *Run) Ended() bool { return r.EndedAt != 0 }
@@ -173,8 +179,8 @@ func (r *Run) Failure() string {
 		return "it failed"
 	case r.Array != nil:
 		return fmt.Sprintf("%d of %d elements failed; element %d: %s", r.Failed, r.Elements(), k.Element, k.Outcome())
-	case k.Attempt > 1:
-		return fmt.Sprintf("%d attempts failed; the last: %s", k.Attempt, k.Outcome())
+	case r.Tries(k.Element, k.Attempt) > 1:
+		return fmt.Sprintf("%d attempts failed; the last: %s", r.Tries(k.Element, k.Attempt), k.Outcome())
 	}
 	return k.Outcome()
 }

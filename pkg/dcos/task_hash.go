@@ -50,7 +50,7 @@ func AppendTaskHash(b []byte, t *Task) []byte {
 			b = binary.LittleEndian.AppendUint32(b, uint32(c.Code))
 			b = binary.LittleEndian.AppendUint64(b, uint64(c.Since))
 		}
-		b = h.appendFrameworkHash(b)
+		b = h.Claim.appendHash(h.appendFrameworkHash(b))
 		if h.Asked != (Size{}) || h.BestEffort {
 			b = binary.LittleEndian.AppendUint64(append(b, 245, hashBit(h.BestEffort)), uint64(h.Asked.CPUs))
 			b = binary.LittleEndian.AppendUint64(b, uint64(h.Asked.Mem))

@@ -15,7 +15,8 @@ func TestListedPermissionsAreThoseOfTheRoutes(t *testing.T) {
 	t.Parallel()
 	needed := map[auth.Permission]bool{ // handlers ask for these
 		{Path: auth.SecretsPath, Action: auth.ActionExec}: true, {Path: auth.SecretValuesPath, Action: auth.ActionRead}: true,
-		{Path: auth.FrameworksPath, Action: auth.ActionWrite}: true,
+		{Path: auth.FrameworksPath, Action: auth.ActionWrite}:           true,
+		{Path: auth.PrioritiesPath + "/high", Action: auth.ActionWrite}: true, {Path: auth.PrioritiesPath + "/critical", Action: auth.ActionWrite}: true,
 	}
 	m := testMaster(t)
 	for _, d := range append(m.dialects(apitest.New().State()), api.Dialect{Routes: m.portal.Routes()}) {

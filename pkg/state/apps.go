@@ -236,7 +236,8 @@ func (t *tables) reindexApp(before, after *AppRow) {
 	case before.App == after.App:
 		return
 	}
-	t.countBestEffort(before, after)
+	t.priorities.add(before, -1)
+	t.priorities.add(after, 1)
 	t.vips.reindexUser(before, after)
 	t.overlay.countApp(before, after)
 	if after != nil {

@@ -44,7 +44,7 @@ func (SetIdle) isCommand() {}
 func (v View) IdleFigures() iter.Seq[*Idle] { return idleRows.in(v.t).All() }
 
 // BestEffortApps returns how many apps are best-effort, those of runs and frameworks included.
-func (v View) BestEffortApps() int { return v.t.bestEffortApps }
+func (v View) BestEffortApps() int { return v.t.priorities[0] }
 
 // Slack returns what the ledger of a node holds besides what is Free.
 func (v View) Slack(id dcos.NodeID) dcos.Slack { return v.t.slack(id) }
@@ -67,16 +67,6 @@ func (t *tables) slack(id dcos.NodeID) (s dcos.Slack) {
 		}
 	}
 	return s
-}
-
-// countBestEffort keeps the number of best-effort apps. Either row may be nil.
-func (t *tables) countBestEffort(before, after *AppRow) {
-	if before != nil && before.App.BestEffort() {
-		t.bestEffortApps--
-	}
-	if after != nil && after.App.BestEffort() {
-		t.bestEffortApps++
-	}
 }
 
 func (x *txn) setIdle(c SetIdle) Item {

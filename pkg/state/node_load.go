@@ -244,7 +244,9 @@ func (t *tables) checkRoom(n *dcos.Node, need resource.Set) error {
 		remaining = remaining.minus(r.idle())
 	}
 	free := remaining.set()
-	free.Ports = n.Total.Ports
+	if free.Ports = n.Total.Ports; (View{t}).Claimed(n.ID) {
+		free = free.Minus(t.kept(n.ID))
+	}
 	if kind, lacks := need.Lacking(free); lacks {
 		return fmt.Errorf("%w: node %s has too little %s left", dcos.ErrExhausted, n.ID, kind)
 	}

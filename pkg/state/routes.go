@@ -94,16 +94,25 @@ func (v View) EdgePorts(group string) resource.Ranges {
 	return resource.PortSet(append(v.listenPorts(group), g.HTTPPort, g.HTTPSPort)...)
 }
 
-// Placeable is Free without the ports on which the node's edge listens.
+// Placeable is Free without the ports on which the node's edge listens, and without the room
+// that is kept for its Claimants.
 func (v View) Placeable(id dcos.NodeID) (resource.Set, bool) {
 	free, ok := v.Free(id)
+	if v.Claimed(id) {
+		free = free.Minus(v.t.kept(id))
+	}
+	free.Ports = v.withoutEdgePorts(id, free.Ports)
+	return free, ok
+}
+
+func (v View) withoutEdgePorts(id dcos.NodeID, ports resource.Ranges) resource.Ranges {
 	if v.t.claims.Len() == 0 {
-		return free, ok
+		return ports
 	}
 	if n, known := v.Node(id); known && n.Edge != "" {
-		free.Ports = free.Ports.Minus(v.EdgePorts(n.Edge))
+		return ports.Minus(v.EdgePorts(n.Edge))
 	}
-	return free, ok
+	return ports
 }
 
 // EdgesChangedBy returns the edge nodes whose Placeable ports a change of routes or of a

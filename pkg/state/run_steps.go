@@ -2,6 +2,7 @@ package state
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -25,7 +26,7 @@ func (x *txn) advanceRun(c AdvanceRun) error {
 		return err
 	}
 	r := *old
-	r.Tasks = slices.Clone(r.Tasks)
+	r.Tasks, r.Preempted = slices.Clone(r.Tasks), maps.Clone(r.Preempted)
 	if c.Stop != "" {
 		x.stopRun(&r, c.Stop)
 	}
@@ -35,6 +36,7 @@ func (x *txn) advanceRun(c AdvanceRun) error {
 		retried := i >= len(c.Close)
 		x.removeTask(k)
 		recordTask(&r, k, retried)
+		countPreempted(&r, k, retried)
 		if retried {
 			x.putTask(nil, x.newTask(row, row.App, dcos.NewTaskID(k.App, row.Incarnation, k.Ordinal, k.Attempt+1), k.Ordinal, k.Attempt+1))
 		}
@@ -57,13 +59,13 @@ func (x *txn) advanceRun(c AdvanceRun) error {
 }
 
 // checkAdvance returns an error if a run must not take the steps. It guards the promise
-// that an element runs again only if its work asks for that.
+// that an element runs again only if its work asks for that, or if it had to give way.
 func (x *txn) checkAdvance(r *dcos.Run, c *AdvanceRun) error {
 	stopped := r.Stopped != "" || c.Stop != ""
 	switch {
 	case r.Revision != c.Revision:
 		return fmt.Errorf("%w: run %s has changed since", dcos.ErrConflict, r.ID)
-	case len(c.Retry) > 0 && (stopped || !r.Retry), c.Add > 0 && stopped, c.Add > min(View{x.t}.Unbegun(r), dcos.MaxArrayWindow):
+	case len(c.Retry) > 0 && stopped, c.Add > 0 && stopped, c.Add > min(View{x.t}.Unbegun(r), dcos.MaxArrayWindow):
 		return fmt.Errorf("%w: run %s cannot start these tasks", dcos.ErrInvalid, r.ID)
 	}
 	seen := make(map[dcos.TaskID]bool, len(c.Close)+len(c.Retry))
@@ -72,12 +74,28 @@ func (x *txn) checkAdvance(r *dcos.Run, c *AdvanceRun) error {
 		switch {
 		case !ok || k.App != r.App || !k.State.Terminal() || seen[id]:
 			return fmt.Errorf("%w: %.600s is not an ended task of run %s", dcos.ErrConflict, id, r.ID)
+		case i >= len(c.Close) && !r.Retry && !k.Preempted():
+			return fmt.Errorf("%w: run %s cannot start these tasks", dcos.ErrInvalid, r.ID)
 		case i >= len(c.Close) && (k.State == dcos.TaskFinished || k.Epoch == dcos.Epoch(x.t.index)): // see retryTask
 			return fmt.Errorf("%w: task %s cannot be tried again", dcos.ErrConflict, id)
 		}
 		seen[id] = true
 	}
 	return nil
+}
+
+// countPreempted updates r.Preempted, which nobody shares, for a task that is recorded.
+func countPreempted(r *dcos.Run, k *dcos.Task, retried bool) {
+	switch {
+	case retried && k.Preempted() && r.Preempted == nil:
+		r.Preempted = map[uint32]uint32{k.Ordinal: 1}
+	case retried && k.Preempted():
+		r.Preempted[k.Ordinal]++
+	case !retried && r.Array != nil:
+		if delete(r.Preempted, k.Ordinal); len(r.Preempted) == 0 {
+			r.Preempted = nil
+		}
+	}
 }
 
 // recordTask adds an ended task to a run whose Tasks nobody shares.

@@ -75,6 +75,7 @@ func history(k *dcos.Task) bool { return k.Final && k.State.Terminal() }
 // for a new task, after for a removed one.
 func (t *tables) reindex(before, after *dcos.Task, s slots.Slot) {
 	t.countTask(before, after)
+	t.reindexClaim(before, after)
 	if of := t.frameworkOf(cmp.Or(after, before)); of != nil {
 		t.frameworks.reindexContainer(of, before, after)
 	}

@@ -42,6 +42,7 @@ func (x *txn) applyStatus(from dcos.NodeID, s dcos.Status) error {
 		k.StartedAt = x.t.time
 	}
 	if !s.State.Terminal() {
+		keepDisplacement(old, &k)
 		x.putTask(old, &k)
 		x.refreshBackoff(&k)
 		return x.pin(&k, s.Digests)
@@ -108,6 +109,7 @@ func (t *tables) hasNews(old *dcos.Task, s *dcos.Status) bool {
 // that was requested is not a failure.
 func (x *txn) endTask(before, after *dcos.Task) {
 	after.Unreachable = 0
+	keepDisplacement(before, after)
 	ofRun := x.t.ofRun(after)
 	if ofRun && after.State == dcos.TaskKilled && before.Goal == dcos.GoalStop && before.Message != "" {
 		after.Message = before.Message // the run's history tells why; its agent knows only how

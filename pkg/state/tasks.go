@@ -56,6 +56,8 @@ var taskObject = object{
 		readBy(readTaskStatuses, defineItem(19, "task-statuses", (*txn).taskStatuses, nil)),
 		defineItem(20, "lose-tasks", (*txn).loseTasks, nil),
 		defineItem(110, "resize-tasks", (*txn).resizeTasks, nil).since(2),
+		define(270, "displace", (*txn).displace, nil).since(4),
+		define(271, "drop-claim", (*txn).dropClaim, nil).since(4),
 	},
 }
 
@@ -363,12 +365,15 @@ func (x *txn) stopTask(id dcos.TaskID, final bool, message string) error {
 		return nil
 	case !ended:
 		k.Goal = dcos.GoalStop
+		if k.Reason == dcos.ReasonDisplaced { // its instance ends now, whatever has stopped the task
+			k.Reason = ""
+		}
 		if message != "" {
 			k.Message = message
 		}
 	}
 	if old.State == dcos.TaskWaiting {
-		k.State, k.EndedAt = dcos.TaskKilled, x.t.time
+		k.State, k.EndedAt, k.Hold = dcos.TaskKilled, x.t.time, nil
 	}
 	x.putTask(old, &k)
 	if history(&k) {

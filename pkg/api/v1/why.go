@@ -79,6 +79,9 @@ func whyRow(why scheduler.Why) client.Why {
 			out.Suggest = append(out.Suggest, "add a machine: `dcos token create agent` prints the command to run on it")
 		}
 	}
+	if why.Yielded != "" {
+		out.Details = append(out.Details, why.Yielded)
+	}
 	if f := why.LastFailure; f != nil {
 		out.LastError = &client.TaskFailure{
 			AppID: string(why.App), Host: f.Host, Message: f.Message, State: f.State.String(), TaskID: string(f.Task),

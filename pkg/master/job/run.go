@@ -102,16 +102,19 @@ func (s *Runs) overdue(r *dcos.Run, now dcos.Time) (why string, wake dcos.Time) 
 }
 
 // RetryAt returns when an ended task of a run is followed by another attempt, or 0 if it is
-// not.
+// not. One that had to give way always is.
 func RetryAt(r *dcos.Run, k *dcos.Task) dcos.Time {
+	tries := r.Tries(k.Ordinal, k.Attempt)
 	switch {
-	case !r.Retry || r.Stopped != "" || !k.State.Terminal() || k.State == dcos.TaskFinished:
+	case r.Stopped != "" || !k.State.Terminal() || k.State == dcos.TaskFinished:
 		return 0
-	case r.MaxRetries != 0 && k.Attempt > r.MaxRetries, r.RetryUntil != 0 && k.EndedAt >= r.RetryUntil:
+	case k.Preempted():
+		return k.ResumeAt()
+	case !r.Retry, r.MaxRetries != 0 && tries > r.MaxRetries, r.RetryUntil != 0 && k.EndedAt >= r.RetryUntil:
 		return 0
 	}
 	longest := seconds(cmp.Or(r.MaxLaunchDelaySeconds, dcos.DefaultMaxLaunchDelaySeconds))
-	pause := min(dcos.Time(FirstPause.Milliseconds())<<min(k.Attempt-1, 32), longest)
+	pause := min(dcos.Time(FirstPause.Milliseconds())<<min(tries-1, 32), longest)
 	return earlier(k.EndedAt+pause, r.RetryUntil)
 }
 

@@ -78,6 +78,12 @@ func WhyRun(v state.View, r *dcos.Run) (lines []string) {
 	if n := v.Unbegun(r); n > 0 {
 		lines = append(lines, fmt.Sprintf("%d of %d elements have not begun: %d are under way at a time", n, r.Elements(), r.Array.Window()))
 	}
+	for _, k := range slices.Backward(r.Tasks) {
+		if k.Reason.Preempts() {
+			lines = append(lines, fmt.Sprintf("attempt %d%s gave way at %s, which uses up no retry: %s", k.Attempt, ofElement(r, r.Task(&k)), k.EndedAt, k.Message))
+			break
+		}
+	}
 	for k := range v.Irregular(r.App) {
 		if at := RetryAt(r, k); at != 0 {
 			return append(lines, fmt.Sprintf("attempt %d%s ended (%s), and the next begins at %s", k.Attempt, ofElement(r, k), k.Message, at))

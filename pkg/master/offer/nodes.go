@@ -147,6 +147,7 @@ func (c *Core) absorb(ch *state.Change) {
 		c.add(dcos.NodeID(ch.Key))
 	case state.TableTasks:
 		c.absorbTask(ch)
+		c.markStale(state.ClaimChangedBy(ch))
 	case state.TableReservations, state.TableVolumes:
 		for _, row := range []any{ch.Old, ch.New} {
 			switch row := row.(type) {

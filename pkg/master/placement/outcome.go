@@ -28,6 +28,8 @@ type Outcome struct {
 	Changes []string
 	// Care says what a careful deployment would do on its way.
 	Care []string
+	// Displaced names the tasks of lower priority that give way; "" if none do.
+	Displaced string
 }
 
 // Spot is how many new tasks a node or a zone gets.
@@ -61,6 +63,9 @@ func (o *Outcome) Sentences() []string {
 			text += fmt.Sprintf(" and %d more", more)
 		}
 		out = append(out, text)
+	}
+	if o.Displaced != "" {
+		out = append(out, fmt.Sprintf("%s: it displaces %s", o.App, o.Displaced))
 	}
 	if o.Kept > 0 || o.Stopped > 0 {
 		out = append(out, fmt.Sprintf("%s: %s running, %s", o.App, plural(o.Kept, "task keeps", "tasks keep"), plural(o.Stopped, "stops", "stop")))

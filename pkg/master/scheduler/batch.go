@@ -42,7 +42,7 @@ type batch struct {
 
 	shares    *share.Tree          // with what this batch gives to roles
 	remaining int                  // how many more tasks may be placed
-	contested bool                 // several roles wait
+	contested bool                 // several roles wait with the priority that is being served
 	begun     map[subject]*waiting // apps that may get another turn in this batch
 }
 
@@ -215,6 +215,10 @@ func weight(cmd state.Command) int {
 		return n
 	case state.StopTasks:
 		return idBytes(cmd.Tasks)
+	case state.Displace:
+		return idBytes(cmd.Victims) + len(cmd.Task) + itemBytes + 3*len(cmd.Ports)
+	case state.DropClaim:
+		return itemBytes + len(cmd.Task)
 	case state.ResizeTasks:
 		return idBytes(cmd.Tasks)
 	case state.RetryTasks:

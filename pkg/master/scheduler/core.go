@@ -45,7 +45,8 @@ type Core struct {
 	faults       map[subject]fault
 	partlyPlaced map[subject]*waiting // apps that need more than one batch
 
-	sharing sharing
+	sharing    sharing
+	displacing displacing
 
 	inFlight bool
 	owners   []owner    // of the commands in flight
@@ -167,7 +168,10 @@ func (c *Core) turn(now dcos.Time, v state.View, changes []state.Change) (cmds [
 	c.ringTimers(now)
 	b := batch{c: c, now: now, view: v, stopping: make(map[dcos.TaskID]bool)}
 	b.reconcile()
-	b.place()
+	if !b.settle() && !b.displace() {
+		b.place()
+	}
+	c.noteStuck(v)
 	c.owners, c.sharing.placing = b.owners, c.staleNodes.len() > 0 // see picked
 	c.inFlight = len(b.cmds) > 0
 	return b.cmds, c.nextWake(now)
@@ -290,7 +294,11 @@ func (c *Core) nextWake(now dcos.Time) dcos.Time {
 	if c.dirty.len() > 0 || c.ready.len() > 0 || len(c.line.backlogs) > 0 {
 		return now
 	}
-	return c.timers.next()
+	next := c.timers.next()
+	if at := max(now, c.displacing.next); c.displacing.due && (next == 0 || at < next) {
+		return at
+	}
+	return next
 }
 
 // start forgets everything except the clock and begins with a view.
@@ -300,6 +308,9 @@ func (c *Core) start(v state.View) {
 	c.fresh, c.viewTime, c.clockAhead, c.lastNow = false, viewTime, ahead, last
 	for n := range v.Nodes() {
 		c.staleNodes.push(n.ID)
+	}
+	for k := range v.AllClaimants() {
+		c.staleNodes.push(k.Claim().Node) // which may be gone
 	}
 	for id := range v.WaitingApps() { // all at once, so that the oldest is first
 		if row, ok := v.App(id); ok && row.App.Run != nil {
@@ -335,6 +346,7 @@ func (c *Core) forget(s subject) {
 
 // absorbRoom records where a change has made or taken room for tasks.
 func (c *Core) absorbRoom(ch *state.Change) {
+	c.displacing.changed = c.displacing.changed || ch.Table == state.TableTasks || ch.Table == state.TableApps
 	switch ch.Table {
 	case state.TableNodes:
 		c.staleNodes.push(dcos.NodeID(ch.Key))
@@ -349,6 +361,10 @@ func (c *Core) absorbRoom(ch *state.Change) {
 			c.stuck.releaseOn(before.Node)
 		case holds && !held:
 			c.staleNodes.push(after.Node)
+		}
+		if id := state.ClaimChangedBy(ch); id != "" {
+			c.staleNodes.push(id)
+			c.stuck.releaseOn(id)
 		}
 	case state.TableIdle:
 		c.staleNodes.push(dcos.NodeID(ch.Key))
@@ -376,6 +392,9 @@ func (c *Core) absorbRoom(ch *state.Change) {
 func (c *Core) refreshIndex(v state.View) {
 	for c.staleNodes.len() > 0 {
 		id := c.staleNodes.pop()
+		if v.Claimed(id) {
+			c.displacing.nodes.push(id)
+		}
 		n, ok := v.Node(id)
 		if !ok {
 			c.index.Remove(id)

@@ -31,6 +31,8 @@ const (
 	CauseDrain      Cause = "drain"      // on a node that is being drained
 	CauseHealth     Cause = "health"     // running, but not healthy or not ready
 	CauseLoop       Cause = "loop"       // crash-looping: running or starting after repeated failures
+	CauseDisplacing Cause = "displacing" // tasks of lower priority are making room for it
+	CauseDisplaced  Cause = "displaced"  // told to stop, to make room for a higher priority
 )
 
 // Why explains what keeps an app from running as wanted.
@@ -49,6 +51,8 @@ type Why struct {
 	LastFailure *state.LastFailure // nil if there is none
 	Failures    uint32             // counted by the backoff: of all instances, with exit code 0 too
 	Holds       []Hold             // those furthest from running first
+	// Yielded tells of a task that was evicted or displaced lately; "" if none was.
+	Yielded string
 }
 
 // Hold is a number of instances that are held back for the same reason.
@@ -124,6 +128,7 @@ func (x *Explainer) explain(id dcos.AppID, help bool) (Why, error) {
 	e.holdWaiting()
 	e.holdGrowth()
 	e.summarize()
+	e.why.Yielded = e.lastYield()
 	return e.why, nil
 }
 
@@ -151,6 +156,7 @@ type explainer struct {
 	moving   Hold
 	ailing   Hold
 	looping  Hold
+	yielding Hold
 }
 
 func (h *Hold) add(id dcos.TaskID) {
@@ -182,6 +188,9 @@ func (e *explainer) sort() {
 		switch {
 		case t.Unreachable != 0:
 			e.addLost(t)
+		case t.Live() && t.Reason == dcos.ReasonDisplaced:
+			w.Stopping++
+			e.addYielding(t)
 		case t.Live() && t.Goal == dcos.GoalStop:
 			w.Stopping++
 			e.stopping.add(t.ID)
@@ -234,6 +243,11 @@ func (e *explainer) holdWaiting() {
 	if w.Waiting > 0 && !e.row.Deleting {
 		groups := waitingOf(e.view, e.row, nil)
 		for _, g := range groups.groups {
+			if len(groups.claimed) > 0 {
+				if g = e.holdClaims(g); len(g.tasks) == 0 {
+					continue
+				}
+			}
 			h := Hold{Count: len(g.tasks), Tasks: g.tasks[:min(len(g.tasks), maxHeld)]}
 			if e.row.Backoff.Until > e.now {
 				e.holdBack(&h)
@@ -252,7 +266,7 @@ func (e *explainer) holdWaiting() {
 		}
 		w.Holds = append(w.Holds, h)
 	}
-	for _, h := range []Hold{e.lost, e.looping, e.ailing, e.moving, e.starting, e.stopping} {
+	for _, h := range []Hold{e.lost, e.looping, e.ailing, e.moving, e.yielding, e.starting, e.stopping} {
 		if h.Cause == "" {
 			h.Cause = CauseHealth
 		}
@@ -326,7 +340,10 @@ func (e *explainer) holdPlace(h *Hold, w *waiting, g waitingGroup) {
 		h.Cause, h.Words = CauseSoon, fmt.Sprintf("%s room; the scheduler is about to place them", plural(p.Fit, "node has", "nodes have"))
 		return
 	}
-	h.Cause, h.Brief = CausePlacement, e.keptByUpgrade(&p, def, rules, g)+noNode(&p)
+	if e.holdSiege(h, w, g) {
+		return
+	}
+	h.Cause, h.Brief = CausePlacement, e.keptByUpgrade(&p, def, rules, g)+noNode(&p)+e.vainSiege()
 	h.Words = h.Brief + obstacles(&p)
 	if h.Turn = e.turnWords(e.row.App.EffectiveRole(), &p); h.Turn != "" {
 		h.Words += "; " + h.Turn
@@ -415,6 +432,7 @@ var causeWords = map[Cause]string{
 	CauseBackoff: "waiting", CauseNoNodes: "waiting", CausePlacement: "waiting", CauseSoon: "waiting",
 	CauseDeployment: "to come", CauseStarting: "starting", CauseStopping: "stopping", CauseLost: "on lost nodes", CauseDrain: "moving",
 	CauseHealth: "not healthy or ready", CauseLoop: "crashing", CauseSecret: "waiting",
+	CauseDisplacing: "waiting", CauseDisplaced: "stopping",
 }
 
 func actionOf(d *dcos.Deployment) dcos.Action {

@@ -166,6 +166,8 @@ type trial struct {
 	services []dcos.AppID
 	earlier  []dcos.DeploymentID // of apps, before the write
 	seq      uint64
+	// victims holds the tasks that were displaced, by the app that they gave way to.
+	victims map[dcos.AppID][]*dcos.Task
 }
 
 // servedBefore returns other apps that are waiting for nodes or being deployed.
@@ -229,6 +231,7 @@ func (t *trial) run() {
 			return
 		case len(cmds) > 0:
 			var res state.Result
+			t.noteVictims(cmds)
 			t.view, res, changes = t.view.Try(t.now, cmds...)
 			t.core.Done(t.now, res, nil)
 			continue
@@ -250,7 +253,7 @@ func (t *trial) run() {
 func (t *trial) reports() []state.Command {
 	byNode := make(map[dcos.NodeID][]dcos.Status)
 	var order []dcos.NodeID
-	for _, id := range append(t.members(), t.apps...) {
+	for _, id := range t.watched() {
 		for k := range t.view.TasksOf(id) {
 			if n, ok := t.view.Node(k.Node); !k.Live() || !ok || n.State != dcos.NodeActive {
 				continue
@@ -307,6 +310,9 @@ func (t *trial) outcome(before state.View, id dcos.AppID) placement.Outcome {
 	o.Stopped = len(ran) - o.Kept
 	o.Waiting = max(0, o.Wanted-o.Kept-o.Started)
 	o.Nodes = len(nodes)
+	if victims := t.victims[id]; len(victims) > 0 {
+		o.Displaced = victimWords(before, victims)
+	}
 	o.Spots, o.Zones = t.spots(nodes), zonesOf(zones)
 	if why, err := Explain(t.view, id, t.now); err == nil {
 		for _, h := range why.Holds {

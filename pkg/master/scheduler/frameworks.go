@@ -103,6 +103,9 @@ func (c *Core) wants(v state.View) []share.Want {
 			continue
 		}
 		role, need := row.App.EffectiveRole(), row.Booking(row.App).Need.Amounts()
+		if row.App.BestEffort() && need.IsZero() {
+			continue // it waits for what is idle, not for what is free
+		}
 		if !slices.ContainsFunc(needs[role], need.Equal) {
 			needs[role] = append(needs[role], need)
 		}

@@ -12,7 +12,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
-// line holds the work that waits to be placed, by role. Of a role's runs, the oldest that fits
+// line holds the work that waits to be placed, by priority and role. Of a role's runs, the oldest that fits
 // is placed first.
 //
 // Runs that ask the same of a node share a lane. If the first of a lane fits nowhere, the
@@ -21,38 +21,46 @@ import (
 type line struct {
 	lanes map[string]*lane
 	of    map[dcos.AppID]ticket
-	// backlogs has the roles with work that is not stuck. Empty ones stay until tidy.
-	backlogs map[dcos.RoleID]*backlog
+	// backlogs has the ranks with work that is not stuck. Empty ones stay until tidy.
+	backlogs map[rank]*backlog
 }
 
-// backlog is the work of a role that is not known to be stuck.
+// rank is a role's work of one priority.
+type rank struct {
+	priority dcos.Priority
+	role     dcos.RoleID
+}
+
+func rankOf(a *dcos.App) rank { return rank{a.Priority, a.EffectiveRole()} }
+
+// backlog is the work of a rank that is not known to be stuck.
 type backlog struct {
 	apps queue[subject]
 	open openLanes
 }
 
-// backlog returns the backlog of a role, which may be new.
-func (l *line) backlog(role dcos.RoleID) *backlog {
-	q, ok := l.backlogs[role]
+// backlog returns the backlog of a rank, which may be new.
+func (l *line) backlog(of rank) *backlog {
+	q, ok := l.backlogs[of]
 	if !ok {
 		if l.backlogs == nil {
-			l.backlogs = map[dcos.RoleID]*backlog{}
+			l.backlogs = map[rank]*backlog{}
 		}
 		q = &backlog{}
-		l.backlogs[role] = q
+		l.backlogs[of] = q
 	}
 	return q
 }
 
 // tidy drops the backlogs that are empty.
 func (l *line) tidy() {
-	maps.DeleteFunc(l.backlogs, func(_ dcos.RoleID, q *backlog) bool { return q.apps.len()+len(q.open) == 0 })
+	maps.DeleteFunc(l.backlogs, func(_ rank, q *backlog) bool { return q.apps.len()+len(q.open) == 0 })
 }
 
 // lane holds runs that fit on the same nodes, oldest first. It is never empty.
 type lane struct {
 	key     string
-	role    dcos.RoleID
+	rank    rank
 	tickets []ticket
 	at      int // in backlog.open; -1 while it is stuck
 }
@@ -92,7 +100,7 @@ func (l *line) enter(row *state.AppRow) {
 	key := laneKey(row.App)
 	n, known := l.lanes[key]
 	if !known {
-		n = &lane{key: key, role: row.App.EffectiveRole(), at: -1}
+		n = &lane{key: key, rank: rankOf(row.App), at: -1}
 		l.lanes[key] = n
 	}
 	t := ticket{row.Incarnation, row.App.ID, n}
@@ -100,9 +108,9 @@ func (l *line) enter(row *state.AppRow) {
 	n.tickets, l.of[t.app] = slices.Insert(n.tickets, i, t), t
 	switch {
 	case !known:
-		heap.Push(&l.backlog(n.role).open, n)
+		heap.Push(&l.backlog(n.rank).open, n)
 	case n.at >= 0:
-		heap.Fix(&l.backlog(n.role).open, n.at)
+		heap.Fix(&l.backlog(n.rank).open, n.at)
 	}
 }
 
@@ -123,20 +131,20 @@ func (l *line) leave(id dcos.AppID) {
 		delete(l.lanes, n.key)
 		l.close(n)
 	} else if n.at >= 0 {
-		heap.Fix(&l.backlog(n.role).open, n.at)
+		heap.Fix(&l.backlog(n.rank).open, n.at)
 	}
 }
 
 // reopen has a stuck lane tried again.
 func (l *line) reopen(key string) {
 	if n, ok := l.lanes[key]; ok && n.at < 0 {
-		heap.Push(&l.backlog(n.role).open, n)
+		heap.Push(&l.backlog(n.rank).open, n)
 	}
 }
 
 func (l *line) close(n *lane) {
 	if n.at >= 0 {
-		heap.Remove(&l.backlog(n.role).open, n.at)
+		heap.Remove(&l.backlog(n.rank).open, n.at)
 	}
 }
 

@@ -15,17 +15,18 @@ import (
 // would cost a search and a command for each.
 const stride = 0.002
 
-// contender is a role with waiting work, during one batch.
+// contender is a role with waiting work of one priority, during one batch.
 type contender struct {
 	*backlog
-	role *share.Role
+	priority dcos.Priority
+	role     *share.Role
 	// How many of its apps, and of its lanes, may still find no room.
 	appTries, laneTries int
 }
 
-// place finds nodes for waiting tasks. The role that is furthest below its
-// share goes first, again and again. Within a role, apps take turns and runs
-// get the room that they leave.
+// place finds nodes for waiting tasks, those of the highest priority first. Within a
+// priority, the role that is furthest below its share goes first, again and again.
+// Within a role, apps take turns and runs get the room that they leave.
 func (b *batch) place() {
 	b.lineUp()
 	l := &b.c.line
@@ -35,17 +36,22 @@ func (b *batch) place() {
 	b.shares = share.New(b.view)
 	tries := max(minFailing, maxFailing/len(l.backlogs))
 	all := make([]contender, 0, len(l.backlogs))
-	for id, q := range l.backlogs { // the order of roles is total, so that of the map does not matter
-		all = append(all, contender{q, b.shares.Role(id), tries, tries})
+	for of, q := range l.backlogs { // the order of ranks is total, so that of the map does not matter
+		all = append(all, contender{q, of.priority, b.shares.Role(of.role), tries, tries})
 	}
 	for b.remaining = maxPlaced; len(all) > 0 && b.remaining > 0 && b.bytes < maxBatch; {
 		first := 0
+		b.contested = false
 		for i := 1; i < len(all); i++ {
-			if share.Compare(all[i].role, all[first].role) < 0 {
-				first = i
+			switch {
+			case all[i].priority > all[first].priority:
+				first, b.contested = i, false
+			case all[i].priority == all[first].priority:
+				if b.contested = true; share.Compare(all[i].role, all[first].role) < 0 {
+					first = i
+				}
 			}
 		}
-		b.contested = len(all) > 1
 		switch r := &all[first]; {
 		case r.apps.len() > 0 && r.appTries > 0:
 			b.serveApp(r)
@@ -70,7 +76,7 @@ func (b *batch) lineUp() {
 		switch row, ok := b.view.App(dcos.AppID(s.id)); {
 		case !ok || row.Deleting:
 		case row.App.Run == nil:
-			c.line.backlog(row.App.EffectiveRole()).apps.push(s)
+			c.line.backlog(rankOf(row.App)).apps.push(s)
 		case b.view.Waiting(row.App.ID) > 0 && !c.paused(s, b.now):
 			c.line.enter(row)
 		}
@@ -96,6 +102,7 @@ func (b *batch) serveApp(r *contender) {
 		r.apps.push(s)
 	case unplaced != nil:
 		r.appTries--
+		c.displacing.changed = true
 		c.stuck.push(s, *unplaced)
 	}
 }
@@ -113,6 +120,7 @@ func (b *batch) serveRun(r *contender) {
 	case more:
 	case unplaced != nil:
 		r.laneTries--
+		c.displacing.changed = true
 		c.line.close(n)
 		c.stuck.push(n.subject(), *unplaced)
 	default:

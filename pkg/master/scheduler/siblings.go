@@ -22,7 +22,7 @@ func kinOf(a *dcos.App) kin {
 }
 
 // siblings returns the nodes of an instance's siblings, and how many siblings there
-// are. The node of a sibling that does not run is the one with its volumes.
+// are. The node of a sibling that does not run is the one with its volumes or its claim.
 func siblings(v state.View, id dcos.AppID, of kin) (nodes []dcos.NodeID, n int) {
 	for row := range v.Members(of.service) {
 		if row.App.ID == id || kinOf(row.App) != of {
@@ -32,6 +32,8 @@ func siblings(v state.View, id dcos.AppID, of kin) (nodes []dcos.NodeID, n int) 
 		for t := range v.TasksOf(row.App.ID) {
 			if t.Live() {
 				nodes, live = append(nodes, t.Node), true
+			} else if c := t.Claim(); c != nil {
+				nodes = append(nodes, c.Node)
 			}
 		}
 		if row.Deleting {

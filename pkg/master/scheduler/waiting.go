@@ -13,6 +13,7 @@ import (
 // waiting holds the tasks of an app that wait for a node.
 type waiting struct {
 	placed  []dcos.NodeID // nodes of the instances that stay
+	claimed []dcos.NodeID // nodes on which room is kept for waiting tasks
 	groups  []waitingGroup
 	members int // instances that stay, placed or not
 	// kin is set for an instance of a service. placed and members then include its
@@ -32,6 +33,7 @@ func waitingOf(v state.View, row *state.AppRow, stopping map[dcos.TaskID]bool) *
 	if w.kin != (kin{}) {
 		w.placed, w.members = siblings(v, row.App.ID, w.kin)
 	}
+	var claimants []*dcos.Task
 	for t := range v.TasksOf(row.App.ID) {
 		if t.Final || t.Goal != dcos.GoalRun || stopping[t.ID] {
 			if row.App.EveryNode && t.Live() {
@@ -43,18 +45,27 @@ func waitingOf(v state.View, row *state.AppRow, stopping map[dcos.TaskID]bool) *
 		switch {
 		case t.Live():
 			w.placed = append(w.placed, t.Node)
+		case t.Claim() != nil:
+			claimants, w.claimed = append(claimants, t), append(w.claimed, t.Claim().Node)
 		case t.State == dcos.TaskWaiting:
-			i := slices.IndexFunc(w.groups, func(g waitingGroup) bool { return g.version == t.Version })
-			if i < 0 {
-				i = len(w.groups)
-				w.groups = append(w.groups, waitingGroup{version: t.Version})
-			}
-			w.groups[i].tasks = append(w.groups[i].tasks, t.ID)
+			w.add(t)
 		}
+	}
+	for _, t := range claimants { // they take other room only if no other task wants it
+		w.add(t)
 	}
 	// The newest version first: it is the one that is wanted.
 	slices.SortFunc(w.groups, func(a, b waitingGroup) int { return cmp.Compare(b.version, a.version) })
 	return w
+}
+
+func (w *waiting) add(t *dcos.Task) {
+	i := slices.IndexFunc(w.groups, func(g waitingGroup) bool { return g.version == t.Version })
+	if i < 0 {
+		i = len(w.groups)
+		w.groups = append(w.groups, waitingGroup{version: t.Version})
+	}
+	w.groups[i].tasks = append(w.groups[i].tasks, t.ID)
 }
 
 // request returns what to ask the index for on behalf of a group, which must

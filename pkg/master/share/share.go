@@ -156,6 +156,15 @@ func (r *Role) add(a amounts) {
 	}
 }
 
+// KeptForOthers returns what is kept free for guarantees on which the role cannot draw.
+func (r *Role) KeptForOthers() resource.Set {
+	kept := r.tree.root.below
+	for ; r.parent != nil; r = r.parent {
+		kept = kept.minus(r.unmet())
+	}
+	return kept.set()
+}
+
 // unmet returns the part of the guarantee that is neither consumed nor kept for
 // roles below.
 func (r *Role) unmet() amounts { return r.guarantee.excess(r.consumed.plus(r.below)) }
