@@ -37,34 +37,34 @@ func lessClaim(a, b *dcos.Task) bool {
 // reindexClaim updates the index of claims when a task changes. Either row may be nil.
 func (t *tables) reindexClaim(before, after *dcos.Task) {
 	if before.Claim() != nil {
-		t.claimants.Delete(before)
+		t.awaiting.Delete(before)
 	}
 	if after.Claim() != nil {
-		t.claimants.Set(after)
+		t.awaiting.Set(after)
 	}
 }
 
-// Claimants yields the waiting tasks for which room is kept on a node, in the order of their ids.
-func (v View) Claimants(id dcos.NodeID) iter.Seq[*dcos.Task] {
+// Awaiting yields the waiting tasks for which room is kept on a node, in the order of their ids.
+func (v View) Awaiting(id dcos.NodeID) iter.Seq[*dcos.Task] {
 	return func(yield func(*dcos.Task) bool) {
-		if v.t.claimants.Len() > 0 {
+		if v.t.awaiting.Len() > 0 {
 			first := &dcos.Task{Hold: &dcos.TaskHold{Claim: &dcos.Claim{Node: id}}}
-			v.t.claimants.Ascend(first, func(k *dcos.Task) bool { return k.Hold.Claim.Node == id && yield(k) })
+			v.t.awaiting.Ascend(first, func(k *dcos.Task) bool { return k.Hold.Claim.Node == id && yield(k) })
 		}
 	}
 }
 
-// AllClaimants is Claimants for all nodes, including those that no longer exist.
-func (v View) AllClaimants() iter.Seq[*dcos.Task] {
-	return func(yield func(*dcos.Task) bool) { v.t.claimants.Scan(yield) }
+// AllAwaiting is Awaiting for all nodes, including those that no longer exist.
+func (v View) AllAwaiting() iter.Seq[*dcos.Task] {
+	return func(yield func(*dcos.Task) bool) { v.t.awaiting.Scan(yield) }
 }
 
-// Claimed reports whether room is kept for any task on a node.
-func (v View) Claimed(id dcos.NodeID) bool {
-	if v.t.claimants.Len() == 0 {
+// KeepsRoom reports whether room is kept for any task on a node.
+func (v View) KeepsRoom(id dcos.NodeID) bool {
+	if v.t.awaiting.Len() == 0 {
 		return false
 	}
-	for range v.Claimants(id) {
+	for range v.Awaiting(id) {
 		return true
 	}
 	return false
@@ -86,7 +86,7 @@ func Vacating(k *dcos.Task) bool {
 }
 
 // Prospect returns what will be Placeable on a node, and its Slack, when the tasks that are
-// Vacating and the victims have ended, and its Claimants are placed. Amounts may be negative.
+// Vacating and the victims have ended, and those Awaiting it are placed. Amounts may be negative.
 func (v View) Prospect(id dcos.NodeID, victims []*dcos.Task) (resource.Set, dcos.Slack) {
 	free, _ := v.Free(id)
 	slack := v.Slack(id)
@@ -102,7 +102,7 @@ func (v View) Prospect(id dcos.NodeID, victims []*dcos.Task) (resource.Set, dcos
 			ports = ports.Union(k.Need.Ports)
 		}
 	}
-	for k := range v.Claimants(id) {
+	for k := range v.Awaiting(id) {
 		c := k.Claim()
 		left, ports, slack.Burst = left.minus(amountsOf(c.Need)), ports.Minus(c.Need.Ports), max(slack.Burst, c.Gap)
 	}
@@ -119,7 +119,7 @@ func (t *tables) kept(id dcos.NodeID) resource.Set {
 	free, _ := t.free(id)
 	later, _ := v.Prospect(id, nil)
 	kept := free.Excess(later)
-	for k := range v.Claimants(id) {
+	for k := range v.Awaiting(id) {
 		kept.Ports = kept.Ports.Union(k.Claim().Need.Ports)
 	}
 	return kept

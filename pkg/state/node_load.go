@@ -244,7 +244,7 @@ func (t *tables) checkRoom(n *dcos.Node, need resource.Set) error {
 		remaining = remaining.minus(r.idle())
 	}
 	free := remaining.set()
-	if free.Ports = n.Total.Ports; (View{t}).Claimed(n.ID) {
+	if free.Ports = n.Total.Ports; (View{t}).KeepsRoom(n.ID) {
 		free = free.Minus(t.kept(n.ID))
 	}
 	if kind, lacks := need.Lacking(free); lacks {

@@ -95,10 +95,10 @@ func (v View) EdgePorts(group string) resource.Ranges {
 }
 
 // Placeable is Free without the ports on which the node's edge listens, and without the room
-// that is kept for its Claimants.
+// that is kept for the tasks Awaiting it.
 func (v View) Placeable(id dcos.NodeID) (resource.Set, bool) {
 	free, ok := v.Free(id)
-	if v.Claimed(id) {
+	if v.KeepsRoom(id) {
 		free = free.Minus(v.t.kept(id))
 	}
 	free.Ports = v.withoutEdgePorts(id, free.Ports)

@@ -67,7 +67,7 @@ type tables struct {
 	frameworks    frameworkIndex
 
 	priorities priorityCounts
-	claimants  cow.Set[*dcos.Task] // waiting tasks with a claim, by its node
+	awaiting   cow.Set[*dcos.Task] // waiting tasks with a claim, by its node
 
 	// Usage of roles, reservations and volumes, see usage.go:
 	pool                 pool
@@ -85,7 +85,7 @@ func newTables() *tables {
 		overlay:              newOverlayIndex(),
 		jobs:                 newJobIndex(),
 		frameworks:           newFrameworkIndex(),
-		claimants:            cow.NewSet(lessClaim),
+		awaiting:             cow.NewSet(lessClaim),
 		irregular:            cow.NewSet(lessInstance),
 		endedByApp:           cow.NewSet(lessEndedByApp),
 		endedByTime:          cow.NewSet(lessEndedByTime),
@@ -104,7 +104,7 @@ func (t *tables) copy() *tables {
 	c.reservationsByNode, c.volumesByReservation = t.reservationsByNode.Copy(), t.volumesByReservation.Copy()
 	c.versions, c.endedByApp = t.versions.Copy(), t.endedByApp.Copy()
 	c.appNumbers, c.instances = t.appNumbers.Copy(), t.instances.Copy()
-	c.endedByTime, c.claimants = t.endedByTime.Copy(), t.claimants.Copy()
+	c.endedByTime, c.awaiting = t.endedByTime.Copy(), t.awaiting.Copy()
 	c.progress, c.irregular, c.unsettled = t.progress.Copy(), t.irregular.Copy(), t.unsettled.Copy()
 	c.waiting, c.nodeUse, c.overcommitted = t.waiting.Copy(), t.nodeUse.Copy(), t.overcommitted.Copy()
 	c.servicePorts, c.deploymentOf, c.claims = t.servicePorts.Copy(), t.deploymentOf.Copy(), t.claims.Copy()

@@ -298,6 +298,10 @@ func (c *census) retry(ms []member, target dcos.Version) {
 		if !m.ended() {
 			continue
 		}
+		if m.task.Preempted() && m.task.ResumeAt() > c.now {
+			c.wakeAt(m.task.ResumeAt())
+			continue
+		}
 		at := current
 		if _, deploying := c.view.DeploymentOf(c.row.App.ID); deploying && m.current && target == current {
 			at = m.task.Version

@@ -32,7 +32,7 @@ func (b *batch) settle() bool {
 			break // the outcome of the batch brings another turn
 		}
 		id := nodes.pop()
-		claimants := slices.Collect(after.Claimants(id))
+		claimants := slices.Collect(after.Awaiting(id))
 		// If the node no longer has enough for all, the least important lose their claims.
 		slices.SortStableFunc(claimants, func(x, y *dcos.Task) int { return cmp.Compare(after.PriorityOf(x), after.PriorityOf(y)) })
 		for _, k := range claimants {

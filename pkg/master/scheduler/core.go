@@ -309,7 +309,7 @@ func (c *Core) start(v state.View) {
 	for n := range v.Nodes() {
 		c.staleNodes.push(n.ID)
 	}
-	for k := range v.AllClaimants() {
+	for k := range v.AllAwaiting() {
 		c.staleNodes.push(k.Claim().Node) // which may be gone
 	}
 	for id := range v.WaitingApps() { // all at once, so that the oldest is first
@@ -392,7 +392,7 @@ func (c *Core) absorbRoom(ch *state.Change) {
 func (c *Core) refreshIndex(v state.View) {
 	for c.staleNodes.len() > 0 {
 		id := c.staleNodes.pop()
-		if v.Claimed(id) {
+		if v.KeepsRoom(id) {
 			c.displacing.nodes.push(id)
 		}
 		n, ok := v.Node(id)

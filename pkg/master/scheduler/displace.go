@@ -155,7 +155,7 @@ func sharesAfterClaims(v state.View) *share.Tree {
 		row, _ := v.App(k.App) // a task has its app
 		return tree.Role(row.App.EffectiveRole())
 	}
-	for k := range v.AllClaimants() {
+	for k := range v.AllAwaiting() {
 		c := k.Claim()
 		if role(k).Take(c.Need); c.Node == last {
 			continue

@@ -2,6 +2,7 @@ package scheduler_test
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -54,7 +55,7 @@ func (w *world) obey(want map[dcos.AppID]int) {
 			w.fatal("%s has %d running tasks, want %d: %s", id, got, n, w.why(id).Summary)
 		}
 	}
-	if left := slices.Collect(w.store.View().AllClaimants()); len(left)+len(w.victims()) > 0 {
+	if left := slices.Collect(w.store.View().AllAwaiting()); len(left)+len(w.victims()) > 0 {
 		w.fatal("%d claims and %d victims are left", len(left), len(w.victims()))
 	}
 }
@@ -146,20 +147,22 @@ func TestFreedRoomIsKeptUntilTheLastVictimHasEnded(t *testing.T) {
 	// A new leader with a restored state knows of the claim, and Apply defends it.
 	var snapshot bytes.Buffer
 	before := w.store.View().Hash()
-	if _, err := w.store.View().WriteTo(&snapshot); err != nil {
+	if err := w.store.View().WriteSnapshot(&snapshot); err != nil {
 		t.Fatal(err)
 	}
-	w.store, w.changes = state.New(), nil
-	if err := w.store.Restore(&snapshot); err != nil || w.store.View().Hash() != before {
+	restored, err := state.Restore(&snapshot)
+	if err != nil || restored.View().Hash() != before {
 		t.Fatalf("restore: %v", err)
 	}
+	w.store, w.changes = restored, nil
 	w.core.Reset()
 	w.rank("/thief", dcos.PriorityLow, 1, 1, "")
 	if w.count("/thief", dcos.TaskWaiting) != 1 || w.count("/batch", dcos.TaskWaiting) != 1 {
 		t.Fatalf("the freed CPU was given away: %s", w.why("/thief").Summary)
 	}
-	if err := w.apply(state.Place{Items: []state.Placement{{Task: w.tasks("/thief")[0].ID, Node: nodeID(0), Ports: []uint16{31999}}}}).Err(); err == nil {
-		t.Fatal("a placement took the room that is kept")
+	theft := w.apply(state.Place{Items: []state.Placement{{Task: w.tasks("/thief")[0].ID, Node: nodeID(0), Ports: []uint16{31999}}}})
+	if errs := theft.Items[0].Errs; len(errs) == 0 || !errors.Is(errs[0], dcos.ErrExhausted) {
+		t.Fatalf("a placement in the room that is kept: %v", errs)
 	}
 	w.expectVictims(map[dcos.AppID]int{"/batch": 2})
 	w.obey(map[dcos.AppID]int{"/web": 1, "/batch": 1, "/thief": 0})
@@ -200,7 +203,7 @@ func TestAClaimEndsWithItsTaskOrItsNode(t *testing.T) {
 			w.obey(nil)
 			w.rank("/web", dcos.PriorityHigh, 1, 2, "")
 			w.must(c.event)
-			if w.pass(time.Second); w.store.View().Claimed(nodeID(0)) {
+			if w.pass(time.Second); w.store.View().KeepsRoom(nodeID(0)) {
 				t.Error("the room is still kept")
 			}
 			w.obey(c.want)

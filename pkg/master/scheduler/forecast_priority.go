@@ -28,7 +28,7 @@ func (t *trial) noteVictims(cmds []state.Command) {
 // watched returns the apps whose agents report: those of the write, and those that a claim waits for.
 func (t *trial) watched() []dcos.AppID {
 	ids := append(t.members(), t.apps...)
-	for claimant := range t.view.AllClaimants() {
+	for claimant := range t.view.AllAwaiting() {
 		for k := range t.view.TasksOn(claimant.Claim().Node) {
 			if state.Vacating(k) && !slices.Contains(ids, k.App) {
 				ids = append(ids, k.App)
