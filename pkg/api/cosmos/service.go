@@ -104,16 +104,8 @@ func (s *server) packageRow(p *catalog.Package, id dcos.AppID, user []byte) dcos
 
 // errNoPlace returns an error if an instance that does not exist yet fits on no node.
 func errNoPlace(v state.View, p *catalog.Package, id dcos.AppID, f *scheduler.Forecast) error {
-	placed := 0
-	for _, one := range f.Services {
-		for i := range one.Instances {
-			o := &one.Instances[i]
-			if _, there := v.App(o.App); there || o.Waiting == 0 {
-				placed++
-				continue
-			}
-			return noPlace(p, id, placed, o)
-		}
+	if o, placed := f.Homeless(v); o != nil {
+		return noPlace(p, id, placed, o)
 	}
 	return nil
 }

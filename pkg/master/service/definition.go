@@ -39,6 +39,8 @@ type Definition struct {
 	ports map[string]uint16 // the usual numbers by pod and port
 	// decided are the values that are rendered once, as a new service gets them.
 	decided map[string]string
+	// asked are the counts that the user's options give to the pods that can grow.
+	asked map[string]uint32
 	// keepsRacks is set if a replaced instance must keep the rack of its predecessor.
 	keepsRacks bool
 	checking   *checking // nil except in the copy that a check renders
@@ -69,6 +71,7 @@ type PodType struct {
 	// LiveFailures is the number of consecutive failures of the live check after
 	// which an instance is to be restarted; 0 if there is no such check.
 	LiveFailures uint32
+	Grow         GrowRule
 }
 
 // PlanType is a plan of the package's own.
@@ -154,7 +157,7 @@ func Open(cfg *dcos.ServiceConfig) (*Definition, error) {
 	for path := range cfg.Secrets {
 		hide(options, path)
 	}
-	d := &Definition{Config: cfg, spec: s, ports: map[string]uint16{}, root: map[string]any{
+	d := &Definition{Config: cfg, spec: s, asked: s.raise(options, cfg.Grown), ports: map[string]uint16{}, root: map[string]any{
 		"options": options,
 		"service": map[string]any{"id": string(cfg.Service), "name": serviceName(cfg.Service), "dns": dnsName(cfg.Service)},
 	}}
@@ -170,6 +173,7 @@ func Open(cfg *dcos.ServiceConfig) (*Definition, error) {
 			Joined: p.joined.value, Leave: p.leave.value, Gone: p.gone.value, LiveFailures: r.liveFailures(p.live),
 			Settled: p.settled.value, MayStop: p.mayStop.value, KeepZone: r.flag(p.keepZone),
 		})
+		d.Pods[i].Grow = r.growRule(p, d.Pods[i].Count)
 		for _, port := range p.ports {
 			d.ports[p.name+"."+port.name] = uint16(r.whole(port.number, 0, 1, 65535))
 		}

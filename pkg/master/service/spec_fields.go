@@ -129,6 +129,7 @@ func (r *reader) pod(name, path string, n *yaml.Node) podSpec {
 		"settled":   r.since4(r.wordTo(&p.settled)),
 		"may-stop":  r.since4(r.wordTo(&p.mayStop)),
 		"keep-zone": r.since4(r.textTo(&p.keepZone)),
+		"grow":      r.since4(func(path string, n *yaml.Node) { p.grow = r.grow(path, n) }),
 		"ready":     func(path string, n *yaml.Node) { p.ready = r.probe(path, n, false) },
 		"live":      func(path string, n *yaml.Node) { p.live = r.probe(path, n, true) },
 		"constraints": func(path string, n *yaml.Node) {

@@ -15,9 +15,10 @@ type Status struct {
 	State            string // running, deploying, degraded, uninstalling; of a job also finished, failed
 	Why              string // what it lacks
 	Package, Version string
-	Wanted           int  // number of instances
-	Finite           bool // whether it ends with the process of one instance
-	Queued           bool // whether it is a job that has to wait in the queue; Why says for what
+	Wanted           int      // number of instances
+	Finite           bool     // whether it ends with the process of one instance
+	Queued           bool     // whether it is a job that has to wait in the queue; Why says for what
+	Growth           []string // sentences on how it may grow, and has
 	Plans            []PlanStatus
 	Instances        []InstanceStatus
 }
@@ -83,7 +84,7 @@ func StatusOf(v state.View, id dcos.AppID, now dcos.Time) (Status, error) {
 		out.Package, out.Version = cfg.Package, cfg.Version
 	}
 	if def, err := e.defs.open(v, id, s.Target); err == nil {
-		out.Finite = def.Driver != ""
+		out.Finite, out.Growth = def.Driver != "", growthOf(def)
 		for _, t := range def.Pods {
 			out.Wanted += int(t.Count)
 		}

@@ -382,7 +382,9 @@ func (o secretOption) MarshalJSON() ([]byte, error) { return nil, o.refuse() }
 func (o secretOption) MarshalYAML() (any, error) { return nil, o.refuse() }
 
 // hide puts a secretOption into options.
-func hide(options map[string]any, path string) {
+func hide(options map[string]any, path string) { setOption(options, path, secretOption(path)) }
+
+func setOption(options map[string]any, path string, value any) {
 	names := strings.Split(path, ".")
 	for _, name := range names[:len(names)-1] {
 		below, ok := options[name].(map[string]any)
@@ -392,7 +394,7 @@ func hide(options map[string]any, path string) {
 		}
 		options = below
 	}
-	options[names[len(names)-1]] = secretOption(path)
+	options[names[len(names)-1]] = value
 }
 
 // valuePrefix begins the path of a secret that is one of the service's values.

@@ -20,7 +20,7 @@ import (
 // definition asks for.
 func Install(v state.View, cfg dcos.ServiceConfig, values map[string]string) (state.Command, error) {
 	cfg.Number = 1
-	def, err := Open(&cfg)
+	def, err := openNew(&cfg, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -101,47 +101,60 @@ func service(v state.View, id dcos.AppID) (dcos.Service, error) {
 
 // Configure returns the command that gives a service a new configuration. Its number
 // is chosen here. Of the values, only those count that the service does not have yet.
+// Pods keep the counts to which they have grown.
 func Configure(v state.View, id dcos.AppID, cfg dcos.ServiceConfig, values map[string]string) (state.Command, error) {
-	s, err := service(v, id)
+	put, err := configure(v, id, cfg, values, nil)
 	if err != nil {
 		return nil, err
 	}
+	return put, nil
+}
+
+// configure is Configure with other grown counts, unless those are nil.
+func configure(v state.View, id dcos.AppID, cfg dcos.ServiceConfig, values map[string]string, grown map[string]dcos.Growth) (none state.PutService, _ error) {
+	s, err := service(v, id)
+	if err != nil {
+		return none, err
+	}
 	old, ok := v.ServiceConfig(id, s.Target)
 	if !ok {
-		return nil, fmt.Errorf("%w: configuration %d of service %s", dcos.ErrNotFound, s.Target, id)
+		return none, fmt.Errorf("%w: configuration %d of service %s", dcos.ErrNotFound, s.Target, id)
 	}
 	cfg.Service, cfg.Number = id, 0
 	for c := range v.ServiceConfigs(id) {
 		cfg.Number = max(cfg.Number, c.Number)
 	}
 	cfg.Number++
-	def, err := Open(&cfg)
+	if grown == nil {
+		grown = old.Grown
+	}
+	def, err := openNew(&cfg, grown)
 	if err != nil {
-		return nil, err
+		return none, err
 	}
 	before, err := Open(old)
 	if err != nil {
-		return nil, err
+		return none, err
 	}
 	if err := def.checkLevel(v); err != nil {
-		return nil, err
+		return none, err
 	}
 	if before.Driver != "" || def.Driver != "" {
-		return nil, errFinite(id)
+		return none, errFinite(id)
 	}
 	if err := checkFixed(before, def); err != nil && s.Deployed != 0 {
-		return nil, err
+		return none, err
 	}
 	if s.Ports, err = choosePorts(v, id, def.WantedPorts(), before.WantedPorts(), s.Ports); err != nil {
-		return nil, err
+		return none, err
 	}
 	s.Target = cfg.Number
 	s.Values = merged(def.renderer(nil).decide(true), values, s.Values)
 	if err := def.checkAfter(&s, before.root["options"]); err != nil {
-		return nil, err
+		return none, err
 	}
 	if err := checkVolumes(v, &s, def); err != nil {
-		return nil, err
+		return none, err
 	}
 	return state.PutService{Service: s, Add: &cfg, By: "update to " + cfg.Package + " " + cfg.Version}, nil
 }

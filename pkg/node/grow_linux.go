@@ -1,0 +1,108 @@
+package node
+
+import (
+	"sync"
+	"time"
+
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/dispatch"
+	"github.com/dcos-go/dcos/pkg/master/scheduler"
+	"github.com/dcos-go/dcos/pkg/master/service"
+	"github.com/dcos-go/dcos/pkg/peer/wire"
+	"github.com/dcos-go/dcos/pkg/state"
+)
+
+// growEvery is the time between two looks at the services that may grow.
+const growEvery = 2 * time.Second
+
+// growth gives the figures of instances to the grower, while this master leads. The zero value
+// is ready for use.
+type growth struct {
+	mu     sync.Mutex
+	grower *service.Grower // guarded by mu; nil unless this master leads
+
+	// Reports have a lock of their own, so that sessions never wait for a forecast.
+	reports sync.Mutex
+	news    map[growthKey]wire.Reading // guarded by reports; the newest since the last look, nil unless this master leads
+}
+
+type growthKey struct {
+	pod  dcos.AppID
+	disk bool
+}
+
+func (g *growth) steering() steering {
+	return steering{
+		name: "add an instance to a service", every: growEvery, decide: g.decide,
+		begin: func() { g.set(service.NewGrower(scheduler.Lacks), map[growthKey]wire.Reading{}) },
+		end:   func() { g.set(nil, nil) },
+	}
+}
+
+func (g *growth) set(grower *service.Grower, news map[growthKey]wire.Reading) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.grower = grower
+	g.swap(news)
+}
+
+func (g *growth) swap(news map[growthKey]wire.Reading) (old map[growthKey]wire.Reading) {
+	g.reports.Lock()
+	defer g.reports.Unlock()
+	old, g.news = g.news, news
+	return old
+}
+
+func (g *growth) note(r wire.Reading) {
+	g.reports.Lock()
+	defer g.reports.Unlock()
+	if g.news != nil {
+		g.news[growthKey{r.App, r.Disk}] = r
+	}
+}
+
+// used notes the CPU of the instances of services on a node.
+func (g *growth) used(v state.View, e dispatch.Used) {
+	for _, a := range e.Apps {
+		if row, ok := v.App(a.App); !ok || !row.App.IsInstance() {
+			continue
+		}
+		for t := range v.TasksOf(a.App) {
+			if t.Live() && t.Node == e.Node { // an agent cannot speak for other nodes
+				g.note(wire.Reading{App: a.App, Milli: a.CPUMilli})
+			}
+		}
+	}
+}
+
+// read notes how full volumes are.
+func (g *growth) read(all []wire.Reading) {
+	for _, r := range all {
+		if r.Disk {
+			g.note(r)
+		}
+	}
+}
+
+func (g *growth) decide(v state.View, now dcos.Time) []state.Command {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, r := range g.swap(map[growthKey]wire.Reading{}) {
+		if r.Disk {
+			g.grower.UsesDisk(now, r.App, r.Milli, r.Why)
+		} else {
+			g.grower.UsesCPU(now, r.App, r.Milli)
+		}
+	}
+	return g.grower.Decide(v, now)
+}
+
+// explain says why a service does not grow now. Only the leader knows it.
+func (g *growth) explain(v state.View, id dcos.AppID) []string {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.grower == nil {
+		return nil
+	}
+	return g.grower.Explain(v, id)
+}
