@@ -21,6 +21,12 @@ refuse:
 pods:
   node:
     count: "{{ .options.nodes.count }}"
+    grow:
+      option: nodes.count
+      max: "{{ .options.nodes.autoscale.max }}"
+      cpu: "{{ .options.nodes.autoscale.cpu }}"
+      disk: "{{ .options.nodes.autoscale.disk }}"
+      after: "{{ .options.nodes.autoscale.after }}"
     image: "{{ .options.service.image }}"
     user: cassandra
     cpus: "{{ .options.nodes.cpus }}"

@@ -321,6 +321,12 @@ pods:
 
   data:
     count: "{{ .options.data.count }}"
+    grow:
+      option: data.count
+      max: "{{ .options.data.autoscale.max }}"
+      cpu: "{{ .options.data.autoscale.cpu }}"
+      disk: "{{ .options.data.autoscale.disk }}"
+      after: "{{ .options.data.autoscale.after }}"
     parallel: true
     image: "{{ .options.service.image }}"
     user: hadoop

@@ -9,6 +9,12 @@ fixed: [kafka.offsets.topic.num.partitions, kafka.transaction.state.log.num.part
 pods:
   broker:
     count: "{{ .options.brokers.count }}"
+    grow:
+      option: brokers.count
+      max: "{{ .options.brokers.autoscale.max }}"
+      cpu: "{{ .options.brokers.autoscale.cpu }}"
+      disk: "{{ .options.brokers.autoscale.disk }}"
+      after: "{{ .options.brokers.autoscale.after }}"
     image: "{{ .options.service.image }}"
     user: appuser
     cpus: "{{ .options.brokers.cpus }}"
@@ -462,6 +468,9 @@ refuse:
   - >-
     {{ if eq .options.brokers.count 2 }}brokers.count cannot be 2: the controllers need a majority, so the cluster would stop whenever
     either broker does. Choose 1, or 3 and more{{ end }}
+  - >-
+    {{ with .options.brokers }}{{ if and (eq .count 1) (gt .autoscale.max 1) }}a single broker cannot grow one at a time, because two are
+    not possible: set brokers.count to 3, or brokers.autoscale.max to 0{{ end }}{{ end }}
   - >-
     {{ with .options.brokers }}{{ if gt .heap (sub .mem 192) }}brokers.heap is {{ .heap }} MiB and brokers.mem {{ .mem }} MiB, but Java
     needs 192 MiB besides its heap: lower the heap, or raise mem to at least {{ add .heap 192 }}{{ end }}{{ end }}

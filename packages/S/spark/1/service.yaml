@@ -154,6 +154,11 @@ pods:
 
   worker:
     count: "{{ .options.workers.count }}"
+    grow:
+      option: workers.count
+      max: "{{ .options.workers.autoscale.max }}"
+      cpu: "{{ .options.workers.autoscale.cpu }}"
+      after: "{{ .options.workers.autoscale.after }}"
     parallel: true
     image: "{{ .options.service.image }}"
     cpus: "{{ .options.workers.cpus }}"
