@@ -44,13 +44,15 @@ type machine struct {
 	end   func()
 	log   bytes.Buffer
 	group table.Group
+	// waiting yields when the agent is called for a request.
+	waiting chan struct{}
 }
 
 // loopback is an address that other tests do not use, so its ports stay free.
 var loopback = netip.AddrFrom4([4]byte{127, 80, byte(os.Getpid() >> 8), byte(os.Getpid())})
 
 func newMachine(t testing.TB) *machine {
-	m := &machine{t: t, dir: filepath.Join(t.TempDir(), "edge"), end: func() {}}
+	m := &machine{t: t, dir: filepath.Join(t.TempDir(), "edge"), end: func() {}, waiting: make(chan struct{}, 16)}
 	m.group.Settings = dcos.EdgeGroup{Bind: loopback.String(), HTTPPort: 7980}
 	t.Cleanup(func() {
 		m.end()
@@ -66,7 +68,7 @@ func newMachine(t testing.TB) *machine {
 func (m *machine) restart(binary string) {
 	m.end()
 	e := New(Config{Dir: m.dir, Node: "self", Shelter: func(int) error { return nil }, Floating: willing{}, Log: slog.New(slog.NewTextHandler(&m.log, nil))})
-	e.binary = binary
+	e.binary, e.c.Waiting = binary, func() { m.waiting <- struct{}{} }
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() { _ = e.Run(ctx) })
