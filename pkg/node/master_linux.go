@@ -47,6 +47,7 @@ type master struct {
 	frameworks *framework.Server
 	history    *history.History // nil if no history is kept
 	trend      *useHistory
+	growth     growth
 	scaling    *scaling
 	lostWrites string // names acknowledged writes that are known to be lost, for the status
 	packages   *repository.Repositories

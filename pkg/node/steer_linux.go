@@ -9,6 +9,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/dispatch"
+	"github.com/dcos-go/dcos/pkg/peer/wire"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -29,13 +30,20 @@ type steering struct {
 
 // steerings returns all that the leader decides from figures.
 func (m *master) steerings() []steering {
-	return []steering{m.scaling.steering()}
+	return []steering{m.scaling.steering(), m.growth.steering()}
 }
 
 // used passes on what an agent reports.
 func (m *master) used(e dispatch.Used) {
 	m.trend.used(e)
+	m.growth.used(m.raft.View(), e)
 	m.scaling.used(e)
+}
+
+// read passes on the figures that an agent was asked for.
+func (m *master) read(node dcos.NodeID, all []wire.Reading) {
+	m.growth.read(all)
+	m.scaling.readings(node, all)
 }
 
 // steerBatch bounds the commands of one proposal, so that other writes get their turn.

@@ -50,7 +50,7 @@ func (m *master) newDispatcher() *dispatch.Dispatcher {
 		Requests:   []func(dcos.NodeID, []table.Use){m.trend.served, m.sched.Served},
 
 		Demand:       m.scaling.demand,
-		Readings:     m.scaling.readings,
+		Readings:     m.read,
 		FromExecutor: m.frameworks.FromExecutor,
 	})
 }
@@ -122,7 +122,7 @@ func (m *master) dialects(st api.State) []api.Dialect {
 			LowDisk: func(id dcos.MasterID) bool { return slices.Contains(m.raft.Stats().LowDisks, id) },
 			Refuses: func() error { return m.raft.Stats().Refuses },
 			Alive:   m.alive, Usage: m.usage, UseHistory: m.trend, ClosedPorts: m.dispatch.ClosedPorts, Gate: m.gate, ClusterKeys: m.files.secrets, Agents: m.gateway, Own: m.ownLog(),
-			Traffic: m.trafficFacts(), WhyOffers: m.frameworks.WhyOffers, Sessions: m.frameworks.Snapshot, RouteInto: network.RouteInto, Packages: packages.Define, Version: version, Log: m.log,
+			Traffic: m.trafficFacts(), WhyNoGrowth: m.growth.explain, WhyOffers: m.frameworks.WhyOffers, Sessions: m.frameworks.Snapshot, RouteInto: network.RouteInto, Packages: packages.Define, Version: version, Log: m.log,
 		}),
 		mesosapi.Routes(mesosapi.Config{State: st, Leader: leader, Leads: m.Leads, Frameworks: m.frameworks, Settings: m.c, Log: m.log}),
 		system.Routes(system.Config{State: st, Leader: leader, Alive: m.alive, Usage: m.dispatch.Usage, Ask: m.gateway.Ask, Log: m.log}),

@@ -151,8 +151,16 @@ func whyService(v state.View, id dcos.AppID, now dcos.Time) (client.Why, error) 
 			}
 		}
 	}
+	out.Details = append(out.Details, st.Growth...)
 	out.Summary, out.Suggest = summaryOf(&st), append(out.Suggest, advice...)
 	return out, nil
+}
+
+func (s *server) whyNoGrowth(r *http.Request, v state.View, id dcos.AppID) []string {
+	if s.WhyNoGrowth == nil || api.AsksForPast(r) {
+		return nil
+	}
+	return s.WhyNoGrowth(v, id)
 }
 
 func summaryOf(st *service.Status) string {

@@ -21,6 +21,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/framework"
+	"github.com/dcos-go/dcos/pkg/state"
 )
 
 // Config configures the API. A field is required unless its comment says what nil
@@ -49,6 +50,9 @@ type Config struct {
 	// means none.
 	ClosedPorts func() []dcos.NodeID
 	Traffic     Traffic
+	// WhyNoGrowth says why a service that may grow does not, which only the leader knows. nil
+	// means that it is never known.
+	WhyNoGrowth func(state.View, dcos.AppID) []string
 	// WhyOffers says why a framework gets no offers or what it does with them, which only the
 	// leader knows. nil means that nothing is known.
 	WhyOffers func(context.Context, dcos.FrameworkID) ([]string, error)
