@@ -1,6 +1,7 @@
 package dcos
 
 import (
+	"bytes"
 	"math"
 
 	"github.com/dcos-go/dcos/pkg/plaincbor"
@@ -15,7 +16,7 @@ import (
 // AppendTask appends a task as CBOR. It reports false, with b unchanged, if the
 // task has fields that only the codec can encode.
 func AppendTask(b []byte, k *Task) (out []byte, ok bool) {
-	if k.Exit != nil || k.Hold != nil {
+	if k.Exit != nil || k.Hold != nil && (k.Hold.Asked == Size{} || !k.Hold.onlyBooks()) {
 		return b, false
 	}
 	head := len(b)
@@ -78,6 +79,10 @@ func AppendTask(b []byte, k *Task) (out []byte, ok bool) {
 	if k.Unreachable != 0 {
 		number(21, int64(k.Unreachable))
 	}
+	if k.Hold != nil {
+		field(22)
+		b = appendBooking(b, k.Hold)
+	}
 	if k.Health != 0 {
 		unsigned(23, uint64(k.Health))
 	}
@@ -86,6 +91,20 @@ func AppendTask(b []byte, k *Task) (out []byte, ok bool) {
 }
 
 const cborTrue = 0xf5
+
+// A hold that only books is a map with an empty reservation, then Asked, then perhaps BestEffort.
+const (
+	bookingBegin      = "\x01\x60\x18\xf5"
+	bookingBestEffort = "\x18\xf6\xf5"
+)
+
+func appendBooking(b []byte, h *TaskHold) []byte {
+	b = append(append(b, plaincbor.Map<<5|(2+hashBit(h.BestEffort))), bookingBegin...)
+	if b = appendSet(b, new(h.Asked.Set())); h.BestEffort {
+		b = append(b, bookingBestEffort...)
+	}
+	return b
+}
 
 func appendInt(b []byte, v int64) []byte {
 	if v < 0 {
@@ -191,9 +210,37 @@ func (r *taskReader) taskField(k *Task, key byte, shared Interner) {
 		k.Final, r.In = true, r.In[1:]
 	case 21:
 		k.Unreachable = Time(r.Number())
+	case 22:
+		k.Hold = r.booking()
 	case 23:
 		k.Health = Health(r.UpTo(math.MaxUint32))
-	default: // Exit and Hold are rare
+	default: // Exit is rare
+		r.Fail()
+	}
+}
+
+// booking reads what appendBooking writes.
+func (r *taskReader) booking() *TaskHold {
+	fields := r.Head(plaincbor.Map)
+	h := &TaskHold{BestEffort: fields == 3}
+	r.expect(bookingBegin)
+	var asked resource.Set
+	r.Fields(func(key byte) {
+		if r.setField(&asked, key); key > 2 {
+			r.Fail()
+		}
+	})
+	if h.Asked = SizeOf(asked); h.BestEffort {
+		r.expect(bookingBestEffort)
+	} else if fields != 2 {
+		r.Fail()
+	}
+	return h
+}
+
+func (r *taskReader) expect(text string) {
+	var ok bool
+	if r.In, ok = bytes.CutPrefix(r.In, []byte(text)); !ok {
 		r.Fail()
 	}
 }

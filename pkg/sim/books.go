@@ -30,6 +30,8 @@ type account struct {
 	cpus, mem, disk, gpus int64
 	ports                 map[uint16]dcos.TaskID
 	tasks                 map[dcos.TaskID]bool
+	gaps                  map[dcos.TaskID]int64 // see addGap
+	excused               bool                  // sizes may have risen beyond the node
 }
 
 // owner is the last task of an instance that was placed.
@@ -56,7 +58,7 @@ func (c *checker) nodeRow(ch *state.Change) {
 func (b *books) of(id dcos.NodeID) *account {
 	a := b.held[id]
 	if a == nil {
-		a = &account{ports: map[uint16]dcos.TaskID{}, tasks: map[dcos.TaskID]bool{}}
+		a = &account{ports: map[uint16]dcos.TaskID{}, tasks: map[dcos.TaskID]bool{}, gaps: map[dcos.TaskID]int64{}}
 		b.held[id] = a
 	}
 	b.dirty = append(b.dirty, id)
@@ -72,6 +74,9 @@ func (c *checker) book(before, after *dcos.Task) {
 		a.add(before, -1)
 		c.checkPorts(after)
 		a.add(after, 1)
+		if before.Version == after.Version && before.Booking().Asked.Plus(after.Booking().Asked) != (dcos.Size{}) {
+			c.rebooked(a)
+		}
 	case was == is:
 	case is:
 		c.allocated(after)
@@ -101,6 +106,7 @@ func (c *checker) allocated(k *dcos.Task) {
 		c.w.fail("task %s is placed with epoch %d, its instance had %d", k.ID, k.Epoch, o.epoch)
 	}
 	b.enter(k)
+	c.checkBooking(k)
 }
 
 // enter records a live task.
@@ -128,6 +134,7 @@ func (c *checker) released(k *dcos.Task) {
 // add counts what a task takes of its node. What it draws from reservations, they have already.
 func (a *account) add(k *dcos.Task, sign int64) {
 	a.count(unreservedOf(k), sign)
+	a.addGap(k, sign)
 	for _, p := range portsOf(k) {
 		if a.ports[p] = k.ID; sign < 0 {
 			delete(a.ports, p)
@@ -185,11 +192,13 @@ func (c *checker) balance(commit state.Commit) {
 			continue
 		}
 		t := n.Total
-		if a.cpus > int64(t.CPUs) || a.mem > int64(t.Mem) || a.disk > int64(t.Disk) || a.gpus > t.GPUs {
+		if !a.overdrawn(t) {
+			a.excused = false
+		} else if !a.excused {
 			c.w.fail("node %s has %s, but its tasks hold more at index %d", id, t, commit.Index)
 		}
 		free, ok := commit.View.Free(id)
-		if !ok || int64(free.CPUs) != int64(t.CPUs)-a.cpus || int64(free.Mem) != int64(t.Mem)-a.mem || int64(free.Disk) != int64(t.Disk)-a.disk ||
+		if !ok || int64(free.CPUs) != int64(t.CPUs)-a.cpus || int64(free.Mem) != int64(t.Mem)-a.mem-a.burst() || int64(free.Disk) != int64(t.Disk)-a.disk ||
 			free.Ports.Size() != t.Ports.Size()-len(a.ports) {
 			c.w.fail("node %s at index %d: according to the state %s of %s are free, but its %d tasks hold %d cpus, %d mem, %d ports",
 				id, commit.Index, free, t, len(a.tasks), a.cpus, a.mem, len(a.ports))

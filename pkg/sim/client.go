@@ -176,6 +176,7 @@ func (c *client) begin() {
 		c.loop()
 		c.attendTrials()
 		c.rotate(1)
+		c.changeSizes()
 		c.nameEdges()
 		c.changeSecretFile(0)
 		w.service.begin()
@@ -344,6 +345,7 @@ func (c *client) write(a *userApp, force bool) {
 	}
 	c.w.route(&def)
 	c.withRotated(&def)
+	c.withBooking(a, &def)
 	if a.id != storeID {
 		c.w.withSecretFile(&def)
 	}

@@ -137,6 +137,8 @@ func expected() []string {
 		state.AddTasks{},
 		state.RetryTasks{},
 		state.ResizeTasks{},
+		state.SetSizes{},
+		state.SetIdle{},
 		state.Place{},
 		state.StopTasks{},
 		state.TaskStatuses{},

@@ -188,6 +188,7 @@ func (c *checker) restored(v state.View, kept []string) {
 		}
 		if instance := dcos.InstanceOf(k.ID); k.Live() {
 			c.books.enter(k)
+			c.books.of(k.Node).excused = c.w.rules.sizes
 		} else if o := c.books.owners[instance]; k.Epoch > o.epoch {
 			c.books.owners[instance] = owner{task: k.ID, epoch: k.Epoch}
 		}

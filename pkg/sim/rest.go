@@ -176,8 +176,8 @@ func (c *checker) machinesUnrest(v state.View) string {
 			case p == nil:
 			case p.stopping:
 				return fmt.Sprintf("agent %s is stopping %s", m.addr(), k.ID)
-			case p.cpus != k.Need.CPUs:
-				return fmt.Sprintf("agent %s gives %s cpus to %s, but its row has %s", m.addr(), p.cpus, k.ID, k.Need.CPUs)
+			case p.cpus != k.Asked().CPUs:
+				return fmt.Sprintf("agent %s gives %s cpus to %s, but it asks for %s", m.addr(), p.cpus, k.ID, k.Asked().CPUs)
 			}
 		}
 		if got := runningOn(m); !slices.Equal(got, want) {

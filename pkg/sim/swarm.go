@@ -38,6 +38,7 @@ type rules struct {
 	frameworks bool
 	contest    *Contest // see Run.Contest
 
+	sizes      bool // see withBooking
 	rotates    bool // see rotated
 	secretFile bool // see fileSecret
 }
@@ -94,6 +95,7 @@ func newWorld(r Run) *world {
 	w.rules.edges = w.rules.level == state.Level && r.Seed%3 == 2
 	w.rules.rotates = w.rules.level == state.Level && r.Seed%4 == 3
 	w.rules.secretFile = w.rules.level == state.Level && r.Seed%4 == 1
+	w.rules.sizes = w.rules.level == state.Level && r.Seed%5 == 4 && r.Contest == nil
 	w.rules.runsJobs(r)
 	w.rules.hasFrameworks(r)
 	hosts := w.rules.masters + w.rules.spares

@@ -6,7 +6,6 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/share"
-	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -157,24 +156,20 @@ func (c *checker) placeable(leader *master, view state.View) {
 	at := max(view.Time(), dcos.TimeOf(leader.clock.wall()))
 	c.vitals.unplaced = overdues{}
 	shares := share.New(view)
-	var room []resource.Set
-	for n := range view.Nodes() {
-		if free, ok := view.Free(n.ID); ok && n.Schedulable() {
-			room = append(room, free)
-		}
-	}
+	nodes := slices.Collect(view.Nodes())
 	for id := range view.WaitingApps() {
-		if row, ok := view.App(id); ok && (row.Backoff.Until > at || !row.App.MovesItself()) { // an instance may wait for its machine
+		row, ok := view.App(id)
+		if !ok || row.Backoff.Until > at || !row.App.MovesItself() { // an instance may wait for its machine
 			continue
 		}
 		for k := range view.TasksOf(id) {
 			def, ok := view.AppVersion(id, k.Version)
 			if ok {
-				allowed, _ := shares.Role(def.Role).Fit(k.Need)
+				allowed, _ := shares.Role(def.Role).Fit(row.Booking(def).Need)
 				ok = allowed > 0
 			}
-			fits := func(free resource.Set) bool { return k.Need.FitsIn(free) && free.Ports.Size() >= len(def.Ports) }
-			if !ok || k.State != dcos.TaskWaiting || k.Goal != dcos.GoalRun || k.Final || len(def.Constraints) > 0 || !slices.ContainsFunc(room, fits) {
+			fits := func(n *dcos.Node) bool { return hasRoomFor(view, n, row.Booking(def), len(def.Ports)) }
+			if !ok || k.State != dcos.TaskWaiting || k.Goal != dcos.GoalRun || k.Final || len(def.Constraints) > 0 || !slices.ContainsFunc(nodes, fits) {
 				continue
 			}
 			from, ok := before[k.ID]

@@ -115,7 +115,9 @@ func (m *machine) anyDeployment(t *rapid.T) dcos.DeploymentID {
 
 // command draws a command, which is often a sensible one.
 func (m *machine) command(t *rapid.T) Command {
-	switch rapid.IntRange(0, 30).Draw(t, "command") {
+	switch rapid.IntRange(0, 32).Draw(t, "command") {
+	case 31, 32:
+		return m.drawSizing(t)
 	case 0, 1, 2:
 		return m.drawPutApp(t)
 	case 3:

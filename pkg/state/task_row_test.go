@@ -49,6 +49,9 @@ func drawTask(t *rapid.T) *dcos.Task {
 	if some("holds") {
 		k.Hold = &dcos.TaskHold{Reservation: "r"}
 	}
+	if some("sized") {
+		k.Book(dcos.Booking{Asked: dcos.Size{CPUs: resource.Scalar(number("asked cpus")), Mem: resource.Scalar(number("asked mem"))}, BestEffort: some("best-effort")})
+	}
 	return k
 }
 
@@ -70,7 +73,7 @@ func compareReaders(t interface{ Fatalf(string, ...any) }, body []byte) {
 
 func TestTasksWrittenByHandAreWhatTheCodecWrites(t *testing.T) {
 	t.Parallel()
-	plain := appendRowTo(nil, &dcos.Task{ID: "a", App: "/a", Version: 1, CreatedAt: 1})
+	plain := appendRowTo(nil, &dcos.Task{ID: "a", App: "/a", Version: 1, CreatedAt: 1, Hold: &dcos.TaskHold{Asked: dcos.Size{Mem: 1}, BestEffort: true}})
 	if _, ok := dcos.ReadTask(plain, dcos.Interner{}); !ok {
 		t.Errorf("ReadTask does not read %x", plain)
 	}

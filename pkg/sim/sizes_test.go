@@ -1,0 +1,24 @@
+package sim
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestEfficiencyTheLedgerHoldsWhileSizesAndIdleFiguresChange(t *testing.T) {
+	counts := map[string]int{}
+	for seed := uint64(4); seed < 25; seed += 5 {
+		out := Seeded(Run{Seed: seed, Length: Least})
+		if out.Violation != "" {
+			t.Errorf("seed %d at %s: %s\n%s", seed, out.At, out.Violation, strings.Join(out.Last, "\n"))
+		}
+		for name, n := range out.Counts {
+			counts[name] += n
+		}
+	}
+	for _, name := range []string{"task booked anew", "task borrows", "task gets room for a burst"} {
+		if counts[name] == 0 {
+			t.Errorf("%q has never happened", name)
+		}
+	}
+}
