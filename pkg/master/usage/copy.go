@@ -50,7 +50,7 @@ func (s *Store) AppendRecord(b []byte, k Key, since time.Time) []byte {
 	if !found {
 		return b
 	}
-	return appendFrame(b, body)
+	return AppendFrame(b, body)
 }
 
 // AppendBefore appends what precedes the record of keys[i] in a copy. The keys are in the
@@ -63,9 +63,10 @@ func AppendBefore(b []byte, keys []Key, i int) []byte {
 }
 
 // AppendEnd appends the end of a copy.
-func AppendEnd(b []byte) []byte { return appendFrame(b, nil) }
+func AppendEnd(b []byte) []byte { return AppendFrame(b, nil) }
 
-func appendFrame(b, body []byte) []byte {
+// AppendFrame appends a body with its length and checksum.
+func AppendFrame(b, body []byte) []byte {
 	b = binary.LittleEndian.AppendUint32(b, uint32(len(body)))
 	b = binary.LittleEndian.AppendUint32(b, crc32.Checksum(body, castagnoli))
 	return append(b, body...)
@@ -102,31 +103,51 @@ func NewReader(r io.Reader) *Reader { return &Reader{r: bufio.NewReaderSize(r, 3
 // before are good.
 func (r *Reader) Next() (Record, error) {
 	if !r.begun {
-		head := make([]byte, len(Header))
-		if _, err := io.ReadFull(r.r, head); err != nil || string(head) != Header {
-			return Record{}, cutOff(err, "it does not begin as expected")
+		if err := ReadHeader(r.r, Header); err != nil {
+			return Record{}, err
 		}
 		r.begun = true
 	}
-	var frame [8]byte
-	if _, err := io.ReadFull(r.r, frame[:]); err != nil {
-		return Record{}, cutOff(err, "")
-	}
-	size := binary.LittleEndian.Uint32(frame[:])
-	if r.count++; size > maxRecord || r.count > 2*MaxKeys {
+	if r.count++; r.count > 2*MaxKeys {
 		return Record{}, errDamaged("it is larger than any real one")
 	}
-	body := make([]byte, size)
-	if _, err := io.ReadFull(r.r, body); err != nil {
-		return Record{}, cutOff(err, "")
+	body, err := ReadFrame(r.r)
+	if err != nil {
+		return Record{}, err
 	}
-	if crc32.Checksum(body, castagnoli) != binary.LittleEndian.Uint32(frame[4:]) {
-		return Record{}, errDamaged("a checksum is wrong")
-	}
-	if size == 0 {
+	if len(body) == 0 {
 		return r.nextPart()
 	}
 	return parse(body)
+}
+
+// ReadHeader reads the text with which a copy must begin. Its errors are those of Next.
+func ReadHeader(r io.Reader, header string) error {
+	head := make([]byte, len(header))
+	if _, err := io.ReadFull(r, head); err != nil || string(head) != header {
+		return cutOff(err, "it does not begin as expected")
+	}
+	return nil
+}
+
+// ReadFrame returns the body that AppendFrame has written. Its errors are those of Next.
+func ReadFrame(r io.Reader) ([]byte, error) {
+	var frame [8]byte
+	if _, err := io.ReadFull(r, frame[:]); err != nil {
+		return nil, cutOff(err, "")
+	}
+	size := binary.LittleEndian.Uint32(frame[:])
+	if size > maxRecord {
+		return nil, errDamaged("it is larger than any real one")
+	}
+	body := make([]byte, size)
+	if _, err := io.ReadFull(r, body); err != nil {
+		return nil, cutOff(err, "")
+	}
+	if crc32.Checksum(body, castagnoli) != binary.LittleEndian.Uint32(frame[4:]) {
+		return nil, errDamaged("a checksum is wrong")
+	}
+	return body, nil
 }
 
 // nextPart is Next after the end of a part.
