@@ -20,7 +20,7 @@ type (
 	// Rightsizing is the advice for some apps and pods.
 	Rightsizing struct {
 		Apps []SizeAdvice `json:"apps" null:"never"` // in the order of their ids
-		// Settings are those made for these apps, their groups and their roles.
+		// Settings are those of the groups and roles around these apps.
 		Settings []SizeSetting `json:"settings" null:"never"`
 		// Notes say what a change has done, in sentences.
 		Notes []string `json:"notes,omitempty"`
@@ -42,8 +42,8 @@ type (
 		// short for Advised to be Settled.
 		HistorySeconds int64 `json:"historySeconds"`
 		Young          bool  `json:"young"`
-		// Mode is off, cpu or all. SetBy is "definition", the id of an app or a group, "role NAME",
-		// or "" if nobody has set a mode.
+		// Mode is off, cpu or all. SetBy is the id of the app or of a group, "role NAME", or ""
+		// if nobody has set a mode.
 		Mode  string `json:"mode"`
 		SetBy string `json:"setBy,omitempty"`
 		// Fixed says why the app gets advice only, whatever the mode.
@@ -58,7 +58,7 @@ type (
 		CPUs float64 `json:"cpus"`
 		Mem  float64 `json:"mem"` // MiB
 	}
-	// SizeSetting is the mode of an app or a group, or else of a role.
+	// SizeSetting is the mode of a group, or else of a role.
 	SizeSetting struct {
 		ID   string `json:"id,omitempty"`
 		Role string `json:"role,omitempty"`

@@ -23,10 +23,8 @@ const (
 	// serialHeader has the number with which the next copy can continue.
 	sizesRoute   = "/dcos/v1/internal/sizes"
 	serialHeader = "X-Dcos-Serial"
-	// copySizesEvery bounds what a change of leader loses, and saveSizesEvery what a power cut
-	// of all masters does.
+	// copySizesEvery bounds what a change of leader loses.
 	copySizesEvery = 15 * time.Second
-	saveSizesEvery = time.Minute
 )
 
 // run keeps the histories until ctx ends: it reads what the last run saved, copies what the
@@ -58,7 +56,7 @@ func (s *sizes) run(ctx context.Context) error {
 				}
 			}
 		}
-		if ctx.Err() != nil || time.Since(saved) >= saveSizesEvery {
+		if ctx.Err() != nil || time.Since(saved) >= saveEvery {
 			troubled = s.m.warnOnce(troubled, "the history of sizes cannot be saved: a restart of all masters would lose the newest part", s.save())
 			saved = time.Now()
 		}

@@ -231,8 +231,8 @@ func (s *server) setSizeMode(w http.ResponseWriter, r *http.Request, scope sizeS
 	if dry {
 		return dryRun(w, notes...)
 	}
-	if res, err := s.State.Propose(r, cmds...); err != nil && (len(res.Items) == 0 || res.Items[0].Err != nil) {
-		return err // the leader makes up for a size that was refused
+	if _, err := s.State.Propose(r, cmds...); err != nil {
+		return err
 	}
 	out := client.Rightsizing{Apps: []client.SizeAdvice{}, Settings: []client.SizeSetting{}}
 	if mayReadApps(r) {

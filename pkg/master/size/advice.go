@@ -28,7 +28,7 @@ type Advice struct {
 	// nobody has set it.
 	Mode  dcos.Rightsize
 	SetBy string
-	// Fixed says why the app's size cannot follow the advice, or is "".
+	// Fixed is as the function Fixed.
 	Fixed string
 }
 
@@ -36,7 +36,7 @@ type Advice struct {
 func (s *Sizer) Advise(v state.View, row *state.AppRow) Advice {
 	a, asked := s.known(row), dcos.SizeOf(row.App.Need)
 	out := Advice{
-		Asked: asked, Booked: dcos.SizeOf(row.Booking(row.App).Need), History: a.measured, Fixed: fixed(row.App),
+		Asked: asked, Booked: dcos.SizeOf(row.Booking(row.App).Need), History: a.measured, Fixed: Fixed(row.App),
 		Advised: a.advise(asked, a.measured), Settled: a.advise(asked, max(a.measured, Settles)),
 	}
 	if a.measured > 0 {
@@ -46,7 +46,8 @@ func (s *Sizer) Advise(v state.View, row *state.AppRow) Advice {
 	return out
 }
 
-func fixed(a *dcos.App) string {
+// Fixed says why the size of an app cannot follow its advice, or returns "".
+func Fixed(a *dcos.App) string {
 	switch {
 	case a.Sizable():
 		return ""

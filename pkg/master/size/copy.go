@@ -9,7 +9,6 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/usage"
-	"github.com/dcos-go/dcos/pkg/state"
 )
 
 // header begins every copy of the histories, in files and between masters. After it comes a
@@ -52,7 +51,7 @@ func (a *app) appendTo(b []byte, id dcos.AppID) []byte {
 	if a.heir {
 		heir = 1
 	}
-	for _, n := range [...]uint64{a.program, uint64(a.config), heir, uint64(a.measured), uint64(a.sum), uint64(a.recent), uint64(len(a.hours))} {
+	for _, n := range [...]uint64{a.program, uint64(a.born), heir, uint64(a.measured), uint64(a.sum), uint64(a.recent), uint64(len(a.hours))} {
 		b = binary.AppendUvarint(b, n)
 	}
 	for _, cpu := range a.hours {
@@ -95,7 +94,7 @@ func parse(b []byte) (rec Record, ok bool) {
 		b = b[size:]
 		return n
 	}
-	a := &app{program: next(math.MaxUint64), config: dcos.Version(next(math.MaxInt64)), heir: next(1) == 1}
+	a := &app{program: next(math.MaxUint64), born: dcos.Version(next(math.MaxInt64)), heir: next(1) == 1}
 	a.measured = time.Duration(next(uint64(longest)))
 	a.sum, a.recent = float64(next(mostCPU*3600)), float64(next(mostCPU))
 	a.hours = make([]uint32, next(Days*24))
@@ -118,7 +117,7 @@ func (s *Sizer) Merge(r Record) {
 		return
 	case have == nil:
 	case have.program != next.program:
-		if have.config >= next.config {
+		if have.born >= next.born {
 			return
 		}
 	case have.measured >= next.measured:
@@ -129,11 +128,4 @@ func (s *Sizer) Merge(r Record) {
 	s.serial++
 	next.serial = s.serial
 	s.apps[r.id] = next
-}
-
-// Follow forgets the apps that do not exist, and stops the clock. A master calls it in place of
-// Step while it does not lead.
-func (s *Sizer) Follow(v state.View) {
-	s.stepped = 0
-	s.forget(v)
 }

@@ -59,12 +59,13 @@ type Sizer struct {
 // app is what a Sizer knows about one app.
 type app struct {
 	history
-	// program identifies what was measured, and config is the last configuration that ran it.
+	// program identifies what was measured, and born is the version at which that began.
 	program uint64
-	config  dcos.Version
+	born    dcos.Version
 	// heir means that the app had a size before this history began.
 	heir bool
 
+	config  dcos.Version // the last configuration that is known to run program
 	heard   dcos.Time     // when the last figures came
 	size    dcos.Size     // in the state
 	sizedAt time.Duration // how long the history was when that size was first seen
@@ -74,9 +75,12 @@ type app struct {
 // New returns a Sizer without any history.
 func New() *Sizer { return &Sizer{apps: map[dcos.AppID]*app{}} }
 
+// Begin starts the clock: the figures of the next Step stand for the time from now on.
+func (s *Sizer) Begin(now dcos.Time) { s.stepped = now }
+
 // Step adds the figures since the last call to the histories, and returns the commands that
-// make sizes follow them. The figures stand for the time since that call, so the first one
-// only starts the clock. Apps without figures keep their histories and their sizes.
+// make sizes follow them. The figures stand for the time since that call, or since Begin.
+// Apps without figures keep their histories and their sizes.
 func (s *Sizer) Step(v state.View, now dcos.Time, figures Figures) []state.Command {
 	var step time.Duration
 	if s.stepped != 0 {
@@ -107,7 +111,7 @@ func (s *Sizer) Step(v state.View, now dcos.Time, figures Figures) []state.Comma
 		}
 	}
 	if known < len(s.apps) {
-		s.forget(v)
+		s.Forget(v)
 	}
 	return setSizes(sizes)
 }
@@ -138,7 +142,7 @@ func (s *Sizer) follow(row *state.AppRow, create bool) *app {
 	case a == nil && !create:
 		return nil
 	case a == nil || !a.describes(row):
-		a = &app{program: programOf(row), heir: row.Size != dcos.Size{}, serial: s.serial}
+		a = &app{program: programOf(row), born: row.App.Version, heir: row.Size != dcos.Size{}, serial: s.serial}
 		s.apps[row.App.ID] = a
 	}
 	a.config = row.App.LastConfigChange
@@ -160,9 +164,11 @@ func (a *app) describes(row *state.AppRow) bool {
 	return a.config == row.App.LastConfigChange || a.program == programOf(row)
 }
 
-func (s *Sizer) forget(v state.View) {
-	for id := range s.apps {
-		if row, ok := v.App(id); !ok || !row.App.Listed() {
+// Forget drops the histories of apps that were removed, as Step does. A state that lags behind
+// the histories removes none.
+func (s *Sizer) Forget(v state.View) {
+	for id, a := range s.apps {
+		if _, ok := v.App(id); !ok && a.born <= v.Time() {
 			delete(s.apps, id)
 		}
 	}
