@@ -22,9 +22,14 @@ type (
 		// Fence, Routes and Aliases are the same as in App.
 		Fence  string     `json:"fence,omitempty"`
 		Routes []AppRoute `json:"routes,omitempty"`
+		// Priority and Rightsize are the same as in App.
+		Priority  string `json:"priority,omitempty"`
+		Rightsize string `json:"rightsize,omitempty"`
 		// Secrets are the same as in App.
 		Secrets map[string]SecretSource `json:"secrets,omitempty"`
 		Aliases []string                `json:"aliases,omitempty"`
+		// Autoscale is as in App.
+		Autoscale *Autoscale `json:"autoscale,omitempty"`
 		// Dependencies are as in App; not part of Marathon's API.
 		Dependencies []string `json:"dependencies,omitempty"`
 	}

@@ -38,6 +38,18 @@ type (
 		NotEnforced []string          `json:"notEnforced,omitempty"`
 		Usage       *Usage            `json:"usage,omitempty"` // current usage; only the leader knows it
 		Drain       *Drain            `json:"drain,omitempty"` // set while the node is draining or drained
+		// Burst is the part of Allocated's memory that is kept so that any one right-sized task
+		// can take all that it asks for, in MiB.
+		Burst float64 `json:"burst,omitempty"`
+		// Lending is set while the node has best-effort tasks or an idle figure.
+		Lending *Lending `json:"lending,omitempty"`
+	}
+	// Lending is what best-effort tasks have on a node. None of it is Allocated.
+	Lending struct {
+		Borrowed Resources `json:"borrowed"` // what they have asked for together
+		Lendable Resources `json:"lendable"` // to further ones
+		// Measured means that the agent has found it idle. Otherwise what is not reserved is lendable.
+		Measured bool `json:"measured"`
 	}
 	// Drain describes the drain of a node.
 	Drain struct {
@@ -94,6 +106,10 @@ type (
 		PlacedAt  string    `json:"placedAt,omitempty"`
 		StartedAt string    `json:"startedAt,omitempty"`
 		EndedAt   string    `json:"endedAt,omitempty"`
+		// Asked is what the task may use, if Need, which is reserved for it, is less: it is
+		// right-sized or best-effort. Priority is absent if it is normal.
+		Asked    *Resources `json:"asked,omitempty"`
+		Priority string     `json:"priority,omitempty"`
 		// Containers are the containers of a pod's instance. Their ids give access to
 		// their logs, files and usage.
 		Containers []TaskContainer `json:"containers,omitempty"`
@@ -149,6 +165,10 @@ type (
 		Service    string    `json:"service,omitempty"`   // the service that a pod belongs to; only that changes the pod
 		Care       *Care     `json:"care,omitempty"`      // set while its deployment watches a new version
 		Return     *Return   `json:"return,omitempty"`    // set if its last new version was taken back
+		// Autoscale is set if the cluster chooses Instances.
+		Autoscale *Autoscale `json:"autoscale,omitempty"`
+		Priority  string     `json:"priority,omitempty"` // absent if it is normal
+		Booked    *Resources `json:"booked,omitempty"`   // what is reserved per instance, if that is less than Need
 	}
 	// ClusterStatus is a summary of the cluster.
 	ClusterStatus struct {
@@ -225,6 +245,8 @@ type (
 		// Care and Return are as in Service. Summary and Details tell them too.
 		Care   *Care   `json:"care,omitempty"`
 		Return *Return `json:"return,omitempty"`
+		// Autoscale is set for an app or pod that has it. Summary tells its Why too.
+		Autoscale *AutoscaleStatus `json:"autoscale,omitempty"`
 	}
 	// WhyLog is the end of the log of a task that has failed or is unhealthy.
 	WhyLog struct {

@@ -236,7 +236,8 @@ func (t *tables) reindexApp(before, after *AppRow) {
 	case before.App == after.App:
 		return
 	}
-	t.countBestEffort(before, after)
+	t.priorities.add(before, -1)
+	t.priorities.add(after, 1)
 	t.vips.reindexUser(before, after)
 	t.overlay.countApp(before, after)
 	if after != nil {
@@ -370,7 +371,7 @@ func (x *txn) changeApp(row *AppRow, app *dcos.App, config dcos.Version, from or
 		next.Return = nil
 	}
 	if compareApps(before, app) == configDiffers {
-		next.Backoff, next.Return, next.Size = BackoffRow{}, nil, dcos.Size{}
+		next.Backoff, next.Return = BackoffRow{}, nil
 		if config != 0 {
 			app.LastConfigChange = config
 		}
@@ -385,8 +386,7 @@ func (x *txn) changeApp(row *AppRow, app *dcos.App, config dcos.Version, from or
 	}
 	item := x.deploy(app, before.Version, from, action)
 	x.putVersion(app)
-	x.setAppRow(row, &next)
-	x.followSize(before, &next)
+	x.redefine(row, &next)
 	return item
 }
 

@@ -16,6 +16,7 @@ func RenderPod(a *dcos.App) client.Pod {
 		Containers: make([]client.PodContainer, len(a.Pod.Containers)), Volumes: make([]client.PodVolume, len(a.Pod.Volumes)),
 		Networks: renderNetworks(a), Fence: renderFence(a.Fence), Routes: renderRoutes(a), Aliases: a.Aliases,
 		Dependencies:      renderDependencies(a.Dependencies),
+		Autoscale:         RenderAutoscale(a.Autoscale),
 		ExecutorResources: renderAmounts(a.Pod.Executor),
 		Scaling:           client.PodScaling{Kind: "fixed", Instances: int(a.Instances)},
 		Scheduling: client.PodScheduling{
@@ -27,6 +28,7 @@ func RenderPod(a *dcos.App) client.Pod {
 			KillSelection: renderKillSelection(a.KillSelection), UnreachableStrategy: renderUnreachable(a.Unreachable),
 		},
 	}
+	out.Priority, out.Rightsize = RenderPriority(a.Priority), string(a.Rightsize)
 	out.Secrets, out.Environment = renderSecrets(a.Secrets), renderEnv(a.Env, a.SecretEnv)
 	for _, c := range a.Constraints {
 		out.Scheduling.Placement.Constraints = append(out.Scheduling.Placement.Constraints,

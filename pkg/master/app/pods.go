@@ -33,7 +33,10 @@ var podFields = fields{handlers: map[string]handler{
 	"executorResources":   (*draft).executorResources,
 	"role":                (*draft).role,
 	"fence":               (*draft).fence,
+	"priority":            (*draft).priority,
+	"rightsize":           (*draft).rightsize,
 	"dependencies":        func(*draft, string, any) {}, // see settleDependencies
+	"autoscale":           (*draft).autoscale,
 	"aliases":             (*draft).aliases,
 	"routes":              (*draft).routes,
 	"legacySharedCgroups": idle("each container has limits of its own"),
@@ -60,6 +63,7 @@ func (r *Reading) ParsePod(doc []byte) (dcos.App, error) {
 		d.settleUpgrade()
 		d.settleFence()
 		d.settleResidency()
+		d.settlePriority()
 		d.checkPod()
 	}
 	if d.err() == nil {
