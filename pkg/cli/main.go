@@ -249,6 +249,7 @@ func apiCommands(e *Env) []*cobra.Command {
 		marathonCommand(e), packageCommand(e), taskCommand(e), serviceCommand(e), jobCommand(e), runCommand(e), frameworkCommand(e), sparkCommand(e), vipCommand(e), certificateCommand(e), secretCommand(e),
 		reportCommand(e), priceCommand(e),
 		statusCommand(e), withAtFlag(whyCommand(e)), nodeCommand(e), volumeCommand(e), networkCommand(e), routeCommand(e), edgeGroupCommand(e), eventsCommand(e), topCommand(e),
+		rightsizeCommand(e),
 		clusterCommand(e), authCommand(e), tokenCommand(e), userCommand(e), roleCommand(e), quotaCommand(e), upgradeCommand(e), doctorCommand(e), gossipCommand(e),
 	}
 }

@@ -82,6 +82,9 @@ func printWhy(e *Env, why client.Why) {
 			line("    %s", r)
 		}
 	}
+	for _, s := range why.Size {
+		line("Size: %s", s)
+	}
 	if f := why.LastError; f != nil && !strings.Contains(said.String(), printable(f.Message)) {
 		line("Last failure, at %s on %s: %s", f.Timestamp, f.Host, f.Message)
 	}

@@ -240,6 +240,8 @@ type (
 		Kind string `json:"kind,omitempty"`
 		// Traffic says what keeps requests from the app, and which tasks wait for their clients.
 		Traffic []string `json:"traffic,omitempty"`
+		// Size explains what a right-sized app reserves, and warns any app that asks for too little.
+		Size []string `json:"size,omitempty"`
 		// Log is set for users who may read logs, if a task that fails has written something.
 		Log *WhyLog `json:"log,omitempty"`
 		// Care and Return are as in Service. Summary and Details tell them too.

@@ -47,6 +47,7 @@ type master struct {
 	frameworks *framework.Server
 	history    *history.History // nil if no history is kept
 	trend      *useHistory
+	sizes      *sizes
 	growth     growth
 	scaling    *scaling
 	lostWrites string // names acknowledged writes that are known to be lost, for the status
@@ -142,6 +143,7 @@ func (m *master) close() {
 func (m *master) parts() ([]part, error) {
 	lead := leadership{m.raft, m.files.id}
 	m.trend = newUseHistory(m)
+	m.sizes = newSizes(m)
 	m.sched = scheduler.NewScheduler(m.raft, m.raft, lead, m.log)
 	m.frameworks = m.newFrameworks(lead)
 	m.sched.OnDemand(m.frameworks.Want)
@@ -175,6 +177,7 @@ func (m *master) parts() ([]part, error) {
 	all := []part{
 		{"history", m.runHistory},
 		{"history of use", m.trend.run},
+		{"history of sizes", m.sizes.run},
 		{"raft", m.runRaft},
 		{"peer port", m.listener.Run},
 		{"raft connections", m.serveRaft},

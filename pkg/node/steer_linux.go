@@ -30,12 +30,13 @@ type steering struct {
 
 // steerings returns all that the leader decides from figures.
 func (m *master) steerings() []steering {
-	return []steering{m.scaling.steering(), m.growth.steering()}
+	return []steering{m.sizes.sizing(), m.sizes.lending(), m.scaling.steering(), m.growth.steering()}
 }
 
 // used passes on what an agent reports.
 func (m *master) used(e dispatch.Used) {
 	m.trend.used(e)
+	m.sizes.used(e)
 	m.growth.used(m.raft.View(), e)
 	m.scaling.used(e)
 }

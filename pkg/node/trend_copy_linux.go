@@ -93,30 +93,34 @@ func (u *useHistory) load() {
 
 // save writes the history to its file, if the disk has room.
 func (u *useHistory) save() {
-	const most = 256 << 20
-	room, err := journal.HasRoom(u.m.files.log, most, uint64(u.m.c.DiskReserveMB)<<20)
+	err := u.m.saveIfRoom(u.file(), 256<<20, func(w io.Writer) error {
+		b := bufio.NewWriterSize(w, 64<<10)
+		return errors.Join(u.write(b, time.Time{}), b.Flush())
+	})
+	u.troubled = u.m.warnOnce(u.troubled, "the history of use cannot be saved: a restart of all masters would lose the newest part", err)
+}
+
+// saveIfRoom replaces a file, if the disk has room for most bytes.
+func (m *master) saveIfRoom(file string, most uint64, write func(io.Writer) error) error {
+	room, err := journal.HasRoom(m.files.log, most, uint64(m.c.DiskReserveMB)<<20)
 	if err == nil && !room {
 		err = errors.New("the disk is almost full")
 	}
-	if err == nil {
-		err = journal.Replace(u.file(), func(w io.Writer) error {
-			b := bufio.NewWriterSize(w, 64<<10)
-			return errors.Join(u.write(b, time.Time{}), b.Flush())
-		})
+	if err != nil {
+		return err
 	}
-	u.tell("the history of use cannot be saved: a restart of all masters would lose the newest part", err)
+	return journal.Replace(file, write)
 }
 
-// tell logs a trouble once for as long as it lasts.
-func (u *useHistory) tell(what string, err error) {
-	text := ""
-	if err != nil {
-		text = what + err.Error()
+// warnOnce logs a trouble once for as long as it lasts. last is what it returned before.
+func (m *master) warnOnce(last, what string, err error) string {
+	if err == nil {
+		return ""
 	}
-	if text != "" && text != u.troubled {
-		u.m.log.Warn(what, "err", err)
+	if what+err.Error() != last {
+		m.log.Warn(what, "err", err)
 	}
-	u.troubled = text
+	return what + err.Error()
 }
 
 // follow copies what the leader has recorded since the last copy.
@@ -146,45 +150,58 @@ func (u *useHistory) copyFromAll(ctx context.Context, since time.Time) {
 // copyFrom merges the history of another master since a time. It returns dcos.ErrNotFound
 // if that master keeps none, because it has an earlier version.
 func (u *useHistory) copyFrom(ctx context.Context, id dcos.MasterID, since time.Time) error {
-	ctx, cancel := context.WithTimeout(ctx, copyTimeout)
-	defer cancel()
 	// A clock that was ahead must not keep this master from asking.
 	from := max(0, min(since.Unix(), time.Now().Unix()-int64(usage.Hour.Step().Seconds())))
-	r, err := http.NewRequestWithContext(ctx, http.MethodPost, useRoute+"?since="+strconv.FormatInt(from, 10), nil)
+	return u.m.copyOf(ctx, id, useRoute+"?since="+strconv.FormatInt(from, 10), func(answer *http.Response) error { return u.merge(answer.Body) })
+}
+
+// copyOf reads the answer of another master to a copyRoute. It returns dcos.ErrNotFound if
+// that master does not have the route.
+func (m *master) copyOf(ctx context.Context, id dcos.MasterID, url string, read func(*http.Response) error) error {
+	ctx, cancel := context.WithTimeout(ctx, copyTimeout)
+	defer cancel()
+	r, err := http.NewRequestWithContext(ctx, http.MethodPost, url, nil)
 	if err != nil {
 		return fmt.Errorf("copy the history of use: %w", err)
 	}
-	answer, err := u.m.masterPeer(id).RoundTrip(r)
+	answer, err := m.masterPeer(id).RoundTrip(r)
 	if err != nil {
 		return fmt.Errorf("copy the history of use: %w: %w", dcos.ErrUnavailable, err)
 	}
 	defer answer.Body.Close()
 	switch answer.StatusCode {
 	case http.StatusOK:
-		return u.merge(answer.Body)
+		return read(answer)
 	case http.StatusNotFound:
 		return fmt.Errorf("copy the history of use: %w", dcos.ErrNotFound)
 	}
 	return fmt.Errorf("copy the history of use: %w: the other master answered %d", dcos.ErrUnavailable, answer.StatusCode)
 }
 
-// routes returns the route for other masters. It is a POST because it needs the permission
-// to write, as everything between masters does.
+// routes returns the route for other masters.
 func (u *useHistory) routes() api.Dialect {
-	return api.Dialect{Name: "history of use", WriteError: api.WriteProblem, Routes: []api.Route{{
-		Method: http.MethodPost, Pattern: useRoute, Access: api.Permitted, Stream: true,
+	return u.m.copyRoute("history of use", useRoute, func(w http.ResponseWriter, r *http.Request) error {
+		since, err := strconv.ParseInt(r.URL.Query().Get("since"), 10, 64)
+		if err != nil {
+			return fmt.Errorf("%w: since: expected a time in Unix seconds", dcos.ErrInvalid)
+		}
+		_ = u.write(w, time.Unix(since, 0)) // fails only if the other master is gone; it sees that the end is missing
+		return nil
+	})
+}
+
+// copyRoute returns a route by which other masters copy a history. It is a POST because it
+// needs the permission to write, as everything between masters does.
+func (m *master) copyRoute(what, pattern string, serve api.Handler) api.Dialect {
+	return api.Dialect{Name: what, WriteError: api.WriteProblem, Routes: []api.Route{{
+		Method: http.MethodPost, Pattern: pattern, Access: api.Permitted, Stream: true,
 		Need: auth.Permission{Path: "/cluster/masters", Action: auth.ActionWrite},
-		Handler: api.Handle(u.m.log, api.WriteProblem, func(w http.ResponseWriter, r *http.Request) error {
+		Handler: api.Handle(m.log, api.WriteProblem, func(w http.ResponseWriter, r *http.Request) error {
 			if api.PrincipalOf(r.Context()).Kind != auth.KindNode {
-				return fmt.Errorf("%w: only masters may copy the history of use", dcos.ErrDenied)
-			}
-			since, err := strconv.ParseInt(r.URL.Query().Get("since"), 10, 64)
-			if err != nil {
-				return fmt.Errorf("%w: since: expected a time in Unix seconds", dcos.ErrInvalid)
+				return fmt.Errorf("%w: only masters may copy the %s", dcos.ErrDenied, what)
 			}
 			w.Header().Set("Content-Type", "application/octet-stream")
-			_ = u.write(w, time.Unix(since, 0)) // fails only if the other master is gone; it sees that the end is missing
-			return nil
+			return serve(w, r)
 		}),
 	}}}
 }

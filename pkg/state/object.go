@@ -49,6 +49,7 @@ var objects = []object{
 	operationObject,
 	acceptObject,
 	groupObject,
+	groupRightsizeObject,
 	groupDeploymentObject,
 	groupActionObject,
 	groupLockObject,

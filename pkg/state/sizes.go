@@ -56,18 +56,22 @@ func (r *AppRow) Booking(def *dcos.App) dcos.Booking {
 	return def.Booking(r.Size)
 }
 
-// RightsizeOf returns the setting that holds for an app: off, cpu or all. from is the role
-// whose setting it is, if any. It is off for apps that are not Sizable.
-func (v View) RightsizeOf(a *dcos.App) (mode dcos.Rightsize, from dcos.RoleID) {
+// RightsizeOf returns the setting that holds for an app: off, cpu or all. That is its own, or
+// that of the nearest group, or of the nearest role. setBy is the id of that app or group,
+// "role NAME", or "" if there is none. It is off for apps that are not Sizable.
+func (v View) RightsizeOf(a *dcos.App) (mode dcos.Rightsize, setBy string) {
 	if !a.Sizable() {
 		return dcos.RightsizeOff, ""
 	}
 	if a.Rightsize != dcos.RightsizeUnset {
-		return a.Rightsize, ""
+		return a.Rightsize, string(a.ID)
+	}
+	if g, ok := v.t.groupRightsize(a.ID); ok {
+		return g.Rightsize, string(g.Group)
 	}
 	for r := range withAncestors(a.EffectiveRole()) {
 		if info, ok := v.Role(r); ok && info.Rightsize != dcos.RightsizeUnset {
-			return info.Rightsize, r
+			return info.Rightsize, "role " + string(r)
 		}
 	}
 	return dcos.RightsizeOff, ""
@@ -250,16 +254,12 @@ func (x *txn) changeRoleRightsize(role dcos.RoleID, to dcos.Rightsize) {
 		return
 	}
 	var rows []*AppRow
-	var was []dcos.Rightsize
 	for row := range x.t.apps.All() {
 		if role.Covers(row.App.EffectiveRole()) {
-			rows, was = append(rows, row), append(was, x.t.rightsize(row.App))
+			rows = append(rows, row)
 		}
 	}
 	next := *old
 	next.Rightsize = to
-	roleRows.put(x, &next)
-	for i, row := range rows {
-		x.followSetting(row, was[i])
-	}
+	x.changeSetting(rows, func() { roleRows.put(x, &next) })
 }

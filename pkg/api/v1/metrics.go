@@ -137,6 +137,7 @@ func (s *server) metrics(w http.ResponseWriter, r *http.Request) error {
 		x.add("dcos_app_allocated_memory_bytes", "Memory that the app's tasks reserve.", useTotal(total).Mem, who)
 		p, _ := s.UseHistory.Newest(usage.Key{Of: usage.App, ID: string(row.App.ID)})
 		x.use("dcos_app_", p, who)
+		s.sizeMetrics(x, v, row, who)
 	}
 	jobMetrics(x, v)
 	s.trafficMetrics(x, v)

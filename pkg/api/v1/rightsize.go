@@ -161,7 +161,9 @@ func (s *server) adviceFor(v state.View, scope sizeScope) client.Rightsizing {
 	return out
 }
 
-func clientSize(s dcos.Size) client.Size { return client.Size{CPUs: s.CPUs.Float(), Mem: s.Mem.Float()} }
+func clientSize(s dcos.Size) client.Size {
+	return client.Size{CPUs: s.CPUs.Float(), Mem: s.Mem.Float()}
+}
 
 func readSizeMode(r *http.Request) (dcos.Rightsize, error) {
 	var in client.SizeMode

@@ -21,6 +21,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/framework"
+	"github.com/dcos-go/dcos/pkg/master/size"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -46,6 +47,8 @@ type Config struct {
 	// UseHistory is the history of use, which the leader answers from. nil means that
 	// nothing is known.
 	UseHistory UseHistory
+	// Sizes gives advice on reservations. nil means that no app has a history.
+	Sizes Sizes
 	// ClosedPorts returns the nodes whose agents this master cannot connect to. nil
 	// means none.
 	ClosedPorts func() []dcos.NodeID
@@ -104,6 +107,9 @@ func Routes(c Config) api.Dialect {
 	if c.UseHistory == nil {
 		c.UseHistory = noHistory{c.State.Time}
 	}
+	if c.Sizes == nil {
+		c.Sizes = size.New()
+	}
 	if c.ClosedPorts == nil {
 		c.ClosedPorts = func() []dcos.NodeID { return nil }
 	}
@@ -147,6 +153,7 @@ func Routes(c Config) api.Dialect {
 	s.addNetworks(add)
 	s.addJobs(add)
 	s.addGroups(add)
+	s.addRightsizing(add)
 	s.addReport(add)
 	s.addFrameworks(add)
 	s.applyRoutes(add)

@@ -32,6 +32,9 @@ func (s *server) why(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	why.Traffic = append(whyVIPs(v, id), s.whyTraffic(s.edgeFacts(v, api.AsksForPast(r)), id)...)
+	if !api.AsksForPast(r) {
+		why.Size = s.whySize(v, id)
+	}
 	explainNamesake(v, id, &why)
 	why.Log = s.lastWords(r, v, failingTask(v, id, s.State.Time()))
 	api.WriteJSON(w, http.StatusOK, why)

@@ -65,7 +65,7 @@ type app struct {
 	// heir means that the app had a size before this history began.
 	heir bool
 
-	config  dcos.Version // the last configuration that is known to run program
+	config  dcos.Version  // the last configuration that is known to run program
 	heard   dcos.Time     // when the last figures came
 	size    dcos.Size     // in the state
 	sizedAt time.Duration // how long the history was when that size was first seen
