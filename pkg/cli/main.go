@@ -251,5 +251,6 @@ func apiCommands(e *Env) []*cobra.Command {
 		statusCommand(e), withAtFlag(whyCommand(e)), nodeCommand(e), volumeCommand(e), networkCommand(e), routeCommand(e), edgeGroupCommand(e), eventsCommand(e), topCommand(e),
 		rightsizeCommand(e),
 		clusterCommand(e), authCommand(e), tokenCommand(e), userCommand(e), roleCommand(e), quotaCommand(e), upgradeCommand(e), doctorCommand(e), gossipCommand(e),
+		replayCommand(e),
 	}
 }

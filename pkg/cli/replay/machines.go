@@ -116,9 +116,12 @@ func (c *cluster) fits(need resource.Set) bool {
 }
 
 // rebalance carries out the planner's plans until it finds no move, and returns the number of moves.
+// Each plan has one empty machine as room to work in.
 func (c *cluster) rebalance(o rebalance.Options) (moves int) {
+	defer c.shrink()
 	o.MaxMoves = state.MaxMoves
 	for range maxPlans {
+		c.grow(1)
 		if c.settle(); c.err != nil {
 			break
 		}

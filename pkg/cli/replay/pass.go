@@ -152,18 +152,10 @@ func (s *pass) report(interval int) {
 // relieved, and once an hour machines are emptied. It returns the number of moves.
 func (s *pass) follow(interval int) (moves int) {
 	s.report(interval)
-	relieve := rebalance.Options{Relieve: true}
 	if s.overcommitted() {
-		moves += s.rebalance(relieve)
+		moves += s.rebalance(rebalance.Options{Relieve: true})
 	}
-	for s.overcommitted() {
-		s.grow(1)
-		more := s.rebalance(relieve)
-		if moves += more; more == 0 {
-			break
-		}
-	}
-	if s.shrink(); time.Duration(interval+1)*trace.Interval%time.Hour == 0 {
+	if time.Duration(interval+1)*trace.Interval%time.Hour == 0 {
 		moves += s.rebalance(rebalance.Options{Pack: true})
 	}
 	s.judge.look(s.view)

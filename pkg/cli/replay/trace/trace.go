@@ -8,6 +8,7 @@ package trace
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/input"
@@ -105,9 +106,15 @@ func Read(name string, file []byte) (*Trace, error) {
 
 // readerOf tells the formats apart by the columns that only they have.
 func readerOf(s *input.Sheet) func(*input.Sheet) (*Trace, error) {
+	const topRows = 20
+	top := make(map[string]bool)
+	for _, r := range s.Rows[:min(len(s.Rows), topRows)] {
+		for _, cell := range r.Cells {
+			top[input.Heading(cell)] = true
+		}
+	}
 	has := func(c input.Column) bool {
-		_, _, err := s.Columns(c)
-		return err == nil
+		return slices.ContainsFunc(c.Names, func(name string) bool { return top[input.Heading(name)] })
 	}
 	switch {
 	case has(column("mem_kib")):
