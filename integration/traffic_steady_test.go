@@ -114,18 +114,21 @@ func (s *storefront) load(t *testing.T) *steadyLoad {
 	for i := range posters {
 		clients.Go(func() {
 			for n := 0; t.Context().Err() == nil; n++ {
-				task, err := s.post(t.Context(), fmt.Sprintf("order %d of client %d", n, i))
-				l.mu.Lock()
-				if err == nil {
-					l.answered, l.tasks[task] = l.answered+1, true
-				} else if len(l.failures) < 100 {
-					l.failures = append(l.failures, fmt.Sprintf("%s %v", time.Now().Format("15:04:05.000"), err))
-				}
-				l.mu.Unlock()
+				l.note(s.post(t.Context(), fmt.Sprintf("order %d of client %d", n, i)))
 			}
 		})
 	}
 	return l
+}
+
+func (l *steadyLoad) note(task string, err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if err == nil {
+		l.answered, l.tasks[task] = l.answered+1, true
+	} else if len(l.failures) < 100 {
+		l.failures = append(l.failures, fmt.Sprintf("%s %v", time.Now().Format("15:04:05.000"), err))
+	}
 }
 
 // goesOn waits for more answers, and returns the failures since the last call.
