@@ -35,6 +35,7 @@ func (s *server) why(w http.ResponseWriter, r *http.Request) error {
 	if !api.AsksForPast(r) {
 		why.Size = s.whySize(v, id)
 	}
+	why.Details = append(why.Details, s.whyNoGrowth(r, v, id)...)
 	explainNamesake(v, id, &why)
 	why.Log = s.lastWords(r, v, failingTask(v, id, s.State.Time()))
 	api.WriteJSON(w, http.StatusOK, why)
