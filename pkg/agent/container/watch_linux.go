@@ -7,10 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/opencontainers/cgroups"
-
 	"github.com/dcos-go/dcos/pkg/agent/guard"
-	"github.com/dcos-go/dcos/pkg/agent/sandbox"
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
 
@@ -32,6 +29,8 @@ type Watch struct {
 	// The agent's control group and those in it that hold no guaranteed tasks.
 	all, shims, idle watched
 	root             string // the memory controller's topmost group
+	// ownKills counts the OOM kills of tasks that are to blame for them, which is costly to find out.
+	ownKills map[dcos.TaskID]int64
 
 	at                     time.Time // when the counters below were read
 	gone                   int       // as in idleGroup
@@ -144,7 +143,7 @@ func (w *Watch) machine() guard.Machine {
 // tasks reads every best-effort task.
 func (w *Watch) tasks() map[dcos.TaskID]guard.Held {
 	entries, _ := os.ReadDir(w.idle.memory) // there may be none
-	out := make(map[dcos.TaskID]guard.Held)
+	out, ownKills := make(map[dcos.TaskID]guard.Held), make(map[dcos.TaskID]int64)
 	for _, e := range entries {
 		if !e.IsDir() {
 			continue
@@ -154,64 +153,14 @@ func (w *Watch) tasks() map[dcos.TaskID]guard.Held {
 			continue // it was just removed
 		}
 		dir := filepath.Join(w.idle.memory, e.Name())
-		out[rec.Task] = guard.Held{Mem: w.held(dir), Crowded: w.r.crowded(dir, rec.Kind == dcos.KindPod)}
-	}
-	return out
-}
-
-// Crowded reports whether the kernel has killed a process of a best-effort task, or of its
-// pod, for want of memory although it was within its own limits. It may be called until Remove.
-func (r *Runtime) Crowded(id dcos.TaskID) bool {
-	name := sandbox.RelPath(id.Row())
-	if !r.caps.Memory || !r.bestEffort(name) {
-		return false
-	}
-	m, err := r.group(name, &cgroups.Resources{SkipDevices: true})
-	return err == nil && r.crowded(r.dirOf(m, "memory"), id != id.Row())
-}
-
-// crowded is Crowded for the directory of a task's memory controller.
-func (r *Runtime) crowded(dir string, pod bool) bool {
-	if r.caps.CgroupVersion == 2 {
-		events, _ := os.ReadFile(dir + "/memory.events") // they include those of the groups within
-		return field(events, "oom_kill ") > 0 && field(events, "oom ") == 0
-	}
-	dirs := []string{dir}
-	if pod {
-		below, _ := sandbox.Containers(dir) // it may be gone
-		dirs = append(dirs, below...)
-	}
-	kills := int64(0)
-	for _, d := range dirs {
-		control, _ := os.ReadFile(d + "/memory.oom_control")
-		kills += field(control, "oom_kill ")
-	}
-	return kills > 0 && !blamed(dirs)
-}
-
-// blamed reports whether one of some groups of cgroup version 1, in which there was an OOM
-// kill, ran into its own limit. That version does not count such events. A group that never
-// came near its limit is clear. One that did may only have cached files, so the kernel's log
-// decides, as far as it knows.
-func blamed(dirs []string) bool {
-	const near = 2 << 20
-	full := false
-	for _, d := range dirs {
-		limit, _ := readNumber(d + "/memory.limit_in_bytes")
-		peak, _ := readNumber(d + "/memory.max_usage_in_bytes")
-		withSwap, _ := readNumber(d + "/memory.memsw.max_usage_in_bytes")
-		full = full || max(peak, withSwap) > limit-near
-	}
-	if !full {
-		return false
-	}
-	log := kernelLog()
-	_, task, _ := strings.Cut(dirs[0], "/"+idleName+"/")
-	for _, d := range dirs {
-		_, name, _ := strings.Cut(d, "/"+idleName+"/")
-		if k, ok := lastKill(log, "/"+idleName+"/"+name); ok {
-			return strings.Contains(k.limitOf, "/"+idleName+"/"+task)
+		held := guard.Held{Mem: w.held(dir)}
+		if kills, groups := w.r.oomKills(dir, rec.Kind == dcos.KindPod); kills > 0 {
+			if held.Crowded = kills != w.ownKills[rec.Task] && !w.r.blamed(groups); !held.Crowded {
+				ownKills[rec.Task] = kills
+			}
 		}
+		out[rec.Task] = held
 	}
-	return true
+	w.ownKills = ownKills
+	return out
 }
