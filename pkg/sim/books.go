@@ -82,6 +82,7 @@ func (c *checker) book(before, after *dcos.Task) {
 		c.allocated(after)
 	default:
 		c.released(before)
+		c.checkEviction(before, after)
 	}
 }
 

@@ -115,6 +115,7 @@ func expected() []string {
 		agent.Send{},
 		agent.Probe{},
 		agent.ReadUsage{},
+		agent.Look{},
 		agent.SetTimer{},
 		agent.Note{},
 		state.InitCluster{},

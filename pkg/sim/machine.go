@@ -75,7 +75,7 @@ func (m *machine) addr() string {
 
 func (m *machine) config() agent.Config {
 	return agent.Config{
-		Cluster: cluster, Seed: uint64(m.number), Start: uint64(m.w.now), KeepPerApp: 3, KeepFor: 5 * time.Minute, Lease: m.leased(),
+		Cluster: cluster, Seed: uint64(m.number), Start: uint64(m.w.now), KeepPerApp: 3, KeepFor: 5 * time.Minute, Lease: m.leased(), LendWindow: m.lendWindow(),
 		Node: dcos.Node{
 			ID: m.id, Hostname: m.addr(), Addr: m.addr(), IP: fmt.Sprintf("10.0.0.%d", m.number+1), Boot: fmt.Sprintf("boot-%s-%d", m.addr(), m.boot),
 			Zone: fmt.Sprintf("zone-%d", m.number%2), Isolation: dcos.IsolationContainer,
@@ -224,6 +224,8 @@ func (m *machine) carryOut(effects []agent.Effect) {
 			m.after(d, "probed", func() { m.step(agent.Probed{Link: f.Link, ID: f.ID, Alive: alive}) })
 		case agent.ReadUsage:
 			m.after(time.Millisecond, "usage", func() { m.step(agent.UsageRead{}) })
+		case agent.Look:
+			m.after(time.Millisecond, "look", m.look)
 		case agent.ResendNames: // its tasks ask for no names
 		case agent.BeginTables:
 			m.beginTables()

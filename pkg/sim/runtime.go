@@ -35,6 +35,7 @@ type container struct {
 	stopping bool
 	lease    time.Time // of a fenced task, by its machine's clock
 	cpus     resource.Scalar
+	borrows  int64  // see borrowedBy
 	file     []byte // see fileSecret
 	rotated  string // the value of rotatedVariable
 }
@@ -326,7 +327,7 @@ func (r *containers) start(s dcos.Spec) error {
 			return fmt.Errorf("%w: its pod has ended", dcos.ErrUnavailable)
 		}
 	}
-	c := &container{id: s.Task, alive: true, fenced: !s.Lease.IsZero(), lease: s.Lease, cpus: s.Limits.CPUs, file: secretFileOf(s.Files), rotated: s.SecretEnv[rotatedVariable]}
+	c := &container{id: s.Task, alive: true, fenced: !s.Lease.IsZero(), lease: s.Lease, cpus: s.Limits.CPUs, borrows: borrowedBy(s), file: secretFileOf(s.Files), rotated: s.SecretEnv[rotatedVariable]}
 	if c.fenced && !r.m.clock.mono().Before(c.lease) {
 		w.count("start after its lease")
 		return fmt.Errorf("%w: its lease has expired", dcos.ErrUnavailable)

@@ -16,7 +16,7 @@ func TestEfficiencyTheLedgerHoldsWhileSizesAndIdleFiguresChange(t *testing.T) {
 			counts[name] += n
 		}
 	}
-	for _, name := range []string{"task booked anew", "task borrows", "task gets room for a burst"} {
+	for _, name := range []string{"task booked anew", "task borrows", "task evicted by its agent", "task gets room for a burst"} {
 		if counts[name] == 0 {
 			t.Errorf("%q has never happened", name)
 		}
