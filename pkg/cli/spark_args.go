@@ -21,7 +21,7 @@ import (
 
 // sparkArgs is a command line of spark-submit, to which a few flags are added.
 type sparkArgs struct {
-	class, name, image           string
+	class, name, image, priority string
 	conf, env                    []string
 	jars, pyFiles, files         []string
 	workers, cores, driverCores  int
@@ -40,6 +40,7 @@ func (a *sparkArgs) flags(f *pflag.FlagSet) {
 	f.IntVar(&a.workers, "workers", 0, "number of workers, each on a machine of its own")
 	f.Float64Var(&a.cpus, "cpus", 0, "CPUs per worker")
 	f.StringVar(&a.mem, "mem", "", "memory per worker, such as 4g")
+	f.StringVar(&a.priority, "priority", "", "of the workers: normal, or best-effort to run them in what other tasks leave idle")
 	f.StringVar(&a.driverMem, "driver-memory", "", "Java's heap in the driver, such as 1g")
 	f.StringVar(&a.executorMem, "executor-memory", "", "Java's heap in each worker, in place of --mem")
 	f.IntVar(&a.totalCores, "total-executor-cores", 0, "cores of all workers together, in place of --workers")
@@ -284,6 +285,13 @@ func (a *sparkArgs) driver() (map[string]any, error) {
 
 func (a *sparkArgs) workerOptions(base map[string]any) (map[string]any, error) {
 	out := map[string]any{}
+	switch a.priority {
+	case "":
+	case "normal", "best-effort":
+		out["priority"] = a.priority
+	default:
+		return nil, usagef("--priority: got %.40q, expected normal or best-effort", a.priority)
+	}
 	cpus := a.cpus
 	if cpus == 0 {
 		cpus = float64(a.cores)

@@ -156,6 +156,8 @@ func checksOf(a *dcos.App, h dcos.Health, container int) (out dcos.CheckResult) 
 func processEnded(k *dcos.Task, m *dcos.FrameworkTask, state dcos.TaskState) dcos.TaskUpdate {
 	u := dcos.TaskUpdate{State: dcos.MesosFailed, Source: dcos.SourceExecutor, Reason: k.Reason, Message: k.Message}
 	switch {
+	case state == dcos.TaskKilled && k.Reason.Preempts():
+		return preemptedUpdate(k)
 	case state == dcos.TaskFinished:
 		u.State, u.Reason = dcos.MesosFinished, ""
 		if m.Kind == dcos.ExecutorDefault { // the pod's message is about another container
@@ -178,6 +180,9 @@ func processEnded(k *dcos.Task, m *dcos.FrameworkTask, state dcos.TaskState) dco
 
 // executorEnded returns the last update of a task that its custom executor has left behind.
 func executorEnded(k *dcos.Task, m *dcos.FrameworkTask) dcos.TaskUpdate {
+	if k.Preempted() {
+		return preemptedUpdate(k)
+	}
 	u := dcos.TaskUpdate{State: dcos.MesosFailed, Source: dcos.SourceAgent, Reason: k.Reason, Message: shorten("its executor has ended: "+k.Message, dcos.MaxMessage)}
 	if k.Reason == "" || k.Reason == dcos.ReasonCommand || k.Reason == dcos.ReasonKilled {
 		u.Reason = dcos.ReasonExitUnknown
@@ -188,11 +193,18 @@ func executorEnded(k *dcos.Task, m *dcos.FrameworkTask) dcos.TaskUpdate {
 	return u
 }
 
+// preemptedUpdate returns the last update of a task whose revocable resources were taken back.
+func preemptedUpdate(k *dcos.Task) dcos.TaskUpdate {
+	return dcos.TaskUpdate{State: dcos.MesosGone, Source: dcos.SourceAgent, Reason: dcos.ReasonEvicted, Message: k.Message}
+}
+
 // lostUpdate returns the last update of a task whose container is lost. Only
 // TASK_GONE_BY_OPERATOR ends a task that may still run somewhere.
 func lostUpdate(k *dcos.Task, m *dcos.FrameworkTask) dcos.TaskUpdate {
 	u := dcos.TaskUpdate{State: dcos.MesosGone, Reason: k.Reason, Message: k.Message}
 	switch {
+	case k.Preempted():
+		return preemptedUpdate(k)
 	case k.Reason == dcos.ReasonAgentLost:
 		u.State, u.Reason = dcos.MesosGoneByOperator, dcos.ReasonAgentRemoved
 	case k.Reason == dcos.ReasonAgentRemoved:

@@ -43,6 +43,9 @@ func (x *txn) launch(l *launching) error {
 	for i := range l.Tasks {
 		l.charged = append(l.charged, l.Tasks[i].Resources...)
 	}
+	if err := l.checkRevocable(); err != nil {
+		return err
+	}
 	if l.running != nil && l.App.Framework.Kind == dcos.ExecutorCustom {
 		return x.joinExecutor(l)
 	}
@@ -83,6 +86,19 @@ func (l *launching) check() error {
 		return dcos.CheckPortions(of.Resources)
 	}
 	return cmp.Or(dcos.CheckMesosID("executor", string(of.Executor)), dcos.CheckPortions(of.Resources))
+}
+
+// checkRevocable returns dcos.ErrInvalid if a container would be best-effort in part.
+func (l *launching) checkRevocable() error {
+	all := l.charged
+	switch {
+	case l.running == nil:
+	case l.running.BestEffort():
+		all = append(slices.Clip(all), dcos.Portion{Revocable: true})
+	case dcos.Revocable(all):
+		return fmt.Errorf("%w: executor %s runs without revocable resources, so its tasks can have none: take another id", dcos.ErrInvalid, l.App.Framework.Executor)
+	}
+	return dcos.CheckRevocable(all)
 }
 
 // checkNewTasks returns an error if the framework cannot have the tasks, and reports whether
@@ -158,6 +174,7 @@ func (x *txn) startContainer(l *launching) error {
 	row := &AppRow{App: a, Incarnation: x.t.index, NextOrdinal: 1}
 	k := x.newTask(row, a, dcos.NewTaskID(a.ID, row.Incarnation, 0, 1), 0, 1)
 	k.State, k.Node, k.Epoch, k.PlacedAt, k.Need = dcos.TaskPlaced, l.node.ID, dcos.Epoch(x.t.index), x.t.time, resource.Set{}
+	k.Book(dcos.Booking{BestEffort: a.BestEffort()})
 	x.t.draw(k, l.charged, 1)
 	if l.running != nil {
 		k.Hold = holdOf(k)
@@ -188,6 +205,9 @@ func (x *txn) containerApp(l *launching) *dcos.App {
 	}
 	a.Version, a.LastScaling, a.LastConfigChange = x.t.time, x.t.time, x.t.time
 	a.Framework, a.Instances, a.Once, a.Role, a.Unreachable, a.Routes = &of, 1, true, "", dcos.Unreachable{}, nil
+	if a.Priority = dcos.PriorityNormal; dcos.Revocable(l.charged) || l.running != nil && l.running.BestEffort() {
+		a.Priority = dcos.PriorityBestEffort
+	}
 	if l.accept.Role != dcos.DefaultRole {
 		a.Role = l.accept.Role
 	}

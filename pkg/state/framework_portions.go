@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -97,8 +98,12 @@ func (t *tables) checkPortions(n *dcos.Node, role dcos.RoleID, portions []dcos.P
 	}
 	var all resource.Set
 	var sums []dcos.Portion // one for each stack
+	var borrowed resource.Set
 	for _, p := range portions {
-		if p.Volume != nil {
+		if p.Revocable {
+			borrowed = borrowed.Plus(p.Resources)
+		}
+		if p.Volume != nil || p.Revocable {
 			continue
 		}
 		if all.Ports.Overlaps(p.Resources.Ports) {
@@ -125,7 +130,7 @@ func (t *tables) checkPortions(n *dcos.Node, role dcos.RoleID, portions []dcos.P
 	if kind, lacks := all.Amounts().Lacking(n.Total); lacks { // the node has become smaller than its reservations
 		return fmt.Errorf("%w: node %s has too little %s left", dcos.ErrExhausted, n.ID, kind)
 	}
-	return nil
+	return cmp.Or(dcos.CheckSet(borrowed), t.checkLendable(n, dcos.SizeOf(borrowed)))
 }
 
 func (t *tables) checkPortion(n *dcos.Node, role dcos.RoleID, p *dcos.Portion) error {
@@ -153,9 +158,14 @@ func (t *tables) draw(k *dcos.Task, portions []dcos.Portion, sign int) {
 		if p.Volume != nil {
 			continue
 		}
-		if sign < 0 {
+		switch {
+		case p.Revocable:
+			b := k.Booking()
+			b.Asked = b.Asked.Plus(dcos.SizeOf(signed(p.Resources, sign).set()))
+			k.Book(b)
+		case sign < 0:
 			k.Need = k.Need.Minus(p.Resources)
-		} else {
+		default:
 			k.Need = k.Need.Plus(p.Resources)
 		}
 		if len(p.Stack) == 0 {

@@ -98,6 +98,7 @@ func (t *tally) add(m metrics, feed state.Feed) {
 
 func (t *tally) addNodes(m metrics, v state.View) {
 	var total, used resource.Set
+	var lent, borrowed dcos.Size
 	var states [dcos.NodeRemoved]float64
 	var nodes, joined, open float64
 	for n := range v.Nodes() {
@@ -115,6 +116,8 @@ func (t *tally) addNodes(m metrics, v state.View) {
 			all, use := n.Total, useOf(v, n).used
 			all.Ports, use.Ports = nil, nil
 			total, used = total.Plus(all), used.Plus(use)
+			taken := v.Slack(n.ID).Borrowed
+			lent, borrowed = lent.Plus(taken).Plus(v.Lendable(n.ID)), borrowed.Plus(taken)
 		}
 	}
 	t.counters["master/slave_registrations"] += joined
@@ -122,11 +125,19 @@ func (t *tally) addNodes(m metrics, v state.View) {
 	t.nodes = nodes
 	m["master/slaves_connected"], m["master/slaves_disconnected"], m["master/slaves_unreachable"] = states[dcos.NodeActive], states[dcos.NodeSuspect], states[dcos.NodeLost]
 	m["master/slaves_active"], m["master/slaves_inactive"] = open, nodes-open-states[dcos.NodeLost]
+	m.addResources("", total, used)
+	if v.BestEffortApps() == 0 { // as in Mesos without oversubscription
+		lent = dcos.Size{}
+	}
+	m.addResources("_revocable", lent.Set(), borrowed.Set())
+}
+
+// addResources adds the totals and the use of all kinds of resource, whose names get a suffix.
+func (m metrics) addResources(suffix string, total, used resource.Set) {
 	all, use := resourcesOf(total), resourcesOf(used)
 	for name, r := range map[string][2]float64{"cpus": {all.CPUs, use.CPUs}, "mem": {all.Mem, use.Mem}, "disk": {all.Disk, use.Disk}, "gpus": {all.GPUs, use.GPUs}} {
-		name = "master/" + name
+		name = "master/" + name + suffix
 		m[name+"_total"], m[name+"_used"], m[name+"_percent"] = r[0], r[1], 0
-		m[name+"_revocable_total"], m[name+"_revocable_used"], m[name+"_revocable_percent"] = 0, 0, 0 // nodes have none
 		if r[0] > 0 {
 			m[name+"_percent"] = r[1] / r[0] // a fraction, in spite of its name
 		}

@@ -6,6 +6,7 @@ import (
 	"iter"
 	"net"
 	"net/http"
+	"slices"
 	"strconv"
 	"time"
 
@@ -168,6 +169,11 @@ func sumOf(portions []dcos.Portion) (sum resource.Set) {
 	return sum
 }
 
+// guaranteed returns the portions that are not revocable.
+func guaranteed(portions []dcos.Portion) []dcos.Portion {
+	return slices.DeleteFunc(slices.Clone(portions), func(p dcos.Portion) bool { return p.Revocable })
+}
+
 // frameworkTasks yields the tasks of a framework, and then its history.
 func frameworkTasks(v state.View, f dcos.FrameworkID) iter.Seq[*dcos.FrameworkTask] {
 	return func(yield func(*dcos.FrameworkTask) bool) {
@@ -277,7 +283,9 @@ func sumOffers(now dcos.Time, all map[dcos.FrameworkID]offered) (out *offers, n 
 				out.byNode[o.Node.ID] = o
 			}
 			for _, p := range o.Resources {
-				p.Resources.Ports = nil
+				if p.Resources.Ports = nil; p.Revocable {
+					continue // it counts towards no share
+				}
 				f.sum, f.byRole[o.Role] = f.sum.Plus(p.Resources), f.byRole[o.Role].Plus(p.Resources)
 			}
 		}

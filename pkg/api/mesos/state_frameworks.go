@@ -92,7 +92,7 @@ func (c *scene) frameworkTaskStates(f *dcos.Framework, list string) iter.Seq[any
 func (c *scene) offerStates(f dcos.FrameworkID) iter.Seq[any] {
 	return func(yield func(any) bool) {
 		for _, o := range c.offers.to(f).listed {
-			row := offerState{ID: string(o.ID), FrameworkID: string(f), SlaveID: string(o.Node.ID), Resources: resourcesOf(sumOf(o.Resources))}
+			row := offerState{ID: string(o.ID), FrameworkID: string(f), SlaveID: string(o.Node.ID), Resources: resourcesOf(sumOf(guaranteed(o.Resources)))}
 			if row.Allocation.Role = o.Role; !yield(row) {
 				return
 			}

@@ -68,6 +68,9 @@ func (l *launching) check(op *mesospb.Offer_Operation) (pool, error) {
 			return nil, l.about(t, err)
 		}
 	}
+	if err := dcos.CheckRevocable(slices.Concat(l.of.Resources, l.charged)); err != nil {
+		return nil, err
+	}
 	left, err := l.free.take(l.charged, true)
 	if err != nil {
 		return nil, err

@@ -16,7 +16,7 @@ type pool []dcos.Portion
 func (all pool) find(p *dcos.Portion) int {
 	return slices.IndexFunc(all, func(o dcos.Portion) bool {
 		if o.Volume == nil || p.Volume == nil {
-			return o.Volume == p.Volume && o.Stack.Equal(p.Stack)
+			return o.Volume == p.Volume && o.Revocable == p.Revocable && o.Stack.Equal(p.Stack)
 		}
 		return o.Volume.Name == p.Volume.Name && o.Volume.Shared == p.Volume.Shared && o.Resources.Disk == p.Resources.Disk && o.Stack.Equal(p.Stack)
 	})
@@ -86,6 +86,9 @@ func describe(p *dcos.Portion) string {
 		if what = fmt.Sprintf("volume %s of %s MiB", v.Name, p.Resources.Disk); v.Shared {
 			what = "shared " + what
 		}
+	}
+	if p.Revocable {
+		return what + " (revocable)"
 	}
 	if len(p.Stack) == 0 {
 		return what + " (unreserved)"

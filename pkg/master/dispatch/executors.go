@@ -82,8 +82,8 @@ func (c *Core) executorChanges(s *session) []wire.ExecutorTasks {
 			s.executors = make(map[dcos.TaskID]told)
 		}
 		s.executors[k.ID] = now
-		if !known || len(tasks) > 0 || !was.need.Equal(k.Need) {
-			out = append(out, wire.ExecutorTasks{Task: k.ID, Need: k.Need, Tasks: tasks})
+		if !known || len(tasks) > 0 || !was.need.Equal(k.Asked()) {
+			out = append(out, wire.ExecutorTasks{Task: k.ID, Need: k.Asked(), Tasks: tasks})
 		}
 	}
 	return out
@@ -93,7 +93,7 @@ func (c *Core) executorChanges(s *session) []wire.ExecutorTasks {
 // agent knows with them.
 func (c *Core) tasksToTell(k *dcos.Task, was told) ([]wire.ExecutorTask, told) {
 	var out []wire.ExecutorTask
-	now := told{need: k.Need, serial: was.serial}
+	now := told{need: k.Asked(), serial: was.serial}
 	for m := range c.view.TasksIn(k) {
 		if m.Ended() {
 			continue

@@ -17,9 +17,9 @@ type bundle struct {
 	reserved []part       // in the order of their keys
 }
 
-// part is a volume, or some of a reservation outside its volumes.
+// part is a volume, some of a reservation outside its volumes, or what the node lends.
 type part struct {
-	key string // the same for the parts of one reservation, or of one volume
+	key string // the same for the parts of one reservation, or of one volume; "" if it is revocable
 	dcos.Portion
 }
 
@@ -28,7 +28,7 @@ func bundleOf(open resource.Set, portions []dcos.Portion) *bundle {
 	b := &bundle{open: without(open, resource.Set{})}
 	for _, p := range portions {
 		switch {
-		case len(p.Stack) == 0:
+		case len(p.Stack) == 0 && !p.Revocable:
 			b.open = b.open.Plus(p.Resources)
 		case !p.Resources.IsZero():
 			b.reserved = append(b.reserved, part{keyOf(&p), p})
@@ -156,9 +156,20 @@ func (b *bundle) withOpen(open resource.Set) *bundle {
 	return &bundle{open, b.reserved}
 }
 
+// guaranteed returns the bundle without what is revocable.
+func (b *bundle) guaranteed() *bundle {
+	if len(b.reserved) == 0 || !b.reserved[0].Revocable {
+		return b
+	}
+	return &bundle{b.open, b.reserved[1:]}
+}
+
 // usableBy returns the bundle without what a framework cannot use in a role.
 func (b *bundle) usableBy(role dcos.RoleID, can dcos.Capabilities) *bundle {
 	foreign := func(p part) bool {
+		if p.Revocable {
+			return !can.Has(dcos.CapRevocableResources)
+		}
 		return !p.Stack.Role().Covers(role) ||
 			len(p.Stack) > 1 && !can.Has(dcos.CapReservationRefinement) ||
 			p.Volume != nil && p.Volume.Shared && !can.Has(dcos.CapSharedResources)

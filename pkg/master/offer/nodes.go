@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/launch"
 	"github.com/dcos-go/dcos/pkg/master/placement"
 	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -16,13 +17,14 @@ const minFeatures = 5
 // pool holds the nodes. It is empty while no framework is connected.
 type pool struct {
 	loaded bool
+	lends  bool // a framework wants revocable resources
 	nodes  map[dcos.NodeID]*node
 	slots  []*node // nil if the slot is spare
 	spare  []int
 
 	all      bitset
 	open     bitset // something is available
-	reserved bitset // something that is available is reserved
+	reserved bitset // something that is available is reserved or revocable, which quotas do not bound
 	young    bitset // something became free less than a detour ago
 
 	stale    []*node // may differ from the view
@@ -157,6 +159,10 @@ func (c *Core) absorb(ch *state.Change) {
 				c.markStale(row.Node)
 			}
 		}
+	case state.TableIdle:
+		if c.lends {
+			c.markStale(dcos.NodeID(ch.Key))
+		}
 	case state.TableRoles:
 		c.trimAt = earlier(c.trimAt, c.now)
 	default:
@@ -187,6 +193,7 @@ func (c *Core) absorbTask(ch *state.Change) {
 
 // restock reads the nodes that may have changed.
 func (c *Core) restock() {
+	c.followLending()
 	if len(c.stale) > 0 && c.totals.Outstanding > 0 {
 		c.trimAt = earlier(c.trimAt, c.soon(trimEvery))
 	}
@@ -204,12 +211,39 @@ func (c *Core) restock() {
 		stock := nothing
 		if usable(row) {
 			// Frameworks take any ports that they are offered.
-			stock = bundleOf(without(n.placeable, resource.Set{Ports: placement.NamedPorts(row)}), c.view.UnusedPortions(n.id))
+			stock = bundleOf(without(n.placeable, resource.Set{Ports: placement.NamedPorts(row)}), append(c.view.UnusedPortions(n.id), c.revocable(row)...))
 		}
 		c.setStock(n, stock)
 	}
 	clear(c.stale)
 	c.stale = c.stale[:0]
+}
+
+// followLending has all nodes read when the first framework comes that wants revocable resources,
+// and when the last one leaves. Without one, best-effort work does not disturb offers.
+func (c *Core) followLending() {
+	lends := slices.ContainsFunc(c.connected, func(f *framework) bool { return f.Capabilities.Has(dcos.CapRevocableResources) })
+	if lends == c.lends {
+		return
+	}
+	c.lends = lends
+	for _, n := range c.slots {
+		if n != nil {
+			c.markStale(n.id)
+		}
+	}
+}
+
+// revocable returns what a node lends to frameworks.
+func (c *Core) revocable(n *dcos.Node) []dcos.Portion {
+	if !c.lends || !launch.BestEffort.In(n.Features()) {
+		return nil
+	}
+	idle := c.view.Lendable(n.ID)
+	if idle.CPUs < leastCPUs || idle.Mem < leastMem { // no task could run
+		return nil
+	}
+	return []dcos.Portion{{Resources: idle.Set(), Revocable: true}}
 }
 
 func (c *Core) changeRow(n *node, row *dcos.Node) {

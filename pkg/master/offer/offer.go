@@ -31,7 +31,7 @@ type Offer struct {
 	Framework dcos.FrameworkID
 	Role      dcos.RoleID
 	Node      *dcos.Node     // as it was when the offer was made
-	Resources []dcos.Portion // the unreserved one first
+	Resources []dcos.Portion // the unreserved one first, then the revocable one
 	Made      dcos.Time
 }
 

@@ -130,9 +130,9 @@ func (c *Core) diagnose(m *member, n *node) (o obstacle, until dcos.Time) {
 		return v.obstacle, 0
 	case m.content(c.usablePart(m, n.stock)):
 		return othersFirst, 0
-	case m.content(n.stock):
+	case m.content(n.stock.guaranteed()):
 		return reservedForOthers, 0
-	case slices.EqualFunc(m.minimum, defaultMinimum, resource.Set.Equal) || n.stock.isZero():
+	case slices.EqualFunc(m.minimum, defaultMinimum, resource.Set.Equal) || n.stock.guaranteed().isZero():
 		return busy, 0
 	}
 	return tooSmall, 0
@@ -162,6 +162,9 @@ func (c *Core) sentence(m *member, o obstacle, f *finding) string {
 	case constrained:
 		return because("excluded by its own offer constraints")
 	case busy:
+		if m.f.Capabilities.Has(dcos.CapRevocableResources) {
+			return because("nothing is free there, and nothing is idle enough to be lent")
+		}
 		return because("nothing is free there")
 	case reservedForOthers:
 		return because("what is free there is reserved for other roles, or in a way that its capabilities do not cover")

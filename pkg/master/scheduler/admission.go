@@ -2,6 +2,7 @@ package scheduler
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -125,7 +126,8 @@ func (w *walk) serve(n service.Newcomer) (why string) {
 		why, w.last = "it waits in the queue behind "+string(w.last), id
 		return why
 	}
-	demands := n.Demands(w.view)
+	// Best-effort instances come and go with what is idle, so no room is set aside for them.
+	demands := slices.DeleteFunc(n.Demands(w.view), func(d service.Demand) bool { return d.Pod.BestEffort() })
 	lack := w.now.take(demands)
 	if lack == nil {
 		return ""

@@ -48,7 +48,7 @@ func roomAfterJobs(v state.View) *room {
 		if m := row.App.Member; row.App.Framework != nil || !row.App.Once && (m == nil || !service.IsFinite(v, m.Service)) {
 			continue
 		}
-		need := row.App.ReservedResources()
+		need := share.Booked(row)
 		for t := range v.TasksOf(row.App.ID) {
 			if n := r.nodes[t.Node]; n != nil && t.Live() {
 				r.set(n, r.free[n.ID].Plus(need))
@@ -108,7 +108,9 @@ func (r *room) try(demands []service.Demand) (claim, *lack) {
 		d := &demands[i]
 		rules, err := placement.Compile(d.Pod.Constraints)
 		q := placement.NewRequest(&d.Pod, rules, launch.Needs(&d.Pod))
-		q.Need, q.Placed, q.Wanted = d.Pod.ReservedResources(), d.Placed, len(d.Placed)+len(d.Names)
+		if q.Placed, q.Wanted = d.Placed, len(d.Placed)+len(d.Names); !q.BestEffort {
+			q.Need = d.Pod.ReservedResources()
+		}
 		q.Apart = apartWords(d.Pod.Member.Service)
 		if err != nil {
 			return c, &lack{name: d.Names[0], placed: placed, request: q, invalid: err}

@@ -131,7 +131,7 @@ func (n Newcomer) Stranded(v state.View) dcos.Time {
 		case i.task == nil:
 		case i.pod == n.def.Driver && i.index == 0:
 			driven = i.task.Live()
-		case i.task.State != dcos.TaskWaiting || i.row.LastFailure != nil:
+		case i.task.State != dcos.TaskWaiting || i.row.LastFailure != nil || i.row.App.BestEffort():
 			return 0
 		default:
 			since = max(since, i.task.CreatedAt)

@@ -51,7 +51,23 @@ func (d *Definition) Pod(s *dcos.Service, in Instance) (dcos.App, error) {
 		a.Residency = &dcos.Residency{}
 	}
 	a.Once = p.name == d.Driver
+	a.Priority = r.priority(p.priority, &a)
 	return r.finish(a)
+}
+
+// priority renders the priority of a pod. The engine alone stops the other instances of a
+// service, so they are never displaced, and whoever may install a package displaces no normal work.
+func (r *renderer) priority(t text, a *dcos.App) dcos.Priority {
+	switch word := r.text(t); {
+	case word == "" || word == dcos.PriorityNormal.String():
+	case word != dcos.PriorityBestEffort.String():
+		r.wrong(t, word, "normal or best-effort")
+	case a.Resident() || a.Once:
+		r.wrong(t, word, "normal: a pod with volumes, or the one that does the work of a job, must not be evicted")
+	default:
+		return dcos.PriorityBestEffort
+	}
+	return dcos.PriorityNormal
 }
 
 // newPod returns what the pods of services have in common. The engine decides when

@@ -47,6 +47,7 @@ type podSpec struct {
 	parallel    text
 	canary      text
 	keepZone    text
+	priority    text
 	grow        *growSpec // nil if it cannot
 	constraints []text
 	volumes     []volumeSpec

@@ -128,6 +128,7 @@ func (r *reader) pod(name, path string, n *yaml.Node) podSpec {
 		"gone":      r.wordTo(&p.gone),
 		"settled":   r.since4(r.wordTo(&p.settled)),
 		"may-stop":  r.since4(r.wordTo(&p.mayStop)),
+		"priority":  r.since4(r.textTo(&p.priority)),
 		"keep-zone": r.since4(r.textTo(&p.keepZone)),
 		"grow":      r.since4(func(path string, n *yaml.Node) { p.grow = r.grow(path, n) }),
 		"ready":     func(path string, n *yaml.Node) { p.ready = r.probe(path, n, false) },

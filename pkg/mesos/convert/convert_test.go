@@ -129,7 +129,7 @@ func TestResourcesThatNoNodeHasAreRefusedByName(t *testing.T) {
 		`{"name":"zoo","type":"SET","set":{"item":["a"]}}`:                                     `"zoo"`,
 		ranges(`{"begin":1,"end":65536}`):                                                      "within 0-65535",
 		ranges(`{"begin":1,"end":5},{"begin":5,"end":6}`):                                      "overlap",
-		cpus(`,"revocable":{}`):                                                                "revocable",
+		disk(`,"revocable":{}`):                                                                "revocable",
 		cpus(`,"provider_id":{"value":"p"}`):                                                   "provider_id",
 		cpus(`,"role":"eng"`):                                                                  "static",
 		cpus(`,"reservation":{}`):                                                              "no role",

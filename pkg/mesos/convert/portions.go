@@ -13,7 +13,7 @@ import (
 const maxResources = 5 * dcos.MaxPortions
 
 // Portions reads resources in either format of reservations. It adds up those of the same
-// reservation, keeps volumes apart, and drops amounts that round to 0. Unless allocated is "",
+// reservation, keeps volumes and revocable ones apart, and drops amounts that round to 0. Unless allocated is "",
 // an allocation_info must name that role. What no node can have is dcos.ErrInvalid.
 func Portions(resources []*mesospb.Resource, allocated dcos.RoleID) ([]dcos.Portion, error) {
 	if len(resources) > maxResources {
@@ -28,7 +28,9 @@ func Portions(resources []*mesospb.Resource, allocated dcos.RoleID) ([]dcos.Port
 		if role := r.GetAllocationInfo().GetRole(); role != "" && allocated != "" && role != string(allocated) {
 			return nil, invalid("resource %.64s: allocation_info names role %.256q, but the offer is for %q", r.GetName(), role, allocated)
 		}
-		i := slices.IndexFunc(out, func(o dcos.Portion) bool { return o.Volume == nil && o.Stack.Equal(p.Stack) })
+		i := slices.IndexFunc(out, func(o dcos.Portion) bool {
+			return o.Volume == nil && o.Revocable == p.Revocable && o.Stack.Equal(p.Stack)
+		})
 		switch {
 		case p.Volume == nil && p.Resources.IsZero():
 		case p.Volume != nil || i < 0:
@@ -45,8 +47,6 @@ func portionOf(r *mesospb.Resource) (p dcos.Portion, err error) {
 		return p, err
 	}
 	switch name := r.GetName(); {
-	case r.Revocable != nil:
-		return p, invalid("resource %.64s: nodes have no revocable resources", name)
 	case r.ProviderId != nil:
 		return p, invalid("resource %.64s: provider_id: there are no resource providers", name)
 	case r.Disk != nil && name != string(resource.Disk):
@@ -55,6 +55,7 @@ func portionOf(r *mesospb.Resource) (p dcos.Portion, err error) {
 	if p.Stack, err = stackOf(r); err != nil {
 		return p, err
 	}
+	p.Revocable = r.Revocable != nil
 	p.Volume, err = volumeOf(r)
 	return p, err
 }

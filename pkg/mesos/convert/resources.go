@@ -69,7 +69,7 @@ func appendPortion(out []*mesospb.Resource, p *dcos.Portion, f Format) []*mesosp
 	like := ownership(p, f)
 	for _, r := range out[first:] {
 		r.Role, r.Reservation, r.Reservations = like.Role, like.Reservation, like.Reservations
-		r.AllocationInfo, r.Disk, r.Shared = like.AllocationInfo, like.Disk, like.Shared
+		r.AllocationInfo, r.Disk, r.Shared, r.Revocable = like.AllocationInfo, like.Disk, like.Shared, like.Revocable
 	}
 	return out
 }
@@ -77,6 +77,9 @@ func appendPortion(out []*mesospb.Resource, p *dcos.Portion, f Format) []*mesosp
 // ownership returns the fields that all resources of a portion have in common.
 func ownership(p *dcos.Portion, f Format) *mesospb.Resource {
 	r := &mesospb.Resource{AllocationInfo: allocation(f.Allocated)}
+	if p.Revocable {
+		r.Revocable = &mesospb.Resource_RevocableInfo{}
+	}
 	if f.Legacy && len(p.Stack) <= 1 {
 		if r.Role = new(string(p.Stack.Role())); len(p.Stack) == 1 {
 			r.Reservation = &mesospb.Resource_ReservationInfo{Principal: optional(p.Stack[0].Principal), Labels: Labels(p.Stack[0].Labels)}

@@ -113,8 +113,8 @@ func (c *checker) contents(k *dcos.Task, of *dcos.FrameworkOf) {
 			want = want.Plus(dcos.SumPortions(m.Resources))
 		}
 	}
-	if !k.Need.Equal(want) {
-		c.fail("task %s: holds %s, its executor and tasks have %s", k.ID, k.Need, want)
+	if !k.Asked().Equal(want) {
+		c.fail("task %s: holds %s, its executor and tasks have %s", k.ID, k.Asked(), want)
 	}
 }
 

@@ -70,6 +70,12 @@ pods:
         # The web pages ask for no secret, so they must not end programs.
         spark.ui.killEnabled=false
         {{- end }}
+        {{- if and .options.job.file (eq .options.workers.priority "best-effort") }}
+        # Evictions must not use up the attempts of a program.
+        spark.deploy.maxExecutorRetries=100
+        spark.task.maxFailures=16
+        spark.stage.maxConsecutiveAttempts=16
+        {{- end }}
         spark.master.rest.enabled=false
         # How long a worker may be silent before its work is given to others.
         spark.worker.timeout=30
@@ -164,6 +170,7 @@ pods:
     cpus: "{{ .options.workers.cpus }}"
     mem: "{{ .options.workers.mem }}"
     constraints: ["{{ .options.workers.constraint }}"]
+    priority: "{{ .options.workers.priority }}"
     env: *env
     ports:
       http: {port: 8081, internal: true}
