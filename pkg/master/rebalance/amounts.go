@@ -93,14 +93,11 @@ func pricesOf(nodes []*node) (p prices) {
 	}
 	for k := range priced {
 		if total[k] > 0 && taken[k] > 0 {
-			p[k] = math.Pow(taken[k]/total[k]/scarcest, Steep) * used / total[k]
+			p[k] = math.Pow(taken[k]/total[k]/scarcest, 4) * used / total[k]
 		}
 	}
 	return p
 }
-
-// Steep is tuned.
-var Steep = 4.0
 
 func (p *prices) of(a *vec) (sum float64) {
 	for k := range priced {

@@ -50,6 +50,11 @@ func (p *planner) empty(n *node) bool {
 		}
 		p.undo(mark)
 	}
+	if p.Tight {
+		if p.tighten(n); len(n.tasks) == 0 {
+			return true
+		}
+	}
 	p.obstruct(n, state.MoveEmpty, stuck, p.nowhere())
 	return false
 }
@@ -76,7 +81,7 @@ func (p *planner) moveAll(n *node, move func(*task) bool) *task {
 func (p *planner) evacuate(n *node) bool {
 	mark := len(p.steps)
 	stuck := p.moveAll(n, func(t *task) bool {
-		return p.relocate(t, wish{goal: state.MovePack, gentle: true, accept: func(to *node) bool {
+		return p.relocate(t, wish{goal: n.goal(), gentle: true, accept: func(to *node) bool {
 			return len(to.tasks) > 0 && (p.Tight || to.keepsHeadroom(t))
 		}})
 	})
@@ -84,6 +89,14 @@ func (p *planner) evacuate(n *node) bool {
 		p.undo(mark)
 	}
 	return stuck == nil
+}
+
+// goal returns that of the moves that empty a node.
+func (n *node) goal() state.MoveGoal {
+	if n.named {
+		return state.MoveEmpty
+	}
+	return state.MovePack
 }
 
 func (n *node) keepsHeadroom(t *task) bool {
@@ -109,6 +122,6 @@ func (p *planner) pack() {
 		}
 	}
 	if p.Tight {
-		p.tighten()
+		p.tighten(nil)
 	}
 }
