@@ -20,9 +20,13 @@ import (
 // DefaultMoves is how many moves a plan has at most, unless the options say otherwise.
 const DefaultMoves = 500
 
-// Settle is how long an instance must have run before a cautious plan moves it, unless its node is
-// overcommitted.
-const Settle = 30 * time.Minute
+const (
+	// Settle is how long an instance must have run before a cautious plan moves it, unless its node
+	// is overcommitted.
+	Settle = 30 * time.Minute
+	// Steady is how long a node must have been back before a cautious plan spreads apps to it.
+	Steady = 5 * time.Minute
+)
 
 // Options are the goals and limits of a plan. The goals are served in this order.
 type Options struct {
@@ -35,7 +39,7 @@ type Options struct {
 
 	// Tight lets packing fill nodes to the brim, and move other instances to make room.
 	Tight bool
-	// Cautious is for plans that nobody has looked at: see Settle and PackBelow.
+	// Cautious is for plans that nobody has looked at: see Settle, Steady and PackBelow.
 	Cautious bool
 	// MaxMoves is at most state.MaxMoves; 0 means DefaultMoves.
 	MaxMoves int

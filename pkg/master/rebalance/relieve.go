@@ -129,7 +129,7 @@ func (p *planner) spreadOne(t *task, better func(*task, *node) bool) bool {
 	counts := slices.Compact(slices.Sorted(slices.Values(append(slices.Collect(maps.Values(g.inZone)), 0))))
 	return slices.ContainsFunc(counts, func(count int) bool {
 		return p.relocate(t, wish{goal: state.MoveSpread, gentle: true, accept: func(to *node) bool {
-			return g.inZone[to.zone] == count && better(t, to)
+			return g.inZone[to.zone] == count && better(t, to) && (!p.Cautious || p.now.Sub(to.Since) >= Steady)
 		}})
 	})
 }

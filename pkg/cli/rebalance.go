@@ -1,0 +1,252 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/dcos-go/dcos/pkg/client"
+)
+
+// rebalanceGoals are the goals of a plan, each with the help of its flag.
+var rebalanceGoals = [...]struct{ name, help string }{
+	{"overcommitted", "relieve nodes on which more is reserved than they have"},
+	{"hot", "move one instance off each node that stays nearly fully used"},
+	{"spread", "spread apps evenly over zones and hosts again"},
+	{"pack", "empty the machines that are not needed"},
+}
+
+type rebalanceOptions struct {
+	client.RebalanceRequest
+	goals                [len(rebalanceGoals)]bool
+	apply, wait, dry, js *bool
+	timeout              time.Duration
+}
+
+func rebalanceCommand(e *Env) *cobra.Command {
+	c := commandGroup("rebalance", "Move instances to empty machines, relieve nodes or spread apps", "run",
+		rebalanceStatusCommand(e), rebalanceCancelCommand(e), rebalancePolicyCommand(e))
+	c.Long = "Show a plan of moves, and with --apply carry it out. Without goals and --empty, the plan has all four goals.\n" +
+		"A move starts the new instance, and stops the old one when all others are ready. Tasks with volumes never move."
+	c.Example = "  dcos rebalance\n  dcos rebalance --pack --apply --wait\n  dcos rebalance --empty node-7 --empty node-8 --apply"
+	o, f := &rebalanceOptions{}, c.Flags()
+	for i, g := range rebalanceGoals {
+		f.BoolVar(&o.goals[i], g.name, false, g.help)
+	}
+	f.StringArrayVar(&o.Empty, "empty", nil, "empty and deactivate a `NODE`, or all with a field such as zone=b; may be repeated")
+	f.BoolVar(&o.Tight, "tight", false, "fill nodes to the brim, and move other instances to make room")
+	f.IntVar(&o.MaxMoves, "max-moves", 0, "the most moves that the plan may have; 500 by default")
+	f.StringVar(&o.Digest, "plan", "", "with --apply: only if the plan is still the one that was shown with this `DIGEST`")
+	f.DurationVar(&o.timeout, "timeout", 30*time.Minute, "how long to wait")
+	o.apply, o.wait = f.Bool("apply", false, "carry the plan out"), f.Bool("wait", false, "with --apply: wait until all moves have ended")
+	o.dry, o.js = dryRunFlag(c), jsonFlag(c)
+	_ = c.RegisterFlagCompletionFunc("empty", complete(e, nodeIDs)) // fails only for an unknown flag
+	c.PreRunE = func(*cobra.Command, []string) error {
+		switch {
+		case !*o.apply && (*o.wait || o.Digest != ""):
+			return usagef("--wait and --plan need --apply")
+		case f.Changed("max-moves") && o.MaxMoves < 1:
+			return usagef("--max-moves %d: expected 1 or more", o.MaxMoves)
+		}
+		return nil
+	}
+	c.RunE = withClient(e, func(ctx context.Context, api *client.Client, _ []string) error { return o.run(ctx, e, api) })
+	return c
+}
+
+func (o *rebalanceOptions) run(ctx context.Context, e *Env, api *client.Client) error {
+	for i, g := range rebalanceGoals {
+		if o.goals[i] {
+			o.Goals = append(o.Goals, g.name)
+		}
+	}
+	ask, apply := api.PlanRebalance, *o.apply && !*o.dry
+	if apply {
+		ask = api.StartRebalance
+	}
+	plan, err := ask(ctx, o.RebalanceRequest)
+	if err != nil {
+		return err
+	}
+	if err := printPlanOfMoves(e, &plan, *o.js); err != nil {
+		return err
+	}
+	switch {
+	case plan.Number == 0 && !apply && len(plan.Moves)+len(plan.Emptied) > 0 && !*o.js:
+		fmt.Fprintf(e.Err, "Nothing was changed. To carry this out, add: --apply --plan %s\n", plan.Digest)
+	case plan.Number != 0 && *o.wait:
+		err = awaitRebalance(ctx, e, api, plan.Number, o.timeout)
+	case plan.Number != 0:
+		fmt.Fprintf(e.Err, "Plan %d has started: `dcos rebalance status` follows it, `dcos rebalance cancel` ends it.\n", plan.Number)
+	}
+	if i := slices.IndexFunc(plan.Obstacles, func(o client.RebalanceObstacle) bool { return o.Goal == "empty" }); err == nil && apply && i >= 0 {
+		return explanation{
+			plan.Obstacles[i].Node.Hostname + " is not emptied", "",
+			"add a node, try --tight, or use `dcos node drain`, which also stops what cannot be moved", errors.New("obstacle"),
+		}
+	}
+	return err
+}
+
+func printPlanOfMoves(e *Env, p *client.RebalancePlan, asJSON bool) error {
+	if asJSON {
+		return printJSON(e, p)
+	}
+	if len(p.Moves) > 0 {
+		t := newTable("MOVE", "APP", "FROM", "TO", "GOAL")
+		for i, m := range p.Moves {
+			t.add(strconv.Itoa(i+1), m.App, m.From.Hostname, m.To.Hostname, m.Goal)
+		}
+		if err := t.write(e, ""); err != nil {
+			return err
+		}
+		fmt.Fprintln(e.Out)
+	}
+	for _, o := range p.Obstacles {
+		fmt.Fprintln(e.Out, printable(o.Text))
+	}
+	fmt.Fprintln(e.Out, printable(p.Summary))
+	return nil
+}
+
+// awaitRebalance waits for the end of a plan. It is an error if moves were skipped.
+func awaitRebalance(ctx context.Context, e *Env, api *client.Client, number uint64, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, timeout, context.DeadlineExceeded)
+	defer cancel()
+	p := &progress{e: e}
+	defer p.end()
+	for pause := firstPoll; ; pause = min(2*pause, slowestPoll) {
+		s, err := api.Rebalancing(ctx)
+		switch {
+		case ctx.Err() != nil:
+		case err != nil && !retryable(err):
+			return err
+		case err != nil:
+			p.say("no master answers: %v", err)
+		case s.Number > number: // it has ended, and the policy has started the next
+			return nil
+		case s.Number < number || s.State == "running":
+			p.say("%s", s.Summary)
+		case s.Skipped > 0:
+			m := s.Moves[max(0, slices.IndexFunc(s.Moves, func(m client.Move) bool { return m.Why != "" }))]
+			return explanation{s.Summary, m.App + ": " + m.Why, "`dcos rebalance status` lists all moves", errors.New("skipped")}
+		default:
+			p.end()
+			fmt.Fprintln(e.Err, printable(s.Summary))
+			return nil
+		}
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			const next = "it continues: `dcos rebalance status` follows it, `dcos rebalance cancel` ends it"
+			if errors.Is(ctx.Err(), context.Canceled) {
+				p.end()
+				fmt.Fprintf(e.Err, "Plan %d was not interrupted; %s.\n", number, next)
+				return fmt.Errorf("interrupted: %w", ctx.Err())
+			}
+			return explanation{fmt.Sprintf("plan %d has not ended after %s", number, timeout), "", next, context.Cause(ctx)}
+		}
+	}
+}
+
+func rebalanceStatusCommand(e *Env) *cobra.Command {
+	c := &cobra.Command{Use: "status", Short: "Show how far the newest plan has come, and which nodes need relief", Args: noArgs}
+	asJSON := jsonFlag(c)
+	c.RunE = withClient(e, func(ctx context.Context, api *client.Client, _ []string) error {
+		s, err := api.Rebalancing(ctx)
+		switch {
+		case err != nil:
+			return err
+		case *asJSON:
+			return printJSON(e, s)
+		case len(s.Moves) > 0:
+			t := newTable("MOVE", "APP", "FROM", "TO", "GOAL", "STATE", "WHY")
+			for i, m := range s.Moves {
+				t.add(strconv.Itoa(i+1), m.App, m.From.Hostname, m.To.Hostname, m.Goal, m.State, m.Why)
+			}
+			if err := t.write(e, ""); err != nil {
+				return err
+			}
+			fmt.Fprintln(e.Out)
+		}
+		fmt.Fprintln(e.Out, printable(s.Summary))
+		printNodeNames(e, "Deactivated by it", s.Deactivated)
+		printNodeNames(e, "Overcommitted", s.Overcommitted)
+		printNodeNames(e, "Hot", s.Hot)
+		fmt.Fprintln(e.Out, "Policy:", policyWords(s.Policy))
+		return nil
+	})
+	return c
+}
+
+func printNodeNames(e *Env, title string, nodes []client.NodeName) {
+	hosts := make([]string, len(nodes))
+	for i, n := range nodes {
+		hosts[i] = n.Hostname
+	}
+	if len(hosts) > 0 {
+		fmt.Fprintln(e.Out, truncate(printable(title+": "+strings.Join(hosts, ", ")), e.Width))
+	}
+}
+
+func policyWords(p client.RebalancePolicy) string { return cmp.Or(strings.Join(p.Goals, " "), "off") }
+
+func rebalanceCancelCommand(e *Env) *cobra.Command {
+	c := &cobra.Command{
+		Use: "cancel", Short: "End the plan that is being carried out", Args: noArgs,
+		Long: "End the plan that is being carried out. What has moved stays where it is. New instances that are not ready\nare stopped, and nodes that were to be emptied and are not take tasks again.",
+	}
+	dry := dryRunFlag(c)
+	c.RunE = withClient(e, func(ctx context.Context, api *client.Client, _ []string) error {
+		if *dry {
+			return dryRun(e, api, func(api *client.Client) error { return api.CancelRebalance(ctx) })
+		}
+		return api.CancelRebalance(ctx)
+	})
+	return c
+}
+
+func rebalancePolicyCommand(e *Env) *cobra.Command {
+	c := &cobra.Command{
+		Use: "policy [GOAL...|off]", Short: "Show or set the goals for which the leader rebalances by itself", Args: rangeArgs(0, -1),
+		Long:    "Show or replace the goals for which the leader rebalances by itself: overcommitted, hot, spread and pack.\nAt first the only one is overcommitted, which right-sizing relies on. It stays unless the policy is set to off.",
+		Example: "  dcos rebalance policy hot spread\n  dcos rebalance policy off", ValidArgs: []string{"off"},
+	}
+	for _, g := range rebalanceGoals {
+		c.ValidArgs = append(c.ValidArgs, g.name)
+	}
+	asJSON, dry := jsonFlag(c), dryRunFlag(c)
+	c.RunE = withClient(e, func(ctx context.Context, api *client.Client, args []string) error {
+		var policy client.RebalancePolicy
+		switch off := slices.Contains(args, "off"); {
+		case off && len(args) > 1:
+			return usagef("give either goals or off")
+		case !off:
+			policy.Goals = append(strings.Split(strings.Join(args, ","), ","), rebalanceGoals[0].name)
+		}
+		if set := func(api *client.Client) error { return api.SetRebalancePolicy(ctx, policy) }; len(args) > 0 && *dry {
+			return dryRun(e, api, set)
+		} else if len(args) > 0 {
+			if err := set(api); err != nil {
+				return err
+			}
+		}
+		s, err := api.Rebalancing(ctx)
+		switch {
+		case err != nil:
+			return err
+		case *asJSON:
+			return printJSON(e, s.Policy)
+		}
+		fmt.Fprintln(e.Out, policyWords(s.Policy))
+		return nil
+	})
+	return c
+}
