@@ -146,6 +146,9 @@ var writes = []string{
 	`POST /dcos/v1/nodes/n1/deactivate`,
 	`DELETE /dcos/v1/frameworks/leaving`,
 
+	`PUT /dcos/v1/rebalance/policy {"goals":["pack"]}`,
+	`POST /dcos/v1/rebalance {"empty":["spare"]}`,
+	`DELETE /dcos/v1/rebalance`,
 	`POST /dcos/v1/nodes/n1/drain`,
 	`POST /dcos/v1/nodes/n1/activate`,
 	`DELETE /dcos/v1/nodes/lost`,
@@ -177,6 +180,11 @@ func TestNoDryRunChangesTheState(t *testing.T) {
 		switch path {
 		case "/mesos/api/v1":
 			headers = []string{"Content-Type: application/json"}
+		case "/dcos/v1/rebalance":
+			c.Do(state.PutNode{Node: apitest.Node("spare")})
+			if method == http.MethodDelete {
+				c.Do(state.StartRebalance{After: 1, Moves: []state.PlannedMove{{Task: dcos.TaskID(fillIn("TASK", c.View(), "")), To: "spare", Goal: state.MovePack}}})
+			}
 		case "/mesos/teardown":
 			c.Do(state.SubscribeFramework{Framework: dcos.Framework{ID: "f", Session: 1}})
 		case "/dcos/v1/frameworks/leaving":

@@ -49,6 +49,7 @@ type master struct {
 	trend      *useHistory
 	sizes      *sizes
 	growth     growth
+	moves      rebalancing
 	scaling    *scaling
 	lostWrites string // names acknowledged writes that are known to be lost, for the status
 	packages   *repository.Repositories

@@ -30,7 +30,7 @@ type steering struct {
 
 // steerings returns all that the leader decides from figures.
 func (m *master) steerings() []steering {
-	return []steering{m.sizes.sizing(), m.sizes.lending(), m.scaling.steering(), m.growth.steering()}
+	return []steering{m.sizes.sizing(), m.sizes.lending(), m.scaling.steering(), m.growth.steering(), m.moves.steering()}
 }
 
 // used passes on what an agent reports.
@@ -39,6 +39,7 @@ func (m *master) used(e dispatch.Used) {
 	m.sizes.used(e)
 	m.growth.used(m.raft.View(), e)
 	m.scaling.used(e)
+	m.moves.used(m.raft.View(), e)
 }
 
 // read passes on the figures that an agent was asked for.

@@ -130,11 +130,23 @@ func (x *txn) setRebalancePolicy(c SetRebalancePolicy) error {
 	return nil
 }
 
+// MayRebalance returns an error unless a plan can start.
+func (v View) MayRebalance() error {
+	if r := v.Rebalance(); r.Running() {
+		return r.errRunning()
+	}
+	return v.CheckLevel(StartRebalance{})
+}
+
+func (r *Rebalance) errRunning() error {
+	return fmt.Errorf("%w: plan %d is being carried out: wait for it (dcos rebalance status), or end it (dcos rebalance cancel)", dcos.ErrConflict, r.Plan)
+}
+
 func (x *txn) startRebalance(c StartRebalance) error {
 	old := View{x.t}.Rebalance()
 	switch {
 	case old.Running():
-		return fmt.Errorf("%w: plan %d is being carried out: wait for it (dcos rebalance status), or end it (dcos rebalance cancel)", dcos.ErrConflict, old.Plan)
+		return old.errRunning()
 	case old.Plan != c.After:
 		return fmt.Errorf("%w: plan %d has been carried out in the meantime: plan again", dcos.ErrConflict, old.Plan)
 	case len(c.Moves)+len(c.Close) == 0 || len(c.Moves) > MaxMoves || len(c.Close) > MaxClosedNodes:

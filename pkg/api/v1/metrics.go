@@ -143,6 +143,7 @@ func (s *server) metrics(w http.ResponseWriter, r *http.Request) error {
 	s.trafficMetrics(x, v)
 	groupMetrics(x, v)
 	roleMetrics(x, v)
+	s.rebalanceMetrics(x, v)
 	s.frameworkMetrics(r.Context(), x, v)
 	s.secretMetrics(x, v)
 	certificateMetrics(x, v, s.State.Time())

@@ -72,7 +72,7 @@ func planRow(v state.View, p *rebalance.Plan) client.RebalancePlan {
 		out.Summary += " Empty afterwards: " + someOf(hosts) + "."
 	}
 	if p.Limited {
-		out.Summary += " More moves would achieve more."
+		out.Summary += " More moves may achieve more."
 	}
 	return out
 }

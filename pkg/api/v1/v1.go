@@ -21,6 +21,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/framework"
+	"github.com/dcos-go/dcos/pkg/master/rebalance"
 	"github.com/dcos-go/dcos/pkg/master/size"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -49,6 +50,9 @@ type Config struct {
 	UseHistory UseHistory
 	// Sizes gives advice on reservations. nil means that no app has a history.
 	Sizes Sizes
+	// Heat returns what the guaranteed tasks of nodes use, which only the leader knows. nil means
+	// that nothing is known.
+	Heat func() map[dcos.NodeID]rebalance.Use
 	// ClosedPorts returns the nodes whose agents this master cannot connect to. nil
 	// means none.
 	ClosedPorts func() []dcos.NodeID
@@ -155,6 +159,7 @@ func Routes(c Config) api.Dialect {
 	s.addGroups(add)
 	s.addRightsizing(add)
 	s.addReport(add)
+	s.addPlanning(add)
 	s.addFrameworks(add)
 	s.applyRoutes(add)
 	read("packages", "/packages", s.packages, lists[client.InstalledPackage]("List the installed packages"))

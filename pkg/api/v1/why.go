@@ -53,6 +53,7 @@ func explain(v state.View, id dcos.AppID, now dcos.Time) (client.Why, error) {
 	out := whyRow(why)
 	explainCare(v, &out)
 	explainTurn(v, &out)
+	explainMoves(v, now, &out)
 	return out, err
 }
 

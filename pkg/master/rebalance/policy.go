@@ -34,7 +34,7 @@ func (s *Steward) Step(v state.View, now dcos.Time, use map[dcos.NodeID]Use) []s
 		s.tidied = now
 	}
 	failed := last.Cancelled || last.By == "" && last.Skipped > 0
-	if last.Running() || failed && within(now, last.EndedAt, Rest) || v.CheckLevel(state.StartRebalance{}) != nil {
+	if v.MayRebalance() != nil || failed && within(now, last.EndedAt, Rest) {
 		return nil
 	}
 	o := Options{Cautious: true, MaxMoves: PolicyMoves, Use: use}

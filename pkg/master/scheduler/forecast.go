@@ -166,6 +166,7 @@ type trial struct {
 	services []dcos.AppID
 	earlier  []dcos.DeploymentID // of apps, before the write
 	seq      uint64
+	until    dcos.Time // if it is not 0, every timer before it rings, and none after
 	// victims holds the tasks that were displaced, by the app that they gave way to.
 	victims map[dcos.AppID][]*dcos.Task
 }
@@ -242,7 +243,7 @@ func (t *trial) run() {
 			t.view, _, changes = t.view.Try(t.now, cmds...)
 			continue
 		}
-		if wake == 0 || len(t.services) > 0 && (wake > end || t.settled()) {
+		if wake == 0 || t.until != 0 && wake > t.until || t.until == 0 && len(t.services) > 0 && (wake > end || t.settled()) {
 			return
 		}
 		t.now = wake
@@ -314,18 +315,23 @@ func (t *trial) outcome(before state.View, id dcos.AppID) placement.Outcome {
 		o.Displaced = victimWords(before, victims)
 	}
 	o.Spots, o.Zones = t.spots(nodes), zonesOf(zones)
-	if why, err := Explain(t.view, id, t.now); err == nil {
-		for _, h := range why.Holds {
-			o.Reasons = append(o.Reasons, fmt.Sprintf("%d: %s", h.Count, h.Words))
-			if h.Placement == nil || o.Changes != nil {
-				continue
-			}
-			for i := range h.Placement.Changes {
-				o.Changes = append(o.Changes, Advice(&h.Placement.Changes[i]))
-			}
+	o.Reasons, o.Changes = NewExplainer(t.view, t.now).reasons(id)
+	return o
+}
+
+// reasons returns what holds the instances of an app back, and what would help.
+func (x *Explainer) reasons(id dcos.AppID) (reasons, changes []string) {
+	why, _ := x.Explain(id) // nothing holds back an app that is gone
+	for _, h := range why.Holds {
+		reasons = append(reasons, fmt.Sprintf("%d: %s", h.Count, h.Words))
+		if h.Placement == nil || changes != nil {
+			continue
+		}
+		for i := range h.Placement.Changes {
+			changes = append(changes, Advice(&h.Placement.Changes[i]))
 		}
 	}
-	return o
+	return reasons, changes
 }
 
 func (t *trial) spots(nodes map[dcos.NodeID]int) []placement.Spot {
