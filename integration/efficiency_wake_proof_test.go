@@ -47,7 +47,7 @@ func TestEfficiencyAStreamKeepsAnAppAwakeAndANewLeaderWakesIt(t *testing.T) {
 // sandboxServer is an app that serves its sandbox.
 func sandboxServer(id string, rule map[string]any) map[string]any {
 	return map[string]any{
-		"id": "/" + id, "cmd": "echo 'jobs{queue=\"a\"} 25' > metrics; exec busybox httpd -f -p $PORT0", "instances": 0, "cpus": 0.05, "mem": 32,
+		"id": "/" + id, "cmd": "echo 'jobs{queue=\"a\"} 25' > metrics; exec busybox httpd -f -p $PORT0", "cpus": 0.05, "mem": 32,
 		"resourceLimits": map[string]any{"cpus": "unlimited"}, "autoscale": rule, "routes": []map[string]any{{"host": id + ".test", "redirect": false}},
 	}
 }
