@@ -125,7 +125,7 @@ func (s *pass) place(loads []*workload, sized bool) {
 // learn plays the first halves of all series, so that they end together.
 func (s *pass) learn() {
 	s.sizer = size.New()
-	s.do(s.sizer.Step(s.view, s.now, nil)...)
+	s.sizer.Begin(s.now)
 	most := 0
 	for _, a := range s.apps {
 		most = max(most, a.learning())
