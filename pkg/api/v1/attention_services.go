@@ -26,6 +26,7 @@ type cause struct {
 	unstarted bool            // its tasks fail before their processes run
 	hosts     map[string]bool // where it failed
 	least     resource.Set    // the smallest need, of those without room
+	borrows   bool            // those without room are best-effort
 }
 
 // causes are rows by their key, in the order in which they were found.
@@ -156,13 +157,15 @@ func (cs *causes) addNoRoom(known *census, t *trouble, owner string) {
 	if known.accepting == 0 {
 		return
 	}
-	need, key := t.row.App.Need.Amounts(), owner
-	if kind, lacks := need.Lacking(known.room); lacks {
+	need, key, borrows := t.row.Booking(t.row.App).Need.Amounts(), owner, t.row.App.BestEffort()
+	if borrows {
+		key = dcos.PriorityBestEffort.String()
+	} else if kind, lacks := need.Lacking(known.room); lacks {
 		key = string(kind)
 	}
 	c := cs.of(kindNoRoom, "warn", key, owner)
 	if c.instances == 0 {
-		c.least = need
+		c.least, c.borrows = need, borrows
 	}
 	c.instances += t.waiting
 	c.least.CPUs, c.least.Mem = min(c.least.CPUs, need.CPUs), min(c.least.Mem, need.Mem)
@@ -253,6 +256,11 @@ func (c *cause) row(known *census) client.Attention {
 func (c *cause) noRoom(known *census, who string) {
 	c.Title, c.Command = who+" no room for "+many(c.instances, "instance"), "dcos why "+c.IDs[0]
 	c.Act = "Ask for less, stop something else, or add a node."
+	if c.borrows {
+		c.Cause = "Best-effort work runs only in what others leave idle, and no node that suits it can lend enough now."
+		c.Act = "Wait, ask for less, or give it another priority."
+		return
+	}
 	kind, lacks := c.least.Lacking(known.room)
 	if !lacks {
 		c.Cause = "Some nodes have enough memory, cores and disk free, but not all at once, or constraints, ports or a limit exclude them."

@@ -49,8 +49,9 @@ func (c *census) resize() {
 			m.why = "replaced: dcos " + n.Version + " on its node cannot " + launch.Resize.Words
 			continue
 		}
-		if more := c.row.App.Need.Excess(m.task.Need); !more.IsZero() {
+		if more := c.row.Booking(c.row.App).Need.Excess(m.task.Need); !more.IsZero() {
 			free, _ := c.view.Free(m.task.Node)
+			free.Mem += m.task.Booking().Gap() // its room for a burst may come free; Apply checks each task exactly
 			more = more.Plus(taken[m.task.Node])
 			if !more.FitsIn(free) {
 				continue

@@ -161,3 +161,22 @@ func (w *world) wantNoRoomForWaiting() {
 		}
 	}
 }
+
+func TestSizedAndBestEffortTasksAreResizedInPlaceOnAFullNode(t *testing.T) {
+	t.Parallel()
+	for _, kind := range []string{`,"rightsize":"all"`, `,"priority":"best-effort"`} {
+		w := newWorld(t)
+		w.addSmallNodes(1)
+		w.lend(0, 4000, 4096)
+		w.ask("/full", 3, 600, "")
+		w.ask("/a", 1, 2000, kind+`,"resize":"live"`)
+		w.settle()
+		w.book("/a", 0, 100)
+		before := w.tasks("/a")[0]
+		w.ask("/a", 1, 2200, kind+`,"resize":"live"`)
+		w.settle()
+		if k := w.tasks("/a")[0]; k.ID != before.ID || k.Asked().Mem != resource.Whole(2200) {
+			t.Errorf("%s: %s has become %s, which may use %s", kind, before.ID, k.ID, k.Asked())
+		}
+	}
+}
