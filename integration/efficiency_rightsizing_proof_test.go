@@ -41,7 +41,12 @@ func TestEfficiencyAdviceOutlivesLeadersAndRestarts(t *testing.T) {
 	}
 	for _, h := range c.masters {
 		if h != dead {
-			RESTART
+			mustRun(t, h, "systemctl", "stop", "dcos")
+		}
+	}
+	for _, h := range c.masters {
+		if h != dead {
+			mustRun(t, h, "systemctl", "start", "--no-block", "dcos")
 		}
 	}
 	if after := advice(0); after.HistorySeconds < 20 {

@@ -18,7 +18,7 @@ func TestEfficiencyRightsizingMakesRoomWithoutARestart(t *testing.T) {
 	l.do(t, "no task restarts", "fall step by step", `^/shop/web +1 +all `, "The way back: dcos rightsize /shop --off")
 	l.runningTasks(t, "/late", 1)
 	l.do(t, `Size: an instance reserves 0\.4\d* CPUs`, "the history is short")
-	l.isLimited(t, task, 0.5, 256)
+	l.isLimited(t, task, 0.5, 256<<20)
 	l.do(t, `^/shop/web +1 +off +0\.5/256 +0\.5/256 `, "more is reserved than these nodes have")
 	if now := l.runningTasks(t, "/shop/web", 1)[0]; now.ID != task.ID {
 		t.Errorf("task %s has replaced %s", now.ID, task.ID)

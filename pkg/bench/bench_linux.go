@@ -109,6 +109,7 @@ func suite() []benchmark {
 		{[]string{"write-3-masters"}, apiSpeedOfThree},
 		{fleetRows(), withFleet},
 		{[]string{"fleet-reconnect"}, reconnect},
+		{[]string{"steered-cpu", "steered-memory"}, steered},
 		{[]string{"offer-pass"}, offerPass},
 		{[]string{"framework-offer", "framework-launch", "framework-memory"}, withFrameworks},
 		{[]string{"vip-connect"}, vipConnect},

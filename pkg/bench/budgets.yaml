@@ -152,6 +152,14 @@ rows:
     what: end of the old leader to 5,000 agents with a session to the new one
     unit: s
     atMost: 10
+  - name: steered-cpu
+    what: scaling and sizing 10,000 apps on 5,000 agents, more of a core on the leader
+    unit: "%"
+    atMost: 10
+  - name: steered-memory
+    what: the same, more memory on the leader
+    unit: MB
+    atMost: 100
   - name: offer-pass
     what: slowest pass that offers 5,000 nodes to 200 frameworks, without the API
     unit: ms

@@ -11,6 +11,7 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -163,7 +164,8 @@ func (f *fleet) newAgent(ctx context.Context, token auth.Token, i int) (*agent.A
 		Usage: func(context.Context) (wire.Usage, error) {
 			return wire.Usage{CPUMilli: int64(i % 8000), MemBytes: 1 << 30}, nil
 		},
-		Master: func() string { return f.master(turn.Add(1)) },
+		TaskUse: tasks.use,
+		Master:  func() string { return f.master(turn.Add(1)) },
 		Dial: func(ctx context.Context, addr string) (net.Conn, error) {
 			select {
 			case f.dials <- struct{}{}:
@@ -265,6 +267,7 @@ type fakeRuntime struct {
 type fakeTask struct {
 	ended chan struct{} // closed once exit is set
 	exit  dcos.Exit
+	busy  bool // it reports use
 	over  bool // guarded by fakeRuntime.mu; whether ended is closed
 }
 
@@ -275,7 +278,7 @@ func (p *fakeRuntime) Start(_ context.Context, s dcos.Spec) (int, error) {
 	if p.tasks[s.Task] != nil {
 		return 0, dcos.ErrConflict
 	}
-	t := &fakeTask{ended: make(chan struct{})}
+	t := &fakeTask{ended: make(chan struct{}), busy: slices.Contains(s.Argv, busyCommand)}
 	p.tasks[s.Task] = t
 	p.fleet.running.Add(1)
 	p.fleet.started.Add(1)

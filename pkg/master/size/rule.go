@@ -28,7 +28,7 @@ var caution = [...]struct {
 	after    time.Duration
 	cpu, mem float64
 }{
-	{0, 1, 1},
+	{0, 0.94, 0.97},
 	{time.Minute, 0.9, 0.95},
 	{10 * time.Minute, 0.7, 0.85},
 	{time.Hour, 0.4, 0.6},
