@@ -264,6 +264,7 @@ func (c *checker) changed(commit state.Commit, ch *state.Change) {
 		after, _ := ch.New.(*dcos.Task)
 		c.task(commit, before, after)
 		c.book(before, after)
+		c.displacement(commit.View, before, after)
 		c.runTask(commit.View, before, after)
 	case state.TableFrameworkTasks:
 		c.frameworkTask(commit.View, ch)

@@ -141,6 +141,8 @@ func expected() []string {
 		state.SetSizes{},
 		state.SetIdle{},
 		state.Place{},
+		state.Displace{},
+		state.DropClaim{},
 		state.StopTasks{},
 		state.TaskStatuses{},
 		state.LoseTasks{},

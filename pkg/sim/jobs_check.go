@@ -23,6 +23,7 @@ type runFacts struct {
 	row      *dcos.Run
 	attempts map[uint32]uint32 // by element: the newest
 	finished map[uint32]bool   // by element
+	yields   map[uint32]uint32 // by element: the attempts that had to give way
 }
 
 // firing is one time of a job's schedule.
@@ -140,14 +141,23 @@ func (c *checker) runTask(v state.View, before, k *dcos.Task) {
 	case f == nil:
 	case k.State == dcos.TaskFinished:
 		f.finished[k.Ordinal] = true
+	case before != nil && k.Preempted() && before.Live():
+		if f.yields == nil {
+			f.yields = map[uint32]uint32{}
+		}
+		f.yields[k.Ordinal]++
 	case before != nil:
-	case k.Attempt != f.attempts[k.Ordinal]+1 || f.finished[k.Ordinal] || k.Attempt > 1 && (!r.Retry || r.MaxRetries > 0 && k.Attempt > r.MaxRetries+1):
+	case k.Attempt != f.attempts[k.Ordinal]+1 || f.finished[k.Ordinal] || tooMany(r, k.Attempt-f.yields[k.Ordinal]):
 		c.w.fail("run %s makes attempt %d at element %d after attempt %d; retries: %t, at most %d", r.ID, k.Attempt, k.Ordinal, f.attempts[k.Ordinal], r.Retry, r.MaxRetries)
 	default:
 		if f.attempts[k.Ordinal] = k.Attempt; k.Attempt > 1 {
 			c.w.count("run retried")
 		}
 	}
+}
+
+func tooMany(r *dcos.Run, tries uint32) bool {
+	return tries > 1 && (!r.Retry || r.MaxRetries > 0 && tries > r.MaxRetries+1)
 }
 
 // runStarts counts a process for its job, if it belongs to one.

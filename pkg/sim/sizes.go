@@ -146,7 +146,7 @@ func (c *checker) checkBooking(k *dcos.Task) {
 
 // hasRoomFor reports whether a node could take a task with that booking and so many ports.
 func hasRoomFor(v state.View, n *dcos.Node, b dcos.Booking, ports int) bool {
-	free, _ := v.Free(n.ID)
+	free, _ := v.Placeable(n.ID)
 	free.Mem -= max(b.Gap()-v.Slack(n.ID).Burst, 0)
 	return n.Schedulable() && b.Need.FitsIn(free) && free.Ports.Size() >= ports && b.Borrowed().Excess(v.Lendable(n.ID)) == dcos.Size{}
 }

@@ -39,6 +39,7 @@ type rules struct {
 	contest    *Contest // see Run.Contest
 
 	sizes      bool // see withBooking
+	ranked     bool // see crowdPriorities
 	rotates    bool // see rotated
 	secretFile bool // see fileSecret
 }
@@ -96,6 +97,7 @@ func newWorld(r Run) *world {
 	w.rules.rotates = w.rules.level == state.Level && r.Seed%4 == 3
 	w.rules.secretFile = w.rules.level == state.Level && r.Seed%4 == 1
 	w.rules.sizes = w.rules.level == state.Level && r.Seed%5 == 4 && r.Contest == nil
+	w.rules.ranked = w.rules.level == state.Level && r.Seed%3 != 2
 	w.rules.runsJobs(r)
 	w.rules.hasFrameworks(r)
 	hosts := w.rules.masters + w.rules.spares

@@ -168,7 +168,9 @@ func (c *checker) placeable(leader *master, view state.View) {
 				allowed, _ := shares.Role(def.Role).Fit(row.Booking(def).Need)
 				ok = allowed > 0
 			}
-			fits := func(n *dcos.Node) bool { return hasRoomFor(view, n, row.Booking(def), len(def.Ports)) }
+			fits := func(n *dcos.Node) bool {
+				return hasRoomFor(view, n, row.Booking(def), len(def.Ports)) || claimIsDue(view, k, n)
+			}
 			if !ok || k.State != dcos.TaskWaiting || k.Goal != dcos.GoalRun || k.Final || len(def.Constraints) > 0 || !slices.ContainsFunc(nodes, fits) {
 				continue
 			}
