@@ -202,17 +202,17 @@ func TestTheSettingOfAnAppWinsOverItsRolesAndBoundsItsSize(t *testing.T) {
 	for _, step := range []struct {
 		cmd  Command
 		mode dcos.Rightsize
-		from dcos.RoleID
+		from string
 		want dcos.Size // at once, and after the size (100, 50)
 		then dcos.Size
 	}{
 		{PutRole{Role: "eng"}, dcos.RightsizeOff, "", size(1000, 128), size(1000, 128)},
-		{SetRoleRightsize{Role: "eng", Rightsize: dcos.RightsizeAll}, dcos.RightsizeAll, "eng", size(1000, 128), size(100, 50)},
-		{SetRoleRightsize{Role: "eng/db", Rightsize: dcos.RightsizeCPU}, dcos.RightsizeCPU, "eng/db", size(100, 128), size(100, 128)},
-		{SetAppRightsize{App: "/a", Rightsize: dcos.RightsizeAll}, dcos.RightsizeAll, "", size(100, 128), size(100, 50)},
-		{PutApp{App: a}, dcos.RightsizeAll, "", size(100, 50), size(100, 50)}, // names no setting
-		{SetAppRightsize{App: "/a", Rightsize: dcos.RightsizeRole}, dcos.RightsizeCPU, "eng/db", size(100, 128), size(100, 128)},
-		{SetRoleRightsize{Role: "eng/db", Rightsize: dcos.RightsizeOff}, dcos.RightsizeOff, "eng/db", size(1000, 128), size(1000, 128)},
+		{SetRoleRightsize{Role: "eng", Rightsize: dcos.RightsizeAll}, dcos.RightsizeAll, "role eng", size(1000, 128), size(100, 50)},
+		{SetRoleRightsize{Role: "eng/db", Rightsize: dcos.RightsizeCPU}, dcos.RightsizeCPU, "role eng/db", size(100, 128), size(100, 128)},
+		{SetAppRightsize{App: "/a", Rightsize: dcos.RightsizeAll}, dcos.RightsizeAll, "/a", size(100, 128), size(100, 50)},
+		{PutApp{App: a}, dcos.RightsizeAll, "/a", size(100, 50), size(100, 50)}, // names no setting
+		{SetAppRightsize{App: "/a", Rightsize: dcos.RightsizeRole}, dcos.RightsizeCPU, "role eng/db", size(100, 128), size(100, 128)},
+		{SetRoleRightsize{Role: "eng/db", Rightsize: dcos.RightsizeOff}, dcos.RightsizeOff, "role eng/db", size(1000, 128), size(1000, 128)},
 	} {
 		c.must(step.cmd)
 		row, _ := c.s.View().App("/a")
