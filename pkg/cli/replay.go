@@ -47,6 +47,7 @@ func replayCommand(e *Env) *cobra.Command {
 	c.Flags().DurationVar(&o.Step, "step", trace.Interval, "time between two looks at the cluster; tasks that come and go in between are not played")
 	c.Flags().DurationVar(&o.For, "for", 0, "time to judge, in which shorter traces begin again (default: that of the shortest)")
 	c.Flags().BoolVar(&o.KeepSizing, "keep-sizing", false, "go on with right-sizing and rebalancing in the second half, as a cluster does")
+	requests := c.Flags().String("requests", "", "file of tasks from which to draw the requests of series that have none")
 	prices := c.Flags().String("prices", "", "price list as CSV (default: the built-in one)")
 	asJSON := c.Flags().Bool("json", false, "print JSON")
 	c.RunE = func(cmd *cobra.Command, args []string) (err error) {
@@ -63,6 +64,11 @@ func replayCommand(e *Env) *cobra.Command {
 		}
 		if o.Prices, err = pricesOf(e, *prices); err != nil {
 			return err
+		}
+		if *requests != "" {
+			if o.Requests, err = readTrace(e, *requests); err != nil {
+				return err
+			}
 		}
 		o.Seed = uint64(*seed)
 		return playTraces(cmd, e, args, o, *asJSON)

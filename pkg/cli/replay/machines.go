@@ -14,7 +14,7 @@ import (
 // The limits of a replay.
 const (
 	maxMachines = 50_000
-	maxTasks    = 200_000 // at one time
+	maxTasks    = 500_000 // at one time
 	maxPlans    = 100     // that are carried out in a row
 )
 

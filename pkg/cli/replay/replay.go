@@ -38,7 +38,9 @@ type Options struct {
 	For time.Duration
 	// KeepSizing goes on with right-sizing and rebalancing in the time that is judged.
 	KeepSizing bool
-	Prices     *dcos.PriceList
+	// Requests, if set, has tasks whose sizes stand in where series have none.
+	Requests *trace.Trace
+	Prices   *dcos.PriceList
 }
 
 // Result is the outcome of Run.
@@ -116,6 +118,9 @@ type play struct {
 func (p *play) workloads(ctx context.Context, traces []*trace.Trace) (loads []*workload, notes []string, err error) {
 	empty := newCluster(ctx, p.Machine.Size, p.machines)
 	b := builder{Options: p.Options, fits: empty.fits}
+	if err := b.readRequests(); err != nil {
+		return nil, nil, err
+	}
 	withCPU := slices.ContainsFunc(traces, func(t *trace.Trace) bool { return t.Kind == trace.CPU })
 	if withCPU {
 		b.memory = pairable(traces)
@@ -132,6 +137,8 @@ func (p *play) workloads(ctx context.Context, traces []*trace.Trace) (loads []*w
 				return nil, nil, errTasks
 			}
 			w = b.apps(t, len(loads))
+		case t.Kind == trace.Memory && len(b.memory) == 0:
+			return nil, nil, fmt.Errorf("%w: no series of %s has samples in both halves: leave the file out", dcos.ErrInvalid, t.Name)
 		default:
 			continue
 		}

@@ -180,6 +180,10 @@ func TestPairedSeriesAreNamedPricedAndRepeatable(t *testing.T) {
 	if o.Seed = 2; cmp.Equal(r, run(t, o, cpu, memory)) {
 		t.Error("another seed changes nothing")
 	}
+	o.Requests = traceOf(t, "cpu_milli,mem_mib\n500,100\n0,0\n99000,1\n")
+	if s := run(t, o, cpu, memory).Sized; s.CPUs.Asked != 40*0.5 || s.Mem.Asked != 40*100 {
+		t.Errorf("with requests from a file: %+v, %+v", s.CPUs, s.Mem)
+	}
 }
 
 func TestReplaysEndWhenTheyAreInterruptedOrTooLarge(t *testing.T) {
@@ -193,7 +197,7 @@ func TestReplaysEndWhenTheyAreInterruptedOrTooLarge(t *testing.T) {
 	if _, err := Pack(ctx, generated(t, "vms", 2), o.Machine, true); !errors.Is(err, context.Canceled) {
 		t.Errorf("pack: %v", err)
 	}
-	for _, text := range []string{"cpus,instances\n" + strings.Repeat("1,100000\n", 3), "cpus,arrive_s\n1,0\n1,9e10\n", "cpus\n17\n"} {
+	for _, text := range []string{"cpus,instances\n" + strings.Repeat("1,100000\n", 6), "cpus,arrive_s\n1,0\n1,9e10\n", "cpus\n17\n"} {
 		if _, err := Run(t.Context(), []*trace.Trace{traceOf(t, text)}, o); !errors.Is(err, dcos.ErrInvalid) {
 			t.Errorf("%q: %v", text, err)
 		}

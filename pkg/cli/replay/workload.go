@@ -1,6 +1,7 @@
 package replay
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -89,9 +90,10 @@ const podMiB = 4096
 // builder turns traces into workloads.
 type builder struct {
 	Options
-	fits   func(resource.Set) bool
-	memory []trace.Series // to pair with those of CPU use
-	notes  []string
+	fits     func(resource.Set) bool
+	memory   []trace.Series // to pair with those of CPU use
+	requests []resource.Set // to draw from
+	notes    []string
 }
 
 func (b *builder) notef(t *trace.Trace, format string, args ...any) {
@@ -125,23 +127,23 @@ func (b *builder) tasks(t *trace.Trace) workload {
 func (b *builder) apps(t *trace.Trace, number int) workload {
 	samples := len(t.Series[0].Use)
 	w := workload{span: time.Duration(samples-samples/2) * trace.Interval}
-	// Sizes have numbers of their own, so that they are the same with and without memory.
+	// Requests have numbers of their own, so that their CPUs are the same with and without memory.
 	purpose := uint64(number) << 8
 	sizes, pairs, shifts := trace.Chance(b.Seed, purpose), trace.Chance(b.Seed, purpose+1), trace.Chance(b.Seed, purpose+2)
 	for n, shift := 0, 0; n < b.Copies; n, shift = n+1, shifts.IntN(samples) {
 		for _, s := range t.Series {
-			a := app{asked: resource.Set{Mem: resource.Whole(podMiB)}, mem: curveOf(s.Use, shift)}
-			if t.Kind == trace.CPU {
-				a = app{asked: resource.Set{CPUs: s.Asked.CPUs}, cpu: curveOf(s.Use, shift)}
-				if a.asked.CPUs == 0 {
-					a.asked.CPUs = resource.Whole(1 << sizes.IntN(3))
-				}
+			a := app{asked: s.Asked}
+			if a.asked.IsZero() {
+				a.asked = b.request(t.Kind, sizes)
 			}
-			if len(b.memory) > 0 {
-				a.mem = curveOf(b.memory[pairs.IntN(len(b.memory))].Use, shift)
-				if a.asked.Mem = s.Asked.Mem; a.asked.Mem == 0 {
-					a.asked.Mem = trace.MemoryFor(pairs, a.asked.CPUs)
-				}
+			switch {
+			case t.Kind == trace.Memory:
+				a.mem, a.asked.CPUs = curveOf(s.Use, shift), 0
+			case len(b.memory) > 0:
+				a.cpu, a.mem = curveOf(s.Use, shift), curveOf(b.memory[pairs.IntN(len(b.memory))].Use, shift)
+				a.asked.Mem = cmp.Or(a.asked.Mem, trace.MemoryFor(pairs, a.asked.CPUs))
+			default:
+				a.cpu, a.asked.Mem = curveOf(s.Use, shift), 0
 			}
 			if b.fits(a.asked) {
 				w.apps = append(w.apps, a)
@@ -155,20 +157,53 @@ func (b *builder) apps(t *trace.Trace, number int) workload {
 	return w
 }
 
+// request draws what an app asks for whose trace does not say.
+func (b *builder) request(kind trace.Kind, r interface{ IntN(int) int }) resource.Set {
+	switch {
+	case len(b.requests) > 0:
+		return b.requests[r.IntN(len(b.requests))]
+	case kind == trace.Memory:
+		return resource.Set{Mem: resource.Whole(podMiB)}
+	}
+	return resource.Set{CPUs: resource.Whole(1 << r.IntN(3))}
+}
+
+// readRequests keeps those of Options.Requests that an app can have.
+func (b *builder) readRequests() error {
+	t := b.Requests
+	if t == nil {
+		return nil
+	}
+	for i := range t.Tasks {
+		if need := dcos.SizeOf(t.Tasks[i].On(b.Machine.Size)).Set(); need.CPUs > 0 && need.Mem > 0 && b.fits(need) {
+			b.requests = append(b.requests, need)
+		}
+	}
+	if len(b.requests) == 0 {
+		return fmt.Errorf("%w: --requests %s has no task that asks for CPUs and memory and fits a machine", dcos.ErrInvalid, t.Name)
+	}
+	return nil
+}
+
 // describe notes what apps makes up.
 func (b *builder) describe(t *trace.Trace) {
-	switch unsized := t.Series[0].Asked.IsZero(); {
+	switch {
+	case !t.Series[0].Asked.IsZero():
+	case len(b.requests) > 0:
+		b.notef(t, "It has no requests. Each app asks for as much as one of %d tasks of %s, drawn at random.", len(b.requests), b.Requests.Name)
 	case t.Kind == trace.Memory:
-		b.notef(t, "It has no requests and no CPU use. Each app asks for %d MiB, and CPUs are not counted.", podMiB)
-	case unsized && len(b.memory) > 0:
+		b.notef(t, "It has no requests. Each app asks for %d MiB.", podMiB)
+	case len(b.memory) > 0:
 		b.notef(t, "It has no requests. Each app asks for 1, 2 or 4 CPUs and for about 3 GiB a CPU, drawn at random.")
-	case unsized:
+	default:
 		b.notef(t, "It has no requests. Each app asks for 1, 2 or 4 CPUs, drawn at random.")
 	}
 	switch {
+	case t.Kind == trace.Memory:
+		b.notef(t, "It has no CPU use, so the CPUs of its apps are not counted.")
 	case len(b.memory) > 0:
 		b.notef(t, "Each series is paired at random with one of %d series of memory use. No real app had both.", len(b.memory))
-	case t.Kind == trace.CPU:
+	default:
 		b.notef(t, "It has no memory use, so the memory of its apps is not counted.")
 	}
 	if b.Copies > 1 {
