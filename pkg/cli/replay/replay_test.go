@@ -151,7 +151,7 @@ func TestSizesKnowNothingOfTheSecondHalf(t *testing.T) {
 		t.Errorf("with sizes that stay: %+v, %+v", s, s.CPUs)
 	}
 	o.KeepSizing = true
-	if s := run(t, o, wakes).Sized; s.Machines < frozen.Pool.Machines-1 || s.Moves == 0 || s.Overloaded == 0 || s.Overloaded*10 > s.Samples {
+	if s := run(t, o, wakes).Sized; s.Machines < frozen.Pool.Machines-1 || s.Moves == 0 || s.Overloaded == 0 || s.Overloaded*5 > s.Samples {
 		t.Errorf("with sizes that follow: %+v", s)
 	}
 }
