@@ -119,6 +119,8 @@ func (r *containers) do(e agent.Effect) {
 	case agent.DestroyVolume:
 		r.destroy(e.ID, ms(20))
 	case agent.MeasureVolumes: // they are never too large
+	case agent.ReadGauges: // tasks serve no numbers
+		r.m.after(ms(100), "gauges", func() { r.m.step(agent.GaugesRead{Disk: e.Disk}) })
 	case agent.FetchArtifacts:
 		r.add(e.Task, job{took: ms(500), do: func(abandoned bool) agent.Event {
 			return agent.Fetched{Task: e.Task, Err: r.trouble(abandoned)}

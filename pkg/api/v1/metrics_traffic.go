@@ -28,6 +28,7 @@ func (s *server) trafficMetrics(x *exposition, v state.View) {
 			x.flag("dcos_edge_up", "Whether the edge runs and reports.", is, labels("node", string(n.ID), "hostname", n.Hostname, "group", n.Edge))
 		}
 	}
+	waiting := s.edgeFacts(v, false).waiting()
 	for row := range v.Apps() {
 		routes, known, ready := traffic.Routes(row.App), false, 0
 		if len(routes) == 0 {
@@ -42,6 +43,9 @@ func (s *server) trafficMetrics(x *exposition, v state.View) {
 			}
 		}
 		x.add("dcos_app_ready_backends", "Tasks of the app that take requests.", float64(ready), labels("app", string(row.App.ID)))
+		if known && row.App.Wakes() {
+			x.add("dcos_app_waiting_requests", "Requests that edges hold until the app has woken up.", float64(waiting[row.App.ID]), labels("app", string(row.App.ID)))
+		}
 		if known {
 			x.requests(string(row.App.ID), s.UseHistory.Served(row.App.ID))
 		}

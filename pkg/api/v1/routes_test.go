@@ -105,6 +105,20 @@ func TestWhyURLNamesTheHopThatFails(t *testing.T) {
 	}
 }
 
+func TestASleepingAppIsNoFaultAndWhySaysWhatWaitsForIt(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.app(t, `{"id":"/shop","cmd":"serve","cpus":0.1,"instances":0,"autoscale":{"min":0,"max":2,"requests":10},"routes":[{"host":"shop.example","redirect":false}]}`)
+	c := w.leading(t, table.Standing{Edge: &table.EdgeStatus{Demand: []table.Demand{{App: "/shop", Open: 3, Waiting: 3}}}})
+	if err := c.SetEdgeGroup(t.Context(), "external", client.EdgeSettings{Nodes: &[]string{"n1.example"}}); err != nil {
+		t.Fatal(err)
+	}
+	expectHop(t, c, "http://shop.example", "")
+	if why, err := c.Why(t.Context(), "/shop"); err != nil || !slices.Contains(why.Traffic, "the edges hold 3 requests until an instance is ready") {
+		t.Errorf("got %q, %v", why.Traffic, err)
+	}
+}
+
 func TestEdgeSettingsThatAreLeftOutStay(t *testing.T) {
 	t.Parallel()
 	w, port := newWorld(t), 8080

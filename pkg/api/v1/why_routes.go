@@ -38,6 +38,9 @@ func (s *server) whyTraffic(f *edgeFacts, id dcos.AppID) []string {
 	if !row.Deleting {
 		f.whyRoutes(row.App, routes, say)
 	}
+	if n := f.waiting()[id]; n > 0 {
+		say("the edges hold %s until an instance is ready", count(int(n), "request"))
+	}
 	follows := len(routes)+len(traffic.VIPs(row.App)) > 0 || row.App.Network > dcos.NetworkBridge
 	for k := range f.TasksOf(id) {
 		if k.Live() && k.Goal == dcos.GoalStop && f.live && s.Traffic.Held != nil {
@@ -48,6 +51,19 @@ func (s *server) whyTraffic(f *edgeFacts, id dcos.AppID) []string {
 		if n, ok := f.Node(k.Node); ok && k.Live() && follows {
 			for _, p := range f.standings[n.ID].Problems {
 				say("node %s: %s", n.Hostname, p)
+			}
+		}
+	}
+	return out
+}
+
+// waiting returns how many requests wait at the edges for each app to wake up.
+func (f *edgeFacts) waiting() map[dcos.AppID]uint64 {
+	out := map[dcos.AppID]uint64{}
+	for _, st := range f.standings {
+		if st.Edge != nil {
+			for _, d := range st.Edge.Demand {
+				out[d.App] += d.Waiting
 			}
 		}
 	}

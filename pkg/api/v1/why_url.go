@@ -215,6 +215,8 @@ func (s *server) backendsHop(f *edgeFacts, c *state.Claim) client.Hop {
 		requests, errors, _ = s.Traffic.RouteUse(c.Route.Group, c.App, c.Route.Address())
 	}
 	switch {
+	case row.App.Asleep():
+		hop.Result, hop.Text, hop.Try = hopOK, string(c.App)+" is asleep: the next request starts an instance and waits for it", ""
 	case len(ready) == 0:
 		hop.Result = hopBad
 		if why, err := scheduler.NewExplainer(f.View, f.now).Count(c.App); row.App.Instances == 0 {
