@@ -44,10 +44,10 @@ func TestEfficiencyAStreamKeepsAnAppAwakeAndANewLeaderWakesIt(t *testing.T) {
 	}
 }
 
-// sandboxServer is an app that serves its sandbox.
-func sandboxServer(id string, rule map[string]any) map[string]any {
+// promptApp is testdata/webapp without its delay.
+func promptApp(id string, rule map[string]any) map[string]any {
 	return map[string]any{
-		"id": "/" + id, "cmd": "echo 'jobs{queue=\"a\"} 25' > metrics; exec busybox httpd -f -p $PORT0", "cpus": 0.05, "mem": 32,
+		"id": "/" + id, "cmd": "exec /usr/local/bin/webapp", "env": map[string]string{"PROMPT": "1"}, "cpus": 0.05, "mem": 32,
 		"resourceLimits": map[string]any{"cpus": "unlimited"}, "autoscale": rule, "routes": []map[string]any{{"host": id + ".test", "redirect": false}},
 	}
 }
@@ -58,10 +58,10 @@ func TestEfficiencyAnAppScalesByTheNumberThatItReports(t *testing.T) {
 	rule := func(name string) map[string]any {
 		return map[string]any{"min": 1, "max": 9, "metric": map[string]any{"name": name, "target": 10, "shared": true}}
 	}
-	s.create(t, sandboxServer("queue", rule("absent")))
+	s.create(t, promptApp("queue", rule("absent")))
 	first := s.running(t, time.Minute, "/queue", 1)[0].ID
 	s.saysWhy(t, "queue", "the answer has no sample absent")
-	s.create(t, sandboxServer("queue", rule(`jobs{queue="a"}`)))
+	s.create(t, promptApp("queue", rule(`jobs{queue="a"}`)))
 	s.has(t, "/queue", 3, 3)
 	if k, err := s.task(t.Context(), first); err != nil || ended(k) {
 		t.Errorf("another metric has ended the first task: %+v, %v", k, err)
@@ -72,11 +72,10 @@ func (c *cluster) saysWhy(t *testing.T, name, words string) {
 	t.Helper()
 	eventually(t, 2*time.Minute, "dcos why says "+words, func() error {
 		out, err := c.dcos(t, "why", name)
-		if !strings.Contains(out, words) {
-			return fmt.Errorf("%s (%w)", out, err)
+		if err == nil && !strings.Contains(out, words) {
+			err = fmt.Errorf("it says %s", out)
 		}
-		t.Log(out)
-		return nil
+		return err
 	})
 }
 
@@ -122,7 +121,7 @@ pods:
 // It logs the figures of docs/performance.md.
 func TestEfficiencyFiguresOfWakingAndScalingUp(t *testing.T) {
 	s := newStorefront(t, 3)
-	s.create(t, sandboxServer("files", map[string]any{"min": 0, "max": 1, "requests": 100, "calmSeconds": 1}))
+	s.create(t, promptApp("files", map[string]any{"min": 0, "max": 1, "requests": 100, "calmSeconds": 1}))
 	s.routed(t, "files.test")
 	var wakes, rises []time.Duration
 	for range 9 {

@@ -1,5 +1,6 @@
 // Command webapp is a careless web server for tests: it listens late, and SIGTERM ends it in
-// the middle of its requests. It returns what is posted to it, and echoes a WebSocket.
+// the middle of its requests. It returns what is posted to it, and echoes a WebSocket. With
+// PROMPT it listens at once.
 package main
 
 import (
@@ -13,7 +14,12 @@ import (
 )
 
 func main() {
-	time.Sleep(300 * time.Millisecond)
+	if os.Getenv("PROMPT") == "" {
+		time.Sleep(300 * time.Millisecond)
+	}
+	http.HandleFunc("GET /metrics", func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = io.WriteString(w, "jobs{queue=\"a\"} 25\n")
+	})
 	http.HandleFunc("POST /", func(w http.ResponseWriter, r *http.Request) {
 		body, err := io.ReadAll(r.Body)
 		if err != nil {
