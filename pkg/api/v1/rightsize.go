@@ -36,20 +36,25 @@ func (s *server) addRightsizing(add func(api.Route, api.Handler)) {
 			AnsweredBy: api.LeaderOnly, DryRun: true, Doc: doc,
 		}, h)
 	}
-	write("apps/{id...}", "/apps", "Set whether the reservations of an app or a group follow use", func(w http.ResponseWriter, r *http.Request) error {
-		scope, err := sizeScopeOf("/"+r.PathValue("id"), "")
-		if err != nil {
-			return err
-		}
-		return s.setSizeMode(w, r, scope)
-	})
-	write("roles/{role...}", "/roles", "Set whether the reservations of a role's apps follow use", func(w http.ResponseWriter, r *http.Request) error {
-		role, err := dcos.ParseRoleID(r.PathValue("role"))
-		if err != nil {
-			return err
-		}
-		return s.setSizeMode(w, r, sizeScope{id: state.RootGroup, role: role})
-	})
+	write("apps", "/apps", "Set whether the reservations of all apps follow use", s.setAppsSizeMode)
+	write("apps/{id...}", "/apps", "Set whether the reservations of an app or a group follow use", s.setAppsSizeMode)
+	write("roles/{role...}", "/roles", "Set whether the reservations of a role's apps follow use", s.setRoleSizeMode)
+}
+
+func (s *server) setAppsSizeMode(w http.ResponseWriter, r *http.Request) error {
+	scope, err := sizeScopeOf("/"+r.PathValue("id"), "")
+	if err != nil {
+		return err
+	}
+	return s.setSizeMode(w, r, scope)
+}
+
+func (s *server) setRoleSizeMode(w http.ResponseWriter, r *http.Request) error {
+	role, err := dcos.ParseRoleID(r.PathValue("role"))
+	if err != nil {
+		return err
+	}
+	return s.setSizeMode(w, r, sizeScope{id: state.RootGroup, role: role})
 }
 
 // sizeScope selects the apps at or below an id and, unless role is "", of a role or below it.

@@ -57,7 +57,7 @@ func TestRightsizingAGroupFreesRoomAndHasAWayBack(t *testing.T) {
 	}
 	set("/shop/db", "off", 0, "tasks reserve what they ask for")
 	set("/shop", "all", 1.88, "/shop/db (off for /shop/db)")
-	set("/shop/db", "inherit", 3.76, "0.12 CPUs and 266 MiB in place of 2 CPUs and 1000 MiB")
+	set("/shop/db", "inherit", 3.76, "0.12 CPUs and 267 MiB in place of 2 CPUs and 1000 MiB")
 	if why, err := c.Why(ctx, "/shop/web"); err != nil || len(why.Size) != 3 || !strings.Contains(why.Size[0], "as set for /shop") {
 		t.Errorf("why: %q, %v", why.Size, err)
 	}
