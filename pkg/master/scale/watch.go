@@ -126,8 +126,6 @@ func (s *Scaler) look(v state.View, w *watch, now dcos.Time) (state.ScaleApp, bo
 	switch g := w.strongest(); {
 	case to == a.Instances:
 		return state.ScaleApp{}, false
-	case g == nil && len(a.Autoscale.Schedules) == 0:
-		return scaleTo(a, to, dcos.ScaleSleep, "nothing asks for more"), true
 	case g == nil || to > max(wanted, a.Instances) || to < min(wanted, a.Instances):
 		return scaleTo(a, to, dcos.ScaleSchedule, w.whySchedule(to)), true
 	case to > a.Instances:
