@@ -12,8 +12,8 @@ const (
 	// A mean covers a tenth of the calm period, and at most longestMean.
 	meansPerCalm = 10
 	longestMean  = 30 * time.Second
-	// saturated is the share of their CPU limit from which instances cannot show how much they need.
-	saturated = 0.9
+	// saturatedPercent is the share of their CPU limit from which instances cannot show how much they need.
+	saturatedPercent = 90
 	// A number that an app reports doubles its ready instances at most, or adds leastStep.
 	leastStep = 4
 )
@@ -103,7 +103,7 @@ func (g *signal) weighUse(w *watch, now dcos.Time, freshFor time.Duration) {
 	}
 	g.settle(w, now, total)
 	g.high += float64(g.lacking)
-	full := saturated * w.size.ceiling * 100 / g.target
+	full := saturatedPercent * w.size.ceiling / g.target
 	if g.atLimit = g.name == dcos.ScaleCPU && full > 1 && total.sure >= full*float64(g.covered); g.atLimit {
 		g.low = max(g.low, 2*float64(g.covered))
 	}

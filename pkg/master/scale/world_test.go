@@ -100,7 +100,7 @@ func (w *world) put(id dcos.AppID, cmd, rule string) *load {
 	if strings.HasPrefix(string(id), "/worker") {
 		routes = "[]"
 	}
-	a, err := app.Parse(fmt.Appendf(nil, `{"id":%q,"cmd":%q,"cpus":1,"mem":100,"routes":%s,"autoscale":%s}`, id, cmd, routes, rule))
+	a, err := app.Parse(fmt.Appendf(nil, `{"id":%q,"cmd":"serve %s","cpus":1,"mem":100,"routes":%s,"autoscale":%s}`, id, cmd, routes, rule))
 	if err != nil {
 		w.t.Fatal(err)
 	}
