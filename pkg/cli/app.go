@@ -235,7 +235,7 @@ func appStart(e *Env) *cobra.Command {
 func appStop(e *Env) *cobra.Command {
 	c := &cobra.Command{Use: "stop APP", Short: "Stop an app: stop its tasks but keep its definition", Args: exactArgs(1), ValidArgsFunction: complete(e, appNames)}
 	return scaleCommand(e, c, func([]string) (int, error) { return 0, nil }, func(app client.App) string {
-		if app.Instances > 0 {
+		if app.Instances > 0 || app.Autoscale != nil && !app.Autoscale.Suspended {
 			return ""
 		}
 		return app.ID + " is already stopped"

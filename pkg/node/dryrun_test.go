@@ -76,6 +76,8 @@ var writes = []string{
 	`PUT /v2/apps/a {"mem":42}`,
 	`PATCH /v2/apps/a {"mem":43}`,
 	`PUT /dcos/v1/rightsize/apps/a {"mode":"all"}`,
+	`PUT /dcos/v1/autoscale/a {"max":3,"cpu":70}`,
+	`DELETE /dcos/v1/autoscale/a`,
 	`POST /v2/apps/a/restart`,
 	`POST /dcos/v1/tasks/TASK/kill`,
 	`POST /v2/tasks/delete {"ids":["TASK"]}`,

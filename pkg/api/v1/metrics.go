@@ -142,6 +142,7 @@ func (s *server) metrics(w http.ResponseWriter, r *http.Request) error {
 	jobMetrics(x, v)
 	s.trafficMetrics(x, v)
 	groupMetrics(x, v)
+	s.autoscaleMetrics(r, x, v)
 	roleMetrics(x, v)
 	s.rebalanceMetrics(x, v)
 	s.frameworkMetrics(r.Context(), x, v)

@@ -164,7 +164,7 @@ func serviceRow(v state.View, row *state.AppRow, now dcos.Time) client.Service {
 func serviceAndTrouble(v state.View, row *state.AppRow, now dcos.Time) (client.Service, trouble) {
 	a := row.App
 	out := client.Service{ID: string(a.ID), Instances: int(a.Instances), Version: a.Version.String(), Need: resources(a.Need), Pod: a.Pod != nil}
-	out.Service = string(a.Owner())
+	out.Service, out.Autoscale = string(a.Owner()), app.RenderAutoscale(a.Autoscale)
 	addAppBooking(&out, row)
 	var is tally
 	for k := range v.TasksOf(a.ID) {
@@ -213,6 +213,8 @@ func serviceState(row *state.AppRow, s client.Service, busy, unready int, deploy
 		return "waiting", fmt.Sprintf("%d of %d waiting for a place", s.Waiting, s.Instances)
 	case deploying:
 		return "deploying", runningWords(row, s, unready)
+	case row.App.Asleep():
+		return "suspended", "it sleeps until it is needed"
 	case s.Instances == 0:
 		return "suspended", ""
 	case row.App.Once && s.Running+busy == 0:

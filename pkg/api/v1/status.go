@@ -21,6 +21,7 @@ const (
 	statusRunning   = "running"
 	statusFinished  = "finished" // of a job
 	statusStopped   = "stopped"
+	statusAsleep    = "asleep"
 )
 
 // The statuses of tasks and nodes that other parts of the package need.
@@ -121,6 +122,8 @@ func appStatus(t *trouble, s *client.Service, now dcos.Time) string {
 	switch {
 	case t.row.Deleting:
 		return statusRemoving
+	case t.row.App.Asleep():
+		return statusAsleep
 	case s.Instances == 0 && s.Deployment == "" && t.stopping == 0:
 		return statusStopped
 	case s.Instances == 0:

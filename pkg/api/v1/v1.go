@@ -60,6 +60,9 @@ type Config struct {
 	// WhyNoGrowth says why a service that may grow does not, which only the leader knows. nil
 	// means that it is never known.
 	WhyNoGrowth func(state.View, dcos.AppID) []string
+	// Scaling tells how an app with autoscale is scaled, which only the leader knows. nil means
+	// that only the state is known.
+	Scaling func(state.View, *dcos.App, dcos.Time) client.AutoscaleStatus
 	// WhyOffers says why a framework gets no offers or what it does with them, which only the
 	// leader knows. nil means that nothing is known.
 	WhyOffers func(context.Context, dcos.FrameworkID) ([]string, error)
@@ -157,6 +160,7 @@ func Routes(c Config) api.Dialect {
 	s.addNetworks(add)
 	s.addJobs(add)
 	s.addGroups(add)
+	s.addAutoscale(add)
 	s.addRightsizing(add)
 	s.addReport(add)
 	s.addPlanning(add)

@@ -32,6 +32,7 @@ var words = []client.StateWord{
 	{Of: "service", Word: statusRemoving, Status: true, Severity: "working", Meaning: "it was deleted, and its last instances are being stopped"},
 	{Of: "service", Word: statusRunning, Status: true, Severity: "ok", Meaning: "all wanted instances are running"},
 	{Of: "service", Word: statusFinished, Status: true, Severity: "idle", Meaning: "it is a job that has succeeded"},
+	{Of: "service", Word: statusAsleep, Status: true, Severity: "idle", Meaning: "it has no instance until a request or a schedule wakes it"},
 	{
 		Of: "service", Word: statusStopped, Status: true, Severity: "idle", Meaning: "no instance is wanted",
 		Act: "`dcos marathon app start APP` starts it again",

@@ -101,6 +101,9 @@ func turnsOf(w *world, id dcos.AppID) (turns, scalings int, quickest time.Durati
 			continue
 		}
 		if scalings++; scalings > 1 && s.To > s.From != (last.To > last.From) {
+			if s.at.Sub(last.at) < 3*calm {
+				w.t.Logf("%s %+v\nafter %s %+v", s.at, s.ScaleApp, last.at, last.ScaleApp)
+			}
 			turns, quickest = turns+1, min(quickest, s.at.Sub(last.at))
 		}
 		last = s

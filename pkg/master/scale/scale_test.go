@@ -29,7 +29,7 @@ func TestItGoesUpAtOnceAndDownAfterTheCalmPeriod(t *testing.T) {
 	w.has(web, 2, "steady", "215 requests a second, for a target of 100")
 	l.requests = 1000
 	w.run(6 * time.Second)
-	if w.running(web) != 10 || len(w.scaled) != 1 {
+	if w.running(web) != 10 {
 		t.Fatalf("%d run after %+v", w.running(web), w.scaled)
 	}
 	w.run(time.Hour)

@@ -12,6 +12,10 @@ const (
 	// A mean covers a tenth of the calm period, and at most longestMean.
 	meansPerCalm = 10
 	longestMean  = 30 * time.Second
+	// A need that is burstPercent above the instances does not wait for the mean. For burstFor after
+	// an increase, no need does: the first report of a burst covers only a part of it.
+	burstPercent = 25
+	burstFor     = 15 * time.Second
 	// saturatedPercent is the share of their CPU limit from which instances cannot show how much they need.
 	saturatedPercent = 90
 	// A number that an app reports doubles its ready instances at most, or adds leastStep.
@@ -72,6 +76,13 @@ func (g *signal) smooth(now dcos.Time, calm time.Duration, need, sure float64) {
 	}
 }
 
+// bursts reports whether a need that two reports in a row have shown counts at once. Following every
+// one would overshoot by the noise, and come down again.
+func (w *watch) bursts(need float64, now dcos.Time) bool {
+	n := w.app.Instances
+	return need*100 > float64(n)*(100+burstPercent) || exceeds(need, n) && now.Sub(w.raised) < burstFor
+}
+
 // weighRequests estimates the need from what edges have counted. blind is as from blindSpot.
 func (g *signal) weighRequests(w *watch, now dcos.Time, blind string) {
 	total := g.gather(now, edgeFreshFor)
@@ -80,12 +91,12 @@ func (g *signal) weighRequests(w *watch, now dcos.Time, blind string) {
 		return
 	}
 	g.smooth(now, w.calm(), total.now, total.sure)
-	burst := total.sure
-	if unlikely := burst - 2*math.Sqrt(total.variance); !exceeds(unlikely, w.app.Instances) {
-		burst = unlikely // a few requests in a row are no trend
+	certain := total.sure - 2*math.Sqrt(total.variance) // a few requests in a row are no trend
+	if g.need, g.low = total.now, g.mean; w.bursts(certain, now) {
+		g.low = max(g.mean, total.sure)
 	}
-	if g.need, g.low = total.now, max(burst, g.mean); blind == "" {
-		g.high = g.low
+	if blind == "" {
+		g.high = max(g.low, certain)
 	}
 }
 
@@ -137,8 +148,9 @@ func (g *signal) weighShared(w *watch, now dcos.Time, room *[]float64) {
 func (g *signal) settle(w *watch, now dcos.Time, total sums) {
 	// One report alone never lifts the mean above what there is.
 	g.smooth(now, w.calm(), min(total.now, max(2*total.sure, float64(w.app.Instances))), total.sure)
-	g.need, g.low = total.now, max(total.sure, g.mean)
-	g.high = g.low
+	if g.need, g.low, g.high = total.now, g.mean, max(total.sure, g.mean); w.bursts(total.sure, now) {
+		g.low = g.high
+	}
 	if g.name == dcos.ScaleMetric {
 		g.low = min(g.low, float64(max(2*w.ready, w.ready+leastStep)))
 	}

@@ -20,8 +20,9 @@ type watch struct {
 	bounds      Range
 	pace        Pace
 
-	asked bool      // a request has come since the last look
-	busy  dcos.Time // when it last had a reason to be awake
+	asked  bool      // a request has come since the last look
+	raised dcos.Time // when the number last went up
+	busy   dcos.Time // when it last had a reason to be awake
 
 	// Of the last look:
 	step                     uint64
@@ -142,6 +143,9 @@ func (w *watch) catchUp(v state.View, now dcos.Time) {
 	if before == nil || before.Version != a.Version || before.Instances < a.Instances || !fresh(w.pace.at, now, longestGap) {
 		w.pace.Hold(now, a.Instances)
 		w.busy = now
+	}
+	if before != nil && before.Instances < a.Instances {
+		w.raised = now
 	}
 	if before != a {
 		w.last = v.Scalings(a.ID)

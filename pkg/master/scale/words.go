@@ -108,7 +108,7 @@ func (w *watch) explain(v state.View, out *client.AutoscaleStatus, now dcos.Time
 // blinded says which missing figure keeps the number from going down, or returns "".
 func (w *watch) blinded() string {
 	for i := range w.signals {
-		if g := &w.signals[i]; !g.known || g.high > g.low && (g.missing != "" || g.lacking > 0) && !spares(whole(g.high), w.looked.Instances) {
+		if g := &w.signals[i]; !g.known || (g.missing != "" || g.lacking > 0) && !spares(whole(g.high), w.looked.Instances) {
 			return w.describe(g)
 		}
 	}

@@ -66,11 +66,11 @@ func newWorld(t testing.TB, nodes int, cores int64) *world {
 			ID: dcos.NodeID(fmt.Sprint("node-", i)), Hostname: fmt.Sprint("host-", i), Addr: "127.0.0.1:7445", IP: "127.0.0.1", Boot: "1", Isolation: dcos.IsolationContainer,
 			Total: resource.Set{CPUs: resource.Whole(cores), Mem: resource.Whole(64_000), Ports: resource.Ranges{{First: 31000, Last: 32000}}},
 		}
-		if w.nodes = append(w.nodes, n.ID); i < 2 {
-			n.Edge, w.edges = dcos.DefaultEdgeGroup, append(w.edges, n.ID)
-		}
+		w.nodes = append(w.nodes, n.ID)
 		w.must(state.PutNode{Node: n})
 	}
+	w.edges = w.nodes[:2]
+	w.must(state.PutEdgeGroup{Group: dcos.EdgeGroup{Name: dcos.DefaultEdgeGroup, Nodes: w.edges, HTTPPort: 80, HTTPSPort: 443}})
 	return w
 }
 
