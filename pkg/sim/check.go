@@ -281,6 +281,7 @@ func (c *checker) changed(commit state.Commit, ch *state.Change) {
 		c.serviceRow(commit.View, ch)
 	case state.TableApps:
 		c.memberRow(commit.View, ch)
+		c.scaledRow(ch)
 	}
 }
 

@@ -355,8 +355,8 @@ func (c *client) write(a *userApp, force bool) {
 	if a.careful {
 		c.withCare(&def)
 	}
-	if a.follows && n > 0 {
-		n = -1 // depends on the number of nodes
+	if c.withAutoscale(a, &def) || a.follows && n > 0 {
+		n = -1 // depends on the load, or on the number of nodes
 	}
 	c.w.count("user writes")
 	c.change(a, state.PutApp{App: def, Force: force}, n)

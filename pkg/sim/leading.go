@@ -68,6 +68,7 @@ func (m *master) role() {
 	m.followDispatch(true)
 	m.followTurns()
 	m.serveFrameworks()
+	m.scaleApps()
 	m.keep(l.role, roster.Begin(roster.Policy{DeadMaster: deadMasterAfter}, m.clock.mono()))
 	for _, a := range m.w.machines {
 		a.hears(l.term, m.id)

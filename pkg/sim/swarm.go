@@ -40,6 +40,7 @@ type rules struct {
 
 	sizes      bool // see withBooking
 	ranked     bool // see crowdPriorities
+	scales     bool // see withAutoscale
 	rotates    bool // see rotated
 	secretFile bool // see fileSecret
 }
@@ -98,6 +99,7 @@ func newWorld(r Run) *world {
 	w.rules.secretFile = w.rules.level == state.Level && r.Seed%4 == 1
 	w.rules.sizes = w.rules.level == state.Level && r.Seed%5 == 4 && r.Contest == nil
 	w.rules.ranked = w.rules.level == state.Level && r.Seed%3 != 2
+	w.rules.scales = w.rules.level == state.Level && r.Seed%7 == 3 && r.Contest == nil
 	w.rules.runsJobs(r)
 	w.rules.hasFrameworks(r)
 	hosts := w.rules.masters + w.rules.spares

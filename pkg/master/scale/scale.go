@@ -1,11 +1,10 @@
 // Package scale decides how many instances the apps with autoscale have, and says why.
 //
 // It goes up as soon as two reports in a row show a burst, or a short mean too much load, and down
-// to the most that was needed during a calm period.
-// It works from an app's whole load, so instances that are still
-// starting are never added twice. A missing figure never raises or lowers a number. What it
-// remembers is lost with the leader: a new Scaler waits a whole calm period before it stops an
-// instance. It has no clock, and proposes nothing itself.
+// to the most that was needed during a calm period. It works from an app's whole load, so instances
+// that are still starting are never added twice. A missing figure never raises or lowers a number.
+// What it remembers is lost with the leader: a new Scaler waits a whole calm period before it stops
+// an instance. It has no clock, and proposes nothing itself.
 package scale
 
 import (

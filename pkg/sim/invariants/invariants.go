@@ -255,6 +255,7 @@ func (c *checker) apps() {
 	instances, irregular := 0, 0
 	for row := range c.v.AllApps() {
 		id := row.App.ID
+		c.scaling(row.App)
 		for newest := range c.v.AppVersions(id) {
 			if at, ok := c.v.AppVersion(id, row.App.Version); !ok || at != row.App || newest != row.App {
 				c.fail("app %s: its definition %s is not the newest among its versions", id, row.App.Version)
