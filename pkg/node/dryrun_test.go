@@ -76,6 +76,7 @@ var writes = []string{
 	`PUT /v2/apps/a {"mem":42}`,
 	`PATCH /v2/apps/a {"mem":43}`,
 	`PUT /dcos/v1/rightsize/apps/a {"mode":"all"}`,
+	`PUT /dcos/v1/rightsize/apps {"mode":"off"}`,
 	`PUT /dcos/v1/autoscale/a {"max":3,"cpu":70}`,
 	`DELETE /dcos/v1/autoscale/a`,
 	`POST /v2/apps/a/restart`,
