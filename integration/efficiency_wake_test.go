@@ -14,7 +14,7 @@ import (
 func (s *storefront) scaledShop(t *testing.T, rule map[string]any) {
 	t.Helper()
 	s.create(t, map[string]any{
-		"id": "/shop", "cmd": "exec /usr/local/bin/webapp", "cpus": 0.05, "mem": 32, "autoscale": rule,
+		"id": "/shop", "cmd": "exec /usr/local/bin/webapp", "instances": rule["min"], "cpus": 0.05, "mem": 32, "autoscale": rule,
 		"resourceLimits": map[string]any{"cpus": "unlimited"}, "routes": []map[string]any{{"host": "shop.test", "redirect": false}},
 	})
 }
