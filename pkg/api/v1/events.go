@@ -146,8 +146,15 @@ func appChange(v state.View, a *state.AuditRow) string {
 		}
 		return actWords(v, a)
 	}
+	led := before.Scaled() && now.Scaled() // the leader may have changed both numbers since
+	if led {
+		same := *before
+		same.Instances, before = now.Instances, &same
+	}
 	fields := app.Changed(before, now)
 	switch {
+	case len(fields) == 0 && led && now.LastConfigChange != now.Version:
+		return "scaled " + a.Subject
 	case len(fields) == 0:
 		return "deployed " + a.Subject + " without a change"
 	case len(fields) == 1 && before.Instances != now.Instances:

@@ -42,6 +42,7 @@ func TestANullInAnUpdateTakesTheFieldAway(t *testing.T) {
 		"secrets":    `"secrets":{"k":{"source":"k"}},"env":{"A":{"secret":"k"}},"files":[{"path":"a","text":"b"}]`,
 		"every node": `"everyNode":true`,
 		"priority":   `"priority":"high","rightsize":"cpu"`,
+		"autoscale":  `"autoscale":{"max":3,"cpu":70}`,
 		"aliases":    `"networks":[{}],"aliases":["db"]`,
 		"routes":     `"routes":[{"host":"a.example"}]`,
 		"volumes":    `"container":{"type":"MESOS","volumes":[{"containerPath":"d","mode":"RW","persistent":{"size":9}}]},"residency":{"taskLostBehavior":"RELAUNCH_AFTER_TIMEOUT"}`,

@@ -1,6 +1,7 @@
 package scale
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -190,32 +191,48 @@ func (s *Scaler) Demand(v state.View, now dcos.Time, node dcos.NodeID, over time
 	return len(s.woken) > 0
 }
 
-// blindSpot says why not all requests to an app are known, or returns "".
-func (s *Scaler) blindSpot(v state.View, w *watch, now dcos.Time) string {
+// coverage tells how well the requests at some edges are known.
+type coverage struct {
+	until dcos.Time // up to when all of them have reported
+	blind string    // why not all requests are known, or ""
+}
+
+// coverage returns that of the edges of an app.
+func (s *Scaler) coverage(v state.View, w *watch, now dcos.Time) coverage {
+	out := coverage{until: now}
 	if len(w.groups) == 0 {
-		return "the app has no routes, and only edges count requests"
-	}
-	if s.silent == nil {
-		s.silent = map[string]string{}
-		for n := range v.Nodes() {
-			if n.Edge == "" || n.State != dcos.NodeActive || s.silent[n.Edge] != "" {
-				continue
-			}
-			if e := s.edges[n.ID]; e != nil && e.reports > 0 && fresh(e.at, now, edgeFreshFor) {
-				s.silent[n.Edge] = ""
-			} else {
-				s.silent[n.Edge] = "the edge on " + n.Hostname + " does not report"
-			}
-		}
+		out.blind = "the app has no routes, and only edges count requests"
+	} else if s.groups == nil {
+		s.groups = s.coverGroups(v, now)
 	}
 	for _, group := range w.groups {
-		if why, served := s.silent[group]; !served {
-			return "no edge of the group " + group + " is up"
-		} else if why != "" {
-			return why
+		c, served := s.groups[group]
+		if !served {
+			c.blind = "no edge of the group " + group + " is up"
 		}
+		out = coverage{min(out.until, c.until), cmp.Or(out.blind, c.blind)}
 	}
-	return ""
+	return out
+}
+
+func (s *Scaler) coverGroups(v state.View, now dcos.Time) map[string]coverage {
+	groups := map[string]coverage{}
+	for n := range v.Nodes() {
+		if n.Edge == "" || n.State != dcos.NodeActive {
+			continue
+		}
+		c, seen := groups[n.Edge]
+		if !seen {
+			c.until = now
+		}
+		if e := s.edges[n.ID]; e != nil && e.reports > 0 && fresh(e.at, now, edgeFreshFor) {
+			c.until = min(c.until, e.at)
+		} else if c.blind == "" {
+			c.blind = "the edge on " + n.Hostname + " does not report"
+		}
+		groups[n.Edge] = c
+	}
+	return groups
 }
 
 func (s *Scaler) forget(now dcos.Time) {

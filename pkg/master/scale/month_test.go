@@ -82,8 +82,8 @@ func TestEfficiencyAMonthOfDailyWavesOverChangesOfLeader(t *testing.T) {
 		turns, scalings, quickest := turnsOf(w, a.id)
 		text := fmt.Sprintf("%s: %d scalings with %d turns, the quickest after %s; short for %.2f%% of the time; %.2f times the instances needed",
 			a.id, scalings, turns, quickest, 100*a.short/ticks, a.spent/a.needed)
-		// Each day has one rise and one fall, and the schedule adds another of each.
-		if t.Log(text); turns > 4*days+2 || turns < days || quickest < 3*calm || a.short > ticks/200 || a.spent > 1.15*a.needed {
+		// Each day has one rise and one fall.
+		if t.Log(text); turns > 2*days+2 || turns < days || quickest < time.Hour || a.short > ticks/200 || a.spent > 1.15*a.needed {
 			t.Error(text)
 		}
 	}
@@ -101,8 +101,8 @@ func turnsOf(w *world, id dcos.AppID) (turns, scalings int, quickest time.Durati
 			continue
 		}
 		if scalings++; scalings > 1 && s.To > s.From != (last.To > last.From) {
-			if s.at.Sub(last.at) < 3*calm {
-				w.t.Logf("%s %+v\nafter %s %+v", s.at, s.ScaleApp, last.at, last.ScaleApp)
+			if s.at.Sub(last.at) < time.Hour {
+				w.t.Logf("at %s: %+v\nafter %s: %+v", s.at, s.ScaleApp, last.at, last.ScaleApp)
 			}
 			turns, quickest = turns+1, min(quickest, s.at.Sub(last.at))
 		}

@@ -22,9 +22,8 @@ type Scaler struct {
 	apps  map[dcos.AppID]*watch
 	nodes map[dcos.NodeID]*reporter
 	edges map[dcos.NodeID]*edge
-	// silent has each group of edges that has an active node, with the name of one that does not
-	// report, or "". Only steps with apps that have routes fill it.
-	silent map[string]string
+	// groups has each group of edges that has an active node. Only steps that need it fill it.
+	groups map[string]coverage
 	woken  []*watch // sleeping apps for which requests have come
 	steps  uint64
 	sorted []float64 // room for a median
@@ -39,7 +38,7 @@ func New() *Scaler {
 // Any of them may be lost: the next step decides again.
 func (s *Scaler) Step(v state.View, now dcos.Time) (cmds []state.Command) {
 	s.steps++
-	s.silent, s.woken = nil, nil
+	s.groups, s.woken = nil, nil
 	seen := 0
 	for row := range v.Apps() {
 		w := s.watch(row)

@@ -151,6 +151,24 @@ func TestItSleepsWithoutRequestsAndWakesForOne(t *testing.T) {
 	w.has(web, 1, "unknown", "a request came", "does not report")
 }
 
+func TestAnOpenStreamKeepsItAwakeBetweenTwoReports(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, 3, 32)
+	w.put(web, "a", `{"min":0,"max":10,"requests":100,"calmSeconds":1}`)
+	w.run(2 * w.tick)
+	for second := range 60 {
+		if w.now = w.now.Add(time.Second); second%3 == 0 {
+			for _, e := range w.edges {
+				w.scaler.Demand(w.store.View(), w.now, e, 3*time.Second, []table.Demand{{App: web, Open: 1}})
+			}
+		}
+		w.propose(w.scaler.Step(w.store.View(), w.now))
+		if w.app(web).Asleep() {
+			t.Fatalf("asleep after %d s", second)
+		}
+	}
+}
+
 func TestASuspendedAppStaysOffAndAScalingByHandLastsACalmPeriod(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, 3, 32)

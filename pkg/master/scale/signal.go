@@ -83,8 +83,9 @@ func (w *watch) bursts(need float64, now dcos.Time) bool {
 	return need*100 > float64(n)*(100+burstPercent) || exceeds(need, n) && now.Sub(w.raised) < burstFor
 }
 
-// weighRequests estimates the need from what edges have counted. blind is as from blindSpot.
-func (g *signal) weighRequests(w *watch, now dcos.Time, blind string) {
+// weighRequests estimates the need from what edges have counted.
+func (g *signal) weighRequests(w *watch, now dcos.Time) {
+	blind := w.edges.blind
 	total := g.gather(now, edgeFreshFor)
 	g.missing = blind
 	if g.known = blind == "" || len(g.sources) > 0; !g.known {

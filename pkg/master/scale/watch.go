@@ -29,7 +29,7 @@ type watch struct {
 	looked                   *dcos.App
 	last                     []dcos.Scaling
 	ready, starting, waiting int
-	blind                    string // see blindSpot
+	edges                    coverage
 }
 
 // size is what the percentages of a rule refer to, in cores and MiB. ceiling is the most CPU that an
@@ -118,7 +118,7 @@ func (s *Scaler) look(v state.View, w *watch, now dcos.Time) (state.ScaleApp, bo
 		low, high = max(low, w.signals[i].low), max(high, w.signals[i].high)
 	}
 	wanted := max(w.pace.Next(now, calm, a.Instances, low, high), 1)
-	if w.bounds.Min == 0 && now.Sub(w.busy) >= calm {
+	if w.bounds.Min == 0 && w.edges.until.Sub(w.busy) >= calm { // the time since their last reports is not known to be calm
 		if _, deploying := v.DeploymentOf(a.ID); !deploying {
 			return scaleTo(a, 0, dcos.ScaleSleep, w.whySleep(calm)), true
 		}
@@ -168,14 +168,14 @@ func count(v state.View, id dcos.AppID) (ready, starting, waiting int) {
 // edge that may have requests, a number that is not known to be 0, or more use than fits one instance.
 func (s *Scaler) weigh(v state.View, w *watch, now dcos.Time) {
 	r := w.app.Autoscale
-	if w.blind = ""; r.Requests > 0 || r.Min == 0 {
-		w.blind = s.blindSpot(v, w, now)
+	if w.edges = (coverage{}); r.Requests > 0 || r.Min == 0 {
+		w.edges = s.coverage(v, w, now)
 	}
-	busy := w.blind != "" && len(w.groups) > 0
+	busy := w.edges.blind != "" && len(w.groups) > 0
 	for i := range w.signals {
 		switch g := &w.signals[i]; {
 		case g.name == dcos.ScaleRequests:
-			g.weighRequests(w, now, w.blind)
+			g.weighRequests(w, now)
 		case g.name != dcos.ScaleMetric:
 			g.weighUse(w, now, useFreshFor)
 			busy = busy || g.low > 1

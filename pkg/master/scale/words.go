@@ -79,7 +79,7 @@ func (w *watch) explain(v state.View, out *client.AutoscaleStatus, now dcos.Time
 	short, blind := g != nil && exceeds(g.low, n), w.blinded()
 	downAt := w.pace.DownAt(calm)
 	_, deploying := v.DeploymentOf(w.app.ID)
-	switch idle := now.Sub(w.busy) > edgeFreshFor/4; {
+	switch idle := w.edges.until.Sub(w.busy) > time.Second; {
 	case short && n >= w.bounds.Max:
 		out.State, out.Why = client.AutoscaleLimited, fmt.Sprintf("the load needs %s or more, but %s is %d", instances(need), w.bound("max"), w.bounds.Max)
 	case out.Waiting > 0 && (downAt == 0 || n <= w.bounds.Min):
@@ -113,7 +113,7 @@ func (w *watch) blinded() string {
 		}
 	}
 	if len(w.groups) > 0 && w.bounds.Min == 0 {
-		return w.blind
+		return w.edges.blind
 	}
 	return ""
 }
