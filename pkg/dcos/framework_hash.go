@@ -56,6 +56,9 @@ func (p *Portion) appendHash(b []byte) []byte {
 			b = AppendText(AppendText(b, key), r.Labels[key])
 		}
 	}
+	if p.Revocable { // left out otherwise, so that older rows keep their hashes
+		b = append(b, 255)
+	}
 	v := p.Volume
 	if v == nil {
 		return append(b, 0)

@@ -274,6 +274,7 @@ func TestHashSeesEveryFieldOfATask(t *testing.T) {
 	t.Parallel()
 	base := dcos.Task{Exit: &dcos.Exit{}, Need: resource.Set{Ports: resource.Ranges{{}}}, Ports: []uint16{0}, Hold: &dcos.TaskHold{Volumes: []dcos.VolumeID{""}, Containers: []dcos.ContainerState{{}}}}
 	base.Hold.Draws, base.Hold.KillGraceMillis = []dcos.Draw{{}}, new(int64)
+	base.Hold.Claim = &dcos.Claim{Need: resource.Set{Ports: resource.Ranges{{}}}}
 	seen := hashesOfChanges(t, &base, func() []byte { return dcos.AppendTaskHash(nil, &base) })
 	without := base
 	without.Exit = nil
