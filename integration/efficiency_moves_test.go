@@ -1,7 +1,9 @@
 package integration
 
 import (
+	"errors"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 )
@@ -25,7 +27,12 @@ func TestEfficiencyRebalancingAndWhatIfWorkAsTheManualSays(t *testing.T) {
 	web["cpus"] = 0.5
 	c.create(t, web)
 	c.running(t, time.Minute, "/shop/web", 4)
-	c.mustDcos(t, "wait", "/shop/web")
+	eventually(t, time.Minute, "the deployment ends", func() error {
+		if why := c.mustDcos(t, "why", "/shop/web"); !strings.Contains(why, "runs as wanted") {
+			return errors.New(why)
+		}
+		return nil
+	})
 	c.mustDcos(t, "node", "reactivate", "node-3")
 
 	w := c.walkThrough(t, readRunbook(t, "rebalancing.md"))

@@ -114,7 +114,7 @@ func (c *census) replace(stays func(member) bool, versionStays func(dcos.Version
 			minHealthy--
 		}
 	}
-	if c.move != nil && c.moving == 1 && slices.ContainsFunc(old, func(m member) bool { return c.rebalanced(m.task) }) {
+	if c.move != nil && slices.ContainsFunc(old, func(m member) bool { return c.rebalanced(m.task) }) {
 		minHealthy = wanted // nothing forces the move, so it must cost no capacity at all
 	}
 	kill := max(0, olds+running-minHealthy, olds-wanted)
