@@ -20,8 +20,9 @@ type watch struct {
 	bounds      Range
 	pace        Pace
 
-	asked bool      // a request has come since the last look
-	busy  dcos.Time // when it last had a reason to be awake
+	asked  bool      // a request has come since the last look
+	raised dcos.Time // when the number last went up
+	busy   dcos.Time // when it last had a reason to be awake
 
 	// Of the last look:
 	step                     uint64
@@ -126,8 +127,6 @@ func (s *Scaler) look(v state.View, w *watch, now dcos.Time) (state.ScaleApp, bo
 	switch g := w.strongest(); {
 	case to == a.Instances:
 		return state.ScaleApp{}, false
-	case g == nil && len(a.Autoscale.Schedules) == 0:
-		return scaleTo(a, to, dcos.ScaleSleep, "nothing asks for more"), true
 	case g == nil || to > max(wanted, a.Instances) || to < min(wanted, a.Instances):
 		return scaleTo(a, to, dcos.ScaleSchedule, w.whySchedule(to)), true
 	case to > a.Instances:
@@ -144,6 +143,9 @@ func (w *watch) catchUp(v state.View, now dcos.Time) {
 	if before == nil || before.Version != a.Version || before.Instances < a.Instances || !fresh(w.pace.at, now, longestGap) {
 		w.pace.Hold(now, a.Instances)
 		w.busy = now
+	}
+	if before != nil && before.Instances < a.Instances {
+		w.raised = now
 	}
 	if before != a {
 		w.last = v.Scalings(a.ID)
