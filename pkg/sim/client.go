@@ -180,6 +180,7 @@ func (c *client) begin() {
 		c.attendTrials()
 		c.rotate(1)
 		c.changeSizes()
+		c.rebalance()
 		c.nameEdges()
 		c.changeSecretFile(0)
 		w.service.begin()

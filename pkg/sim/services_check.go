@@ -87,6 +87,7 @@ func (c *checker) takesOver(v state.View) {
 // decided judges the commands of a scheduler by the view that it has seen.
 func (c *checker) decided(m *master, v state.View, now dcos.Time, cmds []state.Command) {
 	c.trialsKept(v, cmds)
+	c.movesKept(v, cmds)
 	if !c.w.rules.service {
 		return
 	}

@@ -38,6 +38,7 @@ type rules struct {
 	frameworks bool
 	contest    *Contest // see Run.Contest
 
+	moves      bool // see client.rebalance
 	sizes      bool // see withBooking
 	ranked     bool // see crowdPriorities
 	scales     bool // see withAutoscale
@@ -100,6 +101,7 @@ func newWorld(r Run) *world {
 	w.rules.sizes = w.rules.level == state.Level && r.Seed%5 == 4 && r.Contest == nil
 	w.rules.ranked = w.rules.level == state.Level && r.Seed%3 != 2
 	w.rules.scales = w.rules.level == state.Level && r.Seed%7 == 3 && r.Contest == nil
+	w.rules.moves = w.rules.level == state.Level && r.Seed%7 < 2 && r.Contest == nil
 	w.rules.runsJobs(r)
 	w.rules.hasFrameworks(r)
 	hosts := w.rules.masters + w.rules.spares
