@@ -81,7 +81,7 @@ func TestNamedNodesAreEmptiedAndStayClosed(t *testing.T) {
 	w := newWorld(t)
 	w.nodes("a", "b", "b")
 	w.run("/web", `"cpus":1,"mem":10`, 0, 1)
-	w.run("/spare", `"cpus":9.5,"mem":10,"priority":"best-effort"`, 1)
+	w.run("/spare", `"cpus":9,"mem":10,"priority":"best-effort"`, 1)
 	o := rebalance.Options{Empty: []dcos.NodeID{nodeID(1), nodeID(2)}}
 	if p := w.plan(o); len(p.Moves) > 0 || len(p.Obstacles) != 1 {
 		t.Fatalf("no node can lend enough: %+v", p)
@@ -154,7 +154,7 @@ func overcommitted(t *testing.T) *world {
 func TestReliefMovesTheSmallestTaskThatHelpsAndRespectsBurstRoom(t *testing.T) {
 	t.Parallel()
 	w := overcommitted(t)
-	w.expect(rebalance.Options{Relieve: true}, "/enough 0>2 overcommitted")
+	w.expect(rebalance.Options{Relieve: true}, "/b 0>1 overcommitted") // it books least, and shares the room of /sized
 	if w.view.Overcommitted(nodeID(0)) {
 		t.Error("still overcommitted")
 	}

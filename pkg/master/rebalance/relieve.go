@@ -51,13 +51,12 @@ func (p *planner) shed(n *node, goal state.MoveGoal, excess float64, without fun
 			helpful = append(helpful, t)
 		}
 	}
-	slices.SortStableFunc(helpful, func(a, b *task) int {
-		return cmp.Or(cmp.Compare(left[a], left[b]), cmp.Compare(a.weight, b.weight))
-	})
-	w := wish{goal: goal, gentle: true}
-	if goal == state.MoveCool { // a node without figures may be hot too
-		w.accept = func(to *node) bool { return to.measured }
+	w, size := wish{goal: goal, gentle: true}, func(t *task) float64 { return t.weight }
+	if goal == state.MoveCool {
+		w.accept = func(to *node) bool { return to.measured } // a node without figures may be hot too
+		size = func(t *task) float64 { return above(t.use, &n.total, 0) }
 	}
+	slices.SortStableFunc(helpful, func(a, b *task) int { return cmp.Or(cmp.Compare(left[a], left[b]), cmp.Compare(size(a), size(b))) })
 	try := func(t *task) bool { return t.movable() && p.relocate(t, w) }
 	if slices.ContainsFunc(helpful, try) {
 		return true

@@ -29,8 +29,8 @@ func newWorld(t testing.TB) *world {
 func (w *world) must(cmds ...state.Command) {
 	w.t.Helper()
 	var res state.Result
-	if w.view, res, _ = w.view.Try(w.now, cmds...); res.Err() != nil {
-		w.t.Fatalf("%+v: %v", cmds, res.Err())
+	if w.view, res, _ = w.view.Try(w.now, cmds...); res.Err() != nil || res.Items[0].Errs != nil {
+		w.t.Fatalf("%+v: %v", cmds, res.Items)
 	}
 }
 

@@ -123,7 +123,14 @@ func (s *Scenario) affected(v state.View) []dcos.AppID {
 }
 
 func (t *trial) fates(before state.View) (out []Fate) {
-	for _, id := range slices.Compact(slices.Sorted(slices.Values(t.watched()))) {
+	ids := t.watched()
+	for _, victims := range t.victims {
+		for _, k := range victims {
+			ids = append(ids, k.App)
+		}
+	}
+	slices.Sort(ids)
+	for _, id := range slices.Compact(ids) {
 		row, ok := t.view.App(id)
 		if !ok || row.Deleting || !row.App.Listed() || row.App.IsCommand() {
 			continue
