@@ -1,10 +1,10 @@
 // Package scale decides how many instances the apps with autoscale have, and says why.
 //
-// It goes up as soon as two reports in a row show too much load, and down to the most that was
-// needed during a calm period. It works from an app's whole load, so instances that are still
-// starting are never added twice. A missing figure never raises or lowers a number. What it
-// remembers is lost with the leader: a new Scaler waits a whole calm period before it stops an
-// instance. It has no clock, and proposes nothing itself.
+// It goes up as soon as two reports in a row show a burst, or a short mean too much load, and down
+// to the most that was needed during a calm period. It works from an app's whole load, so instances
+// that are still starting are never added twice. A missing figure never raises or lowers a number.
+// What it remembers is lost with the leader: a new Scaler waits a whole calm period before it stops
+// an instance. It has no clock, and proposes nothing itself.
 package scale
 
 import (
@@ -22,9 +22,8 @@ type Scaler struct {
 	apps  map[dcos.AppID]*watch
 	nodes map[dcos.NodeID]*reporter
 	edges map[dcos.NodeID]*edge
-	// silent has each group of edges that has an active node, with the name of one that does not
-	// report, or "". Only steps with apps that have routes fill it.
-	silent map[string]string
+	// groups has each group of edges that has an active node. Only steps that need it fill it.
+	groups map[string]coverage
 	woken  []*watch // sleeping apps for which requests have come
 	steps  uint64
 	sorted []float64 // room for a median
@@ -39,7 +38,7 @@ func New() *Scaler {
 // Any of them may be lost: the next step decides again.
 func (s *Scaler) Step(v state.View, now dcos.Time) (cmds []state.Command) {
 	s.steps++
-	s.silent, s.woken = nil, nil
+	s.groups, s.woken = nil, nil
 	seen := 0
 	for row := range v.Apps() {
 		w := s.watch(row)
