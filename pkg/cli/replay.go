@@ -29,7 +29,7 @@ func replayCommand(e *Env) *cobra.Command {
 			"cluster. A file is recognised by its content: tasks that come and go, series of CPU or memory use, or a list of\n" +
 			"machines. Right-sizing learns from the first half of a series and is judged by the second. Several workloads are\n" +
 			"played apart and in one pool. The formats and the method are in docs/replay.md.",
-		Example: "  dcos replay generate cpu > cpu.csv\n  dcos replay cpu.csv --node 'cpus:32;mem:131072'\n  dcos replay cpu.csv memory.csv jobs.csv",
+		Example:                    "  dcos replay generate cpu > cpu.csv\n  dcos replay cpu.csv --node 'cpus:32;mem:131072'\n  dcos replay cpu.csv memory.csv jobs.csv",
 		SuggestionsMinimumDistance: 2,
 	}
 	c.Args = func(cmd *cobra.Command, args []string) error {
@@ -210,7 +210,9 @@ func nodeSizeFlag(c *cobra.Command) *string {
 	return c.Flags().String("node", replayNode, "size of the machines, with mem in MiB; GPUs count only if it names them, as in ;gpus:8")
 }
 
-func seedFlag(c *cobra.Command) *int { return c.Flags().Int("seed", 1, "seed of all that is drawn at random") }
+func seedFlag(c *cobra.Command) *int {
+	return c.Flags().Int("seed", 1, "seed of all that is drawn at random")
+}
 
 func machineOf(text string) (replay.Machine, error) {
 	m, err := replay.ParseMachine(text)
