@@ -100,6 +100,9 @@ func readVMs(s *input.Sheet) (*Trace, error) {
 	cores, kib := column("cores"), column("mem_kib")
 	length := 0
 	err := eachRow(s, []input.Column{cores, kib}, func(r *row) {
+		if len(t.Series) == 0 && len(r.Cells) == 1 { // a title below the comment that names the columns
+			return
+		}
 		var one Series
 		one.Asked.CPUs, one.Asked.Mem = r.amount(cores, 1000), r.amount(kib, 1000.0/1024)
 		if r.err == nil && one.Asked.CPUs == 0 {

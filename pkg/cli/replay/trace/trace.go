@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/input"
@@ -108,7 +109,11 @@ func Read(name string, file []byte) (*Trace, error) {
 func readerOf(s *input.Sheet) func(*input.Sheet) (*Trace, error) {
 	const topRows = 20
 	top := make(map[string]bool)
-	for _, r := range s.Rows[:min(len(s.Rows), topRows)] {
+	for i := range min(len(s.Rows), topRows) {
+		r := &s.Rows[i]
+		if isComment(*r) && len(r.Cells) == 1 { // it may name the columns, and has kept its commas
+			r.Cells = strings.Split(r.Cells[0], ",")
+		}
 		for _, cell := range r.Cells {
 			top[input.Heading(cell)] = true
 		}

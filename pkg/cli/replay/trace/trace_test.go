@@ -88,6 +88,14 @@ func TestEachFormatIsRecognisedHoweverItIsSaved(t *testing.T) {
 	}
 }
 
+func TestACommentNamesTheColumnsWhateverSeparatesTheRows(t *testing.T) {
+	t.Parallel()
+	got := read(t, "# vm,cores,mhz,mem_kib,use\nMonday;;;;\n1;2;2600;2048;500x24\n")
+	if diff := cmp.Diff([]Series{{size(2000, 2, 0), halves}}, got.Series); diff != "" {
+		t.Error(diff)
+	}
+}
+
 func TestBadTracesAreRefusedWithTheirLine(t *testing.T) {
 	t.Parallel()
 	const tasks, vms = "cpu_milli,mem_mib,num_gpu\n1,1,0\n", "vm,cores,mem_kib\n"
