@@ -10,7 +10,7 @@ import (
 
 func TestEfficiencyImportantWorkDisplacesAJobThatLaterFinishes(t *testing.T) {
 	parallel(t)
-	d := startDev(t, "--data-dir", t.TempDir(), "--resources", "cpus:1;mem:512", "--lend-window-seconds", "2")
+	d := startDev(t, "--resources", "cpus:1;mem:512", "--lend-window-seconds", "2")
 	shows := func(want string, args ...string) {
 		t.Helper()
 		eventually(t, setupLimit, strings.Join(args, " ")+" says "+want, func() error {
@@ -58,7 +58,7 @@ func TestEfficiencyImportantWorkDisplacesAJobThatLaterFinishes(t *testing.T) {
 		}
 		tries++
 		id := fmt.Sprint("guest-", tries)
-		s.launch(o, o.taskWith(t, id, "grep -q best-effort /proc/self/cgroup", borrowed))
+		s.launch(o, o.taskWith(t, id, "grep -qx 1000 /proc/self/oom_score_adj", borrowed))
 		u := s.update(id)
 		for range 2 {
 			if u.State == "TASK_STARTING" || u.State == "TASK_RUNNING" {
