@@ -36,6 +36,7 @@ func (s *server) why(w http.ResponseWriter, r *http.Request) error {
 		why.Size = s.whySize(v, id)
 	}
 	why.Details = append(why.Details, s.whyNoGrowth(r, v, id)...)
+	s.explainScaling(r, v, &why)
 	explainNamesake(v, id, &why)
 	why.Log = s.lastWords(r, v, failingTask(v, id, s.State.Time()))
 	api.WriteJSON(w, http.StatusOK, why)
@@ -53,6 +54,7 @@ func explain(v state.View, id dcos.AppID, now dcos.Time) (client.Why, error) {
 	out := whyRow(why)
 	explainCare(v, &out)
 	explainTurn(v, &out)
+	explainMoves(v, now, &out)
 	return out, err
 }
 

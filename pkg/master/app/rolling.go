@@ -49,8 +49,9 @@ func (c *census) resize() {
 			m.why = "replaced: dcos " + n.Version + " on its node cannot " + launch.Resize.Words
 			continue
 		}
-		if more := c.row.App.Need.Excess(m.task.Need); !more.IsZero() {
+		if more := c.row.Booking(c.row.App).Need.Excess(m.task.Need); !more.IsZero() {
 			free, _ := c.view.Free(m.task.Node)
+			free.Mem += m.task.Booking().Gap() // its room for a burst may come free; Apply checks each task exactly
 			more = more.Plus(taken[m.task.Node])
 			if !more.FitsIn(free) {
 				continue
@@ -113,7 +114,7 @@ func (c *census) replace(stays func(member) bool, versionStays func(dcos.Version
 			minHealthy--
 		}
 	}
-	if c.move != nil && c.moving == 1 && slices.ContainsFunc(old, func(m member) bool { return c.rebalanced(m.task) }) {
+	if c.move != nil && slices.ContainsFunc(old, func(m member) bool { return c.rebalanced(m.task) }) {
 		minHealthy = wanted // nothing forces the move, so it must cost no capacity at all
 	}
 	kill := max(0, olds+running-minHealthy, olds-wanted)

@@ -51,13 +51,12 @@ func (p *planner) shed(n *node, goal state.MoveGoal, excess float64, without fun
 			helpful = append(helpful, t)
 		}
 	}
-	slices.SortStableFunc(helpful, func(a, b *task) int {
-		return cmp.Or(cmp.Compare(left[a], left[b]), cmp.Compare(a.weight, b.weight))
-	})
-	w := wish{goal: goal, gentle: true}
-	if goal == state.MoveCool { // a node without figures may be hot too
-		w.accept = func(to *node) bool { return to.measured }
+	w, size := wish{goal: goal, gentle: true}, func(t *task) float64 { return t.weight }
+	if goal == state.MoveCool {
+		w.accept = func(to *node) bool { return to.measured } // a node without figures may be hot too
+		size = func(t *task) float64 { return above(t.use, &n.total, 0) }
 	}
+	slices.SortStableFunc(helpful, func(a, b *task) int { return cmp.Or(cmp.Compare(left[a], left[b]), cmp.Compare(size(a), size(b))) })
 	try := func(t *task) bool { return t.movable() && p.relocate(t, w) }
 	if slices.ContainsFunc(helpful, try) {
 		return true
@@ -129,7 +128,7 @@ func (p *planner) spreadOne(t *task, better func(*task, *node) bool) bool {
 	counts := slices.Compact(slices.Sorted(slices.Values(append(slices.Collect(maps.Values(g.inZone)), 0))))
 	return slices.ContainsFunc(counts, func(count int) bool {
 		return p.relocate(t, wish{goal: state.MoveSpread, gentle: true, accept: func(to *node) bool {
-			return g.inZone[to.zone] == count && better(t, to)
+			return g.inZone[to.zone] == count && better(t, to) && (!p.Cautious || p.now.Sub(to.Since) >= Steady)
 		}})
 	})
 }
