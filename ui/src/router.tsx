@@ -143,6 +143,11 @@ const shares = createRoute({
   path: '/shares',
   component: lazyRouteComponent(() => import('./routes/shares/page'), 'Shares'),
 })
+const efficiency = createRoute({
+  ...parent,
+  path: '/efficiency',
+  component: lazyRouteComponent(() => import('./routes/efficiency/page'), 'Efficiency'),
+})
 const activity = createRoute({
   ...parent,
   path: '/activity',
@@ -170,6 +175,7 @@ export const router = createRouter({
     tasks,
     traffic,
     shares,
+    efficiency,
     catalog,
     activity,
     people,

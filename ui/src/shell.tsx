@@ -71,6 +71,7 @@ const titles: Record<string, string> = {
   '/secrets': 'Secrets',
   '/tasks': 'Tasks',
   '/shares': 'Shares',
+  '/efficiency': 'Efficiency',
   '/traffic': 'Traffic',
   '/catalog': 'Catalog',
   '/activity': 'Activity',
@@ -106,6 +107,7 @@ function Side() {
       <Item to="/tasks" icon="tasks" text="Tasks" n={running} />
       <Item to="/nodes" icon="nodes" text="Nodes" n={nodes} />
       <Item to="/shares" icon="shares" text="Shares" />
+      <Item to="/efficiency" icon="efficiency" text="Efficiency" />
       <Item to="/traffic" icon="traffic" text="Traffic" />
       <Item to="/catalog" icon="catalog" text="Catalog" />
       {!noActivity && <Item to="/activity" icon="activity" text="Activity" />}
@@ -129,6 +131,7 @@ function Item({
     | '/tasks'
     | '/nodes'
     | '/shares'
+    | '/efficiency'
     | '/traffic'
     | '/catalog'
     | '/activity'

@@ -8,6 +8,7 @@ const paths = {
   fold: 'M9.5 7l5 5-5 5',
   nodes: 'M4 4h16v6H4zM4 14h16v6H4zM7.5 7h.01M7.5 17h.01',
   shares: 'M11 5a8 8 0 1 0 8 8h-8zM14.5 2.5v7h7a7.5 7.5 0 0 0-7-7',
+  efficiency: 'M4.5 18a9 9 0 1 1 15 0M12 14l4-5',
   traffic: 'M3 12h7c4 0 3-6 7-6h4M10 12c4 0 3 6 7 6h4M18 3l3 3-3 3M18 15l3 3-3 3',
   catalog: 'M12 3 20 7.5v9L12 21l-8-4.5v-9zM4 7.5l8 4.5 8-4.5M12 12v9',
   activity: 'M12 3a9 9 0 1 0 0 18 9 9 0 0 0 0-18M12 7v5l3.5 2',

@@ -5,12 +5,14 @@ import type { UseHistory } from '../api/types'
 import { Chart, type Curve } from '../design/chart'
 import { ErrorBox, Skeleton } from '../design/feedback'
 import { extentOf } from '../design/line'
+import { Segments } from '../design/segments'
 import { bytes, count, cpus, rate } from '../format'
 import { useUse } from '../live/use'
 import { useAddress } from './list'
 import './use.css'
 
 const spans: Span[] = ['hour', 'day', 'month']
+const titles = { hour: 'Hour', day: 'Day', month: 'Month' }
 const none: readonly number[] = []
 const clock = (s: number, step: number) =>
   new Date(s * 1000).toLocaleString(
@@ -62,6 +64,8 @@ function resources(h: UseHistory): Graph[] {
   ]
 }
 
+export const cpusAndMemory = (h: UseHistory) => resources(h).slice(0, 2)
+
 interface Props {
   of: UseOf
   id: string
@@ -85,13 +89,7 @@ export function Use({ of, id, marks = none, graphsOf = resources }: Props) {
   return (
     <div className="use">
       <div className="use-head">
-        <div className="segments" role="group" aria-label="Time">
-          {spans.map(s => (
-            <button key={s} type="button" aria-pressed={s === span} onClick={() => go({ show: s === 'hour' ? '' : s })}>
-              {s === 'hour' ? 'Hour' : s === 'day' ? 'Day' : 'Month'}
-            </button>
-          ))}
-        </div>
+        <Segments label="Time" words={titles} chosen={span} choose={s => go({ show: s === 'hour' ? '' : s })} />
         {within.length > 0 && (
           <span className="muted">
             ▼ {count(within.length, 'deployment')}:{' '}

@@ -44,6 +44,7 @@ const panels: { key: string; title: string; panel: Panel; only?: (s: Service) =>
     panel: lazy(() => import('./terminal').then(m => ({ default: m.ServiceTerminal }))),
   },
   { key: 'use', title: 'Use', panel: lazy(() => import('./use')) },
+  { key: 'scaling', title: 'Scaling', panel: lazy(() => import('./scaling')) },
   { key: 'traffic', title: 'Traffic', panel: lazy(() => import('./traffic')), only: s => !planned(s) },
   { key: 'options', title: 'Options', panel: lazy(() => import('../packages/update')), only: s => Boolean(s.package) },
   {
@@ -176,6 +177,7 @@ function Head({ service: s }: { service: Service }) {
             ? `${s.running} running, ${s.instances} wanted`
             : `${s.running} of ${count(s.instances, 'instance')} running`}
         </span>
+        {s.priority && <span className="muted">priority: {s.priority}</span>}
         {s.why && s.why !== s.care?.text && <span className="muted">{humane(s.why)}</span>}
         {planned(s) && acts}
       </div>

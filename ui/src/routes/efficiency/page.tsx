@@ -1,0 +1,42 @@
+// How well the machines are used, and the ways to use them better.
+import { useNavigate } from '@tanstack/react-router'
+import { Denied } from '../../design/feedback'
+import { Tabs } from '../../design/tabs'
+import { useRefusal } from '../../session'
+import { useAddress } from '../list'
+import { Moves } from './moves'
+import { ReportPanel } from './report'
+import { Scaled } from './scaled'
+import { Sizes } from './sizes'
+import { WhatIfPanel } from './whatif'
+import './efficiency.css'
+
+const panels = [
+  { key: 'report', title: 'Report', what: 'the report', nodes: true, panel: ReportPanel },
+  { key: 'sizes', title: 'Right-sizing', what: 'sizes', panel: Sizes },
+  { key: 'scaled', title: 'Autoscaling', what: 'autoscaling', panel: Scaled },
+  { key: 'moves', title: 'Rebalancing', what: 'rebalancing', nodes: true, panel: Moves },
+  { key: 'whatif', title: 'What if', what: 'scenarios', nodes: true, panel: WhatIfPanel },
+]
+
+export function Efficiency() {
+  const [{ tab }] = useAddress()
+  const navigate = useNavigate()
+  const chosen = panels.find(p => p.key === tab) ?? panels[0]!
+  const noApps = useRefusal(`Seeing ${chosen.what}`, 'read', '/apps'),
+    noNodes = useRefusal(`Seeing ${chosen.what}`, 'read', '/nodes')
+  const refused = noApps || (chosen.nodes ? noNodes : '')
+  return (
+    <div className="screen efficiency">
+      <h1>Efficiency</h1>
+      <Tabs
+        label="Efficiency"
+        tabs={panels}
+        chosen={chosen.key}
+        choose={key => void navigate({ to: '.', search: key === 'report' ? {} : { tab: key } })}
+      >
+        <div className="efficiency">{refused ? <Denied what={chosen.what} why={refused} /> : <chosen.panel />}</div>
+      </Tabs>
+    </div>
+  )
+}

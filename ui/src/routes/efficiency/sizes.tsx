@@ -1,0 +1,90 @@
+// What each app should reserve, and whether its reservation follows that.
+import { useState } from 'react'
+import { useQuery } from '@tanstack/react-query'
+import * as efficiency from '../../api/efficiency'
+import type { Size, SizeAdvice } from '../../api/types'
+import { Confirm, type Question } from '../../design/confirm'
+import { Refusal } from '../../design/feedback'
+import { foreseen } from '../../design/foreseen'
+import { dash, Loaded, Sentence, Table } from '../../design/sheet'
+import { cpus, humane, mib, span } from '../../format'
+import { useRefusal } from '../../session'
+import { ServiceLink } from '../links'
+
+const size = (s: Size | undefined) => (s ? `${cpus(s.cpus)} CPU, ${mib(s.mem)}` : dash)
+const modes: Record<string, string> = { off: 'as asked', cpu: 'CPUs follow use', all: 'follows use' }
+
+// Sizes shows the advice for all apps, or with its reasons for those that an id stands for.
+export function Sizes({ id = '' }: { id?: string }) {
+  const [question, setQuestion] = useState<Question | null>(null)
+  const refused = useRefusal('Right-sizing', 'write', '/apps')
+  const advice = useQuery({
+    queryKey: ['rightsize', id],
+    queryFn: ({ signal }) => efficiency.sizes(id, signal),
+    refetchInterval: efficiency.every,
+  })
+  const button = (a: SizeAdvice) => {
+    const on = a.mode === 'off',
+      act = on ? 'Follow use' : 'Reserve as asked'
+    const q = { title: `${act}: ${a.app}`, act, command: efficiency.cli.rightsize(a.app, on) }
+    return (
+      <button
+        type="button"
+        className="plain"
+        aria-label={q.title}
+        disabled={refused !== ''}
+        aria-describedby={refused ? 'sizing' : undefined}
+        onClick={() => setQuestion(foreseen(q, efficiency.rightsize(a.app, on), () => void advice.refetch()))}
+      >
+        {act}
+      </button>
+    )
+  }
+  return (
+    <Loaded what="advice" query={advice}>
+      {({ apps }) =>
+        apps.length === 0 ? (
+          <p className="muted">There are no apps to give advice for.</p>
+        ) : (
+          <>
+            <Table<SizeAdvice>
+              label="sizes"
+              rows={apps}
+              keyOf={a => a.app}
+              problem={a => a.warnings?.join('; ')}
+              fields={[
+                { title: 'App', cell: a => <ServiceLink id={a.app} search={{ tab: 'scaling' }} /> },
+                { title: 'Asked', cell: a => size(a.asked) },
+                { title: 'Reserved', cell: a => size(a.reserved) },
+                { title: 'Used', cell: a => size(a.used) },
+                { title: 'Advised', cell: a => size(a.used && a.advised) },
+                { title: 'History', cell: a => (a.used ? span(a.historySeconds) : dash) },
+                { title: 'Reservation', cell: a => (a.fixed ? 'advice only' : (modes[a.mode] ?? a.mode)) },
+                { title: 'Change', cell: a => (a.fixed ? dash : button(a)) },
+              ]}
+            />
+            {id && apps.length === 1 && <Sentences label="Advice" of={apps[0]!.words} />}
+            <p className="muted">
+              Sizes are for one instance. It can always use what it asks for, and nothing restarts when its reservation
+              changes.
+            </p>
+            <Refusal id="sizing" why={refused} />
+            {question && <Confirm question={question} close={() => setQuestion(null)} />}
+          </>
+        )
+      }
+    </Loaded>
+  )
+}
+
+export function Sentences({ label, of }: { label: string; of: readonly string[] }) {
+  return (
+    <ul className="suggest" aria-label={label}>
+      {of.map((line, i) => (
+        <li key={i}>
+          <Sentence text={humane(line)} />
+        </li>
+      ))}
+    </ul>
+  )
+}
