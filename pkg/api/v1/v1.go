@@ -21,6 +21,8 @@ import (
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/framework"
+	"github.com/dcos-go/dcos/pkg/master/size"
+	"github.com/dcos-go/dcos/pkg/state"
 )
 
 // Config configures the API. A field is required unless its comment says what nil
@@ -45,10 +47,15 @@ type Config struct {
 	// UseHistory is the history of use, which the leader answers from. nil means that
 	// nothing is known.
 	UseHistory UseHistory
+	// Sizes gives advice on reservations. nil means that no app has a history.
+	Sizes Sizes
 	// ClosedPorts returns the nodes whose agents this master cannot connect to. nil
 	// means none.
 	ClosedPorts func() []dcos.NodeID
 	Traffic     Traffic
+	// WhyNoGrowth says why a service that may grow does not, which only the leader knows. nil
+	// means that it is never known.
+	WhyNoGrowth func(state.View, dcos.AppID) []string
 	// WhyOffers says why a framework gets no offers or what it does with them, which only the
 	// leader knows. nil means that nothing is known.
 	WhyOffers func(context.Context, dcos.FrameworkID) ([]string, error)
@@ -100,6 +107,9 @@ func Routes(c Config) api.Dialect {
 	if c.UseHistory == nil {
 		c.UseHistory = noHistory{c.State.Time}
 	}
+	if c.Sizes == nil {
+		c.Sizes = size.New()
+	}
 	if c.ClosedPorts == nil {
 		c.ClosedPorts = func() []dcos.NodeID { return nil }
 	}
@@ -143,6 +153,7 @@ func Routes(c Config) api.Dialect {
 	s.addNetworks(add)
 	s.addJobs(add)
 	s.addGroups(add)
+	s.addRightsizing(add)
 	s.addReport(add)
 	s.addFrameworks(add)
 	s.applyRoutes(add)

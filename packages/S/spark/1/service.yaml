@@ -70,6 +70,12 @@ pods:
         # The web pages ask for no secret, so they must not end programs.
         spark.ui.killEnabled=false
         {{- end }}
+        {{- if and .options.job.file (eq .options.workers.priority "best-effort") }}
+        # Evictions must not use up the attempts of a program.
+        spark.deploy.maxExecutorRetries=100
+        spark.task.maxFailures=16
+        spark.stage.maxConsecutiveAttempts=16
+        {{- end }}
         spark.master.rest.enabled=false
         # How long a worker may be silent before its work is given to others.
         spark.worker.timeout=30
@@ -154,11 +160,17 @@ pods:
 
   worker:
     count: "{{ .options.workers.count }}"
+    grow:
+      option: workers.count
+      max: "{{ .options.workers.autoscale.max }}"
+      cpu: "{{ .options.workers.autoscale.cpu }}"
+      after: "{{ .options.workers.autoscale.after }}"
     parallel: true
     image: "{{ .options.service.image }}"
     cpus: "{{ .options.workers.cpus }}"
     mem: "{{ .options.workers.mem }}"
     constraints: ["{{ .options.workers.constraint }}"]
+    priority: "{{ .options.workers.priority }}"
     env: *env
     ports:
       http: {port: 8081, internal: true}
