@@ -68,6 +68,12 @@ var used = []any{
 	client.List[client.Role]{},
 	client.List[client.Framework]{},
 	client.List[client.FrameworkTask]{},
+	client.Report{},
+	client.Rightsizing{},
+	client.List[client.AutoscaleStatus]{},
+	client.RebalanceStatus{},
+	client.RebalancePlan{},
+	client.WhatIf{},
 }
 
 func TestThePagesTypesAreThoseOfTheClient(t *testing.T) {

@@ -16,7 +16,7 @@ import (
 
 func reportCommand(e *Env) *cobra.Command {
 	c := &cobra.Command{
-		Use: "report [GROUP]", Short: "Show who reserves and uses how much, and what that costs", GroupID: "run", Args: rangeArgs(0, 1),
+		Use: "report [GROUP]", Short: "Show who reserves and uses how much, and what that costs", GroupID: "see", Args: rangeArgs(0, 1),
 		Long: "Show what is asked for, reserved, used and idle, in cores, GiB and money, and what would save the most.\n" +
 			"Idle is what is reserved and not used. Money is an estimate for a month, from the list in `dcos price list`.",
 		Example: "  dcos report\n  dcos report /shop --span day\n  dcos report --by role --csv >teams.csv", ValidArgsFunction: complete(e, appNames),

@@ -65,6 +65,7 @@ func populated(t testing.TB) *cluster {
 	c.must(SetIdle{Items: []Idle{{Node: "n1", Size: dcos.Size{CPUs: 500}}}})
 	c.must(StartRebalance{Moves: []PlannedMove{{Task: tasks[1].ID, To: "n1", Goal: MoveRelieve}}})
 	c.must(SetGroupRightsize{Group: "/group", Rightsize: dcos.RightsizeCPU})
+	c.must(testPrices())
 	c.populateFrameworks()
 	for _, o := range objects {
 		if o.rows.count(c.s.View().t) == 0 && len(o.commands) > 0 { // text in all fields is enough for most rows

@@ -13,6 +13,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/cost"
+	"github.com/dcos-go/dcos/pkg/master/size"
 	"github.com/dcos-go/dcos/pkg/master/usage"
 	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -115,6 +116,9 @@ func estimates(r *cost.Report, ownPrices bool, span string) []string {
 			cost.TypeAttribute, r.Named, r.Nodes))
 	}
 	out = append(out, fmt.Sprintf("Use is the mean of the last %s, for the instances that run now.", span))
+	if slices.ContainsFunc(r.Savings, func(s cost.Saving) bool { return s.App != "" }) {
+		out = append(out, "Right-sizing frees that much if use stays as it is; it takes "+size.Span(size.Settles)+" of history to get there.")
+	}
 	if r.Total.Unmeasured > 0 {
 		out = append(out, fmt.Sprintf("Used and idle leave out %s without figures: new apps, runs and frameworks have none.", count(r.Total.Unmeasured, "task")))
 	}
@@ -123,5 +127,6 @@ func estimates(r *cost.Report, ownPrices bool, span string) []string {
 
 // adviceToTake implements cost.Question.Advice.
 func (s *server) adviceToTake(v state.View, row *state.AppRow) (resource.Set, bool) {
-	return resource.Set{}, false
+	a := s.Sizes.Advise(v, row)
+	return resource.Set{CPUs: a.Settled.CPUs, Mem: a.Settled.Mem}, a.History > 0 && a.Fixed == "" && a.Mode == dcos.RightsizeOff
 }

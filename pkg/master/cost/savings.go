@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/rebalance"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -32,15 +33,15 @@ func bySizing(v state.View, app *state.AppRow, now Row, q Question, rate rates) 
 	return []Saving{{App: app.App.ID, Amount: freed}}
 }
 
-// spare is the part of what is reserved that stays free besides.
-const spare = 0.1
+// full is how full the machines that stay may be, as after rebalancing.
+const full = rebalance.PackUpTo / 100.0
 
 // byEmptying counts the emptiest machines whose size is unreserved in the cluster. It goes by
 // volume alone, so it is a bound: constraints and volumes may keep some of them busy.
 func byEmptying(machines []machine, capacity, unreserved Amount) []Saving {
 	emptiness := func(m machine) float64 { return min(m.free.CPUs/m.size.CPUs, m.free.GiB/m.size.GiB) }
 	slices.SortStableFunc(machines, func(a, b machine) int { return cmp.Compare(emptiness(b), emptiness(a)) })
-	fits := func(gone, free, all float64) bool { return gone == 0 || gone <= free-spare*(all-free) }
+	fits := func(gone, free, all float64) bool { return gone == 0 || all-free <= full*(all-gone) }
 	var s Saving
 	for _, m := range machines {
 		gone := s.Amount.plus(m.size)
