@@ -86,6 +86,7 @@ func (s *Sheet) mark() byte {
 	shown := map[byte]bool{}
 	for _, row := range s.Rows {
 		for _, cell := range row.Cells {
+			cell = strings.Trim(cell, "$€£ \u00a0")
 			// With two points and no comma, it is more likely a date than a number.
 			if numeric(cell) && (strings.Count(cell, ".") < 2 || strings.Contains(cell, ",")) {
 				shown[markOf(cell)] = true

@@ -23,6 +23,7 @@ export interface App {
   acceptedResourceRoles?: string[]
   aliases?: string[]
   args?: string[]
+  autoscale?: Autoscale
   backoffFactor: number
   backoffSeconds: number
   check?: InfoCheck
@@ -51,11 +52,13 @@ export interface App {
   mem: number
   networks: Network[] | null
   portDefinitions: PortDefinition[] | null
+  priority?: string
   readinessChecks?: ReadinessCheck[]
   requirePorts: boolean
   residency?: Residency
   resize?: string
   resourceLimits?: ResourceLimits
+  rightsize?: string
   role: string
   routes?: AppRoute[]
   secrets?: Record<string, SecretSource>
@@ -156,6 +159,65 @@ export interface Attention {
   since?: string
   task?: string
   title: string
+}
+
+export interface Autoscale {
+  calmSeconds?: number
+  cpu?: number
+  max: number
+  memory?: number
+  metric?: AutoscaleMetric
+  min: number
+  requests?: number
+  schedules?: AutoscaleSchedule[]
+  suspended?: boolean
+}
+
+export interface AutoscaleMetric {
+  name?: string
+  path?: string
+  port?: number
+  shared?: boolean
+  target: number
+}
+
+export interface AutoscaleSchedule {
+  from: string
+  max?: number
+  min?: number
+  timezone?: string
+  until: string
+}
+
+export interface AutoscaleSignal {
+  name: 'cpu' | 'memory' | 'requests' | 'metric'
+  needs?: number
+  target: number
+  text: string
+  value?: number
+}
+
+export interface AutoscaleStatus {
+  app: string
+  downAt?: string
+  instances: number
+  max: number
+  min: number
+  ready: number
+  rule: Autoscale
+  scalings: Scaling[]
+  signals: AutoscaleSignal[]
+  starting: number
+  state: 'steady' | 'growing' | 'calming' | 'limited' | 'unknown' | 'asleep' | 'suspended'
+  waiting: number
+  why: string
+}
+
+export interface AutoscaleStatusList {
+  cursor?: string
+  index: number
+  items: AutoscaleStatus[]
+  total: number
 }
 
 export interface Canary {
@@ -617,6 +679,12 @@ export interface JoinToken {
   token: string
 }
 
+export interface Lending {
+  borrowed: Resources
+  lendable: Resources
+  measured: boolean
+}
+
 export interface Limit {
   cpus?: number
   disk?: number
@@ -664,6 +732,17 @@ export interface MasterStatus {
   voter: boolean
 }
 
+export interface Move {
+  app: string
+  from: NodeName
+  goal: string
+  state: string
+  successor?: string
+  task: string
+  to: NodeName
+  why?: string
+}
+
 export interface Network {
   mode: string
   name?: string
@@ -694,12 +773,14 @@ export interface Networks {
 export interface Node {
   allocated: Resources
   attributes?: Record<string, string>
+  burst?: number
   drain?: Drain
   free: Resources
   hostname: string
   id: string
   ip: string
   isolation: string
+  lending?: Lending
   notEnforced?: string[]
   region?: string
   since: string
@@ -727,6 +808,11 @@ export interface NodeImages {
   images: NodeImage[]
   node: string
   pulls: NodePull[]
+}
+
+export interface NodeName {
+  hostname: string
+  id: string
 }
 
 export interface NodePull {
@@ -786,6 +872,7 @@ export interface PersistentVolume {
 
 export interface Pod {
   aliases?: string[]
+  autoscale?: Autoscale
   containers: PodContainer[] | null
   dependencies?: string[]
   environment?: Record<string, string | SecretKey>
@@ -794,6 +881,8 @@ export interface Pod {
   id: string
   labels?: Record<string, string>
   networks: Network[] | null
+  priority?: string
+  rightsize?: string
   role: string
   routes?: AppRoute[]
   scaling: PodScaling
@@ -948,6 +1037,77 @@ export interface ReadinessCheckResult {
   taskId: string
 }
 
+export interface RebalanceObstacle {
+  app?: string
+  goal: string
+  node: NodeName
+  text: string
+}
+
+export interface RebalancePlan {
+  digest: string
+  emptied: NodeName[]
+  limited?: boolean
+  moves: Move[]
+  nodesAfter: number
+  nodesBefore: number
+  number?: number
+  obstacles: RebalanceObstacle[]
+  summary: string
+}
+
+export interface RebalancePolicy {
+  goals: string[]
+}
+
+export interface RebalanceStatus {
+  by?: string
+  deactivated: NodeName[]
+  endedAt?: string
+  hot: NodeName[]
+  moved: number
+  moves: Move[]
+  number: number
+  overcommitted: NodeName[]
+  policy: RebalancePolicy
+  skipped: number
+  startedAt?: string
+  state: string
+  summary: string
+}
+
+export interface Report {
+  by: string
+  capacity: ReportAmount
+  currency: string
+  estimates: string[]
+  group?: string
+  nodes: number
+  rows: ReportRow[]
+  savings: Saving[]
+  span: string
+  total: ReportRow
+  unreserved: ReportAmount
+}
+
+export interface ReportAmount {
+  cpus: number
+  estimatedCost: number
+  gpus?: number
+  memGiB: number
+}
+
+export interface ReportRow {
+  asked: ReportAmount
+  estimatedCostOnOwnVMs: number
+  idle?: ReportAmount
+  name: string
+  reserved: ReportAmount
+  tasks: number
+  unmeasured: number
+  used?: ReportAmount
+}
+
 export interface Repository {
   name: string
   packages?: number
@@ -986,6 +1146,12 @@ export interface Return {
   text: string
   to: string
   why: string
+}
+
+export interface Rightsizing {
+  apps: SizeAdvice[]
+  notes?: string[]
+  settings: SizeSetting[]
 }
 
 export interface Rlimit {
@@ -1104,6 +1270,21 @@ export interface RunTask {
   state: string
 }
 
+export interface Saving {
+  amount: ReportAmount
+  app?: string
+  command: string
+  text: string
+}
+
+export interface Scaling {
+  at: string
+  cause: 'cpu' | 'memory' | 'requests' | 'metric' | 'schedule' | 'wake' | 'sleep'
+  from: number
+  to: number
+  why: string
+}
+
 export interface Schedule {
   concurrencyPolicy: 'ALLOW' | 'FORBID'
   cron: string
@@ -1172,6 +1353,8 @@ export interface SecretWrite {
 }
 
 export interface Service {
+  autoscale?: Autoscale
+  booked?: Resources
   care?: Care
   condition?: string
   deployment?: string
@@ -1183,6 +1366,7 @@ export interface Service {
   package?: string
   packageVersion?: string
   pod?: boolean
+  priority?: string
   return?: Return
   running: number
   service?: string
@@ -1271,6 +1455,35 @@ export interface ServiceTask {
   status: string
 }
 
+export interface Size {
+  cpus: number
+  mem: number
+}
+
+export interface SizeAdvice {
+  advised: Size
+  app: string
+  asked: Size
+  fixed?: string
+  historySeconds: number
+  instances: number
+  mode: string
+  reserved: Size
+  role: string
+  setBy?: string
+  settled: Size
+  used?: Size
+  warnings?: string[]
+  words: string[]
+  young: boolean
+}
+
+export interface SizeSetting {
+  id?: string
+  mode: string
+  role?: string
+}
+
 export interface Spot {
   hostname?: string
   node?: string
@@ -1295,6 +1508,7 @@ export interface TCPResult {
 
 export interface Task {
   app: string
+  asked?: Resources
   attempt: number
   containers?: TaskContainer[]
   createdAt: string
@@ -1315,6 +1529,7 @@ export interface Task {
   ownIp?: string
   placedAt?: string
   ports?: number[]
+  priority?: string
   reason?: string
   run?: string
   runs?: string[]
@@ -1497,8 +1712,42 @@ export interface VolumeList {
   total: number
 }
 
+export interface WhatIf {
+  added: number
+  after: WhatIfRoom
+  apps: WhatIfApp[]
+  before: WhatIfRoom
+  fits: boolean
+  lost: NodeName[]
+  summary: string
+  waiting: number
+  warnings: string[]
+}
+
+export interface WhatIfApp {
+  app: string
+  changes?: string[]
+  kept: number
+  lost: number
+  reasons?: string[]
+  started: number
+  stopped: number
+  waiting: number
+  waitingNow: number
+  wanted: number
+}
+
+export interface WhatIfRoom {
+  cpus: number
+  mem: number
+  nodes: number
+  reservedCpus: number
+  reservedMem: number
+}
+
 export interface Why {
   app: string
+  autoscale?: AutoscaleStatus
   care?: Care
   details: string[] | null
   funnel: WhyFilter[] | null
@@ -1508,6 +1757,7 @@ export interface Why {
   retryAt?: string
   return?: Return
   running: number
+  size?: string[]
   suggest: string[] | null
   summary: string
   traffic?: string[]

@@ -71,7 +71,10 @@ function Totals({ of: r }: { of: Report }) {
     {
       title: 'A VM for each task',
       cost: own || undefined,
-      text: own && !r.group ? `The cluster costs ${Math.round((100 * whole) / own)}% of that` : count(r.total.tasks, 'task'),
+      text:
+        own && !r.group
+          ? `The cluster costs ${Math.round((100 * whole) / own)}% of that`
+          : count(r.total.tasks, 'task'),
     },
   ]
   return (
@@ -139,7 +142,9 @@ function Layers({ of: row, unit, scale }: { of: ReportRow; unit: Unit; scale: nu
           <rect key={kind} className={kind} width={percent(row[kind]?.[unit] ?? 0, scale)} height="12" />
         ))}
       </svg>
-      <span className="muted">{row.used && row.reserved[unit] > 0 ? share(row.used[unit], row.reserved[unit]) : ''}</span>
+      <span className="muted">
+        {row.used && row.reserved[unit] > 0 ? share(row.used[unit], row.reserved[unit]) : ''}
+      </span>
     </span>
   )
 }
