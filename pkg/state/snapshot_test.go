@@ -66,6 +66,8 @@ func populated(t testing.TB) *cluster {
 	c.must(StartRebalance{Moves: []PlannedMove{{Task: tasks[1].ID, To: "n1", Goal: MoveRelieve}}})
 	c.must(SetGroupRightsize{Group: "/group", Rightsize: dcos.RightsizeCPU})
 	c.must(testPrices())
+	c.must(PutApp{App: scaledApp("a")})
+	c.must(c.scaling(3))
 	c.populateFrameworks()
 	for _, o := range objects {
 		if o.rows.count(c.s.View().t) == 0 && len(o.commands) > 0 { // text in all fields is enough for most rows
@@ -273,6 +275,7 @@ func TestHashSeesEveryFieldOfATask(t *testing.T) {
 	t.Parallel()
 	base := dcos.Task{Exit: &dcos.Exit{}, Need: resource.Set{Ports: resource.Ranges{{}}}, Ports: []uint16{0}, Hold: &dcos.TaskHold{Volumes: []dcos.VolumeID{""}, Containers: []dcos.ContainerState{{}}}}
 	base.Hold.Draws, base.Hold.KillGraceMillis = []dcos.Draw{{}}, new(int64)
+	base.Hold.Claim = &dcos.Claim{Need: resource.Set{Ports: resource.Ranges{{}}}}
 	seen := hashesOfChanges(t, &base, func() []byte { return dcos.AppendTaskHash(nil, &base) })
 	without := base
 	without.Exit = nil
