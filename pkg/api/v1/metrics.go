@@ -115,6 +115,7 @@ func (s *server) metrics(w http.ResponseWriter, r *http.Request) error {
 	for _, word := range slices.Sorted(maps.Values(taskWords)) {
 		x.add("dcos_tasks", "Tasks by state.", float64(c.Tasks[word]), labels("state", word))
 	}
+	x.add("dcos_displacing_tasks", "Waiting tasks for which room is kept while tasks of lower priority end.", float64(len(slices.Collect(v.AllAwaiting()))), "")
 	x.add("dcos_apps", "Apps, including suspended ones.", float64(c.Apps), "")
 	for n := range v.Nodes() {
 		who := labels("node", string(n.ID), "hostname", n.Hostname)
