@@ -39,7 +39,7 @@ func rightsizeCommand(e *Env) *cobra.Command {
 	c.Flags().StringVar(&f.role, "role", "", "the apps of this role, and of the roles below it")
 	c.Flags().BoolVar(&f.apply, "apply", false, "let reservations follow use from now on")
 	c.Flags().BoolVar(&f.cpuOnly, "cpu-only", false, "with --apply: reserve memory as asked")
-	c.Flags().BoolVar(&f.off, "off", false, "reserve what is asked for again")
+	c.Flags().BoolVar(&f.off, "off", false, "reserve what is asked for again; for a group, whatever is set below it")
 	c.Flags().BoolVar(&f.inherit, "inherit", false, "remove the setting, so that the group or the role above decides")
 	_ = c.RegisterFlagCompletionFunc("role", func(c *cobra.Command, _ []string, prefix string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		return complete(e, roleNames)(c, nil, prefix)
@@ -182,16 +182,21 @@ func (f *rightsizeFlags) footer(out *client.Rightsizing, id string) (lines []str
 // sizeSavings says what following the advice would free, and how far it can be trusted.
 func sizeSavings(apps []client.SizeAdvice, target string) (lines []string) {
 	var free client.Size
-	young := 0
+	young, unmeasured := 0, 0
 	for i := range apps {
 		a := &apps[i]
-		if a.Young {
+		if a.Used == nil {
+			unmeasured++
+		} else if a.Young {
 			young++
 		}
 		if a.Fixed == "" && a.SetBy == "" {
 			free.CPUs += float64(a.Instances) * (a.Reserved.CPUs - a.Advised.CPUs)
 			free.Mem += float64(a.Instances) * (a.Reserved.Mem - a.Advised.Mem)
 		}
+	}
+	if unmeasured > 0 {
+		lines = append(lines, fmt.Sprintf("There is no advice for %s yet: it comes within a minute once an app is deployed and runs.", count(unmeasured, "app")))
 	}
 	if young > 0 {
 		lines = append(lines, fmt.Sprintf("The advice for %s rests on less than %s, so it stays nearer to what is asked.", count(young, "app"), size.Span(size.Settles)))

@@ -1,10 +1,8 @@
 package v1
 
 import (
-	"cmp"
 	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 
 	"github.com/dcos-go/dcos/pkg/api"
@@ -39,22 +37,6 @@ func (s *server) addRightsizing(add func(api.Route, api.Handler)) {
 	write("apps", "/apps", "Set whether the reservations of all apps follow use", s.setAppsSizeMode)
 	write("apps/{id...}", "/apps", "Set whether the reservations of an app or a group follow use", s.setAppsSizeMode)
 	write("roles/{role...}", "/roles", "Set whether the reservations of a role's apps follow use", s.setRoleSizeMode)
-}
-
-func (s *server) setAppsSizeMode(w http.ResponseWriter, r *http.Request) error {
-	scope, err := sizeScopeOf("/"+r.PathValue("id"), "")
-	if err != nil {
-		return err
-	}
-	return s.setSizeMode(w, r, scope)
-}
-
-func (s *server) setRoleSizeMode(w http.ResponseWriter, r *http.Request) error {
-	role, err := dcos.ParseRoleID(r.PathValue("role"))
-	if err != nil {
-		return err
-	}
-	return s.setSizeMode(w, r, sizeScope{id: state.RootGroup, role: role})
 }
 
 // sizeScope selects the apps at or below an id and, unless role is "", of a role or below it.
@@ -168,142 +150,6 @@ func (s *server) adviceFor(v state.View, scope sizeScope) client.Rightsizing {
 
 func clientSize(s dcos.Size) client.Size {
 	return client.Size{CPUs: s.CPUs.Float(), Mem: s.Mem.Float()}
-}
-
-func readSizeMode(r *http.Request) (dcos.Rightsize, error) {
-	var in client.SizeMode
-	if err := api.ReadJSON(r, &in); err != nil {
-		return "", err
-	}
-	switch in.Mode {
-	case client.RightsizeInherit:
-		return dcos.RightsizeUnset, nil
-	case client.RightsizeOff, client.RightsizeCPU, client.RightsizeAll:
-		return dcos.Rightsize(in.Mode), nil
-	}
-	return "", fmt.Errorf("%w: mode %.40q: expected all, cpu, off or inherit", dcos.ErrInvalid, in.Mode)
-}
-
-// command returns the command that gives the scope a mode.
-func (c sizeScope) command(v state.View, mode dcos.Rightsize) (state.Command, error) {
-	if err := c.check(v); err != nil {
-		return nil, err
-	}
-	if c.role != "" {
-		return state.SetRoleRightsize{Role: c.role, Rightsize: mode}, nil
-	}
-	if _, ok := v.Service(c.id); ok {
-		return nil, fmt.Errorf("%w: %s is a service, which gets advice only: change its size with `dcos package update`", dcos.ErrInvalid, c.id)
-	}
-	row, ok := v.App(c.id)
-	if !ok || row.Deleting {
-		return state.SetGroupRightsize{Group: c.id, Rightsize: mode}, nil
-	}
-	if why := size.Fixed(row.App); why != "" && (mode == dcos.RightsizeAll || mode == dcos.RightsizeCPU) {
-		return nil, fmt.Errorf("%w: %s gets advice only, because %s: to follow the advice, change the cpus and mem that it asks for", dcos.ErrInvalid, c.id, why)
-	}
-	return state.SetAppRightsize{App: c.id, Rightsize: mode}, nil
-}
-
-// setSizeMode changes a setting and, in the same proposal, the sizes that follow from it.
-func (s *server) setSizeMode(w http.ResponseWriter, r *http.Request, scope sizeScope) error {
-	mode, err := readSizeMode(r)
-	if err != nil {
-		return err
-	}
-	dry, err := api.DryRun(r)
-	if err != nil {
-		return err
-	}
-	var cmds []state.Command
-	var after state.View
-	before, err := s.State.Checked(r, func(v state.View) error {
-		cmd, err := scope.command(v, mode)
-		if err != nil {
-			return err
-		}
-		set, res, _ := v.Try(s.State.Time(), cmd)
-		sizes := s.Sizes.Resize(set, scope.apps(set))
-		after, _, _ = set.Try(s.State.Time(), sizes...)
-		cmds = slices.Insert(sizes, 0, cmd)
-		return res.Err()
-	})
-	if err != nil {
-		return err
-	}
-	notes := s.sizeNotes(before, after, scope, mode)
-	if !mayReadApps(r) {
-		notes = notes[:1]
-	}
-	if dry {
-		return dryRun(w, notes...)
-	}
-	if _, err := s.State.Propose(r, cmds...); err != nil {
-		return err
-	}
-	out := client.Rightsizing{Apps: []client.SizeAdvice{}, Settings: []client.SizeSetting{}}
-	if mayReadApps(r) {
-		out = s.adviceFor(after, scope)
-	}
-	out.Notes = notes
-	api.WriteJSON(w, http.StatusOK, out)
-	return nil
-}
-
-func mayReadApps(r *http.Request) bool {
-	return auth.Allow(api.PrincipalOf(r.Context()), need("/apps", auth.ActionRead)) == nil
-}
-
-// sizeNotes describes the change of a setting. Only the first note names no app.
-func (s *server) sizeNotes(before, after state.View, scope sizeScope, mode dcos.Rightsize) []string {
-	notes := []string{scope.name() + ": " + map[dcos.Rightsize]string{
-		dcos.RightsizeAll:   "reserved CPUs and memory follow use; limits stay, and no task restarts",
-		dcos.RightsizeCPU:   "reserved CPUs follow use, and memory is reserved as asked; limits stay, and no task restarts",
-		dcos.RightsizeOff:   "tasks reserve what they ask for; no task restarts",
-		dcos.RightsizeUnset: "no setting of its own, so the group or the role above decides",
-	}[mode]}
-	var was, is dcos.Size
-	var young, others []string
-	for _, row := range scope.apps(after) {
-		old, _ := reserved(before, row.App.ID)
-		next, _ := reserved(after, row.App.ID)
-		was, is = was.Plus(dcos.SizeOf(old)), is.Plus(dcos.SizeOf(next))
-		switch a := s.Sizes.Advise(after, row); {
-		case a.Fixed != "":
-		case mode != dcos.RightsizeUnset && a.Mode != mode:
-			others = append(others, fmt.Sprintf("%s (%s for %s)", row.App.ID, a.Mode, a.SetBy))
-		case a.Mode != dcos.RightsizeOff && a.Young():
-			young = append(young, string(row.App.ID))
-		}
-	}
-	if is != was {
-		notes = append(notes, fmt.Sprintf("reserved together: %s in place of %s", size.Amounts(is), size.Amounts(was)))
-	}
-	if len(young) > 0 {
-		notes = append(notes, fmt.Sprintf("reservations fall step by step until %s of use are known: %s", size.Span(size.Settles), firstFew(young)))
-	}
-	if len(others) > 0 {
-		notes = append(notes, "a nearer setting still holds, which `dcos rightsize ID --inherit` removes: "+firstFew(others))
-	}
-	var full []string
-	for id := range after.OvercommittedNodes() {
-		if n, ok := after.Node(id); ok && !before.Overcommitted(id) {
-			full = append(full, cmp.Or(n.Hostname, string(id)))
-		}
-	}
-	if len(full) > 0 {
-		notes = append(notes, "tasks run on, but more is reserved than these nodes have, until instances move to others: "+firstFew(full))
-	}
-	return notes
-}
-
-// firstFew lists names, and only counts those after the fifth.
-func firstFew(names []string) string {
-	const most = 5
-	if len(names) <= most {
-		return strings.Join(names, ", ")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
 }
 
 // whySize explains the reservation of an app that has a setting, and warns any app that asks

@@ -70,6 +70,9 @@ func TestRightsizingAGroupFreesRoomAndHasAWayBack(t *testing.T) {
 	set("/shop", "off", -3, "more is reserved than these nodes have, until instances move to others: n1.example")
 	set("/shop", "inherit", -3, "no setting of its own")
 	set("/", "cpu", 0.76, "memory is reserved as asked")
+	set("/shop", "all", 0.76, "fall step by step until 10 hours of use are known: /shop/new")
+	set("/shop/db", "cpu", 0.76, "memory is reserved as asked")
+	set("/", "off", -3, "this removes the settings of /shop (all), /shop/db (cpu)")
 }
 
 func TestRightsizingByRoleAndItsRefusals(t *testing.T) {
