@@ -83,6 +83,9 @@ func TestEfficiencyLatencyBesideBestEffortWork(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	// The host stands for a machine of its own. Other programs would otherwise delay it for the
+	// CPU time that the filler uses.
+	mustRun(t, h, "sh", "-c", "echo 262144 >/sys/fs/cgroup/cpu/cpu.shares || echo 10000 >/sys/fs/cgroup/cpu.weight")
 	unlimited := map[string]any{"cpus": "unlimited"}
 	c.create(t, map[string]any{"id": "/server", "cmd": latencyRole + "=server exec " + latencyProgram, "cpus": float64(cpus) / 2, "mem": 256})
 	c.create(t, map[string]any{
@@ -96,7 +99,7 @@ func TestEfficiencyLatencyBesideBestEffortWork(t *testing.T) {
 	for range latencyRounds {
 		alone = append(alone, l.latencies(t, asker)...)
 		c.create(t, map[string]any{
-			"id": "/filler", "priority": "best-effort", "cpus": 0.25, "mem": 64, "resourceLimits": unlimited,
+			"id": "/filler", "instances": 1, "priority": "best-effort", "cpus": 0.25, "mem": 64, "resourceLimits": unlimited,
 			"cmd": fmt.Sprintf("for i in $(seq %d); do while :; do :; done & done; wait", 2*cpus),
 		})
 		filler := c.running(t, time.Minute, "/filler", 1)[0]
