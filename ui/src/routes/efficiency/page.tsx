@@ -27,7 +27,7 @@ export function Efficiency() {
     noNodes = useRefusal(`Seeing ${chosen.what}`, 'read', '/nodes')
   const refused = noApps || (chosen.nodes ? noNodes : '')
   return (
-    <div className="screen efficiency">
+    <div className="screen">
       <h1>Efficiency</h1>
       <Tabs
         label="Efficiency"
