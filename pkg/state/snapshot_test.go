@@ -65,6 +65,7 @@ func populated(t testing.TB) *cluster {
 	c.must(SetIdle{Items: []Idle{{Node: "n1", Size: dcos.Size{CPUs: 500}}}})
 	c.must(StartRebalance{Moves: []PlannedMove{{Task: tasks[1].ID, To: "n1", Goal: MoveRelieve}}})
 	c.must(SetGroupRightsize{Group: "/group", Rightsize: dcos.RightsizeCPU})
+	c.must(testPrices())
 	c.must(PutApp{App: scaledApp("a")})
 	c.must(c.scaling(3))
 	c.populateFrameworks()
