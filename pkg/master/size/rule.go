@@ -56,7 +56,8 @@ func (h *history) advise(asked dcos.Size, length time.Duration) dcos.Size {
 		return asked
 	}
 	cpuKept, memKept := cautionAfter(length)
-	cpu := max(h.busyCPU()*(100+CPUMargin)/100, h.recent, float64(leastCPUs))
+	// A size may lag behind its advice by cpuBand, and must still cover recent use.
+	cpu := max(h.busyCPU()*(100+CPUMargin)/100, h.recent*(100+cpuBand)/100, float64(leastCPUs))
 	out := dcos.Size{CPUs: between(cpu, asked.CPUs, cpuKept, 1), Mem: asked.Mem}
 	if peak := h.peakMem(); peak > 0 {
 		out.Mem = between(float64(mebibytes(peak))*(100+MemMargin)/100, asked.Mem, memKept, resource.Whole(1))
