@@ -3,7 +3,7 @@ import { useQuery } from '@tanstack/react-query'
 import * as efficiency from '../../api/efficiency'
 import type { AutoscaleStatus, Severity } from '../../api/types'
 import { Ago } from '../../design/ago'
-import { Loaded, Mark, Sentence, Table } from '../../design/sheet'
+import { dash, Loaded, Mark, Sentence, Table } from '../../design/sheet'
 import { humane } from '../../format'
 import { ServiceLink } from '../links'
 import { Sentences } from './sizes'
@@ -17,6 +17,8 @@ const severities: Record<AutoscaleStatus['state'], Severity> = {
   asleep: 'idle',
   suspended: 'idle',
 }
+
+const troubled = (s: AutoscaleStatus) => severities[s.state] === 'warn'
 
 // Scaled lists all such apps, or shows one with its figures and its last changes.
 export function Scaled({ id = '' }: { id?: string }) {
@@ -40,13 +42,13 @@ export function Scaled({ id = '' }: { id?: string }) {
               label="scaled apps"
               rows={rows}
               keyOf={s => s.app}
-              problem={s => humane(s.why)}
+              problem={s => (troubled(s) ? humane(s.why) : undefined)}
               fields={[
                 { title: 'State', cell: s => <Mark severity={severities[s.state]}>{s.state}</Mark> },
                 { title: 'App', cell: s => <ServiceLink id={s.app} search={{ tab: 'scaling' }} /> },
                 { title: 'Ready', cell: s => `${s.ready} of ${s.instances}` },
                 { title: 'Bounds', cell: s => `${s.min} to ${s.max}` },
-                { title: 'By', cell: s => s.signals.map(x => x.name).join(', ') || 'schedule' },
+                { title: 'Why', cell: s => (troubled(s) ? dash : <Sentence text={humane(s.why)} />) },
               ]}
             />
             {id && <Details of={rows[0]!} />}

@@ -71,6 +71,11 @@ function Answer({ scenario, turn }: { scenario: efficiency.Scenario; turn: numbe
 const room = (r: WhatIfRoom) =>
   `${count(r.nodes, 'node')} with ${share(r.reservedCpus, r.cpus)} of the CPUs and ${share(r.reservedMem, r.mem)} of the memory reserved`
 
+// troubleOf adds to the reasons the changes that they do not name already.
+function troubleOf({ reasons = [], changes = [] }: WhatIfApp): string {
+  return [...reasons, ...changes.filter(c => !reasons.some(r => r.includes(c)))].join('; ')
+}
+
 function Outcome({ of: a }: { of: WhatIf }) {
   const number = (title: string, name: 'wanted' | 'kept' | 'lost' | 'stopped' | 'started' | 'waiting') => ({
     title,
@@ -88,7 +93,7 @@ function Outcome({ of: a }: { of: WhatIf }) {
           label="affected apps"
           rows={a.apps}
           keyOf={app => app.app}
-          problem={app => [...(app.reasons ?? []), ...(app.changes ?? [])].join('; ')}
+          problem={troubleOf}
           fields={[
             { title: 'App', cell: app => <ServiceLink id={app.app} /> },
             number('Wanted', 'wanted'),
