@@ -13,7 +13,7 @@ func TestEfficiencyRebalancingAndWhatIfWorkAsTheManualSays(t *testing.T) {
 	parallel(t)
 	c := newCluster(t, 1, 0)
 	for i, h := range c.more(t, "node-1", "node-2", "node-3") {
-		args := slices.Concat(c.joinArgs["agent"], []string{"--zone", "aab"[i : i+1], "--resources", "cpus:2;mem:1024"})
+		args := slices.Concat(c.joinArgs["agent"], []string{"--set", "zone=" + "aab"[i:i+1], "--set", "resources=cpus:2;mem:1024"})
 		if _, err := install(t.Context(), h, args...); err != nil {
 			t.Fatal(err)
 		}

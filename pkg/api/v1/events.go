@@ -100,6 +100,7 @@ var acts = map[string]string{
 	"stop-maintenance": "ended the maintenance of",
 	"readmit-node":     "let node join again:", "put-package": "set the package of", "remove-package": "removed the package of",
 	"put-repository": "set package repository", "remove-repository": "removed package repository", "put-role": "set role", "remove-role": "removed role",
+	"start-rebalance": "started rebalancing", "cancel-rebalance": "cancelled rebalancing", "set-rebalance-policy": "set the policy of rebalancing for the",
 	"put-edges": "set the edges", "remove-edges": "removed the edges",
 	"add-certificate": "uploaded certificate", "remove-certificate": "removed certificate", "renew-certificate": "asked to renew certificate",
 	"set-secret": "set secret", "remove-secret": "removed secret", "restore-secret": "restored secret", "read-secret": "read the value of secret",

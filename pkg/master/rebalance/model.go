@@ -53,7 +53,7 @@ type node struct {
 
 	open    bool // takes tasks
 	wasUsed bool
-	named   bool // in Options.Empty
+	named   bool // in Options.Empty, unless it cannot be emptied
 	// fixed counts what keeps the node in use whatever else leaves: tasks that are pinned or have
 	// moved here, reservations, an edge or a master.
 	fixed int

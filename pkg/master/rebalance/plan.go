@@ -80,7 +80,7 @@ func Make(v state.View, now dcos.Time, o Options) Plan {
 		p.relieve()
 	}
 	for _, n := range named {
-		if p.empty(n) {
+		if n.named = p.empty(n); n.named {
 			plan.named = append(plan.named, n.ID)
 		}
 	}
