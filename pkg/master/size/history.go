@@ -14,8 +14,8 @@ const (
 
 	day = 24 * time.Hour
 	// recentOver is the time constant of the average that follows a rise of CPU use. It is
-	// shorter during the first hour.
-	recentOver = 10 * time.Minute
+	// shorter during the first two hours. A shorter one would book every spike.
+	recentOver = 20 * time.Minute
 	// mostCPU and mostMem cut wild figures down to what arithmetic can bear.
 	mostCPU = 1 << 30 // thousandths of a core
 	mostMem = 1 << 50 // bytes
