@@ -8,12 +8,14 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"regexp"
 	"runtime"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/dcos-go/dcos/integration/hosts"
 	"github.com/dcos-go/dcos/pkg/client"
 )
 
@@ -83,9 +85,7 @@ func TestEfficiencyLatencyBesideBestEffortWork(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// The host stands for a machine of its own. Other programs would otherwise delay it for the
-	// CPU time that the filler uses.
-	mustRun(t, h, "sh", "-c", "echo 262144 >/sys/fs/cgroup/cpu/cpu.shares || echo 10000 >/sys/fs/cgroup/cpu.weight")
+	favour(t, h)
 	unlimited := map[string]any{"cpus": "unlimited"}
 	c.create(t, map[string]any{"id": "/server", "cmd": latencyRole + "=server exec " + latencyProgram, "cpus": float64(cpus) / 2, "mem": 256})
 	c.create(t, map[string]any{
@@ -118,6 +118,23 @@ func TestEfficiencyLatencyBesideBestEffortWork(t *testing.T) {
 	for _, p := range []int{50, 99} {
 		a, b := alone[len(alone)*p/100], beside[len(beside)*p/100]
 		t.Logf("percentile %d: alone %v, beside it %v, ratio %.2f", p, a, b, float64(b)/float64(a))
+	}
+}
+
+// favour gives the control group of the test's hosts the highest weight, as if they had the
+// machine to themselves. Other programs would otherwise delay them for what the filler uses.
+func favour(t *testing.T, h *hosts.Host) {
+	t.Helper()
+	groups, err := os.ReadFile(fmt.Sprintf("/proc/%d/cgroup", h.PID1()))
+	name := regexp.MustCompile(`dcos-test-\d+`).Find(groups)
+	if name == nil {
+		t.Fatalf("the host is in no control group of the test: %s, %v", groups, err)
+	}
+	if err = os.WriteFile(fmt.Sprintf("/sys/fs/cgroup/cpu/%s/cpu.shares", name), []byte("262144"), 0); err != nil {
+		err = os.WriteFile(fmt.Sprintf("/sys/fs/cgroup/%s/cpu.weight", name), []byte("10000"), 0)
+	}
+	if err != nil {
+		t.Fatal(err)
 	}
 }
 
