@@ -132,7 +132,7 @@ func (c *client) crowd() {
 	for i := range 1 + c.w.rng.below(2) {
 		a := &userApp{id: dcos.AppID(fmt.Sprintf("/crowd-%d", i)), cpus: "0.5", excess: true}
 		if c.w.rules.ranked {
-			a.extra = crowdPriorities[i]
+			a.extra, a.cpus = crowdPriorities[i].extra, crowdPriorities[i].cpus
 		}
 		for _, m := range c.w.machines {
 			a.most += int(m.cpus) + c.w.rng.below(int(m.cpus))

@@ -10,8 +10,9 @@ import (
 // In some crowded runs the apps that fill the cluster have priorities: the first gives way to
 // all others, and the second displaces them.
 
-// crowdPriorities are the additions to the definitions of these apps.
-var crowdPriorities = [...]string{`,"priority":"low"`, `,"priority":"high"`}
+// crowdPriorities are for the definitions of these apps. The first fills the cluster with few
+// instances, and each of the second needs several victims.
+var crowdPriorities = [...]struct{ extra, cpus string }{{`,"priority":"low"`, "1"}, {`,"priority":"high"`, "1.5"}}
 
 // displacement judges a change of a task that makes room or takes it.
 func (c *checker) displacement(v state.View, before, k *dcos.Task) {
