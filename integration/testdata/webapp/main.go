@@ -37,6 +37,7 @@ func main() {
 		if err != nil {
 			return
 		}
+		defer func() { _ = c.CloseNow() }()
 		conn := websocket.NetConn(r.Context(), c, websocket.MessageText)
 		_, _ = io.Copy(conn, conn)
 	})
