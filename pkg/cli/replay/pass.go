@@ -15,6 +15,9 @@ import (
 // enoughPercent is the share of the steps for which a cluster is sized.
 const enoughPercent = 99
 
+// packEvery is how often machines are emptied while sizes follow use.
+const packEvery = time.Hour
+
 // Outcome is what one way of running the workloads takes.
 type Outcome struct {
 	// Machines were enough at 99 % of the steps. Only machines with tasks count.
@@ -155,7 +158,7 @@ func (s *pass) follow(interval int) (moves int) {
 	if s.overcommitted() {
 		moves += s.rebalance(rebalance.Options{Relieve: true})
 	}
-	if time.Duration(interval+1)*trace.Interval%time.Hour == 0 {
+	if time.Duration(interval+1)*trace.Interval%packEvery == 0 {
 		moves += s.rebalance(rebalance.Options{Pack: true})
 	}
 	s.judge.look(s.view)
