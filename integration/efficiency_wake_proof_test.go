@@ -29,7 +29,9 @@ func TestEfficiencyAStreamKeepsAnAppAwakeAndANewLeaderWakesIt(t *testing.T) {
 	}
 	defer func() { _ = socket.CloseNow() }()
 	throughout(t, 15*time.Second, "the app stays awake", func() error {
-		row, err := answer(t.Context(), s.cluster, func(ctx context.Context, api *client.Client) (client.Service, error) { return api.Service(ctx, "/shop") })
+		row, err := answer(t.Context(), s.cluster, func(ctx context.Context, api *client.Client) (client.Service, error) {
+			return api.Service(ctx, "/shop")
+		})
 		if err == nil && row.Instances != 1 {
 			err = fmt.Errorf("it has %d instances", row.Instances)
 		}

@@ -56,7 +56,9 @@ func (s *Sheet) plain(cell string) (string, error) {
 	return strings.Join(groups, "") + fraction, nil
 }
 
-func separates(c rune) bool { return c == '.' || c == ',' || c == '\'' || c == '’' || unicode.IsSpace(c) }
+func separates(c rune) bool {
+	return c == '.' || c == ',' || c == '\'' || c == '’' || unicode.IsSpace(c)
+}
 
 func numeric(cell string) bool {
 	return !strings.ContainsFunc(cell, func(c rune) bool { return !separates(c) && !strings.ContainsRune("0123456789+-eE", c) })

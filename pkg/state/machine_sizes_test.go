@@ -73,8 +73,13 @@ func TestTheLedgerStaysExactWhileSizesChange(t *testing.T) {
 		m := &machine{stores: []*Store{New(), New()}, now: epoch0, given: map[dcos.AppID]dcos.Version{}}
 		one := func(c Command) { m.commit(t, encode(t, Proposal{Commands: []Command{c}})) }
 		for _, c := range []Command{
-			InitCluster{Info: dcos.ClusterInfo{ID: "c", Level: Level}}, PutRole{Role: "eng"}, PutRole{Role: "eng/db"},
-			PutNode{Node: testNode("n1")}, PutNode{Node: testNode("n2")}, PutApp{App: sizedApp("/a", 3, 1000)}, PutApp{App: sizedApp("/b", 3, 600)},
+			InitCluster{Info: dcos.ClusterInfo{ID: "c", Level: Level}},
+			PutRole{Role: "eng"},
+			PutRole{Role: "eng/db"},
+			PutNode{Node: testNode("n1")},
+			PutNode{Node: testNode("n2")},
+			PutApp{App: sizedApp("/a", 3, 1000)},
+			PutApp{App: sizedApp("/b", 3, 600)},
 		} {
 			one(c)
 		}

@@ -56,7 +56,7 @@ func (s *server) setPrices(w http.ResponseWriter, r *http.Request) error {
 	}
 	v := s.State.Feed.View()
 	list.Currency = cmp.Or(list.Currency, in.Currency, cost.PricesOf(v).Currency)
-	return s.changeRole(w, r, fmt.Sprintf("replace %s by one with %s", priceWords(v), typeWords(list)), state.PutPrices{List: *list})
+	return s.change(w, r, fmt.Sprintf("replace %s by one with %s", priceWords(v), typeWords(list)), state.PutPrices{List: *list})
 }
 
 func (s *server) resetPrices(w http.ResponseWriter, r *http.Request) error {
@@ -64,7 +64,7 @@ func (s *server) resetPrices(w http.ResponseWriter, r *http.Request) error {
 	if _, own := v.Prices(); !own {
 		return fmt.Errorf("%w: there is no price list of your own: the built-in one applies already", dcos.ErrNotFound)
 	}
-	return s.changeRole(w, r, fmt.Sprintf("replace %s by the built-in one", priceWords(v)), state.RemovePrices{})
+	return s.change(w, r, fmt.Sprintf("replace %s by the built-in one", priceWords(v)), state.RemovePrices{})
 }
 
 func priceWords(v state.View) string {

@@ -106,13 +106,13 @@ func (s *server) putRole(w http.ResponseWriter, r *http.Request) error {
 		would = fmt.Sprintf("give role %s %s; it has %s", id, settingWords(weight, quota), settingWords(old.Weight, old.Quota))
 		force = force || reflect.DeepEqual(old.Quota, quota) // what was forced once does not keep the weight from changing
 	}
-	return s.changeRole(w, r, would, state.All{Commands: []state.Command{
+	return s.change(w, r, would, state.All{Commands: []state.Command{
 		state.PutRole{Role: id, Weight: weight}, state.PutQuota{Role: id, Quota: quota, Force: force},
 	}})
 }
 
-// changeRole proposes a command, or tries it in a dry run.
-func (s *server) changeRole(w http.ResponseWriter, r *http.Request, would string, cmd state.Command) error {
+// change proposes a command, or tries it in a dry run.
+func (s *server) change(w http.ResponseWriter, r *http.Request, would string, cmd state.Command) error {
 	dry, err := api.DryRun(r)
 	if err != nil {
 		return err
@@ -166,5 +166,5 @@ func (s *server) removeRole(w http.ResponseWriter, r *http.Request) error {
 	if old, ok := s.State.Feed.View().Role(id); ok {
 		would += ", which has " + settingWords(old.Weight, old.Quota)
 	}
-	return s.changeRole(w, r, would, state.RemoveRole{Role: id})
+	return s.change(w, r, would, state.RemoveRole{Role: id})
 }

@@ -31,16 +31,16 @@ func TestPriceListsAsSpreadsheetsSaveThem(t *testing.T) {
 func TestPriceListsThatAreRefused(t *testing.T) {
 	const head = "name,cpus,mem_gib,price_per_hour,gpus\n"
 	for file, want := range map[string]string{
-		head:                             "no rows",
-		"name,cpus,mem,price\na,1,1,1":   "no column mem_gib",
-		head + "a,1,1,-1":                "line 2: price_per_hour: expected a number above 0",
-		head + "a,1,1,1e30":              "up to 1000000000",
-		head + "a,1,1,0.00000001":        "price above 0",
-		head + "a,1,1,n/a":               "not a number",
-		head + "a,1,1,1,0.5":             "gpus: expected a whole number",
-		head + ",1,1,1":                  "name: the cell is empty",
-		head + "a,1,1,1\nA,2,2,2":        "listed twice",
-		head + "a,1,1,$1\nb,1,1,€1":      "line 3: price_per_hour: it is in EUR, but earlier lines are in USD",
+		head:                            "no rows",
+		"name,cpus,mem,price\na,1,1,1":  "no column mem_gib",
+		head + "a,1,1,-1":               "line 2: price_per_hour: expected a number above 0",
+		head + "a,1,1,1e30":             "up to 1000000000",
+		head + "a,1,1,0.00000001":       "price above 0",
+		head + "a,1,1,n/a":              "not a number",
+		head + "a,1,1,1,0.5":            "gpus: expected a whole number",
+		head + ",1,1,1":                 "name: the cell is empty",
+		head + "a,1,1,1\nA,2,2,2":       "listed twice",
+		head + "a,1,1,$1\nb,1,1,€1":     "line 3: price_per_hour: it is in EUR, but earlier lines are in USD",
 		strings.Repeat("\n", MaxFile+1): "larger than 1 MiB",
 	} {
 		if _, err := Read([]byte(file)); err == nil || !strings.Contains(err.Error(), want) {
