@@ -186,8 +186,8 @@ func TestNoDryRunChangesTheState(t *testing.T) {
 		case "/dcos/v1/rebalance":
 			c.Do(state.PutNode{Node: apitest.Node("spare")})
 			if method == http.MethodDelete {
-				c.Do(state.PutApp{App: dcos.App{ID: "/moving", Cmd: "serve", Instances: 1}})
-				c.Do(state.StartRebalance{After: 1, Moves: []state.PlannedMove{{Task: c.Run("/moving", "n1")[0], To: "spare", Goal: state.MovePack}}})
+				c.Do(state.PutNode{Node: apitest.Node("busy")}, state.PutApp{App: dcos.App{ID: "/moving", Cmd: "serve", Instances: 1}})
+				c.Do(state.StartRebalance{After: 1, Moves: []state.PlannedMove{{Task: c.Run("/moving", "busy")[0], To: "spare", Goal: state.MovePack}}})
 			}
 		case "/mesos/teardown":
 			c.Do(state.SubscribeFramework{Framework: dcos.Framework{ID: "f", Session: 1}})

@@ -245,6 +245,17 @@ func (p *planner) crowds(t *task, to *node) bool {
 		to.zone != t.at.zone && g.inZone[to.zone] >= g.inZone[t.at.zone]
 }
 
+// crowding is the cost of the app's other instances on a node and in its zone. It outweighs any fit.
+func (p *planner) crowding(t *task, to *node) float64 {
+	g := t.app
+	p.know(g)
+	others := g.onHost[to] + g.inZone[to.zone]
+	if to.zone == t.at.zone {
+		others--
+	}
+	return 1000 * float64(others/placement.Crowd(len(g.tasks)))
+}
+
 // move adds a move to the plan, unless something forbids it.
 func (p *planner) move(t *task, to *node, goal state.MoveGoal) bool {
 	if len(p.steps) >= p.most {
@@ -341,7 +352,11 @@ func (p *planner) relocate(t *task, w wish) bool {
 			continue
 		}
 		left := n.free.minus(&t.needs)
-		found = append(found, candidate{n, p.price.length(&left)})
+		c := candidate{n, p.price.length(&left)}
+		if !w.gentle {
+			c.left += p.crowding(t, n)
+		}
+		found = append(found, c)
 	}
 	for len(found) > 0 && p.effort > 0 {
 		best := 0

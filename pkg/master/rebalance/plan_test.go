@@ -95,6 +95,15 @@ func TestNamedNodesAreEmptiedAndStayClosed(t *testing.T) {
 	}
 }
 
+func TestAMoveThatMustCrowdAnAppCrowdsItLeast(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.nodes("a", "a", "b")
+	w.run("/web", `"cpus":1,"mem":10`, 0, 1, 2, 2)
+	w.expect(rebalance.Options{Empty: []dcos.NodeID{nodeID(1)}}, "/web 1>0 empty")
+	w.expect(everything, "")
+}
+
 func TestTightEmptyingMakesRoomFirst(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)

@@ -322,7 +322,11 @@ func (t *trial) outcome(before state.View, id dcos.AppID) placement.Outcome {
 // reasons returns what holds the instances of an app back, and what would help.
 func (x *Explainer) reasons(id dcos.AppID) (reasons, changes []string) {
 	why, _ := x.Explain(id) // nothing holds back an app that is gone
-	for _, h := range why.Holds {
+	for i, h := range why.Holds {
+		if i+1 < len(why.Holds) && why.Holds[i+1].Words == h.Words { // of another version
+			why.Holds[i+1].Count += h.Count
+			continue
+		}
 		reasons = append(reasons, fmt.Sprintf("%d: %s", h.Count, h.Words))
 		if h.Placement == nil || changes != nil {
 			continue
