@@ -15,9 +15,9 @@ import (
 var ErrNoEarlierVersion = fmt.Errorf("%w: no earlier version has another configuration", dcos.ErrNotFound)
 
 // Revert gives an app or pod the configuration of an earlier version, and keeps its number of
-// instances. With "" that is the newest version that differs in more than that number. It
-// returns the version and the id of the deployment, or dcos.ErrConflict if the app is changed
-// at the same time.
+// instances and its setting for right-sizing. With "" that is the newest version that differs in
+// more than these. It returns the version and the id of the deployment, or dcos.ErrConflict if
+// the app is changed at the same time.
 func (c *Client) Revert(ctx context.Context, s Service, version string, w Write) (to, deployment string, err error) {
 	path, below, scale := appPath(s.ID), "/versions", "instances"
 	if s.Pod {
@@ -27,6 +27,7 @@ func (c *Client) Revert(ctx context.Context, s Service, version string, w Write)
 		_, err = c.full(ctx, call{method: http.MethodGet, path: marathonPath + path + below + "/" + url.PathEscape(version)}, &def)
 		delete(def, "version")
 		delete(def, "versionInfo")
+		delete(def, "rightsize") // it changes within a version, and a write without it keeps it
 		if rule, scaled := def["autoscale"].(map[string]any); scaled {
 			delete(rule, "suspended") // it belongs to the number of instances
 		}

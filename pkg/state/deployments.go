@@ -210,10 +210,10 @@ func (x *txn) cancel(d *dcos.Deployment, force bool) Item {
 	if err := x.checkRoleChange(before.ID, row, before.Role); err != nil {
 		return Item{Err: err}
 	}
-	if before.LastConfigChange != row.App.LastConfigChange { // a scaling by hand is taken back, but not the leader's
-		scaled := *before
-		scaled.KeepScale(row.App)
-		before = &scaled
+	before = new(*before)
+	before.Rightsize = row.App.Rightsize // as in takeBack
+	if before.LastConfigChange != row.App.LastConfigChange {
+		before.KeepScale(row.App) // a scaling by hand is taken back, but not the leader's
 	}
 	if compareApps(row.App, before) == sameDefinition { // a restart: the definitions are equal
 		x.endDeployment(d, false)
@@ -221,6 +221,5 @@ func (x *txn) cancel(d *dcos.Deployment, force bool) Item {
 	}
 	x.removeDeployment(d)
 	app, _ := View{x.t}.WithoutTakenRoutes(before)
-	keepRightsize(&app, row)
 	return x.changeApp(row, &app, before.LastConfigChange, from)
 }

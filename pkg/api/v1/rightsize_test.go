@@ -106,3 +106,39 @@ func TestRightsizingByRoleAndItsRefusals(t *testing.T) {
 		t.Error("a refused request has changed the state")
 	}
 }
+
+func TestARollbackChangesTheProgramAndKeepsRightsizing(t *testing.T) {
+	t.Parallel()
+	w, ctx := newWorld(t), t.Context()
+	for _, doc := range []string{`{"cmd":"old","rightsize":"all"}`, `{"cmd":"new"}`, `{"instances":2}`} {
+		if _, err := w.admin.PutApp(ctx, "/web", []byte(doc), client.Write{Force: true}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	w.Do(state.SetAppRightsize{App: "/web", Rightsize: dcos.RightsizeOff})
+	s, err := w.admin.Service(ctx, "/web")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, _, err = w.admin.Revert(ctx, s, "", client.Write{Force: true})
+	if row, _ := w.View().App("/web"); err != nil || row.App.Cmd != "old" || row.App.Rightsize != dcos.RightsizeOff {
+		t.Errorf("command %q, setting %q: %v", row.App.Cmd, row.App.Rightsize, err)
+	}
+}
+
+func TestADeploymentThatGoesBackLeavesRightsizingOff(t *testing.T) {
+	t.Parallel()
+	for _, strategy := range []string{`{}`, `{"rollback":{}}`} {
+		w := newWorld(t)
+		w.app(t, `{"id":"/web","cmd":"old","rightsize":"all"}`)
+		w.Settle()
+		if _, err := w.admin.PutApp(t.Context(), "/web", []byte(`{"cmd":"new","upgradeStrategy":`+strategy+`}`), client.Write{}); err != nil {
+			t.Fatal(err)
+		}
+		d, _ := w.View().DeploymentOf("/web")
+		w.Do(state.SetAppRightsize{App: "/web", Rightsize: dcos.RightsizeOff}, state.CancelDeployment{ID: d.ID})
+		if row, _ := w.View().App("/web"); row.App.Cmd != "old" || row.App.Rightsize != dcos.RightsizeOff {
+			t.Errorf("%s: command %q, setting %q", strategy, row.App.Cmd, row.App.Rightsize)
+		}
+	}
+}

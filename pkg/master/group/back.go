@@ -156,7 +156,9 @@ func undo(v state.View, group dcos.AppID, changes []*state.GroupAction) Wanted {
 	for t, d := range before {
 		if now := v.Definition(t).App; d.App != nil && now != nil && !scaled[t] {
 			app := *d.App
-			app.Instances, d.App = now.Instances, &app
+			if app.Instances, d.App = now.Instances, &app; now.Asleep() && app.Autoscale == nil {
+				app.Instances = 1 // nothing would wake it
+			}
 			before[t] = d
 		} else if d.App != nil && d.App.Autoscale != nil {
 			app, rule := *d.App, *d.App.Autoscale
@@ -175,6 +177,10 @@ func backTo(v state.View, group dcos.AppID, earlier map[state.Target]state.Defin
 		case t.Kind == state.KindService:
 			w.Warnings = append(w.Warnings, t.String()+" stays as it is, because its data may not suit another version: use `dcos package update` or `uninstall`")
 		case d.Target() == t:
+			if now := v.Definition(t).App; d.App != nil && now != nil { // right-sizing may have been turned off since
+				d.App = new(*d.App)
+				d.App.Rightsize = now.Rightsize
+			}
 			w.Put = append(w.Put, d)
 		default:
 			w.Remove = append(w.Remove, t)

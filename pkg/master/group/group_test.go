@@ -423,3 +423,17 @@ func TestApplicationThousandAppsDeployWithoutRewritingThePlan(t *testing.T) {
 	}
 	w.plan(want, "")
 }
+
+func TestARollbackWakesAnAppThatLosesItsAutoscaleAndKeepsRightsizingOff(t *testing.T) {
+	w := newWorld(t)
+	w.deploy(put(with(app("/shop/web", "v1"), func(a *dcos.App) { a.Rightsize = dcos.RightsizeAll })), "create /shop/web")
+	w.deploy(put(with(app("/shop/web", "v2"), func(a *dcos.App) { a.Autoscale = &dcos.Autoscale{Max: 1, CalmMillis: 1000} })), "update /shop/web")
+	w.Do(state.ScaleApp{App: "/shop/web", Version: w.app("/shop/web").Version, From: 1, Cause: dcos.ScaleSleep},
+		state.SetAppRightsize{App: "/shop/web", Rightsize: dcos.RightsizeOff})
+	w.Settle()
+	w.Do(w.plan(w.previous("/shop"), "update /shop/web").Start)
+	w.Settle()
+	if web := w.app("/shop/web"); web.Cmd != "v1" || web.Instances != 1 || web.Rightsize != dcos.RightsizeOff {
+		t.Errorf("after the rollback: %+v", web)
+	}
+}
