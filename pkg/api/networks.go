@@ -71,6 +71,6 @@ func mayRank(r *http.Request, a *dcos.App) error {
 func onlyScales(v state.View, a *dcos.App) bool {
 	row, ok := v.App(a.ID)
 	return ok && !row.Deleting && !slices.ContainsFunc(app.Changed(row.App, a), func(field string) bool {
-		return field != "instances" && field != "scaling.instances"
+		return field != "instances" && field != "scaling.instances" && field != "autoscale.suspended"
 	})
 }

@@ -41,3 +41,19 @@ func TestAPriorityAboveNormalTakesAGrant(t *testing.T) {
 		t.Errorf("a run with input that may be displaced: %v", err)
 	}
 }
+
+func TestSuspendingAScaledAppTakesNoGrantForItsPriority(t *testing.T) {
+	t.Parallel()
+	w, ctx := newWorld(t), t.Context()
+	if _, err := w.admin.CreateUser(ctx, client.User{ID: "ann", Password: password, Grants: []client.Grant{{Path: "/apps", Actions: []string{"full"}}}}); err != nil {
+		t.Fatal(err)
+	}
+	ann := w.as(t, "ann")
+	w.app(t, `{"id":"/dns","cmd":"serve","priority":"critical","autoscale":{"max":5,"cpu":70}}`)
+	for _, n := range []int{0, 2} {
+		_, err := ann.ScaleApp(ctx, "/dns", n, client.Write{Force: true})
+		if row, _ := w.View().App("/dns"); err != nil || int(row.App.Instances) != n {
+			t.Errorf("scale to %d: %d instances, %v", n, row.App.Instances, err)
+		}
+	}
+}
