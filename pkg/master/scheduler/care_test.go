@@ -383,3 +383,22 @@ func TestAReturnKeepsTheVolumeThatTheFailedVersionHasGrown(t *testing.T) {
 		t.Errorf("after the return a task with %s CPUs runs, and the volume is %+v", k.Need.CPUs, v)
 	}
 }
+
+func TestAScenarioGoesOnAfterACanaryIsPromoted(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, afterAWait, "")
+	s.define("/patient", 1, `,"unreachableStrategy":{"inactiveAfterSeconds":600,"expungeAfterSeconds":900}`)
+	s.deploy(2, 3)
+	s.pass(15 * time.Second)
+	v := s.store.View()
+	lost, _ := v.Node(s.tasks("/patient")[0].Node)
+	_, fates, err := scheduler.WhatIf(v, s.now, scheduler.Scenario{Lose: []*dcos.Node{lost}})
+	if err != nil || len(fates) == 0 {
+		t.Fatalf("%+v, %v", fates, err)
+	}
+	for _, f := range fates {
+		if f.Waiting > 0 {
+			t.Errorf("there is room for all, but: %+v", f)
+		}
+	}
+}

@@ -139,6 +139,10 @@ func trim(cmds []state.Command) (trimmed []state.Command, untried map[dcos.AppID
 			if n := c.App.Instances; n > maxTried {
 				untried[c.App.ID] = int(n - maxTried)
 				c.App.Instances = maxTried
+				if rule := c.App.Autoscale; rule != nil { // its min would bring them back
+					c.App.Autoscale = new(*rule)
+					c.App.Autoscale.Min, c.App.Autoscale.Schedules = min(rule.Min, maxTried), nil
+				}
 			}
 			return c
 		case state.All:
@@ -228,7 +232,7 @@ func (t *trial) run() {
 		cmds, wake := t.core.Turn(t.now, t.view, changes)
 		changes = nil
 		switch {
-		case slices.ContainsFunc(cmds, t.verdict):
+		case t.until == 0 && slices.ContainsFunc(cmds, t.verdict):
 			return
 		case len(cmds) > 0:
 			var res state.Result

@@ -133,6 +133,10 @@ func TestAForecastIsBounded(t *testing.T) {
 	if got := f.Apps[0]; got.Started != 128 || got.Untried == 0 || got.Wanted+got.Untried != 1_000_000 {
 		t.Errorf("got %+v", got)
 	}
+	f = w.try(state.PutApp{App: w.parse("/huge", 30_000, `,"autoscale":{"min":30000,"max":30000}`)})
+	if got := f.Apps[0]; got.Untried == 0 || got.Wanted+got.Untried != 30_000 {
+		t.Errorf("with autoscale: %+v", got)
+	}
 	if _, err := scheduler.Try(w.store.View(), w.now, state.RestartApp{App: "/none"}); !errors.Is(err, dcos.ErrNotFound) {
 		t.Errorf("there is a forecast for the restart of an app that does not exist, or the error is another: %v", err)
 	}
