@@ -24,6 +24,15 @@ func allocated(info fs.FileInfo) int64 {
 	return info.Size()
 }
 
+// allocatedToName returns the part of a file's bytes that falls to each of its hard links.
+// The snapshots of databases are such links, and take no room.
+func allocatedToName(info fs.FileInfo) int64 {
+	if st, ok := info.Sys().(*syscall.Stat_t); ok && st.Nlink > 1 && !info.IsDir() {
+		return allocated(info) / int64(st.Nlink)
+	}
+	return allocated(info)
+}
+
 func device(info fs.FileInfo) uint64 {
 	if st, ok := info.Sys().(*syscall.Stat_t); ok {
 		return st.Dev

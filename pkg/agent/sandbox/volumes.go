@@ -351,7 +351,7 @@ func (v *Volumes) measure(ctx context.Context, id dcos.VolumeID, limit int64) (t
 	defer r.Close()
 	files := int64(0)
 	deep, err = walk(ctx, r, func(info fs.FileInfo) error {
-		total += allocated(info)
+		total += allocatedToName(info)
 		if files++; files > inodesFor(limit) {
 			total = limit + 1
 		}
