@@ -168,11 +168,20 @@ func (s *Subscriber) Recheck() {
 // Report makes the edge's status go to the leader at once.
 func (s *Subscriber) Report() { signal(s.wakeEdge) }
 
+// doubtful is the hash of a topic that the leader is to send again. An empty one has 0.
+const doubtful = 1
+
 // Run follows the tables until ctx ends. What is in force then stays so.
 func (s *Subscriber) Run(ctx context.Context) error {
 	var err error
 	if s.staged, err = load(s.c.File); err != nil {
 		s.c.Log.Warn("routes and virtual IPs wait for a master", "why", err)
+	}
+	for i := range s.staged {
+		// An earlier release may have written the copy, without the fields that it did not know.
+		if u := &s.staged[i]; u.Topic.IsGroup() {
+			u.Hash = doubtful
+		}
 	}
 	if len(s.staged) > 0 { // a full disk leaves no copy, though the edge runs
 		s.commit(ctx, 0)

@@ -155,7 +155,7 @@ func TestNodeServesItsCopyWithoutALeaderUnlessItIsDamaged(t *testing.T) {
 		m.stop()
 
 		m = start(t, file)
-		if st := m.after(0); st.Edge == nil || st.Applied != 0 || !slices.ContainsFunc(m.reports, func(r table.Report) bool { return r.Have[external] == 9 }) {
+		if st := m.after(0); st.Edge == nil || st.Applied != 0 || !slices.ContainsFunc(m.reports, func(r table.Report) bool { return r.Have[external] != 0 }) {
 			t.Errorf("after a restart: %+v", m.reports)
 		}
 		m.Update(wire.Tables{Index: 10, Updates: table.Parts(table.Change{Topic: external, Gone: true}, nil)})
@@ -170,6 +170,26 @@ func TestNodeServesItsCopyWithoutALeaderUnlessItIsDamaged(t *testing.T) {
 		}
 		if st := start(t, file).after(0); st.Edge != nil {
 			t.Error("a damaged copy is served")
+		}
+	})
+}
+
+// An earlier release keeps the leader's hash, but not whether an app is scaled. With that copy
+// an upgraded edge would report that a busy app has no requests.
+func TestAnEdgeThatStartsGetsItsRoutesAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		file := filepath.Join(t.TempDir(), "tables")
+		m := start(t, file)
+		m.Update(put(8, table.Everyone, table.Item{Key: "ranges", Ranges: &table.Ranges{}}))
+		m.Update(put(9, external, group))
+		m.after(statusEvery)
+		m.stop()
+
+		m = start(t, file)
+		m.after(0)
+		first := m.reports[slices.IndexFunc(m.reports, func(r table.Report) bool { return r.First })]
+		if first.Have[external] == 9 || first.Have[table.Everyone] != 8 {
+			t.Errorf("it claims to have %v", first.Have)
 		}
 	})
 }
