@@ -30,7 +30,7 @@ func Bounds(r *dcos.Autoscale, now dcos.Time) Range {
 		}
 		next := from.Next(now)
 		if began := latest(from, now); began != 0 {
-			if end := until.Next(began); end == 0 || end > now {
+			if end := endOf(w, until, began); end == 0 || end > now {
 				next, out.Min = end, max(out.Min, w.Min)
 				if w.Max != 0 {
 					out.Max = min(out.Max, w.Max)
@@ -43,6 +43,34 @@ func Bounds(r *dcos.Autoscale, now dcos.Time) Range {
 	}
 	out.Max = max(out.Min, out.Max)
 	return out
+}
+
+// endOf returns when a schedule ends that began at a time, or 0 if it never does. Where the clocks
+// jump over its beginning and up to its end or beyond, both fire at once. It then keeps its length,
+// instead of lasting until its end comes round again.
+func endOf(w dcos.ScaleWindow, until *cron.Schedule, began dcos.Time) dcos.Time {
+	end := until.Next(began)
+	zone, err := cron.Zone(w.Zone)
+	if err != nil {
+		return end
+	}
+	_, before := began.Std().Add(-time.Second).In(zone).Zone()
+	_, after := began.Std().In(zone).Zone()
+	if after <= before {
+		return end
+	}
+	// Without a zone, the expressions give the times on the wall.
+	wallFrom, err := cron.Parse(w.From, "")
+	wallUntil, other := cron.Parse(w.Until, "")
+	if err != nil || other != nil {
+		return end
+	}
+	wall := began.Add(time.Duration(after) * time.Second)
+	first := latest(wallFrom, wall)
+	if last := wallUntil.Next(first); last != 0 && last <= wall {
+		return began.Add(last.Sub(first))
+	}
+	return end
 }
 
 // Holds reports whether the bounds are those of a time.
