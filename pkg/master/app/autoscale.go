@@ -152,20 +152,29 @@ func (d *draft) checkWindow(at string, w dcos.ScaleWindow, r *dcos.Autoscale) {
 		d.rule(at+"/min", "got %d, expected %d to %d: %s", w.Min, r.Min, r.Max, narrows)
 	case w.Max != 0 && (w.Max < r.Min || w.Max > r.Max):
 		d.rule(at+"/max", "got %d, expected %d to %d: %s", w.Max, max(r.Min, 1), r.Max, narrows)
-	case w.From == w.Until:
-		d.rule(at+"/until", "must differ from from")
 	}
 	if _, err := cron.Zone(w.Zone); err != nil {
 		d.refused(at+"/timezone", err)
 		return
 	}
-	// A schedule that is over is no error, or its app could not be changed any more.
-	if _, err := cron.Parse(w.From, w.Zone); err != nil {
-		d.refused(at+"/from", err)
+	from, until := d.windowTimes(at+"/from", w.From, w.Zone), d.windowTimes(at+"/until", w.Until, w.Zone)
+	if from != nil && reflect.DeepEqual(from, until) {
+		d.rule(at+"/until", "has the same times as from, so the schedule would never end")
 	}
-	if _, err := cron.Parse(w.Until, w.Zone); err != nil {
-		d.refused(at+"/until", err)
+}
+
+// windowTimes reads the beginnings or the ends of a schedule, or returns nil.
+func (d *draft) windowTimes(at, expression, zone string) *cron.Schedule {
+	s, err := cron.Parse(expression, zone)
+	if err == nil {
+		// A schedule that is over is no error, or its app could not be changed any more.
+		err = cron.Check(expression, zone, 0)
 	}
+	if err != nil {
+		d.refused(at, err)
+		return nil
+	}
+	return s
 }
 
 // settleAutoscale checks the rule against the rest of a definition, and decides on its number of

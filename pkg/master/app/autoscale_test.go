@@ -77,6 +77,8 @@ func TestARuleThatCannotWorkIsRefusedInClearWords(t *testing.T) {
 		{`{"max":5,"schedules":[{` + day + `,"min":4,"max":3}]}`, "", "at most its max"},
 		{`{"max":5,"schedules":[{` + day + `,"min":2,"timezone":"Mars/Base"}]}`, "", "timezone"},
 		{`{"max":5,"schedules":[{"from":"8am","until":"0 18 * * *","min":2}]}`, "", "/from"},
+		{`{"max":5,"schedules":[{"from":"31 * * * *","until":"31 0-23 * * * ","min":2}]}`, "", "would never end"},
+		{`{"max":5,"schedules":[{"from":"0 0 1 11 *","until":"0 0 31 11 *","min":2}]}`, "", "never fires"},
 	} {
 		if _, err := app.Parse(withRule(tt.rule, tt.more)); err == nil || !strings.Contains(err.Error(), tt.want) {
 			t.Errorf("%s%s: got %v, want an error with %q", tt.rule, tt.more, err, tt.want)
