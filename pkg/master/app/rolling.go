@@ -160,37 +160,37 @@ func (c *census) rolled() bool {
 // victims chooses n instances to stop when an app is scaled down, in Marathon's
 // order: first those without a process, then those that keep GROUP_BY even, then
 // those least far on their way to running, then by age according to the app's kill
-// selection.
+// selection. An app with autoscale shrinks unattended, and age alone could leave all
+// of it in one zone. So its ready instances keep zones, and then hosts, even.
 func (c *census) victims(n int) (victims, rest []member) {
 	order := slices.Clone(c.members)
 	slices.SortStableFunc(order, c.killOrder)
-	field, grouped := c.groupField()
-	if !grouped {
-		return order[:n], order[n:]
+	if field, grouped := c.groupField(); grouped {
+		if i := slices.IndexFunc(order, func(m member) bool { return m.task.Live() }); i >= 0 && i < n {
+			c.keepEven(order[i:], field)
+		}
+	} else if c.row.App.Scaled() {
+		if i := slices.IndexFunc(order, func(m member) bool { return c.weight(m) == weightReady && m.current }); i >= 0 && i < n {
+			c.keepEven(order[i:], dcos.FieldNode)
+			c.keepEven(order[i:], "@zone")
+		}
 	}
-	idle := slices.IndexFunc(order, func(m member) bool { return m.task.Live() })
-	if idle < 0 || idle >= n {
-		return order[:n], order[n:]
-	}
-	victims = append(victims, order[:idle]...)
-	order = order[idle:]
+	return order[:n], order[n:]
+}
+
+// keepEven reorders instances so that stopping the first ones leaves the others spread evenly over
+// the values of a field of their nodes.
+func (c *census) keepEven(order []member, field string) {
 	groups := make([]string, len(order))
 	for i, m := range order {
 		if node, ok := c.view.Node(m.task.Node); ok {
 			groups[i], _ = node.Attribute(field)
 		}
 	}
-	taken := make([]bool, len(order))
-	for _, i := range fullestFirst(groups)[:n-idle] {
-		taken[i] = true
-		victims = append(victims, order[i])
+	before := slices.Clone(order)
+	for to, from := range fullestFirst(groups) {
+		order[to] = before[from]
 	}
-	for i, m := range order {
-		if !taken[i] {
-			rest = append(rest, m)
-		}
-	}
-	return victims, rest
 }
 
 // fullestFirst returns the order in which to remove elements, given the group of
@@ -234,6 +234,9 @@ func (c *census) killOrder(a, b member) int {
 	return -byAge
 }
 
+// weightReady is the weight of an instance that is ready and stays where it is.
+const weightReady = 6
+
 // weight returns how much an instance is worth keeping.
 func (c *census) weight(m member) int {
 	switch {
@@ -250,7 +253,7 @@ func (c *census) weight(m member) int {
 	case m.task.State == dcos.TaskRunning && m.moving:
 		return 5
 	case m.task.State == dcos.TaskRunning:
-		return 6
+		return weightReady
 	}
 	return 3 // placed or staging
 }

@@ -48,6 +48,7 @@ type source struct {
 	value     float64
 	before    float64 // in the report before, or 0
 	instances int     // that value covers
+	unhealthy int     // those of them that fail a health check
 	why       string  // set if an instance has given no number that can be used
 }
 
@@ -74,7 +75,7 @@ func (g *signal) note(f source) {
 	g.sources[i] = f
 }
 
-// Use notes what the apps on a node use. It ignores apps that have no ready task there.
+// Use notes what the apps on a node use. It ignores apps whose tasks there all start or stop.
 func (s *Scaler) Use(v state.View, now dcos.Time, node dcos.NodeID, use []wire.AppUse) {
 	n := s.nodes[node]
 	if n != nil {
@@ -98,24 +99,22 @@ func (s *Scaler) Use(v state.View, now dcos.Time, node dcos.NodeID, use []wire.A
 		if measured <= 0 { // earlier agents do not say
 			measured = here.running
 		}
-		if here.ready == 0 {
-			continue
-		}
 		// What tasks use while they start or stop is no load. Only the sum is known, so they count as average ones.
-		f := source{key: string(node), at: now, by: n, instances: min(here.ready, measured)}
-		share := float64(f.instances) / float64(measured)
-		if g := w.signal(dcos.ScaleCPU); g != nil {
-			f.value = share * float64(u.CPUMilli) / 1000 / w.size.cpus * 100
-			g.note(f)
+		note := func(name dcos.ScaleCause, percent float64, unhealthy int) {
+			if g, counted := w.signal(name), min(here.ready+unhealthy, measured); g != nil && counted > 0 {
+				g.note(source{
+					key: string(node), at: now, by: n, instances: counted, unhealthy: min(unhealthy, counted),
+					value: percent * (float64(counted) / float64(measured)),
+				})
+			}
 		}
-		if g := w.signal(dcos.ScaleMemory); g != nil {
-			f.value = share * float64(u.MemBytes) / (1 << 20) / w.size.mem * 100
-			g.note(f)
-		}
+		// Instances that are short of CPU fail their health checks just when more of them are needed.
+		note(dcos.ScaleCPU, float64(u.CPUMilli)/1000/w.size.cpus*100, here.unhealthy)
+		note(dcos.ScaleMemory, float64(u.MemBytes)/(1<<20)/w.size.mem*100, 0)
 	}
 }
 
-type tasksOnNode struct{ running, ready int }
+type tasksOnNode struct{ running, ready, unhealthy int }
 
 func countTasks(v state.View, node dcos.NodeID) map[dcos.AppID]tasksOnNode {
 	out := map[dcos.AppID]tasksOnNode{}
@@ -126,6 +125,8 @@ func countTasks(v state.View, node dcos.NodeID) map[dcos.AppID]tasksOnNode {
 		n := out[k.App]
 		if n.running++; k.Goal == dcos.GoalRun && !k.Health.NotReady() {
 			n.ready++
+		} else if k.Goal == dcos.GoalRun && k.Health.Unhealthy() {
+			n.unhealthy++
 		}
 		out[k.App] = n
 	}

@@ -38,6 +38,7 @@ type estimate struct {
 	// need is by the last reports. The load needs at least low and at most high.
 	need, low, high float64
 	covered         int    // instances with a figure
+	unhealthy       int    // those of them that fail a health check
 	lacking         int    // placed instances without one
 	missing         string // why figures are missing, if that is known
 	atLimit         bool   // the instances use all the CPU that they may
@@ -54,6 +55,7 @@ func (g *signal) gather(now dcos.Time, freshFor time.Duration) (total sums) {
 		f := &g.sources[i]
 		sure := min(f.value, f.before) / g.target
 		total.now, total.sure, g.covered = total.now+f.value/g.target, total.sure+sure, g.covered+f.instances
+		g.unhealthy += f.unhealthy
 		if f.by != nil && f.by.span > 0 { // requests come at random, so the variance of a count is the count
 			total.variance += sure / g.target / f.by.span.Seconds()
 		}
@@ -109,9 +111,9 @@ func (g *signal) weighUse(w *watch, now dcos.Time, freshFor time.Duration) {
 	if g.known = g.covered > 0; !g.known {
 		return
 	}
-	if g.covered > w.ready { // some have stopped, and the others have their load by now
-		share := float64(max(w.ready, 1)) / float64(g.covered)
-		total.now, total.sure, g.covered = total.now*share, total.sure*share, max(w.ready, 1)
+	if left := max(w.ready+min(g.unhealthy, w.starting), 1); g.covered > left { // some have stopped, and the others have their load by now
+		share := float64(left) / float64(g.covered)
+		total.now, total.sure, g.covered = total.now*share, total.sure*share, left
 	}
 	g.settle(w, now, total)
 	g.high += float64(g.lacking)

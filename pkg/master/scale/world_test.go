@@ -192,7 +192,7 @@ func (w *world) report() {
 		if l.unmeasured || rule.CPU == 0 && rule.Memory == 0 && rule.Metric == nil {
 			continue
 		}
-		n, i := float64(w.running(id)), 0
+		n, i := float64(max(w.running(id), 1)), 0
 		for k := range v.TasksOf(id) {
 			if k.State != dcos.TaskRunning {
 				continue
