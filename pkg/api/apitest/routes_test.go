@@ -89,6 +89,12 @@ func TestTheTableOfRoutesIsTheGoldenOne(t *testing.T) {
 
 // TestEveryRouteRefusesWhoMayNotUseIt tries every route with each kind of
 // insufficient credential.
+// alsoRead has the routes that tell of both nodes and apps, with the path that they check themselves.
+var alsoRead = map[string]string{
+	"GET /dcos/v1/report": "/nodes", "GET /dcos/v1/whatif": "/apps",
+	"GET /dcos/v1/rebalance": "/apps", "GET /dcos/v1/rebalance/plan": "/apps", "POST /dcos/v1/rebalance": "/apps",
+}
+
 func TestEveryRouteRefusesWhoMayNotUseIt(t *testing.T) {
 	t.Parallel()
 	c, gate, ds := everything(t)
@@ -150,7 +156,12 @@ func TestEveryRouteRefusesWhoMayNotUseIt(t *testing.T) {
 		if r.Stream {
 			continue // it would answer forever
 		}
-		good := token("exact", exact)
+		grants := []dcos.Grant{exact}
+		if second, ok := alsoRead[method+" "+r.Pattern]; ok {
+			ask("without its second grant", 403, "Authorization: token="+token("half", exact))
+			grants = append(grants, dcos.Grant{Path: second, Actions: []string{"read"}})
+		}
+		good := token("exact", grants...)
 		if w := apitest.Do(h, method, path, "", "Authorization: token="+good); w.Code == 401 || w.Code == 403 {
 			t.Errorf("%s %s with the grant it needs: %d %s", method, path, w.Code, w.Body)
 		}
