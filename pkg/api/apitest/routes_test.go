@@ -87,14 +87,14 @@ func TestTheTableOfRoutesIsTheGoldenOne(t *testing.T) {
 	}
 }
 
-// TestEveryRouteRefusesWhoMayNotUseIt tries every route with each kind of
-// insufficient credential.
 // alsoRead has the routes that tell of both nodes and apps, with the path that they check themselves.
 var alsoRead = map[string]string{
 	"GET /dcos/v1/report": "/nodes", "GET /dcos/v1/whatif": "/apps",
 	"GET /dcos/v1/rebalance": "/apps", "GET /dcos/v1/rebalance/plan": "/apps", "POST /dcos/v1/rebalance": "/apps",
 }
 
+// TestEveryRouteRefusesWhoMayNotUseIt tries every route with each kind of
+// insufficient credential.
 func TestEveryRouteRefusesWhoMayNotUseIt(t *testing.T) {
 	t.Parallel()
 	c, gate, ds := everything(t)
