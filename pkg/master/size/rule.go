@@ -14,9 +14,10 @@ import (
 const (
 	// Settles is the length from which a history is trusted.
 	Settles = 10 * time.Hour
-	// CPUMargin is the percentage that is added to the CPU use of a busy hour, and MemMargin
-	// the one that is added to the peak of memory.
-	CPUMargin, MemMargin = 20, 3
+	// CPUMargin is the percentage that is added to the CPU use of a busy hour.
+	CPUMargin = 20
+	// MemMargin is the percentage that is added to the peak of memory.
+	MemMargin = 3
 	// leastCPUs is the smallest size, as in Mesos.
 	leastCPUs resource.Scalar = 10
 )
