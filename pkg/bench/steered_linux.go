@@ -12,6 +12,9 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
 
+// appsPerAgent is how many apps are scaled and sized for each agent.
+const appsPerAgent = 2
+
 // busyCommand is the command of the tasks whose use simulated agents report.
 const busyCommand = "busy"
 
@@ -36,12 +39,12 @@ func (p *fakeRuntime) use() map[dcos.TaskID]agent.TaskUse {
 // steered measures what it costs the leader to scale and size every app. It compares two
 // clusters that differ in nothing else.
 func steered(ctx context.Context, b *bench) ([]figure, error) {
-	b.say("%d plain apps on %d simulated agents", b.instances, b.fleet)
+	b.say("%d plain apps on %d simulated agents", appsPerAgent*b.fleet, b.fleet)
 	plainCPU, plainMB, err := costOfApps(ctx, b, "")
 	if err != nil {
 		return nil, err
 	}
-	b.say("%d scaled and sized apps", b.instances)
+	b.say("%d scaled and sized apps", appsPerAgent*b.fleet)
 	cpu, mb, err := costOfApps(ctx, b, `,"rightsize":"all","autoscale":{"min":1,"max":10,"cpu":70}`)
 	if err != nil {
 		return nil, err
@@ -63,7 +66,7 @@ func costOfApps(ctx context.Context, b *bench, fields string) (cpu, mb float64, 
 	if err := g.agents(ctx, b.fleet); err != nil {
 		return 0, 0, err
 	}
-	specs := make([][]byte, b.instances)
+	specs := make([][]byte, appsPerAgent*b.fleet)
 	for i := range specs {
 		specs[i] = fmt.Appendf(nil, `{"id":"/bench/app-%05d","cmd":%q,"cpus":1,"mem":8192%s}`, i, busyCommand, fields)
 	}
