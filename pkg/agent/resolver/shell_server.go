@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"golang.org/x/sync/singleflight"
 
 	"github.com/dcos-go/dcos/pkg/master/names"
 	"github.com/dcos-go/dcos/pkg/peer/wire"
@@ -31,6 +32,7 @@ type server struct {
 	upstreams *upstreams
 	queries   chan struct{} // one for each query under way
 	turn      atomic.Uint32 // the first host of the next answer
+	asking    singleflight.Group
 
 	mu    sync.Mutex
 	cache *cache      // guarded by mu
@@ -71,7 +73,10 @@ func (s *server) answer(q *dns.Msg, tcp bool) *dns.Msg {
 	}
 	a, ok := hostOf(name)
 	if !ok {
-		if a, ok = s.lookup(name); !ok {
+		if a, ok = s.lookup(name); names.Elects(a) {
+			a, ok = s.primary(a)
+		}
+		if !ok {
 			return failure(q, dns.RcodeServerFailure)
 		}
 	}

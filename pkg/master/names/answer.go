@@ -39,7 +39,7 @@ func (x *Index) Answer(v state.View, leading dcos.MasterID, name string) wire.An
 		found := x.find(q)
 		a.Exists = len(found) > 0 || !IsService(name) && x.below[q.path] > 0
 		for _, id := range found {
-			if !q.above {
+			if !q.above && !f.addCandidate(id) {
 				f.addApp(id)
 			}
 		}

@@ -47,7 +47,11 @@ func pathsOf(row *state.AppRow) []string {
 	case !row.App.Named():
 		return nil
 	case row.App.IsInstance():
-		return []string{pathOf(row.App.ID), pathOf(m.Service), m.Pod + "." + pathOf(m.Service)}
+		paths := []string{pathOf(row.App.ID), pathOf(m.Service), m.Pod + "." + pathOf(m.Service)}
+		if path, _ := primaryPath(row.App); path != "" {
+			paths = append(paths, path)
+		}
+		return paths
 	}
 	return []string{pathOf(row.App.ID)}
 }

@@ -1,0 +1,83 @@
+package keeper
+
+import (
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"strconv"
+	"time"
+
+	"sigs.k8s.io/yaml"
+)
+
+// config is the file that the package writes for an instance.
+type config struct {
+	Instance   string
+	Hosts      map[string]string // of all instances that there may be
+	Port       int
+	KeeperPort int
+	Volume     string
+	VolumeMiB  int64
+	Memory     string // a directory for secrets
+	First      bool   // it creates the database, unless a peer has one
+	Patience   int    // in seconds
+	Secret     string // of the keepers
+
+	Users     map[string]string // their passwords
+	Databases map[string]string // their owners
+	Defaults  map[string]string
+	Settings  map[string]string // the user's
+	TLS       *struct{ Certificate, Key, CA string }
+}
+
+func readConfig(path string) (*config, error) {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return nil, fmt.Errorf("read the file in %s, which instances of the package postgres have: %w", configVariable, err)
+	}
+	var c config
+	if yaml.UnmarshalStrict(text, &c) != nil { // its error may quote a password
+		return nil, fmt.Errorf("%s is not a configuration that this version of dcos understands: upgrade the agent", path)
+	}
+	return &c, nil
+}
+
+// The entries of the volume.
+const (
+	dataDir    = "data"
+	newDir     = "data.new" // becomes dataDir once it is complete
+	runDir     = "run"      // the socket and the generated settings
+	stateFile  = "keeper.json"
+	leaveFile  = "run/leave"
+	forceFile  = "run/take-over"
+	configFile = "run/postgresql.conf"
+	accessFile = "run/pg_hba.conf"
+)
+
+func (c *config) path(names ...string) string { return filepath.Join(c.Volume, filepath.Join(names...)) }
+
+func (c *config) walPath(name string) string { return c.path(dataDir, "pg_wal", name) }
+
+func (c *config) patience() time.Duration { return time.Duration(c.Patience) * time.Second }
+
+func address(host string, port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }
+
+// sign returns a text that only keepers of the service can derive from the words.
+func (c *config) sign(words ...string) string {
+	mac := hmac.New(sha256.New, []byte(c.Secret))
+	fmt.Fprintf(mac, "%q", words)
+	return hex.EncodeToString(mac.Sum(nil))
+}
+
+// termPassword is the password of keeperRole. Since it changes with the term, nobody copies,
+// streams or confirms the log of another term than the one that it means.
+func (c *config) termPassword(term uint32) string { return c.sign("term", fmt.Sprint(term)) }
+
+func exists(path string) bool {
+	_, err := os.Lstat(path)
+	return err == nil
+}

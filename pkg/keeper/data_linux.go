@@ -1,0 +1,127 @@
+package keeper
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/dcos-go/dcos/pkg/journal"
+	"github.com/dcos-go/dcos/pkg/keeper/wal"
+)
+
+// control returns the fields of the data's control file.
+func (c *config) control(ctx context.Context) (map[string]string, error) {
+	out, err := run(ctx, "pg_controldata", "-D", c.path(dataDir))
+	fields := map[string]string{}
+	for line := range strings.Lines(out) {
+		name, value, _ := strings.Cut(line, ":")
+		fields[name] = strings.TrimSpace(value)
+	}
+	return fields, err
+}
+
+// lineage returns that of the newest real timeline in the data.
+func (c *config) lineage() (wal.Lineage, error) {
+	files, err := os.ReadDir(c.walPath(""))
+	if err != nil {
+		return nil, err
+	}
+	for _, f := range slices.Backward(files) {
+		timeline, ok := wal.HistoryOf(f.Name())
+		if !ok {
+			continue
+		}
+		text, err := os.ReadFile(c.walPath(f.Name()))
+		if err != nil {
+			return nil, err
+		}
+		if l, err := wal.ParseHistory(timeline, string(text)); err != nil || len(l) > 1 {
+			return l, err
+		}
+	}
+	return wal.Lineage{{Timeline: 1}}, nil
+}
+
+// setLineage gives every timeline up to last a history file, with placeholders for those outside
+// the lineage. PostgreSQL counts up to the first one that is missing, both to find the timeline to
+// follow and to number a new one. So they are written from the top.
+func (c *config) setLineage(dir string, l wal.Lineage, last uint32) error {
+	for timeline := last; timeline > 1; timeline-- {
+		path, text := c.path(dir, "pg_wal", wal.HistoryName(timeline)), []byte(l.UpTo(timeline).History())
+		if old, _ := os.ReadFile(path); bytes.Equal(old, text) {
+			continue
+		}
+		if err := journal.WriteFile(path, text); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// end returns where the log ends. floor is that of the member.
+func (c *config) end(ctx context.Context, floor wal.Position) (wal.Position, error) {
+	if exists(c.path(dataDir, "backup_label")) { // a copy that has never run
+		return wal.Position{}, nil
+	}
+	l, err := c.lineage()
+	if err != nil {
+		return wal.Position{}, err
+	}
+	// A standby that still runs may make a checkpoint meanwhile, and recycle what is being read.
+	var from, end wal.LSN
+	for {
+		fields, err := c.control(ctx)
+		if err != nil {
+			return wal.Position{}, err
+		}
+		checkpoint, err := wal.ParseLSN(fields["Latest checkpoint location"])
+		if err != nil {
+			return wal.Position{}, err
+		}
+		if checkpoint == from {
+			break
+		}
+		from = checkpoint
+		if end, err = wal.End(l, from, func(name string) ([]byte, error) { return os.ReadFile(c.walPath(name)) }); err != nil {
+			return wal.Position{}, err
+		}
+	}
+	// Below the floor, the half-received first segment of a timeline may hide the checkpoint.
+	if end == 0 && from > floor.LSN {
+		return wal.Position{}, fmt.Errorf("the log is damaged at its checkpoint %s: give %s new data with dcos service pod replace", from, c.Instance)
+	}
+	return l.At(end), nil
+}
+
+// adopt makes the complete newDir the data.
+func (c *config) adopt() error {
+	if err := os.RemoveAll(c.path(dataDir)); err != nil {
+		return err
+	}
+	if err := os.Rename(c.path(newDir), c.path(dataDir)); err != nil {
+		return err
+	}
+	return journal.SyncDir(c.Volume)
+}
+
+// makeRoom prepares for a copy. The old data stays until that is complete, if both fit.
+func (c *config) makeRoom() error {
+	var size int64
+	_ = filepath.WalkDir(c.path(dataDir), func(path string, _ fs.DirEntry, _ error) error { // an estimate
+		if info, err := os.Lstat(path); err == nil {
+			size += info.Size()
+		}
+		return nil
+	})
+	err := os.RemoveAll(c.path(newDir))
+	if size>>20 > c.VolumeMiB/3 {
+		err = errors.Join(err, os.RemoveAll(c.path(dataDir)))
+	}
+	return err
+}

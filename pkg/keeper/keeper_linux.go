@@ -1,0 +1,188 @@
+package keeper
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"net"
+	"net/http"
+	"os"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/dcos-go/dcos/pkg/journal"
+	"github.com/dcos-go/dcos/pkg/keeper/quorum"
+)
+
+// tick is how often a keeper looks at its server and its peers.
+const tick = 500 * time.Millisecond
+
+type keeper struct {
+	*config
+	server *server
+	board  *board
+	node   *quorum.Node
+	stored quorum.State
+}
+
+// keep runs the instance until ctx ends. It outlasts failures of the server, since nobody could
+// start it again while the masters are away.
+func keep(ctx context.Context, c *config) error {
+	// The port also keeps a second keeper off the volume.
+	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", address("", c.KeeperPort))
+	if err != nil {
+		return err
+	}
+	defer listener.Close()
+	k := &keeper{config: c, server: &server{config: c, sql: c.session()}, board: &board{config: c, seen: map[string]sighting{}}}
+	web := &http.Server{Handler: k.board, ReadHeaderTimeout: time.Minute, ReadTimeout: time.Minute, WriteTimeout: time.Minute, MaxHeaderBytes: 4096}
+	go func() { _ = web.Serve(listener) }() // until the listener is closed
+	defer k.server.kill()
+	if err := k.open(ctx); err != nil {
+		return err
+	}
+	// Clients are sent here only while the peers are heard, so that goes on during the last checkpoint.
+	background, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	defer cancel()
+	for name := range c.Hosts {
+		if name != c.Instance {
+			wg.Go(func() { k.board.poll(background, name) })
+		}
+	}
+	for wait := tick; pause(ctx, wait); {
+		wait = k.step(ctx)
+	}
+	k.shutDown(background)
+	return nil
+}
+
+// open reads the member's state, or makes a new member.
+func (k *keeper) open(ctx context.Context) error {
+	if err := errors.Join(os.MkdirAll(k.path(runDir), 0o700), os.RemoveAll(k.path(forceFile))); err != nil {
+		return err
+	}
+	if err := k.server.check(ctx); err != nil {
+		return err
+	}
+	text, err := os.ReadFile(k.path(stateFile))
+	switch {
+	case err == nil:
+		err = json.Unmarshal(text, &k.stored)
+	case errors.Is(err, fs.ErrNotExist):
+		err = k.create(ctx)
+	}
+	if err != nil {
+		return fmt.Errorf("set up %s: %w", k.Instance, err)
+	}
+	k.node, k.server.self = quorum.New(k.stored, k.patience()), k.stored.Self
+	return nil
+}
+
+func (k *keeper) create(ctx context.Context) error {
+	s := quorum.State{Self: quorum.Member(k.Instance + "_" + strings.ToLower(rand.Text()[:10]))}
+	if !k.First || slices.ContainsFunc(k.askAll(ctx), func(p quorum.Status) bool { return p.Database != "" }) {
+		return k.store(s)
+	}
+	if !exists(k.path(dataDir)) {
+		if err := os.RemoveAll(k.path(newDir)); err != nil {
+			return err
+		}
+		if err := k.server.initialize(ctx); err != nil {
+			return err
+		}
+		if err := k.adopt(); err != nil {
+			return err
+		}
+	}
+	l, err := k.lineage()
+	if err != nil {
+		return err
+	}
+	s.Database, s.Data, s.Term, s.Voters.Members = rand.Text(), quorum.Whole, l.Tip(), []quorum.Member{s.Self}
+	return k.store(s)
+}
+
+// initialize makes the first data of a service, in newDir.
+func (s *server) initialize(ctx context.Context) error {
+	_, err := run(ctx, "initdb", "-D", s.path(newDir), "--username=postgres", "--auth=reject", "--encoding=UTF8", "--data-checksums")
+	return err
+}
+
+func (k *keeper) store(s quorum.State) error {
+	if reflect.DeepEqual(s, k.stored) {
+		return nil
+	}
+	text, err := json.Marshal(s)
+	if err == nil {
+		err = journal.WriteFile(k.path(stateFile), text)
+	}
+	if err == nil {
+		k.stored = s
+	}
+	return err
+}
+
+// step does the next thing, and returns how long to wait afterwards.
+func (k *keeper) step(ctx context.Context) time.Duration {
+	k.node.Leaving = exists(k.path(leaveFile))
+	if os.Remove(k.path(forceFile)) == nil && k.node.TakeOver() {
+		slog.Warn("the operator has made this instance the only voter")
+	}
+	seen, lost := k.server.observe(ctx, k.node.Role), k.node.Lost
+	a := k.node.Step(time.Now(), seen, k.board.peers())
+	if err := k.store(k.node.State); err != nil {
+		slog.Error("the instance takes no part until it can write to its volume", "why", err)
+		k.server.kill()
+		k.node = quorum.New(k.stored, k.patience())
+		k.board.publish(k.node.Status)
+		return k.patience()
+	}
+	me := k.node.Status
+	k.board.publish(me)
+	if me.Lost && !lost {
+		slog.Info("no primary is in reach; an election needs most voters", "voters", me.Voters.Members)
+	}
+	if a.Verb == quorum.Wait {
+		return tick
+	}
+	slog.Info("keeper: "+string(a.Verb), "term", me.Term, "why", a.Why)
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go func() { // until the action ends
+		for pause(ctx, tick) {
+			if me.Pointless(a, k.board.peers()) {
+				cancel()
+			}
+		}
+	}()
+	r, err := k.server.do(ctx, a, &me)
+	k.node.Done(time.Now(), a, r)
+	if err != nil {
+		slog.Warn("keeper: "+string(a.Verb)+" has failed", "why", err)
+		return 4 * tick
+	}
+	return 0
+}
+
+// shutDown lets a primary send its whole log, and tells the standbys not to wait for it.
+func (k *keeper) shutDown(ctx context.Context) {
+	limited, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	_, _ = k.server.sql.query(limited, "CHECKPOINT") // only shortens the one during which clients are locked out
+	k.server.stop(syscall.SIGINT, k.patience())
+	if k.node.Role == quorum.Primary {
+		k.node.Resign()
+		k.board.publish(k.node.Status)
+		pause(ctx, 3*tick)
+	}
+}

@@ -1,0 +1,45 @@
+package names
+
+import (
+	"slices"
+
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/peer/wire"
+)
+
+// primaryPort names the port at which the instances of a service say whether they are its primary.
+const primaryPort = "is-primary"
+
+// Elects reports whether an answer lists candidates and the ports at which to ask them, as that
+// for primary.SERVICE.dcos does. Masters do not know the primary, which may change without them.
+func Elects(a wire.Answer) bool {
+	return !IsService(a.Name) && len(a.Hosts) > 0 && a.Hosts[0].Port() != 0
+}
+
+// primaryPath returns the path of the primary that an app may become, or "", and the index of its port.
+func primaryPath(a *dcos.App) (path string, port int) {
+	port = slices.IndexFunc(a.Ports, func(p dcos.PortDef) bool { return p.Name == primaryPort })
+	if port < 0 || !a.IsInstance() {
+		return "", 0
+	}
+	return "primary." + pathOf(a.Member.Service), port
+}
+
+// addCandidate adds an instance if the query is for the primary, and reports whether it is. One
+// that the masters cannot reach may be the primary all the same.
+func (f *finder) addCandidate(id dcos.AppID) bool {
+	row, ok := f.v.App(id)
+	if !ok {
+		return false
+	}
+	path, port := primaryPath(row.App)
+	if path == "" || label(path) != label(f.q.path) {
+		return false
+	}
+	for t := range f.v.TasksOf(id) {
+		if t.Live() && port < len(t.Ports) && f.q.proto == "" {
+			f.addHost(&f.ready, t.Node, t.Ports[port])
+		}
+	}
+	return true
+}
