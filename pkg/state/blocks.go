@@ -49,11 +49,11 @@ func blockKind() rowKind {
 
 // overlayIndex is derived from the blocks and the apps.
 type overlayIndex struct {
-	byNode   cow.Set[*dcos.Block]         // by node, networks and subnet
-	idle     cow.Set[*dcos.Block]         // the longest idle first
-	spent    cow.Set[*dcos.Block]         // like idle, only those of transient nodes
-	machines cow.Map[uint32, *dcos.Block] // by address
-	apps     int                          // whose current definition is on the overlay
+	byNode   cow.Set[*dcos.Block]              // by node, networks and subnet
+	idle     cow.Set[*dcos.Block]              // the longest idle first
+	spent    cow.Set[*dcos.Block]              // like idle, only those of transient nodes
+	machines cow.Numbered[uint32, *dcos.Block] // by address
+	apps     int                               // whose current definition is on the overlay
 }
 
 func newOverlayIndex() overlayIndex {

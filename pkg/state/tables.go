@@ -43,7 +43,7 @@ type tables struct {
 	deployments  table[dcos.Deployment]
 	reservations table[dcos.Reservation]
 	volumes      table[dcos.Volume]
-	plain        cow.Map[Table, any] // *plainRows of each plain table
+	plain        cow.Numbered[Table, any] // *plainRows of each plain table
 
 	// Derived from the rows:
 
@@ -58,7 +58,7 @@ type tables struct {
 	unsettled     cow.Map[dcos.NodeID, struct{}] // nodes for which the function unsettled returns true
 	nodeUse       cow.Map[dcos.NodeID, *nodeUse]
 	overcommitted cow.Map[dcos.NodeID, struct{}] // see View.Overcommitted
-	servicePorts  cow.Map[uint16, int]           // in the managed range, with the number of definitions that name them
+	servicePorts  cow.Numbered[uint16, int]      // in the managed range, with the number of definitions that name them
 	deploymentOf  cow.Map[dcos.AppID, *dcos.Deployment]
 	claims        cow.Map[string, *Claim] // by claimKey
 	vips          vipIndex

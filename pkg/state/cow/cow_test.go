@@ -10,16 +10,22 @@ import (
 	"pgregory.net/rapid"
 )
 
-// pair is a map and a set with the same keys, and their expected contents.
+// pair is both maps and a set with the same keys, and their expected contents.
 type pair struct {
-	m    Map[int, int]
+	m    Numbered[uint32, int]
+	t    Map[string, int]
 	s    Set[int]
 	want map[int]int
 }
 
 func (p *pair) check(t *rapid.T) {
 	got, keys := map[int]int{}, []int(nil)
-	p.m.Scan(func(k, v int) bool { got[k] = v; return true })
+	p.m.Scan(func(k uint32, v int) bool { got[int(k)] = v; return true })
+	byText := map[int]int{}
+	p.t.Scan(func(k string, v int) bool { byText[int(k[0])] = v; return true })
+	if !maps.Equal(byText, p.want) {
+		t.Fatalf("map of strings %v, want %v", byText, p.want)
+	}
 	p.s.Scan(func(k int) bool { keys = append(keys, k); return true })
 	if want := slices.Sorted(maps.Keys(p.want)); !maps.Equal(got, p.want) || !slices.Equal(keys, want) || p.m.Len() != len(want) || p.s.Len() != len(want) {
 		t.Fatalf("map %v and set %v, want %v", got, keys, p.want)
@@ -38,11 +44,12 @@ func TestCopiesStayAsTheyAreWhateverHappensToTheOthers(t *testing.T) {
 			},
 			"copy": func(t *rapid.T) {
 				p := rapid.SampledFrom(all).Draw(t, "of")
-				all = append(all, &pair{m: p.m.Copy(), s: p.s.Copy(), want: maps.Clone(p.want)})
+				all = append(all, &pair{m: p.m.Copy(), t: p.t.Copy(), s: p.s.Copy(), want: maps.Clone(p.want)})
 			},
 			"set": func(t *rapid.T) {
 				p, k, v := rapid.SampledFrom(all).Draw(t, "in"), rapid.IntRange(0, 99).Draw(t, "key"), rapid.Int().Draw(t, "value")
-				old, had := p.m.Set(k, v)
+				old, had := p.m.Set(uint32(k), v)
+				p.t.Set(string(rune(k)), v)
 				p.s.Set(k)
 				if was, is := p.want[k]; old != was || had != is {
 					t.Fatalf("%d was %d, %v, want %d, %v", k, old, had, was, is)
@@ -51,7 +58,8 @@ func TestCopiesStayAsTheyAreWhateverHappensToTheOthers(t *testing.T) {
 			},
 			"delete": func(t *rapid.T) {
 				p, k := rapid.SampledFrom(all).Draw(t, "in"), rapid.IntRange(0, 99).Draw(t, "key")
-				old, had := p.m.Delete(k)
+				old, had := p.m.Delete(uint32(k))
+				p.t.Delete(string(rune(k)))
 				_, also := p.s.Delete(k)
 				if was, is := p.want[k]; old != was || had != is || also != is {
 					t.Fatalf("%d was %d, %v, %v, want %d, %v", k, old, had, also, was, is)
@@ -66,10 +74,10 @@ func TestCopiesStayAsTheyAreWhateverHappensToTheOthers(t *testing.T) {
 // tell whether that is safe.
 func TestManyMayGoOnFromOneCopy(t *testing.T) {
 	t.Parallel()
-	var m Map[int, int]
+	var m Numbered[uint32, int]
 	s := NewSet(cmp.Less[int])
 	for i := range 1000 {
-		m.Set(i, i)
+		m.Set(uint32(i), i)
 		s.Set(i)
 	}
 	view, items := m.Copy(), s.Copy()
@@ -79,7 +87,7 @@ func TestManyMayGoOnFromOneCopy(t *testing.T) {
 			mine, own := view, items
 			next, more := mine.Copy(), own.Copy()
 			for i := range 1000 {
-				next.Set(i, -i)
+				next.Set(uint32(i), -i)
 				more.Delete(i)
 			}
 			if v, _ := view.Get(7); v != 7 || items.Len() != 1000 {

@@ -4,14 +4,14 @@ import "github.com/tidwall/btree"
 
 // Set is a sorted set. It must be created by NewSet.
 type Set[T any] struct {
-	tree   *btree.BTreeG[T]
+	tree   *btree.BTreeG[any]
 	shared bool // copies use the tree too, so it must not be written
 }
 
 // NewSet returns an empty set that is sorted by less.
 func NewSet[T any](less func(a, b T) bool) Set[T] {
 	// No locks: only one goroutine writes, and the others read copies.
-	return Set[T]{tree: btree.NewBTreeGOptions(less, btree.Options{NoLocks: true})}
+	return Set[T]{tree: btree.NewBTreeGOptions(func(a, b any) bool { return less(as[T](a), as[T](b)) }, btree.Options{NoLocks: true})}
 }
 
 // Copy takes the same time at any size. It modifies s: if others may be reading
@@ -21,7 +21,7 @@ func (s *Set[T]) Copy() Set[T] {
 	return *s
 }
 
-func (s *Set[T]) write() *btree.BTreeG[T] {
+func (s *Set[T]) write() *btree.BTreeG[any] {
 	if s.shared {
 		head := *s.tree // Copy modifies its receiver, which others may be reading
 		s.tree, s.shared = head.Copy(), false
@@ -33,33 +33,39 @@ func (s *Set[T]) write() *btree.BTreeG[T] {
 func (s *Set[T]) Len() int { return s.tree.Len() }
 
 // Get returns the item that sorts equal to the given one.
-func (s *Set[T]) Get(like T) (T, bool) { return s.tree.Get(like) }
+func (s *Set[T]) Get(like T) (T, bool) { return found[T](s.tree.Get(like)) }
 
 // Min returns the first item.
-func (s *Set[T]) Min() (T, bool) { return s.tree.Min() }
+func (s *Set[T]) Min() (T, bool) { return found[T](s.tree.Min()) }
 
 // Max returns the last item.
-func (s *Set[T]) Max() (T, bool) { return s.tree.Max() }
+func (s *Set[T]) Max() (T, bool) { return found[T](s.tree.Max()) }
 
 // Scan calls yield for all items in order, until it returns false.
-func (s *Set[T]) Scan(yield func(T) bool) { s.tree.Scan(yield) }
+func (s *Set[T]) Scan(yield func(T) bool) {
+	s.tree.Scan(func(item any) bool { return yield(as[T](item)) })
+}
 
 // Ascend is like Scan, but starts at the given item or the next one.
-func (s *Set[T]) Ascend(from T, yield func(T) bool) { s.tree.Ascend(from, yield) }
+func (s *Set[T]) Ascend(from T, yield func(T) bool) {
+	s.tree.Ascend(from, func(item any) bool { return yield(as[T](item)) })
+}
 
 // Descend is like Ascend in descending order.
-func (s *Set[T]) Descend(from T, yield func(T) bool) { s.tree.Descend(from, yield) }
+func (s *Set[T]) Descend(from T, yield func(T) bool) {
+	s.tree.Descend(from, func(item any) bool { return yield(as[T](item)) })
+}
 
 // Set adds an item. It returns the one that it replaces, if there was one.
-func (s *Set[T]) Set(item T) (T, bool) { return s.write().Set(item) }
+func (s *Set[T]) Set(item T) (T, bool) { return found[T](s.write().Set(item)) }
 
 // Load is like Set, but faster for items in ascending order.
-func (s *Set[T]) Load(item T) (T, bool) { return s.write().Load(item) }
+func (s *Set[T]) Load(item T) (T, bool) { return found[T](s.write().Load(item)) }
 
 // Delete removes the item that sorts equal to the given one, and returns it.
 func (s *Set[T]) Delete(like T) (T, bool) {
 	if old, ok := s.Get(like); !ok {
 		return old, false
 	}
-	return s.write().Delete(like)
+	return found[T](s.write().Delete(like))
 }

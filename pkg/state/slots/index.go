@@ -8,7 +8,7 @@ import (
 // mostly consecutive, so neighbours share a chunk. A tree with an entry for
 // each row would take six times as much memory.
 type Index struct {
-	chunks cow.Map[chunkKey, *chunk]
+	chunks cow.Numbered[chunkKey, *chunk]
 }
 
 // chunkKey consists of an owner and the number of a chunk within it.

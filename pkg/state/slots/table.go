@@ -30,9 +30,9 @@ const noSlot Slot = math.MaxUint32
 // Table holds rows with keys that are strings.
 type Table[T any] struct {
 	key     func(*T) string
-	slots   cow.Map[string, Slot]   // by key
-	free    cow.Map[Slot, struct{}] // slots of removed rows
-	next    Slot                    // the lowest slot that was never used
+	slots   cow.Map[string, Slot]        // by key
+	free    cow.Numbered[Slot, struct{}] // slots of removed rows
+	next    Slot                         // the lowest slot that was never used
 	roots   []*page[page[page[T]]]
 	rootAge uint64
 }
