@@ -1,0 +1,59 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/dcos-go/dcos/pkg/dcos"
+)
+
+const (
+	logsFolder = "logs"
+	maxLog     = maxObject / 2
+)
+
+// PutLog stores a log of up to 32 MiB. If one of that name exists, it succeeds if the content is
+// the same, and returns dcos.ErrConflict otherwise. Two writers at the same moment are not noticed.
+func (s *Series) PutLog(ctx context.Context, name string, data []byte) error {
+	switch old, err := s.GetLog(ctx, name); {
+	case len(data) > maxLog:
+		return fmt.Errorf("%w: log %s has %d bytes, expected at most %d", dcos.ErrInvalid, name, len(data), maxLog)
+	case err == nil && !bytes.Equal(old, data):
+		return fmt.Errorf("%w: log %s is stored already, with other content", dcos.ErrConflict, name)
+	case !errors.Is(err, dcos.ErrNotFound):
+		return err
+	}
+	out := bytes.NewBufferString(checksum(data) + "\n")
+	if err := compress(out, func(w io.Writer) error { _, err := w.Write(data); return err }); err != nil {
+		return err
+	}
+	return s.objects.put(ctx, logsFolder+"/"+name, out.Bytes())
+}
+
+// GetLog returns a log. The error is dcos.ErrNotFound only if the store answers that there is none.
+func (s *Series) GetLog(ctx context.Context, name string) ([]byte, error) {
+	if err := checkName("log", name); err != nil {
+		return nil, err
+	}
+	stored, err := s.objects.get(ctx, logsFolder+"/"+name)
+	if err != nil {
+		return nil, fmt.Errorf("log %s: %w", name, err)
+	}
+	sum, packed, _ := bytes.Cut(stored, []byte("\n"))
+	var data []byte
+	err = expand(bytes.NewReader(packed), func(r io.Reader) (err error) { data, err = io.ReadAll(io.LimitReader(r, maxLog)); return err })
+	if err != nil || checksum(data) != string(sum) {
+		return nil, fmt.Errorf("%w: log %s is damaged: restore to an earlier time, or from a later backup", dcos.ErrInvalid, name)
+	}
+	return data, nil
+}
+
+// Logs returns the names of the logs, sorted.
+func (s *Series) Logs(ctx context.Context) ([]string, error) {
+	names, err := s.objects.list(ctx, logsFolder)
+	return slices.DeleteFunc(names, unfinished), err
+}

@@ -1,0 +1,196 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/klauspost/compress/zstd"
+
+	"github.com/dcos-go/dcos/pkg/dcos"
+)
+
+// Restore reads a complete backup.
+type Restore struct {
+	Manifest
+	Series *Series
+	// At is the time up to which logs are to be replayed; zero if none was given.
+	At time.Time
+}
+
+// Restore opens a backup. It returns dcos.ErrNotFound unless the backup is complete.
+func (s *Series) Restore(ctx context.Context, name string) (*Restore, error) {
+	if err := checkName("backup", name); err != nil {
+		return nil, err
+	}
+	r, key := &Restore{Series: s}, keyOf(name, manifestFile)
+	switch err := s.getRecord(ctx, key, &r.Manifest); {
+	case errors.Is(err, dcos.ErrNotFound):
+		return nil, fmt.Errorf("%w: backup %s does not exist or was never completed: `dcos backup check` lists those in a target", dcos.ErrNotFound, name)
+	case err != nil:
+		return nil, err
+	case r.Format != format:
+		return nil, fmt.Errorf("%w: backup %s has the format %d: upgrade dcos", dcos.ErrInvalid, name, r.Format)
+	case r.Name != name || slices.ContainsFunc(r.Parts, func(p Part) bool { return !validName.MatchString(p.Name) || !validName.MatchString(p.Try) }):
+		return nil, damaged(key, "describes something else")
+	}
+	return r, nil
+}
+
+// Found is a backup in a store.
+type Found struct {
+	// URL is that of its series.
+	URL, Name string
+	Complete  bool
+}
+
+// Find returns the backups of all series at or below a place, sorted.
+func Find(ctx context.Context, p Place) (all []Found, _ error) {
+	s, err := Open(p)
+	if err != nil {
+		return nil, err
+	}
+	keys, err := s.objects.list(ctx, "")
+	for _, key := range keys {
+		dir, file := path.Dir("/"+key), path.Base(key)
+		series, ok := strings.CutSuffix(path.Dir(dir), "/"+backupsFolder)
+		if !ok || file != begunFile && file != manifestFile {
+			continue
+		}
+		f := Found{URL: strings.TrimSuffix(p.URL, "/") + series, Name: path.Base(dir)}
+		if len(all) == 0 || all[len(all)-1] != f {
+			all = append(all, f)
+		}
+		all[len(all)-1].Complete = file == manifestFile
+	}
+	return all, err
+}
+
+// Verify reads all parts and checks their checksums.
+func (r *Restore) Verify(ctx context.Context) error {
+	for _, p := range r.Parts {
+		if err := r.Read(ctx, p.Name, io.Discard); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Read writes a part, a tree as a tar archive. After an error, w has got a correct beginning.
+func (r *Restore) Read(ctx context.Context, part string, w io.Writer) error {
+	return r.read(ctx, part, func(_ *Part, in io.Reader) error { _, err := io.Copy(w, in); return err })
+}
+
+func (r *Restore) read(ctx context.Context, part string, use func(*Part, io.Reader) error) error {
+	var names []string
+	for i := range r.Parts {
+		p := &r.Parts[i]
+		if names = append(names, p.Name); p.Name != part {
+			continue
+		}
+		c := &chunks{count: len(p.Chunks), load: func(n int) ([]byte, error) { return r.chunk(ctx, p, n) }}
+		err := expand(c, func(in io.Reader) error { return use(p, in) })
+		return cmp.Or(c.err, err)
+	}
+	return fmt.Errorf("%w: backup %s has no part %s, only %.300s", dcos.ErrNotFound, r.Name, part, strings.Join(names, ", "))
+}
+
+func (r *Restore) chunk(ctx context.Context, p *Part, n int) ([]byte, error) {
+	key := keyOf(r.Name, p.chunk(n))
+	switch data, err := r.Series.objects.get(ctx, key); {
+	case errors.Is(err, dcos.ErrNotFound):
+		return nil, damaged(key, "is missing")
+	case err != nil:
+		return nil, err
+	case checksum(data) != p.Chunks[n]:
+		return nil, damaged(key, "has the wrong checksum")
+	default:
+		return data, nil
+	}
+}
+
+func expand(from io.Reader, use func(io.Reader) error) error {
+	z, err := zstd.NewReader(from, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(32<<20), zstd.WithDecoderMaxMemory(maxObject))
+	if err != nil {
+		return err
+	}
+	defer z.Close()
+	return use(z)
+}
+
+// chunks joins chunks to a stream.
+type chunks struct {
+	count, next int
+	load        func(n int) ([]byte, error)
+	buf         []byte
+	err         error
+}
+
+// Read implements io.Reader.
+func (c *chunks) Read(p []byte) (int, error) {
+	for ; len(c.buf) == 0; c.next++ {
+		if c.err != nil || c.next == c.count {
+			return 0, cmp.Or(c.err, io.EOF)
+		}
+		c.buf, c.err = c.load(c.next)
+	}
+	n := copy(p, c.buf)
+	c.buf = c.buf[n:]
+	return n, nil
+}
+
+// Get makes a file or a tree of a part. It appears at to only when it is whole and on disk.
+// Nothing but an empty directory may be there.
+func (r *Restore) Get(ctx context.Context, part, to string) error {
+	to = filepath.Clean(to)
+	if there, err := os.ReadDir(to); len(there) > 0 || err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("%w: %s exists, and a restore overwrites nothing", dcos.ErrConflict, to)
+	}
+	partial := filepath.Join(filepath.Dir(to), "."+filepath.Base(to)+".partial")
+	if err := cmp.Or(os.MkdirAll(filepath.Dir(to), 0o750), removeTree(partial)); err != nil {
+		return err
+	}
+	err := r.read(ctx, part, func(p *Part, in io.Reader) error {
+		if p.Tree {
+			return unpack(in, partial)
+		}
+		f, err := os.OpenFile(partial, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+		if err != nil {
+			return err
+		}
+		return cmp.Or(writeSparse(f, in), f.Sync(), f.Close())
+	})
+	if err == nil {
+		if err = os.Remove(to); err == nil || errors.Is(err, fs.ErrNotExist) {
+			err = os.Rename(partial, to)
+		}
+	}
+	if err != nil {
+		return errors.Join(err, removeTree(partial))
+	}
+	return syncDir(filepath.Dir(to))
+}
+
+// Fill unpacks a tree into a new volume, which cannot be renamed. It deletes whatever an earlier
+// attempt has left there, so nothing else may use the volume before Fill has succeeded.
+func (r *Restore) Fill(ctx context.Context, part, volume string) error {
+	return r.read(ctx, part, func(_ *Part, in io.Reader) error {
+		left, err := os.ReadDir(volume)
+		for _, e := range left {
+			err = cmp.Or(err, removeTree(filepath.Join(volume, e.Name())))
+		}
+		if err != nil {
+			return err
+		}
+		return unpack(in, volume)
+	})
+}
