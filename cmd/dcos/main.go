@@ -8,6 +8,6 @@ import (
 )
 
 func main() {
-	runFetcher()
+	runHelper()
 	os.Exit(cli.Main())
 }

@@ -1,9 +1,13 @@
 package main
 
-import "github.com/dcos-go/dcos/pkg/agent/fetch"
+import (
+	"github.com/dcos-go/dcos/pkg/agent/fetch"
+	"github.com/dcos-go/dcos/pkg/keeper"
+)
 
-// runFetcher fetches files and does not return if this process was started for
-// that. Otherwise it does nothing.
-func runFetcher() {
+// runHelper does not return if this process was started to fetch a task's files or to keep
+// its PostgreSQL. Otherwise it does nothing.
+func runHelper() {
 	fetch.Init()
+	keeper.Init()
 }

@@ -2,5 +2,5 @@
 
 package main
 
-// runFetcher does nothing: tasks, which files are fetched for, need Linux.
-func runFetcher() {}
+// runHelper does nothing: tasks, which the helpers serve, need Linux.
+func runHelper() {}

@@ -218,7 +218,7 @@ exec "$@"
 `
 
 // recipes returns all recipes.
-func recipes() []recipe { return slices.Concat(catalog, services, onJavaServices, []recipe{rails}) }
+func recipes() []recipe { return slices.Concat(catalog, services, onJavaServices, []recipe{rails, keptPostgres()}) }
 
 // Names returns the sorted references that Get accepts.
 func Names() []string {

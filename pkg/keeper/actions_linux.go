@@ -98,7 +98,7 @@ func (s *server) rewind(ctx context.Context, primary *quorum.Status) error {
 }
 
 func (s *server) follow(ctx context.Context, primary *quorum.Status) error {
-	had, err := s.lineage()
+	had, err := s.lineage(dataDir)
 	if err != nil {
 		return err
 	}
@@ -133,7 +133,7 @@ func (s *server) promote(ctx context.Context, me *quorum.Status) (wal.Lineage, e
 	if err := s.endRecovery(ctx, me); err != nil {
 		return nil, err
 	}
-	l, err := s.lineage()
+	l, err := s.lineage(dataDir)
 	if err != nil {
 		return nil, err
 	}
@@ -151,7 +151,7 @@ func (s *server) promote(ctx context.Context, me *quorum.Status) (wal.Lineage, e
 
 // endRecovery makes the server begin the timeline of the term, at the end of its log.
 func (s *server) endRecovery(ctx context.Context, me *quorum.Status) error {
-	had, err := s.lineage()
+	had, err := s.lineage(dataDir)
 	if err != nil {
 		return err
 	}

@@ -34,7 +34,9 @@ func Init() {
 func dispatch(args []string) error {
 	commands := map[string]func(context.Context, *config) error{
 		"run": keep, "status": printStatus, "may-stop": mayStop, "leave": leave, "take-over": takeOver,
-		"gone": func(ctx context.Context, c *config) error { return gone(ctx, c, args[len(args)-1]) },
+		"save": save, "check-archive": checkArchive, "restore": restore,
+		"fetch": func(ctx context.Context, c *config) error { return fetch(ctx, c, args[1:]) },
+		"gone":  func(ctx context.Context, c *config) error { return gone(ctx, c, args[len(args)-1]) },
 	}
 	if len(args) == 0 || commands[args[0]] == nil {
 		return fmt.Errorf("expected one of the commands %s", strings.Join(slices.Sorted(maps.Keys(commands)), ", "))

@@ -27,6 +27,8 @@ type config struct {
 	Patience   int    // in seconds
 	Secret     string // of the keepers
 
+	ArchiveEvery int // in seconds
+
 	Users     map[string]string // their passwords
 	Databases map[string]string // their owners
 	Defaults  map[string]string
@@ -54,11 +56,14 @@ const (
 	stateFile  = "keeper.json"
 	leaveFile  = "run/leave"
 	forceFile  = "run/take-over"
+	fetchFile  = "run/not-fetched"
 	configFile = "run/postgresql.conf"
 	accessFile = "run/pg_hba.conf"
 )
 
-func (c *config) path(names ...string) string { return filepath.Join(c.Volume, filepath.Join(names...)) }
+func (c *config) path(names ...string) string {
+	return filepath.Join(c.Volume, filepath.Join(names...))
+}
 
 func (c *config) walPath(name string) string { return c.path(dataDir, "pg_wal", name) }
 

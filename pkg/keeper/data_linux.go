@@ -26,9 +26,9 @@ func (c *config) control(ctx context.Context) (map[string]string, error) {
 	return fields, err
 }
 
-// lineage returns that of the newest real timeline in the data.
-func (c *config) lineage() (wal.Lineage, error) {
-	files, err := os.ReadDir(c.walPath(""))
+// lineage returns that of the newest real timeline in a data directory.
+func (c *config) lineage(dir string) (wal.Lineage, error) {
+	files, err := os.ReadDir(c.path(dir, "pg_wal"))
 	if err != nil {
 		return nil, err
 	}
@@ -37,7 +37,7 @@ func (c *config) lineage() (wal.Lineage, error) {
 		if !ok {
 			continue
 		}
-		text, err := os.ReadFile(c.walPath(f.Name()))
+		text, err := os.ReadFile(c.path(dir, "pg_wal", f.Name()))
 		if err != nil {
 			return nil, err
 		}
@@ -69,7 +69,7 @@ func (c *config) end(ctx context.Context, floor wal.Position) (wal.Position, err
 	if exists(c.path(dataDir, "backup_label")) { // a copy that has never run
 		return wal.Position{}, nil
 	}
-	l, err := c.lineage()
+	l, err := c.lineage(dataDir)
 	if err != nil {
 		return wal.Position{}, err
 	}

@@ -18,6 +18,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/dcos-go/dcos/pkg/backup"
 	"github.com/dcos-go/dcos/pkg/journal"
 	"github.com/dcos-go/dcos/pkg/keeper/quorum"
 )
@@ -59,6 +60,10 @@ func keep(ctx context.Context, c *config) error {
 			wg.Go(func() { k.board.poll(background, name) })
 		}
 	}
+	series, err := backup.Saving()
+	if k.board.setTrouble(err); series != nil {
+		go k.board.archive(ctx, series) // until ctx ends; a hung mount must not hold up the exit
+	}
 	for wait := tick; pause(ctx, wait); {
 		wait = k.step(ctx)
 	}
@@ -97,25 +102,19 @@ func (k *keeper) create(ctx context.Context) error {
 		if err := os.RemoveAll(k.path(newDir)); err != nil {
 			return err
 		}
-		if err := k.server.initialize(ctx); err != nil {
+		if _, err := run(ctx, "initdb", "-D", k.path(newDir), "--username=postgres", "--auth=reject", "--encoding=UTF8", "--data-checksums"); err != nil {
 			return err
 		}
 		if err := k.adopt(); err != nil {
 			return err
 		}
 	}
-	l, err := k.lineage()
+	l, err := k.lineage(dataDir)
 	if err != nil {
 		return err
 	}
 	s.Database, s.Data, s.Term, s.Voters.Members = rand.Text(), quorum.Whole, l.Tip(), []quorum.Member{s.Self}
 	return k.store(s)
-}
-
-// initialize makes the first data of a service, in newDir.
-func (s *server) initialize(ctx context.Context) error {
-	_, err := run(ctx, "initdb", "-D", s.path(newDir), "--username=postgres", "--auth=reject", "--encoding=UTF8", "--data-checksums")
-	return err
 }
 
 func (k *keeper) store(s quorum.State) error {
@@ -134,6 +133,7 @@ func (k *keeper) store(s quorum.State) error {
 
 // step does the next thing, and returns how long to wait afterwards.
 func (k *keeper) step(ctx context.Context) time.Duration {
+	k.server.renew()
 	k.node.Leaving = exists(k.path(leaveFile))
 	if os.Remove(k.path(forceFile)) == nil && k.node.TakeOver() {
 		slog.Warn("the operator has made this instance the only voter")

@@ -18,7 +18,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/keeper/quorum"
 )
 
-// signatureHeader ties a status to the service and to the question.
+// signatureHeader ties a question to the service, and a status to the question.
 const signatureHeader = "Keeper-Signature"
 
 // peerClient looks a name up for each request, which keeps it in the machine's cache for a time without masters.
@@ -36,6 +36,7 @@ func (c *config) ask(ctx context.Context, host string) (s quorum.Status, err err
 	if err != nil {
 		return s, err
 	}
+	req.Header.Set(signatureHeader, c.sign("question", nonce))
 	res, err := peerClient.Do(req)
 	if err != nil {
 		return s, err
@@ -96,7 +97,16 @@ type sighting struct {
 func (b *board) publish(s quorum.Status) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	s.Trouble = b.own.Trouble
 	b.own = s
+}
+
+func (b *board) setTrouble(err error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.own.Trouble = ""; err != nil {
+		b.own.Trouble = err.Error()
+	}
 }
 
 func (b *board) status() quorum.Status {
@@ -140,11 +150,11 @@ func (b *board) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s := b.status()
 	body, err := json.Marshal(s)
 	switch path := r.URL.Path; {
-	case path == "/status" && err == nil:
+	case path == "/status" && err == nil && hmac.Equal([]byte(r.Header.Get(signatureHeader)), []byte(b.sign("question", r.URL.RawQuery))):
 		w.Header().Set("Content-Type", "application/json")
 		w.Header().Set(signatureHeader, b.sign("status", r.URL.RawQuery, string(body)))
 		_, _ = w.Write(body) // the peer asks again
-	case path == "/primary" && s.Serves(b.peers()), path == "/ready" && s.Ready:
+	case path == "/primary" && s.Serves(b.peers()), path == "/ready" && s.Ready, path == "/live":
 	default:
 		http.Error(w, string(s.Role), http.StatusServiceUnavailable)
 	}

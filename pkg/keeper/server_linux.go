@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"os"
 	"os/exec"
@@ -33,6 +34,8 @@ type server struct {
 	limits  map[string]int // the values of sharedLimits that the options ask for
 	raised  bool           // it runs with higher ones
 
+	certificate []byte // that it was last told to read
+
 	replayed          string    // how far a standby has got
 	progress, greeted time.Time // when it last got further, and last took a connection
 }
@@ -53,13 +56,23 @@ func command(ctx context.Context, name string, args ...string) *exec.Cmd {
 	return cmd
 }
 
-// run returns the output of a program, or its last words in one line.
-func run(ctx context.Context, name string, args ...string) (string, error) {
-	out, err := command(ctx, name, args...).Output()
-	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
-		err = fmt.Errorf("%s: %w: %s", name, err, bytes.Join(bytes.Fields(exit.Stderr[max(0, len(exit.Stderr)-600):]), []byte(" ")))
+// pipe runs a program. Its error has the program's last words, in one line.
+func pipe(ctx context.Context, in io.Reader, out io.Writer, name string, args ...string) error {
+	var said bytes.Buffer
+	cmd := command(ctx, name, args...)
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = in, out, &said
+	if err := cmd.Run(); err != nil {
+		said.Next(max(0, said.Len()-600))
+		return fmt.Errorf("%s: %w: %s", name, err, strings.Join(strings.Fields(said.String()), " "))
 	}
-	return string(out), err
+	return nil
+}
+
+// run returns the output of a program.
+func run(ctx context.Context, name string, args ...string) (string, error) {
+	var out strings.Builder
+	err := pipe(ctx, nil, &out, name, args...)
+	return out.String(), err
 }
 
 // mode is the part of the settings that follows from a server's role.
@@ -86,7 +99,7 @@ func (s *server) configure(m mode) error {
 	}
 	if s.TLS != nil {
 		host = "hostssl"
-		own["ssl"], own["ssl_cert_file"], own["ssl_key_file"] = "on", s.keyPair(), s.keyPair()
+		own["ssl"], own["ssl_cert_file"], own["ssl_key_file"] = "on", s.TLS.Certificate, s.TLS.Key
 	}
 	var text []byte
 	for _, settings := range []map[string]string{s.Defaults, s.Settings, own} { // the last value counts
@@ -120,7 +133,15 @@ func (s *server) reload() error {
 	return s.process.Signal(syscall.SIGHUP)
 }
 
-func (s *server) keyPair() string { return filepath.Join(s.Memory, "postgres.pem") }
+// renew has the server take a new certificate. Open connections are not affected.
+func (s *server) renew() {
+	if s.TLS == nil {
+		return
+	}
+	if now, err := os.ReadFile(s.TLS.Certificate); err == nil && !bytes.Equal(now, s.certificate) && s.reload() == nil {
+		s.certificate = now
+	}
+}
 
 // check has PostgreSQL read the settings, so that a wrong one stops an update at its first instance.
 func (s *server) check(ctx context.Context) error {
@@ -167,9 +188,10 @@ const standbySignal, recoverySignal = "standby.signal", "recovery.signal"
 // Values of ALTER SYSTEM go too: they would win over the keeper's.
 func (s *server) prepare(dir string) ([]string, error) {
 	errs := []error{os.RemoveAll(s.sql.socket + ".lock"), os.Chmod(s.path(dir), 0o700)} //nolint:gosec // a directory
-	for _, name := range []string{"postmaster.pid", "postgresql.auto.conf", standbySignal, recoverySignal} {
+	for _, name := range []string{"postmaster.pid", standbySignal, recoverySignal} {
 		errs = append(errs, os.RemoveAll(s.path(dir, name)))
 	}
+	errs = append(errs, os.WriteFile(s.path(dir, "postgresql.auto.conf"), nil, 0o600))
 	return []string{"-D", s.path(dir), "--config_file=" + s.path(configFile)}, errors.Join(errs...)
 }
 

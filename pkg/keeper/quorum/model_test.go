@@ -114,6 +114,17 @@ func (w *world) keep(i int, m *machine) {
 		Running: runs, Answers: runs, Streaming: w.primaryOf(i, m.receives) != nil, Flushed: wal.LSN(len(m.log)), Standbys: m.confirmed,
 	}, peers)
 	m.stored, m.shown = m.node.State, m.node.Status
+	if m.shown.Role == Primary {
+		w.commit(m, int(m.shown.Committed)) // what goes into the archive
+	}
+}
+
+func (w *world) commit(m *machine, n int) {
+	if !agree(m.log[:n], w.committed) {
+		w.err = fmt.Errorf("a commit of term %d contradicts another", m.writes)
+	} else if n > len(w.committed) {
+		w.committed = append(w.committed, m.log[len(w.committed):n]...)
+	}
 }
 
 func agree(a, b []uint32) bool {
@@ -136,11 +147,7 @@ func (w *world) serve(i int, m *machine) {
 	m.log = append(m.log, m.writes)
 	for n := len(m.log); m.log[n-1] == m.writes; n-- {
 		if m.waitsFor.Most(func(v Member) bool { return v == m.stored.Self || m.confirmed[v] >= wal.LSN(n) }) {
-			if !agree(m.log[:n], w.committed) {
-				w.err = fmt.Errorf("a commit of term %d contradicts another", m.writes)
-			} else if n > len(w.committed) {
-				w.committed = append(w.committed, m.log[len(w.committed):n]...)
-			}
+			w.commit(m, n)
 			return
 		}
 	}

@@ -2,6 +2,7 @@ package quorum
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 
@@ -90,7 +91,7 @@ func (n *Node) Done(now time.Time, a Action, r Result) {
 	case a.Verb == Clone, a.Verb == Rewind:
 		n.Role, n.Data, n.CopiedIn, n.failures = Detached, Copied, n.Term, 0
 	case a.Verb == Promote:
-		n.Role, n.Lineage, n.good = Primary, r.Lineage, now
+		n.Role, n.Lineage, n.good, n.Committed = Primary, r.Lineage, now, 0
 	}
 }
 
@@ -257,6 +258,11 @@ func (n *Node) lead(server Server) Action {
 	})
 	if !n.Settled {
 		return Action{}
+	}
+	for _, at := range append(slices.Collect(maps.Values(server.Standbys)), server.Flushed) {
+		if n.Voters.Most(func(m Member) bool { return m == n.Self || server.Standbys[m] >= at }) {
+			n.Committed = max(n.Committed, at)
+		}
 	}
 	if n.Leaving && len(n.Voters.Members) > 1 {
 		return n.detach("the instance leaves")

@@ -107,9 +107,11 @@ type Status struct {
 	Ready     bool         `json:"ready"` // it votes, and serves or streams
 
 	// Of a primary:
-	Lineage wal.Lineage `json:"lineage,omitempty"`
-	Oldest  wal.LSN     `json:"oldest"`  // where the log begins that it still has
-	Settled bool        `json:"settled"` // no earlier set of voters matters any more
+	Lineage   wal.Lineage `json:"lineage,omitempty"`
+	Oldest    wal.LSN     `json:"oldest"`            // where the log begins that it still has
+	Settled   bool        `json:"settled"`           // no earlier set of voters matters any more
+	Committed wal.LSN     `json:"committed"`         // no later primary lacks the log up to here
+	Trouble   string      `json:"trouble,omitempty"` // why the log does not reach the backups
 }
 
 // known returns a position at or above every commit that a detached member has confirmed.
