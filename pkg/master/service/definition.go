@@ -81,7 +81,9 @@ type PlanType struct {
 	// Schedule is when the plan starts by itself, as five fields of cron in UTC; ""
 	// means only on demand.
 	Schedule string
-	Phases   []PhaseType
+	// SelfClearing is set if a failed run gives way to the next, and does not wait for an operator.
+	SelfClearing bool
+	Phases       []PhaseType
 }
 
 // Param is a parameter of a plan.

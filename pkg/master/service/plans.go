@@ -323,6 +323,9 @@ func (e *engine) planSchedules() {
 	}
 	for _, t := range def.Plans {
 		if t.Schedule == "" {
+			if _, had := e.s.Scheduled[t.Name]; had {
+				e.clearFailure(&t)
+			}
 			continue
 		}
 		last, seen := e.s.Scheduled[t.Name]
@@ -335,13 +338,25 @@ func (e *engine) planSchedules() {
 		case at == 0:
 		case at > e.now:
 			e.wakeAt(at)
-		case e.planFor(t.Name) == nil: // one that still runs lets the next time pass
+		case e.planFor(t.Name) == nil || e.clearFailure(&t): // one that still runs lets the next time pass
 			e.start(customPlan(def, &t, nil))
 			fallthrough
 		default:
 			e.setScheduled(t.Name, e.now)
 		}
 	}
+}
+
+// clearFailure ends the failed run of a self-clearing plan, and reports whether there was one.
+func (e *engine) clearFailure(t *PlanType) bool {
+	p := e.planFor(t.Name)
+	failed := t.SelfClearing && p != nil && slices.ContainsFunc(p.Phases, func(ph dcos.Phase) bool {
+		return slices.ContainsFunc(ph.Steps, func(st dcos.Step) bool { return st.State == dcos.StepFailed })
+	})
+	if failed {
+		e.end(p, "it has failed")
+	}
+	return failed
 }
 
 func (e *engine) setScheduled(plan string, at dcos.Time) {

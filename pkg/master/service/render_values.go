@@ -118,7 +118,7 @@ func (r *renderer) liveFailures(p *probeSpec) uint32 {
 }
 
 func (r *renderer) planType(p *planSpec) PlanType {
-	out := PlanType{Name: p.name, Schedule: r.text(p.schedule)}
+	out := PlanType{Name: p.name, Schedule: r.text(p.schedule), SelfClearing: r.flag(p.clears)}
 	if out.Schedule != "" && CheckSchedule(out.Schedule) != nil {
 		r.wrong(p.schedule, out.Schedule, `five fields as for cron, in UTC, such as "0 3 * * 0" for Sundays at 3:00`)
 	}

@@ -131,6 +131,7 @@ type planSpec struct {
 	name     string
 	line     int
 	schedule text
+	clears   text
 	params   []paramSpec
 	phases   []phaseSpec
 }

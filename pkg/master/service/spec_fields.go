@@ -321,7 +321,8 @@ func (r *reader) command(name, path string, n *yaml.Node) commandSpec {
 func (r *reader) plan(name, path string, n *yaml.Node) planSpec {
 	p := planSpec{name: name, line: n.Line}
 	r.object(path, n, fields{
-		"schedule": r.textTo(&p.schedule),
+		"schedule":      r.textTo(&p.schedule),
+		"self-clearing": r.since4(r.textTo(&p.clears)),
 		"params": func(path string, n *yaml.Node) {
 			r.each(path, n, func(key string, k, v *yaml.Node) {
 				if !variable.MatchString(key) {
