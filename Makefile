@@ -38,7 +38,7 @@ test: ## what CI runs: lint, web page, unit tests, simulator, short integration;
 proof: ## all there is, before an issue is resolved: race detector everywhere, new seeds, every planted bug, long integration tests
 	@.ci/stages lint page race hunt integration
 
-lint: imports metrics cross released ## formatting, analysers, import rule, command line for other systems, compatibility
+lint: imports scripts metrics cross released ## formatting, analysers, import rule, command line for other systems, compatibility
 	@.ci/need build
 	@# Without -trimpath: with it the build cache gives one clone the cgo sources of another, by a path that may be gone.
 	GOFLAGS= $$(.ci/tool golangci-lint) run --allow-parallel-runners --build-tags $(TAGS),proof ./...
@@ -57,6 +57,10 @@ $(NODE_MODULES): ui/package-lock.json
 
 imports: ## layout, import rule, package kinds, file sizes
 	go test -count=1 -run '^TestImports' ./integration
+
+scripts: ## shellcheck over the scripts of the bundled packages
+	@.ci/need lint
+	find packages -path '*/scripts/*.sh' -exec shellcheck --external-sources --source-path=SCRIPTDIR {} +
 
 released: ## pkg/client is compatible with that of every recorded release
 	@.ci/released
@@ -138,4 +142,4 @@ release: ## snapshot of the release archives, checksums and SBOM in dist/
 	@.ci/need build release
 	.ci/release
 
-.PHONY: help build test proof lint fmt page imports released cross unit race sim hunt short integration guest bench proxies batch fuzz ui proto docs up metrics vuln release
+.PHONY: help build test proof lint fmt page imports scripts released cross unit race sim hunt short integration guest bench proxies batch fuzz ui proto docs up metrics vuln release

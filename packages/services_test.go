@@ -26,7 +26,7 @@ func define(t *testing.T, name, options string) *service.Definition {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cfg := &dcos.ServiceConfig{Service: dcos.AppID("/" + name), Number: 1, Spec: p.Service, Options: merged, Secrets: map[string][]byte{}}
+	cfg := &dcos.ServiceConfig{Service: dcos.AppID("/" + name), Number: 1, Spec: p.Service, Scripts: p.Scripts, Options: merged, Secrets: map[string][]byte{}}
 	for option, value := range secrets {
 		cfg.Secrets[option] = []byte(value)
 	}
@@ -222,7 +222,7 @@ func TestEveryReleaseOfAServiceUpdatesToTheNewest(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			old, err := service.Open(&dcos.ServiceConfig{Service: dcos.AppID("/" + p.Name), Spec: p.Service, Options: options})
+			old, err := service.Open(&dcos.ServiceConfig{Service: dcos.AppID("/" + p.Name), Spec: p.Service, Scripts: p.Scripts, Options: options})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -199,12 +199,13 @@ type large struct {
 	Marathon *Template
 	Service  string
 	Command  json.RawMessage
+	Scripts  map[string]string
 }
 
 // pack compresses the large parts of a package: a repository may have a thousand
 // releases, and few of them are ever installed.
 func (p *Package) pack() error {
-	doc, err := json.Marshal(large{p.Config, p.Marathon, p.Service, p.Command})
+	doc, err := json.Marshal(large{p.Config, p.Marathon, p.Service, p.Command, p.Scripts})
 	if err != nil {
 		return fmt.Errorf("%w: %w", dcos.ErrInvalid, err)
 	}
@@ -220,7 +221,7 @@ func (p *Package) pack() error {
 		return err
 	}
 	p.packed = slices.Clip(b.Bytes())
-	p.Config, p.Marathon, p.Service, p.Command = nil, nil, "", nil
+	p.Config, p.Marathon, p.Service, p.Command, p.Scripts = nil, nil, "", nil, nil
 	return nil
 }
 
@@ -235,6 +236,7 @@ func (p *Package) unpacked() (*Package, error) {
 	}
 	full := *p
 	full.Config, full.Marathon, full.Service, full.Command, full.packed = present(parts.Config), parts.Marathon, parts.Service, present(parts.Command), nil
+	full.Scripts = parts.Scripts
 	return &full, nil
 }
 

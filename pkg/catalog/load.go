@@ -32,6 +32,9 @@ type Catalog struct {
 func Load(source string, repo map[string][]byte) (*Catalog, error) {
 	dirs := map[string]bool{}
 	for name := range repo {
+		if strings.Count(name, "/") == 4 && path.Base(path.Dir(name)) == ScriptsFolder {
+			name = path.Dir(name)
+		}
 		if strings.Count(name, "/") != 3 {
 			return nil, fmt.Errorf("%w: %s is not at <Initial>/<name>/<release>/<part>", dcos.ErrInvalid, name)
 		}
@@ -109,6 +112,9 @@ func read(repo map[string][]byte, dir string) (*Package, error) {
 			return nil, fmt.Errorf("%w: service.yaml: %w", dcos.ErrInvalid, err)
 		}
 		p.Service = string(spec)
+		if p.Scripts, err = readScripts(repo, dir); err != nil {
+			return nil, err
+		}
 	}
 	if _, ok := repo[path.Join(dir, "marathon.json.mustache")]; ok {
 		template, err := readPart(repo, dir, "marathon.json.mustache")
@@ -212,7 +218,7 @@ func (e *NotFound) Error() string {
 func (e *NotFound) Unwrap() error { return dcos.ErrNotFound }
 
 // Versions returns all releases of a package, newest first. They may lack their
-// large parts: Config, Marathon, Service and Command.
+// large parts: Config, Marathon, Service, Scripts and Command.
 func (c *Catalog) Versions(name string) []*Package {
 	first, _ := slices.BinarySearchFunc(c.packages, name, func(p *Package, name string) int { return strings.Compare(p.Name, name) })
 	var out []*Package

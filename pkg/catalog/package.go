@@ -50,6 +50,8 @@ type Package struct {
 	// Service is the service.yaml of software in several pods. Such a package has no
 	// template of an app.
 	Service string `json:"service,omitempty"`
+	// Scripts are the files that Service can show to its containers as they are, by name.
+	Scripts map[string]string `json:"scripts,omitempty"`
 	// Command is what old packages installed on the user's machine. It is never
 	// run; the field exists so that their documents can be read.
 	Command json.RawMessage `json:"command,omitempty"`
@@ -111,7 +113,7 @@ func (p *Package) checkFields() error {
 	if p.Service != "" && p.Marathon != nil {
 		return fmt.Errorf("%w: package %s %s has both a service.yaml and a marathon.json.mustache, expected one of them", dcos.ErrInvalid, p.Name, p.Version)
 	}
-	return nil
+	return p.checkScripts()
 }
 
 // Warnings names what a package contains without effect: unknown fields of

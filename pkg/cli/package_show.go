@@ -79,6 +79,9 @@ func shown(a *dcos.App) shownPod {
 		}
 		for _, f := range c.Files {
 			one.Files[f.Path] = shownFile(f.Parts)
+			if f.Binary {
+				one.Files[f.Path] = "<the agent's dcos>"
+			}
 		}
 		p.Containers = append(p.Containers, one)
 	}

@@ -90,11 +90,31 @@ func readPackageDir(e *Env, dir string) (*catalog.Package, error) {
 			return nil, err
 		}
 	}
+	if err := addScripts(e, dir, files); err != nil {
+		return nil, err
+	}
 	p, err := catalog.Read(files)
 	if err != nil {
 		return nil, invalidPackage(dir, err)
 	}
 	return p, nil
+}
+
+// addScripts adds the scripts that a service.yaml names to the files of its package. Whatever
+// else lies in their folder stays on the author's computer.
+func addScripts(e *Env, dir string, files map[string][]byte) error {
+	for _, name := range service.Scripts(string(files["service.yaml"])) {
+		file := filepath.Join(dir, catalog.ScriptsFolder, name)
+		if _, err := os.Stat(file); !catalog.IsScriptName(name) || errors.Is(err, os.ErrNotExist) {
+			continue // the check of service.yaml names the line
+		}
+		text, err := readFileOrStdin(e, file)
+		if err != nil {
+			return err
+		}
+		files[catalog.ScriptsFolder+"/"+name] = text
+	}
+	return nil
 }
 
 // warnOfPackage prints what a package contains without effect. If strict is set, that
@@ -139,7 +159,7 @@ func packageConfig(p *catalog.Package, options []byte) (dcos.ServiceConfig, erro
 	if err != nil {
 		return dcos.ServiceConfig{}, err
 	}
-	cfg := dcos.ServiceConfig{Number: 1, Package: p.Name, Version: p.Version, Spec: p.Service, Options: merged, Secrets: map[string][]byte{}}
+	cfg := dcos.ServiceConfig{Number: 1, Package: p.Name, Version: p.Version, Spec: p.Service, Scripts: p.Scripts, Options: merged, Secrets: map[string][]byte{}}
 	for path := range secrets {
 		cfg.Secrets[path] = []byte(path)
 	}

@@ -93,6 +93,8 @@ func (f *File) check(image bool) error {
 		return fmt.Errorf("%w: a container without an image sees the machine's own files: give a path relative to its sandbox, or an image", ErrInvalid)
 	case f.Path == "/" || PathWithin(f.Path, ReservedPaths()):
 		return fmt.Errorf("%w: expected a path below /, not on or below %s", ErrInvalid, strings.Join(ReservedPaths(), ", "))
+	case f.Binary && (f.Mode != 0 || len(f.Parts) > 0):
+		return fmt.Errorf("%w: the agent's program has neither a mode nor a text", ErrInvalid)
 	case f.Mode > 0o777:
 		return fmt.Errorf("%w: mode %o, expected at most 777", ErrInvalid, f.Mode)
 	}

@@ -66,6 +66,8 @@ type LaunchFile struct {
 	Plain bool `cbor:"185,keyasint,omitempty"`
 	// InPlace means that a later launch of the running task replaces the text.
 	InPlace bool `cbor:"186,keyasint,omitempty"`
+	// Binary is as in File.
+	Binary bool `cbor:"360,keyasint,omitempty"`
 }
 
 // Logins are an app's own credentials for registries, as docker login writes them.

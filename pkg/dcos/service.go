@@ -48,6 +48,8 @@ type ServiceConfig struct {
 	Version string `cbor:"4,keyasint" since:"3"` // of the package
 	// Spec is the package's service.yaml.
 	Spec string `cbor:"5,keyasint" since:"3"`
+	// Scripts are the files in the package's folder scripts, by name.
+	Scripts map[string]string `cbor:"360,keyasint,omitempty" json:",omitempty" since:"4"`
 	// Options are the user's options merged into the package's defaults, as JSON,
 	// without secrets.
 	Options []byte `cbor:"6,keyasint,omitempty" since:"3"`
@@ -194,7 +196,16 @@ type File struct {
 	// the container's user, who cannot change it.
 	Mode  uint32     `cbor:"2,keyasint,omitempty" since:"3"`
 	Parts []FilePart `cbor:"3,keyasint,omitempty" since:"3"`
+	// Binary means that the file is the agent's own program, which anybody may run. It has
+	// neither Mode nor Parts.
+	Binary bool `cbor:"360,keyasint,omitempty" json:",omitempty" since:"4"`
 }
+
+// Where the containers of services find the agent's program and their package's scripts.
+const (
+	BinaryPath = "/opt/dcos/bin/dcos"
+	ScriptsDir = "/opt/dcos/scripts"
+)
 
 // FilePart is a part of a file's text. One of Text, Fact and Secret is set.
 type FilePart struct {

@@ -49,8 +49,8 @@ func (r *Runtime) openBinds(s dcos.Spec) (_ []*os.File, err error) {
 		if err != nil {
 			return nil, fmt.Errorf("volume at %s: %w", b.Target, err)
 		}
-		if r.memory != "" && strings.HasPrefix(b.Dir, r.memory) {
-			// /run often forbids programs. Where that is locked, files can still be read.
+		if r.memory != "" && strings.HasPrefix(b.Dir, r.memory) || b.ReadOnly && strings.HasPrefix(b.Dir, r.dir+"/") {
+			// /run and /var often forbid programs. Where that is locked, files can still be read.
 			_ = unix.MountSetattr(int(mount.Fd()), "", unix.AT_EMPTY_PATH, &unix.MountAttr{Attr_clr: unix.MOUNT_ATTR_NOEXEC})
 		}
 		mounts = append(mounts, mount)

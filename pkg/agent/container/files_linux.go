@@ -50,6 +50,9 @@ func (r *Runtime) writeFiles(dir string, s dcos.Spec) (dcos.Spec, error) {
 
 // addFile writes one file, and shows it to the task.
 func (r *Runtime) addFile(dir string, s *dcos.Spec, name string, f dcos.LaunchFile) (err error) {
+	if f.Binary {
+		return r.addBinary(s, f.Path)
+	}
 	base := dir
 	if !f.Plain {
 		if base, err = r.makeMemory(dir); err != nil {

@@ -43,6 +43,7 @@ type Runtime struct {
 	started   time.Time // when the machine booted, by the wall clock at the time of New
 
 	idlers idleGroup
+	binary binaryCopy
 
 	self  Machine
 	names Names         // nil if tasks use the machine's name servers

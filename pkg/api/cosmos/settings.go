@@ -95,7 +95,7 @@ func (s *server) settingsOf(v state.View, p *catalog.Package, chosen map[string]
 	if err != nil {
 		return settings{}, err
 	}
-	out := settings{config: dcos.ServiceConfig{Package: p.Name, Version: p.Version, Spec: p.Service, Options: merged}}
+	out := settings{config: dcos.ServiceConfig{Package: p.Name, Version: p.Version, Spec: p.Service, Scripts: p.Scripts, Options: merged}}
 	for _, path := range slices.Sorted(maps.Keys(secrets)) {
 		var sealed []byte
 		id, named := catalog.NamedSecret(secrets[path])

@@ -24,6 +24,8 @@ var BestEffort = dcos.Feature{Since: 6, Words: "run best-effort tasks"}
 func Needs(a *dcos.App) dcos.Feature {
 	volumes := a.VolumeMounts()
 	switch { // the newest first
+	case usesBinary(a):
+		return dcos.Feature{Since: 7, Words: "give its own program to tasks"}
 	case a.BestEffort():
 		return BestEffort
 	case a.Framework != nil:

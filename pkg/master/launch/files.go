@@ -38,7 +38,7 @@ func addFiles(l *dcos.Launch, files []dcos.File, facts map[string]string, open f
 			return fmt.Errorf("file %s: %w", f.Path, err)
 		}
 		l.Files = append(l.Files, dcos.LaunchFile{
-			Path: f.Path, Mode: cmp.Or(f.Mode, dcos.DefaultFileMode), Text: text,
+			Path: f.Path, Mode: cmp.Or(f.Mode, dcos.DefaultFileMode), Text: text, Binary: f.Binary,
 			Plain: !slices.ContainsFunc(f.Parts, func(p dcos.FilePart) bool { return len(p.Secret) > 0 }),
 		})
 	}
@@ -90,4 +90,11 @@ func facts(n *dcos.Node) map[string]string {
 		dcos.FactIP: n.IP, dcos.FactHostname: n.Hostname, dcos.FactNode: string(n.ID),
 		dcos.FactZone: cmp.Or(n.Zone, "default"), dcos.FactRegion: cmp.Or(n.Region, "default"),
 	}
+}
+
+// usesBinary reports whether a file of an app or pod is the agent's program.
+func usesBinary(a *dcos.App) bool {
+	binary := func(f dcos.File) bool { return f.Binary }
+	return slices.ContainsFunc(a.Files, binary) ||
+		a.Pod != nil && slices.ContainsFunc(a.Pod.Containers, func(c dcos.PodContainer) bool { return slices.ContainsFunc(c.Files, binary) })
 }

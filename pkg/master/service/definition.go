@@ -162,6 +162,7 @@ func Open(cfg *dcos.ServiceConfig) (*Definition, error) {
 		"service": map[string]any{"id": string(cfg.Service), "name": serviceName(cfg.Service), "dns": dnsName(cfg.Service)},
 	}}
 	r := d.renderer(nil)
+	r.checkScripts()
 	d.ReplaceAfter = defaultReplaceAfter
 	if s.replaceAfter.given() {
 		d.ReplaceAfter = r.replaceAfter(s.replaceAfter)

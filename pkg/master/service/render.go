@@ -211,6 +211,7 @@ func (r *renderer) container(c, from *containerSpec) dcos.PodContainer {
 		}
 		out.Files = put(out.Files, file)
 	}
+	out.Files = append(out.Files, r.programs(c, from)...)
 	return out
 }
 

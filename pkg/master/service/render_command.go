@@ -63,6 +63,7 @@ func (r *renderer) commandContainer(p *podSpec, c *commandSpec) dcos.PodContaine
 	from.image, from.user = either(from.image, p.shared.image), either(from.user, p.shared.user)
 	from.env = slices.Concat(p.shared.env, from.env)
 	from.files = slices.Concat(p.shared.files, from.files)
+	from.scripts, from.binary = slices.Concat(p.shared.scripts, from.scripts), p.shared.binary || from.binary
 	from.ulimits = slices.Concat(p.shared.ulimits, from.ulimits)
 	out := r.container(&c.containerSpec, &from)
 	limits := resource.Set{CPUs: r.amount(c.cpus, resource.Whole(1)), Mem: r.size(c.mem, resource.Whole(256))}

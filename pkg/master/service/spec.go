@@ -22,6 +22,7 @@ type spec struct {
 	plans        []planSpec
 	clientFiles  []pair
 	templates    []text // all of them
+	scripts      []text // every mention of one
 }
 
 // decidedSpec is a value that is rendered once: from install for a new service, from
@@ -99,6 +100,8 @@ type containerSpec struct {
 	env             []pair
 	ulimits         []pair
 	files           []pair // by path
+	scripts         []string
+	binary          bool // it gets the agent's program
 }
 
 // commandLine is a text for the shell or a list of arguments.

@@ -75,7 +75,7 @@ func parseSpec(doc string) (*spec, error) {
 		r.add(root.Line, "pods", "must have at least one pod")
 	}
 	r.check(s)
-	s.templates = r.templates
+	s.templates, s.scripts = r.templates, r.scripts
 	return s, r.err()
 }
 
@@ -193,6 +193,9 @@ func (r *reader) container(c *containerSpec) fields {
 		"env":     func(path string, n *yaml.Node) { c.env = r.pairs(path, n, checkVariable) },
 		"ulimits": func(path string, n *yaml.Node) { c.ulimits = r.pairs(path, n, checkUlimit) },
 		"files":   func(path string, n *yaml.Node) { c.files = r.pairs(path, n, checkFile) },
+		"scripts": r.since4(func(path string, n *yaml.Node) { c.scripts = r.scriptNames(path, n) }),
+
+		"dcos-binary": r.since4(r.flagTo(&c.binary)),
 	}
 }
 

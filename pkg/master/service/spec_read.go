@@ -25,6 +25,7 @@ type reader struct {
 	nodes     int // read so far
 	bytes     int // of the texts read so far
 	templates []text
+	scripts   []text
 	newer     []Problem // what is a mistake without "level: 4"
 }
 

@@ -368,6 +368,8 @@ func (d *decoder) file(to *[]dcos.LaunchFile, f field) error {
 			file.Plain = f.u != 0
 		case 186:
 			file.InPlace = f.u != 0
+		case 360:
+			file.Binary = f.u != 0
 		}
 		return nil
 	})

@@ -375,6 +375,7 @@ func encodeFile(e *encoder, f dcos.LaunchFile) {
 	e.bytes(3, f.Text)
 	e.bool(185, f.Plain)
 	e.bool(186, f.InPlace)
+	e.bool(360, f.Binary)
 }
 
 func encodeStatus(e *encoder, s dcos.Status) {
