@@ -126,7 +126,7 @@ func TestAgentPostgreSQLFindsItsRowsWhenItIsRedeployed(t *testing.T) {
 func TestAgentNginxServesItsVolumeAndMemcachedItsItems(t *testing.T) {
 	parallel(t)
 	c := newCluster(t, 1, 1)
-	c.offer(t, "nginx:1.22", "memcached:1.6", "clients:1")
+	c.offer(t, "nginx:1.30", "memcached:1.6-trixie", "clients:1")
 	for _, h := range []*hosts.Host{c.masters[0], c.agents[0]} {
 		mustRun(t, h, "sh", "-c", "mkdir -p /srv/www/sub && echo 'of the volume' >/srv/www/sub/page.txt && echo 'host_paths: [/srv/www]' >>/etc/dcos/config.yaml && systemctl restart dcos")
 	}

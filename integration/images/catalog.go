@@ -150,7 +150,7 @@ var services = []recipe{
 		},
 	},
 	{
-		tags:     []string{"nginx:1.22", "nginx:latest"},
+		tags:     []string{"nginx:1.22", "nginx:1.30", "nginx:latest"},
 		packages: []string{"nginx", "busybox-static"},
 		programs: []string{"usr/sbin/nginx", "etc/nginx/mime.types", "usr/bin/busybox"},
 		applets:  "usr/bin", links: mergedLinks,
@@ -163,12 +163,23 @@ var services = []recipe{
 		},
 	},
 	{
-		tags:     []string{"memcached:1.6", "memcached:latest"},
+		tags:     []string{"memcached:1.6", "memcached:1.6-trixie", "memcached:latest"},
 		packages: []string{"memcached", "busybox-static"},
 		programs: []string{"usr/bin/memcached", "usr/bin/busybox"},
 		applets:  "usr/bin", links: mergedLinks,
 		files:  append(skeleton("memcache:x:11211:11211::/nonexistent:/bin/false\n", "memcache:x:11211:\n"), dir("usr/bin", 0o755, 0), dir("usr/sbin", 0o755, 0)),
 		config: v1.Config{Cmd: []string{"memcached"}, Env: []string{path}, User: "memcache", ExposedPorts: map[string]struct{}{"11211/tcp": {}}},
+	},
+	{
+		tags:     []string{"prom/prometheus:v3.13.3"},
+		packages: []string{"prometheus", "busybox-static"},
+		programs: []string{"usr/bin/prometheus", "usr/bin/busybox"},
+		applets:  "usr/bin", links: mergedLinks,
+		files: append(skeleton("", ""), dir("usr/bin", 0o755, 0), dir("usr/sbin", 0o755, 0), dir("etc/prometheus", 0o755, 65534), dir("prometheus", 0o775, 65534)),
+		config: v1.Config{
+			Entrypoint: []string{"/bin/prometheus"}, Env: []string{path}, User: "nobody", WorkingDir: "/prometheus",
+			Volumes: map[string]struct{}{"/prometheus": {}},
+		},
 	},
 	{
 		tags:     []string{"clients:1"},

@@ -22,7 +22,7 @@ func MayJoin(r *http.Request, v state.View, cmds ...state.Command) error {
 		case state.All:
 			err = MayJoin(r, v, c.Commands...)
 		case state.PutService:
-			err = mayNameSecrets(r, c.Add)
+			err = cmp.Or(mayNameSecrets(r, c.Add), mayReadMetrics(r, &c))
 		case state.PutApp:
 			if err = cmp.Or(mayJoin(PrincipalOf(r.Context()), &c.App), MayUseSecrets(r, &c.App), mayRank(r, &c.App)); err != nil && onlyScales(v, &c.App) {
 				err = nil
@@ -53,6 +53,17 @@ func mayJoin(p auth.Principal, a *dcos.App) error {
 		if err := auth.Allow(p, auth.Permission{Path: auth.NetworksPath + "/" + name, Action: auth.ActionWrite}); err != nil {
 			return fmt.Errorf("%s is on the network %s: %w", a.ID, name, err)
 		}
+	}
+	return nil
+}
+
+// mayReadMetrics keeps users from reading the metrics through a service that they configure.
+func mayReadMetrics(r *http.Request, c *state.PutService) error {
+	if c.Add == nil || c.Service.Values[dcos.MetricsPassword] == "" {
+		return nil
+	}
+	if err := auth.Allow(PrincipalOf(r.Context()), auth.Permission{Path: "/metrics", Action: auth.ActionRead}); err != nil {
+		return fmt.Errorf("%s reads the cluster's metrics: %w", c.Service.ID, err)
 	}
 	return nil
 }

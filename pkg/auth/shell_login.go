@@ -156,6 +156,9 @@ func (g *Gate) Authenticate(users Users, token string) (Principal, error) {
 		return Principal{}, fmt.Errorf("%w: no token; run `dcos auth login`", dcos.ErrUnauthenticated)
 	}
 	now, secrets := g.now(), g.secrets()
+	if isServiceToken(token) {
+		return servicePrincipal(secrets, users, token)
+	}
 	key := sha256.Sum256([]byte(token))
 	g.mu.Lock()
 	if g.cacheOf != secrets { // a key may have been removed

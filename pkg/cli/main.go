@@ -158,7 +158,7 @@ func newRoot(e *Env) *cobra.Command {
 		&cobra.Group{ID: "see", Title: "Inspect the cluster:"},
 		&cobra.Group{ID: "run", Title: "Operate the cluster:"},
 	)
-	root.AddCommand(versionCommand(e), configCommand(e), helloCommand(e))
+	root.AddCommand(versionCommand(e), configCommand(e), helloCommand(e), jmxCommand(e))
 	root.AddCommand(dailyCommands(e)...)
 	root.AddCommand(apiCommands(e)...)
 	root.AddCommand(serveCommands(e)...)

@@ -15,7 +15,7 @@ import (
 
 func serviceCommand(e *Env) *cobra.Command {
 	return commandGroup("service", "Operate installed services: their plans, pods, endpoints and logs", "see",
-		serviceList(e), serviceOptions(e), servicePlan(e), servicePod(e), serviceEndpoints(e), serviceLog(e))
+		serviceList(e), serviceOptions(e), servicePlan(e), servicePod(e), serviceEndpoints(e), serviceFigures(e), serviceLog(e))
 }
 
 // kindService is the kind of services whose instances are pods.

@@ -227,6 +227,7 @@ func (a *localAgent) parts() ([]part, error) {
 	if a.names != nil {
 		names = namesAfterTables{a.names, a.tables}
 	}
+	prober := &health.Prober{Address: a.advertise, Commands: a.runtime, Network: a.runtime.NetworkNamespace, Overlay: a.runtime.OverlayAddress}
 	a.core, err = agent.New(agent.Config{
 		Lease: lease, Quotas: a.volumes.Enforced(), LendWindow: time.Duration(a.c.LendSeconds) * time.Second,
 		Caps: caps, GPUs: a.gpus,
@@ -235,7 +236,7 @@ func (a *localAgent) parts() ([]part, error) {
 		KeepFor: time.Duration(a.c.SandboxHours) * time.Hour, KeepBytes: a.c.SandboxMB << 20,
 	}, agent.Parts{
 		Runtime: agentRuntime{a.runtime}, Images: a.images, Sandboxes: a.sandboxes, Fetcher: a.fetcher, Volumes: a.volumes, Journal: a.checkpoint, Names: names, Tables: a.tables,
-		Prober:        &health.Prober{Address: a.advertise, Commands: a.runtime, Network: a.runtime.NetworkNamespace, Overlay: a.runtime.OverlayAddress},
+		Prober:        prober,
 		ServeExecutor: a.serveExecutor, Look: a.watch(meter).Look,
 		Master: a.nextMaster, Dial: a.dial, Probe: link.Probe, Usage: nodeUse(a.c.DataDir, meter), TaskUse: tasksUse(meter), Weigh: weigher{a.runtime, a.sandboxes}.weigh, Now: a.runtime.Now, Log: a.log,
 	}, a.records)
@@ -246,7 +247,7 @@ func (a *localAgent) parts() ([]part, error) {
 	sessions := console.New(console.Config{Runtime: a.runtime, Logs: a.sandboxes, Log: a.log})
 	table, err := api.NewTable(door.AgentRoutes(a.runtime, a.log), mesosapi.AgentRoutes(mesosapi.AgentConfig{Node: a.node.ID, Console: sessions, Usage: taskUsage{meter, a.sandboxes}.all, Log: a.log}), v1.AgentRoutes(v1.AgentConfig{
 		Node: a.node.ID, Cluster: a.files.cluster, Logs: a.sandboxes, Files: a.sandboxes, Own: a.ownLog(), Images: a.images,
-		Usage: taskUsage{meter, a.sandboxes}, Console: sessions, Log: a.log,
+		Usage: taskUsage{meter, a.sandboxes}, Console: sessions, Figures: prober, Log: a.log,
 	}))
 	if err != nil {
 		return nil, err

@@ -320,7 +320,7 @@ func (m *master) publicAPI(h http.Handler) (func(ctx context.Context) error, err
 		if err != nil {
 			return nil, err
 		}
-		l = tls.NewListener(l, &tls.Config{MinVersion: tls.VersionTLS12, NextProtos: []string{"http/1.1"}, GetCertificate: serving.Certificate})
+		l = tls.NewListener(l, &tls.Config{MinVersion: tls.VersionTLS12, NextProtos: []string{"http/1.1"}, GetCertificate: m.orOwnCert(serving)})
 	}
 	return func(ctx context.Context) error { return api.Serve(ctx, l, h, false, m.log) }, nil
 }

@@ -12,6 +12,7 @@ import (
 	"log/slog"
 	"mime"
 	"net/http"
+	"net/url"
 	"strings"
 
 	"github.com/dcos-go/dcos/pkg/api"
@@ -26,6 +27,9 @@ import (
 
 // Config holds what the API needs.
 type Config struct {
+	// Masters is where tasks reach the API.
+	Masters url.URL
+
 	State        api.State
 	Repositories Repositories
 	// ClusterKeys returns the cluster's keys, which seal the secret options of services.

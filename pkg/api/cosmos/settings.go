@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"encoding/base64"
 	"encoding/json"
+	"encoding/pem"
 	"fmt"
 	"io"
 	"maps"
@@ -151,6 +152,12 @@ func (s *server) newValues(cfg *dcos.ServiceConfig) (map[string]string, error) {
 		case "uuid":
 			random[6], random[8] = random[6]&0x0f|0x40, random[8]&0x3f|0x80 // version 4, variant 1
 			out[name] = fmt.Sprintf("%x-%x-%x-%x-%x", random[:4], random[4:6], random[6:8], random[8:10], random[10:])
+		case service.ValueScheme:
+			out[name] = s.Masters.Scheme
+		case service.ValueAddress:
+			out[name] = s.Masters.Host
+		case service.ValueCA:
+			out[name] = string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.ClusterKeys().CA.Cert().Raw}))
 		case "base64":
 			out[name] = base64.RawURLEncoding.EncodeToString(random)
 		case "password":

@@ -16,11 +16,12 @@ type AgentConfig struct {
 	// Cluster is the cluster's id. It stands for the framework id in Mesos' paths.
 	Cluster string
 	Logs    Logs
-	Own     Logs      // the log of this process; nil if none is kept
-	Files   Files     // nil turns the files API off
-	Images  Images    // nil if the agent has no images
-	Console Console   // nil turns exec and attach off
-	Usage   TaskUsage // nil if usage is not measured
+	Own     Logs         // the log of this process; nil if none is kept
+	Files   Files        // nil turns the files API off
+	Images  Images       // nil if the agent has no images
+	Console Console      // nil turns exec and attach off
+	Usage   TaskUsage    // nil if usage is not measured
+	Figures FigureReader // nil if none can be read
 	Log     *slog.Logger
 }
 
@@ -50,6 +51,12 @@ func AgentRoutes(c AgentConfig) api.Dialect {
 		d.Routes = append(d.Routes, api.Route{
 			Method: http.MethodGet, Pattern: pattern, Access: api.Permitted, Need: need("/logs", auth.ActionRead), Stream: true,
 			Handler: api.Handle(c.Log, api.WriteProblem, a.ownLog),
+		})
+	}
+	if c.Figures != nil {
+		d.Routes = append(d.Routes, api.Route{
+			Method: http.MethodPost, Pattern: agentFiguresPath, Access: api.Permitted, Need: need("/apps", auth.ActionExec),
+			Handler: api.Handle(c.Log, api.WriteProblem, a.figures),
 		})
 	}
 	if c.Console != nil {

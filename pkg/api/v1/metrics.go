@@ -143,6 +143,7 @@ func (s *server) metrics(w http.ResponseWriter, r *http.Request) error {
 	jobMetrics(x, v)
 	s.trafficMetrics(x, v)
 	groupMetrics(x, v)
+	s.figureMetrics(r.Context(), x, v)
 	s.autoscaleMetrics(r, x, v)
 	roleMetrics(x, v)
 	s.rebalanceMetrics(x, v)

@@ -96,6 +96,7 @@ type server struct {
 	Config
 	status   statusMemo
 	nodeList nodeMemo
+	readings figureMemo
 }
 
 // Routes returns the routes of a master.
@@ -165,6 +166,7 @@ func Routes(c Config) api.Dialect {
 	s.addJobs(add)
 	s.addGroups(add)
 	s.addAutoscale(add)
+	s.addFigures(add)
 	s.addRightsizing(add)
 	s.addReport(add)
 	s.addPools(add)

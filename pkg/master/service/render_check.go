@@ -104,7 +104,8 @@ func (d *Definition) checkPods(s *dcos.Service) error {
 			{Service: s.ID, Pod: t.Name, Config: d.Config.Number, Index: max(t.Count, 1) - 1, PreviousIP: someIP},
 		} {
 			_, err := d.Pod(s, Instance{Member: m, Count: t.Count})
-			if err = errors.Join(r.take(err), d.checkCommands(s, m, r)); err != nil {
+			_, unread := d.figureQuery(s, m, nil)
+			if err = errors.Join(r.take(err), r.take(unread), d.checkCommands(s, m, r)); err != nil {
 				return err
 			}
 		}

@@ -58,6 +58,7 @@ type podSpec struct {
 	shared      containerSpec
 	containers  []containerSpec
 	ready, live *probeSpec
+	figures     *figuresSpec // nil if it has none
 	commands    []commandSpec
 	// These name commands. See hook for joined and leave.
 	joined, leave, gone, settled, mayStop word

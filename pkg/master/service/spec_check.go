@@ -60,6 +60,9 @@ func (r *reader) checkPod(p *podSpec) {
 			r.add(c.port.line, at+"."+one.key, "there is no port %q in this pod%s", c.port.value, hint(c.port.value, ports))
 		}
 	}
+	if f := p.figures; f != nil && f.port.line != 0 && !slices.Contains(ports, f.port.value) {
+		r.add(f.port.line, at+".figures", "there is no port %q in this pod%s", f.port.value, hint(f.port.value, ports))
+	}
 	main := false
 	for i := range p.containers {
 		c := &p.containers[i]

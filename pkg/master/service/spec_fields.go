@@ -44,6 +44,7 @@ func parseSpec(doc string) (*spec, error) {
 			}
 		}),
 		"job":           r.textTo(&s.driver),
+		"reads-metrics": r.since4(func(path string, n *yaml.Node) { r.readsMetrics(s, path, n) }),
 		"replace-after": r.textTo(&s.replaceAfter),
 		"small":         func(path string, n *yaml.Node) { s.small = r.options(path, n) },
 		"fixed": func(path string, n *yaml.Node) {
@@ -132,6 +133,7 @@ func (r *reader) pod(name, path string, n *yaml.Node) podSpec {
 		"keep-zone": r.since4(r.textTo(&p.keepZone)),
 		"grow":      r.since4(func(path string, n *yaml.Node) { p.grow = r.grow(path, n) }),
 		"ready":     func(path string, n *yaml.Node) { p.ready = r.probe(path, n, false) },
+		"figures":   r.since4(func(path string, n *yaml.Node) { p.figures = r.figures(path, n) }),
 		"live":      func(path string, n *yaml.Node) { p.live = r.probe(path, n, true) },
 		"constraints": func(path string, n *yaml.Node) {
 			for i, e := range r.list(path, n) {
