@@ -145,6 +145,10 @@ func (a *Agent) Run(ctx context.Context) error {
 		case <-a.timer.C:
 			a.carryOut(wctx, a.core.Step(a.p.Now(), TimerFired{}))
 		case ev := <-a.events:
+			if q, ok := ev.(usersAsked); ok {
+				q.answer <- a.core.useOfVolume(q.volume)
+				continue
+			}
 			if f, ok := ev.(journalFailed); ok {
 				return fmt.Errorf("agent: checkpoint: %w: free or replace the disk, then start the agent again", f.err)
 			}

@@ -115,9 +115,9 @@ type Sharer interface {
 
 // Volumes manages the node's persistent volumes.
 type Volumes interface {
-	// Attach gives a volume to the task of an epoch, and creates it if it does not
+	// AttachOn gives a volume to the task of an epoch, and creates it on a disk if it does not
 	// exist. It returns dcos.ErrConflict if a task of a higher epoch had the volume.
-	Attach(id dcos.VolumeID, epoch dcos.Epoch, size int64, user string) (dir string, err error)
+	AttachOn(disk string, id dcos.VolumeID, epoch dcos.Epoch, size int64, user string) (dir string, err error)
 	// Find returns the directory of a volume, whichever task has it. It returns
 	// dcos.ErrNotFound if the volume is not on this node.
 	Find(id dcos.VolumeID) (dir string, err error)

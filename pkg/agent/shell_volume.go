@@ -22,7 +22,7 @@ func (a *Agent) attach(e AttachVolumes) {
 		if m.Borrowed {
 			out.Dirs[m.Volume], out.Err = a.borrow(m, e.User)
 		} else {
-			out.Dirs[m.Volume], out.Err = a.p.Volumes.Attach(m.Volume, e.Epoch, mebibytes(m.Size), e.User)
+			out.Dirs[m.Volume], out.Err = a.p.Volumes.AttachOn(m.Disk, m.Volume, e.Epoch, mebibytes(m.Size), e.User)
 		}
 	}
 	a.put(out)
@@ -35,10 +35,30 @@ func (a *Agent) borrow(m dcos.Mount, user string) (string, error) {
 	if m.Size == 0 || !errors.Is(err, dcos.ErrNotFound) {
 		return dir, err
 	}
-	if dir, err = a.p.Volumes.Attach(m.Volume, 0, mebibytes(m.Size), user); errors.Is(err, dcos.ErrConflict) { // its owner has just come
+	if dir, err = a.p.Volumes.AttachOn(m.Disk, m.Volume, 0, mebibytes(m.Size), user); errors.Is(err, dcos.ErrConflict) { // its owner has just come
 		return a.p.Volumes.Find(m.Volume)
 	}
 	return dir, err
+}
+
+// usersAsked is the event by which VolumeUsers reads the core.
+type usersAsked struct {
+	TimerFired
+	volume dcos.VolumeID
+	answer chan<- volumeUse
+}
+
+// VolumeUsers reports whether a task that owns a volume, or one that borrows it, may still run. It
+// may be called from any goroutine.
+func (a *Agent) VolumeUsers(ctx context.Context, id dcos.VolumeID) (owned, borrowed bool, err error) {
+	answer := make(chan volumeUse, 1)
+	a.put(usersAsked{volume: id, answer: answer})
+	select {
+	case use := <-answer:
+		return use.owned, use.borrowed, nil
+	case <-ctx.Done():
+		return false, false, ctx.Err()
+	}
 }
 
 func (a *Agent) destroy(e DestroyVolume) {

@@ -102,6 +102,18 @@ func (c *Core) earlierOwners(t *task, volume dcos.VolumeID) []*task {
 	return out
 }
 
+// volumeUse says which kinds of tasks may still use a volume.
+type volumeUse struct{ owned, borrowed bool }
+
+func (c *Core) useOfVolume(id dcos.VolumeID) volumeUse {
+	use := volumeUse{owned: !c.sweep.done} // until then, tasks may run that the checkpoint lacks
+	for _, t := range c.volumes.users[id] {
+		owns := slices.ContainsFunc(t.ownVolumes(), func(m dcos.Mount) bool { return m.Volume == id })
+		use.owned, use.borrowed = use.owned || owns, use.borrowed || !owns
+	}
+	return use
+}
+
 // setDoomed sets which volumes the master wants destroyed.
 func (c *Core) setDoomed(now time.Time, ids []dcos.VolumeID) {
 	doomed := make(map[dcos.VolumeID]*destruction, len(ids))

@@ -202,7 +202,7 @@ func (r *removal) checkVolumes(ctx context.Context, d *departure) (err error) {
 		switch {
 		case v.State == "destroying":
 		case owner.Service == "":
-			return fmt.Errorf("%w: volume %s of %s would be lost: list the machine again, or copy the data and run `dcos volume destroy %[2]s`", dcos.ErrConflict, v.ID, v.App)
+			return fmt.Errorf("%w: volume %s of %s would be lost: list the machine again, run `dcos volume move %[2]s`, or give up the data with `dcos volume destroy %[2]s`", dcos.ErrConflict, v.ID, v.App)
 		case d.Lost:
 			return fmt.Errorf("%w: it is lost, and has volume %s of %s: bring it back, or replace that instance first (dcos service pod replace)", dcos.ErrConflict, v.ID, v.App)
 		}

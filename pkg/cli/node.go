@@ -203,8 +203,11 @@ func (d *drainOptions) run(ctx context.Context, e *Env, api *client.Client, id s
 		return usagef("--why: %w", err)
 	}
 	d.DeadlineSeconds = d.deadline.Seconds()
-	if err := api.DrainNode(ctx, id, d.DrainRequest); err != nil || !d.wait {
+	if err := api.DrainNode(ctx, id, d.DrainRequest); err != nil {
 		return err
+	}
+	if noteStayingVolumes(ctx, e, api, id); !d.wait {
+		return nil
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, d.timeout, context.DeadlineExceeded)
 	defer cancel()

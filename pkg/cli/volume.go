@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"fmt"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -27,7 +28,13 @@ func volumeCommand(e *Env) *cobra.Command {
 			if v.Role != "" {
 				owner = "role " + v.Role
 			}
-			t.add(v.ID, owner, fmt.Sprintf("%v MiB", v.SizeMiB), v.Hostname, v.State, v.Task)
+			if v.MovingTo != "" {
+				v.State += ", moving to " + v.MovingTo
+			}
+			if v.Disk != "" {
+				v.Hostname += ":" + v.Disk
+			}
+			t.add(v.ID, owner, fmt.Sprintf("%s MiB", strconv.FormatFloat(v.SizeMiB, 'f', -1, 64)), v.Hostname, v.State, v.Task)
 		}
 		return printRows(e, *asJSON, all, t, "no persistent volumes")
 	})
@@ -52,5 +59,5 @@ func volumeCommand(e *Env) *cobra.Command {
 		}
 		return write(api)
 	})
-	return commandGroup("volume", "Manage persistent volumes", "use", withAtFlag(list), destroy)
+	return commandGroup("volume", "Manage persistent volumes", "use", withAtFlag(list), volumeMove(e), volumeMoves(e), volumeDisks(e), destroy)
 }

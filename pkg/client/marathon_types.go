@@ -120,6 +120,11 @@ type (
 	PersistentVolume struct {
 		Size int64  `json:"size"`
 		Type string `json:"type"`
+		// These choose among the disks of type mount or path. Constraints is a pointer so
+		// that the struct can be compared.
+		MaxSize     int64       `json:"maxSize,omitempty"`
+		ProfileName string      `json:"profileName,omitempty"`
+		Constraints *[][]string `json:"constraints,omitempty"`
 	}
 	// Residency controls instances with persistent volumes whose node is lost.
 	Residency struct {

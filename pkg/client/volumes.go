@@ -25,6 +25,10 @@ type Volume struct {
 	// and its persistence id.
 	Role string `json:"role,omitempty"`
 	Name string `json:"name,omitempty"`
+	// Disk is the mount point of its further disk; "" means the agent's data disk.
+	Disk string `json:"disk,omitempty"`
+	// MovingTo is the name of the host to which it is being moved.
+	MovingTo string `json:"movingTo,omitempty"`
 }
 
 // Volumes lists persistent volumes.
@@ -41,4 +45,61 @@ func (c *Client) DestroyVolume(ctx context.Context, id string, gone bool) error 
 		q.Set("gone", "true")
 	}
 	return c.do(ctx, call{method: http.MethodDelete, path: "/dcos/v1/volumes/" + url.PathEscape(id), query: q}, nil)
+}
+
+// VolumeMove is the move of one instance's volumes.
+type VolumeMove struct {
+	ID  string `json:"id"`
+	App string `json:"app"`
+	// Volumes are the ids before the move, and NewVolumes those after it, in the same order.
+	Volumes    []string `json:"volumes"`
+	NewVolumes []string `json:"newVolumes"`
+	From       string   `json:"from"` // host name
+	To         string   `json:"to"`   // host name
+	// State is copying, finishing (the instance is stopped), moved, failed or cancelled.
+	State       string `json:"state"`
+	CopiedBytes int64  `json:"copiedBytes"`
+	Why         string `json:"why,omitempty"` // it waits, or has failed
+	StartedAt   string `json:"startedAt"`
+	EndedAt     string `json:"endedAt,omitempty"`
+}
+
+// VolumeTarget says where volumes are to move.
+type VolumeTarget struct {
+	// To is the id, host name or address of a node; "" means the best other one.
+	To string `json:"to,omitempty"`
+}
+
+// MoveVolume begins to move a volume, with the others of its instance. If they are
+// on their way to that target already, it returns that move.
+func (c *Client) MoveVolume(ctx context.Context, id string, to VolumeTarget) (VolumeMove, error) {
+	var out VolumeMove
+	err := c.do(ctx, call{method: http.MethodPost, path: "/dcos/v1/volumes/" + url.PathEscape(id) + "/move", body: to}, &out)
+	return out, err
+}
+
+// CancelVolumeMove ends the move of a volume, which stays where it is.
+func (c *Client) CancelVolumeMove(ctx context.Context, id string) error {
+	return c.do(ctx, call{method: http.MethodDelete, path: "/dcos/v1/volumes/" + url.PathEscape(id) + "/move"}, nil)
+}
+
+// VolumeMoves lists the moves that are under way, and those that ended last.
+func (c *Client) VolumeMoves(ctx context.Context, q Query) (List[VolumeMove], error) {
+	return list[VolumeMove](ctx, c, "volume-moves", q)
+}
+
+// Disk is a disk for volumes that an agent offers besides its data disk.
+type Disk struct {
+	Node     string  `json:"node"`
+	Hostname string  `json:"hostname"`
+	Path     string  `json:"path"`
+	Type     string  `json:"type"` // mount or path
+	Profile  string  `json:"profile,omitempty"`
+	SizeMiB  float64 `json:"sizeMiB"` // 0 if it is not mounted
+	FreeMiB  float64 `json:"freeMiB"` // that no volume has taken
+}
+
+// Disks lists the further disks of all agents.
+func (c *Client) Disks(ctx context.Context, q Query) (List[Disk], error) {
+	return list[Disk](ctx, c, "disks", q)
 }

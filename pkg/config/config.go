@@ -67,6 +67,7 @@ type Config struct {
 	LendSeconds  int               `json:"lend_window_seconds" default:"60" roles:"agent,dev" doc:"Best-effort tasks get what guaranteed tasks have left idle for this many seconds. After an eviction the node takes none for as long, and up to five times as long if evictions recur."`
 	Attributes   map[string]string `json:"attributes" roles:"agent,dev" doc:"Attributes for placement constraints, as name=value."`
 	HostPaths    []string          `json:"host_paths" roles:"master,agent,dev" doc:"Absolute paths on the hosts that tasks may use as volumes, including everything below them. Masters refuse apps that request other paths, and agents refuse such tasks. Tasks without an image can see paths below /run without requesting them. Default: none."`
+	Disks        []string          `json:"disks" roles:"agent,dev" doc:"Further disks for persistent volumes, each as TYPE:MOUNTPOINT or TYPE:MOUNTPOINT:PROFILE. A disk of type mount goes to one volume as a whole; volumes share one of type path. Default: none."`
 	BridgeSubnet string            `json:"bridge_subnet" default:"172.31.254.0/24" roles:"agent,dev" doc:"Addresses for tasks with their own network (mode container/bridge). They are only known on their machine. If the machine already uses them, the next lower network of the same size is used. none gives no task its own network."`
 	Offload      string            `json:"overlay_offload" default:"on" roles:"agent,dev" doc:"Whether the network card computes the checksums of packets on the overlay (on or off). off takes more CPU time, and helps with cards that get them wrong."`
 	PathMTU      int               `json:"path_mtu" default:"0" roles:"agent,dev" doc:"Largest packet, in bytes, that reaches all other agents, if that is less than the machine's interface takes, as over a VPN. The overlay sends no larger ones. 0 means that of the interface."`
@@ -248,6 +249,9 @@ func (c *Config) Check(role string) error {
 	}
 	if c.LendSeconds < 1 || c.LendSeconds > 86400 {
 		fault("lend_window_seconds", "got %d, expected 1 to 86400", c.LendSeconds)
+	}
+	if _, err := c.FurtherDisks(); err != nil {
+		fault("disks", "%v", err)
 	}
 	for _, p := range c.HostPaths {
 		if !filepath.IsAbs(p) {

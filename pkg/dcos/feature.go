@@ -16,7 +16,8 @@ import (
 //	4  secrets, files of apps
 //	5  tasks and executors of frameworks
 //	6  best-effort tasks
-const AgentFeatures = 6
+//	7  further disks, moves of volumes
+const AgentFeatures = 7
 
 // Feature is something that not every build of the agent can do. Every build has
 // the zero Feature.

@@ -62,6 +62,8 @@ type Node struct {
 	// Named are the ports that only tasks get that ask for them by number. In the
 	// state they are part of Total; agents report them apart from it.
 	Named resource.Ranges `cbor:"25,keyasint,omitempty" since:"3"`
+	// Disks are its further disks.
+	Disks []Disk `cbor:"440,keyasint,omitempty" json:",omitempty" since:"4"`
 
 	// Written by state only:
 	State     NodeState `cbor:"20,keyasint,omitempty"`

@@ -145,6 +145,12 @@ type Volume struct {
 	// Borrowers counts the live containers of frameworks that use it without being its Task.
 	// Written by state.
 	Borrowers uint32 `cbor:"215,keyasint,omitempty" since:"4"`
+	// Disk is the path of the further disk that it lies on; "" means the data disk.
+	Disk string `cbor:"440,keyasint,omitempty" json:",omitempty" since:"4"`
+	// Whole is the size of that disk, if the volume has all of it. Written by state.
+	Whole resource.Scalar `cbor:"441,keyasint,omitempty" json:",omitempty" since:"4"`
+	// CopyOf is the volume that is being moved into this one, which no task may use yet.
+	CopyOf VolumeID `cbor:"442,keyasint,omitempty" json:",omitempty" since:"4"`
 }
 
 // TaskHold holds the reservation and volumes that a task uses, and details that

@@ -51,6 +51,11 @@ func (n *Node) Check() error {
 			return fmt.Errorf("%w: node %.64q: field of %d bytes, expected at most %d", ErrInvalid, n.ID, len(s), MaxName)
 		}
 	}
+	for i, d := range n.Disks {
+		if i == MaxDisks || d.Path == "" || len(d.Path) > MaxName || len(d.Profile) > MaxName || d.Size < 0 || d.Size > resource.MaxScalar {
+			return fmt.Errorf("%w: node %s: expected at most %d disks, each with a path and a size", ErrInvalid, n.ID, MaxDisks)
+		}
+	}
 	if err := CheckSet(n.Total); err != nil {
 		return fmt.Errorf("node %s: %w", n.ID, err)
 	}

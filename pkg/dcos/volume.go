@@ -32,6 +32,8 @@ type VolumeMount struct {
 // reserved for the app.
 type PersistentVolume struct {
 	Size resource.Scalar `cbor:"1,keyasint"` // MiB
+	// Disk is nil for the disk with the agent's data directory.
+	Disk *DiskChoice `cbor:"440,keyasint,omitempty" json:",omitempty" since:"4"`
 }
 
 // Residency decides what happens to an instance with persistent volumes when
@@ -80,7 +82,7 @@ func (a *App) StopFirst() bool { return a.Fence != FenceNone || a.Resident() }
 func (a *App) ReservedResources() resource.Set {
 	s := a.Need
 	for _, v := range a.Persistent() {
-		s.Disk += v.Persistent.Size
+		s.Disk += BookedSize(v.Persistent.Size, v.Persistent.Disk != nil)
 	}
 	return s
 }
@@ -94,6 +96,8 @@ type Mount struct {
 	Volume      VolumeID `cbor:"5,keyasint,omitempty"`
 	// Size is the volume's, in MiB.
 	Size resource.Scalar `cbor:"6,keyasint,omitempty"`
+	// Disk is that of the Volume.
+	Disk string `cbor:"440,keyasint,omitempty" json:",omitempty"`
 	// Shared names a directory that the containers of one instance of a pod
 	// share.
 	Shared string `cbor:"60,keyasint,omitempty"`

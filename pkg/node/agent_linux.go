@@ -19,6 +19,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/agent/fetch"
 	"github.com/dcos-go/dcos/pkg/agent/health"
 	"github.com/dcos-go/dcos/pkg/agent/image"
+	"github.com/dcos-go/dcos/pkg/agent/mover"
 	"github.com/dcos-go/dcos/pkg/agent/resolver"
 	"github.com/dcos-go/dcos/pkg/agent/sandbox"
 	"github.com/dcos-go/dcos/pkg/agent/subscriber"
@@ -48,6 +49,7 @@ type localAgent struct {
 	images     *image.Store
 	fetcher    *fetch.Fetcher
 	volumes    *sandbox.Volumes
+	mover      *mover.Mover
 	checkpoint *journal.Journal
 	records    [][]byte // of the checkpoint, until the agent is made
 	core       *agent.Agent
@@ -109,6 +111,7 @@ func (a *localAgent) openRuntime() error {
 	if a.volumes, err = sandbox.OpenVolumes(filepath.Join(dir, "volumes")); err != nil {
 		return fmt.Errorf("open volumes: %w", err)
 	}
+	a.openDisks()
 	c := image.Config{
 		Dir: filepath.Join(dir, "images"), Mirrors: a.c.ImageMirrors,
 		Limits: image.Limits{UnpackedBytes: a.c.ImageLimitMB << 20}, High: a.c.ImageHigh, Low: a.c.ImageLow,
@@ -234,7 +237,7 @@ func (a *localAgent) parts() ([]part, error) {
 		LogBytes: a.c.LogBytes, Pids: a.c.TaskPids, KeepPerApp: a.c.SandboxKeep,
 		KeepFor: time.Duration(a.c.SandboxHours) * time.Hour, KeepBytes: a.c.SandboxMB << 20,
 	}, agent.Parts{
-		Runtime: agentRuntime{a.runtime}, Images: a.images, Sandboxes: a.sandboxes, Fetcher: a.fetcher, Volumes: a.volumes, Journal: a.checkpoint, Names: names, Tables: a.tables,
+		Runtime: agentRuntime{a.runtime}, Images: a.images, Sandboxes: a.sandboxes, Fetcher: a.fetcher, Volumes: a.mover, Journal: a.checkpoint, Names: names, Tables: a.tables,
 		Prober:        &health.Prober{Address: a.advertise, Commands: a.runtime, Network: a.runtime.NetworkNamespace, Overlay: a.runtime.OverlayAddress},
 		ServeExecutor: a.serveExecutor, Look: a.watch(meter).Look,
 		Master: a.nextMaster, Dial: a.dial, Probe: link.Probe, Usage: nodeUse(a.c.DataDir, meter), TaskUse: tasksUse(meter), Weigh: weigher{a.runtime, a.sandboxes}.weigh, Now: a.runtime.Now, Log: a.log,
@@ -244,7 +247,7 @@ func (a *localAgent) parts() ([]part, error) {
 	}
 	a.records = nil
 	sessions := console.New(console.Config{Runtime: a.runtime, Logs: a.sandboxes, Log: a.log})
-	table, err := api.NewTable(door.AgentRoutes(a.runtime, a.log), mesosapi.AgentRoutes(mesosapi.AgentConfig{Node: a.node.ID, Console: sessions, Usage: taskUsage{meter, a.sandboxes}.all, Log: a.log}), v1.AgentRoutes(v1.AgentConfig{
+	table, err := api.NewTable(a.moverRoutes(), door.AgentRoutes(a.runtime, a.log), mesosapi.AgentRoutes(mesosapi.AgentConfig{Node: a.node.ID, Console: sessions, Usage: taskUsage{meter, a.sandboxes}.all, Log: a.log}), v1.AgentRoutes(v1.AgentConfig{
 		Node: a.node.ID, Cluster: a.files.cluster, Logs: a.sandboxes, Files: a.sandboxes, Own: a.ownLog(), Images: a.images,
 		Usage: taskUsage{meter, a.sandboxes}, Console: sessions, Log: a.log,
 	}))
@@ -273,6 +276,7 @@ func (a *localAgent) parts() ([]part, error) {
 	}
 	return append([]part{
 		{"agent port", a.listener.Run},
+		{"moves of volumes", a.serveVolumes},
 		{"API of the agent", func(ctx context.Context) error {
 			return api.Serve(ctx, api.PeerListener(ctx, accept, a.listener.Addr()), h, true, a.log)
 		}},

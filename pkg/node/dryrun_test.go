@@ -112,6 +112,8 @@ var writes = []string{
 	`DELETE /v2/groups`,
 	`POST /v2/apps {"id":"/db","cmd":"serve","container":{"type":"MESOS","volumes":[{"containerPath":"d","mode":"RW","persistent":{"size":1}}]}}`,
 	`DELETE /v2/apps/db`,
+	`POST /dcos/v1/volumes/VOLUME/move {"to":"target"}`,
+	`DELETE /dcos/v1/volumes/VOLUME/move`,
 	`DELETE /dcos/v1/volumes/VOLUME`,
 
 	`POST /dcos/v1/apply {"documents":[{"kind":"app","definition":{"id":"/applied","cmd":"serve","instances":0}}]}`,
@@ -190,6 +192,9 @@ func TestNoDryRunChangesTheState(t *testing.T) {
 		method, path, body := words[0], words[1], words[2]
 		_, route := mux.Handler(httptest.NewRequest(method, path, http.NoBody))
 		tried[route] = true
+		if route == "POST /dcos/v1/volumes/{id}/move" {
+			c.Do(state.PutNode{Node: apitest.Node("target")})
+		}
 		var headers []string
 		switch path {
 		case "/mesos/api/v1":
@@ -306,6 +311,9 @@ func fillIn(line string, v state.View, repository string) string {
 		pairs = append(pairs, "DEPLOYMENT", string(d.ID))
 	}
 	for volume := range v.Volumes() {
+		if volume.Node == "target" {
+			continue
+		}
 		pairs = append(pairs, "VOLUME", url.PathEscape(string(volume.ID)))
 	}
 	return strings.NewReplacer(pairs...).Replace(line)

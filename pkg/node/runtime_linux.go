@@ -24,7 +24,7 @@ import (
 // openContainers opens the runtime for the containers below the data directory.
 // It logs nothing if p is nil.
 func openContainers(conf *config.Config, id dcos.NodeID, p *process) (*container.Runtime, error) {
-	c := container.Config{Dir: filepath.Join(conf.DataDir, "agent", "run"), AgentID: string(id), Hide: []string{conf.DataDir}, HostPaths: conf.HostPaths, RefuseRoot: conf.RefuseRoot}
+	c := container.Config{Dir: filepath.Join(conf.DataDir, "agent", "run"), AgentID: string(id), Hide: hiddenDirs(conf), HostPaths: conf.HostPaths, RefuseRoot: conf.RefuseRoot}
 	if err := networkConfig(conf, &c); err != nil {
 		return nil, err
 	}

@@ -65,7 +65,7 @@ func (t *tables) grown(before *dcos.Reservation, c GrowHome, role dcos.RoleID) (
 		case size > resource.MaxScalar:
 			return nil, fmt.Errorf("%w: %s: a volume of %s MiB", dcos.ErrInvalid, c.App, size)
 		}
-		want.Disk += size
+		want.Disk += dcos.BookedSize(size, vol.Disk != "")
 		found++
 		grows = grows || size > vol.Size
 	}
@@ -75,6 +75,12 @@ func (t *tables) grown(before *dcos.Reservation, c GrowHome, role dcos.RoleID) (
 	more := want.Excess(before.Resources)
 	if more.IsZero() && !grows && role == before.Role {
 		return before, nil
+	}
+	if v.Moving(before.ID) != nil {
+		return nil, fmt.Errorf("%w: what is reserved for %s cannot change until its volumes have moved (dcos volume moves)", dcos.ErrUnavailable, c.App)
+	}
+	if err := t.checkDiskGrowth(before, c.Sizes); err != nil {
+		return nil, err
 	}
 	if err := t.checkGrowth(c.App, before.Node, more); err != nil {
 		return nil, err

@@ -60,11 +60,12 @@ func (v View) Homes(id dcos.AppID) []Home {
 	return homes
 }
 
-// HomeIn returns a reservation with those of its volumes that are not being destroyed.
+// HomeIn returns a reservation with those of its volumes that are neither being destroyed
+// nor unfinished copies.
 func (v View) HomeIn(r *dcos.Reservation) Home {
 	h := Home{Reservation: r, User: r.Instance}
 	for vol := range v.VolumesOf(r.ID) {
-		if !vol.Dropped {
+		if !vol.Dropped && vol.CopyOf == "" {
 			h.Volumes = append(h.Volumes, vol)
 			h.Epoch, h.InUse, h.freedAt = max(h.Epoch, vol.Epoch), h.InUse || vol.Task != "", max(h.freedAt, vol.FreedAt)
 		}

@@ -162,7 +162,7 @@ func (x *txn) releaseDropped(id dcos.NodeID) error {
 	v := View{x.t}
 	if v.KeepsData(id) {
 		r, _ := x.t.reserved.Get(id)
-		return fmt.Errorf("%w: node %s has %d reservations: destroy their volumes and give them up first", dcos.ErrConflict, id, r.n)
+		return fmt.Errorf("%w: node %s has %d reservations: move their volumes (dcos volume move), or destroy them and give them up first", dcos.ErrConflict, id, r.n)
 	}
 	for _, r := range slices.Collect(v.ReservationsOn(id)) {
 		for _, one := range slices.Collect(v.VolumesOf(r.ID)) {

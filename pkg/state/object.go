@@ -23,6 +23,7 @@ var objects = []object{
 	roleObject,
 	reservationObject,
 	volumeObject,
+	volumeMoveObject,
 	versionObject,
 	appObject,
 	taskObject,

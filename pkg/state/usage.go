@@ -156,11 +156,11 @@ func (t *tables) reindexReservation(before, after *dcos.Reservation) {
 func (t *tables) reindexVolume(before, after *dcos.Volume) {
 	if before != nil {
 		t.volumesByReservation.Delete(before)
-		t.bookVolume(before.Reservation, -before.Size, -1)
+		t.bookVolume(before.Reservation, -before.Booked(), -1)
 	}
 	if after != nil {
 		t.volumesByReservation.Set(after)
-		t.bookVolume(after.Reservation, after.Size, 1)
+		t.bookVolume(after.Reservation, after.Booked(), 1)
 	}
 }
 

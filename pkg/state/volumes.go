@@ -122,7 +122,7 @@ func (x *txn) createVolume(c CreateVolume) error {
 	case x.t.volumes.Len() >= maxVolumes:
 		return fmt.Errorf("%w: there are %d volumes, which is the most", dcos.ErrExhausted, maxVolumes)
 	}
-	if err := x.t.checkDisk(r, v.Size); err != nil {
+	if err := cmp.Or(x.t.checkDisk(r, v.Booked()), x.t.takeDisk(r.Node, &v)); err != nil {
 		return err
 	}
 	v.Reservation, v.Node, v.CreatedAt, v.Task, v.Epoch, v.Dropped, v.FreedAt = r.ID, r.Node, x.t.time, "", 0, false, 0
@@ -163,6 +163,8 @@ func (x *txn) unusedVolume(id dcos.VolumeID) (*dcos.Volume, error) {
 		return nil, fmt.Errorf("%w: volume %s is in use by %d tasks", dcos.ErrConflict, id, v.Borrowers)
 	case v.Dropped:
 		return nil, fmt.Errorf("%w: volume %s is being destroyed", dcos.ErrConflict, id)
+	case v.CopyOf != "" || (View{x.t}).Frozen(v.Reservation):
+		return nil, View{x.t}.checkStays(v)
 	}
 	return v, nil
 }
@@ -216,7 +218,7 @@ func (x *txn) dropVolume(c DropVolume) error {
 			return fmt.Errorf("%w: volume %s is in use by task %s: stop that first, for example by scaling %s down", dcos.ErrConflict, one.ID, one.Task, r.App)
 		}
 	}
-	if err := x.checkGivenUp(v, r); err != nil {
+	if err := cmp.Or(x.checkGivenUp(v, r), View{x.t}.checkStays(v)); err != nil {
 		return err
 	}
 	if n, there := x.t.nodes.Get(string(v.Node)); c.Gone && there && n.State != dcos.NodeLost {

@@ -24,13 +24,15 @@ import (
 //	volume.json  its record, including the epoch of its newest owner
 //	data         what tasks see
 //
-// Only Destroy removes a volume. A register outside of the volumes' directory has an
-// empty file for each, so that a volume that has vanished, perhaps with a whole disk, is
+// Only Destroy removes a volume. A register outside of the volumes' directory has a
+// file for each, so that a volume that has vanished, perhaps with a whole disk, is
 // not taken for a new one.
 type Volumes struct {
 	dir    string
-	known  string // the register
-	quotas bool   // the kernel enforces project quotas on this file system
+	known  string    // the register
+	quotas bool      // the kernel enforces project quotas on this file system
+	disk   dcos.Disk // that dir is on; zero for the data disk
+	disks  []*disk   // the further ones, if this is the data disk
 
 	mu      sync.Mutex          // guards volume.json files and the choice of project ids
 	leaving map[uint32]struct{} // guarded by mu: project ids of volumes that are being removed
@@ -42,6 +44,7 @@ type volumeRecord struct {
 	Epoch   dcos.Epoch    `json:"epoch"`
 	Bytes   int64         `json:"bytes"`
 	Project uint32        `json:"project,omitempty"` // project id of its quota; 0 if it has none
+	Sealed  uint64        `json:"sealed,omitempty"`  // see Seal
 }
 
 const volumeRecordFile, volumeData = "volume.json", "data"
@@ -53,14 +56,19 @@ func OpenVolumes(dir string) (*Volumes, error) {
 	if err != nil {
 		return nil, fmt.Errorf("volumes: %w", err)
 	}
-	if err := Sweep(dir, 0o711); err != nil {
-		return nil, fmt.Errorf("volumes: %w", err)
-	}
-	v := &Volumes{dir: dir, known: dir + ".known", quotas: hasProjectQuota(dir), leaving: make(map[uint32]struct{})}
-	if err := v.registerAll(); err != nil {
+	v := &Volumes{dir: dir, known: dir + ".known"}
+	if err := v.open(); err != nil {
 		return nil, fmt.Errorf("volumes: %w", err)
 	}
 	return v, nil
+}
+
+func (v *Volumes) open() error {
+	if err := Sweep(v.dir, 0o711); err != nil {
+		return err
+	}
+	v.quotas, v.leaving = !v.disk.Whole && hasProjectQuota(v.dir), make(map[uint32]struct{})
+	return v.registerAll()
 }
 
 // registerAll registers the volumes that exist, which an earlier release may have made.
@@ -91,7 +99,7 @@ func (v *Volumes) register(id dcos.VolumeID) error {
 	if _, err := os.Lstat(v.entry(id)); err == nil {
 		return nil
 	}
-	if err := os.WriteFile(v.entry(id), nil, 0o600); err != nil {
+	if err := journal.WriteFile(v.entry(id), []byte(v.disk.Path)); err != nil {
 		return err
 	}
 	return journal.SyncDir(v.known)
@@ -115,7 +123,14 @@ func (v *Volumes) checkVanished(id dcos.VolumeID) error {
 
 // Enforced reports whether the kernel limits the size of volumes. If not, the caller
 // must use Measure.
-func (v *Volumes) Enforced() bool { return v.quotas }
+func (v *Volumes) Enforced() bool {
+	for _, d := range v.disks {
+		if on, err := v.on(d.Path); !d.Whole && (err != nil || !on.quotas) {
+			return false
+		}
+	}
+	return v.quotas
+}
 
 func (v *Volumes) path(id dcos.VolumeID) string {
 	return filepath.Join(v.dir, DirName(dcos.TaskID(id)))
@@ -212,6 +227,14 @@ func (v *Volumes) enter(id dcos.VolumeID, epoch dcos.Epoch, size int64, userName
 // Find returns the directory of a volume, whichever task has it. It returns
 // dcos.ErrNotFound if the volume is not on this node.
 func (v *Volumes) Find(id dcos.VolumeID) (string, error) {
+	on, err := v.holder(id)
+	if err != nil {
+		return "", fmt.Errorf("volume %s: %w", id, err)
+	}
+	return on.find(id)
+}
+
+func (v *Volumes) find(id dcos.VolumeID) (string, error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	dir := v.path(id)
@@ -244,14 +267,26 @@ func (v *Volumes) roomFor(size int64) error {
 	if err := unix.Statfs(v.dir, &st); err != nil {
 		return err
 	}
-	if free := int64(st.Bavail) * st.Bsize; free < size {
+	if free := int64(st.Bavail) * st.Bsize; free < size && !v.disk.Whole {
 		return fmt.Errorf("%w: its size is %d MiB, but the disk of %s has only %d MiB left: free space on it, or enlarge it", dcos.ErrExhausted, size>>20, v.dir, free>>20)
 	}
 	return nil
 }
 
 // Destroy removes a volume and its contents. It succeeds if there is none.
+// One on a disk that the agent no longer has is forgotten.
 func (v *Volumes) Destroy(id dcos.VolumeID) error {
+	on, err := v.holder(id)
+	if errors.Is(err, errNoSuchDisk) {
+		return os.RemoveAll(v.entry(id))
+	}
+	if err != nil {
+		return fmt.Errorf("destroy volume %s: %w", id, err)
+	}
+	return on.destroy(id)
+}
+
+func (v *Volumes) destroy(id dcos.VolumeID) error {
 	trash, project, err := v.detach(id)
 	if err == nil {
 		err = RemoveTree(trash) // without the lock, because it may take long
@@ -300,7 +335,7 @@ func (v *Volumes) freed(project uint32) error {
 	return setLimit(v.dir, project, 0)
 }
 
-// List returns the volumes of this node, in no particular order.
+// List returns the volumes on the data disk, in no particular order.
 func (v *Volumes) List() ([]dcos.VolumeID, error) {
 	all, err := v.records()
 	ids := make([]dcos.VolumeID, len(all))
@@ -336,7 +371,16 @@ func (v *Volumes) records() ([]volumeRecord, error) {
 // volume has more files than one of that size may have, it stops and returns a higher
 // number than limit.
 func (v *Volumes) Measure(ctx context.Context, id dcos.VolumeID, limit int64) (int64, error) {
-	total, deep, err := v.measure(ctx, id, limit)
+	on, err := v.holder(id)
+	if err != nil {
+		return 0, fmt.Errorf("measure volume %s: %w", id, err)
+	}
+	if on.disk.Whole { // it cannot hold too much
+		var st unix.Statfs_t
+		err := unix.Statfs(on.dir, &st)
+		return min(limit, int64(st.Blocks-st.Bfree)*st.Bsize), err
+	}
+	total, deep, err := on.measure(ctx, id, limit)
 	if deep { // there are files that were not measured
 		total = limit + 1
 	}
@@ -366,7 +410,7 @@ func (v *Volumes) measure(ctx context.Context, id dcos.VolumeID, limit int64) (t
 	return total, deep, nil
 }
 
-// Usage returns the bytes on disk of all volumes, as far as they can be measured before
+// Usage returns the bytes of the volumes on the data disk, as far as they can be measured before
 // ctx ends.
 func (v *Volumes) Usage(ctx context.Context) (total int64) {
 	ids, _ := v.List() // volumes that cannot be read are left out

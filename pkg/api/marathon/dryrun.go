@@ -135,6 +135,9 @@ func countFits(v state.View, a *dcos.App, out *client.DryRun) {
 			req.Book(row.Booking(row.App))
 		}
 	}
+	if req.Disks.Within(v.FreeDisks) != nil && len(v.Homes(a.ID)) > 0 { // an instance has its disks already
+		req.Disks = nil
+	}
 	e := x.Count(&req)
 	out.Nodes, out.Fits = e.Nodes, e.Fit
 	if e.Fit > 0 {

@@ -149,7 +149,7 @@ var rejectReasons = []struct {
 	{"AgentMaintenance", []placement.Filter{placement.FilterInactive, placement.FilterDrained}},
 	{"InsufficientCpus", []placement.Filter{placement.FilterCPUs}},
 	{"InsufficientMemory", []placement.Filter{placement.FilterMem}},
-	{"InsufficientDisk", []placement.Filter{placement.FilterDisk}},
+	{"InsufficientDisk", []placement.Filter{placement.FilterDisk, placement.FilterDisks}},
 	{"InsufficientGpus", []placement.Filter{placement.FilterGPUs}},
 	{"InsufficientPorts", []placement.Filter{placement.FilterPorts}},
 	{"DeclinedScarceResources", nil},

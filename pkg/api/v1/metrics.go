@@ -146,6 +146,7 @@ func (s *server) metrics(w http.ResponseWriter, r *http.Request) error {
 	s.autoscaleMetrics(r, x, v)
 	roleMetrics(x, v)
 	s.rebalanceMetrics(x, v)
+	volumeMetrics(x, v)
 	s.frameworkMetrics(r.Context(), x, v)
 	s.secretMetrics(x, v)
 	certificateMetrics(x, v, s.State.Time())

@@ -50,6 +50,9 @@ func (s *server) tryNode(w http.ResponseWriter, id dcos.NodeID, would string, c 
 		tasks++
 	}
 	out := client.DryRun{DryRun: true, Would: []string{fmt.Sprintf("%s %s (%s, %s, with %s)", would, id, n.Hostname, n.State, count(tasks, "task"))}}
+	if _, drains := c.(state.DrainNode); drains {
+		out.Would = append(out.Would, stayingVolumes(v, id)...)
+	}
 	api.AddOutcomes(&out, f.Apps)
 	api.WriteJSON(w, http.StatusOK, out)
 	return nil

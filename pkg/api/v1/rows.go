@@ -52,7 +52,7 @@ func nodeRowWithoutUsage(v state.View, n *dcos.Node) client.Node {
 		out.Tasks++
 	}
 	if out.State = nodeWord(n, out.Tasks); out.Drain != nil && n.State == dcos.NodeActive {
-		out.Why = drainWords(n, out.Tasks)
+		out.Why = drainWords(n, out.Tasks, v.KeepsData(n.ID))
 	}
 	if out.State == stateDeactivated {
 		out.Why = "keeps its tasks, and accepts no new ones until `dcos node reactivate " + string(n.ID) + "`"
@@ -88,13 +88,15 @@ func nodeWord(n *dcos.Node, tasks int) string {
 }
 
 // drainWords describes the progress of a drain for a node that has tasks left.
-func drainWords(n *dcos.Node, tasks int) string {
+func drainWords(n *dcos.Node, tasks int, data bool) string {
 	d, words := n.Drain, "drained: accepts no tasks until `dcos node drain "+string(n.ID)+" --undo`"
 	switch {
 	case tasks > 0:
 		if words = count(tasks, "task") + " left to move"; d.Deadline != 0 {
 			words += fmt.Sprintf("; tasks that are still there at %s will be stopped", d.Deadline)
 		}
+	case d.Remove && data:
+		words = "stays until its volumes are moved or destroyed: see `dcos volume list` and `dcos volume move`"
 	case d.Remove:
 		words = "about to be removed"
 	case n.Down():

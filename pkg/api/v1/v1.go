@@ -183,6 +183,10 @@ func Routes(c Config) api.Dialect {
 	read("volumes", "/apps", s.volumes, lists[client.Volume]("List the persistent volumes"))
 	write(http.MethodDelete, "volumes/{id}", "/apps", s.destroyVolume, does("Destroy a volume and its data", nil,
 		flagParam("gone", "The volume's node is lost and stays off: remove the volume from the list at once.")))
+	write(http.MethodPost, "volumes/{id}/move", "/apps", s.moveVolume, creates[client.VolumeTarget, client.VolumeMove]("Begin to move a volume and its instance to another node"))
+	write(http.MethodDelete, "volumes/{id}/move", "/apps", s.cancelVolumeMove, does("Cancel the move of a volume", nil))
+	read("volume-moves", "/apps", s.volumeMoves, lists[client.VolumeMove]("List the moves of volumes"))
+	read("disks", "/nodes", s.disks, lists[client.Disk]("List the further disks of agents"))
 	read("vips", "/apps", s.vips, lists[client.VIP]("List the virtual IPs"))
 	read("users", "/users", s.users, lists[client.User]("List the users"))
 	write(http.MethodPost, "users", "/users", s.createUser, creates[client.User, client.User]("Create a user"))

@@ -22,12 +22,12 @@ func (s *server) volumes(w http.ResponseWriter, r *http.Request) error {
 }
 
 // listedVolumes yields the volumes that somebody can still do something about. It
-// leaves out those that a lost node destroys should it ever come back.
+// leaves out those that a lost node destroys should it ever come back, and unfinished copies.
 func listedVolumes(v state.View) iter.Seq[*dcos.Volume] {
 	return func(yield func(*dcos.Volume) bool) {
 		for row := range v.Volumes() {
 			n, ok := v.Node(row.Node)
-			if lost := !ok || n.State == dcos.NodeLost; row.Dropped && lost {
+			if lost := !ok || n.State == dcos.NodeLost; row.Dropped && lost || row.CopyOf != "" {
 				continue
 			}
 			if !yield(row) {
@@ -39,8 +39,11 @@ func listedVolumes(v state.View) iter.Seq[*dcos.Volume] {
 
 func volumeRow(v state.View, row *dcos.Volume) client.Volume {
 	out := client.Volume{
-		ID: string(row.ID), Path: row.Path, SizeMiB: row.Size.Float(), Node: string(row.Node), Task: string(row.Task),
-		Reservation: string(row.Reservation), CreatedAt: row.CreatedAt.String(), State: "free",
+		ID: string(row.ID), Path: row.Path, SizeMiB: row.Capacity().Float(), Node: string(row.Node), Task: string(row.Task),
+		Reservation: string(row.Reservation), CreatedAt: row.CreatedAt.String(), State: "free", Disk: row.Disk,
+	}
+	if m := v.Moving(row.Reservation); m != nil {
+		out.MovingTo = hostOrID(v, m.To)
 	}
 	if r, ok := v.Reservation(row.Reservation); ok {
 		if out.App = string(r.App); r.Dynamic() {

@@ -249,8 +249,9 @@ func (d *draft) executor(path string, v any) {
 	}
 }
 
-func (d *draft) constraints(path string, v any) {
-	d.app.Constraints = nil
+func (d *draft) constraints(path string, v any) { d.app.Constraints = d.constraintList(path, v) }
+
+func (d *draft) constraintList(path string, v any) (all []dcos.Constraint) {
 	for i, e := range d.list(path, v) {
 		at := fmt.Sprintf("%s(%d)", path, i)
 		parts := d.list(at, e)
@@ -262,9 +263,9 @@ func (d *draft) constraints(path string, v any) {
 		for j, p := range parts {
 			words[j], _ = d.text(fmt.Sprintf("%s(%d)", at, j), p)
 		}
-		d.app.Constraints = append(d.app.Constraints,
-			dcos.Constraint{Field: words[0], Operator: dcos.Operator(strings.ToUpper(words[1])), Value: words[2]})
+		all = append(all, dcos.Constraint{Field: words[0], Operator: dcos.Operator(strings.ToUpper(words[1])), Value: words[2]})
 	}
+	return all
 }
 
 // roles reads acceptedResourceRoles. checkRoles checks the values.

@@ -39,7 +39,7 @@ func CheckVolumes(v state.View, def *dcos.App) error {
 func sameHome(a, b *dcos.App) bool {
 	return !a.Resident() && !b.Resident() ||
 		a.Role == b.Role && a.Need.Equal(b.Need) && slices.EqualFunc(a.Persistent(), b.Persistent(), func(a, b dcos.VolumeMount) bool {
-			return a.ContainerPath == b.ContainerPath && *a.Persistent == *b.Persistent
+			return a.ContainerPath == b.ContainerPath && a.Persistent.Size == b.Persistent.Size
 		})
 }
 

@@ -111,13 +111,6 @@ func renderVolumes(volumes []dcos.VolumeMount) []client.AppVolume {
 	return out
 }
 
-func renderPersistent(p *dcos.PersistentVolume) *client.PersistentVolume {
-	if p == nil {
-		return nil
-	}
-	return &client.PersistentVolume{Size: int64(p.Size.Float()), Type: "root"}
-}
-
 func renderResidency(r *dcos.Residency) *client.Residency {
 	if r == nil {
 		return nil

@@ -162,20 +162,7 @@ func (d *draft) persistent(at string, v any) *dcos.PersistentVolume {
 		}
 		p.Size = resource.Whole(n)
 	}
-	if t := o.values["type"]; t != nil {
-		switch s, ok := d.text(at+"/type", t); {
-		case !ok, s == "root":
-		case s == "path" || s == "mount":
-			d.unsupported(at+"/type", `use "root", the disk with the agent's data directory`)
-		default:
-			d.oneOf(at+"/type", s, "root")
-		}
-	}
-	for _, key := range []string{"maxSize", "profileName", "constraints"} {
-		if v := o.values[key]; v != nil && !isEmpty(v) {
-			d.unsupported(at+"/"+key, `it is for volumes of type "mount" and "path"`)
-		}
-	}
+	p.Disk = d.diskChoice(at, o, p.Size)
 	return p
 }
 

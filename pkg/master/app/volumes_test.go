@@ -67,10 +67,10 @@ func TestParseRefusesVolumesAndNamesTheField(t *testing.T) {
 		{"sandbox path over the log", `{"containerPath":"/x","mode":"RW","hostPath":"./stderr.1/x"}`, false, v0 + "/hostPath", "task's output"},
 		{"no size", `{"containerPath":"data","mode":"RW","persistent":{}}`, true, v0 + "/persistent/size", "error.path.missing"},
 		{"size 0", `{"containerPath":"data","mode":"RW","persistent":{"size":0}}`, false, v0 + "/persistent/size", "1 MiB or more"},
-		{"type mount", `{"containerPath":"data","mode":"RW","persistent":{"size":1,"type":"mount"}}`, false, v0 + "/persistent/type", `use "root"`},
+		{"maxSize below size", `{"containerPath":"data","mode":"RW","persistent":{"size":2,"type":"mount","maxSize":1}}`, false, v0 + "/persistent/maxSize", "at least the size"},
 		{"type other", `{"containerPath":"data","mode":"RW","persistent":{"size":1,"type":"nfs"}}`, true, v0 + "/persistent/type", "enum"},
-		{"profile", `{"containerPath":"data","mode":"RW","persistent":{"size":1,"profileName":"ssd"}}`, false, v0 + "/persistent/profileName", "not supported"},
-		{"constraints", `{"containerPath":"data","mode":"RW","persistent":{"size":1,"constraints":[["path","LIKE","x"]]}}`, false, v0 + "/persistent/constraints", "not supported"},
+		{"profile", `{"containerPath":"data","mode":"RW","persistent":{"size":1,"type":"root","profileName":"ssd"}}`, false, v0 + "/persistent/profileName", "no effect"},
+		{"constraints", `{"containerPath":"data","mode":"RW","persistent":{"size":1,"type":"path","constraints":[["path","LIKE","("]]}}`, false, v0 + "/persistent/constraints", "regular expression"},
 		{"mistyped", `{"containerPath":"data","mode":"RW","persistant":{"size":1}}`, true, v0 + "/persistant", `did you mean "persistent"?`},
 		{"twice", `{"containerPath":"/x","hostPath":"a","mode":"RO"},{"containerPath":"/x","hostPath":"b","mode":"RO"}`, false, "/container/volumes(1)/containerPath", "unique"},
 	} {

@@ -30,7 +30,6 @@ var leftOut = map[string]string{
 	"docker":       "credential requirePorts",
 	"volume":       "external",
 	"jobVolume":    "external persistent",
-	"persistent":   "constraints maxSize profileName",
 	"shellCommand": "argv",
 	"seccomp":      "profileName",
 	"podContainer": "files",

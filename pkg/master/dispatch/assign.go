@@ -228,10 +228,8 @@ func (c *Core) launch(id dcos.TaskID, node *dcos.Node, features uint32) (dcos.La
 	if row, ok := c.view.App(t.App); ok && row.App.Scaled() {
 		launch.Hurry(&l)
 	}
-	for i := range l.Mounts { // a volume that has grown keeps its size when its app is rolled back
-		if v, ok := c.view.Volume(l.Mounts[i].Volume); ok && !l.Mounts[i].Borrowed {
-			l.Mounts[i].Size = max(l.Mounts[i].Size, v.Size)
-		}
+	if c.locateVolumes(&l) && !launch.Disks.In(features) {
+		return dcos.Launch{}, fmt.Errorf("dcos %s on node %s cannot %s: upgrade it", node.Version, node.ID, launch.Disks.Words)
 	}
 	if row, ok := c.view.App(t.App); ok {
 		l.Image = dcos.Pinned(l.Image, dcos.PinnedDigest(row.Pins, app, 0))
@@ -241,6 +239,23 @@ func (c *Core) launch(id dcos.TaskID, node *dcos.Node, features uint32) (dcos.La
 		}
 	}
 	return l, c.addFiles(&l, app, node)
+}
+
+// locateVolumes gives the mounts of a launch the disks and sizes that their volumes really have:
+// one that has grown keeps its size when its app is rolled back. It reports whether any
+// is on a further disk.
+func (c *Core) locateVolumes(l *dcos.Launch) (further bool) {
+	for i := range l.Mounts {
+		m := &l.Mounts[i]
+		if v, ok := c.view.Volume(m.Volume); ok && !m.Borrowed {
+			m.Size, m.Disk = max(m.Size, v.Capacity()), v.Disk
+			further = further || v.Disk != ""
+		}
+	}
+	for i := range l.Containers {
+		c.locateVolumes(&l.Containers[i].Launch)
+	}
+	return further
 }
 
 // launchSize estimates the encoded size of a launch in bytes.
@@ -263,7 +278,7 @@ func launchSize(l *dcos.Launch) int {
 	}
 	for i := range l.Mounts {
 		m := &l.Mounts[i]
-		n += 32 + len(m.Target) + len(m.HostPath) + len(m.SandboxPath) + len(m.Volume)
+		n += 32 + len(m.Target) + len(m.HostPath) + len(m.SandboxPath) + len(m.Volume) + len(m.Disk)
 	}
 	for _, f := range l.Files {
 		n += 32 + len(f.Path) + len(f.Text)

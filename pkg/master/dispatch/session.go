@@ -221,11 +221,18 @@ func (c *Core) register(s *session) state.Command {
 // namedPorts is the feature level from which the state knows dcos.Node.Named.
 const namedPorts = 3
 
+// furtherDisks is the same for dcos.Node.Disks.
+const furtherDisks = 4
+
 // described returns what the state is to say of a session's node.
 func (c *Core) described(s *session) dcos.Node {
 	n := s.hello.Node
 	n.SetFeatures(s.hello.Features)
-	if cluster, _ := c.view.Cluster(); cluster.Level >= namedPorts {
+	cluster, _ := c.view.Cluster()
+	if cluster.Level < furtherDisks {
+		n.Disks = nil
+	}
+	if cluster.Level >= namedPorts {
 		n.Total.Ports = n.Total.Ports.Union(n.Named)
 	} else {
 		n.Named = nil

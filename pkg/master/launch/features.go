@@ -18,6 +18,9 @@ var Frameworks = dcos.Feature{Since: 5, Words: "run the tasks of frameworks"}
 // BestEffort is what an agent needs to keep best-effort tasks from harming others.
 var BestEffort = dcos.Feature{Since: 6, Words: "run best-effort tasks"}
 
+// Disks is what an agent needs for volumes on further disks, and at either end of a move.
+var Disks = dcos.Feature{Since: 7, Words: "move volumes, or keep them on further disks"}
+
 // Needs returns the newest feature that the launches of an app use. An agent
 // without it would silently ignore a part of them, so the scheduler places no
 // task on its node, and dispatch sends it none.

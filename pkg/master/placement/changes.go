@@ -45,6 +45,7 @@ const (
 	ChangeNames                            // give machines host names of their own
 	ChangeVersion                          // upgrade old agents
 	ChangeReach                            // allow rented or spot machines
+	ChangeDisks                            // give an agent another disk
 )
 
 // The weights of changes. What users can do themselves comes before what takes an
@@ -139,6 +140,9 @@ func (v *survey) change(r *Request, o obstacle, h *hit) (Change, bool) {
 			c.Words = "end the maintenance of a machine that is down (POST /mesos/machine/up)"
 		}
 		return c, true
+	case FilterDisks:
+		c.Kind, c.weight, c.Words = ChangeDisks, weighNode, "add such a disk to the setting `disks` of an agent"
+		return c, true
 	case FilterImages:
 		c.Kind, c.weight, c.Words = ChangeImages, weighImages, "run the agents as root, so that they can run images"
 		return c, true
@@ -209,7 +213,7 @@ func (r *Rules) without(at int) *Rules {
 func (v *survey) newNode() (Change, bool) {
 	s := v.s
 	c := Change{Kind: ChangeNode, Constraint: -1, weight: weighNode, Nodes: 1}
-	if s.noRole || s.onEdge || s.quota != nil { // a new node is no edge
+	if s.noRole || s.onEdge || s.quota != nil || s.disks != nil { // a new node is no edge, and has no further disks
 		return c, false
 	}
 	seen := make(map[string]bool)

@@ -22,6 +22,7 @@ const (
 	FilterConstraint
 	FilterVolumes
 	FilterSpot
+	FilterDisks
 	FilterCPUs
 	FilterMem
 	FilterDisk
@@ -35,7 +36,7 @@ const (
 	Filters
 )
 
-var filterNames = [Filters]string{"role", "quota", "constraint", "volumes", "spot", "cpus", "mem", "disk", "gpus", "ports", "inactive", "drained", "images", "version"}
+var filterNames = [Filters]string{"role", "quota", "constraint", "volumes", "spot", "disks", "cpus", "mem", "disk", "gpus", "ports", "inactive", "drained", "images", "version"}
 
 // String returns the filter's name in JSON.
 func (f Filter) String() string {
@@ -220,6 +221,9 @@ func (s *search) obstacles(out []obstacle, slot int32) []obstacle {
 	if s.x.status[slot]&s.beyond != 0 {
 		out = append(out, obstacle{s.reachFilter(), -1})
 	}
+	if !s.disks.fit(s.x.nodes[slot]) {
+		out = append(out, obstacle{FilterDisks, -1})
+	}
 	want, room := s.want(), s.room(slot)
 	for f := FilterCPUs; f <= FilterGPUs; f++ {
 		if want.of(f) > room.of(f) {
@@ -297,6 +301,8 @@ func (v *survey) words(o obstacle, h *hit) string {
 		return "excluded by constraint " + v.constraint(o.constraint) + h.namesakes.words()
 	case FilterVolumes:
 		return "rented, and tasks with volumes stay on own machines unless they have a constraint on " + dcos.FieldPool
+	case FilterDisks:
+		return "has no free " + v.s.disks.String() + " (see `dcos volume disks`)"
 	case FilterSpot:
 		return "a spot machine, which takes only tasks with spot: true and without persistent volumes"
 	case FilterPorts:

@@ -22,6 +22,7 @@ type Request struct {
 	Feature      dcos.Feature   // that they need of the node's agent
 	Reach        dcos.Reach     // which rented machines they may use
 	Volumes      bool           // the app WritesData, which narrows its reach
+	Disks        *Disks         // that the new volumes of one task need; nil if none
 	Quota        *Refusal       // why the quota allows no more tasks; nil if it does
 	// Placed has the node of each instance of the app that stays where it is.
 	Placed []dcos.NodeID
@@ -51,7 +52,7 @@ func NewRequest(a *dcos.App, rules *Rules, needs dcos.Feature) Request {
 	r := Request{
 		Ports: a.HostPorts(), RequirePorts: a.RequirePorts, Rules: rules, Roles: a.Roles,
 		Image: a.RunsInContainer(), Feature: needs, Wanted: int(a.Instances), Instances: int(a.Instances),
-		Reach: a.Reach(), Volumes: a.WritesData(),
+		Reach: a.Reach(), Volumes: a.WritesData(), Disks: DisksFor(a.VolumeMounts()),
 	}
 	r.Book(a.Booking(dcos.Size{}))
 	return r
@@ -94,6 +95,7 @@ type search struct {
 	beyond status // nodes with one of these bits are out of reach
 	quota  *Refusal
 	rules  *Rules
+	disks  *Disks
 	wanted int64
 	apart  string // see Request
 
@@ -122,7 +124,7 @@ func (x *Index) search(r *Request, asked int) *search {
 	onEdge := !acceptsAny(r.Roles) && slices.Contains(r.Roles, EdgeRole)
 	s := &search{
 		x: x, need: amountsOf(r.Need), ports: newPortNeed(r), image: r.Image, needs: r.Feature,
-		noRole: !acceptsAny(r.Roles) && !onEdge, onEdge: onEdge, quota: r.Quota, rules: r.Rules, apart: r.Apart,
+		noRole: !acceptsAny(r.Roles) && !onEdge, onEdge: onEdge, quota: r.Quota, rules: r.Rules, apart: r.Apart, disks: r.Disks,
 		beyond: beyond(r.Reach), onHost: x.onHost, hosts: x.hosts, inZone: make([]int32, len(x.zoneOf)),
 		dominant: make([]int8, len(x.classes)), grain: make([]int64, len(x.classes)),
 	}
@@ -221,7 +223,7 @@ func (s *search) fixedAllow(slot int32) bool {
 			return false
 		}
 	}
-	return true
+	return s.disks == nil || s.disks.fit(s.x.nodes[slot])
 }
 
 // cost returns the cost of a node: that of its tier, plus the share that would stay free,

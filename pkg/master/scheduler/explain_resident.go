@@ -44,7 +44,10 @@ func (e *explainer) holdHome(h *Hold, def *dcos.App, g waitingGroup, r *placemen
 // keptFrom says what keeps an instance from its home, ports aside, or returns "".
 func (e *explainer) keptFrom(at *home, def *dcos.App) string {
 	away := at.node == nil || !at.node.Schedulable()
+	move := e.view.Moving(at.ID)
 	switch {
+	case move != nil && (away || e.view.Frozen(at.ID)):
+		return fmt.Sprintf("its volume %s is being moved from %s to %s; see `dcos volume moves`", at.Volumes[0].ID, e.host(move.From), e.host(move.To))
 	case away && def.OwnerKeepsVolumes():
 		return fmt.Sprintf("its volumes are on node %s, which %s; to give them up and start with empty ones elsewhere, run %s",
 			e.host(at.Node), awayWords(at.node), podCommand("replace", def))
@@ -61,6 +64,8 @@ func (e *explainer) keptFrom(at *home, def *dcos.App) string {
 	switch {
 	case err == nil:
 		return ""
+	case move != nil:
+		return app.Reason(err)
 	case errors.Is(err, dcos.ErrExhausted):
 		return fmt.Sprintf("it stays with its volume %s, and %s; %s", at.Volumes[0].ID, app.Reason(err), makeRoom)
 	case def.OwnerKeepsVolumes():
@@ -118,6 +123,9 @@ func awayWords(n *dcos.Node) string {
 func untilWords(def *dcos.App, n *dcos.Node) string {
 	if r := def.Residency; r != nil && r.Relaunch && n != nil && n.State == dcos.NodeLost {
 		return fmt.Sprintf("at %s the instance starts again with empty volumes", n.Since+dcos.Time(r.TimeoutSeconds*1000))
+	}
+	if n != nil && n.State == dcos.NodeActive {
+		return "the instance waits for the node, or for `dcos volume move`"
 	}
 	return "the instance waits for the node"
 }

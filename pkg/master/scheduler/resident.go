@@ -132,6 +132,9 @@ func (b *batch) placeResident(row *state.AppRow, def *dcos.App, rules *placement
 			unplaced = &resource.Set{}
 		}
 	}
+	if r.Disks != nil {
+		n = min(n, 1)
+	}
 	r.Placed, r.Need = w.placed, need
 	var got []placement.Placement
 	if old := formerNodes(b.view, def); len(old) > 0 { // another machine is better
@@ -144,14 +147,15 @@ func (b *batch) placeResident(row *state.AppRow, def *dcos.App, rules *placement
 	}
 	role.TakeEach(need, len(got))
 	for i, p := range got {
-		b.emit(s, newHome(row, def, h.homeless[i], p))
+		b.emit(s, newHome(b.view, row, def, h.homeless[i], p))
 		b.picked(w, p.Node)
 	}
 	if len(got) < n {
 		unplaced = least(unplaced, need)
 	}
 	placed += len(got)
-	full := b.bytes+homeBytes >= maxBatch
+	// Only the next view shows what is left of further disks.
+	full := b.bytes+homeBytes >= maxBatch || r.Disks != nil && len(got) > 0
 	if full {
 		b.bytes = max(b.bytes, maxBatch) // closes the batch
 	}
@@ -164,7 +168,7 @@ func (b *batch) placeResident(row *state.AppRow, def *dcos.App, rules *placement
 // moveIn returns the next command that brings a task to its home: the home grows, or the
 // task is placed. It returns nil if the task has to wait.
 func (b *batch) moveIn(task dcos.TaskID, at *home, def *dcos.App, r *placement.Request) state.Command {
-	if !at.open() {
+	if !at.open() || b.view.Frozen(at.ID) {
 		return nil
 	}
 	if grow, err := b.view.GrowthOf(&at.Home, def); grow != nil || err != nil {
@@ -179,15 +183,19 @@ func (b *batch) moveIn(task dcos.TaskID, at *home, def *dcos.App, r *placement.R
 
 // newHome returns a command that reserves what an instance needs, creates its
 // volumes and places its task, or does nothing at all.
-func newHome(row *state.AppRow, def *dcos.App, task dcos.TaskID, p placement.Placement) state.Command {
+func newHome(view state.View, row *state.AppRow, def *dcos.App, task dcos.TaskID, p placement.Placement) state.Command {
 	res := dcos.Reservation{
 		ID: dcos.NewReservationID(def.ID, task), Node: p.Node, Role: row.App.EffectiveRole(), Resources: def.ReservedResources(),
 		App: def.ID, Instance: dcos.InstanceOf(task),
 	}
 	cmds := []state.Command{state.Reserve{Reservation: res}}
 	place := state.Placement{Task: task, Node: p.Node, Ports: p.Ports, Reservation: res.ID}
+	var disks map[string]string
+	if n, ok := view.Node(p.Node); ok {
+		disks, _ = placement.DisksFor(def.VolumeMounts()).Within(view.FreeDisks).On(n) // the node was chosen for them
+	}
 	for _, m := range def.Persistent() {
-		v := dcos.Volume{ID: dcos.NewVolumeID(def.ID, m.ContainerPath, task), Reservation: res.ID, Size: m.Persistent.Size, Path: m.ContainerPath}
+		v := dcos.Volume{ID: dcos.NewVolumeID(def.ID, m.ContainerPath, task), Reservation: res.ID, Size: m.Persistent.Size, Path: m.ContainerPath, Disk: disks[m.ContainerPath]}
 		cmds = append(cmds, state.CreateVolume{Volume: v})
 		place.Volumes = append(place.Volumes, v.ID)
 	}

@@ -18,7 +18,8 @@ type waiting struct {
 	members int // instances that stay, placed or not
 	// kin is set for an instance of a service. placed and members then include its
 	// siblings.
-	kin kin
+	kin  kin
+	view state.View
 }
 
 // waitingGroup holds the waiting tasks of one version of an app.
@@ -29,7 +30,7 @@ type waitingGroup struct {
 
 // waitingOf returns the waiting tasks of an app, except those in stopping.
 func waitingOf(v state.View, row *state.AppRow, stopping map[dcos.TaskID]bool) *waiting {
-	w := &waiting{kin: kinOf(row.App)}
+	w := &waiting{kin: kinOf(row.App), view: v}
 	if w.kin != (kin{}) {
 		w.placed, w.members = siblings(v, row.App.ID, w.kin)
 	}
@@ -74,6 +75,9 @@ func (w *waiting) request(row *state.AppRow, def *dcos.App, rules *placement.Rul
 	r := placement.NewRequest(def, rules, launch.Needs(def))
 	r.Book(row.Booking(def))
 	r.Placed = w.placed
+	if r.Disks != nil {
+		r.Disks.Free = w.view.FreeDisks
+	}
 	r.Instances = int(row.App.Instances)
 	r.Wanted = max(r.Instances, w.members)
 	r.Seed = seedOf(g.tasks[0])

@@ -21,7 +21,7 @@ func (d *Definition) Pod(s *dcos.Service, in Instance) (dcos.App, error) {
 	a.Pod.Containers = r.containers(p)
 	main := mainIndex(p)
 	for _, v := range p.volumes {
-		a.Pod.Volumes = append(a.Pod.Volumes, dcos.VolumeMount{ContainerPath: v.name, Persistent: &dcos.PersistentVolume{Size: r.size(v.size, 0)}})
+		a.Pod.Volumes = append(a.Pod.Volumes, dcos.VolumeMount{ContainerPath: v.name, Persistent: &dcos.PersistentVolume{Size: r.size(v.size, 0), Disk: r.disk(v)}})
 	}
 	for _, port := range p.ports {
 		c := &a.Pod.Containers[main]

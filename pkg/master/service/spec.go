@@ -69,9 +69,10 @@ type word struct {
 }
 
 type volumeSpec struct {
-	name       string
-	line       int
-	path, size text
+	name          string
+	line          int
+	path, size    text
+	kind, profile text // of its disk
 }
 
 type portSpec struct {

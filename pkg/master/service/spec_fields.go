@@ -141,7 +141,10 @@ func (r *reader) pod(name, path string, n *yaml.Node) podSpec {
 		"volumes": func(path string, n *yaml.Node) {
 			r.named(path, n, func(name, path string, n *yaml.Node) {
 				v := volumeSpec{name: name, line: n.Line}
-				r.object(path, n, fields{"path": r.textTo(&v.path), "size": r.textTo(&v.size)})
+				r.object(path, n, fields{"path": r.textTo(&v.path), "size": r.textTo(&v.size), "type": r.textTo(&v.kind), "profile": r.textTo(&v.profile)})
+				if v.kind.given() || v.profile.given() {
+					r.needsLevel(n.Line, path, "a volume with a type or a profile")
+				}
 				if !v.path.given() || !v.size.given() {
 					r.add(n.Line, path, "must have a path and a size")
 				}

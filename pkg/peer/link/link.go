@@ -29,23 +29,25 @@ import (
 
 // The protocols of the port, as ALPN names.
 const (
-	ProtoRaft  = "dcos-raft/1"  // between masters
-	ProtoAgent = "dcos-agent/1" // an agent's session with the leading master
-	ProtoJoin  = "dcos-join/1"  // a machine that wants a certificate
-	ProtoAPI   = "dcos-api/1"   // HTTP from a master: passed on to the leader, or to an agent's own API
-	ProtoRelay = "dcos-relay/1" // HTTP from an agent: what old clients have sent to its port of Mesos
-	ProtoBoot  = "http/1.1"     // curl on a pool's new machine, which has no dcos yet
+	ProtoRaft   = "dcos-raft/1"   // between masters
+	ProtoAgent  = "dcos-agent/1"  // an agent's session with the leading master
+	ProtoJoin   = "dcos-join/1"   // a machine that wants a certificate
+	ProtoAPI    = "dcos-api/1"    // HTTP from a master: passed on to the leader, or to an agent's own API
+	ProtoRelay  = "dcos-relay/1"  // HTTP from an agent: what old clients have sent to its port of Mesos
+	ProtoVolume = "dcos-volume/1" // an agent fetches a volume that moves to it
+	ProtoBoot   = "http/1.1"      // curl on a pool's new machine, which has no dcos yet
 )
 
 // speakers lists the roles that may use each protocol. ProtoJoin and ProtoBoot have none:
 // their clients prove themselves by a token, or by their old certificate to renew it.
 var speakers = map[string][]dcos.Role{
-	ProtoRaft:  {dcos.RoleMaster},
-	ProtoAgent: {dcos.RoleAgent},
-	ProtoJoin:  nil,
-	ProtoBoot:  nil,
-	ProtoAPI:   {dcos.RoleMaster},
-	ProtoRelay: {dcos.RoleAgent},
+	ProtoRaft:   {dcos.RoleMaster},
+	ProtoAgent:  {dcos.RoleAgent},
+	ProtoJoin:   nil,
+	ProtoBoot:   nil,
+	ProtoAPI:    {dcos.RoleMaster},
+	ProtoRelay:  {dcos.RoleAgent},
+	ProtoVolume: {dcos.RoleAgent},
 }
 
 // Credentials hold a machine's certificate and the CA that it trusts. They are

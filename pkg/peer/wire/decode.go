@@ -262,9 +262,33 @@ func (d *decoder) node(n *dcos.Node, f field) error {
 			return d.strs(&n.NotEnforced, f)
 		case 120:
 			return d.portRange(&named, f)
+		case 440:
+			return d.disk(&n.Disks, f)
 		}
 		return nil
 	})
+}
+
+func (d *decoder) disk(to *[]dcos.Disk, f field) error {
+	if err := d.count(); err != nil {
+		return err
+	}
+	var disk dcos.Disk
+	err := d.each(f.b, func(f field) error {
+		switch f.num {
+		case 1:
+			return set(&disk.Path, f)
+		case 2:
+			disk.Whole = f.u != 0
+		case 3:
+			return set(&disk.Profile, f)
+		case 4:
+			disk.Size = resource.Scalar(f.u)
+		}
+		return nil
+	})
+	*to = append(*to, disk)
+	return err
 }
 
 func (d *decoder) launch(l *dcos.Launch, f field) error {
@@ -420,6 +444,8 @@ func (d *decoder) mount(to *[]dcos.Mount, f field) error {
 			return set(&m.Volume, f)
 		case 6:
 			m.Size = resource.Scalar(f.u)
+		case 440:
+			return set(&m.Disk, f)
 		case 60:
 			return set(&m.Shared, f)
 		case 120:

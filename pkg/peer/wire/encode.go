@@ -283,6 +283,14 @@ func encodeNode(e *encoder, n dcos.Node) {
 	e.uint(11, uint64(n.Isolation))
 	e.strs(12, n.NotEnforced)
 	encodeRanges(e, 120, n.Named)
+	for _, d := range n.Disks {
+		e.msg(440, func(e *encoder) {
+			e.str(1, d.Path)
+			e.bool(2, d.Whole)
+			e.str(3, d.Profile)
+			e.int(4, int64(d.Size))
+		})
+	}
 }
 
 func encodeSet(e *encoder, s resource.Set) {
@@ -339,6 +347,7 @@ func encodeLaunch(e *encoder, l dcos.Launch) {
 			e.str(4, m.SandboxPath)
 			e.str(5, string(m.Volume))
 			e.int(6, int64(m.Size))
+			e.str(440, m.Disk)
 			e.str(60, m.Shared)
 			e.bool(120, m.Borrowed)
 		})

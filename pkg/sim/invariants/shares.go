@@ -17,7 +17,7 @@ func (c *checker) reservations() {
 		if !ok || r.Node != v.Node || v.Size <= 0 && !v.Dropped {
 			c.fail("volume %s: reservation %s is not on its node %s", v.ID, v.Reservation, v.Node)
 		}
-		c.use(v.Reservation, resource.Set{Disk: v.Size})
+		c.use(v.Reservation, resource.Set{Disk: v.Booked()})
 		if v.Task != "" {
 			attached++
 		}
@@ -137,9 +137,14 @@ func (c *checker) roles() {
 	}
 }
 
-// dropped reports whether a reservation holds nothing but volumes to be destroyed.
+// dropped reports whether a reservation holds nothing but volumes to be destroyed, or the
+// copies of a move.
 func (c *checker) dropped(r *dcos.Reservation) bool {
 	for v := range c.v.VolumesOf(r.ID) {
+		if from, ok := c.v.Volume(v.CopyOf); ok {
+			m := c.v.Moving(from.Reservation)
+			return m != nil && m.Copy == r.ID && v.Task == "" && !from.Dropped
+		}
 		if !v.Dropped {
 			return false
 		}

@@ -1,0 +1,119 @@
+//go:build proof
+
+package integration
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/dcos-go/dcos/integration/hosts"
+	"github.com/dcos-go/dcos/pkg/client"
+)
+
+func TestDataMoveSurvivesPowerCutsAndCanBeCancelled(t *testing.T) {
+	parallel(t)
+	c := newCluster(t, 1, 2)
+	c.create(t, scribe("/db", 64, map[string]any{"size": 128}))
+	task := c.running(t, time.Minute, "/db", 1)[0]
+	c.scribeSum(t, task, "found")
+	from, to := c.agents[0], c.agents[1]
+	if c.nodes[task.Node] == to {
+		from, to = to, from
+	}
+	const volumes = "/var/lib/dcos/agent/volumes"
+	sumOfBig := func(h *hosts.Host) string { return mustRun(t, h, "sh", "-c", "cat "+volumes+"/*/data/big | sha256sum") }
+	id, want := c.soleVolume(t).ID, sumOfBig(from)
+	mustRun(t, from, "tc", "qdisc", "add", "dev", "eth0", "root", "tbf", "rate", "2mbit", "burst", "64k", "latency", "50ms")
+	cutPower := func(h *hosts.Host) {
+		t.Helper()
+		c.says(t, "volume moves", `copying +[1-9]`)
+		if sumOfBig(to) == want {
+			t.Fatal("the copy is complete already")
+		}
+		if err := errors.Join(h.PowerOff(), h.Boot(t.Context()), c.waitHealthy(t.Context())); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	c.mustDcos(t, "volume", "move", id)
+	c.says(t, "volume moves", `copying +[1-9]`)
+	c.mustDcos(t, "volume", "move", id, "--cancel")
+	if v, left := c.soleVolume(t), mustRun(t, to, "ls", "-A", volumes); v.ID != id || left != "" {
+		t.Fatalf("after cancelling, the volume is %+v, and the target has %q", v, left)
+	}
+
+	c.mustDcos(t, "volume", "move", id, "--to", to.Name())
+	cutPower(c.masters[0])
+	// The disks of test hosts lose nothing, so this stands for a write that a real one would lose.
+	mustRun(t, to, "sh", "-c", "echo lost | dd conv=notrunc of=$(echo "+volumes+"/*/data/big)")
+	cutPower(to)
+	if now := c.running(t, time.Minute, "/db", 1)[0]; now.ID != task.ID {
+		t.Errorf("%s was stopped before the copy was complete", task.ID)
+	}
+	cutPower(from) // which also ends the limit on its rate
+	c.mustDcos(t, "volume", "move", id, "--wait")
+	if v := c.soleVolume(t); v.Hostname != to.Name() || sumOfBig(to) != want {
+		t.Fatalf("the volume is %+v with %s, want %s", v, sumOfBig(to), want)
+	}
+
+	// The way back, off a machine that is retired.
+	task = c.running(t, time.Minute, "/db", 1)[0]
+	c.scribeSum(t, task, "found")
+	c.mustDcos(t, "node", "decommission", task.Node)
+	c.says(t, "why /db", "dcos volume move")
+	c.says(t, "node list", "dcos volume move")
+	left := c.scribeSum(t, task, "left")
+	c.mustDcos(t, "volume", "move", c.soleVolume(t).ID, "--wait")
+	if found := c.scribeSum(t, c.replaced(t, time.Minute, "/db", task), "found"); found != left {
+		t.Errorf("found %s, want %s", found, left)
+	}
+	eventually(t, time.Minute, "the node is removed", func() error {
+		if out := c.mustDcos(t, "node", "list"); strings.Contains(out, task.Node) {
+			return fmt.Errorf("the nodes are\n%s", out)
+		}
+		return nil
+	})
+	c.clear(t)
+}
+
+func TestDataVolumeOfAReleaseMovesToANewDisk(t *testing.T) {
+	dir, disk := t.TempDir(), t.TempDir()
+	if err := syscall.Mount("disk", disk, "tmpfs", 0, "size=64m"); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = syscall.Unmount(disk, syscall.MNT_DETACH); noGroups(t, dir) })
+	d := devOf(t, binaryOf(t, "level3", releases["level3"]), dir)
+	d.define(t, keeper("/db", 1, nil))
+	first := d.runningTasks(t, "/db", 1)[0]
+	if err := d.stop(syscall.SIGTERM); err != nil {
+		t.Fatal(err)
+	}
+	d = startDev(t, "--data-dir", dir, "--disks", "path:"+disk)
+	prints := func(want string, args ...string) {
+		t.Helper()
+		eventually(t, time.Minute, "dcos prints "+want, func() error {
+			if out, stderr, _ := d.run(t, "", args...); !strings.Contains(out+stderr, want) {
+				return errors.New(out + stderr)
+			}
+			return nil
+		})
+	}
+	all, err := client.All(t.Context(), d.api.Volumes, client.Query{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	move := []string{"volume", "move", all[0].ID, "--to", all[0].Node, "--wait"}
+	prints("dcos upgrade finish", move...)
+	d.must(t, "upgrade", "finish")
+	prints(disk, "volume", "disks")
+	d.must(t, "marathon", "app", "update", "/db", "--wait", `container={"type":"MESOS","volumes":[{"containerPath":"data","mode":"RW","persistent":{"size":16,"type":"path"}}]}`)
+	d.must(t, move...)
+	prints(disk, "volume", "list")
+	prints(first.ID+"\n", "task", "log", d.runningTasks(t, "/db", 1)[0].ID, "data/lines")
+	d.must(t, "marathon", "app", "remove", "/db")
+	d.allEnded(t)
+}

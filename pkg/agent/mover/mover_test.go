@@ -1,0 +1,148 @@
+package mover
+
+import (
+	"context"
+	"errors"
+	"net"
+	"os"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/dcos-go/dcos/pkg/agent/sandbox"
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/peer/wire"
+)
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func start(t *testing.T, id dcos.NodeID, dir string, source *Mover) *Mover {
+	v, err := sandbox.OpenVolumes(dir + "/volumes")
+	must(t, err)
+	m := &Mover{
+		Volumes: v, Users: func(context.Context, dcos.VolumeID) (bool, bool, error) { return false, false, nil },
+		Dial: func(context.Context, dcos.NodeID, string) (net.Conn, error) {
+			a, b := net.Pipe()
+			go func() { _ = source.Serve(t.Context(), a, id) }()
+			return b, nil
+		},
+	}
+	t.Cleanup(m.Stop)
+	return m
+}
+
+func order(round uint64, last bool) wire.CopyOrder {
+	return wire.CopyOrder{Round: round, Last: last, To: "target", Volumes: []wire.VolumeCopy{{Volume: "old", Copy: "new", Bytes: 1 << 20}}}
+}
+
+// startSource returns a node that lets "target" read a volume, and the file in that.
+func startSource(t *testing.T) (*Mover, string) {
+	m := start(t, "source", t.TempDir(), nil)
+	dir, err := m.Attach("old", 1, 1<<20, "")
+	must(t, err)
+	must(t, os.WriteFile(dir+"/f", []byte("rows"), 0o600))
+	_, err = m.Send(t.Context(), order(1, false))
+	must(t, err)
+	return m, dir + "/f"
+}
+
+// obey returns the outcome of an order, and the contents of the copied file.
+func obey(t *testing.T, m *Mover, o wire.CopyOrder) (wire.CopyReport, string) {
+	t.Helper()
+	_, err := m.Fetch(t.Context(), o)
+	must(t, err)
+	synctest.Wait()
+	r, err := m.Fetch(t.Context(), o)
+	must(t, err)
+	dir, err := m.Find("new")
+	if err != nil {
+		return r, ""
+	}
+	text, _ := os.ReadFile(dir + "/f")
+	return r, string(text)
+}
+
+func TestOnlyTheNamedTargetReadsAVolumeAndOnlyWhileItMoves(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		source, _ := startSource(t)
+		reads := func(id dcos.NodeID, want bool) {
+			t.Helper()
+			m := start(t, id, t.TempDir(), source)
+			defer m.Stop()
+			if r, text := obey(t, m, order(1, false)); r.Done != want || (text == "rows") != want {
+				t.Errorf("%s has read %q: %+v", id, text, r)
+			}
+		}
+		reads("other", false)
+		reads("target", true)
+		<-time.After(orderLasts + time.Second)
+		reads("target", false)
+		for _, to := range []dcos.NodeID{"target", ""} {
+			o := order(2, false)
+			o.To = to
+			_, err := source.Send(t.Context(), o)
+			must(t, err)
+			reads("target", to != "")
+		}
+		if _, err := source.Send(t.Context(), order(1, false)); !errors.Is(err, errStale) {
+			t.Errorf("a delayed order: %v", err)
+		}
+	})
+}
+
+func TestDelayedOrdersChangeNoFinishedCopy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		source, file := startSource(t)
+		dir := t.TempDir()
+		for _, o := range []wire.CopyOrder{order(2, true), order(1, false), order(2, true)} {
+			m := start(t, "target", dir, source)
+			if r, text := obey(t, m, o); text != "rows" || r.Done != o.Last {
+				t.Errorf("round %d leaves %q: %+v", o.Round, text, r)
+			}
+			m.Stop()
+			must(t, os.WriteFile(file, []byte("later"), 0o600))
+		}
+		m := start(t, "target", dir, source)
+		if _, text := obey(t, m, order(3, false)); text != "later" {
+			t.Errorf("a later round leaves %q", text)
+		}
+		must(t, m.Destroy("new"))
+		if _, err := m.Fetch(t.Context(), order(3, false)); !errors.Is(err, errStale) {
+			t.Errorf("an order for a destroyed copy: %v", err)
+		}
+	})
+}
+
+// Masters that were restored from a snapshot continue a move that has long ended. If it
+// failed, they would destroy the copy.
+func TestMoveThatHasEndedAlreadyDoesNotFail(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		source, _ := startSource(t)
+		m := start(t, "target", t.TempDir(), source)
+		_, err := m.Attach("new", 9, 1<<20, "")
+		must(t, err)
+		if r, text := obey(t, m, order(1, false)); r.Fatal || r.Trouble == "" || text != "" {
+			t.Errorf("the target reports %+v, and has copied %q", r, text)
+		}
+		must(t, source.Destroy("old"))
+		if r, err := source.Send(t.Context(), order(1, false)); err != nil || r.Fatal || r.Trouble == "" {
+			t.Errorf("the source reports %+v, %v", r, err)
+		}
+	})
+}
+
+func TestTargetWhoseDiskIsFullFailsTheMove(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := order(1, false)
+		o.Volumes[0].Bytes = 1 << 60
+		if r, _ := obey(t, start(t, "target", t.TempDir(), nil), o); !r.Fatal || !strings.Contains(r.Trouble, "MiB left") {
+			t.Errorf("got %+v", r)
+		}
+	})
+}

@@ -1,0 +1,137 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/dcos-go/dcos/pkg/client"
+)
+
+func volumeMove(e *Env) *cobra.Command {
+	c := &cobra.Command{
+		Use: "move ID", Short: "Move a volume and its instance to another node", Args: exactArgs(1), ValidArgsFunction: complete(e, volumeIDs),
+		Long: "Move a volume to another node, with its instance and that instance's other volumes. The data is copied\n" +
+			"while the instance runs, which stops only for the last changes. The old data is deleted once the copy\n" +
+			"is verified. The volume gets a new id.",
+		Example: "  dcos volume move 'db#data#4a1f0c62-6a4e-8c55-9f0e-2f6a1c9b7d10' --to node-7 --wait",
+	}
+	var target client.VolumeTarget
+	c.Flags().StringVar(&target.To, "to", "", "id, host name or address of the node; by default the best other one")
+	_ = c.RegisterFlagCompletionFunc("to", func(c *cobra.Command, _ []string, prefix string) ([]string, cobra.ShellCompDirective) {
+		return complete(e, nodeIDs)(c, nil, prefix)
+	}) // the flag exists
+	wait := c.Flags().Bool("wait", false, "wait until the move has ended")
+	cancel := c.Flags().Bool("cancel", false, "end the move, and leave the volume where it is")
+	asJSON, dry := jsonFlag(c), dryRunFlag(c)
+	for _, other := range []string{"to", "wait", "json"} {
+		c.MarkFlagsMutuallyExclusive("cancel", other)
+	}
+	c.RunE = withClient(e, func(ctx context.Context, api *client.Client, args []string) error {
+		var m client.VolumeMove
+		write := func(api *client.Client) (err error) {
+			if *cancel {
+				return api.CancelVolumeMove(ctx, args[0])
+			}
+			m, err = api.MoveVolume(ctx, args[0], target)
+			return err
+		}
+		if *dry {
+			return dryRun(e, api, write)
+		}
+		err := write(api)
+		if err == nil && *wait {
+			m, err = awaitVolumeMove(ctx, e, api, m)
+		}
+		switch {
+		case err != nil || *cancel:
+			return err
+		case *asJSON:
+			return printJSON(e, m)
+		case m.EndedAt != "":
+			fmt.Fprintln(e.Out, printable(fmt.Sprintf("Moved to %s as %s.", m.To, strings.Join(m.NewVolumes, ", "))))
+		default:
+			fmt.Fprintln(e.Out, printable(fmt.Sprintf("Moving from %s to %s; see `dcos volume moves`.", m.From, m.To)))
+		}
+		return nil
+	})
+	return c
+}
+
+// awaitVolumeMove returns a move once it is done, or an error if it ends otherwise.
+func awaitVolumeMove(ctx context.Context, e *Env, api *client.Client, m client.VolumeMove) (client.VolumeMove, error) {
+	p := &progress{e: e}
+	words := func() string { return strings.TrimSuffix(m.State+": "+m.Why, ": ") }
+	for m.EndedAt == "" {
+		pauseFor(ctx, time.Second/2)
+		all, err := client.All(ctx, api.VolumeMoves, client.Query{})
+		switch i := slices.IndexFunc(all, func(o client.VolumeMove) bool { return o.ID == m.ID }); {
+		case ctx.Err() != nil:
+			return m, fmt.Errorf("the move goes on, see `dcos volume moves`: %w", ctx.Err())
+		case err != nil:
+			p.say("cannot follow the move: %v", err)
+		case i < 0:
+			return m, notFound("the move has ended and is no longer listed", "dcos volume list")
+		default:
+			m = all[i]
+			p.say("%s to %s, %s", mebibytes(m.CopiedBytes), m.To, words())
+		}
+	}
+	if m.State != "moved" {
+		return m, fmt.Errorf("the volume stays on %s; move %s", m.From, words())
+	}
+	return m, nil
+}
+
+func volumeMoves(e *Env) *cobra.Command {
+	c := &cobra.Command{Use: "moves", Short: "List the moves of volumes that are under way, and those that ended last", Args: noArgs}
+	asJSON := jsonFlag(c)
+	c.RunE = withClient(e, func(ctx context.Context, api *client.Client, _ []string) error {
+		all, err := client.All(ctx, api.VolumeMoves, client.Query{})
+		if err != nil {
+			return err
+		}
+		slices.SortStableFunc(all, func(a, b client.VolumeMove) int { return strings.Compare(a.StartedAt, b.StartedAt) })
+		t := newTable("VOLUMES", "FROM", "TO", "STATE", "COPIED", "WHY")
+		for _, m := range all {
+			t.add(strings.Join(m.Volumes, ","), m.From, m.To, m.State, mebibytes(m.CopiedBytes), m.Why)
+		}
+		return printRows(e, *asJSON, all, t, "no moves of volumes")
+	})
+	return c
+}
+
+func volumeDisks(e *Env) *cobra.Command {
+	c := &cobra.Command{Use: "disks", Short: "List the disks that agents offer besides their data disks", Args: noArgs}
+	asJSON := jsonFlag(c)
+	c.RunE = withClient(e, func(ctx context.Context, api *client.Client, _ []string) error {
+		all, err := client.All(ctx, api.Disks, client.Query{})
+		if err != nil {
+			return err
+		}
+		t := newTable("HOST", "PATH", "TYPE", "PROFILE", "SIZE", "FREE")
+		for _, d := range all {
+			size := fmt.Sprintf("%.0f MiB", d.SizeMiB)
+			if d.SizeMiB == 0 {
+				size = "not offered"
+			}
+			t.add(d.Hostname, d.Path, d.Type, d.Profile, size, fmt.Sprintf("%.0f MiB", d.FreeMiB))
+		}
+		return printRows(e, *asJSON, all, t, "no further disks; agents offer those in their setting `disks`")
+	})
+	return c
+}
+
+// noteStayingVolumes tells the user of the data that a drain does not take off a node.
+func noteStayingVolumes(ctx context.Context, e *Env, api *client.Client, node string) {
+	all, _ := client.All(ctx, api.Volumes, client.Query{}) // the user may lack the permission
+	if slices.ContainsFunc(all, func(v client.Volume) bool {
+		return v.Node == node && v.App != "" && v.State != "destroying" && v.MovingTo == ""
+	}) {
+		fmt.Fprintln(e.Err, "The node has volumes (dcos volume list). Those of apps stay, and their instances wait, until you run `dcos volume move`.")
+	}
+}

@@ -1,0 +1,44 @@
+package wire
+
+import "github.com/dcos-go/dcos/pkg/dcos"
+
+// The paths in an agent's API to which the leader posts a CopyOrder, as JSON, for as long as a
+// move lasts. The answer is a CopyReport.
+const (
+	PathSendVolumes  = "/dcos/v1/volumes/send"
+	PathFetchVolumes = "/dcos/v1/volumes/fetch"
+)
+
+// CopyOrder tells both ends of a move what to copy. They ignore those of earlier rounds.
+type CopyOrder struct {
+	Round   uint64       `json:"round"`
+	From    dcos.NodeID  `json:"from"`
+	Addr    string       `json:"addr"` // of From
+	To      dcos.NodeID  `json:"to"`   // "" ends the permission to read
+	Volumes []VolumeCopy `json:"volumes"`
+	// Last means that the volumes no longer change.
+	Last bool `json:"last,omitempty"`
+}
+
+// VolumeCopy is a volume and its copy.
+type VolumeCopy struct {
+	Volume dcos.VolumeID `json:"volume"`
+	Copy   dcos.VolumeID `json:"copy"`
+	Disk   string        `json:"disk,omitempty"` // of the copy
+	Bytes  int64         `json:"bytes"`          // that the copy may hold
+}
+
+// CopyReport says how far the round of a CopyOrder has come.
+type CopyReport struct {
+	// The source reports whether the volumes' own task, or one that borrows them, may still run.
+	Owned    bool `json:"owned,omitempty"`
+	Borrowed bool `json:"borrowed,omitempty"`
+
+	// Done means that little is left to copy. For a Last order it means that the copies are
+	// verified and durable, and that only a later round can change them.
+	Done  bool  `json:"done,omitempty"`
+	Bytes int64 `json:"bytes,omitempty"`
+	// Trouble is why the last attempt failed. Another one follows, unless it is Fatal.
+	Trouble string `json:"trouble,omitempty"`
+	Fatal   bool   `json:"fatal,omitempty"`
+}
