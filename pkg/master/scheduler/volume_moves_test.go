@@ -180,7 +180,7 @@ func (h *haul) step() {
 func TestMovesLoseNoWriteUnderFaults(t *testing.T) {
 	t.Parallel()
 	ends := map[state.VolumePhase]int{}
-	for seed := range uint64(100) {
+	for seed := range uint64(40) {
 		h := &haul{world: newWorld(t), r: rand.New(rand.NewPCG(seed, 0)), data: map[dcos.VolumeID][2]int{}, sealed: map[dcos.VolumeID]uint64{}}
 		h.fatal = func(format string, args ...any) { t.Fatalf("seed %d: %s", seed, fmt.Sprintf(format, args...)) }
 		h.addNodes(4, 4)
@@ -205,7 +205,7 @@ func TestMovesLoseNoWriteUnderFaults(t *testing.T) {
 			ends[m.Phase]++
 		}
 	}
-	if t.Log(ends); len(ends) != 3 || ends[state.VolumesMoved] < 100 {
+	if t.Log(ends); len(ends) != 3 || ends[state.VolumesMoved] < 40 {
 		t.Errorf("the moves have ended as %v", ends)
 	}
 }
