@@ -17,10 +17,11 @@ type Tailer interface {
 const maxSaid = 600
 
 // said returns the last line that a pod's container has written to standard error before
-// it exited with a failure, "" if there is none.
+// it exited with a failure, "" if there is none. After a success, only the report of a backup
+// counts.
 func (a *Agent) said(id dcos.TaskID, exit dcos.Exit) string {
 	logs, ok := a.p.Sandboxes.(Tailer)
-	if !ok || exit.Code <= 0 || id.Row() == id {
+	if !ok || exit.Code < 0 || id.Row() == id {
 		return ""
 	}
 	end, _, err := logs.Tail(id, "stderr", maxSaid)
@@ -28,5 +29,9 @@ func (a *Agent) said(id dcos.TaskID, exit dcos.Exit) string {
 		return "" // the exit code has to do
 	}
 	text := strings.TrimSpace(strings.ToValidUTF8(string(end), ""))
-	return strings.Join(strings.FieldsFunc(text[strings.LastIndexByte(text, '\n')+1:], unicode.IsControl), " ")
+	line := text[strings.LastIndexByte(text, '\n')+1:]
+	if exit.Code == 0 && !strings.HasPrefix(line, dcos.BackupReport) {
+		return ""
+	}
+	return strings.Join(strings.FieldsFunc(line, unicode.IsControl), " ")
 }

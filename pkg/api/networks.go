@@ -22,7 +22,7 @@ func MayJoin(r *http.Request, v state.View, cmds ...state.Command) error {
 		case state.All:
 			err = MayJoin(r, v, c.Commands...)
 		case state.PutService:
-			err = mayNameSecrets(r, c.Add)
+			err = cmp.Or(mayNameSecrets(r, c.Add), mayKeepKeys(r, v, c.Add))
 		case state.PutApp:
 			if err = cmp.Or(mayJoin(PrincipalOf(r.Context()), &c.App), MayUseSecrets(r, &c.App), mayRank(r, &c.App)); err != nil && onlyScales(v, &c.App) {
 				err = nil

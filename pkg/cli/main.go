@@ -248,7 +248,7 @@ func apiCommands(e *Env) []*cobra.Command {
 		applyCommand(e), diffCommand(e), exportCommand(e), importCommand(e), schemaCommand(e),
 		marathonCommand(e), packageCommand(e), taskCommand(e), serviceCommand(e), jobCommand(e), runCommand(e), frameworkCommand(e), sparkCommand(e), vipCommand(e), certificateCommand(e), secretCommand(e),
 		autoscaleCommand(e), reportCommand(e), priceCommand(e), poolCommand(e), rebalanceCommand(e), whatIfCommand(e),
-		statusCommand(e), withAtFlag(whyCommand(e)), nodeCommand(e), volumeCommand(e), networkCommand(e), routeCommand(e), edgeGroupCommand(e), eventsCommand(e), topCommand(e),
+		statusCommand(e), withAtFlag(whyCommand(e)), nodeCommand(e), volumeCommand(e), backupCommand(e), storeCommand(e), networkCommand(e), routeCommand(e), edgeGroupCommand(e), eventsCommand(e), topCommand(e),
 		rightsizeCommand(e),
 		clusterCommand(e), authCommand(e), tokenCommand(e), userCommand(e), roleCommand(e), quotaCommand(e), upgradeCommand(e), doctorCommand(e), gossipCommand(e),
 		replayCommand(e),

@@ -57,6 +57,10 @@ type ServiceConfig struct {
 	// "cassandra.password". See also Secret.AsOption.
 	Secrets   map[string][]byte `cbor:"7,keyasint,omitempty" since:"3"`
 	CreatedAt Time              `cbor:"8,keyasint" since:"3"`
+	// Backup is the folder of its backups, or nil. Restore is set until a service that begins with
+	// a backup has been deployed.
+	Backup  *BackupPlace  `cbor:"400,keyasint,omitempty" json:",omitempty" since:"4"`
+	Restore *BackupSource `cbor:"401,keyasint,omitempty" json:",omitempty" since:"4"`
 	// Grows names the types of pod that the options allow to grow by themselves.
 	Grows []string `cbor:"281,keyasint,omitempty" since:"4"`
 	// Grown holds the counts to which types of pod have grown by themselves, by their names.

@@ -74,6 +74,7 @@ var writes = []string{
 	`PUT /secrets/v1/secret/default/key {"value":"one"}`,
 	`PATCH /secrets/v1/secret/default/key {"value":"two"}`,
 	`DELETE /secrets/v1/secret/default/key`,
+	`PUT /dcos/v1/secrets/backup-key {"generate":true}`,
 	`POST /dcos/v1/tokens {"role":"agent"}`,
 	`DELETE /dcos/v1/tokens/TOKEN`,
 
@@ -111,9 +112,14 @@ var writes = []string{
 	`DELETE /v2/groups/g/h`,
 	`DELETE /v2/groups`,
 	`POST /v2/apps {"id":"/db","cmd":"serve","container":{"type":"MESOS","volumes":[{"containerPath":"d","mode":"RW","persistent":{"size":1}}]}}`,
+	`PUT /dcos/v1/backups/db {"target":{"url":"s3://backups","secret":"/backup-key"}}`,
+	`POST /dcos/v1/backups/db`,
+	`DELETE /dcos/v1/backups/db`,
 	`DELETE /v2/apps/db`,
 	`DELETE /dcos/v1/volumes/VOLUME`,
 
+	`POST /dcos/v1/restores {"of":"/db","as":"/restored"}`,
+	`DELETE /v2/apps/restored`,
 	`POST /dcos/v1/apply {"documents":[{"kind":"app","definition":{"id":"/applied","cmd":"serve","instances":0}}]}`,
 
 	`POST /service/metronome/v1/jobs {"id":"j","run":{"cmd":"work"}}`,

@@ -31,6 +31,8 @@ var objects = []object{
 	serviceConfigObject,
 	serviceObject,
 	packageObject,
+	backupObject,
+	restoreObject,
 	repositoryObject,
 	priceObject,
 	budgetObject,

@@ -18,6 +18,8 @@ const (
 	UserFramework = "framework"
 	// UserPool logs in to its provider with the secret.
 	UserPool = "pool"
+	// UserBackups reaches the target of backups with it.
+	UserBackups = "backups"
 )
 
 // SecretUser is something that needs a secret to start tasks.
@@ -66,6 +68,7 @@ func (v View) SecretUsers() map[dcos.SecretID][]SecretUser {
 			}
 		}
 	}
+	v.addBackupUsers(out)
 	for p := range v.Pools() {
 		if id := dcos.SecretID(p.Provider.Secret); id != "" {
 			out[id] = append(out[id], SecretUser{Kind: UserPool, ID: p.Name})

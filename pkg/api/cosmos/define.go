@@ -115,7 +115,7 @@ func (d *definer) wanted() (*catalog.Package, error) {
 	row := d.stored.Package
 	switch {
 	case d.stored.Target().ID == "":
-		return d.requested(d.request)
+		return d.newRelease()
 	case row == nil:
 		return nil, fmt.Errorf("%w: %s exists and is no package: take another id, or remove it first", dcos.ErrConflict, d.want.ID)
 	case row.Name != d.want.Name:
@@ -171,6 +171,9 @@ func (d *definer) app(p *catalog.Package, chosen map[string]any) (def state.Defi
 }
 
 func (d *definer) service(p *catalog.Package, chosen map[string]any) (def state.Definition, err error) {
+	if err := d.addSecretOptions(p, chosen); err != nil {
+		return def, err
+	}
 	set, err := d.settings(p, chosen)
 	if err != nil {
 		return def, err

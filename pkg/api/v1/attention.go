@@ -40,7 +40,7 @@ const (
 
 var kindOrder = []string{
 	kindNoLeader, kindRefused, kindMaster, kindNodes, kindNoNodes, kindEdge, kindRoutes, kindCrashing, kindUnhealthy, kindPlanFailed, kindNoSecret,
-	kindPoolFailing, kindPoolMoney, kindNoRoom, kindGroupFailed, kindTakenBack, kindCanaryWaits, kindJobFailed, kindCertificate, kindTables, kindClosedPorts, kindUpgrade,
+	kindPoolFailing, kindPoolMoney, kindNoRoom, kindGroupFailed, kindTakenBack, kindCanaryWaits, kindJobFailed, kindBackup, kindCertificate, kindTables, kindClosedPorts, kindUpgrade,
 }
 
 // census is what the problems of a cluster follow from. It is counted once for each

@@ -149,6 +149,7 @@ func (s *server) metrics(w http.ResponseWriter, r *http.Request) error {
 	s.frameworkMetrics(r.Context(), x, v)
 	s.secretMetrics(x, v)
 	certificateMetrics(x, v, s.State.Time())
+	backupMetrics(x, v, s.State.Time())
 	poolMetrics(x, v, s.State.Time())
 	w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
 	out, end := api.Compress(w, r)

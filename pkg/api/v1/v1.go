@@ -163,6 +163,7 @@ func Routes(c Config) api.Dialect {
 	s.addRoutesAndEdges(add)
 	s.addNetworks(add)
 	s.addJobs(add)
+	s.addBackups(add)
 	s.addGroups(add)
 	s.addAutoscale(add)
 	s.addRightsizing(add)

@@ -36,6 +36,7 @@ func (s *server) why(w http.ResponseWriter, r *http.Request) error {
 		why.Size = s.whySize(v, id)
 	}
 	why.Details = append(why.Details, s.whyNoGrowth(r, v, id)...)
+	why.Details = append(why.Details, s.whyBackups(v, id)...)
 	s.explainScaling(r, v, &why)
 	explainNamesake(v, id, &why)
 	why.Log = s.lastWords(r, v, failingTask(v, id, s.State.Time()))

@@ -27,6 +27,8 @@ type Package struct {
 	Version      string          `json:"version,omitempty"`
 	Options      json.RawMessage `json:"options,omitempty"`
 	Dependencies []dcos.AppID    `json:"dependencies,omitempty"`
+	// Like is a service from which a restored one takes its release and its secret options.
+	Like dcos.AppID `json:"-"`
 }
 
 // fields decodes each field of a document into the target with its name. It reports all that are

@@ -34,7 +34,7 @@ func New(a *dcos.App, t *dcos.Task, n *dcos.Node) dcos.Launch {
 	l.Bridge = bridge(a, t)
 	if a.Pod != nil {
 		l.Containers = containers(a, t, n, l.Mounts)
-		l.Explains = a.IsCommand()
+		l.Explains = a.IsCommand() || a.Seeded()
 	}
 	return l
 }

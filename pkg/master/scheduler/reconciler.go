@@ -3,6 +3,7 @@ package scheduler
 import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/app"
+	"github.com/dcos-go/dcos/pkg/master/backups"
 	"github.com/dcos-go/dcos/pkg/master/group"
 	"github.com/dcos-go/dcos/pkg/master/job"
 	"github.com/dcos-go/dcos/pkg/master/placement"
@@ -44,6 +45,8 @@ func kinds(apps *app.Reconciler) []kind {
 		{table: state.TableNodes, reconciler: &retirement{}},
 		{table: state.TableServices, reconciler: service.NewReconciler()},
 		{table: state.TableGroupDeployments, reconciler: group.NewReconciler(changeService)},
+		{table: state.TableBackups, reconciler: &backups.Saver{Services: service.Backups{}}},
+		{table: state.TableRestores, reconciler: &backups.Restorer{}},
 		{table: state.TableJobs, reconciler: &job.Jobs{}},
 		{table: state.TableRuns, reconciler: &job.Runs{}},
 		{table: state.TableServiceConfigs, reconciler: &admission{}},

@@ -159,6 +159,8 @@ func Open(cfg *dcos.ServiceConfig) (*Definition, error) {
 	}
 	d := &Definition{Config: cfg, spec: s, asked: s.raise(options, cfg.Grown), ports: map[string]uint16{}, root: map[string]any{
 		"options": options,
+		"backup":  map[string]any{"on": cfg.Backup != nil},
+		"restore": map[string]any{"on": cfg.Restore != nil},
 		"service": map[string]any{"id": string(cfg.Service), "name": serviceName(cfg.Service), "dns": dnsName(cfg.Service)},
 	}}
 	r := d.renderer(nil)

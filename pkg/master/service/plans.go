@@ -170,7 +170,7 @@ func (e *engine) targetPhases(def *Definition) []dcos.Phase {
 		ph.Steps = append(ph.Steps, dcos.Step{Kind: dcos.StepRemove, Pod: i.pod, Index: i.index})
 		leave = append(leave, ph)
 	}
-	return slices.Concat(run, joined, leave, settled)
+	return slices.Concat(run, joined, leave, e.loadPhases(def), settled)
 }
 
 // typeOf returns the type of an instance in the configuration that it runs.

@@ -116,6 +116,9 @@ func (r *Reconciler) Reconcile(v state.View, _ *placement.Index, id string, now 
 	if cmd := followSecrets(v, s); cmd != nil {
 		return []state.Command{cmd}, 0, false
 	}
+	if cmd := endRestore(v, s); cmd != nil {
+		return []state.Command{cmd}, 0, false
+	}
 	if r.calm == 0 {
 		r.calm = now.Add(calmAfter)
 	}

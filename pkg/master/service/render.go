@@ -50,6 +50,7 @@ func (d *Definition) Pod(s *dcos.Service, in Instance) (dcos.App, error) {
 	if a.Resident() {
 		a.Residency = &dcos.Residency{}
 	}
+	r.connectInstance(p, &a)
 	a.Once = p.name == d.Driver
 	a.Priority = r.priority(p.priority, &a)
 	return r.finish(a)

@@ -50,6 +50,7 @@ func (d *Definition) Command(s *dcos.Service, in Instance, run CommandRun) (app 
 		a.Pod.Volumes = append(a.Pod.Volumes, dcos.VolumeMount{ContainerPath: v.name, Borrow: run.Volumes[i]})
 	}
 	a.Pod.Containers = []dcos.PodContainer{r.commandContainer(p, c)}
+	r.connectCommand(p, &a, run)
 	timeout = r.duration(c.timeout, defaultCommandTimeout, time.Second)
 	retries = int(r.whole(c.retries, 3, 0, 1000))
 	a, err = r.finish(a)

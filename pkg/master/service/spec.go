@@ -20,6 +20,7 @@ type spec struct {
 	fixed        []word // paths of options that cannot change
 	pods         []podSpec
 	plans        []planSpec
+	backup       *backupSpec // nil if it has none
 	clientFiles  []pair
 	templates    []text // all of them
 	scripts      []text // every mention of one

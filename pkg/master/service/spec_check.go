@@ -21,6 +21,7 @@ func (r *reader) check(s *spec) {
 		r.checkPod(&s.pods[i])
 		r.checkHooks(s, &s.pods[i])
 	}
+	r.checkBackup(s)
 	for i := range s.plans {
 		p := &s.plans[i]
 		if slices.Contains(ownPlans, p.name) {

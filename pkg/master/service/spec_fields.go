@@ -51,6 +51,7 @@ func parseSpec(doc string) (*spec, error) {
 				s.fixed = append(s.fixed, r.word(at(path, i), e))
 			}
 		},
+		"backup": r.since4(func(path string, n *yaml.Node) { s.backup = r.backup(path, n) }),
 		"values": func(path string, n *yaml.Node) {
 			r.each(path, n, func(key string, at, v *yaml.Node) {
 				if !variable.MatchString(key) {
@@ -338,19 +339,22 @@ func (r *reader) plan(name, path string, n *yaml.Node) planSpec {
 				p.params = append(p.params, one)
 			})
 		},
-		"phases": func(path string, n *yaml.Node) {
-			for i, e := range r.list(path, n) {
-				one := phaseSpec{line: e.Line}
-				r.object(at(path, i), e, fields{
-					"name": r.wordTo(&one.name), "command": r.wordTo(&one.command), "pod": r.wordTo(&one.pod),
-					"parallel": r.flagTo(&one.parallel), "first": r.flagTo(&one.first),
-				})
-				p.phases = append(p.phases, one)
-			}
-		},
+		"phases": func(path string, n *yaml.Node) { p.phases = r.phases(path, n) },
 	})
 	if len(p.phases) == 0 {
 		r.add(n.Line, path, "must have phases")
 	}
 	return p
+}
+
+func (r *reader) phases(path string, n *yaml.Node) (all []phaseSpec) {
+	for i, e := range r.list(path, n) {
+		one := phaseSpec{line: e.Line}
+		r.object(at(path, i), e, fields{
+			"name": r.wordTo(&one.name), "command": r.wordTo(&one.command), "pod": r.wordTo(&one.pod),
+			"parallel": r.flagTo(&one.parallel), "first": r.flagTo(&one.first),
+		})
+		all = append(all, one)
+	}
+	return all
 }

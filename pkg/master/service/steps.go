@@ -103,6 +103,9 @@ func (e *engine) step(p *dcos.Plan, ph *dcos.Phase, st *dcos.Step) {
 	case st.State == dcos.StepPending && (p.Paused || ph.Paused):
 		e.waits[st] = "the plan is paused"
 		return
+	case hasGap(p):
+		e.waits[st] = "a step of the backup was skipped"
+		return
 	case e.removed(st):
 		e.set(st, dcos.StepSkipped)
 		st.Message = "the instance was removed"
@@ -360,7 +363,9 @@ func placeOf(a *dcos.App) (node dcos.NodeID, volumes []dcos.VolumeID) {
 		}
 	}
 	for _, v := range a.Pod.Volumes {
-		volumes = append(volumes, v.Borrow)
+		if v.Borrow != "" {
+			volumes = append(volumes, v.Borrow)
+		}
 	}
 	return node, volumes
 }

@@ -19,7 +19,7 @@ import (
 // Install returns the command that installs a service. values are those that the
 // definition asks for.
 func Install(v state.View, cfg dcos.ServiceConfig, values map[string]string) (state.Command, error) {
-	cfg.Number = 1
+	cfg.Number, cfg.Backup = 1, nil // the backups of a namesake are not its own
 	def, err := openNew(&cfg, nil)
 	if err != nil {
 		return nil, err
@@ -32,6 +32,9 @@ func Install(v state.View, cfg dcos.ServiceConfig, values map[string]string) (st
 		return nil, err
 	}
 	if err := def.checkLevel(v); err != nil {
+		return nil, err
+	}
+	if err := def.checkRestore(); err != nil {
 		return nil, err
 	}
 	if err := def.Check(&s); err != nil {
@@ -103,6 +106,7 @@ func service(v state.View, id dcos.AppID) (dcos.Service, error) {
 // is chosen here. Of the values, only those count that the service does not have yet.
 // Pods keep the counts to which they have grown.
 func Configure(v state.View, id dcos.AppID, cfg dcos.ServiceConfig, values map[string]string) (state.Command, error) {
+	keepBackup(v, id, &cfg)
 	put, err := configure(v, id, cfg, values, nil)
 	if err != nil {
 		return nil, err
@@ -394,6 +398,8 @@ func (e *engine) renew(p *dcos.Plan) error {
 	}
 	p.Forced = false // that held for one run
 	switch {
+	case p.Params[paramBackup] != "":
+		return fmt.Errorf("%w: plan %s of %s has ended: make a new backup with `dcos backup now %[3]s`", dcos.ErrConflict, p.Name, e.s.ID)
 	case p.Name == PlanReplace:
 		return fmt.Errorf("%w: plan %s of %s has ended, and would empty an instance again: if you mean that, use `dcos service pod replace %s POD`",
 			dcos.ErrConflict, p.Name, e.s.ID, short(e.s.ID))

@@ -1,0 +1,133 @@
+//go:build proof
+
+package integration
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os/exec"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/dcos-go/dcos/integration/hosts"
+	"github.com/dcos-go/dcos/integration/hosts/cache"
+)
+
+const seaweedVersion = "4.18"
+
+// seaweed is an S3 store that checks signatures, on a cluster's first master. It has the bucket
+// "backups", and the secret /backup-key has its key.
+type seaweed struct {
+	host     *hosts.Host
+	endpoint string
+}
+
+func (c *cluster) seaweed(t *testing.T) *seaweed {
+	t.Helper()
+	dir, err := cache.Build(t.Context(), "seaweedfs-"+seaweedVersion, func(ctx context.Context, dir string) error {
+		if out, err := exec.CommandContext(ctx, "micromamba", "create", "-qy", "-p", dir+"/env", "-c", "conda-forge", "seaweedfs="+seaweedVersion).CombinedOutput(); err != nil {
+			return fmt.Errorf("install SeaweedFS with micromamba: %w: %s", err, out)
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := &seaweed{c.masters[0], "http://" + c.masters[0].IP() + ":8333"}
+	const users = `{"identities": [{"name": "u", "credentials": [{"accessKey": "id", "secretKey": "open/sesame+"}], "actions": ["Read", "Write", "List"]}]}`
+	if err := errors.Join(s.host.Share(dir), s.host.Put("/srv/users.json", users, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	weed := dir + "/env/bin/weed"
+	s.sh(t, "ip route del default; systemd-run -u weed "+weed+" server -dir=/srv -ip=127.0.0.1 -ip.bind=0.0.0.0 -master.telemetry=false "+
+		"-master.volumeSizeLimitMB=200 -volume.max=30 -volume.port=8380 -s3 -s3.config=/srv/users.json")
+	eventually(t, 2*time.Minute, "the store has its bucket", func() error {
+		out, _, err := s.host.Run(t.Context(), "sh", "-c", "ss -ltn | grep -q :8333 && echo s3.bucket.create -name backups | timeout 60 "+weed+" shell")
+		return errors.Join(err, matchesAll(out, "created bucket"))
+	})
+	c.mustDcos(t, "secret", "set", "/backup-key", "--file", c.file(t, "AWS_ACCESS_KEY_ID=id\nAWS_SECRET_ACCESS_KEY=open/sesame+"))
+	return s
+}
+
+func (s *seaweed) sh(t *testing.T, script string) {
+	t.Helper()
+	if out, errs, err := s.host.Run(t.Context(), "sh", "-ec", script); err != nil {
+		t.Fatalf("%s: %v: %s%s", script, err, out, errs)
+	}
+}
+
+func TestDataBackupsToS3SurvivePowerCuts(t *testing.T) {
+	parallel(t)
+	c := newCluster(t, 1, 2)
+	store := c.seaweed(t)
+	dcos := func(line string) string { t.Helper(); return c.mustDcos(t, strings.Fields(line)...) }
+	await := func(line, pattern string) {
+		t.Helper()
+		eventually(t, 3*time.Minute, line, func() error {
+			out, err := c.dcos(t, strings.Fields(line)...)
+			return errors.Join(err, matchesAll(out, pattern))
+		})
+	}
+	cutPower := func() { // while the frozen store holds the work up
+		t.Helper()
+		for _, h := range c.agents {
+			if err := errors.Join(h.PowerOff(), h.Boot(t.Context())); err != nil {
+				t.Fatal(err)
+			}
+		}
+		store.sh(t, "systemctl kill -s CONT weed")
+	}
+	dcos("package install " + ledgerPackage(t, 2, 35<<20) + " --yes")
+	dcos("marathon app add " + c.file(t, `{"id": "/files", "instances": 2, "cpus": 0.1, "mem": 32, "taskKillGracePeriodSeconds": 1,
+		"cmd": "cd Data; test -f f || { head -c 99999 /dev/urandom >f; chown 7:8 f; chmod 600 f; sync; }; echo $(stat -c %u:%g:%a f) $(md5sum f); sleep 3600",
+		"container": {"docker": {"image": "busybox:1"}, "volumes": [{"containerPath": "Data", "mode": "RW", "persistent": {"size": 8}}]}}`))
+	dcos("secret set /wrong --file " + c.file(t, "AWS_ACCESS_KEY_ID=id\nAWS_SECRET_ACCESS_KEY=wrong"))
+	to := " --endpoint " + store.endpoint + " --keep 1 --to s3://"
+	for flags, want := range map[string]string{"backups --secret /wrong": "refuses the access key", "other --secret /backup-key": "no bucket other"} {
+		if _, err := c.dcos(t, strings.Fields("backup set ledger"+to+flags)...); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", flags, err, want)
+		}
+	}
+	to += "backups/site=a --secret /backup-key"
+	dcos("backup set files" + to)
+	dcos("backup set ledger" + to)
+	for _, h := range c.agents {
+		if _, _, err := h.Run(t.Context(), "sync"); err != nil { // the package does not
+			t.Fatal(err)
+		}
+	}
+
+	c.mustDcos(t, "backup", "set", "ledger", "--schedule", "* * * * *")
+	await("service plan status ledger save-backup", `\[save\].*STARTING`)
+	store.sh(t, "systemctl kill -s STOP weed")
+	dcos("backup set ledger --schedule never --no-wait")
+	dcos("backup restore files --as files2 --no-wait")
+	c.running(t, time.Minute, "/files2", 2)
+	await("marathon pod list", "files2/restore")
+	await("backup list ledger --json", `"running"`)
+	cutPower()
+	await("backup list ledger --json", `"idle"`)
+	t.Log(dcos("backup list ledger --json"))
+	dcos("backup restore ledger --as copy")
+	for _, pod := range []string{"/node-0", "/node-1"} {
+		if got, want := dcos("task exec copy"+pod+" md5sum /data/db/rows"), dcos("task exec ledger"+pod+" md5sum /data/db/rows"); got != want {
+			t.Errorf("%s has %s, want %s", pod, got, want)
+		}
+	}
+	await("marathon app list", "/files2")
+	sums := map[string]int{}
+	for _, k := range append(c.running(t, time.Minute, "/files", 2), c.running(t, time.Minute, "/files2", 2)...) {
+		await("task log "+k.ID, "^7:8:600 ")
+		sums[dcos("task log "+k.ID)]++
+	}
+	for sum, n := range sums {
+		if n != 2 {
+			t.Errorf("%d instances have %s, want the old one and its copy", n, sum)
+		}
+	}
+	dcos("backup now ledger")
+	key := c.file(t, `{"AccessKeyId": "id", "SecretAccessKey": "open/sesame+"}`)
+	await("backup check s3://backups --endpoint "+store.endpoint+" --key-file "+key, `\AFOLDER.*\n.* volumes .* good\n.* ledger .* good\n\z`)
+}

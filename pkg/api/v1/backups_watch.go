@@ -1,0 +1,67 @@
+package v1
+
+import (
+	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/state"
+)
+
+const kindBackup = "backup"
+
+// backupAttention returns a row for each backup that has failed or was missed, and for each restore
+// of volumes that fails. That of a service shows as a failed plan or a crashing instance.
+func backupAttention(v state.View) (out []client.Attention) {
+	add := func(id dcos.AppID, title, problem string, at dcos.Time, act, command string) {
+		out = append(out, client.Attention{
+			Severity: "warn", Kind: kindBackup, Of: "service", Count: 1, IDs: []string{string(id)}, Since: at.String(),
+			Title: title, LastError: lastLine(problem), Act: act, Command: command + " " + string(id),
+		})
+	}
+	for b := range v.AllSeries() {
+		if b.Problem != "" && !b.Stopped && v.HasOrigin(b) {
+			add(b.Of, "The backups of "+string(b.Of)+" have a problem", b.Problem, b.ProblemAt, "Make a backup once the cause is fixed.", "dcos backup now")
+		}
+	}
+	for r := range v.VolumeRestores() {
+		if r.Problem != "" {
+			add(r.App.ID, "The restore of "+string(r.App.ID)+" fails", r.Problem, r.ProblemAt, "It is tried again. Fix the cause, or give it up by removing its pod.", "dcos why")
+		}
+	}
+	return out
+}
+
+// whyBackups returns sentences on the backups of a service or app, and on its restore.
+func (s *server) whyBackups(v state.View, id dcos.AppID) (out []string) {
+	if b := v.ActiveSeries(id); b != nil {
+		if b.Problem != "" {
+			out = append(out, b.Problem)
+		}
+		if why := s.seriesRow(v, b).Why; why != "" {
+			out = append(out, "a backup is due and waits: "+why)
+		}
+	}
+	for r := range restoreRows(v) {
+		if r.ID != string(id) {
+			continue
+		}
+		if out = append(out, "it is being restored from backup "+r.Name+" in "+r.From); r.Problem != "" {
+			out = append(out, "the restore fails: "+r.Problem)
+		}
+	}
+	return out
+}
+
+func backupMetrics(x *exposition, v state.View, now dcos.Time) {
+	for b := range v.AllSeries() {
+		if b.Stopped || !v.HasOrigin(b) {
+			continue
+		}
+		who, n := labels("service", string(b.Of)), len(b.Backups)
+		x.flag("dcos_backup_failing", "Whether the last backup has failed or was missed.", b.Problem != "", who)
+		x.add("dcos_backups", "Verified backups that are kept.", float64(n), who)
+		if n > 0 {
+			x.add("dcos_backup_age_seconds", "Time since the newest backup was verified.", now.Sub(b.Backups[n-1].At).Seconds(), who)
+			x.add("dcos_backup_bytes", "Size of the newest backup in its target.", float64(b.Backups[n-1].Bytes), who)
+		}
+	}
+}

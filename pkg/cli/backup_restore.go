@@ -1,0 +1,161 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/dcos-go/dcos/pkg/backup"
+	"github.com/dcos-go/dcos/pkg/client"
+)
+
+func backupRestore(e *Env) *cobra.Command {
+	c := &cobra.Command{
+		Use: "restore (ID | --from FOLDER) [NAME]", Short: "Restore a backup into a new service or app", Args: rangeArgs(1, 2), ValidArgsFunction: complete(e, backedUpNames),
+		Long: "Restore a backup, by default the newest, into a new service or app that is defined like the old one. Nothing\n" +
+			"that exists is changed. For a backup of another cluster, give its folder, its name, and --package or --app.",
+		Example: "  dcos backup restore /db --as /db2\n  dcos backup restore /db --as /db2 --at 2026-01-31T14:30:00Z\n" +
+			"  dcos backup restore --from /mnt/nfs/backups/db-5e1f0c62a4 20260131T030000Z --as /db --app db.json",
+	}
+	var r client.RestoreRequest
+	storeFlags(e, c, &r.From)
+	c.Flags().StringVar(&r.As, "as", "", "the `id` of the new service or app")
+	c.Flags().StringVar(&r.At, "at", "", "the `time` to go back to, if the package keeps logs")
+	c.Flags().StringVar(&r.From.URL, "from", "", "the `folder` of backups that this cluster does not list")
+	c.Flags().StringVar(&r.From.Secret, "secret", "", "the `path` of the secret with the access key for S3")
+	c.Flags().StringVar(&r.Package, "package", "", "the package of the service, with --from")
+	c.Flags().StringVar(&r.PackageVersion, "package-version", "", "the version of the package")
+	options := c.Flags().String("options", "", "a JSON `file` with options that differ from the old service's")
+	app := c.Flags().String("app", "", "a JSON `file` with the definition of the app or pod")
+	dry, asJSON, w := dryRunFlag(c), jsonFlag(c), backupWaitFlags(c)
+	c.RunE = withClient(e, func(ctx context.Context, api *client.Client, args []string) (err error) {
+		if r.From.URL == "" {
+			r.Of, args = appName(args[0]), args[1:]
+		}
+		if r.Name = strings.Join(args, ""); r.As == "" || len(args) > 1 {
+			return usagef("expected either an ID or --from, and the new id in --as")
+		}
+		if *options != "" {
+			r.Options, err = readDocument(e, []string{*options})
+		}
+		if *app != "" && err == nil {
+			r.App, err = readDocument(e, []string{*app})
+		}
+		switch {
+		case err != nil:
+			return err
+		case *dry:
+			return dryRun(e, api, func(api *client.Client) error { _, err := api.StartRestore(ctx, r); return err })
+		}
+		return restoreBackup(ctx, e, api, r, w, *asJSON)
+	})
+	return c
+}
+
+func restoreBackup(ctx context.Context, e *Env, api *client.Client, r client.RestoreRequest, w *backupWait, asJSON bool) error {
+	begun, err := api.StartRestore(ctx, r)
+	if err != nil {
+		return err
+	}
+	id := begun.ID
+	fmt.Fprintln(e.Err, printable(fmt.Sprintf("Restoring backup %s in %s as %s", begun.Name, begun.From, id)))
+	err = w.until(ctx, e, id, func(ctx context.Context) (string, error) { return restoreProgress(ctx, api, id) })
+	switch {
+	case err != nil:
+		return err
+	case asJSON:
+		return printJSON(e, begun)
+	case !w.not:
+		fmt.Fprintf(e.Out, "Restored %s. It has no backups of its own until you run `dcos backup set`.\n", id)
+	}
+	return nil
+}
+
+// restoreProgress returns "" once a restore has succeeded.
+func restoreProgress(ctx context.Context, api *client.Client, id string) (string, error) {
+	found, err := client.All(ctx, api.Restores, client.Query{Filter: "id=" + id})
+	if err != nil {
+		return "", err
+	}
+	s, err := api.Service(ctx, id)
+	switch {
+	case len(found) == 0 && isNotFound(err):
+		return "", notFound(id+" was removed meanwhile", "dcos events")
+	case len(found) == 0:
+		return "", err
+	case found[0].Problem == "":
+		return id + " is being restored" + inParentheses(s.Why), nil
+	}
+	next := "remove the cause, and it goes on; or give up: dcos marathon pod remove " + id
+	if s.Kind == kindService {
+		next = fmt.Sprintf("dcos package uninstall %s --app-id %s, then restore again", s.Package, id)
+	}
+	return "", explanation{what: "the restore of " + id + " fails", why: found[0].Problem, next: next, err: errors.New("failed")}
+}
+
+// checkedBackup is a row of `dcos backup check`.
+type checkedBackup struct {
+	Folder  string `json:"folder"`
+	Name    string `json:"name"`
+	Kind    string `json:"kind,omitempty"`
+	Bytes   int64  `json:"bytes"`
+	State   string `json:"state"` // good, complete (not read), partial or bad
+	Problem string `json:"problem,omitempty"`
+}
+
+func backupCheck(e *Env) *cobra.Command {
+	c := &cobra.Command{
+		Use: "check TARGET [NAME]", Short: "Find the backups in a target and verify them, without a cluster", Args: rangeArgs(1, 2),
+		Example: "  dcos backup check /mnt/nfs/backups\n  dcos backup check s3://backups/shop --region eu-central-1 --key-file key.env --quick",
+	}
+	var store client.BackupPlace
+	storeFlags(e, c, &store)
+	key := c.Flags().String("key-file", "", "a `file` with the access key for S3")
+	quick, asJSON := c.Flags().Bool("quick", false, "only list them, without reading their data"), jsonFlag(c)
+	c.RunE = func(c *cobra.Command, args []string) error {
+		if strings.HasPrefix(args[0], "s3://") && *key == "" {
+			return usagef("S3 needs --key-file")
+		}
+		place := backup.Place{URL: args[0], Endpoint: store.Endpoint, Region: store.Region, CA: store.CA, KeyFile: *key}
+		found, err := backup.Find(c.Context(), place)
+		found = slices.DeleteFunc(found, func(f backup.Found) bool { return len(args) > 1 && f.Name != args[1] })
+		if err != nil || len(found) == 0 {
+			return cmp.Or(err, notFound("no such backups are in "+args[0], "check the folder and the name"))
+		}
+		var rows []checkedBackup
+		t := newTable("FOLDER", "NAME", "KIND", "SIZE", "STATE")
+		for _, f := range found {
+			row := checkedBackup{Folder: f.URL, Name: f.Name, State: "partial"}
+			if place.URL = f.URL; f.Complete {
+				if bad := row.check(c.Context(), place, *quick); bad != nil {
+					row.State, row.Problem, err = "bad", bad.Error(), bad
+				}
+			}
+			rows = append(rows, row)
+			t.add(row.Folder, row.Name, row.Kind, mebibytes(row.Bytes), row.State)
+		}
+		return cmp.Or(printRows(e, *asJSON, rows, t, ""), err)
+	}
+	return c
+}
+
+func (b *checkedBackup) check(ctx context.Context, place backup.Place, quick bool) error {
+	s, err := backup.Open(place)
+	if err != nil {
+		return err
+	}
+	r, err := s.Restore(ctx, b.Name)
+	if err != nil {
+		return err
+	}
+	if b.Kind, b.Bytes, b.State = r.Kind, r.Bytes(), "complete"; quick {
+		return nil
+	}
+	b.State = "good"
+	return r.Verify(ctx)
+}
