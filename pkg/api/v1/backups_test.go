@@ -175,7 +175,7 @@ func TestBackupsRefuseBadInputAndMissingGrants(t *testing.T) {
 		restore + `{"of":"db","as":"x","app":{"cmd":"c"}}`:         "persistent volumes",
 		restore + `{"from":{"url":"/srv/x"},"name":"..","as":"x"}`: "name of a backup",
 	} {
-		says(t, do(400, request), want)
+		says(t, do(422, request), want)
 	}
 	for _, request := range []string{set + `{"target":{"endpoint":"https://s3.test"}}`, restore + `{"of":"db","as":"x"}`} {
 		says(t, noKey(403, request), "secret /key")

@@ -48,7 +48,7 @@ func SetBackup(v state.View, id dcos.AppID, place *dcos.BackupPlace) (_ state.Co
 	cfg.Backup = place
 	put, err := configure(v, id, cfg, nil, nil)
 	put.By = "change the target of backups"
-	return put, b != nil && len(b.continuous) > 0, err
+	return put, def.KeepsLogs(), err
 }
 
 // keepBackup copies into a new configuration what options cannot say.
@@ -60,13 +60,18 @@ func keepBackup(v state.View, id dcos.AppID, cfg *dcos.ServiceConfig) {
 	}
 }
 
+// KeepsLogs reports whether the service can be restored to a point in time.
+func (d *Definition) KeepsLogs() bool {
+	return d.spec.backup != nil && len(d.spec.backup.continuous) > 0
+}
+
 // checkRestore returns an error if the package cannot do the restore of its configuration.
 func (d *Definition) checkRestore() error {
 	switch from, b := d.Config.Restore, d.spec.backup; {
 	case from == nil:
 	case b == nil:
 		return errNoBackups(d.Config)
-	case from.At != 0 && len(b.continuous) == 0:
+	case from.At != 0 && !d.KeepsLogs():
 		return fmt.Errorf("%w: the package %s cannot be restored to a point in time: name a backup instead", dcos.ErrInvalid, d.Config.Package)
 	}
 	return nil
