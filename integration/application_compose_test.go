@@ -46,7 +46,7 @@ func TestApplicationComposeFileRunsUnchangedAcrossHosts(t *testing.T) {
 
 	// Another project has a redis of its own, and does not know the names of the first.
 	other := filepath.Join(t.TempDir(), "compose.yaml")
-	if err := os.WriteFile(other, []byte("name: blog\nservices:\n  redis: {image: 'redis:7.0', command: --protected-mode no}\n"), 0o600); err != nil {
+	if err := os.WriteFile(other, []byte("name: blog\nservices:\n  redis: {image: 'redis:7.2', command: --protected-mode no}\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	c.mustDcos(t, "apply", other)

@@ -135,7 +135,7 @@ func inventory(t *testing.T, h *hosts.Host) hosts.Inventory {
 func bareCluster(t *testing.T, names ...string) *cluster {
 	t.Helper()
 	c := &cluster{net: hosts.NewNet(t), nodes: map[string]*hosts.Host{}, joinArgs: map[string][]string{}}
-	c.registry = images.Serve(t, c.net.OutsideIP()+":0", "redis:7.0", "busybox:1")
+	c.registry = images.Serve(t, c.net.OutsideIP()+":0", "redis:7.2", "busybox:1")
 	c.agents = c.more(t, names...)
 	c.masters = c.agents[:1]
 	t.Cleanup(func() {

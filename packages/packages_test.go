@@ -29,7 +29,7 @@ func TestEveryBundledPackageRendersToAValidApp(t *testing.T) {
 		t.Fatalf("%d packages, want at least hello-world, memcached, nginx, postgresql and redis", len(found))
 	}
 	for _, p := range found {
-		if p.Service != "" {
+		if p.IsService(nil) {
 			continue // see services_test.go
 		}
 		if !strings.HasPrefix(p.PostInstall, "To see its address: dcos task list") {

@@ -92,7 +92,7 @@ var catalog = []recipe{
 		config:   v1.Config{Cmd: []string{"sh"}, Env: []string{path}},
 	},
 	{
-		tags:     []string{"redis:7", "redis:7.0", "redis:latest"},
+		tags:     []string{"redis:7", "redis:7.0", "redis:7.2", "redis:latest"},
 		packages: []string{"redis-server", "redis-tools", "busybox-static", "util-linux"},
 		programs: []string{
 			"usr/bin/redis-server", "usr/bin/redis-cli", "usr/bin/redis-benchmark", "usr/bin/redis-check-rdb",

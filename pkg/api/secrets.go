@@ -3,6 +3,7 @@ package api
 import (
 	"fmt"
 	"net/http"
+	"strings"
 
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -30,6 +31,9 @@ func mayNameSecrets(r *http.Request, cfg *dcos.ServiceConfig) error {
 	}
 	for option, id := range cfg.NamedSecrets() {
 		if err := auth.AllowSecret(PrincipalOf(r.Context()), id, auth.ActionExec); err != nil {
+			if strings.HasPrefix(option, dcos.OwnPrefix) {
+				return fmt.Errorf("%s uses the secret %s: %w", cfg.Service, id, err)
+			}
 			return fmt.Errorf("the option %s uses the secret %s: %w", option, id, err)
 		}
 	}

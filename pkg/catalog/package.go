@@ -50,6 +50,9 @@ type Package struct {
 	// Service is the service.yaml of software in several pods. Such a package has no
 	// template of an app.
 	Service string `json:"service,omitempty"`
+	// ServiceIf lets a package have both after all. It is installed as a service if the user
+	// sets one of these options to true, and otherwise as an app.
+	ServiceIf []string `json:"serviceIf,omitempty"`
 	// Command is what old packages installed on the user's machine. It is never
 	// run; the field exists so that their documents can be read.
 	Command json.RawMessage `json:"command,omitempty"`
@@ -108,7 +111,7 @@ func (p *Package) checkFields() error {
 	default:
 		return fmt.Errorf("%w: package %s %s: packagingVersion %q, expected 2.0, 3.0, 4.0 or 5.0", dcos.ErrInvalid, p.Name, p.Version, p.PackagingVersion)
 	}
-	if p.Service != "" && p.Marathon != nil {
+	if p.Service != "" && p.Marathon != nil && len(p.ServiceIf) == 0 {
 		return fmt.Errorf("%w: package %s %s has both a service.yaml and a marathon.json.mustache, expected one of them", dcos.ErrInvalid, p.Name, p.Version)
 	}
 	return nil

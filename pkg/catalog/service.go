@@ -41,6 +41,26 @@ func (p *Package) Options(options []byte) (merged []byte, secrets map[string]str
 	return merged, secrets, err
 }
 
+// IsService reports whether a user's options, a JSON object, install the package as a service.
+func (p *Package) IsService(options []byte) bool {
+	if p.Service == "" || p.Marathon == nil {
+		return p.Service != ""
+	}
+	var all any
+	_ = json.Unmarshal(options, &all) // mistakes are reported with those against the schema
+	for _, path := range p.ServiceIf {
+		at := all
+		for name := range strings.SplitSeq(path, ".") {
+			object, _ := at.(map[string]any)
+			at = object[name]
+		}
+		if on, _ := at.(bool); on {
+			return true
+		}
+	}
+	return false
+}
+
 // isSecret reports whether a property of a schema is a secret option.
 func isSecret(property map[string]any) bool {
 	media, _ := property["media"].(map[string]any)

@@ -94,6 +94,8 @@ func shownFile(parts []dcos.FilePart) string {
 			b.WriteString("<rack of the instance>")
 		case p.Fact == dcos.FactRacks:
 			b.WriteString("<number of racks>")
+		case p.Fact == dcos.FactKey, p.Fact == dcos.FactCertificate, p.Fact == dcos.FactAuthority:
+			b.WriteString("<" + p.Fact + ">\n")
 		case p.Fact != "":
 			b.WriteString("<" + p.Fact + " of the machine>")
 		case p.Secret != nil:

@@ -115,15 +115,23 @@ func serviceEndpoints(e *Env) *cobra.Command {
 	}
 	asJSON := jsonFlag(c)
 	names := c.Flags().Bool("dns", false, "print names instead of addresses; only tasks of the cluster can resolve them")
+	passwords := c.Flags().Bool("passwords", false, "fill in the passwords of a file for clients; needs a grant on /secret-values")
 	c.RunE = withService(e, func(ctx context.Context, api *client.Client, id string, args []string) error {
 		if len(args) > 0 {
-			one, err := api.ServiceEndpoint(ctx, id, args[0])
+			get := api.ServiceEndpoint
+			if *passwords {
+				get = api.ServiceClientFile
+			}
+			one, err := get(ctx, id, args[0])
 			switch {
 			case err != nil:
 				return err
 			case *asJSON:
 				return printJSON(e, one)
 			case one.File != "":
+				if strings.Contains(one.File, "<secret /") {
+					fmt.Fprintln(e.Err, "This file names secrets in place of passwords: --passwords fills them in.")
+				}
 				_, err := io.WriteString(e.Out, one.File)
 				return err
 			case len(one.Address) == 0:
@@ -134,6 +142,9 @@ func serviceEndpoints(e *Env) *cobra.Command {
 			}
 			fmt.Fprintln(e.Out, printable(strings.Join(one.Address, ",")))
 			return nil
+		}
+		if *passwords {
+			return usagef("--passwords needs the name of a file: `dcos service endpoints %s` lists them", id)
 		}
 		all, err := api.ServiceEndpoints(ctx, id)
 		if err != nil || *asJSON {

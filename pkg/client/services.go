@@ -107,6 +107,13 @@ func (c *Client) ServiceEndpoint(ctx context.Context, id, endpoint string) (Serv
 	return out, c.service(ctx, http.MethodGet, id, "endpoints/"+url.PathEscape(endpoint), nil, nil, &out)
 }
 
+// ServiceClientFile returns a service's file for clients. Unlike ServiceEndpoint it fills in
+// the passwords, which needs a grant on /secret-values for each.
+func (c *Client) ServiceClientFile(ctx context.Context, id, file string) (ServiceEndpoint, error) {
+	var out ServiceEndpoint
+	return out, c.do(ctx, call{method: http.MethodGet, path: "/dcos/v1/client-files/" + url.PathEscape(file) + strings.TrimPrefix(appPath(id), "/apps")}, &out)
+}
+
 // ServiceConfiguration returns the wanted configuration of a service.
 func (c *Client) ServiceConfiguration(ctx context.Context, id string) (ServiceConfiguration, error) {
 	var out ServiceConfiguration

@@ -97,7 +97,7 @@ func (f *File) check(image bool) error {
 		return fmt.Errorf("%w: mode %o, expected at most 777", ErrInvalid, f.Mode)
 	}
 	for _, p := range f.Parts {
-		if p.Fact != "" && !slices.Contains([]string{FactIP, FactHostname, FactNode, FactZone, FactRegion, FactRack, FactRacks}, p.Fact) {
+		if p.Fact != "" && !slices.Contains([]string{FactIP, FactHostname, FactNode, FactZone, FactRegion, FactRack, FactRacks, FactKey, FactCertificate, FactAuthority}, p.Fact) {
 			return fmt.Errorf("%w: unknown fact %.64q of the machine", ErrInvalid, p.Fact)
 		}
 	}

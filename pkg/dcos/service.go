@@ -37,6 +37,8 @@ type Service struct {
 	// Racks are the zones of its instances, by their names. If the package asks for it,
 	// an instance keeps its first one wherever it is replaced.
 	Racks map[string]string `cbor:"13,keyasint,omitempty" since:"4"`
+	// Certificates is nil unless its tasks have certificates.
+	Certificates *ServiceCertificates `cbor:"460,keyasint,omitempty" since:"4"`
 }
 
 // ServiceConfig is one configuration of a service. It never changes. It is kept

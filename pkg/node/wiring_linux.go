@@ -23,7 +23,6 @@ import (
 	"github.com/dcos-go/dcos/pkg/config"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/dispatch"
-	"github.com/dcos-go/dcos/pkg/master/secret"
 	"github.com/dcos-go/dcos/pkg/peer/link"
 	"github.com/dcos-go/dcos/pkg/peer/membership"
 	"github.com/dcos-go/dcos/pkg/peer/table"
@@ -45,7 +44,7 @@ func (m *master) newDispatcher() *dispatch.Dispatcher {
 		},
 		Probe:      link.Probe,
 		OpenSecret: func(sealed []byte) ([]byte, error) { return m.files.secrets().OpenOption(sealed) },
-		Keys:       func() secret.Keys { return m.files.secrets() },
+		Keys:       func() dispatch.Keys { return m.files.secrets() },
 		OpenKey:    func(sealed []byte) ([]byte, error) { return m.files.secrets().Open(auth.ForCertificates, sealed) },
 		Used:       m.used,
 		Requests:   []func(dcos.NodeID, []table.Use){m.trend.served, m.sched.Served},
@@ -117,7 +116,7 @@ func (m *master) dialects(st api.State) []api.Dialect {
 		mara.Mount("/marathon"), // DC/OS's older path, which go-marathon takes when it has a token
 		cosmos.Routes(packages),
 		metronome.Routes(metronome.Config{State: st, Leader: leader, Log: m.log}),
-		sdk.Routes(sdk.Config{State: st, Log: m.log}),
+		sdk.Routes(sdk.Config{State: st, ClusterKeys: m.files.secrets, Log: m.log}),
 		v1.Routes(v1.Config{
 			State: st, Leader: leader, Term: func() dcos.Term { return m.raft.Stats().Term },
 			LowDisk: func(id dcos.MasterID) bool { return slices.Contains(m.raft.Stats().LowDisks, id) },

@@ -11,7 +11,6 @@ import (
 	"github.com/dcos-go/dcos/pkg/master/framework"
 	"github.com/dcos-go/dcos/pkg/master/roster"
 	"github.com/dcos-go/dcos/pkg/master/scheduler"
-	"github.com/dcos-go/dcos/pkg/master/secret"
 	"github.com/dcos-go/dcos/pkg/peer/wire"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -42,7 +41,7 @@ type leading struct {
 
 func newLeading() leading {
 	disp := dispatch.New()
-	disp.UseKeys(func() secret.Keys { return clearKeys{} })
+	disp.UseKeys(func() dispatch.Keys { return clearKeys{} })
 	return leading{disp: disp}
 }
 

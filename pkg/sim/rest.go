@@ -108,6 +108,9 @@ func (c *checker) unrest() string {
 	if why := c.secretFileUnrest(v); why != "" {
 		return why
 	}
+	if why := c.certificatesUnrest(v); why != "" {
+		return why
+	}
 	return c.machinesUnrest(v)
 }
 

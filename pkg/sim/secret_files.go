@@ -25,6 +25,11 @@ type clearKeys struct{ secret.Keys }
 // OpenSecret implements secret.Keys.
 func (clearKeys) OpenSecret(_ dcos.SecretID, sealed []byte) ([]byte, error) { return sealed, nil }
 
+// CertifyTask implements dispatch.Keys.
+func (clearKeys) CertifyTask(_ dcos.AppID, _ dcos.TaskID, c *dcos.ServiceCertificates, _ []string) (map[string]string, error) {
+	return map[string]string{dcos.FactCertificate: c.Until.String()}, nil
+}
+
 // withSecretFile gives the file to an app, or to the main container of a pod.
 func (w *world) withSecretFile(a *dcos.App) {
 	if !w.rules.secretFile {
@@ -106,6 +111,27 @@ func (c *checker) secretFileUnrest(v state.View) string {
 			}
 			if p != nil && !bytes.Equal(p.file, s.Current().Sealed) {
 				return fmt.Sprintf("agent %s: %s has %q, the secret is %q", m.addr(), k.ID, p.file, s.Current().Sealed)
+			}
+		}
+	}
+	return ""
+}
+
+// certificatesUnrest returns which instance of the service lacks its newest certificate, or "".
+func (c *checker) certificatesUnrest(v state.View) string {
+	s, ok := v.Service(ringID)
+	if !ok || s.Certificates == nil {
+		return ""
+	}
+	for _, m := range c.w.machines {
+		for k := range v.TasksOn(m.id) {
+			def, ok := v.AppVersion(k.App, k.Version)
+			if !ok || !def.Pod.HasFact(dcos.FactCertificate) {
+				continue
+			}
+			p := m.find(dcos.ContainerTaskID(k.ID, def.Pod.Containers[0].Name))
+			if p != nil && !bytes.HasSuffix(p.file, []byte(s.Certificates.Until.String())) {
+				return fmt.Sprintf("agent %s: %s has %q, its certificate lasts until %s", m.addr(), k.ID, p.file, s.Certificates.Until)
 			}
 		}
 	}

@@ -40,10 +40,11 @@ plans:
     phases: [{name: save, command: save, pod: node}, {name: again, pod: node}]
 `
 
-// laterRing is the next release. Its service is asked before an instance is stopped.
-var laterRing = "level: 4" + strings.NewReplacer(
-	"    commands:\n", "    may-stop: safe\n    settled: settle\n    commands:\n      safe: {run: [safe], timeout: 20s}\n      settle: {run: [settle], retries: 5}\n",
-	"word {{ .options.word }}", "word {{ .options.word }} in {{ fact `rack` }}",
+// laterRing is the next release. Its service is asked before an instance is stopped. Each
+// update changes the lifetime of its certificates, which renews them.
+var laterRing = "level: 4\nsecurity: {enabled: true, lifetime: '{{ add 100 .options.word }}h', changeable: true}" + strings.NewReplacer(
+	"    commands:\n", "    may-stop: safe\n    settled: settle\n    renewed: settle\n    commands:\n      safe: {run: [safe], timeout: 20s}\n      settle: {run: [settle], retries: 5}\n",
+	"word {{ .options.word }}", "word {{ .options.word }} in {{ fact `rack` }} until {{ tls `cert` }}",
 ).Replace(ring)
 
 const ringID = dcos.AppID("/ring")
@@ -144,7 +145,7 @@ func (u *serviceUser) config(v state.View) dcos.ServiceConfig {
 	if g.one(2) {
 		u.word++
 	}
-	options := fmt.Appendf(nil, `{"count":%d,"word":"w%d"}`, 1+g.below(u.most), u.word)
+	options := fmt.Appendf(nil, `{"count":%d,"word":"%d"}`, 1+g.below(u.most), u.word)
 	c := dcos.ServiceConfig{Service: ringID, Package: "ring", Version: "1", Spec: ring, Options: options}
 	if !g.one(3) && !service.TooNew(v, laterRing) {
 		c.Version, c.Spec = "1-1", laterRing

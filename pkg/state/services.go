@@ -124,6 +124,9 @@ func (x *txn) putService(c PutService) error {
 				return fmt.Errorf("option %s: %w", option, err)
 			}
 		}
+		if err := x.addOwnSecrets(&add); err != nil {
+			return err
+		}
 		add.CreatedAt = x.t.time
 		serviceConfigRows.put(x, &add)
 	}
@@ -138,6 +141,19 @@ func (x *txn) putService(c PutService) error {
 	s.Revision++
 	x.stampPlans(&s)
 	serviceRows.put(x, &s)
+	return nil
+}
+
+// addOwnSecrets creates the secrets that a service provides, unless they exist.
+func (x *txn) addOwnSecrets(c *dcos.ServiceConfig) error {
+	for id, sealed := range c.OwnSecrets() {
+		if _, exists := (View{x.t}).Secret(id); exists {
+			continue
+		}
+		if err := x.setSecret(SetSecret{ID: id, Sealed: sealed, Generated: id != dcos.OwnSecret(c.Service, dcos.OwnAuthority)}); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 

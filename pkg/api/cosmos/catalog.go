@@ -68,7 +68,7 @@ func (s *server) render(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if p.Service != "" {
+	if p.IsService(r.options()) {
 		return s.renderService(r, p)
 	}
 	doc, err := renderApp(r, p)

@@ -101,10 +101,13 @@ func (d *definer) define() (state.Definition, error) {
 	}
 	dropNulls(chosen)
 	p.QuoteTexts(chosen)
+	isService := p.IsService(d.want.Options) || p.Service != "" && d.stored.Service != nil
 	switch {
-	case d.stored.Package != nil && (p.Service != "") != (d.stored.Service != nil):
+	case isService && d.stored.App != nil && p.Marathon != nil:
+		return state.Definition{}, errOtherForm(p, d.want.ID)
+	case d.stored.Package != nil && isService != (d.stored.Service != nil):
 		return state.Definition{}, fmt.Errorf("%w: %s %s and the version that %s has are not both single apps or both services: take another id", dcos.ErrInvalid, p.Name, p.Version, d.want.ID)
-	case p.Service != "":
+	case isService:
 		return d.service(p, chosen)
 	}
 	return d.app(p, chosen)
@@ -208,9 +211,7 @@ func (d *definer) settings(p *catalog.Package, chosen map[string]any) (settings,
 			return settings{}, err
 		}
 		set, err := d.newSettings(d.view, p, user, string(d.want.ID))
-		if set.small != "" {
-			api.Warn(d.request.w, set.small)
-		}
+		api.Warn(d.request.w, set.notes()...)
 		return set, err
 	}
 	doc, err := service.SmallOptions(p.Service)

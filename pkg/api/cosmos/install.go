@@ -29,7 +29,7 @@ func (s *server) install(r *request) (any, error) {
 	if err := mayRunAnything(r); err != nil {
 		return nil, err
 	}
-	if p.Service != "" {
+	if p.IsService(r.options()) {
 		return s.installService(r, p)
 	}
 	doc, err := renderApp(r, p)

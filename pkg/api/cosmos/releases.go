@@ -26,6 +26,12 @@ func (s *server) release(r *request) (*catalog.Package, error) {
 	return newest, nil // its installation says what it needs
 }
 
+// errOtherForm returns the error for options that would turn an installed app into a service.
+func errOtherForm(p *catalog.Package, id dcos.AppID) error {
+	return fmt.Errorf("%w: %s runs as a single app, and %s can only be set at the installation: install %s again under another id, and move the clients there",
+		dcos.ErrInvalid, id, strings.Join(p.ServiceIf, " and "), p.Name)
+}
+
 // dropNulls removes the options whose value is null, which returns them to their
 // defaults.
 func dropNulls(options map[string]any) {

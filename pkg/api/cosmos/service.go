@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/dcos-go/dcos/pkg/api"
@@ -51,18 +52,14 @@ func (s *server) installService(r *request, p *catalog.Package) (any, error) {
 			return nil, err
 		}
 		out := client.DryRun{DryRun: true, Would: []string{fmt.Sprintf("install package %s %s as service %s", p.Name, p.Version, id)}}
-		if set.small != "" {
-			out.Would = append(out.Would, set.small)
-		}
+		out.Would = slices.Concat(out.Would, set.notes(), newSecrets(s.State.Feed.View(), &set.config))
 		addServices(&out, &forecast)
 		return out, nil
 	}
 	if _, err := s.State.Decide(r.http, decide); err != nil {
 		return nil, err
 	}
-	if set.small != "" {
-		api.Warn(r.w, set.small)
-	}
+	api.Warn(r.w, set.notes()...)
 	return client.PackageInstalled{PackageName: p.Name, PackageVersion: p.Version, AppID: string(id), PostInstallNotes: p.PostInstall}, nil
 }
 

@@ -24,6 +24,7 @@ type settings struct {
 	config dcos.ServiceConfig
 	user   []byte // what the user has chosen, without secrets
 	small  string // a note if the smallest form was chosen, or ""
+	open   string // a note if the service is not locked, or ""
 }
 
 // newSettings returns the settings for a new service. On a cluster with a single
@@ -57,7 +58,9 @@ func (s *server) newSettings(v state.View, p *catalog.Package, user []byte, appI
 	if err := json.Unmarshal(set.config.Options, &named); err != nil {
 		return set, fmt.Errorf("%w: options: %w", dcos.ErrInvalid, err)
 	}
-	set.config.Service, err = dcos.ParseAppID(cmp.Or(appID, named.Service.Name, p.Name))
+	if set.config.Service, err = dcos.ParseAppID(cmp.Or(appID, named.Service.Name, p.Name)); err == nil {
+		err = s.secure(v, &set, nil)
+	}
 	return set, err
 }
 
@@ -118,7 +121,10 @@ func (s *server) settingsOf(v state.View, p *catalog.Package, chosen map[string]
 		}
 		out.config.Secrets[path] = sealed
 	}
-	out.user, err = json.Marshal(chosen)
+	if out.user, err = json.Marshal(chosen); err == nil && before != nil {
+		out.config.Service = before.Service
+		err = s.secure(v, &out, before.Secrets)
+	}
 	return out, err
 }
 

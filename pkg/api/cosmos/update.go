@@ -89,6 +89,7 @@ type update struct {
 	change   state.Command
 	forecast scheduler.Forecast // for a service or a dry run
 	resolved []byte
+	secrets  []string // see newSecrets
 }
 
 // updatePackage changes the options or the version of an installed package.
@@ -134,7 +135,7 @@ func (u *update) describe() client.DryRun {
 	if u.to.Version != u.row.Version {
 		would = fmt.Sprintf("change %s from %s %s to %s", u.row.App, u.row.Name, u.row.Version, u.to.Version)
 	}
-	out := client.DryRun{DryRun: true, Would: []string{would}}
+	out := client.DryRun{DryRun: true, Would: append([]string{would}, u.secrets...)}
 	addServices(&out, &u.forecast)
 	api.AddOutcomes(&out, u.forecast.Apps)
 	return out
@@ -198,6 +199,7 @@ func (s *server) planService(v state.View, u *update, chosen map[string]any) err
 	if err != nil {
 		return err
 	}
+	u.secrets = newSecrets(v, &set.config)
 	u.change, u.resolved = withPackage(v, change, s.packageRow(u.to, row.ID, set.user)), set.config.Options
 	return nil
 }
@@ -209,6 +211,9 @@ func (s *server) planApp(v state.View, r *request, u *update, chosen map[string]
 	user, err := json.Marshal(chosen)
 	if err != nil {
 		return err
+	}
+	if u.to.IsService(user) {
+		return errOtherForm(u.to, u.row.App)
 	}
 	row, ok := v.App(u.row.App)
 	if !ok {

@@ -47,7 +47,7 @@ func (s *server) endpoints(r *request) error {
 // clientFile answers with a file for clients: as it is, or within a document if the
 // caller wants only JSON.
 func (s *server) clientFile(r *request, row *dcos.Service, def *service.Definition, name string) error {
-	text, err := def.ClientFile(row, name)
+	text, err := def.FilledClientFile(row, name, func(id dcos.AppID) (string, error) { return s.ClusterKeys().ServiceAuthority(id) }, nil)
 	if err != nil {
 		return err
 	}
@@ -93,17 +93,9 @@ func (s *server) endpoint(r *request) error {
 			continue
 		}
 		out.Address = append(out.Address, net.JoinHostPort(in.IP, port))
-		out.DNS = append(out.DNS, in.Name+"."+domainOf(r.id)+":"+port)
+		out.DNS = append(out.DNS, in.Name+"."+r.id.Domain()+":"+port)
 	}
 	return r.answer(http.StatusOK, out)
-}
-
-// domainOf returns the DNS name of a service: cassandra.prod.dcos for
-// /prod/cassandra.
-func domainOf(id dcos.AppID) string {
-	parts := strings.Split(strings.Trim(string(id), "/"), "/")
-	slices.Reverse(parts)
-	return strings.Join(parts, ".") + ".dcos"
 }
 
 func (s *server) configurations(r *request) error {

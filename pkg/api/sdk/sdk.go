@@ -22,6 +22,8 @@ import (
 type Config struct {
 	State api.State
 	Log   *slog.Logger
+	// ClusterKeys give the certificates of the services' CAs.
+	ClusterKeys func() *auth.ClusterKeys
 }
 
 type server struct{ Config }

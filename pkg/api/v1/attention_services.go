@@ -90,7 +90,7 @@ func serviceAttention(v state.View, known *census, now dcos.Time) []client.Atten
 	for i, c := range cs.order {
 		out[i] = c.row(known)
 	}
-	return worstFirst(slices.Concat(out, jobAttention(v, now), groupAttention(v, now)))
+	return worstFirst(slices.Concat(out, expiryAttention(v, now), jobAttention(v, now), groupAttention(v, now)))
 }
 
 // addCrash adds an app whose instances fail again and again. Processes that end by

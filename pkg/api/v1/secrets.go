@@ -297,6 +297,12 @@ func (s *server) secretMetrics(x *exposition, v state.View) {
 		x.add("dcos_secrets", "Secrets by status.", float64(count[status]), labels("status", status))
 	}
 	x.add("dcos_secret_stale_tasks", "Tasks that need a restart to get the current value, counted for each secret.", float64(stale), "")
+	for one := range v.Services() {
+		if c := one.Certificates; c != nil {
+			x.add("dcos_service_certificate_expiry_seconds", "Unix time at which the oldest certificate expires that an instance may use.",
+				float64(c.InUseUntil.Std().Unix()), labels("service", string(one.ID)))
+		}
+	}
 }
 
 const kindNoSecret = "secret-missing"

@@ -152,6 +152,9 @@ func whyService(v state.View, id dcos.AppID, now dcos.Time) (client.Why, error) 
 		}
 	}
 	out.Details = append(append(out.Details, st.Growth...), scheduler.PoolsForQueued(v, id, now)...)
+	if s, ok := v.Service(id); ok {
+		out.Details = append(out.Details, service.Expiry(s, now)...)
+	}
 	out.Summary, out.Suggest = summaryOf(&st), append(out.Suggest, advice...)
 	return out, nil
 }

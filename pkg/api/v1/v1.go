@@ -158,6 +158,10 @@ func Routes(c Config) api.Dialect {
 	write(http.MethodPost, "tasks/{id}/kill", "/apps", s.killTask, shows[client.Task]("End a task, which its app then replaces"))
 	read("services", "/apps", s.services, lists[client.Service]("List the apps, pods and services"))
 	read("services/{id...}", "/apps", s.service, views[client.Service]("Show an app, pod or service"))
+	add(api.Route{
+		Method: http.MethodGet, Pattern: "/dcos/v1/client-files/{file}/{id...}", Access: api.Permitted, Need: need("/apps", auth.ActionRead), AnsweredBy: api.LeaderOnly,
+		Doc: shows[client.ServiceEndpoint]("Show a service's file for clients with its passwords, which need grants on /secret-values"),
+	}, s.clientFile)
 	read("deployments", "/apps", s.deployments, lists[client.DeploymentInfo]("List the deployments in progress"))
 	write(http.MethodPost, "deployments/{id}/promote", "/apps", s.promote, does("Let the canaries of a deployment replace the old version", nil))
 	s.addRoutesAndEdges(add)

@@ -24,6 +24,7 @@ type exporter struct {
 	client.Export
 	sight   Sight
 	secrets map[dcos.SecretID]bool // those that the documents use
+	own     []dcos.SecretID        // those that their services provide
 }
 
 // Export returns documents for everything at or below a path. Applied to the same cluster they
@@ -102,6 +103,9 @@ func (e *exporter) addPackage(def state.Definition) {
 	}
 	e.add(manifest.Package, encoded(packageOf(def)))
 	if c := def.Service; c != nil {
+		for secret := range c.OwnSecrets() {
+			e.own = append(e.own, secret)
+		}
 		for _, option := range slices.Sorted(maps.Keys(c.Secrets)) {
 			if secret, _, named := dcos.SplitOption(c.Secrets[option]); named {
 				e.use(secret)
@@ -114,6 +118,9 @@ func (e *exporter) addPackage(def state.Definition) {
 
 // addSecrets adds the secrets that a new cluster can generate, and names the others.
 func (e *exporter) addSecrets(v state.View, below dcos.AppID) {
+	for _, id := range e.own {
+		delete(e.secrets, id)
+	}
 	for _, id := range slices.Sorted(maps.Keys(e.secrets)) {
 		if s, ok := v.Secret(id); ok && s.Current().Generated && e.sight.Secret(id) && state.Within(dcos.AppID(id), below) {
 			e.add(manifest.Secret, fmt.Appendf(nil, `{"id":%s,"generate":true}`, encoded(id)))

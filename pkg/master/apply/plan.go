@@ -68,6 +68,7 @@ type planner struct {
 	things  []*thing
 	byID    map[state.Target]*thing
 	secrets []state.Command
+	missing []missingSecret
 	// denied is the first error that is not about a document: a lack of permission, or of a master.
 	denied error
 }

@@ -72,6 +72,7 @@ func (p *planner) read() {
 		}
 		p.warn(at, how.Warnings...)
 	}
+	p.reportMissing()
 }
 
 // enforcing returns how documents are read: the role that one of them enforces applies to all
@@ -209,7 +210,7 @@ func (p *planner) check(t *thing) {
 	p.warn(t.at, warnings...)
 }
 
-// checkSecrets reports the secrets that a task needs and that neither exist nor are being made.
+// checkSecrets notes the secrets that a task needs and that neither exist nor are being made.
 func (p *planner) checkSecrets(at place, a *dcos.App) {
 	missing := p.view.MissingSecrets(a)
 	if len(missing) == 0 {
@@ -217,7 +218,30 @@ func (p *planner) checkSecrets(at place, a *dcos.App) {
 	}
 	for _, key := range slices.Sorted(maps.Keys(a.Secrets)) {
 		if id := a.Secrets[key].ID(); slices.Contains(missing, id) && p.byID[secretTarget(id)] == nil {
-			p.problem(at.field("/secrets/"+key), "%s", p.noSecret(id))
+			p.missing = append(p.missing, missingSecret{at.field("/secrets/" + key), id})
+		}
+	}
+}
+
+// missingSecret is a place that names a secret which does not exist yet.
+type missingSecret struct {
+	at place
+	id dcos.SecretID
+}
+
+// reportMissing reports the missing secrets that no service among the documents provides.
+func (p *planner) reportMissing() {
+	provided := map[dcos.SecretID]bool{}
+	for _, t := range p.things {
+		if c := t.def.Service; c != nil {
+			for id := range c.OwnSecrets() {
+				provided[id] = true
+			}
+		}
+	}
+	for _, m := range p.missing {
+		if !provided[m.id] {
+			p.problem(m.at, "%s", p.noSecret(m.id))
 		}
 	}
 }

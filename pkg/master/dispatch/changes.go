@@ -45,6 +45,10 @@ func (c *Core) onChanged(now time.Time, ev Changed) {
 			}
 		case state.TableSecrets:
 			c.touchHoldersOfFiles(tasks, touched)
+		case state.TableServices:
+			if renews(ch) {
+				c.touchHoldersOfFiles(tasks, touched)
+			}
 		case state.TableNodes:
 			touched[dcos.NodeID(ch.Key)] = true
 		case state.TableCluster: // its feature level decides what rows may say

@@ -23,7 +23,6 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/routing"
-	"github.com/dcos-go/dcos/pkg/master/secret"
 	"github.com/dcos-go/dcos/pkg/peer/table"
 	"github.com/dcos-go/dcos/pkg/peer/wire"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -109,7 +108,7 @@ type Core struct {
 	// openSecret decrypts the secrets in files of services.
 	openSecret func(sealed []byte) ([]byte, error)
 	// keys open the values of secrets; nil if there are none.
-	keys func() secret.Keys
+	keys func() Keys
 	// openKey decrypts the keys of certificates.
 	openKey func(sealed []byte) ([]byte, error)
 

@@ -11,7 +11,10 @@ func (c *Core) addFiles(l *dcos.Launch, app *dcos.App, node *dcos.Node) error {
 	if s, ok := c.view.Service(app.Owner()); ok {
 		racks = s.Racks
 	}
-	err := launch.Files(l, app, node, racks, c.openSecret)
+	identity, err := c.identity(l.Task, app, node)
+	if err == nil {
+		err = launch.Files(l, app, node, racks, identity, c.openSecret)
+	}
 	if err == nil {
 		err = launch.Secrets(l, app, func(ref dcos.SecretRef) ([]byte, error) { return c.secretValue(app.ID, ref) })
 	}

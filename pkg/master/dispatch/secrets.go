@@ -10,7 +10,7 @@ import (
 
 // UseKeys tells the core where to get the keys that open secrets. Without them, tasks with
 // secrets fail.
-func (c *Core) UseKeys(keys func() secret.Keys) { c.keys = keys }
+func (c *Core) UseKeys(keys func() Keys) { c.keys = keys }
 
 // secretValue returns the current value of a secret, as the tasks of an app get it.
 func (c *Core) secretValue(app dcos.AppID, ref dcos.SecretRef) ([]byte, error) {
@@ -24,14 +24,25 @@ func (c *Core) secretValue(app dcos.AppID, ref dcos.SecretRef) ([]byte, error) {
 }
 
 // filesChangedAt returns the last change of a secret that a task has as a file which
-// changes in place, or 0 if it has none.
+// changes in place, or 0 if it has none. A renewal of its certificate raises the result too.
 func (c *Core) filesChangedAt(id dcos.TaskID) dcos.Index {
 	t, ok := c.view.Task(id)
 	if !ok {
 		return 0
 	}
 	app, ok := c.view.AppVersion(t.App, t.Version)
-	if !ok || len(app.Secrets) == 0 {
+	if !ok {
+		return 0
+	}
+	at := c.secretFilesChangedAt(app)
+	if certs := c.certificatesOf(app); certs != nil && app.Pod.HasFact(dcos.FactCertificate) {
+		at += dcos.Index(certs.Issued)
+	}
+	return at
+}
+
+func (c *Core) secretFilesChangedAt(app *dcos.App) dcos.Index {
+	if len(app.Secrets) == 0 {
 		return 0
 	}
 	var last dcos.Index

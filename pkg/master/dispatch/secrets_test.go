@@ -7,13 +7,12 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/secret"
 	"github.com/dcos-go/dcos/pkg/peer/wire"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
 // clearKeys open a value to itself.
-type clearKeys struct{ secret.Keys }
+type clearKeys struct{ Keys }
 
 func (clearKeys) OpenSecret(_ dcos.SecretID, sealed []byte) ([]byte, error) { return sealed, nil }
 
@@ -21,7 +20,7 @@ func (clearKeys) OpenSecret(_ dcos.SecretID, sealed []byte) ([]byte, error) { re
 func secretRig(t *testing.T, ref dcos.SecretRef, value string) *rig {
 	t.Helper()
 	r := newRig(t)
-	r.core.UseKeys(func() secret.Keys { return clearKeys{} })
+	r.core.UseKeys(func() Keys { return clearKeys{} })
 	r.set(ref.ID(), value)
 	r.set("/other", "x")
 	row, _ := r.store.View().App("/a")

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/secret"
 	"github.com/dcos-go/dcos/pkg/peer/table"
 	"github.com/dcos-go/dcos/pkg/peer/wire"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -44,7 +43,7 @@ type Config struct {
 	// OpenSecret decrypts a secret of a service.
 	OpenSecret func(sealed []byte) ([]byte, error)
 	// Keys returns the keys that open secrets; see Core.UseKeys.
-	Keys func() secret.Keys
+	Keys func() Keys
 	// OpenKey decrypts the key of a certificate; nil means that edges get none.
 	OpenKey func(sealed []byte) ([]byte, error)
 	// Requests are each told what an edge has served since its last report, every few

@@ -32,6 +32,8 @@ func Needs(a *dcos.App) dcos.Feature {
 		return dcos.Feature{Since: 4, Words: "run commands for dcos run"}
 	case len(a.Secrets) > 0 && len(a.SecretUses()) > 0:
 		return dcos.Feature{Since: 4, Words: "give secrets to tasks"}
+	case a.Pod.HasFact(dcos.FactKey) || a.Pod.HasFact(dcos.FactCertificate):
+		return dcos.Feature{Since: 4, Words: "give certificates to tasks"}
 	case len(a.Files) > 0:
 		return dcos.Feature{Since: 4, Words: "write the files of apps"}
 	case a.Network == dcos.NetworkOverlay:

@@ -3,6 +3,7 @@ package launch
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,14 +13,16 @@ import (
 )
 
 // Files adds the files of an app, or of a pod's containers, to its launch, with the facts
-// filled in. racks are those of its service. open decrypts the secrets.
-func Files(l *dcos.Launch, a *dcos.App, n *dcos.Node, racks map[string]string, open func(sealed []byte) ([]byte, error)) error {
+// filled in. racks are those of its service, and identity the facts of its certificate.
+// open decrypts the secrets.
+func Files(l *dcos.Launch, a *dcos.App, n *dcos.Node, racks, identity map[string]string, open func(sealed []byte) ([]byte, error)) error {
 	if len(l.Containers) == 0 && len(a.Files) == 0 {
 		return nil
 	}
 	known := facts(n)
 	if a.Member != nil {
 		addRacks(known, a.Member, racks)
+		maps.Copy(known, identity)
 	}
 	for i := range l.Containers {
 		c := &a.Pod.Containers[i]
@@ -33,7 +36,7 @@ func Files(l *dcos.Launch, a *dcos.App, n *dcos.Node, racks map[string]string, o
 func addFiles(l *dcos.Launch, files []dcos.File, facts map[string]string, open func([]byte) ([]byte, error)) error {
 	for i := range files {
 		f := &files[i]
-		text, err := fileText(f, facts, open)
+		text, err := FileText(f, facts, open)
 		if err != nil {
 			return fmt.Errorf("file %s: %w", f.Path, err)
 		}
@@ -41,8 +44,19 @@ func addFiles(l *dcos.Launch, files []dcos.File, facts map[string]string, open f
 			Path: f.Path, Mode: cmp.Or(f.Mode, dcos.DefaultFileMode), Text: text,
 			Plain: !slices.ContainsFunc(f.Parts, func(p dcos.FilePart) bool { return len(p.Secret) > 0 }),
 		})
+		protectIdentity(&l.Files[len(l.Files)-1], f)
 	}
 	return nil
+}
+
+// protectIdentity keeps a key off the disk and from other users, and lets renewals replace a certificate.
+func protectIdentity(to *dcos.LaunchFile, f *dcos.File) {
+	if f.HasFact(dcos.FactKey) {
+		to.Plain, to.Mode = false, 0o400
+	}
+	if f.HasFact(dcos.FactCertificate) {
+		to.Plain, to.InPlace = false, true
+	}
 }
 
 // addRacks adds the facts about the racks of an instance and its peers. One that has no
@@ -58,7 +72,8 @@ func addRacks(known map[string]string, m *dcos.Member, racks map[string]string) 
 	known[dcos.FactRack], known[dcos.FactRacks] = own, strconv.Itoa(len(all))
 }
 
-func fileText(f *dcos.File, facts map[string]string, open func([]byte) ([]byte, error)) ([]byte, error) {
+// FileText returns the text of a file with its facts and secrets.
+func FileText(f *dcos.File, facts map[string]string, open func([]byte) ([]byte, error)) ([]byte, error) {
 	var text []byte
 	for _, p := range f.Parts {
 		value, what := facts[p.Fact], "the fact "+p.Fact

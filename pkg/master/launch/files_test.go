@@ -32,7 +32,7 @@ func TestFilesHaveFactsOfTheNodeAndOpenedSecrets(t *testing.T) {
 	pod, task, node := member()
 	l := New(pod, task, node)
 	open := func(sealed []byte) ([]byte, error) { return append([]byte("opened "), sealed...), nil }
-	if err := Files(&l, pod, node, nil, open); err != nil {
+	if err := Files(&l, pod, node, nil, nil, open); err != nil {
 		t.Fatal(err)
 	}
 	want := []dcos.LaunchFile{
@@ -51,7 +51,7 @@ func TestAFileWhoseSecretCannotBeOpenedIsNamed(t *testing.T) {
 	t.Parallel()
 	pod, task, node := member()
 	l := New(pod, task, node)
-	err := Files(&l, pod, node, nil, func([]byte) ([]byte, error) { return nil, dcos.ErrInvalid })
+	err := Files(&l, pod, node, nil, nil, func([]byte) ([]byte, error) { return nil, dcos.ErrInvalid })
 	if !errors.Is(err, dcos.ErrInvalid) || !strings.Contains(err.Error(), "/etc/key") {
 		t.Errorf("error %v", err)
 	}
@@ -103,7 +103,7 @@ func TestFactsAndSecretsAreEscapedAndAnInstanceKeepsItsRack(t *testing.T) {
 		`c of 3\ it'\''s\\`:         {"node-1": "a", "node-2": "b"},
 	} {
 		l := New(pod, task, node)
-		if err := Files(&l, pod, node, racks, func(b []byte) ([]byte, error) { return b, nil }); err != nil {
+		if err := Files(&l, pod, node, racks, nil, func(b []byte) ([]byte, error) { return b, nil }); err != nil {
 			t.Fatal(err)
 		}
 		if got := string(l.Containers[0].Launch.Files[0].Text); got != want {
@@ -116,7 +116,7 @@ func TestTheTaskOfARunGetsItsFiles(t *testing.T) {
 	t.Parallel()
 	var l dcos.Launch
 	a := &dcos.App{Run: &dcos.RunOf{}, Files: []dcos.File{{Path: "conf"}}}
-	if err := Files(&l, a, &dcos.Node{}, nil, nil); err != nil || len(l.Files) != 1 {
+	if err := Files(&l, a, &dcos.Node{}, nil, nil, nil); err != nil || len(l.Files) != 1 {
 		t.Errorf("files %+v, %v", l.Files, err)
 	}
 }

@@ -3,6 +3,7 @@ package secret
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -77,6 +78,11 @@ func (s *Survey) user(u state.SecretUser, id dcos.SecretID, row *dcos.Secret) cl
 	}
 	if u.App == nil {
 		out.As, out.OnChange = []string{"option " + u.Option}, Restart
+		if name, own := strings.CutPrefix(u.Option, dcos.OwnPrefix); own && name == dcos.OwnAuthority {
+			out.As = []string{"certificate of its CA"}
+		} else if own {
+			out.As = []string{"login " + name}
+		}
 		return out
 	}
 	for _, use := range u.App.SecretUses() {

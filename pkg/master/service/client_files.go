@@ -3,8 +3,11 @@ package service
 import (
 	"fmt"
 	"regexp"
+	"slices"
+	"strings"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/launch"
 )
 
 // clientFile matches the names of files for clients. They have a dot, so that they are
@@ -18,25 +21,64 @@ func checkClientFile(name string) string {
 	return ""
 }
 
+// authorityFile is the file for clients that every service with certificates has.
+const authorityFile = "ca.crt"
+
+func (d *Definition) clientFiles() []pair {
+	all := d.spec.clientFiles
+	if !d.certified() || slices.ContainsFunc(all, func(f pair) bool { return f.key == authorityFile }) {
+		return all
+	}
+	return append(slices.Clip(all), pair{authorityFile, text{source: markBegin + "fact:" + dcos.FactAuthority + markEnd}})
+}
+
+func (d *Definition) clientParts(s *dcos.Service, t text) ([]dcos.FilePart, error) {
+	r := d.renderer(map[string]any{"ports": d.portNumbers(s)})
+	r.forClients = true
+	parts := r.parts(t, r.text(t))
+	return parts, r.err()
+}
+
 // ClientFiles returns the names of the files that clients of the service need, in the
-// order of the package.
+// order of the package. Those that the options leave blank are not among them.
 func (d *Definition) ClientFiles() []string {
-	out := make([]string, len(d.spec.clientFiles))
-	for i := range out {
-		out[i] = d.spec.clientFiles[i].key
+	out := []string{}
+	for _, f := range d.clientFiles() {
+		parts, err := d.clientParts(&dcos.Service{}, f.value)
+		if err != nil || slices.ContainsFunc(parts, func(p dcos.FilePart) bool { return p.Text == "" || strings.TrimSpace(p.Text) != "" }) {
+			out = append(out, f.key)
+		}
 	}
 	return out
 }
 
-// ClientFile renders a file for clients. It contains no secrets. The error is a
-// *SpecError, or wraps dcos.ErrNotFound.
+// ClientFile renders a file for clients without keys: it has neither passwords nor the CA.
+// The error is a *SpecError, or wraps dcos.ErrNotFound.
 func (d *Definition) ClientFile(s *dcos.Service, name string) (string, error) {
-	for _, f := range d.spec.clientFiles {
-		if f.key == name {
-			r := d.renderer(map[string]any{"ports": d.portNumbers(s)})
-			out := r.text(f.value)
-			return out, r.err()
+	return d.FilledClientFile(s, name, func(dcos.AppID) (string, error) { return "", nil }, nil)
+}
+
+// FilledClientFile is ClientFile with the certificate that authority returns, and the passwords
+// that open decrypts. If open is nil, the file names their secrets instead.
+func (d *Definition) FilledClientFile(s *dcos.Service, name string, authority func(dcos.AppID) (string, error), open func(sealed []byte) ([]byte, error)) (string, error) {
+	all := d.clientFiles()
+	at := slices.IndexFunc(all, func(f pair) bool { return f.key == name })
+	if at < 0 {
+		return "", fmt.Errorf("%w: service %s has no file %.80q for clients", dcos.ErrNotFound, s.ID, name)
+	}
+	parts, err := d.clientParts(s, all[at].value)
+	file, facts := dcos.File{Parts: parts}, map[string]string{}
+	if err == nil && file.HasFact(dcos.FactAuthority) {
+		facts[dcos.FactAuthority], err = authority(s.ID)
+	}
+	if err != nil {
+		return "", err
+	}
+	for i, p := range parts {
+		if id, _, _ := dcos.SplitOption(p.Secret); p.Secret != nil && open == nil {
+			parts[i] = dcos.FilePart{Text: "<secret " + string(id) + ">"}
 		}
 	}
-	return "", fmt.Errorf("%w: service %s has no file %.80q for clients", dcos.ErrNotFound, s.ID, name)
+	out, err := launch.FileText(&file, facts, open)
+	return string(out), err
 }

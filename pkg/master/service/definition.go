@@ -43,6 +43,7 @@ type Definition struct {
 	asked map[string]uint32
 	// keepsRacks is set if a replaced instance must keep the rack of its predecessor.
 	keepsRacks bool
+	security   security
 	checking   *checking // nil except in the copy that a check renders
 }
 
@@ -66,6 +67,8 @@ type PodType struct {
 	// MayStop runs on a working instance before it is stopped, and succeeds if the
 	// service can do without it.
 	Settled, MayStop string
+	// Renewed runs on each instance when its certificate was renewed; PlanRestart restarts it instead.
+	Renewed string
 	// KeepZone replaces an instance only in the zone of its rack.
 	KeepZone bool
 	// LiveFailures is the number of consecutive failures of the live check after
@@ -155,11 +158,13 @@ func Open(cfg *dcos.ServiceConfig) (*Definition, error) {
 		return nil, err
 	}
 	for path := range cfg.Secrets {
-		hide(options, path)
+		if !strings.HasPrefix(path, dcos.OwnPrefix) {
+			hide(options, path)
+		}
 	}
 	d := &Definition{Config: cfg, spec: s, asked: s.raise(options, cfg.Grown), ports: map[string]uint16{}, root: map[string]any{
 		"options": options,
-		"service": map[string]any{"id": string(cfg.Service), "name": serviceName(cfg.Service), "dns": dnsName(cfg.Service)},
+		"service": map[string]any{"id": string(cfg.Service), "name": serviceName(cfg.Service), "dns": cfg.Service.Domain()},
 	}}
 	r := d.renderer(nil)
 	d.ReplaceAfter = defaultReplaceAfter
@@ -171,13 +176,14 @@ func Open(cfg *dcos.ServiceConfig) (*Definition, error) {
 		d.Pods = append(d.Pods, PodType{
 			Name: p.name, Count: uint32(r.whole(p.count, 1, 0, maxCount)), Parallel: r.flag(p.parallel), Canary: uint32(r.whole(p.canary, 0, 0, maxCount)),
 			Joined: p.joined.value, Leave: p.leave.value, Gone: p.gone.value, LiveFailures: r.liveFailures(p.live),
-			Settled: p.settled.value, MayStop: p.mayStop.value, KeepZone: r.flag(p.keepZone),
+			Settled: p.settled.value, MayStop: p.mayStop.value, Renewed: p.renewed.value, KeepZone: r.flag(p.keepZone),
 		})
 		d.Pods[i].Grow = r.growRule(p, d.Pods[i].Count)
 		for _, port := range p.ports {
 			d.ports[p.name+"."+port.name] = uint16(r.whole(port.number, 0, 1, 65535))
 		}
 	}
+	d.security = r.security()
 	d.Driver = r.driver(s.driver)
 	d.decided = r.decide(false)
 	d.keepsRacks = slices.ContainsFunc(s.templates, func(t text) bool { return t.rack }) ||
@@ -269,13 +275,6 @@ func SmallOptions(spec string) ([]byte, error) {
 		return nil, err
 	}
 	return json.Marshal(s.small)
-}
-
-// dnsName returns the name below which the instances of a service are found.
-func dnsName(id dcos.AppID) string {
-	parts := strings.Split(strings.TrimPrefix(string(id), "/"), "/")
-	slices.Reverse(parts)
-	return strings.Join(append(parts, "dcos"), ".")
 }
 
 func serviceName(id dcos.AppID) string { return string(id[strings.LastIndexByte(string(id), '/')+1:]) }

@@ -98,6 +98,7 @@ func (e *engine) turn() {
 	e.noteRacks()
 	over := e.workOver()
 	if !over {
+		e.planRenewal()
 		e.planTarget()
 		e.planRecovery()
 		e.planSchedules()

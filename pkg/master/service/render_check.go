@@ -89,8 +89,8 @@ func (d *Definition) checkOptions() error {
 
 func (d *Definition) checkPods(s *dcos.Service) error {
 	r := d.renderer(nil)
-	for _, name := range d.ClientFiles() {
-		if _, err := d.ClientFile(s, name); r.take(err) != nil {
+	for _, f := range d.spec.clientFiles {
+		if _, err := d.clientParts(s, f.value); r.take(err) != nil {
 			return err
 		}
 		if r.spend(0) != nil {
@@ -168,7 +168,7 @@ func (d *Definition) uses(p *podSpec, command string) []map[string]string {
 	if command == p.gone.value {
 		out = append(out, map[string]string{"ip": someIP})
 	}
-	if command == p.settled.value || command == p.mayStop.value {
+	if command == p.settled.value || command == p.mayStop.value || command == p.renewed.value {
 		out = append(out, map[string]string{})
 	}
 	for _, plan := range d.Plans {

@@ -16,6 +16,8 @@ type spec struct {
 	small        map[string]any
 	values       map[string]string // name to kind
 	decided      []decidedSpec
+	security     securitySpec
+	logins       []text
 	refusals     []text
 	fixed        []word // paths of options that cannot change
 	pods         []podSpec
@@ -59,7 +61,7 @@ type podSpec struct {
 	ready, live *probeSpec
 	commands    []commandSpec
 	// These name commands. See hook for joined and leave.
-	joined, leave, gone, settled, mayStop word
+	joined, leave, gone, settled, mayStop, renewed word
 }
 
 // word is a name that is no template.

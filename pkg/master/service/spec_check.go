@@ -17,6 +17,7 @@ func (r *reader) check(s *spec) {
 			r.put(p)
 		}
 	}
+	r.checkSecurity(s)
 	for i := range s.pods {
 		r.checkPod(&s.pods[i])
 		r.checkHooks(s, &s.pods[i])

@@ -43,6 +43,8 @@ func parseSpec(doc string) (*spec, error) {
 				s.refusals = append(s.refusals, r.text(at(path, i), e))
 			}
 		}),
+		"security":      r.since4(r.securityTo(&s.security)),
+		"logins":        r.since4(r.textsTo(&s.logins)),
 		"job":           r.textTo(&s.driver),
 		"replace-after": r.textTo(&s.replaceAfter),
 		"small":         func(path string, n *yaml.Node) { s.small = r.options(path, n) },
@@ -127,6 +129,7 @@ func (r *reader) pod(name, path string, n *yaml.Node) podSpec {
 		"leave":     r.wordTo(&p.leave),
 		"gone":      r.wordTo(&p.gone),
 		"settled":   r.since4(r.wordTo(&p.settled)),
+		"renewed":   r.since4(r.wordTo(&p.renewed)),
 		"may-stop":  r.since4(r.wordTo(&p.mayStop)),
 		"priority":  r.since4(r.textTo(&p.priority)),
 		"keep-zone": r.since4(r.textTo(&p.keepZone)),

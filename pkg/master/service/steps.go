@@ -196,6 +196,8 @@ func (e *engine) completed(p *dcos.Plan) {
 	switch p.Name {
 	case PlanDeploy, PlanUpdate:
 		e.s.Deployed = p.Config
+	case PlanRenew:
+		e.renewed()
 	case PlanUninstall:
 		e.wakeAt(e.now)
 	}

@@ -20,6 +20,7 @@ type text struct {
 	nodes  int         // in the tree
 	newer  string      // something in it that needs level 4, "" if there is nothing
 	rack   bool        // whether it asks for the rack
+	tls    bool        // whether it asks for a key or a certificate
 }
 
 func (t text) given() bool { return t.line != 0 }
@@ -168,6 +169,7 @@ func (w *treeWalk) argument(n parse.Node) {
 			w.text.fields = append(w.text.fields, n.Ident[1:])
 		}
 	case *parse.IdentifierNode:
+		w.text.tls = w.text.tls || n.Ident == "tls"
 		switch {
 		case slices.Contains(functionNames, n.Ident), w.err != nil:
 		case slices.Contains(newerFunctions, n.Ident):

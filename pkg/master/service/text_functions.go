@@ -24,7 +24,7 @@ var functionNames = []string{
 }
 
 // newerFunctions need level 4.
-var newerFunctions = []string{"property", "propertyKey", "jvm", "awk", "cql", "cqlName", "line", "has", "list", "matches"}
+var newerFunctions = []string{"property", "propertyKey", "jvm", "awk", "cql", "cqlName", "line", "has", "list", "matches", "tls", "login"}
 
 // facts are those that a file can contain; newerFacts need level 4.
 var (
@@ -44,7 +44,7 @@ func (r *renderer) functions() template.FuncMap {
 		"_text": r.write, "_step": r.step, "_size": r.loopOver,
 		"has": r.has, "matches": r.matches, "list": r.list,
 		"host": r.host, "hosts": r.hosts, "addresses": r.addresses,
-		"secret": r.secret, "fact": r.fact, "index": index,
+		"secret": r.secret, "fact": r.fact, "tls": r.tls, "login": r.login, "index": index,
 		"quote": text(func(v any) (string, error) {
 			s, err := scalarText(v)
 			if err != nil {
@@ -326,7 +326,7 @@ func (r *renderer) host(pod string, n any) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("%s-%s.%s", pod, i, dnsName(r.def.Config.Service)), nil
+	return fmt.Sprintf("%s-%s.%s", pod, i, r.def.Config.Service.Domain()), nil
 }
 
 // hosts returns the names of the first instances of a type, or of all.

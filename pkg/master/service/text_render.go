@@ -42,6 +42,8 @@ type renderer struct {
 	quoted   string            // the last result of a function that quotes
 	values   map[string]string // of the service
 	counts   map[string]uint32 // instances by type of pod
+
+	forClients bool // it renders one of the client-files
 }
 
 func (d *Definition) renderer(data map[string]any) *renderer {
@@ -181,6 +183,11 @@ func (r *renderer) file(name string, t text) []dcos.FilePart {
 	r.inFile, r.fileName = true, name
 	rest := r.text(t)
 	r.inFile, r.fileName = false, ""
+	return r.parts(t, rest)
+}
+
+// parts splits the rendered text of a file at its marks.
+func (r *renderer) parts(t text, rest string) []dcos.FilePart {
 	if !utf8.ValidString(rest) || strings.ContainsRune(rest, 0) {
 		r.add(t.line, t.path, "must be text in UTF-8")
 		return nil
@@ -203,6 +210,8 @@ func (r *renderer) file(name string, t text) []dcos.FilePart {
 		switch {
 		case ended && kind == "fact":
 			parts = append(parts, dcos.FilePart{Fact: name, Escapes: escapes})
+		case ended && kind == "login":
+			parts = append(parts, dcos.FilePart{Secret: r.def.sealedLogin(name), Escapes: escapes})
 		case ended && kind == "secret":
 			sealed, _ := r.sealed(name)
 			parts = append(parts, dcos.FilePart{Secret: sealed, Escapes: escapes})

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -142,7 +143,7 @@ func configure(v state.View, id dcos.AppID, cfg dcos.ServiceConfig, values map[s
 	if before.Driver != "" || def.Driver != "" {
 		return none, errFinite(id)
 	}
-	if err := checkFixed(before, def); err != nil && s.Deployed != 0 {
+	if err := cmp.Or(checkFixed(before, def), checkLocking(before, def)); err != nil && s.Deployed != 0 {
 		return none, err
 	}
 	if s.Ports, err = choosePorts(v, id, def.WantedPorts(), before.WantedPorts(), s.Ports); err != nil {

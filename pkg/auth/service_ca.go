@@ -1,0 +1,111 @@
+package auth
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/pem"
+	"fmt"
+	"io"
+	"net/netip"
+	"slices"
+
+	"github.com/dcos-go/dcos/pkg/dcos"
+)
+
+// instanceSubject is the common name of every task of a service. Its CA tells the services apart.
+const instanceSubject = "dcos-instance"
+
+// derived returns a source of bytes that follow from the cluster's keys and a label.
+func (s *ClusterKeys) derived(format string, args ...any) (io.Reader, error) {
+	if s == nil {
+		return nil, fmt.Errorf("%w: this master does not have the cluster's keys yet: try again", dcos.ErrUnavailable)
+	}
+	b, err := s.derive(fmt.Sprintf(format, args...), 256)
+	return bytes.NewReader(b), err
+}
+
+// serviceCA returns the CA of a service. It is a root of its own, so nodes and other services
+// trust nothing that it signs. Every master derives the same one.
+func (s *ClusterKeys) serviceCA(service dcos.AppID) (*CA, error) {
+	random, err := s.derived("dcos service CA 1 %s", service)
+	if err != nil {
+		return nil, err
+	}
+	key, err := NewKey(random)
+	if err != nil {
+		return nil, err
+	}
+	serial, err := newSerial(random)
+	if err != nil {
+		return nil, err
+	}
+	id := sha256.Sum256(serial.Bytes())
+	tmpl := &x509.Certificate{
+		SerialNumber: serial, SubjectKeyId: id[:20],
+		Subject:   pkix.Name{CommonName: fmt.Sprintf("dcos service %.40s %x", service, id[:4])}, // at most 64 bytes
+		NotBefore: s.CA.cert.NotBefore, NotAfter: s.CA.cert.NotAfter,
+		KeyUsage: x509.KeyUsageCertSign, BasicConstraintsValid: true, IsCA: true, MaxPathLenZero: true,
+	}
+	cert, err := create(tmpl, tmpl, key.Public(), key)
+	return &CA{cert: cert, key: key}, err
+}
+
+// ServiceAuthority returns the certificate of a service's CA, in PEM.
+func (s *ClusterKeys) ServiceAuthority(service dcos.AppID) (string, error) {
+	ca, err := s.serviceCA(service)
+	if err != nil {
+		return "", err
+	}
+	return pemText("CERTIFICATE", ca.cert.Raw), nil
+}
+
+// CertifyTask returns dcos.FactKey, FactCertificate and FactAuthority for a task of a service.
+// The same arguments give the same texts, and a task keeps its key through all renewals, so
+// its files never disagree. hosts are its own names; those that no certificate can hold are left out.
+func (s *ClusterKeys) CertifyTask(service dcos.AppID, task dcos.TaskID, c *dcos.ServiceCertificates, hosts []string) (map[string]string, error) {
+	ca, err := s.serviceCA(service)
+	if err != nil {
+		return nil, err
+	}
+	random, err := s.derived("dcos task key 1 %s %s", service, task)
+	if err != nil {
+		return nil, err
+	}
+	key, err := NewKey(random)
+	if err != nil {
+		return nil, err
+	}
+	tmpl := &x509.Certificate{
+		Subject:   pkix.Name{CommonName: instanceSubject},
+		NotBefore: c.Issued.Std().Add(-clockSkew), NotAfter: c.Until.Std(),
+		KeyUsage: x509.KeyUsageDigitalSignature, BasicConstraintsValid: true,
+		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
+	}
+	for _, h := range slices.Concat(hosts, c.Names) {
+		if ip, err := netip.ParseAddr(h); err == nil {
+			tmpl.IPAddresses = append(tmpl.IPAddresses, ip.Unmap().AsSlice())
+		} else if validHost(h) {
+			tmpl.DNSNames = append(tmpl.DNSNames, h)
+		}
+	}
+	serial := sha256.Sum256(fmt.Append(nil, task, int64(c.Issued), hosts))
+	if tmpl.SerialNumber, err = newSerial(bytes.NewReader(serial[:])); err != nil {
+		return nil, err
+	}
+	cert, err := create(tmpl, ca.cert, key.Public(), ca.key)
+	if err != nil {
+		return nil, err
+	}
+	der, err := x509.MarshalPKCS8PrivateKey(key)
+	return map[string]string{
+		dcos.FactKey:         pemText("PRIVATE KEY", der),
+		dcos.FactCertificate: pemText("CERTIFICATE", cert.Raw),
+		dcos.FactAuthority:   pemText("CERTIFICATE", ca.cert.Raw),
+	}, err
+}
+
+func pemText(kind string, der []byte) string {
+	return string(pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}))
+}
