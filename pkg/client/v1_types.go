@@ -172,6 +172,8 @@ type (
 		Autoscale *Autoscale `json:"autoscale,omitempty"`
 		Priority  string     `json:"priority,omitempty"` // absent if it is normal
 		Booked    *Resources `json:"booked,omitempty"`   // what is reserved per instance, if that is less than Need
+		// Security is "locked" or "open" for a service whose package says so.
+		Security string `json:"security,omitempty"`
 	}
 	// ClusterStatus is a summary of the cluster.
 	ClusterStatus struct {

@@ -63,6 +63,7 @@ func podsRow(v state.View, s *dcos.Service, now dcos.Time) client.Service {
 		return out
 	}
 	out.State, out.Why, out.Package, out.PkgVersion, out.Instances = st.State, st.Why, st.Package, st.Version, st.Wanted
+	out.Security = st.Security
 	if st.State == "uninstalling" {
 		out.State = "deleting" // the word for all services
 	}

@@ -17,7 +17,7 @@ func withSecrets(t *testing.T, a *dcos.App) dcos.Launch {
 	t.Helper()
 	n := &dcos.Node{Hostname: "h1"}
 	l := New(a, &dcos.Task{ID: "a.instance-1._app.1", App: a.ID}, n)
-	err := errors.Join(Files(&l, a, n, nil, nil), Secrets(&l, a, func(r dcos.SecretRef) ([]byte, error) { return []byte(r.ID()), nil }))
+	err := errors.Join(Files(&l, a, n, nil, nil, nil), Secrets(&l, a, func(r dcos.SecretRef) ([]byte, error) { return []byte(r.ID()), nil }))
 	if f := Needs(a); err != nil || f.Since != 4 {
 		t.Fatalf("needs %+v: %v", f, err)
 	}

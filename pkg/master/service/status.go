@@ -15,6 +15,7 @@ type Status struct {
 	State            string // running, deploying, degraded, uninstalling; of a job also finished, failed
 	Why              string // what it lacks
 	Package, Version string
+	Security         string   // locked, open, or "" if its package does not say
 	Wanted           int      // number of instances
 	Finite           bool     // whether it ends with the process of one instance
 	Queued           bool     // whether it is a job that has to wait in the queue; Why says for what
@@ -85,6 +86,11 @@ func StatusOf(v state.View, id dcos.AppID, now dcos.Time) (Status, error) {
 	}
 	if def, err := e.defs.open(v, id, s.Target); err == nil {
 		out.Finite, out.Growth = def.Driver != "", growthOf(def)
+		if def.security.enabled {
+			out.Security = "locked"
+		} else if def.OpenWarning() != "" {
+			out.Security = "open"
+		}
 		for _, t := range def.Pods {
 			out.Wanted += int(t.Count)
 		}
