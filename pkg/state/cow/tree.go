@@ -4,46 +4,49 @@
 //
 // A copy never shows changes that are made to another one. Any number of
 // goroutines may read a map or a set while none writes it.
-//
-// The B-trees hold values of the type any, and only thin wrappers are typed. Go compiles
-// each instance of a generic type again in every package that can reach it, so a tree for
-// each type of row would add thousands of functions to each package that reads the state.
 package cow
 
 import "github.com/tidwall/btree"
 
-// tree is what both kinds of map are made of. The zero value is empty.
-type tree[K string | uint64] struct {
-	root   *btree.Map[K, any] // nil if empty
-	shared bool               // copies use the root too, so it must not be written
+// Go compiles each instance of a generic type again in every package that can reach it,
+// through fields or inlined calls. For the B-trees, that would be thousands of functions in
+// each package that reads the state, and most of a build's time. So they hold values of the
+// type any, and only this file names them, in functions that are not inlined.
+
+// tree is what maps and sets are made of.
+type tree struct {
+	root   any  // a B-tree; nil for an empty map
+	shared bool // copies use the root too, so it must not be written
 }
 
-func (t *tree[K]) copy() tree[K] {
+func (t *tree) copy() tree {
 	t.shared = true
 	return *t
 }
 
-func (t *tree[K]) read() *btree.Map[K, any] {
-	if t.root == nil {
-		return new(btree.Map[K, any])
+func readMap[K string | uint64](t *tree) *btree.Map[K, any] {
+	if root, ok := t.root.(*btree.Map[K, any]); ok {
+		return root
 	}
-	return t.root
+	return new(btree.Map[K, any])
 }
 
-func (t *tree[K]) write() *btree.Map[K, any] {
+func writeMap[K string | uint64](t *tree) *btree.Map[K, any] {
 	if t.root == nil || t.shared {
-		head := *t.read() // Copy modifies its receiver, which others may be reading
+		head := *readMap[K](t) // Copy modifies its receiver, which others may be reading
 		t.root, t.shared = head.Copy(), false
 	}
-	return t.root
+	return readMap[K](t)
 }
 
-// remove duplicates nothing for a key that is absent.
-func (t *tree[K]) remove(key K) (any, bool) {
-	if _, ok := t.read().Get(key); !ok {
-		return nil, false
+func readSet(t *tree) *btree.BTreeG[any] { return as[*btree.BTreeG[any]](t.root) }
+
+func writeSet(t *tree) *btree.BTreeG[any] {
+	if t.shared {
+		head := *readSet(t) // as in writeMap
+		t.root, t.shared = head.Copy(), false
 	}
-	return t.write().Delete(key)
+	return readSet(t)
 }
 
 // as returns a stored value with its type, and the zero value for nil.
@@ -53,3 +56,106 @@ func as[V any](stored any) V {
 }
 
 func found[V any](stored any, ok bool) (V, bool) { return as[V](stored), ok }
+
+// byText is the tree of a Map.
+type byText struct{ tree }
+
+//go:noinline
+func (t *byText) len() int { return readMap[string](&t.tree).Len() }
+
+//go:noinline
+func (t *byText) get(k string) (any, bool) { return readMap[string](&t.tree).Get(k) }
+
+//go:noinline
+func (t *byText) min() (string, any, bool) { return readMap[string](&t.tree).Min() }
+
+//go:noinline
+func (t *byText) max() (string, any, bool) { return readMap[string](&t.tree).Max() }
+
+//go:noinline
+func (t *byText) scan(yield func(string, any) bool) { readMap[string](&t.tree).Scan(yield) }
+
+//go:noinline
+func (t *byText) ascend(k string, yield func(string, any) bool) {
+	readMap[string](&t.tree).Ascend(k, yield)
+}
+
+//go:noinline
+func (t *byText) set(k string, v any) (any, bool) { return writeMap[string](&t.tree).Set(k, v) }
+
+//go:noinline
+func (t *byText) load(k string, v any) (any, bool) { return writeMap[string](&t.tree).Load(k, v) }
+
+//go:noinline
+func (t *byText) delete(k string) (any, bool) { return writeMap[string](&t.tree).Delete(k) }
+
+// byNumber is the tree of a Numbered.
+type byNumber struct{ tree }
+
+//go:noinline
+func (t *byNumber) len() int { return readMap[uint64](&t.tree).Len() }
+
+//go:noinline
+func (t *byNumber) get(k uint64) (any, bool) { return readMap[uint64](&t.tree).Get(k) }
+
+//go:noinline
+func (t *byNumber) min() (uint64, any, bool) { return readMap[uint64](&t.tree).Min() }
+
+//go:noinline
+func (t *byNumber) max() (uint64, any, bool) { return readMap[uint64](&t.tree).Max() }
+
+//go:noinline
+func (t *byNumber) scan(yield func(uint64, any) bool) { readMap[uint64](&t.tree).Scan(yield) }
+
+//go:noinline
+func (t *byNumber) ascend(k uint64, yield func(uint64, any) bool) {
+	readMap[uint64](&t.tree).Ascend(k, yield)
+}
+
+//go:noinline
+func (t *byNumber) set(k uint64, v any) (any, bool) { return writeMap[uint64](&t.tree).Set(k, v) }
+
+//go:noinline
+func (t *byNumber) load(k uint64, v any) (any, bool) { return writeMap[uint64](&t.tree).Load(k, v) }
+
+//go:noinline
+func (t *byNumber) delete(k uint64) (any, bool) { return writeMap[uint64](&t.tree).Delete(k) }
+
+// byOrder is the tree of a Set.
+type byOrder struct{ tree }
+
+//go:noinline
+func sortedBy(less func(a, b any) bool) byOrder {
+	// No locks: only one goroutine writes, and the others read copies.
+	return byOrder{tree{root: btree.NewBTreeGOptions(less, btree.Options{NoLocks: true})}}
+}
+
+//go:noinline
+func (t *byOrder) len() int { return readSet(&t.tree).Len() }
+
+//go:noinline
+func (t *byOrder) get(v any) (any, bool) { return readSet(&t.tree).Get(v) }
+
+//go:noinline
+func (t *byOrder) min() (any, bool) { return readSet(&t.tree).Min() }
+
+//go:noinline
+func (t *byOrder) max() (any, bool) { return readSet(&t.tree).Max() }
+
+//go:noinline
+func (t *byOrder) scan(yield func(any) bool) { readSet(&t.tree).Scan(yield) }
+
+//go:noinline
+func (t *byOrder) ascend(v any, yield func(any) bool) { readSet(&t.tree).Ascend(v, yield) }
+
+//go:noinline
+func (t *byOrder) descend(v any, yield func(any) bool) { readSet(&t.tree).Descend(v, yield) }
+
+//go:noinline
+func (t *byOrder) set(v any) (any, bool) { return writeSet(&t.tree).Set(v) }
+
+//go:noinline
+func (t *byOrder) load(v any) (any, bool) { return writeSet(&t.tree).Load(v) }
+
+//go:noinline
+func (t *byOrder) delete(v any) (any, bool) { return writeSet(&t.tree).Delete(v) }
