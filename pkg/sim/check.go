@@ -277,6 +277,8 @@ func (c *checker) changed(commit state.Commit, ch *state.Change) {
 	case state.TableReservations:
 		c.reservation(ch)
 		c.storeHomes(commit.View)
+	case state.TableBackups:
+		c.seriesRow(commit.View, ch)
 	case state.TableServices:
 		c.serviceRow(commit.View, ch)
 	case state.TableApps:

@@ -252,7 +252,7 @@ var events = []string{
 // serviceEvents are the names of what must happen to services.
 var serviceEvents = []string{
 	"installed", "configured", "uninstalled", "gone", "pod replaced", "pod restarted", "backup started", "restarted", "plan pause", "plan resume", "plan stop", "plan retry",
-	"plan force", "agrees to a stop",
+	"plan force", "agrees to a stop", "backup listed",
 	"step run", "step command", "step restart", "step replace", "step remove", "step overtaken",
 	"leader changes in deploy", "leader changes in update", "leader changes in replace", "leader changes in restart", "leader changes in backup",
 	"leader changes in uninstall",

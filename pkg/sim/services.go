@@ -44,6 +44,7 @@ plans:
 // update changes the lifetime of its certificates, which renews them.
 var laterRing = "level: 4\nsecurity: {enabled: true, lifetime: '{{ add 100 .options.word }}h', changeable: true}" + strings.NewReplacer(
 	"    commands:\n", "    may-stop: safe\n    settled: settle\n    renewed: settle\n    commands:\n      safe: {run: [safe], timeout: 20s}\n      settle: {run: [settle], retries: 5}\n",
+	"plans:\n", "backup: {save: [{command: save, parallel: true}], load: [{command: settle}]}\nplans:\n",
 	"word {{ .options.word }}", "word {{ .options.word }} in {{ fact `rack` }} until {{ tls `cert` }}",
 ).Replace(ring)
 
@@ -119,6 +120,9 @@ func (u *serviceUser) act() {
 		case n < 11:
 			c, err := service.RestartPod(v, ringID, pod)
 			return "pod restarted", c, err
+		case n < 15 && savesItself(v, s):
+			c, err := backUp(v)
+			return "backup asked for", c, err
 		case n < 15:
 			c, err := service.StartPlan(v, ringID, "backup", nil)
 			return "backup started", c, err
@@ -252,8 +256,7 @@ func (c *client) commandFate(argv []string) (after time.Duration, code int, ends
 // commandName returns the name of the command that a pod runs, "" if it is none.
 func commandName(app dcos.AppID) string {
 	_, name, _ := strings.Cut(string(app[strings.LastIndexByte(string(app), '/')+1:]), ".")
-	name, _, _ = strings.Cut(name, "-")
-	return name
+	return strings.TrimRight(name, "-0123456789")
 }
 
 // serviceFaults strike while a plan is under way.

@@ -1,0 +1,64 @@
+package sim
+
+import (
+	"slices"
+	"strconv"
+
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/backups"
+	"github.com/dcos-go/dcos/pkg/master/service"
+	"github.com/dcos-go/dcos/pkg/state"
+)
+
+// savesItself reports whether a service is to run the release that has the key backup.
+func savesItself(v state.View, s *dcos.Service) bool {
+	cfg, ok := v.ServiceConfig(s.ID, s.Target)
+	return ok && cfg.Spec == laterRing
+}
+
+// backUp returns the command that makes a backup of the service due, and turns backups on if
+// they are off.
+func backUp(v state.View) (state.Command, error) {
+	want := backups.Settings{Target: dcos.BackupPlace{URL: "/backups"}, Schedule: backups.Never, Keep: 1}
+	s, err := backups.Set(v, v.Time(), ringID, want, strconv.FormatUint(uint64(v.Index()), 10))
+	if err != nil {
+		return nil, err
+	}
+	s.Due = v.Time()
+	all := state.All{Commands: []state.Command{state.PutBackups{Series: s}}}
+	tell, _, err := service.SetBackup(v, ringID, new(s.Place()))
+	if tell != nil {
+		all.Commands = append(all.Commands, tell)
+	}
+	return all, err
+}
+
+// seriesRow checks that the last backup stays, and that a new one is listed only after all steps
+// that save and verify it.
+func (c *checker) seriesRow(v state.View, ch *state.Change) {
+	newest := func(row any) string {
+		if s, _ := row.(*dcos.BackupSeries); s != nil && len(s.Backups) > 0 {
+			return s.Backups[len(s.Backups)-1].Name
+		}
+		return ""
+	}
+	before, after := newest(ch.Old), newest(ch.New)
+	if after < before {
+		c.w.fail("backup %s is gone without a later one", before)
+	}
+	s, ok := v.Service(ringID)
+	if after == before || !ok {
+		return
+	}
+	c.w.count("service backup listed")
+	for _, p := range s.Plans {
+		if p.Name != service.PlanBackup {
+			continue
+		}
+		for _, ph := range p.Phases[:len(p.Phases)-1] { // the last one prunes
+			if slices.ContainsFunc(ph.Steps, func(st dcos.Step) bool { return st.State != dcos.StepComplete }) {
+				c.w.fail("backup %s is listed without its phase %s", after, ph.Name)
+			}
+		}
+	}
+}
