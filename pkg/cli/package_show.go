@@ -79,6 +79,9 @@ func shown(a *dcos.App) shownPod {
 		}
 		for _, f := range c.Files {
 			one.Files[f.Path] = shownFile(f.Parts)
+			if f.Binary {
+				one.Files[f.Path] = "<the agent's dcos>"
+			}
 		}
 		p.Containers = append(p.Containers, one)
 	}
@@ -94,6 +97,8 @@ func shownFile(parts []dcos.FilePart) string {
 			b.WriteString("<rack of the instance>")
 		case p.Fact == dcos.FactRacks:
 			b.WriteString("<number of racks>")
+		case p.Fact == dcos.FactKey, p.Fact == dcos.FactCertificate, p.Fact == dcos.FactAuthority:
+			b.WriteString("<" + p.Fact + ">\n")
 		case p.Fact != "":
 			b.WriteString("<" + p.Fact + " of the machine>")
 		case p.Secret != nil:

@@ -32,6 +32,8 @@ var objects = []object{
 	serviceConfigObject,
 	serviceObject,
 	packageObject,
+	backupObject,
+	restoreObject,
 	repositoryObject,
 	priceObject,
 	budgetObject,

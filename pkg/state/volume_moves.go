@@ -275,7 +275,7 @@ func (x *txn) switchHome(m *VolumeMove) error {
 		return fmt.Errorf("%w: the volumes in %s may still change", dcos.ErrConflict, m.Home)
 	}
 	next := *to
-	next.Role, next.Resources = from.Role, home.Need() // which may have shrunk, but not grown
+	next.Role, next.CreatedAt, next.Resources = from.Role, from.CreatedAt, home.Need() // which may have shrunk, but not grown
 	use, _ := x.t.reservationUse.Get(to.ID)
 	next.Resources.Disk += use.size
 	if err := x.t.checkTakeover(&home, next.Resources); err != nil {

@@ -271,7 +271,7 @@ func TestADrainedNodeSaysHowItsDrainIsEnded(t *testing.T) {
 	t.Parallel()
 	n := apitest.Node("n1")
 	n.Drain = &dcos.Drain{}
-	if got := drainWords(&n, 0); !strings.Contains(got, "dcos node drain n1 --undo") {
+	if got := drainWords(&n, 0, false); !strings.Contains(got, "dcos node drain n1 --undo") {
 		t.Errorf("got %q", got)
 	}
 }

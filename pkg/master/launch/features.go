@@ -27,6 +27,8 @@ var Disks = dcos.Feature{Since: 7, Words: "move volumes, or keep them on further
 func Needs(a *dcos.App) dcos.Feature {
 	volumes := a.VolumeMounts()
 	switch { // the newest first
+	case usesBinary(a):
+		return dcos.Feature{Since: 7, Words: "give its own program to tasks"}
 	case a.BestEffort():
 		return BestEffort
 	case a.Framework != nil:
@@ -35,6 +37,8 @@ func Needs(a *dcos.App) dcos.Feature {
 		return dcos.Feature{Since: 4, Words: "run commands for dcos run"}
 	case len(a.Secrets) > 0 && len(a.SecretUses()) > 0:
 		return dcos.Feature{Since: 4, Words: "give secrets to tasks"}
+	case a.Pod.HasFact(dcos.FactKey) || a.Pod.HasFact(dcos.FactCertificate):
+		return dcos.Feature{Since: 4, Words: "give certificates to tasks"}
 	case len(a.Files) > 0:
 		return dcos.Feature{Since: 4, Words: "write the files of apps"}
 	case a.Network == dcos.NetworkOverlay:

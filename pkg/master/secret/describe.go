@@ -3,6 +3,7 @@ package secret
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -71,12 +72,17 @@ func (s *Survey) Describe(id dcos.SecretID) client.Secret {
 // user describes one user of a secret. row is nil if the secret is missing.
 func (s *Survey) user(u state.SecretUser, id dcos.SecretID, row *dcos.Secret) client.SecretUser {
 	out := client.SecretUser{Kind: u.Kind, ID: u.ID, OnChange: Later}
-	if u.Kind == state.UserPool {
+	if u.Kind == state.UserPool || u.Kind == state.UserBackups {
 		out.As = []string{"login"}
 		return out
 	}
 	if u.App == nil {
 		out.As, out.OnChange = []string{"option " + u.Option}, Restart
+		if name, own := strings.CutPrefix(u.Option, dcos.OwnPrefix); own && name == dcos.OwnAuthority {
+			out.As = []string{"certificate of its CA"}
+		} else if own {
+			out.As = []string{"login " + name}
+		}
 		return out
 	}
 	for _, use := range u.App.SecretUses() {

@@ -17,10 +17,12 @@ func (r *reader) check(s *spec) {
 			r.put(p)
 		}
 	}
+	r.checkSecurity(s)
 	for i := range s.pods {
 		r.checkPod(&s.pods[i])
 		r.checkHooks(s, &s.pods[i])
 	}
+	r.checkBackup(s)
 	for i := range s.plans {
 		p := &s.plans[i]
 		if slices.Contains(ownPlans, p.name) {

@@ -43,6 +43,8 @@ func parseSpec(doc string) (*spec, error) {
 				s.refusals = append(s.refusals, r.text(at(path, i), e))
 			}
 		}),
+		"security":      r.since4(r.securityTo(&s.security)),
+		"logins":        r.since4(r.textsTo(&s.logins)),
 		"job":           r.textTo(&s.driver),
 		"replace-after": r.textTo(&s.replaceAfter),
 		"small":         func(path string, n *yaml.Node) { s.small = r.options(path, n) },
@@ -51,6 +53,7 @@ func parseSpec(doc string) (*spec, error) {
 				s.fixed = append(s.fixed, r.word(at(path, i), e))
 			}
 		},
+		"backup": r.since4(func(path string, n *yaml.Node) { s.backup = r.backup(path, n) }),
 		"values": func(path string, n *yaml.Node) {
 			r.each(path, n, func(key string, at, v *yaml.Node) {
 				if !variable.MatchString(key) {
@@ -75,7 +78,7 @@ func parseSpec(doc string) (*spec, error) {
 		r.add(root.Line, "pods", "must have at least one pod")
 	}
 	r.check(s)
-	s.templates = r.templates
+	s.templates, s.scripts = r.templates, r.scripts
 	return s, r.err()
 }
 
@@ -127,6 +130,7 @@ func (r *reader) pod(name, path string, n *yaml.Node) podSpec {
 		"leave":     r.wordTo(&p.leave),
 		"gone":      r.wordTo(&p.gone),
 		"settled":   r.since4(r.wordTo(&p.settled)),
+		"renewed":   r.since4(r.wordTo(&p.renewed)),
 		"may-stop":  r.since4(r.wordTo(&p.mayStop)),
 		"priority":  r.since4(r.textTo(&p.priority)),
 		"keep-zone": r.since4(r.textTo(&p.keepZone)),
@@ -196,6 +200,9 @@ func (r *reader) container(c *containerSpec) fields {
 		"env":     func(path string, n *yaml.Node) { c.env = r.pairs(path, n, checkVariable) },
 		"ulimits": func(path string, n *yaml.Node) { c.ulimits = r.pairs(path, n, checkUlimit) },
 		"files":   func(path string, n *yaml.Node) { c.files = r.pairs(path, n, checkFile) },
+		"scripts": r.since4(func(path string, n *yaml.Node) { c.scripts = r.scriptNames(path, n) }),
+
+		"dcos-binary": r.since4(r.flagTo(&c.binary)),
 	}
 }
 
@@ -338,19 +345,22 @@ func (r *reader) plan(name, path string, n *yaml.Node) planSpec {
 				p.params = append(p.params, one)
 			})
 		},
-		"phases": func(path string, n *yaml.Node) {
-			for i, e := range r.list(path, n) {
-				one := phaseSpec{line: e.Line}
-				r.object(at(path, i), e, fields{
-					"name": r.wordTo(&one.name), "command": r.wordTo(&one.command), "pod": r.wordTo(&one.pod),
-					"parallel": r.flagTo(&one.parallel), "first": r.flagTo(&one.first),
-				})
-				p.phases = append(p.phases, one)
-			}
-		},
+		"phases": func(path string, n *yaml.Node) { p.phases = r.phases(path, n) },
 	})
 	if len(p.phases) == 0 {
 		r.add(n.Line, path, "must have phases")
 	}
 	return p
+}
+
+func (r *reader) phases(path string, n *yaml.Node) (all []phaseSpec) {
+	for i, e := range r.list(path, n) {
+		one := phaseSpec{line: e.Line}
+		r.object(at(path, i), e, fields{
+			"name": r.wordTo(&one.name), "command": r.wordTo(&one.command), "pod": r.wordTo(&one.pod),
+			"parallel": r.flagTo(&one.parallel), "first": r.flagTo(&one.first),
+		})
+		all = append(all, one)
+	}
+	return all
 }
