@@ -76,7 +76,7 @@ func promHas(t *testing.T, address, query string) {
 
 func TestDataFiguresAndLabelledPortsReachPrometheus(t *testing.T) {
 	parallel(t)
-	c := newCluster(t, 1, 1)
+	c := newCluster(t, 1, 2)
 	c.offer(t, "prom/prometheus:v3.13.3")
 	dir := putPackage(t, t.TempDir(), "gauged", map[string]string{"service.yaml": gaugedPackage})
 	c.mustDcos(t, "package", "install", dir, "--yes")

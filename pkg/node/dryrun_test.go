@@ -74,6 +74,7 @@ var writes = []string{
 	`PUT /secrets/v1/secret/default/key {"value":"one"}`,
 	`PATCH /secrets/v1/secret/default/key {"value":"two"}`,
 	`DELETE /secrets/v1/secret/default/key`,
+	`PUT /dcos/v1/secrets/backup-key {"generate":true}`,
 	`POST /dcos/v1/tokens {"role":"agent"}`,
 	`DELETE /dcos/v1/tokens/TOKEN`,
 
@@ -111,9 +112,16 @@ var writes = []string{
 	`DELETE /v2/groups/g/h`,
 	`DELETE /v2/groups`,
 	`POST /v2/apps {"id":"/db","cmd":"serve","container":{"type":"MESOS","volumes":[{"containerPath":"d","mode":"RW","persistent":{"size":1}}]}}`,
+	`PUT /dcos/v1/backups/db {"target":{"url":"s3://backups","secret":"/backup-key"}}`,
+	`POST /dcos/v1/backups/db`,
+	`DELETE /dcos/v1/backups/db`,
 	`DELETE /v2/apps/db`,
+	`POST /dcos/v1/volumes/VOLUME/move {"to":"target"}`,
+	`DELETE /dcos/v1/volumes/VOLUME/move`,
 	`DELETE /dcos/v1/volumes/VOLUME`,
 
+	`POST /dcos/v1/restores {"of":"/db","as":"/restored"}`,
+	`DELETE /v2/apps/restored`,
 	`POST /dcos/v1/apply {"documents":[{"kind":"app","definition":{"id":"/applied","cmd":"serve","instances":0}}]}`,
 
 	`POST /service/metronome/v1/jobs {"id":"j","run":{"cmd":"work"}}`,
@@ -190,6 +198,9 @@ func TestNoDryRunChangesTheState(t *testing.T) {
 		method, path, body := words[0], words[1], words[2]
 		_, route := mux.Handler(httptest.NewRequest(method, path, http.NoBody))
 		tried[route] = true
+		if route == "POST /dcos/v1/volumes/{id}/move" {
+			c.Do(state.PutNode{Node: apitest.Node("target")})
+		}
 		var headers []string
 		switch path {
 		case "/mesos/api/v1":
@@ -306,6 +317,9 @@ func fillIn(line string, v state.View, repository string) string {
 		pairs = append(pairs, "DEPLOYMENT", string(d.ID))
 	}
 	for volume := range v.Volumes() {
+		if volume.Node == "target" {
+			continue
+		}
 		pairs = append(pairs, "VOLUME", url.PathEscape(string(volume.ID)))
 	}
 	return strings.NewReplacer(pairs...).Replace(line)

@@ -101,10 +101,13 @@ func (d *definer) define() (state.Definition, error) {
 	}
 	dropNulls(chosen)
 	p.QuoteTexts(chosen)
+	isService := p.IsService(d.want.Options) || p.Service != "" && d.stored.Service != nil
 	switch {
-	case d.stored.Package != nil && (p.Service != "") != (d.stored.Service != nil):
+	case isService && d.stored.App != nil && p.Marathon != nil:
+		return state.Definition{}, errOtherForm(p, d.want.ID)
+	case d.stored.Package != nil && isService != (d.stored.Service != nil):
 		return state.Definition{}, fmt.Errorf("%w: %s %s and the version that %s has are not both single apps or both services: take another id", dcos.ErrInvalid, p.Name, p.Version, d.want.ID)
-	case p.Service != "":
+	case isService:
 		return d.service(p, chosen)
 	}
 	return d.app(p, chosen)
@@ -115,7 +118,7 @@ func (d *definer) wanted() (*catalog.Package, error) {
 	row := d.stored.Package
 	switch {
 	case d.stored.Target().ID == "":
-		return d.requested(d.request)
+		return d.newRelease()
 	case row == nil:
 		return nil, fmt.Errorf("%w: %s exists and is no package: take another id, or remove it first", dcos.ErrConflict, d.want.ID)
 	case row.Name != d.want.Name:
@@ -171,6 +174,9 @@ func (d *definer) app(p *catalog.Package, chosen map[string]any) (def state.Defi
 }
 
 func (d *definer) service(p *catalog.Package, chosen map[string]any) (def state.Definition, err error) {
+	if err := d.addSecretOptions(p, chosen); err != nil {
+		return def, err
+	}
 	set, err := d.settings(p, chosen)
 	if err != nil {
 		return def, err
@@ -208,9 +214,7 @@ func (d *definer) settings(p *catalog.Package, chosen map[string]any) (settings,
 			return settings{}, err
 		}
 		set, err := d.newSettings(d.view, p, user, string(d.want.ID))
-		if set.small != "" {
-			api.Warn(d.request.w, set.small)
-		}
+		api.Warn(d.request.w, set.notes()...)
 		return set, err
 	}
 	doc, err := service.SmallOptions(p.Service)

@@ -16,10 +16,13 @@ type spec struct {
 	small        map[string]any
 	values       map[string]string // name to kind
 	decided      []decidedSpec
+	security     securitySpec
+	logins       []text
 	refusals     []text
 	fixed        []word // paths of options that cannot change
 	pods         []podSpec
 	plans        []planSpec
+	backup       *backupSpec // nil if it has none
 	clientFiles  []pair
 	templates    []text // all of them
 	scripts      []text // every mention of one
@@ -61,7 +64,7 @@ type podSpec struct {
 	figures     *figuresSpec // nil if it has none
 	commands    []commandSpec
 	// These name commands. See hook for joined and leave.
-	joined, leave, gone, settled, mayStop word
+	joined, leave, gone, settled, mayStop, renewed word
 }
 
 // word is a name that is no template.
@@ -71,9 +74,10 @@ type word struct {
 }
 
 type volumeSpec struct {
-	name       string
-	line       int
-	path, size text
+	name          string
+	line          int
+	path, size    text
+	kind, profile text // of its disk
 }
 
 type portSpec struct {
