@@ -37,6 +37,8 @@ type Service struct {
 	// Racks are the zones of its instances, by their names. If the package asks for it,
 	// an instance keeps its first one wherever it is replaced.
 	Racks map[string]string `cbor:"13,keyasint,omitempty" since:"4"`
+	// Certificates is nil unless its tasks have certificates.
+	Certificates *ServiceCertificates `cbor:"460,keyasint,omitempty" since:"4"`
 }
 
 // ServiceConfig is one configuration of a service. It never changes. It is kept
@@ -48,6 +50,8 @@ type ServiceConfig struct {
 	Version string `cbor:"4,keyasint" since:"3"` // of the package
 	// Spec is the package's service.yaml.
 	Spec string `cbor:"5,keyasint" since:"3"`
+	// Scripts are the files in the package's folder scripts, by name.
+	Scripts map[string]string `cbor:"360,keyasint,omitempty" json:",omitempty" since:"4"`
 	// Options are the user's options merged into the package's defaults, as JSON,
 	// without secrets.
 	Options []byte `cbor:"6,keyasint,omitempty" since:"3"`
@@ -55,6 +59,10 @@ type ServiceConfig struct {
 	// "cassandra.password". See also Secret.AsOption.
 	Secrets   map[string][]byte `cbor:"7,keyasint,omitempty" since:"3"`
 	CreatedAt Time              `cbor:"8,keyasint" since:"3"`
+	// Backup is the folder of its backups, or nil. Restore is set until a service that begins with
+	// a backup has been deployed.
+	Backup  *BackupPlace  `cbor:"400,keyasint,omitempty" json:",omitempty" since:"4"`
+	Restore *BackupSource `cbor:"401,keyasint,omitempty" json:",omitempty" since:"4"`
 	// Grows names the types of pod that the options allow to grow by themselves.
 	Grows []string `cbor:"281,keyasint,omitempty" since:"4"`
 	// Grown holds the counts to which types of pod have grown by themselves, by their names.
@@ -194,7 +202,16 @@ type File struct {
 	// the container's user, who cannot change it.
 	Mode  uint32     `cbor:"2,keyasint,omitempty" since:"3"`
 	Parts []FilePart `cbor:"3,keyasint,omitempty" since:"3"`
+	// Binary means that the file is the agent's own program, which anybody may run. It has
+	// neither Mode nor Parts.
+	Binary bool `cbor:"360,keyasint,omitempty" json:",omitempty" since:"4"`
 }
+
+// Where the containers of services find the agent's program and their package's scripts.
+const (
+	BinaryPath = "/opt/dcos/bin/dcos"
+	ScriptsDir = "/opt/dcos/scripts"
+)
 
 // FilePart is a part of a file's text. One of Text, Fact and Secret is set.
 type FilePart struct {

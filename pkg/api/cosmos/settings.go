@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"encoding/base64"
 	"encoding/json"
+	"encoding/pem"
 	"fmt"
 	"io"
 	"maps"
@@ -24,6 +25,7 @@ type settings struct {
 	config dcos.ServiceConfig
 	user   []byte // what the user has chosen, without secrets
 	small  string // a note if the smallest form was chosen, or ""
+	open   string // a note if the service is not locked, or ""
 }
 
 // newSettings returns the settings for a new service. On a cluster with a single
@@ -57,7 +59,9 @@ func (s *server) newSettings(v state.View, p *catalog.Package, user []byte, appI
 	if err := json.Unmarshal(set.config.Options, &named); err != nil {
 		return set, fmt.Errorf("%w: options: %w", dcos.ErrInvalid, err)
 	}
-	set.config.Service, err = dcos.ParseAppID(cmp.Or(appID, named.Service.Name, p.Name))
+	if set.config.Service, err = dcos.ParseAppID(cmp.Or(appID, named.Service.Name, p.Name)); err == nil {
+		err = s.secure(v, &set, nil)
+	}
 	return set, err
 }
 
@@ -95,7 +99,7 @@ func (s *server) settingsOf(v state.View, p *catalog.Package, chosen map[string]
 	if err != nil {
 		return settings{}, err
 	}
-	out := settings{config: dcos.ServiceConfig{Package: p.Name, Version: p.Version, Spec: p.Service, Options: merged}}
+	out := settings{config: dcos.ServiceConfig{Package: p.Name, Version: p.Version, Spec: p.Service, Scripts: p.Scripts, Options: merged}}
 	for _, path := range slices.Sorted(maps.Keys(secrets)) {
 		var sealed []byte
 		id, named := catalog.NamedSecret(secrets[path])
@@ -118,7 +122,10 @@ func (s *server) settingsOf(v state.View, p *catalog.Package, chosen map[string]
 		}
 		out.config.Secrets[path] = sealed
 	}
-	out.user, err = json.Marshal(chosen)
+	if out.user, err = json.Marshal(chosen); err == nil && before != nil {
+		out.config.Service = before.Service
+		err = s.secure(v, &out, before.Secrets)
+	}
 	return out, err
 }
 
@@ -151,6 +158,12 @@ func (s *server) newValues(cfg *dcos.ServiceConfig) (map[string]string, error) {
 		case "uuid":
 			random[6], random[8] = random[6]&0x0f|0x40, random[8]&0x3f|0x80 // version 4, variant 1
 			out[name] = fmt.Sprintf("%x-%x-%x-%x-%x", random[:4], random[4:6], random[6:8], random[8:10], random[10:])
+		case service.ValueScheme:
+			out[name] = s.Masters.Scheme
+		case service.ValueAddress:
+			out[name] = s.Masters.Host
+		case service.ValueCA:
+			out[name] = string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.ClusterKeys().CA.Cert().Raw}))
 		case "base64":
 			out[name] = base64.RawURLEncoding.EncodeToString(random)
 		case "password":

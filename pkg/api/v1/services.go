@@ -63,6 +63,7 @@ func podsRow(v state.View, s *dcos.Service, now dcos.Time) client.Service {
 		return out
 	}
 	out.State, out.Why, out.Package, out.PkgVersion, out.Instances = st.State, st.Why, st.Package, st.Version, st.Wanted
+	out.Security = st.Security
 	if st.State == "uninstalling" {
 		out.State = "deleting" // the word for all services
 	}
@@ -152,6 +153,9 @@ func whyService(v state.View, id dcos.AppID, now dcos.Time) (client.Why, error) 
 		}
 	}
 	out.Details = append(append(out.Details, st.Growth...), scheduler.PoolsForQueued(v, id, now)...)
+	if s, ok := v.Service(id); ok {
+		out.Details = append(out.Details, service.Expiry(s, now)...)
+	}
 	out.Summary, out.Suggest = summaryOf(&st), append(out.Suggest, advice...)
 	return out, nil
 }

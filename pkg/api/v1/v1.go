@@ -96,6 +96,7 @@ type server struct {
 	Config
 	status   statusMemo
 	nodeList nodeMemo
+	readings figureMemo
 }
 
 // Routes returns the routes of a master.
@@ -158,13 +159,19 @@ func Routes(c Config) api.Dialect {
 	write(http.MethodPost, "tasks/{id}/kill", "/apps", s.killTask, shows[client.Task]("End a task, which its app then replaces"))
 	read("services", "/apps", s.services, lists[client.Service]("List the apps, pods and services"))
 	read("services/{id...}", "/apps", s.service, views[client.Service]("Show an app, pod or service"))
+	add(api.Route{
+		Method: http.MethodGet, Pattern: "/dcos/v1/client-files/{file}/{id...}", Access: api.Permitted, Need: need("/apps", auth.ActionRead), AnsweredBy: api.LeaderOnly,
+		Doc: shows[client.ServiceEndpoint]("Show a service's file for clients with its passwords, which need grants on /secret-values"),
+	}, s.clientFile)
 	read("deployments", "/apps", s.deployments, lists[client.DeploymentInfo]("List the deployments in progress"))
 	write(http.MethodPost, "deployments/{id}/promote", "/apps", s.promote, does("Let the canaries of a deployment replace the old version", nil))
 	s.addRoutesAndEdges(add)
 	s.addNetworks(add)
 	s.addJobs(add)
+	s.addBackups(add)
 	s.addGroups(add)
 	s.addAutoscale(add)
+	s.addFigures(add)
 	s.addRightsizing(add)
 	s.addReport(add)
 	s.addPools(add)
@@ -183,6 +190,10 @@ func Routes(c Config) api.Dialect {
 	read("volumes", "/apps", s.volumes, lists[client.Volume]("List the persistent volumes"))
 	write(http.MethodDelete, "volumes/{id}", "/apps", s.destroyVolume, does("Destroy a volume and its data", nil,
 		flagParam("gone", "The volume's node is lost and stays off: remove the volume from the list at once.")))
+	write(http.MethodPost, "volumes/{id}/move", "/apps", s.moveVolume, creates[client.VolumeTarget, client.VolumeMove]("Begin to move a volume and its instance to another node"))
+	write(http.MethodDelete, "volumes/{id}/move", "/apps", s.cancelVolumeMove, does("Cancel the move of a volume", nil))
+	read("volume-moves", "/apps", s.volumeMoves, lists[client.VolumeMove]("List the moves of volumes"))
+	read("disks", "/nodes", s.disks, lists[client.Disk]("List the further disks of agents"))
 	read("vips", "/apps", s.vips, lists[client.VIP]("List the virtual IPs"))
 	read("users", "/users", s.users, lists[client.User]("List the users"))
 	write(http.MethodPost, "users", "/users", s.createUser, creates[client.User, client.User]("Create a user"))

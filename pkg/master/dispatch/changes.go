@@ -45,6 +45,10 @@ func (c *Core) onChanged(now time.Time, ev Changed) {
 			}
 		case state.TableSecrets:
 			c.touchHoldersOfFiles(tasks, touched)
+		case state.TableServices:
+			if renews(ch) {
+				c.touchHoldersOfFiles(tasks, touched)
+			}
 		case state.TableNodes:
 			touched[dcos.NodeID(ch.Key)] = true
 		case state.TableCluster: // its feature level decides what rows may say
@@ -151,7 +155,7 @@ func (c *Core) stateCommand(n *node, row *dcos.Node) state.Command {
 	case n.sess != nil && n.suspect:
 		want, why = dcos.NodeSuspect, "beats are missing"
 	case n.sess != nil:
-		if said := c.described(n.sess); row == nil || row.State != dcos.NodeActive || !slices.Equal(row.Named, said.Named) {
+		if said := c.described(n.sess); row == nil || row.State != dcos.NodeActive || !slices.Equal(row.Named, said.Named) || !slices.Equal(row.Disks, said.Disks) {
 			return state.PutNode{Node: said}
 		}
 		return nil

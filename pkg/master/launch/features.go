@@ -18,12 +18,17 @@ var Frameworks = dcos.Feature{Since: 5, Words: "run the tasks of frameworks"}
 // BestEffort is what an agent needs to keep best-effort tasks from harming others.
 var BestEffort = dcos.Feature{Since: 6, Words: "run best-effort tasks"}
 
+// Disks is what an agent needs for volumes on further disks, and at either end of a move.
+var Disks = dcos.Feature{Since: 7, Words: "move volumes, or keep them on further disks"}
+
 // Needs returns the newest feature that the launches of an app use. An agent
 // without it would silently ignore a part of them, so the scheduler places no
 // task on its node, and dispatch sends it none.
 func Needs(a *dcos.App) dcos.Feature {
 	volumes := a.VolumeMounts()
 	switch { // the newest first
+	case usesBinary(a):
+		return dcos.Feature{Since: 7, Words: "give its own program to tasks"}
 	case a.BestEffort():
 		return BestEffort
 	case a.Framework != nil:
@@ -32,6 +37,8 @@ func Needs(a *dcos.App) dcos.Feature {
 		return dcos.Feature{Since: 4, Words: "run commands for dcos run"}
 	case len(a.Secrets) > 0 && len(a.SecretUses()) > 0:
 		return dcos.Feature{Since: 4, Words: "give secrets to tasks"}
+	case a.Pod.HasFact(dcos.FactKey) || a.Pod.HasFact(dcos.FactCertificate):
+		return dcos.Feature{Since: 4, Words: "give certificates to tasks"}
 	case len(a.Files) > 0:
 		return dcos.Feature{Since: 4, Words: "write the files of apps"}
 	case a.Network == dcos.NetworkOverlay:

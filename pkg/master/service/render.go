@@ -21,7 +21,7 @@ func (d *Definition) Pod(s *dcos.Service, in Instance) (dcos.App, error) {
 	a.Pod.Containers = r.containers(p)
 	main := mainIndex(p)
 	for _, v := range p.volumes {
-		a.Pod.Volumes = append(a.Pod.Volumes, dcos.VolumeMount{ContainerPath: v.name, Persistent: &dcos.PersistentVolume{Size: r.size(v.size, 0)}})
+		a.Pod.Volumes = append(a.Pod.Volumes, dcos.VolumeMount{ContainerPath: v.name, Persistent: &dcos.PersistentVolume{Size: r.size(v.size, 0), Disk: r.disk(v)}})
 	}
 	for _, port := range p.ports {
 		c := &a.Pod.Containers[main]
@@ -50,6 +50,7 @@ func (d *Definition) Pod(s *dcos.Service, in Instance) (dcos.App, error) {
 	if a.Resident() {
 		a.Residency = &dcos.Residency{}
 	}
+	r.connectInstance(p, &a)
 	a.Once = p.name == d.Driver
 	a.Priority = r.priority(p.priority, &a)
 	return r.finish(a)
@@ -211,6 +212,7 @@ func (r *renderer) container(c, from *containerSpec) dcos.PodContainer {
 		}
 		out.Files = put(out.Files, file)
 	}
+	out.Files = append(out.Files, r.programs(c, from)...)
 	return out
 }
 

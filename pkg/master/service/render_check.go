@@ -89,8 +89,8 @@ func (d *Definition) checkOptions() error {
 
 func (d *Definition) checkPods(s *dcos.Service) error {
 	r := d.renderer(nil)
-	for _, name := range d.ClientFiles() {
-		if _, err := d.ClientFile(s, name); r.take(err) != nil {
+	for _, f := range d.spec.clientFiles {
+		if _, err := d.clientParts(s, f.value); r.take(err) != nil {
 			return err
 		}
 		if r.spend(0) != nil {
@@ -104,7 +104,8 @@ func (d *Definition) checkPods(s *dcos.Service) error {
 			{Service: s.ID, Pod: t.Name, Config: d.Config.Number, Index: max(t.Count, 1) - 1, PreviousIP: someIP},
 		} {
 			_, err := d.Pod(s, Instance{Member: m, Count: t.Count})
-			if err = errors.Join(r.take(err), d.checkCommands(s, m, r)); err != nil {
+			_, unread := d.figureQuery(s, m, nil)
+			if err = errors.Join(r.take(err), r.take(unread), d.checkCommands(s, m, r)); err != nil {
 				return err
 			}
 		}
@@ -168,7 +169,7 @@ func (d *Definition) uses(p *podSpec, command string) []map[string]string {
 	if command == p.gone.value {
 		out = append(out, map[string]string{"ip": someIP})
 	}
-	if command == p.settled.value || command == p.mayStop.value {
+	if command == p.settled.value || command == p.mayStop.value || command == p.renewed.value {
 		out = append(out, map[string]string{})
 	}
 	for _, plan := range d.Plans {

@@ -16,12 +16,16 @@ type spec struct {
 	small        map[string]any
 	values       map[string]string // name to kind
 	decided      []decidedSpec
+	security     securitySpec
+	logins       []text
 	refusals     []text
 	fixed        []word // paths of options that cannot change
 	pods         []podSpec
 	plans        []planSpec
+	backup       *backupSpec // nil if it has none
 	clientFiles  []pair
 	templates    []text // all of them
+	scripts      []text // every mention of one
 }
 
 // decidedSpec is a value that is rendered once: from install for a new service, from
@@ -57,9 +61,10 @@ type podSpec struct {
 	shared      containerSpec
 	containers  []containerSpec
 	ready, live *probeSpec
+	figures     *figuresSpec // nil if it has none
 	commands    []commandSpec
 	// These name commands. See hook for joined and leave.
-	joined, leave, gone, settled, mayStop word
+	joined, leave, gone, settled, mayStop, renewed word
 }
 
 // word is a name that is no template.
@@ -69,9 +74,10 @@ type word struct {
 }
 
 type volumeSpec struct {
-	name       string
-	line       int
-	path, size text
+	name          string
+	line          int
+	path, size    text
+	kind, profile text // of its disk
 }
 
 type portSpec struct {
@@ -99,6 +105,8 @@ type containerSpec struct {
 	env             []pair
 	ulimits         []pair
 	files           []pair // by path
+	scripts         []string
+	binary          bool // it gets the agent's program
 }
 
 // commandLine is a text for the shell or a list of arguments.

@@ -17,10 +17,12 @@ func (r *reader) check(s *spec) {
 			r.put(p)
 		}
 	}
+	r.checkSecurity(s)
 	for i := range s.pods {
 		r.checkPod(&s.pods[i])
 		r.checkHooks(s, &s.pods[i])
 	}
+	r.checkBackup(s)
 	for i := range s.plans {
 		p := &s.plans[i]
 		if slices.Contains(ownPlans, p.name) {
@@ -59,6 +61,9 @@ func (r *reader) checkPod(p *podSpec) {
 		if c := one.probe; c != nil && c.port.line != 0 && !slices.Contains(ports, c.port.value) {
 			r.add(c.port.line, at+"."+one.key, "there is no port %q in this pod%s", c.port.value, hint(c.port.value, ports))
 		}
+	}
+	if f := p.figures; f != nil && f.port.line != 0 && !slices.Contains(ports, f.port.value) {
+		r.add(f.port.line, at+".figures", "there is no port %q in this pod%s", f.port.value, hint(f.port.value, ports))
 	}
 	main := false
 	for i := range p.containers {

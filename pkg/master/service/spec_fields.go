@@ -43,7 +43,10 @@ func parseSpec(doc string) (*spec, error) {
 				s.refusals = append(s.refusals, r.text(at(path, i), e))
 			}
 		}),
+		"security":      r.since4(r.securityTo(&s.security)),
+		"logins":        r.since4(r.textsTo(&s.logins)),
 		"job":           r.textTo(&s.driver),
+		"reads-metrics": r.since4(func(path string, n *yaml.Node) { r.readsMetrics(s, path, n) }),
 		"replace-after": r.textTo(&s.replaceAfter),
 		"small":         func(path string, n *yaml.Node) { s.small = r.options(path, n) },
 		"fixed": func(path string, n *yaml.Node) {
@@ -51,6 +54,7 @@ func parseSpec(doc string) (*spec, error) {
 				s.fixed = append(s.fixed, r.word(at(path, i), e))
 			}
 		},
+		"backup": r.since4(func(path string, n *yaml.Node) { s.backup = r.backup(path, n) }),
 		"values": func(path string, n *yaml.Node) {
 			r.each(path, n, func(key string, at, v *yaml.Node) {
 				if !variable.MatchString(key) {
@@ -75,7 +79,7 @@ func parseSpec(doc string) (*spec, error) {
 		r.add(root.Line, "pods", "must have at least one pod")
 	}
 	r.check(s)
-	s.templates = r.templates
+	s.templates, s.scripts = r.templates, r.scripts
 	return s, r.err()
 }
 
@@ -127,11 +131,13 @@ func (r *reader) pod(name, path string, n *yaml.Node) podSpec {
 		"leave":     r.wordTo(&p.leave),
 		"gone":      r.wordTo(&p.gone),
 		"settled":   r.since4(r.wordTo(&p.settled)),
+		"renewed":   r.since4(r.wordTo(&p.renewed)),
 		"may-stop":  r.since4(r.wordTo(&p.mayStop)),
 		"priority":  r.since4(r.textTo(&p.priority)),
 		"keep-zone": r.since4(r.textTo(&p.keepZone)),
 		"grow":      r.since4(func(path string, n *yaml.Node) { p.grow = r.grow(path, n) }),
 		"ready":     func(path string, n *yaml.Node) { p.ready = r.probe(path, n, false) },
+		"figures":   r.since4(func(path string, n *yaml.Node) { p.figures = r.figures(path, n) }),
 		"live":      func(path string, n *yaml.Node) { p.live = r.probe(path, n, true) },
 		"constraints": func(path string, n *yaml.Node) {
 			for i, e := range r.list(path, n) {
@@ -141,7 +147,10 @@ func (r *reader) pod(name, path string, n *yaml.Node) podSpec {
 		"volumes": func(path string, n *yaml.Node) {
 			r.named(path, n, func(name, path string, n *yaml.Node) {
 				v := volumeSpec{name: name, line: n.Line}
-				r.object(path, n, fields{"path": r.textTo(&v.path), "size": r.textTo(&v.size)})
+				r.object(path, n, fields{"path": r.textTo(&v.path), "size": r.textTo(&v.size), "type": r.textTo(&v.kind), "profile": r.textTo(&v.profile)})
+				if v.kind.given() || v.profile.given() {
+					r.needsLevel(n.Line, path, "a volume with a type or a profile")
+				}
 				if !v.path.given() || !v.size.given() {
 					r.add(n.Line, path, "must have a path and a size")
 				}
@@ -193,6 +202,9 @@ func (r *reader) container(c *containerSpec) fields {
 		"env":     func(path string, n *yaml.Node) { c.env = r.pairs(path, n, checkVariable) },
 		"ulimits": func(path string, n *yaml.Node) { c.ulimits = r.pairs(path, n, checkUlimit) },
 		"files":   func(path string, n *yaml.Node) { c.files = r.pairs(path, n, checkFile) },
+		"scripts": r.since4(func(path string, n *yaml.Node) { c.scripts = r.scriptNames(path, n) }),
+
+		"dcos-binary": r.since4(r.flagTo(&c.binary)),
 	}
 }
 
@@ -336,19 +348,22 @@ func (r *reader) plan(name, path string, n *yaml.Node) planSpec {
 				p.params = append(p.params, one)
 			})
 		},
-		"phases": func(path string, n *yaml.Node) {
-			for i, e := range r.list(path, n) {
-				one := phaseSpec{line: e.Line}
-				r.object(at(path, i), e, fields{
-					"name": r.wordTo(&one.name), "command": r.wordTo(&one.command), "pod": r.wordTo(&one.pod),
-					"parallel": r.flagTo(&one.parallel), "first": r.flagTo(&one.first),
-				})
-				p.phases = append(p.phases, one)
-			}
-		},
+		"phases": func(path string, n *yaml.Node) { p.phases = r.phases(path, n) },
 	})
 	if len(p.phases) == 0 {
 		r.add(n.Line, path, "must have phases")
 	}
 	return p
+}
+
+func (r *reader) phases(path string, n *yaml.Node) (all []phaseSpec) {
+	for i, e := range r.list(path, n) {
+		one := phaseSpec{line: e.Line}
+		r.object(at(path, i), e, fields{
+			"name": r.wordTo(&one.name), "command": r.wordTo(&one.command), "pod": r.wordTo(&one.pod),
+			"parallel": r.flagTo(&one.parallel), "first": r.flagTo(&one.first),
+		})
+		all = append(all, one)
+	}
+	return all
 }
