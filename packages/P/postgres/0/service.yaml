@@ -42,7 +42,11 @@ pods:
     cpus: "{{ .options.nodes.cpus }}"
     mem: "{{ .options.nodes.mem }}"
     volumes:
-      data: {path: /var/lib/postgresql, size: "{{ .options.nodes.disk }}"}
+      data:
+        path: /var/lib/postgresql
+        size: "{{ .options.nodes.disk }}"
+        type: "{{ .options.nodes.disk_type }}"
+        profile: "{{ .options.nodes.disk_profile }}"
     ports:
       sql: "{{ .options.nodes.port }}"
       is-primary: {port: 8432, internal: true}
