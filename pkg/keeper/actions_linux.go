@@ -68,7 +68,7 @@ func (s *server) clone(ctx context.Context, primary *quorum.Status) error {
 	if err = errors.Join(err, s.makeRoom()); err != nil {
 		return err
 	}
-	if _, err := run(ctx, "pg_basebackup", "-d", source, "-D", s.path(newDir), "--checkpoint=fast", "--no-manifest", "--no-password"); err != nil {
+	if _, err := run(ctx, "pg_basebackup", "-d", source, "-D", s.path(newDir), "--checkpoint=fast", "--no-manifest", "--no-clean", "--no-password"); err != nil {
 		return err
 	}
 	return s.adopt()
@@ -140,6 +140,8 @@ func (s *server) promote(ctx context.Context, me *quorum.Status) (wal.Lineage, e
 	if l.Tip() != me.Term || l.Clamp(me.End) != me.End {
 		return nil, fmt.Errorf("%w: it has the timelines %v, expected %d after %v", errSpoiled, l, me.Term, me.End)
 	}
+	ctx, cancel := context.WithTimeout(ctx, 6*s.patience()) // the voters wait meanwhile
+	defer cancel()
 	if err := s.sql.setRole(ctx, keeperRole, "LOGIN SUPERUSER REPLICATION", s.termPassword(me.Term)); err != nil {
 		return nil, err
 	}

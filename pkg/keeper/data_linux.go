@@ -119,9 +119,9 @@ func (c *config) makeRoom() error {
 		}
 		return nil
 	})
-	err := os.RemoveAll(c.path(newDir))
-	if size>>20 > c.VolumeMiB/3 {
-		err = errors.Join(err, os.RemoveAll(c.path(dataDir)))
+	var err error
+	if size>>20 > c.VolumeMiB/3 || exists(c.path(newDir)) { // the last copy may have failed for lack of room
+		err = os.RemoveAll(c.path(dataDir))
 	}
-	return err
+	return errors.Join(err, os.RemoveAll(c.path(newDir)))
 }

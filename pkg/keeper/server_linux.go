@@ -248,16 +248,24 @@ func (s *server) kill() { s.stop(syscall.SIGQUIT, 2*time.Second) }
 
 // await waits until a condition holds in a new session, which has the newest settings.
 func (s *server) await(ctx context.Context, condition string) error {
-	for s.sql.close(); !s.sql.holds(ctx, condition); s.sql.close() {
+	for {
+		s.sql.close()
+		limited, cancel := context.WithTimeout(ctx, 3*s.patience()) // one that still recovers refuses at once
+		holds := s.sql.holds(limited, condition)
+		err := limited.Err()
+		cancel()
+		if holds {
+			return nil
+		}
+		if err != nil {
+			return fmt.Errorf("wait for the server: %w", err)
+		}
 		select {
-		case <-ctx.Done():
-			return ctx.Err()
 		case <-s.ended:
 			return errors.New("the server has ended; its log says why")
 		case <-time.After(tick / 2):
 		}
 	}
-	return nil
 }
 
 func (s *server) observe(ctx context.Context, role quorum.Role) quorum.Server {

@@ -96,6 +96,7 @@ pods:
           max_wal_size: {{ min 16384 (div .options.nodes.disk 8) }}MB
           wal_keep_size: {{ min 16384 (div .options.nodes.disk 8) }}MB
           max_slot_wal_keep_size: {{ div .options.nodes.disk 4 }}MB
+          wal_receiver_create_temp_slot: "on"
           # Parallel queries would fill a container's small /dev/shm.
           dynamic_shared_memory_type: sysv
           tcp_keepalives_idle: 1min
