@@ -29,6 +29,9 @@ func Plan(v state.View, id dcos.VolumeID, to *dcos.Node) (c state.MoveVolumes, e
 	if from, _ := v.Node(home.Node); !launch.Disks.In(from.Features()) { // a node with volumes cannot be removed
 		return c, fmt.Errorf("%w: %s; %s", dcos.ErrConflict, placement.TooOld(from, launch.Disks), placement.UpgradeAdvice(from))
 	}
+	if _, restoring := v.VolumeRestore(home.App); restoring {
+		return c, fmt.Errorf("%w: %s is being restored: move its volumes when that has ended", dcos.ErrConflict, home.App)
+	}
 	r, err := request(v, &home)
 	if err != nil {
 		return c, err

@@ -77,7 +77,7 @@ func survey(v state.View, m *state.VolumeMove, ask Ask) (r wire.CopyReport, wait
 	if source.Trouble != "" {
 		return wire.CopyReport{Trouble: source.Trouble, Fatal: source.Fatal}, ""
 	}
-	if source.Borrowed {
+	if s := v.ActiveSeries(m.App); source.Borrowed || s != nil && s.Attempt != nil {
 		wait = "waits for a backup or another task that borrows the volumes"
 		if o.Last { // it may take long, and may write
 			return wire.CopyReport{Trouble: wait}, ""
