@@ -61,6 +61,7 @@ type podSpec struct {
 	shared      containerSpec
 	containers  []containerSpec
 	ready, live *probeSpec
+	figures     *figuresSpec // nil if it has none
 	commands    []commandSpec
 	// These name commands. See hook for joined and leave.
 	joined, leave, gone, settled, mayStop, renewed word
@@ -138,6 +139,7 @@ type planSpec struct {
 	name     string
 	line     int
 	schedule text
+	clears   text
 	params   []paramSpec
 	phases   []phaseSpec
 }

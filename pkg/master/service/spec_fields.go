@@ -46,6 +46,7 @@ func parseSpec(doc string) (*spec, error) {
 		"security":      r.since4(r.securityTo(&s.security)),
 		"logins":        r.since4(r.textsTo(&s.logins)),
 		"job":           r.textTo(&s.driver),
+		"reads-metrics": r.since4(func(path string, n *yaml.Node) { r.readsMetrics(s, path, n) }),
 		"replace-after": r.textTo(&s.replaceAfter),
 		"small":         func(path string, n *yaml.Node) { s.small = r.options(path, n) },
 		"fixed": func(path string, n *yaml.Node) {
@@ -136,6 +137,7 @@ func (r *reader) pod(name, path string, n *yaml.Node) podSpec {
 		"keep-zone": r.since4(r.textTo(&p.keepZone)),
 		"grow":      r.since4(func(path string, n *yaml.Node) { p.grow = r.grow(path, n) }),
 		"ready":     func(path string, n *yaml.Node) { p.ready = r.probe(path, n, false) },
+		"figures":   r.since4(func(path string, n *yaml.Node) { p.figures = r.figures(path, n) }),
 		"live":      func(path string, n *yaml.Node) { p.live = r.probe(path, n, true) },
 		"constraints": func(path string, n *yaml.Node) {
 			for i, e := range r.list(path, n) {
@@ -331,7 +333,8 @@ func (r *reader) command(name, path string, n *yaml.Node) commandSpec {
 func (r *reader) plan(name, path string, n *yaml.Node) planSpec {
 	p := planSpec{name: name, line: n.Line}
 	r.object(path, n, fields{
-		"schedule": r.textTo(&p.schedule),
+		"schedule":      r.textTo(&p.schedule),
+		"self-clearing": r.since4(r.textTo(&p.clears)),
 		"params": func(path string, n *yaml.Node) {
 			r.each(path, n, func(key string, k, v *yaml.Node) {
 				if !variable.MatchString(key) {
