@@ -69,6 +69,7 @@ func (a *localAgent) moverRoutes() api.Dialect {
 	route := func(path string, obey func(context.Context, wire.CopyOrder) (wire.CopyReport, error)) api.Route {
 		return api.Route{
 			Method: http.MethodPost, Pattern: path, Access: api.Permitted, Need: auth.Permission{Path: "/nodes", Action: auth.ActionWrite},
+			Doc: api.Doc{Summary: "Take part in a move of volumes", Answers: api.JSON(http.StatusOK, wire.CopyReport{})},
 			Handler: api.Handle(a.log, api.WriteProblem, func(w http.ResponseWriter, r *http.Request) error {
 				var o wire.CopyOrder
 				if err := json.NewDecoder(io.LimitReader(r.Body, wire.MaxFrame)).Decode(&o); err != nil { // a newer master may add fields
