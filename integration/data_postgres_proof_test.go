@@ -268,6 +268,12 @@ func TestDataPostgresIsLockedAndRestoredAcrossAFailover(t *testing.T) {
 	if got := sql("earlier/node-2", "SELECT sum(n) FROM dropped"); got != "500500" {
 		t.Errorf("the dropped table has the sum %s", got)
 	}
+	backups, err := filepath.Glob(target + "/*/backups/*")
+	must(t, err)
+	must(t, restore("named", 1, filepath.Base(backups[0])))
+	if got := sql("named/node-0", "SELECT count(*) > 0 AND max(at) < '"+before.Format(time.RFC3339Nano)+"' FROM beats"); got != "t" {
+		t.Error("the named backup is empty, or has later rows")
+	}
 	segments, err := filepath.Glob(logs[0] + "/" + strings.Repeat("?", 24))
 	must(t, err)
 	must(t, os.Truncate(segments[len(segments)-2], 70))

@@ -150,7 +150,7 @@ func restore(ctx context.Context, c *config) error {
 	}
 	s := &server{config: c, sql: c.session()}
 	defer s.kill()
-	if err := s.replay(ctx, l, r.At); err != nil {
+	if err := s.replay(ctx, l, recoveryTarget(r)); err != nil {
 		return err
 	}
 	return c.adopt()
@@ -180,8 +180,21 @@ func restorable(ctx context.Context, r *backup.Restore) (wal.Lineage, error) {
 	return l, nil
 }
 
-// replay applies the stored log to newDir, up to a time unless that is zero.
-func (s *server) replay(ctx context.Context, l wal.Lineage, at time.Time) error {
+// recoveryTarget returns the argument that says where a restore stops. The time in a backup's name
+// stands for that backup itself, which needs no later log.
+func recoveryTarget(r *backup.Restore) string {
+	switch at := r.At.UTC(); {
+	case at.IsZero():
+		return "--recovery_target="
+	case at.Format("20060102T150405Z") <= r.Name:
+		return "--recovery_target=immediate"
+	default:
+		return "--recovery_target_time=" + at.Format("2006-01-02 15:04:05.999999+00")
+	}
+}
+
+// replay applies the stored log to newDir.
+func (s *server) replay(ctx context.Context, l wal.Lineage, target string) error {
 	program, err := os.Executable()
 	err = errors.Join(err, os.RemoveAll(s.path(fetchFile)), s.setLineage(newDir, l, l.Tip()), s.configure(mode{}))
 	if err != nil {
@@ -190,10 +203,7 @@ func (s *server) replay(ctx context.Context, l wal.Lineage, at time.Time) error 
 	// Any exit code up to 125 would mean that the log ends here, even that of a crash.
 	args := []string{
 		"--hot_standby=off", "--listen_addresses=", "--recovery_target_action=promote", fmt.Sprint("--recovery_target_timeline=", l.Tip()),
-		"--restore_command=" + program + " keeper fetch %f %p || exit 200; test -e %p",
-	}
-	if !at.IsZero() {
-		args = append(args, "--recovery_target_time="+at.UTC().Format("2006-01-02 15:04:05.999999+00"))
+		"--restore_command=" + program + " keeper fetch %f %p || exit 200; test -e %p", target,
 	}
 	if err := s.start(ctx, newDir, recoverySignal, args...); err != nil {
 		return err

@@ -19,7 +19,7 @@ const keeperRole = "dcos_keeper"
 // sessionSettings keep the user's settings from affecting the keeper, and passwords out of
 // logs. Its commits wait for no standby: standbys cannot connect before the first of them.
 const sessionSettings = "user postgres database postgres application_name keeper search_path pg_catalog client_encoding UTF8 " +
-	"synchronous_commit local statement_timeout 0 idle_session_timeout 0 default_transaction_read_only off " +
+	"synchronous_commit local statement_timeout 0 lock_timeout 0 idle_session_timeout 0 default_transaction_read_only off " +
 	"log_statement none log_min_error_statement panic log_min_duration_statement -1 log_min_duration_sample -1 " +
 	"log_transaction_sample_rate 0 track_activities off pg_stat_statements.track none"
 
@@ -30,12 +30,17 @@ const maxMessage = 1 << 20
 // TLS and no types, so a driver would only add to the binary.
 type session struct {
 	socket string
+	more   []string // settings that not every version has
 	conn   net.Conn
 	in     *bufio.Reader
 }
 
 func (c *config) session() *session {
-	return &session{socket: c.path(runDir, fmt.Sprint(".s.PGSQL.", c.Port))}
+	s := &session{socket: c.path(runDir, fmt.Sprint(".s.PGSQL.", c.Port))}
+	if c.Settings["transaction_timeout"] != "" {
+		s.more = []string{"transaction_timeout", "0"}
+	}
+	return s
 }
 
 func (s *session) close() {
@@ -54,7 +59,7 @@ func (s *session) query(ctx context.Context, sql string) ([][]string, error) {
 		}
 		s.conn, s.in = conn, bufio.NewReader(conn)
 		const version3 = "\x00\x03\x00\x00"
-		words := append(strings.Fields(sessionSettings), "default_transaction_isolation", "read committed", "")
+		words := slices.Concat(strings.Fields(sessionSettings), s.more, []string{"default_transaction_isolation", "read committed", ""})
 		if _, err := s.exchange(ctx, "", version3+strings.Join(words, "\x00")); err != nil {
 			return nil, err
 		}
