@@ -10,8 +10,8 @@ import (
 
 // TableBackups holds the series of backups, TableRestores the restores of apps' volumes.
 const (
-	TableBackups  Table = 150
-	TableRestores Table = 151
+	TableBackups  Table = 75
+	TableRestores Table = 76
 )
 
 const maxSeries = 10_000

@@ -172,7 +172,7 @@ func TestBackupsRefuseBadInputAndMissingGrants(t *testing.T) {
 		restore + `{"of":"db"}`:                                    "needs the id",
 		restore + `{"of":"db","as":"x","package":"p"}`:             "one of the two",
 		restore + `{"of":"db","as":"x","at":"noon"}`:               "in the past",
-		restore + `{"of":"db","as":"x","app":{"cmd":"c"}}`:         "persistent volumes",
+		restore + `{"of":"db","as":"x","app":{"cmd":"cc"}}`:        "persistent volumes",
 		restore + `{"from":{"url":"/srv/x"},"name":"..","as":"x"}`: "name of a backup",
 	} {
 		says(t, do(422, request), want)

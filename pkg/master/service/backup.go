@@ -229,10 +229,10 @@ func (e *engine) backupProgress(p *dcos.Plan) (out dcos.BackupProgress) {
 			case st.State == dcos.StepComplete:
 			case st.State == dcos.StepFailed:
 				out.Failure = st.Message
-			case st.State == dcos.StepSkipped:
-				out.Failure = "the step " + stepName(&st) + " was skipped"
 			case i.task != nil && i.task.Unreachable != 0, i.down != "" && e.now.Sub(p.StartedAt) > backupPatience:
 				out.Failure = i.name() + " is down: " + i.down
+			case st.State == dcos.StepStarted:
+				out.Failure = cmp.Or(out.Failure, e.cannotStart(p, &st))
 			}
 		}
 		if out.Failure != "" || !over(&ph) {
@@ -241,9 +241,21 @@ func (e *engine) backupProgress(p *dcos.Plan) (out dcos.BackupProgress) {
 	}
 	if p.Stopped {
 		out.Failure = p.Why
+	} else if hasGap(p) {
+		out.Failure = "one of its steps was skipped"
 	}
 	out.Over = p.EndedAt != 0 || out.Failure != ""
 	return out
+}
+
+// cannotStart returns why the command of a step keeps failing before it runs, as when its directory
+// is not mounted, or "". Other plans wait for the command's timeout then.
+func (e *engine) cannotStart(p *dcos.Plan, st *dcos.Step) string {
+	row, ok := e.view.App(commandID(e.s.ID, p, st, st.Attempt))
+	if !ok || row.LastFailure == nil || row.Backoff.Failures <= 2 {
+		return ""
+	}
+	return fmt.Sprintf("%s cannot start on %s: %s", st.Command, row.LastFailure.Host, row.LastFailure.Message)
 }
 
 // hasGap reports whether a plan makes a backup and has skipped a step. It must neither be taken
