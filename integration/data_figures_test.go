@@ -88,6 +88,11 @@ func TestDataFiguresAndLabelledPortsReachPrometheus(t *testing.T) {
 	prom.install(t, `{"servers": {"mem": 256, "disk": 512}, "prometheus": {"interval": 5, "alertmanagers": ["127.0.0.1:1"],
 		"rule_groups": [{"name": "g", "rules": [{"record": "twice", "expr": "2 * orders > 0"}]}],
 		"scrape_configs": [{"job_name": "more", "static_configs": [{"targets": ["127.0.0.1:9090"]}]}]}}`, 2*time.Minute, 1)
+	defer func() {
+		if t.Failed() {
+			t.Log(c.dcos(t, "task", "log", "/prometheus/server-0", "stderr"))
+		}
+	}()
 	at := prom.endpoint(t, "http")[0]
 	promHas(t, at, `dcos_service_figure{service="/gauged",member="log-0",figure="used"} == 4096`)
 	promHas(t, at, `twice{app="/shop"} == 14`)

@@ -12,7 +12,7 @@ pods:
     mem: "{{ .options.servers.mem }}"
     constraints: ["{{ .options.servers.constraint }}"]
     volumes:
-      data: {path: /prometheus, size: "{{ .options.servers.disk }}"}
+      data: {path: /prometheus, size: "{{ .options.servers.disk }}", type: "{{ .options.servers.disk_type }}", profile: "{{ .options.servers.disk_profile }}"}
     ports:
       http: "{{ .options.servers.port }}"
     command:
@@ -39,7 +39,7 @@ pods:
           - job_name: dcos
             scheme: {{ .value.masters_scheme }}
             tls_config: &tls {ca_file: dcos-ca.crt, server_name: masters.dcos.internal}
-            authorization: &login {credentials_file: dcos.token}
+            authorization: &login {type: Bearer, credentials_file: dcos.token}
             static_configs: [{targets: [{{ quote .value.masters_address }}]}]
           # The login is for the list only: apps never see it.
           - job_name: apps
