@@ -139,6 +139,7 @@ type planSpec struct {
 	name     string
 	line     int
 	schedule text
+	clears   text
 	params   []paramSpec
 	phases   []phaseSpec
 }
