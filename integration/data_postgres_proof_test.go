@@ -164,6 +164,7 @@ func TestDataPostgresIsReplacedResizedAndTakenOver(t *testing.T) {
 			must(t, h.PowerOff())
 		}
 	}
+	c.awaitOutput(t, "check-servers of /postgres has failed", "status")
 	c.awaitOutput(t, "takes over", takeOver...)
 	p.verify(t)
 }

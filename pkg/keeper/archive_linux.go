@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/backup"
+	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/keeper/quorum"
 	"github.com/dcos-go/dcos/pkg/keeper/wal"
 )
@@ -61,6 +62,9 @@ func (a *archiver) catchUp(ctx context.Context, me *quorum.Status) error {
 		}
 	}
 	if a.next == 0 {
+		if err := claim(ctx, a.series, me.Database); err != nil {
+			return err
+		}
 		stored, err := listLogs(ctx, a.series)
 		if err != nil {
 			return err
@@ -103,6 +107,18 @@ func (a *archiver) put(ctx context.Context, name string, data []byte) error {
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
 	return a.series.PutLog(ctx, name, data)
+}
+
+// claim ties a series to one database. The replacement of a single node begins an empty one, whose
+// backups would push out those that are needed then.
+func claim(ctx context.Context, series *backup.Series, database string) error {
+	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
+	defer cancel()
+	err := series.PutLog(ctx, "database", []byte(database))
+	if errors.Is(err, dcos.ErrConflict) {
+		return errors.New("the backups are of an earlier database of this service: restore them, or set another target")
+	}
+	return err
 }
 
 func listLogs(ctx context.Context, series *backup.Series) (wal.Archive, error) {

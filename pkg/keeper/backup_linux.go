@@ -40,7 +40,7 @@ func (c *config) saver(ctx context.Context) (*saver, error) {
 		return nil, errNoPrimary
 	}
 	s.address, err = c.source(s.primary)
-	return s, err
+	return s, cmp.Or(err, claim(ctx, series, s.primary.Database))
 }
 
 // position runs statements on the primary, the last of which returns an offset in the log.
@@ -97,6 +97,11 @@ func save(ctx context.Context, c *config) error {
 	}
 	if gap := stored.Gap(s.primary.Lineage, from); gap != "" {
 		return fmt.Errorf("the log %s was recycled before the target could take it: raise nodes.disk, or use a faster target", gap)
+	}
+	for end := stored.End(s.primary.Lineage); from < end; from += wal.SegmentSize { // the engine reads back only the part
+		if _, err := s.series.GetLog(ctx, s.primary.Lineage.Segment(from)); err != nil {
+			return err
+		}
 	}
 	return s.series.PutLog(ctx, first+wal.BaseSuffix, []byte(backup.Name()))
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"syscall"
 	"text/tabwriter"
+	"time"
 
 	"github.com/dcos-go/dcos/pkg/journal"
 	"github.com/dcos-go/dcos/pkg/keeper/quorum"
@@ -34,7 +35,7 @@ func Init() {
 func dispatch(args []string) error {
 	commands := map[string]func(context.Context, *config) error{
 		"run": keep, "status": printStatus, "may-stop": mayStop, "leave": leave, "take-over": takeOver,
-		"save": save, "check-archive": checkArchive, "restore": restore,
+		"check-servers": checkServers, "save": save, "check-archive": checkArchive, "restore": restore,
 		"fetch": func(ctx context.Context, c *config) error { return fetch(ctx, c, args[1:]) },
 		"gone":  func(ctx context.Context, c *config) error { return gone(ctx, c, args[len(args)-1]) },
 	}
@@ -75,12 +76,39 @@ func printStatus(ctx context.Context, c *config) error {
 	return w.Flush()
 }
 
-// mayStop succeeds if commits go on without the instance, or if waiting cannot help.
-func mayStop(ctx context.Context, c *config) error {
-	all := c.askAll(ctx)
+// askUntil returns the statuses once they are good, or when a failover would long be over.
+func (c *config) askUntil(ctx context.Context, good func([]quorum.Status) bool) []quorum.Status {
+	for limit := time.Now().Add(min(4*c.patience(), time.Minute)); ; {
+		if all := c.askAll(ctx); good(all) || time.Now().After(limit) || !pause(ctx, 2*tick) {
+			return all
+		}
+	}
+}
+
+// checkServers fails if keepers run, but their servers do not work. The engine sees only the keepers.
+func checkServers(ctx context.Context, c *config) error {
+	return serversProblem(c.askUntil(ctx, func(all []quorum.Status) bool { return serversProblem(all) == nil }))
+}
+
+func serversProblem(all []quorum.Status) error {
 	primary := primaryOf(all)
 	if primary == nil {
-		return errNoPrimary
+		return fmt.Errorf("%w: dcos service log says why", errNoPrimary)
+	}
+	for _, s := range all {
+		if primary.Voters.Has(s.Self) && !s.Ready {
+			return fmt.Errorf("%s (%s) is not in step: dcos service log says why", s.Self.Instance(), s.Role)
+		}
+	}
+	return nil
+}
+
+// mayStop succeeds if commits go on without the instance, or if waiting cannot help.
+func mayStop(ctx context.Context, c *config) error {
+	all := c.askUntil(ctx, func(all []quorum.Status) bool { return primaryOf(all) != nil })
+	primary := primaryOf(all)
+	if primary == nil { // the restart may be the cure
+		return ctx.Err()
 	}
 	var down []string
 	enough := primary.Voters.Most(func(m quorum.Member) bool {

@@ -32,6 +32,7 @@ type keeper struct {
 	board  *board
 	node   *quorum.Node
 	stored quorum.State
+	failed int // actions in a row
 }
 
 // keep runs the instance until ctx ends. It outlasts failures of the server, since nobody could
@@ -167,11 +168,18 @@ func (k *keeper) step(ctx context.Context) time.Duration {
 	}()
 	r, err := k.server.do(ctx, a, &me)
 	k.node.Done(time.Now(), a, r)
-	if err != nil {
-		slog.Warn("keeper: "+string(a.Verb)+" has failed", "why", err)
-		return 4 * tick
+	if err == nil {
+		if a.Verb != quorum.Detach {
+			k.failed = 0
+		}
+		return 0
 	}
-	return 0
+	slog.Warn("keeper: "+string(a.Verb)+" has failed", "why", err)
+	if k.store(k.node.State) == nil {
+		k.board.publish(k.node.Status)
+	}
+	k.failed++ // a promotion uses up a term each time, and a copy burdens the primary
+	return 2 * tick << min(k.failed, 5)
 }
 
 // shutDown lets a primary send its whole log, and tells the standbys not to wait for it.

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/dcos-go/dcos/pkg/backup"
 	"github.com/dcos-go/dcos/pkg/keeper/quorum"
 )
 
@@ -32,6 +33,19 @@ func TestKeepersBelieveAndAnswerOnlyTheirOwnService(t *testing.T) {
 	w := httptest.NewRecorder()
 	if b.ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/status", nil)); w.Code == http.StatusOK {
 		t.Error("anybody gets the status")
+	}
+}
+
+func TestAnotherDatabaseAddsNothingToTheBackups(t *testing.T) {
+	t.Parallel()
+	series, err := backup.Open(backup.Place{URL: t.TempDir()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, database := range []string{"old", "old", "new"} {
+		if err := claim(t.Context(), series, database); (err == nil) != (database == "old") {
+			t.Errorf("%s: %v", database, err)
+		}
 	}
 }
 

@@ -290,7 +290,7 @@ func (s *server) observePrimary(ctx context.Context) quorum.Server {
 		return o
 	}
 	o.Flushed, err = wal.ParseLSN(rows[0][0])
-	o.Answers = err == nil
+	o.Answers = err == nil && reachable(ctx, address("127.0.0.1", s.Port)) // the session outlasts a hung listener
 	for _, row := range rows[1:] {
 		o.Standbys[quorum.Member(row[0])], _ = wal.ParseLSN(row[1]) // NULL until it reports
 	}

@@ -126,6 +126,7 @@ pods:
       may-stop: {run: [/opt/dcos/bin/dcos, keeper, may-stop], timeout: 5m}
       save: {run: [/opt/dcos/bin/dcos, keeper, save], timeout: 24h}
       restore: [/opt/dcos/bin/dcos, keeper, restore]
+      check-servers: {run: [/opt/dcos/bin/dcos, keeper, check-servers], timeout: 5m, retries: 0}
       check-archive: {run: [/opt/dcos/bin/dcos, keeper, check-archive], timeout: 2m, retries: 1}
 
 backup:
@@ -134,6 +135,10 @@ backup:
   continuous: [node]
 
 plans:
+  check-servers:
+    schedule: "*/2 * * * *"
+    self-clearing: true
+    phases: [{command: check-servers, first: true}]
   check-archive:
     schedule: "{{ if .backup.on }}*/5 * * * *{{ end }}"
     self-clearing: true
