@@ -76,6 +76,11 @@ var used = []any{
 	client.RebalanceStatus{},
 	client.RebalancePlan{},
 	client.WhatIf{},
+	client.Figures{},
+	client.List[client.BackupSeries]{},
+	client.List[client.Restore]{},
+	client.List[client.VolumeMove]{},
+	client.List[client.Disk]{},
 }
 
 func TestThePagesTypesAreThoseOfTheClient(t *testing.T) {

@@ -1,53 +1,57 @@
-// The volumes and images on a node.
+// The volumes, disks and images on a node.
 import { useQuery } from '@tanstack/react-query'
+import * as data from '../../api/data'
 import * as nodes from '../../api/nodes'
 import { asError } from '../../api/http'
 import { Ago } from '../../design/ago'
 import { Cli } from '../../design/cli'
 import { ErrorBox, Skeleton } from '../../design/feedback'
 import { Bar } from '../../design/meter'
+import { dash, Loaded, Table } from '../../design/sheet'
 import { bytes, mib, percent } from '../../format'
-import { ServiceLink } from '../links'
+import { VolumeTable } from '../data/volumes'
 import type { PanelProps } from './page'
-
-const states: Record<string, string> = {
-  attached: 'in use',
-  free: 'not in use',
-  away: 'waits for this node',
-  destroying: 'being deleted',
-}
 
 export function Volumes({ node: n }: PanelProps) {
   const all = useQuery({
-    queryKey: ['volumes', n.id, n.tasks],
+    queryKey: ['volumes', n.id],
     queryFn: ({ signal }) => nodes.volumes(n.id, signal),
+    refetchInterval: 3000,
+  })
+  const disks = useQuery({
+    queryKey: ['disks'],
+    queryFn: data.disks,
+    select: rows => rows.filter(d => d.node === n.id),
     refetchInterval: 15_000,
   })
-  if (!all.data)
-    return all.error ? (
-      <ErrorBox title="Could not list the volumes" error={asError(all.error)} retry={() => void all.refetch()} />
-    ) : (
-      <Skeleton />
-    )
-  if (all.data.items.length === 0) return <p className="muted">No service keeps data on this node.</p>
   return (
-    <ul className="rows">
-      {all.data.items.map(v => (
-        <li key={v.id}>
-          <span className="clip grow">
-            {v.app ? <ServiceLink id={v.app} /> : '–'}{' '}
-            <bdi className="muted" title={v.id}>
-              {v.path || v.id}
-            </bdi>
-          </span>
-          <span>{mib(v.sizeMiB)}</span>
-          <span className="muted">{states[v.state] ?? v.state}</span>
-          <span className="muted">
-            <Ago at={v.createdAt} />
-          </span>
-        </li>
-      ))}
-    </ul>
+    <div className="data">
+      <Loaded what="volumes" query={all}>
+        {({ items }) => <VolumeTable rows={items} none="No service keeps data on this node." />}
+      </Loaded>
+      <Loaded what="disks" query={disks}>
+        {rows =>
+          rows.length > 0 && (
+            <section aria-label="Further disks">
+              <h2>Further disks</h2>
+              <Table
+                label="disks"
+                rows={rows}
+                keyOf={d => d.path}
+                problem={d => (d.sizeMiB === 0 ? 'It is not mounted.' : undefined)}
+                fields={[
+                  { title: 'Path', cell: d => d.path },
+                  { title: 'Type', cell: d => (d.type === 'mount' ? 'mount: for one volume' : 'path: shared') },
+                  { title: 'Profile', cell: d => d.profile ?? dash },
+                  { title: 'Size', number: true, cell: d => mib(d.sizeMiB) },
+                  { title: 'Not reserved', number: true, cell: d => mib(d.freeMiB) },
+                ]}
+              />
+            </section>
+          )
+        }
+      </Loaded>
+    </div>
   )
 }
 

@@ -4,12 +4,14 @@ import { Link, useNavigate, useParams } from '@tanstack/react-router'
 import type { Service } from '../../api/types'
 import { Confirm, type Question } from '../../design/confirm'
 import { Denied, Refusal, Skeleton } from '../../design/feedback'
+import { Mark } from '../../design/sheet'
 import { State } from '../../design/state'
 import { Tabs } from '../../design/tabs'
 import { stateOf, useWord } from '../../design/words'
 import { count, humane } from '../../format'
 import { useComplete, useDenied, useTopic } from '../../live/live'
 import { useRefusal } from '../../session'
+import { Figures } from '../data/figures'
 import { Crumbs, ServiceLink } from '../links'
 import { useAddress } from '../list'
 import { removal, restarting, ScaleForm } from '../service-acts'
@@ -46,6 +48,7 @@ const panels: { key: string; title: string; panel: Panel; only?: (s: Service) =>
   { key: 'use', title: 'Use', panel: lazy(() => import('./use')) },
   { key: 'scaling', title: 'Scaling', panel: lazy(() => import('./scaling')) },
   { key: 'traffic', title: 'Traffic', panel: lazy(() => import('./traffic')), only: s => !planned(s) },
+  { key: 'data', title: 'Data', panel: lazy(() => import('../data/panel')), only: s => !s.service },
   { key: 'options', title: 'Options', panel: lazy(() => import('../packages/update')), only: s => Boolean(s.package) },
   {
     key: 'config',
@@ -54,6 +57,8 @@ const panels: { key: string; title: string; panel: Panel; only?: (s: Service) =>
     only: s => !planned(s) && !s.service,
   },
 ]
+
+const Backups = lazy(() => import('../data/backups').then(m => ({ default: m.Backups })))
 
 export function ServicePage() {
   const id = `/${useParams({ from: '/service/$' })._splat ?? ''}`
@@ -90,9 +95,14 @@ function Missing({ id }: { id: string }) {
       <Crumbs id={id} />
       <h1>{id}</h1>
       {late ? (
-        <p className="muted lead">
-          There is no such service. It may have been removed. <Link to="/services">Show all services</Link>
-        </p>
+        <div className="data">
+          <p className="muted lead">
+            There is no such service. It may have been removed. <Link to="/services">Show all services</Link>
+          </p>
+          <Suspense>
+            <Backups id={id} gone />
+          </Suspense>
+        </div>
       ) : (
         <Skeleton rows={8} />
       )}
@@ -109,6 +119,7 @@ function Page({ service: s }: { service: Service }) {
     <div className="screen service-page">
       <Crumbs id={s.id} />
       <Head service={s} />
+      {planned(s) && s.state !== 'deleting' && <Figures id={s.id} />}
       <Rollout service={s} />
       <Returned service={s} />
       <Tabs
@@ -177,6 +188,8 @@ function Head({ service: s }: { service: Service }) {
             ? `${s.running} running, ${s.instances} wanted`
             : `${s.running} of ${count(s.instances, 'instance')} running`}
         </span>
+        {s.security === 'locked' && <Mark severity="ok">locked</Mark>}
+        {s.security === 'open' && <Mark severity="warn">open to its network</Mark>}
         {s.priority && <span className="muted">priority: {s.priority}</span>}
         {s.why && s.why !== s.care?.text && <span className="muted">{humane(s.why)}</span>}
         {planned(s) && acts}

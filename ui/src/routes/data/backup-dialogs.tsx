@@ -1,0 +1,96 @@
+// The dialogs that set backups up and restore them.
+import { useEffect, useId, useState } from 'react'
+import * as data from '../../api/data'
+import type { BackupSeries } from '../../api/types'
+import { Confirm } from '../../design/confirm'
+import { say } from '../../design/feedback'
+import { Foresight, type Change } from '../../design/foreseen'
+
+// useFields returns what was typed, and a function that shows a field.
+function useFields<K extends string>(first: Record<K, string>) {
+  const id = useId()
+  const [typed, type] = useState(first)
+  const field = (key: K, label: string, example = '') => (
+    <div className="field">
+      <label htmlFor={id + key}>{label}</label>
+      <input
+        id={id + key}
+        value={typed[key]}
+        placeholder={example}
+        spellCheck={false}
+        autoComplete="off"
+        onChange={e => type({ ...typed, [key]: e.target.value })}
+      />
+    </div>
+  )
+  return [typed, field] as const
+}
+
+// AfterTyping makes the dry run once the user pauses.
+function AfterTyping({ name, change }: { name: string; change: Change }) {
+  const [settled, settle] = useState(name)
+  useEffect(() => {
+    const t = setTimeout(() => settle(name), 400)
+    return () => clearTimeout(t)
+  }, [name])
+  return settled === name && <Foresight name={name} change={change} />
+}
+
+export function SettingsDialog({ id, of, close }: { id: string; of: BackupSeries | undefined; close: () => void }) {
+  const [{ schedule, keep, ...place }, field] = useFields<
+    'url' | 'secret' | 'region' | 'endpoint' | 'schedule' | 'keep'
+  >({
+    url: '',
+    secret: '',
+    region: '',
+    endpoint: '',
+    ...of?.target,
+    schedule: of?.schedule ?? '0 3 * * *',
+    keep: String(of?.keep ?? 7),
+  })
+  const s3 = place.url.startsWith('s3:')
+  const to = { target: s3 ? place : { url: place.url }, schedule, keep: Number(keep) }
+  const counted = /^[1-9]\d{0,5}$/.test(keep)
+  const blocked = place.url === '' || !counted
+  const command = data.cli.setBackups(id, to)
+  const body = (
+    <>
+      {field('url', 'Target', 's3://bucket/folder, or a directory that the machines share')}
+      {s3 && field('secret', 'Secret with the access key', '/backup-key')}
+      {s3 && field('region', 'Region', 'us-east-1')}
+      {s3 && field('endpoint', 'Endpoint, for a store other than Amazon’s')}
+      {field('schedule', 'Schedule: five cron fields in UTC, or never')}
+      {field('keep', 'Backups to keep')}
+      {!counted && <p className="field-error">Give a whole number above 0.</p>}
+      {!blocked && <AfterTyping name={command} change={data.setBackups(id, to)} />}
+    </>
+  )
+  const run = async () => {
+    await data.setBackups(id, to)('')
+  }
+  return <Confirm close={close} question={{ title: `Backups of ${id}`, act: 'Save', blocked, body, command, run }} />
+}
+
+export function RestoreDialog({ of, name, close }: { of: BackupSeries; name: string; close: () => void }) {
+  const [{ as, at }, field] = useFields({ as: `${of.of}-restored`, at: '' })
+  const request = { of: of.of, name, as, at }
+  const command = data.cli.restore(request)
+  const body = (
+    <>
+      <p>A restore creates something new. {of.of} stays as it is.</p>
+      {field('as', 'New name')}
+      {of.kind !== 'volumes' && field('at', 'A later point in time, if the package keeps logs', '2026-01-31T14:05:00Z')}
+      {as && <AfterTyping name={command} change={data.restore(request)} />}
+    </>
+  )
+  const run = async () => {
+    await data.restore(request)('')
+    say('The restore has begun.', { href: `#/service/${as.replace(/^\//, '')}?tab=data`, text: `Open ${as}` })
+  }
+  return (
+    <Confirm
+      close={close}
+      question={{ title: `Restore ${name}`, act: 'Restore', blocked: as === '', body, command, run }}
+    />
+  )
+}

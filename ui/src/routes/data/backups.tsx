@@ -1,0 +1,118 @@
+// The backups of a service or app.
+import { Fragment, useState, type ReactNode } from 'react'
+import { useQuery } from '@tanstack/react-query'
+import * as data from '../../api/data'
+import type { BackupSeries } from '../../api/types'
+import { Ago } from '../../design/ago'
+import { Confirm } from '../../design/confirm'
+import { Refusal, say } from '../../design/feedback'
+import { foreseen, type Change } from '../../design/foreseen'
+import { Loaded, Sentence, Table } from '../../design/sheet'
+import { bytes, humane } from '../../format'
+import { useRefusal } from '../../session'
+import { RestoreDialog, SettingsDialog } from './backup-dialogs'
+import './data.css'
+
+const isOn = (s: BackupSeries) => s.state !== 'stopped' && s.state !== 'orphaned'
+
+// Backups shows nothing for a service that is gone and has left none.
+export function Backups({ id, gone = false }: { id: string; gone?: boolean }) {
+  const all = useQuery({ queryKey: ['backups'], queryFn: data.backups, refetchInterval: 3000 })
+  const restores = useQuery({ queryKey: ['restores'], queryFn: data.restores, refetchInterval: 3000 })
+  const refusal = useRefusal('Backing up or restoring', 'write', '/apps')
+  const [dialog, show] = useState<ReactNode>()
+  const series = all.data?.filter(s => s.of === id).sort((a, b) => Number(isOn(b)) - Number(isOn(a))) ?? []
+  if (gone && series.length === 0) return null
+  const current = series.find(isOn)
+  const restoring = restores.data?.find(r => r.id === id)
+  const close = () => {
+    show(undefined)
+    void all.refetch()
+  }
+  const button = (text: string, opens: ReactNode, label?: string) => (
+    <button
+      type="button"
+      aria-label={label}
+      disabled={refusal !== ''}
+      aria-describedby={refusal ? 'backing-up' : undefined}
+      onClick={() => show(opens)}
+    >
+      {text}
+    </button>
+  )
+  const ask = (act: string, command: string, change: Change, done: string) =>
+    button(
+      act,
+      <Confirm close={close} question={foreseen({ title: `${act}: ${id}`, act, command }, change, () => say(done))} />,
+    )
+  return (
+    <section aria-label="Backups">
+      <div className="data-head">
+        <h2 className="grow">Backups</h2>
+        {current && ask('Back up now', data.cli.backUp(id), data.backUp(id), 'A backup is due now.')}
+        {!gone &&
+          all.data &&
+          button(current ? 'Settings' : 'Set up backups', <SettingsDialog id={id} of={series[0]} close={close} />)}
+        {current && ask('Turn off', data.cli.stopBackups(id), data.stopBackups(id), 'Backups are off.')}
+      </div>
+      <Refusal id="backing-up" why={refusal} />
+      {restoring && <p>It is being restored from the backup {restoring.name}.</p>}
+      <Problem text={restoring?.problem} />
+      <Loaded what="backups" query={all}>
+        {() => series.length === 0 && <p className="muted">It has no backups.</p>}
+      </Loaded>
+      {series.map(s => (
+        <Fragment key={s.id}>
+          <Summary of={s} />
+          <Problem text={s.problem} />
+          {s.backups.length > 0 && (
+            <Table
+              label={`backups in ${s.id}`}
+              rows={s.backups}
+              keyOf={b => b.name}
+              problem={b => (b.changed ? 'Files changed while they were copied.' : undefined)}
+              fields={[
+                { title: 'Name', cell: b => b.name },
+                { title: 'Verified', cell: b => <Ago at={b.at} /> },
+                { title: 'Size', number: true, cell: b => bytes(b.bytes) },
+                {
+                  title: 'Action',
+                  cell: b =>
+                    button('Restore', <RestoreDialog of={s} name={b.name} close={close} />, `Restore ${b.name}`),
+                },
+              ]}
+            />
+          )}
+        </Fragment>
+      ))}
+      {dialog}
+    </section>
+  )
+}
+
+function Summary({ of: s }: { of: BackupSeries }) {
+  return (
+    <p className="muted">
+      In <code>{s.target.url}</code>, {isOn(s) ? `which keeps the last ${s.keep}.` : 'to which no more are added.'}{' '}
+      {s.state === 'running' && 'A backup is being made.'}
+      {s.state === 'waiting' && <Sentence text={`A backup is due${s.why ? `: ${humane(s.why)}` : ''}.`} />}
+      {s.state === 'idle' && s.nextAt && (
+        <>
+          The next one is <Ago at={s.nextAt} ahead />.
+        </>
+      )}
+    </p>
+  )
+}
+
+function Problem({ text }: { text: string | undefined }) {
+  return (
+    text && (
+      <div className="problem warn" role="alert">
+        <span>
+          <Sentence text={humane(text)} />
+        </span>
+      </div>
+    )
+  )
+}
