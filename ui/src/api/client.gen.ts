@@ -221,6 +221,44 @@ export interface AutoscaleStatusList {
   total: number
 }
 
+export interface Backup {
+  at: string
+  bytes: number
+  changed?: boolean
+  name: string
+}
+
+export interface BackupPlace {
+  ca?: string
+  endpoint?: string
+  region?: string
+  secret?: string
+  url?: string
+}
+
+export interface BackupSeries {
+  awaited: number
+  backups: Backup[] | null
+  ended: number
+  id: string
+  keep: number
+  kind: string
+  nextAt?: string
+  of: string
+  problem?: string
+  schedule: string
+  state: 'idle' | 'waiting' | 'running' | 'stopped' | 'orphaned'
+  target: BackupPlace
+  why?: string
+}
+
+export interface BackupSeriesList {
+  cursor?: string
+  index: number
+  items: BackupSeries[]
+  total: number
+}
+
 export interface Bill {
   by: string
   currency: string
@@ -375,6 +413,23 @@ export interface DeploymentStep {
   actions: DeploymentAction[]
 }
 
+export interface Disk {
+  freeMiB: number
+  hostname: string
+  node: string
+  path: string
+  profile?: string
+  sizeMiB: number
+  type: string
+}
+
+export interface DiskList {
+  cursor?: string
+  index: number
+  items: Disk[]
+  total: number
+}
+
 export interface DockerContainer {
   forcePullImage: boolean
   image: string
@@ -483,6 +538,23 @@ export interface Exit {
 export interface FieldErrors {
   errors: string[] | null
   path: string
+}
+
+export interface Figure {
+  instances: Record<string, number> | null
+  name: string
+  pod: string
+  title: string
+  total: string
+  unit?: string
+  value?: number
+}
+
+export interface Figures {
+  figures: Figure[] | null
+  readAt: string
+  service: string
+  unread: Record<string, string> | null
 }
 
 export interface File {
@@ -894,6 +966,9 @@ export interface PackageSummary {
 }
 
 export interface PersistentVolume {
+  constraints?: (string[] | null)[] | null
+  maxSize?: number
+  profileName?: string
   size: number
   type: string
 }
@@ -1235,6 +1310,21 @@ export interface Resources {
   ports?: string
 }
 
+export interface Restore {
+  at?: string
+  from: string
+  id: string
+  name: string
+  problem?: string
+}
+
+export interface RestoreList {
+  cursor?: string
+  index: number
+  items: Restore[]
+  total: number
+}
+
 export interface Return {
   at: string
   cause: 'errors' | 'failures' | 'deadline' | 'cancelled'
@@ -1467,6 +1557,7 @@ export interface Service {
   priority?: string
   return?: Return
   running: number
+  security?: string
   service?: string
   state: string
   status?: string
@@ -1804,8 +1895,10 @@ export interface VersionInfo {
 export interface Volume {
   app?: string
   createdAt: string
+  disk?: string
   hostname?: string
   id: string
+  movingTo?: string
   name?: string
   node: string
   path?: string
@@ -1820,6 +1913,27 @@ export interface VolumeList {
   cursor?: string
   index: number
   items: Volume[]
+  total: number
+}
+
+export interface VolumeMove {
+  app: string
+  copiedBytes: number
+  endedAt?: string
+  from: string
+  id: string
+  newVolumes: string[] | null
+  startedAt: string
+  state: string
+  to: string
+  volumes: string[] | null
+  why?: string
+}
+
+export interface VolumeMoveList {
+  cursor?: string
+  index: number
+  items: VolumeMove[]
   total: number
 }
 

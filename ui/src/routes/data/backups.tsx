@@ -65,7 +65,7 @@ export function Backups({ id, gone = false }: { id: string; gone?: boolean }) {
         <Fragment key={s.id}>
           <Summary of={s} />
           <Problem text={s.problem} />
-          {s.backups.length > 0 && (
+          {s.backups && s.backups.length > 0 && (
             <Table
               label={`backups in ${s.id}`}
               rows={s.backups}

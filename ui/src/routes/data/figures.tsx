@@ -17,7 +17,7 @@ function words(n: number, { unit }: Figure): string {
 
 // byInstance names the instances that matter most for the total first.
 function byInstance(f: Figure): string {
-  const all = Object.entries(f.instances).sort(([, a], [, b]) => (f.total === 'min' ? a - b : b - a))
+  const all = Object.entries(f.instances ?? {}).sort(([, a], [, b]) => (f.total === 'min' ? a - b : b - a))
   const shown = all.slice(0, most).map(([name, n]) => `${name}: ${words(n, f)}`)
   return shown.join(', ') + (all.length > most ? ', …' : '') || 'no instance reports it'
 }
@@ -29,15 +29,15 @@ export function Figures({ id }: { id: string }) {
     refetchInterval: 5000,
     gcTime: 0,
   })
-  if (read.data?.figures.length === 0) return null
+  if (read.data?.figures?.length === 0) return null
   // Old numbers would pass for current ones.
   if (read.isError) return <p className="vitals muted">The figures cannot be read: {asError(read.error).detail}</p>
   if (!read.data) return null
-  const unread = Object.entries(read.data.unread)
+  const unread = Object.entries(read.data.unread ?? {})
   return (
     <section className="vitals" aria-label="Figures">
       <dl>
-        {read.data.figures.map(f => (
+        {read.data.figures?.map(f => (
           <div className="card" key={`${f.pod} ${f.name}`}>
             <dt className="muted">{f.title}</dt>
             <dd>

@@ -32,7 +32,7 @@ export function VolumeTable({ rows, none }: { rows: Volume[]; none: string }) {
     enabled: rows.length > 0,
   })
   const lastMove = (v: Volume) =>
-    moves.data?.filter(m => m.volumes.includes(v.id)).sort((a, b) => b.startedAt.localeCompare(a.startedAt))[0]
+    moves.data?.filter(m => m.volumes?.includes(v.id)).sort((a, b) => b.startedAt.localeCompare(a.startedAt))[0]
   // Instances of services are replaced instead, and get their data from their peers.
   const movable = (v: Volume) => v.state !== 'destroying' && services.some(s => s.id === v.app && !s.service)
   const state = (v: Volume) =>
