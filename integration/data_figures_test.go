@@ -42,7 +42,7 @@ func (c *cluster) showsFigures(t *testing.T, name string, texts ...string) {
 		out, err := c.dcos(t, "service", "figures", name)
 		for _, want := range texts {
 			if !strings.Contains(strings.Join(strings.Fields(out), " "), want) {
-				return errors.Join(err, fmt.Errorf("want %q in:\n%s", want, out))
+				return errors.Join(err, fmt.Errorf("want %q in:\n%s", want, out), pause(t.Context(), time.Second))
 			}
 		}
 		return err
@@ -99,7 +99,7 @@ func TestDataFiguresAndLabelledPortsReachPrometheus(t *testing.T) {
 	c.showsFigures(t, "prometheus", "Targets 4 ")
 
 	// A file that nobody writes any more gives no figure, and new figures restart nothing.
-	c.mustDcos(t, "task", "exec", c.running(t, time.Minute, "/gauged/log-0", 1)[0].ID, "touch", "/tmp/stop")
+	c.mustDcos(t, "task", "exec", "/gauged/log-0", "touch", "/tmp/stop")
 	putPackage(t, dir, "gauged", map[string]string{"service.yaml": strings.Replace(gaugedPackage, "total: max", "total: min", 1)})
 	before := c.running(t, time.Minute, "/gauged/node-0", 1)[0]
 	c.mustDcos(t, "package", "update", dir, "--yes")
@@ -124,7 +124,7 @@ func (c *cluster) checkMetricsLogin(t *testing.T) {
 		}
 		return out
 	}
-	token := strings.TrimSpace(c.mustDcos(t, "task", "exec", c.running(t, time.Minute, "/prometheus/server-0", 1)[0].ID, "cat", "/etc/prometheus/dcos.token"))
+	token := strings.TrimSpace(c.mustDcos(t, "task", "exec", "/prometheus/server-0", "cat", "/etc/prometheus/dcos.token"))
 	for _, one := range [][3]string{
 		{token, "/dcos/v1/metrics/targets", "200"},
 		{token, "/dcos/v1/tasks", "403"},

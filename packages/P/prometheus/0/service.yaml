@@ -1,6 +1,6 @@
 level: 4
 reads-metrics: true
-security: {enabled: false, open: "keep its port behind a firewall"}
+security: {enabled: false, open: "whoever reaches its port reads all metrics, so keep it behind a firewall"}
 # No other server can give a replacement its history.
 replace-after: never
 small: {servers: {mem: 256, disk: 1024}}
