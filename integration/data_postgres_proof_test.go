@@ -22,7 +22,6 @@ import (
 	"github.com/dcos-go/dcos/integration/hosts"
 	"github.com/dcos-go/dcos/integration/hosts/cache"
 	"github.com/dcos-go/dcos/integration/images"
-	"github.com/dcos-go/dcos/pkg/client"
 )
 
 // offerPostgres18 offers the look-alike with conda-forge's build of the official image's major version.
@@ -167,6 +166,7 @@ func TestDataPostgresIsReplacedResizedAndTakenOver(t *testing.T) {
 	c.awaitOutput(t, "check-servers of /postgres has failed", "status")
 	c.awaitOutput(t, "takes over", takeOver...)
 	p.verify(t)
+	c.awaitOutput(t, "COMPLETE", "service", "plan", "status", "postgres", "check-servers")
 }
 
 // awaitOutput repeats a command until it prints something, whatever its exit code.
@@ -246,16 +246,11 @@ func TestDataPostgresIsLockedAndRestoredAcrossAFailover(t *testing.T) {
 		return strings.TrimSpace(c.mustDcos(t, "task", "exec", instance, "--", "psql", "app", "-Atc", query))
 	}
 	want := sql("postgres/node-0", digest)
-	eventually(t, 8*time.Minute, "the next check has cleared the problem", func() error {
-		plan, err := answer(t.Context(), c, func(ctx context.Context, api *client.Client) (client.ServicePlan, error) {
-			return api.ServicePlan(ctx, "postgres", "check-archive")
-		})
-		if plan.Status != "COMPLETE" {
-			return errors.Join(err, errors.New(plan.Message), pause(t.Context(), 2*time.Second))
-		}
-		return nil
+	eventually(t, 3*time.Minute, "the log is sent", func() error {
+		_, _ = c.dcos(t, "service", "plan", "stop", "postgres", "check-archive") // unless its schedule has cleared it
+		_, err := c.dcos(t, "service", "plan", "start", "postgres", "check-archive", "--wait")
+		return err
 	})
-	c.mustDcos(t, "service", "plan", "start", "postgres", "check-archive", "--wait")
 	restore := func(as string, count int, more ...string) error {
 		options := c.file(t, fmt.Sprintf(`{"nodes": {"count": %d, "cpus": 0.3}}`, count))
 		_, err := c.dcosWithin(t, 8*time.Minute, append([]string{"backup", "restore", "postgres", "--as", as, "--options", options}, more...)...)
