@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -44,6 +45,19 @@ func (s *service) filledFile(t *testing.T, name, secret string) string {
 	return file.File
 }
 
+// hasFigure waits until a figure of a service has a value, and all others have any.
+func (s *service) hasFigure(t *testing.T, name string, want float64) {
+	t.Helper()
+	eventually(t, time.Minute, "the figure "+name, func() error {
+		all, err := answer(t.Context(), s.c, func(ctx context.Context, api *client.Client) (client.Figures, error) { return api.Figures(ctx, s.name) })
+		if err != nil || slices.ContainsFunc(all.Figures, func(f client.Figure) bool { return f.Value == nil }) ||
+			!slices.ContainsFunc(all.Figures, func(f client.Figure) bool { return f.Name == name && *f.Value == want }) {
+			return fmt.Errorf("%+v, %w", all, err)
+		}
+		return nil
+	})
+}
+
 // dialLocked returns a connection, and when the server's certificate expires.
 func dialLocked(ctx context.Context, address string, conf *tls.Config) (net.Conn, time.Time, error) {
 	conn, err := (&tls.Dialer{NetDialer: &net.Dialer{Timeout: time.Minute}, Config: conf}).DialContext(ctx, "tcp", address)
@@ -68,10 +82,11 @@ func TestDataRedisIsLockedAndRenewsItsCertificateUnderLoad(t *testing.T) {
 	parallel(t)
 	c := newCluster(t, 1, 1)
 	r := &service{c, "redis"}
-	if out := c.mustDcos(t, "package", "install", "redis", "--yes", "--options", c.file(t, `{"persistence": {"enabled": true, "disk": 64}}`)); !strings.Contains(out, "/redis is open") {
+	const options = `{"persistence": {"enabled": true, "disk": 64}}`
+	if out := c.mustDcos(t, "package", "install", "redis", "--dry-run", "--options", c.file(t, options)); !strings.Contains(out, "/redis is open") {
 		t.Errorf("an open installation says:\n%s", out)
 	}
-	r.ready(t, time.Minute, 1)
+	r.install(t, options, time.Minute, 1)
 	address := r.endpoint(t, "redis")[0]
 	if got, err := redisSay(t.Context(), address, "SET", "n", "100"); got != "OK" {
 		t.Fatalf("%q, %v", got, err)
@@ -82,7 +97,7 @@ func TestDataRedisIsLockedAndRenewsItsCertificateUnderLoad(t *testing.T) {
 	if out := c.mustDcos(t, "service", "endpoints", "redis", "client.env"); !strings.Contains(out, "<secret /redis.default>") {
 		t.Errorf("without --passwords:\n%s", out)
 	}
-	if out, err := c.dcos(t, "service", "endpoints", "redis", "client.env", "--passwords"); err == nil || !strings.Contains(out, "/secret-values/redis.default=read") {
+	if out, err := c.dcos(t, "service", "endpoints", "redis", "client.env", "--passwords"); err == nil || !strings.Contains(err.Error(), "/secret-values/redis.default=read") {
 		t.Errorf("without the grant: %v\n%s", err, out)
 	}
 	_, password, _ := strings.Cut(strings.TrimSpace(r.filledFile(t, "client.env", "/redis.default")), "REDISCLI_AUTH=")
@@ -130,6 +145,7 @@ func TestDataRedisIsLockedAndRenewsItsCertificateUnderLoad(t *testing.T) {
 		return nil
 	})
 	t.Logf("%d writes", n-100)
+	r.hasFigure(t, "evicted-keys", 0)
 	if out := c.mustDcos(t, "why", "redis"); !strings.Contains(out, "expire at") {
 		t.Errorf("dcos why:\n%s", out)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/service"
+	"github.com/dcos-go/dcos/pkg/state"
 )
 
 const oneDay = 24 * time.Hour
@@ -24,8 +25,9 @@ func lockedRing(t *testing.T, count int, hook string) *serviceWorld {
 
 // days lets time pass, and returns the service's row.
 func (w *serviceWorld) days(n int) *dcos.Service {
-	for range n {
-		w.live(w.now.Add(oneDay))
+	for range 2 * n {
+		w.live(w.now.Add(oneDay / 2))
+		w.must(state.All{}) // as the leader of an idle cluster does, to keep its time
 	}
 	s, _ := w.store.View().Service(ringID)
 	return s

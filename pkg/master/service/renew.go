@@ -3,7 +3,6 @@ package service
 import (
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
@@ -19,10 +18,6 @@ func RenewAt(c *dcos.ServiceCertificates) dcos.Time { return c.Issued + (c.Until
 func Overdue(c *dcos.ServiceCertificates, now dcos.Time) bool {
 	return c != nil && c.InUseUntil < c.Until && now > c.InUseUntil-(c.Until-c.Issued)/3
 }
-
-// clockAhead is how far an earlier leader's clock may have been ahead before its certificates
-// are issued again: nobody may accept them yet.
-const clockAhead = 30 * time.Minute
 
 // certifying returns the newest configuration in use that has certificates, nil if none has.
 func (e *engine) certifying() (newest *Definition) {
@@ -49,7 +44,7 @@ func (e *engine) planRenewal() {
 	next := &dcos.ServiceCertificates{Issued: e.now, Until: until, InUseUntil: until, Names: def.security.names}
 	switch {
 	case old == nil:
-	case e.now < RenewAt(old) && old.Issued < e.now.Add(clockAhead) && old.Until-old.Issued == until-e.now && slices.Equal(old.Names, next.Names):
+	case e.now < RenewAt(old) && old.Until-old.Issued == until-e.now && slices.Equal(old.Names, next.Names):
 		e.wakeAt(RenewAt(old))
 		return
 	case e.now == old.Issued: // the time tells renewals apart

@@ -47,6 +47,13 @@ pods:
       {{- end }}
       END
     ready: {command: sh /etc/redis/cli ping | grep -x PONG, interval: 1s}
+    figures:
+      command: [sh, /etc/redis/cli, info]
+      values:
+        memory: {title: Memory in use, unit: bytes, match: '\nused_memory:(\d+)'}
+        clients: {title: Clients, match: '\nconnected_clients:(\d+)'}
+        commands: {title: Commands per second, match: '\ninstantaneous_ops_per_sec:(\d+)'}
+        evicted-keys: {title: Evicted keys, match: '\nevicted_keys:(\d+)'}
     files:
       /etc/redis/redis.conf: |
         bind 0.0.0.0
@@ -58,6 +65,7 @@ pods:
         maxmemory-policy {{ .options.redis.maxmemory_policy }}
         {{- if .options.persistence.enabled }}
         appendonly yes
+        auto-aof-rewrite-min-size {{ min 64 (div .options.persistence.disk 8) }}mb
         appendfsync {{ .options.persistence.fsync }}
         {{- end }}
         {{- if .options.security.enabled }}
