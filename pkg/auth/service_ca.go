@@ -18,9 +18,9 @@ import (
 // instanceSubject is the common name of every task of a service. Its CA tells the services apart.
 const instanceSubject = "dcos-instance"
 
-// backdated is how long before its issue a task's certificate is valid. The cluster's time never
+// validBefore is how long before its issue a task's certificate is valid. The cluster's time never
 // goes back, so it stays ahead of all clocks for a while after a leader's was wrong.
-const backdated = 30 * 24 * time.Hour
+const validBefore = 30 * 24 * time.Hour
 
 // derived returns a source of bytes that follow from the cluster's keys and a label.
 func (s *ClusterKeys) derived(format string, args ...any) (io.Reader, error) {
@@ -84,7 +84,7 @@ func (s *ClusterKeys) CertifyTask(service dcos.AppID, task dcos.TaskID, c *dcos.
 	}
 	tmpl := &x509.Certificate{
 		Subject:   pkix.Name{CommonName: instanceSubject},
-		NotBefore: c.Issued.Std().Add(-backdated), NotAfter: c.Until.Std(),
+		NotBefore: c.Issued.Std().Add(-validBefore), NotAfter: c.Until.Std(),
 		KeyUsage: x509.KeyUsageDigitalSignature, BasicConstraintsValid: true,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 	}
