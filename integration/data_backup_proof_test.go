@@ -37,7 +37,7 @@ func (c *cluster) seaweed(t *testing.T) *seaweed {
 	}
 	s := &seaweed{c.masters[0], "http://" + c.masters[0].IP() + ":8333"}
 	const users = `{"identities": [{"name": "u", "credentials": [{"accessKey": "id", "secretKey": "open/sesame+"}], "actions": ["Read", "Write", "List"]}]}`
-	if err := errors.Join(s.host.Share(dir), s.host.Put("/srv/users.json", users, 0o600)); err != nil {
+	if err := errors.Join(s.host.Share(dir), s.host.WriteFile("/srv/users.json", []byte(users), 0o600)); err != nil {
 		t.Fatal(err)
 	}
 	weed := dir + "/env/bin/weed"

@@ -112,6 +112,7 @@ pods:
 backup:
   save: [{command: save, parallel: true}]
   seed: {node: fetch}
+  continuous: [node]
   load: [{command: compare}]`, instances, bytes),
 	} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
@@ -127,7 +128,7 @@ func TestDataAServiceIsRestoredBesideItselfAfterItsTargetWasFull(t *testing.T) {
 	l := &lesson{dev: startDev(t, "--data-dir", t.TempDir(), "--image-mirrors", registry.URL(), "--host-paths", target)}
 	l.must(t, "package", "install", ledgerPackage(t, 1, 1<<20), "--yes", "--options", new(cluster).file(t, `{"word": "sesame"}`))
 	l.backupFails(t, "host_paths", "set", "ledger", "--to", t.TempDir())
-	l.backupFails(t, "unmounted", "set", "ledger", "--to", target+"/unmounted")
+	l.backupFails(t, "cannot start", "set", "ledger", "--to", target+"/unmounted")
 	l.must(t, "backup", "set", "ledger", "--to", target, "--keep", "1", "--schedule", "never")
 	first := l.onlySeries(t, 1).Backups[0]
 
@@ -147,7 +148,7 @@ func TestDataAServiceIsRestoredBesideItselfAfterItsTargetWasFull(t *testing.T) {
 	}
 
 	l.backupFails(t, "overwrites nothing", "restore", "ledger", "--as", "ledger")
-	l.must(t, "backup", "restore", "ledger", "--as", "copy")
+	l.must(t, "backup", "restore", "ledger", "--as", "copy", "--at", l.onlySeries(t, 1).Backups[0].At)
 	if got, want := l.must(t, "task", "exec", "copy/node-0", "cat", "/data/sum"), l.must(t, "task", "exec", "ledger/node-0", "md5sum", "/data/db/rows", "/word"); got != want {
 		t.Errorf("the copy has %q, want %q", got, want)
 	}

@@ -21,6 +21,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -52,8 +53,9 @@ type Place struct {
 
 // Series is the backups and logs of one service or app. It is safe for concurrent use.
 type Series struct {
-	objects objects
-	chunk   int // bytes
+	objects  objects
+	chunk    int      // bytes
+	verified sync.Map // the names of logs
 }
 
 // Open returns the series at a place, without touching it.

@@ -57,3 +57,29 @@ func (s *Series) Logs(ctx context.Context) ([]string, error) {
 	names, err := s.objects.list(ctx, logsFolder)
 	return slices.DeleteFunc(names, unfinished), err
 }
+
+// verifyLogs checks that a log exists, unless first is "", and that neither it nor a later one is
+// damaged. Only their writer knows whether one is missing in between.
+func (s *Series) verifyLogs(ctx context.Context, first string) error {
+	if first == "" {
+		return nil
+	}
+	names, err := s.Logs(ctx)
+	if err != nil {
+		return err
+	}
+	at, found := slices.BinarySearch(names, first)
+	if !found {
+		return damaged(logsFolder+"/"+first, "is missing")
+	}
+	for _, name := range names[at:] {
+		if _, done := s.verified.Load(name); done {
+			continue
+		}
+		if _, err := s.GetLog(ctx, name); err != nil {
+			return err
+		}
+		s.verified.Store(name, true)
+	}
+	return nil
+}

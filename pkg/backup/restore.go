@@ -75,10 +75,13 @@ func Find(ctx context.Context, p Place) (all []Found, _ error) {
 	return all, err
 }
 
-// Verify reads all parts and checks their checksums.
+// Verify reads all parts, and the stored logs from the first that they need, and checks their checksums.
 func (r *Restore) Verify(ctx context.Context) error {
 	for _, p := range r.Parts {
 		if err := r.Read(ctx, p.Name, io.Discard); err != nil {
+			return err
+		}
+		if err := r.Series.verifyLogs(ctx, p.LogsFrom); err != nil {
 			return err
 		}
 	}

@@ -128,27 +128,31 @@ func backupCheck(e *Env) *cobra.Command {
 			return cmp.Or(err, notFound("no such backups are in "+args[0], "check the folder and the name"))
 		}
 		var rows []checkedBackup
+		var series *backup.Series // it reads each log once
+		var failure error
 		t := newTable("FOLDER", "NAME", "KIND", "SIZE", "STATE")
 		for _, f := range found {
 			row := checkedBackup{Folder: f.URL, Name: f.Name, State: "partial"}
-			if place.URL = f.URL; f.Complete {
-				if bad := row.check(c.Context(), place, *quick); bad != nil {
-					row.State, row.Problem, err = "bad", bad.Error(), bad
+			if series == nil || place.URL != f.URL {
+				place.URL = f.URL
+				if series, err = backup.Open(place); err != nil {
+					return err
+				}
+			}
+			if f.Complete {
+				if bad := row.check(c.Context(), series, *quick); bad != nil {
+					row.State, row.Problem, failure = "bad", bad.Error(), bad
 				}
 			}
 			rows = append(rows, row)
 			t.add(row.Folder, row.Name, row.Kind, mebibytes(row.Bytes), row.State)
 		}
-		return cmp.Or(printRows(e, *asJSON, rows, t, ""), err)
+		return cmp.Or(printRows(e, *asJSON, rows, t, ""), failure)
 	}
 	return c
 }
 
-func (b *checkedBackup) check(ctx context.Context, place backup.Place, quick bool) error {
-	s, err := backup.Open(place)
-	if err != nil {
-		return err
-	}
+func (b *checkedBackup) check(ctx context.Context, s *backup.Series, quick bool) error {
 	r, err := s.Restore(ctx, b.Name)
 	if err != nil {
 		return err

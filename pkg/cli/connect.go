@@ -151,7 +151,7 @@ type clientFunc func(ctx context.Context, api *client.Client, args []string) err
 func withClient(e *Env, body clientFunc) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		moment := ""
-		if at := cmd.Flags().Lookup(atFlag); at != nil && at.Value.String() != "" {
+		if at := cmd.Flags().Lookup(atFlag); at != nil && at.Usage == atUsage && at.Value.String() != "" {
 			moment = at.Value.String()
 			if _, err := api.ParseMoment(moment, dcos.TimeOf(time.Now())); err != nil {
 				return usageError{fmt.Errorf("--%s: %w", atFlag, err)}
@@ -183,12 +183,12 @@ func isStrict(c *cobra.Command) bool {
 	return err == nil && strict
 }
 
-// atFlag is the flag that reads an earlier state.
-const atFlag = "at"
+// atFlag is the flag that reads an earlier state. Its usage tells it from the --at of a restore.
+const atFlag, atUsage = "at", "show the state at an earlier time: 2026-01-31T12:00:00Z, or -10m, -36h, -7d"
 
 // withAtFlag adds --at to a command that only reads.
 func withAtFlag(c *cobra.Command) *cobra.Command {
-	c.Flags().String(atFlag, "", "show the state at an earlier time: 2026-01-31T12:00:00Z, or -10m, -36h, -7d")
+	c.Flags().String(atFlag, "", atUsage)
 	return c
 }
 

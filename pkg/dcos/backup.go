@@ -11,13 +11,16 @@ import (
 
 // BackupPlace is a folder in an object store or on a mounted disk.
 type BackupPlace struct {
-	// URL is s3://BUCKET/FOLDER, or an absolute path that all machines share. The other fields are
+	// URL is s3://BUCKET/FOLDER, or an absolute path that all machines share. The next four fields are
 	// for S3.
 	URL      string   `cbor:"1,keyasint" since:"4"`
 	Endpoint string   `cbor:"2,keyasint,omitempty" since:"4"`
 	Region   string   `cbor:"3,keyasint,omitempty" since:"4"`
 	CA       string   `cbor:"4,keyasint,omitempty" since:"4"`
 	Secret   SecretID `cbor:"5,keyasint,omitempty" since:"4"`
+	// Within is the allowed host path in which a directory lies, or "". Instances mount that, so
+	// that they start even if the directory is missing.
+	Within string `cbor:"6,keyasint,omitempty" since:"4"`
 }
 
 // BackupSeries is the backups of one service, or of the volumes of one app, in one target. It
@@ -128,7 +131,7 @@ func (a *App) Seeded() bool {
 
 // With returns the place with another way to reach it, as far as o gives one.
 func (p BackupPlace) With(o BackupPlace) BackupPlace {
-	return BackupPlace{p.URL, cmp.Or(o.Endpoint, p.Endpoint), cmp.Or(o.Region, p.Region), cmp.Or(o.CA, p.CA), cmp.Or(o.Secret, p.Secret)}
+	return BackupPlace{p.URL, cmp.Or(o.Endpoint, p.Endpoint), cmp.Or(o.Region, p.Region), cmp.Or(o.CA, p.CA), cmp.Or(o.Secret, p.Secret), p.Within}
 }
 
 // HostPath returns the directory that a container mounts for a series' place, "" for S3.
@@ -163,7 +166,10 @@ func (p BackupPlace) connect(a *App, c *PodContainer, use string, env map[string
 		mount.Path = "/opt/dcos/" + use
 	}
 	if volume.HostPath != "" {
-		env[""] = path.Join(mount.Path, path.Base(p.URL))
+		if env["_NAME"] == "" { // it has other work than one backup
+			volume.HostPath = cmp.Or(p.Within, volume.HostPath)
+		}
+		env[""] = path.Join(mount.Path, strings.TrimPrefix(p.URL, volume.HostPath))
 	} else {
 		maps.Copy(env, map[string]string{"": p.URL, "_ENDPOINT": p.Endpoint, "_REGION": p.Region, "_CA": p.CA, "_KEY_FILE": mount.Path})
 		if volume.Secret = mount.Volume; a.Secrets == nil {

@@ -106,6 +106,7 @@ func (s *server) setBackups(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	target.Within = backups.Within(target.URL, s.State.HostPaths)
 	var random [5]byte
 	if _, err := io.ReadFull(s.Random, random[:]); err != nil {
 		return fmt.Errorf("name the folder of the backups: %w", err)

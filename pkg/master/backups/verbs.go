@@ -36,7 +36,7 @@ func CheckPlace(v state.View, p dcos.BackupPlace, user dcos.AppID) error {
 	switch ca, _ := pem.Decode([]byte(p.CA)); {
 	case len(p.URL)+len(p.Endpoint) > 700:
 		rule = "its address is too long"
-	case path.IsAbs(p.URL) && p != dcos.BackupPlace{URL: p.URL}:
+	case path.IsAbs(p.URL) && p != dcos.BackupPlace{URL: p.URL, Within: p.Within}:
 		rule = "a directory has no endpoint, region, ca or secret"
 	case path.IsAbs(p.URL) && p.URL != "/" && path.Clean(p.URL) == p.URL && !strings.ContainsAny(p.URL, "\x00\n"):
 		return nil
@@ -64,6 +64,16 @@ func checkSecret(v state.View, id dcos.SecretID, user dcos.AppID) error {
 		return fmt.Errorf("%w: the secret %s with the access key does not exist: set it with `dcos secret set %[2]s`", dcos.ErrInvalid, id)
 	}
 	return id.CheckOpenTo(user)
+}
+
+// Within returns the narrowest of the allowed host paths, other than the root, that holds a target.
+func Within(target string, allowed []string) (found string) {
+	for _, dir := range allowed {
+		if dir = path.Clean(dir); len(dir) > max(len(found), 1) && dcos.PathWithin(target, []string{dir}) {
+			found = dir
+		}
+	}
+	return found
 }
 
 // describe records in a series what it is of, as that is now.
@@ -103,6 +113,7 @@ func Set(v state.View, now dcos.Time, of dcos.AppID, want Settings, random strin
 	before := cmp.Or(v.ActiveSeries(of), &dcos.BackupSeries{Schedule: defaultSchedule, Keep: defaultKeep})
 	to, was := want.Target, before.Target
 	if to.URL = cmp.Or(to.URL, was.URL); to.URL == was.URL {
+		was.Within = cmp.Or(to.Within, was.Within)
 		to = was.With(to)
 	}
 	s := dcos.BackupSeries{ID: fmt.Sprintf("%.100s-%s", strings.ReplaceAll(string(of[1:]), "/", "_"), random), Of: of, Schedule: before.Schedule, Keep: before.Keep}

@@ -219,11 +219,12 @@ func (Backups) Follow(v state.View, b *dcos.BackupSeries, now dcos.Time) (out dc
 
 func (e *engine) backupProgress(p *dcos.Plan) (out dcos.BackupProgress) {
 	for _, ph := range p.Phases {
-		for _, st := range ph.Steps {
+		for n := range ph.Steps {
+			st := &ph.Steps[n] // commandID knows a step by its address
 			switch i := e.instance(st.Pod, st.Index); {
 			case st.State == dcos.StepComplete && st.Command == commandSeal:
 				out.Sealed = true
-				for t := range e.view.TasksOf(commandID(e.s.ID, p, &st, st.Attempt)) {
+				for t := range e.view.TasksOf(commandID(e.s.ID, p, st, st.Attempt)) {
 					out.Report += t.Message
 				}
 			case st.State == dcos.StepComplete:
@@ -232,7 +233,7 @@ func (e *engine) backupProgress(p *dcos.Plan) (out dcos.BackupProgress) {
 			case i.task != nil && i.task.Unreachable != 0, i.down != "" && e.now.Sub(p.StartedAt) > backupPatience:
 				out.Failure = i.name() + " is down: " + i.down
 			case st.State == dcos.StepStarted:
-				out.Failure = cmp.Or(out.Failure, e.cannotStart(p, &st))
+				out.Failure = cmp.Or(out.Failure, e.cannotStart(p, st))
 			}
 		}
 		if out.Failure != "" || !over(&ph) {
