@@ -20,7 +20,7 @@ func BenchmarkBesideRsync(b *testing.B) {
 	for _, set := range []struct {
 		name        string
 		files, size int
-	}{{"large", 4, 256 << 20}, {"small", 50_000, 4 << 10}} {
+	}{{"large", 4, 256 << 20}, {"small", 20_000, 4 << 10}} {
 		b.Run(set.name, func(b *testing.B) {
 			from := b.TempDir()
 			for i := range set.files {
@@ -29,10 +29,10 @@ func BenchmarkBesideRsync(b *testing.B) {
 			}
 			timed := func(copyTo func(string)) time.Duration {
 				to := b.TempDir() // kept until the end: ext4 is slow to reuse inodes
-				unix.Sync()
+				settled(b, to)
 				began := time.Now()
 				copyTo(to)
-				unix.Sync()
+				settled(b, to)
 				return time.Since(began)
 			}
 			var ours, theirs time.Duration
@@ -46,6 +46,12 @@ func BenchmarkBesideRsync(b *testing.B) {
 			b.ReportMetric(theirs.Seconds()/ours.Seconds(), "of-rsync")
 		})
 	}
+}
+
+func settled(b *testing.B, dir string) {
+	f, err := os.Open(dir)
+	must(b, err)
+	must(b, unix.Syncfs(int(f.Fd())), f.Close())
 }
 
 func copyOverTLS(b *testing.B, from, to string) {

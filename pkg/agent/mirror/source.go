@@ -25,7 +25,10 @@ type copied struct {
 type stamp struct {
 	inode
 	ctime unix.Timespec
+	size  int64 // a write sets the ctime when it begins, and the size as it goes on
 }
+
+func (e *entry) stamp() stamp { return stamp{inodeOf(&e.st), e.st.Ctim, e.st.Size} }
 
 type source struct {
 	*stream
@@ -186,7 +189,7 @@ func (s *source) entry(ctx context.Context, dir int, name, path string, in *copi
 		return s.directory(ctx, &e, path, has)
 	}
 	m := s.first.link(&e.st, path)
-	if m != nil || has == nil || has.seen != (stamp{inodeOf(&e.st), e.st.Ctim}) {
+	if m != nil || has == nil || has.seen != e.stamp() {
 		if has, err = s.changed(ctx, &e, m, name, in); err != nil {
 			return err
 		}
@@ -214,7 +217,7 @@ func (s *source) changed(ctx context.Context, e *entry, m *meta, name string, in
 	now = &copied{kind: m.kind(), key: m.key()}
 	in.entries[name] = now
 	if m.Mode != 0 && time.Unix(e.st.Ctim.Unix()).Before(s.settled) {
-		now.seen = stamp{inodeOf(&e.st), e.st.Ctim}
+		now.seen = e.stamp()
 	}
 	announce := func() {
 		if head.Op != 0 {

@@ -153,7 +153,7 @@ func (e *entry) names(buf []byte) (all []string, err error) {
 		n, err := unix.ReadDirent(fd, buf)
 		if n == 0 || errors.Is(err, unix.ENOENT) { // it has just been removed
 			slices.Sort(all)
-			return all, nil
+			return slices.Compact(all), nil // a name that is made anew may come twice
 		}
 		if err != nil {
 			return nil, err
@@ -192,9 +192,12 @@ func (e *entry) meta(buf []byte) (*meta, error) {
 }
 
 // attrNames returns the sorted names of extended attributes, except SELinux's label, which each
-// machine gives by its own policy.
+// machine gives by its own policy, and the second names that xfs has for ACLs.
 func attrNames(fd int, buf []byte) ([]string, error) {
-	n, err := unix.Listxattr(pathOf(fd), nil)
+	n, err := unix.Flistxattr(fd, nil)
+	if errors.Is(err, unix.EBADF) { // it is only pinned
+		n, err = unix.Listxattr(pathOf(fd), nil)
+	}
 	if n > 0 {
 		n, err = unix.Listxattr(pathOf(fd), buf)
 	}
@@ -206,7 +209,9 @@ func attrNames(fd int, buf []byte) ([]string, error) {
 	}
 	names := strings.Split(string(buf[:n-1]), "\x00")
 	slices.Sort(names)
-	return slices.DeleteFunc(names, func(name string) bool { return name == "security.selinux" }), nil
+	return slices.DeleteFunc(names, func(name string) bool {
+		return name == "security.selinux" || strings.HasPrefix(name, "trusted.SGI_ACL_")
+	}), nil
 }
 
 // read passes the blocks of a file to see, and returns their checksums. It reads as much as the

@@ -21,13 +21,18 @@ func (t *Target) file(dir int, head message) (next message, err error) {
 		return next, err
 	}
 	size, dense := head.Meta.Size, head.N == 1
-	if err := t.resize(fd, st.Size, size, dense); err != nil {
+	if next, err = t.peer.read(); err != nil {
 		return next, err
+	}
+	if filled := dense && st.Size == 0 && size <= blockSize && next.Op == opBlock; !filled {
+		if err := t.resize(fd, st.Size, size, dense); err != nil {
+			return next, err
+		}
 	}
 	blocks := t.blocks[inodeOf(&st)]
 	kept, _ := findBlock(blocks, blocksIn(min(size, st.Size)))
 	blocks = blocks[:kept]
-	for next, err = t.peer.read(); err == nil && next.Op == opBlock; next, err = t.peer.read() {
+	for ; err == nil && next.Op == opBlock; next, err = t.peer.read() {
 		if blocks, err = t.block(fd, size, dense, blocks, next); err != nil {
 			break
 		}
@@ -145,7 +150,13 @@ func (t *Target) setMeta(fd int, m *meta) error {
 		return fmt.Errorf("set its extended attributes: %w", err)
 	}
 	if m.kind() != unix.S_IFLNK {
-		err = unix.Chmod(path, m.Mode&^unix.S_IFMT)
+		if err = unix.Fchmod(fd, m.Mode&^unix.S_IFMT); errors.Is(err, unix.EBADF) { // it is only pinned
+			err = unix.Chmod(path, m.Mode&^unix.S_IFMT)
+		}
 	}
-	return cmp.Or(err, unix.UtimesNano(path, []unix.Timespec{{Sec: m.Atime[0], Nsec: m.Atime[1]}, {Sec: m.Mtime[0], Nsec: m.Mtime[1]}}))
+	times := []unix.Timespec{{Sec: m.Atime[0], Nsec: m.Atime[1]}, {Sec: m.Mtime[0], Nsec: m.Mtime[1]}}
+	if err == nil && unix.UtimesNanoAt(fd, "", times, unix.AT_EMPTY_PATH) != nil { // it needs Linux 5.8
+		err = unix.UtimesNano(path, times)
+	}
+	return err
 }
