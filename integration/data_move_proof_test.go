@@ -117,3 +117,48 @@ func TestDataVolumeOfAReleaseMovesToANewDisk(t *testing.T) {
 	d.must(t, "marathon", "app", "remove", "/db")
 	d.allEnded(t)
 }
+
+func TestDataServicesAndPodsShareAFurtherDisk(t *testing.T) {
+	parallel(t)
+	c := newCluster(t, 1, 2)
+	for _, h := range c.agents {
+		mustRun(t, h, "sh", "-ec", `mkdir /mnt/a; mount -t tmpfs -o size=64m disk /mnt/a
+			echo 'disks: ["path:/mnt/a:bulk"]' >>/etc/dcos/config.yaml; systemctl restart dcos`)
+	}
+	c.says(t, "volume disks", `(?s)bulk.*bulk`)
+	c.mustDcos(t, "package", "install", "--yes", putPackage(t, t.TempDir(), "kept", map[string]string{"service.yaml": `
+level: 4
+pods:
+  node:
+    image: busybox:1
+    user: "1234"
+    count: 2
+    cpus: 0.1
+    command: echo rows >/data/f; exec sleep 100000
+    ready: {command: [test, -s, /data/f], interval: 1s}
+    volumes: {data: {path: /data, size: 40MiB, type: path, profile: bulk}}
+    commands: {look: {run: [cp, /data/f, /data/seen]}}
+plans: {look: {phases: [{command: look}]}}`}))
+	c.mustDcos(t, "service", "plan", "start", "kept", "look")
+	eventually(t, time.Minute, "a command has used its instance's volume", func() error {
+		_, _, err := c.agents[0].Run(t.Context(), "sh", "-c", "grep rows /mnt/a/dcos-volumes/*/data/seen")
+		return err
+	})
+	c.says(t, "volume move "+c.volumes(t)[0].ID, "dcos service pod replace")
+
+	c.mustDcos(t, "marathon", "pod", "add", c.file(t, `{"id": "/both",
+		"volumes": [{"name": "a", "persistent": {"size": 16, "type": "path"}}, {"name": "b", "persistent": {"size": 16}}],
+		"containers": [{"name": "c", "resources": {"cpus": 0.1, "mem": 32},
+			"exec": {"command": {"shell": "echo x | tee -a a/n >>b/n; echo lines $(cat a/n b/n | wc -l); exec sleep 100000"}},
+			"volumeMounts": [{"name": "a", "mountPath": "a"}, {"name": "b", "mountPath": "b"}]}]}`))
+	c.says(t, "task log /both", "lines 2")
+	c.mustDcos(t, "volume", "move", c.volumes(t)[0].ID, "--wait")
+	c.says(t, "task log /both", "lines 4")
+	c.says(t, "volume disks", `64 MiB +8 MiB`, `64 MiB +24 MiB`)
+
+	for _, h := range c.agents {
+		mustRun(t, h, "mount", "-t", "tmpfs", "another", "/mnt/a")
+	}
+	c.mustDcos(t, "service", "pod", "restart", "kept", "node-0")
+	c.says(t, "why /kept/node-0", "/mnt/a/dcos-volumes/.* is missing")
+}
