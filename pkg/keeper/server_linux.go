@@ -50,7 +50,7 @@ var sharedLimits = map[string]string{
 // command prepares one of PostgreSQL's programs. Its children end with it.
 func command(ctx context.Context, name string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, name, args...)
-	cmd.Env = append(os.Environ(), "LC_MESSAGES=C")
+	cmd.Env = append(os.Environ(), "LC_MESSAGES=C", "PGOPTIONS=-cstatement_timeout=0")
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGQUIT}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	return cmd
@@ -248,16 +248,24 @@ func (s *server) kill() { s.stop(syscall.SIGQUIT, 2*time.Second) }
 
 // await waits until a condition holds in a new session, which has the newest settings.
 func (s *server) await(ctx context.Context, condition string) error {
-	for s.sql.close(); !s.sql.holds(ctx, condition); s.sql.close() {
+	for {
+		s.sql.close()
+		limited, cancel := context.WithTimeout(ctx, 3*s.patience()) // one that still recovers refuses at once
+		holds := s.sql.holds(limited, condition)
+		err := limited.Err()
+		cancel()
+		if holds {
+			return nil
+		}
+		if err != nil {
+			return fmt.Errorf("wait for the server: %w", err)
+		}
 		select {
-		case <-ctx.Done():
-			return ctx.Err()
 		case <-s.ended:
 			return errors.New("the server has ended; its log says why")
 		case <-time.After(tick / 2):
 		}
 	}
-	return nil
 }
 
 func (s *server) observe(ctx context.Context, role quorum.Role) quorum.Server {
@@ -282,7 +290,7 @@ func (s *server) observePrimary(ctx context.Context) quorum.Server {
 		return o
 	}
 	o.Flushed, err = wal.ParseLSN(rows[0][0])
-	o.Answers = err == nil
+	o.Answers = err == nil && reachable(ctx, address("127.0.0.1", s.Port)) // the session outlasts a hung listener
 	for _, row := range rows[1:] {
 		o.Standbys[quorum.Member(row[0])], _ = wal.ParseLSN(row[1]) // NULL until it reports
 	}
