@@ -169,6 +169,6 @@ func newSummer(key []byte) (summer, error) {
 var zeros [blockSize]byte
 
 func (s summer) of(data []byte) (sum checksum) {
-	s.gcm.Seal(sum[:0], zeros[:s.gcm.NonceSize()], nil, data)
+	s.gcm.Seal(sum[:0], zeros[:s.gcm.NonceSize()], nil, data) //nolint:gosec // nothing is encrypted; see summer
 	return sum
 }
