@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -146,7 +145,7 @@ func (s *server) promote(ctx context.Context, me *quorum.Status) (wal.Lineage, e
 		return nil, err
 	}
 	if err := s.sql.provide(ctx, s.config); err != nil {
-		slog.Error("the primary serves without a part of its options", "why", err)
+		s.log.Error("the primary serves without a part of its options", "why", err)
 	}
 	return l, s.configure(mode{voters: &me.Voters, open: true})
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"log/slog"
 	"os"
 	"time"
 
@@ -48,7 +47,7 @@ func (b *board) archive(ctx context.Context, series *backup.Series) {
 		}
 		err := a.catchUp(ctx, &me)
 		if b.setTrouble(err); err != nil {
-			slog.Warn("the log does not reach the backups", "why", err)
+			b.log.Warn("the log does not reach the backups", "why", err)
 			pause(ctx, b.patience())
 		}
 	}

@@ -172,6 +172,6 @@ func takeOver(ctx context.Context, c *config) error {
 	if err := journal.WriteFile(c.path(forceFile), nil); err != nil {
 		return err
 	}
-	fmt.Printf("%s takes over. Commits after %s, which only the lost instances have, are given up.\n", c.Instance, me.End.LSN)
+	fmt.Fprintf(os.Stdout, "%s takes over. Commits after %s, which only the lost instances have, are given up.\n", c.Instance, me.End.LSN)
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"log/slog"
 	"net"
 	"os"
 	"path/filepath"
@@ -34,6 +35,8 @@ type config struct {
 	Defaults  map[string]string
 	Settings  map[string]string // the user's
 	TLS       *struct{ Certificate, Key, CA string }
+
+	log *slog.Logger
 }
 
 func readConfig(path string) (*config, error) {
@@ -41,7 +44,7 @@ func readConfig(path string) (*config, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the file in %s, which instances of the package postgres have: %w", configVariable, err)
 	}
-	var c config
+	c := config{log: slog.New(slog.NewTextHandler(os.Stderr, nil))}
 	if yaml.UnmarshalStrict(text, &c) != nil { // its error may quote a password
 		return nil, fmt.Errorf("%s is not a configuration that this version of dcos understands: upgrade the agent", path)
 	}

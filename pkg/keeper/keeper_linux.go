@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"log/slog"
 	"net"
 	"net/http"
 	"os"
@@ -137,12 +136,12 @@ func (k *keeper) step(ctx context.Context) time.Duration {
 	k.server.renew()
 	k.node.Leaving = exists(k.path(leaveFile))
 	if os.Remove(k.path(forceFile)) == nil && k.node.TakeOver() {
-		slog.Warn("the operator has made this instance the only voter")
+		k.log.Warn("the operator has made this instance the only voter")
 	}
 	seen, lost := k.server.observe(ctx, k.node.Role), k.node.Lost
 	a := k.node.Step(time.Now(), seen, k.board.peers())
 	if err := k.store(k.node.State); err != nil {
-		slog.Error("the instance takes no part until it can write to its volume", "why", err)
+		k.log.Error("the instance takes no part until it can write to its volume", "why", err)
 		k.server.kill()
 		k.node = quorum.New(k.stored, k.patience())
 		k.board.publish(k.node.Status)
@@ -151,12 +150,12 @@ func (k *keeper) step(ctx context.Context) time.Duration {
 	me := k.node.Status
 	k.board.publish(me)
 	if me.Lost && !lost {
-		slog.Info("no primary is in reach; an election needs most voters", "voters", me.Voters.Members)
+		k.log.Info("no primary is in reach; an election needs most voters", "voters", me.Voters.Members)
 	}
 	if a.Verb == quorum.Wait {
 		return tick
 	}
-	slog.Info("keeper: "+string(a.Verb), "term", me.Term, "why", a.Why)
+	k.log.Info("keeper: "+string(a.Verb), "term", me.Term, "why", a.Why)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	go func() { // until the action ends
@@ -174,7 +173,7 @@ func (k *keeper) step(ctx context.Context) time.Duration {
 		}
 		return 0
 	}
-	slog.Warn("keeper: "+string(a.Verb)+" has failed", "why", err)
+	k.log.Warn("keeper: "+string(a.Verb)+" has failed", "why", err)
 	if k.store(k.node.State) == nil {
 		k.board.publish(k.node.Status)
 	}
