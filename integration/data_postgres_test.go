@@ -249,6 +249,7 @@ func TestDataPostgresBringsADroppedTableBackAsTheManualSays(t *testing.T) {
 	target := c.postgresTarget(t)
 	c.mustDcos(t, "package", "install", "postgresql", "--yes", "--no-wait")
 	w := c.walkThrough(t, readRunbook(t, "postgres.md"))
+	w.run(t, `sed -i 's/^{/{"service": {"archive_seconds": 5}, /' options.json`)
 	w.next(t, `^host=primary.postgres.dcos$`, `^node-0 +primary`)
 	w.next(t, `^SELECT 1`)
 	w.run(t, strings.ReplaceAll(w.book.take(t, ""), "/mnt/nfs/backups", target), `^ book\n lamp\n\(2 rows`)

@@ -133,6 +133,9 @@ func restore(ctx context.Context, c *config) error {
 	if r == nil {
 		return cmp.Or(err, errors.New("the service is not being restored"))
 	}
+	// The log of a moment ago is still on its way.
+	due := time.Duration(c.ArchiveEvery)*time.Second + c.patience()
+	pause(ctx, min(due, time.Until(r.At.Add(due))))
 	l, err := restorable(ctx, r)
 	if err != nil {
 		return err
