@@ -45,7 +45,7 @@ func (c *cluster) logPostgres(t *testing.T) {
 	t.Cleanup(func() {
 		for _, h := range c.agents {
 			if t.Failed() && h.PID1() != 0 {
-				out, err := h.Enter("sh", "-c", `find /var/lib/dcos -type f -name 'stderr*' -size +0 | xargs -r tail -vn 50`)
+				out, err := h.Enter("sh", "-c", `find /var/lib/dcos/agent/sandboxes -type f -name 'stderr*' -size +0 | xargs -r tail -vn 50`)
 				t.Logf("%s: %v\n%s", h.Name(), err, out)
 			}
 		}
@@ -114,7 +114,7 @@ func (p *postgres) write(t *testing.T) *hosts.Host {
 	}
 	ca, verify := "/postgres.app", ""
 	if p.tls != "sslmode=disable" {
-		ca, verify = "/postgres.ca", "printenv CA >/tmp/ca; export PGSSLMODE=verify-full PGSSLROOTCERT=/tmp/ca; "
+		ca, verify = "/postgres.ca", `echo \"$CA\" >/tmp/ca; export PGSSLMODE=verify-full PGSSLROOTCERT=/tmp/ca; `
 	}
 	p.c.mustDcos(t, "marathon", "app", "add", p.c.file(t, fmt.Sprintf(`{"id": "/beat", "instances": %d, "constraints": [["hostname", "UNIQUE"]],
 		"cmd": "%swhile sleep 2; do timeout 8 psql -qc 'INSERT INTO beats VALUES (now())'; done", "cpus": 0.1, "mem": 64,
