@@ -40,8 +40,9 @@ proof: ## all there is, before an issue is resolved: race detector everywhere, n
 
 lint: imports scripts metrics cross released ## formatting, analysers, import rule, command line for other systems, compatibility
 	@.ci/need build
-	@# Without -trimpath: with it the build cache gives one clone the cgo sources of another, by a path that may be gone.
-	GOFLAGS= $$(.ci/tool golangci-lint) run --allow-parallel-runners --build-tags $(TAGS),proof ./...
+	@# The build cache would give one clone the cgo sources of another, by a path that may be gone. A flag with
+	@# this clone's path makes that one package its own.
+	GOFLAGS="$$GOFLAGS '-gcflags=./pkg/agent/container=-D=$(CURDIR)'" $$(.ci/tool golangci-lint) run --allow-parallel-runners --build-tags $(TAGS),proof ./...
 
 fmt: $(NODE_MODULES) ## format every Go file and the web page's source as the checks want it
 	$$(.ci/tool golangci-lint) fmt ./...
