@@ -44,7 +44,7 @@ func bundledOptions(t *testing.T) map[string]schema {
 // The page of a package names its options, and services.md those that all packages with a
 // page have. Options in examples are checked by running them.
 func TestOptionsAreThoseOfThePackages(t *testing.T) {
-	dotted, fileOrHost := regexp.MustCompile(`^\w+(\.\w+)+$`), regexp.MustCompile(`\.(cfg|dcos|json|properties|py|xml|yaml)$`)
+	dotted, fileOrHost := regexp.MustCompile(`^\w+(\.\w+)+$`), regexp.MustCompile(`\.(cfg|conf|crt|dcos|ini|json|properties|py|utf8|xml|yaml)$`)
 	schemas := bundledOptions(t)
 	unknown := func(p page, pkg string) (found []string) {
 		for _, s := range p.spans {
@@ -56,7 +56,7 @@ func TestOptionsAreThoseOfThePackages(t *testing.T) {
 	}
 	eachPage(t, func(p page) (found []string) {
 		for pkg := range schemas {
-			if own := path.Join("docs", pkg+".md"); p.path == own || p.path == "docs/services.md" && exists(own) {
+			if own := path.Join("docs", pkg+".md"); p.path == own || p.path == "docs/services.md" && strings.Contains(read(t, p.path), "\n| ["+pkg+"]("+pkg+".md)") {
 				found = append(found, unknown(p, pkg)...)
 			}
 		}
