@@ -12,7 +12,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/input"
 )
 
-// ScriptsFolder, beside a service.yaml, holds the package's scripts.
+// ScriptsFolder holds the scripts of a package, beside its service.yaml.
 const ScriptsFolder = "scripts"
 
 // maxScripts bounds the number of a package's scripts; dcos.MaxFiles bounds their size.
