@@ -133,7 +133,7 @@ func TestDataPostgresIsReplacedResizedAndTakenOver(t *testing.T) {
 	p.inStep(t)
 
 	p.update(t, `{"postgres": {"work_mem": "plenty"}}`)
-	c.awaitOutput(t, `invalid value for parameter .*work_mem`, "service", "log", "postgres")
+	c.awaitOutput(t, `invalid value for parameter .*work_mem`, "task", "log", "postgres/node-0", "stderr", "--completed")
 	p.resumes(t, "a wrong setting", nil)
 	p.update(t, `{"postgres": {"work_mem": null, "max_connections": 30}, "users": ["app", "no"], "databases": [{"name": "select", "owner": "no"}]}`)
 	p.ready(t, 5*time.Minute, 3)

@@ -45,7 +45,7 @@ func (c *cluster) logPostgres(t *testing.T) {
 	t.Cleanup(func() {
 		for _, h := range c.agents {
 			if t.Failed() && h.PID1() != 0 {
-				out, err := h.Enter("sh", "-c", `find /var/lib/dcos/agent/sandboxes -type f -name 'stderr*' -size +0 | xargs -r tail -vn 50`)
+				out, err := h.Enter("sh", "-c", `find /var/lib/dcos/agent/sandboxes -type f -name 'std*' -size +0 | xargs -r tail -vn 50`)
 				t.Logf("%s: %v\n%s", h.Name(), err, out)
 			}
 		}

@@ -44,7 +44,7 @@ func readConfig(path string) (*config, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the file in %s, which instances of the package postgres have: %w", configVariable, err)
 	}
-	c := config{log: slog.New(slog.NewTextHandler(os.Stderr, nil))}
+	c := config{log: slog.New(slog.NewTextHandler(os.Stdout, nil))}
 	if yaml.UnmarshalStrict(text, &c) != nil { // its error may quote a password
 		return nil, fmt.Errorf("%s is not a configuration that this version of dcos understands: upgrade the agent", path)
 	}

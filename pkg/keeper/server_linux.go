@@ -202,7 +202,7 @@ func (s *server) start(ctx context.Context, dir, signal string, more ...string) 
 		return err
 	}
 	cmd := command(context.WithoutCancel(ctx), "postgres", append(args, more...)...)
-	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
+	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stdout // which `dcos service log` shows
 	if err := cmd.Start(); err != nil {
 		return err
 	}
