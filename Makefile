@@ -13,6 +13,9 @@ PURE      = $(addprefix ./,$(wildcard $(shell awk '$$3 == "pure" {print $$2}' in
 # Their tests start their own program hundreds of times, which takes seconds with the race detector: `make race` has them.
 STARTERS  = ./pkg/bench ./pkg/agent/container ./pkg/agent/fetch
 NORACE    = $(PURE) $(STARTERS) ./docs/check
+# Halves the time to compile code whose speed does not matter, such as the clouds' large SDKs in tests.
+QUICK     = '-N -l -dwarf=false'
+RACE      = -race -gcflags=all=-dwarf=false $(foreach sdk,aws Azure,-gcflags=github.com/$(sdk)/...=$(QUICK))
 RUN      ?= .
 SEEDS    ?= 100
 BUGS     ?= agent-instance-twice,consensus-append-not-synced,dispatch-ack-before-applied,state-repeat-applied,service-two-down
@@ -67,18 +70,18 @@ released: ## pkg/client is compatible with that of every recorded release
 	@.ci/released
 
 cross: ## the command line builds without cgo for other systems
-	CGO_ENABLED=0 GOOS=darwin GOARCH=arm64 go build -o /dev/null ./cmd/dcos
-	CGO_ENABLED=0 GOOS=windows GOARCH=amd64 go build -o /dev/null ./cmd/dcos
+	CGO_ENABLED=0 GOOS=darwin GOARCH=arm64 go build -gcflags=all=$(QUICK) -o /dev/null ./cmd/dcos
+	CGO_ENABLED=0 GOOS=windows GOARCH=amd64 go build -gcflags=all=$(QUICK) -o /dev/null ./cmd/dcos
 	CGO_ENABLED=0 go build -o /dev/null ./cmd/dcos
 
 unit: ## unit tests; with the race detector where goroutines can exist
 	@.ci/need build test
 	@.ci/gotest pkgname "$(NORACE)" -tags '$(TAGS)'
-	@.ci/gotest pkgname "$$(go list -tags '$(TAGS)' $(UNIT) | grep -vxFf <(go list $(NORACE)))" -race -tags '$(TAGS)'
+	@.ci/gotest pkgname "$$(go list -tags '$(TAGS)' $(UNIT) | grep -vxFf <(go list $(NORACE)))" $(RACE) -tags '$(TAGS)'
 
 race: ## unit tests, the long ones too, all with the race detector
 	@.ci/need build test
-	@.ci/gotest pkgname "$(UNIT)" -race -tags '$(TAGS),proof'
+	@.ci/gotest pkgname "$(UNIT)" $(RACE) -tags '$(TAGS),proof'
 
 sim: build ## the simulator over SEEDS fixed seeds, with some planted BUGS
 	bin/dcos sim --seeds $(SEEDS)
