@@ -72,6 +72,13 @@ func populated(t testing.TB) *cluster {
 	c.must(PutApp{App: scaledApp("a")})
 	c.must(c.scaling(3))
 	c.populateFrameworks()
+	home := dcos.NewReservationID("/kept", "task")
+	c.must(Reserve{Reservation: dcos.Reservation{ID: home, Node: "n1", Role: dcos.DefaultRole, App: "/kept", Resources: resource.Set{Disk: 10}}})
+	c.must(CreateVolume{Volume: dcos.Volume{ID: dcos.NewVolumeID("/kept", "data", "task"), Reservation: home, Path: "data", Size: 10}})
+	c.must(PutNode{Node: testNode("n3")})
+	c.must(MoveVolumes{Home: home, To: "n3"})
+	c.must(PutBackups{Series: dcos.BackupSeries{ID: "a-1", Of: "/a", App: &app, Keep: 1}})
+	c.must(PutRestore{Restore: dcos.VolumeRestore{App: testApp("/copy", 1), Volumes: [][]dcos.VolumeID{{"v"}}}})
 	for _, o := range objects {
 		if o.rows.count(c.s.View().t) == 0 && len(o.commands) > 0 { // text in all fields is enough for most rows
 			cmd := reflect.New(o.commands[0].typ).Elem()
