@@ -77,6 +77,7 @@ func TestManualHDFS(t *testing.T) {
 	w.next(t, "restart, one at a time")
 	w.run(t, "dcos task exec hdfs/data-0 cat /etc/hdfs/hdfs-site.xml", "dfs.blocksize.*256m")
 	w.next(t, "COMPLETE")
+	w.next(t, "^prepare-upgrade.*COMPLETE", "^finish-upgrade.*COMPLETE")
 }
 
 func TestManualSpark(t *testing.T) {

@@ -3,7 +3,9 @@
 package integration
 
 import (
+	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -75,4 +77,55 @@ func (s *service) waitsFor(t *testing.T, limit time.Duration, before map[string]
 		return fmt.Errorf("it is %+v", pods[hung])
 	})
 	t.Logf("%s worked again after %v", hung, time.Since(began).Round(time.Second))
+}
+
+// slowly is like mustDcos, for commands that wait for Java.
+func slowly(t *testing.T, c *cluster, args ...string) string {
+	t.Helper()
+	out, err := c.dcosWithin(t, 10*time.Minute, args...)
+	if err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	return out
+}
+
+// saysAll fails the test unless a text has all the parts.
+func saysAll(t *testing.T, text string, parts ...string) {
+	t.Helper()
+	for _, part := range parts {
+		if part == "" || !strings.Contains(text, part) {
+			t.Errorf("no %q in:\n%s", part, text)
+		}
+	}
+}
+
+// logJavaOnFailure prints the end of every task's output if the test fails.
+func logJavaOnFailure(t *testing.T, c *cluster) {
+	t.Helper()
+	t.Cleanup(func() {
+		if !t.Failed() {
+			return
+		}
+		for _, h := range c.agents {
+			out, err := h.Enter("sh", "-c", `find /var/lib/dcos/agent/sandboxes -type f -size +0 '(' -name stdout -o -name stderr ')' | xargs -r tail -n 15 | cut -c 1-300`)
+			t.Logf("%s: %v\n%s", h.Name(), err, out)
+		}
+	})
+}
+
+// shows fails the test unless the service's figures soon match all patterns.
+func (s *service) shows(t *testing.T, patterns ...string) {
+	t.Helper()
+	err := until(t.Context(), 30*time.Second, func() error {
+		out := s.c.mustDcos(t, "service", "figures", s.name)
+		for _, p := range patterns {
+			if !regexp.MustCompile(p).MatchString(out) {
+				return errors.Join(fmt.Errorf("no %s in:\n%s", p, out), pause(t.Context(), 2*time.Second))
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		t.Error(err)
+	}
 }

@@ -25,7 +25,7 @@ func TestOnlyTheFirstNameNodeCreatesTheFileSystem(t *testing.T) {
 	} {
 		d := define(t, "hdfs", fmt.Sprintf(`{"names": {"count": %d}}`, c.names))
 		cmd := instance(t, d, "name", c.index, c.previous).Pod.Containers[0].Cmd
-		if strings.Contains(cmd, " -format ") != c.want {
+		if strings.Contains(cmd, " create ") != c.want {
 			t.Errorf("name-%d of %d, previously %q, creates it: %v, want %v", c.index, c.names, c.previous, !c.want, c.want)
 		}
 	}

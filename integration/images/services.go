@@ -23,9 +23,9 @@ func cassandra(version string, tags ...string) recipe {
 }
 
 // kafka has its jars where the official image has them, and none of its scripts.
-func kafka(version string) recipe {
-	return onJava(recipe{
-		tags: []string{"apache/kafka:" + version, "apache/kafka:latest"},
+func kafka(version string, tags ...string) recipe {
+	return withProgram("openssl", onJava(recipe{
+		tags: append([]string{"apache/kafka:" + version}, tags...),
 		jars: []jars{{"opt/kafka/libs", []string{
 			"org.apache.kafka:kafka_2.13:" + version, "org.apache.kafka:kafka-tools:" + version,
 			"org.apache.logging.log4j:log4j-slf4j-impl:2.25.4", // without it there is no log
@@ -35,7 +35,7 @@ func kafka(version string) recipe {
 		config: v1.Config{
 			User: "appuser", Volumes: map[string]struct{}{"/var/lib/kafka/data": {}}, ExposedPorts: map[string]struct{}{"9092/tcp": {}},
 		},
-	})
+	}))
 }
 
 // zookeeper has its jars in a directory with the version in its name, like the
@@ -63,9 +63,9 @@ func zookeeper(version string) recipe {
 
 // hadoop has all jars in one directory of the official image's class path. The
 // web pages are not in the jars; the daemons start only with an empty one each.
-func hadoop(version string) recipe {
+func hadoop(version string, tags ...string) recipe {
 	r := recipe{
-		tags: []string{"apache/hadoop:" + version, "apache/hadoop:latest"},
+		tags: append([]string{"apache/hadoop:" + version}, tags...),
 		jars: []jars{{"opt/hadoop/share/hadoop/common/lib", []string{
 			"org.apache.hadoop:hadoop-common:" + version, "org.apache.hadoop:hadoop-hdfs:" + version, "org.apache.hadoop:hadoop-hdfs-client:" + version,
 		}}},
@@ -77,7 +77,13 @@ func hadoop(version string) recipe {
 	for _, page := range []string{"hdfs", "datanode", "journal", "secondary"} {
 		r.files = append(r.files, text("opt/hadoop/share/hadoop/hdfs/webapps/"+page+"/WEB-INF/web.xml", "<web-app/>\n"))
 	}
-	return onJava(r)
+	return withProgram("curl", onJava(r))
+}
+
+// withProgram adds a program from the Debian package of the same name.
+func withProgram(name string, r recipe) recipe {
+	r.packages, r.programs = append(r.packages, name), append(r.programs, "usr/bin/"+name)
+	return r
 }
 
 // spark is the distribution without its shell for Spark Connect, machine learning
@@ -116,9 +122,11 @@ func withLocale(r recipe) recipe {
 var onJavaServices = []recipe{
 	cassandra("5.0.8", "cassandra:5.0", "cassandra:5", "cassandra:latest"),
 	cassandra("5.0.7"),
+	kafka("4.3.2", "apache/kafka:latest"),
 	kafka("4.3.1"),
 	zookeeper("3.9.5"),
-	hadoop("3.5.0"),
+	hadoop("3.5.0", "apache/hadoop:latest"),
+	hadoop("3.4.2"),
 	spark("4.1.2"),
 	{
 		tags: []string{"rclone/rclone:1.75.2", "rclone/rclone:1", "rclone/rclone:latest"}, packages: []string{"busybox-static"}, programs: []string{"usr/bin/busybox"},

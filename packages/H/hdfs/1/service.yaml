@@ -7,6 +7,7 @@ small:
   data: {count: 1, cpus: 0.5, mem: 384, disk: 2048}
 fixed: [names.count]
 values: {cluster: uuid}
+security: {enabled: false, open: "HDFS runs without Kerberos, so keep its ports from everyone whom you do not trust"}
 
 client-files:
   core-site.xml: |
@@ -34,7 +35,7 @@ pods:
     image: "{{ .options.service.image }}"
     user: hadoop
     volumes:
-      data: {path: /data, size: "{{ .options.journals.disk }}"}
+      data: {path: /data, size: "{{ .options.journals.disk }}", type: "{{ .options.journals.disk_type }}", profile: "{{ .options.journals.disk_profile }}"}
     ports:
       rpc: {port: 8485, internal: true}
       http: {port: 8480, internal: true}
@@ -70,7 +71,16 @@ pods:
       /etc/hdfs/hdfs-site.xml: &site |
         {{ $fs := .service.name }}{{ $ports := .ports -}}
         <configuration>
+          {{- if not (has .options.hdfs "dfs.replication") }}
           <property><name>dfs.replication</name><value>{{ min 3 .options.data.count }}</value></property>
+          {{- end }}
+          {{- if eq .pod.name "name" }}
+          <property><name>net.topology.script.file.name</name><value>/opt/dcos/scripts/rack.sh</value></property>
+          <property><name>net.topology.script.number.args</name><value>1</value></property>
+          {{- else if eq .pod.name "data" }}
+          <!-- Hadoop would leave 1 GiB free, which is all of a small volume. -->
+          <property><name>dfs.datanode.round-robin-volume-choosing-policy.additional-available-space</name><value>{{ mul (min 1024 (div .options.data.disk 10)) 1048576 }}</value></property>
+          {{- end }}
           <property><name>dfs.journalnode.sync.interval</name><value>30000</value></property>
           {{- range $key, $value := .options.hdfs }}
           <property><name>{{ xml $key }}</name><value>{{ xml $value }}</value></property>
@@ -99,6 +109,7 @@ pods:
           <property><name>dfs.ha.zkfc.port</name><value>{{ .port.failover }}</value></property>
           <property><name>dfs.namenode.datanode.registration.ip-hostname-check</name><value>false</value></property>
           {{- else }}
+          <property><name>dcos.zone</name><value>{{ fact "zone" | xml }}</value></property>
           <property><name>dfs.datanode.data.dir</name><value>/data/blocks</value></property>
           <property><name>dfs.datanode.hostname</name><value>{{ host "data" .pod.index }}</value></property>
           <property><name>dfs.datanode.address</name><value>{{ fact "ip" | xml }}:{{ .port.transfer }}</value></property>
@@ -201,44 +212,20 @@ pods:
     image: "{{ .options.service.image }}"
     user: hadoop
     volumes:
-      data: {path: /data, size: "{{ .options.names.disk }}"}
+      data: {path: /data, size: "{{ .options.names.disk }}", type: "{{ .options.names.disk_type }}", profile: "{{ .options.names.disk_profile }}"}
     ports:
       rpc: "{{ .options.names.port }}"
       http: "{{ .options.names.web_port }}"
       failover: {port: 8019, internal: true}
     constraints: ["{{ .options.names.constraint }}"]
+    env: {NAMES: "{{ .options.names.count }}", DATA_HTTP_PORT: "{{ .ports.data.http }}"}
     containers:
       name:
         cpus: "{{ .options.names.cpus }}"
         mem: "{{ .options.names.mem }}"
         grace: 30s
-        # Only the first name node creates a file system, once, and only if the journals are empty. It does so beside the place
-        # where name nodes look: what an interrupted attempt has left there proves that the journals were empty before.
-        # All others, and those that were replaced, copy it from the other name node.
-        command: |
-          touch /data/leaving
-          until ls /data/name/current/fsimage_* >/dev/null 2>&1; do
-            {{- if and (eq .pod.index 0) (not .previous.ip) }}
-            force=
-            [ ! -e /data/new/current/VERSION ] || force=-force
-            if java -Xmx256m -XX:TieredStopAtLevel=1 @/etc/hdfs/java.options org.apache.hadoop.hdfs.server.namenode.NameNode \
-              -Ddfs.namenode.name.dir=/data/new -format -clusterId CID-{{ .value.cluster }} $force -nonInteractive; then
-              {{- if eq .options.names.count 2 }}
-              sh /etc/hdfs/failover -formatZK -nonInteractive
-              {{- end }}
-              rm -rf /data/name
-              mv /data/new /data/name
-              break
-            fi
-            {{- end }}
-            {{- if eq .options.names.count 1 }}
-            echo "The volume is empty. The index of all files was on the previous one, and there is no other name node that has it." >&2
-            {{- else }}
-            java -Xmx256m -XX:TieredStopAtLevel=1 @/etc/hdfs/java.options org.apache.hadoop.hdfs.server.namenode.NameNode -bootstrapStandby -force -nonInteractive && break
-            {{- end }}
-            sleep 5
-          done
-          exec java @/etc/hdfs/server.options @/etc/hdfs/java.options org.apache.hadoop.hdfs.server.namenode.NameNode
+        scripts: [name.sh, rack.sh]
+        command: exec /opt/dcos/scripts/name.sh {{ if and (eq .pod.index 0) (not .previous.ip) }}create CID-{{ .value.cluster }}{{ end }}
       # Has ZooKeeper decide which name node leads.
       failover:
         cpus: 0.3
@@ -290,6 +277,13 @@ pods:
         {{- end }}
     ready: {command: sh /etc/hdfs/ready, interval: 2s, timeout: 5m}
     live: *live
+    figures:
+      http: {port: http, path: "/jmx?qry=Hadoop:service=NameNode,name=FSNamesystem"}
+      values:
+        missing-blocks: {title: Missing blocks, total: max, match: '"MissingBlocks" : (\d+)'}
+        under-replicated-blocks: {title: Under-replicated blocks, total: max, match: '"LowRedundancyBlocks" : (\d+)'}
+        dead-data-nodes: {title: Dead data nodes, total: max, match: '"NumDeadDataNodes" : (\d+)'}
+        free-space: {title: Free space, unit: bytes, total: max, match: '"CapacityRemaining" : (\d+)'}
     gone: unreachable
     may-stop: spare
     commands:
@@ -318,6 +312,20 @@ pods:
             sleep 5
           done
       balance: {run: sh /etc/hdfs/hdfs balancer, timeout: 240h, mem: 512}
+      # Hadoop records the file system as it is. The standby does that; a single name node takes no changes meanwhile.
+      prepare: |
+        admin() { sh /etc/hdfs/hdfs dfsadmin "$@"; }
+        {{- if eq .options.names.count 1 }}
+        trap 'admin -safemode leave' EXIT
+        trap 'exit 1' TERM
+        admin -safemode enter || exit
+        {{- end }}
+        while :; do
+          said=$(admin -rollingUpgrade prepare) || exit
+          echo "$said" | grep ^Proceed && exit
+          sleep 10
+        done
+      finish: sh /etc/hdfs/hdfs dfsadmin -rollingUpgrade finalize
 
   data:
     count: "{{ .options.data.count }}"
@@ -333,7 +341,7 @@ pods:
     cpus: "{{ .options.data.cpus }}"
     mem: "{{ .options.data.mem }}"
     volumes:
-      data: {path: /data, size: "{{ .options.data.disk }}"}
+      data: {path: /data, size: "{{ .options.data.disk }}", type: "{{ .options.data.disk_type }}", profile: "{{ .options.data.disk_profile }}"}
     ports:
       transfer: {port: 9866, internal: true}
       ipc: {port: 9867, internal: true}
@@ -407,6 +415,12 @@ plans:
   # Moves data until all data nodes are about equally full.
   balance:
     phases: [{pod: name, command: balance, first: true}]
+  # Before an update to another version of Hadoop.
+  prepare-upgrade:
+    phases: [{pod: name, command: prepare, first: true}]
+  # After that version has proved itself: there is no way back.
+  finish-upgrade:
+    phases: [{pod: name, command: finish, first: true}]
 
 refuse:
   - >-

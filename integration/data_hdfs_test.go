@@ -1,0 +1,73 @@
+//go:build proof
+
+package integration
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+)
+
+// olderHDFS returns the options of a small HDFS with the version of Hadoop before the package's.
+func olderHDFS(names, data int) string {
+	return fmt.Sprintf(`{
+		"service": {"image": "apache/hadoop:3.4.2"},
+		"names": {"count": %d, "cpus": 0.8, "mem": 512, "heap": 160, "disk": 512, "java_options": ["-XX:TieredStopAtLevel=1"]},
+		"journals": {"cpus": 0.8, "mem": 320, "disk": 512},
+		"data": {"count": %d, "cpus": 0.8, "mem": 512, "heap": 128, "disk": 512, "java_options": ["-XX:TieredStopAtLevel=1"]},
+		"hdfs": {"dfs.replication": %[2]d, "dfs.blocksize": "1m", "dfs.ha.tail-edits.period": "3s", "dfs.namenode.safemode.extension": 0,
+			"dfs.qjournal.write-txns.timeout.ms": 60000, "dfs.qjournal.start-segment.timeout.ms": 60000}
+	}`, names, data)
+}
+
+// within runs a script in the first data node. It can call hdfs, and jmx for a bean of the first name node.
+func (f *files) within(t *testing.T, script string) string {
+	t.Helper()
+	return slowly(t, f.c, "task", "exec", f.name+"/data-0", "sh", "-ec", `hdfs() { sh /etc/hdfs/hdfs "$@"; }
+		jmx() { curl -sS "http://`+f.endpoint(t, "name-http")[0]+`/jmx?qry=Hadoop:service=NameNode,name=$1"; }
+		`+script)
+}
+
+// write creates a file of three blocks and returns its checksum.
+func (f *files) write(t *testing.T, name string) string {
+	t.Helper()
+	return checksum.FindString(f.within(t, "head -c 3000000 /dev/urandom >/tmp/file; hdfs dfs -put /tmp/file "+name+"; md5sum </tmp/file"))
+}
+
+// upgrade takes the service to the package's version of Hadoop.
+func (f *files) upgrade(t *testing.T, instances int) {
+	t.Helper()
+	before := f.write(t, "/before")
+	slowly(t, f.c, "service", "plan", "start", "hdfs", "prepare-upgrade", "--wait")
+	during := f.write(t, "/during")
+	f.update(t, `{"service": {"image": "apache/hadoop:3.5.0"}}`)
+	f.ready(t, 15*time.Minute, instances)
+	saysAll(t, f.within(t, "jmx NameNodeInfo"), `"SoftwareVersion" : "3.5.0"`, `"finalizeTime" : 0`)
+	slowly(t, f.c, "service", "plan", "start", "hdfs", "finish-upgrade", "--wait")
+	saysAll(t, f.within(t, "hdfs dfsadmin -rollingUpgrade query; hdfs dfs -get /before /during /tmp; md5sum /tmp/before /tmp/during"),
+		"There is no rolling upgrade", before, during)
+}
+
+func TestDataHDFSKnowsZonesAndIsUpgraded(t *testing.T) {
+	c := clusterAcross(t, "a", "a")
+	c.offer(t, "apache/hadoop:3.4.2", "apache/hadoop:3.5.0")
+	f := &files{service{c, "hdfs"}}
+	logJavaOnFailure(t, c)
+	pods := f.install(t, olderHDFS(1, 2), 6*time.Minute, 3)
+	f.upgrade(t, 3)
+
+	// The name node first knows the new machine as a client's.
+	c.joinIn(t, "b")
+	f.connect(t, pods["data-0"].Hostname, pods["data-1"].Hostname)
+	if out, err := f.sh(t, "sh /tmp/run fs.FsShell -cat /before >/dev/null"); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	f.update(t, `{"data": {"count": 3}}`)
+	f.ready(t, 5*time.Minute, 4)
+	out := f.within(t, "head -c 12000000 /dev/zero | hdfs dfs -put - /spread; hdfs fsck /spread -files -blocks -racks")
+	if strings.Count(out, "/a/") != 12 || strings.Count(out, "/b/") != 12 {
+		t.Errorf("want each of 12 blocks in both zones:\n%s", out)
+	}
+	f.shows(t, "Missing blocks +0", `Under-replicated blocks +\d`, "Dead data nodes +0", "Free space +[1-9]")
+}
