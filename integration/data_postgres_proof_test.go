@@ -197,9 +197,10 @@ func TestDataPostgresIsLockedAndRestoredAcrossAFailover(t *testing.T) {
 		return c.dcos(t, "task", "exec", "postgres/node-1", "--", "sh", "-c",
 			`cd /tmp; printf %s "$0" >ca.crt; printf %s "$1" >conf; PGSERVICEFILE=conf psql service=app -wc 'SELECT version()'`, ca, conf)
 	}
-	out, err := psql(c.mustDcos(t, "service", "endpoints", "postgres", "pg_service.conf", "--passwords"))
+	conf := c.mustDcos(t, "service", "endpoints", "postgres", "pg_service.conf")
+	out, err := psql(strings.ReplaceAll(conf, "<secret /postgres.app>", postgresPassword))
 	must(t, errors.Join(err, matchesAll(out, "PostgreSQL 18")))
-	_, err = psql(c.mustDcos(t, "service", "endpoints", "postgres", "pg_service.conf"))
+	_, err = psql(conf)
 	must(t, matchesAll(fmt.Sprint(err), "password authentication failed"))
 	serials := map[string]bool{}
 	eventually(t, 3*time.Minute, "the certificate is renewed", func() error {
@@ -240,7 +241,6 @@ func TestDataPostgresIsLockedAndRestoredAcrossAFailover(t *testing.T) {
 	mustRun(t, primary, "systemctl", "restart", "dcos")
 	p.inStep(t)
 	p.verify(t)
-	c.mustDcos(t, "marathon", "app", "remove", "/beat")
 	const digest = "SELECT md5(string_agg(id, '' ORDER BY id)) FROM commits"
 	sql := func(instance, query string) string {
 		return strings.TrimSpace(c.mustDcos(t, "task", "exec", instance, "--", "psql", "app", "-Atc", query))
@@ -252,7 +252,7 @@ func TestDataPostgresIsLockedAndRestoredAcrossAFailover(t *testing.T) {
 		return err
 	})
 	restore := func(as string, count int, more ...string) error {
-		options := c.file(t, fmt.Sprintf(`{"nodes": {"count": %d, "cpus": 0.3}}`, count))
+		options := c.file(t, fmt.Sprintf(`{"nodes": {"count": %d, "cpus": 0.2}}`, count))
 		_, err := c.dcosWithin(t, 8*time.Minute, append([]string{"backup", "restore", "postgres", "--as", as, "--options", options}, more...)...)
 		return err
 	}
