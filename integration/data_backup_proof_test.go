@@ -81,7 +81,7 @@ func TestDataBackupsToS3SurvivePowerCuts(t *testing.T) {
 	}
 	dcos("package install " + ledgerPackage(t, 2, 35<<20) + " --yes")
 	dcos("marathon app add " + c.file(t, `{"id": "/files", "instances": 2, "cpus": 0.1, "mem": 32, "taskKillGracePeriodSeconds": 1,
-		"cmd": "cd Data; test -f f || { head -c 99999 /dev/urandom >f; chown 7:8 f; chmod 600 f; sync; }; echo $(stat -c %u:%g:%a f) $(md5sum f); sleep 3600",
+		"cmd": "set -e; cd $MESOS_SANDBOX/Data; test -f f || { head -c 99999 /dev/urandom >f; chown 7:8 f; chmod 600 f; sync; }; echo $(stat -c %u:%g:%a f) $(md5sum f); sleep 3600",
 		"container": {"docker": {"image": "busybox:1"}, "volumes": [{"containerPath": "Data", "mode": "RW", "persistent": {"size": 8}}]}}`))
 	dcos("secret set /wrong --file " + c.file(t, "AWS_ACCESS_KEY_ID=id\nAWS_SECRET_ACCESS_KEY=wrong"))
 	to := " --endpoint " + store.endpoint + " --keep 1 --to s3://"
