@@ -229,7 +229,9 @@ exec "$@"
 `
 
 // recipes returns all recipes.
-func recipes() []recipe { return slices.Concat(catalog, services, onJavaServices, []recipe{rails, keptPostgres()}) }
+func recipes() []recipe {
+	return slices.Concat(catalog, services, onJavaServices, []recipe{rails, keptPostgres()})
+}
 
 // Names returns the sorted references that Get accepts.
 func Names() []string {

@@ -59,7 +59,9 @@ func TestMoveToANodeThatCannotRunTheInstanceIsRefusedByName(t *testing.T) {
 	w.whyHas("/db", "`dcos volume move`")
 	m := w.startMove(id, -1)
 	for _, c := range []state.Command{
-		state.DropVolume{ID: id}, state.DropVolume{ID: m.Copies[0]}, state.MoveVolumes{Home: m.Home, To: m.To},
+		state.DropVolume{ID: id},
+		state.DropVolume{ID: m.Copies[0]},
+		state.MoveVolumes{Home: m.Home, To: m.To},
 		state.AdvanceVolumeMove{Home: m.Home, Round: m.Round, Phase: state.VolumesMoved},
 	} {
 		if err := w.apply(c).Err(); !errors.Is(err, dcos.ErrConflict) {
