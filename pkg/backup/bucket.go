@@ -99,7 +99,7 @@ func (b *bucket) remove(ctx context.Context, key string) error {
 }
 
 func (b *bucket) list(ctx context.Context, folder string) (keys []string, _ error) {
-	prefix := strings.TrimPrefix(path.Join("/", b.folder, folder)+"/", "/")
+	prefix := strings.TrimLeft(path.Join("/", b.folder, folder)+"/", "/")
 	q := url.Values{"list-type": {"2"}, "prefix": {prefix}}
 	for pages := 0; len(keys)+100*pages < maxKeys; pages++ {
 		body, err := b.call(ctx, http.MethodGet, "", q, nil)

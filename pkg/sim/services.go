@@ -256,7 +256,7 @@ func (c *client) commandFate(argv []string) (after time.Duration, code int, ends
 // commandName returns the name of the command that a pod runs, "" if it is none.
 func commandName(app dcos.AppID) string {
 	_, name, _ := strings.Cut(string(app[strings.LastIndexByte(string(app), '/')+1:]), ".")
-	return strings.TrimRight(name, "-0123456789")
+	return strings.TrimSuffix(strings.TrimRight(name, "-0123456789"), "-ask")
 }
 
 // serviceFaults strike while a plan is under way.
