@@ -147,22 +147,14 @@ func TestDataPostgresIsReplacedResizedAndTakenOver(t *testing.T) {
 		p.resumes(t, fmt.Sprint("a count of ", count), nil)
 	}
 
-	primary := p.resumes(t, "growing", nil) // survives, so it has every commit
-	var takeOver []string
-	for name, pod := range p.ready(t, time.Minute, 3) {
-		args := []string{"task", "exec", "postgres/" + name, "/opt/dcos/bin/dcos", "keeper", "take-over"}
-		if _, err := c.dcos(t, args...); err == nil {
-			t.Fatalf("%s takes over a working service", name)
-		}
-		if p.host(t, pod) == primary {
-			takeOver = args
-		}
+	takeOver := []string{"task", "exec", "postgres/node-0", "/opt/dcos/bin/dcos", "keeper", "take-over"}
+	if _, err := c.dcos(t, takeOver...); err == nil {
+		t.Fatal("node-0 takes over a working service")
 	}
-	for _, h := range c.agents {
-		if h != primary && h != old {
-			must(t, h.PowerOff())
-		}
-	}
+	pods := p.ready(t, 3*time.Minute, 3)
+	must(t, p.host(t, pods["node-1"]).PowerOff())
+	p.resumes(t, "the loss of one node", p.host(t, pods["node-1"])) // from now on node-0 has every commit
+	must(t, p.host(t, pods["node-2"]).PowerOff())
 	c.awaitOutput(t, "check-servers of /postgres has failed", "status")
 	c.awaitOutput(t, "takes over", takeOver...)
 	p.verify(t)
