@@ -22,7 +22,7 @@ func smallestCluster(t *testing.T, images ...string) *cluster {
 }
 
 func TestManualServices(t *testing.T) {
-	c := smallestCluster(t, "zookeeper:3.9.5")
+	c := smallestCluster(t, "zookeeper:3.9")
 	w := c.walkThrough(t, readRunbook(t, "services.md"))
 	w.next(t, "^cassandra ", "smallest form", "^"+c.agents[0].IP()+":2181$")
 	w.next(t, `"replace_after"`, "restart, one at a time: node-0")
@@ -63,7 +63,7 @@ func TestManualKafka(t *testing.T) {
 }
 
 func TestManualZooKeeper(t *testing.T) {
-	w := smallestCluster(t, "zookeeper:3.9.5").walkThrough(t, readRunbook(t, "zookeeper.md"))
+	w := smallestCluster(t, "zookeeper:3.9").walkThrough(t, readRunbook(t, "zookeeper.md"))
 	w.next(t, `\d:2181$`, "server.1=node-0.zookeeper.dcos")
 	w.next(t, "restart, one at a time: node-0")
 	w.run(t, "dcos task exec zookeeper/node-0 cat /data/zoo.cfg", "^maxClientCnxns=200$")

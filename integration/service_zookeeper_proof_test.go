@@ -13,7 +13,7 @@ import (
 
 func TestServiceZooKeeperGrowsAndShrinksWithAllItHas(t *testing.T) {
 	c := newCluster(t, 1, 5)
-	c.offer(t, "zookeeper:3.9.5")
+	c.offer(t, "zookeeper:3.9")
 	z := &service{c, "zookeeper"}
 	z.install(t, `{"nodes": {"count": 1, "cpus": 1, "mem": 256, "disk": 512}}`, 3*time.Minute, 1)
 	conn := dialZooKeeper(t, z.endpoint(t, "client")...)
@@ -41,7 +41,7 @@ func TestServiceZooKeeperUpdatesFromItsFirstReleaseAndWaitsForAHungNode(t *testi
 	for _, zones := range []string{"a a a", "a b a", "a b c"} {
 		t.Run(zones, func(t *testing.T) {
 			c := clusterAcross(t, strings.Fields(zones)...)
-			c.offer(t, "zookeeper:3.9.5")
+			c.offer(t, "zookeeper:3.9.5", "zookeeper:3.9")
 			z := &service{c, "zookeeper"}
 			options := c.file(t, `{"nodes": {"cpus": 1, "mem": 256, "disk": 512}}`)
 			c.mustDcos(t, "package", "install", "zookeeper", "--package-version", "3.9.5", "--yes", "--no-wait", "--options", options)
@@ -49,7 +49,7 @@ func TestServiceZooKeeperUpdatesFromItsFirstReleaseAndWaitsForAHungNode(t *testi
 			if _, err := dialZooKeeper(t, z.endpoint(t, "client")...).Create("/kept", []byte("value"), 0, zk.WorldACL(zk.PermAll)); err != nil {
 				t.Fatal(err)
 			}
-			c.mustDcos(t, "package", "update", "zookeeper", "--package-version", "3.9.5-1", "--yes", "--no-wait")
+			c.mustDcos(t, "package", "update", "zookeeper", "--package-version", "3.9", "--yes", "--no-wait")
 			before := z.ready(t, 6*time.Minute, 3)
 
 			z.hangJava(t, before["node-1"], "QuorumPeerMain")

@@ -27,7 +27,7 @@ func (silent) Printf(string, ...any) {}
 func TestServiceZooKeeperKeepsEverythingWhenAHostDies(t *testing.T) {
 	parallel(t)
 	c := newCluster(t, 1, 4)
-	c.offer(t, "zookeeper:3.9.5")
+	c.offer(t, "zookeeper:3.9")
 	z := &service{c, "zookeeper"}
 	pods := z.install(t, `{"service": {"replace_after": "10s"}, "nodes": {"cpus": 1, "mem": 256, "disk": 512}}`, 3*time.Minute, 3)
 	conn := dialZooKeeper(t, z.endpoint(t, "client")...)

@@ -107,7 +107,7 @@ func TestNoInstanceRestartsWhenAServiceGrows(t *testing.T) {
 // their data.
 func TestOnlyTheFirstInstanceBeginsAlone(t *testing.T) {
 	t.Parallel()
-	for name, alone := range map[string]string{"kafka": "--standalone", "zookeeper": "touch initialize"} {
+	for name, alone := range map[string]string{"kafka": "--standalone", "zookeeper": "start.sh found"} {
 		for _, c := range []struct {
 			index    uint32
 			previous string

@@ -20,11 +20,13 @@ func TestZooKeeperGetsItsSettingsAsGivenOrRefusesThem(t *testing.T) {
 		}
 	}
 	for options, want := range map[string]string{
-		`{"nodes": {"mem": 512, "heap": 600}}`: "nodes.heap is 600 MiB, but",
-		`{"zookeeper": {"dataDir": "/tmp"}}`:   "zookeeper.dataDir is set by the service",
-		`{"zookeeper": {"server.9": "x"}}`:     "zookeeper.server.9 is set by the service",
-		`{"zookeeper": {"a\nb": 1}}`:           "expected a name of letters",
-		`{"zookeeper": {"a": "c:\\users"}}`:    "cannot read back",
+		`{"nodes": {"mem": 512, "heap": 600}}`:                               "nodes.heap is 600 MiB, but",
+		`{"zookeeper": {"dataDir": "/tmp"}}`:                                 "zookeeper.dataDir is set by the service",
+		`{"zookeeper": {"server.9": "x"}}`:                                   "zookeeper.server.9 is set by the service",
+		`{"security": {"users": ["super"]}}`:                                 "choose another name",
+		`{"security": {"enabled": true}, "zookeeper": {"sslQuorum": false}}`: "decided by security.enabled",
+		`{"zookeeper": {"a\nb": 1}}`:                                         "expected a name of letters",
+		`{"zookeeper": {"a": "c:\\users"}}`:                                  "cannot read back",
 	} {
 		d := define(t, "zookeeper", options)
 		if err := d.Check(installed(d)); err == nil || !strings.Contains(err.Error(), want) {

@@ -40,9 +40,9 @@ func kafka(version string, tags ...string) recipe {
 
 // zookeeper has its jars in a directory with the version in its name, like the
 // official image.
-func zookeeper(version string) recipe {
+func zookeeper(version string, tags ...string) recipe {
 	return onJava(recipe{
-		tags: []string{"zookeeper:" + version, "zookeeper:3.9", "zookeeper:latest"},
+		tags: append([]string{"zookeeper:" + version}, tags...),
 		jars: []jars{{"apache-zookeeper-" + version + "-bin/lib", []string{
 			"org.apache.zookeeper:zookeeper:" + version,
 			// These are in the distribution, but not among the dependencies.
@@ -125,6 +125,7 @@ var onJavaServices = []recipe{
 	kafka("4.3.2", "apache/kafka:latest"),
 	kafka("4.3.1"),
 	zookeeper("3.9.5"),
+	zookeeper("3.9.7", "zookeeper:3.9", "zookeeper:latest"),
 	hadoop("3.5.0", "apache/hadoop:latest"),
 	hadoop("3.4.2"),
 	spark("4.1.2"),

@@ -72,3 +72,18 @@ func TestFailedRenewalsAreToldBeforeTheExpiryAndTriedAgain(t *testing.T) {
 		}
 	}
 }
+
+func TestCertificatesWaitForTheEndOfAnUpgrade(t *testing.T) {
+	t.Parallel()
+	w, cfg := worldAt(t, 3), ringConfig(1, "one")
+	for head, want := range map[string]string{
+		"security: {enabled: true}":           "needs `level: 4`",
+		"logins: [admin]":                     "needs `level: 4`",
+		"level: 4\nsecurity: {enabled: true}": "dcos upgrade finish",
+	} {
+		cfg.Spec = head + ring
+		if _, err := service.Install(w.store.View(), cfg, nil); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v, want %q", head, err, want)
+		}
+	}
+}

@@ -34,7 +34,11 @@ pods:
     mem: "{{ .options.service.mem }}"
     grace: 30s
     volumes:
-      data: {path: /data, size: "{{ if .options.persistence.enabled }}{{ .options.persistence.disk }}{{ else }}16{{ end }}"}
+      data:
+        path: /data
+        size: "{{ if .options.persistence.enabled }}{{ .options.persistence.disk }}{{ else }}16{{ end }}"
+        type: "{{ .options.persistence.disk_type }}"
+        profile: "{{ .options.persistence.disk_profile }}"
     ports:
       redis: "{{ or .options.redis.port 6379 }}"
     # To shorten its log, Redis forks, and may then need its memory twice. A hash needs no quoting.

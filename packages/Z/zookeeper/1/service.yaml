@@ -4,7 +4,10 @@ replace-after: "{{ .options.service.replace_after }}"
 small: {nodes: {count: 1, mem: 256, disk: 512}}
 fixed: [nodes.port]
 values: {admin: password}
+security: {enabled: "{{ .options.security.enabled }}", lifetime: "{{ .options.security.certificate_lifetime }}"}
+logins: ['{{ if .options.security.enabled }}{{ join " " .options.security.users }}{{ end }}']
 refuse:
+  - '{{ if has .options.security.users "super" }}security.users has super, which the service itself uses: choose another name{{ end }}'
   - |
     {{ with .options.nodes }}{{ if ge .heap .mem -}}
     nodes.heap is {{ .heap }} MiB, but Java's heap must fit into nodes.mem, which is {{ .mem }} MiB: lower the heap, or raise mem
@@ -16,9 +19,29 @@ refuse:
     zookeeper has the setting {{ quote $key }}, expected a name of letters, digits, dots and dashes
     {{ else if matches `^(data(Log)?Dir|dynamicConfigFile|clientPort(Address)?|peerType|(server|group|weight)\..*|reconfigEnabled|standaloneEnabled|db\.autocreate|admin\.enableServer|DigestAuthenticationProvider\.superDigest)$` $key -}}
     zookeeper.{{ $key }} is set by the service: leave it out, or remove it in an update with the value null
+    {{ else if and $.options.security.enabled (matches `^(secureClientPort.*|serverCnxnFactory|sslQuorum.*|(client\.)?portUnification|ssl\.(quorum\.)?((key|trust)Store\..*|clientAuth|authProvider)|sessionRequireClientSASLAuth|enforce\.auth\..*|authProvider\.sasl|superUser|fips-mode)$` $key) -}}
+    zookeeper.{{ $key }} is decided by security.enabled: leave it out
     {{ else if matches `\\u` $value -}}
     zookeeper.{{ $key }} contains \u, which ZooKeeper cannot read back: write the character itself
     {{ end }}{{ end }}
+
+client-files:
+  client.properties: |
+    {{ if .options.security.enabled -}}
+    # The servers are {{ addresses "node" "client" | join "," }}
+    zookeeper.client.secure=true
+    zookeeper.clientCnxnSocket=org.apache.zookeeper.ClientCnxnSocketNetty
+    zookeeper.ssl.trustStore.location=ca.crt
+    zookeeper.ssl.trustStore.type=PEM
+    # Otherwise the client refuses DIGEST-MD5, ZooKeeper's only login by password.
+    zookeeper.fips-mode=false
+    {{- end }}
+  jaas.conf: |
+    {{ if .options.security.enabled }}{{ $user := index .options.security.users 0 -}}
+    Client {
+      org.apache.zookeeper.server.auth.DigestLoginModule required username="{{ $user }}" password={{ login $user | jvm }};
+    };
+    {{- end }}
 
 pods:
   node:
@@ -28,44 +51,34 @@ pods:
     cpus: "{{ .options.nodes.cpus }}"
     mem: "{{ .options.nodes.mem }}"
     volumes:
-      data: {path: /data, size: "{{ .options.nodes.disk }}"}
+      data: {path: /data, size: "{{ .options.nodes.disk }}", type: "{{ .options.nodes.disk_type }}", profile: "{{ .options.nodes.disk_profile }}"}
     ports:
       client: "{{ .options.nodes.port }}"
       peer: {port: 2888, internal: true}
       election: {port: 3888, internal: true}
     constraints: ["{{ .options.nodes.constraint }}"]
     # A node serves clients only while it knows the leader.
-    ready: {command: sh /etc/zookeeper/join, interval: 2s}
+    ready: {command: [/opt/dcos/scripts/node.sh, join], interval: 2s}
     # A node answers even without a leader, and hangs up if this machine has too many connections. Only a hung one is
     # silent, so only the timeout fails the check.
-    live: {command: 'printf ruok | nc -w 60 {{ host "node" .pod.index }} {{ .port.client }} || true', interval: 5s, timeout: 10s}
+    live: {command: 'printf ruok | nc -w 60 "$ZK_LOCAL" "$ZK_PORT" || true', interval: 5s, timeout: 10s}
 
-    # ZooKeeper changes zoo.cfg: there it notes the file with the members. A node without data asks the others for them. It
-    # must not vote before it has the data, because it might have been there when something was written; ZooKeeper
-    # knows by the file initialize that there never was any.
-    command: |
-      cd /data
-      echo {{ add .pod.index 1 }} >myid
-      if ! ls version-2/snapshot.* >/dev/null 2>&1; then
-        {{- if and (eq .pod.index 0) (or (not .previous.ip) (eq .pod.count 1)) }}
-        touch initialize
-        cat /etc/zookeeper/self >members
-        {{- else }}
-        grep -v '^server.{{ add .pod.index 1 }}=' /etc/zookeeper/first >members
-        sed s/:participant/:observer/ /etc/zookeeper/self >>members
-        {{- end }}
-        echo dynamicConfigFile=/data/members >zoo.cfg
-      fi
-      hash=$(printf %s "super:$(cat /etc/zookeeper/password)" | sha1sum | cut -c 1-40 | sed 's/../0x& /g')
-      {
-        cat /etc/zookeeper/zoo.cfg
-        echo "DigestAuthenticationProvider.superDigest=super:$(for byte in $hash; do printf "\\$(printf %o "$byte")"; done | base64)"
-        grep ^dynamicConfigFile= zoo.cfg
-      } >next.cfg
-      mv next.cfg zoo.cfg
-      exec java @/etc/zookeeper/java.options -cp "$(echo /apache-zookeeper-*-bin)/lib/*" \
-        org.apache.zookeeper.server.quorum.QuorumPeerMain /data/zoo.cfg
+    figures:
+      command: [/opt/dcos/scripts/node.sh, ask, mntr]
+      values:
+        synced-followers: {title: Followers in step, sample: zk_synced_followers}
+        outstanding-requests: {title: Outstanding requests, sample: zk_outstanding_requests}
+        connections: {title: Connections, sample: zk_num_alive_connections}
+        data: {title: Data, unit: bytes, total: max, sample: zk_approximate_data_size}
 
+    scripts: [start.sh, node.sh]
+    command: exec /opt/dcos/scripts/start.sh {{ if and (eq .pod.index 0) (or (not .previous.ip) (eq .pod.count 1)) }}found{{ else }}join{{ end }}
+    env:
+      ZK_ID: "{{ add .pod.index 1 }}"
+      ZK_PORT: "{{ .port.client }}"
+      ZK_LOCKED: "{{ .options.security.enabled }}"
+      # Where the node answers without TLS, so that checks need no Java. 127.0.0.1 may be the address of the machine.
+      ZK_LOCAL: '{{ if .options.security.enabled }}127.0.0.2{{ else }}{{ host "node" .pod.index }}{{ end }}'
     files:
       /etc/zookeeper/zoo.cfg: |
         {{ range $key, $value := .options.zookeeper }}{{ propertyKey $key }}={{ property $value }}
@@ -76,6 +89,25 @@ pods:
         reconfigEnabled=true
         standaloneEnabled=false
         db.autocreate=false
+        {{- if .options.security.enabled }}
+        serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory
+        clientPortAddress=127.0.0.2
+        clientPort={{ .port.client }}
+        secureClientPortAddress={{ fact "ip" }}
+        secureClientPort={{ .port.client }}
+        ssl.keyStore.location=/etc/zookeeper/node.pem
+        ssl.trustStore.location=/etc/zookeeper/ca.pem
+        ssl.clientAuth=none
+        sslQuorum=true
+        ssl.quorum.clientHostnameVerification=false
+        sslQuorumReloadCertFiles=true
+        ssl.quorum.keyStore.type=PEM
+        ssl.quorum.trustStore.location=/etc/zookeeper/ca.pem
+        authProvider.sasl=org.apache.zookeeper.server.auth.SASLAuthenticationProvider
+        sessionRequireClientSASLAuth=true
+        superUser=super
+        fips-mode=false
+        {{- end }}
       /etc/zookeeper/java.options: |
         {{- $heap := .options.nodes.heap }}{{ if not $heap }}{{ $heap = div .options.nodes.mem 2 }}{{ end }}
         -Xms{{ $heap }}m
@@ -88,6 +120,9 @@ pods:
         # Java would otherwise remember the address of a node for 30 seconds.
         -Dsun.net.inetaddr.ttl=1
         -Dsun.net.inetaddr.negative.ttl=1
+        {{- if .options.security.enabled }}
+        -Djava.security.auth.login.config=/etc/zookeeper/jaas.conf
+        {{- end }}
         {{- range .options.nodes.java_options }}
         {{ jvm . }}
         {{- end }}
@@ -105,69 +140,44 @@ pods:
         127.0.0.1 localhost
         {{ fact "ip" }} {{ host "node" .pod.index }}
       # Members as ZooKeeper writes them: this node, and the first three, of which a new node asks those that exist.
+      # An address for clients would be one without TLS.
       /etc/zookeeper/self: |
         {{ $name := host "node" .pod.index -}}
-        server.{{ add .pod.index 1 }}={{ $name }}:{{ .port.peer }}:{{ .port.election }}:participant;{{ $name }}:{{ .port.client }}
+        server.{{ add .pod.index 1 }}={{ $name }}:{{ .port.peer }}:{{ .port.election }}:participant
+        {{- if not .options.security.enabled }};{{ $name }}:{{ .port.client }}{{ end }}
       /etc/zookeeper/first: |
-        server.1={{ host "node" 0 }}:{{ .port.peer }}:{{ .port.election }}:participant;{{ host "node" 0 }}:{{ .port.client }}
-        server.2={{ host "node" 1 }}:{{ .port.peer }}:{{ .port.election }}:participant;{{ host "node" 1 }}:{{ .port.client }}
-        server.3={{ host "node" 2 }}:{{ .port.peer }}:{{ .port.election }}:participant;{{ host "node" 2 }}:{{ .port.client }}
+        {{ range list 0 1 2 -}}
+        server.{{ add . 1 }}={{ host "node" . }}:{{ $.port.peer }}:{{ $.port.election }}:participant
+        {{- if not $.options.security.enabled }};{{ host "node" . }}:{{ $.port.client }}{{ end }}
+        {{ end -}}
       # sh /etc/zookeeper/client ls /
-      /etc/zookeeper/client: |
-        {
-          echo "addauth digest super:$(cat /etc/zookeeper/password)"
-          if [ $# = 0 ]; then cat; else echo "$*"; fi
-        } | java -Xmx48m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -XX:-UsePerfData -Dlogback.configurationFile=/etc/zookeeper/quiet.xml \
-          -cp "$(ls /apache-zookeeper-*-bin/lib/*.jar | grep -v jline | tr '\n' :)" \
-          org.apache.zookeeper.ZooKeeperMain -server {{ host "node" .pod.index }}:{{ .port.client }}
-      # Succeeds if the node is a member of the ensemble and serves clients. Joins it if it is not.
-      /etc/zookeeper/join: |
-        member() {
-          members=$(printf conf | nc -w 2 {{ host "node" .pod.index }} {{ .port.client }} | sed '1,/^membership/d')
-          echo "$members" | grep -q '^server.{{ add .pod.index 1 }}=.*:participant'
-        }
-        member && exit
-        [ -n "$members" ] && [ ! -e /data/left ] || exit 1
-        sh /etc/zookeeper/client reconfig -add "$(cat /etc/zookeeper/self)"
-        member
+      /etc/zookeeper/client: exec /opt/dcos/scripts/node.sh client "$@"
+      /etc/zookeeper/node.pem: '{{ tls "key" }}{{ tls "cert" }}'
+      /etc/zookeeper/ca.pem: '{{ tls "ca" }}'
+      /etc/zookeeper/jaas.conf: |
+        {{ if .options.security.enabled -}}
+        Server {
+          org.apache.zookeeper.server.auth.DigestLoginModule required user_super={{ secret "value.admin" | jvm }}
+          {{- range .options.security.users }} user_{{ . }}={{ login . | jvm }}{{ end }};
+        };
+        Client {
+          org.apache.zookeeper.server.auth.DigestLoginModule required username="super" password={{ secret "value.admin" | jvm }};
+        };
+        {{- end }}
 
     leave: leave
     gone: unreachable
     may-stop: majority
     commands:
-      # Succeeds if most members serve clients without this one, or if waiting cannot help. Not every nc gives up
-      # on a hung peer by itself.
-      majority:
-        timeout: 1m
-        run: |
-          own=$(printf conf | timeout 10 nc -w 5 {{ host "node" .pod.index }} {{ .port.client }})
-          case $own in
-          *membership*) ;;
-          *"not currently serving"*) exit 0 ;;
-          *) echo "node-{{ .pod.index }} does not answer" >&2; exit 1 ;;
-          esac
-          all=0 up=0 down=
-          for member in $(echo "$own" | sed -n 's/^server\.[0-9]*=\([^:]*\):.*:participant.*/\1/p'); do
-            all=$((all + 1))
-            [ "$member" != {{ host "node" .pod.index }} ] || continue
-            if printf srvr | timeout 5 nc -w 3 "$member" {{ .port.client }} | grep -E '^Mode: (leader|follower)'; then
-              up=$((up + 1))
-            else
-              down="$down ${member%%.*}"
-            fi
-          done
-          [ -z "$down" ] || [ $((2 * up)) -gt $all ] || {
-            echo "only $up of $all members would be left to serve clients; not serving:$down" >&2
-            exit 1
-          }
-      leave: |
-        touch /data/left
-        for attempt in 1 2 3 4 5 6; do
-          members=$(printf conf | nc -w 2 {{ host "node" .pod.index }} {{ .port.client }} | sed '1,/^membership/d')
-          [ -z "$members" ] || echo "$members" | grep '^server.{{ add .pod.index 1 }}=' || exit 0
-          sh /etc/zookeeper/client reconfig -remove {{ add .pod.index 1 }}
-          sleep 2
-        done
-        exit 1
-      unreachable: |
-        ! printf srvr | timeout 10 nc -w 3 {{ .params.ip }} {{ .port.client }} | grep ^Mode:
+      majority: {run: [/opt/dcos/scripts/node.sh, majority], timeout: 2m}
+      leave: [/opt/dcos/scripts/node.sh, leave]
+      unreachable: [/opt/dcos/scripts/node.sh, unreachable, "{{ .params.ip }}"]
+      save: {run: [/opt/dcos/scripts/backup.sh, save], scripts: [backup.sh]}
+      # The other nodes get the data from the one that founds the ensemble.
+      seed:
+        run: "{{ if and (eq .pod.index 0) (or (not .previous.ip) (eq .pod.count 1)) }}/opt/dcos/scripts/backup.sh seed{{ else }}true{{ end }}"
+        scripts: [backup.sh]
+
+backup:
+  save: [{command: save, first: true}]
+  seed: {node: seed}
