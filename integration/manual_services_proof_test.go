@@ -54,7 +54,7 @@ func TestManualCassandra(t *testing.T) {
 }
 
 func TestManualKafka(t *testing.T) {
-	w := smallestCluster(t, "apache/kafka:4.3.1").walkThrough(t, readRunbook(t, "kafka.md"))
+	w := smallestCluster(t, "apache/kafka:4.3.2").walkThrough(t, readRunbook(t, "kafka.md"))
 	w.next(t, ":9092$")
 	w.next(t, "PartitionCount: 12")
 	w.next(t, "restart, one at a time: broker-0")

@@ -32,7 +32,7 @@ type producer struct {
 
 func kafkaClient(t *testing.T, k *service, opts ...kgo.Opt) *kgo.Client {
 	t.Helper()
-	cl, err := kgo.NewClient(append(opts, kgo.SeedBrokers(k.endpoint(t, "client")...), kgo.Dialer(dialer.DialContext))...)
+	cl, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(k.endpoint(t, "client")...), kgo.Dialer(dialer.DialContext)}, opts...)...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -41,9 +41,9 @@ func kafkaClient(t *testing.T, k *service, opts ...kgo.Opt) *kgo.Client {
 }
 
 // produce sends numbers from first on, one after the other, each to all copies.
-func produce(t *testing.T, k *service, first int) *producer {
+func produce(t *testing.T, k *service, first int, opts ...kgo.Opt) *producer {
 	t.Helper()
-	cl := kafkaClient(t, k, kgo.DefaultProduceTopic("numbers"), kgo.RequiredAcks(kgo.AllISRAcks()), kgo.ProducerLinger(0))
+	cl := kafkaClient(t, k, append(opts, kgo.DefaultProduceTopic("numbers"), kgo.RequiredAcks(kgo.AllISRAcks()), kgo.ProducerLinger(0))...)
 	ctx, cancel := context.WithCancel(t.Context())
 	p := &producer{stop: cancel, done: make(chan struct{}), last: first - 1}
 	begun := make(chan struct{})
@@ -82,9 +82,9 @@ func (p *producer) end(t *testing.T) int {
 }
 
 // hasNumbers fails the test unless the topic has all numbers from 1 to last.
-func hasNumbers(t *testing.T, k *service, last int) {
+func hasNumbers(t *testing.T, k *service, last int, opts ...kgo.Opt) {
 	t.Helper()
-	cl := kafkaClient(t, k, kgo.ConsumeTopics("numbers"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+	cl := kafkaClient(t, k, append(opts, kgo.ConsumeTopics("numbers"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))...)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	seen := make(map[string]bool)
@@ -103,7 +103,7 @@ func hasNumbers(t *testing.T, k *service, last int) {
 
 func TestServiceKafkaKeepsEveryAcknowledgedMessage(t *testing.T) {
 	c := newCluster(t, 1, 5)
-	c.offer(t, "apache/kafka:4.3.1")
+	c.offer(t, "apache/kafka:4.3.2")
 	k := &service{c, "kafka"}
 	k.install(t, kafkaOptions, 10*time.Minute, 3)
 	c.mustDcos(t, "service", "plan", "start", "kafka", "topic", "--wait", "-p", "name=numbers", "-p", "partitions=6")
@@ -160,7 +160,7 @@ func TestServiceKafkaKeepsEveryAcknowledgedMessage(t *testing.T) {
 
 func TestServiceKafkaGrowsFromOneBroker(t *testing.T) {
 	c := newCluster(t, 1, 3)
-	c.offer(t, "apache/kafka:4.3.1")
+	c.offer(t, "apache/kafka:4.3.2")
 	k := &service{c, "kafka"}
 	k.install(t, `{"brokers": {"count": 1, "cpus": 1, "mem": 768, "heap": 320, "disk": 1024}, "kafka": {"offsets.topic.num.partitions": 3}}`, 5*time.Minute, 1)
 	c.mustDcos(t, "service", "plan", "start", "kafka", "topic", "--wait", "-p", "name=numbers")
@@ -205,14 +205,14 @@ func hasShares(t *testing.T, k *service, want ...int) {
 
 func TestServiceKafkaInTwoZonesUpdatesFromItsFirstReleaseAndWaitsForAHungBroker(t *testing.T) {
 	c := clusterAcross(t, "b", "a", "b")
-	c.offer(t, "apache/kafka:4.3.1")
+	c.offer(t, "apache/kafka:4.3.1", "apache/kafka:4.3.2")
 	k := &service{c, "kafka"}
 	ignored := strings.Replace(kafkaOptions, `"kafka": {`, `"kafka": {"retention.ms": 1, `, 1)
 	c.mustDcos(t, "package", "install", "kafka", "--package-version", "4.3.1", "--yes", "--no-wait", "--options", c.file(t, ignored))
 	k.ready(t, 10*time.Minute, 3)
 	c.mustDcos(t, "service", "plan", "start", "kafka", "topic", "--wait", "-p", "name=numbers", "-p", "partitions=6")
 	p := produce(t, k, 1)
-	update := []string{"package", "update", "kafka", "--package-version", "4.3.1-1", "--yes", "--no-wait"}
+	update := []string{"package", "update", "kafka", "--package-version", "4.3.2", "--yes", "--no-wait"}
 	if _, err := c.dcos(t, update...); err == nil || !strings.Contains(err.Error(), "set it to null") {
 		t.Errorf("an update that keeps an option without effect: %v", err)
 	}
@@ -240,7 +240,7 @@ func TestServiceKafkaInTwoZonesUpdatesFromItsFirstReleaseAndWaitsForAHungBroker(
 
 func TestServiceKafkaInThreeZonesKeepsACopyInEach(t *testing.T) {
 	c := clusterAcross(t, "a", "b", "c")
-	c.offer(t, "apache/kafka:4.3.1")
+	c.offer(t, "apache/kafka:4.3.2")
 	k := &service{c, "kafka"}
 	k.install(t, kafkaOptions, 10*time.Minute, 3)
 	c.mustDcos(t, "service", "plan", "start", "kafka", "topic", "--wait", "-p", "name=numbers", "-p", "partitions=6", "-p", "copies=3")

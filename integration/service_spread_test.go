@@ -31,13 +31,17 @@ func kafkaProgram(t *testing.T, name string) func(t *testing.T, args, input stri
 	if err := yaml.Unmarshal(text, &spec); err != nil {
 		t.Fatal(err)
 	}
+	program := []string{"-f", filepath.Join(root, "packages", "K", "kafka", "1", "scripts", name)}
+	if short, ok := spec.Pods["broker"].Files["/etc/kafka/"+name]; ok {
+		program = []string{short}
+	}
 	return func(t *testing.T, args, input string) (string, int) {
 		t.Helper()
 		all := []string{"awk"}
 		for _, a := range strings.Fields(args) {
 			all = append(all, "-v", a)
 		}
-		cmd := exec.CommandContext(t.Context(), "busybox", append(all, spec.Pods["broker"].Files["/etc/kafka/"+name])...)
+		cmd := exec.CommandContext(t.Context(), "busybox", append(all, program...)...)
 		cmd.Stdin = strings.NewReader(input)
 		out, err := cmd.CombinedOutput()
 		if exit := new(exec.ExitError); err != nil && !errors.As(err, &exit) {

@@ -40,6 +40,11 @@ func TestKafkaHDFSAndSparkRefuseInWordsWhatCannotWork(t *testing.T) {
 		{"kafka", `{"kafka": {"default.replication.factor": 4}}`, "brokers.count only 3"},
 		{"kafka", `{"kafka": {"default.replication.factor": "many"}}`, "give a number of copies"},
 		{"kafka", `{"kafka": {"default.replication.factor": "3", "min.insync.replicas": "1", "num.io.threads": 4}}`, ""},
+		{"kafka", `{"external": {"hosts": ["a", "b"]}}`, "give a host for each"},
+		{"kafka", `{"external": {"hosts": ["a", "b", "c"]}, "brokers": {"autoscale": {"max": 4}}}`, "there can be 4 brokers"},
+		{"kafka", `{"external": {"hosts": ["a", "b", "a"]}}`, "has a twice"},
+		{"kafka", `{"external": {"hosts": ["a", "a", "a"], "first_port": 19000}}`, ""},
+		{"kafka", `{"external": {"first_port": 19000}}`, "without external.hosts"},
 		{"hdfs", `{"names": {"heap": 2048}}`, "names.heap is 2048 MiB"},
 		{"hdfs", `{"data": {"heap": 1000}}`, "data.heap is 1000 MiB"},
 		{"hdfs", `{"hdfs": {"dfs.namenode.name.dir": "/x"}}`, `"hdfs.dfs.namenode.name.dir" cannot be set`},
@@ -83,7 +88,7 @@ func TestOptionsOfKafkaAndHDFSStayText(t *testing.T) {
 
 func TestNoBrokerRestartsForASettingOfTheCluster(t *testing.T) {
 	t.Parallel()
-	usual, other := define(t, "kafka", ""), define(t, "kafka", `{"kafka": {"min.insync.replicas": 1}}`)
+	usual, other := define(t, "kafka", ""), define(t, "kafka", `{"kafka": {"min.insync.replicas": 1}, "brokers": {"move_rate": 5}}`)
 	if diff := cmp.Diff(instance(t, usual, "broker", 0, ""), instance(t, other, "broker", 0, "")); diff != "" {
 		t.Errorf("(-usual +other):\n%s", diff)
 	}
@@ -135,6 +140,20 @@ func TestSparkGivesAProgramItsEnvironmentAndArgumentsAsTheyAre(t *testing.T) {
 	for _, want := range []string{"[" + awkward + "][mine]", "[spark.a;b=" + awkward + "]", "[x.py][" + awkward + "]"} {
 		if err != nil || !strings.Contains(string(out), want) {
 			t.Errorf("no %s in %s: %v", want, out, err)
+		}
+	}
+}
+
+func TestVolumesOfKafkaAndHDFSAreOnFurtherDisksOnlyIfAsked(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ name, section, pod string }{
+		{"kafka", "brokers", "broker"}, {"hdfs", "names", "name"}, {"hdfs", "journals", "journal"}, {"hdfs", "data", "data"},
+	} {
+		for _, options := range []string{"", `{"` + c.section + `": {"disk_type": "mount", "disk_profile": "fast"}}`} {
+			disk := instance(t, define(t, c.name, options), c.pod, 0, "").Pod.Volumes[0].Persistent.Disk
+			if (disk == nil) != (options == "") || disk != nil && disk.Profile != "fast" {
+				t.Errorf("%s of %s with %q: %+v", c.pod, c.name, options, disk)
+			}
 		}
 	}
 }

@@ -5,6 +5,17 @@ replace-after: "{{ .options.service.replace_after }}"
 small: {brokers: {count: 1, cpus: 0.5, mem: 768, disk: 2048}}
 values: {cluster: base64}
 fixed: [kafka.offsets.topic.num.partitions, kafka.transaction.state.log.num.partitions, kafka.share.coordinator.state.topic.num.partitions]
+security: {enabled: false, open: "its listeners ask for no login, so keep their ports from everyone whom you do not trust"}
+
+client-files:
+  client.properties: |
+    bootstrap.servers={{ addresses "broker" "client" 3 | join "," }}
+  external.properties: |
+    {{ $out := .options.external }}{{ $port := .ports.broker.external }}{{ $count := .options.brokers.count -}}
+    {{ if not $out.hosts }}# Clients outside the cluster need the option external.hosts.{{ else -}}
+    bootstrap.servers={{ range $i, $host := $out.hosts }}{{ if lt $i $count }}
+      {{- if $i }},{{ end }}{{ property $host }}:{{ if $out.first_port }}{{ add $out.first_port $i }}{{ else }}{{ $port }}{{ end }}
+    {{- end }}{{ end }}{{ end }}
 
 pods:
   broker:
@@ -20,10 +31,12 @@ pods:
     cpus: "{{ .options.brokers.cpus }}"
     mem: "{{ .options.brokers.mem }}"
     volumes:
-      data: {path: /var/lib/kafka/data, size: "{{ .options.brokers.disk }}"}
+      data: {path: /var/lib/kafka/data, size: "{{ .options.brokers.disk }}", type: "{{ .options.brokers.disk_type }}", profile: "{{ .options.brokers.disk_profile }}"}
     ports:
       client: {port: "{{ .options.brokers.port }}", vip: "broker:9092"}
       controller: {port: 9093, internal: true}
+      # Its addresses for clients are in external.properties.
+      external: {port: "{{ .options.external.port }}", internal: true}
     constraints: ["{{ .options.brokers.constraint }}"]
     # A broker hands its partitions over before it ends.
     grace: 3m
@@ -31,6 +44,19 @@ pods:
     ready: {command: sh /etc/kafka/ready, interval: 2s, timeout: 5m}
     # A broker answers only when it has checked its logs, which can take hours after a crash.
     live: {command: test -e /var/lib/kafka/data/left || sh /etc/kafka/ping, interval: 5s, timeout: 15s, failures: 4, grace: 24h}
+    figures:
+      command: |
+        state=$(sh /etc/kafka/state) || exit
+        echo "$state" | awk -v me={{ .pod.index }} '
+          $1 == "broker" { brokers++ }
+          $1 == "partition" && $4 < 0 { offline++ }
+          $1 == "partition" && $4 == me { led++; under += split($6, list, ",") < split($5, list, ",") }
+          END { printf "under_replicated_partitions %d\noffline_partitions %d\nled_partitions %d\nbrokers %d\n", under, offline, led, brokers }'
+      values:
+        under-replicated-partitions: {title: Under-replicated partitions}
+        offline-partitions: {title: Partitions without a leader, total: max}
+        led-partitions: {title: Partitions led}
+        brokers: {title: Working brokers, total: min}
 
     # Files on the volume say that it is ready for use (formatted), that this controller votes (voter), and that the broker has
     # left the cluster (left).
@@ -52,8 +78,10 @@ pods:
         until [ -e left ]; do sleep 2; done
         kill $$
       ) &
+      /opt/dcos/scripts/throttle.sh watch &
       exec java @/etc/kafka/java.options -cp "/opt/kafka/libs/*" kafka.Kafka /etc/kafka/server.properties
 
+    scripts: [state.awk, throttle.sh]
     files:
       # Later settings replace earlier ones.
       /etc/kafka/server.properties: |
@@ -75,15 +103,17 @@ pods:
         controller.quorum.bootstrap.servers={{ host "broker" 0 }}:{{ .port.controller }},{{ host "broker" 1 }}:{{ .port.controller }},{{ host "broker" 2 }}:{{ .port.controller }}
         controller.listener.names=CONTROLLER
         inter.broker.listener.name=CLIENT
-        listener.security.protocol.map=CLIENT:PLAINTEXT,CONTROLLER:PLAINTEXT
-        {{- if lt .pod.index 3 }}
-        process.roles=broker,controller
-        listeners=CLIENT://{{ fact "ip" }}:{{ .port.client }},CONTROLLER://{{ fact "ip" }}:{{ .port.controller }}
-        advertised.listeners=CLIENT://{{ fact "ip" }}:{{ .port.client }},CONTROLLER://{{ host "broker" .pod.index }}:{{ .port.controller }}
-        {{- else }}
-        process.roles=broker
+        listener.security.protocol.map=CLIENT:PLAINTEXT,EXTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT
+        {{- $controller := lt .pod.index 3 }}{{ $out := .options.external }}{{ $external := lt .pod.index (len $out.hosts) }}
+        process.roles=broker{{ if $controller }},controller{{ end }}
         listeners=CLIENT://{{ fact "ip" }}:{{ .port.client }}
-        {{- end }}
+          {{- if $controller }},CONTROLLER://{{ fact "ip" }}:{{ .port.controller }}{{ end }}
+          {{- if $external }},EXTERNAL://0.0.0.0:{{ .port.external }}{{ end }}
+        advertised.listeners=CLIENT://{{ fact "ip" }}:{{ .port.client }}
+          {{- if $controller }},CONTROLLER://{{ host "broker" .pod.index }}:{{ .port.controller }}{{ end }}
+          {{- if $external }},EXTERNAL://{{ index $out.hosts .pod.index | property }}:
+            {{- if $out.first_port }}{{ add $out.first_port .pod.index }}{{ else }}{{ .port.external }}{{ end }}
+          {{- end }}
       /etc/kafka/java.options: |
         {{- $heap := .options.brokers.heap }}{{ if not $heap }}{{ $heap = min 6144 (div .options.brokers.mem 2) }}{{ end }}
         -Xms{{ $heap }}m
@@ -122,59 +152,22 @@ pods:
         *) set -- "$@" --bootstrap-server "$servers" ;;
         esac
         exec sh /etc/kafka/java "$tool" "$@"
+      # sh /etc/kafka/ask SECONDS [HOST PORT] sends the request on its input to a broker, by default this one, and prints the answer.
+      /etc/kafka/ask: |
+        [ $# -gt 1 ] || set -- "$1" {{ fact "ip" | shell }} {{ .port.client }}
+        exec nc -w "$@"
       # sh /etc/kafka/ping [HOST PORT] succeeds if a broker answers a request: ApiVersions, version 0, with the id "ping". A
       # process that hangs still accepts connections.
       /etc/kafka/ping: |
-        [ $# -gt 0 ] || set -- {{ fact "ip" | shell }} {{ .port.client }}
-        printf '\0\0\0\12\0\22\0\0ping\0\0' | nc -w 15 "$1" "$2" | tr -dc a-z | grep -q ping && exit
-        echo "the broker at $1:$2 does not answer" >&2
+        printf '\0\0\0\12\0\22\0\0ping\0\0' | sh /etc/kafka/ask 15 "$@" | tr -dc a-z | grep -q ping && exit
+        echo "the broker${1:+ at $1:$2} does not answer" >&2
         exit 1
       # Prints what this broker knows of the cluster, from its answer to Metadata, version 4, for all topics:
       #   broker ID HOST PORT RACK                             for each broker that works
       #   partition TOPIC NUMBER LEADER REPLICAS IN-SYNC       -1 is no leader, - an empty list
       /etc/kafka/state: |
-        printf '\0\0\0\17\0\3\0\4\0\0\0\0\0\0\377\377\377\377\0' | nc -w 60 {{ fact "ip" | shell }} {{ .port.client }} |
-          od -An -v -tu1 | awk -f /etc/kafka/state.awk
-      /etc/kafka/state.awk: |
-        function byte() {
-          for (; at >= NF; at = 0) if ((getline) <= 0) {
-            print "the broker does not answer" | "cat 1>&2"
-            exit 1
-          }
-          return $(++at) + 0
-        }
-        function number(bytes,   n) {
-          if ((n = byte()) > 127) n -= 256
-          while (--bytes) n = n * 256 + byte()
-          return n
-        }
-        # The name of a rack can have any characters, but must be one word here.
-        function text(   n, c, s) {
-          for (n = number(2); n > 0; n--) {
-            c = byte()
-            s = s sprintf(c > 37 && c < 127 ? "%c" : "%%%02X", c)
-          }
-          return s == "" ? "-" : s
-        }
-        function list(   n, s) {
-          for (n = number(4); n > 0; n--) s = s "," number(4)
-          return s == "" ? "-" : substr(s, 2)
-        }
-        BEGIN {
-          number(4); number(4); number(4) # size, id of the request, delay
-          for (brokers = number(4); brokers > 0; brokers--) {
-            id = number(4); host = text(); port = number(4)
-            print "broker", id, host, port, text()
-          }
-          text(); number(4) # cluster, controller
-          for (topics = number(4); topics > 0; topics--) {
-            number(2); topic = text(); byte() # error, name, internal
-            for (partitions = number(4); partitions > 0; partitions--) {
-              number(2); id = number(4); leader = number(4); replicas = list()
-              print "partition", topic, id, leader, replicas, list()
-            }
-          }
-        }
+        printf '\0\0\0\17\0\3\0\4\0\0\0\0\0\0\377\377\377\377\0' | sh /etc/kafka/ask 60 |
+          od -An -v -tu1 | awk -f /opt/dcos/scripts/state.awk
       # A broker is ready when it has all messages that it should have. Other brokers that are down must not matter.
       /etc/kafka/ready: |
         state=$(sh /etc/kafka/state) || exit
@@ -227,125 +220,6 @@ pods:
           sh /etc/kafka/tool MetadataQuorumCommand --command-config /etc/kafka/server.properties add-controller || exit
         fi
         touch voter
-      # sh /etc/kafka/spread [-v count=BROKERS] [-v topic=NAME -v copies=NUMBER]
-      /etc/kafka/spread: |
-        cd "$MESOS_SANDBOX"
-        while :; do
-          sh /etc/kafka/state >state || exit
-          awk "$@" -f /etc/kafka/spread.awk /etc/kafka/server.properties state >next
-          case $? in
-          0) exit 0 ;;
-          3) sh /etc/kafka/tool reassign.ReassignPartitionsCommand --execute --reassignment-json-file next || exit ;;
-          4) sh /etc/kafka/tool LeaderElectionCommand --election-type preferred --path-to-json-file next || exit ;;
-          5) [ "$(cat next)" = "$said" ] || cat next; said=$(cat next) ;;
-          *) cat next >&2; exit 1 ;;
-          esac
-          sleep 3
-        done
-      # Reads the settings and the state, and says what to do next, by its exit code: nothing (0), give up (1), move these
-      # partitions (3), elect the leaders of these (4), or wait (5).
-      # With count, the brokers below that number get even shares of copies and of leaders, and the others none. With topic, only
-      # that topic changes. No move puts the copies of a partition closer together in the racks, even if the shares stay uneven.
-      /etc/kafka/spread.awk: |
-        /^offsets.topic.replication.factor=/ { least["__consumer_offsets"] = setting() }
-        /^transaction.state.log.replication.factor=/ { least["__transaction_state"] = setting() }
-        /^share.coordinator.state.topic.replication.factor=/ { least["__share_group_state"] = setting() }
-        $1 == "broker" && stays($2) { rack[$2] = $5 ""; brokers++ }
-        $1 == "partition" && (topic == "" || $2 "" == topic "") {
-          name[++n] = $2; number[n] = $3; leader[n] = $4; before[n] = $5; synced[n] = $6
-        }
-        function setting() { return substr($0, index($0, "=") + 1) + 0 }
-        function stays(b) { return count == "" || b + 0 < count + 0 }
-        function among(list, b) { return index("," list ",", "," b ",") }
-        function stop(code, why) { print why; exit code }
-        function add(p, b) { has[p, b] = 1; size[p]++; load[b]++; near[p, rack[b]]++ }
-        function drop(p, b) { delete has[p, b]; size[p]--; load[b]--; near[p, rack[b]]-- }
-
-        # Decides how many copies a partition gets, and keeps as many as it can, from different racks first. A partition that is
-        # being moved lists its old and its new brokers: its number of copies shows only when all are in sync.
-        function keep(p,   old, had, round, i) {
-          want[p] = had = split(before[p], old, ",")
-          if (topic != "") want[p] = copies + 0
-          else if (name[p] in least) {
-            if (want[p] < least[name[p]]) want[p] = least[name[p]]
-            if (want[p] > brokers) want[p] = brokers
-          }
-          for (i = 1; i <= had; i++) if (stays(old[i]) && !among(synced[p], old[i]) || leader[p] < 0)
-            stop(5, "waiting for partition " number[p] " of topic " name[p] " on broker-" old[i])
-          for (round = 0; round < had; round++) for (i = 1; i <= had && size[p] < want[p]; i++)
-            if ((old[i] in rack) && !((p, old[i]) in has) && near[p, rack[old[i]]] <= round) add(p, old[i])
-          if (want[p] > brokers)
-            stop(1, "topic " name[p] " needs " want[p] " brokers for its copies, but would have " brokers ": give it fewer copies with the plan topic")
-        }
-        # The broker for another copy: in the rack with the fewest copies of the partition, the one with the fewest in all.
-        function best(p,   b, score, lowest, found) {
-          for (b in rack) if (!((p, b) in has)) {
-            score = near[p, rack[b]] * 1000000000 + load[b]
-            if (found == "" || score < lowest) { lowest = score; found = b }
-          }
-          return found
-        }
-        # The brokers of a partition: its leader, those that it had, and the new ones.
-        function after(p,   old, had, all, i, b) {
-          if (p in lead) all = "," lead[p]
-          had = split(before[p], old, ",")
-          for (i = 1; i <= had; i++) if ((p, old[i]) in has && !among(all, old[i])) all = all "," old[i]
-          for (b in rack) if ((p, b) in has && !among(all, b)) all = all "," b
-          return substr(all, 2)
-        }
-
-        # What is shared out is first the copies, and then the lead among them.
-        function holds(p, b) { return leading ? lead[p] == b : ((p, b) in has) }
-        function takes(p, from, to) {
-          if (leading) return (p, to) in has
-          return !((p, to) in has) && (rack[to] == rack[from] || near[p, rack[to]] < near[p, rack[from]])
-        }
-        function pass(p, from, to) {
-          if (leading) { lead[p] = to; load[from]--; load[to]++ } else { drop(p, from); add(p, to) }
-        }
-        # Passes one from a broker to one with at least two fewer, by way of others if it must. Returns whether it could.
-        function relieve(high, mean,   queue, last, from, via, low, i, tries, b) {
-          queue[last = 1] = from[high] = low = high
-          for (i = 1; i <= last && load[high] - load[low] < 2; i++)
-            for (tries = 1; tries <= n && last < brokers && (load[high] - load[low] < 2 || load[low] >= mean); tries++) {
-              at = (at + 1000002) % n + 1 # steps of a large prime reach every partition, and mix the topics
-              if (holds(at, queue[i])) for (b in rack) if (!(b in from) && takes(at, queue[i], b)) {
-                queue[++last] = b; from[b] = queue[i]; via[b] = at
-                if (load[b] < load[low]) low = b
-              }
-            }
-          if (load[high] - load[low] < 2) return 0
-          for (; low != high; low = from[low]) pass(via[low], from[low], low)
-          return 1
-        }
-        # Relieves the broker with the most, again and again. Returns whether anything has changed.
-        function even(   stuck, b, high, sum, changed) {
-          for (b in rack) sum += load[b]
-          for (;;) {
-            high = ""
-            for (b in rack) if (!(b in stuck) && (high == "" || load[b] > load[high])) high = b
-            if (high == "") return changed
-            if (relieve(high, sum / brokers)) changed = 1
-            else stuck[high] = 1
-          }
-        }
-        function mention(p, more) {
-          printf "%s{\"topic\":\"%s\",\"partition\":%d%s}", mentioned++ ? "," : "{\"version\":1,\"partitions\":[", name[p], number[p], more
-        }
-        END {
-          for (i = 0; i < count + 0; i++) if (!(i in rack)) stop(5, "waiting for broker-" i)
-          for (p = 1; p <= n; p++) keep(p)
-          for (p = 1; p <= n; p++) while (size[p] < want[p]) add(p, best(p))
-          while (topic == "" && even());
-          leading = 1
-          for (b in rack) load[b] = 0
-          for (p = 1; p <= n; p++) { split(after(p), list, ","); lead[p] = list[1]; load[list[1]]++ }
-          while (topic == "" && even());
-          for (p = 1; p <= n; p++) if (after(p) != before[p] "") mention(p, ",\"replicas\":[" after(p) "]")
-          if (mentioned) stop(3, "]}")
-          for (p = 1; p <= n; p++) if (lead[p] != leader[p]) mention(p, "")
-          if (mentioned) stop(4, "]}")
-        }
 
     joined: spread
     leave: leave
@@ -353,7 +227,13 @@ pods:
     may-stop: spare
     settled: configure
     commands:
-      spread: {run: "sh /etc/kafka/spread -v count={{ .pod.count }}", timeout: 24h, mem: 384}
+      spread:
+        timeout: 240h
+        mem: 384
+        scripts: &spreading [spread.sh, spread.awk]
+        env: &rate {MOVE_RATE: "{{ .options.brokers.move_rate }}"}
+        run: /opt/dcos/scripts/spread.sh -v count={{ .pod.count }}
+      throttle: {run: "/opt/dcos/scripts/throttle.sh change {{ shell .params.rate }}", mem: 384, retries: 0}
       # Succeeds if the cluster can do without this broker. Kafka notices only after some seconds that one hangs, so all are asked.
       spare:
         timeout: 3m
@@ -369,8 +249,10 @@ pods:
           done
       # Applies the settings that Kafka reads only once: when it founds the cluster, or creates one of its own topics.
       configure:
-        timeout: 24h
+        timeout: 240h
         mem: 384
+        scripts: *spreading
+        env: *rate
         run: |
           set -e
           alter() { sh /etc/kafka/tool ConfigCommand --alter "$@"; }
@@ -383,7 +265,7 @@ pods:
             state=$(sh /etc/kafka/state)
             echo "$state" | grep -q "^partition $topic " || return 0
             case $1 in
-            *.replication.factor) sh /etc/kafka/spread -v topic=$topic -v copies="$2" ;;
+            *.replication.factor) /opt/dcos/scripts/spread.sh -v topic=$topic -v copies="$2" ;;
             *.min.isr) alter --topic $topic --add-config min.insync.replicas="$2" ;;
             *.segment.bytes) alter --topic $topic --add-config segment.bytes="$2" ;;
             esac
@@ -395,13 +277,14 @@ pods:
           {{- end }}{{ end }}
       # The broker ends by itself when it finds the file left, and does nothing when it is started again.
       leave:
-        timeout: 24h
+        timeout: 240h
         mem: 384
-        env: {BOOTSTRAP: '{{ join "," (addresses "broker" "client") }}'}
+        scripts: *spreading
+        env: {MOVE_RATE: "{{ .options.brokers.move_rate }}", BOOTSTRAP: '{{ join "," (addresses "broker" "client") }}'}
         run: |
           cd /var/lib/kafka/data
           if [ ! -e left ]; then
-            sh /etc/kafka/spread -v count={{ .pod.index }} || exit
+            /opt/dcos/scripts/spread.sh -v count={{ .pod.index }} || exit
             {{- if lt .pod.index 3 }}
             own=$(sed -n s/^directory.id=//p log/meta.properties)
             all=$(sh /etc/kafka/tool MetadataQuorumCommand describe --replication) || exit
@@ -424,8 +307,10 @@ pods:
         state=$(sh /etc/kafka/state) || exit
         echo "$state" | IP={{ shell .params.ip }} awk -f /etc/kafka/lost.awk >&2
       topic:
-        timeout: 24h
+        timeout: 240h
         mem: 384
+        scripts: *spreading
+        env: *rate
         run: |
           set -e
           name={{ shell .params.name }}
@@ -439,7 +324,7 @@ pods:
             sh /etc/kafka/tool TopicCommand --alter --topic="$pattern" --partitions="$partitions"
           fi
           [ -n "$copies" ] || exit 0
-          sh /etc/kafka/spread -v topic="$name" -v copies="$copies"
+          /opt/dcos/scripts/spread.sh -v topic="$name" -v copies="$copies"
           # With two copies, one broker may be down. With more, the setting of the cluster counts.
           if [ "$copies" -gt 2 ]; then set -- --delete-config min.insync.replicas; else set -- --add-config min.insync.replicas=1; fi
           sh /etc/kafka/tool ConfigCommand --alter --topic="$name" "$@"
@@ -460,11 +345,25 @@ plans:
   # Moves partitions so that all brokers have and lead as many.
   spread:
     phases: [{command: spread, first: true}]
+  # Changes the speed of the moves that are under way.
+  throttle:
+    params:
+      rate: {description: Megabytes a second that each broker may send and receive for moves}
+    phases: [{command: throttle, first: true}]
   # After an upgrade to another version has proved itself: there is no way back.
   finish-upgrade:
     phases: [{command: finish, first: true}]
 
 refuse:
+  - >-
+    {{ $have := len .options.external.hosts }}{{ $need := max .options.brokers.count .options.brokers.autoscale.max }}
+    {{- if and $have (lt $have $need) }}there can be {{ $need }} brokers, but external.hosts names only {{ $have }}: give a host for each{{ end }}
+  - >-
+    {{ with .options.external }}{{ if and .first_port (not .hosts) }}external.first_port would have no effect without external.hosts{{ end }}{{ end }}
+  - >-
+    {{ $out := .options.external }}{{ $twice := "" }}{{ if not $out.first_port }}{{ range $i, $a := $out.hosts }}{{ range $j, $b := $out.hosts }}
+    {{- if and (lt $i $j) (eq $a $b) }}{{ $twice = $a }}{{ end }}{{ end }}{{ end }}{{ end }}
+    {{- if $twice }}external.hosts has {{ $twice }} twice, but each broker needs an address of its own: set external.first_port{{ end }}
   - >-
     {{ if eq .options.brokers.count 2 }}brokers.count cannot be 2: the controllers need a majority, so the cluster would stop whenever
     either broker does. Choose 1, or 3 and more{{ end }}
@@ -561,7 +460,7 @@ refuse:
       "transaction.state.log.replication.factor" "transaction.state.log.segment.bytes" "transaction.two.phase.commit.enable"
       "transactional.id.expiration.ms" "unclean.leader.election.enable" "unclean.leader.election.interval.ms" "unstable.api.versions.enable"
       "unstable.feature.versions.enable" }}
-    {{- $official := eq .options.service.image "apache/kafka:4.3.1" }}
+    {{- $official := eq .options.service.image "apache/kafka:4.3.2" }}
     {{- range $key, $value := .options.kafka }}
       {{- $why := "" }}
       {{- if matches `^((node|broker)\.id|broker\.rack|process\.roles|(metadata\.)?log\.dirs?|(advertised\.)?listeners|listener\.security\.protocol\.map|controller\.listener\.names|inter\.broker\.listener\.name|controller\.quorum\.(voters|bootstrap\.servers|auto\.join\.enable))$` $key }}
