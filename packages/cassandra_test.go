@@ -20,6 +20,9 @@ func TestCassandraRefusesOptionsThatCannotWork(t *testing.T) {
 	for options, want := range map[string]string{
 		`{"nodes": {"mem": 1024, "heap": 2048}}`:                            "nodes.heap is 2048 MiB, but a node has only 1024 MiB",
 		`{"nodes": {"mem": 4096, "heap": 4095}}`:                            "at least 192 beside the heap",
+		`{"security": {"enabled": true}}`:                                   "",
+		`{"security": {"enabled": true}, "service": {"username": "a"}}`:     "service.username would have no effect",
+		`{"security": {"enabled": true}, "cassandra": {"authorizer": "X"}}`: "cassandra.authorizer would have no effect",
 		`{"nodes": {"heap": 8}}`:                                            "give it at least 128",
 		`{"cassandra": {"listen_address": "10.0.0.1"}}`:                     "cassandra.listen_address would have no effect",
 		`{"cassandra": {"endpoint_snitch": "Ec2Snitch"}}`:                   "cassandra.endpoint_snitch would have no effect",
@@ -99,7 +102,7 @@ func restoreScripts(t *testing.T) (root string, python func(args ...string) (str
 	root, _ = cassandraRoot(t, app.Pod.Containers[0])
 	return root, func(args ...string) (string, error) {
 		cmd := exec.CommandContext(t.Context(), "python3", args...)
-		cmd.Dir, cmd.Env = root+"/etc/cassandra", append(os.Environ(), "DCOS_IP=127.0.0.1")
+		cmd.Dir, cmd.Env = root+"/opt/dcos/scripts", append(os.Environ(), "DCOS_IP=127.0.0.1")
 		out, err := cmd.CombinedOutput()
 		return string(out), err
 	}

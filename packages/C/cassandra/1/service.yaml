@@ -7,7 +7,33 @@ values:
   jmx: password
   # The package 5.0.8 did not escape the names of racks. Its rings must go on reading them as they did.
   names: {install: escaped, update: raw}
+security:
+  enabled: "{{ .options.security.enabled }}"
+  lifetime: "{{ .options.security.certificate_lifetime }}"
+# The service itself logs in as cassandra, so that it can give admin a new password.
+logins: ["{{ if .options.security.enabled }}admin cassandra{{ end }}"]
+client-files:
+  cqlshrc: |
+    [connection]
+    hostname = {{ host "node" 0 }}
+    port = {{ .ports.node.cql }}
+    {{- if .options.security.enabled }}
+    ssl = true
+    [ssl]
+    certfile = ca.crt
+    validate = true
+    [authentication]
+    username = admin
+    password = {{ login "admin" | line }}
+    {{- end }}
 refuse:
+  - >-
+    {{ if .options.security.enabled }}{{ range $key, $value := .options.cassandra }}{{ if or (matches "^(client|server)_encryption_options" $key)
+    (and (has (list "authenticator" "authorizer") $key) (not (matches "\\b(AllowAllAuth|PasswordAuthenticator|CassandraAuthorizer)" (json $value))))
+    }}cassandra.{{ $key }} would have no effect, since security.enabled sets it: leave it out, or set it to null. {{ end }}{{ end }}{{ end }}
+  - >-
+    {{ if and .options.security.enabled .options.service.username }}service.username would have no effect, since security.enabled
+    generates the logins: leave it out, or set it to null{{ end }}
   - >-
     {{ with .options.nodes }}{{ if and .heap (gt .heap (sub .mem 192)) }}nodes.heap is {{ .heap }} MiB, but a node has only {{ .mem }} MiB (nodes.mem)
     and needs at least 192 beside the heap: lower the heap, set it to 0 for half of the memory, or raise nodes.mem
@@ -47,6 +73,24 @@ pods:
     # Joining takes as long as the data needs.
     live: {command: [python3, -IS, /etc/cassandra/alive.py], interval: 10s, timeout: 20s, failures: 4, grace: 720h}
 
+    dcos-binary: true
+    scripts: [lock.sh]
+    figures:
+      command:
+        - /opt/dcos/bin/dcos
+        - jmx
+        - --port={{ .port.jmx }}
+        - --login=/etc/cassandra/jmx.password
+        - pending_compactions=org.apache.cassandra.metrics:type=Compaction,name=PendingTasks/Value
+        - nodes_down=org.apache.cassandra.net:type=FailureDetector/DownEndpointCount
+        - write_timeouts=org.apache.cassandra.metrics:type=ClientRequest,scope=Write,name=Timeouts/Count
+        - data=org.apache.cassandra.metrics:type=Storage,name=Load/Count
+      values:
+        pending-compactions: {title: Pending compactions}
+        nodes-down: {title: Nodes seen as down, total: max}
+        write-timeouts: {title: Write timeouts since the start}
+        data: {title: Data on disk, unit: bytes}
+
     # A seed takes no data from others when it joins. Therefore no node is among its own seeds until it has joined, which
     # Cassandra records in the file joined (see logback.xml), except for the one that creates the ring. Later it must be:
     # if all nodes were down, only a seed starts without the others.
@@ -63,7 +107,8 @@ pods:
       [ "$(cat /etc/cassandra/racks)" = 2 ] || replicas=3
       {{- end }}
       echo "allocate_tokens_for_local_replication_factor: $replicas" | cat - /etc/cassandra/cassandra.yaml >"$config"
-      {{- if or (gt .pod.index 0) (and .previous.ip (gt .pod.count 1)) }}
+      {{- $joins := or (gt .pod.index 0) (and .previous.ip (gt .pod.count 1)) }}
+      {{- if $joins }}
       [ -s $home/joined ] ||
         sed -i '$s/- seeds: .*/- seeds: {{ range $i, $name := hosts "node" 3 }}{{ if ne $i $.pod.index }}{{ $name }},{{ end }}{{ end }}/' "$config"
       {{- end }}
@@ -71,6 +116,10 @@ pods:
       if [ ! -s $home/joined ] || [ ! -s $home/rackdc.properties ]; then
         cat /etc/cassandra/cassandra-rackdc.properties >$home/rackdc.properties
       fi
+      {{- if .options.security.enabled }}
+      cat /etc/cassandra/security.yaml >>"$config"
+      /opt/dcos/scripts/lock.sh {{ if $joins }}joins{{ else }}creates{{ end }} "$config" {{ .port.jmx }}
+      {{- end }}
       exec java @/etc/cassandra/java.options @/etc/cassandra/server.options -Dcassandra.config="file://$config" \
         org.apache.cassandra.service.CassandraDaemon
 
@@ -97,15 +146,47 @@ pods:
         {{- $raw := eq .value.names "raw" }}
         dc={{ if .options.service.datacenter }}{{ property .options.service.datacenter }}{{ else if $raw }}{{ fact "region" }}{{ else }}{{ fact "region" | property }}{{ end }}
         rack={{ if $raw }}{{ fact "rack" }}{{ else }}{{ fact "rack" | property }}{{ end }}
+      # For security.enabled. Only the service's own nodes and commands have a certificate of its CA.
+      /etc/cassandra/security.yaml: |
+        authenticator: PasswordAuthenticator
+        authorizer: CassandraAuthorizer
+        {{- range list "server" "client" }}
+        {{ . }}_encryption_options:
+          {{ if eq . "server" }}internode_encryption: all{{ else }}enabled: true{{ end }}
+          require_client_auth: {{ eq . "server" }}
+          optional: false
+          ssl_context_factory: {class_name: org.apache.cassandra.security.PEMBasedSslContextFactory}
+          keystore: /etc/cassandra/node.pem
+          truststore: /etc/cassandra/ca.crt
+        {{- end }}
+      /etc/cassandra/node.pem: '{{ tls "key" }}{{ tls "cert" }}'
+      /etc/cassandra/ca.crt: '{{ tls "ca" }}'
+      /etc/cassandra/lock.cql: '{{ if .options.security.enabled }}ALTER ROLE cassandra WITH PASSWORD = {{ login "cassandra" | cql }};{{ end }}'
+      /etc/cassandra/lock.password: '{{ if .options.security.enabled }}{{ login "cassandra" | line }}{{ end }}'
+      /etc/cassandra/cqlshrc: |
+        [connection]
+        hostname = {{ fact "ip" }}
+        port = {{ .port.cql }}
+        ssl = {{ .options.security.enabled }}
+        [ssl]
+        certfile = /etc/cassandra/ca.crt
+        validate = true
+        userkey = /etc/cassandra/node.pem
+        usercert = /etc/cassandra/node.pem
       /etc/cassandra/racks: '{{ fact "racks" }}'
       /etc/cassandra/jmx.password: |
         dcos {{ secret "value.jmx" }}
       # A process that hangs still accepts connections, so this asks for the options of the protocol. A node that insists on
       # TLS closes the connection, which is an answer too.
       /etc/cassandra/alive.py: |
-        import socket, sys
+        import socket, sys{{ if .options.security.enabled }}, ssl{{ end }}
         try:
             with socket.create_connection(({{ fact "ip" | quote }}, {{ .port.cql }}), 15) as node:
+                {{- if .options.security.enabled }}
+                tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+                tls.check_hostname, tls.verify_mode = False, ssl.CERT_NONE  # whether it answers, not who it is
+                node = tls.wrap_socket(node)
+                {{- end }}
                 node.sendall(bytes([4, 0, 0, 0, 5, 0, 0, 0, 0]))
                 node.recv(1 << 16)
         except ConnectionResetError:
@@ -206,7 +287,9 @@ pods:
     leave: decommission
     gone: seen-down
     may-stop: all-up
+    renewed: reload-certificates
     commands:
+      reload-certificates: {run: sh /etc/cassandra/tool NodeTool reloadssl, timeout: 5m, mem: 384}
       cleanup: {run: sh /etc/cassandra/tool NodeTool cleanup, timeout: 24h, mem: 384}
       seen-down: |
         status=$(sh /etc/cassandra/tool NodeTool status) || exit
@@ -234,457 +317,30 @@ pods:
       upgrade: {run: sh /etc/cassandra/tool NodeTool upgradesstables, timeout: 24h, mem: 384}
 
       spread-roles:
-        run: [python3, /etc/cassandra/roles.py, spread]
+        run: [python3, /opt/dcos/scripts/roles.py, settle]
         retries: 5
         mem: 512
         # The scripts use the standard library, cqlsh and Cassandra's tools. Each function that a command names is safe to
         # repeat. They are not among the files of the nodes, so that a change to them restarts none.
-        files: &scripts
-          /etc/cassandra/password: '{{ secret "service.password" }}'
+        scripts: &scripts [ring.py, roles.py, schema.py, backup.py]
+        files: &login
+          /etc/cassandra/password: '{{ if .options.security.enabled }}{{ login "cassandra" }}{{ else }}{{ secret "service.password" }}{{ end }}'
+          /etc/cassandra/admin.password: '{{ if .options.security.enabled }}{{ login "admin" }}{{ end }}'
           /etc/cassandra/service.json: |
-            {"name": {{ quote .service.name }}, "index": {{ .pod.index }}, "username": {{ quote .options.service.username }},
+            {"name": {{ quote .service.name }}, "index": {{ .pod.index }}, "count": {{ .pod.count }}, "locked": {{ .options.security.enabled }},
+             "username": {{ if .options.security.enabled }}"cassandra"{{ else }}{{ quote .options.service.username }}{{ end }},
              "cql": {{ .port.cql }}, "storage": {{ .port.storage }}}
-          /etc/cassandra/ring.py: |
-            """Talks to the ring. No password is an argument of a process, where all users of the machine could read it."""
-            import json, os, re, subprocess, sys, tempfile
-            from pathlib import Path
+      decommission: {run: [python3, /opt/dcos/scripts/roles.py, decommission], scripts: *scripts, files: *login, timeout: 24h, mem: 512}
 
-            SERVICE = json.loads(Path("/etc/cassandra/service.json").read_text("utf-8"))
-            IP = os.environ["DCOS_IP"]
-            # The first login that works. A new ring knows only Cassandra's default.
-            logins = [("cassandra", "cassandra")]
-            if SERVICE["username"]:
-                logins.insert(0, (SERVICE["username"], Path("/etc/cassandra/password").read_text("utf-8")))
+      save: {run: [python3, /opt/dcos/scripts/backup.py, save], scripts: *scripts, files: *login, timeout: 24h, mem: 512, retries: 1}
+      fetch: {run: [python3, /opt/dcos/scripts/backup.py, fetch], scripts: *scripts, files: *login, timeout: 24h, retries: 1}
+      all-roles: {run: [python3, /opt/dcos/scripts/backup.py, load-roles], scripts: *scripts, files: *login, env: {ROLES: "yes"}}
 
-            class Failure(Exception):
-                """Ends a command with one line for the operator."""
-
-            def main(functions):
-                try:
-                    functions[sys.argv[1].replace("-", "_")]()
-                except Failure as failure:
-                    sys.stdout.flush()
-                    sys.exit(str(failure))
-
-            def run(args, **more):
-                # Without a terminal, cqlsh reads the password from its input.
-                return subprocess.run(args, capture_output=True, encoding="utf-8", errors="replace", start_new_session=True, **more)
-
-            def failed(what, output):
-                print(output)
-                lines = [l.strip() for l in output.splitlines() if re.search("error|exception|skipping|timed ?out|nodetool:", l, re.I)]
-                return Failure(f"{what}: {(lines or output.strip().splitlines() or ['it was killed'])[0][:300]}")
-
-            def nodetool(*args):
-                done = run(["sh", "/etc/cassandra/tool", "NodeTool", *args])
-                if done.returncode:
-                    raise failed("nodetool " + args[0], done.stdout + done.stderr)
-                return done.stdout
-
-            def cql(*statements):
-                """Runs all statements, also those after one that fails, and returns what cqlsh prints."""
-                with tempfile.TemporaryDirectory() as home:
-                    script = Path(home, "script.cql")
-                    script.write_text("".join(s + ";\n" for s in statements), "utf-8")
-                    while logins:
-                        user, password = logins[0]
-                        done = run(["cqlsh", "--connect-timeout=60", "--request-timeout=120", "--encoding=utf-8", "--username=" + user,
-                                    "-f", str(script), IP, str(SERVICE["cql"])],
-                                   input=password + "\n", env={**os.environ, "HOME": home, "PYTHONUTF8": "1"})
-                        if not done.returncode:
-                            return re.sub(r"\AWARNING: cqlsh .*", "", done.stdout)
-                        if "Bad credentials" not in done.stderr or "Unable to perform authentication" in done.stderr:
-                            raise failed("cqlsh", done.stderr.rpartition("Password: ")[2].replace(str(script), "line"))
-                        del logins[0]
-                raise Failure("cannot log in to Cassandra: put a superuser into the options service.username and service.password")
-
-            def select(*queries, consistency="ONE"):
-                """Returns the rows of each SELECT JSON."""
-                parts = re.split(r"(?m)^ \[json\] *$", cql("CONSISTENCY " + consistency, *queries))[1:]
-                if len(parts) != len(queries):
-                    raise Failure(f"cqlsh printed {len(parts)} results for {len(queries)} queries")
-                def plain(line):  # cqlsh doubles backslashes and writes control characters as \xNN
-                    return re.sub(r"\\(\\|x..)", lambda m: "\\" if m[1] == "\\" else chr(int(m[1][1:], 16)), line)
-                return [[json.loads(plain(line)) for line in re.findall(r"(?m)^ *(\{.*\}) *$", part)] for part in parts]
-
-            def literal(text):
-                return "'" + text.replace("'", "''") + "'"
-
-            def stream(keyspace, table, folder, ignore=()):
-                """Sends the files in a folder to the nodes that are not ignored. It takes the login that cql has found."""
-                user, password = logins[0]
-                args = ["org.apache.cassandra.tools.BulkLoader", "--no-progress", "-d", IP, "-p", SERVICE["cql"], "-sp", SERVICE["storage"],
-                        "-k", keyspace, "-tb", table, folder]
-                for option, value in ("-u", user), ("-pw", password):  # in quotes, the loader does not take it for an option
-                    args += [option, value if '"' in value else f'"{value}"']
-                if ignore:
-                    args += ["-i", ",".join(ignore)]
-                with open(os.memfd_create("arguments"), "w", encoding="utf-8") as file:
-                    print(*('"' + re.sub(r'["\\]', r"\\\g<0>", str(a)) + '"' for a in args), file=file, flush=True)
-                    done = run(["java", "-Xmx512m", "@/etc/cassandra/java.options", "@/etc/cassandra/tools.options", f"@/proc/self/fd/{file.fileno()}"],
-                               pass_fds=[file.fileno()])
-                # The loader succeeds although it skips files that it cannot read.
-                if done.returncode or "Skipping file" in done.stdout:
-                    raise failed(f"the files of {keyspace}.{table} cannot be loaded", done.stdout + done.stderr)
-
-          /etc/cassandra/roles.py: |
-            """Keeps the keyspace system_auth, which holds roles and rights, on up to three nodes of each data center."""
-            import json, re
-            from ring import *
-
-            # roles is the last one: a role that exists has all its rights.
-            TABLES = ["cidr_groups", "cidr_permissions", "network_permissions", "identity_to_role", "role_permissions",
-                      "resource_role_permissons_index", "role_members", "roles"]
-            READ = [f"SELECT JSON * FROM system_auth.{table}" for table in TABLES]
-            SIMPLE = "replication_factor"
-            # Exists while new replicas may be empty.
-            UNREPAIRED = Path("/var/lib/cassandra/roles-unrepaired")
-
-            def describe():
-                """Returns the nodes of each data center, how many are down, and the replicas of each keyspace."""
-                text = nodetool("describecluster")
-                centers = re.findall(r"(?m)^\t(.*) #Nodes: (\d+) #Down: (\d+)$", text)
-                replicas = {name: {k: int(n) for k, n in re.findall(r"([^ ,=][^,=]*)=(\d+)", options)}
-                            for name, options in re.findall(r"(?m)^\t(\w+) -> Replication class: \w+ \{(.*)\}$", text)}
-                return {name: int(n) for name, n, _ in centers}, sum(int(down) for _, _, down in centers), replicas
-
-            def alter(keyspace, replicas):
-                options = "".join(f", {literal(k)}: {n}" for k, n in replicas.items())
-                return f"ALTER KEYSPACE {keyspace} WITH replication = " + "{'class': '" + ("Simple" if SIMPLE in replicas else "NetworkTopology") + f"Strategy'{options}" + "}"
-
-            def spread():
-                """Adds one replica at a time, so that each quorum has one with the roles and logins go on. Reading from all
-                replicas repairs them, in the whole ring."""
-                nodes, down, replicas = describe()
-                now = replicas["system_auth"]
-                if now.get(SIMPLE, 0) > 1:  # an operator's choice
-                    nodes = {SIMPLE: sum(nodes.values())}
-                elif SIMPLE in now:
-                    now = {center: 1 for center in nodes} if sum(nodes.values()) == 1 else dict.fromkeys(nodes, 0)
-                while UNREPAIRED.exists() or any(now.get(k, 0) < min(3, n) for k, n in nodes.items()):
-                    if down:
-                        raise Failure(f"the roles cannot be copied to more nodes while {down} of them are down")
-                    if UNREPAIRED.exists():
-                        cql("CONSISTENCY ALL", *READ)
-                        UNREPAIRED.unlink()
-                        continue
-                    # The first replica stays where it is when the strategy changes, so that step can add one too.
-                    now = {**now, **{k: max(now.get(k, 0), min(3, n, max(now.get(k, 0), 1) + 1)) for k, n in nodes.items()}}
-                    UNREPAIRED.touch()
-                    cql(alter("system_auth", now), "CONSISTENCY ALL", *READ)
-                    UNREPAIRED.unlink()
-                print("replicas of system_auth:", now)
-
-            def decommission():
-                """A node cannot leave if a keyspace has as many replicas as there are nodes. Cassandra's own do with fewer."""
-                center = re.search(r"(?m)^Data Center *: (.*)$", nodetool("info"))[1]
-                nodes, _, replicas = describe()
-                # A node that has left is in no data center.
-                left = {center: nodes.get(center, 1) - 1, SIMPLE: sum(nodes.values()) - 1}
-                fewer = {name: {k: min(n, left.get(k, n)) for k, n in now.items()} for name, now in replicas.items()}
-                fewer = {name: r for name, r in fewer.items() if r != replicas[name]}
-                if fewer and "DECOMMISSIONED" not in nodetool("netstats"):
-                    if users := sorted(set(fewer) - {"system_auth", "system_distributed", "system_traces"}):
-                        raise Failure(f"too few nodes would be left for the replicas of {', '.join(users)}: lower their replication first")
-                    cql(*(alter(name, r) for name, r in fewer.items()))
-                print(nodetool("decommission"))
-
-            def dump():
-                return dict(zip(TABLES, select(*READ, consistency="QUORUM")))
-
-            def restore(saved):
-                """Creates the roles that the ring lacks. The role cassandra counts as missing while it has the default password."""
-                roles, groups = select("SELECT JSON role, writetime(salted_hash) AS changed FROM system_auth.roles", READ[0], consistency="QUORUM")
-                have = {r["role"] for r in roles if r["changed"] != 0 or r["role"] == SERVICE["username"]}
-                missing = {r["role"] for r in saved["roles"]} - have
-                groups = {g["cidr_group"] for g in groups}
-                def wanted(row):
-                    return row["cidr_group"] not in groups if "cidr_group" in row else row.get("member", row["role"]) in missing
-                def inserts(tables):
-                    # The role that is logged in may lose its rights, so it comes last.
-                    rows = [(t, row) for t in tables for row in sorted(saved[t], key=lambda r: r.get("role") == logins[0][0]) if wanted(row)]
-                    return [f"INSERT INTO system_auth.{t} JSON {literal(json.dumps(row))}" for t, row in rows]
-                for statements in inserts(TABLES[:-1]), inserts(TABLES[-1:]):
-                    if statements:
-                        cql("CONSISTENCY QUORUM", *statements)
-                print("restored roles:", sorted(missing))
-
-            if __name__ == "__main__":
-                main(globals())
-
-          /etc/cassandra/schema.py: |
-            """Reads what DESCRIBE and snapshots say about a schema, and decides what a restore must change. It has no effects."""
-            import re
-
-            QUOTED = r"""'[^']*'|"[^"]*"|\$\$.*?\$\$"""
-            NAME = r'(?:(?:"[^"]*")+|\w+)'
-            HEAD = re.compile(rf"(CREATE|ALTER) (KEYSPACE|TYPE|TABLE|INDEX|CUSTOM INDEX|MATERIALIZED VIEW|FUNCTION|AGGREGATE) (?:IF NOT EXISTS )?({NAME}(?:\.{NAME})?)")
-
-            class Misfit(Exception):
-                """The ring has something of the same name that cannot take the data."""
-
-            def statements(text):
-                """Returns verb, kind, name and the remaining text of each statement."""
-                text = re.sub(QUOTED + r"|/\*.*?\*/", lambda m: "" if m[0].startswith("/") else m[0], text, flags=re.S)
-                heads = [(HEAD.match(s.strip()), s.strip()) for s in re.findall(rf"((?:{QUOTED}|[^;'\"$]|\$(?!\$))*);", text, re.S)]
-                if unknown := [s for m, s in heads if not m]:
-                    raise ValueError(f"unknown statement in a schema: {unknown[0][:100]!r}")
-                return [(m[1], m[2], m[3].replace('"', ""), m[3], s[m.end():]) for m, s in heads]
-
-            def fields(body):
-                return re.findall(rf"(?m)^    (?!PRIMARY KEY|AND )({NAME}) (.*?),?$", body.partition("\n)")[0])
-
-            class Table:
-                def __init__(self, cql, body):
-                    # With its old id, the table would get what is left of the old one in commit logs and folders.
-                    self.cql, self.body, self.changes = cql, re.sub(r"\) WITH ID = \S+\s+AND ", ") WITH ", body, count=1), []
-                    self.key = re.findall(r"(?m)^    (?:.* )?PRIMARY KEY.*?(?=,?$)|CLUSTERING ORDER BY .*", self.body.partition("comment = ")[0])
-                    self.types = {name: re.sub(" MASKED WITH .*| PRIMARY KEY", "", kind) for name, kind in fields(body)}
-                    self.live, self.dropped = set(self.types), {}
-
-                def alter(self, change):
-                    self.changes.append(f"ALTER TABLE {self.cql}{change}")
-                    verb, column, time = re.match(rf" (DROP|ADD) ({NAME})(?: USING TIMESTAMP (\d+))?", change).groups()
-                    if verb == "ADD":
-                        self.live.add(column)
-                    else:
-                        self.live.discard(column)
-                        self.dropped[column] = int(time)
-
-                def create(self):
-                    return [f"CREATE TABLE {self.cql}{self.body}", *self.changes]
-
-                def fit(self, ring):
-                    """Returns the statements after which the table of the ring can take this one's files, and shows the same."""
-                    def misfit(why):
-                        return Misfit(f"the table {self.cql} {why}: drop the table and restore again")
-                    if ring.key != self.key:
-                        raise misfit("has another primary key than in the backup")
-                    changes = []
-                    for column, kind in self.types.items():
-                        if column in self.live and (column not in ring.live or ring.dropped.get(column, 0) > self.dropped.get(column, 0)):
-                            raise misfit(f"has lost the column {column} since the backup")
-                        if column in self.live and ring.types[column] != kind:
-                            raise misfit(f"has the column {column} as {ring.types[column]}, the backup as {kind}")
-                        if self.dropped.get(column, 0) > ring.dropped.get(column, 0):
-                            if column in ring.live:
-                                raise misfit(f"would show old values of the dropped column {column}")
-                            changes += [f"ALTER TABLE {self.cql} ADD {column} {kind}",
-                                        f"ALTER TABLE {self.cql} DROP {column} USING TIMESTAMP {self.dropped[column]}"]
-                    return changes
-
-            def tables(text):
-                """Returns the tables by KEYSPACE.TABLE."""
-                found = {}
-                for verb, kind, name, cql, rest in statements(text):
-                    if kind == "TABLE" and verb == "CREATE":
-                        found[name] = Table(cql, rest)
-                    elif kind == "TABLE":
-                        found[name].alter(rest)
-                return found
-
-            def attached(text):
-                """Returns the storage-attached indexes: their table, and the statements that drop and create them."""
-                for _, kind, _, cql, rest in statements(text):
-                    if kind == "CUSTOM INDEX" and re.search(r"USING '(sai|[\w.]*StorageAttachedIndex)'", rest, re.I):
-                        keyspace, table = re.match(rf" ON ({NAME})\.({NAME})", rest).groups()
-                        yield f"{keyspace}.{table}".replace('"', ""), f"DROP INDEX IF EXISTS {keyspace}.{cql}", f"CREATE {kind} IF NOT EXISTS {cql}{rest}"
-
-            def changes(backup, saved, ring):
-                """Returns the statements that prepare a ring for the saved tables. backup and ring are whole schemas."""
-                have, there, out = {(kind, name): rest for _, kind, name, _, rest in statements(ring)}, tables(ring), []
-                for verb, kind, name, cql, rest in statements(backup):
-                    if kind == "TABLE" and name in saved:
-                        if verb == "CREATE":
-                            out += saved[name].fit(there[name]) if name in there else saved[name].create()
-                    elif kind == "TYPE" and (kind, name) in have:
-                        if fields(have[kind, name])[:len(fields(rest))] != fields(rest):
-                            raise Misfit(f"the type {cql} has other fields than in the backup: change or drop it and restore again")
-                    elif kind not in ("KEYSPACE", "TABLE") or (kind, name) not in have:
-                        out.append(f"CREATE {kind} IF NOT EXISTS {cql}{rest}")
-                return out
-
-          /etc/cassandra/backup.py: |
-            """The steps of backup, restore and undo-restore on a node.
-
-            A node's part of a backup is its schema.cql, KEYSPACE/TABLE-ID/snapshots/backup and their list files.json; that of
-            node-0 has roles.json too. A restore loads the parts in RESTORE, whose schema.cql, that of node-0, says what
-            tables are restored."""
-            import json, os, shutil, zlib
-            import roles, schema
-            from ring import *
-
-            HOME = Path("/var/lib/cassandra")
-            DATA, BACKUP, RESTORE = HOME / "data", HOME / "backup", HOME / "restore"
-            # The indexes that a restore has dropped. If it fails, the next one or undo-restore creates them.
-            INDEXES = HOME / "dropped-indexes.json"
-            KEPT = "before-restore-" + os.environ.get("STARTED", "")
-
-            def snapshots(root, tag):
-                """Returns the folders of complete snapshots by KEYSPACE.TABLE; of a table that was created twice, the newer one."""
-                found = [m.parent for m in root.glob("*/*/snapshots/*/manifest.json") if m.parent.name == tag and (m.parent / "schema.cql").exists()]
-                found.sort(key=lambda folder: manifest(folder)["created_at"])
-                return {f"{f.parents[2].name}.{f.parents[1].name.rpartition('-')[0]}": f for f in found}
-
-            def manifest(folder):
-                return json.loads((folder / "manifest.json").read_bytes())
-
-            def read(file):
-                return file.read_text("utf-8")
-
-            def snapshot():
-                shutil.rmtree(BACKUP, ignore_errors=True)
-                text = cql("DESCRIBE SCHEMA")
-                nodetool("clearsnapshot", "-t", "backup")
-                nodetool("snapshot", "-t", "backup")
-                tables, found = schema.tables(text), snapshots(DATA, "backup")
-                if missing := sorted(set(tables) - set(found)):
-                    raise Failure(f"there is no snapshot of {missing[0]} in {DATA}: the table was just dropped, or its data is elsewhere")
-                BACKUP.mkdir(0o700)
-                files = [str(f.relative_to(DATA)) for name in tables for f in found[name].iterdir() if f.is_file()]
-                (BACKUP / "files.json").write_text(json.dumps(files + ["roles.json"] * (SERVICE["index"] == 0)))
-                if SERVICE["index"] == 0:
-                    (BACKUP / "roles.json").write_text(json.dumps(roles.dump()))
-                (BACKUP / "schema.cql").write_text(text, "utf-8")
-
-            def clear():
-                nodetool("clearsnapshot", "-t", "backup")
-                shutil.rmtree(BACKUP, ignore_errors=True)
-
-            def stage():
-                """Takes the snapshot that a restore has made in place of a download."""
-                found = snapshots(DATA, os.environ["SNAPSHOT"])
-                if not found and SERVICE["index"] == 0:
-                    known = sorted({f.name for f in DATA.glob("*/*/snapshots/before-restore-*")})
-                    raise Failure(f"there is no snapshot {os.environ['SNAPSHOT']!r}; restores have left: {', '.join(known) or 'none'}")
-                shutil.rmtree(RESTORE, ignore_errors=True)
-                part = RESTORE / "node-0"
-                part.mkdir(parents=True)
-                for folder in found.values():
-                    shutil.copytree(folder, part / folder.parent.relative_to(DATA) / "backup", copy_function=os.link)
-                for file in RESTORE / "schema.cql", part / "schema.cql":
-                    file.write_text("\n".join(read(folder / "schema.cql") for folder in found.values()), "utf-8")
-
-            def parts():
-                """Returns name and folder of each table in each part."""
-                if not (RESTORE / "schema.cql").exists():
-                    raise Failure("this node has no files of the backup: start the plan again")
-                wanted = schema.tables(read(RESTORE / "schema.cql"))
-                for part in sorted(RESTORE.glob("node-*")):
-                    if not (part / "schema.cql").exists():
-                        raise Failure(f"the backup is damaged: {part.name} has no schema.cql")
-                    found = snapshots(part, "backup")
-                    for name in schema.tables(read(part / "schema.cql")):
-                        if name in found and name in wanted:
-                            yield name, found[name]
-                        elif name.startswith("system") and (RESTORE / "flat").exists():
-                            print(f"{name} keeps its rows: the package that made this backup left out keyspaces that begin with system")
-                        elif name in wanted:
-                            raise Failure(f"the backup is damaged: {part.name} lacks the table {name}")
-
-            def check():
-                """Checks all files against their manifests and checksums. Flat backups have the files of earlier ones with the
-                same name among theirs; these are removed from the download."""
-                for listing in RESTORE.glob("node-*/files.json"):
-                    for name in json.loads(listing.read_bytes()):
-                        if not (listing.parent / name).exists():
-                            raise Failure(f"the backup is damaged: {listing.parent.name}/{name} is missing")
-                for name, folder in list(parts()):
-                    def damaged(why):
-                        return Failure(f"the backup is damaged: {folder.relative_to(RESTORE)}/{why}")
-                    sstables = {f.rpartition("-")[0] for f in manifest(folder)["files"] if "/" not in f}
-                    for file in folder.glob("*-*"):
-                        if file.is_file() and not any(file.name.startswith(s + "-") for s in sstables):
-                            file.unlink()
-                    for s in sorted(sstables):
-                        if not (folder / f"{s}-Data.db").exists():
-                            raise damaged(f"{s}-Data.db is missing")
-                        if (folder / f"{s}-Digest.crc32").exists():
-                            crc = 0
-                            with open(folder / f"{s}-Data.db", "rb") as file:
-                                while block := file.read(1 << 20):
-                                    crc = zlib.crc32(block, crc)
-                            if str(crc).encode() != (folder / f"{s}-Digest.crc32").read_bytes().strip():
-                                raise damaged(f"{s}-Data.db has another checksum")
-
-            def saved():
-                """Returns the tables of the backup as their snapshots describe them, which is with dropped columns."""
-                first = RESTORE / "node-0"
-                return {name: schema.tables(read(f / "schema.cql"))[name] for name, f in parts() if first in f.parents}
-
-            def create():
-                try:
-                    changes = schema.changes(read(RESTORE / "schema.cql"), saved(), cql("DESCRIBE SCHEMA WITH INTERNALS"))
-                except schema.Misfit as misfit:
-                    raise Failure(f"nothing was changed; {misfit}") from None
-                if changes:
-                    cql(*changes)
-
-            def send(ignore=()):
-                for name, folder in parts():
-                    if any(folder.glob("*-Data.db")):
-                        stream(*name.split("."), folder, ignore)
-
-            def rehearse():
-                """Has the loader open all files with the schema of the ring, and send them to no node."""
-                peers, = select("SELECT JSON peer, peer_port FROM system.peers_v2")
-                send([f"{IP}:{SERVICE['storage']}"] + [f"{p['peer']}:{p['peer_port']}" for p in peers])
-
-            def keep():
-                """Takes a snapshot of the tables that will be emptied. One that exists stays: they may be empty by now."""
-                there = snapshots(DATA, KEPT)
-                for folder in set(DATA.glob("*/*/snapshots/" + KEPT)) - set(there.values()):
-                    shutil.rmtree(folder)
-                names = [name for name in schema.tables(read(RESTORE / "schema.cql")) if name not in there]
-                for at in range(0, len(names), 500):
-                    nodetool("snapshot", "-t", KEPT, "--ttl", "7d", "-kt", ",".join(names[at:at + 500]))
-                print("the present rows are kept in the snapshot", KEPT)
-
-            def undoable(step):
-                try:
-                    step()
-                except Failure as failure:
-                    raise Failure(f"for the old rows, run: dcos service plan start {SERVICE['name']} undo-restore -p snapshot={KEPT}; {failure}") from None
-
-            def truncate():
-                """Also drops storage-attached indexes: nodes refuse whole files from the loader for tables that have one."""
-                tables = saved()
-                indexes = [i for i in schema.attached(cql("DESCRIBE SCHEMA")) if i[0] in tables]
-                with open(HOME / "indexes.new", "w") as file:
-                    json.dump(dropped_indexes() + indexes, file)
-                    file.flush()
-                    os.fsync(file.fileno())
-                os.replace(file.name, INDEXES)
-                undoable(lambda: cql(*(drop for _, drop, _ in indexes), *("TRUNCATE " + table.cql for table in tables.values())))
-
-            def dropped_indexes():
-                return json.loads(INDEXES.read_bytes()) if INDEXES.exists() else []
-
-            def index():
-                if indexes := dropped_indexes():
-                    tables = schema.tables(cql("DESCRIBE SCHEMA"))
-                    cql(*(create for table, _, create in indexes if table in tables))
-                INDEXES.unlink(missing_ok=True)
-
-            def load():
-                cql()  # finds the login
-                undoable(send)
-
-            def load_roles():
-                file = RESTORE / "node-0/roles.json"
-                if os.environ["ROLES"] == "yes" and file.exists():
-                    roles.restore(json.loads(file.read_bytes()))
-
-            def discard():
-                shutil.rmtree(RESTORE, ignore_errors=True)
-
-            main(globals())
-      decommission: {run: [python3, /etc/cassandra/roles.py, decommission], files: *scripts, timeout: 24h, mem: 512}
-
+      # The plans backup and restore have a store of their own, and restore into a running ring.
       # Each backup goes to a folder of its own, NAME/run-TIME. The file NAME/complete names it when all nodes are done, so that
       # a backup never mixes with an earlier one, nor harms it by failing. Flat backups, those of the package 5.0.8, have their
       # parts right in NAME.
-      snapshot: {run: [python3, /etc/cassandra/backup.py, snapshot], files: *scripts, mem: 512}
+      snapshot: {run: [python3, /opt/dcos/scripts/backup.py, snapshot], scripts: *scripts, files: *login, mem: 512}
       upload:
         image: "{{ .options.backup.image }}"
         user: "999"
@@ -746,7 +402,7 @@ pods:
           for old in $(printf '%s\n' "$entries" | grep -Ex "$earlier"); do
             [ "$old" = "$RUN/" ] || rclone delete "$at/$old" || printf 'cannot remove the earlier backup %s\n' "$at/$old"
           done
-      clear: {run: [python3, /etc/cassandra/backup.py, clear], files: *scripts, mem: 384}
+      clear: {run: [python3, /opt/dcos/scripts/backup.py, clear], scripts: *scripts, files: *login, mem: 384}
 
       # The ring may have more or fewer nodes than the one that was backed up: each loads its share of the parts.
       download:
@@ -769,16 +425,29 @@ pods:
             rclone copy "$from/node-$part" "restore/node-$part"
           done
           rclone copyto "$from/node-0/schema.cql" restore/schema.cql
-      stage: {run: [python3, /etc/cassandra/backup.py, stage], files: *scripts, env: {SNAPSHOT: "{{ .params.snapshot }}"}, retries: 0}
-      check: {run: [python3, /etc/cassandra/backup.py, check], files: *scripts, timeout: 24h, retries: 0}
-      schema: {run: [python3, /etc/cassandra/backup.py, create], files: *scripts, retries: 1}
-      rehearse: {run: [python3, /etc/cassandra/backup.py, rehearse], files: *scripts, timeout: 24h, mem: 768, retries: 1}
-      keep: {run: [python3, /etc/cassandra/backup.py, keep], files: *scripts, env: &started {STARTED: "{{ .plan.started }}"}, mem: 384}
-      truncate: {run: [python3, /etc/cassandra/backup.py, truncate], files: *scripts, env: *started}
-      load: {run: [python3, /etc/cassandra/backup.py, load], files: *scripts, env: *started, timeout: 24h, mem: 768}
-      index: {run: [python3, /etc/cassandra/backup.py, index], files: *scripts}
-      roles: {run: [python3, /etc/cassandra/backup.py, load-roles], files: *scripts, env: {ROLES: "{{ .params.roles }}"}}
-      discard: {run: [python3, /etc/cassandra/backup.py, discard], files: *scripts}
+      stage: {run: [python3, /opt/dcos/scripts/backup.py, stage], scripts: *scripts, files: *login, env: {SNAPSHOT: "{{ .params.snapshot }}"}, retries: 0}
+      check: {run: [python3, /opt/dcos/scripts/backup.py, check], scripts: *scripts, files: *login, timeout: 24h, retries: 0}
+      schema: {run: [python3, /opt/dcos/scripts/backup.py, create], scripts: *scripts, files: *login, retries: 1}
+      rehearse: {run: [python3, /opt/dcos/scripts/backup.py, rehearse], scripts: *scripts, files: *login, timeout: 24h, mem: 768, retries: 1}
+      keep: {run: [python3, /opt/dcos/scripts/backup.py, keep], scripts: *scripts, files: *login, env: &started {STARTED: "{{ .plan.started }}"}, mem: 384}
+      truncate: {run: [python3, /opt/dcos/scripts/backup.py, truncate], scripts: *scripts, files: *login, env: *started}
+      load: {run: [python3, /opt/dcos/scripts/backup.py, load], scripts: *scripts, files: *login, env: *started, timeout: 24h, mem: 768}
+      index: {run: [python3, /opt/dcos/scripts/backup.py, index], scripts: *scripts, files: *login}
+      roles: {run: [python3, /opt/dcos/scripts/backup.py, load-roles], scripts: *scripts, files: *login, env: {ROLES: "{{ .params.roles }}"}}
+      discard: {run: [python3, /opt/dcos/scripts/backup.py, discard], scripts: *scripts, files: *login}
+
+backup:
+  save: [{command: save, parallel: true}]
+  load:
+    - {command: fetch, parallel: true}
+    - {command: check, parallel: true}
+    - {command: schema, first: true}
+    - {command: keep, parallel: true}
+    - {command: truncate, first: true}
+    - {command: load}
+    - {command: index, first: true}
+    - {command: all-roles, first: true}
+    - {command: discard, parallel: true}
 
 plans:
   repair:
