@@ -70,6 +70,9 @@ func (r *ring) login(t *testing.T, user, password string) (*gocql.Session, error
 	conf.Authenticator = gocql.PasswordAuthenticator{Username: user, Password: password}
 	conf.Consistency, conf.Timeout, conf.ConnectTimeout = gocql.Quorum, time.Minute, 30*time.Second
 	conf.NumConns, conf.DisableInitialHostLookup, conf.ReconnectInterval = 1, true, time.Second
+	if r.tls != nil {
+		conf.SslOpts = &gocql.SslOptions{Config: r.tls, EnableHostVerification: true}
+	}
 	return conf.CreateSession()
 }
 

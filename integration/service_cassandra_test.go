@@ -4,6 +4,7 @@ package integration
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"strings"
@@ -20,7 +21,8 @@ import (
 // ring is a Cassandra service with a client.
 type ring struct {
 	service
-	db *gocql.Session
+	db  *gocql.Session
+	tls *tls.Config // of a locked ring
 }
 
 // The waits of Cassandra are short and its time limits long: many nodes share few
