@@ -13,7 +13,7 @@ security:
 # The service itself logs in as cassandra, so that it can give admin a new password.
 logins: ["{{ if .options.security.enabled }}admin cassandra{{ end }}"]
 client-files:
-  cqlshrc: |
+  cqlsh.ini: |
     [connection]
     hostname = {{ host "node" 0 }}
     port = {{ .ports.node.cql }}
