@@ -4,8 +4,8 @@ from pathlib import Path
 
 SERVICE = json.loads(Path("/etc/cassandra/service.json").read_text("utf-8"))
 IP = os.environ["DCOS_IP"]
-# The first login that works. A new ring knows only Cassandra's default.
-logins = [("cassandra", "cassandra")]
+# The first login that works. A new open ring knows only Cassandra's default.
+logins = [] if SERVICE["locked"] else [("cassandra", "cassandra")]
 if SERVICE["username"]:
     logins.insert(0, (SERVICE["username"], Path("/etc/cassandra/password").read_text("utf-8")))
 
