@@ -96,6 +96,7 @@ pods:
           max_wal_size: {{ min 16384 (div .options.nodes.disk 8) }}MB
           wal_keep_size: {{ min 16384 (div .options.nodes.disk 8) }}MB
           max_slot_wal_keep_size: {{ div .options.nodes.disk 4 }}MB
+          wal_receiver_create_temp_slot: "on"
           # Parallel queries would fill a container's small /dev/shm.
           dynamic_shared_memory_type: sysv
           tcp_keepalives_idle: 1min
@@ -125,6 +126,7 @@ pods:
       may-stop: {run: [/opt/dcos/bin/dcos, keeper, may-stop], timeout: 5m}
       save: {run: [/opt/dcos/bin/dcos, keeper, save], timeout: 24h}
       restore: [/opt/dcos/bin/dcos, keeper, restore]
+      check-servers: {run: [/opt/dcos/bin/dcos, keeper, check-servers], timeout: 5m, retries: 0}
       check-archive: {run: [/opt/dcos/bin/dcos, keeper, check-archive], timeout: 2m, retries: 1}
 
 backup:
@@ -133,6 +135,10 @@ backup:
   continuous: [node]
 
 plans:
+  check-servers:
+    schedule: "*/2 * * * *"
+    self-clearing: true
+    phases: [{command: check-servers, first: true}]
   check-archive:
     schedule: "{{ if .backup.on }}*/5 * * * *{{ end }}"
     self-clearing: true
