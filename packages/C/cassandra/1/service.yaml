@@ -58,7 +58,7 @@ pods:
     cpus: "{{ .options.nodes.cpus }}"
     mem: "{{ .options.nodes.mem }}"
     volumes:
-      data: {path: /var/lib/cassandra, size: "{{ .options.nodes.disk }}"}
+      data: {path: /var/lib/cassandra, size: "{{ .options.nodes.disk }}", type: "{{ .options.nodes.disk_type }}", profile: "{{ .options.nodes.disk_profile }}"}
     ports:
       cql: "{{ .options.cassandra.native_transport_port }}"
       storage: {port: "{{ .options.cassandra.storage_port }}", internal: true}
