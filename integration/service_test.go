@@ -67,7 +67,12 @@ func (s *service) pods(ctx context.Context) (map[string]client.ServicePod, error
 func (s *service) ready(t *testing.T, limit time.Duration, instances int) map[string]client.ServicePod {
 	t.Helper()
 	var pods map[string]client.ServicePod
+	began := time.Now()
 	eventually(t, limit, fmt.Sprintf("%s has %d instances that are ready", s.name, instances), func() (err error) {
+		// Software that takes long to start needs the processors more than the questions do.
+		if err := pause(t.Context(), min(time.Since(began)/20, 2*time.Second)); err != nil {
+			return err
+		}
 		if pods, err = s.pods(t.Context()); err != nil {
 			return err
 		}
