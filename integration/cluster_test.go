@@ -184,7 +184,7 @@ func openClusterOn(ctx context.Context, masters, agents int, prepare func(contex
 	if c.net, err = hosts.OpenNet(ctx); err != nil {
 		return nil, err
 	}
-	if c.registry, err = images.Start(ctx, c.net.OutsideIP()+":0", "redis:7.2", "busybox:1"); err != nil {
+	if c.registry, err = images.Start(ctx, c.net.OutsideIP()+":0", "redis:7.0", "redis:7.2", "busybox:1"); err != nil {
 		return nil, err
 	}
 	var names []string
