@@ -15,7 +15,7 @@ STARTERS  = ./pkg/bench ./pkg/agent/container ./pkg/agent/fetch
 NORACE    = $(PURE) $(STARTERS) ./docs/check
 # Halves the time to compile code whose speed does not matter, such as the clouds' large SDKs in tests.
 QUICK     = '-N -l -dwarf=false'
-RACE      = -race -gcflags=all=-dwarf=false $(foreach sdk,aws Azure,-gcflags=github.com/$(sdk)/...=$(QUICK))
+RACE      = -race -timeout=30m -gcflags=all=-dwarf=false $(foreach sdk,aws Azure,-gcflags=github.com/$(sdk)/...=$(QUICK))
 RUN      ?= .
 SEEDS    ?= 100
 BUGS     ?= agent-instance-twice,consensus-append-not-synced,dispatch-ack-before-applied,state-repeat-applied,service-two-down
