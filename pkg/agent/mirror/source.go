@@ -199,7 +199,7 @@ func (s *source) entry(ctx context.Context, dir int, name, path string, in *copi
 }
 
 // changed sends what differs in an entry that is no directory. m is set for a further name, which
-// is always made anew: the first name may be another file by now.
+// is always recreated: the first name may be another file by now.
 func (s *source) changed(ctx context.Context, e *entry, m *meta, name string, in *copied) (now *copied, err error) {
 	if m == nil {
 		if m, err = e.meta(s.data); err != nil {

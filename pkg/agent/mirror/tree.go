@@ -153,7 +153,7 @@ func (e *entry) names(buf []byte) (all []string, err error) {
 		n, err := unix.ReadDirent(fd, buf)
 		if n == 0 || errors.Is(err, unix.ENOENT) { // it has just been removed
 			slices.Sort(all)
-			return slices.Compact(all), nil // a name that is made anew may come twice
+			return slices.Compact(all), nil // a recreated name may be listed twice
 		}
 		if err != nil {
 			return nil, err
