@@ -13,9 +13,9 @@ PURE      = $(addprefix ./,$(wildcard $(shell awk '$$3 == "pure" {print $$2}' in
 # Their tests start their own program hundreds of times, which takes seconds with the race detector: `make race` has them.
 STARTERS  = ./pkg/bench ./pkg/agent/container ./pkg/agent/fetch
 NORACE    = $(PURE) $(STARTERS) ./docs/check
-# Halves the time to compile code whose speed does not matter, such as the clouds' large SDKs in tests.
+# Halves the time to compile code that is never run. Not with the race detector: the compiler then fails on AWS's SDK.
 QUICK     = '-N -l -dwarf=false'
-RACE      = -race -timeout=30m -gcflags=all=-dwarf=false $(foreach sdk,aws Azure,-gcflags=github.com/$(sdk)/...=$(QUICK))
+RACE      = -race -timeout=30m -gcflags=all=-dwarf=false
 RUN      ?= .
 SEEDS    ?= 100
 BUGS     ?= agent-instance-twice,consensus-append-not-synced,dispatch-ack-before-applied,state-repeat-applied,service-two-down
