@@ -4,16 +4,21 @@ package integration
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
 )
 
 const (
@@ -28,11 +33,17 @@ func fromOutside(t *testing.T, k *service, file string) []kgo.Opt {
 	set := map[string]string{}
 	for line := range strings.Lines(file) {
 		key, value, _ := strings.Cut(strings.TrimSpace(line), "=")
-		set[key] = value
+		set[key] = strings.NewReplacer(`\u000a`, "\n", `\u000A`, "\n", `\`, "").Replace(value)
 	}
 	routes := map[string]string{}
 	for i, at := range k.endpoint(t, "client") {
 		routes[fmt.Sprint("kafka.test:", 19000+i)] = strings.Replace(at, ":9092", ":9094", 1)
+	}
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM([]byte(set["ssl.truststore.certificates"]))
+	dial := dialer.DialContext
+	if set["security.protocol"] == "SASL_SSL" {
+		dial = (&tls.Dialer{NetDialer: &net.Dialer{Timeout: time.Minute}, Config: &tls.Config{RootCAs: roots, ServerName: "kafka.test"}}).DialContext
 	}
 	return []kgo.Opt{
 		kgo.SeedBrokers(strings.Split(set["bootstrap.servers"], ",")...),
@@ -40,7 +51,7 @@ func fromOutside(t *testing.T, k *service, file string) []kgo.Opt {
 			if routes[to] == "" {
 				return nil, fmt.Errorf("no route to %s", to)
 			}
-			return dialer.DialContext(ctx, network, routes[to])
+			return dial(ctx, network, routes[to])
 		}),
 	}
 }
@@ -111,4 +122,92 @@ func TestDataKafkaThrottlesMovesAndServesOutsideClients(t *testing.T) {
 	logJavaOnFailure(t, c)
 	k.install(t, `{"brokers": {`+smallBrokers+`}, `+behindAnEntry+`}`, 10*time.Minute, 3)
 	throttlesMoves(t, k, fromOutside(t, k, c.mustDcos(t, "service", "endpoints", "kafka", "external.properties"))...)
+}
+
+// unhurried is a hook with which a producer leaves most of the CPU to the brokers.
+type unhurried struct{ t *testing.T }
+
+// OnProduceRecordBuffered delays a record.
+func (u unhurried) OnProduceRecordBuffered(*kgo.Record) {
+	_ = pause(u.t.Context(), 50*time.Millisecond)
+}
+
+func TestDataKafkaIsLockedAndRenewsItsCertificatesUnderLoad(t *testing.T) {
+	c := newCluster(t, 1, 3)
+	c.offer(t, "apache/kafka:4.3.2")
+	k := &service{c, "kafka"}
+	logJavaOnFailure(t, c)
+	const password = `a, "b\ =c]`
+	for _, user := range []string{"admin", "shop", "guest"} {
+		c.mustDcos(t, "secret", "set", "/kafka."+user, "--file", c.file(t, user+password))
+	}
+	k.install(t, `{"brokers": {`+smallBrokers+`}, `+behindAnEntry+`, "security": {"enabled": true,
+		"users": [{"name": "shop", "write": ["num*", "old"], "read": ["numbers"]}, {"name": "guest"}]}}`, 10*time.Minute, 3)
+
+	// Kafka's own client, with nothing but the file.
+	slowly(t, c, "task", "exec", "kafka/broker-0", "sh", "-c", `printf %s "$1" >/tmp/client
+		sh /etc/kafka/java org.apache.kafka.tools.TopicCommand --command-config /tmp/client \
+		--bootstrap-server "$(sed -n s/^bootstrap.servers=//p /tmp/client)" --create --topic numbers`,
+		"sh", k.filledFile(t, "client.properties", "/kafka.admin"))
+
+	outside := slices.Clip(fromOutside(t, k, c.mustDcos(t, "service", "endpoints", "kafka", "external.properties")))
+	as := func(user, password string) []kgo.Opt {
+		return append(outside, kgo.SASL(scram.Auth{User: user, Pass: user + password}.AsSha512Mechanism()))
+	}
+	// sees asks for a topic, which needs some right to it.
+	sees := func(topic string, opts ...kgo.Opt) error {
+		cl := kafkaClient(t, k, append(opts, kgo.RequestRetries(0))...)
+		ask := kmsg.NewPtrMetadataRequest()
+		ask.Topics = []kmsg.MetadataRequestTopic{{Topic: &topic}}
+		got, err := ask.RequestWith(t.Context(), cl)
+		if err != nil {
+			return err
+		}
+		return kerr.ErrorForCode(got.Topics[0].ErrorCode)
+	}
+	expect := func(who string, got, want error) {
+		t.Helper()
+		if !errors.Is(got, want) {
+			t.Errorf("%s: %v, want %v", who, got, want)
+		}
+	}
+	expect("a wrong password", sees("numbers", as("shop", "wrong")...), kerr.SaslAuthenticationFailed)
+	expect("a user without rights", sees("numbers", as("guest", password)...), kerr.TopicAuthorizationFailed)
+	expect("a user with rights", sees("old", as("shop", password)...), kerr.UnknownTopicOrPartition)
+	if sees("numbers") == nil || sees("numbers", outside...) == nil {
+		t.Error("a client without TLS or without a login is served")
+	}
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM([]byte(c.mustDcos(t, "service", "endpoints", "kafka", "ca.crt")))
+	secure, brokers := &tls.Dialer{Config: &tls.Config{RootCAs: roots}}, k.endpoint(t, "client")
+	for _, port := range []string{":9091", ":9093"} {
+		cl := kafkaClient(t, k, kgo.SeedBrokers(strings.Replace(brokers[0], ":9092", port, 1)), kgo.Dialer(secure.DialContext), kgo.RequestRetries(0))
+		if _, err := kmsg.NewPtrApiVersionsRequest().RequestWith(t.Context(), cl); err == nil {
+			t.Errorf("%s answers a client without a certificate", port)
+		}
+	}
+
+	serial := func(broker string) string {
+		conn, err := secure.DialContext(t.Context(), "tcp", broker)
+		if err != nil {
+			return ""
+		}
+		defer conn.Close()
+		return conn.(*tls.Conn).ConnectionState().PeerCertificates[0].SerialNumber.String()
+	}
+	p := produce(t, k, 1, append(as("shop", password), kgo.WithHooks(unhurried{t}))...)
+	before := []string{"", serial(brokers[0]), serial(brokers[1]), serial(brokers[2])}
+	// Another lifetime makes the renewal due at once.
+	k.update(t, `{"security": {"certificate_lifetime": "48h", "users": [{"name": "shop", "write": ["num*"], "read": ["numbers"]}]}}`)
+	k.ready(t, 10*time.Minute, 3)
+	expect("a removed user", sees("numbers", as("guest", password)...), kerr.SaslAuthenticationFailed)
+	expect("a removed right", sees("old", as("shop", password)...), kerr.TopicAuthorizationFailed)
+	for _, broker := range brokers {
+		if slices.Contains(before, serial(broker)) {
+			t.Errorf("%s has no new certificate", broker)
+		}
+	}
+	hasNumbers(t, k, p.end(t), as("shop", password)...)
+	t.Logf("%d numbers were acknowledged meanwhile", p.last)
+	throttlesMoves(t, k, as("admin", password)...)
 }

@@ -5,17 +5,36 @@ replace-after: "{{ .options.service.replace_after }}"
 small: {brokers: {count: 1, cpus: 0.5, mem: 768, disk: 2048}}
 values: {cluster: base64}
 fixed: [kafka.offsets.topic.num.partitions, kafka.transaction.state.log.num.partitions, kafka.share.coordinator.state.topic.num.partitions]
-security: {enabled: false, open: "its listeners ask for no login, so keep their ports from everyone whom you do not trust"}
+security:
+  enabled: "{{ .options.security.enabled }}"
+  lifetime: "{{ .options.security.certificate_lifetime }}"
+  names: ['{{ join " " .options.external.hosts }}']
+logins: ["{{ if .options.security.enabled }}admin{{ range .options.security.users }} {{ .name }}{{ end }}{{ end }}"]
 
 client-files:
   client.properties: |
     bootstrap.servers={{ addresses "broker" "client" 3 | join "," }}
+    {{- if .options.security.enabled }}
+    security.protocol=SASL_SSL
+    sasl.mechanism=SCRAM-SHA-512
+    sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="admin" password={{ login "admin" | jvm | property }};
+    ssl.truststore.type=PEM
+    ssl.truststore.certificates={{ tls "ca" | property }}
+    {{- end }}
   external.properties: |
     {{ $out := .options.external }}{{ $port := .ports.broker.external }}{{ $count := .options.brokers.count -}}
-    {{ if not $out.hosts }}# Clients outside the cluster need the option external.hosts.{{ else -}}
+    {{ if $out.hosts -}}
     bootstrap.servers={{ range $i, $host := $out.hosts }}{{ if lt $i $count }}
       {{- if $i }},{{ end }}{{ property $host }}:{{ if $out.first_port }}{{ add $out.first_port $i }}{{ else }}{{ $port }}{{ end }}
-    {{- end }}{{ end }}{{ end }}
+    {{- end }}{{ end }}
+    {{- if .options.security.enabled }}
+    security.protocol=SASL_SSL
+    sasl.mechanism=SCRAM-SHA-512
+    sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="admin" password={{ login "admin" | jvm | property }};
+    ssl.truststore.type=PEM
+    ssl.truststore.certificates={{ tls "ca" | property }}
+    {{- end }}
+    {{ end -}}
 
 pods:
   broker:
@@ -35,6 +54,8 @@ pods:
     ports:
       client: {port: "{{ .options.brokers.port }}", vip: "broker:9092"}
       controller: {port: 9093, internal: true}
+      # With security, brokers and the package's commands come in here, with their certificates.
+      peer: {port: 9091, internal: true}
       # Its addresses for clients are in external.properties.
       external: {port: "{{ .options.external.port }}", internal: true}
     constraints: ["{{ .options.brokers.constraint }}"]
@@ -81,7 +102,7 @@ pods:
       /opt/dcos/scripts/throttle.sh watch &
       exec java @/etc/kafka/java.options -cp "/opt/kafka/libs/*" kafka.Kafka /etc/kafka/server.properties
 
-    scripts: [state.awk, throttle.sh]
+    scripts: [ask-tls.sh, state.awk, throttle.sh]
     files:
       # Later settings replace earlier ones.
       /etc/kafka/server.properties: |
@@ -102,18 +123,41 @@ pods:
         log.dirs=/var/lib/kafka/data/log
         controller.quorum.bootstrap.servers={{ host "broker" 0 }}:{{ .port.controller }},{{ host "broker" 1 }}:{{ .port.controller }},{{ host "broker" 2 }}:{{ .port.controller }}
         controller.listener.names=CONTROLLER
+        {{- $locked := .options.security.enabled }}
+        {{- if $locked }}
+        inter.broker.listener.name=PEER
+        listener.security.protocol.map=CLIENT:SASL_SSL,EXTERNAL:SASL_SSL,PEER:SSL,CONTROLLER:SSL
+        listener.name.peer.ssl.client.auth=required
+        listener.name.controller.ssl.client.auth=required
+        sasl.enabled.mechanisms=SCRAM-SHA-512
+        listener.name.client.scram-sha-512.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;
+        listener.name.external.scram-sha-512.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;
+        authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
+        super.users=User:CN=dcos-instance;User:admin
+        ssl.keystore.type=PEM
+        ssl.keystore.location=/etc/kafka/own.pem
+        ssl.truststore.type=PEM
+        ssl.truststore.location=/etc/kafka/ca.crt
+        # For the tools, which read this file too.
+        security.protocol=SSL
+        {{- else }}
         inter.broker.listener.name=CLIENT
         listener.security.protocol.map=CLIENT:PLAINTEXT,EXTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT
+        {{- end }}
         {{- $controller := lt .pod.index 3 }}{{ $out := .options.external }}{{ $external := lt .pod.index (len $out.hosts) }}
         process.roles=broker{{ if $controller }},controller{{ end }}
         listeners=CLIENT://{{ fact "ip" }}:{{ .port.client }}
+          {{- if $locked }},PEER://{{ fact "ip" }}:{{ .port.peer }}{{ end }}
           {{- if $controller }},CONTROLLER://{{ fact "ip" }}:{{ .port.controller }}{{ end }}
           {{- if $external }},EXTERNAL://0.0.0.0:{{ .port.external }}{{ end }}
         advertised.listeners=CLIENT://{{ fact "ip" }}:{{ .port.client }}
+          {{- if $locked }},PEER://{{ fact "ip" }}:{{ .port.peer }}{{ end }}
           {{- if $controller }},CONTROLLER://{{ host "broker" .pod.index }}:{{ .port.controller }}{{ end }}
           {{- if $external }},EXTERNAL://{{ index $out.hosts .pod.index | property }}:
             {{- if $out.first_port }}{{ add $out.first_port .pod.index }}{{ else }}{{ .port.external }}{{ end }}
           {{- end }}
+      /etc/kafka/own.pem: '{{ tls "key" }}{{ tls "cert" }}'
+      /etc/kafka/ca.crt: '{{ tls "ca" }}'
       /etc/kafka/java.options: |
         {{- $heap := .options.brokers.heap }}{{ if not $heap }}{{ $heap = min 6144 (div .options.brokers.mem 2) }}{{ end }}
         -Xms{{ $heap }}m
@@ -145,17 +189,18 @@ pods:
       /etc/kafka/tool: |
         tool=org.apache.kafka.tools.$1
         shift
-        servers=${BOOTSTRAP:-{{ fact "ip" | shell }}:{{ .port.client }}}
+        servers=${BOOTSTRAP:-{{ fact "ip" | shell }}:{{ if .options.security.enabled }}{{ .port.peer }}{{ else }}{{ .port.client }}{{ end }}}
+        login="{{ if .options.security.enabled }}--command-config /etc/kafka/server.properties{{ end }}"
         [ "$tool" != org.apache.kafka.tools.ConfigCommand ] || tool=kafka.admin.ConfigCommand
         case $tool in
-        *.MetadataQuorumCommand | *.FeatureCommand) set -- --bootstrap-server "$servers" "$@" ;;
-        *) set -- "$@" --bootstrap-server "$servers" ;;
+        *.MetadataQuorumCommand | *.FeatureCommand) set -- --bootstrap-server "$servers" $login "$@" ;;
+        *) set -- "$@" --bootstrap-server "$servers" $login ;;
         esac
         exec sh /etc/kafka/java "$tool" "$@"
       # sh /etc/kafka/ask SECONDS [HOST PORT] sends the request on its input to a broker, by default this one, and prints the answer.
       /etc/kafka/ask: |
-        [ $# -gt 1 ] || set -- "$1" {{ fact "ip" | shell }} {{ .port.client }}
-        exec nc -w "$@"
+        [ $# -gt 1 ] || set -- "$1" {{ fact "ip" | shell }} {{ if .options.security.enabled }}{{ .port.peer }}{{ else }}{{ .port.client }}{{ end }}
+        exec {{ if .options.security.enabled }}/opt/dcos/scripts/ask-tls.sh{{ else }}nc -w{{ end }} "$@"
       # sh /etc/kafka/ping [HOST PORT] succeeds if a broker answers a request: ApiVersions, version 0, with the id "ping". A
       # process that hangs still accepts connections.
       /etc/kafka/ping: |
@@ -226,6 +271,7 @@ pods:
     gone: fenced
     may-stop: spare
     settled: configure
+    renewed: restart
     commands:
       spread:
         timeout: 240h
@@ -247,14 +293,27 @@ pods:
           echo "$state" | grep ^broker | while read -r _ id host port _; do
             timeout 10 sh /etc/kafka/ping "$host" "$port" || { echo "broker-$id does not answer" >&2; exit 1; }
           done
-      # Applies the settings that Kafka reads only once: when it founds the cluster, or creates one of its own topics.
+      # Applies the users, and the settings that Kafka reads only once: when it founds the cluster, or creates one of its own topics.
       configure:
         timeout: 240h
         mem: 384
-        scripts: *spreading
+        scripts: [spread.sh, spread.awk, users.sh]
         env: *rate
+        files:
+          /etc/kafka/users: |
+            {{- if .options.security.enabled -}}
+            login admin {{ login "admin" | property }}
+            {{- range $user := .options.security.users }}
+            login {{ .name }} {{ login .name | property }}
+            {{- range $right := list "read" "write" }}{{ if has $user $right }}{{ range index $user $right }}
+            {{ $right }} {{ $user.name }} {{ . }}
+            {{- end }}{{ end }}{{ end }}
+            {{- end }}{{ end }}
         run: |
           set -e
+          {{- if .options.security.enabled }}
+          /opt/dcos/scripts/users.sh
+          {{- end }}
           alter() { sh /etc/kafka/tool ConfigCommand --alter "$@"; }
           own() {
             case $1 in
@@ -280,7 +339,9 @@ pods:
         timeout: 240h
         mem: 384
         scripts: *spreading
-        env: {MOVE_RATE: "{{ .options.brokers.move_rate }}", BOOTSTRAP: '{{ join "," (addresses "broker" "client") }}'}
+        env:
+          MOVE_RATE: "{{ .options.brokers.move_rate }}"
+          BOOTSTRAP: '{{ $port := "client" }}{{ if .options.security.enabled }}{{ $port = "peer" }}{{ end }}{{ addresses "broker" $port | join "," }}'
         run: |
           cd /var/lib/kafka/data
           if [ ! -e left ]; then
@@ -355,6 +416,10 @@ plans:
     phases: [{command: finish, first: true}]
 
 refuse:
+  - >-
+    {{ with .options.security }}{{ if and .users (not .enabled) }}security.users would have no effect without security.enabled{{ end }}{{ end }}
+  - >-
+    {{ range .options.security.users }}{{ if eq .name "admin" }}security.users cannot limit admin, who may do everything: choose another name{{ end }}{{ end }}
   - >-
     {{ $have := len .options.external.hosts }}{{ $need := max .options.brokers.count .options.brokers.autoscale.max }}
     {{- if and $have (lt $have $need) }}there can be {{ $need }} brokers, but external.hosts names only {{ $have }}: give a host for each{{ end }}
@@ -460,13 +525,15 @@ refuse:
       "transaction.state.log.replication.factor" "transaction.state.log.segment.bytes" "transaction.two.phase.commit.enable"
       "transactional.id.expiration.ms" "unclean.leader.election.enable" "unclean.leader.election.interval.ms" "unstable.api.versions.enable"
       "unstable.feature.versions.enable" }}
-    {{- $official := eq .options.service.image "apache/kafka:4.3.2" }}
+    {{- $official := eq .options.service.image "apache/kafka:4.3.2" }}{{ $locked := .options.security.enabled }}
     {{- range $key, $value := .options.kafka }}
       {{- $why := "" }}
       {{- if matches `^((node|broker)\.id|broker\.rack|process\.roles|(metadata\.)?log\.dirs?|(advertised\.)?listeners|listener\.security\.protocol\.map|controller\.listener\.names|inter\.broker\.listener\.name|controller\.quorum\.(voters|bootstrap\.servers|auto\.join\.enable))$` $key }}
         {{- $why = "cannot be set: the service chooses ids, racks, roles, listeners and directories" }}
       {{- else if matches `^(listener\.name\.\w+\.)?(ssl|sasl|delegation\.token|security\.inter\.broker)\.` $key }}
-        {{- $why = "would have no effect: the listeners have neither TLS nor authentication" }}
+        {{- $why = "cannot be set: TLS and logins come with security.enabled" }}
+      {{- else if and $locked (matches `^(listener\.name\.\w+\.)?(authorizer\.class\.name|super\.users|principal\.builder\.class|early\.start\.listeners|security\.protocol)$` $key) }}
+        {{- $why = "cannot be set with security.enabled: the service chooses how rights are checked" }}
       {{- else if and $official (not (has $known $key)) (not (matches `^(listener\.name|config\.providers|metrics\.context|kafka\.csv\.metrics|rlmm\.config|rsm\.config)\.` $key)) }}
         {{- $why = "would have no effect: the brokers of Kafka 4.3 have no such setting" }}
         {{- if has $known (print "log." $key) }}{{ $why = print $why ", but log." $key }}{{ end }}
