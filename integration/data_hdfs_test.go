@@ -3,7 +3,10 @@
 package integration
 
 import (
+	"errors"
 	"fmt"
+	"os"
+	"os/exec"
 	"strings"
 	"testing"
 	"time"
@@ -70,4 +73,67 @@ func TestDataHDFSKnowsZonesAndIsUpgraded(t *testing.T) {
 		t.Errorf("want each of 12 blocks in both zones:\n%s", out)
 	}
 	f.shows(t, "Missing blocks +0", `Under-replicated blocks +\d`, "Dead data nodes +0", "Free space +[1-9]")
+}
+
+// backedUpHDFS returns a service that is yet to be installed, and a directory for its backups.
+func backedUpHDFS(t *testing.T, agents int, images ...string) (f *files, target string) {
+	t.Helper()
+	c := newCluster(t, 1, agents)
+	for _, h := range c.agents { // room for two services; the next step restarts the agents
+		mustRun(t, h, "sh", "-c", "echo 'resources: cpus:8' >>/etc/dcos/config.yaml")
+	}
+	target = c.postgresTarget(t)
+	must(t, os.Chown(target, 1000, 1000))
+	c.offer(t, images...)
+	logJavaOnFailure(t, c)
+	return &files{service{c, "hdfs"}}, target
+}
+
+// restore brings a scheduled backup into a new service as the manual says, and compares the two.
+func (f *files) restore(t *testing.T, target string, instances int) {
+	t.Helper()
+	c, restored := f.c, &files{service{f.c, "restored"}}
+	slowly(t, c, "backup", "set", "hdfs", "--to", target, "--schedule", "0 0 1 1 *")
+	sum := f.write(t, "/file")
+	c.mustDcos(t, "backup", "set", "hdfs", "--schedule", "* * * * *", "--no-wait")
+	eventually(t, 4*time.Minute, "the schedule has made a second backup", func() error {
+		if out := c.mustDcos(t, "backup", "list", "hdfs", "--json"); strings.Count(out, `"bytes"`) < 2 {
+			return errors.Join(errors.New(out), pause(t.Context(), 2*time.Second))
+		}
+		return nil
+	})
+	c.mustDcos(t, "backup", "set", "hdfs", "--schedule", "never", "--no-wait")
+	slowly(t, c, "backup", "restore", "hdfs", "--as", "restored")
+	restored.ready(t, 10*time.Minute, instances)
+	const list = "hdfs dfs -ls -R /"
+	if got, want := restored.within(t, list), f.within(t, list); got != want {
+		t.Errorf("restored:\n%s\nwant:\n%s", got, want)
+	}
+
+	binary, env := c.commandLine(t)
+	blocks := exec.CommandContext(t.Context(), "sh", "-c", `"$0" task exec hdfs/data-0 sh -c 'cd /data/blocks && tar -cf - current/BP-*/current/finalized' |
+		"$0" task exec -i restored/data-0 tar -C /data/blocks -xf -`, binary)
+	blocks.Env = append(env, "DCOS_URL="+c.someURL(t.Context()))
+	if out, err := blocks.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	c.mustDcos(t, "service", "pod", "restart", "restored", "data-0")
+	restored.ready(t, 5*time.Minute, instances)
+	slowly(t, c, "service", "plan", "start", "restored", "finish-restore", "--wait")
+	saysAll(t, restored.within(t, "hdfs dfs -cat /file | md5sum"), sum)
+}
+
+func TestDataHDFSIsRestoredFromAScheduledBackup(t *testing.T) {
+	f, target := backedUpHDFS(t, 1, "apache/hadoop:3.5.0")
+	f.install(t, strings.Replace(olderHDFS(1, 1), "3.4.2", "3.5.0", 1), 6*time.Minute, 2)
+	f.restore(t, target, 2)
+}
+
+func TestDataHDFSWithTwoNameNodesIsUpgradedAndRestored(t *testing.T) {
+	f, target := backedUpHDFS(t, 3, "apache/hadoop:3.4.2", "apache/hadoop:3.5.0")
+	f.install(t, olderHDFS(2, 1), 10*time.Minute, 6)
+	f.upgrade(t, 6)
+	// As the standby, the first name node gets the edits from the journals.
+	f.within(t, "hdfs haadmin -failover name-0 name-1")
+	f.restore(t, target, 6)
 }

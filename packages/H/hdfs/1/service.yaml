@@ -8,6 +8,9 @@ small:
 fixed: [names.count]
 values: {cluster: uuid}
 security: {enabled: false, open: "HDFS runs without Kerberos, so keep its ports from everyone whom you do not trust"}
+backup:
+  save: [{pod: name, command: save, first: true}]
+  seed: {name: seed}
 
 client-files:
   core-site.xml: |
@@ -326,6 +329,23 @@ pods:
           sleep 10
         done
       finish: sh /etc/hdfs/hdfs dfsadmin -rollingUpgrade finalize
+      save:
+        timeout: 6h
+        scripts: [save.sh]
+        run: /opt/dcos/scripts/save.sh {{ shell .service.name }} {{ addresses "journal" "http" | join " " }}
+      seed: |
+        touch /data/restored
+        {{- if eq .pod.index 0 }}
+        [ ! -e /data/name/current ] && [ ! -e /data/seed/current ] || exit 0
+        mkdir -p /data/seed
+        exec /opt/dcos/bin/dcos store get metadata /data/seed/current
+        {{- end }}
+      complete:
+        retries: 0
+        run: |
+          sh /etc/hdfs/hdfs fsck / >/dev/null && exec rm -f /data/restored
+          echo "fsck does not find all blocks: copy them from the old data nodes, or give their files up with fsck / -delete" >&2
+          exit 1
 
   data:
     count: "{{ .options.data.count }}"
@@ -421,6 +441,9 @@ plans:
   # After that version has proved itself: there is no way back.
   finish-upgrade:
     phases: [{pod: name, command: finish, first: true}]
+  # Once a restored service has its blocks, its name nodes wait for them at each start, as all others do.
+  finish-restore:
+    phases: [{pod: name, command: complete}]
 
 refuse:
   - >-

@@ -10,13 +10,28 @@ create() {
   force=
   [ ! -e /data/new/current/VERSION ] || force=-force
   prepare -Ddfs.namenode.name.dir=/data/new -format -clusterId "$1" $force -nonInteractive || return
+  adopt /data/new
+}
+
+# Gives the journals the file system of a backup. They have no other: a service is restored only while it is first deployed.
+restore() {
+  [ "$NAMES" = 1 ] || java @/etc/hdfs/server.options @/etc/hdfs/java.options $class \
+    -Ddfs.namenode.name.dir=/data/seed -initializeSharedEdits -force || return
+  adopt /data/seed
+}
+
+adopt() {
   [ "$NAMES" = 1 ] || sh /etc/hdfs/failover -formatZK -nonInteractive
   rm -rf /data/name
-  mv /data/new /data/name
+  mv "$1" /data/name
 }
 
 touch /data/leaving
 until exists /data/name/current/fsimage_*; do
+  if [ "$1" = create ] && [ -e /data/seed/current ]; then
+    restore || exit
+    break
+  fi
   [ "$1" = create ] && create "$2" && break
   if [ "$NAMES" = 1 ]; then
     echo "The volume is empty. The index of all files was on the previous one, and there is no other name node that has it." >&2
@@ -27,6 +42,8 @@ until exists /data/name/current/fsimage_*; do
 done
 
 set --
+# The data nodes of a restored service start empty, so the safe mode would never end.
+[ ! -e /data/restored ] || set -- -Ddfs.namenode.safemode.threshold-pct=0
 # This image exists between the plans prepare-upgrade and finish-upgrade. A newer Hadoop then keeps to the older format.
 if exists /data/name/current/fsimage_rollback_*; then set -- "$@" -rollingUpgrade started; fi
 exec java @/etc/hdfs/server.options @/etc/hdfs/java.options $class "$@"
