@@ -3,7 +3,9 @@
 package integration
 
 import (
+	"encoding/base64"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -98,4 +100,28 @@ func TestDataZooKeeperIsLockedRenewedMeasuredAndRestored(t *testing.T) {
 		}
 	}
 	z.hasFigure(t, "synced-followers", 2)
+}
+
+func TestDataSparkServesOnlyClientsWithItsSecret(t *testing.T) {
+	c := newCluster(t, 1, 1)
+	c.offer(t, sparkImage)
+	s := &service{c, "spark"}
+	c.mustDcos(t, "package", "install", "spark", "--yes", "--no-wait", "--options", c.file(t, `{
+		"security": {"enabled": true}, "workers": {"cpus": 1, "mem": 2048, "heap": 512}}`))
+	s.ready(t, 5*time.Minute, 2)
+	s.hasFigure(t, "workers", 1)
+	jar, err := os.ReadFile(sparkJar(t, "Pi"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	files := map[string]string{"spark-defaults.conf": s.filledFile(t, "spark-defaults.conf", "/spark.secret"), "pi": base64.StdEncoding.EncodeToString(jar)}
+	const submit = `base64 -d pi >pi.jar; SPARK_CONF_DIR=$PWD sh /etc/spark/java -Xmx512m -XX:TieredStopAtLevel=1 -Dlevel=warn org.apache.spark.deploy.SparkSubmit \
+		--conf spark.driver.host=$DCOS_IP --conf spark.executor.memory=512m --conf spark.executor.extraJavaOptions=-XX:TieredStopAtLevel=1 \
+		--conf spark.ui.enabled=false --conf spark.jars.ivy=$PWD --class Pi pi.jar 2`
+	if out := s.asClient(t, "worker-0", files, submit); !strings.Contains(out, "Pi is roughly") {
+		t.Fatalf("with the secret:\n%s", out)
+	}
+	if out := s.asClient(t, "worker-0", files, "sed -i '/^spark.master=/!d' spark-defaults.conf; "+submit); !strings.Contains(out, "Failed to connect to master") || strings.Contains(out, "Pi is roughly") {
+		t.Errorf("without the secret:\n%s", out)
+	}
 }

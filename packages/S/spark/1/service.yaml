@@ -5,6 +5,21 @@ job: "{{ if .options.job.file }}driver{{ end }}"
 replace-after: "{{ .options.service.replace_after }}"
 small: {workers: {count: 1, cpus: 0.5, mem: 1024}, driver: {cpus: 0.5, mem: 1024}, history: {mem: 640}}
 values: {secret: password}
+security:
+  enabled: "{{ if or .options.security.enabled .options.job.file .options.master.secret }}true{{ else }}false{{ end }}"
+  changeable: true
+logins: ["{{ if and .options.security.enabled (not .options.job.file) }}secret{{ end }}"]
+
+client-files:
+  spark-defaults.conf: |
+    {{ if and .options.security.enabled (not .options.job.file) -}}
+    spark.master=spark://{{ host "master" 0 }}:{{ .ports.master.master }}
+    spark.authenticate=true
+    spark.authenticate.secret={{ login "secret" | property }}
+    spark.network.crypto.enabled=true
+    spark.network.crypto.authEngineVersion=2
+    spark.network.crypto.saslFallback=false
+    {{- end }}
 
 pods:
   master:
@@ -18,6 +33,12 @@ pods:
       http: 8080
     ready: {http: {port: http, path: /json/}, interval: 1s}
     live: &live {http: {port: http, path: /json/}, interval: 5s, timeout: 30s, failures: 4, grace: 10m}
+    figures:
+      http: {port: http, path: /metrics/master/json/}
+      values:
+        workers: {title: Live workers, match: '"master.aliveWorkers":\{"value":(\d+)'}
+        programs: {title: Programs, match: '"master.apps":\{"value":(\d+)'}
+        waiting-programs: {title: Waiting programs, match: '"master.waitingApps":\{"value":(\d+)'}
     command: exec sh /etc/spark/java -Xmx192m org.apache.spark.deploy.master.Master --host "$DCOS_IP" --port {{ .port.master }} --webui-port {{ .port.http }}
     files:
       # Settings are properties of Java, so that their texts need no escapes.
@@ -65,8 +86,16 @@ pods:
         {{- else if .options.master.secret }}
         spark.authenticate=true
         spark.authenticate.secret={{ secret "master.secret" | property }}
+        {{- else if .options.security.enabled }}
+        spark.authenticate=true
+        spark.authenticate.secret={{ login "secret" | property }}
         {{- end }}
-        {{- if or .options.job.file .options.master.secret }}
+        {{- if .options.security.enabled }}
+        spark.network.crypto.enabled=true
+        spark.network.crypto.authEngineVersion=2
+        spark.network.crypto.saslFallback=false
+        {{- end }}
+        {{- if or .options.job.file .options.master.secret .options.security.enabled }}
         # The web pages ask for no secret, so they must not end programs.
         spark.ui.killEnabled=false
         {{- end }}
@@ -212,6 +241,9 @@ pods:
 
 refuse:
   - >-
+    {{ if and .options.security.enabled .options.master.secret }}security.enabled takes its secret from {{ .service.id }}.secret:
+    set master.secret to an empty text{{ end }}
+  - >-
     {{ with .options.workers }}{{ if gt .heap (sub .mem 192) }}workers.heap is {{ .heap }} MiB and workers.mem {{ .mem }} MiB, but Java needs
     192 MiB besides its heap: lower the heap, or raise mem to at least {{ add .heap 192 }}{{ end }}{{ end }}
   - >-
@@ -237,6 +269,8 @@ refuse:
         {{- $why = "would have no effect: use job.jars, or an image that has the libraries" }}
       {{- else if matches `^spark\.(master|worker|history)\.ui\.port$` $key }}
         {{- $why = "cannot be set: the service chooses the ports that it checks" }}
+      {{- else if and $.options.security.enabled (matches `^spark\.(authenticate|network\.crypto\.(enabled|authEngineVersion|saslFallback))` $key) }}
+        {{- $why = "is decided by security.enabled" }}
       {{- else if matches `^spark\.executor\.(memory|instances)$` $key }}
         {{- $why = "cannot be set: use workers.heap or workers.count" }}
       {{- end }}
