@@ -85,7 +85,7 @@ func (c *config) askUntil(ctx context.Context, good func([]quorum.Status) bool) 
 	}
 }
 
-// checkServers fails if keepers run, but their servers do not work. The engine sees only the keepers.
+// checkServers fails unless the servers of all voters work. The engine sees only the keepers.
 func checkServers(ctx context.Context, c *config) error {
 	return serversProblem(c.askUntil(ctx, func(all []quorum.Status) bool { return serversProblem(all) == nil }))
 }
@@ -95,9 +95,12 @@ func serversProblem(all []quorum.Status) error {
 	if primary == nil {
 		return fmt.Errorf("%w: dcos service log says why", errNoPrimary)
 	}
-	for _, s := range all {
-		if primary.Voters.Has(s.Self) && !s.Ready {
-			return fmt.Errorf("%s (%s) is not in step: dcos service log says why", s.Self.Instance(), s.Role)
+	for _, m := range primary.Voters.Members {
+		switch i := slices.IndexFunc(all, func(s quorum.Status) bool { return s.Self.Instance() == m.Instance() }); {
+		case i < 0:
+			return fmt.Errorf("%s does not answer its peers: check its machine, its network and its disk", m.Instance())
+		case all[i].Self == m && !all[i].Ready:
+			return fmt.Errorf("%s (%s) is not in step: dcos service log says why", m.Instance(), all[i].Role)
 		}
 	}
 	return nil

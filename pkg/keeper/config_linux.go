@@ -59,6 +59,7 @@ const (
 	stateFile  = "keeper.json"
 	leaveFile  = "run/leave"
 	forceFile  = "run/take-over"
+	probeFile  = "run/probe"
 	fetchFile  = "run/not-fetched"
 	configFile = "run/postgresql.conf"
 	accessFile = "run/pg_hba.conf"

@@ -60,6 +60,7 @@ func keep(ctx context.Context, c *config) error {
 			wg.Go(func() { k.board.poll(background, name) })
 		}
 	}
+	go k.board.watchDisk(ctx) // until ctx ends; a hung disk must not hold up the exit
 	series, err := backup.Saving()
 	if k.board.setTrouble(err); series != nil {
 		go k.board.archive(ctx, series) // until ctx ends; a hung mount must not hold up the exit

@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/keeper/quorum"
@@ -83,6 +84,7 @@ func reachable(ctx context.Context, at string) bool {
 // board holds the status that a keeper publishes, and those that it has read.
 type board struct {
 	*config
+	probing atomic.Pointer[time.Time] // when the write of watchDisk began, while it lasts
 
 	mu   sync.Mutex
 	own  quorum.Status       // guarded by mu
@@ -150,6 +152,8 @@ func (b *board) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s := b.status()
 	body, err := json.Marshal(s)
 	switch path := r.URL.Path; {
+	case path != "/live" && len(s.Voters.Members) > 1 && b.diskHangs():
+		http.Error(w, "the disk hangs", http.StatusServiceUnavailable)
 	case path == "/status" && err == nil && hmac.Equal([]byte(r.Header.Get(signatureHeader)), []byte(b.sign("question", r.URL.RawQuery))):
 		w.Header().Set("Content-Type", "application/json")
 		w.Header().Set(signatureHeader, b.sign("status", r.URL.RawQuery, string(body)))

@@ -133,12 +133,13 @@ func literal(text string) string { return "E" + quoted(text) }
 
 func identifier(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
 
+// setRole creates a user or changes it. One that an operator has locked out stays so, unless rights say otherwise.
 func (s *session) setRole(ctx context.Context, name, rights, password string) error {
 	verb := "CREATE"
 	if s.holds(ctx, literal(name)+" IN (SELECT rolname FROM pg_roles)") {
 		verb = "ALTER"
 	}
-	if _, err := s.query(ctx, fmt.Sprintf("%s ROLE %s %s PASSWORD %s", verb, identifier(name), rights, literal(password))); err != nil {
+	if _, err := s.query(ctx, fmt.Sprintf("%s USER %s %s PASSWORD %s", verb, identifier(name), rights, literal(password))); err != nil {
 		return fmt.Errorf("set up the user %s: %w", name, err)
 	}
 	return nil
@@ -148,7 +149,7 @@ func (s *session) setRole(ctx context.Context, name, rights, password string) er
 func (s *session) provide(ctx context.Context, c *config) error {
 	var errs []error
 	for _, name := range slices.Sorted(maps.Keys(c.Users)) {
-		errs = append(errs, s.setRole(ctx, name, "LOGIN", c.Users[name]))
+		errs = append(errs, s.setRole(ctx, name, "", c.Users[name]))
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.Databases)) {
 		form := "CREATE DATABASE %s OWNER %s TEMPLATE template0"

@@ -339,7 +339,7 @@ func (e *engine) planSchedules() {
 		case at > e.now:
 			e.wakeAt(at)
 		case e.planFor(t.Name) == nil || e.clearFailure(&t): // one that still runs lets the next time pass
-			e.start(customPlan(def, &t, nil))
+			e.start(e.scheduledPlan(def, &t))
 			fallthrough
 		default:
 			e.setScheduled(t.Name, e.now)
@@ -347,11 +347,26 @@ func (e *engine) planSchedules() {
 	}
 }
 
-// clearFailure ends the failed run of a self-clearing plan, and reports whether there was one.
+// scheduledPlan returns the next run of a plan. A self-clearing one is a check, which is needed
+// most while an instance is down: its first instance is the first that works.
+func (e *engine) scheduledPlan(def *Definition, t *PlanType) dcos.Plan {
+	p := customPlan(def, t, nil)
+	for n, ph := range t.Phases {
+		if i := e.peerOf(&instance{pod: ph.Pod}); t.SelfClearing && ph.First && i != nil && len(p.Phases[n].Steps) == 1 {
+			p.Phases[n].Steps[0].Index = i.index
+		}
+	}
+	return p
+}
+
+// clearFailure ends the run of a self-clearing plan that has failed or waits for an instance that is
+// down, and reports whether there was one.
 func (e *engine) clearFailure(t *PlanType) bool {
 	p := e.planFor(t.Name)
 	failed := t.SelfClearing && p != nil && slices.ContainsFunc(p.Phases, func(ph dcos.Phase) bool {
-		return slices.ContainsFunc(ph.Steps, func(st dcos.Step) bool { return st.State == dcos.StepFailed })
+		return slices.ContainsFunc(ph.Steps, func(st dcos.Step) bool {
+			return st.State == dcos.StepFailed || st.Kind == dcos.StepCommand && !st.State.Over() && e.instance(st.Pod, st.Index).down != ""
+		})
 	})
 	if failed {
 		e.end(p, "it has failed")
