@@ -146,7 +146,7 @@ func (a *Agent) Run(ctx context.Context) error {
 			a.carryOut(wctx, a.core.Step(a.p.Now(), TimerFired{}))
 		case ev := <-a.events:
 			if q, ok := ev.(usersAsked); ok {
-				q.answer <- a.core.useOfVolume(q.volume)
+				q.answer <- a.core.UseOfVolume(q.volume)
 				continue
 			}
 			if f, ok := ev.(journalFailed); ok {

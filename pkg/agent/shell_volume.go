@@ -45,17 +45,17 @@ func (a *Agent) borrow(m dcos.Mount, user string) (string, error) {
 type usersAsked struct {
 	TimerFired
 	volume dcos.VolumeID
-	answer chan<- volumeUse
+	answer chan<- VolumeUse
 }
 
 // VolumeUsers reports whether a task that owns a volume, or one that borrows it, may still run. It
 // may be called from any goroutine.
 func (a *Agent) VolumeUsers(ctx context.Context, id dcos.VolumeID) (owned, borrowed bool, err error) {
-	answer := make(chan volumeUse, 1)
+	answer := make(chan VolumeUse, 1)
 	a.put(usersAsked{volume: id, answer: answer})
 	select {
 	case use := <-answer:
-		return use.owned, use.borrowed, nil
+		return use.Owned, use.Borrowed, nil
 	case <-ctx.Done():
 		return false, false, ctx.Err()
 	}

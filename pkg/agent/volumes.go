@@ -102,14 +102,15 @@ func (c *Core) earlierOwners(t *task, volume dcos.VolumeID) []*task {
 	return out
 }
 
-// volumeUse says which kinds of tasks may still use a volume.
-type volumeUse struct{ owned, borrowed bool }
+// VolumeUse says which kinds of tasks may still use a volume.
+type VolumeUse struct{ Owned, Borrowed bool }
 
-func (c *Core) useOfVolume(id dcos.VolumeID) volumeUse {
-	use := volumeUse{owned: !c.sweep.done} // until then, tasks may run that the checkpoint lacks
+// UseOfVolume says who may still use a volume.
+func (c *Core) UseOfVolume(id dcos.VolumeID) VolumeUse {
+	use := VolumeUse{Owned: !c.sweep.done} // until then, tasks may run that the checkpoint lacks
 	for _, t := range c.volumes.users[id] {
 		owns := slices.ContainsFunc(t.ownVolumes(), func(m dcos.Mount) bool { return m.Volume == id })
-		use.owned, use.borrowed = use.owned || owns, use.borrowed || !owns
+		use.Owned, use.Borrowed = use.Owned || owns, use.Borrowed || !owns
 	}
 	return use
 }

@@ -16,6 +16,16 @@ func savesItself(v state.View, s *dcos.Service) bool {
 	return ok && cfg.Spec == laterRing
 }
 
+// beingRestored reports whether new instances of the service would get the data of a backup.
+func beingRestored(v state.View) bool {
+	s, ok := v.Service(ringID)
+	if !ok {
+		return false
+	}
+	cfg, ok := v.ServiceConfig(s.ID, s.Target)
+	return ok && cfg.Restore != nil
+}
+
 // backUp returns the command that makes a backup of the service due, and turns backups on if
 // they are off.
 func backUp(v state.View) (state.Command, error) {

@@ -277,6 +277,8 @@ func (c *checker) changed(commit state.Commit, ch *state.Change) {
 	case state.TableReservations:
 		c.reservation(ch)
 		c.storeHomes(commit.View)
+	case state.TableVolumeMoves:
+		c.moveRow(ch)
 	case state.TableBackups:
 		c.seriesRow(commit.View, ch)
 	case state.TableServices:
@@ -430,6 +432,7 @@ func (c *checker) started(m *machine, id dcos.TaskID, fenced bool) {
 	}
 	c.procs[this] = &proc{on: m, epoch: placed, alive: true}
 	c.runStarts(id)
+	m.disk.started(id)
 	w.count("process started")
 }
 

@@ -183,6 +183,7 @@ func (c *client) begin() {
 		c.rebalance()
 		c.nameEdges()
 		c.changeSecretFile(0)
+		c.moveVolumes()
 		w.service.begin()
 		c.beginJobs()
 		c.beginGroups()

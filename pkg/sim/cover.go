@@ -245,6 +245,7 @@ var events = []string{
 	"process started", "user writes", "user restarts", "user cancels", "user deletes", "user reads", "read answered", "read refused",
 	"run started by manual", "run started by schedule", "run started by dependencies", "run retried", "run succeeded", "run failed",
 	"group deployment succeeded", "group deployment failed", "group deployment superseded", "group deployment cancelled",
+	"volume moved", "volume failed", "volume cancelled",
 	"time of a schedule skipped", "time of a schedule missed", "leader elected during runs",
 	"drain begun", "overlay address given", "routed task stopped", "fenced process started", "container started", "pod ended", "lease expired", "agent killed before it acts", "master killed before it acts",
 }
@@ -252,7 +253,7 @@ var events = []string{
 // serviceEvents are the names of what must happen to services.
 var serviceEvents = []string{
 	"installed", "configured", "uninstalled", "gone", "pod replaced", "pod restarted", "backup started", "restarted", "plan pause", "plan resume", "plan stop", "plan retry",
-	"plan force", "agrees to a stop", "backup listed",
+	"plan force", "agrees to a stop", "backup listed", "restored",
 	"step run", "step command", "step restart", "step replace", "step remove", "step overtaken",
 	"leader changes in deploy", "leader changes in update", "leader changes in replace", "leader changes in restart", "leader changes in backup",
 	"leader changes in uninstall",

@@ -109,8 +109,7 @@ func (u *serviceUser) act() {
 		pod := service.InstanceName("node", uint32(g.below(u.most)))
 		switch n := g.below(20); {
 		case !ok:
-			c, err := service.Install(v, u.config(v), nil)
-			return "installed", c, err
+			return u.install(v)
 		case n < 6:
 			c, err := service.Configure(v, ringID, u.config(v), nil)
 			return "configured", c, err
@@ -142,6 +141,16 @@ func (u *serviceUser) act() {
 	})
 }
 
+// install creates the service, now and then from a backup.
+func (u *serviceUser) install(v state.View) (string, state.Command, error) {
+	what, cfg := "installed", u.config(v)
+	if cfg.Spec == laterRing && u.w.rng.one(2) {
+		what, cfg.Restore = "restored", &dcos.BackupSource{Place: dcos.BackupPlace{URL: "/backups/earlier"}, Name: "20270101T000000Z"}
+	}
+	c, err := service.Install(v, cfg, nil)
+	return what, c, err
+}
+
 // config returns a configuration that differs in the size, in what processes see, or in
 // nothing. It is of the later release if the cluster allows that, except now and then.
 func (u *serviceUser) config(v state.View) dcos.ServiceConfig {
@@ -151,7 +160,7 @@ func (u *serviceUser) config(v state.View) dcos.ServiceConfig {
 	}
 	options := fmt.Appendf(nil, `{"count":%d,"word":"%d"}`, 1+g.below(u.most), u.word)
 	c := dcos.ServiceConfig{Service: ringID, Package: "ring", Version: "1", Spec: ring, Options: options}
-	if !g.one(3) && !service.TooNew(v, laterRing) {
+	if !g.one(3) && !service.TooNew(v, laterRing) || beingRestored(v) {
 		c.Version, c.Spec = "1-1", laterRing
 	}
 	return c
@@ -256,7 +265,7 @@ func (c *client) commandFate(argv []string) (after time.Duration, code int, ends
 // commandName returns the name of the command that a pod runs, "" if it is none.
 func commandName(app dcos.AppID) string {
 	_, name, _ := strings.Cut(string(app[strings.LastIndexByte(string(app), '/')+1:]), ".")
-	return strings.TrimSuffix(strings.TrimRight(name, "-0123456789"), "-ask")
+	return strings.TrimSuffix(strings.TrimRight(name, ".-0123456789"), "-ask")
 }
 
 // serviceFaults strike while a plan is under way.

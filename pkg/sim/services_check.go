@@ -429,6 +429,9 @@ func (c *checker) servicesUnrest(v state.View) string {
 		if s.Deployed != s.Target {
 			return fmt.Sprintf("service %s is at configuration %d, wants %d", s.ID, s.Deployed, s.Target)
 		}
+		if cfg.Restore != nil {
+			return fmt.Sprintf("service %s is deployed, but still tied to its backup", s.ID)
+		}
 		wanted += options.Count
 	}
 	on := map[dcos.NodeID]dcos.AppID{}

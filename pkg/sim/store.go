@@ -2,7 +2,6 @@ package sim
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -32,7 +31,7 @@ func storeOf(a *userApp, instances int) string {
 // storeHomes checks that no instance of that app was given empty volumes while the data
 // of an earlier one was there to be used.
 func (c *checker) storeHomes(v state.View) {
-	if n := len(slices.Collect(v.ReservationsOf(storeID))); n > storeInstances {
+	if n := len(v.Homes(storeID)); n > storeInstances {
 		c.w.fail("%s has volumes for %d instances, but never had more than %d", storeID, n, storeInstances)
 	}
 }

@@ -15,6 +15,10 @@ import (
 type volume struct {
 	epoch dcos.Epoch // of the last task that had it
 	used  bool       // a process has written to it
+
+	writers int    // the processes of apps that have started on it
+	torn    bool   // it is a copy that is incomplete, or was made while its source was in use
+	sealed  uint64 // the round of a move in which it got the last changes
 }
 
 // volumes are the persistent volumes of a machine, and those that each task uses.
@@ -74,15 +78,32 @@ func (r *containers) attach(e agent.AttachVolumes, took time.Duration) {
 	}})
 }
 
+// started notes that the process of a task writes to its volumes.
+func (v *volumes) started(task dcos.TaskID) {
+	for _, id := range v.of[task] {
+		if one := v.all[id]; one != nil {
+			one.writers++
+		}
+	}
+}
+
+// userOf returns a task whose process runs on a volume, or "".
+func (r *containers) userOf(id dcos.VolumeID) dcos.TaskID {
+	for _, task := range slices.Sorted(maps.Keys(r.disk.of)) {
+		if c := r.tasks[task]; c != nil && c.alive && slices.Contains(r.disk.of[task], id) {
+			return task
+		}
+	}
+	return ""
+}
+
 // destroy carries out DestroyVolume.
 func (r *containers) destroy(id dcos.VolumeID, took time.Duration) {
 	r.m.after(took, "runtime", func() {
 		err := r.trouble(false)
 		if err == nil {
-			for _, task := range slices.Sorted(maps.Keys(r.disk.of)) {
-				if c := r.tasks[task]; c != nil && c.alive && slices.Contains(r.disk.of[task], id) {
-					r.m.w.fail("agent %s destroys volume %s, which %s uses", r.m.addr(), id, task)
-				}
+			if task := r.userOf(id); task != "" {
+				r.m.w.fail("agent %s destroys volume %s, which %s uses", r.m.addr(), id, task)
 			}
 			delete(r.disk.all, id)
 		}
