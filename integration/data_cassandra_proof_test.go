@@ -74,7 +74,7 @@ func TestDataCassandraIsLockedMeasuredAndRestoredBesideItself(t *testing.T) {
 	at, written := r.endpoint(t, "cql"), rows
 	first := []time.Time{expires(at[0]), expires(at[1])}
 	c.mustDcos(t, "secret", "set", "/key", "--file", c.file(t, "AWS_ACCESS_KEY_ID=id\nAWS_SECRET_ACCESS_KEY=secret"))
-	c.mustDcos(t, "backup", "set", "cassandra", "--to", "s3://backups", "--endpoint", store, "--secret", "/key", "--schedule", "0 3 * * *", "--no-wait")
+	c.mustDcos(t, "backup", "set", "cassandra", "--to", "s3://backups", "--endpoint", store, "--secret", "/key", "--schedule", "never", "--no-wait")
 	eventually(t, 6*time.Minute, "both nodes have new certificates", func() error {
 		written++
 		if err := r.put(t.Context(), written); err != nil {
@@ -97,13 +97,16 @@ func TestDataCassandraIsLockedMeasuredAndRestoredBesideItself(t *testing.T) {
 		})
 	}
 	prints("backup list cassandra", `^/cassandra +\d{8}T`)
+	c.mustDcos(t, "backup", "set", "cassandra", "--schedule", "* * * * *", "--no-wait")
+	prints("backup list cassandra", `^/cassandra +\d{8}T.*\n/cassandra +\d{8}T`)
+	c.mustDcos(t, "backup", "set", "cassandra", "--schedule", "never", "--no-wait")
 	options := c.file(t, `{"nodes": {"count": 1}, "security": {"certificate_lifetime": "2160h"}}`)
 	if _, err := c.dcosWithin(t, 15*time.Minute, "backup", "restore", "cassandra", "--as", "copy", "--options", options); err != nil {
 		t.Fatal(err)
 	}
 	restored := &ring{service: service{c, "copy"}}
 	restored.unlock(t)
-	restored.holds(t, rows)
+	restored.holds(t, written)
 	restored.refuses(t, "admin", password)
 	restored.refuses(t, "cassandra", "cassandra")
 	restored.connect(t, "app", "word")
@@ -111,6 +114,5 @@ func TestDataCassandraIsLockedMeasuredAndRestoredBesideItself(t *testing.T) {
 	if err := restored.put(t.Context(), 1); !strings.Contains(fmt.Sprint(err), "no MODIFY permission") {
 		t.Errorf("a role that may only read writes: %v", err)
 	}
-	t.Log("restored and compared")
 	prints("service figures cassandra", `Pending compactions +\d`, `Nodes seen as down +0`, `Write timeouts.* 0`, `Data on disk +[1-9]`)
 }

@@ -213,7 +213,7 @@ func TestAFailedBackupReplacesNoGoodOne(t *testing.T) {
 func TestLogsStayWhileABackupNeedsThem(t *testing.T) {
 	s, dir := newSeries(t)
 	ctx := t.Context()
-	for _, name := range []string{"0.history", "01", "02", "03", "03"} {
+	for _, name := range []string{"0.history", "01", "01.base", "02", "02.base", "03", "03"} {
 		must(t, s.PutLog(ctx, name, []byte(name)))
 	}
 	refused(t, s.PutLog(ctx, "03", nil), dcos.ErrConflict, "other content")
@@ -221,7 +221,7 @@ func TestLogsStayWhileABackupNeedsThem(t *testing.T) {
 		must(t, save(ctx, s, name, nil, "0"+name))
 	}
 	must(t, s.Prune(ctx, "2"))
-	if got, err := s.Logs(ctx); err != nil || !slices.Equal(got, []string{"0.history", "02", "03"}) {
+	if got, err := s.Logs(ctx); err != nil || !slices.Equal(got, []string{"0.history", "02", "02.base", "03"}) {
 		t.Errorf("got %v, %v", got, err)
 	}
 	_, err := s.GetLog(ctx, "01")
@@ -299,4 +299,18 @@ func FuzzStoredBytesWriteNothingOutside(f *testing.F) {
 			t.Errorf("got %v", all)
 		}
 	})
+}
+
+func TestAFileThatIsReplacedWhileItIsListedIsSavedWhole(t *testing.T) {
+	root, err := os.OpenRoot(t.TempDir())
+	must(t, err)
+	defer root.Close()
+	must(t, errors.Join(root.WriteFile("dump", []byte("old"), 0o600), root.WriteFile("next", []byte("new and longer"), 0o600)))
+	listed, err := root.Lstat("dump")
+	must(t, errors.Join(err, root.Rename("next", "dump")))
+	var archive bytes.Buffer
+	p := packer{root: root, out: tar.NewWriter(&archive)}
+	if must(t, p.add("dump", listed)); !strings.HasSuffix(archive.String(), "new and longer") {
+		t.Errorf("the archive is %q", archive.String())
+	}
 }

@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/md5" //nolint:gosec // see send
 	"crypto/x509"
+	"encoding/base64"
 	"encoding/pem"
 	"encoding/xml"
 	"errors"
@@ -163,6 +165,10 @@ func (b *bucket) send(ctx context.Context, method, address string, data []byte) 
 	}
 	sum := checksum(data)
 	r.Header.Set("X-Amz-Content-Sha256", sum)
+	if method == http.MethodPut {
+		digest := md5.Sum(data) //nolint:gosec // buckets with Object Lock insist on it; SHA-256 protects the data
+		r.Header.Set("Content-MD5", base64.StdEncoding.EncodeToString(digest[:]))
+	}
 	signer := v4.NewSigner(func(o *v4.SignerOptions) { o.DisableURIPathEscaping = true })
 	if err := signer.SignHTTP(ctx, key, r, sum, "s3", b.region, time.Now()); err != nil {
 		return nil, err

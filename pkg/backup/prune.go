@@ -75,14 +75,16 @@ func (s *Series) discard(ctx context.Context, name string, files []string) error
 	return nil
 }
 
-// pruneLogs removes the logs before first. Names of another length are of another kind, and stay.
+// pruneLogs removes the logs before first. Names of another length are of another kind, and stay,
+// except that NAME.ENDING goes with NAME.
 func (s *Series) pruneLogs(ctx context.Context, first string) error {
 	keys, err := s.objects.list(ctx, logsFolder)
 	if err != nil {
 		return err
 	}
 	for _, key := range keys {
-		if name, _, _ := strings.Cut(key, "~"); len(name) == len(first) && name < first {
+		name, _, _ := strings.Cut(key, "~")
+		if stem, _, _ := strings.Cut(name, "."); len(stem) == len(first) && stem < first {
 			if err := s.objects.remove(ctx, logsFolder+"/"+key); err != nil {
 				return fmt.Errorf("remove log %s: %w", name, err)
 			}

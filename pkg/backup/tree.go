@@ -83,12 +83,22 @@ type packer struct {
 
 func (p *packer) add(name string, info fs.FileInfo) (err error) {
 	var link string
+	var f *os.File
 	switch info.Mode().Type() {
 	case fs.ModeSymlink:
 		if link, err = p.root.Readlink(name); err != nil {
 			return err
 		}
-	case fs.ModeDir, 0:
+	case 0:
+		if f, err = p.root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0); err != nil {
+			return err
+		}
+		defer f.Close()
+		// Programs replace a file by renaming another, so the size must be that of the open one.
+		if info, err = f.Stat(); err != nil || !info.Mode().IsRegular() {
+			return err
+		}
+	case fs.ModeDir:
 	default:
 		return nil // sockets, pipes and devices hold no data
 	}
@@ -104,11 +114,6 @@ func (p *packer) add(name string, info fs.FileInfo) (err error) {
 	if h.Typeflag != tar.TypeReg {
 		return p.out.WriteHeader(h)
 	}
-	f, err := p.root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
 	if err := p.out.WriteHeader(h); err != nil {
 		return err
 	}

@@ -164,7 +164,7 @@ func (s *server) restoreService(r *http.Request, v state.View, p *restorePlan) (
 		warnings = append(warnings, "secret options of the old service, such as passwords, are not in its backups: give them again if it had any")
 	}
 	if d, err := service.Open(def.Service); err == nil && d.KeepsLogs() && p.Name != "" {
-		p.source.At = cmp.Or(p.source.At, p.backup.At) // or else all later logs would be replayed
+		p.source.At = cmp.Or(p.source.At, backups.Began(p.backup.Name)) // which stands for the backup itself, without later logs
 	}
 	def.Service.Restore = &p.source
 	install, err := service.Install(v, *def.Service, def.Values)

@@ -145,7 +145,7 @@ func (t *turn) begin() {
 	s.Begun, s.BegunAt, s.Due = s.Begun+1, max(t.now, s.BegunAt.Add(time.Second)), next(s, t.now) // names grow, whatever the clock does
 	name := s.BegunAt.Std().Format(nameLayout)
 	s.Attempt = &dcos.BackupAttempt{Name: name, Oldest: oldestKept(t.view, s, name)}
-	err := cmp.Or(describe(t.view, s), checkSecret(t.view, s.Target.Secret, s.Of))
+	err := cmp.Or(checkSameData(t.view, s), describe(t.view, s), checkSecret(t.view, s.Target.Secret, s.Of))
 	switch {
 	case err != nil:
 	case s.App != nil:
@@ -158,6 +158,28 @@ func (t *turn) begin() {
 	if err != nil {
 		t.end(err.Error())
 	}
+}
+
+// checkSameData returns an error if the data of the last backup went with its volumes. Backups of
+// the empty new ones would push out those that are needed then. A service with several instances
+// refills a new volume from the others.
+func checkSameData(v state.View, s *dcos.BackupSeries) error {
+	var created []dcos.Time
+	for _, h := range v.Homes(s.Of) {
+		created = append(created, h.CreatedAt)
+	}
+	for row := range v.Members(s.Of) {
+		if h, ok := v.Home(row.App.ID); ok {
+			created = append(created, h.CreatedAt)
+		}
+	}
+	if len(s.Backups) == 0 || len(created) == 0 || s.App == nil && len(created) > 1 {
+		return nil
+	}
+	if last := s.Backups[len(s.Backups)-1]; slices.Min(created) > last.At {
+		return fmt.Errorf("%s has got empty volumes since backup %s: restore that, or run `dcos backup set %[1]s` to keep it and go on in a new folder", s.Of, last.Name)
+	}
+	return nil
 }
 
 // oldestKept returns the first backup that stays once a new one is verified. One that is being

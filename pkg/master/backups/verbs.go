@@ -118,7 +118,7 @@ func Set(v state.View, now dcos.Time, of dcos.AppID, want Settings, random strin
 	}
 	s := dcos.BackupSeries{ID: fmt.Sprintf("%.100s-%s", strings.ReplaceAll(string(of[1:]), "/", "_"), random), Of: of, Schedule: before.Schedule, Keep: before.Keep}
 	for old := range v.AllSeries() {
-		if old.Of == of && old.Target.URL == to.URL && old.Target.Endpoint == to.Endpoint && v.HasOrigin(old) {
+		if old.Of == of && old.Target.URL == to.URL && old.Target.Endpoint == to.Endpoint && v.HasOrigin(old) && checkSameData(v, old) == nil {
 			s = *old
 		}
 	}
@@ -169,12 +169,21 @@ func Choose(v state.View, of dcos.AppID, name string, at dcos.Time) (in *dcos.Ba
 	return in, found, nil
 }
 
+// Began returns the time in the name of a backup, or 0.
+func Began(name string) dcos.Time {
+	began, err := time.Parse(nameLayout, name)
+	if err != nil {
+		return 0
+	}
+	return dcos.TimeOf(began)
+}
+
 // CheckName returns an error unless a text can be the name of a backup that began by a time, or 0.
 func CheckName(name string, by dcos.Time) error {
-	switch began, err := time.Parse(nameLayout, name); {
-	case err != nil:
+	switch began := Began(name); {
+	case began == 0:
 		return fmt.Errorf("%w: got %.64q, expected the name of a backup such as 20260131T030000Z: `dcos backup check` lists them", dcos.ErrInvalid, name)
-	case by != 0 && dcos.TimeOf(began) > by:
+	case by != 0 && began > by:
 		return fmt.Errorf("%w: backup %s is from after %s: take an earlier one", dcos.ErrInvalid, name, by)
 	}
 	return nil
