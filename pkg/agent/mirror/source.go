@@ -25,10 +25,11 @@ type copied struct {
 type stamp struct {
 	inode
 	ctime unix.Timespec
-	size  int64 // a write sets the ctime when it begins, and the size as it goes on
+	// A write sets the ctime when it begins, and these as it goes on.
+	size, blocks int64
 }
 
-func (e *entry) stamp() stamp { return stamp{inodeOf(&e.st), e.st.Ctim, e.st.Size} }
+func (e *entry) stamp() stamp { return stamp{inodeOf(&e.st), e.st.Ctim, e.st.Size, e.st.Blocks} }
 
 type source struct {
 	*stream

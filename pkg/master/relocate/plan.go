@@ -37,8 +37,9 @@ func Plan(v state.View, id dcos.VolumeID, to *dcos.Node) (c state.MoveVolumes, e
 		return c, err
 	}
 	if to != nil && to.ID == home.Node {
-		if r.Disks == nil && !slices.ContainsFunc(home.Volumes, func(vol *dcos.Volume) bool { return vol.Disk != "" }) {
-			return c, fmt.Errorf("%w: volume %s is on %s already", dcos.ErrConflict, id, to.Hostname)
+		disks, fits := r.Disks.On(to)
+		if fits && !slices.ContainsFunc(home.Volumes, func(vol *dcos.Volume) bool { return vol.Disk != disks[vol.Path] }) {
+			return c, fmt.Errorf("%w: volume %s is on %s already, on the disk that it would get", dcos.ErrConflict, id, to.Hostname)
 		}
 		r.Ports = nil // the instance has them
 	}
