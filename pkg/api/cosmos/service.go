@@ -60,7 +60,10 @@ func (s *server) installService(r *request, p *catalog.Package) (any, error) {
 		return nil, err
 	}
 	api.Warn(r.w, set.notes()...)
-	return client.PackageInstalled{PackageName: p.Name, PackageVersion: p.Version, AppID: string(id), PostInstallNotes: p.PostInstall}, nil
+	// A package's notes know only the default name.
+	const command = "dcos service endpoints "
+	notes := strings.ReplaceAll(p.PostInstall, command+p.Name, command+strings.TrimPrefix(string(id), "/"))
+	return client.PackageInstalled{PackageName: p.Name, PackageVersion: p.Version, AppID: string(id), PostInstallNotes: notes}, nil
 }
 
 // tryInstall returns what the installation of a service would do, or why it is refused.

@@ -344,7 +344,7 @@ pods:
         retries: 0
         run: |
           sh /etc/hdfs/hdfs fsck / >/dev/null && exec rm -f /data/restored
-          echo "fsck does not find all blocks: copy them from the old data nodes, or give their files up with fsck / -delete" >&2
+          echo "fsck does not find all blocks: copy them from the old data nodes, or save what is left with fsck / -move and then give the files up with fsck / -delete" >&2
           exit 1
 
   data:

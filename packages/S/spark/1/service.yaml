@@ -269,7 +269,7 @@ refuse:
         {{- $why = "would have no effect: use job.jars, or an image that has the libraries" }}
       {{- else if matches `^spark\.(master|worker|history)\.ui\.port$` $key }}
         {{- $why = "cannot be set: the service chooses the ports that it checks" }}
-      {{- else if and $.options.security.enabled (matches `^spark\.(authenticate|network\.crypto\.(enabled|authEngineVersion|saslFallback))` $key) }}
+      {{- else if and $.options.security.enabled (matches `^spark\.(authenticate|master\.rest\.enabled|network\.crypto\.(enabled|authEngineVersion|saslFallback))` $key) }}
         {{- $why = "is decided by security.enabled" }}
       {{- else if matches `^spark\.executor\.(memory|instances)$` $key }}
         {{- $why = "cannot be set: use workers.heap or workers.count" }}

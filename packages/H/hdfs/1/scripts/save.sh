@@ -9,16 +9,17 @@ fail() { echo "$1" >&2; exit 1; }
 # Prints the number of the transaction at the end of a file's name.
 last_of() { echo "$1" | sed 's/.*[_-]0*\([0-9]\)/\1/'; }
 
-# segment FIRST [JOURNAL...] gets the edits that begin with a transaction. A standby has none, and a journal may have missed them.
+# segment FIRST [JOURNAL...] gets the edits that begin with a transaction. A journal may have missed them.
+# The name node comes last: as a standby it has none, and after a crash its own may end elsewhere.
 segment() {
   first=$1
   shift
-  ln "$from/$(printf edits_%019d "$first")"-* . 2>/dev/null && return
   for journal; do
     curl --silent --fail --noproxy '*' --connect-timeout 5 --speed-time 60 --remote-name --remote-header-name \
       "http://$journal/getJournal?jid=$name&segmentTxId=$first&inProgressOk=false" && return
     rm -f "$(printf edits_%019d "$first")"-*
   done
+  ln "$from/$(printf edits_%019d "$first")"-* . 2>/dev/null && return
   fail "neither this name node nor a journal has the segment of edits that begins with transaction $first"
 }
 
