@@ -6,7 +6,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"os/exec"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -130,4 +132,28 @@ func TestDataBackupsToS3SurvivePowerCuts(t *testing.T) {
 	dcos("backup now ledger")
 	key := c.file(t, `{"AccessKeyId": "id", "SecretAccessKey": "open/sesame+"}`)
 	await("backup check s3://backups --endpoint "+store.endpoint+" --key-file "+key, `\AFOLDER.*\n.* volumes .* good\n.* ledger .* good\n\z`)
+}
+
+func TestDataEmptyVolumesPushOutNoBackups(t *testing.T) {
+	parallel(t)
+	c := newCluster(t, 1, 2)
+	target := c.postgresTarget(t)
+	must(t, os.Chown(target, 1000, 1000))
+	c.mustDcos(t, "package", "install", ledgerPackage(t, 1, 1<<10), "--yes")
+	c.mustDcos(t, "backup", "set", "ledger", "--to", target, "--keep", "1")
+	good := regexp.MustCompile(`\d{8}T\d{6}Z`).FindString(c.mustDcos(t, "backup", "list", "ledger"))
+	want := c.mustDcos(t, "task", "exec", "ledger/node-0", "md5sum", "/data/db/rows")
+
+	s := &service{c, "ledger"}
+	must(t, s.host(t, s.ready(t, time.Minute, 1)["node-0"]).Crash())
+	c.awaitOutput(t, `(?i)\blost\b`, "node", "list")
+	c.mustDcos(t, "service", "pod", "replace", "ledger", "node-0", "--wait")
+	_, err := c.dcos(t, "backup", "now", "ledger")
+	must(t, matchesAll(fmt.Sprint(err), "empty volumes since backup "+good))
+	c.mustDcos(t, "backup", "set", "ledger")
+	c.mustDcos(t, "backup", "now", "ledger")
+	c.mustDcos(t, "backup", "restore", "ledger", good, "--as", "copy")
+	if got := c.mustDcos(t, "task", "exec", "copy/node-0", "md5sum", "/data/db/rows"); got != want {
+		t.Errorf("the copy has %s, want %s", got, want)
+	}
 }

@@ -152,12 +152,6 @@ func TestDataAServiceIsRestoredBesideItselfAfterItsTargetWasFull(t *testing.T) {
 	if got, want := l.must(t, "task", "exec", "copy/node-0", "cat", "/data/sum"), l.must(t, "task", "exec", "ledger/node-0", "md5sum", "/data/db/rows", "/word"); got != want {
 		t.Errorf("the copy has %q, want %q", got, want)
 	}
-
-	last := l.onlySeries(t, 1).Backups[0]
-	l.must(t, "service", "pod", "replace", "ledger", "node-0", "--wait")
-	l.backupFails(t, "empty volumes since backup "+last.Name, "now", "ledger")
-	l.must(t, "backup", "set", "ledger")
-	l.await(t, "backup check "+target, last.Name+" .* good")
 	damageBackups(t, target)
 	l.backupFails(t, "wrong checksum", "restore", "ledger", "--as", "bad")
 	l.must(t, "package", "uninstall", "ledger", "--all", "--yes")

@@ -323,8 +323,10 @@ pods:
         trap 'exit 1' TERM
         admin -safemode enter || exit
         {{- end }}
+        admin -rollingUpgrade prepare || exit
+        # Only a query looks whether the standby's image has arrived.
         while :; do
-          said=$(admin -rollingUpgrade prepare) || exit
+          said=$(admin -rollingUpgrade query) || exit
           echo "$said" | grep ^Proceed && exit
           sleep 10
         done
