@@ -80,6 +80,26 @@ func TestDataMoveSurvivesPowerCutsAndCanBeCancelled(t *testing.T) {
 	c.clear(t)
 }
 
+// TestDataMoveStopsItsAppBriefly logs how long the moves of a large volume take, and the gap that
+// each leaves in what the app writes.
+func TestDataMoveStopsItsAppBriefly(t *testing.T) {
+	c := newCluster(t, 1, 2)
+	app := scribe("/db", 0, map[string]any{"size": 3072})
+	app["cmd"] = `cd data; [ -e big ] || head -c 2G /dev/urandom >big; trap exit TERM
+		echo "stopped for $(($(date +%s%3N) - $(tail -n 1 rows || echo 0))) ms"; while :; do date +%s%3N >>rows; sleep 0.05; done`
+	c.create(t, app)
+	task := c.running(t, time.Minute, "/db", 1)[0]
+	c.awaitOutput(t, "stopped for", "task", "log", task.ID)
+	for range 3 {
+		id, began := c.soleVolume(t).ID, time.Now()
+		slowly(t, c, "volume", "move", id, "--wait")
+		t.Log("the move took", time.Since(began).Round(100*time.Millisecond))
+		task = c.replaced(t, time.Minute, "/db", task)
+		c.says(t, "task log "+task.ID, `stopped for \d{1,9} ms`) // without the old rows, it counts from 1970
+	}
+	c.clear(t)
+}
+
 func TestDataVolumeOfAReleaseMovesToANewDisk(t *testing.T) {
 	dir, disk := t.TempDir(), t.TempDir()
 	if err := syscall.Mount("disk", disk, "tmpfs", 0, "size=64m"); err != nil {
