@@ -51,6 +51,7 @@ type child struct {
 	b        *balancer.Balancer
 	set      table.Set
 	attended bool
+	left     time.Time // when the last agent went
 	retired  bool
 	ended    time.Time
 	bell     int // the agent's, or noFile
@@ -103,12 +104,16 @@ func listenerOf(fd int) (net.Listener, error) {
 	return net.FileListener(f)
 }
 
+// reportPatience is how long a replaced process keeps its last counts and log for an agent that restarts.
+const reportPatience = 10 * time.Second
+
 func (c *child) isOver() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	var record unix.Stat_t
 	removed := unix.Fstat(fdRecord, &record) == nil && record.Nlink == 0
-	return !c.ended.IsZero() && time.Since(c.ended) > endTimeout || !c.attended && (removed || c.retired && c.b.Idle())
+	done := c.retired && c.b.Idle() && (!c.ended.IsZero() || time.Since(c.left) > reportPatience)
+	return !c.ended.IsZero() && time.Since(c.ended) > endTimeout || !c.attended && (removed || done)
 }
 
 // end must be called with mu held.
@@ -143,7 +148,7 @@ func (c *child) obey(agent *net.UnixConn) {
 		}
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		c.attended = false
+		c.attended, c.left = false, time.Now()
 		c.b.SetWilling(false)
 	}()
 	for err := c.greet(agent); err == nil; {
