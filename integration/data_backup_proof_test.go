@@ -15,6 +15,7 @@ import (
 
 	"github.com/dcos-go/dcos/integration/hosts"
 	"github.com/dcos-go/dcos/integration/hosts/cache"
+	"github.com/dcos-go/dcos/pkg/client"
 )
 
 const seaweedVersion = "4.18"
@@ -156,4 +157,30 @@ func TestDataEmptyVolumesPushOutNoBackups(t *testing.T) {
 	if got := c.mustDcos(t, "task", "exec", "copy/node-0", "md5sum", "/data/db/rows"); got != want {
 		t.Errorf("the copy has %s, want %s", got, want)
 	}
+}
+
+func TestDataOneEmptyVolumeOfAnAppPushesOutNoBackup(t *testing.T) {
+	parallel(t)
+	target := backupDisk(t)
+	l := &lesson{dev: startDev(t, "--data-dir", t.TempDir(), "--host-paths", target)}
+	scale := func(n int) {
+		t.Helper()
+		l.must(t, "marathon", "app", "update", "/db", fmt.Sprint("instances=", n))
+		l.runningTasks(t, "/db", n)
+	}
+	l.define(t, keeper("/db", 1, nil))
+	l.runningTasks(t, "/db", 1)
+	l.backupFails(t, "--to", "set", "/db")
+	l.must(t, "backup", "set", "/db", "--to", target, "--keep", "1")
+	scale(2)
+	l.must(t, "backup", "now", "/db")
+	good := l.onlySeries(t, 1).Backups[0].Name
+	scale(0)
+	volumes, err := client.All(t.Context(), l.api.Volumes, client.Query{})
+	must(t, err)
+	eventually(t, time.Minute, "a volume is destroyed", func() error { return l.api.DestroyVolume(t.Context(), volumes[0].ID, false) })
+	scale(2)
+	l.backupFails(t, "empty volumes since backup "+good, "now", "/db")
+	l.await(t, "backup check "+target, good+" .* good")
+	l.end(t)
 }

@@ -160,8 +160,8 @@ func (t *turn) begin() {
 	}
 }
 
-// checkSameData returns an error if the data of the last backup went with its volumes. Backups of
-// the empty new ones would push out those that are needed then. A service with several instances
+// checkSameData returns an error if empty volumes have replaced some in the last backup. Backups of
+// the new ones would push out those that are needed then. A service with several instances
 // refills a new volume from the others.
 func checkSameData(v state.View, s *dcos.BackupSeries) error {
 	var created []dcos.Time
@@ -173,10 +173,12 @@ func checkSameData(v state.View, s *dcos.BackupSeries) error {
 			created = append(created, h.CreatedAt)
 		}
 	}
-	if len(s.Backups) == 0 || len(created) == 0 || s.App == nil && len(created) > 1 {
+	if len(s.Backups) == 0 || s.App == nil && len(created) > 1 {
 		return nil
 	}
-	if last := s.Backups[len(s.Backups)-1]; slices.Min(created) > last.At {
+	last, all := s.Backups[len(s.Backups)-1], len(created)
+	kept := len(slices.DeleteFunc(created, func(at dcos.Time) bool { return at > last.At }))
+	if kept < min(all, max(1, int(last.Instances))) {
 		return fmt.Errorf("%s has got empty volumes since backup %s: restore that, or run `dcos backup set %[1]s` to keep it and go on in a new folder", s.Of, last.Name)
 	}
 	return nil

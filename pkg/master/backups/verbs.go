@@ -34,6 +34,8 @@ var (
 func CheckPlace(v state.View, p dcos.BackupPlace, user dcos.AppID) error {
 	var rule string
 	switch ca, _ := pem.Decode([]byte(p.CA)); {
+	case p.URL == "":
+		rule = "none is set yet: give one with --to"
 	case len(p.URL)+len(p.Endpoint) > 700:
 		rule = "its address is too long"
 	case path.IsAbs(p.URL) && p != dcos.BackupPlace{URL: p.URL, Within: p.Within}:
