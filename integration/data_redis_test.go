@@ -26,7 +26,7 @@ func (s *service) trusting(t *testing.T) *tls.Config {
 	return conf
 }
 
-// filledFile returns a client file, fetched by a user who may read its secret.
+// filledFile returns a client file with its password filled in.
 func (s *service) filledFile(t *testing.T, name, secret string) string {
 	t.Helper()
 	const password = "a long enough password"

@@ -105,7 +105,7 @@ func (c *Core) earlierOwners(t *task, volume dcos.VolumeID) []*task {
 // VolumeUse says which kinds of tasks may still use a volume.
 type VolumeUse struct{ Owned, Borrowed bool }
 
-// UseOfVolume says who may still use a volume.
+// UseOfVolume reports whether an owner or a borrower of a volume might still be running.
 func (c *Core) UseOfVolume(id dcos.VolumeID) VolumeUse {
 	use := VolumeUse{Owned: !c.sweep.done} // until then, tasks may run that the checkpoint lacks
 	for _, t := range c.volumes.users[id] {

@@ -115,7 +115,7 @@ func claim(ctx context.Context, series *backup.Series, database string) error {
 	defer cancel()
 	err := series.PutLog(ctx, "database", []byte(database))
 	if errors.Is(err, dcos.ErrConflict) {
-		return errors.New("the backups are of an earlier database of this service: restore them, or run dcos backup set to go on in a new folder")
+		return errors.New("the backups are of an earlier database of this service: restore them, or set another target")
 	}
 	return err
 }
