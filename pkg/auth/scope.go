@@ -1,0 +1,44 @@
+package auth
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/dcos-go/dcos/pkg/dcos"
+)
+
+// Paths that have the tree of groups below them: a grant on /apps/shop covers what is in /shop.
+const (
+	AppsPath     = "/apps" // apps, pods, jobs, services, and their tasks, routes and volumes
+	LogsPath     = "/logs"
+	FilesPath    = "/files"
+	PackagesPath = "/packages"
+	PortalPath   = "/service"
+)
+
+// On returns the permission for one app, job or group.
+func (p Permission) On(id dcos.AppID) Permission {
+	if id != "/" {
+		p.Path += string(id)
+	}
+	return p
+}
+
+var everything = dcos.NewScope("/")
+
+// ScopeOf returns the ids on which the principal has a permission. The result must not be modified.
+func ScopeOf(p Principal, need Permission) dcos.Scope {
+	var ids []dcos.AppID
+	for _, g := range p.Grants {
+		if !slices.Contains(g.Actions, need.Action) && !slices.Contains(g.Actions, ActionFull) {
+			continue
+		}
+		if dcos.AppID(need.Path).Within(dcos.AppID(g.Path)) {
+			return everything
+		}
+		if rest, ok := strings.CutPrefix(g.Path, need.Path); ok && len(rest) > 1 && rest[0] == '/' {
+			ids = append(ids, dcos.AppID(rest))
+		}
+	}
+	return dcos.NewScope(ids...)
+}
