@@ -12,7 +12,6 @@ package auth
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -30,19 +29,13 @@ const (
 
 // Principal is an authenticated user, machine or process.
 type Principal struct {
-	ID     string
-	Kind   Kind
+	ID   string
+	Kind Kind
+	// Grants are a user's own and those of the user's groups, cut to the scope of Token.
 	Grants []dcos.Grant
-}
-
-// Holds reports whether the principal has all of these grants.
-func (p Principal) Holds(grants []dcos.Grant) bool {
-	for _, g := range grants {
-		if !slices.ContainsFunc(p.Grants, func(own dcos.Grant) bool { return own.Path == g.Path && slices.Equal(own.Actions, g.Actions) }) {
-			return false
-		}
-	}
-	return true
+	// Token is the id of the access token that stands for the user, if one does. Such a principal
+	// must get nothing for its ID alone.
+	Token string
 }
 
 // System returns the principal of the process itself, which may do everything.
@@ -134,7 +127,7 @@ func segments(path string) ([]string, bool) {
 func control(r rune) bool { return r < ' ' || r == 0x7f }
 
 // maxGrants bounds the grants of one user.
-const maxGrants = 256
+const maxGrants = dcos.MaxGrants
 
 // CheckGrants returns dcos.ErrInvalid if grants are malformed.
 func CheckGrants(gs []dcos.Grant) error {

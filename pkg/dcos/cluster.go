@@ -63,6 +63,13 @@ type User struct {
 	// Generation is raised to revoke the user's tokens.
 	Generation uint64 `cbor:"4,keyasint,omitempty"`
 	CreatedAt  Time   `cbor:"5,keyasint,omitempty"` // set by state
+	// Groups are those that the user was added to, sorted.
+	Groups []string `cbor:"6,keyasint,omitempty" since:"4"`
+	// PublicKey is the RSA key of a service account, in PKIX form.
+	PublicKey []byte `cbor:"7,keyasint,omitempty" since:"4"`
+	// Person is set once a user of the sign-on provider has signed on.
+	Person      *Person `cbor:"8,keyasint,omitempty" since:"4"`
+	Description string  `cbor:"9,keyasint,omitempty" since:"4"`
 }
 
 // Grant allows actions on a path and everything below it.

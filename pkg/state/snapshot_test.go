@@ -42,6 +42,10 @@ func populated(t testing.TB) *cluster {
 	own := testApp("/own", 1)
 	own.Role = "eng"
 	c.must(Place{Items: []Placement{{Task: c.start(own)[0].ID, Node: "n1", Reservation: "r", Volumes: []dcos.VolumeID{"v"}}}})
+	c.must(ChangeUserGroup{Name: "staff", Create: true, Link: []string{"eng"}})
+	c.must(PutSignOn{Settings: dcos.SignOn{Issuer: "i", ClientID: "c"}})
+	c.must(BeginSignOn{User: "sso:bo", Person: dcos.Person{Issuer: "i", Subject: "1", Claimed: []string{"eng"}}, Until: 1})
+	c.must(CreateAccessToken{Token: dcos.AccessToken{ID: "k", User: "sso:bo", Name: "ci", Hash: []byte{1}}})
 	c.must(PutToken{Token: dcos.JoinToken{ID: "t", Role: dcos.RoleAgent, SecretHash: []byte{1}}})
 	c.apply(encode(t, Proposal{ID: dcos.ProposalID{Proposer: 1, Seq: 1}, Principal: "ann", Commands: []Command{
 		PutUser{User: dcos.User{ID: "ann"}}, RemoveUser{ID: "x"},
