@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -59,7 +60,7 @@ func refuseDryRun(r *http.Request) error {
 func (s State) Try(r *http.Request, cmd state.Command) error {
 	_, err := s.Checked(r, func(v state.View) error {
 		_, res, _ := v.Try(s.Time(), cmd)
-		return res.Err()
+		return cmp.Or(MayChange(r, v, cmd), res.Err())
 	})
 	return err
 }

@@ -63,6 +63,9 @@ func (s State) Deploy(w http.ResponseWriter, r *http.Request, wanted func(state.
 // CheckPlan returns an error if the request's principal may not start a plan, or if one of its apps
 // could not go on with its volumes.
 func (s State) CheckPlan(r *http.Request, v state.View, p *group.Plan) error {
+	if err := MayChange(r, v, p.Start); err != nil { // first, so that no other error tells about what lies outside
+		return err
+	}
 	for i := range p.Start.Actions {
 		if a := &p.Start.Actions[i]; a.Put.App != nil {
 			if err := app.CheckVolumes(v, a.Put.App); err != nil {

@@ -111,7 +111,7 @@ func followRun(ctx context.Context, v state.View, watch *Watch, id dcos.RunID, p
 			if !ok {
 				return ErrNoRun(id)
 			}
-			if !each(v, run) || run.Ended() {
+			if !each(Cut(ctx, v), run) || run.Ended() {
 				return nil
 			}
 			last = time.Now()

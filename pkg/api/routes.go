@@ -64,7 +64,8 @@ type Route struct {
 	Access  Access
 	Need    auth.Permission // for Permitted
 	// Below admits grants on paths below that of Need. The handler must then check the path of
-	// whatever it shows or changes.
+	// whatever it shows or changes. Where the path has groups below it, State does that for the
+	// handler: it cuts the views that it returns, and refuses commands that reach outside.
 	Below      bool
 	AnsweredBy Place
 	// Stream marks routes that answer for as long as the client listens.

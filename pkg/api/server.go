@@ -75,6 +75,7 @@ const (
 	forwardedKey
 	streamKey
 	loginKey
+	shareKey
 )
 
 // PrincipalOf returns the authenticated principal of a request, or the zero value
@@ -214,12 +215,13 @@ func (s *Server) run(w http.ResponseWriter, r *http.Request, row *entry) error {
 			dropBody(w, r)
 			return err
 		}
+		ctx := r.Context()
 		if row.Access == Permitted {
-			if err := row.allow(who); err != nil {
+			if ctx, err = row.admit(ctx, who); err != nil {
 				return err
 			}
 		}
-		r = r.WithContext(context.WithValue(r.Context(), principalKey, who))
+		r = r.WithContext(context.WithValue(ctx, principalKey, who))
 	}
 	if err := checkDryRun(r, row.Route); err != nil {
 		return err

@@ -61,7 +61,10 @@ func (s State) Allows(cmds ...state.Command) error {
 // May returns an error if this master's configuration, or the grants of the request's principal
 // for ports, networks and secrets, forbid what commands define.
 func (s State) May(r *http.Request, v state.View, cmds ...state.Command) error {
-	cmds = state.Effects(cmds...)
+	cmds, v = state.Effects(cmds...), v.Whole()
+	if err := cmp.Or(MayChange(r, v, cmds...), mayInstall(r, cmds)); err != nil {
+		return err
+	}
 	return cmp.Or(s.Allows(cmds...), MayListen(r, v, cmds...), MayJoin(r, v, cmds...))
 }
 
@@ -97,7 +100,7 @@ func (s State) View(w http.ResponseWriter, r *http.Request) (state.View, error) 
 		}
 	}
 	w.Header().Set("X-Dcos-Index", strconv.FormatUint(uint64(v.Index()), 10))
-	return v, nil
+	return Cut(r.Context(), v), nil
 }
 
 // AsksForPast reports whether a request is about an earlier time.
@@ -119,7 +122,7 @@ func (s State) past(w http.ResponseWriter, r *http.Request) (state.View, error) 
 	}
 	w.Header().Set("X-Dcos-Index", strconv.FormatUint(uint64(v.Index()), 10))
 	w.Header().Set("X-Dcos-Time", v.Time().String())
-	return v, nil
+	return Cut(r.Context(), v), nil
 }
 
 // ParseMoment parses an ISO 8601 time with an offset, or a time ago such as -10m,
@@ -148,7 +151,7 @@ func ParseMoment(text string, now dcos.Time) (dcos.Time, error) {
 // again. If not, only a linearizable read may refuse it: a master that has lost the
 // lead without knowing may hold an old state.
 func (s State) Checked(r *http.Request, check func(state.View) error) (state.View, error) {
-	v := s.Feed.View()
+	v := s.Local(r)
 	err := check(v)
 	if err == nil || !errors.Is(err, dcos.ErrNotFound) && !errors.Is(err, dcos.ErrConflict) {
 		return v, err
@@ -158,6 +161,7 @@ func (s State) Checked(r *http.Request, check func(state.View) error) (state.Vie
 	if v, err = s.Feed.Read(ctx); err != nil {
 		return v, fmt.Errorf("read the state: %w", kindOf(err, dcos.ErrUnavailable))
 	}
+	v = Cut(r.Context(), v)
 	return v, check(v)
 }
 

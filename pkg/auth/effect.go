@@ -80,7 +80,7 @@ func CheckEffect(g dcos.Grant) error {
 		all = append(all, Permission{g.Path, ActionWrite})
 	}
 	for _, p := range Permissions() {
-		if rest, ok := strings.CutPrefix(g.Path, p.Path+"/"); ok && (p.Path == SecretsPath || p.Path == SecretValuesPath) && dcos.SecretID("/"+rest).Check() == nil {
+		if p.hasPart(g.Path) {
 			all = append(all, Permission{g.Path, p.Action})
 		}
 	}
@@ -100,6 +100,8 @@ func CheckEffect(g dcos.Grant) error {
 	switch {
 	case len(actions) > 0:
 		advice = "the actions there are " + strings.Join(actions, ", ")
+	case HasGroups(parent):
+		advice = "expected the id of an app or group after " + parent + ", in lower case"
 	case parent != "":
 		advice = "a grant cannot be limited to a part of " + parent + "; grant " + parent + " if the user may have all of it"
 	}

@@ -16,6 +16,29 @@ const (
 	PortalPath   = "/service"
 )
 
+// RolesPath has the name of each role below it. Only reading can be limited to one.
+const RolesPath = "/roles"
+
+// HasGroups reports whether a path has the tree of groups below it.
+func HasGroups(path string) bool {
+	return path == AppsPath || path == LogsPath || path == FilesPath || path == PackagesPath || path == PortalPath
+}
+
+// hasPart reports whether a grant can be limited to what lies at a path below that of the permission.
+func (p Permission) hasPart(path string) bool {
+	rest, ok := strings.CutPrefix(path, p.Path+"/")
+	switch {
+	case !ok:
+		return false
+	case p.Path == SecretsPath || p.Path == SecretValuesPath:
+		return dcos.SecretID("/"+rest).Check() == nil
+	case p == Permission{RolesPath, ActionRead}:
+		_, err := dcos.ParseRoleID(rest)
+		return err == nil
+	}
+	return HasGroups(p.Path) && dcos.AppID("/"+rest).Check() == nil
+}
+
 // On returns the permission for one app, job or group.
 func (p Permission) On(id dcos.AppID) Permission {
 	if id != "/" {
@@ -30,7 +53,7 @@ var everything = dcos.NewScope("/")
 func ScopeOf(p Principal, need Permission) dcos.Scope {
 	var ids []dcos.AppID
 	for _, g := range p.Grants {
-		if !slices.Contains(g.Actions, need.Action) && !slices.Contains(g.Actions, ActionFull) {
+		if g.Path == "" || !slices.Contains(g.Actions, need.Action) && !slices.Contains(g.Actions, ActionFull) {
 			continue
 		}
 		if dcos.AppID(need.Path).Within(dcos.AppID(g.Path)) {

@@ -155,17 +155,17 @@ func (r *AppRow) wire() *appRowWire {
 }
 
 // App returns an app, even if it is being deleted.
-func (v View) App(id dcos.AppID) (*AppRow, bool) { return v.t.apps.Get(string(id)) }
+func (v View) App(id dcos.AppID) (*AppRow, bool) { return lookUp(v, &v.t.apps, string(id)) }
 
 // Apps yields all apps but those of runs and frameworks, in the order of their ids.
 func (v View) Apps() iter.Seq[*AppRow] {
 	return func(yield func(*AppRow) bool) {
-		v.t.apps.Scan(func(_ string, row *AppRow) bool { return !row.App.Listed() || yield(row) })
+		v.AllApps()(func(row *AppRow) bool { return !row.App.Listed() || yield(row) })
 	}
 }
 
 // AllApps is like Apps, but includes the apps of runs and frameworks.
-func (v View) AllApps() iter.Seq[*AppRow] { return v.t.apps.All() }
+func (v View) AllApps() iter.Seq[*AppRow] { return visibleBy(v, &v.t.apps, byPath) }
 
 // Outdated reports whether a task runs another configuration than the current
 // one of its app. Restarting an app makes its tasks outdated, scaling does not.

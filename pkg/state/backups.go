@@ -56,10 +56,10 @@ func (PutBackups) isCommand() {}
 func (PutRestore) isCommand() {}
 
 // Series returns a series of backups.
-func (v View) Series(id string) (*dcos.BackupSeries, bool) { return backupRows.in(v.t).Get(id) }
+func (v View) Series(id string) (*dcos.BackupSeries, bool) { return lookUp(v, backupRows.in(v.t), id) }
 
 // AllSeries yields the series of backups in the order of their ids.
-func (v View) AllSeries() iter.Seq[*dcos.BackupSeries] { return backupRows.in(v.t).All() }
+func (v View) AllSeries() iter.Seq[*dcos.BackupSeries] { return visible(v, backupRows.in(v.t).All()) }
 
 // ActiveSeries returns the series to which a service or app is backed up, or nil.
 func (v View) ActiveSeries(of dcos.AppID) *dcos.BackupSeries {
@@ -85,11 +85,13 @@ func (v View) HasOrigin(s *dcos.BackupSeries) bool {
 
 // VolumeRestore returns the restore that is to create an app.
 func (v View) VolumeRestore(id dcos.AppID) (*dcos.VolumeRestore, bool) {
-	return restoreRows.in(v.t).Get(string(id))
+	return lookUp(v, restoreRows.in(v.t), string(id))
 }
 
 // VolumeRestores yields the restores of apps in the order of their ids.
-func (v View) VolumeRestores() iter.Seq[*dcos.VolumeRestore] { return restoreRows.in(v.t).All() }
+func (v View) VolumeRestores() iter.Seq[*dcos.VolumeRestore] {
+	return visible(v, restoreRows.in(v.t).All())
+}
 
 // Restores yields the apps and services that are being restored, each with its source.
 func (v View) Restores() iter.Seq2[dcos.AppID, *dcos.BackupSource] {

@@ -61,11 +61,11 @@ func (CancelDeployment) isCommand()  {}
 
 // Deployment returns a running deployment.
 func (v View) Deployment(id dcos.DeploymentID) (*dcos.Deployment, bool) {
-	return v.t.deployments.Get(string(id))
+	return lookUp(v, &v.t.deployments, string(id))
 }
 
 // Deployments yields the running deployments in the order of their ids.
-func (v View) Deployments() iter.Seq[*dcos.Deployment] { return v.t.deployments.All() }
+func (v View) Deployments() iter.Seq[*dcos.Deployment] { return visible(v, v.t.deployments.All()) }
 
 // DeploymentOf returns the deployment that holds an app.
 func (v View) DeploymentOf(id dcos.AppID) (*dcos.Deployment, bool) { return v.t.deploymentOf.Get(id) }

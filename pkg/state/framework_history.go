@@ -10,7 +10,7 @@ import (
 // first the histories, then those whose end is not acknowledged yet.
 func (v View) EndedFrameworkTasks() iter.Seq[*dcos.FrameworkTask] {
 	return func(yield func(*dcos.FrameworkTask) bool) {
-		for m := range completedRows.in(v.t).All() {
+		for m := range visible(v, completedRows.in(v.t).All()) {
 			if !yield(m) {
 				return
 			}
@@ -44,7 +44,7 @@ func (v View) EndedTasksIn(container dcos.TaskID) []*dcos.FrameworkTask {
 // recordedContainer returns the container of a framework that has been removed, as its tasks
 // remember it.
 func (v View) recordedContainer(id dcos.TaskID) (*dcos.Task, bool) {
-	if tasks := v.EndedTasksIn(id); len(tasks) > 0 {
+	if tasks := v.EndedTasksIn(id); len(tasks) > 0 && !v.t.cut {
 		return dcos.EndedContainer(tasks), true
 	}
 	return nil, false

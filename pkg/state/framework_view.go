@@ -11,12 +11,12 @@ import (
 
 // Framework returns a framework, which may have been removed.
 func (v View) Framework(id dcos.FrameworkID) (*dcos.Framework, bool) {
-	return frameworkRows.in(v.t).Get(string(id))
+	return lookUp(v, frameworkRows.in(v.t), string(id))
 }
 
 // Frameworks yields the frameworks in the order of their ids, with the newest of those that
 // were removed.
-func (v View) Frameworks() iter.Seq[*dcos.Framework] { return frameworkRows.in(v.t).All() }
+func (v View) Frameworks() iter.Seq[*dcos.Framework] { return visible(v, frameworkRows.in(v.t).All()) }
 
 // FrameworkRemoved reports whether an id was torn down, even if its framework is no longer kept.
 func (v View) FrameworkRemoved(id dcos.FrameworkID) bool {

@@ -122,7 +122,7 @@ func (v View) Definition(t Target) (d Definition) {
 	case KindJob:
 		d.Job, _ = v.Job(t.Job())
 	case KindGroup:
-		d.Group, _ = v.Group(t.ID)
+		d.Group, _ = lookUp(v, groupRows.in(v.t), string(t.ID))
 	}
 	return d
 }

@@ -124,12 +124,12 @@ func (e ErrAction) Unwrap() error { return e.Err }
 
 // GroupDeployment returns a group deployment, running or ended.
 func (v View) GroupDeployment(id dcos.DeploymentID) (*GroupDeployment, bool) {
-	return groupDeploymentRows.in(v.t).Get(string(id))
+	return lookUp(v, groupDeploymentRows.in(v.t), string(id))
 }
 
 // GroupDeployments returns the group deployments that are kept, newest first.
 func (v View) GroupDeployments() []*GroupDeployment {
-	return slices.SortedFunc(groupDeploymentRows.in(v.t).All(), func(a, b *GroupDeployment) int { return cmp.Compare(b.Version, a.Version) })
+	return slices.SortedFunc(visible(v, groupDeploymentRows.in(v.t).All()), func(a, b *GroupDeployment) int { return cmp.Compare(b.Version, a.Version) })
 }
 
 // Outermost returns the id of the running group deployment of which the deployment of an app is a

@@ -38,7 +38,7 @@ type Group struct {
 func (v View) Group(id dcos.AppID) (*Group, bool) { return groupRows.in(v.t).Get(string(id)) }
 
 // Groups yields the groups that have settings, in the order of their ids.
-func (v View) Groups() iter.Seq[*Group] { return groupRows.in(v.t).All() }
+func (v View) Groups() iter.Seq[*Group] { return visibleBy(v, groupRows.in(v.t), byPath) }
 
 // EnforcedRole returns the role that the top-level group around an id enforces, or "".
 func (v View) EnforcedRole(id dcos.AppID) dcos.RoleID {
@@ -50,10 +50,7 @@ func (v View) EnforcedRole(id dcos.AppID) dcos.RoleID {
 }
 
 // Within reports whether an id is that of a group, or lies below it.
-func Within(id, group dcos.AppID) bool {
-	rest, ok := strings.CutPrefix(string(id), string(group))
-	return ok && (rest == "" || rest[0] == '/' || group == RootGroup)
-}
+func Within(id, group dcos.AppID) bool { return id.Within(group) }
 
 // AppsBelow yields the apps and pods below a group, at any depth, in the order of their ids.
 // It leaves out those that have an owner or are being deleted.
@@ -61,7 +58,7 @@ func (v View) AppsBelow(group dcos.AppID) iter.Seq[*AppRow] {
 	prefix := strings.TrimSuffix(string(group), "/") + "/"
 	return func(yield func(*AppRow) bool) {
 		v.t.apps.Ascend(prefix, func(key string, row *AppRow) bool {
-			return strings.HasPrefix(key, prefix) && (row.Deleting || row.App.Managed() || yield(row))
+			return strings.HasPrefix(key, prefix) && (row.Deleting || row.App.Managed() || v.lacks(row.App.ID) || yield(row))
 		})
 	}
 }

@@ -63,10 +63,10 @@ func (PutJob) isCommand()    {}
 func (DeleteJob) isCommand() {}
 
 // Job returns a job.
-func (v View) Job(id dcos.JobID) (*dcos.Job, bool) { return jobRows.in(v.t).Get(string(id)) }
+func (v View) Job(id dcos.JobID) (*dcos.Job, bool) { return lookUp(v, jobRows.in(v.t), string(id)) }
 
 // Jobs yields the jobs in the order of their ids.
-func (v View) Jobs() iter.Seq[*dcos.Job] { return jobRows.in(v.t).All() }
+func (v View) Jobs() iter.Seq[*dcos.Job] { return visibleBy(v, jobRows.in(v.t), byJobID) }
 
 // JobStatus returns what has become of a job. It is empty if there is no such job.
 func (v View) JobStatus(id dcos.JobID) dcos.JobStatus {

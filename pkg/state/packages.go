@@ -37,11 +37,11 @@ func (RemovePackage) isCommand() {}
 
 // Package returns the package that was installed as an app.
 func (v View) Package(id dcos.AppID) (*dcos.Package, bool) {
-	return packageRows.in(v.t).Get(string(id))
+	return lookUp(v, packageRows.in(v.t), string(id))
 }
 
 // Packages yields the installed packages in the order of their app ids.
-func (v View) Packages() iter.Seq[*dcos.Package] { return packageRows.in(v.t).All() }
+func (v View) Packages() iter.Seq[*dcos.Package] { return visibleBy(v, packageRows.in(v.t), byPath) }
 
 func (x *txn) putPackage(c PutPackage) error {
 	p := c.Package

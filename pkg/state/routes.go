@@ -42,7 +42,7 @@ func (t *tables) reindexRoutes(before, after *AppRow) {
 }
 
 // Claims yields the routes of all apps, by group, address and app.
-func (v View) Claims() iter.Seq[*Claim] { return v.claims("") }
+func (v View) Claims() iter.Seq[*Claim] { return visible(v, v.claims("")) }
 
 // ClaimsIn yields the routes that name a group of edges, by address and app.
 func (v View) ClaimsIn(group string) iter.Seq[*Claim] { return v.claims(group + " ") }
@@ -58,8 +58,8 @@ func (v View) claims(prefix string) iter.Seq[*Claim] {
 func (v View) Claimants(group, address string) []*Claim {
 	all := slices.Collect(v.claims(claimKey(group, address, "")))
 	slices.SortStableFunc(all, func(a, b *Claim) int {
-		first, _ := v.App(a.App)
-		second, _ := v.App(b.App)
+		first, _ := v.Whole().App(a.App)
+		second, _ := v.Whole().App(b.App)
 		return cmp.Compare(first.Incarnation, second.Incarnation)
 	})
 	return all

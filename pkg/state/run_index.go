@@ -148,14 +148,14 @@ func (x *txn) trimRuns(added *dcos.Run) {
 }
 
 // Run returns a run that is under way or still in the history.
-func (v View) Run(id dcos.RunID) (*dcos.Run, bool) { return runRows.in(v.t).Get(string(id)) }
+func (v View) Run(id dcos.RunID) (*dcos.Run, bool) { return lookUp(v, runRows.in(v.t), string(id)) }
 
 // Runs yields all runs, ended ones too, in the order of their ids.
-func (v View) Runs() iter.Seq[*dcos.Run] { return runRows.in(v.t).All() }
+func (v View) Runs() iter.Seq[*dcos.Run] { return visible(v, runRows.in(v.t).All()) }
 
 // ActiveRuns yields the runs that are queued or active, by job, oldest first.
 func (v View) ActiveRuns() iter.Seq[*dcos.Run] {
-	return func(yield func(*dcos.Run) bool) { v.t.jobs.active.Scan(yield) }
+	return visible(v, v.t.jobs.active.Scan)
 }
 
 // ActiveRunsOf is like ActiveRuns for one job, or for the runs without one if id is "".

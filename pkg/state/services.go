@@ -54,11 +54,11 @@ func (RemoveService) isCommand() {}
 
 // Service returns a service.
 func (v View) Service(id dcos.AppID) (*dcos.Service, bool) {
-	return serviceRows.in(v.t).Get(string(id))
+	return lookUp(v, serviceRows.in(v.t), string(id))
 }
 
 // Services yields the services in the order of their ids.
-func (v View) Services() iter.Seq[*dcos.Service] { return serviceRows.in(v.t).All() }
+func (v View) Services() iter.Seq[*dcos.Service] { return visibleBy(v, serviceRows.in(v.t), byPath) }
 
 // ServiceConfig returns a configuration of a service.
 func (v View) ServiceConfig(id dcos.AppID, number uint64) (*dcos.ServiceConfig, bool) {
@@ -83,7 +83,7 @@ func (v View) Members(id dcos.AppID) iter.Seq[*AppRow] {
 			if len(key) < len(prefix) || key[:len(prefix)] != prefix {
 				return false
 			}
-			return !row.App.Managed() || row.App.Owner() != id || yield(row)
+			return !row.App.Managed() || row.App.Owner() != id || v.lacks(row.App.ID) || yield(row)
 		})
 	}
 }

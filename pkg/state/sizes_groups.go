@@ -39,7 +39,9 @@ type SetGroupRightsize GroupRightsize
 func (SetGroupRightsize) isCommand() {}
 
 // GroupRightsizes yields the settings of groups in the order of their ids.
-func (v View) GroupRightsizes() iter.Seq[*GroupRightsize] { return groupRightsizeRows.in(v.t).All() }
+func (v View) GroupRightsizes() iter.Seq[*GroupRightsize] {
+	return visible(v, groupRightsizeRows.in(v.t).All())
+}
 
 // groupRightsize returns the setting of the nearest group around an app that has one.
 func (t *tables) groupRightsize(app dcos.AppID) (*GroupRightsize, bool) {

@@ -57,10 +57,10 @@ type RecordSource struct {
 func (RecordSource) isCommand() {}
 
 // MadeBy returns the origin of a thing.
-func (v View) MadeBy(t Target) (*Made, bool) { return originRows.in(v.t).Get(t.String()) }
+func (v View) MadeBy(t Target) (*Made, bool) { return lookUp(v, originRows.in(v.t), t.String()) }
 
 // Origins yields the origins of all things, by kind and id.
-func (v View) Origins() iter.Seq[*Made] { return originRows.in(v.t).All() }
+func (v View) Origins() iter.Seq[*Made] { return visible(v, originRows.in(v.t).All()) }
 
 func (x *txn) recordSource(c RecordSource) error {
 	if s := c.Source; s.Name == "" || max(len(s.Name), len(s.Place)) > MaxSourceName {

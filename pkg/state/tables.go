@@ -34,6 +34,9 @@ type tables struct {
 	// not shared with any copy and may be modified in place.
 	age   uint64
 	texts dcos.Interner // only while a snapshot is read
+	// These are set only in the views of users, see View.Within.
+	viewer *dcos.Scope
+	cut    bool
 
 	cluster      dcos.ClusterInfo
 	nodes        table[dcos.Node]

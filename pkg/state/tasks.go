@@ -137,10 +137,15 @@ func (t *tables) linkTask(k *dcos.Task) error {
 }
 
 // Task returns a task, which may be waiting, live, or ended and still kept.
-func (v View) Task(id dcos.TaskID) (*dcos.Task, bool) { return v.t.tasks.Get(string(id)) }
+func (v View) Task(id dcos.TaskID) (*dcos.Task, bool) {
+	if v.t.cut && !v.Sees(id.App()) {
+		return nil, false
+	}
+	return v.t.tasks.Get(string(id))
+}
 
 // Tasks yields all tasks in the order of their ids.
-func (v View) Tasks() iter.Seq[*dcos.Task] { return v.t.tasks.All() }
+func (v View) Tasks() iter.Seq[*dcos.Task] { return visibleBy(v, &v.t.tasks, byTaskID) }
 
 const (
 	// MaxAddTasks is the highest Count of one AddTasks.

@@ -10,6 +10,7 @@ import "github.com/dcos-go/dcos/pkg/dcos"
 func (v View) Try(at dcos.Time, cmds ...Command) (View, Result, []Change) {
 	head := *v.t // copy modifies its receiver, which others may be reading
 	t := head.copy()
+	t.cut = false
 	t.index++
 	t.time = max(at, t.time)
 	x := newTxn(t, newHasher()) // without taskSlots: filling that cache costs more than searching
@@ -21,5 +22,6 @@ func (v View) Try(at dcos.Time, cmds ...Command) (View, Result, []Change) {
 		}
 		r.Items = append(r.Items, x.do(c))
 	}
+	x.t.cut = v.t.cut
 	return View{x.t}, r, x.changes
 }

@@ -114,7 +114,10 @@ func (v View) VIPNames() iter.Seq[string] {
 	return func(yield func(string) bool) {
 		last := ""
 		v.t.vips.users.Scan(func(key string, _ struct{}) bool {
-			name, _, _ := strings.Cut(key, " ")
+			name, app, _ := strings.Cut(key, " ")
+			if v.lacks(dcos.AppID(app)) {
+				return true
+			}
 			again := name == last
 			last = name
 			return again || yield(name)
@@ -127,7 +130,7 @@ func (v View) VIPApps(name string) iter.Seq[dcos.AppID] {
 	return func(yield func(dcos.AppID) bool) {
 		v.t.vips.users.Ascend(name+" ", func(key string, _ struct{}) bool {
 			id, ok := strings.CutPrefix(key, name+" ")
-			return ok && yield(dcos.AppID(id))
+			return ok && (v.lacks(dcos.AppID(id)) || yield(dcos.AppID(id)))
 		})
 	}
 }

@@ -93,7 +93,7 @@ func (AdvanceVolumeMove) isCommand() {}
 func (CancelVolumeMove) isCommand()  {}
 
 // VolumeMoves yields the moves that are under way and those that ended last, by their homes.
-func (v View) VolumeMoves() iter.Seq[*VolumeMove] { return volumeMoveRows.in(v.t).All() }
+func (v View) VolumeMoves() iter.Seq[*VolumeMove] { return visible(v, volumeMoveRows.in(v.t).All()) }
 
 // Moving returns the move of a home that is under way, or nil.
 func (v View) Moving(home dcos.ReservationID) *VolumeMove {

@@ -93,10 +93,12 @@ func lessVolume(a, b *dcos.Volume) bool {
 }
 
 // Volume returns a persistent volume.
-func (v View) Volume(id dcos.VolumeID) (*dcos.Volume, bool) { return v.t.volumes.Get(string(id)) }
+func (v View) Volume(id dcos.VolumeID) (*dcos.Volume, bool) {
+	return lookUp(v, &v.t.volumes, string(id))
+}
 
 // Volumes yields all persistent volumes in the order of their ids.
-func (v View) Volumes() iter.Seq[*dcos.Volume] { return v.t.volumes.All() }
+func (v View) Volumes() iter.Seq[*dcos.Volume] { return visible(v, v.t.volumes.All()) }
 
 // VolumesOf yields the volumes in a reservation in the order of their ids.
 func (v View) VolumesOf(id dcos.ReservationID) iter.Seq[*dcos.Volume] {
@@ -246,7 +248,7 @@ func (x *txn) dropVolume(c DropVolume) error {
 
 // CheckDrop returns the error that a user would get for a DropVolume.
 func (v View) CheckDrop(c DropVolume) error {
-	head := *v.t // copy modifies its receiver, which others may be reading
+	head := *v.Whole().t // copy modifies its receiver, which others may be reading
 	x := newTxn(head.copy(), newHasher())
 	x.principal = "a user"
 	return x.dropVolume(c)

@@ -102,6 +102,7 @@ func Routes(c Config) api.Dialect {
 
 func (c call) route(path string, log *slog.Logger, h api.Handler) api.Route {
 	r := api.Route{Method: http.MethodPost, Pattern: path, Access: api.Permitted, Need: auth.Permission{Path: "/packages", Action: auth.ActionRead}}
+	r.Below = !strings.HasPrefix(c.path, "repository/") // all users share them, and their addresses may be private
 	if c.write {
 		r.Need.Action, r.AnsweredBy, r.DryRun = auth.ActionWrite, api.LeaderOnly, true
 	}

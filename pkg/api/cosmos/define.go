@@ -25,7 +25,7 @@ import (
 // checks of an installation or an update whose options replace the present ones, and changes
 // nothing. It returns the stored definition if version and options are as they are.
 func (c Config) Define(r *http.Request, v state.View, want apply.Package) (state.Definition, []string, error) {
-	if err := auth.Allow(api.PrincipalOf(r.Context()), auth.Permission{Path: "/packages", Action: auth.ActionRead}); err != nil {
+	if err := auth.Allow(api.PrincipalOf(r.Context()), auth.Permission{Path: "/packages", Action: auth.ActionRead}.On(want.ID)); err != nil {
 		return state.Definition{}, nil, fmt.Errorf("package %s: %w", want.ID, err)
 	}
 	warned := warnings{}

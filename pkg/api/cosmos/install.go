@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/dcos-go/dcos/pkg/api"
+	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/catalog"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -26,7 +27,7 @@ func (s *server) install(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := mayRunAnything(r); err != nil {
+	if err := mayRunSomething(r); err != nil {
 		return nil, err
 	}
 	if p.IsService(r.options()) {
@@ -39,7 +40,7 @@ func (s *server) install(r *request) (any, error) {
 	if err := s.checkNeeds(r.w, p, doc); err != nil {
 		return nil, err
 	}
-	def, warnings, err := readApp(s.State.Feed.View(), r, doc, nil)
+	def, warnings, err := readApp(s.State.Local(r.http), r, doc, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -47,7 +48,10 @@ func (s *server) install(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	v := s.State.Feed.View()
+	v := s.State.Local(r.http)
+	if err := api.MayReach(r.http, def.ID); err != nil {
+		return nil, errElsewhere(err)
+	}
 	if exists(v, def.ID) {
 		return nil, errInstalled
 	}
@@ -56,14 +60,14 @@ func (s *server) install(r *request) (any, error) {
 		return nil, err
 	}
 	all := withPackage(v, state.PutApp{App: def, Mode: state.PutCreate}, s.packageRow(p, def.ID, r.options()))
-	if err := api.MayJoin(r.http, v, all); err != nil {
+	if err := s.State.May(r.http, v, all); err != nil {
 		return nil, err
 	}
 	if dryRun {
 		return s.dryRunInstall(v, p, &def, all)
 	}
 	switch _, err := s.State.Propose(r.http, all); {
-	case errors.Is(err, dcos.ErrConflict) && exists(s.State.Feed.View(), def.ID):
+	case errors.Is(err, dcos.ErrConflict) && exists(s.State.Local(r.http), def.ID):
 		return nil, errInstalled
 	case errors.Is(err, dcos.ErrConflict):
 		return nil, &apiError{status: http.StatusConflict, typ: "ConcurrentAccess", message: "app " + string(def.ID) + " is still being deleted: try again in a moment", kind: dcos.ErrConflict}
@@ -168,13 +172,16 @@ func (s *server) uninstall(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	v := s.State.Feed.View()
+	v := s.State.Local(r.http)
 	found := installed(v, &r.body)
 	if err := checkFound(&r.body, found); err != nil {
 		return nil, err
 	}
 	would := []string{}
 	for _, p := range found {
+		if err := api.MayReach(r.http, p.App); err != nil {
+			return nil, err
+		}
 		would = append(would, wouldUninstall(v, p, r.body.KeepVolumes))
 		if f, warning := frameworkOf(v, r, p); f != nil {
 			would = append(would, wouldTearDown(v, f))
@@ -277,3 +284,11 @@ func postUninstall(p *dcos.Package) string {
 	}
 	return def.Notes
 }
+
+// mayRunSomething refuses early whom State.May would refuse for any id.
+func mayRunSomething(r *request) error {
+	return auth.AllowBelow(api.PrincipalOf(r.http.Context()), auth.Permission{Path: auth.AppsPath, Action: auth.ActionWrite})
+}
+
+// errElsewhere adds the way out to the refusal of a package's id, which most users have not chosen.
+func errElsewhere(err error) error { return fmt.Errorf("%w; --app-id sets the id", err) }

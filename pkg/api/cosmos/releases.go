@@ -13,7 +13,7 @@ import (
 // release returns the release that a request names. Without a version it is the newest
 // one that the cluster's feature level allows, so that installs work during an upgrade.
 func (s *server) release(r *request) (*catalog.Package, error) {
-	all, v := s.packages(r), s.State.Feed.View()
+	all, v := s.packages(r), s.State.Local(r.http)
 	newest, err := all.Get(r.body.PackageName, r.body.PackageVersion)
 	if err != nil || r.body.PackageVersion != "" || !service.TooNew(v, newest.Service) {
 		return newest, err

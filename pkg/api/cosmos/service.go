@@ -25,7 +25,7 @@ func (s *server) installService(r *request, p *catalog.Package) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	set, err := s.newSettings(s.State.Feed.View(), p, r.options(), r.body.AppID)
+	set, err := s.newSettings(s.State.Local(r.http), p, r.options(), r.body.AppID)
 	if err != nil {
 		return nil, err
 	}
@@ -34,6 +34,9 @@ func (s *server) installService(r *request, p *catalog.Package) (any, error) {
 		return nil, err
 	}
 	id := set.config.Service
+	if err := api.MayReach(r.http, id); err != nil {
+		return nil, errElsewhere(err)
+	}
 	var forecast scheduler.Forecast
 	decide := func(v state.View) (state.Command, error) {
 		if exists(v, id) {
@@ -44,15 +47,18 @@ func (s *server) installService(r *request, p *catalog.Package) (any, error) {
 			return nil, err
 		}
 		all := withPackage(v, put, s.packageRow(p, id, set.user))
+		if err := s.State.May(r.http, v, all); err != nil {
+			return nil, err
+		}
 		forecast, err = s.tryInstall(v, p, id, all)
 		return all, err
 	}
 	if dryRun {
-		if _, err := decide(s.State.Feed.View()); err != nil {
+		if _, err := decide(s.State.Local(r.http)); err != nil {
 			return nil, err
 		}
 		out := client.DryRun{DryRun: true, Would: []string{fmt.Sprintf("install package %s %s as service %s", p.Name, p.Version, id)}}
-		out.Would = slices.Concat(out.Would, set.notes(), newSecrets(s.State.Feed.View(), &set.config))
+		out.Would = slices.Concat(out.Would, set.notes(), newSecrets(s.State.Local(r.http), &set.config))
 		addServices(&out, &forecast)
 		return out, nil
 	}
@@ -170,7 +176,7 @@ func addServices(out *client.DryRun, f *scheduler.Forecast) {
 // renderService returns the pods that an installation would create, without their
 // files.
 func (s *server) renderService(r *request, p *catalog.Package) (any, error) {
-	v := s.State.Feed.View()
+	v := s.State.Local(r.http)
 	set, err := s.newSettings(v, p, r.options(), r.body.AppID)
 	if err != nil {
 		return nil, err

@@ -103,7 +103,7 @@ func (s *server) updatePackage(r *request) (any, error) {
 		if u, err = s.planUpdate(v, r); err != nil {
 			return nil, err
 		}
-		if err := api.MayJoin(r.http, v, u.change); err != nil {
+		if err := s.State.May(r.http, v, u.change); err != nil {
 			return nil, err
 		}
 		if _, ok := v.Service(u.row.App); !ok && !dryRun {
@@ -115,7 +115,7 @@ func (s *server) updatePackage(r *request) (any, error) {
 		return u.change, errNoPlace(v, u.to, u.row.App, &u.forecast)
 	}
 	if dryRun {
-		if _, err := decide(s.State.Feed.View()); err != nil {
+		if _, err := decide(s.State.Local(r.http)); err != nil {
 			return nil, err
 		}
 		return u.describe(), nil
@@ -146,7 +146,7 @@ func (s *server) planUpdate(v state.View, r *request) (update, error) {
 	if err != nil {
 		return update{}, err
 	}
-	if err := mayRunAnything(r); err != nil {
+	if err := mayRunSomething(r); err != nil {
 		return update{}, err
 	}
 	to := from.Until(r.patience())

@@ -33,6 +33,13 @@ type Config struct {
 	Log  *slog.Logger
 }
 
+var (
+	readApps  = auth.Permission{Path: auth.AppsPath, Action: auth.ActionRead}
+	enterApps = auth.Permission{Path: auth.AppsPath, Action: auth.ActionExec}
+	readLogs  = auth.Permission{Path: auth.LogsPath, Action: auth.ActionRead}
+	readFiles = auth.Permission{Path: auth.FilesPath, Action: auth.ActionRead}
+)
+
 // Gateway forwards requests to agents. Close it after its listener.
 type Gateway struct {
 	c     Config
@@ -51,36 +58,26 @@ func New(c Config) *Gateway { return &Gateway{c: c, peers: map[dcos.NodeID]*peer
 
 // Routes returns the routes that the gateway forwards.
 func (g *Gateway) Routes() api.Dialect {
-	d := api.Dialect{Name: "gateway", WriteError: api.WriteProblem, Routes: []api.Route{{
-		Method: http.MethodGet, Pattern: "/system/v1/agent/{node}/logs/{rest...}", Access: api.Permitted, Stream: true,
-		Need:    auth.Permission{Path: "/logs", Action: auth.ActionRead},
-		Handler: api.Handle(g.c.Log, api.WriteProblem, g.logs),
-	}, {
-		Method: http.MethodGet, Pattern: "/system/v1/agent/{node}/images", Access: api.Permitted,
-		Need:    auth.Permission{Path: "/nodes", Action: auth.ActionRead},
-		Handler: api.Handle(g.c.Log, api.WriteProblem, g.Pass),
-	}, {
-		Method: http.MethodGet, Pattern: "/system/v1/agent/{node}/usage", Access: api.Permitted,
-		Need:    auth.Permission{Path: "/apps", Action: auth.ActionRead},
-		Handler: api.Handle(g.c.Log, api.WriteProblem, g.Pass),
-	}, {
-		Method: http.MethodGet, Pattern: "/system/v1/agent/{node}/usage/{task}", Access: api.Permitted,
-		Need:    auth.Permission{Path: "/apps", Action: auth.ActionRead},
-		Handler: api.Handle(g.c.Log, api.WriteProblem, g.Pass),
-	}, {
-		Method: http.MethodGet, Pattern: "/system/v1/agent/{node}/exec/{task}", Access: api.Permitted, Stream: true,
-		Need:    auth.Permission{Path: "/apps", Action: auth.ActionExec},
-		Handler: api.Handle(g.c.Log, api.WriteProblem, g.Pass),
-	}}}
-	d.Routes = append(d.Routes, api.Route{
-		Method: http.MethodGet, Pattern: "/system/v1/agent/{node}/attach/{task}", Access: api.Permitted, Stream: true,
-		Need:    auth.Permission{Path: "/apps", Action: auth.ActionExec},
-		Handler: api.Handle(g.c.Log, api.WriteProblem, g.Pass),
-	}, api.Route{
-		Method: http.MethodGet, Pattern: "/system/v1/agent/{node}/output/{task}", Access: api.Permitted, Stream: true,
-		Need:    auth.Permission{Path: "/logs", Action: auth.ActionRead},
-		Handler: api.Handle(g.c.Log, api.WriteProblem, g.Pass),
-	})
+	d := api.Dialect{Name: "gateway", WriteError: api.WriteProblem}
+	add := func(pattern string, r api.Route, h api.Handler) {
+		r.Method, r.Pattern, r.Access, r.Handler = http.MethodGet, "/system/v1/agent/{node}/"+pattern, api.Permitted, api.Handle(g.c.Log, api.WriteProblem, h)
+		d.Routes = append(d.Routes, r)
+	}
+	ofTask := func(pattern string, need auth.Permission, stream bool) {
+		add(pattern+"/{task}", api.Route{Need: need, Below: true, Stream: stream}, func(w http.ResponseWriter, r *http.Request) error {
+			if err := api.MayReachTask(r, need, dcos.TaskID(r.PathValue("task"))); err != nil {
+				return err
+			}
+			return g.Pass(w, r)
+		})
+	}
+	add("logs/{rest...}", api.Route{Need: readLogs, Below: true, Stream: true}, g.logs)
+	add("images", api.Route{Need: auth.Permission{Path: "/nodes", Action: auth.ActionRead}}, g.Pass)
+	add("usage", api.Route{Need: readApps}, g.Pass)
+	ofTask("usage", readApps, false)
+	ofTask("exec", enterApps, true)
+	ofTask("attach", enterApps, true) // it may write to the task's input
+	ofTask("output", readLogs, true)
 	return d
 }
 
@@ -100,8 +97,12 @@ func (g *Gateway) Ask(node dcos.NodeID, r *http.Request) (*http.Response, error)
 // logs forwards a request for a log. The same path also gives access to any other file of
 // a sandbox, as in dcos-log. That needs the permission for files, as it does elsewhere.
 func (g *Gateway) logs(w http.ResponseWriter, r *http.Request) error {
+	task := api.TaskAfter("v2/task/", r.PathValue("rest"))
+	if err := api.MayReachTask(r, readLogs, task); err != nil {
+		return err
+	}
 	if !isLog(r.PathValue("rest")) {
-		if err := auth.Allow(api.PrincipalOf(r.Context()), auth.Permission{Path: "/files", Action: auth.ActionRead}); err != nil {
+		if err := api.MayReachTask(r, readFiles, task); err != nil {
 			return err
 		}
 	}

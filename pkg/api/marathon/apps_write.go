@@ -64,7 +64,7 @@ func (s *server) create(w http.ResponseWriter, r *http.Request, k kind, render f
 	if err != nil {
 		return err
 	}
-	how := api.Reading(s.State.Feed.View(), o.strict)
+	how := api.Reading(s.State.Local(r), o.strict)
 	a, err := k.parse(how, "", body)
 	if err != nil {
 		return err
@@ -73,7 +73,7 @@ func (s *server) create(w http.ResponseWriter, r *http.Request, k kind, render f
 		if err := checkFree(v, &a); err != nil {
 			return err
 		}
-		return cmp.Or(checkRole(v, &a), group.CheckCycles(v, &a), app.CheckVolumes(v, &a), api.MayListen(r, v, state.PutApp{App: a}), api.MayJoin(r, v, state.PutApp{App: a}))
+		return cmp.Or(api.MayReach(r, a.ID), checkRole(v, &a), group.CheckCycles(v, &a), app.CheckVolumes(v, &a), s.State.May(r, v, state.PutApp{App: a}))
 	})
 	if err != nil {
 		return err
@@ -85,7 +85,7 @@ func (s *server) create(w http.ResponseWriter, r *http.Request, k kind, render f
 	res, err := s.State.Propose(r, state.PutApp{App: a, Mode: state.PutCreate, Force: o.force})
 	var locked state.ErrLocked
 	if errors.Is(err, dcos.ErrConflict) && !errors.As(err, &locked) {
-		err = cmp.Or(checkFree(s.State.Feed.View(), &a), err)
+		err = cmp.Or(checkFree(s.State.Local(r), &a), err)
 	}
 	if err != nil {
 		return err
@@ -295,7 +295,7 @@ func (s *server) change(w http.ResponseWriter, r *http.Request, o options, plan 
 			var apps []*dcos.App
 			for i := 0; err == nil && i < len(puts); i++ {
 				apps = append(apps, &puts[i].App)
-				err = cmp.Or(checkRole(v, &puts[i].App), app.CheckVolumes(v, &puts[i].App), api.MayListen(r, v, puts[i]), api.MayJoin(r, v, puts[i]))
+				err = cmp.Or(api.MayReach(r, puts[i].App.ID), checkRole(v, &puts[i].App), app.CheckVolumes(v, &puts[i].App), s.State.May(r, v, puts[i]))
 			}
 			return cmp.Or(err, group.CheckCycles(v, apps...))
 		})
@@ -432,7 +432,7 @@ func (s *server) existing(r *http.Request, k kind, id dcos.AppID) (state.View, e
 		if _, err := k.find(v, id); err != nil {
 			return err
 		}
-		return v.CheckUser(id)
+		return cmp.Or(api.MayReach(r, id), v.CheckUser(id))
 	})
 }
 

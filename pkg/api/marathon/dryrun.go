@@ -36,9 +36,6 @@ func (s *server) dryRun(w http.ResponseWriter, v state.View, o options, puts []s
 			out.Would = append(out.Would, fmt.Sprintf("change these fields of %s: %s", p.App.ID, strings.Join(fields, ", ")))
 		}
 	}
-	if err := s.State.Allows(cmds...); err != nil {
-		return err
-	}
 	f, err := scheduler.Try(v, s.State.Time(), cmds...)
 	if err != nil {
 		return err

@@ -31,7 +31,7 @@ func eventsOf(c *state.Commit) []event {
 	}
 	for _, table := range []state.Table{state.TableApps, state.TableTasks, state.TableDeployments, state.TableGroupDeployments} {
 		for _, ch := range c.Changes {
-			if ch.Table == table && !m.unlisted(ch) {
+			if ch.Table == table && c.View.SeesChange(&ch) && !m.unlisted(ch) {
 				m.change(ch)
 			}
 		}

@@ -52,6 +52,7 @@ func (s *server) events(w http.ResponseWriter, r *http.Request) error {
 				}
 				return nil
 			}
+			commit.View = api.Cut(r.Context(), commit.View)
 			for _, e := range eventsOf(&commit) {
 				if send(e) != nil {
 					return nil

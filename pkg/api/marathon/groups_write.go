@@ -1,6 +1,7 @@
 package marathon
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
@@ -44,7 +45,7 @@ func (s *server) changeGroup(w http.ResponseWriter, r *http.Request, plan func(*
 		want.Force, want.Strict, want.RemoveFirst = o.force, o.strict, !want.Back
 		for i := 0; err == nil && i < len(want.Put); i++ {
 			if a := want.Put[i].App; a != nil {
-				err = checkRole(v, a)
+				err = cmp.Or(api.MayReach(r, a.ID), checkRole(v, a))
 			}
 		}
 		return want, err

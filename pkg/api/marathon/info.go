@@ -54,12 +54,15 @@ func (s *server) cancelDeployment(w http.ResponseWriter, r *http.Request) error 
 	}
 	id := dcos.DeploymentID(r.PathValue("id"))
 	noDeployment := &apiError{http.StatusNotFound, fmt.Sprintf("Deployment '%s' does not exist", id), dcos.ErrNotFound}
-	if g, ok := s.State.Feed.View().GroupDeployment(id); ok && g.State == state.GroupRunning {
+	if g, ok := s.State.Local(r).GroupDeployment(id); ok && g.State == state.GroupRunning {
 		return s.cancelGroupDeployment(w, r, o, id, noDeployment)
 	}
-	d, ok := s.State.Feed.View().Deployment(id)
+	d, ok := s.State.Local(r).Deployment(id)
 	if !ok {
 		return noDeployment
+	}
+	if err := api.MayReach(r, d.App); err != nil {
+		return err
 	}
 	if o.dryRun {
 		would := fmt.Sprintf("cancel deployment %s and restore the previous definition of app %s", id, d.App)
@@ -198,7 +201,7 @@ func (s *server) resetDelay(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	v := s.State.Feed.View()
+	v := s.State.Local(r)
 	if row, ok := v.App(id); !ok || !row.App.Listed() || v.Waiting(id) == 0 {
 		return &apiError{http.StatusNotFound, fmt.Sprintf("App '%s' not found in task queue", id), dcos.ErrNotFound}
 	}

@@ -46,11 +46,11 @@ func Routes(c Config) api.Dialect {
 	s := &server{c}
 	d := api.Dialect{Name: "marathon", WriteError: s.writeError}
 	read := func(pattern string, h api.Handler) {
-		d.Routes = append(d.Routes, api.Route{Method: http.MethodGet, Pattern: pattern, Access: api.Permitted, Need: readApps, Handler: s.handle(h)})
+		d.Routes = append(d.Routes, api.Route{Method: http.MethodGet, Pattern: pattern, Access: api.Permitted, Need: readApps, Below: true, Handler: s.handle(h)})
 	}
 	write := func(method, pattern string, h api.Handler) {
 		d.Routes = append(d.Routes, api.Route{
-			Method: method, Pattern: pattern, Access: api.Permitted, Need: writeApps, AnsweredBy: api.LeaderOnly, DryRun: true, Handler: s.handle(h),
+			Method: method, Pattern: pattern, Access: api.Permitted, Need: writeApps, Below: true, AnsweredBy: api.LeaderOnly, DryRun: true, Handler: s.handle(h),
 		})
 	}
 	read("/v2/apps", s.listApps)
@@ -85,7 +85,7 @@ func Routes(c Config) api.Dialect {
 	}
 	write(http.MethodPatch, "/v2/groups/{id...}", s.patchGroup)
 	d.Routes = append(d.Routes,
-		api.Route{Method: http.MethodGet, Pattern: "/v2/events", Access: api.Permitted, Need: readApps, Stream: true, Handler: s.handle(s.events)},
+		api.Route{Method: http.MethodGet, Pattern: "/v2/events", Access: api.Permitted, Need: readApps, Below: true, Stream: true, Handler: s.handle(s.events)},
 		api.Route{Method: http.MethodGet, Pattern: "/ping", Access: api.Public, Handler: s.handle(s.ping)},
 	)
 	return d

@@ -137,7 +137,7 @@ func (s *server) kill(w http.ResponseWriter, r *http.Request, pick func(state.Vi
 		return badRequest("You cannot use scale and wipe at the same time.")
 	}
 	for try := 1; ; try++ {
-		v := s.State.Feed.View()
+		v := s.State.Local(r)
 		tasks, err := pick(v)
 		if err != nil {
 			return err
@@ -147,6 +147,9 @@ func (s *server) kill(w http.ResponseWriter, r *http.Request, pick func(state.Vi
 			ids[i] = k.ID
 		}
 		stop := state.StopTasks{Tasks: ids, Final: scale || wipe, Message: "killed by " + api.PrincipalOf(r.Context()).ID}
+		if err := api.MayChange(r, v, stop); err != nil {
+			return err
+		}
 		if o.dryRun {
 			would := "end " + count(len(tasks), "task")
 			if scale && len(tasks) > 0 {

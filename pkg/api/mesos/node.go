@@ -62,7 +62,7 @@ func NodeRoutes(c Config, agents Agents) api.Dialect {
 		return api.Route{Method: http.MethodGet, Access: api.Permitted, Need: need}
 	}
 	files := get(readFiles)
-	files.Stream = true
+	files.Stream, files.Below = true, true
 	add(api.Route{Method: http.MethodPost, Access: api.LoggedIn, Stream: true, Upload: api.Endless}, s.call, "api/v1", "slave(1)/api/v1")
 	add(files, s.files, "files/{what}")
 	add(get(readAll), serveNodeState, "state", "state.json", "slave(1)/state", "slave(1)/state.json")

@@ -26,11 +26,17 @@ import (
 func (s *nodeServer) files(w http.ResponseWriter, q *visit) error {
 	what := strings.TrimSuffix(q.PathValue("what"), ".json")
 	if what == "debug" {
+		if err := api.MayReachTask(q.Request, readFiles, ""); err != nil {
+			return err
+		}
 		return s.sandboxes(w, q)
 	}
 	query := q.URL.Query()
 	if query.Has("path") {
 		query.Set("path", q.agentsName(query.Get("path")))
+	}
+	if err := api.MayReachTask(q.Request, readFiles, api.TaskAfter("/tasks/", query.Get("path"))); err != nil {
+		return err
 	}
 	q.URL = &url.URL{Path: q.agentPath("files/" + what), RawPath: q.agentPath("files/" + url.PathEscape(what)), RawQuery: query.Encode()}
 	return s.agents.Pass(w, q.Request)

@@ -122,7 +122,7 @@ func (s *server) parse(w http.ResponseWriter, r *http.Request, read func(*app.Re
 	if err != nil {
 		return err
 	}
-	how := api.Reading(s.State.Feed.View(), strict)
+	how := api.Reading(s.State.Local(r), strict)
 	how.Now = s.State.Time()
 	if err := read(how, doc); err != nil {
 		return err
@@ -172,7 +172,7 @@ func (s *server) putJob(w http.ResponseWriter, r *http.Request, old *dcos.Job, c
 		}
 		j.Schedules = old.Schedules
 	}
-	v := s.State.Feed.View()
+	v := s.State.Local(r)
 	api.WarnOfWork(w, v, &j.Work)
 	changed, err := s.State.Change(w, r, cmd, s.wouldPut(old, j)...)
 	if changed {

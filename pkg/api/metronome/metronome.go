@@ -44,7 +44,7 @@ func Routes(c Config) api.Dialect {
 	d := api.Dialect{Name: "metronome", WriteError: writeError}
 	add := func(method, pattern string, h api.Handler) {
 		r := api.Route{
-			Method: method, Pattern: prefix + pattern, Access: api.Permitted, Need: auth.Permission{Path: "/apps", Action: auth.ActionRead},
+			Method: method, Pattern: prefix + pattern, Access: api.Permitted, Need: auth.Permission{Path: "/apps", Action: auth.ActionRead}, Below: true,
 			Handler: api.Handle(s.Log, writeError, h),
 		}
 		if method != http.MethodGet {

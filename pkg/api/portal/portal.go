@@ -14,6 +14,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -76,7 +77,7 @@ func (p *Portal) Routes() []api.Route {
 			need.Action = auth.ActionRead
 		}
 		routes = append(routes, api.Route{
-			Method: method, Pattern: root + "{name...}", Access: api.Permitted, Need: need, Stream: true, Upload: maxUpload,
+			Method: method, Pattern: root + "{name...}", Access: api.Permitted, Need: need, Below: true, Stream: true, Upload: maxUpload,
 			Handler: api.Handle(p.c.Log, writeError, p.serve),
 		})
 	}
@@ -159,8 +160,13 @@ func (p *Portal) Authenticate(r *http.Request) (auth.Principal, error) {
 
 func (p *Portal) serve(w http.ResponseWriter, r *http.Request) error {
 	v := visitOf(r)
-	if r.Header.Get("Upgrade") != "" { // messages go both ways
-		if err := auth.Allow(api.PrincipalOf(r.Context()), mayWrite); err != nil {
+	v.apps = slices.DeleteFunc(slices.Clone(v.apps), func(row *state.AppRow) bool { return !api.Cut(r.Context(), v.view).Sees(row.App.ID) })
+	for _, row := range v.apps {
+		err := api.MayReach(r, row.App.ID)
+		if err == nil && r.Header.Get("Upgrade") != "" { // messages go both ways
+			err = auth.Allow(api.PrincipalOf(r.Context()), mayWrite.On(row.App.ID))
+		}
+		if err != nil {
 			return err
 		}
 	}

@@ -141,7 +141,7 @@ func (s *server) changePod(r *request) error {
 		return err
 	}
 	out := client.ServicePodChange{Pod: pod, Tasks: []string{}}
-	v := s.State.Feed.View()
+	v := s.State.Local(r.Request)
 	if st, err := service.StatusOf(v, r.id, s.State.Time()); err == nil {
 		for i := range st.Instances {
 			if st.Instances[i].Name != pod {

@@ -37,7 +37,7 @@ func Routes(c Config) api.Dialect {
 		{Method: http.MethodGet, Need: auth.Permission{Path: "/apps", Action: auth.ActionRead}},
 		{Method: http.MethodPost, Need: auth.Permission{Path: "/apps", Action: auth.ActionWrite}, AnsweredBy: api.LeaderOnly},
 	} {
-		r.Pattern, r.Access = "/service/{path...}", api.Permitted
+		r.Pattern, r.Access, r.Below = "/service/{path...}", api.Permitted, true
 		r.Handler = api.Handle(c.Log, api.WriteProblem, s.serve)
 		d.Routes = append(d.Routes, r)
 	}

@@ -20,7 +20,7 @@ type Packages func(*http.Request, state.View, apply.Package) (state.Definition, 
 
 func (s *server) applyRoutes(add func(api.Route, api.Handler)) {
 	add(api.Route{
-		Method: http.MethodPost, Pattern: "/dcos/v1/apply", Access: api.Permitted, Need: need("/apps", auth.ActionWrite),
+		Method: http.MethodPost, Pattern: "/dcos/v1/apply", Access: api.Permitted, Need: need("/apps", auth.ActionWrite), Below: true,
 		AnsweredBy: api.LeaderOnly, DryRun: true, Upload: apply.MaxBytes,
 		Doc: api.Doc{
 			Summary: "Make the cluster match the documents of an application",
@@ -30,7 +30,7 @@ func (s *server) applyRoutes(add func(api.Route, api.Handler)) {
 		},
 	}, s.apply)
 	add(api.Route{
-		Method: http.MethodGet, Pattern: "/dcos/v1/export", Access: api.Permitted, Need: need("/apps", auth.ActionRead),
+		Method: http.MethodGet, Pattern: "/dcos/v1/export", Access: api.Permitted, Need: need("/apps", auth.ActionRead), Below: true,
 		Doc: shows[client.Export]("Show definitions as documents that apply unchanged",
 			append(api.ViewParams(), textParam("id", "Only what is at or below this path."))...),
 	}, s.export)
@@ -59,6 +59,9 @@ func (s *server) apply(w http.ResponseWriter, r *http.Request) error {
 			return err
 		}
 		plan, err := apply.Make(v, &request, s.applyEnv(r, v))
+		if err == nil && plan.Command != nil {
+			err = api.MayChange(r, v, plan.Command)
+		}
 		if err != nil {
 			return api.NameRival(r, err)
 		}
@@ -91,17 +94,20 @@ func (s *server) applyEnv(r *http.Request, v state.View) apply.Env {
 			return s.Packages(r, v, p)
 		},
 		Check: func(v state.View, def state.Definition) ([]string, error) {
+			if err := api.MayReach(r, def.Target().ID); err != nil {
+				return nil, err
+			}
 			switch {
 			case def.App != nil:
 				return api.RouteWarnings(r, v, def.App), s.State.May(r, v, state.PutApp{App: *def.App})
 			case def.Service != nil:
-				return nil, s.State.May(r, v, state.PutService{Add: def.Service})
+				return nil, s.State.May(r, v, state.PutService{Service: dcos.Service{ID: def.Service.Service}, Add: def.Service})
 			case def.Job != nil:
 				return nil, s.State.May(r, v, state.PutJob{Job: *def.Job})
 			}
 			return nil, nil
 		},
-		MayChangePackages: auth.Allow(api.PrincipalOf(r.Context()), need("/packages", auth.ActionWrite)),
+		MayChangePackage: func(id dcos.AppID) error { return mayChangePackage(r, id) },
 	}
 }
 
@@ -119,7 +125,7 @@ func (s *server) export(w http.ResponseWriter, r *http.Request) error {
 	}
 	who := api.PrincipalOf(r.Context())
 	out, err := apply.Export(v, below, apply.Sight{
-		Packages: auth.Allow(who, need("/packages", auth.ActionRead)) == nil,
+		Packages: auth.ScopeOf(who, need(auth.PackagesPath, auth.ActionRead)),
 		Secret:   func(id dcos.SecretID) bool { return auth.AllowSecret(who, id, auth.ActionRead) == nil },
 	})
 	if err != nil {

@@ -22,12 +22,12 @@ const scalingsInWhy = 3
 // addAutoscale adds the API of autoscaling. It is the same for apps and pods.
 func (s *server) addAutoscale(add func(api.Route, api.Handler)) {
 	const one = "/dcos/v1/autoscale/{app...}"
-	read := api.Route{Method: http.MethodGet, Access: api.Permitted, Need: need("/apps", auth.ActionRead), AnsweredBy: api.LeaderUnlessStale}
+	read := api.Route{Method: http.MethodGet, Access: api.Permitted, Need: need("/apps", auth.ActionRead), Below: true, AnsweredBy: api.LeaderUnlessStale}
 	read.Pattern, read.Doc = "/dcos/v1/autoscale", lists[client.AutoscaleStatus]("List the apps and pods that have autoscale")
 	add(read, s.autoscaled)
 	read.Pattern, read.Doc = one, views[client.AutoscaleStatus]("Show how an app or pod is scaled, and why")
 	add(read, s.autoscale)
-	write := api.Route{Pattern: one, Access: api.Permitted, Need: need("/apps", auth.ActionWrite), AnsweredBy: api.LeaderOnly, DryRun: true}
+	write := api.Route{Pattern: one, Access: api.Permitted, Need: need("/apps", auth.ActionWrite), Below: true, AnsweredBy: api.LeaderOnly, DryRun: true}
 	force := flagParam("force", "Supersede the app's deployment. What it was rolling out is still rolled out.")
 	write.Method, write.Doc = http.MethodPut, does("Set the autoscale of an app or pod", (*client.Autoscale)(nil), force)
 	add(write, s.putAutoscale)

@@ -20,11 +20,11 @@ import (
 
 func (s *server) addBackups(add func(api.Route, api.Handler)) {
 	read := func(pattern string, h api.Handler, doc api.Doc) {
-		add(api.Route{Method: http.MethodGet, Pattern: "/dcos/v1/" + pattern, Access: api.Permitted, Need: need("/apps", auth.ActionRead), Doc: doc}, h)
+		add(api.Route{Method: http.MethodGet, Pattern: "/dcos/v1/" + pattern, Access: api.Permitted, Need: need("/apps", auth.ActionRead), Below: true, Doc: doc}, h)
 	}
 	write := func(method, pattern string, h api.Handler, doc api.Doc) {
 		add(api.Route{
-			Method: method, Pattern: "/dcos/v1/" + pattern, Access: api.Permitted, Need: need("/apps", auth.ActionWrite), AnsweredBy: api.LeaderOnly, DryRun: true, Doc: doc,
+			Method: method, Pattern: "/dcos/v1/" + pattern, Access: api.Permitted, Need: need("/apps", auth.ActionWrite), Below: true, AnsweredBy: api.LeaderOnly, DryRun: true, Doc: doc,
 		}, h)
 	}
 	set := shows[client.BackupSeries]("Turn the backups of a service or app on, or change them")
@@ -60,7 +60,7 @@ func (s *server) changeBackups(w http.ResponseWriter, r *http.Request, id string
 		return err
 	}
 	dry, err := api.DryRun(r)
-	if err != nil {
+	if err := cmp.Or(err, api.MayReach(r, of)); err != nil {
 		return err
 	}
 	var c backupChange
@@ -148,11 +148,11 @@ func (c *backupChange) tellService(r *http.Request, v state.View, b *dcos.Backup
 	if restarts {
 		c.would = append(c.would, "restart the instances that write logs to the target, one at a time")
 	}
-	return cmp.Or(mayChangeServices(r), err)
+	return cmp.Or(mayChangePackage(r, b.Of), err)
 }
 
-func mayChangeServices(r *http.Request) error {
-	return auth.Allow(api.PrincipalOf(r.Context()), need("/packages", auth.ActionWrite))
+func mayChangePackage(r *http.Request, id dcos.AppID) error {
+	return auth.Allow(api.PrincipalOf(r.Context()), need(auth.PackagesPath, auth.ActionWrite).On(id))
 }
 
 func activeSeries(v state.View, id dcos.AppID) (dcos.BackupSeries, error) {
@@ -176,7 +176,7 @@ func (s *server) startBackup(w http.ResponseWriter, r *http.Request) error {
 			c.would = append(c.would, "then remove the backups up to "+b.Backups[n].Name)
 		}
 		if b.App == nil {
-			return mayChangeServices(r)
+			return mayChangePackage(r, id)
 		}
 		return nil
 	})

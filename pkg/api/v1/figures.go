@@ -60,7 +60,7 @@ func (a *agentServer) figures(w http.ResponseWriter, r *http.Request) error {
 
 func (s *server) addFigures(add func(api.Route, api.Handler)) {
 	add(api.Route{
-		Method: http.MethodGet, Pattern: "/dcos/v1/figures/{id...}", Access: api.Permitted, Need: need("/apps", auth.ActionRead), AnsweredBy: api.LeaderOnly,
+		Method: http.MethodGet, Pattern: "/dcos/v1/figures/{id...}", Access: api.Permitted, Need: need("/apps", auth.ActionRead), Below: true, AnsweredBy: api.LeaderOnly,
 		Doc: shows[client.Figures]("Read the figures of a service from its instances"),
 	}, s.figures)
 	add(api.Route{
@@ -77,7 +77,7 @@ func (s *server) figures(w http.ResponseWriter, r *http.Request) error {
 	if api.AsksForPast(r) {
 		return fmt.Errorf("%w: figures have no history: the package prometheus keeps one", dcos.ErrInvalid)
 	}
-	v := s.State.Feed.View()
+	v := s.State.Local(r)
 	row, ok := v.Service(id)
 	if !ok {
 		return fmt.Errorf("%w: service %s: `dcos service list` shows what is installed", dcos.ErrNotFound, id)

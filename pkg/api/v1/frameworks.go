@@ -29,13 +29,13 @@ const (
 
 func (s *server) addFrameworks(add func(api.Route, api.Handler)) {
 	read := func(pattern string, h api.Handler, doc api.Doc) {
-		add(api.Route{Method: http.MethodGet, Pattern: "/dcos/v1/" + pattern, Access: api.Permitted, Need: need("/apps", auth.ActionRead), Doc: doc}, h)
+		add(api.Route{Method: http.MethodGet, Pattern: "/dcos/v1/" + pattern, Access: api.Permitted, Need: need("/apps", auth.ActionRead), Below: true, Doc: doc}, h)
 	}
 	read("frameworks", s.frameworks, lists[client.Framework]("List the Mesos frameworks, with the newest of those that were removed"))
 	read("frameworks/{id}", s.framework, views[client.Framework]("Show a framework, by its id or name"))
 	read("frameworks/{id}/tasks", s.frameworkTasks, lists[client.FrameworkTask]("List the tasks of a framework, newest first"))
 	add(api.Route{
-		Method: http.MethodGet, Pattern: "/dcos/v1/frameworks/{id}/why", Access: api.Permitted, Need: need("/apps", auth.ActionRead), AnsweredBy: api.LeaderOnly,
+		Method: http.MethodGet, Pattern: "/dcos/v1/frameworks/{id}/why", Access: api.Permitted, Need: need("/apps", auth.ActionRead), Below: true, AnsweredBy: api.LeaderOnly,
 		Doc: shows[client.Why]("Explain why a framework gets no offers, or what it does with them"),
 	}, s.whyFramework)
 	add(api.Route{

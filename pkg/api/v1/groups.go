@@ -23,13 +23,13 @@ const longestPoll = time.Second
 
 // addGroups adds the API of groups and their deployments.
 func (s *server) addGroups(add func(api.Route, api.Handler)) {
-	read := api.Route{Method: http.MethodGet, Access: api.Permitted, Need: need("/apps", auth.ActionRead)}
+	read := api.Route{Method: http.MethodGet, Access: api.Permitted, Need: need("/apps", auth.ActionRead), Below: true}
 	read.Pattern, read.Doc = "/dcos/v1/group-deployments", lists[client.GroupDeployment]("List the deployments of groups, newest first, without their steps")
 	add(read, s.groupDeployments)
 	read.Pattern, read.Doc = "/dcos/v1/group-deployments/{id}", shows[client.GroupDeployment]("Show a deployment of a group, running or ended",
 		append(api.ViewParams(), textParam("after", "The ETag of an earlier answer: wait up to a second for the deployment to get further."))...)
 	add(read, s.groupDeployment)
-	write := api.Route{Method: http.MethodPost, Access: api.Permitted, Need: need("/apps", auth.ActionWrite), AnsweredBy: api.LeaderOnly, DryRun: true}
+	write := api.Route{Method: http.MethodPost, Access: api.Permitted, Need: need("/apps", auth.ActionWrite), Below: true, AnsweredBy: api.LeaderOnly, DryRun: true}
 	force := flagParam("force", "Supersede the deployments that are in the way.")
 	write.Pattern, write.Doc = "/dcos/v1/groups/scale/{id...}", shows[client.GroupDeployment]("Multiply the instances of a group's apps", force)
 	write.Doc.Body = (*client.GroupScale)(nil)
@@ -91,7 +91,7 @@ func (s *server) further(r *http.Request, v state.View, id dcos.DeploymentID, ta
 			if !ok {
 				return v
 			}
-			v = c.View
+			v = api.Cut(r.Context(), c.View)
 		case <-limit.C:
 			return v
 		}
@@ -147,7 +147,7 @@ func (s *server) changeGroup(w http.ResponseWriter, r *http.Request, wanted func
 	}
 	now := s.State.Time()
 	out := client.GroupDeployment{Group: string(id), Version: done.Item.Version.String(), State: client.GroupSucceeded, StartedAt: now.String(), EndedAt: now.String()}
-	v := s.State.Feed.View()
+	v := s.State.Local(r)
 	if d, ok := v.GroupDeployment(done.Item.Deployment); ok {
 		out = groupRow(v, d, now)
 	}

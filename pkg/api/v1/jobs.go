@@ -20,7 +20,7 @@ const nextTimes = 3
 
 func (s *server) addJobs(add func(api.Route, api.Handler)) {
 	route := func(method, pattern string, h api.Handler, doc api.Doc) {
-		r := api.Route{Method: method, Pattern: "/dcos/v1/" + pattern, Access: api.Permitted, Need: need("/apps", auth.ActionRead), Doc: doc}
+		r := api.Route{Method: method, Pattern: "/dcos/v1/" + pattern, Access: api.Permitted, Need: need("/apps", auth.ActionRead), Below: true, Doc: doc}
 		if r.Stream = doc.Answers[0].Many; method != http.MethodGet {
 			r.Need.Action, r.AnsweredBy, r.DryRun = auth.ActionWrite, api.LeaderOnly, true
 		}

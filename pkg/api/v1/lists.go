@@ -153,8 +153,11 @@ func (s *server) killTask(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	v := s.State.Feed.View()
+	v := s.State.Local(r)
 	k, err := findTask(v, r)
+	if err == nil {
+		err = api.MayReach(r, k.App)
+	}
 	switch {
 	case err != nil:
 		return err
@@ -172,7 +175,7 @@ func (s *server) killTask(w http.ResponseWriter, r *http.Request) error {
 	if each := res.Items[0].Errs; len(each) > 0 && each[0] != nil {
 		return each[0]
 	}
-	v = s.State.Feed.View()
+	v = s.State.Local(r)
 	if now, ok := v.Task(k.ID); ok {
 		k = now
 	}

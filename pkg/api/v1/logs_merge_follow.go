@@ -131,7 +131,7 @@ func (f *merger) run(ctx context.Context, sources []source) {
 			if !f.flush(&waiting) {
 				return
 			}
-			now, err := f.m.remaining(f.s.State.Feed.View())
+			now, err := f.m.remaining(api.Cut(ctx, f.s.State.Feed.View()))
 			if errors.Is(err, dcos.ErrNotFound) {
 				f.finish(ctx)
 				return

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/api"
+	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/catalog"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -67,6 +68,11 @@ func (s *server) restore(w http.ResponseWriter, r *http.Request) error {
 		p := restorePlan{RestoreRequest: in, id: id}
 		if err := p.find(v, s.State.Time()); err != nil {
 			return err
+		}
+		if of := p.series.Of; of != "" { // its data is worth as much as a shell in its tasks
+			if err := auth.Allow(api.PrincipalOf(r.Context()), need(auth.AppsPath, auth.ActionExec).On(of)); err != nil {
+				return fmt.Errorf("restore the data of %s: %w", of, err)
+			}
 		}
 		if err := cmp.Or(s.State.MayReachBackups(r, p.source.Place), backups.CheckPlace(v, p.source.Place, id)); err != nil {
 			return err
@@ -132,7 +138,7 @@ func (p *restorePlan) find(v state.View, now dcos.Time) (err error) {
 }
 
 func (s *server) restoreService(r *http.Request, v state.View, p *restorePlan) ([]state.Command, []string, error) {
-	if err := mayChangeServices(r); err != nil || s.Packages == nil {
+	if err := mayChangePackage(r, p.id); err != nil || s.Packages == nil {
 		return nil, nil, cmp.Or(err, fmt.Errorf("%w: this master has no packages", dcos.ErrUnavailable))
 	}
 	old := cmp.Or(p.series.Package, &dcos.Package{Name: p.Package})

@@ -22,7 +22,7 @@ type Sizes interface {
 
 func (s *server) addRightsizing(add func(api.Route, api.Handler)) {
 	add(api.Route{
-		Method: http.MethodGet, Pattern: "/dcos/v1/rightsize", Access: api.Permitted, Need: need("/apps", auth.ActionRead), AnsweredBy: api.LeaderOnly,
+		Method: http.MethodGet, Pattern: "/dcos/v1/rightsize", Access: api.Permitted, Need: need("/apps", auth.ActionRead), Below: true, AnsweredBy: api.LeaderOnly,
 		Doc: shows[client.Rightsizing]("Show what apps should reserve, by their use",
 			textParam("id", "Only this app, or those of this group or service."), textParam("role", "Only the apps of this role and of the roles below it.")),
 	}, s.rightsizing)
@@ -30,7 +30,7 @@ func (s *server) addRightsizing(add func(api.Route, api.Handler)) {
 		doc := shows[client.Rightsizing](summary)
 		doc.Body = (*client.SizeMode)(nil)
 		add(api.Route{
-			Method: http.MethodPut, Pattern: "/dcos/v1/rightsize/" + pattern, Access: api.Permitted, Need: need(path, auth.ActionWrite),
+			Method: http.MethodPut, Pattern: "/dcos/v1/rightsize/" + pattern, Access: api.Permitted, Need: need(path, auth.ActionWrite), Below: auth.HasGroups(path),
 			AnsweredBy: api.LeaderOnly, DryRun: true, Doc: doc,
 		}, h)
 	}
@@ -88,7 +88,7 @@ func (c sizeScope) settings(v state.View, rows []*state.AppRow) []client.SizeSet
 		}
 	}
 	for r := range v.Roles() {
-		if r.Rightsize != dcos.RightsizeUnset && (roles[r.ID] || c.id == state.RootGroup && (c.role == "" || c.role.Covers(r.ID))) {
+		if r.Rightsize != dcos.RightsizeUnset && (roles[r.ID] || c.id == state.RootGroup && v.Sees(c.id) && (c.role == "" || c.role.Covers(r.ID))) {
 			out = append(out, client.SizeSetting{Role: string(r.ID), Mode: string(r.Rightsize)})
 		}
 	}

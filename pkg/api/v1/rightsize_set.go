@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/dcos-go/dcos/pkg/api"
-	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/size"
@@ -16,7 +15,7 @@ import (
 
 func (s *server) setAppsSizeMode(w http.ResponseWriter, r *http.Request) error {
 	scope, err := sizeScopeOf("/"+r.PathValue("id"), "")
-	if err != nil {
+	if err := cmp.Or(err, api.MayReach(r, scope.id)); err != nil {
 		return err
 	}
 	return s.setSizeMode(w, r, scope)
@@ -83,7 +82,7 @@ func (s *server) setSizeMode(w http.ResponseWriter, r *http.Request, scope sizeS
 		return err
 	}
 	notes := change.notes
-	if !mayReadApps(r) {
+	if !readableApps(r).Has(scope.id) {
 		notes = notes[:1]
 	}
 	if dry {
@@ -93,7 +92,7 @@ func (s *server) setSizeMode(w http.ResponseWriter, r *http.Request, scope sizeS
 		return err
 	}
 	out := client.Rightsizing{Apps: []client.SizeAdvice{}, Settings: []client.SizeSetting{}}
-	if mayReadApps(r) {
+	if readableApps(r).Has(scope.id) {
 		out = s.adviceFor(change.after, scope)
 	}
 	out.Notes = notes
@@ -145,10 +144,6 @@ func turnOffBelow(v state.View, off state.SetGroupRightsize) (cmds []state.Comma
 		remove(row.App.ID, row.App.Rightsize, state.SetAppRightsize{App: row.App.ID})
 	}
 	return cmds, removed
-}
-
-func mayReadApps(r *http.Request) bool {
-	return auth.Allow(api.PrincipalOf(r.Context()), need("/apps", auth.ActionRead)) == nil
 }
 
 // sizeNotes describes the change of a setting.

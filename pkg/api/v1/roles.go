@@ -19,7 +19,10 @@ import (
 )
 
 func (s *server) roles(w http.ResponseWriter, r *http.Request) error {
-	all := func(v state.View) iter.Seq[share.Standing] { return slices.Values(share.Standings(v)) }
+	own := auth.ScopeOf(api.PrincipalOf(r.Context()), need(auth.RolesPath, auth.ActionRead))
+	all := func(v state.View) iter.Seq[share.Standing] {
+		return slices.Values(slices.DeleteFunc(share.Standings(v), func(s share.Standing) bool { return !own.Has("/" + dcos.AppID(s.ID)) }))
+	}
 	// Names of apps and frameworks are for those who may list them.
 	named := auth.Allow(api.PrincipalOf(r.Context()), need("/apps", auth.ActionRead)) == nil
 	row := func(_ state.View, s share.Standing) client.Role { return roleRow(&s, named) }

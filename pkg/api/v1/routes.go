@@ -24,7 +24,7 @@ import (
 func (s *server) addRoutesAndEdges(add func(api.Route, api.Handler)) {
 	read := func(pattern, path string, h api.Handler, doc api.Doc) {
 		add(api.Route{
-			Method: http.MethodGet, Pattern: pattern, Access: api.Permitted, Need: need(path, auth.ActionRead), AnsweredBy: api.LeaderUnlessStale, Doc: doc,
+			Method: http.MethodGet, Pattern: pattern, Access: api.Permitted, Need: need(path, auth.ActionRead), Below: auth.HasGroups(path), AnsweredBy: api.LeaderUnlessStale, Doc: doc,
 		}, h)
 	}
 	write := func(method string, h api.Handler, doc api.Doc) {
@@ -97,7 +97,7 @@ func (s *server) routeRow(f *edgeFacts, c *state.Claim) client.RouteStatus {
 	out.Labels = fromLabels(row.App, r)
 	var verdict issuer.Verdict
 	if r.Host != "" {
-		verdict = issuer.For(f.View, r.Host, f.now)
+		verdict = issuer.For(f.Whole(), r.Host, f.now)
 	}
 	if cert := verdict.Shown; cert != nil {
 		out.Certificate, out.CertificateSource, out.CertificateUntil = cert.Name, cert.Source.String(), cert.NotAfter.String()
@@ -131,7 +131,7 @@ func (f *edgeFacts) problem(c *state.Claim) (why, command string) {
 		return why, command
 	}
 	if first := f.Claimants(r.Group, r.Address())[0]; first.App != c.App {
-		return fmt.Sprintf("the older app %s has the same route and gets its requests; remove the route from one of them", first.App), ""
+		return fmt.Sprintf("the older app %s has the same route and gets its requests; remove the route from one of them", f.Name(first.App)), ""
 	}
 	g, _ := f.EdgeGroup(r.Group)
 	ports := []uint16{r.Listen}

@@ -231,7 +231,7 @@ func (s *server) stopRun(w http.ResponseWriter, r *http.Request) error {
 	if changed, err := s.State.Change(w, r, state.StopRun{ID: run.ID}, "stop run "+string(run.ID)); !changed {
 		return err
 	}
-	return s.writeRun(w, http.StatusOK, s.State.Feed.View(), run.ID)
+	return s.writeRun(w, http.StatusOK, s.State.Local(r), run.ID)
 }
 
 func (s *server) renewRun(w http.ResponseWriter, r *http.Request) error {

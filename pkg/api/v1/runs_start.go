@@ -24,6 +24,9 @@ func (s *server) startRun(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	if own := auth.ScopeOf(api.PrincipalOf(r.Context()), need(auth.AppsPath, auth.ActionWrite)); in.Job+in.Like+in.Group == "" && len(own) == 1 {
+		in.Group = string(own[0]) // the only place where the user may run it
+	}
 	cmd := state.StartRun{ID: s.State.NewRunID(), LeaseSeconds: in.LeaseSeconds}
 	if in.Array != "" {
 		if cmd.Array, err = dcos.ParseArray(in.Array); err != nil {
@@ -58,7 +61,7 @@ func (s *server) startRun(w http.ResponseWriter, r *http.Request) error {
 	if _, err := s.State.Propose(r, cmd); err != nil {
 		return err
 	}
-	return s.writeRun(w, http.StatusCreated, s.State.Feed.View(), cmd.ID)
+	return s.writeRun(w, http.StatusCreated, s.State.Local(r), cmd.ID)
 }
 
 // mayAttach refuses a run whose client could not attach to it, before it has done anything.
@@ -70,7 +73,7 @@ func mayAttach(r *http.Request, work *dcos.Work) error {
 	case work.Session == dcos.SessionInput || work.Task.TTY:
 		wanted = need("/apps", auth.ActionExec)
 	}
-	if err := auth.Allow(api.PrincipalOf(r.Context()), wanted); err != nil {
+	if err := auth.Allow(api.PrincipalOf(r.Context()), wanted.On(work.Task.ID)); err != nil {
 		return fmt.Errorf("attach to the run: %w", err)
 	}
 	return nil

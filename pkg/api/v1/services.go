@@ -161,10 +161,10 @@ func whyService(v state.View, id dcos.AppID, now dcos.Time) (client.Why, error) 
 }
 
 func (s *server) whyNoGrowth(r *http.Request, v state.View, id dcos.AppID) []string {
-	if s.WhyNoGrowth == nil || api.AsksForPast(r) {
+	if s.WhyNoGrowth == nil || !v.Sees(id) || api.AsksForPast(r) {
 		return nil
 	}
-	return s.WhyNoGrowth(v, id)
+	return s.WhyNoGrowth(v.Whole(), id)
 }
 
 func summaryOf(st *service.Status) string {

@@ -93,12 +93,13 @@ func (s *server) stream(w http.ResponseWriter, r *http.Request) error {
 type stream struct {
 	s      *server
 	out    *api.Events
-	topics map[string]bool      // those asked for; false if denied
-	app    dcos.AppID           // only tasks of this app; "" means all
-	sees   func(of string) bool // what the user may read; see seenBy
-	view   state.View           // from which rows are made
-	index  dcos.Index           // all changes up to here have been sent or are in dirty
-	dirty  map[rowKey]bool      // rows to send
+	topics map[string]bool       // those asked for; false if denied
+	scopes map[string]dcos.Scope // of the topics that the user may read in part
+	app    dcos.AppID            // only tasks of this app; "" means all
+	sees   func(of string) bool  // what the user may read; see seenBy
+	view   state.View            // from which rows are made
+	index  dcos.Index            // all changes up to here have been sent or are in dirty
+	dirty  map[rowKey]bool       // rows to send
 
 	// As of the last look:
 	leader  dcos.MasterID
@@ -141,7 +142,7 @@ func (s *server) newStream(r *http.Request) (*stream, string, error) {
 			if _, again := st.topics[name]; again {
 				continue
 			}
-			err := auth.Allow(api.PrincipalOf(r.Context()), topics[i].need)
+			err := st.admit(api.PrincipalOf(r.Context()), topics[i])
 			if st.topics[name] = err == nil; err != nil {
 				refusal = err
 				st.denied = append(st.denied, client.Event{Topic: name, Op: "denied", Text: strings.TrimPrefix(err.Error(), dcos.ErrDenied.Error()+": ")})

@@ -29,7 +29,7 @@ const clusterKey = "cluster"
 
 // touch marks a row as changed if the client wants its topic.
 func (st *stream) touch(topic, key string) {
-	if !st.topics[topic] || topic == "tasks" && key == "" {
+	if !st.topics[topic] || topic == "tasks" && key == "" || st.hides(topic, key) {
 		return
 	}
 	if topic == "cluster" {
@@ -64,14 +64,18 @@ func (st *stream) note(c *state.Commit) {
 			}
 			st.touch("cluster", "")
 		case state.TableDeployments:
-			st.touch("deployments", ch.Key)
+			if st.viewOf("deployments").SeesChange(&ch) {
+				st.touch("deployments", ch.Key)
+			}
 			for _, row := range []any{ch.Old, ch.New} {
 				if d, ok := row.(*dcos.Deployment); ok && d != nil {
 					st.touch("services", string(d.App))
 				}
 			}
 		case state.TableGroupDeployments:
-			st.touch("deployments", ch.Key)
+			if st.viewOf("deployments").SeesChange(&ch) {
+				st.touch("deployments", ch.Key)
+			}
 			st.touch("cluster", "")
 		case state.TableJobs, state.TableJobStatuses, state.TableRuns:
 			st.noteJob(ch)
@@ -148,7 +152,7 @@ func (st *stream) flush() error {
 
 // row returns the present row, or nil if it is gone.
 func (st *stream) row(k rowKey) any {
-	v := st.view
+	v := st.viewOf(k.topic)
 	switch k.topic {
 	case "cluster":
 		return st.cluster()
@@ -188,13 +192,12 @@ func (st *stream) row(k rowKey) any {
 
 // snapshot sends all rows of all topics.
 func (st *stream) snapshot() error {
-	v := st.view
 	for _, t := range topics {
 		if !st.topics[t.name] {
 			continue
 		}
 		var err error
-		switch t.name {
+		switch v := st.viewOf(t.name); t.name {
 		case "cluster":
 			err = sendAll(st, t.name, slices.Values([]client.ClusterStatus{st.cluster()}))
 			st.clusterAt = time.Now()
@@ -221,7 +224,7 @@ func (st *stream) snapshot() error {
 		}
 	}
 	// The client can resume from this id, because it has everything now.
-	return st.out.Send(st.id(), "", client.Event{Seq: uint64(st.index), Time: v.Time().String(), Op: "ping"})
+	return st.out.Send(st.id(), "", client.Event{Seq: uint64(st.index), Time: st.view.Time().String(), Op: "ping"})
 }
 
 // id returns the event id from which the client can resume.
@@ -229,7 +232,7 @@ func (st *stream) id() string { return strconv.FormatUint(uint64(st.index), 10) 
 
 // idSuffix returns the part of event ids that names the denied topics.
 func (st *stream) idSuffix() string {
-	out := ""
+	out := st.scopeMark()
 	for _, e := range st.denied {
 		out += "-" + e.Topic
 	}
@@ -257,7 +260,10 @@ func (st *stream) sendDenied() error {
 }
 
 func (st *stream) taskRows() iter.Seq[client.Task] {
-	v := st.view
+	v := st.viewOf("tasks")
+	if st.app != "" && !v.Sees(st.app) {
+		return slices.Values([]client.Task{})
+	}
 	if st.app == "" {
 		return oneByOne(v, v.Tasks(), taskRow)
 	}

@@ -58,11 +58,10 @@ func kindOf(r *http.Request, kinds ...string) (string, error) {
 		if k != of {
 			continue
 		}
-		path := "/nodes"
 		if of == "app" {
-			path = "/apps"
+			return of, auth.AllowBelow(api.PrincipalOf(r.Context()), need(auth.AppsPath, auth.ActionRead))
 		}
-		return of, auth.Allow(api.PrincipalOf(r.Context()), need(path, auth.ActionRead))
+		return of, auth.Allow(api.PrincipalOf(r.Context()), need("/nodes", auth.ActionRead))
 	}
 	return "", fmt.Errorf("%w: of=%.40s: expected one of %q", dcos.ErrInvalid, of, kinds)
 }
@@ -81,7 +80,7 @@ func (s *server) useHistory(w http.ResponseWriter, r *http.Request) error {
 	case api.AsksForPast(r):
 		return fmt.Errorf("%w: t: the history of use always ends now; choose a longer span", dcos.ErrInvalid)
 	}
-	what, err := s.find(s.State.Feed.View(), of, q.Get("id"))
+	what, err := s.find(s.State.Feed.View().Within(readableApps(r)), of, q.Get("id"))
 	if err != nil {
 		return err
 	}
@@ -225,7 +224,7 @@ func (s *server) useNow(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	v := s.State.Feed.View()
+	v := s.State.Feed.View().Within(readableApps(r))
 	out := client.UseNow{Of: of, Items: []client.UseRow{}}
 	add := func(k usage.Key, name string, tasks int, total resource.Set) {
 		p, _ := s.UseHistory.Newest(k)
@@ -255,4 +254,9 @@ func (s *server) useNow(w http.ResponseWriter, r *http.Request) error {
 	}
 	api.WriteJSON(w, http.StatusOK, out)
 	return nil
+}
+
+// readableApps returns what the request's principal may read of the tree of groups.
+func readableApps(r *http.Request) dcos.Scope {
+	return auth.ScopeOf(api.PrincipalOf(r.Context()), need(auth.AppsPath, auth.ActionRead))
 }

@@ -135,11 +135,11 @@ func Routes(c Config) api.Dialect {
 		d.Routes = append(d.Routes, r)
 	}
 	read := func(pattern, path string, h api.Handler, doc api.Doc) {
-		add(api.Route{Method: http.MethodGet, Pattern: "/dcos/v1/" + pattern, Access: api.Permitted, Need: need(path, auth.ActionRead), Doc: doc}, h)
+		add(api.Route{Method: http.MethodGet, Pattern: "/dcos/v1/" + pattern, Access: api.Permitted, Need: need(path, auth.ActionRead), Below: auth.HasGroups(path), Doc: doc}, h)
 	}
 	write := func(method, pattern, path string, h api.Handler, doc api.Doc) {
 		add(api.Route{
-			Method: method, Pattern: "/dcos/v1/" + pattern, Access: api.Permitted, Need: need(path, auth.ActionWrite), AnsweredBy: api.LeaderOnly,
+			Method: method, Pattern: "/dcos/v1/" + pattern, Access: api.Permitted, Need: need(path, auth.ActionWrite), Below: auth.HasGroups(path), AnsweredBy: api.LeaderOnly,
 			DryRun: true, Doc: doc,
 		}, h)
 	}
@@ -160,7 +160,7 @@ func Routes(c Config) api.Dialect {
 	read("services", "/apps", s.services, lists[client.Service]("List the apps, pods and services"))
 	read("services/{id...}", "/apps", s.service, views[client.Service]("Show an app, pod or service"))
 	add(api.Route{
-		Method: http.MethodGet, Pattern: "/dcos/v1/client-files/{file}/{id...}", Access: api.Permitted, Need: need("/apps", auth.ActionRead), AnsweredBy: api.LeaderOnly,
+		Method: http.MethodGet, Pattern: "/dcos/v1/client-files/{file}/{id...}", Access: api.Permitted, Need: need("/apps", auth.ActionRead), Below: true, AnsweredBy: api.LeaderOnly,
 		Doc: shows[client.ServiceEndpoint]("Show a service's file for clients with its passwords, which need grants on /secret-values"),
 	}, s.clientFile)
 	read("deployments", "/apps", s.deployments, lists[client.DeploymentInfo]("List the deployments in progress"))
@@ -184,7 +184,10 @@ func Routes(c Config) api.Dialect {
 	write(http.MethodDelete, "tokens/{id}", "/tokens", s.removeToken, does("Revoke a join token", nil))
 	s.certificateRoutes(add)
 	s.secretRoutes(add)
-	read("roles", "/roles", s.roles, lists[client.Role]("List the roles"))
+	add(api.Route{
+		Method: http.MethodGet, Pattern: "/dcos/v1/roles", Access: api.Permitted, Need: need(auth.RolesPath, auth.ActionRead), Below: true,
+		Doc: lists[client.Role]("List the roles"),
+	}, s.roles)
 	write(http.MethodPut, "roles/{role...}", "/roles", s.putRole, does("Create or change a role", (*client.RoleSettings)(nil)))
 	write(http.MethodDelete, "roles/{role...}", "/roles", s.removeRole, does("Remove a role", nil))
 	read("volumes", "/apps", s.volumes, lists[client.Volume]("List the persistent volumes"))
@@ -218,7 +221,7 @@ func Routes(c Config) api.Dialect {
 	// The stream checks a permission for each topic.
 	add(api.Route{Method: http.MethodGet, Pattern: "/dcos/v1/stream", Access: api.LoggedIn, Stream: true, Doc: streamDoc()}, s.stream)
 	add(api.Route{
-		Method: http.MethodGet, Pattern: "/system/v1/logs/v2/task/{rest...}", Access: api.Permitted, Need: need("/logs", auth.ActionRead),
+		Method: http.MethodGet, Pattern: "/system/v1/logs/v2/task/{rest...}", Access: api.Permitted, Need: need("/logs", auth.ActionRead), Below: true,
 	}, s.findLog)
 	for _, unit := range []string{"", "/{unit}"} {
 		add(api.Route{
@@ -232,7 +235,7 @@ func Routes(c Config) api.Dialect {
 		}
 	}
 	if s.Agents != nil {
-		add(api.Route{Method: http.MethodGet, Pattern: "/dcos/v1/logs", Access: api.Permitted, Need: need("/logs", auth.ActionRead), Stream: true, Doc: logsDoc()}, s.logs)
+		add(api.Route{Method: http.MethodGet, Pattern: "/dcos/v1/logs", Access: api.Permitted, Need: need("/logs", auth.ActionRead), Below: true, Stream: true, Doc: logsDoc()}, s.logs)
 	}
 	d.Routes = append(d.Routes, s.loginRoutes()...)
 	return d

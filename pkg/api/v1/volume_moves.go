@@ -2,6 +2,7 @@ package v1
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"iter"
 	"net/http"
@@ -79,14 +80,17 @@ func (s *server) moveVolume(w http.ResponseWriter, r *http.Request) error {
 	if err := cmp.Or(err, api.ReadJSON(r, &in)); err != nil {
 		return err
 	}
-	id, v := dcos.VolumeID(r.PathValue("id")), s.State.Feed.View()
+	id, v := dcos.VolumeID(r.PathValue("id")), s.State.Local(r)
 	to, err := moveTarget(v, in.To)
 	if err != nil {
 		return err
 	}
 	would := []string{"change nothing: that move has been started already"}
 	if m := lastMoveOf(v, id); m == nil || m.Ended() && m.Phase != state.VolumesMoved || to != nil && to.ID != m.To {
-		c, err := relocate.Plan(v, id, to)
+		if _, err := v.Movable(id); errors.Is(err, dcos.ErrNotFound) {
+			return err
+		}
+		c, err := relocate.Plan(v.Whole(), id, to)
 		if err != nil {
 			return err
 		}
@@ -94,7 +98,7 @@ func (s *server) moveVolume(w http.ResponseWriter, r *http.Request) error {
 			would, err = wouldMoveVolumes(v, c), s.State.Try(r, c)
 		} else {
 			_, err = s.State.Propose(r, c)
-			v = s.State.Feed.View()
+			v = s.State.Local(r)
 		}
 		if err != nil {
 			return err
@@ -125,7 +129,7 @@ func wouldMoveVolumes(v state.View, c state.MoveVolumes) (would []string) {
 }
 
 func (s *server) cancelVolumeMove(w http.ResponseWriter, r *http.Request) error {
-	id, v := dcos.VolumeID(r.PathValue("id")), s.State.Feed.View()
+	id, v := dcos.VolumeID(r.PathValue("id")), s.State.Local(r)
 	m := lastMoveOf(v, id)
 	if m == nil {
 		return fmt.Errorf("%w: a move of volume %.300q; `dcos volume moves` shows the moves", dcos.ErrNotFound, id)

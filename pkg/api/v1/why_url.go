@@ -54,6 +54,9 @@ func (s *server) whyURL(w http.ResponseWriter, r *http.Request) error {
 	}
 	f := s.edgeFacts(v, api.AsksForPast(r))
 	group, c := f.route(q)
+	if c != nil && !v.Sees(c.App) {
+		return fmt.Errorf("%w: that address leads to an app that you have no grant for; ask an administrator", dcos.ErrDenied)
+	}
 	out := client.WhyURL{URL: r.URL.Query().Get("url"), Addresses: f.addresses(group), Hops: []client.Hop{f.edgeHop(q, group, c)}}
 	if c != nil && c.Route.Host != "" && (q.scheme == "https" || c.Route.Redirect != 0) {
 		out.Hops = append(out.Hops, f.certificateHop(q.host))
@@ -147,7 +150,7 @@ func (f *edgeFacts) edgeHop(q asked, group string, c *state.Claim) client.Hop {
 }
 
 func (f *edgeFacts) certificateHop(host string) client.Hop {
-	verdict := issuer.For(f.View, host, f.now)
+	verdict := issuer.For(f.Whole(), host, f.now)
 	hop := client.Hop{Name: "certificate", Result: hopBad, Text: cmp.Or(verdict.Cause, "there is none for "+host), Try: verdict.Next}
 	if cert := verdict.Shown; cert != nil {
 		hop.Result, hop.Text = hopOK, strings.TrimSuffix(fmt.Sprintf("%s is valid until %s; %s", cert.Name, cert.NotAfter, verdict.Cause), "; ")
@@ -179,7 +182,7 @@ func (f *edgeFacts) routeHop(q asked, group string, c *state.Claim) client.Hop {
 	}
 	if all := f.Claimants(group, r.Address()); len(all) > 1 {
 		hop.Result, hop.Try = hopWarn, "remove the route from one of them"
-		hop.Text += fmt.Sprintf("; the newer app %s has the same route and gets nothing", all[1].App)
+		hop.Text += fmt.Sprintf("; the newer app %s has the same route and gets nothing", f.Name(all[1].App))
 	}
 	return hop
 }
@@ -188,7 +191,7 @@ func (f *edgeFacts) noRouteHop(q asked, group string) client.Hop {
 	hop := client.Hop{Name: "route", Result: hopBad, Text: "no app has a route for " + q.host, Try: fmt.Sprintf(`add "routes": [{"host": %q}] to the app`, q.host)}
 	if q.scheme == "tcp" {
 		hop.Text, hop.Try = fmt.Sprintf("no app has a route on port %d", q.port), fmt.Sprintf(`add "routes": [{"listen": %d}] to the app`, q.port)
-	} else if near := f.ClaimsOfHost(group, q.host); len(near) > 0 {
+	} else if near := f.ClaimsOfHost(group, q.host); len(near) > 0 && f.Sees(near[0].App) {
 		hop.Text, hop.Try = fmt.Sprintf("no route of %s covers the path %.200q; there is %s", q.host, q.path, near[0].Route.Address()), "dcos route list"
 	}
 	for row := range f.Apps() {

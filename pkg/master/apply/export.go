@@ -15,7 +15,7 @@ import (
 
 // Sight is what a user may see besides apps and jobs.
 type Sight struct {
-	Packages bool
+	Packages dcos.Scope
 	Secret   func(dcos.SecretID) bool
 }
 
@@ -97,7 +97,7 @@ func withoutGivenPorts(a *dcos.App) *dcos.App {
 
 func (e *exporter) addPackage(def state.Definition) {
 	id := def.Target().ID
-	if !e.sight.Packages {
+	if !e.sight.Packages.Has(id) {
 		e.Notes = append(e.Notes, fmt.Sprintf("%s is left out: it is a package, and you have no grant to read /packages", id))
 		return
 	}

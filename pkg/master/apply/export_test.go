@@ -18,7 +18,7 @@ import (
 // exported returns the YAML of everything.
 func (w *world) exported() (docs []string) {
 	w.t.Helper()
-	out, err := apply.Export(w.View(), "/", apply.Sight{Packages: true, Secret: func(dcos.SecretID) bool { return true }})
+	out, err := apply.Export(w.View(), "/", apply.Sight{Packages: dcos.NewScope("/"), Secret: func(dcos.SecretID) bool { return true }})
 	if err != nil {
 		w.t.Fatal(err)
 	}

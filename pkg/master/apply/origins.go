@@ -128,8 +128,8 @@ func (p *planner) leftOver(o *origins, m *state.Made) {
 		d.Note = "it has data; to remove it: dcos package uninstall" + uninstallArgs(t.ID, def.Package)
 	case def.App != nil && def.App.Resident():
 		d.Note = fmt.Sprintf("it has data; to remove it: dcos marathon %s remove %s", d.Kind, t.ID)
-	case p.request.Prune && def.Package != nil && p.MayChangePackages != nil:
-		p.fail(nowhere, fmt.Errorf("remove package %s: %w", t.ID, p.MayChangePackages))
+	case p.request.Prune && def.Package != nil && p.MayChangePackage(t.ID) != nil:
+		p.fail(nowhere, fmt.Errorf("remove package %s: %w", t.ID, p.MayChangePackage(t.ID)))
 	case p.request.Prune:
 		d.Action, o.record.Pruned = client.ApplyDelete, append(o.record.Pruned, *m)
 	default:

@@ -45,8 +45,8 @@ type Env struct {
 	Check func(state.View, state.Definition) ([]string, error)
 	// MaySet returns an error unless the user may set a secret.
 	MaySet func(dcos.SecretID) error
-	// MayChangePackages is nil if the user may install, change and remove packages.
-	MayChangePackages error
+	// MayChangePackage returns nil if the user may install, change and remove a package at an id.
+	MayChangePackage func(dcos.AppID) error
 }
 
 // Plan is the answer to a request, and the way to carry it out.

@@ -198,7 +198,7 @@ func (p *planner) check(t *thing) {
 	}
 	warnings, err := p.Check(p.view, t.def)
 	if t.def.Package != nil && err == nil {
-		err = p.MayChangePackages
+		err = p.MayChangePackage(t.target.ID)
 	}
 	if a := t.def.App; a != nil && err == nil {
 		err = app.CheckVolumes(p.view, a)

@@ -42,7 +42,8 @@ func emptyWorld(t testing.TB, keys *auth.ClusterKeys) *world {
 
 func (w *world) plan(request *client.Apply) (*apply.Plan, error) {
 	return apply.Make(w.View(), request, apply.Env{
-		Now: dcos.TimeOf(w.Now().Add(w.late)), Reading: *api.Reading(w.View(), true), Keys: w.keys, Random: rand.Reader,
+		MayChangePackage: func(dcos.AppID) error { return nil },
+		Now:              dcos.TimeOf(w.Now().Add(w.late)), Reading: *api.Reading(w.View(), true), Keys: w.keys, Random: rand.Reader,
 		MaySet: func(dcos.SecretID) error { return nil },
 		Check:  func(state.View, state.Definition) ([]string, error) { return nil, nil },
 		Package: func(state.View, apply.Package) (state.Definition, []string, error) {

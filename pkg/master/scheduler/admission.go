@@ -178,6 +178,7 @@ type Misfit struct {
 // would be queued. It returns a misfit if such a service could not run even on idle
 // machines, and an error if the queue is full.
 func CheckQueue(v state.View, now dcos.Time, id dcos.AppID, install state.Command) (finite bool, misfit *Misfit, err error) {
+	v = v.Whole()
 	after, _, _ := v.Try(max(now, v.Time()), install)
 	s, ok := after.Service(id)
 	if !ok {

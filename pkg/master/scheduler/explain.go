@@ -99,6 +99,7 @@ type Explainer struct {
 
 // NewExplainer returns an explainer for a view.
 func NewExplainer(v state.View, now dcos.Time) *Explainer {
+	v = v.Whole()
 	return &Explainer{view: v, now: now, shares: share.New(v)}
 }
 
@@ -110,7 +111,7 @@ func (x *Explainer) Count(id dcos.AppID) (Why, error) { return x.explain(id, fal
 
 func (x *Explainer) explain(id dcos.AppID, help bool) (Why, error) {
 	row, ok := x.view.App(id)
-	if !ok {
+	if !ok || !x.view.Sees(id) {
 		return Why{}, fmt.Errorf("%w: app %s", dcos.ErrNotFound, id)
 	}
 	e := explainer{Explainer: x, row: row, help: help, loops: loopsOf(x.view, row)}

@@ -84,7 +84,7 @@ func PoolsForQueued(v state.View, id dcos.AppID, now dcos.Time) (sentences []str
 		return nil
 	}
 	x := NewExplainer(v, now)
-	for _, w := range queuedWork(v, x.shares) {
+	for _, w := range queuedWork(x.view, x.shares) {
 		if w.App != id {
 			continue
 		}

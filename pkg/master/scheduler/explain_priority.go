@@ -77,7 +77,7 @@ func victimWords(v state.View, tasks []*dcos.Task) string {
 	var parts []string
 	rest := len(tasks)
 	for _, k := range first[:min(len(first), maxVictimsNamed)] {
-		parts = append(parts, fmt.Sprintf("%s of %s (priority %s)", plural(counts[k.App], "task", "tasks"), k.App, v.PriorityOf(k)))
+		parts = append(parts, fmt.Sprintf("%s of %s (priority %s)", plural(counts[k.App], "task", "tasks"), v.Name(k.App), v.PriorityOf(k)))
 		rest -= counts[k.App]
 	}
 	if rest > 0 {

@@ -33,7 +33,7 @@ const (
 // returns its error. Apps is empty if an app has more instances already than can
 // be tried.
 func Try(v state.View, now dcos.Time, cmds ...state.Command) (Forecast, error) {
-	now = max(now, v.Time())
+	v, now = v.Whole(), max(now, v.Time())
 	ids := appsOf(v, cmds)
 	tried, untried := trim(cmds)
 	after, res, _ := v.Try(now, tried...)

@@ -60,7 +60,7 @@ const firstPort, lastPort = 1025, 32000
 // that no other service has. A port that was wanted before keeps its number.
 func choosePorts(v state.View, id dcos.AppID, wanted, before, had map[string]uint16) (map[string]uint16, error) {
 	used := map[uint16]dcos.AppID{}
-	for s := range v.Services() {
+	for s := range v.Whole().Services() {
 		if s.ID != id {
 			for _, p := range s.Ports {
 				used[p] = s.ID

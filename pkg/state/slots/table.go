@@ -174,3 +174,8 @@ func (t *Table[T]) Check() error {
 	})
 	return err
 }
+
+// Ascend yields the rows from a key on, in order.
+func (t *Table[T]) Ascend(from string, yield func(string, *T) bool) {
+	t.slots.Ascend(from, func(key string, s Slot) bool { return yield(key, t.At(s)) })
+}
