@@ -17,11 +17,13 @@ type Query struct {
 	Object string // for Events: only changes of this app, service or node
 	// History adds to Tasks the ended tasks that only the histories of frameworks remember.
 	History bool
+	// Show chooses among Events; "" means ShowChanges. Since is their earliest time, such as "-8h".
+	Show, Since string
 }
 
 func (q Query) values() url.Values {
 	out := url.Values{}
-	for name, value := range map[string]string{"filter": q.Filter, "sort": q.Sort, "cursor": q.Cursor, "object": q.Object} {
+	for name, value := range map[string]string{"filter": q.Filter, "sort": q.Sort, "cursor": q.Cursor, "object": q.Object, "show": q.Show, "since": q.Since} {
 		if value != "" {
 			out.Set(name, value)
 		}

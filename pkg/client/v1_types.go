@@ -289,6 +289,16 @@ type (
 		Data  json.RawMessage `json:"data,omitempty"`
 		By    string          `json:"by,omitempty"`   // principal
 		Text  string          `json:"text,omitempty"` // for users
+		// The rest is set for what has happened without a user's command.
+		Kind    string `json:"kind,omitempty"` // see docs/timeline.md
+		Failure bool   `json:"failure,omitempty"`
+		// Count is how often it has happened from Since to Time, if more than once.
+		Count uint64 `json:"count,omitempty"`
+		Since string `json:"since,omitempty"`
+		// Objects is set in place of Key if the row sums up the events of that many objects.
+		Objects int `json:"objects,omitempty"`
+		// Deaths are the first of its tasks and the last few, newest first.
+		Deaths []Death `json:"deaths,omitempty"`
 	}
 	// Problem is the body of every error under /dcos/v1 (RFC 9457).
 	Problem struct {

@@ -200,6 +200,8 @@ type Status struct {
 	// Update is set if the status is about a task that this task runs as a custom executor.
 	// The leader records such statuses with a command of their own.
 	Update *ExecutorUpdate `cbor:"231,keyasint,omitempty" since:"4"`
+	// Remains may come with the end of a task, for the timeline.
+	Remains *Remains `cbor:"240,keyasint,omitempty" json:",omitempty" since:"4"`
 }
 
 // MaxMessage bounds the message of a status, in bytes. The agent cuts longer

@@ -193,6 +193,8 @@ func (s *Status) Check() error {
 		return fmt.Errorf("%w: task %s: agents cannot report state %d", ErrInvalid, s.Task, s.State)
 	case len(s.Message) > MaxMessage || len(s.Reason) > MaxName || len(s.IP) > MaxName:
 		return fmt.Errorf("%w: task %s: message of %d bytes, expected at most %d", ErrInvalid, s.Task, len(s.Message), MaxMessage)
+	case s.Remains != nil && max(len(s.Remains.Stdout), len(s.Remains.Stderr)) > MaxLastLines:
+		return fmt.Errorf("%w: task %s: expected last lines of at most %d bytes", ErrInvalid, s.Task, MaxLastLines)
 	case len(s.Digests) > MaxContainers:
 		return fmt.Errorf("%w: task %s: %d digests, expected at most %d", ErrInvalid, s.Task, len(s.Digests), MaxContainers)
 	}

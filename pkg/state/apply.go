@@ -70,7 +70,9 @@ func (s *Store) Apply(index dcos.Index, entry []byte) (Commit, []Result, error) 
 	x.expireEnded()
 	x.expireVIPs()
 	x.expireSecrets(before)
+	x.expireHappenings(before)
 	x.settleMachines()
+	x.recordHappenings()
 	s.t, s.view = x.t, x.t.copy()
 	c := Commit{Index: index, Time: s.t.time, Changes: x.changes, View: View{s.view}}
 	if len(proposals) == 1 {

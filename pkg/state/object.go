@@ -71,6 +71,7 @@ var objects = []object{
 	signOnSessionObject,
 	tokenObject,
 	auditObject,
+	timelineObject,
 	proposerObject,
 	outcomeObject,
 	partsObject,

@@ -68,6 +68,7 @@ type tables struct {
 	overlay       overlayIndex
 	jobs          jobIndex
 	frameworks    frameworkIndex
+	timeline      timelineIndex
 
 	priorities priorityCounts
 	awaiting   cow.Set[*dcos.Task] // waiting tasks with a claim, by its node
@@ -88,6 +89,7 @@ func newTables() *tables {
 		overlay:              newOverlayIndex(),
 		jobs:                 newJobIndex(),
 		frameworks:           newFrameworkIndex(),
+		timeline:             newTimelineIndex(),
 		awaiting:             cow.NewSet(lessClaim),
 		irregular:            cow.NewSet(lessInstance),
 		endedByApp:           cow.NewSet(lessEndedByApp),
@@ -111,7 +113,7 @@ func (t *tables) copy() *tables {
 	c.progress, c.irregular, c.unsettled = t.progress.Copy(), t.irregular.Copy(), t.unsettled.Copy()
 	c.waiting, c.nodeUse, c.overcommitted = t.waiting.Copy(), t.nodeUse.Copy(), t.overcommitted.Copy()
 	c.servicePorts, c.deploymentOf, c.claims = t.servicePorts.Copy(), t.deploymentOf.Copy(), t.claims.Copy()
-	c.vips = t.vips.copy()
+	c.vips, c.timeline = t.vips.copy(), t.timeline.copy()
 	c.overlay = t.overlay.copy()
 	c.jobs, c.frameworks = t.jobs.copy(), t.frameworks.copy()
 	c.pool = t.pool.copy()

@@ -48,6 +48,7 @@ func (x *txn) applyStatus(from dcos.NodeID, s dcos.Status) error {
 		return x.pin(&k, s.Digests)
 	}
 	k.EndedAt, k.Exit = x.t.time, s.Exit
+	x.keepRemains(&s)
 	x.endTask(old, &k)
 	return nil
 }

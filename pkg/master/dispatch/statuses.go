@@ -21,6 +21,9 @@ func (c *Core) onReport(now time.Time, n *node, m wire.Report) {
 		if cluster.Level < 2 {
 			st.Digests, st.Health, st.IP, st.Containers = nil, 0, "", nil // masters of the first release cannot read these
 		}
+		if st.Remains != nil && !c.view.KeepsRemains(&st) {
+			st.Remains = nil
+		}
 		if n.queued[st.Seq] || len(n.pending) >= maxPending || !c.allows(now, n, &st) {
 			continue // the agent sends unacknowledged statuses again
 		}
@@ -101,6 +104,7 @@ func nextBatch(n *node) (part, int) {
 	for p.n < len(n.pending) && p.n < batchNode && (p.n == 0 || size < batchBytes) {
 		st := &n.pending[p.n]
 		size += statusBytes + len(st.Task) + len(st.Reason) + len(st.Message) + len(strings.Join(st.Digests, "")) + len(st.IP) + len(st.Containers)*containerBytes
+		size += st.Remains.Bytes()
 		if u := st.Update; u != nil {
 			size += len(u.Task) + len(u.Status)
 		} else {

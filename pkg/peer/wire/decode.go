@@ -500,6 +500,27 @@ func (d *decoder) status(s *dcos.Status, f field) error {
 		case 231:
 			s.Update = &dcos.ExecutorUpdate{}
 			return d.update(s.Update, f)
+		case 240:
+			s.Remains = &dcos.Remains{}
+			return d.remains(s.Remains, f)
+		}
+		return nil
+	})
+}
+
+func (d *decoder) remains(r *dcos.Remains, f field) error {
+	return d.each(f.b, func(f field) error {
+		switch f.num {
+		case 1:
+			r.MemPeak = int64(f.u)
+		case 2:
+			r.MemLimit = int64(f.u)
+		case 3:
+			return setLong(&r.Stdout, f, dcos.MaxLastLines)
+		case 4:
+			return setLong(&r.Stderr, f, dcos.MaxLastLines)
+		case 5:
+			r.Withheld = f.u != 0
 		}
 		return nil
 	})

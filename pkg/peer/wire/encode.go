@@ -413,4 +413,13 @@ func encodeStatus(e *encoder, s dcos.Status) {
 	if s.Update != nil {
 		e.msg(231, func(e *encoder) { encodeUpdate(e, s.Update) })
 	}
+	if r := s.Remains; r != nil {
+		e.msg(240, func(e *encoder) {
+			e.int(1, r.MemPeak)
+			e.int(2, r.MemLimit)
+			e.str(3, r.Stdout)
+			e.str(4, r.Stderr)
+			e.bool(5, r.Withheld)
+		})
+	}
 }
