@@ -83,7 +83,8 @@ type (
 		Said    string // as in Exited
 		IP      string // as in Started
 		Err     error
-		Crowded bool // as in Exited
+		Crowded bool      // as in Exited
+		Found   *Findings // as in Exited
 	}
 	// Exited reports that a started or adopted process has ended.
 	Exited struct {
@@ -94,6 +95,7 @@ type (
 		// Crowded means that the task is best-effort and has lost a process to the OOM
 		// killer, although it was within its own limit.
 		Crowded bool
+		Found   *Findings // nil if the runtime cannot tell
 	}
 	// Fitted answers FitProcess.
 	Fitted struct {

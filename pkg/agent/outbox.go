@@ -98,7 +98,7 @@ func (o *outbox) holdsEnd(id dcos.TaskID, epoch dcos.Epoch) bool {
 func (c *Core) report(now time.Time, t *task) {
 	s := c.number(now, dcos.Status{
 		Task: t.id(), Epoch: t.rec.Launch.Epoch, State: t.rec.State, Reason: t.rec.Reason, Message: t.rec.Message, Exit: t.rec.Exit,
-		Health: t.rec.Health, Digests: t.rec.Digests, IP: t.rec.IP, Containers: t.containerStates(),
+		Health: t.rec.Health, Digests: t.rec.Digests, IP: t.rec.IP, Containers: t.containerStates(), Remains: t.takeRemains(),
 	})
 	if t.endedBy(s) {
 		t.rec.Acked = false // an end that is reported again must be acknowledged again
@@ -148,6 +148,7 @@ func (c *Core) flushOutbox(now time.Time) {
 		if c.outbox.resendAt.IsZero() {
 			c.outbox.resendAt = now.Add(resendAfter)
 		}
+		size += it.status.Remains.Bytes()
 		if u := it.status.Update; u != nil {
 			size += len(u.Status)
 		}

@@ -249,7 +249,7 @@ func (a *Agent) adopt(ctx, jctx context.Context, e Adopt) {
 	ev := Adopted{Task: id, Alive: alive, Exit: exit, IP: a.address(id, alive || exit != nil), Err: err}
 	if exit != nil {
 		x := a.exited(id, *exit)
-		ev.Exit, ev.Detail, ev.Said, ev.Crowded = &x.Exit, x.Detail, x.Said, x.Crowded
+		ev.Exit, ev.Detail, ev.Said, ev.Crowded, ev.Found = &x.Exit, x.Detail, x.Said, x.Crowded, x.Found
 	}
 	a.put(ev)
 	if err == nil && alive {
@@ -284,9 +284,9 @@ func (a *Agent) watch(ctx context.Context, id dcos.TaskID, over func()) {
 func (a *Agent) exited(id dcos.TaskID, exit dcos.Exit) Exited {
 	if j, ok := a.p.Runtime.(CrowdingJudge); ok && j.Crowded(id) {
 		exit.OOM = false // it was not its own limit
-		return Exited{Task: id, Exit: exit, Crowded: true}
+		return Exited{Task: id, Exit: exit, Crowded: true, Found: a.examine(id)}
 	}
-	return Exited{Task: id, Exit: exit, Detail: a.detail(id, exit), Said: a.said(id, exit)}
+	return Exited{Task: id, Exit: exit, Detail: a.detail(id, exit), Said: a.said(id, exit), Found: a.examine(id)}
 }
 
 // detail explains an exit.

@@ -38,6 +38,9 @@ type task struct {
 	checkSlot int          // position in Core.checks plus 1; 0 if it is not in there
 
 	exec *executor // nil unless it is a custom executor that has not ended
+
+	remains      *dcos.Remains // see keepFindings
+	remainsFinal bool
 }
 
 func (t *task) id() dcos.TaskID { return t.rec.ID }
@@ -218,6 +221,9 @@ func (c *Core) running(now time.Time, t *task) {
 
 func (c *Core) onExited(now time.Time, ev Exited) {
 	t, p := c.find(ev.Task)
+	if t != nil {
+		t.keepFindings(p, ev.Found)
+	}
 	if t != nil && ev.Crowded {
 		c.crowdedOut(now, t)
 	}
@@ -434,6 +440,7 @@ func (c *Core) onAdopted(now time.Time, ev Adopted) {
 	}
 	t.step, t.tries = stepNone, 0
 	c.wake(t, time.Time{})
+	t.keepFindings(p, ev.Found)
 	if ev.Crowded {
 		c.crowdedOut(now, t)
 	}

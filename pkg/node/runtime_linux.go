@@ -70,6 +70,7 @@ type agentRuntime struct{ *container.Runtime }
 var _ interface {
 	agent.CrowdingJudge
 	agent.Endpoints
+	agent.Examiner
 	agent.Fencer
 	agent.FileUpdater
 	agent.MemoryExplainer

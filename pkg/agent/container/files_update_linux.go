@@ -63,6 +63,9 @@ func updateFile(memory, name string, f dcos.LaunchFile) error {
 			return err
 		}
 	}
+	if err := keepFormer(memory, at); err != nil {
+		return err
+	}
 	return os.Rename(next, at)
 }
 

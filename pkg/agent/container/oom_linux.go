@@ -5,12 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
 
-	"github.com/opencontainers/cgroups"
 	"golang.org/x/sys/unix"
 
 	"github.com/dcos-go/dcos/pkg/agent/sandbox"
@@ -23,23 +21,16 @@ import (
 // read.
 func (r *Runtime) OOMDetails(id dcos.TaskID) string {
 	name := sandbox.RelPath(id)
-	m, err := r.group(name, &cgroups.Resources{SkipDevices: true})
-	if err != nil {
-		return ""
-	}
 	var words []string
 	if k, ok := lastKill(kernelLog(), r.groupPath(name)); ok {
 		words = append(words, k.String())
 	}
-	limit, peak := filepath.Join(m.Path("memory"), "memory.limit_in_bytes"), filepath.Join(m.Path("memory"), "memory.max_usage_in_bytes")
-	if r.caps.CgroupVersion == 2 {
-		limit, peak = filepath.Join(m.Path(""), "memory.max"), filepath.Join(m.Path(""), "memory.peak")
+	peak, limit := r.Memory(id)
+	if limit > 0 {
+		words = append(words, "the limit is "+mebibytes(limit))
 	}
-	if n, ok := readNumber(limit); ok {
-		words = append(words, "the limit is "+mebibytes(n))
-	}
-	if n, ok := readNumber(peak); ok {
-		words = append(words, "the task held at most "+mebibytes(n))
+	if peak > 0 {
+		words = append(words, "the task held at most "+mebibytes(peak))
 	}
 	return strings.Join(words, ", ")
 }
