@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -49,6 +50,8 @@ type Config struct {
 	Leader Leader
 	Log    *slog.Logger
 	Limits Limits
+	// Answered, if set, is told of each request to a route, except streams.
+	Answered func(dialect string, acts bool, status int, took time.Duration)
 }
 
 // Server is the http.Handler of all routes of a table.
@@ -110,6 +113,10 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			if !rec.wrote {
 				WriteProblem(rec, r, errors.New("internal error"))
 			}
+		}
+		if row := rec.row; s.c.Answered != nil && row != nil && !row.Stream {
+			dialect, _, _ := strings.Cut(row.dialect.Name, " at ") // see Mount
+			s.c.Answered(dialect, row.Acts() && !row.reads, cmp.Or(rec.status, http.StatusOK), time.Since(start))
 		}
 		s.c.Log.Debug("request", "method", r.Method, "path", r.URL.Path, "status", rec.status, "took", time.Since(start))
 	}()
@@ -193,6 +200,7 @@ func (s *Server) noRoute(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (s *Server) serve(w http.ResponseWriter, r *http.Request, row *entry) {
+	noteRoute(w, row)
 	err := s.run(w, r, row)
 	if err == nil {
 		return
@@ -242,6 +250,7 @@ func (s *Server) run(w http.ResponseWriter, r *http.Request, row *entry) error {
 		if row, err = row.call(r, who); err != nil {
 			return err
 		}
+		noteRoute(w, row)
 		if row.Stream { // the limit of streams bounds their bodies
 			drop()
 		}
@@ -365,6 +374,13 @@ type recorder struct {
 	http.ResponseWriter
 	status int
 	wrote  bool
+	row    *entry // nil until the route is known
+}
+
+func noteRoute(w http.ResponseWriter, row *entry) {
+	if rec, ok := w.(*recorder); ok {
+		rec.row = row
+	}
 }
 
 // WriteHeader records the status.

@@ -24,6 +24,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/master/dispatch"
 	"github.com/dcos-go/dcos/pkg/master/framework"
 	"github.com/dcos-go/dcos/pkg/master/history"
+	"github.com/dcos-go/dcos/pkg/master/meter"
 	"github.com/dcos-go/dcos/pkg/master/pool"
 	"github.com/dcos-go/dcos/pkg/master/repository"
 	"github.com/dcos-go/dcos/pkg/master/scheduler"
@@ -49,6 +50,7 @@ type master struct {
 	history    *history.History // nil if no history is kept
 	trend      *useHistory
 	sizes      *sizes
+	meter      meter.Meter
 	growth     growth
 	moves      rebalancing
 	scaling    *scaling
@@ -91,7 +93,7 @@ func newMaster(ctx context.Context, p *process) (_ *master, err error) {
 	m.links = &consensus.Links{Dial: m.dialRaft, Log: p.log}
 	m.openHistory()
 	m.raft, err = consensus.New(consensus.Options{
-		Applied:  m.applied(),
+		Applied: m.applied(), Committed: m.meter.Committed,
 		Identity: m.files.raft(), Log: m.files.log, Snapshots: m.files.snaps, Transport: m.links, Logger: p.log,
 		Reserve: uint64(p.c.DiskReserveMB) << 20, Core: consensus.Config{Prove: true},
 	})
@@ -150,6 +152,7 @@ func (m *master) parts() ([]part, error) {
 	m.trend = newUseHistory(m)
 	m.sizes = newSizes(m)
 	m.sched = scheduler.NewScheduler(m.raft, m.raft, lead, m.log)
+	m.sched.Turned = m.meter.Turned
 	m.frameworks = m.newFrameworks(lead)
 	m.sched.OnDemand(m.frameworks.Want)
 	m.dispatch = m.newDispatcher()
@@ -164,9 +167,9 @@ func (m *master) parts() ([]part, error) {
 	if err != nil {
 		return nil, err
 	}
-	public := api.New(api.Config{Table: table, Auth: users, Leader: m, Log: m.log, Limits: m.limits()})
+	public := api.New(api.Config{Table: table, Auth: users, Leader: m, Log: m.log, Limits: m.limits(), Answered: m.meter.Answered})
 	// Requests forwarded by other masters have limits of their own.
-	forwarded := api.New(api.Config{Table: table, Auth: peerAuth{users, m.isMember}, Leader: m, Log: m.log, Limits: m.limits()})
+	forwarded := api.New(api.Config{Table: table, Auth: peerAuth{users, m.isMember}, Leader: m, Log: m.log, Limits: m.limits(), Answered: m.meter.Answered})
 	joins := auth.NewJoinServer(auth.JoinConfig{
 		Roster:      m.roster,
 		ClusterKeys: m.files.secrets,
@@ -195,6 +198,7 @@ func (m *master) parts() ([]part, error) {
 		{"own start", m.proveStart},
 		{"feature level and gossip keys", m.followCluster},
 		{"change of the gossip key", func(ctx context.Context) error { return m.rotateKeys(ctx, lead) }},
+		{"meter", func(ctx context.Context) error { return m.measure(ctx, lead) }},
 		{"scheduler", m.sched.Run},
 		{"dispatch", m.dispatch.Run},
 		{"steering", func(ctx context.Context) error { return m.steer(ctx, lead) }},

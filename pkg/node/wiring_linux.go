@@ -118,7 +118,7 @@ func (m *master) dialects(st api.State) []api.Dialect {
 		metronome.Routes(metronome.Config{State: st, Leader: leader, Log: m.log}),
 		sdk.Routes(sdk.Config{State: st, ClusterKeys: m.files.secrets, Log: m.log}),
 		v1.Routes(v1.Config{
-			State: st, Leader: leader, Term: func() dcos.Term { return m.raft.Stats().Term },
+			State: st, Meter: &m.meter, Leader: leader, Term: func() dcos.Term { return m.raft.Stats().Term },
 			LowDisk: func(id dcos.MasterID) bool { return slices.Contains(m.raft.Stats().LowDisks, id) },
 			Refuses: func() error { return m.raft.Stats().Refuses },
 			Alive:   m.alive, Usage: m.usage, UseHistory: m.trend, Sizes: m.sizes, ClosedPorts: m.dispatch.ClosedPorts, Gate: m.gate, ClusterKeys: m.files.secrets, Agents: m.gateway, Own: m.ownLog(),

@@ -163,10 +163,10 @@ func whyJobOrRun(v state.View, name string, now dcos.Time) (why client.Why, fail
 func jobMetrics(x *exposition, v state.View) {
 	for j := range v.Jobs() {
 		s, who := v.JobStatus(j.ID), labels("job_id", string(j.ID)) // Prometheus sets the label job itself
-		ended := x.metric("dcos_job_runs_total", "counter", "Runs of the job that have ended, by result.")
-		ended.sample("", float64(s.Successes), labels("job_id", string(j.ID), "result", "succeeded"))
-		ended.sample("", float64(s.Failures), labels("job_id", string(j.ID), "result", "failed"))
-		x.metric("dcos_job_skipped_total", "counter", "Times of the job's schedule that started no run.").sample("", float64(s.Skipped+s.Missed), who)
+		const runs, help = "dcos_job_runs_total", "Runs of the job that have ended, by result."
+		x.count(runs, help, float64(s.Successes), labels("job_id", string(j.ID), "result", "succeeded"))
+		x.count(runs, help, float64(s.Failures), labels("job_id", string(j.ID), "result", "failed"))
+		x.count("dcos_job_skipped_total", "Times of the job's schedule that started no run.", float64(s.Skipped+s.Missed), who)
 		x.flag("dcos_job_failing", "Whether the job's last run has failed.", s.LastRun != "" && s.Success == 0, who)
 		x.add("dcos_job_last_success_timestamp_seconds", "When a run of the job last succeeded; 0 if none has.", float64(s.LastSuccessAt)/1000, who)
 	}

@@ -1,80 +1,14 @@
 package v1
 
 import (
-	"bytes"
 	"maps"
 	"net/http"
 	"slices"
-	"strconv"
-	"strings"
 
-	"github.com/dcos-go/dcos/pkg/api"
+	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/usage"
 )
-
-// exposition collects samples in Prometheus' text format, version 0.0.4. All samples of a
-// metric must be together, so each has a text of its own.
-type exposition struct {
-	metrics []*metric
-	byName  map[string]*metric
-}
-
-// metric is the text of one metric.
-type metric struct {
-	name string
-	text bytes.Buffer
-}
-
-// labelText escapes the value of a label.
-var labelText = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`)
-
-// labels returns names and values, in turns, as they follow the name of a metric.
-func labels(pairs ...string) string {
-	out := ""
-	for i := 0; i+1 < len(pairs); i += 2 {
-		out += "{,"[min(i, 1):][:1] + pairs[i] + `="` + labelText.Replace(strings.ToValidUTF8(pairs[i+1], "\uFFFD")) + `"`
-	}
-	return out + "}"
-}
-
-// metric returns a metric. kind and help are used the first time.
-func (x *exposition) metric(name, kind, help string) *metric {
-	m := x.byName[name]
-	if m == nil {
-		if x.byName == nil {
-			x.byName = map[string]*metric{}
-		}
-		m = &metric{name: name}
-		x.byName[name], x.metrics = m, append(x.metrics, m)
-		m.text.WriteString("# HELP " + name + " " + help + "\n# TYPE " + name + " " + kind + "\n")
-	}
-	return m
-}
-
-// sample adds a sample. labels is "" if there are none.
-func (m *metric) sample(suffix string, value float64, labels string) {
-	b := &m.text
-	b.WriteString(m.name)
-	b.WriteString(suffix)
-	b.WriteString(labels)
-	b.WriteByte(' ')
-	b.Write(strconv.AppendFloat(b.AvailableBuffer(), value, 'g', -1, 64))
-	b.WriteByte('\n')
-}
-
-// add adds a sample of a gauge.
-func (x *exposition) add(name, help string, value float64, labels string) {
-	x.metric(name, "gauge", help).sample("", value, labels)
-}
-
-func (x *exposition) flag(name, help string, is bool, labels string) {
-	value := 0.0
-	if is {
-		value = 1
-	}
-	x.add(name, help, value, labels)
-}
 
 // use adds the known values of a point.
 func (x *exposition) use(prefix string, p usage.Point, labels string) {
@@ -98,7 +32,8 @@ func (x *exposition) use(prefix string, p usage.Point, labels string) {
 func (s *server) metrics(w http.ResponseWriter, r *http.Request) error {
 	x := &exposition{}
 	v := s.State.Feed.View()
-	c := s.clusterStatus(v, seenBy(api.PrincipalOf(r.Context())))
+	c := s.clusterStatus(v, seenBy(auth.System()))
+	problemMetrics(x, c.Attention)
 	x.add("dcos_build_info", "The version of the leading master.", 1, labels("version", c.Version))
 	x.add("dcos_raft_term", "The term of the masters' log.", float64(c.Term), "")
 	x.add("dcos_raft_applied_index", "The index of the last change that the leading master has applied.", float64(c.Index), "")
@@ -139,7 +74,9 @@ func (s *server) metrics(w http.ResponseWriter, r *http.Request) error {
 		p, _ := s.UseHistory.Newest(usage.Key{Of: usage.App, ID: string(row.App.ID)})
 		x.use("dcos_app_", p, who)
 		s.sizeMetrics(x, v, row, who)
+		s.healthMetrics(x, v, row, who)
 	}
+	planMetrics(x, v)
 	jobMetrics(x, v)
 	s.trafficMetrics(x, v)
 	groupMetrics(x, v)
@@ -153,13 +90,13 @@ func (s *server) metrics(w http.ResponseWriter, r *http.Request) error {
 	certificateMetrics(x, v, s.State.Time())
 	backupMetrics(x, v, s.State.Time())
 	poolMetrics(x, v, s.State.Time())
-	w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
-	out, end := api.Compress(w, r)
-	defer end()
-	for _, m := range x.metrics {
-		if _, err := out.Write(m.text.Bytes()); err != nil {
-			return nil // the client is gone
+	if s.Meter != nil {
+		measured, err := s.Meter.Gather(masterID(s.Leader()))
+		if err != nil {
+			s.Log.Warn("some metrics could not be read", "err", err)
 		}
+		x.families = append(x.families, measured...)
 	}
+	x.ServeHTTP(w, r)
 	return nil
 }

@@ -29,7 +29,7 @@ func (s *server) frameworkMetrics(ctx context.Context, x *exposition, v state.Vi
 		x.add("dcos_framework_allocated_memory_bytes", "Memory that the framework's tasks and executors reserve.", useTotal(use.Holds).Mem, who)
 	}
 	count := func(name, help string, n uint64, labels string) {
-		x.metric(name, "counter", help).sample("", float64(n), labels)
+		x.count(name, help, float64(n), labels)
 	}
 	for kind, n := range all.Totals.Calls[1:] {
 		count("dcos_framework_calls_total", "Calls of schedulers, by type.", n, labels("type", schedulerpb.Call_Type(kind+1).String()))

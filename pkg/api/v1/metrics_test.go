@@ -31,7 +31,7 @@ func TestMetricsAreWellFormedWhateverNamesAreCalled(t *testing.T) {
 		State: c.State(), Leader: func() dcos.MasterID { return 1 }, Term: func() dcos.Term { return 7 }, UseHistory: k, Log: apitest.Quiet(),
 	}))
 	w := apitest.Do(h, "GET", "/metrics", "")
-	if w.Code != 200 || w.Header().Get("Content-Type") != "text/plain; version=0.0.4; charset=utf-8" {
+	if w.Code != 200 || !strings.HasPrefix(w.Header().Get("Content-Type"), "text/plain; version=0.0.4; charset=utf-8") {
 		t.Fatalf("%d %s", w.Code, w.Header())
 	}
 	last, done := "", map[string]bool{}

@@ -1,7 +1,7 @@
 package v1
 
 import (
-	"strconv"
+	dto "github.com/prometheus/client_model/go"
 
 	"github.com/dcos-go/dcos/pkg/master/usage"
 	"github.com/dcos-go/dcos/pkg/peer/table"
@@ -55,18 +55,14 @@ func (s *server) trafficMetrics(x *exposition, v state.View) {
 // requests adds the counters and the histogram of an app.
 func (x *exposition) requests(app string, c usage.Counts) {
 	who := labels("app", app)
-	x.metric("dcos_app_requests_total", "counter", "Requests and TCP connections through edges.").sample("", float64(c.Requests), who)
-	x.metric("dcos_app_request_errors_total", "counter", "Answers from 500 on, and failed connections.").sample("", float64(c.Errors), who)
-	m := x.metric("dcos_app_request_duration_seconds", "histogram", "Time until the answer to a request begins.")
+	x.count("dcos_app_requests_total", "Requests and TCP connections through edges.", float64(c.Requests), who)
+	x.count("dcos_app_request_errors_total", "Answers from 500 on, and failed connections.", float64(c.Errors), who)
 	below := uint64(0)
+	h := &dto.Histogram{SampleCount: &below, SampleSum: new(float64(c.Micros) / 1e6)}
 	for i, n := range c.Latency {
-		bound := "+Inf"
-		if i < len(table.LatencyBounds) {
-			bound = strconv.FormatFloat(table.LatencyBounds[i].Seconds(), 'g', -1, 64)
+		if below += n; i < len(table.LatencyBounds) {
+			h.Bucket = append(h.Bucket, &dto.Bucket{UpperBound: new(table.LatencyBounds[i].Seconds()), CumulativeCount: new(below)})
 		}
-		below += n
-		m.sample("_bucket", float64(below), labels("app", app, "le", bound))
 	}
-	m.sample("_sum", float64(c.Micros)/1e6, who)
-	m.sample("_count", float64(below), who)
+	x.sample("dcos_app_request_duration_seconds", "Time until the answer to a request begins.", dto.MetricType_HISTOGRAM, who).Histogram = h
 }

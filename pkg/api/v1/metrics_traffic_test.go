@@ -63,10 +63,7 @@ func TestTheHistogramOfLatencyIsCumulative(t *testing.T) {
 	c.Latency[0], c.Latency[2], c.Latency[len(c.Latency)-1] = 2, 3, 1
 	x := &exposition{}
 	x.requests("/shop", c)
-	var text strings.Builder
-	for _, m := range x.metrics {
-		text.Write(m.text.Bytes())
-	}
+	text := apitest.Do(x, "GET", "/metrics", "").Body
 	const name = "dcos_app_request_duration_seconds"
 	for _, want := range []string{
 		"# TYPE dcos_app_requests_total counter", `dcos_app_requests_total{app="/shop"} 7`, `dcos_app_request_errors_total{app="/shop"} 1`,

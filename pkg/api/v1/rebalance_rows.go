@@ -166,7 +166,7 @@ func (s *server) rebalanceMetrics(x *exposition, v state.View) {
 	p := v.Rebalance()
 	x.add("dcos_nodes_overcommitted", "Nodes on which more is reserved than they have.", float64(len(slices.Collect(v.OvercommittedNodes()))), "")
 	x.add("dcos_nodes_hot", "Nodes whose guaranteed tasks have used nearly all CPUs or memory for minutes.", float64(len(s.hotNodes())), "")
-	x.metric("dcos_rebalance_plans_total", "counter", "Plans of rebalancing that were started.").sample("", float64(p.Plan), "")
+	x.count("dcos_rebalance_plans_total", "Plans of rebalancing that were started.", float64(p.Plan), "")
 	active := uint32(len(p.Active))
 	for in, n := range [...]uint32{p.Moves - active - p.Made - p.Skipped, active, p.Made, p.Skipped} {
 		x.add("dcos_rebalance_moves", "Moves of the newest plan of rebalancing.", float64(n), labels("state", state.MoveState(in).String()))

@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/dcos-go/dcos/pkg/api/apitest"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/scheduler"
@@ -133,7 +134,7 @@ func TestRolesShowTheirSharesAndWhoWantsResources(t *testing.T) {
 	for name, want := range map[string]string{
 		"dcos_role_fair_share": `{role="eng"} 0.75`, "dcos_role_guarantee_cpus": `{role="eng"} 1`, "dcos_role_frameworks": `{role="batch/toil"} 1`,
 	} {
-		if got := x.byName[name].text.String(); !strings.Contains(got, want) {
+		if got := apitest.Do(x, "GET", "/metrics", "").Body.String(); !strings.Contains(got, name+want) {
 			t.Errorf("no %s in %s", want, got)
 		}
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/framework"
+	"github.com/dcos-go/dcos/pkg/master/meter"
 	"github.com/dcos-go/dcos/pkg/master/rebalance"
 	"github.com/dcos-go/dcos/pkg/master/size"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -48,6 +49,8 @@ type Config struct {
 	// UseHistory is the history of use, which the leader answers from. nil means that
 	// nothing is known.
 	UseHistory UseHistory
+	// Meter has the leader's counts and times. nil means that there are none.
+	Meter *meter.Meter
 	// Sizes gives advice on reservations. nil means that no app has a history.
 	Sizes Sizes
 	// Heat returns what the guaranteed tasks of nodes use, which only the leader knows. nil means

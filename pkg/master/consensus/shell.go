@@ -32,6 +32,8 @@ type Options struct {
 	// Applied, if set, is called after each entry is applied, with the time of the
 	// state machine. It must not block or change data.
 	Applied func(index dcos.Index, at dcos.Time, data []byte)
+	// Committed, if set, is told how long each proposal has taken that was applied.
+	Committed func(took time.Duration)
 	// RingChanges and RingAge limit how far back Watch can resume; 0 means 50,000
 	// changes and 10 minutes.
 	RingChanges int

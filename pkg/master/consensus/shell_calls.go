@@ -100,6 +100,7 @@ func (r *Raft) Propose(ctx context.Context, by state.Origin, cmds ...state.Comma
 	if err != nil {
 		return state.Result{}, err
 	}
+	begin := time.Now()
 	frees := r.View().FreesSpace(by, cmds...)
 	f, err := r.ask(ctx, func(t Ticket) Event { return Proposed{Ticket: t, Parts: parts, FreesSpace: frees} }, Unknown{})
 	if err != nil {
@@ -108,6 +109,9 @@ func (r *Raft) Propose(ctx context.Context, by state.Origin, cmds ...state.Comma
 	res := f.(Resolved)
 	if res.Err != nil {
 		return state.Result{}, res.Err
+	}
+	if r.o.Committed != nil {
+		r.o.Committed(time.Since(begin))
 	}
 	return res.Result.ForCommands(len(cmds))
 }

@@ -40,6 +40,9 @@ const (
 
 // Scheduler runs a Core while this master leads.
 type Scheduler struct {
+	// Turned, if it is set before Run, is told how long each turn has taken.
+	Turned func(took time.Duration)
+
 	proposer state.Proposer
 	feed     state.Feed
 	lead     Leadership
@@ -212,7 +215,11 @@ func (l *loop) see(v state.View) {
 
 // turn runs the core once and proposes its batch.
 func (l *loop) turn(ctx context.Context) (wake dcos.Time) {
+	begin := time.Now()
 	cmds, wake := l.core.Turn(l.now(), l.view, l.pending)
+	if l.s.Turned != nil {
+		l.s.Turned(time.Since(begin))
+	}
 	l.pending = l.pending[:0]
 	if len(cmds) == 0 {
 		l.answer()
