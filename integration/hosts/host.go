@@ -139,6 +139,7 @@ func (h *Host) install() error {
 	hosts := fmt.Sprintf("127.0.0.1 localhost\n::1 localhost\n%s %s\n", h.IP(), h.opt.Name)
 	for name, text := range map[string]string{
 		"machine-id": hex.EncodeToString(id[:]) + "\n", "hostname": h.opt.Name + "\n", "hosts": hosts,
+		"systemd/system/systemd-reboot.service": rebootUnit,
 	} {
 		if err := writeFile(filepath.Join(h.disk("upper"), "etc", name), text, 0o644); err != nil {
 			return err

@@ -57,6 +57,8 @@ type Config struct {
 
 	PoolPrograms string `json:"pool_programs" default:"/etc/dcos/providers" roles:"master,dev" doc:"Directory with the programs that pools may run to start and stop machines. They run with the master's rights. Empty allows none."`
 
+	SnapshotPaths []string `json:"snapshot_paths" roles:"master,dev" doc:"Absolute paths below which scheduled snapshots may be saved, such as the mount point of a shared disk. Default: none."`
+
 	HistoryMB   int64 `json:"history_mb" default:"2048" roles:"master,dev" doc:"Maximum size, in MiB, of the files from which earlier states can be read (?t= in the API, --at on the command line). 0 keeps none."`
 	HistoryDays int   `json:"history_days" default:"7" roles:"master,dev" doc:"Maximum number of days for which earlier states are kept."`
 

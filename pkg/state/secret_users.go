@@ -69,6 +69,9 @@ func (v View) SecretUsers() map[dcos.SecretID][]SecretUser {
 		}
 	}
 	v.addBackupUsers(out)
+	if s, ok := v.SnapshotSchedule(); ok && s.Target.Secret != "" {
+		out[s.Target.Secret] = append(out[s.Target.Secret], SecretUser{Kind: UserBackups, ID: "masters"})
+	}
 	for p := range v.Pools() {
 		if id := dcos.SecretID(p.Provider.Secret); id != "" {
 			out[id] = append(out[id], SecretUser{Kind: UserPool, ID: p.Name})

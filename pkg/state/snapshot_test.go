@@ -70,6 +70,7 @@ func populated(t testing.TB) *cluster {
 	c.must(StartRebalance{Moves: []PlannedMove{{Task: tasks[1].ID, To: "n1", Goal: MoveRelieve}}})
 	c.must(SetGroupRightsize{Group: "/group", Rightsize: dcos.RightsizeCPU})
 	c.must(testPrices())
+	c.populateUpkeep()
 	c.must(PutPool{Pool: testPool()})
 	c.ask(1)
 	c.must(c.charging("/a"))
