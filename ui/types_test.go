@@ -66,6 +66,7 @@ var used = []any{
 	client.List[client.Secret]{},
 	client.SecretWrite{},
 	client.List[client.Role]{},
+	client.List[client.Team]{},
 	client.List[client.Framework]{},
 	client.List[client.FrameworkTask]{},
 	client.Report{},

@@ -166,6 +166,7 @@ type Parts struct {
 	Prober    Prober // optional: without it no check has a result
 	Sandboxes Sandboxes
 	Fetcher   Fetcher // optional: without it the node downloads no artifacts
+	Outside   Fetcher // the same for the tasks of teams
 	Volumes   Volumes // optional: without it the node has no persistent volumes
 	Names     Names   // optional: without it tasks use the machine's name servers
 	Tables    Tables  // optional: without it the node directs no traffic

@@ -157,7 +157,7 @@ func (a *Agent) logins(ctx context.Context, e PullImage) (_ *dcos.Logins, remove
 	}
 	dir, err := a.p.Sandboxes.Create(id, e.User)
 	if err == nil {
-		err = a.fetch(ctx, e.App, dir, e.Logins)
+		err = a.fetch(ctx, e.App, dir, e.Logins, e.Walled)
 	}
 	if err != nil {
 		remove()
@@ -168,7 +168,7 @@ func (a *Agent) logins(ctx context.Context, e PullImage) (_ *dcos.Logins, remove
 
 func (a *Agent) fetchArtifacts(ctx context.Context, e FetchArtifacts) {
 	begin := time.Now()
-	err := a.fetch(ctx, e.App, e.Dir, e.All)
+	err := a.fetch(ctx, e.App, e.Dir, e.All, e.Walled)
 	if err == nil {
 		a.p.Log.Info("artifacts are in the sandbox", "task", e.Task, "artifacts", len(e.All), "took", time.Since(begin))
 	}
@@ -176,8 +176,12 @@ func (a *Agent) fetchArtifacts(ctx context.Context, e FetchArtifacts) {
 }
 
 // fetch downloads files into a directory when it is the app's turn.
-func (a *Agent) fetch(ctx context.Context, app dcos.AppID, dir string, all []dcos.Artifact) error {
-	if a.p.Fetcher == nil {
+func (a *Agent) fetch(ctx context.Context, app dcos.AppID, dir string, all []dcos.Artifact, walled bool) error {
+	fetcher := a.p.Fetcher
+	if walled {
+		fetcher = a.p.Outside
+	}
+	if fetcher == nil {
 		return fmt.Errorf("%w: this node cannot download artifacts", dcos.ErrInvalid)
 	}
 	if a.jobs.fetches.enter(ctx, app) {
@@ -185,7 +189,7 @@ func (a *Agent) fetch(ctx context.Context, app dcos.AppID, dir string, all []dco
 	}
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
-	return a.p.Fetcher.Fetch(ctx, dir, all)
+	return fetcher.Fetch(ctx, dir, all)
 }
 
 // start starts a process and, after Started, watches it. ctx ends with the agent, jctx

@@ -144,6 +144,8 @@ func kindOf(l *dcos.Launch, f Facts) dcos.Kind {
 	return dcos.KindProcess
 }
 
+func walled(l *dcos.Launch) bool { return l.Process != nil && l.Process.Walled }
+
 func userOf(l *dcos.Launch, img *dcos.Unpacked) string {
 	if l.User == "" && img != nil {
 		return img.User
@@ -169,7 +171,7 @@ func sandboxOwner(l *dcos.Launch, img *dcos.Unpacked) string {
 // pullOf returns the request to pull a launch's image, with the registry credentials
 // from its secret, or else those among its artifacts.
 func pullOf(l *dcos.Launch) PullImage {
-	p := PullImage{Task: l.Task, Ref: l.Image, Force: l.ForcePull, App: l.App, Config: l.Logins}
+	p := PullImage{Task: l.Task, Ref: l.Image, Force: l.ForcePull, App: l.App, Config: l.Logins, Walled: walled(l)}
 	for _, a := range l.Fetch {
 		if len(p.Config) == 0 && holdsLogins(a) {
 			p.Logins, p.User = append(p.Logins, a), sandboxOwner(l, &dcos.Unpacked{})

@@ -7,13 +7,19 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/walls"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
 // MayReachBackups returns an error unless the request's principal may have tasks use the place of
 // a series. That takes the data out of tasks or into others, which is what exec allows.
 func (s State) MayReachBackups(r *http.Request, p dcos.BackupPlace) error {
-	if err := auth.Allow(PrincipalOf(r.Context()), auth.Permission{Path: "/apps", Action: auth.ActionExec}); err != nil {
+	who, exec := PrincipalOf(r.Context()), auth.Permission{Path: auth.AppsPath, Action: auth.ActionExec}
+	if !hasAllApps(who, auth.ActionWrite) { // the walls ask for exec on the id
+		if err := (warden{who: who}).allow("the backup", walls.HostPath(p.HostPath())); err != nil {
+			return err
+		}
+	} else if err := auth.Allow(who, exec); err != nil {
 		return fmt.Errorf("backups hold the data of tasks: %w", err)
 	}
 	if dir := p.HostPath(); dir != "" && !dcos.PathWithin(dir, s.HostPaths) {

@@ -9,18 +9,20 @@ import (
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/app"
+	"github.com/dcos-go/dcos/pkg/master/service"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
 // MayJoin returns an error if commands define an app on a network, or with a secret or a priority,
 // for which the request's principal has no grant. Whoever may change what an app runs reaches its
-// networks, reads its secrets and has its priority, so only scaling is exempt.
+// networks, reads its secrets and has its priority, so only scaling is exempt. It includes the walls of teams.
 func MayJoin(r *http.Request, v state.View, cmds ...state.Command) error {
-	for _, c := range cmds {
+	if err := mayPassWalls(PrincipalOf(r.Context()), v, cmds); err != nil {
+		return err
+	}
+	for _, c := range state.Effects(cmds...) {
 		var err error
 		switch c := c.(type) {
-		case state.All:
-			err = MayJoin(r, v, c.Commands...)
 		case state.PutService:
 			err = cmp.Or(mayNameSecrets(r, c.Add), mayKeepKeys(r, v, c.Add), mayReadMetrics(r, &c))
 		case state.PutApp:
@@ -59,11 +61,16 @@ func mayJoin(p auth.Principal, a *dcos.App) error {
 
 // mayReadMetrics keeps users from reading the metrics through a service that they configure.
 func mayReadMetrics(r *http.Request, c *state.PutService) error {
-	if c.Add == nil || c.Service.Values[dcos.MetricsPassword] == "" {
+	denied := auth.Allow(PrincipalOf(r.Context()), auth.Permission{Path: "/metrics", Action: auth.ActionRead})
+	if c.Add == nil || denied == nil {
 		return nil
 	}
-	if err := auth.Allow(PrincipalOf(r.Context()), auth.Permission{Path: "/metrics", Action: auth.ActionRead}); err != nil {
-		return fmt.Errorf("%s reads the cluster's metrics: %w", c.Service.ID, err)
+	reads := c.Service.Values[dcos.MetricsPassword] != ""
+	if def, err := service.Open(c.Add); err == nil { // the action of a group has no values yet
+		reads = reads || def.NewValues()[dcos.MetricsPassword] != ""
+	}
+	if reads {
+		return fmt.Errorf("%s reads the cluster's metrics: %w", c.Add.Service, denied)
 	}
 	return nil
 }
@@ -81,7 +88,7 @@ func mayRank(r *http.Request, a *dcos.App) error {
 
 func onlyScales(v state.View, a *dcos.App) bool {
 	row, ok := v.App(a.ID)
-	return ok && !row.Deleting && !slices.ContainsFunc(app.Changed(row.App, a), func(field string) bool {
+	return ok && !row.Deleting && row.App.Walled == a.Walled && !slices.ContainsFunc(app.Changed(row.App, a), func(field string) bool {
 		return field != "instances" && field != "scaling.instances" && field != "autoscale.suspended"
 	})
 }

@@ -36,17 +36,17 @@ func MayListen(r *http.Request, v state.View, cmds ...state.Command) error {
 	return nil
 }
 
-// NameRival adds to the error of a route that is taken which app has it, if the user may see apps.
+// NameRival adds to the error of a route that is taken which app has it, if the user may see that.
 func NameRival(r *http.Request, err error) error {
 	var taken state.ErrTaken
-	if !errors.As(err, &taken) || taken.Other == "" || !readsApps(r) {
+	if !errors.As(err, &taken) || taken.Other == "" || !readsApp(r, taken.Other) {
 		return err
 	}
 	return fmt.Errorf("%w (the other app is %s)", err, taken.Other)
 }
 
-func readsApps(r *http.Request) bool {
-	return auth.Allow(PrincipalOf(r.Context()), auth.Permission{Path: "/apps", Action: auth.ActionRead}) == nil
+func readsApp(r *http.Request, id dcos.AppID) bool {
+	return auth.Allow(PrincipalOf(r.Context()), auth.Permission{Path: "/apps", Action: auth.ActionRead}.On(id)) == nil
 }
 
 // RouteWarnings says which new routes of a definition no edge will serve, and which share
@@ -64,7 +64,7 @@ func RouteWarnings(r *http.Request, v state.View, a *dcos.App) []string {
 				continue
 			}
 			other := "another app"
-			if readsApps(r) {
+			if readsApp(r, c.App) {
 				other = string(c.App)
 			}
 			out = append(out, fmt.Sprintf("%s: the route %s shares its host, and so its cookies, with %s; the longest path wins", a.ID, route.Address(), other))

@@ -65,12 +65,16 @@ func Permissions() []Permission {
 		{"/tokens", ActionWrite},
 		{"/users", ActionRead},
 		{"/users", ActionWrite},
+		{dcos.WallsPath, ActionWrite},
 	}
 }
 
 // CheckEffect returns dcos.ErrInvalid for a grant that allows no request. It is for
 // grants that are being given: stored ones stay valid.
 func CheckEffect(g dcos.Grant) error {
+	if opensWall(g) {
+		return nil
+	}
 	var paths, actions []string
 	parent, all := "", Permissions()
 	if name, ok := strings.CutPrefix(g.Path, NetworksPath+"/"); ok && dcos.ValidNetwork(name) {
@@ -98,6 +102,8 @@ func CheckEffect(g dcos.Grant) error {
 	}
 	advice := "the paths are " + strings.Join(slices.Compact(paths), ", ")
 	switch {
+	case parent == dcos.WallsPath:
+		advice = wallAdvice
 	case len(actions) > 0:
 		advice = "the actions there are " + strings.Join(actions, ", ")
 	case HasGroups(parent):

@@ -172,6 +172,7 @@ func packageInstall(e *Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
+		intoOwnGroup(ctx, api, &req)
 		if *dry {
 			return dryRun(e, api, func(c *client.Client) error { _, err := c.InstallPackage(ctx, req); return err })
 		}

@@ -97,6 +97,8 @@ type App struct {
 	Framework *FrameworkOf `cbor:"213,keyasint,omitempty" since:"4"`
 	// Autoscale, if set, lets the leader set Instances.
 	Autoscale *Autoscale `cbor:"270,keyasint,omitempty" since:"4"`
+	// Walled is set for what a team runs on the overlay; see Process.Walled. No document names it.
+	Walled bool `cbor:"520,keyasint,omitempty" json:",omitempty" since:"4"`
 }
 
 // Done reports whether a task has done the work of an app that runs once. A command of

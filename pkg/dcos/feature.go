@@ -17,7 +17,8 @@ import (
 //	5  tasks and executors of frameworks
 //	6  best-effort tasks
 //	7  the agent's program as a file of tasks, further disks, moves of volumes
-const AgentFeatures = 7
+//	8  the walls of teams
+const AgentFeatures = 8
 
 // Feature is something that not every build of the agent can do. Every build has
 // the zero Feature.

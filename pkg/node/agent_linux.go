@@ -239,6 +239,7 @@ func (a *localAgent) parts() ([]part, error) {
 		KeepFor: time.Duration(a.c.SandboxHours) * time.Hour, KeepBytes: a.c.SandboxMB << 20,
 	}, agent.Parts{
 		Runtime: agentRuntime{a.runtime}, Images: a.images, Sandboxes: a.sandboxes, Fetcher: a.fetcher, Volumes: a.mover, Journal: a.checkpoint, Names: names, Tables: a.tables,
+		Outside:       a.fetcher.Outside(a.runtime.Inside),
 		Prober:        prober,
 		ServeExecutor: a.serveExecutor, Look: a.watch(meter).Look,
 		Master: a.nextMaster, Dial: a.dial, Probe: link.Probe, Usage: nodeUse(a.c.DataDir, meter), TaskUse: tasksUse(meter), Weigh: weigher{a.runtime, a.sandboxes}.weigh, Now: a.runtime.Now, Log: a.log,

@@ -43,7 +43,7 @@ func (v View) Groups() iter.Seq[*Group] { return visibleBy(v, groupRows.in(v.t),
 // EnforcedRole returns the role that the top-level group around an id enforces, or "".
 func (v View) EnforcedRole(id dcos.AppID) dcos.RoleID {
 	role := dcos.GroupRole(id)
-	if g, ok := v.Group("/" + dcos.AppID(role)); ok && g.EnforceRole {
+	if g, ok := v.Group("/" + dcos.AppID(role)); ok && g.EnforceRole || v.TeamOf(id) != nil {
 		return role
 	}
 	return ""

@@ -72,6 +72,7 @@ var objects = []object{
 	accessTokenObject,
 	signOnObject,
 	signOnSessionObject,
+	teamObject,
 	tokenObject,
 	auditObject,
 	timelineObject,

@@ -143,6 +143,9 @@ func (x *txn) removeRole(c RemoveRole) error {
 // checkRoleUnused returns an error that names what refers to a role, if
 // anything does.
 func (t *tables) checkRoleUnused(id dcos.RoleID) error {
+	if _, ok := teamRows.in(t).Get(string(id)); ok {
+		return fmt.Errorf("%w: role %s holds the quota of its team: remove the team first", dcos.ErrConflict, id)
+	}
 	var below dcos.RoleID
 	first := string(id) + "/"
 	roleRows.in(t).Ascend(first, func(key string, row *dcos.RoleInfo) bool {

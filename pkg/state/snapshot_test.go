@@ -37,6 +37,7 @@ func populated(t testing.TB) *cluster {
 	c.must(PutPackage{Package: dcos.Package{App: "/a", Name: "a"}})
 	c.place(c.start(overlayApp("/overlay", 1, "a"))[0].ID, "n1")
 	c.must(PutRole{Role: "eng"})
+	c.must(CreateTeam{Users: ChangeUserGroup{Name: "crew"}})
 	c.must(Reserve{Reservation: dcos.Reservation{ID: "r", Node: "n1", Role: "eng", Resources: resource.Set{CPUs: 1000, Mem: resource.Whole(500), Disk: 1000}}})
 	c.must(CreateVolume{Volume: dcos.Volume{ID: "v", Reservation: "r", Size: 500}})
 	own := testApp("/own", 1)

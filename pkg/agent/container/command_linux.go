@@ -149,6 +149,9 @@ func (r *Runtime) planMounts(p *plan, s dcos.Spec, name string, group cgroups.Ma
 		p.cover(dir, hidden, own...)
 		p.mount("tmpfs", dir, "", restricted|unix.MS_REMOUNT|unix.MS_RDONLY, hidden)
 	}
+	if s.Process.Walled {
+		r.planWalls(p, s)
+	}
 	return r.planRun(p, s)
 }
 

@@ -105,7 +105,7 @@ func (r *Runtime) inNetwork(ctx context.Context, dir string, s dcos.Spec, start 
 	default:
 		return start()
 	}
-	p, ns, err := r.plug(ctx, filepath.Base(dir), s.Bridge)
+	p, ns, err := r.plug(ctx, filepath.Base(dir), s.Bridge, s.Process.Walled)
 	if err != nil {
 		return 0, err
 	}

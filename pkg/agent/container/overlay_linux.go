@@ -37,6 +37,14 @@ func (r *Runtime) OpenEdge(sockets []netip.AddrPort) {
 	}
 }
 
+// Inside is network.Host.Inside.
+func (r *Runtime) Inside() []netip.Prefix {
+	if r.net == nil {
+		return nil
+	}
+	return r.net.Inside()
+}
+
 // OverlayAddress returns a task's address on the overlay, or "" if it has none.
 func (r *Runtime) OverlayAddress(id dcos.TaskID) string {
 	if r.net != nil {
@@ -47,7 +55,10 @@ func (r *Runtime) OverlayAddress(id dcos.TaskID) string {
 	return ""
 }
 
-func (r *Runtime) plug(ctx context.Context, key string, b *dcos.Bridge) (network.Plug, *os.File, error) {
+func (r *Runtime) plug(ctx context.Context, key string, b *dcos.Bridge, walled bool) (network.Plug, *os.File, error) {
+	if walled {
+		return r.net.PlugWalled(ctx, key, *b)
+	}
 	if b.Networks != "" {
 		return r.net.PlugOverlay(ctx, key, *b)
 	}

@@ -93,6 +93,33 @@ func planGroups(p *plan, name string, group cgroups.Manager) {
 	}
 }
 
+// planWalls gives a task of a team empty directories in place of those in which other tasks keep
+// files: the temporary ones and the host paths. Those that programs need to run stay.
+func (r *Runtime) planWalls(p *plan, s dcos.Spec) {
+	dirs := append([]string{"/tmp", "/var/tmp"}, r.hostPaths...)
+	for i := range dirs {
+		dirs[i], _ = filepath.EvalSymlinks(dirs[i]) // "" if it is missing
+	}
+	slices.Sort(dirs)
+	program, _ := os.Executable() // for $DCOS_BINARY
+	done := append([]string{"/bin", "/dev", "/etc", "/lib", "/lib64", "/proc", runDir, "/sbin", "/sys", "/usr"}, r.hide...)
+	for _, dir := range dirs {
+		if info, err := os.Stat(dir); err != nil || !info.IsDir() || dir == "/" || dcos.PathWithin(dir, done) {
+			continue
+		}
+		var kept []view
+		if strings.HasPrefix(s.Sandbox, dir+"/") {
+			kept = append(kept, view{s.Sandbox, s.Sandbox})
+		}
+		if strings.HasPrefix(program, dir+"/") && !dcos.PathWithin(program, r.hide) && cgroups.PathExists(program) {
+			kept = append(kept, view{program, program})
+		}
+		p.cover(dir, "mode=1777", kept...) // its files count as the task's memory
+		p.mount("tmpfs", dir, "", unix.MS_NOSUID|unix.MS_NODEV|unix.MS_REMOUNT, "")
+		done = append(done, dir)
+	}
+}
+
 // runDir is where the machine's daemons keep their control sockets.
 const runDir = "/run"
 
@@ -101,7 +128,11 @@ const runDir = "/run"
 // paths that tasks may see and, unless the task has its own, the files of the DNS
 // resolver.
 func (r *Runtime) planRun(p *plan, s dcos.Spec) error {
-	if dcos.PathWithin(runDir, r.hostPaths) {
+	allowed := r.hostPaths
+	if s.Process.Walled {
+		allowed = nil
+	}
+	if dcos.PathWithin(runDir, allowed) {
 		return nil
 	}
 	entries, err := os.ReadDir(runDir)
@@ -111,7 +142,7 @@ func (r *Runtime) planRun(p *plan, s dcos.Spec) error {
 	if err != nil {
 		return err
 	}
-	shown := append([]string{s.Sandbox}, r.hostPaths...)
+	shown := append([]string{s.Sandbox}, allowed...)
 	if p.names == "" {
 		shown = append(shown, resolverDir())
 	}

@@ -22,7 +22,10 @@ var ErrRedirect = errors.New("redirects")
 // that refuse returns. It follows up to so many redirects, and none from https to
 // http.
 func Client(redirects int, refuse func() []netip.AddrPort) *http.Client {
-	d := Dialer(refuse)
+	return clientOf(Dialer(refuse), redirects)
+}
+
+func clientOf(d *net.Dialer, redirects int) *http.Client {
 	return &http.Client{
 		Transport: trust.Current(&http.Transport{
 			Proxy: http.ProxyFromEnvironment, OnProxyConnectResponse: proxy.Check, DialContext: d.DialContext, ForceAttemptHTTP2: true,

@@ -13,6 +13,7 @@ type plan struct {
 	Items     []item
 	Allow     []string
 	Refuse    []netip.AddrPort
+	Closed    []netip.Prefix // see Fetcher.Outside
 	Limits    Limits
 	Remaining allowance
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -23,8 +24,9 @@ import (
 // Fetcher fetches artifacts for the tasks of a node. Its methods may be called
 // concurrently.
 type Fetcher struct {
-	conf  Config
-	cache *cache
+	conf   Config
+	cache  *cache
+	inside func() []netip.Prefix // nil unless it is made by Outside
 }
 
 // New opens the cache, creating it if necessary, and deletes what interrupted
@@ -63,6 +65,9 @@ func (f *Fetcher) Fetch(ctx context.Context, sandbox string, all []dcos.Artifact
 		return fmt.Errorf("fetch: open the sandbox: %w", err)
 	}
 	defer dir.Close()
+	if p.Closed, err = f.closed(ctx); err != nil {
+		return err
+	}
 	items := make([]item, len(all))
 	for n, a := range all {
 		items[n].Artifact = a
@@ -96,12 +101,16 @@ func (i item) forCache() bool { return i.Cache && !isFile(i.URI) }
 // throughCache fetches one artifact while holding the lock of its URI.
 func (f *Fetcher) throughCache(ctx context.Context, dir *os.File, p plan) (outcome, error) {
 	i := &p.Items[0]
-	unlock, err := f.cache.lock(ctx, i.URI)
+	key := i.URI
+	if f.inside != nil { // others may have fetched it from inside
+		key = "outside " + key
+	}
+	unlock, err := f.cache.lock(ctx, key)
 	if err != nil {
 		return outcome{}, fmt.Errorf("fetch: %w", err)
 	}
 	defer unlock()
-	s, err := f.cache.open(i.URI)
+	s, err := f.cache.open(key)
 	if err != nil {
 		return outcome{}, fmt.Errorf("fetch: cache: %w", err)
 	}
@@ -113,6 +122,7 @@ func (f *Fetcher) throughCache(ctx context.Context, dir *os.File, p plan) (outco
 	}
 	o, err := f.run(ctx, dir, p)
 	for _, d := range o.Items { // none if the download failed
+		d.Meta.URI = key
 		s.commit(d)
 	}
 	return o, err

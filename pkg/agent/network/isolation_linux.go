@@ -17,26 +17,35 @@ import (
 )
 
 // The overlay's table, as nft would print it. TASKS are the interfaces of all tasks, OVERLAID
-// those of tasks on the overlay, and DEVICE leads to the other nodes.
+// those of tasks on the overlay, WALLED those of teams, and DEVICE leads to the other nodes.
 //
 //	set nodes    the addresses of the nodes
 //	set mapped   address . protocol . port of this node's tasks, if a host port leads there
 //	set selves   address . address of this node's tasks
+//	set closed   the other addresses of the cluster's machines
+//	set open     address . protocol . port of the edges that teams may use
 //	set net-NAME the blocks of a network, for each one that has blocks on this node
 //
 //	chain raw         ip saddr RANGE fib saddr . iif oif missing drop
 //	chain input       iifname TASKS udp dport 4789 drop
 //	                  udp dport 4789 vxlan vni VNI ip saddr != @nodes drop
+//	                  iifname WALLED ct direction reply accept
+//	                  iifname WALLED ip daddr != @nodes th dport 53 accept
+//	                  iifname WALLED goto walls
 //	chain forward     iifname TASKS udp dport 4789 ip daddr != RANGE drop
 //	                  iifname DEVICE oifname != OVERLAID drop
 //	                  ct state established ct direction reply accept
 //	                  ct state related ip saddr != RANGE accept
 //	                  ct state related ip daddr MACHINES accept
 //	                  iifname DEVICE ip saddr MACHINES accept
+//	                  iifname WALLED oifname TASKS goto networks
+//	                  iifname WALLED ip daddr @nodes goto walls                        (and for @closed)
 //	                  oifname OVERLAID ct status dnat ip daddr . meta l4proto . th dport @mapped accept
 //	                  oifname OVERLAID goto networks
 //	                  ip daddr RANGE goto networks
 //	chain networks    ip saddr & BLOCK @net-NAME ip daddr & BLOCK @net-NAME accept     (for each set)
+//	                  drop
+//	chain walls       ip daddr . meta l4proto . th dport @open accept
 //	                  drop
 //	chain postrouting ip saddr RANGE ip daddr != RANGE masquerade
 //	                  oifname DEVICE ip saddr != RANGE masquerade
@@ -46,7 +55,7 @@ import (
 // Every packet of the side that has opened a connection is judged, and by both nodes. So a
 // connection that began while one node had no rules does not outlive that moment.
 
-const nodesSet, mappedSet, selvesSet, networkSet = "nodes", "mapped", "selves", "net-"
+const nodesSet, mappedSet, selvesSet, closedSet, openSet, networkSet = "nodes", "mapped", "selves", "closed", "open", "net-"
 
 // isolation is the contents of the overlay's table.
 type isolation struct {
@@ -66,7 +75,15 @@ func (h *Host) overlayTable() string { return h.table + "-overlay" }
 // isolation returns the table for the blocks and plugs.
 func (h *Host) isolation() *isolation {
 	var names []string
-	r := &isolation{sets: map[string]map[string]bool{nodesSet: {}, mappedSet: {}, selvesSet: {}}}
+	r := &isolation{sets: map[string]map[string]bool{nodesSet: {}, mappedSet: {}, selvesSet: {}, closedSet: {}, openSet: {}}}
+	if w := h.overlay.walls; w != nil {
+		for _, ip := range w.Closed {
+			r.sets[closedSet][string(ip.AsSlice())] = true
+		}
+		for _, at := range w.Open {
+			r.sets[openSet][string(slices.Concat(at.Addr().AsSlice(), []byte{unix.IPPROTO_TCP, 0, 0, 0}, nft.PortBytes(at.Port())))] = true
+		}
+	}
 	for _, b := range h.overlay.blocks {
 		if h.isOwn(b) {
 			for _, name := range dcos.Networks(b.Network).Names() {
@@ -194,6 +211,7 @@ func (r *isolation) setsOf(t *nftables.Table) map[string]*nftables.Set {
 		sets[name] = &nftables.Set{Table: t, Name: name, KeyType: nftables.TypeIPAddr}
 	}
 	sets[mappedSet].KeyType = nftables.MustConcatSetType(nftables.TypeIPAddr, nftables.TypeInetProto, nftables.TypeInetService)
+	sets[openSet].KeyType = sets[mappedSet].KeyType
 	sets[selvesSet].KeyType = nftables.MustConcatSetType(nftables.TypeIPAddr, nftables.TypeIPAddr)
 	return sets
 }
@@ -205,6 +223,7 @@ func (f frame) chains(sets map[string]*nftables.Set) []nft.Chain {
 	machines := netip.PrefixFrom(f.all.Addr(), f.all.Bits()+dcos.MachineBits)
 	tunnel := nft.All(nft.Proto(unix.IPPROTO_UDP), nft.DPort(Port, Port))
 	related, masquerade := ctState(expr.CtStateBitRELATED), nft.One(&expr.Masq{})
+	walled := nft.By(in, f.links+inWalls)
 	var networks [][]expr.Any
 	for _, name := range f.networks.Names() {
 		networks = append(networks, nft.All(blockIn(sets[networkSet+name], nft.From), blockIn(sets[networkSet+name], nft.To), nft.Accept()))
@@ -214,13 +233,17 @@ func (f frame) chains(sets map[string]*nftables.Set) []nft.Chain {
 	}
 	return []nft.Chain{
 		{Chain: nftables.Chain{Name: "networks"}, Rules: append(networks, nft.Drop())},
+		{Chain: nftables.Chain{Name: "walls"}, Rules: [][]expr.Any{nft.All(portIn(sets[openSet]), nft.Accept()), nft.Drop()}},
 		hooked("raw", nftables.ChainTypeFilter, nftables.ChainHookPrerouting, nftables.ChainPriorityRaw,
 			nft.All(nft.Addr(nft.From, f.all), forged(), nft.Drop())),
 		// What a task sends is dropped whatever its VNI: it can send many datagrams as one
 		// packet, of which rules see only the first.
 		hooked("input", nftables.ChainTypeFilter, nftables.ChainHookInput, nftables.ChainPriorityFilter,
 			nft.All(nft.By(in, f.links), tunnel, nft.Drop()),
-			nft.All(tunnel, ourVNI(), not(nft.In(sets[nodesSet], nft.From)), nft.Drop())),
+			nft.All(tunnel, ourVNI(), not(nft.In(sets[nodesSet], nft.From)), nft.Drop()),
+			nft.All(walled, reply(), nft.Accept()),
+			nft.All(walled, not(nft.In(sets[nodesSet], nft.To)), nft.DPort(53, 53), nft.Accept()),
+			nft.All(walled, nft.Goto("walls"))),
 		hooked("forward", nftables.ChainTypeFilter, nftables.ChainHookForward, nftables.ChainPriorityFilter,
 			nft.All(nft.By(in, f.links), tunnel, not(nft.Addr(nft.To, f.all)), nft.Drop()),
 			nft.All(nft.By(in, device), not(nft.By(out, overlaid)), nft.Drop()),
@@ -228,6 +251,9 @@ func (f frame) chains(sets map[string]*nftables.Set) []nft.Chain {
 			nft.All(related, not(nft.Addr(nft.From, f.all)), nft.Accept()),
 			nft.All(related, nft.Addr(nft.To, machines), nft.Accept()),
 			nft.All(nft.By(in, device), nft.Addr(nft.From, machines), nft.Accept()),
+			nft.All(walled, nft.By(out, f.links), nft.Goto("networks")),
+			nft.All(walled, nft.In(sets[nodesSet], nft.To), nft.Goto("walls")),
+			nft.All(walled, nft.In(sets[closedSet], nft.To), nft.Goto("walls")),
 			nft.All(nft.By(out, overlaid), nft.Translated(), portIn(sets[mappedSet]), nft.Accept()),
 			nft.All(nft.By(out, overlaid), nft.Goto("networks")),
 			nft.All(nft.Addr(nft.To, f.all), nft.Goto("networks"))),

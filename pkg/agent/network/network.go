@@ -72,6 +72,7 @@ type Plug struct {
 	Ports []dcos.PortMap `json:"ports,omitempty"`
 	// Networks is set for a task on the overlay.
 	Networks dcos.Networks `json:"networks,omitempty"`
+	Walled   bool          `json:"walled,omitempty"` // see PlugWalled
 }
 
 // Host manages the tasks' networks on this machine. It is safe for concurrent use.
@@ -205,9 +206,16 @@ func (h *Host) Link(key string) string {
 // hexadecimal digit.
 const onOverlay = "o"
 
+// inWalls takes its place for the tasks of teams.
+const inWalls = onOverlay + "w"
+
 func (h *Host) link(key string) string {
 	if p := h.plugs[key]; p.Networks != "" {
-		return fmt.Sprintf("%s%s%x", h.links, onOverlay, p.IP.AsSlice()[1:]) // the range is at most a /8
+		kind := onOverlay
+		if p.Walled {
+			kind = inWalls
+		}
+		return fmt.Sprintf("%s%s%x", h.links, kind, p.IP.AsSlice()[1:]) // the range is at most a /8
 	}
 	sum := fnv.New64a()
 	sum.Write([]byte(key))

@@ -20,6 +20,8 @@ type overlay struct {
 	followed bool
 	all      netip.Prefix // invalid if the cluster has no overlay
 	blocks   map[netip.Prefix]*table.Block
+	walls    *table.Walls   // may be nil
+	virtual  []netip.Prefix // the virtual IPs
 
 	claim claim
 	// What the kernel has; nil if that is unknown.
@@ -58,9 +60,10 @@ func (h *Host) Follow(_ context.Context, n table.Network) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	o := &h.overlay
-	if !o.followed || o.err != nil || o.all != n.Ranges.Overlay || !maps.Equal(o.blocks, n.Blocks) {
+	o.virtual = virtualIPs(n)
+	if !o.followed || o.err != nil || o.walls != n.Walls || o.all != n.Ranges.Overlay || !maps.Equal(o.blocks, n.Blocks) {
 		outside := o.outside()
-		o.followed, o.all, o.blocks = true, n.Ranges.Overlay, n.Blocks
+		o.followed, o.all, o.blocks, o.walls = true, n.Ranges.Overlay, n.Blocks, n.Walls
 		h.syncOverlay()
 		if o.outside() != outside && len(h.plugs) > 0 {
 			o.err = errors.Join(o.err, h.writeRules()) // Heal repeats it after an error
@@ -192,11 +195,15 @@ const blockWait = 30 * time.Second
 
 // PlugOverlay is like Plug, for a task with an address on the overlay.
 func (h *Host) PlugOverlay(ctx context.Context, key string, b dcos.Bridge) (Plug, *os.File, error) {
+	return h.plugOverlay(ctx, key, b, false)
+}
+
+func (h *Host) plugOverlay(ctx context.Context, key string, b dcos.Bridge, walled bool) (Plug, *os.File, error) {
 	ip, err := netip.ParseAddr(b.IP)
 	if err != nil || !ip.Is4() || b.Networks == "" {
 		return Plug{}, nil, fmt.Errorf("%w: address %.64q on the networks %.64q", dcos.ErrInvalid, b.IP, b.Networks)
 	}
-	p := Plug{Key: key, IP: ip, Ports: b.Ports, Networks: b.Networks}
+	p := Plug{Key: key, IP: ip, Ports: b.Ports, Networks: b.Networks, Walled: walled}
 	end := time.NewTimer(blockWait)
 	defer end.Stop()
 	look := time.NewTicker(5 * time.Millisecond)

@@ -10,6 +10,7 @@ package gateway
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -67,6 +68,13 @@ func (g *Gateway) Routes() api.Dialect {
 		add(pattern+"/{task}", api.Route{Need: need, Below: true, Stream: stream}, func(w http.ResponseWriter, r *http.Request) error {
 			if err := api.MayReachTask(r, need, dcos.TaskID(r.PathValue("task"))); err != nil {
 				return err
+			}
+			if need == enterApps {
+				// The task of a short run may be gone when its client attaches.
+				err := api.MayEnter(r, g.c.Feed.View(), dcos.TaskID(r.PathValue("task")))
+				if err != nil && (pattern == "exec" || !errors.Is(err, dcos.ErrNotFound)) {
+					return err
+				}
 			}
 			return g.Pass(w, r)
 		})

@@ -99,6 +99,7 @@ var acts = map[string]string{
 	"deactivate-node": "deactivated node", "schedule-maintenance": "scheduled maintenance for", "start-maintenance": "took down for maintenance:",
 	"stop-maintenance": "ended the maintenance of",
 	"readmit-node":     "let node join again:", "put-package": "set the package of", "remove-package": "removed the package of",
+	"create-team": "created team", "remove-team": "removed team",
 	"put-repository": "set package repository", "remove-repository": "removed package repository", "put-role": "set role", "remove-role": "removed role",
 	"start-rebalance": "started rebalancing", "cancel-rebalance": "cancelled rebalancing", "set-rebalance-policy": "set the policy of rebalancing for the",
 	"put-edges": "set the edges", "remove-edges": "removed the edges",

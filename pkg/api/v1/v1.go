@@ -170,6 +170,7 @@ func Routes(c Config) api.Dialect {
 	write(http.MethodPost, "deployments/{id}/promote", "/apps", s.promote, does("Let the canaries of a deployment replace the old version", nil))
 	s.addRoutesAndEdges(add)
 	s.addNetworks(add)
+	s.addTeams(add)
 	s.addJobs(add)
 	s.addBackups(add)
 	s.addGroups(add)

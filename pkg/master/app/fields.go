@@ -34,6 +34,8 @@ type draft struct {
 	given  map[string]bool // top-level fields that are not null
 	// namesRole is set if the document asks for a role, which may be the default one.
 	namesRole bool
+	// partial is set for an update that names only what changes.
+	partial bool
 	// legacy are the ports of the deprecated field "ports".
 	legacy []dcos.PortDef
 	net    network

@@ -144,7 +144,8 @@ func (d *draft) task(id dcos.AppID, labels map[string]string, def *object, ucr b
 	t.app.Ports = nil
 	t.read(def, &appFields)
 	t.app.ID = id
-	t.settleRole(func() *dcos.App { return before })
+	t.settleRole(before)
+	t.settleTeam(before)
 	t.finish()
 	t.allowShortCommand()
 	t.app.Ports, t.app.Labels = nil, labels // a network gives it a port, and no label has a meaning here

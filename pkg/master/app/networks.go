@@ -22,6 +22,7 @@ type network struct {
 	mapsAt   string            // the path of maps
 	addrMaps []dcos.PortDef    // from ipAddress.discovery.ports
 	names    []string          // of the networks with mode container
+	unnamed  bool              // one of those has no name
 	ofPorts  []portNetworks
 }
 
@@ -62,6 +63,7 @@ func (d *draft) network(at, mode string, o *object) {
 	case "container":
 		is = dcos.NetworkOverlay
 		d.net.names = append(d.net.names, d.networkName(at+"/name", o.values["name"]))
+		d.net.unnamed = d.net.unnamed || o.values["name"] == nil || o.values["name"] == ""
 	default:
 		d.oneOf(at+"/mode", mode, "host", "container/bridge", "container")
 		return

@@ -50,7 +50,7 @@ func (d *draft) settleOverlay() {
 	if a.Network == dcos.NetworkOverlay {
 		a.Overlay = cmp.Or(dcos.NetworksOf(d.net.names...), a.Overlay, dcos.DefaultNetwork)
 	} else {
-		a.Overlay = ""
+		a.Overlay, a.Walled = "", false
 	}
 	d.checkAliases()
 	joined := a.Overlay.Names()

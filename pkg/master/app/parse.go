@@ -57,6 +57,7 @@ func (r *Reading) Merge(stored dcos.App, patch []byte) (dcos.App, error) {
 	if err != nil {
 		return dcos.App{}, err
 	}
+	d.partial = true
 	d.unsetNulls(o)
 	d.read(o, &appFields)
 	if (o.has("cpus") || o.has("mem")) && !d.given["resourceLimits"] {

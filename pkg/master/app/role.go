@@ -19,7 +19,7 @@ func (r *Reading) Enforce(group dcos.AppID, on bool) {
 func (r *Reading) enforcedRole(id dcos.AppID) dcos.RoleID {
 	role := dcos.GroupRole(id)
 	if on, given := r.enforces["/"+dcos.AppID(role)]; given || r.State == nil {
-		if on {
+		if on || r.inTeam(id) {
 			return role
 		}
 		return ""
@@ -39,14 +39,14 @@ func (r *Reading) existing(kind state.Kind, id dcos.AppID) *dcos.App {
 	return def.App
 }
 
-// settleRole applies the role that a group enforces. before returns the definition that this
+// settleRole applies the role that a group enforces. old is the definition that this
 // one succeeds, or nil; its role may stay, so that enforcing a role restarts nothing.
-func (d *draft) settleRole(before func() *dcos.App) {
+func (d *draft) settleRole(old *dcos.App) {
 	role := d.how.enforcedRole(d.app.ID)
 	if role == "" || d.namesRole && role.Covers(d.app.Role) {
 		return
 	}
-	switch old := before(); {
+	switch {
 	case !d.namesRole && old == nil:
 		d.app.Role = role
 	case !d.namesRole:
@@ -56,7 +56,9 @@ func (d *draft) settleRole(before func() *dcos.App) {
 	}
 }
 
-// settleAppRole is settleRole for an app or a pod.
+// settleAppRole is settleRole and settleTeam for an app or a pod.
 func (d *draft) settleAppRole() {
-	d.settleRole(func() *dcos.App { return d.how.existing(state.KindApp, d.app.ID) })
+	old := d.how.existing(state.KindApp, d.app.ID)
+	d.settleRole(old)
+	d.settleTeam(old)
 }

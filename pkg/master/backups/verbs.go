@@ -118,6 +118,9 @@ func Set(v state.View, now dcos.Time, of dcos.AppID, want Settings, random strin
 		was.Within = cmp.Or(to.Within, was.Within)
 		to = was.With(to)
 	}
+	if v.TeamOf(of) != nil {
+		to.Within = "" // it may hold the directories of others
+	}
 	s := dcos.BackupSeries{ID: fmt.Sprintf("%.100s-%s", strings.ReplaceAll(string(of[1:]), "/", "_"), random), Of: of, Schedule: before.Schedule, Keep: before.Keep}
 	for old := range v.AllSeries() {
 		if old.Of == of && old.Target.URL == to.URL && old.Target.Endpoint == to.Endpoint && v.HasOrigin(old) && checkSameData(v, old) == nil {

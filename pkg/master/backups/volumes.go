@@ -74,6 +74,9 @@ func podLike(of *dcos.App, id dcos.AppID) (*dcos.App, *dcos.PodContainer) {
 		ID: id, Instances: 1, Pod: &dcos.Pod{Containers: []dcos.PodContainer{c}},
 		Backoff: dcos.Backoff{InitialMillis: 1000, FactorMilli: 1500, MaxMillis: 60_000}, Unreachable: dcos.Unreachable{Disabled: true},
 	}
+	if of.Walled {
+		a.Walled, a.Network, a.Overlay = true, of.Network, of.Overlay
+	}
 	if c.PullSecret != "" {
 		a.Secrets = map[string]dcos.SecretRef{c.PullSecret: of.Secrets[c.PullSecret]}
 	}

@@ -27,6 +27,8 @@ var Disks = dcos.Feature{Since: 7, Words: "move volumes, or keep them on further
 func Needs(a *dcos.App) dcos.Feature {
 	volumes := a.VolumeMounts()
 	switch { // the newest first
+	case a.Walled:
+		return dcos.Feature{Since: 8, Words: "keep teams apart"}
 	case usesBinary(a):
 		return dcos.Feature{Since: 7, Words: "give its own program to tasks"}
 	case a.BestEffort():

@@ -54,7 +54,23 @@ func command(a *dcos.App, t *dcos.Task, s *settings) dcos.Launch {
 	if s.user != "" {
 		l.User = s.user
 	}
+	if a.Walled && a.Pod == nil && l.Image == "" && l.User == "" {
+		l.User = dcos.TeamUser(a.ID)
+	}
 	return l
+}
+
+// Commands returns what the tasks of a definition run on any node: one launch for an app, and
+// one for each container of a pod. They have no environment, mounts or ports.
+func Commands(a *dcos.App) []dcos.Launch {
+	if a.Pod == nil {
+		return []dcos.Launch{command(a, &dcos.Task{App: a.ID, Need: a.Need}, settingsOf(a))}
+	}
+	var all []dcos.Launch
+	for i := range a.Pod.Containers {
+		all = append(all, Commands(ContainerApp(a, i))...)
+	}
+	return all
 }
 
 // killGrace returns the time between SIGTERM and SIGKILL. The app's own field

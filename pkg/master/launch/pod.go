@@ -10,7 +10,7 @@ func ContainerApp(pod *dcos.App, i int) *dcos.App {
 	a := &dcos.App{
 		ID: pod.ID, Version: pod.Version, Cmd: c.Cmd, Args: c.Args, User: c.User, Need: c.Need, KillGraceMillis: c.KillGraceMillis,
 		Fence: pod.Fence, Fetch: c.Fetch, TTY: c.TTY, Limits: c.Limits, MaxRunMillis: c.MaxRunMillis, Argv0: c.Argv0, Priority: pod.Priority,
-		Container: &dcos.Container{Image: c.Image, ForcePull: c.ForcePull, Linux: c.Linux},
+		Container: &dcos.Container{Image: c.Image, ForcePull: c.ForcePull, Linux: c.Linux}, Walled: pod.Walled,
 	}
 	if a.User == "" {
 		a.User = pod.User

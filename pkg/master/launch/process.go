@@ -27,7 +27,7 @@ func (s *settings) errorf(path, format string, args ...any) {
 // settingsOf merges the settings in this order, later ones win: the app's own
 // fields, linuxInfo, the options of docker run.
 func settingsOf(a *dcos.App) *settings {
-	s := &settings{Process: dcos.Process{TTY: a.TTY, Argv0: a.Argv0}}
+	s := &settings{Process: dcos.Process{TTY: a.TTY, Argv0: a.Argv0, Walled: a.Walled}}
 	if a.Run != nil {
 		s.Session = a.Run.Session
 	}
@@ -69,7 +69,7 @@ func CheckProcess(a *dcos.App) []dcos.FieldError {
 func (s *settings) process() *dcos.Process {
 	p := s.Process
 	if p.Caps == nil && len(p.Rlimits) == 0 && !p.TTY && p.WorkDir == "" && p.StopSignal == 0 && p.Pids == 0 && p.ShmBytes == 0 &&
-		len(p.Entrypoint) == 0 && !p.NoEntrypoint && p.Hostname == "" && !p.ReadOnly && p.Session == 0 && p.Argv0 == "" {
+		len(p.Entrypoint) == 0 && !p.NoEntrypoint && p.Hostname == "" && !p.ReadOnly && p.Session == 0 && p.Argv0 == "" && !p.Walled {
 		return nil
 	}
 	return &p

@@ -36,7 +36,7 @@ func (x *Index) Answer(v state.View, leading dcos.MasterID, name string) wire.An
 			}
 		}
 	case apps:
-		found := x.find(q)
+		found := ofOneOwner(v, x.find(q))
 		a.Exists = len(found) > 0 || !IsService(name) && x.below[q.path] > 0
 		for _, id := range found {
 			if !q.above && !f.addCandidate(id) {
@@ -62,6 +62,21 @@ func (x *Index) Answer(v state.View, leading dcos.MasterID, name string) wire.An
 	a.Hosts = slices.Compact(a.Hosts)
 	a.Hosts = slices.Clip(a.Hosts[:min(len(a.Hosts), wire.MaxHosts)])
 	return a
+}
+
+// ofOneOwner keeps a team from sharing a name with others, as /shop/web would web-shop with
+// /web-shop. The name stays with the side that has the oldest app.
+func ofOneOwner(v state.View, found []dcos.AppID) []dcos.AppID {
+	if len(found) < 2 {
+		return found
+	}
+	var oldest *state.AppRow
+	for _, id := range found {
+		if row, ok := v.App(id); ok && (oldest == nil || row.Incarnation < oldest.Incarnation) {
+			oldest = row
+		}
+	}
+	return slices.DeleteFunc(found, func(id dcos.AppID) bool { return oldest != nil && v.TeamOf(id) != v.TeamOf(oldest.App.ID) })
 }
 
 // finder collects the hosts that a name stands for.

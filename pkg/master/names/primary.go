@@ -37,9 +37,15 @@ func (f *finder) addCandidate(id dcos.AppID) bool {
 		return false
 	}
 	for t := range f.v.TasksOf(id) {
-		if t.Live() && port < len(t.Ports) && f.q.proto == "" {
+		if t.Live() && port < len(t.Ports) && f.q.proto == "" && !f.addOwnPort(t, port) {
 			f.addHost(&f.ready, t.Node, t.Ports[port])
 		}
 	}
 	return true
+}
+
+// addOwnPort adds a port of a candidate on the overlay, and reports whether it is on the overlay.
+func (f *finder) addOwnPort(t *dcos.Task, port int) bool {
+	def, ok := f.v.AppVersion(t.App, t.Version)
+	return ok && f.addOverlaid(&f.ready, def, t, port)
 }

@@ -66,7 +66,12 @@ func (w writer) vipPorts(v state.View, name string) []table.VIPPort {
 				continue
 			}
 			var found []table.Target
-			w.serving(v, app.def, vip.Index, func(_ *dcos.Task, to table.Target) { found = append(found, to) })
+			w.serving(v, app.def, vip.Index, func(_ *dcos.Task, to table.Target) {
+				if app.def.Walled && to.Own.IsValid() { // its team reaches no host ports
+					to.Addr = to.Own
+				}
+				found = append(found, to)
+			})
 			if at := int(vip.Port); vip.TCP {
 				targets[at] = append(targets[at], found...)
 			}
@@ -130,4 +135,62 @@ func (w writer) ranges(v state.View) {
 	} else {
 		w.put(table.Everyone, table.Item{Key: "ranges", Ranges: &r})
 	}
+}
+
+// wallsKey sorts before the keys of blocks, so that no task starts before its node has the item.
+const wallsKey = "addresses"
+
+// walls publishes table.Walls while the overlay is in use.
+func (w writer) walls(v state.View) {
+	var out table.Walls
+	if w.blocks > 0 {
+		out = table.Walls{Closed: closedAddresses(v), Open: w.publicSockets(v)}
+	}
+	if len(out.Closed)+len(out.Open) == 0 {
+		w.drop(table.Everyone, wallsKey)
+	} else {
+		w.put(table.Everyone, table.Item{Key: wallsKey, Walls: &out})
+	}
+}
+
+func closedAddresses(v state.View) []netip.Addr {
+	var all []string
+	for m := range v.Masters() {
+		all = append(all, m.Peer, m.API)
+	}
+	for _, g := range v.EdgeGroups() {
+		all = append(all, g.Floating, g.Bind)
+	}
+	return addressesIn(all)
+}
+
+func (w writer) publicSockets(v state.View) (open []netip.AddrPort) {
+	g, ok := v.EdgeGroup(dcos.DefaultEdgeGroup)
+	if !ok || !v.HasRoutes(g.Name) {
+		return nil
+	}
+	all := []string{g.Floating, g.Bind}
+	for id := range w.members[g.Name] {
+		if n, ok := v.Node(id); ok && g.Bind == "" {
+			all = append(all, n.IP)
+		}
+	}
+	for _, ip := range addressesIn(all) {
+		if !ip.IsLoopback() {
+			open = append(open, netip.AddrPortFrom(ip, g.HTTPPort), netip.AddrPortFrom(ip, g.HTTPSPort))
+		}
+	}
+	return open
+}
+
+// addressesIn returns the IPv4 addresses among texts, which may have ports, sorted.
+func addressesIn(texts []string) (all []netip.Addr) {
+	for _, text := range texts {
+		host, _, _ := strings.Cut(text, ":")
+		if ip, err := netip.ParseAddr(host); err == nil {
+			all = append(all, ip)
+		}
+	}
+	slices.SortFunc(all, netip.Addr.Compare)
+	return slices.Compact(all)
 }

@@ -103,6 +103,8 @@ func (p *Publisher) Changed(v state.View, changes []state.Change) {
 			before, _ := ch.Old.(*dcos.Node)
 			after, _ := ch.New.(*dcos.Node)
 			p.nodeChanged(v, before, after)
+		case state.TableMasters:
+			p.stale.ranges = p.stale.ranges || p.blocks > 0
 		case state.TableEdgeGroups:
 			p.stale.groups[ch.Key] = struct{}{}
 		case state.TableCertificates:
@@ -208,6 +210,7 @@ func (p *Publisher) Flush(v state.View) []Delta {
 		w.block(v, subnet)
 	}
 	w.ranges(v)
+	w.walls(v)
 	p.stale = newStale()
 	var out []Delta
 	for _, name := range slices.Sorted(maps.Keys(touched)) {

@@ -43,6 +43,8 @@ type Definition struct {
 	asked map[string]uint32
 	// keepsRacks is set if a replaced instance must keep the rack of its predecessor.
 	keepsRacks bool
+	// ownNetwork is set if instances and commands work with addresses of their own, which change.
+	ownNetwork bool
 	security   security
 	checking   *checking // nil except in the copy that a check renders
 }
@@ -189,6 +191,7 @@ func Open(cfg *dcos.ServiceConfig) (*Definition, error) {
 		}
 	}
 	d.security = r.security()
+	d.ownNetwork = r.flag(s.ownNetwork)
 	d.Driver = r.driver(s.driver)
 	d.decided = r.decide(false)
 	d.keepsRacks = slices.ContainsFunc(s.templates, func(t text) bool { return t.rack }) ||

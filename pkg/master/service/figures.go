@@ -93,7 +93,7 @@ func (d *Definition) figureQuery(s *dcos.Service, m dcos.Member, ports []dcos.Po
 	}
 	own, _ := r.data["port"].(map[string]any)
 	for _, port := range ports {
-		own[port.Name] = int64(port.HostPort)
+		own[port.Name] = int64(cmp.Or(port.HostPort, port.ContainerPort))
 	}
 	f := p.figures
 	number, _ := own[f.port.value].(int64)

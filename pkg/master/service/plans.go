@@ -192,7 +192,7 @@ func (e *engine) leaveOf(i *instance) string {
 func (e *engine) replacement(i *instance, lost bool) dcos.Plan {
 	p := dcos.Plan{Name: PlanReplace, Config: i.row.App.Member.Config, Params: map[string]string{}}
 	if i.node != nil {
-		p.Params[paramIP] = i.node.IP
+		p.Params[paramIP] = i.address()
 	}
 	if lost {
 		p.Params[paramLost] = string(i.task.ID)

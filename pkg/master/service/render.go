@@ -17,6 +17,11 @@ func (d *Definition) Pod(s *dcos.Service, in Instance) (dcos.App, error) {
 	if err != nil {
 		return dcos.App{}, err
 	}
+	return r.finish(r.pod(s, p, in))
+}
+
+// pod renders as much of an instance as it can.
+func (r *renderer) pod(s *dcos.Service, p *podSpec, in Instance) dcos.App {
 	a := newPod(dcos.AppID(fmt.Sprintf("%s/%s-%d", s.ID, p.name, in.Member.Index)), in.Member)
 	a.Pod.Containers = r.containers(p)
 	main := mainIndex(p)
@@ -51,9 +56,11 @@ func (d *Definition) Pod(s *dcos.Service, in Instance) (dcos.App, error) {
 		a.Residency = &dcos.Residency{}
 	}
 	r.connectInstance(p, &a)
-	a.Once = p.name == d.Driver
+	a.Once = p.name == r.def.Driver
 	a.Priority = r.priority(p.priority, &a)
-	return r.finish(a)
+	a.Role = s.Role
+	enclose(s, &a)
+	return a
 }
 
 // priority renders the priority of a pod. The engine alone stops the other instances of a

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -31,7 +32,7 @@ func (d *Definition) Command(s *dcos.Service, in Instance, run CommandRun) (app 
 	own, _ := r.data["port"].(map[string]any)
 	for _, port := range run.Ports {
 		if _, ok := own[port.Name]; ok {
-			own[port.Name] = int64(port.HostPort)
+			own[port.Name] = int64(cmp.Or(port.HostPort, port.ContainerPort))
 		}
 	}
 	params := map[string]any{}
@@ -51,6 +52,7 @@ func (d *Definition) Command(s *dcos.Service, in Instance, run CommandRun) (app 
 	}
 	a.Pod.Containers = []dcos.PodContainer{r.commandContainer(p, c)}
 	r.connectCommand(p, &a, run)
+	enclose(s, &a)
 	timeout = r.duration(c.timeout, defaultCommandTimeout, time.Second)
 	retries = int(r.whole(c.retries, 3, 0, 1000))
 	a, err = r.finish(a)

@@ -13,6 +13,7 @@ type spec struct {
 	level        uint64 // the feature level that the cluster must have
 	driver       text   // the pod whose process is the service's work; "" if it has no end
 	replaceAfter text
+	ownNetwork   text
 	small        map[string]any
 	values       map[string]string // name to kind
 	decided      []decidedSpec

@@ -48,6 +48,7 @@ func parseSpec(doc string) (*spec, error) {
 		"job":           r.textTo(&s.driver),
 		"reads-metrics": r.since4(func(path string, n *yaml.Node) { r.readsMetrics(s, path, n) }),
 		"replace-after": r.textTo(&s.replaceAfter),
+		"own-network":   r.since4(r.textTo(&s.ownNetwork)),
 		"small":         func(path string, n *yaml.Node) { s.small = r.options(path, n) },
 		"fixed": func(path string, n *yaml.Node) {
 			for i, e := range r.list(path, n) {

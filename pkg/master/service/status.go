@@ -105,7 +105,7 @@ func StatusOf(v state.View, id dcos.AppID, now dcos.Time) (Status, error) {
 			one.Task, one.Node = i.task.ID, i.task.Node
 		}
 		if i.node != nil {
-			one.Host, one.IP = i.node.Hostname, i.node.IP
+			one.Host, one.IP = i.node.Hostname, i.address()
 		}
 		if i.down != "" {
 			outlook, advice := e.outlook(i)

@@ -29,7 +29,8 @@ func Install(v state.View, cfg dcos.ServiceConfig, values map[string]string) (st
 		return nil, fmt.Errorf("%w: service %s is installed already", dcos.ErrConflict, cfg.Service)
 	}
 	s := dcos.Service{ID: cfg.Service, Target: 1, Values: merged(def.decided, values)}
-	if s.Ports, err = choosePorts(v, s.ID, def.WantedPorts(), nil, nil); err != nil {
+	def.joinTeam(v, &s)
+	if s.Ports, err = choosePorts(v, &s, def.WantedPorts(), nil, nil); err != nil {
 		return nil, err
 	}
 	if err := def.checkLevel(v); err != nil {
@@ -58,10 +59,10 @@ const firstPort, lastPort = 1025, 32000
 
 // choosePorts returns the port numbers of a service: the wanted ones, or the next
 // that no other service has. A port that was wanted before keeps its number.
-func choosePorts(v state.View, id dcos.AppID, wanted, before, had map[string]uint16) (map[string]uint16, error) {
-	used := map[uint16]dcos.AppID{}
+func choosePorts(v state.View, of *dcos.Service, wanted, before, had map[string]uint16) (map[string]uint16, error) {
+	id, used := of.ID, map[uint16]dcos.AppID{}
 	for s := range v.Whole().Services() {
-		if s.ID != id {
+		if s.ID != id && !s.Walled && !of.Walled { // a team's take no ports of machines
 			for _, p := range s.Ports {
 				used[p] = s.ID
 			}
@@ -150,7 +151,7 @@ func configure(v state.View, id dcos.AppID, cfg dcos.ServiceConfig, values map[s
 	if err := cmp.Or(checkFixed(before, def), checkLocking(before, def)); err != nil && s.Deployed != 0 {
 		return none, err
 	}
-	if s.Ports, err = choosePorts(v, id, def.WantedPorts(), before.WantedPorts(), s.Ports); err != nil {
+	if s.Ports, err = choosePorts(v, &s, def.WantedPorts(), before.WantedPorts(), s.Ports); err != nil {
 		return none, err
 	}
 	s.Target = cfg.Number

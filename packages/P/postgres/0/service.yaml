@@ -1,5 +1,6 @@
 # PostgreSQL: each server runs under `dcos keeper`, and the keepers elect the primary among themselves.
 level: 4
+own-network: true
 replace-after: "{{ .options.service.replace_after }}"
 small: {nodes: {count: 1, cpus: 0.5, mem: 384, disk: 1024}}
 fixed: [nodes.port]

@@ -1,5 +1,6 @@
 # Redis with persistence or security: independent servers, each on a machine of its own.
 level: 4
+own-network: true
 # No other server has the data of a lost one.
 replace-after: never
 fixed: [persistence.enabled]

@@ -1,0 +1,51 @@
+package network
+
+import (
+	"context"
+	"net/netip"
+	"os"
+
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/peer/table"
+)
+
+// PlugWalled is like PlugOverlay, for a task of a team. Inside the cluster, it reaches only the
+// tasks of its networks, its node's name server and table.Walls.Open.
+func (h *Host) PlugWalled(ctx context.Context, key string, b dcos.Bridge) (Plug, *os.File, error) {
+	return h.plugOverlay(ctx, key, b, true)
+}
+
+// Inside returns the addresses of the cluster's machines, tasks and virtual IPs. It returns nil
+// until the node has the table of the overlay.
+func (h *Host) Inside() []netip.Prefix {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	o := &h.overlay
+	if !o.all.IsValid() {
+		return nil
+	}
+	machines := map[netip.Addr]bool{}
+	for _, b := range o.blocks {
+		machines[b.At] = true
+	}
+	if o.walls != nil {
+		for _, ip := range o.walls.Closed {
+			machines[ip] = true
+		}
+	}
+	all := append([]netip.Prefix{o.all, h.c.Subnet, h.node.Subnet}, o.virtual...)
+	for ip := range machines {
+		all = append(all, netip.PrefixFrom(ip, ip.BitLen()))
+	}
+	return all
+}
+
+func virtualIPs(n table.Network) []netip.Prefix {
+	all := []netip.Prefix{n.Ranges.VIPs}
+	for ip := range n.VIPs {
+		if !n.Ranges.VIPs.Contains(ip) {
+			all = append(all, netip.PrefixFrom(ip, ip.BitLen()))
+		}
+	}
+	return all
+}

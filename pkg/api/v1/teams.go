@@ -1,0 +1,210 @@
+package v1
+
+import (
+	"cmp"
+	"fmt"
+	"iter"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/dcos-go/dcos/pkg/api"
+	"github.com/dcos-go/dcos/pkg/auth"
+	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/state"
+)
+
+func (s *server) addTeams(add func(api.Route, api.Handler)) {
+	const all, one = "/dcos/v1/teams", "/dcos/v1/teams/{team}"
+	read := func(pattern string, h api.Handler, doc api.Doc) {
+		add(api.Route{Method: http.MethodGet, Pattern: pattern, Access: api.Permitted, Need: need(auth.RolesPath, auth.ActionRead), Below: true, Doc: doc}, h)
+	}
+	write := func(method, pattern string, h api.Handler, doc api.Doc) {
+		add(api.Route{Method: method, Pattern: pattern, Access: api.Permitted, Need: need("/users", auth.ActionWrite), AnsweredBy: api.LeaderOnly, DryRun: true, Doc: doc}, h)
+	}
+	read(all, s.teams, lists[client.Team]("List the teams"))
+	read(one, s.team, views[client.Team]("Show a team"))
+	write(http.MethodPost, all, s.createTeam, does("Create a team with its group, role, quota, network and grants", (*client.TeamSettings)(nil)))
+	write(http.MethodPatch, one, s.updateTeam, does("Change the quota, members or grants of a team", (*client.TeamChange)(nil)))
+	write(http.MethodDelete, one, s.removeTeam, does("Remove a team, and keep its apps and data", nil))
+}
+
+func (s *server) teams(w http.ResponseWriter, r *http.Request) error {
+	who := api.PrincipalOf(r.Context())
+	var members map[string][]string
+	all := func(v state.View) iter.Seq[*dcos.Team] {
+		members = v.UserGroupMembers()
+		scope := auth.ScopeOf(who, need(auth.RolesPath, auth.ActionRead))
+		return slices.Values(slices.DeleteFunc(slices.Collect(v.Teams()), func(t *dcos.Team) bool { return !scope.Has(t.Group()) }))
+	}
+	row := func(v state.View, t *dcos.Team) client.Team { return teamRow(v, who, t, members[t.Name]) }
+	return page(s, w, r, all, func(t *dcos.Team) string { return t.Name }, row, map[string]api.Column[client.Team]{
+		"name": text(func(t client.Team) string { return t.Name }),
+	})
+}
+
+func (s *server) team(w http.ResponseWriter, r *http.Request) error {
+	v, err := s.State.View(w, r)
+	if err != nil {
+		return err
+	}
+	who := api.PrincipalOf(r.Context())
+	t, ok := v.Team(r.PathValue("team"))
+	if !ok || auth.Allow(who, need(auth.RolesPath, auth.ActionRead).On(t.Group())) != nil {
+		return errNoTeam(r)
+	}
+	api.WriteJSON(w, http.StatusOK, teamRow(v, who, t, v.UserGroupMembers()[t.Name]))
+	return nil
+}
+
+func errNoTeam(r *http.Request) error {
+	return fmt.Errorf("%w: team %.80q: `dcos team list` shows those that exist", dcos.ErrNotFound, r.PathValue("team"))
+}
+
+func teamRow(v state.View, who auth.Principal, t *dcos.Team, members []string) client.Team {
+	used, reserved := v.Consumed(dcos.RoleID(t.Name))
+	out := client.Team{
+		Name: t.Name, Limit: limitOf(teamQuota(v, t.Name).Limit), Consumed: resources(used.Plus(reserved)),
+		Members: []string{}, Grants: []client.Grant{}, CreatedAt: t.CreatedAt.String(),
+	}
+	if slices.Contains(members, who.ID) || auth.Allow(who, need("/users", auth.ActionRead)) == nil {
+		out.Members, out.Grants = append(out.Members, members...), grantRows(v.TeamUsers(t).Grants)
+	}
+	if auth.Allow(who, need(auth.AppsPath, auth.ActionRead).On(t.Group())) == nil {
+		out.Outside = outsideWalls(v, t.Group())
+	}
+	return out
+}
+
+func teamQuota(v state.View, name string) dcos.Quota {
+	if role, ok := v.Role(dcos.RoleID(name)); ok {
+		return role.Quota
+	}
+	return dcos.Quota{}
+}
+
+// outsideWalls returns what lies in a group and reaches the machines.
+func outsideWalls(v state.View, group dcos.AppID) (ids []string) {
+	v = v.Within(dcos.NewScope(group))
+	for row := range v.Apps() {
+		if a := row.App; !a.Walled && !row.Deleting {
+			ids = append(ids, string(cmp.Or(a.Owner(), a.ID)))
+		}
+	}
+	for j := range v.Jobs() {
+		if !j.Work.Task.Walled {
+			ids = append(ids, string(j.ID.Path()))
+		}
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
+
+// teamGrants checks the form of grants, and the effect of those that are given.
+func teamGrants(in []client.Grant, given bool) (all []dcos.Grant, err error) {
+	for _, g := range in {
+		if all = append(all, dcos.Grant(g)); given {
+			err = cmp.Or(err, auth.CheckEffect(dcos.Grant(g)))
+		}
+	}
+	return all, cmp.Or(auth.CheckGrants(all), err)
+}
+
+// withLimit returns a team's quota with another limit, if the request's principal may set it.
+func withLimit(r *http.Request, q dcos.Quota, limit client.Limit) (dcos.Quota, error) {
+	asked, _, err := quotaOf(client.RoleSettings{Limit: limit})
+	q.Limit = asked.Limit
+	return q, cmp.Or(auth.Allow(api.PrincipalOf(r.Context()), need(auth.RolesPath, auth.ActionWrite)), err)
+}
+
+func (s *server) createTeam(w http.ResponseWriter, r *http.Request) error {
+	var in client.TeamSettings
+	if err := api.ReadJSON(r, &in); err != nil {
+		return err
+	}
+	v, group := s.State.Feed.View(), dcos.AppID("/"+in.Name)
+	old := teamQuota(v, in.Name)
+	was, l := limitOf(old.Limit), in.Limit
+	quota, badLimit := withLimit(r, old, client.Limit{CPUs: cmp.Or(l.CPUs, was.CPUs), Mem: cmp.Or(l.Mem, was.Mem), Disk: cmp.Or(l.Disk, was.Disk), GPUs: cmp.Or(l.GPUs, was.GPUs)})
+	more, badGrant := teamGrants(in.Grants, true)
+	users := state.ChangeUserGroup{Name: in.Name, Grant: append(auth.TeamGrants(in.Name), more...), Add: in.Members}
+	if err := cmp.Or(dcos.CheckTeamName(in.Name), badLimit, badGrant, auth.MayGrant(api.PrincipalOf(r.Context()), users.Grant)); err != nil {
+		return err
+	}
+	if ids := outsideWalls(v, group); len(ids) > 0 {
+		api.Warn(w, fmt.Sprintf("what is in %s already stays outside the team's walls until it is moved to the team's network: %.300s", group, strings.Join(ids, ", ")))
+	}
+	for row := range v.Apps() {
+		if !row.App.ID.Within(group) && slices.Contains(row.App.Overlay.Names(), in.Name) {
+			api.Warn(w, fmt.Sprintf("apps outside %s are on the network %s, where the team reaches them: see `dcos network list`", group, in.Name))
+			break
+		}
+	}
+	would := fmt.Sprintf("create team %s with the group %s, its role and network, %s and %s", in.Name, group, quotaWords(quota), count(len(in.Members), "member"))
+	return s.change(w, r, would, state.CreateTeam{Users: users, Quota: quota, Force: in.Force})
+}
+
+func quotaWords(q dcos.Quota) string {
+	_, limit, _ := strings.Cut(settingWords(0, q), " and ")
+	return limit
+}
+
+// managedTeam returns the team that a request names, if the caller holds all of its grants.
+func (s *server) managedTeam(r *http.Request) (v state.View, t *dcos.Team, err error) {
+	v, err = s.State.Checked(r, func(v state.View) error {
+		if t, _ = v.Team(r.PathValue("team")); t == nil {
+			return errNoTeam(r)
+		}
+		return auth.MayGrant(api.PrincipalOf(r.Context()), v.TeamUsers(t).Grants)
+	})
+	return v, t, err
+}
+
+func (s *server) updateTeam(w http.ResponseWriter, r *http.Request) error {
+	var in client.TeamChange
+	if err := api.ReadJSON(r, &in); err != nil {
+		return err
+	}
+	v, t, err := s.managedTeam(r)
+	grant, badGrant := teamGrants(in.Grant, true)
+	revoke, badRevoke := teamGrants(in.Revoke, false)
+	if err := cmp.Or(err, badGrant, badRevoke, auth.MayGrant(api.PrincipalOf(r.Context()), grant)); err != nil {
+		return err
+	}
+	var cmds []state.Command
+	var would []string
+	if len(grant)+len(revoke)+len(in.Add)+len(in.Remove) > 0 {
+		users := state.ChangeUserGroup{Name: t.Name, Grant: grant, Revoke: revoke, Add: in.Add, Remove: in.Remove}
+		cmds, would = append(cmds, users), append(would, "change team "+users.String())
+	}
+	if in.Limit != nil {
+		quota, err := withLimit(r, teamQuota(v, t.Name), *in.Limit)
+		if err != nil {
+			return err
+		}
+		cmds = append(cmds, state.PutQuota{Role: dcos.RoleID(t.Name), Quota: quota, Force: in.Force})
+		would = append(would, fmt.Sprintf("give team %s %s", t.Name, quotaWords(quota)))
+	}
+	if len(cmds) == 0 {
+		return fmt.Errorf("%w: team %s: nothing to change: give a limit, members or grants", dcos.ErrInvalid, t.Name)
+	}
+	for _, c := range cmds {
+		if err := s.State.Try(r, c); err != nil { // alone, its error is in the user's words
+			return err
+		}
+	}
+	if len(revoke) > 0 {
+		api.Warn(w, "what the team has defined with a revoked grant keeps running as it is")
+	}
+	return s.change(w, r, strings.Join(would, "; "), state.All{Commands: cmds})
+}
+
+func (s *server) removeTeam(w http.ResponseWriter, r *http.Request) error {
+	v, t, err := s.managedTeam(r)
+	if err != nil {
+		return err
+	}
+	would := fmt.Sprintf("remove team %s and take its grants from %s; all in %s stays, and so does its quota", t.Name, count(len(v.UserGroupMembers()[t.Name]), "member"), t.Group())
+	return s.change(w, r, would, state.RemoveTeam{Name: t.Name})
+}

@@ -1,0 +1,67 @@
+package app
+
+import "github.com/dcos-go/dcos/pkg/dcos"
+
+// inTeam reports whether an id lies in the group of a team.
+func (r *Reading) inTeam(id dcos.AppID) bool { return r.State != nil && r.State.TeamOf(id) != nil }
+
+// settleTeam gives a definition in a team the team's network, unless it asks for the host's or
+// names others. old is the definition that it succeeds, or nil. What is older than its team stays
+// outside the walls until it is moved, so that creating a team restarts nothing.
+func (d *draft) settleTeam(old *dcos.App) {
+	n, team := &d.net, string(dcos.GroupRole(d.app.ID))
+	switch {
+	case old != nil && old.Walled: // also after the team is removed
+	case !d.how.inTeam(d.app.ID):
+		return
+	case old != nil && (len(n.names) == 0 || !d.partial && dcos.NetworksOf(n.names...) == old.Overlay):
+		return
+	}
+	asked := n.mode
+	if !d.given["networks"] || isEmpty(d.top.values["networks"]) {
+		asked = n.old
+	}
+	switch {
+	case asked == nil && d.app.Walled && d.app.Network == dcos.NetworkOverlay: // an update keeps its networks
+	case asked != nil && *asked == dcos.NetworkHost:
+		return
+	case asked != nil && *asked == dcos.NetworkBridge:
+		d.warn("/networks", "asks for a bridge, and gets the network of the team "+team)
+		fallthrough
+	default:
+		d.app.Overlay = dcos.Networks(team)
+	}
+	for i, name := range n.names {
+		if name == team+dcos.ProjectNetwork || name == dcos.DefaultNetwork && n.unnamed {
+			n.names[i] = team
+		}
+	}
+	d.app.Walled, n.old = true, nil
+	d.setMode(dcos.NetworkOverlay)
+	d.mapDefinedPorts()
+}
+
+// mapDefinedPorts turns the ports of a document that was written for the host's network into ports
+// of the task's own address.
+func (d *draft) mapDefinedPorts() {
+	defined := d.app.Ports
+	switch {
+	case d.app.Pod != nil || len(d.net.maps) > 0 || d.net.addrMaps != nil:
+		return
+	case d.given["portDefinitions"]:
+	case d.legacy != nil && !d.partial:
+		defined = d.legacy
+	case !d.partial || d.net.maps != nil:
+		return
+	case d.app.Network != dcos.NetworkHost: // they are mappings already, and outlast a new container
+		d.net.maps = append([]dcos.PortDef{}, defined...)
+		return
+	}
+	d.net.maps = append([]dcos.PortDef{}, defined...)
+	for i := range d.net.maps {
+		p := &d.net.maps[i]
+		if p.Private = true; d.app.RequirePorts {
+			p.ContainerPort = p.Port
+		}
+	}
+}
