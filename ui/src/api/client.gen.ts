@@ -1775,6 +1775,23 @@ export interface TaskNow {
   waitMem: number
 }
 
+export interface Team {
+  name: string
+  limit: Limit
+  consumed: Resources
+  members: string[]
+  grants: Grant[]
+  outside?: string[]
+  createdAt: string
+}
+
+export interface TeamList {
+  cursor?: string
+  index: number
+  items: Team[]
+  total: number
+}
+
 export interface TokenRow {
   createdAt: string
   expiresAt?: string

@@ -1,16 +1,18 @@
 // Who has how much of the cluster: roles, and the Mesos frameworks that share it with apps and jobs.
 import { useQuery } from '@tanstack/react-query'
 import * as shares from '../../api/shares'
-import type { Framework, Limit, Role } from '../../api/types'
+import type { Framework, Role } from '../../api/types'
 import { Denied } from '../../design/feedback'
 import { Bar } from '../../design/meter'
 import { dash, Loaded, Table } from '../../design/sheet'
 import { State } from '../../design/state'
-import { count, cpus, mib, share } from '../../format'
+import { count, share } from '../../format'
 import { useRefusal } from '../../session'
 import { FrameworkLink } from '../links'
 import { useAddress } from '../list'
+import { amounts } from './amounts'
 import { every, FrameworkCard } from './framework'
+import { Teams } from './teams'
 import '../service/page.css'
 import './shares.css'
 
@@ -20,23 +22,13 @@ export function Shares() {
   return (
     <div className="screen shares">
       <h1>Shares</h1>
+      <Teams />
       <h2>Roles</h2>
       {noRoles ? <Denied what="roles" why={noRoles} /> : <Roles />}
       <h2>Mesos frameworks</h2>
       {noFrameworks ? <Denied what="frameworks" why={noFrameworks} /> : <Frameworks />}
     </div>
   )
-}
-
-// amounts names the resources that are set. Only in a limit does 0 count as set.
-function amounts(r: Limit, zero = false): string {
-  const part = (n: number | undefined, text: (n: number) => string) => (n || (zero && n === 0) ? [text(n)] : [])
-  return [
-    ...part(r.cpus, n => `${cpus(n)} CPU`),
-    ...part(r.mem, mib),
-    ...part(r.disk, n => `${mib(n)} disk`),
-    ...part(r.gpus, n => count(n, 'GPU')),
-  ].join(', ')
 }
 
 function Roles() {
