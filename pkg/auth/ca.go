@@ -42,10 +42,11 @@ type CA struct {
 
 // NewCA returns the CA of a new cluster.
 func NewCA(cluster string, now time.Time, random io.Reader) (*CA, error) {
-	return newCA(cluster, now.Add(-clockSkew), now.Add(caLife), random)
+	return newCA(cluster, now.Add(-clockSkew), now.Add(caLife), false, random)
 }
 
-func newCA(cluster string, from, until time.Time, random io.Reader) (*CA, error) {
+// newCA returns a CA. A successor has a subject of its own, and may vouch for another CA.
+func newCA(cluster string, from, until time.Time, successor bool, random io.Reader) (*CA, error) {
 	if err := (dcos.Identity{Cluster: cluster, Role: dcos.RoleAgent, ID: "x"}).Check(); err != nil {
 		return nil, err
 	}
@@ -73,6 +74,10 @@ func newCA(cluster string, from, until time.Time, random io.Reader) (*CA, error)
 		IsCA:                  true,
 		MaxPathLenZero:        true,
 	}
+	if successor {
+		tmpl.Subject.CommonName += fmt.Sprintf(" %x", id[:8])
+		tmpl.MaxPathLen, tmpl.MaxPathLenZero = 1, false
+	}
 	cert, err := create(tmpl, tmpl, key.Public(), key)
 	if err != nil {
 		return nil, err
@@ -82,6 +87,9 @@ func newCA(cluster string, from, until time.Time, random io.Reader) (*CA, error)
 
 // Cert returns the CA's certificate.
 func (ca *CA) Cert() *x509.Certificate { return ca.cert }
+
+// PEM returns the CA's certificate as text.
+func (ca *CA) PEM() string { return pemText(blockCert, ca.cert.Raw) }
 
 // Cluster returns the id of the CA's cluster.
 func (ca *CA) Cluster() string { return clusterOf(ca.cert) }

@@ -49,10 +49,12 @@ const (
 	blockKey     = "PRIVATE KEY" // PKCS #8
 	blockSigning = "DCOS TOKEN KEY"
 	blockGossip  = "DCOS GOSSIP KEY"
+	blockLineage = "DCOS KEY GENERATIONS"
+	blockAlso    = "DCOS TRUSTED CA"
 )
 
 // maxPEM bounds the size of files with secrets.
-const maxPEM = 256 << 10
+const maxPEM = 2 << 20
 
 // EncodeCredentials returns the credentials in PEM form: leaf certificate, CA
 // certificate and private key.
@@ -66,6 +68,9 @@ func EncodeCredentials(c *link.Credentials) ([]byte, error) {
 		return nil, fmt.Errorf("encode key of %s: %w", c.Self, err)
 	}
 	writePEM(&b, blockKey, der)
+	if c.Also != nil {
+		writePEM(&b, blockAlso, c.Also.Raw)
+	}
 	return b.Bytes(), nil
 }
 
@@ -99,11 +104,25 @@ func DecodeCredentials(text []byte) (*link.Credentials, error) {
 		return nil, err
 	}
 	c := newCredentials(id, key, leaf, ca)
+	if c.Also, err = parseAlso(bytes.Join(blocks[blockAlso], nil), id.Cluster); err != nil {
+		return nil, err
+	}
 	at := leaf.NotBefore // the signer's clock may have been behind
 	if at.Before(ca.NotBefore) {
 		at = ca.NotBefore
 	}
 	return c, CheckCredentials(c, at)
+}
+
+// parseAlso reads link.Credentials.Also, which may be missing.
+func parseAlso(der []byte, cluster string) (ca *x509.Certificate, err error) {
+	if len(der) == 0 {
+		return ca, nil
+	}
+	if ca, err = x509.ParseCertificate(der); err != nil || !ca.IsCA || clusterOf(ca) != cluster {
+		return nil, fmt.Errorf("%w: the second trusted certificate is no CA of cluster %s", dcos.ErrInvalid, cluster)
+	}
+	return ca, nil
 }
 
 func writePEM(b *bytes.Buffer, kind string, der []byte) {

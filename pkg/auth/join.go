@@ -18,6 +18,15 @@ import (
 // maxJoinFrame bounds the size of each message of a join.
 const maxJoinFrame = 64 << 10
 
+// frameLimit is maxJoinFrame, with room for all generations of keys in a master's answer.
+func frameLimit(msg any) uint32 {
+	switch msg.(type) {
+	case JoinAnswer, *JoinAnswer:
+		return maxJoinFrame + maxPEM
+	}
+	return maxJoinFrame
+}
+
 // joinVersion is the version of the protocol. A server also answers requests of
 // lower versions.
 const joinVersion = 1
@@ -87,6 +96,10 @@ type JoinAnswer struct {
 	ClusterKeys []byte       `cbor:"8,keyasint,omitempty"` // PEM; for masters only
 	Ring        uint64       `cbor:"9,keyasint,omitempty"` // serial number of the gossip keys
 	Alone       *Alone       `cbor:"10,keyasint,omitempty"`
+	// Also is link.Credentials.Also, in DER.
+	Also []byte `cbor:"540,keyasint,omitempty"`
+	// Shown is the hash of another CA under which the master accepts join tokens.
+	Shown []byte `cbor:"541,keyasint,omitempty"`
 }
 
 // Alone is part of the answer of a master that belongs to no cluster yet, but has the
@@ -125,8 +138,8 @@ func writeJoin(w io.Writer, msg any) error {
 	if err != nil {
 		return fmt.Errorf("encode join message: %w", err)
 	}
-	if len(b) > maxJoinFrame {
-		return fmt.Errorf("%w: join message of %d bytes, at most %d", dcos.ErrExhausted, len(b), maxJoinFrame)
+	if len(b) > int(frameLimit(msg)) {
+		return fmt.Errorf("%w: join message of %d bytes, at most %d", dcos.ErrExhausted, len(b), frameLimit(msg))
 	}
 	_, err = w.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(b))), b...))
 	return err
@@ -140,8 +153,8 @@ func readJoin(r io.Reader, msg any) error {
 		return fmt.Errorf("read join message: %w", err)
 	}
 	n := binary.BigEndian.Uint32(head[:])
-	if n > maxJoinFrame {
-		return fmt.Errorf("%w: join message of %d bytes, at most %d", dcos.ErrInvalid, n, maxJoinFrame)
+	if n > frameLimit(msg) {
+		return fmt.Errorf("%w: join message of %d bytes, at most %d", dcos.ErrInvalid, n, frameLimit(msg))
 	}
 	b := make([]byte, n)
 	if _, err := io.ReadFull(r, b); err != nil {
@@ -222,7 +235,8 @@ func (s *ClusterKeys) admit(roster Roster, req JoinRequest, peer dcos.Identity, 
 	if (Token{id: req.Token}).Rented() {
 		return s.admitRented(roster, req)
 	}
-	req.proven = req.proves(s.CA)
+	other, both := s.other(false)
+	req.proven = req.proves(s.CA) || both && req.proves(other.ca)
 	id, err := AdmitJoin(roster, s.CA.Cluster(), req, peer)
 	if end := TermsOf(req.Token); err == nil && end.Expired(now) {
 		err = fmt.Errorf("%w: join token %s expired at %s: create a new one (dcos token create %s)", dcos.ErrDenied, req.Token, end.Until.Format(time.RFC3339), req.Role)
@@ -289,6 +303,13 @@ func AnswerJoin(s *ClusterKeys, roster Roster, req JoinRequest, id dcos.Identity
 		return JoinAnswer{}, err
 	}
 	a := JoinAnswer{Certificate: cert.Raw, CA: s.CA.cert.Raw, Cluster: s.CA.Cluster(), Gossip: s.Gossip, Ring: s.Ring}
+	if also := s.also(); also != nil {
+		a.Also = also.Raw
+	}
+	if other := s.OtherJoinCA(); other != nil {
+		hash := link.CAHash(other.cert)
+		a.Shown = hash[:]
+	}
 	for m := range roster.Masters() {
 		a.Masters = append(a.Masters, JoinMaster{ID: m.ID, Peer: m.Peer, API: m.API})
 	}

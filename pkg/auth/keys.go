@@ -24,6 +24,8 @@ type ClusterKeys struct {
 	// Ring is the serial number of the gossip keys (dcos.GossipRing.Serial). It
 	// comes from the state and is not stored.
 	Ring uint64
+
+	past lineage
 }
 
 // WithGossip returns a copy with other gossip keys.
@@ -51,10 +53,10 @@ func NewClusterKeys(cluster string, now time.Time, random io.Reader) (*ClusterKe
 	return secretsOf(ca, random)
 }
 
-// NewBackdatedClusterKeys is NewClusterKeys with a CA that has been valid for years. A CA cannot be
-// issued again, so it must outlast a clock that was ahead when the cluster was founded.
+// NewBackdatedClusterKeys is NewClusterKeys with a CA that has been valid for years. It must
+// outlast a clock that was ahead when the cluster was founded.
 func NewBackdatedClusterKeys(cluster string, now time.Time, random io.Reader) (*ClusterKeys, error) {
-	ca, err := newCA(cluster, now.Add(-caLife), now.Add(caLife), random)
+	ca, err := newCA(cluster, now.Add(-caLife), now.Add(caLife), false, random)
 	if err != nil {
 		return nil, err
 	}
@@ -97,7 +99,8 @@ func EncodeClusterKeys(s *ClusterKeys) ([]byte, error) {
 	for _, k := range s.Gossip {
 		writePEM(&b, blockGossip, k)
 	}
-	return b.Bytes(), nil
+	err = s.past.write(&b)
+	return b.Bytes(), err
 }
 
 // DecodeClusterKeys parses the result of EncodeClusterKeys. It returns an error if
@@ -111,18 +114,11 @@ func DecodeClusterKeys(text []byte) (*ClusterKeys, error) {
 	if len(blocks[blockCert]) != 1 || len(blocks[blockKey]) != 1 {
 		return nil, fmt.Errorf("%w: cluster secrets: expected one certificate and one private key", dcos.ErrInvalid)
 	}
-	cert, err := x509.ParseCertificate(blocks[blockCert][0])
+	ca, err := parseCA(blocks[blockCert][0], blocks[blockKey][0])
 	if err != nil {
-		return nil, fmt.Errorf("%w: cluster secrets: CA certificate: %w", dcos.ErrInvalid, err)
+		return nil, err
 	}
-	key, err := parseKey(blocks[blockKey][0])
-	if err != nil {
-		return nil, fmt.Errorf("cluster secrets: %w", err)
-	}
-	if !cert.IsCA || clusterOf(cert) == "" || !key.PublicKey.Equal(cert.PublicKey) {
-		return nil, fmt.Errorf("%w: cluster secrets: the private key does not match the CA certificate", dcos.ErrInvalid)
-	}
-	s := &ClusterKeys{CA: &CA{cert: cert, key: key}, Gossip: blocks[blockGossip]}
+	s := &ClusterKeys{CA: ca, Gossip: blocks[blockGossip]}
 	for _, seed := range blocks[blockSigning] {
 		if len(seed) != ed25519.SeedSize {
 			return nil, fmt.Errorf("%w: cluster secrets: token key of %d bytes", dcos.ErrInvalid, len(seed))
@@ -135,7 +131,25 @@ func DecodeClusterKeys(text []byte) (*ClusterKeys, error) {
 	if err := checkGossip(s.Gossip); err != nil {
 		return nil, fmt.Errorf("cluster secrets: %w", err)
 	}
+	if err := s.readLineage(blocks[blockLineage]); err != nil {
+		return nil, err
+	}
 	return s, nil
+}
+
+func parseCA(certificate, private []byte) (*CA, error) {
+	cert, err := x509.ParseCertificate(certificate)
+	if err != nil {
+		return nil, fmt.Errorf("%w: cluster secrets: CA certificate: %w", dcos.ErrInvalid, err)
+	}
+	key, err := parseKey(private)
+	if err != nil {
+		return nil, fmt.Errorf("cluster secrets: %w", err)
+	}
+	if !cert.IsCA || clusterOf(cert) == "" || !key.PublicKey.Equal(cert.PublicKey) {
+		return nil, fmt.Errorf("%w: cluster secrets: the private key does not match the CA certificate", dcos.ErrInvalid)
+	}
+	return &CA{cert: cert, key: key}, nil
 }
 
 func checkGossip(keys [][]byte) error {

@@ -3,7 +3,6 @@ package auth
 import (
 	"context"
 	"crypto/rand"
-	"crypto/tls"
 	"errors"
 	"log/slog"
 	"testing"
@@ -80,12 +79,11 @@ func TestCertificatesFromAClockThatWasAheadAreReplaced(t *testing.T) {
 		if err := CheckCredentials(k.Credentials(), time.Now()); err != nil {
 			t.Errorf("the machine's: %v", err)
 		}
-		ahead := 400 * day
-		serving, err := ServeCA(func(now time.Time) (*tls.Certificate, error) {
-			return s.CA.IssueServing([]string{"localhost"}, now.Add(ahead), rand.Reader)
-		}, slog.New(slog.DiscardHandler))
+		serving, err := ServeCA(func() *ClusterKeys { return s }, func() []string { return []string{"localhost"} }, slog.New(slog.DiscardHandler))
 		must(t, err)
-		ahead = 0
+		ahead, err := s.CA.IssueServing([]string{"localhost"}, time.Now().Add(400*day), rand.Reader)
+		must(t, err)
+		serving.cert.Store(ahead)
 		<-time.After(servingInterval)
 		if c, _ := serving.Certificate(nil); c.Leaf.NotBefore.After(time.Now()) {
 			t.Errorf("the API's is valid from %v", c.Leaf.NotBefore)

@@ -37,15 +37,19 @@ func (t Token) Rented() bool {
 // is stored nowhere and is the same on every master. That of a group depends only on the pool's
 // name, so the group's template outlives changes of the pool.
 func (s *ClusterKeys) PoolToken(pool string, r *dcos.Rental) (Token, error) {
+	return s.CA.poolToken(pool, r)
+}
+
+func (ca *CA) poolToken(pool string, r *dcos.Rental) (Token, error) {
 	id, subject := tokenID(groupToken, pool), "group "+pool
 	if r != nil {
 		id, subject = tokenID(rentalToken, r.ID), fmt.Sprintf("rental %d %s", int64(r.AskedAt), r.ID)
 	}
-	secret, err := s.derive("dcos pool token 1 "+subject, tokenSecret)
+	secret, err := ca.derive("dcos pool token 1 "+subject, tokenSecret)
 	if err != nil {
 		return Token{}, fmt.Errorf("make a token of pool %s: %w", pool, err)
 	}
-	return Token{id: id, secret: secret, ca: link.CAHash(s.CA.cert)}, nil
+	return Token{id: id, secret: secret, ca: link.CAHash(ca.cert)}, nil
 }
 
 func tokenID(kind, name string) string {
@@ -58,6 +62,9 @@ func tokenID(kind, name string) string {
 func (s *ClusterKeys) RentalFor(v Rentals, t Token, instance string) (*dcos.Rental, error) {
 	pool, r := subjectOf(v, t.id)
 	want, err := s.PoolToken(pool, r)
+	if other := s.OtherJoinCA(); other != nil && subtle.ConstantTimeCompare(t.secret, want.secret) != 1 {
+		want, err = other.poolToken(pool, r)
+	}
 	if err != nil {
 		return nil, err
 	}

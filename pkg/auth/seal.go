@@ -8,6 +8,7 @@ import (
 	"crypto/x509"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/fxamacker/cbor/v2"
 
@@ -21,7 +22,7 @@ const maxSealed = 1 << 20
 // derived from the CA's key and the purpose, so data can only be opened for the
 // purpose it was sealed for.
 func (s *ClusterKeys) Seal(purpose string, plain []byte, random io.Reader) ([]byte, error) {
-	aead, err := s.sealer(purpose)
+	aead, err := s.CA.sealer(purpose)
 	if err != nil {
 		return nil, err
 	}
@@ -32,10 +33,41 @@ func (s *ClusterKeys) Seal(purpose string, plain []byte, random io.Reader) ([]by
 	return aead.Seal(nonce, nonce, plain, []byte(s.CA.Cluster())), nil
 }
 
-// Open decrypts the result of Seal. It returns dcos.ErrInvalid for anything
-// that was not sealed by this cluster for this purpose.
-func (s *ClusterKeys) Open(purpose string, sealed []byte) ([]byte, error) {
-	aead, err := s.sealer(purpose)
+// Open decrypts a result of Seal from the state, whichever generation of the keys has sealed it. It
+// returns dcos.ErrInvalid for anything that was not sealed by this cluster for this purpose.
+func (s *ClusterKeys) Open(purpose string, sealed []byte) (plain []byte, err error) {
+	for _, g := range slices.Backward(s.generations()) {
+		if plain, err = g.ca.open(purpose, sealed); err == nil {
+			break
+		}
+	}
+	return plain, err
+}
+
+// OpenPresented is Open for bytes that a client sends. Like a login, they are refused once their
+// keys are retired, since whoever has those could have made them.
+func (s *ClusterKeys) OpenPresented(purpose string, sealed []byte) ([]byte, error) {
+	plain, err := s.CA.open(purpose, sealed)
+	if g, ok := s.other(s.past.rotation.OldLogins); ok && err != nil {
+		return g.ca.open(purpose, sealed)
+	}
+	return plain, err
+}
+
+// Reseal returns a stored value under the key that seals now. It returns nil if the value has that
+// key already, or does not open.
+func (s *ClusterKeys) Reseal(purpose string, sealed []byte, random io.Reader) ([]byte, error) {
+	if _, err := s.CA.open(purpose, sealed); err == nil {
+		return nil, nil
+	}
+	if plain, err := s.Open(purpose, sealed); err == nil {
+		return s.Seal(purpose, plain, random)
+	}
+	return nil, nil
+}
+
+func (ca *CA) open(purpose string, sealed []byte) ([]byte, error) {
+	aead, err := ca.sealer(purpose)
 	if err != nil {
 		return nil, err
 	}
@@ -43,7 +75,7 @@ func (s *ClusterKeys) Open(purpose string, sealed []byte) ([]byte, error) {
 	if len(sealed) < n || len(sealed) > maxSealed {
 		return nil, fmt.Errorf("%w: open %s: %d bytes", dcos.ErrInvalid, purpose, len(sealed))
 	}
-	plain, err := aead.Open(nil, sealed[:n], sealed[n:], []byte(s.CA.Cluster()))
+	plain, err := aead.Open(nil, sealed[:n], sealed[n:], []byte(ca.Cluster()))
 	if err != nil {
 		return nil, fmt.Errorf("%w: open %s: sealed by another cluster, or damaged", dcos.ErrInvalid, purpose)
 	}
@@ -51,16 +83,16 @@ func (s *ClusterKeys) Open(purpose string, sealed []byte) ([]byte, error) {
 }
 
 // derive returns secret bytes that follow from the CA's key and a label.
-func (s *ClusterKeys) derive(label string, size int) ([]byte, error) {
-	der, err := x509.MarshalPKCS8PrivateKey(s.CA.key)
+func (ca *CA) derive(label string, size int) ([]byte, error) {
+	der, err := x509.MarshalPKCS8PrivateKey(ca.key)
 	if err != nil {
 		return nil, err
 	}
-	return hkdf.Key(sha256.New, der, []byte(s.CA.Cluster()), label, size)
+	return hkdf.Key(sha256.New, der, []byte(ca.Cluster()), label, size)
 }
 
-func (s *ClusterKeys) sealer(purpose string) (cipher.AEAD, error) {
-	key, err := s.derive("dcos seal 1 "+purpose, 32)
+func (ca *CA) sealer(purpose string) (cipher.AEAD, error) {
+	key, err := ca.derive("dcos seal 1 "+purpose, 32)
 	if err != nil {
 		return nil, fmt.Errorf("seal %s: %w", purpose, err)
 	}
@@ -72,6 +104,8 @@ func (s *ClusterKeys) sealer(purpose string) (cipher.AEAD, error) {
 }
 
 const (
+	// ForFirstAdmin is the purpose for sealing the password that follows from a cluster secret.
+	ForFirstAdmin = "first admin"
 	// ForServices is the purpose for sealing the secret options of services.
 	ForServices = "service"
 	// ForCertificates is the purpose for sealing the keys of routes' certificates and of

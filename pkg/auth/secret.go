@@ -9,16 +9,16 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
 
-// forSecret returns the purpose for the values of one secret. Each path has a key of its
+// ForSecret returns the purpose for the values of one secret. Each path has a key of its
 // own, so a sealed value that is copied to another path does not open there.
-func forSecret(id dcos.SecretID) string { return "secret " + string(id) }
+func ForSecret(id dcos.SecretID) string { return "secret " + string(id) }
 
 // SealSecret encrypts a value of a secret.
 func (s *ClusterKeys) SealSecret(id dcos.SecretID, value []byte, random io.Reader) ([]byte, error) {
 	if s == nil {
 		return nil, errNoKeys(id)
 	}
-	return s.Seal(forSecret(id), value, random)
+	return s.Seal(ForSecret(id), value, random)
 }
 
 // OpenSecret decrypts the result of SealSecret for the same secret.
@@ -26,7 +26,7 @@ func (s *ClusterKeys) OpenSecret(id dcos.SecretID, sealed []byte) ([]byte, error
 	if s == nil {
 		return nil, errNoKeys(id)
 	}
-	value, err := s.Open(forSecret(id), sealed)
+	value, err := s.Open(ForSecret(id), sealed)
 	if err != nil {
 		return nil, fmt.Errorf("%w: secret %s was sealed with other keys than this cluster's: set it again with `dcos secret set %s`", dcos.ErrConflict, id, id)
 	}

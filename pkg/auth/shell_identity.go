@@ -3,6 +3,7 @@ package auth
 import (
 	"context"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -17,6 +18,8 @@ type Keeper struct {
 	now atomic.Pointer[link.Credentials]
 	// failed is why the last renewal did.
 	failed atomic.Pointer[error]
+	// renewing is held from the request to the use of a certificate, so that no older answer wins.
+	renewing sync.Mutex
 }
 
 // The keeper checks the clock often, because a timer does not notice that the machine
@@ -64,9 +67,26 @@ func (k *Keeper) Run(ctx context.Context, renew func(ctx context.Context) (*link
 // renewIfDue renews the certificate if necessary and returns when to check
 // again.
 func (k *Keeper) renewIfDue(ctx context.Context, renew func(ctx context.Context) (*link.Credentials, error)) time.Duration {
-	old := k.Credentials()
-	if !due(old.Certificate.Leaf, time.Now()) {
+	err := k.Ensure(ctx, func(c *link.Credentials) bool { return !due(c.Certificate.Leaf, time.Now()) }, renew)
+	if err == nil {
 		return keeperInterval
+	}
+	old := k.Credentials()
+	if ctx.Err() == nil {
+		k.log.Warn("cannot renew the certificate", "machine", old.Self.String(), "expires", old.Certificate.Leaf.NotAfter, "error", err)
+	}
+	if CheckCredentials(old, time.Now()) != nil {
+		return keeperInterval
+	}
+	return keeperRetry
+}
+
+// Ensure renews the certificate now, unless the credentials are good.
+func (k *Keeper) Ensure(ctx context.Context, good func(*link.Credentials) bool, renew func(ctx context.Context) (*link.Credentials, error)) error {
+	k.renewing.Lock()
+	defer k.renewing.Unlock()
+	if good(k.Credentials()) {
+		return nil
 	}
 	c, err := renew(ctx)
 	if err == nil {
@@ -77,16 +97,10 @@ func (k *Keeper) renewIfDue(ctx context.Context, renew func(ctx context.Context)
 	}
 	if err != nil {
 		k.failed.Store(&err)
-		if ctx.Err() == nil {
-			k.log.Warn("cannot renew the certificate", "machine", old.Self.String(), "expires", old.Certificate.Leaf.NotAfter, "error", err)
-		}
-		if CheckCredentials(old, time.Now()) != nil {
-			return keeperInterval
-		}
-		return keeperRetry
+		return err
 	}
 	k.now.Store(c)
 	k.failed.Store(nil)
 	k.log.Info("certificate renewed", "machine", c.Self.String(), "expires", c.Certificate.Leaf.NotAfter)
-	return keeperInterval
+	return nil
 }

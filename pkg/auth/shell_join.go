@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"bytes"
 	"context"
 	"crypto/ecdsa"
 	"crypto/rand"
@@ -9,6 +10,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -51,6 +53,8 @@ type Joined struct {
 	Masters     []JoinMaster
 	ClusterKeys *ClusterKeys // nil for an agent
 	Ring        uint64       // serial number of the gossip keys
+
+	shown []byte // see JoinAnswer
 }
 
 // Join requests a machine's first certificate with a join token. The master
@@ -61,12 +65,12 @@ func Join(ctx context.Context, addr string, token Token, j Joining) (*Joined, er
 	req.had = j.Had
 	got, err := exchange(ctx, addr, req, link.Config{}, token.Expect())
 	if errors.Is(err, link.ErrCA) {
-		return nil, fmt.Errorf("join %s: %w; the token belongs to another cluster, or something intercepts the connection: get a token from the cluster that you want to join", addr, err)
+		return nil, fmt.Errorf("join %s: %w; the token belongs to another cluster, is older than a rotation of the keys, or something intercepts the connection: get a token from the cluster that you want to join", addr, err)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("join %s: %w", addr, err)
 	}
-	if link.CAHash(got.Credentials.CA) != token.ca {
+	if link.CAHash(got.Credentials.CA) != token.ca && !bytes.Equal(got.shown, token.ca[:]) {
 		return nil, fmt.Errorf("join %s: %w: the CA in the answer is not the token's", addr, link.ErrCA)
 	}
 	return got, nil
@@ -84,7 +88,7 @@ func Renew(ctx context.Context, addr string, now *link.Credentials, j Joining) (
 	if err != nil {
 		return nil, fmt.Errorf("renew the certificate of %s at %s: %w", now.Self, addr, err)
 	}
-	if !got.Credentials.CA.Equal(now.CA) {
+	if !slices.ContainsFunc(now.Trusted(), got.Credentials.CA.Equal) {
 		return nil, fmt.Errorf("renew the certificate of %s at %s: %w: the CA in the answer is a different one", now.Self, addr, link.ErrCA)
 	}
 	return got, nil
@@ -246,7 +250,10 @@ func (a JoinAnswer) accept(req JoinRequest, key *ecdsa.PrivateKey, master dcos.I
 		return nil, fmt.Errorf("%w: the answer is from cluster %.64q, but the master belongs to %s", dcos.ErrInvalid, a.Cluster, master.Cluster)
 	}
 	id := dcos.Identity{Cluster: a.Cluster, Role: req.Role, ID: req.ID}
-	j := &Joined{Credentials: newCredentials(id, key, leaf, ca), Gossip: a.Gossip, Ring: a.Ring, Masters: a.Masters}
+	j := &Joined{Credentials: newCredentials(id, key, leaf, ca), Gossip: a.Gossip, Ring: a.Ring, Masters: a.Masters, shown: a.Shown}
+	if j.Credentials.Also, err = parseAlso(a.Also, a.Cluster); err != nil {
+		return nil, err
+	}
 	if err := CheckCredentials(j.Credentials, now); err != nil {
 		return nil, fmt.Errorf("certificate in the master's answer: %w; check the clocks of both machines", err)
 	}
@@ -418,6 +425,7 @@ func (s *JoinServer) answer(ctx context.Context, peer dcos.Identity, host string
 	if err != nil {
 		return JoinAnswer{}, dcos.Identity{}, fmt.Errorf("%w: this master cannot reach the others: %w", dcos.ErrUnavailable, err)
 	}
+	secrets = s.cfg.ClusterKeys() // no older than the roster
 	id, rental, err := secrets.admit(roster, req, peer, now)
 	if errors.Is(err, errWrongToken) {
 		s.mu.Lock()

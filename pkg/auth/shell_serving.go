@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"crypto/rand"
 	"crypto/tls"
 	"fmt"
 	"log/slog"
@@ -21,8 +22,10 @@ const servingInterval = 10 * time.Second
 type Serving struct {
 	// load returns the new certificate, or now if it has not changed.
 	load func(now *tls.Certificate) (*tls.Certificate, error)
-	log  *slog.Logger
-	cert atomic.Pointer[tls.Certificate]
+	// outdated, if set, reports whether load must be called before its time.
+	outdated func() bool
+	log      *slog.Logger
+	cert     atomic.Pointer[tls.Certificate]
 
 	mu      sync.Mutex // held by the handshake that reloads; the others do not wait
 	checked time.Time  // guarded by mu
@@ -53,19 +56,21 @@ func ServeFiles(certFile, keyFile string, log *slog.Logger) (*Serving, error) {
 	})
 }
 
-// ServeCA gets the certificate from issue, for example CA.IssueServing.
-func ServeCA(issue func(now time.Time) (*tls.Certificate, error), log *slog.Logger) (*Serving, error) {
-	return serve(log, func(cert *tls.Certificate) (*tls.Certificate, error) {
-		now := time.Now()
-		if cert != nil && !due(cert.Leaf, now) {
-			return cert, nil
-		}
-		c, err := issue(now)
+// ServeCA issues the certificate for hosts with the cluster's keys, and follows their rotations.
+func ServeCA(keys func() *ClusterKeys, hosts func() []string, log *slog.Logger) (*Serving, error) {
+	var used *ClusterKeys // guarded by Serving.mu
+	s, err := serve(log, func(had *tls.Certificate) (*tls.Certificate, error) {
+		used = keys()
+		c, err := used.apiCertificate(had, hosts(), time.Now(), rand.Reader)
 		if err != nil {
 			return nil, fmt.Errorf("serving certificate: %w", err)
 		}
 		return c, nil
 	})
+	if err == nil {
+		s.outdated = func() bool { return used != keys() }
+	}
+	return s, err
 }
 
 func serve(log *slog.Logger, load func(*tls.Certificate) (*tls.Certificate, error)) (*Serving, error) {
@@ -92,7 +97,7 @@ func (s *Serving) Certificate(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 // reload loads a new certificate if it is time to check for one. The caller
 // holds mu.
 func (s *Serving) reload() {
-	if time.Since(s.checked) < servingInterval {
+	if time.Since(s.checked) < servingInterval && (s.outdated == nil || !s.outdated()) {
 		return
 	}
 	s.checked = time.Now()

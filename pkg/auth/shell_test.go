@@ -261,9 +261,7 @@ func TestServingCertificateByTheCAIsMadeAnewInTime(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := freshClusterKeys(t)
-		sv, err := ServeCA(func(now time.Time) (*tls.Certificate, error) {
-			return s.CA.IssueServing([]string{"localhost", "127.0.0.1"}, now, rand.Reader)
-		}, slog.New(slog.DiscardHandler))
+		sv, err := ServeCA(func() *ClusterKeys { return s }, func() []string { return []string{"localhost", "127.0.0.1"} }, slog.New(slog.DiscardHandler))
 		if err != nil {
 			t.Fatal(err)
 		}

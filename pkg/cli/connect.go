@@ -100,7 +100,7 @@ func dial(cluster profile.Cluster) (*client.Client, error) {
 		if err != nil {
 			return nil, fmt.Errorf("read the CA certificate of cluster %s: %w; set the cluster up again with `dcos cluster setup %s`", cluster.Name, err, cluster.URL)
 		}
-		c.CA = ca
+		c.CA, c.Rotated = ca, func(next []byte) { storeSuccessor(cluster, next) }
 	}
 	// Only a certificate proves that another address belongs to the same cluster
 	// and may receive the token.

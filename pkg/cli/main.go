@@ -250,7 +250,7 @@ func apiCommands(e *Env) []*cobra.Command {
 		autoscaleCommand(e), reportCommand(e), priceCommand(e), poolCommand(e), rebalanceCommand(e), whatIfCommand(e),
 		statusCommand(e), withAtFlag(whyCommand(e)), nodeCommand(e), volumeCommand(e), backupCommand(e), storeCommand(e), networkCommand(e), routeCommand(e), edgeGroupCommand(e), eventsCommand(e), topCommand(e),
 		rightsizeCommand(e),
-		clusterCommand(e), authCommand(e), tokenCommand(e), userCommand(e), teamCommand(e), roleCommand(e), quotaCommand(e), upgradeCommand(e), doctorCommand(e), gossipCommand(e),
+		clusterCommand(e), authCommand(e), tokenCommand(e), userCommand(e), teamCommand(e), roleCommand(e), quotaCommand(e), upgradeCommand(e), doctorCommand(e), gossipCommand(e), keyCommand(e),
 		replayCommand(e),
 	}
 }

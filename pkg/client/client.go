@@ -35,7 +35,11 @@ type Config struct {
 	Others []string
 	Token  string // bearer token; "" means not logged in
 	// CA holds the PEM certificates to trust; nil means those of the system.
+	// After a rotation of the cluster's keys, the client also trusts the CA that one of them has
+	// named as its successor.
 	CA []byte
+	// Rotated, if set, is called with such a successor in PEM, so that it can be stored.
+	Rotated func(ca []byte)
 	// Insecure trusts any certificate. Use it only to fetch a cluster's CA
 	// certificate for the first time.
 	Insecure bool
@@ -52,11 +56,11 @@ type Client struct {
 	token  string
 	agent  string
 	http   *http.Client
-	own    *http.Transport // nil if Config.HTTP was given
-	dry    *DryRun         // set on clients that only check writes; see Try
-	strict bool            // see Strict
-	at     string          // set on clients that read an earlier state; see At
-	warn   *func(string)   // may be nil; see Warned
+	own    *following    // nil if Config.HTTP was given
+	dry    *DryRun       // set on clients that only check writes; see Try
+	strict bool          // see Strict
+	at     string        // set on clients that read an earlier state; see At
+	warn   *func(string) // may be nil; see Warned
 }
 
 // Try makes a dry run of write: the server checks the write and reports what it
@@ -121,7 +125,7 @@ func New(c Config) (*Client, error) {
 			return nil, fmt.Errorf("%w: the CA for %s contains no PEM certificate", dcos.ErrInvalid, c.URL)
 		}
 	}
-	out.own = &http.Transport{
+	transport := &http.Transport{
 		Proxy:                  http.ProxyFromEnvironment,
 		OnProxyConnectResponse: proxy.Check,
 		DialContext:            (&net.Dialer{Timeout: dialTimeout / time.Duration(len(all)), KeepAlive: 15 * time.Second}).DialContext,
@@ -131,6 +135,8 @@ func New(c Config) (*Client, error) {
 		IdleConnTimeout:        30 * time.Second,
 		MaxIdleConnsPerHost:    16,
 	}
+	out.own = &following{rotated: c.Rotated}
+	out.own.now.Store(&trust{ca: c.CA, transport: transport})
 	out.http = &http.Client{Transport: out.own}
 	if len(all) > 1 {
 		out.http.Transport = &masters{next: out.own, all: all}
@@ -197,7 +203,7 @@ func (c *Client) warnings(h http.Header) {
 // Close closes idle connections.
 func (c *Client) Close() {
 	if c.own != nil {
-		c.own.CloseIdleConnections()
+		c.own.now.Load().transport.CloseIdleConnections()
 	}
 }
 

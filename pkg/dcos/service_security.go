@@ -14,6 +14,9 @@ type ServiceCertificates struct {
 	Names []string `cbor:"3,keyasint,omitempty" since:"4"`
 	// InUseUntil is when the oldest certificate expires that an instance may still use.
 	InUseUntil Time `cbor:"4,keyasint" since:"4"`
+	// Trust says which CAs the files have, and InUseTrust which ones all instances have loaded.
+	Trust      ServiceTrust `cbor:"540,keyasint,omitempty" json:",omitempty" since:"4"`
+	InUseTrust ServiceTrust `cbor:"541,keyasint,omitempty" json:",omitempty" since:"4"`
 }
 
 // The facts that give a task of a service its identity, in PEM.

@@ -138,7 +138,9 @@ func (s *server) renew() {
 	if s.TLS == nil {
 		return
 	}
-	if now, err := os.ReadFile(s.TLS.Certificate); err == nil && !bytes.Equal(now, s.certificate) && s.reload() == nil {
+	certificate, err := os.ReadFile(s.TLS.Certificate)
+	key, keyErr := os.ReadFile(s.TLS.Key) // a new CA brings a new key, and either file may come first
+	if now := slices.Concat(certificate, key); err == nil && keyErr == nil && !bytes.Equal(now, s.certificate) && s.reload() == nil {
 		s.certificate = now
 	}
 }

@@ -77,7 +77,7 @@ func (f *agentFiles) keysFile() string { return filepath.Join(f.dir, "gossip") }
 // issue makes the agent's certificate with the CA of a master in the same
 // process.
 func (f *agentFiles) issue(m *masterFiles) (*link.Credentials, error) {
-	creds, err := m.secrets().CA.Issue(dcos.AgentIdentity(m.cluster(), f.id), nil, time.Now(), rand.Reader)
+	creds, err := m.secrets().Issue(dcos.AgentIdentity(m.cluster(), f.id), nil, time.Now(), rand.Reader)
 	if err != nil {
 		return nil, fmt.Errorf("issue the agent's certificate: %w", err)
 	}

@@ -67,14 +67,9 @@ func (m *master) adoptKeys(ring *dcos.GossipRing) error {
 	if err != nil {
 		return err
 	}
-	next, err := m.files.secrets().WithGossip(ring.Serial, keys)
-	if err != nil {
+	if err := m.files.changeKeys(func(s *auth.ClusterKeys) (*auth.ClusterKeys, error) { return s.WithGossip(ring.Serial, keys) }); err != nil {
 		return err
 	}
-	if err := auth.SaveClusterKeys(m.files.dir, next); err != nil {
-		return err
-	}
-	m.files.held.Store(next)
 	if m.agent != nil {
 		if err := m.agent.files.keep(keys); err != nil {
 			return err
@@ -154,6 +149,17 @@ func (m *master) startRotation(r *http.Request, st api.State) error {
 	if err != nil {
 		return fmt.Errorf("read the state: %w", err)
 	}
+	return m.spreadGossipKey(v, func(c state.Command) error {
+		dry, err := api.DryRun(r)
+		if err == nil && !dry {
+			_, err = st.Propose(r, c)
+		}
+		return err
+	})
+}
+
+// spreadGossipKey proposes the first step of such a rotation.
+func (m *master) spreadGossipKey(v state.View, propose func(state.Command) error) (err error) {
 	info, ok := v.Cluster()
 	if !ok {
 		return fmt.Errorf("%w: there is no cluster yet, try again in a moment", dcos.ErrUnavailable)
@@ -172,14 +178,8 @@ func (m *master) startRotation(r *http.Request, st api.State) error {
 	if _, err := rand.Read(key); err != nil {
 		return fmt.Errorf("generate a gossip key: %w", err)
 	}
-	if dry, err := api.DryRun(r); err != nil || dry {
-		return err
-	}
 	all := append(append([][]byte{}, keys...), key)
-	return m.proposeKeys(serial+1, dcos.GossipSpread, all, func(c state.Command) error {
-		_, err := st.Propose(r, c)
-		return err
-	})
+	return m.proposeKeys(serial+1, dcos.GossipSpread, all, propose)
 }
 
 // keyStatus returns the gossip keys and the progress of a rotation.

@@ -100,8 +100,8 @@ func CheckToken(dataDir, text string) error {
 		if err != nil {
 			return err
 		}
-		if link.CAHash(c.CA) != token.CA() {
-			return fmt.Errorf("%w: this machine belongs to cluster %s, but the token is for another one: use a token of its own cluster, or another machine; only if you can lose everything that dcos stores on this machine, run `dcos uninstall` first", dcos.ErrConflict, c.Self.Cluster)
+		if link.CAHash(c.CA) != token.CA() && (c.Also == nil || link.CAHash(c.Also) != token.CA()) {
+			return fmt.Errorf("%w: this machine belongs to cluster %s, but the token is for another one: use a token of its own cluster, or another machine; if the token or this machine has missed a rotation of the keys, see docs/ops/keys.md; only if you can lose everything that dcos stores on this machine, run `dcos uninstall` first", dcos.ErrConflict, c.Self.Cluster)
 		}
 	}
 	return nil

@@ -21,7 +21,7 @@ import (
 type adminAccount struct{ name, password string }
 
 // adminName is the name of the first user.
-const adminName = "admin"
+const adminName = dcos.FirstAdmin
 
 // maintainInterval is how often the leader checks the rows and votes of the
 // masters.

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -38,6 +39,8 @@ type masterFiles struct {
 	log    journal.FS
 	snaps  journal.FS
 	joined *auth.Joined // nil unless this start joined a cluster
+
+	changing sync.Mutex // see changeKeys
 }
 
 // secrets returns the cluster's secrets with the newest gossip keys.
@@ -124,7 +127,7 @@ func (m *masterFiles) load() (*link.Credentials, error) {
 
 // issue makes a certificate for the current or former id of this master.
 func (m *masterFiles) issue(id dcos.MasterID, advertise string) (*link.Credentials, error) {
-	creds, err := m.secrets().CA.Issue(dcos.MasterIdentity(m.cluster(), id), hostsOf(advertise), time.Now(), rand.Reader)
+	creds, err := m.secrets().Issue(dcos.MasterIdentity(m.cluster(), id), hostsOf(advertise), time.Now(), rand.Reader)
 	if err != nil {
 		return nil, fmt.Errorf("issue a certificate: %w", err)
 	}

@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"crypto/rand"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -103,7 +102,7 @@ func newMaster(ctx context.Context, p *process) (_ *master, err error) {
 	m.compareHistory()
 	m.scaling = newScaling(m.raft.View)
 	links := p.linkConfig(m.files.keeper.Credentials)
-	links.Boot = true
+	links.Boot, links.ForNewcomers = true, m.forNewcomers()
 	m.listener = link.NewListener(m.peerPort, links)
 	m.gate = auth.NewGate(m.files.secrets, nil)
 	bundled, err := catalog.Load(packages.Source, packages.Files())
@@ -199,6 +198,8 @@ func (m *master) parts() ([]part, error) {
 		{"feature level and gossip keys", m.followCluster},
 		{"change of the gossip key", func(ctx context.Context) error { return m.rotateKeys(ctx, lead) }},
 		{"meter", func(ctx context.Context) error { return m.measure(ctx, lead) }},
+		{"keys", m.followRotation},
+		{"rotation of the keys", func(ctx context.Context) error { return m.driveRotation(ctx, lead) }},
 		{"scheduler", m.sched.Run},
 		{"dispatch", m.dispatch.Run},
 		{"steering", func(ctx context.Context) error { return m.steer(ctx, lead) }},
@@ -227,7 +228,7 @@ func (m *master) roster(ctx context.Context) (auth.Roster, error) {
 	if _, ok := v.Cluster(); !ok {
 		return nil, fmt.Errorf("%w: the cluster is being created", dcos.ErrUnavailable)
 	}
-	return v, nil
+	return v, m.files.follow(v) // or a machine could be set back by a step
 }
 
 // transferWait bounds how long a stopping leader waits for another one to take
@@ -312,7 +313,7 @@ func unlessDone(ctx context.Context, err error) error {
 
 // renew issues the master's own next certificate with the cluster's CA.
 func (m *master) renew(context.Context) (*link.Credentials, error) {
-	return m.files.secrets().CA.Issue(dcos.MasterIdentity(m.files.cluster(), m.files.id), hostsOf(m.advertise), time.Now(), rand.Reader)
+	return m.files.issue(m.files.id, m.advertise)
 }
 
 // publicAPI returns the part that serves the API port: HTTPS, or plain HTTP in
@@ -338,9 +339,7 @@ func (m *master) servingCert() (*auth.Serving, error) {
 	if m.c.TLSCert != "" {
 		return auth.ServeFiles(m.c.TLSCert, m.c.TLSKey, m.log)
 	}
-	return auth.ServeCA(func(now time.Time) (*tls.Certificate, error) {
-		return m.files.secrets().CA.IssueServing(hostsOf(m.advertise), now, rand.Reader)
-	}, m.log)
+	return m.ownServing()
 }
 
 // serveForwarded serves requests that other masters forward to this one.

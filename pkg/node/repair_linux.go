@@ -20,6 +20,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/journal"
 	"github.com/dcos-go/dcos/pkg/machine/facts"
 	"github.com/dcos-go/dcos/pkg/master/consensus"
+	"github.com/dcos-go/dcos/pkg/master/rekey"
 	"github.com/dcos-go/dcos/pkg/peer/link"
 )
 
@@ -232,6 +233,9 @@ func (s *Stopped) Restore(ctx context.Context, b *consensus.Backup, secrets []by
 	}
 	if err := b.CheckCluster(held.CA.Cluster()); err != nil {
 		return 0, fmt.Errorf("%w: use the secrets.pem of a master of the snapshot's cluster", err)
+	}
+	if held, err = rekey.ForRestore(b.Store.View(), held); err != nil {
+		return 0, err
 	}
 	m.held.Store(held)
 	host, err := facts.Advertised(ctx, s.c.Advertise)

@@ -1,11 +1,9 @@
 package node
 
 import (
-	"crypto/rand"
 	"crypto/tls"
 	"net/url"
 	"sync"
-	"time"
 
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -22,9 +20,7 @@ func (m *master) urlForTasks() url.URL {
 // orOwnCert shows the usual certificate to all but those who ask for dcos.MastersName.
 func (m *master) orOwnCert(usual *auth.Serving) func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 	own := sync.OnceValues(func() (*auth.Serving, error) {
-		return auth.ServeCA(func(now time.Time) (*tls.Certificate, error) {
-			return m.files.secrets().CA.IssueServing([]string{dcos.MastersName}, now, rand.Reader)
-		}, m.log)
+		return auth.ServeCA(m.files.secrets, func() []string { return []string{dcos.MastersName} }, m.log)
 	})
 	return func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 		if hello.ServerName != dcos.MastersName {

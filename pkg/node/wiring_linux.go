@@ -121,7 +121,7 @@ func (m *master) dialects(st api.State) []api.Dialect {
 			State: st, Meter: &m.meter, Leader: leader, Term: func() dcos.Term { return m.raft.Stats().Term },
 			LowDisk: func(id dcos.MasterID) bool { return slices.Contains(m.raft.Stats().LowDisks, id) },
 			Refuses: func() error { return m.raft.Stats().Refuses },
-			Alive:   m.alive, Usage: m.usage, UseHistory: m.trend, Sizes: m.sizes, ClosedPorts: m.dispatch.ClosedPorts, Gate: m.gate, ClusterKeys: m.files.secrets, Agents: m.gateway, Own: m.ownLog(),
+			Alive:   m.alive, Usage: m.usage, UseHistory: m.trend, Sizes: m.sizes, ClosedPorts: m.dispatch.ClosedPorts, Gate: m.gate, ClusterKeys: m.files.secrets, OfferKeys: m.offerKeys, Agents: m.gateway, Own: m.ownLog(),
 			Providers: m.pools, PoolUserData: func(v state.View, p *dcos.Pool) (string, error) { return m.userData(v, p, nil) },
 			Heat: m.moves.use, Traffic: m.trafficFacts(), Scaling: m.scaling.explain, WhyNoGrowth: m.growth.explain, WhyOffers: m.frameworks.WhyOffers, Sessions: m.frameworks.Snapshot, RouteInto: network.RouteInto, Packages: packages.Define, Version: version, Log: m.log,
 		}),
@@ -129,7 +129,7 @@ func (m *master) dialects(st api.State) []api.Dialect {
 		system.Routes(system.Config{State: st, Leader: leader, Alive: m.alive, Usage: m.dispatch.Usage, Ask: m.gateway.Ask, Log: m.log}),
 		mesosapi.SchedulerRoutes(mesosapi.SchedulerConfig{Schedulers: m.frameworks, Log: m.log}),
 		m.gateway.Routes(), mesosapi.NodeRoutes(mesosapi.Config{State: st, Leader: leader, Settings: m.c, Log: m.log}, m.gateway),
-		m.members(), m.trend.routes(), m.sizes.routes(), m.upgradeRoutes(st), m.gossipRoutes(st),
+		m.members(), m.trend.routes(), m.sizes.routes(), m.upgradeRoutes(st), m.gossipRoutes(st), m.keyRoutes(),
 		page(),
 	}
 }

@@ -74,6 +74,7 @@ var objects = []object{
 	signOnSessionObject,
 	teamObject,
 	tokenObject,
+	rotationObject,
 	auditObject,
 	timelineObject,
 	proposerObject,

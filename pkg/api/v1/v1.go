@@ -81,6 +81,8 @@ type Config struct {
 	Gate      *auth.Gate
 	// ClusterKeys returns the cluster's keys.
 	ClusterKeys func() *auth.ClusterKeys
+	// OfferKeys stores new keys on a majority of the masters, and then calls begin.
+	OfferKeys func(ctx context.Context, next *auth.ClusterKeys, begin func() error) error
 	// Packages defines the packages of an apply; nil means that there are none.
 	Packages Packages
 	// Own is the log of this process; nil if none is kept.

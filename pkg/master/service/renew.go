@@ -42,9 +42,11 @@ func (e *engine) planRenewal() {
 	}
 	until := e.now.Add(def.security.lifetime)
 	next := &dcos.ServiceCertificates{Issued: e.now, Until: until, InUseUntil: until, Names: def.security.names}
+	next.Trust = e.view.Rotation().Services
+	next.InUseTrust = next.Trust
 	switch {
 	case old == nil:
-	case e.now < RenewAt(old) && old.Until-old.Issued == until-e.now && slices.Equal(old.Names, next.Names):
+	case e.now < RenewAt(old) && old.Until-old.Issued == until-e.now && slices.Equal(old.Names, next.Names) && old.Trust == next.Trust:
 		e.wakeAt(RenewAt(old))
 		return
 	case e.now == old.Issued: // the time tells renewals apart
@@ -54,8 +56,8 @@ func (e *engine) planRenewal() {
 		if p := e.planFor(PlanRenew); p != nil {
 			e.end(p, "newer certificates take its place")
 		}
-		if phases := e.renewalPhases(); len(phases) > 0 {
-			next.InUseUntil = min(old.InUseUntil, until)
+		if phases := e.renewalPhases(old.InUseTrust.Trusted() != next.Trust.Trusted()); len(phases) > 0 {
+			next.InUseUntil, next.InUseTrust = min(old.InUseUntil, until), old.InUseTrust
 			e.start(dcos.Plan{Name: PlanRenew, Phases: phases})
 		}
 	}
@@ -64,16 +66,17 @@ func (e *engine) planRenewal() {
 }
 
 // renewalPhases returns the steps that make instances use new certificates. Commands run side
-// by side, so that an instance that is down holds up no other.
-func (e *engine) renewalPhases() []dcos.Phase {
+// by side, so that an instance that is down holds up no other. Most software reads its CAs only
+// when it starts.
+func (e *engine) renewalPhases(otherCAs bool) []dcos.Phase {
 	load, restart := dcos.Phase{Name: "load", Parallel: true}, dcos.Phase{Name: PlanRestart}
 	for _, i := range e.all {
 		t, def := e.typeOf(i)
 		switch {
-		case !i.exists() || t.Renewed == "" || !def.certified():
-		case t.Renewed == PlanRestart:
+		case !i.exists() || !def.certified():
+		case t.Renewed == PlanRestart, otherCAs && !def.security.rereadsCA && i.row.App.Pod.HasFact(dcos.FactAuthority):
 			restart.Steps = append(restart.Steps, dcos.Step{Kind: dcos.StepRestart, Pod: i.pod, Index: i.index})
-		default:
+		case t.Renewed != "":
 			load.Steps = append(load.Steps, dcos.Step{Kind: dcos.StepCommand, Pod: i.pod, Index: i.index, Command: t.Renewed})
 		}
 	}
@@ -84,7 +87,7 @@ func (e *engine) renewalPhases() []dcos.Phase {
 func (e *engine) renewed() {
 	if old := e.s.Certificates; old != nil {
 		c := *old
-		c.InUseUntil = c.Until
+		c.InUseUntil, c.InUseTrust = c.Until, c.Trust
 		e.s.Certificates = &c
 	}
 }

@@ -26,14 +26,15 @@ const (
 
 // securitySpec is the key security of a service.yaml.
 type securitySpec struct {
-	enabled, lifetime, changeable, open text
-	names                               []text
+	enabled, lifetime, changeable, open, rereadsCA text
+	names                                          []text
 }
 
 // security is what a configuration says about who may use the service.
 type security struct {
 	enabled    bool
 	changeable bool
+	rereadsCA  bool
 	warning    string
 	lifetime   time.Duration // of certificates; 0 if there are none
 	names      []string      // that all certificates have
@@ -52,7 +53,7 @@ func (r *reader) securityTo(s *securitySpec) func(string, *yaml.Node) {
 	return func(path string, n *yaml.Node) {
 		r.object(path, n, fields{
 			"enabled": r.textTo(&s.enabled), "lifetime": r.textTo(&s.lifetime), "names": r.textsTo(&s.names),
-			"changeable": r.textTo(&s.changeable), "open": r.textTo(&s.open),
+			"changeable": r.textTo(&s.changeable), "open": r.textTo(&s.open), "rereads-ca": r.textTo(&s.rereadsCA),
 		})
 		if !s.enabled.given() {
 			r.add(n.Line, path, "must have enabled")
@@ -113,7 +114,7 @@ func (r *renderer) distinctWords(all []text, most int, valid func(string) bool, 
 func (r *renderer) security() security {
 	d, s := r.def, &r.def.spec.security
 	out := security{
-		enabled: r.flag(s.enabled), changeable: r.flag(s.changeable),
+		enabled: r.flag(s.enabled), changeable: r.flag(s.changeable), rereadsCA: r.flag(s.rereadsCA),
 		logins: r.distinctWords(d.spec.logins, maxLogins, isLogin, "the name of a login: up to 63 letters, digits, _ and -, and not "+dcos.OwnAuthority),
 	}
 	if s.enabled.given() && !out.enabled {

@@ -56,6 +56,8 @@ type Credentials struct {
 	Self        dcos.Identity
 	Certificate tls.Certificate // the leaf, followed by the CA's certificate
 	CA          *x509.Certificate
+	// Also is trusted beside CA while the cluster's keys are rotated; otherwise it is nil.
+	Also *x509.Certificate
 }
 
 // String implements fmt.Stringer. It keeps keys out of logs and errors.
@@ -87,7 +89,10 @@ type Config struct {
 	Admit func(proto string, peer dcos.Identity) error
 	// Boot makes a listener accept ProtoBoot, which Dial cannot speak.
 	Boot bool
-	Log  *slog.Logger // nil disables logging
+	// ForNewcomers, if set, can return another certificate than the machine's for ProtoJoin and
+	// ProtoBoot, whose clients may know another CA of the cluster; see NameOfCA.
+	ForNewcomers func(proto, serverName string) *tls.Certificate
+	Log          *slog.Logger // nil disables logging
 	// Timeout limits each step of a connection: connecting, the first byte from
 	// the peer, and the rest of the handshake. 0 means 5 s.
 	Timeout time.Duration
@@ -153,7 +158,8 @@ type Conn struct {
 	Peer  dcos.Identity
 	Proto string
 
-	raw net.Conn // below TLS
+	raw     net.Conn // below TLS
+	tracked *issuers // nil unless a listener has accepted its certificate
 }
 
 // Expect describes who must be at the other end of a dialed connection. Empty

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+	"unique"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
@@ -38,6 +39,7 @@ type Listener struct {
 	hosts   *hosts
 	done    chan struct{} // closed when Run ends
 	stats   counters
+	open    issuers
 }
 
 // queue holds the connections of one protocol that wait for Accept. A place is
@@ -322,11 +324,15 @@ func (l *Listener) handshake(ctx context.Context, p *pending) {
 	s := t.ConnectionState()
 	c := &Conn{Conn: t, Proto: s.NegotiatedProtocol, raw: p.raw}
 	c.Peer, _ = PeerOf(s)
+	if len(s.PeerCertificates) > 0 && !l.track(c, unique.Make(string(s.PeerCertificates[0].RawIssuer))) {
+		l.refuse(&l.stats.failed, c, c.Peer, c.Proto, ErrCA)
+		return
+	}
 	dropCertificates(s)
 	t.SetDeadline(time.Now().Add(l.cfg.Timeout)) //nolint:errcheck // a dead connection fails at the write
 	if err := l.admit(c); err != nil {
 		t.Write([]byte{answerDenied}) //nolint:errcheck // it is closed in any case
-		l.refuse(&l.stats.denied, t, c.Peer, c.Proto, err)
+		l.refuse(&l.stats.denied, c, c.Peer, c.Proto, err)
 		return
 	}
 	q := l.queues[c.Proto]
@@ -334,12 +340,12 @@ func (l *Listener) handshake(ctx context.Context, p *pending) {
 	case q.places <- struct{}{}:
 	default:
 		t.Write([]byte{answerBusy}) //nolint:errcheck // it is closed in any case
-		l.refuse(&l.stats.busy, t, c.Peer, c.Proto, errFull)
+		l.refuse(&l.stats.busy, c, c.Peer, c.Proto, errFull)
 		return
 	}
 	if _, err := t.Write(welcome(c.Proto)); err != nil {
 		<-q.places
-		l.refuse(&l.stats.failed, t, c.Peer, c.Proto, err)
+		l.refuse(&l.stats.failed, c, c.Peer, c.Proto, err)
 		return
 	}
 	t.SetDeadline(time.Time{}) //nolint:errcheck // a dead connection fails at its next use

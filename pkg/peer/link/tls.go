@@ -35,7 +35,14 @@ func splitTLS(cfg Config) *tls.Config {
 		if err != nil {
 			return nil, err
 		}
-		return shared.of(cfg, cr, proto), nil
+		c := shared.of(cfg, cr, proto)
+		if cfg.ForNewcomers != nil && len(speakers[proto]) == 0 {
+			if other := cfg.ForNewcomers(proto, hello.ServerName); other != nil {
+				c = c.Clone()
+				c.Certificates = []tls.Certificate{*other}
+			}
+		}
+		return c, nil
 	}
 	return out
 }
@@ -80,7 +87,7 @@ func serverTLS(cfg Config, cr *Credentials, auth tls.ClientAuthType) *tls.Config
 		if auth == tls.RequestClientCert {
 			now = renewalTime(s.PeerCertificates[0], now)
 		}
-		peer, err := verify(s.PeerCertificates, cr.CA, x509.ExtKeyUsageClientAuth, now)
+		peer, err := verify(s.PeerCertificates, cr.Trusted(), x509.ExtKeyUsageClientAuth, now)
 		if err != nil {
 			return err
 		}
@@ -117,6 +124,9 @@ func ClientTLS(cfg Config, want Expect) (*tls.Config, error) {
 		return nil, err
 	}
 	out := base()
+	if want.CAHash != nil {
+		out.ServerName = NameOfCA(*want.CAHash)
+	}
 	if cr != nil {
 		// The server has the CA's certificate already.
 		own := cr.Certificate
@@ -140,15 +150,15 @@ func ClientTLS(cfg Config, want Expect) (*tls.Config, error) {
 	return out, nil
 }
 
-// trusted returns the CA to verify against: the machine's own, or the certificate
+// trusted returns the CAs to verify against: the machine's own, or the certificate
 // sent by the server that has the expected hash.
-func trusted(sent []*x509.Certificate, cr *Credentials, want Expect) (*x509.Certificate, error) {
+func trusted(sent []*x509.Certificate, cr *Credentials, want Expect) ([]*x509.Certificate, error) {
 	if want.CAHash == nil {
-		return cr.CA, nil
+		return cr.Trusted(), nil
 	}
 	for _, c := range sent {
 		if h := CAHash(c); c.IsCA && subtle.ConstantTimeCompare(h[:], want.CAHash[:]) == 1 {
-			return c, nil
+			return []*x509.Certificate{c}, nil
 		}
 	}
 	return nil, fmt.Errorf("%w: the server's certificates do not end in the CA with SHA-256 %x", ErrCA, want.CAHash[:])
@@ -163,14 +173,16 @@ func PeerOf(s tls.ConnectionState) (dcos.Identity, bool) {
 	return id, err == nil
 }
 
-// verify verifies a chain against one CA and returns the identity in its leaf.
-func verify(chain []*x509.Certificate, ca *x509.Certificate, use x509.ExtKeyUsage, now time.Time) (dcos.Identity, error) {
+// verify verifies that one of the CAs itself has signed the leaf of a chain, and returns its identity.
+func verify(chain, cas []*x509.Certificate, use x509.ExtKeyUsage, now time.Time) (dcos.Identity, error) {
 	if len(chain) == 0 {
 		return dcos.Identity{}, errors.New("no certificate")
 	}
 	leaf := chain[0]
 	roots := x509.NewCertPool()
-	roots.AddCert(ca)
+	for _, ca := range cas {
+		roots.AddCert(ca)
+	}
 	_, err := leaf.Verify(x509.VerifyOptions{Roots: roots, CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{use}})
 	var invalid x509.CertificateInvalidError
 	if errors.As(err, &invalid) && invalid.Reason == x509.Expired {
@@ -179,7 +191,7 @@ func verify(chain []*x509.Certificate, ca *x509.Certificate, use x509.ExtKeyUsag
 	}
 	var unknown x509.UnknownAuthorityError
 	if errors.As(err, &unknown) {
-		return dcos.Identity{}, fmt.Errorf("%w: its certificate is of another cluster: %w", ErrPeer, err)
+		return dcos.Identity{}, fmt.Errorf("%w: its certificate is of another cluster, or one of the two machines has missed a rotation of the keys: %w", ErrPeer, err)
 	}
 	if err != nil {
 		return dcos.Identity{}, fmt.Errorf("%w: %w", ErrPeer, err)
