@@ -77,7 +77,7 @@ func (m *masterFiles) takeOffer(next *auth.ClusterKeys) error {
 // new keys, each passes them on, since the leader may lack them. No master answers a request for
 // them: whoever has the old CA could make one.
 func (m *master) followRotation(ctx context.Context) error {
-	var serial uint64
+	var since time.Time
 	var told sync.Map
 	for logged := ""; ; {
 		v := m.raft.View()
@@ -89,8 +89,8 @@ func (m *master) followRotation(ctx context.Context) error {
 			logged = err.Error()
 			m.log.Warn("cannot follow the rotation of the keys", "step", r.Step.String(), "err", err)
 		}
-		if r.Serial != serial {
-			serial = r.Serial
+		if time.Since(since) > stepTimeout { // another offer may have taken their place
+			since = time.Now()
 			told.Clear()
 		}
 		if keys := m.files.secrets(); r.Step == dcos.KeysTrust && keys.Rotation().CA == r.CA {

@@ -87,6 +87,7 @@ func (s *server) metrics(w http.ResponseWriter, r *http.Request) error {
 	volumeMetrics(x, v)
 	s.frameworkMetrics(r.Context(), x, v)
 	s.secretMetrics(x, v)
+	s.keyMetrics(x, v)
 	certificateMetrics(x, v, s.State.Time())
 	backupMetrics(x, v, s.State.Time())
 	poolMetrics(x, v, s.State.Time())

@@ -243,6 +243,7 @@ func Routes(c Config) api.Dialect {
 	if s.Agents != nil {
 		add(api.Route{Method: http.MethodGet, Pattern: "/dcos/v1/logs", Access: api.Permitted, Need: need("/logs", auth.ActionRead), Below: true, Stream: true, Doc: logsDoc()}, s.logs)
 	}
+	d.Routes = append(d.Routes, s.keyRoutes()...)
 	d.Routes = append(d.Routes, s.loginRoutes()...)
 	return d
 }
