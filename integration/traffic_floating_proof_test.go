@@ -118,7 +118,8 @@ func TestTrafficFloatingAddressMovesWithoutAMaster(t *testing.T) {
 		}
 		return nil
 	})
-	heldBy("when that edge is replaced", first)
+	heldBy("when that edge is replaced", second)
+	first, second = second, first
 
 	if err := first.PowerOff(); err != nil {
 		t.Fatal(err)

@@ -216,7 +216,7 @@ func (c *child) carryOut(o order, updates []table.Update, sockets map[netip.Addr
 	}
 	c.b.Keep(o.Keep)
 	c.b.SetWilling(o.Willing)
-	r := &report{Retired: c.retired}
+	r := &report{Retired: c.retired, Afloat: c.b.SetLeaving(o.Leaving)}
 	if o.Status {
 		r.Done = c.retired && c.b.Idle() // first, so that the status has the last request
 		r.Status, r.Log = c.b.Status(), c.b.Log()

@@ -39,6 +39,7 @@ type order struct {
 	End     bool `cbor:"3,keyasint,omitempty"`
 	Willing bool `cbor:"4,keyasint,omitempty"` // see balancer.SetWilling
 	Status  bool `cbor:"5,keyasint,omitempty"` // the report is to have a status and the log
+	Leaving bool `cbor:"6,keyasint,omitempty"` // see balancer.SetLeaving
 }
 
 type report struct {
@@ -47,6 +48,7 @@ type report struct {
 	Done   bool             `cbor:"2,keyasint,omitempty"`
 	Status table.EdgeStatus `cbor:"3,keyasint"`
 	Log    []balancer.Entry `cbor:"4,keyasint,omitempty"`
+	Afloat int              `cbor:"5,keyasint,omitempty"` // what balancer.SetLeaving returns
 }
 
 const noFile = -1

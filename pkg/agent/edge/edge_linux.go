@@ -75,6 +75,8 @@ type Edge struct {
 	deaf      []table.Deaf
 	bell      int       // or noFile
 	failed    time.Time // when a successor last failed to start
+	leaving   bool
+	afloat    int // the sum of the last reports
 }
 
 // New returns an Edge that does nothing until Serve. Run must run beside it.
@@ -187,11 +189,12 @@ func (e *Edge) pass(ctx context.Context, withStatus bool, st *table.EdgeStatus) 
 	}
 	current, taken := e.current(), false
 	_, willing := e.c.Floating.State()
+	e.afloat = 0
 	for _, p := range slices.Backward(slices.Clone(e.processes)) {
 		if p.conn == nil {
 			continue
 		}
-		o := order{End: e.needs.group == nil, Retire: taken, Willing: willing, Status: withStatus}
+		o := order{End: e.needs.group == nil, Retire: taken, Willing: willing && !e.leaving, Status: withStatus, Leaving: e.leaving}
 		if !o.End && !o.Retire && !p.retired {
 			o.Keep = e.sockets.addrs()
 		}
@@ -206,6 +209,7 @@ func (e *Edge) pass(ctx context.Context, withStatus bool, st *table.EdgeStatus) 
 			st.Over += r.Status.Over
 		}
 		st.Busy, st.Use = append(st.Busy, r.Status.Busy...), append(st.Use, r.Status.Use...)
+		e.afloat += r.Afloat
 		st.Demand = append(st.Demand, r.Status.Demand...)
 		if e.log(ctx, r.Log); r.Done {
 			errs = append(errs, e.remove(ctx, p))

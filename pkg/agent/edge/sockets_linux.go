@@ -25,6 +25,7 @@ func (s sockets) adopt(at netip.AddrPort, fd int) {
 		closeAll(fd)
 	} else {
 		s[at] = fd
+		_ = ignoreNew(fd, netip.Addr{}) // the last agent may have been killed in Leave
 	}
 }
 

@@ -1,8 +1,8 @@
-// Package floating keeps a group's floating address on the first of its edges that lives.
+// Package floating keeps a group's floating address on one of its edges that lives.
 //
 // Members only watch each other's edges, so the address moves without a master. It stays while
-// an agent is away, and a member whose own edge is dead gives it up. A member lets go for an
-// earlier one only once that holds it, so the move back leaves no gap.
+// an agent is away, and a member whose own edge is dead gives it up. The first living member then
+// takes it. It never moves back by itself, since that would break open connections.
 //
 // The package removes no address that it has not added. Without a floating address it has no
 // timer and no file.
@@ -21,8 +21,8 @@ type answer struct {
 // view is what one member knows of another. At first it counts as willing, so that members
 // that start together do not all take the address.
 type view struct {
-	holds, stuck bool // stuck: it cannot give the address up
-	misses       int  // probes in a row in which it neither held nor was willing
+	holds  bool
+	misses int // probes in a row in which it neither held nor was willing
 }
 
 func (v view) counts() bool { return v.misses < patience }
@@ -30,11 +30,13 @@ func (v view) counts() bool { return v.misses < patience }
 // after returns the view of another member after a probe.
 func (v view) after(a answer) view {
 	if a.holds || a.willing {
-		return view{holds: a.holds, stuck: a.holds && !a.willing}
+		return view{holds: a.holds}
 	}
-	v.misses = min(v.misses+1, patience)
+	if v.misses = min(v.misses+1, patience); a.alive && v.holds { // it has let go
+		v.misses = patience
+	}
 	if a.alive || !v.counts() {
-		v.holds, v.stuck = false, false
+		v.holds = false
 	}
 	return v
 }
@@ -51,7 +53,7 @@ func wanted(holds bool, ownMisses int, earlier, later []view) bool {
 		}
 	}
 	for _, v := range later {
-		if !holds && v.stuck {
+		if !holds && (v.holds || v.misses > 0 && v.counts()) { // a lost probe may hide the holder
 			return false
 		}
 	}

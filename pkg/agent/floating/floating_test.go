@@ -85,17 +85,17 @@ func TestTheAddressMovesOnlyWhenItMust(t *testing.T) {
 	g[0].agent, g[1].agent = true, false
 	expect("while the holder cannot let go", 1, 1, 1)
 	g[1].agent = true
-	expect("when all are back", 0, 1, 2)
-	g[0].edge = false
+	expect("when all are back", 1, 1, 1)
+	g[1].edge = false
 	for range patience - 1 {
 		g.round(0)
 		g.round(1)
 	}
-	g[0].edge = true
-	expect("after a few lost probes", 0, 1, 1)
+	g[1].edge = true
+	expect("after a few lost probes", 1, 1, 1)
 }
 
-func TestTheFirstLivingMemberHoldsTheAddressWhateverHasHappened(t *testing.T) {
+func TestOneLivingMemberHoldsTheAddressWhateverHasHappened(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		g := newGroup(rapid.IntRange(1, 4).Draw(t, "members"))
 		for range rapid.IntRange(0, 80).Draw(t, "steps") {
@@ -114,12 +114,12 @@ func TestTheFirstLivingMemberHoldsTheAddressWhateverHasHappened(t *testing.T) {
 		}
 		var want []int
 		for i, m := range g {
-			if m.agent = true; m.edge && want == nil {
-				want = []int{i}
+			if m.agent = true; m.edge {
+				want = append(want, i)
 			}
 		}
-		if got := g.settle(func() {}); !slices.Equal(got, want) {
-			t.Fatalf("the holders are %v, want %v", got, want)
+		if got := g.settle(func() {}); len(got) != min(1, len(want)) || len(got) == 1 && !slices.Contains(want, got[0]) {
+			t.Fatalf("the holders are %v, want one of %v", got, want)
 		}
 	})
 }

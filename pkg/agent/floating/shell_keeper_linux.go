@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/agent/edge/balancer"
@@ -38,8 +39,9 @@ type Config struct {
 
 // Keeper takes and gives up the floating address of this machine's group.
 type Keeper struct {
-	c    Config
-	wake chan struct{}
+	c        Config
+	wake     chan struct{}
+	abstains atomic.Bool
 
 	mu             sync.Mutex // guards the rest
 	plan           plan
@@ -74,6 +76,15 @@ func (k *Keeper) Follow(g *table.Group) {
 		return // more rounds would make the keeper less patient
 	}
 	k.plan = p
+	select {
+	case k.wake <- struct{}{}:
+	default:
+	}
+}
+
+// Abstain makes the machine give the address up and not take it, or ends that.
+func (k *Keeper) Abstain(on bool) {
+	k.abstains.Store(on)
 	select {
 	case k.wake <- struct{}{}:
 	default:
@@ -151,9 +162,9 @@ func (k *Keeper) round(ctx context.Context, p plan, w *watch) (holds bool, err e
 	if w.addr != p.addr {
 		*w = watch{addr: p.addr, repeats: announcements}
 	}
-	noted := recorded(k.c.File)
-	if noted != p.addr || !p.addr.IsValid() {
-		if err := Release(k.c.File); err != nil || !p.addr.IsValid() {
+	noted, out := recorded(k.c.File), !p.addr.IsValid() || k.abstains.Load()
+	if noted != p.addr || out {
+		if err := Release(k.c.File); err != nil || out {
 			return false, err
 		}
 	}

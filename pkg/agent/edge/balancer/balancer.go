@@ -72,6 +72,8 @@ type Balancer struct {
 
 	rules   atomic.Pointer[rules]
 	retired atomic.Bool
+	leaving atomic.Bool
+	afloat  sync.Map     // of *client; see track
 	open    atomic.Int64 // connections and listeners
 	running sync.WaitGroup
 
@@ -100,7 +102,7 @@ func newBalancer(head, stall time.Duration) *Balancer {
 	protocols.SetUnencryptedHTTP2(true)
 	b.server = &http.Server{
 		Handler: http.HandlerFunc(b.handle), Protocols: &protocols, ConnContext: withClient, DisableGeneralOptionsHandler: true,
-		ReadHeaderTimeout: head, IdleTimeout: clientIdle, MaxHeaderBytes: maxHeadBytes,
+		ReadHeaderTimeout: head, IdleTimeout: clientIdle, MaxHeaderBytes: maxHeadBytes, ConnState: b.track,
 		ErrorLog: log.New(panics{&b.journal}, "", 0),
 	}
 	b.running.Go(func() { _ = b.server.Serve(b.clients) }) // until End or Close

@@ -72,6 +72,10 @@ func (x *exchange) health() {
 	if addr := x.rules.floating; addr.IsValid() {
 		x.w.Header().Set(FloatingHeader, x.b.floating.words(addr))
 	}
+	if x.b.leaving.Load() {
+		x.text(http.StatusServiceUnavailable, "this machine is about to reboot\n")
+		return
+	}
 	x.text(http.StatusOK, "ok\n")
 }
 

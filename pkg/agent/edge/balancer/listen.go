@@ -68,6 +68,7 @@ func (b *Balancer) greet(at netip.AddrPort, c *client) {
 	rs := b.rules.Load()
 	bearSilence(c.tcp, b.stall)
 	c.peer, c.local = addrOf(c.RemoteAddr()), addrOf(c.LocalAddr())
+	c.afloat = c.local.Addr() == rs.floating
 	if rs.bind.IsValid() && at.Addr() != rs.bind {
 		c.onlyHealth = "This address only answers health checks."
 	} else if rs.group.AcceptProxy && rs.trusted.contain(c.peer.Addr()) {
@@ -115,6 +116,8 @@ type client struct {
 	byHost      bool
 	secure      bool
 	closed      atomic.Bool
+	afloat      bool         // it is to the floating address
+	idle        atomic.Int64 // since when, in nanoseconds; 0 during a request
 }
 
 // Read implements net.Conn.

@@ -176,7 +176,7 @@ func (x *exchange) begin(status int) {
 	x.status, x.latency = status, time.Since(x.began)
 	h := x.w.Header()
 	// What follows a body that was not read whole must not be taken for a request.
-	if x.b.retired.Load() || x.r.ProtoMajor == 1 && x.upload != nil && !x.upload.isWhole() {
+	if x.b.retired.Load() || x.b.leaving.Load() || x.r.ProtoMajor == 1 && x.upload != nil && !x.upload.isWhole() {
 		h.Set("Connection", "close")
 	}
 	if x.route != nil && x.route.HSTS && x.secure && h["Strict-Transport-Security"] == nil {

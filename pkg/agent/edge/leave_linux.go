@@ -1,0 +1,98 @@
+package edge
+
+import (
+	"context"
+	"encoding/binary"
+	"net/netip"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+const (
+	// noticeTime is how long health checks fail, so that another load balancer notices it.
+	noticeTime = 30 * time.Second
+	// With a floating address, clients are told to close their connections for closingTime. New ones
+	// then wait, at most for finishTime.
+	closingTime = 3 * time.Second
+	finishTime  = 5 * time.Second
+	// inFlight is allowed for packets that are on their way.
+	inFlight = 200 * time.Millisecond
+)
+
+// Leave sends clients to the other edges, until Stay. It calls letGo when the floating address can
+// move without breaking a request.
+//
+// Open connections cannot follow the address. So they are finished first, while the first packets
+// of new ones are dropped: clients repeat those, and reach the next holder.
+func (e *Edge) Leave(ctx context.Context, letGo func()) {
+	wait := func(d time.Duration) {
+		select {
+		case <-ctx.Done():
+		case <-time.After(d):
+		}
+	}
+	holds, _ := e.c.Floating.State()
+	n, _ := e.setLeaving(ctx, true)
+	if holds {
+		wait(closingTime)
+		e.holdBack(n.floating)
+		defer e.holdBack(netip.Addr{})
+		for end, open := time.Now().Add(finishTime), 1; open > 0 && time.Now().Before(end) && ctx.Err() == nil; {
+			wait(inFlight)
+			_, open = e.setLeaving(ctx, true)
+		}
+		wait(inFlight)
+	}
+	switch letGo(); {
+	case n.group == nil || len(n.group.Members) < 2:
+	case n.floating.IsValid():
+		wait(closingTime)
+	default:
+		wait(noticeTime)
+	}
+}
+
+// Stay undoes Leave.
+func (e *Edge) Stay(ctx context.Context) { e.setLeaving(ctx, false) }
+
+func (e *Edge) setLeaving(ctx context.Context, leaving bool) (_ needs, afloat int) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.leaving = leaving; e.needs.group != nil {
+		_, _ = e.align(ctx, false) // the next Status reports it
+	}
+	return e.needs, e.afloat
+}
+
+func (e *Edge) holdBack(addr netip.Addr) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, fd := range e.sockets {
+		if err := ignoreNew(fd, addr); err != nil {
+			e.c.Log.Warn("requests may fail while the floating address moves", "why", err)
+		}
+	}
+}
+
+// ignoreNew has a listening socket drop attempts to connect to an IPv4 address. Any other address
+// ends that.
+func ignoreNew(fd int, addr netip.Addr) error {
+	if !addr.Is4() {
+		_ = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_DETACH_FILTER, 0) // mostly there is none
+		return nil
+	}
+	const (
+		tcpFlags, syn = 13, 0x02
+		destination   = 1<<32 - 0x100000 + 16 // SKF_NET_OFF is where the IP header begins
+	)
+	program := []unix.SockFilter{
+		{Code: unix.BPF_LD | unix.BPF_B | unix.BPF_ABS, K: tcpFlags},
+		{Code: unix.BPF_JMP | unix.BPF_JSET | unix.BPF_K, K: syn, Jf: 3},
+		{Code: unix.BPF_LD | unix.BPF_W | unix.BPF_ABS, K: destination},
+		{Code: unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K, K: binary.BigEndian.Uint32(addr.AsSlice()), Jf: 1},
+		{Code: unix.BPF_RET | unix.BPF_K},
+		{Code: unix.BPF_RET | unix.BPF_K, K: 1<<32 - 1},
+	}
+	return unix.SetsockoptSockFprog(fd, unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &unix.SockFprog{Len: uint16(len(program)), Filter: &program[0]})
+}
