@@ -25,6 +25,9 @@ func unitFile(o Options, p Paths, c config.Config) string {
 	protections := ""
 	if o.Role == RoleMaster { // agents need more, to create namespaces, mounts and devices for tasks
 		protections = masterProtections + "ReadWritePaths=" + p.DataDir + "\n"
+		for _, dir := range c.SnapshotPaths {
+			protections += "ReadWritePaths=-" + dir + "\n"
+		}
 		if c.AdminFile != "" {
 			protections += "ReadWritePaths=" + filepath.Dir(c.AdminFile) + "\n"
 		}

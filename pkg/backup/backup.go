@@ -49,6 +49,8 @@ type Place struct {
 	Endpoint, Region, CA string
 	// KeyFile holds the access key. It is read for each request, so it may change.
 	KeyFile string
+	// Key stands for the content of that file.
+	Key []byte
 }
 
 // Series is the backups and logs of one service or app. It is safe for concurrent use.

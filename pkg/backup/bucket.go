@@ -40,12 +40,13 @@ type bucket struct {
 	name, folder    string
 	base            url.URL
 	region, keyFile string
+	key             []byte
 	client          *http.Client
 }
 
 func openBucket(p Place) (*bucket, error) {
 	rest, ok := strings.CutPrefix(p.URL, "s3://")
-	b := &bucket{region: cmp.Or(p.Region, "us-east-1"), keyFile: p.KeyFile}
+	b := &bucket{region: cmp.Or(p.Region, "us-east-1"), keyFile: p.KeyFile, key: p.Key}
 	if b.name, b.folder, _ = strings.Cut(rest, "/"); !ok || b.name == "" {
 		return nil, fmt.Errorf("%w: expected backups in s3://BUCKET/FOLDER or in a directory", dcos.ErrInvalid)
 	}
@@ -153,7 +154,7 @@ func (b *bucket) call(ctx context.Context, method, key string, q url.Values, dat
 }
 
 func (b *bucket) send(ctx context.Context, method, address string, data []byte) ([]byte, error) {
-	key, err := readKey(b.keyFile)
+	key, err := b.readKey()
 	if err != nil {
 		return nil, err
 	}
@@ -207,8 +208,11 @@ func (b *bucket) refusal(status int, body []byte, key aws.Credentials) error {
 	return fmt.Errorf("%w: %s refuses a request for bucket %s: check the endpoint and the region (%s)", dcos.ErrInvalid, b.base.Host, b.name, said)
 }
 
-func readKey(file string) (aws.Credentials, error) {
-	secret, err := os.ReadFile(file)
+func (b *bucket) readKey() (_ aws.Credentials, err error) {
+	secret := b.key
+	if secret == nil {
+		secret, err = os.ReadFile(b.keyFile)
+	}
 	if err != nil {
 		return aws.Credentials{}, fmt.Errorf("%w: read the access key: %w", dcos.ErrInvalid, err)
 	}

@@ -30,7 +30,7 @@ func masterCommands(e *Env) []*cobra.Command {
 		masterChange(e, "lead MASTER", "Make a master the leader",
 			"Use this before maintenance on the machine of the current leader.",
 			"  dcos master lead 10.0.0.2", masterAction{do: changeMaster("lead"), done: "leads the cluster"}),
-		commandGroup("snapshot", "Back up the state of the cluster", "", snapshotSave(e), snapshotInspect(e)),
+		commandGroup("snapshot", "Back up the state of the cluster", "", snapshotSave(e), snapshotSchedule(e), snapshotList(e), snapshotInspect(e)),
 	}
 }
 

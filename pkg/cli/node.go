@@ -48,7 +48,7 @@ func nodeCommand(e *Env) *cobra.Command {
 		}
 		return printJSON(e, n)
 	})
-	all := append([]*cobra.Command{withAtFlag(list), withAtFlag(show), nodeLog(e), nodeImages(e), nodeDrain(e), nodeDeactivate(e), nodeReactivate(e), nodeDecommission(e), nodeRemove(e)}, nodeDoctor(e)...)
+	all := append([]*cobra.Command{withAtFlag(list), withAtFlag(show), nodeLog(e), nodeImages(e), nodeDrain(e), nodeReboot(e), nodeDeactivate(e), nodeReactivate(e), nodeDecommission(e), nodeRemove(e)}, nodeDoctor(e)...)
 	return commandGroup("node", "Manage nodes", "see", all...)
 }
 

@@ -255,6 +255,11 @@ func (c *Config) Check(role string) error {
 	if _, err := c.FurtherDisks(); err != nil {
 		fault("disks", "%v", err)
 	}
+	for _, p := range c.SnapshotPaths {
+		if !filepath.IsAbs(p) || strings.ContainsAny(p, " \t\r\n\"'\\%") { // the unit names them
+			fault("snapshot_paths", "got %q, expected absolute paths without blanks, quotes and percent signs", p)
+		}
+	}
 	for _, p := range c.HostPaths {
 		if !filepath.IsAbs(p) {
 			fault("host_paths", "got %q, expected absolute paths", p)

@@ -249,7 +249,7 @@ func (a *localAgent) parts() ([]part, error) {
 	}
 	a.records = nil
 	sessions := console.New(console.Config{Runtime: a.runtime, Logs: a.sandboxes, Log: a.log})
-	table, err := api.NewTable(a.moverRoutes(), a.keyRoutes(), door.AgentRoutes(a.runtime, a.log), mesosapi.AgentRoutes(mesosapi.AgentConfig{Node: a.node.ID, Console: sessions, Usage: taskUsage{meter, a.sandboxes}.all, Log: a.log}), v1.AgentRoutes(v1.AgentConfig{
+	table, err := api.NewTable(a.moverRoutes(), a.rebootRoutes(api.IsOwn), a.keyRoutes(), door.AgentRoutes(a.runtime, a.log), mesosapi.AgentRoutes(mesosapi.AgentConfig{Node: a.node.ID, Console: sessions, Usage: taskUsage{meter, a.sandboxes}.all, Log: a.log}), v1.AgentRoutes(v1.AgentConfig{
 		Node: a.node.ID, Cluster: a.files.cluster, Logs: a.sandboxes, Files: a.sandboxes, Own: a.ownLog(), Images: a.images,
 		Usage: taskUsage{meter, a.sandboxes}, Console: sessions, Figures: prober, Log: a.log,
 	}))

@@ -257,7 +257,7 @@ func (m *master) maintainMembers(ctx context.Context, term *roster.Term) error {
 		}
 	}
 	id, silent := term.DeadMaster(status, m.alive, time.Now())
-	if id == 0 {
+	if row, ok := v.Master(id); id == 0 || ok && v.Rebooting(state.Member{Node: row.Node, Master: id}) {
 		return nil
 	}
 	m.log.Warn("removing a master that does not answer", "master", hex(id), "silent", silent.Round(time.Second))

@@ -40,6 +40,8 @@ type process struct {
 	agent  *localAgent // nil if this is only a master
 	gossip *membership.Gossip
 	plain  plainPorts
+
+	reboots rebooter
 }
 
 // Master runs a master until ctx ends.
@@ -203,7 +205,8 @@ func (p *process) allParts(ctx context.Context) ([]part, error) {
 		}
 		parts = append(parts, own...)
 	}
-	return append(parts, part{"status", p.reportStatus}), nil
+	p.reboots.orders = make(chan struct{})
+	return append(parts, part{"reboots", p.runReboots}, part{"watchdog", p.feedWatchdog}, part{"status", p.reportStatus}), nil
 }
 
 // startGossip joins the cluster's gossip as one member that has all roles of

@@ -66,7 +66,7 @@ func (m *master) steer(ctx context.Context, l leadership) error {
 			return unlessDone(ctx, err)
 		}
 		var running sync.WaitGroup
-		for _, s := range append(m.steerings(), m.movingVolumes(term)) {
+		for _, s := range append(m.steerings(), m.movingVolumes(term), m.rebooting(term), m.savingSnapshots(term)) {
 			running.Go(func() { m.runSteering(term, s) }) // ends with the term
 		}
 		<-term.Done()

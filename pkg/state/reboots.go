@@ -230,7 +230,6 @@ func (x *txn) advanceReboot(c AdvanceReboot) error {
 		x.beginRebootDrain(m.ID.Node, r.Rules)
 	case RebootRecovering:
 		x.endRebootDrain(m.ID.Node)
-		x.auditOwn("rebooted", key)
 	case RebootSkipped:
 		x.endRebootDrain(m.ID.Node)
 		r.Left--

@@ -89,6 +89,8 @@ func (s *server) metrics(w http.ResponseWriter, r *http.Request) error {
 	s.secretMetrics(x, v)
 	s.keyMetrics(x, v)
 	certificateMetrics(x, v, s.State.Time())
+	rebootMetrics(x, v)
+	snapshotMetrics(x, v, s.State.Time())
 	backupMetrics(x, v, s.State.Time())
 	poolMetrics(x, v, s.State.Time())
 	if s.Meter != nil {

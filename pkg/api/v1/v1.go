@@ -83,6 +83,8 @@ type Config struct {
 	ClusterKeys func() *auth.ClusterKeys
 	// OfferKeys stores new keys on a majority of the masters, and then calls begin.
 	OfferKeys func(ctx context.Context, next *auth.ClusterKeys, begin func() error) error
+	// SnapshotPaths are the paths in which the directory of scheduled snapshots may lie.
+	SnapshotPaths []string
 	// Packages defines the packages of an apply; nil means that there are none.
 	Packages Packages
 	// Own is the log of this process; nil if none is kept.
@@ -175,6 +177,8 @@ func Routes(c Config) api.Dialect {
 	s.addTeams(add)
 	s.addJobs(add)
 	s.addBackups(add)
+	s.addSnapshots(add)
+	s.addReboots(add)
 	s.addGroups(add)
 	s.addAutoscale(add)
 	s.addFigures(add)

@@ -15,7 +15,7 @@ import (
 func (t *Term) Retirements(v state.View, now time.Time) []state.RetireNode {
 	var lost []*dcos.Node
 	for n := range v.Nodes() {
-		if n.State == dcos.NodeLost && isEmpty(v, n.ID) {
+		if n.State == dcos.NodeLost && isEmpty(v, n.ID) && !v.Rebooting(state.Member{Node: n.ID}) {
 			lost = append(lost, n)
 		}
 	}

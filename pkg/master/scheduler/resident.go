@@ -2,6 +2,7 @@ package scheduler
 
 import (
 	"slices"
+	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/placement"
@@ -35,6 +36,9 @@ func homesOf(v state.View, def *dcos.App, now dcos.Time) (homes []home, wake dco
 		n, _ := v.Node(h.Node)
 		if res := def.Residency; res != nil && res.Relaunch && n != nil && n.State == dcos.NodeLost {
 			until := n.Since + dcos.Time(res.TimeoutSeconds*1000)
+			if v.Rebooting(state.Member{Node: n.ID}) { // its data is expected back
+				until = max(until, now.Add(time.Minute))
+			}
 			if until <= now {
 				continue
 			}

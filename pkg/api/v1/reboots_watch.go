@@ -1,0 +1,60 @@
+package v1
+
+import (
+	"strings"
+
+	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/state"
+)
+
+const kindReboot = "reboot"
+
+// rebootAttention returns a row for the machines that are overdue or, at the end, were skipped.
+func rebootAttention(v state.View, _ dcos.Time) []client.Attention {
+	r, _ := v.Reboot()
+	row, who := client.Attention{Kind: kindReboot, Of: "node"}, ""
+	for m := range v.RebootMachines() {
+		if _, member := v.MemberName(m.ID); !member || !m.Overdue && r.Left > 0 {
+			continue
+		}
+		if row.Count++; row.Count == 1 {
+			who, row.Cause, row.Since = m.Name, "Machine "+m.Name+": "+m.Why+".", m.Since.String()
+		} else {
+			who = many(row.Count, "machine")
+		}
+		if len(row.IDs) < maxNamed {
+			row.IDs = append(row.IDs, m.ID.String())
+		}
+	}
+	switch row.Command = "dcos node reboot --status"; {
+	case row.Count == 0:
+		return nil
+	case r.Left > 0:
+		row.Severity, row.Title = "bad", "The reboot has stopped at "+who
+		row.Act = "Look at the machine's console. The reboot goes on by itself once the machine works; `dcos node reboot --cancel` gives it up."
+	default:
+		row.Severity, row.Title = "warn", "The reboot has skipped "+who
+		if row.Act = "Remove the cause and try again, or leave it at that with `dcos node reboot --cancel`."; row.Count <= maxNamed {
+			row.Command = "dcos node reboot " + strings.Join(row.IDs, " ")
+		}
+	}
+	return []client.Attention{row}
+}
+
+// drainedHome returns a node that an operator has drained and that has idle volumes of an app, or nil.
+func drainedHome(v state.View, app dcos.AppID) *dcos.Node {
+	for _, h := range v.Homes(app) {
+		if n, ok := v.Node(h.Node); ok && !h.InUse && n.State == dcos.NodeActive && n.Drain != nil && !n.Drain.Remove && !n.Down() && n.Drain.Why != state.DrainToReboot {
+			return n
+		}
+	}
+	return nil
+}
+
+func rebootMetrics(x *exposition, v state.View) {
+	if r, ok := v.Reboot(); ok {
+		x.add("dcos_reboot_machines_left", "Machines that the rolling reboot has not finished.", float64(r.Left), "")
+		x.flag("dcos_reboot_stopped", "Whether the rolling reboot waits for a machine that is overdue.", rebootRow(v).State == statusStopped, "")
+	}
+}
