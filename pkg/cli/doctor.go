@@ -22,8 +22,17 @@ func doctorCommand(e *Env) *cobra.Command {
 			"clocks, names, ports in both directions between them, firewalls, other software, and dcos itself.\n\n" +
 			"The machines are those of the cluster that you are connected to, or those in --hosts. Nothing is changed on them.\n" +
 			"The command fails if it finds a serious problem.",
-		Example: "  dcos doctor\n  dcos doctor --hosts cluster.yaml",
-		RunE:    func(cmd *cobra.Command, _ []string) error { return doctorAll(cmd.Context(), e, &f) },
+		Example: "  dcos doctor\n  dcos doctor --hosts cluster.yaml\n  dcos doctor --bundle",
+	}
+	asBundle := c.Flags().Bool("bundle", false, "write findings, logs and the cluster's state to an archive for support, without secrets")
+	output := c.Flags().String("output", "", "the `FILE` of the bundle, which must not exist; the default has the time in its name")
+	c.RunE = func(cmd *cobra.Command, _ []string) error {
+		if *asBundle {
+			return doctorBundle(cmd.Context(), e, &f, *output)
+		} else if *output != "" {
+			return usagef("--output needs --bundle")
+		}
+		return doctorAll(cmd.Context(), e, &f)
 	}
 	c.Flags().StringVar(&f.hosts, "hosts", "", "`FILE` that lists the machines, as dcos install init writes it")
 	c.Flags().StringVar(&f.binary, "binary", "", "the dcos for Linux that checks the machines; the default is this program")

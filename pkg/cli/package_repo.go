@@ -75,7 +75,7 @@ func repoAdd(e *Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if req.Content, err = zip(doc); err != nil {
+			if req.Content, err = gzipped(doc); err != nil {
 				return err
 			}
 		}
@@ -143,7 +143,7 @@ func repoPack(e *Env) *cobra.Command {
 	}
 }
 
-func zip(doc []byte) ([]byte, error) {
+func gzipped(doc []byte) ([]byte, error) {
 	var b bytes.Buffer
 	w := gzip.NewWriter(&b)
 	_, err := w.Write(doc)
