@@ -22,6 +22,9 @@ const typesFile = "src/api/client.gen.ts"
 // used are the documents that the page reads or sends. Those within them come along.
 var used = []any{
 	client.ClusterStatus{},
+	client.Alerts{},
+	client.NewReceiver{},
+	client.NewSilence{},
 	client.Node{},
 	client.Task{},
 	client.Service{},

@@ -35,6 +35,7 @@ func Permissions() []Permission {
 		{"/certificates", ActionRead},
 		{"/certificates", ActionWrite},
 		{"/cluster", ActionRead},
+		{"/cluster/alerts", ActionWrite},
 		{"/cluster/gossip", ActionRead},
 		{"/cluster/gossip", ActionWrite},
 		{"/cluster/masters", ActionWrite},

@@ -108,6 +108,8 @@ const (
 	ForFirstAdmin = "first admin"
 	// ForServices is the purpose for sealing the secret options of services.
 	ForServices = "service"
+	// ForAlerts is the purpose for sealing the addresses of the receivers of alerts.
+	ForAlerts = "alerts"
 	// ForCertificates is the purpose for sealing the keys of routes' certificates and of
 	// their issuers.
 	ForCertificates = "certificate"

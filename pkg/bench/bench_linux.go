@@ -101,6 +101,7 @@ func suite() []benchmark {
 		{[]string{"job-runs"}, jobRuns},
 		{[]string{"run-history"}, runHistory},
 		{[]string{"apply-unchanged"}, applyUnchanged},
+		{[]string{"alert-delay"}, alertDelay},
 		{[]string{"task-memory-20", "task-memory-100", "agent-rss", "agent-cpu"}, agentCosts},
 		{[]string{"agent-rss-500", "agent-cpu-500", "shim-memory"}, crowded},
 		{[]string{"log-throughput"}, logSpeed},

@@ -40,6 +40,10 @@ rows:
     what: dcos apply of 1,000 files with unchanged apps, the whole command
     unit: s
     atMost: 1
+  - name: alert-delay
+    what: from the write that causes a problem to its alert at a webhook
+    unit: s
+    atMost: 5
   - name: task-memory-20
     what: memory added per running task, all dcos processes, 20 tasks
     unit: MB

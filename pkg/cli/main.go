@@ -249,7 +249,7 @@ func apiCommands(e *Env) []*cobra.Command {
 		marathonCommand(e), packageCommand(e), taskCommand(e), serviceCommand(e), jobCommand(e), runCommand(e), frameworkCommand(e), sparkCommand(e), vipCommand(e), certificateCommand(e), secretCommand(e),
 		autoscaleCommand(e), reportCommand(e), priceCommand(e), poolCommand(e), rebalanceCommand(e), whatIfCommand(e),
 		statusCommand(e), withAtFlag(whyCommand(e)), nodeCommand(e), volumeCommand(e), backupCommand(e), storeCommand(e), networkCommand(e), routeCommand(e), edgeGroupCommand(e), eventsCommand(e), topCommand(e),
-		rightsizeCommand(e),
+		rightsizeCommand(e), alertCommand(e),
 		clusterCommand(e), authCommand(e), tokenCommand(e), userCommand(e), teamCommand(e), roleCommand(e), quotaCommand(e), upgradeCommand(e), doctorCommand(e), gossipCommand(e), keyCommand(e),
 		replayCommand(e),
 	}

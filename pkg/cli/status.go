@@ -3,36 +3,63 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"io"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/dcos"
 )
 
 func statusCommand(e *Env) *cobra.Command {
 	c := &cobra.Command{
 		Use: "status", Short: "Show what needs attention in the cluster, and what helps", Args: noArgs, GroupID: "see",
 		Long: "Show what needs attention in the cluster, worst first, and what helps. Everything with the same cause is one entry.\n" +
-			"The exit code is 0 whatever the state of the cluster is, unless no master answers. For scripts: --json.",
+			"Without --check, the exit code is 0 whatever the state of the cluster is, unless no master answers.",
 	}
 	asJSON := jsonFlag(c)
+	check := c.Flags().Bool("check", false, "exit with 1 if anything needs attention, silenced or not")
 	c.RunE = withClient(e, func(ctx context.Context, api *client.Client, _ []string) error {
-		s, stale, err := statusOf(ctx, api)
+		s, stale, err := readableStatus(ctx, api)
 		if err != nil {
 			return err
 		}
-		rememberMasters(e, s)
+		if !s.Partial {
+			rememberMasters(e, s)
+		}
 		if *asJSON {
-			return printJSON(e, s)
+			err = printJSON(e, s)
+		} else {
+			if stale != "" {
+				fmt.Fprintln(e.Err, printable("Stale: "+stale))
+			}
+			err = printAttention(e, &s)
 		}
-		if stale != "" {
-			fmt.Fprintln(e.Err, printable("Stale: "+stale))
+		if err == nil && *check && (stale != "" || len(s.Attention) > 0 || s.Headline == "" && len(s.Problems) > 0) {
+			return quietExit(exitFailed)
 		}
-		return printAttention(e, &s)
+		return err
 	})
 	return c
+}
+
+// readableStatus is statusOf, but users who may not read the cluster get the status of their apps.
+func readableStatus(ctx context.Context, api *client.Client) (s client.ClusterStatus, stale string, err error) {
+	s, stale, denied := statusOf(ctx, api)
+	if !errors.Is(denied, dcos.ErrDenied) {
+		return s, stale, denied
+	}
+	if s, err = api.OwnStatus(ctx, false); errors.Is(err, dcos.ErrUnavailable) {
+		s, err = api.OwnStatus(ctx, true)
+		stale = "as of " + s.AsOf + ", the last state this master knows"
+	}
+	if errors.Is(err, dcos.ErrDenied) || isNotFound(err) { // an older master lacks the route
+		err = denied
+	}
+	return s, stale, err
 }
 
 // severityGlyphs are the signs that the web page shows too.
@@ -63,12 +90,27 @@ func printAttention(e *Env, s *client.ClusterStatus) error {
 		if a.Task != "" {
 			say("  ", "Log: dcos task log "+a.Task+" stderr")
 		}
+		if a.SilencedUntil != "" {
+			say("  ", "Silenced until "+a.SilencedUntil)
+		}
 	}
-	fmt.Fprintf(&out, "\n%-8s%s\n", "Nodes", counts(s.NodeStatus, s.Nodes))
+	if s.Partial {
+		fmt.Fprintf(&out, "\nYour apps reserve %s CPUs and %s MiB of memory. Tasks: %s\n", formatNumber(s.Allocated.CPUs), formatNumber(s.Allocated.Mem), counts(s.TaskStatus, s.Tasks))
+	} else {
+		printClusterTotals(&out, s)
+	}
+	if _, err := fmt.Fprint(e.Out, out.String()); err != nil {
+		return fmt.Errorf("write: %w", err)
+	}
+	return nil
+}
+
+func printClusterTotals(out io.Writer, s *client.ClusterStatus) {
+	fmt.Fprintf(out, "\n%-8s%s\n", "Nodes", counts(s.NodeStatus, s.Nodes))
 	if s.Rented != nil {
-		fmt.Fprintf(&out, "%-8s%s\n", "Rented", oneLine(rentedWords(s.Rented)))
+		fmt.Fprintf(out, "%-8s%s\n", "Rented", oneLine(rentedWords(s.Rented)))
 	}
-	fmt.Fprintf(&out, "%-8s%s\n", "Tasks", counts(s.TaskStatus, s.Tasks))
+	fmt.Fprintf(out, "%-8s%s\n", "Tasks", counts(s.TaskStatus, s.Tasks))
 	for _, r := range []struct {
 		name, unit  string
 		used, total float64
@@ -77,12 +119,8 @@ func printAttention(e *Env, s *client.ClusterStatus) error {
 		if r.total > 0 {
 			share = 100 * r.used / r.total
 		}
-		fmt.Fprintf(&out, "%-8s%s of %s%s reserved (%.0f%%)\n", r.name, formatNumber(r.used), formatNumber(r.total), r.unit, share)
+		fmt.Fprintf(out, "%-8s%s of %s%s reserved (%.0f%%)\n", r.name, formatNumber(r.used), formatNumber(r.total), r.unit, share)
 	}
-	if _, err := fmt.Fprint(e.Out, out.String()); err != nil {
-		return fmt.Errorf("write: %w", err)
-	}
-	return nil
 }
 
 // wrapped breaks text into lines of at most width characters, each with the indent. A

@@ -203,6 +203,9 @@ type (
 		AsOf string `json:"asOf,omitempty"`
 		// Rented is set if the cluster has pools, for users who may read them.
 		Rented *Rented `json:"rented,omitempty"`
+		// Partial is set for users who may not read the cluster. Masters, nodes and the total are
+		// empty then, and the rest covers only the apps that they may read.
+		Partial bool `json:"partial,omitempty"`
 	}
 	// Rented sums up the pools. Starting counts those of the machines that have yet to join.
 	Rented struct {
@@ -225,6 +228,8 @@ type (
 		Task      string   `json:"task,omitempty"`      // its log may tell more
 		Act       string   `json:"act,omitempty"`       // what helps
 		Command   string   `json:"command,omitempty"`   // a command that does it or tells more
+		// SilencedUntil is set while the problem causes no alerts.
+		SilencedUntil string `json:"silencedUntil,omitempty"`
 	}
 	// MasterStatus is one master.
 	MasterStatus struct {

@@ -31,6 +31,7 @@ var withoutDryRun = []string{
 	"POST /dcos/v1/internal/sizes", "POST /dcos/v1/internal/rented", "POST /dcos/v1/internal/keys/offer", "POST /dcos/v1/internal/keys/step", "POST /dcos/v1/internal/reboot",
 	"DELETE /dcos/v1/masters/{id}", "POST /dcos/v1/masters/{id}/demote", "POST /dcos/v1/masters/{id}/lead", "POST /dcos/v1/masters/{id}/promote",
 	"POST /dcos/v1/snapshot", "POST /dcos/v1/pools/{name}/user-data", "POST /service/{path...}",
+	"POST /dcos/v1/alerts/receivers/{name}/test",
 	"PUT /system/health/v1/diagnostics/{id}", "DELETE /system/health/v1/diagnostics/{id}", "POST /system/health/v1/report/diagnostics/{rest...}",
 }
 
@@ -51,6 +52,10 @@ var writes = []string{
 	`POST /dcos/v1/keys/finish`,
 	`PUT /dcos/v1/prices {"csv":"name,cpus,mem_gib,price_per_hour\nbox,2,4,0.1"}`,
 	`DELETE /dcos/v1/prices`,
+	`POST /dcos/v1/alerts/receivers {"name":"ops","kind":"slack","url":"https://chat.test"}`,
+	`DELETE /dcos/v1/alerts/receivers/ops`,
+	`POST /dcos/v1/alerts/silences {"of":"/shop","seconds":3600}`,
+	`DELETE /dcos/v1/alerts/silences/%2Fshop`,
 	`POST /dcos/v1/pools {"text":"{name: lab, max: 1, types: [m5.large], command: {program: lab}}"}`,
 	`PUT /dcos/v1/pools/lab/limit {"month":300}`,
 	`PUT /dcos/v1/spending/limit {"hour":5}`,

@@ -19,6 +19,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/catalog"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/alert"
 	"github.com/dcos-go/dcos/pkg/master/consensus"
 	"github.com/dcos-go/dcos/pkg/master/dispatch"
 	"github.com/dcos-go/dcos/pkg/master/framework"
@@ -54,6 +55,7 @@ type master struct {
 	moves      rebalancing
 	scaling    *scaling
 	pools      *pool.Keeper
+	alerts     *alert.Sender
 	lostWrites string // names acknowledged writes that are known to be lost, for the status
 	packages   *repository.Repositories
 	gateway    *gateway.Gateway
@@ -156,6 +158,7 @@ func (m *master) parts() ([]part, error) {
 	m.sched.OnDemand(m.frameworks.Want)
 	m.dispatch = m.newDispatcher()
 	m.pools = m.newPools(lead)
+	m.alerts = m.newAlerts(lead)
 	m.gateway = gateway.New(gateway.Config{Feed: m.raft, Dial: m.dialAgent, Log: m.log})
 	users := api.Credentials{Bearers: m.gate, Feed: m.raft}
 	var err error
@@ -204,6 +207,7 @@ func (m *master) parts() ([]part, error) {
 		{"dispatch", m.dispatch.Run},
 		{"steering", func(ctx context.Context) error { return m.steer(ctx, lead) }},
 		{"pools", m.pools.Run},
+		{"alerts", m.alerts.Run},
 		{"certificates of routes", m.newIssuer(lead).Run},
 		{"package repositories", func(ctx context.Context) error { return m.packages.Run(ctx, m.raft) }},
 		{"sessions", m.serveAgents},

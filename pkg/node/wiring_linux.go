@@ -122,7 +122,7 @@ func (m *master) dialects(st api.State) []api.Dialect {
 			LowDisk: func(id dcos.MasterID) bool { return slices.Contains(m.raft.Stats().LowDisks, id) },
 			Refuses: func() error { return m.raft.Stats().Refuses }, SnapshotPaths: m.c.SnapshotPaths,
 			Alive: m.alive, Usage: m.usage, UseHistory: m.trend, Sizes: m.sizes, ClosedPorts: m.dispatch.ClosedPorts, Gate: m.gate, ClusterKeys: m.files.secrets, OfferKeys: m.offerKeys, Agents: m.gateway, Own: m.ownLog(),
-			Providers: m.pools, PoolUserData: func(v state.View, p *dcos.Pool) (string, error) { return m.userData(v, p, nil) },
+			Alerts: m.alerts, Providers: m.pools, PoolUserData: func(v state.View, p *dcos.Pool) (string, error) { return m.userData(v, p, nil) },
 			Heat: m.moves.use, Traffic: m.trafficFacts(), Scaling: m.scaling.explain, WhyNoGrowth: m.growth.explain, WhyOffers: m.frameworks.WhyOffers, Sessions: m.frameworks.Snapshot, RouteInto: network.RouteInto, Packages: packages.Define, Version: version, Log: m.log,
 		}),
 		mesosapi.Routes(mesosapi.Config{State: st, Leader: leader, Leads: m.Leads, Frameworks: m.frameworks, Settings: m.c, Log: m.log}),

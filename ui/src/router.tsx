@@ -138,6 +138,11 @@ const traffic = createRoute({
   path: '/traffic',
   component: lazyRouteComponent(() => import('./routes/traffic/page'), 'TrafficPage'),
 })
+const alerts = createRoute({
+  ...parent,
+  path: '/alerts',
+  component: lazyRouteComponent(() => import('./routes/alerts/page'), 'AlertsPage'),
+})
 const shares = createRoute({
   ...parent,
   path: '/shares',
@@ -174,6 +179,7 @@ export const router = createRouter({
     secrets,
     tasks,
     traffic,
+    alerts,
     shares,
     efficiency,
     catalog,

@@ -73,6 +73,7 @@ const titles: Record<string, string> = {
   '/shares': 'Shares',
   '/efficiency': 'Efficiency',
   '/traffic': 'Traffic',
+  '/alerts': 'Alerts',
   '/catalog': 'Catalog',
   '/activity': 'Activity',
   '/people': 'People',
@@ -109,6 +110,7 @@ function Side() {
       <Item to="/shares" icon="shares" text="Shares" />
       <Item to="/efficiency" icon="efficiency" text="Efficiency" />
       <Item to="/traffic" icon="traffic" text="Traffic" />
+      <Item to="/alerts" icon="alerts" text="Alerts" />
       <Item to="/catalog" icon="catalog" text="Catalog" />
       {!noActivity && <Item to="/activity" icon="activity" text="Activity" />}
       {!noPeople && <Item to="/people" icon="people" text="People" />}
@@ -133,6 +135,7 @@ function Item({
     | '/shares'
     | '/efficiency'
     | '/traffic'
+    | '/alerts'
     | '/catalog'
     | '/activity'
     | '/people'

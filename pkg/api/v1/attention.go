@@ -11,6 +11,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/resource"
+	"github.com/dcos-go/dcos/pkg/state"
 )
 
 // Limits of a cluster's list of what needs attention.
@@ -40,7 +41,7 @@ const (
 
 var kindOrder = []string{
 	kindNoLeader, kindRefused, kindMaster, kindNodes, kindNoNodes, kindEdge, kindRoutes, kindCrashing, kindUnhealthy, kindPlanFailed, kindNoSecret,
-	kindPoolFailing, kindPoolMoney, kindNoRoom, kindGroupFailed, kindTakenBack, kindCanaryWaits, kindJobFailed, kindBackup, kindCertificate, kindTables, kindClosedPorts, kindUpgrade,
+	kindPoolFailing, kindPoolMoney, kindNoRoom, kindGroupFailed, kindTakenBack, kindCanaryWaits, kindJobFailed, kindBackup, kindCertificate, kindTables, kindClosedPorts, kindReceiver, kindUpgrade,
 }
 
 // census is what the problems of a cluster follow from. It is counted once for each
@@ -57,6 +58,10 @@ type census struct {
 	accepting int
 	drained   *dcos.Node // one that is connected but drained, being drained or deactivated, or nil
 	pools     bool       // nodes come when work waits
+	// partial means that troubles are only those of some groups. The pools are not asked again for
+	// these: unrented has the services without room for which no machine comes.
+	partial  bool
+	unrented map[string]bool
 }
 
 // addNode counts a node and what is free on it.
@@ -75,14 +80,43 @@ func (c *census) addNode(n *dcos.Node, free resource.Set) {
 	}
 }
 
-// attention returns what needs attention in a cluster, worst first. c has all fields but
-// those that this function and headline set, and services come from serviceAttention.
-func attention(known *census, c *client.ClusterStatus, refused error, closed []*dcos.Node, services []client.Attention) []client.Attention {
-	rows := masterAttention(c, refused)
-	rows = append(rows, nodeAttention(known, c)...)
-	rows = append(worstFirst(append(rows, portAttention(closed)...)), services...)
-	slices.SortStableFunc(rows, byKind)
-	return rows[:min(len(rows), maxAttention)]
+// clusterChecks find the problems that belong to no group and follow from the state alone. The
+// leader runs them every second if alerts have a receiver.
+var clusterChecks = []func(state.View, dcos.Time) []client.Attention{
+	certificateAttention,
+	poolAttention,
+	receiverAttention,
+}
+
+// allProblems returns every problem of the cluster with all its ids, worst first. The status,
+// the alerts and the metrics follow from it. The view must be whole.
+func (s *server) allProblems(v state.View) []client.Attention {
+	known := s.status.at(v)
+	c := s.withMasters(v, known)
+	return s.findProblems(v, known, &c)
+}
+
+func (s *server) findProblems(v state.View, known *census, c *client.ClusterStatus) []client.Attention {
+	now := s.State.Time()
+	services, _ := s.status.attention(v, known, now)
+	rows := slices.Concat(masterAttention(c, s.Refuses()), nodeAttention(known, c), portAttention(s.closedNodes(v)),
+		s.edgeFacts(v, false).standingAttention(), known.routes, services)
+	for _, check := range clusterChecks {
+		rows = append(rows, check(v, now)...)
+	}
+	return worstFirst(rows)
+}
+
+// forPeople returns a short list for problems that come worst first.
+func forPeople(v state.View, rows []client.Attention, now dcos.Time) []client.Attention {
+	out := []client.Attention{}
+	rows = shorten(rows)
+	for _, r := range rows[:min(len(rows), maxAttention)] {
+		markSilence(v, &r, now)
+		r.IDs = r.IDs[:min(len(r.IDs), maxNamed)]
+		out = append(out, r)
+	}
+	return out
 }
 
 func byKind(a, b client.Attention) int {
@@ -92,12 +126,12 @@ func byKind(a, b client.Attention) int {
 	)
 }
 
-// worstFirst sorts rows, and merges the last ones of a kind that has too many.
+// worstFirst sorts rows and returns them.
 func worstFirst(rows []client.Attention) []client.Attention {
 	slices.SortStableFunc(rows, func(a, b client.Attention) int {
 		return cmp.Or(byKind(a, b), strings.Compare(a.Of, b.Of), cmp.Compare(b.Count, a.Count), strings.Compare(a.Title, b.Title))
 	})
-	return shorten(rows)
+	return rows
 }
 
 // shorten merges the last rows of a kind that has too many.
@@ -131,7 +165,6 @@ func rest(rows []client.Attention) client.Attention {
 		out.IDs = append(out.IDs, r.IDs...)
 		out.Since = earliest(out.Since, r.Since)
 	}
-	out.IDs = out.IDs[:min(len(out.IDs), maxNamed)]
 	out.Title = "The same is true of " + many(out.Count, "more "+first.Of)
 	if of := alikeWords[first.Kind]; of != "" {
 		out.Title = many(out.Count, "more "+first.Of) + " " + plural(out.Count, "is ", "are ") + of
@@ -142,7 +175,7 @@ func rest(rows []client.Attention) client.Attention {
 // listCommands list the things that problems are of.
 var listCommands = map[string]string{
 	"service": "dcos service list", "node": "dcos node list", kindCertificate: "dcos certificate list",
-	ofJob: "dcos job list", ofGroup: "dcos marathon group history", ofPool: "dcos pool list",
+	ofJob: "dcos job list", ofGroup: "dcos marathon group history", ofPool: "dcos pool list", kindReceiver: "dcos alert list",
 }
 
 // alikeWords name the state of services in a row for many.

@@ -55,14 +55,12 @@ func awayRow(nodes []*dcos.Node, zones map[string]int) client.Attention {
 		Since: first.Since.String(), Act: "Check power and network. Machines that come back join again by themselves.", Command: "dcos doctor",
 	}
 	lost, sameZone, sameWhy := 0, true, true
-	for i, n := range nodes {
+	for _, n := range nodes {
 		if n.State == dcos.NodeLost {
 			lost++
 		}
 		sameZone, sameWhy = sameZone && n.Zone == first.Zone, sameWhy && n.Why == first.Why
-		if i < maxNamed {
-			out.IDs = append(out.IDs, string(n.ID))
-		}
+		out.IDs = append(out.IDs, string(n.ID))
 	}
 	var cause []string
 	if len(nodes) > 1 {
@@ -108,7 +106,7 @@ func portAttention(nodes []*dcos.Node) []client.Attention {
 	if len(nodes) == 1 {
 		out.Title = "The port of node " + cmp.Or(nodes[0].Hostname, string(nodes[0].ID)) + " is closed"
 	}
-	for _, n := range nodes[:min(len(nodes), maxNamed)] {
+	for _, n := range nodes {
 		out.IDs = append(out.IDs, string(n.ID))
 	}
 	return []client.Attention{out}

@@ -95,7 +95,7 @@ func poolAttention(v state.View, now dcos.Time) (out []client.Attention) {
 	slices.SortFunc(out, func(a, b client.Attention) int {
 		return cmp.Or(strings.Compare(a.Title, b.Title), strings.Compare(a.Cause, b.Cause))
 	})
-	return worstFirst(out)
+	return out
 }
 
 // troubleRow completes the row of a pool with troubles of one kind, oldest first.

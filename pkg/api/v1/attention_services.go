@@ -48,9 +48,7 @@ func (cs *causes) of(kind, severity, key, owner string) *cause {
 		cs.byKey[kind+key], cs.order = c, append(cs.order, c)
 	}
 	if c.last != owner {
-		if c.last = owner; len(c.IDs) < maxNamed {
-			c.IDs = append(c.IDs, owner)
-		}
+		c.last, c.IDs = owner, append(c.IDs, owner)
 		c.Count++
 	}
 	return c
@@ -72,9 +70,9 @@ func serviceAttention(v state.View, known *census, now dcos.Time) []client.Atten
 		case statusCrashing:
 			cs.addCrash(v, t, owner)
 		case statusUnhealthy:
-			cs.addUnhealthy(v, t, owner)
+			cs.addUnhealthy(v, known, t, owner)
 		case statusNoRoom:
-			if !known.pools || !cs.addUnrented(v, t, owner, now) {
+			if !known.pools || known.unrented[owner] || !known.partial && !cs.addUnrented(v, t, owner, now) {
 				cs.addNoRoom(known, t, owner)
 			}
 		case statusFailed:
@@ -145,9 +143,12 @@ func (c *cause) show(task dcos.TaskID, text string, at dcos.Time) {
 	}
 }
 
-func (cs *causes) addUnhealthy(v state.View, t *trouble, owner string) {
+func (cs *causes) addUnhealthy(v state.View, known *census, t *trouble, owner string) {
 	if t.unhealthy == 0 {
-		return // its nodes do not answer, which has a row of its own
+		if known.partial { // the whole status has a row for the nodes
+			cs.of(kindNodes, "bad", "", owner).instances += t.unreachable
+		}
+		return
 	}
 	c := cs.of(kindUnhealthy, "bad", owner, owner)
 	c.instances += t.unhealthy
@@ -161,7 +162,7 @@ func (cs *causes) addUnhealthy(v state.View, t *trouble, owner string) {
 // addNoRoom adds an app whose instances no node can take. Without any node that accepts
 // tasks, that is the cause, which has a row of its own unless there are pools.
 func (cs *causes) addNoRoom(known *census, t *trouble, owner string) {
-	if known.accepting == 0 && !known.pools {
+	if known.accepting == 0 && !known.pools && !known.partial {
 		return
 	}
 	need, key, borrows := t.row.Booking(t.row.App).Need.Amounts(), owner, t.row.App.BestEffort()
@@ -245,6 +246,9 @@ func (c *cause) row(known *census) client.Attention {
 		c.Title, c.Command = who+is+statusUnhealthy, "dcos why "+c.IDs[0]
 		c.Cause = "The health checks of " + many(c.instances, "running instance") + " fail."
 		c.Act = "Read the log of the instance and see what the check asks for."
+	case kindNodes:
+		c.Title, c.Command = who+plural(c.Count, " waits", " wait")+" for lost nodes", "dcos why "+c.IDs[0]
+		c.Cause, c.Act = "The nodes of "+many(c.instances, "instance")+" do not answer.", "Ask an operator whether they will come back."
 	case kindPlanFailed:
 		c.Cause = many(c.instances, "step") + " failed and " + plural(c.instances, "waits", "wait") + " for you."
 		c.Act = "Mend the cause, then have the step tried again or skipped."

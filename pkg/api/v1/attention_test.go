@@ -36,7 +36,7 @@ func TestNodesThatStopAnsweringTogetherAreOneProblem(t *testing.T) {
 		t.Fatalf("%d problems: %+v", len(rows), rows)
 	}
 	r := rows[1]
-	if r.Title != "1,000 nodes stopped answering" || r.Count != 1000 || len(r.IDs) != maxNamed || r.Severity != "bad" || r.Since != (2*day).String() {
+	if r.Title != "1,000 nodes stopped answering" || r.Count != 1000 || len(r.IDs) != 1000 || r.Severity != "bad" || r.Since != (2*day).String() {
 		t.Errorf("%+v", r)
 	}
 	if want := "These are all nodes of zone b. Tasks of 990 lost nodes are replaced on other nodes."; r.Cause != want {
@@ -163,7 +163,7 @@ func TestProblemsOfOneKindBeyondALimitShareARow(t *testing.T) {
 		rows = append(rows, client.Attention{Kind: kindCrashing, Of: "service", Count: 1, IDs: []string{fmt.Sprint("/", i)}, Since: fmt.Sprint(1000 + i)})
 	}
 	rows = append(rows, client.Attention{Kind: kindNoRoom, Of: "service"})
-	got := shorten(rows)
+	got := forPeople(apitest.New().View(), rows, 1)
 	if len(got) != maxAlike+1 || got[maxAlike].Kind != kindNoRoom {
 		t.Fatalf("%d rows: %+v", len(got), got)
 	}
@@ -209,7 +209,7 @@ func TestTheClustersRowIsSentAnewWhenAnAppIsFoundToHaveNoRoom(t *testing.T) {
 		LowDisk: func(dcos.MasterID) bool { return false }, Refuses: func() error { return nil }, ClosedPorts: func() []dcos.NodeID { return nil },
 	}}
 	s.State.Now = func() time.Time { return now }
-	st := &stream{s: s, view: w.View(), topics: map[string]bool{"cluster": true}, dirty: map[rowKey]bool{}, sees: func(string) bool { return true }}
+	st := &stream{s: s, view: w.View(), topics: map[string]bool{"cluster": true}, dirty: map[rowKey]bool{}, sees: sight{cluster: true, apps: dcos.NewScope("/")}}
 	flush := time.NewTimer(time.Hour)
 	defer flush.Stop()
 	if row := st.cluster(); len(row.Attention) > 0 {
@@ -217,7 +217,7 @@ func TestTheClustersRowIsSentAnewWhenAnAppIsFoundToHaveNoRoom(t *testing.T) {
 	}
 	now = now.Add(placeWithin)
 	st.lookAtServices(flush)
-	if row := st.cluster(); !st.dirty[rowKey{"cluster", clusterKey}] || len(row.Attention) != 1 || st.clusterChange != 0 {
+	if row := st.cluster(); !st.dirty[rowKey{"cluster", clusterKey}] || len(row.Attention) != 1 || st.clusterChange != dcos.TimeOf(now).Add(clusterAtLeast) {
 		t.Errorf("rows to send %v; %+v; next change %v", st.dirty, row.Attention, st.clusterChange)
 	}
 }
@@ -263,9 +263,7 @@ func BenchmarkAttention(b *testing.B) {
 	b.Run("page", func(b *testing.B) {
 		rows := 0
 		for b.Loop() {
-			s := known.status
-			s.Leader = "m1"
-			rows = len(attention(known, &s, nil, nil, services))
+			rows = len(forPeople(v, worstFirst(slices.Clone(services)), now))
 		}
 		b.ReportMetric(float64(rows), "rows")
 	})

@@ -38,7 +38,7 @@ func certificateAttention(v state.View, now dcos.Time) []client.Attention {
 			Title: "The cluster has no account with its CA", Cause: sentence(issuer.AccountTrouble(ca)), Command: "dcos certificate acme",
 		})
 	}
-	return worstFirst(rows)
+	return rows
 }
 
 // certificateMetrics adds the certificates that routes need.

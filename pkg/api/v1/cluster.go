@@ -4,12 +4,11 @@ import (
 	"cmp"
 	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/dcos-go/dcos/pkg/api"
-	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/scheduler"
@@ -22,7 +21,7 @@ func (s *server) cluster(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	out := s.clusterStatus(v, seenBy(api.PrincipalOf(r.Context())))
+	out := s.statusFor(v, seenBy(api.PrincipalOf(r.Context())))
 	if stale, err := api.Flag(r.URL.Query(), "stale", false); err != nil {
 		return err
 	} else if stale {
@@ -41,6 +40,8 @@ func (s *server) masters(w http.ResponseWriter, r *http.Request) error {
 
 func masterID(id dcos.MasterID) string { return fmt.Sprintf("%016x", uint64(id)) }
 
+const diskAlmostFull = "has a disk that is almost full"
+
 func (s *server) masterRow(_ state.View, m *dcos.Master) client.MasterStatus {
 	leads := m.ID == s.Leader()
 	row := client.MasterStatus{
@@ -51,7 +52,7 @@ func (s *server) masterRow(_ state.View, m *dcos.Master) client.MasterStatus {
 	case !row.Alive:
 		row.Problem = "does not answer"
 	case m.Low || s.LowDisk(m.ID):
-		row.Problem = "has a disk that is almost full, with less than disk_reserve_mb left: free space there; changes are refused once this is so on a majority of the masters"
+		row.Problem = diskAlmostFull + ", with less than disk_reserve_mb left: free space there; changes are refused once this is so on a majority of the masters"
 	case m.Behind != 0:
 		row.Problem = fmt.Sprintf("has not followed the log since %s: check that the other masters reach %s, then check its disk and its log (journalctl -u dcos)", m.Behind, m.Peer)
 	}
@@ -67,46 +68,41 @@ type statusMemo struct {
 
 	// services are the rows of serviceAttention for a census, good until the time next;
 	// 0 means as long as the census.
-	services []client.Attention // guarded by mu, like the following
-	of       *census
-	next     dcos.Time
+	services   []client.Attention // guarded by mu, like the following
+	of         *census
+	next, made dcos.Time
 }
 
-// clusterStatus returns the cluster as one row, for a user who sees what sees says.
-func (s *server) clusterStatus(v state.View, sees func(of string) bool) client.ClusterStatus {
+// memoLasts bounds the age of rows, because failed jobs and certificates expire without a commit.
+const memoLasts = 2 * time.Second
+
+// clusterStatus returns the cluster as one row, as far as a user may read it.
+func (s *server) clusterStatus(v state.View, who sight) client.ClusterStatus {
 	now, known := s.State.Time(), s.status.at(v)
-	services, _ := s.status.attention(v, known, now)
-	out := known.status
+	out := s.withMasters(v, known)
 	out.Problems = serviceProblems(&out, known.troubles, now)
+	out.Problems = append(problems(&out, s.Refuses(), known.pools), closedPorts(s.closedNodes(v))...)
+	if who.sees(ofPool) {
+		out.Rented = rentedRow(v, now)
+	}
+	rows := visible(s.findProblems(v, known, &out), who.sees)
+	if len(who.apps) > 0 && !who.apps.All() {
+		rows = worstFirst(append(rows, s.ownProblems(v, known, who.apps, now)...))
+	}
+	out.Attention = forPeople(v, rows, now)
+	out.Headline = headline(&out)
+	return out
+}
+
+// withMasters returns the status of a census with what this master knows of the masters.
+func (s *server) withMasters(v state.View, known *census) client.ClusterStatus {
+	out := known.status
 	out.Version, out.Term = s.Version.Version, uint64(s.Term())
 	out.Masters = rowsOf(v, v.Masters(), s.masterRow)
 	if m, ok := v.Master(s.Leader()); ok {
 		out.Leader = m.API
 	}
-	refused, closed := s.Refuses(), s.closedNodes(v)
-	out.Problems = append(problems(&out, refused, known.pools), closedPorts(closed)...)
-	services = slices.Concat(services, worstFirst(append(s.edgeFacts(v, false).standingAttention(), known.routes...)), certificateAttention(v, now), poolAttention(v, now))
-	if sees(ofPool) {
-		out.Rented = rentedRow(v, now)
-	}
-	out.Attention = visible(attention(known, &out, refused, closed, services), sees)
-	out.Headline = headline(&out)
 	return out
-}
-
-// seenBy returns which things a user may read.
-func seenBy(p auth.Principal) func(of string) bool {
-	return func(of string) bool {
-		switch of {
-		case "service", ofJob, ofGroup:
-			return auth.Allow(p, need("/apps", auth.ActionRead)) == nil
-		case "node", ofPool:
-			return auth.Allow(p, need("/nodes", auth.ActionRead)) == nil
-		case kindCertificate:
-			return auth.Allow(p, need("/certificates", auth.ActionRead)) == nil
-		}
-		return true
-	}
 }
 
 // at returns the census of a view. The caller must not change it.
@@ -128,7 +124,7 @@ func (m *statusMemo) at(v state.View) *census {
 func (m *statusMemo) attention(v state.View, known *census, now dcos.Time) ([]client.Attention, dcos.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.of == known && (m.next == 0 || now < m.next) {
+	if m.of == known && (m.next == 0 || now < m.next) && now.Sub(m.made) < memoLasts {
 		return m.services, m.next
 	}
 	next := dcos.Time(0)
@@ -142,7 +138,7 @@ func (m *statusMemo) attention(v state.View, known *census, now dcos.Time) ([]cl
 		next = min(cmp.Or(next, soon), soon)
 	}
 	if known == m.known {
-		m.services, m.of, m.next = rows, known, next
+		m.services, m.of, m.next, m.made = rows, known, next, now
 	}
 	return rows, next
 }
@@ -197,19 +193,20 @@ func countAll(v state.View) *census {
 
 // countUnlisted counts the tasks of runs and the containers of frameworks.
 func countUnlisted(v state.View, out *client.ClusterStatus) {
-	count := func(app dcos.AppID) {
-		for k := range v.TasksOf(app) {
-			out.Tasks[taskWord(k)]++
-			out.TaskStatus[taskStatus(k)]++
-		}
-	}
 	for r := range v.ActiveRuns() {
-		count(r.App)
+		countTasks(v, r.App, out)
 	}
 	for row := range v.AllApps() {
 		if row.App.Framework != nil {
-			count(row.App.ID)
+			countTasks(v, row.App.ID, out)
 		}
+	}
+}
+
+func countTasks(v state.View, app dcos.AppID, out *client.ClusterStatus) {
+	for k := range v.TasksOf(app) {
+		out.Tasks[taskWord(k)]++
+		out.TaskStatus[taskStatus(k)]++
 	}
 }
 

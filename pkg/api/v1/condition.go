@@ -1,7 +1,9 @@
 package v1
 
 import (
+	"cmp"
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/client"
@@ -121,11 +123,16 @@ func (st *stream) lookAtServices(flush *time.Timer) {
 	}
 }
 
+// clusterAtLeast is the longest time without the cluster's row. Problems follow from more
+// than the stream watches, such as gossip and the ends of certificates and silences.
+const clusterAtLeast = 10 * time.Second
+
 // cluster returns the cluster's row for the stream, and records when it changes without a
 // commit.
 func (st *stream) cluster() client.ClusterStatus {
 	_, st.clusterChange = st.s.status.attention(st.view, st.s.status.at(st.view), st.s.State.Time())
-	return st.s.clusterStatus(st.view, st.sees)
+	st.clusterChange = min(cmp.Or(st.clusterChange, math.MaxInt64), st.s.State.Time().Add(clusterAtLeast))
+	return st.s.statusFor(st.view, st.sees)
 }
 
 // service returns a service's row for the stream, and records in st.changes when it

@@ -103,6 +103,7 @@ var acts = map[string]string{
 	"put-repository": "set package repository", "remove-repository": "removed package repository", "put-role": "set role", "remove-role": "removed role",
 	"start-rebalance": "started rebalancing", "cancel-rebalance": "cancelled rebalancing", "set-rebalance-policy": "set the policy of rebalancing for the",
 	"put-edges": "set the edges", "remove-edges": "removed the edges",
+	"add-receiver": "sent alerts to", "remove-receiver": "stopped sending alerts to", "put-silence": "silenced", "end-silence": "ended the silence of",
 	"add-certificate": "uploaded certificate", "remove-certificate": "removed certificate", "renew-certificate": "asked to renew certificate",
 	"set-secret": "set secret", "remove-secret": "removed secret", "restore-secret": "restored secret", "read-secret": "read the value of secret",
 	"subscribe-framework": "subscribed framework", "update-framework": "updated framework", "teardown-framework": "tore down framework",

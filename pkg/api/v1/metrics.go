@@ -92,6 +92,7 @@ func (s *server) metrics(w http.ResponseWriter, r *http.Request) error {
 	rebootMetrics(x, v)
 	snapshotMetrics(x, v, s.State.Time())
 	backupMetrics(x, v, s.State.Time())
+	s.alertMetrics(x, v)
 	poolMetrics(x, v, s.State.Time())
 	if s.Meter != nil {
 		measured, err := s.Meter.Gather(masterID(s.Leader()))

@@ -35,7 +35,7 @@ type poolRows struct {
 }
 
 func (s *server) poolRows(v state.View, r *http.Request) *poolRows {
-	out := &poolRows{v: v, now: max(s.timeOf(v, r), v.Time()), named: seenBy(api.PrincipalOf(r.Context()))("service")}
+	out := &poolRows{v: v, now: max(s.timeOf(v, r), v.Time()), named: seenBy(api.PrincipalOf(r.Context())).sees("service")}
 	if out.named {
 		out.kept = whyKept(v, out.now)
 	}

@@ -96,7 +96,7 @@ type stream struct {
 	topics map[string]bool       // those asked for; false if denied
 	scopes map[string]dcos.Scope // of the topics that the user may read in part
 	app    dcos.AppID            // only tasks of this app; "" means all
-	sees   func(of string) bool  // what the user may read; see seenBy
+	sees   sight                 // what the user may read; see seenBy
 	view   state.View            // from which rows are made
 	index  dcos.Index            // all changes up to here have been sent or are in dirty
 	dirty  map[rowKey]bool       // rows to send

@@ -11,6 +11,9 @@ import (
 
 // admit returns an error unless the user may read a topic, or a part of it.
 func (st *stream) admit(who auth.Principal, t topic) error {
+	if t.name == "cluster" && len(st.sees.apps) > 0 {
+		return nil // its row has only what the user may read
+	}
 	scope := auth.ScopeOf(who, t.need)
 	if !auth.HasGroups(t.need.Path) || len(scope) == 0 || scope.All() {
 		return auth.Allow(who, t.need)

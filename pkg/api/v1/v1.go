@@ -20,6 +20,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/alert"
 	"github.com/dcos-go/dcos/pkg/master/framework"
 	"github.com/dcos-go/dcos/pkg/master/meter"
 	"github.com/dcos-go/dcos/pkg/master/rebalance"
@@ -60,6 +61,8 @@ type Config struct {
 	// means none.
 	ClosedPorts func() []dcos.NodeID
 	Traffic     Traffic
+	// Alerts gets the problems of the status. nil means that none are sent.
+	Alerts *alert.Sender
 	// WhyNoGrowth says why a service that may grow does not, which only the leader knows. nil
 	// means that it is never known.
 	WhyNoGrowth func(state.View, dcos.AppID) []string
@@ -182,6 +185,7 @@ func Routes(c Config) api.Dialect {
 	s.addGroups(add)
 	s.addAutoscale(add)
 	s.addFigures(add)
+	s.addAlerts(add)
 	s.addRightsizing(add)
 	s.addReport(add)
 	s.addPools(add)

@@ -122,7 +122,6 @@ func routeAttention(v state.View) []client.Attention {
 		if r.Title = "Routes of " + many(r.Count, "service") + " are not served"; r.Count == 1 {
 			r.Title = "A route of " + r.IDs[0] + " is not served"
 		}
-		r.IDs = r.IDs[:min(len(r.IDs), maxNamed)]
 		out = append(out, r)
 	}
 	return out

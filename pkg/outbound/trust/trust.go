@@ -59,18 +59,28 @@ func (t *transport) current() *http.Transport {
 	if t.now != nil {
 		t.now.CloseIdleConnections()
 	}
+	t.now, t.stamp = t.base.Clone(), stamp
+	if t.now.TLSClientConfig == nil {
+		t.now.TLSClientConfig = &tls.Config{MinVersion: tls.VersionTLS12}
+	}
+	t.now.TLSClientConfig.RootCAs = poolOf(files)
+	return t.now
+}
+
+// Roots returns the authorities that a Linux machine has now, for other protocols than HTTP.
+func Roots() *x509.CertPool {
+	files, _ := authorities()
+	return poolOf(files)
+}
+
+func poolOf(files []string) *x509.CertPool {
 	roots := x509.NewCertPool()
 	for _, file := range files {
 		if text, err := os.ReadFile(file); err == nil {
 			roots.AppendCertsFromPEM(text)
 		}
 	}
-	t.now, t.stamp = t.base.Clone(), stamp
-	if t.now.TLSClientConfig == nil {
-		t.now.TLSClientConfig = &tls.Config{MinVersion: tls.VersionTLS12}
-	}
-	t.now.TLSClientConfig.RootCAs = roots
-	return t.now
+	return roots
 }
 
 // authorities returns the files with the machine's authorities, and a text that changes

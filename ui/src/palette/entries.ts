@@ -35,6 +35,7 @@ const screens: readonly (Entry & { need?: string })[] = [
   { title: 'Shares: teams, roles and frameworks', to: '/shares' },
   { title: 'Efficiency: costs, sizes, scaling, pools and what if', to: '/efficiency' },
   { title: 'Traffic: routes and networks', to: '/traffic' },
+  { title: 'Alerts: receivers and silences', to: '/alerts' },
   { title: 'Catalog', to: '/catalog', need: 'read /packages' },
   { title: 'Activity', to: '/activity', need: 'read /cluster' },
   { title: 'People', to: '/people', need: 'read /users' },

@@ -37,8 +37,13 @@ function Problem({ of: p }: { of: Attention }) {
           )}
         </div>
         {p.cause && <p className="muted">{p.cause}</p>}
-        {p.lastError && <LastWords error={p.lastError} task={p.task} />}
+        {p.lastError && <LastWords error={p.lastError} task={p.task} of={p.count === 1 ? first : ''} />}
         {p.act && <p>{p.act}</p>}
+        {p.silencedUntil && (
+          <p className="muted">
+            Its silence ends <Ago at={p.silencedUntil} ahead />.
+          </p>
+        )}
         {p.of === 'service' && p.count > 1 && <Names ids={p.ids ?? []} total={p.count} />}
         {p.command && (
           <details>
@@ -73,6 +78,9 @@ function Problem({ of: p }: { of: Attention }) {
             Show
           </Link>
         )}
+        {(p.of === 'receiver' || p.silencedUntil) && (
+          <Link to="/alerts">{p.silencedUntil ? 'Silenced' : 'Receivers'}</Link>
+        )}
         {p.of === 'pool' && (
           <Link to="/efficiency" search={{ tab: 'pools' }} aria-label={`Show pools: ${p.title}`}>
             Show
@@ -95,8 +103,16 @@ function Problem({ of: p }: { of: Attention }) {
 }
 
 // LastWords shows why a task failed, and the last line that it wrote to stderr, which often says more.
-function LastWords({ error, task = '' }: { error: string; task?: string | undefined }) {
-  const refused = useRefusal('Reading logs', 'read', '/logs')
+function LastWords({
+  error,
+  task = '',
+  of = '',
+}: {
+  error: string
+  of: string | undefined
+  task?: string | undefined
+}) {
+  const refused = useRefusal('Reading logs', 'read', `/logs${of}`)
   const last = useQuery({
     queryKey: ['last-line', task],
     enabled: task !== '' && !refused,

@@ -36,8 +36,10 @@ export function Overview() {
         <Denied what="this cluster's nodes and services" why={noServices} />
       </div>
     )
+  const whole = cluster && !cluster.partial
   const hidden = [
-    noCluster && 'problems, totals and masters',
+    noCluster && 'problems',
+    !whole && 'totals and masters',
     noNodes && 'nodes',
     noServices && 'services and tasks',
   ].filter(Boolean)
@@ -49,7 +51,7 @@ export function Overview() {
           You see only part of this cluster. Not shown: {hidden.join(', ')}. An administrator can grant you access.
         </p>
       )}
-      {cluster && <Totals cluster={cluster} />}
+      {whole && <Totals cluster={cluster} />}
       <div className="columns">
         {!noServices && <Work />}
         {!noCluster && (
@@ -65,7 +67,7 @@ export function Overview() {
       <div className="columns">
         {!noServices && <TaskCounts />}
         {!noNodes && <NodeCounts />}
-        {cluster && <Masters cluster={cluster} />}
+        {whole && <Masters cluster={cluster} />}
       </div>
     </div>
   )
@@ -83,7 +85,9 @@ function Verdict({ cluster: c }: { cluster: ClusterStatus }) {
       </h1>
       <p className="muted lead">
         {[
-          `${(c.nodeStatus?.active ?? c.nodes.active ?? 0).toLocaleString('en')} of ${count(nodes, 'node')} active`,
+          c.partial
+            ? `Your apps reserve ${cpus(c.allocated.cpus)} CPU and ${mib(c.allocated.mem)}`
+            : `${(c.nodeStatus?.active ?? c.nodes.active ?? 0).toLocaleString('en')} of ${count(nodes, 'node')} active`,
           `${count(c.tasks.running ?? 0, 'task')} running`,
           leader && `${leader.name} is the leader`,
         ]

@@ -1,0 +1,125 @@
+package v1
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/dcos-go/dcos/pkg/api/apitest"
+	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/resource"
+	"github.com/dcos-go/dcos/pkg/state"
+)
+
+// holderOf returns the client of a new user who may do everything on some paths.
+func (w *world) holderOf(t *testing.T, name string, paths ...string) *client.Client {
+	t.Helper()
+	admin, _ := w.View().User("admin")
+	u := dcos.User{ID: name, PasswordHash: admin.PasswordHash}
+	for _, path := range paths {
+		u.Grants = append(u.Grants, dcos.Grant{Path: path, Actions: []string{"full"}})
+	}
+	w.Do(state.PutUser{User: u})
+	return w.as(t, name)
+}
+
+func sourceOfAlerts(c *apitest.Cluster) alertSource {
+	return alertSource{&server{Config: Config{
+		State: c.State(), Leader: func() dcos.MasterID { return 1 }, Term: func() dcos.Term { return 1 },
+		LowDisk: func(dcos.MasterID) bool { return false }, Refuses: func() error { return nil }, ClosedPorts: func() []dcos.NodeID { return nil },
+	}}}
+}
+
+func TestTeamSeesOnlyItsPartOfASharedProblem(t *testing.T) {
+	t.Parallel()
+	w, ctx := newWorld(t), t.Context()
+	ann, bob := w.holderOf(t, "ann", "/apps/shop"), w.holderOf(t, "bob", "/apps/shop", "/cluster")
+	w.failToStart(t, "/shop/web", "no such image")
+	for i := range 30 {
+		w.failToStart(t, dcos.AppID(fmt.Sprint("/shop-bank/", i)), "no such image")
+	}
+	own, err := ann.OwnStatus(ctx, false)
+	if err != nil || own.Headline != "/shop/web is crashing." || own.Apps != 1 || !own.Partial || len(own.Masters)+len(own.Nodes) > 0 {
+		t.Errorf("%+v, %v", own, err)
+	}
+	if all, err := w.admin.Cluster(ctx); err != nil || all.Headline != "31 services are crashing with the same error." || len(all.Attention[0].IDs) != maxNamed {
+		t.Errorf("%+v, %v", all, err)
+	}
+	more, err := bob.Cluster(ctx)
+	if err != nil || more.Headline != own.Headline {
+		t.Errorf("%+v, %v", more, err)
+	}
+	in := sourceOfAlerts(w.Cluster).Problems(w.View())
+	if text := fmt.Sprint(own, more, in("/shop")); strings.Contains(text, "bank") || len(in("/shop")) != 1 || len(in("")[0].IDs) != 31 {
+		t.Errorf("%s\n%+v", text, in(""))
+	}
+}
+
+func TestTeamMembersSilenceTheirOwnAppsAndChooseNoAddress(t *testing.T) {
+	t.Parallel()
+	w, ctx := newWorld(t), t.Context()
+	ann, blind := w.holderOf(t, "ann", "/apps/shop"), w.holderOf(t, "blind", "/cluster")
+	w.crash(t, "/shop/web")
+	to := func(team string) client.NewReceiver {
+		return client.NewReceiver{Name: team + "chat", Team: team, Kind: "slack", URL: "https://u:hush@chat.test/hush"}
+	}
+	quiet := func(of string) client.NewSilence { return client.NewSilence{Of: of, Seconds: 3600} }
+	if err := errors.Join(w.admin.AddReceiver(ctx, to("shop")), w.admin.AddReceiver(ctx, to("bank")), w.admin.AddReceiver(ctx, to("")),
+		w.admin.Silence(ctx, quiet("/bank")), w.admin.Silence(ctx, quiet("n1.example")), ann.Silence(ctx, quiet("/shop/"))); err != nil {
+		t.Fatal(err)
+	}
+	for want, errs := range map[error][]error{
+		dcos.ErrDenied: {
+			ann.AddReceiver(ctx, to("shop")), ann.TestReceiver(ctx, "shopchat"), ann.RemoveReceiver(ctx, "shopchat"), ann.EndSilence(ctx, "/bank", ""),
+			ann.Silence(ctx, quiet("*")), ann.Silence(ctx, quiet("n1")), ann.Silence(ctx, quiet("/shop/../bank")),
+			blind.AddReceiver(ctx, to("")), blind.AddReceiver(ctx, to("other")),
+		},
+		dcos.ErrInvalid: {
+			ann.Silence(ctx, quiet("")), ann.Silence(ctx, client.NewSilence{Of: "/shop", Seconds: 1e300}), ann.Silence(ctx, client.NewSilence{Of: "/shop", Seconds: 9, Kind: "crash"}),
+		},
+		dcos.ErrNotFound: {w.admin.Silence(ctx, quiet("shop")), ann.EndSilence(ctx, "/shop", kindCrashing)},
+	} {
+		for i, err := range errs {
+			if !errors.Is(err, want) {
+				t.Errorf("%d: %v, want %v", i, err, want)
+			}
+		}
+	}
+	stored, _ := w.View().Receiver("shopchat")
+	if got, err := ann.Alerts(ctx); err != nil || len(got.Receivers) != 1 || len(got.Silences) != 1 || strings.Contains(fmt.Sprint(got, string(stored.Sealed)), "hush") {
+		t.Errorf("%+v, %v", got, err)
+	}
+	if s, err := ann.OwnStatus(ctx, false); err != nil || find(t, s.Attention, "/shop/web").SilencedUntil == "" {
+		t.Errorf("%+v, %v", s, err)
+	}
+	nodes, now := &client.Attention{Kind: kindNodes, Of: "node", IDs: []string{"n1", "n2"}}, w.State().Time()
+	if p, later := forAlert(w.View(), nodes, now), forAlert(w.View(), nodes, now.Add(time.Hour)); !p.Silenced["n1"] || p.Names != "n2" || len(later.Silenced) > 0 {
+		t.Errorf("%+v, later %+v", p, later)
+	}
+}
+
+// BenchmarkAlertLook measures what the leader does each second for 200 teams with a receiver each, if the
+// state has changed and none of their 50,000 tasks has room on 5,000 nodes.
+func BenchmarkAlertLook(b *testing.B) {
+	c := apitest.New()
+	for i := range 2000 {
+		id := dcos.AppID(fmt.Sprintf("/team%d/app%d", i%200, i))
+		c.Do(state.PutApp{App: dcos.App{ID: id, Cmd: "sleep 1", Instances: 25, Need: resource.Set{CPUs: resource.Whole(100)}}})
+		row, _ := c.View().App(id)
+		c.Do(state.AddTasks{App: id, Version: row.App.Version, Count: 25})
+	}
+	for i := range 5000 {
+		c.Do(state.PutNode{Node: apitest.Node(fmt.Sprint("n", i))})
+	}
+	for b.Loop() {
+		in := sourceOfAlerts(c).Problems(c.View())
+		for i := range 200 {
+			if len(in("")) == 0 || len(in(dcos.AppID(fmt.Sprint("/team", i)))) == 0 {
+				b.Fatal("no problem")
+			}
+		}
+	}
+}

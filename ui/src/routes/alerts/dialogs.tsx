@@ -1,0 +1,126 @@
+import { useId, useState } from 'react'
+import * as alerts from '../../api/alerts'
+import type { NewReceiver } from '../../api/types'
+import { Confirm } from '../../design/confirm'
+
+// useFields returns the values of a form, and functions that draw its fields.
+function useFields<K extends string>(first: Record<K, string>) {
+  const id = useId()
+  const [values, set] = useState(first)
+  const bound = (key: K) => ({
+    id: id + key,
+    value: values[key],
+    onChange: (e: { target: { value: string } }) => set({ ...values, [key]: e.target.value }),
+  })
+  const text = (key: K, label: string, hint: string, type = 'text') => (
+    <div className="field">
+      <label htmlFor={id + key}>{label}</label>
+      <input
+        {...bound(key)}
+        type={type}
+        placeholder={hint}
+        autoComplete={type === 'password' ? 'new-password' : 'off'}
+        spellCheck={false}
+      />
+    </div>
+  )
+  const choice = (key: K, label: string, options: Record<string, string>) => (
+    <div className="field">
+      <label htmlFor={id + key}>{label}</label>
+      <select {...bound(key)}>
+        {Object.entries(options).map(([value, words]) => (
+          <option key={value} value={value}>
+            {words}
+          </option>
+        ))}
+      </select>
+    </div>
+  )
+  return { values, text, choice }
+}
+
+const kinds = { slack: "Webhook in Slack's form", alertmanager: 'Alertmanager', mail: 'Mail', heartbeat: 'Heartbeat' }
+
+export function AddReceiver({ close }: { close: () => void }) {
+  const {
+    values: v,
+    text,
+    choice,
+  } = useFields({ name: '', kind: 'slack', team: '', url: '', server: '', from: '', to: '', user: '', password: '' })
+  const receiver: NewReceiver = { name: v.name.trim(), kind: v.kind, team: v.kind === 'heartbeat' ? '' : v.team.trim() }
+  if (v.kind === 'mail')
+    receiver.mail = {
+      server: v.server.trim(),
+      from: v.from.trim(),
+      to: v.to.split(/[\s,]+/).filter(Boolean),
+      user: v.user,
+      password: v.password,
+    }
+  else receiver.url = v.url.trim()
+  const body = (
+    <>
+      {text('name', 'Name', 'ops')}
+      {choice('kind', 'Kind', kinds)}
+      {v.kind !== 'heartbeat' && text('team', 'Team', 'empty for all problems')}
+      {v.kind === 'mail' ? (
+        <>
+          {text('server', 'Server', 'mail.example.com:587')}
+          {text('from', 'Sender', 'dcos@example.com')}
+          {text('to', 'Recipients', 'separated by commas')}
+          {text('user', 'User', 'empty without a login')}
+          {text('password', 'Password', '', 'password')}
+        </>
+      ) : (
+        text('url', 'URL', 'never shown again', 'password')
+      )}
+    </>
+  )
+  const run = async () => {
+    await alerts.add(receiver)
+  }
+  return (
+    <Confirm
+      close={close}
+      question={{
+        title: 'Add a receiver',
+        act: 'Add',
+        blocked: !receiver.name,
+        command: alerts.cli.add(receiver),
+        body,
+        run,
+      }}
+    />
+  )
+}
+
+const spans = { 1: 'an hour', 4: '4 hours', 24: 'a day', 168: 'a week' }
+
+export function AddSilence({ close }: { close: () => void }) {
+  const { values: v, text, choice } = useFields({ of: '', kind: '', hours: '1', reason: '' })
+  const silence = { of: v.of.trim(), kind: v.kind.trim(), seconds: Number(v.hours) * 3600, reason: v.reason }
+  const body = (
+    <>
+      <p>Problems that outlast the silence are told when it ends.</p>
+      {text('of', 'What', '/shop/web, a group, a machine, or * for everything')}
+      {text('kind', 'Kind of problem', 'empty for all')}
+      {choice('hours', 'For', spans)}
+      {text('reason', 'Reason', '')}
+    </>
+  )
+  const run = async () => {
+    await alerts.silence(silence)
+  }
+  return (
+    <Confirm
+      close={close}
+      question={{
+        title: 'Silence alerts',
+        act: 'Silence',
+        blocked: !silence.of,
+        command: alerts.cli.silence(silence),
+        body,
+        run,
+      }}
+    />
+  )
+}
