@@ -16,6 +16,16 @@ const Source = "bundled"
 //go:embed [A-Z]
 var files embed.FS
 
+// AlertRules are Prometheus' rules for the cluster's metrics. The package prometheus loads them.
+//
+//go:embed P/prometheus/0/scripts/dcos-rules.yml
+var AlertRules string
+
+// Dashboard shows the cluster's metrics in Grafana.
+//
+//go:embed grafana.json
+var Dashboard string
+
 // Files returns the contents of all files by path.
 func Files() map[string][]byte {
 	out := map[string][]byte{}

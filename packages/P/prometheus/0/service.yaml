@@ -23,6 +23,7 @@ pods:
       - --storage.tsdb.path=/prometheus
       - --storage.tsdb.retention.time={{ .options.prometheus.retention_days }}d
       - --storage.tsdb.retention.size={{ div (mul .options.servers.disk 3) 4 }}MB
+    scripts: [dcos-rules.yml]
     files:
       /etc/prometheus/dcos.token: service:{{ .service.id }}:{{ secret "value.metrics-password" }}
       /etc/prometheus/dcos-ca.crt: "{{ .value.masters_ca }}"
@@ -32,7 +33,7 @@ pods:
         global:
           scrape_interval: {{ .options.prometheus.interval }}s
           evaluation_interval: {{ .options.prometheus.interval }}s
-        rule_files: [rules.yml]
+        rule_files: [rules.yml{{ if .options.prometheus.cluster_rules }}, /opt/dcos/scripts/dcos-rules.yml{{ end }}]
         alerting:
           alertmanagers:
             - static_configs: [{targets: {{ json .options.prometheus.alertmanagers }} }]
