@@ -34,6 +34,9 @@ func eventsCommand(e *Env) *cobra.Command {
 		for _, ev := range page.Items {
 			t.add(ev.Time, ev.By, strings.TrimPrefix(ev.Text, ev.By+": "))
 		}
+		if !*asJSON {
+			defer fmt.Fprintln(e.Err, "For crashes, lost nodes and other failures too: dcos timeline")
+		}
 		return printRows(e, *asJSON, page.Items, t, "no changes yet")
 	})
 	return c
@@ -76,9 +79,9 @@ func stateIn(ev client.Event) string {
 	if ev.Op == "delete" {
 		return "gone"
 	}
-	row, err := client.Row[struct{ Status, State, Condition, Message, Why string }](ev)
+	row, err := client.Row[struct{ Status, State, Condition, Message, Why, Text string }](ev)
 	if err != nil {
 		return ""
 	}
-	return strings.TrimSpace(cmp.Or(row.Status, row.Condition, row.State) + inParentheses(cmp.Or(row.Message, row.Why)))
+	return strings.TrimSpace(cmp.Or(row.Status, row.Condition, row.State, row.Text) + inParentheses(cmp.Or(row.Message, row.Why)))
 }

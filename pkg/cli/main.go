@@ -251,6 +251,6 @@ func apiCommands(e *Env) []*cobra.Command {
 		statusCommand(e), withAtFlag(whyCommand(e)), nodeCommand(e), volumeCommand(e), backupCommand(e), storeCommand(e), networkCommand(e), routeCommand(e), edgeGroupCommand(e), eventsCommand(e), topCommand(e),
 		rightsizeCommand(e), alertCommand(e),
 		clusterCommand(e), authCommand(e), tokenCommand(e), userCommand(e), teamCommand(e), roleCommand(e), quotaCommand(e), upgradeCommand(e), doctorCommand(e), gossipCommand(e), keyCommand(e),
-		replayCommand(e),
+		replayCommand(e), timelineCommand(e), metricsCommand(e),
 	}
 }

@@ -23,7 +23,7 @@ func (c *Client) InstalledPackages(ctx context.Context, q Query) (List[Installed
 	return list[InstalledPackage](ctx, c, "packages", q)
 }
 
-// Events lists the latest changes, newest first.
+// Events lists the timeline, newest first: who changed what, unless q.Show asks for more.
 func (c *Client) Events(ctx context.Context, q Query) (List[Event], error) {
 	return list[Event](ctx, c, "events", q)
 }

@@ -21,6 +21,8 @@ type Topics struct {
 	Names []string // cluster, nodes, services, tasks, packages, deployments
 	App   string   // if set, only tasks of this app
 	Since uint64   // resume after this frame; 0 starts with a snapshot
+	// Object and Show are those of Query, for the topic events. Its rows are Events, by default all.
+	Object, Show string
 }
 
 // Row decodes the row of an upsert.
@@ -41,7 +43,8 @@ func Rows[T any](e Event) ([]T, error) { return Row[[]T](e) }
 // with ctx, or with an error if the server refuses it or stays unreachable for
 // a minute.
 func (c *Client) Stream(ctx context.Context, t Topics) iter.Seq2[Event, error] {
-	q := url.Values{"topics": {strings.Join(t.Names, ",")}}
+	q := Query{Object: t.Object, Show: t.Show}.values()
+	q.Set("topics", strings.Join(t.Names, ","))
 	if t.App != "" {
 		q.Set("app", t.App)
 	}

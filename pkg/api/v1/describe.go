@@ -72,6 +72,8 @@ func streamDoc() api.Doc {
 		Params: []api.Param{
 			{Name: "topics", Type: "", Required: true, Text: "The topics, separated by commas."},
 			textParam("app", "Only the tasks of this app."),
+			textParam("object", "For the topic events: only those of this object."),
+			textParam("show", "For the topic events: all (the default), failures or changes."),
 			textParam("since", "The same as Last-Event-ID, for clients that cannot send it."),
 			resumeParam(),
 		},

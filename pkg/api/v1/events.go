@@ -3,85 +3,13 @@ package v1
 import (
 	"cmp"
 	"fmt"
-	"math"
-	"net/http"
-	"slices"
 	"strings"
 
-	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/app"
 	"github.com/dcos-go/dcos/pkg/state"
 )
-
-// change is a row of the audit with its event.
-type change struct {
-	client.Event
-	row *state.AuditRow
-}
-
-var eventColumns = map[string]api.Column[change]{
-	"topic": text(func(c change) string { return c.Topic }),
-	"key":   text(func(c change) string { return c.Key }),
-	"by":    text(func(c change) string { return c.By }),
-	"time":  text(func(c change) string { return c.Time }),
-	"text":  text(func(c change) string { return c.Text }),
-}
-
-// events lists the changes that users made, newest first. With ?object=, these are the
-// changes of one app, service or node, and of what belongs to it.
-func (s *server) events(w http.ResponseWriter, r *http.Request) error {
-	v, err := s.State.View(w, r)
-	if err != nil {
-		return err
-	}
-	rows := slices.Collect(v.Audit())
-	if object := r.URL.Query().Get("object"); object != "" {
-		about := isAbout(v, object)
-		rows = slices.DeleteFunc(rows, func(a *state.AuditRow) bool { return !about(a.Subject) })
-	}
-	slices.SortFunc(rows, func(a, b *state.AuditRow) int {
-		return cmp.Or(cmp.Compare(b.Index, a.Index), strings.Compare(auditKey(a), auditKey(b)))
-	})
-	list, err := api.Page(r.URL.Query(), v.Index(), rows, auditKey, func(a *state.AuditRow) change { return change{eventOf(v, a), a} }, eventColumns)
-	if err != nil {
-		return err
-	}
-	out := client.List[client.Event]{Items: make([]client.Event, len(list.Items)), Total: list.Total, Cursor: list.Cursor, Index: list.Index}
-	for i, c := range list.Items {
-		if out.Items[i] = c.Event; c.row.Act == "put-app" {
-			out.Items[i].Text = c.By + ": " + appChange(v, c.row)
-		}
-	}
-	api.WriteJSON(w, http.StatusOK, out)
-	return nil
-}
-
-// auditKey sorts the audit by time, newest first.
-func auditKey(a *state.AuditRow) string {
-	return fmt.Sprintf("%016x %s %s %s", math.MaxUint64-uint64(a.Index), a.Subject, a.Principal, a.Act)
-}
-
-// isAbout returns which subjects of the audit belong to an object that a user names: an
-// app or service with the pods and tasks below it, or a node by its id, host name or
-// address. Any other name stands for itself.
-func isAbout(v state.View, object string) func(subject string) bool {
-	for n := range v.Nodes() {
-		if object == string(n.ID) || object == n.Hostname || object == n.IP {
-			return func(subject string) bool { return subject == string(n.ID) }
-		}
-	}
-	id, err := dcos.ParseAppID(object)
-	if err != nil {
-		return func(subject string) bool { return subject == object }
-	}
-	task := strings.ReplaceAll(strings.Trim(string(id), "/"), "/", "_")
-	return func(subject string) bool {
-		rest, ok := strings.CutPrefix(subject, string(id))
-		return ok && (rest == "" || rest[0] == '/' || rest[0] == ':') || subject == object || strings.HasPrefix(subject, task+".instance-")
-	}
-}
 
 func eventOf(v state.View, a *state.AuditRow) client.Event {
 	return client.Event{

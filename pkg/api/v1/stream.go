@@ -47,6 +47,7 @@ var topics = []topic{
 	{"packages", need("/packages", auth.ActionRead)},
 	{"deployments", need("/apps", auth.ActionRead)},
 	{"jobs", need("/apps", auth.ActionRead)},
+	{topicEvents, need("/apps", auth.ActionRead)}, // or another grant: see witnessOf
 }
 
 // stream answers GET /dcos/v1/stream?topics=nodes,tasks&app=/only/this.
@@ -101,6 +102,8 @@ type stream struct {
 	index  dcos.Index            // all changes up to here have been sent or are in dirty
 	dirty  map[rowKey]bool       // rows to send
 
+	timeline timelineQuery // of the topic events
+
 	// As of the last look:
 	leader  dcos.MasterID
 	term    dcos.Term
@@ -137,12 +140,17 @@ func (s *server) newStream(r *http.Request) (*stream, string, error) {
 		for _, name := range strings.Split(list, ",") {
 			i := slices.IndexFunc(topics, func(t topic) bool { return t.name == name })
 			if i < 0 {
-				return nil, "", fmt.Errorf("%w: topic %.40q, expected one of cluster, nodes, services, tasks, packages, deployments, jobs", dcos.ErrInvalid, name)
+				return nil, "", fmt.Errorf("%w: topic %.40q, expected one of cluster, nodes, services, tasks, packages, deployments, jobs, events", dcos.ErrInvalid, name)
 			}
 			if _, again := st.topics[name]; again {
 				continue
 			}
 			err := st.admit(api.PrincipalOf(r.Context()), topics[i])
+			if name == topicEvents {
+				if st.timeline, err = parseTimelineQuery(r, client.ShowAll); errors.Is(err, dcos.ErrInvalid) {
+					return nil, "", err
+				}
+			}
 			if st.topics[name] = err == nil; err != nil {
 				refusal = err
 				st.denied = append(st.denied, client.Event{Topic: name, Op: "denied", Text: strings.TrimPrefix(err.Error(), dcos.ErrDenied.Error()+": ")})

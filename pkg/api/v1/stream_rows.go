@@ -79,6 +79,8 @@ func (st *stream) note(c *state.Commit) {
 			st.touch("cluster", "")
 		case state.TableJobs, state.TableJobStatuses, state.TableRuns:
 			st.noteJob(ch)
+		case state.TableAudit, state.TableTimeline:
+			st.noteEvent(c.Index, &ch)
 		case state.TableTasks:
 			st.noteTask(ch)
 		}
@@ -135,11 +137,7 @@ func (st *stream) flush() error {
 		if i == len(keys)-1 {
 			id = st.id()
 		}
-		op, row := "upsert", st.row(k)
-		if row == nil {
-			op = "delete"
-		}
-		if err := st.frame(op, k.topic, k.key, row, id); err != nil {
+		if err := st.sendRow(k, id); err != nil {
 			return err
 		}
 		if k.topic == "cluster" {
@@ -148,6 +146,17 @@ func (st *stream) flush() error {
 		delete(st.dirty, k)
 	}
 	return nil
+}
+
+func (st *stream) sendRow(k rowKey, id string) error {
+	if k.topic == topicEvents {
+		return st.sendEvents(id)
+	}
+	op, row := "upsert", st.row(k)
+	if row == nil {
+		op = "delete"
+	}
+	return st.frame(op, k.topic, k.key, row, id)
 }
 
 // row returns the present row, or nil if it is gone.

@@ -155,8 +155,7 @@ func Routes(c Config) api.Dialect {
 	}
 	read("cluster", "/cluster", s.cluster, views[client.ClusterStatus]("Show the cluster and what needs attention"))
 	read("masters", "/cluster", s.masters, lists[client.MasterStatus]("List the masters"))
-	read("events", "/cluster", s.events, lists[client.Event]("List the changes that users made, newest first",
-		textParam("object", "Only the changes of this app, service or node, and of what belongs to it.")))
+	add(api.Route{Method: http.MethodGet, Pattern: "/dcos/v1/events", Access: api.LoggedIn, Doc: eventsDoc()}, s.events) // checks each row
 	read("nodes", "/nodes", s.nodes, lists[client.Node]("List the nodes"))
 	read("nodes/{id}", "/nodes", s.node, views[client.Node]("Show a node"))
 	write(http.MethodDelete, "nodes/{id}", "/nodes", s.removeNode, does("Remove a node", nil,

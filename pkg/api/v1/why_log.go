@@ -3,6 +3,7 @@ package v1
 import (
 	"context"
 	"net/http"
+	"path"
 	"regexp"
 	"strings"
 	"time"
@@ -29,8 +30,11 @@ var stackFrame = regexp.MustCompile(`^\s+(at |\.\.\. \d+ )`)
 // lastWords returns the end of the log of a task that fails. It returns nil if k is nil, or
 // the user may not read logs.
 func (s *server) lastWords(r *http.Request, v state.View, k *dcos.Task) *client.WhyLog {
-	if k == nil || s.Agents == nil || auth.Allow(api.PrincipalOf(r.Context()), need("/logs", auth.ActionRead)) != nil {
+	if k == nil || api.MayReachTask(r, need(auth.LogsPath, auth.ActionRead), k.ID) != nil {
 		return nil
+	}
+	if s.Agents == nil {
+		return keptWords(v, k)
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), whyLogWait)
 	defer cancel()
@@ -39,7 +43,7 @@ func (s *server) lastWords(r *http.Request, v state.View, k *dcos.Task) *client.
 		var lines []string
 		for e, err := range s.log(ctx, source{task: task, node: k.Node, file: file}, client.Logs{Lines: whyLogRead}) {
 			if err != nil {
-				return nil
+				return keptWords(v, k)
 			}
 			if strings.TrimSpace(e.Text) != "" && !e.Continued && !stackFrame.MatchString(e.Text) {
 				lines = append(lines, lastLine(e.Text))
@@ -47,6 +51,25 @@ func (s *server) lastWords(r *http.Request, v state.View, k *dcos.Task) *client.
 		}
 		if len(lines) > 0 {
 			return &client.WhyLog{Task: string(task), File: file, Lines: lines[max(0, len(lines)-whyLogShown):]}
+		}
+	}
+	return keptWords(v, k)
+}
+
+// keptWords returns the last lines that the timeline has of a task, or nil.
+func keptWords(v state.View, k *dcos.Task) *client.WhyLog {
+	for h := range v.Happenings(path.Dir(string(k.App))) {
+		for _, d := range h.Deaths {
+			if d.Task != k.ID || d.Remains == nil {
+				continue
+			}
+			file, lines := sandbox.Stderr, keptLines(d.Remains.Stderr)
+			if len(lines) == 0 {
+				file, lines = sandbox.Stdout, keptLines(d.Remains.Stdout)
+			}
+			if len(lines) > 0 {
+				return &client.WhyLog{Task: string(failingContainer(v, k)), File: file, Lines: lines[max(0, len(lines)-whyLogShown):]}
+			}
 		}
 	}
 	return nil
