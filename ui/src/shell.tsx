@@ -88,6 +88,7 @@ function Side() {
   const nodes = useTopic('nodes').length
   const services = useServices().length
   const cluster = useCluster()
+  const someApps = useSomewhere('read', '/apps')
   const noActivity = useRefusal('Activity', 'read', '/cluster'),
     noPeople = useRefusal('People', 'read', '/users'),
     noJobs = useRefusal('Jobs', 'read', '/apps'),
@@ -112,7 +113,7 @@ function Side() {
       <Item to="/traffic" icon="traffic" text="Traffic" />
       <Item to="/alerts" icon="alerts" text="Alerts" />
       <Item to="/catalog" icon="catalog" text="Catalog" />
-      {!noActivity && <Item to="/activity" icon="activity" text="Activity" />}
+      {(someApps || !noActivity) && <Item to="/activity" icon="activity" text="Activity" />}
       {!noPeople && <Item to="/people" icon="people" text="People" />}
       {cluster && <p className="version">{cluster.version}</p>}
     </nav>

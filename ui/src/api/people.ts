@@ -1,13 +1,7 @@
-// Users, join tokens, and who changed what.
+// Users and join tokens.
 import { call, get, post } from './http'
-import type { EventList, JoinToken, TokenRowList, User, UserList } from './types'
+import type { JoinToken, TokenRowList, User, UserList } from './types'
 import { quote } from './calls'
-
-// changes returns the newest changes. If of is an id, only those of that service, node or other object.
-export const changes = (of: string, by: string, limit: number, signal?: AbortSignal) => {
-  const q = new URLSearchParams({ limit: String(limit), ...(of && { object: of }), ...(by && { filter: `by=${by}` }) })
-  return get<EventList>(`/dcos/v1/events?${q.toString()}`, signal)
-}
 
 export const users = (signal?: AbortSignal) => get<UserList>('/dcos/v1/users?limit=5000', signal)
 export const createUser = (id: string, password: string, grants: User['grants']) =>
@@ -26,7 +20,6 @@ const granted = (grants: User['grants']) =>
   grants.map(g => ` --grant ${quote(`${g.path}=${g.actions.join(',')}`)}`).join('')
 
 export const peopleCli = {
-  changes: (of: string) => `dcos events${of ? ` --of ${quote(of)}` : ''}`,
   create: (id: string, grants: User['grants']) => `dcos user create ${quote(id || 'NAME')}${granted(grants)}`,
   remove: (id: string) => `dcos user remove ${quote(id)}`,
   password: (id: string) => `dcos user passwd${id && ` ${quote(id)}`}`,

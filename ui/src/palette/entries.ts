@@ -37,7 +37,7 @@ const screens: readonly (Entry & { need?: string })[] = [
   { title: 'Traffic: routes and networks', to: '/traffic' },
   { title: 'Alerts: receivers and silences', to: '/alerts' },
   { title: 'Catalog', to: '/catalog', need: 'read /packages' },
-  { title: 'Activity', to: '/activity', need: 'read /cluster' },
+  { title: 'Activity: the timeline', to: '/activity' },
   { title: 'People', to: '/people', need: 'read /users' },
 ].map(s => ({ key: s.to, kind: 'screen', title: s.title, go: { to: s.to }, ...(s.need && { need: s.need }) }))
 

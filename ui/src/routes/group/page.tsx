@@ -13,6 +13,7 @@ import { useGroupDeployments, useTroubledGroups } from '../../live/groups'
 import { useBegun, useDenied, useServices, useTopic } from '../../live/live'
 import { useSecrets } from '../../live/secrets'
 import { useRefusal } from '../../session'
+import { Timeline } from '../activity'
 import { branchesOf } from '../branches'
 import { JobGrid } from '../jobs/list'
 import { Crumbs } from '../links'
@@ -55,6 +56,7 @@ function Page({ id }: { id: string }) {
     ...(secrets ? [{ key: 'secrets', title: 'Secrets', badge: badge(secrets.length) }] : []),
     { key: 'logs', title: 'Logs' },
     { key: 'deployments', title: 'Deployments', badge: badge(past.length) },
+    { key: 'timeline', title: 'Timeline' },
   ]
   const chosen = tabs.find(t => t.key === tab)?.key ?? 'services'
   const none = (what: string) => (
@@ -80,6 +82,7 @@ function Page({ id }: { id: string }) {
           )}
           {chosen === 'jobs' && <JobGrid rows={jobs} empty={none('jobs')} />}
           {chosen === 'secrets' && <SecretGrid rows={secrets ?? []} empty={none('secrets')} />}
+          {chosen === 'timeline' && <Timeline of={id} />}
           {chosen === 'logs' && <Logs id={id} root={root} />}
           {chosen === 'deployments' && (past.length > 0 ? <History id={id} past={past} /> : none('deployments'))}
         </div>

@@ -16,6 +16,7 @@ import { count, cpus, inZone, mib } from '../../format'
 import type { Doc } from '../../forms/document'
 import { useBegun, useDenied, useTopic } from '../../live/live'
 import { useRefusal } from '../../session'
+import { Timeline } from '../activity'
 import { Crumbs, jobId } from '../links'
 import { useAddress } from '../list'
 import { Ties } from '../ties'
@@ -58,9 +59,10 @@ function Page({ job }: { job: JobStatus }) {
   })
   const tabs = [
     { key: 'runs', title: 'Runs' },
+    { key: 'timeline', title: 'Timeline' },
     { key: 'definition', title: refused ? 'Definition' : 'Edit' },
   ]
-  const chosen = tab === 'definition' ? tab : 'runs'
+  const chosen = tabs.find(t => t.key === tab)?.key ?? 'runs'
   return (
     <div className="screen service-page">
       <Crumbs id={job.path} list="Jobs" />
@@ -68,6 +70,8 @@ function Page({ job }: { job: JobStatus }) {
       <Tabs label={`About ${job.path}`} tabs={tabs} chosen={chosen} choose={key => go({ tab: key, sel: '', task: '' })}>
         {chosen === 'runs' ? (
           <Runs job={job} />
+        ) : chosen === 'timeline' ? (
+          <Timeline of={job.path} />
         ) : (
           <Loaded what="definition" query={definition}>
             {doc =>

@@ -9,6 +9,7 @@ import { Tabs } from '../../design/tabs'
 import { stateOf } from '../../design/words'
 import { humane } from '../../format'
 import { useComplete, useDenied, useTopic } from '../../live/live'
+import { Timeline } from '../activity'
 import { useAddress } from '../list'
 import { Acts } from './acts'
 import { Machine } from './machine'
@@ -26,6 +27,7 @@ const panels: { key: string; title: string; panel: ComponentType<PanelProps> }[]
   { key: 'volumes', title: 'Volumes', panel: lazy(() => import('./storage').then(m => ({ default: m.Volumes }))) },
   { key: 'images', title: 'Images', panel: lazy(() => import('./storage').then(m => ({ default: m.Images }))) },
   { key: 'machine', title: 'Machine', panel: Machine },
+  { key: 'timeline', title: 'Timeline', panel: ({ node }) => <Timeline of={node.id} /> },
   { key: 'log', title: 'Log', panel: lazy(() => import('./log')) },
 ]
 

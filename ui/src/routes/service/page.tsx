@@ -11,6 +11,7 @@ import { stateOf, useWord } from '../../design/words'
 import { count, humane } from '../../format'
 import { useComplete, useDenied, useTopic } from '../../live/live'
 import { useRefusal } from '../../session'
+import { Timeline } from '../activity'
 import { Figures } from '../data/figures'
 import { Crumbs, ServiceLink } from '../links'
 import { useAddress } from '../list'
@@ -45,6 +46,7 @@ const panels: { key: string; title: string; panel: Panel; only?: (s: Service) =>
     title: 'Terminal',
     panel: lazy(() => import('./terminal').then(m => ({ default: m.ServiceTerminal }))),
   },
+  { key: 'timeline', title: 'Timeline', panel: ({ service }) => <Timeline of={service.id} /> },
   { key: 'use', title: 'Use', panel: lazy(() => import('./use')) },
   { key: 'scaling', title: 'Scaling', panel: lazy(() => import('./scaling')) },
   { key: 'traffic', title: 'Traffic', panel: lazy(() => import('./traffic')), only: s => !planned(s) },
