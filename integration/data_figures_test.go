@@ -96,6 +96,7 @@ func TestDataFiguresAndLabelledPortsReachPrometheus(t *testing.T) {
 	at := prom.endpoint(t, "http")[0]
 	promHas(t, at, `dcos_service_figure{service="/gauged",member="log-0",figure="used"} == 4096`)
 	promHas(t, at, `twice{app="/shop"} == 14`)
+	promHas(t, at, `prometheus_rule_group_rules{rule_group=~".*;dcos-apps"} > 0`)
 	c.showsFigures(t, "prometheus", "Targets 4 ")
 
 	// A file that nobody writes any more gives no figure, and new figures restart nothing.

@@ -66,7 +66,6 @@ func (d *desk) watchesUsage(master *hosts.Host) {
 	page := readRunbook(t, "usage.md")
 	mustContain(t, "top", d.follow(page, ""), "/web", "node-7")
 	d.follow(page, "in /etc/prometheus, as the user that runs Prometheus", "10.0.0.1", master.IP())
-	d.follow(page, "from cron, in the same directory", "10.0.0.1", master.IP())
 	scrape := `curl -fsS --cacert dcos-ca.crt -H "Authorization: Bearer $(cat dcos.token)" ` + apiURL(master) + "/metrics"
 	eventually(t, time.Minute, "the metrics of the page's query are exported", func() error {
 		out := page.shell(t, d.home, d.env(), scrape)

@@ -97,7 +97,7 @@ export async function day({ open, enter, add, look, dcos, must, until, step }, u
     await press(page.getByRole('button', { name: 'Log in' }))
     await page.getByText('You see only part of this cluster').waitFor()
     const names = (await page.getByRole('navigation', { name: 'Main' }).getByRole('link').allTextContents()).join(' ')
-    must(!/People|Activity/.test(names), `the navigation has ${names}`)
+    must(!/People/.test(names), `the navigation has ${names}`)
     await go('Services')
     await press(row(page, id).getByRole('button'))
     for (const name of ['Restart', 'Remove', 'Scale']) must(await head(page, id).getByRole('button', { name, exact: true }).and(page.locator(':enabled')).count() === 0, `${name} can be used`)

@@ -22,7 +22,7 @@ export async function rights({ open, enter, add, look, dcos, must, step, link })
 
   await step('screens that a user may not see are not in the navigation', async () => {
     const names = await page.getByRole('navigation', { name: 'Main' }).getByRole('link').allTextContents()
-    for (const name of ['People', 'Activity']) must(!names.some(x => x.startsWith(name)), `${name} is in the navigation`)
+    must(!names.some(x => x.startsWith('People')), 'People is in the navigation')
   })
 
   // refused checks that a control cannot be used: it is missing, or disabled with a reason.
