@@ -190,8 +190,8 @@ func (n *chronicle) node(old, now *dcos.Node, by string) {
 		return
 	case now.State == dcos.NodeRemoved && by == "":
 		h.Kind, h.Text = dcos.HappenedNodeRemoved, "was removed"+afterColon(now.Why)
-	case now.State == dcos.NodeLost && now.Drain != nil:
-		h.Kind, h.Text = dcos.HappenedNodeLost, "went away during its drain"
+	case now.State == dcos.NodeLost && (now.Drain != nil || View{n.x.t}.Rebooting(Member{Node: now.ID})):
+		h.Kind, h.Text = dcos.HappenedNodeLost, "went away during maintenance"
 	case now.State == dcos.NodeLost:
 		h.Kind, h.Failure, h.Text = dcos.HappenedNodeLost, true, "was lost"+afterColon(now.Why)
 	case now.State == dcos.NodeActive && old.State == dcos.NodeLost:
@@ -208,7 +208,7 @@ func (n *chronicle) master(old, now *dcos.Master) {
 	case old.Incarnation != 0 && now.Incarnation > old.Incarnation:
 		n.ofMaster(now, false, "was started again")
 	case old.Behind == 0 && now.Behind != 0:
-		n.ofMaster(now, true, "stopped following the log")
+		n.ofMaster(now, !View{n.x.t}.Rebooting(Member{Node: now.Node, Master: now.ID}), "stopped following the log")
 	case old.Behind != 0 && now.Behind == 0:
 		n.ofMaster(now, false, "follows the log again")
 	}

@@ -19,6 +19,15 @@ func (w *world) dies(id dcos.TaskID, words string) {
 	}}})
 }
 
+func tellsOf(t *testing.T, got string, all ...string) {
+	t.Helper()
+	for _, want := range all {
+		if !strings.Contains(got, want) {
+			t.Errorf("%q is missing in %s", want, got)
+		}
+	}
+}
+
 // readerOf returns the client of a new user who may read these paths.
 func (w *world) readerOf(t *testing.T, paths string) *client.Client {
 	t.Helper()
@@ -56,7 +65,7 @@ func TestTimelineShowsWhatTheGrantsCover(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		says(t, string(got), strings.Split(c.has, "|")...)
+		tellsOf(t, string(got), strings.Split(c.has, "|")...)
 		for hidden := range strings.SplitSeq(c.lacks, "|") {
 			if strings.Contains(string(got), hidden) {
 				t.Errorf("%s sees %q: %s", c.paths, hidden, got)
@@ -64,9 +73,9 @@ func TestTimelineShowsWhatTheGrantsCover(t *testing.T) {
 		}
 	}
 	_, err := w.readerOf(t, "/metrics").Events(t.Context(), client.Query{})
-	says(t, fmt.Sprint(err), "no grant")
+	tellsOf(t, fmt.Sprint(err), "no grant")
 	_, err = w.admin.Events(t.Context(), client.Query{Show: "some"})
-	says(t, fmt.Sprint(err), "expected changes, failures or all")
+	tellsOf(t, fmt.Sprint(err), "expected changes, failures or all")
 }
 
 func TestTimelineSumsUpTheLossOf300Nodes(t *testing.T) {
@@ -88,12 +97,12 @@ func TestTimelineSumsUpTheLossOf300Nodes(t *testing.T) {
 		}
 	}
 	list, err := w.admin.Events(t.Context(), client.Query{Show: client.ShowAll, Limit: 20})
-	says(t, fmt.Sprint(list, err), "300 nodes were lost", "60 tasks of 30 apps were lost", "admin: created /web")
+	tellsOf(t, fmt.Sprint(list, err), "300 nodes were lost", "60 tasks of 30 apps were lost", "admin: created /web")
 	if all, err := client.All(t.Context(), w.admin.Events, client.Query{Show: client.ShowFailures, Filter: "kind=node-lost", Limit: 70}); err != nil || len(all) != 300 {
 		t.Errorf("%d nodes one by one: %v", len(all), err)
 	}
 	list, err = w.admin.Events(t.Context(), client.Query{Show: client.ShowAll, Object: "/app10"})
-	says(t, fmt.Sprint(list, err), "2 tasks of /app10 were lost, the last on far10.example", "last lines are unknown")
+	tellsOf(t, fmt.Sprint(list, err), "2 tasks of /app10 were lost, the last on far10.example", "last lines are unknown")
 }
 
 func TestTimelineCanBePagedAndFollowedWhileAppsCrash(t *testing.T) {
@@ -113,7 +122,7 @@ func TestTimelineCanBePagedAndFollowedWhileAppsCrash(t *testing.T) {
 	w.dies(w.Run("/bank/web", "n1")[0], "other")
 	w.dies(tasks[1], "second")
 	frame := until(t, next, "an event", func(e client.Event) bool { return e.Op != "ping" })
-	says(t, string(frame.Data), "2 tasks of /shop/web died", "second")
+	tellsOf(t, string(frame.Data), "2 tasks of /shop/web died", "second")
 	page, err = member.Events(t.Context(), client.Query{Show: client.ShowAll, Limit: 1, Cursor: page.Cursor})
-	says(t, fmt.Sprint(page, err), "created /shop/web")
+	tellsOf(t, fmt.Sprint(page, err), "created /shop/web")
 }

@@ -97,7 +97,7 @@ func stormWords(h *dcos.Happening, times uint64, names []string) string {
 	}
 	words := map[dcos.HappeningKind][2]string{ // without and with a failure
 		dcos.HappenedNodeJoined:  {"nodes joined"},
-		dcos.HappenedNodeLost:    {"nodes went away during their drain", "nodes were lost"},
+		dcos.HappenedNodeLost:    {"nodes went away during maintenance", "nodes were lost"},
 		dcos.HappenedNodeBack:    {"nodes are back"},
 		dcos.HappenedNodeRemoved: {"nodes were removed"},
 		dcos.HappenedDeployment:  {"apps ended their deployments", "groups failed to deploy"},

@@ -73,6 +73,13 @@ groups:
         annotations:
           summary: "The cluster's own alerts do not reach {{ $labels.receiver }}."
           command: "dcos status"
+      - alert: DcosSnapshotsFail
+        expr: dcos_snapshot_failing == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The scheduled snapshots of the masters fail."
+          command: "dcos status"
       - alert: DcosCAExpires
         expr: dcos_ca_expiry_seconds - time() < 30 * 86400
         labels: {severity: warning}
