@@ -46,20 +46,18 @@ func statusCommand(e *Env) *cobra.Command {
 	return c
 }
 
-// readableStatus is statusOf, but users who may not read the cluster get the status of their apps.
+// readableStatus is statusOf with the problems that alerts tell, also for members of teams.
 func readableStatus(ctx context.Context, api *client.Client) (s client.ClusterStatus, stale string, err error) {
-	s, stale, denied := statusOf(ctx, api)
-	if !errors.Is(denied, dcos.ErrDenied) {
-		return s, stale, denied
-	}
-	if s, err = api.OwnStatus(ctx, false); errors.Is(err, dcos.ErrUnavailable) {
-		s, err = api.OwnStatus(ctx, true)
-		stale = "as of " + s.AsOf + ", the last state this master knows"
-	}
+	s, err = api.OwnStatus(ctx, false)
 	if errors.Is(err, dcos.ErrDenied) || isNotFound(err) { // an older master lacks the route
-		err = denied
+		return statusOf(ctx, api)
 	}
-	return s, stale, err
+	if errors.Is(err, dcos.ErrUnavailable) || errors.Is(err, dcos.ErrUnknown) {
+		if own, unanswered := api.OwnStatus(ctx, true); unanswered == nil {
+			return own, "as of " + own.AsOf + ", the last state this master knows: " + explain(err).what, nil
+		}
+	}
+	return s, "", err
 }
 
 // severityGlyphs are the signs that the web page shows too.

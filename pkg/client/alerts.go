@@ -69,7 +69,8 @@ const (
 	silencesPath  = "/dcos/v1/alerts/silences"
 )
 
-// OwnStatus is Cluster, or with stale StaleCluster, for users who may read apps but not the cluster.
+// OwnStatus is Cluster, or with stale StaleCluster, for everybody who may read some apps. The
+// leader answers it, which alone knows the problems of edges.
 func (c *Client) OwnStatus(ctx context.Context, stale bool) (ClusterStatus, error) {
 	var out ClusterStatus
 	return out, c.get(ctx, "status", Query{Stale: stale}.values(), &out)

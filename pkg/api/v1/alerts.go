@@ -28,7 +28,7 @@ func (s *server) addAlerts(add func(api.Route, api.Handler)) {
 	}
 	add(api.Route{
 		Method: http.MethodGet, Pattern: "/dcos/v1/status", Access: api.Permitted, Need: need(auth.AppsPath, auth.ActionRead), Below: true,
-		Doc: views[client.ClusterStatus]("Show what needs attention, also without a grant on the cluster"),
+		AnsweredBy: api.LeaderUnlessStale, Doc: views[client.ClusterStatus]("Show what needs attention as the leader sees it, also without a grant on the cluster"),
 	}, s.cluster)
 	const at = "/dcos/v1/alerts"
 	list := views[client.Alerts]("List the receivers of alerts, and the silences")

@@ -10,6 +10,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/rekey"
 	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -41,7 +42,8 @@ const (
 
 var kindOrder = []string{
 	kindNoLeader, kindRefused, kindMaster, kindNodes, kindNoNodes, kindEdge, kindRoutes, kindCrashing, kindUnhealthy, kindPlanFailed, kindNoSecret,
-	kindPoolFailing, kindPoolMoney, kindNoRoom, kindGroupFailed, kindTakenBack, kindCanaryWaits, kindJobFailed, kindBackup, kindCertificate, kindTables, kindClosedPorts, kindReceiver, kindUpgrade,
+	kindPoolFailing, kindPoolMoney, kindNoRoom, kindGroupFailed, kindTakenBack, kindCanaryWaits, kindJobFailed, kindBackup, kindCertificate, kindTables,
+	kindReboot, kindSnapshots, rekey.KindOfProblem, kindClosedPorts, kindReceiver, kindUpgrade,
 }
 
 // census is what the problems of a cluster follow from. It is counted once for each
@@ -65,9 +67,9 @@ type census struct {
 }
 
 // addNode counts a node and what is free on it.
-func (c *census) addNode(n *dcos.Node, free resource.Set) {
+func (c *census) addNode(v state.View, n *dcos.Node, free resource.Set) {
 	c.zones[n.Zone]++
-	if n.State != dcos.NodeActive {
+	if n.State != dcos.NodeActive && !v.Rebooting(state.Member{Node: n.ID}) {
 		c.away = append(c.away, n)
 	}
 	if n.State == dcos.NodeActive && !n.Schedulable() {
@@ -85,6 +87,8 @@ func (c *census) addNode(n *dcos.Node, free resource.Set) {
 var clusterChecks = []func(state.View, dcos.Time) []client.Attention{
 	certificateAttention,
 	poolAttention,
+	rebootAttention,
+	snapshotAttention,
 	receiverAttention,
 }
 
@@ -100,11 +104,26 @@ func (s *server) findProblems(v state.View, known *census, c *client.ClusterStat
 	now := s.State.Time()
 	services, _ := s.status.attention(v, known, now)
 	rows := slices.Concat(masterAttention(c, s.Refuses()), nodeAttention(known, c), portAttention(s.closedNodes(v)),
-		s.edgeFacts(v, false).standingAttention(), known.routes, services)
+		s.edgeFacts(v, false).standingAttention(), s.keyAttention(v, now), known.routes, services)
 	for _, check := range clusterChecks {
 		rows = append(rows, check(v, now)...)
 	}
-	return worstFirst(rows)
+	return worstFirst(slices.DeleteFunc(rows, func(r client.Attention) bool { return plannedAbsence(v, &r) }))
+}
+
+// plannedAbsence reports whether a row is only about machines that reboot as planned.
+func plannedAbsence(v state.View, r *client.Attention) bool {
+	switch r.Kind {
+	case kindMaster:
+		for m := range v.Masters() {
+			if masterID(m.ID) == r.IDs[0] {
+				return v.Rebooting(state.Member{Node: m.Node, Master: m.ID})
+			}
+		}
+	case kindEdge, kindTables, kindClosedPorts:
+		return !slices.ContainsFunc(r.IDs, func(id string) bool { return !v.Rebooting(state.Member{Node: dcos.NodeID(id)}) })
+	}
+	return false
 }
 
 // forPeople returns a short list for problems that come worst first.

@@ -29,6 +29,7 @@ type cause struct {
 	least     resource.Set    // the smallest need, of those without room
 	borrows   bool            // those without room are best-effort
 	pools     string          // why no pool rents machines for those without room
+	home      *dcos.Node      // the drained node that has their volumes
 }
 
 // causes are rows by their key, in the order in which they were found.
@@ -72,6 +73,9 @@ func serviceAttention(v state.View, known *census, now dcos.Time) []client.Atten
 		case statusUnhealthy:
 			cs.addUnhealthy(v, known, t, owner)
 		case statusNoRoom:
+			if cs.addHomeless(v, t, owner) {
+				continue
+			}
 			if !known.pools || known.unrented[owner] || !known.partial && !cs.addUnrented(v, t, owner, now) {
 				cs.addNoRoom(known, t, owner)
 			}
@@ -145,7 +149,7 @@ func (c *cause) show(task dcos.TaskID, text string, at dcos.Time) {
 
 func (cs *causes) addUnhealthy(v state.View, known *census, t *trouble, owner string) {
 	if t.unhealthy == 0 {
-		if known.partial { // the whole status has a row for the nodes
+		if known.partial && !v.AwaitsReboot(t.row.App.ID) { // the whole status has a row for the nodes
 			cs.of(kindNodes, "bad", "", owner).instances += t.unreachable
 		}
 		return
@@ -157,6 +161,18 @@ func (cs *causes) addUnhealthy(v state.View, known *census, t *trouble, owner st
 			c.show(k.ID, cmp.Or(k.Message, "its health check fails"), k.StartedAt)
 		}
 	}
+}
+
+// addHomeless reports whether an app waits because the node with its volumes is drained, and adds
+// it unless that is for a reboot.
+func (cs *causes) addHomeless(v state.View, t *trouble, owner string) bool {
+	n := drainedHome(v, t.row.App.ID)
+	if n == nil {
+		return v.AwaitsReboot(t.row.App.ID)
+	}
+	c := cs.of(kindNoRoom, "warn", "node "+string(n.ID), owner)
+	c.home, c.instances, c.Since = n, c.instances+t.waiting, earliest(c.Since, t.oldest.String())
+	return true
 }
 
 // addNoRoom adds an app whose instances no node can take. Without any node that accepts
@@ -267,6 +283,11 @@ func (c *cause) row(known *census) client.Attention {
 func (c *cause) noRoom(known *census, who string) {
 	c.Title, c.Command = who+" no room for "+many(c.instances, "instance"), "dcos why "+c.IDs[0]
 	c.Act = "Ask for less, stop something else, or add a node."
+	if n := c.home; n != nil {
+		c.Cause = plural(c.Count, "Its", "Their") + " volumes are on node " + cmp.Or(n.Hostname, string(n.ID)) + ", which is drained."
+		c.Act, c.Command = "An operator can end the drain, or move the volumes.", "dcos node drain "+string(n.ID)+" --undo"
+		return
+	}
 	if c.pools != "" {
 		c.Cause, c.Act = sentence(c.pools), "Otherwise ask for less, stop something else, or add a node."
 		return

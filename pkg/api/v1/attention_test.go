@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/api/apitest"
+	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/resource"
@@ -207,6 +208,7 @@ func TestTheClustersRowIsSentAnewWhenAnAppIsFoundToHaveNoRoom(t *testing.T) {
 	s := &server{Config: Config{
 		State: w.State(), Leader: func() dcos.MasterID { return 1 }, Term: func() dcos.Term { return 1 }, Alive: func(dcos.MasterID) bool { return true },
 		LowDisk: func(dcos.MasterID) bool { return false }, Refuses: func() error { return nil }, ClosedPorts: func() []dcos.NodeID { return nil },
+		ClusterKeys: func() *auth.ClusterKeys { return nil },
 	}}
 	s.State.Now = func() time.Time { return now }
 	st := &stream{s: s, view: w.View(), topics: map[string]bool{"cluster": true}, dirty: map[rowKey]bool{}, sees: sight{cluster: true, apps: dcos.NewScope("/")}}

@@ -164,7 +164,7 @@ func countAll(v state.View) *census {
 		}
 		out.NodeStatus[nodeStatus(nodeWord(n, tasks))]++
 		left, _ := v.Free(n.ID)
-		known.addNode(n, left)
+		known.addNode(v, n, left)
 		if n.State != dcos.NodeLost {
 			total, free = plusWithoutPorts(total, n.Total), plusWithoutPorts(free, left)
 		}
