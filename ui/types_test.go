@@ -48,6 +48,7 @@ var used = []any{
 	client.ACME{},
 	client.Networks{},
 	client.JoinToken{},
+	client.Keys{},
 	client.LogEntry{},
 	client.File{},
 	client.FileData{},

@@ -99,7 +99,7 @@ func TestTheAPISatisfiesBothCAsThroughoutTheGrace(t *testing.T) {
 func TestTheOldTokenOfAPoolEndsWithTheGrace(t *testing.T) {
 	t.Parallel()
 	old, at := rotating(t)
-	r := &dcos.Rental{ID: "r", Pool: "p", State: dcos.RentalAsked}
+	r := &dcos.Rental{ID: "r", Pool: "p", Phase: dcos.RentalAsked}
 	v := rows{pools: []*dcos.Pool{{Name: "p"}}, rentals: map[string][]*dcos.Rental{"p": {r}}}
 	token, err := old.PoolToken("p", r)
 	must(t, err)

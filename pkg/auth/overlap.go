@@ -140,3 +140,14 @@ func (s *ClusterKeys) Expiry() time.Time {
 	all := s.generations()
 	return all[min(s.past.rotation.Services.Signer(), len(all)-1)].ca.cert.NotAfter
 }
+
+// retiredKey returns the signing key of any generation with an id, or nil. What it has signed
+// counts as expired: no request is accepted, but streams stay open as they do for other old logins.
+func (s *ClusterKeys) retiredKey(id string) ed25519.PublicKey {
+	for _, g := range s.past.all {
+		if public := ed25519.PublicKey(g.signing[ed25519.SeedSize:]); keyID(public) == id {
+			return public
+		}
+	}
+	return nil
+}

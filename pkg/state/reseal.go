@@ -36,6 +36,7 @@ var resealable = []sealedTable{
 	}),
 	sealedIn(certificateRows, func(c *dcos.Certificate) []*[]byte { return []*[]byte{&c.SealedKey} }),
 	sealedIn(issuerRows, func(i *dcos.Issuer) []*[]byte { return []*[]byte{&i.SealedKey} }),
+	sealedIn(receiverRows, func(r *dcos.Receiver) []*[]byte { return []*[]byte{&r.Sealed} }),
 }
 
 type sealedTable struct {

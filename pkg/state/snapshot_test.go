@@ -78,6 +78,7 @@ func populated(t testing.TB) *cluster {
 	c.must(PutPool{Pool: testPool()})
 	c.ask(1)
 	c.must(c.charging("/a"))
+	c.must(PutRotation{Rotation: dcos.Rotation{Serial: 1, Generation: 1, CA: "ca", Step: dcos.KeysTrust}})
 	c.must(PutApp{App: scaledApp("a")})
 	c.must(c.scaling(3))
 	c.populateFrameworks()

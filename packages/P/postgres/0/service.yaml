@@ -9,6 +9,7 @@ logins: [postgres, "{{ range .options.users }}{{ . }} {{ end }}"]
 security:
   enabled: "{{ .options.security.enabled }}"
   lifetime: "{{ .options.security.certificate_lifetime }}"
+  rereads-ca: true
   names: ["primary.{{ .service.dns }}"]
 refuse:
   - |

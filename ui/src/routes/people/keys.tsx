@@ -26,37 +26,70 @@ function Card() {
   const [question, setQuestion] = useState<Question | null>(null)
   const ask = (verb: string, body: object, q: Parameters<typeof foreseen>[0]) =>
     setQuestion(
-      foreseen(q, query => post<DryRun>(`/dcos/v1/keys/${verb}?${query}`, body), () => void found.refetch()),
+      foreseen(
+        q,
+        query => post<DryRun>(`/dcos/v1/keys/${verb}?${query}`, body),
+        () => void found.refetch(),
+      ),
     )
   const rotate = () =>
-    ask('rotate', {}, {
-      title: 'Rotate all keys?', act: 'Rotate', command: 'dcos key rotate',
-      body: <p>Afterwards, back up a master's secrets.pem again: older copies cannot restore new snapshots.</p>,
-    })
+    ask(
+      'rotate',
+      {},
+      {
+        title: 'Rotate all keys?',
+        act: 'Rotate',
+        command: 'dcos key rotate',
+        body: <p>Afterwards, back up a master's secrets.pem again: older copies cannot restore new snapshots.</p>,
+      },
+    )
   const finish = () =>
-    ask('finish', {}, {
-      title: 'End the grace now?', act: 'End the grace', danger: true, command: 'dcos key finish',
-      body: <p>You may have to log in again, and to give this browser the new CA.</p>,
-    })
+    ask(
+      'finish',
+      {},
+      {
+        title: 'End the grace now?',
+        act: 'End the grace',
+        danger: true,
+        command: 'dcos key finish',
+        body: <p>You may have to log in again, and to give this browser the new CA.</p>,
+      },
+    )
   const skip = (id: string, name: string) =>
-    ask('skip', { ids: [id] }, { title: `Go on without ${name}?`, act: 'Skip', danger: true, command: `dcos key skip ${id}` })
+    ask(
+      'skip',
+      { ids: [id] },
+      { title: `Go on without ${name}?`, act: 'Skip', danger: true, command: `dcos key skip ${id}` },
+    )
   const k = found.data
   const idle = may && k && !underWay(k)
   return (
     <section className="card" aria-labelledby="keys">
       <div className="people-head">
         <h2 id="keys">Keys</h2>
-        {idle && !k.fromSecret && <button type="button" onClick={rotate}>Rotate the keys</button>}
-        {may && k?.oldClientsUntil && <button type="button" onClick={finish}>End the grace</button>}
+        {idle && !k.fromSecret && (
+          <button type="button" onClick={rotate}>
+            Rotate the keys
+          </button>
+        )}
+        {may && k?.oldClientsUntil && (
+          <button type="button" onClick={finish}>
+            End the grace
+          </button>
+        )}
       </div>
-      {found.isError && <ErrorBox title="Could not load the keys" error={asError(found.error)} retry={() => void found.refetch()} />}
+      {found.isError && (
+        <ErrorBox title="Could not load the keys" error={asError(found.error)} retry={() => void found.refetch()} />
+      )}
       {found.isPending && <Skeleton rows={2} />}
       {k && (
         <>
           <p role="status">{k.text}.</p>
           <ul className="rows">
             <li>
-              <a className="person" href="/ca/dcos-ca.crt" download>CA certificate</a>
+              <a className="person" href="/ca/dcos-ca.crt" download>
+                CA certificate
+              </a>
               <code className="muted access">{k.ca}</code>
               <span className="muted since">expires {k.expiresAt.slice(0, 10)}</span>
             </li>
@@ -67,7 +100,14 @@ function Card() {
                 <b className="person">{w.name}</b>
                 <span className="muted access">{w.why}</span>
                 {may && (w.kind === 'node' || w.kind === 'service') && (
-                  <button type="button" className="plain" aria-label={`Skip ${w.name}`} onClick={() => skip(w.id, w.name)}>Skip</button>
+                  <button
+                    type="button"
+                    className="plain"
+                    aria-label={`Skip ${w.name}`}
+                    onClick={() => skip(w.id, w.name)}
+                  >
+                    Skip
+                  </button>
                 )}
               </li>
             ))}
