@@ -217,10 +217,3 @@ func (o *orders) stop(t *testing.T) []string {
 	o.end()
 	return slices.Sorted(slices.Values(o.taken))
 }
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}

@@ -80,3 +80,10 @@ func throughout(t *testing.T, span time.Duration, what string, check func() erro
 		}
 	}
 }
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

@@ -36,6 +36,8 @@ var used = []any{
 	client.DryRun{},
 	client.UseHistory{},
 	client.DrainRequest{},
+	client.Reboot{},
+	client.SnapshotSchedule{},
 	client.List[client.Event]{},
 	client.List[client.User]{},
 	client.List[client.TokenRow]{},

@@ -83,6 +83,11 @@ const node = createRoute({
   path: '/node/$',
   component: lazyRouteComponent(() => import('./routes/node/page'), 'NodePage'),
 })
+const upkeep = createRoute({
+  ...parent,
+  path: '/upkeep',
+  component: lazyRouteComponent(() => import('./routes/node/upkeep')),
+})
 const services = createRoute({
   ...parent,
   path: '/services',
@@ -169,6 +174,7 @@ export const router = createRouter({
     overview,
     nodes,
     node,
+    upkeep,
     services,
     service,
     create,

@@ -65,6 +65,7 @@ export function Shell() {
 const titles: Record<string, string> = {
   '/': 'Overview',
   '/nodes': 'Nodes',
+  '/upkeep': 'Upkeep',
   '/services': 'Services',
   '/jobs': 'Jobs',
   '/new-job': 'Create a job',

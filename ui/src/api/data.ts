@@ -23,7 +23,7 @@ export const moves = list<VolumeMove>('volume-moves')
 export const disks = list<Disk>('disks')
 
 // Changes take the query of their request, so that the same function makes their dry run.
-const change = (method: string, at: string, body?: unknown) => (query: string) =>
+export const change = (method: string, at: string, body?: unknown) => (query: string) =>
   call<DryRun>(method, `/dcos/v1/${at}?${query}`, body)
 export const setBackups = (id: string, to: Settings) => change('PUT', `backups${path(id)}`, to)
 export const backUp = (id: string) => change('POST', `backups${path(id)}`)
@@ -32,7 +32,7 @@ export const restore = (r: Restoring) => change('POST', 'restores', r)
 export const move = (id: string, to: string) => change('POST', `volumes/${encodeURIComponent(id)}/move`, { to })
 export const cancelMove = (id: string) => change('DELETE', `volumes/${encodeURIComponent(id)}/move`)
 
-const flags = (all: Record<string, string | number | undefined>) =>
+export const flags = (all: Record<string, string | number | undefined>) =>
   Object.entries(all)
     .map(([name, value]) => (value ? ` --${name} ${quote(String(value))}` : ''))
     .join('')

@@ -32,6 +32,7 @@ const screens: readonly (Entry & { need?: string })[] = [
   { title: 'Secrets', to: '/secrets', need: 'read /secrets' },
   { title: 'Tasks', to: '/tasks' },
   { title: 'Nodes', to: '/nodes' },
+  { title: 'Upkeep: reboots and snapshots', to: '/upkeep' },
   { title: 'Shares: teams, roles and frameworks', to: '/shares' },
   { title: 'Efficiency: costs, sizes, scaling, pools and what if', to: '/efficiency' },
   { title: 'Traffic: routes and networks', to: '/traffic' },

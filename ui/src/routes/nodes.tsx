@@ -147,6 +147,9 @@ export function Nodes() {
           <button type="button" onClick={() => void navigate({ to: '/efficiency', search: { tab: 'pools' } })}>
             Pools
           </button>
+          <button type="button" onClick={() => void navigate({ to: '/upkeep' })}>
+            Upkeep
+          </button>
           <AddNode />
         </ListHead>
         {denied ? (

@@ -7,7 +7,7 @@ import { say } from '../../design/feedback'
 import { Foresight, type Change } from '../../design/foreseen'
 
 // useFields returns what was typed, and a function that shows a field.
-function useFields<K extends string>(first: Record<K, string>) {
+export function useFields<K extends string>(first: Record<K, string>) {
   const id = useId()
   const [typed, type] = useState(first)
   const field = (key: K, label: string, example = '') => (
@@ -27,7 +27,7 @@ function useFields<K extends string>(first: Record<K, string>) {
 }
 
 // AfterTyping makes the dry run once the user pauses.
-function AfterTyping({ name, change }: { name: string; change: Change }) {
+export function AfterTyping({ name, change }: { name: string; change: Change }) {
   const [settled, settle] = useState(name)
   useEffect(() => {
     const t = setTimeout(() => settle(name), 400)
@@ -37,6 +37,20 @@ function AfterTyping({ name, change }: { name: string; change: Change }) {
 }
 
 export function SettingsDialog({ id, of, close }: { id: string; of: BackupSeries | undefined; close: () => void }) {
+  const set = (to: data.Settings) => ({ command: data.cli.setBackups(id, to), change: data.setBackups(id, to) })
+  const first = of ?? { target: {}, schedule: '0 3 * * *', keep: 7 }
+  return <ScheduleDialog title={`Backups of ${id}`} what="Backups" first={first} set={set} close={close} />
+}
+
+interface Scheduling {
+  title: string
+  what: 'Backups' | 'Snapshots'
+  first: data.Settings
+  set: (to: data.Settings) => { command: string; change: Change }
+  close: () => void
+}
+
+export function ScheduleDialog({ title, what, first, set, close }: Scheduling) {
   const [{ schedule, keep, ...place }, field] = useFields<
     'url' | 'secret' | 'region' | 'endpoint' | 'schedule' | 'keep'
   >({
@@ -44,31 +58,31 @@ export function SettingsDialog({ id, of, close }: { id: string; of: BackupSeries
     secret: '',
     region: '',
     endpoint: '',
-    ...of?.target,
-    schedule: of?.schedule ?? '0 3 * * *',
-    keep: String(of?.keep ?? 7),
+    ...first.target,
+    schedule: first.schedule,
+    keep: String(first.keep),
   })
   const s3 = place.url.startsWith('s3:')
   const to = { target: s3 ? place : { url: place.url }, schedule, keep: Number(keep) }
   const counted = /^[1-9]\d{0,5}$/.test(keep)
   const blocked = place.url === '' || !counted
-  const command = data.cli.setBackups(id, to)
+  const { command, change } = set(to)
   const body = (
     <>
       {field('url', 'Target', 's3://bucket/folder, or a directory that the machines share')}
       {s3 && field('secret', 'Secret with the access key', '/backup-key')}
       {s3 && field('region', 'Region', 'us-east-1')}
       {s3 && field('endpoint', 'Endpoint, for a store other than Amazon’s')}
-      {field('schedule', 'Schedule: five cron fields in UTC, or never')}
-      {field('keep', 'Backups to keep')}
+      {field('schedule', `Schedule: five cron fields in UTC${what === 'Backups' ? ', or never' : ''}`)}
+      {field('keep', `${what} to keep`)}
       {!counted && <p className="field-error">Give a whole number above 0.</p>}
-      {!blocked && <AfterTyping name={command} change={data.setBackups(id, to)} />}
+      {!blocked && <AfterTyping name={command} change={change} />}
     </>
   )
   const run = async () => {
-    await data.setBackups(id, to)('')
+    await change('')
   }
-  return <Confirm close={close} question={{ title: `Backups of ${id}`, act: 'Save', blocked, body, command, run }} />
+  return <Confirm close={close} question={{ title, act: 'Save', blocked, body, command, run }} />
 }
 
 export function RestoreDialog({ of, name, close }: { of: BackupSeries; name: string; close: () => void }) {

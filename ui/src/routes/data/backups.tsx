@@ -105,7 +105,7 @@ function Summary({ of: s }: { of: BackupSeries }) {
   )
 }
 
-function Problem({ text }: { text: string | undefined }) {
+export function Problem({ text }: { text: string | undefined }) {
   return (
     text && (
       <div className="problem warn" role="alert">

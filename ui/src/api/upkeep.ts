@@ -1,0 +1,27 @@
+// Rolling reboots and scheduled snapshots.
+import { quote } from './calls'
+import { change, flags, type Settings } from './data'
+import { get } from './http'
+import type { Reboot, SnapshotSchedule } from './types'
+
+export const reboot = ({ signal }: { signal: AbortSignal }) => get<Reboot>('/dcos/v1/reboot', signal)
+export const snapshots = ({ signal }: { signal: AbortSignal }) =>
+  get<SnapshotSchedule>('/dcos/v1/snapshot/schedule', signal)
+
+// No machines stand for all.
+export const startReboot = (machines: string[], allowDowntime: boolean) => ({
+  change: change('POST', 'reboot', { machines, all: machines.length === 0, allowDowntime }),
+  command: `dcos node reboot ${machines.map(quote).join(' ') || '--all'}${allowDowntime ? ' --allow-downtime' : ''}`,
+})
+export const cancelReboot = { change: change('DELETE', 'reboot'), command: 'dcos node reboot --cancel' }
+
+const schedule = 'dcos master snapshot schedule'
+export const setSnapshots = (to: Settings) => {
+  const { url, endpoint, region, secret } = to.target
+  return {
+    change: change('PUT', 'snapshot/schedule', to),
+    command: schedule + flags({ to: url, endpoint, region, secret, schedule: to.schedule, keep: to.keep }),
+  }
+}
+export const snapshotNow = { change: change('PUT', 'snapshot/schedule', { now: true }), command: `${schedule} --now` }
+export const stopSnapshots = { change: change('DELETE', 'snapshot/schedule'), command: `${schedule} --off` }

@@ -1,0 +1,169 @@
+// The rolling reboot of machines, and the snapshots of the masters.
+import { useState, type ReactNode } from 'react'
+import { useQuery } from '@tanstack/react-query'
+import * as upkeep from '../../api/upkeep'
+import { Ago } from '../../design/ago'
+import { Confirm } from '../../design/confirm'
+import { Refusal } from '../../design/feedback'
+import { foreseen, type Change } from '../../design/foreseen'
+import { Loaded, Table } from '../../design/sheet'
+import { bytes, count } from '../../format'
+import { useRefusal } from '../../session'
+import { AfterTyping, ScheduleDialog, useFields } from '../data/backup-dialogs'
+import { Problem } from '../data/backups'
+
+export default function Upkeep() {
+  return (
+    <div className="screen data">
+      <h1>Upkeep</h1>
+      <Reboots />
+      <Snapshots />
+    </div>
+  )
+}
+
+// useActs returns buttons that need a grant, and what they show.
+function useActs(doing: string, path: string, refetch: () => unknown) {
+  const refusal = useRefusal(doing, 'write', path)
+  const [dialog, show] = useState<ReactNode>()
+  const close = () => {
+    show(undefined)
+    refetch()
+  }
+  const button = (text: string, opens: ReactNode) => (
+    <button
+      type="button"
+      disabled={refusal !== ''}
+      aria-describedby={refusal ? path : undefined}
+      onClick={() => show(opens)}
+    >
+      {text}
+    </button>
+  )
+  const ask = (act: string, { command, change }: { command: string; change: Change }) =>
+    button(act, <Confirm close={close} question={foreseen({ title: `${act}?`, act, command }, change, close)} />)
+  const shown = (
+    <>
+      <Refusal id={path} why={refusal} />
+      {dialog}
+    </>
+  )
+  return { button, ask, close, shown }
+}
+
+function Reboots() {
+  const query = useQuery({ queryKey: ['reboot'], queryFn: upkeep.reboot, refetchInterval: 2000 })
+  const { button, ask, close, shown } = useActs('Rebooting', '/nodes', query.refetch)
+  const state = query.data?.state
+  return (
+    <section aria-label="Reboots">
+      <div className="data-head">
+        <h2 className="grow">Reboots</h2>
+        {state === 'incomplete' && ask('Leave it at that', upkeep.cancelReboot)}
+        {state === 'running' || state === 'stopped'
+          ? ask('End the reboot', upkeep.cancelReboot)
+          : button('Reboot machines', <RebootDialog close={close} />)}
+      </div>
+      {shown}
+      <Loaded what="the reboot" query={query}>
+        {r =>
+          r.startedAt ? (
+            <>
+              <p>
+                The reboot that began <Ago at={r.startedAt} /> is {r.state}: {r.done} of {count(r.total, 'machine')}{' '}
+                rebooted.
+              </p>
+              {r.machines.length > 0 && (
+                <Table
+                  label="machines"
+                  rows={r.machines}
+                  keyOf={m => m.id}
+                  problem={m => m.why}
+                  fields={[
+                    { title: 'Machine', cell: m => m.name },
+                    { title: 'Phase', cell: m => m.phase + (m.overdue ? ', overdue' : '') },
+                    { title: 'Since', cell: m => <Ago at={m.since} /> },
+                  ]}
+                />
+              )}
+            </>
+          ) : (
+            <p className="muted">After system patches, the cluster can drain and reboot its machines in turn.</p>
+          )
+        }
+      </Loaded>
+    </section>
+  )
+}
+
+function RebootDialog({ close }: { close: () => void }) {
+  const [{ names }, field] = useFields({ names: '' })
+  const [downtime, allow] = useState(false)
+  const { command, change } = upkeep.startReboot(names.split(/[\s,]+/).filter(Boolean), downtime)
+  const body = (
+    <>
+      {field('names', 'Machines', 'all')}
+      <label className="check">
+        <input type="checkbox" checked={downtime} onChange={e => allow(e.target.checked)} /> Allow downtime
+      </label>
+      <AfterTyping name={command} change={change} />
+    </>
+  )
+  const run = async () => {
+    await change('')
+  }
+  return (
+    <Confirm
+      close={close}
+      question={{ title: 'Reboot machines?', act: 'Reboot', danger: true, typed: 'reboot', body, command, run }}
+    />
+  )
+}
+
+function Snapshots() {
+  const query = useQuery({ queryKey: ['snapshots'], queryFn: upkeep.snapshots, refetchInterval: 3000 })
+  const { button, ask, close, shown } = useActs('Scheduling snapshots', '/cluster/snapshot', query.refetch)
+  const on = query.data && query.data.state !== 'off'
+  const first = { target: {}, schedule: '0 * * * *', keep: 48, ...query.data }
+  return (
+    <section aria-label="Snapshots">
+      <div className="data-head">
+        <h2 className="grow">Snapshots of the masters</h2>
+        {on && ask('Save one now', upkeep.snapshotNow)}
+        {query.data &&
+          button(
+            on ? 'Settings' : 'Set up snapshots',
+            <ScheduleDialog
+              title="Snapshots of the masters"
+              what="Snapshots"
+              first={first}
+              set={upkeep.setSnapshots}
+              close={close}
+            />,
+          )}
+        {on && ask('Turn off', upkeep.stopSnapshots)}
+      </div>
+      {shown}
+      <Problem text={query.data?.problem} />
+      <Loaded what="snapshots" query={query}>
+        {s =>
+          s.state === 'off' ? (
+            <p className="muted">None are scheduled.</p>
+          ) : (
+            <>
+              <p>
+                <code>{s.folder}</code> keeps the last {s.keep}. The next one is{' '}
+                {s.nextAt ? <Ago at={s.nextAt} ahead /> : 'being saved'}.{' '}
+                {s.bytes && `The last one has ${bytes(s.bytes)}. `}A restore also needs your own copy of{' '}
+                <code>secrets.pem</code>.
+              </p>
+              {s.files.length > 0 && (
+                <Table label="snapshots" rows={s.files} keyOf={f => f} fields={[{ title: 'File', cell: f => f }]} />
+              )}
+            </>
+          )
+        }
+      </Loaded>
+    </section>
+  )
+}
