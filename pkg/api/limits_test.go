@@ -414,6 +414,8 @@ func TestAStreamEndsWhenItsUserHasLostTheRightToIt(t *testing.T) {
 		{"removed", answer{err: dcos.ErrUnauthenticated}, true},
 		{"lost a grant", answer{who: auth.Principal{ID: "alice", Kind: auth.KindUser}}, true},
 		{"unchanged", answer{who: user}, false},
+		{"token expired, and the grants are kept", answer{err: &auth.ExpiredError{Now: user}}, false},
+		{"token expired, then lost a grant", answer{err: &auth.ExpiredError{}}, true},
 		{"token expired", answer{err: auth.ErrExpired}, false},
 		{"users unavailable", answer{err: dcos.ErrUnavailable}, false},
 	} {

@@ -318,6 +318,9 @@ func (s *Server) whileAllowed(r *http.Request, who auth.Principal) (ctx context.
 			case <-recheck.C:
 			}
 			now, err := s.c.Auth.Authenticate(r)
+			if expired := new(auth.ExpiredError); errors.As(err, &expired) {
+				now, err = expired.Now, nil
+			}
 			lost := errors.Is(err, dcos.ErrUnauthenticated) && !errors.Is(err, auth.ErrExpired)
 			if lost || err == nil && !now.Holds(who.Grants) {
 				done()

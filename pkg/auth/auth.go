@@ -12,6 +12,7 @@ package auth
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -43,9 +44,18 @@ func System() Principal {
 	return Principal{ID: "system", Kind: KindSystem, Grants: []dcos.Grant{{Path: "/", Actions: []string{ActionFull}}}}
 }
 
-// UserPrincipal returns the principal of a user with the user's current grants.
-func UserPrincipal(u *dcos.User) Principal {
-	return Principal{ID: u.ID, Kind: KindUser, Grants: u.Grants}
+// UserPrincipal returns the principal of a user with the current grants of the user and the
+// user's groups. It must not be used for somebody who came with an access token.
+func UserPrincipal(users Users, u *dcos.User) Principal {
+	grants := slices.Clip(u.Grants)
+	for _, name := range u.AllGroups() {
+		if g, ok := users.UserGroup(name); ok && len(grants) == 0 {
+			grants = slices.Clip(g.Grants)
+		} else if ok {
+			grants = append(grants, g.Grants...)
+		}
+	}
+	return Principal{ID: u.ID, Kind: KindUser, Grants: grants}
 }
 
 // Actions of grants and permissions. ActionFull in a grant covers every action. No

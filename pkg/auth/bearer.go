@@ -76,6 +76,19 @@ var errBearer = fmt.Errorf("%w: the token is not valid or was revoked; run `dcos
 // ErrExpired is returned for a token that was valid until it expired.
 var ErrExpired = fmt.Errorf("%w: the token has expired; run `dcos auth login`", dcos.ErrUnauthenticated)
 
+// ExpiredError is ErrExpired with what the user may do now, which decides whether the streams
+// that the login has opened go on.
+type ExpiredError struct {
+	Text string
+	Now  Principal
+}
+
+// Error returns the text.
+func (e *ExpiredError) Error() string { return e.Text }
+
+// Unwrap returns ErrExpired.
+func (*ExpiredError) Unwrap() error { return ErrExpired }
+
 // verifyBearer checks a token's signature and claims. The token must have an
 // expiry time, but may have passed it: that is checked by principal.
 func verifyBearer(s *ClusterKeys, token string, now time.Time) (bearer, error) {
@@ -111,6 +124,21 @@ func verifyBearer(s *ClusterKeys, token string, now time.Time) (bearer, error) {
 // implements it.
 type Users interface {
 	User(id string) (*dcos.User, bool)
+	UserGroup(name string) (*dcos.UserGroup, bool)
+	AccessToken(id string) (*dcos.AccessToken, bool)
+	SignOnSession(user string) (*dcos.SignOnSession, bool)
+}
+
+// CheckSession returns dcos.ErrUnauthenticated for a user of the sign-on provider whom it has not
+// confirmed lately.
+func CheckSession(users Users, u *dcos.User, now time.Time) error {
+	if !u.SignsOn() {
+		return nil
+	}
+	if s, ok := users.SignOnSession(u.ID); ok && dcos.TimeOf(now) < s.Until {
+		return nil
+	}
+	return fmt.Errorf("%w: the sign-on provider no longer confirms %s, who must sign on again: run `dcos auth login`", dcos.ErrUnauthenticated, u.ID)
 }
 
 // principal returns the current principal of a verified token.
@@ -119,10 +147,14 @@ func (b bearer) principal(users Users, now time.Time) (Principal, error) {
 	if !ok || u.Generation != b.gen {
 		return Principal{}, errBearer
 	}
-	if !now.Before(b.end) {
-		return Principal{}, ErrExpired
+	if err := CheckSession(users, u, now); err != nil {
+		return Principal{}, err
 	}
-	return UserPrincipal(u), nil
+	p := UserPrincipal(users, u)
+	if !now.Before(b.end) {
+		return Principal{}, &ExpiredError{Text: ErrExpired.Error(), Now: p}
+	}
+	return p, nil
 }
 
 // FromHeader returns the token in an Authorization header of the form

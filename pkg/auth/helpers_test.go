@@ -94,3 +94,7 @@ func newRows() rows {
 }
 
 func caHash(s *ClusterKeys) [32]byte { return link.CAHash(s.CA.Cert()) }
+
+func (rows) UserGroup(string) (*dcos.UserGroup, bool)         { return nil, false }
+func (rows) AccessToken(string) (*dcos.AccessToken, bool)     { return nil, false }
+func (rows) SignOnSession(string) (*dcos.SignOnSession, bool) { return nil, false }

@@ -31,8 +31,12 @@ const (
 
 // Basic is Login for clients that send their password with every request. Only the
 // first request pays for the slow hash. Wrong passwords count as they do in Login, and
-// a host that has sent too many is refused even with the right one.
+// a host that has sent too many is refused even with the right one. An access token of the user
+// can take the place of the password, and is returned as it is.
 func (g *Gate) Basic(ctx context.Context, users Users, uid, password, host string) (string, error) {
+	if p, err := accessPrincipal(users, password, g.now()); err == nil && p.ID == uid {
+		return password, nil
+	}
 	mac := hmac.New(sha256.New, g.proofKey[:])
 	mac.Write([]byte(password))
 	proof := mac.Sum(nil)

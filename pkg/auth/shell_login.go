@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"net/netip"
+	"strings"
 	"sync"
 	"time"
 
@@ -143,6 +144,20 @@ func (g *Gate) attempt(ctx context.Context, key, hash, password string) error {
 	return errLogin
 }
 
+// LoginAccount returns a bearer token for the service account that has signed a token. It is
+// valid until end, if that is within BearerLife from now.
+func (g *Gate) LoginAccount(users Users, uid, signed string, end time.Time) (string, error) {
+	now, life := g.now(), BearerLife
+	u, err := verifyAccountLogin(users, uid, signed, now)
+	if err != nil {
+		return "", err
+	}
+	if end.After(now) {
+		life = min(life, end.Sub(now))
+	}
+	return IssueBearer(g.secrets(), u, now, life)
+}
+
 // Issue returns a bearer token for a user who was authenticated in another way.
 func (g *Gate) Issue(u *dcos.User) (string, error) {
 	return IssueBearer(g.secrets(), u, g.now(), BearerLife)
@@ -156,6 +171,9 @@ func (g *Gate) Authenticate(users Users, token string) (Principal, error) {
 		return Principal{}, fmt.Errorf("%w: no token; run `dcos auth login`", dcos.ErrUnauthenticated)
 	}
 	now, secrets := g.now(), g.secrets()
+	if strings.HasPrefix(token, accessPrefix) {
+		return accessPrincipal(users, token, now)
+	}
 	if isServiceToken(token) {
 		return servicePrincipal(secrets, users, token)
 	}

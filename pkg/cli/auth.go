@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,22 +9,29 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
+	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
 
 // login holds the flags that say who logs in.
-type login struct{ user, password, passwordFile, provider string }
+type login struct {
+	user, password, passwordFile, provider, keyFile string
+	noBrowser                                       bool
+}
 
 func (l *login) flags(c *cobra.Command) {
 	c.Flags().StringVar(&l.user, "username", "", "user name; the default is DCOS_USERNAME")
 	c.Flags().StringVar(&l.password, "password", "", "password; others can see it in the process list, so prefer DCOS_PASSWORD or --password-file")
 	c.Flags().StringVar(&l.passwordFile, "password-file", "", "file that holds the password; - reads standard input")
-	c.Flags().StringVar(&l.provider, "provider", "", "login provider; the only one is dcos-users")
+	c.Flags().StringVar(&l.provider, "provider", "", "dcos-users for a password, dcos-services for a key, or sso; at a terminal and without a user name, sso if the cluster has it")
+	c.Flags().StringVar(&l.keyFile, "private-key", "", "file with the private key of a service account; - reads standard input")
+	c.Flags().BoolVar(&l.noBrowser, "no-browser", false, "sign on with a browser on another computer")
 }
 
 // maxLoginTries is how often a user at a terminal may enter a password.
@@ -35,9 +43,67 @@ func (l *login) token(ctx context.Context, e *Env, api *client.Client) (string, 
 	if t := e.Get("DCOS_CLUSTER_SETUP_ACS_TOKEN"); t != "" {
 		return t, nil
 	}
-	if l.provider != "" && l.provider != "dcos-users" {
-		return "", usagef("unknown login provider %q; the only one is dcos-users", l.provider)
+	provider, err := l.choose(ctx, e, api)
+	switch {
+	case err != nil:
+		return "", err
+	case provider == client.UserSignOn:
+		return l.signOn(ctx, e, api)
+	case provider == byKey:
+		return l.withKey(ctx, e, api)
 	}
+	return l.withPassword(ctx, e, api)
+}
+
+// DC/OS' names for ways to log in.
+const byName, byKey = "dcos-users", "dcos-services"
+
+// choose returns the provider to log in with.
+func (l *login) choose(ctx context.Context, e *Env, api *client.Client) (string, error) {
+	wanted := l.provider == client.UserSignOn || l.noBrowser
+	local := l.user+l.password+l.passwordFile+l.keyFile != "" || l.provider == byName || l.provider == byKey
+	switch {
+	case !slices.Contains([]string{"", byName, byKey, client.UserSignOn}, l.provider):
+		return "", usagef("unknown login provider %q; expected dcos-users, dcos-services or sso", l.provider)
+	case wanted && local, l.keyFile != "" && l.password+l.passwordFile != "":
+		return "", usagef("choose one way to log in: a password, a private key, or single sign-on")
+	case l.keyFile != "" || l.provider == byKey:
+		return byKey, nil
+	case !wanted && (local || !e.TTY || e.Get("DCOS_USERNAME")+e.Get("DCOS_PASSWORD") != ""):
+		return byName, nil
+	}
+	all, err := api.Providers(ctx)
+	if _, on := all[client.UserSignOn]; on {
+		fmt.Fprintln(e.Err, "Using single sign-on. Local users log in with --username.")
+		return client.UserSignOn, nil
+	}
+	if wanted {
+		return "", cmp.Or(err, notFound("this cluster has no single sign-on", "log in with --username; an administrator can run `dcos auth sso set`"))
+	}
+	return byName, nil
+}
+
+func (l *login) withKey(ctx context.Context, e *Env, api *client.Client) (string, error) {
+	user := cmp.Or(l.user, e.Get("DCOS_USERNAME"))
+	if user == "" || l.keyFile == "" {
+		return "", usagef("a service account logs in with both --username and --private-key")
+	}
+	key, err := readFileOrStdin(e, l.keyFile)
+	if err != nil {
+		return "", err
+	}
+	signed, err := auth.SignAccountLogin(user, key, time.Now())
+	if err != nil {
+		return "", usagef("%s: %w", nameOfInput(l.keyFile), err)
+	}
+	token, err := api.LoginService(ctx, user, signed)
+	if errors.Is(err, dcos.ErrUnauthenticated) {
+		err = explanation{what: "service account " + user + " could not log in", next: "check its name, its key and this computer's clock", err: err}
+	}
+	return token, err
+}
+
+func (l *login) withPassword(ctx context.Context, e *Env, api *client.Client) (string, error) {
 	given, err := l.knownPassword(e)
 	if err != nil {
 		return "", err
@@ -124,7 +190,7 @@ func askPassword(ctx context.Context, e *Env, prompt string) (string, error) {
 }
 
 func authCommand(e *Env) *cobra.Command {
-	return commandGroup("auth", "Log in and out", "run", authLogin(e), authLogout(e), authProviders(e))
+	return commandGroup("auth", "Log in and out; manage tokens and single sign-on", "run", authLogin(e), authLogout(e), authProviders(e), authWhoami(e), authCan(e), authToken(e), authSSO(e))
 }
 
 func authLogin(e *Env) *cobra.Command {

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/input"
 )
 
@@ -20,55 +22,127 @@ func userCommand(e *Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		t := newTable("ID", "GRANTS", "CREATED")
+		t := newTable("ID", "GRANTS", "CREATED", "KIND", "GROUPS")
 		for _, u := range all {
-			t.add(u.ID, grantsOf(u.Grants), u.CreatedAt)
+			t.add(u.ID, grantsOf(u.Grants), u.CreatedAt, cmp.Or(u.Kind, "password"), strings.Join(u.Groups, " "))
 		}
 		return printRows(e, *asJSON, all, t, "no users")
 	})
-	remove := &cobra.Command{Use: "remove USER", Short: "Remove a user and revoke their tokens", Args: exactArgs(1)}
-	remove.RunE = withClient(e, func(ctx context.Context, api *client.Client, args []string) error {
-		return api.RemoveUser(ctx, args[0])
+	edit := func(use, short string, args cobra.PositionalArgs, read func(*client.UserChange, []string) error) *cobra.Command {
+		c := &cobra.Command{Use: use, Short: short, Args: args, ValidArgsFunction: complete(e, userIDs)}
+		return accessWrite(e, c, func(ctx context.Context, api *client.Client, args []string) (string, error) {
+			var change client.UserChange
+			if err := read(&change, args[1:]); err != nil {
+				return "", err
+			}
+			return "", api.ChangeUser(ctx, args[0], change)
+		})
+	}
+	grant := edit("grant USER GRANT...", "Give a user grants such as /apps/shop=read,write", rangeArgs(2, -1), func(c *client.UserChange, args []string) (err error) {
+		c.Grant, err = readGrants("grant", args)
+		return err
 	})
-	return commandGroup("user", "Manage users and their permissions", "run", userCreate(e), list, remove, userPassword(e))
+	revoke := edit("revoke USER GRANT...", "Take grants from a user", rangeArgs(2, -1), func(c *client.UserChange, args []string) (err error) {
+		c.Revoke, err = readGrants("grant", args)
+		return err
+	})
+	key := edit("key USER FILE", "Replace the public key of a service account, and end its logins", exactArgs(2), func(c *client.UserChange, args []string) (err error) {
+		c.PublicKey, err = readPEMFile(e, args[0])
+		return err
+	})
+	remove := accessWrite(e, &cobra.Command{Use: "remove USER", Short: "Remove a user and revoke their tokens", Args: exactArgs(1), ValidArgsFunction: complete(e, userIDs)},
+		func(ctx context.Context, api *client.Client, args []string) (string, error) {
+			return "", api.RemoveUser(ctx, args[0])
+		})
+	return commandGroup("user", "Manage users and their permissions", "run", userCreate(e), list, remove, userPassword(e), grant, revoke, key, userGroupCommand(e))
+}
+
+// accessWrite makes c the command for a write, with --dry-run. write returns what to print after it.
+func accessWrite(e *Env, c *cobra.Command, write func(context.Context, *client.Client, []string) (string, error)) *cobra.Command {
+	dry := dryRunFlag(c)
+	c.RunE = withClient(e, func(ctx context.Context, api *client.Client, args []string) error {
+		if *dry {
+			return dryRun(e, api, func(c *client.Client) error { _, err := write(ctx, c, args); return err })
+		}
+		text, err := write(ctx, api, args)
+		if err == nil && text != "" {
+			fmt.Fprintln(e.Out, printable(text))
+		}
+		return err
+	})
+	return c
+}
+
+const grantUsage = "permission as PATH=ACTION[,ACTION], with the actions read, write, exec and full; can be repeated"
+
+// readGrants parses grants. what names them in errors.
+func readGrants(what string, texts []string) ([]client.Grant, error) {
+	out := []client.Grant{}
+	for _, g := range texts {
+		if err := input.CheckArgument(g); err != nil {
+			return nil, usagef("%s %q: %w", what, g, err)
+		}
+		path, actions, ok := strings.Cut(g, "=")
+		if !ok || path == "" || actions == "" {
+			return nil, usagef("%s %q: expected PATH=ACTION, as in /apps=read,write", what, g)
+		}
+		out = append(out, client.Grant{Path: path, Actions: strings.Split(actions, ",")})
+	}
+	return out, nil
+}
+
+// readPEMFile reads a public key or certificates, and keeps a private key from being sent.
+func readPEMFile(e *Env, name string) (string, error) {
+	b, err := readFileOrStdin(e, name)
+	text := string(b)
+	if err == nil && (!strings.Contains(text, "-----BEGIN") || strings.Contains(text, "PRIVATE KEY")) {
+		return "", usagef("%s: expected PEM without a private key", nameOfInput(name))
+	}
+	return text, err
+}
+
+func userIDs(ctx context.Context, e *Env) ([]string, error) {
+	return listNames(ctx, e, func(c *client.Client) func(context.Context, client.Query) (client.List[client.User], error) {
+		return c.Users
+	}, func(u client.User) string { return u.ID })
 }
 
 func userCreate(e *Env) *cobra.Command {
 	c := &cobra.Command{
 		Use: "create USER", Short: "Create a user", Args: exactArgs(1),
-		Example: "  dcos user create ann --grant /apps=read,write --grant /logs=read",
+		Example: "  dcos user create ann --grant /apps=read,write --grant /logs=read\n  dcos user create ci --service --group shop\n  dcos user create sso:bob@example.com --group shop",
 	}
-	var l login
-	c.Flags().StringVar(&l.passwordFile, "password-file", "", "file that holds the password; - reads standard input")
-	grants := c.Flags().StringArray("grant", nil, "permission as PATH=ACTION[,ACTION], with the actions read, write, exec and full; can be repeated")
-	c.RunE = withClient(e, func(ctx context.Context, api *client.Client, args []string) error {
-		u := client.User{ID: args[0], Grants: []client.Grant{}}
-		for _, g := range *grants {
-			if err := input.CheckArgument(g); err != nil {
-				return usagef("--grant %q: %w", g, err)
+	var u client.User
+	passwordFile := c.Flags().String("password-file", "", "file that holds the password; - reads standard input")
+	grants := c.Flags().StringArray("grant", nil, grantUsage)
+	c.Flags().StringArrayVar(&u.Groups, "group", nil, "a group of users or a team to join; can be repeated")
+	service := c.Flags().Bool("service", false, "create a service account, which has tokens or a key instead of a password")
+	keyFile := c.Flags().String("public-key", "", "file with the public RSA key of a service account")
+	return accessWrite(e, c, func(ctx context.Context, api *client.Client, args []string) (_ string, err error) {
+		u.ID = args[0]
+		if u.Grants, err = readGrants("--grant", *grants); err != nil {
+			return "", err
+		}
+		if *keyFile != "" {
+			if u.PublicKey, err = readPEMFile(e, *keyFile); err != nil {
+				return "", err
 			}
-			path, actions, ok := strings.Cut(g, "=")
-			if !ok || path == "" || actions == "" {
-				return usagef("--grant %q: expected PATH=ACTION, as in /apps=read,write", g)
+		}
+		if *service || *keyFile != "" {
+			u.Kind = client.UserService
+		}
+		if *passwordFile != "" || u.Kind == "" && !strings.HasPrefix(u.ID, dcos.SignOnPrefix) {
+			if u.Password, err = newPassword(ctx, e, *passwordFile); err != nil {
+				return "", err
 			}
-			u.Grants = append(u.Grants, client.Grant{Path: path, Actions: strings.Split(actions, ",")})
 		}
-		var err error
-		if u.Password, err = newPassword(ctx, e, l.passwordFile); err != nil {
-			return err
-		}
-		u, err = api.CreateUser(ctx, u)
-		if err != nil {
-			return err
-		}
-		fmt.Fprintln(e.Out, u.ID)
-		return nil
+		made, err := api.CreateUser(ctx, u)
+		return made.ID, err
 	})
-	return c
 }
 
 func userPassword(e *Env) *cobra.Command {
-	c := &cobra.Command{Use: "passwd [USER]", Short: "Change your own password, or that of another user, and revoke their tokens", Args: rangeArgs(0, 1)}
+	c := &cobra.Command{Use: "passwd [USER]", Short: "Change your own password, or that of another user, and end their logins", Args: rangeArgs(0, 1)}
 	file := c.Flags().String("password-file", "", "file that holds the password; - reads standard input")
 	c.RunE = withClient(e, func(ctx context.Context, api *client.Client, args []string) error {
 		present := ""

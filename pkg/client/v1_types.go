@@ -431,10 +431,17 @@ type (
 	// User is a person or program that can log in. Password is only used to
 	// create a user; the server never returns it.
 	User struct {
-		ID        string  `json:"id"`
-		Password  string  `json:"password,omitempty"`
-		Grants    []Grant `json:"grants" null:"never"`
-		CreatedAt string  `json:"createdAt,omitempty"`
+		ID          string   `json:"id"`
+		Password    string   `json:"password,omitempty"`
+		Grants      []Grant  `json:"grants" null:"never"` // the user's own; for Me, all that count
+		CreatedAt   string   `json:"createdAt,omitempty"`
+		Kind        string   `json:"kind,omitempty"` // UserService, UserSignOn, or "" for a user with a password
+		Groups      []string `json:"groups,omitempty"`
+		Description string   `json:"description,omitempty"`
+		PublicKey   string   `json:"publicKey,omitempty"` // PEM; only to create a service account
+		// ProviderGroups and Token, the name of the access token in use, are only in answers.
+		ProviderGroups []string `json:"providerGroups,omitempty"`
+		Token          string   `json:"token,omitempty"`
 	}
 	// Password is the body of a password change.
 	Password struct {

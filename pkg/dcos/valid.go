@@ -233,6 +233,9 @@ func (p *Package) Check() error {
 
 // Check returns ErrInvalid if the state cannot store the user.
 func (u *User) Check() error {
+	if len(u.Description) > MaxName {
+		return fmt.Errorf("%w: user: a description has at most %d bytes", ErrInvalid, MaxName)
+	}
 	if u.ID == "" || len(u.ID) > MaxName || len(u.PasswordHash) > MaxName {
 		return fmt.Errorf("%w: user: expected an id of 1 to %d bytes and a password hash of at most as many", ErrInvalid, MaxName)
 	}

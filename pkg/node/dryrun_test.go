@@ -72,6 +72,17 @@ var writes = []string{
 	`DELETE /dcos/v1/edges/inner`,
 	`POST /dcos/v1/users {"id":"ann","password":"correct horse"}`,
 	`POST /dcos/v1/users/ann/password {"password":"battery staple"}`,
+	`PATCH /dcos/v1/users/ann {"grant":[{"path":"/logs","actions":["read"]}]}`,
+	`POST /dcos/v1/user-groups/staff {}`,
+	`PATCH /dcos/v1/user-groups/staff {"add":["ann"]}`,
+	`DELETE /dcos/v1/user-groups/staff`,
+	`POST /dcos/v1/access-tokens {"name":"ci","all":true}`,
+	`DELETE /dcos/v1/access-tokens/ACCESS`,
+	`PUT /acs/api/v1/users/bob {"password":"correct horse"}`,
+	`PATCH /acs/api/v1/users/bob {"description":"Bob"}`,
+	`DELETE /acs/api/v1/users/bob`,
+	`PUT /dcos/v1/sso {"issuer":"REPOSITORY","clientId":"c"}`,
+	`DELETE /dcos/v1/sso`,
 	`DELETE /dcos/v1/users/ann`,
 	`POST /dcos/v1/me/password {"present":"correct horse","password":"battery staple"}`,
 	`POST /dcos/v1/certificates {"certificate":PEM}`,
@@ -201,7 +212,13 @@ func TestNoDryRunChangesTheState(t *testing.T) {
 		t.Fatal(err)
 	}
 	h := api.New(api.Config{Table: table, Auth: apitest.Admin(), Log: apitest.Quiet()})
-	repository := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, `{"packages":[]}`) }))
+	repository := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		doc := `{"packages":[]}`
+		if strings.HasSuffix(r.URL.Path, "/openid-configuration") { // it is the sign-on provider too
+			doc = strings.ReplaceAll(`{"issuer":"@","authorization_endpoint":"@","token_endpoint":"@"}`, "@", "http://"+r.Host)
+		}
+		_, _ = io.WriteString(w, doc)
+	}))
 	defer repository.Close()
 
 	tried, mux := map[string]bool{}, http.NewServeMux()
@@ -324,6 +341,9 @@ func fillIn(line string, v state.View, repository string) string {
 	}
 	for r := range v.RentalsOf(state.AllPools) {
 		pairs = append(pairs, "RENTAL", r.ID)
+	}
+	for k := range v.AccessTokens() {
+		pairs = append(pairs, "ACCESS", k.ID)
 	}
 	for token := range v.Tokens() {
 		pairs = append(pairs, "TOKEN", token.ID)

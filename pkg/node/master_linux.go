@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/packages"
+	"github.com/dcos-go/dcos/pkg/agent/fetch"
 	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/api/gateway"
 	"github.com/dcos-go/dcos/pkg/api/portal"
@@ -28,6 +29,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/master/pool"
 	"github.com/dcos-go/dcos/pkg/master/repository"
 	"github.com/dcos-go/dcos/pkg/master/scheduler"
+	"github.com/dcos-go/dcos/pkg/master/signon"
 	"github.com/dcos-go/dcos/pkg/peer/link"
 )
 
@@ -56,6 +58,7 @@ type master struct {
 	scaling    *scaling
 	pools      *pool.Keeper
 	alerts     *alert.Sender
+	signOn     *signon.Broker
 	lostWrites string // names acknowledged writes that are known to be lost, for the status
 	packages   *repository.Repositories
 	gateway    *gateway.Gateway
@@ -160,6 +163,7 @@ func (m *master) parts() ([]part, error) {
 	m.pools = m.newPools(lead)
 	m.alerts = m.newAlerts(lead)
 	m.gateway = gateway.New(gateway.Config{Feed: m.raft, Dial: m.dialAgent, Log: m.log})
+	m.signOn = signon.New(signon.Config{Proposer: m.raft, Feed: m.raft, Lead: lead.Lead, Keys: m.files.secrets, Dial: fetch.Dialer(m.ownPorts).DialContext, Log: m.log})
 	users := api.Credentials{Bearers: m.gate, Feed: m.raft}
 	var err error
 	if m.portal, err = portal.New(portal.Config{Feed: m.raft, Auth: users, ClusterKeys: m.files.secrets, Limits: m.limits(), Log: m.log}); err != nil {
@@ -210,6 +214,7 @@ func (m *master) parts() ([]part, error) {
 		{"alerts", m.alerts.Run},
 		{"certificates of routes", m.newIssuer(lead).Run},
 		{"package repositories", func(ctx context.Context) error { return m.packages.Run(ctx, m.raft) }},
+		{"single sign-on", m.signOn.Run},
 		{"sessions", m.serveAgents},
 		{"API for masters", func(ctx context.Context) error { return m.serveForwarded(ctx, forwarded) }},
 		{"API", front},

@@ -18,6 +18,8 @@ const (
 	UserFramework = "framework"
 	// UserPool logs in to its provider with the secret.
 	UserPool = "pool"
+	// UserSignOn has its client's secret there.
+	UserSignOn = "sign-on"
 	// UserBackups reaches the target of backups with it.
 	UserBackups = "backups"
 )
@@ -69,6 +71,9 @@ func (v View) SecretUsers() map[dcos.SecretID][]SecretUser {
 		}
 	}
 	v.addBackupUsers(out)
+	if s, ok := v.SignOn(); ok && s.Secret != "" {
+		out[s.Secret] = append(out[s.Secret], SecretUser{Kind: UserSignOn, ID: s.ClientID})
+	}
 	if s, ok := v.SnapshotSchedule(); ok && s.Target.Secret != "" {
 		out[s.Target.Secret] = append(out[s.Target.Secret], SecretUser{Kind: UserBackups, ID: "masters"})
 	}

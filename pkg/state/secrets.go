@@ -160,6 +160,8 @@ func (x *txn) removeSecret(c RemoveSecret) error {
 		effect := "whose new tasks would wait for it"
 		if users[0].Kind == UserPool {
 			effect = "which could neither start nor return machines"
+		} else if users[0].Kind == UserSignOn {
+			effect = "which would let nobody in"
 		}
 		return fmt.Errorf("%w: secret %s is used by %s %s%s, %s: change that first, or use force", dcos.ErrConflict, c.ID, users[0].Kind, users[0].ID, more, effect)
 	}

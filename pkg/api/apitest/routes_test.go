@@ -189,6 +189,7 @@ func TestThePublicRoutesAreFew(t *testing.T) {
 	}
 	want := []string{
 		"GET /ping", "POST /acs/api/v1/auth/login", "GET /acs/api/v1/auth/providers", "GET /ca/dcos-ca.crt", "GET /dcos-metadata/dcos-version.json",
+		"GET /acs/api/v1/auth/oidc/start", "GET /acs/api/v1/auth/oidc/callback",
 		"GET /mesos/version", "GET /mesos/health", "GET /mesos/redirect", "GET /mesos/master/version", "GET /mesos/master/health", "GET /mesos/master/redirect",
 	}
 	if d := cmp.Diff(want, public); d != "" {

@@ -38,7 +38,7 @@ func frameworkOf(v state.View, r *request, p *dcos.Package) (f *dcos.Framework, 
 		return other.App.ID != p.App && !other.Deleting && other.App.Labels[frameworkLabel] == name
 	}):
 		doubt = "another app names it too"
-	case auth.AllowFramework(api.PrincipalOf(r.http.Context()), f.Owner) != nil:
+	case auth.AllowFramework(api.PrincipalOf(r.http.Context()), f.Owner, f.Roles...) != nil:
 		doubt = "it belongs to another user"
 	default:
 		return f, ""

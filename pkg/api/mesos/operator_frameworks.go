@@ -21,7 +21,7 @@ func (*server) teardown(q *request) (state.Command, error) {
 	case !ok || f.Removed():
 		return nil, fmt.Errorf("%w: no framework has the id %.80q, or it was torn down already: `dcos framework list` shows the ids", dcos.ErrInvalid, id)
 	}
-	if err := auth.AllowFramework(api.PrincipalOf(q.Context()), f.Owner); err != nil {
+	if err := auth.AllowFramework(api.PrincipalOf(q.Context()), f.Owner, f.Roles...); err != nil {
 		return nil, err
 	}
 	q.would = fmt.Sprintf("tear down framework %s (%q) and kill its tasks (%d); its reservations and volumes stay", f.ID, f.Name, q.view.FrameworkUse(f.ID).Tasks)

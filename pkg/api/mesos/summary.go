@@ -113,7 +113,9 @@ func (s *server) summary(w http.ResponseWriter, r *http.Request) error {
 	}
 	doc := *s.summaryOf(c)
 	if who := api.PrincipalOf(r.Context()); auth.Allow(who, readApps) != nil {
-		doc.Frameworks = slices.DeleteFunc(slices.Clone(doc.Frameworks), func(f frameworkSummary) bool { return f.row != nil && f.row.Owner != who.ID })
+		doc.Frameworks = slices.DeleteFunc(slices.Clone(doc.Frameworks), func(f frameworkSummary) bool {
+			return f.row != nil && !auth.OwnsFramework(who, f.row.Owner, f.row.Roles...)
+		})
 	}
 	api.WriteJSON(w, http.StatusOK, doc)
 	return nil

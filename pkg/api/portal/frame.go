@@ -42,7 +42,9 @@ func writePage(w http.ResponseWriter, status int, ancestors, title, body string)
 
 // frame answers a browser with a page that shows the app in a sandboxed frame.
 func (p *Portal) frame(w http.ResponseWriter, r *http.Request, v *visit) error {
-	u, ok := v.view.User(api.PrincipalOf(r.Context()).ID)
+	who := api.PrincipalOf(r.Context())
+	u, ok := v.view.User(who.ID)
+	ok = ok && who.Token == "" // a pass has all grants of its user, and would outlast the token
 	if dest := r.Header.Get("Sec-Fetch-Dest"); !ok || r.Method != http.MethodGet || dest != "document" && dest != "" {
 		return fmt.Errorf("%w: a browser can only open %s/ as a page; programs send their token in the Authorization header", dcos.ErrDenied, v.prefix())
 	}

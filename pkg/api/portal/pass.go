@@ -55,12 +55,6 @@ func (p *Portal) issuePass(r *http.Request, v *visit, u *dcos.User, now time.Tim
 
 var errPass = fmt.Errorf("%w: this link was made for another visit, or is too old: reload the page", dcos.ErrUnauthenticated)
 
-// expiredPass reads like errPass, but does not end the streams that the pass has opened.
-type expiredPass struct{ error }
-
-// Unwrap returns auth.ErrExpired.
-func (expiredPass) Unwrap() error { return auth.ErrExpired }
-
 // checkPass returns the user of a visit's pass, with the grants that the user has now.
 func (p *Portal) checkPass(r *http.Request, v *visit, now time.Time) (auth.Principal, error) {
 	const head = 8 + len(guest{})
@@ -74,12 +68,13 @@ func (p *Portal) checkPass(r *http.Request, v *visit, now time.Time) (auth.Princ
 	if err != nil || len(plain) < head {
 		return auth.Principal{}, errPass
 	}
-	u, ok := p.c.Feed.View().User(string(plain[head:]))
+	users := p.c.Feed.View()
+	u, ok := users.User(string(plain[head:]))
 	switch {
-	case !ok || guestOf(r, v, u) != guest(plain[8:head]):
+	case !ok || guestOf(r, v, u) != guest(plain[8:head]) || auth.CheckSession(users, u, now) != nil:
 		return auth.Principal{}, errPass
 	case now.Unix() >= int64(binary.BigEndian.Uint64(plain)):
-		return auth.Principal{}, expiredPass{errPass}
+		return auth.Principal{}, &auth.ExpiredError{Text: errPass.Error(), Now: auth.UserPrincipal(users, u)}
 	}
-	return auth.UserPrincipal(u), nil
+	return auth.UserPrincipal(users, u), nil
 }

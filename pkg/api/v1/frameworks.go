@@ -218,7 +218,7 @@ func (s *server) teardownFramework(w http.ResponseWriter, r *http.Request) error
 	if !ok {
 		return fmt.Errorf("framework with the id %.80q: %w", r.PathValue("id"), dcos.ErrNotFound)
 	}
-	if err := auth.AllowFramework(api.PrincipalOf(r.Context()), f.Owner); err != nil {
+	if err := auth.AllowFramework(api.PrincipalOf(r.Context()), f.Owner, f.Roles...); err != nil {
 		return err
 	}
 	if f.Removed() {

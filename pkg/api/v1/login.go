@@ -7,11 +7,13 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"strings"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/master/signon"
 	"github.com/dcos-go/dcos/pkg/peer/link"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -32,7 +34,7 @@ func (s *server) loginRoutes() []api.Route {
 	}
 	return []api.Route{
 		public(http.MethodPost, "/acs/api/v1/auth/login", s.login),
-		public(http.MethodGet, "/acs/api/v1/auth/providers", providers),
+		public(http.MethodGet, "/acs/api/v1/auth/providers", s.loginProviders),
 		public(http.MethodGet, "/ca/dcos-ca.crt", s.ca),
 		public(http.MethodGet, "/dcos-metadata/dcos-version.json", s.dcosVersion),
 		loggedIn(http.MethodGet, "/acs/api/v1/auth/logout", logout),
@@ -70,10 +72,10 @@ func writeLoginError(w http.ResponseWriter, _ *http.Request, err error) {
 // loginPatience is how long a login waits for a leader that does not answer.
 const loginPatience = 2 * time.Second
 
-// login exchanges a password or a one-time token for a bearer token, which it returns
-// in the answer and in a cookie that scripts cannot read.
+// login exchanges a password, or a token that proves who asks, for a bearer token, which it
+// returns in the answer and in a cookie that scripts cannot read.
 func (s *server) login(w http.ResponseWriter, r *http.Request) error {
-	var in client.Login
+	var in loginRequest
 	if err := api.ReadJSON(r, &in); err != nil {
 		return err
 	}
@@ -81,13 +83,7 @@ func (s *server) login(w http.ResponseWriter, r *http.Request) error {
 	if err := api.RequireState(users); err != nil {
 		return err
 	}
-	var token string
-	var err error
-	if in.Token != "" {
-		token, err = s.Gate.Redeem(users, in.Token)
-	} else {
-		token, err = s.Gate.Login(r.Context(), users, in.UID, in.Password, hostOf(r))
-	}
+	token, err := s.bearerFor(r, users, in)
 	if err != nil {
 		return err
 	}
@@ -97,6 +93,27 @@ func (s *server) login(w http.ResponseWriter, r *http.Request) error {
 	w.Header().Set("Cache-Control", "no-store")
 	api.WriteJSON(w, http.StatusOK, client.Login{Token: token})
 	return nil
+}
+
+type loginRequest struct {
+	client.Login
+	Exp float64 `json:"exp"` // when a service account wants its login to end, in Unix seconds
+}
+
+func (s *server) bearerFor(r *http.Request, users state.View, in loginRequest) (string, error) {
+	switch {
+	case in.Token == "":
+		return s.Gate.Login(r.Context(), users, in.UID, in.Password, hostOf(r))
+	case strings.HasPrefix(in.Token, signon.CodePrefix), in.UID == "" && strings.Contains(in.Token, "."):
+		u, err := s.SignOn.Redeem(users, in.Token)
+		if err != nil {
+			return "", err
+		}
+		return s.Gate.Issue(u)
+	case strings.Contains(in.Token, "."):
+		return s.Gate.LoginAccount(users, in.UID, in.Token, time.Unix(int64(in.Exp), 0))
+	}
+	return s.Gate.Redeem(users, in.Token)
 }
 
 // hostOf returns the address by which a client's logins are limited.
@@ -136,13 +153,23 @@ func logout(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-func providers(w http.ResponseWriter, _ *http.Request) error {
-	api.WriteJSON(w, http.StatusOK, map[string]any{"dcos-users": map[string]any{
-		"authentication-type": "dcos-uid-password",
-		"client-method":       "dcos-usercredential-post-receive-authtoken",
-		"config":              map[string]string{"start_flow_url": "/acs/api/v1/auth/login"},
-		"description":         "Default DC/OS login provider",
-	}})
+// loginProviders lists only the ways that are in use, since DC/OS' command line asks if there are several.
+func (s *server) loginProviders(w http.ResponseWriter, _ *http.Request) error {
+	v, all := s.State.Feed.View(), map[string]any{}
+	add := func(id, kind, method, start, description string) {
+		all[id] = map[string]any{"authentication-type": kind, "client-method": method, "config": map[string]string{"start_flow_url": start}, "description": description}
+	}
+	add("dcos-users", "dcos-uid-password", "dcos-usercredential-post-receive-authtoken", "/acs/api/v1/auth/login", "Default DC/OS login provider")
+	for u := range v.Users() {
+		if len(u.PublicKey) > 0 {
+			add("dcos-services", "dcos-uid-servicekey", "dcos-servicecredential-post-receive-authtoken", "/acs/api/v1/auth/login", "Service account with a private key")
+			break
+		}
+	}
+	if _, on := v.SignOn(); on {
+		add(client.UserSignOn, "oidc-authorization-code-flow", "browser-prompt-oidcidtoken-get-authtoken", client.SignOnPath, "Single sign-on")
+	}
+	api.WriteJSON(w, http.StatusOK, all)
 	return nil
 }
 

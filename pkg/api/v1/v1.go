@@ -24,6 +24,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/master/framework"
 	"github.com/dcos-go/dcos/pkg/master/meter"
 	"github.com/dcos-go/dcos/pkg/master/rebalance"
+	"github.com/dcos-go/dcos/pkg/master/signon"
 	"github.com/dcos-go/dcos/pkg/master/size"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -82,6 +83,8 @@ type Config struct {
 	// means that there is none.
 	RouteInto func(netip.Prefix) (string, error)
 	Gate      *auth.Gate
+	// SignOn talks to the sign-on provider. nil means one that may dial any address.
+	SignOn *signon.Broker
 	// ClusterKeys returns the cluster's keys.
 	ClusterKeys func() *auth.ClusterKeys
 	// OfferKeys stores new keys on a majority of the masters, and then calls begin.
@@ -137,6 +140,9 @@ func Routes(c Config) api.Dialect {
 	}
 	if c.ClusterKeys == nil {
 		c.ClusterKeys = func() *auth.ClusterKeys { return nil }
+	}
+	if c.SignOn == nil {
+		c.SignOn = signon.New(signon.Config{Proposer: c.State.Proposer, Feed: c.State.Feed, Keys: c.ClusterKeys, Log: c.Log})
 	}
 	s := &server{Config: c}
 	d := api.Dialect{Name: "dcos", WriteError: api.WriteProblem}
@@ -211,6 +217,7 @@ func Routes(c Config) api.Dialect {
 	read("volume-moves", "/apps", s.volumeMoves, lists[client.VolumeMove]("List the moves of volumes"))
 	read("disks", "/nodes", s.disks, lists[client.Disk]("List the further disks of agents"))
 	read("vips", "/apps", s.vips, lists[client.VIP]("List the virtual IPs"))
+	s.addAccess(add)
 	read("users", "/users", s.users, lists[client.User]("List the users"))
 	write(http.MethodPost, "users", "/users", s.createUser, creates[client.User, client.User]("Create a user"))
 	write(http.MethodDelete, "users/{id}", "/users", s.removeUser, does("Remove a user", nil))
@@ -252,6 +259,8 @@ func Routes(c Config) api.Dialect {
 	}
 	d.Routes = append(d.Routes, s.keyRoutes()...)
 	d.Routes = append(d.Routes, s.loginRoutes()...)
+	d.Routes = append(d.Routes, s.signOnRoutes()...)
+	d.Routes = append(d.Routes, s.acsRoutes()...)
 	return d
 }
 

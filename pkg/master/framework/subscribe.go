@@ -93,7 +93,11 @@ func (c *Core) admit(who auth.Principal, id dcos.FrameworkID) (*framework, error
 		return nil, state.ErrFrameworkRemoved
 	}
 	if f := c.frameworks[id]; f != nil {
-		return f, auth.AllowFramework(who, f.owner)
+		var roles []dcos.RoleID
+		if f.row != nil {
+			roles = f.row.Roles
+		}
+		return f, auth.AllowFramework(who, f.owner, roles...)
 	}
 	if cluster, _ := c.view.Cluster(); id != "" && string(id) == cluster.ID {
 		return nil, invalid("the framework id %s stands for the cluster's own apps: subscribe without an id", id)

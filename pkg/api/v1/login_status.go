@@ -1,0 +1,51 @@
+package v1
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/state"
+)
+
+const (
+	kindSignOn      = "sign-on"
+	kindTokenExpiry = "token-expiry"
+
+	// tokenNotice is how long before its end a service account's token needs attention, if it was
+	// made for at least lastingToken. Shorter ones are meant to run out.
+	tokenNotice  = 7 * 24 * time.Hour
+	lastingToken = 30 * 24 * time.Hour
+)
+
+// loginAttention returns what is about to lock people or programs out.
+func loginAttention(v state.View, now dcos.Time) (rows []client.Attention) {
+	if s, ok := v.SignOn(); ok && s.Problem != "" {
+		rows = append(rows, client.Attention{
+			Severity: "warn", Kind: kindSignOn, Of: "cluster", Count: 1, IDs: []string{}, Title: "The sign-on provider confirms no logins",
+			Cause: "Its users lose access within an hour. Local users are not affected.", LastError: s.Problem,
+			Act: "Check the provider, and the client's secret.", Command: "dcos auth sso show",
+		})
+	}
+	for k := range v.AccessTokens() {
+		if !k.Expired(now.Add(tokenNotice)) || k.Expires.Sub(k.CreatedAt).Round(time.Hour) < lastingToken {
+			continue
+		}
+		if u, ok := v.User(k.User); ok && kindOfUser(u) == client.UserService {
+			rows = append(rows, client.Attention{
+				Severity: "warn", Kind: kindTokenExpiry, Of: "cluster", Count: 1, IDs: []string{k.ID},
+				Title: fmt.Sprintf("The token %s of %s needs replacing", k.Name, k.User), Cause: "Its last day is " + k.Expires.Std().Format(time.DateOnly) + ".",
+				Act: "Give its program a new token, then revoke this one.", Command: "dcos auth token list --user " + k.User,
+			})
+		}
+	}
+	return rows
+}
+
+func loginMetrics(x *exposition, v state.View) {
+	if s := signOnRow(v); s.Settings != nil {
+		x.add("dcos_sign_on_sessions", "Users with a session at the sign-on provider.", float64(s.Sessions), "")
+		x.flag("dcos_sign_on_failing", "Whether the sign-on provider fails to confirm logins.", s.Problem != "", "")
+	}
+}

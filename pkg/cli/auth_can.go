@@ -1,0 +1,74 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/dcos-go/dcos/pkg/client"
+)
+
+func authCan(e *Env) *cobra.Command {
+	c := &cobra.Command{
+		Use: "can PATH=ACTION", Short: "Say whether you or another user may do something, and why", Args: rangeArgs(1, 2),
+		Long:    "Say whether you or another user may do something, and why. The exit code is 4 if not.",
+		Example: "  dcos auth can /apps/shop/web=write\n  dcos auth can read /logs/shop --user ann",
+	}
+	asJSON, user := jsonFlag(c), c.Flags().String("user", "", "ask about this user")
+	c.RunE = withClient(e, func(ctx context.Context, api *client.Client, args []string) error {
+		if len(args) == 2 {
+			args = []string{args[1] + "=" + args[0]}
+		}
+		asked, err := readGrants("grant", args)
+		if err != nil {
+			return err
+		}
+		v, err := api.Can(ctx, *user, asked[0])
+		switch {
+		case err != nil:
+			return err
+		case *asJSON:
+			err = printJSON(e, v)
+		case v.Allowed:
+			fmt.Fprintln(e.Out, printable("yes\n"+strings.Join(v.Reasons, "\n")))
+		default:
+			fmt.Fprintln(e.Out, printable("no\n"+strings.Join(v.Reasons, "\n")+"\nTo allow it: "+strings.Join(v.Commands, "\n         or: ")))
+		}
+		if err == nil && !v.Allowed {
+			return quietExit(exitDenied)
+		}
+		return err
+	})
+	return c
+}
+
+func authWhoami(e *Env) *cobra.Command {
+	c := &cobra.Command{Use: "whoami", Short: "Show who is logged in, with all their grants", Args: noArgs}
+	asJSON := jsonFlag(c)
+	c.RunE = withClient(e, func(ctx context.Context, api *client.Client, _ []string) error {
+		me, err := api.Me(ctx)
+		if err != nil {
+			return err
+		}
+		if *asJSON {
+			return printJSON(e, me)
+		}
+		fmt.Fprintln(e.Out, printable(labelledLines("User", me.ID, "Token", me.Token, "Groups", strings.Join(me.Groups, " "),
+			"At the provider", strings.Join(me.ProviderGroups, ", "), "Grants", grantsOf(me.Grants))))
+		return nil
+	})
+	return c
+}
+
+// labelledLines returns a line for each label whose value is not empty.
+func labelledLines(pairs ...string) string {
+	var lines []string
+	for i := 0; i+1 < len(pairs); i += 2 {
+		if pairs[i+1] != "" {
+			lines = append(lines, fmt.Sprintf("%-17s%s", pairs[i]+":", pairs[i+1]))
+		}
+	}
+	return strings.Join(lines, "\n")
+}
