@@ -5,6 +5,7 @@ import { asError, onSignedOut, type ApiError } from './api/http'
 import type { User } from './api/types'
 import { startLive, stopLive } from './live/live'
 import { covers, coversSome } from './rights'
+import { finishSignOn } from './signon'
 
 export type Session =
   { state: 'unknown' } | { state: 'out'; problem?: ApiError | undefined } | { state: 'in'; user: User }
@@ -53,6 +54,16 @@ async function enter() {
   set({ state: 'in', user: await calls.me() })
 }
 
+// refreshUser follows a change of the user's grants, which decide what the page offers and its stream brings.
+export async function refreshUser() {
+  const before = session
+  if (before.state !== 'in') return
+  const user = await calls.me().catch(() => before.user)
+  if (session !== before || JSON.stringify(user) === JSON.stringify(before.user)) return
+  stopLive()
+  set({ state: 'in', user })
+}
+
 export async function signIn(uid: string, password: string) {
   await calls.signIn(uid, password)
   await enter()
@@ -82,6 +93,7 @@ export function oneTimeToken(hash: string): string {
 // page: only the fragment changes then, so the browser does not load the page.
 export async function resume() {
   onSignedOut(expired)
+  addEventListener('focus', () => void refreshUser())
   addEventListener('hashchange', () => {
     if (!oneTimeToken(location.hash)) return
     set({ state: 'unknown' }) // ends the session of the previous user, if any
@@ -93,9 +105,10 @@ export async function resume() {
 // enterByAddress first removes a login token from the address, so that the token is neither visible nor kept
 // in the browser's history, and logs in with it.
 async function enterByAddress() {
-  const token = oneTimeToken(location.hash)
+  const code = oneTimeToken(location.hash)
+  const [token, screen] = code.startsWith('sso.') ? finishSignOn(code) : [code, '#/']
   let refused: ApiError | undefined
-  if (location.hash.startsWith('#/login')) history.replaceState(null, '', `${location.pathname}#/`)
+  if (location.hash.startsWith('#/login')) history.replaceState(null, '', `${location.pathname}${screen}`)
   if (token) {
     try {
       await calls.redeem(token)

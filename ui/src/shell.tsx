@@ -164,6 +164,7 @@ function Top() {
   const [changing, setChanging] = useState(false)
   const navigate = useNavigate()
   const user = session.state === 'in' ? session.user.id : ''
+  const outside = user.startsWith('sso:')
   return (
     <header className="top">
       <span className="cluster-name">{cluster?.name}</span>
@@ -179,7 +180,12 @@ function Top() {
       >
         <Icon name={theme === 'light' ? 'sun' : theme === 'dark' ? 'moon' : 'auto'} />
       </button>
-      <button type="button" className="plain who" title="Change your password" onClick={() => setChanging(true)}>
+      <button
+        type="button"
+        className="plain who"
+        title={outside ? 'Your permissions and tokens' : 'Change your password'}
+        onClick={() => (outside ? void navigate({ to: '/people' }) : setChanging(true))}
+      >
         <bdi>{user}</bdi>
       </button>
       {changing && (

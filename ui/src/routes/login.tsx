@@ -1,7 +1,8 @@
-import { useId, useState, type FormEvent } from 'react'
+import { useEffect, useId, useState, type FormEvent } from 'react'
 import { asError, type ApiError } from '../api/http'
 import { Logo } from '../design/icons'
 import { signIn } from '../session'
+import { beginSignOn, hasSignOn } from '../signon'
 
 export function Login({ problem }: { problem?: ApiError | undefined }) {
   const user = useId(),
@@ -11,6 +12,10 @@ export function Login({ problem }: { problem?: ApiError | undefined }) {
   const [busy, setBusy] = useState(false)
   const [tried, setFailed] = useState<ApiError>()
   const failed = tried ?? problem
+  const [sso, setSso] = useState(false)
+  useEffect(() => {
+    hasSignOn().then(setSso, () => setSso(false))
+  }, [])
   const submit = async (e: FormEvent) => {
     e.preventDefault()
     setBusy(true)
@@ -35,6 +40,18 @@ export function Login({ problem }: { problem?: ApiError | undefined }) {
             <strong>Login failed</strong>
             <span>{failed.detail}</span>
           </div>
+        )}
+        {sso && (
+          <>
+            <button
+              type="button"
+              className="primary"
+              onClick={() => void beginSignOn().catch((e: unknown) => setFailed(asError(e)))}
+            >
+              Single sign-on
+            </button>
+            <p className="muted small">Or with a local account:</p>
+          </>
         )}
         <div className="field">
           <label htmlFor={user}>User</label>
@@ -61,7 +78,7 @@ export function Login({ problem }: { problem?: ApiError | undefined }) {
             onChange={e => setPassword(e.target.value)}
           />
         </div>
-        <button type="submit" className="primary" disabled={busy}>
+        <button type="submit" className={sso ? undefined : 'primary'} disabled={busy}>
           {busy ? 'Logging in…' : 'Log in'}
         </button>
         <p className="muted small">

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { inWords, parseGrants, presets } from './access'
+import { grantEdits, inWords, parseGrants, presets } from './access'
 
 test('permissions are said in words, the strongest first', () => {
   expect(inWords([])).toBe('may log in, and nothing else')
@@ -21,4 +21,10 @@ test("permissions of one's own are read line by line, as the command line writes
   for (const bad of ['apps=read', '/apps', '/apps=', '/apps=delete', '/apps=read;write'])
     expect(parseGrants(bad)).toBeNull()
   expect(presets.every(p => p.grants.length > 0)).toBe(true)
+})
+
+test('an edit names only the actions that come and go', () => {
+  expect(
+    grantEdits(parseGrants('/apps=full\n/logs=read')!, parseGrants('/logs=read\n/apps=read\n/files=read')!),
+  ).toEqual({ grant: parseGrants('/files=read'), revoke: parseGrants('/apps=write,exec') })
 })

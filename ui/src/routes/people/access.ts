@@ -1,4 +1,5 @@
 // Permissions in words, and the usual sets of them.
+import { written } from '../../api/people'
 import type { User } from '../../api/types'
 
 type Grants = User['grants']
@@ -61,6 +62,7 @@ const verbs: Record<string, string> = {
   read: 'sees',
   write: 'changes',
   exec: 'opens terminals in',
+  use: 'uses',
   full: 'may do everything with',
 }
 
@@ -73,10 +75,11 @@ export function inWords(grants: Grants): string {
   if (grants.some(g => g.path === '/' && g.actions.includes('full'))) return 'may do everything'
   const of = new Map<string, string[]>()
   for (const g of grants) {
-    for (const action of g.actions.includes('full') ? ['full'] : g.actions)
+    const actions = g.actions.map(a => (a === 'exec' && g.path.startsWith('/secrets') ? 'use' : a))
+    for (const action of actions.includes('full') ? ['full'] : actions)
       of.set(action, [...(of.get(action) ?? []), things[g.path] ?? g.path])
   }
-  return ['full', 'write', 'exec', 'read']
+  return ['full', 'write', 'exec', 'use', 'read']
     .flatMap(action => (of.has(action) ? [`${verbs[action]} ${list(of.get(action)!)}`] : []))
     .join('; ')
 }
@@ -84,13 +87,30 @@ export function inWords(grants: Grants): string {
 // parseGrants reads one permission per line, as in "/apps=read,write". It returns null if a line has another form.
 export function parseGrants(text: string): Grants | null {
   const out: Grants = []
-  for (const line of text
-    .split('\n')
-    .map(l => l.trim())
-    .filter(Boolean)) {
+  for (const line of linesOf(text)) {
     const found = /^(\/\S*)\s*=\s*((?:read|write|exec|full)(?:\s*,\s*(?:read|write|exec|full))*)$/.exec(line)
     if (!found) return null
     out.push({ path: found[1]!, actions: found[2]!.split(',').map(a => a.trim()) })
   }
   return out
 }
+
+export const linesOf = (text: string) =>
+  text
+    .split('\n')
+    .map(l => l.trim())
+    .filter(Boolean)
+export const without = (all: string[], some: string[]) => all.filter(x => !some.includes(x))
+export const grantText = (grants: Grants) => written(grants).join('\n')
+
+const actionsOn = (grants: Grants, path: string) =>
+  ['read', 'write', 'exec'].filter(a =>
+    grants.some(g => g.path === path && (g.actions.includes(a) || g.actions.includes('full'))),
+  )
+const beyond = (a: Grants, b: Grants) =>
+  [...new Set(a.map(g => g.path))]
+    .map(path => ({ path, actions: without(actionsOn(a, path), actionsOn(b, path)) }))
+    .filter(g => g.actions.length > 0)
+
+// grantEdits returns what turns one list of grants into another.
+export const grantEdits = (old: Grants, next: Grants) => ({ grant: beyond(next, old), revoke: beyond(old, next) })

@@ -6,18 +6,20 @@ import { Choice } from '../../design/choice'
 import { Cli } from '../../design/cli'
 import { Dialog } from '../../design/dialog'
 import { ErrorBox, say } from '../../design/feedback'
-import { inWords, parseGrants, presets } from './access'
+import { parseGrants, presets } from './access'
+import { GrantLines } from './fields'
 import { NewPassword } from './password'
 
 // NewUser creates a user with one of the usual sets of permissions, or with permissions of the operator's choice.
 export function NewUser({ close, done }: { close: () => void; done: () => void }) {
   const [id, setId] = useState('')
   const [password, setPassword] = useState('')
+  const [service, setService] = useState(false)
   const [preset, setPreset] = useState<string>(presets[0]!.name)
   const [own, setOwn] = useState('/apps=read\n/logs=read')
   const grants = preset === 'own' ? parseGrants(own) : presets.find(p => p.name === preset)!.grants
   const create = useMutation({
-    mutationFn: () => createUser(id.trim(), password, grants ?? []),
+    mutationFn: () => createUser(id.trim(), service ? '' : password, grants ?? []),
     onSuccess: () => {
       say(`Created ${id.trim()}.`)
       done()
@@ -43,7 +45,11 @@ export function NewUser({ close, done }: { close: () => void; done: () => void }
           autoCapitalize="none"
         />
       </div>
-      <NewPassword value={password} change={setPassword} />
+      {!service && <NewPassword value={password} change={setPassword} />}
+      <label className="check">
+        <input type="checkbox" checked={service} onChange={e => setService(e.target.checked)} /> A service account,
+        which has only tokens
+      </label>
       <fieldset className="access-choice">
         <legend>May do</legend>
         {presets.map(p => (
@@ -55,32 +61,18 @@ export function NewUser({ close, done }: { close: () => void; done: () => void }
           <b>Own choice</b> <span className="muted">One permission per line.</span>
         </Choice>
       </fieldset>
-      {preset === 'own' && (
-        <div className="field">
-          <label htmlFor="own-grants">Permissions</label>
-          <textarea
-            id="own-grants"
-            rows={4}
-            value={own}
-            onChange={e => setOwn(e.target.value)}
-            aria-invalid={!grants}
-            aria-describedby="own-help"
-            spellCheck={false}
-          />
-          <p id="own-help" className={grants ? 'muted small' : 'field-error'}>
-            {grants
-              ? `This user ${inWords(grants)}.`
-              : 'Expected lines such as /apps=read,write. The actions are read, write, exec and full.'}
-          </p>
-        </div>
-      )}
+      {preset === 'own' && <GrantLines label="Permissions" who="This user" value={own} change={setOwn} />}
       {create.isError && <ErrorBox title="The user was not created" error={asError(create.error)} />}
-      <Cli command={peopleCli.create(id.trim(), grants ?? [])} />
+      <Cli command={peopleCli.create(id.trim(), grants ?? []) + (service ? ' --service' : '')} />
       <div className="buttons">
         <button type="button" onClick={close}>
           Cancel
         </button>
-        <button type="submit" className="primary" disabled={!id.trim() || !password || !grants || create.isPending}>
+        <button
+          type="submit"
+          className="primary"
+          disabled={!id.trim() || !(password || service) || !grants || create.isPending}
+        >
           Create
         </button>
       </div>

@@ -75,7 +75,11 @@ export function PasswordDialog({ user, own, close }: { user: string; own: boolea
       <p>
         {own
           ? 'You are logged out everywhere, and log in again with the new password.'
-          : `${user} is logged out everywhere, and needs the new password to log in.`}
+          : `${user} is logged out everywhere, and needs the new password to log in.`}{' '}
+        <a href="#/people" onClick={close}>
+          Tokens for programs
+        </a>{' '}
+        stay valid.
       </p>
       {own && (
         <div className="field">
