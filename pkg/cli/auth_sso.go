@@ -122,7 +122,7 @@ func authSSOSet(e *Env) *cobra.Command {
 func (l *login) signOn(ctx context.Context, e *Env, api *client.Client) (string, error) {
 	verifier := oauth2.GenerateVerifier()
 	challenge := oauth2.S256ChallengeFromVerifier(verifier)
-	link := api.URL() + client.SignOnPath + "?challenge=" + challenge
+	link := api.SignOnURL() + "?challenge=" + challenge
 	var code string
 	var err error
 	if browser := browserCommand(e); browser != nil && !l.noBrowser {

@@ -165,3 +165,12 @@ func (c *Client) SetSignOn(ctx context.Context, s SignOn) error {
 func (c *Client) RemoveSignOn(ctx context.Context) error {
 	return c.do(ctx, call{method: http.MethodDelete, path: "/dcos/v1/sso"}, nil)
 }
+
+// SignOnURL returns where a browser begins to sign on, at the master that answered last.
+func (c *Client) SignOnURL() string {
+	at := *c.base
+	if m, ok := c.http.Transport.(*masters); ok {
+		at.Host = m.all[m.last.Load()].Host
+	}
+	return at.JoinPath(SignOnPath).String()
+}

@@ -121,7 +121,7 @@ func (m *master) dialects(st api.State) []api.Dialect {
 			State: st, Meter: &m.meter, Leader: leader, Term: func() dcos.Term { return m.raft.Stats().Term },
 			LowDisk: func(id dcos.MasterID) bool { return slices.Contains(m.raft.Stats().LowDisks, id) },
 			Refuses: func() error { return m.raft.Stats().Refuses }, SnapshotPaths: m.c.SnapshotPaths,
-			Alive: m.alive, Usage: m.usage, UseHistory: m.trend, Sizes: m.sizes, ClosedPorts: m.dispatch.ClosedPorts, Gate: m.gate, ClusterKeys: m.files.secrets, OfferKeys: m.offerKeys, Agents: m.gateway, Own: m.ownLog(),
+			Alive: m.alive, Usage: m.usage, UseHistory: m.trend, Sizes: m.sizes, ClosedPorts: m.dispatch.ClosedPorts, Gate: m.gate, SignOn: m.signOn, ClusterKeys: m.files.secrets, OfferKeys: m.offerKeys, Agents: m.gateway, Own: m.ownLog(),
 			Alerts: m.alerts, Providers: m.pools, PoolUserData: func(v state.View, p *dcos.Pool) (string, error) { return m.userData(v, p, nil) },
 			Heat: m.moves.use, Traffic: m.trafficFacts(), Scaling: m.scaling.explain, WhyNoGrowth: m.growth.explain, WhyOffers: m.frameworks.WhyOffers, Sessions: m.frameworks.Snapshot, RouteInto: network.RouteInto, Packages: packages.Define, Version: version, Log: m.log,
 		}),

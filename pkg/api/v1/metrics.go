@@ -83,6 +83,7 @@ func (s *server) metrics(w http.ResponseWriter, r *http.Request) error {
 	s.figureMetrics(r.Context(), x, v)
 	s.autoscaleMetrics(r, x, v)
 	roleMetrics(x, v)
+	loginMetrics(x, v)
 	s.rebalanceMetrics(x, v)
 	volumeMetrics(x, v)
 	s.frameworkMetrics(r.Context(), x, v)

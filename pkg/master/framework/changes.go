@@ -103,8 +103,8 @@ func (c *Core) nodeLost(id dcos.NodeID) {
 	}
 }
 
-// checkUsers ends the streams of users who were removed. The HTTP server does that too, but not
-// once the token of a stream has expired.
+// checkUsers ends the streams of users who were removed. The HTTP server does that too, but
+// only after some seconds.
 func (c *Core) checkUsers() {
 	for _, s := range c.sessions() {
 		if _, ok := c.view.User(s.user); !ok {

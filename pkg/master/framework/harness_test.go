@@ -198,7 +198,7 @@ func (l *leader) Authenticate(r *http.Request) (auth.Principal, error) {
 	if !ok {
 		return auth.Principal{}, fmt.Errorf("%w: %w", dcos.ErrUnauthenticated, auth.ErrExpired)
 	}
-	return auth.UserPrincipal(u), nil
+	return auth.UserPrincipal(l.View(), u), nil
 }
 
 func (l *leader) snapshot() framework.Snapshot {

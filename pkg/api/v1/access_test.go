@@ -1,0 +1,181 @@
+package v1
+
+import (
+	"crypto/rand"
+	"crypto/rsa"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/golang-jwt/jwt/v5"
+
+	"github.com/dcos-go/dcos/pkg/api/apitest"
+	"github.com/dcos-go/dcos/pkg/auth"
+	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/dcos"
+)
+
+// asker makes a request, given as method, path and body, and checks the status and a part of the answer.
+type asker func(status int, request, part string)
+
+func (w *world) askWith(t *testing.T, token string) asker {
+	return func(status int, request, part string) {
+		t.Helper()
+		words := append(strings.SplitN(request, " ", 3), "")
+		if words[1][0] != '/' {
+			words[1] = "/dcos/v1/" + words[1]
+		}
+		res := apitest.Do(w.server.Config.Handler, words[0], words[1], words[2], "Authorization: Bearer "+token)
+		if got := res.Body.String() + res.Header().Get("Warning"); res.Code != status || !strings.Contains(got, part) {
+			t.Errorf("%.150s: %d %s, want %d with %q", request, res.Code, got, status, part)
+		}
+	}
+}
+
+func (w *world) askAs(t *testing.T, user string) asker {
+	t.Helper()
+	u, _ := w.View().User(user)
+	token, err := w.gate.Issue(u)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return w.askWith(t, token)
+}
+
+func oneGrant(path, action string) string {
+	return fmt.Sprintf(`[{"path":%q,"actions":[%q]}]`, path, action)
+}
+
+func TestTeamNobodyHandsOutMoreThanTheyHold(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	admin, reader, more := w.askAs(t, "admin"), w.askAs(t, "reader"), oneGrant("/apps", "exec")
+	admin(204, `POST user-groups/ops {"grant":`+more+`}`, "")
+	admin(201, `POST users {"id":"ann","password":"correct horse","groups":["ops"]}`, "")
+	admin(204, `PATCH users/reader {"grant":[{"path":"/","actions":["read","write"]}]}`, "")
+	reader(204, `POST user-groups/own {"add":["reader"],"grant":`+oneGrant("/apps/shop", "read")+`}`, "")
+	for _, request := range []string{
+		`PATCH users/reader {"grant":` + more + `}`, `PATCH users/reader {"grant":` + oneGrant("/secret-values", "read") + `}`,
+		`POST user-groups/new {"grant":` + more + `}`, `PATCH user-groups/own {"grant":` + more + `}`,
+		`PATCH user-groups/ops {"add":["reader"]}`, `PATCH user-groups/ops {"link":["all"]}`, `PATCH user-groups/ops {"remove":["ann"]}`, `DELETE user-groups/ops`,
+		`POST users {"id":"x","kind":"service","groups":["ops"]}`, `POST users/ann/password {"password":"battery staple"}`, `DELETE users/ann`,
+		`PATCH users/ann {"publicKey":"x"}`, `PATCH /acs/api/v1/users/ann {"password":"battery staple"}`,
+		`POST access-tokens {"name":"k","user":"ann","all":true}`, `POST access-tokens {"name":"k","scope":` + more + `}`, `PUT sso {}`, `DELETE sso`,
+	} {
+		reader(403, request, "")
+	}
+	admin(409, `PATCH users/admin?dryRun {"revoke":`+oneGrant("/", "full")+`}`, "lock out")
+	admin(404, `PATCH users/ann {"revoke":`+more+`}`, "dcos auth can")
+	admin(204, `PATCH users/reader {"revoke":`+oneGrant("/apps", "read")+`}`, "keeps /apps=read")
+	admin(204, `POST users/ann/password {"password":"battery staple"}`, "")
+	admin(400, `POST users {"id":"sso:x","password":"correct horse"}`, "neither password")
+
+	ann := w.askAs(t, "ann")
+	ann(200, "GET me", more)
+	ann(200, "GET can?path=/apps/a&actions=exec", "the grant /apps=exec of the group ops")
+	ann(200, "GET can?path=/apps/shop&actions=read,exec", `"commands":["dcos user grant ann /apps/shop=read"]`)
+	admin(200, "GET can?path=/apps/shop&actions=read&user=ann", "dcos user group add own ann")
+	admin(200, "GET can?path=/secret-values/a&actions=read", `"allowed":false`)
+	ann(403, "GET can?path=/&actions=read&user=admin", "")
+	ann(400, "GET can?path=/aps&actions=read", "allows nothing")
+	ann(400, "GET "+client.SignOnPath+"?to=8080", "incomplete")
+	ann(400, "GET "+client.SignOnPath+"?to=//other.test&challenge="+strings.Repeat("A", 43), "page or a port")
+}
+
+func TestTeamATokenIsNeverTradedForMore(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	create := func(name string) client.AccessToken {
+		k, err := w.as(t, "reader").CreateAccessToken(t.Context(), client.AccessTokenRequest{Name: name, Forever: true, Scope: []client.Grant{{Path: "/apps", Actions: []string{"read"}}}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return k
+	}
+	k, other := create("ci"), create("other")
+	admin, ci := w.askAs(t, "admin"), w.askWith(t, k.Token)
+	ci(200, "GET tasks", "")
+	ci(403, "GET users", "")
+	ci(403, `POST access-tokens {"name":"more","all":true}`, "")
+	ci(403, `POST me/password {"present":"`+password+`","password":"battery staple"}`, "")
+	ci(401, `POST /acs/api/v1/auth/login {"uid":"reader","token":"`+k.Token+`"}`, "")
+	ci(401, `POST /acs/api/v1/auth/login {"uid":"reader","password":"`+k.Token+`"}`, "")
+	ci(200, "GET access-tokens", `"total":1`)
+	ci(404, "DELETE access-tokens/"+other.ID, "")
+	if got, err := w.gate.Basic(t.Context(), w.View(), "reader", k.Token, "h"); got != k.Token {
+		t.Errorf("as a Basic password it does not stay the same: %v", err)
+	}
+	admin(409, `POST access-tokens {"name":"ci","user":"reader","all":true}`, "already")
+	admin(204, `POST users/reader/password {"password":"battery staple"}`, "keeps 2 tokens")
+	admin(204, `PATCH users/reader {"revoke":`+oneGrant("/apps", "read")+`}`, "")
+	ci(403, "GET tasks", "")
+	ci(204, "DELETE access-tokens/"+k.ID, "")
+	ci(401, "GET me", "revoked")
+	admin(204, "DELETE users/reader", "")
+	admin(201, `POST users {"id":"reader","kind":"service"}`, "")
+	w.askWith(t, other.Token)(401, "GET me", "")
+}
+
+func TestTeamATokenNeedsNoKeysAndWarnsBeforeItExpires(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.askAs(t, "admin")(201, `POST users {"id":"ci","kind":"service","grants":`+oneGrant("/metrics", "read")+`}`, "")
+	k, err := w.admin.CreateAccessToken(t.Context(), client.AccessTokenRequest{Name: "k", User: "ci", All: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, days := range []int{0, 82, 84, 90, 365} {
+		now := w.Now().AddDate(0, 0, days)
+		_, err := auth.NewGate(func() *auth.ClusterKeys { return nil }, func() time.Time { return now }).Authenticate(w.View(), k.Token)
+		rows := loginAttention(w.View(), dcos.TimeOf(now))
+		if (err == nil) != (days < 90) || errors.Is(err, auth.ErrExpired) || (len(rows) == 1) != (days > 83) {
+			t.Errorf("after %d days: %v, %v", days, err, rows)
+		}
+	}
+}
+
+func TestTeamServiceAccountsLogInAsInDCOS(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	pair := func(bits int) (*rsa.PrivateKey, string) {
+		key, err := rsa.GenerateKey(rand.Reader, bits)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return key, fmt.Sprintf(`{"public_key":%q}`, pem.EncodeToMemory(&pem.Block{Type: "RSA PUBLIC KEY", Bytes: x509.MarshalPKCS1PublicKey(&key.PublicKey)}))
+	}
+	key, public := pair(2048)
+	weak, short := pair(1024)
+	admin, soon := w.askAs(t, "admin"), time.Now().Add(time.Hour).Unix()
+	admin(400, "PUT /acs/api/v1/users/bot "+short, "1024 bits")
+	admin(201, "PUT /acs/api/v1/users/bot "+public, "")
+	admin(409, "PUT /acs/api/v1/users/bot "+public, "description")
+	admin(409, "PATCH /acs/api/v1/users/reader "+public, "no service account")
+	admin(200, "GET /acs/api/v1/users?type=service", `{"array":[{"uid":"bot"`)
+	admin(200, "GET /acs/api/v1/auth/providers", "dcos-uid-servicekey")
+	login := func(status int, method jwt.SigningMethod, key any, c jwt.MapClaims) {
+		t.Helper()
+		signed, err := jwt.NewWithClaims(method, c).SignedString(key)
+		if err != nil {
+			t.Fatal(err)
+		}
+		admin(status, fmt.Sprintf(`POST /acs/api/v1/auth/login {"uid":"bot","token":%q,"exp":%d}`, signed, soon), "")
+		w.askWith(t, signed)(401, "GET me", "")
+	}
+	good := jwt.MapClaims{"uid": "bot", "exp": soon}
+	stored, _ := w.View().User("bot")
+	login(200, jwt.SigningMethodRS256, key, good)
+	login(401, jwt.SigningMethodRS256, weak, good)
+	login(401, jwt.SigningMethodHS256, stored.PublicKey, good)
+	for _, bad := range []jwt.MapClaims{{"uid": "bot"}, {"uid": "bot", "exp": 1}, {"uid": "admin", "exp": soon}} {
+		login(401, jwt.SigningMethodRS256, key, bad)
+	}
+	admin(401, `POST /acs/api/v1/auth/login {"uid":"bot"}`, "")
+	bot := w.askAs(t, "bot")
+	admin(204, "PATCH /acs/api/v1/users/bot "+public, "")
+	bot(401, "GET me", "")
+}
