@@ -96,6 +96,7 @@ func verifyBearer(s *ClusterKeys, token string, now time.Time) (bearer, error) {
 		return bearer{}, errBearer
 	}
 	var c claims
+	retired := false
 	_, err := jwt.NewParser(
 		jwt.WithValidMethods([]string{jwt.SigningMethodEdDSA.Alg()}), jwt.WithIssuer(issuer), jwt.WithAudience(s.CA.Cluster()),
 		jwt.WithExpirationRequired(), jwt.WithIssuedAt(), jwt.WithLeeway(leeway), jwt.WithStrictDecoding(),
@@ -112,10 +113,17 @@ func verifyBearer(s *ClusterKeys, token string, now time.Time) (bearer, error) {
 				return pub, nil
 			}
 		}
+		if pub := s.retiredKey(kid); pub != nil {
+			retired = true
+			return pub, nil
+		}
 		return nil, errBearer
 	})
 	if err != nil || c.UID == "" {
 		return bearer{}, errBearer
+	}
+	if retired { // without an end, it has always been expired
+		return bearer{user: c.UID, gen: c.Gen}, nil
 	}
 	return bearer{user: c.UID, gen: c.Gen, end: c.ExpiresAt.Add(leeway)}, nil
 }

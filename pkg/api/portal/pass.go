@@ -63,7 +63,7 @@ func (p *Portal) checkPass(r *http.Request, v *visit, now time.Time) (auth.Princ
 	}
 	plain, err := base64.RawURLEncoding.DecodeString(v.pass)
 	if err == nil {
-		plain, err = p.c.ClusterKeys().Open(passPurpose, plain)
+		plain, err = p.c.ClusterKeys().OpenPresented(passPurpose, plain)
 	}
 	if err != nil || len(plain) < head {
 		return auth.Principal{}, errPass

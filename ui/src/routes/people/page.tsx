@@ -12,6 +12,7 @@ import { grantText, inWords } from './access'
 import { AccessTokens } from './access-tokens'
 import { EditGrants } from './grants'
 import { Groups, SignOn } from './groups'
+import { Keys } from './keys'
 import { NewUser } from './new-user'
 import { PasswordDialog } from './password'
 import { Tokens } from './tokens'
@@ -59,6 +60,7 @@ export function People() {
       <AccessTokens self={me.id} find={find} />
       {!refused && <SignOn />}
       {!noTokens && <Tokens />}
+      <Keys />
     </div>
   )
 }
