@@ -110,6 +110,7 @@ func suite() []benchmark {
 		{[]string{"commit-one-app", "commit-20-apps", "commit-spread"}, commit},
 		{apiRows(), apiSpeed},
 		{[]string{"write-3-masters"}, apiSpeedOfThree},
+		{[]string{"team-read-app", "team-list"}, teamSpeed},
 		{fleetRows(), withFleet},
 		{[]string{"fleet-reconnect"}, reconnect},
 		{[]string{"steered-cpu", "steered-memory"}, steered},

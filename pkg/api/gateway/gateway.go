@@ -81,7 +81,7 @@ func (g *Gateway) Routes() api.Dialect {
 	}
 	add("logs/{rest...}", api.Route{Need: readLogs, Below: true, Stream: true}, g.logs)
 	add("images", api.Route{Need: auth.Permission{Path: "/nodes", Action: auth.ActionRead}}, g.Pass)
-	add("usage", api.Route{Need: readApps}, g.Pass)
+	add("usage", api.Route{Need: readApps, Below: true}, g.usage)
 	ofTask("usage", readApps, false)
 	ofTask("exec", enterApps, true)
 	ofTask("attach", enterApps, true) // it may write to the task's input
