@@ -15,3 +15,12 @@ export function covers(grants: User['grants'], action: string, path: string): bo
 export function coversSome(grants: User['grants'], action: string, path: string): boolean {
   return covers(grants, action, path) || grants.some(g => g.path.startsWith(`${path}/`) && covers([g], action, g.path))
 }
+
+// These paths have groups, or roles, below them. The cluster shows a user the part that is granted.
+const divided = ['/apps', '/logs', '/files', '/packages', '/service', '/secrets', '/roles']
+
+// allows reports whether grants allow an action on an id, where "/" stands for all. Without an id, a grant on
+// any part of the path is enough.
+export function allows(grants: User['grants'], action: string, path: string, id = ''): boolean {
+  return !id && divided.includes(path) ? coversSome(grants, action, path) : covers(grants, action, path + id)
+}

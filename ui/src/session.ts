@@ -4,7 +4,7 @@ import * as calls from './api/calls'
 import { asError, onSignedOut, type ApiError } from './api/http'
 import type { User } from './api/types'
 import { startLive, stopLive } from './live/live'
-import { covers, coversSome } from './rights'
+import { allows, coversSome } from './rights'
 import { finishSignOn } from './signon'
 
 export type Session =
@@ -37,10 +37,10 @@ export function useSession(): Session {
 }
 
 // useRefusal returns why the user may not do something, or "" if they may. doing names the action, as in
-// "Restarting a service".
-export function useRefusal(doing: string, action: 'read' | 'write' | 'exec', path: string): string {
+// "Restarting a service". For id, see allows.
+export function useRefusal(doing: string, action: 'read' | 'write' | 'exec', path: string, id = ''): string {
   const now = useSession()
-  if (now.state !== 'in' || covers(now.user.grants, action, path)) return ''
+  if (now.state !== 'in' || allows(now.user.grants, action, path, id)) return ''
   return `${doing} requires a grant for ${action} on ${path}, which ${now.user.id} does not have. Ask an administrator for it.`
 }
 

@@ -11,7 +11,7 @@ import { useSecrets } from '../live/secrets'
 import { groupsOf } from '../routes/branches'
 import { atGroup, atJob, atSecret, atService } from '../routes/links'
 import { removal, restarting, scaling } from '../routes/service-acts'
-import { covers } from '../rights'
+import { allows } from '../rights'
 import { useSession } from '../session'
 import { best, index, order, type Index, type Named, type Verb } from './match'
 
@@ -54,7 +54,7 @@ export function useEntries(query: string): Entry[] {
   const session = useSession()
   const may = useMemo(() => {
     const grants = session.state === 'in' ? session.user.grants : []
-    return (action: string, path: string) => covers(grants, action, path)
+    return (action: string, path: string, id = '') => allows(grants, action, path, id)
   }, [session])
   const packages = useQuery({
     queryKey: ['packages'],
@@ -162,7 +162,7 @@ function acts(
         }))
       : []
   return found
-    .filter(s => !s.service && may('write', verb === 'remove' && s.package ? '/packages' : '/apps'))
+    .filter(s => !s.service && may('write', verb === 'remove' && s.package ? '/packages' : '/apps', s.id))
     .flatMap(s => {
       const entry = (title: string, ask: () => Question): Entry[] => [
         { key: `${verb} ${s.id}`, kind: 'action', title, ask },

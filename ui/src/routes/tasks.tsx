@@ -163,7 +163,7 @@ export function Tasks() {
 function Details({ task: t, close }: { task: Task; close: () => void }) {
   const [question, setQuestion] = useState<Question | null>(null)
   const ended = Boolean(t.endedAt)
-  const refused = useRefusal('Ending a task', 'write', '/apps')
+  const refused = useRefusal('Ending a task', 'write', '/apps', t.app)
   return (
     <Drawer
       id={t.id}

@@ -19,7 +19,7 @@ const isOn = (s: BackupSeries) => s.state !== 'stopped' && s.state !== 'orphaned
 export function Backups({ id, gone = false }: { id: string; gone?: boolean }) {
   const all = useQuery({ queryKey: ['backups'], queryFn: data.backups, refetchInterval: 3000 })
   const restores = useQuery({ queryKey: ['restores'], queryFn: data.restores, refetchInterval: 3000 })
-  const refusal = useRefusal('Backing up or restoring', 'write', '/apps')
+  const refusal = useRefusal('Backing up or restoring', 'write', '/apps', id)
   const [dialog, show] = useState<ReactNode>()
   const series = all.data?.filter(s => s.of === id).sort((a, b) => Number(isOn(b)) - Number(isOn(a))) ?? []
   if (gone && series.length === 0) return null

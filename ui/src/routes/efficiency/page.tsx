@@ -24,8 +24,10 @@ const panels = [
 export function Efficiency() {
   const [{ tab }] = useAddress()
   const navigate = useNavigate()
-  const chosen = panels.find(p => p.key === tab) ?? panels[0]!
-  const noApps = useRefusal(`Seeing ${chosen.what}`, 'read', '/apps'),
+  const seesNodes = useRefusal('', 'read', '/nodes') === ''
+  const first = panels.find(p => seesNodes || !p.nodes)!
+  const chosen = panels.find(p => p.key === tab) ?? first
+  const noApps = useRefusal(`Seeing ${chosen.what}`, 'read', '/apps', chosen.nodes ? '/' : ''),
     noNodes = useRefusal(`Seeing ${chosen.what}`, 'read', '/nodes')
   const refused = (chosen.key === 'pools' ? '' : noApps) || (chosen.nodes ? noNodes : '')
   return (
@@ -35,7 +37,7 @@ export function Efficiency() {
         label="Efficiency"
         tabs={panels}
         chosen={chosen.key}
-        choose={key => void navigate({ to: '.', search: key === 'report' ? {} : { tab: key } })}
+        choose={key => void navigate({ to: '.', search: key === first.key ? {} : { tab: key } })}
       >
         <div className="efficiency">{refused ? <Denied what={chosen.what} why={refused} /> : <chosen.panel />}</div>
       </Tabs>

@@ -27,7 +27,7 @@ interface Acts {
 export function Pools() {
   const [dialog, show] = useState<ReactNode>(null)
   const refused = useRefusal('Changing pools', 'write', '/')
-  const noBills = useRefusal('Seeing bills', 'read', '/apps')
+  const noBills = useRefusal('Seeing bills', 'read', '/apps', '/')
   const cache = useQueryClient()
   const list = useQuery({
     queryKey: ['pools', 'list'],

@@ -17,7 +17,7 @@ const modes: Record<string, string> = { off: 'as asked', cpu: 'CPUs follow use',
 // Sizes shows the advice for all apps, or with its reasons for those that an id stands for.
 export function Sizes({ id = '' }: { id?: string }) {
   const [question, setQuestion] = useState<Question | null>(null)
-  const refused = useRefusal('Right-sizing', 'write', '/apps')
+  const refused = useRefusal('Right-sizing', 'write', '/apps', id)
   const advice = useQuery({
     queryKey: ['rightsize', id],
     queryFn: ({ signal }) => efficiency.sizes(id, signal),

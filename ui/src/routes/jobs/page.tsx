@@ -51,7 +51,7 @@ export function JobPage() {
 
 function Page({ job }: { job: JobStatus }) {
   const [{ tab }, go] = useAddress()
-  const refused = useRefusal('Changing a job', 'write', '/apps')
+  const refused = useRefusal('Changing a job', 'write', '/apps', job.path)
   const definition = useQuery({
     queryKey: ['jobs', 'definition', job.id, job.version, job.schedules.map(s => ({ ...s, nextRunAt: '' }))],
     queryFn: ({ signal }) => jobs.definition(job.id, signal),

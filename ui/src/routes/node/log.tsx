@@ -17,7 +17,7 @@ const escaped = (text: string) => text.replaceAll(/[\\^$.*+?()[\]{}|]/g, '\\$&')
 
 export default function NodeLog({ node: n }: PanelProps) {
   const field = useId()
-  const reading = useRefusal('Reading logs', 'read', '/logs')
+  const reading = useRefusal('Reading logs', 'read', '/logs', '/')
   const [{ q = '' }, go] = useAddress()
   const grep = q && `(?i)${escaped(q)}`
   const log = useQuery({

@@ -21,6 +21,7 @@ import './catalog.css'
 export function Catalog() {
   const [{ q = '', sel, tab = 'packages' }, go] = useAddress()
   const reading = useRefusal('Reading the catalog', 'read', '/packages')
+  const noRepositories = useRefusal('Seeing the repositories', 'read', '/packages', '/')
   const found = useQuery({
     queryKey: ['packages'],
     enabled: !reading,
@@ -73,7 +74,7 @@ export function Catalog() {
             ? String(installed.length)
             : undefined,
     },
-    { key: 'repositories', title: 'Repositories' },
+    ...(noRepositories ? [] : [{ key: 'repositories', title: 'Repositories' }]),
   ]
   const panels: Record<string, ReactNode> = {
     packages: found.isPending ? (

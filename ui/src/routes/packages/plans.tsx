@@ -24,7 +24,7 @@ export default function Plans({ service: s }: PanelProps) {
   const [{ show }, go] = useAddress()
   const [ask, dialog] = useAsk(s)
   const [starting, setStarting] = useState<ServicePlan | null>(null)
-  const refused = useRefusal('Controlling a plan', 'write', '/apps')
+  const refused = useRefusal('Controlling a plan', 'write', '/apps', s.id)
   if (found.isError)
     return <ErrorBox title="Could not load the plans" error={asError(found.error)} retry={() => void found.refetch()} />
   if (!found.data) return <Skeleton rows={5} />

@@ -19,7 +19,7 @@ export default function Pods({ service: s }: PanelProps) {
   const found = usePods(s)
   const [ask, dialog] = useAsk(s)
   const [all, setAll] = useState(false)
-  const refused = useRefusal('Restarting or replacing an instance', 'write', '/apps')
+  const refused = useRefusal('Restarting or replacing an instance', 'write', '/apps', s.id)
   if (found.isError)
     return (
       <ErrorBox title="Could not load the instances" error={asError(found.error)} retry={() => void found.refetch()} />

@@ -24,8 +24,8 @@ export function Repositories() {
   const client = useQueryClient()
   const [question, setQuestion] = useState<Question | null>(null)
   const [adding, setAdding] = useState(false)
-  const packaging = useRefusal('Changing the repositories', 'write', '/packages')
-  const creating = useRefusal('Adding a repository', 'write', '/apps') // a package can contain any app
+  const packaging = useRefusal('Changing the repositories', 'write', '/packages', '/')
+  const creating = useRefusal('Adding a repository', 'write', '/apps', '/') // a package can contain any app
   const read = () =>
     Promise.all([
       client.invalidateQueries({ queryKey: ['repositories'] }),

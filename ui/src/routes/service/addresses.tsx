@@ -22,7 +22,7 @@ const most = 4
 
 export function Addresses({ service: s }: { service: Service }) {
   const routes = useRoutesOf(s).data?.items ?? []
-  const closed = useRefusal('Opening it', 'read', '/service')
+  const closed = useRefusal('Opening it', 'read', '/service', s.id)
   const portal = portalOf(useDefinition(s))
   const links = [...new Set(routes.map(linkOf).filter(Boolean))]
   const troubled = routes.some(r => r.problem)

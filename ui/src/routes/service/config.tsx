@@ -51,7 +51,7 @@ function Current({ service: s, edit }: { service: Service; edit: () => void }) {
   useFocusBack()
   const now = useDefinition(s, s.version)
   const [draft] = useDraft<Draft>(draftOf(s.id))
-  const refused = useRefusal('Changing a service', 'write', '/apps')
+  const refused = useRefusal('Changing a service', 'write', '/apps', s.id)
   const theirs = s.package
     ? `Installed from the package ${s.package}, whose next update replaces what you change here.`
     : ''

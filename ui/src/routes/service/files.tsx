@@ -9,7 +9,7 @@ import type { PanelProps } from './page'
 export function ServiceFiles({ service: s }: PanelProps) {
   const { task, id, field } = usePicked(s.id, true)
   const [{ path = '' }, go] = useAddress()
-  const refused = useRefusal('Reading files', 'read', '/files')
+  const refused = useRefusal('Reading files', 'read', '/files', s.id)
   if (refused) return <Refusal id="files" why={refused} />
   if (task?.node)
     return (

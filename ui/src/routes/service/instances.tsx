@@ -32,7 +32,7 @@ export function Instances({ service: s }: PanelProps) {
   const tasks = useTasksOf(s.id)
   const [, go] = useAddress()
   const [question, setQuestion] = useState<Question | null>(null)
-  const refused = useRefusal('Ending an instance', 'write', '/apps')
+  const refused = useRefusal('Ending an instance', 'write', '/apps', s.id)
   const live = useMemo(() => tasks.filter(t => !t.endedAt), [tasks])
   const ended = useMemo(() => tasks.filter(t => t.endedAt), [tasks])
   const columns = useColumns(s, live, ended, refused ? null : t => setQuestion(ending(t)))

@@ -144,8 +144,8 @@ function Head({ service: s }: { service: Service }) {
   const { severity } = useWord('service', stateOf(s))
   const definition = useDefinition(s)
   const removed = s.state === 'deleting'
-  const changing = useRefusal('Scaling, restarting or removing a service', 'write', '/apps')
-  const uninstalling = useRefusal('Uninstalling a package', 'write', '/packages')
+  const changing = useRefusal('Scaling, restarting or removing a service', 'write', '/apps', s.id)
+  const uninstalling = useRefusal('Uninstalling a package', 'write', '/packages', s.id)
   const removing = s.package ? uninstalling : changing
   const ill = s.running < s.instances || severity === 'bad' || severity === 'warn'
   const acts = (

@@ -7,7 +7,7 @@ import type { PanelProps } from './page'
 
 export function ServiceTerminal({ service: s }: PanelProps) {
   const { task, id, field } = usePicked(s.id, false)
-  const refused = useRefusal('Opening a terminal', 'exec', '/apps')
+  const refused = useRefusal('Opening a terminal', 'exec', '/apps', s.id)
   if (refused) return <Refusal id="terminal" why={refused} />
   if (task?.node)
     return (

@@ -21,7 +21,7 @@ export const every = 2000 // ms between two looks
 export function FrameworkCard({ of: f }: { of: Framework }) {
   const cache = useQueryClient()
   const session = useSession()
-  const refused = useRefusal('Tearing a framework down', 'write', '/apps')
+  const refused = useRefusal('Tearing a framework down', 'write', '/apps', '/')
   const may = f.state !== 'removed' && (!refused || (session.state === 'in' && session.user.id === f.owner))
   const [question, setQuestion] = useState<Question | null>(null)
   const name = f.name || f.id
