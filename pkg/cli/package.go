@@ -172,7 +172,6 @@ func packageInstall(e *Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		intoOwnGroup(ctx, api, &req)
 		if *dry {
 			return dryRun(e, api, func(c *client.Client) error { _, err := c.InstallPackage(ctx, req); return err })
 		}

@@ -195,21 +195,3 @@ func teamNames(ctx context.Context, e *Env) ([]string, error) {
 	}, func(t client.Team) string { return t.Name })
 }
 
-// intoOwnGroup has a package installed in the only group in which the user may install any, unless
-// the request names a group.
-func intoOwnGroup(ctx context.Context, api *client.Client, req *client.PackageRequest) {
-	var options struct{ Service struct{ Name string } }
-	_ = json.Unmarshal(req.Options, &options) // the cluster judges them
-	name := cmp.Or(req.AppID, options.Service.Name, req.PackageName)
-	if strings.Contains(name, "/") {
-		return
-	}
-	me, _ := api.Me(ctx) // the installation meets the same error
-	var who auth.Principal
-	for _, g := range me.Grants {
-		who.Grants = append(who.Grants, dcos.Grant(g))
-	}
-	if own := auth.ScopeOf(who, auth.Permission{Path: auth.PackagesPath, Action: auth.ActionWrite}); len(own) == 1 && !own.Has(dcos.AppID("/"+name)) {
-		req.AppID = string(own[0]) + "/" + name
-	}
-}

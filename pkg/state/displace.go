@@ -179,8 +179,8 @@ func (x *txn) displace(c Displace) error {
 	if kind, lacks := need.Lacking(free); lacks {
 		return fmt.Errorf("%w: node %s would still have too little %s for task %s", dcos.ErrExhausted, n.ID, kind, c.Task)
 	}
-	why := shorten(fmt.Sprintf("displaced by %s, whose priority is %s", row.App.ID, rank), dcos.MaxMessage)
 	for _, was := range victims {
+	why := shorten(fmt.Sprintf("displaced by %s, whose priority is %s", View{x.t}.NameTo(was.App, row.App.ID), rank), dcos.MaxMessage)
 		k := *was
 		k.Goal, k.Reason, k.Message = dcos.GoalStop, dcos.ReasonDisplaced, why
 		x.putTask(was, &k)

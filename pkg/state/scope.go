@@ -50,6 +50,14 @@ func (v View) Name(id dcos.AppID) string {
 	return unnamedApp
 }
 
+// NameTo is Name for a sentence that is stored with another app, whose whole team can read it.
+func (v View) NameTo(reader, id dcos.AppID) string {
+	if team := v.TeamOf(reader); team != nil && team != v.TeamOf(id) {
+		return unnamedApp
+	}
+	return string(id)
+}
+
 const unnamedApp = "another team's work"
 
 // SeesChange reports whether the view's user may know of a change. It reports true for the rows

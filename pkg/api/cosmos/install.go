@@ -30,6 +30,7 @@ func (s *server) install(r *request) (any, error) {
 	if err := mayRunSomething(r); err != nil {
 		return nil, err
 	}
+	intoOwnGroup(r, p)
 	if p.IsService(r.options()) {
 		return s.installService(r, p)
 	}
@@ -288,6 +289,18 @@ func postUninstall(p *dcos.Package) string {
 // mayRunSomething refuses early whom State.May would refuse for any id.
 func mayRunSomething(r *request) error {
 	return auth.AllowBelow(api.PrincipalOf(r.http.Context()), auth.Permission{Path: auth.AppsPath, Action: auth.ActionWrite})
+}
+
+// intoOwnGroup has a package installed in the only group in which the user may install any, unless
+// the request names a group.
+func intoOwnGroup(r *request, p *catalog.Package) {
+	var options struct{ Service struct{ Name string } }
+	_ = json.Unmarshal(r.options(), &options) // the package's schema judges them
+	name := cmp.Or(r.body.AppID, options.Service.Name, p.Name)
+	own := auth.ScopeOf(api.PrincipalOf(r.http.Context()), auth.Permission{Path: auth.PackagesPath, Action: auth.ActionWrite})
+	if len(own) == 1 && !strings.Contains(name, "/") && !own.Has(dcos.AppID("/"+name)) {
+		r.body.AppID = string(own[0]) + "/" + name
+	}
 }
 
 // errElsewhere adds the way out to the refusal of a package's id, which most users have not chosen.

@@ -123,7 +123,7 @@ func admit(v state.View, all []service.Newcomer) []state.Command {
 func (w *walk) serve(n service.Newcomer) (why string) {
 	id := n.Service.ID
 	if w.last != "" {
-		why, w.last = "it waits in the queue behind "+string(w.last), id
+		why, w.last = "it waits in the queue behind "+w.view.NameTo(id, w.last), id
 		return why
 	}
 	// Best-effort instances come and go with what is idle, so no room is set aside for them.
@@ -159,8 +159,9 @@ func untangle(v state.View, all []service.Newcomer, now dcos.Time) (cmds []state
 	if len(stranded) < 2 {
 		return nil, wake
 	}
-	why := fmt.Sprintf("only its driver found room, and it gave that up for the earlier job %s: run it again", stranded[0])
-	if cmd, err := service.Abort(v, stranded[len(stranded)-1], why); err == nil {
+last := stranded[len(stranded)-1]
+	why := fmt.Sprintf("only its driver found room, and it gave that up for the earlier job %s: run it again", v.NameTo(last, stranded[0]))
+	if cmd, err := service.Abort(v, last, why); err == nil {
 		cmds = append(cmds, cmd)
 	}
 	return cmds, wake
