@@ -1,9 +1,7 @@
 package cli
 
 import (
-	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"math"
 	"slices"
@@ -194,4 +192,3 @@ func teamNames(ctx context.Context, e *Env) ([]string, error) {
 		return c.Teams
 	}, func(t client.Team) string { return t.Name })
 }
-

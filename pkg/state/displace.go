@@ -180,7 +180,7 @@ func (x *txn) displace(c Displace) error {
 		return fmt.Errorf("%w: node %s would still have too little %s for task %s", dcos.ErrExhausted, n.ID, kind, c.Task)
 	}
 	for _, was := range victims {
-	why := shorten(fmt.Sprintf("displaced by %s, whose priority is %s", View{x.t}.NameTo(was.App, row.App.ID), rank), dcos.MaxMessage)
+		why := shorten(fmt.Sprintf("displaced by %s, whose priority is %s", View{x.t}.NameTo(was.App, row.App.ID), rank), dcos.MaxMessage)
 		k := *was
 		k.Goal, k.Reason, k.Message = dcos.GoalStop, dcos.ReasonDisplaced, why
 		x.putTask(was, &k)

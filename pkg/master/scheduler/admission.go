@@ -159,7 +159,7 @@ func untangle(v state.View, all []service.Newcomer, now dcos.Time) (cmds []state
 	if len(stranded) < 2 {
 		return nil, wake
 	}
-last := stranded[len(stranded)-1]
+	last := stranded[len(stranded)-1]
 	why := fmt.Sprintf("only its driver found room, and it gave that up for the earlier job %s: run it again", v.NameTo(last, stranded[0]))
 	if cmd, err := service.Abort(v, last, why); err == nil {
 		cmds = append(cmds, cmd)
