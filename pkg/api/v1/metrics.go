@@ -33,7 +33,7 @@ func (s *server) metrics(w http.ResponseWriter, r *http.Request) error {
 	x := &exposition{}
 	v := s.State.Feed.View()
 	c := s.clusterStatus(v, seenBy(auth.System()))
-	problemMetrics(x, c.Attention)
+	problemMetrics(x, s.allProblems(v))
 	x.add("dcos_build_info", "The version of the leading master.", 1, labels("version", c.Version))
 	x.add("dcos_raft_term", "The term of the masters' log.", float64(c.Term), "")
 	x.add("dcos_raft_applied_index", "The index of the last change that the leading master has applied.", float64(c.Index), "")
