@@ -43,7 +43,7 @@ const (
 var kindOrder = []string{
 	kindNoLeader, kindRefused, kindMaster, kindNodes, kindNoNodes, kindEdge, kindRoutes, kindCrashing, kindUnhealthy, kindPlanFailed, kindNoSecret,
 	kindPoolFailing, kindPoolMoney, kindNoRoom, kindGroupFailed, kindTakenBack, kindCanaryWaits, kindJobFailed, kindBackup, kindCertificate, kindTables,
-	kindReboot, kindSnapshots, rekey.KindOfProblem, kindClosedPorts, kindReceiver, kindUpgrade,
+	kindReboot, kindSnapshots, rekey.KindOfProblem, kindSignOn, kindTokenExpiry, kindClosedPorts, kindReceiver, kindUpgrade,
 }
 
 // census is what the problems of a cluster follow from. It is counted once for each
@@ -89,6 +89,7 @@ var clusterChecks = []func(state.View, dcos.Time) []client.Attention{
 	poolAttention,
 	rebootAttention,
 	snapshotAttention,
+	loginAttention,
 	receiverAttention,
 }
 
@@ -185,6 +186,9 @@ func rest(rows []client.Attention) client.Attention {
 		out.Since = earliest(out.Since, r.Since)
 	}
 	out.Title = "The same is true of " + many(out.Count, "more "+first.Of)
+	if first.Of == "cluster" {
+		out.Title = many(len(rows), "more problem") + " of the kind " + first.Kind
+	}
 	if of := alikeWords[first.Kind]; of != "" {
 		out.Title = many(out.Count, "more "+first.Of) + " " + plural(out.Count, "is ", "are ") + of
 	}

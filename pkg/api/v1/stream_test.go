@@ -158,7 +158,7 @@ func TestAStreamShowsOnlyWhatTheListenerMaySee(t *testing.T) {
 	if e := next(); e.Op != "snapshot" {
 		t.Errorf("%+v", e)
 	}
-	for _, err := range reader.Stream(t.Context(), client.Topics{Names: []string{"cluster", "nodes"}}) {
+	for _, err := range reader.Stream(t.Context(), client.Topics{Names: []string{"packages", "nodes"}}) {
 		if !errors.Is(err, dcos.ErrDenied) {
 			t.Errorf("only topics that a reader of apps may not see: %v", err)
 		}
@@ -179,7 +179,7 @@ func TestARefusedTopicDoesNotRefuseTheStream(t *testing.T) {
 			t.Errorf("%s was denied with the reason %q", last.Topic, last.Text)
 		}
 	}
-	want := []string{"denied cluster", "denied nodes", "denied packages", "snapshot services", "snapshot tasks", "snapshot deployments"}
+	want := []string{"denied nodes", "denied packages", "snapshot cluster", "snapshot services", "snapshot tasks", "snapshot deployments"}
 	if d := cmp.Diff(want, ops); d != "" {
 		t.Error(d)
 	}
