@@ -90,7 +90,9 @@ var zebraWrites = []string{
 	`POST /service/zebra/zk/v1/pod/node-0/restart`,
 	`POST /dcos/v1/runs {"group":"/zebra","run":{"cmd":"work"},"leaseSeconds":86400}`,
 	`POST /dcos/v1/runs/RUN_ID/renew`,
+	`POST /dcos/v1/alerts/silences {"of":"/zebra","seconds":86400}`,
 	`LOOK`,
+	`DELETE /dcos/v1/alerts/silences/%2Fzebra`,
 	`POST /dcos/v1/runs/RUN_ID/stop`,
 	`DELETE /service/metronome/v1/jobs/zebra.j`,
 	`POST /package/uninstall {"packageName":"hello-world"}`,
@@ -106,7 +108,6 @@ var trespasses = []string{
 	`POST /dcos/v1/restores {"of":"/zebra/db","as":"/blog/stolen"}`,
 	`POST /v2/groups {"id":"/blog/g","apps":[{"id":"../../zebra/x","cmd":"serve"}]}`,
 	`PUT /v2/apps [{"id":"/blog/web","mem":50},{"id":"/zebra/a","cmd":"other"}]`,
-	`PUT /v2/apps/blog/web {"id":"/zebra/a","cmd":"other"}`,
 	`POST /v2/apps {"id":"/blog-x","cmd":"serve"}`,
 	`PATCH /v2/groups/zebra {"enforceRole":false}`,
 	`PUT /dcos/v1/rightsize/apps {"mode":"all"}`,
@@ -114,12 +115,15 @@ var trespasses = []string{
 	`POST /mesos/api/v1 {"type":"GET_STATE"}`,
 	`POST /mesos/api/v1 {"type":"GET_TASKS"}`,
 	`POST /mesos/api/v1 {"type":"SUBSCRIBE"}`,
+	`POST /dcos/v1/access-tokens {"name":"ci","user":"owner","all":true}`,
+	`DELETE /dcos/v1/access-tokens/ACCESS`,
+	`POST /dcos/v1/alerts/silences {"of":"/","seconds":60}`,
 	`POST /package/list {}`,
 	`POST /cosmos/service/describe {"packageName":"zookeeper"}`,
 	`POST /cosmos/service/describe {"appId":"/zebra/hello"}`,
 }
 
-// twoTeams is a cluster with the teams zebra and blog. Its users are admin, owner (of zebra), rival (of
+// twoTeams is a cluster with the teams zebra and blog, and an empty one. Its users are admin, owner (of zebra), rival (of
 // blog) and reader (of blog, who may read all apps).
 type twoTeams struct {
 	*apitest.Cluster
@@ -154,21 +158,18 @@ func newTwoTeams(t *testing.T) *twoTeams {
 		c.mux.Handle(strings.TrimSpace(r.Method+" "+r.Pattern), http.NotFoundHandler())
 	}
 	c.must("admin", `POST /dcos/v1/upgrade/finish`)
-	c.addNode("n1")
 	c.Do(state.PutUser{User: dcos.User{ID: "owner"}}, state.PutUser{User: dcos.User{ID: "rival"}},
 		state.PutUser{User: dcos.User{ID: "reader", Grants: []dcos.Grant{{Path: "/", Actions: []string{"read"}}}}})
-	c.must("admin", `POST /dcos/v1/teams {"name":"zebra","members":["owner"]}`)
+	c.must("admin", `POST /dcos/v1/teams {"name":"zebra","members":["owner"],"grants":[{"path":"/walls/host-network","actions":["write"]}]}`)
 	c.must("admin", `POST /dcos/v1/teams {"name":"blog","members":["rival","reader"]}`)
+	c.must("admin", `POST /dcos/v1/teams {"name":"okapi"}`)
+	c.must("owner", `POST /dcos/v1/access-tokens {"name":"zebra-ci","all":true}`)
 	c.must("rival", `POST /v2/apps {"id":"/blog/web","cmd":"serve","cpus":0.1}`)
 	return c
 }
 
-func (c *twoTeams) addNode(id string) {
-	n := apitest.Node(id)
-	if old, ok := c.View().Node(n.ID); ok {
-		n = *old
-	}
-	c.Do(state.PutNode{Node: n})
+func (c *twoTeams) fillIn(line string) string {
+	return fillIn(line, c.View().Within(dcos.NewScope("/zebra")), "")
 }
 
 // firstFlush ends a stream when it has begun.
@@ -204,7 +205,7 @@ func (c *twoTeams) must(user, line string) {
 var digits = regexp.MustCompile(`\d+`)
 
 // learnsNothing makes a request as the rival. If it names zebra, the answer must be the one about a
-// team that does not exist. Otherwise the answer must not name zebra.
+// team that has nothing. Otherwise the answer must not name zebra.
 func (c *twoTeams) learnsNothing(line string) {
 	c.t.Helper()
 	status, body := c.ask("rival", line)
@@ -227,7 +228,8 @@ func (c *twoTeams) changesNothing(line string) {
 		line := words[0] + " " + words[1] + query + " " + words[2]
 		c.learnsNothing(line)
 		if c.ask("reader", line); c.View().Index() != before {
-			c.t.Fatalf("a member of another team has changed the state by %s", line)
+			c.t.Errorf("a member of another team has changed the state by %s", line)
+			return
 		}
 	}
 }
@@ -235,14 +237,14 @@ func (c *twoTeams) changesNothing(line string) {
 // look reads every route with each of zebra's names in its path and in its query. It returns the
 // routes that show zebra to its owner, which proves that these are the right names.
 func (c *twoTeams) look() (shown []string) {
-	names := strings.Fields(fillIn("zebra zebra/a zebra/a/tasks zebra/a/versions zebra/* * zebra/p zebra/p::status ::status zebra/g zebra/g/versions zebra/apps apps "+
+	names := strings.Fields(c.fillIn("zebra zebra/a zebra/a/tasks zebra/a/versions zebra/* * zebra/p zebra/p::status ::status zebra/g zebra/g/versions zebra/apps apps "+
 		"zebra/zk zebra/zk/v1/plans zebra/zk/v1/pod/status zebra/zk/v1/endpoints zebra/zk/v1/configurations zebra/key zebra.j blog blog/web "+
-		"TASK v2/task/TASK/file/stdout RUN_ID DEPLOYMENT VOLUME", c.View(), ""))
+		"TASK v2/task/TASK/file/stdout RUN_ID DEPLOYMENT VOLUME"))
 	for _, d := range c.View().GroupDeployments() {
 		names = append(names, string(d.ID))
 	}
-	queries := strings.Fields(fillIn("stale t=-1m history list=true embed=apps.tasks id=/zebra role=zebra object=/zebra/a object=zebra.j object=n1 app=/zebra/a group=/zebra task=TASK "+
-		"of=app of=node of=app&span=hour&id=/zebra/a of=app&span=hour&id=/zebra/zk user=owner&path=/apps&action=read topics=tasks&app=/zebra/a", c.View(), ""))
+	queries := strings.Fields(c.fillIn("stale show=all user=owner t=-1m history list=true embed=apps.tasks id=/zebra role=zebra object=/zebra/a object=zebra.j object=n1 app=/zebra/a group=/zebra task=TASK "+
+		"of=app of=node of=app&span=hour&id=/zebra/a of=app&span=hour&id=/zebra/zk user=owner&path=/apps&action=read topics=tasks&app=/zebra/a"))
 	for _, r := range c.routes {
 		if r.Method != http.MethodGet || r.Access == api.Public || strings.Contains(r.Pattern, "/meta/") {
 			continue
@@ -312,20 +314,20 @@ func TestTeamSeesAndChangesNothingOfAnother(t *testing.T) {
 		if line == "LOOK" {
 			shown = append(shown, c.look()...)
 			for _, line := range trespasses {
-				c.changesNothing(line)
+				c.changesNothing(c.fillIn(line))
 			}
 			theirs = append(theirs, c.listen("rival", "/dcos/v1/stream?topics="+topics, "blog_last"), c.listen("rival", "/dcos/v1/stream?since=1&topics="+topics, "blog_last"))
 			continue
 		}
 		if strings.Contains(line, `"to":"target"`) {
-			c.addNode("target")
+			c.Do(state.PutNode{Node: apitest.Node("target")})
 		}
-		line = fillIn(line, c.View(), "")
+		line = c.fillIn(line)
 		c.changesNothing(line)
 		c.must("owner", line)
 	}
 	for _, route := range strings.Fields("apps apps/{id...} pods groups tasks deployments queue services tasks/{id} jobs runs runs/{id} volumes volume-moves " +
-		"backups routes vips packages why/{app...} export autoscale rightsize group-deployments/{id} usage usage/now secrets roles teams") {
+		"backups routes vips packages why/{app...} export autoscale rightsize group-deployments/{id} usage usage/now secrets roles teams events status alerts access-tokens") {
 		if !slices.Contains(shown, "/v2/"+route) && !slices.Contains(shown, "/dcos/v1/"+route) {
 			t.Errorf("%s has shown the team nothing of its own", route)
 		}
@@ -357,14 +359,14 @@ func (c *twoTeams) everyOtherWriteIsRefused() {
 		_, pattern := c.mux.Handler(httptest.NewRequest(words[0], words[1], http.NoBody))
 		i := slices.IndexFunc(c.routes, func(r api.Route) bool { return r.Method+" "+r.Pattern == pattern })
 		if r := c.routes[i]; r.Access == api.Permitted && !r.Below || strings.HasPrefix(r.Pattern, "/mesos") {
-			c.changesNothing(fillIn(line, c.View(), ""))
+			c.changesNothing(c.fillIn(line))
 		}
 	}
-	task := url.PathEscape(fillIn("TASK", c.View(), ""))
+	task := url.PathEscape(c.fillIn("TASK"))
 	for _, r := range c.routes {
 		route := r.Method + " " + strings.TrimPrefix(strings.TrimPrefix(r.Pattern, "/service/marathon"), "/marathon")
 		switch onAgent := strings.Contains(route, "{task}") || strings.Contains(route, "/logs/{rest") || strings.Contains(route, "{what}"); {
-		case onAgent || r.Access == api.Permitted && !r.Below:
+		case onAgent || r.Need.Path == auth.FrameworksPath || r.Access == api.Permitted && !r.Below:
 			path := strings.NewReplacer("{node}", "n1", "{task}", task, "{rest...}", "v2/task/"+task, "{what}", "read?path=/tasks/"+task+"/stdout").Replace(r.Pattern)
 			if status, body := c.ask("rival", r.Method+" "+wildcard.ReplaceAllString(path, "zebra")); status != http.StatusForbidden {
 				c.t.Errorf("%s: %d %s", route, status, body)
