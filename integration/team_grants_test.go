@@ -11,7 +11,7 @@ func TestTeamMembersUseTheirOwnTasksAndNoOthers(t *testing.T) {
 	parallel(t)
 	c := newCluster(t, 1, 1)
 	shop, bank := c.teamMember(t, "shop"), c.teamMember(t, "bank")
-	shop.create(t, wallApp(t, "/shop/web", `"cmd": "echo takings | tee $MESOS_SANDBOX/till /index.html; exec httpd -f -p $PORT0 -h /",
+	shop.create(t, wallApp(t, "/shop/web", `"cmd": "echo takings | tee $MESOS_SANDBOX/till /index.html; exec httpd -f -p 80 -h /",
 		"labels": {"DCOS_SERVICE_NAME": "shop/web", "DCOS_SERVICE_PORT_INDEX": "0", "DCOS_SERVICE_SCHEME": "http"},
 		"container": {"docker": {"image": "busybox:1"}, "portMappings": [{"containerPort": 80, "hostPort": 0}]}`, c.agents...))
 	bank.create(t, wallApp(t, "/bank/web", "", c.agents...))

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -93,6 +94,9 @@ var alsoRead = map[string]string{
 	"GET /dcos/v1/rebalance": "/apps", "GET /dcos/v1/rebalance/plan": "/apps", "POST /dcos/v1/rebalance": "/apps",
 }
 
+// needsAll has the routes by which a user could become an administrator.
+var needsAll = []string{"POST /dcos/v1/keys/rotate", "POST /dcos/v1/keys/skip", "POST /dcos/v1/keys/finish", "PUT /dcos/v1/sso", "DELETE /dcos/v1/sso"}
+
 // TestEveryRouteRefusesWhoMayNotUseIt tries every route with each kind of
 // insufficient credential.
 func TestEveryRouteRefusesWhoMayNotUseIt(t *testing.T) {
@@ -161,6 +165,10 @@ func TestEveryRouteRefusesWhoMayNotUseIt(t *testing.T) {
 			ask("without its second grant", 403, "Authorization: token="+token("half", exact))
 			grants = append(grants, dcos.Grant{Path: second, Actions: []string{"read"}})
 		}
+		if slices.Contains(needsAll, method+" "+r.Pattern) {
+			ask("without all grants", 403, "Authorization: token="+token("half", exact))
+			grants = auth.System().Grants
+		}
 		good := token("exact", grants...)
 		if w := apitest.Do(h, method, path, "", "Authorization: token="+good); w.Code == 401 || w.Code == 403 {
 			t.Errorf("%s %s with the grant it needs: %d %s", method, path, w.Code, w.Body)
@@ -188,7 +196,7 @@ func TestThePublicRoutesAreFew(t *testing.T) {
 		}
 	}
 	want := []string{
-		"GET /ping", "POST /acs/api/v1/auth/login", "GET /acs/api/v1/auth/providers", "GET /ca/dcos-ca.crt", "GET /dcos-metadata/dcos-version.json",
+		"GET /ping", "GET /dcos/v1/keys/successors", "POST /acs/api/v1/auth/login", "GET /acs/api/v1/auth/providers", "GET /ca/dcos-ca.crt", "GET /dcos-metadata/dcos-version.json",
 		"GET /acs/api/v1/auth/oidc/start", "GET /acs/api/v1/auth/oidc/callback",
 		"GET /mesos/version", "GET /mesos/health", "GET /mesos/redirect", "GET /mesos/master/version", "GET /mesos/master/health", "GET /mesos/master/redirect",
 	}

@@ -16,7 +16,8 @@ func TestGrantThatAllowsNothingIsRefusedAndStoredOnesStay(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	for grant, want := range map[string]string{
-		"/apps/shop=read": "cannot be limited to a part of /apps",
+		"/nodes/n1=read":  "cannot be limited to a part of /nodes",
+		"/apps/Shop=read": "expected the id of an app or group",
 		"/app=full":       "the paths are /, /apps, /certificates, /cluster",
 		"/logs=write":     "the actions there are read",
 	} {
@@ -26,7 +27,7 @@ func TestGrantThatAllowsNothingIsRefusedAndStoredOnesStay(t *testing.T) {
 			t.Errorf("%s: %v, want %q", grant, err, want)
 		}
 	}
-	old, err := auth.NewUser("old", password, []dcos.Grant{{Path: "/apps/shop", Actions: []string{"read"}}, {Path: "/nodes", Actions: []string{"read"}}}, rand.Reader)
+	old, err := auth.NewUser("old", password, []dcos.Grant{{Path: "/nodes/n1", Actions: []string{"read"}}, {Path: "/nodes", Actions: []string{"read"}}}, rand.Reader)
 	if err != nil {
 		t.Fatal(err)
 	}
