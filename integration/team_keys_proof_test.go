@@ -199,7 +199,7 @@ func TestTeamAnInterruptedRotationLocksNobodyOut(t *testing.T) {
 
 func TestTeamTheNewestKeysRestoreAnOldSnapshot(t *testing.T) {
 	parallel(t)
-	c := newCluster(t, 1, 1)
+	c := newCluster(t, 1, 2)
 	m := c.masters[0]
 	c.mustDcos(t, "secret", "set", "/word", "--file", c.file(t, "sesame"))
 	save := func(name string) {
@@ -208,19 +208,19 @@ func TestTeamTheNewestKeysRestoreAnOldSnapshot(t *testing.T) {
 		must(t, m.Copy(file, "/root/"+name+".snap"))
 		mustRun(t, m, "cp", "/var/lib/dcos/master/secrets.pem", "/root/"+name+".pem")
 	}
-	save("old")
-	for range 2 {
+	for _, name := range []string{"old", "between", "new"} {
 		c.mustDcos(t, "key", "rotate", "--grace", "0")
 		must(t, c.login(t.Context()))
+		c.mustDcos(t, "token", "create", "agent")
+		save(name)
 	}
-	save("new")
 	mustRun(t, m, installer, "uninstall", "--yes", "--force")
 	_, errs, _ := m.Run(t.Context(), installer, "master", "snapshot", "restore", "/root/new.snap", "--secrets", "/root/old.pem")
-	mustContain(t, "a restore with the old keys", errs, "needs the keys of rotation 2")
+	mustContain(t, "a restore with the old keys", errs, "needs the keys of rotation 3")
 	mustRun(t, m, installer, "master", "snapshot", "restore", "/root/old.snap", "--secrets", "/root/new.pem")
 	mustRun(t, m, installer, "install", "--role", "master")
-	c.awaitOutput(t, "old ones are refused", "key", "status")
-	c.settledOn(t, 2, 2*time.Minute)
+	c.awaitOutput(t, `(?s)"rotations": 3.*"step": "done"`, "key", "status", "--json")
+	c.settledOn(t, 3, 2*time.Minute)
 	mustContain(t, "the join tokens", c.mustDcos(t, "token", "list", "--json"), "[]")
 	c.mustDcos(t, "marathon", "app", "add", "--wait", c.file(t, `{"id": "/a", "cpus": 0.1, "mem": 32, "cmd": "exec sleep 1000",
 		"secrets": {"w": {"source": "/word"}}, "env": {"WORD": {"secret": "w"}}}`))

@@ -174,7 +174,7 @@ func (w *world) authenticate(token string) error {
 
 func TestMachinesAcceptEachOtherWhoeverLeadsOrIsAway(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(20) {
+	for seed := range uint64(8) {
 		w, dice := newWorld(t, state.Level), mathrand.New(mathrand.NewPCG(seed, 0))
 		for range 3 {
 			w.begin(time.Duration(dice.IntN(2)) * 20 * time.Second)

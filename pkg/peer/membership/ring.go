@@ -234,22 +234,20 @@ func (g *Gossip) restoreKeys() {
 }
 
 // outdated reports whether this member may lack the cluster's current keys: a
-// master announces other keys, or no member can be reached. n is the number of
+// master announces other keys, or none can be reached. n is the number of
 // members.
 func (g *Gossip) outdated() (n int, yes bool) {
 	var newest Ring
 	ms := g.Members()
-	others := false
 	for _, m := range ms {
 		if m.State != Alive || m.Name == g.cfg.name() {
 			continue
 		}
-		others = true
 		if m.IsMaster() && m.Ring.Keys != "" && m.Ring.Serial >= newest.Serial {
 			newest = m.Ring
 		}
 	}
-	if !others {
+	if !slices.ContainsFunc(ms, livingMaster) {
 		return len(ms), g.cfg.Seeds != nil && len(g.seeds()) > 0
 	}
 	g.mu.Lock()
@@ -264,6 +262,8 @@ func (g *Gossip) outdated() (n int, yes bool) {
 	return len(ms), true
 }
 
+func livingMaster(m Member) bool { return m.State == Alive && m.IsMaster() }
+
 // fetch fetches the keys from a master. It reports whether they changed.
 func (g *Gossip) fetch(ctx context.Context) bool {
 	fctx, cancel := context.WithTimeout(ctx, fetchTimeout)
@@ -276,6 +276,11 @@ func (g *Gossip) fetch(ctx context.Context) bool {
 		return false
 	}
 	before := g.Ring()
+	if !slices.ContainsFunc(g.Members(), livingMaster) { // masters that were restored from a snapshot count lower
+		g.mu.Lock()
+		g.serial = min(g.serial, serial)
+		g.mu.Unlock()
+	}
 	if err := g.SetKeys(serial, keys); err != nil {
 		g.log.Warn("gossip keys not stored", "error", err)
 		return false
