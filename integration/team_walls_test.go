@@ -94,9 +94,10 @@ func TestTeamTasksReachNeitherMachinesNorOtherTeams(t *testing.T) {
 	shop, bank := c.teamMember(t, "shop", "--cpus", "2", "--mem", "1g", "--grant", "/walls/paths/srv/shop=write"), c.teamMember(t, "bank")
 	c.mustDcos(t, "edge", "set", "external", "--nodes", "a1,a2")
 	mapped := func(vip string) string {
-		return `"container": {"docker": {"image": "busybox:1"}, "portMappings": [{"containerPort": 80, "hostPort": 0, "labels": {"VIP_0": "` + vip + `:80"}}]}`
+		return `"env": {"PORT0": "80"}, "container": {"docker": {"image": "busybox:1"}, "portMappings": [{"containerPort": 80, "hostPort": 0, "labels": {"VIP_0": "` + vip + `:80"}}]}`
 	}
 	const command = `"container": null, "cmd": "exec sleep 1000"`
+	c.create(t, wallApp(t, "/cart-shop", "", here))
 	bank.create(t, wallApp(t, "/bank/db", mapped("/bank/db")+`, "routes": [{"host": "bank.localhost"}, {"listen": 15000}]`, here, there))
 	shop.create(t, wallApp(t, "/shop/cart", mapped("/shop/cart"), there))
 	shop.create(t, wallApp(t, "/shop/web", "", here))
@@ -104,7 +105,7 @@ func TestTeamTasksReachNeitherMachinesNorOtherTeams(t *testing.T) {
 	c.create(t, wallApp(t, "/free/web", `"networks": [{"name": "bank"}]`, here))
 	c.create(t, wallApp(t, "/free/host", "", here, there))
 	c.create(t, wallApp(t, "/shop/operators", command+`, "networks": [{"mode": "host"}]`, here))
-	for _, app := range []string{"/shop/cart", "/shop/web", "/shop/command", "/free/web", "/shop/operators"} {
+	for _, app := range []string{"/cart-shop", "/shop/cart", "/shop/web", "/shop/command", "/free/web", "/shop/operators"} {
 		c.running(t, time.Minute, app, 1)
 	}
 	dbs, onHost := c.running(t, time.Minute, "/bank/db", 2), c.running(t, time.Minute, "/free/host", 2)
@@ -194,6 +195,11 @@ func TestTeamTasksReachNeitherMachinesNorOtherTeams(t *testing.T) {
 			mustContain(t, one[0], fmt.Sprint(out, err), one[2]+"=write")
 		}
 	})
+	t.Run("an older app keeps its name", func(t *testing.T) {
+		if got := strings.Fields(c.mustDcos(t, "task", "exec", "/shop/operators", "getent", "hosts", "cart-shop.marathon.mesos")); len(got) != 2 || got[0] != here.IP() {
+			t.Errorf("got %v, want only %s", got, here.IP())
+		}
+	})
 	t.Run("quota", func(t *testing.T) {
 		shop.create(t, wallApp(t, "/shop/large", `"mem": 1000`, there))
 		eventually(t, 30*time.Second, "it waits", func() error {
@@ -224,7 +230,7 @@ func TestTeamIsMadeUsedAndRemovedAsTheManualSays(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.mustDcos(t, "edge", "set", "external", "--nodes", "a1")
-	do(&ann, "^Welcome to the shop", "as /shop/redis", "^PONG", "^Members: ann")
+	do(&ann, "<h1>Welcome to the shop", "as /shop/redis", "^PONG", "^Members: ann")
 	ann.mustDcos(t, "job", "add", c.file(t, `{"id": "shop.nightly", "run": {"cmd": "getent hosts web.shop.dcos", "cpus": 0.1, "mem": 32}}`))
 	ann.mustDcos(t, "job", "run", "shop.nightly", "--wait")
 	mustContain(t, "the route", ann.mustDcos(t, "run", "--image", "busybox:1", "--", "wget", "-qO-", "--header", "Host: shop.localhost", "http://"+c.agents[0].IP()), "Welcome")

@@ -101,12 +101,9 @@ func inMebibytes(text string) string {
 
 func appendGrant(to *[]client.Grant) func(string) error {
 	return func(text string) error {
-		path, actions, ok := strings.Cut(text, "=")
-		if !ok {
-			return fmt.Errorf("got %q, expected PATH=ACTION[,ACTION]", text)
-		}
-		*to = append(*to, client.Grant{Path: path, Actions: strings.Split(actions, ",")})
-		return nil
+		more, err := readGrants("grant", []string{text})
+		*to = append(*to, more...)
+		return err
 	}
 }
 

@@ -101,16 +101,6 @@ func outsideWalls(v state.View, group dcos.AppID) (ids []string) {
 	return slices.Compact(ids)
 }
 
-// teamGrants checks the form of grants, and the effect of those that are given.
-func teamGrants(in []client.Grant, given bool) (all []dcos.Grant, err error) {
-	for _, g := range in {
-		if all = append(all, dcos.Grant(g)); given {
-			err = cmp.Or(err, auth.CheckEffect(dcos.Grant(g)))
-		}
-	}
-	return all, cmp.Or(auth.CheckGrants(all), err)
-}
-
 // withLimit returns a team's quota with another limit, if the request's principal may set it.
 func withLimit(r *http.Request, q dcos.Quota, limit client.Limit) (dcos.Quota, error) {
 	asked, _, err := quotaOf(client.RoleSettings{Limit: limit})
@@ -127,7 +117,7 @@ func (s *server) createTeam(w http.ResponseWriter, r *http.Request) error {
 	old := teamQuota(v, in.Name)
 	was, l := limitOf(old.Limit), in.Limit
 	quota, badLimit := withLimit(r, old, client.Limit{CPUs: cmp.Or(l.CPUs, was.CPUs), Mem: cmp.Or(l.Mem, was.Mem), Disk: cmp.Or(l.Disk, was.Disk), GPUs: cmp.Or(l.GPUs, was.GPUs)})
-	more, badGrant := teamGrants(in.Grants, true)
+	more, badGrant := usefulGrants(in.Grants)
 	users := state.ChangeUserGroup{Name: in.Name, Grant: append(auth.TeamGrants(in.Name), more...), Add: in.Members}
 	if err := cmp.Or(dcos.CheckTeamName(in.Name), badLimit, badGrant, auth.MayGrant(api.PrincipalOf(r.Context()), users.Grant)); err != nil {
 		return err
@@ -167,9 +157,13 @@ func (s *server) updateTeam(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	v, t, err := s.managedTeam(r)
-	grant, badGrant := teamGrants(in.Grant, true)
-	revoke, badRevoke := teamGrants(in.Revoke, false)
-	if err := cmp.Or(err, badGrant, badRevoke, auth.MayGrant(api.PrincipalOf(r.Context()), grant)); err != nil {
+	if err != nil {
+		return err
+	}
+	have := v.TeamUsers(t).Grants
+	grant, badGrant := grantsToGive(r, in.Grant)
+	revoke, badRevoke := grantsToTake(have, in.Revoke, "`dcos team show "+t.Name+"` lists those of the team")
+	if err := cmp.Or(badGrant, badRevoke); err != nil {
 		return err
 	}
 	var cmds []state.Command
@@ -195,6 +189,7 @@ func (s *server) updateTeam(w http.ResponseWriter, r *http.Request) error {
 		}
 	}
 	if len(revoke) > 0 {
+		warnOfKept(w, "the team", dcos.EditGrants(have, nil, revoke), revoke)
 		api.Warn(w, "what the team has defined with a revoked grant keeps running as it is")
 	}
 	return s.change(w, r, strings.Join(would, "; "), state.All{Commands: cmds})
