@@ -199,6 +199,26 @@ func detach(source *os.File, readOnly bool) (*os.File, error) {
 	return f, nil
 }
 
+// giveVolumes gives a command in a pod the writable volumes that were made for root, as stage does
+// for an image: a pod has no user of its own.
+func giveVolumes(s dcos.Spec, mounts []*os.File, who identity) error {
+	for i, b := range s.Binds {
+		if !inPod(s) || who.uid == 0 || b.Dir == "" || b.ReadOnly || b.Borrowed || b.Link {
+			continue
+		}
+		var st unix.Stat_t
+		fd := int(mounts[i].Fd())
+		err := unix.Fstat(fd, &st)
+		if err == nil && st.Uid == 0 && st.Mode&unix.S_IWOTH == 0 {
+			err = unix.Fchownat(fd, "", who.uid, who.gid, unix.AT_EMPTY_PATH)
+		}
+		if err != nil {
+			return fmt.Errorf("volume at %s: %w", b.Target, err)
+		}
+	}
+	return nil
+}
+
 // planBinds adds the operations that attach a command's mounts. Targets are created
 // in the sandbox or in the volume above them; others must exist on the host, whose
 // files the command sees.

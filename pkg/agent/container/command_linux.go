@@ -106,6 +106,9 @@ func (r *Runtime) planCommand(p *plan, name string, s dcos.Spec, mounts []*os.Fi
 	if err := r.planMounts(p, s, name, group); err != nil {
 		return err
 	}
+	if err := giveVolumes(s, mounts, who); err != nil {
+		return err
+	}
 	if err := planBinds(p, s, mounts); err != nil {
 		return err
 	}
