@@ -41,7 +41,7 @@ func TestTeamMemberRunsDatabasesAndBacksUpInsideTheWalls(t *testing.T) {
 	t.Run("postgres mounts only its own target", func(t *testing.T) {
 		shop.mustDcos(t, "package", "install", "postgres", "--app-id", "one", "--options", c.file(t, `{"nodes": {"count": 1, "cpus": 0.9, "mem": 384, "disk": 1024}}`))
 		shop.mustDcos(t, "backup", "set", "/shop/one", "--to", "/srv/shop")
-		mustContain(t, "the mount", shop.mustDcos(t, "task", "exec", c.running(t, time.Minute, "/shop/one/node-0", 1)[0].ID, "ls", "/opt/dcos/backup"), "shop_one-")
+		mustContain(t, "the mount", shop.mustDcos(t, "task", "exec", "/shop/one/node-0", "ls", "/opt/dcos/backup"), "shop_one-")
 		shop.mustDcos(t, "package", "uninstall", "postgres", "--yes")
 	})
 	t.Run("postgres outlasts a restart of its primary", func(t *testing.T) {

@@ -185,14 +185,15 @@ func TestTeamTasksReachNeitherMachinesNorOtherTeams(t *testing.T) {
 			{"run --like /shop/operators id", "", "/walls/host-network"},
 			{"package install nginx --options", `{"content": {"host_path": "/srv/bank"}}`, "/walls/paths/srv/bank"},
 			{"backup restore --from /srv/bank/db-0123456789 20260131T030000Z --as /shop/x --package postgres", "", "/walls/paths/srv/bank"},
-			{"apply", `{"kind": "package", "id": "/shop/x", "package": "prometheus", "options": {"servers": {"cpus": 0.1, "mem": 256, "disk": 1024}}}`, "/walls/host-network"},
+			{"apply", `{"kind": "package", "id": "/shop/x", "package": "prometheus", "options": {"servers": {"cpus": 0.1, "mem": 256, "disk": 1024}}}`, "read on /metrics"},
+			{"package install zookeeper --dry-run --options", `{"nodes": {"count": 1, "cpus": 0.1, "mem": 512, "disk": 1024}}`, "/walls/host-network"},
 		} {
 			args := strings.Fields(one[0])
 			if one[1] != "" {
 				args = append(args, c.file(t, one[1]))
 			}
 			out, err := shop.dcosWithin(t, 30*time.Second, args...)
-			mustContain(t, one[0], fmt.Sprint(out, err), one[2]+"=write")
+			mustContain(t, one[0], fmt.Sprint(out, err), one[2])
 		}
 	})
 	t.Run("an older app keeps its name", func(t *testing.T) {

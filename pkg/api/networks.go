@@ -17,9 +17,6 @@ import (
 // for which the request's principal has no grant. Whoever may change what an app runs reaches its
 // networks, reads its secrets and has its priority, so only scaling is exempt. It includes the walls of teams.
 func MayJoin(r *http.Request, v state.View, cmds ...state.Command) error {
-	if err := mayPassWalls(PrincipalOf(r.Context()), v, cmds); err != nil {
-		return err
-	}
 	for _, c := range state.Effects(cmds...) {
 		var err error
 		switch c := c.(type) {
@@ -38,7 +35,7 @@ func MayJoin(r *http.Request, v state.View, cmds ...state.Command) error {
 			return err
 		}
 	}
-	return nil
+	return mayPassWalls(PrincipalOf(r.Context()), v, cmds)
 }
 
 // MayDefine returns an error if this master's configuration or the principal's grants forbid the

@@ -150,7 +150,7 @@ func TestTeamIsMadeWholeOrNotAtAll(t *testing.T) {
 	if all, err := ann.Teams(t.Context(), client.Query{}); err != nil || len(all.Items) != 1 {
 		t.Errorf("a member sees %+v, %v", all, err)
 	}
-	old := apitest.NewAt(3, dcos.Master{ID: 1, Name: "m1", Peer: "10.0.0.1:1", API: "10.0.0.1:2"})
+	old := apitest.NewAt(3, dcos.Master{ID: 1, Name: "m1", Peer: "10.0.0.1:1", API: "10.0.0.1:2", Voter: true, Level: state.Level})
 	res, err := old.Propose(t.Context(), state.Origin{}, state.CreateTeam{Users: state.ChangeUserGroup{Name: "shop"}})
 	if got := fmt.Sprint(err, res.Err()); !strings.Contains(got, "dcos upgrade finish") {
 		t.Errorf("before an upgrade is finished: %s", got)
