@@ -72,7 +72,7 @@ func TestTeamNobodyHandsOutMoreThanTheyHold(t *testing.T) {
 	admin(404, `PATCH users/ann {"revoke":`+more+`}`, "dcos auth can")
 	admin(204, `PATCH users/reader {"revoke":`+oneGrant("/apps", "read")+`}`, "keeps /apps=read")
 	admin(204, `POST users/ann/password {"password":"battery staple"}`, "")
-	admin(400, `POST users {"id":"sso:x","password":"correct horse"}`, "neither password")
+	admin(422, `POST users {"id":"sso:x","password":"correct horse"}`, "neither password")
 
 	ann := w.askAs(t, "ann")
 	ann(200, "GET me", more)
@@ -81,9 +81,9 @@ func TestTeamNobodyHandsOutMoreThanTheyHold(t *testing.T) {
 	admin(200, "GET can?path=/apps/shop&actions=read&user=ann", "dcos user group add own ann")
 	admin(200, "GET can?path=/secret-values/a&actions=read", `"allowed":false`)
 	ann(403, "GET can?path=/&actions=read&user=admin", "")
-	ann(400, "GET can?path=/aps&actions=read", "allows nothing")
-	ann(400, "GET "+client.SignOnPath+"?to=8080", "incomplete")
-	ann(400, "GET "+client.SignOnPath+"?to=//other.test&challenge="+strings.Repeat("A", 43), "page or a port")
+	ann(422, "GET can?path=/aps&actions=read", "allows nothing")
+	ann(422, "GET "+client.SignOnPath+"?to=8080", "incomplete")
+	ann(422, "GET "+client.SignOnPath+"?to=//other.test&challenge="+strings.Repeat("A", 43), "page or a port")
 }
 
 func TestTeamATokenIsNeverTradedForMore(t *testing.T) {
@@ -151,7 +151,7 @@ func TestTeamServiceAccountsLogInAsInDCOS(t *testing.T) {
 	key, public := pair(2048)
 	weak, short := pair(1024)
 	admin, soon := w.askAs(t, "admin"), time.Now().Add(time.Hour).Unix()
-	admin(400, "PUT /acs/api/v1/users/bot "+short, "1024 bits")
+	admin(422, "PUT /acs/api/v1/users/bot "+short, "1024 bits")
 	admin(201, "PUT /acs/api/v1/users/bot "+public, "")
 	admin(409, "PUT /acs/api/v1/users/bot "+public, "description")
 	admin(409, "PATCH /acs/api/v1/users/reader "+public, "no service account")

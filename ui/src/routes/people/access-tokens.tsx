@@ -103,7 +103,7 @@ function NewToken(p: { self: string; manages: boolean; made: (k: AccessToken) =>
     blocked: !name || !user || scope.length === 0 || !/^[1-9]\d{0,3}$/.test(days),
     command: peopleCli.access(name, user, scope, days),
     body: (
-      <div className="people-form">
+      <div>
         <Name label="Name" value={name} change={setName} />
         {p.manages && <Name label="Acts as" value={user} change={setUser} />}
         <GrantLines label="Scope" who="The program" value={text} change={setText} />

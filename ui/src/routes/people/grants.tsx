@@ -18,7 +18,7 @@ export function EditGrants({ user, close }: { user: User; close: () => void }) {
     blocked: change.grant.length + change.revoke.length === 0,
     command: peopleCli.edit('user', user.id, change),
     body: (
-      <div className="people-form">
+      <div>
         <GrantLines label="Permissions" who="This user" value={text} change={setText} />
         {user.groups && <p>They also have the permissions of their groups: {user.groups.join(', ')}.</p>}
       </div>

@@ -124,7 +124,7 @@ function EditGroup({ old, close }: { old: UserGroup; close: () => void }) {
     blocked: !name || !grants,
     command: peopleCli.edit('user group', name || 'NAME', change, fresh),
     body: (
-      <div className="people-form">
+      <div>
         {fresh && <Name label="Name" value={name} change={setName} />}
         <GrantLines label="Permissions" who="A member" value={text} change={setText} />
         <Lines label="Members" help="One user per line." value={members} change={setMembers} />
@@ -160,7 +160,7 @@ export function SignOn() {
         </div>
       )}
       {data && (
-        <div className="people-form">
+        <div>
           <p className="muted access">
             {data.settings
               ? `People sign on at ${data.settings.issuer}. Sessions: ${data.sessions}.`
