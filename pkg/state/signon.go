@@ -148,7 +148,7 @@ func (x *txn) beginSignOn(c BeginSignOn) error {
 	case taken && namesake.Person != nil:
 		return fmt.Errorf("%w: the name %s belongs to another account: if that is gone, an administrator can run `dcos user remove %s`", dcos.ErrDenied, c.User, c.User)
 	case taken && !c.Verified:
-		return fmt.Errorf("%w: %s is invited, but the provider does not say that it has verified this address", dcos.ErrDenied, c.User)
+		return fmt.Errorf("%w: %s is invited, but the provider does not say that it has verified this address: an administrator can remove the invitation and link a group, or run `dcos auth sso set --name-claim`", dcos.ErrDenied, c.User)
 	case taken:
 		u = *namesake
 	case len(person.Groups) == 0:

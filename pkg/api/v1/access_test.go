@@ -17,6 +17,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/state"
 )
 
 // asker makes a request, given as method, path and body, and checks the status and a part of the answer.
@@ -73,6 +74,11 @@ func TestTeamNobodyHandsOutMoreThanTheyHold(t *testing.T) {
 	admin(204, `PATCH users/reader {"revoke":`+oneGrant("/apps", "read")+`}`, "keeps /apps=read")
 	admin(204, `POST users/ann/password {"password":"battery staple"}`, "")
 	admin(422, `POST users {"id":"sso:x","password":"correct horse"}`, "neither password")
+	w.Do(state.PutSignOn{Settings: dcos.SignOn{Issuer: "i", ClientID: "c", NameClaim: "email"}})
+	admin(201, `POST users {"id":"sso:O'Brien@example.com"}`, "sso:o%27brien@")
+	admin(409, `POST users {"id":"sso:o%27brien@example.com"}`, "exists")
+	admin(409, `POST users/sso:o%2527brien@example.com/password {"password":"correct horse"}`, "no password")
+	admin(403, `POST access-tokens {"name":"k","user":"sso:o%27brien@example.com","all":true}`, "in that name")
 
 	ann := w.askAs(t, "ann")
 	ann(200, "GET me", more)

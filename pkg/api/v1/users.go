@@ -4,12 +4,14 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"strings"
 
 	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/signon"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -99,9 +101,12 @@ func (s *server) userWithLogin(in client.User) (u dcos.User, err error) {
 		if !on || in.Password+in.PublicKey != "" || in.Kind != "" && in.Kind != client.UserSignOn {
 			return u, fmt.Errorf("%w: an id with %s invites somebody to sign on: that takes `dcos auth sso set` first, and neither password nor key", dcos.ErrInvalid, dcos.SignOnPrefix)
 		}
-		if settings.NameClaim == "email" {
-			u.ID = strings.ToLower(u.ID)
+		name, err = url.PathUnescape(name)
+		id, ok := signon.UserID(settings.NameClaim, name)
+		if err != nil || !ok {
+			return u, fmt.Errorf("%w: user id %.40q: expected the person's %s after %s", dcos.ErrInvalid, in.ID, settings.NameClaim, dcos.SignOnPrefix)
 		}
+		return dcos.User{ID: id}, nil
 	case in.Kind != "" && in.Kind != client.UserService:
 		return u, fmt.Errorf("%w: kind %.40q, expected %s or none", dcos.ErrInvalid, in.Kind, client.UserService)
 	case in.Kind == "" && in.PublicKey == "":

@@ -4,6 +4,7 @@ import (
 	"encoding/pem"
 	"fmt"
 	"net/http"
+	"net/url"
 
 	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/client"
@@ -37,7 +38,7 @@ type acsUser struct {
 }
 
 func acsRow(u *dcos.User) acsUser {
-	out := acsUser{UID: u.ID, URL: acsUsers + "/" + u.ID, Description: u.Description, IsService: kindOfUser(u) == client.UserService, ProviderType: "internal"}
+	out := acsUser{UID: u.ID, URL: acsUsers + "/" + url.PathEscape(u.ID), Description: u.Description, IsService: kindOfUser(u) == client.UserService, ProviderType: "internal"}
 	if u.SignsOn() {
 		out.IsRemote, out.ProviderType, out.ProviderID = true, "oidc", client.UserSignOn
 	}

@@ -181,7 +181,11 @@ func (b *Broker) identify(ctx context.Context, p *provider, f Flow, grant string
 		return begin, fmt.Errorf("%w: the provider's ID token is not accepted: %s; an administrator can compare `dcos auth sso show` with the provider's settings", dcos.ErrDenied, describe(err))
 	}
 	again := renewal{t.RefreshToken, style, c.find(s.GroupsClaim) != nil}
-	if err := p.complete(ctx, t, c, s.NameClaim, s.GroupsClaim); err != nil {
+	wanted := []string{s.NameClaim, s.GroupsClaim}
+	if s.NameClaim == "email" {
+		wanted = append(wanted, emailVerified)
+	}
+	if err := p.complete(ctx, t, c, wanted...); err != nil {
 		return begin, failure(s, err)
 	}
 	begin.Person = dcos.Person{Issuer: s.Issuer, Subject: fmt.Sprint(c["sub"])}

@@ -256,10 +256,12 @@ func (p *provider) complete(ctx context.Context, t *oauth2.Token, c claims, want
 		return err
 	}
 	for _, name := range wanted {
-		c[name] = more.find(name)
+		if name != emailVerified { // that counts only for the same address
+			c[name] = more.find(name)
+		}
 	}
-	if more["email_verified"] != nil && fmt.Sprint(c["email"]) == info.Email {
-		c["email_verified"] = more["email_verified"]
+	if more[emailVerified] != nil && fmt.Sprint(c["email"]) == info.Email {
+		c[emailVerified] = more[emailVerified]
 	}
 	return nil
 }

@@ -100,10 +100,37 @@ func (b *Broker) round(ctx context.Context, s *dcos.SignOn) error {
 		})
 	}
 	running.Wait()
-	if n := len(failed); 2*n > asked {
-		return <-failed
-	} else if n > 0 {
-		b.c.Log.Warn("the sign-on provider has not confirmed some users", "users", n, "err", describe(<-failed))
+	close(failed)
+	return b.conclude(ctx, asked, failed)
+}
+
+// unclearError is a refusal with the status of a server's error. Dex answers so both for a user who
+// is gone and when its directory is down.
+type unclearError struct {
+	error
+	end state.RenewSignOn
+}
+
+// Unwrap returns the provider's answer.
+func (e *unclearError) Unwrap() error { return e.error }
+
+// conclude takes unclear answers as refusals if the provider has settled another session.
+func (b *Broker) conclude(ctx context.Context, asked int, failed <-chan error) error {
+	var left []error
+	works := len(failed) < asked
+	for err := range failed {
+		if unclear := new(unclearError); works && errors.As(err, &unclear) {
+			err = b.propose(ctx, unclear.end)
+		}
+		if err != nil {
+			left = append(left, err)
+		}
+	}
+	if 2*len(left) > asked {
+		return left[0]
+	}
+	if len(left) > 0 {
+		b.c.Log.Warn("the sign-on provider has not confirmed some users", "users", len(left), "err", describe(left[0]))
 	}
 	return nil
 }
@@ -137,6 +164,9 @@ func (b *Broker) renew(ctx context.Context, p *provider, secret string, s *dcos.
 	var refusal *oauth2.RetrieveError
 	switch {
 	case errors.As(err, &refusal) && refuses(refusal.Response.StatusCode, refusal.ErrorCode):
+		if refusal.Response.StatusCode >= 500 && dcos.TimeOf(time.Now()) < s.Until {
+			return &unclearError{err, next}
+		}
 		b.c.Log.Info("the sign-on provider has ended a session", "user", s.User, "why", refusal.ErrorCode)
 		return b.propose(ctx, next)
 	case err != nil:

@@ -7,6 +7,7 @@
 package signon
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"strings"
@@ -25,6 +26,9 @@ const (
 	// briefSession is the life of a session about which the provider cannot be asked.
 	briefSession = 15 * time.Minute
 
+	emailVerified = "email_verified"
+
+	maxID         = 160
 	maxGroups     = 1000
 	maxGroupBytes = 64 << 10
 )
@@ -44,20 +48,36 @@ func (c claims) find(name string) any {
 	return nil
 }
 
+// UserID returns the id for the value of a name claim, if there can be one. Bytes that ids do not
+// have are written as in URLs, which keeps different names apart.
+func UserID(claim, name string) (string, bool) {
+	id := []byte(dcos.SignOnPrefix)
+	for _, c := range []byte(name) {
+		if c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || strings.IndexByte("0123456789._-+@", c) >= 0 {
+			id = append(id, c)
+		} else {
+			id = fmt.Appendf(id, "%%%02x", c)
+		}
+	}
+	if claim == "email" {
+		id = bytes.ToLower(id)
+	}
+	return string(id), name != "" && len(id) <= maxID
+}
+
 // user returns the id that a new user would get, and whether the provider stands for that name.
 func (c claims) user(claim string) (id string, verified bool, err error) {
+	const advice = "an administrator can choose another claim with `dcos auth sso set --name-claim`"
 	name, _ := c.find(claim).(string)
-	if auth.CheckUserID(name) != nil {
-		return "", false, fmt.Errorf("%w: the provider's claim %s is %.100q, which cannot be a user's name: an administrator can choose another with `dcos auth sso set --name-claim`", dcos.ErrDenied, claim, name)
+	id, ok := UserID(claim, name)
+	switch said := fmt.Sprint(c[emailVerified]); { // some send a string
+	case !ok:
+		return "", false, fmt.Errorf("%w: the provider's claim %s is %.100q, which cannot be a user's name: %s", dcos.ErrDenied, claim, name, advice)
+	case claim == "email" && said == "false":
+		return "", false, fmt.Errorf("%w: the provider has not verified the address %q: do that there, or %s", dcos.ErrDenied, name, advice)
+	default: // Entra ID has a claim of its own for this
+		return id, claim != "email" || said == "true" || fmt.Sprint(c["xms_edov"]) == "true", nil
 	}
-	if claim != "email" {
-		return dcos.SignOnPrefix + name, true, nil
-	}
-	said := fmt.Sprint(c["email_verified"]) // some send a string
-	if said == "false" {
-		return "", false, fmt.Errorf("%w: the provider has not verified the address %s: do that there first", dcos.ErrDenied, name)
-	}
-	return dcos.SignOnPrefix + strings.ToLower(name), said == "true", nil
 }
 
 // groups returns the person's groups, sorted. It leaves out those that nothing can be linked to.
@@ -82,7 +102,7 @@ func (c claims) groups(claim string) (out []string, err error) {
 // refuses reports whether an error of the token endpoint is about the user, and not about the
 // provider or this client. Not every provider says invalid_grant.
 func refuses(status int, code string) bool {
-	return status < 500 && status != 429 && slices.Contains([]string{"invalid_grant", "invalid_request", "invalid_token", "access_denied", "interaction_required", "login_required"}, code)
+	return status != 429 && slices.Contains([]string{"invalid_grant", "invalid_request", "invalid_token", "access_denied", "interaction_required", "login_required"}, code)
 }
 
 // over reports whether nothing can use a session any more.

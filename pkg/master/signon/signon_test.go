@@ -244,7 +244,7 @@ func TestTeamALyingProviderLetsNobodyIn(t *testing.T) {
 		for want, lie := range map[string]claims{
 			"different provider": {"iss": "https://other.test"}, "expected audience": {"aud": "other"}, "azp": {"aud": []string{w.mock.ClientID, "other"}},
 			"nonce": {"nonce": "old"}, "expired": {"exp": 1}, "no usable subject": {"sub": ""}, "another subject": {"sub": "2", "groups": nil},
-			"not verified": {"email_verified": "false"}, "cannot be a user's name": {"email": "../admin"}, "none of your groups": {"groups": "devs"},
+			"not verified": {"email_verified": "false"}, "cannot be a user's name": {"email": 7}, "none of your groups": {"groups": "devs"},
 			"at most 1000": {"groups": strings.Fields(strings.Repeat("eng ", maxGroups+1))},
 		} {
 			w.say(lie)
@@ -365,7 +365,7 @@ func TestTeamThePeopleOfAProviderStayApart(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		w.do(state.PutUser{User: dcos.User{ID: "ann@example.com", PasswordHash: "x", Grants: auth.System().Grants}})
 		w.expect(w.login(), reads)
-		w.say(claims{"email": "married@example.com"})
+		w.say(claims{"email": "o'brien@example.com"})
 		ann := w.login()
 		w.expect(ann, reads)
 		w.do(state.ChangeUserGroup{Name: "devs", Unlink: []string{"eng"}})
@@ -373,12 +373,14 @@ func TestTeamThePeopleOfAProviderStayApart(t *testing.T) {
 		if err := w.broker.propose(t.Context(), state.ChangeUser{ID: "sso:ann@example.com", PasswordHash: "x"}); !errors.Is(err, dcos.ErrConflict) {
 			t.Errorf("a password for her: %v", err)
 		}
+		w.set(func() { w.info = `{"sub":"2","email":"other@example.com","email_verified":true}` })
 		w.say(claims{"sub": "2"})
 		w.refuses("belongs to another account")
 		w.do(state.PutUser{User: dcos.User{ID: "sso:bob@example.com", Groups: []string{"devs"}}})
 		w.say(claims{"sub": "2", "email": "bob@example.com"})
 		w.refuses("is invited, but")
-		w.say(claims{"sub": "2", "email": "Bob@example.com", "email_verified": true})
+		w.say(claims{"sub": "2", "email": "Bob@example.com"})
+		w.set(func() { w.info = `{"sub":"2","email":"Bob@example.com","email_verified":true}` })
 		w.expect(w.login(), "sso:bob@example.com [/apps=read]")
 		w.do(state.RemoveSignOn{})
 		w.expect(ann, refused)
@@ -403,6 +405,27 @@ func TestTeamACodeServesOnlyWhoBeganTheSignOn(t *testing.T) {
 		try(strings.TrimPrefix(code, CodePrefix), CodePrefix+cookie)
 		pass(FlowLife + time.Second)
 		try(cookie, code+".mine")
+	})
+}
+
+func TestTeamAnUnclearRefusalCountsOnceTheProviderIsSeenToWork(t *testing.T) {
+	inWorld(t, func(_ *testing.T, w *world) {
+		w.spoil(edits(func(doc map[string]any) { doc["refresh_token"] = "gone" }))
+		ann := w.login()
+		w.spoil(func(out http.ResponseWriter, r *http.Request, provider http.Handler) {
+			if r.FormValue("refresh_token") == "gone" {
+				answers(r.URL.Path, 500, `{"error":"invalid_request"}`)(out, r, nil)
+			} else {
+				provider.ServeHTTP(out, r)
+			}
+		})
+		pass(defaultRecheck)
+		w.expect(ann, reads)
+		w.say(claims{"sub": "2", "email": "O'Brien@example.com", "email_verified": true})
+		other := w.login()
+		pass(defaultRecheck)
+		w.expect(ann, refused)
+		w.expect(other, "sso:o%27brien@example.com [/apps=read]")
 	})
 }
 
