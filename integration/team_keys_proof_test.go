@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/netip"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -144,7 +145,7 @@ func TestTeamAnInterruptedRotationLocksNobodyOut(t *testing.T) {
 		})
 	}
 	waitsFor("master m3", "node m3", "node away")
-	t.Log(d.must("key", "status"))
+	newDesk(t, all[0]).must("cluster", "setup", "--hosts", filepath.Join(d.home, "cluster.yaml"))
 
 	// The new secret admits a machine before its CA signs.
 	binary, err := builtBinary()
@@ -170,7 +171,7 @@ func TestTeamAnInterruptedRotationLocksNobodyOut(t *testing.T) {
 
 	put("old.yaml", oldFile)
 	mustContain(t, "the old secret", d.refused("cluster", "setup", "--hosts", "old.yaml"), "wrong user or password")
-	mustContain(t, "the old password", d.refused("auth", "login", "--username", "admin", "--password", oldAdmin), "wrong user or password")
+	mustContain(t, "the old password", d.refused("auth", "login", "--username", "admin", "--password", oldAdmin), "could not log in")
 	d.must("auth", "login", "--username", "admin", "--password", strings.Fields(mustRun(t, masters[0], "cat", "/var/lib/dcos/admin"))[1])
 	d.must("cluster", "setup", "--hosts", "cluster.yaml")
 	if id, _, _ := strings.Cut(string(agentToken.Find(oldFile)), "."); strings.Contains(d.must("token", "list"), id) {
@@ -277,6 +278,27 @@ func TestTeamLockedServicesAndPrometheusFollowARotation(t *testing.T) {
 	must(t, os.WriteFile(file, []byte(old), 0o600))
 	_, err := p.connect(t.Context(), primary)
 	mustContain(t, "a client of the old CA", fmt.Sprint(err), "unknown authority")
+}
+
+func TestTeamReleasedCommandLinesGetThroughARotation(t *testing.T) {
+	parallel(t)
+	c := newCluster(t, 1, 1)
+	password := strings.Fields(mustRun(t, c.masters[0], "cat", "/var/lib/dcos/admin"))[1]
+	home := t.TempDir()
+	each := func(args ...string) {
+		for name, commit := range releases {
+			cmd := exec.CommandContext(t.Context(), binaryOf(t, name, commit), args...)
+			cmd.Env = []string{"HOME=" + filepath.Join(home, name), "DCOS_USERNAME=admin", "DCOS_PASSWORD=" + password}
+			if out, err := cmd.CombinedOutput(); err != nil {
+				t.Errorf("%s %v: %v\n%s", name, args, err, out)
+			}
+		}
+	}
+	for _, verb := range []string{"rotate", "finish"} {
+		each("cluster", "setup", apiURL(c.masters[0]), "--no-check")
+		c.mustDcos(t, "key", verb)
+		each("node", "list")
+	}
 }
 
 func TestTeamKeysPage(t *testing.T) {

@@ -54,14 +54,21 @@ func (s *ClusterKeys) OtherJoinCA() *CA {
 }
 
 // bridgeLife bounds how long after the grace the old CA counts for clients of the new one.
-const bridgeLife = 24 * time.Hour
+// Without a grace, a short one serves only the first step, in which the new cluster secret must log in.
+const (
+	bridgeLife      = 24 * time.Hour
+	shortBridgeLife = 5 * time.Minute
+)
 
 // apiCertificate returns the certificate for clients: had, if it will still do. During the grace
 // the old CA signs it, and the new CA vouches for the old one, so that clients may know either.
 // The other way round would not work, since the first CA of a cluster allows none below it.
 func (s *ClusterKeys) apiCertificate(had *tls.Certificate, hosts []string, now time.Time, random io.Reader) (_ *tls.Certificate, err error) {
-	signer, root := s.CA, s.CA
-	if r := &s.past.rotation; r.OldClients && now.Before(s.past.all[r.Generation-1].ca.cert.NotAfter) {
+	signer, root, life, r := s.CA, s.CA, shortBridgeLife, &s.past.rotation
+	if r.OldClients {
+		life = bridgeLife
+	}
+	if (r.OldClients || r.Step == dcos.KeysTrust) && now.Before(s.past.all[r.Generation-1].ca.cert.NotAfter) {
 		signer, root = s.past.all[r.Generation-1].ca, s.past.all[r.Generation].ca
 	}
 	if had == nil || due(had.Leaf, now) || !bytes.Equal(had.Leaf.RawIssuer, signer.cert.RawSubject) {
@@ -74,7 +81,7 @@ func (s *ClusterKeys) apiCertificate(had *tls.Certificate, hosts []string, now t
 		return had, nil
 	}
 	if above = signer.cert; signer != root {
-		if above, err = root.bridge(signer, now, random); err != nil {
+		if above, err = root.bridge(signer, now, life, random); err != nil {
 			return nil, err
 		}
 	}
@@ -84,14 +91,14 @@ func (s *ClusterKeys) apiCertificate(had *tls.Certificate, hosts []string, now t
 }
 
 // bridge returns a certificate that puts another CA below this one. Machines accept no such chain.
-func (ca *CA) bridge(to *CA, now time.Time, random io.Reader) (*x509.Certificate, error) {
+func (ca *CA) bridge(to *CA, now time.Time, life time.Duration, random io.Reader) (*x509.Certificate, error) {
 	serial, err := newSerial(random)
 	if err != nil {
 		return nil, err
 	}
 	return create(&x509.Certificate{
 		SerialNumber: serial, RawSubject: to.cert.RawSubject, SubjectKeyId: to.cert.SubjectKeyId,
-		NotBefore: now.Add(-clockSkew), NotAfter: now.Add(bridgeLife),
+		NotBefore: now.Add(-clockSkew), NotAfter: now.Add(life),
 		KeyUsage: x509.KeyUsageCertSign, BasicConstraintsValid: true, IsCA: true, MaxPathLenZero: true,
 	}, ca.cert, to.key.Public(), ca.key)
 }
