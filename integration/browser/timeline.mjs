@@ -6,6 +6,8 @@ export async function timeline({ open, enter, look, dcos, must, step, add, file,
   await add('app', { id: '/bank/web', cmd: 'exec sleep 1000' })
   await dcos('job', 'add', file('job.json', { id: 'shop.nightly', run: { cpus: 0.1, mem: 32, disk: 0, cmd: 'exit 5' } }))
   await dcos('job', 'run', 'shop.nightly').catch(() => {}) // it may wait for the failure
+  await dcos('run', '--', 'false').catch(() => {})
+  must(!(await dcos('timeline', '--failures')).includes('/run'), 'the exit code of a run counts as a crash')
   const loop = page => page.getByRole('listitem').filter({ hasText: /\d tasks of \/shop\/web died/ })
 
   await step('an operator sees changes and failures together, and last lines as text', async () => {

@@ -127,7 +127,7 @@ func (f *timelineFlags) followTimeline(ctx context.Context, e *Env, api *client.
 
 // write prints an event. For one object, that includes the newest of its dead tasks.
 func (f *timelineFlags) write(w io.Writer, ev *client.Event) error {
-	head := fmt.Sprintf("%s  %-11s  %s", ev.Time, cmp.Or(ev.Kind, "change"), ev.Text)
+	head := fmt.Sprintf("%s  %-16s  %s", ev.Time, cmp.Or(ev.Kind, "change"), ev.Text)
 	if ev.Objects > 0 {
 		head += " (--kind " + ev.Kind + " lists them)"
 	} else if ev.Since != "" && ev.Since != ev.Time {

@@ -149,6 +149,10 @@ func (t *tables) deathKind(k *dcos.Task, in dcos.TaskState, why dcos.Reason) dco
 		return dcos.HappenedTaskLost
 	case in == dcos.TaskKilled && why != dcos.ReasonHealth:
 		return ""
+	case in == dcos.TaskFailed && why == dcos.ReasonCommand: // the exit code of `dcos run` is an answer to its user
+		if row, ok := t.apps.Get(string(k.App)); ok && row.App.Run != nil && row.App.Run.Job == "" {
+			return ""
+		}
 	case in == dcos.TaskFinished:
 		if row, ok := t.apps.Get(string(k.App)); !ok || row.App.Once || row.App.Transient() || row.App.IsCommand() {
 			return ""

@@ -183,13 +183,13 @@ func TestTimelineSaysWhatTheClusterHasDone(t *testing.T) {
 	says(PutNode{Node: testNode("n1")}, "node n1.example is back after 1m0s")
 	says(PutNode{Node: testNode("n1")})
 	says(NoteLeader{Master: 1}, "master m1 took the lead")
-	says(PutBackups{Series: dcos.BackupSeries{ID: "a-1", Of: "/a", Keep: 1, Problem: "no bucket"}}, "a backup of /a failed: no bucket")
+	says(PutBackups{Series: dcos.BackupSeries{ID: "a-1", Of: "/a", App: new(testApp("/a", 1)), Keep: 1, Problem: "no bucket"}}, "a backup of /a failed: no bucket")
 
-	s := dcos.Service{ID: "/db", Target: 1, Plans: []dcos.Plan{{Name: "deploy", Run: 1, StartedAt: c.now, Phases: []dcos.Phase{{Steps: []dcos.Step{{Pod: "node"}}}}}}}
+	s := dcos.Service{ID: "/db", Target: 1, Runs: 1, Plans: []dcos.Plan{{Name: "deploy", Run: 1, Config: 1, StartedAt: c.now, Phases: []dcos.Phase{{Steps: []dcos.Step{{Kind: dcos.StepRun, Pod: "node", Attempt: 1, State: dcos.StepStarted}}}}}}}
 	says(PutService{Service: s, Add: &dcos.ServiceConfig{Service: "/db", Number: 1}}, "/db began its plan deploy")
 	s.Revision, s.Plans[0].Phases[0].Steps[0].State = 1, dcos.StepFailed
 	says(PutService{Service: s}, "/db failed at node-0 in its plan deploy")
-	s.Revision, s.Plans[0].EndedAt = 2, c.now
+	s.Revision, s.Plans[0].EndedAt, s.Plans[0].Phases[0].Steps[0].State = 2, c.now, dcos.StepSkipped
 	says(PutService{Service: s}, "/db finished its plan deploy after 3m0s")
 }
 

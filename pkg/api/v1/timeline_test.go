@@ -43,7 +43,7 @@ func TestTimelineShowsWhatTheGrantsCover(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	for _, id := range []dcos.AppID{"/shop/web", "/shopping/web"} {
-		w.app(t, `{"id":"`+string(id)+`","cmd":"x","cpus":0.1}`)
+		w.app(t, `{"id":"`+string(id)+`","cmd":"true","cpus":0.1}`)
 		w.dies(w.Run(id, "n1")[0], "words of "+string(id))
 	}
 	for _, c := range []struct{ paths, object, has, lacks string }{
@@ -81,7 +81,7 @@ func TestTimelineShowsWhatTheGrantsCover(t *testing.T) {
 func TestTimelineSumsUpTheLossOf300Nodes(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	w.app(t, `{"id":"/web","cmd":"x"}`)
+	w.app(t, `{"id":"/web","cmd":"true"}`)
 	for i := range 300 {
 		n, id := apitest.Node(fmt.Sprint("far", i)), dcos.AppID(fmt.Sprint("/app", i))
 		if w.Do(state.PutNode{Node: n}); i%10 == 0 {
@@ -108,8 +108,8 @@ func TestTimelineSumsUpTheLossOf300Nodes(t *testing.T) {
 func TestTimelineCanBePagedAndFollowedWhileAppsCrash(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	w.app(t, `{"id":"/shop/web","cmd":"x","cpus":0.1,"instances":2}`)
-	w.app(t, `{"id":"/bank/web","cmd":"x","cpus":0.1}`)
+	w.app(t, `{"id":"/shop/web","cmd":"true","cpus":0.1,"instances":2}`)
+	w.app(t, `{"id":"/bank/web","cmd":"true","portDefinitions":[],"cpus":0.1}`)
 	tasks, member := w.Run("/shop/web", "n1"), w.readerOf(t, "/apps/shop /logs/shop")
 	w.dies(tasks[0], "first")
 	page, err := member.Events(t.Context(), client.Query{Show: client.ShowAll, Limit: 1})
