@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/netip"
 	"os"
 	"time"
 
@@ -98,7 +97,7 @@ func execute(p plan, o *outcome) error {
 	ctx, cancel := context.WithTimeoutCause(context.Background(), p.Remaining.Time, fmt.Errorf("%w: not finished after %s", dcos.ErrExhausted, p.Limits.Time))
 	defer cancel()
 	j := &job{plan: p, root: root}
-	j.client = clientOf(avoiding(Dialer(func() []netip.AddrPort { return p.Refuse }), p.Closed), p.Limits.Redirects)
+	j.client = p.client()
 	for _, i := range p.Items {
 		d, err := j.fetch(ctx, i)
 		if err != nil {

@@ -1,11 +1,13 @@
 package fetch
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net"
 	"net/http"
 	"net/netip"
+	"net/url"
 	"syscall"
 	"time"
 
@@ -22,13 +24,13 @@ var ErrRedirect = errors.New("redirects")
 // that refuse returns. It follows up to so many redirects, and none from https to
 // http.
 func Client(redirects int, refuse func() []netip.AddrPort) *http.Client {
-	return clientOf(Dialer(refuse), redirects)
+	return clientOf(Dialer(refuse).DialContext, http.ProxyFromEnvironment, redirects)
 }
 
-func clientOf(d *net.Dialer, redirects int) *http.Client {
+func clientOf(dial func(context.Context, string, string) (net.Conn, error), through func(*http.Request) (*url.URL, error), redirects int) *http.Client {
 	return &http.Client{
 		Transport: trust.Current(&http.Transport{
-			Proxy: http.ProxyFromEnvironment, OnProxyConnectResponse: proxy.Check, DialContext: d.DialContext, ForceAttemptHTTP2: true,
+			Proxy: through, OnProxyConnectResponse: proxy.Check, DialContext: dial, ForceAttemptHTTP2: true,
 			TLSHandshakeTimeout: 15 * time.Second, ResponseHeaderTimeout: time.Minute, DisableCompression: true,
 			MaxResponseHeaderBytes: 64 << 10, IdleConnTimeout: time.Minute,
 		}),

@@ -1,11 +1,15 @@
 package fetch
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
+	"net/http"
 	"net/netip"
+	"net/url"
 	"slices"
+	"sync"
 	"syscall"
 	"time"
 
@@ -43,16 +47,46 @@ func (f *Fetcher) closed(ctx context.Context) ([]netip.Prefix, error) {
 	return append(all, netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("0.0.0.0/8"), netip.MustParsePrefix("::/127")), nil
 }
 
-// avoiding makes a Dialer refuse some more addresses.
-func avoiding(d *net.Dialer, closed []netip.Prefix) *net.Dialer {
-	others := d.Control
-	d.Control = func(network, address string, c syscall.RawConn) error {
-		to, _ := netip.ParseAddrPort(address) // others refuses what is none
-		ip := to.Addr().WithZone("").Unmap()
-		if slices.ContainsFunc(closed, func(p netip.Prefix) bool { return p.Contains(ip) }) {
+// checkOutside returns dcos.ErrDenied if an address is among the plan's closed ones.
+func (p *plan) checkOutside(all ...netip.Addr) error {
+	for _, ip := range all {
+		ip = ip.WithZone("").Unmap()
+		if slices.ContainsFunc(p.Closed, func(closed netip.Prefix) bool { return closed.Contains(ip) }) {
 			return fmt.Errorf("%w: %s is inside the cluster, and the files of teams are fetched only from outside: let the task download it", dcos.ErrDenied, ip)
 		}
-		return others(network, address, c)
 	}
-	return d
+	return nil
+}
+
+// client returns the client for a plan. The operator's proxy may have a closed address, and what
+// is asked of it is judged as far as this machine can resolve it.
+func (p *plan) client() *http.Client {
+	refuse := func() []netip.AddrPort { return p.Refuse }
+	if p.Closed == nil {
+		return Client(p.Limits.Redirects, refuse)
+	}
+	toProxy, direct := Dialer(refuse), Dialer(refuse)
+	direct.Control = func(network, address string, c syscall.RawConn) error {
+		to, _ := netip.ParseAddrPort(address) // the other check refuses what is none
+		return cmp.Or(p.checkOutside(to.Addr()), toProxy.Control(network, address, c))
+	}
+	var proxies sync.Map // their hosts
+	through := func(r *http.Request) (*url.URL, error) {
+		proxy, err := http.ProxyFromEnvironment(r)
+		if proxy != nil {
+			proxies.Store(proxy.Hostname(), true)
+		}
+		found, unknown := net.DefaultResolver.LookupNetIP(r.Context(), "ip", r.URL.Hostname())
+		if proxy == nil { // otherwise the proxy may know it
+			err = cmp.Or(err, unknown)
+		}
+		return proxy, cmp.Or(err, p.checkOutside(found...))
+	}
+	return clientOf(func(ctx context.Context, network, address string) (net.Conn, error) {
+		host, _, _ := net.SplitHostPort(address)
+		if _, ok := proxies.Load(host); ok {
+			return toProxy.DialContext(ctx, network, address)
+		}
+		return direct.DialContext(ctx, network, address)
+	}, through, p.Limits.Redirects)
 }
