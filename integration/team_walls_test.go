@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -89,6 +91,9 @@ func (c *cluster) someTaskSays(t *testing.T, app, pattern string) {
 func TestTeamTasksReachNeitherMachinesNorOtherTeams(t *testing.T) {
 	parallel(t)
 	c := newCluster(t, 1, 2)
+	for i, h := range c.all() {
+		mustRun(t, h, "sh", "-c", fmt.Sprintf("ip addr add 192.0.2.%d/24 dev $(ip -o addr show to %s | cut -d' ' -f2)", i+1, h.IP()))
+	}
 	c.allowSrv(t)
 	here, there := c.agents[0], c.agents[1]
 	shop, bank := c.teamMember(t, "shop", "--cpus", "2", "--mem", "1g", "--grant", "/walls/paths/srv/shop=write"), c.teamMember(t, "bank")
@@ -124,7 +129,8 @@ func TestTeamTasksReachNeitherMachinesNorOtherTeams(t *testing.T) {
 		connect := func(h *hosts.Host, port string) string { return "nc -w 4 " + h.IP() + " " + port + " -e true" }
 		closed := map[string]string{
 			"the API": connect(c.masters[0], "8443"), "SSH of a master": connect(c.masters[0], "22"), "SSH of an agent": connect(there, "22"),
-			"a name": get("db.bank.dcos"), "a virtual IP": get("bankdb.marathon.l4lb.thisdcos.directory"),
+			"a second address of a master": "nc -w 4 192.0.2.1 22 -e true",
+			"a name":                       get("db.bank.dcos"), "a virtual IP": get("bankdb.marathon.l4lb.thisdcos.directory"),
 		}
 		open := map[string]string{"a name": get("cart.shop.dcos"), "a virtual IP": get("shopcart.marathon.l4lb.thisdcos.directory"), "outside": get(c.registry.Address() + "/v2/")}
 		for i, db := range dbs {
@@ -235,6 +241,12 @@ func TestTeamIsMadeUsedAndRemovedAsTheManualSays(t *testing.T) {
 	ann.mustDcos(t, "job", "add", c.file(t, `{"id": "shop.nightly", "run": {"cmd": "getent hosts web.shop.dcos", "cpus": 0.1, "mem": 32}}`))
 	ann.mustDcos(t, "job", "run", "shop.nightly", "--wait")
 	mustContain(t, "the route", ann.mustDcos(t, "run", "--image", "busybox:1", "--", "wget", "-qO-", "--header", "Host: shop.localhost", "http://"+c.agents[0].IP()), "Welcome")
+	project := filepath.Join(t.TempDir(), "compose.yaml")
+	if err := os.WriteFile(project, []byte("services: {back: {image: 'busybox:1', command: sleep 1000, ports: ['18081:80'], healthcheck: {test: 'true', interval: 1s}}}"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	ann.mustDcos(t, "apply", project, "--name", "shop")
+	ann.mustDcos(t, "diff", project, "--name", "shop")
 	before := c.running(t, time.Minute, "/shop/web", 1)[0]
 	do(c, "Changed team shop")
 	do(c, "dcos team create shop --member ann --grant")

@@ -244,6 +244,9 @@ func environ(l *dcos.Launch, img *dcos.Unpacked, f Facts, kind dcos.Kind) ([]str
 		}
 	} else {
 		env["HOME"] = sandbox
+		if walled(l) && l.User == dcos.TeamUser(l.App) { // the machine has no name for it
+			env["USER"] = string(dcos.GroupRole(l.App))
+		}
 		env["DCOS_BINARY"] = f.Binary
 	}
 	env["MESOS_SANDBOX"] = sandbox

@@ -46,7 +46,7 @@ func (s State) MayDefine(p auth.Principal, a *dcos.App) error {
 
 func mayJoin(p auth.Principal, a *dcos.App) error {
 	for _, name := range a.Overlay.Names() {
-		if name == dcos.DefaultNetwork {
+		if name == dcos.DefaultNetwork || a.Walled && name == string(dcos.GroupRole(a.ID)) {
 			continue
 		}
 		if err := auth.Allow(p, auth.Permission{Path: auth.NetworksPath + "/" + name, Action: auth.ActionWrite}); err != nil {

@@ -71,11 +71,11 @@ type teamFlags struct {
 func (o *teamFlags) register(c *cobra.Command) {
 	f := c.Flags()
 	for kind, what := range map[string]string{"cpus": "CPUs", "gpus": "GPUs"} {
-		f.Func(kind, "the highest `number` of "+what+" that the team may have, or none", func(text string) error { return o.limit.set(kind, text) })
+		f.Func(kind, "the highest `number` of "+what+" that the team may have, or none", func(text string) error { return o.setLimit(kind, text) })
 	}
 	for kind, what := range map[string]string{"mem": "memory", "disk": "disk space"} {
 		f.Func(kind, "the most "+what+" that the team may have: a `size` like 128g, a number of MiB, or none", func(text string) error {
-			if o.limit.set(kind, inMebibytes(text)) != nil {
+			if o.setLimit(kind, inMebibytes(text)) != nil {
 				return fmt.Errorf("got %q, expected a size like 512m or 128g, or none", text)
 			}
 			return nil
@@ -85,6 +85,13 @@ func (o *teamFlags) register(c *cobra.Command) {
 	f.Func("grant", "give the team a further `grant`, like /walls/paths/srv/shop=write; can be repeated", appendGrant(&o.grants))
 	f.BoolVar(&o.force, "force", false, "allow a limit below what the team consumes")
 	o.dry = dryRunFlag(c)
+}
+
+func (o *teamFlags) setLimit(kind, text string) error {
+	if strings.HasPrefix(text, "-") {
+		return fmt.Errorf("got %q, expected 0 or more, or none", text)
+	}
+	return o.limit.set(kind, text)
 }
 
 // inMebibytes turns a size with a unit into a number. It returns any other text as it is.

@@ -96,12 +96,14 @@ type Config struct {
 	TaskPids     int64    `json:"task_pids" default:"4096" roles:"agent,dev" doc:"Maximum number of processes and threads per task."`
 	TaskCaps     []string `json:"task_capabilities" roles:"agent,dev" doc:"Capabilities (for example NET_ADMIN) that apps may request in addition to the default ones. Others are refused. Each one gives tasks more control over the machine."`
 	RefuseRoot   bool     `json:"refuse_root" roles:"agent,dev" doc:"Refuse tasks without an image that would run as root, so that they must name another user. Root in such a task can change every file on the machine, and thus take it over."`
-	GPUDir       string   `json:"gpu_dir" default:"/dev" roles:"agent,dev" doc:"Directory with the device nodes of NVIDIA's driver (nvidia0, nvidia1, nvidiactl, nvidia-uvm). If empty, no GPUs are offered."`
-	ImageLimitMB int64    `json:"image_limit_mb" default:"20480" roles:"agent,dev" doc:"Maximum size of an unpacked image, in MiB."`
-	LogLevel     string   `json:"log_level" default:"info" roles:"master,agent,dev" doc:"Minimum level of log messages: debug, info, warn or error. The default in dev is warn."`
-	LogFormat    string   `json:"log_format" default:"text" roles:"master,agent,dev" doc:"Format of the log: text or json."`
-	WithAgent    bool     `json:"with_agent" roles:"master" doc:"Run an agent in the same process, so that the machine is both master and agent."`
-	With         []string `json:"with" roles:"dev" doc:"Packages that dev installs after it has started."`
+
+	ClosedToTeams []string `json:"closed_to_teams" roles:"agent,dev" doc:"IPv4 ranges that the tasks of teams do not reach, besides the advertised addresses of the machines, or none. By default, the networks that this machine is on when the agent starts, except that of its advertised address."`
+	GPUDir        string   `json:"gpu_dir" default:"/dev" roles:"agent,dev" doc:"Directory with the device nodes of NVIDIA's driver (nvidia0, nvidia1, nvidiactl, nvidia-uvm). If empty, no GPUs are offered."`
+	ImageLimitMB  int64    `json:"image_limit_mb" default:"20480" roles:"agent,dev" doc:"Maximum size of an unpacked image, in MiB."`
+	LogLevel      string   `json:"log_level" default:"info" roles:"master,agent,dev" doc:"Minimum level of log messages: debug, info, warn or error. The default in dev is warn."`
+	LogFormat     string   `json:"log_format" default:"text" roles:"master,agent,dev" doc:"Format of the log: text or json."`
+	WithAgent     bool     `json:"with_agent" roles:"master" doc:"Run an agent in the same process, so that the machine is both master and agent."`
+	With          []string `json:"with" roles:"dev" doc:"Packages that dev installs after it has started."`
 }
 
 // Key describes one key for flags, environment and documentation.
@@ -251,6 +253,9 @@ func (c *Config) Check(role string) error {
 	}
 	if c.LendSeconds < 1 || c.LendSeconds > 86400 {
 		fault("lend_window_seconds", "got %d, expected 1 to 86400", c.LendSeconds)
+	}
+	if _, err := c.ClosedRanges(); err != nil {
+		fault("closed_to_teams", "%v", err)
 	}
 	if _, err := c.FurtherDisks(); err != nil {
 		fault("disks", "%v", err)

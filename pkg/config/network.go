@@ -23,3 +23,15 @@ func checkSubnet(s string) error {
 	}
 	return nil
 }
+
+// ClosedRanges returns the ranges in closed_to_teams.
+func (c *Config) ClosedRanges() (all []netip.Prefix, _ error) {
+	for _, text := range c.ClosedToTeams {
+		if p, _ := netip.ParsePrefix(text); p.Addr().Is4() {
+			all = append(all, p.Masked())
+		} else if text != "none" || len(c.ClosedToTeams) > 1 {
+			return nil, fmt.Errorf("got %.64q, expected IPv4 ranges like 10.8.0.0/16, or none alone", text)
+		}
+	}
+	return all, nil
+}

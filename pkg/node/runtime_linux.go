@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/netip"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/agent"
@@ -30,12 +31,35 @@ func openContainers(conf *config.Config, id dcos.NodeID, p *process) (*container
 	}
 	if p != nil {
 		c.Log, c.Machine = p.log, p.machine()
+		var err error
+		if c.Closed, err = closedToTeams(conf, c.Machine.Addr); err != nil {
+			return nil, err
+		}
 	}
 	r, err := container.New(c)
 	if err != nil {
 		return nil, fmt.Errorf("open the container runtime: %w", err)
 	}
 	return r, nil
+}
+
+// closedToTeams returns the ranges of closed_to_teams. By default they are the networks of this
+// machine but that of own, since the other machines have addresses there that no master knows.
+func closedToTeams(conf *config.Config, own netip.Addr) ([]netip.Prefix, error) {
+	if len(conf.ClosedToTeams) > 0 || own.IsLoopback() {
+		return conf.ClosedRanges()
+	}
+	addrs, err := net.InterfaceAddrs()
+	if err != nil {
+		return nil, fmt.Errorf("list this machine's addresses: %w", err)
+	}
+	var all []netip.Prefix
+	for _, a := range addrs {
+		if p, _ := netip.ParsePrefix(a.String()); p.Addr().Is4() && !p.IsSingleIP() && !p.Contains(own) && !slices.Contains(all, p.Masked()) {
+			all = append(all, p.Masked())
+		}
+	}
+	return all, nil
 }
 
 // machine returns the name and the address under which tasks know this node.

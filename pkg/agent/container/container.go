@@ -47,6 +47,8 @@ type Config struct {
 	// HostPaths lists the host paths that tasks may mount, including everything
 	// below them.
 	HostPaths []string
+	// Closed is as in network.Config.
+	Closed []netip.Prefix
 	// RefuseRoot rejects tasks without an image that would run as root on the
 	// host.
 	RefuseRoot bool

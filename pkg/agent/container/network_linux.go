@@ -34,7 +34,7 @@ func (r *Runtime) openNetwork(c Config) error {
 		return nil
 	}
 	n, err := network.New(network.Config{
-		Dir: filepath.Join(r.dir, networkDir), Agent: r.agent, Subnet: c.Subnet, Open: c.Open, NoOffload: c.NoOffload, PathMTU: c.PathMTU, Boot: r.boot, Log: r.log,
+		Dir: filepath.Join(r.dir, networkDir), Agent: r.agent, Subnet: c.Subnet, Open: c.Open, Closed: c.Closed, NoOffload: c.NoOffload, PathMTU: c.PathMTU, Boot: r.boot, Log: r.log,
 	})
 	if err != nil {
 		return err

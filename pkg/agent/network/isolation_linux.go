@@ -43,6 +43,8 @@ import (
 //	                  oifname OVERLAID ct status dnat ip daddr . meta l4proto . th dport @mapped accept
 //	                  oifname OVERLAID goto networks
 //	                  ip daddr RANGE goto networks
+//	                  iifname WALLED goto ranges
+//	chain ranges      ip daddr CLOSED goto walls                                       (for each of Config.Closed)
 //	chain networks    ip saddr & BLOCK @net-NAME ip daddr & BLOCK @net-NAME accept     (for each set)
 //	                  drop
 //	chain walls       ip daddr . meta l4proto . th dport @open accept
@@ -60,7 +62,8 @@ const nodesSet, mappedSet, selvesSet, closedSet, openSet, networkSet = "nodes", 
 // isolation is the contents of the overlay's table.
 type isolation struct {
 	frame
-	sets map[string]map[string]bool // the keys of each set, as bytes
+	sets   map[string]map[string]bool // the keys of each set, as bytes
+	closed []netip.Prefix             // Config.Closed, which never changes
 }
 
 // frame is all that the chains depend on.
@@ -75,7 +78,7 @@ func (h *Host) overlayTable() string { return h.table + "-overlay" }
 // isolation returns the table for the blocks and plugs.
 func (h *Host) isolation() *isolation {
 	var names []string
-	r := &isolation{sets: map[string]map[string]bool{nodesSet: {}, mappedSet: {}, selvesSet: {}, closedSet: {}, openSet: {}}}
+	r := &isolation{closed: h.c.Closed, sets: map[string]map[string]bool{nodesSet: {}, mappedSet: {}, selvesSet: {}, closedSet: {}, openSet: {}}}
 	if w := h.overlay.walls; w != nil {
 		for _, ip := range w.Closed {
 			r.sets[closedSet][string(ip.AsSlice())] = true
@@ -155,7 +158,7 @@ func (r *isolation) write(have *isolation) error {
 		}
 	}
 	if fresh {
-		for _, ch := range r.chains(sets) {
+		for _, ch := range r.chains(sets, r.closed) {
 			ch.Add(c, t)
 		}
 	}
@@ -190,7 +193,7 @@ func (r *isolation) inForce() bool {
 	defer func() { _ = c.CloseLasting() }()
 	t := &nftables.Table{Family: nftables.TableFamilyIPv4, Name: r.table}
 	sets := r.setsOf(t)
-	for _, ch := range r.chains(sets) {
+	for _, ch := range r.chains(sets, r.closed) {
 		if rules, err := c.GetRules(t, &ch.Chain); err != nil || len(rules) != len(ch.Rules) {
 			return false
 		}
@@ -217,14 +220,17 @@ func (r *isolation) setsOf(t *nftables.Table) map[string]*nftables.Set {
 }
 
 // chains returns the chains of the table, as described above.
-func (f frame) chains(sets map[string]*nftables.Set) []nft.Chain {
+func (f frame) chains(sets map[string]*nftables.Set, closed []netip.Prefix) []nft.Chain {
 	const in, out = expr.MetaKeyIIFNAME, expr.MetaKeyOIFNAME
 	device, overlaid := f.device+"\x00", f.links+onOverlay
 	machines := netip.PrefixFrom(f.all.Addr(), f.all.Bits()+dcos.MachineBits)
 	tunnel := nft.All(nft.Proto(unix.IPPROTO_UDP), nft.DPort(Port, Port))
 	related, masquerade := ctState(expr.CtStateBitRELATED), nft.One(&expr.Masq{})
 	walled := nft.By(in, f.links+inWalls)
-	var networks [][]expr.Any
+	var networks, ranges [][]expr.Any
+	for _, p := range closed {
+		ranges = append(ranges, nft.All(nft.Addr(nft.To, p), nft.Goto("walls")))
+	}
 	for _, name := range f.networks.Names() {
 		networks = append(networks, nft.All(blockIn(sets[networkSet+name], nft.From), blockIn(sets[networkSet+name], nft.To), nft.Accept()))
 	}
@@ -234,6 +240,7 @@ func (f frame) chains(sets map[string]*nftables.Set) []nft.Chain {
 	return []nft.Chain{
 		{Chain: nftables.Chain{Name: "networks"}, Rules: append(networks, nft.Drop())},
 		{Chain: nftables.Chain{Name: "walls"}, Rules: [][]expr.Any{nft.All(portIn(sets[openSet]), nft.Accept()), nft.Drop()}},
+		{Chain: nftables.Chain{Name: "ranges"}, Rules: ranges},
 		hooked("raw", nftables.ChainTypeFilter, nftables.ChainHookPrerouting, nftables.ChainPriorityRaw,
 			nft.All(nft.Addr(nft.From, f.all), forged(), nft.Drop())),
 		// What a task sends is dropped whatever its VNI: it can send many datagrams as one
@@ -256,7 +263,8 @@ func (f frame) chains(sets map[string]*nftables.Set) []nft.Chain {
 			nft.All(walled, nft.In(sets[closedSet], nft.To), nft.Goto("walls")),
 			nft.All(nft.By(out, overlaid), nft.Translated(), portIn(sets[mappedSet]), nft.Accept()),
 			nft.All(nft.By(out, overlaid), nft.Goto("networks")),
-			nft.All(nft.Addr(nft.To, f.all), nft.Goto("networks"))),
+			nft.All(nft.Addr(nft.To, f.all), nft.Goto("networks")),
+			nft.All(walled, nft.Goto("ranges"))),
 		hooked("postrouting", nftables.ChainTypeNAT, nftables.ChainHookPostrouting, nftables.ChainPriorityNATSource,
 			nft.All(nft.Addr(nft.From, f.all), not(nft.Addr(nft.To, f.all)), masquerade),
 			nft.All(nft.By(out, device), not(nft.Addr(nft.From, f.all)), masquerade),

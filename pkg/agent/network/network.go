@@ -56,6 +56,8 @@ type Config struct {
 	// Open are the ports of the machine that its tasks may connect to: those of tasks
 	// that use the machine's own network.
 	Open resource.Ranges
+	// Closed are further ranges that the tasks of teams do not reach.
+	Closed []netip.Prefix
 	// Boot identifies the boot of the machine.
 	Boot string
 	// NoOffload makes the kernel compute the checksums of the overlay's packets.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/netip"
 	"os"
+	"slices"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/peer/table"
@@ -33,7 +34,7 @@ func (h *Host) Inside() []netip.Prefix {
 			machines[ip] = true
 		}
 	}
-	all := append([]netip.Prefix{o.all, h.c.Subnet, h.node.Subnet}, o.virtual...)
+	all := slices.Concat([]netip.Prefix{o.all, h.c.Subnet, h.node.Subnet}, o.virtual, h.c.Closed)
 	for ip := range machines {
 		all = append(all, netip.PrefixFrom(ip, ip.BitLen()))
 	}

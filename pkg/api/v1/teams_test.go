@@ -97,6 +97,7 @@ func TestTeamGivesItsNetworkAndRoleAndKeepsThemThroughUpdates(t *testing.T) {
 			}
 		}
 	}
+	w.granted(t, "ci", "/apps/shop/web0=full")(http.StatusOK, `PUT /v2/apps/shop/web0?force=true {"mem":40}`)
 }
 
 func TestTeamLeavesOlderAppsAloneUntilTheyAreMoved(t *testing.T) {

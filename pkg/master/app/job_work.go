@@ -146,6 +146,7 @@ func (d *draft) task(id dcos.AppID, labels map[string]string, def *object, ucr b
 	t.app.ID = id
 	t.settleRole(before)
 	t.settleTeam(before)
+	t.countMemory(labels)
 	t.finish()
 	t.allowShortCommand()
 	t.app.Ports, t.app.Labels = nil, labels // a network gives it a port, and no label has a meaning here

@@ -61,4 +61,5 @@ func (d *draft) settleAppRole() {
 	old := d.how.existing(state.KindApp, d.app.ID)
 	d.settleRole(old)
 	d.settleTeam(old)
+	d.countMemory(d.app.Labels)
 }

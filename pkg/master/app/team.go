@@ -1,6 +1,9 @@
 package app
 
-import "github.com/dcos-go/dcos/pkg/dcos"
+import (
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/traffic"
+)
 
 // inTeam reports whether an id lies in the group of a team.
 func (r *Reading) inTeam(id dcos.AppID) bool { return r.State != nil && r.State.TeamOf(id) != nil }
@@ -39,6 +42,20 @@ func (d *draft) settleTeam(old *dcos.App) {
 	d.app.Walled, n.old = true, nil
 	d.setMode(dcos.NetworkOverlay)
 	d.mapDefinedPorts()
+}
+
+// countMemory makes a service of a compose file in a team ask for all the memory that it may use.
+// In such files a limit reserves nothing, and there is none by default.
+func (d *draft) countMemory(labels map[string]string) {
+	a := &d.app
+	if !a.Walled || d.partial || labels[traffic.LabelCompose] == "" || a.Limits == nil {
+		return
+	}
+	if a.Limits.Mem == dcos.NoLimit {
+		d.warn("/mem", "is "+a.Need.Mem.String()+" MiB, which in a team is also the limit: for more, set mem_limit")
+	}
+	a.Need.Mem = max(a.Need.Mem, a.Limits.Mem)
+	a.Limits = &dcos.ResourceLimits{CPUs: a.Limits.CPUs, Mem: a.Need.Mem}
 }
 
 // mapDefinedPorts turns the ports of a document that was written for the host's network into ports

@@ -93,7 +93,7 @@ func (c *claimant) listen(r *dcos.Route) {
 		free = !c.foreign(row.App.ID) || !slices.ContainsFunc(row.App.Ports, func(p dcos.PortDef) bool { return p.Port == r.Listen })
 	}
 	if !free {
-		c.add(portPath(r.Listen), fmt.Sprintf("takes port %d of the edges", r.Listen), "give the route a host, or let it listen on the app's service port")
+		c.add(portPath(r.Listen), fmt.Sprintf("takes port %d of the edges", r.Listen), "use a route with a host, or publish a free port from 10000 to 20000")
 	}
 }
 
