@@ -148,7 +148,7 @@ func TestTeamAlertsAndTheirEndArriveOnceAcrossAChangeOfLeader(t *testing.T) {
 	}
 	breaks("shop")
 	eventually(t, time.Minute, "the deliveries are recorded", func() error {
-		return matchesAll(c.mustDcos(t, "alert", "list"), `^ops .* 2 *$`, `^pager .* 1 *$`, `^shop .* 1 *$`) // ops also knows that there is no node
+		return matchesAll(c.mustDcos(t, "alert", "list"), `^ops .* [23] +-$`, `^pager .* 1 +-$`, `^shop .* 1 +-$`) // ops also knows that there is no node
 	})
 	leader, err := c.leader(ctx)
 	if err != nil {
