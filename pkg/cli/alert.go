@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -185,17 +184,19 @@ func alertSilence(e *Env) *cobra.Command {
 		Use: "silence [WHAT]", Short: "Keep problems from becoming alerts for a time", Args: rangeArgs(0, 1), ValidArgsFunction: complete(e, appNames),
 		Long: "Keep problems from becoming alerts for a time. WHAT is the id of an app, job or group with its leading slash,\n" +
 			"or the name of a machine, pool, certificate or receiver. Problems that outlast the silence are told then.",
-		Example: "  dcos alert silence /shop --for 2h --reason 'load test'\n  dcos alert silence --all --kind upgrade-unfinished --for 72h",
+		Example: "  dcos alert silence /shop --for 2h --reason 'load test'\n  dcos alert silence --all --kind upgrade-unfinished --for 3d",
 	}
 	named, dry := silenceFlags(c), dryRunFlag(c)
-	lasts, reason := c.Flags().Duration("for", time.Hour, "how long the silence lasts"), c.Flags().String("reason", "", "why, for others to read")
+	lasts, reason := c.Flags().String("for", "1h", "how long the silence lasts, such as 30m or 2d"), c.Flags().String("reason", "", "why, for others to read")
 	c.RunE = withClient(e, func(ctx context.Context, api *client.Client, args []string) error {
 		in, err := named(args)
 		if err != nil {
 			return err
 		}
-		in.Seconds, in.Reason = lasts.Seconds(), *reason
-		return alertWrite(e, api, *dry, "Silenced for "+lasts.String(), func(c *client.Client) error { return c.Silence(ctx, in) })
+		if in.Seconds, in.Reason = lifetimeSeconds(*lasts), *reason; in.Seconds <= 0 {
+			return usagef("--for %.40q: expected a time such as 30m, 2h or 2d", *lasts)
+		}
+		return alertWrite(e, api, *dry, "Silenced for "+*lasts, func(c *client.Client) error { return c.Silence(ctx, in) })
 	})
 	return c
 }

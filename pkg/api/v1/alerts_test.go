@@ -103,6 +103,24 @@ func TestTeamMembersSilenceTheirOwnAppsAndChooseNoAddress(t *testing.T) {
 	}
 }
 
+func TestTeamIsToldOfItsFullQuotaAndOfInstancesOnLostNodes(t *testing.T) {
+	t.Parallel()
+	w, limit := newWorld(t), resource.Whole(1)
+	w.Do(state.PutRole{Role: "shop"}, state.PutQuota{Role: "shop", Quota: dcos.Quota{Limit: resource.Limit{CPUs: &limit}}})
+	w.app(t, `{"id":"/shop/db","role":"shop","cmd":"serve","cpus":1,"unreachableStrategy":"disabled"}`)
+	w.Run("/shop/db", "n1")
+	w.app(t, `{"id":"/shop/web","role":"shop","cmd":"serve","cpus":0.1}`)
+	w.Do(state.AddTasks{App: "/shop/web", Version: mustApp(w, "/shop/web").Version, Count: 1})
+	w.Do(state.SetNodeState{Node: "n1", Boot: "b1", State: dcos.NodeLost})
+	for _, c := range []*client.Client{w.admin, w.holderOf(t, "ann", "/apps/shop")} {
+		s, err := c.OwnStatus(t.Context(), false)
+		if err != nil || find(t, s.Attention, "/shop/db waits for lost nodes").Severity != "bad" ||
+			!strings.Contains(find(t, s.Attention, "/shop/web has no room").Cause, "quota of role shop for cpus") {
+			t.Errorf("%+v, %v", s.Attention, err)
+		}
+	}
+}
+
 // BenchmarkAlertLook measures what the leader does each second for 200 teams with a receiver each, if the
 // state has changed and none of their 50,000 tasks has room on 5,000 nodes.
 func BenchmarkAlertLook(b *testing.B) {

@@ -30,6 +30,7 @@ type cause struct {
 	borrows   bool            // those without room are best-effort
 	pools     string          // why no pool rents machines for those without room
 	home      *dcos.Node      // the drained node that has their volumes
+	quota     string          // the limit that they would pass
 }
 
 // causes are rows by their key, in the order in which they were found.
@@ -56,7 +57,7 @@ func (cs *causes) of(kind, severity, key, owner string) *cause {
 }
 
 // serviceAttention returns a row for each cause that keeps services from running as
-// defined. A cause that another row explains, such as a lost node, has none.
+// defined.
 func serviceAttention(v state.View, known *census, now dcos.Time) []client.Attention {
 	cs := &causes{byKey: map[string]*cause{}}
 	for i := range known.troubles {
@@ -71,9 +72,9 @@ func serviceAttention(v state.View, known *census, now dcos.Time) []client.Atten
 		case statusCrashing:
 			cs.addCrash(v, t, owner)
 		case statusUnhealthy:
-			cs.addUnhealthy(v, known, t, owner)
+			cs.addUnhealthy(v, t, owner)
 		case statusNoRoom:
-			if cs.addHomeless(v, t, owner) {
+			if cs.addHomeless(v, t, owner) || cs.addOverQuota(v, t, owner) {
 				continue
 			}
 			if !known.pools || known.unrented[owner] || !known.partial && !cs.addUnrented(v, t, owner, now) {
@@ -147,9 +148,9 @@ func (c *cause) show(task dcos.TaskID, text string, at dcos.Time) {
 	}
 }
 
-func (cs *causes) addUnhealthy(v state.View, known *census, t *trouble, owner string) {
+func (cs *causes) addUnhealthy(v state.View, t *trouble, owner string) {
 	if t.unhealthy == 0 {
-		if known.partial && !v.AwaitsReboot(t.row.App.ID) { // the whole status has a row for the nodes
+		if !v.AwaitsReboot(t.row.App.ID) {
 			cs.of(kindNodes, "bad", "", owner).instances += t.unreachable
 		}
 		return
@@ -173,6 +174,25 @@ func (cs *causes) addHomeless(v state.View, t *trouble, owner string) bool {
 	c := cs.of(kindNoRoom, "warn", "node "+string(n.ID), owner)
 	c.home, c.instances, c.Since = n, c.instances+t.waiting, earliest(c.Since, t.oldest.String())
 	return true
+}
+
+// addOverQuota adds an app whose instances wait for the limit of a role, and reports whether they do.
+func (cs *causes) addOverQuota(v state.View, t *trouble, owner string) bool {
+	a := t.row.App
+	for role := string(a.EffectiveRole()); role != "" && !a.BestEffort(); role = role[:max(0, strings.LastIndexByte(role, '/'))] {
+		info, ok := v.Role(dcos.RoleID(role))
+		if !ok {
+			continue
+		}
+		kind, over := info.Quota.Limit.Exceeded(plusWithoutPorts(plusWithoutPorts(v.Consumed(info.ID)), t.row.Booking(a).Need.Amounts()))
+		if over && !slices.ContainsFunc(v.Homes(a.ID), func(h state.Home) bool { return !h.InUse }) { // those count already
+			quota := "the quota of role " + role + " for " + string(kind)
+			c := cs.of(kindNoRoom, "warn", quota, owner)
+			c.quota, c.instances, c.Since = quota, c.instances+t.waiting, earliest(c.Since, t.oldest.String())
+			return true
+		}
+	}
+	return false
 }
 
 // addNoRoom adds an app whose instances no node can take. Without any node that accepts
@@ -264,7 +284,8 @@ func (c *cause) row(known *census) client.Attention {
 		c.Act = "Read the log of the instance and see what the check asks for."
 	case kindNodes:
 		c.Title, c.Command = who+plural(c.Count, " waits", " wait")+" for lost nodes", "dcos why "+c.IDs[0]
-		c.Cause, c.Act = "The nodes of "+many(c.instances, "instance")+" do not answer.", "Ask an operator whether they will come back."
+		c.Cause = many(c.instances, "instance") + plural(c.instances, " is", " are") + " not given up yet, because of volumes or an unreachableStrategy."
+		c.Act = "An operator can bring the machines back, or declare them gone."
 	case kindPlanFailed:
 		c.Cause = many(c.instances, "step") + " failed and " + plural(c.instances, "waits", "wait") + " for you."
 		c.Act = "Mend the cause, then have the step tried again or skipped."
@@ -283,6 +304,10 @@ func (c *cause) row(known *census) client.Attention {
 func (c *cause) noRoom(known *census, who string) {
 	c.Title, c.Command = who+" no room for "+many(c.instances, "instance"), "dcos why "+c.IDs[0]
 	c.Act = "Ask for less, stop something else, or add a node."
+	if c.quota != "" {
+		c.Cause, c.Act = "Another instance would pass "+c.quota+".", "Ask for less, stop something else in that role, or have an operator raise the quota."
+		return
+	}
 	if n := c.home; n != nil {
 		c.Cause = plural(c.Count, "Its", "Their") + " volumes are on node " + cmp.Or(n.Hostname, string(n.ID)) + ", which is drained."
 		c.Act, c.Command = "An operator can end the drain, or move the volumes.", "dcos node drain "+string(n.ID)+" --undo"

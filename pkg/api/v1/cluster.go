@@ -182,7 +182,7 @@ func countAll(v state.View) *census {
 		}
 		t.keepsEnding = t.endsUntil(v)
 		t.trialFrom, t.returnUntil = attendTo(v, row)
-		if t.trialFrom+t.returnUntil > 0 || t.unhealthy > 0 || t.keepsEnding > 0 || t.loopsUntil > 0 || t.waiting > 0 || t.failed > 0 {
+		if t.trialFrom+t.returnUntil > 0 || t.unhealthy+t.unreachable > 0 || t.keepsEnding > 0 || t.loopsUntil > 0 || t.waiting > 0 || t.failed > 0 {
 			known.troubles = append(known.troubles, t)
 		}
 	}

@@ -101,6 +101,10 @@ func (f *follower) look(problems []Problem, now dcos.Time) {
 	for i := range f.book.Alerts {
 		f.settle(&f.book.Alerts[i])
 	}
+	repeats := f.to.Kind == dcos.ReceiverHeartbeat || f.to.Kind == dcos.ReceiverAlertmanager
+	if f.book.Failure != "" && !repeats && !slices.ContainsFunc(f.book.Alerts, hasNews) { // no attempt would ever clear it
+		f.book.Failure, f.book.FailingSince, f.changed = "", 0, true
+	}
 }
 
 // note adds the new cases of a problem to the alert that has its others, or to a new one.

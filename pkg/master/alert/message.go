@@ -40,17 +40,19 @@ func clip(text string, most int) string {
 // describe gives an alert the words of a problem.
 func describe(a *dcos.Alert, p *Problem) {
 	var lines []string
-	add := func(before, text, after string) {
+	add := func(before, text string) {
 		if text != "" {
-			lines = append(lines, before+line(text, maxLine)+after)
+			lines = append(lines, before+line(text, maxLine))
 		}
 	}
-	add("", p.Cause, "")
-	add("Last error: ", p.LastError, "")
-	add("Affected: ", p.Names, "")
-	add("Since ", p.Since, "")
-	add("", p.Act, "")
-	add("Log: dcos task log ", p.Task, " stderr")
+	add("", p.Cause)
+	add("Last error: ", p.LastError)
+	add("Affected: ", p.Names)
+	add("Since ", p.Since)
+	add("", p.Act)
+	if p.Task != "" && len(p.IDs) > 0 { // the task's own log may be gone by the morning
+		add("More: dcos timeline ", p.IDs[0])
+	}
 	a.Title, a.Evidence, a.Command = line(p.Title, maxLine), clip(strings.Join(lines, "\n"), maxEvidence), line(p.Command, maxLine)
 	if a.Rest && len(a.Cases) > len(p.IDs) {
 		a.Title += fmt.Sprintf(", and %d more of its kind", len(a.Cases)-len(p.IDs))

@@ -39,7 +39,7 @@ export function Overview() {
   const whole = cluster && !cluster.partial
   const hidden = [
     noCluster && 'problems',
-    !whole && 'totals and masters',
+    !whole && 'totals, masters',
     noNodes && 'nodes',
     noServices && 'services and tasks',
   ].filter(Boolean)
