@@ -14,6 +14,7 @@ import (
 func TestListedPermissionsAreThoseOfTheRoutes(t *testing.T) {
 	t.Parallel()
 	needed := map[auth.Permission]bool{ // handlers ask for these
+		{Path: "/walls", Action: auth.ActionWrite}:        true,
 		{Path: auth.SecretsPath, Action: auth.ActionExec}: true, {Path: auth.SecretValuesPath, Action: auth.ActionRead}: true,
 		{Path: auth.FrameworksPath, Action: auth.ActionWrite}:           true,
 		{Path: auth.PrioritiesPath + "/high", Action: auth.ActionWrite}: true, {Path: auth.PrioritiesPath + "/critical", Action: auth.ActionWrite}: true,

@@ -118,6 +118,7 @@ var trespasses = []string{
 	`POST /dcos/v1/access-tokens {"name":"ci","user":"owner","all":true}`,
 	`DELETE /dcos/v1/access-tokens/ACCESS`,
 	`POST /dcos/v1/alerts/silences {"of":"/","seconds":60}`,
+	`DELETE /v2/groups`,
 	`POST /package/list {}`,
 	`POST /cosmos/service/describe {"packageName":"zookeeper"}`,
 	`POST /cosmos/service/describe {"appId":"/zebra/hello"}`,
@@ -237,13 +238,13 @@ func (c *twoTeams) changesNothing(line string) {
 // look reads every route with each of zebra's names in its path and in its query. It returns the
 // routes that show zebra to its owner, which proves that these are the right names.
 func (c *twoTeams) look() (shown []string) {
-	names := strings.Fields(c.fillIn("zebra zebra/a zebra/a/tasks zebra/a/versions zebra/* * zebra/p zebra/p::status ::status zebra/g zebra/g/versions zebra/apps apps "+
-		"zebra/zk zebra/zk/v1/plans zebra/zk/v1/pod/status zebra/zk/v1/endpoints zebra/zk/v1/configurations zebra/key zebra.j blog blog/web "+
+	names := strings.Fields(c.fillIn("zebra zebra/a zebra/a/tasks zebra/a/versions zebra/* * zebra/p zebra/p::status ::status zebra/g zebra/g/versions zebra/apps apps " +
+		"zebra/zk zebra/zk/v1/plans zebra/zk/v1/pod/status zebra/zk/v1/endpoints zebra/zk/v1/configurations zebra/key zebra.j blog blog/web " +
 		"TASK v2/task/TASK/file/stdout RUN_ID DEPLOYMENT VOLUME"))
 	for _, d := range c.View().GroupDeployments() {
 		names = append(names, string(d.ID))
 	}
-	queries := strings.Fields(c.fillIn("stale show=all user=owner t=-1m history list=true embed=apps.tasks id=/zebra role=zebra object=/zebra/a object=zebra.j object=n1 app=/zebra/a group=/zebra task=TASK "+
+	queries := strings.Fields(c.fillIn("stale show=all user=owner t=-1m history list=true embed=apps.tasks id=/zebra role=zebra object=/zebra/a object=zebra.j object=n1 app=/zebra/a group=/zebra task=TASK " +
 		"of=app of=node of=app&span=hour&id=/zebra/a of=app&span=hour&id=/zebra/zk user=owner&path=/apps&action=read topics=tasks&app=/zebra/a"))
 	for _, r := range c.routes {
 		if r.Method != http.MethodGet || r.Access == api.Public || strings.Contains(r.Pattern, "/meta/") {
@@ -346,10 +347,6 @@ func TestTeamSeesAndChangesNothingOfAnother(t *testing.T) {
 		}
 	}
 
-	c.must("rival", `DELETE /v2/groups`) // all that the rival sees
-	if _, ok := c.View().App("/zebra/a"); !ok {
-		t.Error("the rival has removed the other team's app with the root group")
-	}
 	c.everyOtherWriteIsRefused()
 }
 
@@ -373,6 +370,41 @@ func (c *twoTeams) everyOtherWriteIsRefused() {
 			}
 		case r.Below && r.Acts() && !c.tried[route]:
 			c.t.Errorf("%s is open to teams, and has no line in zebraWrites or trespasses", route)
+		}
+	}
+}
+
+func TestTeamRollsBackItsPartOfAnOperatorsDeployment(t *testing.T) {
+	t.Parallel()
+	c := newTwoTeams(t)
+	apply := func(user, cmd string, ids ...string) {
+		for i, id := range ids {
+			ids[i] = `{"kind":"app","definition":{"id":"` + id + `","cmd":"` + cmd + `","cpus":0.1}}`
+		}
+		c.must(user, `POST /dcos/v1/apply {"documents":[`+strings.Join(ids, ",")+`]}`)
+	}
+	apply("rival", "second", "/blog/web", "/blog/api")
+	apply("admin", "third", "/blog/web", "/zebra/a")
+	c.must("rival", `POST /dcos/v1/groups/rollback/blog {}`)
+	for id, cmd := range map[dcos.AppID]string{"/blog/web": "second", "/blog/api": "second", "/zebra/a": "third"} {
+		if row, ok := c.View().App(id); !ok || row.App.Cmd != cmd {
+			t.Errorf("%s does not run the %s version", id, cmd)
+		}
+	}
+}
+
+func TestTeamWithMoreGrantsStillSeesNoOtherApps(t *testing.T) {
+	t.Parallel()
+	c := newTwoTeams(t)
+	c.Do(state.ChangeUserGroup{Name: "blog", Team: true, Grant: []dcos.Grant{{Path: "/nodes", Actions: []string{"read"}}}})
+	c.must("rival", `PUT /dcos/v1/secrets/blog/key {"generate":true}`)
+	c.must("admin", `POST /v2/apps {"id":"/zebra/a","cmd":"serve","cpus":0.1,"secrets":{"k":{"source":"/blog/key"}},"env":{"zebra":{"secret":"k"}}}`)
+	for line, want := range map[string]string{
+		"GET /dcos/v1/report?by=app": "/blog/web", "GET /dcos/v1/secrets": "another team", "DELETE /dcos/v1/secrets/blog/key": "another team",
+		`PUT /dcos/v1/secrets/blog/key?dryRun {"generate":true}`: "another team",
+	} {
+		if _, body := c.ask("rival", line); !strings.Contains(body, want) || strings.Contains(body, "zebra") {
+			t.Errorf("%s: %s", line, body)
 		}
 	}
 }

@@ -149,6 +149,9 @@ func (s *server) putGroup(w http.ResponseWriter, r *http.Request) error {
 			}
 			return group.Scale(q.view, g.ID, *g.ScaleBy)
 		}
+		if err := api.MayReach(r, g.ID); err != nil {
+			return group.Wanted{}, err
+		}
 		want, err := group.To(q.view, g.ID, g.Version)
 		if errors.Is(err, dcos.ErrNotFound) {
 			err = &apiError{http.StatusUnprocessableEntity, err.Error(), dcos.ErrNotFound}
@@ -254,6 +257,9 @@ func (s *server) deleteGroup(w http.ResponseWriter, r *http.Request) error {
 	return s.deployGroup(w, r, http.StatusOK, func(q *groupWrite) (group.Wanted, error) {
 		id, err := findGroup(q.view, q.path)
 		if err != nil {
+			return group.Wanted{}, err
+		}
+		if err := api.MayReach(r, id); err != nil {
 			return group.Wanted{}, err
 		}
 		want := removal(q.view, id, nil)

@@ -1,6 +1,7 @@
 package v1
 
 import (
+	"cmp"
 	"fmt"
 	"iter"
 	"math"
@@ -131,7 +132,7 @@ func (s *server) changeGroup(w http.ResponseWriter, r *http.Request, wanted func
 		return err
 	}
 	force, err := api.Flag(r.URL.Query(), "force", false)
-	if err != nil {
+	if err := cmp.Or(err, api.MayReach(r, id)); err != nil {
 		return err
 	}
 	done, err := s.State.Deploy(w, r, func(v state.View) (group.Wanted, error) {

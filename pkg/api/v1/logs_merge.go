@@ -222,6 +222,11 @@ func (s *server) logs(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	for _, id := range m.apps { // a follower who has lost the grant must not hear that the app was removed
+		if err := api.MayReach(r, id); err != nil {
+			return err
+		}
+	}
 	find := m.sources
 	switch r.Header.Get("Last-Event-ID") {
 	case "":

@@ -25,7 +25,7 @@ func (s *server) addReport(add func(api.Route, api.Handler)) {
 		api.Param{Name: "span", Type: "", Text: "The time over which use is averaged; hour by default.", OneOf: []string{"hour", "day", "month"}})
 	doc.Details = "It also needs the grant `/nodes=read`."
 	add(api.Route{
-		Method: http.MethodGet, Pattern: "/dcos/v1/report", Access: api.Permitted, Need: need("/apps", auth.ActionRead), AnsweredBy: api.LeaderOnly, Doc: doc,
+		Method: http.MethodGet, Pattern: "/dcos/v1/report", Access: api.Permitted, Need: need("/apps", auth.ActionRead), Below: true, AnsweredBy: api.LeaderOnly, Doc: doc,
 	}, s.report)
 	s.addBill(add)
 	s.addPrices(add)
@@ -56,12 +56,15 @@ func (s *server) report(w http.ResponseWriter, r *http.Request) error {
 	if api.AsksForPast(r) {
 		return fmt.Errorf("%w: t: the report is always about now", dcos.ErrInvalid)
 	}
+	if own := readableApps(r); q.Group == "" && len(own) == 1 && !own.All() {
+		q.Group = own[0]
+	}
 	q.Advice = s.adviceToTake
 	q.Use = func(app dcos.AppID, instances int) (float64, float64, bool) {
 		_, points := s.UseHistory.Window(usage.Key{Of: usage.App, ID: string(app)}, span)
 		return usage.MeanFor(points, instances)
 	}
-	v := s.State.Feed.View()
+	v := s.State.Local(r)
 	made := cost.Make(v, q)
 	out.Group, out.Currency, out.Nodes = string(q.Group), made.Prices.Currency, made.Nodes
 	out.Capacity, out.Unreserved, out.Total = reportAmount(made.Capacity), reportAmount(made.Unreserved), reportRow(&made.Total)
@@ -72,7 +75,7 @@ func (s *server) report(w http.ResponseWriter, r *http.Request) error {
 		out.Savings = append(out.Savings, savingOf(saving))
 	}
 	now := s.State.Time()
-	if bill := billOf(v, q, now, now); len(bill.Pools) > 0 {
+	if bill := billOf(v, q, now, now); len(bill.Pools) > 0 && v.Sees(state.RootGroup) {
 		out.Rent = &bill
 	}
 	_, own := v.Prices()

@@ -24,8 +24,11 @@ func (s *server) startRun(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if own := auth.ScopeOf(api.PrincipalOf(r.Context()), need(auth.AppsPath, auth.ActionWrite)); in.Job+in.Like+in.Group == "" && len(own) == 1 {
-		in.Group = string(own[0]) // the only place where the user may run it
+	if own := auth.ScopeOf(api.PrincipalOf(r.Context()), need(auth.AppsPath, auth.ActionWrite)); in.Job+in.Like+in.Group == "" && len(own) > 0 {
+		if len(own) > 1 {
+			return fmt.Errorf("%w: you may run commands in several groups: choose one, as with --group %s", dcos.ErrInvalid, own[0])
+		}
+		in.Group = string(own[0])
 	}
 	cmd := state.StartRun{ID: s.State.NewRunID(), LeaseSeconds: in.LeaseSeconds}
 	if in.Array != "" {

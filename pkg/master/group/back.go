@@ -110,6 +110,7 @@ func Undo(v state.View, d *state.GroupDeployment) Wanted {
 // something in a group, and before those that this one has superseded. If it still runs, it is
 // superseded. After one that was given up before it changed anything, there is nothing to do.
 func Previous(v state.View, group dcos.AppID) (Wanted, error) {
+	v = withHistory(v, group)
 	if d := Last(v, group); d != nil && d.State != state.GroupRunning && d.State != state.GroupSucceeded && len(changesIn(v, d, group)) == 0 {
 		text := fmt.Sprintf("the last deployment of %s ended before it changed anything; to go further back, name one of `dcos marathon group versions %[1]s`", group)
 		return Wanted{Group: group, Back: true, Warnings: []string{text}}, nil
@@ -204,6 +205,7 @@ func backTo(v state.View, group dcos.AppID, earlier map[state.Target]state.Defin
 // Versions returns the versions of a group, newest first: those of the deployments that have changed
 // something in it, and those of its apps and pods.
 func Versions(v state.View, group dcos.AppID) []dcos.Version {
+	v = withHistory(v, group)
 	all, n := map[dcos.Version]bool{}, 0
 	for _, d := range v.GroupDeployments() {
 		if n < maxVersions && len(changesIn(v, d, group)) > 0 {
@@ -223,6 +225,7 @@ func Versions(v state.View, group dcos.AppID) []dcos.Version {
 
 // Latest returns the first of Versions, or the time of the state if there is none.
 func Latest(v state.View, group dcos.AppID) (at dcos.Version) {
+	v = withHistory(v, group)
 	for _, d := range v.GroupDeployments() {
 		if len(changesIn(v, d, group)) > 0 {
 			at = d.Version
@@ -277,6 +280,7 @@ func Sorted(all map[state.Target]state.Definition) (out []state.Definition) {
 // did not exist yet are empty. It knows nothing of an app that was deleted on its own, nor of the
 // changes that were made to a job on its own.
 func At(v state.View, group dcos.AppID, at dcos.Version) (map[state.Target]state.Definition, error) {
+	v = withHistory(v, group)
 	if known := Versions(v, group); !slices.Contains(known, at) {
 		return nil, fmt.Errorf("%w: group %s has no version %s; `dcos marathon group versions %[2]s` lists them", dcos.ErrNotFound, group, at)
 	}
@@ -328,4 +332,13 @@ func ParseID(path string) (dcos.AppID, error) {
 		return state.RootGroup, nil
 	}
 	return dcos.ParseAppID(path)
+}
+
+// withHistory returns a view with all deployments that have changed a group, if the user sees that
+// group. Going back past one that also changed other groups would undo the wrong changes.
+func withHistory(v state.View, group dcos.AppID) state.View {
+	if v.Sees(group) {
+		return v.Whole()
+	}
+	return v
 }

@@ -148,7 +148,7 @@ func (p *planner) compare() error {
 
 // notePending makes a rival of the deployment that is yet to change what is as wanted now.
 func (p *planner) notePending(t state.Target) {
-	if d, a, held := p.view.HeldBy(t); held && a.State == state.ActionPending && a.Changes() {
+	if d, a, held := p.view.Whole().HeldBy(t); held && a.State == state.ActionPending && a.Changes() {
 		if r := (state.Rival{ID: d.ID, Begun: d.Begun}); !slices.Contains(p.plan.Start.Rivals, r) {
 			p.plan.Start.Rivals = append(p.plan.Start.Rivals, r)
 		}
@@ -187,7 +187,7 @@ func (p *planner) triggers(job *dcos.Job) bool {
 
 // owesRun reports whether the last deployment that was to run a job has not seen it succeed.
 func owesRun(v state.View, job state.Target) bool {
-	for _, d := range v.GroupDeployments() {
+	for _, d := range v.Whole().GroupDeployments() {
 		if !state.Within(job.ID, d.Group) {
 			continue
 		}
