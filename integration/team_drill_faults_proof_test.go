@@ -72,7 +72,7 @@ func (d *drill) releaseWithErrors(t *testing.T) {
 	if failures := load.goesOn(t, 200); len(failures) > 0 {
 		t.Errorf("requests still fail: %v", failures)
 	}
-	d.mustDcos(t, "marathon", "app", "update", "/shop", "upgradeStrategy={}", `env={"REVISION":"1"}`) // the next release ends the notice
+	d.mustDcos(t, "marathon", "app", "update", "/shop", `upgradeStrategy={"canary":{"promoteAfterSeconds":1}}`, `env={"REVISION":"1"}`) // the next release ends the notice
 }
 
 func (d *drill) registryOutage(t *testing.T) {
@@ -100,7 +100,11 @@ func (d *drill) hungBroker(t *testing.T) {
 	pids, err := h.Pids("redis-server")
 	must(t, err)
 	must(t, h.Kill(pids[0], syscall.SIGSTOP))
-	d.succeeded(t, k, "live check")
+	d.soon(t, "the service misses it", func() error {
+		pods, err := queue.pods(t.Context())
+		return errors.Join(err, matchesAll(pods["broker-0"].Message, "live check fails"))
+	})
+	d.succeeded(t, k, "killed")
 	queue.ready(t, healLimit, 2)
 	mustContain(t, "the queue", brokerSays(t, h, "lpop", "orders"), "first")
 }

@@ -228,7 +228,7 @@ func (x *txn) advanceReboot(c AdvanceReboot) error {
 	case RebootDraining:
 		m.DrainedAt = x.t.time
 		x.beginRebootDrain(m.ID.Node, r.Rules)
-	case RebootRecovering:
+	case RebootWaiting, RebootRecovering:
 		x.endRebootDrain(m.ID.Node)
 	case RebootSkipped:
 		x.endRebootDrain(m.ID.Node)

@@ -85,6 +85,21 @@ func TestAMachineThatStaysAwayStopsTheReboot(t *testing.T) {
 	}
 }
 
+func TestAStoppedRebootEndsTheOtherDrains(t *testing.T) {
+	w := newWorld(t, 1, 6)
+	w.deploy("/pinned", 1, 1, `,"constraints":[["hostname","IS","host-n0005"]]`)
+	w.machines[4].broken = true
+	w.start(Request{Machines: []string{"n0003", "n0004", "n0005"}, Parallel: 2})
+	w.until("one is down and one drains", func() bool { return w.machines[4].down && w.drains() == 2 })
+	late := *w.rows()[0]
+	late.Overdue = true
+	w.must(state.AdvanceReboot{From: late.Phase, To: late})
+	cmds, _ := Step(w.v, w.now, Seen{})
+	if w.must(cmds...); w.drains() != 1 || w.rows()[1].Phase != state.RebootWaiting {
+		t.Errorf("%d drains, %+v", w.drains(), w.rows()[1])
+	}
+}
+
 func TestWhatCannotMoveKeepsItsMachineUnlessDowntimeIsAllowed(t *testing.T) {
 	w := newWorld(t, 1, 4)
 	w.deploy("/pinned", 1, 1, `,"constraints":[["hostname","IS","host-n0003"]]`)

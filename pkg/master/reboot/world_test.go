@@ -37,7 +37,7 @@ func (m *machine) boot() string { return fmt.Sprint("boot", m.boots) }
 func (m *machine) joins() state.Command {
 	return state.PutNode{Node: dcos.Node{
 		ID: m.id.Node, Hostname: "host-" + string(m.id.Node), Addr: "h:7445", IP: "10.0.0.1", Boot: m.boot() + "-x", Isolation: dcos.IsolationContainer,
-		Total: resource.Set{CPUs: resource.Whole(64), Mem: resource.Whole(8192), Disk: resource.Whole(8192)},
+		Total: resource.Set{CPUs: resource.Whole(64), Mem: resource.Whole(8192), Disk: resource.Whole(8192), Ports: resource.Ranges{{First: 31000, Last: 32000}}},
 	}}
 }
 
