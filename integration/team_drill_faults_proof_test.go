@@ -31,6 +31,18 @@ func (d *drill) nodeTurns(t *testing.T, h *hosts.Host, state string) {
 	d.soon(t, h.Name()+" is "+state, func() error { return d.nodeIs(t.Context(), h, state) })
 }
 
+// stopped waits until a task that was given up has no processes.
+func (d *drill) stopped(t *testing.T, k client.Task) {
+	t.Helper()
+	d.soon(t, "the old task is stopped", func() error {
+		pids, err := processesOf(d.nodes[k.Node], k.ID)
+		if len(pids) > 0 {
+			return fmt.Errorf("its processes are %v", pids)
+		}
+		return err
+	})
+}
+
 func taskURL(k client.Task) string { return fmt.Sprintf("http://%s:%d/", k.IP, k.Ports[0]) }
 
 func (d *drill) crashedTask(t *testing.T) {
@@ -136,7 +148,7 @@ func (d *drill) hungAgent(t *testing.T) {
 	d.succeeded(t, k, "lost")
 	d.nodeTurns(t, h, "active")
 	mustContain(t, "the journal", mustRun(t, h, "journalctl", "_PID=1"), "Watchdog timeout")
-	d.soon(t, "the task runs once", func() error { return d.eachOnce(t, k.App, 1) })
+	d.stopped(t, k)
 }
 
 func (d *drill) deadMachine(t *testing.T) {
@@ -217,7 +229,7 @@ func (d *drill) partition(t *testing.T) {
 	d.succeeded(t, k, "lost")
 	d.program(t, k, "sleep") // the old one still runs
 	must(t, h.Heal())
-	d.soon(t, "the task runs once", func() error { return d.eachOnce(t, k.App, 1) })
+	d.stopped(t, k)
 	d.quiet(t)
 }
 

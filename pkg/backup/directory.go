@@ -119,5 +119,5 @@ func explain(err error) error {
 	case errors.Is(err, fs.ErrPermission):
 		return fmt.Errorf("%w: the backup directory is closed to user %d: change its owner or mode (%w)", dcos.ErrDenied, os.Getuid(), err)
 	}
-	return fmt.Errorf("%w: the backup directory cannot be used: check that it is mounted (%w)", dcos.ErrUnavailable, err)
+	return fmt.Errorf("%w: the backup directory cannot be used: check that it is mounted and exists (%w)", dcos.ErrUnavailable, err)
 }

@@ -146,7 +146,7 @@ func (a *localAgent) openCheckpoint() error {
 		return err
 	}
 	path := a.files.checkpoint()
-	a.checkpoint, a.records, err = journal.Open(dir, journal.Options{
+	a.checkpoint, a.records, err = journal.Open(dir.WithRoomAhead(), journal.Options{
 		Repair: fmt.Sprintf("to continue without it, which ends this node's tasks: systemctl stop dcos; mv %s %s.damaged && systemctl start dcos", path, path),
 	})
 	if err != nil {

@@ -45,7 +45,7 @@ func Set(v state.View, now dcos.Time, want backups.Settings, allowed []string) (
 	}
 	// A schedule with years would end in silence.
 	if s.Cron = cmp.Or(want.Schedule, s.Cron); len(s.Cron) > dcos.MaxName || len(strings.Fields(s.Cron)) > 5 || next(&s, now) == 0 {
-		return s, fmt.Errorf("%w: schedule: got %.64q, expected five fields of cron such as %q", dcos.ErrInvalid, s.Cron, defaultCron)
+		return s, fmt.Errorf("%w: schedule: got %.64q, expected five fields of cron that match some day, such as %q", dcos.ErrInvalid, s.Cron, defaultCron)
 	}
 	switch {
 	case to != s.Target:
