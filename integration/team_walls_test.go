@@ -92,7 +92,7 @@ func TestTeamTasksReachNeitherMachinesNorOtherTeams(t *testing.T) {
 	parallel(t)
 	c := newCluster(t, 1, 2)
 	for i, h := range c.all() {
-		mustRun(t, h, "sh", "-c", fmt.Sprintf("ip addr add 192.0.2.%d/24 dev $(ip -o addr show to %s | cut -d' ' -f2)", i+1, h.IP()))
+		mustRun(t, h, "sh", "-c", fmt.Sprintf("ip addr add 203.0.113.%d/24 dev $(ip -o addr show to %s | cut -d' ' -f2)", i+1, h.IP()))
 	}
 	c.allowSrv(t)
 	here, there := c.agents[0], c.agents[1]
@@ -129,7 +129,7 @@ func TestTeamTasksReachNeitherMachinesNorOtherTeams(t *testing.T) {
 		connect := func(h *hosts.Host, port string) string { return "nc -w 4 " + h.IP() + " " + port + " -e true" }
 		closed := map[string]string{
 			"the API": connect(c.masters[0], "8443"), "SSH of a master": connect(c.masters[0], "22"), "SSH of an agent": connect(there, "22"),
-			"a second address of a master": "nc -w 4 192.0.2.1 22 -e true",
+			"a second address of a master": "nc -w 4 203.0.113.1 22 -e true",
 			"a name":                       get("db.bank.dcos"), "a virtual IP": get("bankdb.marathon.l4lb.thisdcos.directory"),
 		}
 		open := map[string]string{"a name": get("cart.shop.dcos"), "a virtual IP": get("shopcart.marathon.l4lb.thisdcos.directory"), "outside": get(c.registry.Address() + "/v2/")}

@@ -21,11 +21,11 @@ func TestTeamFetchesThroughAProxyOnlyFromOutside(t *testing.T) {
 	t.Setenv("NO_PROXY", "")
 	t.Setenv("no_proxy", "")
 	free := fetcher(t, Config{Limits: Limits{Tries: 1}})
-	walled := free.Outside(func() []netip.Prefix { return []netip.Prefix{netip.MustParsePrefix("192.0.2.1/32")} })
+	walled := free.Outside(func() []netip.Prefix { return []netip.Prefix{netip.MustParsePrefix("203.0.113.1/32")} })
 	for uri, want := range map[string]error{
-		"http://192.0.2.2/x": nil,
-		"http://192.0.2.1/x": dcos.ErrDenied,
-		"http://192.0.2.2/back?" + proxy.Listener.Addr().String(): dcos.ErrDenied,
+		"http://203.0.113.2/x": nil,
+		"http://203.0.113.1/x": dcos.ErrDenied,
+		"http://203.0.113.2/back?" + proxy.Listener.Addr().String(): dcos.ErrDenied,
 	} {
 		all := []dcos.Artifact{{URI: uri, Cache: true}}
 		if err := free.Fetch(t.Context(), sandbox(t), all); err != nil {

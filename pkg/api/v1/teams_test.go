@@ -97,7 +97,7 @@ func TestTeamGivesItsNetworkAndRoleAndKeepsThemThroughUpdates(t *testing.T) {
 			}
 		}
 	}
-	w.granted(t, "ci", "/apps/shop/web0=full")(http.StatusOK, `PUT /v2/apps/shop/web0?force=true {"mem":40}`)
+	w.granted(t, "ci", "/apps/shop/web0=full")(http.StatusOK, `PUT /service/marathon/v2/apps/shop/web0?force=true {"mem":40}`)
 }
 
 func TestTeamLeavesOlderAppsAloneUntilTheyAreMoved(t *testing.T) {
@@ -123,7 +123,7 @@ func TestTeamLeavesOlderAppsAloneUntilTheyAreMoved(t *testing.T) {
 		}
 	}
 	d, _ := w.View().DeploymentOf("/blog/web")
-	says(t, w.granted(t, "bob", "/apps/blog=full")(http.StatusForbidden, "DELETE /v2/deployments/"+string(d.ID)), "/walls/host-network")
+	says(t, w.granted(t, "bob", "/apps/blog=full")(http.StatusForbidden, "DELETE /service/marathon/v2/deployments/"+string(d.ID)), "/walls/host-network")
 }
 
 func TestTeamIsMadeWholeOrNotAtAll(t *testing.T) {
