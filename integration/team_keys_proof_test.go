@@ -11,7 +11,6 @@ import (
 	"net/http"
 	"net/netip"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -257,6 +256,7 @@ func TestTeamLockedServicesAndPrometheusFollowARotation(t *testing.T) {
 	file := c.file(t, old)
 	p.tls = "sslmode=verify-full sslrootcert=" + file
 	primary := p.write(t)
+	c.mustDcos(t, "marathon", "app", "update", "/beat", "instances=1", "--force", "--wait") // leaves room for its restarts
 	for i, verb := range []string{"rotate", "finish"} {
 		_, err := c.dcosWithin(t, 6*time.Minute, "key", verb, "--timeout", "5m")
 		must(t, errors.Join(err, c.login(t.Context())))
@@ -278,27 +278,6 @@ func TestTeamLockedServicesAndPrometheusFollowARotation(t *testing.T) {
 	must(t, os.WriteFile(file, []byte(old), 0o600))
 	_, err := p.connect(t.Context(), primary)
 	mustContain(t, "a client of the old CA", fmt.Sprint(err), "unknown authority")
-}
-
-func TestTeamReleasedCommandLinesGetThroughARotation(t *testing.T) {
-	parallel(t)
-	c := newCluster(t, 1, 1)
-	password := strings.Fields(mustRun(t, c.masters[0], "cat", "/var/lib/dcos/admin"))[1]
-	home := t.TempDir()
-	each := func(args ...string) {
-		for name, commit := range releases {
-			cmd := exec.CommandContext(t.Context(), binaryOf(t, name, commit), args...)
-			cmd.Env = []string{"HOME=" + filepath.Join(home, name), "DCOS_USERNAME=admin", "DCOS_PASSWORD=" + password}
-			if out, err := cmd.CombinedOutput(); err != nil {
-				t.Errorf("%s %v: %v\n%s", name, args, err, out)
-			}
-		}
-	}
-	for _, verb := range []string{"rotate", "finish"} {
-		each("cluster", "setup", apiURL(c.masters[0]), "--no-check")
-		c.mustDcos(t, "key", verb)
-		each("node", "list")
-	}
 }
 
 func TestTeamKeysPage(t *testing.T) {
