@@ -94,7 +94,7 @@ func (b *Broker) Start(ctx context.Context, r Request) (address, cookie string, 
 	err = b.withProvider(ctx, func(p *provider) (err error) {
 		f := Flow{r, p.settings.Issuer, rand.Text(), rand.Text(), oauth2.GenerateVerifier(), time.Now().Add(FlowLife)}
 		with := []oauth2.AuthCodeOption{oidc.Nonce(f.Nonce), oauth2.S256ChallengeOption(f.Verifier)}
-		if f.Issuer == "https://accounts.google.com" { // its way to ask for a refresh token
+		if f.Issuer == "https://"+google { // its way to ask for a refresh token
 			with = append(with, oauth2.AccessTypeOffline, oauth2.ApprovalForce)
 		}
 		address = p.oauth("", r.Callback, 0).AuthCodeURL(f.State, with...)

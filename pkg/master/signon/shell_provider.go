@@ -112,6 +112,11 @@ func safe(address, issuer string) bool {
 	return u.Scheme == "https" || u.Scheme == "http" && local && strings.HasPrefix(issuer, "http:")
 }
 
+type statusError int
+
+// Error names the status.
+func (e statusError) Error() string { return fmt.Sprintf("status %d", int(e)) }
+
 // line bounds what is read from a provider.
 type line struct {
 	to     http.RoundTripper
@@ -129,7 +134,7 @@ func (l line) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	// A redirect would take the client's secret along, and the library quotes pages of errors.
 	if answer.StatusCode/100 == 3 || r.Method == http.MethodGet && answer.StatusCode != http.StatusOK {
-		return nil, errors.Join(fmt.Errorf("status %d", answer.StatusCode), answer.Body.Close())
+		return nil, errors.Join(statusError(answer.StatusCode), answer.Body.Close())
 	}
 	answer.Body = http.MaxBytesReader(nil, answer.Body, maxAnswer)
 	return answer, nil
@@ -245,6 +250,9 @@ func (p *provider) complete(ctx context.Context, t *oauth2.Token, c claims, want
 		return nil
 	}
 	info, err := p.UserInfo(oidc.ClientContext(ctx, p.client), oauth2.StaticTokenSource(t))
+	if errors.Is(err, statusError(http.StatusUnauthorized)) && c["iss"] != nil {
+		return nil // the access token is for another audience, so the ID token has all there is
+	}
 	if err != nil {
 		return err
 	}

@@ -26,6 +26,7 @@ const (
 	// briefSession is the life of a session about which the provider cannot be asked.
 	briefSession = 15 * time.Minute
 
+	google        = "accounts.google.com"
 	emailVerified = "email_verified"
 
 	maxID         = 160
@@ -75,6 +76,8 @@ func (c claims) user(claim string) (id string, verified bool, err error) {
 		return "", false, fmt.Errorf("%w: the provider's claim %s is %.100q, which cannot be a user's name: %s", dcos.ErrDenied, claim, name, advice)
 	case claim == "email" && said == "false":
 		return "", false, fmt.Errorf("%w: the provider has not verified the address %q: do that there, or %s", dcos.ErrDenied, name, advice)
+	case claim == "email" && (c["iss"] == google || c["iss"] == "https://"+google) && c["hd"] == nil && !strings.HasSuffix(id, "@gmail.com"):
+		return id, false, nil // a private account stays verified after its owner has lost the mailbox
 	default: // Entra ID has a claim of its own for this
 		return id, claim != "email" || said == "true" || fmt.Sprint(c["xms_edov"]) == "true", nil
 	}

@@ -429,6 +429,22 @@ func TestTeamAnUnclearRefusalCountsOnceTheProviderIsSeenToWork(t *testing.T) {
 	})
 }
 
+func TestTeamAnIDTokenIsEnoughWhereUserinfoIsClosed(t *testing.T) {
+	inWorld(t, func(_ *testing.T, w *world) {
+		w.spoil(answers(mockoidc.UserinfoEndpoint, 401, ""))
+		w.expect(w.login(), reads)
+	})
+}
+
+func TestTeamGoogleStandsOnlyForAddressesThatItHosts(t *testing.T) {
+	for _, domain := range []any{nil, "example.com"} {
+		c := claims{"iss": "https://" + google, "email": "ann@example.com", emailVerified: true, "hd": domain}
+		if _, verified, err := c.user("email"); err != nil || verified != (domain != nil) {
+			t.Errorf("with the domain %v: %t, %v", domain, verified, err)
+		}
+	}
+}
+
 func FuzzClaims(f *testing.F) {
 	f.Add(`{"email":"admin","a":{"b":["x",1,"x"]}}`, "a.b")
 	f.Add(`{"email":"admin"}`, "email")
