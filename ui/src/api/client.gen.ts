@@ -14,6 +14,30 @@ export interface ACME {
   trouble?: string
 }
 
+export interface AccessToken {
+  createdAt?: string
+  createdBy?: string
+  expiresAt?: string
+  id: string
+  name: string
+  scope: Grant[]
+  state: 'valid' | 'expired' | 'suspended'
+  token?: string
+  user: string
+}
+
+export interface AccessTokenList {
+  cursor?: string
+  index: number
+  items: AccessToken[]
+  total: number
+}
+
+export interface Alerts {
+  receivers: Receiver[]
+  silences: Silence[]
+}
+
 export interface Answers {
   errors: number
   requests: number
@@ -157,6 +181,7 @@ export interface Attention {
   lastError?: string
   of: string
   severity: 'bad' | 'warn'
+  silencedUntil?: string
   since?: string
   task?: string
   title: string
@@ -331,6 +356,7 @@ export interface ClusterStatus {
   name: string
   nodeStatus?: Record<string, number>
   nodes: Record<string, number>
+  partial?: boolean
   problems: string[]
   rented?: Rented
   taskStatus?: Record<string, number>
@@ -382,6 +408,24 @@ export interface ContainerCheck {
   maxConsecutiveFailures: number
   tcp?: PortCheck
   timeoutSeconds: number
+}
+
+export interface Death {
+  at: string
+  exitCode?: number
+  host?: string
+  memLimitBytes?: number
+  memPeakBytes?: number
+  message?: string
+  node?: string
+  note?: string
+  oom?: boolean
+  reason?: string
+  signal?: number
+  startedAt?: string
+  stderr?: string[]
+  stdout?: string[]
+  task: string
 }
 
 export interface DeploymentAction {
@@ -503,10 +547,16 @@ export interface Enums {
 
 export interface Event {
   by?: string
+  count?: number
   data?: unknown
+  deaths?: Death[]
+  failure?: boolean
   key?: string
+  kind?: string
+  objects?: number
   op: string
   seq: number
+  since?: string
   text?: string
   time: string
   topic: string
@@ -769,6 +819,30 @@ export interface JoinToken {
   token: string
 }
 
+export interface KeyWait {
+  command?: string
+  id: string
+  kind: string
+  name: string
+  why: string
+}
+
+export interface Keys {
+  ca: string
+  expiresAt: string
+  fromSecret: boolean
+  newCa?: string
+  oldClientsUntil?: string
+  oldLoginsUntil?: string
+  rotations: number
+  since?: string
+  skipped: string[] | null
+  step: string
+  text: string
+  waiting: KeyWait[] | null
+  waitingCount: number
+}
+
 export interface Lending {
   borrowed: Resources
   lendable: Resources
@@ -815,6 +889,15 @@ export interface MachineType {
   memGiB: number
   name: string
   pricePerHour: number
+}
+
+export interface Mail {
+  from: string
+  password?: string
+  server: string
+  tls?: string
+  to: string[] | null
+  user?: string
 }
 
 export interface MasterStatus {
@@ -866,6 +949,24 @@ export interface Networks {
   overlayRange: string
   problems: NetworkProblem[] | null
   vipRange: string
+}
+
+export interface NewReceiver {
+  badOnly?: boolean
+  everySeconds?: number
+  kind: string
+  mail?: Mail
+  name: string
+  replace?: boolean
+  team?: string
+  url?: string
+}
+
+export interface NewSilence {
+  kind?: string
+  of: string
+  reason?: string
+  seconds: number
 }
 
 export interface Node {
@@ -1239,6 +1340,36 @@ export interface RebalanceStatus {
   startedAt?: string
   state: string
   summary: string
+}
+
+export interface Reboot {
+  done: number
+  machines: RebootMachine[]
+  startedAt?: string
+  state: 'none' | 'running' | 'stopped' | 'done' | 'incomplete' | 'cancelled'
+  total: number
+  waiting: number
+}
+
+export interface RebootMachine {
+  id: string
+  name: string
+  overdue?: boolean
+  phase: 'waiting' | 'checking' | 'draining' | 'rebooting' | 'recovering' | 'skipped'
+  since: string
+  why?: string
+}
+
+export interface Receiver {
+  badOnly?: boolean
+  everySeconds?: number
+  failingSince?: string
+  failure?: string
+  kind: string
+  name: string
+  open: number
+  team?: string
+  where: string
 }
 
 export interface Rented {
@@ -1644,6 +1775,32 @@ export interface ServiceTask {
   status: string
 }
 
+export interface SignOn {
+  ca?: string
+  clientId: string
+  groupsClaim?: string
+  issuer: string
+  nameClaim?: string
+  recheckSeconds?: number
+  scopes?: string[]
+  secret?: string
+}
+
+export interface SignOnStatus {
+  brief?: number
+  problem?: string
+  sessions: number
+  settings?: SignOn
+}
+
+export interface Silence {
+  by: string
+  kind?: string
+  of: string
+  reason?: string
+  until: string
+}
+
 export interface Size {
   cpus: number
   mem: number
@@ -1671,6 +1828,19 @@ export interface SizeSetting {
   id?: string
   mode: string
   role?: string
+}
+
+export interface SnapshotSchedule {
+  bytes?: number
+  files: string[]
+  folder?: string
+  keep?: number
+  nextAt?: string
+  problem?: string
+  savedAt?: string
+  schedule?: string
+  state: 'off' | 'due' | 'idle' | 'failing'
+  target: BackupPlace
 }
 
 export interface SpendLimit {
@@ -1776,13 +1946,13 @@ export interface TaskNow {
 }
 
 export interface Team {
-  name: string
-  limit: Limit
   consumed: Resources
-  members: string[]
-  grants: Grant[]
-  outside?: string[]
   createdAt: string
+  grants: Grant[] | null
+  limit: Limit
+  members: string[] | null
+  name: string
+  outside?: string[]
 }
 
 export interface TeamList {
@@ -1864,9 +2034,31 @@ export interface UseTotal {
 
 export interface User {
   createdAt?: string
+  description?: string
   grants: Grant[]
+  groups?: string[]
   id: string
+  kind?: string
   password?: string
+  providerGroups?: string[]
+  publicKey?: string
+  token?: string
+}
+
+export interface UserGroup {
+  grants: Grant[]
+  linked?: string[]
+  linkedMembers?: string[]
+  members: string[]
+  name: string
+  team?: boolean
+}
+
+export interface UserGroupList {
+  cursor?: string
+  index: number
+  items: UserGroup[]
+  total: number
 }
 
 export interface UserList {
