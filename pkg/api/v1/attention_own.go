@@ -2,6 +2,8 @@ package v1
 
 import (
 	"slices"
+	"sort"
+	"strings"
 
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
@@ -42,9 +44,13 @@ func (who sight) sees(of string) bool {
 func (s *server) ownProblems(v state.View, known *census, scope dcos.Scope, now dcos.Time) []client.Attention {
 	own := *known
 	own.partial, own.troubles = true, nil
-	for i := range known.troubles {
-		if t := &known.troubles[i]; scope.Has(t.row.App.ID) {
-			own.troubles = append(own.troubles, *t)
+	for _, root := range scope {
+		all := known.troubles // by id
+		i := sort.Search(len(all), func(i int) bool { return all[i].row.App.ID >= root })
+		for ; i < len(all) && strings.HasPrefix(string(all[i].row.App.ID), string(root)); i++ {
+			if all[i].row.App.ID.Within(root) {
+				own.troubles = append(own.troubles, all[i])
+			}
 		}
 	}
 	if known.pools && len(own.troubles) > 0 {

@@ -74,7 +74,7 @@ func serviceAttention(v state.View, known *census, now dcos.Time) []client.Atten
 		case statusUnhealthy:
 			cs.addUnhealthy(v, t, owner)
 		case statusNoRoom:
-			if cs.addHomeless(v, t, owner) || cs.addOverQuota(v, t, owner) {
+			if cs.addHomeless(v, known, t, owner) || cs.addOverQuota(v, t, owner) {
 				continue
 			}
 			if !known.pools || known.unrented[owner] || !known.partial && !cs.addUnrented(v, t, owner, now) {
@@ -166,8 +166,11 @@ func (cs *causes) addUnhealthy(v state.View, t *trouble, owner string) {
 
 // addHomeless reports whether an app waits because the node with its volumes is drained, and adds
 // it unless that is for a reboot.
-func (cs *causes) addHomeless(v state.View, t *trouble, owner string) bool {
-	n := drainedHome(v, t.row.App.ID)
+func (cs *causes) addHomeless(v state.View, known *census, t *trouble, owner string) bool {
+	var n *dcos.Node
+	if known.drained != nil { // the search reads all tasks of the app
+		n = drainedHome(v, t.row.App.ID)
+	}
 	if n == nil {
 		return v.AwaitsReboot(t.row.App.ID)
 	}
