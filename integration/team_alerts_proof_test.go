@@ -80,6 +80,11 @@ func TestTeamAlertsByMailNeedTrustAndTheRightLogin(t *testing.T) {
 	try(2, "implicit", "hush hush", "two@a.test", "accepted the test")
 	try(1, "", "hush hush", "gone@a.test three@a.test", "gone@a.test with code 550, and has accepted others")
 	toldOnce(t, mail.out, "To one@a.test", "To two@a.test", "To three@a.test")
+
+	c.addReceivers(t, client.NewReceiver{Name: "ops", Kind: "mail", Mail: &client.Mail{
+		Server: shownTo(t, c, servers[0]), TLS: "none", From: "dcos@a.test", To: []string{"grey@a.test", "four@a.test"},
+	}})
+	toldOnce(t, mail.out, "grey@a.test", "four@a.test") // that there is no node
 }
 
 func TestTeamAlertsOnThePage(t *testing.T) {

@@ -3,10 +3,16 @@ import asyncio, email, email.policy, ssl, sys
 from aiosmtpd.smtp import SMTP, AuthResult
 
 
+greylist = {"grey@a.test"}
+
+
 class Printer:
     async def handle_RCPT(self, server, session, envelope, address, options):
         if address.startswith("gone@"):
             return "550 no such user"
+        if address in greylist:
+            greylist.remove(address)
+            return "450 try again"
         envelope.rcpt_tos.append(address)
         return "250 OK"
 

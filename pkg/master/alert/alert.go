@@ -50,7 +50,8 @@ type follower struct {
 	pace
 	to      *dcos.Receiver
 	book    dcos.AlertBook
-	changed bool // the book differs from the recorded one
+	changed bool              // the book differs from the recorded one
+	mailed  map[string]uint64 // see message
 
 	looked dcos.Time
 	since  map[uint64]dcos.Time // the cases of the last look
@@ -65,7 +66,7 @@ type lastEnd struct {
 }
 
 func follow(to *dcos.Receiver, book *dcos.AlertBook) *follower {
-	return &follower{to: to, book: cloneBook(book), gone: map[uint64]dcos.Time{}, ends: map[uint64]lastEnd{}}
+	return &follower{to: to, book: cloneBook(book), mailed: map[string]uint64{}, gone: map[uint64]dcos.Time{}, ends: map[uint64]lastEnd{}}
 }
 
 func cloneBook(b *dcos.AlertBook) dcos.AlertBook {

@@ -65,6 +65,8 @@ type message struct {
 	to      *dcos.Receiver
 	alerts  []dcos.Alert // all of the book
 	now     dcos.Time
+	// mailed has the id of the last mail that each recipient has got, while others must be tried again.
+	mailed map[string]uint64
 }
 
 // kindTest is the kind of the alert in a test message.
@@ -193,18 +195,22 @@ func (m *message) alertmanager() (out []posted) {
 	return out
 }
 
-// mail returns a mail in plain text. Each attempt with the same news has the same id.
+// id is the same for each attempt with the same news.
+func (m *message) id() uint64 {
+	return xxhash.Sum64String(fmt.Sprint(m.cluster.ID, m.to.Added, m.news()))
+}
+
+// mail returns a mail in plain text.
 func (m *message) mail(way *client.Mail) string {
 	subject, body := m.text()
 	subject = strings.ReplaceAll(subject, "=?", "= ?") // readers would decode what follows
-	id := xxhash.Sum64String(fmt.Sprint(m.cluster.ID, m.to.Added, m.news()))
 	var out strings.Builder
 	for _, header := range []string{
 		"From: " + way.From,
 		"To: " + strings.Join(way.To, ",\r\n "),
 		"Subject: " + mime.QEncoding.Encode("utf-8", subject),
 		"Date: " + m.now.Std().Format(time.RFC1123Z),
-		fmt.Sprintf("Message-ID: <dcos.%016x@%s>", id, domainOf(way.From)),
+		fmt.Sprintf("Message-ID: <dcos.%016x@%s>", m.id(), domainOf(way.From)),
 		"Auto-Submitted: auto-generated",
 		"MIME-Version: 1.0",
 		"Content-Type: text/plain; charset=utf-8",

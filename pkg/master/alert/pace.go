@@ -56,6 +56,7 @@ func (f *follower) due(now dcos.Time) bool {
 func (f *follower) sent(now dcos.Time) {
 	f.pace = pace{sentAt: now, rested: max(f.rested, now).Add(spacing)}
 	f.changed = f.changed || f.book.Failure != "" || slices.ContainsFunc(f.book.Alerts, hasNews)
+	clear(f.mailed)
 	var open []dcos.Alert
 	for _, a := range f.book.Alerts {
 		if a.Ended != 0 {

@@ -91,7 +91,7 @@ func (s *Sender) Test(ctx context.Context, name, by string) error {
 	if !ok {
 		return fmt.Errorf("%w: receiver %.80q: see `dcos alert list`", dcos.ErrNotFound, name)
 	}
-	if err := s.send(ctx, v, to, []dcos.Alert{testAlert(by, clock())}); err != nil {
+	if err := s.send(ctx, v, to, []dcos.Alert{testAlert(by, clock())}, map[string]uint64{}); err != nil {
 		return fmt.Errorf("%w: the test has not reached %s: %w; `dcos alert add --replace` changes its address", dcos.ErrConflict, name, err)
 	}
 	return nil
@@ -250,7 +250,7 @@ func (s *Sender) tell(ctx context.Context, f *follower, leads bool) {
 	if !ok || to.Added != f.to.Added {
 		return
 	}
-	switch err := s.send(ctx, v, to, f.book.Alerts); {
+	switch err := s.send(ctx, v, to, f.book.Alerts, f.mailed); {
 	case err == nil:
 		f.sent(clock())
 	case errors.As(err, new(partly)):

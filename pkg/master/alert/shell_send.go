@@ -2,6 +2,7 @@ package alert
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/json"
@@ -36,7 +37,7 @@ type refusal string
 func (r refusal) Error() string { return string(r) }
 
 // send makes one attempt. Its error may be shown.
-func (s *Sender) send(ctx context.Context, v state.View, to *dcos.Receiver, alerts []dcos.Alert) error {
+func (s *Sender) send(ctx context.Context, v state.View, to *dcos.Receiver, alerts []dcos.Alert, mailed map[string]uint64) error {
 	limit := sendTimeout
 	if to.Kind == dcos.ReceiverMail {
 		limit = mailTimeout
@@ -44,7 +45,7 @@ func (s *Sender) send(ctx context.Context, v state.View, to *dcos.Receiver, aler
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	cluster, _ := v.Cluster() // it has a receiver
-	err := s.deliver(ctx, &message{cluster: cluster, to: to, alerts: alerts, now: clock()})
+	err := s.deliver(ctx, &message{cluster: cluster, to: to, alerts: alerts, now: clock(), mailed: mailed})
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -89,7 +90,7 @@ func (s *Sender) deliver(ctx context.Context, m *message) error {
 	}
 	switch {
 	case to.Mail != nil:
-		return s.mail(ctx, to.Mail, m.mail(to.Mail))
+		return s.mail(ctx, to.Mail, m)
 	case m.to.Kind == dcos.ReceiverSlack:
 		return s.call(ctx, to.URL, m.slack())
 	case m.to.Kind == dcos.ReceiverAlertmanager:
@@ -133,7 +134,7 @@ type limitedConn struct {
 // Read implements io.Reader.
 func (c limitedConn) Read(p []byte) (int, error) { return c.from.Read(p) }
 
-func (s *Sender) mail(ctx context.Context, way *client.Mail, text string) error {
+func (s *Sender) mail(ctx context.Context, way *client.Mail, m *message) error {
 	raw, err := s.dialer.DialContext(ctx, "tcp", way.Server)
 	if err != nil {
 		return err
@@ -147,32 +148,48 @@ func (s *Sender) mail(ctx context.Context, way *client.Mail, text string) error 
 	if err := c.Mail(way.From); err != nil {
 		return refused("the sender "+way.From, err)
 	}
-	// One mailbox that is gone must not keep the alert from the others.
-	var failures []error
-	for _, to := range way.To {
-		if err := c.Rcpt(to); err != nil {
-			failures = append(failures, refused("the recipient "+to, err))
-		}
-	}
-	if len(failures) == len(way.To) {
-		return failures[0]
-	}
-	w, err := c.Data()
-	if err == nil {
-		_, err = io.WriteString(w, text)
-		err = errors.Join(err, w.Close())
-	}
-	if err != nil {
-		return refused("the message", err)
-	}
-	_ = c.Text.PrintfLine("QUIT") // the mail is accepted, and waiting would delay the record of that
-	if len(failures) > 0 {
-		return partly{refusal(explain(failures[0]) + ", and has accepted others")}
-	}
-	return nil
+	return submit(c, way, m)
 }
 
-// partly is the error of a mail that has reached only some recipients. It is not sent again.
+// submit sends a mail to the recipients that lack it. One whom the server refuses, for now or
+// for good, does not keep it from the others.
+func submit(c *smtp.Client, way *client.Mail, m *message) error {
+	var accepted []string
+	var forNow, forGood error
+	id := m.id()
+	has := func(to string) bool { return m.mailed[to] == id }
+	for _, to := range slices.DeleteFunc(slices.Clone(way.To), has) {
+		var answer *textproto.Error
+		switch err := c.Rcpt(to); {
+		case err == nil:
+			accepted = append(accepted, to)
+		case errors.As(err, &answer) && answer.Code/100 == 5:
+			forGood = refused("the recipient "+to, err)
+		default:
+			forNow = refused("the recipient "+to, err)
+		}
+	}
+	if len(accepted) > 0 {
+		w, err := c.Data()
+		if err == nil {
+			_, err = io.WriteString(w, m.mail(way))
+			err = errors.Join(err, w.Close())
+		}
+		if err != nil {
+			return refused("the message", err)
+		}
+	}
+	for _, to := range accepted {
+		m.mailed[to] = id
+	}
+	_ = c.Text.PrintfLine("QUIT") // waiting for the answer would delay the record
+	if forNow == nil && forGood != nil && slices.ContainsFunc(way.To, has) {
+		return partly{refusal(explain(forGood) + ", and has accepted others")}
+	}
+	return cmp.Or(forNow, forGood)
+}
+
+// partly is the error of a mail that some recipients will never get. It is not sent again.
 type partly struct{ refusal }
 
 // greet returns a session that is encrypted and logged in as asked.
