@@ -106,7 +106,7 @@ func TestTeamTasksReachNeitherMachinesNorOtherTeams(t *testing.T) {
 	bank.create(t, wallApp(t, "/bank/db", mapped("/bank/db")+`, "routes": [{"host": "bank.localhost"}, {"listen": 15000}]`, here, there))
 	shop.create(t, wallApp(t, "/shop/cart", mapped("/shop/cart"), there))
 	shop.create(t, wallApp(t, "/shop/web", "", here))
-	shop.create(t, wallApp(t, "/shop/command", command, here))
+	shop.create(t, wallApp(t, "/shop/command", command+`, "container": {"type": "MESOS", "volumes": [{"hostPath": "/srv/shop", "containerPath": "/srv/shop", "mode": "RO"}]}`, here))
 	c.create(t, wallApp(t, "/free/web", `"networks": [{"name": "bank"}]`, here))
 	c.create(t, wallApp(t, "/free/host", "", here, there))
 	c.create(t, wallApp(t, "/shop/operators", command+`, "networks": [{"mode": "host"}]`, here))
@@ -147,6 +147,7 @@ func TestTeamTasksReachNeitherMachinesNorOtherTeams(t *testing.T) {
 			"root": "id -G | grep -w 0", "write": "touch /etc/walls", "read": "cat /etc/shadow", "capabilities": "grep 'CapEff:.*[1-9a-f]' /proc/self/status",
 			"host path": "cat /srv/bank/books", "what others left": "cat /tmp/left",
 		}, map[string]string{
+			"granted": "test -L /srv/shop/link",
 			"sandbox": "touch $MESOS_SANDBOX/x", "programs in tmp": "cp /bin/true /tmp/true && /tmp/true", "no other sandbox": "test $(ls $MESOS_SANDBOX/.. | wc -l) = 1",
 		})
 		for args, want := range map[string]string{"--user root /shop/command id": "root", "/shop/operators id": "/walls/host-network=write"} {

@@ -116,6 +116,12 @@ func (r *Runtime) planWalls(p *plan, s dcos.Spec) {
 		}
 		p.cover(dir, "mode=1777", kept...) // its files count as the task's memory
 		p.mount("tmpfs", dir, "", unix.MS_NOSUID|unix.MS_NODEV|unix.MS_REMOUNT, "")
+		for _, b := range s.Binds {
+			at := filepath.Clean(b.Target)
+			if info, err := os.Stat(at); err == nil && strings.HasPrefix(at, dir+"/") && at != program && !dcos.PathWithin(at, []string{s.Sandbox}) {
+				p.mountPoint(dir, at, info.IsDir())
+			}
+		}
 		done = append(done, dir)
 	}
 }

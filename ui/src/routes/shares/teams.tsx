@@ -57,7 +57,7 @@ export function Teams() {
               keyOf={t => t.name}
               fields={[
                 { title: 'Team', cell: t => <b>{t.name}</b> },
-                { title: 'Members', cell: t => t.members.join(', ') || dash },
+                { title: 'Members', cell: t => (t.members ?? []).join(', ') || dash },
                 { title: 'Holds', cell: t => amounts(t.consumed) || dash },
                 { title: 'Limit', cell: t => amounts(t.limit, true) || dash },
                 { title: 'Outside its walls', cell: t => t.outside?.join(', ') ?? dash },
