@@ -202,7 +202,7 @@ func (d *drill) expiredCertificate(t *testing.T) {
 	}
 	ca, _ := read(d.masters[0], "/var/lib/dcos/master/secrets.pem")
 	own, rest := read(h, file)
-	own.Leaf.NotBefore, own.Leaf.NotAfter = ca.Leaf.NotBefore, ca.Leaf.NotBefore.Add(time.Minute)
+	own.Leaf.NotBefore, own.Leaf.NotAfter = own.Leaf.NotBefore.AddDate(0, 0, -45), own.Leaf.NotAfter.AddDate(0, 0, -45)
 	der, err := x509.CreateCertificate(rand.Reader, own.Leaf, ca.Leaf, own.Leaf.PublicKey, ca.PrivateKey)
 	must(t, err)
 	must(t, h.PowerOff())
