@@ -69,6 +69,9 @@ func TestTeamPrometheusScrapesWithATokenAndRunsRulesAndDashboard(t *testing.T) {
 		promHas(t, at, "dcos_"+name+"_duration_seconds_sum > 0")
 	}
 	ofRules, ofPanels := shippedQueries(t, rules, c.mustDcos(t, "metrics", "dashboard"))
+	if all := strings.Join(slices.Concat(ofRules, ofPanels), " "); len(regexp.MustCompile(`dcos_\w+\{job="dcos"`).FindAllString(all, -1)) != strings.Count(all, "dcos_") {
+		t.Error("a query does not name the job, so an app's metrics could feed it")
+	}
 	names := regexp.MustCompile(`\b(dcos|process)_\w+`).FindAllString(strings.Join(slices.Concat(ofRules, ofPanels), " "), -1)
 	for _, query := range slices.Concat(slices.Compact(slices.Sorted(slices.Values(names))), ofPanels) {
 		promHas(t, at, query)

@@ -214,8 +214,8 @@ func BenchmarkLoseNodes(b *testing.B) {
 		for k := range c.s.View().Tasks() {
 			place.Items = append(place.Items, Placement{Task: k.ID, Node: dcos.NodeID(fmt.Sprint("n", len(place.Items)*37%300))})
 		}
-		if c.do(place); len(c.last.Changes) != 9000 {
-			b.Fatalf("%d tasks were placed", len(c.last.Changes))
+		for some := range slices.Chunk(place.Items, 3000) {
+			c.must(Place{Items: some})
 		}
 		b.Run(fmt.Sprint("level", level), func(b *testing.B) {
 			for b.Loop() {
