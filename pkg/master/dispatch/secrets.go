@@ -35,7 +35,7 @@ func (c *Core) filesChangedAt(id dcos.TaskID) dcos.Index {
 		return 0
 	}
 	at := c.secretFilesChangedAt(app)
-	if certs := c.certificatesOf(app); certs != nil && app.Pod.HasFact(dcos.FactCertificate) {
+	if certs := c.certificatesOf(app); certs != nil && (app.Pod.HasFact(dcos.FactCertificate) || app.Pod.HasFact(dcos.FactAuthority)) {
 		at += dcos.Index(certs.Issued)
 	}
 	return at

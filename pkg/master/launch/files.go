@@ -50,11 +50,12 @@ func addFiles(l *dcos.Launch, files []dcos.File, facts map[string]string, open f
 }
 
 // protectIdentity keeps a key off the disk and from other users, and lets renewals replace a certificate.
+// A rotation replaces the key and the CA too.
 func protectIdentity(to *dcos.LaunchFile, f *dcos.File) {
 	if f.HasFact(dcos.FactKey) {
 		to.Plain, to.Mode = false, 0o400
 	}
-	if f.HasFact(dcos.FactCertificate) {
+	if f.HasFact(dcos.FactCertificate) || f.HasFact(dcos.FactKey) || f.HasFact(dcos.FactAuthority) {
 		to.Plain, to.InPlace = false, true
 	}
 }

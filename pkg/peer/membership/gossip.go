@@ -268,7 +268,7 @@ func (g *Gossip) wake() {
 }
 
 // stayJoined contacts the seeds whenever this machine knows no other living
-// member.
+// member, or an agent no living master: a restored one knows nobody.
 func (g *Gossip) stayJoined(ctx context.Context) {
 	if g.cfg.Seeds == nil {
 		return
@@ -283,7 +283,7 @@ func (g *Gossip) stayJoined(ctx context.Context) {
 		case <-g.serf.ShutdownCh():
 			return
 		}
-		if g.alone() {
+		if g.alone() || g.cfg.FetchKeys != nil && !slices.ContainsFunc(g.Members(), livingMaster) {
 			if seeds := g.seeds(); len(seeds) > 0 {
 				if err := g.Join(seeds); err != nil && ctx.Err() == nil {
 					g.log.Debug("no gossip member can be reached yet", "error", err)

@@ -1,6 +1,6 @@
 // The cluster's keys, and their rotation.
-import { useState } from 'react'
-import { useQuery } from '@tanstack/react-query'
+import { useEffect, useState } from 'react'
+import { useQuery, useQueryClient } from '@tanstack/react-query'
 import { asError, get, post } from '../../api/http'
 import type { DryRun, Keys as Status } from '../../api/types'
 import { Cli } from '../../design/cli'
@@ -62,6 +62,8 @@ function Card() {
       { title: `Go on without ${name}?`, act: 'Skip', danger: true, command: `dcos key skip ${id}` },
     )
   const k = found.data
+  const cache = useQueryClient()
+  useEffect(() => void cache.invalidateQueries({ queryKey: ['tokens'] }), [cache, k?.step]) // one step revokes them
   const idle = may && k && !underWay(k)
   return (
     <section className="card" aria-labelledby="keys">
