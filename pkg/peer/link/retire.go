@@ -24,6 +24,8 @@ func NameOfCA(hash [sha256.Size]byte) string { return fmt.Sprintf("ca-%x", hash[
 type issuers struct {
 	mu sync.Mutex
 	of map[*Conn]unique.Handle[string] // guarded by mu
+	// swept says that CloseUntrusted has run. Until then no handshake needs a second check.
+	swept bool // guarded by mu
 }
 
 func (l *Listener) trusts(issuer unique.Handle[string]) bool {
@@ -36,7 +38,7 @@ func (l *Listener) trusts(issuer unique.Handle[string]) bool {
 func (l *Listener) track(c *Conn, issuer unique.Handle[string]) bool {
 	l.open.mu.Lock()
 	defer l.open.mu.Unlock()
-	if !l.trusts(issuer) {
+	if l.open.swept && !l.trusts(issuer) {
 		return false
 	}
 	if l.open.of == nil {
@@ -51,6 +53,7 @@ func (l *Listener) track(c *Conn, issuer unique.Handle[string]) bool {
 func (l *Listener) CloseUntrusted() {
 	l.open.mu.Lock()
 	defer l.open.mu.Unlock()
+	l.open.swept = true
 	for c, issuer := range l.open.of {
 		if !l.trusts(issuer) {
 			c.raw.Close()
