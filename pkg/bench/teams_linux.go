@@ -14,7 +14,7 @@ const (
 	teamMembers   = 5
 	teamApps      = 5
 	teamInstances = 50
-	teamPassword  = "a password for benchmarks" //nolint:gosec // of a cluster that lasts for a minute
+	teamPassword  = "a password for benchmarks"
 )
 
 // teamSpeed measures what a member of a team pays for the other teams. The cluster of comparison

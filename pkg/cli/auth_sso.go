@@ -181,7 +181,7 @@ func codeFromBrowser(ctx context.Context, e *Env, browser []string, link, challe
 	defer server.Close()
 	link += "&to=" + strings.TrimPrefix(l.Addr().String(), "127.0.0.1:")
 	fmt.Fprintf(e.Err, "Continue in your browser. If none opens on this computer, use --no-browser.\n\n  %s\n\n", link)
-	open := exec.CommandContext(context.WithoutCancel(ctx), browser[0], append(browser[1:], link)...) //nolint:gosec // the user's own browser
+	open := exec.CommandContext(context.WithoutCancel(ctx), browser[0], append(browser[1:], link)...)
 	if err := open.Start(); err != nil {
 		return "", fmt.Errorf("start the browser: %w; use --no-browser", err)
 	}

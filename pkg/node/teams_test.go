@@ -281,7 +281,7 @@ func (c *twoTeams) listen(user, path, last string) func() string {
 	c.t.Cleanup(server.Close)
 	r, _ := http.NewRequestWithContext(c.t.Context(), http.MethodGet, server.URL+path, http.NoBody)
 	r.Header = http.Header{"Authorization": {user}, "Accept": {"text/event-stream"}}
-	res, err := server.Client().Do(r) //nolint:bodyclose // by the goroutine
+	res, err := server.Client().Do(r)
 	if err != nil || res.StatusCode != http.StatusOK {
 		c.t.Fatalf("%s for %s: %v, %v", path, user, res, err)
 	}

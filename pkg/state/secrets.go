@@ -158,9 +158,10 @@ func (x *txn) removeSecret(c RemoveSecret) error {
 			more = fmt.Sprintf(" and %d more", len(users)-1)
 		}
 		effect := "whose new tasks would wait for it"
-		if users[0].Kind == UserPool {
+		switch users[0].Kind {
+		case UserPool:
 			effect = "which could neither start nor return machines"
-		} else if users[0].Kind == UserSignOn {
+		case UserSignOn:
 			effect = "which would let nobody in"
 		}
 		first := users[0].Kind + " " + users[0].ID

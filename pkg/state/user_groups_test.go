@@ -24,8 +24,11 @@ func TestTeamTheLastLocalAdministratorStays(t *testing.T) {
 	c.must(ChangeUserGroup{Name: "admins", Create: true, Grant: all, Add: []string{"ann"}})
 	c.must(ChangeUser{ID: "ann", Revoke: all})
 	for _, last := range []Command{
-		RemoveUser{ID: "ann"}, ChangeUser{ID: "ann", PublicKey: []byte{1}}, RemoveUserGroup{Name: "admins"},
-		ChangeUserGroup{Name: "admins", Revoke: all}, ChangeUserGroup{Name: "admins", Remove: []string{"ann"}},
+		RemoveUser{ID: "ann"},
+		ChangeUser{ID: "ann", PublicKey: []byte{1}},
+		RemoveUserGroup{Name: "admins"},
+		ChangeUserGroup{Name: "admins", Revoke: all},
+		ChangeUserGroup{Name: "admins", Remove: []string{"ann"}},
 	} {
 		c.refuse(dcos.ErrConflict, last)
 	}

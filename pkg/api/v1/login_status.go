@@ -11,7 +11,7 @@ import (
 
 const (
 	kindSignOn      = "sign-on"
-	kindTokenExpiry = "token-expiry"
+	kindTokenExpiry = "token-expiry" //nolint:gosec // a kind of problem
 
 	// tokenNotice is how long before its end a service account's token needs attention, if it was
 	// made for at least lastingToken. Shorter ones are meant to run out.

@@ -126,7 +126,7 @@ export function useEntries(query: string): Entry[] {
   }, [query, things, services, may])
 }
 
-type May = (action: string, path: string) => boolean
+type May = (action: string, path: string, id?: string) => boolean
 
 // acts returns the actions that a user has begun to type, for the objects that match best.
 function acts(

@@ -27,7 +27,12 @@ export function Efficiency() {
   const seesNodes = useRefusal('', 'read', '/nodes') === ''
   const first = panels.find(p => seesNodes || !p.nodes)!
   const chosen = panels.find(p => p.key === tab) ?? first
-  const noApps = useRefusal(`Seeing ${chosen.what}`, 'read', '/apps', chosen.nodes && chosen.key !== 'report' ? '/' : ''),
+  const noApps = useRefusal(
+      `Seeing ${chosen.what}`,
+      'read',
+      '/apps',
+      chosen.nodes && chosen.key !== 'report' ? '/' : '',
+    ),
     noNodes = useRefusal(`Seeing ${chosen.what}`, 'read', '/nodes')
   const refused = (chosen.key === 'pools' ? '' : noApps) || (chosen.nodes ? noNodes : '')
   return (
