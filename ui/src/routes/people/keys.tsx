@@ -97,7 +97,7 @@ function Card() {
             </li>
             {k.oldLoginsUntil && <li>Old logins work {until(k.oldLoginsUntil)}.</li>}
             {k.oldClientsUntil && <li>Clients that know only old CAs work {until(k.oldClientsUntil)}.</li>}
-            {k.waiting.map((w, i) => (
+            {(k.waiting ?? []).map((w, i) => (
               <li key={i}>
                 <b className="person">{w.name}</b>
                 <span className="muted access">{w.why}</span>
@@ -113,7 +113,7 @@ function Card() {
                 )}
               </li>
             ))}
-            {k.waitingCount > k.waiting.length && <li>and {k.waitingCount - k.waiting.length} more</li>}
+            {k.waitingCount > (k.waiting ?? []).length && <li>and {k.waitingCount - (k.waiting ?? []).length} more</li>}
           </ul>
         </>
       )}
