@@ -108,7 +108,7 @@ func (b *Broker) Start(ctx context.Context, r Request) (address, cookie string, 
 func (b *Broker) Resume(cookie string, answer url.Values) (Flow, error) {
 	var f Flow
 	if !b.openText(forFlow, cookie, &f) || f.State != answer.Get("state") || time.Now().After(f.End) {
-		return Flow{}, fmt.Errorf("%w: this sign-on is too old, or not the last one that this browser has begun: begin again", dcos.ErrDenied)
+		return Flow{}, fmt.Errorf("%w: this sign-on is too old, or not the last one that this browser has begun: begin again", dcos.ErrUnauthenticated)
 	}
 	return f, nil
 }
