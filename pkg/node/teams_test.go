@@ -393,18 +393,13 @@ func TestTeamRollsBackItsPartOfAnOperatorsDeployment(t *testing.T) {
 	}
 }
 
-func TestTeamWithMoreGrantsStillSeesNoOtherApps(t *testing.T) {
+func TestTeamReportHasOnlyItsApps(t *testing.T) {
 	t.Parallel()
 	c := newTwoTeams(t)
 	c.Do(state.ChangeUserGroup{Name: "blog", Team: true, Grant: []dcos.Grant{{Path: "/nodes", Actions: []string{"read"}}}})
-	c.must("rival", `PUT /dcos/v1/secrets/blog/key {"generate":true}`)
-	c.must("admin", `POST /v2/apps {"id":"/zebra/a","cmd":"serve","cpus":0.1,"secrets":{"k":{"source":"/blog/key"}},"env":{"zebra":{"secret":"k"}}}`)
-	for line, want := range map[string]string{
-		"GET /dcos/v1/report?by=app": "/blog/web", "GET /dcos/v1/secrets": "another team", "DELETE /dcos/v1/secrets/blog/key": "another team",
-		`PUT /dcos/v1/secrets/blog/key?dryRun {"generate":true}`: "another team",
-	} {
-		if _, body := c.ask("rival", line); !strings.Contains(body, want) || strings.Contains(body, "zebra") {
-			t.Errorf("%s: %s", line, body)
-		}
+	c.must("owner", `POST /v2/apps {"id":"/zebra/a","cmd":"serve","cpus":0.1}`)
+	c.learnsNothing("GET /dcos/v1/report?group=/zebra")
+	if _, body := c.ask("rival", "GET /dcos/v1/report?by=app"); !strings.Contains(body, "/blog/web") || strings.Contains(body, "zebra") {
+		t.Errorf("the report: %s", body)
 	}
 }

@@ -3,7 +3,6 @@ package state
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
@@ -160,15 +159,4 @@ func (x *txn) retryUsersOf(id dcos.SecretID) {
 		next.Backoff = BackoffRow{}
 		x.setAppRow(row, &next)
 	}
-}
-
-// Path returns the user's place among the groups, or RootGroup if it has none.
-func (u SecretUser) Path() dcos.AppID {
-	switch {
-	case u.App != nil:
-		return u.App.ID
-	case strings.HasPrefix(u.ID, "/"):
-		return dcos.AppID(u.ID)
-	}
-	return RootGroup
 }

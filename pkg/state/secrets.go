@@ -164,11 +164,7 @@ func (x *txn) removeSecret(c RemoveSecret) error {
 		case UserSignOn:
 			effect = "which would let nobody in"
 		}
-		first := users[0].Kind + " " + users[0].ID
-		if v.NameTo(dcos.AppID(c.ID), users[0].Path()) == unnamedApp {
-			first = unnamedApp
-		}
-		return fmt.Errorf("%w: secret %s is used by %s%s, %s: change that first, or use force", dcos.ErrConflict, c.ID, first, more, effect)
+		return fmt.Errorf("%w: secret %s is used by %s %s%s, %s: change that first, or use force", dcos.ErrConflict, c.ID, users[0].Kind, users[0].ID, more, effect)
 	}
 	if c.Purge {
 		secretRows.remove(x, string(c.ID))

@@ -67,19 +67,12 @@ func readsSecret(r *http.Request, id dcos.SecretID) bool {
 	return auth.AllowSecret(api.PrincipalOf(r.Context()), id, auth.ActionRead) == nil
 }
 
-// survey names the users of secrets that lie where the caller may read apps or secrets, or write secrets.
-func (s *server) survey(r *http.Request, v state.View) *secret.Survey {
-	who := api.PrincipalOf(r.Context())
-	known := slices.Concat(readableApps(r), auth.ScopeOf(who, need(auth.SecretsPath, auth.ActionRead)), auth.ScopeOf(who, need(auth.SecretsPath, auth.ActionWrite)))
-	return secret.NewSurvey(v.Within(dcos.NewScope(known...)).Whole(), s.ClusterKeys())
-}
-
 func (s *server) secrets(w http.ResponseWriter, r *http.Request) error {
 	v, err := s.State.View(w, r)
 	if err != nil {
 		return err
 	}
-	all := s.survey(r, v)
+	all := secret.NewSurvey(v, s.ClusterKeys())
 	ids := slices.DeleteFunc(all.IDs(), func(id dcos.SecretID) bool { return !readsSecret(r, id) })
 	list, err := api.Page(r.URL.Query(), v.Index(), ids, func(id dcos.SecretID) string { return string(id) }, all.Describe, secretColumns)
 	if err != nil {
@@ -94,7 +87,7 @@ func (s *server) showSecret(w http.ResponseWriter, r *http.Request, id dcos.Secr
 	if err != nil {
 		return err
 	}
-	out := s.survey(r, v).Describe(id)
+	out := secret.NewSurvey(v, s.ClusterKeys()).Describe(id)
 	if out.Status == secret.StatusMissing && len(out.Users) == 0 {
 		return v.NoSecret(id)
 	}
@@ -226,7 +219,7 @@ func (s *server) changeSecret(w http.ResponseWriter, r *http.Request, id dcos.Se
 			return res.Err()
 		}
 	}
-	out := s.secretChange(r, before, after, id)
+	out := s.secretChange(before, after, id)
 	if dry {
 		return dryRun(w, wouldChangeSecret(before, cmd, &out)...)
 	}
@@ -234,7 +227,7 @@ func (s *server) changeSecret(w http.ResponseWriter, r *http.Request, id dcos.Se
 		if _, err := s.State.Propose(r, cmd); err != nil {
 			return err
 		}
-		out.Secret = s.survey(r, s.State.Feed.View()).Describe(id)
+		out.Secret = secret.NewSurvey(s.State.Feed.View(), s.ClusterKeys()).Describe(id)
 	}
 	if status != http.StatusOK {
 		w.WriteHeader(status)
@@ -245,10 +238,10 @@ func (s *server) changeSecret(w http.ResponseWriter, r *http.Request, id dcos.Se
 }
 
 // secretChange compares a secret in two views.
-func (s *server) secretChange(r *http.Request, before, after state.View, id dcos.SecretID) client.SecretChange {
+func (s *server) secretChange(before, after state.View, id dcos.SecretID) client.SecretChange {
 	old, _ := before.KeptSecret(id)
 	now, _ := after.KeptSecret(id)
-	out := client.SecretChange{Secret: s.survey(r, after).Describe(id), Changed: old != now, Restarts: []string{}, Updates: []string{}}
+	out := client.SecretChange{Secret: secret.NewSurvey(after, s.ClusterKeys()).Describe(id), Changed: old != now, Restarts: []string{}, Updates: []string{}}
 	if now != nil && now.Changed > before.Index() {
 		out.Restarts, out.Updates = secret.Reach(out.Secret)
 	}

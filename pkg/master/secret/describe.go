@@ -50,11 +50,7 @@ func (s *Survey) Describe(id dcos.SecretID) client.Secret {
 	out := client.Secret{ID: string(id), Status: StatusMissing, Users: []client.SecretUser{}, Versions: []client.SecretVersion{}}
 	row, kept := s.view.KeptSecret(id)
 	for _, u := range s.users[id] {
-		user := s.user(u, id, row)
-		if !s.view.Sees(u.Path()) {
-			user.ID, user.As = s.view.Name(u.Path()), []string{}
-		}
-		out.Users = append(out.Users, user)
+		out.Users = append(out.Users, s.user(u, id, row))
 	}
 	if !kept {
 		return out
