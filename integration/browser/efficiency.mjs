@@ -70,6 +70,8 @@ export async function efficiency({ open, look, dcos, must, step, add, link, ente
     const { page, done } = await open('401')
     await enter(page, 'reader', '/apps=read')
     await nav(page, 'Efficiency')
+    await page.getByRole('tab', { name: 'Right-sizing', selected: true }).waitFor()
+    await page.getByRole('tab', { name: 'Report' }).click()
     await page.getByText('/nodes').first().waitFor()
     await page.getByRole('tab', { name: 'Right-sizing' }).click()
     must(await page.getByRole('button', { name: 'Follow use: /shop/web' }).isDisabled(), 'a reader may right-size')
