@@ -108,14 +108,6 @@ rows:
     what: reads of a single app over HTTPS, linearizable, 1 master
     unit: /s
     atLeast: 20000
-  - name: team-read-app
-    what: read-app among 200 teams, over an administrator's in a small cluster
-    unit: times
-    atMost: 1.1
-  - name: team-list
-    what: a team's list of tasks among 200 teams, over that of the only team
-    unit: times
-    atMost: 1.25
   - name: write-app
     what: apps created over HTTPS, 1 master
     unit: /s
@@ -124,6 +116,14 @@ rows:
     what: apps created over HTTPS, 3 masters, through the leader
     unit: /s
     atLeast: 4000
+  - name: team-read-app
+    what: read-app among 200 teams, over an administrator's in a small cluster
+    unit: times
+    atMost: 1.1
+  - name: team-list
+    what: a team's list of tasks among 200 teams, over that of the only team
+    unit: times
+    atMost: 1.25
   - name: fleet-cpu
     what: 5,000 idle agents on the master, share of a core
     unit: "%"
