@@ -79,7 +79,7 @@ func (e *Edge) holdBack(addr netip.Addr) {
 // ends that.
 func ignoreNew(fd int, addr netip.Addr) error {
 	if !addr.Is4() {
-		_ = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_DETACH_FILTER, 0) // mostly there is none
+		_ = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_DETACH_FILTER, 0) // fails if no filter is attached, which is usual
 		return nil
 	}
 	const (

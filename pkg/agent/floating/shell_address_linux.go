@@ -16,7 +16,7 @@ import (
 
 // recorded returns the address in a Config.File, or an invalid one.
 func recorded(file string) netip.Addr {
-	text, _ := os.ReadFile(file) // mostly there is none
+	text, _ := os.ReadFile(file) // fails if no filter is attached, which is usual
 	addr, _ := netip.ParseAddr(string(text))
 	return addr
 }
