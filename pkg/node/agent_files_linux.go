@@ -135,6 +135,9 @@ func (f *agentFiles) keep(keys [][]byte) error {
 	for _, k := range keys {
 		b.WriteString(base64.StdEncoding.EncodeToString(k) + "\n")
 	}
+	if saved, err := os.ReadFile(f.keysFile()); err == nil && string(saved) == b.String() {
+		return nil // as at most starts, which then need no room on the disk
+	}
 	return writeFile(f.keysFile(), []byte(b.String()))
 }
 
