@@ -124,8 +124,10 @@ func (m machine) fill(ctx context.Context, root string) error {
 	if err := m.applets(ctx, root); err != nil {
 		return err
 	}
-	if err := addProgram(ctx, root, "mkfs.ext4"); err != nil { // for tests with disks of their own
-		return err
+	for _, path := range []string{"/usr/sbin/mkfs.ext4", "/bin/bash"} { // tests make disks, and use /dev/tcp
+		if err := addProgram(ctx, root, path); err != nil {
+			return err
+		}
 	}
 	for _, s := range suites {
 		if err := addSuite(ctx, root, s); err != nil {
@@ -164,8 +166,8 @@ func (m machine) applets(ctx context.Context, root string) error {
 }
 
 // addProgram copies a program of this machine and its libraries.
-func addProgram(ctx context.Context, root, name string) error {
-	path := filepath.Join("/usr/sbin", name)
+func addProgram(ctx context.Context, root, path string) error {
+	name := filepath.Base(path)
 	list, err := exec.CommandContext(ctx, "ldd", path).Output()
 	if err != nil {
 		return fmt.Errorf("libraries of %s: %w", name, err)

@@ -12,7 +12,7 @@ import (
 // modules are the kernel modules that the guest loads, those for the disk first.
 var modules = []string{
 	"virtio_pci", "virtio_blk", "overlay", "quota_v2", "loop", "fuse",
-	"veth", "nf_tables", "nft_chain_nat", "nft_nat", "nft_masq", "nft_ct", "nft_fib_ipv4",
+	"veth", "nf_tables", "nft_chain_nat", "nft_nat", "nft_masq", "nft_ct", "nft_fib_ipv4", "tcp_diag",
 }
 
 // loadOrder returns the files of kernel modules and their dependencies, in the

@@ -24,8 +24,8 @@ type suite struct {
 var suites = []suite{
 	{
 		name: "container", dir: "pkg/agent/container",
-		without: []string{"TestShimIsCleanUnderTheSanitizers"},
-		reason:  "it needs a compiler, and its result does not depend on the kernel",
+		without: []string{"TestShimIsCleanUnderTheSanitizers", "TestImageProgramThatHandlesItsStopSignalGetsItAlone"},
+		reason:  "they need a compiler, and do not depend on control groups",
 	},
 	{name: "sandbox", dir: "pkg/agent/sandbox"},
 	{
