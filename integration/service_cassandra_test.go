@@ -135,7 +135,9 @@ func (r *ring) write(t *testing.T, first int) *writer {
 	w := &writer{stop: cancel, done: make(chan struct{}), last: first}
 	go func() {
 		defer close(w.done)
+		pace := time.Tick(100 * time.Millisecond) // leaves the cores to the nodes that start
 		for id := first + 1; ctx.Err() == nil; id++ {
+			<-pace
 			began := time.Now()
 			if err := r.put(context.WithoutCancel(ctx), id); err != nil {
 				w.failed = append(w.failed, fmt.Errorf("row %d, begun at %s: %w", id, began.Format(time.TimeOnly), err))

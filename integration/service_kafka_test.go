@@ -49,7 +49,9 @@ func produce(t *testing.T, k *service, first int, opts ...kgo.Opt) *producer {
 	begun := make(chan struct{})
 	go func() {
 		defer close(p.done)
+		pace := time.Tick(25 * time.Millisecond) // leaves the cores to the brokers that start
 		for n := first; ctx.Err() == nil; n++ {
+			<-pace
 			one, end := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Minute)
 			p.err = cl.ProduceSync(one, kgo.StringRecord(strconv.Itoa(n))).FirstErr()
 			end()

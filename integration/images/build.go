@@ -79,7 +79,11 @@ func lookup(ref string) (recipe, error) {
 
 // key returns the name of the image's directory in the cache.
 func (r recipe) key() string {
-	return strings.ReplaceAll(r.tags[0], ":", "-") + "-" + hash(builder, runtime.GOARCH, fmt.Sprintf("%+v", r))
+	parts := []string{builder, runtime.GOARCH, fmt.Sprintf("%+v", r)}
+	if r.java {
+		parts = append(parts, javaModules, javaOptions)
+	}
+	return strings.ReplaceAll(r.tags[0], ":", "-") + "-" + hash(parts...)
 }
 
 func hash(parts ...string) string {

@@ -24,6 +24,10 @@ const javaHome = "opt/java/openjdk"
 const javaModules = "java.se,jdk.attach,jdk.crypto.ec,jdk.httpserver,jdk.incubator.vector,jdk.jcmd,jdk.jfr,jdk.management," +
 	"jdk.management.agent,jdk.naming.dns,jdk.naming.rmi,jdk.net,jdk.nio.mapmode,jdk.security.auth,jdk.security.jgss,jdk.unsupported,jdk.zipfs"
 
+// javaOptions are built into the runtime. Dozens of short-lived servers share a few cores in
+// tests, where the optimizing compiler costs more than it saves.
+const javaOptions = "-XX:TieredStopAtLevel=1"
+
 // jars are Java libraries in a directory of an image.
 type jars struct {
 	dir string
@@ -91,9 +95,13 @@ func runtimeTree(ctx context.Context) (tree, error) {
 	if err != nil {
 		return nil, err
 	}
-	jre, err := cache.Build(ctx, "jre/"+hash(string(release), javaModules), func(ctx context.Context, dir string) error {
-		return cache.Run(exec.CommandContext(ctx, home+"/bin/jlink", "--add-modules", javaModules, "--strip-debug",
-			"--no-header-files", "--no-man-pages", "--compress=2", "--output", filepath.Join(dir, "jre")))
+	jre, err := cache.Build(ctx, "jre/"+hash(string(release), javaModules, javaOptions), func(ctx context.Context, dir string) error {
+		err := cache.Run(exec.CommandContext(ctx, home+"/bin/jlink", "--add-modules", javaModules, "--strip-debug",
+			"--no-header-files", "--no-man-pages", "--add-options="+javaOptions, "--output", filepath.Join(dir, "jre")))
+		if err != nil {
+			return err
+		}
+		return cache.Run(exec.CommandContext(ctx, filepath.Join(dir, "jre/bin/java"), "-Xshare:dump")) // shortens every start
 	})
 	if err != nil {
 		return nil, err
