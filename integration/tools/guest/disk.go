@@ -31,6 +31,9 @@ var rootFiles = map[string]string{
 	"etc/group":    "root:x:0:\nnogroup:x:65534:\n",
 	"etc/hosts":    "127.0.0.1 localhost\n",
 	"etc/hostname": "guest\n",
+
+	"etc/resolv.conf": "nameserver 127.0.0.1\n",
+	"etc/ld.so.cache": "",
 	"etc/start": `#!/bin/sh
 mount -t proc -o nosuid,nodev,noexec proc /proc
 mount -t sysfs -o nosuid,nodev,noexec sys /sys
@@ -54,6 +57,7 @@ var rootDirs = []string{"dev", "proc", "sys", "run", "root", "tmp", "var/tmp", "
 func testsScript(all []suite) string {
 	var b strings.Builder
 	b.WriteString("#!/bin/sh\nexport HOME=/root PATH=/bin XDG_CACHE_HOME=/cache TMPDIR=/tmp DCOS_TEST_PATIENCE=5\nexec >/dev/ttyS1 2>&1 </dev/null\n")
+	b.WriteString("ulimit -n 1048576\n") // as in the agent's unit
 	for _, s := range all {
 		fmt.Fprintf(&b, "cd /src/%s && echo '%s%s'\n./%s.test %s\necho \"%s$?\"\n", s.dir, suiteMark, s.name, s.name, s.flags(), exitMark)
 	}
