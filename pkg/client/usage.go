@@ -6,8 +6,8 @@ import (
 	"net/url"
 )
 
-// UseHistory is how much of its resources the cluster, a node or an app used over a span
-// of time.
+// UseHistory is how much of its resources the cluster, a node, a group or an app used over a
+// span of time.
 type UseHistory struct {
 	Of     string    `json:"of"`           // cluster, node or app
 	ID     string    `json:"id,omitempty"` // "" for the cluster
@@ -44,7 +44,7 @@ type UseTotal struct {
 	Mem  float64 `json:"mem"` // bytes
 }
 
-// UseHistory returns how much of its resources something used. of is cluster, node or app,
+// UseHistory returns how much of its resources something used. of is cluster, node, group or app,
 // id is "" for the cluster, and span is hour, day or month.
 func (c *Client) UseHistory(ctx context.Context, of, id, span string) (UseHistory, error) {
 	var out UseHistory
