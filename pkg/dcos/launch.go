@@ -68,6 +68,9 @@ type LaunchFile struct {
 	InPlace bool `cbor:"186,keyasint,omitempty"`
 	// Binary is as in File.
 	Binary bool `cbor:"360,keyasint,omitempty"`
+	// Secrets are the secrets within the text, each followed by a zero byte. Without them,
+	// all of a text that is not plain counts as secret.
+	Secrets []byte `cbor:"361,keyasint,omitempty"`
 }
 
 // Logins are an app's own credentials for registries, as docker login writes them.

@@ -63,6 +63,9 @@ func (r *Runtime) addFile(dir string, s *dcos.Spec, name string, f dcos.LaunchFi
 	if err == nil {
 		err = writeFile(at, f)
 	}
+	if err == nil && len(f.Secrets) > 0 && !f.Plain && !f.InPlace {
+		err = os.WriteFile(secretsOfFile(base, filesDir, name), f.Secrets, 0o600)
+	}
 	if err != nil {
 		return err
 	}

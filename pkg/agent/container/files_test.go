@@ -1,6 +1,7 @@
 package container
 
 import (
+	"bytes"
 	"errors"
 	"os"
 	"path/filepath"
@@ -98,5 +99,20 @@ func TestBorrowedVolumeKeepsItsOwner(t *testing.T) {
 	var st unix.Stat_t
 	if err := unix.Lstat(data, &st); err != nil || st.Uid != 77 {
 		t.Errorf("the volume belongs to %d, %v, want 77", st.Uid, err)
+	}
+}
+
+func TestOnlyTheNamedSecretsOfAFileCountAsSecret(t *testing.T) {
+	needRoot(t)
+	b := newBench(t)
+	s := b.spec(dcos.KindCommand, "named", "true")
+	s.Files = []dcos.LaunchFile{
+		{Path: "conf", Mode: 0o400, Text: []byte("node-0 tiger lily"), Secrets: []byte("tiger\x00lily\x00")},
+		{Path: "key", Mode: 0o400, Text: []byte("all of it")},
+	}
+	b.start(s)
+	got, err := b.r.Secrets(s.Task)
+	if err != nil || string(bytes.Join(got, []byte("|"))) != "tiger|lily|all of it" {
+		t.Errorf("%q, %v", got, err)
 	}
 }

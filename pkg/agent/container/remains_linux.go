@@ -1,6 +1,7 @@
 package container
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -84,6 +85,10 @@ func appendSecrets(all [][]byte, dir string) ([][]byte, error) {
 			return nil, fmt.Errorf("%w: its files have changed %d times or more", dcos.ErrExhausted, maxFormer)
 		}
 		for _, f := range files {
+			if within, err := os.ReadFile(secretsOfFile(memory, folder, f.Name())); err == nil {
+				all = append(all, bytes.Split(bytes.TrimSuffix(within, []byte{0}), []byte{0})...)
+				continue
+			}
 			text, err := os.ReadFile(filepath.Join(memory, folder, f.Name()))
 			if err != nil {
 				return nil, err
@@ -92,6 +97,11 @@ func appendSecrets(all [][]byte, dir string) ([][]byte, error) {
 		}
 	}
 	return all, nil
+}
+
+// secretsOfFile returns where dcos.LaunchFile.Secrets is kept, if the file has any.
+func secretsOfFile(memory, folder, name string) string {
+	return filepath.Join(memory, folder+"-"+name+".secrets")
 }
 
 // keepFormer keeps a file that is about to be replaced.

@@ -33,15 +33,21 @@ func Files(l *dcos.Launch, a *dcos.App, n *dcos.Node, racks, identity map[string
 	return addFiles(l, a.Files, known, open)
 }
 
+// maxNamedSecrets bounds the bytes that dcos.LaunchFile.Secrets adds to a launch.
+const maxNamedSecrets = 4 << 10
+
 func addFiles(l *dcos.Launch, files []dcos.File, facts map[string]string, open func([]byte) ([]byte, error)) error {
 	for i := range files {
 		f := &files[i]
-		text, err := FileText(f, facts, open)
+		text, secrets, err := fill(f, facts, open)
 		if err != nil {
 			return fmt.Errorf("file %s: %w", f.Path, err)
 		}
+		if len(secrets) > maxNamedSecrets {
+			secrets = nil
+		}
 		l.Files = append(l.Files, dcos.LaunchFile{
-			Path: f.Path, Mode: cmp.Or(f.Mode, dcos.DefaultFileMode), Text: text, Binary: f.Binary,
+			Path: f.Path, Mode: cmp.Or(f.Mode, dcos.DefaultFileMode), Text: text, Binary: f.Binary, Secrets: secrets,
 			Plain: !slices.ContainsFunc(f.Parts, func(p dcos.FilePart) bool { return len(p.Secret) > 0 }),
 		})
 		protectIdentity(&l.Files[len(l.Files)-1], f)
@@ -56,7 +62,7 @@ func protectIdentity(to *dcos.LaunchFile, f *dcos.File) {
 		to.Plain, to.Mode = false, 0o400
 	}
 	if f.HasFact(dcos.FactCertificate) || f.HasFact(dcos.FactKey) || f.HasFact(dcos.FactAuthority) {
-		to.Plain, to.InPlace = false, true
+		to.Plain, to.InPlace, to.Secrets = false, true, nil
 	}
 }
 
@@ -75,29 +81,39 @@ func addRacks(known map[string]string, m *dcos.Member, racks map[string]string) 
 
 // FileText returns the text of a file with its facts and secrets.
 func FileText(f *dcos.File, facts map[string]string, open func([]byte) ([]byte, error)) ([]byte, error) {
-	var text []byte
+	text, _, err := fill(f, facts, open)
+	return text, err
+}
+
+// fill is FileText, and also returns the secrets, both plain and escaped, for dcos.LaunchFile.
+func fill(f *dcos.File, facts map[string]string, open func([]byte) ([]byte, error)) (text, secrets []byte, err error) {
 	for _, p := range f.Parts {
 		value, what := facts[p.Fact], "the fact "+p.Fact
 		if len(p.Secret) > 0 {
 			secret, err := open(p.Secret)
 			if err != nil {
-				return nil, fmt.Errorf("a secret in it cannot be read: %w", err)
+				return nil, nil, fmt.Errorf("a secret in it cannot be read: %w", err)
 			}
 			value, what = string(secret), "a secret"
 		}
+		raw := value
 		for _, name := range p.Escapes {
 			format, ok := quote.Named(name)
 			if !ok {
-				return nil, fmt.Errorf("%w: this build does not know the format %q", dcos.ErrInvalid, name)
+				return nil, nil, fmt.Errorf("%w: this build does not know the format %q", dcos.ErrInvalid, name)
 			}
-			var err error
 			if value, err = format.Escape(value); err != nil {
-				return nil, fmt.Errorf("%w: %s cannot be written into it: %w", dcos.ErrInvalid, what, err)
+				return nil, nil, fmt.Errorf("%w: %s cannot be written into it: %w", dcos.ErrInvalid, what, err)
+			}
+		}
+		if len(p.Secret) > 0 {
+			for _, form := range slices.Compact([]string{raw, value}) {
+				secrets = append(append(secrets, form...), 0)
 			}
 		}
 		text = append(append(text, p.Text...), value...)
 	}
-	return text, nil
+	return text, secrets, nil
 }
 
 // facts returns what files and the variables of services can say about a node.

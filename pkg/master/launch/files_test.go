@@ -37,7 +37,7 @@ func TestFilesHaveFactsOfTheNodeAndOpenedSecrets(t *testing.T) {
 	}
 	want := []dcos.LaunchFile{
 		{Path: "/etc/db.conf", Mode: 0o444, Text: []byte("ip=10.0.0.7\nzone=default"), Plain: true},
-		{Path: "/etc/key", Mode: 0o400, Text: []byte("opened sealed")},
+		{Path: "/etc/key", Mode: 0o400, Text: []byte("opened sealed"), Secrets: []byte("opened sealed\x00")},
 	}
 	if d := cmp.Diff(want, l.Containers[0].Launch.Files); d != "" {
 		t.Errorf("files (-want +got):\n%s", d)

@@ -394,6 +394,8 @@ func (d *decoder) file(to *[]dcos.LaunchFile, f field) error {
 			file.InPlace = f.u != 0
 		case 360:
 			file.Binary = f.u != 0
+		case 361:
+			file.Secrets = bytes.Clone(f.b)
 		}
 		return nil
 	})

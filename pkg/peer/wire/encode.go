@@ -390,6 +390,7 @@ func encodeFile(e *encoder, f dcos.LaunchFile) {
 	e.bool(185, f.Plain)
 	e.bool(186, f.InPlace)
 	e.bool(360, f.Binary)
+	e.bytes(361, f.Secrets)
 }
 
 func encodeStatus(e *encoder, s dcos.Status) {
