@@ -52,12 +52,32 @@ func dailyList(e *Env) *cobra.Command {
 }
 
 func printServices(e *Env, asJSON bool, n named) error {
+	cpus, mem := map[string][]float64{}, map[string][]float64{}
+	for _, s := range slices.Concat(n.rows, n.members) {
+		if s.Kind == kindService { // only its pods ask for resources
+			continue
+		}
+		for _, id := range []string{s.ID, s.Service} {
+			cpus[id], mem[id] = append(cpus[id], s.Need.CPUs), append(mem[id], s.Need.Mem)
+		}
+	}
 	rows := slices.DeleteFunc(n.rows, func(s client.Service) bool { return n.kind == namesGroup && s.Service != "" })
 	t := newTable("ID", "STATE", "RUNNING", "CPUS", "MEM", "WHY")
 	for _, s := range rows {
-		t.add(s.ID, serviceStatus(s), fmt.Sprintf("%d/%d", s.Running, s.Instances), formatNumber(s.Need.CPUs), formatNumber(s.Need.Mem), s.Why)
+		t.add(s.ID, serviceStatus(s), fmt.Sprintf("%d/%d", s.Running, s.Instances), leastToMost(cpus[s.ID]), leastToMost(mem[s.ID]), s.Why)
 	}
 	return printRows(e, asJSON, rows, t, "no apps; add some with `dcos apply` or `dcos package install`")
+}
+
+// leastToMost returns the size of an instance, as a range if instances differ.
+func leastToMost(sizes []float64) string {
+	if len(sizes) == 0 {
+		return ""
+	}
+	if least, most := slices.Min(sizes), slices.Max(sizes); least < most {
+		return formatNumber(least) + "-" + formatNumber(most)
+	}
+	return formatNumber(sizes[0])
 }
 
 func dailyShow(e *Env) *cobra.Command {

@@ -33,6 +33,8 @@ type named struct {
 	id   string
 	// rows holds the app, pod or service, or all of them in a group.
 	rows []client.Service
+	// members holds the pods of a service.
+	members []client.Service
 	// tasks holds the task, the containers of a pod's task, or the tasks of a run.
 	tasks []client.Task
 }
@@ -100,7 +102,8 @@ func withGroups(ids []string) []string {
 
 func namedBy(id string, rows []client.Service, jobs []string) named {
 	if i := slices.IndexFunc(rows, func(s client.Service) bool { return s.ID == id }); i >= 0 {
-		return named{kind: kindOfRow(rows[i]), id: id, rows: rows[i : i+1]}
+		members := slices.DeleteFunc(slices.Clone(rows), func(s client.Service) bool { return s.Service != id })
+		return named{kind: kindOfRow(rows[i]), id: id, rows: rows[i : i+1], members: members}
 	}
 	if slices.Contains(jobs, id) {
 		return named{kind: namesJob, id: id}
