@@ -102,10 +102,13 @@ func reportRow(r *cost.Row) client.ReportRow {
 
 func savingOf(s cost.Saving) client.Saving {
 	out := client.Saving{App: string(s.App), Amount: reportAmount(s.Amount)}
-	if s.App != "" {
+	switch {
+	case s.App != "":
 		out.Text, out.Command = fmt.Sprintf("Reserve what %s uses", s.App), fmt.Sprintf("dcos rightsize %s --apply", s.App)
-	} else {
-		out.Text, out.Command = "Empty up to "+count(s.Machines, "machine"), "dcos rebalance"
+	case s.Empty:
+		out.Text, out.Command = "Give back "+count(s.Machines, "empty machine"), "dcos node list"
+	default:
+		out.Text, out.Command = "Empty up to "+count(s.Machines, "machine")+", if constraints and volumes allow it", "dcos rebalance"
 	}
 	return out
 }

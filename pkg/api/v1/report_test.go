@@ -71,7 +71,7 @@ func TestReportAddsUpGroups(t *testing.T) {
 	if r.Capacity.Cost != 2190 || r.Unreserved.Cost != 1460 || r.Total.Reserved.Cost != 730 || r.Currency != "EUR" {
 		t.Errorf("the whole: %+v", r)
 	}
-	if len(r.Savings) != 1 || r.Savings[0].Text != "Empty up to 1 machine" || r.Savings[0].Amount.Cost != 730 {
+	if len(r.Savings) != 1 || r.Savings[0].Text != "Give back 1 empty machine" || r.Savings[0].Amount.Cost != 730 {
 		t.Errorf("savings: %+v", r.Savings)
 	}
 }

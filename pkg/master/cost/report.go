@@ -131,6 +131,7 @@ func Make(v state.View, q Question) Report {
 type machine struct {
 	size, free Amount
 	named      bool
+	empty      bool // it has neither tasks nor data
 }
 
 func machinesOf(v state.View, prices *pricer) (out []machine) {
@@ -139,7 +140,11 @@ func machinesOf(v state.View, prices *pricer) (out []machine) {
 			continue
 		}
 		free, _ := v.Free(n.ID)
-		m := machine{size: amountOf(n.Total), free: rates{}.beyond(amountOf(free), Amount{})}
+		m := machine{size: amountOf(n.Total), free: rates{}.beyond(amountOf(free), Amount{}), empty: !v.KeepsData(n.ID)}
+		for range v.TasksOn(n.ID) {
+			m.empty = false
+			break
+		}
 		m.size.Cost, m.named = prices.node(n)
 		if r, ok := v.RentalOfNode(n.ID); ok {
 			m.size.Cost, m.named = float64(r.Hourly)/1e6*HoursPerMonth, true

@@ -17,6 +17,7 @@ const MaxSavings = 10
 type Saving struct {
 	App      dcos.AppID
 	Machines int
+	Empty    bool // the machines are empty already, so rebalancing has nothing to do for them
 	Amount   Amount
 }
 
@@ -42,16 +43,19 @@ func byEmptying(machines []machine, capacity, unreserved Amount) []Saving {
 	emptiness := func(m machine) float64 { return min(m.free.CPUs/m.size.CPUs, m.free.GiB/m.size.GiB) }
 	slices.SortStableFunc(machines, func(a, b machine) int { return cmp.Compare(emptiness(b), emptiness(a)) })
 	fits := func(gone, free, all float64) bool { return gone == 0 || all-free <= full*(all-gone) }
-	var s Saving
+	var all Saving
+	empty, busy := Saving{Empty: true}, Saving{}
 	for _, m := range machines {
-		gone := s.Amount.plus(m.size)
-		if s.Machines < len(machines)-1 &&
+		gone := all.Amount.plus(m.size)
+		if all.Machines < len(machines)-1 &&
 			fits(gone.CPUs, unreserved.CPUs, capacity.CPUs) && fits(gone.GiB, unreserved.GiB, capacity.GiB) && fits(gone.GPUs, unreserved.GPUs, capacity.GPUs) {
-			s.Machines, s.Amount = s.Machines+1, gone
+			all.Machines, all.Amount = all.Machines+1, gone
+			s := &busy
+			if m.empty {
+				s = &empty
+			}
+			s.Machines, s.Amount = s.Machines+1, s.Amount.plus(m.size)
 		}
 	}
-	if s.Machines == 0 {
-		return nil
-	}
-	return []Saving{s}
+	return slices.DeleteFunc([]Saving{empty, busy}, func(s Saving) bool { return s.Machines == 0 })
 }
