@@ -120,10 +120,11 @@ function FindButton() {
         !(e.ctrlKey || e.metaKey) ||
         e.altKey ||
         e.shiftKey ||
-        document.querySelector('dialog[open]')
+        document.querySelector('dialog[open]:not(:has(.shortcuts))')
       )
         return
       e.preventDefault()
+      showKeys(false)
       setOpen(true)
     }
     addEventListener('keydown', onKey)

@@ -37,11 +37,12 @@ const costs: Record<string, string> = {
 }
 
 // failureOf sends a request and returns why it failed, or "".
-const failureOf = (request: () => Promise<unknown>) =>
+const failureOf = (request: () => Promise<unknown>, unanswered = 'The cluster is not responding.') =>
   request().then(
     () => '',
     (e: unknown) => {
-      const { locked, detail, fields, hint } = asError(e)
+      const { status, locked, detail, fields, hint } = asError(e)
+      if (status === 0) return unanswered
       return locked
         ? 'A deployment is in progress.'
         : [detail, ...fields.map(f => f.text), hint].filter(Boolean).join('; ')
@@ -66,7 +67,7 @@ export default function BulkDialog({ order, close }: Props) {
   )
   const todo = steps.filter(s => s.run)
   const what = todo.length === 1 ? todo[0]!.name : count(todo.length, kind)
-  const { results, busy, start, stop } = useRun(todo, () => {
+  const { results, busy, skipping, start, stop } = useRun(todo, () => {
     say(`${doing[verb]} ${what}.`)
     close([])
   })
@@ -120,8 +121,8 @@ export default function BulkDialog({ order, close }: Props) {
       )}
       <div className="buttons">
         {/* the second half of a double click on the submit button lands here */}
-        <button type="button" ref={cancel} onClick={e => e.detail < 2 && (busy ? stop() : leave())}>
-          {busy ? 'Skip the rest' : asking ? 'Cancel' : 'Close'}
+        <button type="button" ref={cancel} onClick={e => e.detail < 2 && (busy && !skipping ? stop() : leave())}>
+          {busy && !skipping ? 'Skip the rest' : asking ? 'Cancel' : 'Close'}
         </button>
         {asking && (
           <button type="submit" className={cost ? 'danger' : 'primary'} disabled={!ready}>
@@ -140,6 +141,7 @@ type Results = ReadonlyMap<string, string> // by id, why a step failed, or ""
 function useRun(steps: readonly Step[], succeeded: () => void) {
   const [results, setResults] = useState<Results>()
   const [busy, setBusy] = useState(false)
+  const [skipping, setSkipping] = useState(false)
   const stopped = useRef(false),
     shown = useRef(false)
   useEffect(() => {
@@ -154,7 +156,7 @@ function useRun(steps: readonly Step[], succeeded: () => void) {
     setBusy(true)
     for (const s of steps) {
       if (stopped.current) break
-      all.set(s.id, await failureOf(s.run!))
+      all.set(s.id, await failureOf(s.run!, 'No answer came, so it may have happened. Check before you repeat it.'))
       setResults(new Map(all))
     }
     setBusy(false)
@@ -166,9 +168,11 @@ function useRun(steps: readonly Step[], succeeded: () => void) {
   return {
     results,
     busy,
+    skipping,
     start,
     stop: () => {
       stopped.current = true
+      setSkipping(true)
     },
   }
 }
@@ -202,13 +206,15 @@ function Effect({ of: s, tried }: { of: Step; tried: boolean }) {
   )
 }
 
-function Outcome({ steps, results, busy }: { steps: readonly Step[]; results: Results; busy: boolean }) {
+export function Outcome({ steps, results, busy }: { steps: readonly Step[]; results: Results; busy: boolean }) {
   const failed = steps.filter(s => results.get(s.id)),
-    unsent = steps.length - results.size
+    sent = busy ? steps[results.size] : undefined, // it can no longer be skipped
+    unsent = steps.length - results.size - (sent ? 1 : 0)
   return (
     <>
       <p role="status" aria-busy={busy}>
-        {results.size - failed.length} accepted, {failed.length} failed{unsent > 0 && `, ${unsent} not sent`}.
+        {results.size - failed.length} accepted, {failed.length} failed{sent && ', 1 waiting for an answer'}
+        {unsent > 0 && `, ${unsent} not sent`}.
       </p>
       <List
         steps={[...new Set([...failed, ...steps])]}
@@ -217,6 +223,8 @@ function Outcome({ steps, results, busy }: { steps: readonly Step[]; results: Re
             <span className="bad">Failed: {results.get(s.id)}</span>
           ) : results.has(s.id) ? (
             'Accepted.'
+          ) : s === sent ? (
+            'Waiting for an answer…'
           ) : (
             'Not sent.'
           )

@@ -3,20 +3,29 @@ import { useState, type ReactNode } from 'react'
 import { useQuery, useQueryClient } from '@tanstack/react-query'
 import { often } from '../../api/efficiency'
 import * as pools from '../../api/pools'
-import type { Pool, PoolMachine, Spending } from '../../api/types'
+import type { Pool, PoolMachine, Severity, Spending } from '../../api/types'
 import { Ago } from '../../design/ago'
 import { Confirm } from '../../design/confirm'
 import { Empty, Refusal } from '../../design/feedback'
 import { foreseen, type Change } from '../../design/foreseen'
 import { Bar } from '../../design/meter'
-import { dash, Loaded, Sentence, Table } from '../../design/sheet'
-import { State } from '../../design/state'
+import { dash, Loaded, Mark, Sentence, Table } from '../../design/sheet'
 import { count, humane, until } from '../../format'
 import { useRefusal } from '../../session'
 import { NodeLink } from '../links'
 import { Bills } from './bill'
 import { figure, money } from './money'
 import { FileDialog, LimitDialog } from './pool-dialogs'
+
+// The states in which a pool or a machine stays. In all others it is on its way to one of these.
+const severities: Record<string, Severity> = {
+  idle: 'idle',
+  steady: 'ok',
+  running: 'ok',
+  limited: 'warn',
+  failing: 'bad',
+  returned: 'idle',
+}
 
 // Acts makes the buttons that change pools. Each opens a dialog.
 interface Acts {
@@ -134,7 +143,7 @@ function PoolCard({ pool: p, acts }: { pool: Pool; acts: Acts }) {
     <section className="card pool" aria-label={`Pool ${p.name}`}>
       <div className="use-head">
         <h2>{p.name}</h2>
-        <State of="pool" word={p.state} />
+        <Mark severity={severities[p.state] ?? 'working'}>{p.state}</Mark>
         <span className="grow" />
         {acts.open('Edit', `Edit ${p.name}`, close => (
           <FileDialog pool={p.name} close={close} />
@@ -196,7 +205,7 @@ function Machines({ label, pool, rows, acts }: { label: string; pool: Pool; rows
       rows={rows}
       keyOf={m => m.id}
       fields={[
-        { title: 'State', cell: m => <State of="machine" word={m.state} /> },
+        { title: 'State', cell: m => <Mark severity={severities[m.state] ?? 'working'}>{m.state}</Mark> },
         { title: 'Machine', cell: name },
         { title: 'Type', cell: m => [m.type, m.zone].filter(Boolean).join(' in ') },
         acts !== undefined && { title: 'Tasks', cell: m => m.tasks, number: true },

@@ -18,6 +18,7 @@ import { layOut, neighbours, reached } from './layout'
 import './map.css'
 
 export const mostDrawn = 200 // apps
+const ending = 6 // characters of a long name that always show, since the apps of a group often differ only there
 const roomy = 24 // boxes; more get one line each
 
 export function GroupMap({ id, root, services }: { id: string; root: string; services: readonly Service[] }) {
@@ -168,6 +169,7 @@ function Picture({ label, graph: { boxes, arrows } }: { label: string; graph: Gr
 function Face({ of: b, dense }: { of: Box; dense: boolean }) {
   const word = b.row ? stateOf(b.row) : ''
   const { severity } = useWord('service', word)
+  const cut = b.name.length - ending
   return (
     <>
       {b.row || b.problem ? (
@@ -175,7 +177,17 @@ function Face({ of: b, dense }: { of: Box; dense: boolean }) {
       ) : (
         <Icon name={b.kind === 'route' ? 'traffic' : b.kind === 'volume' ? 'volume' : 'services'} />
       )}
-      <bdi className="clip">{b.name}</bdi>
+      {b.row && cut > ending ? (
+        <bdi className="picture-name">
+          <span className="clip" aria-hidden="true">
+            {b.name.slice(0, cut)}
+          </span>
+          <span aria-hidden="true">{b.name.slice(cut)}</span>
+          <span className="hidden">{b.name}</span>
+        </bdi>
+      ) : (
+        <bdi className="clip">{b.name}</bdi>
+      )}
       <small className="muted clip">
         {dense
           ? b.row && b.note

@@ -5,6 +5,7 @@ import { why } from '../../api/calls'
 import { asError } from '../../api/http'
 import { plans } from '../../api/operate'
 import type { Service } from '../../api/types'
+import type { Question } from '../../design/confirm'
 import { Diff } from '../../design/diff'
 import { ErrorBox, say, Skeleton } from '../../design/feedback'
 import { Foresight } from '../../design/foreseen'
@@ -17,7 +18,7 @@ import { ServiceLink } from '../links'
 import { controlling } from '../packages/questions'
 import { restarting, scaling } from '../service-acts'
 import { promoting, takingBack } from '../service/careful'
-import { asking, Offer, type Cure } from './offer'
+import { asking, Offer, replacing, type Cure } from './offer'
 
 const none: Cure[] = [] // a new placeholder at each render would cause another one
 
@@ -43,11 +44,12 @@ export function AppCures({ app: s, kind }: { app: Service; kind: string }) {
           ...(found.data ?? []),
           trial && asking(promoting(s, d, trial)),
           trial && asking(takingBack(s, d)),
-          (kind === 'crashing' || kind === 'unhealthy') && asking(restarting(s)),
-          fewer && asking(scaling(s, s.running), `Scale down to ${s.running}`),
+          (kind === 'crashing' || kind === 'unhealthy') &&
+            asking(plain ? replacing(restarting(s), s.deployment) : restarting(s)),
+          fewer && asking(replacing(withoutWaiting(s), s.deployment), `Scale down to ${s.running}`),
           plain &&
             (kind === 'crashing' || (kind === 'no-room' && s.running === 0)) && {
-              ...asking(scaling(s, 0)),
+              ...asking(replacing(scaling(s, 0), s.deployment)),
               lastResort: true,
             },
         ]}
@@ -65,6 +67,11 @@ export function AppCures({ app: s, kind }: { app: Service; kind: string }) {
     </>
   )
 }
+
+const withoutWaiting = (s: Service) => ({
+  ...scaling(s, s.running),
+  body: <p>The app keeps its {count(s.running, 'running instance')} and stops waiting for more.</p>,
+})
 
 // search returns the cures that depend on more than the stream tells.
 async function search(s: Service, kind: string, signal: AbortSignal): Promise<Cure[]> {
@@ -116,27 +123,26 @@ async function smaller(s: Service, signal: AbortSignal): Promise<Cure[]> {
 // changing returns a change of the definition, which the cluster refuses if somebody else makes one first.
 function changing(s: Service, act: string, title: string, before: Doc, after: Doc): Cure {
   const edit = { service: s, version: s.version, body: s.pod ? after : patchOf(before, after) }
-  const replaces = Boolean(s.deployment)
   const command = (force: boolean) => apps.cli.change(s, s.pod ? after : mergePatch(before, after), force)
   const preview = async () => {
     const plan = await apps.plan(edit)
     return { ...plan, would: effects(plan, s.id, s.running).map(e => e.text) }
   }
-  return asking({
+  const question: Question = {
     title,
     act,
-    command: command(replaces),
+    command: command(false),
     forced: command(true),
     body: (
       <>
         <Diff changes={differences(before, after)} before="Now" after="New" />
         <Foresight name={command(true)} change={preview} />
-        {replaces && <p className="note">This replaces the deployment that is in progress.</p>}
       </>
     ),
     run: async force => {
-      await apps.save(edit, force || replaces)
+      await apps.save(edit, force)
       say(`Changing ${s.id}.`)
     },
-  })
+  }
+  return asking(replacing(question, s.deployment))
 }

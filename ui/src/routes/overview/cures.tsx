@@ -90,7 +90,8 @@ function retryOf(p: Attention, id: string): [string, Cure?] {
     const how = { command: p.command, change: data.backUp(id) }
     return [`/apps${id}`, previewed('Back up now', `Back up ${id}?`, how, `Backing up ${id}.`)]
   }
-  if (p.of === 'certificate') {
+  // The cluster cannot renew a certificate that was uploaded.
+  if (p.of === 'certificate' && !id.startsWith('uploaded:')) {
     const how = {
       command: traffic.cli.renew(id),
       change: data.change('POST', `certificates/${encodeURIComponent(id)}/renew`),

@@ -16,6 +16,23 @@ export const asking = (question: Question, name = question.act): Cure => ({
   dialog: close => <Confirm question={question} close={close} />,
 })
 
+// replacing makes a question replace the deployment in progress, if there is one: that of an app in trouble does not
+// end by itself.
+export const replacing = (q: Question, deployment: string | undefined): Question =>
+  deployment
+    ? {
+        ...q,
+        command: q.forced ?? q.command,
+        body: (
+          <>
+            {q.body}
+            <p className="note">This replaces the deployment that is in progress.</p>
+          </>
+        ),
+        run: () => q.run(true),
+      }
+    : q
+
 // previewed returns a cure whose question shows the cluster's dry run.
 export const previewed = (act: string, title: string, how: { command: string; change: Change }, done: string) =>
   asking(foreseen({ act, title, command: how.command }, how.change, () => say(done)))
