@@ -73,6 +73,16 @@ func (m *masterFiles) takeOffer(next *auth.ClusterKeys) error {
 	})
 }
 
+// loginKeys returns the keys that check logins. Whoever begins a rotation gets a login under the
+// new key, and may use it before followRotation has looked.
+func (m *master) loginKeys() *auth.ClusterKeys {
+	v := m.raft.View()
+	if r := v.Rotation(); r.Step == dcos.KeysTrust && r.Serial > m.files.secrets().Rotation().Serial {
+		_ = m.files.follow(v) // followRotation reports a failure
+	}
+	return m.files.secrets()
+}
+
 // followRotation keeps this master at the step that the state names. Until all masters have the
 // new keys, each passes them on, since the leader may lack them. No master answers a request for
 // them: whoever has the old CA could make one.

@@ -109,7 +109,7 @@ func newMaster(ctx context.Context, p *process) (_ *master, err error) {
 	links := p.linkConfig(m.files.keeper.Credentials)
 	links.Boot, links.ForNewcomers = true, m.forNewcomers()
 	m.listener = link.NewListener(m.peerPort, links)
-	m.gate = auth.NewGate(m.files.secrets, nil)
+	m.gate = auth.NewGate(m.loginKeys, nil)
 	bundled, err := catalog.Load(packages.Source, packages.Files())
 	if err != nil {
 		return nil, fmt.Errorf("read the bundled catalog: %w", err)
