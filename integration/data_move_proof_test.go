@@ -136,6 +136,7 @@ func TestDataVolumeOfAReleaseMovesToANewDisk(t *testing.T) {
 	prints(first.ID+"\n", "task", "log", d.runningTasks(t, "/db", 1)[0].ID, "data/lines")
 	d.must(t, "marathon", "app", "remove", "/db")
 	d.allEnded(t)
+	must(t, d.stop(syscall.SIGTERM))
 }
 
 func TestDataServicesAndPodsShareAFurtherDisk(t *testing.T) {

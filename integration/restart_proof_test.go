@@ -138,7 +138,7 @@ func TestUpgradeKeepsAppVolumeAndUser(t *testing.T) {
 	}
 	d = startDev(t, "--data-dir", dir)
 	d.finds(t, all)
-	if out := d.must(t, "cluster", "status"); !strings.Contains(out, "ok") {
+	if out := d.must(t, "cluster", "status"); !strings.Contains(out, "1 of 1 healthy") {
 		t.Errorf("status:\n%s", out)
 	}
 	d.moveOut(t)

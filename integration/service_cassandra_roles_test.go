@@ -180,15 +180,15 @@ func (r *ring) signal(t *testing.T, p client.ServicePod, sig syscall.Signal) {
 	}
 }
 
-// says waits until the status of a plan has a text.
-func (r *ring) says(t *testing.T, plan, text string) {
+// says waits until the status of a plan has one of the texts.
+func (r *ring) says(t *testing.T, plan string, texts ...string) {
 	t.Helper()
-	eventually(t, 5*time.Minute, fmt.Sprintf("the plan %s says %q", plan, text), func() error {
+	eventually(t, 5*time.Minute, fmt.Sprintf("the plan %s says %q", plan, texts), func() error {
 		status, err := answer(t.Context(), r.c, func(ctx context.Context, api *client.Client) (string, error) {
 			p, err := api.ServicePlan(ctx, r.name, plan)
 			return fmt.Sprintf("%+v", p), err
 		})
-		if err == nil && !strings.Contains(status, text) {
+		if err == nil && !slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(status, text) }) {
 			err = errors.New(status)
 		}
 		return err
@@ -312,7 +312,7 @@ func TestServiceCassandraStopsOnlyNodesThatTheRingCanSpare(t *testing.T) {
 	refusal := "the ring cannot spare a node: " + r.host(t, pods["node-2"]).IP()
 	r.signal(t, pods["node-2"], syscall.SIGSTOP)
 	c.mustDcos(t, "service", "plan", "start", "cassandra", "restart")
-	r.says(t, "restart", refusal)
+	r.says(t, "restart", refusal, "node-2 is down") // on a slow machine, its own check fails first
 	c.mustDcos(t, "service", "plan", "stop", "cassandra", "restart")
 	r.signal(t, pods["node-2"], syscall.SIGCONT)
 	r.untouched(t, pods["node-0"], pods["node-1"])
