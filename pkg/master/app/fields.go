@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -157,7 +158,7 @@ func isEmpty(v any) bool {
 func (d *draft) read(o *object, f *fields) {
 	d.given = make(map[string]bool, len(o.keys))
 	d.top, d.fields, d.net.stored = o, f, d.app.Ports
-	names := f.names()
+	names := sync.OnceValue(f.names)
 	for _, key := range o.keys {
 		v, path := o.values[key], "/"+key
 		handle, known := f.handlers[key]
@@ -172,7 +173,7 @@ func (d *draft) read(o *object, f *fields) {
 				d.unsupported(path, "")
 			}
 		case !f.readOnly[key]:
-			d.unknown(path, key, v, names)
+			d.unknown(path, key, v, names())
 		}
 	}
 }
