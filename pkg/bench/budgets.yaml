@@ -64,7 +64,7 @@ rows:
     what: idle agent, share of a core
     unit: "%"
     floor: wakeup
-    atMost: 10
+    atMost: 6
   - name: agent-rss-500
     what: agent with 500 running tasks, resident memory
     unit: MB
@@ -73,7 +73,7 @@ rows:
     what: the same, share of a core
     unit: "%"
     floor: wakeup
-    atMost: 100
+    atMost: 50
   - name: shim-memory
     what: the same, memory of each task's shim
     unit: MB
@@ -82,7 +82,7 @@ rows:
     what: log output of one task, with rotation
     unit: MB/s
     floor: disk
-    atMost: 2
+    atMost: 1
   - name: binary-size
     what: this binary
     unit: MB
@@ -141,7 +141,7 @@ rows:
     what: 5,000 idle agents on the master, share of a core
     unit: "%"
     floor: wakeup
-    atMost: 500
+    atMost: 250
   - name: list-page
     what: pages of 100 from a list of 5,000 nodes
     unit: /s
