@@ -12,7 +12,7 @@ UNIT      = $(addsuffix /...,$(wildcard ./pkg ./packages ./installer ./ui ./cmd 
 PURE      = $(addprefix ./,$(wildcard $(shell awk '$$3 == "pure" {print $$2}' integration/levels.txt)))
 # Their tests start their own program hundreds of times, which takes seconds with the race detector: `make race` has them.
 STARTERS  = ./pkg/bench ./pkg/agent/container ./pkg/agent/fetch
-NORACE    = $(PURE) $(STARTERS) ./docs/check
+NORACE    = $(PURE) $(STARTERS) ./pkg/sim ./docs/check
 # Halves the time to compile code that is never run. Not with the race detector: the compiler then fails on AWS's SDK.
 QUICK     = '-N -l -dwarf=false'
 RACE      = -race -timeout=30m -gcflags=all=-dwarf=false
@@ -85,10 +85,10 @@ race: ## unit tests, the long ones too, all with the race detector
 
 sim: build ## the simulator over SEEDS fixed seeds, with some planted BUGS
 	bin/dcos sim --seeds $(SEEDS)
-	go test -tags '$(TAGS)' -run '^TestFramework' ./pkg/sim
 	bin/dcos sim --mutant $(BUGS)
 
-hunt: build ## the simulator over 1,000 seeds that are new each time, with every planted bug
+hunt: build ## the simulator's long tests, 1,000 seeds that are new each time, and every planted bug
+	go test -vet=off -timeout=30m -tags '$(TAGS),proof' ./pkg/sim
 	bin/dcos sim --seeds 1000 --from $$(date +%s) --mutants
 
 short: build ## the integration tests that CI runs

@@ -1,4 +1,6 @@
-//go:build proof
+// The simulator has one goroutine, and these tests are too slow with the race detector: `make hunt` runs them.
+
+//go:build proof && !race
 
 package sim
 

@@ -1,4 +1,4 @@
-// Contests have no goroutines and take minutes with the race detector. `make sim` runs them.
+// Contests have no goroutines and take minutes with the race detector. `make unit` runs them.
 
 //go:build !race
 
