@@ -176,7 +176,11 @@ func (m *Meter) Take(now time.Time, routed map[string][]string) []Sample {
 	}
 	maps.DeleteFunc(m.groups, func(_ string, at time.Time) bool { return now.Sub(at) >= edgeFreshFor })
 	maps.DeleteFunc(m.totals, func(app string, _ Counts) bool { _, ok := routed[app]; return !ok })
-	maps.DeleteFunc(m.routes, func(_ Route, r *recent) bool { requests, errors := r.sum(now); return requests+errors == 0 })
+	for route, r := range m.routes { // with maps.DeleteFunc, Go 1.26.8 crashes when it compiles this for fuzzing
+		if requests, errors := r.sum(now); requests+errors == 0 {
+			delete(m.routes, route)
+		}
+	}
 	return out
 }
 
