@@ -136,7 +136,7 @@ func (r *Reconciler) matters(v state.View, before, after *dcos.Task) bool {
 	if before.Version != after.Version || before.Goal != after.Goal || before.Final != after.Final || after.State.Terminal() || after.Goal == dcos.GoalStop || before.Unreachable != after.Unreachable {
 		return true
 	}
-	if after.State == dcos.TaskRunning && (len(r.draining) > 0 || v.MoveOf(after.App) != nil) {
+	if after.State == dcos.TaskRunning && r.mayBeMoving(v, after.App) {
 		return true // a task that is moving may end in return
 	}
 	d, deploying := v.DeploymentOf(after.App)
@@ -162,11 +162,16 @@ func (r *Reconciler) matters(v state.View, before, after *dcos.Task) bool {
 	return true
 }
 
+// mayBeMoving reports whether a drain or rebalancing may be waiting for an app's new instances.
+func (r *Reconciler) mayBeMoving(v state.View, id dcos.AppID) bool {
+	return len(r.draining) > 0 || v.MoveOf(id) != nil
+}
+
 // up reports whether a task runs and its checks do not say otherwise.
 func up(t *dcos.Task) bool { return t.State == dcos.TaskRunning && !t.Health.NotReady() }
 
 // Due calls due for the apps that are affected by the nodes that have changed:
-// apps that run on every node, apps whose deployment counts tasks there, and
+// apps that run on every node, apps whose deployment or move counts tasks there, and
 // apps with tasks on a node whose drain has changed; and for those that may wait
 // for room beside their volumes. The first call names every app.
 func (r *Reconciler) Due(v state.View, due func(id string)) {
@@ -181,7 +186,7 @@ func (r *Reconciler) Due(v state.View, due func(id string)) {
 	}
 	for _, n := range slices.Sorted(maps.Keys(r.changedNodes)) {
 		for t := range v.TasksOn(n) {
-			if _, deploying := v.DeploymentOf(t.App); deploying {
+			if _, deploying := v.DeploymentOf(t.App); deploying || r.mayBeMoving(v, t.App) {
 				due(string(t.App))
 			}
 		}

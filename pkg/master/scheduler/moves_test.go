@@ -146,3 +146,30 @@ func TestAMoveWaitsForTheRoomThatAnEarlierOneLeaves(t *testing.T) {
 		t.Errorf("%+v", p)
 	}
 }
+
+func TestAMoveOrADrainGoesOnWhenASilentNodeAnswersAgain(t *testing.T) {
+	t.Parallel()
+	for _, drain := range []bool{false, true} {
+		w := newWorld(t)
+		w.addNodes(1, 4)
+		w.define("/web", 1, "")
+		w.settle()
+		old := w.tasks("/web")[0].ID
+		w.must(state.PutNode{Node: node(1, 4)})
+		if drain {
+			w.must(state.DrainNode{Node: nodeID(0)})
+		} else {
+			w.must(state.StartRebalance{Moves: []state.PlannedMove{{Task: old, To: nodeID(1), Goal: state.MoveRelieve}}})
+		}
+		w.rest()
+		w.work()
+		w.must(state.SetNodeState{Node: nodeID(1), Boot: "boot", State: dcos.NodeSuspect})
+		if w.rest(); !w.store.View().Stays(old) {
+			t.Errorf("drain %v: the old instance is stopped while the new one's node is silent", drain)
+		}
+		w.must(state.PutNode{Node: node(1, 4)})
+		if w.rest(); w.store.View().Stays(old) {
+			t.Errorf("drain %v: the old instance still runs", drain)
+		}
+	}
+}
