@@ -110,6 +110,9 @@ func (b *batch) placeResident(row *state.AppRow, def *dcos.App, rules *placement
 	}
 	all := g.tasks
 	g.tasks = nil
+	if was, is := def.Member, row.App.Member; was != nil && is != nil && was.Fresh != is.Fresh {
+		return 0, nil // they expect the data that was given up, and are about to be stopped
+	}
 	h := house(all, homes)
 	r := w.request(row, def, rules, waitingGroup{version: g.version, tasks: all})
 	for _, id := range all {

@@ -97,3 +97,31 @@ func TestPlansForAnInstanceThatIsRemovedEnd(t *testing.T) {
 		}
 	}
 }
+
+func TestATaskFromBeforeAReplacementGetsNoEmptyVolumes(t *testing.T) {
+	t.Parallel()
+	w := newServiceWorld(t, 4)
+	w.install(3)
+	const id = ringID + "/node-1"
+	first := w.tasks(id)[0]
+	w.world.report(first, dcos.TaskFailed)
+	w.lose(first.Node)
+	w.settleService()
+	waits := w.tasks(id)[0]
+	if waits.State != dcos.TaskWaiting {
+		t.Fatalf("%+v does not wait for its machine", waits)
+	}
+	w.do(service.ReplacePod(w.store.View(), ringID, "node-1"))
+	w.turn()
+	// The scheduler finds new room, and sees the replacement before it is told of it.
+	late := w.changes
+	w.changes = nil
+	w.must(state.PutNode{Node: node(4, 4)})
+	w.turn()
+	if k, _ := w.store.View().Task(waits.ID); k.Live() {
+		t.Fatalf("it starts on %s without knowing whom it replaces", k.Node)
+	}
+	w.changes = append(late, w.changes...)
+	w.settleService()
+	w.wantRunning(3)
+}
