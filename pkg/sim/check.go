@@ -375,7 +375,7 @@ func (c *checker) ended(k *dcos.Task) {
 			c.w.fail("task %s has %s, but was never started", k.ID, k.Exit)
 		}
 		return
-	case p.alive:
+	case p.alive && p.epoch >= k.Epoch:
 		c.w.fail("task %s is %s, but its process runs", k.ID, k.State)
 	case k.Exit == nil && (c.forgot(k.Node, k.Epoch) || p.epoch < k.Epoch):
 		return // the agent has lost its data, or the process was of an earlier task with the same id

@@ -139,6 +139,9 @@ func (c *checker) withdrawn(commit state.Commit, ch *state.Change) {
 		}
 	case *dcos.Task:
 		if old, _ := ch.Old.(*dcos.Task); row != nil && old != nil && old.Goal != row.Goal && row.State == dcos.TaskRunning {
+			if app, ok := commit.View.App(row.App); !ok || app.Deleting {
+				return // its routes are gone, even if the app is added again
+			}
 			if c.withdrawals.since == nil {
 				c.withdrawals.since = map[dcos.TaskID]time.Duration{}
 			}

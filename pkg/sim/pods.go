@@ -98,6 +98,8 @@ func (c *checker) podEnded(k *dcos.Task) {
 	for _, part := range c.pods[pod] {
 		p := c.procs[part]
 		switch {
+		case p.alive && p.epoch < k.Epoch:
+			continue // of an earlier pod with the same id, before the masters were restored
 		case p.alive:
 			c.w.fail("pod %s is %s, but %s runs", k.ID, k.State, part.task)
 		case p.exit == nil:

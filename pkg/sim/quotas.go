@@ -135,7 +135,7 @@ func (c *checker) guarantee(v state.View, taker dcos.RoleID) {
 		}
 	}
 	switch unmet := info.Quota.Guarantee.CPUs - c.roles.cpus[keptRole]; {
-	case free < unmet:
+	case unmet > 0 && free < unmet: // free is negative if nodes have shrunk
 		c.w.fail("role %s leaves %s cpus free at index %d, but %s more are guaranteed to role %s", taker, free, v.Index(), unmet, keptRole)
 	case unmet > 0 && free < unmet+1000:
 		c.w.count("framework keeps its guarantee")

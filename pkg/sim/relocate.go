@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -18,6 +19,7 @@ func (c *client) moveVolumes() {
 	}
 	w.after(w.rng.between(time.Second, 15*time.Second), "user moves a volume", 0, func() {
 		if w.calm {
+			c.cancelHopelessMoves()
 			return
 		}
 		if m := c.any(); m.up {
@@ -27,6 +29,40 @@ func (c *client) moveVolumes() {
 		}
 		c.moveVolumes()
 	})
+}
+
+// cancelHopelessMoves cancels the moves whose source is not on its disk, because no task got to
+// use it or the masters were restored. Only an operator may give these up.
+func (c *client) cancelHopelessMoves() {
+	if l := c.w.aLeader(); l != nil {
+		for m := range l.store.View().VolumeMoves() {
+			if !m.Ended() && c.w.machineOf(m.From).disk.all[m.Volumes[0]] == nil {
+				c.send(state.CancelVolumeMove{Home: m.Home}, func(state.Item, error) {})
+			}
+		}
+	}
+	c.w.after(2*time.Second, "user cancels moves", 0, c.cancelHopelessMoves)
+}
+
+// awaitsHome reports whether an app has unused volumes that are moving, or whose node takes no tasks.
+func awaitsHome(v state.View, app dcos.AppID) bool {
+	return slices.ContainsFunc(v.Homes(app), func(h state.Home) bool {
+		n, ok := v.Node(h.Node)
+		return !h.InUse && (!ok || !n.Schedulable() || v.Moving(h.ID) != nil)
+	})
+}
+
+// volumesUnrest names a volume that is being moved or destroyed.
+func volumesUnrest(v state.View) string {
+	for vol := range v.Volumes() {
+		if m := v.Moving(vol.Reservation); m != nil {
+			return fmt.Sprintf("the move of volume %s is %s: %s", vol.ID, m.Phase, m.Why)
+		}
+		if vol.Dropped {
+			return fmt.Sprintf("volume %s is being destroyed", vol.ID)
+		}
+	}
+	return ""
 }
 
 func (c *client) moveOrCancel(v state.View) state.Command {

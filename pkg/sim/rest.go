@@ -96,6 +96,9 @@ func (c *checker) unrest() string {
 	if why := c.servicesUnrest(v); why != "" && !w.rules.store { // which has no services, and keeps unused volumes
 		return why
 	}
+	if why := volumesUnrest(v); why != "" {
+		return why
+	}
 	if why := c.runsUnrest(v); why != "" {
 		return why
 	}

@@ -183,7 +183,8 @@ func (c *checker) commandEnded(v state.View, k *dcos.Task) {
 		return
 	}
 	for id, st := range steps(s) {
-		if st.Kind == dcos.StepCommand && st.State == dcos.StepStarted && st.Pod == m.Pod && st.Index == m.Index && st.Command == commandName(k.App) {
+		ofPlan := slices.ContainsFunc(s.Plans, func(p dcos.Plan) bool { return p.Name == id.plan && p.Run == m.Run })
+		if ofPlan && st.Kind == dcos.StepCommand && st.State == dcos.StepStarted && st.Pod == m.Pod && st.Index == m.Index && st.Command == commandName(k.App) {
 			done := c.services.steps[id]
 			if done.succeeded++; done.succeeded > 1 {
 				c.w.fail("step %s of plan %s was done again: %s has succeeded %d times", id.instance(st), id.plan, st.Command, done.succeeded)
@@ -431,6 +432,9 @@ func (c *checker) servicesUnrest(v state.View) string {
 		}
 		if cfg.Restore != nil {
 			return fmt.Sprintf("service %s is deployed, but still tied to its backup", s.ID)
+		}
+		if b := v.ActiveSeries(s.ID); b != nil && (b.Attempt != nil || b.Due != 0 && savesItself(v, s)) {
+			return fmt.Sprintf("a backup of %s is due or under way", s.ID)
 		}
 		wanted += options.Count
 	}

@@ -159,7 +159,7 @@ func (c *checker) placeable(leader *master, view state.View) {
 	nodes := slices.Collect(view.Nodes())
 	for id := range view.WaitingApps() {
 		row, ok := view.App(id)
-		if !ok || row.Backoff.Until > at || !row.App.MovesItself() { // an instance may wait for its machine
+		if !ok || row.Backoff.Until > at || !row.App.MovesItself() || awaitsHome(view, id) { // an instance may wait for its machine
 			continue
 		}
 		for k := range view.TasksOf(id) {
