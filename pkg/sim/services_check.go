@@ -279,6 +279,8 @@ func (c *checker) step(v state.View, p *dcos.Plan, id stepID, was dcos.Step, st 
 	case st.State == dcos.StepSkipped && newest(v, app) == "":
 		w.count("service step overtaken") // its instance was removed
 		return
+	case st.State == dcos.StepSkipped && p.Name == service.PlanRenew && !hasCertificates(v, app):
+		return
 	case st.State == dcos.StepSkipped:
 		w.fail("step %s of plan %s is skipped, but nobody asked for that", app, p.Name)
 	case done == nil || st.State == dcos.StepPending:
@@ -294,6 +296,13 @@ func (c *checker) step(v state.View, p *dcos.Plan, id stepID, was dcos.Step, st 
 			w.fail("step %s of plan %s is complete, but %s", app, p.Name, why)
 		}
 	}
+}
+
+// hasCertificates reports whether an instance, which must exist, is of the release with certificates.
+func hasCertificates(v state.View, app dcos.AppID) bool {
+	row, _ := v.App(app)
+	cfg, ok := v.ServiceConfig(row.App.Member.Service, row.App.Member.Config)
+	return ok && cfg.Spec == laterRing
 }
 
 var stepKinds = map[dcos.StepKind]string{

@@ -83,6 +83,16 @@ func (e *engine) renewalPhases(otherCAs bool) []dcos.Phase {
 	return slices.DeleteFunc([]dcos.Phase{load, restart}, func(ph dcos.Phase) bool { return len(ph.Steps) == 0 })
 }
 
+// loadsNothing reports whether an update has made the command of a renewal's step needless.
+func (e *engine) loadsNothing(st *dcos.Step) bool {
+	i := e.instance(st.Pod, st.Index)
+	if st.Kind != dcos.StepCommand || !i.exists() {
+		return false
+	}
+	t, def := e.typeOf(i)
+	return def != nil && (!def.certified() || t.Renewed == "")
+}
+
 // renewed records that all instances use the newest certificates.
 func (e *engine) renewed() {
 	if old := e.s.Certificates; old != nil {

@@ -110,6 +110,10 @@ func (e *engine) step(p *dcos.Plan, ph *dcos.Phase, st *dcos.Step) {
 		e.set(st, dcos.StepSkipped)
 		st.Message = "the instance was removed"
 		return
+	case p.Name == PlanRenew && e.loadsNothing(st):
+		e.set(st, dcos.StepSkipped)
+		st.Message = "the instance was updated, and has no certificates to load"
+		return
 	case st.Kind != dcos.StepCommand && e.touched[podID(e.s.ID, st.Pod, st.Index)]:
 		e.waits[st] = "another plan changes it at this moment"
 		return
