@@ -15,13 +15,14 @@ import (
 // client simulates the users. They write through any master and remember what was
 // acknowledged.
 type client struct {
-	w      *world
-	apps   []*userApp
-	tokens int
-	recent *userApp // the app that a user changed last
-	seq    uint64   // of proposals with an id
-	last   bool     // lastWrite was acknowledged
-	near   *master  // the only master that half of the users reach; nil if all reach any
+	w        *world
+	apps     []*userApp
+	tokens   int
+	recent   *userApp // the app that a user changed last
+	seq      uint64   // of proposals with an id
+	last     bool     // lastWrite was acknowledged
+	removing int      // deletions of makeRoom that have no answer yet
+	near     *master  // the only master that half of the users reach; nil if all reach any
 }
 
 // userApp is what the users know about an app.
@@ -148,7 +149,8 @@ func (c *client) makeRoom() {
 			a.deletes++
 			a.removed++
 			a.version, a.exists, a.gone = 0, false, false
-			c.insist(state.DeleteApp{App: a.id, Force: true}, func() {}, nil)
+			c.removing++
+			c.insist(state.DeleteApp{App: a.id, Force: true}, func() { c.removing-- }, nil)
 		}
 	}
 }

@@ -31,12 +31,13 @@ func (c *client) moveVolumes() {
 	})
 }
 
-// cancelHopelessMoves cancels the moves whose source is not on its disk, because no task got to
-// use it or the masters were restored. Only an operator may give these up.
+// cancelHopelessMoves cancels the moves whose source is not on its disk, or whose copy is
+// ahead of masters that were restored. Only an operator may give these up.
 func (c *client) cancelHopelessMoves() {
 	if l := c.w.aLeader(); l != nil {
 		for m := range l.store.View().VolumeMoves() {
-			if !m.Ended() && c.w.machineOf(m.From).disk.all[m.Volumes[0]] == nil {
+			from, to := c.w.machineOf(m.From).disk.all[m.Volumes[0]], c.w.machineOf(m.To).disk.all[m.Copies[0]]
+			if !m.Ended() && (from == nil || to != nil && to.sealed > m.Round) {
 				c.send(state.CancelVolumeMove{Home: m.Home}, func(state.Item, error) {})
 			}
 		}

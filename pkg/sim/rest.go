@@ -80,8 +80,11 @@ func (c *checker) unrest() string {
 		if o := m.store.View(); o.Index() != v.Index() || o.Hash() != v.Hash() {
 			return fmt.Sprintf("master %d is at index %d, the leader at %d", m.id, o.Index(), v.Index())
 		}
+		if row, ok := v.Master(m.id); !ok || !row.Voter {
+			return fmt.Sprintf("master %d is not listed as a voter", m.id)
+		}
 	}
-	if !w.client.last {
+	if !w.client.last || w.client.removing > 0 {
 		return "a write is not acknowledged"
 	}
 	if why := rebootUnrest(v); why != "" {
