@@ -92,14 +92,19 @@ func TestARenewalEndsWhenAnUpdateTakesItsCommandAway(t *testing.T) {
 	t.Parallel()
 	w, cfg := newServiceWorld(t, 1), ringConfig(1, "one")
 	cfg.Spec = "level: 4\nsecurity: {enabled: true, changeable: true}" + strings.Replace(ring, "    commands:\n",
-		"    files: {/cert: '{{ tls `cert` }}'}\n    renewed: reload\n    commands:\n      reload: {run: [reload], retries: 9}\n", 1)
+		"    files: {/cert: '{{ tls `cert` }}'}\n    renewed: reload\n    commands:\n      reload: {run: [reload], retries: 1}\n", 1)
 	w.do(service.Install(w.store.View(), cfg, nil))
 	w.settleService()
 	w.failed["reload"] = 9
-	w.live(service.RenewAt(w.days(29).Certificates).Add(time.Second))
+	w.days(30)
+	if p := w.plan(service.PlanRenew); p.State == service.StateComplete {
+		t.Fatalf("the renewal is over before the update: %+v", p)
+	}
 	cfg.Spec = "level: 4\nsecurity: {enabled: false, changeable: true}" + ring
 	w.do(service.Configure(w.store.View(), ringID, cfg, nil))
-	w.live(w.now.Add(10 * time.Minute))
+	w.settleService()
+	w.do(service.Control(w.store.View(), ringID, service.Retry, service.PlanRenew, "load", "node-0"))
+	w.settleService()
 	if p := w.plan(service.PlanRenew); p.State != service.StateComplete {
 		t.Errorf("%+v", p)
 	}
