@@ -175,7 +175,7 @@ func TestCheckerDetectsEveryViolation(t *testing.T) {
 			c.task(state.Commit{}, task(dcos.TaskPlaced, nil), task(dcos.TaskRunning, nil))
 		}},
 		{"ended while it runs", "but its process runs", func(w *world, c *checker) {
-			c.procs[seat{"n1", id}] = &proc{on: w.machines[0], alive: true}
+			c.procs[seat{"n1", id}] = &proc{on: w.machines[0], epoch: 7, alive: true}
 			c.task(state.Commit{}, task(dcos.TaskRunning, nil), task(dcos.TaskFailed, nil))
 		}},
 		{"wrong exit code", "exited with code 3, its process has exited with code 4", func(w *world, c *checker) {
