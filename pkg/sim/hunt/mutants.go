@@ -28,8 +28,9 @@ type mutant struct {
 	after  string
 }
 
-// mutantSeeds is the number of seeds within which a mutant must be caught.
-const mutantSeeds = 100
+// mutantSeeds is the number of seeds within which a mutant must be caught. Some
+// show in about one seed of a hundred, and must not escape new seeds by chance.
+const mutantSeeds = 600
 
 // runMutants builds the simulator once per mutant and runs seeds until the bug
 // is caught. If it is not, the simulator is too weak.
