@@ -46,6 +46,16 @@ func TestDataMoveSurvivesPowerCutsAndCanBeCancelled(t *testing.T) {
 		t.Fatalf("after cancelling, the volume is %+v, and the target has %q", v, left)
 	}
 
+	c.mustDcos(t, "volume", "move", id)
+	c.says(t, "volume moves", `copying +[1-9]`)
+	dir := strings.TrimSpace(mustRun(t, from, "sh", "-c", "echo "+volumes+"/*"))
+	mustRun(t, from, "mv", dir, volumes+".away")
+	c.says(t, "volume move --cancel --force --dry-run "+id, "only or newest data")
+	c.refuses(t, "volume move --cancel "+id, "only or newest data", "--force")
+	c.mustDcos(t, "volume", "move", id, "--cancel", "--force")
+	mustRun(t, from, "mv", volumes+".away", dir)
+	c.soleVolume(t)
+
 	c.mustDcos(t, "volume", "move", id, "--to", to.Name())
 	cutPower(c.masters[0])
 	// The disks of test hosts lose nothing, so this stands for a write that a real one would lose.

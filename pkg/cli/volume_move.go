@@ -27,15 +27,19 @@ func volumeMove(e *Env) *cobra.Command {
 	}) // the flag exists
 	wait := c.Flags().Bool("wait", false, "wait until the move has ended")
 	cancel := c.Flags().Bool("cancel", false, "end the move, and leave the volume where it is")
+	force := c.Flags().Bool("force", false, "with --cancel: delete the copy even if it may have the only or newest data")
 	asJSON, dry := jsonFlag(c), dryRunFlag(c)
 	for _, other := range []string{"to", "wait", "json"} {
 		c.MarkFlagsMutuallyExclusive("cancel", other)
 	}
 	c.RunE = withClient(e, func(ctx context.Context, api *client.Client, args []string) error {
+		if *force && !*cancel {
+			return usagef("--force works only with --cancel")
+		}
 		var m client.VolumeMove
 		write := func(api *client.Client) (err error) {
 			if *cancel {
-				return api.CancelVolumeMove(ctx, args[0])
+				return api.CancelVolumeMove(ctx, args[0], *force)
 			}
 			m, err = api.MoveVolume(ctx, args[0], target)
 			return err

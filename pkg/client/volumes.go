@@ -78,9 +78,14 @@ func (c *Client) MoveVolume(ctx context.Context, id string, to VolumeTarget) (Vo
 	return out, err
 }
 
-// CancelVolumeMove ends the move of a volume, which stays where it is.
-func (c *Client) CancelVolumeMove(ctx context.Context, id string) error {
-	return c.do(ctx, call{method: http.MethodDelete, path: "/dcos/v1/volumes/" + url.PathEscape(id) + "/move"}, nil)
+// CancelVolumeMove ends the move of a volume, which stays where it is, and deletes its copy.
+// If the copy may have the only or newest data, that takes force.
+func (c *Client) CancelVolumeMove(ctx context.Context, id string, force bool) error {
+	q := url.Values{}
+	if force {
+		q.Set("force", "true")
+	}
+	return c.do(ctx, call{method: http.MethodDelete, path: "/dcos/v1/volumes/" + url.PathEscape(id) + "/move", query: q}, nil)
 }
 
 // VolumeMoves lists the moves that are under way, and those that ended last.

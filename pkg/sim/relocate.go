@@ -38,7 +38,7 @@ func (c *client) cancelHopelessMoves() {
 		for m := range l.store.View().VolumeMoves() {
 			from, to := c.w.machineOf(m.From).disk.all[m.Volumes[0]], c.w.machineOf(m.To).disk.all[m.Copies[0]]
 			if !m.Ended() && (from == nil || to != nil && to.sealed > m.Round) {
-				c.send(state.CancelVolumeMove{Home: m.Home}, func(state.Item, error) {})
+				c.send(state.CancelVolumeMove{Home: m.Home, Force: true}, func(state.Item, error) {})
 			}
 		}
 	}
@@ -129,8 +129,10 @@ func (m *master) orderCopy(node dcos.NodeID, path string, o wire.CopyOrder) (wir
 	case path == wire.PathSendVolumes:
 		use := agent.core.UseOfVolume(c.Volume)
 		return wire.CopyReport{Owned: use.Owned, Borrowed: use.Borrowed}, nil
-	case had != nil && had.sealed >= o.Round:
-		return wire.CopyReport{Done: had.sealed == o.Round}, nil
+	case had != nil && had.sealed > o.Round:
+		return wire.CopyReport{Trouble: "the move has gone on", Ahead: true}, nil
+	case had != nil && had.sealed == o.Round:
+		return wire.CopyReport{Done: true}, nil
 	case w.bad(2):
 		return wire.CopyReport{Trouble: "the disk is full", Fatal: true}, nil
 	case w.bad(40):

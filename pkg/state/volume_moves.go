@@ -48,7 +48,19 @@ type VolumeMove struct {
 	Why       string    `cbor:"12,keyasint,omitempty"` // it waits, or has failed
 	StartedAt dcos.Time `cbor:"13,keyasint"`
 	ChangedAt dcos.Time `cbor:"14,keyasint"`
+	Doubt     Doubt     `cbor:"15,keyasint,omitempty"`
 }
+
+// Doubt is why the copies of a move may have data that its source lacks. Only an
+// operator gives up such copies.
+type Doubt uint8
+
+// The doubts about the source of a move.
+const (
+	NoDoubt      Doubt = iota
+	SourceUnseen       // its agent does not answer, or lacks a volume
+	CopyAhead          // the move has come further than the masters know, since they were restored
+)
 
 // VolumePhase is how far a VolumeMove has come, in the word that users see.
 type VolumePhase string
@@ -81,11 +93,13 @@ type AdvanceVolumeMove struct {
 	Phase VolumePhase        `cbor:"3,keyasint"`
 	Bytes int64              `cbor:"4,keyasint,omitempty"`
 	Why   string             `cbor:"5,keyasint,omitempty"`
+	Doubt Doubt              `cbor:"6,keyasint,omitempty"`
 }
 
 // CancelVolumeMove ends a move that is under way. The volumes stay where they are.
 type CancelVolumeMove struct {
-	Home dcos.ReservationID `cbor:"1,keyasint"`
+	Home  dcos.ReservationID `cbor:"1,keyasint"`
+	Force bool               `cbor:"2,keyasint,omitempty"` // despite a Doubt
 }
 
 func (MoveVolumes) isCommand()       {}
@@ -216,6 +230,10 @@ func (x *txn) cancelVolumeMove(c CancelVolumeMove) error {
 	if m == nil {
 		return fmt.Errorf("%w: the volume is not being moved; `dcos volume moves` shows how its last move ended", dcos.ErrConflict)
 	}
+	if m.Doubt != NoDoubt && !c.Force {
+		return fmt.Errorf("%w: cancelling deletes a copy that may have the only or newest data (%s): save what you need from the target, then run dcos volume move --cancel --force '%s'",
+			dcos.ErrConflict, m.Why, m.Volumes[0])
+	}
 	return x.advanceVolumeMove(AdvanceVolumeMove{Home: c.Home, Round: m.Round, Phase: VolumesCancelled, Bytes: m.Bytes})
 }
 
@@ -252,7 +270,7 @@ func (x *txn) advanceVolumeMove(c AdvanceVolumeMove) error {
 	if c.Phase != old.Phase {
 		m.Round++
 	}
-	m.Phase, m.Bytes, m.Why, m.ChangedAt = c.Phase, c.Bytes, c.Why, x.t.time
+	m.Phase, m.Bytes, m.Why, m.Doubt, m.ChangedAt = c.Phase, c.Bytes, c.Why, c.Doubt, x.t.time
 	volumeMoveRows.put(x, &m)
 	ended := slices.DeleteFunc(slices.Collect(View{x.t}.VolumeMoves()), func(m *VolumeMove) bool { return !m.Ended() })
 	if len(ended) > keptVolumeMoves {

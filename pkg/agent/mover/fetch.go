@@ -66,6 +66,7 @@ func (m *Mover) Fetch(ctx context.Context, o wire.CopyOrder) (wire.CopyReport, e
 		if err != nil {
 			return wire.CopyReport{}, err
 		}
+		all.Ahead = all.Ahead || r.Ahead
 		if all.Done, all.Bytes = all.Done && r.Done, all.Bytes+f.bytes.Load(); !all.Fatal {
 			all.Trouble, all.Fatal = cmp.Or(r.Trouble, all.Trouble), r.Fatal
 		}
@@ -109,8 +110,8 @@ func (f *fetch) run() {
 		done, err := f.pass(o)
 		r := wire.CopyReport{Done: done}
 		if err != nil {
-			// A conflict means that the copy is ahead of the masters, who must not destroy it.
-			r = wire.CopyReport{Trouble: err.Error(), Fatal: !errors.Is(err, dcos.ErrUnavailable) && !errors.Is(err, dcos.ErrConflict)}
+			ahead := errors.Is(err, dcos.ErrConflict)
+			r = wire.CopyReport{Trouble: err.Error(), Fatal: !errors.Is(err, dcos.ErrUnavailable) && !ahead, Ahead: ahead}
 			f.disconnect()
 		}
 		f.note(o.Round, r)

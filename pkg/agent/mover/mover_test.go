@@ -127,7 +127,7 @@ func TestMoveThatHasEndedAlreadyDoesNotFail(t *testing.T) {
 		m := start(t, "target", t.TempDir(), source)
 		_, err := m.Attach("new", 9, 1<<20, "")
 		must(t, err)
-		if r, text := obey(t, m, order(1, false)); r.Fatal || r.Trouble == "" || text != "" {
+		if r, text := obey(t, m, order(1, false)); r.Fatal || !r.Ahead || r.Trouble == "" || text != "" {
 			t.Errorf("the target reports %+v, and has copied %q", r, text)
 		}
 		must(t, source.Destroy("old"))

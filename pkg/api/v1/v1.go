@@ -213,7 +213,8 @@ func Routes(c Config) api.Dialect {
 	write(http.MethodDelete, "volumes/{id}", "/apps", s.destroyVolume, does("Destroy a volume and its data", nil,
 		flagParam("gone", "The volume's node is lost and stays off: remove the volume from the list at once.")))
 	write(http.MethodPost, "volumes/{id}/move", "/apps", s.moveVolume, creates[client.VolumeTarget, client.VolumeMove]("Begin to move a volume and its instance to another node"))
-	write(http.MethodDelete, "volumes/{id}/move", "/apps", s.cancelVolumeMove, does("Cancel the move of a volume", nil))
+	write(http.MethodDelete, "volumes/{id}/move", "/apps", s.cancelVolumeMove, does("Cancel the move of a volume", nil,
+		flagParam("force", "Delete the copy even if it may have the only or newest data.")))
 	read("volume-moves", "/apps", s.volumeMoves, lists[client.VolumeMove]("List the moves of volumes"))
 	read("disks", "/nodes", s.disks, lists[client.Disk]("List the extra disks of agents"))
 	read("vips", "/apps", s.vips, lists[client.VIP]("List the virtual IPs"))

@@ -129,13 +129,20 @@ func wouldMoveVolumes(v state.View, c state.MoveVolumes) (would []string) {
 }
 
 func (s *server) cancelVolumeMove(w http.ResponseWriter, r *http.Request) error {
+	force, err := api.Flag(r.URL.Query(), "force", false)
+	if err != nil {
+		return err
+	}
 	id, v := dcos.VolumeID(r.PathValue("id")), s.State.Local(r)
 	m := lastMoveOf(v, id)
 	if m == nil {
 		return fmt.Errorf("%w: a move of volume %.300q; `dcos volume moves` shows the moves", dcos.ErrNotFound, id)
 	}
 	would := fmt.Sprintf("leave volume %s on %s, and delete its unfinished copy on %s", id, hostOrID(v, m.From), hostOrID(v, m.To))
-	return s.change(w, r, would, state.CancelVolumeMove{Home: m.Home})
+	if m.Doubt != state.NoDoubt {
+		would += ", which may have the only or newest data"
+	}
+	return s.change(w, r, would, state.CancelVolumeMove{Home: m.Home, Force: force})
 }
 
 // stayingVolumes says what a drain leaves on a node, or returns nil.

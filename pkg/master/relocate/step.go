@@ -1,6 +1,7 @@
 package relocate
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -26,11 +27,24 @@ type Ask func(node dcos.NodeID, path string, o wire.CopyOrder) (wire.CopyReport,
 // or nil. The state refuses the command if the view was too old.
 func Step(v state.View, m *state.VolumeMove, now dcos.Time, ask Ask) state.Command {
 	c := state.AdvanceVolumeMove{Home: m.Home, Round: m.Round, Phase: m.Phase, Bytes: m.Bytes}
-	r, wait := survey(v, m, ask)
+	to, known := v.Node(m.To)
+	if _, reserved := v.Reservation(m.Copy); !known || !reserved {
+		c.Phase, c.Why = state.VolumesFailed, "the target was removed from the cluster"
+		return c
+	}
+	r, wait, sourceSeen := survey(v, m, to, ask)
+	switch {
+	case r.Ahead || m.Doubt == state.CopyAhead && !r.Done:
+		c.Doubt = state.CopyAhead
+	case !sourceSeen:
+		c.Doubt = state.SourceUnseen
+	}
 	if r.Bytes > 0 {
 		c.Bytes = r.Bytes
 	}
 	switch last := m.Phase == state.VolumesFinishing; {
+	case c.Doubt != state.NoDoubt: // a failure would delete the copy
+		c.Phase, c.Why = state.VolumesCopying, cmp.Or(r.Trouble, m.Why)
 	case r.Fatal:
 		c.Phase, c.Why = state.VolumesFailed, r.Trouble
 	case r.Trouble != "" && last && m.Stops >= maxStops:
@@ -44,13 +58,15 @@ func Step(v state.View, m *state.VolumeMove, now dcos.Time, ask Ask) state.Comma
 		if _, res, _ := v.Try(now, c); res.Err() != nil {
 			c.Phase, c.Why = state.VolumesFailed, res.Err().Error()
 		}
+	case m.Stops >= maxStops:
+		c.Phase, c.Why = state.VolumesFailed, fmt.Sprintf("the instance was stopped %d times in vain", m.Stops)
 	case siblingDown(v, m, now):
 		c.Why = "waits until another instance of the app has moved and is ready"
 	default:
 		c.Phase = state.VolumesFinishing
 	}
 	c.Why = strings.ToValidUTF8(c.Why[:min(len(c.Why), dcos.MaxMessage)], "")
-	if c.Phase == m.Phase && (c.Why == m.Why && c.Bytes == m.Bytes || max(now, v.Time()).Sub(m.ChangedAt) < noteEvery) {
+	if c.Phase == m.Phase && c.Doubt == m.Doubt && (c.Why == m.Why && c.Bytes == m.Bytes || max(now, v.Time()).Sub(m.ChangedAt) < noteEvery) {
 		return nil
 	}
 	return c
@@ -58,16 +74,8 @@ func Step(v state.View, m *state.VolumeMove, now dcos.Time, ask Ask) state.Comma
 
 // survey returns the target's report, or whatever stands in its way as trouble. wait says why the
 // move cannot enter its next phase although nothing is wrong.
-func survey(v state.View, m *state.VolumeMove, ask Ask) (r wire.CopyReport, wait string) {
+func survey(v state.View, m *state.VolumeMove, to *dcos.Node, ask Ask) (r wire.CopyReport, wait string, sourceSeen bool) {
 	from, _ := v.Node(m.From) // a node with volumes cannot be removed
-	to, known := v.Node(m.To)
-	_, reserved := v.Reservation(m.Copy)
-	switch {
-	case !known || !reserved:
-		return wire.CopyReport{Trouble: "the target was removed from the cluster", Fatal: true}, ""
-	case to.Drain != nil || to.Deactivated != 0:
-		return wire.CopyReport{Trouble: to.Hostname + " was drained or deactivated", Fatal: true}, ""
-	}
 	o := wire.CopyOrder{Round: m.Round, From: m.From, Addr: from.Addr, To: m.To, Last: m.Phase == state.VolumesFinishing}
 	for i, id := range m.Copies {
 		vol, _ := v.Volume(id) // it lasts as long as its reservation
@@ -75,12 +83,15 @@ func survey(v state.View, m *state.VolumeMove, ask Ask) (r wire.CopyReport, wait
 	}
 	source := askNode(from, wire.PathSendVolumes, o, ask)
 	if source.Trouble != "" {
-		return wire.CopyReport{Trouble: source.Trouble, Fatal: source.Fatal}, ""
+		return wire.CopyReport{Trouble: source.Trouble}, "", false
+	}
+	if to.Drain != nil || to.Deactivated != 0 {
+		return wire.CopyReport{Trouble: to.Hostname + " was drained or deactivated", Fatal: true}, "", true
 	}
 	if s := v.ActiveSeries(m.App); source.Borrowed || s != nil && s.Attempt != nil {
 		wait = "waits for a backup or another task that borrows the volumes"
 		if o.Last { // it may take long, and may write
-			return wire.CopyReport{Trouble: wait}, ""
+			return wire.CopyReport{Trouble: wait}, "", true
 		}
 	}
 	if vol, _ := v.Volume(m.Volumes[0]); o.Last && (vol.Task != "" || source.Owned) {
@@ -89,7 +100,7 @@ func survey(v state.View, m *state.VolumeMove, ask Ask) (r wire.CopyReport, wait
 	if o.Last && wait != "" { // the target goes on with the round before
 		o.Round, o.Last = o.Round-1, false
 	}
-	return askNode(to, wire.PathFetchVolumes, o, ask), wait
+	return askNode(to, wire.PathFetchVolumes, o, ask), wait, true
 }
 
 func askNode(n *dcos.Node, path string, o wire.CopyOrder, ask Ask) wire.CopyReport {

@@ -70,6 +70,48 @@ func TestMoveToANodeThatCannotRunTheInstanceIsRefusedByName(t *testing.T) {
 	}
 }
 
+func TestMoveKeepsACopyThatMayHaveTheOnlyData(t *testing.T) {
+	t.Parallel()
+	for path, trouble := range map[string]wire.CopyReport{
+		wire.PathSendVolumes:  {Trouble: "no such volume"},
+		wire.PathFetchVolumes: {Trouble: "it belongs to a newer task", Ahead: true},
+	} {
+		w := newWorld(t)
+		w.addNodes(2, 4)
+		w.define("/db", 1, withData)
+		w.settle()
+		m := w.startMove(w.runningOf("/db")[0].Hold.Volumes[0], -1)
+		step := func(r wire.CopyReport) {
+			v := w.store.View()
+			ask := func(_ dcos.NodeID, asked string, _ wire.CopyOrder) (wire.CopyReport, error) {
+				return map[string]wire.CopyReport{path: r}[asked], nil
+			}
+			if c := relocate.Step(v, v.Moving(m.Home), w.now, ask); c != nil {
+				w.must(c)
+			}
+		}
+		tryCancel := func() error {
+			_, res, _ := w.store.View().Try(w.now, state.CancelVolumeMove{Home: m.Home})
+			return res.Err()
+		}
+		step(trouble)
+		if err := tryCancel(); !errors.Is(err, dcos.ErrConflict) || !strings.Contains(err.Error(), trouble.Trouble) {
+			t.Errorf("cancelling after %+v: %v", trouble, err)
+		}
+		step(wire.CopyReport{Done: true})
+		if err := tryCancel(); err != nil {
+			t.Errorf("cancelling once %+v is over: %v", trouble, err)
+		}
+		step(trouble)
+		w.must(state.DrainNode{Node: m.To})
+		step(trouble)
+		if vol, _ := w.store.View().Volume(m.Copies[0]); vol.Dropped {
+			t.Fatalf("a drain has deleted the copy after %+v", trouble)
+		}
+		w.must(state.CancelVolumeMove{Home: m.Home, Force: true})
+	}
+}
+
 // haul plays agents that move volumes, and leaders whose views and commands may be old.
 type haul struct {
 	*world

@@ -41,4 +41,6 @@ type CopyReport struct {
 	// Trouble is why the last attempt failed. Another one follows, unless it is Fatal.
 	Trouble string `json:"trouble,omitempty"`
 	Fatal   bool   `json:"fatal,omitempty"`
+	// Ahead means that a copy is of a later round than the order, or that a task has had it.
+	Ahead bool `json:"ahead,omitempty"`
 }
