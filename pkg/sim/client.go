@@ -282,7 +282,7 @@ func (c *client) rival() {
 	}
 	k := tasks[g.below(len(tasks))]
 	def, ok := v.AppVersion(k.App, k.Version)
-	if !ok || def.Managed() { // the engine relies on constraints and volumes
+	if !ok || def.Managed() || def.EveryNode { // these rely on constraints, which the state does not check
 		return
 	}
 	p := state.Placement{Task: k.ID, Node: nodes[g.below(len(nodes))]}

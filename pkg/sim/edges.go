@@ -23,6 +23,7 @@ type edge struct {
 	applied dcos.Index
 	busy    map[dcos.TaskID]time.Duration // withdrawn tasks, and when their last request ends
 	lostAt  dcos.Index                    // leaders need not wait for it until it has this index
+	stale   map[dcos.TaskID]bool          // withdrawn while it was lost, so nobody awaits their requests
 }
 
 // withdrawals is what the checker knows about tasks that must stop.
@@ -99,10 +100,11 @@ func (m *machine) updateTables(msg wire.Tables) {
 		e.set.Apply(u)
 	}
 	e.staged, e.applied = nil, msg.Index
-	if msg.Index > e.lostAt {
-		e.lostAt = 0
-	}
 	now := e.backends()
+	if e.lostAt != 0 && msg.Index > e.lostAt {
+		e.lostAt, e.stale = 0, maps.Clone(before)
+	}
+	maps.DeleteFunc(e.stale, func(id dcos.TaskID, _ bool) bool { return now[id] })
 	for _, id := range slices.Sorted(maps.Keys(before)) {
 		if !now[id] && w.rng.one(2) {
 			if e.busy == nil {
@@ -169,7 +171,7 @@ func (c *checker) ordered(to *machine, msg wire.Msg) {
 		}
 		c.w.count("routed task stopped")
 		for _, m := range c.w.machines {
-			if e := &m.edge; m.power && e.lostAt == 0 && !c.copied[m.id] && (e.backends()[ref.ID] || e.busy[ref.ID] > c.w.now) {
+			if e := &m.edge; m.power && e.lostAt == 0 && !e.stale[ref.ID] && !c.copied[m.id] && (e.backends()[ref.ID] || e.busy[ref.ID] > c.w.now) {
 				c.w.fail("task %s is told to stop while the edge on %s sends it requests", ref.ID, m.addr())
 			}
 		}

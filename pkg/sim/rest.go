@@ -87,6 +87,9 @@ func (c *checker) unrest() string {
 	if !w.client.last || w.client.removing > 0 {
 		return "a write is not acknowledged"
 	}
+	if v.Rebalance().Running() {
+		return "a plan of moves is running"
+	}
 	if why := rebootUnrest(v); why != "" {
 		return why
 	}
