@@ -74,6 +74,8 @@ cross: ## the command line builds without cgo for other systems
 	CGO_ENABLED=0 GOOS=windows GOARCH=amd64 go build -gcflags=all=$(QUICK) -o /dev/null ./cmd/dcos
 	CGO_ENABLED=0 go build -o /dev/null ./cmd/dcos
 
+# Fixed here, so that a run means the same everywhere. `make race` draws new seeds for the property tests.
+unit: export RAPID_SEED ?= 1
 unit: ## unit tests; with the race detector where goroutines can exist
 	@.ci/need build test
 	@.ci/gotest pkgname "$(NORACE)" -tags '$(TAGS)'

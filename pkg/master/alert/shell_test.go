@@ -94,6 +94,8 @@ func TestAnAlertLeavesOnceDespiteAHangingReceiverAndRefusedChanges(t *testing.T)
 			t.Helper()
 			<-time.After(d)
 			synctest.Wait()
+			m.mu.Lock()
+			defer m.mu.Unlock()
 			if got := fmt.Sprint(m.calls); got != want {
 				t.Errorf("calls %s, want %s", got, want)
 			}

@@ -126,6 +126,12 @@ func (w *world) reconcile() dcos.Time {
 func (w *world) step(cmds []state.Command) {
 	before := w.look()
 	d, deploying := w.store.View().DeploymentOf(web)
+	// Once all tasks on drained nodes are stopping, a failed instance is retried as at any other time.
+	replacing := deploying || slices.ContainsFunc(w.live(), func(t *dcos.Task) bool {
+		n, ok := w.store.View().Node(t.Node)
+		return ok && n.Drain != nil && t.Goal == dcos.GoalRun && t.Unreachable == 0
+	})
+	adds := slices.ContainsFunc(cmds, func(c state.Command) bool { _, is := c.(state.AddTasks); return is })
 	w.must(cmds...)
 	after := w.look()
 	row, ok := w.store.View().App(web)
@@ -151,7 +157,7 @@ func (w *world) step(cmds []state.Command) {
 	if after.running < min(before.running, least) {
 		w.fatal("%v took the running instances from %d to %d, at least %d of %d must stay", cmds, before.running, after.running, least, n)
 	}
-	if rolling && after.all > max(before.all, most) {
+	if rolling && (replacing || adds) && after.all > max(before.all, most) {
 		w.fatal("%v took the tasks from %d to %d, at most %d are allowed for %d", cmds, before.all, after.all, most, n)
 	}
 }
