@@ -180,7 +180,7 @@ func (c *checker) rebootRow(ch *state.Change) {
 	}
 	if c.w.note("state: the reboot of %s is %s %s", m.Name, m.Phase, m.Why); m.Overdue {
 		c.w.count("reboot overdue")
-		// The round waits for the operator who has undone the drain, or removed a master.
+		// An operator undid the drain or removed a master, so the round is stuck until they step in.
 		if m.Why == "its drain was undone" || m.Why == "it is needed for a majority of the masters" {
 			c.w.client.insist(state.CancelReboot{}, func() {}, nil)
 		}
