@@ -60,7 +60,7 @@ func TestTeamAndNewKeysComeToAReleasedCluster(t *testing.T) {
 	mustContain(t, "an early team", fmt.Sprint(c.dcos(t, "team", "create", "shop")), "dcos upgrade finish")
 	mustContain(t, "an early rotation", fmt.Sprint(c.dcos(t, "key", "rotate")), "dcos upgrade finish")
 	keepsGrants("/upgraded")
-	mustContain(t, "the upgrade", c.mustDcos(t, "upgrade", "finish"), "feature level is 4, was 3")
+	mustContain(t, "the upgrade", c.mustDcos(t, "upgrade", "finish"), "feature level is 5, was 3")
 
 	member := c.teamMember(t, "shop", "--cpus", "2")
 	member.mustDcos(t, "secret", "set", "/shop/word", "--file", c.file(t, "sesame"))

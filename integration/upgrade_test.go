@@ -104,7 +104,7 @@ func (c *cluster) upgrade(t *testing.T, h *hosts.Host, binary string) {
 }
 
 // newestLevel is the feature level of this build.
-const newestLevel = 4
+const newestLevel = 5
 
 // refused returns nil if err is an API error with the given status and texts.
 func refused(err error, status int, texts ...string) error {
@@ -193,7 +193,7 @@ func TestFeatureLevelTwoBuilds(t *testing.T) {
 	if out, err := c.dcos(t, "upgrade", "finish", "--dry-run"); err != nil || !strings.Contains(out, "is 1, would be 4") {
 		t.Errorf("dcos upgrade finish --dry-run: %q, %v", out, err)
 	}
-	if out, err := c.dcos(t, "upgrade", "finish"); err != nil || !strings.Contains(out, "feature level is 4, was 1") {
+	if out, err := c.dcos(t, "upgrade", "finish"); err != nil || !strings.Contains(out, "feature level is 5, was 1") {
 		t.Fatalf("dcos upgrade finish: %q, %v", out, err)
 	}
 	if out, err := c.dcos(t, "upgrade", "finish"); err != nil || !strings.Contains(out, "is already 4") {
@@ -209,7 +209,7 @@ func TestFeatureLevelTwoBuilds(t *testing.T) {
 	replace(t, last, old)
 	eventually(t, time.Minute, "0.1.0 reports that it is too old", func() error {
 		out, _, err := last.Run(t.Context(), "journalctl", "-u", "dcos", "--no-pager", "-n", "200")
-		if err == nil && !strings.Contains(out, "feature level 4 is needed, this build (0.1.0) knows up to 1") {
+		if err == nil && !strings.Contains(out, "feature level 5 is needed, this build (0.1.0) knows up to 1") {
 			err = fmt.Errorf("the journal is %q", out)
 		}
 		return err
@@ -249,7 +249,7 @@ func TestServicesComeWithTheUpgrade(t *testing.T) {
 	if err := refused(c.ask(t.Context(), install), http.StatusConflict, "feature level 3, the cluster is at 2", "dcos upgrade finish"); err != nil {
 		t.Errorf("install a service before the upgrade is finished: %v", err)
 	}
-	if out, err := c.dcos(t, "upgrade", "finish"); err != nil || !strings.Contains(out, "feature level is 4, was 2") {
+	if out, err := c.dcos(t, "upgrade", "finish"); err != nil || !strings.Contains(out, "feature level is 5, was 2") {
 		t.Fatalf("dcos upgrade finish: %q, %v", out, err)
 	}
 	eventually(t, time.Minute, "a service is installed", func() error { return c.ask(t.Context(), install) }) // the agent may be connecting

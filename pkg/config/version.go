@@ -24,5 +24,6 @@ var (
 //	1  0.1.0
 //	2  0.2.0: roles, quotas, reservations, volumes and everything that refers to them
 //	3  0.2.0: services
-//	4  0.2.0: everything that was added after commit 556ffe1e
-const FeatureLevel = 4
+//	4  0.2.0: what was added between the commits 556ffe1e and aaa88295
+//	5  0.2.0: everything that was added after commit aaa88295
+const FeatureLevel = 5
