@@ -366,7 +366,7 @@ func (c *cluster) letUp(t *testing.T, h *hosts.Host) {
 	mustRun(t, h, "sh", "-c", "rm -r /run/systemd/system/dcos.service.d && systemctl daemon-reload && systemctl start --no-block dcos.service")
 }
 
-func mustRun(t *testing.T, h *hosts.Host, command ...string) string {
+func mustRun(t *testing.T, h hosts.Login, command ...string) string {
 	t.Helper()
 	out, _, err := h.Run(t.Context(), command...)
 	if err != nil {

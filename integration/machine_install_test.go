@@ -22,7 +22,7 @@ type desk struct {
 	old  string // a command line to use instead of the built one
 }
 
-func newDesk(t *testing.T, h *hosts.Host) *desk {
+func newDesk(t *testing.T, h hosts.Login) *desk {
 	t.Helper()
 	d := &desk{t: t, home: t.TempDir()}
 	key, err := os.ReadFile(h.KeyFile())

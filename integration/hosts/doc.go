@@ -10,7 +10,8 @@
 //
 // Hosts differ from real machines: a power cut loses no writes, since the page
 // cache is the machine's. Hosts share the machine's kernel and clock. An ssh
-// session starts with a limit of 1,024 open files.
+// session starts with a limit of 1,024 open files. Where that matters, tests use
+// a Server: a slow virtual machine with a stock system, on the same kind of Net.
 //
 // Nothing is mounted in the machine's own mount namespace, and network
 // namespaces have no names, so that the kernel removes both with the last

@@ -36,6 +36,7 @@ type Net struct {
 	state  string // directory for the hosts' disks
 	trees  []hierarchy
 	bridge netns.NsHandle // the switch's namespace, which exists as long as this handle
+	dhcp   sync.Once      // starts the DHCP server, which only servers need
 
 	mu     sync.Mutex
 	hosts  map[string]*Host // guarded by mu
