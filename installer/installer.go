@@ -77,6 +77,9 @@ type Machine interface {
 	Root() bool
 	// Facts returns what preflight checks.
 	Facts(ctx context.Context) (Facts, error)
+	// TryKernel uses what tasks need, so that the kernel loads its modules. It reports whether
+	// there is overlayfs, and what tasks' networks lack. Without root it finds nothing missing.
+	TryKernel() (overlayfs bool, lacks []string)
 	// Systemctl runs systemctl and returns its output.
 	Systemctl(ctx context.Context, args ...string) (string, error)
 	// PortFree reports whether a TCP port is free.
@@ -90,8 +93,7 @@ type Facts struct {
 	Systemd       bool   // running as PID 1
 	CPUs          int
 	MemBytes      int64
-	DiskFreeBytes int64 // on the file system of the data directory
-	Overlay       bool
+	DiskFreeBytes int64    // on the file system of the data directory
 	Cgroups       []string // available controllers
 	ClockSane     bool     // the clock is not before the date of this build
 }
@@ -105,6 +107,8 @@ type Report struct {
 	Settings []string
 	// Advertise is the configured address of the machine, if there is one.
 	Advertise string
+	// Warnings name what does not stop the installation, but will stop some tasks.
+	Warnings []string
 }
 
 // Done is a step of a report.

@@ -32,6 +32,7 @@ type machine struct {
 	stopped int
 }
 
+func (m *machine) TryKernel() (bool, []string)          { return true, nil }
 func (m *machine) Root() bool                           { return !m.user }
 func (m *machine) Facts(context.Context) (Facts, error) { return m.facts, nil }
 func (m *machine) PortFree(p int) bool                  { return !slices.Contains(m.busy, p) }
@@ -96,7 +97,7 @@ func (c *member) Gone(context.Context) string { c.gone++; return "forgotten" }
 func fit() Facts {
 	return Facts{
 		OS: "linux", Arch: "amd64", Systemd: true, CPUs: 2, MemBytes: 1 << 30, DiskFreeBytes: 1 << 34,
-		Overlay: true, Cgroups: []string{"cpu", "memory", "pids"}, ClockSane: true,
+		Cgroups: []string{"cpu", "memory", "pids"}, ClockSane: true,
 	}
 }
 

@@ -2,6 +2,7 @@ package installer
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -12,6 +13,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/dcos-go/dcos/pkg/agent/network"
 )
 
 // Host is the machine on which this process runs.
@@ -51,13 +54,18 @@ func (h Host) Facts(context.Context) (Facts, error) {
 		return f, fmt.Errorf("read free space of %s: %w", dir, err)
 	}
 	f.DiskFreeBytes = int64(disk.Bavail) * disk.Bsize
-	filesystems, err := os.ReadFile("/proc/filesystems")
-	if err != nil {
-		return f, fmt.Errorf("list file systems: %w", err)
-	}
-	f.Overlay = strings.Contains(string(filesystems), "\toverlay\n")
 	f.Cgroups = controllers()
 	return f, nil
+}
+
+// TryKernel implements Machine. Lists such as /proc/filesystems cannot tell, since they lack
+// every module that nobody has used yet.
+func (Host) TryKernel() (overlayfs bool, lacks []string) {
+	fd, err := unix.Fsopen("overlay", unix.FSOPEN_CLOEXEC)
+	if err == nil {
+		_ = unix.Close(fd)
+	}
+	return !errors.Is(err, unix.ENODEV), network.Lacks()
 }
 
 // controllers returns the cgroup controllers of version 2, or those mounted as

@@ -62,13 +62,16 @@ func Install(ctx context.Context, o Options, p Paths, m Machine, r *Report) erro
 		return err
 	}
 	running := unitState(ctx, m).active
-	if err := preflight(ctx, o, m, o.portsToBind(loaded, old, running), running); err != nil {
+	if err := preflight(ctx, o, m, o.portsToBind(loaded, old, running), running, r); err != nil {
 		return err
 	}
 	if err := o.checkLevel(p); err != nil {
 		return fmt.Errorf("%w; nothing was changed", err)
 	}
 	r.line("ok", "preflight", "the machine meets the requirements")
+	for _, w := range r.Warnings {
+		fmt.Fprintln(r.Out, "warning:", w)
+	}
 	unit := unitFile(o, p, loaded)
 	changed := false // whether a running unit must be restarted
 	last := ""       // invocation id of the unit's start before this run

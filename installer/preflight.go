@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"slices"
+
+	"github.com/dcos-go/dcos/pkg/machine/doctor"
 )
 
 // Minimum sizes with which tasks can run next to dcos.
@@ -20,8 +22,8 @@ var minKernel = [2]int{5, 12}
 type fault struct{ what, fix string }
 
 // preflight returns an error with all faults, so that the operator can fix them
-// together.
-func preflight(ctx context.Context, o Options, m Machine, ports []int, running bool) error {
+// together. What stops only some tasks becomes a warning of the report.
+func preflight(ctx context.Context, o Options, m Machine, ports []int, running bool, r *Report) error {
 	var faults []fault
 	add := func(what, fix string) { faults = append(faults, fault{what, fix}) }
 	if !m.Root() {
@@ -47,7 +49,14 @@ func preflight(ctx context.Context, o Options, m Machine, ports []int, running b
 		add("the clock is years behind", "set it, and run a time service such as systemd-timesyncd or chrony")
 	}
 	if o.Role != RoleMaster {
-		faults = append(faults, agentFaults(f)...)
+		overlayfs, lacks := m.TryKernel()
+		if !overlayfs {
+			add("the kernel has no overlayfs", doctor.GetModules)
+		}
+		if len(lacks) > 0 {
+			r.Warnings = append(r.Warnings, doctor.NetworkLacks(lacks)+": "+doctor.GetModules)
+		}
+		faults = append(faults, cgroupFaults(f)...)
 		// An agent that runs already must stay open to upgrades and repairs.
 		if !running && f.Kernel[0] > 0 && slices.Compare(f.Kernel[:], minKernel[:]) < 0 {
 			add(fmt.Sprintf("Linux %d.%d lacks what isolates tasks", f.Kernel[0], f.Kernel[1]), fmt.Sprintf("use Linux %d.%d or newer", minKernel[0], minKernel[1]))
@@ -68,11 +77,8 @@ func preflight(ctx context.Context, o Options, m Machine, ports []int, running b
 	return fmt.Errorf("%w:%s", ErrPreflight, text)
 }
 
-func agentFaults(f Facts) []fault {
+func cgroupFaults(f Facts) []fault {
 	var out []fault
-	if !f.Overlay {
-		out = append(out, fault{"the kernel has no overlayfs", "load it (modprobe overlay) or use another kernel"})
-	}
 	for _, c := range []string{"cpu", "memory", "pids"} {
 		if !slices.Contains(f.Cgroups, c) {
 			out = append(out, fault{"cgroup controller " + c + " is missing", "enable it on the kernel's command line"})

@@ -24,7 +24,7 @@ func TestANewAgentNeedsAKernelThatIsolatesTasks(t *testing.T) {
 	} {
 		m := &machine{facts: fit()}
 		m.facts.Kernel = tt.kernel
-		err := preflight(t.Context(), Options{Role: tt.role}, m, nil, tt.running)
+		err := preflight(t.Context(), Options{Role: tt.role}, m, nil, tt.running, &Report{})
 		if (err != nil) != tt.refused || err != nil && !strings.Contains(err.Error(), "use Linux 5.12 or newer") {
 			t.Errorf("%+v: %v", tt, err)
 		}

@@ -80,7 +80,10 @@ func installLocal(ctx context.Context, e *Env, in *installing) error {
 		return err
 	case in.json:
 		address, _ := facts.Advertised(ctx, r.Advertise) // a machine without one says so when it starts
-		return printJSON(e, map[string]any{"changed": r.Changed > 0, "member": installer.Joined(p), "steps": r.Steps, "settings": append([]string{}, r.Settings...), "advertise": address})
+		return printJSON(e, map[string]any{
+			"changed": r.Changed > 0, "member": installer.Joined(p), "steps": r.Steps, "settings": append([]string{}, r.Settings...), "advertise": address,
+			"warnings": append([]string{}, r.Warnings...),
+		})
 	case o.DryRun:
 		return nil
 	case r.Changed == 0: // a repeated run creates no new tokens

@@ -42,6 +42,7 @@ type Facts struct {
 	Controllers []string `json:"controllers"` // available to tasks
 	Kernel      [2]int   `json:"kernel"`      // major, minor
 	Overlay     bool     `json:"overlay"`
+	Lacks       []string `json:"lacks"` // what the kernel cannot do for the networks of tasks
 	Seccomp     bool     `json:"seccomp"`
 	Namespaces  []string `json:"namespaces"` // that are missing
 	SELinux     string   `json:"selinux"`    // label that keeps systemd from running the binary

@@ -50,10 +50,9 @@ func (f *Facts) judgeKernel(out *findings) {
 	}
 	old := f.Kernel[0] < 5 || f.Kernel[0] == 5 && f.Kernel[1] < 12
 	out.check(old && f.Role != "master", old, Finding{Area: "kernel", What: fmt.Sprintf("Linux %d.%d", f.Kernel[0], f.Kernel[1]), Cause: "older kernels lack what isolates tasks", Fix: "use Linux 5.12 or newer"})
-	out.check(!f.Overlay, false, Finding{
-		Area: "kernel", What: "overlayfs for images: " + availability(f.Overlay), Cause: "the kernel module is not loaded",
-		Command: "modprobe overlay && echo overlay >/etc/modules-load.d/overlay.conf",
-	})
+	if f.Root && f.Role != "master" {
+		f.judgeModules(out)
+	}
 	out.check(false, !f.Seccomp, Finding{Area: "kernel", What: "seccomp: " + availability(f.Seccomp), Cause: "the kernel was built without it", Fix: "use a kernel with CONFIG_SECCOMP_FILTER"})
 	out.check(len(f.Namespaces) > 0, false, Finding{Area: "kernel", What: "namespaces: " + list(f.Namespaces, "all available", "missing: "), Cause: "the kernel was built without them", Fix: "use a kernel with these namespaces"})
 	if f.SELinux != "" {
@@ -62,6 +61,24 @@ func (f *Facts) judgeKernel(out *findings) {
 			Command: "restorecon -v /usr/local/bin/dcos",
 		})
 	}
+}
+
+// GetModules is the advice for a kernel that could not load a module.
+const GetModules = "reboot if the kernel was upgraded; otherwise install its modules, or allow them in /etc/modprobe.d"
+
+// NetworkLacks says what follows if the kernel lacks parts that tasks' networks use.
+func NetworkLacks(parts []string) string {
+	return "the kernel has no " + strings.Join(parts, " and no ") + ", which compose projects, teams and other private networks need"
+}
+
+func (f *Facts) judgeModules(out *findings) {
+	const cause = "the kernel could not load the module"
+	out.check(!f.Overlay, false, Finding{Area: "kernel", What: "overlayfs for images: " + availability(f.Overlay), Cause: cause, Fix: GetModules})
+	what := "veth, VXLAN and nftables for networks: available"
+	if len(f.Lacks) > 0 {
+		what = NetworkLacks(f.Lacks)
+	}
+	out.check(false, len(f.Lacks) > 0, Finding{Area: "kernel", What: what, Cause: cause, Fix: GetModules})
 }
 
 const gib = 1 << 30

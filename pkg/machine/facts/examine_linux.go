@@ -27,7 +27,7 @@ import (
 // Examine collects the facts from which the doctor judges this machine. role is master,
 // agent or both; "" means every role. running tells whether dcos runs there. It changes
 // nothing, except for a small temporary file in the data directory and, behind a firewall,
-// two interfaces for a moment.
+// two interfaces for a moment. The kernel loads the modules that tasks need.
 func Examine(ctx context.Context, c config.Config, role string, running bool) doctor.Facts {
 	f := examine(ctx, c, role, running)
 	readFirewalls(ctx, &f, c)
@@ -90,8 +90,9 @@ func readKernel(f *doctor.Facts) {
 	if unix.Uname(&name) == nil {
 		_, _ = fmt.Sscanf(unix.ByteSliceToString(name.Release[:]), "%d.%d", &f.Kernel[0], &f.Kernel[1])
 	}
-	systems, _ := os.ReadFile("/proc/filesystems")
-	f.Overlay = strings.Contains(string(systems), "\toverlay\n")
+	if f.Overlay = true; f.Role != "master" {
+		f.Overlay, f.Lacks = installer.Host{}.TryKernel()
+	}
 	status, _ := os.ReadFile("/proc/self/status")
 	f.Seccomp = strings.Contains(string(status), "\nSeccomp:")
 	for _, ns := range []string{"cgroup", "ipc", "mnt", "net", "pid", "uts"} {

@@ -22,6 +22,7 @@ type report struct {
 	Member   bool             `json:"member"`
 	Settings []string         `json:"settings"` // that differ
 	Steps    []installer.Done `json:"steps"`
+	Warnings []string         `json:"warnings"`
 	// Advertise is the address that the machine tells the others. Earlier releases omit it.
 	Advertise string `json:"advertise"`
 }

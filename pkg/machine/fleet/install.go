@@ -74,11 +74,12 @@ type host struct {
 	broken bool // dcos does not work there
 
 	// For the installation:
-	system  string   // as uname -sm prints it
-	own     *program // of a member
-	program *Binary  // of a machine that is no member yet
-	due     bool     // it differs from the file
-	plain   bool     // its dcos does not know --exact
+	system   string   // as uname -sm prints it
+	own      *program // of a member
+	program  *Binary  // of a machine that is no member yet
+	warnings []string // of its dry run
+	due      bool     // it differs from the file
+	plain    bool     // its dcos does not know --exact
 
 	disk       disk
 	advertised string   // the address that it tells the others, "" if its dcos does not say
@@ -123,6 +124,11 @@ func (f *Fleet) Install(ctx context.Context, file *File, dry bool) ([]Result, er
 	f.Warnings = f.warnings(ctx, hosts)
 	f.programs(ctx, hosts)
 	f.each(ctx, hosts, func(h *host) error { return f.check(ctx, h, masters, secret) })
+	for _, h := range hosts {
+		for _, w := range h.warnings {
+			f.Warnings = append(f.Warnings, h.Address+": "+w)
+		}
+	}
 	compareClocks(hosts)
 	distinct(hosts)
 	if err := whole(hosts); err != nil || ctx.Err() != nil {
@@ -341,6 +347,7 @@ func (f *Fleet) ask(ctx context.Context, h *host, masters []string, secret auth.
 	if err != nil {
 		return err
 	}
+	h.warnings = r.Warnings
 	h.due, h.result.Why, h.advertised = r.Changed, r.why(), cmp.Or(r.Advertise, h.advertise())
 	f.Say(h.Address, "ready")
 	return nil
