@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 )
 
@@ -30,4 +31,10 @@ func Reboot(ctx context.Context, m Machine) error {
 		return fmt.Errorf("systemctl reboot: %w: %s", err, strings.TrimSpace(out))
 	}
 	return nil
+}
+
+// ShuttingDown reports whether systemd is stopping the whole system, and not only the unit.
+func ShuttingDown(ctx context.Context, m Machine) bool {
+	out, _ := m.Systemctl(ctx, "is-system-running") // it fails in every state but "running"
+	return slices.Contains(strings.Split(out, "\n"), "stopping")
 }

@@ -21,6 +21,7 @@ import (
 // NeedsOperator is not restarted, and the end of its log has the reason. The
 // machine's own DNS server, if it has one, starts first: it may need port 53 on all
 // addresses. So do the disks with the data, even those that the boot does not wait for.
+// A shutdown has the reverse order, so tasks end before the network and the disks go.
 func unitFile(o Options, p Paths, c config.Config) string {
 	protections := ""
 	if o.Role == RoleMaster { // agents need more, to create namespaces, mounts and devices for tasks
@@ -35,7 +36,7 @@ func unitFile(o Options, p Paths, c config.Config) string {
 	return fmt.Sprintf(`[Unit]
 Description=dcos %s
 Documentation=https://github.com/dcos-go/dcos
-After=network-online.target nss-lookup.target
+After=network-online.target nss-lookup.target remote-fs.target
 Wants=network-online.target
 RequiresMountsFor=%s
 StartLimitIntervalSec=0

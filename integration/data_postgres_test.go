@@ -216,10 +216,14 @@ func TestDataPostgresFailsOverWhenItsPrimaryLosesPower(t *testing.T) {
 	if err := old.PowerOff(); err != nil {
 		t.Fatal(err)
 	}
-	p.resumes(t, "a power cut", old)
+	next := p.resumes(t, "a power cut", old)
 	if err := old.Boot(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+	p.inStep(t)
+	shutDown(t, next)
+	p.resumes(t, "a plain reboot", next)
+	must(t, next.Boot(t.Context()))
 	p.inStep(t)
 	p.verify(t)
 }

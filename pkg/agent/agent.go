@@ -11,8 +11,9 @@
 //   - a custom executor gets no task twice, and its updates reach the state in order,
 //   - no secret is written to the checkpoint.
 //
-// It does not decide what runs, except that it ends a task when the disk is full and
-// evicts best-effort tasks. It does not know how images, sandboxes and processes work.
+// It does not decide what runs, except that it ends tasks when the disk is full or the
+// machine shuts down, and evicts best-effort tasks. It does not know how images,
+// sandboxes and processes work.
 //
 // The core (Core) is pure: Step takes one event and returns effects. The files named
 // shell*.go own goroutines, the connection, the journal and the clock.
@@ -116,6 +117,7 @@ type Core struct {
 	link       link
 	rumor      rumor
 	checkpoint checkpoint
+	shutdown   shutdown
 
 	out    []Effect
 	held   []Effect // effects of this step that wait until its records are durable
@@ -252,6 +254,8 @@ func (c *Core) Step(now time.Time, ev Event) []Effect {
 		c.onExecutorCalled(now, ev)
 	case ExecutorLeft:
 		c.onExecutorLeft(now, ev)
+	case ShutDown:
+		c.onShutDown(now, ev)
 	case Quit:
 		c.onQuit()
 	case TimerFired:
@@ -261,6 +265,7 @@ func (c *Core) Step(now time.Time, ev Event) []Effect {
 			c.link.beatAt = c.link.beatAt.Add(-ev.Sooner)
 		}
 	}
+	c.advanceShutdown(now)
 	return c.finish()
 }
 
@@ -341,6 +346,7 @@ func (c *Core) nextDue() time.Time {
 			add(c.rumor.at)
 		}
 	}
+	c.shutdownDue(add)
 	add(c.rumor.until)
 	add(c.link.deadline)
 	add(c.link.beatAt)

@@ -33,6 +33,7 @@ type Agent struct {
 	first  []Effect
 	events chan Event
 	done   chan struct{} // closed when Run's loop ends
+	down   chan struct{} // receives a value when a shutdown is complete
 
 	journal *journalWriter
 	jobs    *pool
@@ -63,7 +64,7 @@ func New(cfg Config, p Parts, records [][]byte) (*Agent, error) {
 	a := &Agent{
 		p: p, cfg: cfg, core: core, first: effects, events: make(chan Event, eventBuffer), done: make(chan struct{}),
 		probes: make(chan struct{}, probesMax), netChecks: newShares(netChecksMax), commandChecks: newShares(commandChecksMax),
-		changed: make(chan struct{}),
+		changed: make(chan struct{}), down: make(chan struct{}, 1),
 	}
 	a.journal = newJournalWriter(p.Journal)
 	a.jobs = newPool()
@@ -111,6 +112,13 @@ func (a *Agent) AskNames(w wire.Watch) { a.put(NamesAsked{Watch: w}) }
 // called like HintLeader.
 func (a *Agent) ReportTables(r wire.TableReport) { a.put(TablesReported{Report: r}) }
 
+// ShutDown ends all tasks in order, because the machine shuts down, and kills those that are left
+// after limit. The channel receives a value when none runs. It may be called like HintLeader.
+func (a *Agent) ShutDown(limit time.Duration) <-chan struct{} {
+	a.put(ShutDown{Limit: limit})
+	return a.down
+}
+
 // put passes an event to the core. After the end of Run's loop the event is dropped.
 func (a *Agent) put(ev Event) {
 	select {
@@ -155,6 +163,9 @@ func (a *Agent) Run(ctx context.Context) error {
 			a.carryOut(wctx, a.core.Step(a.p.Now(), ev))
 		}
 		a.setOnline(a.core.Online(), a.core.Port())
+		if a.core.Down() && len(a.down) == 0 {
+			a.down <- struct{}{}
+		}
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/peer/wire"
 )
 
 // process is something that a task runs. An app's task has one. A pod's task has its
@@ -99,7 +100,7 @@ func (c *Core) advance(now time.Time, t *task) {
 	switch {
 	case t.rec.Stop != "":
 		c.end(now, t, dcos.TaskKilled, dcos.ReasonKilled, t.rec.Stop, nil)
-	case c.blocked(t):
+	case c.blocked(t), c.shutdown.stage == wire.ShutdownStop:
 	case c.awaitLease(now, t):
 	case c.awaitGPUs(now, t):
 	default:

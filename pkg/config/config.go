@@ -97,6 +97,8 @@ type Config struct {
 	TaskCaps     []string `json:"task_capabilities" roles:"agent,dev" doc:"Capabilities (for example NET_ADMIN) that apps may request in addition to the default ones. Others are refused. Each one gives tasks more control over the machine."`
 	RefuseRoot   bool     `json:"refuse_root" roles:"agent,dev" doc:"Refuse tasks without an image that would run as root, so that they must name another user. Root in such a task can change every file on the machine, and thus take it over."`
 
+	ShutdownSeconds int `json:"shutdown_seconds" default:"240" roles:"agent" doc:"How long a reboot or shutdown of the machine waits for its tasks before it kills them. A quarter of it, at most 30 seconds, is for moving tasks and clients elsewhere; the rest is for grace periods."`
+
 	ClosedToTeams []string `json:"closed_to_teams" roles:"agent,dev" doc:"IPv4 ranges that the tasks of teams do not reach, besides the advertised addresses of the machines, or none. By default, the networks that this machine is on when the agent starts, except that of its advertised address."`
 	GPUDir        string   `json:"gpu_dir" default:"/dev" roles:"agent,dev" doc:"Directory with the device nodes of NVIDIA's driver (nvidia0, nvidia1, nvidiactl, nvidia-uvm). If empty, no GPUs are offered."`
 	ImageLimitMB  int64    `json:"image_limit_mb" default:"20480" roles:"agent,dev" doc:"Maximum size of an unpacked image, in MiB."`
@@ -250,6 +252,9 @@ func (c *Config) Check(role string) error {
 	}
 	if c.DiskReserveMB < 0 || c.ReserveMemMB < 0 || c.ReserveCPUs < 0 || c.SandboxKeep < 0 || c.SandboxHours < 0 || c.SandboxMB < 0 {
 		fault("disk_reserve_mb, reserve_mem_mb, reserve_cpus, sandbox_keep, sandbox_keep_hours, sandbox_keep_mb", "must not be negative")
+	}
+	if c.ShutdownSeconds < 1 || c.ShutdownSeconds > 1500 { // systemd forces a reboot after 30 minutes
+		fault("shutdown_seconds", "got %d, expected 1 to 1500", c.ShutdownSeconds)
 	}
 	if c.LendSeconds < 1 || c.LendSeconds > 86400 {
 		fault("lend_window_seconds", "got %d, expected 1 to 86400", c.LendSeconds)

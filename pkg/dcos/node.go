@@ -98,6 +98,21 @@ type Drain struct {
 	Kill bool `cbor:"240,keyasint,omitempty" json:",omitempty" since:"4"`
 	// MaxGraceMillis bounds the grace period of the tasks of frameworks, unless it is 0.
 	MaxGraceMillis int64 `cbor:"241,keyasint,omitempty" json:",omitempty" since:"4"`
+	// Shutdown marks the drain of a machine that shuts down. It ends when the agent works again,
+	// and any other drain replaces it.
+	Shutdown bool `cbor:"510,keyasint,omitempty" json:",omitempty" since:"5"`
+}
+
+// ShutsDown reports whether the node is drained only because its machine shuts down, or has
+// done so.
+func (n *Node) ShutsDown() bool { return n.Drain != nil && n.Drain.Shutdown }
+
+// LastingDrain returns the node's drain, or nil if it has none or only that of a shutdown.
+func (n *Node) LastingDrain() *Drain {
+	if n.ShutsDown() {
+		return nil
+	}
+	return n.Drain
 }
 
 // Schedulable reports whether tasks may be placed on the node.

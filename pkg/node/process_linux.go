@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/dcos-go/dcos/installer"
 	"github.com/dcos-go/dcos/pkg/agent/sandbox"
@@ -51,7 +52,7 @@ func Master(ctx context.Context, c config.Config, log *slog.Logger) error {
 	return p.run(ctx, true, c.WithAgent)
 }
 
-// Agent runs an agent until ctx ends. Its tasks keep running.
+// Agent runs an agent until ctx ends. Its tasks keep running, unless the machine shuts down.
 func Agent(ctx context.Context, c config.Config, log *slog.Logger) error {
 	p := &process{c: c, log: log, notify: newNotifier()}
 	return p.run(ctx, false, true)
@@ -141,7 +142,9 @@ func (p *process) run(ctx context.Context, isMaster, isAgent bool) (err error) {
 	defer p.notify.stopping()
 	running, end := context.WithCancel(context.WithoutCancel(ctx))
 	defer end()
-	stop := context.AfterFunc(ctx, func() { // takes transferWait at most
+	var shutDown atomic.Bool
+	stop := context.AfterFunc(ctx, func() { // each step has a limit
+		shutDown.Store(isAgent && p.agent.shutDown(running))
 		if isMaster {
 			p.master.transferLeadership()
 		}
@@ -149,7 +152,7 @@ func (p *process) run(ctx context.Context, isMaster, isAgent bool) (err error) {
 	})
 	err = runParts(running, p.log, parts)
 	stop()
-	if p.dev {
+	if p.dev || shutDown.Load() {
 		err = errors.Join(err, stopEdge(context.WithoutCancel(ctx), p.c.DataDir))
 	}
 	switch {

@@ -27,6 +27,8 @@ type rebooter struct {
 	failure atomic.Pointer[string] // of the last attempt, until the leader has been told
 	// handOver has the clients of the edge go elsewhere, until stay is called. It is nil without an agent.
 	handOver func(context.Context) (stay func())
+	// handedOver is set while a rolling reboot has done so.
+	handedOver atomic.Bool
 }
 
 // rebootRoutes returns the route for orders. fromMaster tells a master's own requests from those
@@ -91,8 +93,9 @@ func (p *process) runReboots(ctx context.Context) error {
 func (p *process) rebootMachine(ctx context.Context) {
 	if p.reboots.handOver != nil {
 		stay := p.reboots.handOver(ctx)
+		p.reboots.handedOver.Store(true)
 		defer func() {
-			if ctx.Err() == nil {
+			if p.reboots.handedOver.Store(false); ctx.Err() == nil {
 				stay()
 			}
 		}()

@@ -185,6 +185,9 @@ func (m *machine) step(ev agent.Event) {
 	if m.up {
 		m.carryOut(m.core.Step(m.clock.mono(), ev))
 	}
+	if m.up && m.core.Down() {
+		m.switchOff()
+	}
 }
 
 // carryOut carries out effects like the agent's shell. It must not step the core.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/dcos-go/dcos/pkg/agent"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/reboot"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -20,7 +21,7 @@ const (
 )
 
 // rebootEvents are the names of what must happen to rolling reboots.
-var rebootEvents = []string{"agent rebooted in turn", "master rebooted in turn", "reboots side by side", "reboot overdue", "reboot taken over"}
+var rebootEvents = []string{"agent rebooted in turn", "master rebooted in turn", "reboots side by side", "reboot overdue", "reboot taken over", "machine shut down"}
 
 // withReboots adds the second run of a seed to the outcome of its first.
 func withReboots(r Run, first Outcome) Outcome {
@@ -44,6 +45,27 @@ func (r *rules) rollsReboots() {
 			return !slices.ContainsFunc(allFaults, same) || slices.ContainsFunc(restoreFaults, same) || f.name == "clone" || f.name == "clock jumps an hour"
 		}),
 	}
+	r.faults = append(r.faults, shutdownFault)
+}
+
+// shutdownFault is a reboot that nobody has told the cluster about.
+var shutdownFault = fault{"plain reboot", func(w *world) bool {
+	m := w.aMachine()
+	if m.up {
+		m.after(0, "shut down", func() { m.step(agent.ShutDown{Limit: w.rng.between(4*time.Second, time.Minute)}) })
+	}
+	return m.up
+}}
+
+// switchOff ends a shutdown, which must have left no task running.
+func (m *machine) switchOff() {
+	for _, id := range slices.Sorted(maps.Keys(m.tasks)) {
+		if m.tasks[id].alive {
+			m.w.fail("machine %s has shut down under task %s", m.addr(), id)
+		}
+	}
+	m.w.count("machine shut down")
+	m.powerLoss()
 }
 
 // rollReboots has an operator begin round after round and cancel a few, until the faults end.
@@ -201,7 +223,7 @@ func rebootUnrest(v state.View) string {
 		return fmt.Sprintf("%d machines are left to reboot", r.Left)
 	}
 	for n := range v.Nodes() {
-		if n.Drain != nil && n.Drain.Why == state.DrainToReboot {
+		if n.ShutsDown() || n.Drain != nil && n.Drain.Why == state.DrainToReboot {
 			return fmt.Sprintf("the reboot has left %s drained", n.Hostname)
 		}
 	}

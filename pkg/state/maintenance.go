@@ -218,7 +218,7 @@ func (x *txn) setMaintenance(n *dcos.Node) bool {
 	switch {
 	case n.Down() && (was == nil || !was.Down):
 		d := dcos.Drain{Since: x.t.time, Why: dcos.DrainForMaintenance}
-		if n.Drain != nil {
+		if n.LastingDrain() != nil {
 			d = *n.Drain
 		}
 		d.Deadline, d.Kill = x.t.time, true

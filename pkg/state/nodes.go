@@ -35,6 +35,7 @@ var nodeObject = object{
 		define(43, "retire-node", (*txn).retireNode, func(c RetireNode) string { return string(c.Node) }).since(2),
 		define(44, "readmit-node", (*txn).readmitNode, func(c ReadmitNode) string { return string(c.Node) }).since(2),
 		define(248, "deactivate-node", (*txn).deactivateNode, func(c DeactivateNode) string { return string(c.Node) }).since(4),
+		define(610, "set-shutdown", (*txn).setShutdown, nil).since(5),
 	},
 }
 
@@ -184,7 +185,7 @@ func (x *txn) putNode(c PutNode) error {
 		case old.State == dcos.NodeRemoved:
 			return fmt.Errorf("%w: node %s was removed from the cluster: join the machine again with a token", dcos.ErrDenied, n.ID)
 		case old.Boot != n.Boot:
-			n.Since = x.t.time
+			n.Since, n.Drain = x.t.time, old.LastingDrain()
 			x.forgetIdle(n.ID)
 			x.loseTasksOn(n.ID, dcos.ReasonReboot, "the machine was started anew")
 		default:

@@ -37,7 +37,7 @@ func (x *txn) noteReclaimed(before, after *dcos.Task) {
 		return // somebody has stopped it for another reason
 	}
 	r, ok := View{x.t}.Run(after.ID.Run())
-	if ok && r.Stopped == "" && (forced || n.Spot() && after.Reason == dcos.ReasonAgentRemoved) && (n.Spot() || r.Retry || after.BestEffort()) {
+	if ok && r.Stopped == "" && (forced || n.Spot() && (after.Reason == dcos.ReasonAgentRemoved || n.ShutsDown())) && (n.Spot() || r.Retry || after.BestEffort()) {
 		after.Reason, after.Message = dcos.ReasonReclaimed, fmt.Sprintf("its machine %s had to go back to pool %s", n.Hostname, n.Rented.Pool)
 	}
 }

@@ -246,7 +246,7 @@ func (x *txn) advanceReboot(c AdvanceReboot) error {
 
 // beginRebootDrain leaves an operator's own drain as it is, and so does endRebootDrain.
 func (x *txn) beginRebootDrain(id dcos.NodeID, rules RebootRules) {
-	if old, err := x.memberNode(id); err == nil && old.Drain == nil {
+	if old, err := x.memberNode(id); err == nil && old.LastingDrain() == nil {
 		n := *old
 		if n.Drain = (&dcos.Drain{Since: x.t.time, Why: DrainToReboot}); rules.DeadlineMillis > 0 {
 			n.Drain.Deadline = x.t.time + dcos.Time(rules.DeadlineMillis)

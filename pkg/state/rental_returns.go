@@ -77,7 +77,7 @@ func (x *txn) closeNode(old *dcos.Node, drain bool, deadline dcos.Time) {
 	n.Deactivated = cmp.Or(n.Deactivated, x.t.time)
 	if drain {
 		d := dcos.Drain{Since: x.t.time, Why: dcos.DrainToReturn}
-		if old.Drain != nil {
+		if old.LastingDrain() != nil {
 			d = *old.Drain
 		}
 		if deadline > 0 && (d.Deadline == 0 || deadline < d.Deadline) {

@@ -194,6 +194,8 @@ func (n *chronicle) node(old, now *dcos.Node, by string) {
 		return
 	case now.State == dcos.NodeRemoved && by == "":
 		h.Kind, h.Text = dcos.HappenedNodeRemoved, "was removed"+afterColon(now.Why)
+	case now.State == dcos.NodeLost && now.ShutsDown():
+		h.Kind, h.Text = dcos.HappenedNodeLost, "was shut down"
 	case now.State == dcos.NodeLost && (now.Drain != nil || View{n.x.t}.Rebooting(Member{Node: now.ID})):
 		h.Kind, h.Text = dcos.HappenedNodeLost, "went away during maintenance"
 	case now.State == dcos.NodeLost:

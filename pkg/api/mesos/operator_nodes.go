@@ -61,7 +61,7 @@ func (q *request) node(id *mesospb.AgentID) (*dcos.Node, error) {
 // one that is under way.
 func drainOf(n *dcos.Node, remove bool, deadline dcos.Time) state.DrainNode {
 	c := state.DrainNode{Node: n.ID, Kill: true, Remove: remove, Deadline: deadline}
-	if d := n.Drain; d != nil {
+	if d := n.LastingDrain(); d != nil {
 		c.Why, c.Remove, c.MaxGraceMillis = d.Why, remove || d.Remove, d.MaxGraceMillis
 		c.Deadline = min(cmp.Or(deadline, d.Deadline), cmp.Or(d.Deadline, deadline))
 	}

@@ -72,7 +72,7 @@ func (c *census) addNode(v state.View, n *dcos.Node, free resource.Set) {
 	if n.State != dcos.NodeActive && !v.Rebooting(state.Member{Node: n.ID}) {
 		c.away = append(c.away, n)
 	}
-	if n.State == dcos.NodeActive && !n.Schedulable() {
+	if n.State == dcos.NodeActive && !n.Schedulable() && !n.ShutsDown() {
 		c.drained = n
 	}
 	if n.Schedulable() {

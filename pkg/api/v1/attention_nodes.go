@@ -73,6 +73,13 @@ func awayRow(nodes []*dcos.Node, zones map[string]int) client.Attention {
 			cause = append(cause, "All of them are in zone "+first.Zone+".")
 		}
 	}
+	if !slices.ContainsFunc(nodes, func(n *dcos.Node) bool { return !n.ShutsDown() }) {
+		out.Cause, out.Act = "The system was shut down or is rebooting. Instances with volumes wait for it.", "Machines that come back join again by themselves."
+		if lost > 0 {
+			out.Severity = "bad"
+		}
+		return out
+	}
 	if sameWhy && first.Why != "" {
 		cause = append(cause, sentence(first.Why))
 	}

@@ -45,7 +45,7 @@ func rebootAttention(v state.View, _ dcos.Time) []client.Attention {
 // drainedHome returns a node that an operator has drained and that has idle volumes of an app, or nil.
 func drainedHome(v state.View, app dcos.AppID) *dcos.Node {
 	for _, h := range v.Homes(app) {
-		if n, ok := v.Node(h.Node); ok && !h.InUse && n.State == dcos.NodeActive && n.Drain != nil && !n.Drain.Remove && !n.Down() && n.Drain.Why != state.DrainToReboot {
+		if n, ok := v.Node(h.Node); ok && !h.InUse && n.State == dcos.NodeActive && n.LastingDrain() != nil && !n.Drain.Remove && !n.Down() && n.Drain.Why != state.DrainToReboot {
 			return n
 		}
 	}

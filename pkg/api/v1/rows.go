@@ -99,7 +99,7 @@ func drainWords(n *dcos.Node, tasks int, data bool) string {
 		words = "stays until its volumes are moved or destroyed: see `dcos volume list` and `dcos volume move`"
 	case d.Remove:
 		words = "about to be removed"
-	case d.Why == state.DrainToReboot:
+	case d.Why == state.DrainToReboot || d.Shutdown:
 		words = "accepts tasks again afterwards"
 	case n.Down():
 		words = "drained: accepts no tasks until its maintenance is stopped"

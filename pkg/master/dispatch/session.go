@@ -364,6 +364,7 @@ func (c *Core) onBeat(now time.Time, s *session, m wire.Beat) {
 	c.askGauges(now, s)
 	c.volumesDestroyed(s, m.Destroyed)
 	c.loseUnknown(s)
+	c.followShutdown(s, m.Shutdown)
 	same := m.Term == c.term && m.Seq == s.seq
 	late := !same && !s.sentAt.Add(resyncAfter).After(now)
 	if (late || same && m.Hash != s.hash) && !s.resyncAt.After(now) {

@@ -273,6 +273,9 @@ func DrainWords(n *dcos.Node) string {
 	if Reboots(n) {
 		return "being rebooted"
 	}
+	if n.ShutsDown() {
+		return "shutting down"
+	}
 	return "being drained"
 }
 

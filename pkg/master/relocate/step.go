@@ -85,7 +85,7 @@ func survey(v state.View, m *state.VolumeMove, to *dcos.Node, ask Ask) (r wire.C
 	if source.Trouble != "" {
 		return wire.CopyReport{Trouble: source.Trouble}, "", false
 	}
-	if to.Drain != nil || to.Deactivated != 0 {
+	if to.LastingDrain() != nil || to.Deactivated != 0 {
 		return wire.CopyReport{Trouble: to.Hostname + " was drained or deactivated", Fatal: true}, "", true
 	}
 	if s := v.ActiveSeries(m.App); source.Borrowed || s != nil && s.Attempt != nil {
@@ -106,6 +106,9 @@ func survey(v state.View, m *state.VolumeMove, to *dcos.Node, ask Ask) (r wire.C
 func askNode(n *dcos.Node, path string, o wire.CopyOrder, ask Ask) wire.CopyReport {
 	if n.State != dcos.NodeActive {
 		return wire.CopyReport{Trouble: fmt.Sprintf("%s is %s", n.Hostname, n.State)}
+	}
+	if n.ShutsDown() {
+		return wire.CopyReport{Trouble: n.Hostname + " is shutting down"}
 	}
 	r, err := ask(n.ID, path, o)
 	if err != nil {

@@ -114,6 +114,8 @@ func awayWords(n *dcos.Node) string {
 		return "is not part of the cluster"
 	case n.State != dcos.NodeActive && placement.Reboots(n):
 		return fmt.Sprintf("is being rebooted, and has been away since %s", n.Since)
+	case n.State != dcos.NodeActive && n.ShutsDown():
+		return fmt.Sprintf("was shut down at %s", n.Drain.Since)
 	case n.State != dcos.NodeActive:
 		return fmt.Sprintf("has been %s since %s (%s)", n.State, n.Since, n.Why)
 	case n.Drain == nil:
@@ -126,7 +128,7 @@ func untilWords(def *dcos.App, n *dcos.Node) string {
 	if r := def.Residency; r != nil && r.Relaunch && n != nil && n.State == dcos.NodeLost {
 		return fmt.Sprintf("at %s the instance starts again with empty volumes", n.Since+dcos.Time(r.TimeoutSeconds*1000))
 	}
-	if n != nil && n.State == dcos.NodeActive && !placement.Reboots(n) {
+	if n != nil && n.State == dcos.NodeActive && !placement.Reboots(n) && !n.ShutsDown() {
 		return "the instance waits for the node, or for `dcos volume move`"
 	}
 	return "the instance waits for the node"

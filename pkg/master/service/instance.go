@@ -138,6 +138,8 @@ func whyWaiting(v state.View, id dcos.AppID) string {
 		return "the machine with its volumes was removed"
 	case n.Drain != nil && n.Drain.Why == state.DrainToReboot:
 		return "its machine " + n.Hostname + " is being rebooted"
+	case n.ShutsDown():
+		return "its machine " + n.Hostname + " was shut down"
 	case n.Drain != nil:
 		return "its machine " + n.Hostname + " is being drained"
 	case n.State != dcos.NodeActive:

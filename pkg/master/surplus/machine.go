@@ -42,7 +42,9 @@ func (m *machine) calm() time.Duration { return time.Duration(m.pool.CalmMillis)
 func (m *machine) calmEnds(since dcos.Time) dcos.Time { return since.Add(m.calm()) }
 
 // closed reports whether the machine is leaving without being drained.
-func (m *machine) closed() bool { return m.Phase == dcos.RentalLeaving && m.node.Drain == nil }
+func (m *machine) closed() bool {
+	return m.Phase == dcos.RentalLeaving && m.node.LastingDrain() == nil
+}
 
 // close returns the command that makes a running machine leave.
 func (m *machine) close(now dcos.Time) state.Command {
@@ -66,7 +68,7 @@ func (m *machine) finish(v state.View, now dcos.Time) state.Command {
 	if m.Phase != dcos.RentalLeaving || m.verdict.Needed || v.KeepsData(m.node.ID) {
 		return nil
 	}
-	w, d := workOn(v, m.node.ID), m.node.Drain
+	w, d := workOn(v, m.node.ID), m.node.LastingDrain()
 	switch {
 	case !w.any() && w[rebalance.ExitLast] != "" && (d == nil || d.Deadline == 0 || d.Deadline > now && m.NoticeAt == 0):
 		return state.LeaveRental{ID: m.ID, Deadline: now}

@@ -252,6 +252,8 @@ func (d *decoder) beat(f field) (Msg, error) {
 			return d.usage(&m.Usage, f)
 		case 70:
 			return d.volumes(&m.Destroyed, f)
+		case 510:
+			m.Shutdown = Shutdown(f.u)
 		case 140:
 			m.Measured = f.u != 0
 		case 141:

@@ -251,6 +251,7 @@ func encodeBeat(e *encoder, m Beat) {
 		e.int(261, u.Lend.MemBytes)
 		e.bool(262, u.Lend.Known)
 	})
+	e.uint(510, uint64(m.Shutdown))
 	e.bool(140, m.Measured)
 	for _, a := range m.Apps {
 		e.msg(141, func(e *encoder) {

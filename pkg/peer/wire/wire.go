@@ -144,6 +144,7 @@ type (
 		// every beat has it, and earlier agents never send it.
 		Apps     []AppUse
 		Measured bool
+		Shutdown Shutdown
 	}
 	// BeatAck answers a Beat. If the beat's Hash differs from the master's for the
 	// same Term and Seq, a full Assign follows.
@@ -261,3 +262,13 @@ func (Answers) isMsg()     {}
 func (Tables) isMsg()      {}
 func (TableReport) isMsg() {}
 func (Bye) isMsg()         {}
+
+// Shutdown is what an agent asks of the masters while its machine shuts down.
+type Shutdown uint32
+
+// The stages of a shutdown.
+const (
+	ShutdownNone Shutdown = iota
+	ShutdownMove          // move the tasks to other nodes
+	ShutdownStop          // stop those that are left; the agent starts no more
+)
