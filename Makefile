@@ -16,6 +16,7 @@ NORACE    = $(PURE) $(STARTERS) ./pkg/sim ./docs/check
 # Halves the time to compile code that is never run. Not with the race detector: the compiler then fails on AWS's SDK.
 QUICK     = '-N -l -dwarf=false'
 RACE      = -race -timeout=30m -gcflags=all=-dwarf=false
+BINARY    = bin/dcos
 RUN      ?= .
 SEEDS    ?= 100
 BUGS     ?= agent-instance-twice,consensus-append-not-synced,dispatch-ack-before-applied,state-repeat-applied,service-two-down
@@ -32,7 +33,7 @@ help: ## list the targets
 
 build: ## the one static binary, bin/dcos
 	@.ci/need build
-	CGO_ENABLED=1 go build -buildvcs=false -tags '$(TAGS)' -o bin/dcos \
+	CGO_ENABLED=1 go build -buildvcs=false -tags '$(TAGS)' -o '$(BINARY)' \
 		-ldflags "-s -w $$(.ci/stamp) -linkmode external -extldflags '-static -no-pie'" ./cmd/dcos
 
 test: ## what CI runs: lint, web page, unit tests, simulator, short integration; ends with the time of each

@@ -26,11 +26,18 @@ type serverRoom struct {
 	servers  []*hosts.Server
 }
 
-func newServerRoom(t *testing.T, opts ...hosts.ServerOptions) *serverRoom {
+// emptyServerRoom returns a room without servers and without a desk.
+func emptyServerRoom(t *testing.T) *serverRoom {
 	t.Helper()
 	must(t, dropShared())
 	r := &serverRoom{net: hosts.NewNet(t)}
 	r.registry = images.Serve(t, net.JoinHostPort(r.net.OutsideIP(), "0"), "busybox:1", "redis:7.0", "redis:7.2")
+	return r
+}
+
+func newServerRoom(t *testing.T, opts ...hosts.ServerOptions) *serverRoom {
+	t.Helper()
+	r := emptyServerRoom(t)
 	r.servers = r.net.Servers(t, opts...)
 	r.desk = newDesk(t, r.servers[0])
 	return r
