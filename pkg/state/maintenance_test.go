@@ -45,6 +45,25 @@ func TestADeactivatedNodeKeepsItsTasksAndTakesNoNewOnes(t *testing.T) {
 	c.refuse(dcos.ErrNotFound, DeactivateNode{Node: "n9"})
 }
 
+func TestMaintenanceOutlastsTheShutdownDuringWhichItBegan(t *testing.T) {
+	t.Parallel()
+	c, _ := clusterWithTask(t, nil)
+	machine, boot := dcos.MachineID{Hostname: "rack-1"}, machineNode("a", "rack-1", "192.0.2.1")
+	shutdown := SetShutdown{Node: "a", Boot: boot.Node.Boot, On: true}
+	c.must(boot)
+	c.must(shutdown)
+	c.must(scheduleOf(machine))
+	c.must(StartMaintenance{Machines: []dcos.MachineID{machine}})
+	boot.Node.Boot = "next"
+	if c.must(boot); c.nodeRow("a").Schedulable() {
+		t.Error("the boot has ended the drain for maintenance")
+	}
+	c.refuse(dcos.ErrConflict, shutdown)
+	if c.must(StopMaintenance{Machines: []dcos.MachineID{machine}}); !c.nodeRow("a").Schedulable() {
+		t.Error("the drain has outlasted the maintenance")
+	}
+}
+
 func TestMaintenanceReachesTheNodesOfAMachineWheneverTheyJoin(t *testing.T) {
 	t.Parallel()
 	c, _ := clusterWithTask(t, nil)

@@ -112,6 +112,34 @@ func TestMoveKeepsACopyThatMayHaveTheOnlyData(t *testing.T) {
 	}
 }
 
+func TestMoveWaitsForATargetThatReboots(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.addNodes(2, 4)
+	w.define("/db", 1, withData)
+	w.settle()
+	m := w.startMove(w.store.View().Homes("/db")[0].Volumes[0].ID, -1)
+	step := func() *state.VolumeMove {
+		w.now = w.now.Add(time.Minute)
+		v := w.store.View()
+		w.must(relocate.Step(v, v.Moving(m.Home), w.now, func(dcos.NodeID, string, wire.CopyOrder) (wire.CopyReport, error) {
+			return wire.CopyReport{Done: true}, nil
+		}))
+		return w.store.View().Moving(m.Home)
+	}
+	to, _ := w.store.View().Node(m.To)
+	w.must(state.SetShutdown{Node: to.ID, Boot: to.Boot, On: true})
+	if m := step(); m == nil || !strings.Contains(m.Why, "shutting down") {
+		t.Fatalf("during the shutdown the move is %+v", m)
+	}
+	back := *to
+	back.Boot = "next"
+	w.must(state.PutNode{Node: back})
+	if m := step(); m == nil || m.Phase != state.VolumesFinishing {
+		t.Errorf("afterwards the move is %+v", m)
+	}
+}
+
 // haul plays agents that move volumes, and leaders whose views and commands may be old.
 type haul struct {
 	*world
