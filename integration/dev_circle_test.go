@@ -123,33 +123,8 @@ func TestDevCleansUpAfterAKilledOne(t *testing.T) {
 }
 
 func TestDevWithoutRootSaysWhatIsNotEnforced(t *testing.T) {
-	binary, err := builtBinary()
-	if err != nil {
-		t.Fatal(err)
-	}
-	const nobody = 65534
-	home, err := os.MkdirTemp("", "dcos-nobody-") //nolint:usetesting // only root can access t.TempDir
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = os.RemoveAll(home) })
-	if err := os.Chown(home, nobody, nobody); err != nil {
-		t.Fatal(err)
-	}
-	// Copy the binary, since only root can access the tests' copy.
-	content, err := os.ReadFile(binary)
-	if err != nil {
-		t.Fatal(err)
-	}
-	binary = filepath.Join(home, "dcos")
-	if err := os.WriteFile(binary, content, 0o755); err != nil {
-		t.Fatal(err)
-	}
-	d := &dev{binary: binary, env: []string{"PATH=" + os.Getenv("PATH"), "HOME=" + home, "TMPDIR=" + home}}
-	d.program = start(t, home, d.env, "setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", binary, "dev", "--with", "hello-world")
-	found := d.says(t, time.Minute, urlLine)
-	d.url = found[1]
-	d.api = d.admin(t)
+	d := userDev(t)
+	d.startThrough(t, withoutRoot, "--with", "hello-world")
 	d.says(t, 10*time.Second, `(?i)without root`)
 	routesAwait(t, d.says(t, time.Minute, `answers at (http://hello-world\.localhost:\d+)`)[1], "Hello, world")
 	tasks := d.runningTasks(t, "/hello-world", 1)

@@ -40,7 +40,7 @@ func MakeSpec(l *dcos.Launch, img *dcos.Unpacked, f Facts) (dcos.Spec, error) {
 	}
 	s.Limits.Pids, s.Limits.LogBytes = f.Pids, f.LogBytes
 	if s.Kind == dcos.KindImage {
-		if img == nil || f.Isolation != dcos.IsolationContainer {
+		if img == nil || !f.Isolation.RunsImages() {
 			return dcos.Spec{}, fmt.Errorf("%w: image %s cannot run on this node, whose agent runs plain processes only: start the agent as root, or place the app on a node that runs containers", dcos.ErrInvalid, l.Image)
 		}
 		s.Lower, s.StopSignal = img.Lower, img.StopSignal

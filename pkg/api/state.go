@@ -34,6 +34,9 @@ type State struct {
 	Now func() time.Time
 	// HostPaths are the host paths that apps may mount.
 	HostPaths []string
+	// CanRun returns an error for a definition that this cluster will never run. It is nil
+	// where a suitable node may still join.
+	CanRun func(state.View, *dcos.App) error
 }
 
 // Allows returns an error if the configuration of this master forbids one of the
@@ -65,7 +68,7 @@ func (s State) May(r *http.Request, v state.View, cmds ...state.Command) error {
 	if err := cmp.Or(MayChange(r, v, cmds...), mayInstall(r, cmds)); err != nil {
 		return err
 	}
-	return cmp.Or(s.Allows(cmds...), MayListen(r, v, cmds...), MayJoin(r, v, cmds...))
+	return cmp.Or(s.Allows(cmds...), MayListen(r, v, cmds...), MayJoin(r, v, cmds...), s.runnable(v, cmds))
 }
 
 // Time returns the present time.

@@ -18,6 +18,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/dcos-go/dcos/pkg/agent/sandbox"
 	"github.com/dcos-go/dcos/pkg/cli/profile"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/config"
@@ -134,7 +135,7 @@ func removeData(dir string) error {
 	if err := node.NothingMounted(dir); err != nil {
 		return fmt.Errorf("%s was not removed: %w", dir, err)
 	}
-	if err := os.RemoveAll(dir); err != nil {
+	if err := sandbox.RemoveTree(dir); err != nil {
 		return fmt.Errorf("remove the data of the stopped cluster: %w", err)
 	}
 	return nil

@@ -41,7 +41,13 @@ const (
 	IsolationProcess Isolation = iota + 1
 	// IsolationContainer has namespaces, cgroups and images.
 	IsolationContainer
+	// IsolationRootless is IsolationProcess with images, which run in user namespaces.
+	// Only the agent of a dev cluster reports it, to the master in its own process.
+	IsolationRootless
 )
+
+// RunsImages reports whether tasks can have an image.
+func (i Isolation) RunsImages() bool { return i == IsolationContainer || i == IsolationRootless }
 
 // Node describes a machine that runs tasks. What changes every few seconds,
 // such as its usage, is not part of it.

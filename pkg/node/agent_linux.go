@@ -197,12 +197,14 @@ func (a *localAgent) describe(ctx context.Context) (err error) {
 	if !a.volumes.Enforced() {
 		n.NotEnforced = append(slices.Clip(n.NotEnforced), "size of persistent volumes: the disk has no project quota (mount it with prjquota), so volumes are measured every 15 s, and tasks whose volume is too large are ended")
 	}
-	containers := slices.Contains(caps.Kinds(), dcos.KindImage)
+	containers := slices.Contains(caps.Kinds(), dcos.KindCommand)
 	switch {
 	case a.c.Isolation == "container" && !containers:
 		return fmt.Errorf("%w: isolation \"container\" is not possible on this machine (%v): run as root on a kernel with cgroups, or set isolation to process", dcos.ErrInvalid, caps.NotEnforced)
 	case a.c.Isolation != "process" && containers:
 		n.Isolation = dcos.IsolationContainer
+	case caps.Rootless:
+		n.Isolation = dcos.IsolationRootless
 	case containers:
 		n.NotEnforced = []string{"tasks run as plain processes because isolation is set to process: no limits, no namespaces, no images"}
 	}

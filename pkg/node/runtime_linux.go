@@ -31,6 +31,7 @@ func openContainers(conf *config.Config, id dcos.NodeID, p *process) (*container
 	}
 	if p != nil {
 		c.Log, c.Machine = p.log, p.machine()
+		c.Rootless = p.devWithoutRoot() && conf.Isolation != "process"
 		var err error
 		if c.Closed, err = closedToTeams(conf, c.Machine.Addr); err != nil {
 			return nil, err
@@ -168,7 +169,7 @@ func namesDir(dataDir string) string { return filepath.Join(dataDir, "agent", "n
 
 // startNames starts the DNS server for tasks, if there can be one.
 func (a *localAgent) startNames() {
-	if a.c.DNS == "off" || a.c.Isolation == "process" || len(a.runtime.Capabilities().Kinds()) == 1 {
+	if a.c.DNS == "off" || a.c.Isolation == "process" || a.runtime.Capabilities().CgroupVersion == 0 {
 		return
 	}
 	names, err := resolver.Start(resolver.Config{

@@ -83,6 +83,9 @@ func (m *master) table() (*api.Table, error) {
 	}}}
 	described := openapi.Routes(config.Version, func() []api.Route { return t.Rows() })
 	st := api.State{Proposer: m.raft, Feed: m.raft, HostPaths: m.c.HostPaths}
+	if m.devWithoutRoot() {
+		st.CanRun = m.canRunWithoutRoot
+	}
 	if m.history != nil {
 		st.Past = m.history.At
 	}

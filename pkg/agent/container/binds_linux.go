@@ -347,13 +347,15 @@ func stageBinds(h helperPlan, root string, who identity) (places []string, links
 	if err != nil {
 		return nil, nil, err
 	}
+	others, err := h.openBinds()
+	if err != nil {
+		return nil, nil, err
+	}
 	places, links = make([]string, len(binds)), make(map[string]*os.File)
-	next := firstBind
 	for i, b := range binds {
 		mount := own[b.Target]
 		if mount == nil {
-			mount = os.NewFile(uintptr(next), b.Target)
-			next++
+			mount, others = others[0], others[1:]
 		}
 		places[i] = filepath.Join(base, strconv.Itoa(i))
 		if b.Link {
@@ -368,6 +370,20 @@ func stageBinds(h helperPlan, root string, who identity) (places []string, links
 		}
 	}
 	return places, links, nil
+}
+
+// openBinds returns the result of Runtime.openBinds in the helper. It is inherited, unless
+// the agent has no root and so cannot create mounts.
+func (h helperPlan) openBinds() (mounts []*os.File, err error) {
+	if h.Caps.Rootless {
+		return (&Runtime{dir: h.Dir, hide: h.Hide, hostPaths: h.HostPaths}).openBinds(h.Spec)
+	}
+	for _, b := range h.Spec.Binds {
+		if !b.FromImage {
+			mounts = append(mounts, os.NewFile(uintptr(firstBind+len(mounts)), b.Target))
+		}
+	}
+	return mounts, nil
 }
 
 // stage attaches one mount. It gives the task's user a writable volume, and a

@@ -218,6 +218,12 @@ func hostUser(name string) (identity, error) {
 	return resolve(name, passwd, group)
 }
 
+// IsOwnUser reports whether a user of the host is that of this process, as "" is.
+func IsOwnUser(name string) bool {
+	who, err := hostUser(name)
+	return err == nil && who.uid == os.Getuid()
+}
+
 func hostFile(path string) (io.ReadCloser, error) {
 	f, err := os.Open(path)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -54,6 +54,8 @@ type Config struct {
 	// RefuseRoot rejects tasks without an image that would run as root on the
 	// host.
 	RefuseRoot bool
+	// Rootless makes a process without root try to run images in user namespaces.
+	Rootless bool
 	// Subnet is the address range for tasks with their own network; the zero
 	// value disables such networks. Open lists the ports of this machine that
 	// these tasks can reach.
@@ -118,10 +120,17 @@ type Capabilities struct {
 	Seccomp       bool
 	// NotEnforced describes what is missing, for logs and the node's page.
 	NotEnforced []string
+	// Rootless is set if images run in user namespaces. If that was tried in vain,
+	// NoImages is the reason.
+	Rootless bool
+	NoImages string
 }
 
 // Kinds returns the kinds of task that this node can run.
 func (c Capabilities) Kinds() []dcos.Kind {
+	if c.Rootless {
+		return []dcos.Kind{dcos.KindImage, dcos.KindProcess}
+	}
 	if !c.Root || c.CgroupVersion == 0 {
 		return []dcos.Kind{dcos.KindProcess}
 	}

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/opencontainers/cgroups"
+	"github.com/opencontainers/runc/libcontainer/exeseal"
 	"golang.org/x/sys/unix"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -104,23 +105,36 @@ func (s *selfFile) open() (int, error) {
 	if s.fd != 0 {
 		return s.fd, nil
 	}
-	fd, err := unix.OpenTree(unix.AT_FDCWD, "/proc/self/exe", unix.OPEN_TREE_CLONE|unix.OPEN_TREE_CLOEXEC)
+	f, err := protectedSelf()
 	if err != nil {
 		return -1, fmt.Errorf("%w: open this binary read-only: %w", dcos.ErrUnavailable, err)
 	}
-	defer unix.Close(fd)
-	if err := unix.MountSetattr(fd, "", unix.AT_EMPTY_PATH, &unix.MountAttr{Attr_set: unix.MOUNT_ATTR_RDONLY}); err != nil {
-		return -1, fmt.Errorf("%w: open this binary read-only: %w", dcos.ErrUnavailable, err)
-	}
+	defer f.Close()
 	// The descriptor must lie above those that a program is started with, which
 	// would otherwise replace it before exec.
 	const above = 64
-	kept, err := unix.FcntlInt(uintptr(fd), unix.F_DUPFD_CLOEXEC, above)
+	kept, err := unix.FcntlInt(f.Fd(), unix.F_DUPFD_CLOEXEC, above)
 	if err != nil {
 		return -1, fmt.Errorf("%w: keep this binary open: %w", dcos.ErrUnavailable, err)
 	}
 	s.fd = kept
 	return kept, nil
+}
+
+// protectedSelf returns a read-only mount of this binary or, without root, a sealed copy.
+func protectedSelf() (*os.File, error) {
+	if os.Geteuid() != 0 {
+		return exeseal.CloneSelfExe(os.TempDir())
+	}
+	fd, err := unix.OpenTree(unix.AT_FDCWD, "/proc/self/exe", unix.OPEN_TREE_CLONE|unix.OPEN_TREE_CLOEXEC)
+	if err != nil {
+		return nil, err
+	}
+	if err := unix.MountSetattr(fd, "", unix.AT_EMPTY_PATH, &unix.MountAttr{Attr_set: unix.MOUNT_ATTR_RDONLY}); err != nil {
+		unix.Close(fd)
+		return nil, err
+	}
+	return os.NewFile(uintptr(fd), "self"), nil
 }
 
 // Exec runs a program in a running task: in its control group and namespaces,
@@ -184,9 +198,12 @@ func (r *Runtime) exec(ctx context.Context, id dcos.TaskID, program dcos.Program
 		return 0, err
 	}
 	group := ""
-	if b.Kind == dcos.KindProcess {
+	switch {
+	case b.Kind == dcos.KindProcess:
 		err = r.planExecProcess(p, b)
-	} else {
+	case !r.caps.Root:
+		err = r.planExecRootless(p, dir, target, b)
+	default:
 		group, err = r.planExec(p, dir, target, b)
 	}
 	if group != "" {
@@ -235,9 +252,14 @@ func (b *savedSpec) identity(target *os.File) (identity, error) {
 		return *b.as, nil
 	}
 	if b.Kind == dcos.KindImage {
-		return imageUser("/proc/"+target.Name()+"/root", b.User)
+		return imageUser(b.User, "/proc/"+target.Name()+"/root")
 	}
 	return hostUser(b.User)
+}
+
+// hasEnv reports whether env sets a variable.
+func hasEnv(env []string, name string) bool {
+	return slices.ContainsFunc(env, func(kv string) bool { return strings.HasPrefix(kv, name+"=") })
 }
 
 // withEnv returns env with the variables in over added or replaced.
@@ -341,17 +363,24 @@ func (r *Runtime) planExec(p *plan, dir string, target *os.File, b savedSpec) (g
 			return "", fmt.Errorf("%w: control group: %w", dcos.ErrUnavailable, err)
 		}
 	}
-	p.add("ns", strconv.Itoa(unix.CLONE_NEWPID|unix.CLONE_NEWNS|unix.CLONE_NEWIPC|unix.CLONE_NEWUTS|unix.CLONE_NEWNET|unix.CLONE_NEWCGROUP))
-	if r.filter != "" {
-		p.add("filter", r.filter)
-	}
 	for _, file := range procsFiles(m) {
 		if filepath.Dir(file) == own {
 			file = filepath.Join(group, cgroups.CgroupProcesses)
 		}
 		p.add("cgroup", file)
 	}
-	if !slices.ContainsFunc(b.Env, func(kv string) bool { return strings.HasPrefix(kv, "HOME=") }) {
+	r.planEntry(p, unix.CLONE_NEWNET, b, who)
+	return group, nil
+}
+
+// planEntry lets a program enter the namespaces that all containers have, and some more,
+// and take on the task's rights.
+func (r *Runtime) planEntry(p *plan, more int, b savedSpec, who identity) {
+	p.add("ns", strconv.Itoa(unix.CLONE_NEWPID|unix.CLONE_NEWNS|unix.CLONE_NEWIPC|unix.CLONE_NEWUTS|unix.CLONE_NEWCGROUP|more))
+	if r.filter != "" {
+		p.add("filter", r.filter)
+	}
+	if !hasEnv(b.Env, "HOME") {
 		p.add("env", "HOME="+who.home)
 	}
 	p.add("chdir", b.workDir())
@@ -360,7 +389,6 @@ func (r *Runtime) planExec(p *plan, dir string, target *os.File, b savedSpec) (g
 	if r.filter != "" {
 		p.add("seccomp")
 	}
-	return group, nil
 }
 
 // workDir returns the task's working directory.

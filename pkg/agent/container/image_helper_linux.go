@@ -23,7 +23,12 @@ import (
 // rootFile opens a file of an image as a process in the image would; a missing
 // file reads as empty. Files of size 0 are not read either: the kernel may
 // generate them, and a read may block.
-func rootFile(root *os.File, name string) (io.ReadCloser, error) {
+func rootFile(layers []string, name string) (io.ReadCloser, error) {
+	root, err := os.Open(layerWith(layers, name))
+	if err != nil {
+		return nil, err
+	}
+	defer root.Close()
 	none := io.NopCloser(strings.NewReader(""))
 	f, err := sandbox.OpenRegular(root, name, unix.RESOLVE_IN_ROOT|unix.RESOLVE_NO_MAGICLINKS)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -97,11 +102,16 @@ func createContainer(plan io.ReadCloser, tell *os.File, ready io.Reader) error {
 	if err != nil {
 		return err
 	}
-	root, err := mountOverlay(h.Dir, h.Spec.Lower)
+	if h.Caps.Rootless {
+		if err := ignoreSwitchToRoot(); err != nil {
+			return fmt.Errorf("seccomp: %w", err)
+		}
+	}
+	root, err := mountOverlay(h.Dir, h.Spec.Lower, h.Caps.Rootless)
 	if err != nil {
 		return err
 	}
-	who, err := imageUser(root, h.Spec.User)
+	who, err := imageUser(h.Spec.User, root)
 	if err != nil {
 		return err
 	}
@@ -122,7 +132,7 @@ func createContainer(plan io.ReadCloser, tell *os.File, ready io.Reader) error {
 	if err != nil {
 		return err
 	}
-	c, err := libcontainer.Create(filepath.Join(h.Dir, containerDir), "task", config)
+	c, err := libcontainer.Create(filepath.Join(h.Dir, containerDir), containerName, config)
 	if err != nil {
 		return fmt.Errorf("container: %w", err)
 	}

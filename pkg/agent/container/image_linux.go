@@ -27,6 +27,8 @@ const sandboxInside = "/mnt/mesos/sandbox"
 const (
 	overlayDir   = "ov" // in the run directory: upper, work, merged, links to layers
 	containerDir = "lc" // in the run directory: libcontainer's state
+
+	containerName = "task" // in that state
 )
 
 // helperPlan is the input of the helper, a process of this binary that creates
@@ -37,6 +39,8 @@ type helperPlan struct {
 	Filter string // as in Runtime
 	Caps   Capabilities
 	Spec   dcos.Spec
+
+	Hide, HostPaths []string // as in Runtime
 }
 
 // planImage plans a container from image layers.
@@ -52,6 +56,24 @@ func (r *Runtime) planImage(p *plan, dir string, s dcos.Spec) error {
 			return fmt.Errorf("%w: image layer: %w: pull the image again", dcos.ErrUnavailable, err)
 		}
 	}
+	if err := r.planWatch(p, dir); err != nil {
+		return err
+	}
+	text, err := json.Marshal(helperPlan{Dir: dir, Group: r.groupPath(r.groupName(dir)), Filter: r.filter, Caps: r.caps, Spec: s, Hide: r.hide, HostPaths: r.hostPaths})
+	if err != nil {
+		return err
+	}
+	planTerminal(p, s)
+	p.add("helper", string(text))
+	return nil
+}
+
+// planWatch tells an image's shim where to find the task's processes and OOM kills.
+func (r *Runtime) planWatch(p *plan, dir string) error {
+	if r.caps.Rootless {
+		p.add("procs", "")
+		return nil
+	}
 	m, err := r.group(r.groupName(dir), &cgroups.Resources{SkipDevices: true})
 	if err != nil {
 		return err
@@ -60,12 +82,6 @@ func (r *Runtime) planImage(p *plan, dir string, s dcos.Spec) error {
 	if dir := cmp.Or(m.Path("pids"), m.Path("memory"), m.Path("devices")); dir != "" {
 		p.add("procs", filepath.Join(dir, cgroups.CgroupProcesses))
 	}
-	text, err := json.Marshal(helperPlan{Dir: dir, Group: r.groupPath(r.groupName(dir)), Filter: r.filter, Caps: r.caps, Spec: s})
-	if err != nil {
-		return err
-	}
-	planTerminal(p, s)
-	p.add("helper", string(text))
 	return nil
 }
 
@@ -108,7 +124,7 @@ func layersOf(dir string) ([]string, error) {
 // mountOverlay mounts the image's layers with a writable one on top and returns
 // the root. Layers are named by short links, because the mount options must fit
 // into one page.
-func mountOverlay(dir string, lower []string) (string, error) {
+func mountOverlay(dir string, lower []string, rootless bool) (string, error) {
 	base := filepath.Join(dir, overlayDir)
 	for _, name := range []string{"", "u", "w", "m"} {
 		if err := os.MkdirAll(filepath.Join(base, name), 0o755); err != nil {
@@ -116,6 +132,9 @@ func mountOverlay(dir string, lower []string) (string, error) {
 		}
 	}
 	options := "upperdir=u,workdir=w,lowerdir="
+	if rootless {
+		options = "userxattr," + options
+	}
 	for i, layer := range lower {
 		name := strconv.Itoa(i)
 		if err := os.Symlink(layer, filepath.Join(base, name)); err != nil {
@@ -135,25 +154,24 @@ func mountOverlay(dir string, lower []string) (string, error) {
 	if err := unix.Mount("overlay", "m", "overlay", 0, options); err != nil {
 		return "", fmt.Errorf("overlay of %d layers in %s (the data directory must not itself be on an overlay): %w", len(lower), base, err)
 	}
+	if rootless {
+		_ = unix.Chmod("w/work", 0o700) // the kernel's mode 0 would stop the user's rm -r
+	}
 	return filepath.Join(base, "m"), os.Chdir("/")
 }
 
-// imageUser looks up a user in the image's own, untrusted files.
-func imageUser(root, name string) (identity, error) {
+// imageUser looks up a user in the image's own, untrusted files, given its root or its
+// layers, top first.
+func imageUser(name string, layers ...string) (identity, error) {
 	if name == "" {
 		name = "0:0"
 	}
-	dir, err := os.Open(root)
-	if err != nil {
-		return identity{}, err
-	}
-	defer dir.Close()
-	passwd, err := rootFile(dir, "etc/passwd")
+	passwd, err := rootFile(layers, "etc/passwd")
 	if err != nil {
 		return identity{}, err
 	}
 	defer passwd.Close()
-	group, err := rootFile(dir, "etc/group")
+	group, err := rootFile(layers, "etc/group")
 	if err != nil {
 		return identity{}, err
 	}
@@ -164,6 +182,9 @@ func imageUser(root, name string) (identity, error) {
 // containerConfig returns the configuration for libcontainer.
 func containerConfig(h helperPlan, root string, who identity, places []string) (*configs.Config, error) {
 	spec := containerSpec(h, root, who, places)
+	if h.Caps.Rootless {
+		return rootlessConfig(spec)
+	}
 	config, err := specconv.CreateLibcontainerConfig(&specconv.CreateOpts{CgroupName: filepath.Base(h.Group), Spec: spec})
 	if err != nil {
 		return nil, fmt.Errorf("container: %w", err)
@@ -183,7 +204,7 @@ func containerSpec(h helperPlan, root string, who identity, places []string) *sp
 		{Type: specs.UTSNamespace},
 		{Type: specs.CgroupNamespace},
 	}
-	if !inPod(h.Spec) { // a container shares the pod's, in which this process runs
+	if !inPod(h.Spec) || h.Caps.Rootless { // otherwise a container shares the pod's, in which this process runs
 		namespaces = append(namespaces, specs.LinuxNamespace{Type: specs.IPCNamespace})
 	}
 	return &specs.Spec{

@@ -103,7 +103,7 @@ func (r *Runtime) writeNameFiles(p *plan, dir string, s dcos.Spec) error {
 // withHostname returns the environment of a task. For images it includes
 // HOSTNAME, as with docker run, unless the task sets it.
 func withHostname(p *plan, s dcos.Spec) ([]string, error) {
-	if s.Kind != dcos.KindImage || slices.ContainsFunc(s.Env, func(kv string) bool { return strings.HasPrefix(kv, "HOSTNAME=") }) {
+	if s.Kind != dcos.KindImage || hasEnv(s.Env, "HOSTNAME") {
 		return s.Env, nil
 	}
 	name := s.Process.Hostname

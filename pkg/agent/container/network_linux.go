@@ -29,7 +29,7 @@ func (r *Runtime) openNetwork(c Config) error {
 	case !c.Subnet.IsValid():
 		r.noNet = "it has no bridge_subnet"
 		return nil
-	case len(r.caps.Kinds()) == 1:
+	case r.caps.CgroupVersion == 0:
 		r.noNet = strings.Join(r.caps.NotEnforced, "; ")
 		return nil
 	}

@@ -49,7 +49,7 @@ func linkPodNameFiles(p *plan, dir string) error {
 
 // withPod starts a container's shim in the namespaces of its pod.
 func (r *Runtime) withPod(s dcos.Spec, start func() (int, error)) (int, error) {
-	if s.Kind == dcos.KindProcess {
+	if s.Kind == dcos.KindProcess || r.rootless(s.Kind) {
 		return start()
 	}
 	dir := r.taskDir(s.Task.Row())

@@ -25,7 +25,7 @@ func (r *Runtime) Resize(id dcos.TaskID, l dcos.Limits) error {
 	if err != nil {
 		return fmt.Errorf("resize %s: %w", id, err)
 	}
-	if rec.Kind == dcos.KindProcess {
+	if rec.Kind == dcos.KindProcess || !r.caps.Root {
 		return nil
 	}
 	release, err := r.holdIdleGroup(dir, rec.Kind)

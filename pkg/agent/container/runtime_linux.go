@@ -108,6 +108,9 @@ func New(c Config) (*Runtime, error) {
 	if err := r.prepare(); err != nil {
 		return nil, err
 	}
+	if c.Rootless {
+		r.probeRootless()
+	}
 	return r, r.openNetwork(c)
 }
 
@@ -137,6 +140,10 @@ func (r *Runtime) prepare() error {
 	if err := r.resetIdleGroup(); err != nil {
 		return fmt.Errorf("control group of best-effort tasks: %w", err)
 	}
+	return r.writeFilter()
+}
+
+func (r *Runtime) writeFilter() error {
 	program, err := seccompProgram()
 	if err != nil || program == nil {
 		return err

@@ -193,3 +193,24 @@ func export(f *libseccomp.ScmpFilter) ([]byte, error) {
 	}
 	return io.ReadAll(file)
 }
+
+// ignoreSwitchToRoot makes the calls by which libcontainer becomes root, or gives root a
+// file, succeed without effect in this process and its descendants. It always makes them,
+// and they fail in a user namespace that has no root.
+func ignoreSwitchToRoot() error {
+	f, err := libseccomp.NewFilter(libseccomp.ActAllow)
+	if err != nil {
+		return err
+	}
+	defer f.Release()
+	if err := f.SetBadArchAction(libseccomp.ActAllow); err != nil {
+		return err
+	}
+	for call, arg := range map[libseccomp.ScmpSyscall]uint{unix.SYS_SETUID: 0, unix.SYS_SETGID: 0, unix.SYS_FCHOWNAT: 2} {
+		isRoot := []libseccomp.ScmpCondition{{Argument: arg, Op: libseccomp.CompareEqual}}
+		if err := f.AddRuleConditional(call, libseccomp.ActErrno.SetReturnCode(0), isRoot); err != nil {
+			return err
+		}
+	}
+	return f.Load()
+}

@@ -12,6 +12,7 @@
 #define _GNU_SOURCE
 #include "shim_linux.h"
 #include "shim_log_linux.h"
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
@@ -66,7 +67,7 @@ static struct {
 	struct op ops[MAX_OPS];
 	int count;
 	int run, signals, lease;
-	const char *oom, *helper, *procs; // procs: the file that lists the task's processes
+	const char *oom, *helper, *procs; // procs: the file that lists the task's processes, or ""
 	const char *group; // the file through which the shim has joined one of its control groups
 	const char *score; // the task's oom_score_adj; NULL means 0
 	int64_t oom_ago; // ms since the last OOM kill when the task's first process ended
@@ -212,7 +213,7 @@ static int do_task(const struct op *o) {
 	if (strcmp(name, "argv0") == 0) return task_argv0 = o->a[0], 0;
 	if (strcmp(name, "env") == 0) return env_count == MAX_ARGS ? -1 : (task_env[env_count++] = o->a[0], 0);
 	if (strcmp(name, "group") == 0) return group_count == 64 ? -1 : (groups[group_count++] = strtoul(a, NULL, 10), 0);
-	if (strcmp(name, "gid") == 0) return setgroups(group_count, groups) < 0 ? -1 : setgid(strtoul(a, NULL, 10));
+	if (strcmp(name, "gid") == 0) return !(S.ns & CLONE_NEWUSER) && setgroups(group_count, groups) < 0 ? -1 : setgid(strtoul(a, NULL, 10));
 	if (strcmp(name, "uid") == 0) return set_user(strtoul(a, NULL, 10));
 	if (strcmp(name, "rlimit") == 0) return shim_set_rlimit(o->a);
 	if (strcmp(name, "nice") == 0) return setpriority(PRIO_PROCESS, 0, atoi(a));
@@ -329,7 +330,7 @@ static void prepare_move(pid_t helper) {
 }
 
 static int enter_task(void) {
-	if (S.init > 0 && setns(S.init_fd, S.ns & ~CLONE_NEWPID) < 0) return failed("enter the namespaces");
+	if (S.init > 0 && setns(S.init_fd, S.ns & ~(CLONE_NEWPID | CLONE_NEWUSER)) < 0) return failed("enter the namespaces");
 	if (each(TASK, do_task) < 0) return -1;
 	prctl(PR_SET_PDEATHSIG, SIGKILL); // changing the user cleared it
 	return 0;
@@ -483,6 +484,23 @@ static int count_listed(const char *path, int (*counts)(pid_t)) {
 static int kill_one(pid_t pid) { return kill(pid, SIGKILL), 1; }
 static int follows_task(pid_t pid) { return pid != S.task && getpgid(pid) == S.task; }
 
+// followers counts the other processes in the task's process group, except zombies, which
+// have no root directory. Without a control group, it searches the whole machine.
+static int followers(void) {
+	if (*S.procs) return count_listed(S.procs, follows_task);
+	char path[64], c;
+	int count = 0;
+	DIR *all = opendir("/proc");
+	if (all == NULL) return 1;
+	for (struct dirent *e; (e = readdir(all)) != NULL;) {
+		pid_t pid = atoi(e->d_name);
+		snprintf(path, sizeof path, "/proc/%d/root", pid);
+		count += pid > 0 && follows_task(pid) && (readlink(path, &c, 1) > 0 || errno != ENOENT);
+	}
+	closedir(all);
+	return count;
+}
+
 int shim_kill_listed(const char *path) { return count_listed(path, kill_one); }
 
 // shim_kill_children kills what the task left behind: as subreaper, the shim
@@ -568,7 +586,7 @@ static int watch(void) {
 	shim_oom_open(S.oom);
 	while ((left = reap(&status, &ended)) && !ended && !S.over && !*S.failure && !lease_over()) {
 		poll_once(S.dropped ? 20 : S.lease < 0 ? -1 : 500);
-		if (S.dropped && !ended_by && count_listed(S.procs, follows_task) == 0 && kill(S.task, SIGKILL) == 0) ended_by = S.dropped;
+		if (S.dropped && !ended_by && followers() == 0 && kill(S.task, SIGKILL) == 0) ended_by = S.dropped;
 	}
 	S.oom_ago = shim_oom_ago();
 	for (int n = 0; left && finishing(); n++) { // poll, because SIGCHLD only tells of children
@@ -645,7 +663,7 @@ int shim_load_exec(int target) {
 	if (parse(text, size) < 0 || each(SHIM, do_shim) < 0) return -1;
 	if (S.ns == 0) return 0;
 	S.init = 1, S.init_fd = target; // the namespaces exist: enter_task enters them
-	return setns(target, CLONE_NEWPID) < 0 ? failed("enter the pid namespace") : 0;
+	return setns(target, CLONE_NEWPID | (S.ns & CLONE_NEWUSER)) < 0 ? failed("enter the pid namespace") : 0;
 }
 
 int shim_enter(void) {

@@ -17,7 +17,7 @@ int shim_bound_caps(uint64_t caps) {
 }
 
 int shim_set_caps(uint64_t caps) {
-	if (geteuid() != 0) return 0; // changing the user dropped them all
+	if (geteuid() != 0) caps = 0; // only root keeps any; whoever enters a user namespace has them all
 	struct __user_cap_header_struct head = {_LINUX_CAPABILITY_VERSION_3, 0};
 	struct __user_cap_data_struct data[2] = {{caps, caps, 0}, {caps >> 32, caps >> 32, 0}};
 	prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0);

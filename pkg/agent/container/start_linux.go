@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -30,6 +31,9 @@ func (r *Runtime) Start(ctx context.Context, s dcos.Spec) (int, error) {
 func (r *Runtime) startTask(ctx context.Context, s dcos.Spec, e *endpoint) (int, error) {
 	if err := r.check(s); err != nil {
 		return 0, fmt.Errorf("start %s: %w", s.Task, err)
+	}
+	if r.rootless(s.Kind) {
+		s = withClusterNames(asNobody(s))
 	}
 	dir := r.taskDir(s.Task)
 	if err := os.Mkdir(dir, 0o700); err != nil {
@@ -70,7 +74,7 @@ func (r *Runtime) check(s dcos.Spec) error {
 	if s.Bridge != nil && (s.Kind == dcos.KindProcess || r.net == nil) {
 		return fmt.Errorf("%w: this agent cannot give tasks their own network (networks: container or container/bridge): %s", dcos.ErrInvalid, r.noNet)
 	}
-	if s.Kind != dcos.KindProcess && s.Kind != dcos.KindPod && len(r.caps.Kinds()) == 1 {
+	if s.Kind != dcos.KindPod && !slices.Contains(r.caps.Kinds(), s.Kind) {
 		return fmt.Errorf("%w: this agent runs plain processes only: %s", dcos.ErrInvalid, strings.Join(r.caps.NotEnforced, "; "))
 	}
 	if r.noRoot && (s.Kind == dcos.KindCommand || s.Kind == dcos.KindProcess) {
@@ -128,7 +132,7 @@ func (r *Runtime) start(ctx context.Context, dir string, s dcos.Spec, e *endpoin
 		return 0, err
 	}
 	var mounts []*os.File
-	if len(s.Binds) > 0 && s.Kind != dcos.KindProcess {
+	if len(s.Binds) > 0 && s.Kind != dcos.KindProcess && !r.rootless(s.Kind) {
 		if mounts, err = r.openBinds(s); err != nil {
 			return 0, err
 		}
@@ -195,6 +199,10 @@ func tryLock(dir string) (f *os.File, busy bool, err error) {
 
 // spawn starts the shim and waits for its report.
 func (r *Runtime) spawn(ctx context.Context, p *plan, lock *os.File, mounts []*os.File, s dcos.Spec) (int, error) {
+	attr, err := r.shimAttr(s)
+	if err != nil {
+		return 0, err
+	}
 	file, err := p.file()
 	if err != nil {
 		return 0, err
@@ -218,9 +226,12 @@ func (r *Runtime) spawn(ctx context.Context, p *plan, lock *os.File, mounts []*o
 	pid, err := syscall.ForkExec(r.exe, []string{"dcos", shimWord, string(s.Task)}, &syscall.ProcAttr{
 		Dir:   "/",
 		Files: files,
-		Sys:   &syscall.SysProcAttr{Setsid: true},
+		Sys:   attr,
 	})
 	end.Close()
+	if attr.Cloneflags != 0 && errors.Is(err, unix.ENOSPC) {
+		err = errors.New("the sysctl user.max_user_namespaces is too low")
+	}
 	if err != nil {
 		return 0, fmt.Errorf("start the shim: %w", err)
 	}

@@ -111,6 +111,9 @@ func (r *Runtime) killRemaining(ctx context.Context, dir string, rec record) err
 	if rec.Boot != r.boot {
 		return nil
 	}
+	if rec.Kind == dcos.KindImage && !r.caps.Root {
+		return destroyContainer(ctx, dir)
+	}
 	if rec.Kind == dcos.KindProcess || r.caps.CgroupVersion == 0 {
 		return killMarked(ctx, rec.Task)
 	}

@@ -24,8 +24,6 @@ import (
 // any. If they make a difference in an image, the image gets another layer on
 // top, which consists only of such directories.
 
-const impliedMark = "trusted.dcos.implied"
-
 // dirBytes is roughly the memory that an implied directory takes in addition to
 // its name.
 const dirBytes = 64
@@ -125,7 +123,7 @@ func (s *Store) attrs(layers []string, name string) (is, want dirAttrs, err erro
 	for _, hex := range layers {
 		at, hides, st := s.layerPath(hex), false, unix.Stat_t{}
 		for part := range strings.SplitSeq(name, "/") {
-			hides = hides || marked(at, "trusted.overlay.opaque")
+			hides = hides || marked(at, opaqueMark)
 			at = filepath.Join(at, part)
 			if err = unix.Lstat(at, &st); err != nil {
 				break

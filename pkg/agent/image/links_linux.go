@@ -23,8 +23,6 @@ import (
 // marked with its target, and the layer's root is marked too. In an image, the
 // layer is followed by another one, with the real files in place of the marked ones.
 
-const linkMark = "trusted.dcos.link"
-
 // deferLink writes a marked file for a hard link whose target is not in the layer. It
 // reports whether the entry is such a link.
 func (l *listing) deferLink(h *tar.Header) (bool, error) {
@@ -150,7 +148,7 @@ func (s *Store) firstFile(layers, parts []string) (at string, used int) {
 			} else if len(next) == 0 && info.Mode()&fs.ModeCharDevice == 0 { // a device stands for a deleted file
 				return at, i + 1
 			}
-			if !info.IsDir() || marked(at, "trusted.overlay.opaque") {
+			if !info.IsDir() || marked(at, opaqueMark) {
 				break
 			}
 		}

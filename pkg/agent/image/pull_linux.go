@@ -23,9 +23,6 @@ import (
 // pull fetches an image: the manifest and configuration first, then the missing
 // layers. Finally it writes the records.
 func (s *Store) pull(ctx context.Context, as taskClient, n name.Reference) (manifest, error) {
-	if os.Geteuid() != 0 {
-		return manifest{}, fmt.Errorf("%w: unpacking images needs root: run the agent as root, or run the command without an image", dcos.ErrInvalid)
-	}
 	img, root, err := as.resolve(ctx, n)
 	if err != nil {
 		return manifest{}, err

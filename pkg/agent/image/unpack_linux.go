@@ -76,7 +76,7 @@ func (c *counted) Read(p []byte) (int, error) {
 func (s *Store) unpack(ctx context.Context, root string, stream io.Reader, diff string, sent int64, b *budget) error {
 	in := &counted{r: stream, sum: sha256.New(), b: b, limit: s.conf.Limits.GrowBytes + growTimes*sent, space: s.spaceLeft}
 	l := &listing{root: root, files: s.conf.Limits.Files, left: s.conf.Limits.UnpackedBytes, memory: maxRemembered}
-	_, err := archive.Apply(ctx, root, in, archive.WithConvertWhiteout(archive.OverlayConvertWhiteout), archive.WithFilter(l.take))
+	_, err := archive.Apply(ctx, root, in, archive.WithConvertWhiteout(convertWhiteout), archive.WithFilter(l.take))
 	if err == nil {
 		_, err = io.Copy(io.Discard, in) // the digest is checked at the end of the stream
 	}
@@ -145,6 +145,7 @@ func (l *listing) take(h *tar.Header) (bool, error) {
 	if err := l.remember(h); err != nil {
 		return false, err
 	}
+	ownWithoutRoot(h)
 	deferred, err := l.deferLink(h)
 	return !deferred && h.Typeflag != tar.TypeChar && h.Typeflag != tar.TypeBlock, err
 }

@@ -147,6 +147,9 @@ func (t *tree) empty(fd int, path string, depth int) error {
 func (t *tree) remove(fd int, path, name string, depth int) error {
 	full := filepath.Join(path, name)
 	err := unix.Unlinkat(fd, name, 0)
+	if errors.Is(err, unix.EACCES) && unix.Fchmod(fd, 0o700) == nil { // a read-only directory, and no root
+		err = unix.Unlinkat(fd, name, 0)
+	}
 	if err == nil || errors.Is(err, unix.ENOENT) {
 		return nil
 	}

@@ -165,7 +165,7 @@ func (s *Sandboxes) Create(id dcos.TaskID, userName string) (string, error) {
 	}
 	if uid != os.Getuid() || gid != os.Getgid() {
 		if err := os.Lchown(dir, uid, gid); err != nil {
-			return "", fmt.Errorf("sandbox of %s: change its owner to %s (needs root): %w", id, userName, err)
+			return "", fmt.Errorf("sandbox of %s: change its owner to %s: %w", id, userName, err)
 		}
 	}
 	return dir, nil
@@ -174,9 +174,10 @@ func (s *Sandboxes) Create(id dcos.TaskID, userName string) (string, error) {
 // maxID is the highest accepted user and group id.
 const maxID = 1<<31 - 1
 
-// owner returns the ids of a user on this node.
+// owner returns the ids of a user on this node. Without root, the user of an image is this
+// process's on the node, and the runtime refuses commands of other users.
 func owner(name string) (uid, gid int, err error) {
-	if name == "" {
+	if name == "" || os.Geteuid() != 0 {
 		return os.Getuid(), os.Getgid(), nil
 	}
 	first, group, _ := strings.Cut(name, ":")

@@ -41,7 +41,7 @@ func nodeRowWithoutUsage(v state.View, n *dcos.Node) client.Node {
 	if d := n.Drain; d != nil {
 		out.Drain = &client.Drain{Since: d.Since.String(), Deadline: d.Deadline.String(), Remove: d.Remove, Why: d.Why}
 	}
-	if n.Isolation == dcos.IsolationProcess {
+	if n.Isolation == dcos.IsolationProcess || n.Isolation == dcos.IsolationRootless {
 		out.Isolation = "process"
 	}
 	if free, ok := v.Free(n.ID); ok {

@@ -263,7 +263,7 @@ func statusOf(n *dcos.Node) status {
 	if n.State != dcos.NodeLost {
 		st |= statusKnown
 	}
-	if n.Isolation == dcos.IsolationContainer {
+	if n.Isolation.RunsImages() {
 		st |= statusImages
 	}
 	if n.Edge != "" {
