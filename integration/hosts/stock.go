@@ -34,7 +34,7 @@ var (
 	Debian13 = System{
 		suite: "trixie", arch: "amd64", variant: "important",
 		packages: "systemd-resolved docker.io docker-cli ufw firewalld nftables e2fsprogs",
-		setup: withNetworkd + "systemctl disable docker.service docker.socket containerd.service firewalld.service",
+		setup:    withNetworkd + "systemctl disable docker.service docker.socket containerd.service firewalld.service",
 	}
 	// Debian12 has NetworkManager and cloud-init, and no iptables.
 	Debian12 = System{
