@@ -36,7 +36,7 @@ func unitFile(o Options, p Paths, c config.Config) string {
 	return fmt.Sprintf(`[Unit]
 Description=dcos %s
 Documentation=https://github.com/dcos-go/dcos
-After=network-online.target nss-lookup.target remote-fs.target
+After=network-online.target nss-lookup.target remote-fs.target %s
 Wants=network-online.target
 RequiresMountsFor=%s
 StartLimitIntervalSec=0
@@ -59,7 +59,22 @@ OOMScoreAdjust=-500
 %s
 [Install]
 WantedBy=multi-user.target
-`, o.Role, o.disks(p), p.Binary, o.process(), filepath.Join(p.ConfigDir, "config.yaml"), p.joinedFile(), NeedsOperator, protections)
+`, o.Role, o.tunnels(p), o.disks(p), p.Binary, o.process(), filepath.Join(p.ConfigDir, "config.yaml"), p.joinedFile(), NeedsOperator, protections)
+}
+
+// tunnels returns the units of common VPNs, over which the cluster may run. They are no part of
+// network-online.target, so they would stop at the same time as dcos.
+func (o Options) tunnels(p Paths) string {
+	units := []string{"tailscaled.service", "zerotier-one.service"}
+	if !o.forPackage {
+		for _, template := range []string{"wg-quick", "openvpn*"} {
+			enabled, _ := filepath.Glob(filepath.Join(p.UnitDir, "multi-user.target.wants", template+"@*.service")) // the pattern is valid
+			for _, link := range enabled {
+				units = append(units, filepath.Base(link))
+			}
+		}
+	}
+	return strings.Join(units, " ")
 }
 
 // masterProtections restrict a process that is only a master to what it needs:

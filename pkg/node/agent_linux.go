@@ -118,6 +118,9 @@ func (a *localAgent) openRuntime() error {
 		Limits: image.Limits{UnpackedBytes: a.c.ImageLimitMB << 20}, High: a.c.ImageHigh, Low: a.c.ImageLow,
 		Used: a.runtime.Layers, Log: a.log,
 	}
+	if a.runtime.Capabilities().Rootless { // its layers have other owners and marks than root expects
+		c.Dir += "-rootless"
+	}
 	if a.c.ImageLogins != "" {
 		c.Credentials = image.DockerConfig(a.c.ImageLogins)
 	}

@@ -117,7 +117,7 @@ func (x *txn) followProcess(c containerChange, m *dcos.FrameworkTask, i int) {
 		x.addUpdate(m, dcos.TaskUpdate{State: dcos.MesosRunning, Source: dcos.SourceExecutor})
 	}
 	switch was := m.Latest.Checks; {
-	case state == dcos.TaskLost:
+	case state == dcos.TaskLost, state == dcos.TaskKilled && k.State == dcos.TaskLost && k.Reason == dcos.ReasonReboot && k.Exit != nil: // the latter in a shutdown
 		x.addUpdate(m, lostUpdate(k, m))
 	case state.Terminal():
 		m.Exit = exit
