@@ -62,20 +62,19 @@ func openBucket(p Place) (*bucket, error) {
 	if err != nil || base.Host == "" {
 		return nil, fmt.Errorf("%w: the store's endpoint is not an address like https://s3.example.com", dcos.ErrInvalid)
 	}
-	if b.base = *base; base.Scheme == "https" && p.CA == "" {
-		p.CA = missingRoots()
-	}
-	if b.client, err = account.Client(p.CA); err != nil {
+	if p.CA != "" && !x509.NewCertPool().AppendCertsFromPEM([]byte(p.CA)) {
 		return nil, fmt.Errorf("%w: the store's authority is no certificate in PEM", dcos.ErrInvalid)
 	}
-	return b, nil
+	if b.base = *base; base.Scheme == "https" {
+		p.CA = publicRoots() + p.CA
+	}
+	b.client, err = account.Client(p.CA)
+	return b, err
 }
 
-// missingRoots returns the public authorities if this system has none, as in many images.
-func missingRoots() string {
-	if own, err := x509.SystemCertPool(); err == nil && !own.Equal(x509.NewCertPool()) {
-		return ""
-	}
+// publicRoots returns the public authorities in PEM. Backups run in images, which may have
+// none, outdated ones, or only a self-signed certificate.
+func publicRoots() string {
 	var all []byte
 	for root := range bundle.Roots() {
 		if root.Constraint == nil {

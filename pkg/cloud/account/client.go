@@ -4,7 +4,6 @@ package account
 
 import (
 	"crypto/tls"
-	"crypto/x509"
 	"encoding/base64"
 	"errors"
 	"net"
@@ -36,10 +35,7 @@ func Client(ca string) (*http.Client, error) {
 	}
 	to := trust.Current(base)
 	if ca != "" {
-		roots, err := x509.SystemCertPool()
-		if err != nil {
-			roots = x509.NewCertPool()
-		}
+		roots := trust.Roots()
 		if !roots.AppendCertsFromPEM([]byte(ca)) {
 			return nil, errors.New("the pool's ca has no certificate: give one in PEM, which starts with -----BEGIN CERTIFICATE-----")
 		}

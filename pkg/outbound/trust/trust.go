@@ -82,8 +82,13 @@ func (t *transport) current() *http.Transport {
 	return t.now
 }
 
-// Roots returns the authorities that a Linux machine has now, for other protocols than HTTP.
+// Roots returns the authorities that the machine has now. The caller may add to them.
 func Roots() *x509.CertPool {
+	if runtime.GOOS != "linux" {
+		if roots, err := x509.SystemCertPool(); err == nil {
+			return roots
+		}
+	}
 	files, _ := authorities()
 	return poolOf(files)
 }
