@@ -169,8 +169,9 @@ func learn(ca *dcos.Issuer, o *outcome) {
 	}
 }
 
-// maxWords bounds what is kept of the words of others.
-const maxWords = 400
+// maxWords bounds what is kept of the words of others. It has room for the signed link at the
+// end of Let's Encrypt's refusal of a paused host.
+const maxWords = 1000
 
 // tidy returns the words of a CA or a certificate as one short line.
 func tidy(text string) string {

@@ -15,6 +15,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/mholt/acmez/v3/acme"
+
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/peer/table"
 )
@@ -142,6 +144,18 @@ func TestAChallengeWaitsForEveryEdgeThatRuns(t *testing.T) {
 		all := map[dcos.NodeID]table.Standing{"a": tt.a, "b": tt.b}
 		if taken(edges, all, 7, true) != tt.patient || taken(edges, all, 7, false) != tt.later {
 			t.Errorf("%+v", tt)
+		}
+	}
+}
+
+func TestTheLinkThatLiftsAPauseIsKeptAndPointedTo(t *testing.T) {
+	for link, want := range map[string]string{
+		"https://ca.example/sfe/v1/unpause?jwt=" + strings.Repeat("x", 600): "open the CA's link",
+		"https://ca.example/docs/rate-limits":                               "wait, or",
+	} {
+		f := new(line).refusal(acme.Problem{Type: acme.ProblemTypeRateLimited, Detail: strings.Repeat("word ", 70) + link})
+		if next := advice(dcos.Setback{Kind: f.kind, Why: f.why}, "shop.example.com"); !strings.Contains(f.why, link) || !strings.Contains(next, want) {
+			t.Errorf("got %q and %q, want the whole link and %q", f.why, next, want)
 		}
 	}
 }

@@ -17,7 +17,7 @@ const (
 	// standby is how long before a better certificate expires an own one is ready.
 	standby = time.Hour
 
-	// A proposal has rows up to batchBytes. Each counts rowBytes besides its chain and key.
+	// A proposal has rows up to batchBytes. Each counts rowBytes besides its chain, key and setback.
 	batchBytes = 400 << 10
 	rowBytes   = 1500
 )
@@ -58,7 +58,7 @@ func (t *turn) reached(at dcos.Time) bool {
 
 // fits reports whether the proposal has room for a row. Its commit leads to the next turn.
 func (t *turn) fits(row *dcos.Certificate) bool {
-	t.bytes += rowBytes + len(row.Chain) + len(row.SealedKey)
+	t.bytes += rowBytes + len(row.Chain) + len(row.SealedKey) + len(row.Setback.Why)
 	return t.bytes <= batchBytes
 }
 

@@ -2,6 +2,7 @@ package issuer
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -187,6 +188,8 @@ func dueAt(c *dcos.Certificate, ca *dcos.Issuer) dcos.Time {
 func advice(s dcos.Setback, host string) string {
 	again := "`dcos certificate renew " + host + "`"
 	switch {
+	case host != "" && strings.Contains(s.Why, "/unpause?"): // a pause has no problem type of its own, and waiting does not end it
+		return "point the name at the edges, open the CA's link to lift the pause, and run " + again
 	case s.Kind == dcos.SetbackLimited:
 		return "wait, or " + uploadOne
 	case s.Kind == dcos.SetbackDown:
