@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"strconv"
@@ -121,6 +122,43 @@ func TestRegistryIsLeftAloneForAsLongAsItWants(t *testing.T) {
 				t.Errorf("%s: after the wait: %v", row.name, err)
 			}
 		})
+	}
+}
+
+func TestOlderImageOfATagRunsWhileTheRegistryLimitsPulls(t *testing.T) {
+	const keys = "image_credentials or image_mirrors"
+	for _, row := range []struct{ path, after string }{{"/manifests/", ""}, {"/manifests/", "3600"}, {"/blobs/", ""}} {
+		var usedUp atomic.Bool
+		reg := newServer(t)
+		reg.before = func(w http.ResponseWriter, r *http.Request) bool {
+			if !usedUp.Load() || r.Method != http.MethodGet || !strings.Contains(r.URL.Path, row.path) {
+				return false
+			}
+			w.Header().Set("Retry-After", row.after)
+			w.WriteHeader(http.StatusTooManyRequests)
+			return true
+		}
+		var log strings.Builder
+		s := newStore(t, Config{Log: slog.New(slog.NewTextHandler(&log, nil))})
+		repo, owner := reg.host()+"/a/b", &dcos.Logins{App: "/owner", Config: []byte(`{"auths":{"other.example":{"auth":"YTpi"}}}`)}
+		old := reg.push("a/b:1", simple(t, "old"))
+		if _, err := s.Ensure(t.Context(), "", repo+":1", false, owner, noWait); err != nil {
+			t.Fatal(err)
+		}
+		newer := reg.push("a/b:1", simple(t, "new"))
+		usedUp.Store(true)
+		u, err := s.Ensure(t.Context(), "", repo+":1", false, owner, noWait)
+		if err != nil || u.Pin != old || !strings.Contains(log.String(), "older image") || !strings.Contains(log.String(), keys) {
+			t.Errorf("%v: got %s, %v, want %s and a warning; log: %s", row, u.Pin, err, old, &log)
+		}
+		fails := func(what, ref string, force bool, logins *dcos.Logins) {
+			if _, err := s.Ensure(t.Context(), "", ref, force, logins, noWait); !errors.Is(err, dcos.ErrUnavailable) || !strings.Contains(err.Error(), keys) {
+				t.Errorf("%v, %s: got %v, want a failure that names %s", row, what, err, keys)
+			}
+		}
+		fails("a forced pull", repo+":1", true, owner)
+		fails("a pinned tag", repo+":1@"+newer, false, owner)
+		fails("another app", repo+":1", false, nil)
 	}
 }
 

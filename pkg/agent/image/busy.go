@@ -33,13 +33,22 @@ type caller struct {
 // refusal is a registry's answer that it accepts no requests for a while.
 type refusal struct {
 	host  string
-	until time.Time
+	until time.Time // zero if the registry does not say
 	words string
 }
 
 // Error implements error.
 func (r refusal) Error() string {
+	if r.until.IsZero() {
+		return r.host + " answers 429 Too Many Requests" + r.words
+	}
 	return fmt.Sprintf("%s accepts no requests until %s%s", r.host, r.until.UTC().Format(time.RFC3339), r.words)
+}
+
+// isBusy reports whether a registry has refused a request for the time being.
+func isBusy(err error) bool {
+	var answer *transport.Error
+	return errors.As(err, new(refusal)) || errors.As(err, &answer) && answer.StatusCode == http.StatusTooManyRequests
 }
 
 // refusals holds the refusals that have not expired.

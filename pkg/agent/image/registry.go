@@ -318,6 +318,8 @@ func explain(place name.Reference, err error) error {
 	switch {
 	case errors.As(err, &busy):
 		return fmt.Errorf("%w: %w", dcos.ErrUnavailable, busy)
+	case errors.As(err, &answer) && answer.StatusCode == http.StatusTooManyRequests:
+		return fmt.Errorf("%w: %w", dcos.ErrUnavailable, refusal{host: host, words: words(answer)})
 	case errors.Is(err, dcos.ErrInvalid) || errors.Is(err, dcos.ErrDenied) || errors.Is(err, dcos.ErrExhausted):
 		return err
 	case errors.As(err, &certificate): // before the answer that a try without TLS may have got

@@ -173,8 +173,9 @@ func (s *Store) layerPath(hex string) string { return s.path("layers", hex) }
 
 // Ensure makes an image ready to run and returns how to run it. An image named by
 // digest that is already here needs no network. A tag is looked up; if that
-// fails, the local image is used, unless force is set. Callers that want the same
-// image share one pull, which is cancelled when none of them waits any longer.
+// fails, or the registry limits pulls, the local image is used, unless force is set.
+// Callers that want the same image share one pull, which is cancelled when none of
+// them waits any longer.
 //
 // logins are an app's own; nil means the node's. An image that was pulled with an app's
 // logins is not here for other apps until the registry has given it to them, too.
@@ -221,6 +222,9 @@ func (s *Store) Ensure(ctx context.Context, task dcos.TaskID, ref string, force 
 				defer cancel()
 				return s.pull(ctx, as, n)
 			})
+			if isBusy(err) {
+				m, err = s.older(as, n, force, err)
+			}
 			if err != nil {
 				return dcos.Unpacked{}, fmt.Errorf("image %s: %w", ref, err)
 			}
@@ -233,6 +237,21 @@ func (s *Store) Ensure(ctx context.Context, task dcos.TaskID, ref string, force 
 		s.Release(task)
 		force, retried = false, true
 	}
+}
+
+// older returns the local image of a name whose pull a busy registry has refused. If
+// the task may not have one, it returns the refusal with advice.
+func (s *Store) older(as taskClient, n name.Reference, force bool, refused error) (manifest, error) {
+	if !errors.Is(refused, dcos.ErrUnavailable) { // a refused configuration looks like an invalid image
+		refused = explain(n, refused)
+	}
+	refused = fmt.Errorf("%w: for more pulls, set image_credentials or image_mirrors in the agent's configuration", refused)
+	m, ok := s.cached(n)
+	if force || !ok || !as.mayUse(m) {
+		return manifest{}, refused
+	}
+	s.conf.Log.Warn("cannot pull a tag that has moved, using the older image on this node", "image", n.Name(), "digest", m.root, "why", refused)
+	return m, nil
 }
 
 // pullTimeout limits the duration of one pull.
