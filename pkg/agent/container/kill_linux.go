@@ -141,6 +141,7 @@ func (r *Runtime) Remove(ctx context.Context, id dcos.TaskID) error {
 	if err := r.removeRemaining(ctx, dir, rec); err != nil {
 		return fmt.Errorf("remove %s: %w", id, err)
 	}
+	r.protect(dir)
 	r.awaitAttached(ctx, id)
 	if r.caps.CgroupVersion != 0 && r.bestEffort(r.groupName(dir)) {
 		r.dropIdleGroup()

@@ -33,6 +33,7 @@ func (r *Runtime) Resize(id dcos.TaskID, l dcos.Limits) error {
 		return fmt.Errorf("resize %s: %w", id, err)
 	}
 	defer release()
+	defer r.protect(dir)
 	m, err := r.group(r.groupName(dir), &cgroups.Resources{SkipDevices: true})
 	if err == nil {
 		err = r.fitCPU(m, l)
@@ -71,7 +72,7 @@ func (r *Runtime) fitMemory(m cgroups.Manager, l dcos.Limits) error {
 			_ = cgroups.WriteFile(m.Path(""), "memory.reclaim", strconv.FormatInt(held-l.MemBytes, 10))
 		}
 		if res.MemoryReservation == 0 { // the library would not change it
-			if err := cgroups.WriteFile(m.Path(""), "memory.low", "0"); err != nil {
+			if err := cgroups.WriteFile(m.Path(""), "memory.low", strconv.FormatInt(l.MemBytes, 10)); err != nil {
 				return err
 			}
 		}

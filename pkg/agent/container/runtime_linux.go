@@ -45,6 +45,7 @@ type Runtime struct {
 	hierarchies map[string]string // cgroup version 1: the root of each controller; set by New
 
 	idlers idleGroup
+	lows   lows
 	binary binaryCopy
 
 	self  Machine
@@ -137,6 +138,11 @@ func (r *Runtime) prepare() error {
 		_, err := os.Stat(file) // version 2 has no devices hierarchy
 		return err != nil
 	})
+	if r.caps.CgroupVersion == 2 && r.caps.SoftMemory {
+		if err := r.lows.adopt(filepath.Dir(m.Path(""))); err != nil {
+			return fmt.Errorf("protect the memory of tasks: %w", err)
+		}
+	}
 	if err := r.resetIdleGroup(); err != nil {
 		return fmt.Errorf("control group of best-effort tasks: %w", err)
 	}

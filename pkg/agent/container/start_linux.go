@@ -95,6 +95,7 @@ func (r *Runtime) startInClass(ctx context.Context, dir string, s dcos.Spec, e *
 		return 0, err
 	}
 	defer release()
+	defer r.protect(dir)
 	return r.start(ctx, dir, s, e)
 }
 
