@@ -191,6 +191,9 @@ func (r *Runtime) exec(ctx context.Context, id dcos.TaskID, program dcos.Program
 		p.add("shimcg", file)
 	}
 	r.planIdle(p, dir, b.Kind)
+	if name := r.profile(b.Kind); name != "" {
+		p.add("profile", "/proc/self/attr/apparmor/exec", "exec "+name)
+	}
 	if program.Terminal != nil {
 		p.add("tty")
 	}

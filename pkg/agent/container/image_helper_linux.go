@@ -137,7 +137,7 @@ func createContainer(plan io.ReadCloser, tell *os.File, ready io.Reader) error {
 		return fmt.Errorf("container: %w", err)
 	}
 	p := &libcontainer.Process{
-		Args: h.Spec.Argv, Env: h.Spec.Env, Cwd: h.Spec.WorkDir, Init: true,
+		Args: h.Spec.Argv, Env: h.Spec.Env, Cwd: h.Spec.WorkDir, Init: true, AppArmorProfile: h.Armor,
 		UID: who.uid, GID: who.gid, AdditionalGroups: who.groups, Rlimits: imageRlimits(h.Spec),
 		Stdin: os.Stdin, Stdout: output[0], Stderr: output[1],
 		LogLevel: "3", // warnings; by default it sends debugging messages, which are then dropped

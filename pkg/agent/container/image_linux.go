@@ -37,6 +37,7 @@ type helperPlan struct {
 	Dir    string
 	Group  string
 	Filter string // as in Runtime
+	Armor  string // the AppArmor profile, or ""
 	Caps   Capabilities
 	Spec   dcos.Spec
 
@@ -59,7 +60,7 @@ func (r *Runtime) planImage(p *plan, dir string, s dcos.Spec) error {
 	if err := r.planWatch(p, dir); err != nil {
 		return err
 	}
-	text, err := json.Marshal(helperPlan{Dir: dir, Group: r.groupPath(r.groupName(dir)), Filter: r.filter, Caps: r.caps, Spec: s, Hide: r.hide, HostPaths: r.hostPaths})
+	text, err := json.Marshal(helperPlan{Dir: dir, Group: r.groupPath(r.groupName(dir)), Filter: r.filter, Armor: r.profile(s.Kind), Caps: r.caps, Spec: s, Hide: r.hide, HostPaths: r.hostPaths})
 	if err != nil {
 		return err
 	}

@@ -46,6 +46,7 @@ type Runtime struct {
 
 	idlers idleGroup
 	lows   lows
+	armor  armor
 	binary binaryCopy
 
 	self  Machine
@@ -112,6 +113,7 @@ func New(c Config) (*Runtime, error) {
 	if c.Rootless {
 		r.probeRootless()
 	}
+	r.openArmor("/sys")
 	return r, r.openNetwork(c)
 }
 
@@ -187,8 +189,8 @@ func (r *Runtime) Shelter(pid int) error {
 	return nil
 }
 
-// Close removes the agent's control groups if no task or shim is in them. It is
-// meant for uninstalling: running tasks keep their groups.
+// Close removes the agent's control groups and AppArmor profile if no task or shim is
+// left. It is meant for uninstalling: running tasks keep their groups.
 func (r *Runtime) Close() error {
 	if r.caps.CgroupVersion == 0 {
 		return nil
@@ -208,7 +210,10 @@ func (r *Runtime) Close() error {
 		}
 		_ = unix.Rmdir(filepath.Dir(agent)) // shared by all agents on this machine; the last one removes it
 	}
-	return failed
+	if failed != nil {
+		return failed
+	}
+	return r.armor.unload()
 }
 
 // removeGroup removes a control group, waiting up to 2 s for processes that are

@@ -59,7 +59,7 @@ static const struct kind kinds[] = {
 	{"cgroup", 1, JOIN}, {"cgroupns", 0, TASK}, {"chdir", 1, TASK}, {"group", 1, TASK}, {"gid", 1, TASK},
 	{"uid", 1, TASK}, {"rlimit", 3, TASK}, {"bound", 1, TASK}, {"keepcaps", 0, TASK}, {"caps", 1, TASK}, {"ambient", 1, TASK},
 	{"nice", 1, TASK}, {"nonewprivs", 0, TASK}, {"seccomp", 0, TASK}, {"env", 1, TASK}, {"arg", 1, TASK}, {"argv0", 1, TASK},
-	{"limit", 2, LAST},
+	{"profile", 2, JOIN}, {"limit", 2, LAST},
 };
 
 struct op { const struct kind *kind; char *a[5]; };
@@ -228,7 +228,7 @@ static int do_task(const struct op *o) {
 	return -1;
 }
 
-static int do_join(const struct op *o) { return write_file(o->a[0], "0"); }
+static int do_join(const struct op *o) { return write_file(o->a[0], o->kind->args > 1 ? o->a[1] : "0"); }
 static int do_last(const struct op *o) { return write_file(o->a[0], o->a[1]); }
 static int each(enum who who, int (*act)(const struct op *)) {
 	for (int i = 0; i < S.count; i++) {
