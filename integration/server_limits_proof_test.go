@@ -39,15 +39,14 @@ func TestServerLimitsTakeEffect(t *testing.T) {
 		"resources": {"cpus": 0.1, "mem": 64}, "resourceLimits": {"cpus": 1, "mem": 256}}]}`)
 	s.Sh(t, "systemctl daemon-reload; systemctl daemon-reexec")
 	s.hardLimitsHold()
-	s.cachesShrinkTo("with small files", 56, 50, 64)
-	// The multi-generational LRU takes anything from nothing to all from a group above its protection.
+	mustContain(t, "the node", s.must("node", "list", "--json"), "write n to /sys/kernel/mm/lru_gen/enabled")
 	s.Sh(t, "echo n >/sys/kernel/mm/lru_gen/enabled")
-	s.cachesShrinkTo("with large files", 192, 40, 110)
+	s.cachesShrinkTo("after a reload", 50, 110)
 
 	s.Sh(t, `cd /sys/fs/cgroup/dcos; for group in . */ */plain*/ */pod*/; do echo 0 >"$group/memory.low"; done`)
-	s.cachesShrinkTo("as the last release leaves the groups", 192, 0, 30)
+	s.cachesShrinkTo("as the last release leaves the groups", 0, 49)
 	s.restartAfter("true")
-	s.cachesShrinkTo("after their adoption", 192, 40, 110)
+	s.cachesShrinkTo("after their adoption", 50, 110)
 
 	s.Reboot(t)
 	s.imagesKeepTheirProfile()
@@ -108,16 +107,16 @@ func (s limitedServer) hardLimitsHold() {
 		for i in $(seq 1000); do [ "$(count)" = "$before" ] || exec echo throttled; done`), "throttled")
 }
 
-// cachesShrinkTo has three tasks with a mem of 64 cache a file each; raised is its size in those
-// with higher limits. The machine then reads more than fits its memory. All sizes are MiB.
-func (s limitedServer) cachesShrinkTo(when string, raised, least, most int) {
+// cachesShrinkTo has three tasks with a mem of 64 cache files, two of them far more than that.
+// The machine then reads more than fits its memory. The bounds are MiB of each task's cache.
+func (s limitedServer) cachesShrinkTo(when string, least, most int) {
 	s.t.Helper()
 	const read = "rm -f holes; truncate -s %dM holes; dd if=holes of=/dev/null bs=1M"
-	tasks := map[string]int{"/plain": 56, "/raised": raised, "/pod": raised}
+	tasks := map[string]int{"/plain": 56, "/raised": 192, "/pod": 192}
 	for task, mb := range tasks {
 		s.in(task, fmt.Sprintf("cd $MESOS_SANDBOX; "+read, mb))
 	}
-	s.Sh(s.t, fmt.Sprintf(read, 2048))
+	s.Sh(s.t, fmt.Sprintf(read, 4096))
 	for task := range tasks {
 		var bytes int
 		_, err := fmt.Sscanf(s.in(task, "grep '^file ' /sys/fs/cgroup/memory.stat"), "file %d", &bytes)

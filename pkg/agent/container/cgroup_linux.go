@@ -270,6 +270,7 @@ func (c *Capabilities) listNotEnforced(noGroups error) {
 	miss(c.Pressure, "eviction for memory stalls: the kernel reports no pressure (boot it with psi=1), so best-effort tasks are evicted only when memory runs short")
 	miss(c.Memory, "mem: no memory controller")
 	miss(c.SoftMemory || !c.Memory, "mem below resourceLimits: the kernel has no soft limit in cgroup version 1, so it reclaims memory from all tasks alike")
+	miss(c.CgroupVersion != 2 || !c.SoftMemory || !generationalLRU(lruSwitch), "cached files within mem: the kernel's multi-generational LRU may reclaim them early (to turn it off, write n to "+lruSwitch+")")
 	miss(c.Pids, "number of processes: no pids controller")
 	miss(c.Devices, "devices: no device rules")
 	miss(c.Seccomp, "system calls: built without seccomp")

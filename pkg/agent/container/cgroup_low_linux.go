@@ -112,3 +112,13 @@ func (r *Runtime) protect(dir string) {
 		r.log.Warn("cannot protect the memory of tasks from reclaim", "why", err)
 	}
 }
+
+const lruSwitch = "/sys/kernel/mm/lru_gen/enabled"
+
+// generationalLRU reports whether the multi-generational LRU is on, given the file with its
+// switches. It reclaims below memory.low even while unprotected memory is left.
+func generationalLRU(file string) bool {
+	text, _ := os.ReadFile(file) // not all kernels have it
+	bits, _ := strconv.ParseUint(strings.TrimSpace(string(text)), 0, 64)
+	return bits&1 != 0
+}

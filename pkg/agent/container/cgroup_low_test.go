@@ -56,3 +56,12 @@ func TestAncestorsProtectExactlyTheMemoryOfGuaranteedTasks(t *testing.T) {
 	b.remove("new")
 	check("a removal", err, map[string]int64{".": 1031, "a": 31})
 }
+
+func TestOnlyTheMainSwitchTurnsTheGenerationalLRUOn(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "enabled")
+	for text, want := range map[string]bool{"0x0007\n": true, "0x0006\n": false, "": false} {
+		if putFile(t, file, text); generationalLRU(file) != want {
+			t.Errorf("%q: want %t", text, want)
+		}
+	}
+}
