@@ -163,7 +163,7 @@ func TestAMachineThatIsNotFitIsLeftAsItWas(t *testing.T) {
 	if !errors.Is(err, ErrPreflight) {
 		t.Fatalf("got %v, want ErrPreflight", err)
 	}
-	for _, want := range []string{"not root", "systemd", "memory", "cgroup controller cpu", "port 7445"} {
+	for _, want := range []string{"not root", "`sudo /", "systemd", "memory", "cgroup controller cpu", "port 7445"} {
 		if !strings.Contains(err.Error(), want) {
 			t.Errorf("the faults lack %q: %v", want, err)
 		}

@@ -27,7 +27,7 @@ func preflight(ctx context.Context, o Options, m Machine, ports []int, running b
 	var faults []fault
 	add := func(what, fix string) { faults = append(faults, fault{what, fix}) }
 	if !m.Root() {
-		add("not root", "run it with sudo")
+		add("not root", withSudo("install"))
 	}
 	f, err := m.Facts(ctx)
 	if err != nil {

@@ -30,7 +30,7 @@ type Cluster interface {
 // stay.
 func Uninstall(ctx context.Context, p Paths, m Machine, c Cluster, keepBinary bool, r *Report) error {
 	if !m.Root() {
-		return errors.New("uninstall requires root: run it with sudo")
+		return errors.New("uninstall requires root: " + withSudo("uninstall"))
 	}
 	missing := func(dir string) func(context.Context) (bool, string, error) {
 		return func(context.Context) (bool, string, error) {

@@ -49,7 +49,7 @@ func TestMachineDoctorOpensFirewallsForTasks(t *testing.T) {
 	mustRun(t, all[1], "nft", dropAll)
 	d := &sshDesk{desk: newDesk(t, all[0]), fill: strings.NewReplacer()}
 	d.must(append([]string{"install", "init"}, addresses(all)...)...)
-	mustContain(t, "the findings", d.obey("ports", all), "do not reach its TCP ports", "ports of its tasks, 1025-32000", "no DNS and no way out", "firewall-cmd", "nft insert")
+	mustContain(t, "the findings", d.obey("ports", all), "do not reach its TCP ports", "ports of its tasks, 1025-32000", "no DNS and no way out", "firewall-cmd", "insert rule")
 	if said := d.obey("ports", all); said != "" {
 		t.Fatalf("after its commands, the doctor still finds:\n%s", said)
 	}

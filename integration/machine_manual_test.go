@@ -23,7 +23,7 @@ func TestMachinesAreOperatedAsTheManualSays(t *testing.T) {
 	master := all[0]
 	for _, h := range all {
 		mustRun(t, h, "nft", onlySSH)
-		readRunbook(t, "reference/machines.md#ports-and-firewall").using(t, "10.0.0.0/24", "'{ "+strings.Join(addresses(all), ", ")+" }'").on(t, h, "on each machine")
+		readRunbook(t, "reference/machines.md#ports-and-firewall").using(t, "10.0.0.0/24", "{ "+strings.Join(addresses(all), ", ")+" }").on(t, h, "on each machine")
 	}
 	d := newDesk(t, master)
 	d.must("install", "init", "--user", "root", master.IP())

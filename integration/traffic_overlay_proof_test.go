@@ -147,7 +147,7 @@ func TestTrafficDoctorFindsWhatIsInTheWayOfTheOverlay(t *testing.T) {
 		chain input { type filter hook input priority 0; udp dport 4789 drop; tcp dport 5000 drop; }
 		chain forward { type filter hook forward priority 0; policy drop; }
 	}`)
-	expect("do not reach its UDP port 4789", "its edge at TCP port 5000", "cut off from the overlay", "nft insert rule inet filter forward")
+	expect("do not reach its UDP port 4789", "its edge at TCP port 5000", "cut off from the overlay", "insert rule inet filter forward")
 	expect()
 	mustRun(t, all[0], "nft", `delete table inet filter; table inet small { chain early { type filter hook prerouting priority -500; meta l4proto udp meta length > 1400 drop; }; }`)
 	expect("packets of 1500 bytes from " + all[1].IP())

@@ -61,26 +61,26 @@ func isGone(err error) bool {
 	return errors.As(err, &none) || errors.Is(err, unix.ENODEV) || errors.Is(err, unix.ENXIO) || errors.Is(err, fs.ErrNotExist)
 }
 
-func (kernel) overlaps(subnet netip.Prefix, own string) (bool, error) {
+func (kernel) routed(own string) (out []netip.Prefix, _ error) {
 	all, err := routes()
 	if err != nil {
-		return false, fmt.Errorf("list routes: %w", err)
+		return nil, fmt.Errorf("list routes: %w", err)
+	}
+	links, err := nft.Dump(netlink.LinkList)
+	if err != nil {
+		return nil, fmt.Errorf("list interfaces: %w", err)
+	}
+	counts := map[int]bool{0: true} // a route may have no interface
+	for _, l := range links {
+		a := l.Attrs()
+		counts[a.Index] = !strings.HasPrefix(a.Name, own) && !strings.HasPrefix(a.Name, tryLinks)
 	}
 	for _, r := range all {
-		if r.Dst == nil {
-			continue
+		if to := prefixOf(r.Dst); to.Bits() >= 8 && counts[r.LinkIndex] {
+			out = append(out, to)
 		}
-		ones, bits := r.Dst.Mask.Size()
-		addr, ok := netip.AddrFromSlice(r.Dst.IP.To4())
-		if !ok || bits != 32 || ones == 0 || !netip.PrefixFrom(addr, ones).Overlaps(subnet) {
-			continue
-		}
-		if l, err := netlink.LinkByIndex(r.LinkIndex); err == nil && strings.HasPrefix(l.Attrs().Name, own) {
-			continue
-		}
-		return true, nil
 	}
-	return false, nil
+	return out, nil
 }
 
 // setting returns the path of a kernel setting of an interface.

@@ -12,7 +12,8 @@
 //
 // It does not decide which tasks get a network. It changes no interfaces, addresses,
 // routes or rules but its own. The only setting of the machine that it changes is the
-// forwarding of interfaces, and it changes that back.
+// forwarding of interfaces, and it changes that back. Beside Docker it has a chain in
+// iptables' table, until LeaveFirewall.
 //
 // There is no bridge. Each pair of interfaces is a link between two hosts, and the
 // machine routes. So tasks cannot see or answer each other's packets, and the kernel's
@@ -107,6 +108,9 @@ type node struct {
 
 const nodeFile = "node.json"
 
+// tablePrefix is what the names of all tables of dcos begin with.
+const tablePrefix = "dcos-"
+
 // New reads the files that earlier processes have left. It changes nothing on the
 // machine.
 func New(c Config) (*Host, error) { return open(c, kernel{}) }
@@ -119,7 +123,7 @@ func open(c Config, sys system) (*Host, error) {
 		return nil, fmt.Errorf("%w: subnet %s: expected one of IPv4 from /8 to /30", dcos.ErrInvalid, c.Subnet)
 	}
 	c.Subnet = c.Subnet.Masked()
-	n := &Host{c: c, sys: sys, table: "dcos-" + idOf(c.Agent), links: Links(c.Agent), wake: make(chan struct{}, 1), plugs: make(map[string]Plug)}
+	n := &Host{c: c, sys: sys, table: tablePrefix + idOf(c.Agent), links: Links(c.Agent), wake: make(chan struct{}, 1), plugs: make(map[string]Plug)}
 	return n, n.load()
 }
 

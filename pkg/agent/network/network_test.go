@@ -423,22 +423,25 @@ func TestFilesThatAPowerLossCutOffKeepNoAgentDown(t *testing.T) {
 }
 
 func TestASubnetThatTheMachineUsesGivesWay(t *testing.T) {
-	m := newMachine(t)
-	up, err := netlink.LinkByName("up0")
-	if err != nil {
-		t.Fatal(err)
+	h := newMachine(t).host(t)
+	for _, tt := range []struct{ route, want string }{
+		{"128.0.0.0/1", "172.31.254.2"}, // a VPN's default route
+		{"172.31.254.128/25", "172.31.253.2"},
+		{"172.31.0.0/16", "172.30.255.2"},
+		{"172.16.0.0/12", "10.255.255.2"},
+		{"10.224.0.0/11", "10.191.255.2"}, // below the overlay
+		{"10.0.0.0/8", "192.168.255.2"},
+	} {
+		shell(t, own(t), "ip route add "+tt.route+" dev up0")
+		if p, _ := plug(t, h, "a"); p.IP.String() != tt.want {
+			t.Errorf("with a route to %s: got %s, want %s", tt.route, p.IP, tt.want)
+		}
+		check(t, h.Unplug("a"))
 	}
-	_, used, _ := net.ParseCIDR("172.31.254.128/25")
-	if err := netlink.RouteAdd(&netlink.Route{Dst: used, LinkIndex: up.Attrs().Index}); err != nil {
-		t.Fatal(err)
-	}
-	h := m.host(t)
-	p, _ := plug(t, h, "a")
-	if want := netip.MustParseAddr("172.31.253.2"); p.IP != want {
-		t.Errorf("got %s, want %s", p.IP, want)
-	}
-	if err := h.Unplug("a"); err != nil {
-		t.Fatal(err)
+	shell(t, own(t), "ip route add blackhole 192.168.0.0/16")
+	defer shell(t, own(t), "ip route del blackhole 192.168.0.0/16")
+	if _, _, err := h.Plug(t.Context(), "a", nil); !errors.Is(err, dcos.ErrExhausted) {
+		t.Errorf("with routes to all private networks: %v", err)
 	}
 }
 

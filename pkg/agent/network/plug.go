@@ -2,6 +2,7 @@ package network
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
 	"net/netip"
 	"os"
@@ -17,9 +18,9 @@ type system interface {
 	// uplinks returns the interfaces that are up and have an address, except loopback
 	// and those whose names begin with except.
 	uplinks(except string) ([]string, error)
-	// overlaps reports whether the machine has a route into the subnet, except over an
-	// interface whose name begins with own.
-	overlaps(subnet netip.Prefix, own string) (bool, error)
+	// routed returns the networks to which the machine has routes, except those that stand in
+	// for the default route, those of a trial, and those of interfaces whose names begin with own.
+	routed(own string) ([]netip.Prefix, error)
 	// forwarding reports whether packets that arrive on an interface are forwarded. It
 	// reports true if the interface does not exist.
 	forwarding(link string) (bool, error)
@@ -203,7 +204,7 @@ func (h *Host) prepare() error {
 		return err
 	}
 	if len(h.plugs) == 0 || n.Boot != h.c.Boot {
-		subnet, err := h.subnet()
+		subnet, err := freeSubnet(h.sys, h.c.Subnet, h.links)
 		if err != nil {
 			return err
 		}
@@ -266,26 +267,34 @@ func (h *Host) saveNode(n node) error {
 	return nil
 }
 
-// subnet returns the configured subnet or, if the machine has a route into it, the
-// nearest one of the same size below it into which it has none.
-func (h *Host) subnet() (netip.Prefix, error) {
-	next := h.c.Subnet
-	for range 64 {
-		used, err := h.sys.overlaps(next, h.links)
-		if err != nil {
-			return next, err
-		}
-		if !used {
-			return next, nil
-		}
-		next = below(next)
+// freeSubnet returns want or, if the machine has a route into it, the nearest private network of
+// that size below it into which it has none. Then it tries the other private ranges.
+func freeSubnet(sys system, want netip.Prefix, own string) (netip.Prefix, error) {
+	taken, err := sys.routed(own)
+	if err != nil || !slices.ContainsFunc(taken, want.Overlaps) {
+		return want, err
 	}
-	return next, fmt.Errorf("%w: this machine has routes into %s and the 63 networks before it: give the agent a bridge_subnet that is free", dcos.ErrExhausted, h.c.Subnet)
+	taken = append(taken, netip.MustParsePrefix(dcos.DefaultOverlayRange))
+	starts := []netip.Addr{want.Addr(), netip.MustParseAddr("172.31.255.255"), netip.MustParseAddr("10.255.255.255"), netip.MustParseAddr("192.168.255.255")}
+	for _, at := range starts {
+		for {
+			next := netip.PrefixFrom(at, want.Bits()).Masked()
+			if !next.Addr().IsPrivate() || !lastOf(next).IsPrivate() {
+				break
+			}
+			i := slices.IndexFunc(taken, next.Overlaps)
+			if i < 0 {
+				return next, nil
+			}
+			at = netip.PrefixFrom(at, min(want.Bits(), taken[i].Bits())).Masked().Addr().Prev()
+		}
+	}
+	return want, fmt.Errorf("%w: this machine has routes into %s and all private networks of that size: give the agent a bridge_subnet that is free", dcos.ErrExhausted, want)
 }
 
-// below returns the network of the same size just below p.
-func below(p netip.Prefix) netip.Prefix {
-	return netip.PrefixFrom(p.Addr().Prev(), p.Bits()).Masked()
+// lastOf returns the last address of a network.
+func lastOf(p netip.Prefix) netip.Addr {
+	return addrOf(binary.BigEndian.AppendUint32(nil, binary.BigEndian.Uint32(p.Addr().AsSlice())|^uint32(0)>>p.Bits()))
 }
 
 // rules returns the rules for the tasks that are plugged in.

@@ -9,89 +9,192 @@ import (
 	"net/netip"
 	"os"
 	"runtime"
-	"strconv"
+	"slices"
 	"time"
 
+	"github.com/google/nftables"
+	"github.com/google/nftables/expr"
+	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
+
+	"github.com/dcos-go/dcos/pkg/agent/nft"
 )
 
 // Passage says what the machine's firewall lets a task with its own network do.
 type Passage struct {
 	Names bool // ask the machine's name server
-	Out   bool // connect to other machines
+	Out   bool // connect to other tasks and to other machines
+	In    bool // be reached at a mapped port by the cluster's machines
 }
 
-// elsewhere plays another machine. Its addresses are reserved for tests (RFC 2544).
-var elsewhere = pair{ip: netip.MustParseAddr("198.19.255.254"), gate: netip.MustParseAddr("198.19.255.253")}
+const (
+	// tryLinks is what the names of the interfaces to the tasks of a trial begin with.
+	tryLinks = "dctry"
+	// tryLimit is how long a packet may take within the machine.
+	tryLimit = 2 * time.Second
+	// tryWait is how long a trial waits for those of other processes.
+	tryWait = 20 * time.Second
+	// tryPort is the host port of a trial.
+	tryPort = 31999
+)
 
-// Try sends packets as a task in a subnet would. For a moment it connects two namespaces to
-// the machine: one for the task, with an address that no task gets, and one for another
-// machine. No packet leaves the machine, and the kernel removes both if this process dies.
-func Try(ctx context.Context, subnet netip.Prefix) (p Passage, err error) {
-	id := strconv.Itoa(os.Getpid())
-	subnet = subnet.Masked()
-	task, other := pair{link: "dctry" + id, ip: subnet.Addr(), gate: subnet.Addr().Next()}, elsewhere
-	other.link = "try" + id
-	var k kernel
-	var spaces [2]*os.File
-	for i, w := range []pair{task, other} {
-		defer func() { err = errors.Join(err, k.removeLink(w.link)) }()
-		if spaces[i], err = k.connect(w); err != nil {
-			return p, err
+// elsewhere plays another machine. Its addresses are reserved for tests (RFC 2544).
+var elsewhere = pair{link: "trydcos", ip: netip.MustParseAddr("198.19.255.254"), gate: netip.MustParseAddr("198.19.255.253")}
+
+// trial connects namespaces to the machine for a moment, and sends packets between them. No
+// packet leaves the machine, and the kernel removes the namespaces if this process dies. After
+// an error, its methods do nothing.
+type trial struct {
+	ends []end
+	err  error
+}
+
+// end is a namespace of a trial.
+type end struct {
+	pair
+	ns *os.File
+}
+
+// Try sends packets as a task in a subnet would, and to it as a machine with the address own would.
+func Try(ctx context.Context, subnet netip.Prefix, own netip.Addr) (Passage, error) {
+	var t trial
+	task, peer := t.tasks(ctx, subnet)
+	other := t.connect(ctx, elsewhere)
+	p := Passage{Names: t.resolves(ctx, task), Out: t.reaches(ctx, task, peer) && t.reaches(ctx, task, other), In: t.enters(ctx, other, task, own)}
+	return p, t.close()
+}
+
+// tryTasks reports whether tasks reach each other and, with names, the name server. The rest of
+// a Passage may be closed on purpose, or be open only for the machine's real interfaces.
+func tryTasks(ctx context.Context, subnet netip.Prefix, names bool) (bool, error) {
+	var t trial
+	task, peer := t.tasks(ctx, subnet)
+	passes := t.reaches(ctx, task, peer) && (!names || t.resolves(ctx, task))
+	return passes, t.close()
+}
+
+// tasks connects two tasks, with the first and the last address of the subnet, which no real one gets.
+func (t *trial) tasks(ctx context.Context, subnet netip.Prefix) (task, peer end) {
+	if subnet, t.err = freeSubnet(kernel{}, subnet.Masked(), "dc"); t.err != nil {
+		return task, peer
+	}
+	gate := subnet.Addr().Next()
+	return t.connect(ctx, pair{link: tryLinks + "000", ip: subnet.Addr(), gate: gate}), t.connect(ctx, pair{link: tryLinks + "001", ip: lastOf(subnet), gate: gate})
+}
+
+// connect waits while the interface exists: trials take turns, since they use the same addresses.
+func (t *trial) connect(ctx context.Context, w pair) end {
+	ctx, cancel := context.WithTimeout(ctx, tryWait)
+	defer cancel()
+	for t.err == nil {
+		ns, err := kernel{}.connect(w)
+		if err == nil {
+			t.ends = append(t.ends, end{w, ns})
+			return end{w, ns}
 		}
-		defer spaces[i].Close()
+		select {
+		case <-ctx.Done():
+		case <-time.After(firewallRest):
+			if errors.Is(err, unix.EEXIST) {
+				continue
+			}
+		}
+		t.err = err
 	}
-	if p.Names, err = tryNames(ctx, spaces[0], task); err != nil {
-		return p, err
+	return end{}
+}
+
+func (t *trial) close() error {
+	for _, e := range slices.Backward(t.ends) {
+		t.err = errors.Join(t.err, kernel{}.removeLink(e.link), e.ns.Close())
 	}
-	to := netip.AddrPortFrom(other.ip, 443).String()
+	return t.err
+}
+
+// in calls do in a namespace, and reports whether the trial goes on.
+func (t *trial) in(e end, do func() error) bool {
+	if t.err == nil {
+		t.err = inNamespace(e.ns, do)
+	}
+	return t.err == nil
+}
+
+func (t *trial) reaches(ctx context.Context, from, to end) (connected bool) {
+	at := netip.AddrPortFrom(to.ip, 443).String()
 	var server net.Listener
-	if err := inNamespace(spaces[1], func() (err error) { server, err = (&net.ListenConfig{}).Listen(ctx, "tcp4", to); return err }); err != nil {
-		return p, err
+	if !t.in(to, func() (err error) { server, err = (&net.ListenConfig{}).Listen(ctx, "tcp4", at); return err }) {
+		return false
 	}
 	defer server.Close()
-	err = inNamespace(spaces[0], func() error {
-		c, err := (&net.Dialer{Timeout: tryLimit}).DialContext(ctx, "tcp4", to)
-		if p.Out = err == nil; p.Out {
+	t.in(from, func() error {
+		c, err := (&net.Dialer{Timeout: tryLimit}).DialContext(ctx, "tcp4", at)
+		if connected = err == nil; connected {
 			return c.Close()
 		}
 		return ctx.Err()
 	})
-	return p, err
+	return connected
 }
 
-// tryLimit is how long a packet may take within the machine.
-const tryLimit = 2 * time.Second
-
-// tryNames reports whether a packet to port 53 of the gateway passes the firewall. A raw
+// resolves reports whether a packet to port 53 of the gateway passes the firewall. A raw
 // socket sees it whether or not a name server has the port.
-func tryNames(ctx context.Context, ns *os.File, task pair) (bool, error) {
-	seen, err := (&net.ListenConfig{}).ListenPacket(ctx, "ip4:udp", task.gate.String())
-	if err != nil {
-		return false, fmt.Errorf("watch the packets to %s: %w", task.gate, err)
+func (t *trial) resolves(ctx context.Context, task end) bool {
+	var seen net.PacketConn
+	if t.err == nil {
+		seen, t.err = (&net.ListenConfig{}).ListenPacket(ctx, "ip4:udp", task.gate.String())
 	}
+	return t.err == nil && t.arrives(ctx, task, task.ip, 53, seen)
+}
+
+// enters reports whether a packet to a mapped port reaches a task. Its source is the machine's
+// own address, which rules for the cluster's machines include.
+func (t *trial) enters(ctx context.Context, other, task end, own netip.Addr) bool {
+	if !own.Is4() || own.IsLoopback() || t.err != nil {
+		return true // no other machine uses mapped ports
+	}
+	var c nftables.Conn
+	table := c.AddTable(&nftables.Table{Family: nftables.TableFamilyIPv4, Name: tablePrefix + "try"})
+	c.FlushTable(table) // a process that was killed may have left it
+	nft.Chain{
+		Chain: nftables.Chain{Name: "prerouting", Type: nftables.ChainTypeNAT, Hooknum: nftables.ChainHookPrerouting, Priority: nftables.ChainPriorityMangle},
+		Rules: [][]expr.Any{append(nft.By(expr.MetaKeyIIFNAME, other.link),
+			&expr.Immediate{Register: 1, Data: task.ip.AsSlice()}, &expr.NAT{Type: expr.NATTypeDestNAT, Family: unix.NFPROTO_IPV4, RegAddrMin: 1})},
+	}.Add(&c, table)
+	defer func() { t.err = errors.Join(t.err, kernel{}.removeTable(table.Name)) }()
+	t.err = errors.Join(c.Flush(),
+		os.WriteFile(setting("ipv4", other.link, "accept_local"), []byte("1"), 0o644),
+		os.WriteFile(setting("ipv4", other.link, "rp_filter"), []byte("2"), 0o644))
+	var seen net.PacketConn
+	return t.in(other, func() error {
+		return netlink.AddrAdd(&netlink.Device{LinkAttrs: netlink.LinkAttrs{Name: "lo"}}, &netlink.Addr{IPNet: host(own)})
+	}) &&
+		t.in(task, func() (err error) {
+			seen, err = (&net.ListenConfig{}).ListenPacket(ctx, "udp4", fmt.Sprint(":", tryPort))
+			return err
+		}) &&
+		t.arrives(ctx, other, own, tryPort, seen)
+}
+
+// arrives reports whether a socket, which it closes, sees a datagram to a port of the machine.
+func (t *trial) arrives(ctx context.Context, from end, source netip.Addr, port uint16, seen net.PacketConn) bool {
 	defer seen.Close()
-	err = inNamespace(ns, func() error {
-		c, err := (&net.Dialer{}).DialContext(ctx, "udp4", netip.AddrPortFrom(task.gate, 53).String())
+	t.in(from, func() error {
+		d := net.Dialer{LocalAddr: &net.UDPAddr{IP: source.AsSlice()}}
+		c, err := d.DialContext(ctx, "udp4", netip.AddrPortFrom(from.gate, port).String())
 		if err != nil {
 			return err
 		}
-		_, err = c.Write([]byte(task.link))
-		return errors.Join(err, c.Close())
+		_, err = c.Write([]byte(from.link))
+		return errors.Join(err, c.Close(), seen.SetReadDeadline(time.Now().Add(tryLimit)))
 	})
-	if err == nil {
-		err = seen.SetReadDeadline(time.Now().Add(tryLimit))
-	}
-	for b := make([]byte, 512); err == nil; {
-		var n int
-		if n, _, err = seen.ReadFrom(b); err == nil && bytes.HasSuffix(b[:n], []byte(task.link)) {
-			return true, nil
+	for b := make([]byte, 512); t.err == nil; {
+		n, _, err := seen.ReadFrom(b)
+		if bytes.HasSuffix(b[:n], []byte(from.link)) || errors.Is(err, os.ErrDeadlineExceeded) {
+			return err == nil
 		}
+		t.err = err
 	}
-	if errors.Is(err, os.ErrDeadlineExceeded) {
-		return false, nil
-	}
-	return false, fmt.Errorf("send a packet to %s: %w", task.gate, err)
+	return false
 }
 
 // inNamespace calls do in a network namespace. Sockets that it opens stay there.

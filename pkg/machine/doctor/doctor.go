@@ -82,6 +82,7 @@ type Facts struct {
 	Forwarding []Firewall  `json:"forwarding"` // that drop packets on their way through it
 	NoNames    bool        `json:"noNames"`    // tasks with their own network cannot ask for names
 	NoWayOut   bool        `json:"noWayOut"`   // they cannot connect to other machines
+	NoWayIn    bool        `json:"noWayIn"`    // the cluster's machines cannot connect to their mapped ports
 
 	// MTU is that of the interface with Address, or the key path_mtu if that is less; 0 if the machine cannot join the overlay.
 	MTU int `json:"mtu"`
@@ -94,6 +95,7 @@ type Facts struct {
 	Certificates []Certificate `json:"certificates"`
 
 	Unit    Unit   `json:"unit"`
+	Program string `json:"program"` // path of the binary that has examined the machine
 	Version string `json:"version"` // of the installed binary, or ""
 	Cluster string `json:"cluster"` // "" if it belongs to none
 }
@@ -138,9 +140,12 @@ type Unit struct {
 
 // Firewall is something that drops packets for this machine.
 type Firewall struct {
-	Tool  string `json:"tool"`  // ufw, firewalld, nftables or iptables
+	Tool  string `json:"tool"`  // ufw, firewalld, nftables, or a program such as iptables or ip6tables
 	Chain string `json:"chain"` // of nftables, as in "inet filter input"
 	Zone  string `json:"zone"`  // of firewalld, for the cluster's interface; "" is the default
+	Saved string `json:"saved"` // the file from which nftables or iptables are loaded at boot, if it is known
+	// Docker means that only Docker's policy drops everything, which a running agent gets past.
+	Docker bool `json:"docker"`
 }
 
 // TaskPorts is a range of ports that an agent offers to tasks.

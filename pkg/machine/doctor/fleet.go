@@ -218,6 +218,7 @@ func (c shared) judge(m *Machine) []Finding {
 	c.judgeTwins(&out, m)
 	judgeReach(&out, m)
 	judgeTaskPorts(&out, m, c.machines)
+	judgeMappedPorts(&out, m, c.machines)
 	judgeTraffic(&out, m, c.walled)
 	return out
 }

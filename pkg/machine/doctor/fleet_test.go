@@ -52,16 +52,16 @@ func TestDoctorComparesTheMachines(t *testing.T) {
 		{"nftables", func(m *Machine) {
 			m.Tried = append(from(Probe{Port: 7946, UDP: true}, "10.0.0.2"), append(from(Probe{Port: 7946}, "10.0.0.2"), from(Probe{Port: 7444}, "10.0.0.2")...)...)
 			m.Facts.Firewalls = []Firewall{{Tool: "nftables", Chain: "inet filter in"}}
-		}, "reach its TCP ports 7444, 7946 and UDP port 7946", "chain inet filter in", "nft insert rule inet filter in tcp dport { 7444, 7946 } accept && nft insert rule inet filter in udp dport { 7946 } accept"},
+		}, "reach its TCP ports 7444, 7946 and UDP port 7946", "chain inet filter in", "nft 'insert rule inet filter in tcp dport 7444 accept; insert rule inet filter in tcp dport 7946 accept; insert rule inet filter in udp dport 7946 accept'"},
 		{"ufw", func(m *Machine) {
 			m.Tried, m.Facts.Firewalls = from(Probe{Port: 7946, UDP: true}, "10.0.0.2"), []Firewall{{Tool: "ufw"}}
 		}, "UDP port 7946", "ufw", "ufw allow 7946/udp"},
 		{"firewalld", func(m *Machine) {
 			m.Tried, m.Facts.Firewalls = from(Probe{Port: 7444}, "10.0.0.2"), []Firewall{{Tool: "firewalld"}}
-		}, "TCP port 7444", "firewalld", "firewall-cmd --permanent --add-port=7444/tcp && firewall-cmd --reload"},
+		}, "TCP port 7444", "firewalld", "firewall-cmd --add-port=7444/tcp && firewall-cmd --permanent --add-port=7444/tcp"},
 		{"zone", func(m *Machine) {
 			m.Tried, m.Facts.Firewalls = from(Probe{Port: 7444}, "10.0.0.2"), []Firewall{{Tool: "firewalld", Zone: "work"}}
-		}, "TCP port 7444", "firewalld", "firewall-cmd --permanent --zone=work --add-port=7444/tcp"},
+		}, "TCP port 7444", "firewalld", "firewall-cmd --zone=work --add-port=7444/tcp && firewall-cmd --permanent --zone=work --add-port=7444/tcp"},
 		{"ports of tasks", func(m *Machine) {
 			m.Tried, m.Facts.Firewalls = append(from(Probe{Port: 30999}, "10.0.0.2"), from(Probe{Port: 32000}, "10.0.0.2")...), []Firewall{{Tool: "ufw"}}
 			m.Facts.TaskPorts, m.Facts.Network = []TaskPorts{{1025, 30999, 30999}, {31000, 32000, 32000}}, "10.0.0.0/24"
@@ -70,9 +70,12 @@ func TestDoctorComparesTheMachines(t *testing.T) {
 			m.Tried, m.Facts.Firewalls = from(Probe{Port: 90}, "10.0.0.2"), []Firewall{{Tool: "ufw"}}
 			m.Facts.TaskPorts, m.Facts.Network = []TaskPorts{{80, 90, 90}}, "192.0.2.0/24"
 		}, "80-90", "ufw", "ufw allow from 10.0.0.1/32 to"},
+		{"mapped ports", func(m *Machine) {
+			m.Facts.NoWayIn, m.Facts.Network, m.Facts.Forwarding = true, "10.0.0.0/24", []Firewall{{Tool: "ufw"}}
+		}, "mapped ports", "ufw", "ufw route allow out on dc+ from 10.0.0.0/24"},
 		{"iptables", func(m *Machine) {
 			m.Tried, m.Facts.Firewalls = from(Probe{Port: 7444}, "10.0.0.2"), []Firewall{{Tool: "iptables"}}
-		}, "TCP port 7444", "iptables", "iptables -I INPUT -p tcp -m multiport --dports 7444 -j ACCEPT"},
+		}, "TCP port 7444", "iptables", "iptables -I INPUT -p tcp --dport 7444 -j ACCEPT"},
 	} {
 		all := cluster(0)
 		tt.make(&all[0])

@@ -25,7 +25,7 @@ func (f *Facts) Judge() []Finding {
 
 func (f *Facts) judgeKernel(out *findings) {
 	if !f.Root {
-		out.check(false, true, Finding{Area: "kernel", What: "the doctor is not running as root, so some checks are incomplete", Cause: "only root sees everything", Fix: "run it with sudo"})
+		out.check(false, true, Finding{Area: "kernel", What: "the doctor is not running as root, so some checks are incomplete", Cause: "only root sees everything", Fix: WithSudo(f.Program, "doctor")})
 	}
 	if f.Cgroup == 0 {
 		out.check(true, false, Finding{
@@ -332,6 +332,12 @@ func quote(word string) string {
 		return word
 	}
 	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+}
+
+// WithSudo returns the advice to repeat a command as root. It has the program's whole path,
+// since sudo does not search /usr/local/bin on all systems.
+func WithSudo(program, command string) string {
+	return "run it as `sudo " + quote(program) + " " + command + "`, with the same arguments"
 }
 
 func availability(ok bool) string {

@@ -65,7 +65,8 @@ func TestDoctorSaysWhatIsWrongWhyAndWhatToDo(t *testing.T) {
 		{"expired certificate", certified("agent", -91, -1), Bad, "agent has expired on 2029-12-31", ""},
 		{"firewalld and bridge", func(f *Facts) {
 			f.NoNames, f.NoWayOut, f.Firewalls, f.Forwarding = true, true, []Firewall{{Tool: "firewalld"}}, []Firewall{{Tool: "firewalld"}}
-		}, Warn, "no DNS and no way out", "firewall-cmd --permanent --zone=trusted --add-interface=dc+"},
+		}, Warn, "no DNS and no way out", "firewall-cmd --zone=trusted --add-interface=dc+"},
+		{"rules beside Docker's", func(f *Facts) { f.NoWayOut, f.Forwarding = true, []Firewall{{Tool: "iptables", Docker: true}} }, Warn, "have no way out", ""},
 		{"no forwarding", func(f *Facts) { f.NoWayOut, f.Forwarding = true, []Firewall{{Tool: "iptables"}} }, Warn, "have no way out", "iptables -I FORWARD -i dc+"},
 		{"no data directory", func(f *Facts) { f.Disk.Err = "no such file" }, Bad, "no such file", ""},
 		{"slow disk", func(f *Facts) { f.Disk.Sync = 300 * time.Millisecond }, Warn, "a sync takes 300ms", ""},
@@ -144,5 +145,14 @@ func TestDoctorJudgesDcosItself(t *testing.T) {
 		if want := min(len(tt.what), 1); found != want {
 			t.Errorf("%s: %d findings, want %d", tt.name, found, want)
 		}
+	}
+}
+
+func TestAdviceWithSudoHasTheWholePath(t *testing.T) {
+	t.Parallel()
+	f := well()
+	f.Root, f.Program = false, "/opt/my tools/dcos"
+	if got := f.Judge()[0]; !strings.Contains(got.Fix, "`sudo '/opt/my tools/dcos' doctor`") {
+		t.Errorf("%+v", got)
 	}
 }

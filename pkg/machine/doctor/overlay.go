@@ -61,13 +61,8 @@ func (m *Machine) failed(kind string, except map[string]bool) (probes []Probe, f
 
 // closed completes a finding about ports that other machines do not reach.
 func (m *Machine) closed(f Finding, tcp, udp []int, to string) Finding {
-	walls := m.Facts.Firewalls
-	if len(walls) == 0 {
-		f.Cause, f.Fix = dropsBetween, "allow "+portsText(tcp, udp)+" "+to+" there"
-		return f
-	}
-	f.Cause, f.Command = dropsHere(walls), openPorts(walls, tcp, udp)
-	return persist(f, walls)
+	f.Cause, f.Fix = dropsBetween, "allow "+portsText(tcp, udp)+" "+to+" there"
+	return m.Facts.open(f, portOpenings(tcp, udp)...)
 }
 
 // judgeTraffic says what keeps requests from an edge, and packets from the overlay.
@@ -104,15 +99,7 @@ func (m *Machine) overlayFault(walled map[string]bool) (Finding, bool) {
 		return f, false
 	}
 	f.What = "full-size packets from " + from + " do not reach it through the overlay"
-	if walls := m.Facts.Firewalls; len(walls) > 0 {
-		var commands []string
-		for _, w := range walls {
-			commands = append(commands, w.admitTasks(false))
-		}
-		f.Cause, f.Command = dropsHere(walls), strings.Join(commands, " && ")
-		return persist(f, walls), true
-	}
 	f.Cause = "a node has not set the overlay up, or a network card gets its checksums wrong"
 	f.Fix = "see the problems in `dcos network list`; if there are none, set overlay_offload to off on the senders and restart dcos there"
-	return f, true
+	return m.Facts.open(f, opening{fromTasks: true}), true
 }

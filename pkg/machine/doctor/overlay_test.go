@@ -17,11 +17,11 @@ func TestDoctorNamesTheFirstThingInTheWayOfTheOverlayAndTheEdge(t *testing.T) {
 	}{
 		{nil, wall, true, "", ""},
 		{[]string{ProbeTunnel, ProbeFull}, nil, false, Warn, "allow UDP port 4789 between the agents"},
-		{[]string{ProbeTunnel, ProbeFull, ProbeOverlay}, wall, true, Bad, "nft insert rule inet filter in udp dport { 4789 } accept"},
+		{[]string{ProbeTunnel, ProbeFull, ProbeOverlay}, wall, true, Bad, "nft 'insert rule inet filter in udp dport 4789 accept'"},
 		{[]string{ProbeFull, ProbeOverlay}, wall, true, Bad, "packets of 1500 bytes from 10.0.0.5"},
-		{[]string{ProbeOverlay}, wall, true, Bad, `iifname '"dc*"' accept`},
+		{[]string{ProbeOverlay}, wall, true, Bad, `iifname "dc*" accept`},
 		{[]string{ProbeOverlay}, nil, true, Bad, "overlay_offload"},
-		{[]string{ProbeEdge}, wall, false, Warn, "tcp dport { 80, 443 } accept"},
+		{[]string{ProbeEdge}, wall, false, Warn, "tcp dport 80 accept; insert rule inet filter in tcp dport 443 accept"},
 	} {
 		all := cluster(2)
 		for i := range all[3:] {

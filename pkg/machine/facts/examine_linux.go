@@ -27,7 +27,7 @@ import (
 // Examine collects the facts from which the doctor judges this machine. role is master,
 // agent or both; "" means every role. running tells whether dcos runs there. It changes
 // nothing, except for a small temporary file in the data directory and, behind a firewall,
-// two interfaces for a moment. The kernel loads the modules that tasks need.
+// a few interfaces for a moment. The kernel loads the modules that tasks need.
 func Examine(ctx context.Context, c config.Config, role string, running bool) doctor.Facts {
 	f := examine(ctx, c, role, running)
 	readFirewalls(ctx, &f, c)
@@ -42,6 +42,7 @@ func examine(ctx context.Context, c config.Config, role string, running bool) do
 		f.Address, _ = hostAddress(ctx) // only a proposal for /etc/hosts
 	}
 	f.Host, _ = os.Hostname()
+	f.Program = installer.Program()
 	f.Name = cmp.Or(c.NodeName, f.Host)
 	readKernel(&f)
 	readDisk(&f)

@@ -2,10 +2,14 @@ package facts
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"net"
 	"net/netip"
+	"os"
+	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/dcos-go/dcos/pkg/agent/network"
@@ -19,13 +23,17 @@ import (
 func readFirewalls(ctx context.Context, f *doctor.Facts, c config.Config) {
 	var link string
 	link, f.Network = interfaceOf(f.Address)
-	f.Firewalls, f.Forwarding = firewalls(ctx, "input", link), firewalls(ctx, "forward", link)
+	own, _ := netip.ParseAddr(f.Address)
+	f.Firewalls, f.Forwarding = firewalls(ctx, "input", link, own.Is6()), firewalls(ctx, "forward", link, false)
 	subnet, err := netip.ParsePrefix(c.BridgeSubnet)
-	if err != nil || !f.Root || f.Role == "master" || len(f.Firewalls)+len(f.Forwarding) == 0 {
+	if err != nil || !subnet.Addr().Is4() || !f.Root || f.Role == "master" || len(f.Firewalls)+len(f.Forwarding) == 0 {
 		return
 	}
-	if p, err := network.Try(ctx, subnet); err == nil { // otherwise such tasks do not start, and say why
-		f.NoNames, f.NoWayOut = !p.Names, !p.Out
+	if p, err := network.Try(ctx, subnet, own); err == nil { // otherwise such tasks do not start, and say why
+		f.NoNames, f.NoWayOut, f.NoWayIn = !p.Names, !p.Out, !p.In
+	}
+	if !f.Running && len(dockerWalls(ctx)) > 0 { // what the agent will open is no fault
+		f.NoWayOut, f.NoWayIn = false, f.NoWayIn && len(f.Firewalls) > 0
 	}
 }
 
@@ -68,8 +76,9 @@ func readTaskPorts(ctx context.Context, f *doctor.Facts, c config.Config) {
 }
 
 // firewalls returns what drops packets at a hook, input or forward. Tools that write rules
-// of nftables are named instead of the rules. link is the interface of the cluster.
-func firewalls(ctx context.Context, hook, link string) []doctor.Firewall {
+// of nftables are named instead of the rules. link is the interface of the cluster, and
+// v6 says that the cluster uses IPv6.
+func firewalls(ctx context.Context, hook, link string, v6 bool) []doctor.Firewall {
 	if out, err := output(ctx, "ufw", "status"); err == nil && strings.Contains(out, "Status: active") {
 		return []doctor.Firewall{{Tool: "ufw"}}
 	}
@@ -78,18 +87,79 @@ func firewalls(ctx context.Context, hook, link string) []doctor.Firewall {
 		if err != nil || link == "" {
 			zone = "" // the default
 		}
-		return []doctor.Firewall{{Tool: "firewalld", Zone: strings.TrimSpace(zone)}}
+		walls := []doctor.Firewall{{Tool: "firewalld", Zone: strings.TrimSpace(zone)}}
+		if hook == "forward" {
+			walls = append(walls, dockerWalls(ctx)...)
+		}
+		return walls
 	}
-	if out, err := output(ctx, "nft", "-j", "list", "ruleset"); err == nil {
-		if found := droppingChains([]byte(out), hook); len(found) > 0 {
-			return found
+	walls, owned := iptablesWalls(ctx, "ip", hook)
+	if v6 {
+		more, also := iptablesWalls(ctx, "ip6", hook)
+		walls, owned = append(walls, more...), append(owned, also...)
+	}
+	out, _ := output(ctx, "nft", "-j", "list", "ruleset") // it may not be installed
+	for _, w := range droppingChains([]byte(out), hook) {
+		if family, _, _ := strings.Cut(w.Chain, " "); !slices.Contains(owned, w.Chain) && (family == "inet" || family == "ip" || family == "ip6" && v6) {
+			w.Saved = loadedBy(ctx, "nftables", "/etc/sysconfig/nftables.conf", "/etc/nftables.conf")
+			walls = append(walls, w)
 		}
 	}
-	out, err := output(ctx, "iptables", "-S", strings.ToUpper(hook))
-	if err == nil && (strings.Contains(out, "DROP") || strings.Contains(out, "REJECT")) {
-		return []doctor.Firewall{{Tool: "iptables"}}
+	return walls
+}
+
+var (
+	mayDrop  = regexp.MustCompile(`(?m)^-P \S+ DROP| -[jg] `)
+	dropsAll = regexp.MustCompile(`(?m)^-A \S+ -j (DROP|REJECT)`)
+)
+
+// iptablesWalls is firewalls for iptables or ip6tables. It also returns the chains of nftables
+// that belong to that program, which misreads what nft writes there.
+func iptablesWalls(ctx context.Context, family, hook string) (walls []doctor.Firewall, owned []string) {
+	chain, tools := strings.ToUpper(hook), []string{family + "tables"}
+	version, _ := output(ctx, tools[0], "--version")
+	overNft := strings.Contains(version, "nf_tables")
+	if legacy, _ := os.ReadFile("/proc/thread-self/net/" + family + "_tables_names"); overNft && bytes.Contains(legacy, []byte("filter")) {
+		tools = append(tools, tools[0]+"-legacy")
 	}
-	return nil
+	for i, tool := range tools {
+		rules, err := output(ctx, tool, "--wait", "-S", chain)
+		if err == nil && i == 0 && overNft {
+			for _, table := range []string{"filter", "mangle", "nat", "security"} {
+				owned = append(owned, family+" "+table+" "+chain)
+			}
+		}
+		if !mayDrop.MatchString(strings.ReplaceAll(rules, " -j ACCEPT", "")) {
+			continue
+		}
+		w := doctor.Firewall{Tool: tool, Docker: strings.Contains(rules, "-P FORWARD DROP") && strings.Contains(rules, " -j DOCKER") && !dropsAll.MatchString(rules)}
+		if i == 0 { // the services load only the default variant
+			debian := map[string]string{"ip": "/etc/iptables/rules.v4", "ip6": "/etc/iptables/rules.v6"}[family]
+			w.Saved = cmp.Or(loadedBy(ctx, "netfilter-persistent", debian), loadedBy(ctx, tool, "/etc/sysconfig/"+tool))
+		}
+		if saved, _ := os.ReadFile(w.Saved); !bytes.Contains(saved, []byte("*filter")) {
+			w.Saved = ""
+		}
+		walls = append(walls, w)
+	}
+	return walls, owned
+}
+
+// dockerWalls returns the variants of iptables in which Docker's policy drops packets.
+func dockerWalls(ctx context.Context) []doctor.Firewall {
+	walls, _ := iptablesWalls(ctx, "ip", "forward")
+	return slices.DeleteFunc(walls, func(w doctor.Firewall) bool { return !w.Docker })
+}
+
+// loadedBy returns the first of a service's files that exists, if the service starts at boot.
+func loadedBy(ctx context.Context, service string, files ...string) string {
+	state, _ := output(ctx, "systemctl", "is-enabled", service) // fails if it is not
+	for _, file := range files {
+		if _, err := os.Stat(file); err == nil && strings.TrimSpace(state) == "enabled" {
+			return file
+		}
+	}
+	return ""
 }
 
 // droppingChains returns the chains in the output of nft -j that see the packets at a hook
