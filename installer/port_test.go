@@ -12,7 +12,8 @@ func TestInstallEndsWithThePortThatMastersDoNotReach(t *testing.T) {
 		Healthy + ": master, leads; agent n1 in session; " + PortOpen:       "ok       port       masters reach its port\n",
 		Healthy + ": agent n1 in session; " + PortUntried + ", forever":     "",
 
-		Healthy + ": master, leads": "",
+		Healthy + ": master, leads":                      "",
+		Healthy + ": agent n1 in session; " + Firewalled: "warning  firewall   " + Firewalled + "\n",
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var out strings.Builder

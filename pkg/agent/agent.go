@@ -241,7 +241,11 @@ func (c *Core) Step(now time.Time, ev Event) []Effect {
 	case LeaderHint:
 		c.onLeads(now, ev)
 	case CapacityChanged:
-		c.onCapacityChanged(now, ev)
+		c.cfg.Node.Total = ev.Total
+		c.greetAgain(now, "the machine's capacity has changed")
+	case FirewallChanged:
+		c.cfg.Node.Firewalled = ev.Drops
+		c.greetAgain(now, "the machine's firewall has changed")
 	case NamesAsked:
 		if c.link.state == linkOpen && c.link.names {
 			c.send(ev.Watch)

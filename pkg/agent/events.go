@@ -157,6 +157,8 @@ type (
 	}
 	// CapacityChanged reports the machine's new total resources.
 	CapacityChanged struct{ Total resource.Set }
+	// FirewallChanged reports the new value of dcos.Node.Firewalled.
+	FirewallChanged struct{ Drops bool }
 	// NamesAsked carries DNS names that tasks ask for, or no longer ask for.
 	NamesAsked struct{ Watch wire.Watch }
 	// TablesReported carries what the node says about its tables.
@@ -195,6 +197,7 @@ func (TablesReported) isEvent()  {}
 func (Quit) isEvent()            {}
 func (TimerFired) isEvent()      {}
 func (CapacityChanged) isEvent() {}
+func (FirewallChanged) isEvent() {}
 func (VolumesAttached) isEvent() {}
 func (VolumesMeasured) isEvent() {}
 func (VolumeDestroyed) isEvent() {}

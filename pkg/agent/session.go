@@ -274,19 +274,18 @@ func (c *Core) onWelcome(now time.Time, m wire.Welcome) {
 	}
 }
 
-// onCapacityChanged reconnects, because the capacity is part of the hello. Tasks are
+// greetAgain reconnects, because the node's description is part of the hello. Tasks are
 // not affected.
-func (c *Core) onCapacityChanged(now time.Time, ev CapacityChanged) {
-	c.cfg.Node.Total = ev.Total
+func (c *Core) greetAgain(now time.Time, why string) {
 	l := &c.link
-	c.doubt(now, "the machine's capacity has changed")
+	c.doubt(now, why)
 	if l.state != linkGreeted && l.state != linkOpen {
 		return
 	}
 	if l.state == linkOpen {
 		c.send(wire.Bye{}) // tells the master that the agent will be back
 	}
-	c.do(Disconnect{Link: l.num, Why: "the machine's capacity has changed"})
+	c.do(Disconnect{Link: l.num, Why: why})
 	l.tries = 0
 	c.down(c.spread(capacitySpread), now)
 }

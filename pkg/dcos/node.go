@@ -70,6 +70,9 @@ type Node struct {
 	Named resource.Ranges `cbor:"25,keyasint,omitempty" since:"3"`
 	// Disks are its further disks.
 	Disks []Disk `cbor:"440,keyasint,omitempty" json:",omitempty" since:"4"`
+	// Firewalled means that the machine drops the traffic of tasks with their own network.
+	// It gets no new ones.
+	Firewalled bool `cbor:"500,keyasint,omitempty" json:",omitempty" since:"5"`
 
 	// Written by state only:
 	State     NodeState `cbor:"20,keyasint,omitempty"`

@@ -58,6 +58,7 @@ type localAgent struct {
 	names      *resolver.Resolver // nil if tasks use the machine's name servers
 	tables     *subscriber.Subscriber
 	gpus       dcos.GPUs
+	firewalled atomic.Bool // see dcos.Node
 }
 
 func newLocalAgent(ctx context.Context, p *process) (_ *localAgent, err error) {
@@ -84,6 +85,7 @@ func newLocalAgent(ctx context.Context, p *process) (_ *localAgent, err error) {
 	if err := a.openCheckpoint(); err != nil {
 		return nil, err
 	}
+	a.tryFirewall(ctx)
 	return a, a.describe(ctx)
 }
 

@@ -160,7 +160,7 @@ func (p *process) run(ctx context.Context, isMaster, isAgent bool) (err error) {
 		// No later start adopts these tasks.
 		err = errors.Join(err, purge(context.WithoutCancel(ctx), p.agent.runtime, namesDir(p.c.DataDir)), removeVIPs(p.c.DataDir, p.agent.files.id))
 	case isAgent:
-		err = errors.Join(err, p.agent.stopNames(context.WithoutCancel(ctx)), p.agent.stopVIPs())
+		err = errors.Join(err, p.agent.stopNames(context.WithoutCancel(ctx)), p.agent.stopTraffic(context.WithoutCancel(ctx)))
 	}
 	return err
 }

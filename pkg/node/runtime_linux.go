@@ -161,7 +161,7 @@ func purge(ctx context.Context, r *container.Runtime, names string) error {
 	if err := resolver.Stop(ctx, names); err != nil {
 		return err
 	}
-	return r.Close()
+	return errors.Join(leaveFirewall(ctx, r), r.Close())
 }
 
 // namesDir returns the directory of the DNS server for tasks.

@@ -109,6 +109,9 @@ func (p *process) statusText() (text string, healthy bool) {
 		}
 	}
 	text += "agent " + string(p.agent.files.id) + " in session"
+	if p.agent.firewalled.Load() {
+		text += "; " + installer.Firewalled
+	}
 	switch p.agent.core.Port() {
 	case wire.PortOpen:
 		text += "; " + installer.PortOpen

@@ -19,7 +19,7 @@ func (a *localAgent) trafficParts() []part {
 	c.Kernels = append(c.Kernels, a.runtime, vips) // the overlay first, since backends may be on it
 	a.tables = subscriber.New(c)
 	a.runtime.SetRecheck(a.tables.Recheck)
-	return append(parts, part{"virtual IPs", vips.Run}, part{"tables", a.tables.Run})
+	return append(parts, part{"firewall", a.watchFirewall}, part{"virtual IPs", vips.Run}, part{"tables", a.tables.Run})
 }
 
 // namesAfterTables holds answers back until the virtual IPs that they name work.

@@ -1,6 +1,8 @@
 package node
 
 import (
+	"context"
+	"errors"
 	"net/netip"
 	"path/filepath"
 
@@ -25,11 +27,11 @@ func removeVIPs(dataDir string, id dcos.NodeID) error {
 	return vip.New(vip.Config{Node: id, Marker: vipMarker(dataDir)}).Remove()
 }
 
-// stopVIPs removes the virtual IPs of a dev cluster that has no tasks. On other machines they
-// stay for the machine's own programs, since the agent will be back.
-func (a *localAgent) stopVIPs() error {
+// stopTraffic removes the virtual IPs of a dev cluster that has no tasks, and its way through
+// Docker's rules. On other machines they stay, since the agent will be back.
+func (a *localAgent) stopTraffic(ctx context.Context) error {
 	if tasks, err := a.runtime.List(); err != nil || len(tasks) > 0 || !a.dev {
 		return err
 	}
-	return removeVIPs(a.c.DataDir, a.files.id)
+	return errors.Join(removeVIPs(a.c.DataDir, a.files.id), leaveFirewall(ctx, a.runtime))
 }

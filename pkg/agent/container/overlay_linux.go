@@ -23,6 +23,9 @@ func (r *Runtime) Follow(ctx context.Context, n table.Network) error {
 	return nil
 }
 
+// Network returns what gives tasks networks of their own, or nil if they cannot have any.
+func (r *Runtime) Network() *network.Host { return r.net }
+
 // SetRecheck is network.Host.SetRecheck.
 func (r *Runtime) SetRecheck(f func()) {
 	if r.net != nil {

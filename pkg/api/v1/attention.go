@@ -30,6 +30,7 @@ const (
 	kindMaster      = "master"
 	kindNodes       = "nodes-lost"
 	kindNoNodes     = "no-nodes"
+	kindFirewall    = "firewall"
 	kindCrashing    = "crashing"
 	kindUnhealthy   = "unhealthy"
 	kindPlanFailed  = "plan-failed"
@@ -41,7 +42,7 @@ const (
 )
 
 var kindOrder = []string{
-	kindNoLeader, kindRefused, kindMaster, kindNodes, kindNoNodes, kindEdge, kindRoutes, kindCrashing, kindUnhealthy, kindPlanFailed, kindNoSecret,
+	kindNoLeader, kindRefused, kindMaster, kindNodes, kindNoNodes, kindFirewall, kindEdge, kindRoutes, kindCrashing, kindUnhealthy, kindPlanFailed, kindNoSecret,
 	kindPoolFailing, kindPoolMoney, kindNoRoom, kindGroupFailed, kindTakenBack, kindCanaryWaits, kindJobFailed, kindBackup, kindCertificate, kindTables,
 	kindReboot, kindSnapshots, rekey.KindOfProblem, kindSignOn, kindTokenExpiry, kindClosedPorts, kindReceiver, kindUpgrade,
 }
@@ -54,6 +55,9 @@ type census struct {
 	routes   []client.Attention // see routeAttention
 	away     []*dcos.Node       // nodes that do not answer or are lost
 	zones    map[string]int     // nodes by zone
+
+	firewalled []*dcos.Node // and connected
+
 	// room has for each resource the most that is free on a node that accepts tasks,
 	// and accepting is the number of these nodes.
 	room      resource.Set
@@ -74,6 +78,9 @@ func (c *census) addNode(v state.View, n *dcos.Node, free resource.Set) {
 	}
 	if n.State == dcos.NodeActive && !n.Schedulable() && !n.ShutsDown() {
 		c.drained = n
+	}
+	if n.State == dcos.NodeActive && n.Firewalled {
+		c.firewalled = append(c.firewalled, n)
 	}
 	if n.Schedulable() {
 		c.accepting++

@@ -15,9 +15,10 @@ import (
 // cause. It is longer than a node takes from not answering to being lost.
 const togetherWithin = 5 * time.Minute
 
-// nodeAttention returns a row for each group of nodes that stopped answering together.
+// nodeAttention returns a row for each group of nodes that stopped answering together, and
+// rows for nodes that refuse tasks.
 func nodeAttention(known *census, c *client.ClusterStatus) []client.Attention {
-	var out []client.Attention
+	out := firewallAttention(known.firewalled)
 	away := slices.SortedFunc(slices.Values(known.away), func(a, b *dcos.Node) int {
 		return cmp.Or(cmp.Compare(a.Since, b.Since), strings.Compare(string(a.ID), string(b.ID)))
 	})
@@ -112,6 +113,26 @@ func portAttention(nodes []*dcos.Node) []client.Attention {
 	}
 	if len(nodes) == 1 {
 		out.Title = "The port of node " + cmp.Or(nodes[0].Hostname, string(nodes[0].ID)) + " is closed"
+	}
+	for _, n := range nodes {
+		out.IDs = append(out.IDs, string(n.ID))
+	}
+	return []client.Attention{out}
+}
+
+// firewallAttention returns a row for the nodes that drop the traffic of their tasks.
+func firewallAttention(nodes []*dcos.Node) []client.Attention {
+	if len(nodes) == 0 {
+		return nil
+	}
+	which := many(len(nodes), "node")
+	if len(nodes) == 1 {
+		which = "node " + cmp.Or(nodes[0].Hostname, string(nodes[0].ID))
+	}
+	out := client.Attention{
+		Severity: "warn", Kind: kindFirewall, Title: "The firewall of " + which + " drops the traffic of tasks", Count: len(nodes), Of: "node",
+		Cause: "Tasks with their own network cannot reach each other or look up names there, so no new ones are placed there.",
+		Act:   "Let the interfaces dc* through the firewall: the doctor prints the commands.", Command: "dcos doctor",
 	}
 	for _, n := range nodes {
 		out.IDs = append(out.IDs, string(n.ID))

@@ -97,6 +97,9 @@ func (s *server) clusterStatus(v state.View, who sight) client.ClusterStatus {
 	out := s.withMasters(v, known)
 	out.Problems = serviceProblems(&out, known.troubles, now)
 	out.Problems = append(problems(&out, s.Refuses(), known.pools), closedPorts(s.closedNodes(v))...)
+	if n := len(known.firewalled); n > 0 {
+		out.Problems = append(out.Problems, "the firewall of "+count(n, "node")+" drops the traffic of tasks with their own network: run `dcos doctor`")
+	}
 	if who.sees(ofPool) {
 		out.Rented = rentedRow(v, now)
 	}

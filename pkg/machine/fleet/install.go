@@ -149,6 +149,7 @@ func (f *Fleet) Install(ctx context.Context, file *File, dry bool) ([]Result, er
 		return results(hosts), nil
 	}
 	err = f.apply(ctx, hosts, func(h *host) error { return f.install(ctx, h, masters, secret) })
+	f.Warnings = append(f.Warnings, f.firewalled(ctx, hosts)...)
 	return results(hosts), err
 }
 

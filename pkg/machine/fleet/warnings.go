@@ -7,26 +7,51 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/dcos-go/dcos/installer"
 )
 
 // listTraits prints the options with which the data directory is mounted, and the host name.
 const listTraits = `dir=/var/lib/dcos/; [ -d $dir ] || dir=/var/lib/
 echo ",$(findmnt -n -o OPTIONS -T $dir 2>/dev/null | tail -n 1), $(uname -n)"`
 
-// warnings returns what does not stop an installation, but will stop some tasks.
-func (f *Fleet) warnings(ctx context.Context, hosts []*host) []string {
-	var mu sync.Mutex // guards traits
-	traits := map[*host]string{}
+// askAgents returns the line that a script prints on each machine that runs tasks.
+func (f *Fleet) askAgents(ctx context.Context, hosts []*host, script string) map[*host]string {
+	var mu sync.Mutex // guards lines
+	lines := map[*host]string{}
 	f.each(ctx, hosts, func(h *host) error {
 		if h.Role == roleMaster {
 			return nil
 		}
-		text, _ := h.conn.Line(ctx, listTraits) // the installation notices a machine that is gone
+		text, _ := h.conn.Line(ctx, script) // the installation notices a machine that is gone
 		mu.Lock()
 		defer mu.Unlock()
-		traits[h] = text
+		lines[h] = text
 		return nil
 	})
+	return lines
+}
+
+// firewalled returns a warning about the agents that have found their tasks' traffic dropped.
+func (f *Fleet) firewalled(ctx context.Context, hosts []*host) []string {
+	if ctx.Err() != nil { // machines that were installed must not count as interrupted
+		return nil
+	}
+	var found []string
+	for h, status := range f.askAgents(ctx, hosts, "systemctl show --property=StatusText "+installer.Unit) {
+		if strings.Contains(status, installer.Firewalled) {
+			found = append(found, h.Address)
+		}
+	}
+	if slices.Sort(found); len(found) == 0 {
+		return nil
+	}
+	return []string{"on " + strings.Join(found, ", ") + " " + installer.Firewalled}
+}
+
+// warnings returns what does not stop an installation, but will stop some tasks.
+func (f *Fleet) warnings(ctx context.Context, hosts []*host) []string {
+	traits := f.askAgents(ctx, hosts, listTraits)
 	var out, noExec []string
 	named := map[string][]string{}
 	for _, h := range hosts {

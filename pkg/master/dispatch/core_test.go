@@ -735,3 +735,24 @@ func TestNamedPortsAreStoredFromLevelThreeOn(t *testing.T) {
 	r.apply(state.RaiseLevel{Level: 3})
 	want(resource.PortSet(9042, 31000), resource.PortSet(9042))
 }
+
+// Masters of an earlier level would refuse the node. Earlier agents never say it.
+func TestAFirewallIsStoredFromLevelFiveOn(t *testing.T) {
+	t.Parallel()
+	r := newRigAt(t, 4)
+	h := hello("n")
+	h.Node.Firewalled = true
+	r.open(1, h)
+	want := func(firewalled bool) {
+		t.Helper()
+		r.later(time.Second)
+		if n, ok := r.store.View().Node("n"); !ok || n.State != dcos.NodeActive || n.Firewalled != firewalled {
+			t.Errorf("the node is %+v", n)
+		}
+	}
+	want(false)
+	r.apply(state.RaiseLevel{Level: 5})
+	want(true)
+	r.open(2, hello("n"))
+	want(false)
+}

@@ -224,11 +224,15 @@ const namedPorts = 3
 // furtherDisks is the same for dcos.Node.Disks.
 const furtherDisks = 4
 
+// firewalls is the same for dcos.Node.Firewalled.
+const firewalls = 5
+
 // described returns what the state is to say of a session's node.
 func (c *Core) described(s *session) dcos.Node {
 	n := s.hello.Node
 	n.SetFeatures(s.hello.Features)
 	cluster, _ := c.view.Cluster()
+	n.Firewalled = n.Firewalled && cluster.Level >= firewalls
 	if cluster.Level < furtherDisks {
 		n.Disks = nil
 	}

@@ -46,6 +46,7 @@ const (
 	ChangeVersion                          // upgrade old agents
 	ChangeReach                            // allow rented or spot machines
 	ChangeDisks                            // give an agent another disk
+	ChangeFirewall                         // let tasks through the firewall of a node
 )
 
 // The weights of changes. What users can do themselves comes before what takes an
@@ -148,6 +149,9 @@ func (v *survey) change(r *Request, o obstacle, h *hit) (Change, bool) {
 		return c, true
 	case FilterImages:
 		c.Kind, c.weight, c.Words = ChangeImages, weighImages, "run the agents as root, so that they can run images"
+		return c, true
+	case FilterFirewall:
+		c.Kind, c.weight, c.Words = ChangeFirewall, weighActivate, FirewallAdvice
 		return c, true
 	case FilterVersion:
 		c.Kind, c.weight, c.Words = ChangeVersion, weighActivate, UpgradeAdvice(h.first)
@@ -282,7 +286,7 @@ func isHost(field string) bool {
 // masters' build of dcos.
 func (v *survey) modelAllowed(slot int32) bool {
 	s := v.s
-	if s.image && s.x.status[slot]&statusImages == 0 {
+	if s.image && s.x.status[slot]&statusImages == 0 || s.x.status[slot]&s.barred != 0 {
 		return false
 	}
 	for i := range s.fixed {

@@ -32,11 +32,12 @@ const (
 	FilterDrained
 	FilterImages
 	FilterVersion
+	FilterFirewall
 	// Filters is the number of filters.
 	Filters
 )
 
-var filterNames = [Filters]string{"role", "quota", "constraint", "volumes", "spot", "disks", "cpus", "mem", "disk", "gpus", "ports", "inactive", "drained", "images", "version"}
+var filterNames = [Filters]string{"role", "quota", "constraint", "volumes", "spot", "disks", "cpus", "mem", "disk", "gpus", "ports", "inactive", "drained", "images", "version", "firewall"}
 
 // String returns the filter's name in JSON.
 func (f Filter) String() string {
@@ -245,6 +246,9 @@ func (s *search) obstacles(out []obstacle, slot int32) []obstacle {
 	if !s.x.has(slot, &s.needs) {
 		out = append(out, obstacle{FilterVersion, -1})
 	}
+	if s.x.status[slot]&s.barred != 0 {
+		out = append(out, obstacle{FilterFirewall, -1})
+	}
 	return out
 }
 
@@ -344,6 +348,8 @@ func (v *survey) words(o obstacle, h *hit) string {
 		return v.drainedWords()
 	case FilterImages:
 		return "cannot run images or give tasks a network of their own: the agent runs without root"
+	case FilterFirewall:
+		return FirewallWords
 	case FilterVersion:
 		text := TooOld(v.s.x.nodes[v.s.x.slots[h.examples[0]]], v.s.needs)
 		if h.nodes > 1 {
@@ -357,6 +363,12 @@ func (v *survey) words(o obstacle, h *hit) string {
 	}
 	return text
 }
+
+// What users are told about a node that is firewalled.
+const (
+	FirewallWords  = "the firewall drops the traffic of tasks with their own network"
+	FirewallAdvice = "let tasks through the firewall (`dcos doctor` prints the commands)"
+)
 
 // TooOld says that the agent of a node lacks a feature.
 func TooOld(n *dcos.Node, f dcos.Feature) string {

@@ -19,6 +19,7 @@ type Request struct {
 	Rules        *Rules         // nil if there are none
 	Roles        []string       // accepted roles of resources; empty accepts any
 	Image        bool           // they need a node that can run images and give tasks a network
+	OwnNetwork   bool           // they need a node that is not firewalled
 	Feature      dcos.Feature   // that they need of the node's agent
 	Reach        dcos.Reach     // which rented machines they may use
 	Volumes      bool           // the app WritesData, which narrows its reach
@@ -52,7 +53,7 @@ func NewRequest(a *dcos.App, rules *Rules, needs dcos.Feature) Request {
 	r := Request{
 		Ports: a.HostPorts(), RequirePorts: a.RequirePorts, Rules: rules, Roles: a.Roles,
 		Image: a.RunsInContainer(), Feature: needs, Wanted: int(a.Instances), Instances: int(a.Instances),
-		Reach: a.Reach(), Volumes: a.WritesData(), Disks: DisksFor(a.VolumeMounts()),
+		Reach: a.Reach(), Volumes: a.WritesData(), Disks: DisksFor(a.VolumeMounts()), OwnNetwork: a.Network != dcos.NetworkHost,
 	}
 	r.Book(a.Booking(dcos.Size{}))
 	return r
@@ -66,6 +67,14 @@ func (r *Request) Book(b dcos.Booking) {
 // Booking returns what each task takes of its node.
 func (r *Request) Booking() dcos.Booking {
 	return dcos.Booking{Need: r.Need, Asked: r.Asked, BestEffort: r.BestEffort}
+}
+
+// barred returns the status of the nodes that keep such tasks, but get no new ones.
+func (r *Request) barred() status {
+	if r.OwnNetwork {
+		return statusFirewalled
+	}
+	return 0
 }
 
 // Placement is the node and the host ports for one task.
@@ -93,6 +102,7 @@ type search struct {
 	noRole bool
 	onEdge bool   // only edge nodes are accepted
 	beyond status // nodes with one of these bits are out of reach
+	barred status // see Request.barred
 	quota  *Refusal
 	rules  *Rules
 	disks  *Disks
@@ -125,7 +135,7 @@ func (x *Index) search(r *Request, asked int) *search {
 	s := &search{
 		x: x, need: amountsOf(r.Need), ports: newPortNeed(r), image: r.Image, needs: r.Feature,
 		noRole: !acceptsAny(r.Roles) && !onEdge, onEdge: onEdge, quota: r.Quota, rules: r.Rules, apart: r.Apart, disks: r.Disks,
-		beyond: beyond(r.Reach), onHost: x.onHost, hosts: x.hosts, inZone: make([]int32, len(x.zoneOf)),
+		beyond: beyond(r.Reach), barred: r.barred(), onHost: x.onHost, hosts: x.hosts, inZone: make([]int32, len(x.zoneOf)),
 		dominant: make([]int8, len(x.classes)), grain: make([]int64, len(x.classes)),
 	}
 	s.gap, s.borrow = r.Booking().Gap(), r.Booking().Borrowed()
@@ -209,7 +219,7 @@ func (s *search) hasRoom(slot int32) bool {
 		return false
 	}
 	st := s.x.status[slot]
-	return st&(statusActive|s.beyond) == statusActive && (!s.onEdge || st&statusEdge != 0) && (!s.image || st&statusImages != 0) && s.x.has(slot, &s.needs) &&
+	return st&(statusActive|s.beyond|s.barred) == statusActive && (!s.onEdge || st&statusEdge != 0) && (!s.image || st&statusImages != 0) && s.x.has(slot, &s.needs) &&
 		(s.ports.total == 0 || s.ports.fits(&s.x.ports[slot])) && s.mayJoin(slot) && (!s.slack || s.slackAllows(slot))
 }
 
@@ -369,7 +379,7 @@ func (x *Index) PlaceOn(id dcos.NodeID, r *Request) (Placement, bool) {
 		return Placement{}, false
 	}
 	ports, st := newPortNeed(r), x.status[slot]
-	if st&statusActive == 0 || r.Image && st&statusImages == 0 || !x.has(slot, &r.Feature) || !ports.fits(&x.ports[slot]) {
+	if st&(statusActive|r.barred()) != statusActive || r.Image && st&statusImages == 0 || !x.has(slot, &r.Feature) || !ports.fits(&x.ports[slot]) {
 		return Placement{}, false
 	}
 	return Placement{Node: id, Ports: ports.pick(&x.ports[slot], mix(r.Seed^uint64(slot)))}, true

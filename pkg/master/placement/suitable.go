@@ -13,7 +13,7 @@ func (x *Index) Suitable(r *Request) []*dcos.Node {
 	var out []*dcos.Node
 	for _, slot := range x.order {
 		st := x.status[slot]
-		if s.accepts(slot) && st&(statusActive|s.beyond) == statusActive && (!s.image || st&statusImages != 0) && x.has(slot, &s.needs) &&
+		if s.accepts(slot) && st&(statusActive|s.beyond|s.barred) == statusActive && (!s.image || st&statusImages != 0) && x.has(slot, &s.needs) &&
 			s.mayJoin(slot) && s.fixedAllow(slot) && s.countAllow(slot) {
 			out = append(out, x.nodes[slot])
 		}

@@ -83,7 +83,7 @@ func laneKey(a *dcos.App) string {
 			return string(a.ID) // it depends on where its other tasks are
 		}
 	}
-	return fmt.Sprintf("%v %d %d %q %q %q %t %d %q %q", a.Need, a.Priority, a.Reach(), a.Role, a.Roles, a.Constraints, a.RunsInContainer(), launch.Needs(a).Since, a.Overlay, a.UsedSecrets())
+	return fmt.Sprintf("%v %d %d %q %q %q %t %v %d %q %q", a.Need, a.Priority, a.Reach(), a.Role, a.Roles, a.Constraints, a.RunsInContainer(), a.Network, launch.Needs(a).Since, a.Overlay, a.UsedSecrets())
 }
 
 // subject stands for the lane in stuck and in Core.ready.

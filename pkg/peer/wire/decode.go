@@ -264,6 +264,8 @@ func (d *decoder) node(n *dcos.Node, f field) error {
 			return d.portRange(&named, f)
 		case 440:
 			return d.disk(&n.Disks, f)
+		case 500:
+			n.Firewalled = f.u != 0
 		}
 		return nil
 	})

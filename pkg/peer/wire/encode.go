@@ -297,6 +297,7 @@ func encodeNode(e *encoder, n dcos.Node) {
 			e.int(4, int64(d.Size))
 		})
 	}
+	e.bool(500, n.Firewalled)
 }
 
 func encodeSet(e *encoder, s resource.Set) {

@@ -1,0 +1,46 @@
+package node
+
+import (
+	"context"
+
+	"github.com/dcos-go/dcos/installer"
+	"github.com/dcos-go/dcos/pkg/agent/container"
+)
+
+// tryFirewall finds out whether the node is firewalled, before the masters give it any task.
+func (a *localAgent) tryFirewall(ctx context.Context) {
+	if n := a.runtime.Network(); n != nil {
+		a.node.Firewalled, _ = n.Firewalled(ctx, a.names != nil) // watchFirewall tries again, and logs errors
+		a.noteFirewall(a.node.Firewalled)
+	}
+}
+
+// watchFirewall tells the masters when the firewall begins or ceases to drop the traffic of tasks.
+func (a *localAgent) watchFirewall(ctx context.Context) error {
+	if n := a.runtime.Network(); n != nil {
+		n.WatchFirewall(ctx, a.names != nil, func(dropped bool) {
+			if a.noteFirewall(dropped) {
+				a.core.FirewallChanged(dropped)
+			}
+		})
+	}
+	<-ctx.Done()
+	return nil
+}
+
+func (a *localAgent) noteFirewall(dropped bool) (changed bool) {
+	if changed = a.firewalled.Swap(dropped) != dropped; changed && dropped {
+		a.log.Warn(installer.Firewalled)
+	} else if changed {
+		a.log.Info("the firewall lets the traffic of tasks through again")
+	}
+	return changed
+}
+
+// leaveFirewall takes back what lets tasks through Docker's rules.
+func leaveFirewall(ctx context.Context, r *container.Runtime) error {
+	if n := r.Network(); n != nil {
+		return n.LeaveFirewall(ctx)
+	}
+	return nil
+}
