@@ -3,11 +3,14 @@
 package integration
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/dcos-go/dcos/integration/hosts"
 )
 
 func TestAgentBehindAFirewallKeepsItsTasks(t *testing.T) {
@@ -40,5 +43,28 @@ func TestAgentBehindAFirewallKeepsItsTasks(t *testing.T) {
 	}
 	mustRun(t, h, "nft", "delete table inet wall")
 	eventually(t, time.Minute, "the status does not report the open port", named(false))
+	c.clear(t)
+}
+
+func TestAFirewallIsReportedOnceTheUpgradeIsFinished(t *testing.T) {
+	parallel(t)
+	old := binaryOf(t, "level4", level4)
+	built, err := builtBinary()
+	must(t, err)
+	c := newClusterOn(t, 1, 2, func(_ context.Context, h *hosts.Host) error { return h.Copy(old, installer) })
+	const problem = "drops the traffic of tasks"
+	h := c.agents[0] // the other one stays old
+	mustRun(t, h, "nft", "table inet wall { chain through { type filter hook forward priority 0; policy drop; }; }")
+	replace(t, h, built)
+	eventually(t, time.Minute, "the old master accepts the agent", func() error {
+		return matchesAll(mustRun(t, h, "systemctl", "show", "--property=StatusText", "dcos"), "in session", problem)
+	})
+	c.upgrade(t, c.masters[0], built)
+	c.create(t, apart("/web", 2))
+	c.running(t, time.Minute, "/web", 2)
+	c.mustDcos(t, "upgrade", "finish")
+	eventually(t, time.Minute, "the status names the node", func() error {
+		return matchesAll(fmt.Sprint(c.dcos(t, "status")), "node "+h.Name()+" "+problem)
+	})
 	c.clear(t)
 }
