@@ -241,11 +241,10 @@ func (c *Core) Step(now time.Time, ev Event) []Effect {
 	case LeaderHint:
 		c.onLeads(now, ev)
 	case CapacityChanged:
-		c.cfg.Node.Total = ev.Total
-		c.greetAgain(now, "the machine's capacity has changed")
+		c.onCapacityChanged(now, ev)
 	case FirewallChanged:
+		// The next beat says it. Without its session, a node behind a new firewall would seem to be down.
 		c.cfg.Node.Firewalled = ev.Drops
-		c.greetAgain(now, "the machine's firewall has changed")
 	case NamesAsked:
 		if c.link.state == linkOpen && c.link.names {
 			c.send(ev.Watch)

@@ -274,18 +274,19 @@ func (c *Core) onWelcome(now time.Time, m wire.Welcome) {
 	}
 }
 
-// greetAgain reconnects, because the node's description is part of the hello. Tasks are
+// onCapacityChanged reconnects, because the capacity is part of the hello. Tasks are
 // not affected.
-func (c *Core) greetAgain(now time.Time, why string) {
+func (c *Core) onCapacityChanged(now time.Time, ev CapacityChanged) {
+	c.cfg.Node.Total = ev.Total
 	l := &c.link
-	c.doubt(now, why)
+	c.doubt(now, "the machine's capacity has changed")
 	if l.state != linkGreeted && l.state != linkOpen {
 		return
 	}
 	if l.state == linkOpen {
 		c.send(wire.Bye{}) // tells the master that the agent will be back
 	}
-	c.do(Disconnect{Link: l.num, Why: why})
+	c.do(Disconnect{Link: l.num, Why: "the machine's capacity has changed"})
 	l.tries = 0
 	c.down(c.spread(capacitySpread), now)
 }
@@ -324,7 +325,7 @@ func (c *Core) beat(now time.Time) {
 	c.lease.sent(l.beat, now)
 	c.send(wire.Beat{
 		N: l.beat, Term: c.seen.Term, Seq: c.seen.Seq, Hash: c.hash, Usage: u, Destroyed: c.destroyed(), Apps: l.apps.list, Measured: l.apps.known,
-		Shutdown: c.shutdown.stage,
+		Shutdown: c.shutdown.stage, Firewalled: c.cfg.Node.Firewalled,
 	})
 	l.apps.list, l.apps.known = nil, false
 	c.readUsage(now)

@@ -148,6 +148,14 @@ func TestVolumeThatCannotBeAttachedFailsTheTaskWithTheReason(t *testing.T) {
 	x.wantReport("j._app.1 TASK_ERROR")
 }
 
+func TestAChangeOfTheFirewallKeepsTheSession(t *testing.T) {
+	t.Parallel()
+	x := newTrace(t)
+	x.open()
+	x.do(FirewallChanged{Drops: true})
+	x.wantNo("Disconnect")
+}
+
 func TestNodeOfAnotherSizeIsShownAnewAndItsTasksGoOn(t *testing.T) {
 	t.Parallel()
 	x := newTrace(t)

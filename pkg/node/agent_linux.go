@@ -58,11 +58,12 @@ type localAgent struct {
 	names      *resolver.Resolver // nil if tasks use the machine's name servers
 	tables     *subscriber.Subscriber
 	gpus       dcos.GPUs
-	firewalled atomic.Bool // see dcos.Node
+	firewalled atomic.Bool   // see dcos.Node
+	newStatus  chan struct{} // wakes reportStatus
 }
 
 func newLocalAgent(ctx context.Context, p *process) (_ *localAgent, err error) {
-	a := &localAgent{process: p}
+	a := &localAgent{process: p, newStatus: make(chan struct{}, 1)}
 	defer func() {
 		if err != nil {
 			a.close()

@@ -21,6 +21,10 @@ func (a *localAgent) watchFirewall(ctx context.Context) error {
 		n.WatchFirewall(ctx, a.names != nil, func(dropped bool) {
 			if a.noteFirewall(dropped) {
 				a.core.FirewallChanged(dropped)
+				select {
+				case a.newStatus <- struct{}{}:
+				default:
+				}
 			}
 		})
 	}

@@ -28,10 +28,11 @@ func (p *process) reportStatus(ctx context.Context) error {
 	last := ""
 	reported := p.ready == nil
 	for {
-		var leader, session <-chan struct{}
+		var leader, session, other <-chan struct{}
 		var tick <-chan time.Time
 		if p.agent != nil {
 			_, session = p.agent.core.Connected()
+			other = p.agent.newStatus
 		}
 		if p.master != nil {
 			_, leader = p.master.raft.Leadership()
@@ -65,6 +66,7 @@ func (p *process) reportStatus(ctx context.Context) error {
 			return nil
 		case <-leader:
 		case <-session:
+		case <-other:
 		case <-tick:
 		}
 	}

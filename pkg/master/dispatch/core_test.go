@@ -753,6 +753,8 @@ func TestAFirewallIsStoredFromLevelFiveOn(t *testing.T) {
 	want(false)
 	r.apply(state.RaiseLevel{Level: 5})
 	want(true)
-	r.open(2, hello("n"))
-	want(false)
+	for _, firewalled := range []bool{false, true} {
+		r.step(Got{Sess: 1, Msg: wire.Beat{Firewalled: firewalled}})
+		want(firewalled)
+	}
 }

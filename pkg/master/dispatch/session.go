@@ -369,6 +369,10 @@ func (c *Core) onBeat(now time.Time, s *session, m wire.Beat) {
 	c.volumesDestroyed(s, m.Destroyed)
 	c.loseUnknown(s)
 	c.followShutdown(s, m.Shutdown)
+	if s.hello.Node.Firewalled != m.Firewalled {
+		s.hello.Node.Firewalled = m.Firewalled
+		c.reconcile(now, c.node(s.node()))
+	}
 	same := m.Term == c.term && m.Seq == s.seq
 	late := !same && !s.sentAt.Add(resyncAfter).After(now)
 	if (late || same && m.Hash != s.hash) && !s.resyncAt.After(now) {

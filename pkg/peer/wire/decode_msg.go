@@ -252,6 +252,8 @@ func (d *decoder) beat(f field) (Msg, error) {
 			return d.usage(&m.Usage, f)
 		case 70:
 			return d.volumes(&m.Destroyed, f)
+		case 501:
+			m.Firewalled = f.u != 0
 		case 510:
 			m.Shutdown = Shutdown(f.u)
 		case 140:

@@ -251,6 +251,7 @@ func encodeBeat(e *encoder, m Beat) {
 		e.int(261, u.Lend.MemBytes)
 		e.bool(262, u.Lend.Known)
 	})
+	e.bool(501, m.Firewalled)
 	e.uint(510, uint64(m.Shutdown))
 	e.bool(140, m.Measured)
 	for _, a := range m.Apps {
