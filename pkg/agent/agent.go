@@ -244,7 +244,7 @@ func (c *Core) Step(now time.Time, ev Event) []Effect {
 		c.onCapacityChanged(now, ev)
 	case FirewallChanged:
 		// The next beat says it. Without its session, a node behind a new firewall would seem to be down.
-		c.cfg.Node.Firewalled = ev.Drops
+		c.cfg.Node.Firewall = ev.Drops
 	case NamesAsked:
 		if c.link.state == linkOpen && c.link.names {
 			c.send(ev.Watch)

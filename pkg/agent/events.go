@@ -157,8 +157,8 @@ type (
 	}
 	// CapacityChanged reports the machine's new total resources.
 	CapacityChanged struct{ Total resource.Set }
-	// FirewallChanged reports the new value of dcos.Node.Firewalled.
-	FirewallChanged struct{ Drops bool }
+	// FirewallChanged reports the new value of dcos.Node.Firewall.
+	FirewallChanged struct{ Drops dcos.Firewall }
 	// NamesAsked carries DNS names that tasks ask for, or no longer ask for.
 	NamesAsked struct{ Watch wire.Watch }
 	// TablesReported carries what the node says about its tables.

@@ -104,9 +104,9 @@ func (a *Agent) HintLeader(term dcos.Term, addr string) { a.put(LeaderHint{Term:
 // like HintLeader.
 func (a *Agent) CapacityChanged(total resource.Set) { a.put(CapacityChanged{Total: total}) }
 
-// FirewallChanged tells the agent whether its machine drops the traffic of tasks. It may be
+// FirewallChanged tells the agent what its machine drops of the traffic of tasks. It may be
 // called like HintLeader.
-func (a *Agent) FirewallChanged(drops bool) { a.put(FirewallChanged{Drops: drops}) }
+func (a *Agent) FirewallChanged(drops dcos.Firewall) { a.put(FirewallChanged{Drops: drops}) }
 
 // AskNames asks the master for DNS names, if there is a session. It may be called like
 // HintLeader.

@@ -152,7 +152,7 @@ func TestAChangeOfTheFirewallKeepsTheSession(t *testing.T) {
 	t.Parallel()
 	x := newTrace(t)
 	x.open()
-	x.do(FirewallChanged{Drops: true})
+	x.do(FirewallChanged{Drops: dcos.DropsAll})
 	x.wantNo("Disconnect")
 }
 

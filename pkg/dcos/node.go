@@ -49,6 +49,22 @@ const (
 // RunsImages reports whether tasks can have an image.
 func (i Isolation) RunsImages() bool { return i == IsolationContainer || i == IsolationRootless }
 
+// Firewall tells what a machine drops of the traffic of tasks with their own network.
+type Firewall uint8
+
+// What a firewall may drop.
+const (
+	DropsNothing Firewall = iota
+	DropsNames            // their queries to the machine's name server
+	DropsAll              // whatever the machine should forward
+)
+
+// Bars reports whether the node gets no new tasks of a network mode. Those on a bridge are
+// reached at mapped ports, and may need no names.
+func (f Firewall) Bars(m NetworkMode) bool {
+	return f >= DropsAll && m != NetworkHost || f == DropsNames && m == NetworkOverlay
+}
+
 // Node describes a machine that runs tasks. What changes every few seconds,
 // such as its usage, is not part of it.
 type Node struct {
@@ -70,9 +86,8 @@ type Node struct {
 	Named resource.Ranges `cbor:"25,keyasint,omitempty" since:"3"`
 	// Disks are its further disks.
 	Disks []Disk `cbor:"440,keyasint,omitempty" json:",omitempty" since:"4"`
-	// Firewalled means that the machine drops the traffic of tasks with their own network.
-	// It gets no new ones.
-	Firewalled bool `cbor:"500,keyasint,omitempty" json:",omitempty" since:"5"`
+	// Firewall is what the agent has found by trying. The node keeps the tasks that it bars.
+	Firewall Firewall `cbor:"500,keyasint,omitempty" json:",omitempty" since:"5"`
 
 	// Written by state only:
 	State     NodeState `cbor:"20,keyasint,omitempty"`

@@ -58,7 +58,7 @@ type localAgent struct {
 	names      *resolver.Resolver // nil if tasks use the machine's name servers
 	tables     *subscriber.Subscriber
 	gpus       dcos.GPUs
-	firewalled atomic.Bool   // see dcos.Node
+	firewall   atomic.Uint32 // a dcos.Firewall
 	newStatus  chan struct{} // wakes reportStatus
 }
 

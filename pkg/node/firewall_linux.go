@@ -5,20 +5,21 @@ import (
 
 	"github.com/dcos-go/dcos/installer"
 	"github.com/dcos-go/dcos/pkg/agent/container"
+	"github.com/dcos-go/dcos/pkg/dcos"
 )
 
 // tryFirewall finds out whether the node is firewalled, before the masters give it any task.
 func (a *localAgent) tryFirewall(ctx context.Context) {
 	if n := a.runtime.Network(); n != nil {
-		a.node.Firewalled, _ = n.Firewalled(ctx, a.names != nil) // watchFirewall tries again, and logs errors
-		a.noteFirewall(a.node.Firewalled)
+		a.node.Firewall, _ = n.Firewalled(ctx, a.names != nil) // watchFirewall tries again, and logs errors
+		a.noteFirewall(a.node.Firewall)
 	}
 }
 
 // watchFirewall tells the masters when the firewall begins or ceases to drop the traffic of tasks.
 func (a *localAgent) watchFirewall(ctx context.Context) error {
 	if n := a.runtime.Network(); n != nil {
-		n.WatchFirewall(ctx, a.names != nil, func(dropped bool) {
+		n.WatchFirewall(ctx, a.names != nil, func(dropped dcos.Firewall) {
 			if a.noteFirewall(dropped) {
 				a.core.FirewallChanged(dropped)
 				select {
@@ -32,8 +33,8 @@ func (a *localAgent) watchFirewall(ctx context.Context) error {
 	return nil
 }
 
-func (a *localAgent) noteFirewall(dropped bool) (changed bool) {
-	if changed = a.firewalled.Swap(dropped) != dropped; changed && dropped {
+func (a *localAgent) noteFirewall(dropped dcos.Firewall) (changed bool) {
+	if changed = a.firewall.Swap(uint32(dropped)) != uint32(dropped); changed && dropped != dcos.DropsNothing {
 		a.log.Warn(installer.Firewalled)
 	} else if changed {
 		a.log.Info("the firewall lets the traffic of tasks through again")

@@ -111,7 +111,7 @@ func (p *process) statusText() (text string, healthy bool) {
 		}
 	}
 	text += "agent " + string(p.agent.files.id) + " in session"
-	if p.agent.firewalled.Load() {
+	if p.agent.firewall.Load() != 0 {
 		text += "; " + installer.Firewalled
 	}
 	switch p.agent.core.Port() {

@@ -27,7 +27,7 @@ type lows struct {
 // adopt protects the tasks in an agent's group, whatever an earlier agent has set.
 func (l *lows) adopt(dir string) error {
 	l.dir, l.tasks = dir, make(map[string]int64)
-	return l.update(subgroups(dir)...)
+	return l.update(append(subgroups(dir), subgroups(filepath.Join(dir, idleName))...)...)
 }
 
 // update follows the creation, resizing or removal of groups directly below the agent's.
@@ -42,6 +42,7 @@ func (l *lows) update(names ...string) error {
 		if err != nil {
 			return err
 		}
+		low -= borrowed(filepath.Join(l.dir, idleName, name))
 		if l.tasks[name] = low; low == 0 {
 			delete(l.tasks, name)
 		}
@@ -50,7 +51,7 @@ func (l *lows) update(names ...string) error {
 	for _, low := range l.tasks {
 		own += low
 	}
-	if err := writeLow(l.dir, own); err != nil {
+	if err := writeLow(l.dir, max(own, 0)); err != nil {
 		return err
 	}
 	top := filepath.Dir(l.dir)
@@ -59,6 +60,14 @@ func (l *lows) update(names ...string) error {
 		all += low
 	}
 	return writeLow(top, all)
+}
+
+// borrowed returns the mem of a best-effort task, or 0 if there is no such group. It comes off the
+// agent's sum: otherwise it would displace dcos and the system, and not its lenders' cached files.
+func borrowed(dir string) int64 {
+	low, _ := readNumber(filepath.Join(dir, "memory.low"))
+	limit, _ := readNumber(filepath.Join(dir, "memory.max"))
+	return cmp.Or(low, limit)
 }
 
 // settleLow sets and returns the protection of a task or pod. A task without a soft limit

@@ -43,18 +43,18 @@ func TestAncestorsProtectExactlyTheMemoryOfGuaranteedTasks(t *testing.T) {
 	group("a/shared", "0", "16")
 	group("a/shared/one", "10", "max")
 	group("a/"+idleName, "0", "700")
-	group("a/"+idleName+"/job", "300", "600")
+	group("a/"+idleName+"/job", "10", "600")
 	check("adoption", b.r.lows.adopt(filepath.Join(top, "a")), map[string]int64{
-		".": 1031, "a": 31, "a/plain": 1, "a/raised": 2, "a/pod": 12, "a/pod/plain": 4, "a/shared": 16, "a/" + idleName: 0,
+		".": 1021, "a": 21, "a/plain": 1, "a/raised": 2, "a/pod": 12, "a/pod/plain": 4, "a/shared": 16, "a/" + idleName: 0,
 	})
 	group("a/new", "0", "100")
 	b.start(b.spec(dcos.KindCommand, "new", "sleep 1000"))
-	check("a start", nil, map[string]int64{".": 1131, "a": 131, "a/new": 100})
+	check("a start", nil, map[string]int64{".": 1121, "a": 121, "a/new": 100})
 	group("a/new", "50", "100")
-	check("a resize", b.r.Resize("new", dcos.Limits{}), map[string]int64{".": 1081, "a": 81})
+	check("a resize", b.r.Resize("new", dcos.Limits{}), map[string]int64{".": 1071, "a": 71})
 	err := os.RemoveAll(filepath.Join(top, "a/new"))
 	b.remove("new")
-	check("a removal", err, map[string]int64{".": 1031, "a": 31})
+	check("a removal", err, map[string]int64{".": 1021, "a": 21})
 }
 
 func TestOnlyTheMainSwitchTurnsTheGenerationalLRUOn(t *testing.T) {

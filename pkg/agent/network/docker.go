@@ -1,9 +1,10 @@
 package network
 
 import (
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/dcos-go/dcos/pkg/lazy"
 )
 
 // Docker sets the policy of iptables' chain FORWARD to DROP, and no other table can accept what
@@ -26,18 +27,19 @@ type filter struct {
 }
 
 var (
-	freeText     = regexp.MustCompile(` -m comment --comment ("(\\.|[^"\\])*"|\S+)| "(\\.|[^"\\])*"`)
-	ruleTarget   = regexp.MustCompile(`(?:^| )-[jg] (\S+)`)
-	rulePorts    = regexp.MustCompile(`[^!] --dports? ([\d:,]+)`)
-	ruleSource   = regexp.MustCompile(`^(! )?-s \S+ ((! )?-i \S+ )?`)
-	closesNoPort = regexp.MustCompile(`(^|[^!] )(-p icmp|--(ct)?state INVALID|-d 127\.0\.0\.0/8) `)
-	dockerBridge = regexp.MustCompile(`^(-o \S+ )-j DOCKER$`)
+	freeText     = lazy.Regexp(` -m comment --comment ("(\\.|[^"\\])*"|\S+)| "(\\.|[^"\\])*"`)
+	ruleTarget   = lazy.Regexp(`(?:^| )-[jg] (\S+)`)
+	rulePorts    = lazy.Regexp(`[^!] --dports? ([\d:,]+)`)
+	ruleSource   = lazy.Regexp(`^(! )?-s \S+ ((! )?-i \S+ )?`)
+	closesNoPort = lazy.Regexp(`(^|[^!] )(-p icmp|--(ct)?state INVALID|-d 127\.0\.0\.0/8|--tcp-flags \S+ (NONE|\S+,\S+)|! --tcp-flags \S+ SYN) `)
+	blocklist    = lazy.Regexp(`-m set --match-set \S+ src `)
+	dockerBridge = lazy.Regexp(`^(-o \S+ )-j DOCKER$`)
 )
 
 // parseFilter reads the output of iptables -S.
 func parseFilter(text string) filter {
 	f := filter{rules: map[string][]string{}, drops: map[string]bool{}}
-	for line := range strings.SplitSeq(freeText.ReplaceAllString(text, ""), "\n") {
+	for line := range strings.SplitSeq(freeText().ReplaceAllString(text, ""), "\n") {
 		verb, rest, _ := strings.Cut(line, " ")
 		switch chain, rule, _ := strings.Cut(rest, " "); verb {
 		case "-P", "-N":
@@ -60,18 +62,19 @@ func (f filter) closed(chain string) (matches []string) {
 		return []string{everything}
 	}
 	for _, rule := range f.rules[chain] {
-		target := ruleTarget.FindStringSubmatch(rule)
-		if target == nil || closesNoPort.MatchString(rule) {
+		target := ruleTarget().FindStringSubmatch(rule)
+		if target == nil || closesNoPort().MatchString(rule) {
 			continue
 		}
-		switch further, ports := f.closed(target[1]), rulePorts.FindStringSubmatch(rule); {
+		switch further, ports := f.closed(target[1]), rulePorts().FindStringSubmatch(rule); {
 		case further == nil:
 		case ports != nil:
 			for port := range strings.SplitSeq(ports[1], ",") {
 				matches = append(matches, "-m conntrack --ctorigdstport "+port+" ")
 			}
-		case ruleSource.MatchString(rule):
-			matches = append(matches, ruleSource.FindString(rule))
+		case blocklist().MatchString(rule): // it closes no port, and a rule of ours would keep its owner from removing the set
+		case ruleSource().MatchString(rule):
+			matches = append(matches, ruleSource().FindString(rule))
 		default:
 			matches = append(matches, further...)
 		}
@@ -85,7 +88,7 @@ func (f filter) admission(links, device string, closed []string) (rules []string
 		return nil
 	}
 	for _, rule := range f.rules["FORWARD"] { // before Docker 28, only the policy guards unpublished ports
-		if to := dockerBridge.FindStringSubmatch(rule); to != nil {
+		if to := dockerBridge().FindStringSubmatch(rule); to != nil {
 			rules = append(rules, to[1]+"-j RETURN")
 		}
 	}

@@ -16,9 +16,11 @@ import (
 	"unsafe"
 
 	"github.com/google/nftables"
+	"github.com/google/nftables/expr"
 	"golang.org/x/sys/unix"
 
 	"github.com/dcos-go/dcos/pkg/agent/nft"
+	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/machine/pulse"
 )
 
@@ -29,27 +31,27 @@ const (
 	iptablesLimit = 30 * time.Second
 )
 
-// Firewalled lets tasks through Docker's rules, and then reports whether the machine drops what
+// Firewalled lets tasks through Docker's rules, and then reports what the machine drops of what
 // they send to each other or, with names, to its name server. Where nobody else has rules, it
-// runs no program and sends no packet. The answer is false if it could not try.
-func (h *Host) Firewalled(ctx context.Context, names bool) (dropped bool, err error) {
+// runs no program and sends no packet. The answer is DropsNothing if it could not try.
+func (h *Host) Firewalled(ctx context.Context, names bool) (dropped dcos.Firewall, err error) {
 	for range 2 { // the rules may be changing, or the machine may stall
 		var fw firewall
 		if fw, err = h.readFirewall(); err != nil || !fw.exists {
-			return false, err
+			return dcos.DropsNothing, err
 		}
 		err = h.admit(ctx, fw, true)
-		passes, tryErr := tryTasks(ctx, h.c.Subnet, names)
-		if passes || tryErr != nil {
-			return false, errors.Join(err, tryErr)
+		var tryErr error
+		if dropped, tryErr = tryTasks(ctx, h.c.Subnet, names); dropped == dcos.DropsNothing || tryErr != nil {
+			return dcos.DropsNothing, errors.Join(err, tryErr)
 		}
 	}
-	return true, err
+	return dropped, err
 }
 
 // WatchFirewall calls Firewalled at once and whenever the rules of others have changed, and
 // reports every answer, until ctx ends.
-func (h *Host) WatchFirewall(ctx context.Context, names bool, report func(dropped bool)) {
+func (h *Host) WatchFirewall(ctx context.Context, names bool, report func(dropped dcos.Firewall)) {
 	var watcher sync.WaitGroup
 	defer watcher.Wait()
 	changed := make(chan struct{}, 1)
@@ -83,10 +85,10 @@ func (h *Host) WatchFirewall(ctx context.Context, names bool, report func(droppe
 			if err != nil {
 				h.c.Log.Warn("the machine's firewall could not be checked; will retry", "why", err)
 			}
-			if dropped || err == nil {
+			if dropped != dcos.DropsNothing || err == nil {
 				report(dropped)
 			}
-			if dropped || err != nil { // the cure may be an element of a set, which is not watched
+			if dropped != dcos.DropsNothing || err != nil { // the cure may be an element of a set, which is not watched
 				retry = pulse.After(healEvery)
 			}
 		}
@@ -138,12 +140,32 @@ func (h *Host) readFirewall() (fw firewall, _ error) {
 		case t.Family == nftables.TableFamilyIPv4 && t.Name == "filter" && (!input || ch.Name == "INPUT"):
 			fw.variants = slices.Compact(append(fw.variants, "iptables-nft"))
 			fw.docker, fw.admitted = fw.docker || ch.Name == "DOCKER", fw.admitted || ch.Name == h.chain()
-		case input && t.Name != "f2b-table": // fail2ban closes no port
+		case input && !IsBlocklist(t.Name):
 			rules, err := c.GetRules(t, ch)
-			fw.closesPorts = fw.closesPorts || err != nil || len(rules) > 0 || ch.Policy != nil && *ch.Policy == nftables.ChainPolicyDrop
+			fw.closesPorts = fw.closesPorts || err != nil || slices.ContainsFunc(rules, mayDrop) || ch.Policy != nil && *ch.Policy == nftables.ChainPolicyDrop
 		}
 	}
 	return fw, nil
+}
+
+// IsBlocklist reports whether a table of nftables is that of fail2ban, CrowdSec or sshguard. They
+// keep out some addresses, and close no port.
+func IsBlocklist(table string) bool {
+	return slices.Contains([]string{"f2b-table", "crowdsec", "crowdsec6", "sshguard"}, table)
+}
+
+// mayDrop reports whether a rule ends in anything else than an accept or a counter.
+func mayDrop(r *nftables.Rule) bool {
+	if len(r.Exprs) == 0 {
+		return true
+	}
+	switch last := r.Exprs[len(r.Exprs)-1].(type) {
+	case *expr.Verdict:
+		return last.Kind != expr.VerdictAccept
+	case *expr.Counter:
+		return false
+	}
+	return true
 }
 
 // admit writes or removes the agent's chain, in one transaction for each variant of iptables.

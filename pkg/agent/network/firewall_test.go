@@ -34,12 +34,12 @@ const (
 		iptables -A DOCKER-FORWARD -i docker0 -j ACCEPT; iptables -I FORWARD -j DOCKER-FORWARD; iptables -I FORWARD -j DOCKER-USER`
 )
 
-func (s *site) firewalled(i int, want bool) {
+func (s *site) firewalled(i int, want dcos.Firewall) {
 	s.t.Helper()
 	s.in(i, func() error {
 		got, err := s.node(i).Firewalled(s.t.Context(), true)
 		if got != want {
-			return firstOf(err, fmt.Errorf("firewalled: %t, want %t", got, want))
+			return firstOf(err, fmt.Errorf("firewalled: %d, want %d", got, want))
 		}
 		return err
 	})
@@ -76,7 +76,7 @@ func besideDocker(t *testing.T, variant, docker string) {
 	before := run(docker + "; iptables -A INPUT -s 100.64.0.0/10 ! -i vpn0 -j DROP; iptables -A INPUT -p tcp --dport 20:22 -j DROP; iptables -S")
 	s.try(way{"with Docker's rules alone", web, dbAddr + ":80", ""})
 
-	s.firewalled(1, false)
+	s.firewalled(1, dcos.DropsNothing)
 	written := run("iptables -S")
 	if again := run(`saved=$(iptables-save -t filter); echo "$saved" | iptables-restore; iptables -S`); again != written {
 		t.Errorf("saved and restored:\n%s\nbefore:\n%s", again, written)
@@ -104,18 +104,22 @@ func besideDocker(t *testing.T, variant, docker string) {
 
 func TestPortsThatAnOperatorHasClosedStayClosedBesideDocker(t *testing.T) {
 	for rules, open := range map[string]bool{
-		"iptables -I DOCKER-USER -i up0 -j DROP":                                                       false,
-		"iptables -A FORWARD -i up0 -j REJECT":                                                         false,
-		"iptables -P INPUT DROP; iptables -A INPUT -i dc+ -j ACCEPT":                                   false,
-		"iptables-legacy -w -A INPUT -i up0 -j DROP":                                                   false,
-		"iptables -A INPUT -p tcp -m multiport --dports 25,31000:31005 -j DROP":                        false,
-		"iptables -A INPUT -p tcp ! --dport 22 -j DROP":                                                false,
-		"iptables -A INPUT -s 192.0.2.4 -j DROP":                                                       false,
-		"iptables -N own; iptables -A own -j REJECT; iptables -A INPUT -i up0 -g own":                  false,
-		"iptables -A INPUT -i up0 -m comment --comment 'no --dport 22 -j LOG' -j DROP":                 false,
-		"nft 'table inet t { chain c { type filter hook input priority 0; tcp dport 31001 drop; }; }'": false,
+		"iptables -I DOCKER-USER -i up0 -j DROP":                                                         false,
+		"iptables -A FORWARD -i up0 -j REJECT":                                                           false,
+		"iptables -P INPUT DROP; iptables -A INPUT -i dc+ -j ACCEPT":                                     false,
+		"iptables-legacy -w -A INPUT -i up0 -j DROP":                                                     false,
+		"iptables -A INPUT -p tcp -m multiport --dports 25,31000:31005 -j DROP":                          false,
+		"iptables -A INPUT -p tcp ! --dport 22 -j DROP":                                                  false,
+		"iptables -A INPUT -p tcp --syn -j DROP":                                                         false,
+		"nft 'table inet t { chain c { type filter hook input priority 0; iif up0 counter reject; }; }'": false,
+		"iptables -A INPUT -s 192.0.2.4 -j DROP":                                                         false,
+		"iptables -N own; iptables -A own -j REJECT; iptables -A INPUT -i up0 -g own":                    false,
+		"iptables -A INPUT -i up0 -m comment --comment 'no --dport 22 -j LOG' -j DROP":                   false,
+		"nft 'table inet t { chain c { type filter hook input priority 0; tcp dport 31001 drop; }; }'":   false,
 
 		"nft 'table inet t { chain c { type filter hook input priority 0; }; }'":                           true,
+		"nft 'table inet t { chain c { type filter hook input priority 0; counter; iif lo accept; }; }'":   true,
+		"iptables -A INPUT -p tcp --tcp-flags ALL NONE -j DROP; iptables -A INPUT -p tcp ! --syn -j DROP":  true,
 		"iptables -N ban; iptables -A ban -j REJECT; iptables -A INPUT -p tcp --dport 22 -j ban":           true,
 		"iptables -A INPUT -s 192.0.2.9 -j DROP; iptables -A INPUT -m conntrack --ctstate INVALID -j DROP": true,
 	} {
@@ -125,7 +129,7 @@ func TestPortsThatAnOperatorHasClosedStayClosedBesideDocker(t *testing.T) {
 			s.task("near", 1, "", "", dcos.PortMap{Host: 31001, Task: 80, TCP: true})
 			for _, script := range []string{docker20, rules} {
 				shell(t, s.node(1).ns, script)
-				s.firewalled(1, false)
+				s.firewalled(1, dcos.DropsNothing)
 			}
 			s.try(way{rules, s.node(4).ns, "192.0.2.1:31001", map[bool]string{true: "near to 192.0.2.4"}[open]})
 		})
@@ -143,9 +147,13 @@ func TestANodeFindsOutThatItDropsTheTrafficOfTasks(t *testing.T) {
 			s := newSite(t)
 			shell(t, s.node(1).ns, rules)
 			before := s.left(1)
-			s.firewalled(1, true)
+			want := dcos.DropsAll
+			if strings.Contains(rules, "INPUT") {
+				want = dcos.DropsNames
+			}
+			s.firewalled(1, want)
 			shell(t, s.node(1).ns, cure)
-			s.firewalled(1, false)
+			s.firewalled(1, dcos.DropsNothing)
 			if after := s.left(1); after != before {
 				t.Errorf("left behind:\n%s\nbefore:\n%s", after, before)
 			}
@@ -177,7 +185,7 @@ func TestAMachineWithoutAFirewallIsLeftAlone(t *testing.T) {
 	shell(t, s.node(1).ns, "ip link add "+tryLinks+"000 type bridge") // no trial could begin
 	const all = "nft list ruleset; cat /proc/net/ip_tables_names"
 	before := shell(t, s.node(1).ns, all)
-	s.firewalled(1, false)
+	s.firewalled(1, dcos.DropsNothing)
 	if after := shell(t, s.node(1).ns, all); after != before {
 		t.Errorf("the rules are:\n%s\nbefore:\n%s", after, before)
 	}
@@ -191,11 +199,30 @@ func TestLegacyRulesChangeWithAPolicyButNotWithTraffic(t *testing.T) {
 		return rules
 	}
 	first := after("-A FORWARD -m limit --limit 1/s -j ACCEPT")
-	s.firewalled(1, false)
+	s.firewalled(1, dcos.DropsNothing)
 	if after("-S") != first {
 		t.Error("packets have changed the rules")
 	}
 	if after("-P FORWARD DROP") == first {
 		t.Error("the policy has not changed the rules")
 	}
+}
+
+func TestABlocklistClosesNoPortButAnAllowlistDoes(t *testing.T) {
+	for match, want := range map[string]int{"--match-set banned src": 0, "! --match-set office src": 1} {
+		if got := parseFilter("-P INPUT ACCEPT\n-A INPUT -m set " + match + " -j DROP").closed("INPUT"); len(got) != want {
+			t.Errorf("%s closes %q", match, got)
+		}
+	}
+}
+
+func FuzzParseFilter(f *testing.F) {
+	f.Add("-P FORWARD DROP\n-N DOCKER\n-A FORWARD -o docker0 -j DOCKER\n-A INPUT -m comment --comment \"a b\" -j DROP")
+	f.Fuzz(func(t *testing.T, text string) {
+		for _, rule := range parseFilter(text).admission("dcx", "dcy", nil) {
+			if strings.Contains(rule, "\n") || strings.HasSuffix(rule, "ACCEPT") && !strings.Contains(rule, " dc") {
+				t.Errorf("the rule %q", rule)
+			}
+		}
+	})
 }

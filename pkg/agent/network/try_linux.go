@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/dcos-go/dcos/pkg/agent/nft"
+	"github.com/dcos-go/dcos/pkg/dcos"
 )
 
 // Passage says what the machine's firewall lets a task with its own network do.
@@ -64,13 +65,17 @@ func Try(ctx context.Context, subnet netip.Prefix, own netip.Addr) (Passage, err
 	return p, t.close()
 }
 
-// tryTasks reports whether tasks reach each other and, with names, the name server. The rest of
+// tryTasks finds out whether tasks reach each other and, with names, the name server. The rest of
 // a Passage may be closed on purpose, or be open only for the machine's real interfaces.
-func tryTasks(ctx context.Context, subnet netip.Prefix, names bool) (bool, error) {
+func tryTasks(ctx context.Context, subnet netip.Prefix, names bool) (dropped dcos.Firewall, _ error) {
 	var t trial
 	task, peer := t.tasks(ctx, subnet)
-	passes := t.reaches(ctx, task, peer) && (!names || t.resolves(ctx, task))
-	return passes, t.close()
+	if !t.reaches(ctx, task, peer) {
+		dropped = dcos.DropsAll
+	} else if names && !t.resolves(ctx, task) {
+		dropped = dcos.DropsNames
+	}
+	return dropped, t.close()
 }
 
 // tasks connects two tasks, with the first and the last address of the subnet, which no real one gets.

@@ -131,7 +131,7 @@ func firewallAttention(nodes []*dcos.Node) []client.Attention {
 	}
 	out := client.Attention{
 		Severity: "warn", Kind: kindFirewall, Title: "The firewall of " + which + " drops the traffic of tasks", Count: len(nodes), Of: "node",
-		Cause: "Tasks with their own network cannot reach each other or look up names there, so no new ones are placed there.",
+		Cause: "Tasks with their own network cannot reach each other or look up names there, so those that need it are placed elsewhere.",
 		Act:   "Let the interfaces dc* through the firewall: the doctor prints the commands.", Command: "dcos doctor",
 	}
 	for _, n := range nodes {

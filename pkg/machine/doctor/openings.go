@@ -3,9 +3,10 @@ package doctor
 import (
 	"fmt"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/dcos-go/dcos/pkg/lazy"
 )
 
 // opening is what one rule of a firewall accepts. Its zero fields match everything.
@@ -74,7 +75,7 @@ func (w Firewall) rule(o opening) string {
 	only6 := strings.HasPrefix(w.Tool, "ip6tables") || strings.HasPrefix(w.Chain, "ip6 ")
 	needs4 := o.from.Addr().Is4() || o.fromTasks || o.toTasks
 	switch {
-	case v6 && (only4 || needs4), needs4 && only6, w.Tool == "nftables" && !plainChain.MatchString(w.Chain):
+	case v6 && (only4 || needs4), needs4 && only6, w.Tool == "nftables" && !plainChain().MatchString(w.Chain):
 		return ""
 	case w.Docker && !sourced: // the agent does it, and keeps tasks from Docker's containers
 		return ""
@@ -98,7 +99,7 @@ func (w Firewall) rule(o opening) string {
 }
 
 // plainChain matches the names of chains that mean nothing else in a script of nft.
-var plainChain = regexp.MustCompile(`^\w+( [\w./-]+){2}$`)
+var plainChain = lazy.Regexp(`^\w+( [\w./-]+){2}$`)
 
 const trustTasks = "--zone=trusted --add-interface=dc+"
 

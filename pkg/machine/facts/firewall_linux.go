@@ -8,12 +8,14 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/dcos-go/dcos/pkg/agent/network"
 	"github.com/dcos-go/dcos/pkg/config"
+	"github.com/dcos-go/dcos/pkg/lazy"
 	"github.com/dcos-go/dcos/pkg/machine/doctor"
 	"github.com/dcos-go/dcos/pkg/resource"
 )
@@ -101,16 +103,43 @@ func firewalls(ctx context.Context, hook, link string, v6 bool) []doctor.Firewal
 	out, _ := output(ctx, "nft", "-j", "list", "ruleset") // it may not be installed
 	for _, w := range droppingChains([]byte(out), hook) {
 		if family, _, _ := strings.Cut(w.Chain, " "); !slices.Contains(owned, w.Chain) && (family == "inet" || family == "ip" || family == "ip6" && v6) {
-			w.Saved = loadedBy(ctx, "nftables", "/etc/sysconfig/nftables.conf", "/etc/nftables.conf")
+			if file := loadedBy(ctx, "nftables", "/etc/sysconfig/nftables.conf", "/etc/nftables.conf"); defines(file, w.Chain) {
+				w.Saved = file
+			}
 			walls = append(walls, w)
 		}
 	}
 	return walls
 }
 
+// defines reports whether a script of nft names a chain, such as "inet filter input", and its table.
+// A rule for somebody else's chain would create that without its hook, and so switch it off.
+func defines(file, chain string) bool {
+	names, text := strings.Fields(chain), withIncludes(file, 3)
+	has := func(kind, name string) bool {
+		return regexp.MustCompile(`(?m)^[^#\n]*\b` + kind + `[ \t]+([\w-]+[ \t]+){0,2}` + regexp.QuoteMeta(name) + `([\s{;]|$)`).MatchString(text)
+	}
+	return len(names) == 3 && has("table", names[1]) && has("chain", names[2])
+}
+
+// withIncludes returns a script of nft, followed by those that it includes down to a depth.
+func withIncludes(file string, depth int) string {
+	text, _ := os.ReadFile(file) // then it defines nothing
+	all := []string{string(text)}
+	for _, m := range regexp.MustCompile(`(?m)^\s*include\s+"(/.+)"`).FindAllStringSubmatch(all[0], -1) {
+		files, _ := filepath.Glob(m[1]) // a bad pattern matches nothing
+		for _, f := range files {
+			if depth > 0 {
+				all = append(all, withIncludes(f, depth-1))
+			}
+		}
+	}
+	return strings.Join(all, "\n")
+}
+
 var (
-	mayDrop  = regexp.MustCompile(`(?m)^-P \S+ DROP| -[jg] `)
-	dropsAll = regexp.MustCompile(`(?m)^-A \S+ -j (DROP|REJECT)`)
+	mayDrop  = lazy.Regexp(`(?m)^-P \S+ DROP| -[jg] `)
+	dropsAll = lazy.Regexp(`(?m)^-A \S+ -j (DROP|REJECT)`)
 )
 
 // iptablesWalls is firewalls for iptables or ip6tables. It also returns the chains of nftables
@@ -123,16 +152,16 @@ func iptablesWalls(ctx context.Context, family, hook string) (walls []doctor.Fir
 		tools = append(tools, tools[0]+"-legacy")
 	}
 	for i, tool := range tools {
-		rules, err := output(ctx, tool, "--wait", "-S", chain)
-		if err == nil && i == 0 && overNft {
+		rules, _ := output(ctx, tool, "--wait", "-S", chain) // without them there is no command to advise
+		if i == 0 && overNft {
 			for _, table := range []string{"filter", "mangle", "nat", "security"} {
 				owned = append(owned, family+" "+table+" "+chain)
 			}
 		}
-		if !mayDrop.MatchString(strings.ReplaceAll(rules, " -j ACCEPT", "")) {
+		if !mayDrop().MatchString(strings.ReplaceAll(rules, " -j ACCEPT", "")) {
 			continue
 		}
-		w := doctor.Firewall{Tool: tool, Docker: strings.Contains(rules, "-P FORWARD DROP") && strings.Contains(rules, " -j DOCKER") && !dropsAll.MatchString(rules)}
+		w := doctor.Firewall{Tool: tool, Docker: strings.Contains(rules, "-P FORWARD DROP") && strings.Contains(rules, " -j DOCKER") && !dropsAll().MatchString(rules)}
 		if i == 0 { // the services load only the default variant
 			debian := map[string]string{"ip": "/etc/iptables/rules.v4", "ip6": "/etc/iptables/rules.v6"}[family]
 			w.Saved = cmp.Or(loadedBy(ctx, "netfilter-persistent", debian), loadedBy(ctx, tool, "/etc/sysconfig/"+tool))
@@ -187,7 +216,8 @@ func droppingChains(ruleset []byte, hook string) []doctor.Firewall {
 	}
 	var out []doctor.Firewall
 	for _, o := range all.Nftables {
-		if o.Chain != nil && o.Chain.Hook == hook && !strings.HasPrefix(o.Chain.Table, "dcos-") && (o.Chain.Policy == "drop" || drops[name(*o.Chain, o.Chain.Name)]) {
+		if o.Chain != nil && o.Chain.Hook == hook && !strings.HasPrefix(o.Chain.Table, "dcos-") && !network.IsBlocklist(o.Chain.Table) &&
+			(o.Chain.Policy == "drop" || drops[name(*o.Chain, o.Chain.Name)]) {
 			out = append(out, doctor.Firewall{Tool: "nftables", Chain: name(*o.Chain, o.Chain.Name)})
 		}
 	}

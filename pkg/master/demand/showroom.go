@@ -76,7 +76,9 @@ func (s *Showroom) Node(id dcos.NodeID, pool *dcos.Pool, t *dcos.MachineType, zo
 	n.Total.Disk = cmp.Or(n.Total.Disk, resource.Whole(1024*diskGiB(&pool.Provider)))
 	if like := s.joined[[2]string{pool.Name, t.Name}]; like != nil {
 		n.Total, n.Named, n.Isolation, n.Attributes = like.Total, like.Named, like.Isolation, like.Attributes
-		n.Firewalled = like.Firewalled && !pool.Installed() // they share an image, so more of them would not help
+		if n.Firewall = dcos.DropsNothing; !pool.Installed() { // they share an image, so more of them would not help
+			n.Firewall = like.Firewall
+		}
 	}
 	pool.Describe(n, &dcos.Rental{ID: string(id), Pool: pool.Name, Type: t.Name, Zone: zone})
 	return n

@@ -741,20 +741,20 @@ func TestAFirewallIsStoredFromLevelFiveOn(t *testing.T) {
 	t.Parallel()
 	r := newRigAt(t, 4)
 	h := hello("n")
-	h.Node.Firewalled = true
+	h.Node.Firewall = dcos.DropsAll
 	r.open(1, h)
-	want := func(firewalled bool) {
+	want := func(firewalled dcos.Firewall) {
 		t.Helper()
 		r.later(time.Second)
-		if n, ok := r.store.View().Node("n"); !ok || n.State != dcos.NodeActive || n.Firewalled != firewalled {
+		if n, ok := r.store.View().Node("n"); !ok || n.State != dcos.NodeActive || n.Firewall != firewalled {
 			t.Errorf("the node is %+v", n)
 		}
 	}
-	want(false)
+	want(dcos.DropsNothing)
 	r.apply(state.RaiseLevel{Level: 5})
-	want(true)
-	for _, firewalled := range []bool{false, true} {
-		r.step(Got{Sess: 1, Msg: wire.Beat{Firewalled: firewalled}})
+	want(dcos.DropsAll)
+	for _, firewalled := range []dcos.Firewall{dcos.DropsNothing, dcos.DropsNames} {
+		r.step(Got{Sess: 1, Msg: wire.Beat{Firewall: firewalled}})
 		want(firewalled)
 	}
 }

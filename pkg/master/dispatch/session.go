@@ -224,7 +224,7 @@ const namedPorts = 3
 // furtherDisks is the same for dcos.Node.Disks.
 const furtherDisks = 4
 
-// firewalls is the same for dcos.Node.Firewalled.
+// firewalls is the same for dcos.Node.Firewall.
 const firewalls = 5
 
 // described returns what the state is to say of a session's node.
@@ -232,7 +232,9 @@ func (c *Core) described(s *session) dcos.Node {
 	n := s.hello.Node
 	n.SetFeatures(s.hello.Features)
 	cluster, _ := c.view.Cluster()
-	n.Firewalled = n.Firewalled && cluster.Level >= firewalls
+	if cluster.Level < firewalls {
+		n.Firewall = dcos.DropsNothing
+	}
 	if cluster.Level < furtherDisks {
 		n.Disks = nil
 	}
@@ -369,8 +371,8 @@ func (c *Core) onBeat(now time.Time, s *session, m wire.Beat) {
 	c.volumesDestroyed(s, m.Destroyed)
 	c.loseUnknown(s)
 	c.followShutdown(s, m.Shutdown)
-	if s.hello.Node.Firewalled != m.Firewalled {
-		s.hello.Node.Firewalled = m.Firewalled
+	if s.hello.Node.Firewall != m.Firewall {
+		s.hello.Node.Firewall = m.Firewall
 		c.reconcile(now, c.node(s.node()))
 	}
 	same := m.Term == c.term && m.Seq == s.seq

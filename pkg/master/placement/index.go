@@ -77,16 +77,17 @@ func (x *Index) has(slot int32, f *dcos.Feature) bool {
 type status uint16
 
 const (
-	statusActive     status = 1 << iota // takes new tasks
-	statusImages                        // runs images
-	statusKnown                         // is not lost, so GROUP_BY counts its values
-	statusAway                          // takes no new tasks because it is not active
-	statusDrained                       // takes no new tasks because it is being drained
-	statusEdge                          // is in a group of edges
-	statusClosed                        // takes no new tasks because it is deactivated
-	statusRented                        // is a machine of a pool
-	statusSpot                          // may be taken back
-	statusFirewalled                    // drops the traffic of tasks with their own network
+	statusActive    status = 1 << iota // takes new tasks
+	statusImages                       // runs images
+	statusKnown                        // is not lost, so GROUP_BY counts its values
+	statusAway                         // takes no new tasks because it is not active
+	statusDrained                      // takes no new tasks because it is being drained
+	statusEdge                         // is in a group of edges
+	statusClosed                       // takes no new tasks because it is deactivated
+	statusRented                       // is a machine of a pool
+	statusSpot                         // may be taken back
+	statusNoBridge                     // its firewall bars tasks on a bridge
+	statusNoOverlay                    // and those on the overlay
 )
 
 // column holds the values of one field for all nodes.
@@ -267,8 +268,11 @@ func statusOf(n *dcos.Node) status {
 	if n.Isolation.RunsImages() {
 		st |= statusImages
 	}
-	if n.Firewalled {
-		st |= statusFirewalled
+	if n.Firewall.Bars(dcos.NetworkBridge) {
+		st |= statusNoBridge
+	}
+	if n.Firewall.Bars(dcos.NetworkOverlay) {
+		st |= statusNoOverlay
 	}
 	if n.Edge != "" {
 		st |= statusEdge

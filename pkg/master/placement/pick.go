@@ -14,17 +14,17 @@ type Request struct {
 	Asked      dcos.Size
 	BestEffort bool
 
-	Ports        []dcos.PortDef // of each
-	RequirePorts bool           // the definitions' numbers are the host ports
-	Rules        *Rules         // nil if there are none
-	Roles        []string       // accepted roles of resources; empty accepts any
-	Image        bool           // they need a node that can run images and give tasks a network
-	OwnNetwork   bool           // they need a node that is not firewalled
-	Feature      dcos.Feature   // that they need of the node's agent
-	Reach        dcos.Reach     // which rented machines they may use
-	Volumes      bool           // the app WritesData, which narrows its reach
-	Disks        *Disks         // that the new volumes of one task need; nil if none
-	Quota        *Refusal       // why the quota allows no more tasks; nil if it does
+	Ports        []dcos.PortDef   // of each
+	RequirePorts bool             // the definitions' numbers are the host ports
+	Rules        *Rules           // nil if there are none
+	Roles        []string         // accepted roles of resources; empty accepts any
+	Image        bool             // they need a node that can run images and give tasks a network
+	Network      dcos.NetworkMode // which the node's firewall must not bar
+	Feature      dcos.Feature     // that they need of the node's agent
+	Reach        dcos.Reach       // which rented machines they may use
+	Volumes      bool             // the app WritesData, which narrows its reach
+	Disks        *Disks           // that the new volumes of one task need; nil if none
+	Quota        *Refusal         // why the quota allows no more tasks; nil if it does
 	// Placed has the node of each instance of the app that stays where it is.
 	Placed []dcos.NodeID
 	// Apart allows only nodes that are not in Placed and take one task each. It says
@@ -53,7 +53,7 @@ func NewRequest(a *dcos.App, rules *Rules, needs dcos.Feature) Request {
 	r := Request{
 		Ports: a.HostPorts(), RequirePorts: a.RequirePorts, Rules: rules, Roles: a.Roles,
 		Image: a.RunsInContainer(), Feature: needs, Wanted: int(a.Instances), Instances: int(a.Instances),
-		Reach: a.Reach(), Volumes: a.WritesData(), Disks: DisksFor(a.VolumeMounts()), OwnNetwork: a.Network != dcos.NetworkHost,
+		Reach: a.Reach(), Volumes: a.WritesData(), Disks: DisksFor(a.VolumeMounts()), Network: a.Network,
 	}
 	r.Book(a.Booking(dcos.Size{}))
 	return r
@@ -71,10 +71,14 @@ func (r *Request) Booking() dcos.Booking {
 
 // barred returns the status of the nodes that keep such tasks, but get no new ones.
 func (r *Request) barred() status {
-	if r.OwnNetwork {
-		return statusFirewalled
+	switch r.Network {
+	case dcos.NetworkBridge:
+		return statusNoBridge
+	case dcos.NetworkOverlay:
+		return statusNoOverlay
+	default:
+		return 0
 	}
-	return 0
 }
 
 // Placement is the node and the host ports for one task.

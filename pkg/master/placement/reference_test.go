@@ -126,7 +126,7 @@ func (w *slow) portsFit(free resource.Ranges) bool {
 }
 
 func (w *slow) fits(n *dcos.Node) bool {
-	if w.r.OwnNetwork && n.Firewalled {
+	if n.Firewall.Bars(w.r.Network) {
 		return false
 	}
 	if w.r.Image && n.Isolation != dcos.IsolationContainer || n.State != dcos.NodeActive || n.Drain != nil || !w.r.Reach.Admits(n) {
@@ -200,9 +200,9 @@ func drawNodes(t *rapid.T) []*dcos.Node {
 		n := &dcos.Node{
 			ID: dcos.NodeID(fmt.Sprintf("n%02d", i)), Hostname: fmt.Sprintf("host%d", rapid.IntRange(0, 12).Draw(t, "host")),
 			Zone: rapid.SampledFrom([]string{"", "a", "b", "c"}).Draw(t, "zone"), Region: rapid.SampledFrom([]string{"", "r"}).Draw(t, "region"),
-			Firewalled: rapid.IntRange(0, 3).Draw(t, "firewalled") == 3,
-			Isolation:  rapid.SampledFrom([]dcos.Isolation{dcos.IsolationContainer, dcos.IsolationContainer, dcos.IsolationProcess}).Draw(t, "iso"),
-			State:      rapid.SampledFrom([]dcos.NodeState{dcos.NodeActive, dcos.NodeActive, dcos.NodeActive, dcos.NodeSuspect, dcos.NodeLost}).Draw(t, "state"),
+			Firewall:  rapid.SampledFrom([]dcos.Firewall{0, 0, 0, dcos.DropsNames, dcos.DropsAll}).Draw(t, "firewall"),
+			Isolation: rapid.SampledFrom([]dcos.Isolation{dcos.IsolationContainer, dcos.IsolationContainer, dcos.IsolationProcess}).Draw(t, "iso"),
+			State:     rapid.SampledFrom([]dcos.NodeState{dcos.NodeActive, dcos.NodeActive, dcos.NodeActive, dcos.NodeSuspect, dcos.NodeLost}).Draw(t, "state"),
 			Total: resource.Set{
 				CPUs: resource.Whole(rapid.Int64Range(0, 4).Draw(t, "cpus")), Mem: resource.Whole(rapid.Int64Range(0, 8).Draw(t, "mem")),
 				Disk: resource.Whole(rapid.Int64Range(0, 3).Draw(t, "disk")), GPUs: rapid.Int64Range(0, 2).Draw(t, "gpus"),
@@ -267,7 +267,8 @@ func drawRequest(t *rapid.T, nodes []*dcos.Node, cs []dcos.Constraint) placement
 			CPUs: resource.Scalar(rapid.Int64Range(1, 1500).Draw(t, "need cpus")), Mem: resource.Scalar(rapid.Int64Range(0, 2500).Draw(t, "need mem")),
 			Disk: resource.Scalar(rapid.SampledFrom([]int64{0, 0, 900}).Draw(t, "need disk")), GPUs: rapid.SampledFrom([]int64{0, 0, 0, 1}).Draw(t, "need gpus"),
 		},
-		RequirePorts: rapid.Bool().Draw(t, "require"), Image: rapid.Bool().Draw(t, "image"), OwnNetwork: rapid.Bool().Draw(t, "network"), Rules: rules,
+		RequirePorts: rapid.Bool().Draw(t, "require"), Image: rapid.Bool().Draw(t, "image"),
+		Network: rapid.SampledFrom([]dcos.NetworkMode{dcos.NetworkHost, dcos.NetworkBridge, dcos.NetworkOverlay}).Draw(t, "network"), Rules: rules,
 		Roles:  rapid.SampledFrom([][]string{nil, nil, {"*"}, {"*", "x"}, {"x"}}).Draw(t, "roles"),
 		Wanted: rapid.IntRange(0, 12).Draw(t, "wanted"), Seed: rapid.Uint64().Draw(t, "seed"),
 	}
@@ -437,7 +438,7 @@ func (w *slow) firstFailure(n *dcos.Node) (placement.Filter, int) {
 		return placement.FilterImages, -1
 	case n.Features() < w.r.Feature.Since:
 		return placement.FilterVersion, -1
-	case w.r.OwnNetwork && n.Firewalled:
+	case n.Firewall.Bars(w.r.Network):
 		return placement.FilterFirewall, -1
 	}
 	return placement.Filters, -1
@@ -534,7 +535,7 @@ func mended(nodes []*dcos.Node, kind placement.ChangeKind) []*dcos.Node {
 		case placement.ChangeUndrain:
 			c.Drain = nil
 		case placement.ChangeFirewall:
-			c.Firewalled = false
+			c.Firewall = dcos.DropsNothing
 		case placement.ChangeVersion:
 			c.SetFeatures(dcos.AgentFeatures)
 		default:

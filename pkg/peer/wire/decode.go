@@ -265,7 +265,7 @@ func (d *decoder) node(n *dcos.Node, f field) error {
 		case 440:
 			return d.disk(&n.Disks, f)
 		case 500:
-			n.Firewalled = f.u != 0
+			n.Firewall = dcos.Firewall(f.u)
 		}
 		return nil
 	})

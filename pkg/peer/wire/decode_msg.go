@@ -253,7 +253,7 @@ func (d *decoder) beat(f field) (Msg, error) {
 		case 70:
 			return d.volumes(&m.Destroyed, f)
 		case 501:
-			m.Firewalled = f.u != 0
+			m.Firewall = dcos.Firewall(f.u)
 		case 510:
 			m.Shutdown = Shutdown(f.u)
 		case 140:

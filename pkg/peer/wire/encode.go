@@ -251,7 +251,7 @@ func encodeBeat(e *encoder, m Beat) {
 		e.int(261, u.Lend.MemBytes)
 		e.bool(262, u.Lend.Known)
 	})
-	e.bool(501, m.Firewalled)
+	e.uint(501, uint64(m.Firewall))
 	e.uint(510, uint64(m.Shutdown))
 	e.bool(140, m.Measured)
 	for _, a := range m.Apps {
@@ -298,7 +298,7 @@ func encodeNode(e *encoder, n dcos.Node) {
 			e.int(4, int64(d.Size))
 		})
 	}
-	e.bool(500, n.Firewalled)
+	e.uint(500, uint64(n.Firewall))
 }
 
 func encodeSet(e *encoder, s resource.Set) {

@@ -145,8 +145,8 @@ type (
 		Apps     []AppUse
 		Measured bool
 		Shutdown Shutdown
-		// Firewalled replaces that of the hello's node.
-		Firewalled bool
+		// Firewall replaces that of the hello's node.
+		Firewall dcos.Firewall
 	}
 	// BeatAck answers a Beat. If the beat's Hash differs from the master's for the
 	// same Term and Seq, a full Assign follows.
