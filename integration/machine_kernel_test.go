@@ -12,8 +12,8 @@ func TestMachineKernelIsTriedAndNotLookedUp(t *testing.T) {
 	h := bareCluster(t, "h1").masters[0]
 	// The kernel lists no file system whose module it has not loaded yet.
 	mustRun(t, h, "sh", "-ec", "grep -v overlay /proc/filesystems >/root/list; mount --bind /root/list /proc/filesystems")
-	if out := mustInstall(t, h, installer, "--role", "both", "--dry-run"); strings.Contains(out, "the kernel has no") {
-		t.Errorf("the dry run says:\n%s", out)
+	if _, out, err := h.Run(t.Context(), installer, "install", "--role", "both", "--dry-run"); err != nil || strings.Contains(out, "the kernel has no") {
+		t.Errorf("the dry run: %v\n%s", err, out)
 	}
 	out, _, _ := h.Run(t.Context(), installer, "node", "doctor", "--json") // it may find other faults
 	mustContain(t, "the doctor", out, "overlayfs for images: available", "nftables for networks: available")
