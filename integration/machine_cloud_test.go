@@ -29,11 +29,18 @@ type cloud struct {
 func newCloud(t *testing.T) *cloud {
 	t.Helper()
 	c := &cloud{t: t, net: hosts.NewNet(t), root: cloudImage(t)}
+	c.url = serveBinary(t, c.net)
+	return c
+}
+
+// serveBinary returns the URL at which the machines of a network get the built binary.
+func serveBinary(t *testing.T, n *hosts.Net) string {
+	t.Helper()
 	binary, err := builtBinary()
 	if err != nil {
 		t.Fatal(err)
 	}
-	port, err := net.Listen("tcp", net.JoinHostPort(c.net.OutsideIP(), "0"))
+	port, err := net.Listen("tcp", net.JoinHostPort(n.OutsideIP(), "0"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -42,8 +49,7 @@ func newCloud(t *testing.T) *cloud {
 	})}
 	go func() { _ = server.Serve(port) }() // ends with the test
 	t.Cleanup(func() { server.Close() })
-	c.url = "http://" + port.Addr().String() + "/dcos"
-	return c
+	return "http://" + port.Addr().String() + "/dcos"
 }
 
 // machine returns a machine that is off.

@@ -7,15 +7,12 @@ import (
 	"bytes"
 	"errors"
 	"io"
-	"net"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/empty"
@@ -63,20 +60,13 @@ func (r *serverRoom) runsImages(architectures string) {
 
 func TestServerInstallsItselfThroughCloudInit(t *testing.T) {
 	r, _ := roomWithMaster(t)
-	binary, err := builtBinary()
+	data, _, err := r.run("install", "cloud-init", "--role", "agent", "--url", serveBinary(t, r.net))
 	must(t, err)
-	port, err := net.Listen("tcp", net.JoinHostPort(r.net.OutsideIP(), "0"))
-	must(t, err)
-	seed, url := t.TempDir(), "http://"+port.Addr().String()+"/"
-	server := &http.Server{ReadHeaderTimeout: time.Minute, Handler: http.FileServer(http.Dir(seed))}
-	go func() { _ = server.Serve(port) }() // ends with the test
-	t.Cleanup(func() { server.Close() })
-	data, _, err := r.run("install", "cloud-init", "--role", "agent", "--url", url+"dcos")
-	must(t, errors.Join(err, os.Symlink(binary, filepath.Join(seed, "dcos"))))
-	for name, text := range map[string]string{"user-data": data, "meta-data": "instance-id: i-1\nlocal-hostname: rented\n", "vendor-data": ""} {
+	seed := t.TempDir()
+	for name, text := range map[string]string{"user-data": data, "meta-data": "instance-id: i-1\nlocal-hostname: rented\n"} {
 		must(t, os.WriteFile(filepath.Join(seed, name), []byte(text), 0o600))
 	}
-	s := r.net.Servers(t, hosts.ServerOptions{Name: "rented", System: hosts.Debian12, Seed: url})[0]
+	s := r.net.Servers(t, hosts.ServerOptions{Name: "rented", System: hosts.Debian12, Seed: seed})[0]
 	mustContain(t, "cloud-init", s.Sh(t, "cloud-init status --wait || cat /var/log/cloud-init-output.log"), "status: done")
 	r.runsImages("x86_64 x86_64")
 }

@@ -36,8 +36,8 @@ type ServerOptions struct {
 	Name     string
 	System   System // Debian13 if empty
 	MemoryMB int    // 2048 if 0
-	// Seed is the URL of a directory with user-data, meta-data and vendor-data. Without it,
-	// cloud-init does not run.
+	// Seed is a directory with user-data and meta-data, which the server gets as a disk. Without
+	// it, cloud-init does not run.
 	Seed string
 }
 
@@ -124,14 +124,14 @@ func (n *Net) startServer(t testing.TB, opt ServerOptions) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{Login: h, console: h.dir + ".console"}
-	cloud := "cloud-init=disabled"
+	cloud, seed := "cloud-init=disabled", []string(nil)
 	if opt.Seed != "" {
-		cloud = "ds=nocloud;s=" + opt.Seed
+		cloud, seed = "ds=nocloud", []string{"-drive", "if=virtio,driver=vvfat,readonly=on,label=CIDATA,dir=" + opt.Seed}
 	}
 	args := opt.System.machine(image, "snapshot=on", fmt.Sprintf("%s systemd.hostname=%s systemd.machine_id=%032x", cloud, opt.Name, h.last))
 	args = append(args, "-m", fmt.Sprint(cmp.Or(opt.MemoryMB, 2048)), "-netdev", "tap,id=lan,script=no,downscript=no,ifname="+h.port(),
 		"-device", "virtio-net-pci,netdev=lan,romfile=,mac="+n.mac(h.last).String())
-	if s.off, err = n.runOnSwitch(t, opt.System.emulator(), s.console, args); err != nil {
+	if s.off, err = n.runOnSwitch(t, opt.System.emulator(), s.console, append(args, seed...)); err != nil {
 		return nil, err
 	}
 	t.Cleanup(func() {
