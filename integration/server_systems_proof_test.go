@@ -63,7 +63,10 @@ func TestServerInstallsItselfThroughCloudInit(t *testing.T) {
 	data, _, err := r.run("install", "cloud-init", "--role", "agent", "--url", serveBinary(t, r.net))
 	must(t, err)
 	seed := t.TempDir()
-	for name, text := range map[string]string{"user-data": data, "meta-data": "instance-id: i-1\nlocal-hostname: rented\n"} {
+	for name, text := range map[string]string{
+		"user-data": data, "meta-data": "instance-id: i-1\nlocal-hostname: rented\n",
+		"vendor-data": "#cloud-config\nlocale: false\n", // the disk has no locales
+	} {
 		must(t, os.WriteFile(filepath.Join(seed, name), []byte(text), 0o600))
 	}
 	s := r.net.Servers(t, hosts.ServerOptions{Name: "rented", System: hosts.Debian12, Seed: seed})[0]

@@ -107,6 +107,9 @@ func (x *txn) followProcess(c containerChange, m *dcos.FrameworkTask, i int) {
 		if state, exit = s.State, nil; s.Ended() {
 			exit = new(s.Exit())
 		}
+		if state == dcos.TaskKilled && k.State == dcos.TaskLost && k.Exit != nil { // stopped in a shutdown
+			state = dcos.TaskLost
+		}
 	}
 	checks := checksOf(c.app, k.Health, i)
 	ran := state == dcos.TaskRunning || state == dcos.TaskFinished || exit != nil && k.Reason != dcos.ReasonLaunch
@@ -117,7 +120,7 @@ func (x *txn) followProcess(c containerChange, m *dcos.FrameworkTask, i int) {
 		x.addUpdate(m, dcos.TaskUpdate{State: dcos.MesosRunning, Source: dcos.SourceExecutor})
 	}
 	switch was := m.Latest.Checks; {
-	case state == dcos.TaskLost, state == dcos.TaskKilled && k.State == dcos.TaskLost && k.Reason == dcos.ReasonReboot && k.Exit != nil: // the latter in a shutdown
+	case state == dcos.TaskLost:
 		x.addUpdate(m, lostUpdate(k, m))
 	case state.Terminal():
 		m.Exit = exit
