@@ -120,7 +120,7 @@ type Capabilities struct {
 	Seccomp       bool
 	// NotEnforced describes what is missing, for logs and the node's page.
 	NotEnforced []string
-	// Rootless is set if images run in user namespaces. If that was tried in vain,
+	// Rootless is set if images run in user namespaces. If the trial has failed,
 	// NoImages is the reason.
 	Rootless bool
 	NoImages string

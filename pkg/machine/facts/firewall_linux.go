@@ -79,7 +79,7 @@ func readTaskPorts(ctx context.Context, f *doctor.Facts, c config.Config) {
 
 // firewalls returns what drops packets at a hook, input or forward. Tools that write rules
 // of nftables are named instead of the rules. link is the interface of the cluster, and
-// v6 says that the cluster uses IPv6.
+// v6 is set if the cluster uses IPv6.
 func firewalls(ctx context.Context, hook, link string, v6 bool) []doctor.Firewall {
 	if out, err := output(ctx, "ufw", "status"); err == nil && strings.Contains(out, "Status: active") {
 		return []doctor.Firewall{{Tool: "ufw"}}
