@@ -145,7 +145,7 @@ func (r *isolation) write(have *isolation) error {
 	}
 	for name, set := range sets {
 		if fresh {
-			err = c.AddSet(set, nil)
+			err = nft.AddSet(c, set)
 		}
 		if err == nil {
 			err = changeSet(set, have.sets[name], r.sets[name], c.SetDeleteElements)

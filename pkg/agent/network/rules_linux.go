@@ -59,7 +59,7 @@ func (kernel) writeTable(r rules) error {
 	c.DelTable(t) // works because the line before creates the table if it does not exist
 	t = c.AddTable(t)
 	ports := mapOf(t)
-	if err := c.AddSet(ports, nil); err != nil {
+	if err := nft.AddSet(c, ports); err != nil {
 		return fmt.Errorf("nftables: map of ports: %w", err)
 	}
 	for some := range slices.Chunk(elements(r.plugs), nft.Batch) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"sync"
 
 	"github.com/google/nftables"
 	"github.com/google/nftables/binaryutil"
@@ -31,6 +32,16 @@ func Open() (*nftables.Conn, error) {
 		return nil, fmt.Errorf("nftables: %w", err)
 	}
 	return c, nil
+}
+
+// setIDs guards the counter with which the library numbers the sets of all connections.
+var setIDs sync.Mutex
+
+// AddSet adds an empty set, in the connection's next transaction.
+func AddSet(c *nftables.Conn, s *nftables.Set) error {
+	setIDs.Lock()
+	defer setIDs.Unlock()
+	return c.AddSet(s, nil)
 }
 
 // maxDumps limits how often a list is requested that changes while it is read.

@@ -68,7 +68,7 @@ func (h *Host) write(named netip.Prefix, entries map[netip.Addr]entry) error {
 // addSets makes sure that the first n sets exist.
 func (h *Host) addSets(c *nftables.Conn, n int) error {
 	for ; h.held.sets < n; h.held.sets++ {
-		if err := c.AddSet(h.sets[h.held.sets], nil); err != nil {
+		if err := nft.AddSet(c, h.sets[h.held.sets]); err != nil {
 			return err
 		}
 	}
