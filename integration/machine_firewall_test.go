@@ -76,6 +76,11 @@ func TestMachineDoctorOpensFirewallsForTasks(t *testing.T) {
 	if said := d.obey("ports", all); said != "" {
 		t.Errorf("while tasks run, the doctor finds:\n%s", said)
 	}
+	d.shows("Nothing needs attention", "status")
+	mustRun(t, all[1], "nft", "insert rule inet filter forward ct status dnat drop")
+	d.shows("did not reach a mapped port", "status")
+	d.obey("ports", all)
+	d.shows("Nothing needs attention", "status")
 	for _, h := range all {
 		if links := mustRun(t, h, "ip", "-o", "link"); strings.Contains(links, "try") {
 			t.Errorf("the doctor has left interfaces:\n%s", links)

@@ -55,6 +55,7 @@ type Firewall uint8
 // What a firewall may drop.
 const (
 	DropsNothing Firewall = iota
+	DropsMapped           // connections from other machines to their mapped ports, as far as a trial can tell
 	DropsNames            // their queries to the machine's name server
 	DropsAll              // whatever the machine should forward
 )

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"net/netip"
 
 	"github.com/dcos-go/dcos/installer"
 	"github.com/dcos-go/dcos/pkg/agent/container"
@@ -9,9 +10,10 @@ import (
 )
 
 // tryFirewall finds out whether the node is firewalled, before the masters give it any task.
+// Mapped ports can wait, since they bar none.
 func (a *localAgent) tryFirewall(ctx context.Context) {
 	if n := a.runtime.Network(); n != nil {
-		a.node.Firewall, _ = n.Firewalled(ctx, a.names != nil) // watchFirewall tries again, and logs errors
+		a.node.Firewall, _ = n.Firewalled(ctx, netip.Addr{}, a.names != nil) // watchFirewall tries again, and logs errors
 		a.noteFirewall(a.node.Firewall)
 	}
 }
@@ -19,7 +21,8 @@ func (a *localAgent) tryFirewall(ctx context.Context) {
 // watchFirewall tells the masters when the firewall begins or ceases to drop the traffic of tasks.
 func (a *localAgent) watchFirewall(ctx context.Context) error {
 	if n := a.runtime.Network(); n != nil {
-		n.WatchFirewall(ctx, a.names != nil, func(dropped dcos.Firewall) {
+		own, _ := netip.ParseAddr(a.node.IP) // without one, mapped ports are not tried
+		n.WatchFirewall(ctx, own, a.names != nil, func(dropped dcos.Firewall) {
 			if a.noteFirewall(dropped) {
 				a.core.FirewallChanged(dropped)
 				select {
@@ -34,12 +37,17 @@ func (a *localAgent) watchFirewall(ctx context.Context) error {
 }
 
 func (a *localAgent) noteFirewall(dropped dcos.Firewall) (changed bool) {
-	if changed = a.firewall.Swap(uint32(dropped)) != uint32(dropped); changed && dropped != dcos.DropsNothing {
-		a.log.Warn(installer.Firewalled)
-	} else if changed {
+	switch dropped {
+	case dcos.Firewall(a.firewall.Swap(uint32(dropped))):
+		return false
+	case dcos.DropsNothing:
 		a.log.Info("the firewall lets the traffic of tasks through again")
+	case dcos.DropsMapped:
+		a.log.Info("the firewall keeps other machines from mapped ports")
+	default:
+		a.log.Warn(installer.Firewalled)
 	}
-	return changed
+	return true
 }
 
 // leaveFirewall takes back what lets tasks through Docker's rules.

@@ -111,7 +111,7 @@ func (p *process) statusText() (text string, healthy bool) {
 		}
 	}
 	text += "agent " + string(p.agent.files.id) + " in session"
-	if p.agent.firewall.Load() != 0 {
+	if dcos.Firewall(p.agent.firewall.Load()) > dcos.DropsMapped {
 		text += "; " + installer.Firewalled
 	}
 	switch p.agent.core.Port() {

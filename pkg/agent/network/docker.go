@@ -14,7 +14,8 @@ import (
 //	-i TASKS -j ACCEPT
 //	-i DEVICE -o TASKS -j ACCEPT
 //	-o TASKS -m conntrack --ctstate RELATED,ESTABLISHED -j ACCEPT
-//	CLOSED -j RETURN                                           (for what INPUT may drop)
+//	CLOSED -j RETURN                                           (for what INPUT may drop,
+//	OPEN -o TASKS -m conntrack --ctstate DNAT -j ACCEPT         and what it plainly accepts)
 //	-o TASKS -m conntrack --ctstate DNAT -j ACCEPT
 
 // chainPrefix is what the name of every agent's chain begins with.
@@ -33,6 +34,8 @@ var (
 	ruleSource   = lazy.Regexp(`^(! )?-s \S+ ((! )?-i \S+ )?`)
 	closesNoPort = lazy.Regexp(`(^|[^!] )(-p icmp|--(ct)?state INVALID|-d 127\.0\.0\.0/8|--tcp-flags \S+ (NONE|\S+,\S+)|! --tcp-flags \S+ SYN) `)
 	blocklist    = lazy.Regexp(`-m set --match-set \S+ src `)
+	plainAccept  = lazy.Regexp(`^((?:-s \S+ )?(?:-i \S+ )?)(-p (?:tcp|udp) )?(?:-m (?:tcp|udp|multiport) (?:--dports? ([\d:,]+) )?)?-j ACCEPT$`)
+	newState     = lazy.Regexp(`-m (state --state|conntrack --ctstate) NEW\S* `)
 	dockerBridge = lazy.Regexp(`^(-o \S+ )-j DOCKER$`)
 )
 
@@ -58,32 +61,71 @@ const everything = ""
 // were for the machine itself. They may match more than that, but never less. The kernel
 // allows no loops among chains.
 func (f filter) closed(chain string) (matches []string) {
-	if chain == "DROP" || chain == "REJECT" || chain == "NFQUEUE" || f.drops[chain] {
+	if chain == "DROP" || chain == "REJECT" || chain == "NFQUEUE" {
 		return []string{everything}
 	}
 	for _, rule := range f.rules[chain] {
-		target := ruleTarget().FindStringSubmatch(rule)
-		if target == nil || closesNoPort().MatchString(rule) {
-			continue
-		}
-		switch further, ports := f.closed(target[1]), rulePorts().FindStringSubmatch(rule); {
-		case further == nil:
-		case ports != nil:
-			for port := range strings.SplitSeq(ports[1], ",") {
-				matches = append(matches, "-m conntrack --ctorigdstport "+port+" ")
-			}
-		case blocklist().MatchString(rule): // it closes no port, and a rule of ours would keep its owner from removing the set
-		case ruleSource().MatchString(rule):
-			matches = append(matches, ruleSource().FindString(rule))
-		default:
-			matches = append(matches, further...)
-		}
+		matches = append(matches, f.closedBy(rule)...)
 	}
 	return matches
 }
 
+func (f filter) closedBy(rule string) (matches []string) {
+	target := ruleTarget().FindStringSubmatch(rule)
+	if target == nil || closesNoPort().MatchString(rule) {
+		return nil
+	}
+	switch further, ports := f.closed(target[1]), rulePorts().FindStringSubmatch(rule); {
+	case further == nil:
+	case ports != nil:
+		for port := range strings.SplitSeq(ports[1], ",") {
+			matches = append(matches, "-m conntrack --ctorigdstport "+port+" ")
+		}
+	case blocklist().MatchString(rule): // it closes no port, and a rule of ours would keep its owner from removing the set
+	case ruleSource().MatchString(rule):
+		return []string{ruleSource().FindString(rule)}
+	default:
+		return further
+	}
+	return matches
+}
+
+// gate is what a rule of INPUT means for mapped ports. The zero value closes them all.
+type gate struct {
+	open        bool
+	match       string // of an open gate, only source and interface
+	proto, port string // of an open gate
+}
+
+// gates translates INPUT, up to its last rule that may drop something.
+func (f filter) gates() (all []gate) {
+	last := 0
+	for _, rule := range f.rules["INPUT"] {
+		if m := plainAccept().FindStringSubmatch(newState().ReplaceAllString(rule, "")); m != nil && m[1] != "-i lo " {
+			for port := range strings.SplitSeq(m[3], ",") {
+				all = append(all, gate{open: true, match: m[1], proto: m[2], port: port})
+			}
+		}
+		if f.drops["INPUT"] && (strings.HasSuffix(rule, "-j RETURN") || strings.Contains(" "+rule, " -g ")) {
+			break // it may skip the other rules
+		}
+		for _, match := range f.closedBy(rule) {
+			all, last = append(all, gate{match: match}), len(all)+1
+		}
+	}
+	if f.drops["INPUT"] {
+		return append(all, gate{})
+	}
+	return all[:last]
+}
+
+// both returns the gates of two tables that a packet must pass. What one accepts the other may drop.
+func both(a, b []gate) []gate {
+	return slices.DeleteFunc(slices.Concat(a, b), func(g gate) bool { return g.open && len(a) > 0 && len(b) > 0 })
+}
+
 // admission returns the rules of an agent's chain, or nil if Docker's policy is not in the way.
-func (f filter) admission(links, device string, closed []string) (rules []string) {
+func (f filter) admission(links, device string, gates []gate) (rules []string) {
 	if f.rules["DOCKER"] == nil || !f.drops["FORWARD"] {
 		return nil
 	}
@@ -98,12 +140,20 @@ func (f filter) admission(links, device string, closed []string) (rules []string
 	accept("-i ", "")
 	rules = append(rules, "-i "+device+" -o "+links+"+ -j ACCEPT")
 	accept("-o ", "-m conntrack --ctstate RELATED,ESTABLISHED ")
-	if !slices.Contains(closed, everything) {
-		for _, match := range closed {
-			rules = append(rules, match+"-j RETURN")
+	const mapped = "-m conntrack --ctstate DNAT "
+	for _, g := range gates {
+		switch {
+		case g == gate{}:
+			return rules
+		case !g.open:
+			rules = append(rules, g.match+"-j RETURN")
+		case g.port == "":
+			accept(g.match+"-o ", g.proto+mapped)
+		default:
+			accept(g.match+"-o ", g.proto+mapped+"--ctorigdstport "+g.port+" ")
 		}
-		accept("-o ", "-m conntrack --ctstate DNAT ")
 	}
+	accept("-o ", mapped)
 	return rules
 }
 

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"net/netip"
 	"os"
 	"os/exec"
 	"slices"
@@ -32,9 +33,10 @@ const (
 )
 
 // Firewalled lets tasks through Docker's rules, and then reports what the machine drops of what
-// they send to each other or, with names, to its name server. Where nobody else has rules, it
-// runs no program and sends no packet. The answer is DropsNothing if it could not try.
-func (h *Host) Firewalled(ctx context.Context, names bool) (dropped dcos.Firewall, err error) {
+// they send to each other or, with names, to its name server, and of what a machine with the
+// address own sends to them. Where nobody else has rules, it runs no program and sends no packet.
+// The answer is DropsNothing if it could not try.
+func (h *Host) Firewalled(ctx context.Context, own netip.Addr, names bool) (dropped dcos.Firewall, err error) {
 	for range 2 { // the rules may be changing, or the machine may stall
 		var fw firewall
 		if fw, err = h.readFirewall(); err != nil || !fw.exists {
@@ -42,7 +44,7 @@ func (h *Host) Firewalled(ctx context.Context, names bool) (dropped dcos.Firewal
 		}
 		err = h.admit(ctx, fw, true)
 		var tryErr error
-		if dropped, tryErr = tryTasks(ctx, h.c.Subnet, names); dropped == dcos.DropsNothing || tryErr != nil {
+		if dropped, tryErr = tryTasks(ctx, h.c.Subnet, own, names); dropped == dcos.DropsNothing || tryErr != nil {
 			return dcos.DropsNothing, errors.Join(err, tryErr)
 		}
 	}
@@ -51,7 +53,7 @@ func (h *Host) Firewalled(ctx context.Context, names bool) (dropped dcos.Firewal
 
 // WatchFirewall calls Firewalled at once and whenever the rules of others have changed, and
 // reports every answer, until ctx ends.
-func (h *Host) WatchFirewall(ctx context.Context, names bool, report func(dropped dcos.Firewall)) {
+func (h *Host) WatchFirewall(ctx context.Context, own netip.Addr, names bool, report func(dropped dcos.Firewall)) {
 	var watcher sync.WaitGroup
 	defer watcher.Wait()
 	changed := make(chan struct{}, 1)
@@ -78,7 +80,7 @@ func (h *Host) WatchFirewall(ctx context.Context, names bool, report func(droppe
 			}
 		case <-due:
 			due, retry, legacy = nil, nil, crc32.ChecksumIEEE(legacyRules())
-			dropped, err := h.Firewalled(ctx, names)
+			dropped, err := h.Firewalled(ctx, own, names)
 			if ctx.Err() != nil {
 				return
 			}
@@ -88,7 +90,7 @@ func (h *Host) WatchFirewall(ctx context.Context, names bool, report func(droppe
 			if dropped != dcos.DropsNothing || err == nil {
 				report(dropped)
 			}
-			if dropped != dcos.DropsNothing || err != nil { // the cure may be an element of a set, which is not watched
+			if dropped > dcos.DropsMapped || err != nil { // the cure may be an element of a set, which is not watched
 				retry = pulse.After(healEvery)
 			}
 		}
@@ -174,25 +176,25 @@ func (h *Host) admit(ctx context.Context, fw firewall, wanted bool) (failed erro
 	if !fw.docker && !fw.admitted {
 		return nil
 	}
-	var closed []string
+	var gates []gate
 	tables := map[string]filter{}
 	for _, variant := range fw.variants {
 		text, err := iptables(ctx, variant, "", "-S")
 		if err == nil {
 			tables[variant] = parseFilter(text)
 		}
-		closed, failed = append(closed, tables[variant].closed("INPUT")...), errors.Join(failed, err)
+		gates, failed = both(gates, tables[variant].gates()), errors.Join(failed, err)
 	}
 	if fw.closesPorts || failed != nil {
-		closed = []string{everything}
+		gates = []gate{{}}
 	}
 	for variant, f := range tables {
 		var rules []string
 		if wanted {
-			rules = f.admission(h.links, h.device(), closed)
+			rules = f.admission(h.links, h.device(), gates)
 		}
 		if change := f.change(h.chain(), rules); change != "" {
-			h.c.Log.Info("updating the chain that lets tasks through Docker's rules", "chain", h.chain(), "rules", len(rules), "mapped_ports", !slices.Contains(closed, everything))
+			h.c.Log.Info("updating the chain that lets tasks through Docker's rules", "chain", h.chain(), "rules", len(rules))
 			_, err := iptables(ctx, variant+"-restore", change, "--noflush")
 			failed = errors.Join(failed, err)
 		}

@@ -37,7 +37,7 @@ const (
 func (s *site) firewalled(i int, want dcos.Firewall) {
 	s.t.Helper()
 	s.in(i, func() error {
-		got, err := s.node(i).Firewalled(s.t.Context(), true)
+		got, err := s.node(i).Firewalled(s.t.Context(), netip.Addr{}, true)
 		if got != want {
 			return firstOf(err, fmt.Errorf("firewalled: %d, want %d", got, want))
 		}
@@ -73,7 +73,7 @@ func besideDocker(t *testing.T, variant, docker string) {
 	serve(t, container.Fd(), 80, "published")
 	serve(t, container.Fd(), 81, "private")
 	serve(t, stranger, 80, "outside")
-	before := run(docker + "; iptables -A INPUT -s 100.64.0.0/10 ! -i vpn0 -j DROP; iptables -A INPUT -p tcp --dport 20:22 -j DROP; iptables -S")
+	before := run(docker + "; iptables -A INPUT -s 10.0.0.0/8 -i up0 -p tcp --dport 21:22 -j ACCEPT; iptables -A INPUT -s 100.64.0.0/10 ! -i vpn0 -j DROP; iptables -A INPUT -p tcp --dport 20:22 -j DROP; iptables -S")
 	s.try(way{"with Docker's rules alone", web, dbAddr + ":80", ""})
 
 	s.firewalled(1, dcos.DropsNothing)
@@ -82,7 +82,7 @@ func besideDocker(t *testing.T, variant, docker string) {
 		t.Errorf("saved and restored:\n%s\nbefore:\n%s", again, written)
 	}
 	h, f := s.node(1), parseFilter(written)
-	if change := f.change(h.chain(), f.admission(h.links, h.device(), f.closed("INPUT"))); change != "" {
+	if change := f.change(h.chain(), f.admission(h.links, h.device(), f.gates())); change != "" {
 		t.Errorf("the rules are\n%s\nand would be written again:\n%s", written, change)
 	}
 	s.try(
@@ -102,6 +102,23 @@ func besideDocker(t *testing.T, variant, docker string) {
 	}
 }
 
+// shut begins a rule in an INPUT that accepts only tasks otherwise.
+const shut = "iptables -P INPUT DROP; iptables -A INPUT -i dc+ -j ACCEPT; iptables -A INPUT "
+
+func TestANodeFindsOutThatItsMappedPortsAreClosedToTheCluster(t *testing.T) {
+	for from, want := range map[string]dcos.Firewall{"192.0.2.0/24": dcos.DropsNothing, "10.0.0.0/8": dcos.DropsMapped} {
+		s := newSite(t)
+		shell(t, s.node(1).ns, docker28+"; "+shut+"-s "+from+" -j ACCEPT")
+		s.in(1, func() error {
+			got, err := s.node(1).Firewalled(t.Context(), netip.MustParseAddr("192.0.2.1"), true)
+			if got != want {
+				t.Errorf("open for %s: it drops %d, want %d", from, got, want)
+			}
+			return err
+		})
+	}
+}
+
 func TestPortsThatAnOperatorHasClosedStayClosedBesideDocker(t *testing.T) {
 	for rules, open := range map[string]bool{
 		"iptables -I DOCKER-USER -i up0 -j DROP":                                                         false,
@@ -116,6 +133,17 @@ func TestPortsThatAnOperatorHasClosedStayClosedBesideDocker(t *testing.T) {
 		"iptables -N own; iptables -A own -j REJECT; iptables -A INPUT -i up0 -g own":                    false,
 		"iptables -A INPUT -i up0 -m comment --comment 'no --dport 22 -j LOG' -j DROP":                   false,
 		"nft 'table inet t { chain c { type filter hook input priority 0; tcp dport 31001 drop; }; }'":   false,
+
+		shut + "-s 192.0.2.8/29 -j ACCEPT":                                                  false,
+		shut + "-p udp -j ACCEPT":                                                           false,
+		shut + "-p tcp --dport 80 -j ACCEPT":                                                false,
+		shut + "-m state --state ESTABLISHED -j ACCEPT":                                     false,
+		shut + "-s 192.0.2.4 -j RETURN; iptables -A INPUT -j ACCEPT":                        false,
+		shut + "-s 192.0.2.4 -j DROP; iptables -A INPUT -j ACCEPT":                          false,
+		shut + "-j ACCEPT; iptables-legacy -w -A INPUT -i up0 -j DROP":                      false,
+		shut + "-s 192.0.2.0/24 -j ACCEPT":                                                  true,
+		shut + "-i up0 -j ACCEPT":                                                           true,
+		shut + "-p tcp -m state --state NEW -m multiport --dports 22,31000:32000 -j ACCEPT": true,
 
 		"nft 'table inet t { chain c { type filter hook input priority 0; }; }'":                           true,
 		"nft 'table inet t { chain c { type filter hook input priority 0; counter; iif lo accept; }; }'":   true,

@@ -65,15 +65,18 @@ func Try(ctx context.Context, subnet netip.Prefix, own netip.Addr) (Passage, err
 	return p, t.close()
 }
 
-// tryTasks finds out whether tasks reach each other and, with names, the name server. The rest of
-// a Passage may be closed on purpose, or be open only for the machine's real interfaces.
-func tryTasks(ctx context.Context, subnet netip.Prefix, names bool) (dropped dcos.Firewall, _ error) {
+// tryTasks returns the worst that the firewall drops. It leaves out the way out, which may be
+// closed on purpose.
+func tryTasks(ctx context.Context, subnet netip.Prefix, own netip.Addr, names bool) (dropped dcos.Firewall, _ error) {
 	var t trial
 	task, peer := t.tasks(ctx, subnet)
-	if !t.reaches(ctx, task, peer) {
+	switch {
+	case !t.reaches(ctx, task, peer):
 		dropped = dcos.DropsAll
-	} else if names && !t.resolves(ctx, task) {
+	case names && !t.resolves(ctx, task):
 		dropped = dcos.DropsNames
+	case !t.enters(ctx, t.connect(ctx, elsewhere), task, own):
+		dropped = dcos.DropsMapped
 	}
 	return dropped, t.close()
 }

@@ -79,7 +79,7 @@ func (c *census) addNode(v state.View, n *dcos.Node, free resource.Set) {
 	if n.State == dcos.NodeActive && !n.Schedulable() && !n.ShutsDown() {
 		c.drained = n
 	}
-	if n.State == dcos.NodeActive && n.Firewall != dcos.DropsNothing {
+	if n.State == dcos.NodeActive && firewallMatters(v, n) {
 		c.firewalled = append(c.firewalled, n)
 	}
 	if n.Schedulable() {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/state"
 )
 
 // togetherWithin is the longest time between two nodes that stop answering for the same
@@ -120,6 +121,25 @@ func portAttention(nodes []*dcos.Node) []client.Attention {
 	return []client.Attention{out}
 }
 
+// firewallMatters reports whether a node's firewall is a problem. Closed mapped ports are one only
+// if a task has such a port, and there is another node to use it.
+func firewallMatters(v state.View, n *dcos.Node) bool {
+	if n.Firewall != dcos.DropsMapped {
+		return n.Firewall != dcos.DropsNothing
+	}
+	mapped := false
+	for t := range v.TasksOn(n.ID) {
+		def, ok := v.AppVersion(t.App, t.Version)
+		mapped = mapped || ok && def.Network != dcos.NetworkHost && slices.ContainsFunc(t.Ports, func(p uint16) bool { return p != 0 })
+	}
+	for other := range v.Nodes() {
+		if other.ID != n.ID {
+			return mapped
+		}
+	}
+	return false
+}
+
 // firewallAttention returns a row for the nodes that drop the traffic of their tasks.
 func firewallAttention(nodes []*dcos.Node) []client.Attention {
 	if len(nodes) == 0 {
@@ -133,6 +153,9 @@ func firewallAttention(nodes []*dcos.Node) []client.Attention {
 		Severity: "warn", Kind: kindFirewall, Title: "The firewall of " + which + " drops the traffic of tasks", Count: len(nodes), Of: "node",
 		Cause: "Tasks with their own network cannot reach each other or look up names there, so those that need it are placed elsewhere.",
 		Act:   "Let the interfaces dc* through the firewall: the doctor prints the commands.", Command: "dcos doctor",
+	}
+	if !slices.ContainsFunc(nodes, func(n *dcos.Node) bool { return n.Firewall != dcos.DropsMapped }) {
+		out.Cause = "A test packet did not reach a mapped port there. Routes and virtual IPs on other machines need these ports."
 	}
 	for _, n := range nodes {
 		out.IDs = append(out.IDs, string(n.ID))
