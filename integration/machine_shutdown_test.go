@@ -33,9 +33,14 @@ func TestMachinePlainRebootStopsTasksInOrderAndLosesNoRequest(t *testing.T) {
 	h := s.nodes[s.running(t, time.Minute, "/shop", 1)[0].Node]
 	s.create(t, map[string]any{
 		"id": "/db", "cpus": 0.1, "mem": 32, "constraints": onHosts(h), "taskKillGracePeriodSeconds": 60,
-		"cmd":       "trap 'sleep 1; echo -n flushed, >>data/log; exit' TERM; echo -n started, >>data/log; sleep 100000 & wait",
+		"cmd":       "trap 'cat /tmp/client >>data/log; sleep 1; echo -n flushed, >>data/log; exit' TERM; echo -n started, >>data/log; sleep 100000 & wait",
 		"container": json.RawMessage(`{"type": "MESOS", "volumes": [{"containerPath": "data", "mode": "RW", "persistent": {"size": 8}}]}`),
 	})
+	s.create(t, map[string]any{
+		"id": "/client", "cpus": 0.1, "mem": 32, "constraints": onHosts(h), "taskKillGracePeriodSeconds": 60,
+		"cmd": "trap 'sleep 2; echo -n alone, >/tmp/client; exit' TERM; sleep 100000 & wait",
+	})
+	s.running(t, time.Minute, "/client", 1)
 	s.running(t, time.Minute, "/db", 1)
 	load := s.load(t)
 
@@ -50,5 +55,5 @@ func TestMachinePlainRebootStopsTasksInOrderAndLosesNoRequest(t *testing.T) {
 	must(t, h.Boot(t.Context()))
 	s.mustBeHealthy(t)
 	s.running(t, time.Minute, "/db", 1)
-	s.says(t, "task exec /db cat data/log", "^started,flushed,started,$")
+	s.says(t, "task exec /db cat data/log", "^started,alone,flushed,started,$")
 }

@@ -217,6 +217,9 @@ func (c *Core) onSessionMsg(now time.Time, m wire.Msg) {
 		l.answered = max(l.answered, min(m.N, l.beat))
 		l.every, l.port = beatEvery(m.BeatMillis), m.Port
 		c.onLease(now, m)
+		if m.InTurn != nil {
+			c.shutdown.inTurn = m.InTurn
+		}
 		if m.Measure {
 			l.apps.readAt = l.beatAt.Add(-l.every / 8)
 		}

@@ -1,8 +1,10 @@
 package agent
 
 import (
+	"slices"
 	"time"
 
+	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/peer/wire"
 )
 
@@ -17,12 +19,13 @@ const stopShutdown = "its machine was shut down"
 // How long a shutdown waits at most.
 const (
 	longestMove     = 20 * time.Second // for tasks to move
-	longestHandOver = 30 * time.Second // for the masters to stop the others, including longestMove
+	longestHandOver = 30 * time.Second // for work that ends by itself, including longestMove
+	longestTurn     = 60 * time.Second // for the masters to stop the others, including longestHandOver
 	unheardFor      = 5 * time.Second  // for a master that is out of reach
 )
 
 // HandOverTime returns how much of a shutdown's limit is spent on sending work and clients
-// elsewhere. The rest is for the tasks' grace periods.
+// elsewhere.
 func HandOverTime(limit time.Duration) time.Duration { return min(limit/4, longestHandOver) }
 
 // shutdown is the agent's part in the end of its machine. The masters first move the tasks,
@@ -31,19 +34,24 @@ func HandOverTime(limit time.Duration) time.Duration { return min(limit/4, longe
 // that starts again works as usual, and its beats say so.
 type shutdown struct {
 	stage wire.Shutdown
-	// When the masters are asked to stop the tasks, when the agent does so itself, and when it
-	// kills them. Each is zero once it has passed.
-	askAt, stopAt, killAt time.Time
-	heard                 time.Time // when there last was a session
-	idleAt                time.Time // since when nothing runs
-	over                  bool
+	// When the masters are asked to stop the tasks, when the agent stops those that are not
+	// inTurn, when it stops all, and when it kills them. Each is zero once it has passed.
+	askAt, interruptAt, stopAt, killAt time.Time
+
+	inTurn []dcos.TaskID // see wire.BeatAck
+	heard  time.Time     // when there last was a session
+	idleAt time.Time     // since when nothing runs
+	over   bool
 }
 
 func (c *Core) onShutDown(now time.Time, ev ShutDown) {
 	if c.shutdown.stage != wire.ShutdownNone {
 		return
 	}
-	c.shutdown = shutdown{askAt: now.Add(min(ev.Limit/6, longestMove)), stopAt: now.Add(HandOverTime(ev.Limit)), killAt: now.Add(ev.Limit), heard: now}
+	c.shutdown = shutdown{
+		askAt: now.Add(min(ev.Limit/6, longestMove)), interruptAt: now.Add(HandOverTime(ev.Limit)),
+		stopAt: now.Add(min(ev.Limit/3, longestTurn)), killAt: now.Add(ev.Limit), heard: now,
+	}
 	c.announce(now, wire.ShutdownMove)
 }
 
@@ -74,9 +82,9 @@ func (c *Core) advanceShutdown(now time.Time) {
 	if passed(&s.askAt, alone || c.idle()) {
 		c.announce(now, wire.ShutdownStop)
 	}
-	if passed(&s.stopAt, alone) {
+	if all := passed(&s.stopAt, alone); passed(&s.interruptAt, all) || all {
 		for _, t := range c.sorted() {
-			if mayRun(t) {
+			if mayRun(t) && (all || !slices.Contains(s.inTurn, t.id())) {
 				c.stop(now, t, stopShutdown)
 			}
 		}
@@ -119,6 +127,7 @@ func (c *Core) shutdownDue(add func(time.Time)) {
 		return
 	}
 	add(s.askAt)
+	add(s.interruptAt)
 	add(s.stopAt)
 	add(s.killAt)
 	if !s.stopAt.IsZero() && !c.Online() {

@@ -86,3 +86,12 @@ func TestShutdownOfAnEmptyNodeTakesNoTime(t *testing.T) {
 		t.Errorf("down: %t, with the effects %s", x.core.Down(), names(x.out))
 	}
 }
+
+func TestShutdownLetsATaskWaitForItsTurnButNotForLong(t *testing.T) {
+	t.Parallel()
+	x := shuttingDown(t)
+	x.do(Received{Link: x.link, Msg: wire.BeatAck{BeatMillis: 2000, InTurn: []dcos.TaskID{"i._app.1"}}})
+	if got := timeTo[Signal](x, nil); got != 40*time.Second {
+		t.Errorf("the signal comes after %v, want a third of the limit", got)
+	}
+}

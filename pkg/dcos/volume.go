@@ -73,6 +73,9 @@ func (a *App) Resident() bool {
 	return slices.ContainsFunc(a.VolumeMounts(), func(v VolumeMount) bool { return v.Persistent != nil })
 }
 
+// TiedToNode reports whether no other node can take over a task of the app at once.
+func (a *App) TiedToNode() bool { return a.EveryNode || a.Resident() }
+
 // StopFirst reports whether a task must have ended before another one may replace
 // it, because the app is fenced or its tasks pass on volumes.
 func (a *App) StopFirst() bool { return a.Fence != FenceNone || a.Resident() }

@@ -41,9 +41,11 @@ var nodeObject = object{
 
 // PutNode registers a node when its session opens, or updates what is known
 // about it, and makes it active. A new Boot means that the machine was
-// restarted: all tasks from before are lost (dcos.ReasonReboot).
+// restarted: all tasks from before are lost (dcos.ReasonReboot), except those in Keep.
 type PutNode struct {
 	Node dcos.Node `cbor:"1,keyasint"`
+	// Keep are tasks that the reboot cannot have interrupted, sorted by id.
+	Keep []dcos.TaskID `cbor:"520,keyasint,omitempty" since:"5"`
 }
 
 // SetNodeState records whether a node's session is alive. When the node is
@@ -187,10 +189,12 @@ func (x *txn) putNode(c PutNode) error {
 		case old.Boot != n.Boot:
 			n.Since, n.Drain = x.t.time, old.LastingDrain()
 			x.forgetIdle(n.ID)
-			x.loseTasksOn(n.ID, dcos.ReasonReboot, "the machine was started anew")
-		default:
-			for _, k := range slices.Collect(x.t.tasksOn(n.ID)) {
+		}
+		for _, k := range slices.Collect(x.t.tasksOn(n.ID)) {
+			if _, kept := slices.BinarySearch(c.Keep, k.ID); kept || old.Boot == n.Boot {
 				x.setUnreachable(k, 0)
+			} else {
+				x.lose(k, dcos.ReasonReboot, "the machine was started anew")
 			}
 		}
 	}

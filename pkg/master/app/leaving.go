@@ -69,7 +69,14 @@ func (c *census) drained(t *dcos.Task) bool {
 		return false
 	}
 	n, ok := c.view.Node(t.Node)
-	return ok && n.Drain != nil
+	return ok && n.Drain != nil && !awaitsTurn(c.view, c.row.App, t)
+}
+
+// awaitsTurn reports whether a task runs on in the shutdown of its machine, since it cannot move.
+// Package dispatch stops it after the tasks that may need it.
+func awaitsTurn(v state.View, a *dcos.App, t *dcos.Task) bool {
+	n, ok := v.Node(t.Node)
+	return ok && n.ShutsDown() && a.TiedToNode() && t.State == dcos.TaskRunning && t.Goal == dcos.GoalRun && t.Unreachable == 0
 }
 
 // rebalanced reports whether a task is the old instance of a move that is under way.

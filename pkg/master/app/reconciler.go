@@ -268,13 +268,17 @@ func followNodes(v state.View, nodes *placement.Index, row *state.AppRow) (cmds 
 	}
 	req := placement.NewRequest(a, rules, launch.Needs(a))
 	hosts := nodes.Hosts(&req)
-	wanted := uint32(max(1, len(hosts)))
+	wanted := uint32(len(hosts))
 	var surplus []dcos.TaskID
 	for t := range v.TasksOf(a.ID) {
 		if !t.Live() || t.Final {
 			continue
 		}
-		if !hosts[t.Node] {
+		switch {
+		case hosts[t.Node]:
+		case awaitsTurn(v, a, t):
+			wanted++
+		default:
 			surplus = append(surplus, t.ID)
 		}
 		delete(hosts, t.Node) // a second task on the node is surplus
@@ -282,7 +286,7 @@ func followNodes(v state.View, nodes *placement.Index, row *state.AppRow) (cmds 
 	for _, part := range inParts(surplus) {
 		cmds = append(cmds, state.StopTasks{Tasks: part, Final: true, Message: "the app may no longer run on its node"})
 	}
-	if wanted != a.Instances {
+	if wanted = max(1, wanted); wanted != a.Instances {
 		cmds = append(cmds, state.FollowNodes{App: a.ID, Version: a.Version, Instances: wanted})
 	}
 	return cmds

@@ -83,7 +83,7 @@ func (c *Core) flushNodes(now time.Time) {
 // sizeOf estimates the size of a command about a node's state in bytes.
 func sizeOf(cmd state.Command) int {
 	if put, ok := cmd.(state.PutNode); ok {
-		return nodeBaseBytes + nodeBytes(put.Node)
+		return nodeBaseBytes + nodeBytes(put.Node) + len(put.Keep)*statusBytes
 	}
 	return nodeBaseBytes
 }

@@ -60,6 +60,9 @@ type node struct {
 	contact time.Time // last message of its last session; no lease started later
 	fenceAt time.Time // when to check its fenced tasks again
 
+	// sentUpTo is the index up to which a closed session or an earlier leader may have sent it tasks.
+	sentUpTo dcos.Index
+
 	busy           bool       // a command about its row is queued or in flight
 	alone          bool       // its next command is proposed alone, after a proposal for several nodes was refused
 	settledAt      dcos.Index // index that shows the result of its last command
@@ -82,7 +85,7 @@ type node struct {
 func (c *Core) node(id dcos.NodeID) *node {
 	n := c.nodes[id]
 	if n == nil {
-		n = &node{id: id}
+		n = &node{id: id, sentUpTo: c.view.Index()}
 		c.nodes[id] = n
 	}
 	return n
@@ -193,6 +196,9 @@ func (c *Core) admit(now time.Time, ev Opened, version uint32) {
 func (c *Core) forget(n *node) {
 	s := n.sess
 	n.contact = s.heard
+	if s.open {
+		n.sentUpTo = c.view.Index()
+	}
 	delete(c.leases.waiting, s.id)
 	for name := range s.names {
 		c.unwatch(s, name)
@@ -215,7 +221,11 @@ func (c *Core) register(s *session) state.Command {
 	if row := c.row(s.node()); row != nil && row.State == dcos.NodeActive && sameNode(*row, c.view.AsRented(said)) {
 		return nil
 	}
-	return state.PutNode{Node: said}
+	put := state.PutNode{Node: said, Keep: c.uninterrupted(s)}
+	if put.Keep != nil && c.view.CheckLevel(put) != nil {
+		put.Keep = nil
+	}
+	return put
 }
 
 // namedPorts is the feature level from which the state knows dcos.Node.Named.
@@ -364,13 +374,13 @@ func (c *Core) onGot(now time.Time, ev Got) {
 
 func (c *Core) onBeat(now time.Time, s *session, m wire.Beat) {
 	s.every = c.every()
-	c.send(s, wire.BeatAck{N: m.N, BeatMillis: s.every.Milliseconds(), Measure: c.scalesByUse(s)})
+	inTurn := c.followShutdown(s, m.Shutdown)
+	c.send(s, wire.BeatAck{N: m.N, BeatMillis: s.every.Milliseconds(), Measure: c.scalesByUse(s), InTurn: inTurn})
 	c.requestLease(s, m.N)
 	c.do(Used{Node: s.node(), Usage: m.Usage, Apps: m.Apps, Measured: m.Measured})
 	c.askGauges(now, s)
 	c.volumesDestroyed(s, m.Destroyed)
 	c.loseUnknown(s)
-	c.followShutdown(s, m.Shutdown)
 	if s.hello.Node.Firewall != m.Firewall {
 		s.hello.Node.Firewall = m.Firewall
 		c.reconcile(now, c.node(s.node()))

@@ -463,11 +463,11 @@ func (d *decoder) mount(to *[]dcos.Mount, f field) error {
 	return err
 }
 
-func (d *decoder) volumes(to *[]dcos.VolumeID, f field) error {
+func appendID[T ~string](d *decoder, to *[]T, f field) error {
 	if err := d.count(); err != nil {
 		return err
 	}
-	var id dcos.VolumeID
+	var id T
 	err := set(&id, f)
 	*to = append(*to, id)
 	return err

@@ -52,6 +52,8 @@ func (d *decoder) body(f field) (Msg, error) {
 				}
 			case 260:
 				m.Measure = f.u != 0
+			case 511:
+				return appendID(d, &m.InTurn, f)
 			}
 			return nil
 		})
@@ -188,7 +190,7 @@ func (d *decoder) assign(f field) (Msg, error) {
 		case 7:
 			m.Hash = f.u
 		case 70:
-			return d.volumes(&m.Destroy, f)
+			return appendID(d, &m.Destroy, f)
 		case 231:
 			return d.executorTasks(&m.Executors, f)
 		case 120:
@@ -251,7 +253,7 @@ func (d *decoder) beat(f field) (Msg, error) {
 		case 5:
 			return d.usage(&m.Usage, f)
 		case 70:
-			return d.volumes(&m.Destroyed, f)
+			return appendID(d, &m.Destroyed, f)
 		case 501:
 			m.Firewall = dcos.Firewall(f.u)
 		case 510:

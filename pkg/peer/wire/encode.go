@@ -147,6 +147,9 @@ func appendMsg(b []byte, m Msg) ([]byte, error) {
 			e.uint(3, m.Lease)
 			e.uint(4, uint64(m.Port))
 			e.bool(260, m.Measure)
+			for _, id := range m.InTurn {
+				e.elem(511, string(id))
+			}
 		})
 	case ProbeAsk:
 		e.msg(numProbeAsk, func(e *encoder) { e.uint(1, m.ID); e.str(2, m.Target) })

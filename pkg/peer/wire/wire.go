@@ -162,6 +162,8 @@ type (
 		// Measure asks for fresh Apps in the next beat, because an app on the node
 		// scales by them.
 		Measure bool
+		// InTurn are the tasks that the master stops one after the other, in a shutdown.
+		InTurn []dcos.TaskID
 	}
 	// ProbeAsk asks an agent to probe another machine.
 	ProbeAsk struct {
