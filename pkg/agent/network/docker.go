@@ -31,7 +31,7 @@ var (
 	freeText     = lazy.Regexp(` -m comment --comment ("(\\.|[^"\\])*"|\S+)| "(\\.|[^"\\])*"`)
 	ruleTarget   = lazy.Regexp(`(?:^| )-[jg] (\S+)`)
 	rulePorts    = lazy.Regexp(`[^!] --dports? ([\d:,]+)`)
-	ruleSource   = lazy.Regexp(`^(! )?-s \S+ ((! )?-i \S+ )?`)
+	ruleSource   = lazy.Regexp(`^((! )?-s \S+ )?((! )?-i \S+ )?`)
 	closesNoPort = lazy.Regexp(`(^|[^!] )(-p icmp|--(ct)?state INVALID|-d 127\.0\.0\.0/8|--tcp-flags \S+ (NONE|\S+,\S+)|! --tcp-flags \S+ SYN) `)
 	blocklist    = lazy.Regexp(`-m set --match-set \S+ src `)
 	plainAccept  = lazy.Regexp(`^((?:-s \S+ )?(?:-i \S+ )?)(-p (?:tcp|udp) )?(?:-m (?:tcp|udp|multiport) (?:--dports? ([\d:,]+) )?)?-j ACCEPT$`)
@@ -61,7 +61,7 @@ const everything = ""
 // were for the machine itself. They may match more than that, but never less. The kernel
 // allows no loops among chains.
 func (f filter) closed(chain string) (matches []string) {
-	if chain == "DROP" || chain == "REJECT" || chain == "NFQUEUE" {
+	if slices.Contains([]string{"DROP", "REJECT", "QUEUE", "NFQUEUE", "TARPIT"}, chain) {
 		return []string{everything}
 	}
 	for _, rule := range f.rules[chain] {
@@ -75,15 +75,17 @@ func (f filter) closedBy(rule string) (matches []string) {
 	if target == nil || closesNoPort().MatchString(rule) {
 		return nil
 	}
+	source := ruleSource().FindString(rule)
 	switch further, ports := f.closed(target[1]), rulePorts().FindStringSubmatch(rule); {
 	case further == nil:
 	case ports != nil:
 		for port := range strings.SplitSeq(ports[1], ",") {
-			matches = append(matches, "-m conntrack --ctorigdstport "+port+" ")
+			matches = append(matches, source+"-m conntrack --ctorigdstport "+port+" ")
 		}
 	case blocklist().MatchString(rule): // it closes no port, and a rule of ours would keep its owner from removing the set
-	case ruleSource().MatchString(rule):
-		return []string{ruleSource().FindString(rule)}
+		return slices.DeleteFunc(further, func(match string) bool { return match == everything })
+	case source != everything && slices.Contains(further, everything), strings.Contains(source, "-s "):
+		return []string{source}
 	default:
 		return further
 	}
@@ -95,6 +97,11 @@ type gate struct {
 	open        bool
 	match       string // of an open gate, only source and interface
 	proto, port string // of an open gate
+}
+
+// forRealLink reports whether the gate opens all ports for an interface that no trial can use.
+func (g gate) forRealLink() bool {
+	return g.open && g.port == "" && strings.Contains(g.match, "-i ") && !strings.Contains(g.match, "-i dc")
 }
 
 // gates translates INPUT, up to its last rule that may drop something.

@@ -42,7 +42,10 @@ func (h *Host) Firewalled(ctx context.Context, own netip.Addr, names bool) (drop
 		if fw, err = h.readFirewall(); err != nil || !fw.exists {
 			return dcos.DropsNothing, err
 		}
-		err = h.admit(ctx, fw, true)
+		var gates []gate
+		if gates, err = h.admit(ctx, fw, true); slices.ContainsFunc(gates, gate.forRealLink) {
+			own = netip.Addr{}
+		}
 		var tryErr error
 		if dropped, tryErr = tryTasks(ctx, h.c.Subnet, own, names); dropped == dcos.DropsNothing || tryErr != nil {
 			return dcos.DropsNothing, errors.Join(err, tryErr)
@@ -103,7 +106,8 @@ func (h *Host) LeaveFirewall(ctx context.Context) error {
 	if err != nil || !fw.admitted {
 		return err
 	}
-	return h.admit(ctx, fw, false)
+	_, err = h.admit(ctx, fw, false)
+	return err
 }
 
 // firewall is what the kernel tells about the rules of others.
@@ -172,11 +176,10 @@ func mayDrop(r *nftables.Rule) bool {
 
 // admit writes or removes the agent's chain, in one transaction for each variant of iptables.
 // It uses their programs, which Docker needs too, since they misread rules that others write.
-func (h *Host) admit(ctx context.Context, fw firewall, wanted bool) (failed error) {
+func (h *Host) admit(ctx context.Context, fw firewall, wanted bool) (gates []gate, failed error) {
 	if !fw.docker && !fw.admitted {
-		return nil
+		return nil, nil
 	}
-	var gates []gate
 	tables := map[string]filter{}
 	for _, variant := range fw.variants {
 		text, err := iptables(ctx, variant, "", "-S")
@@ -199,7 +202,7 @@ func (h *Host) admit(ctx context.Context, fw firewall, wanted bool) (failed erro
 			failed = errors.Join(failed, err)
 		}
 	}
-	return failed
+	return gates, failed
 }
 
 func iptables(ctx context.Context, program, input, option string) (string, error) {

@@ -106,9 +106,11 @@ func besideDocker(t *testing.T, variant, docker string) {
 const shut = "iptables -P INPUT DROP; iptables -A INPUT -i dc+ -j ACCEPT; iptables -A INPUT "
 
 func TestANodeFindsOutThatItsMappedPortsAreClosedToTheCluster(t *testing.T) {
-	for from, want := range map[string]dcos.Firewall{"192.0.2.0/24": dcos.DropsNothing, "10.0.0.0/8": dcos.DropsMapped} {
+	for from, want := range map[string]dcos.Firewall{
+		"-s 192.0.2.0/24": dcos.DropsNothing, "-i up0": dcos.DropsNothing, "-p tcp --dport 31000:32000": dcos.DropsNothing, "-s 10.0.0.0/8": dcos.DropsMapped,
+	} {
 		s := newSite(t)
-		shell(t, s.node(1).ns, docker28+"; "+shut+"-s "+from+" -j ACCEPT")
+		shell(t, s.node(1).ns, docker28+"; "+shut+from+" -j ACCEPT")
 		s.in(1, func() error {
 			got, err := s.node(1).Firewalled(t.Context(), netip.MustParseAddr("192.0.2.1"), true)
 			if got != want {
@@ -145,6 +147,7 @@ func TestPortsThatAnOperatorHasClosedStayClosedBesideDocker(t *testing.T) {
 		shut + "-i up0 -j ACCEPT":                                                           true,
 		shut + "-p tcp -m state --state NEW -m multiport --dports 22,31000:32000 -j ACCEPT": true,
 
+		"iptables -A INPUT -i wan0 -j DROP; iptables -A INPUT -i wan1 -p tcp --dport 31001 -j DROP":        true,
 		"nft 'table inet t { chain c { type filter hook input priority 0; }; }'":                           true,
 		"nft 'table inet t { chain c { type filter hook input priority 0; counter; iif lo accept; }; }'":   true,
 		"iptables -A INPUT -p tcp --tcp-flags ALL NONE -j DROP; iptables -A INPUT -p tcp ! --syn -j DROP":  true,
@@ -241,6 +244,9 @@ func TestABlocklistClosesNoPortButAnAllowlistDoes(t *testing.T) {
 		if got := parseFilter("-P INPUT ACCEPT\n-A INPUT -m set " + match + " -j DROP").closed("INPUT"); len(got) != want {
 			t.Errorf("%s closes %q", match, got)
 		}
+	}
+	if got := parseFilter("-A INPUT -m set --match-set office src -j zone\n-A zone -p tcp --dport 31001 -j TARPIT").closed("INPUT"); len(got) != 1 {
+		t.Errorf("a chain for the members of a set closes %q", got)
 	}
 }
 

@@ -1,10 +1,9 @@
 package network
 
 import (
-	"bytes"
 	"context"
+	"encoding/binary"
 	"errors"
-	"fmt"
 	"net"
 	"net/netip"
 	"os"
@@ -151,7 +150,7 @@ func (t *trial) resolves(ctx context.Context, task end) bool {
 	if t.err == nil {
 		seen, t.err = (&net.ListenConfig{}).ListenPacket(ctx, "ip4:udp", task.gate.String())
 	}
-	return t.err == nil && t.arrives(ctx, task, task.ip, 53, seen)
+	return t.err == nil && t.arrives(task, unix.SOCK_DGRAM, task.ip, 53, seen)
 }
 
 // enters reports whether a packet to a mapped port reaches a task. Its source is the machine's
@@ -177,32 +176,49 @@ func (t *trial) enters(ctx context.Context, other, task end, own netip.Addr) boo
 		return netlink.AddrAdd(&netlink.Device{LinkAttrs: netlink.LinkAttrs{Name: "lo"}}, &netlink.Addr{IPNet: host(own)})
 	}) &&
 		t.in(task, func() (err error) {
-			seen, err = (&net.ListenConfig{}).ListenPacket(ctx, "udp4", fmt.Sprint(":", tryPort))
+			seen, err = (&net.ListenConfig{}).ListenPacket(ctx, "ip4:tcp", task.ip.String())
 			return err
 		}) &&
-		t.arrives(ctx, other, own, tryPort, seen)
+		t.arrives(other, unix.SOCK_STREAM, own, tryPort, seen)
 }
 
-// arrives reports whether a socket, which it closes, sees a datagram to a port of the machine.
-func (t *trial) arrives(ctx context.Context, from end, source netip.Addr, port uint16, seen net.PacketConn) bool {
+// arrives reports whether a raw socket, which it closes, sees the first packet to a port of the machine.
+func (t *trial) arrives(from end, kind int, source netip.Addr, port uint16, seen net.PacketConn) bool {
 	defer seen.Close()
-	t.in(from, func() error {
-		d := net.Dialer{LocalAddr: &net.UDPAddr{IP: source.AsSlice()}}
-		c, err := d.DialContext(ctx, "udp4", netip.AddrPortFrom(from.gate, port).String())
-		if err != nil {
-			return err
-		}
-		_, err = c.Write([]byte(from.link))
-		return errors.Join(err, c.Close(), seen.SetReadDeadline(time.Now().Add(tryLimit)))
-	})
+	var fd int
+	if !t.in(from, func() (err error) {
+		fd, err = unix.Socket(unix.AF_INET, kind|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0)
+		return err
+	}) {
+		return false
+	}
+	defer unix.Close(fd)
+	t.err = errors.Join(knock(fd, source, netip.AddrPortFrom(from.gate, port)), seen.SetReadDeadline(time.Now().Add(tryLimit)))
 	for b := make([]byte, 512); t.err == nil; {
-		n, _, err := seen.ReadFrom(b)
-		if bytes.HasSuffix(b[:n], []byte(from.link)) || errors.Is(err, os.ErrDeadlineExceeded) {
+		n, sender, err := seen.ReadFrom(b)
+		// Only the trial sends to its task, perhaps masqueraded. Real tasks ask the name server too.
+		ours := n >= 4 && binary.BigEndian.Uint16(b[2:]) == port && (kind == unix.SOCK_STREAM || sender.String() == source.String())
+		if ours || errors.Is(err, os.ErrDeadlineExceeded) {
 			return err == nil
 		}
 		t.err = err
 	}
 	return false
+}
+
+// knock begins a connection or sends a datagram, and waits for no answer.
+func knock(fd int, source netip.Addr, to netip.AddrPort) error {
+	if err := unix.Bind(fd, &unix.SockaddrInet4{Addr: source.As4()}); err != nil {
+		return err
+	}
+	switch err := unix.Connect(fd, &unix.SockaddrInet4{Addr: to.Addr().As4(), Port: int(to.Port())}); {
+	case errors.Is(err, unix.EINPROGRESS), errors.Is(err, unix.ECONNREFUSED), errors.Is(err, unix.EHOSTUNREACH):
+		return nil
+	case err != nil:
+		return err
+	}
+	_, err := unix.Write(fd, []byte(tryLinks))
+	return err
 }
 
 // inNamespace calls do in a network namespace. Sockets that it opens stay there.

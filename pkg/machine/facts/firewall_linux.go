@@ -81,10 +81,12 @@ func readTaskPorts(ctx context.Context, f *doctor.Facts, c config.Config) {
 // of nftables are named instead of the rules. link is the interface of the cluster, and
 // v6 is set if the cluster uses IPv6.
 func firewalls(ctx context.Context, hook, link string, v6 bool) []doctor.Firewall {
-	if out, err := output(ctx, "ufw", "status"); err == nil && strings.Contains(out, "Status: active") {
+	// Neither tool is asked whether it is on. On a busy machine they answer too late, and the advice
+	// would be for the rules below them, which they overwrite.
+	if ufwIsOn(ctx) {
 		return []doctor.Firewall{{Tool: "ufw"}}
 	}
-	if out, err := output(ctx, "firewall-cmd", "--state"); err == nil && strings.Contains(out, "running") {
+	if out, _ := output(ctx, "systemctl", "is-active", "firewalld"); strings.TrimSpace(out) == "active" {
 		zone, err := output(ctx, "firewall-cmd", "--get-zone-of-interface="+link)
 		if err != nil || link == "" {
 			zone = "" // the default
@@ -110,6 +112,15 @@ func firewalls(ctx context.Context, hook, link string, v6 bool) []doctor.Firewal
 		}
 	}
 	return walls
+}
+
+// ufwIsOn looks for the chain by which `ufw status` tells.
+func ufwIsOn(ctx context.Context) bool {
+	_, err := lookSystem("ufw")
+	if err == nil {
+		_, err = output(ctx, "iptables", "--wait", "-S", "ufw-user-input")
+	}
+	return err == nil
 }
 
 // defines reports whether a script of nft names a chain, such as "inet filter input", and its table.

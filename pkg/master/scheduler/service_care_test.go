@@ -271,3 +271,18 @@ func TestAnInstanceThatCouldNotHandItsDataOverKeepsItsVolume(t *testing.T) {
 	w.settleService()
 	w.wantRunning(2)
 }
+
+func TestAShutdownStopsAnInstanceAheadOfItsClientsOnlyIfOthersTakeOver(t *testing.T) {
+	t.Parallel()
+	for instances, want := range map[int]bool{1: true, 3: false} {
+		w := newServiceWorld(t, 3)
+		w.install(instances)
+		first := w.status().Instances[0]
+		w.must(state.SetShutdown{Node: first.Node, Boot: "boot", On: true})
+		w.settleService()
+		k, ok := w.store.View().Task(first.Task)
+		if runs := ok && k.Live() && k.Goal == dcos.GoalRun; runs != want {
+			t.Errorf("one of %d instances still runs: %t", instances, runs)
+		}
+	}
+}

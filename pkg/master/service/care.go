@@ -1,6 +1,7 @@
 package service
 
 import (
+	"slices"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -19,6 +20,9 @@ func (e *engine) care() {
 		if !i.exists() || t == nil || i.node == nil || t.State.Terminal() || t.State < dcos.TaskPlaced || t.Goal != dcos.GoalRun || t.Unreachable != 0 {
 			continue
 		}
+		if i.node.ShutsDown() && !e.worksElsewhere(i) {
+			continue // nothing could take over, so package dispatch stops it after its clients
+		}
 		if d := i.node.Drain; d != nil && !d.Remove {
 			late := d.Deadline != 0 && d.Deadline <= e.now
 			if d.Deadline > e.now {
@@ -33,6 +37,13 @@ func (e *engine) care() {
 			e.halt(i, "its live check keeps failing")
 		}
 	}
+}
+
+// worksElsewhere reports whether an instance of the same type works on another node.
+func (e *engine) worksElsewhere(i *instance) bool {
+	return slices.ContainsFunc(e.all, func(o *instance) bool {
+		return o.pod == i.pod && o.down == "" && o.node != nil && o.node.ID != i.node.ID
+	})
 }
 
 // refilled reports whether a working instance can be taken to have all the data that it
