@@ -105,8 +105,15 @@ func (r *serverRoom) deployDiary() {
 	r.prints("exec /diary/db -- redis-cli set entry dear", "OK")
 }
 
-// allWorks checks redis, both web servers through the edge, and the status.
+// allWorks checks the apps and the status.
 func (r *serverRoom) allWorks(when string) {
+	r.t.Helper()
+	r.appsWork(when)
+	r.prints("status", "Nothing needs attention")
+}
+
+// appsWork checks redis, and both web servers through the edge.
+func (r *serverRoom) appsWork(when string) {
 	r.t.Helper()
 	r.redisRemembers(when)
 	answered := map[string]bool{}
@@ -117,7 +124,6 @@ func (r *serverRoom) allWorks(when string) {
 		}
 		return fmt.Sprintf("%d servers; last: %s", len(answered), out), err
 	}, "^2 servers")
-	r.prints("status", "Nothing needs attention")
 }
 
 // rebootAll reboots one server after the other. Each task must have been stopped by its agent.
@@ -131,13 +137,16 @@ func (r *serverRoom) rebootAll() {
 		}
 		r.allWorks("rebooted-" + s.Name())
 	}
+	for i, chain := range []string{"DOCKER", "ufw"} {
+		mustContain(r.t, "the rules after the reboots", r.servers[i].Sh(r.t, "iptables -S FORWARD"), "-P FORWARD DROP", chain)
+	}
 	r.prints("exec /diary/clerk -- cat /log/all", "^start,stop,start,$")
 }
 
 // traces lists what dcos could have left on a server.
 const traces = `find / /run /sys/fs/cgroup /tmp -xdev -name '*dcos*'; pgrep -l 'dcos|redis|httpd' || true
 { cat /proc/mounts /sys/kernel/security/apparmor/profiles; ip address; ip route show table all; ip rule; systemctl list-units --all
-  nft list ruleset || true; } | grep -E 'dcos|[ "]dc[0-9a-z+*]' | grep -v -e 'ufw' || true`
+  nft list ruleset || true; } | grep -E 'dcos|DCOS|[ "]dc[0-9a-z+*]' | grep -v -e 'ufw' || true`
 
 func (r *serverRoom) leavesNothing(s *hosts.Server, uninstall string) {
 	r.t.Helper()
@@ -147,11 +156,13 @@ func (r *serverRoom) leavesNothing(s *hosts.Server, uninstall string) {
 	}
 }
 
-// dockerAndUFW starts Docker on the first server, and on the second ufw with the manual's rules.
+// dockerAndUFW starts Docker on the first server, and on the second ufw, which admits the cluster's
+// network and tasks. Both start at boot.
 func (r *serverRoom) dockerAndUFW() {
 	r.t.Helper()
 	mustContain(r.t, "Docker's rules", r.servers[0].Sh(r.t, "systemctl enable --now docker; iptables -S FORWARD"), "-P FORWARD DROP")
-	r.servers[1].Sh(r.t, `ufw allow from "$1"; ufw allow in on dc+; ufw route allow in on dc+; ufw route allow out on dc+; ufw --force enable`, r.net.Subnet())
+	r.servers[1].Sh(r.t, `ufw allow from "$1"; ufw allow in on dc+; ufw route allow in on dc+; ufw route allow out on dc+ from "$1"
+		ufw --force enable; systemctl enable ufw`, r.net.Subnet())
 }
 
 func TestServerReadmeHoldsBesideDockerAndUFWAndAfterReboots(t *testing.T) {
@@ -185,7 +196,9 @@ func TestServerUpgradeKeepsTasksThatThenStopInOrder(t *testing.T) {
 	r.dockerAndUFW()
 	r.must("upgrade", "--to", built, "--hosts", "cluster.yaml")
 	r.old = ""
-	r.allWorks("upgraded")
+	r.appsWork("upgraded")
 	mustContain(t, "the upgrade", r.must("upgrade", "finish"), fmt.Sprintf("feature level is %d, was 4", newestLevel))
 	r.rebootAll()
+	r.leavesNothing(r.servers[1], "dcos uninstall --yes; ufw --force reset")
+	r.leavesNothing(r.servers[0], "dcos uninstall --yes")
 }

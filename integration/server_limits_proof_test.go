@@ -44,7 +44,7 @@ func TestServerLimitsTakeEffect(t *testing.T) {
 	s.cachesShrinkTo("after a reload", 50, 110)
 
 	s.Sh(t, `cd /sys/fs/cgroup/dcos; for group in . */ */plain*/ */pod*/; do echo 0 >"$group/memory.low"; done`)
-	s.cachesShrinkTo("as the last release leaves the groups", 0, 49)
+	s.cachesShrinkTo("as the last release leaves the groups", 0, 30)
 	s.restartAfter("true")
 	s.cachesShrinkTo("after their adoption", 50, 110)
 

@@ -42,6 +42,10 @@ func TestAppArmorProfileIsKeptLoadedUntilClose(t *testing.T) {
 	if got := b.r.profile(dcos.KindImage); got != want || !b.r.armor.loaded() {
 		t.Errorf("after its removal an image gets %q, want %q loaded again", got, want)
 	}
+	var p plan
+	if err := b.r.planImage(&p, t.TempDir(), dcos.Spec{Kind: dcos.KindImage}); err != nil || !strings.Contains(p.text.String(), `"Armor":"`+want+`"`) {
+		t.Errorf("the plan for an image is %q, %v", &p.text, err)
+	}
 	err := b.r.Close()
 	if got, _ := os.ReadFile(filepath.Join(dir, ".remove")); err != nil || string(got) != want {
 		t.Errorf("Close removed %q, %v, want %q", got, err, want)
