@@ -51,6 +51,12 @@ func (r *serverRoom) runsImages(architectures string) {
 	r.t.Helper()
 	r.membersWithin(emulated, 1, 2)
 	r.must("apply", r.file("compose.yaml", everywhere))
+	r.tasksMeet(architectures)
+}
+
+// tasksMeet waits until the tasks of runsImages reach each other.
+func (r *serverRoom) tasksMeet(architectures string) {
+	r.t.Helper()
 	r.awaits("the tasks reach each other", func() (string, error) {
 		out, errs, err := r.run("exec", "/all/web", "--", "/bin/busybox", "sh", "-c",
 			`for ip in $(nslookup -type=a web | awk '/^Address: /{print $2}' | sort -u); do timeout 20 wget -qO- $ip:8000; done | sort | xargs`)
@@ -83,10 +89,10 @@ func TestServerPackageRunsOnDebian12WithNetworkManager(t *testing.T) {
 		regexp.MustCompile(`agent-\S+`).FindString(r.must("install", "cloud-init", "--role", "agent")), master.IP(), r.registry.URL())
 	r.runsImages("x86_64 x86_64")
 	s.Sh(t, "systemctl restart NetworkManager; nm-online --wait-for-startup --timeout 300")
-	r.runsImages("x86_64 x86_64")
+	r.tasksMeet("x86_64 x86_64")
 	s.Reboot(t)
 	mustContain(t, "the last boot's log", s.Sh(t, "journalctl --boot=-1 --unit=dcos --lines=30"), "all tasks have stopped")
-	r.runsImages("x86_64 x86_64")
+	r.tasksMeet("x86_64 x86_64")
 	r.leavesNothing(s, "dcos uninstall --yes; dpkg --purge dcos")
 }
 
