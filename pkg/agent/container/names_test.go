@@ -1,25 +1,30 @@
 package container
 
 import (
+	"errors"
 	"fmt"
 	"net/netip"
 	"os"
 	"os/exec"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
 
 // fakeNames is a DNS server that remembers its addresses.
-type fakeNames struct{ at []netip.Addr }
+type fakeNames struct {
+	at  []netip.Addr
+	err error
+}
 
 func (*fakeNames) Host() netip.Addr { return netip.MustParseAddr("127.0.54.9") }
 
 func (n *fakeNames) Serve(at netip.Addr) error {
 	n.at = append(n.at, at)
-	return nil
+	return n.err
 }
 
 func TestEveryTaskAsksTheDNSServerForTasks(t *testing.T) {
@@ -60,6 +65,27 @@ func TestEveryTaskAsksTheDNSServerForTasks(t *testing.T) {
 	b.pod(nil)
 	check(b.spec(dcos.KindCommand, dcos.ContainerTaskID(podID, "web"), script), host)
 	b.remove(podID)
+}
+
+func TestATaskStartsWithoutNamesOnlyIfTheirPortIsTaken(t *testing.T) {
+	needRoot(t)
+	if !inOwnNetwork(t) {
+		return
+	}
+	b := newBench(t)
+	b.conf.Subnet = netip.MustParsePrefix("172.31.252.0/24")
+	b.restart()
+	names := &fakeNames{err: dcos.ErrUnavailable}
+	b.r.SetNames(names)
+	s := b.spec(dcos.KindCommand, "a.instance-1._app.1", "echo end")
+	s.Bridge = &dcos.Bridge{}
+	if _, err := b.r.Start(t.Context(), s); !errors.Is(err, dcos.ErrUnavailable) {
+		t.Fatalf("the server is down, and the start returns %v", err)
+	}
+	names.err = syscall.EADDRINUSE
+	b.start(s)
+	b.until(s.Task, "end")
+	b.remove(s.Task)
 }
 
 // withOwnEtc runs the test again where it can change /etc and /run unseen. It reports

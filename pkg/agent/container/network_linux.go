@@ -115,10 +115,15 @@ func (r *Runtime) inNetwork(ctx context.Context, dir string, s dcos.Spec, start 
 		return 0, err
 	}
 	if r.names != nil {
-		if err := r.names.Serve(r.net.Gateway()); err != nil {
+		switch err := r.names.Serve(r.net.Gateway()); {
+		case errors.Is(err, unix.EADDRINUSE): // another start would find the same
 			r.log.Warn("a task cannot resolve the names of the cluster", "task", s.Task, "why", err)
-		} else if err := os.WriteFile(filepath.Join(dir, namesDir, "resolv.conf"), resolvedBy(r.net.Gateway(), s.Bridge.Networks), 0o644); err != nil {
+		case err != nil:
 			return 0, err
+		default:
+			if err := os.WriteFile(filepath.Join(dir, namesDir, "resolv.conf"), resolvedBy(r.net.Gateway(), s.Bridge.Networks), 0o644); err != nil {
+				return 0, err
+			}
 		}
 	}
 	return startIn(func() error {
