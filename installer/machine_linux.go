@@ -85,9 +85,12 @@ func controllers() []string {
 
 // Systemctl runs systemctl.
 func (Host) Systemctl(ctx context.Context, args ...string) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, 60*time.Second)
+	ctx, cancel := context.WithTimeoutCause(ctx, time.Minute, errors.New("no answer within a minute; see `systemctl list-jobs`, then try again"))
 	defer cancel()
 	out, err := exec.CommandContext(ctx, "systemctl", args...).CombinedOutput()
+	if err != nil && ctx.Err() != nil {
+		err = context.Cause(ctx)
+	}
 	return string(out), err
 }
 
