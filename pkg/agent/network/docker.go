@@ -23,8 +23,9 @@ const chainPrefix = "DCOS-"
 
 // filter is iptables' table of that name.
 type filter struct {
-	rules map[string][]string // of every chain, as iptables prints them, without comments
-	drops map[string]bool     // the chains whose policy is DROP
+	rules  map[string][]string // of every chain, as iptables prints them, without comments
+	drops  map[string]bool     // the chains whose policy is DROP
+	closes map[string][]string // the answers of closed, so that each chain is read once
 }
 
 var (
@@ -41,7 +42,7 @@ var (
 
 // parseFilter reads the output of iptables -S.
 func parseFilter(text string) filter {
-	f := filter{rules: map[string][]string{}, drops: map[string]bool{}}
+	f := filter{rules: map[string][]string{}, drops: map[string]bool{}, closes: map[string][]string{}}
 	for line := range strings.SplitSeq(freeText().ReplaceAllString(text, ""), "\n") {
 		verb, rest, _ := strings.Cut(line, " ")
 		switch chain, rule, _ := strings.Cut(rest, " "); verb {
@@ -58,16 +59,21 @@ func parseFilter(text string) filter {
 const everything = ""
 
 // closed returns matches for the connections to mapped ports that a chain might drop if they
-// were for the machine itself. They may match more than that, but never less. The kernel
-// allows no loops among chains.
+// were for the machine itself. They may match more than that, but never less.
 func (f filter) closed(chain string) (matches []string) {
 	if slices.Contains([]string{"DROP", "REJECT", "QUEUE", "NFQUEUE", "TARPIT"}, chain) {
 		return []string{everything}
 	}
+	if known, ok := f.closes[chain]; ok {
+		return slices.Clone(known)
+	}
+	f.closes[chain] = nil
 	for _, rule := range f.rules[chain] {
 		matches = append(matches, f.closedBy(rule)...)
 	}
-	return matches
+	slices.Sort(matches)
+	f.closes[chain] = slices.Compact(matches)
+	return slices.Clone(f.closes[chain])
 }
 
 func (f filter) closedBy(rule string) (matches []string) {

@@ -93,16 +93,23 @@ func (h *Host) WatchFirewall(ctx context.Context, own netip.Addr, names bool, re
 			if dropped != dcos.DropsNothing || err == nil {
 				report(dropped)
 			}
-			if dropped > dcos.DropsMapped || err != nil { // the cure may be an element of a set, which is not watched
+			switch { // the cure may be an element of a set, which is not watched
+			case dropped > dcos.DropsMapped || err != nil:
 				retry = pulse.After(healEvery)
+			case dropped == dcos.DropsMapped: // seldom, since it may be meant
+				retry = pulse.After(10 * healEvery)
 			}
 		}
 	}
 }
 
-// LeaveFirewall removes what Firewalled has added to Docker's rules.
+// LeaveFirewall removes what Firewalled has added to Docker's rules, and the table of a trial
+// that was killed.
 func (h *Host) LeaveFirewall(ctx context.Context) error {
 	fw, err := h.readFirewall()
+	if fw.trial && err == nil {
+		err = kernel{}.removeTable(tryTable)
+	}
 	if err != nil || !fw.admitted {
 		return err
 	}
@@ -116,6 +123,7 @@ type firewall struct {
 	variants    []string // of iptables, that have a table filter
 	docker      bool     // one of them has Docker's chain
 	admitted    bool     // one of them has this agent's
+	trial       bool     // the table of a trial exists
 	closesPorts bool     // another table may drop what is sent to the machine
 }
 
@@ -138,6 +146,7 @@ func (h *Host) readFirewall() (fw firewall, _ error) {
 	}
 	for _, ch := range all {
 		t := ch.Table
+		fw.trial = fw.trial || t.Name == tryTable
 		if strings.HasPrefix(t.Name, tablePrefix) || t.Family != nftables.TableFamilyIPv4 && t.Family != nftables.TableFamilyINet {
 			continue
 		}

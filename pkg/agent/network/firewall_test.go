@@ -210,6 +210,15 @@ func TestTrialsOnOneMachineTakeTurns(t *testing.T) {
 	all.Wait()
 }
 
+func TestLeavingRemovesTheTableOfAKilledTrial(t *testing.T) {
+	s := newSite(t)
+	shell(t, s.node(1).ns, "nft 'table ip "+tryTable+" { chain prerouting { }; }'")
+	s.in(1, func() error { return s.node(1).LeaveFirewall(t.Context()) })
+	if left := shell(t, s.node(1).ns, "nft list tables"); strings.Contains(left, tryTable) {
+		t.Errorf("left behind:\n%s", left)
+	}
+}
+
 func TestAMachineWithoutAFirewallIsLeftAlone(t *testing.T) {
 	s := newSite(t)
 	s.task("db", 1, dbAddr, "shop")
@@ -252,8 +261,10 @@ func TestABlocklistClosesNoPortButAnAllowlistDoes(t *testing.T) {
 
 func FuzzParseFilter(f *testing.F) {
 	f.Add("-P FORWARD DROP\n-N DOCKER\n-A FORWARD -o docker0 -j DOCKER\n-A INPUT -m comment --comment \"a b\" -j DROP")
+	f.Add("-P FORWARD DROP\n-N DOCKER\n-A INPUT -p tcp --dport 80 -j ACCEPT\n-A INPUT -j a\n-A a -j a\n-A a -j DROP")
 	f.Fuzz(func(t *testing.T, text string) {
-		for _, rule := range parseFilter(text).admission("dcx", "dcy", nil) {
+		table := parseFilter(text)
+		for _, rule := range table.admission("dcx", "dcy", table.gates()) {
 			if strings.Contains(rule, "\n") || strings.HasSuffix(rule, "ACCEPT") && !strings.Contains(rule, " dc") {
 				t.Errorf("the rule %q", rule)
 			}

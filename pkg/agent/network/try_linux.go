@@ -30,6 +30,8 @@ type Passage struct {
 const (
 	// tryLinks is what the names of the interfaces to the tasks of a trial begin with.
 	tryLinks = "dctry"
+	// tryTable maps the port of a trial.
+	tryTable = tablePrefix + "try"
 	// tryLimit is how long a packet may take within the machine.
 	tryLimit = 2 * time.Second
 	// tryWait is how long a trial waits for those of other processes.
@@ -160,7 +162,7 @@ func (t *trial) enters(ctx context.Context, other, task end, own netip.Addr) boo
 		return true // no other machine uses mapped ports
 	}
 	var c nftables.Conn
-	table := c.AddTable(&nftables.Table{Family: nftables.TableFamilyIPv4, Name: tablePrefix + "try"})
+	table := c.AddTable(&nftables.Table{Family: nftables.TableFamilyIPv4, Name: tryTable})
 	c.FlushTable(table) // a process that was killed may have left it
 	nft.Chain{
 		Chain: nftables.Chain{Name: "prerouting", Type: nftables.ChainTypeNAT, Hooknum: nftables.ChainHookPrerouting, Priority: nftables.ChainPriorityMangle},
