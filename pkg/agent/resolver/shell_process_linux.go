@@ -52,7 +52,7 @@ type Resolver struct {
 const (
 	lockFile, answersFile, agentFile = "server", "answers", "agent"
 
-	startTimeout = time.Minute // a machine that boots may be very busy
+	startTimeout = 10 * time.Second
 	stopTimeout  = 5 * time.Second
 	retryFirst   = 100 * time.Millisecond
 	retryLast    = 30 * time.Second
