@@ -3,6 +3,7 @@ package state
 import (
 	"fmt"
 	"net/netip"
+	"slices"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
@@ -62,6 +63,9 @@ func (v View) admitTransient(n *dcos.Node) error {
 			return nil
 		}
 	}
+	if owner := v.ownerOfClaim(n); owner != "" {
+		return fmt.Errorf("%w: %s has the address %s, and the provider does not list it for this machine: let the agent advertise the machine's own", dcos.ErrInvalid, owner, n.IP)
+	}
 	for other := range v.Nodes() {
 		if other.IP == n.IP && other.State == dcos.NodeActive && other.Rented == nil && !loopback(n.IP) {
 			return fmt.Errorf("%w: node %s has the address %s already: give the pool a network whose addresses no other machine has", dcos.ErrInvalid, other.Hostname, n.IP)
@@ -71,6 +75,34 @@ func (v View) admitTransient(n *dcos.Node) error {
 		}
 	}
 	return nil
+}
+
+// ownerOfClaim names the other machine that has the address of a rented node, or returns "". Clouds
+// reuse addresses at once, so the provider's word counts first.
+func (v View) ownerOfClaim(n *dcos.Node) string {
+	own, ok := v.RentalOfNode(n.ID)
+	if !ok || v.t.level() < 5 || loopback(n.IP) || slices.Contains(own.Addresses, n.IP) {
+		return ""
+	}
+	for m := range v.Masters() {
+		if at, err := netip.ParseAddrPort(m.Peer); err == nil && at.Addr().String() == n.IP {
+			return "a master"
+		}
+	}
+	listed := len(own.Addresses) > 0 // otherwise it may have got the address of a dead machine
+	for other := range v.Nodes() {
+		if other.IP == n.IP && (other.State == dcos.NodeActive && other.Rented != nil || listed && other.State != dcos.NodeRemoved) {
+			return "node " + other.Hostname
+		}
+	}
+	for p := range v.Pools() {
+		for r := range v.RentalsOf(p.Name) {
+			if listed && slices.Contains(r.Addresses, n.IP) {
+				return "machine " + r.ID
+			}
+		}
+	}
+	return ""
 }
 
 // loopback reports whether an address is one that several agents on one machine share.

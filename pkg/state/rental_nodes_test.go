@@ -98,6 +98,30 @@ func TestARentedMachineCannotTakeAnothersNameOrAddress(t *testing.T) {
 	c.refuse(dcos.ErrInvalid, PutNode{Node: machineAt(node, "own", "10.0.0.1")})
 }
 
+func TestARentedMachineGetsAnotherRentedOnesAddressOnlyFromItsProvider(t *testing.T) {
+	t.Parallel()
+	for _, level := range []uint64{4, 5} {
+		c := newCluster(t)
+		c.must(InitCluster{Info: dcos.ClusterInfo{ID: "c", Level: level}})
+		c.must(PutPool{Pool: testPool()})
+		first, second := machineAt(dcos.TransientID("a"), "a", "10.0.1.1"), machineAt(dcos.TransientID("b"), "b", "10.0.1.1")
+		c.must(JoinRental{ID: c.ask(1), Node: first.ID})
+		c.must(PutNode{Node: first})
+		c.must(SeeRental{ID: c.ask(1), Seen: Sighting{Instance: "c", Addresses: []string{"10.0.1.3"}}})
+		id := c.ask(1)
+		c.must(JoinRental{ID: id, Node: second.ID})
+		if level == 5 {
+			c.refuse(dcos.ErrInvalid, PutNode{Node: second})
+			c.must(SeeRental{ID: id, Seen: Sighting{Instance: "b", Addresses: []string{"10.0.1.2"}}})
+			c.must(SetNodeState{Node: first.ID, Boot: first.Boot, State: dcos.NodeLost})
+			c.refuse(dcos.ErrInvalid, PutNode{Node: second})
+			c.refuse(dcos.ErrInvalid, PutNode{Node: machineAt(second.ID, "b", "10.0.1.3")})
+			c.must(SeeRental{ID: id, Seen: Sighting{Instance: "b", Addresses: []string{second.IP}}})
+		}
+		c.must(PutNode{Node: second})
+	}
+}
+
 func TestProgressIsKeptOnlyWhileARentalWaits(t *testing.T) {
 	t.Parallel()
 	c := joiningCluster(t, false)
