@@ -41,11 +41,7 @@ func (c *comparison) elsewhere(n *dcos.Node, in cloud.Instance) bool {
 	if r, ok := c.v.RentalOfNode(n.ID); ok && r.ID != in.Rental && r.Instance != in.ID && slices.Contains(r.Addresses, n.IP) {
 		return true
 	}
-	if c.v.KeepsData(n.ID) {
-		return false
-	}
-	r := c.awaiting(in, nil)
-	return n.State != dcos.NodeActive || n.Rented == nil && r != nil && olderThan(n, r)
+	return n.State != dcos.NodeActive && !c.v.KeepsData(n.ID)
 }
 
 // olderThan reports whether a node was there before a machine was started for a rental.

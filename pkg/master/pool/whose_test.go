@@ -27,7 +27,8 @@ func (w *world) wantOwnNode() {
 	}
 }
 
-func TestANewMachineWithAnOwnNodesAddressIsNotTakenForThatNode(t *testing.T) {
+// It may be that node, put into the group while the pool waits for a machine.
+func TestANewMachineWithAnOwnNodesAddressIsNeitherTakenNorEnded(t *testing.T) {
 	w := newWorld(t)
 	c := w.addPool("burst", grouped)
 	c.noJoin = true
@@ -35,9 +36,11 @@ func TestANewMachineWithAnOwnNodesAddressIsNotTakenForThatNode(t *testing.T) {
 	w.scale(1, onBurst)
 	w.pass(time.Minute)
 	w.wantOwnNode()
-	w.want("machines started", len(c.machines), 1)
-	w.until(5*time.Minute, "it is returned", func() bool { return c.machines[0].State == cloud.Gone })
+	w.pass(time.Hour)
 	w.wantOwnNode()
+	if m := c.machines[0]; m.State != cloud.Alive || c.alive() > 2 || !strings.Contains(w.trouble("burst", pool.TroubleReturn).Words, m.ID) {
+		t.Fatal(w.describe())
+	}
 }
 
 func TestAnUnaskedMachineWithAnOwnNodesAddressIsReportedAndLeftAlone(t *testing.T) {
