@@ -181,6 +181,9 @@ func (p *Pair) chainOf(leaf *x509.Certificate, all []*x509.Certificate, now dcos
 		}
 		if last = next; dcos.TimeOf(next.NotAfter) <= now {
 			p.Warnings = append(p.Warnings, "the certificate of the issuer "+subjectOf(next)+" has expired: get the present chain from the CA")
+		} else if len(chain) == 1 && next.NotAfter.Before(leaf.NotAfter) { // clients may know other ways from there on
+			p.Row.NotAfter = dcos.TimeOf(next.NotAfter)
+			p.Warnings = append(p.Warnings, "it is valid only until "+clock(p.Row.NotAfter)+", when the certificate of its issuer expires")
 		}
 	}
 	return chain

@@ -67,6 +67,21 @@ func TestUploadsAreReadAsPeopleHaveThem(t *testing.T) {
 	}
 }
 
+func TestAnUploadEndsWithItsIssuer(t *testing.T) {
+	t.Parallel()
+	short := authority("Middle")
+	short.NotBefore, short.NotAfter = rootFrom, today.Add(day)
+	middle := signed(t, signed(t, nil, authority("Root")), short)
+	leaf := signed(t, middle, x509.Certificate{DNSNames: []string{shop}})
+	p, err := ReadPair([]byte(leaf.certPEM()+middle.certPEM()), []byte(leaf.keyPEM()), dcos.TimeOf(today))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if p.Row.NotAfter != dcos.TimeOf(short.NotAfter) || len(p.Warnings) != 1 {
+		t.Errorf("it ends at %s, with the warnings %q", p.Row.NotAfter, p.Warnings)
+	}
+}
+
 func TestAKeyThatBrowsersRefuseIsUploadedWithAWarning(t *testing.T) {
 	t.Parallel()
 	_, middle, _ := testChain(t)
