@@ -54,7 +54,7 @@ type Config struct {
 const (
 	statusEvery = 2 * time.Second
 	busyEvery   = 25 * time.Millisecond // between statuses while a withdrawn task has requests
-	callTimeout = 15 * time.Second      // of the edge and of each kernel
+	callTimeout = 15 * time.Second      // of the edge and of the kernels
 )
 
 // Subscriber follows the leader's tables. Its methods may be called from any goroutine, and
@@ -67,6 +67,7 @@ type Subscriber struct {
 	netStale, unsaved bool
 	known             bool // set is from the copy or the leader, and not just empty
 	saveFails         bool
+	hung              chan []string // gets the answer of a call of the kernels that has taken too long
 
 	mu    sync.Mutex
 	queue []func(context.Context) // guarded by mu; for follow
@@ -192,6 +193,9 @@ func (s *Subscriber) Run(ctx context.Context) error {
 	edge.Go(func() { s.serve(ctx) }) // until ctx ends
 	s.follow(ctx)
 	s.save()
+	if s.hung != nil {
+		<-s.hung
+	}
 	return nil
 }
 
@@ -242,24 +246,36 @@ func (s *Subscriber) commit(ctx context.Context, index dcos.Index) {
 	})
 }
 
+// followNetwork waits for kernels that hang only once, so that the queue does not grow meanwhile.
 func (s *Subscriber) followNetwork(ctx context.Context) {
-	if !s.netStale {
+	if !s.netStale || s.hung != nil && len(s.hung) == 0 {
 		return
 	}
+	n, answer := s.set.Network(), make(chan []string, 1)
+	go func() { answer <- s.callKernels(ctx, n) }() // Run waits for the answer
 	var problems []string
-	n := s.set.Network()
-	for _, k := range s.c.Kernels {
-		call, cancel := context.WithTimeout(ctx, callTimeout)
-		if err := k.Follow(call, n); err != nil {
-			problems = append(problems, err.Error())
-		}
-		cancel()
+	select {
+	case problems = <-answer:
+		s.hung = nil
+	case <-time.After(callTimeout):
+		s.hung, problems = answer, []string{"the kernel does not answer: see `dmesg` on the machine"}
 	}
 	s.netStale = len(problems) > 0
 	s.mu.Lock()
 	s.next.problems = problems
 	s.mu.Unlock()
 	signal(s.wakeEdge)
+}
+
+func (s *Subscriber) callKernels(ctx context.Context, n table.Network) (problems []string) {
+	for _, k := range s.c.Kernels {
+		call, cancel := context.WithTimeout(ctx, 2*callTimeout) // the queue empties in the second half
+		if err := k.Follow(call, n); err != nil {
+			problems = append(problems, err.Error())
+		}
+		cancel()
+	}
+	return problems
 }
 
 func (s *Subscriber) save() {

@@ -31,7 +31,8 @@ type machine struct {
 	items   table.Items
 	network table.Network
 	busy    []dcos.TaskID
-	broken  error // of the edge
+	broken  error         // of the edge
+	hangs   time.Duration // the kernel, whatever its context says
 	reports []table.Report
 }
 
@@ -59,7 +60,8 @@ func (m *machine) Status(context.Context) (s table.EdgeStatus, err error) {
 
 func (m *machine) Follow(_ context.Context, n table.Network) error {
 	if len(n.VIPs) > 0 {
-		<-time.After(kernelTakes)
+		<-time.After(kernelTakes + m.hangs)
+		m.hangs = 0
 	}
 	m.with(func() { m.network = n })
 	return nil
@@ -126,6 +128,23 @@ func TestIndexIsReportedOnlyOnceTheEdgeServesIt(t *testing.T) {
 		m.with(func() { m.busy = nil })
 		if st := m.after(busyEvery); len(st.Edge.Busy) != 0 {
 			t.Errorf("the end of the last request is not reported at once: %+v", st)
+		}
+	})
+}
+
+func TestMessagesDoNotPileUpWhileTheKernelHangs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, addr := (&machine{hangs: time.Hour}).run(t, filepath.Join(t.TempDir(), "tables")), netip.MustParseAddr("198.18.0.0")
+		for i := range dcos.Index(100) {
+			addr = addr.Next()
+			m.Update(put(i+1, table.OfVIP(addr), table.Item{Key: "v", VIP: &table.VIP{Addr: addr}}))
+			m.after(time.Second)
+		}
+		if st := m.after(time.Second); len(m.queue) > 0 || len(st.Problems) != 1 {
+			t.Errorf("%d messages wait, with the problems %q", len(m.queue), st.Problems)
+		}
+		if st := m.after(time.Hour); len(m.network.VIPs) != 100 || st.Problems != nil {
+			t.Errorf("afterwards it has %d addresses, with the problems %q", len(m.network.VIPs), st.Problems)
 		}
 	})
 }
