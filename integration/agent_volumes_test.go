@@ -274,6 +274,33 @@ func TestAgentTaskThatFillsTheDiskIsEnded31(t *testing.T) {
 	c.clear(t)
 }
 
+func TestAgentStartsOnAFullDiskAndKeepsItsTasks(t *testing.T) {
+	parallel(t)
+	c := newClusterOn(t, 1, 1, giveOwnDisk)
+	h := c.agents[0]
+	app := sleeper("/beside", 1)
+	app["networks"] = []any{map[string]any{"mode": "container/bridge"}}
+	c.create(t, app)
+	before := c.running(t, time.Minute, "/beside", 1)
+	mustRun(t, h, "mount", "-o", "remount,size=64m,nr_inodes=2000", "/var/lib/dcos")
+	for _, fill := range []string{"cat /dev/zero >zeros", "seq 2000 | xargs touch"} {
+		mustRun(t, h, "systemctl", "stop", "dcos")
+		mustRun(t, h, "sh", "-c", "mkdir -p /var/lib/dcos/fill && cd /var/lib/dcos/fill && ! "+fill+" 2>/dev/null")
+		mustRun(t, h, "systemctl", "start", "dcos")
+		eventually(t, time.Minute, "the agent answers after "+fill, func() error {
+			_, err := c.dcos(t, "task", "ls", "/beside")
+			return err
+		})
+	}
+	mustRun(t, h, "rm", "-r", "/var/lib/dcos/fill")
+	c.create(t, sleeper("/later", 1))
+	c.running(t, time.Minute, "/later", 1)
+	if after := c.running(t, time.Minute, "/beside", 1); after[0].ID != before[0].ID {
+		t.Errorf("the task was replaced: it is %s, was %s", after[0].ID, before[0].ID)
+	}
+	c.clear(t)
+}
+
 // Case 27: apps can mount only the host paths that the operator allows. Masters and
 // agents check this, and agents resolve links first.
 func TestAgentHostPathsAreRefusedUnlessAllowed27(t *testing.T) {

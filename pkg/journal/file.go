@@ -1,22 +1,31 @@
 package journal
 
 import (
+	"bytes"
 	"errors"
 	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"runtime"
+	"syscall"
 )
 
 // WriteFile replaces the file at path, with mode 0600. When it returns nil the
 // new content is durable; after a crash the file holds either all of the old
 // content or all of the new. One goroutine at a time may write a path.
+// Writing what an earlier call has written also works on a full disk.
 func WriteFile(path string, content []byte) error {
-	return Replace(path, func(w io.Writer) error {
+	err := Replace(path, func(w io.Writer) error {
 		_, err := w.Write(content)
 		return err
 	})
+	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+		if old, err := os.ReadFile(path); err == nil && bytes.Equal(old, content) {
+			return SyncDir(filepath.Dir(path))
+		}
+	}
+	return err
 }
 
 // Replace is WriteFile for content that write produces. If write fails, the file stays as

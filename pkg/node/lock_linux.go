@@ -41,9 +41,9 @@ func lockDir(dir string) (release func(), err error) {
 		f.Close()
 		return lockDir(dir)
 	}
-	err = f.Truncate(0)
+	n, err := f.WriteAt(fmt.Appendf(nil, "%d\n", os.Getpid()), 0) // in place, since the disk may be full
 	if err == nil {
-		_, err = f.WriteAt(fmt.Appendf(nil, "%d\n", os.Getpid()), 0)
+		err = f.Truncate(int64(n))
 	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("write %s: %w", path, err), f.Close())

@@ -157,6 +157,9 @@ func (r *Runtime) writeFilter() error {
 		return err
 	}
 	r.filter = filepath.Join(r.dir, filterFile)
+	if old, err := os.ReadFile(r.filter); err == nil && slices.Equal(old, program) {
+		return nil // the disk may be full
+	}
 	return replaceFile(r.filter, program)
 }
 

@@ -183,6 +183,9 @@ func (h *Host) save(name string, v any) error {
 		return fmt.Errorf("network: %w", err)
 	}
 	path := filepath.Join(h.c.Dir, name)
+	if old, err := os.ReadFile(path); err == nil && string(old) == string(text) {
+		return nil // the disk may be full
+	}
 	if err := os.WriteFile(path+".tmp", text, 0o600); err != nil {
 		return fmt.Errorf("network: %w", err)
 	}
