@@ -12,7 +12,7 @@ import (
 )
 
 // releases are the commits whose command lines must work with every later master.
-var releases = map[string]string{"promised": promised, "level3": "556ffe1ecb120113b472b23028e76b5a1cb79c69"}
+var releases = map[string]string{"promised": promised, "level3": "556ffe1ecb120113b472b23028e76b5a1cb79c69", "level4": level4}
 
 func TestReleasedCommandLinesWorkWithThisMaster(t *testing.T) {
 	parallel(t)
