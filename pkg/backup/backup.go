@@ -11,7 +11,7 @@
 //
 // Only a backup with a manifest exists. No byte is handed out before its checksum has been
 // checked, and every operation can be repeated after an interruption. The package does not
-// decide when backups are made or which are kept.
+// decide when backups are made or how many are kept.
 package backup
 
 import (
@@ -98,7 +98,11 @@ func Restoring(ctx context.Context) (*Restore, error) {
 	if s == nil {
 		return nil, err
 	}
-	r, err := s.Restore(ctx, os.Getenv("DCOS_RESTORE_NAME"))
+	name, err := s.newest(ctx, os.Getenv("DCOS_RESTORE_NAME"), os.Getenv("DCOS_RESTORE_BEFORE"))
+	if err != nil {
+		return nil, err
+	}
+	r, err := s.Restore(ctx, name)
 	if err != nil {
 		return nil, err
 	}

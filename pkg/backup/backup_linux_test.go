@@ -112,7 +112,7 @@ func TestAChangeDuringTheCopyIsNoticed(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "f")
 	must(t, os.WriteFile(file, noise(200_000), 0o600))
-	changed, err := pack(dir, &chunker{size: 50_000, store: func([]byte) error { return os.Truncate(file, 1) }})
+	changed, _, err := pack(dir, &chunker{size: 50_000, store: func([]byte) error { return os.Truncate(file, 1) }})
 	if must(t, err); !changed {
 		t.Error("it was not")
 	}

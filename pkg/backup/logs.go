@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/keeper/wal"
 )
 
 const (
@@ -59,7 +60,7 @@ func (s *Series) Logs(ctx context.Context) ([]string, error) {
 }
 
 // verifyLogs checks that a log exists, unless first is "", and that neither it nor a later one is
-// damaged. Only their writer knows whether one is missing in between.
+// damaged. CheckGaps finds those that are missing in between.
 func (s *Series) verifyLogs(ctx context.Context, first string) error {
 	if first == "" {
 		return nil
@@ -82,4 +83,44 @@ func (s *Series) verifyLogs(ctx context.Context, first string) error {
 		s.verified.Store(name, true)
 	}
 	return nil
+}
+
+// CheckGaps returns an error if a segment of PostgreSQL's log is missing between the backup and the
+// end of the newest timeline. The names of other logs do not tell.
+func (r *Restore) CheckGaps(ctx context.Context) error {
+	for _, p := range r.Parts {
+		from, ok := wal.SegmentOf(p.LogsFrom)
+		if !ok {
+			continue
+		}
+		stored, err := r.Series.Logs(ctx)
+		if err != nil {
+			return err
+		}
+		l, err := r.Series.lineage(ctx, stored)
+		if err != nil {
+			return err
+		}
+		if gap := wal.Archive(stored).Gap(l, from.LSN); gap != "" {
+			return fmt.Errorf("%w: the backups lack the log %s, so backup %s restores nothing after that gap: use a later backup, or make one", dcos.ErrInvalid, gap, r.Name)
+		}
+	}
+	return nil
+}
+
+// lineage reads the history of the newest timeline that has a file. The first one needs none.
+func (s *Series) lineage(ctx context.Context, stored wal.Archive) (_ wal.Lineage, err error) {
+	tip := stored.Tip()
+	for _, name := range stored {
+		if p, ok := wal.SegmentOf(name); ok {
+			tip = max(tip, p.Timeline)
+		}
+	}
+	var text []byte
+	if tip > 1 {
+		if text, err = s.GetLog(ctx, wal.HistoryName(tip)); err != nil {
+			return nil, err
+		}
+	}
+	return wal.ParseHistory(tip, string(text))
 }

@@ -22,10 +22,14 @@ func (s *Series) contents(ctx context.Context) (map[string][]string, error) {
 	return all, err
 }
 
-// Prune removes the backups before oldest, and the logs that only they need. It removes nothing
-// unless a backup stays whose manifest can be read.
+// Prune removes the backups before oldest that are not Spared, and the logs that only they need. It
+// removes nothing unless a backup stays whose manifest can be read.
 func (s *Series) Prune(ctx context.Context, oldest string) error {
 	all, err := s.contents(ctx)
+	if err != nil {
+		return err
+	}
+	spared, err := s.Spared(ctx)
 	if err != nil {
 		return err
 	}
@@ -34,7 +38,7 @@ func (s *Series) Prune(ctx context.Context, oldest string) error {
 	var needs []string
 	var good bool
 	var unreadable error
-	for _, name := range names[first:] {
+	for _, name := range slices.Concat(names[first:], spared) {
 		if !slices.Contains(all[name], manifestFile) {
 			continue
 		}
@@ -43,7 +47,7 @@ func (s *Series) Prune(ctx context.Context, oldest string) error {
 			unreadable = err
 			continue
 		}
-		good = true
+		good = good || name >= oldest
 		for _, p := range r.Parts {
 			if p.LogsFrom != "" {
 				needs = append(needs, p.LogsFrom)
@@ -53,7 +57,7 @@ func (s *Series) Prune(ctx context.Context, oldest string) error {
 	if !good {
 		return fmt.Errorf("%w: no backup from %s on can be read, so the older ones stay", dcos.ErrConflict, oldest)
 	}
-	for _, name := range names[:first] {
+	for _, name := range slices.DeleteFunc(names[:first], func(name string) bool { return slices.Contains(spared, name) }) {
 		if err := s.discard(ctx, name, all[name]); err != nil {
 			return fmt.Errorf("remove backup %s: %w", name, err)
 		}

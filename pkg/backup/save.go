@@ -46,6 +46,8 @@ type Part struct {
 	// Tree means that the stream is a tar archive, and Changed that its files changed meanwhile.
 	Tree    bool `json:"tree,omitempty"`
 	Changed bool `json:"changed,omitempty"`
+	// Empty means that the tree has nothing but directories.
+	Empty bool `json:"empty,omitempty"`
 	// LogsFrom is the first log that it needs.
 	LogsFrom string `json:"logsFrom,omitempty"`
 }
@@ -149,7 +151,7 @@ func (s *Series) PutPath(ctx context.Context, name, part, from, logsFrom string)
 		return s.Put(ctx, name, part, f, logsFrom)
 	}
 	p := &Part{Name: part, LogsFrom: logsFrom, Tree: true}
-	return s.put(ctx, name, p, func(w io.Writer) (err error) { p.Changed, err = pack(from, w); return err })
+	return s.put(ctx, name, p, func(w io.Writer) (err error) { p.Changed, p.Empty, err = pack(from, w); return err })
 }
 
 func (s *Series) put(ctx context.Context, name string, p *Part, write func(io.Writer) error) error {

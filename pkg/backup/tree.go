@@ -51,19 +51,24 @@ func namesIn(root *os.Root, dir string) ([]string, error) {
 
 // pack writes the directories, files and links of a tree as a tar archive. It reports whether any
 // of them has changed between its copy and the end. If none has, the archive shows one moment.
-func pack(dir string, w io.Writer) (changed bool, _ error) {
+func pack(dir string, w io.Writer) (changed, empty bool, _ error) {
 	root, err := os.OpenRoot(dir)
 	if err != nil {
-		return false, err
+		return false, false, err
 	}
 	defer root.Close()
+	_ = syncTree(dir) // a write to a mapped page sets the file's time only if the page was clean
 	p := packer{root, tar.NewWriter(w), map[[2]uint64]string{}}
-	before, err := fingerprint(root, p.add)
+	empty = true
+	before, err := fingerprint(root, func(name string, info fs.FileInfo) error {
+		empty = empty && info.IsDir()
+		return p.add(name, info)
+	})
 	if err != nil {
-		return false, err
+		return false, false, err
 	}
 	after, err := fingerprint(root, func(string, fs.FileInfo) error { return nil })
-	return before != after, cmp.Or(err, p.out.Close())
+	return before != after, empty, cmp.Or(err, p.out.Close())
 }
 
 func fingerprint(root *os.Root, visit func(string, fs.FileInfo) error) (string, error) {
@@ -216,19 +221,34 @@ func describe(root *os.Root, h *tar.Header) (err error) {
 
 // writeSparse leaves holes for zeros, or a sparse file might not fit its volume again.
 func writeSparse(f *os.File, r io.Reader) error {
-	n, err := io.Copy(holes{f}, r)
+	n, err := io.Copy(&holes{f: f}, r)
 	return cmp.Or(err, f.Truncate(n))
 }
 
-type holes struct{ f *os.File }
+// holeSize is the unit in which file systems leave holes.
+const holeSize = 4 << 10
+
+type holes struct {
+	f  *os.File
+	at int64
+}
 
 // Write implements io.Writer.
-func (h holes) Write(p []byte) (int, error) {
-	if bytes.Count(p, []byte{0}) < len(p) {
-		return h.f.Write(p)
+func (h *holes) Write(p []byte) (int, error) {
+	from := 0 // the first byte that is neither written nor skipped
+	for i := 0; i < len(p); {
+		end := min(len(p), i+holeSize-int((h.at+int64(i))%holeSize))
+		if bytes.Count(p[i:end], []byte{0}) == end-i {
+			if _, err := h.f.WriteAt(p[from:i], h.at+int64(from)); err != nil {
+				return from, err
+			}
+			from = end
+		}
+		i = end
 	}
-	_, err := h.f.Seek(int64(len(p)), io.SeekCurrent)
-	return len(p), err
+	n, err := h.f.WriteAt(p[from:], h.at+int64(from))
+	h.at += int64(from + n)
+	return from + n, err
 }
 
 // removeTree is os.RemoveAll, also for directories that are read-only.

@@ -170,6 +170,7 @@ func printBackups(e *Env, all []client.BackupSeries) error {
 		}
 		note := fmt.Sprintf("%s to %s: %s%s, schedule %s, keeps %d", s.Of, s.Target.URL, s.State, inParentheses(s.Why), s.Schedule, s.Keep)
 		notes = append(notes, strings.TrimSuffix(note+"; "+s.Problem, "; "))
+		notes = append(notes, s.Notes...)
 	}
 	err := t.write(e, "no backups")
 	for _, note := range notes {

@@ -106,6 +106,7 @@ type checkedBackup struct {
 	Bytes   int64  `json:"bytes"`
 	State   string `json:"state"` // good, complete (not read), partial or bad
 	Problem string `json:"problem,omitempty"`
+	Changed bool   `json:"changed,omitempty"` // files changed while they were copied
 }
 
 func backupCheck(e *Env) *cobra.Command {
@@ -145,7 +146,7 @@ func backupCheck(e *Env) *cobra.Command {
 				}
 			}
 			rows = append(rows, row)
-			t.add(row.Folder, row.Name, row.Kind, backupSize(row.Bytes), row.State)
+			t.add(row.Folder, row.Name, row.Kind, backupSize(row.Bytes), row.State+inParentheses(changedNote(row.Changed)))
 		}
 		return cmp.Or(printRows(e, *asJSON, rows, t, ""), failure)
 	}
@@ -157,9 +158,12 @@ func (b *checkedBackup) check(ctx context.Context, s *backup.Series, quick bool)
 	if err != nil {
 		return err
 	}
-	if b.Kind, b.Bytes, b.State = r.Kind, r.Bytes(), "complete"; quick {
+	if b.Kind, b.Bytes, b.Changed, b.State = r.Kind, r.Bytes(), r.Changed(), "complete"; quick {
 		return nil
 	}
 	b.State = "good"
-	return r.Verify(ctx)
+	if err := r.Verify(ctx); err != nil {
+		return err
+	}
+	return r.CheckGaps(ctx)
 }

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os/exec"
 	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -59,7 +60,11 @@ func storeWriters(e *Env) []*cobra.Command {
 		storeStep(e, "seal KIND", "Verify the backup and complete it", exactArgs(1), open, func(ctx context.Context, s *backup.Series, args []string) error {
 			m, err := s.Seal(ctx, backup.Name(), args[0])
 			if err == nil {
-				fmt.Fprintf(e.Err, dcos.BackupReportFormat+"\n", m.Bytes(), m.Changed())
+				report := fmt.Sprintf(dcos.BackupReportFormat, m.Bytes(), m.Changed())
+				if spared, _ := s.Spared(ctx); len(spared) > 0 { // the backup is good anyway, and prune meets the same error
+					report += dcos.BackupReportSpares + strings.Join(spared, " ")
+				}
+				fmt.Fprintf(e.Err, "%.550s\n", report)
 			}
 			return err
 		}),

@@ -44,6 +44,8 @@ type BackupSeries struct {
 	Ended   uint64   `json:"ended"`
 	Awaited uint64   `json:"awaited"`
 	Backups []Backup `json:"backups"` // the newest first
+	// Notes say why the newest backup in the list may not be the one to restore.
+	Notes []string `json:"notes,omitempty"`
 }
 
 // Backup is a verified backup.

@@ -52,6 +52,9 @@ type BackupSeries struct {
 	ProblemAt Time   `cbor:"16,keyasint,omitempty"`
 	// Backups are those that were verified and are kept, the oldest first.
 	Backups []Backup `cbor:"17,keyasint,omitempty"`
+	// Behind is set while the target may have later backups, since the masters were restored. It is
+	// the number of the first attempt after that.
+	Behind uint64 `cbor:"534,keyasint,omitempty" json:",omitempty" since:"5"`
 }
 
 // Place returns the series' own folder.
@@ -80,6 +83,8 @@ type Backup struct {
 	Changed bool `cbor:"4,keyasint,omitempty"`
 	// Instances is how many instances of an app it has the volumes of.
 	Instances uint32 `cbor:"5,keyasint,omitempty"`
+	// Spared means that it stays because no later one replaces it.
+	Spared bool `cbor:"535,keyasint,omitempty" json:",omitempty" since:"5"`
 }
 
 // BackupProgress is how far an attempt has come.
@@ -93,10 +98,12 @@ type BackupProgress struct {
 }
 
 // BackupReport begins the line of standard error with which a command of a service reports the
-// backup that it has sealed: its bytes, and whether files changed.
+// backup that it has sealed: its bytes, and whether files changed. BackupReportSpares may follow, with
+// the names of earlier backups that stay however many are kept.
 const (
 	BackupReport       = "backup verified: "
 	BackupReportFormat = BackupReport + "%d bytes, changed: %t"
+	BackupReportSpares = " spares: "
 )
 
 // BackupSource is what a restore reads.
@@ -105,6 +112,9 @@ type BackupSource struct {
 	Name  string      `cbor:"2,keyasint" since:"4"`
 	// At is the point in time to restore, or 0.
 	At Time `cbor:"3,keyasint,omitempty" since:"4"`
+	// Before, if set, leaves the choice to the target: its newest backup with a lower name than this
+	// takes the place of Name.
+	Before string `cbor:"536,keyasint,omitempty" json:",omitempty" since:"5"`
 }
 
 // VolumeRestore fills new volumes from a backup, and then creates the app that uses them.
@@ -149,7 +159,7 @@ func (p BackupPlace) SaveFrom(a *App, c *PodContainer, name string) {
 
 // RestoreInto lets a container of a pod read the backup, if it is of that kind.
 func (s *BackupSource) RestoreInto(a *App, c *PodContainer, kind string) {
-	env := map[string]string{"_NAME": s.Name, "_KIND": kind}
+	env := map[string]string{"_NAME": s.Name, "_KIND": kind, "_BEFORE": s.Before}
 	if s.At != 0 {
 		env["_AT"] = s.At.String()
 	}
