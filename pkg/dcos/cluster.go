@@ -14,6 +14,10 @@ type ClusterInfo struct {
 	// VIPRange and OverlayRange are in CIDR form; "" means the default.
 	VIPRange     string `cbor:"6,keyasint,omitempty" since:"4"`
 	OverlayRange string `cbor:"7,keyasint,omitempty" since:"4"`
+	// Restored is the index at which the masters were last restored or recovered, and RestoredTo the
+	// time of the state that they went on from.
+	Restored   Index `cbor:"532,keyasint,omitempty" json:",omitempty" since:"5"`
+	RestoredTo Time  `cbor:"533,keyasint,omitempty" json:",omitempty" since:"5"`
 }
 
 // The default ranges of virtual IPs and of the overlay.

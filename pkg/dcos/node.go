@@ -106,6 +106,8 @@ type Node struct {
 	Maintenance *Maintenance `cbor:"239,keyasint,omitempty" json:",omitempty" since:"4"`
 	// Rented is nil for an own machine.
 	Rented *Rented `cbor:"305,keyasint,omitempty" json:",omitempty" since:"4"`
+	// Survey is what is left to ask the node after a restore of the masters.
+	Survey Survey `cbor:"530,keyasint,omitempty" json:",omitempty" since:"5"`
 }
 
 // Drain is a request to move all tasks off a node, as fast as the upgrade

@@ -151,6 +151,8 @@ type Volume struct {
 	Whole resource.Scalar `cbor:"441,keyasint,omitempty" json:",omitempty" since:"4"`
 	// CopyOf is the volume that is being moved into this one, which no task may use yet.
 	CopyOf VolumeID `cbor:"442,keyasint,omitempty" json:",omitempty" since:"4"`
+	// Finding is written by state.
+	Finding Finding `cbor:"531,keyasint,omitempty" json:",omitempty" since:"5"`
 }
 
 // TaskHold holds the reservation and volumes that a task uses, and details that

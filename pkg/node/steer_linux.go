@@ -67,7 +67,7 @@ func (m *master) steer(ctx context.Context, l leadership) error {
 			return unlessDone(ctx, err)
 		}
 		var running sync.WaitGroup
-		for _, s := range append(m.steerings(), m.movingVolumes(term), m.rebooting(term), m.savingSnapshots(term)) {
+		for _, s := range append(m.steerings(), m.movingVolumes(term), m.surveying(term), m.rebooting(term), m.savingSnapshots(term)) {
 			running.Go(func() { m.runSteering(term, s) }) // ends with the term
 		}
 		<-term.Done()

@@ -2,6 +2,7 @@ package node
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -29,6 +30,10 @@ const (
 	orderTimeout = 10 * time.Second
 	// diskPatience is how long one end of a move may leave data unread, as a busy disk makes it do.
 	diskPatience = time.Minute
+	// surveyPatience is how long instances wait for a connected agent that does not list its volumes.
+	surveyPatience = 2 * time.Minute
+	surveysAtOnce  = 64
+	maxReport      = state.MaxEntry * 7 / 8 // bytes; an inventory must fit into the log
 )
 
 // hiddenDirs returns the directories that tasks must not see.
@@ -66,26 +71,32 @@ func (a *localAgent) openDisks() {
 
 // moverRoutes are for the leader alone: masters pass on no user's request to these paths.
 func (a *localAgent) moverRoutes() api.Dialect {
-	route := func(path string, obey func(context.Context, wire.CopyOrder) (wire.CopyReport, error)) api.Route {
-		return api.Route{
-			Method: http.MethodPost, Pattern: path, Access: api.Permitted, Need: auth.Permission{Path: "/nodes", Action: auth.ActionWrite},
-			Doc: api.Doc{Summary: "Take part in a move of volumes", Answers: api.JSON(http.StatusOK, wire.CopyReport{})},
-			Handler: api.Handle(a.log, api.WriteProblem, func(w http.ResponseWriter, r *http.Request) error {
-				var o wire.CopyOrder
-				if err := json.NewDecoder(io.LimitReader(r.Body, wire.MaxFrame)).Decode(&o); err != nil { // a newer master may add fields
-					return fmt.Errorf("%w: %w", dcos.ErrInvalid, err)
-				}
-				report, err := obey(r.Context(), o)
-				if err == nil {
-					api.WriteJSON(w, http.StatusOK, report)
-				}
-				return err
-			}),
-		}
+	const move = "Take part in a move of volumes"
+	survey := func(_ context.Context, ids []dcos.VolumeID) (dcos.Inventory, error) {
+		return a.volumes.Inventory(ids), nil
 	}
 	return api.Dialect{Name: "volumes", WriteError: api.WriteProblem, Routes: []api.Route{
-		route(wire.PathSendVolumes, a.mover.Send), route(wire.PathFetchVolumes, a.mover.Fetch),
+		orderRoute(a, wire.PathSendVolumes, move, a.mover.Send), orderRoute(a, wire.PathFetchVolumes, move, a.mover.Fetch),
+		orderRoute(a, wire.PathSurveyVolumes, "Tell restored masters which volumes are here", survey),
 	}}
+}
+
+func orderRoute[Order, Report any](a *localAgent, path, summary string, obey func(context.Context, Order) (Report, error)) api.Route {
+	return api.Route{
+		Method: http.MethodPost, Pattern: path, Access: api.Permitted, Need: auth.Permission{Path: "/nodes", Action: auth.ActionWrite},
+		Doc: api.Doc{Summary: summary, Answers: api.JSON(http.StatusOK, *new(Report))},
+		Handler: api.Handle(a.log, api.WriteProblem, func(w http.ResponseWriter, r *http.Request) error {
+			var o Order
+			if err := json.NewDecoder(io.LimitReader(r.Body, wire.MaxFrame)).Decode(&o); err != nil { // a newer master may add fields
+				return fmt.Errorf("%w: %w", dcos.ErrInvalid, err)
+			}
+			report, err := obey(r.Context(), o)
+			if err == nil {
+				api.WriteJSON(w, http.StatusOK, report)
+			}
+			return err
+		}),
+	}
 }
 
 // serveVolumes answers the agents that fetch volumes from this one.
@@ -128,7 +139,7 @@ func (m *master) movingVolumes(term context.Context) steering {
 
 func (m *master) driveMove(term context.Context, move *state.VolumeMove) {
 	ask := func(node dcos.NodeID, path string, o wire.CopyOrder) (wire.CopyReport, error) {
-		return m.orderCopy(term, node, path, o)
+		return orderAgent[wire.CopyReport](term, m, node, path, o)
 	}
 	for logged := ""; ; {
 		v := m.raft.View()
@@ -151,7 +162,37 @@ func (m *master) driveMove(term context.Context, move *state.VolumeMove) {
 	}
 }
 
-func (m *master) orderCopy(ctx context.Context, node dcos.NodeID, path string, o wire.CopyOrder) (report wire.CopyReport, err error) {
+// surveying asks the nodes of a restored cluster for their volumes.
+func (m *master) surveying(term context.Context) steering {
+	every := time.Second
+	if m.raft.View().Restored() == 0 { // which only changes while the master is stopped
+		every = 24 * time.Hour
+	}
+	since := map[dcos.NodeID]time.Time{}
+	return steering{name: "survey the volumes", every: every, decide: func(v state.View, _ dcos.Time) []state.Command {
+		var asking sync.WaitGroup
+		defer asking.Wait()
+		before, turns := since, make(chan struct{}, surveysAtOnce)
+		since = map[dcos.NodeID]time.Time{}
+		for _, node := range relocate.ToSurvey(v) {
+			since[node] = cmp.Or(before[node], time.Now())
+			overdue := time.Since(since[node]) > surveyPatience
+			turns <- struct{}{}
+			asking.Go(func() {
+				defer func() { <-turns }()
+				c := relocate.Survey(m.raft.View(), node, overdue, func(ids []dcos.VolumeID) (dcos.Inventory, error) {
+					return orderAgent[dcos.Inventory](term, m, node, wire.PathSurveyVolumes, ids)
+				})
+				if c != nil {
+					_ = m.propose(term, c) // or it is asked again, and the status names it
+				}
+			})
+		}
+		return nil
+	}}
+}
+
+func orderAgent[Report any](ctx context.Context, m *master, node dcos.NodeID, path string, o any) (report Report, err error) {
 	ctx, cancel := context.WithTimeout(ctx, orderTimeout)
 	defer cancel()
 	body, err := json.Marshal(o)
@@ -168,7 +209,7 @@ func (m *master) orderCopy(ctx context.Context, node dcos.NodeID, path string, o
 		return report, err
 	}
 	defer res.Body.Close()
-	if body, err = io.ReadAll(io.LimitReader(res.Body, 64<<10)); err != nil {
+	if body, err = io.ReadAll(io.LimitReader(res.Body, maxReport)); err != nil {
 		return report, err
 	}
 	if res.StatusCode != http.StatusOK {

@@ -83,13 +83,14 @@ func (c *client) moveOrCancel(v state.View) state.Command {
 
 // driveMoves is the leader's loop that takes moves through their phases. It ends with the role.
 func (m *master) driveMoves(role int) {
-	if !m.w.rules.store {
+	if !m.w.rules.store && m.store.View().Restored() == 0 {
 		return
 	}
 	m.after(500*time.Millisecond, "move volumes", func() {
 		if !m.valid(role) {
 			return
 		}
+		m.survey(role)
 		v := m.store.View()
 		for move := range v.VolumeMoves() {
 			if move.Ended() || !m.valid(role) {
@@ -101,6 +102,17 @@ func (m *master) driveMoves(role int) {
 		}
 		m.driveMoves(role)
 	})
+}
+
+// survey lets the agents of a restored cluster answer, so that instances stop waiting for them. They
+// name no volumes: the checker's books begin anew with a restore.
+func (m *master) survey(role int) {
+	v := m.store.View()
+	for n := range v.Nodes() {
+		if n.Survey != dcos.Surveyed && m.valid(role) {
+			m.propose(state.Origin{}, []state.Command{state.ReportSurvey{Node: n.ID, Asked: v.Index()}}, func(state.Result, error) {})
+		}
+	}
 }
 
 // reached returns the machine of a node if its agent answers a host, or nil.

@@ -199,6 +199,7 @@ func (x *txn) putNode(c PutNode) error {
 		}
 	}
 	x.registerRented(&n)
+	n.Survey = View{x.t}.surveyOf(&n)
 	x.setMaintenance(&n)
 	x.putDrained(&n)
 	x.t.updateOvercommitted(n.ID)

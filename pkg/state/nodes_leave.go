@@ -160,7 +160,7 @@ func (x *txn) retire(old *dcos.Node, why string) error {
 // error, and changes nothing, if the node has other reservations.
 func (x *txn) releaseDropped(id dcos.NodeID) error {
 	v := View{x.t}
-	if v.KeepsData(id) {
+	if v.keepsKnownData(id) {
 		r, _ := x.t.reserved.Get(id)
 		return fmt.Errorf("%w: node %s has %d reservations: move their volumes (dcos volume move), or destroy them and give them up first", dcos.ErrConflict, id, r.n)
 	}

@@ -65,6 +65,9 @@ func (EndRental) isCommand()    {}
 
 // checkReturn returns an error if the machine of a rental must not be returned.
 func (v View) checkReturn(r *dcos.Rental) error {
+	if v.Unsurveyed(r) {
+		return fmt.Errorf("%w: machine %s is not returned, since it has not told the restored masters which volumes it has: decommission its node, or end it at the provider", dcos.ErrConflict, r.ID)
+	}
 	if n, ok := v.NodeOfRental(r); ok && v.KeepsData(n.ID) {
 		return fmt.Errorf("%w: machine %s (node %s) holds data, and is not returned: destroy its volumes and give up its reservations first", dcos.ErrConflict, r.ID, n.Hostname)
 	}
@@ -211,7 +214,7 @@ func (x *txn) endRental(c EndRental) error {
 		return nil
 	}
 	p, _ := v.Pool(r.Pool)
-	if !p.Installed() && !v.KeepsData(old.ID) {
+	if !p.Installed() && !v.keepsKnownData(old.ID) {
 		return x.retire(old, "its machine has ended") // cannot fail without data
 	}
 	n := reopened(old)

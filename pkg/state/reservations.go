@@ -92,10 +92,21 @@ func (v View) ReservationsOf(app dcos.AppID) iter.Seq[*dcos.Reservation] {
 	}
 }
 
-// KeepsData reports whether a node cannot be removed because of what is reserved
+// KeepsData reports whether a node must stay because of what is reserved there, or because its
+// rented machine is Unsurveyed.
+func (v View) KeepsData(n dcos.NodeID) bool {
+	if v.Restored() != 0 {
+		if r, ok := v.RentalOfNode(n); ok && v.Unsurveyed(r) {
+			return true
+		}
+	}
+	return v.keepsKnownData(n)
+}
+
+// keepsKnownData reports whether a node cannot be removed because of what is reserved
 // there. On a lost node, volumes that it was to destroy do not count. Nor do dynamic
 // reservations without volumes.
-func (v View) KeepsData(n dcos.NodeID) bool {
+func (v View) keepsKnownData(n dcos.NodeID) bool {
 	at, ok := v.Node(n)
 	for r := range v.ReservationsOn(n) {
 		if u, _ := v.t.reservationUse.Get(r.ID); r.Dynamic() && u.volumes == 0 {

@@ -152,7 +152,7 @@ func (x *txn) attach(k *dcos.Task) {
 	for _, id := range k.Hold.Volumes {
 		old, _ := x.t.volumes.Get(string(id)) // checkHold has found it
 		v := *old
-		v.Task, v.Epoch = k.ID, k.Epoch
+		v.Task, v.Epoch, v.Finding = k.ID, k.Epoch, dcos.VolumeAsKnown
 		x.setVolume(old, &v)
 	}
 }

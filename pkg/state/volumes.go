@@ -43,6 +43,8 @@ var volumeObject = object{
 		define(35, "destroy-volume", (*txn).destroyVolume, func(c DestroyVolume) string { return string(c.ID) }).since(2),
 		define(70, "drop-volume", (*txn).dropVolume, func(c DropVolume) string { return string(c.ID) }).since(2),
 		define(71, "volumes-gone", (*txn).volumesGone, nil).since(2),
+		define(620, "begin-survey", (*txn).beginSurvey, nil).since(5),
+		define(621, "report-survey", (*txn).reportSurvey, nil).since(5),
 	},
 }
 

@@ -164,7 +164,7 @@ func (f *fetch) pass(o wire.CopyOrder) (done bool, err error) {
 	}
 	if f.took = time.Since(began); o.Last {
 		f.disconnect()
-		return true, f.m.Seal(f.Copy, o.Round)
+		return true, f.m.Seal(f.Copy, o.Round, o.Instance)
 	}
 	return f.took < shortPass || before > 0 && f.took > before*3/4, nil
 }

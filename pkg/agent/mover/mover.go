@@ -75,6 +75,9 @@ func (m *Mover) Send(ctx context.Context, o wire.CopyOrder) (r wire.CopyReport, 
 		if err := cmp.Or(err, m.allow(ctx, o, c)); err != nil {
 			return r, err
 		}
+		if o.Last {
+			_ = m.NoteSent(c.Volume) // a full disk is a reason to move, and must not prevent it
+		}
 		r.Owned, r.Borrowed = r.Owned || owned, r.Borrowed || borrowed
 	}
 	return r, nil

@@ -146,3 +146,24 @@ func TestTargetWhoseDiskIsFullFailsTheMove(t *testing.T) {
 		}
 	})
 }
+
+func TestDisksTellWhereAVolumeHasMoved(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		source, _ := startSource(t)
+		target, o := start(t, "target", t.TempDir(), source), order(2, true)
+		o.Instance = "first"
+		_, err := source.Send(t.Context(), o)
+		must(t, err)
+		obey(t, target, o)
+		if in := target.Inventory(nil); len(in.Volumes) != 1 || in.Volumes[0].Instance != "first" || in.Volumes[0].Sealed != 2 {
+			t.Errorf("the target has %+v", in)
+		}
+		if in := source.Inventory([]dcos.VolumeID{"old"}); len(in.Gone) > 0 || !in.Volumes[0].Sent {
+			t.Errorf("the source has %+v", in)
+		}
+		must(t, source.Destroy("old"))
+		if _, err := source.Attach("old", 9, 1<<20, ""); !errors.Is(err, dcos.ErrNotFound) || len(source.Inventory([]dcos.VolumeID{"old"}).Gone) != 1 {
+			t.Errorf("a moved volume was made again: %v", err)
+		}
+	})
+}

@@ -104,8 +104,8 @@ func (v *Volumes) AttachOn(disk string, id dcos.VolumeID, epoch dcos.Epoch, size
 	return on.Attach(id, epoch, size, userName)
 }
 
-// Seal durably records in which round of a move the copy in a volume was complete.
-func (v *Volumes) Seal(id dcos.VolumeID, round uint64) error {
+// Seal durably records in which round of a move the copy in a volume was complete, and whose it is.
+func (v *Volumes) Seal(id dcos.VolumeID, round uint64, instance string) error {
 	on, err := v.holder(id)
 	if err != nil {
 		return err
@@ -116,7 +116,7 @@ func (v *Volumes) Seal(id dcos.VolumeID, round uint64) error {
 	if err != nil {
 		return err
 	}
-	rec.Sealed = round
+	rec.Sealed, rec.Instance = round, instance
 	return errors.Join(writeVolume(on.path(id), rec), journal.SyncDir(on.path(id)))
 }
 

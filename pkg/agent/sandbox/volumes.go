@@ -45,6 +45,8 @@ type volumeRecord struct {
 	Bytes   int64         `json:"bytes"`
 	Project uint32        `json:"project,omitempty"` // project id of its quota; 0 if it has none
 	Sealed  uint64        `json:"sealed,omitempty"`  // see Seal
+	// Instance is that of the home of which it is a copy.
+	Instance string `json:"instance,omitempty"`
 }
 
 const volumeRecordFile, volumeData = "volume.json", "data"
@@ -112,6 +114,8 @@ func (v *Volumes) checkVanished(id dcos.VolumeID) error {
 		return err
 	}
 	switch _, err := os.Lstat(v.entry(id)); {
+	case errors.Is(err, fs.ErrNotExist) && v.sent(id):
+		return fmt.Errorf("%w: it was moved away, which restored masters may not know: see docs/ops/restore.md", dcos.ErrNotFound)
 	case errors.Is(err, fs.ErrNotExist):
 		return nil
 	case err != nil:

@@ -172,7 +172,7 @@ func (cs *causes) addHomeless(v state.View, known *census, t *trouble, owner str
 		n = drainedHome(v, t.row.App.ID)
 	}
 	if n == nil {
-		return v.AwaitsReboot(t.row.App.ID)
+		return v.AwaitsReboot(t.row.App.ID) || awaitsSurvey(v, t.row.App)
 	}
 	c := cs.of(kindNoRoom, "warn", "node "+string(n.ID), owner)
 	c.home, c.instances, c.Since = n, c.instances+t.waiting, earliest(c.Since, t.oldest.String())

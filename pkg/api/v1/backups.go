@@ -218,7 +218,7 @@ func (s *server) seriesRow(v state.View, b *dcos.BackupSeries) client.BackupSeri
 	out := client.BackupSeries{
 		ID: b.ID, Of: string(b.Of), Kind: backups.KindVolumes, Schedule: cmp.Or(b.Schedule, backups.Never), Keep: int(b.Keep), State: "idle",
 		Target:  client.BackupPlace{URL: t.URL, Endpoint: t.Endpoint, Region: t.Region, CA: t.CA, Secret: string(t.Secret)},
-		Problem: b.Problem, Ended: b.Begun, Awaited: b.Begun, Backups: []client.Backup{},
+		Problem: b.Problem, Ended: b.Begun, Awaited: b.Begun, Backups: []client.Backup{}, Notes: backups.Notes(b),
 	}
 	if b.Package != nil {
 		out.Kind = b.Package.Name

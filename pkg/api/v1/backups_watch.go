@@ -3,13 +3,15 @@ package v1
 import (
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/backups"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
 const kindBackup = "backup"
 
 // backupAttention returns a row for each backup that has failed or was missed, and for each restore
-// of volumes that fails. That of a service shows as a failed plan or a crashing instance.
+// of volumes that fails. That of a service shows as a failed plan or a crashing instance. The rows
+// about a restore of the masters follow.
 func backupAttention(v state.View) (out []client.Attention) {
 	add := func(id dcos.AppID, title, problem string, at dcos.Time, act, command string) {
 		out = append(out, client.Attention{
@@ -23,17 +25,19 @@ func backupAttention(v state.View) (out []client.Attention) {
 		}
 	}
 	for r := range v.VolumeRestores() {
-		if r.Problem != "" {
+		if r.Problem == state.RestoreInDoubt {
+			add(r.App.ID, "The restore of "+string(r.App.ID)+" has stopped", r.Problem, r.ProblemAt, "Decide what becomes of its volumes.", "dcos why")
+		} else if r.Problem != "" {
 			add(r.App.ID, "The restore of "+string(r.App.ID)+" fails", r.Problem, r.ProblemAt, "It is tried again. Fix the cause, or give it up by removing its pod.", "dcos why")
 		}
 	}
-	return out
+	return append(out, surveyAttention(v)...)
 }
 
 // whyBackups returns sentences on the backups of a service or app, and on its restore.
 func (s *server) whyBackups(v state.View, id dcos.AppID) (out []string) {
 	if b := v.ActiveSeries(id); b != nil {
-		if b.Problem != "" {
+		if out = backups.Notes(b); b.Problem != "" {
 			out = append(out, b.Problem)
 		}
 		if why := s.seriesRow(v, b).Why; why != "" {

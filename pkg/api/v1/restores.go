@@ -91,10 +91,22 @@ func (s *server) restore(w http.ResponseWriter, r *http.Request) error {
 			c.cmds, warnings, err = s.restoreService(r, v, &p)
 		}
 		w.Header().Del("Warning") // of an earlier attempt
-		api.Warn(w, warnings...)
+		api.Warn(w, append(warnings, p.doubts()...)...)
 		c.would, c.answer = []string{fmt.Sprintf("create %s with the data of backup %s in %s", id, p.source.Name, p.source.Place.URL)}, restoreRow(v, id, &p.source)
 		return err
 	})
+}
+
+// doubts returns warnings about the backup that was chosen for a request that names none.
+func (p *restorePlan) doubts() []string {
+	if p.Name != "" {
+		return nil
+	}
+	notes := backups.Notes(&p.series)
+	if p.source.Before != "" {
+		notes = append(notes, "if its folder has newer backups than "+p.source.Name+", the newest is restored in its place")
+	}
+	return notes
 }
 
 // hasVolumesBelow reports whether a new app or service with an id could get volumes that exist.
@@ -134,6 +146,9 @@ func (p *restorePlan) find(v state.View, now dcos.Time) (err error) {
 		return err
 	}
 	p.series, p.backup, p.source.Name, p.source.Place = *series, backup, backup.Name, series.Place().With(given)
+	if p.Name == "" && p.source.At == 0 {
+		p.source.Before = backups.Before(series, now)
+	}
 	return nil
 }
 
@@ -184,11 +199,11 @@ func (s *server) restoreService(r *http.Request, v state.View, p *restorePlan) (
 func (s *server) restoreApp(r *http.Request, v state.View, p *restorePlan) (_ []state.Command, warnings []string, err error) {
 	var a dcos.App
 	if len(p.App) == 0 {
-		a = backups.CopyOf(p.series.App, p.id, p.backup.Instances)
+		a = backups.CopyOf(p.series.App, p.id, cmp.Or(p.backup.Instances, p.series.App.Instances))
 	} else if a, warnings, err = readRestoredApp(v, p.id, p.App); err != nil {
 		return nil, nil, err
 	}
-	if n := p.backup.Instances; n != 0 && n != a.Instances {
+	if n := p.backup.Instances; n != 0 && n != a.Instances && p.source.Before == "" {
 		return nil, nil, fmt.Errorf("%w: backup %s has the volumes of %s: give the app as many", dcos.ErrInvalid, p.source.Name, count(int(n), "instance"))
 	}
 	if p.backup.Changed {

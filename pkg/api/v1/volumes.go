@@ -59,7 +59,7 @@ func volumeRow(v state.View, row *dcos.Volume) client.Volume {
 		out.State = "destroying"
 	case row.Task != "" || row.Borrowers > 0:
 		out.State = "attached"
-	case !ok || !n.Schedulable():
+	case !ok || !n.Schedulable() || row.Finding == dcos.VolumeMissing:
 		out.State = "away"
 	}
 	return out

@@ -31,6 +31,8 @@ const (
 	lookEvery = time.Second
 
 	nameLayout = "20060102T150405Z"
+	// sparedLevel is the feature level that has dcos.Backup.Spared.
+	sparedLevel = 5
 )
 
 // Services makes the backups of services.
@@ -125,6 +127,8 @@ func WhyWait(v state.View, s *dcos.BackupSeries, services Services) string {
 		return services.WhyWait(v, s)
 	case len(v.Homes(s.Of)) == 0:
 		return "it has no volumes yet"
+	case slices.ContainsFunc(v.Homes(s.Of), func(h state.Home) bool { return v.MayHaveNewer(s.Of, &h) != nil }):
+		return "the masters were restored, and a node may have newer volumes of it, see `dcos status`"
 	}
 	return ""
 }
@@ -162,7 +166,7 @@ func (t *turn) begin() {
 
 // checkSameData returns an error if empty volumes have replaced some in the last backup. Backups of
 // the new ones would push out those that are needed then. A service with several instances
-// refills a new volume from the others.
+// refills a new volume from the others, as long as one is left.
 func checkSameData(v state.View, s *dcos.BackupSeries) error {
 	var created []dcos.Time
 	for _, h := range v.Homes(s.Of) {
@@ -173,7 +177,7 @@ func checkSameData(v state.View, s *dcos.BackupSeries) error {
 			created = append(created, h.CreatedAt)
 		}
 	}
-	if len(s.Backups) == 0 || s.App == nil && len(created) > 1 {
+	if len(s.Backups) == 0 {
 		return nil
 	}
 	last, all := s.Backups[len(s.Backups)-1], len(created)
@@ -229,7 +233,18 @@ func (t *turn) record(report string) {
 	if at := strings.Index(report, dcos.BackupReport); at >= 0 {
 		_, _ = fmt.Sscanf(report[at:], dcos.BackupReportFormat, &b.Bytes, &b.Changed) // it is good without a size too
 	}
-	t.s.Backups = append(slices.DeleteFunc(slices.Clone(t.s.Backups), func(o dcos.Backup) bool { return o.Name < a.Oldest }), b)
+	_, spares, _ := strings.Cut(report, dcos.BackupReportSpares)
+	info, _ := t.view.Cluster()
+	var kept []dcos.Backup
+	for _, o := range t.s.Backups {
+		if spared := strings.Contains(spares, o.Name); spared || o.Name >= a.Oldest {
+			o.Spared = spared && info.Level >= sparedLevel
+			kept = append(kept, o)
+		}
+	}
+	if t.s.Backups = append(kept, b); t.s.Begun >= t.s.Behind {
+		t.s.Behind = 0
+	}
 }
 
 func (t *turn) end(failure string) {

@@ -110,6 +110,8 @@ func (t *restoring) advance() (over bool) {
 		return true
 	case exists && row.Deleting:
 		t.endPod()
+	case r.Problem == state.RestoreInDoubt:
+		return !exists
 	case !exists && !filled: // cancelled: no later app may take half of the data for all
 		t.endPod()
 		for _, ids := range volumes {

@@ -162,6 +162,9 @@ func Choose(v state.View, of dcos.AppID, name string, at dcos.Time) (in *dcos.Ba
 			}
 		}
 	}
+	if in == nil {
+		in, found = unlisted(v, of, name, at)
+	}
 	switch {
 	case in == nil:
 		what := strings.TrimSpace(fmt.Sprintf("backup %.64s", name))

@@ -73,15 +73,18 @@ func (s *Start) replay() error {
 }
 
 // forgetMasters applies an entry at index that removes the rows of all masters
-// except keep.
+// except keep, and makes the state doubt what it knows about data.
 func forgetMasters(store *state.Store, index dcos.Index, keep dcos.MasterID) error {
 	v := store.View()
-	var proposals [][]byte
+	cmds := v.AfterRestore()
 	for m := range v.Masters() {
-		if m.ID == keep {
-			continue
+		if m.ID != keep {
+			cmds = append(cmds, state.RemoveMaster{ID: m.ID})
 		}
-		p, err := state.EncodeProposal(state.Proposal{Commands: []state.Command{state.RemoveMaster{ID: m.ID}}})
+	}
+	var proposals [][]byte
+	for _, c := range cmds {
+		p, err := state.EncodeProposal(state.Proposal{Commands: []state.Command{c}})
 		if err != nil {
 			return err
 		}

@@ -228,6 +228,9 @@ func (c *comparison) mayHoldData(in cloud.Instance) bool {
 	if c.a.pool.Spot || c.a.pool.Installed() || slices.ContainsFunc(c.v.EndedRentals(c.a.pool.Name), known) {
 		return false
 	}
+	if c.v.Index() >= restoredIndex { // the apps may be newer too
+		return true
+	}
 	for row := range c.v.AllApps() {
 		if row.App.Resident() && row.App.Reach() != dcos.ReachOwn && row.App.Framework == nil {
 			return true

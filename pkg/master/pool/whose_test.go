@@ -118,3 +118,38 @@ func TestAfterARestoreAGroupsMachineThatMayHoldVolumesIsLeftToTheOperator(t *tes
 	w.want("instances", w.running(), 1)
 	w.want("machines started", len(c.machines), 2)
 }
+
+func TestAfterARestoreNoMachineEndsUntilItIsKnownToHaveNoVolumes(t *testing.T) {
+	for name, c := range map[string]struct {
+		has          []dcos.DiskVolume
+		agreed, ends bool
+	}{
+		"empty":       {ends: true},
+		"agreed":      {agreed: true, ends: true},
+		"app's":       {has: []dcos.DiskVolume{{ID: "db#data#1", Size: 1000, Epoch: 9}}},
+		"framework's": {has: []dcos.DiskVolume{{ID: "frameworks#data#1", Size: 1000}}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t)
+			provider := w.addPool("burst")
+			w.scale(1)
+			w.untilRunning(time.Minute, 1)
+			known, id := provider.machines[0], w.rentals("burst")[0].Node
+			w.index += 365 * 24 * 3600 * dcos.RestoreStep
+			w.must(state.BeginSurvey{})
+			later := provider.add(cloud.Launch{Rental: "later", Type: "small"})
+			w.scale(0)
+			if w.pass(20 * time.Minute); known.State != cloud.Alive || later.State != cloud.Alive {
+				t.Fatalf("one was ended unasked%s", w.describe())
+			}
+			if c.agreed {
+				w.must(state.DrainNode{Node: id, Remove: true})
+			} else {
+				w.must(state.ReportSurvey{Node: id, Inventory: dcos.Inventory{Volumes: c.has}})
+			}
+			if w.pass(20 * time.Minute); (known.State != cloud.Alive) != c.ends {
+				t.Error(w.describe())
+			}
+		})
+	}
+}

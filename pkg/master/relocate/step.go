@@ -77,6 +77,9 @@ func Step(v state.View, m *state.VolumeMove, now dcos.Time, ask Ask) state.Comma
 func survey(v state.View, m *state.VolumeMove, to *dcos.Node, ask Ask) (r wire.CopyReport, wait string, sourceSeen bool) {
 	from, _ := v.Node(m.From) // a node with volumes cannot be removed
 	o := wire.CopyOrder{Round: m.Round, From: m.From, Addr: from.Addr, To: m.To, Last: m.Phase == state.VolumesFinishing}
+	if home, ok := v.Reservation(m.Home); ok {
+		o.Instance = home.Instance
+	}
 	for i, id := range m.Copies {
 		vol, _ := v.Volume(id) // it lasts as long as its reservation
 		o.Volumes = append(o.Volumes, wire.VolumeCopy{Volume: m.Volumes[i], Copy: id, Disk: vol.Disk, Bytes: int64(vol.Capacity().Float()) << 20})

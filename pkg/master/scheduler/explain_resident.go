@@ -12,7 +12,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/master/placement"
 )
 
-// holdHome explains what keeps tasks whose volumes exist already. It returns
+// holdHome explains what keeps tasks whose volumes exist already, or may. It returns
 // false if the group has no such task.
 func (e *explainer) holdHome(h *Hold, def *dcos.App, g waitingGroup, r *placement.Request) bool {
 	homes, _ := homesOf(e.view, def, e.now)
@@ -38,11 +38,40 @@ func (e *explainer) holdHome(h *Hold, def *dcos.App, g waitingGroup, r *placemen
 		e.index = nil // PlaceOn has taken ports from it
 		return true
 	}
+	if n := e.view.MayHaveNewer(def.ID, nil); n != nil {
+		h.Cause, h.Words = CausePlacement, surveyWords(n, "dcos node drain "+n.Hostname)
+		return true
+	}
 	return false
+}
+
+func surveyWords(n *dcos.Node, command string) string {
+	return fmt.Sprintf("the masters were restored, and node %s has not said yet whether it has newer volumes; bring it back, or go on without it: %s", n.Hostname, command)
+}
+
+// inDoubt says why restored masters do not trust a home, or returns "".
+func (e *explainer) inDoubt(at *home, def *dcos.App) string {
+	id := at.Volumes[0].ID
+	switch n, move := e.view.MayHaveNewer(def.ID, &at.Home), e.view.Moving(at.ID); {
+	case n != nil && move != nil && move.To == n.ID:
+		return surveyWords(n, fmt.Sprintf("dcos volume move --cancel --force '%s', which deletes the copy there", id))
+	case n != nil:
+		return surveyWords(n, "dcos node drain "+n.Hostname)
+	case !at.Has(dcos.VolumeMissing):
+		return ""
+	}
+	giveUp := fmt.Sprintf("dcos volume destroy '%s'", id)
+	if def.OwnerKeepsVolumes() {
+		giveUp = podCommand("replace", def)
+	}
+	return fmt.Sprintf("the masters were restored, and its volume %s is no longer on node %s; start the agent that has it now, or give it up: %s", id, e.host(at.Node), giveUp)
 }
 
 // keptFrom says what keeps an instance from its home, ports aside, or returns "".
 func (e *explainer) keptFrom(at *home, def *dcos.App) string {
+	if words := e.inDoubt(at, def); words != "" {
+		return words
+	}
 	away := at.node == nil || !at.node.Schedulable()
 	move := e.view.Moving(at.ID)
 	switch {

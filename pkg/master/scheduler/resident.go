@@ -1,6 +1,7 @@
 package scheduler
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -134,6 +135,9 @@ func (b *batch) placeResident(row *state.AppRow, def *dcos.App, rules *placement
 	need := def.ReservedResources()
 	role := b.shares.Role(row.App.EffectiveRole())
 	n := min(len(h.homeless), limit-placed, max(0, maxBatch-b.bytes)/homeBytes)
+	if n > 0 && b.view.MayHaveNewer(def.ID, nil) != nil {
+		n, unplaced = 0, &resource.Set{}
+	}
 	if asked := n; n > 0 {
 		if n = allowed(role, need, n); n < asked {
 			unplaced = &resource.Set{}
@@ -175,7 +179,7 @@ func (b *batch) placeResident(row *state.AppRow, def *dcos.App, rules *placement
 // moveIn returns the next command that brings a task to its home: the home grows, or the
 // task is placed. It returns nil if the task has to wait.
 func (b *batch) moveIn(task dcos.TaskID, at *home, def *dcos.App, r *placement.Request) state.Command {
-	if !at.open() || b.view.Frozen(at.ID) {
+	if !at.open() || b.view.Frozen(at.ID) || at.Has(dcos.VolumeMissing) || b.view.MayHaveNewer(def.ID, &at.Home) != nil {
 		return nil
 	}
 	if grow, err := b.view.GrowthOf(&at.Home, def); grow != nil || err != nil {
@@ -191,8 +195,12 @@ func (b *batch) moveIn(task dcos.TaskID, at *home, def *dcos.App, r *placement.R
 // newHome returns a command that reserves what an instance needs, creates its
 // volumes and places its task, or does nothing at all.
 func newHome(view state.View, row *state.AppRow, def *dcos.App, task dcos.TaskID, p placement.Placement) state.Command {
+	seed := task
+	if at := view.Restored(); at != 0 { // the ids of tasks come again, and those of volumes must not
+		seed = dcos.TaskID(fmt.Sprintf("%s %d", task, at))
+	}
 	res := dcos.Reservation{
-		ID: dcos.NewReservationID(def.ID, task), Node: p.Node, Role: row.App.EffectiveRole(), Resources: def.ReservedResources(),
+		ID: dcos.NewReservationID(def.ID, seed), Node: p.Node, Role: row.App.EffectiveRole(), Resources: def.ReservedResources(),
 		App: def.ID, Instance: dcos.InstanceOf(task),
 	}
 	cmds := []state.Command{state.Reserve{Reservation: res}}
@@ -202,7 +210,7 @@ func newHome(view state.View, row *state.AppRow, def *dcos.App, task dcos.TaskID
 		disks, _ = placement.DisksFor(def.VolumeMounts()).Within(view.FreeDisks).On(n) // the node was chosen for them
 	}
 	for _, m := range def.Persistent() {
-		v := dcos.Volume{ID: dcos.NewVolumeID(def.ID, m.ContainerPath, task), Reservation: res.ID, Size: m.Persistent.Size, Path: m.ContainerPath, Disk: disks[m.ContainerPath]}
+		v := dcos.Volume{ID: dcos.NewVolumeID(def.ID, m.ContainerPath, seed), Reservation: res.ID, Size: m.Persistent.Size, Path: m.ContainerPath, Disk: disks[m.ContainerPath]}
 		cmds = append(cmds, state.CreateVolume{Volume: v})
 		place.Volumes = append(place.Volumes, v.ID)
 	}

@@ -502,12 +502,12 @@ func (e *engine) onlyCopy(i *instance) bool {
 }
 
 // formerVolumes returns one volume of each unused reservation of a pod whose last owner
-// was placed at an index or before.
+// was placed at an index or before. Those that restored masters have found are left to an operator.
 func (e *engine) formerVolumes(id dcos.AppID, upTo dcos.Epoch) []dcos.VolumeID {
 	var out []dcos.VolumeID
 	for r := range e.view.ReservationsOf(id) {
 		for v := range e.view.VolumesOf(r.ID) {
-			if v.Epoch <= upTo && v.Task == "" && !v.Dropped {
+			if v.Epoch <= upTo && v.Task == "" && !v.Dropped && v.Finding != dcos.VolumeFound {
 				out = append(out, v.ID)
 				break
 			}

@@ -55,6 +55,7 @@ var notSent = map[string]string{
 	"Node.Deactivated": "only operators deactivate a node",
 	"Node.Maintenance": "only operators schedule maintenance",
 	"Node.Rented":      "only the masters know which machines are rented",
+	"Node.Survey":      "only the masters know that they were restored",
 }
 
 // inPod is the path of the containers of a pod, which have none of their own.

@@ -9,6 +9,10 @@ const (
 	PathFetchVolumes = "/dcos/v1/volumes/fetch"
 )
 
+// PathSurveyVolumes is where a restored leader posts the ids of the volumes that it expects on a
+// node, as JSON. The answer is a dcos.Inventory.
+const PathSurveyVolumes = "/dcos/v1/volumes/survey"
+
 // CopyOrder tells both ends of a move what to copy. They ignore those of earlier rounds.
 type CopyOrder struct {
 	Round   uint64       `json:"round"`
@@ -18,6 +22,8 @@ type CopyOrder struct {
 	Volumes []VolumeCopy `json:"volumes"`
 	// Last means that the volumes no longer change.
 	Last bool `json:"last,omitempty"`
+	// Instance is that of the home. The target keeps it with the copies, for restored masters.
+	Instance string `json:"instance,omitempty"`
 }
 
 // VolumeCopy is a volume and its copy.

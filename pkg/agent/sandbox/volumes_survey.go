@@ -1,0 +1,57 @@
+package sandbox
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/journal"
+	"github.com/dcos-go/dcos/pkg/resource"
+)
+
+// sentSuffix ends the name of an empty file in the register, which outlives its volume.
+const sentSuffix = "+sent"
+
+// NoteSent durably records that a move takes the last changes of a volume. Once it is destroyed, it
+// is never made again.
+func (v *Volumes) NoteSent(id dcos.VolumeID) error {
+	if v.sent(id) {
+		return nil
+	}
+	return errors.Join(journal.WriteFile(v.entry(id)+sentSuffix, nil), journal.SyncDir(v.known))
+}
+
+func (v *Volumes) sent(id dcos.VolumeID) bool {
+	_, err := os.Lstat(v.entry(id) + sentSuffix)
+	return err == nil
+}
+
+// Inventory describes the volumes on all disks, and says which of the expected ones are gone. One
+// whose disk is merely not mounted is not.
+func (v *Volumes) Inventory(expected []dcos.VolumeID) (in dcos.Inventory) {
+	paths, there := []string{""}, map[dcos.VolumeID]bool{}
+	for _, d := range v.disks {
+		paths = append(paths, d.Path)
+	}
+	for _, path := range paths {
+		var all []volumeRecord
+		on, err := v.on(path)
+		if err == nil {
+			all, err = on.records()
+		}
+		in.Partial = in.Partial || err != nil
+		for _, r := range all {
+			there[r.ID] = true
+			in.Volumes = append(in.Volumes, dcos.DiskVolume{
+				ID: r.ID, Size: resource.Whole(max(r.Bytes>>20, 1)), Disk: path, Epoch: r.Epoch, Sealed: r.Sealed, Instance: r.Instance, Sent: v.sent(r.ID),
+			})
+		}
+	}
+	for _, id := range expected {
+		if _, err := os.Lstat(v.entry(id)); errors.Is(err, fs.ErrNotExist) && !there[id] {
+			in.Gone = append(in.Gone, id)
+		}
+	}
+	return in
+}

@@ -1,0 +1,61 @@
+package dcos
+
+import (
+	"strings"
+
+	"github.com/dcos-go/dcos/pkg/resource"
+)
+
+// Survey says whether restored masters know what is on a node's disks.
+type Survey uint8
+
+// The states of a node's survey.
+const (
+	Surveyed      Survey = iota
+	SurveyOpen           // the node is still to be asked, but no instance waits for that
+	SurveyAwaited        // no volume is made until it has answered
+)
+
+// Finding is what restored masters have learned about a volume from its disk.
+type Finding uint8
+
+// The findings about a volume. They end when a task gets it.
+const (
+	VolumeAsKnown Finding = iota
+	VolumeFound           // the masters did not know it, or have found a rival of it
+	VolumeSent            // a move has made a complete copy of it, which may have gone on
+	VolumeMissing         // it was moved or destroyed, or never made
+)
+
+// DiskVolume is a volume as its disk describes it.
+type DiskVolume struct {
+	ID   VolumeID        `cbor:"1,keyasint" json:"id"`
+	Size resource.Scalar `cbor:"2,keyasint" json:"size"` // MiB
+	Disk string          `cbor:"3,keyasint,omitempty" json:"disk,omitempty"`
+	// Epoch is that of its last task, or 0.
+	Epoch Epoch `cbor:"4,keyasint,omitempty" json:"epoch,omitempty"`
+	// Sealed is the round in which a move completed it, and Instance that of the moved reservation.
+	Sealed   uint64 `cbor:"5,keyasint,omitempty" json:"sealed,omitempty"`
+	Instance string `cbor:"6,keyasint,omitempty" json:"instance,omitempty"`
+	Sent     bool   `cbor:"7,keyasint,omitempty" json:"sent,omitempty"` // see VolumeSent
+}
+
+// Inventory is a node's answer to a survey.
+type Inventory struct {
+	Volumes []DiskVolume `cbor:"1,keyasint,omitempty" json:"volumes,omitempty"`
+	// Gone are those that it was asked about, and that it does not expect on any disk.
+	Gone []VolumeID `cbor:"2,keyasint,omitempty" json:"gone,omitempty"`
+	// Partial means that there may be more volumes.
+	Partial bool `cbor:"3,keyasint,omitempty" json:"partial,omitempty"`
+}
+
+// Origin returns what NewVolumeID was given. It reports false if the id does not tell.
+func (id VolumeID) Origin() (app AppID, containerPath string, ok bool) {
+	name, rest, _ := strings.Cut(string(id), "#")
+	end := strings.LastIndexByte(rest, '#')
+	app = AppID("/" + strings.ReplaceAll(name, "_", "/"))
+	if end <= 0 || len(name) >= maxVolumeApp || app.Check() != nil {
+		return "", "", false
+	}
+	return app, rest[:end], true
+}

@@ -1,0 +1,160 @@
+package scheduler_test
+
+import (
+	"errors"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/relocate"
+	"github.com/dcos-go/dcos/pkg/resource"
+	"github.com/dcos-go/dcos/pkg/sim/invariants"
+	"github.com/dcos-go/dcos/pkg/state"
+)
+
+// forgotten is an index between the snapshot and the restore.
+const forgotten = 1000
+
+// beforeRestore returns two nodes, with the volume of /db on the first.
+func beforeRestore(t *testing.T) (*world, state.Home) {
+	w := newWorld(t)
+	w.addNodes(1, 4)
+	w.define("/db", 1, withData)
+	w.settle()
+	w.must(state.PutNode{Node: node(1, 4)})
+	return w, w.store.View().Homes("/db")[0]
+}
+
+// restoreMasters takes the state for a snapshot, since which the tasks of /db have ended.
+func (w *world) restoreMasters() {
+	w.index += dcos.RestoreStep
+	w.must(w.store.View().AfterRestore()...)
+	for _, k := range w.runningOf("/db") {
+		w.report(k, dcos.TaskKilled)
+	}
+	w.wantVolumes("/db")
+}
+
+func (w *world) answer(n int, has ...dcos.DiskVolume) {
+	w.must(relocate.Survey(w.store.View(), nodeID(n), false, func(expected []dcos.VolumeID) (dcos.Inventory, error) {
+		for _, d := range has {
+			expected = slices.DeleteFunc(expected, func(id dcos.VolumeID) bool { return id == d.ID })
+		}
+		return dcos.Inventory{Volumes: has, Gone: expected}, nil
+	}))
+}
+
+// wantVolumes lets the cluster work, and checks on which volumes an app then runs.
+func (w *world) wantVolumes(app dcos.AppID, want ...dcos.VolumeID) {
+	for range 3 {
+		w.now = w.now.Add(time.Minute)
+		w.rest()
+		w.work()
+	}
+	var got []dcos.VolumeID
+	for _, k := range w.runningOf(app) {
+		got = append(got, k.Hold.Volumes...)
+	}
+	if err := invariants.Check(w.store.View()); err != nil || !slices.Equal(got, want) {
+		w.fatal("%s runs on %v, want %v; %v", app, got, want, err)
+	}
+}
+
+func newer(app dcos.AppID, instance string, epoch dcos.Epoch) dcos.DiskVolume {
+	d := dcos.DiskVolume{ID: dcos.NewVolumeID(app, "data", "later"), Size: resource.Whole(100), Epoch: epoch, Instance: instance}
+	if instance != "" {
+		d.Sealed = forgotten
+	}
+	return d
+}
+
+func TestRestoredMastersFollowAVolumeInWhateverOrderNodesAnswer(t *testing.T) {
+	t.Parallel()
+	for i := range 6 {
+		w, home := beforeRestore(t)
+		found := []dcos.DiskVolume{newer("/db", home.Instance, forgotten), newer("/db", home.Instance, 0), newer("/db", "", forgotten)}[i/2]
+		disks, first := [][]dcos.DiskVolume{nil, {found}}, i%2
+		w.restoreMasters()
+		w.answer(first, disks[first]...)
+		w.wantVolumes("/db")
+		w.whyHas("/db", "has not said yet")
+		w.answer(1-first, disks[1-first]...)
+		if w.wantVolumes("/db", found.ID); len(w.volumes()) != 1 {
+			t.Errorf("case %d leaves %v", i, w.volumes())
+		}
+	}
+}
+
+func TestRestoredMastersWaitForAVolumeOnANodeThatTheyDoNotKnow(t *testing.T) {
+	t.Parallel()
+	w, home := beforeRestore(t)
+	w.restoreMasters()
+	w.answer(0)
+	w.answer(1)
+	w.wantVolumes("/db")
+	w.whyHas("/db", "no longer on node host-0")
+	w.must(state.PutNode{Node: node(2, 4)})
+	found := newer("/db", home.Instance, forgotten)
+	w.answer(2, found)
+	w.wantVolumes("/db", found.ID)
+}
+
+func TestRestoredMastersTakeTheSideOfAMoveThatWasUsedLast(t *testing.T) {
+	t.Parallel()
+	for i := range 4 {
+		w, home := beforeRestore(t)
+		source, copied := dcos.DiskVolume{ID: home.Volumes[0].ID, Epoch: home.Epoch, Sent: true}, newer("/db", home.Instance, forgotten)
+		if i < 2 { // the snapshot knows the move
+			copied.ID = w.startMove(source.ID, 1).Copies[0]
+		}
+		want := copied.ID
+		if i%2 == 1 {
+			source.Epoch, want = forgotten+1, source.ID
+		}
+		w.restoreMasters()
+		if err := w.apply(state.CancelVolumeMove{Home: home.ID}).Err(); !errors.Is(err, dcos.ErrConflict) {
+			t.Errorf("cancelling: %v", err)
+		}
+		w.lose(nodeID(1))
+		w.answer(0, source)
+		w.wantVolumes("/db")
+		w.must(state.PutNode{Node: node(1, 4)})
+		w.answer(1, copied)
+		if w.wantVolumes("/db", want); w.volumes()[source.ID].Dropped || w.volumes()[copied.ID].Dropped {
+			t.Errorf("case %d destroys a side", i)
+		}
+	}
+}
+
+func TestAfterARestoreALostNodeHoldsUpOnlyNewVolumes(t *testing.T) {
+	t.Parallel()
+	w, home := beforeRestore(t)
+	w.restoreMasters()
+	w.lose(nodeID(1))
+	found := newer("/shop/db", "", forgotten)
+	w.answer(0, dcos.DiskVolume{ID: home.Volumes[0].ID, Epoch: home.Epoch}, found, newer("/db", "", forgotten))
+	w.wantVolumes("/db", home.Volumes[0].ID)
+	w.define("/shop/db", 2, withData)
+	w.wantVolumes("/shop/db", found.ID)
+	w.whyHas("/shop/db", "dcos node drain host-1")
+	w.must(state.DrainNode{Node: nodeID(1)})
+	if w.settle(); len(w.runningOf("/shop/db")) != 2 {
+		t.Error("it waits for a drained node")
+	}
+}
+
+func TestAfterARestoreAnAgentThatCannotAnswerIsNotAwaitedForEver(t *testing.T) {
+	t.Parallel()
+	w, home := beforeRestore(t)
+	w.restoreMasters()
+	w.answer(1)
+	survey := func(overdue bool) state.Command {
+		return relocate.Survey(w.store.View(), nodeID(0), overdue, func([]dcos.VolumeID) (dcos.Inventory, error) { return dcos.Inventory{}, dcos.ErrNotFound })
+	}
+	early := survey(false)
+	if w.must(survey(true)); early != nil || survey(true) != nil || len(relocate.ToSurvey(w.store.View())) != 1 {
+		t.Error("it must be recorded once, and asked again")
+	}
+	w.wantVolumes("/db", home.Volumes[0].ID)
+}

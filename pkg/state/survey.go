@@ -1,0 +1,142 @@
+package state
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/dcos-go/dcos/pkg/dcos"
+)
+
+// Disks and the targets of backups know more than masters that were restored. This file says what
+// such masters doubt, and what waits for an answer. survey_report.go takes the answers in.
+
+// BeginSurvey records that the state is older than the disks and the targets of backups.
+type BeginSurvey struct{}
+
+func (BeginSurvey) isCommand() {}
+
+// RestoreInDoubt is the problem of a restore of volumes that must neither fill nor destroy them.
+const RestoreInDoubt = "the masters were restored meanwhile, so it is not tried again: its volumes may be half filled, or hold newer data. " +
+	"Remove its pod, which keeps them; then add the app to use them, or destroy them and restore again"
+
+// AfterRestore returns the commands with which a state goes on when later entries may be lost.
+func (v View) AfterRestore() (cmds []Command) {
+	for m := range v.VolumeMoves() {
+		if !m.Ended() {
+			const why = "the masters were restored, and the move may have ended since their snapshot"
+			cmds = append(cmds, AdvanceVolumeMove{Home: m.Home, Round: m.Round, Phase: m.Phase, Bytes: m.Bytes, Why: why, Doubt: CopyAhead})
+		}
+	}
+	for old := range v.VolumeRestores() {
+		r := *old
+		if r.Pod != "" {
+			cmds = append(cmds, DeleteApp{App: r.Pod, Force: true})
+		}
+		r.Pod, r.Problem, r.ProblemAt = "", RestoreInDoubt, v.Time()
+		cmds = append(cmds, PutRestore{Restore: r})
+	}
+	if v.t.cluster.ID != "" && v.CheckLevel(BeginSurvey{}) == nil {
+		cmds = append(cmds, BeginSurvey{})
+	}
+	return cmds
+}
+
+func (x *txn) beginSurvey(BeginSurvey) error {
+	v, info := View{x.t}, x.t.cluster
+	info.Restored, info.RestoredTo = x.t.index, x.t.time
+	x.setCluster(info)
+	for _, n := range slices.Collect(v.Nodes()) {
+		switch {
+		case n.Spot(): // it gets no volumes
+		case n.State == dcos.NodeLost:
+			x.setSurvey(n, max(n.Survey, dcos.SurveyOpen))
+		default:
+			x.setSurvey(n, dcos.SurveyAwaited)
+		}
+	}
+	for _, old := range slices.Collect(v.AllSeries()) {
+		s := *old
+		s.Behind, s.Revision = s.Begun+1, s.Revision+1
+		backupRows.put(x, &s)
+	}
+	return nil
+}
+
+func (x *txn) setSurvey(old *dcos.Node, to dcos.Survey) {
+	if n := *old; n.Survey != to {
+		n.Survey = to
+		put(x, TableNodes, &x.t.nodes, string(n.ID), &n)
+	}
+}
+
+// Restored returns the index of the last BeginSurvey, or 0.
+func (v View) Restored() dcos.Index { return v.t.cluster.Restored }
+
+// surveyOf returns what is to be asked of a node that registers. One that seems new may have joined
+// after the snapshot.
+func (v View) surveyOf(n *dcos.Node) dcos.Survey {
+	if v.Restored() == 0 {
+		return dcos.Surveyed
+	}
+	if old, ok := v.Node(n.ID); ok {
+		return old.Survey
+	}
+	if n.Rented != nil {
+		if r, ok := v.Rental(n.Rented.Rental); ok && r.AskedAt > v.t.cluster.RestoredTo {
+			return dcos.Surveyed
+		}
+	}
+	return dcos.SurveyOpen
+}
+
+// Unsurveyed reports whether the end of a rented machine could destroy volumes that restored masters
+// do not know. An operator agrees to that by decommissioning its node.
+func (v View) Unsurveyed(r *dcos.Rental) bool {
+	if p, ok := v.Pool(r.Pool); v.Restored() == 0 || !ok || p.Spot || p.Installed() || r.Phase == dcos.RentalReturning {
+		return false
+	}
+	if n, ok := v.NodeOfRental(r); ok {
+		return n.Survey != dcos.Surveyed && (n.Drain == nil || !n.Drain.Remove)
+	}
+	return r.Instance != "" && r.AskedAt <= v.t.cluster.RestoredTo // it may have joined since
+}
+
+// Awaited reports whether instances wait for a node's survey. A drain says to go on without it.
+func Awaited(n *dcos.Node) bool { return n.Survey == dcos.SurveyAwaited && n.LastingDrain() == nil }
+
+// MayHaveNewer returns a node that must be asked before an instance of an app starts in a home, or
+// with nil on empty volumes. It returns nil if there is none.
+func (v View) MayHaveNewer(app dcos.AppID, h *Home) *dcos.Node {
+	if v.Restored() == 0 {
+		return nil
+	}
+	for id := range v.Restores() {
+		if h == nil && Within(app, id) { // its data comes from a backup
+			return nil
+		}
+	}
+	if h != nil {
+		if m := v.Moving(h.ID); m != nil && m.Doubt == CopyAhead {
+			if n, ok := v.Node(m.To); ok && n.Survey != dcos.Surveyed {
+				return n
+			}
+		}
+	}
+	var silent *dcos.Node
+	for n := range v.Nodes() {
+		if Awaited(n) && n.State == dcos.NodeActive {
+			return n
+		} else if Awaited(n) {
+			silent = cmp.Or(silent, n)
+		}
+	}
+	if h != nil && !h.Has(dcos.VolumeSent) { // one dead machine must not stop all databases
+		return nil
+	}
+	return silent
+}
+
+// Has reports whether a survey has made a finding about one of the home's volumes.
+func (h *Home) Has(f dcos.Finding) bool {
+	return slices.ContainsFunc(h.Volumes, func(vol *dcos.Volume) bool { return vol.Finding == f })
+}

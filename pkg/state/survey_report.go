@@ -1,0 +1,257 @@
+package state
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/dcos-go/dcos/pkg/dcos"
+)
+
+const (
+	// unknownOwner stands for the app of a found volume whose id names none. Such a volume has no
+	// path, so no definition can ask for it.
+	unknownOwner dcos.AppID = "/unknown-owner"
+	// unusedCopy is the epoch of a found copy that no task has had. Its source has at least its data,
+	// so it counts only without that.
+	unusedCopy dcos.Epoch = 1
+)
+
+// ReportSurvey takes in what is on a node's disks. Volumes that the state lacks become homes again,
+// and of two homes of one instance the one that was used last counts. It destroys nothing.
+type ReportSurvey struct {
+	Node dcos.NodeID `cbor:"1,keyasint"`
+	// Asked is an index from before the node was asked.
+	Asked     dcos.Index     `cbor:"2,keyasint"`
+	Inventory dcos.Inventory `cbor:"3,keyasint"`
+}
+
+func (ReportSurvey) isCommand() {}
+
+// surveying applies one ReportSurvey.
+type surveying struct {
+	*txn
+	node  *dcos.Node
+	apps  map[dcos.AppID]bool // with findings
+	again bool                // the node must be asked once more
+}
+
+func (x *txn) reportSurvey(c ReportSurvey) error {
+	n, err := x.memberNode(c.Node)
+	if err != nil || n.Survey == dcos.Surveyed {
+		return err
+	}
+	s, v := surveying{x, n, map[dcos.AppID]bool{}, c.Inventory.Partial}, View{x.t}
+	onDisk := map[dcos.VolumeID]dcos.DiskVolume{}
+	var unknown []dcos.DiskVolume
+	for _, d := range c.Inventory.Volumes {
+		switch vol, known := v.Volume(d.ID); {
+		case max(uint64(d.Epoch), d.Sealed) >= uint64(v.Restored()): // these masters have made it so
+		case !known:
+			unknown = append(unknown, d)
+		case vol.Node == n.ID:
+			onDisk[d.ID] = d
+			s.confirm(vol, d)
+		}
+	}
+	s.adoptAll(unknown)
+	for _, id := range c.Inventory.Gone {
+		switch vol, ok := v.Volume(id); {
+		case !ok || vol.Node != n.ID:
+		case vol.Task != "" || vol.Epoch > dcos.Epoch(c.Asked): // its task makes it, or fails
+			s.again = true
+		default:
+			s.note(vol, dcos.VolumeMissing, vol.Epoch)
+		}
+	}
+	for _, m := range slices.Collect(v.VolumeMoves()) {
+		if !m.Ended() && m.To == n.ID && m.Doubt == CopyAhead && !c.Inventory.Partial {
+			s.settleMove(*m, onDisk)
+		}
+	}
+	for _, app := range slices.Sorted(maps.Keys(s.apps)) {
+		s.settleHomes(app)
+	}
+	switch {
+	case !s.again:
+		x.setSurvey(n, dcos.Surveyed)
+	case c.Inventory.Partial:
+		x.setSurvey(n, dcos.SurveyOpen)
+	}
+	return nil
+}
+
+// note records a finding about a volume of an app's home.
+func (s *surveying) note(old *dcos.Volume, f dcos.Finding, epoch dcos.Epoch) {
+	r, _ := s.t.reservations.Get(string(old.Reservation)) // every volume has one
+	vol := *old
+	if vol.Finding, vol.Epoch = f, epoch; r.App != "" && r.Role != "" && vol != *old {
+		s.apps[r.App] = true
+		s.setVolume(old, &vol)
+	}
+}
+
+// confirm takes in a volume that is where the state expects it.
+func (s *surveying) confirm(vol *dcos.Volume, d dcos.DiskVolume) {
+	switch {
+	case vol.Task != "":
+		s.again = s.again || d.Epoch > vol.Epoch // that task has long ended, as the state will hear
+		if d.Sent {
+			s.note(vol, dcos.VolumeSent, vol.Epoch)
+		}
+	case vol.Finding == dcos.VolumeFound:
+		s.note(vol, dcos.VolumeFound, max(vol.Epoch, d.Epoch))
+	case d.Sent:
+		s.note(vol, dcos.VolumeSent, max(vol.Epoch, d.Epoch))
+	default:
+		s.note(vol, dcos.VolumeAsKnown, max(vol.Epoch, d.Epoch))
+	}
+}
+
+// adoptAll makes a home of the volumes that one task had last. If two tasks of an app were placed
+// on the node at once, each volume gets its own: a guess could mix the data of two instances.
+func (s *surveying) adoptAll(unknown []dcos.DiskVolume) {
+	groups, seen, mixed := map[string][]dcos.DiskVolume{}, map[[2]string]bool{}, map[string]bool{}
+	for _, d := range unknown {
+		app, path := ownerOf(d.ID)
+		if d.Epoch == 0 && d.Sealed == 0 && app != unknownOwner { // an unfinished copy
+			continue
+		}
+		key := fmt.Sprintln(app, d.Epoch, d.Sealed, d.Instance)
+		mixed[key] = mixed[key] || seen[[2]string{key, path}]
+		groups[key], seen[[2]string{key, path}] = append(groups[key], d), true
+	}
+	for _, key := range slices.Sorted(maps.Keys(groups)) {
+		size := len(groups[key])
+		if mixed[key] {
+			size = 1
+		}
+		for home := range slices.Chunk(groups[key], size) {
+			s.adopt(home)
+		}
+	}
+}
+
+func ownerOf(id dcos.VolumeID) (_ dcos.AppID, path string) {
+	if app, path, ok := id.Origin(); ok && app != dcos.FrameworksPath {
+		return app, path
+	}
+	return unknownOwner, ""
+}
+
+// adopt makes a home that reserves only disk space, whatever the limits: the data is there already.
+func (s *surveying) adopt(found []dcos.DiskVolume) {
+	v := View{s.t}
+	app, _ := ownerOf(found[0].ID)
+	r := &dcos.Reservation{ID: dcos.NewReservationID(app, dcos.TaskID(found[0].ID)), Node: s.node.ID, Role: dcos.DefaultRole, App: app, Instance: found[0].Instance, CreatedAt: s.t.time}
+	if row, ok := v.App(app); ok {
+		r.Role = row.App.EffectiveRole()
+	}
+	freedAt := s.t.time
+	if r.Instance == "" { // it may be that of a further instance, and comes after the known ones
+		r.Instance, freedAt = string(r.ID), 0
+	}
+	for other := range v.ReservationsOf(app) {
+		if other.Instance == r.Instance {
+			r.CreatedAt = min(r.CreatedAt, other.CreatedAt)
+		}
+	}
+	var volumes []*dcos.Volume
+	for _, d := range found {
+		vol := &dcos.Volume{ID: d.ID, Reservation: r.ID, Size: d.Size, Node: r.Node, Disk: d.Disk, Epoch: max(d.Epoch, unusedCopy), CreatedAt: s.t.time, FreedAt: freedAt, Finding: dcos.VolumeFound}
+		_, vol.Path = ownerOf(d.ID)
+		if _, twice := v.Volume(d.ID); twice || vol.Check() != nil || len(d.Disk) > dcos.MaxName {
+			return
+		}
+		_ = s.t.takeDisk(r.Node, vol) // it lies there, with or without room
+		r.Resources.Disk += vol.Booked()
+		volumes = append(volumes, vol)
+	}
+	if _, twice := v.Reservation(r.ID); twice || r.Check() != nil || s.t.volumes.Len() >= maxVolumes {
+		return
+	}
+	s.setReservation(nil, r)
+	for _, vol := range volumes {
+		s.setVolume(nil, vol)
+	}
+	s.t.updateOvercommitted(r.Node)
+	s.apps[app] = true
+}
+
+// settleMove ends the doubt about a move to the node. Complete copies become a home beside the source.
+func (s *surveying) settleMove(m VolumeMove, onDisk map[dcos.VolumeID]dcos.DiskVolume) {
+	v := View{s.t}
+	from, hasFrom := v.Reservation(m.Home)
+	to, hasTo := v.Reservation(m.Copy)
+	m.Doubt, m.ChangedAt = SourceUnseen, s.t.time // until the leader's next look
+	if hasFrom && hasTo && !slices.ContainsFunc(m.Copies, func(id dcos.VolumeID) bool { return onDisk[id].Sealed == 0 }) {
+		next := *to
+		next.Role, next.CreatedAt = from.Role, from.CreatedAt
+		s.setReservation(to, &next)
+		for _, old := range slices.Collect(v.VolumesOf(to.ID)) {
+			vol := *old
+			vol.CopyOf, vol.Epoch, vol.FreedAt, vol.Finding = "", max(onDisk[vol.ID].Epoch, unusedCopy), s.t.time, dcos.VolumeFound
+			s.setVolume(old, &vol)
+		}
+		m.Phase, m.Round, m.Doubt, s.apps[m.App] = VolumesMoved, m.Round+1, NoDoubt, true
+		m.Why = "the restored masters have found it done; the side that was used last counts"
+	}
+	volumeMoveRows.put(s.txn, &m)
+}
+
+// settleHomes lets the found homes of an app take over from those that are missing or older.
+func (s *surveying) settleHomes(app dcos.AppID) {
+	v := View{s.t}
+	for _, r := range slices.Collect(v.ReservationsOf(app)) {
+		old := v.HomeIn(r)
+		heir := v.heirOf(&old)
+		if heir == nil {
+			continue
+		}
+		if !old.allMissing() || v.Moving(r.ID) != nil {
+			for _, vol := range old.Volumes {
+				if vol.Finding == dcos.VolumeSent {
+					s.note(vol, dcos.VolumeFound, vol.Epoch)
+				}
+				if vol.Task != "" {
+					_ = s.stopTask(vol.Task, false, "stopped: newer volumes of it were found") // fails only if it has ended
+				}
+			}
+			continue
+		}
+		next := *heir
+		next.Instance = r.Instance
+		s.setReservation(heir, &next)
+		for _, vol := range old.Volumes {
+			s.setVolume(vol, nil)
+		}
+		s.setReservation(r, nil)
+	}
+}
+
+func (h *Home) allMissing() bool {
+	return !slices.ContainsFunc(h.Volumes, func(vol *dcos.Volume) bool { return vol.Finding != dcos.VolumeMissing })
+}
+
+// heirOf returns the home that has taken the place of another, or nil: a later one of the same
+// instance, or for a missing one any later one that was found and is nobody's.
+func (v View) heirOf(old *Home) (heir *dcos.Reservation) {
+	if len(old.Volumes) == 0 {
+		return nil
+	}
+	missing := old.allMissing()
+	for r := range v.ReservationsOf(old.App) {
+		same := r.Instance == old.Instance && r.Instance != ""
+		if !same && (!missing || r.Instance != string(r.ID)) {
+			continue
+		}
+		switch h := v.HomeIn(r); {
+		case h.Has(dcos.VolumeMissing), h.Epoch <= old.Epoch && (!missing || h.Epoch != unusedCopy):
+		case same:
+			return r
+		case h.Has(dcos.VolumeFound):
+			heir = r
+		}
+	}
+	return heir
+}
