@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -103,7 +104,7 @@ func masterRecover(e *Env) *cobra.Command {
 			"masters are left, recover the one with the highest index (--dry-run shows it), and run `dcos master wipe` on\n"+
 			"the others before you start them again.",
 		"  systemctl stop dcos\n  dcos master recover --yes\n  systemctl start dcos", noArgs,
-		func(_ context.Context, s *node.Stopped, _ []string) error {
+		func(ctx context.Context, s *node.Stopped, _ []string) error {
 			have, err := s.Examine()
 			if err != nil {
 				return err
@@ -118,6 +119,13 @@ func masterRecover(e *Env) *cobra.Command {
 				}
 			}
 			fmt.Fprintf(e.Err, "It becomes the only master. Removed masters: %s\n", strings.Join(lost, ", "))
+			alive, err := s.Survivors(ctx, slices.Collect(have.State.Masters()))
+			if err != nil && !*dry {
+				return err
+			}
+			if len(alive) > 0 {
+				fmt.Fprintf(e.Err, "These masters still run and must be stopped: %s\n", strings.Join(alive, ", "))
+			}
 			if *dry {
 				return nil
 			}
