@@ -156,3 +156,17 @@ func (s *ClusterKeys) admitRented(v Rentals, req JoinRequest) (dcos.Identity, *d
 	}
 	return id, r, nil
 }
+
+// checkSource refuses to let one machine of a pool join as another: in a group, each can read the
+// token. Unknown addresses pass, since a NAT may be in between.
+func checkSource(v Rentals, r *dcos.Rental, from string) error {
+	if slices.Contains(r.Addresses, from) {
+		return nil
+	}
+	for other := range v.RentalsOf(r.Pool) {
+		if slices.Contains(other.Addresses, from) { // or the address was reused, and the next list tells
+			return fmt.Errorf("%w: machine %s of pool %s cannot join from %s, which the provider lists as machine %s", dcos.ErrUnavailable, r.ID, r.Pool, from, other.ID)
+		}
+	}
+	return nil
+}

@@ -153,3 +153,18 @@ func TestANoticeNeedsTheCertificateOfAMember(t *testing.T) {
 		t.Errorf("notices %v, want one of a minute", r.notices)
 	}
 }
+
+func TestCloudNoMachineOfAGroupJoinsAsAnother(t *testing.T) {
+	t.Parallel()
+	r := serveRenting(t)
+	token, machine := r.token(t, "set", nil), newMachine("first", "7")
+	at := func(id, address string) { r.change(id, func(row *dcos.Rental) { row.Addresses = []string{address} }) }
+	at("c", "127.0.0.1")
+	at("d", "127.0.0.2")
+	r.joinIs(t, dcos.ErrUnavailable, "from its neighbour's address", token, machine)
+	at("d", "127.0.0.1")
+	r.joinIs(t, nil, "from an address that was reused", token, machine)
+	at("c", "127.0.0.3")
+	at("d", "127.0.0.2")
+	r.joinIs(t, nil, "through a NAT", token, machine)
+}

@@ -427,6 +427,9 @@ func (s *JoinServer) answer(ctx context.Context, peer dcos.Identity, host string
 	}
 	secrets = s.cfg.ClusterKeys() // no older than the roster
 	id, rental, err := secrets.admit(roster, req, peer, now)
+	if err == nil && rental != nil {
+		err = checkSource(roster, rental, host)
+	}
 	if errors.Is(err, errWrongToken) {
 		s.mu.Lock()
 		s.wrong.fail(host, now)
