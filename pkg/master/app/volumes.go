@@ -249,6 +249,21 @@ func (d *draft) checkVolumes() {
 		}
 		seen[v.ContainerPath] = true
 	}
+	d.warnOfSandboxPaths()
+}
+
+// warnOfSandboxPaths points out relative host paths that may be the mistyped name of a persistent volume.
+func (d *draft) warnOfSandboxPaths() {
+	var kept []string
+	for _, v := range d.app.Persistent() {
+		kept = append(kept, v.ContainerPath)
+	}
+	for i, v := range d.app.Container.Volumes {
+		if d.given["container"] && len(kept) > 0 && v.SandboxPath != "" && !v.ReadOnly && !dcos.PathWithin(v.SandboxPath, kept) {
+			d.warn(fmt.Sprintf("/container/volumes(%d)/hostPath", i),
+				fmt.Sprintf("%q is in no persistent volume, so its files go with the task: to keep them, use %s", v.SandboxPath, strings.Join(kept, " or ")))
+		}
+	}
 }
 
 // HostPaths checks that all host paths are below an allowed one. It returns a
