@@ -165,7 +165,16 @@ func TestACMENeedsAnAgreementAndKeepsItsAccount(t *testing.T) {
 	if again.Off || !again.PrivateNames || again.Directory != first.Directory || again.Email != first.Email || !bytes.Equal(again.SealedKey, first.SealedKey) || string(binding) != "c2VjcmV0-w" {
 		t.Errorf("after another agreement: %+v", again)
 	}
-	out, _ = acme(exitOK, "", "--agree --directory https://other.test --dry-run")
+	if _, errs = acme(exitOK, "", "--agree --directory https://other.test"); strings.Contains(errs, "delete") {
+		t.Errorf("with another directory: %s", errs)
+	}
+	_, errs = acme(exitOK, "", "--agree --directory https://third.test")
+	contains(t, errs, "delete the key of the account with https://other.test")
+	acme(exitOK, "", "--agree --directory https://ca.test/dir")
+	if back, _ := w.cluster.View().Issuer(dcos.CertificateACME); !bytes.Equal(back.SealedKey, first.SealedKey) || back.BindingID != "k1" {
+		t.Errorf("back at the first CA: %+v", back)
+	}
+	out, _ = acme(exitOK, "", "--agree --new-account --dry-run")
 	contains(t, out, "delete the key of the account with https://ca.test/dir")
 
 	failing := dcos.Certificate{Name: "acme:shop.example.com", Source: dcos.CertificateACME, Hosts: []string{"shop.example.com"}}

@@ -175,4 +175,14 @@ type Issuer struct {
 	Tried Time `cbor:"16,keyasint,omitempty"`
 	// Setback holds up all hosts.
 	Setback Setback `cbor:"17,keyasint,omitempty"`
+	// Former is the account with an earlier directory, which is used again on a return to it.
+	Former *FormerAccount `cbor:"600,keyasint,omitempty" json:"-" since:"5"`
+}
+
+// FormerAccount holds the fields of an Issuer that cannot be given again.
+type FormerAccount struct {
+	Directory     string `cbor:"1,keyasint" since:"5"`
+	SealedKey     []byte `cbor:"2,keyasint" since:"5"`
+	BindingID     string `cbor:"3,keyasint,omitempty" since:"5"`
+	SealedBinding []byte `cbor:"4,keyasint,omitempty" since:"5"`
 }

@@ -53,8 +53,12 @@ func (s *server) setACME(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	would := []string{"agree to the terms of the CA at " + row.Directory}
-	if old, ok := c.before.Issuer(dcos.CertificateACME); ok && !slices.Equal(old.SealedKey, row.SealedKey) {
-		would = append(would, "delete the key of the account with "+old.Directory)
+	if old, ok := c.before.Issuer(dcos.CertificateACME); ok {
+		for _, had := range accountsOf(old) {
+			if !slices.ContainsFunc(accountsOf(&row), func(a *dcos.FormerAccount) bool { return slices.Equal(a.SealedKey, had.SealedKey) }) {
+				would = append(would, "delete the key of the account with "+had.Directory)
+			}
+		}
 	}
 	if hosts := issuer.ToOrder(c.after, s.State.Time()); len(hosts) > 0 {
 		would = append(would, "order certificates for "+someHosts(hosts)+"; a public CA publishes these names")
@@ -83,11 +87,35 @@ func checkACME(in client.ACMESettings) error {
 	return nil
 }
 
+// accountsOf returns the account in use, and the former one if there is one.
+func accountsOf(i *dcos.Issuer) []*dcos.FormerAccount {
+	all := []*dcos.FormerAccount{{Directory: i.Directory, SealedKey: i.SealedKey, BindingID: i.BindingID, SealedBinding: i.SealedBinding}}
+	if i.Former != nil {
+		all = append(all, i.Former)
+	}
+	return all
+}
+
+// leaveCA returns what remains of a row when another directory is chosen: one account, as the way back.
+func leaveCA(v state.View, old *dcos.Issuer, directory string) dcos.Issuer {
+	row := dcos.Issuer{Revision: old.Revision, Former: accountsOf(old)[0]}
+	info, _ := v.Cluster()
+	switch f := old.Former; {
+	case info.Level < 5:
+		row.Former = nil
+	case f != nil && f.Directory == directory:
+		row.SealedKey, row.BindingID, row.SealedBinding = f.SealedKey, f.BindingID, f.SealedBinding
+	case f != nil && old.Account == "": // never registered, as with a mistyped directory
+		row.Former = f
+	}
+	return row
+}
+
 // issuerAfter returns the row of the CA with new settings.
 func (s *server) issuerAfter(v state.View, in client.ACMESettings) (row dcos.Issuer, err error) {
 	if old, ok := v.Issuer(dcos.CertificateACME); ok {
 		if row = *old; in.Directory != "" && in.Directory != old.Directory {
-			row = dcos.Issuer{Revision: old.Revision}
+			row = leaveCA(v, old, in.Directory)
 		}
 	}
 	row.Source, row.Directory = dcos.CertificateACME, cmp.Or(in.Directory, row.Directory, issuer.LetsEncrypt)
