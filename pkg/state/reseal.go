@@ -39,6 +39,25 @@ var resealable = []sealedTable{
 	sealedIn(receiverRows, func(r *dcos.Receiver) []*[]byte { return []*[]byte{&r.Sealed} }),
 }
 
+// resealableSince5 continues resealable from feature level 5 on.
+var resealableSince5 = []sealedTable{
+	sealedIn(repositoryRows, func(r *dcos.Repository) []*[]byte { return []*[]byte{&r.Sealed} }),
+	sealedIn(issuerRows, func(i *dcos.Issuer) []*[]byte {
+		if i.Former == nil {
+			return []*[]byte{&i.SealedBinding}
+		}
+		i.Former = new(*i.Former)
+		return []*[]byte{&i.SealedBinding, &i.Former.SealedKey, &i.Former.SealedBinding}
+	}),
+}
+
+func (t *tables) sealedTables() []sealedTable {
+	if t.level() < 5 {
+		return slices.Clone(resealable)
+	}
+	return slices.Concat(resealable, resealableSince5)
+}
+
 type sealedTable struct {
 	table   Table
 	list    func(*tables) []SealedValue
@@ -85,17 +104,19 @@ func (v View) Resealable() (out []SealedValue) {
 			copied[string(sealed)] = true
 		}
 	}
-	for _, t := range resealable {
+	for _, t := range v.t.sealedTables() {
 		out = append(out, t.list(v.t)...)
 	}
 	return slices.DeleteFunc(out, func(s SealedValue) bool { return copied[string(s.Bytes)] })
 }
 
 func (x *txn) reseal(c Reseal) error {
-	at := slices.IndexFunc(resealable, func(t sealedTable) bool { return t.table == c.Old.Table })
-	if at < 0 || len(c.New) != len(c.Old.Bytes) {
+	found := slices.DeleteFunc(x.t.sealedTables(), func(t sealedTable) bool { return t.table != c.Old.Table })
+	if len(found) == 0 || len(c.New) != len(c.Old.Bytes) {
 		return fmt.Errorf("%w: reseal %d bytes of table %d as %d", dcos.ErrInvalid, len(c.Old.Bytes), c.Old.Table, len(c.New))
 	}
-	resealable[at].replace(x, c)
+	for _, t := range found {
+		t.replace(x, c)
+	}
 	return nil
 }

@@ -333,3 +333,29 @@ func TestARotationNeedsTheUpgradeAndAGoodRequest(t *testing.T) {
 	w.begin(0)
 	w.restsAt(dcos.KeysDone)
 }
+
+func TestLoginsOfRepositoriesAndCAsAreResealedFromLevel5(t *testing.T) {
+	t.Parallel()
+	for _, level := range []uint64{4, 5} {
+		w := newWorld(t, level)
+		old := w.keys[0]
+		seal := func(purpose string) []byte { return got(old.Seal(purpose, []byte("login"), rand.Reader)) }
+		ca := &dcos.Issuer{Source: dcos.CertificateACME, Directory: "https://ca.test", SealedKey: seal(auth.ForCertificates), SealedBinding: seal(auth.ForCertificates)}
+		if level == 5 {
+			ca.Former = &dcos.FormerAccount{SealedKey: seal(auth.ForCertificates)}
+		}
+		w.do(state.AgreeToACME{Issuer: *ca}, state.PutRepository{Repository: dcos.Repository{Name: "own", URI: "https://repo.test", Sealed: seal(auth.ForRepositories)}})
+		w.begin(0)
+		w.restsAt(dcos.KeysDone)
+		check := func(purpose string, sealed []byte) {
+			if _, err := old.Open(purpose, sealed); (err == nil) != (level == 4) || string(got(w.follow(0).Open(purpose, sealed))) != "login" {
+				t.Errorf("level %d, %s under the old keys: %v", level, purpose, err)
+			}
+		}
+		ca, _ = w.store.View().Issuer(ca.Source)
+		check(auth.ForRepositories, w.store.View().Repositories()[0].Sealed)
+		if check(auth.ForCertificates, ca.SealedBinding); level == 5 {
+			check(auth.ForCertificates, ca.Former.SealedKey)
+		}
+	}
+}

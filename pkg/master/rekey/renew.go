@@ -24,6 +24,8 @@ func purposeOf(s state.SealedValue) string {
 		return auth.ForSecret(dcos.SecretID(s.Key))
 	case state.TableReceivers:
 		return auth.ForAlerts
+	case state.TableRepositories:
+		return auth.ForRepositories
 	default:
 		return auth.ForCertificates
 	}
