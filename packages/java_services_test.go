@@ -9,6 +9,9 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/service"
 )
 
 // fileOfFirst returns a file of the first instance of a pod, without facts and secrets.
@@ -158,6 +161,38 @@ func TestVolumesOfKafkaAndHDFSAreOnFurtherDisksOnlyIfAsked(t *testing.T) {
 			if (disk == nil) != (options == "") || disk != nil && disk.Profile != "fast" {
 				t.Errorf("%s of %s with %q: %+v", c.pod, c.name, options, disk)
 			}
+		}
+	}
+}
+
+func TestSparkWithASecretButNoEncryptionIsNotCalledLocked(t *testing.T) {
+	t.Parallel()
+	for options, want := range map[string]string{`{"master": {"secret": "s"}}`: "only makes clients log in", "": "security.enabled locks it"} {
+		if got := define(t, "spark", options).OpenWarning(); !strings.Contains(got, want) {
+			t.Errorf("%s: %q, want %q", options, got, want)
+		}
+	}
+}
+
+func TestKafkaSetsItsMinimumOfReplicasOnlyIfItDiffers(t *testing.T) {
+	t.Parallel()
+	d := define(t, "kafka", `{"kafka": {"min.insync.replicas": 2, "transaction.state.log.min.isr": 2}}`)
+	in := service.Instance{Member: dcos.Member{Service: d.Config.Service, Pod: "broker"}, Count: 3}
+	app, _, _, err := d.Command(installed(d), in, service.CommandRun{Name: "configure", Run: 1, Node: "node", Volumes: []dcos.VolumeID{""}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for described, want := range map[string]int{
+		"  min.insync.replicas=2 sensitive=false synonyms={}": 0, "": 2,
+		"  min.insync.replicas=21 sensitive=false synonyms={DEFAULT_CONFIG:min.insync.replicas=2 }": 2,
+	} {
+		root := t.TempDir()
+		writeBelow(t, root, "state", "echo partition __transaction_state 0")
+		writeBelow(t, root, "tool", `if [ "$2" = --describe ]; then echo '`+described+`'; else echo "$@"; fi`)
+		script := strings.NewReplacer("/etc/kafka", root, "/opt/dcos/scripts/spread.sh", "true").Replace(app.Pod.Containers[0].Cmd)
+		out, err := exec.CommandContext(t.Context(), "sh", "-c", script).CombinedOutput()
+		if err != nil || strings.Count(string(out), "--add-config min.insync.replicas=2\n") != want {
+			t.Errorf("with %q, want %d changes: %v\n%s", described, want, err, out)
 		}
 	}
 }

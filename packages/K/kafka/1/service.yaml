@@ -315,6 +315,13 @@ pods:
           /opt/dcos/scripts/users.sh
           {{- end }}
           alter() { sh /etc/kafka/tool ConfigCommand --alter "$@"; }
+          # Setting it makes Kafka forget its eligible leader replicas, even if the value is the same.
+          insync() {
+            least=$1
+            shift
+            sh /etc/kafka/tool ConfigCommand --describe "$@" | grep -q "^ *min.insync.replicas=$least " ||
+              alter "$@" --add-config min.insync.replicas="$least"
+          }
           own() {
             case $1 in
             offsets.*) topic=__consumer_offsets ;;
@@ -325,11 +332,11 @@ pods:
             echo "$state" | grep -q "^partition $topic " || return 0
             case $1 in
             *.replication.factor) /opt/dcos/scripts/spread.sh -v topic=$topic -v copies="$2" ;;
-            *.min.isr) alter --topic $topic --add-config min.insync.replicas="$2" ;;
+            *.min.isr) insync "$2" --topic $topic ;;
             *.segment.bytes) alter --topic $topic --add-config segment.bytes="$2" ;;
             esac
           }
-          alter --broker-defaults --add-config min.insync.replicas={{ shell (index .options.kafka "min.insync.replicas") }}
+          insync {{ shell (index .options.kafka "min.insync.replicas") }} --broker-defaults
           {{- range $key, $value := .options.kafka }}
           {{- if matches `^(offsets\.topic|transaction\.state\.log|share\.coordinator\.state\.topic)\.(replication\.factor|min\.isr|segment\.bytes)$` $key }}
           own {{ shell $key }} {{ shell $value }}

@@ -6,7 +6,8 @@ replace-after: "{{ .options.service.replace_after }}"
 small: {workers: {count: 1, cpus: 0.5, mem: 1024}, driver: {cpus: 0.5, mem: 1024}, history: {mem: 640}}
 values: {secret: password}
 security:
-  enabled: "{{ if or .options.security.enabled .options.job.file .options.master.secret }}true{{ else }}false{{ end }}"
+  enabled: "{{ if or .options.security.enabled .options.job.file }}true{{ else }}false{{ end }}"
+  open: "{{ if .options.master.secret }}master.secret only makes clients log in; security.enabled in its place encrypts too{{ end }}"
   changeable: true
 logins: ["{{ if and .options.security.enabled (not .options.job.file) }}secret{{ end }}"]
 
