@@ -102,7 +102,7 @@ func restoreScripts(t *testing.T) (root string, python func(args ...string) (str
 	root, _ = cassandraRoot(t, app.Pod.Containers[0])
 	return root, func(args ...string) (string, error) {
 		cmd := exec.CommandContext(t.Context(), "python3", args...)
-		cmd.Dir, cmd.Env = root+"/opt/dcos/scripts", append(os.Environ(), "DCOS_IP=127.0.0.1")
+		cmd.Dir, cmd.Env = root+"/opt/dcos/scripts", append(os.Environ(), "DCOS_IP=127.0.0.1", "STARTED=now")
 		out, err := cmd.CombinedOutput()
 		return string(out), err
 	}
@@ -167,6 +167,26 @@ func TestCassandraRestoresOnlyIntoTablesThatShowTheSameRows(t *testing.T) {
 		const script = `import schema, sys; _, backup, ring = sys.argv; print("begin", *schema.changes(backup, schema.tables(backup), ring), "end", sep=";\n")`
 		if out, _ := python("-c", script, backup, ring); !strings.Contains(out, want) {
 			t.Errorf("for the ring\n%s\nwant %q in\n%s", ring, want, out)
+		}
+	}
+}
+
+func TestCassandraRestoresDoNotPileUpSnapshots(t *testing.T) {
+	t.Parallel()
+	root, python := restoreScripts(t)
+	const dir = "data/k/t-1/snapshots/"
+	for i, s := range [][2]string{{"truncated-by-user", "1"}, {"before-restore-now", "1"}, {"truncated-same", "1"}, {"truncated-more", "2"}} {
+		for _, name := range []string{"manifest.json", "schema.cql", "nb-" + s[1] + "-big-Data.db"} {
+			writeBelow(t, root, dir+s[0]+"/"+name, fmt.Sprintf(`{"created_at": "2026-01-31T03:00:0%dZ"}`, i))
+		}
+	}
+	for _, want := range []string{"[d before-restore-now/ d truncated-by-user/ d truncated-more/]", "[d truncated-by-user/]"} {
+		out, err := python("backup.py", "discard")
+		if left, _ := os.ReadDir(filepath.Join(root, dir)); err != nil || fmt.Sprint(left) != want {
+			t.Errorf("%v, want %s: %v\n%s", left, want, err, out)
+		}
+		if err := os.RemoveAll(filepath.Join(root, dir, "before-restore-now")); err != nil { // it expires
+			t.Fatal(err)
 		}
 	}
 }

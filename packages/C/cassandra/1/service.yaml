@@ -434,7 +434,7 @@ pods:
       load: {run: [python3, /opt/dcos/scripts/backup.py, load], scripts: *scripts, files: *login, env: *started, timeout: 24h, mem: 768}
       index: {run: [python3, /opt/dcos/scripts/backup.py, index], scripts: *scripts, files: *login}
       roles: {run: [python3, /opt/dcos/scripts/backup.py, load-roles], scripts: *scripts, files: *login, env: {ROLES: "{{ .params.roles }}"}}
-      discard: {run: [python3, /opt/dcos/scripts/backup.py, discard], scripts: *scripts, files: *login}
+      discard: {run: [python3, /opt/dcos/scripts/backup.py, discard], scripts: *scripts, files: *login, env: *started}
 
 backup:
   save: [{command: save, parallel: true}]

@@ -197,7 +197,20 @@ def load_roles():
     if os.environ["ROLES"] == "yes" and file.exists():
         roles.restore(json.loads(file.read_bytes()))
 
+def clear_truncated():
+    """Removes the snapshots that Cassandra took when restores emptied tables, which never expire. One with rows that
+    came after the restore's own snapshot stays until a later restore finds that expired."""
+    for kept in snapshots(DATA, KEPT).values():
+        for made in kept.parent.glob("truncated-*/manifest.json"):
+            if manifest(made.parent)["created_at"] >= manifest(kept)["created_at"]:
+                (made.parent / "restore").write_text(KEPT)
+    for mark in list(DATA.glob("*/*/snapshots/truncated-*/restore")):
+        kept = mark.parents[1] / read(mark)
+        if not kept.exists() or all((kept / f.name).exists() for f in mark.parent.glob("*-Data.db")):
+            shutil.rmtree(mark.parent, ignore_errors=True)
+
 def discard():
     shutil.rmtree(RESTORE, ignore_errors=True)
+    clear_truncated()
 
 main(globals())
