@@ -333,3 +333,34 @@ func BenchmarkDisplace(b *testing.B) {
 		}
 	}
 }
+
+func TestDisplacementSparesWhatAnAppCannotDoWithout(t *testing.T) {
+	t.Parallel()
+	for more, want := range map[string]map[dcos.AppID]int{
+		"": {"/many": 2, "/pair": 1}, `,"upgradeStrategy":{"minimumHealthCapacity":0.5,"maximumOverCapacity":1}`: {"/many": 3},
+	} {
+		for _, nodes := range []int{1, 8} {
+			w := newWorld(t)
+			w.addNodes(nodes, int64(8/nodes))
+			w.rank("/many", dcos.PriorityLow, 6, 1, more)
+			w.obey(map[dcos.AppID]int{"/many": 6})
+			w.rank("/pair", dcos.PriorityLow, 2, 1, "") // the youngest
+			w.obey(map[dcos.AppID]int{"/pair": 2})
+			w.rank("/urgent", dcos.PriorityHigh, 3, 1, "")
+			w.expectVictims(want)
+		}
+	}
+}
+
+func TestACrowdedNodeIsNotSurveyedForEachVictim(t *testing.T) {
+	t.Parallel()
+	const tasks = 200
+	w, n := newWorld(t), node(0, tasks)
+	n.Total.Mem = resource.Whole(1 << 20)
+	w.must(state.PutNode{Node: n})
+	w.rank("/small", dcos.PriorityLow, tasks, 1, "")
+	w.settle()
+	if victims, work := scheduler.Clear(w.store.View(), &n, resource.Set{CPUs: resource.Whole(tasks - 1)}); victims != tasks-1 || work > tasks*tasks*2/3 {
+		t.Errorf("%d victims for a work of %d", victims, work)
+	}
+}

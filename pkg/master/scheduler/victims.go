@@ -17,7 +17,8 @@ type clearing struct {
 	victims []*dcos.Task // none if it is enough to wait for tasks that are stopping
 	ports   []uint16
 	highest dcos.Priority // of the victims
-	oldest  dcos.Time     // when the first of them was placed
+	harm    harm
+	oldest  dcos.Time // when the first of them was placed
 }
 
 // siege looks for the victims of the waiting tasks of one definition.
@@ -29,7 +30,8 @@ type siege struct {
 	priority dcos.Priority
 	request  placement.Request
 	// known holds the best clearing of each node that was examined; nil if it has none.
-	known map[dcos.NodeID]*clearing
+	known     map[dcos.NodeID]*clearing
+	strengths map[dcos.AppID]*strength // see strengthOf
 	// work counts the nodes and tasks that were looked at.
 	work int
 }
@@ -47,7 +49,7 @@ func newSiege(v state.View, x *placement.Index, shares *share.Tree, row *state.A
 	}
 	s := &siege{
 		view: v, index: x, shares: shares, role: shares.Role(row.App.EffectiveRole()), priority: row.App.Priority,
-		request: w.request(row, def, rules, g), known: map[dcos.NodeID]*clearing{},
+		request: w.request(row, def, rules, g), known: map[dcos.NodeID]*clearing{}, strengths: map[dcos.AppID]*strength{},
 	}
 	s.request.Book(row.Demand(def))
 	s.request.Placed = slices.Concat(w.placed, w.claimed)
@@ -85,17 +87,20 @@ func (s *siege) best() *clearing {
 }
 
 // cheapest returns the clearing whose most important victim is least important. Then come the
-// fewest victims, own machines before rented ones, the fewest instances of the app itself on the
-// node, and the least work lost.
+// least harm, the fewest victims, own machines before rented ones, the fewest instances of the app
+// itself on the node, and the least work lost.
 func (s *siege) cheapest(nodes []*dcos.Node, own map[dcos.NodeID]int) (best *clearing) {
+	better := func(c *clearing) bool {
+		return c != nil && (best == nil || cmp.Or(cmp.Compare(c.highest, best.highest), cmp.Compare(c.harm, best.harm), cmp.Compare(len(c.victims), len(best.victims)),
+			cmp.Compare(c.node.Tier(), best.node.Tier()), cmp.Compare(own[c.node.ID], own[best.node.ID]), cmp.Compare(best.oldest, c.oldest)) < 0)
+	}
 	for _, n := range nodes {
 		c, ok := s.known[n.ID]
-		if !ok {
+		if !ok || better(c) && s.harmOf(c.victims) > c.harm { // by victims on other nodes
 			c = s.clear(n)
 			s.known[n.ID] = c
 		}
-		if c != nil && (best == nil || cmp.Or(cmp.Compare(c.highest, best.highest), cmp.Compare(len(c.victims), len(best.victims)),
-			cmp.Compare(n.Tier(), best.node.Tier()), cmp.Compare(own[n.ID], own[best.node.ID]), cmp.Compare(best.oldest, c.oldest)) < 0) {
+		if better(c) {
 			best = c
 		}
 	}
@@ -106,6 +111,8 @@ func (s *siege) cheapest(nodes []*dcos.Node, own map[dcos.NodeID]int) (best *cle
 type suspect struct {
 	*dcos.Task
 	priority dcos.Priority
+	ready    bool
+	of       *strength
 }
 
 // clear returns the best clearing of a node, or nil. It takes victims of a priority only if all of
@@ -115,8 +122,8 @@ func (s *siege) clear(n *dcos.Node) *clearing {
 	s.work++
 	for k := range s.view.TasksOn(n.ID) {
 		s.work++
-		if p := s.view.PriorityOf(k); p < s.priority && s.view.Displaceable(k) {
-			all = append(all, suspect{k, p})
+		if s.view.PriorityOf(k) < s.priority && s.view.Displaceable(k) {
+			all = append(all, s.suspectOf(k))
 		}
 	}
 	slices.SortStableFunc(all, func(a, b suspect) int {
@@ -143,37 +150,55 @@ func (s *siege) choose(n *dcos.Node, list []suspect) *clearing {
 	if _, ok := s.fit(n, victims); !ok {
 		return nil
 	}
-	for victims = victims[:0]; ; {
-		free, slack := s.view.Prospect(n.ID, victims)
-		if _, ok := s.request.Fit(n, free, slack); ok {
-			break
-		}
-		if len(list) == 0 {
-			return nil
+	victims, ok := s.gather(n, list)
+	if s.count(victims, 1); !ok {
+		return nil
+	}
+	return s.spare(n, victims)
+}
+
+// fewVictims is the number of victims from which a node is not surveyed anew for each.
+const fewVictims = 16
+
+// gather takes victims from a list, and counts them out, until the task fits.
+func (s *siege) gather(n *dcos.Node, list []suspect) (victims []*dcos.Task, ok bool) {
+	var lack resource.Set
+	for {
+		if len(victims) < fewVictims || len(list) == 0 || lack.IsZero() {
+			free, slack := s.prospect(n, victims)
+			if _, ok := s.request.Fit(n, free, slack); ok || len(list) == 0 {
+				return victims, ok
+			}
+			lack = s.request.Lacks(free, slack)
 		}
 		s.work += len(list)
-		i := mostUseful(list, s.request.Lacks(free, slack))
-		if more := append(victims, list[i].Task); s.permits(more) {
-			victims = more
+		i := mostUseful(list, lack)
+		if k, more := list[i], append(victims, list[i].Task); s.permits(more) {
+			victims, lack = more, lack.Excess(k.Need)
+			k.count(-1)
 		}
 		list = slices.Delete(list, i, i+1)
 	}
-	return s.spare(n, victims)
 }
 
 // spare returns the clearing without the victims that are not needed, the most important first.
 func (s *siege) spare(n *dcos.Node, victims []*dcos.Task) *clearing {
 	slices.SortStableFunc(victims, func(a, b *dcos.Task) int { return cmp.Compare(s.view.PriorityOf(a), s.view.PriorityOf(b)) })
+	free, slack := s.prospect(n, victims)
 	for i := len(victims) - 1; i >= 0 && len(victims) > 1; i-- {
+		if !s.request.Lacks(free.Minus(victims[i].Need.Amounts()), slack).IsZero() {
+			continue
+		}
 		fewer := slices.Delete(slices.Clone(victims), i, i+1)
 		if _, ok := s.fit(n, fewer); ok {
 			victims = fewer
+			free, slack = s.prospect(n, victims)
 		}
 	}
 	if !s.permits(victims) {
 		return nil
 	}
-	c := &clearing{node: n, victims: victims, highest: dcos.PriorityBestEffort, oldest: never}
+	c := &clearing{node: n, victims: victims, highest: dcos.PriorityBestEffort, harm: s.harmOf(victims), oldest: never}
 	c.ports, _ = s.fit(n, victims)
 	for _, k := range victims {
 		c.highest, c.oldest = max(c.highest, s.view.PriorityOf(k)), min(c.oldest, k.PlacedAt)
@@ -182,12 +207,16 @@ func (s *siege) spare(n *dcos.Node, victims []*dcos.Task) *clearing {
 }
 
 func (s *siege) fit(n *dcos.Node, victims []*dcos.Task) (ports []uint16, ok bool) {
-	s.work += 1 + len(victims)
-	free, slack := s.view.Prospect(n.ID, victims)
+	free, slack := s.prospect(n, victims)
 	return s.request.Fit(n, free, slack)
 }
 
-// mostUseful returns the index of the task that provides the largest part of what is lacking.
+func (s *siege) prospect(n *dcos.Node, victims []*dcos.Task) (resource.Set, dcos.Slack) {
+	s.work += 1 + len(victims)
+	return s.view.Prospect(n.ID, victims)
+}
+
+// mostUseful returns the index of the least harmful task that provides the largest part of what is lacking.
 // Among equals it is the one with the lowest priority, then the smallest, then the first.
 func mostUseful(list []suspect, lack resource.Set) (best int) {
 	most := int64(-1)
@@ -195,6 +224,9 @@ func mostUseful(list []suspect, lack resource.Set) (best int) {
 		use := part(k.Need.CPUs, lack.CPUs) + part(k.Need.Mem, lack.Mem) + part(k.Need.Disk, lack.Disk) + part(k.Need.GPUs, lack.GPUs)
 		if k.Need.Ports.Overlaps(lack.Ports) || lack.IsZero() && len(k.Need.Ports) > 0 { // the ports that it names, or any
 			use += 1 << 30
+		}
+		if use > 0 {
+			use += int64(harmOutage-k.harm()) << 20
 		}
 		b := list[best]
 		if use > most || use == most && k.priority == b.priority && cmp.Or(cmp.Compare(k.Need.Mem, b.Need.Mem), cmp.Compare(k.Need.CPUs, b.Need.CPUs)) < 0 {
@@ -234,6 +266,7 @@ func (s *siege) give(tasks []*dcos.Task, n int) {
 // record makes the siege go on from a view in which a clearing has been carried out.
 func (s *siege) record(v state.View, c *clearing) {
 	s.give(c.victims, -1)
+	s.count(c.victims, -1)
 	s.role.Take(s.request.Need)
 	s.view, s.request.Placed = v, append(s.request.Placed, c.node.ID)
 	s.request.Seed++
