@@ -48,8 +48,11 @@ func (v View) Homes(id dcos.AppID) []Home {
 		homes = append(homes, h)
 	}
 	homes = slices.DeleteFunc(homes, func(h Home) bool { return h.Instance != "" && h.Epoch < newest[h.Instance] })
+	stops := v.tieStopped(id, homes)
 	slices.SortStableFunc(homes, func(a, b Home) int {
 		switch {
+		case !a.InUse && !b.InUse && a.freedAt == b.freedAt && slices.Contains(stops, a.freedAt):
+			return cmp.Or(cmp.Compare(a.CreatedAt, b.CreatedAt), cmp.Compare(a.Epoch, b.Epoch))
 		case a.InUse == b.InUse:
 			return cmp.Or(cmp.Compare(b.freedAt, a.freedAt), cmp.Compare(b.Epoch, a.Epoch))
 		case a.InUse:
@@ -58,6 +61,26 @@ func (v View) Homes(id dcos.AppID) []Home {
 		return 1
 	})
 	return homes
+}
+
+// tieStopped dates the homes that a stop of the whole app has freed to that stop, so that the oldest
+// comes first, whichever task was slowest to end. It returns the times of these stops.
+func (v View) tieStopped(id dcos.AppID, homes []Home) (stops []dcos.Time) {
+	for i, h := range homes {
+		if h.InUse {
+			continue
+		}
+		for def := range v.AppVersions(id) {
+			if def.Version > h.freedAt {
+				continue
+			}
+			if def.Instances == 0 {
+				homes[i].freedAt, stops = def.Version, append(stops, def.Version)
+			}
+			break
+		}
+	}
+	return stops
 }
 
 // HomeIn returns a reservation with those of its volumes that are neither being destroyed

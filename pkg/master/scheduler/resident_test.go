@@ -241,3 +241,28 @@ func TestManyResidentsArePlacedInSeveralBatches(t *testing.T) {
 		t.Errorf("%d volumes after an upgrade", n)
 	}
 }
+
+func TestAStoppedAppReturnsOnItsOldestVolume(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.addNodes(2, 4)
+	scale := func(n int) {
+		w.pass(time.Minute)
+		w.define("/db", n, withData)
+		w.pass(time.Second)
+	}
+	scale(1)
+	w.settle()
+	first := w.runningOf("/db")[0]
+	scale(2)
+	w.settle()
+	scale(0)
+	w.report(first, dcos.TaskKilled)
+	w.pass(time.Second)
+	w.settle()
+	scale(1)
+	w.settle()
+	if got := w.runningOf("/db")[0].Hold.Volumes[0]; got != first.Hold.Volumes[0] {
+		t.Errorf("it has %s, want %s", got, first.Hold.Volumes[0])
+	}
+}
