@@ -3,6 +3,7 @@ package state
 import (
 	"fmt"
 	"iter"
+	"maps"
 	"slices"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -141,7 +142,33 @@ func (x *txn) putService(c PutService) error {
 	s.Revision++
 	x.stampPlans(&s)
 	serviceRows.put(x, &s)
+	x.keepRacks(&s)
 	return nil
+}
+
+// rackLabel is the label of a home that tells in which rack its data was written.
+const rackLabel = "rack"
+
+// keepRacks leaves the racks of a service that is being uninstalled with the volumes that outlive it.
+func (x *txn) keepRacks(s *dcos.Service) {
+	if !s.KeepVolumes || x.t.level() < 5 {
+		return
+	}
+	for _, name := range slices.Sorted(maps.Keys(s.Racks)) {
+		if old, ok := (View{x.t}).Home(s.ID + "/" + dcos.AppID(name)); ok && old.Labels[rackLabel] != s.Racks[name] {
+			r := *old
+			r.Labels = map[string]string{rackLabel: s.Racks[name]} // homes have no others
+			x.setReservation(old, &r)
+		}
+	}
+}
+
+// KeptRack returns the rack that an instance had when its service was uninstalled, or "".
+func (v View) KeptRack(instance dcos.AppID) string {
+	if r, ok := v.Home(instance); ok {
+		return r.Labels[rackLabel]
+	}
+	return ""
 }
 
 // addOwnSecrets creates the secrets that a service provides, unless they exist.

@@ -286,3 +286,25 @@ func TestAShutdownStopsAnInstanceAheadOfItsClientsOnlyIfOthersTakeOver(t *testin
 		}
 	}
 }
+
+func TestKeptVolumesReturnInTheirRackFromLevel5(t *testing.T) {
+	t.Parallel()
+	for level, want := range map[uint64]string{4: "other", 5: "zone-0"} {
+		w, n := newServiceWorld(t, 0), node(0, 8)
+		w.store, w.core, w.index = state.New(), scheduler.New(), 0
+		w.must(state.InitCluster{Info: dcos.ClusterInfo{ID: "5ee70a5c-0000-4000-8000-000000000001", Name: "test", Level: level}})
+		install := func() {
+			w.must(state.PutNode{Node: n})
+			w.do(service.Install(w.store.View(), laterRing(1, "one", `files: {/rack: '{{ fact "rack" }}'}`), nil))
+			w.settleService()
+			w.wantRunning(1)
+		}
+		install()
+		w.do(service.Uninstall(w.store.View(), ringID, true))
+		w.live(w.now + 60_000)
+		n.Zone = "other"
+		if install(); w.row().Racks["node-0"] != want {
+			t.Errorf("level %d: %v, want %s", level, w.row().Racks, want)
+		}
+	}
+}

@@ -143,6 +143,9 @@ func (e *engine) noteRacks() {
 	now := make(map[string]string, len(e.all))
 	for _, i := range e.all {
 		rack := e.s.Racks[i.name()]
+		if rack == "" {
+			rack = e.view.KeptRack(i.row.App.ID)
+		}
 		if _, def := e.typeOf(i); i.node != nil && (rack == "" || def != nil && !def.keepsRacks) {
 			rack = cmp.Or(i.node.Zone, noZone)
 		}
