@@ -110,3 +110,21 @@ func TestARenewalEndsWhenAnUpdateTakesItsCommandAway(t *testing.T) {
 	}
 	w.wantRunning(1)
 }
+
+func TestARenewalFollowsAnUpdateThatRenamesItsCommand(t *testing.T) {
+	t.Parallel()
+	w, cfg := newServiceWorld(t, 1), ringConfig(1, "one")
+	cfg.Spec = "level: 4\nsecurity: {enabled: true}" + strings.Replace(ring, "    commands:\n",
+		"    files: {/cert: '{{ tls `cert` }}'}\n    renewed: reload\n    commands:\n      reload: {run: [reload], retries: 1}\n", 1)
+	w.do(service.Install(w.store.View(), cfg, nil))
+	w.settleService()
+	w.failed["reload"] = 9
+	if c := w.days(31).Certificates; c.InUseUntil == c.Until {
+		t.Fatalf("the renewal is over before the update: %+v", c)
+	}
+	cfg.Spec = strings.ReplaceAll(cfg.Spec, "reload", "reread")
+	w.do(service.Configure(w.store.View(), ringID, cfg, nil))
+	if c := w.days(1).Certificates; c.InUseUntil != c.Until {
+		t.Errorf("%+v", w.plan(service.PlanRenew))
+	}
+}

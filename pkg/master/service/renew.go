@@ -46,7 +46,7 @@ func (e *engine) planRenewal() {
 	next.InUseTrust = next.Trust
 	switch {
 	case old == nil:
-	case e.now < RenewAt(old) && old.Until-old.Issued == until-e.now && slices.Equal(old.Names, next.Names) && old.Trust == next.Trust:
+	case e.now < RenewAt(old) && old.Until-old.Issued == until-e.now && slices.Equal(old.Names, next.Names) && old.Trust == next.Trust && !e.renewalOutdated():
 		e.wakeAt(RenewAt(old))
 		return
 	case e.now == old.Issued: // the time tells renewals apart
@@ -81,6 +81,20 @@ func (e *engine) renewalPhases(otherCAs bool) []dcos.Phase {
 		}
 	}
 	return slices.DeleteFunc([]dcos.Phase{load, restart}, func(ph dcos.Phase) bool { return len(ph.Steps) == 0 })
+}
+
+// renewalOutdated reports whether an update has given an instance another way to load certificates
+// than the one that the renewal under way still has to take.
+func (e *engine) renewalOutdated() bool {
+	p := e.planFor(PlanRenew)
+	return p != nil && len(p.Phases) > 0 && slices.ContainsFunc(p.Phases[0].Steps, func(st dcos.Step) bool {
+		i := e.instance(st.Pod, st.Index)
+		if st.Kind != dcos.StepCommand || st.State.Over() || !i.exists() || e.loadsNothing(&st) {
+			return false
+		}
+		t, def := e.typeOf(i)
+		return def != nil && t.Renewed != st.Command
+	})
 }
 
 // loadsNothing reports whether an update has made the command of a renewal's step needless.
