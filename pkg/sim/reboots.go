@@ -202,8 +202,8 @@ func (c *checker) rebootRow(ch *state.Change) {
 	}
 	if c.w.note("state: the reboot of %s is %s %s", m.Name, m.Phase, m.Why); m.Overdue {
 		c.w.count("reboot overdue")
-		// An operator undid the drain or removed a master, so the round is stuck until they step in.
-		if m.Why == "its drain was undone" || m.Why == "it is needed for a majority of the masters" {
+		// An operator removed a master, so the round is stuck until they step in.
+		if m.Why == "it is needed for a majority of the masters" {
 			c.w.client.insist(state.CancelReboot{}, func() {}, nil)
 		}
 	}

@@ -158,3 +158,13 @@ func TestBadRequestsAreRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestANodeThatIsActivatedJustBeforeItsRebootIsSkipped(t *testing.T) {
+	w := newWorld(t, 1, 5)
+	w.start(Request{Machines: []string{"n0003", "n0004"}, TimeoutSeconds: 200})
+	w.until("it is drained", func() bool { return w.rows()[0].Phase == state.RebootRebooting })
+	w.must(state.ActivateNode{Node: "n0003"})
+	if r := w.finish(); r.Done != 1 || w.machines[3].boots != 0 || w.rows()[0].Why != "its drain was undone" {
+		t.Errorf("%+v, %+v", r, w.rows())
+	}
+}

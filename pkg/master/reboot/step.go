@@ -236,6 +236,9 @@ func (s *step) reboot(m *state.RebootMachine) {
 	case a.Refusal != "":
 		s.skip(m, a.Refusal)
 		return
+	case isNode && n.Drain == nil && s.late(m.Since): // until then, an earlier order may still take it down
+		s.skip(m, s.unready(m))
+		return
 	default:
 		if why = s.unready(m); why == "" {
 			why, order.Boot = "it has not shut down", m.Boot
