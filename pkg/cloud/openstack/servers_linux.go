@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/gophercloud/gophercloud/v2"
 	"github.com/gophercloud/gophercloud/v2/openstack/compute/v2/keypairs"
@@ -48,10 +49,44 @@ func (p *project) List(ctx context.Context) (out cloud.Listing, err error) {
 				out.Instances = append(out.Instances, p.instance(&all[i]))
 			}
 		}
+		out.Instances = append(out.Instances, p.unlisted(ctx, s, all)...)
 		return nil
 	})
+	for _, m := range out.Instances {
+		p.known.Store(m.ID, m)
+	}
 	return out, err
 }
+
+// unlisted returns the known servers that a list lacks, unless Nova says that they are gone. It leaves
+// the servers of a cell that is down out of its lists without a word.
+func (p *project) unlisted(ctx context.Context, s *session, all []server) (out []cloud.Instance) {
+	listed := make(map[string]bool, len(all))
+	for i := range all {
+		listed[all[i].ID] = true
+	}
+	ctx, cancel := context.WithTimeout(ctx, unlistedWait)
+	defer cancel()
+	for _, value := range p.known.Range {
+		m, _ := value.(cloud.Instance)
+		if listed[m.ID] {
+			continue
+		}
+		var found server
+		switch err := servers.Get(ctx, s.compute, url.PathEscape(m.ID)).ExtractIntoStructPtr(&found, "server"); {
+		case err == nil && p.owns(&found) && p.instance(&found).State != cloud.Gone:
+			out = append(out, p.instance(&found))
+		case err == nil || gophercloud.ResponseCodeIs(err, http.StatusNotFound):
+			p.known.Delete(m.ID)
+		default:
+			out = append(out, m)
+		}
+	}
+	return out
+}
+
+// unlistedWait bounds how long a cell that is down holds up a list.
+const unlistedWait = 10 * time.Second
 
 func (p *project) instance(s *server) cloud.Instance {
 	m := cloud.Instance{ID: s.ID, Rental: s.Metadata[cloud.TagRental], Type: s.Metadata[tagType], Zone: s.Zone}
@@ -98,6 +133,7 @@ func (p *project) Start(ctx context.Context, l cloud.Launch) (m cloud.Instance, 
 			return refusal(cloud.Unsure, "OpenStack's answer names no server: check the compute service's address in its catalog")
 		}
 		m = cloud.Instance{ID: made.ID, Rental: l.Rental, Type: l.Type, Zone: l.Zone}
+		p.known.Store(m.ID, m)
 		return nil
 	})
 	return m, err

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/gophercloud/gophercloud/v2"
@@ -27,6 +28,7 @@ type project struct {
 
 	session cached[*session]
 	ids     cached[*ids]
+	known   sync.Map // each cloud.Instance by its id, as it was last seen
 }
 
 // session has the services of one token. Those that the cloud lacks are nil, except compute.
