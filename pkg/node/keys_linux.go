@@ -73,12 +73,31 @@ func (m *masterFiles) takeOffer(next *auth.ClusterKeys) error {
 	})
 }
 
+// loginWait is how long logins wait for new keys to be stored. Then they go on with the old ones.
+const loginWait = 2 * time.Second
+
+// briefly begins a write unless one is under way, and waits until that has ended or is loginWait old.
+func (m *masterFiles) briefly(write func()) {
+	ctx, cancel := context.WithTimeout(context.Background(), loginWait)
+	defer cancel()
+	if m.awaited.CompareAndSwap(nil, new(ctx.Done())) {
+		go func() { // ends when the disk answers
+			write()
+			m.awaited.Store(nil)
+			cancel()
+		}()
+	}
+	if over := m.awaited.Load(); over != nil {
+		<-*over
+	}
+}
+
 // loginKeys returns the keys that check logins. Whoever begins a rotation gets a login under the
 // new key, and may use it before followRotation has looked.
 func (m *master) loginKeys() *auth.ClusterKeys {
 	v := m.raft.View()
 	if r := v.Rotation(); r.Step == dcos.KeysTrust && r.Serial > m.files.secrets().Rotation().Serial {
-		_ = m.files.follow(v) // followRotation reports a failure
+		m.files.briefly(func() { _ = m.files.follow(v) }) // followRotation reports a failure
 	}
 	return m.files.secrets()
 }

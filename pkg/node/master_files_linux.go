@@ -40,7 +40,8 @@ type masterFiles struct {
 	snaps  journal.FS
 	joined *auth.Joined // nil unless this start joined a cluster
 
-	changing sync.Mutex // see changeKeys
+	changing sync.Mutex                      // see changeKeys
+	awaited  atomic.Pointer[<-chan struct{}] // see briefly
 }
 
 // secrets returns the cluster's secrets with the newest gossip keys.
