@@ -83,6 +83,9 @@ func whatIfSummary(fates []scheduler.Fate) string {
 
 func whatIfWarnings(v, after state.View, s *scheduler.Scenario, fates []scheduler.Fate) []string {
 	out := lossWarnings(v, after, s.Lose)
+	if len(fates) > 0 && fates[0].CutShort {
+		out = append(out, "the scenario has too many steps to be played to its end, so these figures are from part of the way: try a smaller one, or wait for deployments to end")
+	}
 	var down []string
 	for _, f := range fates {
 		if f.Lost > 0 && f.Kept == 0 && f.Wanted > 0 {

@@ -171,6 +171,7 @@ type trial struct {
 	earlier  []dcos.DeploymentID // of apps, before the write
 	seq      uint64
 	until    dcos.Time // if it is not 0, every timer before it rings, and none after
+	cutShort bool      // by maxRounds
 	// victims holds the tasks that were displaced, by the app that they gave way to.
 	victims map[dcos.AppID][]*dcos.Task
 	why     *Explainer // nil until it is needed
@@ -262,6 +263,7 @@ func (t *trial) run() {
 		}
 		t.now = wake
 	}
+	t.cutShort = true
 }
 
 // reports returns what the agents report: every task does what is wanted of it.

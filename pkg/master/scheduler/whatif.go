@@ -29,6 +29,8 @@ type Fate struct {
 	Waiting, WaitingNow int
 	// Reasons and Changes are as in placement.Outcome. Only the first maxExplained fates have them.
 	Reasons, Changes []string
+	// CutShort means that the scenario had too many steps to be played to its end.
+	CutShort bool
 }
 
 const maxExplained = 50
@@ -153,7 +155,7 @@ func (t *trial) fates(before state.View) (out []Fate) {
 
 func (t *trial) fate(before state.View, row *state.AppRow) Fate {
 	id := row.App.ID
-	f, had, done := Fate{App: id, Wanted: int(row.App.Instances)}, 0, 0
+	f, had, done := Fate{App: id, Wanted: int(row.App.Instances), CutShort: t.cutShort}, 0, 0
 	for k := range before.TasksOf(id) {
 		n, _ := t.view.Node(k.Node)
 		switch {
