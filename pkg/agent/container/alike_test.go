@@ -185,3 +185,31 @@ func TestBothKindsOfTaskSeeTheSame(t *testing.T) {
 		}
 	})
 }
+
+// leader runs a program in a process group of its own, as timeout does.
+const leader = `#include <unistd.h>
+int main(int n, char **args) { return setpgid(0, 0) || execvp(args[1], args + 1); }`
+
+func TestTheStopSignalReachesAProgramInAnotherGroupOrOnATerminal(t *testing.T) {
+	b := newExecBench(t)
+	layers := b.layers()
+	gcc := exec.CommandContext(t.Context(), "gcc", "-static", "-x", "c", "-o", filepath.Join(layers[0], "leader"), "-")
+	gcc.Stdin = strings.NewReader(leader)
+	if out, err := gcc.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	const serve = `sh -c "$SERVER"; echo ended`
+	terminal := b.spec(dcos.KindCommand, "terminal", "stty -onlcr; "+serve)
+	terminal.Process.TTY = true
+	// timeout repeats the signal.
+	const server = `SERVER=trap "trap '' TERM; sleep 0.2; echo flushed; exit" TERM; echo up; while :; do sleep 0.05; done`
+	for _, s := range []dcos.Spec{
+		b.spec(dcos.KindCommand, "command", "timeout 60 "+serve), b.spec(dcos.KindProcess, "process", "timeout 60 "+serve),
+		b.image("image", layers, "/leader "+serve), terminal,
+	} {
+		s.Env = append(s.Env, server)
+		if exit, out := b.stopped(t, s); exit.Signal != int(unix.SIGTERM) || !strings.HasSuffix(out, "flushed\n") {
+			t.Errorf("%s: %+v, %q", s.Task, exit, out)
+		}
+	}
+}

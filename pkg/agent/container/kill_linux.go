@@ -79,7 +79,7 @@ func (r *Runtime) signal(dir string, kind dcos.Kind, signal unix.Signal) error {
 	case kind == dcos.KindImage:
 		err = signalImage(p, task, signal)
 	default:
-		err = unix.Kill(-p.task, signal)
+		err = signalCommand(p, task, signal)
 	}
 	if err != nil && !errors.Is(err, unix.ESRCH) {
 		return err

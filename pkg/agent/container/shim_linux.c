@@ -482,12 +482,12 @@ static int count_listed(const char *path, int (*counts)(pid_t)) {
 }
 
 static int kill_one(pid_t pid) { return kill(pid, SIGKILL), 1; }
-static int follows_task(pid_t pid) { return pid != S.task && getpgid(pid) == S.task; }
+static int follows_task(pid_t pid) { return pid != S.task && getsid(pid) == S.task; }
 
-// followers counts the other processes in the task's process group, except zombies, which
+// followers counts the other processes in the task's session, except zombies, which
 // have no root directory. Without a control group, it searches the whole machine.
 static int followers(void) {
-	if (*S.procs) return count_listed(S.procs, follows_task);
+	if (S.procs != NULL && *S.procs) return count_listed(S.procs, follows_task);
 	char path[64], c;
 	int count = 0;
 	DIR *all = opendir("/proc");
@@ -545,7 +545,7 @@ static void read_signals(void) {
 	struct signalfd_siginfo info;
 	while (read(S.signals, &info, sizeof info) > 0) {
 		if (info.ssi_signo == SIG_ASKED) S.asked = 1;
-		if (info.ssi_signo == SIG_ASKED && info.ssi_code == SI_QUEUE && S.procs != NULL) S.dropped = info.ssi_errno;
+		if (info.ssi_signo == SIG_ASKED && info.ssi_code == SI_QUEUE) S.dropped = info.ssi_errno;
 		if (info.ssi_signo == SIG_KILLED) S.killed = 1;
 		if (info.ssi_signo == SIGIO || info.ssi_signo == SIGALRM) shim_names_restore(S.init, S.init_fd);
 	}
@@ -572,12 +572,20 @@ static void poll_once(int timeout) {
 	if (p[5].revents) shim_oom_look();
 }
 
+// orphans counts the processes of the task's session that have lost their parent.
+static int orphans(void) {
+	char path[64];
+	pid_t reaper = S.init > 0 ? S.init : getpid();
+	snprintf(path, sizeof path, "/proc/%d/task/%d/children", reaper, reaper);
+	return count_listed(path, follows_task);
+}
+
 // finishing reports whether to keep waiting: the task was asked to end and its
-// first process, such as a shell, has ended, but others in its process group have
+// first process, such as a shell, has ended, but others in its session have
 // not.
 static int finishing(void) {
 	read_signals();
-	return S.asked && !S.killed && !*S.failure && !lease_over() && (kill(-S.task, 0) == 0 || errno == EPERM);
+	return S.asked && !S.killed && !*S.failure && !lease_over() && (kill(-S.task, 0) == 0 || errno == EPERM || orphans() > 0);
 }
 
 static int watch(void) {

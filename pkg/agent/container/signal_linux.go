@@ -1,6 +1,7 @@
 package container
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -22,19 +23,70 @@ func signalImage(p pids, task int, signal unix.Signal) error {
 	case endsProcess(signal) && drops(p.task, signal):
 		// The signal would have ended any other process. Killing this one would end
 		// the whole namespace at once, so it stands still while its group finishes.
-		if err := unix.PidfdSendSignal(task, unix.SIGSTOP, nil, 0); err != nil {
-			return err
-		}
-		defer tellDropped(p.shim, signal)
-		return unix.Kill(-p.task, signal)
+		return signalFollowers(p, task, signal)
 	case isShell(p.task):
-		return unix.Kill(-p.task, signal)
+		return signalGroups(groupsOf(p.task, signal), signal)
 	}
 	return unix.PidfdSendSignal(task, signal, nil, 0) // the program decides what its children get
 }
 
+// signalCommand is signalImage for a task without an image.
+func signalCommand(p pids, task int, signal unix.Signal) error {
+	// The end of the first process would hang up the terminal, which kills the others.
+	if input, _ := os.Readlink(fmt.Sprintf("/proc/%d/fd/0", p.task)); strings.HasPrefix(input, "/dev/pts/") &&
+		len(childrenOf(p.task)) > 0 && endsProcess(signal) && drops(p.task, signal) {
+		return signalFollowers(p, task, signal)
+	}
+	return signalGroups(groupsOf(p.task, signal), signal)
+}
+
+// signalFollowers has a task's first process stand still until a signal has ended the others.
+func signalFollowers(p pids, task int, signal unix.Signal) error {
+	groups := groupsOf(p.task, signal)
+	if err := unix.PidfdSendSignal(task, unix.SIGSTOP, nil, 0); err != nil {
+		return err
+	}
+	defer tellDropped(p.shim, signal)
+	for n := 0; n < 200 && strings.IndexAny(procStatus(p.task)["State"], "RS") == 0; n++ {
+		<-time.After(time.Millisecond) // the signal would overtake the stop
+	}
+	return signalGroups(groups, signal)
+}
+
+// maxFollowed bounds the search for process groups.
+const maxFollowed = 64
+
+// groupsOf returns the process group of a task, and those in its session to which nobody would pass a
+// signal on, such as that of timeout behind a shell. A parent that handles it decides for its children.
+func groupsOf(first int, signal unix.Signal) []int {
+	groups, parents := []int{first}, []int{first}
+	for i := 0; i < min(len(parents), maxFollowed) && endsProcess(signal); i++ {
+		children := childrenOf(parents[i])
+		if len(children) == 0 || !drops(parents[i], signal) {
+			continue
+		}
+		for _, pid := range children {
+			session, _ := unix.Getsid(pid) // it may have ended
+			if group, err := unix.Getpgid(pid); err == nil && session == first {
+				groups, parents = append(groups, group), append(parents, pid)
+			}
+		}
+	}
+	slices.Sort(groups)
+	return slices.Compact(groups)
+}
+
+func signalGroups(groups []int, signal unix.Signal) (all error) {
+	for _, group := range groups {
+		if err := unix.Kill(-group, signal); !errors.Is(err, unix.ESRCH) {
+			all = errors.Join(all, err)
+		}
+	}
+	return all
+}
+
 // tellDropped tells a shim to end its task by a signal once the first process is
-// the last of its group. If the shim is too old for that, or cannot be told, the
+// the last of its session. If the shim is too old for that, or cannot be told, the
 // task ends when it is killed.
 func tellDropped(shim int, signal unix.Signal) {
 	fd, err := unix.PidfdOpen(shim, 0)
