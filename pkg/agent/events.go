@@ -94,7 +94,7 @@ type (
 		Exit   dcos.Exit
 		Detail string // text that explains the exit further; may be empty
 		Said   string // the last line of standard error if a pod's container has failed
-		// Crowded means that the task is best-effort and has lost a process to the OOM
+		// Crowded means that the task has lost a process to the OOM
 		// killer, although it was within its own limit.
 		Crowded bool
 		Found   *Findings // nil if the runtime cannot tell

@@ -23,6 +23,7 @@ type (
 	Look struct {
 		Reins guard.Reins
 		Weigh bool // asks for guard.Reading.Tasks
+		Ranks []guard.Rank
 	}
 	// Looked answers Look. Err is about the reins; the reading is valid anyway.
 	Looked struct {
@@ -43,6 +44,9 @@ type protection struct {
 	failed    bool      // the last reins could not be put on
 	lookAt    time.Time // zero without best-effort tasks
 	weighedAt time.Time
+
+	sized   map[dcos.TaskID]int64 // the bytes that are reserved for right-sized tasks
+	starved []starving            // within starvedWithin
 }
 
 func newProtection(window time.Duration) protection {
@@ -63,7 +67,7 @@ func (c *Core) look(now time.Time) {
 		p.weighedAt = now
 	}
 	p.looking, p.lookAt = true, time.Time{}
-	c.do(Look{Reins: p.reins, Weigh: weigh})
+	c.do(Look{Reins: p.reins, Weigh: weigh, Ranks: c.ranks()})
 }
 
 // due returns the time of the next look, or the zero time.
@@ -172,14 +176,17 @@ func (c *Core) evict(now time.Time, t *task, within time.Duration, why string) {
 	c.setGrace(now, t, g)
 }
 
-// crowdedOut records that the kernel has ended a process of a best-effort task to make room
-// for others. That is an eviction, not a failure. The caller handles the exit next.
+// crowdedOut records that the kernel has ended a process of a task to make room for others.
+// For a best-effort task that is an eviction. The caller handles the exit next.
 func (c *Core) crowdedOut(now time.Time, t *task) {
 	if t.ended() || t.leaving() {
 		return
 	}
 	t.rec.Stop, t.rec.StopReason = guard.WhyCrowded, dcos.ReasonEvicted
 	c.endChecks(t)
+	if !t.rec.Launch.BestEffort {
+		t.rec.Stop, t.rec.StopReason = c.whyStarved(now, t), dcos.ReasonNodeMemory
+	}
 	if g := c.protection.guard; g != nil {
 		paused := g.Paused(now)
 		g.Evicted(now)

@@ -217,6 +217,7 @@ func (c *Core) onSessionMsg(now time.Time, m wire.Msg) {
 		l.answered = max(l.answered, min(m.N, l.beat))
 		l.every, l.port = beatEvery(m.BeatMillis), m.Port
 		c.onLease(now, m)
+		c.onSized(now, m)
 		if m.InTurn != nil {
 			c.shutdown.inTurn = m.InTurn
 		}

@@ -222,6 +222,7 @@ func (a *Agent) carryOut(ctx context.Context, effects []Effect) {
 			a.readGauges(ctx, e)
 		case Look:
 			a.work.Go(func() {
+				a.rank(e.Ranks)
 				r, err := a.p.Look(e.Reins, e.Weigh)
 				a.put(Looked{Reading: r, Err: err})
 			})

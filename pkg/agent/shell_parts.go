@@ -45,10 +45,11 @@ type MemoryExplainer interface {
 	OOMDetails(id dcos.TaskID) string
 }
 
-// CrowdingJudge is a Runtime that knows whether the kernel has killed a process of a
-// best-effort task to make room for others.
+// CrowdingJudge is a Runtime that knows whether the kernel has killed a process of a task
+// that was within its own limits. Crowded is for best-effort tasks, Starved for all.
 type CrowdingJudge interface {
 	Crowded(id dcos.TaskID) bool
+	Starved(id dcos.TaskID) bool
 }
 
 // LossCounter is a Runtime that knows how much of an ended task's output is not in its log.
@@ -185,6 +186,8 @@ type Parts struct {
 	TaskUse func() map[dcos.TaskID]TaskUse
 	// Look carries out the effect of that name. It is needed only with Config.LendWindow.
 	Look func(reins guard.Reins, weigh bool) (guard.Reading, error)
+	// Rank, if set, carries out Look.Ranks.
+	Rank func([]guard.Rank)
 	// Weigh returns how much of the node's disk a task's files use. Optional.
 	Weigh func(ctx context.Context, id dcos.TaskID) (Weight, error)
 	// ServeExecutor serves the endpoint of a custom executor until ctx ends, and closes it.
@@ -194,4 +197,10 @@ type Parts struct {
 	// that does not stop while the machine is suspended.
 	Now func() time.Time
 	Log *slog.Logger
+}
+
+func (a *Agent) rank(all []guard.Rank) {
+	if a.p.Rank != nil {
+		a.p.Rank(all)
+	}
 }

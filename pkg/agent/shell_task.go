@@ -286,7 +286,7 @@ func (a *Agent) watch(ctx context.Context, id dcos.TaskID, over func()) {
 
 // exited returns the event for an exit. It must be called before the task is removed.
 func (a *Agent) exited(id dcos.TaskID, exit dcos.Exit) Exited {
-	if j, ok := a.p.Runtime.(CrowdingJudge); ok && j.Crowded(id) {
+	if j, ok := a.p.Runtime.(CrowdingJudge); ok && (j.Crowded(id) || exit.OOM && j.Starved(id)) {
 		exit.OOM = false // it was not its own limit
 		return Exited{Task: id, Exit: exit, Crowded: true, Found: a.examine(id)}
 	}

@@ -274,6 +274,8 @@ func (c *Core) exited(now time.Time, t *task, x dcos.Exit, detail string) {
 		detail = "the agent was restarted, and the framework has not set checkpoint"
 	case t.rec.Stop == stopShutdown:
 		state, why = dcos.TaskLost, dcos.ReasonReboot
+	case t.rec.Stop == stopStarved:
+		state, why = dcos.TaskLost, dcos.ReasonNodeMemory
 	case t.rec.Stop == stopLease:
 		state, why = dcos.TaskKilled, dcos.ReasonAgentLost
 	case strings.HasPrefix(t.rec.Stop, stopUnhealthy):

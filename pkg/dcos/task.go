@@ -65,6 +65,7 @@ const (
 	ReasonFetch          Reason = "CONTAINER_LAUNCH_FAILED" // Mesos has no reason of its own for this
 	ReasonImage          Reason = "CONTAINER_PREPARATION_FAILED"
 	ReasonMemory         Reason = "CONTAINER_LIMITATION_MEMORY"
+	ReasonNodeMemory     Reason = "CONTAINER_LIMITATION" // the memory of its node ran out, not its own
 	ReasonDisk           Reason = "CONTAINER_LIMITATION_DISK"
 	ReasonKilled         Reason = "TASK_KILLED_DURING_LAUNCH"
 	ReasonAgentRemoved   Reason = "AGENT_REMOVED"

@@ -240,6 +240,7 @@ func (a *localAgent) parts() ([]part, error) {
 		names = namesAfterTables{a.names, a.tables}
 	}
 	prober := &health.Prober{Address: a.advertise, Commands: a.runtime, Network: a.runtime.NetworkNamespace, Overlay: a.runtime.OverlayAddress}
+	watch := a.watch(meter)
 	a.core, err = agent.New(agent.Config{
 		Lease: lease, Quotas: a.volumes.Enforced(), LendWindow: time.Duration(a.c.LendSeconds) * time.Second,
 		Caps: caps, GPUs: a.gpus,
@@ -250,7 +251,7 @@ func (a *localAgent) parts() ([]part, error) {
 		Runtime: agentRuntime{a.runtime}, Images: a.images, Sandboxes: a.sandboxes, Fetcher: a.fetcher, Volumes: a.mover, Journal: a.checkpoint, Names: names, Tables: a.tables,
 		Outside:       a.fetcher.Outside(a.runtime.Inside),
 		Prober:        prober,
-		ServeExecutor: a.serveExecutor, Look: a.watch(meter).Look,
+		ServeExecutor: a.serveExecutor, Look: watch.Look, Rank: watch.Rank,
 		Master: a.nextMaster, Dial: a.dial, Probe: link.Probe, Usage: nodeUse(a.c.DataDir), TaskUse: tasksUse(meter), Weigh: weigher{a.runtime, a.sandboxes}.weigh, Now: a.runtime.Now, Log: a.log,
 	}, a.records)
 	if err != nil {

@@ -11,11 +11,16 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
 
-// Crowded reports whether the kernel has killed a process of a best-effort task, or of its
-// pod, for want of memory although it was within its own limits. It may be called until Remove.
+// Crowded reports whether a task is best-effort and Starved.
 func (r *Runtime) Crowded(id dcos.TaskID) bool {
+	return r.bestEffort(sandbox.RelPath(id.Row())) && r.Starved(id)
+}
+
+// Starved reports whether the kernel has killed a process of a task, or of its pod,
+// for want of memory although it was within its own limits. It may be called until Remove.
+func (r *Runtime) Starved(id dcos.TaskID) bool {
 	name := sandbox.RelPath(id.Row())
-	if !r.caps.Memory || !r.bestEffort(name) {
+	if !r.caps.Memory {
 		return false
 	}
 	m, err := r.group(name, &cgroups.Resources{SkipDevices: true})
@@ -43,7 +48,7 @@ func (r *Runtime) oomKills(dir string, pod bool) (kills int64, groups []string) 
 	return kills, groups
 }
 
-// blamed reports whether a best-effort task with an OOM kill ran into a limit of its own
+// blamed reports whether a task with an OOM kill ran into a limit of its own
 // groups. Version 1 does not count such events. There, a task that never came near a limit
 // is clear. One that did may only have cached files, so the kernel's log decides, as far as it
 // knows.
@@ -55,7 +60,7 @@ func (r *Runtime) blamed(groups []string) bool {
 	if !slices.ContainsFunc(groups, wasFull) {
 		return false
 	}
-	nameOf := func(dir string) string { return dir[strings.LastIndex(dir, "/"+idleName+"/"):] }
+	nameOf := func(dir string) string { return dir[max(strings.LastIndex(dir, "/dcos/"+r.agent+"/"), 0):] }
 	log := kernelLog()
 	for _, group := range groups {
 		if k, ok := lastKill(log, nameOf(group)); ok {

@@ -193,12 +193,13 @@ func TestEfficiencyAPodsContainersAreBestEffortWithIt(t *testing.T) {
 	}
 }
 
-// The agent's own group stands in for the machine.
-func TestEfficiencyAFullMachineTakesTheSmallerBestEffortTask(t *testing.T) {
+// smallMachine lets the agent's own group stand in for a machine of 128 MiB.
+func smallMachine(t *testing.T) (*bench, *Watch) {
+	t.Helper()
 	needRoot(t)
 	b := newBench(t)
 	w := b.r.NewWatch(b.r.NewMeter())
-	defer w.files.Close()
+	t.Cleanup(func() { w.files.Close() })
 	w.root = w.all.memory
 	limits := []string{b.r.memoryNames().limit}
 	if b.r.caps.CgroupVersion == 1 && b.r.caps.Swap {
@@ -210,6 +211,29 @@ func TestEfficiencyAFullMachineTakesTheSmallerBestEffortTask(t *testing.T) {
 		}
 	}
 	_ = os.WriteFile(filepath.Join(w.root, "memory.swap.max"), []byte("0"), 0) // only version 2 has it
+	return b, w
+}
+
+func TestEfficiencyAFullMachineTakesTheSmallerTaskThatHasOutgrownItsReservation(t *testing.T) {
+	b, w := smallMachine(t)
+	b.start(b.spec(dcos.KindCommand, "sized", hold(40)))
+	b.until("sized", "held")
+	w.Rank(guard.Ranks([]guard.Reservation{{Task: "sized", Mem: 10 << 20, Elastic: true}, {Task: "bystander", Mem: 110 << 20}}))
+	if exit, _ := b.run(b.spec(dcos.KindCommand, "bystander", "exec dd if=/dev/zero of=/dev/null bs=100M count=1")); exit != (dcos.Exit{}) {
+		t.Errorf("the bystander: %v", exit)
+	}
+	if !b.r.Starved("sized") || b.r.Crowded("sized") {
+		t.Error("the machine is not blamed, or the task counts as best-effort")
+	}
+	greedy := b.spec(dcos.KindCommand, "greedy", "exec dd if=/dev/zero of=/dev/null bs=64M count=1")
+	greedy.Limits.MemBytes = 16 << 20
+	if exit, _ := b.run(greedy); !exit.OOM || b.r.Starved("greedy") {
+		t.Errorf("the machine is blamed for a task over its own limit: %v", exit)
+	}
+}
+
+func TestEfficiencyAFullMachineTakesTheSmallerBestEffortTask(t *testing.T) {
+	b, w := smallMachine(t)
 	b.start(b.bestEffort(dcos.KindCommand, "borrower", hold(40)))
 	b.until("borrower", "held")
 	b.lookUntil(w, "a machine of 128 MiB with less than 90 available", func(r guard.Reading) bool {

@@ -33,6 +33,10 @@ type Watch struct {
 	root             string // the memory controller's topmost group
 	// ownKills counts the OOM kills of tasks that are to blame for them, which is costly to find out.
 	ownKills map[dcos.TaskID]int64
+	// Of the last call of Rank that has done something:
+	ranks    []guard.Rank
+	rankedAt time.Time
+	scores   map[dcos.TaskID]scored
 
 	at                     time.Time // when the counters below were read
 	gone                   int       // as in idleGroup

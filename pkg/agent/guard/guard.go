@@ -2,8 +2,9 @@
 // which of them must leave when guaranteed tasks need the room.
 //
 // It judges by the node's configured size and by the machine's own memory, and
-// needs no master. It never names a guaranteed task as a victim. It reads no
-// clock and no file: the agent passes readings in, and carries the verdicts out.
+// needs no master. It never evicts a guaranteed task, but ranks those that may
+// outgrow their reservations for the kernel. It reads no clock
+// and no file: the agent passes readings in, and carries the verdicts out.
 package guard
 
 import (

@@ -375,7 +375,7 @@ func (c *Core) onGot(now time.Time, ev Got) {
 func (c *Core) onBeat(now time.Time, s *session, m wire.Beat) {
 	s.every = c.every()
 	inTurn := c.followShutdown(s, m.Shutdown)
-	c.send(s, wire.BeatAck{N: m.N, BeatMillis: s.every.Milliseconds(), Measure: c.scalesByUse(s), InTurn: inTurn})
+	c.send(s, wire.BeatAck{N: m.N, BeatMillis: s.every.Milliseconds(), Measure: c.scalesByUse(s), InTurn: inTurn, Sized: c.sizedOn(s)})
 	c.requestLease(s, m.N)
 	c.do(Used{Node: s.node(), Usage: m.Usage, Apps: m.Apps, Measured: m.Measured})
 	c.askGauges(now, s)

@@ -54,6 +54,8 @@ func (d *decoder) body(f field) (Msg, error) {
 				m.Measure = f.u != 0
 			case 511:
 				return appendID(d, &m.InTurn, f)
+			case numSized:
+				return d.appendSized(&m.Sized, f)
 			}
 			return nil
 		})

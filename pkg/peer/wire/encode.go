@@ -150,6 +150,7 @@ func appendMsg(b []byte, m Msg) ([]byte, error) {
 			for _, id := range m.InTurn {
 				e.elem(511, string(id))
 			}
+			encodeSized(e, m.Sized)
 		})
 	case ProbeAsk:
 		e.msg(numProbeAsk, func(e *encoder) { e.uint(1, m.ID); e.str(2, m.Target) })

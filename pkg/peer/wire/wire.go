@@ -164,6 +164,9 @@ type (
 		Measure bool
 		// InTurn are the tasks that the master stops one after the other, in a shutdown.
 		InTurn []dcos.TaskID
+		// Sized are the node's tasks for which less memory is reserved than they have asked for.
+		// An answer with a Lease leaves them out.
+		Sized []Sized
 	}
 	// ProbeAsk asks an agent to probe another machine.
 	ProbeAsk struct {
