@@ -10,7 +10,7 @@ import (
 )
 
 // SetSizes sets what is booked for each task of some apps, and books their live tasks anew.
-// It makes neither a version nor a deployment, and no agent hears of it. Item.Errs has the
+// It makes neither a version nor a deployment, and no limit changes. Item.Errs has the
 // outcomes.
 //
 // A size rises even if that overcommits a node or takes a role over its limit: the tasks use
@@ -183,12 +183,12 @@ func (x *txn) forceLimits(role dcos.RoleID) {
 }
 
 // redefine writes the row of an app with a new definition, and keeps its bookings right. A
-// new configuration starts from what it asks for, while the tasks that it replaces keep their
+// new configuration starts from inheritedSize, and the tasks that it replaces keep their
 // bookings. An earlier one that returns gets the size of the tasks that still run it.
 func (x *txn) redefine(before, row *AppRow) {
 	config := row.App.LastConfigChange
 	if config != before.App.LastConfigChange {
-		row.Size = dcos.Size{}
+		row.Size = x.t.inheritedSize(before, row.App)
 	}
 	x.setAppRow(before, row)
 	if config != before.App.LastConfigChange && config != row.App.Version && x.t.level() >= 4 {
@@ -200,6 +200,23 @@ func (x *txn) redefine(before, row *AppRow) {
 		}
 	}
 	x.followSetting(row, x.t.rightsize(before.App))
+}
+
+// inheritedSize returns the size with which a new configuration starts: the earlier one, except for
+// what it asks more of. Other work may have the room that was saved, so that tasks which booked
+// all that they ask for could not replace the old ones.
+func (t *tables) inheritedSize(before *AppRow, def *dcos.App) dcos.Size {
+	size := before.Size
+	if size == (dcos.Size{}) || t.level() < 5 || before.Deleting {
+		return dcos.Size{}
+	}
+	if def.Need.CPUs > before.App.Need.CPUs {
+		size.CPUs = 0
+	}
+	if def.Need.Mem > before.App.Need.Mem {
+		size.Mem = 0
+	}
+	return lessThan(t.rightsize(def).Allowed(size), def.Need)
 }
 
 func (t *tables) rightsize(a *dcos.App) dcos.Rightsize {

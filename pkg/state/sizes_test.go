@@ -152,9 +152,27 @@ func TestASizeRisesBeyondANodeAndAQuota(t *testing.T) {
 	c.refuse(dcos.ErrExhausted, Place{Items: []Placement{{Task: tasks[6].ID, Node: "n2"}}}) // the role is over its limit
 }
 
-func TestANewConfigurationStartsFromWhatItAsksFor(t *testing.T) {
+func TestANewConfigurationKeepsTheSizeExceptForWhatItAsksMoreOf(t *testing.T) {
 	t.Parallel()
-	c := oneNode(t, Level)
+	for want, change := range map[dcos.Size]func(*dcos.App){
+		size(200, 300):   func(*dcos.App) {},
+		size(200, 2000):  func(a *dcos.App) { a.Need.Mem *= 2 },
+		size(2000, 250):  func(a *dcos.App) { a.Need.CPUs, a.Need.Mem = 2000, resource.Whole(250) },
+		size(1000, 1000): func(a *dcos.App) { a.Rightsize = dcos.RightsizeOff },
+	} {
+		c, a := oneNode(t, Level), sizedApp("/a", 1, 1000)
+		c.runOn(a)
+		c.setSize("/a", size(200, 300))
+		a.Cmd = "another"
+		change(&a)
+		c.must(AddTasks{App: "/a", Version: c.must(PutApp{App: a, Force: true}).Version, Count: 1, First: 1})
+		c.wantBooked(c.place(c.tasks("/a")[1].ID, "n1").ID, want)
+	}
+}
+
+func TestAtLevelFourANewConfigurationStartsFromWhatItAsksFor(t *testing.T) {
+	t.Parallel()
+	c := oneNode(t, 4)
 	a := sizedApp("/a", 1, 1000)
 	old := c.runOn(a)[0]
 	c.setSize("/a", size(200, 300))

@@ -61,9 +61,14 @@ func (h *history) advise(asked dcos.Size, length time.Duration) dcos.Size {
 	cpu := max(h.busyCPU()*(100+CPUMargin)/100, h.recent*(100+cpuBand)/100, float64(leastCPUs))
 	out := dcos.Size{CPUs: between(cpu, asked.CPUs, cpuKept, 1), Mem: asked.Mem}
 	if peak := h.peakMem(); peak > 0 {
-		out.Mem = between(float64(mebibytes(peak))*(100+MemMargin)/100, asked.Mem, memKept, resource.Whole(1))
+		out.Mem = memFor(peak, asked.Mem, memKept)
 	}
 	return out
+}
+
+// memFor returns the memory to reserve for a peak in bytes, with a share of the way to asked.
+func memFor(peak int64, asked resource.Scalar, share float64) resource.Scalar {
+	return between(float64(mebibytes(peak))*(100+MemMargin)/100, asked, share, resource.Whole(1))
 }
 
 // between returns used and a share of the way from there to asked, rounded up to a unit, but

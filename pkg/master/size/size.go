@@ -101,7 +101,7 @@ func (s *Sizer) Step(v state.View, now dcos.Time, figures Figures) []state.Comma
 		case !reported:
 		case a.measured == 0 && rollsOut(v, row): // the figures are partly those of another program
 			if outgrown(v, row, u) {
-				sizes = append(sizes, state.AppSize{App: row.App.ID, Config: row.App.LastConfigChange})
+				sizes = append(sizes, state.AppSize{App: row.App.ID, Config: row.App.LastConfigChange, Size: covering(row, u)})
 			}
 		default:
 			s.record(a, now, step, u)
@@ -191,15 +191,23 @@ func rollsOut(v state.View, row *state.AppRow) bool {
 	return ok && slices.Contains(d.Steps, dcos.ActionRestart)
 }
 
-// outgrown reports whether a task of an earlier configuration may use more memory than is
-// booked for it.
+// outgrown reports whether a task may use more memory than is booked for it.
 func outgrown(v state.View, row *state.AppRow, u Use) bool {
 	for k := range v.TasksOf(row.App.ID) {
-		if k.Live() && k.Booking().Gap() > 0 && k.Need.Mem < mebibytes(u.PeakMem) && v.Outdated(row, k) {
-			return row.Size == dcos.Size{}
+		if k.Live() && k.Booking().Gap() > 0 && k.Need.Mem < mebibytes(u.PeakMem) {
+			return true
 		}
 	}
 	return false
+}
+
+// covering returns an app's size, with its memory raised for a peak.
+func covering(row *state.AppRow, u Use) dcos.Size {
+	size := row.Size
+	if _, kept := cautionAfter(Settles); size.Mem > 0 {
+		size.Mem = max(size.Mem, memFor(u.PeakMem, row.App.Need.Mem, kept))
+	}
+	return size
 }
 
 // next returns the size that an app should get now, and whether that is a change.
@@ -214,8 +222,8 @@ func (a *app) next(v state.View, row *state.AppRow) (state.AppSize, bool) {
 	asked, booked := dcos.SizeOf(row.App.Need), dcos.SizeOf(row.Booking(row.App).Need)
 	advised := a.advise(asked, a.measured)
 	least := advised
-	if a.heir { // a history that was lost is no reason to book more
-		least = a.advise(asked, max(a.measured, Settles))
+	if a.heir { // a history that was lost, or a new program, is no reason to book more
+		least = a.advise(asked, caution[len(caution)-1].after)
 	}
 	due := a.measured-a.sizedAt >= min(LowerEvery, a.measured/4)
 	next := booked

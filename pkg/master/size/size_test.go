@@ -24,8 +24,6 @@ const (
 	web = `{"id":"/web","cmd":"serve","cpus":2,"mem":1000,"portDefinitions":[],"rightsize":"all"`
 )
 
-var asked = dcos.Size{CPUs: 2000, Mem: resource.Whole(1000)}
-
 // world is a state with one node, a Sizer, and a clock.
 type world struct {
 	t      testing.TB
@@ -193,7 +191,7 @@ func TestOnlyWhatIsAllowedAndMeasuredIsSized(t *testing.T) {
 	}
 }
 
-func TestAnotherProgramStartsAgainButARestartDoesNot(t *testing.T) {
+func TestAnotherProgramKeepsTheSizeAndBeginsANewHistory(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, web+`}`)
 	w.use(day, 100, 100)
@@ -201,14 +199,17 @@ func TestAnotherProgramStartsAgainButARestartDoesNot(t *testing.T) {
 	w.do(state.RestartApp{App: "/web", Force: true})
 	w.step(time.Second, nil)
 	w.books("after a restart", 120, 126, 260, 280)
+	before := w.advice().Booked
 	w.put(web + `,"env":{"CACHE":"large"}}`)
 	w.use(time.Hour, 100, 100)
-	if a := w.advice(); a.Booked != asked || a.History != 0 {
+	if a := w.advice(); a.Booked != before || a.History != 0 {
 		t.Errorf("while the old tasks may run: %+v", a)
 	}
 	w.deployed()
 	w.use(time.Minute, 100, 100)
-	w.books("a minute after the deployment", 1800, 1900, 950, 980)
+	w.books("a minute after the deployment", 120, 126, 260, 280)
+	w.use(time.Minute, 100, 600)
+	w.books("when it needs more", 120, 126, 618, 700)
 	w.do(state.DeleteApp{App: "/web"}, state.RemoveApp{App: "/web"})
 	w.step(time.Second, nil)
 	if n, empty := len(w.s.Copy(0)), len(size.New().Copy(0)); n != empty {
@@ -216,7 +217,7 @@ func TestAnotherProgramStartsAgainButARestartDoesNot(t *testing.T) {
 	}
 }
 
-func TestOldTasksThatOutgrowTheirSizeInARolloutAreBookedAsAsked(t *testing.T) {
+func TestOldTasksThatOutgrowTheirSizeInARolloutAreBookedHigher(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, web+`}`)
 	row, _ := w.v.App("/web")
@@ -229,11 +230,10 @@ func TestOldTasksThatOutgrowTheirSizeInARolloutAreBookedAsAsked(t *testing.T) {
 	w.use(day, 100, 100)
 	w.put(web + `,"env":{"A":"b"}}`)
 	for _, c := range []struct {
-		mem  int64
-		full bool
-	}{{100, false}, {600, true}} {
+		mem, least, most int64
+	}{{100, 260, 280}, {600, 618, 700}, {1000, 1000, 1000}} {
 		w.use(time.Minute, 100, c.mem)
-		if k, _ := w.v.Task(id); (k.Need.Mem == asked.Mem) != c.full {
+		if k, _ := w.v.Task(id); k.Need.Mem < resource.Whole(c.least) || k.Need.Mem > resource.Whole(c.most) {
 			t.Errorf("at %d MiB the old task books %s", c.mem, k.Need)
 		}
 	}
