@@ -53,6 +53,8 @@ type (
 		GiB    float64  `json:"memGiB,omitempty"`
 		GPUs   int64    `json:"gpus,omitempty"`
 		Hourly *float64 `json:"pricePerHour,omitempty"`
+		// DiskGiB is its disk for tasks.
+		DiskGiB float64 `json:"diskGiB,omitempty"`
 	}
 	// PoolSpare is how much should be free for new tasks. Memory is in MiB.
 	PoolSpare struct {

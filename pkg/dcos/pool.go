@@ -89,3 +89,14 @@ func (p *Pool) Describe(n *Node, r *Rental) {
 	}
 	n.Attributes = attributes
 }
+
+// DiskGiB returns the disk that all machines of a pool are started with, or 0 if it names none.
+func (p *Provider) DiskGiB() int64 {
+	switch {
+	case p.AWS != nil && p.AWS.DiskGiB > 0:
+		return int64(p.AWS.DiskGiB)
+	case p.OpenStack != nil && p.OpenStack.DiskGiB > 0:
+		return int64(p.OpenStack.DiskGiB)
+	}
+	return 0
+}

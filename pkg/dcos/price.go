@@ -18,10 +18,13 @@ type PriceList struct {
 // MachineType is a kind of machine with its price.
 type MachineType struct {
 	Name string `cbor:"1,keyasint"`
-	// Size has only CPUs, memory and GPUs.
+	// Size has only CPUs, memory and GPUs, and in a pool perhaps a disk.
 	Size resource.Set `cbor:"2,keyasint"`
 	// Hourly is the price of an hour, in millionths of the currency.
 	Hourly int64 `cbor:"3,keyasint"`
+	// Burstable means that a machine of a pool has more CPUs than it may use all the time. Its node
+	// offers no more than those of Size.
+	Burstable bool `cbor:"572,keyasint,omitempty" json:",omitempty" since:"5"`
 }
 
 // The limits of a price list.

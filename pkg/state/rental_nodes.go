@@ -178,6 +178,9 @@ func (x *txn) registerRented(n *dcos.Node) {
 	if !ok {
 		old, ok = x.awaitedAs(n)
 	}
+	if ok {
+		View{x.t}.keepToBaseline(n, old)
+	}
 	if ok && old.JoinedAt == 0 {
 		r := new(*old)
 		n.Rented, r.JoinedAt, r.Progress = &dcos.Rented{Pool: r.Pool, Rental: r.ID}, x.t.time, ""
@@ -191,6 +194,15 @@ func (x *txn) registerRented(n *dcos.Node) {
 	}
 	if n.Rented != nil {
 		View{x.t}.describeRented(n)
+	}
+}
+
+// keepToBaseline takes the CPUs from a node that its burstable machine may not use all the time.
+func (v View) keepToBaseline(n *dcos.Node, r *dcos.Rental) {
+	if p, ok := v.Pool(r.Pool); ok {
+		if t, _ := p.Type(r.Type); t.Burstable {
+			n.Total.CPUs = min(n.Total.CPUs, t.Size.CPUs)
+		}
 	}
 }
 

@@ -116,6 +116,16 @@ func (c *poolCheck) refusedBy(ctx context.Context, err error) {
 	c.refuse("", "%v", err)
 }
 
+// keepToLevel leaves out what the cluster cannot store before its upgrade is finished.
+func (c *poolCheck) keepToLevel() {
+	for i := range c.pool.Types {
+		if t := &c.pool.Types[i]; t.Burstable && c.v.CheckLevel(state.PutPool{Pool: *c.pool}) != nil {
+			t.Burstable = false
+			c.warnings = append(c.warnings, "pool "+c.pool.Name+": for now the nodes of "+t.Name+" offer all their CPUs: add the pool again when the upgrade is finished")
+		}
+	}
+}
+
 func (c *poolCheck) run(ctx context.Context) {
 	defer func() {
 		if p := recover(); p != nil { // of a vendor's library; in this goroutine it would end the master
@@ -127,12 +137,16 @@ func (c *poolCheck) run(ctx context.Context) {
 		c.refusedBy(ctx, err)
 		return
 	}
+	if _, own := c.v.Prices(); !own {
+		c.draft.PricesFor = cost.BuiltInRegion
+	}
 	if c.pool, c.warnings, err = c.draft.Complete(offer, cost.PricesOf(c.v)); err != nil {
 		if !errors.As(err, &c.problems) {
 			c.refuse("", "%v", err)
 		}
 		return
 	}
+	c.keepToLevel()
 	old, had := c.v.Pool(c.pool.Name)
 	moved := !had || old.Source() != c.pool.Source() || changedLogin(old, c.pool) != ""
 	switch machines := c.v.Machines(c.pool.Name); {

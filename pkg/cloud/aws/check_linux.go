@@ -43,7 +43,10 @@ func (p *instances) Check(ctx context.Context) (cloud.Offer, error) {
 	if offer.Types, err = p.sizes(ctx, p.typeNames(), p.pool.Spot); err != nil {
 		return offer, err
 	}
-	for _, check := range []func(context.Context) error{p.checkImage, p.checkSubnets, p.checkLaunch} {
+	if err := p.checkImage(ctx, offer.Types); err != nil {
+		return offer, err
+	}
+	for _, check := range []func(context.Context) error{p.checkSubnets, p.checkLaunch} {
 		if err := check(ctx); err != nil {
 			return offer, err
 		}
@@ -129,10 +132,18 @@ func (p *instances) image(ctx context.Context) (types.Image, error) {
 	return out.Images[0], nil
 }
 
-func (p *instances) checkImage(ctx context.Context) error {
+// checkImage also gives the offered types the disk of the image.
+func (p *instances) checkImage(ctx context.Context, offered []dcos.MachineType) error {
 	image, err := p.image(ctx)
 	if err == nil && string(image.Architecture) != architecture() {
 		return refusal(cloud.Invalid, "the image %s cannot run the masters' binary: choose an image for %s", p.spec.Image, architecture())
+	}
+	for _, d := range image.BlockDeviceMappings {
+		if d.Ebs != nil && sdk.ToString(d.DeviceName) == sdk.ToString(image.RootDeviceName) {
+			for i := range offered {
+				offered[i].Size.Disk = resource.Whole(1024 * int64(max(sdk.ToInt32(d.Ebs.VolumeSize), 0)))
+			}
+		}
 	}
 	return err
 }

@@ -51,6 +51,7 @@ func (s *scaleSet) Check(ctx context.Context) (cloud.Offer, error) {
 	if warning != "" {
 		o.Warnings = append(o.Warnings, warning)
 	}
+	size.Disk = resource.Whole(1024 * int64(max(of(of(of(set.Properties.VirtualMachineProfile.StorageProfile).OSDisk).DiskSizeGB), 0)))
 	o.Types = []dcos.MachineType{{Name: *set.SKU.Name, Size: size}}
 	return o, nil
 }

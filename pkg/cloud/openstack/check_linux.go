@@ -75,6 +75,7 @@ func (c *check) types(ctx context.Context) error {
 			c.warn("the flavor %s has no disk, and most clouds start it only from a volume: set diskGiB", t.Name)
 		}
 		size := resource.Set{CPUs: resource.Whole(int64(max(f.VCPUs, 0))), Mem: resource.Whole(int64(max(f.RAM, 0)))}
+		size.Disk = resource.Whole(1024 * int64(max(f.Disk, 0)))
 		c.offer.Types = append(c.offer.Types, dcos.MachineType{Name: t.Name, Size: size})
 	}
 	return nil

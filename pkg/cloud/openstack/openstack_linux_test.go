@@ -178,7 +178,7 @@ func TestCheckTellsSizesAndWarnsOfWhatItCannotSee(t *testing.T) {
 	f, conf := newFake(), config()
 	got, err := f.open(t, conf).Check(t.Context())
 	must(t, err)
-	want := cloud.Offer{Types: []dcos.MachineType{{Name: "m1.small", Size: resource.Set{CPUs: resource.Whole(2), Mem: resource.Whole(2048)}}}}
+	want := cloud.Offer{Types: []dcos.MachineType{{Name: "m1.small", Size: resource.Set{CPUs: resource.Whole(2), Mem: resource.Whole(2048), Disk: resource.Whole(20 << 10)}}}}
 	if d := cmp.Diff(want, got); d != "" {
 		t.Error(d)
 	}

@@ -24,6 +24,7 @@ type completion struct {
 	offer    cloud.Offer
 	prices   *dcos.PriceList
 	listed   []string // the types whose price is from the list
+	remarks  []string // warnings about types
 	problems manifest.Problems
 }
 
@@ -40,6 +41,9 @@ func (d *Draft) Complete(offer cloud.Offer, prices *dcos.PriceList) (*dcos.Pool,
 		c.addType(fmt.Sprintf("/types/%d", i), t)
 	}
 	if len(c.problems) > 0 {
+		for _, w := range offer.Warnings { // they may name the cause
+			c.refuse("", "the provider warns: %s", w)
+		}
 		return nil, nil, c.problems
 	}
 	if err := c.pool.Check(); err != nil {
@@ -89,12 +93,17 @@ func named(all []dcos.MachineType, name string) dcos.MachineType {
 
 func (c *completion) addType(at string, t typeOrName) {
 	told, listed := named(c.offer.Types, t.Name), named(c.prices.Types, t.Name)
+	baseline, burstable := c.baseline(t, told.Size.CPUs, listed.Size.CPUs)
+	if c.pool.Provider.DiskGiB() > 0 { // it replaces the disk of the image or flavor
+		told.Size.Disk = 0
+	}
 	full := resource.Set{
-		CPUs: cmp.Or(scalar(t.CPUs), told.Size.CPUs, listed.Size.CPUs),
+		CPUs: cmp.Or(scalar(t.CPUs), baseline, told.Size.CPUs, listed.Size.CPUs),
 		Mem:  cmp.Or(resource.Whole(int64(math.Round(t.GiB*1024))), told.Size.Mem, listed.Size.Mem),
 		GPUs: cmp.Or(t.GPUs, told.Size.GPUs, listed.Size.GPUs),
+		Disk: cmp.Or(resource.Whole(int64(math.Round(t.DiskGiB*1024))), told.Size.Disk),
 	}
-	out := dcos.MachineType{Name: t.Name, Size: offered(full, &c.agent), Hourly: cmp.Or(told.Hourly, listed.Hourly)}
+	out := dcos.MachineType{Name: t.Name, Size: offered(full, &c.agent), Hourly: cmp.Or(told.Hourly, listed.Hourly), Burstable: burstable}
 	switch {
 	case t.Hourly != nil:
 		out.Hourly = micros(*t.Hourly)
@@ -117,8 +126,9 @@ func offered(full resource.Set, agent *config.Config) resource.Set {
 	out := resource.Set{
 		CPUs: full.CPUs - scalar(agent.ReserveCPUs), Mem: full.Mem/100*usablePercent - resource.Whole(int64(agent.ReserveMemMB)), GPUs: full.GPUs,
 	}
+	out.Disk = full.Disk
 	if set, err := out.With(agent.Resources); err == nil {
-		out.CPUs, out.Mem, out.GPUs = set.CPUs, set.Mem, set.GPUs
+		out.CPUs, out.Mem, out.GPUs, out.Disk = set.CPUs, set.Mem, set.GPUs, set.Disk
 	}
 	return out
 }
@@ -132,10 +142,13 @@ func fullSize(offered resource.Set, agent *config.Config) (cpus, gib float64) {
 func (c *completion) warnings() (out []string) {
 	warn := func(format string, args ...any) { out = append(out, c.at.subject+fmt.Sprintf(format, args...)) }
 	p := &c.pool
-	for _, w := range c.offer.Warnings {
+	for _, w := range slices.Concat(c.offer.Warnings, c.remarks) {
 		warn("%s", w)
 	}
-	if len(c.listed) > 0 {
+	if len(c.listed) > 0 && c.PricesFor != "" && p.Region != "" && p.Region != c.PricesFor {
+		warn("the price list (dcos price list) gives the price of %s in %s, but the pool is in %s: set pricePerHour to the price there, since limits and bids for spot machines count with it",
+			strings.Join(c.listed, ", "), c.PricesFor, p.Region)
+	} else if len(c.listed) > 0 {
 		warn("the price list (dcos price list) gives the price of %s; if you pay another, set pricePerHour, since limits count with it", strings.Join(c.listed, ", "))
 	}
 	if command := p.Provider.Command; command != nil && command.Installed && len(p.Settings)+len(p.Masters) > 0 {

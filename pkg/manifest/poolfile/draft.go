@@ -30,7 +30,10 @@ const MaxSettings = 8 << 10
 // Draft is a pool as a file describes it.
 type Draft struct {
 	// Pool is fit for asking the provider. Of its types only the names are set.
-	Pool  dcos.Pool
+	Pool dcos.Pool
+	// PricesFor is the region of the price list that Complete gets, if that is known.
+	PricesFor string
+
 	at    place
 	types []typeOrName
 	agent config.Config // of its machines

@@ -34,7 +34,7 @@ func Definition(p *dcos.Pool) client.PoolDefinition {
 	for _, t := range p.Types {
 		cpus, gib := fullSize(t.Size, &d.agent)
 		hourly := Money(t.Hourly)
-		out.Types = append(out.Types, client.PoolType{Name: t.Name, CPUs: cpus, GiB: gib, GPUs: t.Size.GPUs, Hourly: &hourly})
+		out.Types = append(out.Types, client.PoolType{Name: t.Name, CPUs: cpus, GiB: gib, GPUs: t.Size.GPUs, Hourly: &hourly, DiskGiB: t.Size.Disk.Float() / 1024})
 	}
 	for _, w := range p.Schedules {
 		out.Schedules = append(out.Schedules, client.AutoscaleSchedule{From: w.From, Until: w.Until, Timezone: w.Zone, Min: int(w.Min), Max: int(w.Max)})

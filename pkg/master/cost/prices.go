@@ -14,6 +14,9 @@ import (
 // HoursPerMonth is the length of the month for which money is stated.
 const HoursPerMonth = 730
 
+// BuiltInRegion is the region whose prices BuiltIn has.
+const BuiltInRegion = "us-east-1"
+
 // BuiltIn returns the prices that apply until an operator gives others: those of Amazon EC2
 // for Linux on demand in us-east-1, as of 2025. Burstable types have the CPUs that they can
 // use all the time.

@@ -73,7 +73,7 @@ func (s *Showroom) Node(id dcos.NodeID, pool *dcos.Pool, t *dcos.MachineType, zo
 		Total: t.Size, Named: namedPorts(),
 	}
 	n.Total.Ports = resource.Ranges{{First: 1025, Last: 32000}}
-	n.Total.Disk = cmp.Or(n.Total.Disk, resource.Whole(1024*diskGiB(&pool.Provider)))
+	n.Total.Disk = cmp.Or(n.Total.Disk, resource.Whole(1024*cmp.Or(pool.Provider.DiskGiB(), assumedDiskGiB)))
 	if like := s.joined[[2]string{pool.Name, t.Name}]; like != nil {
 		n.Total, n.Named, n.Isolation, n.Attributes = like.Total, like.Named, like.Isolation, like.Attributes
 		if n.Firewall = dcos.DropsNothing; !pool.Installed() { // they share an image, so more of them would not help
@@ -86,16 +86,6 @@ func (s *Showroom) Node(id dcos.NodeID, pool *dcos.Pool, t *dcos.MachineType, zo
 
 // namedPorts returns the ports that agents by default give only to tasks that name them.
 func namedPorts() resource.Ranges { return resource.Ranges{{First: 1025, Last: 30999}} }
-
-func diskGiB(p *dcos.Provider) int64 {
-	switch {
-	case p.AWS != nil && p.AWS.DiskGiB > 0:
-		return int64(p.AWS.DiskGiB)
-	case p.OpenStack != nil && p.OpenStack.DiskGiB > 0:
-		return int64(p.OpenStack.DiskGiB)
-	}
-	return assumedDiskGiB
-}
 
 // Set puts a node into an index, with only the apps of every node on it. It returns what is free.
 func (s *Showroom) Set(x *placement.Index, n *dcos.Node) resource.Set {
