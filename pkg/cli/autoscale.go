@@ -104,6 +104,7 @@ func ruleWords(r client.Autoscale) string {
 		target("%s each of", m.Target)
 		parts[len(parts)-1] += " " + strings.TrimPrefix(m.Name+" at "+m.Path, " at ")
 	}
+	target("%s s to warm up", r.WarmUpSeconds)
 	target("down after %s s of calm", r.CalmSeconds)
 	for _, w := range r.Schedules {
 		most := r.Max

@@ -22,6 +22,8 @@ type (
 		Schedules   []AutoscaleSchedule `json:"schedules,omitempty"`
 		// Suspended means that a user has scaled it to 0. Nothing else starts it again.
 		Suspended bool `json:"suspended,omitempty"`
+		// WarmUpSeconds is how long an instance may use CPU and memory for its start; 0 for the default.
+		WarmUpSeconds float64 `json:"warmUpSeconds,omitempty"`
 	}
 	// AutoscaleMetric is a number that each instance reports over HTTP.
 	AutoscaleMetric struct {

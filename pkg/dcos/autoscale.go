@@ -19,6 +19,8 @@ type Autoscale struct {
 	Metric   *Metric `cbor:"6,keyasint,omitempty"`
 	// CalmMillis is how long fewer instances must have been enough before any is stopped.
 	CalmMillis int64 `cbor:"7,keyasint"`
+	// WarmUpMillis is how long an instance may use CPU and memory for its start; 0 for the default.
+	WarmUpMillis int64 `cbor:"571,keyasint,omitempty" json:",omitempty" since:"5"`
 	// Schedules narrow Min and Max at certain times.
 	Schedules []ScaleWindow `cbor:"8,keyasint,omitempty"`
 	// Suspended means that a user has scaled the app to 0. Nothing else starts it again.
@@ -119,6 +121,7 @@ func (a *App) checkAutoscale() error {
 	}
 	target := func(x float64) bool { return x >= 0 && !math.IsInf(x, 0) } // also refuses NaN
 	ok := r.Min <= r.Max && r.Max > 0 && r.Max <= MaxInstances && r.CalmMillis > 0 && r.CalmMillis <= MaxDelayMillis &&
+		r.WarmUpMillis >= 0 && r.WarmUpMillis <= MaxDelayMillis &&
 		target(r.CPU) && target(r.Memory) && target(r.Requests) && len(r.Schedules) <= MaxScaleWindows &&
 		(r.Metric == nil || r.Metric.Target > 0 && target(r.Metric.Target))
 	for _, w := range r.Schedules {

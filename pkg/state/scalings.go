@@ -25,6 +25,8 @@ var scalingObject = object{
 type Scalings struct {
 	App  dcos.AppID     `cbor:"1,keyasint"`
 	Last []dcos.Scaling `cbor:"2,keyasint"` // newest first
+	// Idle is that of the newest.
+	Idle []uint32 `cbor:"570,keyasint,omitempty" json:",omitempty" since:"5"`
 }
 
 // ScaleApp sets the number of instances of an app with Autoscale. It creates neither a version nor
@@ -37,6 +39,8 @@ type ScaleApp struct {
 	To      uint32          `cbor:"4,keyasint,omitempty"`
 	Cause   dcos.ScaleCause `cbor:"5,keyasint"`
 	Why     string          `cbor:"6,keyasint"`
+	// Idle has the ordinals of instances with little or no work, sorted. They stop first.
+	Idle []uint32 `cbor:"570,keyasint,omitempty" json:",omitempty" since:"5"`
 }
 
 func (ScaleApp) isCommand() {}
@@ -45,6 +49,14 @@ func (ScaleApp) isCommand() {}
 func (v View) Scalings(id dcos.AppID) []dcos.Scaling {
 	if row, ok := scalingRows.in(v.t).Get(string(id)); ok {
 		return row.Last
+	}
+	return nil
+}
+
+// IdleInstances returns ScaleApp.Idle of the scaling that has given an app its present number.
+func (v View) IdleInstances(a *dcos.App) []uint32 {
+	if row, ok := scalingRows.in(v.t).Get(string(a.ID)); ok && len(row.Last) > 0 && row.Last[0].At >= a.Version {
+		return row.Idle
 	}
 	return nil
 }
@@ -74,7 +86,7 @@ func (x *txn) scaleApp(c ScaleApp) error {
 		x.setDeployment(&next)
 	}
 	earlier := View{x.t}.Scalings(c.App)
-	scalingRows.put(x, &Scalings{App: a.ID, Last: slices.Concat(
+	scalingRows.put(x, &Scalings{App: a.ID, Idle: c.Idle, Last: slices.Concat(
 		[]dcos.Scaling{{At: x.t.time, From: c.From, To: c.To, Cause: c.Cause, Why: c.Why}}, earlier[:min(len(earlier), MaxScalings-1)],
 	)})
 	return nil

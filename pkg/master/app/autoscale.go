@@ -37,7 +37,7 @@ func (d *draft) autoscale(path string, v any) {
 	if !ok {
 		return
 	}
-	d.onlyCare(path, o, "min", "max", "cpu", "memory", "requests", "metric", "calmSeconds", "schedules", "suspended")
+	d.onlyCare(path, o, "min", "max", "cpu", "memory", "requests", "metric", "calmSeconds", "warmUpSeconds", "schedules", "suspended")
 	r := &dcos.Autoscale{Min: d.countIn(path, o, "min", autoscaleMin, 0, maxInstances), Max: d.countIn(path, o, "max", 0, 1, maxInstances)}
 	if o.values["max"] == nil {
 		d.schema(path+"/max", "error.path.missing")
@@ -51,6 +51,9 @@ func (d *draft) autoscale(path string, v any) {
 		case "calmSeconds":
 			x, _ := d.number(at, v, 1, maxCalmSeconds)
 			r.CalmMillis = int64(math.Round(x * 1000))
+		case "warmUpSeconds":
+			x, _ := d.number(at, v, 1, maxCalmSeconds)
+			r.WarmUpMillis = int64(math.Round(x * 1000))
 		case "metric":
 			r.Metric = d.metric(at, v)
 		case "schedules":
@@ -321,6 +324,7 @@ func RenderAutoscale(r *dcos.Autoscale) *client.Autoscale {
 	}
 	out := &client.Autoscale{
 		Min: int(r.Min), Max: int(r.Max), CPU: r.CPU, Memory: r.Memory, Requests: r.Requests, CalmSeconds: seconds(r.CalmMillis), Suspended: r.Suspended,
+		WarmUpSeconds: seconds(r.WarmUpMillis),
 	}
 	if m := r.Metric; m != nil {
 		out.Metric = &client.AutoscaleMetric{Path: m.Path, Port: int(m.PortIndex), Name: m.Name, Target: m.Target, Shared: m.Shared}

@@ -162,15 +162,18 @@ func (c *census) rolled() bool {
 // those least far on their way to running, then by age according to the app's kill
 // selection. An app with autoscale shrinks unattended, and age alone could leave all
 // of it in one zone. So its ready instances keep zones, and then hosts, even.
-// Among ready instances, those on rented machines go before all others.
+// Among ready instances, those that autoscaling has found idle go first, then those on
+// rented machines.
 func (c *census) victims(n int) (victims, rest []member) {
 	order := slices.Clone(c.members)
 	slices.SortStableFunc(order, c.killOrder)
-	var rented, own []member // that are ready
+	var ready, rented, own []member // that are ready
 	if i := slices.IndexFunc(order, func(m member) bool { return c.weight(m) == weightReady && m.current }); i >= 0 && i < n {
-		rented, own = c.rentedFirst(order[i:])
+		ready = order[i:]
+		rented, own = c.rentedFirst(ready)
 	}
 	if field, grouped := c.groupField(); grouped {
+		c.idleFirst(ready)
 		if i := slices.IndexFunc(order, func(m member) bool { return m.task.Live() }); i >= 0 && i < n {
 			c.keepEven(order[i:], field)
 		}
@@ -178,8 +181,24 @@ func (c *census) victims(n int) (victims, rest []member) {
 		c.keepEven(rented, "@zone")
 		c.keepEven(own, dcos.FieldNode)
 		c.keepEven(own, "@zone")
+		c.idleFirst(ready)
 	}
 	return order[:n], order[n:]
+}
+
+// idleFirst moves the instances to the front that had little work when the app was scaled down.
+func (c *census) idleFirst(order []member) {
+	idle := c.view.IdleInstances(c.row.App)
+	if len(idle) == 0 {
+		return
+	}
+	work := func(m member) int {
+		if _, found := slices.BinarySearch(idle, m.task.Ordinal); found {
+			return 0
+		}
+		return 1
+	}
+	slices.SortStableFunc(order, func(a, b member) int { return work(a) - work(b) })
 }
 
 // rentedFirst moves the instances on rented machines to the front, and returns both parts. The last

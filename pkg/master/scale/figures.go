@@ -50,6 +50,7 @@ type source struct {
 	instances int     // that value covers
 	unhealthy int     // those of them that fail a health check
 	why       string  // set if an instance has given no number that can be used
+	warmth            // of a node
 }
 
 // counts reports whether the figure is still the newest word of its source.
@@ -88,7 +89,7 @@ func (s *Scaler) Use(v state.View, now dcos.Time, node dcos.NodeID, use []wire.A
 			continue
 		}
 		if tasks == nil {
-			tasks = countTasks(v, node)
+			tasks = s.countTasks(v, now, node)
 		}
 		if n == nil {
 			n = &reporter{at: now}
@@ -99,24 +100,24 @@ func (s *Scaler) Use(v state.View, now dcos.Time, node dcos.NodeID, use []wire.A
 		if measured <= 0 { // earlier agents do not say
 			measured = here.running
 		}
-		// What tasks use while they start or stop is no load. Only the sum is known, so they count as average ones.
-		note := func(name dcos.ScaleCause, percent float64, unhealthy int) {
+		// What tasks use before they are ready, or while they stop, is no load. Only the sum is known, so they count as average ones.
+		note := func(name dcos.ScaleCause, percent, peak float64, unhealthy int) {
 			if g, counted := w.signal(name), min(here.ready+unhealthy, measured); g != nil && counted > 0 {
 				g.note(source{
 					key: string(node), at: now, by: n, instances: counted, unhealthy: min(unhealthy, counted),
-					value: percent * (float64(counted) / float64(measured)),
+					value: percent * (float64(counted) / float64(measured)), warmth: warmthOf(measured, here.running-here.warming, percent, peak),
 				})
 			}
 		}
 		// Instances that are short of CPU fail their health checks just when more of them are needed.
-		note(dcos.ScaleCPU, float64(u.CPUMilli)/1000/w.size.cpus*100, here.unhealthy)
-		note(dcos.ScaleMemory, float64(u.MemBytes)/(1<<20)/w.size.mem*100, 0)
+		note(dcos.ScaleCPU, float64(u.CPUMilli)/1000/w.size.cpus*100, min(float64(u.PeakCPUMilli)/1000/w.size.cpus, w.size.ceiling)*100, here.unhealthy)
+		note(dcos.ScaleMemory, float64(u.MemBytes)/(1<<20)/w.size.mem*100, float64(u.PeakMemBytes)/(1<<20)/w.size.mem*100, 0)
 	}
 }
 
-type tasksOnNode struct{ running, ready, unhealthy int }
+type tasksOnNode struct{ running, ready, unhealthy, warming int }
 
-func countTasks(v state.View, node dcos.NodeID) map[dcos.AppID]tasksOnNode {
+func (s *Scaler) countTasks(v state.View, now dcos.Time, node dcos.NodeID) map[dcos.AppID]tasksOnNode {
 	out := map[dcos.AppID]tasksOnNode{}
 	for k := range v.TasksOn(node) {
 		if k.State != dcos.TaskRunning {
@@ -127,6 +128,9 @@ func countTasks(v state.View, node dcos.NodeID) map[dcos.AppID]tasksOnNode {
 			n.ready++
 		} else if k.Goal == dcos.GoalRun && k.Health.Unhealthy() {
 			n.unhealthy++
+		}
+		if w := s.watchID(v, k.App); w != nil && w.warmsUp(k, now) {
+			n.warming++
 		}
 		out[k.App] = n
 	}

@@ -1,6 +1,7 @@
 package scale_test
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -51,4 +52,44 @@ func TestInstancesThatOverloadMakesUnhealthyStillRaiseTheNumber(t *testing.T) {
 	w.startup, l.cores = time.Hour, 10 // each uses all that it may
 	w.run(10 * time.Minute)
 	w.has(web, 4, "growing", "cpu is at 100% on 2 instances")
+}
+
+func TestWarmingUpIsNoLoad(t *testing.T) {
+	t.Parallel()
+	for lasts, rule := range map[time.Duration]string{
+		50 * time.Second:  `{"min":2,"max":50,"cpu":50}`,
+		170 * time.Second: `{"min":2,"max":50,"cpu":50,"warmUpSeconds":180}`,
+	} {
+		w := newWorld(t, 2, 32)
+		l := w.put(web, "a", rule)
+		l.warmUp = lasts
+		w.run(lasts)
+		w.has(web, 2, "steady", "to warm up is no load")
+		w.run(calm)
+		l.cores = 1.5 // the third instance shares a node with a warm one
+		w.run(calm)
+		w.put(web, "b", rule)
+		w.run(3 * calm)
+		if w.has(web, 3, "steady"); len(w.scaled) != 1 {
+			t.Errorf("%+v", w.scaled)
+		}
+	}
+}
+
+func TestScalingDownStopsTheWorkersWithTheLeastWork(t *testing.T) {
+	t.Parallel()
+	for _, jobs := range [][]float64{{0, 0, 9, 6}, {9, 6, 0, 0}, {0, 9, 1, 6}, {9, 1, 6, 1}} {
+		w := newWorld(t, 2, 32)
+		l := w.put(worker, "a", `{"min":4,"max":4,"metric":{"target":10}}`)
+		l.reading = func(i int) (float64, string) { return jobs[i-1], "" }
+		w.run(time.Minute)
+		before := slices.Collect(w.store.View().TasksOf(worker))
+		w.put(worker, "a", `{"min":2,"max":4,"metric":{"target":10}}`)
+		w.run(2 * calm)
+		for i, k := range before {
+			if w.store.View().Stays(k.ID) != (jobs[i] > 1) {
+				t.Errorf("with %v jobs, worker %d has met the wrong fate: %+v", jobs, i, w.scaled)
+			}
+		}
+	}
 }

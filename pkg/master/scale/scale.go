@@ -47,7 +47,7 @@ func (s *Scaler) Step(v state.View, now dcos.Time) (cmds []state.Command) {
 		}
 		seen, w.step = seen+1, s.steps
 		if c, ok := s.look(v, w, now); ok {
-			cmds = append(cmds, c)
+			cmds = append(cmds, w.withIdle(v, c))
 		}
 	}
 	if seen < len(s.apps) {

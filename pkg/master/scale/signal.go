@@ -39,6 +39,7 @@ type estimate struct {
 	need, low, high float64
 	covered         int    // instances with a figure
 	unhealthy       int    // those of them that fail a health check
+	warming         int    // instances that warm up
 	lacking         int    // placed instances without one
 	missing         string // why figures are missing, if that is known
 	atLimit         bool   // the instances use all the CPU that they may
@@ -115,8 +116,10 @@ func (g *signal) weighUse(w *watch, now dcos.Time, freshFor time.Duration) {
 		share := float64(left) / float64(g.covered)
 		total.now, total.sure, g.covered = total.now*share, total.sure*share, left
 	}
+	used, load := total.now, g.loadShare(total.now)
+	total.now, total.sure = used*load, total.sure*load
 	g.settle(w, now, total)
-	g.high += float64(g.lacking)
+	g.need, g.high = used, g.high+float64(g.lacking)+(used-total.now)
 	full := saturatedPercent * w.size.ceiling / g.target
 	if g.atLimit = g.name == dcos.ScaleCPU && full > 1 && total.sure >= full*float64(g.covered); g.atLimit {
 		g.low = max(g.low, 2*float64(g.covered))

@@ -205,6 +205,9 @@ func (w *watch) describe(g *signal) string {
 	if g.atLimit {
 		text += "; at their limit they cannot show how much more they need"
 	}
+	if g.warming > 0 {
+		text += "; what " + instances(uint32(g.warming)) + " may use to warm up is no load (warmUpSeconds)"
+	}
 	if g.lacking > 0 {
 		text += "; no figure from " + instances(uint32(g.lacking))
 	}

@@ -46,6 +46,7 @@ type load struct {
 	requests   float64 // in a second
 	cores      float64 // of which an instance gets at most one
 	mib        float64
+	warmUp     time.Duration // for which a new instance uses its whole core
 	unmeasured bool
 	reading    func(instance int) (value float64, why string)
 }
@@ -201,8 +202,12 @@ func (w *world) report() {
 			if len(on) == 0 || on[len(on)-1].App != id {
 				on = append(on, wire.AppUse{App: id})
 			}
-			u := &on[len(on)-1]
-			u.Tasks, u.CPUMilli, u.MemBytes, use[k.Node] = u.Tasks+1, u.CPUMilli+int64(1000*min(l.cores/n, 1)), u.MemBytes+int64(l.mib/n*(1<<20)), on
+			u, cpu := &on[len(on)-1], int64(1000*min(l.cores/n, 1))
+			if w.now.Sub(k.StartedAt) < l.warmUp {
+				cpu = 1000
+			}
+			u.PeakCPUMilli = max(u.PeakCPUMilli, cpu)
+			u.Tasks, u.CPUMilli, u.MemBytes, use[k.Node] = u.Tasks+1, u.CPUMilli+cpu, u.MemBytes+int64(l.mib/n*(1<<20)), on
 			if i++; l.reading != nil {
 				value, why := l.reading(i)
 				readings = append(readings, wire.Reading{App: id, Task: k.ID, Milli: int64(value * 1000), Why: why})
