@@ -61,6 +61,14 @@ func TestCloudSteadyLoadOfTasksThatComeAndGoReplacesNoMachine(t *testing.T) {
 	}
 }
 
+func TestCloudWorkWithoutGPUsKeepsNoGPUMachine(t *testing.T) {
+	t.Parallel()
+	tasks := traceOf(t, "arrive_s,dur_s,cpu_milli,mem_mib,gpus\n0,3600,8000,1000,4\n1800,84600,100,100,0\n86000,60,100,100,0\n")
+	if b := rent(t, tasks, `{name: p, max: 5, command: {program: any}, types: [m5.large, g4dn.12xlarge]}`); b.Hours < 23 || b.Cost > 7.5 || b.Rented != 2 {
+		t.Errorf("want the small task on a small machine for most of the day")
+	}
+}
+
 func TestOwnMachinesAndLimitsCountInAReplay(t *testing.T) {
 	t.Parallel()
 	tasks := traceOf(t, "cpu_milli,mem_mib,instances\n1000,100,10\n")

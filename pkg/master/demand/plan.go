@@ -68,6 +68,7 @@ type planner struct {
 	supplies []Supply
 	allowed  allowance // by supply
 	work     []*pending
+	without  dcos.NodeID // one whose room is not spare, since it is to go
 
 	// nodes has the nodes that matter to the work, and index the machines. They are the same index if
 	// a constraint counts over both.

@@ -45,7 +45,7 @@ func times(lack, room resource.Scalar) float64 {
 
 // spare returns what will be free on the own nodes and on a pool's.
 func (p *planner) spare(pool *dcos.Pool) (sum dcos.Size) {
-	counted := map[dcos.NodeID]bool{}
+	counted := map[dcos.NodeID]bool{p.without: true}
 	add := func(x *placement.Index, n *dcos.Node) {
 		if !n.Schedulable() || counted[n.ID] || n.Rented != nil && n.Rented.Pool != pool.Name {
 			return

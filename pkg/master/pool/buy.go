@@ -83,7 +83,8 @@ func (t *turn) planDue(pools []*account) bool {
 	return t.due(n.planned.add(planIdle))
 }
 
-// buy asks for the machines that waiting work, spare room and the minimums need.
+// buy asks for the machines that waiting work, spare room and the minimums need, or else for
+// cheaper ones.
 func (t *turn) buy(pools []*account) {
 	if !t.planDue(pools) {
 		return
@@ -93,7 +94,8 @@ func (t *turn) buy(pools []*account) {
 	for _, a := range pools {
 		t.distrust(a, work)
 	}
-	purchases := demand.Plan(t.v, work, t.market())
+	market := t.market()
+	purchases := demand.Plan(t.v, work, market)
 	if t.need.futile++; len(work) == 0 || len(purchases) > 0 {
 		t.need.futile = 0
 	}
@@ -105,6 +107,9 @@ func (t *turn) buy(pools []*account) {
 		if t.reopen(a, len(of(a))) {
 			return
 		}
+	}
+	if len(purchases) == 0 {
+		purchases = t.surplus.Exchange(t.v, t.now, market)
 	}
 	for _, a := range pools {
 		t.ask(a, of(a))

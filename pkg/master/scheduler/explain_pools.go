@@ -48,12 +48,14 @@ func (e *explainer) holdPools(h *Hold, r *placement.Request) {
 	words, served := "pools rent no machines for best-effort work", false
 	if name := unknownPool(e.view, e.row.App); name != "" {
 		words = fmt.Sprintf("it asks for pool %.64q, which does not exist: see `dcos pool list`", name)
+	} else if from := rentsFrom(e.view, e.row, e.now); !r.BestEffort && from > max(e.now, e.row.Backoff.Until) {
+		words = fmt.Sprintf("its tasks keep ending at once, so no machine is rented for it for another %s, unless you change or restart it", roughly(from.Sub(e.now)))
 	} else if !r.BestEffort {
 		onNew := *r
 		onNew.Quota = nil // new machines lift what guarantees keep
 		words, served = e.poolWords(e.row.App.ID, &onNew, h.Count)
 	}
-	if strings.HasSuffix(words, aboutToAsk) && !e.shares.Role(e.row.App.EffectiveRole()).Shortfall(r.Need).IsZero() {
+	if strings.Contains(words, aboutToAsk) && !e.shares.Role(e.row.App.EffectiveRole()).Shortfall(r.Need).IsZero() {
 		words, served = "pools rent for it only if their limits also allow machines for the guarantees of other roles", false
 	}
 	switch h.Pools = words; {
@@ -97,14 +99,18 @@ func PoolsForQueued(v state.View, id dcos.AppID, now dcos.Time) (sentences []str
 
 // poolWords says what each pool does for n tasks. served means that all of them get machines.
 func (x *Explainer) poolWords(id dcos.AppID, r *placement.Request, n int) (words string, served bool) {
-	var coming, troubles, others []string
+	var coming, troubles, others, guesses []string
 	open := "" // the first pool that may rent for them
 	for i := range x.pools().market.Supplies {
 		s := &x.renting.market.Supplies[i]
 		kinds, lack := x.renting.show.Suitable(x.nodes(), s.Pool, r)
+		guess := x.renting.show.DiskGuess(s.Pool)
 		if len(kinds) == 0 {
-			others = append(others, unsuitable(s.Pool, &lack))
+			others = append(others, unsuitable(s.Pool, &lack, guess))
 			continue
+		}
+		if guess != "" && r.Need.Disk > 0 {
+			guesses = append(guesses, guess)
 		}
 		if text, planned := x.comingWords(id, s.Pool, kinds); text != "" {
 			coming, n = append(coming, text), n-planned
@@ -130,10 +136,10 @@ func (x *Explainer) poolWords(id dcos.AppID, r *placement.Request, n int) (words
 	if len(all) > maxPoolsNamed {
 		all = append(all[:maxPoolsNamed], "see `dcos pool list` for the other pools")
 	}
-	return strings.Join(all, "; "), served
+	return strings.Join(append(all, guesses[:min(len(guesses), 1)]...), "; "), served
 }
 
-func unsuitable(p *dcos.Pool, lack *placement.Explanation) string {
+func unsuitable(p *dcos.Pool, lack *placement.Explanation, diskGuess string) string {
 	if lack.Fit > 0 {
 		return fmt.Sprintf("its constraints allow no further machine of pool %s", p.Name)
 	}
@@ -141,6 +147,11 @@ func unsuitable(p *dcos.Pool, lack *placement.Explanation) string {
 	for i, r := range lack.Reasons {
 		if reasons[i] = r.Words; r.Filter >= placement.FilterCPUs && r.Filter <= placement.FilterGPUs {
 			help = ": add a larger type to the pool, or ask for less"
+		}
+	}
+	for _, r := range lack.Reasons {
+		if r.Filter == placement.FilterDisk && diskGuess != "" {
+			help = ", but " + diskGuess
 		}
 	}
 	return fmt.Sprintf("no type of pool %s can run it (%s)%s", p.Name, strings.Join(reasons, "; "), help)

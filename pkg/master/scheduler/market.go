@@ -57,14 +57,14 @@ func barring(v state.View, p *dcos.Pool, machineType, zone string, now dcos.Time
 
 // Waiting returns the work that more machines would let run, in the order in which it is served.
 // That includes the tasks on machines that their provider is about to take back. It leaves out
-// best-effort work, the apps of every node, and what a back-off, a limit, a secret or the node
-// of its volumes holds back.
+// best-effort work, the apps of every node, and what a back-off, a crash loop, a limit, a secret or
+// the node of its volumes holds back.
 func Waiting(v state.View, now dcos.Time) []demand.Work {
 	doomed := doomedTasks(v)
 	var rows []*state.AppRow
 	add := func(id dcos.AppID) {
 		row, ok := v.App(id)
-		if ok && !row.Deleting && row.Backoff.Until <= now && !row.App.BestEffort() && !row.App.EveryNode && row.App.Framework == nil {
+		if ok && !row.Deleting && rentsFrom(v, row, now) <= now && !row.App.BestEffort() && !row.App.EveryNode && row.App.Framework == nil {
 			rows = append(rows, row)
 		}
 	}

@@ -309,6 +309,17 @@ func TestWhySaysWhatThePoolsDo(t *testing.T) {
 	w.wantWhy("/web", "machines from pool burst", "would pass its limit of 0.50 USD an hour: raise the limit")
 }
 
+func TestWhySaysWhenTheDiskOfATypeIsAGuess(t *testing.T) {
+	w := newWorld(t)
+	w.addNodes(1, 1)
+	w.addPool("burst", nil)
+	w.deploy("/less", 1, 2, 10, `,"disk":90000`)
+	w.deploy("/more", 1, 2, 10, `,"disk":110000`)
+	w.rest()
+	w.wantWhy("/less", "about to ask", "100 GiB of disk for small is a guess")
+	w.wantWhy("/more", "no type of pool burst", "give the type its diskGiB")
+}
+
 func TestADryRunSaysWhatWouldBeRented(t *testing.T) {
 	w := newWorld(t)
 	w.addNodes(1, 1)

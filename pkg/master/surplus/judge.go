@@ -28,14 +28,15 @@ type judgement struct {
 func judge(v state.View, now dcos.Time, machines []*machine, bounds map[string]Bounds, since map[string]dcos.Time) *judgement {
 	j := &judgement{Survey: rebalance.NewSurvey(v, now), view: v, bounds: bounds, running: make(map[string]int), doomed: make(map[dcos.AppID]bool)}
 	j.read(now, machines)
+	markReplaced(now, machines)
 	slices.SortStableFunc(machines, func(a, b *machine) int {
 		return cmp.Or(cmp.Compare(cmp.Or(since[a.ID], now), cmp.Or(since[b.ID], now)), cmp.Compare(b.node.Tier(), a.node.Tier()),
 			cmp.Compare(j.Fill(a.node.ID), j.Fill(b.node.ID)), cmp.Compare(b.Hourly, a.Hourly), cmp.Compare(b.AskedAt, a.AskedAt))
 	})
-	// Closed machines have been promised their room. Idle ones must not be filled only to empty others,
-	// and work that can go home must not be moved twice.
+	// Closed and replaced machines have been promised their room. Idle ones must not be filled only to
+	// empty others, and work that can go home must not be moved twice.
 	for _, m := range machines {
-		if m.closed() {
+		if m.closed() || m.replaced {
 			j.try(m, false)
 		}
 	}

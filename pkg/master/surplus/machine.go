@@ -8,6 +8,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/rebalance"
+	"github.com/dcos-go/dcos/pkg/master/scheduler"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -22,6 +23,8 @@ type machine struct {
 	data    bool // it holds some
 	verdict rebalance.Verdict
 	excess  bool // it is one of those by which its pool is above its maximum
+	// replaced means that cheaper machines have joined to take its work.
+	replaced bool
 }
 
 func machinesOf(v state.View, bounds map[string]Bounds) (out []*machine) {
@@ -40,6 +43,16 @@ func machinesOf(v state.View, bounds map[string]Bounds) (out []*machine) {
 func (m *machine) calm() time.Duration { return time.Duration(m.pool.CalmMillis) * time.Millisecond }
 
 func (m *machine) calmEnds(since dcos.Time) dcos.Time { return since.Add(m.calm()) }
+
+// futile reports whether the machine has work, and all of it is in a crash loop.
+func (m *machine) futile(v state.View, now dcos.Time) bool {
+	for k := range v.TasksOn(m.node.ID) {
+		if row, ok := v.App(k.App); ok && rebalance.ExitOf(v, row.App) != rebalance.ExitLast && !scheduler.Futile(v, row, now) {
+			return false
+		}
+	}
+	return m.work.any()
+}
 
 // closed reports whether the machine is leaving without being drained.
 func (m *machine) closed() bool {

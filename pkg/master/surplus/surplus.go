@@ -6,7 +6,7 @@
 // so for its pool's calm period. Its apps then move, each new instance before the old one ends, runs
 // finish, a drain moves what must stop first, and daemons and best-effort work are stopped last. A
 // machine that holds data is never chosen. The package returns no machine: package pool does, when the
-// node has no task left.
+// node has no task left. One that is needed but far too large is exchanged for cheaper ones.
 package surplus
 
 import (
@@ -58,6 +58,7 @@ type Watch struct {
 
 	looked, surveyed moment
 	grown            growth
+	oversized        map[string]dcos.Time // by rental: when to plan its exchange
 }
 
 // moment is when something was done, and with which view. The index is 0 if it must be repeated.
@@ -127,6 +128,7 @@ func (w *Watch) urgent(v state.View, bounds map[string]Bounds) bool {
 func (w *Watch) survey(v state.View, now dcos.Time, machines []*machine, bounds map[string]Bounds) (d Decision) {
 	j := judge(v, now, machines, bounds, w.since)
 	w.note(v, now, machines)
+	w.noteOversized(j, now, machines)
 	w.bounds, w.surveyed = maps.Clone(bounds), moment{now, v.Index()}
 	w.least = max(minPause, time.Duration(j.nodes)*pausePerNode)
 	w.pause = max(w.pause, w.least)
@@ -140,8 +142,8 @@ func (w *Watch) survey(v state.View, now dcos.Time, machines []*machine, bounds 
 				d.Excess = append(d.Excess, m.ID)
 			}
 		case m.Phase == dcos.RentalRunning:
-			calm := m.calmEnds(w.since[m.ID]) <= now && m.verdict.Words == ""
-			if calm && w.grown.keeps(m, now, load) {
+			calm := (m.replaced || m.calmEnds(w.since[m.ID]) <= now) && m.verdict.Words == ""
+			if calm && !m.replaced && w.grown.keeps(m, now, load) {
 				calm, w.ripens = false, min(cmp.Or(w.ripens, math.MaxInt64), w.grown.ends(m))
 			}
 			if (calm || m.excess) && (mayMove || !m.work.any()) {
@@ -161,14 +163,15 @@ func (w *Watch) survey(v state.View, now dcos.Time, machines []*machine, bounds 
 	return d
 }
 
-// note updates the calm periods after a survey. One that is made while instances move ends none.
+// note updates the calm periods after a survey. One that is made while instances move ends none,
+// and neither does another try of a crash loop.
 func (w *Watch) note(v state.View, now dcos.Time, machines []*machine) {
 	before, moving := w.since, v.Rebalance().Running()
 	w.since, w.idle, w.ripens, w.pause = make(map[string]dcos.Time), nil, 0, maxPause
 	for _, m := range machines {
 		w.pause = min(w.pause, m.calm()/4)
 		since, known := before[m.ID]
-		if m.Phase != dcos.RentalRunning || m.verdict.Needed && !(known && moving) {
+		if m.Phase != dcos.RentalRunning || m.verdict.Needed && !(known && (moving || m.futile(v, now))) {
 			continue
 		}
 		if !known || since > now || since < m.Since { // it may have been closed and opened again since
