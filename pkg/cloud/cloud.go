@@ -4,6 +4,7 @@ package cloud
 
 import (
 	"context"
+	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
@@ -42,6 +43,14 @@ type Provider interface {
 	// pool's. One that has ended already, or is ending, is no error and changes no size.
 	Stop(ctx context.Context, instance string) error
 }
+
+// WaveStopper is a Provider that can do what Stop does for many machines in one request.
+type WaveStopper interface {
+	StopAll(ctx context.Context, instances []string) error
+}
+
+// LongestRetryAfter bounds Error.RetryAfter.
+const LongestRetryAfter = time.Hour
 
 // Offer is what Check has found.
 type Offer struct {
@@ -98,6 +107,8 @@ const (
 type Error struct {
 	Kind  Kind
 	Words string
+	// RetryAfter is how long the provider wants no such call, if it says so.
+	RetryAfter time.Duration
 }
 
 func (e *Error) Error() string { return e.Words }

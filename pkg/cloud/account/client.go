@@ -54,6 +54,7 @@ type limited struct{ to http.RoundTripper }
 func (l limited) RoundTrip(r *http.Request) (*http.Response, error) {
 	answer, err := l.to.RoundTrip(r)
 	if err == nil {
+		noteRetryAfter(r.Context(), answer)
 		answer.Body = http.MaxBytesReader(nil, answer.Body, maxAnswer)
 	}
 	return answer, err

@@ -122,6 +122,19 @@ func TestASetGrowsAndLosesTheMachinesThatAreNamed(t *testing.T) {
 	})
 }
 
+func TestOneRequestDeletesAWave(t *testing.T) {
+	bothModes(t, func(t *testing.T, azure *scaleset.Cloud, p cloud.Provider) {
+		must(t, p.Grow(t.Context(), 3))
+		all := list(t, p).Instances
+		must(t, p.(cloud.WaveStopper).StopAll(t.Context(), []string{all[0].ID, "a stranger", all[2].ID}))
+		azure.With(func(s *scaleset.State) {
+			if s.Calls["BeginDeleteInstances"] != 1 || len(s.Machines) != 1 || s.Machines[0].VMID != all[1].ID {
+				t.Errorf("after %v the set has %+v", s.Calls, s.Machines)
+			}
+		})
+	})
+}
+
 func TestWhatAzureCannotDeliverIsToldAndWithdrawn(t *testing.T) {
 	bothModes(t, func(t *testing.T, azure *scaleset.Cloud, p cloud.Provider) {
 		azure.With(func(s *scaleset.State) { s.Room = 2 })

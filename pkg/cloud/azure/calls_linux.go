@@ -19,7 +19,7 @@ type calls struct {
 	get      func(context.Context) (*armcompute.VirtualMachineScaleSet, error)
 	statuses func(context.Context) ([]*armcompute.InstanceViewStatus, error) // of a uniform set
 	update   func(ctx context.Context, change armcompute.VirtualMachineScaleSetUpdate, etag *string) error
-	remove   func(ctx context.Context, member string) error
+	remove   func(ctx context.Context, members []*string) error
 	uniform  func(context.Context) ([]*armcompute.VirtualMachineScaleSetVM, error)
 	flexible func(ctx context.Context, set string) ([]*armcompute.VirtualMachine, error)
 	skus     func(ctx context.Context, location string) ([]*armcompute.ResourceSKU, error)
@@ -42,8 +42,8 @@ func bind(f *armcompute.ClientFactory, spec *dcos.AzureProvider) calls {
 			_, err := sets.BeginUpdate(ctx, group, name, change, &armcompute.VirtualMachineScaleSetsClientBeginUpdateOptions{IfMatch: etag})
 			return err
 		},
-		remove: func(ctx context.Context, member string) error {
-			_, err := sets.BeginDeleteInstances(ctx, group, name, armcompute.VirtualMachineScaleSetVMInstanceRequiredIDs{InstanceIDs: []*string{&member}}, nil)
+		remove: func(ctx context.Context, members []*string) error {
+			_, err := sets.BeginDeleteInstances(ctx, group, name, armcompute.VirtualMachineScaleSetVMInstanceRequiredIDs{InstanceIDs: members}, nil)
 			return err
 		},
 		uniform: func(ctx context.Context) ([]*armcompute.VirtualMachineScaleSetVM, error) {

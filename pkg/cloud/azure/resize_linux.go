@@ -57,20 +57,31 @@ func (s *scaleSet) Trim(ctx context.Context) error {
 
 // Stop implements cloud.Provider. Azure lowers the capacity by itself.
 func (s *scaleSet) Stop(ctx context.Context, instance string) error {
+	return s.StopAll(ctx, []string{instance})
+}
+
+// StopAll implements cloud.WaveStopper.
+func (s *scaleSet) StopAll(ctx context.Context, instances []string) error {
 	return s.alone(ctx, func() error {
 		set, err := s.find(ctx)
 		if set == nil {
 			return err
 		}
 		members, err := s.members(ctx, set)
-		i := slices.IndexFunc(members, func(m member) bool { return m.ID == instance })
-		if instance == "" || i < 0 || members[i].State == cloud.Ending {
+		var handles []*string
+		for _, m := range members {
+			switch {
+			case m.ID == "" || m.State == cloud.Ending || !slices.Contains(instances, m.ID):
+			case m.handle == "" || m.handle == "*": // which would mean all
+				return refusal(cloud.Invalid, "Azure lists the machine %s without an instance id: delete it by hand", m.ID)
+			default:
+				handles = append(handles, &m.handle)
+			}
+		}
+		if len(handles) == 0 {
 			return err
 		}
-		if members[i].handle == "" || members[i].handle == "*" { // which would mean all
-			return refusal(cloud.Invalid, "Azure lists the machine %s without an instance id: delete it by hand", instance)
-		}
-		if err := s.remove(ctx, members[i].handle); err != nil {
+		if err := s.remove(ctx, handles); err != nil {
 			return s.explain(deleteMembers, err)
 		}
 		return nil

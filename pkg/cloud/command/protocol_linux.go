@@ -58,6 +58,8 @@ type answer struct {
 	Error *struct {
 		Kind    string `json:"kind"`
 		Message string `json:"message"`
+		// RetryAfter is in seconds.
+		RetryAfter float64 `json:"retryAfter"`
 	} `json:"error"`
 
 	Types    []machineType `json:"types"` // check
@@ -72,6 +74,7 @@ type machineType struct {
 	Name   string  `json:"name"`
 	CPUs   float64 `json:"cpus"`
 	Mem    float64 `json:"mem"`
+	Disk   uint32  `json:"disk"`
 	GPUs   int64   `json:"gpus"`
 	Hourly float64 `json:"hourly"`
 }
@@ -154,7 +157,7 @@ func (a *answer) offer(wanted []string) (cloud.Offer, error) {
 		if errCPUs != nil || errMem != nil || cpus <= 0 || mem <= 0 || t.GPUs < 0 || t.Hourly < 0 || t.Hourly > dcos.MaxHourly {
 			return cloud.Offer{}, fmt.Errorf("type %s needs cpus and mem above 0, and gpus and hourly of 0 or more", name)
 		}
-		size := resource.Set{CPUs: cpus, Mem: mem, GPUs: t.GPUs}
+		size := resource.Set{CPUs: cpus, Mem: mem, Disk: resource.Whole(int64(t.Disk)), GPUs: t.GPUs}
 		o.Types = append(o.Types, dcos.MachineType{Name: name, Size: size, Hourly: int64(math.Round(t.Hourly * 1e6))})
 	}
 	return o, nil

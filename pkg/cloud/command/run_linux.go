@@ -51,7 +51,8 @@ func ask[T any](ctx context.Context, p *Provider, r request, read func(*answer) 
 		return none, refuse(cloud.Unsure, "`%s` failed: %v%s: %s", call, err, said, tryIt)
 	case a.Error != nil:
 		kind, next := kindOf(a.Error.Kind)
-		return none, refuse(kind, "`%s` refuses: %s: %s", call, quote(a.Error.Message), next)
+		wait := time.Duration(min(max(a.Error.RetryAfter, 0), cloud.LongestRetryAfter.Seconds()) * float64(time.Second))
+		return none, &cloud.Error{Kind: kind, Words: fmt.Sprintf("`%s` refuses: %s: %s", call, quote(a.Error.Message), next), RetryAfter: wait}
 	case unclear != nil:
 		return none, refuse(cloud.Unsure, "the answer of `%s` cannot be read: %s: it printed `%s`; send all but the answer to standard error",
 			call, quote(unclear.Error()), quote(string(out)))

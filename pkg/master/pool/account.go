@@ -32,6 +32,8 @@ type account struct {
 	ended  map[string]instant
 	raised map[troubleKey]raised
 
+	lists, starts, stops pace
+
 	nextList instant
 	stirred  instant // when a machine was last asked for or stopped
 	quiet    instant // nothing is asked for until then
@@ -152,9 +154,11 @@ func (t *turn) tend(a *account) {
 		}
 	}
 	rentals := t.rentals(a)
-	if a.pool.Provider.Grouped() {
+	switch {
+	case !t.mayCall(a, OpStart):
+	case a.pool.Provider.Grouped():
 		t.resize(a, rentals)
-	} else {
+	default:
 		t.start(a, rentals)
 	}
 	t.stop(a, rentals)

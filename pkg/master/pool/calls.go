@@ -34,9 +34,10 @@ type Call struct {
 	ID       uint64
 	Op       Op
 	Pool     *dcos.Pool
-	Rental   *dcos.Rental // of OpStart and OpStop
-	Instance string       // of OpStop
-	Size     int          // of OpGrow
+	Rental   *dcos.Rental   // of OpStart and OpStop
+	Instance string         // of OpStop
+	Wave     []*dcos.Rental // of OpStop: further machines to end
+	Size     int            // of OpGrow
 	// Deadline is when the call is given up. It must not be begun afterwards.
 	Deadline dcos.Time
 }

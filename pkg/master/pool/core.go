@@ -221,6 +221,7 @@ func (t *turn) call(a *account, c Call, tried ...string) {
 		c.Deadline = t.now.Add(CallTimeout)
 	}
 	a.calls[c.Op]++
+	t.spend(a, c.Op)
 	t.flights[c.ID] = flight{Call: c, account: a, began: t.clock, tried: tried}
 	t.plan.Calls = append(t.plan.Calls, c)
 }
@@ -233,7 +234,9 @@ func (t *turn) answered(answer Answer) {
 		return
 	}
 	f.account.calls[f.Op]--
-	switch refusal := refusalOf(answer.Err); f.Op {
+	refusal := refusalOf(answer.Err)
+	t.heed(f, refusal)
+	switch f.Op {
 	case OpList:
 		t.listed(f, answer.Listing, refusal)
 	case OpStart:
@@ -243,7 +246,9 @@ func (t *turn) answered(answer Answer) {
 	case OpTrim:
 		t.trimmed(f, refusal)
 	case OpStop:
-		t.stopped(f, refusal)
+		for _, r := range append([]*dcos.Rental{f.Rental}, f.Wave...) {
+			t.stopped(f, r, refusal)
+		}
 	}
 }
 

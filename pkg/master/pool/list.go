@@ -28,7 +28,7 @@ func (t *turn) list(a *account, rentals []*dcos.Rental) {
 	if a.blind == 0 {
 		a.nextList = min(a.nextList, t.clock.add(t.listPause(a, rentals)))
 	}
-	if t.due(a.nextList) {
+	if t.due(a.nextList) && t.mayCall(a, OpList) {
 		t.call(a, Call{Op: OpList})
 		a.nextList = t.clock.add(CallTimeout + listIdle) // until it is answered
 	}

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/dcos-go/dcos/pkg/cloud"
+	clouds "github.com/dcos-go/dcos/pkg/cloud/account"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -18,6 +19,7 @@ func Perform(ctx context.Context, p cloud.Provider, c Call, userData string) Ans
 		a.Err = &cloud.Error{Kind: cloud.Unreachable, Words: "the leader was too slow to ask the provider: check it with `dcos doctor`"}
 		return a
 	}
+	ctx, retryAfter := clouds.WithRetryAfter(ctx)
 	switch c.Op {
 	case OpList:
 		a.Listing, a.Err = p.List(ctx)
@@ -28,12 +30,31 @@ func Perform(ctx context.Context, p cloud.Provider, c Call, userData string) Ans
 	case OpTrim:
 		a.Err = p.Trim(ctx)
 	case OpStop:
-		a.Err = p.Stop(ctx, c.Instance)
+		a.Err = stopAll(ctx, p, c)
 	}
 	if refusal := new(cloud.Error); errors.Is(a.Err, context.DeadlineExceeded) && !errors.As(a.Err, &refusal) {
 		a.Err = fmt.Errorf("the provider did not answer within %.0f seconds: check its endpoint, and the network between it and the masters", CallTimeout.Seconds())
 	}
+	if e := refusalOf(a.Err); e != nil && retryAfter() > 0 {
+		a.Err = &cloud.Error{Kind: e.Kind, Words: e.Words, RetryAfter: retryAfter()}
+	}
 	return a
+}
+
+func stopAll(ctx context.Context, p cloud.Provider, c Call) error {
+	instances := []string{c.Instance}
+	for _, r := range c.Wave {
+		instances = append(instances, r.Instance)
+	}
+	if all, ok := p.(cloud.WaveStopper); ok {
+		return all.StopAll(ctx, instances)
+	}
+	for _, id := range instances {
+		if err := p.Stop(ctx, id); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Check asks the provider of a pool, which need not be stored, whether the pool can work.

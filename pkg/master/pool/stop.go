@@ -17,6 +17,7 @@ const (
 // stop ends the machines that are being returned. It does not wait for calls that start others,
 // except in a group: one that arrived late would undo it.
 func (t *turn) stop(a *account, rentals []*dcos.Rental) {
+	var wave []*dcos.Rental
 	for _, r := range rentals {
 		// A return that is only being proposed may be lost, or refused because a volume came first.
 		if stored, ok := t.base.Rental(r.ID); !ok || stored.Phase != dcos.RentalReturning || stored.Instance == "" {
@@ -24,10 +25,8 @@ func (t *turn) stop(a *account, rentals []*dcos.Rental) {
 		}
 		m := t.machineOf(a, r)
 		switch {
-		case a.calls[OpStop] >= maxCalls:
-			return
+		case a.calls[OpStop] >= maxCalls, rationed(a.pool) && a.calls[OpStop] > 0, !t.mayCall(a, OpStop):
 		case a.pool.Provider.Grouped() && (a.calls[OpGrow] > 0 || !t.due(a.group.settled)):
-			return
 		case m.calling, m.state == cloud.Ending, m.state == cloud.Gone:
 		case m.stops > 0 && (m.absences > 0 || a.listed <= m.ignored):
 			// It is stopped again only if a later list has it.
@@ -35,10 +34,15 @@ func (t *turn) stop(a *account, rentals []*dcos.Rental) {
 		case !t.due(m.nextCall):
 		case a.pool.Installed():
 			t.switchOff(a, r, m)
+		case rationed(a.pool) && (m.failure == nil || transient(m.failure)): // one that cannot be ended must not keep the others
+			m.calling, wave = true, append(wave, r)
 		default:
 			m.calling = true
 			t.call(a, Call{Op: OpStop, Rental: r, Instance: r.Instance})
 		}
+	}
+	if len(wave) > 0 {
+		t.call(a, Call{Op: OpStop, Rental: wave[0], Instance: wave[0].Instance, Wave: wave[1:]})
 	}
 }
 
@@ -65,11 +69,11 @@ func (t *turn) mayBeReused(a *account, rentals []*dcos.Rental) bool {
 	return false
 }
 
-func (t *turn) stopped(f flight, refusal *cloud.Error) {
+func (t *turn) stopped(f flight, r *dcos.Rental, refusal *cloud.Error) {
 	if refusal != nil && refusal.Kind == cloud.Unsure {
 		f.account.stopsSettled = max(f.account.stopsSettled, f.began.add(CallTimeout))
 	}
-	m := f.account.machines[f.Rental.ID]
+	m := f.account.machines[r.ID]
 	if m == nil {
 		return
 	}

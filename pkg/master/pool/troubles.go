@@ -131,7 +131,7 @@ func (t *turn) raise(a *account, key troubleKey, op Op, words string, mild bool)
 			}
 			a.blind = max(a.blind, tolerated+1)
 		}
-		tr.RetryAt = max(tr.RetryAt, t.now.Add(pause))
+		tr.RetryAt = max(tr.RetryAt, t.now.Add(max(pause, t.longHold(a, op))))
 	}
 	// What a list has met as well is still not over when a list succeeds.
 	if old, ok := a.raised[key]; ok && op == OpList {

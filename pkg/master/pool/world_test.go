@@ -35,6 +35,7 @@ type world struct {
 	wake    dcos.Time
 	clouds  map[string]*fakeCloud
 	hanging []pool.Call
+	crashes bool // tasks fail after 3 s
 	stalled bool // the scheduler does nothing
 	// lose, if set, says which proposals of the core get no answer, although they are applied.
 	lose func([]state.Command) bool
@@ -184,6 +185,8 @@ func (w *world) obey() {
 			s := dcos.Status{Task: k.ID, Epoch: k.Epoch, Seq: w.seq, State: dcos.TaskRunning}
 			if k.Goal == dcos.GoalStop {
 				s.State = dcos.TaskKilled
+			} else if w.crashes && k.StartedAt != 0 && w.now.Sub(k.StartedAt) >= 3*time.Second {
+				s.State = dcos.TaskFailed
 			}
 			if s.State != k.State {
 				all = append(all, s)
@@ -346,6 +349,9 @@ func (c *fakeCloud) run() {
 	}
 	for _, m := range c.machines {
 		n, v := node(m.ID, m.Addresses[0], c.cpus), c.w.store.View()
+		if m.Type == "huge" {
+			n.Total.CPUs *= 16
+		}
 		switch {
 		case m.State != cloud.Alive && m.joined && !m.halted:
 			m.halted = true
