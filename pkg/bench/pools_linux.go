@@ -52,5 +52,8 @@ func poolCall(ctx context.Context, b *bench) (_ []figure, err error) {
 		}
 		seconds = append(seconds, time.Since(from).Seconds())
 	}
+	if _, err := r.client.ForgetPool(ctx, "burst"); err != nil { // the end of the cluster would wait for its machines
+		return nil, fmt.Errorf("forget the pool: %w", err)
+	}
 	return []figure{summarize("pool-call", seconds, "a program as the provider")}, nil
 }

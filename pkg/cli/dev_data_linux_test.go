@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 )
 
@@ -24,8 +25,16 @@ func TestDevKeepsADataDirectoryThatIsOnlyNamedLikeATemporaryOne(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(os.TempDir(), devPrefix+"mine", temporaryName), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
+	if err := os.WriteFile(filepath.Join(os.TempDir(), devPrefix+"mine", "rented-machines"), []byte("vm-4711"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	var said strings.Builder
+	e.Err = &said
 	cleanUpAbandoned(t.Context(), e)
 	if _, err := os.Stat(id); err == nil {
 		t.Error("an abandoned one stays")
+	}
+	if !strings.Contains(said.String(), "vm-4711") {
+		t.Errorf("its rented machine is forgotten: %s", &said)
 	}
 }

@@ -36,7 +36,7 @@ func runDev(ctx context.Context, e *Env, conf config.Config) (err error) {
 		if conf.DataDir, err = os.MkdirTemp("", devPrefix); err != nil {
 			return fmt.Errorf("make a temporary data directory: %w", err)
 		}
-		defer func() { err = errors.Join(err, removeData(conf.DataDir)) }()
+		defer func() { err = errors.Join(err, removeData(e, conf.DataDir)) }()
 		if err := os.WriteFile(filepath.Join(conf.DataDir, temporaryName), nil, 0o600); err != nil {
 			return fmt.Errorf("make a temporary data directory: %w", err)
 		}
@@ -81,8 +81,16 @@ func welcomeAndWait(ctx context.Context, stop func(), e *Env, conf config.Config
 	<-welcomed
 	if !ephemeral {
 		fmt.Fprintf(e.Err, "Running tasks continue. To manage them again: dcos dev --data-dir %s\n", conf.DataDir)
+		tellRented(e, conf.DataDir, "start the cluster again, and use `dcos pool remove`")
 	}
 	return err
+}
+
+// tellRented names the machines that a stopped cluster has not returned, with the next step.
+func tellRented(e *Env, dir, next string) {
+	if machines := node.Rented(dir); machines != "" {
+		fmt.Fprintf(e.Err, "These rented machines may run on and cost money; to stop that, %s:\n%s", next, machines)
+	}
 }
 
 // devPrefix begins the names of temporary data directories.
@@ -116,7 +124,7 @@ func cleanUpAbandoned(ctx context.Context, e *Env) {
 			continue
 		}
 		if err = node.Purge(ctx, dir); err == nil {
-			err = removeData(dir)
+			err = removeData(e, dir)
 		}
 		switch {
 		case errors.Is(err, dcos.ErrConflict): // it is running
@@ -131,7 +139,8 @@ func cleanUpAbandoned(ctx context.Context, e *Env) {
 // removeData removes the data of a stopped cluster. It returns an error if
 // something is still mounted there, because the removal could then delete files
 // outside of it.
-func removeData(dir string) error {
+func removeData(e *Env, dir string) error {
+	tellRented(e, dir, "end them at their provider")
 	if err := node.NothingMounted(dir); err != nil {
 		return fmt.Errorf("%s was not removed: %w", dir, err)
 	}
@@ -299,7 +308,7 @@ func devCommand(e *Env) *cobra.Command {
 	c := &cobra.Command{
 		Use: "dev", Short: "Run a whole cluster on this machine, on loopback only", GroupID: "run", Args: noArgs,
 		Long: "Run a whole cluster on this machine: a master and an agent in one process, on loopback only, ready in seconds.\n" +
-			"When it stops, its tasks and data are removed, unless you give a --data-dir.\n\n" +
+			"When it stops, its tasks and data are removed and rented machines returned, unless you give a --data-dir.\n\n" +
 			"  dcos dev                      an empty cluster\n" +
 			"  dcos dev --with hello-world   with a package installed",
 	}

@@ -2,6 +2,8 @@ package node
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 
 	"github.com/dcos-go/dcos/pkg/cloud"
 	"github.com/dcos-go/dcos/pkg/cloud/aws"
@@ -17,9 +19,30 @@ import (
 // newPools returns what rents and returns machines while this master leads.
 func (m *master) newPools(lead leadership) *pool.Keeper {
 	return pool.NewKeeper(pool.Config{
-		Proposer: m.raft, Feed: m.raft, Lead: lead.Lead, Open: m.openProvider, UserData: m.userData, Log: m.log,
+		Proposer: m.raft, Feed: m.raft, Lead: lead.Lead, Open: m.openProvider, UserData: m.userData, Log: m.log, Seen: m.noteRented,
 		Secret: func(v state.View, id dcos.SecretID) ([]byte, error) { return secret.Stored(v, m.files.secrets(), id) },
 	})
+}
+
+// rentedFile names the rented machines in the data directory of `dcos dev`.
+const rentedFile = "rented-machines"
+
+// Rented returns a line for each machine that a `dcos dev` has left rented, even if it was killed.
+func Rented(dataDir string) string {
+	text, _ := os.ReadFile(filepath.Join(dataDir, rentedFile)) // most have none
+	return string(text)
+}
+
+// noteRented keeps the answer of Rented true.
+func (m *master) noteRented(v state.View) {
+	if !m.dev {
+		return
+	}
+	if text := pool.Unreturned(v); text != Rented(m.c.DataDir) {
+		if err := writeFile(filepath.Join(m.c.DataDir, rentedFile), []byte(text)); err != nil {
+			m.log.Warn("cannot note which machines are rented", "machines", text, "err", err)
+		}
+	}
 }
 
 // openProvider returns the provider of a pool.

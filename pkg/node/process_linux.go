@@ -144,6 +144,9 @@ func (p *process) run(ctx context.Context, isMaster, isAgent bool) (err error) {
 	defer end()
 	var shutDown atomic.Bool
 	stop := context.AfterFunc(ctx, func() { // each step has a limit
+		if isMaster && isEphemeral(ctx) {
+			p.master.pools.Close(running)
+		}
 		shutDown.Store(isAgent && p.agent.shutDown(running))
 		if isMaster {
 			p.master.transferLeadership()
@@ -152,6 +155,9 @@ func (p *process) run(ctx context.Context, isMaster, isAgent bool) (err error) {
 	})
 	err = runParts(running, p.log, parts)
 	stop()
+	if p.dev {
+		p.master.noteRented(p.master.raft.View())
+	}
 	if p.dev || shutDown.Load() {
 		err = errors.Join(err, stopEdge(context.WithoutCancel(ctx), p.c.DataDir))
 	}

@@ -25,7 +25,9 @@ type Config struct {
 	Secret func(state.View, dcos.SecretID) ([]byte, error)
 	// UserData returns what the machine of a rental is started with.
 	UserData func(state.View, *dcos.Pool, *dcos.Rental) (string, error)
-	Log      *slog.Logger
+	// Seen, if set, gets the view of each turn before its calls are made.
+	Seen func(state.View)
+	Log  *slog.Logger
 }
 
 const (
@@ -138,6 +140,9 @@ func (l *loop) turns(ctx context.Context) dcos.Time {
 	for ctx.Err() == nil {
 		l.collect()
 		v := l.c.Feed.View()
+		if l.c.Seen != nil {
+			l.c.Seen(v)
+		}
 		p := l.core.Turn(now(), v)
 		l.call(ctx, v, p.Calls)
 		if len(p.Commands) == 0 {

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"iter"
 	"log/slog"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"sync"
 	"testing"
@@ -14,6 +16,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/dcos-go/dcos/pkg/cloud"
+	"github.com/dcos-go/dcos/pkg/cloud/account"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/pool"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -33,6 +36,7 @@ type rig struct {
 	store    *state.Store
 	secrets  []string // with which a provider was opened
 	launches []cloud.Launch
+	stopped  []string
 }
 
 func newRig(t *testing.T, start func(context.Context, cloud.Launch) error) *rig {
@@ -115,6 +119,13 @@ func (r *rig) Start(ctx context.Context, l cloud.Launch) (cloud.Instance, error)
 	return cloud.Instance{ID: "i-" + l.Rental, Rental: l.Rental}, r.start(ctx, l)
 }
 
+func (r *rig) Stop(_ context.Context, id string) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.stopped = append(r.stopped, id)
+	return nil
+}
+
 // after lets time pass, and returns the words of the pool's troubles.
 func (r *rig) after(d time.Duration) (words string) {
 	<-time.After(d)
@@ -188,5 +199,41 @@ func TestAProviderThatHangsOrPanicsIsATroubleAndItsMachinesStillCount(t *testing
 				t.Errorf("%q, %d machines, %d launches", words, r.View().Machines("burst"), len(r.launches))
 			}
 		})
+	}
+}
+
+func TestAClusterThatEndsReturnsItsMachinesAndNamesThoseNotKnownToBeGone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, func(context.Context, cloud.Launch) error { return nil })
+		r.must(poolOfTwo(""))
+		r.after(time.Second)
+		r.keeper.Close(t.Context())
+		synctest.Wait()
+		if left := pool.Unreturned(r.View()); len(r.launches) != 2 || len(r.stopped) != 2 || !strings.Contains(left, r.stopped[0]+" of pool burst") {
+			t.Errorf("%d started, %q stopped, and left are:\n%s", len(r.launches), r.stopped, left)
+		}
+	})
+}
+
+func TestARetryAfterOfAnyCloudReachesTheCore(t *testing.T) {
+	for _, header := range []string{"3000", time.Now().Add(3000 * time.Second).UTC().Format(http.TimeFormat)} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Retry-After", header)
+			w.WriteHeader(http.StatusTooManyRequests)
+		}))
+		t.Cleanup(server.Close)
+		r := &rig{start: func(ctx context.Context, _ cloud.Launch) error {
+			client, _ := account.Client("")
+			request, _ := http.NewRequestWithContext(ctx, http.MethodGet, server.URL, http.NoBody)
+			answer, err := client.Do(request)
+			if err != nil {
+				return err
+			}
+			return errors.Join(answer.Body.Close(), &cloud.Error{Kind: cloud.Throttled})
+		}}
+		a := pool.Perform(t.Context(), r, pool.Call{Op: pool.OpStart, Rental: &dcos.Rental{}}, "")
+		if e := new(cloud.Error); !errors.As(a.Err, &e) || e.Kind != cloud.Throttled || e.RetryAfter.Round(1000*time.Second) != 3000*time.Second {
+			t.Errorf("%s: %#v", header, a.Err)
+		}
 	}
 }
