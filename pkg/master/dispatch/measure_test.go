@@ -13,10 +13,12 @@ import (
 func TestAnAgentHearsWhatIsReservedForItsRightSizedTasks(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
-	s.define("/web", "", "")
+	row, _ := s.store.View().App("/a")
+	def := *row.App
+	def.ID, def.Ports, def.Need.Mem, def.Rightsize = "/web", []dcos.PortDef{{Protocol: "tcp"}}, resource.Whole(1), dcos.RightsizeAll
+	s.apply(state.PutApp{App: def})
 	id := s.run("/web")
-	row, _ := s.store.View().App("/web")
-	s.apply(state.SetAppRightsize{App: "/web", Rightsize: dcos.RightsizeAll})
+	row, _ = s.store.View().App("/web")
 	s.apply(state.SetSizes{Items: []state.AppSize{{App: "/web", Config: row.App.LastConfigChange, Size: dcos.Size{Mem: resource.Whole(1) / 2}}}})
 	s.pass(moment)
 	s.beat(workSess)
