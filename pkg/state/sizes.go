@@ -210,6 +210,11 @@ func (t *tables) inheritedSize(before *AppRow, def *dcos.App) dcos.Size {
 	if size == (dcos.Size{}) || t.level() < 5 || before.Deleting {
 		return dcos.Size{}
 	}
+	for k := range t.tasksOf(def.ID) {
+		if runs, ok := t.definition(before, k.Version); ok && k.Live() && runs.LastConfigChange == def.LastConfigChange {
+			return dcos.Size{} // it returns, and its own tasks tell its size
+		}
+	}
 	if def.Need.CPUs > before.App.Need.CPUs {
 		size.CPUs = 0
 	}

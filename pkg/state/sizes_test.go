@@ -170,6 +170,19 @@ func TestANewConfigurationKeepsTheSizeExceptForWhatItAsksMoreOf(t *testing.T) {
 	}
 }
 
+func TestAConfigurationThatReturnsToItsTasksInheritsNoSize(t *testing.T) {
+	t.Parallel()
+	c, a := oneNode(t, Level), sizedApp("/a", 1, 1000)
+	c.runOn(a)
+	a.Cmd = "smaller"
+	d := c.must(PutApp{App: a, Force: true}).Deployment
+	c.setSize("/a", size(200, 300))
+	c.must(CancelDeployment{ID: d})
+	if row, _ := c.s.View().App("/a"); row.Size != (dcos.Size{}) {
+		t.Errorf("the size is %v", row.Size)
+	}
+}
+
 func TestAtLevelFourANewConfigurationStartsFromWhatItAsksFor(t *testing.T) {
 	t.Parallel()
 	c := oneNode(t, 4)
