@@ -1,0 +1,28 @@
+package dispatch
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/peer/wire"
+	"github.com/dcos-go/dcos/pkg/resource"
+	"github.com/dcos-go/dcos/pkg/state"
+)
+
+func TestAnAgentHearsWhatIsReservedForItsRightSizedTasks(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	row, _ := s.store.View().App("/a")
+	def := *row.App
+	def.ID, def.Ports, def.Need.Mem, def.Rightsize = "/web", []dcos.PortDef{{Protocol: "tcp"}}, resource.Whole(1), dcos.RightsizeAll
+	s.apply(state.PutApp{App: def})
+	id := s.run("/web")
+	row, _ = s.store.View().App("/web")
+	s.apply(state.SetSizes{Items: []state.AppSize{{App: "/web", Config: row.App.LastConfigChange, Size: dcos.Size{Mem: resource.Whole(1) / 2}}}})
+	s.pass(moment)
+	s.beat(workSess)
+	if acks := sent[wire.BeatAck](s.rig, workSess); len(acks) == 0 || !slices.Equal(acks[len(acks)-1].Sized, []wire.Sized{{Task: id, MemBytes: 1 << 19}}) {
+		t.Errorf("%+v", acks)
+	}
+}
