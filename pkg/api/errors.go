@@ -10,6 +10,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/input"
+	"github.com/dcos-go/dcos/pkg/state"
 )
 
 // ErrTooLarge means that the request's body is over its limit.
@@ -42,6 +43,7 @@ var kinds = []struct {
 	{dcos.ErrNotFound, http.StatusNotFound, "not_found", ""},
 	{dcos.ErrConflict, http.StatusConflict, "conflict", ""},
 	{dcos.ErrInvalid, http.StatusUnprocessableEntity, "invalid", ""},
+	{state.ErrShare, http.StatusTooManyRequests, "exhausted", ""},
 	{dcos.ErrExhausted, http.StatusTooManyRequests, "exhausted", "try again later"},
 	{dcos.ErrUnknown, http.StatusServiceUnavailable, "unknown_outcome", "the change may have happened: check before you try again"},
 	{dcos.NotLeader{}, http.StatusServiceUnavailable, "no_leader", "try again in a few seconds; if no master leads for longer, see docs/ops/lost-quorum.md"},

@@ -127,6 +127,9 @@ func (x *txn) do(c Command) Item {
 	if !ok {
 		return Item{Err: fmt.Errorf("%w: %T is not a command", dcos.ErrInvalid, c)}
 	}
+	if err := x.checkShares(c); err != nil {
+		return Item{Err: err}
+	}
 	function := x.t.hashFunction()
 	item := kind.apply(x, c)
 	x.followContainers()

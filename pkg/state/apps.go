@@ -257,6 +257,9 @@ func (x *txn) putApp(c PutApp) Item {
 	if err := x.t.assignPorts(&app, row); err != nil {
 		return Item{Err: err}
 	}
+	if err := x.t.sharesOfApp(&app, row); err != nil {
+		return Item{Err: err}
+	}
 	if err := (View{x.t}).checkRoutes(&app); err != nil {
 		return Item{Err: err}
 	}

@@ -223,7 +223,7 @@ func (x *txn) checkPlan(c *StartGroupDeployment, d *GroupDeployment) ([]*GroupDe
 	if err == nil && len(c.Actions) > 0 && running-len(rivals) >= maxRunningGroups {
 		err = fmt.Errorf("%w: %d group deployments run, which is the most: wait for one, or cancel it", dcos.ErrExhausted, maxRunningGroups)
 	}
-	return rivals, err
+	return rivals, cmp.Or(err, x.t.shareOfDeployments(c, rivals, running))
 }
 
 // rivalsOf returns the group deployments that are in the way of a plan. Unless it is forced, they
@@ -286,16 +286,24 @@ func (x *txn) tryActions(d *GroupDeployment, actions []GroupAction) error {
 // trimGroupHistory makes room for a new deployment. It drops strictly the oldest, because the way
 // back to a version leads over every deployment since.
 func (x *txn) trimGroupHistory(d *GroupDeployment) {
+	if x.t.hasShares() {
+		x.trimHistoryByTeam()
+		return
+	}
 	size := uint64(d.Bytes)
 	for n, old := range (View{x.t}).GroupDeployments() {
 		if size += uint64(old.Bytes); old.State == GroupRunning || n+1 < maxGroupHistory && size <= maxHistoryBytes {
 			continue
 		}
-		for _, a := range slices.Collect(View{x.t}.GroupActions(old.ID, 0)) {
-			groupActionRows.remove(x, actionKey(a.Of, a.N))
-		}
-		groupDeploymentRows.remove(x, string(old.ID))
+		x.dropGroupDeployment(old)
 	}
+}
+
+func (x *txn) dropGroupDeployment(d *GroupDeployment) {
+	for _, a := range slices.Collect(View{x.t}.GroupActions(d.ID, 0)) {
+		groupActionRows.remove(x, actionKey(a.Of, a.N))
+	}
+	groupDeploymentRows.remove(x, string(d.ID))
 }
 
 // author returns who gave the present command, for messages.

@@ -72,6 +72,9 @@ func (x *txn) putGroup(g *Group) error {
 	if !exists && groupRows.in(x.t).Len() >= maxGroups {
 		return fmt.Errorf("%w: there are %d groups, which is the most: remove some", dcos.ErrExhausted, maxGroups)
 	}
+	if err := x.t.shareOfGroups(g.ID); err != nil {
+		return err
+	}
 	groupRows.put(x, g)
 	return nil
 }

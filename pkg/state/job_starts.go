@@ -58,7 +58,7 @@ func (x *txn) fireSchedule(c FireSchedule) error {
 	case why != "":
 		addGap(&s, dcos.Gap{First: c.Due, Last: c.Due, Times: 1, Why: why})
 	default:
-		if err := x.t.checkRunLimit(); err != nil {
+		if err := x.t.checkRunLimit(j.Work.Task.ID); err != nil {
 			return err
 		}
 		s.Since = c.Due
@@ -129,7 +129,7 @@ func (x *txn) followDependencies(c FollowDependencies) error {
 	case !v.DependenciesMet(j):
 		return fmt.Errorf("%w: job %s waits for its dependencies or for its own run", dcos.ErrConflict, c.Job)
 	}
-	if err := x.t.checkRunLimit(); err != nil {
+	if err := x.t.checkRunLimit(j.Work.Task.ID); err != nil {
 		return err
 	}
 	s := v.JobStatus(c.Job)

@@ -139,11 +139,11 @@ func (x *txn) setRun(before, after *dcos.Run) {
 // not displace a nightly one.
 func (x *txn) trimRuns(added *dcos.Run) {
 	if s, _ := x.t.jobs.shelves.Get(shelfOf(added)); s.runs > MaxEndedRuns {
-		x.setRun(s.oldest, nil)
+		x.setRun(x.t.nextToGo(s), nil)
 	}
 	for x.t.jobs.tasks > MaxEndedRunTasks {
 		s, _ := x.t.jobs.fullest.Min()
-		x.setRun(s.oldest, nil)
+		x.setRun(x.t.nextToGo(s), nil)
 	}
 }
 

@@ -106,7 +106,7 @@ func (x *txn) startRun(c StartRun) error {
 	if x.runIDTaken(c.ID, &w) {
 		return fmt.Errorf("%w: run %s exists already", dcos.ErrConflict, c.ID)
 	}
-	if err := cmp.Or(w.Check(), x.checkRoleChange(w.Task.ID, nil, w.Task.Role), x.t.checkRunLimit()); err != nil {
+	if err := cmp.Or(w.Check(), x.checkRoleChange(w.Task.ID, nil, w.Task.Role), x.t.checkRunLimit(w.Task.ID)); err != nil {
 		return err
 	}
 	r := &dcos.Run{ID: c.ID, Job: c.Job, Cause: dcos.RunByHand, By: x.principal, LeaseSeconds: c.LeaseSeconds}
@@ -128,11 +128,11 @@ func (x *txn) runIDTaken(id dcos.RunID, w *dcos.Work) bool {
 	return isRun || isApp || x.removedApps[app]
 }
 
-func (t *tables) checkRunLimit() error {
+func (t *tables) checkRunLimit(id dcos.AppID) error {
 	if t.jobs.active.Len() >= MaxActiveRuns {
 		return fmt.Errorf("%w: %d runs are queued or running already: wait for some to end, or use an array", dcos.ErrExhausted, MaxActiveRuns)
 	}
-	return nil
+	return t.shareOfRuns(id)
 }
 
 // describeRun fills in what a new run takes from its work.

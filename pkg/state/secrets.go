@@ -136,7 +136,7 @@ func (x *txn) checkRoomFor(row *dcos.Secret) error {
 		return fmt.Errorf("%w: secret %s: a cluster keeps at most %d secrets with %d MiB, removed ones and earlier values included: make room with `dcos secret remove --purge`",
 			dcos.ErrExhausted, row.ID, dcos.MaxSecrets, dcos.MaxAllSecretBytes>>20)
 	}
-	return nil
+	return x.t.shareOfSecrets(row, size)
 }
 
 func sealedBytes(s *dcos.Secret) (n int) {

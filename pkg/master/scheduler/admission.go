@@ -192,5 +192,15 @@ func CheckQueue(v state.View, now dcos.Time, id dcos.AppID, install state.Comman
 	if countQueued(v) >= maxQueuedServices {
 		return true, nil, fmt.Errorf("%w: %d jobs wait in the queue already: try again when some have begun, or end some", dcos.ErrExhausted, maxQueuedServices)
 	}
+	if err := v.CheckShare(queueStock(v), id, 1); err != nil {
+		return true, nil, err
+	}
 	return true, idleRoom(v).misfit(id, n.Demands(after)), nil
+}
+
+func queueStock(v state.View) state.Stock {
+	held := func(yield func(dcos.AppID, int) bool) {
+		v.Services()(func(s *dcos.Service) bool { return service.WhyQueued(s) == "" || yield(s.ID, 1) })
+	}
+	return state.Stock{What: "jobs in the queue", Cure: "wait for some to begin, or end some", Total: maxQueuedServices, Bound: maxQueuedServices, Held: held}
 }

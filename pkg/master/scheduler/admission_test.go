@@ -172,3 +172,24 @@ func TestAJobWaitsForQuota(t *testing.T) {
 	w.complete("/a")
 	w.want("/b", "running")
 }
+
+func TestTeamFillsOnlyItsShareOfTheQueue(t *testing.T) {
+	t.Parallel()
+	w := newServiceWorld(t, 2)
+	w.occupy(2, 900)
+	w.settleService()
+	for i := range 50 {
+		w.submit(dcos.AppID(fmt.Sprint("/shop/job-", i)), 600)
+	}
+	w.settleService()
+	v, _, _ := w.store.View().Try(w.now, state.CreateTeam{Users: state.ChangeUserGroup{Name: "shop"}})
+	for id, want := range map[dcos.AppID]error{"/shop/new": state.ErrShare, "/new": nil} {
+		install, err := service.Install(v, sized(id, 600), nil)
+		if err == nil {
+			_, _, err = scheduler.CheckQueue(v, w.now, id, install)
+		}
+		if !errors.Is(err, want) {
+			t.Errorf("%s: got %v, want %v", id, err, want)
+		}
+	}
+}
