@@ -97,7 +97,11 @@ func (b *Broker) Start(ctx context.Context, r Request) (address, cookie string, 
 		if f.Issuer == "https://"+google { // its way to ask for a refresh token
 			with = append(with, oauth2.AccessTypeOffline, oauth2.ApprovalForce)
 		}
-		address = p.oauth("", r.Callback, 0).AuthCodeURL(f.State, with...)
+		config := p.oauth("", r.Callback, 0)
+		if needsConsent(f.Issuer, config.Scopes) {
+			with = append(with, oauth2.ApprovalForce)
+		}
+		address = config.AuthCodeURL(f.State, with...)
 		cookie, err = b.sealText(forFlow, f)
 		return err
 	})

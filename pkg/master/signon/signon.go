@@ -116,6 +116,13 @@ func over(s *dcos.SignOnSession, hasTokens bool, now dcos.Time) bool {
 	return !hasTokens && now >= s.Began.Add(auth.BearerLife)
 }
 
+// needsConsent reports whether a sign-on must send prompt=consent, without which a provider ignores
+// offline_access (OpenID Connect Core, section 11). Entra ID does not, and with that prompt it turns
+// away the users whose organisation lets only administrators consent.
+func needsConsent(issuer string, scopes []string) bool {
+	return slices.Contains(scopes, "offline_access") && !strings.HasPrefix(issuer, "https://login.microsoftonline.") && !strings.HasPrefix(issuer, "https://sts.windows.net/")
+}
+
 // usualScopes returns the scopes to ask a provider for, which may refuse those it does not offer.
 func usualScopes(offered []string) []string {
 	if len(offered) == 0 {

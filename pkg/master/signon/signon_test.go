@@ -445,6 +445,22 @@ func TestTeamGoogleStandsOnlyForAddressesThatItHosts(t *testing.T) {
 	}
 }
 
+func TestTeamOfflineAccessIsAskedForWithConsent(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		for scopes, want := range map[string]bool{"openid email": false, "openid offline_access": true} {
+			s, err := w.broker.Prepare(t.Context(), dcos.SignOn{Issuer: w.mock.Issuer(), ClientID: w.mock.ClientID, Secret: "/client", Scopes: scopes})
+			w.ok(err)
+			w.do(state.PutSignOn{Settings: s})
+			if address, _, err := w.broker.Start(t.Context(), Request{}); err != nil || strings.Contains(address, "prompt=consent") != want {
+				t.Errorf("%s: %s, %v", scopes, address, err)
+			}
+		}
+	})
+	if needsConsent("https://login.microsoftonline.com/tenant/v2.0", []string{"offline_access"}) {
+		t.Error("Entra ID is asked for consent")
+	}
+}
+
 func FuzzClaims(f *testing.F) {
 	f.Add(`{"email":"admin","a":{"b":["x",1,"x"]}}`, "a.b")
 	f.Add(`{"email":"admin"}`, "email")
