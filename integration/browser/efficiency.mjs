@@ -66,13 +66,13 @@ export async function efficiency({ open, look, dcos, must, step, add, link, ente
     await done()
   })
 
-  await step('a reader of apps sees advice, but no costs', async () => {
+  await step('a reader of apps sees advice and costs, but no machines', async () => {
     const { page, done } = await open('401')
     await enter(page, 'reader', '/apps=read')
     await nav(page, 'Efficiency')
-    await page.getByRole('tab', { name: 'Right-sizing', selected: true }).waitFor()
-    must(await page.getByRole('tab', { name: 'Report' }).count() === 0, 'the report is offered')
-    await at(page, '#/efficiency?tab=report')
+    await page.getByRole('region', { name: 'Reserved and idle' }).waitFor()
+    must(await page.getByRole('region', { name: 'Unreserved' }).count() === 0, 'the machines are shown')
+    await at(page, '#/efficiency?tab=moves')
     await page.getByText('/nodes').first().waitFor()
     await page.getByRole('tab', { name: 'Right-sizing' }).click()
     must(await page.getByRole('button', { name: 'Right-size: /shop/web' }).isDisabled(), 'a reader may right-size')

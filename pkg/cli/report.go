@@ -159,8 +159,10 @@ func printReport(e *Env, r *client.Report) error {
 	if err := t.write(e, "no tasks run in "+cmp.Or(printable(r.Group), "the cluster")); err != nil {
 		return err
 	}
-	fmt.Fprintf(e.Out, "\nThe cluster: %s, %s. Unreserved: %s.\n", count(r.Nodes, "node"), amountWords(r.Capacity, currency), amountWords(r.Unreserved, currency))
-	if r.Group == "" && r.Total.OwnVMs > 0 {
+	if r.Nodes > 0 { // not for a user who may not see them
+		fmt.Fprintf(e.Out, "\nThe cluster: %s, %s. Unreserved: %s.\n", count(r.Nodes, "node"), amountWords(r.Capacity, currency), amountWords(r.Unreserved, currency))
+	}
+	if r.Nodes > 0 && r.Group == "" && r.Total.OwnVMs > 0 {
 		fmt.Fprintf(e.Out, "A VM for each task would cost ~%.2f %s; the cluster costs %.0f%% of that.\n", r.Total.OwnVMs, currency, 100*r.Capacity.Cost/r.Total.OwnVMs)
 	}
 	if len(r.Savings) > 0 {

@@ -404,6 +404,9 @@ func TestTeamRollsBackItsPartOfAnOperatorsDeployment(t *testing.T) {
 func TestTeamReportHasOnlyItsApps(t *testing.T) {
 	t.Parallel()
 	c := newTwoTeams(t)
+	if _, body := c.ask("rival", "GET /dcos/v1/report"); !strings.Contains(body, "/blog/web") || !strings.Contains(body, `"nodes":0`) {
+		t.Errorf("the report without a grant on nodes: %s", body)
+	}
 	c.Do(state.ChangeUserGroup{Name: "blog", Team: true, Grant: []dcos.Grant{{Path: "/nodes", Actions: []string{"read"}}}})
 	c.must("owner", `POST /v2/apps {"id":"/zebra/a","cmd":"serve","cpus":0.1}`)
 	c.learnsNothing("GET /dcos/v1/report?group=/zebra")

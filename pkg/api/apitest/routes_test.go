@@ -90,7 +90,7 @@ func TestTheTableOfRoutesIsTheGoldenOne(t *testing.T) {
 
 // alsoRead has the routes that tell of both nodes and apps, with the path that they check themselves.
 var alsoRead = map[string]string{
-	"GET /dcos/v1/report": "/nodes", "GET /dcos/v1/bill": "/nodes", "GET /dcos/v1/whatif": "/apps",
+	"GET /dcos/v1/bill": "/nodes", "GET /dcos/v1/whatif": "/apps",
 	"GET /dcos/v1/rebalance": "/apps", "GET /dcos/v1/rebalance/plan": "/apps", "POST /dcos/v1/rebalance": "/apps",
 }
 

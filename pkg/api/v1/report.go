@@ -23,7 +23,7 @@ func (s *server) addReport(add func(api.Route, api.Handler)) {
 		api.Param{Name: "by", Type: "", Text: "What a row stands for; group by default.", OneOf: []string{"group", "role", "app"}},
 		textParam("group", "Only what is in this group."),
 		api.Param{Name: "span", Type: "", Text: "The time over which use is averaged; hour by default.", OneOf: []string{"hour", "day", "month"}})
-	doc.Details = "It also needs the grant `/nodes=read`."
+	doc.Details = "Without the grant `/nodes=read`, the figures of the machines are zero."
 	add(api.Route{
 		Method: http.MethodGet, Pattern: "/dcos/v1/report", Access: api.Permitted, Need: need("/apps", auth.ActionRead), Below: true, AnsweredBy: api.LeaderOnly, Doc: doc,
 	}, s.report)
@@ -40,9 +40,6 @@ func spanOf(word string) (usage.Span, error) {
 }
 
 func (s *server) report(w http.ResponseWriter, r *http.Request) error {
-	if err := auth.Allow(api.PrincipalOf(r.Context()), need("/nodes", auth.ActionRead)); err != nil {
-		return err
-	}
 	params := r.URL.Query()
 	out := client.Report{By: cmp.Or(params.Get("by"), "group"), Span: cmp.Or(params.Get("span"), "hour"), Rows: []client.ReportRow{}, Savings: []client.Saving{}}
 	q, err := costQuestion(params, cost.ByGroup, cost.ByRole, cost.ByApp)
@@ -66,6 +63,10 @@ func (s *server) report(w http.ResponseWriter, r *http.Request) error {
 	}
 	v := s.State.Local(r)
 	made := cost.Make(v, q)
+	seesNodes := auth.Allow(api.PrincipalOf(r.Context()), need("/nodes", auth.ActionRead)) == nil
+	if !seesNodes {
+		made = cost.Report{Prices: made.Prices, Rows: made.Rows, Total: made.Total, Savings: slices.DeleteFunc(made.Savings, func(s cost.Saving) bool { return s.App == "" })}
+	}
 	out.Group, out.Currency, out.Nodes = string(q.Group), made.Prices.Currency, made.Nodes
 	out.Capacity, out.Unreserved, out.Total = reportAmount(made.Capacity), reportAmount(made.Unreserved), reportRow(&made.Total)
 	for i := range made.Rows {
@@ -75,7 +76,7 @@ func (s *server) report(w http.ResponseWriter, r *http.Request) error {
 		out.Savings = append(out.Savings, savingOf(saving))
 	}
 	now := s.State.Time()
-	if bill := billOf(v, q, now, now); len(bill.Pools) > 0 && v.Sees(state.RootGroup) {
+	if bill := billOf(v, q, now, now); len(bill.Pools) > 0 && seesNodes && v.Sees(state.RootGroup) {
 		out.Rent = &bill
 	}
 	_, own := v.Prices()

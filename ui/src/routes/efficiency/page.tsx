@@ -13,7 +13,7 @@ import { WhatIfPanel } from './whatif'
 import './efficiency.css'
 
 const panels = [
-  { key: 'report', title: 'Report', what: 'the report', nodes: true, panel: ReportPanel },
+  { key: 'report', title: 'Report', what: 'the report', panel: ReportPanel },
   { key: 'sizes', title: 'Right-sizing', what: 'sizes', panel: Sizes },
   { key: 'scaled', title: 'Autoscaling', what: 'autoscaling', panel: Scaled },
   { key: 'pools', title: 'Pools', what: 'pools', nodes: true, panel: Pools },
@@ -27,12 +27,7 @@ export function Efficiency() {
   const seesNodes = useRefusal('', 'read', '/nodes') === ''
   const first = panels.find(p => seesNodes || !p.nodes)!
   const chosen = panels.find(p => p.key === tab) ?? first
-  const noApps = useRefusal(
-      `Seeing ${chosen.what}`,
-      'read',
-      '/apps',
-      chosen.nodes && chosen.key !== 'report' ? '/' : '',
-    ),
+  const noApps = useRefusal(`Seeing ${chosen.what}`, 'read', '/apps', chosen.nodes ? '/' : ''),
     noNodes = useRefusal(`Seeing ${chosen.what}`, 'read', '/nodes')
   const refused = (chosen.key === 'pools' ? '' : noApps) || (chosen.nodes ? noNodes : '')
   return (

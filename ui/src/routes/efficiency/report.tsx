@@ -75,11 +75,11 @@ function Totals({ of: r }: { of: Report }) {
       title: 'With one VM per task',
       cost: own || undefined,
       text:
-        own && !r.group
+        own && whole && !r.group
           ? `The cluster costs ${Math.round((100 * whole) / own)}% of that`
           : count(r.total.tasks, 'task'),
     },
-  ]
+  ].filter(c => r.nodes > 0 || !['The cluster', 'Unreserved'].includes(c.title))
   return (
     <div className="report-totals">
       {cards.map(c => (
