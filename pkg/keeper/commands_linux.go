@@ -33,6 +33,9 @@ func Init() {
 }
 
 func dispatch(args []string) error {
+	if len(args) > 1 && args[0] == confinedCommand {
+		return execConfined(args[1:])
+	}
 	commands := map[string]func(context.Context, *config) error{
 		"run": keep, "status": printStatus, "may-stop": mayStop, "leave": leave, "take-over": takeOver,
 		"check-servers": checkServers, "save": save, "check-archive": checkArchive, "restore": restore,

@@ -49,6 +49,7 @@ var sharedLimits = map[string]string{
 
 // command prepares one of PostgreSQL's programs. Its children end with it.
 func command(ctx context.Context, name string, args ...string) *exec.Cmd {
+	name, args = confined(name, args)
 	cmd := exec.CommandContext(ctx, name, args...)
 	cmd.Env = append(os.Environ(), "LC_MESSAGES=C", "PGOPTIONS=-cstatement_timeout=0")
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGQUIT}

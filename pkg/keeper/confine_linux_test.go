@@ -1,0 +1,40 @@
+package keeper
+
+import (
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"testing"
+)
+
+func TestProgramsReachNoBackupsButThoseBeingRestored(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	for _, name := range []string{"data", "target/own", "target/other"} {
+		if err := errors.Join(os.MkdirAll(filepath.Join(dir, name), 0o700), os.WriteFile(filepath.Join(dir, name, "f"), nil, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		runtime.LockOSThread() // the thread ends with this goroutine
+		if err := confine([]string{dir + "/target"}, dir+"/target/own"); err != nil {
+			t.Errorf("this test needs a kernel with Landlock: %v", err)
+			return
+		}
+		for line, works := range map[string]bool{
+			"cp target/own/f data/g": true, "ls target": false, "cat target/other/f": false, "rm target/other/f": false,
+			"ln -s ../target/other/f data/l; cat data/l": false,
+		} {
+			cmd := exec.Command("sh", "-c", line)
+			cmd.Dir = dir
+			if out, err := cmd.CombinedOutput(); (err == nil) != works {
+				t.Errorf("%s: %v, %s", line, err, out)
+			}
+		}
+	}()
+	<-done
+}
