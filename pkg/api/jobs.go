@@ -62,8 +62,14 @@ func (s State) Change(w http.ResponseWriter, r *http.Request, cmd state.Command,
 	return false, nil
 }
 
-// WarnOfWork tells the client if runs would wait for a secret.
-func WarnOfWork(w http.ResponseWriter, v state.View, work *dcos.Work) {
+// WarnOfWork tells the client if runs would wait for a secret. The warning also goes out with a
+// refusal, so there is none if the work names a secret of which the client may not know.
+func WarnOfWork(w http.ResponseWriter, r *http.Request, v state.View, work *dcos.Work) {
+	for _, id := range work.Task.UsedSecrets() {
+		if MayKnowSecret(r, id) != nil {
+			return
+		}
+	}
 	if text := secret.Waiting(v, &work.Task); text != "" {
 		Warn(w, "runs wait, because "+text)
 	}

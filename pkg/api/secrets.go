@@ -24,6 +24,18 @@ func mayUseSecrets(p auth.Principal, a *dcos.App) error {
 	return nil
 }
 
+// MayKnowSecret returns dcos.ErrDenied unless the request may learn whether a secret exists: it lies
+// in a part of the tree that the request sees, or the principal has some grant on it. Ask before the
+// secret is looked up. The empty id is allowed.
+func MayKnowSecret(r *http.Request, id dcos.SecretID) error {
+	who, own := PrincipalOf(r.Context()), shareOf(r.Context())
+	if id == "" || own == nil || own.sees.Has(dcos.AppID(id)) ||
+		auth.AllowSecret(who, id, auth.ActionRead) == nil || auth.AllowSecret(who, id, auth.ActionWrite) == nil {
+		return nil
+	}
+	return auth.AllowSecret(who, id, auth.ActionExec)
+}
+
 // mayNameSecrets is MayUseSecrets for the new configuration of a service, which may be nil.
 func mayNameSecrets(r *http.Request, cfg *dcos.ServiceConfig) error {
 	if cfg == nil {

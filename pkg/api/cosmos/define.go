@@ -213,7 +213,7 @@ func (d *definer) settings(p *catalog.Package, chosen map[string]any) (settings,
 		if err != nil {
 			return settings{}, err
 		}
-		set, err := d.newSettings(d.view, p, user, string(d.want.ID))
+		set, err := d.newSettings(d.request, d.view, p, user, string(d.want.ID))
 		api.Warn(d.request.w, set.notes()...)
 		return set, err
 	}
@@ -224,7 +224,7 @@ func (d *definer) settings(p *catalog.Package, chosen map[string]any) (settings,
 	small, _ := decodeOptions(doc) // both were encoded from objects
 	had, _ := decodeOptions(d.stored.Package.Options)
 	keepShared(small, had)
-	set, err := d.settingsOf(d.view, p, catalog.MergeOptions(small, chosen), d.stored.Service)
+	set, err := d.settingsOf(d.request, d.view, p, catalog.MergeOptions(small, chosen), d.stored.Service)
 	set.config.Service = d.want.ID
 	return set, err
 }

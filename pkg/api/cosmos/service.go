@@ -25,7 +25,7 @@ func (s *server) installService(r *request, p *catalog.Package) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	set, err := s.newSettings(s.State.Local(r.http), p, r.options(), r.body.AppID)
+	set, err := s.newSettings(r, s.State.Local(r.http), p, r.options(), r.body.AppID)
 	if err != nil {
 		return nil, err
 	}
@@ -177,7 +177,7 @@ func addServices(out *client.DryRun, f *scheduler.Forecast) {
 // files.
 func (s *server) renderService(r *request, p *catalog.Package) (any, error) {
 	v := s.State.Local(r.http)
-	set, err := s.newSettings(v, p, r.options(), r.body.AppID)
+	set, err := s.newSettings(r, v, p, r.options(), r.body.AppID)
 	if err != nil {
 		return nil, err
 	}

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/catalog"
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -30,7 +31,7 @@ type settings struct {
 
 // newSettings returns the settings for a new service. On a cluster with a single
 // machine, the package's smallest form replaces the defaults.
-func (s *server) newSettings(v state.View, p *catalog.Package, user []byte, appID string) (settings, error) {
+func (s *server) newSettings(r *request, v state.View, p *catalog.Package, user []byte, appID string) (settings, error) {
 	chosen, err := decodeOptions(user)
 	if err != nil {
 		return settings{}, err
@@ -50,7 +51,7 @@ func (s *server) newSettings(v state.View, p *catalog.Package, user []byte, appI
 			chosen = catalog.MergeOptions(least, chosen)
 		}
 	}
-	set, err := s.settingsOf(v, p, chosen, nil)
+	set, err := s.settingsOf(r, v, p, chosen, nil)
 	if err != nil {
 		return set, err
 	}
@@ -76,7 +77,7 @@ func countNodes(v state.View) int {
 // settingsOf checks options against a package's schema. Secret options that are not given
 // keep their value from the configuration before, if there is one. Those that name a secret stay
 // among the user's options.
-func (s *server) settingsOf(v state.View, p *catalog.Package, chosen map[string]any, before *dcos.ServiceConfig) (settings, error) {
+func (s *server) settingsOf(r *request, v state.View, p *catalog.Package, chosen map[string]any, before *dcos.ServiceConfig) (settings, error) {
 	old := map[string]string{}
 	if before != nil {
 		for _, path := range slices.Sorted(maps.Keys(before.Secrets)) {
@@ -105,7 +106,7 @@ func (s *server) settingsOf(v state.View, p *catalog.Package, chosen map[string]
 		id, named := catalog.NamedSecret(secrets[path])
 		switch plain, known := old[path]; {
 		case named:
-			sealed, err = namedOption(v, path, id)
+			sealed, err = namedOption(r, v, path, id)
 		case known && plain == secrets[path]:
 			sealed = before.Secrets[path] // a new seal would look like a change of the process
 		default:
@@ -130,7 +131,10 @@ func (s *server) settingsOf(v state.View, p *catalog.Package, chosen map[string]
 }
 
 // namedOption returns the sealed value for an option that names a secret.
-func namedOption(v state.View, option string, id dcos.SecretID) ([]byte, error) {
+func namedOption(r *request, v state.View, option string, id dcos.SecretID) ([]byte, error) {
+	if err := api.MayKnowSecret(r.http, id); err != nil {
+		return nil, fmt.Errorf("the option %s uses the secret %s: %w", option, id, err)
+	}
 	row, ok := v.Secret(id)
 	if !ok {
 		return nil, fmt.Errorf("%w: option %s names the secret %s, which does not exist: set it with `dcos secret set %[3]s`", dcos.ErrInvalid, option, id)

@@ -176,18 +176,18 @@ func (s *server) planUpdate(v state.View, r *request) (update, error) {
 	dropNulls(chosen)
 	u := update{row: row, to: to}
 	if _, ok := v.Service(row.App); ok {
-		return u, s.planService(v, &u, chosen)
+		return u, s.planService(v, r, &u, chosen)
 	}
 	return u, s.planApp(v, r, &u, chosen)
 }
 
-func (s *server) planService(v state.View, u *update, chosen map[string]any) error {
+func (s *server) planService(v state.View, r *request, u *update, chosen map[string]any) error {
 	if u.to.Service == "" {
 		return &apiError{typ: "VersionUpgradeNotSupported", message: fmt.Sprintf("%s %s is a single app, and %s a service of several pods", u.to.Name, u.to.Version, u.row.App)}
 	}
 	row, _ := v.Service(u.row.App)
 	before, _ := v.ServiceConfig(row.ID, row.Target)
-	set, err := s.settingsOf(v, u.to, chosen, before)
+	set, err := s.settingsOf(r, v, u.to, chosen, before)
 	if err != nil {
 		return err
 	}

@@ -173,7 +173,7 @@ func (s *server) putJob(w http.ResponseWriter, r *http.Request, old *dcos.Job, c
 		j.Schedules = old.Schedules
 	}
 	v := s.State.Local(r)
-	api.WarnOfWork(w, v, &j.Work)
+	api.WarnOfWork(w, r, v, &j.Work)
 	changed, err := s.State.Change(w, r, cmd, s.wouldPut(old, j)...)
 	if changed {
 		api.WriteJSON(w, status, s.render(v, j, nil))

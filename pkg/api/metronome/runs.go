@@ -111,7 +111,7 @@ func (s *server) startRun(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	api.WarnOfWork(w, v, &j.Work)
+	api.WarnOfWork(w, r, v, &j.Work)
 	id := s.State.NewRunID()
 	if changed, err := s.State.Change(w, r, state.StartRun{ID: id, Job: j.ID}, "start a run of job "+string(j.ID)); !changed {
 		return err

@@ -1,6 +1,7 @@
 package v1
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
@@ -60,7 +61,7 @@ func (s *server) apply(w http.ResponseWriter, r *http.Request) error {
 		}
 		plan, err := apply.Make(v, &request, s.applyEnv(r, v))
 		if err == nil && plan.Command != nil {
-			err = api.MayChange(r, v, plan.Command)
+			err = cmp.Or(api.MayChange(r, v, plan.Command), api.MayJoin(r, v.Whole(), plan.Command))
 		}
 		if err != nil {
 			return api.NameRival(r, err)
@@ -84,6 +85,7 @@ func (s *server) apply(w http.ResponseWriter, r *http.Request) error {
 func (s *server) applyEnv(r *http.Request, v state.View) apply.Env {
 	return apply.Env{
 		Now: s.State.Time(), Reading: *api.Reading(v, true), Keys: s.ClusterKeys(), Random: s.Random,
+		MayKnow: func(id dcos.SecretID) error { return api.MayKnowSecret(r, id) },
 		MaySet: func(id dcos.SecretID) error {
 			return auth.AllowSecret(api.PrincipalOf(r.Context()), id, auth.ActionWrite)
 		},

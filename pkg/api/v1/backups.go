@@ -103,7 +103,7 @@ func (s *server) setBackups(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	target, err := backupPlace(in.Target)
-	if err != nil {
+	if err := cmp.Or(err, api.MayKnowSecret(r, target.Secret)); err != nil {
 		return err
 	}
 	target.Within = backups.Within(target.URL, s.State.HostPaths)

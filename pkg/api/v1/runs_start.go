@@ -57,7 +57,7 @@ func (s *server) startRun(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	api.Warn(w, warnings...)
-	api.WarnOfWork(w, v, &work)
+	api.WarnOfWork(w, r, v, &work)
 	if dry, _ := api.DryRun(r); dry { // the server has checked it
 		return s.tryRun(w, r, v, cmd, &work)
 	}

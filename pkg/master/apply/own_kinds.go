@@ -80,6 +80,12 @@ func (p *planner) readSecret(at place, doc []byte) {
 		p.fail(at.field("/id"), err)
 		return
 	}
+	if !p.view.Sees(dcos.AppID(id)) {
+		if err := p.MayKnow(id); err != nil {
+			p.fail(at, err)
+			return
+		}
+	}
 	t := &thing{at: at, kind: manifest.Secret, target: secretTarget(id), action: client.ApplyUnchanged}
 	if !p.add(t) || !valid {
 		return

@@ -45,6 +45,8 @@ type Env struct {
 	Check func(state.View, state.Definition) ([]string, error)
 	// MaySet returns an error unless the user may set a secret.
 	MaySet func(dcos.SecretID) error
+	// MayKnow returns an error unless the user may learn whether a secret outside the view exists.
+	MayKnow func(dcos.SecretID) error
 	// MayChangePackage returns nil if the user may install, change and remove a package at an id.
 	MayChangePackage func(dcos.AppID) error
 }
