@@ -68,7 +68,7 @@ func (s State) May(r *http.Request, v state.View, cmds ...state.Command) error {
 	if err := cmp.Or(MayChange(r, v, cmds...), mayInstall(r, cmds)); err != nil {
 		return err
 	}
-	return cmp.Or(s.Allows(cmds...), MayListen(r, v, cmds...), MayJoin(r, v, cmds...), s.runnable(v, cmds))
+	return cmp.Or(s.Allows(cmds...), MayListen(r, v, cmds...), MayJoin(r, v, cmds...), mayGoBack(r, v, cmds), s.runnable(v, cmds))
 }
 
 // Time returns the present time.

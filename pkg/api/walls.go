@@ -29,7 +29,8 @@ func mayPassWalls(p auth.Principal, v state.View, cmds []state.Command) error {
 		return nil
 	}
 	g, restored := warden{p, v.Whole()}, dcos.AppID("")
-	for _, c := range state.Effects(cmds...) {
+	cmds = state.Effects(cmds...)
+	for _, c := range cmds {
 		if put, ok := c.(state.PutRestore); ok {
 			restored = put.Restore.App.ID
 		} else if put, ok := c.(state.PutApp); ok && put.App.ID == restored {
@@ -39,7 +40,7 @@ func mayPassWalls(p auth.Principal, v state.View, cmds []state.Command) error {
 			return err
 		}
 	}
-	return nil
+	return g.superusers(cmds)
 }
 
 // OnlyEnded is the query of a request to attach to a task that MayEnter did not find. The agent
@@ -106,8 +107,6 @@ func (g warden) command(c state.Command) error {
 				}
 			}
 		}
-	case state.CancelDeployment:
-		return g.rollback(c)
 	case state.SetAppRightsize:
 		return g.allow(c.App, walls.Rightsize(c.Rightsize))
 	case state.SetGroupRightsize:
@@ -150,17 +149,35 @@ func (g warden) job(c state.PutJob) error {
 	return g.allow(j.ID.Path(), needs(g.view, &j.Work.Task), walls.On(auth.ActionRead, awaited...), walls.On(auth.ActionWrite, j.Before...))
 }
 
-// rollback checks the definitions that cancelling a deployment may bring back.
-func (g warden) rollback(c state.CancelDeployment) error {
-	d, ok := g.view.Deployment(c.ID)
-	if !ok || c.Force {
-		return nil
+// superusers checks which of the definitions in commands get the password of a superuser.
+func (g warden) superusers(cmds []state.Command) (err error) {
+	s := walls.Superusers{View: g.view}
+	for _, c := range cmds {
+		if put, ok := c.(state.PutService); ok && put.Add != nil {
+			s.Coming = append(s.Coming, put.Add)
+		}
 	}
-	after, _, _ := g.view.Try(g.view.Time(), c)
-	if row, ok := after.App(d.App); ok && !row.Deleting {
-		return g.app(row.App)
+	for _, c := range s.Coming {
+		err = cmp.Or(err, g.allow(c.Service, s.InService(c)))
 	}
-	return nil
+	for _, c := range cmds {
+		var a, old *dcos.App
+		if w := workOf(c); w != nil {
+			a = &w.Task
+		}
+		switch c := c.(type) {
+		case state.PutApp:
+			a, old = &c.App, g.view.Definition(state.Target{Kind: state.KindApp, ID: c.App.ID}).App
+		case state.PutJob:
+			if j, ok := g.view.Job(c.Job.ID); ok {
+				old = &j.Work.Task
+			}
+		}
+		if a != nil {
+			err = cmp.Or(err, g.allow(a.ID, s.InTask(a, old)))
+		}
+	}
+	return err
 }
 
 // service checks the pods of a new configuration. Any other change may start a plan, whose

@@ -9,13 +9,13 @@ import (
 // opensWall reports whether a grant opens one of the walls, or a part of one.
 func opensWall(g dcos.Grant) bool {
 	whole := []string{dcos.WallCapabilities, dcos.WallHostNetwork, dcos.WallNames, dcos.WallQuota, dcos.WallRoot}
-	divided := []string{dcos.WallHosts, dcos.WallPaths, dcos.WallPorts, dcos.WallRoles}
+	divided := []string{dcos.WallHosts, dcos.WallPaths, dcos.WallPorts, dcos.WallRoles, dcos.WallSuperusers}
 	return (slices.Contains(g.Actions, ActionWrite) || slices.Contains(g.Actions, ActionFull)) &&
 		(slices.Contains(whole, g.Path) || dcos.PathWithin(g.Path, divided))
 }
 
 // wallAdvice is for a grant below dcos.WallsPath that opens nothing.
-const wallAdvice = "the action is write, and below " + dcos.WallsPath + " are capabilities, host-network, hosts/HOST, names, paths/DIRECTORY, ports/NUMBER, quota, roles/ROLE and root"
+const wallAdvice = "the action is write, and below " + dcos.WallsPath + " are capabilities, host-network, hosts/HOST, names, paths/DIRECTORY, ports/NUMBER, quota, roles/ROLE, root and superusers/SERVICE"
 
 // TeamGrants returns the grants that every member of a team has.
 func TeamGrants(name string) []dcos.Grant {

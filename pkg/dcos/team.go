@@ -61,4 +61,5 @@ const (
 	WallQuota        = WallsPath + "/quota"
 	WallRoles        = WallsPath + "/roles" // has roles below it
 	WallRoot         = WallsPath + "/root"
+	WallSuperusers   = WallsPath + "/superusers" // has the ids of services below it
 )

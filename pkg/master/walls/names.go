@@ -102,8 +102,35 @@ func (c *claimant) virtualIPs() {
 	for _, vip := range traffic.VIPs(c.app) {
 		kept := slices.ContainsFunc(had, func(o traffic.VIP) bool { return o.Name == vip.Name && o.Port == vip.Port })
 		literal := traffic.VIPHost(vip.Name) == vip.Name
-		if !kept && (literal || slices.ContainsFunc(slices.Collect(c.view.VIPApps(vip.Name)), c.foreign)) {
-			c.add(dcos.WallNames, fmt.Sprintf("takes the virtual IP %s, which is not its team's", vip), fmt.Sprintf("use a name like %s:%d", c.app.ID, vip.Port))
+		users := slices.Collect(c.view.VIPApps(vip.Name))
+		if kept || !literal && !slices.ContainsFunc(users, c.foreign) && (len(users) > 0 || !c.reserved(vip.Name)) {
+			continue
+		}
+		instead := fmt.Sprintf("use a name like %s:%d", c.app.ID, vip.Port)
+		if vip.Name == c.ownVIP() {
+			instead = "use another name"
+		}
+		c.add(dcos.WallNames, fmt.Sprintf("takes the virtual IP %s, which is not its team's", vip), instead)
+	}
+}
+
+// ownVIP returns the name of the virtual IP that is spelled like the app's id, or "".
+func (c *claimant) ownVIP() string {
+	vip, _ := traffic.ParseVIP(string(c.app.ID)+":1", "") // an id may be too long for one
+	return vip.Name
+}
+
+// reserved reports whether a free name of a virtual IP is kept for another team. Slashes vanish in
+// such names, so it is that of the team with the longest name that it begins with. The names of
+// services end in their ids, and need no such rule.
+func (c *claimant) reserved(name string) bool {
+	if c.app.Owner() != "" || name == c.ownVIP() {
+		return false
+	}
+	for n := len(name); n > 0 && name[:n] != string(c.home[1:]); n-- {
+		if _, ok := c.view.Team(name[:n]); ok {
+			return true
 		}
 	}
+	return false
 }
