@@ -31,7 +31,7 @@ var appObject = object{
 			row := &AppRow{
 				App: app, Incarnation: r.Incarnation, NextOrdinal: r.NextOrdinal, Deleting: r.Deleting,
 				Backoff: r.Backoff, LastFailure: r.LastFailure, RestartAt: r.RestartAt, Pins: r.Pins,
-				Unproven: r.Unproven, Return: r.Return, Size: r.Size,
+				Unproven: r.Unproven, Return: r.Return, Size: r.Size, Record: r.Record,
 			}
 			if err := appendRow(&t.apps, string(app.ID), row); err != nil {
 				return nil, err
@@ -71,6 +71,8 @@ type AppRow struct {
 	// Size is what is booked for each task of the current configuration. An amount that is
 	// zero means as asked; the others are less than that. See SetSizes.
 	Size dcos.Size `cbor:"245,keyasint,omitempty"`
+	// Record is empty for the apps of owners.
+	Record TrackRecord `cbor:"550,keyasint,omitempty" json:",omitzero" since:"5"`
 }
 
 // PutApp creates or changes an app and starts its deployment. Apply sets
@@ -144,13 +146,14 @@ type appRowWire struct {
 	Unproven *Unproven       `cbor:"140,keyasint,omitempty"`
 	Return   *dcos.Return    `cbor:"141,keyasint,omitempty"`
 	Size     dcos.Size       `cbor:"245,keyasint,omitempty"`
+	Record   TrackRecord     `cbor:"550,keyasint,omitempty" json:",omitzero" since:"5"`
 }
 
 func (r *AppRow) wire() *appRowWire {
 	return &appRowWire{
 		App: r.App.ID, Version: r.App.Version, Incarnation: r.Incarnation, NextOrdinal: r.NextOrdinal,
 		Deleting: r.Deleting, Backoff: r.Backoff, LastFailure: r.LastFailure, RestartAt: r.RestartAt, Pins: r.Pins,
-		Unproven: r.Unproven, Return: r.Return, Size: r.Size,
+		Unproven: r.Unproven, Return: r.Return, Size: r.Size, Record: r.Record,
 	}
 }
 
@@ -371,7 +374,7 @@ func (x *txn) changeApp(row *AppRow, app *dcos.App, config dcos.Version, from or
 		next.Return = nil
 	}
 	if compareApps(before, app) == configDiffers {
-		next.Backoff, next.Return = BackoffRow{}, nil
+		next.Backoff, next.Return, next.Record = BackoffRow{}, nil, from.record
 		if config != 0 {
 			app.LastConfigChange = config
 		}
@@ -412,6 +415,7 @@ func (x *txn) restartApp(c RestartApp) Item {
 	app.LastConfigChange = app.Version
 	next := *row
 	next.App, next.RestartAt, next.Backoff, next.Return = &app, x.t.index, BackoffRow{}, nil
+	next.Record = from.record
 	action := dcos.ActionRestart
 	if app.Instances == 0 {
 		action = dcos.ActionScale

@@ -51,6 +51,7 @@ func (x *txn) recordFailure(k *dcos.Task) {
 		return
 	}
 	row := *old
+	x.noteLasted(&row, k)
 	unhealthy := k.State == dcos.TaskKilled && k.Reason == dcos.ReasonHealth
 	switch {
 	case unhealthy, k.State == dcos.TaskFailed, k.State == dcos.TaskError, k.State == dcos.TaskLost:

@@ -17,6 +17,7 @@ type origin struct {
 	app       *dcos.App        // the definition so far
 	held      *dcos.Deployment // the deployment that is superseded, if any
 	good      dcos.Version     // see dcos.Deployment.Good
+	record    TrackRecord      // the app's, if its configuration is replaced
 }
 
 // originOf returns the origin of an app's next deployment. row is nil for a new app.
@@ -25,7 +26,7 @@ func (x *txn) originOf(row *AppRow) origin {
 	if row == nil || !x.tracksGood(row.App) {
 		return from
 	}
-	from.app, from.good = row.App, row.App.Version
+	from.app, from.good, from.record = row.App, row.App.Version, x.closedRecord(row, false)
 	if d, ok := x.t.deploymentOf.Get(row.App.ID); ok {
 		from.held, from.good = d, d.Good
 	} else if row.Unproven != nil {
@@ -47,6 +48,11 @@ type Unproven struct {
 // so it is never taken back itself.
 func (x *txn) takeCare(d *dcos.Deployment, target *dcos.App, from origin) {
 	good, known := x.t.appAt(target.ID, from.good)
+	if known && good.LastConfigChange != target.LastConfigChange && slices.Contains(from.record.Failed, good.LastConfigChange) {
+		if earlier, ok := x.t.appAt(target.ID, from.record.Good); ok {
+			good = earlier
+		}
+	}
 	switch {
 	case known && good.LastConfigChange == target.LastConfigChange:
 		d.Good = target.Version

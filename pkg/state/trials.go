@@ -160,6 +160,7 @@ func (x *txn) takeBack(row *AppRow, d *dcos.Deployment, r dcos.Return) Item {
 	r.Deployment, r.From, r.To, r.At = d.ID, d.Target, d.Good, x.t.time
 	next := *row
 	next.App, next.Backoff, next.Return = &app, BackoffRow{}, &r
+	next.Record = x.closedRecord(row, r.Cause != dcos.ReturnCancelled)
 	action := dcos.ActionRestart
 	if app.Instances == 0 {
 		action = dcos.ActionScale
