@@ -34,8 +34,8 @@ type State struct {
 	Now func() time.Time
 	// HostPaths are the host paths that apps may mount.
 	HostPaths []string
-	// CanRun returns an error for a definition that this cluster will never run. It is nil
-	// where a suitable node may still join.
+	// CanRun returns an error for a definition that this cluster cannot run, whatever node
+	// joins. It may be nil.
 	CanRun func(state.View, *dcos.App) error
 }
 

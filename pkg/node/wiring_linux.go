@@ -82,10 +82,7 @@ func (m *master) table() (*api.Table, error) {
 		Handler: func(w http.ResponseWriter, _ *http.Request) { api.WriteJSON(w, http.StatusOK, rows) },
 	}}}
 	described := openapi.Routes(config.Version, func() []api.Route { return t.Rows() })
-	st := api.State{Proposer: m.raft, Feed: m.raft, HostPaths: m.c.HostPaths}
-	if m.devWithoutRoot() {
-		st.CanRun = m.canRunWithoutRoot
-	}
+	st := api.State{Proposer: m.raft, Feed: m.raft, HostPaths: m.c.HostPaths, CanRun: m.canRun}
 	if m.history != nil {
 		st.Past = m.history.At
 	}

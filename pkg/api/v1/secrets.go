@@ -184,13 +184,13 @@ func (s *server) restoreSecret(w http.ResponseWriter, r *http.Request, id dcos.S
 		case row.RemovedAt == 0 && asked == row.Current().Number:
 			return nil, nil
 		case asked != 0:
-			return state.RestoreSecret{ID: id, Version: asked}, nil
+			return secret.Restore(v, s.ClusterKeys(), row, asked)
 		case row.RemovedAt != 0:
-			return state.RestoreSecret{ID: id, Version: row.Current().Number}, nil
+			return secret.Restore(v, s.ClusterKeys(), row, row.Current().Number)
 		case len(row.Versions) == 1:
 			return nil, fmt.Errorf("%w: secret %s has no earlier value", dcos.ErrConflict, id)
 		}
-		return state.RestoreSecret{ID: id, Version: row.Versions[1].Number}, nil
+		return secret.Restore(v, s.ClusterKeys(), row, row.Versions[1].Number)
 	}, http.StatusOK)
 }
 

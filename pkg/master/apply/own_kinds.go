@@ -120,7 +120,7 @@ func (p *planner) setSecret(t *thing, exists bool, value []byte) {
 		return
 	}
 	c.Mode = state.PutCreate
-	p.addSecret(t, client.ApplyCreate, c, err)
+	p.addSecret(t, client.ApplyCreate, c, cmp.Or(err, secret.CheckUse(p.view, id, value)))
 }
 
 func (p *planner) addSecret(t *thing, action string, c state.SetSecret, err error) {

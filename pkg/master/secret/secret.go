@@ -6,7 +6,6 @@
 package secret
 
 import (
-	"bytes"
 	"crypto/subtle"
 	"encoding/base64"
 	"encoding/hex"
@@ -118,23 +117,4 @@ func Waiting(v state.View, a *dcos.App) string {
 		text += fmt.Sprintf(" and %d more", more)
 	}
 	return text
-}
-
-// CheckUse returns an error if the users of a secret could not start with a value.
-func CheckUse(v state.View, id dcos.SecretID, value []byte) error {
-	if value, err := id.Decode(value); err != nil || !bytes.ContainsRune(value, 0) {
-		return err
-	}
-	for _, u := range v.SecretUsers()[id] {
-		if u.App == nil {
-			continue
-		}
-		for _, use := range u.App.SecretUses() {
-			if use.Form == dcos.SecretVariable && u.App.Secrets[use.Key].ID() == id {
-				return fmt.Errorf("%w: secret %s: the value has a zero byte, which the variable %s of %s %s cannot hold: use a file there, or encode the value",
-					dcos.ErrInvalid, id, use.Name, u.Kind, u.ID)
-			}
-		}
-	}
-	return nil
 }
