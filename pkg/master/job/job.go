@@ -59,6 +59,8 @@ func (s *Jobs) Reconcile(v state.View, _ *placement.Index, id string, now dcos.T
 	switch {
 	case !ok:
 		return nil, 0, false
+	case s.lag(v, j).Why != "":
+		return nil, now.Add(lookAgain), false
 	case v.DependenciesMet(j):
 		return []state.Command{state.FollowDependencies{Job: j.ID}}, 0, false
 	case j.Schedule() == nil:

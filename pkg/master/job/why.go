@@ -53,6 +53,9 @@ func whyDependencies(v state.View, j *dcos.Job) (lines []string) {
 			lines = append(lines, fmt.Sprintf("it waits for the next success of job %s", id))
 		}
 	}
+	if lag := LagOf(v, j); lag.Why != "" {
+		lines = append(lines, "it waits for "+lag.Why)
+	}
 	if len(lines) > 0 {
 		return lines
 	}
@@ -75,6 +78,9 @@ func WhyRun(v state.View, r *dcos.Run) (lines []string) {
 	case r.StartedAt == 0 && r.StartBy != 0:
 		lines = append(lines, fmt.Sprintf("it fails unless it gets a node by %s, its starting deadline", r.StartBy))
 	}
+	if k := KeepsFailing(v, r, v.Time()); k != nil {
+		lines = append(lines, fmt.Sprintf("attempt %d%s failed, like those before it: %s", k.Attempt, ofElement(r, r.Task(k)), k.Outcome()))
+	}
 	if n := v.Unbegun(r); n > 0 {
 		lines = append(lines, fmt.Sprintf("%d of %d elements have not begun: %d are under way at a time", n, r.Elements(), r.Array.Window()))
 	}
@@ -90,6 +96,27 @@ func WhyRun(v state.View, r *dcos.Run) (lines []string) {
 		}
 	}
 	return lines
+}
+
+// manyTries is how many attempts at one element must fail before that is no longer chance.
+const manyTries = 3
+
+// KeepsFailing returns the last failure of an element that a run tries again and again, or nil. An
+// attempt that has long outlived the one before it counts as working.
+func KeepsFailing(v state.View, r *dcos.Run, now dcos.Time) *dcos.RunTask {
+	if !r.Retry || r.Stopped != "" || len(r.Tasks) == 0 {
+		return nil
+	}
+	for k := range v.TasksOf(r.App) {
+		if k.State == dcos.TaskFinished || r.Tries(k.Ordinal, k.Attempt) <= manyTries {
+			continue
+		}
+		i := slices.IndexFunc(r.Tasks, func(t dcos.RunTask) bool { return t.Element == k.Ordinal && t.Attempt == k.Attempt-1 })
+		if i >= 0 && (k.State != dcos.TaskRunning || now.Sub(k.StartedAt) < max(state.GoodRun, state.Proof(state.Lifetime(r.Task(&r.Tasks[i]))))) {
+			return &r.Tasks[i]
+		}
+	}
+	return nil
 }
 
 func ofElement(r *dcos.Run, k *dcos.Task) string {
