@@ -174,6 +174,8 @@ type (
 		Booked    *Resources `json:"booked,omitempty"`   // what is reserved per instance, if that is less than Need
 		// Security is "locked" or "open" for a service whose package says so.
 		Security string `json:"security,omitempty"`
+		// FailedVersions are the earlier versions that never came up, newest first.
+		FailedVersions []string `json:"failedVersions,omitempty"`
 	}
 	// ClusterStatus is a summary of the cluster.
 	ClusterStatus struct {

@@ -37,6 +37,10 @@ const (
 	kindGroupFailed = "group-failed"
 	kindNoRoom      = "no-room"
 	kindJobFailed   = "job-failed"
+	kindRetrying    = "run-failing"
+	kindJobStuck    = "job-stuck"
+	kindNotReady    = "not-ready"
+	kindFramework   = "framework"
 	kindClosedPorts = "ports-closed"
 	kindUpgrade     = "upgrade-unfinished"
 )
@@ -44,6 +48,7 @@ const (
 var kindOrder = []string{
 	kindNoLeader, kindRefused, kindMaster, kindNodes, kindNoNodes, kindFirewall, kindEdge, kindRoutes, kindCrashing, kindUnhealthy, kindPlanFailed, kindNoSecret,
 	kindPoolFailing, kindPoolMoney, kindNoRoom, kindGroupFailed, kindTakenBack, kindCanaryWaits, kindJobFailed, kindBackup, kindCertificate, kindTables,
+	kindNotReady, kindRetrying, kindJobStuck, kindFramework,
 	kindReboot, kindSnapshots, rekey.KindOfProblem, kindSignOn, kindTokenExpiry, kindClosedPorts, kindReceiver, kindUpgrade,
 }
 
@@ -112,7 +117,7 @@ func (s *server) findProblems(v state.View, known *census, c *client.ClusterStat
 	now := s.State.Time()
 	services, _ := s.status.attention(v, known, now)
 	rows := slices.Concat(masterAttention(c, s.Refuses()), nodeAttention(known, c), portAttention(s.closedNodes(v)),
-		s.edgeFacts(v, false).standingAttention(), s.keyAttention(v, now), known.routes, services)
+		s.edgeFacts(v, false).standingAttention(), s.keyAttention(v, now), s.refusalAttention(v), known.routes, services)
 	for _, check := range clusterChecks {
 		rows = append(rows, check(v, now)...)
 	}
@@ -210,6 +215,7 @@ func rest(rows []client.Attention) client.Attention {
 var listCommands = map[string]string{
 	"service": "dcos app list", "node": "dcos node list", kindCertificate: "dcos certificate list",
 	ofJob: "dcos job list", ofGroup: "dcos marathon group history", ofPool: "dcos pool list", kindReceiver: "dcos alert list",
+	ofFramework: "dcos framework list", ofRun: "dcos job queue",
 }
 
 // alikeWords name the state of services in a row for many.

@@ -29,7 +29,7 @@ func seenBy(p auth.Principal) sight {
 // sees reports whether the user may read all things of a kind.
 func (who sight) sees(of string) bool {
 	switch of {
-	case "service", ofJob, ofGroup:
+	case "service", ofJob, ofRun, ofGroup, ofFramework:
 		return who.apps.All()
 	case "node", ofPool:
 		return who.nodes
@@ -65,7 +65,7 @@ func (s *server) ownProblems(v state.View, known *census, scope dcos.Scope, now 
 		}
 	}
 	v = v.Within(scope)
-	rows := serviceAttention(v, &own, now)
+	rows := append(serviceAttention(v, &own, now), s.refusalAttention(v)...)
 	if len(known.routes) > 0 {
 		rows = append(rows, routeAttention(v)...)
 	}

@@ -15,8 +15,11 @@ import (
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
-// failedJobsFor is how long a failed job needs attention.
+// failedJobsFor is how long a single failure needs attention, of work that nothing starts again.
 const failedJobsFor = 24 * time.Hour
+
+// readyWithin is how long an instance may run without passing its checks before it needs attention.
+const readyWithin = 15 * time.Minute
 
 // cause is a row in the making. It collects everything with the same cause.
 type cause struct {
@@ -30,6 +33,8 @@ type cause struct {
 	borrows   bool            // those without room are best-effort
 	pools     string          // why no pool rents machines for those without room
 	home      *dcos.Node      // the drained node that has their volumes
+	relapse   string          // how they fail, if not soon after each start
+	suspects  []dcos.SecretID // see state.View.SuspectSecrets
 	quota     string          // the limit that they would pass
 }
 
@@ -70,7 +75,7 @@ func serviceAttention(v state.View, known *census, now dcos.Time) []client.Atten
 		}
 		switch appStatus(t, &s, now) {
 		case statusCrashing:
-			cs.addCrash(v, t, owner)
+			cs.addCrash(v, t, owner, now)
 		case statusUnhealthy:
 			cs.addUnhealthy(v, t, owner)
 		case statusNoRoom:
@@ -84,6 +89,8 @@ func serviceAttention(v state.View, known *census, now dcos.Time) []client.Atten
 			if f := t.row.LastFailure; f != nil && !t.row.App.Managed() && now.Sub(f.At) < failedJobsFor {
 				cs.addJob(owner, f.Task, f.Message, f.At)
 			}
+		default:
+			cs.addUnready(t, now)
 		}
 	}
 	for s := range v.Services() {
@@ -93,13 +100,14 @@ func serviceAttention(v state.View, known *census, now dcos.Time) []client.Atten
 	for i, c := range cs.order {
 		out[i] = c.row(known)
 	}
-	return worstFirst(slices.Concat(out, expiryAttention(v, now), jobAttention(v, now), groupAttention(v, now), backupAttention(v)))
+	return worstFirst(slices.Concat(out, expiryAttention(v, now), jobAttention(v, now), runAttention(v, now), frameworkAttention(v, now),
+		groupAttention(v, now), backupAttention(v)))
 }
 
 // addCrash adds an app whose instances fail again and again. Processes that end by
 // themselves have a cause in their app; what keeps tasks from starting may be the same
 // for many.
-func (cs *causes) addCrash(v state.View, t *trouble, owner string) {
+func (cs *causes) addCrash(v state.View, t *trouble, owner string, now dcos.Time) {
 	var last *dcos.Task
 	since := dcos.Time(0)
 	for k := range v.EndedTasksOf(t.row.App.ID) { // newest first
@@ -109,6 +117,10 @@ func (cs *causes) addCrash(v state.View, t *trouble, owner string) {
 			break // an earlier series of failures
 		}
 		since = k.EndedAt
+	}
+	relapse := ""
+	if t.relapses(now) {
+		last, relapse, since = t.relapse.Last, t.relapse.Words, cmp.Or(since, t.relapse.Last.EndedAt)
 	}
 	if last == nil {
 		c := cs.of(kindCrashing, "bad", owner, owner)
@@ -131,6 +143,19 @@ func (cs *causes) addCrash(v state.View, t *trouble, owner string) {
 	c.hosts[host], c.unstarted = true, !last.EndedItself() && last.StartedAt == 0
 	c.Since = earliest(c.Since, since.String())
 	c.show(last.ID, text, last.EndedAt)
+	c.relapse, c.suspects = relapse, v.SuspectSecrets(t.row)
+}
+
+// addUnready adds an app with an instance that never gets ready. Those of services may copy data for hours.
+func (cs *causes) addUnready(t *trouble, now dcos.Time) {
+	k, id := t.slowest, string(t.row.App.ID)
+	if k == nil || t.row.App.Managed() || now.Sub(k.StartedAt) < readyWithin {
+		return
+	}
+	c := cs.of(kindNotReady, "warn", id, id)
+	c.Title, c.Cause, c.Since = id+" does not get ready", "The checks of "+many(t.unready, "running instance")+" have not passed.", k.StartedAt.String()
+	c.Act, c.Command = "Read the log of the instance and see what the check asks for.", "dcos why "+id
+	c.show(k.ID, k.Message, k.StartedAt)
 }
 
 // exitWords describes how a task without a message ended.
@@ -266,6 +291,8 @@ func (c *cause) row(known *census) client.Attention {
 		c.Cause = plural(c.instances, "Its instance fails", "Instances fail") + " repeatedly soon after starting."
 		if !one {
 			c.Title += " with the same error"
+		} else if c.relapse != "" {
+			c.Cause = sentence(c.relapse)
 		}
 		if len(c.hosts) == 1 && c.instances > 1 && known.accepting > 1 {
 			for host := range c.hosts {
@@ -299,6 +326,10 @@ func (c *cause) row(known *census) client.Attention {
 		if one {
 			c.Title = "Job " + c.IDs[0] + " failed"
 		}
+	}
+	if one && len(c.suspects) > 0 {
+		c.Cause += " " + sentence(suspectWords(c.suspects))
+		c.Act, c.Command = "Set a value that works, or restore the one before. If the value is right, restart the app.", "dcos secret restore "+string(c.suspects[0])
 	}
 	return c.Attention
 }

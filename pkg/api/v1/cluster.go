@@ -11,7 +11,6 @@ import (
 	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/scheduler"
 	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -194,15 +193,15 @@ func countAll(v state.View) *census {
 		if !row.Deleting {
 			out.Apps++
 		}
-		t := trouble{row: row, loopsUntil: scheduler.LoopsUntil(v, row)}
+		t := trouble{row: row}
 		for k := range v.TasksOf(row.App.ID) {
 			out.Tasks[taskWord(k)]++
 			out.TaskStatus[taskStatus(k)]++
 			t.add(row.App, k)
 		}
-		t.keepsEnding = t.endsUntil(v)
+		t.judge(v)
 		t.trialFrom, t.returnUntil = attendTo(v, row)
-		if t.trialFrom+t.returnUntil > 0 || t.unhealthy+t.unreachable > 0 || t.keepsEnding > 0 || t.loopsUntil > 0 || t.waiting > 0 || t.failed > 0 {
+		if t.trialFrom+t.returnUntil > 0 || t.unhealthy+t.unreachable+t.unready > 0 || t.failsUntil() > 0 || t.waiting > 0 || t.failed > 0 {
 			known.troubles = append(known.troubles, t)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/scheduler"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -22,10 +23,24 @@ type trouble struct {
 	tally
 	row        *state.AppRow
 	loopsUntil dcos.Time // see scheduler.LoopsUntil
+	relapse    scheduler.Relapse
 	// keepsEnding is the time that endsUntil returned.
 	keepsEnding dcos.Time
 	// trialFrom and returnUntil are what attendTo returned.
 	trialFrom, returnUntil dcos.Time
+}
+
+// judge finds out whether the app keeps failing. Its tasks must have been counted.
+func (t *trouble) judge(v state.View) {
+	t.loopsUntil, t.keepsEnding, t.relapse = scheduler.LoopsUntil(v, t.row), t.endsUntil(v), scheduler.RelapseOf(v, t.row)
+}
+
+// failsUntil returns until when the app counts as crashing if nothing else happens, or 0.
+func (t *trouble) failsUntil() dcos.Time { return max(t.loopsUntil, t.keepsEnding, t.relapse.Until) }
+
+// relapses reports whether only its relapse makes the app count as crashing.
+func (t *trouble) relapses(now dcos.Time) bool {
+	return t.relapse.Until > now && max(t.loopsUntil, t.keepsEnding) <= now
 }
 
 // delayed returns how many of the waiting tasks wait for the end of the app's
@@ -55,7 +70,7 @@ func (t *trouble) condition(now dcos.Time) string {
 // commit, or 0 if it does not.
 func (t *trouble) nextChange(now dcos.Time) dcos.Time {
 	next := dcos.Time(0)
-	for _, at := range []dcos.Time{t.loopsUntil, t.keepsEnding, t.noRoomAt(), t.trialFrom, t.returnUntil} {
+	for _, at := range []dcos.Time{t.loopsUntil, t.keepsEnding, t.relapse.Until, t.noRoomAt(), t.trialFrom, t.returnUntil} {
 		if at > now && (next == 0 || at < next) {
 			next = at
 		}
@@ -77,6 +92,10 @@ func addCondition(out *client.Service, t *trouble, now dcos.Time) {
 		}
 	case unhealthy:
 		out.Why = "the health checks of " + count(t.unhealthy, "instance") + " fail"
+	default:
+		if t.relapses(now) {
+			out.Why = t.relapse.Words
+		}
 	}
 }
 
@@ -89,7 +108,11 @@ func isUnhealthy(k *dcos.Task) bool {
 func serviceProblems(c *client.ClusterStatus, troubles []trouble, now dcos.Time) []string {
 	n, waiting := map[string]int{}, c.Tasks["waiting"]
 	for i := range troubles {
-		n[troubles[i].condition(now)]++
+		if troubles[i].relapses(now) {
+			n[crashLooping]++
+		} else {
+			n[troubles[i].condition(now)]++
+		}
 		waiting -= troubles[i].delayed(now)
 	}
 	out := []string{}

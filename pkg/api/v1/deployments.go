@@ -2,7 +2,9 @@ package v1
 
 import (
 	"fmt"
+	"math"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/api"
@@ -70,7 +72,7 @@ func careOf(v state.View, row *state.AppRow) (care *client.Care, back *client.Re
 }
 
 // explainCare adds what careOf returns to an explanation.
-func explainCare(v state.View, why *client.Why) {
+func explainCare(v state.View, now dcos.Time, why *client.Why) {
 	row, ok := v.App(dcos.AppID(why.App))
 	if !ok {
 		return
@@ -82,6 +84,10 @@ func explainCare(v state.View, why *client.Why) {
 	if why.Care, why.Return = careOf(v, row); why.Return != nil {
 		say(why.Return.Text)
 	}
+	if ids := v.SuspectSecrets(row); len(ids) > 0 && (why.Return != nil || serviceRow(v, row, now).Status != statusRunning) {
+		say(suspectWords(ids))
+		why.Suggest = append(why.Suggest, "bring back the value before: dcos secret restore "+string(ids[0]))
+	}
 	if why.Care == nil {
 		return
 	}
@@ -91,11 +97,43 @@ func explainCare(v state.View, why *client.Why) {
 	}
 }
 
+// suspectWords tells of what state.View.SuspectSecrets has returned.
+func suspectWords(ids []dcos.SecretID) string {
+	names := make([]string, len(ids))
+	for i, id := range ids {
+		names[i] = string(id)
+	}
+	return "it has not come up with the new value of secret " + strings.Join(names, " and ") + ", which every new task gets, also after a rollback"
+}
+
+// failedVersions returns client.Service.FailedVersions.
+func failedVersions(v state.View, row *state.AppRow, deploying bool) (out []string) {
+	if len(row.Record.Failed) == 0 && !deploying || row.App.Managed() {
+		return nil
+	}
+	config, failed := dcos.Version(0), false
+	for a := range v.AppVersions(row.App.ID) {
+		if a.Version == row.App.Version {
+			continue
+		}
+		if a.LastConfigChange != config {
+			config, failed = a.LastConfigChange, v.NeverCameUp(a)
+		}
+		if failed {
+			out = append(out, a.Version.String())
+		}
+	}
+	return out
+}
+
 // attendTo returns from when a trial needs a person, and until when a return does. Either is
 // 0 if there is none.
 func attendTo(v state.View, row *state.AppRow) (trialFrom, returnUntil dcos.Time) {
 	if r := row.Return; r != nil && r.Cause != dcos.ReturnCancelled && !row.Deleting {
 		returnUntil = r.At.Add(takenBackFor)
+		if len(v.SuspectSecrets(row)) > 0 { // the cause is still there
+			returnUntil = math.MaxInt64
+		}
 	}
 	if row.App.Canary == nil {
 		return 0, returnUntil
@@ -125,5 +163,8 @@ func (cs *causes) addCare(v state.View, t *trouble, now dcos.Time) {
 		c := cs.of(kindTakenBack, "warn", id, id)
 		c.Title, c.Cause, c.Since, c.Task = "The new version of "+id+" was rolled back", sentence(lastLine(back.Why)), back.At, back.Task
 		c.Act, c.Command = "Fix the new version and deploy it again.", "dcos why "+id
+		if c.suspects = v.SuspectSecrets(t.row); len(c.suspects) > 0 {
+			c.Title = "The restart of " + id + " for a secret was rolled back"
+		}
 	}
 }

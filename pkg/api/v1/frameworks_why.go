@@ -39,6 +39,9 @@ func (s *server) whyFramework(w http.ResponseWriter, r *http.Request) error {
 			why.Details = append(offers, why.Details...)
 		}
 	}
+	if !api.AsksForPast(r) {
+		s.explainRefusal(f.ID, &why)
+	}
 	if failed != nil {
 		k := frameworkTaskRow(v, failed)
 		why.LastError = &client.TaskFailure{

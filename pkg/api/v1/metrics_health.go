@@ -6,7 +6,6 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/scheduler"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -38,7 +37,8 @@ func (s *server) healthMetrics(x *exposition, v state.View, row *state.AppRow, w
 	x.add("dcos_app_healthy_tasks", "Tasks of the app that run and pass their checks, if they have any.", float64(healthy), who)
 	x.add("dcos_app_unhealthy_tasks", "Tasks of the app whose health checks fail.", float64(t.unhealthy), who)
 	x.add("dcos_app_missing_instances", "Instances that should have a healthy task, and have none.", float64(max(0, int(a.Instances)-t.ended-healthy)), who)
-	x.flag("dcos_app_crashing", "Whether the app's tasks keep ending.", max(scheduler.LoopsUntil(v, row), t.endsUntil(v)) > s.State.Time(), who)
+	t.judge(v)
+	x.flag("dcos_app_crashing", "Whether the app's tasks keep ending.", t.failsUntil() > s.State.Time(), who)
 	if s.Meter != nil {
 		x.count("dcos_app_restarts_total", "Tasks that have followed an ended one of the same instance.", float64(s.Meter.Restarts(a.ID)), who)
 	}

@@ -9,7 +9,6 @@ import (
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/app"
-	"github.com/dcos-go/dcos/pkg/master/scheduler"
 	"github.com/dcos-go/dcos/pkg/master/secret"
 	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -200,8 +199,9 @@ func serviceAndTrouble(v state.View, row *state.AppRow, now dcos.Time) (client.S
 	if out.Care, out.Return = careOf(v, row); out.State == "deploying" && out.Care != nil && out.Care.Trial != nil {
 		out.Why = out.Care.Text
 	}
-	t := trouble{row: row, tally: is, loopsUntil: scheduler.LoopsUntil(v, row)}
-	t.keepsEnding = t.endsUntil(v)
+	t := trouble{row: row, tally: is}
+	t.judge(v)
+	out.FailedVersions = failedVersions(v, row, deploying)
 	addCondition(&out, &t, now)
 	out.Status = appStatus(&t, &out, now)
 	out.Why = cmp.Or(whyStatus(&t, &out), out.Why)

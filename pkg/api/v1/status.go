@@ -1,6 +1,7 @@
 package v1
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -32,7 +33,7 @@ const (
 
 // shortRun is how long an instance must run for its end not to count as a failure to run
 // at all, whatever its exit code is.
-const shortRun = time.Minute
+const shortRun = state.GoodRun
 
 // placeWithin is how long the scheduler may take to find a node for an instance. One
 // that waits for longer has no room.
@@ -52,6 +53,8 @@ type tally struct {
 	started     dcos.Time // when the newest running instance began to run
 	// oldest is when the instance that has waited longest was created, 0 if none waits.
 	oldest dcos.Time
+	// slowest is the unready task that has run longest, or nil.
+	slowest *dcos.Task
 }
 
 func (t *tally) add(a *dcos.App, k *dcos.Task) {
@@ -62,7 +65,9 @@ func (t *tally) add(a *dcos.App, k *dcos.Task) {
 		}
 	case k.State == dcos.TaskRunning && k.Goal == dcos.GoalRun:
 		if t.running++; k.Health.NotReady() {
-			t.unready++
+			if t.unready++; k.StartedAt <= cmp.Or(t.slowest, k).StartedAt {
+				t.slowest = k
+			}
 		}
 		t.started = max(t.started, k.StartedAt)
 		if isUnhealthy(k) {
@@ -93,22 +98,23 @@ func (t *trouble) noRoomAt() dcos.Time {
 
 // endsUntil returns the time until which an app keeps ending with exit code 0 if nothing
 // else happens, or 0 if it does not: an instance has ended at least twice in a row soon
-// after its start. scheduler.LoopsUntil is about other exit codes.
+// after its start. scheduler.LoopsUntil is about those of which none has that code.
 func (t *trouble) endsUntil(v state.View) dcos.Time {
 	if t.row.App.Once || int64(t.row.Backoff.Failures) <= int64(t.row.App.Instances) {
 		return 0
 	}
-	ended := 0
+	ended, finished := 0, false
 	for k := range v.EndedTasksOf(t.row.App.ID) { // newest first
-		if k.State != dcos.TaskFinished || k.EndedAt.Sub(k.StartedAt) >= shortRun {
+		if k.State != dcos.TaskFinished && !state.Failed(k) || state.Lifetime(k) >= shortRun {
 			return 0
 		}
+		finished = finished || k.State == dcos.TaskFinished
 		if ended++; ended == 2 {
 			break
 		}
 	}
 	switch {
-	case ended < 2:
+	case ended < 2 || !finished:
 		return 0
 	case t.waiting > 0 || t.running == 0:
 		return t.row.Backoff.Until.Add(placeWithin)
@@ -122,6 +128,8 @@ func appStatus(t *trouble, s *client.Service, now dcos.Time) string {
 	switch {
 	case t.row.Deleting:
 		return statusRemoving
+	case t.row.App.Asleep() && t.relapses(now):
+		return statusCrashing
 	case t.row.App.Asleep():
 		return statusAsleep
 	case s.Instances == 0 && s.Deployment == "" && t.stopping == 0:
@@ -134,6 +142,8 @@ func appStatus(t *trouble, s *client.Service, now dcos.Time) string {
 		return statusUnhealthy
 	case noRoom != 0 && noRoom <= now:
 		return statusNoRoom
+	case t.relapses(now):
+		return statusCrashing
 	case s.Deployment != "":
 		return statusDeploying
 	case t.ended >= s.Instances && t.failed > 0:

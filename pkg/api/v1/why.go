@@ -53,7 +53,7 @@ func explain(v state.View, id dcos.AppID, now dcos.Time) (client.Why, error) {
 	}
 	why, err := scheduler.Explain(v, id, now)
 	out := whyRow(why)
-	explainCare(v, &out)
+	explainCare(v, now, &out)
 	explainTurn(v, &out)
 	explainMoves(v, now, &out)
 	return out, err
@@ -85,6 +85,9 @@ func whyRow(why scheduler.Why) client.Why {
 		if h.Cause == scheduler.CauseNoNodes {
 			out.Suggest = append(out.Suggest, "add a machine: `dcos token create agent` prints the command to run on it")
 		}
+	}
+	if why.Relapse != "" {
+		out.Details = append(out.Details, why.Relapse)
 	}
 	if why.Yielded != "" {
 		out.Details = append(out.Details, why.Yielded)

@@ -94,7 +94,7 @@ func failingTask(v state.View, id dcos.AppID, now dcos.Time) *dcos.Task {
 				running++
 			}
 		}
-		if f := row.LastFailure; f != nil && (running < int(row.App.Instances) || scheduler.LoopsUntil(v, row) > now) {
+		if f := row.LastFailure; f != nil && (running < int(row.App.Instances) || max(scheduler.LoopsUntil(v, row), scheduler.RelapseOf(v, row).Until) > now) {
 			if k, ok := v.Task(f.Task); ok {
 				return k
 			}

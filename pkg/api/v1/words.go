@@ -13,7 +13,7 @@ import (
 // command line show the same word and glyph for each. docs/reference/states.md lists them.
 var words = []client.StateWord{
 	{
-		Of: "service", Word: statusCrashing, Status: true, Severity: "bad", Meaning: "its instances keep failing or exiting soon after starting",
+		Of: "service", Word: statusCrashing, Status: true, Severity: "bad", Meaning: "its instances keep failing, or keep exiting soon after starting",
 		Act: "`dcos why APP` shows the last error, and `dcos logs APP` what the instances wrote; change the definition, or return to an earlier version",
 	},
 	{

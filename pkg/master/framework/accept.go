@@ -94,7 +94,12 @@ func (c *Core) accepted(f *framework, plan *accept.Plan, taken offer.Ticket, o o
 		winner = c.offers.Winner(plan.Command.Node, f.id)
 	}
 	c.offers.Done(taken, o.index, lost)
-	c.reject(f, plan.Failed(c.now, o.Errs, o.Err, winner))
+	failed := plan.Failed(c.now, o.Errs, o.Err, winner)
+	launches := slices.ContainsFunc(plan.Command.Operations, func(op state.Operation) bool { return op.Launch != nil })
+	if launches && len(failed.Tasks)+len(plan.Refused.Tasks) == 0 {
+		f.inARow = 0
+	}
+	c.reject(f, failed)
 }
 
 // lostRace reports whether an operation has failed because somebody else has the resources.
@@ -144,6 +149,9 @@ func (c *Core) reject(f *framework, r accept.Refusals) {
 	if len(r.Tasks) > 0 {
 		last := r.Tasks[len(r.Tasks)-1]
 		c.noteRefusal(f, "task "+last.TaskId.GetValue()+" was not launched: "+last.GetMessage())
+		if f.inARow++; f.inARow == 1 {
+			c.noteOnce(f, f.refusal)
+		}
 	}
 	if f.session == nil {
 		return

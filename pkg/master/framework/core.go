@@ -74,6 +74,7 @@ type framework struct {
 
 	refusal   string // see Session
 	refusedAt dcos.Time
+	inARow    int      // see Session.RefusedInARow
 	noted     []string // see noteOnce
 
 	proposer

@@ -162,6 +162,7 @@ func (s *Server) Want(d share.Demand) {
 }
 
 // Snapshot returns what only the leader knows about frameworks.
+// The context bounds only the wait for this master to lead.
 func (s *Server) Snapshot(ctx context.Context) (Snapshot, error) {
 	var out Snapshot
 	if err := s.look(ctx, func(t *term) {

@@ -31,6 +31,8 @@ type Session struct {
 	// Refusal is why its newest launch, operation or call that failed did so, and RefusedAt when.
 	Refusal   string
 	RefusedAt dcos.Time
+	// RefusedInARow counts the calls with a refused task, since the last one that launched all of its tasks.
+	RefusedInARow int
 	// Counters has Calls, Events and Rejected since this master leads.
 	Counters
 }
@@ -68,7 +70,7 @@ func (c *Core) Snapshot() Snapshot {
 		if f.row == nil {
 			continue
 		}
-		one := Session{ID: id, Since: f.since, Deadline: f.deadline, Refusal: f.refusal, RefusedAt: f.refusedAt, Counters: f.counters}
+		one := Session{ID: id, Since: f.since, Deadline: f.deadline, Refusal: f.refusal, RefusedAt: f.refusedAt, RefusedInARow: f.inARow, Counters: f.counters}
 		if s := f.session; s != nil {
 			one.Connected, one.Withheld, one.Unacknowledged = true, s.withheld, len(s.deliveries)
 		}

@@ -2,7 +2,6 @@ package scheduler
 
 import (
 	"math"
-	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -10,7 +9,7 @@ import (
 
 const (
 	// goodRun is how long a task must run to end a series of failures.
-	goodRun = time.Minute
+	goodRun = state.GoodRun
 	// loopFailures in a row make a crash loop. A single one may be chance.
 	loopFailures = 2
 	// never is when a crash loop ends whose newest task has not started yet:
@@ -55,8 +54,7 @@ func loopsOf(v state.View, row *state.AppRow) *loops {
 
 // crashed reports whether a task failed without a good run.
 func crashed(t *dcos.Task) bool {
-	failed := t.State == dcos.TaskFailed || t.State == dcos.TaskError || t.State == dcos.TaskKilled && t.Reason == dcos.ReasonHealth
-	return failed && (t.StartedAt == 0 || t.EndedAt.Sub(t.StartedAt) < goodRun)
+	return state.Failed(t) && state.Lifetime(t) < goodRun
 }
 
 // until returns what LoopsUntil does, for one instance. t is its newest task.

@@ -53,6 +53,8 @@ type Why struct {
 	Holds       []Hold             // those furthest from running first
 	// Yielded tells of a task that was evicted or displaced lately; "" if none was.
 	Yielded string
+	// Relapse is Relapse.Words while that lasts, otherwise "".
+	Relapse string
 }
 
 // Hold is a number of instances that are held back for the same reason.
@@ -416,7 +418,12 @@ func indexOf(v state.View) *placement.Index {
 // summarize writes the summary. It is about the first hold.
 func (e *explainer) summarize() {
 	w := &e.why
+	if r := RelapseOf(e.view, e.row); r.Until > e.now {
+		w.Relapse = r.Words
+	}
 	switch {
+	case w.Relapse != "" && len(w.Holds) == 0:
+		w.Summary = fmt.Sprintf("%s is crashing: %s%s", w.App, w.Relapse, e.lastFailure())
 	case e.row.Deleting:
 		w.Summary = fmt.Sprintf("%s is being deleted; %s to stop", w.App, plural(w.Stopping+w.Running+w.Starting, "task has", "tasks have"))
 	case e.done > 0 && w.Wanted == 0 && len(w.Holds) == 0:

@@ -82,7 +82,7 @@ function OfOne({ of: p }: { of: Attention }) {
 
 // retryOf returns how to repeat what has failed, and the path of the grant for it.
 function retryOf(p: Attention, id: string): [string, Cure?] {
-  if (p.of === 'job') {
+  if (p.of === 'job' && p.kind === 'job-failed') {
     const how = { command: jobs.cli.start(jobId(id)), change: jobs.start(jobId(id)) }
     return [`/apps${id}`, previewed('Run again', `Run ${id} again?`, how, `Starting a run of ${id}.`)]
   }

@@ -1,0 +1,117 @@
+package v1
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/framework"
+	"github.com/dcos-go/dcos/pkg/state"
+)
+
+const (
+	// failedLaunches in a row are no longer chance, such as a race for an offer.
+	failedLaunches = 3
+	// backWithin is how long a scheduler may stay away before it needs attention.
+	backWithin = 10 * time.Minute
+)
+
+func frameworkProblem(f *dcos.Framework, title, act string) client.Attention {
+	return client.Attention{
+		Severity: "warn", Kind: kindFramework, Of: ofFramework, Count: 1, IDs: []string{string(f.Path)},
+		Title: "The framework " + lastLine(cmp.Or(f.Name, string(f.ID))) + " " + title, Act: act, Command: "dcos why " + string(f.ID),
+	}
+}
+
+// frameworkAttention returns a row for each framework whose scheduler stays away, or whose tasks keep failing.
+func frameworkAttention(v state.View, now dcos.Time) (out []client.Attention) {
+	for f := range v.Frameworks() {
+		if f.Removed() {
+			continue
+		}
+		if f.DisconnectedAt != 0 && now.Sub(f.DisconnectedAt) >= backWithin {
+			row := frameworkProblem(f, "is not connected", "Start its scheduler, or tear it down.")
+			row.Since = f.DisconnectedAt.String()
+			out = append(out, row)
+		} else if k := keepsFailing(v, f.ID, now); k != nil {
+			row := frameworkProblem(f, "has tasks that keep failing", "Fix what the error names.")
+			row.LastError = lastLine(frameworkTaskRow(v, k).Message)
+			out = append(out, row)
+		}
+	}
+	return out
+}
+
+// keepsFailing returns the last of several failed tasks of a framework, unless one has finished since,
+// or has been launched since and long outlived it.
+func keepsFailing(v state.View, id dcos.FrameworkID, now dcos.Time) (last *dcos.FrameworkTask) {
+	age := func(k *dcos.FrameworkTask) time.Duration {
+		end := now
+		if k.Ended() {
+			end = k.Latest.At
+		}
+		return end.Sub(cmp.Or(k.StartedAt, end))
+	}
+	failures := 0
+	for k := range v.CompletedFrameworkTasks(id) { // oldest first
+		switch frameworkTaskStatus(k) {
+		case statusFailed:
+			failures, last = failures+1, k
+		case statusFinished:
+			failures = 0
+		}
+	}
+	if failures < failedLaunches {
+		return nil
+	}
+	proof := min(max(state.GoodRun, state.Proof(age(last))), failedJobsFor)
+	for k := range tasksOfFramework(v, id) {
+		if k.Serial > last.Serial && frameworkTaskStatus(k) != statusFailed && age(k) >= proof {
+			return nil
+		}
+	}
+	return last
+}
+
+// sessions returns what this master knows of frameworks, which is nothing unless it leads.
+func (s *server) sessions() framework.Snapshot {
+	if s.Sessions == nil {
+		return framework.Snapshot{}
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	cancel()                  // so that a follower does not wait to become the leader
+	all, _ := s.Sessions(ctx) // fails only on a follower
+	return all
+}
+
+// refusalAttention returns a row for each framework whose launches keep being refused.
+func (s *server) refusalAttention(v state.View) (out []client.Attention) {
+	var all *framework.Snapshot
+	for f := range v.Frameworks() {
+		if f.Removed() {
+			continue
+		}
+		if all == nil {
+			all = new(s.sessions())
+		}
+		if one, _ := all.Session(f.ID); one.RefusedInARow >= failedLaunches {
+			row := frameworkProblem(f, "cannot launch its tasks", "Change what the error names in the framework's tasks.")
+			row.Cause, row.LastError = "Its launches were refused "+many(one.RefusedInARow, "time")+" in a row.", lastLine(one.Refusal)
+			out = append(out, row)
+		}
+	}
+	return out
+}
+
+// explainRefusal adds the last thing that the leader has refused a framework.
+func (s *server) explainRefusal(id dcos.FrameworkID, why *client.Why) {
+	one, _ := s.sessions().Session(id)
+	if one.RefusedInARow > 0 {
+		why.Summary += "; its last launch was refused"
+	}
+	if one.Refusal != "" {
+		why.Details = append(why.Details, "refused at "+one.RefusedAt.String()+": "+one.Refusal)
+	}
+}
