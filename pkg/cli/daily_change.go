@@ -108,8 +108,9 @@ func scaleByName(e *Env) *cobra.Command {
 func rollbackCommand(e *Env) *cobra.Command {
 	c := &cobra.Command{
 		Use: "rollback NAME", Short: "Return an app or a group to its previous definition", GroupID: "use", Args: exactArgs(1),
-		Long: "Return an app or pod to its previous configuration, or a group to the definitions before its last deployment. A\n" +
-			"deployment that is still under way is rolled back. Volumes keep their data, and no job runs.",
+		Long: "Return an app or pod to its previous configuration, or a group to the definitions before its last deployment.\n" +
+			"Versions that never came up are passed over. A deployment that is still under way is rolled back.\n" +
+			"Volumes keep their data, and no job runs.",
 		Example: "  dcos rollback /shop\n  dcos rollback /shop/web --list\n  dcos rollback /shop/web --to 2026-01-31T12:00:00.000Z", ValidArgsFunction: complete(e, dailyNames),
 	}
 	how := writeFlags(c, false)
@@ -153,19 +154,43 @@ func rollBackApp(ctx context.Context, e *Env, api *client.Client, s client.Servi
 		own := slices.IndexFunc(all, func(d client.DeploymentInfo) bool { return d.ID == s.Deployment })
 		// Cancelling leaves the old tasks alone. It would remove a new app, and undo no more than a scaling.
 		if to == "" && own >= 0 && replacesTasks(all[own]) {
-			d, err := api.CancelDeployment(ctx, s.Deployment, false)
-			return d.DeploymentID, err
+			if failed, err := cancelsToFailed(ctx, api, s); err != nil {
+				return "", err
+			} else if !failed {
+				d, err := api.CancelDeployment(ctx, s.Deployment, false)
+				return d.DeploymentID, err
+			}
 		}
 		how.Force = how.Force || own >= 0
 	}
 	to, deployment, err := api.Revert(ctx, s, to, how)
 	if errors.Is(err, client.ErrNoEarlierVersion) {
-		return "", explanation{what: s.ID + " has never had another configuration", next: "dcos rollback " + s.ID + " --list", err: dcos.ErrNotFound}
+		none := explanation{what: s.ID + " has never had another configuration", next: "dcos rollback " + s.ID + " --list", err: dcos.ErrNotFound}
+		if len(s.FailedVersions) > 0 {
+			none.what, none.next = none.what+" that came up", none.next+", and name a version with --to"
+		}
+		return "", none
 	}
 	if deployment != "" { // a dry run has none
 		fmt.Fprintf(e.Err, "%s: back to the configuration of %s\n", s.ID, printable(to))
+		if len(s.FailedVersions) > 0 && s.FailedVersions[0] > to {
+			fmt.Fprintf(e.Err, "%s: version %s never came up\n", s.ID, printable(s.FailedVersions[0]))
+		}
 	}
 	return deployment, err
+}
+
+// cancelsToFailed reports whether cancelling an app's deployment brings back a version that never came up.
+func cancelsToFailed(ctx context.Context, api *client.Client, s client.Service) (bool, error) {
+	if len(s.FailedVersions) == 0 || s.Care != nil && s.Care.ReturnsTo != "" {
+		return false, nil
+	}
+	list := api.AppVersions
+	if s.Pod {
+		list = api.PodVersions
+	}
+	all, err := list(ctx, s.ID)
+	return len(all) > 1 && slices.Contains(s.FailedVersions, all[1]), err
 }
 
 // replacesTasks reports whether a deployment changes the configuration of one app or pod.

@@ -6,18 +6,19 @@ import (
 	"net/http"
 	"net/url"
 	"reflect"
+	"slices"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
 
-// ErrNoEarlierVersion reports that an app or pod has only ever had one configuration. It
-// wraps dcos.ErrNotFound.
+// ErrNoEarlierVersion reports that an app or pod has only ever had one configuration, apart
+// from those that never came up. It wraps dcos.ErrNotFound.
 var ErrNoEarlierVersion = fmt.Errorf("%w: no earlier version has another configuration", dcos.ErrNotFound)
 
 // Revert gives an app or pod the configuration of an earlier version, and keeps its number of
 // instances and its setting for right-sizing. With "" that is the newest version that differs in
-// more than these. It returns the version and the id of the deployment, or dcos.ErrConflict if
-// the app is changed at the same time.
+// more than these, and is not among s.FailedVersions. It returns the version and the id of the
+// deployment, or dcos.ErrConflict if the app is changed at the same time.
 func (c *Client) Revert(ctx context.Context, s Service, version string, w Write) (to, deployment string, err error) {
 	path, below, scale := appPath(s.ID), "/versions", "instances"
 	if s.Pod {
@@ -42,6 +43,7 @@ func (c *Client) Revert(ctx context.Context, s Service, version string, w Write)
 		if versions, err = c.versionsOf(ctx, s); err != nil {
 			return "", "", err
 		}
+		versions = slices.DeleteFunc(versions, func(v string) bool { return slices.Contains(s.FailedVersions, v) })
 	}
 	for _, to := range versions {
 		def, err := read(to)

@@ -109,6 +109,7 @@ func Undo(v state.View, d *state.GroupDeployment) Wanted {
 // Previous returns the way back to the definitions before the last deployment that has changed
 // something in a group, and before those that this one has superseded. If it still runs, it is
 // superseded. After one that was given up before it changed anything, there is nothing to do.
+// Releases that never came up are passed over.
 func Previous(v state.View, group dcos.AppID) (Wanted, error) {
 	v = withHistory(v, group)
 	if d := Last(v, group); d != nil && d.State != state.GroupRunning && d.State != state.GroupSucceeded && len(changesIn(v, d, group)) == 0 {
@@ -117,6 +118,7 @@ func Previous(v state.View, group dcos.AppID) (Wanted, error) {
 	}
 	var last *state.GroupDeployment
 	var changes []*state.GroupAction
+	var passed []string
 	for _, d := range v.GroupDeployments() {
 		made := changesIn(v, d, group)
 		if last == nil && len(made) == 0 && d.State == state.GroupRunning && state.Within(d.Group, group) {
@@ -126,7 +128,10 @@ func Previous(v state.View, group dcos.AppID) (Wanted, error) {
 			continue
 		}
 		if last != nil && (d.State != state.GroupSuperseded || last.Back) {
-			break
+			if !madeFailed(v, d, made, changes) {
+				break
+			}
+			passed = append(passed, fmt.Sprintf("version %s of %s is passed over, because it never came up", d.Version, group))
 		}
 		if changes = append(changes, made...); last == nil {
 			last = d
@@ -144,7 +149,8 @@ func Previous(v state.View, group dcos.AppID) (Wanted, error) {
 	} else if len(w.Put) == 0 && len(w.Remove) > 0 && len(w.Remove)+len(w.Warnings) >= len(Contents(v, group)) {
 		return Wanted{}, fmt.Errorf("%w: the last deployment has made group %s, so there is nothing to go back to: `dcos marathon group remove %[2]s` removes it", dcos.ErrInvalid, group)
 	}
-	return w, nil
+	w.Warnings = append(w.Warnings, passed...)
+	return withoutFailed(v, w)
 }
 
 // undo returns the way back over changes, the newest first. Instance counts that none of them has

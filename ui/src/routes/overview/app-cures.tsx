@@ -100,7 +100,7 @@ const searched = 12 // versions; each is a request
 async function wayBack(s: Service, signal: AbortSignal): Promise<Cure[]> {
   const [now, versions] = await Promise.all([apps.definition(s, s.version, signal), apps.versions(s, signal)])
   const size = s.pod ? { scaling: now.scaling } : { instances: now.instances }
-  for (const version of versions.filter(v => v < s.version).slice(0, searched)) {
+  for (const version of versions.filter(v => v < s.version && !s.failedVersions?.includes(v)).slice(0, searched)) {
     const then = { ...(await apps.definition(s, version, signal)), ...size }
     if (differences(now, then).length > 0)
       return [changing(s, 'Roll back', `Roll ${s.id} back to ${new Date(version).toLocaleString()}?`, now, then)]

@@ -1,0 +1,53 @@
+package cli
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/dcos-go/dcos/pkg/api/apitest"
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/state"
+)
+
+func TestRollbackPassesOverWhatNeverCameUp(t *testing.T) {
+	for _, name := range []string{"/shop/web", "/shop"} {
+		for releases, want := range map[string]string{
+			"one two three": "two", "one crash three": "one", "one crash crash2 four": "one", "one huge three": "one",
+			"one crash huge": "one", "crash two": "",
+		} {
+			t.Run(name+" "+releases, func(t *testing.T) {
+				w := applyWorld(t)
+				w.cluster.Do(state.PutNode{Node: apitest.Node("n1")})
+				for cmd := range strings.FieldsSeq(releases) {
+					w.releaseWeb(name, cmd)
+				}
+				if want == "" {
+					_, errs := w.run(exitNotFound, "", "rollback", name, "--no-wait")
+					contains(t, errs, "that came up")
+					return
+				}
+				w.run(exitOK, "", "rollback", name, "--no-wait")
+				if row, _ := w.cluster.View().App("/shop/web"); row.App.Cmd != want {
+					t.Errorf("went back to %q, want %q", row.App.Cmd, want)
+				}
+			})
+		}
+	}
+}
+
+// releaseWeb deploys /shop/web, alone or with its group. The command says how it fares.
+func (w *world) releaseWeb(name, cmd string) {
+	doc := fmt.Sprintf(`{"id":"/shop/web","cmd":%q,"cpus":%d}`, cmd, map[bool]int{true: 1000, false: 1}[cmd == "huge"])
+	if _, exists := w.cluster.View().App("/shop/web"); exists && name != "/shop" {
+		w.run(exitOK, doc, "marathon", "app", "update", name, "--force", "--no-wait")
+	} else {
+		w.run(exitOK, doc, "apply", "-", "--force", "--no-wait")
+	}
+	w.cluster.Settle()
+	for k := range w.cluster.View().TasksOf("/shop/web") {
+		if strings.HasPrefix(cmd, "crash") {
+			w.cluster.Status(k.ID, dcos.TaskFailed)
+		}
+	}
+}

@@ -1,0 +1,63 @@
+package group
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/state"
+)
+
+// failed reports whether going back to a definition would give its app another configuration, which
+// never came up. a may be nil.
+func failed(v state.View, a *dcos.App) bool {
+	if a == nil {
+		return false
+	}
+	row, ok := v.App(a.ID)
+	return ok && row.App.LastConfigChange != a.LastConfigChange && v.NeverCameUp(a)
+}
+
+// madeFailed reports whether undoing later changes leads to a failed version, with which the actions
+// made of a deployment have replaced another one.
+func madeFailed(v state.View, d *state.GroupDeployment, made, later []*state.GroupAction) bool {
+	bad := map[state.Target]bool{}
+	for _, a := range later {
+		bad[a.Target] = failed(v, a.Before.App) && a.Before.App.LastConfigChange == d.Version
+	}
+	return slices.ContainsFunc(made, func(a *state.GroupAction) bool { return bad[a.Target] && a.Before.App != nil })
+}
+
+// withoutFailed takes the apps whose way back leads to a failed version further back, or leaves them
+// as they are. It fails if nothing remains to do.
+func withoutFailed(v state.View, w Wanted) (Wanted, error) {
+	all := w.Put
+	w.Put = nil
+	for _, d := range all {
+		if bad := d.App; failed(v, bad) {
+			// The options of a package belong to its definition, and only the history of groups has them.
+			if d.App = cameUpBefore(v, bad); d.App == nil || d.Package != nil {
+				w.Warnings = append(w.Warnings, fmt.Sprintf("%s stays as it is, because its version %s never came up", bad.ID, bad.Version))
+				continue
+			}
+			w.Warnings = append(w.Warnings, fmt.Sprintf("%s goes back to version %s, because %s never came up", bad.ID, d.App.Version, bad.Version))
+		}
+		w.Put = append(w.Put, d)
+	}
+	if len(all) > 0 && len(w.Put)+len(w.Remove) == 0 {
+		return Wanted{}, fmt.Errorf("%w: group %s has no earlier version that came up: name one of `dcos rollback %[2]s --list`", dcos.ErrNotFound, w.Group)
+	}
+	return w, nil
+}
+
+// cameUpBefore returns the newest version before bad that came up, at the scale of bad, or nil.
+func cameUpBefore(v state.View, bad *dcos.App) *dcos.App {
+	for a := range v.AppVersions(bad.ID) {
+		if a.Version < bad.Version && !v.NeverCameUp(a) {
+			good := *a
+			good.Instances, good.Autoscale, good.Rightsize = bad.Instances, bad.Autoscale, bad.Rightsize
+			return &good
+		}
+	}
+	return nil
+}
