@@ -67,7 +67,7 @@ const maxID = 1<<31 - 1
 
 // resolve looks up "user", "uid", "user:group" or "uid:gid" in passwd and group
 // files. The files may come from an untrusted image, so it reads no more than 8
-// MiB of each.
+// MiB of each. The user and the group root exist even if the files lack them.
 func resolve(name string, passwd, group io.Reader) (identity, error) {
 	for _, part := range strings.SplitN(name, ":", 2) {
 		if n, err := strconv.ParseUint(part, 10, 64); err == nil && n > maxID {
@@ -75,7 +75,10 @@ func resolve(name string, passwd, group io.Reader) (identity, error) {
 		}
 	}
 	const limit = 8 << 20
-	u, err := user.GetExecUser(name, &user.ExecUser{Home: "/"}, io.LimitReader(passwd, limit), io.LimitReader(group, limit))
+	// The first entry that matches counts.
+	passwd = io.MultiReader(io.LimitReader(passwd, limit), strings.NewReader("\nroot:x:0:0::/:\n"))
+	group = io.MultiReader(io.LimitReader(group, limit), strings.NewReader("\nroot:x:0:\n"))
+	u, err := user.GetExecUser(name, &user.ExecUser{Home: "/"}, passwd, group)
 	if err != nil {
 		return identity{}, fmt.Errorf("%w: user %q does not exist where the task runs (%w): name an existing one or use a numeric id", dcos.ErrInvalid, name, err)
 	}
