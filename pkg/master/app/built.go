@@ -16,7 +16,7 @@ func CheckBuilt(a *dcos.App) (idle []string, err error) {
 	d.builtProcess()
 	if c := a.Container; c != nil {
 		for _, p := range c.Parameters {
-			if slices.Contains(idleParameters, p.Key) {
+			if isIdle(p) {
 				idle = append(idle, p.Key)
 			}
 		}

@@ -227,6 +227,15 @@ const unlimited = "unlimited"
 // or that a program cannot depend on.
 var idleParameters = strings.Fields("expose init interactive label log-driver log-opt memory-swappiness name restart rm")
 
+// neutralParameters are options with the values that ask for nothing special.
+var neutralParameters = strings.Fields(`volume-driver=local volume-driver= runtime=runc privileged=false oom-kill-disable=false
+	oom-score-adj=0 publish-all=false isolation=default`)
+
+// isIdle reports whether a task runs as well without an option of docker run.
+func isIdle(p dcos.Parameter) bool {
+	return slices.Contains(idleParameters, p.Key) || slices.Contains(neutralParameters, p.Key+"="+p.Value)
+}
+
 // checkProcess checks the settings of an app's process, and leaves out those without
 // effect.
 func (d *draft) checkProcess() {
@@ -234,7 +243,7 @@ func (d *draft) checkProcess() {
 	if c := d.app.Container; c != nil {
 		var kept []dcos.Parameter
 		for i, p := range c.Parameters {
-			if !slices.Contains(idleParameters, p.Key) {
+			if !isIdle(p) {
 				kept = append(kept, p)
 				continue
 			}

@@ -47,6 +47,7 @@ func TestFormsOfMarathonMeanTheirPlainForm(t *testing.T) {
 		{`"mem":1,"mem":64`, `"mem":64`, "/mem"},
 		{fmt.Sprintf(disk, `,"type":"MOUNT"`), fmt.Sprintf(disk, `,"type":"mount"`), ""},
 		{fmt.Sprintf(disk, `,"maxSize":10`), fmt.Sprintf(disk, ""), "/container/volumes(0)/persistent/maxSize"},
+		{fmt.Sprintf(options, `{"key":"volume-driver","value":"local"},`), fmt.Sprintf(options, ""), "/container/docker/parameters(0)"},
 		{fmt.Sprintf(options, `{"key":"log-driver","value":"none"},`), fmt.Sprintf(options, ""), "/container/docker/parameters(0)"},
 		{`"container":{"type":"MESOS","linuxInfo":{"seccomp":{"profileName":"default.json"}}}`, `"container":{"type":"MESOS","linuxInfo":{"seccomp":{}}}`, ""},
 		{podOf("", `,"endpoints":[{"name":"w","protocol":["http","TCP"]}]`), podOf("", `,"endpoints":[{"name":"w"}]`), "/containers(0)/endpoints(0)/protocol(0)"},
