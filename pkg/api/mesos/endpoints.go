@@ -25,17 +25,19 @@ type endpoint struct {
 	handler      api.Handler
 	public       bool
 	offers       bool // its answer shows offers
+	posted       bool // it only reads, and answers POST too, as Mesos does
 }
 
 func (s *server) endpoints() []endpoint {
 	const get, post = http.MethodGet, http.MethodPost
 	return []endpoint{
-		{method: get, name: "state", need: readAll, offers: true, handler: s.state},
-		{method: get, name: "state.json", need: readAll, offers: true, handler: s.state}, // used by mesos-dns and scripts
-		{method: get, name: "state-summary", need: readNodes, offers: true, handler: s.summary},
-		{method: get, name: "slaves", need: readNodes, offers: true, handler: s.slaves},
-		{method: get, name: "frameworks", need: readApps, offers: true, handler: s.frameworks},
-		{method: get, name: "tasks", need: readApps, handler: s.tasks},
+		{method: get, name: "state", need: readAll, offers: true, posted: true, handler: s.state},
+		{method: get, name: "state.json", need: readAll, offers: true, posted: true, handler: s.state}, // used by mesos-dns and scripts
+		{method: get, name: "state-summary", need: readNodes, offers: true, posted: true, handler: s.summary},
+		{method: get, name: "slaves", need: readNodes, offers: true, posted: true, handler: s.slaves},
+		{method: get, name: "slaves/{id}", need: readNodes, offers: true, posted: true, handler: s.slaves}, // used by mesos-compose
+		{method: get, name: "frameworks", need: readApps, offers: true, posted: true, handler: s.frameworks},
+		{method: get, name: "tasks", need: readApps, posted: true, handler: s.tasks},
 		{method: get, name: "flags", need: readAll, handler: s.serveFlags},
 		{method: get, name: "metrics/snapshot", need: readMetrics, handler: s.serveMetrics},
 		// Clients ask for these before they send a login.
@@ -64,6 +66,10 @@ func (s *server) routes() (out []api.Route) {
 		out = append(out, api.Route{Method: http.MethodPost, Pattern: base + "api/v1", Access: api.LoggedIn, DryRun: true, Calls: s.parseCall})
 		for _, e := range append(s.endpoints(), s.roleEndpoints()...) {
 			out = append(out, s.route(base, e))
+			if e.posted {
+				e.method = http.MethodPost
+				out = append(out, s.route(base, e))
+			}
 		}
 	}
 	return out
@@ -77,7 +83,7 @@ func (s *server) route(base string, e endpoint) api.Route {
 	case e.need == auth.Permission{}:
 		out.Access = api.LoggedIn
 	}
-	if e.method != http.MethodGet {
+	if e.method != http.MethodGet && !e.posted {
 		out.AnsweredBy, out.DryRun = api.LeaderOnly, true
 	}
 	handler := api.Handle(s.Log, writeMasterError, e.handler)

@@ -3,6 +3,7 @@ package mesos
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -120,7 +121,7 @@ func (s *server) slaves(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	id, all := r.URL.Query().Get("slave_id"), s.summaryOf(c).Slaves
+	id, all := cmp.Or(r.PathValue("id"), r.URL.Query().Get("slave_id")), s.summaryOf(c).Slaves
 	doc := struct {
 		Slaves    [0]fullSlave `json:"slaves"`
 		Recovered [0]slave     `json:"recovered_slaves"`
