@@ -191,3 +191,15 @@ func FuzzRender(f *testing.F) {
 		}
 	})
 }
+
+func TestThreeBracesLeaveQuotesAloneOutsideOfStrings(t *testing.T) {
+	t.Parallel()
+	options := []byte(`{"text":"\"*\""}`)
+	doc, err := sample(`{"a":"\"{{{text}}}\\","b":[{{{text}}}],"c":{{&text}}}`).Render("here", options, "")
+	if want := `{"a":"\"\"*\"\\","b":["*"],"c":"*",`; err != nil || !strings.HasPrefix(string(doc), want) {
+		t.Errorf("got %.60s, %v, want %s", doc, err, want)
+	}
+	if _, err := sample(`{"b":[{{text}}]}`).Render("here", options, ""); err == nil {
+		t.Error("two braces let a value become JSON")
+	}
+}

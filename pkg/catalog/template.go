@@ -26,10 +26,11 @@ func (p *Package) fill(values map[string]any) ([]byte, error) {
 		return nil, err
 	}
 	// The library's default provider of partials would read the files of this machine.
-	template, err := mustache.ParseStringPartialsRaw(text, &mustache.StaticProvider{}, true)
+	template, err := mustache.ParseStringPartialsRaw(text, &mustache.StaticProvider{}, false)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", dcos.ErrInvalid, err)
 	}
+	template.Escape(func(s string) string { return strings.ReplaceAll(s, escapedMark, "") })
 	out := &output{budget: budget{left: maxSteps, stop: p.stop, spent: fmt.Errorf(
 		"%w: it takes more than %d steps to fill in: use fewer sections over lists within each other, or shorter lists", dcos.ErrInvalid, maxSteps)}}
 	if err := template.FRender(out, templateValue(values, false)); err != nil && out.err == nil {
@@ -38,11 +39,30 @@ func (p *Package) fill(values map[string]any) ([]byte, error) {
 	return out.text, out.err
 }
 
+// escapedMark stands before a value that has been escaped for JSON. Two braces take it away, so
+// only a value in three braces reaches the output with it.
+const escapedMark = "\x00"
+
 // output bounds the work of the library, which writes the text before each tag even
 // if it is empty.
 type output struct {
 	budget
-	text []byte
+	text              []byte
+	quoted, backslash bool // text ends within a string of JSON, and after a backslash in it
+}
+
+// add appends a piece. A value in three braces is JSON itself, unless it is within a string.
+func (o *output) add(p []byte) {
+	p, marked := bytes.CutPrefix(p, []byte(escapedMark))
+	var raw string
+	if marked && !o.quoted && json.Unmarshal([]byte(`"`+string(p)+`"`), &raw) == nil {
+		p = []byte(raw)
+	}
+	for _, c := range p {
+		o.quoted = o.quoted != (c == '"' && !o.backslash)
+		o.backslash = c == '\\' && !o.backslash
+	}
+	o.text = append(o.text, p...)
 }
 
 // Write implements io.Writer.
@@ -53,7 +73,7 @@ func (o *output) Write(p []byte) (int, error) {
 	if err := o.spend(1); err != nil {
 		return 0, err
 	}
-	o.text = append(o.text, p...)
+	o.add(p)
 	return len(p), nil
 }
 
@@ -118,7 +138,10 @@ func templateValue(v any, inList bool) any {
 		if err != nil || inList {
 			return quoted
 		}
-		return quoted[1 : len(quoted)-1]
+		if escaped := quoted[1 : len(quoted)-1]; escaped != v {
+			return escapedMark + escaped
+		}
+		return v
 	case []any:
 		out := make(list, len(v))
 		for i, e := range v {
