@@ -31,6 +31,7 @@ type Definitions struct {
 type Group struct {
 	ID           string   `json:"id"`
 	Dependencies []string `json:"dependencies"`
+	EnforceRole  bool     `json:"enforceRole"`
 	Groups       []Group  `json:"groups"`
 }
 
@@ -186,7 +187,13 @@ func (c *converter) refused(id string, err error) {
 
 // group adds a document for each group that says more than its apps do.
 func (c *converter) group(g Group) {
-	if id, err := dcos.ParseAppID(g.ID); err == nil && len(g.Dependencies) > 0 && dcos.PathWithin(string(id), []string{c.within}) {
+	id, err := dcos.ParseAppID(g.ID)
+	g.EnforceRole = g.EnforceRole && path.Dir(string(id)) == "/" // inner groups only inherit it
+	switch inside := dcos.PathWithin(string(id), []string{c.within}); {
+	case err != nil:
+	case !inside && g.EnforceRole && dcos.PathWithin(c.within, []string{string(id)}):
+		c.decide(LeftOut, string(id), "enforceRole is set for this group, which is above %s", c.within)
+	case inside && (g.EnforceRole || len(g.Dependencies) > 0):
 		var needs []string
 		for _, other := range g.Dependencies {
 			if !path.IsAbs(other) {
@@ -194,7 +201,11 @@ func (c *converter) group(g Group) {
 			}
 			needs = append(needs, other)
 		}
-		doc, _ := json.Marshal(map[string]any{"id": id, "dependencies": needs}) // text can always be encoded
+		doc, _ := json.Marshal(struct {
+			Dependencies []string   `json:"dependencies,omitempty"`
+			EnforceRole  bool       `json:"enforceRole,omitempty"`
+			ID           dcos.AppID `json:"id"`
+		}{needs, g.EnforceRole, id}) // text can always be encoded
 		c.needs[string(id)] = needs
 		c.take("group", string(id), doc)
 	}

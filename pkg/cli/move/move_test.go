@@ -168,3 +168,13 @@ func FuzzConvert(f *testing.F) {
 		}
 	})
 }
+
+func TestEnforceRoleIsKeptOrNamed(t *testing.T) {
+	all := Definitions{Root: Group{ID: "/", Groups: []Group{{ID: "/a", EnforceRole: true, Groups: []Group{{ID: "/a/b", EnforceRole: true}}}}}}
+	if got := Convert(all, "/", 0).Ready; len(got) != 1 || string(got[0].Definition) != `{"enforceRole":true,"id":"/a"}` {
+		t.Errorf("of everything: %+v", got)
+	}
+	if got := Convert(all, "/a/b", 0); len(got.Ready) != 0 || len(got.Decisions) != 1 || got.Decisions[0].ID != "/a" {
+		t.Errorf("of an inner group: %+v", got)
+	}
+}
