@@ -2,16 +2,14 @@ package api
 
 import (
 	"net/http"
-	"strings"
 
 	"github.com/dcos-go/dcos/pkg/client"
 )
 
 // WithVariables returns a writer for answers with apps and pods, each in one call of Write. It gives
 // variables that name secrets Marathon's form, except for package client, which can only read texts.
-// Its releases before client.HeaderVariables are known by their user agent.
 func WithVariables(w http.ResponseWriter, r *http.Request) http.ResponseWriter {
-	if agent := r.UserAgent(); agent == "dcos" || strings.HasPrefix(agent, "dcos/") || r.Header.Get(client.HeaderVariables) == "text" {
+	if ClientOf(r) == OwnClient {
 		return w
 	}
 	return marathonVariables{w}

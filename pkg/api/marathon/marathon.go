@@ -93,7 +93,7 @@ func Routes(c Config) api.Dialect {
 
 // handle adds the headers that all responses of Marathon have.
 func (s *server) handle(h api.Handler) http.HandlerFunc {
-	inner := api.Handle(s.Log, s.writeError, h)
+	inner := api.Handle(s.Log, s.writeError, s.forClosed(h))
 	return func(w http.ResponseWriter, r *http.Request) {
 		s.setHeaders(w)
 		inner(api.WithVariables(w, r), r)

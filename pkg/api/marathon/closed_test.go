@@ -1,0 +1,86 @@
+package marathon
+
+import (
+	"encoding/json"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/master/app"
+)
+
+const modern = `{"id":"/shop/a","cmd":"sleep 1","routes":[{"host":"a.example.com"}],"tty":true,"env":{"K":{"secret":"k"}},
+	"secrets":{"k":{"source":"/key"},"f":{"source":"/file","onChange":"update"}},
+	"container":{"type":"MESOS","volumes":[{"containerPath":"f","secret":"f"}],"linuxInfo":{"effectiveCapabilities":[]}}}`
+
+var python = []string{"User-Agent: python-requests/2.32.3", "Accept: application/json"}
+
+func TestOnlyAClientThatFailsAtNewFieldsGetsNone(t *testing.T) {
+	t.Parallel()
+	_, h := setup(t)
+	must(t, h, http.StatusCreated, "POST", "/v2/apps", modern)
+	for _, path := range []string{"/v2/apps", "/v2/apps/shop/a", "/v2/groups"} {
+		for i, headers := range [][]string{python, python[:1], python[1:], {python[0], python[1], client.HeaderVariables + ": marathon"}} {
+			got := string(must(t, h, http.StatusOK, "GET", path, "", headers...).body)
+			for _, field := range []string{`"routes"`, `"tty"`, `"onChange"`, `"linuxInfo"`, `"secret":"f"`} {
+				if strings.Contains(got, field) != (i > 0) || !strings.Contains(got, `"K":{"secret":"k"}`) {
+					t.Errorf("%s with %q is wrong about %s: %s", path, headers, field, got)
+				}
+			}
+		}
+	}
+}
+
+func TestWhatAClientCouldNotSeeSurvivesWhenItWritesBack(t *testing.T) {
+	t.Parallel()
+	c, h := setup(t)
+	must(t, h, http.StatusCreated, "POST", "/v2/apps", modern)
+	before, _ := c.View().App("/shop/a")
+	var read struct{ App json.RawMessage }
+	must(t, h, http.StatusOK, "GET", "/v2/apps/shop/a", "", python...).into(t, &read)
+	doc := strings.Replace(string(read.App), "sleep 1", "sleep 2", 1)
+	var would client.DryRun
+	must(t, h, http.StatusOK, "PUT", "/v2/groups/shop?force=true&dryRun", `{"apps":[`+doc+`]}`, python...).into(t, &would)
+	must(t, h, http.StatusOK, "PUT", "/v2/apps/shop/a?force=true", doc, python...)
+	after, _ := c.View().App("/shop/a")
+	for _, changed := range [][]string{would.Changed["/shop/a"], app.Changed(before.App, after.App)} {
+		if strings.Join(changed, " ") != "cmd" {
+			t.Errorf("it changes %q, want only cmd", changed)
+		}
+	}
+}
+
+func TestAReleasedGoClientGetsTextsWhateverItCallsItself(t *testing.T) {
+	t.Parallel()
+	_, h := setup(t)
+	must(t, h, http.StatusCreated, "POST", "/v2/apps", modern)
+	for other, texts := range map[string]bool{
+		"User-Agent: my-tool/1.0": true, "User-Agent: Go-http-client/1.1": false, "User-Agent: dcos-cli/1.2": false, "Accept: */*": false,
+		"Authorization: Bearer t": false, "Content-Type: application/json": false, "Accept-Encoding: gzip, deflate": false,
+	} {
+		got := must(t, h, http.StatusOK, "GET", "/v2/apps", "", "User-Agent: mine", "Accept: application/json", "Authorization: token=t", "Accept-Encoding: gzip", other).body
+		if strings.Contains(string(got), `"K":"`) != texts {
+			t.Errorf("with %s: %s", other, got)
+		}
+	}
+}
+
+func FuzzHiddenFieldsAreRestoredIntoAnyDocument(f *testing.F) {
+	f.Add(modern)
+	f.Add(`{"container":{"volumes":[null,{"containerPath":{}}]},"secrets":[]}`)
+	var stored any
+	if err := json.Unmarshal([]byte(modern), &stored); err != nil {
+		f.Fatal(err)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		got := rewritten([]byte(text), func(doc any) bool {
+			hide("app", doc)
+			restore("app", doc, stored)
+			return true
+		})
+		if json.Valid(got) != json.Valid([]byte(text)) {
+			t.Errorf("%q became %q", text, got)
+		}
+	})
+}
