@@ -5,6 +5,10 @@ import "strconv"
 // cutMark marks a missing part of a long line. Agents use the same mark.
 const cutMark = "[dcos: cut]"
 
+// LogDeleted is set among the Fields of an entry whose Error tells of lines that the node no
+// longer has, so that asking again will not help.
+const LogDeleted = "DELETED"
+
 // LogText formats log entries as text. Servers send long lines in parts: parts
 // that follow each other become one line again, and missing parts are marked.
 // The zero value is ready to use.

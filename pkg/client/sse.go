@@ -95,6 +95,7 @@ func (c *Client) lines(ctx context.Context, k call) iter.Seq2[frame, error] {
 			return
 		}
 		defer res.Body.Close()
+		c.warnings(res.Header)
 		s := newFrames(res.Body)
 		for {
 			line, err := s.line(maxFrame)

@@ -252,6 +252,7 @@ func (c *Client) once(ctx context.Context, k call, last *string, yield func(fram
 		return true, err
 	}
 	defer res.Body.Close()
+	c.warnings(res.Header)
 	watchdog := time.AfterFunc(silence, cancel)
 	defer watchdog.Stop()
 	frames := newFrames(res.Body)

@@ -15,6 +15,7 @@ import (
 	"unicode"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/lazy"
 )
 
 const (
@@ -39,7 +40,7 @@ const (
 
 // Masked returns the end of a log without the secrets. whole tells that nothing precedes it.
 func Masked(end []byte, whole bool, secrets [][]byte) string {
-	end = withoutColours(end)
+	end = WithoutColours(end)
 	hidden, from := find(end, secrets), 0
 	if !whole { // it may begin with too little of a secret to know it by
 		from = part
@@ -92,15 +93,15 @@ func readable(text string) (out []string) {
 	return out
 }
 
-func withoutColours(text []byte) []byte {
-	var out []byte
-	for {
-		before, after, found := bytes.Cut(text, []byte("\x1b["))
-		if out = append(out, before...); !found {
-			return out
-		}
-		text = bytes.TrimPrefix(bytes.TrimLeft(after, "0123456789;"), []byte("m"))
+// escapes matches what sets colours or moves the cursor, chooses a character set, or makes a link or a title.
+var escapes = lazy.Regexp(`\x1b(\[[0-?]*[@-~]?|[()][0-9A-Z]|\][^\x07\x1b\n]*(\x07|\x1b\\))`)
+
+// WithoutColours returns a text as a reader sees it on a terminal, without escape sequences.
+func WithoutColours(text []byte) []byte {
+	if bytes.IndexByte(text, '\x1b') < 0 {
+		return text
 	}
+	return escapes().ReplaceAll(text, nil)
 }
 
 // find reports for each byte of a text whether it belongs to a secret.

@@ -171,6 +171,9 @@ func serveLog(w http.ResponseWriter, r *http.Request, logs Logs, task dcos.TaskI
 	if err != nil {
 		return err
 	}
+	if lacksStart(logs, task, file, q, start) {
+		api.Warn(w, "earlier lines of "+file+" are left out: the node keeps only the end of a long log")
+	}
 	q.skip = max(q.skip, 0)
 	o.logQuery, o.w = q, w
 	if follow {

@@ -78,7 +78,7 @@ func (o *logOutput) follow(r *http.Request, logs Logs, task dcos.TaskID, start i
 	if o.tail > 0 && start >= last {
 		o.tail = 0
 	}
-	o.pump(chunks, out, send, func(at int64) (bool, error) {
+	o.pump(chunks, out, o.matching(send), func(at int64) (bool, error) {
 		if o.tail == 0 || at < last {
 			return false, nil
 		}

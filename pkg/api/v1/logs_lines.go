@@ -11,6 +11,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/dcos-go/dcos/pkg/agent/excerpt"
 	"github.com/dcos-go/dcos/pkg/agent/sandbox"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -30,6 +31,7 @@ type logOutput struct {
 	wrote bool
 	last  []sandbox.Line // with tail: the lines to write at the end
 	bytes int            // size of last
+	whole int64          // how many lines begin in last
 	text  client.LogText
 }
 
@@ -60,14 +62,42 @@ func (o *logOutput) entry(l sandbox.Line) client.LogEntry {
 	return e
 }
 
-// wants reports whether the query asks for a line. done means that it asks for none
-// after it.
+// matching passes on the lines that match the pattern, as they were written or as they look. It
+// holds the parts of a long line back, so that the line is searched and passed on as a whole.
+func (o *logOutput) matching(take sandbox.LineFunc) sandbox.LineFunc {
+	if o.grep == nil {
+		return take
+	}
+	var parts []sandbox.Line
+	var text []byte
+	return func(l sandbox.Line) (done bool, err error) {
+		if !l.Continued && o.until > 0 && l.Millis > o.until {
+			return true, nil
+		}
+		if !l.Continued || len(text) >= maxSearched {
+			parts, text = parts[:0], text[:0]
+		}
+		text = append(text, l.Text...)
+		l.Text = text[len(text)-len(l.Text):]
+		if parts = append(parts, l); l.Cut && len(text) < maxSearched {
+			return false, nil
+		}
+		if seen := excerpt.WithoutColours(text); !o.grep.Match(seen) && (len(seen) == len(text) || !o.grep.Match(text)) {
+			return false, nil
+		}
+		for i := 0; i < len(parts) && !done && err == nil; i++ {
+			done, err = take(parts[i])
+		}
+		return done, err
+	}
+}
+
+// wants reports whether the query asks for a line that matches. done means that it asks for
+// none after it.
 func (o *logOutput) wants(l sandbox.Line) (wanted, done bool) {
 	switch {
-	case o.until > 0 && l.Millis > o.until:
+	case !l.Continued && o.until > 0 && l.Millis > o.until:
 		return false, true
-	case o.grep != nil && !o.grep.Match(l.Text):
-		return false, false
 	case o.skip > 0:
 		o.skip--
 		return false, false
@@ -91,6 +121,7 @@ func (o *logOutput) lines(l *sandbox.Log, to int64) error {
 	if o.tail > 0 {
 		take = o.keepLast
 	}
+	take = o.matching(take)
 	c := sandbox.NewLineSplitter(l.Offset())
 	buf := make([]byte, 64<<10)
 	for done := false; !done; {
@@ -137,8 +168,13 @@ func (o *logOutput) keepLast(l sandbox.Line) (done bool, err error) {
 	}
 	l.Text = slices.Clone(l.Text)
 	o.last = append(o.last, l)
-	for o.bytes += len(l.Text); int64(len(o.last)) > o.tail || o.bytes > maxTail; o.last = o.last[1:] {
-		o.bytes -= len(o.last[0].Text)
+	if !l.Continued {
+		o.whole++
+	}
+	for o.bytes += len(l.Text); o.whole > o.tail || o.whole == o.tail && o.last[0].Continued || o.bytes > maxTail; o.last = o.last[1:] {
+		if o.bytes -= len(o.last[0].Text); !o.last[0].Continued {
+			o.whole--
+		}
 	}
 	return false, nil
 }

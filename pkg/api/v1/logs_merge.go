@@ -49,6 +49,9 @@ type source struct {
 	node dcos.NodeID // "" if the cluster no longer knows the task
 	file string
 	over bool // its task has ended
+	// missed is set if the client must hear that the log has been deleted. It is set for one file of a task.
+	missed bool
+	warn   func(string) // if set, it hears of lines that the node leaves out
 }
 
 // key returns the name of the source in the id of an event.
@@ -63,6 +66,7 @@ type mergeQuery struct {
 	ended  bool        // include the ended tasks of apps
 	saved  bool        // answer with a text file
 	lines  int         // only the last lines; 0 means all
+	since  int64       // that of choice, in milliseconds since 1970
 	choice client.Logs // since, until and grep, for every log
 }
 
@@ -71,6 +75,7 @@ func parseMergeQuery(r *http.Request) (mergeQuery, error) {
 	m := mergeQuery{choice: client.Logs{Since: q.Get("since"), Until: q.Get("until"), Grep: q.Get("grep")}}
 	var check logQuery
 	err := check.choice(q)
+	m.since = check.since
 	for _, a := range q["app"] {
 		m.apps = append(m.apps, dcos.AppID("/"+strings.Trim(a, "/")))
 	}
@@ -139,7 +144,7 @@ func (m *mergeQuery) sources(v state.View) ([]source, error) {
 		}
 		seen[id] = true
 		for _, f := range m.files {
-			out = append(out, source{id, k.Node, f, k.EndedAt != 0})
+			out = append(out, source{task: id, node: k.Node, file: f, over: k.EndedAt != 0, missed: f == m.files[0] && m.misses(id, k)})
 		}
 	}
 	add := func(k *dcos.Task) {
@@ -180,10 +185,13 @@ func (m *mergeQuery) sources(v state.View) ([]source, error) {
 			}
 		}
 	}
-	if len(out) > maxMerged {
-		return nil, fmt.Errorf("%w: these are %d logs, but at most %d can be read together: name single tasks", dcos.ErrInvalid, len(out), maxMerged)
-	}
 	return out, nil
+}
+
+// misses reports whether an answer is not whole without the log of a task that has ended.
+func (m *mergeQuery) misses(id dcos.TaskID, k *dcos.Task) bool {
+	asked := m.since > 0 || m.choice.Grep != "" || slices.Contains(m.tasks, id)
+	return asked && k.StartedAt != 0 && k.EndedAt != 0 && k.EndedAt.Std().UnixMilli() >= m.since
 }
 
 // appsOf returns the pods of a service, or the app itself. ok is false if there is
@@ -239,7 +247,11 @@ func (s *server) logs(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if strings.Contains(r.Header.Get("Accept"), "text/event-stream") {
+	follow := strings.Contains(r.Header.Get("Accept"), "text/event-stream")
+	if resumes := follow && len(parseCursors(r.Header.Get("Last-Event-ID"))) > 0; len(sources) > maxMerged && !resumes {
+		return fmt.Errorf("%w: these are %d logs, but at most %d can be read together: name single tasks", dcos.ErrInvalid, len(sources), maxMerged)
+	}
+	if follow {
 		if m.choice.Until != "" {
 			return fmt.Errorf("%w: until: cannot be used when following logs", dcos.ErrInvalid)
 		}
@@ -313,7 +325,7 @@ func (s *server) log(ctx context.Context, src source, l client.Logs) iter.Seq2[c
 	if err != nil {
 		return func(yield func(client.LogEntry, error) bool) { yield(client.LogEntry{}, err) }
 	}
-	return c.Log(ctx, string(src.task), l)
+	return c.Warned(src.warn).Log(ctx, string(src.task), l)
 }
 
 // failure returns the entry that reports a log that cannot be read.
@@ -321,8 +333,8 @@ func failure(src source, err error) client.LogEntry {
 	return client.LogEntry{Error: err.Error(), Fields: map[string]string{"AGENT_ID": string(src.node), "CONTAINER_ID": string(src.task), "FILE": src.file}}
 }
 
-// history merges what the tasks have written so far. Unless cursors is nil, it
-// records there how far it has read each log.
+// history merges what the tasks have written so far. The entries that tell what is missing come
+// last, and do not count as lines. Unless cursors is nil, it records there how far it has read each log.
 func (s *server) history(ctx context.Context, m *mergeQuery, sources []source, cursors map[string]string) iter.Seq[client.LogEntry] {
 	return func(yield func(client.LogEntry) bool) {
 		ctx, cancel := context.WithCancel(ctx)
@@ -331,41 +343,63 @@ func (s *server) history(ctx context.Context, m *mergeQuery, sources []source, c
 		for _, src := range sources {
 			l := m.choice
 			l.Lines = m.lines
+			h := &head{source: src}
+			src.warn = h.deleted
 			next, stop := iter.Pull2(s.log(ctx, src, l))
 			defer stop()
-			heads = append(heads, &head{source: src, pull: next})
+			h.pull, heads = next, append(heads, h)
 		}
-		defer func(all []*head) {
-			for _, h := range all {
-				if h.cursor != "" && cursors != nil {
-					cursors[h.key()] = h.cursor
-				}
-			}
-		}(heads)
-		heads = slices.Clone(heads)
-		each(heads, (*head).advance)
-		heads = slices.DeleteFunc(heads, func(h *head) bool { return !h.ok })
-		var last []client.LogEntry // with lines: the entries to return at the end
-		for len(heads) > 0 {
-			h := slices.MinFunc(heads, func(a, b *head) int { return cmp.Compare(a.entry.Realtime, b.entry.Realtime) })
-			e := h.entry
-			if m.lines > 0 {
-				if last = append(last, e); len(last) > m.lines {
-					last = last[1:]
-				}
-			} else if !yield(e) {
-				return
-			}
-			if h.advance(); !h.ok {
-				heads = slices.DeleteFunc(heads, func(o *head) bool { return o == h })
-			}
+		entries := merged(heads)
+		if m.lines > 0 {
+			entries = slices.Values(lastEntries(entries, m.lines))
 		}
-		for _, e := range last {
+		for e := range entries {
 			if !yield(e) {
 				return
 			}
 		}
+		for _, h := range heads {
+			if h.cursor != "" && cursors != nil {
+				cursors[h.key()] = h.cursor
+			}
+			if h.gap.Error != "" && !yield(h.gap) {
+				return
+			}
+		}
 	}
+}
+
+// merged yields the entries of several logs by time.
+func merged(heads []*head) iter.Seq[client.LogEntry] {
+	return func(yield func(client.LogEntry) bool) {
+		each(heads, (*head).advance)
+		for open := slices.Clone(heads); ; {
+			if open = slices.DeleteFunc(open, func(h *head) bool { return !h.ok }); len(open) == 0 {
+				return
+			}
+			h := slices.MinFunc(open, func(a, b *head) int { return cmp.Compare(a.entry.Realtime, b.entry.Realtime) })
+			if !yield(h.entry) {
+				return
+			}
+			h.advance()
+		}
+	}
+}
+
+// lastEntries returns the entries of the last n lines, but at most maxLines. The parts of a long line count once.
+func lastEntries(entries iter.Seq[client.LogEntry], n int) (last []client.LogEntry) {
+	begun := 0
+	for e := range entries {
+		if !e.Continued {
+			begun++
+		}
+		for last = append(last, e); begun > n || begun == n && last[0].Continued || len(last) > maxLines; last = last[1:] {
+			if !last[0].Continued {
+				begun--
+			}
+		}
+	}
+	return last
 }
 
 // each calls act on all heads concurrently, because each waits for another machine.
@@ -387,26 +421,32 @@ type head struct {
 	source
 	pull   func() (client.LogEntry, error, bool)
 	entry  client.LogEntry
-	ok     bool   // there is an entry
-	cursor string // of the last line read
+	ok     bool            // there is an entry
+	cursor string          // of the last line read
+	gap    client.LogEntry // has an Error if lines are missing
 }
 
 func (h *head) advance() {
-	before := h.entry.Realtime
 	e, err, ok := h.pull()
-	if h.ok = ok; !ok {
-		return
-	}
-	if err != nil {
-		e = failure(h.source, err)
-		if h.ok = !errors.Is(err, dcos.ErrNotFound); !h.ok { // nothing written yet, or removed
-			return
+	switch h.ok = ok && err == nil; {
+	case h.ok:
+		// A line without a time stays after the one before it, and the parts of a line stay together.
+		if h.entry.Cut && e.Continued || e.Realtime < h.entry.Realtime {
+			e.Realtime = h.entry.Realtime
 		}
-	} else {
-		h.cursor = e.Cursor
+		h.entry, h.cursor = e, e.Cursor
+	case !ok:
+	case !errors.Is(err, dcos.ErrNotFound):
+		h.gap = failure(h.source, fmt.Errorf("lines of %s are missing: %w", h.file, err))
+	case h.missed:
+		h.deleted("the task has ended, and its node no longer has its log")
 	}
-	e.Realtime = max(e.Realtime, before) // keeps a line without a time after the one before it
-	h.entry = e
+}
+
+// deleted notes that the node no longer has some of the lines.
+func (h *head) deleted(why string) {
+	h.gap = failure(h.source, errors.New(why))
+	h.gap.Fields[client.LogDeleted] = "true"
 }
 
 // parseCursors parses the id of an event: KEY=CURSOR pairs, encoded like a query.

@@ -23,6 +23,8 @@ const allRemoved = "removed"
 // page shows by it that a log is empty.
 const caughtUp = "caught up"
 
+var errCrowded = errors.New("this log and further ones are left out, because too many are followed: name single tasks")
+
 // arrived is a line of a followed log.
 type arrived struct {
 	key   string
@@ -41,6 +43,7 @@ type merger struct {
 	running map[string]*reader
 	ended   chan string       // keys of readers that have ended
 	failing map[string]string // the last error sent, by source
+	crowded bool              // errCrowded has been sent
 }
 
 type reader struct {
@@ -178,7 +181,13 @@ func (f *merger) keep(ctx context.Context, sources []source) {
 	for _, src := range sources {
 		key := src.key()
 		now[key] = true
-		if f.running[key] != nil || len(f.running) >= 2*maxMerged {
+		if f.running[key] != nil {
+			continue
+		}
+		if len(f.running) >= 2*maxMerged {
+			if !f.crowded {
+				f.crowded = f.send(failure(src, errCrowded)) == nil
+			}
 			continue
 		}
 		own, stop := context.WithCancel(ctx)

@@ -277,3 +277,14 @@ func TestWhereToGoOnIsReadAsItWasWritten(t *testing.T) {
 		}
 	}
 }
+
+func TestAFollowerFindsNewTasksBeyondTheLimitOfARequest(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.app(t, `{"id":"/web","cmd":"sleep 1","cpus":0.01,"mem":32,"portDefinitions":[],"instances":33}`)
+	w.Run("/web", "n1")
+	m := mergeQuery{apps: []dcos.AppID{"/web"}, files: []string{"stdout", "stderr"}}
+	if got, err := m.remaining(w.View()); err != nil || len(got) != 66 {
+		t.Errorf("%d logs, %v", len(got), err)
+	}
+}

@@ -22,6 +22,8 @@ const (
 	maxSkip = 1 << 20 // lines
 	maxTail = 8 << 20 // bytes to search backwards for lines, and bytes of last lines to keep
 	maxGrep = 1 << 10 // bytes of a pattern
+
+	maxSearched = 1 << 20 // bytes of a line that are searched as one
 )
 
 // logQuery is the part of a log that a request asks for.
@@ -131,6 +133,21 @@ func start(logs Logs, task dcos.TaskID, file string, q logQuery) (int64, error) 
 		return at, nil
 	}
 	return back(logs, task, file, at, -q.skip)
+}
+
+// lacksStart reports whether a query that begins at an offset asks for lines which rotation has removed.
+func lacksStart(logs Logs, task dcos.TaskID, file string, q logQuery, start int64) bool {
+	if q.end || q.at > 0 {
+		return false
+	}
+	l, err := logs.Open(task, file, 0)
+	if err != nil {
+		return false // reading the log reports it
+	}
+	defer l.Close()
+	n, _ := l.Read(make([]byte, 1)) // moves the offset to what is kept
+	first := l.Offset() - int64(n)
+	return first > 0 && start <= first
 }
 
 // nextLine returns the beginning of the first line at or after an offset.

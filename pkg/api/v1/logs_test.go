@@ -118,7 +118,7 @@ func TestLongLinesAreWholeInTextAndMarkedInParts(t *testing.T) {
 		t.Errorf("as text %d bytes, want %d: it ends with %.60q", len(got), len(want), got[max(0, len(got)-60):])
 	}
 	for query, want := range map[string]string{
-		"?grep=end":        "[dcos: cut] é the end\n",
+		"?grep=end":        long + "\n",
 		"?grep=^x&limit=1": strings.Repeat("x", sandbox.MaxLine) + " [dcos: cut]\n",
 	} {
 		if got := apitest.Do(h, "GET", path+query, "").Body.String(); got != want {
