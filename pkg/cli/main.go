@@ -152,7 +152,7 @@ func newRoot(e *Env) *cobra.Command {
 	}
 	root.SetVersionTemplate("{{.Version}}\n")
 	root.Flags().Bool("version", false, "print the version of this binary")
-	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usageError{explainFlag(err)} })
+	root.SetFlagErrorFunc(flagError)
 	root.SuggestionsMinimumDistance = 2
 	root.AddCommand(versionCommand(e), configCommand(e), helloCommand(e), jmxCommand(e))
 	root.AddCommand(dailyCommands(e)...)
@@ -168,8 +168,8 @@ func knownCommand(cmd *cobra.Command, args []string) error {
 		return nil
 	}
 	err := fmt.Errorf("unknown command %q for %q", args[0], cmd.CommandPath())
-	if like := cmd.SuggestionsFor(args[0]); len(like) > 0 {
-		return usageError{explanation{what: err.Error(), next: cmd.CommandPath() + " " + strings.Join(like, "   or   "+cmd.CommandPath()+" "), err: err}}
+	if like := meantCommands(cmd, args[0]); len(like) > 0 {
+		return usageError{explanation{what: err.Error(), next: strings.Join(like, "   or   "), err: err}}
 	}
 	return usageError{err}
 }
