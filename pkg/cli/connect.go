@@ -8,15 +8,12 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/cli/profile"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/config"
-	"github.com/dcos-go/dcos/pkg/dcos"
 )
 
 // target returns the cluster that a command talks to: the one given by
@@ -147,14 +144,14 @@ func rememberMasters(e *Env, s client.ClusterStatus) {
 // clientFunc is the body of a command that talks to the cluster.
 type clientFunc func(ctx context.Context, api *client.Client, args []string) error
 
-// withClient connects to the cluster and runs body.
+// withClient connects to the cluster and runs body; see withFullNames for its arguments.
 func withClient(e *Env, body clientFunc) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		moment := ""
 		if at := cmd.Flags().Lookup(atFlag); at != nil && at.Usage == atUsage && at.Value.String() != "" {
 			moment = at.Value.String()
-			if _, err := api.ParseMoment(moment, dcos.TimeOf(time.Now())); err != nil {
-				return usageError{fmt.Errorf("--%s: %w", atFlag, err)}
+			if _, err := momentFlag(atFlag, &moment); err != nil {
+				return err
 			}
 		}
 		to, err := connect(e)
@@ -168,7 +165,7 @@ func withClient(e *Env, body clientFunc) func(*cobra.Command, []string) error {
 		if isStrict(cmd) {
 			to = to.Strict()
 		}
-		return body(cmd.Context(), to, args)
+		return withFullNames(cmd, to, args, body)
 	}
 }
 

@@ -23,25 +23,26 @@ func logsCommand(e *Env) *cobra.Command {
 	c := &cobra.Command{
 		Use: "logs NAME", Short: "Show the output of an app, group, job or task", GroupID: "see", Args: exactArgs(1), ValidArgsFunction: complete(e, dailyNames),
 		Long: "Show the standard output and error of an app, pod, service, group, job or task, merged in order of time. Of an app\n" +
-			"without a running task, it shows the task that ended last. --follow includes tasks that start later.",
+			"without a running task, it shows the task that ended last. --follow includes tasks that start later.\n" +
+			"--since, --until, --grep and --all also read ended tasks and earlier runs.",
 		Example: "  dcos logs /shop --follow\n  dcos logs web --since 10m --grep 'error|warn'\n  dcos logs 1a2b3c4d.1",
 	}
 	var l logFlags
 	l.addWith(c, dailyLines)
 	stream := c.Flags().String("stream", "all", "stdout, stderr or all")
+	c.PreRunE = func(c *cobra.Command, _ []string) error {
+		if !slices.Contains([]string{"", "stdout", "stderr", "all"}, *stream) {
+			return usagef("--stream %q: expected stdout, stderr or all", *stream)
+		}
+		return l.check(c)
+	}
 	c.RunE = withNamed(e, func(ctx context.Context, api *client.Client, n named, _ []string) error {
-		if err := l.check(c); err != nil {
-			return err
-		}
-		tasks, err := n.allTasks(ctx, api)
+		m, err := n.logsOf(ctx, e, api, &l)
 		if err != nil {
 			return err
 		}
-		m, err := n.logsOf(e, tasks, client.MergedLogs{Logs: l.Logs, Stream: *stream})
-		if err != nil {
-			return err
-		}
-		err = l.print(e, api.Logs(ctx, m), n.logPrefix())
+		m.Stream = *stream
+		err = l.print(e, mergedLogs(ctx, e, api, m), n.logPrefix())
 		if m.Follow && isNotFound(err) { // it existed when the command started
 			fmt.Fprintf(e.Err, "The log ends here: %s was removed\n", printable(n.id))
 			return nil
@@ -51,12 +52,25 @@ func logsCommand(e *Env) *cobra.Command {
 	return withAtFlag(c)
 }
 
-// logsOf completes the request for the logs of a name.
-func (n named) logsOf(e *Env, tasks []client.Task, m client.MergedLogs) (client.MergedLogs, error) {
-	tasks = logged(tasks, n.kind == namesJob || n.kind == namesRun)
-	whole := m.Follow && n.kind != namesTask && n.kind != namesRun && len(tasks) <= maxLogged
-	if len(tasks) > maxLogged {
-		fmt.Fprintf(e.Err, "%s has %d tasks; showing the %d newest\n", n.id, len(tasks), maxLogged)
+// logsOf returns the request for the logs of a name.
+func (n named) logsOf(ctx context.Context, e *Env, api *client.Client, l *logFlags) (m client.MergedLogs, err error) {
+	var tasks []client.Task
+	if m.Logs = l.Logs; l.searches() {
+		tasks, err = n.everyTask(ctx, e, api)
+	} else {
+		tasks, err = n.allTasks(ctx, api)
+	}
+	if err != nil {
+		return m, err
+	}
+	placed := slices.ContainsFunc(tasks, func(k client.Task) bool { return k.Node != "" })
+	if l.searches() {
+		tasks = l.inTime(e, tasks)
+	}
+	tasks = logged(tasks, l.searches() || n.kind == namesJob || n.kind == namesRun)
+	whole := m.Follow && n.kind != namesTask && n.kind != namesRun && (len(tasks) <= maxLogged || endedStates[tasks[maxLogged].State])
+	if len(tasks) > maxLogged && (m.Follow || !l.searches()) {
+		fmt.Fprintf(e.Err, "%s has %d tasks; showing the %d newest. --since without --follow reads all\n", n.id, len(tasks), maxLogged)
 		tasks = tasks[:maxLogged]
 	}
 	switch {
@@ -64,12 +78,12 @@ func (n named) logsOf(e *Env, tasks []client.Task, m client.MergedLogs) (client.
 		m.Groups = []string{n.id}
 	case whole:
 		m.Apps = []string{n.id}
-	case len(tasks) == 0:
+	case !placed:
 		return m, notFound(n.id+" has no task that has been placed on a node, and so no log", "dcos why "+n.id)
 	default:
 		m.Follow = m.Follow && slices.ContainsFunc(tasks, func(k client.Task) bool { return !endedStates[k.State] })
 	}
-	for _, k := range tasks {
+	for _, k := range slices.Backward(tasks) {
 		if !whole || endedStates[k.State] {
 			m.Tasks = append(m.Tasks, k.ID)
 		}
@@ -77,8 +91,8 @@ func (n named) logsOf(e *Env, tasks []client.Task, m client.MergedLogs) (client.
 	return m, nil
 }
 
-// logged returns the tasks whose logs to show, newest first: those that have not ended and,
-// for each app without one, the instance that ended last, or all of them.
+// logged returns the tasks whose logs to show: those that have not ended and then, for each app
+// without one, the instance that ended last, or all of them. Of both, the newest come first.
 func logged(tasks []client.Task, all bool) []client.Task {
 	tasks = slices.DeleteFunc(tasks, func(k client.Task) bool { return k.Node == "" })
 	live, lastEnd := map[string]bool{}, map[string]string{}
@@ -89,7 +103,9 @@ func logged(tasks []client.Task, all bool) []client.Task {
 	tasks = slices.DeleteFunc(tasks, func(k client.Task) bool {
 		return !all && endedStates[k.State] && (live[k.App] || k.EndedAt != lastEnd[k.App])
 	})
-	slices.SortStableFunc(tasks, func(a, b client.Task) int { return strings.Compare(b.CreatedAt, a.CreatedAt) })
+	slices.SortStableFunc(tasks, func(a, b client.Task) int {
+		return cmp.Or(len(a.EndedAt)-len(b.EndedAt), strings.Compare(b.CreatedAt, a.CreatedAt)) // times have one length
+	})
 	return tasks
 }
 

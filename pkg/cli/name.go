@@ -42,22 +42,39 @@ type named struct {
 // resolve finds what a name stands for. A full id, with or without its first slash, comes
 // first. Then follow the end of an id, a package that is installed once, a task and a run.
 func resolve(ctx context.Context, api *client.Client, name string) (named, error) {
-	rows, err := client.All(ctx, api.Services, client.Query{})
-	if err != nil {
-		return named{}, err
-	}
-	jobs, err := jobPaths(ctx, api)
+	rows, jobs, err := knownNames(ctx, api)
 	if err != nil {
 		return named{}, err
 	}
 	found := candidates(name, rows, jobs)
 	if len(found) > 1 {
-		return named{}, usagef("%q can mean several things; use one of these names: %s", name, excerpt(strings.Join(found, ", ")))
+		return named{}, ambiguous(name, found)
 	}
 	if len(found) == 1 {
 		return namedBy(found[0], rows, jobs), nil
 	}
 	return resolveTask(ctx, api, name)
+}
+
+// knownNames returns the apps, pods and services, and the paths of the jobs.
+func knownNames(ctx context.Context, api *client.Client) (rows []client.Service, jobs []string, err error) {
+	if rows, err = client.All(ctx, api.Services, client.Query{}); err == nil {
+		jobs, err = jobPaths(ctx, api)
+	}
+	return rows, jobs, err
+}
+
+func ambiguous(name string, ids []string) error {
+	return usagef("%q can mean several things; use one of these names: %s", name, excerpt(strings.Join(ids, ", ")))
+}
+
+// endingIn returns the id that is a name, or else those that end with it.
+func endingIn(ids []string, name string) []string {
+	full := appName(name)
+	if slices.Contains(ids, full) {
+		return []string{full}
+	}
+	return slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return strings.HasPrefix(name, "/") || !strings.HasSuffix(id, full) })
 }
 
 // candidates returns the ids of the apps, jobs and groups that a name can stand for.
@@ -71,15 +88,13 @@ func candidates(name string, rows []client.Service, jobs []string) []string {
 	if asPath := strings.ReplaceAll(full, ".", "/"); !slices.Contains(ids, full) && slices.Contains(jobs, asPath) {
 		return []string{asPath}
 	}
-	if full == "/" || slices.Contains(ids, full) {
+	if full == "/" {
 		return []string{full}
 	}
-	if strings.HasPrefix(name, "/") {
-		return nil
-	}
-	if ids = slices.DeleteFunc(ids, func(id string) bool { return !strings.HasSuffix(id, full) }); len(ids) > 0 {
+	if ids = endingIn(ids, name); len(ids) > 0 {
 		return ids
 	}
+	ids = endingIn(jobs, strings.ReplaceAll(name, ".", "/"))
 	for _, s := range rows {
 		if s.Package == name {
 			ids = append(ids, s.ID)

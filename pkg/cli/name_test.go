@@ -49,7 +49,7 @@ func TestTheLogsOfAnAppAreThoseOfItsLiveTasksOrOfItsLastOne(t *testing.T) {
 	}, false) {
 		got = append(got, k.ID)
 	}
-	if want := []string{"last", "live"}; !slices.Equal(got, want) {
+	if want := []string{"live", "last"}; !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }

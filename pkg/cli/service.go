@@ -82,6 +82,14 @@ func findService(ctx context.Context, api *client.Client, name string) (string, 
 			}
 		}
 	}
+	if len(found) == 0 {
+		switch ids := candidates(name, all, nil); {
+		case len(ids) > 1:
+			return "", ambiguous(name, ids)
+		case len(ids) == 1 && ids[0] != appName(name):
+			return findService(ctx, api, ids[0])
+		}
+	}
 	switch len(found) {
 	case 0:
 		return "", notFound(fmt.Sprintf("there is no service called %q", name), "dcos service list")
@@ -214,14 +222,18 @@ func serviceApp(ctx context.Context, api *client.Client, name string) (string, e
 	if err != nil {
 		return "", err
 	}
-	var found []string
+	var ids, found []string
 	for _, a := range apps {
+		ids = append(ids, a.ID)
 		if a.ID == appName(name) {
 			return a.ID, nil
 		}
 		if a.Labels["DCOS_PACKAGE_FRAMEWORK_NAME"] == name || a.Labels["DCOS_PACKAGE_NAME"] == name || a.Labels["DCOS_SERVICE_NAME"] == name {
 			found = append(found, a.ID)
 		}
+	}
+	if len(found) == 0 {
+		found = endingIn(ids, name)
 	}
 	switch len(found) {
 	case 0:

@@ -86,6 +86,14 @@ func taskList(e *Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
+		if *agent != "" && !slices.ContainsFunc(found, func(k client.Task) bool { return k.Node == *agent }) {
+			// A node that has been removed has no tasks, and a member of a team may not see nodes.
+			if id, err := findNode(ctx, api, *agent); err == nil {
+				*agent = id
+			} else if isNotFound(err) {
+				printWarning(e, explain(err).what)
+			}
+		}
 		found = slices.DeleteFunc(found, func(k client.Task) bool {
 			return *agent != "" && k.Node != *agent || !*all && endedStates[k.State] != *completed
 		})

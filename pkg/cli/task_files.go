@@ -22,7 +22,7 @@ import (
 // findTask returns the one task that want selects, ended or not. Among several,
 // the one that has not ended is chosen.
 func findTask(ctx context.Context, e *Env, api *client.Client, want string) (client.Task, error) {
-	found, err := findLogged(ctx, e, api, want, false)
+	found, err := new(logFlags).findLogged(ctx, e, api, want, false)
 	if err != nil {
 		return client.Task{}, err
 	}

@@ -13,17 +13,21 @@ import (
 
 	"github.com/spf13/cobra"
 
+	logtext "github.com/dcos-go/dcos/pkg/agent/excerpt"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/input"
 )
 
-// maxFollowed is the maximum number of tasks whose logs one command reads.
+// maxFollowed is the maximum number of tasks whose logs one command reads, unless it searches them.
 const maxFollowed = 50
 
 // logFlags are the flags of every command that shows a log.
 type logFlags struct {
 	client.Logs
 	all, times, json bool
+	counted          bool      // --lines was given
+	since            dcos.Time // 0 if there is no bound
 }
 
 func (l *logFlags) add(c *cobra.Command) { l.addWith(c, 10) }
@@ -33,7 +37,7 @@ func (l *logFlags) addWith(c *cobra.Command, lines int) {
 	f.BoolVarP(&l.Follow, "follow", "f", false, "keep showing new lines as they are written")
 	f.IntVar(&l.Lines, "lines", lines, "show only the last N lines; with --since, the default is all")
 	f.BoolVar(&l.all, "all", false, "show all lines that are kept")
-	f.StringVar(&l.Since, "since", "", "show only lines written since then: 10m or 2d ago, or a time such as 2026-01-31T12:00:00Z")
+	f.StringVar(&l.Since, "since", "", "show only lines written since then: 10m or 2d ago, or a date or time such as 2026-01-31T12:00:00Z")
 	f.StringVar(&l.Until, "until", "", "show only lines written until then")
 	f.StringVar(&l.Grep, "grep", "", "show only lines that match this regular expression")
 	f.BoolVarP(&l.times, "timestamps", "t", false, "show the time of each line")
@@ -48,11 +52,18 @@ func (l *logFlags) check(c *cobra.Command) error {
 	if l.Follow && l.Until != "" {
 		return usagef("--until and --follow cannot be used together")
 	}
-	if l.all || l.Since != "" && !c.Flags().Changed("lines") {
+	if l.counted = c.Flags().Changed("lines"); l.all || l.Since != "" && !l.counted {
 		l.Lines = 0
 	}
-	l.Since, l.Until = ago(l.Since), ago(l.Until)
-	return nil
+	if _, _, err := input.Regexp(l.Grep); err != nil {
+		return usagef("--grep: %w", err)
+	}
+	since, err := momentFlag("since", &l.Since)
+	until, other := momentFlag("until", &l.Until)
+	if l.since = since; until != 0 && until < since {
+		return usagef("--until %s is before --since %s", until, since)
+	}
+	return cmp.Or(err, other)
 }
 
 // ago adds the minus sign that the API wants before a duration: 10m becomes
@@ -97,7 +108,7 @@ func taskLog(e *Env) *cobra.Command {
 
 // showLogs shows the logs of the tasks that want selects.
 func showLogs(ctx context.Context, e *Env, api *client.Client, want string, l *logFlags, completed bool) error {
-	tasks, err := findLogged(ctx, e, api, want, completed)
+	tasks, err := l.findLogged(ctx, e, api, want, completed)
 	if err != nil {
 		return err
 	}
@@ -129,7 +140,7 @@ func showLogs(ctx context.Context, e *Env, api *client.Client, want string, l *l
 		m.Follow = false // nothing more will be written
 	}
 	prefix := func(line client.LogEntry) string { return line.Fields["CONTAINER_ID"] + ": " }
-	err = l.print(e, api.Logs(ctx, m), prefix)
+	err = l.print(e, mergedLogs(ctx, e, api, m), prefix)
 	if m.Follow && isNotFound(err) { // the app existed when the command started
 		fmt.Fprintf(e.Err, "The log ends here: %s was removed\n", printable(want))
 		return nil
@@ -222,7 +233,7 @@ func checkFile(ctx context.Context, api *client.Client, k client.Task, name stri
 
 // findLogged returns the tasks whose logs to show: the selected ones that are
 // placed and have not ended or, if there are none, the one that ended last.
-func findLogged(ctx context.Context, e *Env, api *client.Client, want string, completed bool) ([]client.Task, error) {
+func (l *logFlags) findLogged(ctx context.Context, e *Env, api *client.Client, want string, completed bool) ([]client.Task, error) {
 	found, err := findTasks(ctx, api, want, completed)
 	// The history is long, and worth asking for only if nothing has this very name.
 	if err == nil && !completed && !slices.ContainsFunc(found, func(k client.Task) bool { return isCalled(k, want) }) {
@@ -246,17 +257,40 @@ func findLogged(ctx context.Context, e *Env, api *client.Client, want string, co
 		fmt.Fprintf(e.Err, "No task is running; showing the log of %s, which ended: %s\n", last.ID, printable(cmp.Or(messageOf(last), last.State)))
 		live = []client.Task{last}
 	}
-	if len(live) > maxFollowed {
+	if l.searches() {
+		l.tellOfEnded(e, found, live)
+	}
+	if len(live) > maxFollowed && (l.Follow || !l.searches()) {
 		return nil, usagef("%q matches %d tasks, but at most %d can be shown; give more of the id", want, len(live), maxFollowed)
 	}
 	return live, nil
+}
+
+// tellOfEnded says how many tasks of the time asked for are not among those shown. Showing them
+// unasked would put ids before the lines of a single task, which scripts read.
+func (l *logFlags) tellOfEnded(e *Env, found, shown []client.Task) {
+	left := slices.DeleteFunc(l.inTime(e, found), func(k client.Task) bool {
+		return !endedStates[k.State] || slices.ContainsFunc(shown, func(s client.Task) bool { return s.ID == k.ID })
+	})
+	if len(left) > 0 {
+		printWarning(e, fmt.Sprintf("this leaves out %s; `dcos logs` and `dcos task log --completed` do not", count(len(left), "ended task")))
+	}
+}
+
+// forTerminal returns a line without its colours, and with no control characters but tabs.
+func forTerminal(line string) string {
+	cells := strings.Split(string(logtext.WithoutColours([]byte(line))), "\t")
+	for i, cell := range cells {
+		cells[i] = printable(cell)
+	}
+	return strings.Join(cells, "\t")
 }
 
 // print prints log entries: made printable for a terminal, and as they were written
 // for a pipe or file. If one of several logs cannot be read, it reports that and goes on
 // with the others.
 func (l *logFlags) print(e *Env, lines iter.Seq2[client.LogEntry, error], prefix func(client.LogEntry) string) error {
-	wrote, failed := false, false
+	var tally logTally
 	var parts client.LogText
 	var openAt int64 // the offset behind a line that was printed without an end; 0 if there is none
 	defer func() { fmt.Fprint(e.Out, parts.End()) }()
@@ -265,20 +299,21 @@ func (l *logFlags) print(e *Env, lines iter.Seq2[client.LogEntry, error], prefix
 			return err
 		}
 		if line.Error != "" {
-			failed = true
-			fmt.Fprintf(e.Err, "%s: %s\n", line.Fields["CONTAINER_ID"], printable(line.Error))
+			tally.gap(e, line)
 			continue
 		}
-		wrote = true
+		if !line.Continued || tally.lines == 0 {
+			tally.lines++
+		}
 		if l.json {
 			if err := printJSONLine(e, line); err != nil {
 				return err
 			}
 			continue
 		}
-		text, ended := printable(line.Text), true
-		if !e.TTY {
-			text, ended = strings.CutSuffix(line.Written(), "\n")
+		text, ended := strings.CutSuffix(line.Written(), "\n")
+		if e.TTY {
+			text, ended = forTerminal(line.Text), true
 		}
 		head := ""
 		if l.times {
@@ -299,17 +334,7 @@ func (l *logFlags) print(e *Env, lines iter.Seq2[client.LogEntry, error], prefix
 			return fmt.Errorf("write: %w", err)
 		}
 	}
-	if !wrote && failed {
-		return explanation{what: "no log could be read", next: "dcos node list, to see which nodes answer"}
-	}
-	if !wrote && !l.Follow {
-		words := "the log is empty"
-		if l.Since+l.Until+l.Grep != "" {
-			words = "no line matches"
-		}
-		fmt.Fprintln(e.Err, words)
-	}
-	return nil
+	return l.conclude(e, tally)
 }
 
 func timeOf(line client.LogEntry) string {

@@ -70,10 +70,8 @@ func (f *timelineFlags) settle(args []string) error {
 	if q.Object, q.Show = strings.Join(args, ""), client.ShowAll; f.failures {
 		q.Show = client.ShowFailures
 	}
-	if q.Since != "" && !strings.Contains(q.Since, "-") {
-		q.Since = "-" + q.Since
-	}
-	return nil
+	_, err := momentFlag("since", &q.Since)
+	return err
 }
 
 func (f *timelineFlags) list(ctx context.Context, e *Env, api *client.Client) error {

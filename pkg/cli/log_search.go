@@ -1,0 +1,194 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"iter"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/dcos-go/dcos/pkg/api"
+	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/dcos"
+)
+
+const (
+	// rememberedTasks is how many ended tasks of an app the masters keep.
+	rememberedTasks = 10
+	// clockSlack allows for the clocks of nodes, which time lines, to differ from those that time tasks.
+	clockSlack = time.Minute
+	// maxSorted is the memory for sorting the lines of several requests; each takes entryBytes besides its text.
+	maxSorted, entryBytes = 256 << 20, 1 << 10
+	// maxTold is how many gaps in logs are told one by one.
+	maxTold = 10
+)
+
+// momentFlag checks a flag with a time and gives it the form of the API. A duration means so
+// long ago, and a date or time without a zone is in UTC. It returns 0 if the flag is not set.
+func momentFlag(name string, text *string) (dcos.Time, error) {
+	if *text == "" {
+		return 0, nil
+	}
+	for _, layout := range []string{time.DateOnly, time.DateTime, "2006-01-02 15:04"} {
+		if at, err := time.Parse(layout, strings.Replace(*text, "T", " ", 1)); err == nil {
+			*text = at.Format(time.RFC3339Nano)
+		}
+	}
+	*text = ago(*text)
+	at, err := api.ParseMoment(*text, dcos.TimeOf(time.Now()))
+	if err != nil {
+		return 0, usagef("--%s: %w", name, err)
+	}
+	return at, nil
+}
+
+// searches reports whether the flags ask about the past, and so about ended tasks too.
+func (l *logFlags) searches() bool {
+	return l.all || l.Since+l.Until != "" || l.Grep != "" && !l.Follow
+}
+
+// inTime returns the tasks that may have written in the time asked for. It tells of apps
+// that may have had more than the cluster remembers.
+func (l *logFlags) inTime(e *Env, tasks []client.Task) (found []client.Task) {
+	ends := map[string][]string{}
+	counted := map[dcos.TaskID]bool{} // the containers of a pod count once
+	for _, k := range tasks {
+		if l.since != 0 && k.EndedAt != "" && k.EndedAt < l.since.Add(-clockSlack).String() {
+			continue
+		}
+		if row := dcos.TaskID(k.ID).Row(); k.EndedAt != "" && k.Run == "" && !counted[row] {
+			counted[row], ends[k.App] = true, append(ends[k.App], k.EndedAt)
+		}
+		if k.Node != "" {
+			found = append(found, k)
+		}
+	}
+	for _, app := range slices.Sorted(maps.Keys(ends)) {
+		if times := slices.Sorted(slices.Values(ends[app])); len(times) >= rememberedTasks {
+			printWarning(e, fmt.Sprintf("tasks of %s that ended before %s may be left out: the cluster remembers the last %d; for earlier ones, give that time with --at",
+				app, times[len(times)-rememberedTasks], rememberedTasks))
+		}
+	}
+	return found
+}
+
+// everyTask is allTasks with the tasks of all runs of a job, or in a group, and with those
+// that only frameworks remember.
+func (n named) everyTask(ctx context.Context, e *Env, api *client.Client) (tasks []client.Task, err error) {
+	var runs []client.Run
+	switch n.kind {
+	case namesJob:
+		runs, err = runsOf(ctx, api, n.id, "")
+	case namesRun:
+		runs = make([]client.Run, 1)
+		runs[0], err = api.Run(ctx, n.id)
+	case namesGroup:
+		if tasks, err = findTasks(ctx, api, "", true); err != nil {
+			return nil, err
+		}
+		tasks = slices.DeleteFunc(tasks, func(k client.Task) bool { return k.Run != "" || !below(k.App, n.id) })
+		if runs, err = runsOf(ctx, api, "", ""); isNotFound(err) { // a master of an older build has none
+			err = nil
+		}
+		runs = slices.DeleteFunc(runs, func(r client.Run) bool { return len(r.Tasks) == 0 || !below(appOfTask(r.Tasks[0].ID), n.id) })
+	default:
+		return n.allTasks(ctx, api)
+	}
+	for _, run := range runs {
+		if a := run.Array; a != nil && len(run.Tasks) < a.Succeeded+a.Failed {
+			printWarning(e, fmt.Sprintf("run %s remembers only %d of its tasks: the others are left out", run.ID, len(run.Tasks)))
+		}
+	}
+	return append(tasks, tasksOfRuns(runs...)...), err
+}
+
+// mergedLogs is api.Logs for any number of tasks, unless they are followed.
+func mergedLogs(ctx context.Context, e *Env, api *client.Client, m client.MergedLogs) iter.Seq2[client.LogEntry, error] {
+	if m.Follow || len(m.Tasks) > 0 && len(m.Tasks) <= maxLogged {
+		return api.Logs(ctx, m)
+	}
+	return func(yield func(client.LogEntry, error) bool) {
+		var kept []client.LogEntry
+		flush := func() bool {
+			return !slices.ContainsFunc(lastInTime(kept, m.Lines), func(line client.LogEntry) bool { return !yield(line, nil) })
+		}
+		size, part := 0, m
+		for part.Tasks = range slices.Chunk(m.Tasks, maxLogged) {
+			for line, err := range api.Logs(ctx, part) {
+				if err != nil || line.Error != "" {
+					if !yield(line, err) || err != nil {
+						return
+					}
+					continue
+				}
+				kept, size = append(kept, line), size+2*len(line.Text)+entryBytes
+				if size > maxSorted && m.Lines == 0 && !line.Cut {
+					if !flush() {
+						return
+					}
+					printWarning(e, "there are too many lines to sort at once: some of the next ones are older")
+					kept, size = nil, 0
+				}
+			}
+			if m.Lines > 0 {
+				kept = lastInTime(kept, m.Lines)
+			}
+		}
+		flush()
+	}
+}
+
+// lastInTime sorts entries by time and returns those of the last n lines, or all if n is 0.
+func lastInTime(entries []client.LogEntry, n int) []client.LogEntry {
+	slices.SortStableFunc(entries, func(a, b client.LogEntry) int { return cmp.Compare(a.Realtime, b.Realtime) })
+	for i, line := range slices.Backward(entries) {
+		if line.Continued {
+			continue
+		}
+		if n--; n == 0 {
+			return entries[i:]
+		}
+	}
+	return entries
+}
+
+// logTally counts what an answer has and what it lacks.
+type logTally struct {
+	lines, gaps int
+	unread      bool // a log that may exist could not be read
+}
+
+// gap tells of lines that are missing.
+func (t *logTally) gap(e *Env, line client.LogEntry) {
+	unread := line.Fields[client.LogDeleted] == ""
+	if t.gaps++; t.gaps <= maxTold || unread {
+		fmt.Fprintf(e.Err, "%s: %s\n", line.Fields["CONTAINER_ID"], printable(line.Error))
+	}
+	t.unread = t.unread || unread
+}
+
+// conclude says why an answer is empty, or that it is not whole.
+func (l *logFlags) conclude(e *Env, t logTally) error {
+	if t.gaps > maxTold {
+		printWarning(e, fmt.Sprintf("lines of %d logs are missing in all", t.gaps))
+	}
+	empty, unread := "the log is empty", "no log could be read"
+	if l.Since+l.Until+l.Grep != "" {
+		empty, unread = "no line matches", "no line matches, but not every log could be read"
+	} else if t.gaps > 0 {
+		empty = "no lines are left"
+	}
+	switch {
+	case t.lines == 0 && t.unread:
+		return explanation{what: unread, next: "dcos node list, to see which nodes answer"}
+	case l.Follow:
+	case t.lines == 0:
+		fmt.Fprintln(e.Err, empty)
+	case t.lines == l.Lines && l.searches() && !l.counted:
+		fmt.Fprintf(e.Err, "These are the last %d lines that match; --all shows earlier ones too\n", t.lines)
+	}
+	return nil
+}

@@ -1,0 +1,118 @@
+package cli
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/dcos-go/dcos/pkg/agent/sandbox"
+	"github.com/dcos-go/dcos/pkg/api/apitest"
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/state"
+)
+
+// shop returns a cluster with the job /shop/nightly, and the running tasks of its app /shop/web.
+func shop(t *testing.T, instances int) (*world, []dcos.TaskID) {
+	t.Helper()
+	w := newWorld(t, false)
+	w.attach()
+	w.run(exitOK, fmt.Sprintf(`{"id":"/shop/web","cmd":"serve","cpus":0.01,"mem":32,"portDefinitions":[],"instances":%d}`, instances), "marathon", "app", "add", "--no-wait")
+	w.run(exitOK, "id: /shop/nightly\nrun:\n  cmd: work\n", "job", "add")
+	return w, w.cluster.Run("/shop/web", "n1")
+}
+
+func TestASearchReadsEveryTaskOrSaysWhatItLeftOut(t *testing.T) {
+	t.Parallel()
+	w, ids := shop(t, 60)
+	for _, id := range ids[1:] {
+		w.writeLog(id, "stdout", "found\n")
+	}
+	for _, id := range ids[:rememberedTasks] {
+		w.cluster.Status(id, dcos.TaskFailed)
+	}
+	for _, tt := range []struct {
+		args  string
+		lines int
+		said  string
+	}{
+		{"logs web --since 2020-01-01", 59, string(ids[0]) + ": the task has ended, and its node no longer has its log"},
+		{"logs shop --all", 59, "the cluster remembers the last 10"},
+		{"logs web --grep found", 50, "--all shows earlier ones"},
+		{"logs web --grep nothing", 0, "no line matches"},
+		{"task log /shop/web --all", 50, "leaves out 10 ended tasks"},
+		{"task log /shop/web --all --completed", 59, "no longer has its log"},
+	} {
+		out, errs := w.run(exitOK, "", strings.Fields(tt.args)...)
+		if n := strings.Count(out, "found\n"); n != tt.lines || !strings.Contains(errs, tt.said) {
+			t.Errorf("%s: %d lines and %q, want %d and %q", tt.args, n, errs, tt.lines, tt.said)
+		}
+	}
+}
+
+func TestASearchReadsEarlierRuns(t *testing.T) {
+	t.Parallel()
+	w, _ := shop(t, 0)
+	for _, text := range []string{"monday\n", "tuesday\n"} {
+		w.run(exitOK, "", "job", "run", "nightly")
+		w.cluster.Settle()
+		for k := range w.cluster.View().TasksOn("n1") {
+			w.writeLog(k.ID, "stdout", text)
+			w.cluster.Status(k.ID, dcos.TaskFinished)
+		}
+		w.cluster.Settle()
+	}
+	for _, name := range []string{"nightly", "shop"} {
+		out, _ := w.run(exitOK, "", "logs", name, "--grep", "day")
+		contains(t, out, "monday", "tuesday")
+	}
+}
+
+func TestTheLastLinesDoNotHideASilentNode(t *testing.T) {
+	t.Parallel()
+	w, ids := shop(t, 1)
+	w.writeLog(ids[0], "stdout", "1\n2\n3\n")
+	w.cluster.Do(state.PutNode{Node: apitest.Node("n2")})
+	w.run(exitOK, `{"id":"/shop/db","cmd":"serve"}`, "marathon", "app", "add", "--no-wait")
+	w.cluster.Run("/shop/db", "n2")
+	out, errs := w.run(exitOK, "", "logs", "shop", "--lines", "2")
+	contains(t, out+errs, "| 2\n", "| 3\n", "lines of stdout are missing", "no route to n2")
+}
+
+func TestLinesAreFoundAndShownAsAReaderSeesThem(t *testing.T) {
+	t.Parallel()
+	w, ids := shop(t, 1)
+	long := strings.Repeat("x", sandbox.MaxLine-2) + "needle" + strings.Repeat("y", sandbox.MaxLine) + "\n"
+	w.writeLog(ids[0], "stdout", "\x1b[31mERROR\x1b(B\x1b[m\x1b[K pay\tfailed\a\n"+long+long)
+	for flags, want := range map[string]string{"--grep ^ERROR.pay": "ERROR pay\tfailed\ufffd\n", "--lines 1": long, "--grep needle --lines 1": long} {
+		e, out, errs := w.env("", strings.Fields("logs "+string(ids[0])+" "+flags)...)
+		if e.TTY = true; Run(t.Context(), e) != exitOK || out.String() != want {
+			t.Errorf("%s: %d bytes %.60q, %s", flags, out.Len(), out, errs)
+		}
+	}
+}
+
+func TestASearchTellsOfLinesThatRotationRemoved(t *testing.T) {
+	t.Parallel()
+	w, ids := shop(t, 1)
+	log, err := w.boxes.NewWriter(ids[0], "stdout", 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer log.Close()
+	for range 3 * sandbox.SegmentBytes / 4096 {
+		fmt.Fprintln(log, strings.Repeat("x", 4095))
+	}
+	for args, want := range map[string]bool{"logs web --grep y": true, "task log web --since 1d --grep y": true, "logs web": false} {
+		if _, errs := w.run(exitOK, "", strings.Fields(args)...); strings.Contains(errs, "earlier lines of stdout are left out") != want {
+			t.Errorf("%s says %q", args, errs)
+		}
+	}
+}
+
+func TestWrongTimesAndPatternsAreWrongArguments(t *testing.T) {
+	t.Parallel()
+	w, _ := shop(t, 1)
+	for _, args := range []string{"logs web --since soon", "logs web --grep (", "logs web --stream both", "task log web --since 1h --until 2h", "timeline --since soon"} {
+		w.run(exitUsage, "", strings.Fields(args)...)
+	}
+}
