@@ -14,7 +14,7 @@ import (
 var idleLabels = map[string]string{
 	"BACKEND_WEIGHT":                 "the exact host and the longest path win",
 	"BACKEND_HEALTHCHECK_PORT_INDEX": "edges follow the app's own checks",
-	"HTTP_BACKEND_REVPROXY_PATH":     "edges do not rewrite the header Location",
+	"HTTP_BACKEND_REVPROXY_PATH":     "edges put only a stripped prefix back into the header Location",
 	"HTTP_BACKEND_REDIR":             "edges redirect only to HTTPS",
 }
 

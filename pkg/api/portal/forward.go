@@ -17,6 +17,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/traffic"
 )
 
 const (
@@ -67,6 +68,7 @@ type exchange struct {
 	*visit
 	app       app
 	in        *http.Request
+	out       http.Header // of the answer to the client
 	transport *http.Transport
 	targets   []netip.AddrPort
 	asked     netip.AddrPort // the last target
@@ -76,7 +78,7 @@ type exchange struct {
 
 // forward answers through a ready task of the app.
 func (p *Portal) forward(w http.ResponseWriter, r *http.Request, v *visit, a app) error {
-	x := &exchange{visit: v, app: a, in: r, transport: p.patient, targets: a.targets(v.view), jars: &p.jars}
+	x := &exchange{visit: v, app: a, in: r, out: w.Header(), transport: p.patient, targets: a.targets(v.view), jars: &p.jars}
 	if len(x.targets) == 0 {
 		return fmt.Errorf("%w: app %s has no ready task: `dcos why %s` says why", dcos.ErrUnavailable, a.ID, a.ID)
 	}
@@ -138,6 +140,7 @@ func (x *exchange) RoundTrip(r *http.Request) (res *http.Response, err error) {
 	for _, x.asked = range x.targets {
 		try := r.Clone(r.Context())
 		try.URL.Host = x.asked.String()
+		traffic.Respell(try.Header)
 		if r.Body != nil {
 			try.Body = io.NopCloser(r.Body) // for the next try; the proxy closes it
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/traffic"
 )
 
 // minToken keeps a short text in the place of a token from removing what resembles it.
@@ -38,10 +39,12 @@ func (x *exchange) withoutLogin(r *http.Request) {
 	maps.DeleteFunc(h, func(_ string, values []string) bool { return slices.ContainsFunc(values, secret) })
 	r.URL.RawQuery = strings.Join(slices.DeleteFunc(strings.Split(r.URL.RawQuery, "&"), secret), "&")
 	if x.program {
-		for _, c := range x.in.Cookies() {
-			if c.Name != auth.CookieName && !secret(c.Value) {
-				r.AddCookie(c)
-			}
+		// As they were written: net/http drops values with quotes in them, such as JSON.
+		own := slices.DeleteFunc(strings.Split(strings.Join(x.in.Header["Cookie"], "; "), ";"), func(c string) bool {
+			return strings.TrimSpace(c) == "" || strings.Contains(c, auth.CookieName) || secret(c)
+		})
+		if len(own) > 0 {
+			h.Set("Cookie", strings.TrimSpace(strings.Join(own, ";")))
 		}
 		return
 	}
@@ -95,6 +98,12 @@ func (x *exchange) answer(res *http.Response) error {
 	h.Add("Content-Security-Policy", "sandbox "+sandbox) // the app's own policies can only forbid more
 	h.Set("Referrer-Policy", "no-referrer")
 	h.Set("X-Content-Type-Options", "nosniff")
+	for name, values := range h {
+		if usual := traffic.Spelling(name); usual != name && res.StatusCode == http.StatusSwitchingProtocols {
+			x.out[usual] = values // the proxy would spell it as net/http does
+			delete(h, name)
+		}
+	}
 	return nil
 }
 

@@ -365,6 +365,33 @@ func TestStreamsAndWebSocketsPassAsTheyCome(t *testing.T) {
 	}
 }
 
+func TestAHandshakeKeepsItsSpellingAndItsCookies(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.serve("a", func(w http.ResponseWriter, r *http.Request) {
+		if c, _, err := http.NewResponseController(w).Hijack(); err == nil {
+			fmt.Fprintf(c, "HTTP/1.1 101 Yes\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Accept: %s\r\n\r\n", r.Header.Get("Cookie"))
+			c.Close()
+		}
+	})
+	master := httptest.NewServer(w.h)
+	defer master.Close()
+	c, err := net.Dial("tcp", master.Listener.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	const cookie = `view={"a":1}`
+	fmt.Fprintf(c, "GET /service/a/ HTTP/1.1\r\nHost: m\r\nAuthorization: token=%s\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nCookie: %s\r\n\r\n", w.tokens["admin"], cookie)
+	head := ""
+	for in := bufio.NewScanner(c); in.Scan() && in.Text() != ""; {
+		head += in.Text() + "\n"
+	}
+	if !strings.Contains(head, "Sec-WebSocket-Accept: "+cookie) {
+		t.Error(head)
+	}
+}
+
 func TestJarsAreBounded(t *testing.T) {
 	t.Parallel()
 	var j jars

@@ -36,7 +36,8 @@ const (
 
 // Limits of tasks.
 const (
-	answerTimeout  = time.Minute // unless the route has its own
+	answerTimeout  = time.Minute    // unless the route has its own
+	callTimeout    = 24 * time.Hour // the same for gRPC
 	maxAnswerHead  = 256 << 10
 	dialTimeout    = time.Second     // while there is another task to try
 	lastDial       = 5 * time.Second // for the only one left

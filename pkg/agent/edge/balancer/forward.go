@@ -116,7 +116,7 @@ func (x *exchange) explain(err error) {
 	switch x.failure = err; {
 	case slow:
 		x.failure = errSlow
-		x.refuse(http.StatusGatewayTimeout, "timeout", fmt.Sprintf("The edge passed the request on, but the app did not answer within %v.", x.route.timeout))
+		x.refuse(http.StatusGatewayTimeout, "timeout", fmt.Sprintf("The edge passed the request on, but the app did not answer within %v.", x.timeout()))
 	case errors.Is(err, errNoInstance):
 		x.refuse(http.StatusServiceUnavailable, "no-instance", "The edge has a route for this request, but no instance of its app is ready.")
 	case errors.Is(err, errAsleep):
@@ -143,7 +143,7 @@ func (x *exchange) refuseBody(err error) {
 }
 
 func (x *exchange) sendHTTP2() (*http.Response, error) {
-	to := &url.URL{Scheme: "http", Host: x.to.addr.String(), Opaque: x.sent, RawQuery: strings.TrimPrefix(x.query, "?")}
+	to := &url.URL{Scheme: "http", Host: x.to.addr.String(), Opaque: x.sent, RawQuery: strings.TrimPrefix(x.query, "?"), ForceQuery: x.query == "?"}
 	if strings.HasPrefix(x.sent, "//") { // as Opaque it would be read as a host
 		to.Opaque, to.Path, to.RawPath = "", decode(x.sent, "/"), x.sent
 	}
@@ -153,7 +153,7 @@ func (x *exchange) sendHTTP2() (*http.Response, error) {
 		out.Header.Set("User-Agent", "") // or Go names itself
 	}
 	if x.upload != nil {
-		out.GetBody = x.upload.lend
+		out.GetBody, out.Trailer = x.upload.lend, x.upload.trailer
 	} else if len(x.body) > 0 {
 		out.GetBody = func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(x.body)), nil }
 	}

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/dcos-go/dcos/pkg/traffic"
 )
 
 // hasToken reports whether the lists in some values of a header have a word.
@@ -76,7 +78,7 @@ func (x *exchange) headers(put func(name, value string)) {
 						continue
 					}
 				}
-				put(name, v)
+				put(traffic.Spelling(name), v)
 			}
 		}
 	}
@@ -117,7 +119,7 @@ func (x *exchange) headers(put func(name, value string)) {
 // wantedUpgrade returns the protocol to which a request may switch, or "". It is never a
 // version of HTTP: the requests in that would pass no route.
 func wantedUpgrade(r *http.Request) string {
-	if r.ContentLength != 0 || !hasToken(r.Header["Connection"], "upgrade") {
+	if !hasToken(r.Header["Connection"], "upgrade") {
 		return ""
 	}
 	to := r.Header.Get("Upgrade")
@@ -153,8 +155,11 @@ func (x *exchange) passHeaders(res *http.Response) {
 	h, connection := x.w.Header(), res.Header["Connection"]
 	for name, values := range res.Header {
 		if !isHopByHop(name, connection) {
-			h[name] = values
+			h[traffic.Spelling(name)] = values
 		}
+	}
+	if x.stripped {
+		x.restorePrefix(h)
 	}
 	if x.route.Sticky && x.cookie != x.to.name {
 		cookie := http.Cookie{ //nolint:gosec // plain HTTP needs it too

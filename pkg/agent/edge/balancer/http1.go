@@ -70,6 +70,9 @@ func (x *exchange) appendHead(b []byte) []byte {
 	switch {
 	case r.ContentLength < 0:
 		put("Transfer-Encoding", "chunked")
+		for name := range x.upload.trailer {
+			put("Trailer", name)
+		}
 	case r.ContentLength > 0 || r.Header["Content-Length"] != nil || r.Method == http.MethodPost || r.Method == http.MethodPut:
 		put("Content-Length", strconv.FormatInt(r.ContentLength, 10))
 	}
@@ -77,7 +80,7 @@ func (x *exchange) appendHead(b []byte) []byte {
 }
 
 // sendBody reports whether the task has got all of a body.
-func sendBody(l *link, body io.Reader, chunked bool) bool {
+func sendBody(l *link, body *upload, chunked bool) bool {
 	buf := getBuffer()
 	defer buffers.Put(buf)
 	out := bufio.NewWriter(l.tcp)
@@ -90,7 +93,9 @@ func sendBody(l *link, body io.Reader, chunked bool) bool {
 		end := errors.Is(err, io.EOF)
 		_, _ = to.Write(buf[:n]) // Flush returns the error
 		if end && chunked {
-			_, _ = out.WriteString("0\r\n\r\n")
+			_, _ = out.WriteString("0\r\n")
+			_ = body.trailer.Write(out)
+			_, _ = out.WriteString("\r\n")
 		}
 		if failed := out.Flush() != nil; failed || err != nil {
 			return end && !failed
@@ -165,6 +170,10 @@ func (x *exchange) dropLink() {
 
 // switchProtocols joins the client and the task, as for a WebSocket.
 func (x *exchange) switchProtocols(res *http.Response) {
+	if x.sending != nil && !<-x.sending { // the new protocol begins after the body
+		x.explain(io.ErrUnexpectedEOF)
+		return
+	}
 	x.status, x.latency = res.StatusCode, time.Since(x.began)
 	x.relax()
 	x.spareLink() // a client that has only stopped sending has not gone

@@ -3,6 +3,7 @@ package balancer
 import (
 	"errors"
 	"io"
+	"maps"
 	"net/http"
 	"sync"
 	"sync/atomic"
@@ -22,7 +23,8 @@ func (x *exchange) takeBody() bool {
 	if r.ContentLength < 0 || r.ContentLength > smallBody {
 		_ = rc.EnableFullDuplex() // both versions of HTTP can
 		x.watch()
-		x.upload = &upload{x: x, rc: rc}
+		x.upload = &upload{x: x, rc: rc, trailer: maps.Clone(r.Trailer)}
+		maps.DeleteFunc(x.upload.trailer, func(name string, _ []string) bool { return name == "Cookie" || !x.passes(name, nil) })
 		return true
 	}
 	x.body = make([]byte, r.ContentLength)
@@ -60,6 +62,7 @@ func (x *exchange) linger() {
 type upload struct {
 	x       *exchange
 	rc      *http.ResponseController
+	trailer http.Header // those that were announced; they get their values at the end
 	reading sync.Mutex  // held during Read
 	lent    atomic.Bool // a loan has begun to read
 
@@ -118,11 +121,16 @@ func (u *upload) Read(p []byte) (int, error) {
 		_ = u.rc.SetReadDeadline(time.Time{})
 	}
 	if !u.begun {
-		u.x.clock.Reset(u.x.route.timeout)
+		u.x.clock.Reset(u.x.timeout())
 	}
 	if u.whole = errors.Is(err, io.EOF); err != nil && !u.whole {
 		u.err = err
 		u.x.cancel(err)
+	}
+	if u.whole {
+		for name := range u.trailer {
+			u.trailer[name] = u.x.r.Trailer[name]
+		}
 	}
 	return n, err
 }

@@ -4,7 +4,10 @@ import (
 	"context"
 	"errors"
 	"os"
+	"strings"
 	"time"
+
+	"github.com/dcos-go/dcos/pkg/dcos"
 )
 
 // glance is how long a link is read without a watch. Most answers are complete by then, and
@@ -16,12 +19,21 @@ var (
 	errLongHead = errors.New("the head of its answer is too long")
 )
 
+// timeout returns how long the task may be silent. A gRPC call may be a watch, and its client
+// ends it at its own deadline, so only a timeout that the route names applies to it.
+func (x *exchange) timeout() time.Duration {
+	if x.route.Protocol == dcos.RouteHTTP2 && x.route.TimeoutSeconds == 0 && strings.HasPrefix(x.r.Header.Get("Content-Type"), "application/grpc") {
+		return callTimeout
+	}
+	return x.route.timeout
+}
+
 // watch makes ctx end, and the link close, when the client leaves or the task takes too long.
 // It must be called before a wait that may be long, and before other goroutines get x.
 func (x *exchange) watch() {
 	if x.clock == nil {
 		ctx, cancel := context.WithCancelCause(x.ctx)
-		x.ctx, x.cancel, x.clock = ctx, cancel, time.AfterFunc(x.route.timeout, func() { cancel(errSlow) })
+		x.ctx, x.cancel, x.clock = ctx, cancel, time.AfterFunc(x.timeout(), func() { cancel(errSlow) })
 		x.await(x.awaiting)
 	}
 	if x.link != nil && x.unwatch == nil {
@@ -35,7 +47,7 @@ func (x *exchange) await(task bool) {
 	switch x.awaiting = task; {
 	case x.clock == nil:
 	case task:
-		x.clock.Reset(x.route.timeout)
+		x.clock.Reset(x.timeout())
 	default:
 		x.clock.Stop()
 	}
