@@ -3,6 +3,7 @@ package app
 import (
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -19,6 +20,9 @@ const (
 	// plus toleratedRate. With enough requests any two rates differ.
 	toleratedFactor = 1.1
 	toleratedRate   = 0.001
+	// toleratedRefusals replaces toleratedRate if refusals count too. It is wide, since clients
+	// cause most of them.
+	toleratedRefusals = 0.1
 	// The standard deviations by which a difference must exceed chance: to take a canary
 	// back, which is asked anew with every report, and to delay its promotion.
 	certain  = 3.5
@@ -33,27 +37,60 @@ const (
 )
 
 // tally counts the answers of both sides of a trial.
-type tally struct{ canary, old dcos.Answers }
+type tally struct {
+	canary, old               dcos.Answers
+	canaryRefused, oldRefused uint64
+}
+
+// tallyOf returns what a report says about the app's own answers.
+func tallyOf(u *table.Use) tally {
+	a := dcos.Answers{Requests: u.Requests - min(u.Own, u.Requests)}
+	a.Errors = min(u.Errors-min(u.OwnErrors, u.Errors), a.Requests)
+	refused := min(u.Refused, a.Requests-a.Errors)
+	if u.Canary {
+		return tally{canary: a, canaryRefused: refused}
+	}
+	return tally{old: a, oldRefused: refused}
+}
 
 func (t tally) plus(o tally) tally {
 	sum := func(a, b dcos.Answers) dcos.Answers {
 		return dcos.Answers{Requests: a.Requests + b.Requests, Errors: a.Errors + b.Errors}
 	}
-	return tally{sum(t.canary, o.canary), sum(t.old, o.old)}
+	return tally{sum(t.canary, o.canary), sum(t.old, o.old), t.canaryRefused + o.canaryRefused, t.oldRefused + o.oldRefused}
+}
+
+// measure is one way to compare both sides.
+type measure struct {
+	what        string // counts among the Errors
+	canary, old dcos.Answers
+	margin      float64
+}
+
+// measures returns the comparisons that canaries must pass. The second includes the errors, so
+// that a version may refuse what the old one has failed at.
+func (o *observation) measures() (all []measure) {
+	for _, t := range []tally{o.total, o.recent[0].plus(o.recent[1])} {
+		all = append(all, measure{"an error", t.canary, t.old, toleratedRate})
+		t.canary.Errors += t.canaryRefused
+		t.old.Errors += t.oldRefused
+		all = append(all, measure{"a refusal, such as 404, or an error", t.canary, t.old, toleratedRefusals})
+	}
+	return all
 }
 
 // failing reports whether the canaries certainly have more errors than is tolerated.
-func (t tally) failing() bool {
-	return t.canary.Errors >= leastErrors && errorRate(t.canary, -certain) > tolerated(errorRate(t.old, certain))
+func (t measure) failing() bool {
+	return t.canary.Errors >= leastErrors && errorRate(t.canary, -certain) > t.tolerated(errorRate(t.old, certain))
 }
 
 // suspect reports whether they probably have. The old version gets no benefit of the doubt,
 // so that a lack of its requests promotes nothing.
-func (t tally) suspect() bool {
-	return errorRate(t.canary, -probable) > tolerated(float64(t.old.Errors)/float64(max(t.old.Requests, 1)))
+func (t measure) suspect() bool {
+	return errorRate(t.canary, -probable) > t.tolerated(float64(t.old.Errors)/float64(max(t.old.Requests, 1)))
 }
 
-func tolerated(oldRate float64) float64 { return oldRate*toleratedFactor + toleratedRate }
+func (t measure) tolerated(oldRate float64) float64 { return oldRate*toleratedFactor + t.margin }
 
 // errorRate returns a bound of Wilson's interval for the true rate of errors: the lower one
 // for a negative z. Without requests the interval is from 0 to 1.
@@ -95,13 +132,12 @@ func (r *Reconciler) Served(v state.View, now dcos.Time, use []table.Use, due fu
 	for i := range use {
 		u := &use[i]
 		d, ok := v.DeploymentOf(u.App)
-		if !ok || d.Trial == nil || u.Requests == 0 || d.StartedAt <= now && now < d.StartedAt.Add(staleReports) {
+		if !ok || d.Trial == nil || u.Requests <= u.Own || d.StartedAt <= now && now < d.StartedAt.Add(staleReports) {
 			continue
 		}
-		o, answers := r.observationOf(d), dcos.Answers{Requests: u.Requests, Errors: min(u.Errors, u.Requests)}
-		more := tally{old: answers}
+		o, more := r.observationOf(d), tallyOf(u)
 		if u.Canary {
-			more, o.heard = tally{canary: answers}, now
+			o.heard = now
 		}
 		if now.Sub(o.turned) >= recently {
 			o.recent, o.turned = [2]tally{1: o.recent[0]}, now
@@ -119,9 +155,9 @@ func (r *Reconciler) judge(v state.View, row *state.AppRow, now dcos.Time, cmds 
 		return cmds, wake
 	}
 	o, c := r.observationOf(d), census{cmds: cmds, wake: wake}
-	for _, t := range []tally{o.total, o.recent[0].plus(o.recent[1])} {
+	for _, t := range o.measures() {
 		if t.failing() {
-			why := fmt.Sprintf("its canaries answered %d of %d requests with an error, and the old version %d of %d", t.canary.Errors, t.canary.Requests, t.old.Errors, t.old.Requests)
+			why := fmt.Sprintf("its canaries answered %d of %d requests with %s, and the old version %d of %d", t.canary.Errors, t.canary.Requests, t.what, t.old.Errors, t.old.Requests)
 			return []state.Command{takeBack(d, dcos.ReturnErrors, firstCanary(v, row), why)}, 0
 		}
 	}
@@ -142,7 +178,7 @@ func (r *Reconciler) judge(v state.View, row *state.AppRow, now dcos.Time, cmds 
 		return []state.Command{state.PromoteDeployment{App: d.App, ID: d.ID, Since: since}}, 0
 	}
 	switch next := o.published.Add(publishEvery); {
-	case o.total == tally{d.Trial.Canary, d.Trial.Old}:
+	case o.total.canary == d.Trial.Canary && o.total.old == d.Trial.Old:
 	case now < next:
 		c.wakeAt(next)
 	default:
@@ -158,7 +194,7 @@ func (o *observation) convincing(rule *dcos.Canary, routed bool, end dcos.Time) 
 	if routed && rule.MinRequests > 0 && (o.total.canary.Requests < uint64(rule.MinRequests) || o.heard < end) {
 		return false
 	}
-	return !o.total.suspect() && !o.recent[0].plus(o.recent[1]).suspect()
+	return !slices.ContainsFunc(o.measures(), measure.suspect)
 }
 
 func firstCanary(v state.View, row *state.AppRow) dcos.TaskID {

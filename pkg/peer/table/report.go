@@ -82,6 +82,12 @@ type Use struct {
 	// LatencyBounds, and above the last. Micros is the sum of those times.
 	Latency [len(LatencyBounds) + 1]uint32 `cbor:"6,keyasint"`
 	Micros  uint64                         `cbor:"7,keyasint,omitempty"`
+	// Own counts those of Requests that say nothing about a task, such as the edge's redirects,
+	// and OwnErrors the Errors among them.
+	Own       uint64 `cbor:"560,keyasint,omitempty" since:"5"`
+	OwnErrors uint64 `cbor:"561,keyasint,omitempty" since:"5"`
+	// Refused counts the app's answers from 400 to 499, and their like in gRPC.
+	Refused uint64 `cbor:"562,keyasint,omitempty" since:"5"`
 }
 
 // LatencyBounds are the upper bounds of Use.Latency.

@@ -134,6 +134,7 @@ func (x *exchange) explain(err error) {
 }
 
 func (x *exchange) refuseBody(err error) {
+	x.badBody = true
 	x.w.Header().Set("Connection", "close")
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		x.refuse(http.StatusRequestTimeout, "bad-request", "The body of the request did not reach the edge in time.")
@@ -190,6 +191,7 @@ func (x *exchange) relay(res *http.Response) {
 		x.relax()
 	}
 	x.begin(res.StatusCode)
+	x.refused = res.StatusCode >= http.StatusBadRequest
 	if res.Body != http.NoBody && !x.copyBody(res) {
 		panic(http.ErrAbortHandler) // the client must not take a part for the whole
 	}
@@ -197,21 +199,22 @@ func (x *exchange) relay(res *http.Response) {
 		delete(h, name)
 		h[http.TrailerPrefix+name] = values
 	}
-	if x.link == nil {
-		x.failure = grpcFault(res)
-	} else if !res.Close {
+	x.judgeCall(res)
+	if x.link != nil && !res.Close {
 		x.keepLink()
 	}
 }
 
-// grpcFault returns an error if a whole answer has a status of gRPC that stands for one from
-// 500 on. Its status in HTTP is 200 in any case.
-func grpcFault(res *http.Response) error {
+// judgeCall notes the status of gRPC that a whole answer may have. Its status in HTTP is 200 in
+// any case.
+func (x *exchange) judgeCall(res *http.Response) {
 	switch code := cmp.Or(res.Trailer.Get("Grpc-Status"), res.Header.Get("Grpc-Status")); code {
 	case "2", "4", "12", "13", "14", "15": // unknown, deadline exceeded, unimplemented, internal, unavailable, data loss
-		return fmt.Errorf("gRPC status %s", code)
+		x.failure = fmt.Errorf("gRPC status %s", code)
+	case "", "0":
+	default:
+		x.refused = true
 	}
-	return nil
 }
 
 func isEventStream(res *http.Response) bool {

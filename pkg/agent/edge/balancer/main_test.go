@@ -215,6 +215,7 @@ func (r *rig) counted(n uint64) (sum [2]table.Use) {
 		for _, u := range r.Status().Use {
 			s := &sum[sideOf(u.Canary)]
 			s.App, s.Route, s.Requests, s.Errors, s.Micros = u.App, u.Route, s.Requests+u.Requests, s.Errors+u.Errors, s.Micros+u.Micros
+			s.Own, s.OwnErrors, s.Refused = s.Own+u.Own, s.OwnErrors+u.OwnErrors, s.Refused+u.Refused
 			for i, n := range u.Latency {
 				s.Latency[i] += n
 			}

@@ -52,6 +52,7 @@ type choice struct {
 	cookie uint64 // the name of the backend that the client has had, or 0
 	tried  []*backend
 	silent []netip.Addr // machines that have not answered
+	picked bool         // some task has been tried
 
 	// The result of the last pick.
 	to   *backend
@@ -73,6 +74,7 @@ func (c *choice) pick() bool {
 		// Serve sets withdrawn before Status reads active, so one of the two sides sees the other.
 		if be.active.Add(1); !be.withdrawn.Load() {
 			c.judge(p)
+			c.picked = true
 			c.to, c.side, c.last = be, side, len(c.tried)+1 >= len(p.sides[stable])+len(p.sides[canary])
 			return true
 		}
@@ -84,7 +86,7 @@ func (c *choice) pick() bool {
 // answer for a canary that drops its connections, and nothing would speak against that.
 func (c *choice) judge(p *pool) {
 	if !c.judged.IsZero() {
-		c.route.use[c.side].add(time.Since(c.judged), true)
+		c.route.use[c.side].add(time.Since(c.judged), outcome{failed: true})
 	}
 	if c.judged = (time.Time{}); len(p.sides[canary]) > 0 {
 		c.judged = time.Now()

@@ -58,7 +58,10 @@ type counter struct {
 	use *table.Use // guarded by mu; nil while there are none
 }
 
-func (c *counter) add(latency time.Duration, failed bool) {
+// outcome is how a request counts; see table.Use.
+type outcome struct{ own, failed, refused bool }
+
+func (c *counter) add(latency time.Duration, o outcome) {
 	bucket, _ := slices.BinarySearch(table.LatencyBounds[:], latency)
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -68,8 +71,17 @@ func (c *counter) add(latency time.Duration, failed bool) {
 	c.use.Requests++
 	c.use.Latency[bucket]++
 	c.use.Micros += uint64(latency.Microseconds())
-	if failed {
+	if o.failed {
 		c.use.Errors++
+	}
+	if o.own {
+		c.use.Own++
+	}
+	if o.own && o.failed {
+		c.use.OwnErrors++
+	}
+	if o.refused && !o.own && !o.failed {
+		c.use.Refused++
 	}
 }
 

@@ -60,6 +60,8 @@ type exchange struct {
 	bytes   int64
 	latency time.Duration
 	failure error // of the task
+	refused bool  // by the task
+	badBody bool  // the client is why there is no answer
 }
 
 func (b *Balancer) handle(w http.ResponseWriter, r *http.Request) {
@@ -192,7 +194,7 @@ func (x *exchange) finish() {
 		x.status, x.latency = statusGone, time.Since(x.began)
 		failed = !x.judged.IsZero() // most clients have less patience with a canary that hangs than its route
 	}
-	x.route.use[x.side].add(x.latency, failed)
+	x.route.use[x.side].add(x.latency, outcome{own: !x.picked || x.badBody, failed: failed, refused: x.refused})
 	if x.route.Log {
 		x.logAccess(&x.b.journal, x.began, x.failure,
 			"method", x.r.Method, "host", x.host, "path", x.path, "status", strconv.Itoa(x.status), "bytes", strconv.FormatInt(x.bytes, 10))

@@ -30,7 +30,7 @@ func (b *Balancer) stream(c *client, r *route) {
 		sent = join(b.ctx, c.tcp, c.early, far, nil)
 		far.Close()
 	}
-	r.use[ch.side].add(latency, err != nil && !errors.Is(err, errNotAllowed))
+	r.use[ch.side].add(latency, outcome{own: !ch.picked, failed: err != nil && !errors.Is(err, errNotAllowed)})
 	if r.Log {
 		ch.logAccess(&b.journal, began, err, "port", strconv.Itoa(int(c.port)), "bytes", strconv.FormatInt(sent, 10))
 	}

@@ -1,9 +1,12 @@
 package balancer
 
 import (
+	"io"
+	"net"
 	"net/http"
 	"testing"
 
+	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/peer/table"
 )
 
@@ -38,5 +41,23 @@ func TestACanaryIsBlamedForARequestThatItsClientHasGivenUp(t *testing.T) {
 	c.Close()
 	if use := r.counted(1); use[canary].Errors != 1 {
 		t.Errorf("counted %+v", use)
+	}
+}
+
+func TestTheEdgesOwnAnswersAreCountedApartFromTheAppsRefusals(t *testing.T) {
+	r := newRig(t)
+	r.serve(app("/a", web, task(t, "one", http.NotFound)), app("/b", dcos.Route{Host: "empty.test"}),
+		app("/c", dcos.Route{Host: "closed.test", Allow: []string{"192.0.2.0/24"}}),
+		app("/d", dcos.Route{Host: "call.test", Protocol: dcos.RouteHTTP2}, task(t, "two", func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Grpc-Status", "5") })))
+	for host, want := range map[string][3]uint64{"web.test": {0, 0, 1}, "call.test": {0, 0, 1}, "empty.test": {1, 1, 0}, "closed.test": {1, 0, 0}} {
+		r.get(host, "/")
+		if u := r.counted(1)[stable]; [3]uint64{u.Own, u.OwnErrors, u.Refused} != want {
+			t.Errorf("%s: counted %+v", host, u)
+		}
+	}
+	r.serve(app("/a", web, rawTask(t, "silent", func(c *net.TCPConn) { _, _ = io.Copy(io.Discard, c) })))
+	r.raw("PUT / HTTP/1.1\r\nHost: web.test\r\nTransfer-Encoding: chunked\r\n\r\nno chunk\r\n")
+	if u := r.counted(1)[stable]; u.Own != 1 {
+		t.Errorf("a malformed upload: counted %+v", u)
 	}
 }
