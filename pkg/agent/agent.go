@@ -118,6 +118,7 @@ type Core struct {
 	rumor      rumor
 	checkpoint checkpoint
 	shutdown   shutdown
+	sick       []sickTask
 
 	out    []Effect
 	held   []Effect // effects of this step that wait until its records are durable
@@ -268,6 +269,7 @@ func (c *Core) Step(now time.Time, ev Event) []Effect {
 			c.link.beatAt = c.link.beatAt.Add(-ev.Sooner)
 		}
 	}
+	c.releaseSick(now, wire.BeatAck{})
 	c.advanceShutdown(now)
 	return c.finish()
 }

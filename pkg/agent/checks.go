@@ -137,10 +137,7 @@ func (c *Core) onChecked(now time.Time, ev Checked) {
 		return
 	}
 	if kill := t.health.Done(now, ev.Index, ev.N, ev.Outcome); kill != "" {
-		if r, ok := t.health.Report(now); ok {
-			t.rec.Health = r.Health // reported with the end
-		}
-		c.stop(now, t, stopUnhealthy+kill)
+		c.stopSick(now, t, stopUnhealthy+kill)
 		return
 	}
 	c.reportHealth(now, t)

@@ -217,6 +217,7 @@ func (c *Core) onSessionMsg(now time.Time, m wire.Msg) {
 		l.answered = max(l.answered, min(m.N, l.beat))
 		l.every, l.port = beatEvery(m.BeatMillis), m.Port
 		c.onLease(now, m)
+		c.onHeld(now, m)
 		if m.InTurn != nil {
 			c.shutdown.inTurn = m.InTurn
 		}
@@ -328,7 +329,7 @@ func (c *Core) beat(now time.Time) {
 	c.lease.sent(l.beat, now)
 	c.send(wire.Beat{
 		N: l.beat, Term: c.seen.Term, Seq: c.seen.Seq, Hash: c.hash, Usage: u, Destroyed: c.destroyed(), Apps: l.apps.list, Measured: l.apps.known,
-		Shutdown: c.shutdown.stage, Firewall: c.cfg.Node.Firewall,
+		Shutdown: c.shutdown.stage, Sick: c.sickIDs(), Firewall: c.cfg.Node.Firewall,
 	})
 	l.apps.list, l.apps.known = nil, false
 	c.readUsage(now)

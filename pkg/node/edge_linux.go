@@ -23,6 +23,7 @@ func (a *localAgent) edgeParts(c *subscriber.Config) []part {
 		Dir: edgeDir(a.c.DataDir), Node: a.node.ID, Shelter: a.runtime.Shelter, Floating: keeper, Listens: a.runtime.OpenEdge, Log: a.log,
 		Waiting: func() { a.tables.Report() },
 	})
+	a.reboots.finish = e.Finish
 	a.reboots.handOver = func(ctx context.Context) func() {
 		e.Leave(ctx, func() { keeper.Abstain(true) })
 		return func() { keeper.Abstain(false); e.Stay(ctx) }

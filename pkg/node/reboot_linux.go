@@ -27,6 +27,8 @@ type rebooter struct {
 	failure atomic.Pointer[string] // of the last attempt, until the leader has been told
 	// handOver has the clients of the edge go elsewhere, until stay is called. It is nil without an agent.
 	handOver func(context.Context) (stay func())
+	// finish comes before handOver, and waits for the requests that the edge has.
+	finish func(context.Context)
 	// handedOver is set while a rolling reboot has done so.
 	handedOver atomic.Bool
 }
@@ -92,6 +94,7 @@ func (p *process) runReboots(ctx context.Context) error {
 // rebootMachine waits for another order after the handover, during which a master may have failed.
 func (p *process) rebootMachine(ctx context.Context) {
 	if p.reboots.handOver != nil {
+		p.reboots.finish(ctx)
 		stay := p.reboots.handOver(ctx)
 		p.reboots.handedOver.Store(true)
 		defer func() {

@@ -30,6 +30,9 @@ func (a *localAgent) shutDown(ctx context.Context) bool {
 	defer edge.Wait()
 	if !a.reboots.handedOver.Load() {
 		edge.Go(func() {
+			finishing, stop := context.WithTimeout(ctx, limit-agent.HandOverTime(limit))
+			defer stop()
+			a.reboots.finish(finishing)
 			leaving, cancel := context.WithTimeout(ctx, agent.HandOverTime(limit))
 			defer cancel()
 			a.reboots.handOver(leaving)

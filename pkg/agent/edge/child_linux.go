@@ -31,9 +31,6 @@ const (
 // whom tasks and the DNS server run. Neither Debian nor systemd ever gives this number out.
 const user = 65530
 
-// endTimeout is how long requests and streams may go on once the edge ends.
-const endTimeout = 30 * time.Second
-
 // init takes over before the rest of the program is initialized, which would only cost memory.
 func init() {
 	if len(os.Args) == 2 && os.Args[1] == ChildWord {
@@ -113,7 +110,7 @@ func (c *child) isOver() bool {
 	var record unix.Stat_t
 	removed := unix.Fstat(fdRecord, &record) == nil && record.Nlink == 0
 	done := c.retired && c.b.Idle() && (!c.ended.IsZero() || time.Since(c.left) > reportPatience)
-	return !c.ended.IsZero() && time.Since(c.ended) > endTimeout || !c.attended && (removed || done)
+	return !c.ended.IsZero() && time.Since(c.ended) > c.b.Patience() || !c.attended && (removed || done)
 }
 
 // end must be called with mu held.
@@ -217,6 +214,9 @@ func (c *child) carryOut(o order, updates []table.Update, sockets map[netip.Addr
 	c.b.Keep(o.Keep)
 	c.b.SetWilling(o.Willing)
 	r := &report{Retired: c.retired, Afloat: c.b.SetLeaving(o.Leaving)}
+	if c.b.Unfinished() {
+		r.Patience = c.b.Patience()
+	}
 	if o.Status {
 		r.Done = c.retired && c.b.Idle() // first, so that the status has the last request
 		r.Status, r.Log = c.b.Status(), c.b.Log()

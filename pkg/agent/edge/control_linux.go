@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"net/netip"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -49,6 +50,8 @@ type report struct {
 	Status table.EdgeStatus `cbor:"3,keyasint"`
 	Log    []balancer.Entry `cbor:"4,keyasint,omitempty"`
 	Afloat int              `cbor:"5,keyasint,omitempty"` // what balancer.SetLeaving returns
+	// Patience is set while the process leaves, and requests from before go on.
+	Patience time.Duration `cbor:"560,keyasint,omitempty"`
 }
 
 const noFile = -1

@@ -76,7 +76,8 @@ type Edge struct {
 	bell      int       // or noFile
 	failed    time.Time // when a successor last failed to start
 	leaving   bool
-	afloat    int // the sum of the last reports
+	afloat    int           // the sum of the last reports
+	patience  time.Duration // the longest of them
 }
 
 // New returns an Edge that does nothing until Serve. Run must run beside it.
@@ -189,7 +190,7 @@ func (e *Edge) pass(ctx context.Context, withStatus bool, st *table.EdgeStatus) 
 	}
 	current, taken := e.current(), false
 	_, willing := e.c.Floating.State()
-	e.afloat = 0
+	e.afloat, e.patience = 0, 0
 	for _, p := range slices.Backward(slices.Clone(e.processes)) {
 		if p.conn == nil {
 			continue
@@ -208,14 +209,24 @@ func (e *Edge) pass(ctx context.Context, withStatus bool, st *table.EdgeStatus) 
 			taken, again, st.Down = !r.Retired, again || r.Retired && !o.End, r.Status.Down
 			st.Over += r.Status.Over
 		}
-		st.Busy, st.Use = append(st.Busy, r.Status.Busy...), append(st.Use, r.Status.Use...)
-		e.afloat += r.Afloat
+		addBusy(st, &r.Status)
+		st.Use = append(st.Use, r.Status.Use...)
+		e.afloat, e.patience = e.afloat+r.Afloat, max(e.patience, r.Patience)
 		st.Demand = append(st.Demand, r.Status.Demand...)
 		if e.log(ctx, r.Log); r.Done {
 			errs = append(errs, e.remove(ctx, p))
 		}
 	}
 	return again, errors.Join(errs...)
+}
+
+// addBusy adds the busy tasks of one process. A request in any process counts.
+func addBusy(sum, one *table.EdgeStatus) {
+	hasRequests := func(st *table.EdgeStatus, id dcos.TaskID) bool {
+		return slices.Contains(st.Busy, id) && !slices.Contains(st.Tunnels, id)
+	}
+	sum.Tunnels = slices.DeleteFunc(slices.Concat(sum.Tunnels, one.Tunnels), func(id dcos.TaskID) bool { return hasRequests(sum, id) || hasRequests(one, id) })
+	sum.Busy = append(sum.Busy, one.Busy...)
 }
 
 // byApp adds up the demand of several processes, and sorts it.

@@ -16,9 +16,30 @@ const (
 	// then wait, at most for finishTime.
 	closingTime = 3 * time.Second
 	finishTime  = 5 * time.Second
+	// longestFinish keeps Finish well within the time that a machine has for its reboot.
+	longestFinish = 5 * time.Minute
 	// inFlight is allowed for packets that are on their way.
 	inFlight = 200 * time.Millisecond
 )
+
+// Finish begins to leave, and waits for the requests that are under way, within their
+// traffic.Patience. Leave must follow.
+func (e *Edge) Finish(ctx context.Context) {
+	for began := time.Now(); ; {
+		n, _ := e.setLeaving(ctx, true)
+		e.mu.Lock()
+		limit := min(e.patience, longestFinish)
+		e.mu.Unlock()
+		if n.group == nil || time.Since(began) >= limit {
+			return
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(inFlight):
+		}
+	}
+}
 
 // Leave sends clients to the other edges, until Stay. It calls letGo when the floating address can
 // move without breaking a request.

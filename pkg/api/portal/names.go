@@ -15,7 +15,7 @@ import (
 
 // The labels of an app.
 const (
-	nameLabel      = "DCOS_SERVICE_NAME"
+	nameLabel      = traffic.LabelService
 	portLabel      = "DCOS_SERVICE_PORT_INDEX"
 	schemeLabel    = "DCOS_SERVICE_SCHEME"
 	rewriteLabel   = "DCOS_SERVICE_REWRITE_REQUEST_URLS"

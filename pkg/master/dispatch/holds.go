@@ -1,6 +1,7 @@
 package dispatch
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -15,10 +16,13 @@ import (
 	"github.com/dcos-go/dcos/pkg/traffic"
 )
 
-// How long a task that must stop is left running for its clients.
+// How long a task that must stop is left running for its clients. Those behind edges have their
+// traffic.Patience.
 const (
-	// longestHold is the limit for requests and streams through edges.
-	longestHold = 30 * time.Second
+	// overdueHold is the limit after the deadline of a rented machine, which is returned soon
+	// after. noticeHold replaces it if the cloud takes the machine back.
+	overdueHold = time.Minute
+	noticeHold  = state.NoticeMargin * 2 / 3
 	// vipHold is the limit for nodes to take the task out of a virtual IP.
 	vipHold = 2 * time.Second
 	// nameHold lets the new answer arrive and the old one expire, and leaves a client
@@ -37,6 +41,9 @@ type hold struct {
 	groups []string      // of the edges that may have it
 	vips   []table.Topic // that may have it
 	waits  string        // as last announced
+
+	patience traffic.Patience
+	def      *dcos.App // the app's definition when it was last looked at
 }
 
 // holdChanged holds the tasks that changes have told to stop.
@@ -60,7 +67,13 @@ func (c *Core) holdChanged(now time.Time, ev Changed) {
 // their clients were told.
 func (c *Core) holdAll(now time.Time) {
 	c.publish()
-	for _, id := range c.tables.Apps() {
+	ids := c.tables.Apps()
+	for row := range c.view.Apps() {
+		if row.Deleting { // it has left the tables, and may still have requests
+			ids = append(ids, row.App.ID)
+		}
+	}
+	for _, id := range ids {
 		for t := range c.view.TasksOf(id) {
 			if t.Goal == dcos.GoalStop && c.holds[t.ID] == nil {
 				c.hold(now, t)
@@ -71,12 +84,47 @@ func (c *Core) holdAll(now time.Time) {
 
 // hold holds a task if anybody may send it requests.
 func (c *Core) hold(now time.Time, t *dcos.Task) {
+	if h := c.newHold(now, t); h != nil && (!h.until.IsZero() || len(h.groups) > 0) {
+		c.holds[t.ID] = h
+		c.roundSoon(now)
+	}
+}
+
+// heldOn returns wire.BeatAck.Held. Sick tasks wait only for requests through edges.
+func (c *Core) heldOn(now time.Time, s *session, m wire.Beat) (held []dcos.TaskID) {
+	before := s.sick
+	if s.sick = nil; len(m.Sick) == 0 && m.Shutdown == wire.ShutdownNone {
+		return nil
+	}
+	c.publish()
+	s.sick = make(map[dcos.TaskID]*hold)
+	w := c.newWaiter()
+	for t := range c.view.TasksOn(s.node()) {
+		if !slices.Contains(m.Sick, t.ID) {
+			if c.holds[t.ID] != nil {
+				held = append(held, t.ID)
+			}
+			continue
+		}
+		h := before[t.ID]
+		if h == nil {
+			h = c.newHold(now, t)
+		}
+		if s.sick[t.ID] = h; h != nil && len(h.groups) > 0 && w.waitsSick(now, t, h) {
+			held = append(held, t.ID)
+		}
+	}
+	return held
+}
+
+// newHold returns a hold with the clients of a task, or nil if it does not run.
+func (c *Core) newHold(now time.Time, t *dcos.Task) *hold {
 	row, ok := c.view.App(t.App)
 	if !ok || t.State != dcos.TaskRunning {
-		return
+		return nil
 	}
-	h := &hold{node: t.Node, since: now, index: c.view.Index()}
-	if c.lookedUp(row) {
+	h := &hold{node: t.Node, since: now, index: c.view.Index(), def: row.App}
+	if c.lookedUp(row) || row.App.Labels[traffic.LabelService] != "" {
 		h.until = now.Add(nameHold)
 	}
 	if cluster, _ := c.view.Cluster(); cluster.Level >= traffic.Level {
@@ -89,10 +137,7 @@ func (c *Core) hold(now time.Time, t *dcos.Task) {
 	if settled := c.since.Add(vipHold); len(h.vips) > 0 && settled.After(h.until) {
 		h.until = settled
 	}
-	if !h.until.IsZero() || len(h.groups) > 0 {
-		c.holds[t.ID] = h
-		c.roundSoon(now)
-	}
+	return h
 }
 
 // lookedUp reports whether some node has a name that leads to an app's tasks.
@@ -110,7 +155,35 @@ func (c *Core) lookedUp(row *state.AppRow) bool {
 	return false
 }
 
+func patienceOf(def *dcos.App) traffic.Patience {
+	return traffic.PatienceOf(traffic.Routes(def), launch.LongestGrace(def))
+}
+
+// follow takes a timeout or grace period that was changed during the hold, which is how users
+// shorten one.
+func (h *hold) follow(def *dcos.App) {
+	if def != h.def && patienceOf(def) != patienceOf(h.def) {
+		h.patience = patienceOf(def)
+	}
+	h.def = def
+}
+
+// limit returns when some patience with a held task ends. The task must get its signal before
+// a rented machine is gone.
+func (c *Core) limit(h *hold, patience time.Duration) time.Time {
+	n := c.row(h.node)
+	if r, ok := c.view.RentalOfNode(h.node); ok && n != nil && n.Drain != nil && n.Drain.Deadline != 0 {
+		after := overdueHold
+		if r.NoticeAt != 0 {
+			after = noticeHold
+		}
+		patience = min(patience, n.Drain.Deadline.Std().Add(after).Sub(h.since))
+	}
+	return h.since.Add(patience)
+}
+
 func (c *Core) addClients(h *hold, def *dcos.App) {
+	h.patience = h.patience.Or(patienceOf(def))
 	for _, r := range traffic.Routes(def) {
 		if !slices.Contains(h.groups, r.Group) {
 			h.groups = append(h.groups, r.Group)
@@ -127,7 +200,7 @@ func (c *Core) addClients(h *hold, def *dcos.App) {
 // the others. All changes of tables must have been sent.
 func (c *Core) release(now time.Time) {
 	freed := make(map[dcos.NodeID]bool)
-	w := waiter{c: c, edges: make(map[string][]dcos.NodeID), behind: make(map[behindKey]bool)}
+	w := c.newWaiter()
 	for _, id := range sortedKeys(c.holds) {
 		h := c.holds[id]
 		waits, until := "", time.Time{}
@@ -159,18 +232,34 @@ type waiter struct {
 	behind map[behindKey]bool
 }
 
+func (c *Core) newWaiter() waiter {
+	return waiter{c: c, edges: make(map[string][]dcos.NodeID), behind: make(map[behindKey]bool)}
+}
+
 type behindKey struct {
 	topic table.Topic
 	index dcos.Index
 }
 
+// waitsSick reports whether a task that has failed its health checks may still have requests.
+func (w waiter) waitsSick(now time.Time, t *dcos.Task, h *hold) bool {
+	if traffic.Serves(t) { // its report is on its way
+		h.index = 0
+		return now.Sub(h.since) < traffic.LeastPatience
+	}
+	h.index, h.patience.Tunnels, h.vips, h.until = cmp.Or(h.index, w.c.view.Index()), 0, nil, time.Time{}
+	waits, _ := w.waits(now, t.ID, h)
+	return waits != ""
+}
+
 // waits says what a hold waits for, and until when at most. It returns "" if it is over.
 func (w waiter) waits(now time.Time, id dcos.TaskID, h *hold) (string, time.Time) {
-	if limit := h.since.Add(longestHold); now.Before(limit) {
-		for _, group := range h.groups {
-			if waits := w.forEdges(id, h, group); waits != "" {
-				return waits, limit
-			}
+	if row, ok := w.c.view.App(h.def.ID); ok {
+		h.follow(row.App)
+	}
+	for _, group := range h.groups {
+		if waits, limit := w.forEdges(now, id, h, group); waits != "" {
+			return waits, limit
 		}
 	}
 	if limit := h.since.Add(vipHold); now.Before(limit) && slices.ContainsFunc(h.vips, func(t table.Topic) bool { return w.lags(t, h.index) }) {
@@ -184,21 +273,31 @@ func (w waiter) waits(now time.Time, id dcos.TaskID, h *hold) (string, time.Time
 
 // forEdges says which edge of a group may still use a task. An edge serves on while its
 // agent restarts or looks for a new leader, so only a lost one is not awaited.
-func (w waiter) forEdges(id dcos.TaskID, h *hold, group string) string {
+func (w waiter) forEdges(now time.Time, id dcos.TaskID, h *hold, group string) (string, time.Time) {
 	if _, ok := w.edges[group]; !ok {
 		w.edges[group] = w.c.tables.Members(group)
 	}
 	for _, edge := range w.edges[group] {
 		row, n := w.c.row(edge), w.c.nodes[edge]
+		words, patience := "", h.patience.Requests
 		switch {
 		case row == nil || row.State == dcos.NodeLost || !launch.Tables.In(row.Features()):
 		case n == nil || n.sess == nil || n.sess.reader == nil || !n.sess.reader.inForce(h.index):
-			return fmt.Sprintf("the edge on %s to withdraw it", row.Hostname)
+			words = "the edge on " + row.Hostname + " to withdraw it"
+			if n != nil && n.sess != nil && n.sess.reader != nil && n.sess.reader.broken {
+				patience = traffic.LeastPatience
+			}
 		case n.sess.reader.busy[id]:
-			return fmt.Sprintf("its requests and streams through the edge on %s to end", row.Hostname)
+			words = "its requests and streams through the edge on " + row.Hostname + " to end"
+			if _, only := slices.BinarySearch(n.sess.reader.tunnels, id); only {
+				patience = h.patience.Tunnels
+			}
+		}
+		if limit := w.c.limit(h, patience); words != "" && now.Before(limit) {
+			return fmt.Sprintf("%s, for up to %v in all", words, limit.Sub(h.since).Round(time.Second)), limit
 		}
 	}
-	return ""
+	return "", time.Time{}
 }
 
 // lags reports whether a reader of a topic does not follow an index yet.

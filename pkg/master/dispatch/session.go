@@ -24,6 +24,8 @@ type session struct {
 	every   time.Duration // interval of beats that the agent was told
 	bye     bool          // the agent announced that it stops
 
+	sick map[dcos.TaskID]*hold // for the Sick of the last beat
+
 	seq      uint64          // of the last assignment
 	sent     []wire.TaskRef  // the set that the agent was told to run, sorted by id
 	stops    []wire.TaskRef  // live tasks that the agent was told to stop, sorted by id
@@ -375,7 +377,7 @@ func (c *Core) onGot(now time.Time, ev Got) {
 func (c *Core) onBeat(now time.Time, s *session, m wire.Beat) {
 	s.every = c.every()
 	inTurn := c.followShutdown(s, m.Shutdown)
-	c.send(s, wire.BeatAck{N: m.N, BeatMillis: s.every.Milliseconds(), Measure: c.scalesByUse(s), InTurn: inTurn})
+	c.send(s, wire.BeatAck{N: m.N, BeatMillis: s.every.Milliseconds(), Measure: c.scalesByUse(s), InTurn: inTurn, Held: c.heldOn(now, s, m)})
 	c.requestLease(s, m.N)
 	c.do(Used{Node: s.node(), Usage: m.Usage, Apps: m.Apps, Measured: m.Measured})
 	c.askGauges(now, s)

@@ -37,6 +37,8 @@ type reader struct {
 	sent    dcos.Index // of the last message
 	applied dcos.Index
 	busy    map[dcos.TaskID]bool
+	tunnels []dcos.TaskID // those of busy that have no requests, sorted
+	broken  bool          // its edge does not work
 }
 
 // inForce reports whether the node follows what it was sent up to an index.
@@ -248,7 +250,8 @@ func (c *Core) precedeAnswers(s *session, answers []wire.Answer) {
 // those that its group serves.
 func (c *Core) onStanding(s *session, st table.Standing) {
 	r := s.reader
-	r.applied, r.busy = st.Applied, nil
+	r.applied, r.busy, r.tunnels = st.Applied, nil, nil
+	r.broken = st.Applied == 0 && st.Edge == nil && len(st.Problems) > 0
 	st.Problems = st.Problems[:min(len(st.Problems), maxProblems)]
 	for i, p := range st.Problems {
 		st.Problems[i] = p[:min(len(p), maxProblemBytes)]
@@ -258,6 +261,7 @@ func (c *Core) onStanding(s *session, st table.Standing) {
 	}
 	if e := st.Edge; e != nil {
 		r.busy = make(map[dcos.TaskID]bool, len(e.Busy))
+		r.tunnels = slices.Sorted(slices.Values(e.Tunnels))
 		for _, id := range e.Busy {
 			r.busy[id] = true
 		}

@@ -179,7 +179,7 @@ func TestHoldEndsAtItsLimitOrWithTheEdgesMachine(t *testing.T) {
 	s.stop(first)
 	s.pass(moment)
 	s.confirm(edgeSess, first)
-	s.wantStopped(longestHold-time.Second, first, false, "with a stream")
+	s.wantStopped(62*time.Second, first, false, "with a stream")
 	s.wantStopped(time.Second, first, true, "at the limit")
 
 	s.step(Closed{Sess: edgeSess})

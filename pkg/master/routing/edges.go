@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/launch"
 	"github.com/dcos-go/dcos/pkg/peer/table"
 	"github.com/dcos-go/dcos/pkg/state"
 	"github.com/dcos-go/dcos/pkg/traffic"
@@ -108,7 +109,7 @@ func wildcard(host string) string {
 
 // routed returns the item of an app with some of its routes.
 func (w writer) routed(v state.View, row *state.AppRow, routes []dcos.Route) *table.App {
-	app := &table.App{ID: row.App.ID, Since: row.Incarnation, Routes: routes, Scaled: row.App.Scaled(), Wakes: row.App.Wakes()}
+	app := &table.App{ID: row.App.ID, Since: row.Incarnation, Routes: routes, Scaled: row.App.Scaled(), Wakes: row.App.Wakes(), Grace: launch.LongestGrace(row.App)}
 	if d, ok := v.DeploymentOf(app.ID); ok && d.Trial != nil {
 		app.Trial = &table.Trial{Share: d.Trial.Share}
 	}

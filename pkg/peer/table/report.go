@@ -36,6 +36,8 @@ type Standing struct {
 type EdgeStatus struct {
 	// Busy lists the tasks that have left the table and still have requests or streams.
 	Busy []dcos.TaskID `cbor:"1,keyasint,omitempty"`
+	// Tunnels lists those of Busy that have nothing but WebSockets and TCP connections.
+	Tunnels []dcos.TaskID `cbor:"560,keyasint,omitempty" since:"5"`
 	// Down lists the tasks in the table to which the edge cannot connect.
 	Down []dcos.TaskID `cbor:"2,keyasint,omitempty"`
 	// Deaf lists the ports on which the edge cannot listen.

@@ -11,6 +11,7 @@ package table
 import (
 	"net/netip"
 	"strings"
+	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
@@ -87,6 +88,8 @@ type App struct {
 	Scaled bool `cbor:"6,keyasint,omitempty"`
 	// Wakes means that requests wait while there is no backend, since they make one start.
 	Wakes bool `cbor:"7,keyasint,omitempty"`
+	// Grace is the grace period of its tasks, for an edge that ends before their requests.
+	Grace time.Duration `cbor:"560,keyasint,omitempty" since:"5"`
 }
 
 // Trial says what canaries get.

@@ -54,6 +54,8 @@ func (d *decoder) body(f field) (Msg, error) {
 				m.Measure = f.u != 0
 			case 511:
 				return appendID(d, &m.InTurn, f)
+			case 560:
+				return appendID(d, &m.Held, f)
 			}
 			return nil
 		})
@@ -258,6 +260,8 @@ func (d *decoder) beat(f field) (Msg, error) {
 			m.Firewall = dcos.Firewall(f.u)
 		case 510:
 			m.Shutdown = Shutdown(f.u)
+		case 560:
+			return appendID(d, &m.Sick, f)
 		case 140:
 			m.Measured = f.u != 0
 		case 141:

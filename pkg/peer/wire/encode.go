@@ -150,6 +150,9 @@ func appendMsg(b []byte, m Msg) ([]byte, error) {
 			for _, id := range m.InTurn {
 				e.elem(511, string(id))
 			}
+			for _, id := range m.Held {
+				e.elem(560, string(id))
+			}
 		})
 	case ProbeAsk:
 		e.msg(numProbeAsk, func(e *encoder) { e.uint(1, m.ID); e.str(2, m.Target) })
@@ -256,6 +259,9 @@ func encodeBeat(e *encoder, m Beat) {
 	})
 	e.uint(501, uint64(m.Firewall))
 	e.uint(510, uint64(m.Shutdown))
+	for _, id := range m.Sick {
+		e.elem(560, string(id))
+	}
 	e.bool(140, m.Measured)
 	for _, a := range m.Apps {
 		e.msg(141, func(e *encoder) {

@@ -145,6 +145,8 @@ type (
 		Apps     []AppUse
 		Measured bool
 		Shutdown Shutdown
+		// Sick are the tasks that the agent stops for their health, as soon as they are not Held.
+		Sick []dcos.TaskID
 		// Firewall replaces that of the hello's node.
 		Firewall dcos.Firewall
 	}
@@ -164,6 +166,9 @@ type (
 		Measure bool
 		// InTurn are the tasks that the master stops one after the other, in a shutdown.
 		InTurn []dcos.TaskID
+		// Held are the tasks that still have clients: of the beat's Sick, and in a shutdown of those
+		// that the master stops. An answer with a Lease says nothing about them.
+		Held []dcos.TaskID
 	}
 	// ProbeAsk asks an agent to probe another machine.
 	ProbeAsk struct {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/peer/table"
+	"github.com/dcos-go/dcos/pkg/traffic"
 )
 
 // backend is a port of a task, with the idle connections to it.
@@ -24,7 +25,10 @@ type backend struct {
 	addr netip.AddrPort
 	name uint64 // stands for the task in cookies and hashes
 
+	patience traffic.Patience // requests do not use it
+
 	active          atomic.Int64 // requests and streams
+	tunnels         atomic.Int64 // those of active that are WebSockets or TCP connections
 	withdrawn, down atomic.Bool
 	reuses          atomic.Bool // it has answered twice on one connection
 	hasty           atomic.Bool // it has closed the idle connection that was last looked at
@@ -38,6 +42,14 @@ type backend struct {
 func newBackend(ctx context.Context, b table.Backend) *backend {
 	return &backend{ctx: ctx, task: b.Task, addr: b.Addr, name: hashOf(string(b.Task))}
 }
+
+// tunnel counts something active as a tunnel, until end is called.
+func (be *backend) tunnel() (end func()) {
+	be.tunnels.Add(1)
+	return func() { be.tunnels.Add(-1) }
+}
+
+func (be *backend) hasRequests() bool { return be.active.Load() > be.tunnels.Load() }
 
 // dialError says that nothing was sent.
 type dialError struct{ error }

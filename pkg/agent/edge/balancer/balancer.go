@@ -36,8 +36,7 @@ const (
 
 // Limits of tasks.
 const (
-	answerTimeout  = time.Minute    // unless the route has its own
-	callTimeout    = 24 * time.Hour // the same for gRPC
+	callTimeout    = 24 * time.Hour // for gRPC, unless the route has its own
 	maxAnswerHead  = 256 << 10
 	dialTimeout    = time.Second     // while there is another task to try
 	lastDial       = 5 * time.Second // for the only one left
@@ -75,6 +74,7 @@ type Balancer struct {
 	retired atomic.Bool
 	leaving atomic.Bool
 	afloat  sync.Map     // of *client; see track
+	earlier atomic.Int64 // slow requests from before leaving was set
 	open    atomic.Int64 // connections and listeners
 	running sync.WaitGroup
 

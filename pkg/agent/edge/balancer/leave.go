@@ -5,6 +5,8 @@ import (
 	"net"
 	"net/http"
 	"time"
+
+	"github.com/dcos-go/dcos/pkg/traffic"
 )
 
 // quietFor is how long a connection must have been idle to be closed without an answer that says so.
@@ -26,6 +28,31 @@ func (b *Balancer) SetLeaving(leaving bool) (open int) {
 		}
 	}
 	return open
+}
+
+// Patience returns how long an edge that ends must wait for what is open now.
+func (b *Balancer) Patience() time.Duration {
+	longest := traffic.LeastPatience
+	for _, be := range b.backends {
+		if be.hasRequests() {
+			longest = max(longest, be.patience.Requests)
+		} else if be.active.Load() > 0 {
+			longest = max(longest, be.patience.Tunnels)
+		}
+	}
+	return longest
+}
+
+// Unfinished reports whether requests from before SetLeaving go on.
+func (b *Balancer) Unfinished() bool { return b.leaving.Load() && b.earlier.Load() > 0 }
+
+func (x *exchange) setEarlier(is bool) {
+	if is && !x.earlier {
+		x.b.earlier.Add(1)
+	} else if !is && x.earlier {
+		x.b.earlier.Add(-1)
+	}
+	x.earlier = is
 }
 
 // track follows the HTTP connections that a move of the floating address would break.

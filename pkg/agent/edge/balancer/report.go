@@ -23,19 +23,21 @@ const (
 // last call.
 func (b *Balancer) Status() table.EdgeStatus {
 	var st table.EdgeStatus
-	busy := make(map[dcos.TaskID]bool)
+	busy := make(map[dcos.TaskID]bool) // true if with requests
 	for key, be := range b.backends {
 		switch withdrawn := be.withdrawn.Load(); {
 		case withdrawn && be.active.Load() > 0:
-			busy[be.task] = true
+			busy[be.task] = busy[be.task] || be.hasRequests()
 		case withdrawn:
 			delete(b.backends, key)
 		case be.down.Load():
 			st.Down = append(st.Down, be.task)
 		}
 	}
-	for task := range busy {
-		st.Busy = append(st.Busy, task)
+	for task, requests := range busy {
+		if st.Busy = append(st.Busy, task); !requests {
+			st.Tunnels = append(st.Tunnels, task)
+		}
 	}
 	slices.Sort(st.Busy)
 	slices.Sort(st.Down)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/peer/table"
+	"github.com/dcos-go/dcos/pkg/traffic"
 )
 
 // rules is a table in the form in which requests use it. It is never modified.
@@ -200,7 +201,7 @@ func (c *compiler) demand(app *table.App, pools map[uint16]*pool) *demand {
 func newRoute(def *dcos.Route, t *target, d *demand) *route {
 	r := &route{
 		Route: def, target: t, demand: d, path: readPath(def.Path), strip: readPath(strings.TrimRight(def.Strip, "/")),
-		allow: parseRanges(def.Allow), timeout: cmp.Or(time.Duration(def.TimeoutSeconds)*time.Second, answerTimeout),
+		allow: parseRanges(def.Allow), timeout: traffic.Timeout(def),
 	}
 	if r.loose = loosePath(r.path); !def.PlainPrefix {
 		r.path, r.loose = strings.TrimRight(r.path, "/"), strings.TrimRight(r.loose, "/")
@@ -212,7 +213,7 @@ func newRoute(def *dcos.Route, t *target, d *demand) *route {
 }
 
 func (c *compiler) pool(app *table.App, p table.Pool) *pool {
-	out := &pool{wakes: app.Wakes}
+	out, patience := &pool{wakes: app.Wakes}, traffic.PatienceOf(app.Routes, app.Grace)
 	if app.Trial != nil {
 		out.share = uint64(app.Trial.Share)
 	}
@@ -225,7 +226,7 @@ func (c *compiler) pool(app *table.App, p table.Pool) *pool {
 			c.b.backends[key] = be
 		}
 		be.withdrawn.Store(false)
-		c.listed[be] = true
+		c.listed[be], be.patience = true, patience
 		out.sides[side] = append(out.sides[side], be)
 	}
 	return out

@@ -26,6 +26,7 @@ func (b *Balancer) stream(c *client, r *route) {
 	}
 	latency, sent := time.Since(began), int64(0)
 	if err == nil {
+		defer ch.to.tunnel()()
 		bearSilence(far, b.stall)
 		sent = join(b.ctx, c.tcp, c.early, far, nil)
 		far.Close()
