@@ -83,12 +83,12 @@ func trialWords(a *dcos.App, t *dcos.Trial, shown *client.Trial) string {
 	switch least := a.Canary.MinRequests; {
 	case shown.PromoteAt == "":
 		return text + "; the deployment waits for you to promote it or roll it back"
-	case tally{t.Canary, t.Old}.suspect():
+	case measure{canary: t.Canary, old: t.Old, margin: toleratedRate}.suspect():
 		return text + "; the promotion waits until it is clear that the new version has no more errors"
 	case routed && t.Canary.Requests < uint64(least):
 		return fmt.Sprintf("%s; the promotion waits for %s and for %s to the new version", text, shown.PromoteAt, count(int(least), "request"))
 	case routed && least > 0:
-		return text + "; the promotion follows the first request to the new version after " + shown.PromoteAt
+		return text + "; the promotion follows the first request to the new version after " + shown.PromoteAt + ", unless it refuses more requests than the old one"
 	}
 	return text + "; the promotion follows at " + shown.PromoteAt
 }
