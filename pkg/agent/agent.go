@@ -246,6 +246,10 @@ func (c *Core) Step(now time.Time, ev Event) []Effect {
 	case FirewallChanged:
 		// The next beat says it. Without its session, a node behind a new firewall would seem to be down.
 		c.cfg.Node.Firewall = ev.Drops
+	case OverlayChanged:
+		if c.cfg.Node.NoOverlay, c.cfg.Node.NoOverlayIn = ev.Why, ev.In; c.Online() {
+			c.beat(now)
+		}
 	case NamesAsked:
 		if c.link.state == linkOpen && c.link.names {
 			c.send(ev.Watch)

@@ -159,6 +159,8 @@ type (
 	CapacityChanged struct{ Total resource.Set }
 	// FirewallChanged reports the new value of dcos.Node.Firewall.
 	FirewallChanged struct{ Drops dcos.Firewall }
+	// OverlayChanged reports the new values of dcos.Node.NoOverlay and NoOverlayIn.
+	OverlayChanged struct{ Why, In string }
 	// NamesAsked carries DNS names that tasks ask for, or no longer ask for.
 	NamesAsked struct{ Watch wire.Watch }
 	// TablesReported carries what the node says about its tables.
@@ -198,6 +200,7 @@ func (Quit) isEvent()            {}
 func (TimerFired) isEvent()      {}
 func (CapacityChanged) isEvent() {}
 func (FirewallChanged) isEvent() {}
+func (OverlayChanged) isEvent()  {}
 func (VolumesAttached) isEvent() {}
 func (VolumesMeasured) isEvent() {}
 func (VolumeDestroyed) isEvent() {}

@@ -329,7 +329,7 @@ func (c *Core) beat(now time.Time) {
 	c.lease.sent(l.beat, now)
 	c.send(wire.Beat{
 		N: l.beat, Term: c.seen.Term, Seq: c.seen.Seq, Hash: c.hash, Usage: u, Destroyed: c.destroyed(), Apps: l.apps.list, Measured: l.apps.known,
-		Shutdown: c.shutdown.stage, Sick: c.sickIDs(), Firewall: c.cfg.Node.Firewall,
+		Shutdown: c.shutdown.stage, Sick: c.sickIDs(), Firewall: c.cfg.Node.Firewall, NoOverlay: c.cfg.Node.NoOverlay, NoOverlayIn: c.cfg.Node.NoOverlayIn,
 	})
 	l.apps.list, l.apps.known = nil, false
 	c.readUsage(now)

@@ -108,6 +108,9 @@ func (a *Agent) CapacityChanged(total resource.Set) { a.put(CapacityChanged{Tota
 // called like HintLeader.
 func (a *Agent) FirewallChanged(drops dcos.Firewall) { a.put(FirewallChanged{Drops: drops}) }
 
+// OverlayChanged is like FirewallChanged, for why the machine cannot join an overlay in a range.
+func (a *Agent) OverlayChanged(why, in string) { a.put(OverlayChanged{Why: why, In: in}) }
+
 // AskNames asks the master for DNS names, if there is a session. It may be called like
 // HintLeader.
 func (a *Agent) AskNames(w wire.Watch) { a.put(NamesAsked{Watch: w}) }

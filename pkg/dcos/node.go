@@ -89,6 +89,10 @@ type Node struct {
 	Disks []Disk `cbor:"440,keyasint,omitempty" json:",omitempty" since:"4"`
 	// Firewall is what the agent has found by trying. The node keeps the tasks that it bars.
 	Firewall Firewall `cbor:"500,keyasint,omitempty" json:",omitempty" since:"5"`
+	// NoOverlay says why the node cannot join an overlay with the range NoOverlayIn, or is "". The
+	// state has both only while that is the cluster's range.
+	NoOverlay   string `cbor:"561,keyasint,omitempty" json:",omitempty" since:"5"`
+	NoOverlayIn string `cbor:"562,keyasint,omitempty" json:",omitempty" since:"5"`
 
 	// Written by state only:
 	State     NodeState `cbor:"20,keyasint,omitempty"`

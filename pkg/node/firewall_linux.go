@@ -9,12 +9,13 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
 
-// tryFirewall finds out whether the node is firewalled, before the masters give it any task.
-// Mapped ports can wait, since they bar none.
+// tryFirewall finds out whether the node is firewalled or cannot join the overlay, before the masters
+// give it any task. Mapped ports can wait, since they bar none.
 func (a *localAgent) tryFirewall(ctx context.Context) {
 	if n := a.runtime.Network(); n != nil {
 		a.node.Firewall, _ = n.Firewalled(ctx, netip.Addr{}, a.names != nil) // watchFirewall tries again, and logs errors
 		a.noteFirewall(a.node.Firewall)
+		a.node.NoOverlay, a.node.NoOverlayIn = n.NoOverlay()
 	}
 }
 

@@ -15,11 +15,11 @@ func (a *localAgent) trafficParts() []part {
 		Send: func(r wire.TableReport) { a.core.ReportTables(r) },
 	}
 	parts := a.edgeParts(&c)
-	vips := a.virtualIPs()
-	c.Kernels = append(c.Kernels, a.runtime, vips) // the overlay first, since backends may be on it
+	vips, overlay := a.virtualIPs(), overlayWatch{a, make(chan struct{}, 1)}
+	c.Kernels = append(c.Kernels, a.runtime, overlay, vips) // the overlay first, since backends may be on it
 	a.tables = subscriber.New(c)
 	a.runtime.SetRecheck(a.tables.Recheck)
-	return append(parts, part{"firewall", a.watchFirewall}, part{"virtual IPs", vips.Run}, part{"tables", a.tables.Run})
+	return append(parts, part{"firewall", a.watchFirewall}, part{"overlay", overlay.run}, part{"virtual IPs", vips.Run}, part{"tables", a.tables.Run})
 }
 
 // namesAfterTables holds answers back until the virtual IPs that they name work.

@@ -1,6 +1,7 @@
 package network
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,6 +32,11 @@ type overlay struct {
 
 	err     error  // of the last syncOverlay
 	recheck func() // may be nil
+
+	// These outlast the table, which the cluster has only while a task is on the overlay.
+	tried   netip.Prefix // the last range
+	fault   error        // what the kernel has refused with it, or nil
+	faultAt time.Time
 }
 
 // outside reports whether the cluster has an overlay and this node has none of its rules. The
@@ -114,9 +120,42 @@ func (h *Host) syncOverlay() {
 			o.err = h.syncPaths(me)
 		}
 	}
-	if o.err != nil {
-		o.err = fmt.Errorf("this node cannot join the overlay: %w", o.err)
+	o.err = cannotJoin(o.err)
+	if o.all.IsValid() {
+		if o.tried, o.fault, o.faultAt = o.all, nil, time.Now(); o.claim.Range == o.all {
+			o.fault = o.err
+		}
 	}
+}
+
+func cannotJoin(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("this node cannot join the overlay: %w", err)
+}
+
+// faultLife is how long a fault of the kernel keeps tasks away, if only a task can show that it is gone.
+const faultLife = time.Minute
+
+// NoOverlay returns dcos.Node.NoOverlay and NoOverlayIn. While the cluster has no overlay, they
+// are about the last range or the default one, so that no task has to fail to find it out.
+func (h *Host) NoOverlay() (why, in string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	o := &h.overlay
+	all, err := cmp.Or(o.tried, netip.MustParsePrefix(dcos.DefaultOverlayRange)), o.err
+	switch {
+	case o.all.IsValid() || o.claim.Range.IsValid():
+	case o.fault != nil && time.Since(o.faultAt) < faultLife:
+		err = o.fault
+	default:
+		err = cannotJoin(h.checkRange(all))
+	}
+	if err == nil {
+		return "", ""
+	}
+	return err.Error(), all.String()
 }
 
 // claimRange checks and records a new range, or gives up one that is no longer needed. Tasks

@@ -376,6 +376,9 @@ func TestATaskWaitsForItsBlockAndARangeInUseIsRefused(t *testing.T) {
 		if _, _, err := n.PlugOverlay(ctx, "db", b); err == nil {
 			t.Error("a task is connected without its block")
 		}
+		if why, in := n.NoOverlay(); !strings.Contains(why, "route to 10.200.0.0/16") || in != dcos.DefaultOverlayRange {
+			t.Errorf("before the first task it says %q of %q", why, in)
+		}
 		s.block("10.196.0.0/27", 1, "shop")
 		err := n.Follow(t.Context(), s.table)
 		_, _, err2 := n.PlugOverlay(t.Context(), "db", b)

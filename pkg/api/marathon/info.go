@@ -147,7 +147,7 @@ var rejectReasons = []struct {
 	filters []placement.Filter
 }{
 	{"UnfulfilledRole", []placement.Filter{placement.FilterRole, placement.FilterQuota}},
-	{"UnfulfilledConstraint", []placement.Filter{placement.FilterConstraint, placement.FilterVolumes, placement.FilterSpot, placement.FilterImages, placement.FilterVersion, placement.FilterFirewall}},
+	{"UnfulfilledConstraint", []placement.Filter{placement.FilterConstraint, placement.FilterVolumes, placement.FilterSpot, placement.FilterImages, placement.FilterVersion, placement.FilterFirewall, placement.FilterOverlay}},
 	{"NoCorrespondingReservationFound", nil},
 	{"AgentMaintenance", []placement.Filter{placement.FilterInactive, placement.FilterDrained}},
 	{"InsufficientCpus", []placement.Filter{placement.FilterCPUs}},

@@ -37,12 +37,17 @@ func (s *server) networks(w http.ResponseWriter, r *http.Request) error {
 		Networks: networkRows(v), Problems: []client.NetworkProblem{},
 	}
 	out.BlocksUsed, out.Blocks = v.BlockUse()
+	for n := range v.Nodes() {
+		if n.NoOverlay != "" && n.State == dcos.NodeActive {
+			out.Problems = append(out.Problems, client.NetworkProblem{Node: string(n.ID), Hostname: n.Hostname, Problem: n.NoOverlay})
+		}
+	}
 	if s.Traffic.Standings != nil && !api.AsksForPast(r) {
 		standings, _ := s.Traffic.Standings()
 		for _, id := range slices.Sorted(maps.Keys(standings)) {
 			n, ok := v.Node(id)
 			for _, p := range standings[id].Problems {
-				if ok {
+				if ok && p != n.NoOverlay {
 					out.Problems = append(out.Problems, client.NetworkProblem{Node: string(id), Hostname: n.Hostname, Problem: p})
 				}
 			}

@@ -77,7 +77,7 @@ func (s *Showroom) Node(id dcos.NodeID, pool *dcos.Pool, t *dcos.MachineType, zo
 	if like := s.joined[[2]string{pool.Name, t.Name}]; like != nil {
 		n.Total, n.Named, n.Isolation, n.Attributes = like.Total, like.Named, like.Isolation, like.Attributes
 		if n.Firewall = dcos.DropsNothing; !pool.Installed() { // they share an image, so more of them would not help
-			n.Firewall = like.Firewall
+			n.Firewall, n.NoOverlay = like.Firewall, like.NoOverlay
 		}
 	}
 	pool.Describe(n, &dcos.Rental{ID: string(id), Pool: pool.Name, Type: t.Name, Zone: zone})

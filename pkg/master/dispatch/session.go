@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -236,7 +237,7 @@ const namedPorts = 3
 // furtherDisks is the same for dcos.Node.Disks.
 const furtherDisks = 4
 
-// firewalls is the same for dcos.Node.Firewall.
+// firewalls is the same for dcos.Node.Firewall and NoOverlay.
 const firewalls = 5
 
 // described returns what the state is to say of a session's node.
@@ -247,6 +248,10 @@ func (c *Core) described(s *session) dcos.Node {
 	if cluster.Level < firewalls {
 		n.Firewall = dcos.DropsNothing
 	}
+	if n.NoOverlay == "" || cluster.Level < firewalls || n.NoOverlayIn != cluster.OverlayPrefix().String() {
+		n.NoOverlay, n.NoOverlayIn = "", ""
+	}
+	n.NoOverlay = strings.ToValidUTF8(n.NoOverlay[:min(len(n.NoOverlay), maxProblemBytes)], "?")
 	if cluster.Level < furtherDisks {
 		n.Disks = nil
 	}
@@ -383,8 +388,8 @@ func (c *Core) onBeat(now time.Time, s *session, m wire.Beat) {
 	c.askGauges(now, s)
 	c.volumesDestroyed(s, m.Destroyed)
 	c.loseUnknown(s)
-	if s.hello.Node.Firewall != m.Firewall {
-		s.hello.Node.Firewall = m.Firewall
+	if n := &s.hello.Node; n.Firewall != m.Firewall || n.NoOverlay != "" || m.NoOverlay != "" { // the range may have changed too
+		n.Firewall, n.NoOverlay, n.NoOverlayIn = m.Firewall, m.NoOverlay, m.NoOverlayIn
 		c.reconcile(now, c.node(s.node()))
 	}
 	same := m.Term == c.term && m.Seq == s.seq

@@ -318,3 +318,23 @@ func TestChangesOfTablesAddUpToWhatANewLeaderSends(t *testing.T) {
 }
 
 func contents(s *table.Set) []any { return []any{s.Edge(), s.Network()} }
+
+func TestThatANodeStaysOutOfTheOverlayIsStoredFromLevelFiveOnAndForItsRange(t *testing.T) {
+	t.Parallel()
+	r, h := newRigAt(t, 4), hello("n")
+	h.Node.NoOverlay, h.Node.NoOverlayIn = "a route", dcos.DefaultOverlayRange
+	r.open(1, h)
+	want := func(why, in, stored string) {
+		t.Helper()
+		r.step(Got{Sess: 1, Msg: wire.Beat{NoOverlay: why, NoOverlayIn: in}})
+		r.later(time.Second)
+		if n, ok := r.store.View().Node("n"); !ok || n.State != dcos.NodeActive || n.NoOverlay != stored {
+			t.Errorf("the node is %+v", n)
+		}
+	}
+	want("a route", dcos.DefaultOverlayRange, "")
+	r.apply(state.RaiseLevel{Level: 5})
+	want("a route", dcos.DefaultOverlayRange, "a route")
+	want("", "", "")
+	want("a route", "172.20.0.0/14", "")
+}

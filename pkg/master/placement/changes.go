@@ -47,6 +47,7 @@ const (
 	ChangeReach                            // allow rented or spot machines
 	ChangeDisks                            // give an agent another disk
 	ChangeFirewall                         // let tasks through the firewall of a node
+	ChangeOverlay                          // let a node join the overlay
 )
 
 // The weights of changes. What users can do themselves comes before what takes an
@@ -152,6 +153,9 @@ func (v *survey) change(r *Request, o obstacle, h *hit) (Change, bool) {
 		return c, true
 	case FilterFirewall:
 		c.Kind, c.weight, c.Words = ChangeFirewall, weighActivate, FirewallAdvice
+		return c, true
+	case FilterOverlay:
+		c.Kind, c.weight, c.Words = ChangeOverlay, weighActivate, "let the nodes join the overlay (`dcos network list` says how)"
 		return c, true
 	case FilterVersion:
 		c.Kind, c.weight, c.Words = ChangeVersion, weighActivate, UpgradeAdvice(h.first)

@@ -33,11 +33,12 @@ const (
 	FilterImages
 	FilterVersion
 	FilterFirewall
+	FilterOverlay
 	// Filters is the number of filters.
 	Filters
 )
 
-var filterNames = [Filters]string{"role", "quota", "constraint", "volumes", "spot", "disks", "cpus", "mem", "disk", "gpus", "ports", "inactive", "drained", "images", "version", "firewall"}
+var filterNames = [Filters]string{"role", "quota", "constraint", "volumes", "spot", "disks", "cpus", "mem", "disk", "gpus", "ports", "inactive", "drained", "images", "version", "firewall", "overlay"}
 
 // String returns the filter's name in JSON.
 func (f Filter) String() string {
@@ -246,8 +247,13 @@ func (s *search) obstacles(out []obstacle, slot int32) []obstacle {
 	if !s.x.has(slot, &s.needs) {
 		out = append(out, obstacle{FilterVersion, -1})
 	}
-	if s.x.status[slot]&s.barred != 0 {
-		out = append(out, obstacle{FilterFirewall, -1})
+	if n := s.x.nodes[slot]; s.x.status[slot]&s.barred != 0 {
+		if n.Firewall.Bars(dcos.NetworkOverlay) { // as does any that bars a bridge
+			out = append(out, obstacle{FilterFirewall, -1})
+		}
+		if s.barred == statusNoOverlay && n.NoOverlay != "" {
+			out = append(out, obstacle{FilterOverlay, -1})
+		}
 	}
 	return out
 }
@@ -350,6 +356,9 @@ func (v *survey) words(o obstacle, h *hit) string {
 		return "cannot run images or give tasks a network of their own: the agent runs without root"
 	case FilterFirewall:
 		return FirewallWords
+	case FilterOverlay:
+		n := v.s.x.nodes[v.s.x.slots[h.examples[0]]]
+		return n.Hostname + " says: " + n.NoOverlay
 	case FilterVersion:
 		text := TooOld(v.s.x.nodes[v.s.x.slots[h.examples[0]]], v.s.needs)
 		if h.nodes > 1 {

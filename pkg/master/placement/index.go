@@ -271,7 +271,7 @@ func statusOf(n *dcos.Node) status {
 	if n.Firewall.Bars(dcos.NetworkBridge) {
 		st |= statusNoBridge
 	}
-	if n.Firewall.Bars(dcos.NetworkOverlay) {
+	if n.Firewall.Bars(dcos.NetworkOverlay) || n.NoOverlay != "" {
 		st |= statusNoOverlay
 	}
 	if n.Edge != "" {

@@ -126,7 +126,7 @@ func (w *slow) portsFit(free resource.Ranges) bool {
 }
 
 func (w *slow) fits(n *dcos.Node) bool {
-	if n.Firewall.Bars(w.r.Network) {
+	if n.Firewall.Bars(w.r.Network) || n.NoOverlay != "" && w.r.Network == dcos.NetworkOverlay {
 		return false
 	}
 	if w.r.Image && n.Isolation != dcos.IsolationContainer || n.State != dcos.NodeActive || n.Drain != nil || !w.r.Reach.Admits(n) {
@@ -201,6 +201,7 @@ func drawNodes(t *rapid.T) []*dcos.Node {
 			ID: dcos.NodeID(fmt.Sprintf("n%02d", i)), Hostname: fmt.Sprintf("host%d", rapid.IntRange(0, 12).Draw(t, "host")),
 			Zone: rapid.SampledFrom([]string{"", "a", "b", "c"}).Draw(t, "zone"), Region: rapid.SampledFrom([]string{"", "r"}).Draw(t, "region"),
 			Firewall:  rapid.SampledFrom([]dcos.Firewall{0, 0, 0, dcos.DropsNames, dcos.DropsAll}).Draw(t, "firewall"),
+			NoOverlay: rapid.SampledFrom([]string{"", "", "", "a route"}).Draw(t, "overlay"),
 			Isolation: rapid.SampledFrom([]dcos.Isolation{dcos.IsolationContainer, dcos.IsolationContainer, dcos.IsolationProcess}).Draw(t, "iso"),
 			State:     rapid.SampledFrom([]dcos.NodeState{dcos.NodeActive, dcos.NodeActive, dcos.NodeActive, dcos.NodeSuspect, dcos.NodeLost}).Draw(t, "state"),
 			Total: resource.Set{
@@ -440,6 +441,8 @@ func (w *slow) firstFailure(n *dcos.Node) (placement.Filter, int) {
 		return placement.FilterVersion, -1
 	case n.Firewall.Bars(w.r.Network):
 		return placement.FilterFirewall, -1
+	case n.NoOverlay != "" && w.r.Network == dcos.NetworkOverlay:
+		return placement.FilterOverlay, -1
 	}
 	return placement.Filters, -1
 }
@@ -480,7 +483,7 @@ func checkChange(t *rapid.T, w *slow, c *placement.Change) {
 		changed.RequirePorts = false
 	case placement.ChangePortCount:
 		changed.Ports = changed.Ports[:c.To/1000]
-	case placement.ChangeActivate, placement.ChangeUndrain, placement.ChangeImages, placement.ChangeVersion, placement.ChangeFirewall:
+	case placement.ChangeActivate, placement.ChangeUndrain, placement.ChangeImages, placement.ChangeVersion, placement.ChangeFirewall, placement.ChangeOverlay:
 		v := w.after(&changed, cs)
 		v.nodes = mended(w.nodes, c.Kind)
 		grouped := slices.ContainsFunc(cs, func(c dcos.Constraint) bool { return c.Operator == dcos.GroupBy })
@@ -536,6 +539,8 @@ func mended(nodes []*dcos.Node, kind placement.ChangeKind) []*dcos.Node {
 			c.Drain = nil
 		case placement.ChangeFirewall:
 			c.Firewall = dcos.DropsNothing
+		case placement.ChangeOverlay:
+			c.NoOverlay = ""
 		case placement.ChangeVersion:
 			c.SetFeatures(dcos.AgentFeatures)
 		default:

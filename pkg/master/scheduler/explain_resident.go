@@ -56,6 +56,8 @@ func (e *explainer) keptFrom(at *home, def *dcos.App) string {
 			at.Volumes[0].ID, e.host(at.Node), awayWords(at.node), untilWords(def, at.node))
 	case at.InUse:
 		return fmt.Sprintf("an earlier task still has its volumes on node %s", at.node.Hostname)
+	case at.node.NoOverlay != "" && def.Network == dcos.NetworkOverlay:
+		return fmt.Sprintf("its volume %s is on node %s: %s", at.Volumes[0].ID, at.node.Hostname, at.node.NoOverlay)
 	case at.node.Firewall.Bars(def.Network):
 		return fmt.Sprintf("its volume %s is on node %s, where %s; %s", at.Volumes[0].ID, at.node.Hostname, placement.FirewallWords, placement.FirewallAdvice)
 	}

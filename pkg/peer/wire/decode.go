@@ -266,6 +266,10 @@ func (d *decoder) node(n *dcos.Node, f field) error {
 			return d.disk(&n.Disks, f)
 		case 500:
 			n.Firewall = dcos.Firewall(f.u)
+		case 561:
+			return set(&n.NoOverlay, f)
+		case 562:
+			return set(&n.NoOverlayIn, f)
 		}
 		return nil
 	})

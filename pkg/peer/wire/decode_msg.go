@@ -258,6 +258,10 @@ func (d *decoder) beat(f field) (Msg, error) {
 			return appendID(d, &m.Destroyed, f)
 		case 501:
 			m.Firewall = dcos.Firewall(f.u)
+		case 561:
+			return set(&m.NoOverlay, f)
+		case 562:
+			return set(&m.NoOverlayIn, f)
 		case 510:
 			m.Shutdown = Shutdown(f.u)
 		case 560:

@@ -258,6 +258,8 @@ func encodeBeat(e *encoder, m Beat) {
 		e.bool(262, u.Lend.Known)
 	})
 	e.uint(501, uint64(m.Firewall))
+	e.str(561, m.NoOverlay)
+	e.str(562, m.NoOverlayIn)
 	e.uint(510, uint64(m.Shutdown))
 	for _, id := range m.Sick {
 		e.elem(560, string(id))
@@ -308,6 +310,8 @@ func encodeNode(e *encoder, n dcos.Node) {
 		})
 	}
 	e.uint(500, uint64(n.Firewall))
+	e.str(561, n.NoOverlay)
+	e.str(562, n.NoOverlayIn)
 }
 
 func encodeSet(e *encoder, s resource.Set) {

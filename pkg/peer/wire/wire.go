@@ -149,6 +149,8 @@ type (
 		Sick []dcos.TaskID
 		// Firewall replaces that of the hello's node.
 		Firewall dcos.Firewall
+		// So do these.
+		NoOverlay, NoOverlayIn string
 	}
 	// BeatAck answers a Beat. If the beat's Hash differs from the master's for the
 	// same Term and Seq, a full Assign follows.
