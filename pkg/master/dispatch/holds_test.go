@@ -8,6 +8,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/peer/table"
 	"github.com/dcos-go/dcos/pkg/peer/wire"
+	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/state"
 	"github.com/dcos-go/dcos/pkg/traffic"
 )
@@ -115,4 +116,21 @@ func TestAgentsHearWhichOfTheirTasksHaveRequests(t *testing.T) {
 	id, beat = s.run("/web"), wire.Beat{Shutdown: wire.ShutdownMove}
 	s.stop(id)
 	want("in a shutdown", id)
+}
+
+func TestAHoldEndsBeforeItsCloudTakesTheMachineBack(t *testing.T) {
+	t.Parallel()
+	r, node := newRig(t), dcos.TransientID("seed")
+	r.apply(state.PutPool{Pool: dcos.Pool{
+		Name: "burst", Order: 1, Provider: dcos.Provider{Command: &dcos.CommandProvider{Program: "cloud"}}, Max: 1, JoinMillis: 1000, CalmMillis: 1000,
+		Types: []dcos.MachineType{{Name: "small", Size: resource.Set{CPUs: resource.Whole(4), Mem: resource.Whole(4096)}, Hourly: 1}},
+	}})
+	r.apply(state.AskRentals{Pool: "burst", Machines: []state.Ask{{Type: "small"}}})
+	rental := slices.Collect(r.store.View().RentalsOf("burst"))[0].ID
+	r.apply(state.JoinRental{ID: rental, Node: node})
+	r.open(1, hello(string(node)))
+	r.apply(state.NoticeRental{ID: rental, At: dcos.TimeOf(r.now.Add(2 * time.Minute))})
+	if got := r.core.limit(&hold{node: node, since: r.now}, time.Hour).Sub(r.now); got.Round(time.Second) != 115*time.Second {
+		t.Errorf("it lasts %v", got)
+	}
 }
