@@ -118,6 +118,7 @@ type Core struct {
 	rumor      rumor
 	checkpoint checkpoint
 	shutdown   shutdown
+	sick       []sickTask
 
 	out    []Effect
 	held   []Effect // effects of this step that wait until its records are durable
@@ -245,6 +246,10 @@ func (c *Core) Step(now time.Time, ev Event) []Effect {
 	case FirewallChanged:
 		// The next beat says it. Without its session, a node behind a new firewall would seem to be down.
 		c.cfg.Node.Firewall = ev.Drops
+	case OverlayChanged:
+		if c.cfg.Node.NoOverlay, c.cfg.Node.NoOverlayIn = ev.Why, ev.In; c.Online() {
+			c.beat(now)
+		}
 	case NamesAsked:
 		if c.link.state == linkOpen && c.link.names {
 			c.send(ev.Watch)
@@ -268,6 +273,7 @@ func (c *Core) Step(now time.Time, ev Event) []Effect {
 			c.link.beatAt = c.link.beatAt.Add(-ev.Sooner)
 		}
 	}
+	c.releaseSick(now, wire.BeatAck{})
 	c.advanceShutdown(now)
 	return c.finish()
 }

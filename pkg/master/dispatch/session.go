@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -23,6 +24,8 @@ type session struct {
 	heard   time.Time
 	every   time.Duration // interval of beats that the agent was told
 	bye     bool          // the agent announced that it stops
+
+	sick map[dcos.TaskID]*hold // for the Sick of the last beat
 
 	seq      uint64          // of the last assignment
 	sent     []wire.TaskRef  // the set that the agent was told to run, sorted by id
@@ -234,7 +237,7 @@ const namedPorts = 3
 // furtherDisks is the same for dcos.Node.Disks.
 const furtherDisks = 4
 
-// firewalls is the same for dcos.Node.Firewall.
+// firewalls is the same for dcos.Node.Firewall and NoOverlay.
 const firewalls = 5
 
 // described returns what the state is to say of a session's node.
@@ -245,6 +248,10 @@ func (c *Core) described(s *session) dcos.Node {
 	if cluster.Level < firewalls {
 		n.Firewall = dcos.DropsNothing
 	}
+	if n.NoOverlay == "" || cluster.Level < firewalls || n.NoOverlayIn != cluster.OverlayPrefix().String() {
+		n.NoOverlay, n.NoOverlayIn = "", ""
+	}
+	n.NoOverlay = strings.ToValidUTF8(n.NoOverlay[:min(len(n.NoOverlay), maxProblemBytes)], "?")
 	if cluster.Level < furtherDisks {
 		n.Disks = nil
 	}
@@ -375,14 +382,17 @@ func (c *Core) onGot(now time.Time, ev Got) {
 func (c *Core) onBeat(now time.Time, s *session, m wire.Beat) {
 	s.every = c.every()
 	inTurn := c.followShutdown(s, m.Shutdown)
-	c.send(s, wire.BeatAck{N: m.N, BeatMillis: s.every.Milliseconds(), Measure: c.scalesByUse(s), InTurn: inTurn, Sized: c.sizedOn(s)})
+	c.send(s, wire.BeatAck{
+		N: m.N, BeatMillis: s.every.Milliseconds(), Measure: c.scalesByUse(s),
+		InTurn: inTurn, Sized: c.sizedOn(s), Held: c.heldOn(now, s, m),
+	})
 	c.requestLease(s, m.N)
 	c.do(Used{Node: s.node(), Usage: m.Usage, Apps: m.Apps, Measured: m.Measured})
 	c.askGauges(now, s)
 	c.volumesDestroyed(s, m.Destroyed)
 	c.loseUnknown(s)
-	if s.hello.Node.Firewall != m.Firewall {
-		s.hello.Node.Firewall = m.Firewall
+	if n := &s.hello.Node; n.Firewall != m.Firewall || n.NoOverlay != "" || m.NoOverlay != "" { // the range may have changed too
+		n.Firewall, n.NoOverlay, n.NoOverlayIn = m.Firewall, m.NoOverlay, m.NoOverlayIn
 		c.reconcile(now, c.node(s.node()))
 	}
 	same := m.Term == c.term && m.Seq == s.seq

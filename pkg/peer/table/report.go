@@ -36,6 +36,8 @@ type Standing struct {
 type EdgeStatus struct {
 	// Busy lists the tasks that have left the table and still have requests or streams.
 	Busy []dcos.TaskID `cbor:"1,keyasint,omitempty"`
+	// Tunnels lists those of Busy that have nothing but WebSockets and TCP connections.
+	Tunnels []dcos.TaskID `cbor:"560,keyasint,omitempty" since:"5"`
 	// Down lists the tasks in the table to which the edge cannot connect.
 	Down []dcos.TaskID `cbor:"2,keyasint,omitempty"`
 	// Deaf lists the ports on which the edge cannot listen.
@@ -82,6 +84,12 @@ type Use struct {
 	// LatencyBounds, and above the last. Micros is the sum of those times.
 	Latency [len(LatencyBounds) + 1]uint32 `cbor:"6,keyasint"`
 	Micros  uint64                         `cbor:"7,keyasint,omitempty"`
+	// Own counts those of Requests that say nothing about a task, such as the edge's redirects,
+	// and OwnErrors the Errors among them.
+	Own       uint64 `cbor:"560,keyasint,omitempty" since:"5"`
+	OwnErrors uint64 `cbor:"561,keyasint,omitempty" since:"5"`
+	// Refused counts the app's answers from 400 to 499, and their like in gRPC.
+	Refused uint64 `cbor:"562,keyasint,omitempty" since:"5"`
 }
 
 // LatencyBounds are the upper bounds of Use.Latency.

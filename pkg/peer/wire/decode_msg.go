@@ -56,6 +56,8 @@ func (d *decoder) body(f field) (Msg, error) {
 				return appendID(d, &m.InTurn, f)
 			case numSized:
 				return d.appendSized(&m.Sized, f)
+			case 560:
+				return appendID(d, &m.Held, f)
 			}
 			return nil
 		})
@@ -258,8 +260,14 @@ func (d *decoder) beat(f field) (Msg, error) {
 			return appendID(d, &m.Destroyed, f)
 		case 501:
 			m.Firewall = dcos.Firewall(f.u)
+		case 561:
+			return set(&m.NoOverlay, f)
+		case 562:
+			return set(&m.NoOverlayIn, f)
 		case 510:
 			m.Shutdown = Shutdown(f.u)
+		case 560:
+			return appendID(d, &m.Sick, f)
 		case 140:
 			m.Measured = f.u != 0
 		case 141:

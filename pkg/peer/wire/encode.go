@@ -150,6 +150,9 @@ func appendMsg(b []byte, m Msg) ([]byte, error) {
 			for _, id := range m.InTurn {
 				e.elem(511, string(id))
 			}
+			for _, id := range m.Held {
+				e.elem(560, string(id))
+			}
 			encodeSized(e, m.Sized)
 		})
 	case ProbeAsk:
@@ -256,7 +259,12 @@ func encodeBeat(e *encoder, m Beat) {
 		e.bool(262, u.Lend.Known)
 	})
 	e.uint(501, uint64(m.Firewall))
+	e.str(561, m.NoOverlay)
+	e.str(562, m.NoOverlayIn)
 	e.uint(510, uint64(m.Shutdown))
+	for _, id := range m.Sick {
+		e.elem(560, string(id))
+	}
 	e.bool(140, m.Measured)
 	for _, a := range m.Apps {
 		e.msg(141, func(e *encoder) {
@@ -303,6 +311,8 @@ func encodeNode(e *encoder, n dcos.Node) {
 		})
 	}
 	e.uint(500, uint64(n.Firewall))
+	e.str(561, n.NoOverlay)
+	e.str(562, n.NoOverlayIn)
 }
 
 func encodeSet(e *encoder, s resource.Set) {

@@ -145,8 +145,12 @@ type (
 		Apps     []AppUse
 		Measured bool
 		Shutdown Shutdown
+		// Sick are the tasks that the agent stops for their health, as soon as they are not Held.
+		Sick []dcos.TaskID
 		// Firewall replaces that of the hello's node.
 		Firewall dcos.Firewall
+		// So do these.
+		NoOverlay, NoOverlayIn string
 	}
 	// BeatAck answers a Beat. If the beat's Hash differs from the master's for the
 	// same Term and Seq, a full Assign follows.
@@ -167,6 +171,9 @@ type (
 		// Sized are the node's tasks for which less memory is reserved than they have asked for.
 		// An answer with a Lease leaves them out.
 		Sized []Sized
+		// Held are the tasks that still have clients: of the beat's Sick, and in a shutdown of those
+		// that the master stops. An answer with a Lease says nothing about them.
+		Held []dcos.TaskID
 	}
 	// ProbeAsk asks an agent to probe another machine.
 	ProbeAsk struct {

@@ -23,19 +23,21 @@ const (
 // last call.
 func (b *Balancer) Status() table.EdgeStatus {
 	var st table.EdgeStatus
-	busy := make(map[dcos.TaskID]bool)
+	busy := make(map[dcos.TaskID]bool) // true if with requests
 	for key, be := range b.backends {
 		switch withdrawn := be.withdrawn.Load(); {
 		case withdrawn && be.active.Load() > 0:
-			busy[be.task] = true
+			busy[be.task] = busy[be.task] || be.hasRequests()
 		case withdrawn:
 			delete(b.backends, key)
 		case be.down.Load():
 			st.Down = append(st.Down, be.task)
 		}
 	}
-	for task := range busy {
-		st.Busy = append(st.Busy, task)
+	for task, requests := range busy {
+		if st.Busy = append(st.Busy, task); !requests {
+			st.Tunnels = append(st.Tunnels, task)
+		}
 	}
 	slices.Sort(st.Busy)
 	slices.Sort(st.Down)
@@ -58,7 +60,10 @@ type counter struct {
 	use *table.Use // guarded by mu; nil while there are none
 }
 
-func (c *counter) add(latency time.Duration, failed bool) {
+// outcome is how a request counts; see table.Use.
+type outcome struct{ own, failed, refused bool }
+
+func (c *counter) add(latency time.Duration, o outcome) {
 	bucket, _ := slices.BinarySearch(table.LatencyBounds[:], latency)
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -68,8 +73,17 @@ func (c *counter) add(latency time.Duration, failed bool) {
 	c.use.Requests++
 	c.use.Latency[bucket]++
 	c.use.Micros += uint64(latency.Microseconds())
-	if failed {
+	if o.failed {
 		c.use.Errors++
+	}
+	if o.own {
+		c.use.Own++
+	}
+	if o.own && o.failed {
+		c.use.OwnErrors++
+	}
+	if o.refused && !o.own && !o.failed {
+		c.use.Refused++
 	}
 }
 

@@ -26,11 +26,12 @@ func (b *Balancer) stream(c *client, r *route) {
 	}
 	latency, sent := time.Since(began), int64(0)
 	if err == nil {
+		defer ch.to.tunnel()()
 		bearSilence(far, b.stall)
 		sent = join(b.ctx, c.tcp, c.early, far, nil)
 		far.Close()
 	}
-	r.use[ch.side].add(latency, err != nil && !errors.Is(err, errNotAllowed))
+	r.use[ch.side].add(latency, outcome{own: !ch.picked, failed: err != nil && !errors.Is(err, errNotAllowed)})
 	if r.Log {
 		ch.logAccess(&b.journal, began, err, "port", strconv.Itoa(int(c.port)), "bytes", strconv.FormatInt(sent, 10))
 	}
