@@ -31,6 +31,9 @@ func CheckJSON(doc []byte) error {
 		return errors.New("the JSON ends early: a closing bracket, brace or quotation mark is missing")
 	}
 	r, _ := utf8.DecodeRune(doc[at:])
+	if n, cause := Pasted(doc); n == line(doc, at) {
+		return fmt.Errorf("line %d is not JSON: unexpected %q; %s", n, r, cause)
+	}
 	return fmt.Errorf("line %d is not JSON: unexpected %q; there may be a comma or quotation mark missing before it, or one too many", line(doc, at), r)
 }
 

@@ -78,6 +78,9 @@ func ExplainYAML(doc []byte, err error) (line int, words string) {
 		if !strings.Contains(words, c.part) {
 			continue
 		}
+		if at, cause := Pasted(doc); at > 0 {
+			return at, "not YAML: " + cause
+		}
 		// The library reports a tab in many ways, and often in the line before.
 		tab := lineWith(doc, line-1, func(text string) bool { return strings.HasPrefix(strings.TrimLeft(text, " "), "\t") })
 		if tab > 0 && (tab <= line+1 || c.cause == yamlTab) {
