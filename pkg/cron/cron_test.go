@@ -133,3 +133,34 @@ func FuzzNextMovesForward(f *testing.F) {
 		}
 	})
 }
+
+func TestACrontabsExpressionKeepsItsTimesInAJob(t *testing.T) {
+	for _, text := range []string{"0 3 1,15 * MON", "0 3 30 2 FRI", "0 3 * * MON", "@weekly", "CRON_TZ=Asia/Tokyo 5 4 13 * 5"} {
+		want, err := cron.ParseCrontab(text)
+		got, other := cron.Parse(cron.FromCrontab(text))
+		if err != nil || other != nil {
+			t.Fatal(err, other)
+		}
+		at := utc(t, "2027-01-01T00:00")
+		for range 30 {
+			next := got.Next(at)
+			if at = want.Next(at); next != at {
+				t.Fatalf("%s: got %s, want %s", text, next, at)
+			}
+		}
+	}
+	if _, err := cron.ParseCrontab("0 3 * * * | 0 4 * * *"); err == nil {
+		t.Error("a crontab takes two expressions")
+	}
+}
+
+func TestStepsThatFireMoreOftenThanTheyReadAreNamed(t *testing.T) {
+	for text, want := range map[string]int{
+		"*/90 */48 */45 */18 */14": 5, "TZ=UTC */45 * * * *": 1, "0 0 * * * | 0-59/61 * * * *": 1,
+		"*/60 */24 */2 */6 *": 0, "0-45/45 */12 * * *": 0, "@daily": 0, "never": 0, "": 0,
+	} {
+		if got := cron.Warnings(text); len(got) != want {
+			t.Errorf("%s: got %q, want %d", text, got, want)
+		}
+	}
+}

@@ -20,6 +20,17 @@ const (
 // other, the times that are left out fire once, right after the jump, and the times that
 // come twice fire only the first time.
 func (s *Schedule) Next(after dcos.Time) dcos.Time {
+	first := s.next(after)
+	for other := s.or; other != nil; other = other.or {
+		if at := other.next(after); first == 0 || at != 0 && at < first {
+			first = at
+		}
+	}
+	return first
+}
+
+// next is Next for one expression.
+func (s *Schedule) next(after dcos.Time) dcos.Time {
 	// Between two jumps, the time on the wall is real time plus an offset.
 	for from := after.Std().Truncate(time.Second).Add(time.Second); ; {
 		local := from.In(s.zone)

@@ -31,7 +31,11 @@ type Schedule struct {
 	nthWeekdays  set // 5#3 is 7*3+5
 	// bothDays means that a day must match both day fields, not only one.
 	bothDays bool
+	or       *Schedule // the expressions after Or
 }
+
+// Or joins expressions to one that has the times of all. Masters know it from the feature level OrLevel on.
+const Or, OrLevel = "|", 5
 
 // set holds numbers below 64.
 type set uint64
@@ -57,8 +61,8 @@ var (
 )
 
 // Parse reads an expression as Metronome has them: minute, hour, day of the month, month,
-// day of the week and, optionally, year. A day must match both of its fields. zone is as for
-// Zone. Errors wrap dcos.ErrInvalid.
+// day of the week and, optionally, year. A day must match both of its fields. Several
+// expressions may be joined by Or. zone is as for Zone. Errors wrap dcos.ErrInvalid.
 func Parse(expression, zone string) (*Schedule, error) {
 	loc, err := Zone(zone)
 	if err != nil {
@@ -82,9 +86,33 @@ func Check(expression, zone string, now dcos.Time) error {
 
 // ParseCrontab is like Parse, but also takes words such as @daily, and finds the zone in a
 // prefix CRON_TZ=ZONE or TZ=ZONE. Without one it is UTC. If both fields of days are
-// restricted, it is enough that one matches.
+// restricted, it is enough that one matches. It does not take Or.
 func ParseCrontab(text string) (*Schedule, error) {
-	zone := ""
+	if strings.Contains(text, Or) {
+		return nil, fmt.Errorf("%w: cron expression %.100q: only jobs take several, joined by %s", dcos.ErrInvalid, text, Or)
+	}
+	text, zone := spelledOut(text)
+	s, err := Parse(text, zone)
+	if err != nil {
+		return nil, err
+	}
+	f := strings.Fields(text)
+	s.bothDays = unrestricted(f[2]) || unrestricted(f[4])
+	return s, nil
+}
+
+// FromCrontab returns what Parse needs for the times of a crontab's expression. It checks nothing.
+func FromCrontab(text string) (expression, zone string) {
+	text, zone = spelledOut(text)
+	f := strings.Fields(text)
+	if len(f) != 5 || unrestricted(f[2]) || unrestricted(f[4]) {
+		return text, zone
+	}
+	return strings.Join([]string{f[0], f[1], f[2], f[3], "*", Or, f[0], f[1], "*", f[3], f[4]}, " "), zone
+}
+
+// spelledOut returns the fields of a crontab's expression, and the zone that it names.
+func spelledOut(text string) (fields, zone string) {
 	if name, rest, _ := strings.Cut(text, "="); name == "TZ" || name == "CRON_TZ" {
 		zone, text, _ = strings.Cut(rest, " ")
 	}
@@ -100,18 +128,41 @@ func ParseCrontab(text string) (*Schedule, error) {
 	case "@hourly":
 		text = "0 * * * *"
 	}
-	s, err := Parse(text, zone)
-	if err != nil {
-		return nil, err
+	return text, zone
+}
+
+// Warnings names the steps of an expression that fire more often than they read, such as */90 for
+// minutes. They are no errors, because Metronome and crontabs take them.
+func Warnings(text string) (out []string) {
+	text, _ = spelledOut(text[:min(len(text), dcos.MaxName)])
+	units := []struct {
+		name, within string
+		span         int
+	}{{"minutes", "hour", 60}, {"hours", "day", 24}, {"days", "month", 31}, {"months", "year", 12}, {"days", "week", 7}}
+	for expression := range strings.SplitSeq(text, Or) {
+		f := strings.Fields(expression)
+		for i, u := range units[:min(len(f), len(units))] {
+			for item := range strings.SplitSeq(f[i], ",") {
+				values, number, _ := strings.Cut(item, "/")
+				if step, _ := strconv.Atoi(number); step > u.span || 2*step > u.span && step < u.span && !strings.Contains(values, "-") {
+					out = append(out, fmt.Sprintf("%s fires more often than every %d %s, because a step begins anew in each %s: list the times instead", item, step, u.name, u.within))
+				}
+			}
+		}
 	}
-	f := strings.Fields(text)
-	s.bothDays = unrestricted(f[2]) || unrestricted(f[4])
-	return s, nil
+	return out
 }
 
 func (s *Schedule) read(expression string) error {
 	if len(expression) > dcos.MaxName {
 		return fmt.Errorf("it has %d bytes, expected at most %d", len(expression), dcos.MaxName)
+	}
+	expression, others, joined := strings.Cut(expression, Or)
+	if joined {
+		s.or = &Schedule{zone: s.zone, bothDays: true}
+		if err := s.or.read(others); err != nil {
+			return err
+		}
 	}
 	f := strings.Fields(strings.ToUpper(expression))
 	if len(f) != 5 && len(f) != 6 {

@@ -12,6 +12,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/cron"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/backups"
 	"github.com/dcos-go/dcos/pkg/master/service"
@@ -107,6 +108,7 @@ func (s *server) setBackups(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	target.Within = backups.Within(target.URL, s.State.HostPaths)
+	api.Warn(w, cron.Warnings(in.Schedule)...)
 	var random [5]byte
 	if _, err := io.ReadFull(s.Random, random[:]); err != nil {
 		return fmt.Errorf("name the folder of the backups: %w", err)

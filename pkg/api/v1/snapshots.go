@@ -9,6 +9,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/cron"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/backups"
 	"github.com/dcos-go/dcos/pkg/master/snapshots"
@@ -43,6 +44,7 @@ func (s *server) scheduleSnapshots(w http.ResponseWriter, r *http.Request) error
 	if err != nil {
 		return err
 	}
+	api.Warn(w, cron.Warnings(in.Schedule)...)
 	mayUse := func(id dcos.SecretID) error {
 		if id == "" {
 			return nil

@@ -9,6 +9,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/cloud"
 	"github.com/dcos-go/dcos/pkg/config"
+	"github.com/dcos-go/dcos/pkg/cron"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/manifest"
 	"github.com/dcos-go/dcos/pkg/resource"
@@ -140,6 +141,11 @@ func (c *completion) warnings() (out []string) {
 	}
 	if command := p.Provider.Command; command != nil && command.Installed && len(p.Settings)+len(p.Masters) > 0 {
 		warn("settings and masters do not reach machines that are installed already: configure those themselves")
+	}
+	for _, w := range p.Schedules {
+		for _, text := range append(cron.Warnings(w.From), cron.Warnings(w.Until)...) {
+			warn("schedules: %s", text)
+		}
 	}
 	if p.Max == 0 {
 		warn("max is 0, so it starts no machine")

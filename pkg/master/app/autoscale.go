@@ -172,6 +172,11 @@ func (d *draft) checkWindow(at string, w dcos.ScaleWindow, r *dcos.Autoscale) {
 
 // windowTimes reads the beginnings or the ends of a schedule, or returns nil.
 func (d *draft) windowTimes(at, expression, zone string) *cron.Schedule {
+	if strings.Contains(expression, cron.Or) {
+		d.rule(at, "has several expressions: give a schedule for each")
+		return nil
+	}
+	d.warnOfSteps(at, expression)
 	s, err := cron.Parse(expression, zone)
 	if err == nil {
 		// A schedule that is over is no error, or its app could not be changed any more.

@@ -86,7 +86,25 @@ func (d *draft) checkTimes(path string, s dcos.Schedule) {
 		d.refused(path+"/timezone", err)
 	} else if err := cron.Check(s.Cron, s.Zone, d.how.Now); err != nil {
 		d.refused(path+"/cron", err)
+	} else if strings.Contains(s.Cron, cron.Or) && d.belowLevel(cron.OrLevel) {
+		d.rule(path+"/cron", "got %q, and several expressions need feature level %d: run `dcos upgrade finish`", cut(s.Cron), cron.OrLevel)
 	}
+	d.warnOfSteps(path+"/cron", s.Cron)
+}
+
+func (d *draft) warnOfSteps(path, expression string) {
+	for _, text := range cron.Warnings(expression) {
+		d.warn(path, text)
+	}
+}
+
+// belowLevel reports whether the document is read for a cluster that lacks a feature level.
+func (d *draft) belowLevel(level int) bool {
+	if d.how.State == nil {
+		return false
+	}
+	cluster, _ := d.how.State.Cluster()
+	return int(cluster.Level) < level
 }
 
 func (d *draft) scheduleID(at string, v any) string {
