@@ -154,6 +154,22 @@ func resolvedBy(server netip.Addr, on dcos.Networks) []byte {
 	return searching(out, on)
 }
 
+// withDots adds the option ndots of the variable RES_OPTIONS to a resolv.conf. Only glibc reads the
+// variable, and without the option musl finds no short name that has a dot.
+func withDots(conf []byte, env []string) []byte {
+	for _, pair := range env {
+		if options, ok := strings.CutPrefix(pair, "RES_OPTIONS="); ok {
+			for option := range strings.FieldsSeq(options) {
+				var n uint8
+				if _, err := fmt.Sscanf(option, "ndots:%d", &n); err == nil && n > 1 {
+					return fmt.Appendf(conf, "options ndots:%d\n", n)
+				}
+			}
+		}
+	}
+	return conf
+}
+
 // maxSearchLine is the longest line that musl reads from resolv.conf.
 const maxSearchLine = 254
 

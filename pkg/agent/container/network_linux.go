@@ -117,7 +117,7 @@ func (r *Runtime) inNetwork(ctx context.Context, dir string, s dcos.Spec, start 
 	if r.names != nil {
 		if err := r.names.Serve(r.net.Gateway()); err != nil {
 			r.log.Warn("a task cannot resolve the names of the cluster", "task", s.Task, "why", err)
-		} else if err := os.WriteFile(filepath.Join(dir, namesDir, "resolv.conf"), resolvedBy(r.net.Gateway(), s.Bridge.Networks), 0o644); err != nil {
+		} else if err := os.WriteFile(filepath.Join(dir, namesDir, "resolv.conf"), withDots(resolvedBy(r.net.Gateway(), s.Bridge.Networks), s.Env), 0o644); err != nil {
 			return 0, err
 		}
 	}

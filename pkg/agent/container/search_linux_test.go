@@ -23,3 +23,12 @@ func TestTheNetworksOfATaskComeFirstInItsSearchList(t *testing.T) {
 		t.Errorf("got %q, want the two domains that musl can read, and then all", lines)
 	}
 }
+
+func TestATaskMayAskToSearchForNamesWithDots(t *testing.T) {
+	t.Parallel()
+	for pair, want := range map[string]string{"RES_OPTIONS=rotate ndots:3": "options ndots:3\n", "RES_OPTIONS=ndots:0": "", "A=ndots:3": ""} {
+		if got := string(withDots(nil, []string{pair})); got != want {
+			t.Errorf("%s: got %q, want %q", pair, got, want)
+		}
+	}
+}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/miekg/dns"
 
+	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/peer/wire"
 )
 
@@ -206,5 +207,20 @@ func TestMachinesNameResolvesWhereNoServerKnowsIt(t *testing.T) {
 		if a := short(s.answer(query(name, dns.TypeA), false)); a != want {
 			t.Errorf("%s: %s, want %s", name, a, want)
 		}
+	}
+}
+
+func TestNamesWithDotsAreAskedForOnlyOnNetworksThatHaveSome(t *testing.T) {
+	t.Parallel()
+	const zone = "." + dcos.AliasZone
+	s := newServer(openFile(t, "answers", ""), &upstreams{})
+	s.cache.restore(time.Now(), []wire.Answer{answer("_dotted.a"+zone, "10.0.0.1:0"), answer("bucket.minio.a"+zone, "10.0.0.1:0"), {Name: "_dotted.b" + zone}})
+	for name, want := range map[string]string{"bucket.minio.a": "NOERROR; A 10.0.0.1", "example.com.b": "NXDOMAIN", "no.master.a": "NXDOMAIN"} {
+		if got := short(s.answer(query(name+zone+".", dns.TypeA), false)); !strings.HasPrefix(got, want) {
+			t.Errorf("%s: got %s, want %s", name, got, want)
+		}
+	}
+	if s.cache.names["example.com.b"+zone] != nil {
+		t.Error("a master is asked for a foreign name")
 	}
 }

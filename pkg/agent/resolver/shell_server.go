@@ -19,6 +19,7 @@ import (
 // Times and limits of the server.
 const (
 	answerTimeout = 3 * time.Second // for a master's first answer to a name
+	dottedTimeout = time.Second     // the same for a short name with dots
 	linkTimeout   = time.Second     // for a message to the agent
 	saveDelay     = time.Second     // between a change and its writing to the file
 	maxQueries    = 2048            // that are answered at the same time; more are dropped
@@ -68,8 +69,8 @@ func (s *server) answer(q *dns.Msg, tcp bool) *dns.Msg {
 		return failure(q, dns.RcodeNotImplemented)
 	case !dnsname.Ours(name):
 		return s.foreign(q, name, tcp)
-	case dnsname.Never(name):
-		return reply(q, wire.Answer{Name: name}, 0)
+	case dnsname.Gate(name) != "":
+		return reply(q, s.dotted(name), int(s.turn.Add(1)&0xffff))
 	}
 	a, ok := hostOf(name)
 	if !ok {
@@ -95,9 +96,22 @@ func (s *server) foreign(q *dns.Msg, name string, tcp bool) *dns.Msg {
 	return m
 }
 
+// dotted answers a short name with dots. Without a master it denies one that it does not know:
+// most are foreign names, and a failure would end the search for them.
+func (s *server) dotted(name string) wire.Answer {
+	if gate, _ := s.lookupWithin(dnsname.Gate(name), dottedTimeout); gate.Exists {
+		if a, ok := s.lookupWithin(name, dottedTimeout); ok {
+			return a
+		}
+	}
+	return wire.Answer{Name: name}
+}
+
 // lookup returns the answer to a name. If nobody has asked for it before, it asks the
 // master.
-func (s *server) lookup(name string) (wire.Answer, bool) {
+func (s *server) lookup(name string) (wire.Answer, bool) { return s.lookupWithin(name, answerTimeout) }
+
+func (s *server) lookupWithin(name string, timeout time.Duration) (wire.Answer, bool) {
 	s.mu.Lock()
 	e, ask := s.cache.get(time.Now(), name)
 	if len(ask.Add) > 0 {
@@ -107,7 +121,7 @@ func (s *server) lookup(name string) (wire.Answer, bool) {
 	if e == nil {
 		return wire.Answer{}, false
 	}
-	limit := time.NewTimer(answerTimeout)
+	limit := time.NewTimer(timeout)
 	defer limit.Stop()
 	select {
 	case <-e.known:

@@ -6,7 +6,11 @@ import (
 	"strings"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/peer/dnsname"
 )
+
+// dottedLevel is the feature level from which masters answer short names with dots.
+const dottedLevel = 5
 
 // aliases reads the short names of an app or pod. Marathon has no such field.
 func (d *draft) aliases(path string, v any) {
@@ -21,8 +25,10 @@ func (d *draft) aliases(path string, v any) {
 		name, ok := d.text(at, e)
 		switch name = strings.ToLower(name); {
 		case !ok, slices.Contains(d.app.Aliases, name):
-		case !dcos.ValidAlias(name):
-			d.rule(at, "got %q, expected up to 63 letters, digits, dashes and underscores, with a letter or digit first", cut(name))
+		case !dnsname.ValidAlias(name):
+			d.rule(at, "got %q, expected up to 63 letters, digits, dashes, underscores and dots, with a letter or digit first and after each dot, outside the cluster's own domains", cut(name))
+		case strings.Contains(name, ".") && d.belowLevel(dottedLevel):
+			d.warn(at, "is left out, because a name with dots needs a newer feature level: run `dcos upgrade finish`")
 		default:
 			d.app.Aliases = append(d.app.Aliases, name)
 		}

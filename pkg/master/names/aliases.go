@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/peer/dnsname"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -13,13 +14,10 @@ import (
 
 // aliased parses NETWORK or ALIAS.NETWORK.
 func aliased(name string) (query, bool) {
-	switch strings.Count(name, ".") {
-	case 0:
+	if !strings.Contains(name, ".") {
 		return query{kind: parent}, true
-	case 1:
-		return query{kind: alias, path: name}, true
 	}
-	return query{}, false
+	return query{kind: alias, path: name}, true
 }
 
 // aliasKey returns the key of ALIAS.NETWORK. No id has it.
@@ -30,7 +28,11 @@ func aliasKeys(row *state.AppRow) (keys []string) {
 	if !row.App.Named() {
 		return nil
 	}
-	for _, alias := range row.App.Aliases {
+	all := row.App.Aliases
+	if slices.ContainsFunc(all, func(name string) bool { return strings.Contains(name, ".") }) {
+		all = append(slices.Clip(all), dnsname.Dotted)
+	}
+	for _, alias := range all {
 		for _, network := range row.App.Overlay.Names() {
 			keys = append(keys, aliasKey(alias+"."+network))
 		}

@@ -56,7 +56,12 @@ func TestAnAliasStandsForTheAppsOfItsNetworkOnly(t *testing.T) {
 	expect("db.a", "false []")
 	expect("sql.a", address["/a/db"])
 
-	if !dnsname.Never("example.com.a."+dcos.AliasZone) || dnsname.Never("db.a."+dcos.AliasZone) {
-		t.Error("only names with dots before the network can be denied without a master")
+	expect(dnsname.Dotted+".a", "false []")
+	put("/a/db", "a", "bucket.minio")
+	if keys := x.Update(w.store.View(), "/a/db"); !slices.Contains(keys, names.Key(dnsname.Gate("bucket.minio.a."+dcos.AliasZone))) {
+		t.Errorf("the first alias with a dot concerns only %v", keys)
 	}
+	expect("bucket.minio.a", address["/a/db"])
+	expect(dnsname.Dotted+".a", address["/a/db"])
+	expect("bucket.minio.b", "false []")
 }

@@ -27,11 +27,28 @@ func Ours(name string) bool {
 // IsService reports whether a name asks for ports, as in SRV queries.
 func IsService(name string) bool { return strings.HasPrefix(name, "_") }
 
-// Never reports whether a name is one that a search list has made of a longer name. It cannot
-// exist, so no master needs to be asked.
-func Never(name string) bool {
+// ValidAlias reports whether an app may have a short name: labels as for dcos.ValidAlias, with
+// dots between them. It must not hide a name of the cluster.
+func ValidAlias(name string) bool {
+	for label := range strings.SplitSeq(name, ".") {
+		if !dcos.ValidAlias(label) {
+			return false
+		}
+	}
+	return len(name) <= 63 && (!Ours(name) || !strings.Contains(name, "."))
+}
+
+// Dotted is a short name that exists on each network where another one has a dot.
+const Dotted = "_dotted"
+
+// Gate returns a name without which another one cannot exist, or "". Search lists make a short name
+// with dots of every foreign name, and so a master need not be asked for each.
+func Gate(name string) string {
 	rest, ok := strings.CutSuffix(name, "."+dcos.AliasZone)
-	return ok && strings.Count(rest, ".") > 1
+	if !ok || strings.Count(rest, ".") < 2 {
+		return ""
+	}
+	return Dotted + name[strings.LastIndexByte(rest, '.'):]
 }
 
 // Elects reports whether an answer lists candidates and the ports at which to ask them, as that
