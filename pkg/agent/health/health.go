@@ -239,6 +239,7 @@ func (t *Task) Done(now time.Time, index int, n uint32, o Outcome) (kill string)
 		c.seen, c.bad, c.succeeded, c.failures, c.why = true, false, true, 0, ""
 		if c.def.Purpose == dcos.ForReadiness {
 			c.due = time.Time{} // a task that was ready once stays ready
+			t.excuse(c.def.Name, now.Add(alternativeGrace))
 		}
 	case c.def.Purpose == dcos.ForReadiness:
 		c.why = o.Why
@@ -250,6 +251,18 @@ func (t *Task) Done(now time.Time, index int, n uint32, o Outcome) (kill string)
 		return c.fail(o.Why)
 	}
 	return ""
+}
+
+// alternativeGrace is how long a port is still awaited once an alternative to it listens.
+const alternativeGrace = 3 * time.Second
+
+// excuse ends the grace period of the readiness checks with a name by a time. They are alternatives.
+func (t *Task) excuse(name string, by time.Time) {
+	for i := range t.checks {
+		if c := &t.checks[i]; name != "" && c.def.Name == name && c.def.Purpose == dcos.ForReadiness && c.grace.After(by) {
+			c.grace = by
+		}
+	}
 }
 
 // givesUp reports whether a task has had its time to listen on a port, and counts as ready

@@ -25,3 +25,17 @@ func TestATaskIsReadyWhenAllItsPortsListenOrHaveHadTheirTime(t *testing.T) {
 		}
 	}
 }
+
+func TestAnIdlePortIsNotAwaitedLongOnceAnAlternativeListens(t *testing.T) {
+	for name, want := range map[string]time.Duration{"": time.Minute, "published": alternativeGrace} {
+		c := dcos.Check{Purpose: dcos.ForReadiness, Probe: dcos.ProbeTCP, Port: 1, IntervalMillis: 200, GraceMillis: 60_000, Name: name}
+		k, now := New([]dcos.Check{c, c}, begun, 0), begun
+		for k.health().NotReady() && now.Sub(begun) < 2*time.Minute {
+			now, _ = step(k, func(r Run) Outcome { return Outcome{OK: r.Index == 1} })
+			k.Report(now)
+		}
+		if got := now.Sub(begun); got != want {
+			t.Errorf("%q: waited %v, want %v", name, got, want)
+		}
+	}
+}

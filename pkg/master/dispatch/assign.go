@@ -198,6 +198,15 @@ func (c *Core) assign(now time.Time, s *session, m wire.Assign, run, again []wir
 	}
 }
 
+// listening returns the checks of the ports on which a task must listen.
+func (c *Core) listening(app *dcos.App, t *dcos.Task, features uint32) []dcos.Check {
+	checks := launch.Listening(app, t, features)
+	if len(checks) > 1 && !slices.ContainsFunc(c.view.Progress(t.App).Versions, func(p state.VersionProgress) bool { return p.Running > 0 }) {
+		launch.AnyPort(app, checks)
+	}
+	return checks
+}
+
 var errNoDefinition = errors.New("the task or its definition is no longer stored")
 
 // launch returns everything that a node needs to run a task. features are those of
@@ -223,7 +232,7 @@ func (c *Core) launch(id dcos.TaskID, node *dcos.Node, features uint32) (dcos.La
 		launch.InEnforcingGroup(&l)
 	}
 	if cluster, _ := c.view.Cluster(); cluster.Level >= traffic.Level {
-		l.Checks = append(l.Checks, launch.Listening(app, t, features)...)
+		l.Checks = append(l.Checks, c.listening(app, t, features)...)
 	}
 	if row, ok := c.view.App(t.App); ok && row.App.Scaled() {
 		launch.Hurry(&l)

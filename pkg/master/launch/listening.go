@@ -41,6 +41,17 @@ func Listening(a *dcos.App, t *dcos.Task, features uint32) []dcos.Check {
 	return out
 }
 
+// AnyPort makes the checks of Listening alternatives of each other, by giving them one name, if they
+// are those of a compose service. Such files publish ports on which nothing listens, as a debugger's.
+// It is for a task beside which none serves: otherwise to wait costs no request, and to guess might.
+func AnyPort(a *dcos.App, checks []dcos.Check) {
+	if a.Labels[traffic.LabelCompose] != "" {
+		for i := range checks {
+			checks[i].Name = "published"
+		}
+	}
+}
+
 // awaitedPort returns the number at which port i of a task is probed.
 func awaitedPort(a *dcos.App, t *dcos.Task, i int) uint16 {
 	switch {

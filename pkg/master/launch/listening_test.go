@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/traffic"
 )
 
 func TestRoutedPortsAreProbedWhereEdgesReachThem(t *testing.T) {
@@ -32,6 +33,17 @@ func TestRoutedPortsAreProbedWhereEdgesReachThem(t *testing.T) {
 		}
 		if got != row.want {
 			t.Errorf("%+v: got %q", row, got)
+		}
+	}
+}
+
+func TestOnlyThePortsOfAComposeServiceAreAlternatives(t *testing.T) {
+	t.Parallel()
+	for label, want := range map[string]bool{traffic.LabelCompose: true, "other": false} {
+		checks := make([]dcos.Check, 2)
+		AnyPort(&dcos.App{Labels: map[string]string{label: "web"}}, checks)
+		if got := checks[0].Name != "" && checks[0].Name == checks[1].Name; got != want {
+			t.Errorf("%s: got %+v", label, checks)
 		}
 	}
 }
