@@ -152,8 +152,12 @@ func (d *definer) isInstalled(p *catalog.Package, user []byte) bool {
 
 func (d *definer) app(p *catalog.Package, chosen map[string]any) (def state.Definition, err error) {
 	user, err := json.Marshal(chosen)
-	if err != nil || d.isInstalled(p, user) {
-		return d.stored, err
+	if err != nil {
+		return def, err
+	}
+	if d.isInstalled(p, user) {
+		d.warnOfHand(nil, "that stays until its options or version change")
+		return d.stored, nil
 	}
 	if d.request.body.Options = user; p.Source == "" && d.stored.App != nil {
 		p.Source = d.stored.App.Labels["DCOS_PACKAGE_SOURCE"]
@@ -169,8 +173,18 @@ func (d *definer) app(p *catalog.Package, chosen map[string]any) (def state.Defi
 	how.Stored = d.stored.App
 	a, err := how.Parse("", doc)
 	api.Warn(d.request.w, how.Warnings...)
+	if err == nil && d.stored.App != nil {
+		d.warnOfHand(&a, "this change resets that")
+	}
 	row := d.packageRow(p, d.want.ID, user)
 	return state.Definition{App: &a, Package: &row}, err
+}
+
+// warnOfHand says what becomes of changes to the package's app; see byHand.
+func (d *definer) warnOfHand(next *dcos.App, fate string) {
+	if fields := byHand(d.view, d.request, d.stored.App, next); fields != "" {
+		api.Warn(d.request.w, fmt.Sprintf("%s was changed by hand (%s), and %s: set it through the package's options", d.want.ID, fields, fate))
+	}
 }
 
 func (d *definer) service(p *catalog.Package, chosen map[string]any) (def state.Definition, err error) {

@@ -90,6 +90,7 @@ type update struct {
 	forecast scheduler.Forecast // for a service or a dry run
 	resolved []byte
 	secrets  []string // see newSecrets
+	resets   string   // see byHand
 }
 
 // updatePackage changes the options or the version of an installed package.
@@ -124,6 +125,9 @@ func (s *server) updatePackage(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if u.resets != "" {
+		api.Warn(r.w, fmt.Sprintf("changes by hand were reset (%s): `dcos marathon app show %s --app-version -1` has the old values", u.resets, u.row.App))
+	}
 	return client.ServiceUpdated{
 		Package: u.to.Definition(), ResolvedOptions: u.resolved, AppID: string(u.row.App), MarathonDeploymentID: string(res.Items[0].Deployment),
 	}, nil
@@ -136,6 +140,9 @@ func (u *update) describe() client.DryRun {
 		would = fmt.Sprintf("change %s from %s %s to %s", u.row.App, u.row.Name, u.row.Version, u.to.Version)
 	}
 	out := client.DryRun{DryRun: true, Would: append([]string{would}, u.secrets...)}
+	if u.resets != "" {
+		out.Would = append(out.Would, "reset what was changed by hand: "+u.resets)
+	}
 	addServices(&out, &u.forecast)
 	api.AddOutcomes(&out, u.forecast.Apps)
 	return out
@@ -230,6 +237,10 @@ func (s *server) planApp(v state.View, r *request, u *update, chosen map[string]
 	if err := app.CheckVolumes(v, &def); err != nil {
 		return err
 	}
+	if len(def.Dependencies) == 0 { // those of its document for apply
+		def.Dependencies = row.App.Dependencies
+	}
+	u.resets = byHand(v, r, row.App, &def)
 	r.w.Header().Del("Warning") // of an earlier attempt
 	api.Warn(r.w, warnings...)
 	put := state.PutApp{App: def, Mode: state.PutUpdate, Force: true, IfVersion: row.App.Version}

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -60,8 +61,18 @@ func kindOf(t state.Target, def state.Definition) manifest.Kind {
 // describe fills in the difference between a stored definition, which may be empty, and a wanted one.
 func describe(d *client.Difference, stored, wanted state.Definition) {
 	if stored.Target() == wanted.Target() {
-		if d.Action, d.Fields = client.ApplyUpdate, fieldsBetween(stored, wanted); len(d.Fields) == 0 && wanted.Service != nil {
+		d.Action, d.Fields = client.ApplyUpdate, fieldsBetween(stored, wanted)
+		if c := wanted.Service; c != nil && (len(d.Fields) == 0 || len(c.Secrets) > 0 && !reflect.DeepEqual(c.Secrets, stored.Service.Secrets)) {
 			d.Note = "a secret option changes"
+		}
+		if wanted.Package != nil && wanted.App != nil {
+			for _, f := range PackageFields(stored.App, wanted.App) {
+				f.Path = "app." + f.Path
+				d.Fields = append(d.Fields, f)
+			}
+		}
+		if len(d.Fields) >= maxFields {
+			addNote(d, "more fields may differ than are listed")
 		}
 		return
 	}
@@ -99,6 +110,14 @@ func fieldsBetween(from, to state.Definition) []client.FieldDifference {
 		to.App = app.WithPortsOf(from.App, to.App)
 	}
 	return differences(shown(from), shown(to))
+}
+
+// PackageFields returns the fields in which two apps of a package differ. It leaves out what stands for
+// the package's own document.
+func PackageFields(from, to *dcos.App) []client.FieldDifference {
+	return slices.DeleteFunc(fieldsBetween(state.Definition{App: from}, state.Definition{App: to}), func(f client.FieldDifference) bool {
+		return f.Path == "dependencies" || strings.HasPrefix(f.Path, "labels.DCOS_PACKAGE_")
+	})
 }
 
 // Between returns the fields in which two values differ as JSON.

@@ -92,6 +92,7 @@ func Make(v state.View, request *client.Apply, env Env) (*Plan, error) {
 		return nil, err
 	}
 	plan := &Plan{Applied: client.Applied{Changes: slices.Concat(p.differences(&steps), origins.leftovers)}}
+	p.showEffects(plan.Changes, &steps)
 	plan.Plan = token(plan.Changes)
 	if err := p.commands(plan, &steps, origins); err != nil {
 		return nil, err
@@ -175,6 +176,9 @@ func (p *planner) commands(plan *Plan, steps *group.Plan, origins *origins) erro
 	changes := slices.ContainsFunc(plan.Changes, client.Difference.Changes)
 	if seen := p.request.Plan; changes && seen != "" && seen != plan.Plan {
 		return fmt.Errorf("%w: the cluster has changed since the difference was shown, and nothing was applied: look at the new difference, and apply again", dcos.ErrConflict)
+	}
+	if err := p.guardRuns(origins.removals()); err != nil {
+		return err
 	}
 	all := state.All{Commands: p.secrets}
 	if record, ok := origins.command(); ok {

@@ -45,7 +45,7 @@ type graph struct {
 	steps   []*dcos.Job // the jobs that are steps of deployments
 	runs    map[state.Target]bool
 	// awaits asks for an action for each visited dependency that is unchanged and not up, early for
-	// the removal of apps whose routes are needed.
+	// the removal of apps whose routes or host ports are needed.
 	awaits, early bool
 
 	levels map[state.Target]int // after how many steps a visited node is up; visiting while it is on the path
@@ -189,7 +189,36 @@ func (g *graph) waitsFor(t state.Target) (out []state.Target) {
 			out = append(out, jobTarget(job.ID))
 		}
 	}
-	return append(out, g.routeHolders(t)...)
+	return slices.Concat(out, g.routeHolders(t), g.portHolders(t))
+}
+
+// portHolders returns the apps that this plan removes and whose host ports a target newly wants.
+func (g *graph) portHolders(t state.Target) (out []state.Target) {
+	app := g.wanted[t].App
+	if app == nil || !g.early || SharedPort(app, app) == 0 {
+		return nil
+	}
+	for _, other := range sorted(g.removed) {
+		if holder := g.view.Definition(other).App; SharedPort(app, holder) != 0 && SharedPort(g.view.Definition(t).App, holder) == 0 {
+			out = append(out, other)
+		}
+	}
+	return out
+}
+
+// SharedPort returns a host port that the instances of two apps both require, or 0. Either may be nil.
+func SharedPort(a, b *dcos.App) uint16 {
+	if a == nil || b == nil || a.Instances == 0 || b.Instances == 0 {
+		return 0
+	}
+	for i := range a.Ports {
+		for j := 0; a.HostPort(i) != 0 && j < len(b.Ports); j++ {
+			if a.HostPort(i) == b.HostPort(j) {
+				return a.HostPort(i)
+			}
+		}
+	}
+	return 0
 }
 
 // routeHolders returns the apps that this plan changes or removes and whose routes a target wants.
