@@ -60,6 +60,11 @@ func (s *service) dependencies(withJobs bool) (ids []string) {
 		if s.DependsOn[name].Condition == types.ServiceConditionHealthy && !other.hasCheck() {
 			s.warn(s.at.in("depends_on", name), "%s has no healthcheck.test, so it is awaited only until it runs", name)
 		}
+		if other.triggers != nil {
+			s.warn(s.at.in("depends_on", name), "%s runs at its own times, so nothing waits for it: make it a service", name)
+		} else if !s.DependsOn[name].Required {
+			s.warn(s.at.in("depends_on", name), "required: false counts only while the profile of %s is off: the service waits for it", name)
+		}
 		if withJobs || !other.once {
 			ids = append(ids, other.id)
 		}
@@ -112,6 +117,8 @@ func (s *service) scale() {
 	holdsPort := s.NetworkMode == hostMode || slices.ContainsFunc(s.Ports, func(p types.ServicePortConfig) bool { return p.Mode == hostMode })
 	if order := cmp.Or(d.UpdateConfig, &types.UpdateConfig{}).Order; order == "stop-first" || order == "" && holdsPort {
 		s.set("upgradeStrategy", object{"minimumHealthCapacity": 0.5, "maximumOverCapacity": 0}, "deploy", "update_config")
+	} else if order == "start-first" && len(s.kept) > 0 {
+		s.warn(s.at.in("deploy", "update_config", "order"), "has no effect: only one task at a time can use a volume")
 	}
 }
 

@@ -19,6 +19,8 @@ import (
 type Options struct {
 	// Files are merged in their order. Relative paths in them start at the folder of the first.
 	Files []string
+	// Folder, if set, is where Docker Compose would have been run: its .env counts first.
+	Folder string
 	// Stdin is the text of the file "-", which lies in the current folder.
 	Stdin []byte
 	// Name names the project. Without it COMPOSE_PROJECT_NAME does, the key name, or the folder.
@@ -26,7 +28,7 @@ type Options struct {
 	Name string
 	// Profiles are those to switch on. Without any, COMPOSE_PROFILES names them.
 	Profiles []string
-	// EnvFiles replace the file .env.
+	// EnvFiles replace the file .env. Without any, COMPOSE_ENV_FILES names them.
 	EnvFiles []string
 	// Environ holds variables as NAME=VALUE. They win over those of files.
 	Environ []string

@@ -32,6 +32,7 @@ type converter struct {
 	name      string
 	services  map[string]*service
 	users     map[string][]user // of each volume and each directory for data
+	dots      int               // the most in a short name
 	documents []manifest.Document
 	values    map[string][]byte
 	problems  manifest.Problems
@@ -41,10 +42,12 @@ type converter struct {
 type service struct {
 	types.ServiceConfig
 	*converter
-	at       key
-	id       string
-	once     bool                 // it becomes a job
-	triggers *types.TriggerConfig // of one among the jobs
+	at         key
+	id         string
+	once       bool                 // it becomes a job
+	triggers   *types.TriggerConfig // of one among the jobs
+	definition object
+	digest     string // see followRestarts
 	// fields are those that apps have at their top, and jobs in their run.
 	fields                          object
 	parameters, mounts, files, maps []object
@@ -85,12 +88,18 @@ func (c *converter) convert() {
 	if p.Extensions[extension] != nil {
 		c.refuse(key{extension}, "belongs in a service or a volume")
 	}
+	c.warnOfSettings()
 	c.gather()
 	c.screen(projectKeys(), nil, "", reflect.ValueOf(*p))
 	c.users = map[string][]user{}
 	for _, name := range sortedKeys(c.services) {
 		c.services[name].convert()
 	}
+	c.searchWithDots()
+	for _, name := range sortedKeys(c.services) {
+		c.services[name].emit()
+	}
+	c.warnOfEnding()
 	c.checkSharing()
 }
 
@@ -160,7 +169,7 @@ func slug(name string) string {
 	return out
 }
 
-// convert adds the service's document.
+// convert makes the service's definition.
 func (s *service) convert() {
 	s.fields, s.secrets, s.kept, s.from = object{}, object{}, map[string]string{}, map[string]key{"": s.at}
 	docker := s.image()
@@ -180,9 +189,9 @@ func (s *service) convert() {
 		s.fields["secrets"] = s.secrets
 	}
 	if s.once {
-		s.emit(manifest.Job, s.job(docker))
+		s.definition = s.job(docker)
 	} else {
-		s.emit(manifest.App, s.app(docker))
+		s.definition = s.app(docker)
 	}
 }
 
@@ -191,33 +200,16 @@ func (s *service) set(field string, value any, from ...string) {
 	s.fields[field], s.from["/"+field] = value, s.at.in(from...)
 }
 
-// extend lets the fields under x-dcos replace those that the other keys have made.
-func (s *service) extend() {
-	own, ok := s.Extensions[extension].(object)
-	if !ok && s.Extensions[extension] != nil {
-		s.refuse(s.at.in(extension), "expected fields of an app, such as routes or constraints")
-	}
-	for field, value := range own {
-		if field == "id" {
-			s.refuse(s.at.in(extension, field), "follows from the names of the project and the service")
-		}
-		for pointer := range s.from {
-			if strings.HasPrefix(pointer, "/"+field+"/") {
-				delete(s.from, pointer)
-			}
-		}
-		s.set(field, value, extension, field)
-	}
-}
-
 // emit adds the document of the service.
-func (s *service) emit(kind manifest.Kind, definition object) {
-	if kind == manifest.Job {
+func (s *service) emit() {
+	kind := manifest.App
+	if s.followRestarts(); s.once {
+		kind = manifest.Job
 		for _, pointer := range sortedKeys(s.from) {
 			s.from["/run"+strings.TrimPrefix(pointer, "/container")] = s.from[pointer]
 		}
 	}
-	s.document(kind, definition, s.at.in("image"), s.from)
+	s.document(kind, s.definition, s.at.in("image"), s.from)
 }
 
 // document adds a document. Its lines are those in the file that has a key.

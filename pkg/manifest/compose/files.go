@@ -89,6 +89,8 @@ func (s *service) copyFiles(all []file, shown string, v types.ServiceVolumeConfi
 		if !v.ReadOnly {
 			s.warn(at, "%s is copied into each task, and what the service writes there is lost; add :ro, or use a named volume for data", shown)
 		}
+	} else if !v.ReadOnly {
+		s.warn(at, "%s is copied into each task, which cannot write it; add :ro, or keep data in a directory on a named volume", shown)
 	}
 	for _, f := range all {
 		target := path.Join(v.Target, f.name)

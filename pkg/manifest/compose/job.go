@@ -2,11 +2,13 @@ package compose
 
 import (
 	"cmp"
-	"fmt"
+	"maps"
 	"strconv"
 	"strings"
 
 	"github.com/compose-spec/compose-go/v2/types"
+
+	"github.com/dcos-go/dcos/pkg/cron"
 )
 
 // How late a scheduled run may start, in seconds, if missed times are made up for and if not.
@@ -65,8 +67,9 @@ func (s *service) schedules(job object) {
 	if m := s.triggers.Manual; m != nil && !*m {
 		s.warn(s.at.in("triggers", "manual"), "has no effect: whoever may change a job may run it")
 	}
-	var all []object
-	for i, t := range s.triggers.Schedule {
+	var schedule object
+	var times []string
+	for _, t := range s.triggers.Schedule {
 		at, late := s.at.in("triggers", "schedule", t.Cron), catchUp
 		if t.Concurrency == "queue" {
 			s.warn(at, "concurrency: queue has no effect: a time is skipped while an earlier run is under way")
@@ -74,14 +77,18 @@ func (s *service) schedules(job object) {
 		if t.MissedFires == "skip" {
 			late = punctual
 		}
-		s.from[fmt.Sprintf("/schedules/%d", i)] = at
-		all = append(all, object{
-			"id": fmt.Sprintf("schedule-%d", i+1), "cron": t.Cron, "timezone": cmp.Or(t.Timezone, "UTC"),
-			"concurrencyPolicy": "FORBID", "startingDeadlineSeconds": late,
-		})
+		expression, zone := cron.FromCrontab(t.Cron)
+		if len(strings.Fields(expression)) == 6 {
+			s.warn(at, "has six fields, which are read as minute to year, not as second to day of the week: give five")
+		}
+		own := object{"id": "schedule-1", "timezone": cmp.Or(zone, t.Timezone, "UTC"), "concurrencyPolicy": "FORBID", "startingDeadlineSeconds": late}
+		if schedule != nil && !maps.Equal(schedule, own) {
+			s.refuse(at, "the schedules of a job share timezone and missed_fires: make them alike, or make two jobs")
+		}
+		schedule, times, s.from["/schedules/0"] = own, append(times, expression), at
 	}
-	if len(all) > 0 {
-		job["schedules"] = all
+	if schedule != nil {
+		schedule["cron"], job["schedules"] = strings.Join(times, " "+cron.Or+" "), []object{schedule}
 	}
 }
 

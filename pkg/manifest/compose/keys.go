@@ -40,7 +40,7 @@ func serviceKeys() map[string]treatment {
 	return table(`name profiles extends image build pull_policy command entrypoint environment env_file labels label_file user working_dir
 		hostname container_name links tty read_only restart scale stop_signal stop_grace_period cap_add cap_drop security_opt ulimits shm_size
 		pids_limit cpus mem_limit mem_reservation gpus.count tmpfs expose network_mode networks.aliases networks.use_service_name_alias
-		depends_on.condition depends_on.required configs.source configs.target configs.mode secrets.source secrets.target
+		depends_on.condition depends_on.required depends_on.restart configs.source configs.target configs.mode secrets.source secrets.target
 		ports.name ports.mode ports.host_ip ports.target ports.published ports.protocol
 		volumes.type volumes.source volumes.target volumes.read_only volumes.volume.subpath volumes.volume.nocopy volumes.bind.create_host_path
 		healthcheck.test healthcheck.timeout healthcheck.interval healthcheck.retries healthcheck.start_period healthcheck.start_interval
@@ -79,7 +79,6 @@ func ignoredKeys() map[string]string {
 		"sysctls group_add umask credential_spec models volume_driver": "dcos has no such setting",
 		"annotations":                          "use labels",
 		"post_start pre_stop":                  "dcos runs no hooks: put the command into the entry point",
-		"depends_on.restart":                   "a service runs on while one that it depends on is replaced",
 		"ports.app_protocol":                   "for a host name and certificates, give routes under x-dcos",
 		"secrets.uid secrets.gid secrets.mode": "every user in the task can read the file, and none can write it",
 		"configs.uid configs.gid":              "the file belongs to the task's user",
@@ -137,6 +136,9 @@ func (c *converter) screen(keys map[string]treatment, at key, path string, v ref
 	case t.refused:
 		c.refuse(at, "%s", t.why)
 	case !known && kind == reflect.Struct:
+		if e := v.FieldByName("Extensions"); e.IsValid() && path != "" && path != "volumes" && e.MapIndex(reflect.ValueOf(extension)).IsValid() {
+			c.warn(at.in(extension), "has no effect here: it belongs directly in a service or a volume")
+		}
 		for name, field := range keysOf(v.Type()) {
 			c.screen(keys, at.in(name), strings.TrimPrefix(path+"."+name, "."), v.FieldByIndex(field.Index))
 		}

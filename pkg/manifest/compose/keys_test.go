@@ -81,7 +81,7 @@ services:
     tmpfs: /run
     expose: [9]
     networks: {n: {aliases: [x], use_service_name_alias: false}}
-    depends_on: {d: {condition: service_completed_successfully}, off: {condition: service_started, required: false}}
+    depends_on: {d: {condition: service_completed_successfully, restart: true}, off: {condition: service_started, required: false}}
     configs: [{source: c, target: /t, mode: 0o400}, {source: e}, {source: f}]
     secrets: [{source: s, target: t}, {source: e}, {source: x}]
     ports:

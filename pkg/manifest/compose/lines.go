@@ -21,8 +21,9 @@ import (
 // sources are the compose files of a project. compose-go forgets where a value was written, so
 // they are read a second time to find that out.
 type sources struct {
-	files []source
-	stdin []byte
+	files  []source
+	stdin  []byte
+	pasted manifest.Problems // see input.Pasted
 }
 
 type source struct {
@@ -49,6 +50,9 @@ func (s *sources) add(name string) (text []byte, err error) {
 	}
 	if err != nil {
 		return nil, manifest.Problems{{File: name, Text: err.Error()}}
+	}
+	if line, words := input.Pasted(text); line > 0 {
+		s.pasted = append(s.pasted, manifest.Problem{File: name, Line: line, Text: words})
 	}
 	file := source{name: name, text: text}
 	for d := yaml.NewDecoder(bytes.NewReader(text)); ; {

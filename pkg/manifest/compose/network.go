@@ -11,6 +11,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/peer/dnsname"
 )
 
 // The values of network_mode that dcos has. The first is a mode of ports too.
@@ -57,10 +58,10 @@ func (s *service) aliases() {
 	add := func(name string, at key) {
 		switch name = strings.ToLower(name); {
 		case name == "", slices.Contains(all, name):
-		case dcos.ValidAlias(name):
-			all = append(all, name)
+		case dnsname.ValidAlias(name):
+			all, s.dots = append(all, name), max(s.dots, strings.Count(name, "."))
 		default:
-			s.warn(at, "others cannot find the service as %s: short names have only letters, digits, dashes and underscores; use %s", name, dcos.AppID(s.id).Domain())
+			s.warn(at, "others cannot find the service as %s: short names have up to 63 letters, digits, dashes, underscores and dots; use %s", name, dcos.AppID(s.id).Domain())
 		}
 	}
 	for _, name := range sortedKeys(s.Networks) {
@@ -85,6 +86,21 @@ func (s *service) aliases() {
 	}
 	if len(all) > 0 {
 		s.set("aliases", all, "networks")
+	}
+}
+
+// searchWithDots makes all services look for short names with dots before they ask the internet.
+func (c *converter) searchWithDots() {
+	for _, s := range c.services {
+		if c.dots == 0 || s.NetworkMode != "" {
+			continue
+		}
+		if s.fields["env"] == nil {
+			s.fields["env"] = object{}
+		}
+		if env, ok := s.fields["env"].(object); ok && env["RES_OPTIONS"] == nil {
+			env["RES_OPTIONS"] = fmt.Sprintf("ndots:%d", c.dots+1)
+		}
 	}
 }
 

@@ -56,8 +56,9 @@ func read(ctx context.Context, o Options) (*reading, error) {
 	dotenv.RegisterFormat(dotenv.DotEnv, readVariables)
 	dotenv.RegisterFormat("raw", readRawVariables)
 	if err := r.load(ctx, details, o); err != nil {
-		return nil, r.explain(err)
+		return nil, append(r.pasted, r.explain(err)...)
 	}
+	r.warnings = append(r.warnings, r.pasted...)
 	return r, nil
 }
 
@@ -108,25 +109,9 @@ func (r *reading) open(o Options) (details types.ConfigDetails, err error) {
 		abs, _ := filepath.Abs(name) // it has been read
 		details.ConfigFiles = append(details.ConfigFiles, types.ConfigFile{Filename: abs, Content: append(text, '\n')})
 	}
-	details.WorkingDir, details.Environment = filepath.Dir(details.ConfigFiles[0].Filename), types.NewMapping(o.Environ)
-	files := o.EnvFiles
-	if usual := filepath.Join(filepath.Dir(o.Files[0]), ".env"); len(files) == 0 {
-		if info, err := os.Stat(usual); err == nil && !info.IsDir() { // Python's environments have that name too
-			files = []string{usual}
-		}
-	}
-	found := types.Mapping{}
-	for _, name := range files {
-		text, err := readFile(name, maxText)
-		if err == nil {
-			err = readVariables(strings.NewReader(string(text)), "", found, details.Environment.Resolve)
-		}
-		if err != nil {
-			return details, manifest.Problems{withLine(name, err.Error())}
-		}
-	}
-	details.Environment.Merge(found)
-	return details, nil
+	details.WorkingDir = filepath.Dir(details.ConfigFiles[0].Filename)
+	details.Environment, err = variables(o, filepath.Dir(o.Files[0]))
+	return details, err
 }
 
 func (r *reading) load(ctx context.Context, details types.ConfigDetails, o Options) (err error) {

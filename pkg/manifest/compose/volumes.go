@@ -193,7 +193,9 @@ func (s *service) bind(v types.ServiceVolumeConfig, at key) {
 	}
 	found, err := gatherFiles(v.Source, dcos.MaxFiles-s.fileBytes, maxFiles-len(s.files))
 	missing := errors.Is(err, fs.ErrNotExist)
-	switch {
+	switch _, unlinked := os.Lstat(v.Source); {
+	case missing && unlinked == nil:
+		s.refuse(at, "%s is a link that leads nowhere: mend it, or remove the mount", shown)
 	case missing && (v.ReadOnly || looksLikeFile(v.Source) || looksLikeFile(v.Target) || v.Bind != nil && !bool(v.Bind.CreateHostPath)):
 		s.refuse(at, "%s does not exist: create it, or remove the mount", shown)
 	case errors.Is(err, errTooLarge):
