@@ -54,7 +54,7 @@ func applyCommand(e *Env) *cobra.Command {
 		Example: "  dcos apply shop/\n  dcos apply shop/ --prune\n  dcos apply compose.yaml",
 	}
 	a, w, dry := applyFlags(e, c), waitFlags(c, true), dryRunFlag(c)
-	c.Flags().BoolVar(&a.force, "force", false, "override a deployment that is in progress")
+	c.Flags().BoolVar(&a.force, "force", false, "override a deployment that is in progress, and let --prune stop the runs of a job")
 	c.RunE = withClient(e, func(ctx context.Context, api *client.Client, args []string) error {
 		answer, err := a.diff(ctx, api, args)
 		if err != nil {
@@ -130,7 +130,8 @@ func (a *applying) diff(ctx context.Context, api *client.Client, args []string) 
 		return answer, a.refused(&client.Applied{Problems: answer.Problems}, nil)
 	}
 	answer, err := api.Diff(ctx, a.request)
-	if a.spareSwitchedOff(&answer); err != nil || len(a.files.problems) > 0 {
+	a.spareSwitchedOff(&answer)
+	if a.spareUnread(&answer); err != nil || len(a.files.problems) > 0 {
 		err = a.refused(&answer, err)
 	}
 	return answer, err
@@ -147,6 +148,16 @@ func (a *applying) spareSwitchedOff(answer *client.Applied) {
 		}
 		return off && d.Kind != string(manifest.Secret) && slices.Contains([]string{client.ApplyDelete, client.ApplyLeftover, client.ApplyKeep}, d.Action)
 	})
+}
+
+// spareUnread refuses to prune while a part of the files could not be read.
+func (a *applying) spareUnread(answer *client.Applied) {
+	if i := slices.IndexFunc(answer.Changes, func(d client.Difference) bool { return d.Action == client.ApplyDelete }); i >= 0 {
+		for _, gap := range a.files.gaps {
+			gap.Text += fmt.Sprintf("; --prune would remove %s, which may be defined there: mend it, remove it, or name it in %s", answer.Changes[i].ID, manifest.IgnoreFile)
+			a.files.problems = append(a.files.problems, gap)
+		}
+	}
 }
 
 // locate gives the cluster's remarks their files and lines.
@@ -170,6 +181,13 @@ func (a *applying) refused(answer *client.Applied, err error) error {
 	if len(problems) == 0 {
 		return err
 	}
+	for _, cause := range a.files.pasted {
+		inFile := func(p manifest.Problem) bool { return p.File == cause.File }
+		named := func(p manifest.Problem) bool { return inFile(p) && strings.HasSuffix(p.Text, cause.Text) }
+		if i := slices.IndexFunc(problems, inFile); i >= 0 && !slices.ContainsFunc(problems, named) {
+			problems = slices.Insert(problems, i, cause)
+		}
+	}
 	if err := a.report(answer, problems); err != nil {
 		return err
 	}
@@ -182,7 +200,7 @@ func (a *applying) refused(answer *client.Applied, err error) error {
 }
 
 func (a *applying) warnings(answer *client.Applied) manifest.Problems {
-	return slices.Concat(a.files.warnings, a.locate(answer.Warnings)).Sorted()
+	return slices.Concat(a.files.warnings, a.files.pasted, a.locate(answer.Warnings)).Sorted()
 }
 
 // report prints an answer if --json is given.

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/sha256"
@@ -30,6 +31,10 @@ type bundle struct {
 	values             map[string][]byte
 	problems, warnings manifest.Problems
 	off                map[string]manifest.Problem // see compose.Project
+	// gaps are the places where definitions may be missing. They are among the warnings, and forbid pruning.
+	gaps manifest.Problems
+	// pasted holds what input.Pasted has found: warnings, or the cause if their file has problems.
+	pasted manifest.Problems
 }
 
 // maxWalked bounds the entries of the folders that one command reads.
@@ -39,16 +44,20 @@ const maxWalked = 50_000
 type fileReader struct {
 	bundle
 	e             *Env
+	options       compose.Options
 	composed      []string // the compose files among them
 	stdin         []byte
 	seen          map[string]bool // real paths
 	walked, bytes int
+	files         int // those with definitions, and all that were named again
 }
 
 // readBundle reads files and folders; "-" is standard input. name is that of a compose project, or "".
 func readBundle(ctx context.Context, e *Env, args []string, name string, o compose.Options) bundle {
-	r := &fileReader{e: e, seen: map[string]bool{}}
+	o.Name, o.Environ = name, e.Environ
+	r := &fileReader{e: e, options: o, seen: map[string]bool{}}
 	for _, arg := range args {
+		before := r.taken()
 		switch info, err := os.Stat(arg); {
 		case arg == "-":
 			r.standardInput()
@@ -59,14 +68,31 @@ func readBundle(ctx context.Context, e *Env, args []string, name string, o compo
 		case !r.composeProject(arg):
 			r.folder(arg, nil)
 		}
+		if r.taken() == before {
+			r.gap(arg, "it holds no definitions")
+		}
 	}
 	if len(r.composed) > 0 {
-		o.Files, o.Stdin, o.Name, o.Environ = r.composed, r.stdin, name, e.Environ
-		c := readCompose(ctx, o)
+		r.options.Files, r.options.Stdin = r.composed, r.stdin
+		c := readCompose(ctx, r.options)
 		r.source, r.values, r.off, r.documents = c.source, c.values, c.off, append(c.documents, r.documents...)
 		r.problems, r.warnings = append(r.problems, c.problems...), append(r.warnings, c.warnings...)
+	} else if len(o.EnvFiles)+len(o.Profiles) > 0 {
+		r.warn("", "--env-file and --profile have no effect: they are for compose files, and definitions have no variables")
 	}
 	return r.bundle
+}
+
+// taken grows with everything that is read, refused or met again.
+func (r *fileReader) taken() int { return r.files + len(r.composed) + len(r.problems) + len(r.gaps) }
+
+func (r *fileReader) warn(name, text string) {
+	r.warnings = append(r.warnings, manifest.Problem{File: name, Text: text})
+}
+
+func (r *fileReader) gap(name, text string) {
+	r.warn(name, text)
+	r.gaps = append(r.gaps, manifest.Problem{File: name, Text: text})
 }
 
 func (r *fileReader) fail(name string, err error) {
@@ -79,6 +105,9 @@ func (r *fileReader) fail(name string, err error) {
 // first reports whether a file or folder has not been read yet, under any name.
 func (r *fileReader) first(name string) bool {
 	key := realPath(name)
+	if r.seen[key] {
+		r.files++
+	}
 	defer func() { r.seen[key] = true }()
 	return !r.seen[key]
 }
@@ -141,6 +170,13 @@ func (r *fileReader) add(name string, text []byte) {
 	if r.bytes > apply.MaxBytes {
 		return
 	}
+	r.files++
+	plain, err := input.Text(text) // Read reports it
+	if line, words := input.Pasted(plain); line > 0 {
+		r.pasted = append(r.pasted, manifest.Problem{File: name, Line: line, Text: words})
+	} else if err == nil && len(bytes.TrimSpace(plain)) == 0 {
+		r.gap(name, "it is blank")
+	}
 	docs, problems := manifest.Read(name, text)
 	r.documents, r.problems = append(r.documents, docs...), append(r.problems, problems...)
 	for _, doc := range docs {
@@ -175,7 +211,7 @@ func (r *fileReader) composeProject(dir string) bool {
 			filepath.Base(found[0]), manifest.IgnoreFile))
 		return true
 	}
-	r.composed = append(r.composed, pickCompose(found)...)
+	r.composed = append(r.composed, r.pickCompose(dir, found)...)
 	return true
 }
 
@@ -202,6 +238,8 @@ func (r *fileReader) folder(dir string, above []ignoreList) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		r.fail(dir, err)
+	} else if len(entries) == 0 && standsForMore(dir) {
+		r.gap(dir, "this link or submodule is empty")
 	}
 	lists := append(slices.Clip(above), readIgnored(dir))
 	for _, entry := range entries {
@@ -215,13 +253,34 @@ func (r *fileReader) folder(dir string, above []ignoreList) {
 		switch info, err := os.Stat(name); {
 		case err == nil && info.IsDir():
 			r.folder(name, lists)
+		case err != nil && !mayDefine(name):
+			r.gap(name, fmt.Sprintf("it cannot be followed (%v), and may be a folder", errors.Unwrap(err)))
 		case !mayDefine(name):
 		case err != nil:
 			r.fail(name, err)
 		case info.Mode().IsRegular():
 			r.file(name, false)
+		default:
+			r.gap(name, "it is no plain file, and is not read")
 		}
 	}
+}
+
+// standsForMore reports whether a folder gets its files from elsewhere: it is a link, or a submodule of git.
+func standsForMore(dir string) bool {
+	if _, err := os.Readlink(dir); err == nil {
+		return true
+	}
+	dir = realPath(dir)
+	for top := filepath.Dir(dir); top != filepath.Dir(top); top = filepath.Dir(top) {
+		text, _ := readAtMost(filepath.Join(top, ".gitmodules"), 1<<20) // most folders have none
+		for line := range strings.Lines(string(text)) {
+			if key, value, _ := strings.Cut(line, "="); strings.TrimSpace(key) == "path" && filepath.Join(top, strings.Trim(value, " \t\r\n\"")) == dir {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // isLitter reports whether a name is that of a hidden file, of what editors and archivers leave

@@ -84,6 +84,14 @@ func fieldLines(f client.FieldDifference) []string {
 	case strings.Contains(before, "\n") && strings.Contains(after, "\n"):
 		return append([]string{"~ " + f.Path + ":"}, changedLines(strings.Split(before, "\n"), strings.Split(after, "\n"))...)
 	}
+	if from == to { // they differ beyond what is shown
+		same := 0
+		for same < min(len(f.From), len(f.To)) && f.From[same] == f.To[same] {
+			same++
+		}
+		same = max(same-maxShownValue/10, 0)
+		from, to = "..."+strings.ToValidUTF8(shownValue(f.From[same:]), ""), "..."+strings.ToValidUTF8(shownValue(f.To[same:]), "")
+	}
 	return []string{"~ " + f.Path + ": " + from + " -> " + to}
 }
 
