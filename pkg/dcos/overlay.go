@@ -49,8 +49,8 @@ const AliasZone = "net.thisdcos.directory"
 // MaxAliases bounds the short names of one app.
 const MaxAliases = 32
 
-// ValidAlias reports whether an app may have a short name. It has no dots, because musl does
-// not use its search list for such names.
+// ValidAlias reports whether a name without dots may be an app's short name, or a part of one
+// between dots.
 func ValidAlias(name string) bool {
 	return name != "" && len(name) <= 63 && name[0] != '_' && name[0] != '-' && strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789_-") == ""
 }
