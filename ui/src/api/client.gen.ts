@@ -197,6 +197,7 @@ export interface Autoscale {
   requests?: number
   schedules?: AutoscaleSchedule[]
   suspended?: boolean
+  warmUpSeconds?: number
 }
 
 export interface AutoscaleMetric {
@@ -269,6 +270,7 @@ export interface BackupSeries {
   keep: number
   kind: string
   nextAt?: string
+  notes?: string[]
   of: string
   problem?: string
   schedule: string
@@ -1678,6 +1680,7 @@ export interface Service {
   condition?: string
   deployment?: string
   endpoints?: string[]
+  failedVersions?: string[]
   id: string
   instances: number
   kind?: string
