@@ -118,11 +118,12 @@ func (l *Listener) Run(ctx context.Context) error {
 	// startAll, awaitHello and the handshakes. Each ends with hctx, its timeout
 	// or its connection.
 	var open sync.WaitGroup
-	stop := context.AfterFunc(ctx, func() { l.tcp.Close() })
+	free := sync.OnceFunc(func() { l.tcp.Close() }) // a second Close would return before the port is free
+	stop := context.AfterFunc(ctx, free)
 	defer stop()
 	open.Go(func() { l.startAll(hctx, &open) })
 	err := l.acceptAll(ctx, &open)
-	l.tcp.Close()
+	free()
 	cancel()
 	for _, p := range l.backlog.close() {
 		l.drop(p)
