@@ -28,7 +28,7 @@ type backend struct {
 	patience traffic.Patience // requests do not use it
 
 	active          atomic.Int64 // requests and streams
-	tunnels         atomic.Int64 // those of active that are WebSockets or TCP connections
+	tunnels         atomic.Int64 // those of active that are WebSockets, TCP connections or subscriptions
 	withdrawn, down atomic.Bool
 	reuses          atomic.Bool // it has answered twice on one connection
 	hasty           atomic.Bool // it has closed the idle connection that was last looked at

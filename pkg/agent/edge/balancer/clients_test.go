@@ -97,3 +97,13 @@ func TestOnlyATimeoutThatItsRouteNamesEndsASilentGRPCCall(t *testing.T) {
 		}
 	}
 }
+
+func TestACookieForAPathAboveAStrippedPrefixStays(t *testing.T) {
+	const cookie = "a=b; Path=/api"
+	r := newRig(t)
+	one := task(t, "one", func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Set-Cookie", cookie) })
+	r.serve(app("/a", dcos.Route{Host: "web.test", Path: "/api/auth", Strip: "/api/auth"}, one))
+	if got := r.get("web.test", "/api/auth/login").Header.Get("Set-Cookie"); got != cookie {
+		t.Errorf("got %q", got)
+	}
+}

@@ -190,6 +190,9 @@ func (x *exchange) relay(res *http.Response) {
 	} else if isEventStream(res) {
 		x.relax()
 	}
+	if x.r.Method == http.MethodGet && isEventStream(res) { // a subscription, which has no end, and whose client reconnects
+		defer x.to.tunnel()()
+	}
 	x.begin(res.StatusCode)
 	x.refused = res.StatusCode >= http.StatusBadRequest
 	if res.Body != http.NoBody && !x.copyBody(res) {

@@ -15,15 +15,16 @@ func (x *exchange) restorePrefix(h http.Header) {
 		}
 	}
 	x.restoreAttribute(h["Refresh"], "url", "")
-	x.restoreAttribute(h["Set-Cookie"], "path", "/") // a cookie for all paths reaches the app as it is
+	x.restoreAttribute(h["Set-Cookie"], "path", x.route.Strip+"/") // a cookie for a path above reaches the app as it is
 }
 
-// restoreAttribute does so for values like "first; name=address", except for one address.
+// restoreAttribute does so for values like "first; name=address", except for the addresses above a path.
 func (x *exchange) restoreAttribute(values []string, name, except string) {
 	for i, v := range values {
 		parts := strings.Split(v, ";")
 		for j := 1; j < len(parts); j++ {
-			if key, address, ok := strings.Cut(parts[j], "="); ok && address != except && strings.EqualFold(strings.TrimSpace(key), name) {
+			if key, address, ok := strings.Cut(parts[j], "="); ok && !strings.HasPrefix(except, strings.TrimRight(address, "/")+"/") &&
+				strings.EqualFold(strings.TrimSpace(key), name) {
 				parts[j] = key + "=" + x.outward(address)
 			}
 		}
