@@ -74,13 +74,14 @@ func (v View) cameUp(row *AppRow) bool {
 		return true
 	}
 	var need, longest time.Duration
+	var tried, ready bool
 	for k := range v.Ends(row) {
-		longest = max(longest, Lifetime(k))
+		longest, tried, ready = max(longest, Lifetime(k)), true, ready || k.StartedAt != 0 && !k.Health.NotReady()
 		if k.Goal == dcos.GoalRun && (Failed(k) || k.State == dcos.TaskFinished && !row.App.Once) {
 			need = max(need, min(Proof(Lifetime(k)), GoodRun))
 		}
 	}
-	if v.deployed(row) && longest >= need || need == 0 && row.App.Instances == 0 {
+	if v.deployed(row) && longest >= need || need == 0 && row.App.Instances == 0 && (ready || !tried) {
 		return true
 	}
 	for k := range v.TasksOf(row.App.ID) {

@@ -64,3 +64,36 @@ func TestAVersionThatNeverCameUpIsRememberedAndNotReturnedTo(t *testing.T) {
 		})
 	}
 }
+
+func TestStoppingAVersionThatNeverRanDoesNotProveIt(t *testing.T) {
+	t.Parallel()
+	c, _ := pinCluster(t, Level)
+	c.release(1, time.Hour)
+	stopped := *c.release(2)
+	stopped.Instances = 0
+	c.must(PutApp{App: stopped, Force: true})
+	c.must(StopTasks{Tasks: []dcos.TaskID{c.tasks("/a")[0].ID}, Final: true})
+	if c.complete(); !c.s.View().NeverCameUp(c.appRow().App) {
+		t.Error("it counts as having come up")
+	}
+}
+
+func TestStoppedTasksPushOutNoFailures(t *testing.T) {
+	t.Parallel()
+	for level, want := range map[uint64]int{recordLevel - 1: 1, Level: KeptFailures} {
+		c, _ := pinCluster(t, level)
+		a := c.release(1, make([]time.Duration, 2*KeptFailures)...)
+		c.now = c.now.Add(time.Minute)
+		c.must(AddTasks{App: "/a", Version: a.Version, Count: 2 * maxEnded, First: c.appRow().NextOrdinal})
+		for _, k := range c.tasks("/a") {
+			c.must(StopTasks{Tasks: []dcos.TaskID{k.ID}, Final: true})
+		}
+		failures := 0
+		for k := range c.s.View().EndedTasksOf("/a") {
+			failures += oneIf(Failed(k))
+		}
+		if failures != want {
+			t.Errorf("level %d keeps %d failures, want %d", level, failures, want)
+		}
+	}
+}

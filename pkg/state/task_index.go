@@ -135,19 +135,26 @@ func (t *tables) unindex(before, after *dcos.Task, s slots.Slot) {
 }
 
 // trimEnded removes old ended tasks of an app. It keeps the newest ones and the
-// newest one that failed.
+// newest ones that failed.
 func (x *txn) trimEnded(id dcos.AppID) {
-	n, failed := 0, false
-	var drop []*dcos.Task
+	n, failures, failed := 0, 0, false
+	var drop, spare []*dcos.Task
 	for k := range x.t.endedOf(id) {
 		n++
 		newestFailed := !failed && (k.State == dcos.TaskFailed || k.State == dcos.TaskError)
 		failed = failed || newestFailed
+		if k.Goal == dcos.GoalRun && Failed(k) && x.t.level() >= recordLevel {
+			failures++
+			newestFailed = newestFailed || failures <= KeptFailures
+		}
 		if n > maxEnded && !newestFailed {
 			drop = append(drop, k)
+		} else if !newestFailed && x.t.level() >= recordLevel {
+			spare = append(spare, k)
 		}
 	}
-	for _, k := range drop {
+	over := max(0, n-len(drop)-maxEnded-1)
+	for _, k := range append(drop, spare[len(spare)-over:]...) {
 		x.removeTask(k)
 	}
 }

@@ -94,6 +94,8 @@ const (
 	// maxEnded is the number of ended tasks kept per app. The newest one that
 	// failed is kept in addition.
 	maxEnded = 10
+	// KeptFailures are enough to tell that an app keeps failing. From feature level 5, they stay in place of other tasks.
+	KeptFailures = 3
 	// MaxEndedAge is how long an ended task is kept, in command time, from
 	// feature level 2 on. maxExpired limits how many are removed per entry.
 	MaxEndedAge = 7 * 24 * time.Hour

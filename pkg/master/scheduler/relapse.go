@@ -12,7 +12,7 @@ import (
 
 const (
 	// slowFailures, each after a good run, are no longer chance.
-	slowFailures = 3
+	slowFailures = state.KeptFailures
 	// oneIncident is the longest that failures count which all came at about the same time.
 	oneIncident = 10 * time.Minute
 	// longestProof is the most that an instance must run to be seen to work. It spans a failure
