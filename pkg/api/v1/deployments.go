@@ -12,6 +12,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/app"
 	"github.com/dcos-go/dcos/pkg/master/scheduler"
+	"github.com/dcos-go/dcos/pkg/master/secret"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -87,6 +88,10 @@ func explainCare(v state.View, now dcos.Time, why *client.Why) {
 	if ids := v.SuspectSecrets(row); len(ids) > 0 && (why.Return != nil || serviceRow(v, row, now).Status != statusRunning) {
 		say(suspectWords(ids))
 		why.Suggest = append(why.Suggest, "bring back the value before: dcos secret restore "+string(ids[0]))
+	}
+	_, deploying := v.DeploymentOf(row.App.ID)
+	if words := secret.Waiting(v, row.App); words != "" && !strings.Contains(why.Summary, words) && deploying {
+		say("the old instances stay, because " + words)
 	}
 	if why.Care == nil {
 		return

@@ -118,6 +118,9 @@ func (c *census) replace(stays func(member) bool, versionStays func(dcos.Version
 		minHealthy = wanted // nothing forces the move, so it must cost no capacity at all
 	}
 	kill := max(0, olds+running-minHealthy, olds-wanted)
+	if c.moving == 0 && len(c.view.MissingSecrets(c.row.App)) > 0 { // no successor could start
+		kill = max(0, olds+running-wanted)
+	}
 	kill = min(kill, olds)
 	if kill > 0 && reg.old > 0 {
 		c.choose = true

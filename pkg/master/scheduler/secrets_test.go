@@ -152,3 +152,21 @@ func TestARunKeepsItsValuesAndOneWithoutItsSecretHoldsUpNoOther(t *testing.T) {
 		t.Error("the run does not start when its secret is set")
 	}
 }
+
+func TestNoTaskIsStoppedForAVersionWhoseSecretIsMissing(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.addNodes(1, 16)
+	w.define("/db", 1, withData)
+	w.settle()
+	old := w.runningOf("/db")[0].ID
+	w.define("/db", 1, withData+keyAsVariable)
+	w.rest()
+	if k, _ := w.store.View().Task(old); k.Goal != dcos.GoalRun {
+		t.Error("the task that works was stopped")
+	}
+	w.setKey()
+	if w.settle(); w.runningOf("/db")[0].ID == old {
+		t.Error("the deployment has not gone on")
+	}
+}
