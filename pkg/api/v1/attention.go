@@ -41,12 +41,13 @@ const (
 	kindJobStuck    = "job-stuck"
 	kindNotReady    = "not-ready"
 	kindFramework   = "framework"
+	kindDiskFull    = "disk-full"
 	kindClosedPorts = "ports-closed"
 	kindUpgrade     = "upgrade-unfinished"
 )
 
 var kindOrder = []string{
-	kindNoLeader, kindRefused, kindMaster, kindNodes, kindNoNodes, kindFirewall, kindEdge, kindRoutes, kindCrashing, kindUnhealthy, kindPlanFailed, kindNoSecret,
+	kindNoLeader, kindRefused, kindMaster, kindNodes, kindNoNodes, kindDiskFull, kindFirewall, kindEdge, kindRoutes, kindCrashing, kindUnhealthy, kindPlanFailed, kindNoSecret,
 	kindPoolFailing, kindPoolMoney, kindNoRoom, kindGroupFailed, kindTakenBack, kindCanaryWaits, kindJobFailed, kindBackup, kindCertificate, kindTables,
 	kindNotReady, kindRetrying, kindJobStuck, kindFramework,
 	kindReboot, kindSnapshots, rekey.KindOfProblem, kindSignOn, kindTokenExpiry, kindClosedPorts, kindReceiver, kindUpgrade,
@@ -116,7 +117,7 @@ func (s *server) allProblems(v state.View) []client.Attention {
 func (s *server) findProblems(v state.View, known *census, c *client.ClusterStatus) []client.Attention {
 	now := s.State.Time()
 	services, _ := s.status.attention(v, known, now)
-	rows := slices.Concat(masterAttention(c, s.Refuses()), nodeAttention(known, c), portAttention(s.closedNodes(v)),
+	rows := slices.Concat(masterAttention(c, s.Refuses()), nodeAttention(known, c), portAttention(s.closedNodes(v)), diskAttention(v, s.Usage),
 		s.edgeFacts(v, false).standingAttention(), s.keyAttention(v, now), s.refusalAttention(v), known.routes, services)
 	for _, check := range clusterChecks {
 		rows = append(rows, check(v, now)...)

@@ -13,7 +13,16 @@ import { factsOf } from '../overview/page'
 import { Problems } from '../overview/problems'
 
 // These problems are not in the replicated state: a master answers with what it sees now.
-const unrecorded = ['no-leader', 'changes-refused', 'master', 'ports-closed', 'edge-failing', 'node-network', 'keys']
+const unrecorded = [
+  'no-leader',
+  'changes-refused',
+  'master',
+  'ports-closed',
+  'disk-full',
+  'edge-failing',
+  'node-network',
+  'keys',
+]
 
 interface Props {
   past: Past
