@@ -52,8 +52,8 @@ export function ReportPanel() {
           {r.rent && <h2>Cost of rented machines</h2>}
           {r.rent && <BillTable of={r.rent} />}
           <Savings of={r} />
-          <h2>The cluster over time</h2>
-          <Use of="cluster" id="" graphsOf={cpusAndMemory} />
+          {r.nodes > 0 && <h2>The cluster over time</h2>}
+          {r.nodes > 0 && <Use of="cluster" id="" graphsOf={cpusAndMemory} />}
           <p className="muted">
             <Sentence text={r.estimates.join(' ')} />
           </p>
