@@ -46,7 +46,7 @@ type Part struct {
 	// Tree means that the stream is a tar archive, and Changed that its files changed meanwhile.
 	Tree    bool `json:"tree,omitempty"`
 	Changed bool `json:"changed,omitempty"`
-	// Empty means that the tree has nothing but directories.
+	// Empty means that the tree has nothing but directories and empty files.
 	Empty bool `json:"empty,omitempty"`
 	// LogsFrom is the first log that it needs.
 	LogsFrom string `json:"logsFrom,omitempty"`

@@ -17,8 +17,8 @@ func TestABackupThatHasLostDataOrMayBeTornReplacesNoSoundOne(t *testing.T) {
 	const fill = "head -c 50000 /dev/urandom >a/f; "
 	for i, step := range []struct{ script, want string }{
 		{"mkdir a b; " + fill + "echo >b/f", "[0]"},
-		{"rm b/f", "[0 1]"},
-		{"", "[0 2]"},
+		{": >b/f", "[0 1]"},
+		{"rm b/f", "[0 2]"},
 		{"echo >a/f", "[0 2 3]"},
 		{fill + "echo >b/f", "[4]"},
 		{": torn", "[4 5]"},

@@ -61,7 +61,7 @@ func pack(dir string, w io.Writer) (changed, empty bool, _ error) {
 	p := packer{root, tar.NewWriter(w), map[[2]uint64]string{}}
 	empty = true
 	before, err := fingerprint(root, func(name string, info fs.FileInfo) error {
-		empty = empty && info.IsDir()
+		empty = empty && (info.IsDir() || info.Size() == 0)
 		return p.add(name, info)
 	})
 	if err != nil {

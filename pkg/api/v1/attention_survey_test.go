@@ -74,3 +74,21 @@ func TestASparedBackupStaysListedWithItsReason(t *testing.T) {
 	}
 	says(t, do(200, "GET /dcos/v1/why/s"), s.Backups[0].Name+" of /s stays, because the later ones may be torn")
 }
+
+func TestTheFirstBackupOfRestoredMastersRemovesNone(t *testing.T) {
+	t.Parallel()
+	w := backupWorld(t)
+	do := w.granted(t, "ann", "/=full")
+	do(200, "PUT /dcos/v1/backups/db "+toBucket+`,"keep":1}`)
+	w.Settle()
+	w.Do(w.View().AfterRestore()...)
+	for n := range w.View().Nodes() {
+		w.Do(state.ReportSurvey{Node: n.ID})
+	}
+	for _, want := range []int{2, 1} {
+		do(200, "POST /dcos/v1/backups/db")
+		if w.Settle(); len(w.View().ActiveSeries("/db").Backups) != want {
+			t.Errorf("want %d backups in %+v", want, w.View().ActiveSeries("/db"))
+		}
+	}
+}

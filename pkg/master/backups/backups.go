@@ -194,6 +194,9 @@ func oldestKept(v state.View, s *dcos.BackupSeries, name string) string {
 	if i := max(len(s.Backups)+1-int(s.Keep), 0); i < len(s.Backups) {
 		name = s.Backups[i].Name
 	}
+	if s.Behind != 0 { // Keep may have been raised since the snapshot, and this backup is often due at once
+		return dcos.Time(0).Std().Format(nameLayout)
+	}
 	for _, from := range v.Restores() {
 		if from.Place.URL == s.Place().URL {
 			name = min(name, from.Name)
