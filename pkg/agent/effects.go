@@ -115,7 +115,12 @@ type (
 	// Cleanup ends whatever still runs of a task and removes everything that was
 	// created for it, except the sandbox. It abandons work under way for the task. It
 	// is idempotent, and allowed for tasks that were never started.
-	Cleanup struct{ Task dcos.TaskID }
+	Cleanup struct {
+		Task dcos.TaskID
+		// Owner is its launch if it has had volumes of its own, until EndedAt.
+		Owner   *dcos.Launch
+		EndedAt dcos.Time
+	}
 	// List asks for all tasks that the runtime knows, and all that have a sandbox.
 	List struct{}
 	// RemoveSandbox removes a task's directory. It is idempotent.

@@ -65,6 +65,9 @@ func (a *Agent) taskEffect(ctx context.Context, e Effect) {
 			if err == nil && a.p.Images != nil {
 				a.p.Images.Release(e.Task)
 			}
+			if l := e.Owner; l != nil {
+				a.noteUse(l.Task, l.Epoch, l.Mounts, e.EndedAt)
+			}
 			a.put(Cleaned{Task: e.Task, Err: err})
 		}})
 	case RemoveSandbox:

@@ -25,7 +25,21 @@ func (a *Agent) attach(e AttachVolumes) {
 			out.Dirs[m.Volume], out.Err = a.p.Volumes.AttachOn(m.Disk, m.Volume, e.Epoch, mebibytes(m.Size), e.User)
 		}
 	}
+	a.noteUse(e.Task, e.Epoch, e.Mounts, 0)
 	a.put(out)
+}
+
+// UseNoter is implemented by Volumes that tell restored masters who has used them, and until when.
+type UseNoter interface {
+	NoteUse(id dcos.VolumeID, epoch dcos.Epoch, instance string, ended dcos.Time) error
+}
+
+func (a *Agent) noteUse(task dcos.TaskID, epoch dcos.Epoch, mounts []dcos.Mount, ended dcos.Time) {
+	for _, m := range mounts {
+		if n, ok := a.p.Volumes.(UseNoter); ok && !m.Borrowed {
+			_ = n.NoteUse(m.Volume, epoch, dcos.InstanceOf(task), ended) // a full disk must hold up no task
+		}
+	}
 }
 
 // borrow returns the directory of a volume that a task uses beside others. One with a size is a

@@ -317,7 +317,11 @@ func (c *Core) end(now time.Time, t *task, state dcos.TaskState, why dcos.Reason
 func (c *Core) cleanup(t *task) {
 	t.tries = 0
 	c.wake(t, time.Time{})
-	c.await(t, &t.own, stepCleanup, Cleanup{Task: t.id()})
+	e := Cleanup{Task: t.id()}
+	if len(t.ownVolumes()) > 0 {
+		e.Owner, e.EndedAt = t.rec.Launch, t.rec.EndedAt
+	}
+	c.await(t, &t.own, stepCleanup, e)
 }
 
 func (c *Core) onCleaned(now time.Time, ev Cleaned) {

@@ -34,10 +34,12 @@ type DiskVolume struct {
 	Disk string          `cbor:"3,keyasint,omitempty" json:"disk,omitempty"`
 	// Epoch is that of its last task, or 0.
 	Epoch Epoch `cbor:"4,keyasint,omitempty" json:"epoch,omitempty"`
-	// Sealed is the round in which a move completed it, and Instance that of the moved reservation.
+	// Sealed is the round in which a move completed it, and Instance the one that it was made for.
 	Sealed   uint64 `cbor:"5,keyasint,omitempty" json:"sealed,omitempty"`
 	Instance string `cbor:"6,keyasint,omitempty" json:"instance,omitempty"`
 	Sent     bool   `cbor:"7,keyasint,omitempty" json:"sent,omitempty"` // see VolumeSent
+	// FreedAt is when its last task ended, by the node's clock, or 0.
+	FreedAt Time `cbor:"8,keyasint,omitempty" json:"freedAt,omitempty"`
 }
 
 // Inventory is a node's answer to a survey.

@@ -39,12 +39,14 @@ func (x *txn) drainNode(c DrainNode) error {
 	}
 	if old.Drain != nil {
 		d.Since = old.Drain.Since
-		if d == *old.Drain {
+		if d == *old.Drain && !Awaited(old) {
 			return nil
 		}
 	}
 	n := *old
-	n.Drain = &d
+	if n.Drain = &d; Awaited(old) {
+		n.Survey = dcos.SurveyOpen
+	}
 	x.putDrained(&n)
 	return nil
 }

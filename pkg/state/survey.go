@@ -101,8 +101,8 @@ func (v View) Unsurveyed(r *dcos.Rental) bool {
 	return r.Instance != "" && r.AskedAt <= v.t.cluster.RestoredTo // it may have joined since
 }
 
-// Awaited reports whether instances wait for a node's survey. A drain says to go on without it.
-func Awaited(n *dcos.Node) bool { return n.Survey == dcos.SurveyAwaited && n.LastingDrain() == nil }
+// Awaited reports whether instances wait for a node's survey. A drain after the restore ends that.
+func Awaited(n *dcos.Node) bool { return n.Survey == dcos.SurveyAwaited }
 
 // MayHaveNewer returns a node that must be asked before an instance of an app starts in a home, or
 // with nil on empty volumes. It returns nil if there is none.

@@ -1,9 +1,11 @@
 package state
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
@@ -15,6 +17,8 @@ const (
 	// unusedCopy is the epoch of a found copy that no task has had. Its source has at least its data,
 	// so it counts only without that.
 	unusedCopy dcos.Epoch = 1
+	// forgotten begins the name of an instance that only disks remember. A new one may get its id.
+	forgotten = "?"
 )
 
 // ReportSurvey takes in what is on a node's disks. Volumes that the state lacks become homes again,
@@ -51,7 +55,7 @@ func (x *txn) reportSurvey(c ReportSurvey) error {
 			unknown = append(unknown, d)
 		case vol.Node == n.ID:
 			onDisk[d.ID] = d
-			s.confirm(vol, d)
+			s.confirm(s.regrow(vol, d), d)
 		}
 	}
 	s.adoptAll(unknown)
@@ -91,6 +95,21 @@ func (s *surveying) note(old *dcos.Volume, f dcos.Finding, epoch dcos.Epoch) {
 	}
 }
 
+// regrow returns a volume with the size to which it has grown since the snapshot.
+func (s *surveying) regrow(old *dcos.Volume, d dcos.DiskVolume) *dcos.Volume {
+	home, _ := s.t.reservations.Get(string(old.Reservation)) // every volume has one
+	vol, r := *old, *home
+	vol.Size = d.Size
+	r.Resources.Disk += vol.Booked() - old.Booked()
+	if d.Size <= old.Capacity() || old.Task != "" || r.App == "" || (View{s.t}).Moving(r.ID) != nil || cmp.Or(vol.Check(), r.Check()) != nil {
+		return old
+	}
+	s.setReservation(home, &r)
+	s.setVolume(old, &vol)
+	s.t.updateOvercommitted(r.Node)
+	return &vol
+}
+
 // confirm takes in a volume that is where the state expects it.
 func (s *surveying) confirm(vol *dcos.Volume, d dcos.DiskVolume) {
 	switch {
@@ -108,8 +127,8 @@ func (s *surveying) confirm(vol *dcos.Volume, d dcos.DiskVolume) {
 	}
 }
 
-// adoptAll makes a home of the volumes that one task had last. If two tasks of an app were placed
-// on the node at once, each volume gets its own: a guess could mix the data of two instances.
+// adoptAll makes a home of the volumes that one task had last. If the disk does not tell two
+// tasks apart, each volume gets its own: a guess could mix the data of two instances.
 func (s *surveying) adoptAll(unknown []dcos.DiskVolume) {
 	groups, seen, mixed := map[string][]dcos.DiskVolume{}, map[[2]string]bool{}, map[string]bool{}
 	for _, d := range unknown {
@@ -139,18 +158,32 @@ func ownerOf(id dcos.VolumeID) (_ dcos.AppID, path string) {
 	return unknownOwner, ""
 }
 
+// placeAmongHomes returns the instance of a found home, and the time by which it is ordered. That of a
+// forgotten instance comes after the homes that were known.
+func (v View) placeAmongHomes(r *dcos.Reservation, d dcos.DiskVolume) (instance string, freedAt dcos.Time) {
+	freedAt = min(cmp.Or(d.FreedAt, v.Time()), v.Time())
+	for _, h := range v.Homes(r.App) {
+		switch {
+		case strings.HasPrefix(h.Instance, forgotten) && h.Has(dcos.VolumeFound):
+		case d.Instance != "" && (h.Instance == d.Instance || h.User == d.Instance && h.Epoch < d.Epoch):
+			return h.Instance, v.Time()
+		default:
+			freedAt = 0
+		}
+	}
+	return forgotten + strings.TrimPrefix(cmp.Or(d.Instance, string(r.ID)), forgotten), freedAt
+}
+
 // adopt makes a home that reserves only disk space, whatever the limits: the data is there already.
 func (s *surveying) adopt(found []dcos.DiskVolume) {
 	v := View{s.t}
 	app, _ := ownerOf(found[0].ID)
-	r := &dcos.Reservation{ID: dcos.NewReservationID(app, dcos.TaskID(found[0].ID)), Node: s.node.ID, Role: dcos.DefaultRole, App: app, Instance: found[0].Instance, CreatedAt: s.t.time}
+	r := &dcos.Reservation{ID: dcos.NewReservationID(app, dcos.TaskID(found[0].ID)), Node: s.node.ID, Role: dcos.DefaultRole, App: app, CreatedAt: s.t.time}
 	if row, ok := v.App(app); ok {
 		r.Role = row.App.EffectiveRole()
 	}
-	freedAt := s.t.time
-	if r.Instance == "" { // it may be that of a further instance, and comes after the known ones
-		r.Instance, freedAt = string(r.ID), 0
-	}
+	var freedAt dcos.Time
+	r.Instance, freedAt = v.placeAmongHomes(r, found[0])
 	for other := range v.ReservationsOf(app) {
 		if other.Instance == r.Instance {
 			r.CreatedAt = min(r.CreatedAt, other.CreatedAt)
@@ -242,7 +275,7 @@ func (v View) heirOf(old *Home) (heir *dcos.Reservation) {
 	missing := old.allMissing()
 	for r := range v.ReservationsOf(old.App) {
 		same := r.Instance == old.Instance && r.Instance != ""
-		if !same && (!missing || r.Instance != string(r.ID)) {
+		if !same && (!missing || !strings.HasPrefix(r.Instance, forgotten)) {
 			continue
 		}
 		switch h := v.HomeIn(r); {

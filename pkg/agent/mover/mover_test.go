@@ -167,3 +167,19 @@ func TestDisksTellWhereAVolumeHasMoved(t *testing.T) {
 		}
 	})
 }
+
+func TestDisksTellWhoHasUsedAVolume(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, _ := startSource(t)
+		for i, instance := range []string{"first", "second"} {
+			epoch := dcos.Epoch(100 + i)
+			_, err := m.Attach("old", epoch, 1<<20, "")
+			must(t, errors.Join(err, m.NoteUse("old", epoch-1, "late", 5)))
+			during := m.Inventory(nil).Volumes[0]
+			must(t, m.NoteUse("old", epoch, instance, 7000))
+			if after := m.Inventory(nil).Volumes[0]; during.FreedAt != 0 || after.FreedAt != 7000 || after.Instance != "first" {
+				t.Errorf("got %+v, then %+v", during, after)
+			}
+		}
+	})
+}

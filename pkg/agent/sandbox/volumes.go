@@ -45,8 +45,9 @@ type volumeRecord struct {
 	Bytes   int64         `json:"bytes"`
 	Project uint32        `json:"project,omitempty"` // project id of its quota; 0 if it has none
 	Sealed  uint64        `json:"sealed,omitempty"`  // see Seal
-	// Instance is that of the home of which it is a copy.
-	Instance string `json:"instance,omitempty"`
+	// Instance and FreedAt are those of dcos.DiskVolume.
+	Instance string    `json:"instance,omitempty"`
+	FreedAt  dcos.Time `json:"freedAt,omitempty"`
 }
 
 const volumeRecordFile, volumeData = "volume.json", "data"
@@ -221,7 +222,7 @@ func (v *Volumes) enter(id dcos.VolumeID, epoch dcos.Epoch, size int64, userName
 			return "", 0, fmt.Errorf("change its owner to %s (needs root): %w", userName, err)
 		}
 	}
-	rec.Epoch, rec.Bytes = epoch, size
+	rec.Epoch, rec.Bytes, rec.FreedAt = epoch, size, 0
 	if err := writeVolume(dir, rec); err != nil {
 		return "", 0, err
 	}

@@ -1,6 +1,7 @@
 package sandbox
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"os"
@@ -20,6 +21,23 @@ func (v *Volumes) NoteSent(id dcos.VolumeID) error {
 		return nil
 	}
 	return errors.Join(journal.WriteFile(v.entry(id)+sentSuffix, nil), journal.SyncDir(v.known))
+}
+
+// NoteUse records the instance that had a volume first, and when the task of an epoch ended, which
+// is 0 while it runs. It does nothing if another task has the volume.
+func (v *Volumes) NoteUse(id dcos.VolumeID, epoch dcos.Epoch, instance string, ended dcos.Time) error {
+	on, err := v.holder(id)
+	if err != nil {
+		return err
+	}
+	on.mu.Lock()
+	defer on.mu.Unlock()
+	old, err := readVolume(on.path(id))
+	rec := old
+	if rec.Instance, rec.FreedAt = cmp.Or(old.Instance, instance), ended; err != nil || old.Epoch != epoch || rec == old {
+		return err
+	}
+	return writeVolume(on.path(id), rec)
 }
 
 func (v *Volumes) sent(id dcos.VolumeID) bool {
@@ -44,7 +62,8 @@ func (v *Volumes) Inventory(expected []dcos.VolumeID) (in dcos.Inventory) {
 		for _, r := range all {
 			there[r.ID] = true
 			in.Volumes = append(in.Volumes, dcos.DiskVolume{
-				ID: r.ID, Size: resource.Whole(max(r.Bytes>>20, 1)), Disk: path, Epoch: r.Epoch, Sealed: r.Sealed, Instance: r.Instance, Sent: v.sent(r.ID),
+				ID: r.ID, Size: resource.Whole(max(r.Bytes>>20, 1)), Disk: path, Epoch: r.Epoch, Sealed: r.Sealed,
+				Instance: r.Instance, Sent: v.sent(r.ID), FreedAt: r.FreedAt,
 			})
 		}
 	}

@@ -130,6 +130,7 @@ func TestRestoredMastersTakeTheSideOfAMoveThatWasUsedLast(t *testing.T) {
 func TestAfterARestoreALostNodeHoldsUpOnlyNewVolumes(t *testing.T) {
 	t.Parallel()
 	w, home := beforeRestore(t)
+	w.must(state.DrainNode{Node: nodeID(1)}) // it may have been activated since
 	w.restoreMasters()
 	w.lose(nodeID(1))
 	found := newer("/shop/db", "", forgotten)
@@ -157,4 +158,20 @@ func TestAfterARestoreAnAgentThatCannotAnswerIsNotAwaitedForEver(t *testing.T) {
 		t.Error("it must be recorded once, and asked again")
 	}
 	w.wantVolumes("/db", home.Volumes[0].ID)
+}
+
+func TestRestoredMastersLearnOfRelaunchesGrowthAndScaling(t *testing.T) {
+	t.Parallel()
+	w, home := beforeRestore(t)
+	w.restoreMasters()
+	grown := dcos.DiskVolume{ID: home.Volumes[0].ID, Epoch: home.Epoch, Size: 2 * home.Volumes[0].Size}
+	relaunched, kept, spare := newer("/db", "", forgotten), newer("/new", "a", forgotten), newer("/new", "b", forgotten+1)
+	relaunched.Instance, spare.ID, spare.FreedAt = home.Instance, spare.ID+"b", 1
+	w.answer(0, grown, kept)
+	w.answer(1, relaunched, spare)
+	w.define("/new", 1, withData)
+	w.wantVolumes("/new", kept.ID)
+	if w.wantVolumes("/db", relaunched.ID); w.volumes()[grown.ID].Size != grown.Size {
+		t.Errorf("got %+v", w.volumes()[grown.ID])
+	}
 }
