@@ -50,14 +50,16 @@ func (c *Client) Revert(ctx context.Context, s Service, version string, w Write)
 		if err != nil {
 			return "", "", err
 		}
-		if def[scale] = now[scale]; version == "" && reflect.DeepEqual(def, now) {
+		if def[scale] = now[scale]; version == "" && to != s.OtherImageVersion && reflect.DeepEqual(def, now) {
 			continue
 		}
 		if s.Autoscale != nil && !s.Autoscale.Suspended && s.Instances == 0 {
 			delete(def, scale) // it sleeps, and 0 would stop a version without autoscale
 		}
 		w.Replace, w.IfMatch = true, s.Version
-		h, err := c.full(ctx, w.call(http.MethodPut, path, def), new(any))
+		put := w.call(http.MethodPut, path, def)
+		put.query.Set("imagesOf", to)
+		h, err := c.full(ctx, put, new(any))
 		return to, h.Get("Marathon-Deployment-Id"), err
 	}
 	return "", "", fmt.Errorf("%s: %w", s.ID, ErrNoEarlierVersion)

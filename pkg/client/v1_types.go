@@ -176,6 +176,8 @@ type (
 		Security string `json:"security,omitempty"`
 		// FailedVersions are the earlier versions that never came up, newest first.
 		FailedVersions []string `json:"failedVersions,omitempty"`
+		// OtherImageVersion is the newest version that came up with another image, even under the same tag.
+		OtherImageVersion string `json:"otherImageVersion,omitempty"`
 	}
 	// ClusterStatus is a summary of the cluster.
 	ClusterStatus struct {

@@ -86,6 +86,8 @@ type PutApp struct {
 	IfVersion dcos.Version `cbor:"3,keyasint,omitempty"`
 	// Force cancels the deployment that holds the app.
 	Force bool `cbor:"4,keyasint,omitempty"`
+	// ImagesOf is the version to which App returns, if any. It gets the images that this one ran.
+	ImagesOf dcos.Version `cbor:"601,keyasint,omitempty" json:",omitempty" since:"5"`
 }
 
 // PutMode is the precondition of PutApp.
@@ -117,6 +119,8 @@ type RestartApp struct {
 type DeleteApp struct {
 	App   dcos.AppID `cbor:"1,keyasint"`
 	Force bool       `cbor:"2,keyasint,omitempty"`
+	// IfVersion, if set, must be the app's current version.
+	IfVersion dcos.Version `cbor:"602,keyasint,omitempty" json:",omitempty" since:"5"`
 }
 
 // RemoveApp removes a deleted app. It is refused while the app has live tasks.
@@ -275,7 +279,8 @@ func (x *txn) putApp(c PutApp) Item {
 	}
 	settleScale(&app, row)
 	keepRightsize(&app, row)
-	if row != nil && !row.Deleting && compareApps(row.App, &app) == sameDefinition {
+	pinned, otherImage := x.pinnedConfig(row, &app, c.ImagesOf)
+	if row != nil && !row.Deleting && !otherImage && compareApps(row.App, &app) == sameDefinition {
 		return Item{Deployment: x.newDeploymentID(app.ID), Version: row.App.Version}
 	}
 	from := x.originOf(row)
@@ -288,7 +293,8 @@ func (x *txn) putApp(c PutApp) Item {
 	if err := x.unlock(app.ID, c.Force); err != nil {
 		return Item{Err: err}
 	}
-	return x.changeApp(row, &app, cmp.Or(x.goodConfig(&app, from), x.returnsTo(&app)), from)
+	from.otherImage = otherImage
+	return x.changeApp(row, &app, cmp.Or(pinned, x.goodConfig(&app, from), x.returnsTo(&app)), from)
 }
 
 // checkPut checks a PutApp and returns the row of the app, or nil if it is new.
@@ -376,7 +382,10 @@ func (x *txn) changeApp(row *AppRow, app *dcos.App, config dcos.Version, from or
 	if row.Deleting {
 		next.Return = nil
 	}
-	if compareApps(before, app) == configDiffers {
+	if from.otherImage && app.Resize == dcos.ResizeInPlace {
+		next.RestartAt = x.t.index // or its tasks would be kept
+	}
+	if from.otherImage || compareApps(before, app) == configDiffers {
 		next.Backoff, next.Return, next.Record = BackoffRow{}, nil, from.record
 		if config != 0 {
 			app.LastConfigChange = config
@@ -430,6 +439,9 @@ func (x *txn) restartApp(c RestartApp) Item {
 }
 
 func (x *txn) deleteApp(c DeleteApp) Item {
+	if row, err := x.visibleApp(c.App); err == nil && c.IfVersion != 0 && row.App.Version != c.IfVersion {
+		return Item{Err: fmt.Errorf("%w: app %s is not at version %s any more: read it again", dcos.ErrConflict, c.App, c.IfVersion)}
+	}
 	row, from, err := x.changeableApp(c.App, c.Force)
 	if err == nil {
 		err = x.unlockGroup(Target{KindApp, c.App}, c.Force)

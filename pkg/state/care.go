@@ -13,11 +13,12 @@ const careLevel = 4
 // origin is what a new deployment takes over from the app's past. It must be read before
 // the deployment that holds the app is removed.
 type origin struct {
-	inRollout bool
-	app       *dcos.App        // the definition so far
-	held      *dcos.Deployment // the deployment that is superseded, if any
-	good      dcos.Version     // see dcos.Deployment.Good
-	record    TrackRecord      // the app's, if its configuration is replaced
+	inRollout  bool
+	app        *dcos.App        // the definition so far
+	held       *dcos.Deployment // the deployment that is superseded, if any
+	good       dcos.Version     // see dcos.Deployment.Good
+	record     TrackRecord      // the app's, if its configuration is replaced
+	otherImage bool             // it returns to a version for which View.OtherImage holds
 }
 
 // originOf returns the origin of an app's next deployment. row is nil for a new app.
@@ -162,11 +163,11 @@ func (x *txn) countFailure(row *AppRow, k *dcos.Task) {
 // keepGoodPins returns the new pins of an app with those of its last good version, however
 // many configurations have failed since: its tag may lead to one of them by now.
 func (x *txn) keepGoodPins(row *AppRow, pins []dcos.ImagePin) []dcos.ImagePin {
-	d, ok := x.returning(row)
-	if !ok {
-		return pins
+	version := row.Record.Good
+	if d, ok := x.returning(row); ok {
+		version = d.Good
 	}
-	good, ok := x.t.appAt(d.App, d.Good)
+	good, ok := x.t.appAt(row.App.ID, version)
 	for _, p := range row.Pins {
 		if ok && p.Config == good.LastConfigChange && !slices.Contains(pins, p) {
 			pins = append(slices.Clip(pins), p)

@@ -207,15 +207,16 @@ func (x *txn) cancel(d *dcos.Deployment, force bool) Item {
 	if !ok {
 		return Item{Err: fmt.Errorf("%w: version %s of app %s", dcos.ErrNotFound, d.Before, d.App)}
 	}
+	before = x.cancelsTo(row, before)
+	from.otherImage = View{x.t}.OtherImage(row, before)
 	if err := x.checkRoleChange(before.ID, row, before.Role); err != nil {
 		return Item{Err: err}
 	}
-	before = new(*before)
 	before.Rightsize = row.App.Rightsize // as in takeBack
 	if before.LastConfigChange != row.App.LastConfigChange {
 		before.KeepScale(row.App) // a scaling by hand is taken back, but not the leader's
 	}
-	if compareApps(row.App, before) == sameDefinition { // a restart: the definitions are equal
+	if before.Version == d.Before && !from.otherImage && compareApps(row.App, before) == sameDefinition { // a restart: the definitions are equal
 		x.endDeployment(d, false)
 		return Item{Deployment: x.newDeploymentID(d.App), Version: row.App.Version}
 	}

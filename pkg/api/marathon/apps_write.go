@@ -27,17 +27,22 @@ type options struct {
 	force, partial, dryRun, strict bool
 	// ifMatch is the version that the app must have, 0 for any.
 	ifMatch dcos.Version
+	// imagesOf is as in state.PutApp.
+	imagesOf dcos.Version
 }
 
 func (s *server) options(r *http.Request, force bool) (options, error) {
 	o, q := options{}, r.URL.Query()
-	var errs [5]error
+	var errs [6]error
 	o.force, errs[0] = api.Flag(q, "force", force)
 	o.partial, errs[1] = api.Flag(q, "partialUpdate", true)
 	o.dryRun, errs[2] = api.DryRun(r)
 	o.strict, errs[4] = api.Strict(r)
 	if tag := r.Header.Get("If-Match"); tag != "" && tag != "*" {
 		o.ifMatch, errs[3] = dcos.ParseTime(strings.Trim(tag, `"`))
+	}
+	if text := q.Get("imagesOf"); text != "" {
+		o.imagesOf, errs[5] = dcos.ParseTime(text)
 	}
 	return o, errors.Join(errs[:]...)
 }
@@ -80,7 +85,7 @@ func (s *server) create(w http.ResponseWriter, r *http.Request, k kind, render f
 	}
 	warn(w, r, v, how, []state.PutApp{{App: a}})
 	if o.dryRun {
-		return api.NameRival(r, s.dryRun(w, v, o, []state.PutApp{{App: a, Mode: state.PutCreate}}))
+		return api.NameRival(r, s.dryRun(w, r, v, o, []state.PutApp{{App: a, Mode: state.PutCreate}}))
 	}
 	res, err := s.State.Propose(r, state.PutApp{App: a, Mode: state.PutCreate, Force: o.force})
 	var locked state.ErrLocked
@@ -240,7 +245,7 @@ func planPut(v state.View, how *app.Reading, k kind, id dcos.AppID, doc []byte, 
 		if !ok {
 			return put, k.errNoVersion(id, version.String())
 		}
-		put.App = *stored
+		put.App, put.ImagesOf = *stored, sinceLevel5(v, version)
 	case k == kindApp && (patch || o.partial):
 		if version != 0 && version != row.App.Version {
 			return put, errOldVersion(version, row.App.Version)
@@ -260,7 +265,7 @@ func planPut(v state.View, how *app.Reading, k kind, id dcos.AppID, doc []byte, 
 // row unless the caller clears IfVersion. An app cannot become a pod, nor a pod
 // an app.
 func newPut(v state.View, k kind, id dcos.AppID, o options) (state.PutApp, *state.AppRow, error) {
-	put := state.PutApp{Mode: state.PutUpdate, Force: o.force}
+	put := state.PutApp{Mode: state.PutUpdate, Force: o.force, ImagesOf: sinceLevel5(v, o.imagesOf)}
 	row, ok := v.App(id)
 	switch {
 	case !ok || row.Deleting:
@@ -277,6 +282,14 @@ func newPut(v state.View, k kind, id dcos.AppID, o options) (state.PutApp, *stat
 		return put, nil, errPrecondition(id)
 	}
 	return put, row, nil
+}
+
+// sinceLevel5 returns a version for a field of a command that older masters lack, or else 0.
+func sinceLevel5(v state.View, version dcos.Version) dcos.Version {
+	if info, _ := v.Cluster(); info.Level < 5 {
+		return 0
+	}
+	return version
 }
 
 // reply writes the response to a change. Fields holds the changed fields of
@@ -304,7 +317,7 @@ func (s *server) change(w http.ResponseWriter, r *http.Request, o options, plan 
 		}
 		warn(w, r, v, how, puts)
 		if o.dryRun {
-			return api.NameRival(r, s.dryRun(w, v, o, puts))
+			return api.NameRival(r, s.dryRun(w, r, v, o, puts))
 		}
 		cmds := make([]state.Command, len(puts))
 		for i, p := range puts {
@@ -428,9 +441,16 @@ func (s *server) restart(w http.ResponseWriter, r *http.Request, k kind, id dcos
 // existing returns the state for a write to an app or a pod, which must exist and
 // belong to no service.
 func (s *server) existing(r *http.Request, k kind, id dcos.AppID) (state.View, error) {
+	return s.existingAt(r, k, id, 0)
+}
+
+// existingAt is existing for one that must have a version, unless that is 0.
+func (s *server) existingAt(r *http.Request, k kind, id dcos.AppID, version dcos.Version) (state.View, error) {
 	return s.State.Checked(r, func(v state.View) error {
-		if _, err := k.find(v, id); err != nil {
+		if row, err := k.find(v, id); err != nil {
 			return err
+		} else if version != 0 && row.App.Version != version {
+			return errPrecondition(id)
 		}
 		return cmp.Or(api.MayReach(r, id), v.CheckUser(id))
 	})
@@ -469,14 +489,11 @@ func (s *server) remove(w http.ResponseWriter, r *http.Request, k kind, id dcos.
 	if err != nil {
 		return err
 	}
-	if o.ifMatch != 0 {
-		return badRequest("If-Match is supported for PUT and PATCH only")
-	}
-	v, err := s.existing(r, k, id)
+	v, err := s.existingAt(r, k, id, o.ifMatch)
 	if err != nil {
 		return err
 	}
-	var cmd state.Command = state.DeleteApp{App: id, Force: o.force}
+	var cmd state.Command = state.DeleteApp{App: id, Force: o.force, IfVersion: sinceLevel5(v, o.ifMatch)}
 	if _, ok := v.Package(id); ok { // uninstall the package together with its app
 		cmd = state.All{Commands: []state.Command{cmd, state.RemovePackage{App: id}}}
 	}
@@ -485,6 +502,8 @@ func (s *server) remove(w http.ResponseWriter, r *http.Request, k kind, id dcos.
 	}
 	res, err := s.State.Propose(r, cmd)
 	switch {
+	case o.ifMatch != 0 && isOutdated(err):
+		return errPrecondition(id)
 	case err != nil:
 		return k.translate(err, id)
 	case k == kindPod:

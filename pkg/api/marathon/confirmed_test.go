@@ -39,6 +39,8 @@ func TestAMasterThatHasMissedWritesChecksChangesAgainstTheConfirmedState(t *test
 	var now client.DeploymentResult
 	changed.into(t, &now)
 	must(t, late, 412, "PUT", "/v2/apps/changed?force=true", `{"cmd":"true x"}`, "If-Match: "+old.Version)
+	must(t, late, 412, "DELETE", "/v2/apps/changed", "", "If-Match: 2001-01-01T00:00:00.000Z")
+	must(t, late, 200, "DELETE", "/v2/apps/changed?dryRun", "", "If-Match: "+now.Version)
 	must(t, late, 200, "PUT", "/v2/apps/changed?force=true", `{"cmd":"true x"}`, "If-Match: "+now.Version)
 	must(t, late, 201, "POST", "/v2/apps", `{"id":"/gone","cmd":"true","instances":0}`)
 	must(t, late, 409, "POST", "/v2/apps", `{"id":"/new","cmd":"true","instances":0}`)

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/dcos-go/dcos/pkg/api"
+	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/app"
@@ -18,7 +19,7 @@ import (
 
 // dryRun responds with what changes of apps would do. It returns the same error
 // as the changes themselves would.
-func (s *server) dryRun(w http.ResponseWriter, v state.View, o options, puts []state.PutApp) error {
+func (s *server) dryRun(w http.ResponseWriter, r *http.Request, v state.View, o options, puts []state.PutApp) error {
 	out := client.DryRun{DryRun: true, Would: []string{}, Changed: changedFields(v, puts)}
 	cmds := make([]state.Command, len(puts))
 	for i, p := range puts {
@@ -28,7 +29,7 @@ func (s *server) dryRun(w http.ResponseWriter, v state.View, o options, puts []s
 		cmds[i] = p
 		fields, updates := out.Changed[string(p.App.ID)]
 		if updates && len(fields) == 0 {
-			out.Would = append(out.Would, fmt.Sprintf("leave %s %s unchanged", kindOf(&p.App), p.App.ID))
+			out.Would = append(out.Would, describeSame(v, &p))
 			continue
 		}
 		out.Would = append(out.Would, describe(v, &p.App))
@@ -52,6 +53,9 @@ func (s *server) dryRun(w http.ResponseWriter, v state.View, o options, puts []s
 		countFits(v, &a, &out)
 	}
 	api.AddOutcomes(&out, f.Apps)
+	if puts[0].Mode != state.PutCreate && auth.Allow(api.PrincipalOf(r.Context()), readApps.On(puts[0].App.ID)) != nil {
+		out.App, out.Pod = nil, nil // it may be merged with the stored one
+	}
 	api.WriteJSON(w, http.StatusOK, out)
 	return nil
 }
@@ -140,4 +144,13 @@ func countFits(v state.View, a *dcos.App, out *client.DryRun) {
 	if e.Fit > 0 {
 		out.Would = append(out.Would, fmt.Sprintf("one instance fits on %d of %s right now", e.Fit, count(e.Nodes, "node")))
 	}
+}
+
+// describeSame says what a change does in which no field differs.
+func describeSame(v state.View, p *state.PutApp) string {
+	row, _ := v.App(p.App.ID) // it is updated
+	if then, ok := v.AppVersion(p.App.ID, p.ImagesOf); ok && v.OtherImage(row, then) {
+		return fmt.Sprintf("restart %s %s with the image of version %s", kindOf(then), then.ID, then.Version)
+	}
+	return fmt.Sprintf("leave %s %s unchanged", kindOf(&p.App), p.App.ID)
 }

@@ -284,7 +284,7 @@ func (s *server) cancelGroupDeployment(w http.ResponseWriter, r *http.Request, o
 	}
 	done, err := s.State.Deploy(w, r, func(v state.View) (group.Wanted, error) {
 		if d, ok := v.GroupDeployment(id); ok && d.State == state.GroupRunning {
-			return group.Undo(v, d), nil
+			return group.Cancel(v, d), nil
 		}
 		return group.Wanted{}, gone
 	})

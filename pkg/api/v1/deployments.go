@@ -168,3 +168,16 @@ func (cs *causes) addCare(v state.View, t *trouble, now dcos.Time) {
 		}
 	}
 }
+
+// otherImageVersion returns client.Service.OtherImageVersion.
+func otherImageVersion(v state.View, row *state.AppRow) string {
+	if len(row.Pins) == 0 || row.App.Managed() {
+		return ""
+	}
+	for a := range v.AppVersions(row.App.ID) {
+		if v.OtherImage(row, a) && !v.NeverCameUp(a) {
+			return a.Version.String()
+		}
+	}
+	return ""
+}

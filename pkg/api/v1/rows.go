@@ -201,7 +201,7 @@ func serviceAndTrouble(v state.View, row *state.AppRow, now dcos.Time) (client.S
 	}
 	t := trouble{row: row, tally: is}
 	t.judge(v)
-	out.FailedVersions = failedVersions(v, row, deploying)
+	out.FailedVersions, out.OtherImageVersion = failedVersions(v, row, deploying), otherImageVersion(v, row)
 	addCondition(&out, &t, now)
 	out.Status = appStatus(&t, &out, now)
 	out.Why = cmp.Or(whyStatus(&t, &out), out.Why)

@@ -60,7 +60,7 @@ func Scale(v state.View, group dcos.AppID, factor float64) (Wanted, error) {
 	if !Exists(v, group) {
 		return Wanted{}, ErrNoGroup(group)
 	}
-	w := Wanted{Group: group}
+	w := Wanted{Group: group, scaling: true}
 	for row := range v.AppsBelow(group) {
 		if row.App.Pod != nil {
 			w.Warnings = append(w.Warnings, fmt.Sprintf("pod %s keeps its instances: a group scales only its apps", row.App.ID))
@@ -103,6 +103,17 @@ func changesIn(v state.View, d *state.GroupDeployment, group dcos.AppID) (out []
 func Undo(v state.View, d *state.GroupDeployment) Wanted {
 	w := undo(v, d.Group, changesIn(v, d, d.Group))
 	w.Force, w.Rivals = true, []state.Rival{{ID: d.ID, Begun: d.Begun}}
+	return w
+}
+
+// Cancel is Undo, but an app whose earlier version never came up gets the last one that did, if any.
+func Cancel(v state.View, d *state.GroupDeployment) Wanted {
+	w := Undo(v, d)
+	for i := range w.Put {
+		if one, err := withoutFailed(v, Wanted{Put: w.Put[i : i+1]}); err == nil {
+			w.Put[i], w.Warnings = one.Put[0], append(w.Warnings, one.Warnings...)
+		}
+	}
 	return w
 }
 

@@ -37,6 +37,8 @@ type Wanted struct {
 	Rivals      []state.Rival
 	// Warnings are passed on to the plan.
 	Warnings []string
+
+	scaling bool // it comes from Scale
 }
 
 // Plan is the way to what is wanted.
@@ -225,7 +227,8 @@ func (p *planner) checkReferences() error {
 // order places all actions but the removals.
 func (p *planner) order() error {
 	changed, running := sorted(p.changes), sorted(p.runs)
-	p.awaits, p.early = true, !p.RemoveFirst
+	// Scaling and going back are remedies, which must work while a dependency is down.
+	p.awaits, p.early = !p.Back && !p.scaling, !p.RemoveFirst
 	for _, t := range slices.Concat(changed, running) {
 		if t.Kind == state.KindApp || t.Kind == state.KindService || p.runs[t] {
 			if _, err := p.visit(t); err != nil {
