@@ -77,6 +77,8 @@ func fieldLines(f client.FieldDifference) []string {
 	_, _ = json.Unmarshal(f.From, &before), json.Unmarshal(f.To, &after) // only texts have lines
 	from, to := shownValue(f.From), shownValue(f.To)
 	switch {
+	case f.From == nil && f.To == nil:
+		return []string{"~ " + f.Path + " (you have no grant to read it)"}
 	case f.From == nil:
 		return []string{"+ " + f.Path + ": " + to}
 	case f.To == nil:

@@ -84,6 +84,7 @@ type (
 		Note string `json:"note,omitempty"`
 	}
 	// FieldDifference is a field that changes. From is missing if it is added, and To if it is removed.
+	// Both are missing for a user who may not read it.
 	FieldDifference struct {
 		Path string          `json:"path"` // like container.docker.image or routes[0].host
 		From json.RawMessage `json:"from,omitempty"`

@@ -83,11 +83,13 @@ func (s *server) apply(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (s *server) applyEnv(r *http.Request, v state.View) apply.Env {
+	who := api.PrincipalOf(r.Context())
 	return apply.Env{
+		Holds: s.holds, ReadsApps: auth.ScopeOf(who, need(auth.AppsPath, auth.ActionRead)), ReadsPackages: auth.ScopeOf(who, need(auth.PackagesPath, auth.ActionRead)),
 		Now: s.State.Time(), Reading: *api.Reading(v, true), Keys: s.ClusterKeys(), Random: s.Random,
 		MayKnow: func(id dcos.SecretID) error { return api.MayKnowSecret(r, id) },
 		MaySet: func(id dcos.SecretID) error {
-			return auth.AllowSecret(api.PrincipalOf(r.Context()), id, auth.ActionWrite)
+			return auth.AllowSecret(who, id, auth.ActionWrite)
 		},
 		Package: func(v state.View, p apply.Package) (state.Definition, []string, error) {
 			if s.Packages == nil {
@@ -127,6 +129,7 @@ func (s *server) export(w http.ResponseWriter, r *http.Request) error {
 	}
 	who := api.PrincipalOf(r.Context())
 	out, err := apply.Export(v, below, apply.Sight{
+		Keys:     s.ClusterKeys(),
 		Packages: auth.ScopeOf(who, need(auth.PackagesPath, auth.ActionRead)),
 		Secret:   func(id dcos.SecretID) bool { return auth.AllowSecret(who, id, auth.ActionRead) == nil },
 	})

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/auth"
@@ -126,14 +127,28 @@ func (s *server) writeSecret(w http.ResponseWriter, r *http.Request, id dcos.Sec
 	return s.changeSecret(w, r, id, decide, http.StatusOK)
 }
 
+type guessMemo struct {
+	sync.Mutex
+	secret.Guesses
+}
+
+// holds compares a value that a client has sent with a secret's; see secret.Guesses.
+func (s *server) holds(v state.View, id dcos.SecretID, value []byte) (same, compared bool) {
+	s.guesses.Lock()
+	defer s.guesses.Unlock()
+	return s.guesses.Holds(v, s.ClusterKeys(), id, value)
+}
+
 // secretDecision returns the command for a write, or nil if the secret is as wanted.
 type secretDecision func(state.View) (state.Command, error)
 
 func (s *server) setTo(r *http.Request, id dcos.SecretID, value []byte, mode state.PutMode) secretDecision {
 	return func(v state.View) (state.Command, error) {
 		// A dry run does not compare: it would let callers try guesses without a trace.
-		if dry, _ := api.DryRun(r); !dry && mode != state.PutCreate && secret.Holds(v, s.ClusterKeys(), id, value) {
-			return nil, nil
+		if dry, _ := api.DryRun(r); !dry && mode != state.PutCreate {
+			if same, _ := s.holds(v, id, value); same {
+				return nil, nil
+			}
 		}
 		set, err := secret.Set(s.ClusterKeys(), id, value, s.Random)
 		set.Mode = mode

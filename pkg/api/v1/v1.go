@@ -110,6 +110,7 @@ type server struct {
 	status   statusMemo
 	nodeList nodeMemo
 	readings figureMemo
+	guesses  guessMemo
 }
 
 // Routes returns the routes of a master.

@@ -39,6 +39,7 @@ func (p *planner) differences(steps *group.Plan) []client.Difference {
 			entry(a.Target, a.Put).Runs = true
 		case state.VerbPut:
 			describe(entry(a.Target, a.Put), p.view.Definition(a.Target), a.Put)
+			p.hideValues(entry(a.Target, a.Put))
 		default:
 		}
 	}
@@ -46,6 +47,19 @@ func (p *planner) differences(steps *group.Plan) []client.Difference {
 		entry(t.target, t.def)
 	}
 	return out
+}
+
+// hideValues leaves only the names of the fields that the user may not read.
+func (p *planner) hideValues(d *client.Difference) {
+	for i, f := range d.Fields {
+		reads := p.ReadsApps
+		if d.Kind == string(manifest.Package) && !strings.HasPrefix(f.Path, "app.") {
+			reads = p.ReadsPackages
+		}
+		if !reads.Has(dcos.AppID(d.ID)) {
+			d.Fields[i] = client.FieldDifference{Path: f.Path}
+		}
+	}
 }
 
 func kindOf(t state.Target, def state.Definition) manifest.Kind {

@@ -10,6 +10,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/manifest"
 	"github.com/dcos-go/dcos/pkg/master/app"
+	"github.com/dcos-go/dcos/pkg/master/secret"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -17,6 +18,8 @@ import (
 type Sight struct {
 	Packages dcos.Scope
 	Secret   func(dcos.SecretID) bool
+	// Keys tell the lengths of generated values.
+	Keys secret.Keys
 }
 
 // exporter collects documents.
@@ -41,10 +44,17 @@ func Export(v state.View, below dcos.AppID, sight Sight) (client.Export, error) 
 			e.addApp(v.Definition(appTarget(row.App.ID)))
 		}
 	}
+	var applied []string
 	for s := range v.Services() {
 		if def := v.Definition(state.Target{Kind: state.KindService, ID: s.ID}); def.Package != nil && def.Service != nil && state.Within(s.ID, below) {
 			e.addPackage(def)
+			if _, made := v.MadeBy(def.Target()); made {
+				applied = append(applied, string(s.ID))
+			}
 		}
+	}
+	if len(applied) > 0 {
+		e.Notes = append(e.Notes, fmt.Sprintf("the cluster keeps no dependencies of services: if the files of %s had some, add them again", strings.Join(applied, ", ")))
 	}
 	for job := range v.Jobs() {
 		if state.Within(job.ID.Path(), below) {
@@ -123,7 +133,11 @@ func (e *exporter) addSecrets(v state.View, below dcos.AppID) {
 	}
 	for _, id := range slices.Sorted(maps.Keys(e.secrets)) {
 		if s, ok := v.Secret(id); ok && s.Current().Generated && e.sight.Secret(id) && state.Within(dcos.AppID(id), below) {
-			e.add(manifest.Secret, fmt.Appendf(nil, `{"id":%s,"generate":true}`, encoded(id)))
+			length := ""
+			if value, err := secret.Value(v, e.sight.Keys, dcos.AppID(id), id); err == nil && len(value) != secret.DefaultLength {
+				length = fmt.Sprintf(`,"length":%d`, len(value))
+			}
+			e.add(manifest.Secret, fmt.Appendf(nil, `{"id":%s,"generate":true%s}`, encoded(id), length))
 		} else {
 			e.Notes = append(e.Notes, fmt.Sprintf("the value of secret %s is in no file: in another cluster, set it with `dcos secret set %[1]s`", id))
 		}

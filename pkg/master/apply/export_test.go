@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -18,7 +19,7 @@ import (
 // exported returns the YAML of everything.
 func (w *world) exported() (docs []string) {
 	w.t.Helper()
-	out, err := apply.Export(w.View(), "/", apply.Sight{Packages: dcos.NewScope("/"), Secret: func(dcos.SecretID) bool { return true }})
+	out, err := apply.Export(w.View(), "/", apply.Sight{Keys: w.keys, Packages: dcos.NewScope("/"), Secret: func(dcos.SecretID) bool { return true }})
 	if err != nil {
 		w.t.Fatal(err)
 	}
@@ -119,4 +120,12 @@ func decoded(t *testing.T, v any) any {
 		t.Fatal(err)
 	}
 	return out
+}
+
+func TestExportKeepsTheLengthOfAGeneratedSecret(t *testing.T) {
+	w := newWorld(t)
+	w.start(w.files("a", "{id: shop/key, generate: true, length: 32}", app("shop/web", "env: {K: {secret: k}}", "secrets: {k: {source: /shop/key}}")))
+	if got := strings.Join(w.exported(), ""); !strings.Contains(got, "length: 32") {
+		t.Error(got)
+	}
 }

@@ -54,8 +54,12 @@ func (p *planner) origins() *origins {
 	}
 	p.warnOfTaken(taken)
 	for m := range p.view.Origins() {
-		if own(m) && p.byID[m.Target] == nil {
+		switch {
+		case p.byID[m.Target] != nil:
+		case own(m):
 			p.leftOver(o, m)
+		case p.request.Prune && m.Source.Name == from.Name && len(taken[m.Source]) > 0 && present(p.view, m.Target):
+			p.warn(nowhere, fmt.Sprintf("%s is not pruned, since another folder named %q has made it: if that is a copy of this one, remove it by hand, and use --name from now on", m.Target, from.Name))
 		}
 	}
 	return o
@@ -78,7 +82,7 @@ func (p *planner) warnOfTaken(taken map[state.Source][]*thing) {
 
 // ownPlaces returns the places under which the request's source is known; first the one to record.
 // A folder is checked out in many places, and many folders are called deploy: those are the same
-// that share more than half of the smaller one's apps, jobs and services.
+// that share more than half of the larger one's apps, jobs and services.
 func (p *planner) ownPlaces() []string {
 	from := p.request.Source
 	counts := func(t state.Target) bool { return t.Kind != state.KindSecret && t.Kind != state.KindGroup }
@@ -97,7 +101,7 @@ func (p *planner) ownPlaces() []string {
 	}
 	var places []string
 	for place, n := range shared {
-		if 2*n > min(defined, made[place]) {
+		if 2*n > max(defined, made[place]) {
 			places = append(places, place)
 		}
 	}

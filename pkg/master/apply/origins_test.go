@@ -2,6 +2,7 @@ package apply_test
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -89,5 +90,15 @@ func TestFilesThatGiveUpAVolumeWithDataAreRefused(t *testing.T) {
 	w.apply(w.files("a", app("db", withVolume)), "create /db")
 	if _, err := w.plan(w.files("a", app("db"))); err == nil || !strings.Contains(err.Error(), "/db has data in the persistent volumes") {
 		t.Errorf("got %v", err)
+	}
+}
+
+func TestAFolderWithOneSharedAppPrunesNothingOfAnother(t *testing.T) {
+	w := newWorld(t)
+	small := pruning(w.files("deploy@blog", app("cache")))
+	w.apply(small, "create /cache")
+	w.apply(w.files("deploy@shop", app("a"), app("cache")), "create /a")
+	if got := fmt.Sprint(w.apply(small).Warnings); !strings.Contains(got, "app /a is not pruned") {
+		t.Error(got)
 	}
 }

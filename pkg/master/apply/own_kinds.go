@@ -116,8 +116,10 @@ func (p *planner) setSecret(t *thing, exists bool, value []byte) {
 		p.fail(t.at, err)
 		return
 	}
-	if secret.Holds(p.view, p.Keys, id, value) {
+	if same, compared := p.Holds(p.view, id, value); same {
 		return
+	} else if !compared {
+		p.warn(t.at, fmt.Sprintf("secret %s counts as changed, whatever its value: it has been compared with too many others since it was set", id))
 	}
 	c, err := secret.Set(p.Keys, id, value, p.Random)
 	if exists {

@@ -38,6 +38,11 @@ type Env struct {
 	Reading app.Reading
 	Keys    secret.Keys
 	Random  io.Reader
+	// Holds is secret.Guesses.Holds.
+	Holds func(state.View, dcos.SecretID, []byte) (same, compared bool)
+	// ReadsApps and ReadsPackages are where the user may read definitions and options. Elsewhere
+	// differences have no values.
+	ReadsApps, ReadsPackages dcos.Scope
 	// Package returns the definition of a package, with warnings. It returns the stored one if that is
 	// as asked for.
 	Package func(state.View, Package) (state.Definition, []string, error)

@@ -14,6 +14,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/manifest"
 	"github.com/dcos-go/dcos/pkg/master/apply"
+	"github.com/dcos-go/dcos/pkg/master/secret"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -42,6 +43,10 @@ func emptyWorld(t testing.TB, keys *auth.ClusterKeys) *world {
 
 func (w *world) plan(request *client.Apply) (*apply.Plan, error) {
 	return apply.Make(w.View(), request, apply.Env{
+		Holds: func(v state.View, id dcos.SecretID, value []byte) (bool, bool) {
+			return secret.Holds(v, w.keys, id, value), true
+		},
+		ReadsApps:        dcos.NewScope("/"),
 		MayChangePackage: func(dcos.AppID) error { return nil },
 		Now:              dcos.TimeOf(w.Now().Add(w.late)), Reading: *api.Reading(w.View(), true), Keys: w.keys, Random: rand.Reader,
 		MaySet: func(dcos.SecretID) error { return nil },
