@@ -94,18 +94,22 @@ func sealedIn[T any](p plain[T], fields func(*T) []*[]byte) sealedTable {
 	}
 }
 
-// Resealable returns the values that Reseal can replace. It leaves out those of which a service has
-// a copy, since the service would take other bytes for another password, and restart.
+// Resealable returns the values that ResealWithCopies can replace, or Reseal below feature level 5.
+// There it leaves out those of which a service has a copy, since the service would take other bytes
+// for another password, and restart.
 func (v View) Resealable() (out []SealedValue) {
+	for _, t := range v.t.sealedTables() {
+		out = append(out, t.list(v.t)...)
+	}
+	if v.t.level() >= 5 {
+		return v.t.appendCopies(out)
+	}
 	copied := map[string]bool{}
 	for c := range serviceConfigRows.in(v.t).All() {
 		for _, option := range c.Secrets {
 			_, sealed, _ := dcos.SplitOption(option)
 			copied[string(sealed)] = true
 		}
-	}
-	for _, t := range v.t.sealedTables() {
-		out = append(out, t.list(v.t)...)
 	}
 	return slices.DeleteFunc(out, func(s SealedValue) bool { return copied[string(s.Bytes)] })
 }

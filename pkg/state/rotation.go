@@ -20,6 +20,7 @@ var rotationObject = object{
 		define(540, "rotate-keys", (*txn).putRotation, func(c PutRotation) string { return c.What }).since(4),
 		define(541, "note-key-waits", (*txn).noteKeyWaits, nil).since(4),
 		define(542, "reseal", (*txn).reseal, nil).since(4),
+		define(650, "reseal-with-copies", (*txn).resealWithCopies, nil).since(5),
 	},
 }
 

@@ -359,3 +359,27 @@ func TestLoginsOfRepositoriesAndCAsAreResealedFromLevel5(t *testing.T) {
 		}
 	}
 }
+
+func TestSecretsOfServicesAndFrameworksAreResealedFromLevel5(t *testing.T) {
+	t.Parallel()
+	for _, level := range []uint64{4, 5} {
+		w := newWorld(t, level)
+		old := w.keys[0]
+		seal := func(purpose string) []byte { return got(old.Seal(purpose, []byte("login"), rand.Reader)) }
+		w.do(state.SetSecret{ID: "/key", Sealed: seal(auth.ForSecret("/key"))})
+		key, _ := w.store.View().Secret("/key")
+		cfg := &dcos.ServiceConfig{Service: "/db", Number: 1, Secrets: map[string][]byte{"own": seal(auth.ForServices), "named": key.AsOption()}}
+		w.do(state.PutService{Service: dcos.Service{ID: "/db", Target: 1}, Add: cfg})
+		w.begin(0)
+		w.restsAt(dcos.KeysDone)
+		cfg, _ = w.store.View().ServiceConfig("/db", 1)
+		for name, option := range cfg.Secrets {
+			if _, err := old.OpenOption(option); (err == nil) != (level == 4) || string(got(w.follow(0).OpenOption(option))) != "login" {
+				t.Errorf("level %d, %s under the old keys: %v", level, name, err)
+			}
+		}
+		if _, err := old.OpenSecret(dcos.InlineSecret, seal(purposeOf(state.SealedValue{Table: state.TableFrameworkTasks}))); err != nil {
+			t.Error(err)
+		}
+	}
+}

@@ -26,12 +26,17 @@ func purposeOf(s state.SealedValue) string {
 		return auth.ForAlerts
 	case state.TableRepositories:
 		return auth.ForRepositories
+	case state.TableServiceConfigs:
+		return auth.ForServices
+	case state.TableFrameworkTasks:
+		return auth.ForSecret(dcos.InlineSecret)
 	default:
 		return auth.ForCertificates
 	}
 }
 
 func (t *turn) reseal() {
+	var all state.ResealWithCopies
 	size := 0
 	for _, old := range t.v.Resealable() {
 		sealed, err := t.keys.Reseal(purposeOf(old), old.Bytes, t.random)
@@ -42,13 +47,21 @@ func (t *turn) reseal() {
 		if sealed == nil {
 			continue
 		}
-		t.Commands = append(t.Commands, state.Reseal{Old: old, New: sealed})
-		if size += len(sealed); size >= maxBytes || len(t.Commands) >= maxCommands {
+		all.Values = append(all.Values, state.Reseal{Old: old, New: sealed})
+		if size += len(sealed); size >= maxBytes || len(t.Commands)+len(all.Values) >= maxCommands {
 			break
 		}
 	}
-	if size > 0 {
-		t.wait(KindCluster, "", "stored values", "are being sealed with the new key")
+	if size == 0 {
+		return
+	}
+	t.wait(KindCluster, "", "stored values", "are being sealed with the new key")
+	if t.v.CheckLevel(all) == nil {
+		t.Commands = append(t.Commands, all)
+		return
+	}
+	for _, one := range all.Values {
+		t.Commands = append(t.Commands, one)
 	}
 }
 

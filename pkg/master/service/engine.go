@@ -38,7 +38,7 @@ type engine struct {
 	asked  map[dcos.AppID]bool
 }
 
-// definitions remembers what Open has returned, since a configuration never changes.
+// definitions remembers what Open has returned, since a configuration changes only when it is resealed.
 type definitions struct {
 	known map[definitionKey]opened
 }
@@ -62,7 +62,7 @@ func (d *definitions) open(v state.View, id dcos.AppID, number uint64) (*Definit
 	}
 	key := definitionKey{id, number, cfg.CreatedAt}
 	o, ok := d.known[key]
-	if !ok {
+	if !ok || o.def != nil && !maps.EqualFunc(o.def.Config.Secrets, cfg.Secrets, slices.Equal) {
 		if len(d.known) >= 1000 {
 			clear(d.known)
 		}
