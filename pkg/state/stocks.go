@@ -3,6 +3,7 @@ package state
 import (
 	"fmt"
 	"iter"
+	"maps"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/traffic"
@@ -198,9 +199,24 @@ func (t *tables) sharesOfApp(a *dcos.App, row *AppRow) error {
 			return err
 		}
 	}
-	s := Stock{"volumes", "destroy some of `dcos volume list`", maxVolumes, t.volumes.Len(), nil}
-	s.Held = holdings(View{t}.Volumes(), func(vol *dcos.Volume) (dcos.AppID, int) { return View{t}.appAt(vol.Reservation), 1 })
-	return View{t}.CheckShare(s, a.ID, int(a.Instances)*len(a.Persistent())-int(old.Instances)*len(old.Persistent()))
+	return t.shareOfVolumes(a, old)
+}
+
+// shareOfVolumes counts for each app the volumes that it has or asks for, whichever are more.
+func (t *tables) shareOfVolumes(a, old *dcos.App) error {
+	asked := func(a *dcos.App) int { return int(a.Instances) * len(a.Persistent()) }
+	if asked(a) <= asked(old) || t.holder(a.ID) == nil {
+		return nil
+	}
+	v, held := View{t}, map[dcos.AppID]int{}
+	for vol := range v.Volumes() {
+		held[v.appAt(vol.Reservation)]++
+	}
+	for row := range t.apps.All() {
+		held[row.App.ID] = max(held[row.App.ID], asked(row.App))
+	}
+	s := Stock{"volumes", "scale down, or destroy some of `dcos volume list`", maxVolumes, maxVolumes, maps.All(held)}
+	return v.CheckShare(s, a.ID, asked(a)-held[a.ID])
 }
 
 // countServicePorts counts the ports that an app keeps from being assigned to others.

@@ -79,6 +79,11 @@ func TestTeamLeavesOthersAShareOfEveryStock(t *testing.T) {
 			c.must(SetVIPRange{Range: "198.18.0.0/28"})
 			return withPorts(id, dcos.PortDef{Labels: map[string]string{"VIP_0": id + ":80"}})
 		}},
+		"volumes that are only asked for": {10, func(_ *cluster, id string) Command {
+			a := testApp(id, 10_000)
+			a.Container = &dcos.Container{Volumes: []dcos.VolumeMount{{ContainerPath: "data", Persistent: &dcos.PersistentVolume{Size: 1000}}}}
+			return PutApp{App: a}
+		}},
 		"moves": {14, func(c *cluster, id string) Command {
 			app, home := dcos.AppID(id), dcos.NewReservationID(dcos.AppID(id), "task")
 			c.must(Reserve{Reservation: dcos.Reservation{ID: home, Node: "n1", Role: dcos.DefaultRole, App: app, Resources: resource.Set{Disk: 10}}})
