@@ -181,6 +181,9 @@ func checkSameData(v state.View, s *dcos.BackupSeries) error {
 		return nil
 	}
 	last, all := s.Backups[len(s.Backups)-1], len(created)
+	if row, ok := v.App(s.Of); ok {
+		all = max(all, int(row.App.Instances)) // a destroyed volume may not have its successor yet
+	}
 	kept := len(slices.DeleteFunc(created, func(at dcos.Time) bool { return at > last.At }))
 	if kept < min(all, max(1, int(last.Instances))) {
 		return fmt.Errorf("%s has got empty volumes since backup %s: restore that, or run `dcos backup set %[1]s` to keep it and go on in a new folder", s.Of, last.Name)
