@@ -60,10 +60,11 @@ func fieldOf(shape, name string) (inner string, known bool) {
 	return inner, known
 }
 
-// forClosed fits a handler to clients that fail at fields which they do not know.
+// forClosed fits a handler to clients that fail at fields which they do not know, or drop them.
 func (s *server) forClosed(h api.Handler) api.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
-		if api.ClientOf(r) != api.ClosedClient {
+		closed := api.ClientOf(r) == api.ClosedClient
+		if !closed && !oldOwnClient(r) {
 			return h(w, r)
 		}
 		if r.Method == http.MethodPut || r.Method == http.MethodPatch {
@@ -72,9 +73,17 @@ func (s *server) forClosed(h api.Handler) api.Handler {
 				return err
 			}
 			if input.CheckJSON(body) == nil { // else the handler says what is wrong
-				body = rewritten(body, func(doc any) bool { return restoreApps(s.State.Local(r), doc) })
+				body = rewritten(body, func(doc any) bool {
+					if closed {
+						return restoreApps(s.State.Local(r), doc)
+					}
+					return keepNewer(s.State.Local(r), doc)
+				})
 			}
 			r.Body, r.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
+		}
+		if !closed {
+			return h(w, r)
 		}
 		_, path, _ := strings.Cut(r.URL.Path, "/v2/")
 		list, _, _ := strings.Cut(path, "/")

@@ -66,6 +66,27 @@ func TestAReleasedGoClientGetsTextsWhateverItCallsItself(t *testing.T) {
 	}
 }
 
+func TestWhatAnOldGoClientsTypesLackSurvivesWhenItWritesBack(t *testing.T) {
+	t.Parallel()
+	c, h := setup(t)
+	must(t, h, http.StatusCreated, "POST", "/v2/apps", modern)
+	row, _ := c.View().App("/shop/a")
+	a := app.Render(row.App)
+	changes := func(want string) {
+		t.Helper()
+		doc, _ := json.Marshal(a)
+		var would client.DryRun
+		must(t, h, http.StatusOK, "PUT", "/v2/apps/shop/a?force=true&partialUpdate=false&dryRun", string(doc), "User-Agent: dcos/0.3").into(t, &would)
+		if got := strings.Join(would.Changed["/shop/a"], " "); got != want {
+			t.Errorf("it changes %q, want %q", got, want)
+		}
+	}
+	a.Routes = nil
+	changes("routes")
+	a.Secrets, a.Container.Volumes[0].Secret = nil, ""
+	changes("")
+}
+
 func FuzzHiddenFieldsAreRestoredIntoAnyDocument(f *testing.F) {
 	f.Add(modern)
 	f.Add(`{"container":{"volumes":[null,{"containerPath":{}}]},"secrets":[]}`)
@@ -77,6 +98,7 @@ func FuzzHiddenFieldsAreRestoredIntoAnyDocument(f *testing.F) {
 		got := rewritten([]byte(text), func(doc any) bool {
 			hide("app", doc)
 			restore("app", doc, stored)
+			eachNewer("", doc, stored, func(sent map[string]any, name string, old any) { sent[name] = old })
 			return true
 		})
 		if json.Valid(got) != json.Valid([]byte(text)) {
