@@ -47,6 +47,10 @@ type account struct {
 	spared, undecided int
 	// stranded says why one of the spared needs the operator, or is "".
 	stranded string
+	// strays counts the machines of the pool that may hold volumes and have no rental. They cost
+	// strayHourly, and nothing is rented beyond what they leave of the limits.
+	strays      int
+	strayHourly int64
 	// forgotten has the machines of a group that a restored backup may have lost, with their volumes.
 	forgotten map[string]bool
 

@@ -129,7 +129,13 @@ func (t *turn) market() demand.Market {
 		a, barred := t.accounts[s.Pool.Name], s.Barred
 		probed := t.probed(a)
 		s.Barred = func(machineType, zone string) bool {
-			return a.blind > tolerated || barred(machineType, zone) || concerns(probed, machineType, zone)
+			return a.blind > tolerated || t.uncounted(a) || barred(machineType, zone) || concerns(probed, machineType, zone)
+		}
+		s.Machines = max(s.Machines-a.strays, 0)
+		for _, room := range []*int64{&s.Hourly, &m.Hourly} {
+			if *room != dcos.NoSpendLimit && a.strays > 0 {
+				*room = max(*room-a.strayHourly, 0)
+			}
 		}
 		for _, r := range t.reopenable(a) {
 			s.Machines++

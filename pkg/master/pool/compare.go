@@ -118,6 +118,9 @@ func (c *comparison) unknown(in cloud.Instance) {
 		return
 	}
 	n := c.nodeOn(in)
+	if n == nil && (c.a.forgotten[in.ID] || in.Rental != "" && !hasRental && c.mayHoldData(in)) {
+		c.a.addStray(in)
+	}
 	if why := c.doubt(in, n); why != "" {
 		c.a.spared, c.a.stranded = c.a.spared+1, why
 		return

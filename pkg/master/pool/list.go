@@ -65,7 +65,8 @@ func (t *turn) listed(f flight, l cloud.Listing, refusal *cloud.Error) {
 		t.refused(f, refusal, "", "")
 		return
 	}
-	t.need.again = t.need.again || a.blind > tolerated
+	t.need.again = t.need.again || a.blind > tolerated || t.uncounted(a)
+	a.strays, a.strayHourly = 0, 0
 	first := a.listed == 0
 	a.listed, a.blind, a.spared, a.undecided, a.stranded = f.ID, 0, 0, 0, ""
 	t.succeeded(f, "", "")

@@ -1,6 +1,7 @@
 package pool
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -97,5 +98,17 @@ func (c *comparison) noteForgotten(unknown []cloud.Instance) {
 }
 
 func unknownWords(in cloud.Instance) string {
-	return in.ID + " is a machine of the pool but is unknown here, as after a restore, and may hold volumes: copy what you need from it, and end it at the provider"
+	return in.ID + " is a machine of the pool but is unknown here, as after a restore, and may hold volumes; it counts for the pool's limits: copy what you need from it, and end it at the provider"
 }
+
+// addStray counts a machine, at the highest price if the pool lacks its type.
+func (a *account) addStray(in cloud.Instance) {
+	kind, known := a.pool.Type(in.Type)
+	if !known {
+		kind = slices.MaxFunc(a.pool.Types, func(a, b dcos.MachineType) int { return cmp.Compare(a.Hourly, b.Hourly) })
+	}
+	a.strays, a.strayHourly = a.strays+1, a.strayHourly+kind.Hourly
+}
+
+// uncounted reports whether a pool may have strays that no list has shown yet.
+func (t *turn) uncounted(a *account) bool { return a.listed == 0 && t.v.Index() >= restoredIndex }

@@ -156,3 +156,22 @@ func TestAfterARestoreNoMachineEndsUntilItIsKnownToHaveNoVolumes(t *testing.T) {
 		})
 	}
 }
+
+func TestMachinesThatAreLeftAloneCountForTheLimits(t *testing.T) {
+	for name, limit := range map[string]func(*dcos.Pool){
+		"max": func(p *dcos.Pool) { p.Max = 3 }, "hour": func(p *dcos.Pool) { p.Limit.Hour = 3 * unit },
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t)
+			c := w.addPool("burst", limit)
+			w.index += 365 * 24 * 3600 * dcos.RestoreStep
+			later := c.add(cloud.Launch{Rental: "later", Type: "small"})
+			w.scale(5)
+			w.newLeader()
+			w.pass(5 * time.Minute)
+			w.want("machines", c.alive(), 3)
+			later.State = cloud.Gone
+			w.untilRunning(5*time.Minute, 3)
+		})
+	}
+}
