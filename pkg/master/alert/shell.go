@@ -205,8 +205,7 @@ func (s *Sender) dropOld(v state.View, lanes map[string]*lane) {
 	})
 }
 
-// attend serves one receiver. It sends before it records, so that alerts leave while changes
-// are refused. A crash between the two repeats a message.
+// attend serves one receiver. A crash between sending a message and recording that repeats it.
 func (s *Sender) attend(ctx context.Context, f *follower, newest <-chan []Problem, leads bool) {
 	var recorded time.Time
 	for {
@@ -246,6 +245,12 @@ func (s *Sender) confirmed(ctx context.Context) bool {
 func (s *Sender) tell(ctx context.Context, f *follower, leads bool) {
 	if leads && !s.confirmed(ctx) {
 		return
+	}
+	if leads && f.changed && slices.ContainsFunc(f.book.Alerts, func(a dcos.Alert) bool { return a.Untold == dcos.AlertNew }) {
+		// The next leader can end only the alerts that it knows. They leave even if changes are refused.
+		soon, cancel := context.WithTimeout(ctx, lookEvery)
+		f.changed = s.record(soon, f) != nil
+		cancel()
 	}
 	v := s.c.Feed.View()
 	to, ok := v.Receiver(f.to.Name) // it may have been sealed with a newer key

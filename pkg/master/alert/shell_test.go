@@ -143,3 +143,20 @@ func TestFailuresQuoteNeitherURLNorAnswer(t *testing.T) {
 		}
 	}
 }
+
+func TestTheNextLeaderEndsAnAlertThatWasOnItsWay(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m, s := newMaster()
+		s.web.Transport = m
+		m.add(t, "a", dcos.ReceiverSlack, "http://hang.test")
+		go func() { _ = s.Run(t.Context()) }()
+		<-time.After(6 * time.Second)
+		to, _ := m.View().Receiver("a")
+		next := follow(to, m.View().AlertBook("a"))
+		next.look(nil, clock())
+		if next.look(nil, clock().Add(firstCalm)); len(next.book.Alerts) != 1 || next.book.Alerts[0].Ended == 0 {
+			t.Errorf("%+v", next.book)
+		}
+	})
+}
