@@ -33,6 +33,7 @@ type cause struct {
 	borrows   bool            // those without room are best-effort
 	pools     string          // why no pool rents machines for those without room
 	home      *dcos.Node      // the drained node that has their volumes
+	starved   bool            // the last task died for the memory of its node
 	relapse   string          // how they fail, if not soon after each start
 	suspects  []dcos.SecretID // see state.View.SuspectSecrets
 	quota     string          // the limit that they would pass
@@ -143,7 +144,7 @@ func (cs *causes) addCrash(v state.View, t *trouble, owner string, now dcos.Time
 	c.hosts[host], c.unstarted = true, !last.EndedItself() && last.StartedAt == 0
 	c.Since = earliest(c.Since, since.String())
 	c.show(last.ID, text, last.EndedAt)
-	c.relapse, c.suspects = relapse, v.SuspectSecrets(t.row)
+	c.relapse, c.suspects, c.starved = relapse, v.SuspectSecrets(t.row), last.Reason == dcos.ReasonNodeMemory
 }
 
 // addUnready adds an app with an instance that never gets ready. Those of services may copy data for hours.
@@ -302,6 +303,8 @@ func (c *cause) row(known *census) client.Attention {
 		c.Act = "Read the log, then change the definition or return to an earlier version."
 		if c.unstarted {
 			c.Act = "Fix what the error names: the tasks fail before their processes run."
+		} else if c.starved {
+			c.Cause, c.Act = "Tasks keep dying because their nodes run out of memory.", "Look for other programs on the machines, and for tasks that use more than their mem."
 		}
 		if c.Severity == "warn" { // the exit code is 0
 			c.Title = who + " keeps exiting"

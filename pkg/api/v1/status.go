@@ -7,6 +7,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/scheduler"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -103,18 +104,8 @@ func (t *trouble) endsUntil(v state.View) dcos.Time {
 	if t.row.App.Once || int64(t.row.Backoff.Failures) <= int64(t.row.App.Instances) {
 		return 0
 	}
-	ended, finished := 0, false
-	for k := range v.EndedTasksOf(t.row.App.ID) { // newest first
-		if k.State != dcos.TaskFinished && !state.Failed(k) || state.Lifetime(k) >= shortRun {
-			return 0
-		}
-		finished = finished || k.State == dcos.TaskFinished
-		if ended++; ended == 2 {
-			break
-		}
-	}
-	switch {
-	case ended < 2 || !finished:
+	switch _, finished := scheduler.KeepsEnding(v, t.row); {
+	case !finished || t.row.App.Instances == 0 || t.row.Deleting:
 		return 0
 	case t.waiting > 0 || t.running == 0:
 		return t.row.Backoff.Until.Add(placeWithin)

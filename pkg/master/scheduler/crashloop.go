@@ -32,6 +32,27 @@ func LoopsUntil(v state.View, row *state.AppRow) dcos.Time {
 	return last
 }
 
+// KeepsEnding reports whether the last tasks of an app's configuration that ended by themselves did
+// so again and again without a good run, and whether one of them had the exit code 0.
+func KeepsEnding(v state.View, row *state.AppRow) (ends, finished bool) {
+	if row.Backoff.Failures == 0 {
+		return false, false
+	}
+	tries, again := 0, false
+	for k := range v.Ends(row) {
+		switch clean := k.State == dcos.TaskFinished; {
+		case state.Lifetime(k) >= goodRun, clean && (row.App.Once || row.App.Transient()):
+			return false, false
+		case clean, crashed(k):
+			tries, again, finished = tries+1, again || k.Attempt >= loopFailures, finished || clean
+			if again && tries >= loopFailures {
+				return true, finished
+			}
+		}
+	}
+	return false, false
+}
+
 // loops finds the crash-looping instances of an app. If it is nil there are
 // none.
 type loops struct {

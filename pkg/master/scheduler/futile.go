@@ -7,42 +7,20 @@ import (
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
-const (
-	// futileRun is how long a task must run to be worth a rented machine.
-	futileRun = time.Minute
-	// futileTries in a row that end sooner make an app Futile.
-	futileTries = 2
-	// futilePause is how long after its back-off no machine is rented for such an app.
-	futilePause = time.Hour
-)
+// futilePause is how long after its back-off no machine is rented for a Futile app.
+const futilePause = time.Hour
 
-// Futile reports whether an app is in a crash loop and does nothing else: no task of its present
-// configuration has run for a while since the last ones ended at once. No machine is kept for it.
+// Futile reports whether an app KeepsEnding and does nothing else. No machine is kept for it.
 func Futile(v state.View, row *state.AppRow, now dcos.Time) bool {
-	if row.Backoff.Failures == 0 {
+	if ends, _ := KeepsEnding(v, row); !ends {
 		return false
 	}
-	lasted := func(k *dcos.Task, until dcos.Time) bool {
-		return k.StartedAt != 0 && until.Sub(k.StartedAt) >= futileRun
-	}
 	for k := range v.TasksOf(row.App.ID) {
-		if k.Live() && lasted(k, now) && !v.Outdated(row, k) {
+		if k.Live() && k.StartedAt != 0 && now.Sub(k.StartedAt) >= goodRun && !v.Outdated(row, k) {
 			return false
 		}
 	}
-	tries, again := 0, false
-	for k := range v.EndedTasksOf(row.App.ID) {
-		switch {
-		case v.Outdated(row, k):
-		case lasted(k, k.EndedAt), k.State == dcos.TaskFinished && (row.App.Once || row.App.Transient()):
-			return false
-		case k.State == dcos.TaskFinished, k.State == dcos.TaskFailed, k.State == dcos.TaskError, k.Reason == dcos.ReasonHealth:
-			if tries, again = tries+1, again || k.Attempt >= futileTries; again && tries >= futileTries {
-				return true
-			}
-		}
-	}
-	return false
+	return true
 }
 
 // rentsFrom returns from when on machines are rented for the waiting tasks of an app.

@@ -38,6 +38,22 @@ func RelapseOf(v state.View, row *state.AppRow) Relapse {
 	if row.App.Asleep() {
 		return failedUntilAsleep(ends)
 	}
+	return slices.MaxFunc([]Relapse{starved(slices.Clone(ends)), failsSlowly(v, row, ends)}, func(a, b Relapse) int { return cmp.Compare(a.Until, b.Until) })
+}
+
+// starved judges an app by the tasks, newest first, that have died for their node's memory. Most of
+// them are lost, which is no failure.
+func starved(ends []*dcos.Task) Relapse {
+	ends = slices.DeleteFunc(ends, func(k *dcos.Task) bool { return k.Reason != dcos.ReasonNodeMemory })
+	if len(ends) < loopFailures || ends[0].EndedAt.Sub(ends[1].EndedAt) > longestProof {
+		return Relapse{}
+	}
+	proof := min(max(oneIncident, state.Proof(ends[0].EndedAt.Sub(ends[1].EndedAt))), longestProof)
+	return Relapse{Until: ends[0].EndedAt.Add(proof), Words: "its tasks keep dying because their nodes run out of memory", Last: ends[0]}
+}
+
+// failsSlowly judges an app that is awake by its ended tasks, newest first.
+func failsSlowly(v state.View, row *state.AppRow, ends []*dcos.Task) Relapse {
 	ends = slices.DeleteFunc(ends, func(k *dcos.Task) bool { return !failedUnasked(k) })
 	slow := slices.DeleteFunc(slices.Clone(ends), crashed)
 	if len(slow) < slowFailures || scattered(slow, row.App) {

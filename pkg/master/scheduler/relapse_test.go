@@ -7,6 +7,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/scheduler"
+	"github.com/dcos-go/dcos/pkg/state"
 )
 
 func TestSlowFailuresCountUntilATaskHasOutlivedThem(t *testing.T) {
@@ -39,5 +40,24 @@ func TestSlowFailuresCountUntilATaskHasOutlivedThem(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestTasksThatKeepBeingLostForTheirNodesMemoryCount(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.addNodes(1, 8)
+	w.define("/web", 1, "")
+	w.settle()
+	for i := range 2 {
+		k := w.tasks("/web")[0]
+		w.seq, w.now = w.seq+1, w.now.Add(time.Hour)
+		w.must(state.TaskStatuses{Node: k.Node, Statuses: []dcos.Status{{Task: k.ID, Epoch: k.Epoch, Seq: w.seq, State: dcos.TaskLost, Reason: dcos.ReasonNodeMemory}}})
+		w.settle()
+		for after, want := range map[time.Duration]bool{90 * time.Minute: i > 0, 3 * time.Hour: false} {
+			if why, err := scheduler.Explain(w.store.View(), "/web", w.now.Add(after)); err != nil || strings.Contains(why.Summary, "out of memory") != want {
+				t.Errorf("%s after loss %d: %q, %v", after, i+1, why.Summary, err)
+			}
+		}
 	}
 }
