@@ -3,6 +3,7 @@ import { useSyncExternalStore } from 'react'
 import * as calls from './api/calls'
 import { asError, onSignedOut, type ApiError } from './api/http'
 import type { User } from './api/types'
+import { clearToasts } from './design/feedback'
 import { startLive, stopLive } from './live/live'
 import { allows, coversSome } from './rights'
 import { finishSignOn } from './signon'
@@ -16,7 +17,10 @@ const listeners = new Set<() => void>()
 function set(next: Session) {
   session = next
   if (next.state === 'in') startLive(expired)
-  else stopLive()
+  else {
+    stopLive()
+    clearToasts() // they are the last user's
+  }
   listeners.forEach(f => f())
 }
 

@@ -43,10 +43,11 @@ export interface Edit {
   service?: Service | undefined
   version?: string | undefined
   body: Doc
+  imagesOf?: string | undefined // the version to which it returns
 }
 
 function send<T>(e: Edit, options: Record<string, string>, signal?: AbortSignal): Promise<T> {
-  const query = new URLSearchParams(options).toString()
+  const query = new URLSearchParams(e.imagesOf ? { ...options, imagesOf: e.imagesOf } : options).toString()
   const pod = e.service ? e.service.pod : Array.isArray(e.body.containers)
   const to = (e.service ? at(e.service) : `${marathon}/${pod ? 'pods' : 'apps'}`) + (query ? `?${query}` : '')
   return call<T>(e.service ? (pod ? 'PUT' : 'PATCH') : 'POST', to, e.body, signal, e.version)

@@ -99,6 +99,8 @@ export function say(text: string, link?: { href: string; text: string }) {
   setTimeout(() => publish(toasts.filter(t => t.id !== toast.id)), 6000)
 }
 
+export const clearToasts = () => publish([])
+
 export function Toasts() {
   const shown = useSyncExternalStore(
     f => {

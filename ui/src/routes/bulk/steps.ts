@@ -42,7 +42,7 @@ function onApp(verb: Verb<'app'>, s: Service, force: boolean): Act {
       : {
           effect: s.running > 0 ? `Stops ${running}.` : 'No instance is running.',
           command: calls.cli.remove(s, force),
-          ...request(q => call('DELETE', `${at}?${q}`)),
+          ...request(q => call('DELETE', `${at}?${q}`, undefined, undefined, s.version)),
         }
   if (s.kind)
     return verb !== 'Restart'

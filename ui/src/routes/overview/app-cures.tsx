@@ -45,11 +45,11 @@ export function AppCures({ app: s, kind }: { app: Service; kind: string }) {
           trial && asking(promoting(s, d, trial)),
           trial && asking(takingBack(s, d)),
           (kind === 'crashing' || kind === 'unhealthy') &&
-            asking(plain ? replacing(restarting(s), s.deployment) : restarting(s)),
-          fewer && asking(replacing(withoutWaiting(s), s.deployment), `Scale down to ${s.running}`),
+            asking(plain ? replacing(restarting(s), s) : restarting(s)),
+          fewer && asking(replacing(withoutWaiting(s), s), `Scale down to ${s.running}`),
           plain &&
             (kind === 'crashing' || (kind === 'no-room' && s.running === 0)) && {
-              ...asking(replacing(scaling(s, 0), s.deployment)),
+              ...asking(replacing(scaling(s, 0), s)),
               lastResort: true,
             },
         ]}
@@ -102,8 +102,8 @@ async function wayBack(s: Service, signal: AbortSignal): Promise<Cure[]> {
   const size = s.pod ? { scaling: now.scaling } : { instances: now.instances }
   for (const version of versions.filter(v => v < s.version && !s.failedVersions?.includes(v)).slice(0, searched)) {
     const then = { ...(await apps.definition(s, version, signal)), ...size }
-    if (differences(now, then).length > 0)
-      return [changing(s, 'Roll back', `Roll ${s.id} back to ${new Date(version).toLocaleString()}?`, now, then)]
+    const title = `Roll ${s.id} back to ${new Date(version).toLocaleString()}?`
+    if (differences(now, then).length > 0) return [changing(s, 'Roll back', title, now, then, version)]
   }
   return []
 }
@@ -121,8 +121,8 @@ async function smaller(s: Service, signal: AbortSignal): Promise<Cure[]> {
 }
 
 // changing returns a change of the definition, which the cluster refuses if somebody else makes one first.
-function changing(s: Service, act: string, title: string, before: Doc, after: Doc): Cure {
-  const edit = { service: s, version: s.version, body: s.pod ? after : patchOf(before, after) }
+function changing(s: Service, act: string, title: string, before: Doc, after: Doc, imagesOf?: string): Cure {
+  const edit = { service: s, version: s.version, body: s.pod ? after : patchOf(before, after), imagesOf }
   const command = (force: boolean) => apps.cli.change(s, s.pod ? after : mergePatch(before, after), force)
   const preview = async () => {
     const plan = await apps.plan(edit)
@@ -144,5 +144,5 @@ function changing(s: Service, act: string, title: string, before: Doc, after: Do
       say(`Changing ${s.id}.`)
     },
   }
-  return asking(replacing(question, s.deployment))
+  return asking(replacing(question, s))
 }

@@ -1,5 +1,8 @@
 // The buttons of cures. None acts at once: each asks first, and says what would happen.
 import { useId, useState, type ReactNode } from 'react'
+import { path as pathOf } from '../../api/calls'
+import { get } from '../../api/http'
+import type { Service } from '../../api/types'
 import { Confirm, type Question } from '../../design/confirm'
 import { Refusal, say } from '../../design/feedback'
 import { foreseen, type Change } from '../../design/foreseen'
@@ -17,9 +20,9 @@ export const asking = (question: Question, name = question.act): Cure => ({
 })
 
 // replacing makes a question replace the deployment in progress, if there is one: that of an app in trouble does not
-// end by itself.
-export const replacing = (q: Question, deployment: string | undefined): Question =>
-  deployment
+// end by itself. One that has begun since the question was asked needs a second answer.
+export const replacing = (q: Question, s: Pick<Service, 'id' | 'deployment'>): Question =>
+  s.deployment
     ? {
         ...q,
         command: q.forced ?? q.command,
@@ -29,7 +32,10 @@ export const replacing = (q: Question, deployment: string | undefined): Question
             <p className="note">This replaces the deployment that is in progress.</p>
           </>
         ),
-        run: () => q.run(true),
+        run: async force => {
+          const now = await get<Service>(`/dcos/v1/services${pathOf(s.id)}`)
+          await q.run(force || now.deployment === s.deployment)
+        },
       }
     : q
 

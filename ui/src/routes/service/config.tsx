@@ -97,7 +97,8 @@ function Compare({ service: s, version }: { service: Service; version: string })
     [then.data, other.data],
   )
   const body = now.data && then.data ? (s.pod ? then.data : patchOf(now.data, then.data)) : null
-  const edit = body && differences(now.data, then.data).length > 0 ? { service: s, version: s.version, body } : null
+  const back = { service: s, version: s.version, imagesOf: version }
+  const edit = body && differences(now.data, then.data).length > 0 ? { ...back, body } : null
   const planned = usePlan(edit)
   const failed = then.error ?? other.error ?? now.error
   if (failed) return <ErrorBox title="Could not load this version" error={asError(failed)} />
