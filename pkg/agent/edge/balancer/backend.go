@@ -30,8 +30,9 @@ type backend struct {
 	active          atomic.Int64 // requests and streams
 	tunnels         atomic.Int64 // those of active that are WebSockets or TCP connections
 	withdrawn, down atomic.Bool
-	reuses          atomic.Bool // it has answered twice on one connection
-	hasty           atomic.Bool // it has closed the idle connection that was last looked at
+	reuses          atomic.Bool   // it has answered twice on one connection
+	hasty           atomic.Bool   // it has closed the idle connection that was last looked at
+	resets          atomic.Uint64 // see resetCounter
 
 	mu       sync.Mutex
 	idle     []*link         // guarded by mu; the oldest first
@@ -232,7 +233,7 @@ func (be *backend) transport(header []byte) *http.Transport {
 				return nil, err
 			}
 			bearSilence(c, silenceTimeout)
-			return c, nil
+			return &resetCounter{Conn: c, resets: &be.resets}, nil
 		},
 	}
 	t.Protocols.SetUnencryptedHTTP2(true)

@@ -166,7 +166,11 @@ func (x *exchange) sendHTTP2() (*http.Response, error) {
 	}
 	x.watch()
 	x.await(true)
-	res, err := x.to.transport(x.proxyHeader()).RoundTrip(out.WithContext(context.WithValue(x.ctx, lastKey{}, x.last)))
+	ctx := context.WithValue(x.ctx, lastKey{}, x.last)
+	if !x.repeatable() {
+		ctx = x.to.atMostOnce(ctx)
+	}
+	res, err := x.to.transport(x.proxyHeader()).RoundTrip(out.WithContext(ctx))
 	if err == nil && (res.StatusCode < http.StatusOK || res.StatusCode > 999) {
 		res.Body.Close()
 		return nil, badAnswer{fmt.Errorf("status %d", res.StatusCode)}
