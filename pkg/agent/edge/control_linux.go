@@ -50,7 +50,7 @@ type report struct {
 	Status table.EdgeStatus `cbor:"3,keyasint"`
 	Log    []balancer.Entry `cbor:"4,keyasint,omitempty"`
 	Afloat int              `cbor:"5,keyasint,omitempty"` // what balancer.SetLeaving returns
-	// Patience is set while the process leaves, and requests from before go on.
+	// Patience is set while the process leaves, and slow requests go on.
 	Patience time.Duration `cbor:"560,keyasint,omitempty"`
 }
 

@@ -76,6 +76,7 @@ type Edge struct {
 	bell      int       // or noFile
 	failed    time.Time // when a successor last failed to start
 	leaving   bool
+	leftAt    time.Time     // when leaving was set
 	afloat    int           // the sum of the last reports
 	patience  time.Duration // the longest of them
 }

@@ -22,13 +22,14 @@ const (
 	inFlight = 200 * time.Millisecond
 )
 
-// Finish begins to leave, and waits for the requests that are under way, within their
-// traffic.Patience. Leave must follow.
+// Finish begins to leave, and gives clients time to notice it. It then waits for a moment without
+// slow requests, within their traffic.Patience. Leave must follow.
 func (e *Edge) Finish(ctx context.Context) {
 	for began := time.Now(); ; {
 		n, _ := e.setLeaving(ctx, true)
+		holds, _ := e.c.Floating.State()
 		e.mu.Lock()
-		limit := min(e.patience, longestFinish)
+		limit := min(n.notice(holds)+e.patience, longestFinish)
 		e.mu.Unlock()
 		if n.group == nil || time.Since(began) >= limit {
 			return
@@ -39,6 +40,17 @@ func (e *Edge) Finish(ctx context.Context) {
 		case <-time.After(inFlight):
 		}
 	}
+}
+
+// notice returns how long a leaving edge serves on, so that its clients hear of it.
+func (n needs) notice(holds bool) time.Duration {
+	switch {
+	case holds:
+		return closingTime
+	case n.group == nil || len(n.group.Members) < 2 || n.floating.IsValid():
+		return 0
+	}
+	return noticeTime
 }
 
 // Leave sends clients to the other edges, until Stay. It calls letGo when the floating address can
@@ -55,8 +67,10 @@ func (e *Edge) Leave(ctx context.Context, letGo func()) {
 	}
 	holds, _ := e.c.Floating.State()
 	n, _ := e.setLeaving(ctx, true)
-	if holds {
-		wait(closingTime)
+	e.mu.Lock()
+	noticed := e.leftAt.Add(n.notice(holds))
+	e.mu.Unlock()
+	if wait(time.Until(noticed)); holds {
 		e.holdBack(n.floating)
 		defer e.holdBack(netip.Addr{})
 		for end, open := time.Now().Add(finishTime), 1; open > 0 && time.Now().Before(end) && ctx.Err() == nil; {
@@ -65,12 +79,8 @@ func (e *Edge) Leave(ctx context.Context, letGo func()) {
 		}
 		wait(inFlight)
 	}
-	switch letGo(); {
-	case n.group == nil || len(n.group.Members) < 2:
-	case n.floating.IsValid():
+	if letGo(); n.group != nil && len(n.group.Members) > 1 && n.floating.IsValid() {
 		wait(closingTime)
-	default:
-		wait(noticeTime)
 	}
 }
 
@@ -80,6 +90,9 @@ func (e *Edge) Stay(ctx context.Context) { e.setLeaving(ctx, false) }
 func (e *Edge) setLeaving(ctx context.Context, leaving bool) (_ needs, afloat int) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
+	if !e.leaving {
+		e.leftAt = time.Now()
+	}
 	if e.leaving = leaving; e.needs.group != nil {
 		_, _ = e.align(ctx, false) // the next Status reports it
 	}

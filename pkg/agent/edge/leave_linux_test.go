@@ -38,6 +38,11 @@ func TestALeavingEdgeSendsClientsAwayUntilTheNextAgentComes(t *testing.T) {
 }
 
 func TestALeavingEdgeWaitsForAnUploadThatHasBegun(t *testing.T) {
+	t.Run("before", func(t *testing.T) { awaitsUpload(t, false) })
+	t.Run("meanwhile", func(t *testing.T) { awaitsUpload(t, true) })
+}
+
+func awaitsUpload(t *testing.T, leaving bool) {
 	m := newMachine(t)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -45,6 +50,7 @@ func TestALeavingEdgeWaitsForAnUploadThatHasBegun(t *testing.T) {
 	}
 	defer l.Close()
 	m.serve(m.table(web, table.Backend{Task: "one", Addr: netip.MustParseAddrPort(l.Addr().String())}))
+	m.setLeaving(t.Context(), leaving)
 	near, err := net.Dial("tcp", loopback.String()+":7980")
 	if err != nil {
 		t.Fatal(err)

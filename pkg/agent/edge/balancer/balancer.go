@@ -68,13 +68,14 @@ type Balancer struct {
 	journal     journal
 	floating    floating
 	hall        hall
+	crowd       crowd
 	standIn     func() (*tls.Certificate, error)
 
 	rules   atomic.Pointer[rules]
 	retired atomic.Bool
 	leaving atomic.Bool
 	afloat  sync.Map     // of *client; see track
-	earlier atomic.Int64 // slow requests from before leaving was set
+	slow    atomic.Int64 // requests that are watched
 	open    atomic.Int64 // connections and listeners
 	running sync.WaitGroup
 

@@ -176,7 +176,7 @@ func (x *exchange) switchProtocols(res *http.Response) {
 	}
 	x.status, x.latency = res.StatusCode, time.Since(x.began)
 	x.relax()
-	x.setEarlier(false)
+	x.setSlow(false)
 	defer x.to.tunnel()()
 	x.spareLink() // a client that has only stopped sending has not gone
 	x.passHeaders(res)

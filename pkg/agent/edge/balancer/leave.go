@@ -43,16 +43,16 @@ func (b *Balancer) Patience() time.Duration {
 	return longest
 }
 
-// Unfinished reports whether requests from before SetLeaving go on.
-func (b *Balancer) Unfinished() bool { return b.leaving.Load() && b.earlier.Load() > 0 }
+// Unfinished reports whether the edge leaves, and has requests that take more than a glance.
+func (b *Balancer) Unfinished() bool { return b.leaving.Load() && b.slow.Load() > 0 }
 
-func (x *exchange) setEarlier(is bool) {
-	if is && !x.earlier {
-		x.b.earlier.Add(1)
-	} else if !is && x.earlier {
-		x.b.earlier.Add(-1)
+func (x *exchange) setSlow(is bool) {
+	if is && !x.slow {
+		x.b.slow.Add(1)
+	} else if !is && x.slow {
+		x.b.slow.Add(-1)
 	}
-	x.earlier = is
+	x.slow = is
 }
 
 // track follows the HTTP connections that a move of the floating address would break.

@@ -19,7 +19,7 @@ func TestAnEdgeThatEndsHasMorePatienceWithRequestsThanWithTunnels(t *testing.T) 
 		t.Fatal(err)
 	}
 	c := dial(t, r.plain, "GET / HTTP/1.1\r\nHost: slow.test\r\n\r\n")
-	eventually(t, "the request is slow", func() bool { return r.earlier.Load() == 1 })
+	eventually(t, "the request is slow", func() bool { return r.slow.Load() == 1 })
 	r.SetLeaving(true)
 	r.serve()
 	if st := r.Status(); len(st.Busy) != 2 || !slices.Equal(st.Tunnels, []dcos.TaskID{"chat"}) || !r.Unfinished() || r.Patience() != 210*time.Second {

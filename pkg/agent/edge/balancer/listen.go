@@ -81,6 +81,9 @@ func (b *Balancer) greet(at netip.AddrPort, c *client) {
 		}
 	}
 	switch r := rs.ports[c.port]; {
+	case !rs.trusted.contain(c.peer.Addr()) && !b.crowd.enter(c, b.open.Load()):
+		b.journal.warn("the edge is crowded, and refuses more connections of one client: if that is your proxy, make it a trusted one of the group", "client", c.peer.Addr().String())
+		c.Close()
 	case c.port == rs.group.HTTPPort:
 		c.byHost = true
 		b.clients.put(c)
@@ -111,6 +114,7 @@ type client struct {
 	b           *Balancer
 	port        uint16         // of the socket
 	peer, local netip.AddrPort // as the PROXY header has them, if there was one
+	host        netip.Prefix   // under which the crowd counts it, if it does
 	early       []byte         // read with that header
 	onlyHealth  string         // why nothing else is served, or ""
 	byHost      bool
@@ -137,6 +141,7 @@ func (c *client) CloseWrite() error { return c.tcp.CloseWrite() }
 func (c *client) Close() error {
 	if !c.closed.Swap(true) {
 		defer c.b.open.Add(-1)
+		c.b.crowd.leave(c)
 	}
 	return c.tcp.Close()
 }

@@ -54,7 +54,7 @@ type exchange struct {
 	cancel   context.CancelCauseFunc // nil until watch, like clock
 	clock    *time.Timer
 	awaiting bool        // the task is the one who is waited for
-	earlier  bool        // it counts in Balancer.earlier
+	slow     bool        // Balancer.slow counts it
 	unwatch  func() bool // nil unless link is watched
 
 	status  int

@@ -35,7 +35,7 @@ func (x *exchange) watch() {
 		ctx, cancel := context.WithCancelCause(x.ctx)
 		x.ctx, x.cancel, x.clock = ctx, cancel, time.AfterFunc(x.timeout(), func() { cancel(errSlow) })
 		x.await(x.awaiting)
-		x.setEarlier(!x.b.leaving.Load())
+		x.setSlow(true)
 	}
 	if x.link != nil && x.unwatch == nil {
 		_ = x.link.tcp.SetReadDeadline(time.Time{}) // Read reports a closed one
@@ -65,7 +65,7 @@ func (x *exchange) endWatch() {
 	if x.clock != nil {
 		x.clock.Stop()
 		x.cancel(nil)
-		x.setEarlier(false)
+		x.setSlow(false)
 	}
 }
 
