@@ -16,6 +16,7 @@ type answer struct {
 	alive   bool
 	holds   bool
 	willing bool // its agent can take the address and give it up
+	refused bool // the machine lives without its edge; if its agent is stopped, it may still answer ARP
 }
 
 // view is what one member knows of another. At first it counts as willing, so that members

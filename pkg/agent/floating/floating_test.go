@@ -34,7 +34,7 @@ func (g group) round(i int) {
 		return
 	}
 	for j, other := range g {
-		m.views[j] = m.views[j].after(answer{other.edge, other.edge && other.holds, other.edge && other.agent})
+		m.views[j] = m.views[j].after(answer{alive: other.edge, holds: other.edge && other.holds, willing: other.edge && other.agent})
 	}
 	if m.ownMisses++; m.edge {
 		m.ownMisses = 0

@@ -16,9 +16,30 @@ import (
 
 // recorded returns the address in a Config.File, or an invalid one.
 func recorded(file string) netip.Addr {
-	text, _ := os.ReadFile(file) // fails if no filter is attached, which is usual
-	addr, _ := netip.ParseAddr(string(text))
+	text, err := os.Readlink(file)
+	if err != nil {
+		content, _ := os.ReadFile(file) // usually there is none
+		text = string(content)
+	}
+	addr, _ := netip.ParseAddr(text)
 	return addr
+}
+
+// spare follows the name of a Config.File while the machine does not have the address. Taking it
+// is then only a rename, which works on a full disk.
+const spare = ".spare"
+
+// prepare writes the spare file. On a disk that is full already, a short link often still fits.
+func prepare(file string, addr netip.Addr) error {
+	if file += spare; recorded(file) == addr {
+		return nil
+	}
+	_ = os.Remove(file) // usually there is none
+	if os.WriteFile(file, []byte(addr.String()), 0o600) == nil {
+		return nil
+	}
+	_ = os.Remove(file) // Symlink reports one that stays
+	return os.Symlink(addr.String(), file)
 }
 
 func isLocal(addr netip.Addr) bool {
@@ -66,7 +87,10 @@ func take(file string, addr, own netip.Addr) error {
 		err = fmt.Errorf("no interface is in its subnet or has the node's address %s", own)
 	}
 	if err == nil {
-		err = os.WriteFile(file, []byte(addr.String()), 0o600)
+		err = prepare(file, addr)
+	}
+	if err == nil {
+		err = os.Rename(file+spare, file)
 	}
 	if err == nil {
 		err = netlink.AddrReplace(linkOf(beside), &netlink.Addr{IPNet: alone(addr)})
@@ -82,6 +106,14 @@ func take(file string, addr, own netip.Addr) error {
 
 // Release gives up the address in a Config.File, if there is one, and removes the file.
 func Release(file string) error {
+	if err := giveUp(file); err != nil {
+		return err
+	}
+	return os.RemoveAll(file + spare)
+}
+
+// giveUp is like Release, but keeps the file as the spare one.
+func giveUp(file string) error {
 	if addr := recorded(file); addr.IsValid() {
 		a, err := held(addr)
 		if a != nil {
@@ -90,6 +122,9 @@ func Release(file string) error {
 		if err != nil {
 			return fmt.Errorf("cannot give up the floating address %s: %w", addr, err)
 		}
+	}
+	if os.Rename(file, file+spare) == nil {
+		return nil
 	}
 	if err := os.Remove(file); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("give up the floating address: %w", err)

@@ -2,6 +2,7 @@ package floating
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -12,6 +13,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/agent/edge/balancer"
@@ -162,11 +164,15 @@ func (k *Keeper) round(ctx context.Context, p plan, w *watch) (holds bool, err e
 	if w.addr != p.addr {
 		*w = watch{addr: p.addr, repeats: announcements}
 	}
-	noted, out := recorded(k.c.File), !p.addr.IsValid() || k.abstains.Load()
+	if !p.addr.IsValid() {
+		return false, Release(k.c.File)
+	}
+	noted, out := recorded(k.c.File), k.abstains.Load()
 	if noted != p.addr || out {
-		if err := Release(k.c.File); err != nil || out {
+		if err := giveUp(k.c.File); err != nil || out {
 			return false, err
 		}
+		_ = prepare(k.c.File, p.addr) // take tries again, and reports it
 	}
 	if holds = isLocal(p.addr); holds && noted != p.addr {
 		return false, fmt.Errorf("the floating address %s is already an address of this machine: choose one that no machine has", p.addr)
@@ -176,7 +182,7 @@ func (k *Keeper) round(ctx context.Context, p plan, w *watch) (holds bool, err e
 	case ctx.Err() != nil: // the probes say nothing
 		return holds, nil
 	case !want:
-		return false, Release(k.c.File)
+		return false, giveUp(k.c.File)
 	case !holds:
 		if err := take(k.c.File, p.addr, p.members[p.self].IP); err != nil {
 			return false, err
@@ -199,7 +205,7 @@ func (w *watch) update(p plan, answers []answer) []view {
 		old := w.views[m.Node]
 		views[i] = old.after(answers[i])
 		byNode[m.Node] = views[i]
-		if i != p.self && (views[i].holds != old.holds || views[i].counts() != old.counts()) {
+		if i != p.self && (answers[i].refused || views[i].holds != old.holds || views[i].counts() != old.counts()) {
 			w.repeats = announcements // clients may have followed it
 		}
 	}
@@ -233,7 +239,7 @@ func probe(ctx context.Context, t *http.Transport, edge netip.AddrPort, addr net
 	}
 	res, err := t.RoundTrip(req)
 	if err != nil {
-		return answer{}
+		return answer{refused: errors.Is(err, syscall.ECONNREFUSED)}
 	}
 	defer res.Body.Close()
 	words := strings.Fields(res.Header.Get(balancer.FloatingHeader))
