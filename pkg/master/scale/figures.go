@@ -47,6 +47,7 @@ type source struct {
 	report    uint64
 	value     float64
 	before    float64 // in the report before, or 0
+	credible  float64 // the part of value that other recent reports bear out
 	instances int     // that value covers
 	unhealthy int     // those of them that fail a health check
 	why       string  // set if an instance has given no number that can be used
@@ -65,6 +66,12 @@ func (g *signal) note(f source) {
 	i, known := slices.BinarySearchFunc(g.sources, f.key, func(f source, key string) int { return strings.Compare(f.key, key) })
 	if f.by != nil {
 		f.report = f.by.reports
+	}
+	if !fresh(g.peakAt, f.at, peakFor) {
+		g.peak = 0
+	}
+	if f.credible = min(f.value, 2*g.peak); f.value >= g.peak/2 {
+		g.peak, g.peakAt = f.value, f.at
 	}
 	if !known {
 		g.sources = slices.Insert(g.sources, i, f)

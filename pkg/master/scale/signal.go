@@ -20,6 +20,8 @@ const (
 	saturatedPercent = 90
 	// A number that an app reports doubles its ready instances at most, or adds leastStep.
 	leastStep = 4
+	// peakFor is how long a high report bears out others, so that load in pulses counts in full.
+	peakFor = 5 * time.Minute
 )
 
 // signal is one target of a rule, with its figures.
@@ -29,6 +31,8 @@ type signal struct {
 	sources []source // by key
 	mean    float64  // of the need
 	meanAt  dcos.Time
+	peak    float64 // the last high report
+	peakAt  dcos.Time
 	estimate
 }
 
@@ -46,7 +50,7 @@ type estimate struct {
 }
 
 // sums adds up the figures that count. Two reports in a row have shown sure.
-type sums struct{ now, sure, variance float64 }
+type sums struct{ now, sure, credible, variance float64 }
 
 // gather drops old figures and adds up the others, in units of the target.
 func (g *signal) gather(now dcos.Time, freshFor time.Duration) (total sums) {
@@ -56,6 +60,7 @@ func (g *signal) gather(now dcos.Time, freshFor time.Duration) (total sums) {
 		f := &g.sources[i]
 		sure := min(f.value, f.before) / g.target
 		total.now, total.sure, g.covered = total.now+f.value/g.target, total.sure+sure, g.covered+f.instances
+		total.credible += f.credible / g.target
 		g.unhealthy += f.unhealthy
 		if f.by != nil && f.by.span > 0 { // requests come at random, so the variance of a count is the count
 			total.variance += sure / g.target / f.by.span.Seconds()
@@ -94,7 +99,8 @@ func (g *signal) weighRequests(w *watch, now dcos.Time) {
 	if g.known = blind == "" || len(g.sources) > 0; !g.known {
 		return
 	}
-	g.smooth(now, w.calm(), total.now, total.sure)
+	// One report alone never lifts the mean above what there is.
+	g.smooth(now, w.calm(), min(total.now, max(total.credible, float64(w.app.Instances), 1)), total.sure)
 	certain := total.sure - 2*math.Sqrt(total.variance) // a few requests in a row are no trend
 	if g.need, g.low = total.now, g.mean; w.bursts(certain, now) {
 		g.low = max(g.mean, total.sure)
