@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/dcos-go/dcos/pkg/agent/guard"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/peer/wire"
 )
@@ -11,12 +12,13 @@ import (
 // Only the leader knows whether a task still has requests. So the agent asks before it stops
 // one by its own decision, unless the delay would harm others.
 
-// sickTask has failed its health checks, and waits for its stop. It is not in the checkpoint:
-// the next agent checks it anew.
+// sickTask has failed its health checks or is evicted, and waits for its stop. It is not in the
+// checkpoint: the next agent checks it anew, or stops it.
 type sickTask struct {
 	task       *task
 	why        string
-	link, beat uint64 // that first named it
+	link, beat uint64        // that first named it
+	within     time.Duration // the longest grace period of an eviction, or 0
 }
 
 // stopSick stops a task that has failed its health checks, once the leader does not hold it.
@@ -31,8 +33,35 @@ func (c *Core) stopSick(now time.Time, t *task, why string) {
 		c.stop(now, t, why)
 		return
 	}
-	c.endChecks(t)
-	if c.sick = append(c.sick, sickTask{t, why, c.link.num, c.link.beat + 1}); c.link.answered == c.link.beat {
+	c.askAbout(now, sickTask{task: t, why: why})
+}
+
+// evictLater withdraws a task, and evicts it once the leader does not hold it. It reports false
+// if there is nothing to wait for.
+func (c *Core) evictLater(now time.Time, t *task, e guard.Eviction) bool {
+	l := t.rec.Launch
+	if !c.Online() || !c.link.tables || t.leaving() || t.rec.State != dcos.TaskRunning || len(l.Ports) == 0 {
+		return false
+	}
+	if !c.asksAbout(t) {
+		results := t.rec.Health.Results()
+		results.NotReady = true
+		t.rec.Health, t.rec.StopReason, t.rec.Message = dcos.NewHealth(results), dcos.ReasonEvicted, cut(e.Why)
+		c.outdate(t)
+		c.report(now, t)
+		c.askAbout(now, sickTask{task: t, why: e.Why, within: e.Grace})
+	}
+	return true
+}
+
+func (c *Core) asksAbout(t *task) bool {
+	return slices.ContainsFunc(c.sick, func(s sickTask) bool { return s.task == t })
+}
+
+func (c *Core) askAbout(now time.Time, s sickTask) {
+	c.endChecks(s.task)
+	s.link, s.beat = c.link.num, c.link.beat+1
+	if c.sick = append(c.sick, s); c.link.answered == c.link.beat {
 		c.beat(now) // many unanswered ones would end the session
 	}
 }
@@ -51,6 +80,8 @@ func (c *Core) releaseSick(now time.Time, m wire.BeatAck) {
 	for _, s := range all {
 		if c.Online() && c.link.num == s.link && (m.N < s.beat || slices.Contains(m.Held, s.task.id())) {
 			c.sick = append(c.sick, s)
+		} else if s.within > 0 && !s.task.ended() && !s.task.leaving() {
+			c.evict(now, s.task, s.within, s.why)
 		} else {
 			c.stop(now, s.task, s.why)
 		}

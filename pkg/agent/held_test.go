@@ -60,3 +60,39 @@ func TestAShutdownWaitsForRequestsWhileTheGracePeriodStillFits(t *testing.T) {
 	x.later(time.Second)
 	x.want("Signal")
 }
+
+func TestAnEvictionForCPUTimeWaitsForRequestsUnlessMemoryRunsShort(t *testing.T) {
+	t.Parallel()
+	for _, release := range []func(*podTrace){
+		func(x *podTrace) { x.held() },
+		func(x *podTrace) { x.do(uses(600)) },
+		func(x *podTrace) {
+			x.restore(guardedConfig())
+			x.do(Listed{Tasks: []dcos.TaskID{owner, borrower}})
+			x.do(Adopted{Task: owner, Alive: true})
+			x.do(Adopted{Task: borrower, Alive: true})
+			x.do(uses(100))
+		},
+	} {
+		l := launch(string(borrower), 2)
+		l.Ports, l.Need.CPUs = []uint16{31000}, 500
+		x := newGuardedTrace(t, l)
+		x.core.link.tables = true
+		starved := uses(100)
+		starved.Reading.Guaranteed.CPU = 1000
+		for range 90 {
+			x.do(starved)
+			x.wantNo("Signal")
+			x.held(borrower)
+			x.wantNo("Signal")
+			x.later(time.Second)
+		}
+		if ids := x.core.sickIDs(); len(ids) != 1 || !x.core.tasks[borrower].rec.Health.NotReady() {
+			t.Fatalf("it is not withdrawn; the agent asks about %v", ids)
+		}
+		release(x)
+		x.want("Signal")
+		x.do(Exited{Task: borrower})
+		x.wantEvicted("evicted: guaranteed tasks")
+	}
+}

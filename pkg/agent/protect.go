@@ -111,7 +111,14 @@ func (c *Core) onLooked(now time.Time, ev Looked) {
 	v := p.guard.Judge(now, amountOf(c.cfg.Node.Total), tasks, ev.Reading)
 	p.reins = v.Reins
 	for _, e := range v.Evict {
-		c.evict(now, c.tasks[e.Task], e.Grace, e.Why)
+		if t := c.tasks[e.Task]; !e.Patient || !c.evictLater(now, t, e) {
+			c.evict(now, t, e.Grace, e.Why)
+		}
+	}
+	for _, g := range tasks {
+		if t := c.tasks[g.ID]; t.rec.StopReason == dcos.ReasonEvicted && !c.asksAbout(t) {
+			c.stop(now, t, t.rec.Message) // in case an earlier agent has only withdrawn it
+		}
 	}
 	c.tellOfPause(now, paused)
 	switch {

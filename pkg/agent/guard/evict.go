@@ -58,7 +58,7 @@ func (g *Guard) relieve(now time.Time, n *node) Verdict {
 	}
 	why := fmt.Sprintf("evicted: guaranteed tasks have left it too little CPU time for %v: they use %.1f of the node's %.1f CPUs",
 		g.window, float64(n.Guaranteed.CPU)/1000, float64(n.size.CPU)/1000)
-	return Verdict{Evict: evictions([]Task{slices.MinFunc(n.borrowers, byLoss)}, slowGrace, why)}
+	return Verdict{Evict: []Eviction{{Task: slices.MinFunc(n.borrowers, byLoss).ID, Grace: slowGrace, Why: why, Patient: true}}}
 }
 
 func evictions(victims []Task, grace time.Duration, why string) []Eviction {

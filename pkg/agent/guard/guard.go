@@ -78,6 +78,8 @@ type Eviction struct {
 	Task  dcos.TaskID
 	Grace time.Duration // the longest grace period that it may have
 	Why   string
+	// Patient says that the task harms nobody, so its requests may finish first.
+	Patient bool
 }
 
 // Verdict is what follows from a reading.
