@@ -133,6 +133,7 @@ func TestTeamTasksReachNeitherMachinesNorOtherTeams(t *testing.T) {
 			"a name":                       get("db.bank.dcos"), "a virtual IP": get("bankdb.marathon.l4lb.thisdcos.directory"),
 		}
 		open := map[string]string{"a name": get("cart.shop.dcos"), "a virtual IP": get("shopcart.marathon.l4lb.thisdcos.directory"), "outside": get(c.registry.Address() + "/v2/")}
+		closed["a lookup"], open["a lookup"] = "nslookup -type=a db.bank.dcos.", "nslookup -type=a cart.shop.dcos."
 		for i, db := range dbs {
 			closed["an address on "+db.Hostname], closed["a mapped port on "+db.Hostname] = get(db.OwnIP), get(hostPort(db))
 			closed["a host port on "+onHost[i].Hostname] = get(hostPort(onHost[i]))

@@ -16,6 +16,32 @@ func (h *Host) PlugWalled(ctx context.Context, key string, b dcos.Bridge) (Plug,
 	return h.plugOverlay(ctx, key, b, true)
 }
 
+// Walled returns the networks of the tasks of teams, by their addresses. h may be nil.
+func (h *Host) Walled() map[netip.Addr]dcos.Networks {
+	if h == nil {
+		return nil
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	all := make(map[netip.Addr]dcos.Networks)
+	for _, p := range h.plugs {
+		if p.Walled {
+			all[p.IP] = p.Networks
+		}
+	}
+	return all
+}
+
+// OpenToTeams reports whether a socket is among table.Walls.Open. h may be nil.
+func (h *Host) OpenToTeams(at netip.AddrPort) bool {
+	if h == nil {
+		return false
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.overlay.walls != nil && slices.Contains(h.overlay.walls.Open, at)
+}
+
 // Inside returns the addresses of the cluster's machines, tasks and virtual IPs. It returns nil
 // until the node has the table of the overlay.
 func (h *Host) Inside() []netip.Prefix {

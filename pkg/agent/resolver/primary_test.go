@@ -41,7 +41,7 @@ func TestTheNameOfAPrimaryFollowsItWithoutAMaster(t *testing.T) {
 	s.cache.restore(time.Now(), []wire.Answer{answer("primary.db.dcos", hosts...)})
 	for i, want := range map[int32]string{1: "SERVFAIL", 2: "NOERROR; A 127.0.0.2", 3: "NOERROR; A 127.0.0.3"} {
 		primary.Store(i)
-		if got := short(s.answer(query("primary.db.dcos.", dns.TypeA), false)); got != want {
+		if got := short(s.answer(query("primary.db.dcos.", dns.TypeA), anybody, false)); got != want {
 			t.Errorf("with the primary %d: %s, want %s", i, got, want)
 		}
 	}

@@ -70,7 +70,7 @@ func TestServerAsksOnceAndFollowsChanges(t *testing.T) {
 		t.Fatalf("a new server asks for %v", w.Add)
 	}
 	got := make(chan string)
-	go func() { got <- short(s.answer(query("Web.dcos.", dns.TypeA), false)) }()
+	go func() { got <- short(s.answer(query("Web.dcos.", dns.TypeA), anybody, false)) }()
 	if w := <-asked; strings.Join(w.Add, " ") != "web.dcos" {
 		t.Fatalf("the server asks for %v", w.Add)
 	}
@@ -83,7 +83,7 @@ func TestServerAsksOnceAndFollowsChanges(t *testing.T) {
 	if w := <-asked; strings.Join(w.Add, " ") != "web.dcos" {
 		t.Errorf("a new master is asked for %v", w.Add)
 	}
-	if a := short(s.answer(query("web.dcos.", dns.TypeA), false)); a != "NOERROR; A 10.0.0.2" {
+	if a := short(s.answer(query("web.dcos.", dns.TypeA), anybody, false)); a != "NOERROR; A 10.0.0.2" {
 		t.Errorf("after a change: %s", a)
 	}
 
@@ -97,7 +97,7 @@ func TestServerAsksOnceAndFollowsChanges(t *testing.T) {
 		t.Fatal(err)
 	}
 	next := newServer(file, &upstreams{})
-	if a := short(next.answer(query("web.dcos.", dns.TypeA), false)); a != "NOERROR; A 10.0.0.2" {
+	if a := short(next.answer(query("web.dcos.", dns.TypeA), anybody, false)); a != "NOERROR; A 10.0.0.2" {
 		t.Errorf("after a restart: %s", a)
 	}
 }
@@ -120,14 +120,14 @@ func TestOtherNamesAreForwardedToTheMachinesServers(t *testing.T) {
 	t.Cleanup(func() { _ = up.ShutdownContext(context.Background()); <-ended })
 	conf := openFile(t, "resolv.conf", "search example.com\nnameserver 127.0.54.1\nnameserver 127.0.0.1\n")
 	s := newServer(openFile(t, "answers", ""), &upstreams{file: conf.Name(), port: port, not: map[string]bool{"127.0.54.1": true}})
-	if a := short(s.answer(query("example.com.", dns.TypeA), false)); a != "NOERROR; A 192.0.2.1" {
+	if a := short(s.answer(query("example.com.", dns.TypeA), anybody, false)); a != "NOERROR; A 192.0.2.1" {
 		t.Errorf("example.com: %s", a)
 	}
 	s.upstreams.not["127.0.0.1"] = true
-	if a := short(s.answer(query("example.com.", dns.TypeA), false)); a != "SERVFAIL" {
+	if a := short(s.answer(query("example.com.", dns.TypeA), anybody, false)); a != "SERVFAIL" {
 		t.Errorf("without a name server: %s", a)
 	}
-	if a := short(s.answer(new(dns.Msg), false)); a != "NOTIMP" {
+	if a := short(s.answer(new(dns.Msg), anybody, false)); a != "NOTIMP" {
 		t.Errorf("a message without a question: %s", a)
 	}
 }
@@ -199,12 +199,12 @@ func TestMachinesNameResolvesWhereNoServerKnowsIt(t *testing.T) {
 	say(wire.Answers{Answers: []wire.Answer{answer("node-7", "10.0.0.7:0")}})
 	say(wire.Welcome{})
 	<-watches
-	if a := short(s.answer(query("node-7.", dns.TypeA), false)); a != "NOERROR" {
+	if a := short(s.answer(query("node-7.", dns.TypeA), anybody, false)); a != "NOERROR" {
 		t.Errorf("a server knows it: %s", a)
 	}
 	code.Store(dns.RcodeNameError)
 	for name, want := range map[string]string{"Node-7.": "NOERROR; A 10.0.0.7", "node-8.": "NXDOMAIN"} {
-		if a := short(s.answer(query(name, dns.TypeA), false)); a != want {
+		if a := short(s.answer(query(name, dns.TypeA), anybody, false)); a != want {
 			t.Errorf("%s: %s, want %s", name, a, want)
 		}
 	}
@@ -216,7 +216,7 @@ func TestNamesWithDotsAreAskedForOnlyOnNetworksThatHaveSome(t *testing.T) {
 	s := newServer(openFile(t, "answers", ""), &upstreams{})
 	s.cache.restore(time.Now(), []wire.Answer{answer("_dotted.a"+zone, "10.0.0.1:0"), answer("bucket.minio.a"+zone, "10.0.0.1:0"), {Name: "_dotted.b" + zone}})
 	for name, want := range map[string]string{"bucket.minio.a": "NOERROR; A 10.0.0.1", "example.com.b": "NXDOMAIN", "no.master.a": "NXDOMAIN"} {
-		if got := short(s.answer(query(name+zone+".", dns.TypeA), false)); !strings.HasPrefix(got, want) {
+		if got := short(s.answer(query(name+zone+".", dns.TypeA), anybody, false)); !strings.HasPrefix(got, want) {
 			t.Errorf("%s: got %s, want %s", name, got, want)
 		}
 	}

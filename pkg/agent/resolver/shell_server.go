@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"io"
 	"net"
+	"net/netip"
 	"os"
 	"sync"
 	"sync/atomic"
@@ -35,16 +36,17 @@ type server struct {
 	turn      atomic.Uint32 // the first host of the next answer
 	asking    singleflight.Group
 
-	mu    sync.Mutex
-	cache *cache      // guarded by mu
-	agent net.Conn    // guarded by mu; nil while there is none
-	self  wire.Answer // guarded by mu; the machine's own name
-	save  bool        // guarded by mu; a write to the file is planned
+	mu     sync.Mutex
+	cache  *cache      // guarded by mu
+	walled walled      // guarded by mu
+	agent  net.Conn    // guarded by mu; nil while there is none
+	self   wire.Answer // guarded by mu; the machine's own name
+	save   bool        // guarded by mu; a write to the file is planned
 }
 
 func newServer(file *os.File, up *upstreams) *server {
-	s := &server{file: file, upstreams: up, queries: make(chan struct{}, maxQueries), cache: newCache()}
-	s.cache.restore(time.Now(), load(file))
+	s := &server{file: file, upstreams: up, queries: make(chan struct{}, maxQueries), cache: newCache(), walled: walled{}}
+	s.cache.restore(time.Now(), s.walled.take(load(file)))
 	return s
 }
 
@@ -57,12 +59,13 @@ func (s *server) ServeDNS(w dns.ResponseWriter, q *dns.Msg) {
 		return // the client tries again
 	}
 	_, tcp := w.RemoteAddr().(*net.TCPAddr)
-	m := s.answer(q, tcp)
+	from, _ := netip.ParseAddrPort(w.RemoteAddr().String()) // it is one of UDP or TCP
+	m := s.answer(q, from.Addr().Unmap(), tcp)
 	fit(q, m, tcp)
 	_ = w.WriteMsg(m) // the client tries again
 }
 
-func (s *server) answer(q *dns.Msg, tcp bool) *dns.Msg {
+func (s *server) answer(q *dns.Msg, asker netip.Addr, tcp bool) *dns.Msg {
 	name, ok := questionOf(q)
 	switch {
 	case !ok:
@@ -70,11 +73,11 @@ func (s *server) answer(q *dns.Msg, tcp bool) *dns.Msg {
 	case !dnsname.Ours(name):
 		return s.foreign(q, name, tcp)
 	case dnsname.Gate(name) != "":
-		return reply(q, s.dotted(name), int(s.turn.Add(1)&0xffff))
+		return reply(q, s.dotted(name, asker), int(s.turn.Add(1)&0xffff))
 	}
 	a, ok := hostOf(name)
 	if !ok {
-		if a, ok = s.lookup(name); dnsname.Elects(a.Name, a.Hosts) {
+		if a, ok = s.lookup(name, asker, answerTimeout); dnsname.Elects(a.Name, a.Hosts) {
 			a, ok = s.primary(a)
 		}
 		if !ok {
@@ -98,9 +101,9 @@ func (s *server) foreign(q *dns.Msg, name string, tcp bool) *dns.Msg {
 
 // dotted answers a short name with dots. Without a master it denies one that it does not know:
 // most are foreign names, and a failure would end the search for them.
-func (s *server) dotted(name string) wire.Answer {
-	if gate, _ := s.lookupWithin(dnsname.Gate(name), dottedTimeout); gate.Exists {
-		if a, ok := s.lookupWithin(name, dottedTimeout); ok {
+func (s *server) dotted(name string, asker netip.Addr) wire.Answer {
+	if gate, _ := s.lookup(dnsname.Gate(name), asker, dottedTimeout); gate.Exists {
+		if a, ok := s.lookup(name, asker, dottedTimeout); ok {
 			return a
 		}
 	}
@@ -109,9 +112,7 @@ func (s *server) dotted(name string) wire.Answer {
 
 // lookup returns the answer to a name. If nobody has asked for it before, it asks the
 // master.
-func (s *server) lookup(name string) (wire.Answer, bool) { return s.lookupWithin(name, answerTimeout) }
-
-func (s *server) lookupWithin(name string, timeout time.Duration) (wire.Answer, bool) {
+func (s *server) lookup(name string, asker netip.Addr, timeout time.Duration) (wire.Answer, bool) {
 	s.mu.Lock()
 	e, ask := s.cache.get(time.Now(), name)
 	if len(ask.Add) > 0 {
@@ -130,7 +131,7 @@ func (s *server) lookupWithin(name string, timeout time.Duration) (wire.Answer, 
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return e.answer, true
+	return s.walled.shown(e.answer, asker), true
 }
 
 // tell sends a message to the agent. mu must be held, so that the order of messages is
@@ -174,7 +175,7 @@ func (s *server) serveAgent(c net.Conn) {
 			if len(m.Answers) == 1 && !dnsname.Ours(m.Answers[0].Name) { // from the agent itself
 				s.self = m.Answers[0]
 			}
-			s.cache.put(m.Answers)
+			s.cache.put(s.walled.take(m.Answers))
 			s.saveSoon()
 		}
 		s.mu.Unlock()
@@ -209,6 +210,9 @@ func (s *server) saveSoon() {
 func (s *server) write() {
 	s.mu.Lock()
 	all := s.cache.answers()
+	if len(s.walled) > 0 {
+		all = append(s.walled.answers(), all...)
+	}
 	s.save = false
 	s.mu.Unlock()
 	var b []byte

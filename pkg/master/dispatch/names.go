@@ -108,7 +108,7 @@ func (c *Core) namesChanged(now time.Time, ev Changed) {
 	if len(n.watched) == 0 && n.index == nil {
 		return
 	}
-	if ev.Reset || slices.ContainsFunc(ev.Changes, movesNode) {
+	if ev.Reset || slices.ContainsFunc(ev.Changes, concernsAll) {
 		for name := range n.watched {
 			n.changed[name] = true
 		}
@@ -127,11 +127,11 @@ func (c *Core) namesChanged(now time.Time, ev Changed) {
 	}
 }
 
-// movesNode reports whether a change gives a node another address.
-func movesNode(ch state.Change) bool {
+// concernsAll reports whether a change is that of a team, or gives a node another address.
+func concernsAll(ch state.Change) bool {
 	before, _ := ch.Old.(*dcos.Node)
 	after, _ := ch.New.(*dcos.Node)
-	return ch.Table == state.TableNodes && (before == nil || after == nil || before.IP != after.IP)
+	return ch.Table == state.TableTeams || ch.Table == state.TableNodes && (before == nil || after == nil || before.IP != after.IP)
 }
 
 // keysOf returns the keys of all names to which a row contributes. It keeps the index
@@ -152,7 +152,7 @@ func (c *Core) keysOf(row any) []string {
 		}
 	case *state.AppRow:
 		if row != nil && c.names.index != nil { // without one, all names count as changed
-			return append(names.Keys(row), c.names.index.Update(c.view, row.App.ID)...)
+			return slices.Concat(names.Keys(row), names.VIPKeys(row.App), c.names.index.Update(c.view, row.App.ID))
 		}
 	case *dcos.VirtualIP:
 		if row != nil && c.names.index != nil {

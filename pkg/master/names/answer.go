@@ -38,6 +38,7 @@ func (x *Index) Answer(v state.View, leading dcos.MasterID, name string) wire.An
 		}
 	case apps:
 		found := ofOneOwner(v, x.find(q))
+		a.Only = only(v, found)
 		a.Exists = len(found) > 0 || !dnsname.IsService(name) && x.below[q.path] > 0
 		for _, id := range found {
 			if !q.above && !f.addCandidate(id) {
@@ -49,7 +50,7 @@ func (x *Index) Answer(v state.View, leading dcos.MasterID, name string) wire.An
 		}
 	case alias:
 		found := x.apps[aliasKey(q.path)]
-		a.Exists = len(found) > 0
+		a.Exists, a.Only = len(found) > 0, only(v, found)
 		for _, id := range found {
 			f.addApp(id)
 		}

@@ -2,6 +2,7 @@ package names
 
 import (
 	"net/netip"
+	"slices"
 	"strings"
 
 	"github.com/dcos-go/dcos/pkg/peer/wire"
@@ -40,6 +41,7 @@ func (x *Index) answerVIP(v state.View, a *wire.Answer, name string) {
 	if row, ok := v.VirtualIP(name); ok && !row.Literal() {
 		if addr, err := netip.ParseAddr(row.Addr); err == nil {
 			a.Exists, a.Hosts = true, []netip.AddrPort{netip.AddrPortFrom(addr, 0)}
+			a.Only = only(v, slices.Collect(v.VIPApps(name)))
 		}
 	}
 }

@@ -16,6 +16,8 @@ const (
 	MaxNames = 4096
 	// MaxHosts is the maximum number of hosts in an answer.
 	MaxHosts = 128
+	// MaxOnly is the maximum length of Answer.Only, in bytes.
+	MaxOnly = 4096
 	// AnswerLife is how long clients may keep an answer.
 	AnswerLife = time.Second
 )
@@ -26,6 +28,7 @@ func encodeAnswer(e *encoder, a Answer) {
 	for _, h := range a.Hosts {
 		e.msg(3, func(e *encoder) { e.str(1, h.Addr().String()); e.uint(2, uint64(h.Port())) })
 	}
+	e.str(563, string(a.Only))
 }
 
 func (d *decoder) watch(f field) (Msg, error) {
@@ -78,6 +81,8 @@ func (d *decoder) answer(a *Answer, f field) error {
 			return setLong(&a.Name, f, MaxName)
 		case 2:
 			a.Exists = f.u != 0
+		case 563:
+			return setLong(&a.Only, f, MaxOnly)
 		case 3:
 			if err := d.count(); err != nil {
 				return err

@@ -145,7 +145,7 @@ type (
 		Apps     []AppUse
 		Measured bool
 		Shutdown Shutdown
-		// Sick are the tasks that the agent stops for their health, as soon as they are not Held.
+		// Sick are the tasks that the agent stops for their health or evicts, as soon as they are not Held.
 		Sick []dcos.TaskID
 		// Firewall replaces that of the hello's node.
 		Firewall dcos.Firewall
@@ -202,6 +202,8 @@ type (
 		Name   string
 		Exists bool
 		Hosts  []netip.AddrPort
+		// Only is set for the name of a team. The tasks of teams find it only from these networks.
+		Only dcos.Networks
 	}
 	// Tables carries encoded updates of package table, once the agent has sent its first
 	// TableReport. They take effect with the next message that has an Index, which is
