@@ -122,7 +122,11 @@ func (a *Agent) createSandbox(e CreateSandbox) {
 }
 
 func (a *Agent) pull(ctx context.Context, e PullImage) {
-	if a.p.Images == nil {
+	images := a.p.Images
+	if e.Walled {
+		images = a.p.Walled
+	}
+	if images == nil {
 		a.put(ImageReady{Task: e.Task, Err: fmt.Errorf("%w: this node cannot run images", dcos.ErrInvalid)})
 		return
 	}
@@ -132,7 +136,7 @@ func (a *Agent) pull(ctx context.Context, e PullImage) {
 		return
 	}
 	defer remove()
-	img, err := a.p.Images.Ensure(ctx, e.Task, e.Ref, e.Force, logins, a.jobs.pulls.turn(e.App))
+	img, err := images.Ensure(ctx, e.Task, e.Ref, e.Force, logins, a.jobs.pulls.turn(e.App))
 	if err == nil {
 		a.p.Log.Info("image is ready", "task", e.Task, "image", e.Ref, "digest", img.Digest)
 	}

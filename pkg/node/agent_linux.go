@@ -250,6 +250,7 @@ func (a *localAgent) parts() ([]part, error) {
 	}, agent.Parts{
 		Runtime: agentRuntime{a.runtime}, Images: a.images, Sandboxes: a.sandboxes, Fetcher: a.fetcher, Volumes: a.mover, Journal: a.checkpoint, Names: names, Tables: a.tables,
 		Outside:       a.fetcher.Outside(a.runtime.Inside),
+		Walled:        &image.Walled{Store: a.images, Closed: a.fetcher.Outside(a.runtime.Inside).Closed, Open: a.runtime.Network().OpenToTeams},
 		Prober:        prober,
 		ServeExecutor: a.serveExecutor, Look: watch.Look, Rank: watch.Rank,
 		Master: a.nextMaster, Dial: a.dial, Probe: link.Probe, Usage: nodeUse(a.c.DataDir), TaskUse: tasksUse(meter), Weigh: weigher{a.runtime, a.sandboxes}.weigh, Now: a.runtime.Now, Log: a.log,

@@ -22,8 +22,8 @@ func (f *Fetcher) Outside(inside func() []netip.Prefix) *Fetcher {
 	return &Fetcher{conf: f.conf, cache: f.cache, inside: inside}
 }
 
-// closed returns the addresses to which the fetcher must not connect.
-func (f *Fetcher) closed(ctx context.Context) ([]netip.Prefix, error) {
+// Closed returns the addresses to which the fetcher must not connect.
+func (f *Fetcher) Closed(ctx context.Context) ([]netip.Prefix, error) {
 	if f.inside == nil {
 		return nil, nil
 	}

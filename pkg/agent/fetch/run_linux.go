@@ -65,7 +65,7 @@ func (f *Fetcher) Fetch(ctx context.Context, sandbox string, all []dcos.Artifact
 		return fmt.Errorf("fetch: open the sandbox: %w", err)
 	}
 	defer dir.Close()
-	if p.Closed, err = f.closed(ctx); err != nil {
+	if p.Closed, err = f.Closed(ctx); err != nil {
 		return err
 	}
 	items := make([]item, len(all))

@@ -11,23 +11,27 @@ import (
 )
 
 // taskClient is the registry client for one task. Tasks of one app with the same logins
-// share running pulls, and so do all tasks without logins of their own.
+// share running pulls, and so do all tasks without logins of their own. Teams pull apart from the others.
 type taskClient struct {
 	client
-	key string     // identifies the app and its logins; "" if it has none
+	key string     // identifies the walls, and the app if it has logins
 	app dcos.AppID // "" if it has no logins
 }
 
 // clientFor returns the client for an app's logins, or for those of the node.
-func (s *Store) clientFor(logins *dcos.Logins) (taskClient, error) {
+func (s *Store) clientFor(logins *dcos.Logins, walls *Walled) (taskClient, error) {
+	c, kind := s.client, ""
+	if walls != nil {
+		c.walls, kind = walls, " walled "
+	}
 	if logins == nil {
-		return taskClient{client: s.client}, nil
+		return taskClient{client: c, key: kind}, nil
 	}
 	own, err := ownLogins(logins)
 	if err != nil {
 		return taskClient{}, err
 	}
-	return taskClient{client: s.client.with(own), key: fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, logins.App, own))), app: logins.App}, nil
+	return taskClient{client: c.with(own), key: kind + fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, logins.App, own))), app: logins.App}, nil
 }
 
 // mayUse reports whether the task may have an image in the store without the consent of

@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"path"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/google/go-containerregistry/pkg/name"
@@ -38,6 +39,8 @@ type guard struct {
 	open  bool // configured with http://; redirects may go without TLS too, since an eavesdropper could redirect anywhere already
 	// foreign tells that it is neither named nor local. What listens on loopback often asks for no login.
 	foreign bool
+	walls   *Walled      // nil unless the image is for a team
+	inHouse *atomic.Bool // it has answered at a socket that is closed to teams
 	// login obtains a new token from the registry and returns a transport that
 	// uses it.
 	login func(context.Context) (http.RoundTripper, error)
@@ -77,6 +80,10 @@ func (g *guard) send(r *http.Request) (*http.Response, error) {
 	}
 	if g.foreign && loopback(sent.URL.Hostname()) {
 		return nil, fmt.Errorf("%w: registry %s redirects to %s, which is the node itself", dcos.ErrDenied, g.host, sent.URL.Host)
+	}
+	sent, err := g.withinWalls(sent)
+	if err != nil {
+		return nil, err
 	}
 	resp, err := g.sendPatiently(sent)
 	if err != nil {

@@ -187,11 +187,15 @@ func (s *Store) layerPath(hex string) string { return s.path("layers", hex) }
 //
 // The task holds the image until Release.
 func (s *Store) Ensure(ctx context.Context, task dcos.TaskID, ref string, force bool, logins *dcos.Logins, acquire func(context.Context) func()) (dcos.Unpacked, error) {
+	return s.ensure(ctx, nil, task, ref, force, logins, acquire)
+}
+
+func (s *Store) ensure(ctx context.Context, walls *Walled, task dcos.TaskID, ref string, force bool, logins *dcos.Logins, acquire func(context.Context) func()) (dcos.Unpacked, error) {
 	n, err := parse(ref)
 	if err != nil {
 		return dcos.Unpacked{}, err
 	}
-	as, err := s.clientFor(logins)
+	as, err := s.clientFor(logins, walls)
 	if err != nil {
 		return dcos.Unpacked{}, fmt.Errorf("image %s: %w", ref, err)
 	}
