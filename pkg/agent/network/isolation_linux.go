@@ -19,7 +19,7 @@ import (
 // The overlay's table, as nft would print it. TASKS are the interfaces of all tasks, OVERLAID
 // those of tasks on the overlay, WALLED those of teams, and DEVICE leads to the other nodes.
 //
-//	set nodes    the addresses of the nodes
+//	set nodes    the addresses of the nodes, except those that have no rules yet
 //	set mapped   address . protocol . port of this node's tasks, if a host port leads there
 //	set selves   address . address of this node's tasks
 //	set closed   the other addresses of the cluster's machines
@@ -96,7 +96,7 @@ func (h *Host) isolation() *isolation {
 	}
 	r.frame = frame{table: h.overlayTable(), links: h.links, device: h.device(), all: h.overlay.claim.Range, networks: dcos.NetworksOf(names...)}
 	for _, b := range h.overlay.blocks {
-		if b.At.Is4() {
+		if w := h.overlay.walls; b.At.Is4() && (w == nil || h.isOwn(b) || !slices.Contains(w.Unguarded, b.At)) {
 			r.sets[nodesSet][string(b.At.AsSlice())] = true
 		}
 		for name := range strings.SplitSeq(b.Network, ",") {

@@ -290,6 +290,11 @@ func TestPacketsOfTheOverlayAreAcceptedOnlyFromNodesAndTrueSources(t *testing.T)
 	for name, from := range map[string]uintptr{"a stranger": s.node(4).ns, "another network": far, "a bridge here": near, "a bridge there": away} {
 		tunnel(from, name)
 	}
+	early := s.task("early", 4, "", "")
+	s.block("10.192.0.4/32", 4, "")
+	s.table.Walls = &table.Walls{Unguarded: []netip.Addr{netip.MustParseAddr("192.0.2.4")}}
+	s.publish()
+	tunnel(early, "a bridge on a node that has no table yet")
 	check(t, within(far, func() error {
 		fd, err := unix.Socket(unix.AF_INET, unix.SOCK_RAW, unix.IPPROTO_RAW)
 		if err != nil {

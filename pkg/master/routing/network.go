@@ -140,11 +140,26 @@ func (w writer) ranges(v state.View) {
 // wallsKey sorts before the keys of blocks, so that no task starts before its node has the item.
 const wallsKey = "addresses"
 
+// SetUnguarded says whether a node is among table.Walls.Unguarded.
+func (p *Publisher) SetUnguarded(id dcos.NodeID, is bool) {
+	if i, was := slices.BinarySearch(p.unguarded, id); is && !was {
+		p.unguarded, p.stale.ranges = slices.Insert(p.unguarded, i, id), true
+	} else if was && !is {
+		p.unguarded, p.stale.ranges = slices.Delete(p.unguarded, i, i+1), true
+	}
+}
+
 // walls publishes table.Walls while the overlay is in use.
 func (w writer) walls(v state.View) {
 	var out table.Walls
 	if w.blocks > 0 {
-		out = table.Walls{Closed: closedAddresses(v), Open: w.publicSockets(v)}
+		var unguarded []string
+		for _, id := range w.unguarded {
+			if n, ok := v.Node(id); ok {
+				unguarded = append(unguarded, n.IP)
+			}
+		}
+		out = table.Walls{Closed: closedAddresses(v, unguarded), Open: w.publicSockets(v), Unguarded: addressesIn(unguarded)}
 	}
 	if len(out.Closed)+len(out.Open) == 0 {
 		w.drop(table.Everyone, wallsKey)
@@ -153,8 +168,8 @@ func (w writer) walls(v state.View) {
 	}
 }
 
-func closedAddresses(v state.View) []netip.Addr {
-	var all []string
+func closedAddresses(v state.View, more []string) []netip.Addr {
+	all := slices.Clone(more)
 	for m := range v.Masters() {
 		all = append(all, m.Peer, m.API)
 	}

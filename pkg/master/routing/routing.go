@@ -31,6 +31,8 @@ type Publisher struct {
 	vipAt   map[netip.Addr]string       // the other way round
 	blocks  int
 
+	unguarded []dcos.NodeID
+
 	stale stale
 	work  int // tasks that the last Flush looked at
 }

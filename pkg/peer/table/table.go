@@ -130,6 +130,9 @@ type Walls struct {
 	Closed []netip.Addr `cbor:"1,keyasint,omitempty"` // of masters, and the floating ones
 	// Open are the exceptions: the HTTP and HTTPS ports of the default group of edges.
 	Open []netip.AddrPort `cbor:"2,keyasint,omitempty"`
+	// Unguarded are nodes whose tasks could forge packets of the overlay, since they lack its rules.
+	// They are among Closed.
+	Unguarded []netip.Addr `cbor:"563,keyasint,omitempty" since:"5"`
 }
 
 // Block is a dcos.Block with the address of its node.
