@@ -28,7 +28,7 @@ var withoutDryRun = []string{
 	"POST /agent/{node}/api/v1", "POST /slave/{node}/api/v1", "POST /agent/{node}/slave(1)/api/v1", "POST /slave/{node}/slave(1)/api/v1",
 	"GET /system/v1/agent/{node}/attach/{task}", "GET /system/v1/agent/{node}/exec/{task}",
 	"POST /dcos/v1/internal/masters", "POST /dcos/v1/internal/masters/row", "POST /dcos/v1/internal/masters/start", "POST /dcos/v1/internal/usage",
-	"POST /dcos/v1/internal/sizes", "POST /dcos/v1/internal/rented", "POST /dcos/v1/internal/keys/offer", "POST /dcos/v1/internal/keys/step", "POST /dcos/v1/internal/reboot",
+	"POST /dcos/v1/internal/sizes", "POST /dcos/v1/internal/rented", "POST /dcos/v1/internal/visits", "POST /dcos/v1/internal/keys/offer", "POST /dcos/v1/internal/keys/step", "POST /dcos/v1/internal/reboot",
 	"DELETE /dcos/v1/masters/{id}", "POST /dcos/v1/masters/{id}/demote", "POST /dcos/v1/masters/{id}/lead", "POST /dcos/v1/masters/{id}/promote",
 	"POST /dcos/v1/snapshot", "POST /dcos/v1/pools/{name}/user-data", "POST /service/{path...}",
 	"PUT /system/health/v1/diagnostics/{id}", "DELETE /system/health/v1/diagnostics/{id}", "POST /system/health/v1/report/diagnostics/{rest...}",

@@ -209,6 +209,7 @@ func (m *master) parts() ([]part, error) {
 		{"rotation of the keys", func(ctx context.Context) error { return m.driveRotation(ctx, lead) }},
 		{"scheduler", m.sched.Run},
 		{"dispatch", m.dispatch.Run},
+		{"requests through /service/", m.reportVisits},
 		{"steering", func(ctx context.Context) error { return m.steer(ctx, lead) }},
 		{"pools", m.pools.Run},
 		{"alerts", m.alerts.Run},

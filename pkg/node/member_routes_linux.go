@@ -130,6 +130,7 @@ func (m *master) members() api.Dialect {
 		return m.checkStart(r.Context(), s), nil
 	})
 	add(http.MethodPost, rentedRoute, api.LeaderOnly, api.Doc{}, m.takeNews)
+	add(http.MethodPost, visitsRoute, api.LeaderOnly, api.Doc{}, m.takeVisits)
 	d.Routes = append(d.Routes, m.snapshotRoute())
 	return d
 }

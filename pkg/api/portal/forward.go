@@ -11,8 +11,8 @@ import (
 	"net"
 	"net/http"
 	"net/http/httputil"
-	"net/netip"
 	"net/url"
+	"sync/atomic"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/api"
@@ -70,15 +70,18 @@ type exchange struct {
 	in        *http.Request
 	out       http.Header // of the answer to the client
 	transport *http.Transport
-	targets   []netip.AddrPort
-	asked     netip.AddrPort // the last target
+	targets   []target
+	asked     target      // the last one
+	switched  atomic.Bool // to another protocol
+	busy      *busy
 	jars      *jars
 	guest     guest // if the visit has a pass
 }
 
 // forward answers through a ready task of the app.
 func (p *Portal) forward(w http.ResponseWriter, r *http.Request, v *visit, a app) error {
-	x := &exchange{visit: v, app: a, in: r, out: w.Header(), transport: p.patient, targets: a.targets(v.view), jars: &p.jars}
+	x := &exchange{visit: v, app: a, in: r, out: w.Header(), transport: p.patient, targets: a.targets(v.view), jars: &p.jars, busy: &p.busy}
+	defer p.busy.open.Delete(x)
 	if len(x.targets) == 0 {
 		return fmt.Errorf("%w: app %s has no ready task: `dcos why %s` says why", dcos.ErrUnavailable, a.ID, a.ID)
 	}
@@ -138,6 +141,7 @@ func (x *exchange) request(r *httputil.ProxyRequest) {
 // RoundTrip sends a request to the first target that takes a connection.
 func (x *exchange) RoundTrip(r *http.Request) (res *http.Response, err error) {
 	for _, x.asked = range x.targets {
+		x.busy.note(x)
 		try := r.Clone(r.Context())
 		try.URL.Host = x.asked.String()
 		traffic.Respell(try.Header)
@@ -148,6 +152,7 @@ func (x *exchange) RoundTrip(r *http.Request) (res *http.Response, err error) {
 			break
 		}
 	}
+	x.switched.Store(err == nil && res.StatusCode == http.StatusSwitchingProtocols)
 	return res, err
 }
 

@@ -130,8 +130,8 @@ func (v *visit) app() (app, error) {
 
 // targets returns the addresses of the app's first ready tasks. Their order is stable, so
 // that a user's session stays with one task.
-func (a app) targets(v state.View) []netip.AddrPort {
-	var out []netip.AddrPort
+func (a app) targets(v state.View) []target {
+	var out []target
 	for t := range v.TasksOf(a.ID) {
 		own, known := v.AppVersion(t.App, t.Version)
 		node, placed := v.Node(t.Node)
@@ -141,7 +141,7 @@ func (a app) targets(v state.View) []netip.AddrPort {
 		ip, _ := netip.ParseAddr(node.IP)
 		if i, ok := traffic.PortIn(a.App, a.port, own); ok {
 			if at, _ := traffic.Target(own, t, ip, i); at.IsValid() {
-				out = append(out, at)
+				out = append(out, target{at, t.ID})
 			}
 		}
 		if len(out) == maxTries {

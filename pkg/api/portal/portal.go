@@ -44,6 +44,7 @@ type Portal struct {
 	server *api.Server
 	names  atomic.Pointer[names]
 	jars   jars
+	busy   busy
 	// brief and patient reach apps with and without buffering.
 	brief, patient *http.Transport
 }
@@ -59,6 +60,7 @@ var mayWrite = auth.Permission{Path: permission, Action: auth.ActionWrite}
 // New returns a Portal.
 func New(c Config) (*Portal, error) {
 	p := &Portal{c: c, brief: newTransport(answerWithin), patient: newTransport(unbufferedWithin)}
+	p.busy.begun = make(chan struct{}, 1)
 	table, err := api.NewTable(api.Dialect{Name: "portal", Routes: p.Routes(), WriteError: writeError})
 	if err != nil {
 		return nil, fmt.Errorf("build the routes of %s: %w", root, err)

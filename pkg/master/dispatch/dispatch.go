@@ -150,7 +150,7 @@ func (c *Core) reset() {
 	c.leases = leases{waiting: make(map[uint64]uint64)}
 	c.nodeQueue = nodeQueue{inFlight: make(map[uint64]bool)}
 	c.names = newNames()
-	c.tables = published{readers: make(map[table.Topic]map[uint64]bool)}
+	c.tables = published{readers: make(map[table.Topic]map[uint64]bool), leavers: make(map[dcos.NodeID]dcos.Index)}
 	c.holds = make(map[dcos.TaskID]*hold)
 	c.timers = timers{}
 	c.flushAt, c.wakeAt = time.Time{}, time.Time{}
@@ -178,6 +178,8 @@ func (c *Core) Step(now time.Time, ev Event) []Effect {
 		c.onDone(now, ev)
 	case Confirmed:
 		c.onConfirmed(ev)
+	case Visited:
+		c.onVisited(now, ev)
 	case ToExecutor:
 		c.onToExecutor(ev)
 	case Fired:

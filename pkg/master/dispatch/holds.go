@@ -42,6 +42,7 @@ type hold struct {
 	vips   []table.Topic // that may have it
 	waits  string        // as last announced
 
+	visited  time.Time // until when requests through masters count as open
 	patience traffic.Patience
 	def      *dcos.App // the app's definition when it was last looked at
 }
@@ -63,13 +64,13 @@ func (c *Core) holdChanged(now time.Time, ev Changed) {
 	}
 }
 
-// holdAll holds the stopping tasks behind routes and virtual IPs, when it is not known what
+// holdAll holds the stopping tasks that may have clients, when it is not known what
 // their clients were told.
 func (c *Core) holdAll(now time.Time) {
 	c.publish()
 	ids := c.tables.Apps()
 	for row := range c.view.Apps() {
-		if row.Deleting { // it has left the tables, and may still have requests
+		if row.Deleting || mayListen(row.App) { // one that has left the tables may still have requests
 			ids = append(ids, row.App.ID)
 		}
 	}
@@ -90,7 +91,7 @@ func (c *Core) hold(now time.Time, t *dcos.Task) {
 	}
 }
 
-// heldOn returns wire.BeatAck.Held. Sick tasks wait only for requests through edges.
+// heldOn returns wire.BeatAck.Held. Sick tasks wait only for requests through edges and masters.
 func (c *Core) heldOn(now time.Time, s *session, m wire.Beat) (held []dcos.TaskID) {
 	before := s.sick
 	if s.sick = nil; len(m.Sick) == 0 && m.Shutdown == wire.ShutdownNone {
@@ -110,7 +111,7 @@ func (c *Core) heldOn(now time.Time, s *session, m wire.Beat) (held []dcos.TaskI
 		if h == nil {
 			h = c.newHold(now, t)
 		}
-		if s.sick[t.ID] = h; h != nil && len(h.groups) > 0 && w.waitsSick(now, t, h) {
+		if s.sick[t.ID] = h; h != nil && (len(h.groups) > 0 || behindMasters(h.def)) && w.waitsSick(now, t, h) {
 			held = append(held, t.ID)
 		}
 	}
@@ -124,7 +125,8 @@ func (c *Core) newHold(now time.Time, t *dcos.Task) *hold {
 		return nil
 	}
 	h := &hold{node: t.Node, since: now, index: c.view.Index(), def: row.App}
-	if c.lookedUp(row) || row.App.Labels[traffic.LabelService] != "" {
+	unknown := now.Sub(c.since) < vipHold && mayListen(row.App) // which names nodes have, until they have found a new leader
+	if unknown || c.lookedUp(row) || behindMasters(row.App) {
 		h.until = now.Add(nameHold)
 	}
 	if cluster, _ := c.view.Cluster(); cluster.Level >= traffic.Level {
@@ -139,6 +141,9 @@ func (c *Core) newHold(now time.Time, t *dcos.Task) *hold {
 	}
 	return h
 }
+
+// mayListen reports whether an app has names, and ports or addresses at which clients could use them.
+func mayListen(def *dcos.App) bool { return def.Named() && (len(def.Ports) > 0 || def.Overlay != "") }
 
 // lookedUp reports whether some node has a name that leads to an app's tasks.
 func (c *Core) lookedUp(row *state.AppRow) bool {
@@ -247,7 +252,12 @@ func (w waiter) waitsSick(now time.Time, t *dcos.Task, h *hold) bool {
 		h.index = 0
 		return now.Sub(h.since) < traffic.LeastPatience
 	}
-	h.index, h.patience.Tunnels, h.vips, h.until = cmp.Or(h.index, w.c.view.Index()), 0, nil, time.Time{}
+	if !behindMasters(h.def) {
+		h.until = time.Time{}
+	} else if h.index == 0 {
+		h.until = now.Add(nameHold)
+	}
+	h.index, h.patience.Tunnels, h.vips = cmp.Or(h.index, w.c.view.Index()), 0, nil
 	waits, _ := w.waits(now, t.ID, h)
 	return waits != ""
 }
@@ -262,6 +272,9 @@ func (w waiter) waits(now time.Time, id dcos.TaskID, h *hold) (string, time.Time
 			return waits, limit
 		}
 	}
+	if now.Before(h.visited) {
+		return "its requests through /service/ to end", h.visited
+	}
 	if limit := h.since.Add(vipHold); now.Before(limit) && slices.ContainsFunc(h.vips, func(t table.Topic) bool { return w.lags(t, h.index) }) {
 		return "nodes to take it out of a virtual IP", limit
 	}
@@ -275,7 +288,7 @@ func (w waiter) waits(now time.Time, id dcos.TaskID, h *hold) (string, time.Time
 // agent restarts or looks for a new leader, so only a lost one is not awaited.
 func (w waiter) forEdges(now time.Time, id dcos.TaskID, h *hold, group string) (string, time.Time) {
 	if _, ok := w.edges[group]; !ok {
-		w.edges[group] = w.c.tables.Members(group)
+		w.edges[group] = slices.Concat(w.c.tables.Members(group), sortedKeys(w.c.tables.leavers))
 	}
 	for _, edge := range w.edges[group] {
 		row, n := w.c.row(edge), w.c.nodes[edge]

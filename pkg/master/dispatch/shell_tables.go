@@ -1,6 +1,7 @@
 package dispatch
 
 import (
+	"context"
 	"maps"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -22,6 +23,9 @@ func (d *Dispatcher) Held(id dcos.TaskID) string {
 	defer d.mu.Unlock()
 	return d.held[id]
 }
+
+// Visited takes the report of a master, which must not be modified afterwards.
+func (d *Dispatcher) Visited(ctx context.Context, v Visited) { d.post(ctx, v) }
 
 func (d *Dispatcher) noteStanding(e Stands) {
 	st := e.Standing

@@ -9,6 +9,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/master/routing"
 	"github.com/dcos-go/dcos/pkg/peer/table"
 	"github.com/dcos-go/dcos/pkg/peer/wire"
+	"github.com/dcos-go/dcos/pkg/state"
 )
 
 const (
@@ -28,6 +29,8 @@ type published struct {
 	*routing.Publisher
 	readers map[table.Topic]map[uint64]bool // sessions
 	at      time.Time                       // of the next round; zero if none is due
+	// leavers are the edges that have left a group at some index, until they have finished with its tasks.
+	leavers map[dcos.NodeID]dcos.Index
 }
 
 // reader is the part of a session that follows tables.
@@ -50,9 +53,26 @@ func (c *Core) tablesChanged(now time.Time, ev Changed) {
 		c.tables.Reset(c.view)
 	} else {
 		c.tables.Changed(c.view, ev.Changes)
+		c.noteUnguarded(ev.Changes)
 	}
 	if c.tables.Stale() {
 		c.roundSoon(now)
+	}
+}
+
+// noteUnguarded finds the nodes that join the overlay while they have tasks and follow no tables.
+func (c *Core) noteUnguarded(changes []state.Change) {
+	for _, ch := range changes {
+		if b, _ := ch.Old.(*dcos.Block); b != nil && b.Network == "" {
+			c.tables.SetUnguarded(b.Node, false)
+		}
+	}
+	for _, ch := range changes {
+		if b, _ := ch.New.(*dcos.Block); b != nil && b.Network == "" {
+			n := c.nodes[b.Node]
+			away := n == nil || n.sess == nil || n.sess.reader == nil
+			c.tables.SetUnguarded(b.Node, away && len(slices.Collect(c.view.TasksOn(b.Node))) > 0)
+		}
 	}
 }
 
@@ -129,7 +149,7 @@ func (c *Core) onTableReport(now time.Time, s *session, m wire.TableReport) {
 	if r.Standing != nil {
 		c.onStanding(s, *r.Standing)
 	}
-	if len(c.holds) > 0 {
+	if len(c.holds) > 0 || c.tables.Stale() {
 		c.roundSoon(now)
 	}
 }
@@ -167,6 +187,7 @@ func (c *Core) endReading(s *session) {
 		c.unsubscribe(s, topic)
 	}
 	s.reader = nil
+	delete(c.tables.leavers, s.node())
 	c.do(Stands{Node: s.node()})
 }
 
@@ -185,6 +206,9 @@ func (c *Core) regroup(s *session) {
 		return
 	}
 	c.publish()
+	if s.reader.group != "" {
+		c.tables.leavers[s.node()] = c.view.Index()
+	}
 	parts := c.unsubscribe(s, table.OfGroup(s.reader.group))
 	if s.reader.group = c.groupOf(s.node()); s.reader.group != "" {
 		c.subscribe(s, table.OfGroup(s.reader.group))
@@ -252,14 +276,15 @@ func (c *Core) onStanding(s *session, st table.Standing) {
 	r := s.reader
 	r.applied, r.busy, r.tunnels = st.Applied, nil, nil
 	r.broken = st.Applied == 0 && st.Edge == nil && len(st.Problems) > 0
+	if st.Applied > 0 || r.broken { // a broken edge hides the index
+		c.tables.SetUnguarded(s.node(), false)
+	}
 	st.Problems = st.Problems[:min(len(st.Problems), maxProblems)]
 	for i, p := range st.Problems {
 		st.Problems[i] = p[:min(len(p), maxProblemBytes)]
 	}
-	if r.group == "" {
-		st.Edge = nil
-	}
-	if e := st.Edge; e != nil {
+	left, leaves := c.tables.leavers[s.node()]
+	if e := st.Edge; e != nil && (r.group != "" || leaves) {
 		r.busy = make(map[dcos.TaskID]bool, len(e.Busy))
 		r.tunnels = slices.Sorted(slices.Values(e.Tunnels))
 		for _, id := range e.Busy {
@@ -267,6 +292,12 @@ func (c *Core) onStanding(s *session, st table.Standing) {
 		}
 		e.Use = slices.DeleteFunc(e.Use, func(u table.Use) bool { return !c.tables.Routed(r.group, u.App, u.Route) })
 		e.Demand = slices.DeleteFunc(e.Demand, func(d table.Demand) bool { return !c.tables.InGroup(r.group, d.App) })
+	}
+	if len(r.busy) == 0 && r.inForce(left) {
+		delete(c.tables.leavers, s.node())
+	}
+	if r.group == "" {
+		st.Edge = nil
 	}
 	c.do(Stands{Node: s.node(), Standing: &st})
 }

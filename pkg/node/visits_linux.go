@@ -1,0 +1,33 @@
+package node
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/dispatch"
+)
+
+// visitsRoute is where a master sends the leader a dispatch.Visited.
+const visitsRoute = "/dcos/v1/internal/visits"
+
+// reportVisits keeps the leader from stopping the tasks to which this master has requests.
+func (m *master) reportVisits(ctx context.Context) error {
+	return m.portal.Run(ctx, func(ctx context.Context, tasks map[dcos.TaskID]uint32) {
+		ctx, cancel := context.WithTimeout(ctx, time.Second)
+		defer cancel()
+		m.dispatch.Visited(ctx, tasks)                             // in case this master leads
+		_ = m.callLeader(ctx, http.MethodPost, visitsRoute, tasks) // the next report follows in a moment
+	})
+}
+
+// takeVisits answers visitsRoute.
+func (m *master) takeVisits(r *http.Request) (any, error) {
+	var v dispatch.Visited
+	if err := readFromMaster(r, "report their requests", &v); err != nil {
+		return nil, err
+	}
+	m.dispatch.Visited(r.Context(), v)
+	return struct{}{}, nil
+}
