@@ -293,7 +293,7 @@ func (x *txn) putApp(c PutApp) Item {
 	if err := x.unlock(app.ID, c.Force); err != nil {
 		return Item{Err: err}
 	}
-	from.otherImage = otherImage
+	from.otherImage, from.proven = otherImage, x.backToProven(row, &app, c.ImagesOf)
 	return x.changeApp(row, &app, cmp.Or(pinned, x.goodConfig(&app, from), x.returnsTo(&app)), from)
 }
 

@@ -19,6 +19,7 @@ type origin struct {
 	good       dcos.Version     // see dcos.Deployment.Good
 	record     TrackRecord      // the app's, if its configuration is replaced
 	otherImage bool             // it returns to a version for which View.OtherImage holds
+	proven     bool             // see backToProven
 }
 
 // originOf returns the origin of an app's next deployment. row is nil for a new app.
@@ -79,7 +80,7 @@ func (x *txn) takeCare(d *dcos.Deployment, target *dcos.App, from origin) {
 	if same && target.Instances != from.app.Instances { // a scaling holds for both versions
 		d.Care.Instances = target.Instances
 	}
-	if target.Canary != nil && !promoted && d.Care.Instances > 0 && good.RunsBesideItself() {
+	if target.Canary != nil && !promoted && !from.proven && d.Care.Instances > 0 && good.RunsBesideItself() {
 		d.Trial = &dcos.Trial{Share: target.Canary.Share}
 	}
 }

@@ -47,3 +47,13 @@ func (x *txn) cancelsTo(row *AppRow, before *dcos.App) *dcos.App {
 	}
 	return new(*before)
 }
+
+// backToProven reports whether a definition is a rollback to the last one that was fully deployed. That
+// needs no canaries, which would be judged by the faulty version. row may be nil.
+func (x *txn) backToProven(row *AppRow, app *dcos.App, at dcos.Version) bool {
+	if row == nil || at == 0 && x.returnsTo(app) == 0 {
+		return false
+	}
+	good, ok := x.t.appAt(app.ID, row.Record.Good)
+	return ok && compareApps(good, app) != configDiffers
+}

@@ -26,3 +26,20 @@ func TestADeletionMayNameItsVersion(t *testing.T) {
 	c.refuse(dcos.ErrConflict, DeleteApp{App: "/a", Force: true, IfVersion: version - 1})
 	c.must(DeleteApp{App: "/a", Force: true, IfVersion: version})
 }
+
+func TestARollbackToTheLastGoodVersionHasNoCanaries(t *testing.T) {
+	t.Parallel()
+	for _, rollback := range []bool{false, true} {
+		c, _ := pinCluster(t, Level)
+		put := PutApp{App: carefulApp(1, 1)}
+		if good := c.must(put).Version; rollback {
+			put.ImagesOf = good
+		}
+		c.complete()
+		c.release(2, GoodRun)
+		c.must(put)
+		if d, _ := c.s.View().DeploymentOf("/a"); (d.Trial == nil) != rollback {
+			t.Errorf("rollback %t: got %+v", rollback, d)
+		}
+	}
+}
