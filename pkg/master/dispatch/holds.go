@@ -23,6 +23,9 @@ const (
 	// after. noticeHold replaces it if the cloud takes the machine back.
 	overdueHold = time.Minute
 	noticeHold  = state.NoticeMargin * 2 / 3
+	// outageHold, or a longer grace period, is the limit for a sick task while no other one serves. Its
+	// requests may hang with it, and it is not replaced before its end.
+	outageHold = 15 * time.Second
 	// vipHold is the limit for nodes to take the task out of a virtual IP.
 	vipHold = 2 * time.Second
 	// nameHold lets the new answer arrive and the old one expire, and leaves a client
@@ -259,7 +262,17 @@ func (w waiter) waitsSick(now time.Time, t *dcos.Task, h *hold) bool {
 	}
 	h.index, h.patience.Tunnels, h.vips = cmp.Or(h.index, w.c.view.Index()), 0, nil
 	waits, _ := w.waits(now, t.ID, h)
-	return waits != ""
+	return waits != "" && (now.Sub(h.since) < max(outageHold, launch.LongestGrace(h.def)) || w.c.served(t.App))
+}
+
+// served reports whether some task of an app takes requests.
+func (c *Core) served(id dcos.AppID) bool {
+	for t := range c.view.TasksOf(id) {
+		if traffic.Serves(t) {
+			return true
+		}
+	}
+	return false
 }
 
 // waits says what a hold waits for, and until when at most. It returns "" if it is over.

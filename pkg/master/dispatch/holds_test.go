@@ -110,6 +110,10 @@ func TestAgentsHearWhichOfTheirTasksHaveRequests(t *testing.T) {
 	s.pass(moment)
 	s.confirm(edgeSess, id)
 	want("with a request", id)
+	s.wantStopped(outageHold, id, false, "its agent stops it")
+	want("while the app is down")
+	s.run("/web")
+	want("while another task serves", id)
 	s.confirm(edgeSess)
 	want("without")
 
