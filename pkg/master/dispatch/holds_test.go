@@ -110,7 +110,11 @@ func TestAgentsHearWhichOfTheirTasksHaveRequests(t *testing.T) {
 	s.pass(moment)
 	s.confirm(edgeSess, id)
 	want("with a request", id)
-	s.wantStopped(outageHold, id, false, "its agent stops it")
+	for range outageHold / time.Second {
+		want("for a while", id)
+		s.confirm(edgeSess, id)
+		s.later(time.Second)
+	}
 	want("while the app is down")
 	s.run("/web")
 	want("while another task serves", id)
