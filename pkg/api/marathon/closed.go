@@ -145,7 +145,8 @@ func hide(shape string, doc any) {
 }
 
 // restoreApps puts what hide has removed back into the apps that a client has read and now sends,
-// alone, in a list or in groups. It knows them by fields that only servers write.
+// alone, in a list or in groups. It knows them by fields that only servers write, or by defaults
+// that people leave out.
 func restoreApps(v state.View, doc any) (found bool) {
 	switch doc := doc.(type) {
 	case []any:
@@ -153,7 +154,7 @@ func restoreApps(v state.View, doc any) (found bool) {
 			found = restoreApps(v, one) || found
 		}
 	case map[string]any:
-		if doc["versionInfo"] == nil && doc["tasksRunning"] == nil {
+		if doc["versionInfo"] == nil && doc["tasksRunning"] == nil && (doc["executor"] == nil || doc["killSelection"] == nil) {
 			return restoreApps(v, []any{doc["apps"], doc["groups"]})
 		}
 		id, _ := doc["id"].(string)

@@ -42,6 +42,12 @@ func TestWhatAClientCouldNotSeeSurvivesWhenItWritesBack(t *testing.T) {
 	doc := strings.Replace(string(read.App), "sleep 1", "sleep 2", 1)
 	var would client.DryRun
 	must(t, h, http.StatusOK, "PUT", "/v2/groups/shop?force=true&dryRun", `{"apps":[`+doc+`]}`, python...).into(t, &would)
+	doc = string(rewritten([]byte(doc), func(doc any) bool {
+		fields, ok := doc.(map[string]any)
+		delete(fields, "versionInfo")
+		delete(fields, "tasksRunning")
+		return ok
+	}))
 	must(t, h, http.StatusOK, "PUT", "/v2/apps/shop/a?force=true", doc, python...)
 	after, _ := c.View().App("/shop/a")
 	for _, changed := range [][]string{would.Changed["/shop/a"], app.Changed(before.App, after.App)} {
