@@ -162,6 +162,9 @@ func ownerOf(id dcos.VolumeID) (_ dcos.AppID, path string) {
 // forgotten instance comes after the homes that were known.
 func (v View) placeAmongHomes(r *dcos.Reservation, d dcos.DiskVolume) (instance string, freedAt dcos.Time) {
 	freedAt = min(cmp.Or(d.FreedAt, v.Time()), v.Time())
+	if home, ok := v.Home(r.App); ok { // the pod of a service has one instance, under whatever id
+		return home.Instance, v.Time()
+	}
 	for _, h := range v.Homes(r.App) {
 		switch {
 		case strings.HasPrefix(h.Instance, forgotten) && h.Has(dcos.VolumeFound):
@@ -242,14 +245,7 @@ func (s *surveying) settleHomes(app dcos.AppID) {
 			continue
 		}
 		if !old.allMissing() || v.Moving(r.ID) != nil {
-			for _, vol := range old.Volumes {
-				if vol.Finding == dcos.VolumeSent {
-					s.note(vol, dcos.VolumeFound, vol.Epoch)
-				}
-				if vol.Task != "" {
-					_ = s.stopTask(vol.Task, false, "stopped: newer volumes of it were found") // fails only if it has ended
-				}
-			}
+			s.leave(&old)
 			continue
 		}
 		next := *heir
@@ -259,6 +255,21 @@ func (s *surveying) settleHomes(app dcos.AppID) {
 			s.setVolume(vol, nil)
 		}
 		s.setReservation(r, nil)
+	}
+}
+
+// leave ends the use of a home that has an heir. Its task is not awaited, since its node may be dead:
+// it had ended or was given up before the heir was made.
+func (s *surveying) leave(old *Home) {
+	for _, vol := range old.Volumes {
+		if vol.Finding == dcos.VolumeSent {
+			s.note(vol, dcos.VolumeFound, vol.Epoch)
+		}
+	}
+	for _, vol := range old.Volumes {
+		if k, ok := s.task(vol.Task); ok && k.Live() {
+			s.lose(k, dcos.ReasonAgentLost, "the restored masters have found newer volumes of it")
+		}
 	}
 }
 

@@ -175,3 +175,14 @@ func TestRestoredMastersLearnOfRelaunchesGrowthAndScaling(t *testing.T) {
 		t.Errorf("got %+v", w.volumes()[grown.ID])
 	}
 }
+
+func TestRestoredMastersAwaitNoTaskThatWasReplacedOnADeadNode(t *testing.T) {
+	t.Parallel()
+	w, home := beforeRestore(t)
+	w.index += dcos.RestoreStep
+	w.must(w.store.View().AfterRestore()...)
+	w.lose(nodeID(0))
+	found := newer("/db", home.Instance, forgotten)
+	w.answer(1, found)
+	w.wantVolumes("/db", found.ID)
+}
