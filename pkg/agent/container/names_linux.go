@@ -14,6 +14,7 @@ import (
 	"github.com/opencontainers/runtime-spec/specs-go"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/peer/dnsname"
 )
 
 const namesDir = "etc" // in a run directory; contains the nameFiles
@@ -85,7 +86,7 @@ func (r *Runtime) writeNameFiles(p *plan, dir string, s dcos.Spec) error {
 		}
 	}
 	if s.Bridge == nil {
-		return os.WriteFile(filepath.Join(p.names, "resolv.conf"), resolvedBy(r.names.Host(), ""), 0o644)
+		return os.WriteFile(filepath.Join(p.names, "resolv.conf"), resolvedBy(r.names.Host(), "", nil), 0o644)
 	}
 	name := hostnameOf(s)
 	for file, text := range map[string][]byte{
@@ -143,7 +144,7 @@ func resolvConf(files ...string) []byte {
 
 // resolvedBy returns the machine's resolv.conf with one name server in place of its own.
 // Others must not follow: some programs ask all of them and take the first answer.
-func resolvedBy(server netip.Addr, on dcos.Networks) []byte {
+func resolvedBy(server netip.Addr, on dcos.Networks, env []string) []byte {
 	text, _ := os.ReadFile("/etc/resolv.conf") // without it, there are no options
 	out := fmt.Appendf(nil, "nameserver %s\n", server)
 	for line := range strings.Lines(string(text)) {
@@ -151,30 +152,32 @@ func resolvedBy(server netip.Addr, on dcos.Networks) []byte {
 			out = append(append(out, strings.TrimRight(line, "\n")...), '\n')
 		}
 	}
-	return searching(out, on)
+	return searchingWithDots(out, on, env)
 }
 
-// withDots adds the option ndots of the variable RES_OPTIONS to a resolv.conf. Only glibc reads the
-// variable, and without the option musl finds no short name that has a dot.
-func withDots(conf []byte, env []string) []byte {
+// searchingWithDots is searching with the option ndots of the variable RES_OPTIONS. Only glibc reads the
+// variable, and without the option musl finds no short name that has a dot. Foreign names must still come
+// before the machine's domains: a wildcard there would answer them, and musl gives up at an empty answer.
+func searchingWithDots(conf []byte, on dcos.Networks, env []string) []byte {
 	for _, pair := range env {
 		if options, ok := strings.CutPrefix(pair, "RES_OPTIONS="); ok {
 			for option := range strings.FieldsSeq(options) {
 				var n uint8
-				if _, err := fmt.Sscanf(option, "ndots:%d", &n); err == nil && n > 1 {
-					return fmt.Appendf(conf, "options ndots:%d\n", n)
+				if _, err := fmt.Sscanf(option, "ndots:%d", &n); err == nil && n > 1 && on != "" {
+					return fmt.Appendf(searching(conf, on, dnsname.AsWritten), "options ndots:%d\n", n)
 				}
 			}
 		}
 	}
-	return conf
+	return searching(conf, on)
 }
 
 // maxSearchLine is the longest line that musl reads from resolv.conf.
 const maxSearchLine = 254
 
-// searching returns a resolv.conf whose search list begins with the short names on some networks.
-func searching(conf []byte, on dcos.Networks) []byte {
+// searching returns a resolv.conf whose search list begins with the short names on some networks,
+// and then has more domains.
+func searching(conf []byte, on dcos.Networks, more ...string) []byte {
 	if on == "" {
 		return conf
 	}
@@ -182,7 +185,8 @@ func searching(conf []byte, on dcos.Networks) []byte {
 	var theirs []string
 	for line := range strings.Lines(string(conf)) {
 		if f := strings.Fields(line); len(f) > 1 && (f[0] == "search" || f[0] == "domain") {
-			theirs = f[1:] // the last line counts
+			// The last line counts. systemd writes a dot for none, at which musl gives up.
+			theirs = slices.DeleteFunc(f[1:], func(domain string) bool { return domain == "." })
 		} else if len(f) > 1 && f[0] == "options" { // with ndots:0, musl would not search
 			out = append(out, strings.Replace(line, "ndots:0", "ndots:1", 1)...)
 		} else {
@@ -193,7 +197,7 @@ func searching(conf []byte, on dcos.Networks) []byte {
 	for _, network := range on.Names() {
 		words = append(words, network+"."+dcos.AliasZone)
 	}
-	line := strings.Join(append(words, theirs...), " ")
+	line := strings.Join(slices.Concat(words, more, theirs), " ")
 	if len(line) > maxSearchLine { // musl skips the whole list, and keeps the part that fits
 		out = append(out, line[:strings.LastIndexByte(line[:maxSearchLine+1], ' ')]+"\n"...)
 	}

@@ -121,7 +121,7 @@ func (r *Runtime) inNetwork(ctx context.Context, dir string, s dcos.Spec, start 
 		case err != nil:
 			return 0, err
 		default:
-			if err := os.WriteFile(filepath.Join(dir, namesDir, "resolv.conf"), withDots(resolvedBy(r.net.Gateway(), s.Bridge.Networks), s.Env), 0o644); err != nil {
+			if err := os.WriteFile(filepath.Join(dir, namesDir, "resolv.conf"), resolvedBy(r.net.Gateway(), s.Bridge.Networks, s.Env), 0o644); err != nil {
 				return 0, err
 			}
 		}

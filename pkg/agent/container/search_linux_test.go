@@ -26,8 +26,11 @@ func TestTheNetworksOfATaskComeFirstInItsSearchList(t *testing.T) {
 
 func TestATaskMayAskToSearchForNamesWithDots(t *testing.T) {
 	t.Parallel()
-	for pair, want := range map[string]string{"RES_OPTIONS=rotate ndots:3": "options ndots:3\n", "RES_OPTIONS=ndots:0": "", "A=ndots:3": ""} {
-		if got := string(withDots(nil, []string{pair})); got != want {
+	for pair, want := range map[string]string{
+		"RES_OPTIONS=rotate ndots:3": "_as-is.net.thisdcos.directory corp\noptions ndots:3\n", "RES_OPTIONS=ndots:0": "corp\n", "A=ndots:3": "corp\n",
+	} {
+		want = "search a.net.thisdcos.directory " + want
+		if got := string(searchingWithDots([]byte("search corp .\n"), "a", []string{pair})); got != want {
 			t.Errorf("%s: got %q, want %q", pair, got, want)
 		}
 	}

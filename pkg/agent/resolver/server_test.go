@@ -13,6 +13,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/peer/dnsname"
 	"github.com/dcos-go/dcos/pkg/peer/wire"
 )
 
@@ -122,6 +123,12 @@ func TestOtherNamesAreForwardedToTheMachinesServers(t *testing.T) {
 	s := newServer(openFile(t, "answers", ""), &upstreams{file: conf.Name(), port: port, not: map[string]bool{"127.0.54.1": true}})
 	if a := short(s.answer(query("example.com.", dns.TypeA), false)); a != "NOERROR; A 192.0.2.1" {
 		t.Errorf("example.com: %s", a)
+	}
+	for name, want := range map[string]string{"example.com.": "NOERROR; CNAME example.com.; A 192.0.2.1", "intranet.": "NXDOMAIN"} {
+		q := query(name+dnsname.AsWritten+".", dns.TypeA)
+		if m := s.answer(q, false); short(m) != want || m.Id != q.Id || m.Question[0] != q.Question[0] {
+			t.Errorf("%s in a search: %v, want %s", name, m, want)
+		}
 	}
 	s.upstreams.not["127.0.0.1"] = true
 	if a := short(s.answer(query("example.com.", dns.TypeA), false)); a != "SERVFAIL" {

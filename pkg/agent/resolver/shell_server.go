@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -69,6 +70,8 @@ func (s *server) answer(q *dns.Msg, tcp bool) *dns.Msg {
 		return failure(q, dns.RcodeNotImplemented)
 	case !dnsname.Ours(name):
 		return s.foreign(q, name, tcp)
+	case strings.HasSuffix(name, "."+dnsname.AsWritten):
+		return s.asWritten(q, name, tcp)
 	case dnsname.Gate(name) != "":
 		return reply(q, s.dotted(name), int(s.turn.Add(1)&0xffff))
 	}
@@ -92,6 +95,21 @@ func (s *server) foreign(q *dns.Msg, name string, tcp bool) *dns.Msg {
 	defer s.mu.Unlock()
 	if m.Rcode != dns.RcodeSuccess && s.self.Exists && name == s.self.Name {
 		return reply(q, s.self, 0)
+	}
+	return m
+}
+
+// asWritten answers a name in dnsname.AsWritten. The search goes on unless it exists by itself.
+func (s *server) asWritten(q *dns.Msg, name string, tcp bool) *dns.Msg {
+	bare := strings.TrimSuffix(name, dnsname.AsWritten)
+	if strings.Count(bare, ".") < 2 {
+		return reply(q, wire.Answer{Name: name}, 0)
+	}
+	own := q.Copy()
+	own.Question[0].Name = bare
+	m := s.answer(own, tcp)
+	if m.Question = q.Question; m.Rcode == dns.RcodeSuccess {
+		m.Answer = append([]dns.RR{&dns.CNAME{Hdr: header(q.Question[0].Name, dns.TypeCNAME), Target: bare}}, m.Answer...)
 	}
 	return m
 }

@@ -41,6 +41,9 @@ func ValidAlias(name string) bool {
 // Dotted is a short name that exists on each network where another one has a dot.
 const Dotted = "_dotted"
 
+// AsWritten is a domain for search lists. A name with dots has the same answer in it as by itself.
+const AsWritten = "_as-is." + dcos.AliasZone
+
 // Gate returns a name without which another one cannot exist, or "". Search lists make a short name
 // with dots of every foreign name, and so a master need not be asked for each.
 func Gate(name string) string {
