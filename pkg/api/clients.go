@@ -35,6 +35,12 @@ func ClientOf(r *http.Request) ClientKind {
 	return OpenClient
 }
 
+// MayBeClosed reports whether a request for events may be that of a ClosedClient. Other programs send
+// the same headers, so nothing may be left out for it.
+func MayBeClosed(r *http.Request) bool {
+	return strings.HasPrefix(r.UserAgent(), "python-requests/") && r.Header.Get(client.HeaderVariables) == ""
+}
+
 // likeOwnClient reports whether a request has the headers that the releases of package client
 // before client.HeaderVariables send under any user agent.
 func likeOwnClient(r *http.Request) bool {

@@ -3,12 +3,14 @@ package marathon
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"io"
 	"net/http"
 	"strings"
 	"sync"
 
 	"github.com/dcos-go/dcos/pkg/api"
+	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/input"
 	"github.com/dcos-go/dcos/pkg/master/app"
@@ -23,7 +25,7 @@ var closedShapes = sync.OnceValue(func() map[string]map[string]string {
 	for shape, fields := range map[string]string{
 		"envelope": "* app:app apps:app task:task tasks:task queue:waiting",
 		"app": `acceptedResourceRoles args backoffFactor backoffSeconds cmd constraints container:container cpus dependencies
-			deployments disk env executor fetch gpus healthChecks id instances killSelection labels lastTaskFailure:failure
+			deployments disk env executor fetch gpus healthChecks:check id instances killSelection labels lastTaskFailure:failure
 			maxLaunchDelaySeconds mem networks portDefinitions:port ports readinessCheckResults readinessChecks:readiness requirePorts
 			residency role secrets:secrets taskKillGracePeriodSeconds tasks:task tasksHealthy tasksRunning tasksStaged tasksUnhealthy
 			unreachableStrategy upgradeStrategy:upgrade user version versionInfo`,
@@ -31,6 +33,8 @@ var closedShapes = sync.OnceValue(func() map[string]map[string]string {
 		"docker":    "image parameters privileged forcePullImage",
 		"mapping":   "name containerPort hostPort servicePort protocol labels",
 		"volume":    "containerPath hostPath mode persistent",
+		"check":     "* command:command",
+		"command":   "value",
 		"port":      "port protocol name labels",
 		"readiness": "name protocol path portName intervalSeconds timeoutSeconds httpStatusCodesForReady preserveLastResponse",
 		"secrets":   "*:secret",
@@ -125,6 +129,9 @@ func hide(shape string, doc any) {
 			hide(shape, one)
 		}
 	case map[string]any:
+		if shape == "command" {
+			doc["value"] = lineOf(doc)
+		}
 		for name, value := range doc {
 			if inner, known := fieldOf(shape, name); known {
 				hide(inner, value)
@@ -165,16 +172,22 @@ func restore(shape string, sent, stored any) {
 		list, _ := sent.([]any)
 		for _, one := range list {
 			for _, old := range stored {
-				if path := mountPath(old); path != "" && path == mountPath(one) {
+				if key := keyOf(old); key != "" && key == keyOf(one) {
 					restore(shape, one, old)
 				}
 			}
 		}
 	case map[string]any:
 		fields, _ := sent.(map[string]any)
+		if shape == "command" && stored["argv"] != nil {
+			delete(fields, "value") // the image may have no shell
+		}
 		for name, old := range stored {
 			value, given := fields[name]
-			if inner, known := fieldOf(shape, name); known {
+			// The client leaves out empty lists, and without these an app would gain a port.
+			list, isList := old.([]any)
+			noPorts := isList && len(list) == 0 && (name == "portMappings" || name == "portDefinitions" && fields["ports"] == nil)
+			if inner, known := fieldOf(shape, name); known && !noPorts {
 				restore(inner, value, old)
 			} else if !given && fields != nil {
 				fields[name] = old
@@ -183,9 +196,40 @@ func restore(shape string, sent, stored any) {
 	}
 }
 
-// mountPath identifies a volume. No other list has elements with hidden fields.
-func mountPath(volume any) string {
-	fields, _ := volume.(map[string]any)
+// keyOf identifies a volume or a health check. No other list has elements with hidden fields.
+func keyOf(element any) string {
+	fields, _ := element.(map[string]any)
+	if command, ok := fields["command"].(map[string]any); ok {
+		return lineOf(command)
+	}
 	path, _ := fields["containerPath"].(string)
 	return path
+}
+
+// lineOf returns the command of a health check as a line for a shell, the only form that the client takes.
+func lineOf(command map[string]any) string {
+	if line, _ := command["value"].(string); line != "" {
+		return line
+	}
+	argv, _ := command["argv"].([]any)
+	return shellLine(argv)
+}
+
+func shellLine[T any](argv []T) string {
+	words := make([]string, len(argv))
+	for i, word := range argv {
+		words[i] = "'" + strings.ReplaceAll(fmt.Sprint(word), "'", `'\''`) + "'"
+	}
+	return strings.Join(words, " ")
+}
+
+// complete adds to an event what marathon-python cannot do without. The groups before and after a
+// plan have only their id.
+func (e event) complete() {
+	if plan, ok := e["plan"].(event); ok {
+		plan["original"], plan["target"] = event{"id": "/"}, event{"id": "/"}
+	}
+	if check, ok := e["healthCheck"].(client.HealthCheck); ok && check.Command != nil && check.Command.Argv != nil {
+		check.Command.Value = shellLine(*check.Command.Argv)
+	}
 }

@@ -1,8 +1,10 @@
 package marathon
 
 import (
+	"bufio"
 	"encoding/json"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -11,6 +13,7 @@ import (
 )
 
 const modern = `{"id":"/shop/a","cmd":"sleep 1","routes":[{"host":"a.example.com"}],"tty":true,"env":{"K":{"secret":"k"}},
+	"healthChecks":[{"protocol":"COMMAND","command":{"argv":["test","a b"]}}],
 	"secrets":{"k":{"source":"/key"},"f":{"source":"/file","onChange":"update"}},
 	"container":{"type":"MESOS","volumes":[{"containerPath":"f","secret":"f"}],"linuxInfo":{"effectiveCapabilities":[]}}}`
 
@@ -23,7 +26,7 @@ func TestOnlyAClientThatFailsAtNewFieldsGetsNone(t *testing.T) {
 	for _, path := range []string{"/v2/apps", "/v2/apps/shop/a", "/v2/groups"} {
 		for i, headers := range [][]string{python, python[:1], python[1:], {python[0], python[1], client.HeaderVariables + ": marathon"}} {
 			got := string(must(t, h, http.StatusOK, "GET", path, "", headers...).body)
-			for _, field := range []string{`"routes"`, `"tty"`, `"onChange"`, `"linuxInfo"`, `"secret":"f"`} {
+			for _, field := range []string{`"routes"`, `"tty"`, `"onChange"`, `"linuxInfo"`, `"argv"`, `"secret":"f"`} {
 				if strings.Contains(got, field) != (i > 0) || !strings.Contains(got, `"K":{"secret":"k"}`) {
 					t.Errorf("%s with %q is wrong about %s: %s", path, headers, field, got)
 				}
@@ -47,6 +50,57 @@ func TestWhatAClientCouldNotSeeSurvivesWhenItWritesBack(t *testing.T) {
 	for _, changed := range [][]string{would.Changed["/shop/a"], app.Changed(before.App, after.App)} {
 		if strings.Join(changed, " ") != "cmd" {
 			t.Errorf("it changes %q, want only cmd", changed)
+		}
+	}
+}
+
+func TestAClientThatKnowsOnlyShellsCanChangeACheck(t *testing.T) {
+	t.Parallel()
+	c, h := setup(t)
+	read := must(t, h, http.StatusCreated, "POST", "/v2/apps", modern, python...)
+	row, _ := c.View().App("/shop/a")
+	failed := event{"healthCheck": app.Render(row.App).HealthChecks[0]}
+	failed.complete()
+	if text, _ := json.Marshal(failed); !strings.Contains(string(text), `"value":"'test' 'a b'"`) {
+		t.Errorf("the event is %s", text)
+	}
+	must(t, h, http.StatusOK, "PUT", "/v2/apps/shop/a?force=true", strings.Replace(string(read.body), "'a b'", "c", 1), python...)
+	if row, _ = c.View().App("/shop/a"); row.App.HealthChecks[0].Shell != "'test' c" {
+		t.Errorf("the check is %+v", row.App.HealthChecks[0])
+	}
+}
+
+func TestAnAppWithoutPortsGainsNoneWhenItIsWrittenBack(t *testing.T) {
+	t.Parallel()
+	c, h := setup(t)
+	const bridged = `{"id":"/a","cmd":"true","networks":[{"mode":"container/bridge"}],"container":{"type":"MESOS"`
+	must(t, h, http.StatusCreated, "POST", "/v2/apps", bridged+`,"portMappings":[]}}`)
+	must(t, h, http.StatusOK, "PUT", "/v2/apps/a?force=true", bridged+`},"tasksRunning":0}`, python...)
+	if row, _ := c.View().App("/a"); len(row.App.Ports) > 0 {
+		t.Errorf("it has the ports %v", row.App.Ports)
+	}
+}
+
+func TestPlansInEventsHaveGroupsForAClientThatNeedsThem(t *testing.T) {
+	t.Parallel()
+	for agent, needs := range map[string]bool{"python-requests/2.32.3": true, "curl/8": false} {
+		_, h := setup(t)
+		server := httptest.NewServer(h)
+		t.Cleanup(server.Close)
+		r, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, server.URL+"/v2/events", http.NoBody)
+		r.Header = http.Header{"User-Agent": {agent}, "Accept": {"text/event-stream"}}
+		res, err := server.Client().Do(r)
+		if err != nil {
+			t.Fatal(err)
+		}
+		must(t, h, http.StatusCreated, "POST", "/v2/apps", modern)
+		line := ""
+		for lines := bufio.NewScanner(res.Body); !strings.Contains(line, `"plan"`) && lines.Scan(); {
+			line = lines.Text()
+		}
+		res.Body.Close()
+		if strings.Contains(line, `"original":{`) != needs || strings.Contains(line, `"target":{`) != needs {
+			t.Errorf("%s gets %s", agent, line)
 		}
 	}
 }

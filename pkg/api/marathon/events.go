@@ -36,6 +36,9 @@ func (s *server) events(w http.ResponseWriter, r *http.Request) error {
 		if len(wanted) > 0 && !slices.Contains(wanted, e.kind()) {
 			return nil
 		}
+		if api.MayBeClosed(r) {
+			e.complete()
+		}
 		return out.Send("", e.kind(), e)
 	}
 	if send(newEvent("event_stream_attached", s.State.Time(), event{"remoteAddress": r.RemoteAddr})) != nil {
