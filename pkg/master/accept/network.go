@@ -9,6 +9,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/mesos/convert"
 	"github.com/dcos-go/dcos/pkg/mesos/mesospb"
+	"github.com/dcos-go/dcos/pkg/peer/dnsname"
 	"github.com/dcos-go/dcos/pkg/resource"
 )
 
@@ -39,6 +40,7 @@ func (d *definition) network(c *mesospb.ContainerInfo) {
 	case mode == mesospb.ContainerInfo_DockerInfo_BRIDGE:
 		a.Network = dcos.NetworkBridge
 	}
+	d.aliases()
 	for _, m := range c.GetDocker().GetPortMappings() {
 		d.mapping("container.docker.port_mappings", m.GetHostPort(), m.GetContainerPort(), m.GetProtocol())
 	}
@@ -47,6 +49,28 @@ func (d *definition) network(c *mesospb.ContainerInfo) {
 			d.mapping(at+".port_mappings", m.GetHostPort(), m.GetContainerPort(), m.GetProtocol())
 		}
 	}
+}
+
+// aliases turns Docker's options for short names into those of the app.
+func (d *definition) aliases() {
+	a := &d.app
+	if a.Container == nil {
+		return
+	}
+	a.Container.Parameters = slices.DeleteFunc(a.Container.Parameters, func(p dcos.Parameter) bool {
+		switch at, name := "container.docker.parameters "+p.Key, strings.ToLower(p.Value); {
+		case p.Key != "net-alias" && p.Key != "network-alias":
+			return false
+		case name == "", slices.Contains(a.Aliases, name):
+		case a.Network != dcos.NetworkOverlay:
+			d.noEffect(at, "only networks of the overlay have short names")
+		case !dnsname.ValidAlias(name) || len(a.Aliases) == dcos.MaxAliases:
+			d.refuse(at, "got %.64q, expected at most %d short host names outside the cluster's own domains", name, dcos.MaxAliases)
+		default:
+			a.Aliases = append(a.Aliases, name)
+		}
+		return true
+	})
 }
 
 // networkNames returns the names of a container's networks. An entry without one means the node's.

@@ -25,7 +25,7 @@ func aliasKey(name string) string { return "/alias/" + name }
 
 // aliasKeys returns the keys of an app's short names on all of its networks.
 func aliasKeys(row *state.AppRow) (keys []string) {
-	if !row.App.Named() {
+	if !row.App.Named() && row.App.Framework == nil {
 		return nil
 	}
 	all := row.App.Aliases

@@ -100,7 +100,7 @@ func NewIndex(v state.View) *Index {
 	for f := range v.Frameworks() {
 		x.UpdateFramework(v, f.ID)
 	}
-	for row := range v.Apps() {
+	for row := range v.AllApps() {
 		x.Update(v, row.App.ID)
 	}
 	for vip := range v.VirtualIPs() {
