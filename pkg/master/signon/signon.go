@@ -120,7 +120,9 @@ func over(s *dcos.SignOnSession, hasTokens bool, now dcos.Time) bool {
 // offline_access (OpenID Connect Core, section 11). Entra ID does not, and with that prompt it turns
 // away the users whose organisation lets only administrators consent.
 func needsConsent(issuer string, scopes []string) bool {
-	return slices.Contains(scopes, "offline_access") && !strings.HasPrefix(issuer, "https://login.microsoftonline.") && !strings.HasPrefix(issuer, "https://sts.windows.net/")
+	host, _, _ := strings.Cut(strings.TrimPrefix(issuer, "https://"), "/")
+	entra := strings.Fields(".microsoftonline.com .microsoftonline.us .microsoftonline.cn .chinacloudapi.cn sts.windows.net .ciamlogin.com .b2clogin.com")
+	return slices.Contains(scopes, "offline_access") && !slices.ContainsFunc(entra, func(domain string) bool { return strings.HasSuffix(host, domain) })
 }
 
 // usualScopes returns the scopes to ask a provider for, which may refuse those it does not offer.

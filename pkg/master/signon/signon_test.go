@@ -456,8 +456,10 @@ func TestTeamOfflineAccessIsAskedForWithConsent(t *testing.T) {
 			}
 		}
 	})
-	if needsConsent("https://login.microsoftonline.com/tenant/v2.0", []string{"offline_access"}) {
-		t.Error("Entra ID is asked for consent")
+	for _, host := range []string{"login.microsoftonline.com", "login.partner.microsoftonline.cn", "tenant.ciamlogin.com"} {
+		if needsConsent("https://"+host+"/tenant/v2.0", []string{"offline_access"}) {
+			t.Errorf("Entra ID at %s is asked for consent", host)
+		}
 	}
 }
 
