@@ -45,6 +45,17 @@ func landlockRights() uint64 {
 	return unix.LANDLOCK_ACCESS_FS_TRUNCATE<<1 - 1
 }
 
+// landlockGap says what stays open on a kernel that can withhold only some rights, or returns "".
+func landlockGap(rights uint64) string {
+	switch {
+	case rights == 0:
+		return "this kernel has no Landlock, so a superuser reaches other backups"
+	case rights&unix.LANDLOCK_ACCESS_FS_TRUNCATE == 0:
+		return "before Linux 6.2, Landlock lets a superuser empty the files of other backups"
+	}
+	return ""
+}
+
 // confined returns the command line that runs a program without the directories of backups.
 func confined(name string, args []string) (string, []string) {
 	if backupMounts() == nil || landlockRights() == 0 {

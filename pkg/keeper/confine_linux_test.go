@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"runtime"
 	"testing"
+
+	"golang.org/x/sys/unix"
 )
 
 func TestProgramsReachNoBackupsButThoseBeingRestored(t *testing.T) {
@@ -37,4 +39,14 @@ func TestProgramsReachNoBackupsButThoseBeingRestored(t *testing.T) {
 		}
 	}()
 	<-done
+}
+
+func TestAKernelThatCannotForbidTruncatingIsNamed(t *testing.T) {
+	t.Parallel()
+	const truncate = unix.LANDLOCK_ACCESS_FS_TRUNCATE
+	for rights, open := range map[uint64]bool{0: true, truncate - 1: true, truncate<<1 - 1: false} {
+		if gap := landlockGap(rights); (gap != "") != open {
+			t.Errorf("with the rights %x: %q", rights, gap)
+		}
+	}
 }

@@ -47,8 +47,8 @@ func keep(ctx context.Context, c *config) error {
 	web := &http.Server{Handler: k.board, ReadHeaderTimeout: time.Minute, ReadTimeout: time.Minute, WriteTimeout: time.Minute, MaxHeaderBytes: 4096}
 	go func() { _ = web.Serve(listener) }() // until the listener is closed
 	defer k.server.kill()
-	if backupMounts() != nil && landlockRights() == 0 {
-		fmt.Fprintln(os.Stdout, "warning: this kernel has no Landlock, so a superuser reaches other backups: give this service an entry of host_paths of its own")
+	if gap := landlockGap(landlockRights()); backupMounts() != nil && gap != "" {
+		fmt.Fprintln(os.Stdout, "warning: "+gap+": give this service an entry of host_paths of its own")
 	}
 	if err := k.open(ctx); err != nil {
 		return err
