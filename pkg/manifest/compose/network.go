@@ -31,6 +31,9 @@ func (s *service) network() {
 		}
 	case bridgeMode:
 		s.set("networks", []object{{"mode": "container/bridge"}}, "network_mode")
+		if len(s.Links) > 0 {
+			s.warn(s.at.in("links"), "gives no names with network_mode: bridge: remove that key from the services")
+		}
 	default:
 		s.refuse(s.at.in("network_mode"), "got %q, expected host or bridge; without the key, services reach each other by their names", s.NetworkMode)
 	}
@@ -76,6 +79,8 @@ func (s *service) aliases() {
 	add(s.ContainerName, s.at.in("container_name"))
 	if !strings.Contains(s.Hostname, ".") { // a whole one is for the outside
 		add(s.Hostname, s.at.in("hostname"))
+	} else if len(s.services) > 1 && !slices.Contains(all, strings.ToLower(s.Hostname)) {
+		s.warn(s.at.in("hostname"), "unlike in Docker, other services do not find this one as %s: add the name to the aliases under networks", s.Hostname)
 	}
 	for _, name := range sortedKeys(s.services) {
 		for _, link := range s.services[name].Links {
