@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/traffic"
 )
 
 // binds returns the mounts of a launch on this node, including the volumes of its image
@@ -28,11 +29,26 @@ func binds(l *dcos.Launch, img *dcos.Unpacked, f Facts) ([]dcos.Bind, error) {
 		out = append(out, b)
 	}
 	bindVolumes(out, l.Mounts, f.Volumes)
+	for i, b := range out {
+		out[i].FromImage = img != nil && b.Dir != "" && !b.Borrowed && path.IsAbs(b.Target) && startsAsInImage(l, b.Target)
+	}
 	out, err := addImageVolumes(out, img, f.Volumes)
 	slices.SortStableFunc(out, func(a, b dcos.Bind) int {
 		return cmp.Compare(strings.Count(pathInImage(a.Target), "/"), strings.Count(pathInImage(b.Target), "/"))
 	})
 	return out, err
+}
+
+// startsAsInImage reports whether the volume at a path is a named one of a compose file, which
+// gets the image's files as in Docker. A launch has its app's labels as variables.
+func startsAsInImage(l *dcos.Launch, target string) bool {
+	const label = "MARATHON_APP_LABEL_"
+	for name, value := range l.Env {
+		if strings.HasPrefix(name, label+traffic.LabelNoCopy) && path.Clean(value) == path.Clean(target) {
+			return false
+		}
+	}
+	return l.Env[label+traffic.LabelCompose] != ""
 }
 
 // pathInImage returns the path at which a task with an image sees a bind's target.

@@ -33,3 +33,26 @@ func TestWhatLiesInAPersistentVolumeIsWrittenToIt(t *testing.T) {
 		t.Error(d)
 	}
 }
+
+func TestNamedVolumesOfComposeAskForTheFilesOfTheImage(t *testing.T) {
+	t.Parallel()
+	launch := &dcos.Launch{
+		Env: map[string]string{"MARATHON_APP_LABEL_DCOS_COMPOSE_SERVICE": "web", "MARATHON_APP_LABEL_DCOS_COMPOSE_NOCOPY_0": "/bare"},
+		Mounts: []dcos.Mount{
+			{Target: "data", Volume: "v"},
+			{Target: "/named", SandboxPath: "data"},
+			{Target: "/bare", SandboxPath: "data/b"},
+			{Target: "/scratch", SandboxPath: "s"},
+			{Target: "/host", HostPath: "/srv"},
+		},
+	}
+	got, err := binds(launch, &dcos.Unpacked{}, Facts{Volumes: map[dcos.VolumeID]string{"v": "/volumes/v"}})
+	if err != nil || len(got) != len(launch.Mounts) {
+		t.Fatal(got, err)
+	}
+	for _, b := range got {
+		if b.FromImage != (b.Target == "/named") {
+			t.Errorf("got %+v", b)
+		}
+	}
+}

@@ -134,7 +134,7 @@ type Bind struct {
 	// allow-list must contain; a path relative to the sandbox; a directory that
 	// the agent created; or, with FromImage, a new directory in the sandbox
 	// with the image's files at the target. If both Dir and SandboxPath are set, the
-	// source is that path below Dir.
+	// source is that path below Dir. With Dir, FromImage fills a source that is empty.
 	HostPath    string `cbor:"3,keyasint,omitempty"`
 	SandboxPath string `cbor:"4,keyasint,omitempty"`
 	Dir         string `cbor:"5,keyasint,omitempty"`

@@ -37,7 +37,7 @@ func (r *Runtime) openBinds(s dcos.Spec) (_ []*os.File, err error) {
 		}
 	}()
 	for _, b := range s.Binds {
-		if b.FromImage {
+		if imageOwn(b) {
 			continue
 		}
 		source, err := r.openSource(s, b)
@@ -369,7 +369,7 @@ func stageBinds(h helperPlan, root string, who identity) (places []string, links
 			return nil, nil, fmt.Errorf("volume at %s: %w", b.Target, err)
 		}
 	}
-	return places, links, nil
+	return places, links, fillVolumes(root, binds, who)
 }
 
 // openBinds returns the result of Runtime.openBinds in the helper. It is inherited, unless
@@ -379,7 +379,7 @@ func (h helperPlan) openBinds() (mounts []*os.File, err error) {
 		return (&Runtime{dir: h.Dir, hide: h.Hide, hostPaths: h.HostPaths}).openBinds(h.Spec)
 	}
 	for _, b := range h.Spec.Binds {
-		if !b.FromImage {
+		if !imageOwn(b) {
 			mounts = append(mounts, os.NewFile(uintptr(firstBind+len(mounts)), b.Target))
 		}
 	}

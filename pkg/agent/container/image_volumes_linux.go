@@ -25,6 +25,9 @@ const volumesDir = ".volumes"
 // maxNameBytes is the longest file name that Linux file systems accept.
 const maxNameBytes = 255
 
+// imageOwn reports whether a bind is a volume of the image, which has no source yet.
+func imageOwn(b dcos.Bind) bool { return b.FromImage && b.Dir == "" }
+
 // imageVolumes creates the image's volumes afresh and returns a detached mount of
 // each, by target. A volume starts with what the image at root has at its path,
 // owners and modes included.
@@ -42,7 +45,7 @@ func imageVolumes(root, sandbox string, binds []dcos.Bind) (_ map[string]*os.Fil
 		}
 	}()
 	for _, b := range binds {
-		if !b.FromImage {
+		if !imageOwn(b) {
 			continue
 		}
 		if top == nil {
@@ -114,15 +117,19 @@ func imageVolume(top *os.File, root, target string) (*os.File, error) {
 	return detach(made, false)
 }
 
-// copyOut copies what the image has at target. Symbolic links are resolved inside
-// the image, as in a container.
-func copyOut(root, target, to string) error {
+// openInImage opens a path with O_PATH. Symbolic links are resolved inside the image, as in a container.
+func openInImage(root, target string) (*os.File, error) {
 	dir, err := os.Open(root)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer dir.Close()
-	from, err := sandbox.OpenPath(int(dir.Fd()), target, unix.RESOLVE_IN_ROOT|unix.RESOLVE_NO_MAGICLINKS)
+	return sandbox.OpenPath(int(dir.Fd()), target, unix.RESOLVE_IN_ROOT|unix.RESOLVE_NO_MAGICLINKS)
+}
+
+// copyOut copies what the image has at target.
+func copyOut(root, target, to string) error {
+	from, err := openInImage(root, target)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil // the volume starts empty
 	}

@@ -123,3 +123,36 @@ func TestVolumeOfTheImageStaysWithinImageAndSandbox26(t *testing.T) {
 		t.Errorf("a volume with a long path: %v, want a refusal", err)
 	}
 }
+
+func TestOnlyAnEmptyPersistentVolumeGetsTheFilesOfTheImage(t *testing.T) {
+	needRoot(t)
+	b := newBench(t)
+	layers := b.seeded()
+	const all = "link page pipe sub twin"
+	for name, tt := range map[dcos.TaskID]struct{ has, link, below, want string }{
+		"empty":   {want: all},
+		"subpath": {has: "mine", below: "a/b", want: all},
+		"used":    {has: "mine", want: "mine"},
+		"copying": {has: copyingDir + "/half", want: all},
+		"copied":  {has: copiedDir + "/rest", want: "rest"},
+		"linked":  {link: filepath.Join(layers[0], "srv/www"), want: copiedDir},
+	} {
+		dir := t.TempDir()
+		err := os.MkdirAll(filepath.Join(dir, tt.has), 0o755)
+		if tt.link != "" {
+			err = os.Symlink(tt.link, filepath.Join(dir, copiedDir))
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		s := b.image(name, layers, `echo $(ls -A /absolute/); ls -lnd /srv/www | while read mode n u g rest; do echo $u; done`)
+		s.Binds = []dcos.Bind{
+			{Target: "/none", Dir: t.TempDir(), FromImage: true},
+			{Target: "/srv/www", Dir: dir, SandboxPath: tt.below, ReadOnly: tt.below != "", FromImage: true},
+			{Target: "data", Dir: dir},
+		}
+		if exit, out := b.run(s); exit != (dcos.Exit{}) || out != tt.want+"\n1234\n" {
+			t.Errorf("%s: exit %+v with %q, want %s and the image's owner", name, exit, out, tt.want)
+		}
+	}
+}

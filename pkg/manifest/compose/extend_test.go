@@ -88,3 +88,9 @@ func TestTheShellChoosesTheFilesOfVariables(t *testing.T) {
 		l.has(t, "/shop/web", "user", want)
 	}
 }
+
+func TestDirectoriesAndNocopyHideTheFilesOfTheImage(t *testing.T) {
+	t.Parallel()
+	l := mustLoad(t, oneFile("services: {web: {image: a, volumes: ['aa:/a', 'bb:/b:nocopy', './c:/c']}}\nvolumes: {aa: {}, bb: {}}"))
+	l.has(t, "/shop/web", "labels", `{"DCOS_COMPOSE_NOCOPY_0":"/b","DCOS_COMPOSE_NOCOPY_1":"/c","DCOS_COMPOSE_SERVICE":"web"}`)
+}

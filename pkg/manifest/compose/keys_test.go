@@ -87,7 +87,7 @@ services:
     ports:
     - {name: p, host_ip: 127.0.0.1, target: 1, published: "2"}
     - {mode: host, target: 3, protocol: udp}
-    volumes: [{type: volume, source: v, target: /v, read_only: true, volume: {subpath: s}}]
+    volumes: [{type: volume, source: v, target: /v, read_only: true, volume: {subpath: s, nocopy: true}}]
     healthcheck: {test: [CMD, x], timeout: 1s, interval: 9s, retries: 9, start_period: 1h, start_interval: 1s}
   b:
     image: b
@@ -177,7 +177,7 @@ func TestEveryKeyWithoutAWarningHasAnEffect(t *testing.T) {
 	walk(projectKeys(), "", "", whole)
 	// These ask for what holds anyway, are compose-go's own, or are refused unless they are at their default.
 	for _, k := range []string{
-		"service name", "service volumes.volume.nocopy", "service volumes.bind.create_host_path", "networks.attachable", "networks.external",
+		"service name", "service volumes.bind.create_host_path", "networks.attachable", "networks.external",
 		"volumes.driver", "volumes.driver_opts", "volumes.external", "secrets.content", "configs.name", "configs.external",
 	} {
 		shown[k] = true

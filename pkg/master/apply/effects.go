@@ -75,7 +75,7 @@ func (p *planner) effectOf(a *state.GroupAction, early bool) string {
 	case a.Change == dcos.ActionRestart && now.Service != nil:
 		return "restarts the instances that this changes"
 	case a.Change == dcos.ActionStart && fromCompose(a.Put.App) && a.Put.App.Resident() && len(p.view.Homes(a.Target.ID)) == 0:
-		return "its volumes start empty, without the image's files"
+		return "gets new volumes"
 	}
 	return ""
 }
