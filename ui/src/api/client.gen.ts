@@ -1685,6 +1685,7 @@ export interface Service {
   instances: number
   kind?: string
   need: Resources
+  otherImageVersion?: string
   package?: string
   packageVersion?: string
   pod?: boolean
