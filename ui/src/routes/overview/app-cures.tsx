@@ -44,8 +44,7 @@ export function AppCures({ app: s, kind }: { app: Service; kind: string }) {
           ...(found.data ?? []),
           trial && asking(promoting(s, d, trial)),
           trial && asking(takingBack(s, d)),
-          (kind === 'crashing' || kind === 'unhealthy') &&
-            asking(plain ? replacing(restarting(s), s) : restarting(s)),
+          (kind === 'crashing' || kind === 'unhealthy') && asking(plain ? replacing(restarting(s), s) : restarting(s)),
           fewer && asking(replacing(withoutWaiting(s), s), `Scale down to ${s.running}`),
           plain &&
             (kind === 'crashing' || (kind === 'no-room' && s.running === 0)) && {
