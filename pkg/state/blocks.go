@@ -54,6 +54,7 @@ type overlayIndex struct {
 	spent    cow.Set[*dcos.Block]              // like idle, only those of transient nodes
 	machines cow.Numbered[uint32, *dcos.Block] // by address
 	apps     int                               // whose current definition is on the overlay
+	asked    int                               // the instances of those
 }
 
 func newOverlayIndex() overlayIndex {
@@ -70,7 +71,7 @@ func idleLonger(a, b *dcos.Block) bool {
 }
 
 func (o *overlayIndex) copy() overlayIndex {
-	return overlayIndex{byNode: o.byNode.Copy(), idle: o.idle.Copy(), spent: o.spent.Copy(), machines: o.machines.Copy(), apps: o.apps}
+	return overlayIndex{byNode: o.byNode.Copy(), idle: o.idle.Copy(), spent: o.spent.Copy(), machines: o.machines.Copy(), apps: o.apps, asked: o.asked}
 }
 
 func (o *overlayIndex) reindex(before, after *dcos.Block) {
@@ -100,9 +101,11 @@ func (o *overlayIndex) reindex(before, after *dcos.Block) {
 func (o *overlayIndex) countApp(before, after *AppRow) {
 	if before != nil && before.App.Overlay != "" {
 		o.apps--
+		o.asked -= countAddresses(before.App)
 	}
 	if after != nil && after.App.Overlay != "" {
 		o.apps++
+		o.asked += countAddresses(after.App)
 	}
 }
 

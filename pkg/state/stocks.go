@@ -12,6 +12,9 @@ import (
 // stockLevel is the feature level from which teams have shares of stocks and of histories.
 const stockLevel = 5
 
+// sharedApps is the number of apps of which teams have shares. It does not limit others.
+const sharedApps = 100_000
+
 // ErrShare means that a team has all that it may have of a Stock. It wraps dcos.ErrExhausted.
 var ErrShare = fmt.Errorf("%w", dcos.ErrExhausted)
 
@@ -31,6 +34,18 @@ type Stock struct {
 
 // holder returns the team for which an id counts, or nil. Its group itself counts too.
 func (t *tables) holder(id dcos.AppID) *dcos.Team { return View{t}.TeamOf(id + "/") }
+
+// FirstTeamOf returns the name of the team for which a user's requests count, or "".
+func (v View) FirstTeamOf(user string) string {
+	if u, ok := v.User(user); ok && teamRows.in(v.t).Len() > 0 {
+		for _, name := range u.AllGroups() {
+			if _, ok := v.Team(name); ok {
+				return name
+			}
+		}
+	}
+	return ""
+}
 
 func (t *tables) hasShares() bool { return t.level() >= stockLevel && teamRows.in(t).Len() > 0 }
 
@@ -187,12 +202,15 @@ func (t *tables) sharesOfApp(a *dcos.App, row *AppRow) error {
 	if row != nil {
 		old = row.App
 	}
+	_, blocks := overlayRoom(t.cluster.OverlayPrefix())
 	for _, k := range []struct {
 		Stock
 		of func(*dcos.App) int
 	}{
 		{Stock{"service ports", "remove apps or ports", lastServicePort - firstServicePort + 1, t.servicePorts.Len() + t.claims.Len(), nil}, countServicePorts},
 		{Stock{"virtual IPs", "remove some", vipCapacity(t.cluster.VIPPrefix()), t.vips.users.Len(), nil}, countVIPs},
+		{Stock{"instances on the overlay", "scale down", blocks * (dcos.BlockSize - resting), t.overlay.asked, nil}, countAddresses},
+		{Stock{"apps", "remove some", sharedApps, t.apps.Len(), nil}, func(a *dcos.App) int { return oneIf(a.ID != "") }},
 	} {
 		k.Held = holdings(t.apps.All(), func(r *AppRow) (dcos.AppID, int) { return r.App.ID, k.of(r.App) })
 		if err := (View{t}).CheckShare(k.Stock, a.ID, k.of(a)-k.of(old)); err != nil {
@@ -241,3 +259,5 @@ func countVIPs(a *dcos.App) int {
 	}
 	return len(names)
 }
+
+func countAddresses(a *dcos.App) int { return oneIf(a.Overlay != "") * int(a.Instances) }

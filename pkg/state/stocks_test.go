@@ -74,7 +74,9 @@ func TestTeamLeavesOthersAShareOfEveryStock(t *testing.T) {
 		"series": {4167, func(_ *cluster, id string) Command {
 			return PutBackups{Series: dcos.BackupSeries{ID: id, Of: dcos.AppID(id), App: new(testApp(id, 1)), Keep: 1, Stopped: true}}
 		}},
-		"ports": {41, func(_ *cluster, id string) Command { return withPorts(id, make([]dcos.PortDef, 100)...) }},
+		"ports":     {41, func(_ *cluster, id string) Command { return withPorts(id, make([]dcos.PortDef, 100)...) }},
+		"addresses": {6, func(_ *cluster, id string) Command { return PutApp{App: overlayApp(id, 100_000, "n")} }},
+		"apps":      {41_667, func(_ *cluster, id string) Command { return withPorts(id) }},
 		"vips": {6, func(c *cluster, id string) Command {
 			c.must(SetVIPRange{Range: "198.18.0.0/28"})
 			return withPorts(id, dcos.PortDef{Labels: map[string]string{"VIP_0": id + ":80"}})
