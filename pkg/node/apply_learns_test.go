@@ -53,3 +53,27 @@ func TestADiffComparesASecretWithFewWrongValues(t *testing.T) {
 	c.must("admin", line("", "right"))
 	diff("right", "unchanged")
 }
+
+func TestADiffComparesASecretOptionWithFewWrongValues(t *testing.T) {
+	t.Parallel()
+	c := newTwoTeams(t)
+	options := func(password string) string {
+		return `"options":{"nodes":{"count":1},"service":{"username":"u"` + password + `}}`
+	}
+	diff := func(password, want string) string {
+		t.Helper()
+		_, body := c.ask("admin", `POST /dcos/v1/apply?dryRun {"documents":[{"kind":"package","definition":{"id":"/c","package":"cassandra",`+options(password)+`}}]}`)
+		if !strings.Contains(body, want) {
+			t.Fatalf("%s: %s, want %q", password, body, want)
+		}
+		return body
+	}
+	const right = `,"password":"right"`
+	c.must("admin", `POST /package/install {"packageName":"cassandra","appId":"/c",`+options(right)+`}`)
+	for i := range 16 {
+		diff(right, "unchanged")
+		diff(fmt.Sprintf(`,"password":"p%d"`, i), "a secret option changes")
+	}
+	diff(right, diff(`,"password":"wrong"`, "too many others"))
+	diff("", "unchanged")
+}

@@ -109,7 +109,7 @@ func (m *master) dialects(st api.State) []api.Dialect {
 		scheme = "http"
 	}
 	mara := marathon.Routes(marathon.Config{State: st, Leader: leader, Scheme: scheme, Version: version, Log: m.log})
-	packages := cosmos.Config{Masters: m.urlForTasks(), State: st, Repositories: m.packages, ClusterKeys: m.files.secrets, Log: m.log}
+	packages := cosmos.Config{Masters: m.urlForTasks(), State: st, Repositories: m.packages, ClusterKeys: m.files.secrets, Guesses: &cosmos.Guesses{}, Log: m.log}
 	packages.MesosPort, packages.TrustedApps = m.wayIn()
 	return []api.Dialect{
 		mara, mara.Mount("/service/marathon"),

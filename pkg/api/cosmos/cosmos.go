@@ -34,6 +34,8 @@ type Config struct {
 	Repositories Repositories
 	// ClusterKeys returns the cluster's keys, which seal the secret options of services.
 	ClusterKeys func() *auth.ClusterKeys
+	// Guesses bounds how often those are compared; nil means no bound.
+	Guesses *Guesses
 	// MesosPort is where frameworks find the master with plain HTTP, 0 if nowhere.
 	// TrustedApps need no login there.
 	MesosPort   int

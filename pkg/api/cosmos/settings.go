@@ -78,7 +78,7 @@ func countNodes(v state.View) int {
 // keep their value from the configuration before, if there is one. Those that name a secret stay
 // among the user's options.
 func (s *server) settingsOf(r *request, v state.View, p *catalog.Package, chosen map[string]any, before *dcos.ServiceConfig) (settings, error) {
-	old := map[string]string{}
+	old, omitted := map[string]string{}, map[string]bool{}
 	if before != nil {
 		for _, path := range slices.Sorted(maps.Keys(before.Secrets)) {
 			if _, _, named := dcos.SplitOption(before.Secrets[path]); named || !p.IsSecret(path) {
@@ -89,7 +89,7 @@ func (s *server) settingsOf(r *request, v state.View, p *catalog.Package, chosen
 				return settings{}, fmt.Errorf("secret option %s: %w", path, err)
 			}
 			old[path] = string(plain)
-			addOption(chosen, strings.Split(path, "."), string(plain))
+			omitted[path] = addOption(chosen, strings.Split(path, "."), string(plain))
 		}
 	}
 	doc, err := json.Marshal(chosen)
@@ -107,6 +107,9 @@ func (s *server) settingsOf(r *request, v state.View, p *catalog.Package, chosen
 		switch plain, known := old[path]; {
 		case named:
 			sealed, err = namedOption(r, v, path, id)
+		case known && !omitted[path] && !s.Guesses.allow(v, before, path, plain, secrets[path]):
+			api.Warn(r.w, fmt.Sprintf("option %s counts as changed, whatever its value: it has been compared with too many others; leave it out to keep it", path))
+			sealed, err = s.seal(secrets[path])
 		case known && plain == secrets[path]:
 			sealed = before.Secrets[path] // a new seal would look like a change of the process
 		default:
@@ -200,20 +203,20 @@ func decodeOptions(doc []byte) (map[string]any, error) {
 
 // addOption sets an option unless it is set. It changes nothing if a part of the path
 // is no object.
-func addOption(in map[string]any, path []string, value any) {
+func addOption(in map[string]any, path []string, value any) (added bool) {
 	name := path[0]
+	_, set := in[name]
 	if len(path) == 1 {
-		if _, ok := in[name]; !ok {
+		if !set {
 			in[name] = value
 		}
-		return
+		return !set
 	}
-	if _, ok := in[name]; !ok {
+	if !set {
 		in[name] = map[string]any{}
 	}
-	if below, ok := in[name].(map[string]any); ok {
-		addOption(below, path[1:], value)
-	}
+	below, ok := in[name].(map[string]any)
+	return ok && addOption(below, path[1:], value)
 }
 
 // removeOption removes an option, and the objects that are empty without it.

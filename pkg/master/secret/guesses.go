@@ -8,8 +8,8 @@ import (
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
-// maxGuesses is with how many wrong values one value of a secret is compared.
-const maxGuesses = 16
+// MaxGuesses is with how many wrong values one value of a secret is compared.
+const MaxGuesses = 16
 
 // Guesses bounds what writers learn about values from requests that leave no row in the audit: dry
 // runs, and those that fail. The zero value is ready. It is not safe for concurrent use.
@@ -30,7 +30,7 @@ func (g *Guesses) Holds(v state.View, keys Keys, id dcos.SecretID, value []byte)
 		return false, true
 	}
 	key := guessed{id, s.Changed}
-	if len(g.wrong[key]) >= maxGuesses {
+	if len(g.wrong[key]) >= MaxGuesses {
 		return false, false
 	}
 	if Holds(v, keys, id, value) {
@@ -41,7 +41,7 @@ func (g *Guesses) Holds(v state.View, keys Keys, id dcos.SecretID, value []byte)
 	}
 	if g.wrong[key] == nil {
 		maps.DeleteFunc(g.wrong, func(old guessed, _ map[[sha256.Size]byte]bool) bool {
-			now, ok := v.Secret(old.id)
+			now, ok := v.Whole().Secret(old.id)
 			return old.changed <= v.Index() && (!ok || now.Changed > old.changed)
 		})
 		g.wrong[key] = map[[sha256.Size]byte]bool{}
