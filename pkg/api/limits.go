@@ -27,6 +27,9 @@ type Limits struct {
 	// Streams is the number of open streams, StreamsPerUser the number that one
 	// user may open. Defaults 1,024 and 64.
 	Streams, StreamsPerUser int
+	// TeamOf, if set, returns the team for which a user counts, or "". Its members together get
+	// half of each limit.
+	TeamOf func(user string) string
 }
 
 const (
@@ -64,19 +67,57 @@ type gates struct {
 	streams              *streams
 	subscriptions        *streams
 	bodies               atomic.Int64 // bytes
+	limits               Limits
+	teams                sync.Map // *gates by name, which members pass first
 }
 
 func newGates(l Limits) *gates {
 	l = l.withDefaults()
 	return &gates{
-		reads: newGate("reads", l.Requests, l.Queue), stale: newGate("stale reads", l.Requests, l.Queue),
+		limits: l,
+		reads:  newGate("reads", l.Requests, l.Queue), stale: newGate("stale reads", l.Requests, l.Queue),
 		writes: newGate("writes", l.Requests, l.Queue), streams: &streams{limits: l, byUser: map[string]int{}},
 		subscriptions: &streams{limits: Limits{Streams: maxSubscriptions, StreamsPerUser: maxSubscriptionsPerUser}, byUser: map[string]int{}},
 	}
 }
 
+// share returns the name and the gates of a principal's team, or nil.
+func (g *gates) share(who auth.Principal) (team string, own *gates) {
+	l := g.limits
+	if l.TeamOf != nil {
+		team = l.TeamOf(who.ID)
+	}
+	if team == "" {
+		return "", nil
+	}
+	found, ok := g.teams.Load(team)
+	if !ok {
+		half := Limits{Requests: (l.Requests + 1) / 2, Queue: (l.Queue + 1) / 2, Streams: (l.Streams + 1) / 2, StreamsPerUser: l.StreamsPerUser}
+		found, _ = g.teams.LoadOrStore(team, newGates(half))
+	}
+	own, _ = found.(*gates)
+	return team, own
+}
+
 // enter waits until a request may run. The caller calls leave at its end.
 func (g *gates) enter(r *http.Request, row *entry, who auth.Principal) (leave func(), err error) {
+	team, own := g.share(who)
+	if own == nil {
+		return g.pass(r, row, who)
+	}
+	first, err := own.pass(r, row, who)
+	if err != nil {
+		return nil, fmt.Errorf("the share of team %s: %w", team, err)
+	}
+	second, err := g.pass(r, row, who)
+	if err != nil {
+		first()
+		return nil, err
+	}
+	return func() { second(); first() }, nil
+}
+
+func (g *gates) pass(r *http.Request, row *entry, who auth.Principal) (leave func(), err error) {
 	switch {
 	case row.Access == Public: // cheap, or limited by its handler
 		return func() {}, nil
@@ -166,12 +207,15 @@ func (s *streams) enter(user string) (leave func(), err error) {
 // that a slow client holds up nothing but its own connection. The caller calls
 // drop once the body is no longer needed. Handlers read the bodies of streams and
 // of uploads over MaxBody themselves, unless their route has calls.
-func (g *gates) body(r *http.Request, row *entry) (drop func(), err error) {
+func (g *gates) body(r *http.Request, row *entry, who auth.Principal) (drop func(), err error) {
 	if r.ContentLength == 0 || row.Calls == nil && (row.Upload > MaxBody || row.Stream) {
 		return func() {}, nil
 	}
 	c := &counted{from: r.Body, total: &g.bodies}
-	drop = sync.OnceFunc(func() { g.bodies.Add(-c.n) })
+	if _, own := g.share(who); own != nil {
+		c.team = &own.bodies
+	}
+	drop = sync.OnceFunc(func() { c.add(-c.n) })
 	b, err := readAll(c)
 	if err != nil {
 		drop()
@@ -185,15 +229,21 @@ func (g *gates) body(r *http.Request, row *entry) (drop func(), err error) {
 type counted struct {
 	from  io.Reader
 	total *atomic.Int64
+	team  *atomic.Int64 // may be nil
 	n     int64
 }
 
-// Read returns dcos.ErrUnavailable if the bodies of all requests exceed maxBodies.
+// Read returns dcos.ErrUnavailable if the bodies of all requests exceed maxBodies, or a team's half of it.
 func (c *counted) Read(p []byte) (int, error) {
 	n, err := c.from.Read(p)
 	c.n += int64(n)
-	if c.total.Add(int64(n)) > maxBodies {
+	if c.add(int64(n)) {
 		return n, fmt.Errorf("%w: this master is reading too many large requests: try again in a moment", dcos.ErrUnavailable)
 	}
 	return n, err
+}
+
+func (c *counted) add(n int64) (over bool) {
+	over = c.team != nil && c.team.Add(n) > maxBodies/2
+	return c.total.Add(n) > maxBodies || over
 }

@@ -458,3 +458,28 @@ func TestAStreamEndsWhenItsUserHasLostTheRightToIt(t *testing.T) {
 		})
 	}
 }
+
+func TestTeamLeavesOthersHalfOfAMaster(t *testing.T) {
+	t.Parallel()
+	for path, method := range map[string]string{"/read": "GET", "/listen": "GET", "/write": "POST"} {
+		synctest.Test(t, func(t *testing.T) {
+			h, release := slowServer(t, Limits{Requests: 4, Queue: 4, Streams: 4, TeamOf: func(user string) string { return user[:4] }})
+			var all sync.WaitGroup
+			for i := range 20 {
+				all.Go(func() { do(h, method, path, fmt.Sprint("shop", i), "{}") })
+			}
+			synctest.Wait()
+			if got := byStatus(t, flood(h, 2, method, path, func(int) string { return "blog" }, release)); got[http.StatusOK] != 2 {
+				t.Errorf("%s: another team gets %v", path, got)
+			}
+			all.Wait()
+			_, shop := h.gates.share(auth.Principal{ID: "shop"})
+			if n := shop.bodies.Swap(maxBodies / 2); n != 0 {
+				t.Errorf("%d bytes are still counted", n)
+			}
+			if own, other := do(h, "POST", "/write", "shop", "{}"), do(h, "POST", "/write", "blog", "{}"); own.Code != http.StatusServiceUnavailable || other.Code != http.StatusOK {
+				t.Errorf("a body beyond the share: %d, another team's: %d", own.Code, other.Code)
+			}
+		})
+	}
+}

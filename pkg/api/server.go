@@ -241,7 +241,7 @@ func (s *Server) run(w http.ResponseWriter, r *http.Request, row *entry) error {
 		return fmt.Errorf("%w: %d bytes, expected at most %d", ErrTooLarge, r.ContentLength, limit)
 	}
 	r.Body = http.MaxBytesReader(w, r.Body, limit)
-	drop, err := s.gates.body(r, row)
+	drop, err := s.gates.body(r, row, who)
 	if err != nil {
 		return err
 	}

@@ -341,7 +341,8 @@ func (m *master) publicAPI(h http.Handler) (func(ctx context.Context) error, err
 }
 
 func (m *master) limits() api.Limits {
-	return api.Limits{Requests: m.c.APIRequests, Streams: m.c.APIStreams, StreamsPerUser: m.c.APIStreamsPerUser}
+	teamOf := func(user string) string { return m.raft.View().FirstTeamOf(user) }
+	return api.Limits{Requests: m.c.APIRequests, Streams: m.c.APIStreams, StreamsPerUser: m.c.APIStreamsPerUser, TeamOf: teamOf}
 }
 
 // servingCert returns the certificate of the API port.
