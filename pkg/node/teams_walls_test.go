@@ -93,7 +93,8 @@ func TestTeamHasTheVirtualIPsThatBeginWithItsName(t *testing.T) {
 	for _, name := range []string{"/zebra/db", "ZebraDB", "/blogs/db"} {
 		c.refuses("rival", put("/blog/search", name), "/walls/names")
 	}
-	for _, name := range []string{"/blog/db", "/free", "/blog/search"} {
+	c.refuses("rival", put("/blog/sdb", "/blog/sdb"), "/blog.sdb:80")
+	for _, name := range []string{"/blog/db", "/free", "/blog.sdb"} {
 		c.must("rival", put("/blog/search", name))
 	}
 	c.must("owner", put("/zebra/db", "/zebra/db"))
@@ -102,4 +103,14 @@ func TestTeamHasTheVirtualIPsThatBeginWithItsName(t *testing.T) {
 func TestTeamCannotAskForAllVolumes(t *testing.T) {
 	t.Parallel()
 	newTwoTeams(t).refuses("owner", `POST /v2/apps {"id":"/zebra/db","cmd":"serve","instances":200000,`+zebraDisk+`}`, "volumes, and its share is")
+}
+
+func TestTeamIsChargedWithItsMembersRequests(t *testing.T) {
+	t.Parallel()
+	v := newTwoTeams(t).View()
+	for user, want := range map[string]string{"owner": "zebra", "rival": "blog", "admin": ""} {
+		if got := v.FirstTeamOf(user); got != want {
+			t.Errorf("%s counts for %q, want %q", user, got, want)
+		}
+	}
 }

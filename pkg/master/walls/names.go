@@ -2,6 +2,7 @@ package walls
 
 import (
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 
@@ -107,8 +108,8 @@ func (c *claimant) virtualIPs() {
 			continue
 		}
 		instead := fmt.Sprintf("use a name like %s:%d", c.app.ID, vip.Port)
-		if vip.Name == c.ownVIP() {
-			instead = "use another name"
+		if own := c.ownVIP(); vip.Name == own || c.reserved(own) { // a dot stays in the name, and no team has one
+			instead = fmt.Sprintf("use a name like %s.%s:%d", c.home, path.Base(string(c.app.ID)), vip.Port)
 		}
 		c.add(dcos.WallNames, fmt.Sprintf("takes the virtual IP %s, which is not its team's", vip), instead)
 	}
@@ -124,7 +125,7 @@ func (c *claimant) ownVIP() string {
 // such names, so it is that of the team with the longest name that it begins with. The names of
 // services end in their ids, and need no such rule.
 func (c *claimant) reserved(name string) bool {
-	if c.app.Owner() != "" || name == c.ownVIP() {
+	if c.app.Owner() != "" {
 		return false
 	}
 	for n := len(name); n > 0 && name[:n] != string(c.home[1:]); n-- {
