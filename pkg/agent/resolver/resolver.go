@@ -11,9 +11,11 @@
 package resolver
 
 import (
+	"maps"
 	"slices"
 	"time"
 
+	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/peer/wire"
 )
 
@@ -21,15 +23,17 @@ import (
 const (
 	// keepFor is how long a name stays in the cache after it was last asked for.
 	keepFor = time.Hour
-	// Tasks may ask for askBurst new names at once, and for one more every askEvery.
+	// A team's tasks may ask for askBurst new names at once, and for one more every askEvery.
 	askBurst = 500
 	askEvery = 20 * time.Millisecond
 )
 
 // cache holds the names that tasks ask for. It is not safe for concurrent use.
+// It tells teams apart by their networks. All other tasks count as the team "".
 type cache struct {
 	names map[string]*entry
-	asks  time.Time // up to when the rate limit is used
+	asks  map[dcos.Networks]time.Time // up to when the rate limit is used
+	open  map[dcos.Networks]int       // queries under way
 }
 
 // entry is one name. Once known is closed, answer is set.
@@ -37,25 +41,29 @@ type entry struct {
 	answer wire.Answer
 	known  chan struct{}
 	used   time.Time
+	by     dcos.Networks // who used it then
 }
 
-func newCache() *cache { return &cache{names: make(map[string]*entry)} }
+func newCache() *cache {
+	return &cache{names: map[string]*entry{}, asks: map[dcos.Networks]time.Time{}, open: map[dcos.Networks]int{}}
+}
 
 // get returns the entry of a name. If it is new, ask says what to tell the master. get
-// returns nil if tasks ask for too many new names.
-func (c *cache) get(now time.Time, name string) (e *entry, ask wire.Watch) {
+// returns nil if the team asks for too many new names.
+func (c *cache) get(now time.Time, name string, by dcos.Networks) (e *entry, ask wire.Watch) {
 	if e = c.names[name]; e != nil {
-		e.used = now
+		e.used, e.by = now, by
 		return e, ask
 	}
-	if c.asks = later(c.asks, now.Add(-askBurst*askEvery)).Add(askEvery); c.asks.After(now) {
-		c.asks = c.asks.Add(-askEvery)
+	next := later(c.asks[by], now.Add(-askBurst*askEvery)).Add(askEvery)
+	if next.After(now) {
 		return nil, ask
 	}
+	c.asks[by] = next
 	if len(c.names) >= wire.MaxNames {
 		ask.Drop = []string{c.evict()}
 	}
-	e = &entry{known: make(chan struct{}), used: now}
+	e = &entry{known: make(chan struct{}), used: now, by: by}
 	c.names[name] = e
 	ask.Add = []string{name}
 	return e, ask
@@ -70,9 +78,18 @@ func later(a, b time.Time) time.Time {
 
 // evict removes the name that was not used for the longest time, but one that exists
 // only if all do. So a task that asks for names at random does no harm to others.
+// It takes from the team that has the most.
 func (c *cache) evict() string {
+	held, most := map[dcos.Networks]int{}, 0
+	for _, e := range c.names {
+		held[e.by]++
+		most = max(most, held[e.by])
+	}
 	worst, found := "", (*entry)(nil)
 	for name, e := range c.names {
+		if held[e.by] < most {
+			continue
+		}
 		if found == nil || found.answer.Exists && !e.answer.Exists || found.answer.Exists == e.answer.Exists && e.used.Before(found.used) {
 			worst, found = name, e
 		}
@@ -101,6 +118,7 @@ func isKnown(e *entry) bool { return e.answer.Name != "" }
 
 // expire removes the names that nobody has asked for lately, and returns them.
 func (c *cache) expire(now time.Time) []string {
+	maps.DeleteFunc(c.asks, func(_ dcos.Networks, at time.Time) bool { return at.Add(keepFor).Before(now) })
 	var old []string
 	for name, e := range c.names {
 		if e.used.Add(keepFor).Before(now) {

@@ -105,7 +105,7 @@ func TestLargeRepliesAreTruncatedForUDPOnly(t *testing.T) {
 func TestRandomNamesPushOutOnlyEachOther(t *testing.T) {
 	t.Parallel()
 	c, now := newCache(), time.Now()
-	if _, ask := c.get(now, "web.dcos"); len(ask.Add) != 1 {
+	if _, ask := c.get(now, "web.dcos", ""); len(ask.Add) != 1 {
 		t.Fatalf("a new name is not asked for: %+v", ask)
 	}
 	c.put([]wire.Answer{answer("web.dcos", "10.0.0.1:0"), answer("unasked.dcos")})
@@ -113,7 +113,7 @@ func TestRandomNamesPushOutOnlyEachOther(t *testing.T) {
 	for i := range 2 * wire.MaxNames {
 		now = now.Add(askEvery / 2)
 		name := fmt.Sprintf("x%d.dcos", i)
-		if e, _ := c.get(now, name); e == nil {
+		if e, _ := c.get(now, name, ""); e == nil {
 			refused++
 		}
 		c.put([]wire.Answer{{Name: name}})
@@ -121,7 +121,7 @@ func TestRandomNamesPushOutOnlyEachOther(t *testing.T) {
 	if len(c.names) > wire.MaxNames || refused < wire.MaxNames/2 {
 		t.Errorf("%d names are kept, %d were refused", len(c.names), refused)
 	}
-	if e, ask := c.get(now, "web.dcos"); e == nil || !e.answer.Exists || len(ask.Add) != 0 {
+	if e, ask := c.get(now, "web.dcos", ""); e == nil || !e.answer.Exists || len(ask.Add) != 0 {
 		t.Error("a name that exists was pushed out")
 	}
 	old := c.expire(now.Add(keepFor + time.Second))
@@ -162,4 +162,37 @@ func FuzzQuery(f *testing.F) {
 			t.Errorf("a reply of %d bytes", len(out))
 		}
 	})
+}
+
+func TestTeamUsesUpOnlyItsOwnNames(t *testing.T) {
+	t.Parallel()
+	c, now := newCache(), time.Now()
+	c.get(now, "old.dcos", "blog")
+	for i := range 2 * wire.MaxNames {
+		now = now.Add(askEvery / 2)
+		c.get(now, fmt.Sprintf("x%d.dcos", i), "shop")
+	}
+	if e, _ := c.get(now, "new.dcos", "blog"); e == nil || c.names["old.dcos"] == nil {
+		t.Errorf("another team's new name: %v, its old one: %v", e, c.names["old.dcos"])
+	}
+}
+
+func TestTeamLeavesOthersRoomForQueries(t *testing.T) {
+	t.Parallel()
+	s := newServer(openFile(t, "answers", ""), &upstreams{})
+	shop, blog := netip.MustParseAddr("10.0.0.1"), netip.MustParseAddr("10.0.0.2")
+	s.walled = walled{shop: "shop", blog: "blog"}
+	for range maxQueries {
+		s.queries <- struct{}{}
+		if _, ok := s.admit(shop); !ok {
+			<-s.queries
+		}
+	}
+	leave, ok := s.admit(blog)
+	if !ok || len(s.queries) != maxQueries/2 {
+		t.Fatalf("one team has %d queries; another is admitted: %t", len(s.queries), ok)
+	}
+	if leave(); len(s.cache.open) != 1 {
+		t.Errorf("still counted: %v", s.cache.open)
+	}
 }

@@ -60,6 +60,11 @@ func (s *server) ServeDNS(w dns.ResponseWriter, q *dns.Msg) {
 	}
 	_, tcp := w.RemoteAddr().(*net.TCPAddr)
 	from, _ := netip.ParseAddrPort(w.RemoteAddr().String()) // it is one of UDP or TCP
+	leave, ok := s.admit(from.Addr().Unmap())
+	if !ok {
+		return
+	}
+	defer leave()
 	m := s.answer(q, from.Addr().Unmap(), tcp)
 	fit(q, m, tcp)
 	_ = w.WriteMsg(m) // the client tries again
@@ -114,7 +119,7 @@ func (s *server) dotted(name string, asker netip.Addr) wire.Answer {
 // master.
 func (s *server) lookup(name string, asker netip.Addr, timeout time.Duration) (wire.Answer, bool) {
 	s.mu.Lock()
-	e, ask := s.cache.get(time.Now(), name)
+	e, ask := s.cache.get(time.Now(), name, s.walled[asker])
 	if len(ask.Add) > 0 {
 		s.tell(ask)
 	}

@@ -15,8 +15,10 @@ import (
 const (
 	// namesDelay is how long changes of names are collected before agents hear of them.
 	namesDelay = 200 * time.Millisecond
-	// maxWatched is the maximum number of different names that all agents watch.
+	// maxWatched is the number of different names that all agents may watch. As many again are kept
+	// for names that exist and for each agent's first fewNames, since any task can make names up.
 	maxWatched = 1 << 17
+	fewNames   = 256
 	// answersPerMsg is the maximum number of answers in a message.
 	answersPerMsg = 64
 )
@@ -49,7 +51,7 @@ func (c *Core) onWatch(s *session, m wire.Watch) {
 	for _, name := range m.Add {
 		w := c.names.watched[name]
 		switch {
-		case len(s.names) >= wire.MaxNames || w == nil && len(c.names.watched) >= maxWatched:
+		case len(s.names) >= wire.MaxNames || w == nil && !c.roomToWatch(s, name):
 			continue
 		case w == nil:
 			w = &watched{answer: c.answerTo(name), sessions: make(map[uint64]bool)}
@@ -65,6 +67,11 @@ func (c *Core) onWatch(s *session, m wire.Watch) {
 		out = append(out, w.answer)
 	}
 	c.sendAnswers(s, out)
+}
+
+func (c *Core) roomToWatch(s *session, name string) bool {
+	n := len(c.names.watched)
+	return n < maxWatched || n < 2*maxWatched && (len(s.names) < fewNames || c.answerTo(name).Exists)
 }
 
 func (c *Core) answerTo(name string) wire.Answer {

@@ -113,3 +113,23 @@ func TestLeaderKnowsItself(t *testing.T) {
 		t.Errorf("leader.mesos: %+v", got)
 	}
 }
+
+func TestNamesThatAreMadeUpLeaveRoomForOthers(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	const full = maxWatched / wire.MaxNames
+	for sess := uint64(1); sess <= full+1; sess++ {
+		r.open(sess, hello(fmt.Sprint("n", sess)))
+		var many []string
+		for i := range wire.MaxNames {
+			many = append(many, fmt.Sprintf("x%d-%d.dcos", sess, i))
+		}
+		r.step(Got{Sess: sess, Msg: wire.Watch{Add: many}})
+		r.clear()
+	}
+	if n := len(r.core.names.watched); n != maxWatched+fewNames {
+		t.Errorf("%d names are watched", n)
+	}
+	r.step(Got{Sess: full + 1, Msg: wire.Watch{Add: []string{"a.dcos", "b.dcos"}}})
+	r.wantAnswered(full+1, "a.dcostrue")
+}
