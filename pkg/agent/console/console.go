@@ -190,6 +190,16 @@ func (s *Sessions) enter(task dcos.TaskID) error {
 	case s.total >= s.c.Limits.PerNode:
 		return fmt.Errorf("%w: this node has %d sessions already: end one of them", dcos.ErrExhausted, s.total)
 	}
+	// Agents do not know teams, so each top-level group leaves a quarter of what the others leave.
+	group, held := dcos.GroupRole(task.App()), 0
+	for other, n := range s.byTask {
+		if dcos.GroupRole(other.App()) == group {
+			held += n
+		}
+	}
+	if group != "" && held >= 3*(s.c.Limits.PerNode-s.total) {
+		return fmt.Errorf("%w: tasks in /%s have %d sessions on this node, which is their share: end one of them", dcos.ErrExhausted, group, held)
+	}
 	s.total++
 	s.byTask[task]++
 	return nil

@@ -150,3 +150,16 @@ func TestTheRecordSaysWhoRanWhatWhereAndNeitherArgumentsNorInput(t *testing.T) {
 		}
 	}
 }
+
+func TestTeamLeavesOthersSessions(t *testing.T) {
+	t.Parallel()
+	s, got := New(Config{}), 0
+	for i := range uint32(128) {
+		if s.enter(dcos.NewTaskID("/shop/web", 1, i, 1)) == nil {
+			got++
+		}
+	}
+	if err := s.enter(dcos.NewTaskID("/blog/web", 1, 1, 1)); err != nil || got != 96 {
+		t.Errorf("after %d sessions of another team: %v", got, err)
+	}
+}
