@@ -362,3 +362,20 @@ func TestAnUploadComesFirstAndHasASuccessor(t *testing.T) {
 		w.says("db.internal", Bad, "expired at", "dcos certificate remove uploaded:wildcard.example.com")
 	})
 }
+
+func TestTeamHoldsUpNoOrdersOfOthers(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.ca.hangs = "hang"
+		var hosts []string
+		for i := range 12 {
+			hosts = append(hosts, fmt.Sprintf("hang%d.example.com", i))
+		}
+		w.route("/blog/bad", hosts...)
+		w.Do(state.CreateTeam{Users: state.ChangeUserGroup{Name: "blog"}})
+		w.agree()
+		w.pass(time.Minute)
+		w.route("/web", shop)
+		w.pass(30 * time.Second)
+		w.shows(shop, byACME)
+	})
+}

@@ -208,11 +208,12 @@ func (t *turn) account() bool {
 func (t *turn) begin(j *job) { t.running[j.name], t.start = j, append(t.start, j) }
 
 // startJobs starts due jobs as far as their lanes have room: renewals first, then the hosts
-// that have failed least.
+// that have failed least. A team gets half of what the others leave of a lane.
 func (t *turn) startJobs() {
-	room := lanes
+	room, held := lanes, map[teamLane]int{}
 	for _, j := range t.running {
 		room[j.lane()]--
+		held[t.laneOf(j)]++
 	}
 	first := func(j *job) int { return 1 - min(len(j.row.Chain), 1) }
 	slices.SortStableFunc(t.due, func(a, b *job) int {
@@ -222,9 +223,31 @@ func (t *turn) startJobs() {
 		if room[j.lane()] <= 0 {
 			continue
 		}
+		own := t.laneOf(j)
+		if own.team != nil && held[own] >= room[j.lane()] {
+			continue
+		}
 		if j.edges = t.edgesOf(j.row.Hosts[0]); len(j.edges) > 0 || j.kind == inquire {
 			room[j.lane()]--
+			held[own]++
 			t.begin(j)
 		}
 	}
+}
+
+// teamLane is a team's part of a lane. The team is nil for all other jobs.
+type teamLane struct {
+	team *dcos.Team
+	lane int
+}
+
+func (t *turn) laneOf(j *job) teamLane {
+	if j.row != nil {
+		for _, group := range t.hosts[j.row.Hosts[0]] {
+			if claims := t.v.ClaimsOfHost(group, j.row.Hosts[0]); len(claims) > 0 {
+				return teamLane{t.v.TeamOf(claims[0].App), j.lane()}
+			}
+		}
+	}
+	return teamLane{nil, j.lane()}
 }
