@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
+	"golang.org/x/sys/unix"
 
 	"github.com/dcos-go/dcos/integration/hosts"
 )
@@ -257,7 +258,13 @@ func TestDataPostgresBringsADroppedTableBackAsTheManualSays(t *testing.T) {
 	w.next(t, `^host=primary.postgres.dcos$`, `^node-0 +primary`)
 	w.next(t, `^SELECT 1`)
 	w.run(t, strings.ReplaceAll(w.book.take(t, ""), "/mnt/nfs/backups", target), `^ book\n lamp\n\(2 rows`)
-	w.run(t, `dcos task exec postgres/node-0 -- psql -c "SELECT pg_ls_dir('/opt/dcos/backup')" 2>&1 || true`, `could not open directory.*Permission denied`)
+	const list = `dcos task exec postgres/node-0 -- psql -c "SELECT pg_ls_dir('/opt/dcos/backup')"`
+	if _, _, errno := unix.Syscall(unix.SYS_LANDLOCK_CREATE_RULESET, 0, 0, unix.LANDLOCK_CREATE_RULESET_VERSION); errno == 0 {
+		w.run(t, list+" 2>&1 || true", `could not open directory.*Permission denied`)
+	} else {
+		w.run(t, list, `\(\d+ rows?\)`)
+		w.run(t, "dcos logs /postgres --grep Landlock", `this kernel has no Landlock`)
+	}
 	w.run(t, `dcos task exec /postgresql -- sh -c 'cd "$MESOS_SANDBOX"; PGPASSWORD=$(cat password) psql -h "$PWD" -p "$PORT0" \
 		-c "CREATE DATABASE shop" -c "\\c shop" -c "CREATE TABLE old AS SELECT generate_series(1, 7)"'`)
 	w.next(t, `^COPY 7`)

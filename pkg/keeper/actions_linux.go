@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"strconv"
 	"time"
@@ -90,7 +89,7 @@ func (s *server) rewind(ctx context.Context, primary *quorum.Status) error {
 			return err
 		}
 	}
-	if !exists(s.path(dataDir, "backup_label")) {
+	if !s.has(filepath.Join(dataDir, "backup_label")) {
 		return errors.New("pg_rewind has found nothing to undo")
 	}
 	return nil
@@ -162,7 +161,7 @@ func (s *server) endRecovery(ctx context.Context, me *quorum.Status) error {
 	}
 	// The first segment of a timeline that was never reached holds the end of its parent.
 	for _, unreached := range had[len(kept):] {
-		err := os.Rename(s.walPath(wal.SegmentName(unreached.Timeline, me.End.LSN-1)), s.walPath(wal.SegmentName(kept.Tip(), me.End.LSN-1)))
+		err := s.root.Rename(walPath(wal.SegmentName(unreached.Timeline, me.End.LSN-1)), walPath(wal.SegmentName(kept.Tip(), me.End.LSN-1)))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}

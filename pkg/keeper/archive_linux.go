@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/backup"
@@ -88,8 +87,8 @@ func (a *archiver) catchUp(ctx context.Context, me *quorum.Status) error {
 
 // copySegment passes over one that is gone, since later backups need those after it. checkArchive reports the gap.
 func (a *archiver) copySegment(ctx context.Context, name string) error {
-	data, err := os.ReadFile(a.walPath(name))
-	if _, after := os.Stat(a.walPath(name)); errors.Is(after, fs.ErrNotExist) { // perhaps recycled while it was read
+	data, err := a.root.ReadFile(walPath(name))
+	if _, after := a.root.Stat(walPath(name)); errors.Is(after, fs.ErrNotExist) { // perhaps recycled while it was read
 		return nil
 	} else if err = cmp.Or(err, after); err != nil {
 		return err

@@ -126,7 +126,7 @@ func checkArchive(ctx context.Context, c *config) error {
 
 // restore gives the first instance of a new service its data. The others copy it from there.
 func restore(ctx context.Context, c *config) error {
-	if !c.First || exists(c.path(stateFile)) || exists(c.path(dataDir)) {
+	if !c.First || c.has(stateFile) || c.has(dataDir) {
 		return nil
 	}
 	r, err := backup.Restoring(ctx)
@@ -140,7 +140,7 @@ func restore(ctx context.Context, c *config) error {
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(os.RemoveAll(c.path(newDir)), os.Mkdir(c.path(newDir), 0o700), os.MkdirAll(c.path(runDir), 0o700)); err != nil {
+	if err := errors.Join(c.root.RemoveAll(newDir), c.root.Mkdir(newDir, 0o700), c.root.MkdirAll(runDir, 0o700)); err != nil {
 		return err
 	}
 	in, out := io.Pipe()
@@ -204,7 +204,7 @@ func recoveryTarget(r *backup.Restore) string {
 // replay applies the stored log to newDir.
 func (s *server) replay(ctx context.Context, l wal.Lineage, target string) error {
 	program, err := os.Executable()
-	err = errors.Join(err, os.RemoveAll(s.path(fetchFile)), s.setLineage(newDir, l, l.Tip()), s.configure(mode{}))
+	err = errors.Join(err, s.root.RemoveAll(fetchFile), s.setLineage(newDir, l, l.Tip()), s.configure(mode{}))
 	if err != nil {
 		return err
 	}
@@ -217,7 +217,7 @@ func (s *server) replay(ctx context.Context, l wal.Lineage, target string) error
 		return err
 	}
 	if err := s.await(ctx, "NOT pg_is_in_recovery()"); err != nil {
-		why, _ := os.ReadFile(s.path(fetchFile))
+		why, _ := s.root.ReadFile(fetchFile)
 		return fmt.Errorf("replay the log: %s", cmp.Or(string(why), err.Error()))
 	}
 	s.stop(syscall.SIGINT, time.Hour)
@@ -240,10 +240,10 @@ func fetch(ctx context.Context, c *config, args []string) error {
 	defer cancel()
 	switch data, err := series.GetLog(ctx, args[0]); {
 	case errors.Is(err, dcos.ErrNotFound):
-		return os.WriteFile(c.path(fetchFile), []byte("the backups end before the wanted time, at "+args[0]+": choose an earlier one, or none"), 0o600)
+		return c.root.WriteFile(fetchFile, []byte("the backups end before the wanted time, at "+args[0]+": choose an earlier one, or none"), 0o600)
 	case err != nil:
-		return errors.Join(err, os.WriteFile(c.path(fetchFile), []byte(err.Error()), 0o600))
+		return errors.Join(err, c.root.WriteFile(fetchFile, []byte(err.Error()), 0o600))
 	default:
-		return errors.Join(os.WriteFile(args[1], data, 0o600), os.RemoveAll(c.path(fetchFile)))
+		return errors.Join(os.WriteFile(args[1], data, 0o600), c.root.RemoveAll(fetchFile))
 	}
 }

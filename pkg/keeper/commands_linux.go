@@ -13,7 +13,6 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"github.com/dcos-go/dcos/pkg/journal"
 	"github.com/dcos-go/dcos/pkg/keeper/quorum"
 )
 
@@ -146,7 +145,7 @@ func gone(ctx context.Context, c *config, ip string) error {
 
 // leave returns once the others do without the instance.
 func leave(ctx context.Context, c *config) error {
-	if err := journal.WriteFile(c.path(leaveFile), nil); err != nil {
+	if err := c.replace(leaveFile, nil); err != nil {
 		return err
 	}
 	for pause(ctx, tick) {
@@ -175,7 +174,7 @@ func takeOver(ctx context.Context, c *config) error {
 	if me.Data != quorum.Whole {
 		return fmt.Errorf("%s has no usable data: restore a backup", c.Instance)
 	}
-	if err := journal.WriteFile(c.path(forceFile), nil); err != nil {
+	if err := c.replace(forceFile, nil); err != nil {
 		return err
 	}
 	fmt.Fprintf(os.Stdout, "%s takes over. Commits after %s, which only the lost instances have, are given up.\n", c.Instance, me.End.LSN)

@@ -10,9 +10,12 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"syscall"
 	"time"
 
 	"sigs.k8s.io/yaml"
+
+	"github.com/dcos-go/dcos/pkg/journal"
 )
 
 // config is the file that the package writes for an instance.
@@ -37,6 +40,9 @@ type config struct {
 	TLS       *struct{ Certificate, Key, CA string }
 
 	log *slog.Logger
+	// root is the volume, and the keeper's only way to its files. A superuser can lay links there
+	// to the backups of others, which the keeper reaches and the server does not.
+	root *os.Root
 }
 
 func readConfig(path string) (*config, error) {
@@ -48,7 +54,8 @@ func readConfig(path string) (*config, error) {
 	if yaml.UnmarshalStrict(text, &c) != nil { // its error may quote a password
 		return nil, fmt.Errorf("%s is not a configuration that this version of dcos understands: upgrade the agent", path)
 	}
-	return &c, nil
+	c.root, err = os.OpenRoot(c.Volume)
+	return &c, err
 }
 
 // The entries of the volume.
@@ -65,11 +72,38 @@ const (
 	accessFile = "run/pg_hba.conf"
 )
 
+// path names an entry of the volume for PostgreSQL's programs.
 func (c *config) path(names ...string) string {
 	return filepath.Join(c.Volume, filepath.Join(names...))
 }
 
-func (c *config) walPath(name string) string { return c.path(dataDir, "pg_wal", name) }
+func walPath(name string) string { return filepath.Join(dataDir, "pg_wal", name) }
+
+func (c *config) has(name string) bool {
+	_, err := c.root.Lstat(name)
+	return err == nil
+}
+
+// inDir calls do with an open directory of the volume.
+func (c *config) inDir(name string, do func(*os.File) error) error {
+	dir, err := c.root.OpenFile(name, os.O_RDONLY|syscall.O_DIRECTORY, 0)
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	return do(dir)
+}
+
+// replace is journal.WriteFile within the volume. A link in the file's place is replaced too.
+func (c *config) replace(name string, content []byte) error {
+	err := c.inDir(filepath.Dir(name), func(dir *os.File) error {
+		return journal.WriteFile(fmt.Sprintf("/proc/self/fd/%d/%s", dir.Fd(), filepath.Base(name)), content)
+	})
+	if err != nil {
+		return fmt.Errorf("write %s: %w", c.path(name), err)
+	}
+	return nil
+}
 
 func (c *config) patience() time.Duration { return time.Duration(c.Patience) * time.Second }
 
@@ -85,8 +119,3 @@ func (c *config) sign(words ...string) string {
 // termPassword is the password of keeperRole. Since it changes with the term, nobody copies,
 // streams or confirms the log of another term than the one that it means.
 func (c *config) termPassword(term uint32) string { return c.sign("term", fmt.Sprint(term)) }
-
-func exists(path string) bool {
-	_, err := os.Lstat(path)
-	return err == nil
-}

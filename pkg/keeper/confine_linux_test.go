@@ -13,25 +13,26 @@ func TestProgramsReachNoBackupsButThoseBeingRestored(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	for _, name := range []string{"data", "target/own", "target/other"} {
-		if err := errors.Join(os.MkdirAll(filepath.Join(dir, name), 0o700), os.WriteFile(filepath.Join(dir, name, "f"), nil, 0o600)); err != nil {
+		if err := errors.Join(os.MkdirAll(filepath.Join(dir, name), 0o700), os.WriteFile(filepath.Join(dir, name, "f"), nil, 0o600),
+			os.WriteFile(filepath.Join(dir, name, "g"), nil, 0o600)); err != nil {
 			t.Fatal(err)
 		}
 	}
+	landlock := landlockRights() != 0 // without it, confine must say so, and everything stays open
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		runtime.LockOSThread() // the thread ends with this goroutine
-		if err := confine([]string{dir + "/target"}, dir+"/target/own"); err != nil {
-			t.Errorf("this test needs a kernel with Landlock: %v", err)
-			return
+		if err := confine([]string{dir + "/target"}, dir+"/target/own"); (err == nil) != landlock {
+			t.Errorf("Landlock: %t, but got %v", landlock, err)
 		}
 		for line, works := range map[string]bool{
-			"cp target/own/f data/g": true, "ls target": false, "cat target/other/f": false, "rm target/other/f": false,
+			"cp target/own/f data/g": true, "ls target": false, "cat target/other/f": false, "rm target/other/g": false,
 			"ln -s ../target/other/f data/l; cat data/l": false,
 		} {
 			cmd := exec.Command("sh", "-c", line)
 			cmd.Dir = dir
-			if out, err := cmd.CombinedOutput(); (err == nil) != works {
+			if out, err := cmd.CombinedOutput(); (err == nil) != (works || !landlock) {
 				t.Errorf("%s: %v, %s", line, err, out)
 			}
 		}

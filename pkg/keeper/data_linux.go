@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -28,7 +27,7 @@ func (c *config) control(ctx context.Context) (map[string]string, error) {
 
 // lineage returns that of the newest real timeline in a data directory.
 func (c *config) lineage(dir string) (wal.Lineage, error) {
-	files, err := os.ReadDir(c.path(dir, "pg_wal"))
+	files, err := fs.ReadDir(c.root.FS(), filepath.Join(dir, "pg_wal"))
 	if err != nil {
 		return nil, err
 	}
@@ -37,7 +36,7 @@ func (c *config) lineage(dir string) (wal.Lineage, error) {
 		if !ok {
 			continue
 		}
-		text, err := os.ReadFile(c.path(dir, "pg_wal", f.Name()))
+		text, err := c.root.ReadFile(filepath.Join(dir, "pg_wal", f.Name()))
 		if err != nil {
 			return nil, err
 		}
@@ -53,11 +52,11 @@ func (c *config) lineage(dir string) (wal.Lineage, error) {
 // follow and to number a new one. So they are written from the top.
 func (c *config) setLineage(dir string, l wal.Lineage, last uint32) error {
 	for timeline := last; timeline > 1; timeline-- {
-		path, text := c.path(dir, "pg_wal", wal.HistoryName(timeline)), []byte(l.UpTo(timeline).History())
-		if old, _ := os.ReadFile(path); bytes.Equal(old, text) {
+		path, text := filepath.Join(dir, "pg_wal", wal.HistoryName(timeline)), []byte(l.UpTo(timeline).History())
+		if old, _ := c.root.ReadFile(path); bytes.Equal(old, text) {
 			continue
 		}
-		if err := journal.WriteFile(path, text); err != nil {
+		if err := c.replace(path, text); err != nil {
 			return err
 		}
 	}
@@ -66,7 +65,7 @@ func (c *config) setLineage(dir string, l wal.Lineage, last uint32) error {
 
 // end returns where the log ends. floor is that of the member.
 func (c *config) end(ctx context.Context, floor wal.Position) (wal.Position, error) {
-	if exists(c.path(dataDir, "backup_label")) { // a copy that has never run
+	if c.has(filepath.Join(dataDir, "backup_label")) { // a copy that has never run
 		return wal.Position{}, nil
 	}
 	l, err := c.lineage(dataDir)
@@ -88,7 +87,7 @@ func (c *config) end(ctx context.Context, floor wal.Position) (wal.Position, err
 			break
 		}
 		from = checkpoint
-		if end, err = wal.End(l, from, func(name string) ([]byte, error) { return os.ReadFile(c.walPath(name)) }); err != nil {
+		if end, err = wal.End(l, from, func(name string) ([]byte, error) { return c.root.ReadFile(walPath(name)) }); err != nil {
 			return wal.Position{}, err
 		}
 	}
@@ -101,10 +100,10 @@ func (c *config) end(ctx context.Context, floor wal.Position) (wal.Position, err
 
 // adopt makes the complete newDir the data.
 func (c *config) adopt() error {
-	if err := os.RemoveAll(c.path(dataDir)); err != nil {
+	if err := c.root.RemoveAll(dataDir); err != nil {
 		return err
 	}
-	if err := os.Rename(c.path(newDir), c.path(dataDir)); err != nil {
+	if err := c.root.Rename(newDir, dataDir); err != nil {
 		return err
 	}
 	return journal.SyncDir(c.Volume)
@@ -113,15 +112,15 @@ func (c *config) adopt() error {
 // makeRoom prepares for a copy. The old data stays until that is complete, if both fit.
 func (c *config) makeRoom() error {
 	var size int64
-	_ = filepath.WalkDir(c.path(dataDir), func(path string, _ fs.DirEntry, _ error) error { // an estimate
-		if info, err := os.Lstat(path); err == nil {
+	_ = fs.WalkDir(c.root.FS(), dataDir, func(path string, _ fs.DirEntry, _ error) error { // an estimate
+		if info, err := c.root.Lstat(path); err == nil {
 			size += info.Size()
 		}
 		return nil
 	})
 	var err error
-	if size>>20 > c.VolumeMiB/3 || exists(c.path(newDir)) { // the last copy may have failed for lack of room
-		err = os.RemoveAll(c.path(dataDir))
+	if size>>20 > c.VolumeMiB/3 || c.has(newDir) { // the last copy may have failed for lack of room
+		err = c.root.RemoveAll(dataDir)
 	}
-	return errors.Join(err, os.RemoveAll(c.path(newDir)))
+	return errors.Join(err, c.root.RemoveAll(newDir))
 }

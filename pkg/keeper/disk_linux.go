@@ -12,7 +12,7 @@ import (
 func (b *board) watchDisk(ctx context.Context) {
 	for pause(ctx, b.patience()/2) {
 		b.probing.Store(new(time.Now()))
-		if f, err := os.OpenFile(b.path(probeFile), os.O_WRONLY|os.O_CREATE|os.O_SYNC, 0o600); err == nil {
+		if f, err := b.root.OpenFile(probeFile, os.O_WRONLY|os.O_CREATE|os.O_SYNC, 0o600); err == nil {
 			_, _ = f.Write([]byte{1})
 			f.Close()
 		}

@@ -18,7 +18,6 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/backup"
-	"github.com/dcos-go/dcos/pkg/journal"
 	"github.com/dcos-go/dcos/pkg/keeper/quorum"
 )
 
@@ -77,13 +76,13 @@ func keep(ctx context.Context, c *config) error {
 
 // open reads the member's state, or makes a new member.
 func (k *keeper) open(ctx context.Context) error {
-	if err := errors.Join(os.MkdirAll(k.path(runDir), 0o700), os.RemoveAll(k.path(forceFile))); err != nil {
+	if err := errors.Join(k.root.MkdirAll(runDir, 0o700), k.root.RemoveAll(forceFile)); err != nil {
 		return err
 	}
 	if err := k.server.check(ctx); err != nil {
 		return err
 	}
-	text, err := os.ReadFile(k.path(stateFile))
+	text, err := k.root.ReadFile(stateFile)
 	switch {
 	case err == nil:
 		err = json.Unmarshal(text, &k.stored)
@@ -102,8 +101,8 @@ func (k *keeper) create(ctx context.Context) error {
 	if !k.First || slices.ContainsFunc(k.askAll(ctx), func(p quorum.Status) bool { return p.Database != "" }) {
 		return k.store(s)
 	}
-	if !exists(k.path(dataDir)) {
-		if err := os.RemoveAll(k.path(newDir)); err != nil {
+	if !k.has(dataDir) {
+		if err := k.root.RemoveAll(newDir); err != nil {
 			return err
 		}
 		if _, err := run(ctx, "initdb", "-D", k.path(newDir), "--username=postgres", "--auth=reject", "--encoding=UTF8", "--data-checksums"); err != nil {
@@ -127,7 +126,7 @@ func (k *keeper) store(s quorum.State) error {
 	}
 	text, err := json.Marshal(s)
 	if err == nil {
-		err = journal.WriteFile(k.path(stateFile), text)
+		err = k.replace(stateFile, text)
 	}
 	if err == nil {
 		k.stored = s
@@ -138,8 +137,8 @@ func (k *keeper) store(s quorum.State) error {
 // step does the next thing, and returns how long to wait afterwards.
 func (k *keeper) step(ctx context.Context) time.Duration {
 	k.server.renew()
-	k.node.Leaving = exists(k.path(leaveFile))
-	if os.Remove(k.path(forceFile)) == nil && k.node.TakeOver() {
+	k.node.Leaving = k.has(leaveFile)
+	if k.root.Remove(forceFile) == nil && k.node.TakeOver() {
 		k.log.Warn("the operator has made this instance the only voter")
 	}
 	seen, lost := k.server.observe(ctx, k.node.Role), k.node.Lost

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"maps"
 	"os"
 	"os/exec"
@@ -17,7 +18,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/dcos-go/dcos/pkg/journal"
 	"github.com/dcos-go/dcos/pkg/keeper/quorum"
 	"github.com/dcos-go/dcos/pkg/keeper/wal"
 )
@@ -109,7 +109,7 @@ func (s *server) configure(m mode) error {
 		}
 	}
 	access := fmt.Appendf(nil, "local all,replication postgres trust\n%[1]s all,replication %s all %s\n%[1]s all all all scram-sha-256\n", host, keeperRole, keepers)
-	if err := errors.Join(journal.WriteFile(s.path(configFile), text), journal.WriteFile(s.path(accessFile), access)); err != nil {
+	if err := errors.Join(s.replace(configFile, text), s.replace(accessFile, access)); err != nil {
 		return err
 	}
 	return s.reload()
@@ -161,7 +161,7 @@ func (s *server) check(ctx context.Context) error {
 			return fmt.Errorf("check the settings; correct them with dcos package update: %w", err)
 		}
 	}
-	had, err := os.ReadFile(s.path(dataDir, "PG_VERSION"))
+	had, err := s.root.ReadFile(filepath.Join(dataDir, "PG_VERSION"))
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
@@ -190,18 +190,21 @@ const standbySignal, recoverySignal = "standby.signal", "recovery.signal"
 // prepare removes what an earlier server has left, and returns the arguments of the next.
 // Values of ALTER SYSTEM go too: they would win over the keeper's.
 func (s *server) prepare(dir string) ([]string, error) {
-	errs := []error{os.RemoveAll(s.sql.socket + ".lock"), os.Chmod(s.path(dir), 0o700)} //nolint:gosec // a directory
-	for _, name := range []string{"postmaster.pid", standbySignal, recoverySignal} {
-		errs = append(errs, os.RemoveAll(s.path(dir, name)))
+	errs := []error{
+		s.root.RemoveAll(filepath.Join(runDir, filepath.Base(s.sql.socket)+".lock")),
+		s.inDir(dir, func(d *os.File) error { return d.Chmod(0o700) }), // Root.Chmod can lose a race with a new link
 	}
-	errs = append(errs, os.WriteFile(s.path(dir, "postgresql.auto.conf"), nil, 0o600))
+	for _, name := range []string{"postmaster.pid", standbySignal, recoverySignal} {
+		errs = append(errs, s.root.RemoveAll(filepath.Join(dir, name)))
+	}
+	errs = append(errs, s.root.WriteFile(filepath.Join(dir, "postgresql.auto.conf"), nil, 0o600))
 	return []string{"-D", s.path(dir), "--config_file=" + s.path(configFile)}, errors.Join(errs...)
 }
 
 // start starts the server, always in recovery.
 func (s *server) start(ctx context.Context, dir, signal string, more ...string) error {
 	args, err := s.prepare(dir)
-	if err = errors.Join(err, journal.WriteFile(s.path(dir, signal), nil)); err != nil {
+	if err = errors.Join(err, s.replace(filepath.Join(dir, signal), nil)); err != nil {
 		return err
 	}
 	cmd := command(context.WithoutCancel(ctx), "postgres", append(args, more...)...)
@@ -297,7 +300,7 @@ func (s *server) observePrimary(ctx context.Context) quorum.Server {
 	for _, row := range rows[1:] {
 		o.Standbys[quorum.Member(row[0])], _ = wal.ParseLSN(row[1]) // NULL until it reports
 	}
-	files, _ := os.ReadDir(s.walPath("")) // without them, no standby is taken to be too far behind
+	files, _ := fs.ReadDir(s.root.FS(), walPath("")) // without them, no standby is taken to be too far behind
 	for _, f := range files {
 		if p, ok := wal.SegmentOf(f.Name()); ok {
 			o.Oldest = min(cmp.Or(o.Oldest, p.LSN), p.LSN)
