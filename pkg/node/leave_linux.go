@@ -53,8 +53,13 @@ func (u Uninstalling) Loss() []string {
 	if len(records) > 0 {
 		out = append(out, fmt.Sprintf("The data in these volumes is lost for good: %s.", strings.Join(records, ", ")))
 	}
-	if _, err := auth.LoadClusterKeys(filepath.Join(u.DataDir, "master")); err == nil && len(readLines(filepath.Join(u.DataDir, mastersName))) == 0 {
+	last := len(readLines(filepath.Join(u.DataDir, mastersName))) == 0
+	if _, err := auth.LoadClusterKeys(filepath.Join(u.DataDir, "master")); err == nil && last {
 		out = append(out, "This is the last master: the cluster ends, with all its apps and users. Only a backup (docs/ops/restore.md) brings it back.")
+	}
+	if machines := Rented(u.DataDir); machines != "" && (last || u.Force) {
+		out = append(out, "Once the cluster has ended, these rented machines run on and cost money:\n"+machines+
+			"Return them first with `dcos pool remove`, or end them at their provider.")
 	}
 	return out
 }

@@ -56,12 +56,18 @@ const mastersRound = time.Second
 
 // trackMasters saves the addresses of the other masters whenever they change,
 // so that the next start finds one of them. A master also records that there
-// are no others; see Stopped.Wipe.
+// are no others; see Stopped.Wipe. And it notes the rented machines, since any
+// master may be the last to be uninstalled.
 func (p *process) trackMasters(ctx context.Context) error {
 	var last []string
+	var noted dcos.Index
 	for p.master != nil {
 		if p.master.raft.Stats().Leader != 0 { // without a leader the state may be outdated
 			last = p.saveMasters(last, p.otherPeers())
+			if v := p.master.raft.View(); !p.dev && v.Index() != noted {
+				noted = v.Index()
+				p.master.noteRented(v)
+			}
 		}
 		select {
 		case <-ctx.Done():

@@ -18,16 +18,20 @@ import (
 
 // newPools returns what rents and returns machines while this master leads.
 func (m *master) newPools(lead leadership) *pool.Keeper {
+	var seen func(state.View)
+	if m.dev { // it may be killed at any moment; for other masters, trackMasters is soon enough
+		seen = m.noteRented
+	}
 	return pool.NewKeeper(pool.Config{
-		Proposer: m.raft, Feed: m.raft, Lead: lead.Lead, Open: m.openProvider, UserData: m.userData, Log: m.log, Seen: m.noteRented,
+		Proposer: m.raft, Feed: m.raft, Lead: lead.Lead, Open: m.openProvider, UserData: m.userData, Log: m.log, Seen: seen,
 		Secret: func(v state.View, id dcos.SecretID) ([]byte, error) { return secret.Stored(v, m.files.secrets(), id) },
 	})
 }
 
-// rentedFile names the rented machines in the data directory of `dcos dev`.
+// rentedFile names the rented machines in the data directory of a master.
 const rentedFile = "rented-machines"
 
-// Rented returns a line for each machine that a `dcos dev` has left rented, even if it was killed.
+// Rented returns a line for each machine that was rented when a master last looked, even if it was killed.
 func Rented(dataDir string) string {
 	text, _ := os.ReadFile(filepath.Join(dataDir, rentedFile)) // most have none
 	return string(text)
@@ -35,9 +39,6 @@ func Rented(dataDir string) string {
 
 // noteRented keeps the answer of Rented true.
 func (m *master) noteRented(v state.View) {
-	if !m.dev {
-		return
-	}
 	if text := pool.Unreturned(v); text != Rented(m.c.DataDir) {
 		if err := writeFile(filepath.Join(m.c.DataDir, rentedFile), []byte(text)); err != nil {
 			m.log.Warn("cannot note which machines are rented", "machines", text, "err", err)
