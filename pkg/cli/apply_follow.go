@@ -76,11 +76,22 @@ func (a *applying) outcome(ctx context.Context, api *client.Client, id string, w
 			default:
 				out.why = withLastTask(ctx, api, action.ID, out.why)
 			}
-			out.next = fmt.Sprintf("%s%s; fix the files and apply them again, or go back with dcos rollback %s", look, action.ID, d.Group)
+			if out.next = look + action.ID + "; fix the files and apply them again"; d.State == client.GroupRunning || canGoBack(ctx, api, d.Group) {
+				out.next += ", or go back with dcos rollback " + d.Group
+			}
 			return out
 		}
 	}
 	return waited
+}
+
+// canGoBack reports whether a rollback of a group would change something.
+func canGoBack(ctx context.Context, api *client.Client, id string) bool {
+	dry, err := api.Warned(func(string) {}).Try(func(c *client.Client) error {
+		_, err := c.RollBackGroup(ctx, id, "", client.Write{})
+		return err
+	})
+	return err == nil && !slices.Contains(dry.Would, "leave group "+id+" unchanged")
 }
 
 // withLastTask adds to a reason how the last task of an app has failed, and the end of its log.

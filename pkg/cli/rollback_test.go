@@ -51,3 +51,18 @@ func (w *world) releaseWeb(name, cmd string) {
 		}
 	}
 }
+
+func TestARollbackIsAdvisedOnlyIfSomethingIsLeftToUndo(t *testing.T) {
+	t.Parallel()
+	const files = "id: /shop/web\ncmd: serve\ncpus: %d\nupgradeStrategy: {rollback: {deadlineSeconds: %d, stableSeconds: 0}}\n---\nid: /shop/db\ninstances: 0\ncmd: %s\n"
+	for db, advised := range map[string]bool{"old": false, "new": true} {
+		w := applyWorld(t)
+		w.live()
+		w.run(exitOK, fmt.Sprintf(files, 1, 600, "old"), "apply", "-")
+		_, errs := w.run(exitFailed, fmt.Sprintf(files, 1000, 1, db), "apply", "-")
+		out, _ := w.run(exitOK, "", "status")
+		if strings.Contains(errs, "dcos rollback") != advised || strings.Contains(out, "or roll back") != advised {
+			t.Errorf("with the %s database:\n%s%s", db, errs, out)
+		}
+	}
+}

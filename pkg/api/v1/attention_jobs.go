@@ -7,6 +7,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/group"
 	"github.com/dcos-go/dcos/pkg/master/job"
 	"github.com/dcos-go/dcos/pkg/master/secret"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -138,11 +139,14 @@ func groupAttention(v state.View, now dcos.Time) []client.Attention {
 		if later[d.Group] = true; overtaken || d.State != state.GroupFailed || now.Sub(d.EndedAt) >= failedJobsFor {
 			continue
 		}
-		group := string(d.Group)
+		id, act := string(d.Group), "Its later steps did not happen. Deploy again once the cause is fixed"
+		if group.CanGoBack(v, d.Group) {
+			act += ", or roll back"
+		}
 		out = append(out, client.Attention{
-			Severity: "warn", Kind: kindGroupFailed, Of: ofGroup, Count: 1, IDs: []string{group}, Since: d.EndedAt.String(),
-			Title: "The deployment of " + group + " has failed", Cause: sentence(lastLine(d.Message)),
-			Act: "Its later steps did not happen. Deploy again once the cause is fixed, or roll back.", Command: "dcos marathon group history " + group,
+			Severity: "warn", Kind: kindGroupFailed, Of: ofGroup, Count: 1, IDs: []string{id}, Since: d.EndedAt.String(),
+			Title: "The deployment of " + id + " has failed", Cause: sentence(lastLine(d.Message)),
+			Act: act + ".", Command: "dcos marathon group history " + id,
 		})
 	}
 	return out

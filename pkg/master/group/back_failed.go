@@ -61,3 +61,13 @@ func cameUpBefore(v state.View, bad *dcos.App) *dcos.App {
 	}
 	return nil
 }
+
+// CanGoBack reports whether a rollback of a group would change something. After an automatic one it may not.
+func CanGoBack(v state.View, group dcos.AppID) bool {
+	w, err := Previous(v, group)
+	if err != nil {
+		return false
+	}
+	plan, err := Make(v, w)
+	return err == nil && !plan.Idle()
+}
