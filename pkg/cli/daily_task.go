@@ -56,7 +56,10 @@ func logsCommand(e *Env) *cobra.Command {
 func (n named) logsOf(ctx context.Context, e *Env, api *client.Client, l *logFlags) (m client.MergedLogs, err error) {
 	var tasks []client.Task
 	if m.Logs = l.Logs; l.searches() {
-		tasks, err = n.everyTask(ctx, e, api)
+		tasks, err = n.everyTask(ctx, e, api, l.since)
+		if n.rows != nil {
+			l.tellOfAge(e, tasks)
+		}
 	} else {
 		tasks, err = n.allTasks(ctx, api)
 	}

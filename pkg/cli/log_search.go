@@ -13,6 +13,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/state"
 )
 
 const (
@@ -75,9 +76,43 @@ func (l *logFlags) inTime(e *Env, tasks []client.Task) (found []client.Task) {
 	return found
 }
 
+// tellOfAge says so if the time asked for begins before the cluster's memory of ended tasks. A search
+// without a beginning goes back at least to the oldest task.
+func (l *logFlags) tellOfAge(e *Env, tasks []client.Task) {
+	limit, from := dcos.TimeOf(time.Now()).Add(-state.MaxEndedAge), cmp.Or(l.since, l.until)
+	old := func(k client.Task) bool { return k.Run == "" && k.CreatedAt < limit.String() }
+	if from != 0 && from.Add(clockSlack) < limit || l.since == 0 && slices.ContainsFunc(tasks, old) {
+		printWarning(e, fmt.Sprintf("tasks that ended before %s may be left out: the cluster remembers them for %.0f days", limit, state.MaxEndedAge.Hours()/24))
+	}
+}
+
+// forgottenRuns returns how many runs of a job are not kept, and may have written since a time.
+// Successes and failures are forgotten apart, the oldest first.
+func forgottenRuns(j client.JobStatus, kept []client.Run, since dcos.Time) (n int) {
+	for outcome, lost := range map[string]int64{"succeeded": j.Successes, "failed": j.Failures} {
+		for _, r := range kept {
+			if r.Job != j.ID || r.State != outcome {
+				continue
+			}
+			if lost--; since != 0 && r.EndedAt < since.Add(-clockSlack).String() {
+				lost = 0
+			}
+		}
+		n += int(max(lost, 0))
+	}
+	return n
+}
+
 // everyTask is allTasks with the tasks of all runs of a job, or in a group, and with those
 // that only frameworks remember.
-func (n named) everyTask(ctx context.Context, e *Env, api *client.Client) (tasks []client.Task, err error) {
+func (n named) everyTask(ctx context.Context, e *Env, api *client.Client, since dcos.Time) (tasks []client.Task, err error) {
+	var jobs []client.JobStatus
+	if n.kind == namesJob || n.kind == namesGroup { // before the runs, or one that ends meanwhile would seem forgotten
+		if jobs, err = client.All(ctx, api.JobStatuses, client.Query{}); err != nil && !isNotFound(err) {
+			return nil, err
+		}
+		jobs = slices.DeleteFunc(jobs, func(j client.JobStatus) bool { return j.Path != n.id && (n.kind == namesJob || !below(j.Path, n.id)) })
+	}
 	var runs []client.Run
 	switch n.kind {
 	case namesJob:
@@ -93,12 +128,17 @@ func (n named) everyTask(ctx context.Context, e *Env, api *client.Client) (tasks
 		if runs, err = runsOf(ctx, api, "", ""); isNotFound(err) { // a master of an older build has none
 			err = nil
 		}
-		runs = slices.DeleteFunc(runs, func(r client.Run) bool { return len(r.Tasks) == 0 || !below(appOfTask(r.Tasks[0].ID), n.id) })
+		runs = slices.DeleteFunc(runs, func(r client.Run) bool { return len(r.Tasks) > 0 && !below(appOfTask(r.Tasks[0].ID), n.id) })
 	default:
 		return n.allTasks(ctx, api)
 	}
+	for _, j := range jobs {
+		if lost := forgottenRuns(j, runs, since); lost > 0 && err == nil {
+			printWarning(e, fmt.Sprintf("this leaves out up to %s of %s that the cluster has forgotten; for those, give an earlier time with --at", count(lost, "run"), j.Path))
+		}
+	}
 	for _, run := range runs {
-		if a := run.Array; a != nil && len(run.Tasks) < a.Succeeded+a.Failed {
+		if a := run.Array; a != nil && len(run.Tasks) > 0 && len(run.Tasks) < a.Succeeded+a.Failed {
 			printWarning(e, fmt.Sprintf("run %s remembers only %d of its tasks: the others are left out", run.ID, len(run.Tasks)))
 		}
 	}

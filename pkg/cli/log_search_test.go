@@ -36,6 +36,8 @@ func TestASearchReadsEveryTaskOrSaysWhatItLeftOut(t *testing.T) {
 		said  string
 	}{
 		{"logs web --since 2020-01-01", 59, string(ids[0]) + ": the task has ended, and its node no longer has its log"},
+		{"logs web --since 2020-01-01", 59, "remembers them for 7 days"},
+		{"task log /shop/web --until 2020-01-01", 0, "remembers them for 7 days"},
 		{"logs shop --all", 59, "the cluster remembers the last 10"},
 		{"logs web --grep found", 50, "--all shows earlier ones"},
 		{"logs web --grep nothing", 0, "no line matches"},
@@ -62,8 +64,20 @@ func TestASearchReadsEarlierRuns(t *testing.T) {
 		w.cluster.Settle()
 	}
 	for _, name := range []string{"nightly", "shop"} {
-		out, _ := w.run(exitOK, "", "logs", name, "--grep", "day")
-		contains(t, out, "monday", "tuesday")
+		out, errs := w.run(exitOK, "", "logs", name, "--grep", "day")
+		if contains(t, out, "monday", "tuesday"); errs != "" {
+			t.Errorf("nothing is left out of %s: %s", name, errs)
+		}
+	}
+	for i := range state.MaxEndedRuns + 2 {
+		id := dcos.NewRunID(w.cluster.State().Time(), fmt.Sprint(i))
+		w.cluster.Do(state.StartRun{ID: id, Job: "shop.nightly"}, state.StopRun{ID: id})
+		w.cluster.Settle()
+	}
+	for args, want := range map[string]bool{"nightly --all": true, "shop --all": true, "nightly --since " + w.cluster.State().Time().String(): false} {
+		if _, errs := w.run(exitOK, "", strings.Fields("logs "+args)...); strings.Contains(errs, "2 runs of /shop/nightly that the cluster has forgotten") != want {
+			t.Errorf("%s says %q", args, errs)
+		}
 	}
 }
 

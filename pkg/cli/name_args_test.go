@@ -47,3 +47,14 @@ func TestARemovedAppKeepsItsNameInTheTimeline(t *testing.T) {
 	contains(t, out, "/clock")
 	w.run(exitOK, "", "marathon", "deployment", "list", "clock")
 }
+
+func TestListsTellAnUnknownNameFromOneThatHasNothing(t *testing.T) {
+	t.Parallel()
+	w, _ := shop(t, 0)
+	for name, code := range map[string]int{"shop": exitOK, "web": exitOK, "/wbe": exitNotFound} {
+		w.run(code, "", "secret", "list", name)
+		if out, errs := w.run(exitOK, "", "task", "list", "-q", name); out != "" || strings.Contains(errs, "is called") != (code != exitOK) {
+			t.Errorf("task list %s: %q, %q", name, out, errs)
+		}
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -205,8 +206,11 @@ func listSecretsCommand(e *Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		group := strings.TrimSuffix("/"+strings.Trim(strings.Join(args, ""), "/"), "/") + "/"
-		all = slices.DeleteFunc(all, func(s client.Secret) bool { return !strings.HasPrefix(s.ID+"/", group) })
+		if all, err = secretsIn(ctx, api, all, strings.Join(args, "")); isNotFound(err) && *asJSON {
+			printWarning(e, explain(err).what) // scripts ask in this way before they set the first one
+		} else if err != nil {
+			return err
+		}
 		t := newTable("PATH", "STATUS", "VERSION", "CHANGED", "BY", "USED BY")
 		for _, s := range all {
 			var users []string
@@ -218,6 +222,23 @@ func listSecretsCommand(e *Env) *cobra.Command {
 		return printRows(e, *asJSON, all, t, "no secrets; `dcos secret set PATH` makes one")
 	})
 	return c
+}
+
+// secretsIn returns the secrets at or below what a name stands for. An app or a group may have none.
+func secretsIn(ctx context.Context, api *client.Client, all []client.Secret, name string) ([]client.Secret, error) {
+	id := "/" + strings.Trim(name, "/")
+	within := func(s client.Secret) bool { return below(s.ID+"/", id) }
+	if id != "/" && !slices.ContainsFunc(all, within) && !isGroup(ctx, api, id) {
+		switch n, err := resolve(ctx, api, name); {
+		case isNotFound(err):
+			return nil, notFound(fmt.Sprintf("no secret, app or group is called %q", name), "dcos secret list")
+		case err == nil:
+			id = n.id
+		case !errors.Is(err, dcos.ErrDenied): // a grant for secrets is enough
+			return nil, err
+		}
+	}
+	return slices.DeleteFunc(all, func(s client.Secret) bool { return !within(s) }), nil
 }
 
 func showSecretCommand(e *Env) *cobra.Command {

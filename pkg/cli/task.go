@@ -86,6 +86,11 @@ func taskList(e *Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
+		if len(found) == 0 && want != "" { // no error, since scripts wait for the empty list after a removal
+			if _, err := resolve(ctx, api, want); isNotFound(err) {
+				printWarning(e, explain(err).what)
+			}
+		}
 		if *agent != "" && !slices.ContainsFunc(found, func(k client.Task) bool { return k.Node == *agent }) {
 			// A node that has been removed has no tasks, and a member of a team may not see nodes.
 			if id, err := findNode(ctx, api, *agent); err == nil {

@@ -27,7 +27,7 @@ type logFlags struct {
 	client.Logs
 	all, times, json bool
 	counted          bool      // --lines was given
-	since            dcos.Time // 0 if there is no bound
+	since, until     dcos.Time // 0 if there is no bound
 }
 
 func (l *logFlags) add(c *cobra.Command) { l.addWith(c, 10) }
@@ -60,7 +60,7 @@ func (l *logFlags) check(c *cobra.Command) error {
 	}
 	since, err := momentFlag("since", &l.Since)
 	until, other := momentFlag("until", &l.Until)
-	if l.since = since; until != 0 && until < since {
+	if l.since, l.until = since, until; until != 0 && until < since {
 		return usagef("--until %s is before --since %s", until, since)
 	}
 	return cmp.Or(err, other)
@@ -259,6 +259,9 @@ func (l *logFlags) findLogged(ctx context.Context, e *Env, api *client.Client, w
 	}
 	if l.searches() {
 		l.tellOfEnded(e, found, live)
+		if !isTask(found[0].ID, want) {
+			l.tellOfAge(e, found)
+		}
 	}
 	if len(live) > maxFollowed && (l.Follow || !l.searches()) {
 		return nil, usagef("%q matches %d tasks, but at most %d can be shown; give more of the id", want, len(live), maxFollowed)
