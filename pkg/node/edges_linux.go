@@ -72,6 +72,7 @@ func (m *master) trafficFacts() v1.Traffic {
 	return v1.Traffic{
 		Standings: func() (map[dcos.NodeID]table.Standing, bool) { return m.dispatch.Standings(), m.Leads() },
 		Held:      m.dispatch.Held,
+		HeldSince: m.dispatch.HeldSince,
 		RouteUse:  m.trend.RouteUse,
 	}
 }

@@ -118,7 +118,7 @@ func (s *server) findProblems(v state.View, known *census, c *client.ClusterStat
 	now := s.State.Time()
 	services, _ := s.status.attention(v, known, now)
 	rows := slices.Concat(masterAttention(c, s.Refuses()), nodeAttention(known, c), portAttention(s.closedNodes(v)), diskAttention(v, s.Usage),
-		s.edgeFacts(v, false).standingAttention(), s.keyAttention(v, now), s.refusalAttention(v), known.routes, services)
+		s.edgeFacts(v, false).standingAttention(), s.keyAttention(v, now), s.refusalAttention(v), s.Traffic.heldAttention(v, now), known.routes, services)
 	for _, check := range clusterChecks {
 		rows = append(rows, check(v, now)...)
 	}

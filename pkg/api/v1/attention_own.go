@@ -65,7 +65,7 @@ func (s *server) ownProblems(v state.View, known *census, scope dcos.Scope, now 
 		}
 	}
 	v = v.Within(scope)
-	rows := append(serviceAttention(v, &own, now), s.refusalAttention(v)...)
+	rows := slices.Concat(serviceAttention(v, &own, now), s.refusalAttention(v), s.Traffic.heldAttention(v, now))
 	if len(known.routes) > 0 {
 		rows = append(rows, routeAttention(v)...)
 	}

@@ -201,7 +201,10 @@ func countAll(v state.View) *census {
 		}
 		t.judge(v)
 		t.trialFrom, t.returnUntil = attendTo(v, row)
-		if t.trialFrom+t.returnUntil > 0 || t.unhealthy+t.unreachable+t.unready > 0 || t.failsUntil() > 0 || t.waiting > 0 || t.failed > 0 {
+		if d, ok := v.DeploymentOf(row.App.ID); ok && !row.Deleting && row.App.Instances > 0 && len(v.MissingSecrets(row.App)) > 0 {
+			t.stalled = d.StartedAt
+		}
+		if t.stalled > 0 || t.trialFrom+t.returnUntil > 0 || t.unhealthy+t.unreachable+t.unready > 0 || t.failsUntil() > 0 || t.waiting > 0 || t.failed > 0 {
 			known.troubles = append(known.troubles, t)
 		}
 	}

@@ -28,6 +28,8 @@ type trouble struct {
 	keepsEnding dcos.Time
 	// trialFrom and returnUntil are what attendTo returned.
 	trialFrom, returnUntil dcos.Time
+	// stalled is when a deployment began that lacks a secret, or 0. It may have no waiting task.
+	stalled dcos.Time
 }
 
 // judge finds out whether the app keeps failing. Its tasks must have been counted.

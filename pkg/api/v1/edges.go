@@ -24,6 +24,8 @@ type Traffic struct {
 	Standings func() (map[dcos.NodeID]table.Standing, bool)
 	// Held says what a task waits for before it gets its stop signal, or returns "".
 	Held func(dcos.TaskID) string
+	// HeldSince returns all such tasks, and since when they wait.
+	HeldSince func() map[dcos.TaskID]dcos.Time
 	// RouteUse returns the counts of a route in the last minute.
 	RouteUse func(group string, app dcos.AppID, address string) (requests, errors uint64, known bool)
 }

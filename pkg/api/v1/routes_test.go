@@ -28,7 +28,14 @@ func (w *world) leading(t *testing.T, st table.Standing) *client.Client {
 		Traffic: Traffic{
 			Standings: func() (map[dcos.NodeID]table.Standing, bool) { return map[dcos.NodeID]table.Standing{"n1": st}, true },
 			Held:      func(dcos.TaskID) string { return "the edge to withdraw it" },
-			RouteUse:  func(string, dcos.AppID, string) (uint64, uint64, bool) { return 7, 0, true },
+			HeldSince: func() map[dcos.TaskID]dcos.Time {
+				since := map[dcos.TaskID]dcos.Time{}
+				for k := range w.View().TasksOn("n1") {
+					since[k.ID] = k.StartedAt
+				}
+				return since
+			},
+			RouteUse: func(string, dcos.AppID, string) (uint64, uint64, bool) { return 7, 0, true },
 		},
 	})))
 	t.Cleanup(server.Close)

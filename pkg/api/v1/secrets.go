@@ -322,19 +322,19 @@ func (s *server) secretMetrics(x *exposition, v state.View) {
 
 const kindNoSecret = "secret-missing"
 
-// addNoSecret adds an app whose instances wait for a secret, and reports whether they do.
+// addNoSecret adds an app whose instances or deployment wait for a secret, and reports whether instances do.
 func (cs *causes) addNoSecret(v state.View, t *trouble, owner string) bool {
 	missing := v.MissingSecrets(t.row.App)
-	if len(missing) == 0 || t.waiting == 0 {
+	if len(missing) == 0 || t.waiting == 0 && t.stalled == 0 {
 		return false
 	}
 	id := string(missing[0])
 	c := cs.of(kindNoSecret, "bad", id, owner)
-	c.instances += t.waiting
+	c.instances += max(t.waiting, 1)
 	c.Title, c.Cause = "The secret "+id+" is missing", many(c.instances, "instance")+" cannot start without it."
-	c.Act, c.Command, c.Since = "Set it; they then start by themselves.", "dcos secret set "+id, earliest(c.Since, t.oldest.String())
+	c.Act, c.Command, c.Since = "Set it; they then start by themselves.", "dcos secret set "+id, earliest(c.Since, max(t.oldest, t.stalled).String())
 	if _, removed := v.KeptSecret(missing[0]); removed {
 		c.Act, c.Command = "Restore it; they then start by themselves.", "dcos secret restore "+id
 	}
-	return true
+	return t.waiting > 0
 }

@@ -1,10 +1,12 @@
 package v1
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -43,7 +45,7 @@ func (s *server) whyTraffic(f *edgeFacts, id dcos.AppID) []string {
 	}
 	follows := len(routes)+len(traffic.VIPs(row.App)) > 0 || row.App.Network > dcos.NetworkBridge
 	for k := range f.TasksOf(id) {
-		if k.Live() && k.Goal == dcos.GoalStop && f.live && s.Traffic.Held != nil {
+		if k.Live() && !traffic.Serves(k) && f.live && s.Traffic.Held != nil {
 			if waits := s.Traffic.Held(k.ID); waits != "" {
 				say("task %s gets its stop signal later: it waits for %s", k.ID, waits)
 			}
@@ -123,6 +125,36 @@ func routeAttention(v state.View) []client.Attention {
 			r.Title = "A route of " + r.IDs[0] + " is not served"
 		}
 		out = append(out, r)
+	}
+	return out
+}
+
+// heldOutage is how long an app may serve nobody because of a held task before it needs attention.
+const heldOutage = 30 * time.Second
+
+// heldAttention returns a row for each app that serves nobody while a task is held for its requests.
+func (t Traffic) heldAttention(v state.View, now dcos.Time) (out []client.Attention) {
+	if t.HeldSince == nil {
+		return nil
+	}
+	since, seen := t.HeldSince(), map[dcos.AppID]bool{}
+	for _, id := range slices.Sorted(maps.Keys(since)) {
+		k, ok := v.Task(id)
+		waits := t.Held(id)
+		if !ok || !k.Live() || waits == "" || seen[k.App] || now.Sub(since[id]) < heldOutage {
+			continue
+		}
+		seen[k.App] = true
+		row, ok := v.App(k.App)
+		if !ok || row.Deleting || row.App.Instances == 0 || slices.ContainsFunc(slices.Collect(v.TasksOf(k.App)), traffic.Serves) {
+			continue
+		}
+		app := string(cmp.Or(row.App.Owner(), k.App))
+		out = append(out, client.Attention{
+			Severity: "bad", Kind: kindRoutes, Of: "service", Count: 1, IDs: []string{app}, Since: since[id].String(),
+			Title: string(k.App) + " takes no new requests", Cause: "No instance is ready, and one that must stop waits for " + waits + ".",
+			Act: "Wait, end those requests, or lower the route's timeoutSeconds and the app's grace period.", Command: "dcos why " + app,
+		})
 	}
 	return out
 }

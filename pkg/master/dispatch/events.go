@@ -145,6 +145,7 @@ type (
 	Held struct {
 		Task  dcos.TaskID
 		Waits string
+		Since time.Time
 	}
 	// SetTimer requests Fired at a time. It replaces the previous request.
 	SetTimer struct{ At time.Time }

@@ -97,6 +97,7 @@ func (c *Core) hold(now time.Time, t *dcos.Task) {
 // heldOn returns wire.BeatAck.Held. Sick tasks wait only for requests through edges and masters.
 func (c *Core) heldOn(now time.Time, s *session, m wire.Beat) (held []dcos.TaskID) {
 	before := s.sick
+	defer func() { c.forgetSick(before, s.sick) }()
 	if s.sick = nil; len(m.Sick) == 0 && m.Shutdown == wire.ShutdownNone {
 		return nil
 	}
@@ -114,11 +115,31 @@ func (c *Core) heldOn(now time.Time, s *session, m wire.Beat) (held []dcos.TaskI
 		if h == nil {
 			h = c.newHold(now, t)
 		}
-		if s.sick[t.ID] = h; h != nil && (len(h.groups) > 0 || behindMasters(h.def)) && w.waitsSick(now, t, h) {
+		if s.sick[t.ID] = h; h == nil || len(h.groups) == 0 && !behindMasters(h.def) {
+			continue
+		}
+		if c.announceHold(t.ID, h, w.waitsSick(now, t, h)); h.waits != "" {
 			held = append(held, t.ID)
 		}
 	}
 	return held
+}
+
+// forgetSick announces the end of the holds of sick tasks that are not kept.
+func (c *Core) forgetSick(before, kept map[dcos.TaskID]*hold) {
+	for _, id := range sortedKeys(before) {
+		if h := before[id]; h != nil && kept[id] == nil {
+			c.announceHold(id, h, "")
+		}
+	}
+}
+
+// announceHold tells what a hold now waits for. Of a sick task that is also told to stop, that order's hold speaks.
+func (c *Core) announceHold(id dcos.TaskID, h *hold, waits string) {
+	if order := cmp.Or(c.holds[id], h); waits != h.waits && (order == h || order.waits == "") {
+		c.do(Held{Task: id, Waits: waits, Since: h.since})
+	}
+	h.waits = waits
 }
 
 // newHold returns a hold with the clients of a task, or nil if it does not run.
@@ -215,10 +236,7 @@ func (c *Core) release(now time.Time) {
 		if t, ok := c.view.Task(id); ok && t.Live() {
 			waits, until = w.waits(now, id, h)
 		}
-		if waits != h.waits {
-			h.waits = waits
-			c.do(Held{Task: id, Waits: waits})
-		}
+		c.announceHold(id, h, waits)
 		if waits == "" {
 			delete(c.holds, id)
 			freed[h.node] = true
@@ -249,11 +267,13 @@ type behindKey struct {
 	index dcos.Index
 }
 
-// waitsSick reports whether a task that has failed its health checks may still have requests.
-func (w waiter) waitsSick(now time.Time, t *dcos.Task, h *hold) bool {
+// waitsSick says what a task that has failed its health checks waits for, or returns "".
+func (w waiter) waitsSick(now time.Time, t *dcos.Task, h *hold) string {
 	if traffic.Serves(t) { // its report is on its way
-		h.index = 0
-		return now.Sub(h.since) < traffic.LeastPatience
+		if h.index = 0; now.Sub(h.since) < traffic.LeastPatience {
+			return "the masters to withdraw it"
+		}
+		return ""
 	}
 	if !behindMasters(h.def) {
 		h.until = time.Time{}
@@ -262,7 +282,13 @@ func (w waiter) waitsSick(now time.Time, t *dcos.Task, h *hold) bool {
 	}
 	h.index, h.patience.Tunnels, h.vips = cmp.Or(h.index, w.c.view.Index()), 0, nil
 	waits, _ := w.waits(now, t.ID, h)
-	return waits != "" && (now.Sub(h.since) < max(outageHold, launch.LongestGrace(h.def)) || w.c.served(t.App))
+	if waits == "" || w.c.served(t.App) {
+		return waits
+	}
+	if limit := max(outageHold, launch.LongestGrace(h.def)); now.Sub(h.since) < limit {
+		return fmt.Sprintf("%s, and at most %v while no other task serves", waits, limit)
+	}
+	return ""
 }
 
 // served reports whether some task of an app takes requests.

@@ -207,6 +207,7 @@ func (c *Core) forget(n *node) {
 		c.unwatch(s, name)
 	}
 	c.endReading(s)
+	c.forgetSick(s.sick, nil)
 	delete(c.sessions, s.id)
 	if i, ok := slices.BinarySearch(c.open, n.id); ok {
 		c.open = slices.Delete(c.open, i, i+1)

@@ -89,7 +89,7 @@ type Dispatcher struct {
 	usageKept int                        // guarded by mu; the size of usage when removed nodes were last dropped
 
 	standings map[dcos.NodeID]table.Standing // like usage
-	held      map[dcos.TaskID]string         // like usage
+	held      map[dcos.TaskID]Held           // like usage
 }
 
 // queuedEvent is an event on its way to the core.
@@ -110,7 +110,7 @@ func NewDispatcher(cfg Config) *Dispatcher {
 	return &Dispatcher{
 		cfg: cfg, core: core, events: make(chan queuedEvent, eventBuffer), done: make(chan struct{}),
 		large: make(chan struct{}, largeMessages), ports: newPorts(), conns: make(map[uint64]*conn), open: make(map[string]int), usage: make(map[dcos.NodeID]wire.Usage),
-		standings: make(map[dcos.NodeID]table.Standing), held: make(map[dcos.TaskID]string),
+		standings: make(map[dcos.NodeID]table.Standing), held: make(map[dcos.TaskID]Held),
 	}
 }
 

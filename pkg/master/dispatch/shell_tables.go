@@ -21,7 +21,18 @@ func (d *Dispatcher) Standings() map[dcos.NodeID]table.Standing {
 func (d *Dispatcher) Held(id dcos.TaskID) string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.held[id]
+	return d.held[id].Waits
+}
+
+// HeldSince returns the tasks that are Held, and since when.
+func (d *Dispatcher) HeldSince() map[dcos.TaskID]dcos.Time {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	out := make(map[dcos.TaskID]dcos.Time, len(d.held))
+	for id, e := range d.held {
+		out[id] = dcos.TimeOf(e.Since)
+	}
+	return out
 }
 
 // Visited takes the report of a master, which must not be modified afterwards.
@@ -49,7 +60,7 @@ func (d *Dispatcher) noteStanding(e Stands) {
 func (d *Dispatcher) noteHold(e Held) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.held[e.Task] = e.Waits; e.Waits == "" {
+	if d.held[e.Task] = e; e.Waits == "" {
 		delete(d.held, e.Task)
 	}
 }
