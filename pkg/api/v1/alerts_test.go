@@ -31,7 +31,7 @@ func sourceOfAlerts(c *apitest.Cluster) alertSource {
 	return alertSource{&server{Config: Config{
 		State: c.State(), Leader: func() dcos.MasterID { return 1 }, Term: func() dcos.Term { return 1 },
 		LowDisk: func(dcos.MasterID) bool { return false }, Refuses: func() error { return nil }, ClosedPorts: func() []dcos.NodeID { return nil },
-		ClusterKeys: func() *auth.ClusterKeys { return nil },
+		ClusterKeys: func() *auth.ClusterKeys { return nil }, Usage: noUsage,
 	}}}
 }
 

@@ -208,7 +208,7 @@ func TestTheClustersRowIsSentAnewWhenAnAppIsFoundToHaveNoRoom(t *testing.T) {
 	s := &server{Config: Config{
 		State: w.State(), Leader: func() dcos.MasterID { return 1 }, Term: func() dcos.Term { return 1 }, Alive: func(dcos.MasterID) bool { return true },
 		LowDisk: func(dcos.MasterID) bool { return false }, Refuses: func() error { return nil }, ClosedPorts: func() []dcos.NodeID { return nil },
-		ClusterKeys: func() *auth.ClusterKeys { return nil },
+		ClusterKeys: func() *auth.ClusterKeys { return nil }, Usage: noUsage,
 	}}
 	s.State.Now = func() time.Time { return now }
 	st := &stream{s: s, view: w.View(), topics: map[string]bool{"cluster": true}, dirty: map[rowKey]bool{}, sees: sight{cluster: true, apps: dcos.NewScope("/")}}

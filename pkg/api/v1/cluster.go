@@ -42,6 +42,7 @@ func (s *server) stoppedAt(at dcos.Time) *server {
 	// The history does not record these, and today's failures do not belong in it.
 	then.Alive, then.LowDisk = func(dcos.MasterID) bool { return true }, func(dcos.MasterID) bool { return false }
 	then.Refuses, then.ClosedPorts = func() error { return nil }, func() []dcos.NodeID { return nil }
+	then.Usage = noUsage
 	return then
 }
 

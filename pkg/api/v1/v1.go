@@ -128,7 +128,7 @@ func Routes(c Config) api.Dialect {
 		c.Alive = func(dcos.MasterID) bool { return true }
 	}
 	if c.Usage == nil {
-		c.Usage = func(dcos.NodeID) (client.Usage, bool) { return client.Usage{}, false }
+		c.Usage = noUsage
 	}
 	if c.UseHistory == nil {
 		c.UseHistory = noHistory{c.State.Time}
@@ -280,3 +280,5 @@ func dryRun(w http.ResponseWriter, would ...string) error {
 	api.WriteJSON(w, http.StatusOK, client.DryRun{DryRun: true, Would: would})
 	return nil
 }
+
+func noUsage(dcos.NodeID) (client.Usage, bool) { return client.Usage{}, false }
