@@ -34,8 +34,11 @@ type Schedule struct {
 	or       *Schedule // the expressions after Or
 }
 
-// Or joins expressions to one that has the times of all. Masters know it from the feature level OrLevel on.
-const Or, OrLevel = "|", 5
+// Or joins expressions to one that has the times of all.
+const Or = "|"
+
+// OrLevel is the feature level from which masters know Or.
+const OrLevel = 5
 
 // set holds numbers below 64.
 type set uint64

@@ -33,7 +33,7 @@ func (e *explainer) lostRule(t *dcos.Task, h *Hold) string {
 	switch {
 	case !def.MovesItself():
 		return fmt.Sprintf("its service %s replaces it if the node stays away and the other instances work; to do that now, run %s",
-			def.Owner(), podCommand("replace", def))
+			def.Owner(), replaceCommand(def))
 	case def.Framework != nil:
 		h.Until = at(u.ExpungeSeconds)
 		return fmt.Sprintf("its framework knows, and may kill it; it is given up unless the node is back by %s; %s", h.Until, gone)

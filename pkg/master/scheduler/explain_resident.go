@@ -62,7 +62,7 @@ func (e *explainer) inDoubt(at *home, def *dcos.App) string {
 	}
 	giveUp := fmt.Sprintf("dcos volume destroy '%s'", id)
 	if def.OwnerKeepsVolumes() {
-		giveUp = podCommand("replace", def)
+		giveUp = replaceCommand(def)
 	}
 	return fmt.Sprintf("the masters were restored, and its volume %s is no longer on node %s; start the agent that has it now, or give it up: %s", id, e.host(at.Node), giveUp)
 }
@@ -79,7 +79,7 @@ func (e *explainer) keptFrom(at *home, def *dcos.App) string {
 		return fmt.Sprintf("its volume %s is being moved from %s to %s; see `dcos volume moves`", at.Volumes[0].ID, e.host(move.From), e.host(move.To))
 	case away && def.OwnerKeepsVolumes():
 		return fmt.Sprintf("its volumes are on node %s, which %s; to give them up and start with empty ones elsewhere, run %s",
-			e.host(at.Node), awayWords(at.node), podCommand("replace", def))
+			e.host(at.Node), awayWords(at.node), replaceCommand(def))
 	case away:
 		return fmt.Sprintf("volume %s is on node %s, which %s; %s, and the data is kept unless it is given up with `dcos volume destroy`",
 			at.Volumes[0].ID, e.host(at.Node), awayWords(at.node), untilWords(def, at.node))
@@ -102,7 +102,7 @@ func (e *explainer) keptFrom(at *home, def *dcos.App) string {
 	case errors.Is(err, dcos.ErrExhausted):
 		return fmt.Sprintf("it stays with its volume %s, and %s; %s", at.Volumes[0].ID, app.Reason(err), makeRoom)
 	case def.OwnerKeepsVolumes():
-		return fmt.Sprintf("%s; to start with empty volumes instead, run %s", app.Reason(err), podCommand("replace", def))
+		return fmt.Sprintf("%s; to start with empty volumes instead, run %s", app.Reason(err), replaceCommand(def))
 	}
 	return fmt.Sprintf("%s; change the definition back, or give up the data with dcos volume destroy '%s'", app.Reason(err), at.Volumes[0].ID)
 }
@@ -136,9 +136,9 @@ func (e *explainer) holdGrowth() {
 	}
 }
 
-// podCommand returns the command that restarts or replaces an instance of a service.
-func podCommand(verb string, def *dcos.App) string {
-	return fmt.Sprintf("dcos service pod %s %s %s", verb, strings.TrimPrefix(string(def.Owner()), "/"), path.Base(string(def.ID)))
+// replaceCommand returns the command that replaces an instance of a service.
+func replaceCommand(def *dcos.App) string {
+	return fmt.Sprintf("dcos service pod replace %s %s", strings.TrimPrefix(string(def.Owner()), "/"), path.Base(string(def.ID)))
 }
 
 func awayWords(n *dcos.Node) string {

@@ -28,8 +28,13 @@ func TestAValueThatNoTaskStartsWithIsRefusedOnEveryWay(t *testing.T) {
 		value   string
 		refused bool
 	}{
-		{variable, "hunter\u00e4", false}, {variable, "hunter\xe4", true}, {variable, "hunter\x00", true}, {file, "hunter\xe4", false},
-		{login, "hunter", true}, {login, `{"hunter":1}`, true}, {login, `{"auths":{"r":{"auth":"hunter"}}}`, false},
+		{variable, "hunter\u00e4", false},
+		{variable, "hunter\xe4", true},
+		{variable, "hunter\x00", true},
+		{file, "hunter\xe4", false},
+		{login, "hunter", true},
+		{login, `{"hunter":1}`, true},
+		{login, `{"auths":{"r":{"auth":"hunter"}}}`, false},
 	} {
 		check := func(way string, err error) {
 			if errors.Is(err, dcos.ErrInvalid) != tt.refused || err != nil && strings.Contains(err.Error(), "hunter") {
