@@ -143,7 +143,7 @@ func TestWhatAnOldGoClientsTypesLackSurvivesWhenItWritesBack(t *testing.T) {
 	}
 	a.Routes = nil
 	changes("routes")
-	a.Secrets, a.Container.Volumes[0].Secret = nil, ""
+	a.Secrets, a.Container.Volumes[0].Secret, a.HealthChecks[0].Command.Argv = nil, "", nil
 	changes("")
 }
 

@@ -69,5 +69,6 @@ func eachNewer(parent string, sent, stored any, visit func(sent map[string]any, 
 func elementName(element any) string {
 	fields, _ := element.(map[string]any)
 	name, _ := fields["name"].(string)
-	return name + keyOf(element)
+	path, _ := fields["containerPath"].(string)
+	return name + path
 }
