@@ -371,6 +371,9 @@ func warn(w http.ResponseWriter, r *http.Request, v state.View, how *app.Reading
 	api.Warn(w, how.Warnings...)
 	for i := range puts {
 		api.Warn(w, api.RouteWarnings(r, v, &puts[i].App)...)
+		if puts[i].ImagesOf != 0 {
+			api.Warn(w, group.ImageWarnings(&puts[i].App)...)
+		}
 		var known []string
 		if row, ok := v.App(puts[i].App.ID); ok {
 			known = app.Warnings(v, row.App)

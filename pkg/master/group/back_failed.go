@@ -3,6 +3,7 @@ package group
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -42,7 +43,7 @@ func withoutFailed(v state.View, w Wanted) (Wanted, error) {
 			}
 			w.Warnings = append(w.Warnings, fmt.Sprintf("%s goes back to version %s, because %s never came up", bad.ID, d.App.Version, bad.Version))
 		}
-		w.Put = append(w.Put, d)
+		w.Put, w.Warnings = append(w.Put, d), append(w.Warnings, ImageWarnings(d.App)...)
 	}
 	if len(all) > 0 && len(w.Put)+len(w.Remove) == 0 {
 		return Wanted{}, fmt.Errorf("%w: group %s has no earlier version that came up: name one of `dcos rollback %[2]s --list`", dcos.ErrNotFound, w.Group)
@@ -70,4 +71,12 @@ func CanGoBack(v state.View, group dcos.AppID) bool {
 	}
 	plan, err := Make(v, w)
 	return err == nil && !plan.Idle()
+}
+
+// ImageWarnings says if going back to a definition may not bring its image back. a may be nil.
+func ImageWarnings(a *dcos.App) []string {
+	if a == nil || a.Container == nil || !a.Container.ForcePull || strings.Contains(a.Container.Image, "@") {
+		return nil
+	}
+	return []string{fmt.Sprintf("%s has forcePullImage, so it gets the image that %s is now: if that tag has moved, name the earlier digest", a.ID, a.Container.Image)}
 }
