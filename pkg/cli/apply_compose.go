@@ -54,7 +54,6 @@ func (r *fileReader) pickCompose(dir string, files []string) []string {
 func explainComposeFlag(c *cobra.Command, err error) error {
 	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
 		for names, instead := range map[string]string{
-			"f file":              "name the files without a flag",
 			"p project-name":      "use --name",
 			"project-directory":   "paths start at the folder of the first file",
 			"remove-orphans":      "use --prune",
