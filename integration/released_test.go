@@ -23,7 +23,7 @@ func TestReleasedCommandLinesWorkWithThisMaster(t *testing.T) {
 			old.binary = binaryOf(t, name, commit)
 			doesTheDaysWork(t, &old)
 			keepsSecretVariables(t, &old, d)
-			savesASnapshot(t, &old, d)
+			savesASnapshot(t, &old, d, strings.HasPrefix(commit, "aaa88295"))
 			old.must(t, "marathon", "app", "remove", "/clock")
 			d.allEnded(t)
 			if err := d.stop(syscall.SIGTERM); err != nil {
@@ -87,8 +87,8 @@ func keepsSecretVariables(t *testing.T, old, built *dev) {
 }
 
 // savesASnapshot checks that the old command line saves a snapshot that this build
-// restores, and that it refuses to restore itself.
-func savesASnapshot(t *testing.T, old, built *dev) {
+// restores, and that it refuses to restore itself. One that knows of later levels reads only their checksum.
+func savesASnapshot(t *testing.T, old, built *dev, knowsOfLater bool) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "backup.snap")
 	var saved, read struct {
@@ -102,13 +102,17 @@ func savesASnapshot(t *testing.T, old, built *dev) {
 	if err := json.Unmarshal([]byte(built.must(t, "master", "snapshot", "inspect", file, "--json")), &read); err != nil {
 		t.Fatal(err)
 	}
-	if read.Level != newestLevel || read.Index != saved.Index || read.Rows["apps"] == 0 || !maps.Equal(read.Rows, saved.Rows) {
+	rows, advice := read.Rows, "restore it with a dcos of feature level"
+	if knowsOfLater {
+		rows, advice = nil, "install the version that the other masters run"
+	}
+	if read.Level != newestLevel || read.Index != saved.Index || read.Rows["apps"] == 0 || !maps.Equal(rows, saved.Rows) {
 		t.Errorf("the old command line saved %+v, this one reads %+v", saved, read)
 	}
 	restore := []string{
 		"master", "snapshot", "restore", file, "--secrets", filepath.Join(built.dataDir, "master", "secrets.pem"), "--data-dir", filepath.Join(dir, "data"),
 	}
-	if _, errs, code := old.run(t, "", restore...); code == 0 || !strings.Contains(errs, "restore it with a dcos of feature level") {
+	if _, errs, code := old.run(t, "", restore...); code == 0 || !strings.Contains(errs, advice) {
 		t.Errorf("restore with the old command line: exit code %d: %s", code, errs)
 	}
 	built.must(t, restore...)
