@@ -24,7 +24,7 @@ func Timeout(r *dcos.Route) time.Duration {
 // Patience is how long whoever ends a task or an edge waits for what clients have begun.
 type Patience struct {
 	Requests time.Duration
-	// Tunnels are WebSockets, TCP connections and event streams by GET. They have no timeout, and most never end.
+	// Tunnels are WebSockets, TCP connections and subscriptions to events. They have no timeout, and most never end.
 	Tunnels time.Duration
 }
 

@@ -194,7 +194,7 @@ func (x *exchange) relay(res *http.Response) {
 	} else if isEventStream(res) {
 		x.relax()
 	}
-	if x.r.Method == http.MethodGet && isEventStream(res) { // a subscription, which has no end, and whose client reconnects
+	if x.r.Method == http.MethodGet && isEventStream(res) && x.r.Header.Get("Accept") == "text/event-stream" { // an EventSource reconnects
 		defer x.to.tunnel()()
 	}
 	x.begin(res.StatusCode)

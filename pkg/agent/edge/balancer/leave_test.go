@@ -29,20 +29,20 @@ func TestAnEdgeThatEndsHasMorePatienceWithRequestsThanWithTunnels(t *testing.T) 
 	eventually(t, "only the tunnel counts", func() bool { return !r.Unfinished() && r.Patience() == 45*time.Second })
 }
 
-func TestOnlyAnEventStreamByGETCountsAsATunnel(t *testing.T) {
-	for method, want := range map[string]int{"GET": 1, "POST": 0} {
+func TestOnlyAnEventSourceCountsAsATunnel(t *testing.T) {
+	for ask, want := range map[[2]string]int{{"GET", "text/event-stream"}: 1, {"GET", "*/*"}: 0, {"POST", "text/event-stream"}: 0} {
 		r := newRig(t)
 		r.serve(app("/a", web, task(t, "events", func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Content-Type", "text/event-stream")
 			_ = http.NewResponseController(w).Flush()
 			<-r.Context().Done()
 		})))
-		c := dial(t, r.plain, method+" / HTTP/1.1\r\nHost: web.test\r\n\r\n")
+		c := dial(t, r.plain, ask[0]+" / HTTP/1.1\r\nAccept: "+ask[1]+"\r\nHost: web.test\r\n\r\n")
 		if _, err := c.Read(make([]byte, 1)); err != nil {
 			t.Fatal(err)
 		}
 		if r.serve(); len(r.Status().Tunnels) != want {
-			t.Errorf("%s: %+v", method, r.Status())
+			t.Errorf("%s: %+v", ask, r.Status())
 		}
 		c.Close()
 	}
