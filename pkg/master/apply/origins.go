@@ -82,7 +82,8 @@ func (p *planner) warnOfTaken(taken map[state.Source][]*thing) {
 
 // ownPlaces returns the places under which the request's source is known; first the one to record.
 // A folder is checked out in many places, and many folders are called deploy: those are the same
-// that share more than half of the larger one's apps, jobs and services.
+// that share more than half of the smaller one's apps, jobs and services, if no more than half
+// of what was made would be left over.
 func (p *planner) ownPlaces() []string {
 	from := p.request.Source
 	counts := func(t state.Target) bool { return t.Kind != state.KindSecret && t.Kind != state.KindGroup }
@@ -101,7 +102,7 @@ func (p *planner) ownPlaces() []string {
 	}
 	var places []string
 	for place, n := range shared {
-		if 2*n > max(defined, made[place]) {
+		if 2*n > min(defined, made[place]) && 2*n >= made[place] {
 			places = append(places, place)
 		}
 	}

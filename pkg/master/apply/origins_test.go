@@ -95,10 +95,15 @@ func TestFilesThatGiveUpAVolumeWithDataAreRefused(t *testing.T) {
 
 func TestAFolderWithOneSharedAppPrunesNothingOfAnother(t *testing.T) {
 	w := newWorld(t)
-	small := pruning(w.files("deploy@blog", app("cache")))
-	w.apply(small, "create /cache")
-	w.apply(w.files("deploy@shop", app("a"), app("cache")), "create /a")
-	if got := fmt.Sprint(w.apply(small).Warnings); !strings.Contains(got, "app /a is not pruned") {
+	w.apply(w.files("deploy@shop", app("a"), app("b"), app("cache")), "create /a", "create /b", "create /cache")
+	other := pruning(w.files("deploy@wiki", app("cache")))
+	if got := fmt.Sprint(w.apply(other).Warnings); !strings.Contains(got, "not pruned") {
 		t.Error(got)
 	}
+}
+
+func TestAnotherCheckoutPrunesOneOfTwoApps(t *testing.T) {
+	w := newWorld(t)
+	w.apply(w.files("deploy@one", app("a"), app("b")), "create /a", "create /b")
+	w.apply(pruning(w.files("deploy@two", app("a"))), "delete /b")
 }
