@@ -44,11 +44,11 @@ func binds(l *dcos.Launch, img *dcos.Unpacked, f Facts) ([]dcos.Bind, error) {
 func startsAsInImage(l *dcos.Launch, target string) bool {
 	const label = "MARATHON_APP_LABEL_"
 	for name, value := range l.Env {
-		if strings.HasPrefix(name, label+traffic.LabelNoCopy) && path.Clean(value) == path.Clean(target) {
-			return false
+		if strings.HasPrefix(name, label+traffic.LabelCopy) && path.Clean(value) == path.Clean(target) {
+			return true
 		}
 	}
-	return l.Env[label+traffic.LabelCompose] != ""
+	return false
 }
 
 // pathInImage returns the path at which a task with an image sees a bind's target.

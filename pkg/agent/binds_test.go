@@ -37,7 +37,7 @@ func TestWhatLiesInAPersistentVolumeIsWrittenToIt(t *testing.T) {
 func TestNamedVolumesOfComposeAskForTheFilesOfTheImage(t *testing.T) {
 	t.Parallel()
 	launch := &dcos.Launch{
-		Env: map[string]string{"MARATHON_APP_LABEL_DCOS_COMPOSE_SERVICE": "web", "MARATHON_APP_LABEL_DCOS_COMPOSE_NOCOPY_0": "/bare"},
+		Env: map[string]string{"MARATHON_APP_LABEL_DCOS_COMPOSE_SERVICE": "web", "MARATHON_APP_LABEL_DCOS_COMPOSE_COPY_0": "/named"},
 		Mounts: []dcos.Mount{
 			{Target: "data", Volume: "v"},
 			{Target: "/named", SandboxPath: "data"},

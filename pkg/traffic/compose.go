@@ -1,5 +1,5 @@
 package traffic
 
-// LabelNoCopy begins the names of labels beside LabelCompose. Each holds a path at which an empty
-// persistent volume does not get the image's files.
-const LabelNoCopy = "DCOS_COMPOSE_NOCOPY_"
+// LabelCopy begins the names of labels beside LabelCompose. Each holds a path at which a new
+// persistent volume gets the image's files.
+const LabelCopy = "DCOS_COMPOSE_COPY_"

@@ -18,8 +18,11 @@ import (
 // with half of them. After a crash, the first is discarded and the second moved into place.
 const copyingDir, copiedDir = ".dcos-copying", ".dcos-copied"
 
+// usedAttribute marks a volume that is never filled again. If it is emptied, its backups must show that.
+const usedAttribute = "user.dcos.used"
+
 // fillVolumes gives the persistent volumes that ask for it the files of the image at root, if they are
-// empty. Nothing else may write to them meanwhile.
+// new and empty. Nothing else may write to them meanwhile.
 func fillVolumes(root string, binds []dcos.Bind, who identity) error {
 	for _, b := range binds {
 		if b.FromImage && !imageOwn(b) {
@@ -50,7 +53,7 @@ func fillVolume(root string, b dcos.Bind, who identity) error {
 	if err := os.RemoveAll(filepath.Join(dir, copyingDir)); err != nil {
 		return err
 	}
-	if isEmptyDir(dir) {
+	if _, unused := unix.Getxattr(dir, usedAttribute, nil); unused != nil && isEmptyDir(dir) {
 		if err = os.Chmod(dir, model.Mode()); err == nil && !isEmptyDir(handlePath(from)) {
 			err = copyAside(root, b.Target, dir)
 		}
@@ -58,7 +61,10 @@ func fillVolume(root string, b dcos.Bind, who identity) error {
 	if uid, gid, ok := ownerOf(model); err == nil && ok && who.uid == 0 {
 		err = os.Chown(dir, uid, gid) // a program that starts as root may become that user
 	}
-	return cmp.Or(err, moveUp(volume))
+	if err = cmp.Or(err, moveUp(volume)); err == nil {
+		_ = unix.Setxattr(dir, usedAttribute, []byte("1"), 0) // the file system may have no attributes
+	}
+	return err
 }
 
 func isEmptyDir(name string) bool {

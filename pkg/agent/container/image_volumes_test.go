@@ -156,3 +156,23 @@ func TestOnlyAnEmptyPersistentVolumeGetsTheFilesOfTheImage(t *testing.T) {
 		}
 	}
 }
+
+func TestAnEmptiedVolumeIsNotFilledAgain(t *testing.T) {
+	needRoot(t)
+	b := newBench(t)
+	layers, dir := b.seeded(), t.TempDir()
+	for _, name := range []dcos.TaskID{"first", "second"} {
+		s := b.image(name, layers, "ls /srv/www")
+		s.Binds = []dcos.Bind{{Target: "/srv/www", Dir: dir, FromImage: true}}
+		exit, out := b.run(s)
+		if exit != (dcos.Exit{}) || (out == "") != (name == "second") {
+			t.Errorf("%s: exit %+v with %q", name, exit, out)
+		}
+		entries, _ := filepath.Glob(dir + "/*")
+		for _, entry := range entries {
+			if err := os.RemoveAll(entry); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+}

@@ -52,7 +52,7 @@ type service struct {
 	fields                          object
 	parameters, mounts, files, maps []object
 	secrets                         object
-	bare                            []string // the paths of volumes that do not get the image's files
+	filled                          []string // the paths of volumes that get the image's files
 	fileBytes                       int
 	kept                            map[string]string // what each persistent volume stands for, by its name
 	from                            map[string]key    // what the fields were made of, by their JSON pointers in an app

@@ -92,5 +92,5 @@ func TestTheShellChoosesTheFilesOfVariables(t *testing.T) {
 func TestDirectoriesAndNocopyHideTheFilesOfTheImage(t *testing.T) {
 	t.Parallel()
 	l := mustLoad(t, oneFile("services: {web: {image: a, volumes: ['aa:/a', 'bb:/b:nocopy', './c:/c']}}\nvolumes: {aa: {}, bb: {}}"))
-	l.has(t, "/shop/web", "labels", `{"DCOS_COMPOSE_NOCOPY_0":"/b","DCOS_COMPOSE_NOCOPY_1":"/c","DCOS_COMPOSE_SERVICE":"web"}`)
+	l.has(t, "/shop/web", "labels", `{"DCOS_COMPOSE_COPY_0":"/a","DCOS_COMPOSE_SERVICE":"web"}`)
 }

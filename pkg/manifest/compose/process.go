@@ -120,8 +120,8 @@ func (s *service) labels() map[string]string {
 	maps.Copy(all, s.deploy().Labels)
 	maps.Copy(all, s.Labels)
 	all[traffic.LabelCompose] = s.Name
-	for i, target := range s.bare {
-		all[traffic.LabelNoCopy+strconv.Itoa(i)] = target
+	for i, target := range s.filled {
+		all[traffic.LabelCopy+strconv.Itoa(i)] = target
 	}
 	return all
 }

@@ -159,8 +159,8 @@ func (s *service) persistent(name, what string, st storage, v types.ServiceVolum
 		s.kept[name] = what
 		s.mount(object{"containerPath": name, "mode": "RW", "persistent": object{"size": cmp.Or(mebibytes(st.Size), usualVolumeMiB)}}, at)
 	}
-	if v.Type == types.VolumeTypeBind || v.Volume != nil && v.Volume.NoCopy {
-		s.bare = append(s.bare, v.Target)
+	if v.Type != types.VolumeTypeBind && (v.Volume == nil || !v.Volume.NoCopy) {
+		s.filled = append(s.filled, v.Target)
 	}
 	s.mountPath(path.Join(name, below), v, at)
 }
