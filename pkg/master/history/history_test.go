@@ -372,6 +372,10 @@ func TestAChapterThatBeginsWithAnEntryNotYetToldLeavesNoGap(t *testing.T) {
 
 func TestFilesStayWithinTheirBounds(t *testing.T) {
 	t.Parallel()
+	synctest.Test(t, filesStayWithinTheirBounds)
+}
+
+func filesStayWithinTheirBounds(t *testing.T) {
 	dir := t.TempDir()
 	cfg := config(dir)
 	cfg.Bytes = 40_000
@@ -381,10 +385,11 @@ func TestFilesStayWithinTheirBounds(t *testing.T) {
 	for i := range 400 {
 		l.apply(time.Minute, l.user(i%5))
 		if i%10 == 0 {
-			l.wait()
+			synctest.Wait() // a chapter grows while the snapshot for the next is being written
 		}
 	}
 	l.wait()
+	synctest.Wait()
 	if n := sizeOf(t, dir); n > cfg.Bytes+10_000 { // the present chapter may exceed the limit
 		t.Errorf("%d bytes are kept, want at most %d", n, cfg.Bytes)
 	}
