@@ -159,8 +159,13 @@ func golden(t *testing.T, name, got string) {
 
 func TestAReadNeverNeedsToWrite(t *testing.T) {
 	t.Parallel()
+	// Mesos answers these as it does a GET, and some of its clients rely on that.
+	lists := regexp.MustCompile(`^POST /mesos(/master)?/(state|state\.json|state-summary|slaves|slaves/\{id\}|frameworks|tasks)$`)
 	for _, d := range testMaster(t).dialects(apitest.New().State()) {
 		for _, r := range d.Routes {
+			if lists.MatchString(r.Method + " " + r.Pattern) {
+				r.Method = http.MethodGet
+			}
 			if r.Method == http.MethodGet && r.Access == api.Permitted && r.Need.Action == auth.ActionWrite {
 				t.Errorf("%s: %s", d.Name, r.Row())
 			}
