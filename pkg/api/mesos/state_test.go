@@ -95,7 +95,7 @@ func TestStateRequiresPermissionToReadEverything(t *testing.T) {
 func TestListsAnswerPOSTLikeGET(t *testing.T) {
 	t.Parallel()
 	h := busyMaster(t)
-	for post, get := range map[string]string{"tasks?limit=1": "tasks?limit=1", "slaves/n1": "slaves", "slaves/n2": "slaves?slave_id=n2", "master/state": "state"} {
+	for post, get := range map[string]string{"tasks/?limit=1": "tasks?limit=1", "slaves/n1": "slaves", "slaves/n2": "slaves?slave_id=n2", "master/state": "state"} {
 		got, want := apitest.Do(h, http.MethodPost, "/mesos/"+post, ""), apitest.Do(h, http.MethodGet, "/mesos/"+get, "")
 		if got.Code != http.StatusOK || got.Body.String() != want.Body.String() {
 			t.Errorf("POST %s: %d %s", post, got.Code, got.Body)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/relocate"
+	"github.com/dcos-go/dcos/pkg/peer/wire"
 	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/sim/invariants"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -185,4 +186,22 @@ func TestRestoredMastersAwaitNoTaskThatWasReplacedOnADeadNode(t *testing.T) {
 	found := newer("/db", home.Instance, forgotten)
 	w.answer(1, found)
 	w.wantVolumes("/db", found.ID)
+}
+
+func TestAfterARestoreADrainKeepsTheCopyOfAMove(t *testing.T) {
+	t.Parallel()
+	w, home := beforeRestore(t)
+	copied := w.startMove(home.Volumes[0].ID, 1).Copies[0]
+	w.restoreMasters()
+	w.must(state.DrainNode{Node: nodeID(1)})
+	v := w.store.View()
+	silent := func(dcos.NodeID, string, wire.CopyOrder) (wire.CopyReport, error) {
+		return wire.CopyReport{}, dcos.ErrUnavailable
+	}
+	if c := relocate.Step(v, v.Moving(home.ID), w.now, silent); c != nil {
+		w.apply(c)
+	}
+	if vol, ok := w.store.View().Volume(copied); !ok || vol.Dropped {
+		t.Error("the copy is given up")
+	}
 }
