@@ -8,22 +8,32 @@ MAKEFLAGS     += --no-print-directory
 export GOFLAGS ?= -trimpath
 
 TAGS     := seccomp,netgo,osusergo
+# Tags of unit tests: root for those that need root or Debian's packages, proof for the long ones.
+MORE      = root
 UNIT      = $(addsuffix /...,$(wildcard ./pkg ./packages ./installer ./ui ./cmd ./docs ./integration/tools ./integration/history))
 PURE      = $(addprefix ./,$(wildcard $(shell awk '$$3 == "pure" {print $$2}' integration/levels.txt)))
-# Their tests start their own program hundreds of times, which takes seconds with the race detector: `make race` has them.
+# Their tests start their own program hundreds of times, which takes seconds with the race detector: `make proof` has them.
 STARTERS  = ./pkg/bench ./pkg/agent/container ./pkg/agent/fetch
 NORACE    = $(PURE) $(STARTERS) ./pkg/sim ./docs/check
+RACY      = $(filter-out $(shell go list -find $(NORACE)),$(shell go list -find -tags '$(TAGS)' $(UNIT)))
 # Halves the time to compile code that is never run. Not with the race detector: the compiler then fails on AWS's SDK.
 QUICK     = '-N -l -dwarf=false'
-RACE      = -race -timeout=30m -gcflags=all=-dwarf=false
+# The linter vets.
+GOTEST    = go test -vet=off -timeout=40m -tags '$(TAGS),$(MORE)'
 BINARY    = bin/dcos
 RUN      ?= .
-SEEDS    ?= 100
-BUGS     ?= agent-instance-twice,consensus-append-not-synced,dispatch-ack-before-applied,state-repeat-applied,service-two-down
+PARTS    ?=
+SEEDS    ?= 1000
+FROM     ?= $$(date +%s)0000
+BUGS     ?=
+# Fixed, so that a run means the same everywhere. If it is empty, property tests draw new seeds.
+export RAPID_SEED ?= 1
+ifeq ($(RAPID_SEED),)
+unexport RAPID_SEED
+GOTEST   += -count=1
+endif
 FUZZTIME ?= 10s
 ARGS     ?=
-# Packages of integration tests run in turn, since they share this machine's interfaces and control groups; their tests mostly wait.
-BESIDE    = -count=1 -p=1 -parallel=6
 VULNDB   ?=
 # npm writes this file last when it installs the page's packages.
 NODE_MODULES = ui/node_modules/.package-lock.json
@@ -36,17 +46,24 @@ build: ## the one static binary, bin/dcos
 	CGO_ENABLED=1 go build -buildvcs=false -tags '$(TAGS)' -o '$(BINARY)' \
 		-ldflags "-s -w $$(.ci/stamp) -linkmode external -extldflags '-static -no-pie'" ./cmd/dcos
 
-test: ## what CI runs: lint, web page, unit tests, simulator, short integration; ends with the time of each
+test: ## before every commit, as root: lint, web page, unit tests, simulator, one integration test for each capability
 	@.ci/stages lint page unit sim short
 
-proof: ## all there is, before an issue is resolved: race detector everywhere, new seeds, every planted bug, long integration tests
-	@.ci/stages lint page race hunt integration
+check: ## all of that which needs no root; it installs nothing on the system
+	@INSTALL_NOTHING=1 MAKEFLAGS="$$MAKEFLAGS MORE=" .ci/stages unit sim lint page
 
-lint: imports scripts metrics cross released ## formatting, analysers, import rule, command line for other systems, compatibility
+proof: build bin/prover ## everything, or some PARTS of integration/parts.txt; goes on where it stopped; ARGS=-table only looks
+	@.ci/need test browser
+	@MAKEFLAGS= ARGS= exec bin/prover $(ARGS) $(PARTS)
+
+bin/prover: $(wildcard integration/tools/proof/*.go)
+	go build -buildvcs=false -o $@ ./integration/tools/proof
+
+lint: imports scripts metrics released ## formatting, analysers, import rule, compatibility
 	@.ci/need build
 	@# The build cache would give one clone the cgo sources of another, by a path that may be gone. A flag with
 	@# this clone's path makes that one package its own.
-	GOFLAGS="$$GOFLAGS '-gcflags=./pkg/agent/container=-D=$(CURDIR)'" $$(.ci/tool golangci-lint) run --allow-parallel-runners --build-tags $(TAGS),proof ./...
+	GOFLAGS="$$GOFLAGS '-gcflags=./pkg/agent/container=-D=$(CURDIR)'" $$(.ci/tool golangci-lint) run --allow-parallel-runners --build-tags $(TAGS),root,proof ./...
 
 fmt: $(NODE_MODULES) ## format every Go file and the web page's source as the checks want it
 	$$(.ci/tool golangci-lint) fmt ./...
@@ -61,11 +78,15 @@ $(NODE_MODULES): ui/package-lock.json
 	npm --prefix ui ci --no-audit --no-fund
 
 imports: ## layout, import rule, package kinds, file sizes
-	go test -count=1 -run '^TestImports' ./integration
+	go test -vet=off -count=1 -tags '$(TAGS),proof' -run '^TestImports' ./integration
 
 scripts: ## shellcheck over the scripts of the bundled packages
 	@.ci/need lint
 	find packages -path '*/scripts/*.sh' -exec shellcheck --external-sources --source-path=SCRIPTDIR {} +
+
+workflows: ## actionlint over the workflows for GitHub
+	@.ci/need lint
+	$$(.ci/tool actionlint)
 
 released: ## pkg/client is compatible with that of every recorded release
 	@.ci/released
@@ -75,32 +96,37 @@ cross: ## the command line builds without cgo for other systems
 	CGO_ENABLED=0 GOOS=windows GOARCH=amd64 go build -gcflags=all=$(QUICK) -o /dev/null ./cmd/dcos
 	CGO_ENABLED=0 go build -o /dev/null ./cmd/dcos
 
-# Fixed here, so that a run means the same everywhere. `make race` draws new seeds for the property tests.
-unit: export RAPID_SEED ?= 1
-unit: ## unit tests; with the race detector where goroutines can exist
-	@.ci/need build test
-	@.ci/gotest pkgname "$(NORACE)" -tags '$(TAGS)'
-	@.ci/gotest pkgname "$$(go list -tags '$(TAGS)' $(UNIT) | grep -vxFf <(go list $(NORACE)))" $(RACE) -tags '$(TAGS)'
+unit: ## unit tests
+	@.ci/need build $(if $(MORE),test)
+	$(GOTEST) $(UNIT)
 
-race: ## unit tests, the long ones too, all with the race detector
-	@.ci/need build test
-	@.ci/gotest pkgname "$(UNIT)" $(RACE) -tags '$(TAGS),proof'
+race: ## unit tests with the race detector, where goroutines can exist
+	@.ci/need build $(if $(MORE),test)
+	@$(GOTEST) -race -gcflags=all=-dwarf=false $(RACY)
 
-sim: build ## the simulator over SEEDS fixed seeds, with some planted BUGS
-	bin/dcos sim --seeds $(SEEDS)
-	bin/dcos sim --mutant $(BUGS)
+sim: build ## the simulator: every seed that ever failed, and one planted bug
+	bin/dcos sim --kept
+	bin/dcos sim --mutant consensus-append-not-synced
 
-hunt: build ## the simulator's long tests, 1,000 seeds that are new each time, and every planted bug
-	go test -vet=off -timeout=30m -tags '$(TAGS),proof' ./pkg/sim
-	bin/dcos sim --seeds 1000 --from $$(date +%s) --mutants
+hunt: build ## the simulator: SEEDS new seeds, of clusters and of pools
+	bin/dcos sim --seeds $(SEEDS) --from $(FROM)
+	bin/dcos sim --seeds $(SEEDS) --from $(FROM) --clouds
 
-short: build ## the integration tests that CI runs
+bugs: build ## the simulator must catch every planted bug, or BUGS=A,B
+	bin/dcos sim $(if $(BUGS),--mutant $(BUGS),--seeds 1 --mutants)
+
+short: build bin/prover ## one integration test for each capability
 	@.ci/need test browser
-	@.ci/gotest testname "$$(go list ./integration/... | grep -v /tools/)" $(BESIDE) -timeout=60m
+	@bin/prover -anew short
 
-integration: build ## black-box tests of bin/dcos, the long ones too: make integration RUN='^TestX' (needs root)
+integration: build ## any black-box tests of bin/dcos: make integration RUN='^TestX' (needs root)
 	@.ci/need test browser
-	@.ci/gotest testname "$$(go list ./integration/... | grep -v /tools/)" $(BESIDE) -timeout=8h -tags proof -run '$(RUN)'
+	go test -v -vet=off -count=1 -parallel=6 -timeout=0 -tags '$(TAGS),proof' -run '$(RUN)' ./integration
+
+# In turn, since they share this machine's interfaces and control groups.
+harness: ## the tests of test hosts, images and leak checks (needs root)
+	@.ci/need test
+	$(GOTEST) -count=1 -p=1 -parallel=6 -tags proof $$(go list ./integration/... | grep /integration/ | grep -v /tools/)
 
 guest: build ## the core of the agent's tests on cgroup v2, in a virtual machine (QEMU)
 	@go run ./integration/tools/guest $(ARGS)
@@ -143,12 +169,11 @@ up: build ## a one-machine cluster with hello-world; Ctrl-C stops it all
 metrics: ## how the code measures against the house style
 	@go run ./integration/tools/metrics
 
-vuln: ## known vulnerabilities in what is linked: make vuln VULNDB=/path/to/vulndb
-	@test -d '$(VULNDB)' || { echo 'make vuln needs VULNDB=DIR, an unpacked copy of the Go vulnerability database'; exit 2; }
-	$$(.ci/tool govulncheck) -db 'file://$(abspath $(VULNDB))' -tags $(TAGS) ./...
+vuln: ## known vulnerabilities in what is linked; offline with VULNDB=DIR, a copy of Go's database
+	$$(.ci/tool govulncheck) $(if $(VULNDB),-db 'file://$(abspath $(VULNDB))') -tags $(TAGS) ./...
 
 release: ## snapshot of the release archives, checksums and SBOM in dist/
 	@.ci/need build release
 	.ci/release
 
-.PHONY: help build test proof lint fmt page imports scripts released cross unit race sim hunt short integration guest bench proxies nomad fuzz ui proto docs up metrics vuln release
+.PHONY: help build test check proof lint workflows bugs harness fmt page imports scripts released cross unit race sim hunt short integration guest bench proxies nomad fuzz ui proto docs up metrics vuln release

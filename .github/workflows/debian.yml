@@ -1,0 +1,24 @@
+# Runs a command as root on Debian, whose packages the tests make their hosts and images from.
+name: debian
+on:
+  workflow_call:
+    inputs:
+      command: {type: string, required: true}
+permissions: {contents: read}
+jobs:
+  run:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    container:
+      image: golang:1.26-bookworm
+      # Test hosts need namespaces, control groups, loop devices and the kernel's modules.
+      options: --privileged --cgroupns=host --init
+      # They also mount overlays, which cannot write to the container's own.
+      volumes: [/tmp, /var/tmp, '/dev:/dev', '/lib/modules:/lib/modules:ro']
+    steps:
+      - uses: actions/checkout@v5
+        with: {fetch-depth: 0, persist-credentials: false} # tests of upgrades build earlier releases
+      - uses: actions/setup-node@v5
+        with: {node-version: 22}
+      - run: git config --global --add safe.directory "$PWD"
+      - run: ${{ inputs.command }}
