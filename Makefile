@@ -47,10 +47,10 @@ build: ## the one static binary, bin/dcos
 		-ldflags "-s -w $$(.ci/stamp) -linkmode external -extldflags '-static -no-pie'" ./cmd/dcos
 
 test: ## before every commit, as root: lint, web page, unit tests, simulator, one integration test for each capability
-	@.ci/stages lint page unit sim short
+	@.ci/stages 'page lint' unit sim short
 
 check: ## all of that which needs no root; it installs nothing on the system
-	@INSTALL_NOTHING=1 MAKEFLAGS="$$MAKEFLAGS MORE=" .ci/stages unit sim lint page
+	@INSTALL_NOTHING=1 MAKEFLAGS="$$MAKEFLAGS MORE=" .ci/stages unit sim 'page lint'
 
 proof: build bin/prover ## everything, or some PARTS of integration/parts.txt; goes on where it stopped; ARGS=-table only looks
 	@.ci/need test browser
@@ -69,9 +69,14 @@ fmt: $(NODE_MODULES) ## format every Go file and the web page's source as the ch
 	$$(.ci/tool golangci-lint) fmt ./...
 	npm --prefix ui run format
 
-page: $(NODE_MODULES) ## the web page's source: formatting, types, linter, unit tests
+page: ui/node_modules/.checked ## the web page's source: formatting, types, linter, unit tests
+
+# Directories count too, since removing a file changes only them.
+ui/node_modules/.checked: $(NODE_MODULES) $(shell find ui -name node_modules -prune -o -name dist -prune -o -print)
 	@.ci/need ui
+	@touch $@.began
 	npm --prefix ui run check
+	@mv $@.began $@
 
 $(NODE_MODULES): ui/package-lock.json
 	@.ci/need ui

@@ -14,11 +14,15 @@ jobs:
       # Test hosts need namespaces, control groups, loop devices and the kernel's modules.
       options: --privileged --cgroupns=host --init
       # They also mount overlays, which cannot write to the container's own.
-      volumes: [/tmp, /var/tmp, '/dev:/dev', '/lib/modules:/lib/modules:ro']
+      env: {XDG_CACHE_HOME: /cache}
+      volumes: [/tmp, /cache, '/dev:/dev', '/lib/modules:/lib/modules:ro']
     steps:
       - uses: actions/checkout@v5
         with: {fetch-depth: 0, persist-credentials: false} # tests of upgrades build earlier releases
       - uses: actions/setup-node@v5
         with: {node-version: 22}
+      - uses: mamba-org/setup-micromamba@v2
+        if: contains(inputs.command, 'proof')
+        with: {micromamba-binary-path: /usr/local/bin/micromamba, init-shell: none}
       - run: git config --global --add safe.directory "$PWD"
       - run: ${{ inputs.command }}
