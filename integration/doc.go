@@ -6,6 +6,7 @@
 // They must not import any package of this module other than pkg/client and the
 // test packages, so that they test only what users can see.
 //
-// Tests that take long, or that a busy machine can disturb, have the build tag
-// proof. `make proof` and `make integration` run them, `make test` does not.
+// parts.txt gives each test to a part of `make proof`; `make test` runs the part
+// "short". Tests that take minutes, or need PyPI or conda-forge, have the build
+// tag proof.
 package integration
