@@ -50,18 +50,6 @@ var builtBinary = sync.OnceValues(func() (string, error) {
 	return path, errors.Join(err, to.Close())
 })
 
-func TestMain(m *testing.M) {
-	code := m.Run()
-	if err := dropShared(); err != nil {
-		fmt.Fprintln(os.Stderr, "remove the shared cluster:", err)
-		code = max(code, 1)
-	}
-	if path, err := builtBinary(); err == nil {
-		_ = os.RemoveAll(filepath.Dir(path)) // the system cleans up its temporary directory
-	}
-	os.Exit(code)
-}
-
 // cluster is a cluster on test hosts, set up with `dcos install`.
 type cluster struct {
 	net      *hosts.Net

@@ -58,7 +58,14 @@ func start(t *testing.T, dir string, env []string, name string, args ...string) 
 	p.cmd.Dir, p.cmd.Env = dir, env
 	p.cmd.Stdout, p.cmd.Stderr = p.out, p.out
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	if err := p.cmd.Start(); err != nil {
+	started := make(chan error, 1)
+	onInterrupt(t, func() {
+		if <-started == nil {
+			_ = p.stop(syscall.SIGTERM) // it may have exited
+		}
+	})
+	err := p.cmd.Start()
+	if started <- err; err != nil {
 		t.Fatalf("start %s: %v", name, err)
 	}
 	go func() { // ends with the process
@@ -143,6 +150,7 @@ func startDev(t *testing.T, args ...string) *dev {
 	if i := slices.Index(args, "--data-dir"); i >= 0 && i+1 < len(args) {
 		dataDir = args[i+1]
 		t.Cleanup(func() { noGroups(t, dataDir) }) // after the process has exited
+		onInterrupt(t, func() { noGroups(t, dataDir) })
 	}
 	d := &dev{dataDir: dataDir, binary: binary, env: []string{"PATH=" + os.Getenv("PATH"), "HOME=" + t.TempDir(), "TMPDIR=" + t.TempDir()}}
 	d.program = start(t, "", d.env, binary, append([]string{"dev"}, args...)...)

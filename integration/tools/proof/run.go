@@ -72,7 +72,7 @@ func (r runner) with(v verdict, p *part, checks []string) []string {
 func command(ctx context.Context, words ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, words[0], words[1:]...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) }
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGINT) }
 	cmd.WaitDelay = time.Minute
 	return cmd
 }
@@ -91,6 +91,7 @@ func (r runner) test(ctx context.Context, p *part, names ...string) error {
 	seen, err := r.follow(ctx, p, events)
 	if err != nil {
 		stop()
+		_, _ = io.Copy(io.Discard, events) // the tests clean up
 	}
 	exit := cmd.Wait()
 	if err := errors.Join(err, ctx.Err()); err != nil {
