@@ -66,7 +66,7 @@ func decodeExit(text []byte) (dcos.Exit, error) {
 	var e struct {
 		Code, Signal int
 		OOMKills     int64 `json:"oom_kills"`
-		OOMAgoMillis int64 `json:"oom_ago_ms"` // time since the last OOM kill; 0 from older shims, -1 if there was none
+		OOMAgoMillis int64 `json:"oom_ago_ms"` // unthrottled time since the last OOM kill; 0 from older shims, -1 if there was none
 		AtMillis     int64 `json:"at_ms"`
 	}
 	if err := json.Unmarshal(text, &e); err != nil {

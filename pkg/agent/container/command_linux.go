@@ -94,7 +94,7 @@ func (r *Runtime) planCommand(p *plan, name string, s dcos.Spec, mounts []*os.Fi
 	if err != nil {
 		return err
 	}
-	p.add("oom", r.oomFile(group))
+	p.add("oom", r.oomFile(group), r.dirOf(group, "cpu"))
 	spaces := unix.CLONE_NEWPID | unix.CLONE_NEWNS
 	if !inPod(s) { // a container shares the pod's, in which its shim runs
 		spaces |= unix.CLONE_NEWIPC

@@ -79,7 +79,7 @@ func (r *Runtime) planWatch(p *plan, dir string) error {
 	if err != nil {
 		return err
 	}
-	p.add("oom", r.oomFile(m))
+	p.add("oom", r.oomFile(m), r.dirOf(m, "cpu"))
 	if dir := cmp.Or(m.Path("pids"), m.Path("memory"), m.Path("devices")); dir != "" {
 		p.add("procs", filepath.Join(dir, cgroups.CgroupProcesses))
 	}

@@ -51,7 +51,7 @@ enum who { SHIM, INIT, JOIN, TASK, LAST };
 
 struct kind { const char *name; int args; enum who who; };
 static const struct kind kinds[] = {
-	{"run", 1, SHIM}, {"sandbox", 1, SHIM}, {"log", 2, SHIM}, {"oom", 1, SHIM}, {"shimcg", 1, SHIM},
+	{"run", 1, SHIM}, {"sandbox", 1, SHIM}, {"log", 2, SHIM}, {"oom", 2, SHIM}, {"shimcg", 1, SHIM},
 	{"ns", 1, SHIM}, {"filter", 1, SHIM}, {"helper", 1, SHIM}, {"lease", 1, SHIM}, {"keep", 1, SHIM}, {"tty", 0, SHIM},
 	{"procs", 1, SHIM}, {"guard", 2, SHIM}, {"paced", 0, SHIM}, {"input", 0, SHIM}, {"score", 1, SHIM},
 	{"mount", 5, INIT}, {"mkdir", 2, INIT}, {"mknod", 3, INIT}, {"file", 1, INIT}, {"symlink", 2, INIT}, {"chown", 3, INIT},
@@ -67,7 +67,7 @@ static struct {
 	struct op ops[MAX_OPS];
 	int count;
 	int run, signals, lease;
-	const char *oom, *helper, *procs; // procs: the file that lists the task's processes, or ""
+	const char *oom, *cpu, *helper, *procs; // procs: the file that lists the task's processes, or ""
 	const char *group; // the file through which the shim has joined one of its control groups
 	const char *score; // the task's oom_score_adj; NULL means 0
 	int64_t oom_ago; // ms since the last OOM kill when the task's first process ended
@@ -182,7 +182,7 @@ static int do_shim(const struct op *o) {
 	if (strcmp(name, "input") == 0) return S.with_input = 1;
 	if (strcmp(name, "paced") == 0) return shim_log_pace(1), 0;
 	if (strcmp(name, "guard") == 0) return shim_names_guard(a, o->a[1]);
-	if (strcmp(name, "oom") == 0) S.oom = a;
+	if (strcmp(name, "oom") == 0) S.oom = a, S.cpu = o->a[1];
 	if (strcmp(name, "score") == 0) S.score = a;
 	if (strcmp(name, "procs") == 0) S.procs = a;
 	if (strcmp(name, "ns") == 0) S.ns = atoi(a);
@@ -591,7 +591,7 @@ static int finishing(void) {
 static int watch(void) {
 	int status = 127 << 8, ended = 0, left, ended_by = 0;
 	S.life = syscall(NR_PIDFD_OPEN, S.task, 0); // poll ignores the -1 of old kernels
-	shim_oom_open(S.oom);
+	shim_oom_open(S.oom, S.cpu);
 	while ((left = reap(&status, &ended)) && !ended && !S.over && !*S.failure && !lease_over()) {
 		poll_once(S.dropped ? 20 : S.lease < 0 ? -1 : 500);
 		if (S.dropped && !ended_by && followers() == 0 && kill(S.task, SIGKILL) == 0) ended_by = S.dropped;

@@ -29,10 +29,11 @@ int shim_kill_children(void);
 int shim_kill_listed(const char *path);
 
 // OOM kills in a task's control group: how many there were, and how many ms ago
-// the last one was (-1 if there was none). shim_oom_poll returns what to poll and
-// may shorten the timeout; call shim_oom_look when it is ready.
+// the last one was (-1 if there was none), without the time for which the CPU limit in
+// the directory cpu has held the task back. shim_oom_poll returns what to poll
+// and may shorten the timeout; call shim_oom_look when it is ready.
 struct pollfd;
-void shim_oom_open(const char *path);
+void shim_oom_open(const char *path, const char *cpu);
 struct pollfd shim_oom_poll(int *timeout);
 void shim_oom_look(void);
 long shim_oom_kills(void);
