@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 
@@ -24,6 +25,7 @@ func logsCommand(e *Env) *cobra.Command {
 		Use: "logs NAME", Short: "Show the output of an app, group, job or task", GroupID: "see", Args: exactArgs(1), ValidArgsFunction: complete(e, dailyNames),
 		Long: "Show the standard output and error of an app, pod, service, group, job or task, merged in order of time. Of an app\n" +
 			"without a running task, it shows the task that ended last. --follow includes tasks that start later.\n" +
+			"If the tasks have written nothing yet, it shows the one that failed last.\n" +
 			"--since, --until, --grep and --all also read ended tasks and earlier runs.",
 		Example: "  dcos logs /shop --follow\n  dcos logs web --since 10m --grep 'error|warn'\n  dcos logs 1a2b3c4d.1",
 	}
@@ -42,7 +44,11 @@ func logsCommand(e *Env) *cobra.Command {
 			return err
 		}
 		m.Stream = *stream
-		err = l.print(e, mergedLogs(ctx, e, api, m), n.logPrefix())
+		lines := mergedLogs(ctx, e, api, m)
+		if !l.Follow && !l.searches() {
+			lines = n.orLastFailure(ctx, e, api, m, lines)
+		}
+		err = l.print(e, lines, n.logPrefix())
 		if m.Follow && isNotFound(err) { // it existed when the command started
 			fmt.Fprintf(e.Err, "The log ends here: %s was removed\n", printable(n.id))
 			return nil
@@ -50,6 +56,39 @@ func logsCommand(e *Env) *cobra.Command {
 		return err
 	})
 	return withAtFlag(c)
+}
+
+// orLastFailure yields the lines of a request or, if there are none, those of the task that failed last.
+// An app that keeps crashing often has a new task that has written nothing yet.
+func (n named) orLastFailure(ctx context.Context, e *Env, api *client.Client, m client.MergedLogs, lines iter.Seq2[client.LogEntry, error]) iter.Seq2[client.LogEntry, error] {
+	return func(yield func(client.LogEntry, error) bool) {
+		empty := true
+		for line, err := range lines {
+			if empty = false; !yield(line, err) {
+				return
+			}
+		}
+		if !empty {
+			return
+		}
+		tasks, _ := n.allTasks(ctx, api) // without them, the empty log is still a true answer
+		failed := logged(slices.DeleteFunc(slices.Clone(tasks), func(k client.Task) bool { return k.State != "failed" || slices.Contains(m.Tasks, k.ID) }), false)
+		if len(failed) == 0 {
+			return
+		}
+		m.Tasks = []string{failed[0].ID}
+		for line, err := range api.Logs(ctx, m) {
+			if err != nil || line.Error != "" {
+				return // its log may be long gone
+			}
+			if empty {
+				fmt.Fprintf(e.Err, "Nothing has been written yet; showing the log of %s, which failed earlier\n", shortTask(failed[0].ID))
+			}
+			if empty = false; !yield(line, nil) {
+				return
+			}
+		}
+	}
 }
 
 // logsOf returns the request for the logs of a name.
