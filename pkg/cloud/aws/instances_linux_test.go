@@ -23,8 +23,8 @@ import (
 
 var launch = cloud.Launch{Rental: "r1", Type: "m5.large", Zone: "a", UserData: "#cloud-config\ntoken"}
 
-func image(arch string) string {
-	return element("imagesSet", element("item", element("architecture", arch), element("rootDeviceName", "/dev/xvda")))
+func image(arch string, disks ...string) string {
+	return element("imagesSet", element("item", element("architecture", arch), element("rootDeviceName", "/dev/xvda"), element("blockDeviceMapping", disks...)))
 }
 
 func TestALaunchHasTagsAndIsRepeatedWordForWord(t *testing.T) {
@@ -264,4 +264,21 @@ func TestAMissingLoginSaysWhereToPutOne(t *testing.T) {
 	p, _ := opened(t, pool)
 	_, err = p.Start(t.Context(), launch)
 	wantRefusal(t, err, cloud.Login, "name a secret in the pool")
+}
+
+func TestTypesHaveTheRootDiskOfTheImage(t *testing.T) {
+	disk := func(device, gib string) string {
+		return element("item", element("deviceName", device), element("ebs", element("volumeSize", gib)))
+	}
+	for disks, gib := range map[string]int64{
+		disk("/dev/sdb", "500") + disk("/dev/xvda", "8") + disk("/dev/sdc", "700"): 8,
+		element("item", element("deviceName", "/dev/xvda")):                        0, // an instance store
+		disk("/dev/xvda", "-1"): 0,
+	} {
+		p, f := checkable(t)
+		f.ec2("DescribeImages", image(architecture(), disks))
+		if got, err := p.Check(t.Context()); err != nil || got.Types[0].Size.Disk != resource.Whole(gib<<10) {
+			t.Errorf("%s: got %+v, %v, want %d GiB", disks, got.Types, err, gib)
+		}
+	}
 }

@@ -384,3 +384,19 @@ func FuzzAnswers(f *testing.F) {
 		}
 	})
 }
+
+func TestTheTypeHasTheSystemDiskOfTheSet(t *testing.T) {
+	bothModes(t, func(t *testing.T, azure *scaleset.Cloud, p cloud.Provider) {
+		for size, gib := range map[*int32]int64{new(int32(64)): 64, nil: 0} {
+			azure.With(func(s *scaleset.State) {
+				s.Set.Properties.VirtualMachineProfile.StorageProfile = &arm.VirtualMachineScaleSetStorageProfile{
+					OSDisk:    &arm.VirtualMachineScaleSetOSDisk{DiskSizeGB: size},
+					DataDisks: []*arm.VirtualMachineScaleSetDataDisk{{DiskSizeGB: new(int32(500))}},
+				}
+			})
+			if got, err := p.Check(t.Context()); err != nil || got.Types[0].Size.Disk != resource.Whole(gib<<10) {
+				t.Errorf("got %+v, %v, want %d GiB", got.Types, err, gib)
+			}
+		}
+	})
+}

@@ -226,3 +226,14 @@ func FuzzAnswer(f *testing.F) {
 		}
 	})
 }
+
+func TestATypeHasTheDiskThatTheProgramTells(t *testing.T) {
+	p, _ := program(t, `case $1 in
+		check) echo '{"types": [{"name": "small", "cpus": 2, "mem": 4096, "disk": 500000}, {"name": "other", "cpus": 2, "mem": 4096}]}';;
+		list) echo '{"machines": []}';;
+		esac`)
+	got, err := p.Check(t.Context())
+	if err != nil || len(got.Types) != 2 || got.Types[0].Size.Disk != resource.Whole(500000) || got.Types[1].Size.Disk != 0 {
+		t.Errorf("got %+v, %v", got.Types, err)
+	}
+}
