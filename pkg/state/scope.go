@@ -58,15 +58,19 @@ func (v View) NameTo(reader, id dcos.AppID) string {
 	return string(id)
 }
 
-const unnamedApp = "another team's work"
+const (
+	unnamedApp = "another team's work"
+	// Unnamed stands for an id or a name that a user may not see.
+	Unnamed = "(another team's)"
+)
 
-// SeesChange reports whether the view's user may know of a change. It reports true for the rows
-// that belong to no group, which have permissions of their own.
+// SeesChange reports whether the view's user may know of a change. Rows that belong to no
+// group are only for those who see everything.
 func (v View) SeesChange(ch *Change) bool {
 	return v.t.viewer == nil || v.seesRow(cmp.Or(ch.New, ch.Old))
 }
 
-// seesRow knows where in the tree of groups each type of row lies.
+// seesRow knows where in the tree of groups each type of row lies. It hides all other types.
 func (v View) seesRow(row any) bool {
 	switch row := row.(type) {
 	case *AppRow:
@@ -103,10 +107,8 @@ func (v View) seesRow(row any) bool {
 		return v.Sees(row.Of)
 	case *dcos.VolumeRestore:
 		return v.Sees(row.App.ID)
-	case *dcos.Framework, *dcos.FrameworkTask:
-		return false
 	}
-	return true
+	return false
 }
 
 // appAt returns the app that a reservation is for, or "".

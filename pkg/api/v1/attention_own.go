@@ -26,7 +26,7 @@ func seenBy(p auth.Principal) sight {
 	}
 }
 
-// sees reports whether the user may read all things of a kind.
+// sees reports whether the user may read all things of a kind. An unknown kind needs every grant.
 func (who sight) sees(of string) bool {
 	switch of {
 	case "service", ofJob, ofRun, ofGroup, ofFramework:
@@ -35,8 +35,10 @@ func (who sight) sees(of string) bool {
 		return who.nodes
 	case kindCertificate:
 		return who.certificates
+	case "cluster", "master", kindReceiver:
+		return who.cluster
 	}
-	return who.cluster
+	return who.cluster && who.nodes && who.certificates && who.apps.All()
 }
 
 // ownProblems returns the problems in a scope, worst first. They are found anew and not picked

@@ -37,7 +37,8 @@ func (st *stream) viewOf(topic string) state.View {
 func (st *stream) hides(topic, key string) bool {
 	scope, ok := st.scopes[topic]
 	switch {
-	case !ok:
+	case !ok, topic == "deployments", topic == topicEvents: // note asks about the rows of these
+		return false
 	case topic == "tasks":
 		return !scope.Has(dcos.TaskID(key).App())
 	case topic == "jobs":
@@ -45,7 +46,7 @@ func (st *stream) hides(topic, key string) bool {
 	case topic == "services" || topic == "packages":
 		return !scope.Has(dcos.AppID(key))
 	}
-	return false
+	return true
 }
 
 // scopeMark is part of the ids of events, so that a client whose grants have changed begins anew.
