@@ -97,6 +97,8 @@ type visit struct {
 	rest, query string
 	// program is set if the client has its token in a header, and is no browser.
 	program bool
+	// toAPI, if set, answers in place of the portal if the user sees none of the apps.
+	toAPI func(http.ResponseWriter)
 }
 
 // prefix returns /service/NAME.
@@ -121,6 +123,13 @@ func (p *Portal) Before(next http.Handler) http.Handler {
 		v, ok := p.claim(r)
 		if !ok {
 			next.ServeHTTP(w, r)
+			return
+		}
+		if asked := r; v.pass == "" && strings.Contains(strings.TrimPrefix(r.URL.EscapedPath(), root), "/v1/") {
+			v.toAPI = func(w http.ResponseWriter) { next.ServeHTTP(w, asked) }
+		}
+		if len(v.apps) == 0 && v.toAPI != nil { // for a service that does not exist, the API has better words
+			v.toAPI(w)
 			return
 		}
 		// The server would tidy the app's path, read its query and log the pass.
@@ -148,8 +157,7 @@ func (p *Portal) claim(r *http.Request) (*visit, bool) {
 	v := &visit{view: view, pass: pass, query: r.URL.RawQuery}
 	v.program = pass == "" && r.Header.Get("Authorization") != "" && r.Header.Get("Sec-Fetch-Site") == ""
 	v.name, v.rest, v.apps = p.namesIn(view).find(path)
-	// For a service that does not exist, the API has better words.
-	return v, len(v.apps) > 0 || pass != "" || !strings.Contains(path, "/v1/")
+	return v, true
 }
 
 // Authenticate implements api.Authenticator. A request from a frame has only its pass.
@@ -163,6 +171,12 @@ func (p *Portal) Authenticate(r *http.Request) (auth.Principal, error) {
 func (p *Portal) serve(w http.ResponseWriter, r *http.Request) error {
 	v := visitOf(r)
 	v.apps = slices.DeleteFunc(slices.Clone(v.apps), func(row *state.AppRow) bool { return !api.Cut(r.Context(), v.view).Sees(row.App.ID) })
+	if len(v.apps) == 0 { // the answer must not tell whether another team has the name
+		if v.name, _, _ = strings.Cut(v.name, "/"); v.toAPI != nil {
+			v.toAPI(w)
+			return nil
+		}
+	}
 	for _, row := range v.apps {
 		err := api.MayReach(r, row.App.ID)
 		if err == nil && r.Header.Get("Upgrade") != "" { // messages go both ways
