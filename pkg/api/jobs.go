@@ -53,6 +53,9 @@ func (s State) Change(w http.ResponseWriter, r *http.Request, cmd state.Command,
 	}
 	if !dry {
 		_, err := s.Propose(r, cmd)
+		if shareOf(r.Context()) != nil && errors.Is(err, dcos.ErrConflict) {
+			err = cmp.Or(s.Try(r, cmd), err) // the same refusal, without the names of other teams
+		}
 		return err == nil, err
 	}
 	if err := cmp.Or(s.May(r, s.Feed.View(), cmd), s.Try(r, cmd)); err != nil {

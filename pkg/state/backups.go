@@ -117,7 +117,7 @@ func (v View) Restores() iter.Seq2[dcos.AppID, *dcos.BackupSource] {
 func (v View) addBackupUsers(out map[dcos.SecretID][]SecretUser) {
 	for s := range v.AllSeries() {
 		if id := s.Target.Secret; id != "" && !s.Stopped && v.HasOrigin(s) {
-			out[id] = append(out[id], SecretUser{Kind: UserBackups, ID: string(s.Of)})
+			out[id] = append(out[id], SecretUser{Kind: UserBackups, ID: string(s.Of), Hidden: !v.Sees(s.Of)})
 		}
 	}
 }

@@ -198,6 +198,9 @@ func (x *txn) deleteJob(c DeleteJob) error {
 		return err
 	}
 	for child := range v.Dependents(c.ID) {
+		if !v.Sees(child.Path()) { // only in View.Try
+			child = Unnamed
+		}
 		return fmt.Errorf("%w: job %s depends on job %s: remove it, or its dependency, first", dcos.ErrConflict, child, c.ID)
 	}
 	active := slices.Collect(v.ActiveRunsOf(c.ID))

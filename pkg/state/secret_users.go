@@ -32,6 +32,16 @@ type SecretUser struct {
 	App *dcos.App
 	// Option is the option of a service that names it.
 	Option string
+	// Hidden means that the view's user may know only its kind.
+	Hidden bool
+}
+
+// Name returns its id, as far as the view's user may know it.
+func (u SecretUser) Name() string {
+	if u.Hidden {
+		return Unnamed
+	}
+	return u.ID
 }
 
 // SecretUsers returns the users of each secret, whether it exists or not. It reads all
@@ -39,9 +49,13 @@ type SecretUser struct {
 func (v View) SecretUsers() map[dcos.SecretID][]SecretUser {
 	out := map[dcos.SecretID][]SecretUser{}
 	add := func(kind, id string, a *dcos.App) {
+		at := a.ID
+		if kind == UserJob {
+			at = dcos.JobID(id).Path()
+		}
 		for _, secret := range a.UsedSecrets() {
 			if kind != UserFramework || !slices.ContainsFunc(out[secret], func(u SecretUser) bool { return u.Kind == kind && u.ID == id }) {
-				out[secret] = append(out[secret], SecretUser{Kind: kind, ID: id, App: a})
+				out[secret] = append(out[secret], SecretUser{Kind: kind, ID: id, App: a, Hidden: !v.Sees(at)})
 			}
 		}
 	}
@@ -66,7 +80,7 @@ func (v View) SecretUsers() map[dcos.SecretID][]SecretUser {
 	for s := range v.Services() {
 		if c, ok := v.ServiceConfig(s.ID, s.Target); ok {
 			for option, id := range c.NamedSecrets() {
-				out[id] = append(out[id], SecretUser{Kind: UserService, ID: string(s.ID), Option: option})
+				out[id] = append(out[id], SecretUser{Kind: UserService, ID: string(s.ID), Option: option, Hidden: !v.Sees(s.ID)})
 			}
 		}
 	}

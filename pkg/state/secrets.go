@@ -164,7 +164,7 @@ func (x *txn) removeSecret(c RemoveSecret) error {
 		case UserSignOn:
 			effect = "which would let nobody in"
 		}
-		return fmt.Errorf("%w: secret %s is used by %s %s%s, %s: change that first, or use force", dcos.ErrConflict, c.ID, users[0].Kind, users[0].ID, more, effect)
+		return fmt.Errorf("%w: secret %s is used by %s %s%s, %s: change that first, or use force", dcos.ErrConflict, c.ID, users[0].Kind, users[0].Name(), more, effect)
 	}
 	if c.Purge {
 		secretRows.remove(x, string(c.ID))

@@ -68,12 +68,20 @@ func readsSecret(r *http.Request, id dcos.SecretID) bool {
 	return auth.AllowSecret(api.PrincipalOf(r.Context()), id, auth.ActionRead) == nil
 }
 
+// forSecrets returns a view that names only those users of secrets that lie in a group whose apps or
+// secrets the caller has a grant for. A secret above the teams may have users in each.
+func forSecrets(r *http.Request, v state.View) state.View {
+	who := api.PrincipalOf(r.Context())
+	reads, writes := auth.ScopeOf(who, need(auth.SecretsPath, auth.ActionRead)), auth.ScopeOf(who, need(auth.SecretsPath, auth.ActionWrite))
+	return v.Within(dcos.NewScope(slices.Concat(readableApps(r), reads, writes)...)).Whole()
+}
+
 func (s *server) secrets(w http.ResponseWriter, r *http.Request) error {
 	v, err := s.State.View(w, r)
 	if err != nil {
 		return err
 	}
-	all := secret.NewSurvey(v, s.ClusterKeys())
+	all := secret.NewSurvey(forSecrets(r, v), s.ClusterKeys())
 	ids := slices.DeleteFunc(all.IDs(), func(id dcos.SecretID) bool { return !readsSecret(r, id) })
 	list, err := api.Page(r.URL.Query(), v.Index(), ids, func(id dcos.SecretID) string { return string(id) }, all.Describe, secretColumns)
 	if err != nil {
@@ -88,7 +96,7 @@ func (s *server) showSecret(w http.ResponseWriter, r *http.Request, id dcos.Secr
 	if err != nil {
 		return err
 	}
-	out := secret.NewSurvey(v, s.ClusterKeys()).Describe(id)
+	out := secret.NewSurvey(forSecrets(r, v), s.ClusterKeys()).Describe(id)
 	if out.Status == secret.StatusMissing && len(out.Users) == 0 {
 		return v.NoSecret(id)
 	}
@@ -223,6 +231,7 @@ func (s *server) changeSecret(w http.ResponseWriter, r *http.Request, id dcos.Se
 	if err != nil {
 		return err
 	}
+	before = forSecrets(r, before)
 	cmd, err := decide(before)
 	if err != nil {
 		return err
@@ -242,7 +251,7 @@ func (s *server) changeSecret(w http.ResponseWriter, r *http.Request, id dcos.Se
 		if _, err := s.State.Propose(r, cmd); err != nil {
 			return err
 		}
-		out.Secret = secret.NewSurvey(s.State.Feed.View(), s.ClusterKeys()).Describe(id)
+		out.Secret = secret.NewSurvey(forSecrets(r, s.State.Feed.View()), s.ClusterKeys()).Describe(id)
 	}
 	if status != http.StatusOK {
 		w.WriteHeader(status)

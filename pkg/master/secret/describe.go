@@ -50,7 +50,11 @@ func (s *Survey) Describe(id dcos.SecretID) client.Secret {
 	out := client.Secret{ID: string(id), Status: StatusMissing, Users: []client.SecretUser{}, Versions: []client.SecretVersion{}}
 	row, kept := s.view.KeptSecret(id)
 	for _, u := range s.users[id] {
-		out.Users = append(out.Users, s.user(u, id, row))
+		user := s.user(u, id, row)
+		if u.Hidden {
+			user.ID, user.As = u.Name(), []string{}
+		}
+		out.Users = append(out.Users, user)
 	}
 	if !kept {
 		return out

@@ -24,6 +24,9 @@ func CheckUse(v state.View, id dcos.SecretID, value []byte) error {
 		} else if u.Kind == state.UserService {
 			err = suitsService(v, dcos.AppID(u.ID), id, value)
 		}
+		if err != nil && u.Hidden {
+			return fmt.Errorf("%w: secret %s: another team's %s could not start with this value: ask an administrator", dcos.ErrInvalid, id, u.Kind)
+		}
 		if err != nil {
 			return err
 		}

@@ -62,7 +62,7 @@ func (s Superusers) InService(c *dcos.ServiceConfig) (n []Need) {
 	for id := range c.OwnSecrets() {
 		if _, exists := s.View.Secret(id); !exists && !had[id] && s.of(id, "") != nil {
 			for _, u := range s.View.SecretUsers()[id] {
-				n = append(n, s.of(id, fmt.Sprintf("would give %s %s the secret", u.Kind, u.ID))...)
+				n = append(n, s.of(id, fmt.Sprintf("would give %s %s the secret", u.Kind, u.Name()))...)
 			}
 		}
 		had[id] = true
