@@ -169,7 +169,7 @@ func (m *master) parts() ([]part, error) {
 	if m.portal, err = portal.New(portal.Config{Feed: m.raft, Auth: users, ClusterKeys: m.files.secrets, Limits: m.limits(), Log: m.log}); err != nil {
 		return nil, err
 	}
-	table, err := m.table()
+	table, err := m.table(m.apiState())
 	if err != nil {
 		return nil, err
 	}

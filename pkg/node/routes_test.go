@@ -70,16 +70,17 @@ var wildcard = regexp.MustCompile(`\{[^}]*\}`)
 
 func TestEveryRouteIsClosedToThoseWhoMayNotUseIt(t *testing.T) {
 	t.Parallel()
-	m := testMaster(t)
-	ds := m.dialects(apitest.New().State())
-	for i := range ds {
-		for j := range ds[i].Routes {
-			// Only whether a handler is reached matters, not what it does.
-			ds[i].Routes[j].Handler = func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusTeapot) }
-			ds[i].Routes[j].AnsweredBy, ds[i].Routes[j].Calls = api.AnyMaster, nil
-		}
+	table, err := testMaster(t).table(apitest.New().State())
+	if err != nil {
+		t.Fatal(err)
 	}
-	table, err := api.NewTable(ds...)
+	rows := table.Rows()
+	for i := range rows {
+		// Only whether a handler is reached matters, not what it does.
+		rows[i].Handler = func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusTeapot) }
+		rows[i].AnsweredBy, rows[i].Calls = api.AnyMaster, nil
+	}
+	table, err = api.NewTable(api.Dialect{Routes: rows, WriteError: api.WriteProblem})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -33,7 +33,7 @@ var zebraWrites = []string{
 	`PATCH /secrets/v1/secret/default/zebra/old {"value":"two"}`,
 	`DELETE /secrets/v1/secret/default/zebra/old`,
 
-	`POST /v2/apps {"id":"/zebra/a","cmd":"serve","cpus":0.1,"routes":[{"host":"zebra.test"}],` +
+	`POST /v2/apps {"id":"/zebra/a","cmd":"serve","cpus":0.1,"routes":[{"host":"zebra.test"},{"host":"shop.test"}],` +
 		`"container":{"type":"MESOS","portMappings":[{"containerPort":8080,"labels":{"VIP_0":"/zebra/a:80"}}]}}`,
 	`PUT /v2/apps [{"id":"/zebra/a","mem":40}]`,
 	`PATCH /v2/apps [{"id":"/zebra/a","mem":41}]`,
@@ -76,10 +76,9 @@ var zebraWrites = []string{
 	`POST /dcos/v1/restores {"of":"/zebra/db","as":"/zebra/restored"}`,
 
 	`POST /service/metronome/v1/jobs {"id":"zebra.j","run":{"cmd":"work"}}`,
-	`PUT /service/metronome/v1/jobs/zebra.j {"run":{"cmd":"other"}}`,
-	`POST /service/metronome/v1/jobs/zebra.j/schedules {"id":"s","cron":"0 3 1 1 *"}`,
-	`PUT /service/metronome/v1/jobs/zebra.j/schedules/s {"cron":"0 4 1 1 *"}`,
-	`DELETE /service/metronome/v1/jobs/zebra.j/schedules/s`,
+	`PUT /service/metronome/v1/jobs/zebra.j {"run":{"cmd":"other","cpus":1000}}`,
+	`POST /service/metronome/v1/jobs/zebra.j/schedules {"id":"zebra","cron":"0 3 1 1 *"}`,
+	`PUT /service/metronome/v1/jobs/zebra.j/schedules/zebra {"cron":"0 4 1 1 *"}`,
 	`POST /service/metronome/v1/jobs/zebra.j/runs`,
 	`POST /service/metronome/v1/jobs/zebra.j/runs/RUN_ID/actions/stop`,
 	`POST /service/metronome/v0/scheduled-jobs {"id":"zebra.k","run":{"cmd":"work"}}`,
@@ -90,10 +89,13 @@ var zebraWrites = []string{
 	`POST /service/zebra/zk/v1/pod/node-0/restart`,
 	`POST /dcos/v1/runs {"group":"/zebra","run":{"cmd":"work"},"leaseSeconds":86400}`,
 	`POST /dcos/v1/runs/RUN_ID/renew`,
+	`POST /service/metronome/v1/jobs/zebra.j/runs`,
 	`POST /dcos/v1/alerts/silences {"of":"/zebra","seconds":86400}`,
 	`LOOK`,
 	`DELETE /dcos/v1/alerts/silences/%2Fzebra`,
 	`POST /dcos/v1/runs/RUN_ID/stop`,
+	`POST /dcos/v1/runs/RUN_ID/stop`,
+	`DELETE /service/metronome/v1/jobs/zebra.j/schedules/zebra`,
 	`DELETE /service/metronome/v1/jobs/zebra.j`,
 	`POST /package/uninstall {"packageName":"hello-world"}`,
 	`POST /package/uninstall {"packageName":"zookeeper","all":true}`,
@@ -119,6 +121,16 @@ var trespasses = []string{
 	`DELETE /dcos/v1/access-tokens/ACCESS`,
 	`POST /dcos/v1/alerts/silences {"of":"/","seconds":60}`,
 	`DELETE /v2/groups`,
+	`POST /mesos/master/teardown frameworkId=other`,
+	`POST /acs/api/v1/auth/logout`,
+	`POST /dcos/v1/me/password {"user":"owner"}`,
+	`PUT /system/health/v1/diagnostics/zebra`,
+	`DELETE /system/health/v1/diagnostics/zebra`,
+	`POST /system/health/v1/report/diagnostics/create`,
+	`POST /package/describe {"packageName":"hello-world"}`,
+	`POST /package/list-versions {"packageName":"hello-world"}`,
+	`POST /package/render {"packageName":"hello-world","appId":"/zebra/hello"}`,
+	`POST /package/search {"query":"hello"}`,
 	`POST /package/list {}`,
 	`POST /cosmos/service/describe {"packageName":"zookeeper"}`,
 	`POST /cosmos/service/describe {"appId":"/zebra/hello"}`,
@@ -128,11 +140,13 @@ var trespasses = []string{
 // blog) and reader (of blog, who may read all apps).
 type twoTeams struct {
 	*apitest.Cluster
-	t      *testing.T
-	h      http.Handler
-	routes []api.Route
-	mux    *http.ServeMux
-	tried  map[string]bool
+	t       *testing.T
+	h       http.Handler
+	routes  []api.Route
+	mux     *http.ServeMux
+	tried   map[string]bool // the routes for which learnsNothing was called
+	refused map[string]bool // those that must answer the rival with 403
+	mounts  []string        // the prefixes of aliases
 }
 
 func (c *twoTeams) Authenticate(r *http.Request) (auth.Principal, error) {
@@ -147,16 +161,21 @@ func newTwoTeams(t *testing.T) *twoTeams {
 	t.Helper()
 	m := testMaster(t)
 	runGossip(t, m)
-	c := &twoTeams{Cluster: clusterBeforeAnUpgrade(t, m), t: t, mux: http.NewServeMux(), tried: map[string]bool{}}
+	c := &twoTeams{Cluster: clusterBeforeAnUpgrade(t, m), t: t, mux: http.NewServeMux(), tried: map[string]bool{}, refused: map[string]bool{}}
 	s := c.State()
 	s.Past = func(context.Context, dcos.Time) (state.View, error) { return c.View(), nil }
-	table, err := api.NewTable(m.dialects(s)...)
+	table, err := m.table(s)
 	if err != nil {
 		t.Fatal(err)
 	}
 	c.h, c.routes = api.New(api.Config{Table: table, Auth: c, Log: apitest.Quiet()}), table.Rows()
 	for _, r := range c.routes {
 		c.mux.Handle(strings.TrimSpace(r.Method+" "+r.Pattern), http.NotFoundHandler())
+	}
+	for _, d := range m.dialects(s) {
+		if _, prefix, ok := strings.Cut(d.Name, " at "); ok {
+			c.mounts = append(c.mounts, prefix)
+		}
 	}
 	c.must("admin", `POST /dcos/v1/upgrade/finish`)
 	c.Do(state.PutUser{User: dcos.User{ID: "owner"}}, state.PutUser{User: dcos.User{ID: "rival"}},
@@ -188,19 +207,22 @@ func (c *twoTeams) ask(user, line string) (int, string) {
 	r, w := httptest.NewRequestWithContext(ctx, words[0], words[1], strings.NewReader(words[2])), httptest.NewRecorder()
 	r.Header.Set("Authorization", user)
 	r.Header.Set("Content-Type", "application/json")
-	_, route := c.mux.Handler(r)
-	c.tried[route] = true
 	c.h.ServeHTTP(firstFlush{w, end}, r)
 	return w.Code, w.Body.String() + strings.Join(w.Header()["Warning"], "") + w.Header().Get("Location")
 }
 
 func (c *twoTeams) must(user, line string) {
 	c.t.Helper()
+	c.begin(user, line)
+	c.Settle()
+}
+
+func (c *twoTeams) begin(user, line string) {
+	c.t.Helper()
 	before := c.View().Index()
 	if status, body := c.ask(user, line); status/100 != 2 || c.View().Index() == before {
 		c.t.Errorf("%s: %s has no effect: %d %s", user, line, status, body)
 	}
-	c.Settle()
 }
 
 var digits = regexp.MustCompile(`\d+`)
@@ -209,6 +231,7 @@ var digits = regexp.MustCompile(`\d+`)
 // team that has nothing. Otherwise the answer must not name zebra.
 func (c *twoTeams) learnsNothing(line string) {
 	c.t.Helper()
+	c.tried[c.routeOf(line)] = true
 	status, body := c.ask("rival", line)
 	if status == http.StatusInternalServerError {
 		c.t.Errorf("%s: %d %s", line, status, body)
@@ -225,8 +248,8 @@ func (c *twoTeams) learnsNothing(line string) {
 func (c *twoTeams) changesNothing(line string) {
 	c.t.Helper()
 	words, before := append(strings.SplitN(line, " ", 3), ""), c.View().Index()
-	for _, query := range []string{"", "?dryRun", "?force=true"} {
-		line := words[0] + " " + words[1] + query + " " + words[2]
+	for _, path := range append(c.aliases(words[0], words[1]), words[1], words[1]+"?dryRun", words[1]+"?force=true") {
+		line := words[0] + " " + path + " " + words[2]
 		c.learnsNothing(line)
 		if c.ask("reader", line); c.View().Index() != before {
 			c.t.Errorf("a member of another team has changed the state by %s", line)
@@ -239,20 +262,23 @@ func (c *twoTeams) changesNothing(line string) {
 // routes that show zebra to its owner, which proves that these are the right names.
 func (c *twoTeams) look() (shown []string) {
 	names := strings.Fields(c.fillIn("zebra zebra/a zebra/a/tasks zebra/a/versions zebra/* * zebra/p zebra/p::status ::status zebra/g zebra/g/versions zebra/apps apps " +
-		"zebra/zk zebra/zk/v1/plans zebra/zk/v1/pod/status zebra/zk/v1/endpoints zebra/zk/v1/configurations zebra/key zebra.j blog blog/web " +
+		"zebra/zk zebra/zk/v1/plans zebra/zk/v1/pod/status zebra/zk/v1/endpoints zebra/zk/v1/configurations zebra/key zebra.j blog blog/web blog/web/versions key " +
 		"TASK v2/task/TASK/file/stdout RUN_ID DEPLOYMENT VOLUME"))
+	for r := range c.View().ActiveRunsOf("zebra.j") {
+		names = append(names, string(r.ID))
+	}
 	for _, d := range c.View().GroupDeployments() {
 		names = append(names, string(d.ID))
 	}
 	queries := strings.Fields(c.fillIn("stale show=all user=owner t=-1m history list=true embed=apps.tasks id=/zebra role=zebra object=/zebra/a object=zebra.j object=n1 app=/zebra/a group=/zebra task=TASK " +
 		"of=app of=node of=app&span=hour&id=/zebra/a of=app&span=hour&id=/zebra/zk user=owner&path=/apps&action=read topics=tasks&app=/zebra/a"))
 	for _, r := range c.routes {
-		if r.Method != http.MethodGet || r.Access == api.Public || strings.Contains(r.Pattern, "/meta/") {
+		if r.Method != http.MethodGet {
 			continue
 		}
-		path, paths := strings.NewReplacer("{node}", "n1", "{what}", "browse").Replace(r.Pattern), []string(nil)
+		path, paths := strings.NewReplacer("{node}", "n1", "{what}", "browse", "{$}", "", "{job}", "zebra.j", "{schedule}", "zebra").Replace(r.Pattern), []string(nil)
 		switch {
-		case r.Access == api.Permitted && !r.Below:
+		case !openToMembers(r) || r.Access == api.Public || strings.Contains(path, "/meta/"):
 			paths = []string{wildcard.ReplaceAllString(path, "zebra")}
 		case wildcard.MatchString(path):
 			for _, name := range names {
@@ -303,17 +329,21 @@ func (c *twoTeams) listen(user, path, last string) func() string {
 func TestTeamSeesAndChangesNothingOfAnother(t *testing.T) {
 	t.Parallel()
 	c := newTwoTeams(t)
+	for _, id := range []dcos.FrameworkID{"zebra", "other"} { // no member sees them
+		c.Do(state.SubscribeFramework{Framework: dcos.Framework{ID: id, Name: "zebra", Session: 1}})
+	}
 	_, refusal := c.ask("rival", "GET /dcos/v1/stream?topics=none")
 	topics := strings.ReplaceAll(regexp.MustCompile(`one of ([a-z, ]+)`).FindStringSubmatch(refusal)[1], " ", "")
+	var shown []string
 	var theirs, own []func() string
-	for _, path := range []string{"/dcos/v1/stream?topics=" + topics, "/v2/events"} {
+	for _, path := range append(c.aliases(http.MethodGet, "/v2/events"), "/v2/events", "/dcos/v1/stream?topics="+topics) {
+		shown = append(shown, strings.Split(path, "?")[0]) // checked below
 		theirs, own = append(theirs, c.listen("rival", path, "blog_last")), append(own, c.listen("owner", path, "zebra_last"))
 	}
 
-	var shown []string
 	for _, line := range zebraWrites {
 		if line == "LOOK" {
-			shown = append(shown, c.look()...)
+			shown = slices.Concat(shown, c.look(), c.readOwn())
 			for _, line := range trespasses {
 				c.changesNothing(c.fillIn(line))
 			}
@@ -325,13 +355,10 @@ func TestTeamSeesAndChangesNothingOfAnother(t *testing.T) {
 		}
 		line = c.fillIn(line)
 		c.changesNothing(line)
-		c.must("owner", line)
-	}
-	for _, route := range strings.Fields("apps apps/{id...} pods groups tasks deployments queue services tasks/{id} jobs runs runs/{id} volumes volume-moves " +
-		"backups routes vips packages why/{app...} export autoscale rightsize group-deployments/{id} usage usage/now secrets roles teams events status alerts access-tokens") {
-		if !slices.Contains(shown, "/v2/"+route) && !slices.Contains(shown, "/dcos/v1/"+route) {
-			t.Errorf("%s has shown the team nothing of its own", route)
+		if c.begin("owner", line); strings.Contains(line, "/restores") { // listed only while under way
+			shown = append(shown, c.readOwn()...)
 		}
+		c.Settle()
 	}
 
 	c.must("rival", `POST /v2/apps {"id":"/blog/last","cmd":"serve","cpus":0.1}`)
@@ -348,6 +375,10 @@ func TestTeamSeesAndChangesNothingOfAnother(t *testing.T) {
 	}
 
 	c.everyOtherWriteIsRefused()
+	c.everyCallOfMesosIsRefused()
+	for _, fault := range c.unaccounted(shown) {
+		t.Error(fault)
+	}
 }
 
 func (c *twoTeams) everyOtherWriteIsRefused() {
@@ -358,15 +389,15 @@ func (c *twoTeams) everyOtherWriteIsRefused() {
 		words := strings.Fields(line)
 		_, pattern := c.mux.Handler(httptest.NewRequest(words[0], words[1], http.NoBody))
 		i := slices.IndexFunc(c.routes, func(r api.Route) bool { return r.Method+" "+r.Pattern == pattern })
-		if r := c.routes[i]; r.Access == api.Permitted && !r.Below || strings.HasPrefix(r.Pattern, "/mesos") || strings.Contains(r.Pattern, "/frameworks/") {
+		if r := c.routes[i]; !openToMembers(r) || strings.HasPrefix(r.Pattern, "/mesos") || strings.Contains(r.Pattern, "/frameworks/") {
 			c.changesNothing(c.fillIn(line))
 		}
 	}
 	task := url.PathEscape(c.fillIn("TASK"))
 	for _, r := range c.routes {
-		route := r.Method + " " + strings.TrimPrefix(strings.TrimPrefix(r.Pattern, "/service/marathon"), "/marathon")
+		route := r.Method + " " + r.Pattern
 		switch onAgent := strings.Contains(route, "{task}") || strings.Contains(route, "/logs/{rest") || strings.Contains(route, "{what}"); {
-		case onAgent || r.Need.Path == auth.FrameworksPath || r.Access == api.Permitted && !r.Below:
+		case onAgent || r.Need.Path == auth.FrameworksPath || !openToMembers(r):
 			path := strings.NewReplacer("{node}", "n1", "{task}", task, "{rest...}", "v2/task/"+task, "{what}", "read?path=/tasks/"+task+"/stdout").Replace(r.Pattern)
 			if status, body := c.ask("rival", r.Method+" "+wildcard.ReplaceAllString(path, "zebra")); status != http.StatusForbidden {
 				c.t.Errorf("%s: %d %s", route, status, body)
@@ -376,9 +407,10 @@ func (c *twoTeams) everyOtherWriteIsRefused() {
 			if status, body := c.ask("rival", strings.Replace(route, "{node}", "n1", 1)+c.fillIn(call)); status != http.StatusForbidden {
 				c.t.Errorf("%s: %d %s", route, status, body)
 			}
-		case r.Below && r.Acts() && !c.tried[route]:
-			c.t.Errorf("%s is open to teams, and has no line in zebraWrites or trespasses", route)
+		default:
+			continue
 		}
+		c.refused[route] = true
 	}
 }
 

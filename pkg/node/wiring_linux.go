@@ -72,8 +72,17 @@ func (m *master) serveAgents(ctx context.Context) error {
 	}
 }
 
+// apiState returns the state that the routes work on.
+func (m *master) apiState() api.State {
+	st := api.State{Proposer: m.raft, Feed: m.raft, HostPaths: m.c.HostPaths, CanRun: m.canRun}
+	if m.history != nil {
+		st.Past = m.history.At
+	}
+	return st
+}
+
 // table returns all routes of a master, including those that describe them.
-func (m *master) table() (*api.Table, error) {
+func (m *master) table(st api.State) (*api.Table, error) {
 	var t *api.Table
 	rows := make([]client.Route, 0, 128)
 	list := api.Dialect{Name: "routes", WriteError: api.WriteProblem, Routes: []api.Route{{
@@ -82,10 +91,6 @@ func (m *master) table() (*api.Table, error) {
 		Handler: func(w http.ResponseWriter, _ *http.Request) { api.WriteJSON(w, http.StatusOK, rows) },
 	}}}
 	described := openapi.Routes(config.Version, func() []api.Route { return t.Rows() })
-	st := api.State{Proposer: m.raft, Feed: m.raft, HostPaths: m.c.HostPaths, CanRun: m.canRun}
-	if m.history != nil {
-		st.Past = m.history.At
-	}
 	t, err := api.NewTable(append(m.dialects(st), list, described)...)
 	if err != nil {
 		return nil, fmt.Errorf("build the table of routes: %w", err)
