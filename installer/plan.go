@@ -22,6 +22,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/config"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/input"
+	"github.com/dcos-go/dcos/pkg/journal"
 )
 
 // Unit is the name of the machine's systemd unit, for every role.
@@ -83,7 +84,7 @@ func Install(ctx context.Context, o Options, p Paths, m Machine, r *Report) erro
 	}
 	wait := []step{healthyStep(m, o, p, &last)}
 	if o.NoStart {
-		steps, wait = append(steps, enableStep(m)), nil
+		steps, wait = append(steps, enableStep(m, p)), nil
 	} else {
 		steps = append(steps, startStep(m, p, &changed, &last))
 	}
@@ -103,7 +104,7 @@ func Install(ctx context.Context, o Options, p Paths, m Machine, r *Report) erro
 // alone calls change while no other installation changes this machine. One may still do so
 // after the connection over which it was started has ended.
 func alone(ctx context.Context, p Paths, change func() error) error {
-	if err := os.MkdirAll(p.UnitDir, 0o755); err != nil {
+	if err := journal.MakeDir(p.UnitDir, 0o755); err != nil {
 		return fmt.Errorf("create directory: %w", err)
 	}
 	for {
@@ -281,7 +282,7 @@ func binaryStep(o Options, p Paths, changed *bool) step {
 		}
 		text, err := install(ctx)
 		if err == nil {
-			if err = os.Rename(replaced, p.Previous()); errors.Is(err, fs.ErrNotExist) {
+			if err = rename(replaced, p.Previous()); errors.Is(err, fs.ErrNotExist) {
 				err = nil // there was none
 			}
 		}
@@ -386,10 +387,10 @@ func digest(open func() (io.ReadCloser, error)) (string, error) {
 	return hex.EncodeToString(h.Sum(nil)), nil
 }
 
-// writeFile replaces a file atomically. A crash leaves the old or the new file,
+// writeFile replaces a file durably. A crash leaves the old or the new file,
 // and a running binary is never written to.
 func writeFile(path string, mode fs.FileMode, open func() (io.ReadCloser, error)) (err error) {
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+	if err := journal.MakeDir(filepath.Dir(path), 0o755); err != nil {
 		return fmt.Errorf("create directory: %w", err)
 	}
 	in, err := open()
@@ -412,7 +413,15 @@ func writeFile(path string, mode fs.FileMode, open func() (io.ReadCloser, error)
 	if err != nil {
 		return fmt.Errorf("write %s: %w", path, err)
 	}
-	return os.Rename(tmp, path)
+	return rename(tmp, path)
+}
+
+// rename durably renames a file within its directory.
+func rename(from, to string) error {
+	if err := os.Rename(from, to); err != nil {
+		return err
+	}
+	return journal.SyncDir(filepath.Dir(to))
 }
 
 // tokenStep stores the token where only root can read it. healthyStep removes

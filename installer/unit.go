@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/config"
+	"github.com/dcos-go/dcos/pkg/journal"
 )
 
 // unitFile returns the systemd unit. KillMode=process and Delegate keep tasks
@@ -160,14 +161,12 @@ func startStep(m Machine, p Paths, changed *bool, last *string) step {
 			return why == "" && err == nil, Unit + " is running", err
 		},
 		do: func(ctx context.Context) (string, error) {
-			if err := os.MkdirAll(p.DataDir, 0o700); err != nil { // it must exist if the unit names it in ReadWritePaths
+			if err := journal.MakeDir(p.DataDir, 0o700); err != nil { // it must exist if the unit names it in ReadWritePaths
 				return "", fmt.Errorf("create the data directory: %w", err)
 			}
 			*last = unitState(ctx, m).invocation
-			for _, args := range [][]string{{"daemon-reload"}, {"enable", Unit}, {"restart", "--no-block", Unit}} {
-				if out, err := m.Systemctl(ctx, args...); err != nil {
-					return "", fmt.Errorf("systemctl %s: %w: %s", strings.Join(args, " "), err, out)
-				}
+			if err := enable(ctx, m, p, []string{"restart", "--no-block", Unit}); err != nil {
+				return "", err
 			}
 			if why != "" {
 				return Unit + " restarted: " + why, nil
@@ -178,21 +177,32 @@ func startStep(m Machine, p Paths, changed *bool, last *string) step {
 }
 
 // enableStep has the unit started at the next boot.
-func enableStep(m Machine) step {
+func enableStep(m Machine, p Paths) step {
 	return step{
 		name: "enable",
 		done: func(ctx context.Context) (bool, string, error) {
 			return unitState(ctx, m).enabled, Unit + " starts at boot", nil
 		},
 		do: func(ctx context.Context) (string, error) {
-			for _, args := range [][]string{{"daemon-reload"}, {"enable", Unit}} {
-				if out, err := m.Systemctl(ctx, args...); err != nil {
-					return "", fmt.Errorf("systemctl %s: %w: %s", strings.Join(args, " "), err, out)
-				}
-			}
-			return Unit + " starts at the next boot", nil
+			return Unit + " starts at the next boot", enable(ctx, m, p)
 		},
 	}
+}
+
+// enable has the unit started at every boot, and then runs more commands of systemctl. It syncs
+// the link, since systemd does not.
+func enable(ctx context.Context, m Machine, p Paths, more ...[]string) error {
+	for _, args := range append([][]string{{"daemon-reload"}, {"enable", Unit}}, more...) {
+		if out, err := m.Systemctl(ctx, args...); err != nil {
+			return fmt.Errorf("systemctl %s: %w: %s", strings.Join(args, " "), err, out)
+		}
+	}
+	for _, dir := range []string{filepath.Join(p.UnitDir, "multi-user.target.wants"), p.UnitDir} {
+		if err := journal.SyncDir(dir); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return nil
 }
 
 // outdated returns what has changed in the installation since the process
@@ -275,7 +285,11 @@ func startFailed(ctx context.Context, m Machine, p Paths, why string) error {
 }
 
 func dropToken(p Paths) error {
-	if err := os.Remove(tokenFile(p)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	err := os.Remove(tokenFile(p))
+	if err == nil {
+		err = journal.SyncDir(p.ConfigDir)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("remove the used token: %w", err)
 	}
 	return nil

@@ -101,13 +101,18 @@ func (d directory) list(ctx context.Context, folder string) (keys []string, _ er
 }
 
 func (d directory) remove(_ context.Context, key string) error {
-	if err := os.Remove(d.path(key)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return explain(err)
+	dir, err := d.path(path.Dir(key)), os.Remove(d.path(key))
+	switch {
+	case err != nil && !errors.Is(err, fs.ErrNotExist):
+	case path.Base(key) == manifestFile: // no power cut may bring it back without its data
+		err = syncDir(dir)
+	case path.Base(key) == begunFile: // the last of its backup
+		err = cmp.Or(os.RemoveAll(dir), syncDir(filepath.Dir(dir)))
 	}
-	if path.Base(key) == begunFile { // the last of its backup
-		return explain(os.RemoveAll(d.path(path.Dir(key))))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
 	}
-	return nil
+	return explain(err)
 }
 
 func explain(err error) error {

@@ -17,6 +17,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/journal"
 )
 
 // Restore reads a complete backup.
@@ -159,7 +160,7 @@ func (r *Restore) Get(ctx context.Context, part, to string) error {
 		return fmt.Errorf("%w: %s exists, and a restore overwrites nothing", dcos.ErrConflict, to)
 	}
 	partial := filepath.Join(filepath.Dir(to), "."+filepath.Base(to)+".partial")
-	if err := cmp.Or(os.MkdirAll(filepath.Dir(to), 0o750), removeTree(partial)); err != nil {
+	if err := cmp.Or(journal.MakeDir(filepath.Dir(to), 0o750), removeTree(partial)); err != nil {
 		return err
 	}
 	err := r.read(ctx, part, func(p *Part, in io.Reader) error {

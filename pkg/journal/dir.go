@@ -18,7 +18,7 @@ type Directory struct {
 // Dir opens the directory at path. If it does not exist, Dir creates it durably
 // with mode 0700. The caller must close it.
 func Dir(path string) (*Directory, error) {
-	if err := makeDir(filepath.Clean(path)); err != nil {
+	if err := MakeDir(filepath.Clean(path), 0o700); err != nil {
 		return nil, fmt.Errorf("journal: create directory %s: %w", path, err)
 	}
 	root, err := os.OpenRoot(path)
@@ -98,17 +98,16 @@ func (f *realFile) Size() (int64, error) {
 	return st.Size(), nil
 }
 
-// makeDir creates path and its missing parents durably.
-func makeDir(path string) error {
-	_, err := os.Stat(path)
-	if !errors.Is(err, iofs.ErrNotExist) {
-		return err
-	}
+// MakeDir is os.MkdirAll, but the directories that it creates are durable.
+func MakeDir(path string, mode iofs.FileMode) error {
 	above := filepath.Dir(path)
-	if err := makeDir(above); err != nil {
+	if _, err := os.Stat(path); !errors.Is(err, iofs.ErrNotExist) || above == path {
+		return os.MkdirAll(path, mode) // fails unless it is a directory
+	}
+	if err := MakeDir(above, mode); err != nil {
 		return err
 	}
-	if err := os.Mkdir(path, 0o700); err != nil && !errors.Is(err, iofs.ErrExist) {
+	if err := os.MkdirAll(path, mode); err != nil {
 		return err
 	}
 	return SyncDir(above)

@@ -15,6 +15,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/config"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/journal"
 	"github.com/dcos-go/dcos/pkg/peer/link"
 )
 
@@ -40,7 +41,7 @@ func (f *agentFiles) checkpoint() string { return filepath.Join(f.dir, "checkpoi
 // certificate from the master in the same process, or joins a cluster.
 func openAgentFiles(ctx context.Context, p *process, log *slog.Logger) (*agentFiles, error) {
 	f := &agentFiles{dir: filepath.Join(p.c.DataDir, "agent")}
-	if err := os.MkdirAll(f.dir, 0o700); err != nil {
+	if err := journal.MakeDir(f.dir, 0o700); err != nil {
 		return nil, fmt.Errorf("create data directory: %w", err)
 	}
 	id, err := persistentID(f.idFile(), "n-")

@@ -15,7 +15,7 @@ import (
 
 func openDir(parent, name string) (*journal.Directory, error) {
 	dir := filepath.Join(parent, name)
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	if err := journal.MakeDir(dir, 0o700); err != nil {
 		return nil, fmt.Errorf("create %s: %w", dir, err)
 	}
 	return journal.Dir(dir)
@@ -42,7 +42,7 @@ func persistentID(path, prefix string) (string, error) {
 // writeFile replaces a small file durably. It creates the directory if
 // necessary.
 func writeFile(path string, content []byte) error {
-	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+	if err := journal.MakeDir(filepath.Dir(path), 0o700); err != nil {
 		return fmt.Errorf("create directory: %w", err)
 	}
 	if err := journal.WriteFile(path, content); err != nil {

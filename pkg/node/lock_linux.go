@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/journal"
 )
 
 const lockName = "lock"
@@ -21,7 +22,7 @@ func lockDir(dir string) (release func(), err error) {
 	if dir == "" {
 		return nil, fmt.Errorf("%w: no data directory is set: use --data-dir DIR", dcos.ErrInvalid)
 	}
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	if err := journal.MakeDir(dir, 0o700); err != nil {
 		return nil, fmt.Errorf("create data directory: %w: use another --data-dir, or make it writable for this user", err)
 	}
 	path := filepath.Join(dir, lockName)

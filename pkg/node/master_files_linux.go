@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -58,7 +57,7 @@ func (m *masterFiles) raft() consensus.Identity {
 // is already done, so that the next start completes what a crash interrupted.
 func openMaster(ctx context.Context, c config.Config, dev bool, advertise string, log *slog.Logger) (*masterFiles, error) {
 	m := &masterFiles{dir: filepath.Join(c.DataDir, "master")}
-	if err := os.MkdirAll(m.dir, 0o700); err != nil {
+	if err := journal.MakeDir(m.dir, 0o700); err != nil {
 		return nil, fmt.Errorf("create data directory: %w", err)
 	}
 	raft, err := openDir(m.dir, "raft")

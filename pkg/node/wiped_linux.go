@@ -24,7 +24,7 @@ func moveLog(from, to string) error {
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
-		if err = errors.Join(err, os.MkdirAll(to, 0o700)); err != nil {
+		if err = errors.Join(err, journal.MakeDir(to, 0o700)); err != nil {
 			return err
 		}
 		for _, f := range files {

@@ -108,6 +108,14 @@ func (v *Volumes) register(id dcos.VolumeID) error {
 	return journal.SyncDir(v.known)
 }
 
+// unregister makes the removal of a volume durable, and then forgets it.
+func (v *Volumes) unregister(id dcos.VolumeID) error {
+	if err := journal.SyncDir(v.dir); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return errors.Join(os.RemoveAll(v.entry(id)), journal.SyncDir(v.known))
+}
+
 // checkVanished returns an error if a volume was made on this node and is not there.
 func (v *Volumes) checkVanished(id dcos.VolumeID) error {
 	data := filepath.Join(v.path(id), volumeData)
@@ -283,7 +291,7 @@ func (v *Volumes) roomFor(size int64) error {
 func (v *Volumes) Destroy(id dcos.VolumeID) error {
 	on, err := v.holder(id)
 	if errors.Is(err, errNoSuchDisk) {
-		return os.RemoveAll(v.entry(id))
+		return v.unregister(id)
 	}
 	if err != nil {
 		return fmt.Errorf("destroy volume %s: %w", id, err)
@@ -300,7 +308,7 @@ func (v *Volumes) destroy(id dcos.VolumeID) error {
 		err = v.freed(project)
 	}
 	if err == nil {
-		err = os.RemoveAll(v.entry(id))
+		err = v.unregister(id)
 	}
 	if err != nil {
 		return fmt.Errorf("destroy volume %s: %w", id, err)

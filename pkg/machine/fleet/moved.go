@@ -37,7 +37,7 @@ func movedMasters(hosts []*host, h *host) []string {
 }
 
 // dcos replaces the file with what it learns from these masters.
-const writeMasters = `set -e; umask 077; cd /var/lib/dcos; cat >masters.new; sync masters.new; mv masters.new masters`
+const writeMasters = `set -e; umask 077; cd /var/lib/dcos; cat >masters.new; sync masters.new; mv masters.new masters; sync .`
 
 // introduce adds the moved masters to those that a master knows. An agent gets them as its
 // setting join: until it restarts, gossip may put the old addresses back into its file.
