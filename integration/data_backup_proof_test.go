@@ -61,9 +61,9 @@ func (s *seaweed) sh(t *testing.T, script string) {
 	}
 }
 
-func TestDataBackupsToS3SurvivePowerCuts(t *testing.T) {
+func TestPowerCutDelaysBackupsToS3AndRestores(t *testing.T) {
 	parallel(t)
-	c := newCluster(t, 1, 2)
+	c := newClusterOn(t, 1, 2, forgetful)
 	store := c.seaweed(t)
 	dcos := func(line string) string { t.Helper(); return c.mustDcos(t, strings.Fields(line)...) }
 	await := func(line, pattern string) {

@@ -14,9 +14,9 @@ import (
 	"github.com/dcos-go/dcos/pkg/client"
 )
 
-func TestDataMoveSurvivesPowerCutsAndCanBeCancelled(t *testing.T) {
+func TestPowerCutDelaysAMoveThatCanBeCancelled(t *testing.T) {
 	parallel(t)
-	c := newCluster(t, 1, 2)
+	c := newClusterOn(t, 1, 2, forgetful)
 	c.create(t, scribe("/db", 64, map[string]any{"size": 128}))
 	task := c.running(t, time.Minute, "/db", 1)[0]
 	c.scribeSum(t, task, "found")
@@ -58,8 +58,8 @@ func TestDataMoveSurvivesPowerCutsAndCanBeCancelled(t *testing.T) {
 
 	c.mustDcos(t, "volume", "move", id, "--to", to.Name())
 	cutPower(c.masters[0])
-	// The disks of test hosts lose nothing, so this stands for a write that a real one would lose.
-	mustRun(t, to, "sh", "-c", "echo lost | dd conv=notrunc of=$(echo "+volumes+"/*/data/big)")
+	// A real disk may also tear a write.
+	mustRun(t, to, "sh", "-c", "echo lost | dd conv=notrunc,fsync of=$(echo "+volumes+"/*/data/big)")
 	cutPower(to)
 	if now := c.running(t, time.Minute, "/db", 1)[0]; now.ID != task.ID {
 		t.Errorf("%s was stopped before the copy was complete", task.ID)

@@ -208,9 +208,12 @@ func (p *postgres) verify(t *testing.T) {
 	t.Logf("all %d commits of %d primaries are there; %d statements failed", len(p.commits), len(first), p.broken)
 }
 
+// forgetful prepares a host to lose at a power cut what was not synced.
+func forgetful(ctx context.Context, h *hosts.Host) error { return h.ForgetUnsynced(ctx) }
+
 func TestDataPostgresFailsOverWhenItsPrimaryLosesPower(t *testing.T) {
 	parallel(t)
-	c := newCluster(t, 1, 3)
+	c := newClusterOn(t, 1, 3, forgetful)
 	c.offer(t, postgresImage)
 	p := installPostgres(t, c, "{"+postgresNodes+"}")
 	old := p.write(t)

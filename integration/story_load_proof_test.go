@@ -141,28 +141,42 @@ func passedOn(t *testing.T, edge *hosts.Host, task string, status int) (n int) {
 	return n
 }
 
-// defining creates apps through all masters while something happens. Some are acknowledged
+func (w *writes) count() int {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return len(w.acknowledged)
+}
+
+// grow waits for a number of further acknowledgements.
+func (w *writes) grow(t *testing.T, by int) {
+	t.Helper()
+	want := w.count() + by
+	eventually(t, 2*time.Minute, "the masters acknowledge writes", func() error {
+		if n := w.count(); n < want {
+			return fmt.Errorf("%d of %d", n, want)
+		}
+		return nil
+	})
+}
+
+// keepsDefining creates an app every other second, through any master.
+func (s *story) keepsDefining(t *testing.T) (stop func()) {
+	return meanwhile(t, func(ctx context.Context) {
+		random := rand.New(rand.NewPCG(1, 2))
+		for writer := 1 << 20; pause(ctx, 2*time.Second) == nil; writer++ { // above those of defining
+			s.write(ctx, t, s.defined, s.defined.count()+1, writer, random)
+		}
+	})
+}
+
+// defining creates many apps through all masters while something happens. Some are acknowledged
 // before it, and some after it.
 func (s *story) defining(t *testing.T, happen func()) {
 	t.Helper()
-	count := func() int {
-		s.defined.mu.Lock()
-		defer s.defined.mu.Unlock()
-		return len(s.defined.acknowledged)
-	}
-	more := func() {
-		want := count() + 5
-		eventually(t, 2*time.Minute, "the masters acknowledge writes", func() error {
-			if n := count(); n < want {
-				return fmt.Errorf("%d of %d", n, want)
-			}
-			return nil
-		})
-	}
-	writer := count() // differs from that of every earlier call
+	writer := s.defined.count() // differs from that of every earlier call
 	stop := meanwhile(t, func(ctx context.Context) { s.write(ctx, t, s.defined, 1<<30, writer, rand.New(rand.NewPCG(1, 1))) })
 	defer stop()
-	more()
+	s.defined.grow(t, 5)
 	happen()
-	more()
+	s.defined.grow(t, 5)
 }

@@ -30,8 +30,8 @@ const (
 	storyLimit   = 8 * time.Minute
 )
 
-// story is a cluster of five agents. The first three are also masters and edges. The last has
-// the shop's database, of which there is only one copy.
+// story is a cluster of five agents. The first three are also masters and edges, and each of
+// them has a server of the shop's database.
 type story struct {
 	*cluster
 	desk      *desk
@@ -44,9 +44,11 @@ type story struct {
 	dead           *hosts.Host
 	deadWeb        string // the task of the shop that it ran
 	died, reported time.Time
+	failedOver     time.Time // since when the web servers find the new primary
 }
 
-// TestWholeStory takes one cluster through everything, while customers order and messages flow.
+// TestWholeStory takes one cluster through everything, while customers order, apps are defined
+// and messages flow.
 // If DCOS_TEST_HOLD names a file, a cluster that has failed stays until that file is removed.
 func TestWholeStory(t *testing.T) {
 	c := bareCluster(t, "h1", "h2", "h3", "h4", "h5")
@@ -62,6 +64,7 @@ func TestWholeStory(t *testing.T) {
 	if !t.Run("the last release is installed", s.isInstalled) {
 		return
 	}
+	stopDefining := s.keepsDefining(t)
 	t.Run("it is upgraded", s.isUpgraded)
 
 	var webhook string
@@ -84,7 +87,8 @@ func TestWholeStory(t *testing.T) {
 	t.Run("a machine dies and an alert says so", s.losesAMachine)
 
 	leave()
-	t.Run("only requests to that machine have failed", s.hasServedTheRest)
+	stopDefining()
+	t.Run("only requests that needed that machine have failed", s.hasServedTheRest)
 	t.Run("no order is lost", s.hasAllOrders)
 	t.Run("no definition is lost", func(t *testing.T) {
 		for _, h := range s.survivors() {
@@ -241,16 +245,16 @@ func (s *story) opensTheShop(t *testing.T) {
 	}
 	rewrite(t, file("web"), "host: shop.localhost", "{host: "+certHost+", accessLog: true}")
 	rewrite(t, file("web"), "mem: 192", storyWeb)
-	rewrite(t, file("db"), "\nnetworks:", "\nconstraints: [[hostname, IS, "+last.Name()+"]]\nnetworks:")
 	for _, h := range s.agents {
 		certPoint(t, h, certHost, s.masters...)
 	}
 	s.certPebble(t, last, 90*24*time.Hour)
 
-	s.team = s.teamMember(t, "shop", "--cpus", "4", "--mem", "32g")
+	s.team = s.teamMember(t, "shop", "--cpus", "6", "--mem", "32g")
 	if _, err := s.team.app(t.Context(), "/hello"); refused(err, http.StatusForbidden) != nil && !isNotFound(err) {
 		t.Errorf("a member reads an app outside the team: %v", err)
 	}
+	s.getsItsDatabase(t, file)
 	t.Log(slowly(t, s.team, "apply", filepath.Join(dir, "shop")))
 	s.webs(t, 4, 0)
 	for _, edge := range s.masters {
@@ -261,9 +265,11 @@ func (s *story) opensTheShop(t *testing.T) {
 }
 
 // Kafka and Spark need the machines' network, so the operator runs them outside the team.
-// Keeping off the last machine puts brokers on at least two masters.
+// Each master gets a broker, and h4 stays free for a replacement.
 func (s *story) getsKafka(t *testing.T) {
 	s.offer(t, "apache/kafka:4.3.2")
+	s.mustDcos(t, "node", "deactivate", "h4")
+	defer s.mustDcos(t, "node", "reactivate", "h4")
 	s.kafka.install(t, `{"service": {"replace_after": "20s"}, "brokers": {`+smallBrokers+`, "constraint": "hostname UNLIKE h5"}}`, storyLimit, 3)
 	slowly(t, s.cluster, "service", "plan", "start", "kafka", "topic", "--wait", "-p", "name=numbers", "-p", "partitions=3")
 }
@@ -347,18 +353,15 @@ func (s *story) growsAndShrinks(t *testing.T, cloud *programCloud) {
 	s.says(t, "status", "Nothing needs attention")
 }
 
-// The machine that loses its power is the leader and an edge, and runs a broker and a web server.
+// The machine that loses its power is the leader and an edge, and runs a broker, a web server
+// and the database's primary.
 func (s *story) losesAMachine(t *testing.T) {
-	var (
-		broker client.ServicePod
-		web    client.Task
-	)
-	webs := s.webs(t, 4, 0)
+	primary := s.primary(t)
+	web, webs := s.webOn(t, primary.Node), s.webs(t, 4, 0)
+	var broker client.ServicePod
 	for _, p := range s.kafka.ready(t, time.Minute, 3) {
-		for _, k := range webs {
-			if k.Node == p.Node && slices.Contains(s.masters, s.nodes[k.Node]) {
-				broker, web = p, k
-			}
+		if p.Node == primary.Node {
+			broker = p
 		}
 	}
 	victim := s.kafka.host(t, broker)
@@ -371,10 +374,16 @@ func (s *story) losesAMachine(t *testing.T) {
 		if leader := s.mustLeader(t); leader != victim {
 			t.Errorf("%s leads, want %s", leader.Name(), victim.Name())
 		}
+		if now := s.primary(t); now.ID != primary.ID {
+			t.Errorf("the primary is on %s, want %s", now.Hostname, victim.Name())
+		}
+		address, err := s.primaryAt(t, web)
+		must(t, err)
 		s.catchCustomers(t, web)
 		earlier := len(s.alerts.String())
 		s.dead, s.deadWeb, s.died = victim, web.ID, time.Now()
 		must(t, victim.PowerOff())
+		s.failsOver(t, webs, address)
 		atLast(t, "an alert names "+victim.Name(), func() error {
 			return matchesAll(s.alerts.String()[earlier:], "(Problem|Worse): Node "+victim.Name()+" stopped answering", "Problem: Master "+victim.Name())
 		})
@@ -405,7 +414,8 @@ func (s *story) catchCustomers(t *testing.T, web client.Task) {
 }
 
 // A request was on its way to the dead machine if it was sent to its edge, or if another edge's
-// log says that it had been passed on to the web server there.
+// log says that it had been passed on to the web server there. It needed the primary there if
+// the shop itself failed it, and it began before the failover had ended.
 func (s *story) hasServedTheRest(t *testing.T) {
 	served, failed := s.customers.outcomes()
 	broken := map[*hosts.Host]int{}
@@ -413,7 +423,7 @@ func (s *story) hasServedTheRest(t *testing.T) {
 		broken[edge] = passedOn(t, edge, s.deadWeb, http.StatusBadGateway)
 	}
 	var others []visit
-	direct, passed := 0, 0
+	direct, passed, unstored := 0, 0, 0
 	for _, v := range failed {
 		switch {
 		case v.ended.After(s.died) && v.to == s.dead:
@@ -421,11 +431,13 @@ func (s *story) hasServedTheRest(t *testing.T) {
 		case v.ended.After(s.died) && v.began.Before(s.reported) && v.edgeError == "broken" && broken[v.to] > 0:
 			broken[v.to]--
 			passed++
+		case v.ended.After(s.died) && v.began.Before(s.failedOver) && v.edgeError == "" && strings.HasPrefix(v.err.Error(), "status 500:"):
+			unstored++
 		default:
 			others = append(others, v)
 		}
 	}
-	t.Logf("%d requests were served; %d failed at the dead edge, and %d at the dead web server", len(served), direct, passed)
+	t.Logf("%d requests were served; %d failed at the dead edge, %d at the dead web server, and %d for lack of a primary", len(served), direct, passed, unstored)
 	noneFailed(t, others)
 	if direct == 0 || passed == 0 {
 		t.Error("the power cut has not hit requests of both kinds")
@@ -434,8 +446,9 @@ func (s *story) hasServedTheRest(t *testing.T) {
 
 func (s *story) hasAllOrders(t *testing.T) {
 	served, _ := s.customers.outcomes()
+	primary := s.primary(t)
 	eventually(t, 2*time.Minute, fmt.Sprintf("each of %d orders is stored once, and shipped", len(served)), func() error {
-		out, err := s.team.dcos(t, "exec", "/shop/db", "--", "psql", "-h", "/tmp", "-U", "shop", "-Atc", "SELECT item FROM orders WHERE shipped_at IS NOT NULL")
+		out, err := s.sql(t, primary, "SELECT item FROM orders WHERE shipped_at IS NOT NULL")
 		stored := map[string]int{}
 		for _, item := range strings.Fields(out) {
 			stored[item]++

@@ -113,7 +113,7 @@ func (h *Host) Throttle(pid, writesPerSecond int) (end func() error, err error) 
 		return nil, err
 	}
 	var disk unix.Stat_t
-	if err := unix.Stat(h.dir, &disk); err != nil {
+	if err := unix.Stat(h.disk("lib"), &disk); err != nil {
 		return nil, fmt.Errorf("%s: find the disk: %w", h.opt.Name, err)
 	}
 	file, err := h.throttleFile(machine)

@@ -8,8 +8,8 @@
 // a killed run left. The package must not touch links, cgroups or namespaces
 // that it did not create, and restores the machine's sysctls.
 //
-// Hosts differ from real machines: a power cut loses no writes, since the page
-// cache is the machine's. Hosts share the machine's kernel and clock. An ssh
+// Hosts differ from real machines: a power cut loses no writes unless a test
+// calls ForgetUnsynced. Hosts share the machine's kernel and clock. An ssh
 // session starts with a limit of 1,024 open files. Where that matters, tests use
 // a Server: a slow virtual machine with a stock system, on the same kind of Net.
 //

@@ -45,7 +45,7 @@ type Options struct {
 }
 
 // Host is a Linux host. Its methods may be called concurrently, except Crash,
-// PowerOff, Boot and Destroy.
+// PowerOff, Boot, ForgetUnsynced and Destroy.
 type Host struct {
 	net    *Net
 	opt    Options
@@ -53,6 +53,7 @@ type Host struct {
 	dir    string // contains disk, mount point and console log
 	cgroup string
 	far    atomic.Bool // it is at the second site
+	drives []*drive    // none, or those of the system and of /var/lib
 
 	mu     sync.Mutex
 	bootID string        // guarded by mu; of the current or last boot
@@ -151,7 +152,7 @@ func (h *Host) install() error {
 // Renew stops the host and gives it an empty disk, like a new machine at the same address.
 // It stays off until Boot.
 func (h *Host) Renew() error {
-	if err := errors.Join(h.stop(nil), removeAll(h.disk(""))); err != nil {
+	if err := errors.Join(h.stop(nil), h.dropDrives(), removeAll(h.disk(""))); err != nil {
 		return fmt.Errorf("renew %s: %w", h.opt.Name, err)
 	}
 	return h.install()
@@ -176,7 +177,16 @@ func (h *Host) root() Root {
 	return h.net.root
 }
 
-func (h *Host) disk(part string) string { return filepath.Join(h.dir, "disk", part) }
+// disk returns where this process finds a part of the host's disk.
+func (h *Host) disk(part string) string {
+	switch {
+	case h.drives == nil:
+		return filepath.Join(h.dir, "disk", part)
+	case part == "lib":
+		return h.drives[1].path()
+	}
+	return h.drives[0].path() + part
+}
 
 // Name returns the host name.
 func (h *Host) Name() string { return h.opt.Name }
@@ -221,6 +231,9 @@ func (h *Host) start() error {
 	if err := h.net.unplug(h.port()); err != nil {
 		return err
 	}
+	if err := h.eachDrive((*drive).sync); err != nil { // what Put has written
+		return err
+	}
 	if err := makeCgroups(h.net.trees, h.cgroup); err != nil {
 		return err
 	}
@@ -253,9 +266,13 @@ func (h *Host) launch() error {
 	if err := h.wire(p.pid); err != nil {
 		return fail(errors.Join(err, h.net.unplug(h.port())))
 	}
+	var devices []string
+	for _, d := range h.drives {
+		devices = append(devices, d.device)
+	}
 	err = p.run(initConfig{
-		Name: h.opt.Name, Lower: h.root().Dir, Disk: h.disk(""), Mount: filepath.Join(h.dir, "m"),
-		V2: h.opt.Mode == V2, Trees: h.net.trees, BootID: h.bootID,
+		Name: h.opt.Name, Lower: h.root().Dir, Disk: filepath.Join(h.dir, "disk"), Mount: filepath.Join(h.dir, "m"),
+		V2: h.opt.Mode == V2, Trees: h.net.trees, BootID: h.bootID, Drives: devices,
 	})
 	if err != nil {
 		return fail(errors.Join(err, h.net.unplug(h.port())))
@@ -388,9 +405,15 @@ func (h *Host) Crash() error { return h.stop(nil) }
 
 // PowerOff simulates a power cut: it first disconnects the network, so that
 // peers see only silence. The next Boot finds the disk, but not /run, /tmp and
-// /dev.
+// /dev. After ForgetUnsynced it finds only what was synced, unless the host had
+// shut down.
 func (h *Host) PowerOff() error {
-	return h.stop(func() error {
+	if h.PID1() == 0 || h.ShutDown() {
+		if err := h.eachDrive((*drive).sync); err != nil {
+			return err
+		}
+	}
+	err := h.stop(func() error {
 		s, err := netlink.NewHandleAt(h.net.bridge)
 		if err != nil {
 			return err
@@ -400,8 +423,12 @@ func (h *Host) PowerOff() error {
 		if err != nil {
 			return err
 		}
-		return s.LinkSetDown(link)
+		return errors.Join(s.LinkSetDown(link), h.eachDrive((*drive).cut)) // the end of PID 1 would sync them
 	})
+	if err != nil {
+		return err
+	}
+	return errors.Join(h.eachDrive((*drive).unmount), h.eachDrive((*drive).mount))
 }
 
 // stop calls first and kills PID 1, upon which the kernel kills all other
@@ -446,6 +473,7 @@ func (h *Host) Heal() error { return h.net.silence(h.port(), false) }
 func (h *Host) Destroy() error {
 	err := errors.Join(
 		h.stop(nil),
+		h.dropDrives(),
 		removeCgroups(h.net.trees, h.cgroup),
 		h.net.unplug(h.port()),
 		removeAll(h.dir),

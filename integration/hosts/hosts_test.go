@@ -38,7 +38,10 @@ func child() {
 		fmt.Fprintln(os.Stdout, "error", err)
 		os.Exit(1)
 	}
-	h, err := n.NewHost(context.Background(), Options{Name: "orphan"})
+	h, err := n.NewHost(context.Background(), Options{Name: "orphan", Off: true})
+	if err == nil {
+		err = h.ForgetUnsynced(context.Background())
+	}
 	if err != nil {
 		fmt.Fprintln(os.Stdout, "error", err)
 		os.Exit(1)
@@ -409,6 +412,9 @@ func TestKilledRunIsSweptByTheNext(t *testing.T) {
 		comm, err := os.ReadFile(fmt.Sprintf("/proc/%d/comm", pid))
 		if err == nil && strings.TrimSpace(string(comm)) == "systemd" {
 			return fmt.Errorf("the host's PID 1 (%d) is still running", pid)
+		}
+		if left := loopsIn(filepath.Join(state, "orphan")); left != nil {
+			return fmt.Errorf("loop devices are left: %v", left)
 		}
 		return nil
 	})

@@ -43,6 +43,7 @@ type initConfig struct {
 	V2     bool
 	Trees  []hierarchy
 	BootID string
+	Drives []string // none, or the devices to mount at Disk and at its lib
 }
 
 // becomeHost sets up the host and executes systemd. It returns only if that
@@ -87,12 +88,18 @@ func mountRoot(c initConfig) error {
 	if err := mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""); err != nil {
 		return err
 	}
+	at := []string{c.Disk, filepath.Join(c.Disk, "lib")}
+	for i, device := range c.Drives {
+		if err := mount(device, at[i], "ext4", 0, ""); err != nil {
+			return err
+		}
+	}
 	data := fmt.Sprintf("lowerdir=%s,upperdir=%s,workdir=%s", c.Lower, filepath.Join(c.Disk, "upper"), filepath.Join(c.Disk, "work"))
 	if err := mount("overlay", c.Mount, "overlay", 0, data); err != nil {
 		return err
 	}
 	// Containers on the host need overlays, whose upper directories cannot be on
-	// an overlay. So /var/lib is on the machine's own file system.
+	// an overlay. So /var/lib is not part of it.
 	return mount(filepath.Join(c.Disk, "lib"), filepath.Join(c.Mount, "var/lib"), "", unix.MS_BIND, "")
 }
 
