@@ -451,3 +451,17 @@ func TestAuthorizationHeaderInBothForms(t *testing.T) {
 		}
 	}
 }
+
+func TestAnUnknownUserCostsAsMuchAsAKnownOne(t *testing.T) {
+	t.Parallel()
+	cost := func(hash string) [5]int {
+		h, err := parsePHC(hash)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return [5]int{int(h.memory), int(h.time), int(h.threads), len(h.salt), len(h.key)}
+	}
+	if got, want := cost(NewGate(nil, nil).dummyHash), cost(hashed()); got != want {
+		t.Errorf("the hash of an unknown user has the parameters %v, want %v", got, want)
+	}
+}

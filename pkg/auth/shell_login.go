@@ -47,15 +47,13 @@ func NewGate(secrets func() *ClusterKeys, now func() time.Time) *Gate {
 	if now == nil {
 		now = time.Now
 	}
-	var salt [SaltSize]byte
-	rand.Read(salt[:]) // never fails
 	var proofKey [32]byte
-	rand.Read(proofKey[:])
+	rand.Read(proofKey[:]) // never fails
 	return &Gate{
 		proofKey: proofKey, regulars: map[string]regular{},
 		secrets: secrets, now: now, hashing: make(chan struct{}, maxVerifying), waiting: make(chan struct{}, maxWaiting),
-		// Longer than any accepted password, so that none matches.
-		dummyHash: HashPassword(string(make([]byte, maxPassword+1)), salt[:]),
+		// To find a password for this key, one would have to invert the hash.
+		dummyHash: formatPHC(make([]byte, SaltSize), make([]byte, argonKey)),
 		wrong:     newAttempts(10, time.Minute, 8192),
 		cache:     bearerCache{max: 8192},
 		links:     loginLinks{},
