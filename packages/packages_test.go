@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/dcos-go/dcos/packages"
@@ -13,9 +14,11 @@ import (
 	"github.com/dcos-go/dcos/pkg/resource"
 )
 
+var bundled = sync.OnceValues(func() (*catalog.Catalog, error) { return catalog.Load(packages.Source, packages.Files()) })
+
 func load(t *testing.T) *catalog.Catalog {
 	t.Helper()
-	c, err := catalog.Load(packages.Source, packages.Files())
+	c, err := bundled()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,6 +11,7 @@ import (
 )
 
 func TestNothingIsPrunedWhileAPartCannotBeRead(t *testing.T) {
+	t.Parallel()
 	w := applyWorld(t)
 	w.live()
 	for want, spoil := range map[string]func(string) error{
@@ -34,6 +35,7 @@ func TestNothingIsPrunedWhileAPartCannotBeRead(t *testing.T) {
 }
 
 func TestApplyNamesWhatPastingHasAdded(t *testing.T) {
+	t.Parallel()
 	w := applyWorld(t)
 	for text, want := range map[string]string{
 		"id:\u00a0/a\ncmd: b": "no-break", "id: a\ncmd: b\nenv:\n\u00a0 A: b": "no-break", "```yaml\nid: a\n```": "fence",
@@ -46,6 +48,7 @@ func TestApplyNamesWhatPastingHasAdded(t *testing.T) {
 }
 
 func TestTheFlagsAndVariablesOfComposeAreHonouredOrNamed(t *testing.T) {
+	t.Parallel()
 	w := applyWorld(t)
 	dir := folderOf(t, "compose.yaml", idleCompose, "compose.override.yaml", "services: {web: {image: dev}}", "prod.yaml", "services: {web: {image: prod}}",
 		".env", "COMPOSE_PATH_SEPARATOR=,\nCOMPOSE_FILE=compose.yaml,prod.yaml\nCOMPOSE_REMOVE_ORPHANS=1\n")
@@ -62,6 +65,7 @@ func TestTheFlagsAndVariablesOfComposeAreHonouredOrNamed(t *testing.T) {
 }
 
 func TestChangesByHandToAPackageAreNamedBeforeTheyAreReset(t *testing.T) {
+	t.Parallel()
 	w := applyWorld(t)
 	w.cluster.Do(state.PutNode{Node: apitest.Node("n1")})
 	w.live()
@@ -80,6 +84,7 @@ func TestChangesByHandToAPackageAreNamedBeforeTheyAreReset(t *testing.T) {
 }
 
 func TestAChangeAtTheEndOfALongValueIsShown(t *testing.T) {
+	t.Parallel()
 	w := applyWorld(t)
 	w.live()
 	long := idleApp("a") + "env:\n  A: " + strings.Repeat("x", maxShownValue)

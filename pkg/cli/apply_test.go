@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"crypto/rand"
 	"encoding/json"
 	"io"
 	"os"
@@ -45,6 +44,7 @@ func applyWorld(t *testing.T) *world {
 }
 
 func TestApplyReadsAFolderWithoutItsLitter(t *testing.T) {
+	t.Parallel()
 	w := applyWorld(t)
 	w.live()
 	dir := folderOf(t,
@@ -69,6 +69,7 @@ func TestApplyReadsAFolderWithoutItsLitter(t *testing.T) {
 }
 
 func TestApplyNamesEveryProblemByFileAndLine(t *testing.T) {
+	t.Parallel()
 	w := applyWorld(t)
 	dir := folderOf(t,
 		"a.yaml", "id: a\ncmd: serve\nroutes:\n  - host: a.test\n    stickey: true\n", "b.yaml", "id: b\n\tcmd: serve\n", "c.yaml", idleApp("c")+"dependencies: [b]\n",
@@ -95,6 +96,7 @@ func TestApplyNamesEveryProblemByFileAndLine(t *testing.T) {
 }
 
 func TestPruneKnowsFoldersAndTheirParts(t *testing.T) {
+	t.Parallel()
 	w := applyWorld(t)
 	w.live()
 	dir := folderOf(t, "web.yaml", idleApp("web"), "db.yaml", idleApp("db"))
@@ -115,6 +117,7 @@ func TestPruneKnowsFoldersAndTheirParts(t *testing.T) {
 }
 
 func TestApplyFailsWhileSomethingIsNotUpAndTakesMendedFiles(t *testing.T) {
+	t.Parallel()
 	w := applyWorld(t)
 	w.live()
 	dir := folderOf(t, "web.yaml", "id: web\ncmd: serve\nmem: 99999999\n")
@@ -149,6 +152,7 @@ func (o onText) Write(p []byte) (int, error) {
 }
 
 func TestApplyInstallsAndUpdatesPackages(t *testing.T) {
+	t.Parallel()
 	w := applyWorld(t)
 	node := apitest.Node("n1")
 	node.Total.Ports = resource.Ranges{{First: 1025, Last: 32000}}
@@ -175,12 +179,10 @@ func TestApplyInstallsAndUpdatesPackages(t *testing.T) {
 }
 
 func TestApplyNeedsAGrantForAllThatItTouches(t *testing.T) {
+	t.Parallel()
 	w := applyWorld(t)
 	w.run(exitOK, "{id: s, generate: true}", "apply", "-")
-	user, err := auth.NewUser("ann", password, []dcos.Grant{{Path: "/apps", Actions: []string{auth.ActionFull}}, {Path: "/packages", Actions: []string{auth.ActionRead}}}, rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
+	user := apitest.User("ann", password, []dcos.Grant{{Path: "/apps", Actions: []string{auth.ActionFull}}, {Path: "/packages", Actions: []string{auth.ActionRead}}})
 	w.cluster.Do(state.PutUser{User: user, Create: true})
 	e, _, errs := w.env("", "auth", "login")
 	if e.Environ = []string{"DCOS_USERNAME=ann", "DCOS_PASSWORD=" + password}; Run(t.Context(), e) != exitOK {
@@ -202,6 +204,7 @@ func TestApplyNeedsAGrantForAllThatItTouches(t *testing.T) {
 }
 
 func TestExportWritesAFolderAndOverwritesNothing(t *testing.T) {
+	t.Parallel()
 	w := applyWorld(t)
 	w.live()
 	w.run(exitOK, idleApp("/shop/compose")+"---\n"+idleApp("/shop/a/web")+"---\n{id: shop.a.web, run: {cmd: date}}\n---\n"+idleApp("/other"), "apply", "-")
@@ -229,6 +232,7 @@ func TestExportWritesAFolderAndOverwritesNothing(t *testing.T) {
 const idleCompose = "services:\n  web: {image: a, scale: 0, network_mode: host}\n"
 
 func TestAComposeFileDoesNotTakeThePlaceOfAFoldersDefinitions(t *testing.T) {
+	t.Parallel()
 	w := applyWorld(t)
 	w.live()
 	dir := folderOf(t, "db.yaml", idleApp("/shop/db"), "realm.json", `{"id": "master"}`, ".dcosignore", "realm.json")
@@ -242,6 +246,7 @@ func TestAComposeFileDoesNotTakeThePlaceOfAFoldersDefinitions(t *testing.T) {
 }
 
 func TestPruneSparesAServiceWhoseProfileIsOff(t *testing.T) {
+	t.Parallel()
 	w := applyWorld(t)
 	w.live()
 	dir := folderOf(t, "compose.yaml", idleCompose+"  admin: {image: a, scale: 0, network_mode: host, profiles: [tools]}\n")

@@ -11,6 +11,7 @@ import (
 )
 
 func TestAppListShowsTheSizesOfAServicesPods(t *testing.T) {
+	t.Parallel()
 	for _, name := range []string{"/", "/db"} {
 		rows := []client.Service{
 			{ID: "/db", Kind: kindService, Instances: 2, Running: 2},
@@ -26,6 +27,7 @@ func TestAppListShowsTheSizesOfAServicesPods(t *testing.T) {
 }
 
 func TestRollbackLeavesNoPackageAtOddsWithItsOptions(t *testing.T) {
+	t.Parallel()
 	w := applyWorld(t)
 	node := apitest.Node("n1")
 	node.Total.Ports = resource.Ranges{{First: 1025, Last: 32000}}
@@ -39,6 +41,7 @@ func TestRollbackLeavesNoPackageAtOddsWithItsOptions(t *testing.T) {
 }
 
 func TestExecTakesFlagsAfterTheName(t *testing.T) {
+	t.Parallel()
 	w := applyWorld(t)
 	w.live()
 	w.run(exitOK, idleApp("web"), "apply", "-")

@@ -8,6 +8,7 @@ import (
 )
 
 func TestAFullIDWinsOverTheEndOfOneAndOverAPackage(t *testing.T) {
+	t.Parallel()
 	rows := []client.Service{{ID: "/web"}, {ID: "/shop/web"}, {ID: "/shop/db", Package: "postgresql"}, {ID: "/blog/db"}, {ID: "/shop/api.v2"}}
 	for name, want := range map[string][]string{
 		"web": {"/web"}, "shop/web/": {"/shop/web"}, "shop": {"/shop"}, "/": {"/"}, "db": {"/blog/db", "/shop/db"}, "postgresql": {"/shop/db"},
@@ -20,6 +21,7 @@ func TestAFullIDWinsOverTheEndOfOneAndOverAPackage(t *testing.T) {
 }
 
 func TestATaskIsFoundByWhatThePageShows(t *testing.T) {
+	t.Parallel()
 	const instance = "shop_web.instance-1a2b3c4d-0000-4000-8000-000000000000"
 	for _, c := range []struct {
 		id, name string
@@ -39,6 +41,7 @@ func TestATaskIsFoundByWhatThePageShows(t *testing.T) {
 }
 
 func TestTheLogsOfAnAppAreThoseOfItsLiveTasksOrOfItsLastOne(t *testing.T) {
+	t.Parallel()
 	var got []string
 	for _, k := range logged([]client.Task{
 		{ID: "old", App: "/a", Node: "n", State: "failed", CreatedAt: "1", EndedAt: "2"},

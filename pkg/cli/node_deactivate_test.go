@@ -9,6 +9,7 @@ import (
 )
 
 func TestADeactivatedNodeSaysHowToReactivateIt(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t, false)
 	w.attach()
 	w.cluster.Do(state.PutNode{Node: apitest.Node("n2")})

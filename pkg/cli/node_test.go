@@ -10,6 +10,7 @@ import (
 )
 
 func TestANodeIsCalledByItsIDItsNameOrItsAddress(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t, false)
 	w.attach()
 	for id, at := range map[dcos.NodeID][2]string{"n2": {"worker-2", "10.0.0.2"}, "n3": {"twin", "10.0.0.3"}, "n4": {"twin", "10.0.0.4"}} {

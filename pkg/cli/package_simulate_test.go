@@ -8,6 +8,7 @@ import (
 )
 
 func TestAPackageIsSimulatedWithoutACluster(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	for name, text := range map[string]string{
 		"package.json": `{"packagingVersion":"4.0","name":"ring","version":"1","maintainer":"a@example.org","description":"a ring"}`,

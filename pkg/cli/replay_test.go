@@ -8,6 +8,7 @@ import (
 )
 
 func TestReplayPackWritesThePlacementOfEachRow(t *testing.T) {
+	t.Parallel()
 	const tasks = "cpu_milli;mem_mib;num_gpu\r\n6.000;1,5;0\r\n7000;1;0\r\n11000;1;0\r\n4000;1;0\r\n"
 	dir := t.TempDir()
 	in, out := filepath.Join(dir, "tasks.csv"), filepath.Join(dir, "out.csv")

@@ -26,6 +26,7 @@ func (w *world) pulls(image int) string {
 }
 
 func TestRollbackReturnsToTheImageThatWorked(t *testing.T) {
+	t.Parallel()
 	for _, steps := range []string{"update settle", "restart settle", "restart", "update update update update update update"} {
 		t.Run(steps, func(t *testing.T) {
 			w := applyWorld(t)
@@ -50,6 +51,7 @@ func TestRollbackReturnsToTheImageThatWorked(t *testing.T) {
 }
 
 func TestCancellingPassesOverWhatNeverCameUp(t *testing.T) {
+	t.Parallel()
 	for _, name := range []string{"/shop/web", "/shop"} {
 		for releases, want := range map[string]string{"one two huge": "two", "one crash huge": "one", "crash huge": "crash"} {
 			t.Run(name+" "+releases, func(t *testing.T) {

@@ -64,10 +64,7 @@ func newWorld(t *testing.T, https bool) *world {
 	if w.boxes, err = sandbox.New(filepath.Join(t.TempDir(), "boxes")); err != nil {
 		t.Fatal(err)
 	}
-	admin, err := auth.NewUser("admin", password, []dcos.Grant{{Path: "/", Actions: []string{auth.ActionFull}}}, rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
+	admin := apitest.User("admin", password, []dcos.Grant{{Path: "/", Actions: []string{auth.ActionFull}}})
 	w.cluster.Do(state.PutUser{User: admin, Create: true}, state.PutNode{Node: apitest.Node("n1")})
 	h := w.handler()
 	w.server = httptest.NewUnstartedServer(h)
@@ -92,10 +89,14 @@ func (w *world) master(id dcos.MasterID, at *httptest.Server) {
 	w.cluster.Do(state.PutMaster{Master: dcos.Master{ID: id, Name: fmt.Sprintf("m%d", id), Peer: "10.0.0.1:7444", API: at.Listener.Addr().String(), Voter: true, Level: state.Level}})
 }
 
-func (w *world) handler() http.Handler {
+var testCatalog = sync.OnceValues(func() (*catalog.Catalog, error) {
 	files := packages.Files()
 	maps.Copy(files, ring)
-	cat, err := catalog.Load(packages.Source, files)
+	return catalog.Load(packages.Source, files)
+})
+
+func (w *world) handler() http.Handler {
+	cat, err := testCatalog()
 	if err != nil {
 		w.t.Fatal(err)
 	}

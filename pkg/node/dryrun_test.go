@@ -1,7 +1,6 @@
 package node
 
 import (
-	"crypto/rand"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -318,10 +317,7 @@ func runGossip(t *testing.T, m *master) {
 // feature level is still to be raised.
 func clusterBeforeAnUpgrade(t *testing.T, m *master) *apitest.Cluster {
 	t.Helper()
-	admin, err := auth.NewUser("admin", "correct horse", auth.System().Grants, rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
+	admin := apitest.User("admin", "correct horse", auth.System().Grants)
 	c := apitest.NewAt(state.Level-1, m.row())
 	n := apitest.Node("n1")
 	n.Named = facts.NamedPorts(m.c)

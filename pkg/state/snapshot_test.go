@@ -13,6 +13,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/resource"
+	"github.com/dcos-go/dcos/pkg/sim/sizetest"
 	"github.com/dcos-go/dcos/pkg/state/cow"
 	"github.com/dcos-go/dcos/pkg/state/slots"
 )
@@ -174,6 +175,9 @@ func TestEveryDamageOfASnapshotIsFound(t *testing.T) {
 	t.Parallel()
 	good := written(t, populated(t).s.View())
 	for i := range good {
+		if inside := i >= 64 && i < len(good)-64; inside && i%sizetest.Pick(61, 1) != 0 {
+			continue
+		}
 		bad := bytes.Clone(good)
 		bad[i] ^= 0x40
 		if _, err := Restore(bytes.NewReader(bad)); err == nil {
@@ -370,6 +374,7 @@ func hashesOfChanges(t *testing.T, row any, input func() []byte) map[string]stri
 // A checker proves nothing unless it finds faults, so each of these is planted.
 func TestCheckFindsWhatIsPlanted(t *testing.T) {
 	t.Parallel()
+	good := populated(t).s.View().t
 	live := func(x *tables) dcos.Task {
 		for k := range x.tasksOn("n2") {
 			return *k
@@ -454,13 +459,13 @@ func TestCheckFindsWhatIsPlanted(t *testing.T) {
 			forge(x, &later)
 		}},
 	} {
-		x := populated(t).s.View().t.copy()
+		x := good.copy()
 		tt.plant(x)
 		if err := Check(View{x}); err == nil || !strings.Contains(err.Error(), tt.want) {
 			t.Errorf("%s: %v, want something about %q", tt.name, err, tt.want)
 		}
 	}
-	x := populated(t).s.View().t.copy()
+	x := good.copy()
 	userRows.mutable(x).Set("~", &dcos.User{ID: "~"})
 	if CheckHash(View{x}) == nil {
 		t.Error("a row that is not in the hash was not found")

@@ -18,6 +18,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/agent/sandbox"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/sim/sizetest"
 )
 
 // starterEnv turns the test binary into an agent that starts tasks until it is
@@ -93,7 +94,7 @@ func TestAgentKilledAtAnyMomentLosesAndLeaksNothing(t *testing.T) {
 				p.Lower = b.layers()
 			}
 			alive, gone := 0, 0
-			for n := range row.rounds {
+			for n := 0; n < row.rounds; n += sizetest.Pick(3, 1) {
 				a, g := b.killedStarter(p, time.Duration(n)*row.step)
 				alive, gone = alive+a, gone+g
 			}
@@ -114,7 +115,7 @@ func TestAgentKilledWhileNetworksAreMadeLeaksNothing(t *testing.T) {
 	b.restart()
 	p := starterPlan{Config: b.conf, Boxes: filepath.Join(filepath.Dir(b.conf.Dir), "sandboxes"), Kind: dcos.KindCommand}
 	alive, gone := 0, 0
-	for n := range 20 {
+	for n := 0; n < 20; n += sizetest.Pick(3, 1) {
 		a, g := b.killedStarter(p, time.Duration(n)*2900*time.Microsecond)
 		alive, gone = alive+a, gone+g
 		if got := links(t); got != "lo" {

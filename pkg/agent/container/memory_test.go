@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/sim/sizetest"
 )
 
 // all runs a check for a plain process, a command and an image.
@@ -143,8 +144,9 @@ cat fixed; (echo x >conf/key) 2>/dev/null || echo read-only; echo end; exec slee
 		b.start(s)
 		b.until(s.Task, "ready")
 		b.restart()
-		for i := range 2001 {
-			if err := b.r.UpdateFiles(s.Task, files("second\n", []string{"b", long, "last"}[i%2+i/2000*2])); err != nil {
+		changes := sizetest.Pick(200, 2000)
+		for i := range changes + 1 {
+			if err := b.r.UpdateFiles(s.Task, files("second\n", []string{"b", long, "last"}[i%2+i/changes*2])); err != nil {
 				t.Fatal(err)
 			}
 		}

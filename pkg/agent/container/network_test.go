@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/sim/sizetest"
 )
 
 // inOwnNetwork runs the test again in a process with its own network namespace.
@@ -230,7 +231,7 @@ func TestManyNetworksAtOnce(t *testing.T) {
 	b := newBench(t)
 	b.conf.Subnet = netip.MustParsePrefix("172.31.254.0/24")
 	b.restart()
-	const n = 24
+	n := sizetest.Pick(8, 24)
 	var all sync.WaitGroup
 	errs := make([]error, n)
 	specs := make([]dcos.Spec, n)

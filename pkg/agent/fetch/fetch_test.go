@@ -36,10 +36,6 @@ import (
 
 func TestMain(m *testing.M) {
 	Init()
-	if os.Geteuid() != 0 {
-		fmt.Fprintln(os.Stderr, "the tests of this package fetch as another user: run them as root")
-		os.Exit(1)
-	}
 	goleak.VerifyTestMain(m)
 }
 

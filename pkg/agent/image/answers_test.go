@@ -126,6 +126,7 @@ func TestRegistryIsLeftAloneForAsLongAsItWants(t *testing.T) {
 }
 
 func TestOlderImageOfATagRunsWhileTheRegistryLimitsPulls(t *testing.T) {
+	t.Parallel()
 	const keys = "image_credentials or image_mirrors"
 	for _, row := range []struct{ path, after string }{{"/manifests/", ""}, {"/manifests/", "3600"}, {"/blobs/", ""}} {
 		var usedUp atomic.Bool

@@ -34,10 +34,6 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	if os.Geteuid() != 0 {
-		fmt.Fprintln(os.Stderr, "the tests of this package unpack images and create device nodes: run them as root")
-		os.Exit(1)
-	}
 	goleak.VerifyTestMain(m)
 }
 

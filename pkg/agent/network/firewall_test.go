@@ -46,6 +46,7 @@ func (s *site) firewalled(i int, want dcos.Firewall) {
 }
 
 func TestTasksWorkBesideDocker(t *testing.T) {
+	t.Parallel()
 	for _, variant := range []string{"iptables-nft", "iptables-legacy"} {
 		for version, docker := range map[string]string{"20": docker20, "28": docker28} {
 			t.Run(variant+" "+version, func(t *testing.T) {
@@ -106,6 +107,7 @@ func besideDocker(t *testing.T, variant, docker string) {
 const shut = "iptables -P INPUT DROP; iptables -A INPUT -i dc+ -j ACCEPT; iptables -A INPUT "
 
 func TestANodeFindsOutThatItsMappedPortsAreClosedToTheCluster(t *testing.T) {
+	t.Parallel()
 	for from, want := range map[string]dcos.Firewall{
 		"-s 192.0.2.0/24": dcos.DropsNothing, "-i up0": dcos.DropsNothing, "-p tcp --dport 31000:32000": dcos.DropsNothing, "-s 10.0.0.0/8": dcos.DropsMapped,
 	} {
@@ -122,6 +124,7 @@ func TestANodeFindsOutThatItsMappedPortsAreClosedToTheCluster(t *testing.T) {
 }
 
 func TestPortsThatAnOperatorHasClosedStayClosedBesideDocker(t *testing.T) {
+	t.Parallel()
 	for rules, open := range map[string]bool{
 		"iptables -I DOCKER-USER -i up0 -j DROP":                                                         false,
 		"iptables -A FORWARD -i up0 -j REJECT":                                                           false,
@@ -168,6 +171,7 @@ func TestPortsThatAnOperatorHasClosedStayClosedBesideDocker(t *testing.T) {
 }
 
 func TestANodeFindsOutThatItDropsTheTrafficOfTasks(t *testing.T) {
+	t.Parallel()
 	for rules, cure := range map[string]string{
 		"iptables-legacy -w -P FORWARD DROP":             "iptables-legacy -w -A FORWARD -i dc+ -j ACCEPT",
 		"iptables -A INPUT -p udp -j DROP":               "iptables -I INPUT -i dc+ -j ACCEPT",
@@ -193,6 +197,7 @@ func TestANodeFindsOutThatItDropsTheTrafficOfTasks(t *testing.T) {
 }
 
 func TestTrialsOnOneMachineTakeTurns(t *testing.T) {
+	t.Parallel()
 	n := newSite(t).node(1)
 	var all sync.WaitGroup
 	for range 3 {
@@ -211,6 +216,7 @@ func TestTrialsOnOneMachineTakeTurns(t *testing.T) {
 }
 
 func TestLeavingRemovesTheTableOfAKilledTrial(t *testing.T) {
+	t.Parallel()
 	s := newSite(t)
 	shell(t, s.node(1).ns, "nft 'table ip "+tryTable+" { chain prerouting { }; }'")
 	s.in(1, func() error { return s.node(1).LeaveFirewall(t.Context()) })
@@ -220,6 +226,7 @@ func TestLeavingRemovesTheTableOfAKilledTrial(t *testing.T) {
 }
 
 func TestAMachineWithoutAFirewallIsLeftAlone(t *testing.T) {
+	t.Parallel()
 	s := newSite(t)
 	s.task("db", 1, dbAddr, "shop")
 	shell(t, s.node(1).ns, "ip link add "+tryLinks+"000 type bridge") // no trial could begin

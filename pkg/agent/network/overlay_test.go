@@ -177,6 +177,7 @@ func (s *site) left(i int) (text string) {
 const dbAddr, webAddr, shopAddr, otherAddr, farAddr, pubAddr = "10.196.0.1", "10.196.0.33", "10.196.0.65", "10.196.0.97", "10.196.0.129", "10.196.0.161"
 
 func TestOnlyMachinesAndTasksWithACommonNetworkReachATaskOnTheOverlay(t *testing.T) {
+	t.Parallel()
 	s := newSite(t)
 	db, web, shop := s.task("db", 1, dbAddr, "shop"), s.task("web", 2, webAddr, "dcos,shop"), s.task("shop", 1, shopAddr, "shop")
 	other, far := s.task("other", 1, otherAddr, "dcos"), s.task("far", 2, farAddr, "dcos")
@@ -268,6 +269,7 @@ func datagram(from, text string) []byte {
 }
 
 func TestPacketsOfTheOverlayAreAcceptedOnlyFromNodesAndTrueSources(t *testing.T) {
+	t.Parallel()
 	s := newSite(t)
 	db, _ := s.task("db", 1, dbAddr, "shop"), s.task("web", 2, webAddr, "shop")
 	far, near, away := s.task("far", 2, farAddr, "dcos"), s.task("near", 1, "", ""), s.task("away", 2, "", "")
@@ -321,6 +323,7 @@ func flushRules() error {
 }
 
 func TestTheOverlayIsRepairedAndOutlivesItsAgent(t *testing.T) {
+	t.Parallel()
 	s := newSite(t)
 	s.task("db", 1, dbAddr, "shop")
 	web, other, far := s.task("web", 2, webAddr, "shop"), s.task("other", 1, otherAddr, "dcos"), s.task("far", 2, farAddr, "dcos")
@@ -370,6 +373,7 @@ func TestTheOverlayIsRepairedAndOutlivesItsAgent(t *testing.T) {
 }
 
 func TestATaskWaitsForItsBlockAndARangeInUseIsRefused(t *testing.T) {
+	t.Parallel()
 	s := newSite(t)
 	s.in(1, func() error {
 		return netlink.RouteAdd(&netlink.Route{Dst: &net.IPNet{IP: net.IPv4(10, 200, 0, 0).To4(), Mask: net.CIDRMask(16, 32)}, Gw: net.IPv4(192, 0, 2, 4)})

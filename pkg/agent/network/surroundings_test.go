@@ -28,6 +28,7 @@ func answered(t *testing.T, from uintptr, port int, to *net.UDPAddr) bool {
 
 // The kernel would take what another node sends to the overlay's port for answers to the task.
 func TestNoTaskSendsFromItsNodesPortOfTheOverlay(t *testing.T) {
+	t.Parallel()
 	s := newSite(t)
 	serve(t, s.node(1).ns, 80, "node")
 	node := &net.UDPAddr{IP: net.IPv4(192, 0, 2, 1), Port: 80}
@@ -43,6 +44,7 @@ func TestNoTaskSendsFromItsNodesPortOfTheOverlay(t *testing.T) {
 
 // The other nodes accept its packets all the same.
 func TestTasksOfANodeThatStaysOutDoNotSendToThePortOfTheOverlay(t *testing.T) {
+	t.Parallel()
 	s := newSite(t)
 	s.in(1, func() error {
 		return netlink.RouteAdd(&netlink.Route{Dst: &net.IPNet{IP: net.IPv4(10, 200, 0, 0).To4(), Mask: net.CIDRMask(16, 32)}, Gw: net.IPv4(192, 0, 2, 4)})
@@ -65,6 +67,7 @@ func TestTasksOfANodeThatStaysOutDoNotSendToThePortOfTheOverlay(t *testing.T) {
 
 // Operators save their firewall with nft, and a table that does not load would take all of it along.
 func TestSavedRulesOfTheOverlayLoadAgain(t *testing.T) {
+	t.Parallel()
 	s := newSite(t)
 	s.task("db", 1, dbAddr, "1st,shop", dcos.PortMap{Host: 31001, Task: 80, TCP: true})
 	web, other := s.task("web", 2, webAddr, "shop"), s.task("other", 1, otherAddr, "dcos")
@@ -81,6 +84,7 @@ func TestSavedRulesOfTheOverlayLoadAgain(t *testing.T) {
 
 // udev replaces a hardware address that the kernel has drawn, perhaps after the task has learned it.
 func TestUdevHasNoReasonToChangeTheAddressOfAGateway(t *testing.T) {
+	t.Parallel()
 	s := newSite(t)
 	s.task("near", 1, "", "")
 	const drawn = "1" // NET_ADDR_RANDOM

@@ -46,10 +46,7 @@ func newHouse(t *testing.T) *house {
 	if err != nil {
 		t.Fatal(err)
 	}
-	u, err := auth.NewUser("toil", password, nil, rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
+	u := apitest.User("toil", password, nil)
 	for _, u.ID = range []string{"toil", "wide", "app"} {
 		c.Do(state.PutUser{User: u})
 	}

@@ -2,7 +2,6 @@ package v1
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"slices"
@@ -12,7 +11,6 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/api/apitest"
-	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/cloud"
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -262,10 +260,7 @@ func TestPoolsAreChangedOnlyWithEveryGrantAndNameAppsOnlyToThoseWhoSeeThem(t *te
 	w.addPools(t, burst)
 	w.rent("r1")
 	user := func(name string, grants ...dcos.Grant) *client.Client {
-		u, err := auth.NewUser(name, password, grants, rand.Reader)
-		if err != nil {
-			t.Fatal(err)
-		}
+		u := apitest.User(name, password, grants)
 		w.Do(state.PutUser{User: u})
 		return w.as(t, name)
 	}

@@ -76,14 +76,8 @@ func newWorld(t *testing.T) *world {
 		t.Fatal(err)
 	}
 	gate := auth.NewGate(func() *auth.ClusterKeys { return secrets }, nil)
-	admin, err := auth.NewUser("admin", password, auth.System().Grants, rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	reader, err := auth.NewUser("reader", password, []dcos.Grant{{Path: "/apps", Actions: []string{"read"}}, {Path: "/users", Actions: []string{"full"}}}, rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
+	admin := apitest.User("admin", password, auth.System().Grants)
+	reader := apitest.User("reader", password, []dcos.Grant{{Path: "/apps", Actions: []string{"read"}}, {Path: "/users", Actions: []string{"full"}}})
 	c.Do(state.PutNode{Node: apitest.Node("n1")}, state.PutUser{User: admin}, state.PutUser{User: reader})
 	leader := func() dcos.MasterID { return 1 }
 	w := &world{Cluster: c, gate: gate}

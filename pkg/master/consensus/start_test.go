@@ -13,6 +13,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/journal"
 	"github.com/dcos-go/dcos/pkg/journal/journaltest"
+	"github.com/dcos-go/dcos/pkg/sim/sizetest"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -382,7 +383,7 @@ func TestSnapshotDoesNotUseTheReserve(t *testing.T) {
 }
 
 func TestMastersSurviveWhenAllDisksStallForTenSeconds(t *testing.T) {
-	for seed := range uint64(5) {
+	for seed := range sizetest.Pick[uint64](2, 5) {
 		w := newWorld(t, 20+seed, 3)
 		l := w.leader()
 		l.propose(nil)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/sim/sizetest"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -84,7 +85,7 @@ func TestTrafficNinetyDaysLeaveNoExpiredCertificate(t *testing.T) {
 func TestTrafficAYearLeavesNoExpiredCertificateAndNoOldOnes(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.ca.lifetime, w.ca.window = 81*day, lastThird
-		noneExpires(w, 365)
+		noneExpires(w, sizetest.Pick(120, 365))
 		if orders := w.ca.issued(shop); orders[1].replaces != renewalID(orders[0].cert) {
 			w.t.Errorf("the renewal replaces %q", orders[1].replaces)
 		}

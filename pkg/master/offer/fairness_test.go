@@ -9,6 +9,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/offer"
+	"github.com/dcos-go/dcos/pkg/sim/sizetest"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -176,7 +177,7 @@ func TestAFrameworkThatFindsWorkAgainGetsItsShareWithoutReviving(t *testing.T) {
 }
 
 func TestRacesAreRareAmongGreedyFrameworks(t *testing.T) {
-	for seed := range uint64(4) {
+	for seed := range sizetest.Pick[uint64](2, 4) {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		w := newWorld(t, 1+rng.IntN(10), 16)
 		w.rng, w.lifetime = rng, 10*time.Second

@@ -10,6 +10,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/scale"
 	"github.com/dcos-go/dcos/pkg/master/scheduler"
+	"github.com/dcos-go/dcos/pkg/sim/sizetest"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -37,7 +38,7 @@ func (a *waved) least(w *world) int {
 
 func TestEfficiencyAMonthOfDailyWavesOverChangesOfLeader(t *testing.T) {
 	t.Parallel()
-	const days = 30
+	days := sizetest.Pick(4, 30)
 	g := rand.New(rand.NewPCG(1, 2))
 	w := newWorld(t, 2, 64)
 	w.tick, w.startup = 9*time.Second, 15*time.Second
@@ -53,7 +54,7 @@ func TestEfficiencyAMonthOfDailyWavesOverChangesOfLeader(t *testing.T) {
 	w.run(time.Minute)
 	var late []state.Command // decided by a former leader
 	ticks, leaders := 0.0, 0
-	for ; w.now.Sub(monday) < days*24*time.Hour; ticks++ {
+	for ; w.now.Sub(monday) < time.Duration(days)*24*time.Hour; ticks++ {
 		wave := (1 - math.Cos(2*math.Pi*w.now.Sub(monday).Hours()/24)) / 2
 		for _, a := range apps {
 			a.need = max(0, a.peak*(a.floor+(1-a.floor)*wave))

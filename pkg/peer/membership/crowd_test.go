@@ -2,5 +2,7 @@
 
 package membership
 
+import "github.com/dcos-go/dcos/pkg/sim/sizetest"
+
 // crowd is how many members the large tests have.
-const crowd = 100
+var crowd = sizetest.Pick(25, 100)

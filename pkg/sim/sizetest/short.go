@@ -1,0 +1,5 @@
+//go:build !proof
+
+package sizetest
+
+const proof = false
