@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
+	"sync"
 )
 
 // Config holds all configuration keys. A key has one name: "data_dir" in the
@@ -151,7 +153,10 @@ func (k Key) defaultFor(role string) string {
 }
 
 // Keys returns all keys in the order of the struct.
-func Keys() []Key {
+func Keys() []Key { return slices.Clone(allKeys()) }
+
+// allKeys reads the tags once: every start of the program needs them for many commands.
+var allKeys = sync.OnceValue(func() []Key {
 	t := reflect.TypeFor[Config]()
 	keys := make([]Key, 0, t.NumField())
 	for i := range t.NumField() {
@@ -163,7 +168,7 @@ func Keys() []Key {
 		})
 	}
 	return keys
-}
+})
 
 // Check returns an error that lists all invalid values.
 func (c *Config) Check(role string) error {
