@@ -34,6 +34,10 @@ func Checked(h http.Handler, routes []api.Route, broken func(error)) http.Handle
 		}
 		return d
 	})
+	components := sync.OnceValues(func() (string, error) {
+		text, err := json.Marshal(document().Components.Schemas)
+		return string(text), err
+	})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !strings.HasPrefix(r.URL.Path, "/dcos/v1/") || r.Method == http.MethodHead {
 			h.ServeHTTP(w, r)
@@ -50,8 +54,8 @@ func Checked(h http.Handler, routes []api.Route, broken func(error)) http.Handle
 		if !ok || e.status == 0 { // no such route, or the client left first
 			return
 		}
-		schemas := document().Components.Schemas
-		if err := errors.Join(e.checkRequest(op), e.checkAnswer(op, schemas)); err != nil {
+		schemas, err := components()
+		if err := errors.Join(err, e.checkRequest(op), e.checkAnswer(op, schemas)); err != nil {
 			broken(fmt.Errorf("%s %s, answered with %d, does not fit the api.Doc of its route: %w", r.Method, r.URL, e.status, err))
 		}
 	})
@@ -106,10 +110,10 @@ func (e *exchange) checkRequest(op openapi.Operation) error {
 	if op.Body == nil || e.sent.Len() == 0 {
 		return nil
 	}
-	return validate(op.Body.Content["application/json"].Schema, nil, e.sent.Bytes())
+	return validate(op.Body.Content["application/json"].Schema, "{}", e.sent.Bytes())
 }
 
-func (e *exchange) checkAnswer(op openapi.Operation, schemas openapi.Schemas) error {
+func (e *exchange) checkAnswer(op openapi.Operation, schemas string) error {
 	response, ok := op.Responses[strconv.Itoa(e.status)]
 	if !ok {
 		response, ok = op.Responses[fmt.Sprintf("%dXX", e.status/100)]
@@ -157,7 +161,8 @@ func items(kind string, body []byte) [][]byte {
 // of its own and compiling takes far longer than validating.
 var compiled sync.Map
 
-func validate(s *openapi.Schema, schemas openapi.Schemas, documents ...[]byte) error {
+// validate checks documents against s. schemas is the JSON of those that s may refer to.
+func validate(s *openapi.Schema, schemas string, documents ...[]byte) error {
 	validator, err := compile(s, schemas)
 	if err != nil {
 		return fmt.Errorf("compile the schema: %w", err)
@@ -174,16 +179,17 @@ func validate(s *openapi.Schema, schemas openapi.Schemas, documents ...[]byte) e
 	return nil
 }
 
-func compile(s *openapi.Schema, schemas openapi.Schemas) (*jsonschema.Schema, error) {
-	text, err := json.Marshal(map[string]any{"allOf": []any{s}, "components": map[string]any{"schemas": schemas}})
+func compile(s *openapi.Schema, schemas string) (*jsonschema.Schema, error) {
+	text, err := json.Marshal(s)
 	if err != nil {
 		return nil, err
 	}
-	known, _ := compiled.Load(string(text))
+	key := [2]string{string(text), schemas}
+	known, _ := compiled.Load(key)
 	if validator, ok := known.(*jsonschema.Schema); ok {
 		return validator, nil
 	}
-	doc, err := jsonschema.UnmarshalJSON(bytes.NewReader(text))
+	doc, err := jsonschema.UnmarshalJSON(strings.NewReader(fmt.Sprintf(`{"allOf":[%s],"components":{"schemas":%s}}`, text, schemas)))
 	if err != nil {
 		return nil, err
 	}
@@ -193,7 +199,7 @@ func compile(s *openapi.Schema, schemas openapi.Schemas) (*jsonschema.Schema, er
 	}
 	validator, err := c.Compile("urn:openapi")
 	if err == nil {
-		compiled.Store(string(text), validator)
+		compiled.Store(key, validator)
 	}
 	return validator, err
 }
