@@ -70,10 +70,16 @@ func parse(args []string, complete bool) error {
 }
 
 func TestCommandsAreThoseOfTheProgram(t *testing.T) {
+	good := map[string]bool{} // the manual repeats itself, and each call of parse builds all commands
 	check := func(p page) (found []string) {
 		try := func(script string, complete bool) {
 			for _, args := range calls(script) {
-				if err := parse(args, complete); err != nil {
+				key := fmt.Sprintf("%q %t", args, complete)
+				if good[key] {
+					continue
+				}
+				err := parse(args, complete)
+				if good[key] = err == nil; err != nil {
 					found = append(found, fmt.Sprintf("dcos %s: %v", strings.Join(args, " "), err))
 				}
 			}

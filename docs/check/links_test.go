@@ -72,6 +72,9 @@ func TestEveryPageIsInAnIndex(t *testing.T) {
 func TestPagesThatTheProgramNamesExist(t *testing.T) {
 	named := regexp.MustCompile(`\bdocs/[\w/-]+\.md`)
 	for file, text := range readAll(t, `^(pkg|installer|packages|ui)/`) {
+		if !strings.Contains(text, "docs/") { // far quicker than the expression
+			continue
+		}
 		for _, name := range named.FindAllString(text, -1) {
 			if !exists(name) {
 				t.Errorf("%s names %s, which does not exist", file, name)

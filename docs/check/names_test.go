@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"unicode"
 
 	"github.com/spf13/cobra"
 
@@ -19,10 +20,11 @@ import (
 // programWords returns all words in the sources of the program and in facts/external.txt.
 func programWords(t *testing.T) map[string]bool {
 	t.Helper()
-	words, re := map[string]bool{}, regexp.MustCompile(`\w+`)
+	words := map[string]bool{}
+	between := func(r rune) bool { return r != '_' && !unicode.IsLetter(r) && !unicode.IsDigit(r) }
 	for name, text := range readAll(t, `^(pkg|installer|packages|\.ci)/|^docs/check/facts/external\.txt$`) {
 		if !strings.HasSuffix(name, "_test.go") && !strings.Contains(name, "/testdata/") {
-			for _, w := range re.FindAllString(text, -1) {
+			for w := range strings.FieldsFuncSeq(text, between) {
 				words[w] = true
 			}
 		}

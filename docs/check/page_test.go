@@ -113,13 +113,20 @@ func readAll(t *testing.T, pattern string) map[string]string {
 	return all
 }
 
+// parsedPages is shared by all tests, which run in turn and only read it.
+var parsedPages map[string]page
+
 // pages returns the manual and the pages in the top directory, by path.
 func pages(t *testing.T) map[string]page {
 	t.Helper()
+	if parsedPages != nil {
+		return parsedPages
+	}
 	all := map[string]page{}
 	for name, text := range readAll(t, `^(docs/.*|[^/]*)\.md$`) {
 		all[name] = parsePage(name, text)
 	}
+	parsedPages = all
 	return all
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/resource"
+	"github.com/dcos-go/dcos/pkg/sim/sizetest"
 )
 
 func teamCluster(t *testing.T, level uint64) *cluster {
@@ -93,6 +94,9 @@ func TestTeamLeavesOthersAShareOfEveryStock(t *testing.T) {
 			return MoveVolumes{Home: home, To: "n2"}
 		}},
 	} {
+		if k.fit > sizetest.Pick(5000, k.fit) {
+			continue
+		}
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := teamCluster(t, stockLevel-1) // which fills faster

@@ -10,6 +10,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/scheduler"
 	"github.com/dcos-go/dcos/pkg/master/service"
+	"github.com/dcos-go/dcos/pkg/sim/sizetest"
 )
 
 func growingRing(count, most int, word string) dcos.ServiceConfig {
@@ -97,7 +98,7 @@ func TestAServiceDoesNotGrowOnAPeakAMissingFigureOrWithoutRoom(t *testing.T) {
 	w.want(3, "which is not above 80%")
 
 	w.silent = ringID + "/node-1"
-	w.pass(time.Hour)
+	w.pass(sizetest.Pick(20*time.Minute, time.Hour))
 	w.want(3, "there is no figure of node-1")
 
 	w.silent, w.cpu = "", 9000
@@ -105,7 +106,7 @@ func TestAServiceDoesNotGrowOnAPeakAMissingFigureOrWithoutRoom(t *testing.T) {
 	w.grower = service.NewGrower(scheduler.Lacks) // a new leader
 	w.pass(4 * time.Minute)
 	w.want(3, "not yet for 5m0s")
-	w.pass(time.Hour)
+	w.pass(sizetest.Pick(20*time.Minute, time.Hour))
 	w.want(4, "but node-4 cannot be added: ")
 }
 
