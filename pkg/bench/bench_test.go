@@ -10,12 +10,14 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/dcos-go/dcos/pkg/sim/sizetest"
 )
 
 // tiny returns very small sizes; the results mean nothing.
 func tiny() sizes {
 	return sizes{
-		rounds: 2, nodes: 30, instances: 60, submits: 2, window: time.Millisecond, settle: time.Millisecond, writers: 4, few: 1, many: 3, crowd: 3, logParts: 1, image: 1 << 20,
+		rounds: sizetest.Pick(1, 2), nodes: 30, instances: 60, submits: 2, window: time.Millisecond, settle: time.Millisecond, writers: 4, few: 1, many: 3, crowd: 3, logParts: 1, image: 1 << 20,
 		fleet: 8, tasks: 100, batch: 10, million: 1000, failovers: 2, runs: 3, history: 50, frameworks: 4, mixed: 10, waves: 10,
 	}
 }

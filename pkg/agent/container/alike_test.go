@@ -1,3 +1,5 @@
+//go:build root
+
 package container
 
 import (
@@ -55,6 +57,9 @@ func (b *bench) stopped(t *testing.T, s dcos.Spec) (dcos.Exit, string) {
 const slowServer = `trap "sleep 0.2; echo flushed; exit" TERM; echo up; while :; do sleep 0.05; done`
 
 func TestBothKindsOfTaskStopAlike(t *testing.T) {
+	if !inOwnNetwork(t) {
+		return
+	}
 	terminated := dcos.Exit{Code: -1, Signal: int(unix.SIGTERM)}
 	bothKinds(t, func(t *testing.T, b *bench, task func(id, cmd string) dcos.Spec) {
 		for _, row := range []struct {
@@ -191,6 +196,9 @@ const leader = `#include <unistd.h>
 int main(int n, char **args) { return setpgid(0, 0) || execvp(args[1], args + 1); }`
 
 func TestTheStopSignalReachesAProgramInAnotherGroupOrOnATerminal(t *testing.T) {
+	if !inOwnNetwork(t) {
+		return
+	}
 	b := newExecBench(t)
 	layers := b.layers()
 	gcc := exec.CommandContext(t.Context(), "gcc", "-static", "-x", "c", "-o", filepath.Join(layers[0], "leader"), "-")

@@ -1,3 +1,5 @@
+//go:build root
+
 package container
 
 import (
@@ -32,8 +34,10 @@ func benchmarkStart(b *testing.B, kind dcos.Kind) {
 }
 
 func BenchmarkStartProcess(b *testing.B) { benchmarkStart(b, dcos.KindProcess) }
+
 func BenchmarkStartCommand(b *testing.B) { benchmarkStart(b, dcos.KindCommand) }
-func BenchmarkStartImage(b *testing.B)   { benchmarkStart(b, dcos.KindImage) }
+
+func BenchmarkStartImage(b *testing.B) { benchmarkStart(b, dcos.KindImage) }
 
 // BenchmarkWholeLife starts, awaits and removes tasks, two at a time.
 func BenchmarkWholeLife(b *testing.B) {

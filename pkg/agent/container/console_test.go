@@ -1,3 +1,5 @@
+//go:build root
+
 package container
 
 import (
@@ -54,8 +56,6 @@ func (s *transcript) until(t *testing.T, want string) {
 		}
 	}
 }
-
-func sh(cmd string) dcos.Program { return dcos.Program{Argv: []string{"/bin/sh", "-c", cmd}} }
 
 func TestProgramBesideATaskHasStreamsOfItsOwn(t *testing.T) {
 	for name, kind := range execKinds {

@@ -1,3 +1,5 @@
+//go:build root
+
 package container
 
 import (
@@ -248,6 +250,9 @@ func TestEfficiencyAFullMachineTakesTheSmallerBestEffortTask(t *testing.T) {
 }
 
 func TestEfficiencyABusyOwnerThrottlesAndThenEvictsWhatWantsItsCPU(t *testing.T) {
+	if !inOwnNetwork(t) {
+		return
+	}
 	needRoot(t)
 	b := newBench(t)
 	w := b.r.NewWatch(b.r.NewMeter())

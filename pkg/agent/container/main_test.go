@@ -192,13 +192,6 @@ func (b *bench) until(id dcos.TaskID, want string) string {
 	return string(have)
 }
 
-func needRoot(t testing.TB) {
-	t.Helper()
-	if os.Geteuid() != 0 {
-		t.Fatal("this test creates namespaces and control groups: run it as root")
-	}
-}
-
 // alive reports whether a process still runs after 2 s: a killed process leaves
 // its control group before it has ended.
 func alive(pid int) bool {
@@ -210,3 +203,5 @@ func alive(pid int) bool {
 	n, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}, 2000)
 	return err != nil || n == 0
 }
+
+func sh(cmd string) dcos.Program { return dcos.Program{Argv: []string{"/bin/sh", "-c", cmd}} }

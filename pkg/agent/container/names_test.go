@@ -1,3 +1,5 @@
+//go:build root
+
 package container
 
 import (
@@ -97,6 +99,7 @@ func withOwnEtc(t *testing.T) bool {
 	if os.Getenv(env) != "" {
 		return true
 	}
+	t.Parallel()
 	exe, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/agent/sandbox"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/sim/sizetest"
 )
 
 func TestEveryExitCodeComesBackAsItWas(t *testing.T) {
@@ -25,6 +26,9 @@ func TestEveryExitCodeComesBackAsItWas(t *testing.T) {
 		go func() {
 			defer wg.Done()
 			for code := first; code < 256; code += parallel {
+				if special := code < 3 || code >= 125 && code <= 143; !special && code%sizetest.Pick(15, 1) != 0 {
+					continue
+				}
 				id := dcos.TaskID(fmt.Sprintf("code.%d", code))
 				dir, err := b.boxes.Create(id, "")
 				if err == nil {

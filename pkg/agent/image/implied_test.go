@@ -1,3 +1,5 @@
+//go:build root
+
 package image
 
 import (
@@ -12,10 +14,6 @@ import (
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"golang.org/x/sys/unix"
 )
-
-func dir(name string, mode int64, uid int) file {
-	return file{name: name, head: tar.Header{Typeflag: tar.TypeDir, Mode: mode, Uid: uid, Gid: uid}}
-}
 
 // modes lists the directories of an image as a container sees them.
 func modes(t *testing.T, lower []string) string {

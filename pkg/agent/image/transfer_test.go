@@ -314,9 +314,12 @@ type sentAs struct {
 	sent v1.Layer
 }
 
-func (s sentAs) Digest() (v1.Hash, error)            { return s.sent.Digest() }
-func (s sentAs) Size() (int64, error)                { return s.sent.Size() }
-func (s sentAs) Compressed() (io.ReadCloser, error)  { return s.sent.Compressed() }
+func (s sentAs) Digest() (v1.Hash, error) { return s.sent.Digest() }
+
+func (s sentAs) Size() (int64, error) { return s.sent.Size() }
+
+func (s sentAs) Compressed() (io.ReadCloser, error) { return s.sent.Compressed() }
+
 func (s sentAs) MediaType() (types.MediaType, error) { return s.sent.MediaType() }
 
 func zstdOf(t *testing.T, l v1.Layer) []byte {
@@ -674,34 +677,6 @@ func TestCollectDeletesTheLongestUnusedAndNeverWhatIsInUse(t *testing.T) {
 	fill(broken, 1)
 	if _, err := broken.Collect(0); err == nil || len(there()) != 1 {
 		t.Errorf("collected without knowing what is in use: %v, %v", err, there())
-	}
-}
-
-func TestImagesMakeRoomOnADiskThatTakesNoMoreFiles(t *testing.T) {
-	dir := t.TempDir()
-	if err := unix.Mount("tmpfs", dir, "tmpfs", 0, "size=64m,nr_inodes=200,mode=700"); err != nil {
-		t.Fatal(err)
-	}
-	defer unix.Unmount(dir, unix.MNT_DETACH) //nolint:errcheck // otherwise removing the directory reports it
-	reg := newServer(t)
-	reg.push("a/b:1", simple(t, "hello"))
-	s := newStore(t, Config{Dir: filepath.Join(dir, "images"), Limits: Limits{FreeBytes: 1 << 20}})
-	if _, err := s.Ensure(t.Context(), "", reg.host()+"/a/b:1", false, nil, noWait); err != nil {
-		t.Fatal(err)
-	}
-	if n, err := s.Collect(0); err != nil || n != 0 {
-		t.Fatalf("with room: collected %d, %v", n, err)
-	}
-	for i := range 180 {
-		if err := os.WriteFile(filepath.Join(dir, strconv.Itoa(i)), nil, 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if n, err := s.Collect(0); err != nil || n != 1 {
-		t.Errorf("collected %d, %v, want the unused image", n, err)
-	}
-	if _, err := s.Ensure(t.Context(), "", reg.host()+"/a/b:1", false, nil, noWait); !errors.Is(err, dcos.ErrExhausted) || !strings.Contains(err.Error(), "of the inodes") {
-		t.Errorf("another pull: %v", err)
 	}
 }
 

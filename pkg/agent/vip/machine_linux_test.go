@@ -1,3 +1,5 @@
+//go:build root
+
 package vip
 
 import (
@@ -20,13 +22,6 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/peer/table"
-)
-
-// The machine is the tests' own namespace. It has no default route, a task with a network of
-// its own, and a neighbour.
-const (
-	machineIP, farIP, taskIP = "192.0.2.1", "192.0.2.2", "10.1.0.2"
-	webIP, literalIP         = "198.18.0.7", "203.0.113.9"
 )
 
 // space is a network namespace; nil is the machine's.

@@ -33,3 +33,10 @@ func TestMain(m *testing.M) {
 	}
 	goleak.VerifyTestMain(m)
 }
+
+// The machine is the tests' own namespace. It has no default route, a task with a network of
+// its own, and a neighbour.
+const (
+	machineIP, farIP, taskIP = "192.0.2.1", "192.0.2.2", "10.1.0.2"
+	webIP, literalIP         = "198.18.0.7", "203.0.113.9"
+)
