@@ -7,6 +7,7 @@ import (
 	"iter"
 	"math"
 	"slices"
+	"sync"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
@@ -65,8 +66,14 @@ func (v View) AppVersion(id dcos.AppID, at dcos.Version) (*dcos.App, bool) { ret
 func (v View) AppVersions(id dcos.AppID) iter.Seq[*dcos.App] { return v.t.appVersions(id) }
 
 func (t *tables) appAt(id dcos.AppID, at dcos.Version) (*dcos.App, bool) {
-	return t.versions.Get(&dcos.App{ID: id, Version: at})
+	key := versionKeys.Get().(*dcos.App)
+	defer versionKeys.Put(key)
+	key.ID, key.Version = id, at
+	return t.versions.Get(key)
 }
+
+// versionKeys has the keys of appAt. An app is large, and readers look one up for every task.
+var versionKeys = sync.Pool{New: func() any { return new(dcos.App) }}
 
 func (t *tables) appVersions(id dcos.AppID) iter.Seq[*dcos.App] {
 	return func(yield func(*dcos.App) bool) {
