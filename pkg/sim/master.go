@@ -226,6 +226,10 @@ func (m *master) carry(f consensus.Effect) {
 		from := m.id
 		if to := w.member(f.To); to != nil {
 			w.net.datagram(m.host, to.host, "raft", func() {
+				if to.paused <= w.now { // the most frequent event needs no item
+					to.step(consensus.Received{From: from, Msg: f.Msg})
+					return
+				}
 				w.do(&item{what: "raft", who: to.host, of: &to.process, life: to.life, run: func() { to.step(consensus.Received{From: from, Msg: f.Msg}) }})
 			})
 		}

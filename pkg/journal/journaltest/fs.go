@@ -266,6 +266,9 @@ func resize(b []byte, n int64) []byte {
 	if n <= int64(len(b)) {
 		return b[:n]
 	}
+	if n > int64(cap(b)) {
+		b = slices.Grow(b, int(n)) // append grows a large file by only a quarter
+	}
 	return append(b, make([]byte, n-int64(len(b)))...)
 }
 
