@@ -35,6 +35,7 @@ type Options struct {
 	From   uint64        // the first of them
 	Length time.Duration // virtual duration of each run
 	Clouds bool          // run pools against hostile providers instead; Length does not apply
+	Kept   bool          // run the seeds of sim.Kept instead, each with its own flags
 	Jobs   int
 	Again  int    // how often to run Seed and compare the traces
 	Replay bool   // run failing seeds twice more and compare the traces
@@ -68,10 +69,25 @@ var ErrFound = errors.New("the simulation has failed")
 // Command runs the simulator with command-line arguments; see Options.Self for
 // self. It returns dcos.ErrInvalid if the arguments are invalid.
 func Command(ctx context.Context, self, args []string, out io.Writer) error {
-	o := Options{Self: self}
+	o, err := parseOptions(args, out)
+	if errors.Is(err, flag.ErrHelp) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	o.Self = self
+	return Main(ctx, o, out)
+}
+
+// usualLength is the virtual duration of a run without --minutes.
+const usualLength = 10 * time.Minute
+
+// parseOptions parses a command line, and prints its help to out.
+func parseOptions(args []string, out io.Writer) (o Options, err error) {
 	flags := flag.NewFlagSet("sim", flag.ContinueOnError)
 	flags.SetOutput(out)
-	minutes := 10.0
+	minutes := usualLength.Minutes()
 	flags.Uint64Var(&o.Seed, "seed", 0, "run this one seed and print the hash of its trace")
 	flags.BoolVar(&o.Trace, "trace", false, "with --seed: print the whole trace")
 	flags.IntVar(&o.Again, "replay", 1, "with --seed: run it this many times, each in its own process, and compare the traces and results byte for byte, also of failures")
@@ -79,6 +95,7 @@ func Command(ctx context.Context, self, args []string, out io.Writer) error {
 	flags.Uint64Var(&o.From, "from", 1, "first seed to run")
 	flags.Float64Var(&minutes, "minutes", minutes, "virtual minutes of each run")
 	flags.BoolVar(&o.Clouds, "clouds", false, "run pools of rented machines against hostile providers, for some virtual hours each")
+	flags.BoolVar(&o.Kept, "kept", false, "run the seeds that have failed before, from "+keptFile+", in place of --seeds")
 	flags.IntVar(&o.Jobs, "jobs", runtime.NumCPU(), "number of processes that run seeds in parallel")
 	flags.BoolVar(&o.Replay, "replay-check", false, "run a sample of seeds, and every seed that fails, twice more and compare the traces byte for byte")
 	flags.BoolVar(&o.Mutate, "mutants", false, "afterwards plant known bugs in the source and check that each is caught (needs the source tree and a Go toolchain)")
@@ -87,32 +104,30 @@ func Command(ctx context.Context, self, args []string, out io.Writer) error {
 	flags.BoolVar(&o.child, "child", false, "print results as JSON; used by the simulator itself")
 	flags.Uint64Var(&o.count, "count", 1, "number of seeds of a child process")
 	if err := flags.Parse(args); err != nil {
-		if errors.Is(err, flag.ErrHelp) {
-			return nil
-		}
-		return fmt.Errorf("sim: %w: %w", dcos.ErrInvalid, err)
+		return o, fmt.Errorf("sim: %w: %w", dcos.ErrInvalid, err)
 	}
 	if flags.NArg() > 0 {
-		return fmt.Errorf("sim: %w: unexpected argument %q", dcos.ErrInvalid, flags.Arg(0))
+		return o, fmt.Errorf("sim: %w: unexpected argument %q", dcos.ErrInvalid, flags.Arg(0))
 	}
 	if o.Seeds < 1 || o.Jobs < 1 || o.Again < 1 {
-		return fmt.Errorf("sim: %w: --seeds %d, --jobs %d, --replay %d: give at least 1 of each", dcos.ErrInvalid, o.Seeds, o.Jobs, o.Again)
+		return o, fmt.Errorf("sim: %w: --seeds %d, --jobs %d, --replay %d: give at least 1 of each", dcos.ErrInvalid, o.Seeds, o.Jobs, o.Again)
 	}
 	one := false
 	flags.Visit(func(f *flag.Flag) { one = one || f.Name == "seed" })
 	if one && o.Seed == 0 {
-		return fmt.Errorf("sim: %w: --seed 0: the first seed is 1", dcos.ErrInvalid)
+		return o, fmt.Errorf("sim: %w: --seed 0: the first seed is 1", dcos.ErrInvalid)
 	}
 	o.Length = time.Duration(minutes * float64(time.Minute))
 	if o.Length < sim.Least {
-		return fmt.Errorf("sim: %w: --minutes %v: a run needs at least %v", dcos.ErrInvalid, minutes, sim.Least)
+		return o, fmt.Errorf("sim: %w: --minutes %v: a run needs at least %v", dcos.ErrInvalid, minutes, sim.Least)
 	}
-	return Main(ctx, o, out)
+	return o, nil
 }
 
 // Main runs the simulator. It returns ErrFound if the product has failed, and
 // another error if the simulation could not be completed.
 func Main(ctx context.Context, o Options, out io.Writer) error {
+	var found error
 	switch {
 	case o.child:
 		return runChild(ctx, o, out)
@@ -120,16 +135,15 @@ func Main(ctx context.Context, o Options, out io.Writer) error {
 		return runAgain(ctx, o, o.Self, out)
 	case o.Seed != 0:
 		return runOne(ctx, o, out)
+	case o.Kept:
+		found = runKept(ctx, o, sim.Kept, out)
+	case o.Mutant == "":
+		found = runMany(ctx, o, out)
 	}
-	if o.Mutant == "" {
-		if err := runMany(ctx, o, out); err != nil {
-			return err
-		}
+	if found != nil || !o.Mutate && o.Mutant == "" {
+		return found // a seed that fails without a mutant would seem to catch them all
 	}
-	if o.Mutate || o.Mutant != "" {
-		return runMutants(ctx, o, out)
-	}
-	return nil
+	return runMutants(ctx, o, out)
 }
 
 // runChild runs a few seeds and prints one outcome per line.
@@ -139,9 +153,14 @@ func runChild(ctx context.Context, o Options, out io.Writer) error {
 	// longer.
 	debug.SetGCPercent(1500)
 	debug.SetMemoryLimit(1 << 30)
+	useHugePages(900 << 20)
 	enc := json.NewEncoder(out)
 	for seed := o.From; seed < o.From+o.count && ctx.Err() == nil; seed++ {
-		if err := enc.Encode(sim.Seeded(o.run(seed))); err != nil {
+		// A run is hundreds of times faster than real time, unless a core never returns.
+		stuck := time.AfterFunc(o.Length, func() { panic("the run does not end") })
+		got := sim.Seeded(o.run(seed))
+		stuck.Stop()
+		if err := enc.Encode(got); err != nil {
 			return err
 		}
 	}

@@ -2,6 +2,7 @@ package hunt
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -14,6 +15,9 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
+	"github.com/dcos-go/dcos/pkg/lazy"
 	"github.com/dcos-go/dcos/pkg/sim"
 )
 
@@ -25,7 +29,7 @@ const most = 50
 type tally struct {
 	runs, events int
 	counts       map[string]int
-	failed       []sim.Outcome
+	failed       []failure
 	slowest      time.Duration // longest time to come to rest
 	kinds        int           // least number of kinds of faults in a run
 }
@@ -40,8 +44,40 @@ func (t *tally) add(o sim.Outcome) {
 		t.counts[k] += n
 	}
 	t.slowest = max(t.slowest, o.Converged)
-	if o.Violation != "" {
-		t.failed = append(t.failed, o)
+}
+
+// failure is the outcome of a seed that has failed, and the options of its run.
+type failure struct {
+	sim.Outcome
+	run Options
+}
+
+// name returns the seed with the flags that it needs.
+func (f failure) name() string {
+	if !f.run.Clouds && f.run.Length == usualLength {
+		return fmt.Sprint(f.Seed)
+	}
+	return fmt.Sprint(f.Seed, " ", strings.Join(f.run.runFlags(), " "))
+}
+
+// reporter returns a function for spread that prints each failure, the first with its events.
+func reporter(out io.Writer) func(failure) bool {
+	first := true
+	return func(f failure) bool {
+		report(out, f.run, f.Outcome, first)
+		first = false
+		return true
+	}
+}
+
+// nameFailures prints one line with all seeds that have failed, if there are any.
+func (t *tally) nameFailures(out io.Writer) {
+	var names []string
+	for _, f := range t.failed {
+		names = append(names, f.name())
+	}
+	if len(names) > 0 {
+		fmt.Fprintf(out, "sim: failed seeds: %s\n", strings.Join(names, ", "))
 	}
 }
 
@@ -68,27 +104,31 @@ func (t *tally) print(out io.Writer, o Options, took time.Duration) (never []str
 // enough is the number of seeds in which every expected event must occur.
 const enough = 500
 
-// runMany runs the seeds and prints the counts of all events, and every failure.
+// runMany runs all seeds, whatever fails, and prints the counts of all events. It ends with
+// the seeds that have failed, also if it is interrupted.
 func runMany(ctx context.Context, o Options, out io.Writer) error {
 	from := time.Now()
-	t, err := spread(ctx, o, o.Self, o.Seeds, false)
-	if err != nil {
-		return err
+	t, err := spread(ctx, o.batches(most), o.Jobs, reporter(out))
+	var never []string
+	if err == nil {
+		never = t.print(out, o, time.Since(from).Round(100*time.Millisecond))
 	}
-	slices.SortFunc(t.failed, func(a, b sim.Outcome) int { return int(a.Seed) - int(b.Seed) })
-	never := t.print(out, o, time.Since(from).Round(100*time.Millisecond))
-	for i, f := range t.failed {
-		report(out, o, f, i == 0)
+	if err == nil && o.Replay {
+		err = replay(ctx, o, t.failed, out)
 	}
-	if o.Replay {
-		if err := replay(ctx, o, t.failed, out); err != nil {
-			return err
-		}
+	if len(t.failed) > 0 {
+		fmt.Fprintf(out, "sim: add to %s, with the cause once it is known:\n", keptFile)
 	}
+	for _, f := range t.failed {
+		fmt.Fprintln(out, f.keptLine())
+	}
+	t.nameFailures(out)
 	switch {
+	case err != nil:
+		return err
 	case len(t.failed) > 0:
 		return ErrFound
-	case t.kinds < sim.LeastKinds && o.Length >= 10*time.Minute && !o.Clouds:
+	case t.kinds < sim.LeastKinds && o.Length >= usualLength && !o.Clouds:
 		fmt.Fprintf(out, "sim: a run had only %d kinds of faults, expected at least %d\n", t.kinds, sim.LeastKinds)
 		return ErrFound
 	case len(never) > 0 && t.runs >= enough:
@@ -98,60 +138,53 @@ func runMany(ctx context.Context, o Options, out io.Writer) error {
 	return nil
 }
 
-// spread runs seeds in several processes in parallel. If first is set, it stops
-// at the first failure.
-func spread(ctx context.Context, o Options, program []string, seeds int, first bool) (tally, error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	t := tally{counts: map[string]int{}}
-	var (
-		mu   sync.Mutex
-		next = o.From
-		fail error
-		work sync.WaitGroup
-	)
-	take := func() (from, n uint64) {
-		mu.Lock()
-		defer mu.Unlock()
-		from = next
-		remaining := o.From + uint64(seeds) - next
-		if n = min(remaining, 1); !first { // seeds after the first failure would be wasted
-			n = min(remaining, max(1, min(most, remaining/uint64(4*max(o.Jobs, 1))))) // small batches at the end, so that all jobs end together
-		}
-		next += n
-		return from, n
+// batches divides the seeds among child processes. The last batches are small, so that all
+// jobs end together.
+func (o Options) batches(largest int) (all []Options) {
+	for left := o.Seeds; left > 0; left -= int(o.count) {
+		o.count = uint64(max(1, min(largest, left/(4*max(o.Jobs, 1)))))
+		all = append(all, o)
+		o.From += o.count
 	}
-	for range max(o.Jobs, 1) {
-		work.Go(func() { // until there are no more seeds, or ctx ends
-			for ctx.Err() == nil {
-				from, n := take()
-				if n == 0 {
-					return
-				}
-				got, err := child(ctx, o, program, from, n)
-				mu.Lock()
-				for _, g := range got {
-					t.add(g)
-				}
-				if err != nil && ctx.Err() == nil && fail == nil {
-					fail = err
-				}
-				stop := fail != nil || first && len(t.failed) > 0
-				mu.Unlock()
-				if stop {
-					cancel()
-				}
-			}
-		})
-	}
-	work.Wait()
-	if fail == nil && t.runs < seeds && len(t.failed) == 0 {
-		fail = context.Cause(ctx)
-	}
-	return t, fail
+	return all
 }
 
-// child runs a batch of seeds in a child process.
+// spread runs batches in parallel. It passes the failures to goOn, one at a time, and stops
+// if that returns false. The tally has what was run, also with an error.
+func spread(ctx context.Context, batches []Options, jobs int, goOn func(failure) bool) (tally, error) {
+	t := tally{counts: map[string]int{}}
+	var mu sync.Mutex
+	work, ctx := errgroup.WithContext(ctx)
+	work.SetLimit(max(jobs, 1))
+	for _, b := range batches {
+		work.Go(func() error { // until the batch or ctx ends
+			got, err := child(ctx, b, b.Self, b.From, b.count)
+			mu.Lock()
+			defer mu.Unlock()
+			for _, g := range got {
+				if t.add(g); g.Violation == "" {
+					continue
+				}
+				if t.failed = append(t.failed, failure{g, b}); !goOn(failure{g, b}) {
+					return ErrFound
+				}
+			}
+			return cmp.Or(ctx.Err(), err)
+		})
+	}
+	err := work.Wait()
+	slices.SortFunc(t.failed, func(a, b failure) int { return cmp.Compare(a.Seed, b.Seed) })
+	if errors.Is(err, ErrFound) {
+		return t, nil
+	}
+	return t, err
+}
+
+// crash matches what the Go runtime prints when it ends a process.
+var crash = lazy.Regexp(`(?m)^(fatal error|panic): .*`)
+
+// child runs a batch of seeds in a child process. If a seed makes that crash, it has failed,
+// and another process runs the rest.
 func child(ctx context.Context, o Options, program []string, from, n uint64) ([]sim.Outcome, error) {
 	args := slices.Concat(program[1:], []string{"--child", "--from", strconv.FormatUint(from, 10), "--count", strconv.FormatUint(n, 10)}, o.runFlags())
 	cmd := exec.CommandContext(ctx, program[0], args...)
@@ -169,6 +202,10 @@ func child(ctx context.Context, o Options, program []string, from, n uint64) ([]
 		}
 		got = append(got, one)
 	}
+	if why, done := crash().Find(stderr.Bytes()), uint64(len(got)); err != nil && why != nil && done < n {
+		rest, err := child(ctx, o, program, from+done+1, n-done-1)
+		return slices.Concat(got, []sim.Outcome{{Seed: from + done, At: "?", Violation: string(why)}}, rest), err
+	}
 	if err != nil {
 		return got, fmt.Errorf("sim: the process for seeds %d to %d: %w: %s", from, from+n-1, err, bytes.TrimSpace(stderr.Bytes()))
 	}
@@ -182,7 +219,7 @@ func child(ctx context.Context, o Options, program []string, from, n uint64) ([]
 const replayed = 5
 
 // replay runs seeds twice and compares their whole traces.
-func replay(ctx context.Context, o Options, failed []sim.Outcome, out io.Writer) error {
+func replay(ctx context.Context, o Options, failed []failure, out io.Writer) error {
 	var seeds []uint64
 	for _, f := range failed {
 		seeds = append(seeds, f.Seed)

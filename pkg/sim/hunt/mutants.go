@@ -2,7 +2,6 @@ package hunt
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -32,11 +31,10 @@ type mutant struct {
 // show in about one seed of a hundred, and must not escape new seeds by chance.
 const mutantSeeds = 600
 
-// runMutants builds the simulator once per mutant and runs seeds until the bug
-// is caught. If it is not, the simulator is too weak.
+// runMutants builds the simulator with the mutants and runs seeds until each
+// is caught. If one is not, the simulator is too weak.
 func runMutants(ctx context.Context, o Options, out io.Writer) error {
-	tool, err := exec.LookPath("go")
-	if err != nil {
+	if _, err := exec.LookPath("go"); err != nil {
 		return errors.New("sim: --mutants needs a Go toolchain, but `go` was not found: install Go or leave out --mutants")
 	}
 	root, err := sourceRoot(o.Source)
@@ -52,8 +50,12 @@ func runMutants(ctx context.Context, o Options, out io.Writer) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	p := panel{o: o, out: out, tool: tool, root: root, dir: dir, queue: all}
-	p.o.Jobs = 1 // per mutant; o.Jobs mutants are tested in parallel
+	p := panel{o: o, out: out, root: root, dir: dir, queue: all}
+	if len(all) > 1 {
+		if err := p.buildShared(ctx); err != nil {
+			return err
+		}
+	}
 	var work sync.WaitGroup
 	for range max(o.Jobs, 1) {
 		work.Go(func() { // until there are no more mutants, or ctx ends
@@ -75,9 +77,10 @@ func runMutants(ctx context.Context, o Options, out io.Writer) error {
 
 // panel tests mutants in parallel.
 type panel struct {
-	o               Options
-	out             io.Writer
-	tool, root, dir string
+	o         Options
+	out       io.Writer
+	root, dir string
+	shared    map[string]bool // the mutants that are dormant in sharedProgram
 
 	mu      sync.Mutex
 	queue   []mutant      // guarded by mu, as all below
@@ -97,16 +100,42 @@ func (p *panel) next() (mutant, bool) {
 	return m, true
 }
 
-// test builds one mutant and runs seeds until it is caught.
+// sharedProgram is the name of the simulator in which all bugs are dormant.
+const sharedProgram = "dormant"
+
+// buildShared builds sharedProgram. It has the mutants that were not asked for too, so that
+// the next choice of mutants finds it in the build cache.
+func (p *panel) buildShared(ctx context.Context) error {
+	all, err := readMutants(p.root, "")
+	if err != nil {
+		return err
+	}
+	var files overlay
+	files, p.shared = dormant(p.root, all)
+	return files.build(ctx, p.root, filepath.Join(p.dir, sharedProgram))
+}
+
+// firstFailure runs one seed after the other until one fails, at most mutantSeeds.
+func firstFailure(ctx context.Context, o Options) (tally, error) {
+	o.Seeds = mutantSeeds
+	return spread(ctx, o.batches(1), 1, func(failure) bool { return false })
+}
+
+// test runs seeds with one mutant until it is caught.
 func (p *panel) test(ctx context.Context, m mutant) {
-	from := time.Now()
-	program, err := m.build(ctx, p.tool, p.root, p.dir)
+	from, program := time.Now(), filepath.Join(p.dir, m.name)
+	var err error
+	if p.shared[m.name] {
+		err = os.Symlink(sharedProgram, program)
+	} else {
+		err = m.buildAlone(ctx, p.root, program)
+	}
 	built := time.Since(from)
 	var t tally
 	if err == nil {
 		o := p.o
-		o.Clouds = m.clouds
-		t, err = spread(ctx, o, []string{program}, mutantSeeds, true)
+		o.Self, o.Clouds = []string{program}, m.clouds
+		t, err = firstFailure(ctx, o)
 		_ = os.Remove(program)
 	}
 	ran := time.Since(from) - built
@@ -132,12 +161,9 @@ func (p *panel) test(ctx context.Context, m mutant) {
 // sourceRoot returns the module's directory, which is at or above the named
 // directory or the working directory.
 func sourceRoot(named string) (string, error) {
-	dir := named
-	if dir == "" {
-		var err error
-		if dir, err = os.Getwd(); err != nil {
-			return "", err
-		}
+	dir, err := filepath.Abs(named)
+	if err != nil {
+		return "", err
 	}
 	for d := dir; ; d = filepath.Dir(d) {
 		if _, err := os.Stat(filepath.Join(d, "pkg", "sim", "mutants")); err == nil {
@@ -214,44 +240,4 @@ func parseMutant(name, text string) (mutant, error) {
 		return m, errors.New("it must have the lines `file:` and `breaks:` and change the text")
 	}
 	return m, nil
-}
-
-// plant returns the source with the bug. It returns an error unless the source
-// has the text to be replaced exactly once.
-func (m mutant) plant(source string) (string, error) {
-	if n := strings.Count(source, m.before); n != 1 {
-		return "", fmt.Errorf("sim: mutant %s: the text to be replaced occurs %d times in %s, expected once: update the mutant", m.name, n, m.file)
-	}
-	return strings.Replace(source, m.before, m.after, 1), nil
-}
-
-// build builds the simulator with the bug. It does not change the source tree.
-func (m mutant) build(ctx context.Context, tool, root, dir string) (program string, err error) {
-	place := filepath.Join(root, filepath.FromSlash(m.file))
-	source, err := os.ReadFile(place)
-	if err != nil {
-		return "", fmt.Errorf("sim: mutant %s: %w", m.name, err)
-	}
-	text, err := m.plant(string(source))
-	if err != nil {
-		return "", err
-	}
-	planted := filepath.Join(dir, m.name+".go")
-	overlay := filepath.Join(dir, m.name+".json")
-	program = filepath.Join(dir, m.name)
-	spec, err := json.Marshal(map[string]map[string]string{"Replace": {place: planted}})
-	if err != nil {
-		return "", err
-	}
-	err = errors.Join(os.WriteFile(planted, []byte(text), 0o600), os.WriteFile(overlay, spec, 0o600))
-	if err != nil {
-		return "", err
-	}
-	cmd := exec.CommandContext(ctx, tool, "build", "-ldflags=-s -w", "-overlay", overlay, "-o", program, "./pkg/sim/simmain")
-	cmd.Dir = root
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if text, err := cmd.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("sim: mutant %s does not build: %w\n%s", m.name, err, text)
-	}
-	return program, nil
 }
