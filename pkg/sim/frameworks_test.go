@@ -1,6 +1,6 @@
-// Contests have no goroutines and take minutes with the race detector. `make unit` runs them.
+// Contests have no goroutines and take minutes with the race detector. `make hunt` runs them.
 
-//go:build !race
+//go:build proof && !race
 
 package sim
 

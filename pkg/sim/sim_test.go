@@ -3,6 +3,8 @@ package sim
 import (
 	"fmt"
 	"io"
+	"runtime"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
@@ -19,12 +21,17 @@ import (
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	runtime.GOMAXPROCS(1) // as in a hunt: runs are sequential, and most of their memory is short-lived
+	debug.SetGCPercent(800)
+	goleak.VerifyTestMain(m)
+}
 
 // Simulations replace crypto/rand.Reader, so the tests in this package do not
 // run in parallel.
 
 func TestSameSeedGivesTheSameTraceByteForByte(t *testing.T) {
+	hashes := map[uint64]bool{}
 	for _, seed := range []uint64{3, 11} {
 		var first, second []string
 		a := Seeded(Run{Seed: seed, Length: Least, Trace: func(l string) { first = append(first, l) }})
@@ -44,9 +51,10 @@ func TestSameSeedGivesTheSameTraceByteForByte(t *testing.T) {
 		if quiet.Hash != a.Hash {
 			t.Fatalf("seed %d: hash %x with a trace, %x without", seed, a.Hash, quiet.Hash)
 		}
+		hashes[a.Hash] = true
 	}
-	if a, b := Seeded(Run{Seed: 1, Length: Least}), Seeded(Run{Seed: 2, Length: Least}); a.Hash == b.Hash {
-		t.Fatalf("seeds 1 and 2 have the same trace %x", a.Hash)
+	if len(hashes) != 2 {
+		t.Fatal("two seeds have the same trace")
 	}
 }
 
