@@ -14,6 +14,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/journal"
 	"github.com/dcos-go/dcos/pkg/journal/journaltest"
+	"github.com/dcos-go/dcos/pkg/sim/seedtest"
 )
 
 func must(t *testing.T, err error) {
@@ -329,7 +330,7 @@ func TestOpenMakesWhatItReadsDurable(t *testing.T) {
 func TestOpenRewritesTheTailOfAFailedFsync(t *testing.T) {
 	// The fsync fails, but the kernel marks the pages as clean. The next process
 	// reads the record from the page cache. Then the power fails.
-	for seed := range uint64(20) {
+	for seed := range seedtest.Seeds(t, 20) {
 		fs := journaltest.New(seed)
 		j, _ := open(t, fs, journal.Options{})
 		must(t, j.Append(recs("promised")...))

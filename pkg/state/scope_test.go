@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/sim/seedtest"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -29,8 +30,8 @@ func TestACutViewHasTheRowsOfItsScopeInOrder(t *testing.T) {
 			t.Fatal(put.Err(), add.Err())
 		}
 	}
-	ids, random := append([]dcos.AppID{"/a", "/a/y", "/a-b", "/a.b", "/a.instance-1", "/b"}, apps...), rand.New(rand.NewPCG(1, 1))
-	for range 500 {
+	for seed := range seedtest.Seeds(t, 500) {
+		ids, random := append([]dcos.AppID{"/a", "/a/y", "/a-b", "/a.b", "/a.instance-1", "/b"}, apps...), rand.New(rand.NewPCG(seed, 1))
 		random.Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] })
 		scope := dcos.NewScope(ids[:random.IntN(5)]...)
 		cut := v.Within(scope)

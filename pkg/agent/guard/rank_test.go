@@ -5,13 +5,14 @@ import (
 	"testing"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/sim/seedtest"
 )
 
 func TestATaskBeyondItsReservationLooksLargerThanAnyWithinItsOwn(t *testing.T) {
 	t.Parallel()
 	const machine = 64 << 30
-	random := rand.New(rand.NewPCG(1, 2))
-	for range 1000 {
+	for seed := range seedtest.Seeds(t, 1000) {
+		random := rand.New(rand.NewPCG(seed, 2))
 		var all []Reservation
 		free := int64(machine) * 9 / 10
 		for i, id := range []dcos.TaskID{"fixed", "a", "b"} {

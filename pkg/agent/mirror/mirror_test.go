@@ -20,6 +20,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"golang.org/x/sys/unix"
+
+	"github.com/dcos-go/dcos/pkg/sim/seedtest"
 )
 
 func must(t testing.TB, errs ...error) {
@@ -196,7 +198,7 @@ func stir(r *rand.Rand, dir string) {
 
 func TestCopyIsEqualAfterChangesDuringPassesAndBrokenConnections(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(20) {
+	for seed := range seedtest.Seeds(t, 20) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			r, from, to := rand.New(rand.NewPCG(seed, 1)), inMemory(t), inMemory(t)
 			target, w := connect(t, from, to)

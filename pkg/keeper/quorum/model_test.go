@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/keeper/wal"
+	"github.com/dcos-go/dcos/pkg/sim/seedtest"
 )
 
 const patience = 10 * time.Second
@@ -249,7 +250,7 @@ const seeds = 200
 
 func TestNoCommitIsLostAndAHealedServiceWorks(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(seeds) {
+	for seed := range seedtest.Seeds(t, seeds) {
 		if err := play(seed, ""); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}

@@ -7,14 +7,15 @@ import (
 	"testing"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/sim/seedtest"
 )
 
 // Upgrades and returns may stop after any machine. The return still leads to the version
 // before the last upgrade, however often it is repeated.
 func TestAReturnLeadsToTheVersionBeforeTheLastUpgrade(t *testing.T) {
 	t.Parallel()
-	random := rand.New(rand.NewPCG(1, 2))
-	for range 200 {
+	for seed := range seedtest.Seeds(t, 200) {
+		random := rand.New(rand.NewPCG(seed, 2))
 		hosts := make([]*host, 1+random.IntN(6))
 		for i := range hosts {
 			hosts[i] = &host{versions: versions{since: 1, now: "v1", before: none}}

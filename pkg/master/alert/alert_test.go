@@ -14,6 +14,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/sim/seedtest"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -199,7 +200,7 @@ func TestAlertmanagerNeverSeesAnOpenAlertExpire(t *testing.T) {
 
 func TestAlertsAndEndsAlternateWhateverLeadersAndReceiversDo(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(50) {
+	for seed := range seedtest.Seeds(t, 50) {
 		r, n := rand.New(rand.NewPCG(seed, 0)), newNight(dcos.ReceiverSlack)
 		var present []Problem
 		for range 100 {

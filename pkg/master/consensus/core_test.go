@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/sim/seedtest"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -608,7 +609,7 @@ func TestEveryTicketIsAnsweredOnceUnderFaults(t *testing.T) {
 
 func TestSeededFaultsLoseNothing(t *testing.T) {
 	const seeds = 8 // pkg/sim runs thousands
-	for seed := range uint64(seeds) {
+	for seed := range seedtest.Seeds(t, seeds) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { chaos(t, seed) })
 	}
 }
@@ -682,7 +683,7 @@ func TestSameSeedGivesTheSameTrace(t *testing.T) {
 }
 
 func TestSoleMasterKeepsEverythingThroughCrashes(t *testing.T) {
-	for seed := range uint64(10) {
+	for seed := range seedtest.Seeds(t, 10) {
 		w := newWorld(t, seed, 1)
 		w.cfg = Config{SnapshotBytes: 4 << 10}
 		m := w.ms[1]

@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"github.com/dcos-go/dcos/pkg/sim/seedtest"
 )
 
 var testBins = []bin{
@@ -90,9 +92,9 @@ func TestCloudMachinesForTwoShapesCostNearlyTheOptimum(t *testing.T) {
 
 func TestPackingKeepsEveryBound(t *testing.T) {
 	t.Parallel()
-	r := rand.New(rand.NewPCG(2, 2))
-	for round := range 60 {
-		shapes, all := make([]shape, 1+r.IntN([]int{5, 40, 2 * window}[round%3])), 0
+	for seed := range seedtest.Seeds(t, 60) {
+		r := rand.New(rand.NewPCG(seed, 2))
+		shapes, all := make([]shape, 1+r.IntN([]int{5, 40, 2 * window}[seed%3])), 0
 		for i := range shapes {
 			s := anywhere(float64(r.IntN(1900)), float64(r.IntN(6000)), 1+r.IntN(4))
 			s.gap = float64(r.IntN(2) * r.IntN(1500))
@@ -102,13 +104,13 @@ func TestPackingKeepsEveryBound(t *testing.T) {
 			s.most[r.IntN(len(s.most))] = 1
 			shapes[i], all = s, all+s.count
 		}
-		l, scarce := limit{all, math.MaxInt64}, round%2 == 0
+		l, scarce := limit{all, math.MaxInt64}, seed%2 == 0
 		if scarce {
 			l = limit{1 + r.IntN(10), int64(r.IntN(5000))}
 		}
 		machines, _ := pack(shapes, testBins, within(l), 20_000)
 		if hourly, tasks := check(t, shapes, machines); hourly > l.hourly || len(machines) > l.machines || !scarce && tasks != all {
-			t.Errorf("round %d: %d of %d tasks on %d machines for %d, within %+v", round, tasks, all, len(machines), hourly, l)
+			t.Errorf("seed %d: %d of %d tasks on %d machines for %d, within %+v", seed, tasks, all, len(machines), hourly, l)
 		}
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/peer/table"
 	"github.com/dcos-go/dcos/pkg/peer/wire"
 	"github.com/dcos-go/dcos/pkg/resource"
+	"github.com/dcos-go/dcos/pkg/sim/seedtest"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -278,7 +279,7 @@ func TestOnlyAnEdgeCountsRequestsAndOnlyForItsRoutes(t *testing.T) {
 
 func TestChangesOfTablesAddUpToWhatANewLeaderSends(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(20) {
+	for seed := range seedtest.Seeds(t, 20) {
 		s, g := newSite(t), rand.New(rand.NewPCG(seed, 0))
 		for range 40 {
 			app := dcos.AppID(fmt.Sprint("/app", g.IntN(3)))

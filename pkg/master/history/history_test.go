@@ -19,6 +19,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/sim/seedtest"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -442,8 +443,8 @@ func TestACrashAtAnyByteCostsTheLastEntriesOnly(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	rng := rand.New(rand.NewPCG(1, 1))
-	for range 60 {
+	for seed := range seedtest.Seeds(t, 60) {
+		rng := rand.New(rand.NewPCG(seed, 1))
 		cut := headSize + rng.IntN(len(whole)-headSize)
 		if err := os.WriteFile(filepath.Join(dir, chapterName(base, logSuffix)), whole[:cut], 0o600); err != nil {
 			t.Fatal(err)

@@ -10,6 +10,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/offer"
 	"github.com/dcos-go/dcos/pkg/resource"
+	"github.com/dcos-go/dcos/pkg/sim/seedtest"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -105,7 +106,7 @@ func (f *framework) checkOffers() {
 }
 
 func TestWhateverHappensOffersFitAndNothingIsForgotten(t *testing.T) {
-	for seed := range uint64(10) {
+	for seed := range seedtest.Seeds(t, 10) {
 		w, _ := randomly(t, seed)
 		w.limit("x", 1000)
 		for _, id := range []dcos.FrameworkID{"a", "b"} {
@@ -126,7 +127,7 @@ func TestWhateverHappensOffersFitAndNothingIsForgotten(t *testing.T) {
 }
 
 func TestTheSameEventsGiveTheSameOffers(t *testing.T) {
-	for seed := range uint64(3) {
+	for seed := range seedtest.Seeds(t, 3) {
 		_, first := randomly(t, seed)
 		if _, second := randomly(t, seed); len(first) == 0 || !slices.Equal(first, second) {
 			t.Errorf("seed %d: %d and %d offers, which differ", seed, len(first), len(second))

@@ -12,6 +12,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/master/placement"
 	"github.com/dcos-go/dcos/pkg/master/rebalance"
 	"github.com/dcos-go/dcos/pkg/resource"
+	"github.com/dcos-go/dcos/pkg/sim/seedtest"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -231,7 +232,7 @@ func randomCluster(t *testing.T, g *rand.Rand) *world {
 func TestPlansOfRandomClustersAreFeasibleAndComeToRest(t *testing.T) {
 	t.Parallel()
 	made := 0
-	for seed := range uint64(40) {
+	for seed := range seedtest.Seeds(t, 40) {
 		w, o := randomCluster(t, rand.New(rand.NewPCG(seed, 1))), everything
 		o.Tight = seed%2 == 0
 		for round, p := 0, w.plan(o); !p.Idle(); round, p = round+1, w.plan(o) {

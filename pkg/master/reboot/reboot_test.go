@@ -10,6 +10,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/app"
+	"github.com/dcos-go/dcos/pkg/sim/seedtest"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -35,7 +36,7 @@ func (w *world) rows() []*state.RebootMachine { return slices.Collect(w.v.Reboot
 func (w *world) drains() int { return len(slices.Collect(w.v.DrainingOrSuspect())) }
 
 func TestEachMachineRebootsOnceAndNothingFallsBelowItsMinimum(t *testing.T) {
-	for seed := range uint64(20) {
+	for seed := range seedtest.Seeds(t, 20) {
 		w := newWorld(t, seed, 9)
 		w.deploy("/web", 5, 5, "")
 		w.deploy("/a", 8, 4, apart+volumes+hasty)

@@ -17,6 +17,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/master/secret"
 	"github.com/dcos-go/dcos/pkg/peer/link"
 	"github.com/dcos-go/dcos/pkg/resource"
+	"github.com/dcos-go/dcos/pkg/sim/seedtest"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -174,7 +175,7 @@ func (w *world) authenticate(token string) error {
 
 func TestMachinesAcceptEachOtherWhoeverLeadsOrIsAway(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(8) {
+	for seed := range seedtest.Seeds(t, 8) {
 		w, dice := newWorld(t, state.Level), mathrand.New(mathrand.NewPCG(seed, 0))
 		for range 3 {
 			w.begin(time.Duration(dice.IntN(2)) * 20 * time.Second)

@@ -15,6 +15,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/peer/wire"
 	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/sim/invariants"
+	"github.com/dcos-go/dcos/pkg/sim/seedtest"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -252,7 +253,7 @@ func (h *haul) step() {
 func TestMovesLoseNoWriteUnderFaults(t *testing.T) {
 	t.Parallel()
 	ends := map[state.VolumePhase]int{}
-	for seed := range uint64(40) {
+	for seed := range seedtest.Seeds(t, 40) {
 		h := &haul{world: newWorld(t), r: rand.New(rand.NewPCG(seed, 0)), data: map[dcos.VolumeID][2]int{}, sealed: map[dcos.VolumeID]uint64{}}
 		h.fatal = func(format string, args ...any) { t.Fatalf("seed %d: %s", seed, fmt.Sprintf(format, args...)) }
 		h.addNodes(4, 4)

@@ -11,6 +11,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/share"
 	"github.com/dcos-go/dcos/pkg/resource"
+	"github.com/dcos-go/dcos/pkg/sim/seedtest"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -153,7 +154,7 @@ func randomCluster(t *testing.T, rng *rand.Rand) *cluster {
 func TestATreeAllowsExactlyWhatTheStateAllows(t *testing.T) {
 	t.Parallel()
 	kept := 0
-	for seed := range uint64(200) {
+	for seed := range seedtest.Seeds(t, 200) {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		c := randomCluster(t, rng)
 		tree := share.New(c.view) // follows the state by Take and Return alone
@@ -186,7 +187,7 @@ func TestATreeAllowsExactlyWhatTheStateAllows(t *testing.T) {
 
 func TestTheOrderOfRolesIsTotal(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(100) {
+	for seed := range seedtest.Seeds(t, 100) {
 		tree := share.New(randomCluster(t, rand.New(rand.NewPCG(seed, 1))).view)
 		var roles []*share.Role
 		for _, id := range manyRoles {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/sim/seedtest"
 )
 
 var (
@@ -141,8 +142,8 @@ func TestAClockThatJumpsDoesNoLastingHarm(t *testing.T) {
 
 func TestPackedValuesAreCloseAndDoNotDrift(t *testing.T) {
 	t.Parallel()
-	r := rand.New(rand.NewPCG(3, 4))
-	for range 2000 {
+	for seed := range seedtest.Seeds(t, 2000) {
+		r := rand.New(rand.NewPCG(seed, 4))
 		points := make([]Point, 1+r.IntN(maxPoints))
 		most := float32(math.Exp(r.NormFloat64() * 10))
 		for i := range points {
@@ -267,8 +268,8 @@ func TestADamagedCopyIsAGapAndNotATrap(t *testing.T) {
 		}
 	}
 	whole := copyOf(s, time.Time{})
-	r := rand.New(rand.NewPCG(7, 8))
-	for range 300 {
+	for seed := range seedtest.Seeds(t, 300) {
+		r := rand.New(rand.NewPCG(seed, 8))
 		bad := bytes.Clone(whole)
 		at := r.IntN(len(bad))
 		if bad[at] ^= byte(1 + r.IntN(255)); r.IntN(2) == 0 {
