@@ -19,20 +19,23 @@ const (
 // Finding is what restored masters have learned about a volume from its disk.
 type Finding uint8
 
-// The findings about a volume. They end when a task gets it.
+// The findings about a volume, of which it may have several. They end when a task gets it.
 const (
-	VolumeAsKnown Finding = iota
-	VolumeFound           // the masters did not know it, or have found a rival of it
-	VolumeSent            // a move has made a complete copy of it, which may have gone on
-	VolumeMissing         // it was moved or destroyed, or never made
+	VolumeAsKnown Finding = 0
+	VolumeFound   Finding = 1 // the masters did not know it, or have found a rival of it
+	VolumeSent    Finding = 2 // a move has left its data in two places, and the other one may have gone on
+	VolumeMissing Finding = 4 // it was moved or destroyed, or never made; this one stands alone
 )
+
+// Has reports whether a finding is among f.
+func (f Finding) Has(one Finding) bool { return f&one != 0 }
 
 // DiskVolume is a volume as its disk describes it.
 type DiskVolume struct {
 	ID   VolumeID        `cbor:"1,keyasint" json:"id"`
 	Size resource.Scalar `cbor:"2,keyasint" json:"size"` // MiB
 	Disk string          `cbor:"3,keyasint,omitempty" json:"disk,omitempty"`
-	// Epoch is that of its last task, or 0.
+	// Epoch is that of the last task that had its data, here or before a move, or 0.
 	Epoch Epoch `cbor:"4,keyasint,omitempty" json:"epoch,omitempty"`
 	// Sealed is the round in which a move completed it, and Instance the one that it was made for.
 	Sealed   uint64 `cbor:"5,keyasint,omitempty" json:"sealed,omitempty"`

@@ -35,7 +35,7 @@ func (v View) Homes(id dcos.AppID) []Home {
 		}
 	}
 	var homes []Home
-	newest := make(map[string]dcos.Epoch) // by the instance that they were made for
+	newest := make(map[string]Home) // by the instance that they were made for
 	for r := range v.ReservationsOf(id) {
 		h := v.HomeIn(r)
 		if len(h.Volumes) == 0 {
@@ -44,10 +44,12 @@ func (v View) Homes(id dcos.AppID) []Home {
 		if k := last[r.ID]; k != nil && k.Epoch == h.Epoch { // below level 4, only its task knows when a volume was freed
 			h.User, h.freedAt = dcos.InstanceOf(k.ID), max(h.freedAt, k.EndedAt)
 		}
-		newest[r.Instance] = max(newest[r.Instance], h.Epoch)
+		if o, ok := newest[r.Instance]; !ok || cmp.Or(cmp.Compare(h.Epoch, o.Epoch), cmp.Compare(o.doubt(), h.doubt())) > 0 {
+			newest[r.Instance] = h
+		}
 		homes = append(homes, h)
 	}
-	homes = slices.DeleteFunc(homes, func(h Home) bool { return h.Instance != "" && h.Epoch < newest[h.Instance] })
+	homes = slices.DeleteFunc(homes, func(h Home) bool { return h.Instance != "" && h.ID != newest[h.Instance].ID })
 	stops := v.tieStopped(id, homes)
 	slices.SortStableFunc(homes, func(a, b Home) int {
 		switch {

@@ -44,7 +44,7 @@ func (x *txn) drainNode(c DrainNode) error {
 		}
 	}
 	n := *old
-	if n.Drain = &d; Awaited(old) {
+	if n.Drain = &d; Awaited(old) && c.Remove && !answersSoon(old) {
 		n.Survey = dcos.SurveyOpen
 	}
 	x.putDrained(&n)

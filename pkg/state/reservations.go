@@ -92,10 +92,13 @@ func (v View) ReservationsOf(app dcos.AppID) iter.Seq[*dcos.Reservation] {
 	}
 }
 
-// KeepsData reports whether a node must stay because of what is reserved there, or because its
-// rented machine is Unsurveyed.
+// KeepsData reports whether a node must stay because of what is reserved there, because it is
+// about to answer a survey, or because its rented machine is Unsurveyed.
 func (v View) KeepsData(n dcos.NodeID) bool {
 	if v.Restored() != 0 {
+		if at, ok := v.Node(n); ok && answersSoon(at) {
+			return true
+		}
 		if r, ok := v.RentalOfNode(n); ok && v.Unsurveyed(r) {
 			return true
 		}

@@ -79,6 +79,9 @@ func (v View) surveyOf(n *dcos.Node) dcos.Survey {
 		return dcos.Surveyed
 	}
 	if old, ok := v.Node(n.ID); ok {
+		if old.Survey == dcos.SurveyOpen && old.State == dcos.NodeLost { // it can answer now
+			return dcos.SurveyAwaited
+		}
 		return old.Survey
 	}
 	if n.Rented != nil {
@@ -96,13 +99,15 @@ func (v View) Unsurveyed(r *dcos.Rental) bool {
 		return false
 	}
 	if n, ok := v.NodeOfRental(r); ok {
-		return n.Survey != dcos.Surveyed && (n.Drain == nil || !n.Drain.Remove)
+		return n.Survey != dcos.Surveyed && (n.Drain == nil || !n.Drain.Remove || answersSoon(n))
 	}
 	return r.Instance != "" && r.AskedAt <= v.t.cluster.RestoredTo // it may have joined since
 }
 
-// Awaited reports whether instances wait for a node's survey. A drain after the restore ends that.
+// Awaited reports whether instances wait for a node's survey. Decommissioning a silent node ends that.
 func Awaited(n *dcos.Node) bool { return n.Survey == dcos.SurveyAwaited }
+
+func answersSoon(n *dcos.Node) bool { return Awaited(n) && n.State == dcos.NodeActive }
 
 // MayHaveNewer returns a node that must be asked before an instance of an app starts in a home, or
 // with nil on empty volumes. It returns nil if there is none.
@@ -124,7 +129,7 @@ func (v View) MayHaveNewer(app dcos.AppID, h *Home) *dcos.Node {
 	}
 	var silent *dcos.Node
 	for n := range v.Nodes() {
-		if Awaited(n) && n.State == dcos.NodeActive {
+		if answersSoon(n) {
 			return n
 		} else if Awaited(n) {
 			silent = cmp.Or(silent, n)
@@ -138,5 +143,8 @@ func (v View) MayHaveNewer(app dcos.AppID, h *Home) *dcos.Node {
 
 // Has reports whether a survey has made a finding about one of the home's volumes.
 func (h *Home) Has(f dcos.Finding) bool {
-	return slices.ContainsFunc(h.Volumes, func(vol *dcos.Volume) bool { return vol.Finding == f })
+	return slices.ContainsFunc(h.Volumes, func(vol *dcos.Volume) bool { return vol.Finding.Has(f) })
 }
+
+// doubt orders homes that a move has left with the same data: the lowest counts.
+func (h *Home) doubt() dcos.Finding { return h.Volumes[0].Finding &^ dcos.VolumeSent }

@@ -14,7 +14,7 @@ const (
 	// unknownOwner stands for the app of a found volume whose id names none. Such a volume has no
 	// path, so no definition can ask for it.
 	unknownOwner dcos.AppID = "/unknown-owner"
-	// unusedCopy is the epoch of a found copy that no task has had. Its source has at least its data,
+	// unusedCopy is the epoch of a found copy whose disk names none. Its source has at least its data,
 	// so it counts only without that.
 	unusedCopy dcos.Epoch = 1
 	// forgotten begins the name of an instance that only disks remember. A new one may get its id.
@@ -38,6 +38,7 @@ type surveying struct {
 	node  *dcos.Node
 	apps  map[dcos.AppID]bool // with findings
 	again bool                // the node must be asked once more
+	last  bool                // no other is awaited
 }
 
 func (x *txn) reportSurvey(c ReportSurvey) error {
@@ -45,7 +46,7 @@ func (x *txn) reportSurvey(c ReportSurvey) error {
 	if err != nil || n.Survey == dcos.Surveyed {
 		return err
 	}
-	s, v := surveying{x, n, map[dcos.AppID]bool{}, c.Inventory.Partial}, View{x.t}
+	s, v := surveying{txn: x, node: n, apps: map[dcos.AppID]bool{}, again: c.Inventory.Partial}, View{x.t}
 	onDisk := map[dcos.VolumeID]dcos.DiskVolume{}
 	var unknown []dcos.DiskVolume
 	for _, d := range c.Inventory.Volumes {
@@ -73,16 +74,30 @@ func (x *txn) reportSurvey(c ReportSurvey) error {
 			s.settleMove(*m, onDisk)
 		}
 	}
-	for _, app := range slices.Sorted(maps.Keys(s.apps)) {
-		s.settleHomes(app)
-	}
 	switch {
 	case !s.again:
 		x.setSurvey(n, dcos.Surveyed)
 	case c.Inventory.Partial:
 		x.setSurvey(n, dcos.SurveyOpen)
 	}
+	s.settle()
 	return nil
+}
+
+// settle decides about the apps with findings, and after the last answer about all that miss volumes.
+func (s *surveying) settle() {
+	v := View{s.t}
+	if s.last = v.MayHaveNewer("", nil) == nil; s.last {
+		for vol := range v.Volumes() {
+			if vol.Finding == dcos.VolumeMissing {
+				r, _ := v.Reservation(vol.Reservation) // every volume has one
+				s.apps[r.App] = true
+			}
+		}
+	}
+	for _, app := range slices.Sorted(maps.Keys(s.apps)) {
+		s.settleHomes(app)
+	}
 }
 
 // note records a finding about a volume of an app's home.
@@ -118,13 +133,16 @@ func (s *surveying) confirm(vol *dcos.Volume, d dcos.DiskVolume) {
 		if d.Sent {
 			s.note(vol, dcos.VolumeSent, vol.Epoch)
 		}
-	case vol.Finding == dcos.VolumeFound:
-		s.note(vol, dcos.VolumeFound, max(vol.Epoch, d.Epoch))
-	case d.Sent:
-		s.note(vol, dcos.VolumeSent, max(vol.Epoch, d.Epoch))
 	default:
-		s.note(vol, dcos.VolumeAsKnown, max(vol.Epoch, d.Epoch))
+		s.note(vol, vol.Finding&dcos.VolumeFound|sentOf(d), max(vol.Epoch, d.Epoch))
 	}
+}
+
+func sentOf(d dcos.DiskVolume) dcos.Finding {
+	if d.Sent {
+		return dcos.VolumeSent
+	}
+	return dcos.VolumeAsKnown
 }
 
 // adoptAll makes a home of the volumes that one task had last. If the disk does not tell two
@@ -194,7 +212,7 @@ func (s *surveying) adopt(found []dcos.DiskVolume) {
 	}
 	var volumes []*dcos.Volume
 	for _, d := range found {
-		vol := &dcos.Volume{ID: d.ID, Reservation: r.ID, Size: d.Size, Node: r.Node, Disk: d.Disk, Epoch: max(d.Epoch, unusedCopy), CreatedAt: s.t.time, FreedAt: freedAt, Finding: dcos.VolumeFound}
+		vol := &dcos.Volume{ID: d.ID, Reservation: r.ID, Size: d.Size, Node: r.Node, Disk: d.Disk, Epoch: max(d.Epoch, unusedCopy), CreatedAt: s.t.time, FreedAt: freedAt, Finding: dcos.VolumeFound | sentOf(d)}
 		_, vol.Path = ownerOf(d.ID)
 		if _, twice := v.Volume(d.ID); twice || vol.Check() != nil || len(d.Disk) > dcos.MaxName {
 			return
@@ -220,16 +238,17 @@ func (s *surveying) settleMove(m VolumeMove, onDisk map[dcos.VolumeID]dcos.DiskV
 	from, hasFrom := v.Reservation(m.Home)
 	to, hasTo := v.Reservation(m.Copy)
 	m.Doubt, m.ChangedAt = SourceUnseen, s.t.time // until the leader's next look
+	m.Round = max(m.Round+1, uint64(s.t.index))   // what the leader has concluded before this answer is void
 	if hasFrom && hasTo && !slices.ContainsFunc(m.Copies, func(id dcos.VolumeID) bool { return onDisk[id].Sealed == 0 }) {
 		next := *to
 		next.Role, next.CreatedAt = from.Role, from.CreatedAt
 		s.setReservation(to, &next)
 		for _, old := range slices.Collect(v.VolumesOf(to.ID)) {
 			vol := *old
-			vol.CopyOf, vol.Epoch, vol.FreedAt, vol.Finding = "", max(onDisk[vol.ID].Epoch, unusedCopy), s.t.time, dcos.VolumeFound
+			vol.CopyOf, vol.Epoch, vol.FreedAt, vol.Finding = "", max(onDisk[vol.ID].Epoch, unusedCopy), s.t.time, dcos.VolumeFound|sentOf(onDisk[vol.ID])
 			s.setVolume(old, &vol)
 		}
-		m.Phase, m.Round, m.Doubt, s.apps[m.App] = VolumesMoved, m.Round+1, NoDoubt, true
+		m.Phase, m.Doubt, s.apps[m.App] = VolumesMoved, NoDoubt, true
 		m.Why = "the restored masters have found it done; the side that was used last counts"
 	}
 	volumeMoveRows.put(s.txn, &m)
@@ -239,8 +258,9 @@ func (s *surveying) settleMove(m VolumeMove, onDisk map[dcos.VolumeID]dcos.DiskV
 func (s *surveying) settleHomes(app dcos.AppID) {
 	v := View{s.t}
 	for _, r := range slices.Collect(v.ReservationsOf(app)) {
+		r, _ = v.Reservation(r.ID) // it may have got another instance
 		old := v.HomeIn(r)
-		heir := v.heirOf(&old)
+		heir := v.heirOf(&old, s.last)
 		if heir == nil {
 			continue
 		}
@@ -248,9 +268,12 @@ func (s *surveying) settleHomes(app dcos.AppID) {
 			s.leave(&old)
 			continue
 		}
-		next := *heir
-		next.Instance = r.Instance
-		s.setReservation(heir, &next)
+		for _, o := range slices.Collect(v.ReservationsOf(app)) { // with those that the heir has left behind
+			if next := *o; o.Instance == heir.Instance && o.Instance != r.Instance {
+				next.Instance = r.Instance
+				s.setReservation(o, &next)
+			}
+		}
 		for _, vol := range old.Volumes {
 			s.setVolume(vol, nil)
 		}
@@ -263,7 +286,7 @@ func (s *surveying) settleHomes(app dcos.AppID) {
 func (s *surveying) leave(old *Home) {
 	for _, vol := range old.Volumes {
 		if vol.Finding == dcos.VolumeSent {
-			s.note(vol, dcos.VolumeFound, vol.Epoch)
+			s.note(vol, dcos.VolumeFound|dcos.VolumeSent, vol.Epoch)
 		}
 	}
 	for _, vol := range old.Volumes {
@@ -278,19 +301,21 @@ func (h *Home) allMissing() bool {
 }
 
 // heirOf returns the home that has taken the place of another, or nil: a later one of the same
-// instance, or for a missing one any later one that was found and is nobody's.
-func (v View) heirOf(old *Home) (heir *dcos.Reservation) {
+// instance. A missing one also yields to its copy, and with strangers to any later one that was
+// found and is nobody's.
+func (v View) heirOf(old *Home, strangers bool) (heir *dcos.Reservation) {
 	if len(old.Volumes) == 0 {
 		return nil
 	}
 	missing := old.allMissing()
 	for r := range v.ReservationsOf(old.App) {
 		same := r.Instance == old.Instance && r.Instance != ""
-		if !same && (!missing || !strings.HasPrefix(r.Instance, forgotten)) {
+		if !same && (!missing || !strangers || !strings.HasPrefix(r.Instance, forgotten)) {
 			continue
 		}
 		switch h := v.HomeIn(r); {
-		case h.Has(dcos.VolumeMissing), h.Epoch <= old.Epoch && (!missing || h.Epoch != unusedCopy):
+		case h.Has(dcos.VolumeMissing), len(h.Volumes) == 0:
+		case h.Epoch <= old.Epoch && (!missing || h.Epoch != unusedCopy && (!same || h.Epoch < old.Epoch)):
 		case same:
 			return r
 		case h.Has(dcos.VolumeFound):

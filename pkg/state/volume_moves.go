@@ -304,6 +304,9 @@ func (x *txn) switchHome(m *VolumeMove) error {
 	for _, old := range slices.Collect(v.VolumesOf(to.ID)) {
 		vol := *old
 		vol.CopyOf, vol.Epoch, vol.FreedAt = "", home.Epoch, home.freedAt
+		if home.Has(dcos.VolumeFound) {
+			vol.Finding = dcos.VolumeFound
+		}
 		x.setVolume(old, &vol)
 	}
 	return nil

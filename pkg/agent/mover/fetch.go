@@ -164,6 +164,9 @@ func (f *fetch) pass(o wire.CopyOrder) (done bool, err error) {
 	}
 	if f.took = time.Since(began); o.Last {
 		f.disconnect()
+		if err := f.m.NoteMoved(f.Copy, o.Epoch); err != nil {
+			return false, err
+		}
 		return true, f.m.Seal(f.Copy, o.Round, o.Instance)
 	}
 	return f.took < shortPass || before > 0 && f.took > before*3/4, nil

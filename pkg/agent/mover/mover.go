@@ -76,7 +76,7 @@ func (m *Mover) Send(ctx context.Context, o wire.CopyOrder) (r wire.CopyReport, 
 			return r, err
 		}
 		if o.Last {
-			_ = m.NoteSent(c.Volume) // a full disk is a reason to move, and must not prevent it
+			_, _ = m.NoteSent(c.Volume), m.NoteMoved(c.Volume, o.Epoch) // a full disk is a reason to move, and must not prevent it
 		}
 		r.Owned, r.Borrowed = r.Owned || owned, r.Borrowed || borrowed
 	}

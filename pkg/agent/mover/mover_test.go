@@ -151,12 +151,18 @@ func TestDisksTellWhereAVolumeHasMoved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		source, _ := startSource(t)
 		target, o := start(t, "target", t.TempDir(), source), order(2, true)
-		o.Instance = "first"
+		o.Instance, o.Epoch = "first", 7
 		_, err := source.Send(t.Context(), o)
 		must(t, err)
 		obey(t, target, o)
 		if in := target.Inventory(nil); len(in.Volumes) != 1 || in.Volumes[0].Instance != "first" || in.Volumes[0].Sealed != 2 {
 			t.Errorf("the target has %+v", in)
+		}
+		if d := target.Inventory(nil).Volumes[0]; d.Epoch != o.Epoch || !d.Sent {
+			t.Errorf("the unused copy does not tell how new it is, or that it has a rival: %+v", d)
+		}
+		if _, err := source.Attach("old", o.Epoch, 1<<20, ""); !errors.Is(err, dcos.ErrConflict) {
+			t.Errorf("the task that the move has ended gets the source again: %v", err)
 		}
 		if in := source.Inventory([]dcos.VolumeID{"old"}); len(in.Gone) > 0 || !in.Volumes[0].Sent {
 			t.Errorf("the source has %+v", in)

@@ -45,6 +45,7 @@ type volumeRecord struct {
 	Bytes   int64         `json:"bytes"`
 	Project uint32        `json:"project,omitempty"` // project id of its quota; 0 if it has none
 	Sealed  uint64        `json:"sealed,omitempty"`  // see Seal
+	Moved   dcos.Epoch    `json:"moved,omitempty"`   // see NoteMoved
 	// Instance and FreedAt are those of dcos.DiskVolume.
 	Instance string    `json:"instance,omitempty"`
 	FreedAt  dcos.Time `json:"freedAt,omitempty"`
@@ -202,6 +203,8 @@ func (v *Volumes) enter(id dcos.VolumeID, epoch dcos.Epoch, size int64, userName
 		return "", 0, err
 	case rec.ID != id:
 		return "", 0, fmt.Errorf("%w: %s belongs to volume %s", dcos.ErrConflict, dir, rec.ID)
+	case epoch != 0 && epoch <= rec.Moved:
+		return "", 0, fmt.Errorf("%w: a move has ended this task, which restored masters may not know", dcos.ErrConflict)
 	case rec.Epoch > epoch:
 		return "", 0, fmt.Errorf("%w: it belongs to a newer task (epoch %d, this one has %d)", dcos.ErrConflict, rec.Epoch, epoch)
 	}

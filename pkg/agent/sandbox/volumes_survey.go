@@ -26,6 +26,20 @@ func (v *Volumes) NoteSent(id dcos.VolumeID) error {
 // NoteUse records the instance that had a volume first, and when the task of an epoch ended, which
 // is 0 while it runs. It does nothing if another task has the volume.
 func (v *Volumes) NoteUse(id dcos.VolumeID, epoch dcos.Epoch, instance string, ended dcos.Time) error {
+	return v.amend(id, func(rec *volumeRecord) {
+		if rec.Epoch == epoch {
+			rec.Instance, rec.FreedAt = cmp.Or(rec.Instance, instance), ended
+		}
+	})
+}
+
+// NoteMoved records, at either end of a move, that the volume has all that tasks up to an epoch
+// write. None of them gets it again.
+func (v *Volumes) NoteMoved(id dcos.VolumeID, epoch dcos.Epoch) error {
+	return v.amend(id, func(rec *volumeRecord) { rec.Moved = max(rec.Moved, epoch) })
+}
+
+func (v *Volumes) amend(id dcos.VolumeID, change func(*volumeRecord)) error {
 	on, err := v.holder(id)
 	if err != nil {
 		return err
@@ -34,7 +48,7 @@ func (v *Volumes) NoteUse(id dcos.VolumeID, epoch dcos.Epoch, instance string, e
 	defer on.mu.Unlock()
 	old, err := readVolume(on.path(id))
 	rec := old
-	if rec.Instance, rec.FreedAt = cmp.Or(old.Instance, instance), ended; err != nil || old.Epoch != epoch || rec == old {
+	if change(&rec); err != nil || rec == old {
 		return err
 	}
 	return writeVolume(on.path(id), rec)
@@ -62,8 +76,8 @@ func (v *Volumes) Inventory(expected []dcos.VolumeID) (in dcos.Inventory) {
 		for _, r := range all {
 			there[r.ID] = true
 			in.Volumes = append(in.Volumes, dcos.DiskVolume{
-				ID: r.ID, Size: resource.Whole(max(r.Bytes>>20, 1)), Disk: path, Epoch: r.Epoch, Sealed: r.Sealed,
-				Instance: r.Instance, Sent: v.sent(r.ID), FreedAt: r.FreedAt,
+				ID: r.ID, Size: resource.Whole(max(r.Bytes>>20, 1)), Disk: path, Epoch: max(r.Epoch, r.Moved), Sealed: r.Sealed,
+				Instance: r.Instance, Sent: v.sent(r.ID) || r.Moved > r.Epoch, FreedAt: r.FreedAt,
 			})
 		}
 	}

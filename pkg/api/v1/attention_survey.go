@@ -54,7 +54,7 @@ func surveyAttention(v state.View) (out []client.Attention) {
 // appsWith returns the sorted apps that have a volume with a finding.
 func appsWith(v state.View, f dcos.Finding) (ids []string) {
 	for vol := range v.Volumes() {
-		if vol.Finding == f && !vol.Dropped {
+		if vol.Finding.Has(f) && !vol.Dropped {
 			r, _ := v.Reservation(vol.Reservation) // every volume has one
 			ids = append(ids, string(r.App))
 		}

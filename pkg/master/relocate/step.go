@@ -77,8 +77,10 @@ func Step(v state.View, m *state.VolumeMove, now dcos.Time, ask Ask) state.Comma
 func survey(v state.View, m *state.VolumeMove, to *dcos.Node, ask Ask) (r wire.CopyReport, wait string, sourceSeen bool) {
 	from, _ := v.Node(m.From) // a node with volumes cannot be removed
 	o := wire.CopyOrder{Round: m.Round, From: m.From, Addr: from.Addr, To: m.To, Last: m.Phase == state.VolumesFinishing}
-	if home, ok := v.Reservation(m.Home); ok {
-		o.Instance = home.Instance
+	var awaited *dcos.Node
+	if r, ok := v.Reservation(m.Home); ok {
+		home := v.HomeIn(r)
+		o.Instance, o.Epoch, awaited = home.Instance, home.Epoch, v.MayHaveNewer(m.App, &home)
 	}
 	for i, id := range m.Copies {
 		vol, _ := v.Volume(id) // it lasts as long as its reservation
@@ -90,6 +92,9 @@ func survey(v state.View, m *state.VolumeMove, to *dcos.Node, ask Ask) (r wire.C
 	}
 	if to.LastingDrain() != nil || to.Deactivated != 0 {
 		return wire.CopyReport{Trouble: to.Hostname + " was drained or deactivated", Fatal: true}, "", true
+	}
+	if awaited != nil { // the copy of an outdated source would look like the newest
+		return wire.CopyReport{Trouble: "the masters were restored, and " + awaited.Hostname + " may have newer volumes: see `dcos status`"}, "", true
 	}
 	if s := v.ActiveSeries(m.App); source.Borrowed || s != nil && s.Attempt != nil {
 		wait = "waits for a backup or another task that borrows the volumes"

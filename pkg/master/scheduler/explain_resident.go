@@ -39,7 +39,7 @@ func (e *explainer) holdHome(h *Hold, def *dcos.App, g waitingGroup, r *placemen
 		return true
 	}
 	if n := e.view.MayHaveNewer(def.ID, nil); n != nil {
-		h.Cause, h.Words = CausePlacement, surveyWords(n, "dcos node drain "+n.Hostname)
+		h.Cause, h.Words = CausePlacement, surveyWords(n, "dcos node decommission "+n.Hostname)
 		return true
 	}
 	return false
@@ -56,7 +56,7 @@ func (e *explainer) inDoubt(at *home, def *dcos.App) string {
 	case n != nil && move != nil && move.To == n.ID:
 		return surveyWords(n, fmt.Sprintf("dcos volume move --cancel --force '%s', which deletes the copy there", id))
 	case n != nil:
-		return surveyWords(n, "dcos node drain "+n.Hostname)
+		return surveyWords(n, "dcos node decommission "+n.Hostname)
 	case !at.Has(dcos.VolumeMissing):
 		return ""
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/relocate"
+	"github.com/dcos-go/dcos/pkg/master/service"
 	"github.com/dcos-go/dcos/pkg/peer/wire"
 	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/sim/invariants"
@@ -139,10 +140,12 @@ func TestAfterARestoreALostNodeHoldsUpOnlyNewVolumes(t *testing.T) {
 	w.wantVolumes("/db", home.Volumes[0].ID)
 	w.define("/shop/db", 2, withData)
 	w.wantVolumes("/shop/db", found.ID)
-	w.whyHas("/shop/db", "dcos node drain host-1")
 	w.must(state.DrainNode{Node: nodeID(1)})
+	w.wantVolumes("/shop/db", found.ID)
+	w.whyHas("/shop/db", "dcos node decommission host-1")
+	w.must(state.DrainNode{Node: nodeID(1), Remove: true})
 	if w.settle(); len(w.runningOf("/shop/db")) != 2 {
-		t.Error("it waits for a drained node")
+		t.Error("it waits for a decommissioned node")
 	}
 }
 
@@ -203,5 +206,92 @@ func TestAfterARestoreADrainKeepsTheCopyOfAMove(t *testing.T) {
 	}
 	if vol, ok := w.store.View().Volume(copied); !ok || vol.Dropped {
 		t.Error("the copy is given up")
+	}
+}
+
+func TestAFoundVolumeThatWasSentOnIsNeitherUsedNorMovedWhileANodeIsSilent(t *testing.T) {
+	t.Parallel()
+	w, home := beforeRestore(t)
+	w.must(state.PutNode{Node: node(2, 4)})
+	w.restoreMasters()
+	w.lose(nodeID(2))
+	stopover := newer("/db", home.Instance, forgotten)
+	stopover.Sent = true
+	w.answer(0)
+	w.answer(1, stopover)
+	w.wantVolumes("/db")
+	move := w.startMove(stopover.ID, 0)
+	relocate.Step(w.store.View(), move, w.now, func(_ dcos.NodeID, path string, o wire.CopyOrder) (wire.CopyReport, error) {
+		if path == wire.PathFetchVolumes || o.Epoch != forgotten {
+			t.Errorf("%s gets %+v", path, o)
+		}
+		return wire.CopyReport{}, nil
+	})
+}
+
+func TestOfTwoHomesWithTheSameDataOneCounts(t *testing.T) {
+	t.Parallel()
+	for _, sourceGone := range []bool{false, true} {
+		w, home := beforeRestore(t)
+		w.restoreMasters()
+		disks := []dcos.DiskVolume{{ID: home.Volumes[0].ID, Epoch: home.Epoch}, newer("/db", home.Instance, home.Epoch)}
+		if sourceGone {
+			disks = disks[1:]
+		}
+		w.answer(0, disks...)
+		w.answer(1)
+		if homes := w.store.View().Homes("/db"); len(homes) != 1 || len(w.volumes()) != len(disks) {
+			t.Errorf("got %d homes of %v", len(homes), w.volumes())
+		}
+		w.wantVolumes("/db", disks[0].ID)
+	}
+}
+
+func TestAMissingVolumeYieldsToAnotherInstancesOnlyAfterTheLastAnswer(t *testing.T) {
+	t.Parallel()
+	w, _ := beforeRestore(t)
+	w.restoreMasters()
+	w.lose(nodeID(1))
+	other := newer("/db", "other", forgotten)
+	w.answer(0, other)
+	w.wantVolumes("/db")
+	w.must(state.PutNode{Node: node(1, 4)})
+	w.answer(1)
+	w.wantVolumes("/db", other.ID)
+}
+
+func TestANodeThatCanAnswerIsAwaitedThoughItWasLostOrIsDecommissioned(t *testing.T) {
+	t.Parallel()
+	w, home := beforeRestore(t)
+	w.lose(nodeID(1))
+	w.restoreMasters()
+	w.must(state.PutNode{Node: node(1, 4)}, state.DrainNode{Node: nodeID(1), Remove: true})
+	w.answer(0, dcos.DiskVolume{ID: home.Volumes[0].ID, Epoch: home.Epoch})
+	w.wantVolumes("/db")
+	w.whyHas("/db", "has not said yet")
+}
+
+func TestAStepFromBeforeTheSurveyBringsNoDoubtBack(t *testing.T) {
+	t.Parallel()
+	w, home := beforeRestore(t)
+	m := w.startMove(home.Volumes[0].ID, 1)
+	w.restoreMasters()
+	w.answer(1)
+	if err := w.apply(state.AdvanceVolumeMove{Home: m.Home, Round: m.Round, Phase: m.Phase, Doubt: state.CopyAhead}).Err(); !errors.Is(err, dcos.ErrConflict) {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestTheOnlyInstanceOfAServiceMayBeReplacedIfItsVolumeIsMissing(t *testing.T) {
+	t.Parallel()
+	w := newServiceWorld(t, 1)
+	w.install(1)
+	k, _ := w.store.View().Task(w.status().Instances[0].Task)
+	w.index += dcos.RestoreStep
+	w.must(w.store.View().AfterRestore()...)
+	w.world.report(k, dcos.TaskKilled)
+	w.world.answer(0)
+	if _, err := service.ReplacePod(w.store.View(), ringID, "node-0"); err != nil {
+		t.Error(err)
 	}
 }

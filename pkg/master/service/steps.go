@@ -494,7 +494,7 @@ func (e *engine) replace(p *dcos.Plan, st *dcos.Step) outcome {
 // no peer from which a replacement could get their data.
 func (e *engine) onlyCopy(i *instance) bool {
 	home, ok := e.view.Home(i.row.App.ID)
-	if !ok || e.peerOf(i) != nil {
+	if !ok || e.peerOf(i) != nil || new(e.view.HomeIn(home)).Has(dcos.VolumeMissing) {
 		return false
 	}
 	n, ok := e.view.Node(home.Node)
@@ -507,7 +507,7 @@ func (e *engine) formerVolumes(id dcos.AppID, upTo dcos.Epoch) []dcos.VolumeID {
 	var out []dcos.VolumeID
 	for r := range e.view.ReservationsOf(id) {
 		for v := range e.view.VolumesOf(r.ID) {
-			if v.Epoch <= upTo && v.Task == "" && !v.Dropped && v.Finding != dcos.VolumeFound {
+			if v.Epoch <= upTo && v.Task == "" && !v.Dropped && !v.Finding.Has(dcos.VolumeFound) {
 				out = append(out, v.ID)
 				break
 			}

@@ -24,6 +24,8 @@ type CopyOrder struct {
 	Last bool `json:"last,omitempty"`
 	// Instance is that of the home. The target keeps it with the copies, for restored masters.
 	Instance string `json:"instance,omitempty"`
+	// Epoch is that of the home's last task. Both ends keep that of a Last order, likewise.
+	Epoch dcos.Epoch `json:"epoch,omitempty"`
 }
 
 // VolumeCopy is a volume and its copy.
