@@ -3,6 +3,7 @@ package sim
 import (
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/backups"
@@ -26,16 +27,19 @@ func beingRestored(v state.View) bool {
 	return ok && cfg.Restore != nil
 }
 
-// backUp returns the command that makes a backup of the service due, and turns backups on if
+// backUp returns the command that makes a backup of the service or the store due, and turns backups on if
 // they are off.
-func backUp(v state.View) (state.Command, error) {
+func backUp(v state.View, of dcos.AppID) (state.Command, error) {
 	want := backups.Settings{Target: dcos.BackupPlace{URL: "/backups"}, Schedule: backups.Never, Keep: 1}
-	s, err := backups.Set(v, v.Time(), ringID, want, strconv.FormatUint(uint64(v.Index()), 10))
+	s, err := backups.Set(v, v.Time(), of, want, strconv.FormatUint(uint64(v.Index()), 10))
 	if err != nil {
 		return nil, err
 	}
 	s.Due = v.Time()
 	all := state.All{Commands: []state.Command{state.PutBackups{Series: s}}}
+	if of != ringID {
+		return all, nil
+	}
 	tell, _, err := service.SetBackup(v, ringID, new(s.Place()))
 	if tell != nil {
 		all.Commands = append(all.Commands, tell)
@@ -46,18 +50,12 @@ func backUp(v state.View) (state.Command, error) {
 // seriesRow checks that the last backup stays, and that a new one is listed only after all steps
 // that save and verify it.
 func (c *checker) seriesRow(v state.View, ch *state.Change) {
-	newest := func(row any) string {
-		if s, _ := row.(*dcos.BackupSeries); s != nil && len(s.Backups) > 0 {
-			return s.Backups[len(s.Backups)-1].Name
-		}
-		return ""
-	}
-	before, after := newest(ch.Old), newest(ch.New)
+	before, after := lastBackup(ch.Old), lastBackup(ch.New)
 	if after < before {
 		c.w.fail("backup %s is gone without a later one", before)
 	}
 	s, ok := v.Service(ringID)
-	if after == before || !ok {
+	if row, _ := ch.New.(*dcos.BackupSeries); after == before || !ok || row.Of != ringID {
 		return
 	}
 	c.w.count("service backup listed")
@@ -69,6 +67,29 @@ func (c *checker) seriesRow(v state.View, ch *state.Change) {
 			if slices.ContainsFunc(ph.Steps, func(st dcos.Step) bool { return st.State != dcos.StepComplete }) {
 				c.w.fail("backup %s is listed without its phase %s", after, ph.Name)
 			}
+		}
+	}
+}
+
+// lastBackup returns the name of the last backup in the row of a series, or "".
+func lastBackup(row any) string {
+	if s, _ := row.(*dcos.BackupSeries); s != nil && len(s.Backups) > 0 {
+		return s.Backups[len(s.Backups)-1].Name
+	}
+	return ""
+}
+
+// newestBackups checks that a restore without a name would take the last backup that was acknowledged
+// in its folder. It is asked for after the time in that name, which a wrong clock may have put ahead.
+func (l *ledger) newestBackups(v state.View) {
+	for _, of := range []dcos.AppID{storeID, ringID} {
+		s, listed, err := backups.Choose(v, of, "", 0)
+		if err != nil || listed.Name == l.backups[s.ID] {
+			continue
+		}
+		last := l.backups[s.ID]
+		if last > listed.Name && last >= backups.Before(s, max(dcos.TimeOf(l.w.time()), backups.Began(last).Add(time.Second))) {
+			l.w.fail("data is passed over: a restore of %s takes backup %s, but the newest is %s", of, listed.Name, last)
 		}
 	}
 }

@@ -250,6 +250,7 @@ func (c *checker) installed(m *master) {
 func (c *checker) changed(commit state.Commit, ch *state.Change) {
 	c.withdrawn(commit, ch)
 	c.groupOrder(commit.View, ch)
+	c.w.data.changed(commit, ch)
 	c.roles.changed(commit.View, ch)
 	switch ch.Table {
 	case state.TableNodes:
@@ -435,7 +436,6 @@ func (c *checker) started(m *machine, id dcos.TaskID, fenced bool) {
 	}
 	c.procs[this] = &proc{on: m, epoch: placed, alive: true}
 	c.runStarts(id)
-	m.disk.started(id)
 	w.count("process started")
 }
 

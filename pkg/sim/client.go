@@ -119,7 +119,7 @@ func newClient(w *world) *client {
 		c.apps = append(c.apps, a)
 	}
 	if w.rules.store {
-		c.apps = append(c.apps, &userApp{id: storeID, kind: serves, most: storeInstances})
+		c.apps = append(c.apps, &userApp{id: storeID, kind: serves, most: 1 + w.rng.below(storeInstances)})
 	}
 	if w.rules.crowded {
 		c.crowd()
@@ -185,7 +185,7 @@ func (c *client) begin() {
 		c.rebalance()
 		c.nameEdges()
 		c.changeSecretFile(0)
-		c.moveVolumes()
+		c.useVolumes()
 		c.rollReboots()
 		w.service.begin()
 		c.beginJobs()
@@ -342,7 +342,9 @@ func (c *client) write(a *userApp, force bool) {
 		`"taskKillGracePeriodSeconds":%d,"upgradeStrategy":{"minimumHealthCapacity":0.5,"maximumOverCapacity":%s}%s}`,
 		a.id, a.kind, rev, n, cpus, grace, over, a.extra)
 	if a.id == storeID {
+		n = max(n, g.below(2))
 		doc = storeOf(a, n)
+		c.w.data.wants(storeID, n)
 	}
 	def, err := app.Parse([]byte(doc))
 	if err != nil {

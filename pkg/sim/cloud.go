@@ -54,8 +54,8 @@ func CloudTable(out io.Writer, counts map[string]int) (never []string) {
 			"group at its maximum,new machine not found,machine between pages,machine never joins,machine joins late,machine too small," +
 			"spot notice,machine vanishes,machine fails,link cut,stray machine,node decommissioned,maximum changed",
 		"command": "AskRentals,TryRental,SeeRental,AdoptRental,JoinRental,NoticeRental,LeaveRental,StayRental,ReturnRental,EndRental," +
-			"PutTrouble,ClearTrouble,DropPool,StartRebalance,DropVolume",
-		"event": "call list,call start,call grow,call trim,call stop,outcome unknown",
+			"PutTrouble,ClearTrouble,DropPool,StartRebalance,DropVolume,MoveVolumes,ReportSurvey",
+		"event": "call list,call start,call grow,call trim,call stop,outcome unknown,volume written",
 	} {
 		for name := range strings.SplitSeq(names, ",") {
 			all = append(all, group+" "+name)
@@ -77,6 +77,7 @@ type hybrid struct {
 
 	providers []*provider
 	own       []*vm
+	disks     map[dcos.NodeID]*volumes
 	made      int // numbers machines and boots
 	audit     audit
 	over      bool
@@ -93,7 +94,8 @@ type proposed struct {
 func runCloud(r Run) (out Outcome) {
 	w := &world{rng: chance{r.Seed*0x9e3779b97f4a7c15 + 33}, trace: newTrace(r.Trace), counts: map[string]int{}, cover: newCover()}
 	defer w.end(&out, r.Seed)
-	h := &hybrid{w: w, story: drawStory(&w.rng, *r.Cloud), store: state.New()}
+	h := &hybrid{w: w, story: drawStory(&w.rng, r), store: state.New(), disks: map[dcos.NodeID]*volumes{}}
+	w.data = newLedger(w)
 	h.start, h.audit = h.story.start, newAudit(h)
 	h.begin()
 	for !h.over {
@@ -190,6 +192,11 @@ func (h *hybrid) restore(backup *state.Store) {
 	w.after(4*time.Minute, "restore", 0, func() {
 		w.note("a backup from %s is restored", backup.View().Time())
 		h.store = backup
+		if _, _, err := backup.Apply(dcos.RestoreStep*dcos.RestoreStep, nil); err != nil { // as package consensus does
+			w.fail("%v", err)
+		}
+		w.data.restored(h.view())
+		h.apply(h.view().Time(), h.view().AfterRestore()...)
 		h.audit.restored()
 		h.elect()
 		h.reconnectAll()

@@ -96,6 +96,7 @@ func (a *audit) applied(before state.View, c state.Commit, cmds []state.Command,
 		}
 	}
 	for _, ch := range c.Changes {
+		w.data.changed(c, &ch)
 		switch ch.Table {
 		case state.TableRentals:
 			old, _ := ch.Old.(*dcos.Rental)
@@ -147,9 +148,20 @@ func (a *audit) lost(before state.View, k *dcos.Task) {
 // decided checks a call when a leader decides on it.
 func (a *audit) decided(l *renter, c pool.Call) {
 	a.h.w.count("call " + string(c.Op))
-	if have := l.view.Machines(c.Pool.Name); c.Op == pool.OpGrow && c.Size > have {
+	if have := l.view.Machines(c.Pool.Name); c.Op == pool.OpGrow && c.Size > have+a.unknown(c.Pool.Name) {
 		a.h.w.fail("pool %s has %d rentals, but its group is to grow to %d", c.Pool.Name, have, c.Size)
 	}
+}
+
+// unknown counts the machines that restored masters may still see in a pool, and have no rental for.
+// Those of a group have no tags, so later ones count too (docs/ops/restore.md#newer-data).
+func (a *audit) unknown(name string) (n int) {
+	for _, m := range a.h.providerOf(name).machines {
+		if a.amnesia && a.rentalOf(m) == nil && (m.ended == 0 || m.ended > a.h.w.now-lingering) {
+			n++
+		}
+	}
+	return n
 }
 
 func (a *audit) called(p *provider) {
@@ -200,6 +212,9 @@ func (a *audit) launched(p *provider, m *vm) {
 func (a *audit) stopped(m *vm) {
 	w, v := a.h.w, a.h.view()
 	w.count("machine stopped")
+	for _, vol := range m.doomedVolumes() {
+		w.data.replace(vol, content{}, "returned with machine "+m.id)
+	}
 	if v.KeepsData(m.node) {
 		w.fail("machine %s is stopped, although it holds data", m.id)
 	}

@@ -44,6 +44,7 @@ func (h *hybrid) elect() {
 	w.note("leader %d begins, its clock is off by %s", h.terms, l.skew)
 	l.placeIn(0)
 	l.rentIn(0)
+	l.driveMoves()
 }
 
 func (l *renter) time() dcos.Time { return l.h.time().Add(l.skew) }

@@ -147,6 +147,7 @@ func (m *vm) connect() {
 		m.outages++
 		n := dcos.Node{ID: m.node, Hostname: m.id, IP: m.ip, Addr: m.ip + ":7445", Boot: m.boot, Total: m.size, Isolation: dcos.IsolationContainer}
 		if m.online = h.write(state.PutNode{Node: n}) == nil; m.online {
+			m.compareVolumes()
 			for k := range h.view().TasksOn(m.node) {
 				h.tell(k)
 			}
@@ -176,7 +177,8 @@ func (m *vm) disconnect() {
 func (h *hybrid) reconnectAll() {
 	for _, m := range h.all() {
 		if m.runs() && m.joined {
-			m.connect()
+			m.online = false
+			h.w.after(h.w.rng.between(0, suspectAfter), "register", 0, m.connect)
 		} else {
 			m.disconnect()
 		}
@@ -186,6 +188,7 @@ func (h *hybrid) reconnectAll() {
 // end switches the machine off. Its provider takes a moment to clear it away.
 func (m *vm) end() {
 	w := m.h.w
+	clear(m.disk().owns)
 	m.ended, m.gone = w.now, w.now+w.rng.between(time.Second, 40*time.Second)
 	m.disconnect()
 }
@@ -194,6 +197,9 @@ func (m *vm) end() {
 func (m *vm) vanish() {
 	if m.ended == 0 {
 		m.h.w.note("%s ends by itself", m.id)
+		for _, v := range m.doomedVolumes() {
+			m.h.w.data.lose(v)
+		}
 		if m.end(); m.of.kind == Group {
 			m.of.fill()
 		}
@@ -224,17 +230,9 @@ func (h *hybrid) tellAgents(c state.Commit) {
 		case *dcos.Task:
 			h.tell(row)
 		case *dcos.Volume:
-			h.w.after(time.Second, "volume", 0, func() { h.destroy(row) })
+			h.destroy(row)
 		}
 	}
-}
-
-func (h *hybrid) destroy(v *dcos.Volume) {
-	h.insist("volume", func() {
-		if m := h.hostOf(v.Node); m != nil && m.online {
-			h.must(state.VolumesGone{Node: v.Node, Volumes: []dcos.VolumeID{v.ID}})
-		}
-	})
 }
 
 // tell makes an agent start or stop a task. The tasks of runs end by themselves.
@@ -257,7 +255,7 @@ func (h *hybrid) tell(k *dcos.Task) {
 		h.insist("task", func() {
 			now, ok := h.view().Task(k.ID)
 			if m := h.hostOf(k.Node); ok && m != nil && m.online && now.Epoch == k.Epoch && now.State.CanBecome(status.State) {
-				status.Seq, status.At = now.StatusSeq+1, h.time()
+				status.Seq, status.At, status.State = now.StatusSeq+1, h.time(), m.useVolumes(k, status.State)
 				h.must(state.TaskStatuses{Node: k.Node, Statuses: []dcos.Status{status}})
 			}
 		})

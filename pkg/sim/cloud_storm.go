@@ -3,7 +3,6 @@ package sim
 import (
 	"bytes"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -43,20 +42,6 @@ func (h *hybrid) beginApps() {
 	h.scale(webApp, 6)
 	h.putApp(hugeApp, true, `"cpus":64,"mem":128`)
 	h.putApp(daemonApp, false, `"cpus":0.1,"mem":32,"everyNode":true`)
-	if h.story.data {
-		h.putApp(dataApp, false, `"cpus":0.1,"mem":64,"constraints":[["@pool","IS","p1"]],`+
-			`"container":{"type":"MESOS","volumes":[{"containerPath":"data","mode":"RW","persistent":{"size":10}}]}`)
-	}
-}
-
-// dropVolumes destroys the volumes that nothing uses any more, and gives up those whose machine is gone.
-func (h *hybrid) dropVolumes() {
-	for _, v := range slices.Collect(h.view().Volumes()) {
-		gone := h.hostOf(v.Node) == nil
-		if h.write(state.DropVolume{ID: v.ID, Gone: gone}) == nil && gone { // it may still be in use
-			h.must(state.RetireNode{Node: v.Node, Gone: true})
-		}
-	}
 }
 
 // shortStorm is the storm of a story with one pool: it grows to its limit, loses a machine, and shrinks.
@@ -85,6 +70,9 @@ func (h *hybrid) beginStorm() {
 	h.often(10*time.Second, w.rng.pick(3*time.Minute, 25*time.Minute), "wave", h.wave)
 	if s.flaw == noFlaw || s.flaw == noQuota {
 		h.often(time.Minute, w.rng.pick(3*time.Minute, 15*time.Minute), "fault", h.strike)
+	}
+	if s.data > 0 {
+		h.often(10*time.Second, 5*time.Minute, "user of volumes", h.useData)
 	}
 	if s.restores {
 		w.after(w.rng.between(0, 40*time.Minute), "backup", 0, h.backUp)
@@ -154,7 +142,7 @@ func (h *hybrid) strikeMachine(m *vm) {
 	case n == 4:
 		w.count("fault machine vanishes")
 		m.vanish()
-	case n == 5 && !h.story.data: // an operator would have to give its volumes up
+	case n == 5 && h.story.data == 0: // an operator would have to give its volumes up
 		w.count("fault machine fails")
 		w.note("%s fails", m.id)
 		m.failed = w.now

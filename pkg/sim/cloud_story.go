@@ -45,11 +45,12 @@ type story struct {
 	flaw          flaw
 	own, all      dcos.SpendLimit
 	spot          bool // /web allows spot machines
-	data          bool // an app keeps its volumes in the first pool
+	data          int  // the most instances of an app that keeps its volumes in the first pool
 	restores      bool
 }
 
-func drawStory(g *chance, c Cloud) story {
+func drawStory(g *chance, r Run) story {
+	c := *r.Cloud
 	_, month := dcos.MonthOf(dcos.TimeOf(epoch))
 	s := story{Cloud: c, start: month.Add(-g.between(20*time.Minute, 3*time.Hour))}
 	if c.Provider != "" {
@@ -73,10 +74,9 @@ func drawStory(g *chance, c Cloud) story {
 		s.own = limit()
 	case 2:
 		s.all = limit()
-	case 3:
-		s.data = s.flaw == noFlaw
-	case 4:
-		s.restores = s.flaw == noFlaw
+	}
+	if s.restores = r.has(Restores, 40); r.has(Store, 40) {
+		s.data, s.own.Month, s.all.Month = 1+g.below(2), 0, 0 // no limit ends a machine with data
 	}
 	return s
 }
@@ -97,7 +97,7 @@ func (h *hybrid) newProvider(i int) *provider {
 			lag: g.pick(0, 5*time.Second, lag, lag), slow: g.pick(time.Second, 20*time.Second, 70*time.Second), loses: g.below(3) * g.below(10),
 			throttle: g.below(2) * g.below(25), skips: g.below(2) * 30, remember: g.pick(0, 10*time.Minute), duds: g.below(2) * 20,
 		}
-		p.pool.Max, p.pool.Spot = uint32(4+g.below(4)), g.one(2) && (i > 1 || s.spot) && !s.data
+		p.pool.Max, p.pool.Spot = uint32(4+g.below(4)), g.one(2) && (i > 1 || s.spot) && s.data == 0
 		if s.flaw != noQuota && g.one(4) {
 			p.pool.Min = 1
 		}
@@ -156,6 +156,7 @@ func (h *hybrid) await(within time.Duration, lacks func() string, then func()) {
 	from := w.now
 	var look func()
 	look = func() {
+		h.endUnknown()
 		switch words := lacks(); {
 		case words == "" && h.leader != nil:
 			w.converged = max(w.converged, w.now-from)

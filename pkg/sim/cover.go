@@ -245,7 +245,7 @@ var events = []string{
 	"process started", "user writes", "user restarts", "user cancels", "user deletes", "user reads", "read answered", "read refused",
 	"run started by manual", "run started by schedule", "run started by dependencies", "run retried", "run succeeded", "run failed",
 	"group deployment succeeded", "group deployment failed", "group deployment superseded", "group deployment cancelled",
-	"volume moved", "volume failed", "volume cancelled",
+	"volume moved", "volume failed", "volume cancelled", "volume written", "volume found",
 	"time of a schedule skipped", "time of a schedule missed", "leader elected during runs",
 	"drain begun", "overlay address given", "routed task stopped", "fenced process started", "container started", "pod ended", "lease expired", "agent killed before it acts", "master killed before it acts",
 }

@@ -21,7 +21,11 @@ var restoreFaults = []fault{
 		if l == nil || !l.initialised() || !w.mayRestore() {
 			return false
 		}
-		w.backUp(l, w.now+longest)
+		moment := tasksStart
+		if w.rules.store && w.rng.one(2) {
+			moment = func(v state.View) bool { return volumesUnrest(v) != "" }
+		}
+		w.backUp(l, w.now+longest, moment)
 		return true
 	}},
 	{"quorum lost and one recovered", func(w *world) bool {
@@ -47,13 +51,24 @@ var restoreFaults = []fault{
 	}},
 }
 
+func tasksStart(v state.View) bool {
+	return slices.ContainsFunc(slices.Collect(v.Tasks()), func(k *dcos.Task) bool { return k.State == dcos.TaskStaging || k.State == dcos.TaskStarting })
+}
+
+// outage lets half of the restored masters find some machines silent.
+func (w *world) outage() {
+	for range w.rng.below(2) * (1 + w.rng.below(2)) {
+		if m := w.aMachine(); m.power && !w.calm {
+			m.powerLoss()
+		}
+	}
+}
+
 // backUp takes a backup and loses all masters a while later. Until latest, it
-// waits for a moment when tasks are about to start: the backup is soon wrong
-// about those.
-func (w *world) backUp(l *master, latest time.Duration) {
-	starting := func(k *dcos.Task) bool { return k.State == dcos.TaskStaging || k.State == dcos.TaskStarting }
-	if l.up && w.now < latest && !slices.ContainsFunc(slices.Collect(l.store.View().Tasks()), starting) {
-		w.after(100*time.Millisecond, "backup", 0, func() { w.backUp(l, latest) })
+// waits for a moment about which the backup is soon wrong.
+func (w *world) backUp(l *master, latest time.Duration, moment func(state.View) bool) {
+	if l.up && w.now < latest && !moment(l.store.View()) {
+		w.after(100*time.Millisecond, "backup", 0, func() { w.backUp(l, latest, moment) })
 		return
 	}
 	if !l.up || !l.leader.leads {
@@ -128,6 +143,8 @@ func (w *world) restore(m *master, kept []string, remake func(*master) (consensu
 		}
 		w.note("the cluster continues from index %d with master %d alone", have.Last, m.id)
 		w.check.restored(have.State, kept)
+		w.data.restored(have.State)
+		w.outage()
 		w.client.restored(have.State)
 		for _, o := range w.members() {
 			o.held, o.damaged = false, o != m

@@ -20,11 +20,8 @@ const (
 	dataRole  dcos.RoleID = "data"        // reserves
 )
 
-// hasFrameworks decides whether there are frameworks, by a chance of its own: all other rules of
-// a seed stay as they are.
-func (r *rules) hasFrameworks(run Run) {
-	g := chance{run.Seed*0xd1342543de82ef95 + 4}
-	r.frameworks = g.one(3) && r.level == state.Level && run.Burst == 0
+// contests gives a contest its rules.
+func (r *rules) contests(run Run) {
 	if run.Contest != nil {
 		*r = rules{
 			masters: 3, machines: contestMachines, late: r.late, sync: r.sync, snapshot: 4 << 20, level: state.Level,

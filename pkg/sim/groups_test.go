@@ -8,7 +8,7 @@ import (
 
 func TestApplicationGroupDeploymentsKeepTheirOrderUnderFaults(t *testing.T) {
 	succeeded, failed := 0, 0
-	for run := (Run{Seed: 1, Length: 5 * time.Minute}); succeeded == 0 || failed == 0; run.Seed++ {
+	for run := (Run{Seed: 1, Length: 5 * time.Minute, Features: []Feature{Jobs}}); succeeded == 0 || failed == 0; run.Seed++ {
 		if run.Seed > 60 {
 			t.Fatalf("%d group deployments have succeeded and %d have failed", succeeded, failed)
 		}

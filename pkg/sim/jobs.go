@@ -22,11 +22,8 @@ const (
 // burstAt is when the jobs of a burst are due.
 const burstAt = 2 * time.Minute
 
-// runsJobs decides whether there are jobs, by a chance of its own: all other rules of a seed
-// stay as they are. A burst has rules that leave only the leaders to blame.
-func (r *rules) runsJobs(run Run) {
-	g := chance{run.Seed*0xd1342543de82ef95 + 3}
-	r.runs = g.one(3) && r.level == state.Level
+// bursts gives a burst rules that leave only the leaders to blame.
+func (r *rules) bursts(run Run) {
 	if run.Burst > 0 {
 		*r = rules{
 			masters: 3, machines: r.machines, late: r.late, sync: r.sync, loss: r.loss, double: r.double, snapshot: 1 << 20, level: state.Level,

@@ -137,6 +137,9 @@ func (o *outsider) useReservations(offer *mesospb.Offer) []*operation {
 		w.count("framework uses a volume")
 		return []*operation{launch(o.task(offer, reserved))}
 	case len(volumes) > 0:
+		for _, r := range volumes {
+			w.data.doomed[r.GetDisk().GetPersistence().GetId()] = true
+		}
 		return []*operation{{Type: new(mesospb.Offer_Operation_DESTROY), Id: feedback, Destroy: &mesospb.Offer_Operation_Destroy{Volumes: volumes}}}
 	case len(reserved) > 0:
 		return []*operation{{Type: new(mesospb.Offer_Operation_UNRESERVE), Unreserve: &mesospb.Offer_Operation_Unreserve{Resources: reserved}}}

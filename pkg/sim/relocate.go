@@ -1,60 +1,36 @@
 package sim
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
+	"github.com/dcos-go/dcos/pkg/agent"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/relocate"
 	"github.com/dcos-go/dcos/pkg/peer/wire"
+	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
-// moveVolumes has users begin and cancel moves of the store's volumes, until the faults end.
-func (c *client) moveVolumes() {
-	w := c.w
-	if !w.rules.store {
-		return
-	}
-	w.after(w.rng.between(time.Second, 15*time.Second), "user moves a volume", 0, func() {
-		if w.calm {
-			c.cancelHopelessMoves()
-			return
-		}
-		if m := c.any(); m.up {
-			if cmd := c.moveOrCancel(m.store.View()); cmd != nil {
-				c.sendAs(state.Origin{Principal: "user"}, []state.Command{cmd}, func([]state.Item, error) {})
-			}
-		}
-		c.moveVolumes()
-	})
-}
-
-// cancelHopelessMoves cancels the moves whose source is not on its disk, or whose copy is
-// ahead of masters that were restored. Only an operator may give these up.
-func (c *client) cancelHopelessMoves() {
-	if l := c.w.aLeader(); l != nil {
-		for m := range l.store.View().VolumeMoves() {
-			from, to := c.w.machineOf(m.From).disk.all[m.Volumes[0]], c.w.machineOf(m.To).disk.all[m.Copies[0]]
-			if !m.Ended() && (from == nil || to != nil && to.sealed > m.Round) {
-				c.send(state.CancelVolumeMove{Home: m.Home, Force: true}, func(state.Item, error) {})
-			}
-		}
-	}
-	c.w.after(2*time.Second, "user cancels moves", 0, c.cancelHopelessMoves)
-}
-
-// awaitsHome reports whether an app has unused volumes that are moving, or whose node takes no tasks.
+// awaitsHome reports whether an app has unused volumes that are moving or missing, or whose node takes
+// no tasks, or waits for a node's answer to restored masters (docs/ops/restore.md#newer-data).
 func awaitsHome(v state.View, app dcos.AppID) bool {
+	if row, ok := v.App(app); ok && row.App.Resident() && slices.ContainsFunc(slices.Collect(v.Nodes()), state.Awaited) {
+		return true
+	}
 	return slices.ContainsFunc(v.Homes(app), func(h state.Home) bool {
 		n, ok := v.Node(h.Node)
-		return !h.InUse && (!ok || !n.Schedulable() || v.Moving(h.ID) != nil)
+		return !h.InUse && (!ok || !n.Schedulable() || v.Moving(h.ID) != nil || h.Has(dcos.VolumeMissing))
 	})
 }
 
-// volumesUnrest names a volume that is being moved or destroyed.
+// volumesUnrest names a volume that is being moved, backed up or destroyed.
 func volumesUnrest(v state.View) string {
+	if s := v.ActiveSeries(storeID); s != nil && (s.Attempt != nil || s.Due != 0 && len(v.Homes(storeID)) > 0) {
+		return "a backup of the store is due or under way"
+	}
 	for vol := range v.Volumes() {
 		if m := v.Moving(vol.Reservation); m != nil {
 			return fmt.Sprintf("the move of volume %s is %s: %s", vol.ID, m.Phase, m.Why)
@@ -66,22 +42,7 @@ func volumesUnrest(v state.View) string {
 	return ""
 }
 
-func (c *client) moveOrCancel(v state.View) state.Command {
-	homes := v.Homes(storeID)
-	if len(homes) == 0 {
-		return nil
-	}
-	home := homes[c.w.rng.below(len(homes))]
-	if v.Moving(home.ID) != nil && c.w.rng.one(3) {
-		return state.CancelVolumeMove{Home: home.ID}
-	}
-	if cmd, err := relocate.Plan(v, home.Volumes[0].ID, nil); err == nil {
-		return cmd
-	}
-	return nil
-}
-
-// driveMoves is the leader's loop that takes moves through their phases. It ends with the role.
+// driveMoves is the leader's loop for surveys and moves. It ends with the role.
 func (m *master) driveMoves(role int) {
 	if !m.w.rules.store && m.store.View().Restored() == 0 {
 		return
@@ -90,13 +51,8 @@ func (m *master) driveMoves(role int) {
 		if !m.valid(role) {
 			return
 		}
-		m.survey(role)
-		v := m.store.View()
-		for move := range v.VolumeMoves() {
-			if move.Ended() || !m.valid(role) {
-				continue
-			}
-			if cmd := relocate.Step(v, move, dcos.TimeOf(m.clock.wall()), m.orderCopy); cmd != nil {
+		for _, cmd := range (movers{m.w, m.site}).turn(m.store.View(), dcos.TimeOf(m.clock.wall())) {
+			if m.valid(role) {
 				m.propose(state.Origin{}, []state.Command{cmd}, func(state.Result, error) {})
 			}
 		}
@@ -104,15 +60,51 @@ func (m *master) driveMoves(role int) {
 	})
 }
 
-// survey lets the agents of a restored cluster answer, so that instances stop waiting for them. They
-// name no volumes: the checker's books begin anew with a restore.
-func (m *master) survey(role int) {
-	v := m.store.View()
-	for n := range v.Nodes() {
-		if n.Survey != dcos.Surveyed && m.valid(role) {
-			m.propose(state.Origin{}, []state.Command{state.ReportSurvey{Node: n.ID, Asked: v.Index()}}, func(state.Result, error) {})
+// movers are the agents' parts in moves and surveys, as a leader finds them.
+type movers struct {
+	w *world
+	// reach returns a node if it answers another one, or the leader for "". Otherwise it returns nil.
+	reach func(from, node dcos.NodeID) *site
+}
+
+// site is the disk of an agent that answers.
+type site struct {
+	*volumes
+	written func(dcos.VolumeID) bool            // by a process, in truth
+	use     func(dcos.VolumeID) agent.VolumeUse // as the agent sees it
+}
+
+func (m *master) site(from, node dcos.NodeID) *site {
+	host := m.host
+	if from != "" {
+		host = m.w.machineOf(from).host
+	}
+	a := m.w.reached(host, node)
+	if a == nil {
+		return nil
+	}
+	return &site{&a.disk, func(id dcos.VolumeID) bool { return len(a.disk.owns[a.userOf(id)]) > 0 }, a.core.UseOfVolume}
+}
+
+// turn returns what package relocate makes of one round of answers.
+func (s movers) turn(v state.View, now dcos.Time) (cmds []state.Command) {
+	for _, node := range relocate.ToSurvey(v) {
+		cmds = append(cmds, relocate.Survey(v, node, false, func(expected []dcos.VolumeID) (dcos.Inventory, error) {
+			at := s.reach("", node)
+			if at == nil || s.w.bad(30) {
+				return dcos.Inventory{}, dcos.ErrUnavailable
+			}
+			in := at.inventory(expected)
+			s.w.note("node %s has the volumes %+v", node, in)
+			return in, nil
+		}))
+	}
+	for move := range v.VolumeMoves() {
+		if !move.Ended() {
+			cmds = append(cmds, relocate.Step(v, move, now, s.order))
 		}
 	}
+	return slices.DeleteFunc(cmds, func(c state.Command) bool { return c == nil })
 }
 
 // reached returns the machine of a node if its agent answers a host, or nil.
@@ -127,49 +119,64 @@ func (w *world) machineOf(node dcos.NodeID) *machine {
 	return w.machines[slices.IndexFunc(w.machines, func(m *machine) bool { return m.id == node })]
 }
 
-// orderCopy answers as pkg/agent/mover does. The agent's real core says who uses a volume.
-func (m *master) orderCopy(node dcos.NodeID, path string, o wire.CopyOrder) (wire.CopyReport, error) {
-	w, c := m.w, o.Volumes[0]
-	agent := w.reached(m.host, node)
-	if agent == nil {
+// order answers as pkg/agent/mover does.
+func (s movers) order(node dcos.NodeID, path string, o wire.CopyOrder) (wire.CopyReport, error) {
+	id := o.Volumes[0].Volume
+	switch at := s.reach("", node); {
+	case at == nil:
 		return wire.CopyReport{}, dcos.ErrUnavailable
-	}
-	source := w.reached(agent.host, o.From)
-	switch had := agent.disk.all[c.Copy]; {
-	case source == nil || source.disk.all[c.Volume] == nil:
-		return wire.CopyReport{Trouble: "the volume cannot be read"}, nil
-	case path == wire.PathSendVolumes:
-		use := agent.core.UseOfVolume(c.Volume)
+	case path == wire.PathFetchVolumes:
+		return s.fetch(at, o), nil
+	case at.all[id] == nil:
+		return wire.CopyReport{Trouble: "the volume is not on this node"}, nil
+	default:
+		use := at.use(id)
+		if o.Last {
+			at.sent[id], at.all[id].moved = true, max(at.all[id].moved, o.Epoch)
+		}
 		return wire.CopyReport{Owned: use.Owned, Borrowed: use.Borrowed}, nil
-	case had != nil && had.sealed > o.Round:
-		return wire.CopyReport{Trouble: "the move has gone on", Ahead: true}, nil
-	case had != nil && had.sealed == o.Round:
-		return wire.CopyReport{Done: true}, nil
+	}
+}
+
+func (s movers) fetch(at *site, o wire.CopyOrder) wire.CopyReport {
+	w, c, source := s.w, o.Volumes[0], s.reach(o.To, o.From)
+	made, err := at.enter(dcos.Mount{Volume: c.Copy, Size: resource.Whole(c.Bytes >> 20)}, 0)
+	switch {
+	case errors.Is(err, dcos.ErrNotFound):
+		return wire.CopyReport{Trouble: err.Error(), Fatal: true}
+	case err != nil || made.Sealed > o.Round:
+		return wire.CopyReport{Trouble: "the move has gone on", Ahead: true}
+	case made.Sealed == o.Round:
+		return wire.CopyReport{Done: true}
+	case source == nil || source.all[c.Volume] == nil:
+		return wire.CopyReport{Trouble: "the volume cannot be read"}
 	case w.bad(2):
-		return wire.CopyReport{Trouble: "the disk is full", Fatal: true}, nil
-	case w.bad(40):
-		agent.disk.all[c.Copy] = &volume{torn: true}
-		return wire.CopyReport{}, nil
+		return wire.CopyReport{Trouble: "the disk is full", Fatal: true}
 	}
-	made := &volume{writers: source.disk.all[c.Volume].writers, torn: source.userOf(c.Volume) != ""}
-	if agent.disk.all[c.Copy] = made; o.Last {
-		made.sealed = o.Round
+	got, done := source.all[c.Volume].content, !w.bad(40)
+	got.torn = got.torn || !done || !o.Last || source.written(c.Volume)
+	w.data.replace(made, got, "overwritten by a move")
+	if done && o.Last {
+		made.Sealed, made.Instance, made.moved = o.Round, o.Instance, o.Epoch
 	}
-	return wire.CopyReport{Done: true}, nil
+	return wire.CopyReport{Done: done}
 }
 
 // moveRow checks that a copy becomes the home only with all that was written to its source.
 func (c *checker) moveRow(ch *state.Change) {
 	move, _ := ch.New.(*state.VolumeMove)
-	if move == nil || !move.Ended() {
+	if move == nil {
+		return
+	}
+	if c.w.note("state: the move of volume %s to %s is %s, doubt %d: %s", move.Volumes[0], move.Copies[0], move.Phase, move.Doubt, move.Why); !move.Ended() {
 		return
 	}
 	c.w.count("volume " + string(move.Phase))
-	if move.Phase != state.VolumesMoved || c.copied[move.From] || c.copied[move.To] {
+	if move.Phase != state.VolumesMoved || ch.Cause == "report-survey" || c.copied[move.From] || c.copied[move.To] { // a survey keeps both sides
 		return
 	}
 	from, to := c.w.machineOf(move.From).disk.all[move.Volumes[0]], c.w.machineOf(move.To).disk.all[move.Copies[0]]
-	if to == nil || to.torn || from != nil && to.writers < from.writers {
+	if to == nil || to.torn || from != nil && to.writes < from.writes {
 		c.w.fail("volume %s has %+v, but is replaced by a copy with %+v", move.Volumes[0], from, to)
 	}
 }

@@ -99,7 +99,7 @@ func (c *checker) unrest() string {
 	if why := c.appsUnrest(v); why != "" {
 		return why
 	}
-	if why := c.servicesUnrest(v); why != "" && !w.rules.store { // which has no services, and keeps unused volumes
+	if why := c.servicesUnrest(v); why != "" {
 		return why
 	}
 	if why := volumesUnrest(v); why != "" {

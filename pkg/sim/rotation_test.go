@@ -7,8 +7,8 @@ import (
 
 func TestApplicationEveryTaskEndsUpWithTheNewestValueOfItsSecret(t *testing.T) {
 	restarts := 0
-	for seed := uint64(3); seed < 32; seed += 4 {
-		out := Seeded(Run{Seed: seed, Length: Least})
+	for seed := uint64(1); seed <= 3; seed++ {
+		out := Seeded(Run{Seed: seed, Length: Least, Features: []Feature{Rotation}})
 		if out.Violation != "" {
 			t.Errorf("seed %d at %s: %s\n%s", seed, out.At, out.Violation, strings.Join(out.Last, "\n"))
 		}

@@ -65,7 +65,7 @@ var (
 )
 
 func newContainers(m *machine) containers {
-	return containers{m: m, tasks: map[dcos.TaskID]*container{}, parts: map[dcos.TaskID]*container{}, sandboxes: map[dcos.TaskID]bool{}, lanes: map[dcos.TaskID]*lane{}, unremoved: map[dcos.TaskID]bool{}, disk: newVolumes()}
+	return containers{m: m, tasks: map[dcos.TaskID]*container{}, parts: map[dcos.TaskID]*container{}, sandboxes: map[dcos.TaskID]bool{}, lanes: map[dcos.TaskID]*lane{}, unremoved: map[dcos.TaskID]bool{}, disk: newVolumes(m.id)}
 }
 
 // restart is called when the agent starts.
@@ -179,6 +179,11 @@ func (r *containers) do(e agent.Effect) {
 				return agent.Cleaned{Task: e.Task, Err: err}
 			}
 			r.remove(e.Task)
+			var epoch dcos.Epoch
+			if e.Owner != nil {
+				epoch = e.Owner.Epoch
+			}
+			r.disk.release(e.Task, epoch, e.EndedAt)
 			return agent.Cleaned{Task: e.Task}
 		}})
 	case agent.RemoveSandbox:
@@ -349,6 +354,7 @@ func (r *containers) start(s dcos.Spec) error {
 		r.expires(c)
 	}
 	w.note("agent %s: started %s", r.m.addr(), short(s.Task))
+	r.writes(c)
 	if life, code, ends := w.client.fate(s); ends {
 		r.endIn(s.Task, life, dcos.Exit{Code: code})
 	}
@@ -438,5 +444,4 @@ func (r *containers) remove(id dcos.TaskID) {
 		r.m.w.check.died(r.m, id)
 	}
 	delete(r.tasks, id)
-	delete(r.disk.of, id)
 }

@@ -56,18 +56,15 @@ const serviceTime = 90 * time.Second
 
 // serviceUser simulates the operators of the service.
 type serviceUser struct {
-	w    *world
-	word int
-	most int // instances
+	w     *world
+	word  int
+	most  int  // instances
+	keeps bool // they uninstall with --keep-volumes
 }
 
-// serves decides whether there is a service, by a chance of its own: all other rules of
-// a seed stay as they are.
-func (r *rules) serves(seed uint64) {
-	g := chance{seed*0xd1342543de82ef95 + 1}
-	if r.service = g.one(5) && !r.fenced; !r.service {
-		return
-	}
+// serves adds the service, and some of its faults.
+func (r *rules) serves(g *chance) {
+	r.service = true
 	r.calm += serviceTime
 	r.rest += serviceTime
 	r.every = max(r.every, 5*time.Second)
@@ -84,7 +81,7 @@ func (r *rules) serves(seed uint64) {
 // begin starts the operators of the service, if there is one.
 func (u *serviceUser) begin() {
 	if u.w.rules.service {
-		u.most = min(3, u.w.rules.machines-1)
+		u.most, u.keeps = min(3, u.w.rules.machines-1), u.w.rng.one(2)
 		u.loop()
 	}
 	if u.w.rules.job {
@@ -120,7 +117,7 @@ func (u *serviceUser) act() {
 			c, err := service.RestartPod(v, ringID, pod)
 			return "pod restarted", c, err
 		case n < 15 && savesItself(v, s):
-			c, err := backUp(v)
+			c, err := backUp(v, ringID)
 			return "backup asked for", c, err
 		case n < 15:
 			c, err := service.StartPlan(v, ringID, "backup", nil)
@@ -129,7 +126,7 @@ func (u *serviceUser) act() {
 			c, err := service.StartPlan(v, ringID, service.PlanRestart, nil)
 			return "restarted", c, err
 		case n < 17:
-			c, err := service.Uninstall(v, ringID, false)
+			c, err := service.Uninstall(v, ringID, u.keeps)
 			return "uninstalled", c, err
 		}
 		if len(s.Plans) == 0 {
@@ -139,6 +136,12 @@ func (u *serviceUser) act() {
 		c, err := service.Control(v, ringID, act, s.Plans[g.below(len(s.Plans))].Name, "", "")
 		return "plan " + act.String(), c, err
 	})
+}
+
+// keepsData reports whether a pod goes by an uninstall that is to keep its volumes.
+func (u *serviceUser) keepsData(v state.View, pod *dcos.App) bool {
+	s, ok := v.Service(ringID)
+	return ok && u.keeps && pod.Member.Service == ringID && slices.ContainsFunc(s.Plans, func(p dcos.Plan) bool { return p.Name == service.PlanUninstall })
 }
 
 // install creates the service, now and then from a backup.
@@ -264,6 +267,9 @@ func (c *client) commandFate(argv []string) (after time.Duration, code int, ends
 
 // commandName returns the name of the command that a pod runs, "" if it is none.
 func commandName(app dcos.AppID) string {
+	if strings.HasPrefix(string(app), string(storeID)+"/backup.") {
+		return "backup"
+	}
 	_, name, _ := strings.Cut(string(app[strings.LastIndexByte(string(app), '/')+1:]), ".")
 	return strings.TrimSuffix(strings.TrimRight(name, ".-0123456789"), "-ask")
 }

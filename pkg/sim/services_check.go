@@ -465,7 +465,7 @@ func (c *checker) servicesUnrest(v state.View) string {
 		return fmt.Sprintf("the services have %d instances, want %d", len(on), wanted)
 	}
 	for vol := range v.Volumes() {
-		if vol.Task == "" && !spared(v, vol, wanted) {
+		if vol.Task == "" && !spared(v, vol, wanted) && !c.w.keptUnused(vol) {
 			return fmt.Sprintf("volume %s on %s belongs to nobody (dropped %v)", vol.ID, vol.Node, vol.Dropped)
 		}
 	}

@@ -25,12 +25,14 @@ type Run struct {
 	Seed uint64
 	// Length is the virtual duration, including the phase without faults at the end.
 	Length time.Duration
+	// Features, if set, replace those that the seed would draw.
+	Features []Feature
 	// Burst, if set, replaces the faults of the seed by changes of the leader, during which
 	// that many jobs are due at once.
 	Burst int
 	// Contest, if set, replaces the faults and the workload of the seed.
 	Contest *Contest
-	// Cloud, if set, makes it a run of pools, to which the other fields but Seed and Trace do not apply.
+	// Cloud, if set, makes it a run of pools, to which the other fields but Seed, Features and Trace do not apply.
 	Cloud *Cloud
 	// Trace, if set, is called with every line of the trace.
 	Trace func(line string)

@@ -7,8 +7,8 @@ import (
 
 func TestEfficiencyTheLedgerHoldsWhileSizesAndIdleFiguresChange(t *testing.T) {
 	counts := map[string]int{}
-	for seed := uint64(4); seed < 25; seed += 5 {
-		out := Seeded(Run{Seed: seed, Length: Least})
+	for seed := uint64(1); seed <= 5; seed++ {
+		out := Seeded(Run{Seed: seed, Length: Least, Features: []Feature{Sizes}})
 		if out.Violation != "" {
 			t.Errorf("seed %d at %s: %s\n%s", seed, out.At, out.Violation, strings.Join(out.Last, "\n"))
 		}

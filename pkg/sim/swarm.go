@@ -29,8 +29,9 @@ type rules struct {
 	large    bool          // some writes are sent in parts
 	write    time.Duration // mean time between writes
 	service  bool          // there is a service
-	store    bool          // there is an app with volumes instead
-	job      bool          // there are jobs beside it
+	store    bool          // there is an app with volumes
+	backups  bool          // users back it up
+	job      bool          // there are jobs beside the service
 	runs     bool          // there are jobs with schedules, and runs
 	burst    int           // see Run.Burst
 	edges    bool          // some apps have routes, and two machines are edges
@@ -90,24 +91,17 @@ func draw(g *chance) rules {
 
 func newWorld(r Run) *world {
 	w := &world{
-		length: max(r.Length, Least), rng: chance{r.Seed * 0x9e3779b97f4a7c15}, trace: newTrace(r.Trace), counts: map[string]int{},
+		rng: chance{r.Seed * 0x9e3779b97f4a7c15}, trace: newTrace(r.Trace), counts: map[string]int{},
 		cover: newCover(), struck: map[string]bool{}, drained: map[dcos.NodeID]bool{},
 	}
 	w.rules = draw(&w.rng)
-	w.rules.serves(r.Seed)
-	w.rules.stores(r.Seed)
-	w.rules.edges = w.rules.level == state.Level && r.Seed%3 == 2
-	w.rules.rotates = w.rules.level == state.Level && r.Seed%4 == 3
-	w.rules.secretFile = w.rules.level == state.Level && r.Seed%4 == 1
-	w.rules.sizes = w.rules.level == state.Level && r.Seed%5 == 4 && r.Contest == nil
-	w.rules.ranked = w.rules.level == state.Level && r.Seed%3 != 2
-	w.rules.scales = w.rules.level == state.Level && r.Seed%7 == 3 && r.Contest == nil
-	w.rules.moves = w.rules.level == state.Level && r.Seed%7 < 2 && r.Contest == nil
-	w.rules.runsJobs(r)
-	w.rules.hasFrameworks(r)
+	w.rules.mix(r)
+	w.rules.bursts(r)
+	w.rules.contests(r)
 	if r.reboots {
 		w.rules.rollsReboots()
 	}
+	w.length, w.data = max(r.Length, Least, w.rules.calm+leastStorm), newLedger(w)
 	hosts := w.rules.masters + w.rules.spares
 	w.net = newNetwork(w, hosts+w.rules.machines+1)
 	w.operator = operator{w: w, next: dcos.MasterID(w.rules.masters), removing: map[dcos.MasterID]bool{}}

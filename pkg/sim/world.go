@@ -35,6 +35,7 @@ type world struct {
 	operator  operator
 	service   serviceUser
 	check     checker
+	data      *ledger
 	cover     cover
 	drained   map[dcos.NodeID]bool // nodes that a user has drained
 	struck    map[string]bool      // kinds of faults that have happened

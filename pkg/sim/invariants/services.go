@@ -180,7 +180,7 @@ func (c *checker) steps(service dcos.AppID, p *dcos.Plan) {
 func (c *checker) services() {
 	for row := range c.v.Apps() {
 		m := row.App.Member
-		if m == nil {
+		if m == nil || row.App.IsCommand() && m.Config == 0 && m.Pod == "volumes" { // the backup of an app has no service
 			continue
 		}
 		if _, ok := c.v.Service(m.Service); !ok {
