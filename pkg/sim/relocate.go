@@ -26,7 +26,7 @@ func awaitsHome(v state.View, app dcos.AppID) bool {
 	})
 }
 
-// volumesUnrest names a volume that is being moved, backed up or destroyed.
+// volumesUnrest names a volume that is missing, or being moved, backed up or destroyed.
 func volumesUnrest(v state.View) string {
 	if s := v.ActiveSeries(storeID); s != nil && (s.Attempt != nil || s.Due != 0 && len(v.Homes(storeID)) > 0) {
 		return "a backup of the store is due or under way"
@@ -34,6 +34,9 @@ func volumesUnrest(v state.View) string {
 	for vol := range v.Volumes() {
 		if m := v.Moving(vol.Reservation); m != nil {
 			return fmt.Sprintf("the move of volume %s is %s: %s", vol.ID, m.Phase, m.Why)
+		}
+		if row, ok := v.App(ownerOf(vol.ID)); vol.Finding == dcos.VolumeMissing && (!ok || row.App.Member == nil) {
+			return fmt.Sprintf("volume %s is missing", vol.ID)
 		}
 		if vol.Dropped {
 			return fmt.Sprintf("volume %s is being destroyed", vol.ID)
