@@ -202,10 +202,6 @@ func (c *checker) rebootRow(ch *state.Change) {
 	}
 	if c.w.note("state: the reboot of %s is %s %s", m.Name, m.Phase, m.Why); m.Overdue {
 		c.w.count("reboot overdue")
-		// An operator removed a master, so the round is stuck until they step in.
-		if m.Why == "it is needed for a majority of the masters" {
-			c.w.client.insist(state.CancelReboot{}, func() {}, nil)
-		}
 	}
 	if _, boot, _ := c.w.booted(m.ID); m.Phase == state.RebootRecovering && boot == m.Boot {
 		c.w.fail("machine %s counts as back, but is still in %s", m.Name, boot)

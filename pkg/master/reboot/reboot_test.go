@@ -168,3 +168,14 @@ func TestANodeThatIsActivatedJustBeforeItsRebootIsSkipped(t *testing.T) {
 		t.Errorf("%+v, %+v", r, w.rows())
 	}
 }
+
+func TestAMasterThatBecomesNeededJustBeforeItsRebootIsSkipped(t *testing.T) {
+	w := newWorld(t, 1, 5)
+	w.start(Request{Machines: []string{"m0"}, TimeoutSeconds: 200})
+	w.until("it is drained", func() bool { return w.rows()[0].Phase == state.RebootRebooting })
+	w.must(state.RemoveMaster{ID: 2})
+	w.finish()
+	if n, _ := w.v.Node("n0000"); n.Drain != nil || w.machines[0].boots != 0 || !strings.Contains(w.rows()[0].Why, "majority") {
+		t.Errorf("%+v, %+v", n, w.rows())
+	}
+}

@@ -236,7 +236,8 @@ func (s *step) reboot(m *state.RebootMachine) {
 	case a.Refusal != "":
 		s.skip(m, a.Refusal)
 		return
-	case isNode && n.Drain == nil && s.late(m.Since): // until then, an earlier order may still take it down
+	case s.late(m.Since) && (isNode && n.Drain == nil || !s.Rules.AllowDowntime && len(s.downtime(m.ID)) > 0):
+		// Neither ends by itself. Until it is late, an earlier order may still take the machine down.
 		s.skip(m, s.unready(m))
 		return
 	default:
