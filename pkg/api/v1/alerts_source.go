@@ -8,6 +8,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/alert"
+	"github.com/dcos-go/dcos/pkg/master/waits"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -64,7 +65,7 @@ func forAlert(v state.View, row *client.Attention, now dcos.Time, forTeam bool) 
 	switch row.Kind {
 	case kindUnhealthy: // an app whose checks fail is killed, and so is both in turn
 		p.Topic = kindCrashing
-	case kindPlanFailed, kindBackup: // one service can have several
+	case kindPlanFailed, waits.KindPlanWaits, waits.KindMoveWaits, kindBackup: // one service can have several
 		p.Topic += row.Title
 	case kindMaster: // one with a full disk may die too
 		if strings.Contains(row.Title, diskAlmostFull) {

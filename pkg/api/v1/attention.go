@@ -11,6 +11,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/rekey"
+	"github.com/dcos-go/dcos/pkg/master/waits"
 	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -33,7 +34,7 @@ const (
 	kindFirewall    = "firewall"
 	kindCrashing    = "crashing"
 	kindUnhealthy   = "unhealthy"
-	kindPlanFailed  = "plan-failed"
+	kindPlanFailed  = waits.KindPlanFailed
 	kindGroupFailed = "group-failed"
 	kindNoRoom      = "no-room"
 	kindJobFailed   = "job-failed"
@@ -48,7 +49,8 @@ const (
 
 var kindOrder = []string{
 	kindNoLeader, kindRefused, kindMaster, kindNodes, kindNoNodes, kindDiskFull, kindFirewall, kindEdge, kindRoutes, kindCrashing, kindUnhealthy, kindPlanFailed, kindNoSecret,
-	kindPoolFailing, kindPoolMoney, kindNoRoom, kindGroupFailed, kindTakenBack, kindCanaryWaits, kindJobFailed, kindBackup, kindCertificate, kindTables,
+	kindPoolFailing, kindPoolMoney, kindNoRoom, kindGroupFailed, kindTakenBack, kindCanaryWaits, waits.KindPlanWaits, waits.KindMoveWaits,
+	kindJobFailed, kindBackup, kindCertificate, kindTables,
 	kindNotReady, kindRetrying, kindJobStuck, kindFramework,
 	kindReboot, kindSnapshots, rekey.KindOfProblem, kindSignOn, kindTokenExpiry, kindClosedPorts, kindReceiver, kindUpgrade,
 }

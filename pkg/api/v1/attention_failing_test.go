@@ -11,6 +11,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/framework"
+	"github.com/dcos-go/dcos/pkg/master/waits"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -196,5 +197,5 @@ func TestAFrameworkThatGetsNothingDoneIsAProblem(t *testing.T) {
 	run("good", dcos.TaskFinished)
 	w.expectProblem(t, 0, "")
 	w.Do(state.DisconnectFramework{ID: "f1", Session: 1})
-	w.expectProblem(t, backWithin, "is not connected")
+	w.expectProblem(t, waits.BackWithin, "is not connected")
 }

@@ -8,15 +8,12 @@ import (
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/framework"
+	"github.com/dcos-go/dcos/pkg/master/waits"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
-const (
-	// failedLaunches in a row are no longer chance, such as a race for an offer.
-	failedLaunches = 3
-	// backWithin is how long a scheduler may stay away before it needs attention.
-	backWithin = 10 * time.Minute
-)
+// failedLaunches in a row are no longer chance, such as a race for an offer.
+const failedLaunches = 3
 
 func frameworkProblem(f *dcos.Framework, title, act string) client.Attention {
 	return client.Attention{
@@ -31,7 +28,7 @@ func frameworkAttention(v state.View, now dcos.Time) (out []client.Attention) {
 		if f.Removed() {
 			continue
 		}
-		if f.DisconnectedAt != 0 && now.Sub(f.DisconnectedAt) >= backWithin {
+		if waits.Abandoned(f, now) {
 			row := frameworkProblem(f, "is not connected", "Start its scheduler, or tear it down.")
 			row.Since = f.DisconnectedAt.String()
 			out = append(out, row)

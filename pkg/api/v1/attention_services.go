@@ -11,6 +11,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/scheduler"
 	"github.com/dcos-go/dcos/pkg/master/service"
+	"github.com/dcos-go/dcos/pkg/master/waits"
 	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -95,14 +96,14 @@ func serviceAttention(v state.View, known *census, now dcos.Time) []client.Atten
 		}
 	}
 	for s := range v.Services() {
-		cs.addPlans(s, now)
+		cs.addFinished(s, now)
 	}
 	out := make([]client.Attention, len(cs.order))
 	for i, c := range cs.order {
 		out[i] = c.row(known)
 	}
 	return worstFirst(slices.Concat(out, expiryAttention(v, now), jobAttention(v, now), runAttention(v, now), frameworkAttention(v, now),
-		groupAttention(v, now), backupAttention(v)))
+		groupAttention(v, now), backupAttention(v), waitAttention(v)))
 }
 
 // addCrash adds an app whose instances fail again and again. Processes that end by
@@ -252,31 +253,30 @@ func (cs *causes) addJob(owner string, task dcos.TaskID, text string, at dcos.Ti
 	c.show(task, text, at)
 }
 
-// addPlans adds the failed steps of a service's plans, and the service if it is a job that
-// has failed.
-func (cs *causes) addPlans(s *dcos.Service, now dcos.Time) {
+// addFinished adds a service that is a job and has failed.
+func (cs *causes) addFinished(s *dcos.Service, now dcos.Time) {
 	for i := range s.Plans {
 		p := &s.Plans[i]
 		if p.Name == service.PlanFinish && p.Why != "" && now.Sub(p.StartedAt) < failedJobsFor {
 			cs.addJob(string(s.ID), "", p.Why, p.StartedAt)
 		}
-		if p.EndedAt != 0 {
-			continue
-		}
-		for _, phase := range p.Phases {
-			for _, step := range phase.Steps {
-				if step.State != dcos.StepFailed {
-					continue
-				}
-				c := cs.of(kindPlanFailed, "bad", string(s.ID)+" "+p.Name, string(s.ID))
-				c.instances++
-				c.Title = "The plan " + p.Name + " of " + string(s.ID) + " has failed"
-				c.Command = "dcos service plan status " + strings.Trim(string(s.ID), "/") + " " + p.Name
-				c.Since = earliest(c.Since, step.Since.String())
-				c.show("", step.Message, step.Since)
-			}
+	}
+}
+
+// waitAttention returns the plans and the moves of volumes that wait for an operator.
+func waitAttention(v state.View) (out []client.Attention) {
+	for s := range v.Services() {
+		out = append(out, waits.Plans(v, s)...)
+	}
+	for m := range v.VolumeMoves() {
+		if row, ok := waits.Move(v, m); ok {
+			out = append(out, row)
 		}
 	}
+	for i := range out {
+		out[i].LastError = lastLine(out[i].LastError)
+	}
+	return out
 }
 
 // row completes the row with its sentences.
@@ -319,9 +319,6 @@ func (c *cause) row(known *census) client.Attention {
 		c.Title, c.Command = who+plural(c.Count, " waits", " wait")+" for lost nodes", "dcos why "+c.IDs[0]
 		c.Cause = many(c.instances, "instance") + plural(c.instances, " is", " are") + " not given up yet, because of volumes or an unreachableStrategy."
 		c.Act = "An operator can bring the machines back, or declare them gone."
-	case kindPlanFailed:
-		c.Cause = many(c.instances, "step") + " failed and " + plural(c.instances, "waits", "wait") + " for you."
-		c.Act = "Fix the cause, then retry or skip the step."
 	case kindNoRoom:
 		c.noRoom(known, who+plural(c.Count, " has", " have"))
 	case kindJobFailed:

@@ -11,6 +11,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/waits"
 	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -202,7 +203,7 @@ func countAll(v state.View) *census {
 		}
 		t.judge(v)
 		t.trialFrom, t.returnUntil = attendTo(v, row)
-		if d, ok := v.DeploymentOf(row.App.ID); ok && !row.Deleting && row.App.Instances > 0 && len(v.MissingSecrets(row.App)) > 0 {
+		if d, ok := v.DeploymentOf(row.App.ID); ok && len(waits.Secrets(v, row)) > 0 {
 			t.stalled = d.StartedAt
 		}
 		if t.stalled > 0 || t.trialFrom+t.returnUntil > 0 || t.unhealthy+t.unreachable+t.unready > 0 || t.failsUntil() > 0 || t.waiting > 0 || t.failed > 0 {

@@ -13,6 +13,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/master/app"
 	"github.com/dcos-go/dcos/pkg/master/scheduler"
 	"github.com/dcos-go/dcos/pkg/master/secret"
+	"github.com/dcos-go/dcos/pkg/master/waits"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -22,12 +23,8 @@ const (
 	kindCanaryWaits = "canary-waits"
 )
 
-const (
-	// takenBackFor is how long a return needs attention.
-	takenBackFor = 24 * time.Hour
-	// promotionLate is how long after its time a promotion that has not come needs attention.
-	promotionLate = time.Minute
-)
+// takenBackFor is how long a return needs attention.
+const takenBackFor = 24 * time.Hour
 
 // promote ends the trial of a deployment.
 func (s *server) promote(w http.ResponseWriter, r *http.Request) error {
@@ -140,15 +137,7 @@ func attendTo(v state.View, row *state.AppRow) (trialFrom, returnUntil dcos.Time
 			returnUntil = math.MaxInt64
 		}
 	}
-	if row.App.Canary == nil {
-		return 0, returnUntil
-	}
-	if d, ok := v.DeploymentOf(row.App.ID); ok && d.Trial != nil && d.Trial.Since != 0 {
-		trialFrom = d.Trial.Since
-		if after := row.App.Canary.PromoteMillis; after > 0 {
-			trialFrom = (trialFrom + dcos.Time(after)).Add(promotionLate)
-		}
-	}
+	trialFrom, _ = waits.Canary(v, row.App, 0)
 	return trialFrom, returnUntil
 }
 
@@ -159,7 +148,7 @@ func (cs *causes) addCare(v state.View, t *trouble, now dcos.Time) {
 	}
 	id := string(t.row.App.ID)
 	care, back := careOf(v, t.row)
-	if care != nil && t.trialFrom != 0 && (t.row.App.Canary.PromoteMillis == 0 || t.trialFrom <= now) {
+	if _, waiting := waits.Canary(v, t.row.App, now); waiting && care != nil {
 		c := cs.of(kindCanaryWaits, "warn", id, id)
 		c.Title, c.Cause, c.Since = "The canary of "+id+" waits", sentence(care.Text), t.trialFrom.String()
 		c.Act, c.Command = "Promote the deployment, or roll it back.", "dcos why "+id

@@ -14,6 +14,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/secret"
+	"github.com/dcos-go/dcos/pkg/master/waits"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -324,8 +325,8 @@ const kindNoSecret = "secret-missing"
 
 // addNoSecret adds an app whose instances or deployment wait for a secret, and reports whether instances do.
 func (cs *causes) addNoSecret(v state.View, t *trouble, owner string) bool {
-	missing := v.MissingSecrets(t.row.App)
-	if len(missing) == 0 || t.waiting == 0 && t.stalled == 0 {
+	missing := waits.Secrets(v, t.row)
+	if len(missing) == 0 {
 		return false
 	}
 	id := string(missing[0])
