@@ -88,6 +88,7 @@ func (c *checker) book(before, after *dcos.Task) {
 
 func (c *checker) allocated(k *dcos.Task) {
 	b := &c.books
+	// The commands of services follow their instances: docs/ops/lost-tasks.md#draining-and-removing-machines.
 	if n := b.nodes[k.Node]; n == nil || n.State != dcos.NodeActive || n.Drain != nil && commandName(k.App) == "" {
 		c.w.fail("task %s is placed on node %s, which accepts no tasks", k.ID, k.Node)
 	}
@@ -238,21 +239,22 @@ func (c *checker) deployment(v state.View, ch *state.Change) {
 }
 
 // deployed checks that no task of an earlier configuration is left after a
-// deployment, unless a user has cancelled one. At feature level 1 a deployment
+// deployment, unless a user has stopped one (docs/reference/apps.md#deployments-and-rollbacks). At feature level 1 a deployment
 // that was replaced by another one may leave some too.
 func (c *checker) deployed(v state.View, d *dcos.Deployment, cause string) {
 	row, ok := v.App(d.App)
+	_, next := v.DeploymentOf(d.App)
 	switch {
 	case !ok:
-		delete(c.halted, d.App)
+		c.resumed(d.App)
 		return
 	case cause != "advance-deployment":
-		if info, _ := v.Cluster(); cause == "cancel-deployment" || cause == "cancel-group-deployment" || info.Level < 2 {
+		if info, _ := v.Cluster(); cause == "cancel-deployment" && !next || cause == "cancel-group-deployment" || info.Level < 2 {
 			c.halted[d.App] = true
 		}
 		return
 	}
-	if _, next := v.DeploymentOf(d.App); next {
+	if next {
 		return
 	}
 	for k := range v.TasksOf(d.App) {
@@ -264,7 +266,14 @@ func (c *checker) deployed(v state.View, d *dcos.Deployment, cause string) {
 			c.w.fail("deployment %s of %s has ended, but task %s is still of version %s", d.ID, d.App, k.ID, k.Version)
 		}
 	}
-	delete(c.halted, d.App)
+	c.resumed(d.App)
+}
+
+// resumed notes that an app is not halted. One that ever was keeps its key, for a restore.
+func (c *checker) resumed(id dcos.AppID) {
+	if c.halted[id] {
+		c.halted[id] = false
+	}
 }
 
 // position identifies a log entry.

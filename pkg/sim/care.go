@@ -5,6 +5,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/app"
+	"github.com/dcos-go/dcos/pkg/master/waits"
 	"github.com/dcos-go/dcos/pkg/peer/table"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -46,9 +47,10 @@ func (c *client) attendTrials() {
 	})
 }
 
+// attend promotes only what the status shows at once: a promotion by time must come by itself.
 func (c *client) attend(m *master, d *dcos.Deployment) {
 	row, _ := m.store.View().App(d.App)
-	if row.App.Canary.PromoteMillis == 0 && (c.w.calm || c.w.rng.one(4)) {
+	if _, shown := waits.Canary(m.store.View(), row.App, 0); shown && (c.w.calm || c.w.rng.one(4)) {
 		c.send(state.PromoteDeployment{App: d.App, ID: d.ID}, func(state.Item, error) {})
 	}
 	t := m.leader.turns

@@ -34,7 +34,7 @@ type checker struct {
 	pods   map[seat][]seat            // containers that were started, by pod
 	fenced map[string][]seat          // tasks under a lease, by instance
 	wiped  map[dcos.NodeID]dcos.Epoch // last index when the agent's data was removed: it may not know tasks placed before
-	copied map[dcos.NodeID]bool       // nodes of which there was a copy
+	copied map[dcos.NodeID]bool       // nodes of which there was a copy (docs/ops/lost-tasks.md#when-a-node-is-lost)
 	// mistaken are the tasks that the copy of a node has reported as ended. After a
 	// reboot the copy cannot be told from the node, where they may still run.
 	mistaken   map[dcos.TaskID]bool
@@ -395,7 +395,7 @@ func (c *checker) wipes(id dcos.NodeID) { c.wiped[id] = dcos.Epoch(c.last()) }
 
 // forgot reports whether a node's agent may not know a task that was placed at
 // an epoch: its data was removed since, or the masters were restored to a state
-// in which the task is still live.
+// in which the task is still live (docs/ops/lost-tasks.md#when-a-node-is-lost).
 func (c *checker) forgot(node dcos.NodeID, placed dcos.Epoch) bool {
 	until, ok := c.wiped[node]
 	return ok && placed <= until || placed <= dcos.Epoch(c.base)

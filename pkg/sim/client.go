@@ -427,7 +427,7 @@ func (c *client) putToken() {
 
 // putUser creates a user in a proposal with an id, and repeats the proposal if
 // the outcome is unknown, or for no reason. However often it arrives, it must
-// be applied only once.
+// be applied only once, unless a clock jumps (docs/reference/machines.md#the-clusters-time).
 func (c *client) putUser(large bool) {
 	c.seq++
 	id := dcos.ProposalID{Proposer: 7, Seq: c.seq}

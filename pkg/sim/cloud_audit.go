@@ -20,7 +20,7 @@ type audit struct {
 
 	steady  bool // the load has been served for some time, and does not change
 	resting bool // there is nothing to do
-	amnesia bool // a backup was restored
+	amnesia bool // a backup was restored (docs/ops/restore.md#what-comes-back)
 }
 
 // allowed is a pool's maximum from a time on.
@@ -252,7 +252,7 @@ func (a *audit) stormOver() {
 }
 
 // books checks that the state has not counted less than the providers have billed. A group's own
-// replacements are counted only once a list shows them.
+// replacements are counted only once a list shows them (docs/pools.md#money).
 func (a *audit) books() {
 	h := a.h
 	for _, p := range h.providers {

@@ -32,8 +32,15 @@ type withdrawals struct {
 	since map[dcos.TaskID]time.Duration // until their agent is told
 }
 
-// patience is how long a leader certainly waits for an edge, whatever its clock.
-const patience = 25 * time.Second
+// patience returns how long a leader certainly waits for edges before it stops a task, however its
+// clock drifts (docs/reference/edge.md#when-a-task-stops). It is 0 for a task without routes.
+func patience(v state.View, k *dcos.Task) time.Duration {
+	def, ok := v.AppVersion(k.App, k.Version)
+	if !ok || len(def.Routes) == 0 {
+		return 0
+	}
+	return traffic.Timeout(&def.Routes[0]) * 9 / 10
+}
 
 // route gives some apps a route.
 func (w *world) route(def *dcos.App) {
@@ -141,9 +148,6 @@ func (c *checker) withdrawn(commit state.Commit, ch *state.Change) {
 		}
 	case *dcos.Task:
 		if old, _ := ch.Old.(*dcos.Task); row != nil && old != nil && old.Goal != row.Goal && row.State == dcos.TaskRunning {
-			if app, ok := commit.View.App(row.App); !ok || app.Deleting {
-				return // its routes are gone, even if the app is added again
-			}
 			if c.withdrawals.since == nil {
 				c.withdrawals.since = map[dcos.TaskID]time.Duration{}
 			}
@@ -152,25 +156,32 @@ func (c *checker) withdrawn(commit state.Commit, ch *state.Change) {
 	}
 }
 
-// ordered checks that no edge uses a task when its agent is told to stop it.
+// ordered checks that no edge uses a task when its agent is told to stop it. The wait has a
+// limit, and is not for lost edges (docs/reference/edge.md#when-a-task-stops). The clone of an edge
+// may answer in its place (docs/ops/lost-tasks.md#when-a-node-is-lost).
 func (c *checker) ordered(to *machine, msg wire.Msg) {
 	a, _ := msg.(wire.Assign)
 	for _, ref := range a.Stop {
 		since, ok := c.withdrawals.since[ref.ID]
 		delete(c.withdrawals.since, ref.ID)
-		_, wiped := c.wiped[to.id]
-		if !ok || ref.State != dcos.TaskRunning || c.w.now-since > patience || c.era > 0 || wiped || c.copied[to.id] {
+		if !ok || ref.State != dcos.TaskRunning {
 			continue
+		}
+		if p := to.tasks[ref.ID]; p == nil || !p.alive || p.stopping || ref.Epoch <= c.wiped[to.id] {
+			continue // it ends without this order
 		}
 		k, ok := c.withdrawals.view.Task(ref.ID)
-		if !ok || !k.Live() {
+		if !ok || !k.Live() || k.Node != to.id || k.Epoch != ref.Epoch { // given up, or another task of that id
 			continue
 		}
-		if row, ok := c.withdrawals.view.App(k.App); !ok || row.Deleting || len(row.App.Routes) == 0 {
+		if c.w.now-since >= patience(c.withdrawals.view, k) {
 			continue
 		}
 		c.w.count("routed task stopped")
 		for _, m := range c.w.machines {
+			if n, ok := c.withdrawals.view.Node(m.id); !ok || n.Edge == "" || n.State == dcos.NodeLost {
+				continue // as restored masters know it
+			}
 			if e := &m.edge; m.power && e.lostAt == 0 && !e.stale[ref.ID] && !c.copied[m.id] && (e.backends()[ref.ID] || e.busy[ref.ID] > c.w.now) {
 				c.w.fail("task %s is told to stop while the edge on %s sends it requests", ref.ID, m.addr())
 			}

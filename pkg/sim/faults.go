@@ -137,9 +137,6 @@ func (w *world) calmDown() {
 		for _, op := range []journaltest.Op{journaltest.OpSync, journaltest.OpWrite, journaltest.OpRead} {
 			m.fs.FailNth(op, never, errDisk)
 		}
-		if m.up && m.log.Err() != nil {
-			m.powerLoss() // its disk has failed, but it has not noticed yet
-		}
 		if !m.power {
 			w.after(w.rng.between(0, time.Second), "power on", m.host, m.powerOn)
 		}
@@ -149,7 +146,7 @@ func (w *world) calmDown() {
 	w.client.endJobs()
 	w.client.endFrameworks()
 	if w.rules.service {
-		w.service.finish()
+		w.service.curePlans()
 	}
 	w.after(w.rng.between(0, 2*time.Second), "user", 0, w.client.lastWrite)
 	w.check.awaitRest(w.now)

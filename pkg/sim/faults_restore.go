@@ -201,8 +201,9 @@ func (c *checker) restored(v state.View, kept []string) {
 	c.services.restored(v)
 	c.runs.restored()
 	c.roles.restored(v)
-	for row := range v.Apps() {
-		c.halted[row.App.ID] = true // a deployment may have been cancelled before
+	c.withdrawals = withdrawals{view: v}
+	for id := range c.halted { // the state may be from the time when it was halted
+		c.halted[id] = true
 	}
 }
 

@@ -110,7 +110,9 @@ func (c *client) endFrameworks() {
 	tidy = func() {
 		if l := w.aLeader(); l != nil && !slices.ContainsFunc(w.outsiders, (*outsider).subscribing) {
 			for _, id := range w.orphans(l.store.View()) {
-				c.send(state.TeardownFramework{ID: id, Why: "no scheduler knows it"}, func(state.Item, error) {})
+				if w.check.orphanShown(l.store.View(), id) {
+					c.send(state.TeardownFramework{ID: id, Why: "no scheduler knows it"}, func(state.Item, error) {})
+				}
 			}
 		}
 		w.after(time.Second, "operator", 0, tidy)

@@ -20,7 +20,7 @@ type frameworkBook struct {
 
 // launched is a task that a scheduler has put into an ACCEPT.
 type launched struct {
-	era    int             // a restore may undo what the others say
+	era    int             // a restore may undo what the others say (docs/ops/restore.md#what-comes-back)
 	stored bool            // the state has had it
 	end    dcos.UpdateID   // of its terminal update
 	heard  []dcos.UpdateID // in the order in which the scheduler first got them

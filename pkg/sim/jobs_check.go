@@ -36,7 +36,8 @@ func newRunBook() runBook {
 	return runBook{tasks: map[dcos.TaskID]bool{}, runs: map[dcos.RunID]*runFacts{}, fired: map[firing]dcos.RunID{}, processes: map[dcos.JobID]int{}}
 }
 
-// restored forgets what a restore has undone. Runs in the restored state are not judged.
+// restored forgets what a restore has undone. Runs in the restored state are not judged
+// (docs/ops/restore.md#what-comes-back).
 func (b *runBook) restored() {
 	clear(b.runs)
 	clear(b.fired)

@@ -18,18 +18,18 @@ func (c *client) rebalance() {
 		return
 	}
 	w.after(w.rng.between(500*time.Millisecond, 4*time.Second), "user rebalances", 0, func() {
+		if w.calm {
+			return
+		}
 		defer c.rebalance()
 		m := c.any()
-		if w.calm {
-			m = w.aLeader()
-		}
-		if m == nil || !m.up {
+		if !m.up {
 			return
 		}
 		switch v := m.store.View(); {
-		case v.Rebalance().Running() && (w.calm || w.rng.one(5)):
+		case v.Rebalance().Running() && w.rng.one(5):
 			c.send(state.CancelRebalance{Plan: v.Rebalance().Plan}, func(state.Item, error) {})
-		case !w.calm && v.MayRebalance() == nil:
+		case v.MayRebalance() == nil:
 			if start := c.drawPlan(v); len(start.Moves) > 0 {
 				c.send(start, func(state.Item, error) {})
 			}
@@ -57,7 +57,8 @@ func (c *client) drawPlan(v state.View) state.StartRebalance {
 }
 
 // movesKept checks that the scheduler ends the old instance of a move only if its app has all its
-// instances ready without it.
+// instances ready without it. Deployments and drains follow the upgrade strategy instead
+// (docs/reference/efficiency.md#goals).
 func (c *checker) movesKept(v state.View, cmds []state.Command) {
 	for m := range v.ActiveMoves() {
 		row, ok := v.App(m.App)

@@ -37,7 +37,7 @@ func (c *client) cancelHopelessMoves() {
 	if l := c.w.aLeader(); l != nil {
 		for m := range l.store.View().VolumeMoves() {
 			from, to := c.w.machineOf(m.From).disk.all[m.Volumes[0]], c.w.machineOf(m.To).disk.all[m.Copies[0]]
-			if !m.Ended() && (from == nil || to != nil && to.sealed > m.Round) {
+			if moveShown(l.store.View(), m) && (from == nil || to != nil && to.sealed > m.Round) {
 				c.send(state.CancelVolumeMove{Home: m.Home, Force: true}, func(state.Item, error) {})
 			}
 		}

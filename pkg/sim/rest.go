@@ -19,6 +19,9 @@ type rest struct {
 	from  time.Duration
 	at    time.Duration // when it was reached; 0 if not yet
 	index dcos.Index    // at rest
+
+	plan  dcos.Time     // the last change of the plan of moves
+	moved time.Duration // when that was seen
 }
 
 // settle is the time from rest until its index is recorded: earlier requests
@@ -34,7 +37,9 @@ func (c *checker) awaitRest(from time.Duration) {
 
 func (c *checker) look() {
 	w := c.w
-	w.after(500*time.Millisecond, "look", 0, func() {
+	const every = 500 * time.Millisecond
+	w.after(every, "look", 0, func() {
+		c.sitOut(every)
 		why := c.unrest()
 		switch {
 		case c.rest.at == 0 && why == "":
@@ -206,6 +211,7 @@ func (c *checker) machinesUnrest(v state.View) string {
 		if len(m.tasks) != len(want) {
 			return fmt.Sprintf("agent %s: the runtime has %d containers for %d tasks", m.addr(), len(m.tasks), len(want))
 		}
+		// Some stay: docs/reference/tasks.md#ended-tasks.
 		if most := len(want) + 3*(len(c.w.client.apps)+len(c.services.apps)) + 3*shopApps + len(c.runs.tasks) + len(c.frameworks.containers) + len(m.unremoved); len(m.sandboxes) > most {
 			return fmt.Sprintf("agent %s keeps %d sandboxes, expected at most %d", m.addr(), len(m.sandboxes), most)
 		}

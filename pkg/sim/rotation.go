@@ -45,8 +45,8 @@ func (c *client) rotate(n uint64) {
 	})
 }
 
-// keepRotated makes the secret whenever it is missing after the faults: a removal may still be
-// on its way.
+// keepRotated makes the missing secret after the faults, once the status asks for it or no app
+// waits for anything. A removal may still be on its way.
 func (c *client) keepRotated() {
 	w := c.w
 	if !w.rules.rotates {
@@ -54,7 +54,8 @@ func (c *client) keepRotated() {
 	}
 	w.after(time.Second, "user looks for a secret", 0, func() {
 		if m := w.aLeader(); m != nil {
-			if _, ok := m.store.View().Secret(rotated); !ok {
+			v := m.store.View()
+			if _, ok := v.Secret(rotated); !ok && (secretShown(v) || w.check.appsUnrest(v) == "") {
 				c.send(state.SetSecret{ID: rotated, Sealed: []byte("the last value"), Mode: state.PutCreate}, func(state.Item, error) {})
 			}
 		}
@@ -63,7 +64,7 @@ func (c *client) keepRotated() {
 }
 
 // rotationUnrest names a process that does not have the current value. Only a user's cancel,
-// or the return of a careful app, may leave one.
+// or the return of a careful app, may leave one (docs/reference/secrets.md#change-a-value).
 func (c *checker) rotationUnrest(v state.View) string {
 	if !c.w.rules.rotates {
 		return ""

@@ -193,63 +193,6 @@ func (u *serviceUser) ask(do func(v state.View) (what string, c state.Command, e
 	})
 }
 
-// finish has everything done that waits for an operator, until the plans have ended.
-func (u *serviceUser) finish() {
-	u.w.after(time.Second, "operator of the service", 0, func() {
-		u.ask(func(v state.View) (string, state.Command, error) {
-			for s := range v.Services() {
-				if what, c, err := release(v, s); !errors.Is(err, dcos.ErrConflict) && what != "" {
-					return what, c, err
-				}
-			}
-			return "", nil, nil
-		})
-		u.finish()
-	})
-}
-
-// release returns the command that lets a service go on that waits for an operator. what
-// is "" if it does not.
-func release(v state.View, s *dcos.Service) (what string, c state.Command, err error) {
-	for i := range s.Plans {
-		p := &s.Plans[i]
-		if act, phase, step := neededAct(p); act != 0 {
-			c, err := service.Control(v, s.ID, act, p.Name, phase, step)
-			return "plan " + act.String(), c, err
-		}
-	}
-	for i := range s.Plans {
-		p := &s.Plans[i]
-		if s.Deployed != s.Target && p.Stopped && p.Config == s.Target && (p.Name == service.PlanDeploy || p.Name == service.PlanUpdate) {
-			c, err := service.StartPlan(v, s.ID, p.Name, nil)
-			return "plan started again", c, err
-		}
-	}
-	return "", nil, nil
-}
-
-// neededAct returns what a plan waits for an operator to do and where, 0 if it does
-// not.
-func neededAct(p *dcos.Plan) (act service.Act, phase, step string) {
-	if p.EndedAt != 0 {
-		return 0, "", ""
-	}
-	if p.Paused {
-		return service.Resume, "", ""
-	}
-	for _, ph := range p.Phases {
-		if ph.Paused {
-			return service.Resume, ph.Name, ""
-		}
-		for _, st := range ph.Steps {
-			if st.State == dcos.StepFailed {
-				return service.Retry, ph.Name, service.InstanceName(st.Pod, st.Index)
-			}
-		}
-	}
-	return 0, "", ""
-}
-
 // commandFate decides when and how a command of the service exits.
 func (c *client) commandFate(argv []string) (after time.Duration, code int, ends bool) {
 	g := &c.w.rng

@@ -40,7 +40,7 @@ type stepDone struct {
 	succeeded int        // commands
 	replaced  bool       // the instance was given new volumes
 	since     dcos.Epoch // when the step was made or retried
-	unsure    bool       // the masters were restored meanwhile
+	unsure    bool       // the masters were restored meanwhile (docs/ops/restore.md#what-comes-back)
 }
 
 // datum is the newest data of an instance.
@@ -106,7 +106,8 @@ func (c *checker) decided(m *master, v state.View, now dcos.Time, cmds []state.C
 }
 
 // agrees reports whether an instance may be stopped as far as its package is concerned: it
-// does not want to be asked, an operator has forced a plan, or its command has said yes.
+// does not want to be asked, an operator has forced a plan, or its command has said yes
+// (docs/reference/services.md#controlling-a-plan).
 func (c *checker) agrees(v state.View, m *dcos.Member) bool {
 	s, _ := v.Service(m.Service)
 	if cfg, ok := v.ServiceConfig(m.Service, m.Config); !ok || cfg.Spec != laterRing ||
@@ -483,7 +484,7 @@ func (c *checker) servicesUnrest(v state.View) string {
 }
 
 // spared reports whether a volume is kept for the operator because its instance was
-// replaced without enough peers.
+// replaced without enough peers (docs/reference/services.md#failures).
 func spared(v state.View, vol *dcos.Volume, instances int) bool {
 	r, ok := v.Reservation(vol.Reservation)
 	if !ok || vol.Dropped {

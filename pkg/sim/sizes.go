@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/rebalance"
 	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -80,8 +81,8 @@ func (c *client) drawSizes(v state.View) []state.Command {
 	return append(cmds, sizes, idle)
 }
 
-// roomAfterSizes returns what lets every wanted task run: nodes lend all that they have, and
-// an overcommitted one loses a right-sized task at a time.
+// roomAfterSizes ends the random idle figures: nodes lend all that they have. While tasks wait,
+// the leader's policy relieves overcommitted nodes.
 func roomAfterSizes(v state.View) (cmds []state.Command) {
 	var idle state.SetIdle
 	for n := range v.Nodes() {
@@ -92,13 +93,8 @@ func roomAfterSizes(v state.View) (cmds []state.Command) {
 	if len(idle.Items) > 0 {
 		cmds = append(cmds, idle)
 	}
-	for id := range v.OvercommittedNodes() {
-		for k := range v.TasksOn(id) {
-			if row, _ := v.App(k.App); row.App.Rightsize != dcos.RightsizeUnset && k.Goal == dcos.GoalRun {
-				cmds = append(cmds, state.StopTasks{Tasks: []dcos.TaskID{k.ID}})
-				break
-			}
-		}
+	for range v.WaitingApps() {
+		return append(cmds, new(rebalance.Steward).Step(v, v.Time(), nil)...)
 	}
 	return cmds
 }
@@ -125,7 +121,8 @@ func (a *account) overdrawn(t resource.Set) bool {
 	return a.cpus > int64(t.CPUs) || a.mem+a.burst() > int64(t.Mem) || a.disk > int64(t.Disk) || a.gpus > t.GPUs
 }
 
-// rebooked notes that the size of a live task has changed. That alone may overdraw a node.
+// rebooked notes that the size of a live task has changed. That alone may overdraw a node
+// (docs/reference/efficiency.md#right-sizing).
 func (c *checker) rebooked(a *account) {
 	c.w.count("task booked anew")
 	a.excused, c.roles.shifting = true, true

@@ -21,13 +21,22 @@ const (
 type vitals struct {
 	term       dcos.Term                    // of the current leader, while it has no fault
 	life       map[*machine]int             // of the agent at the last check
-	differing  map[*machine]overdues        // tasks that differ between machine and state
+	differing  map[*machine]differences     // tasks that differ between machine and state
 	unplaced   overdues                     // tasks that wait although there are resources for them
 	follow     map[*master]pursuit          // followers of the leader
 	miscounted map[dcos.AppID]time.Duration // since when an app on every node has a wrong number of instances
 }
 
-// overdues has the time since which each task differs.
+// differences has the time since which each task differs. The end of its process is news that
+// gets its own time to reach the state.
+type differences map[differing]time.Duration
+
+type differing struct {
+	task  dcos.TaskID
+	alive bool
+}
+
+// overdues has the time since which each task waits.
 type overdues map[dcos.TaskID]time.Duration
 
 // pursuit is the index that a follower must reach.
@@ -38,7 +47,7 @@ type pursuit struct {
 }
 
 func (c *checker) watchVitals() {
-	c.vitals = vitals{life: map[*machine]int{}, differing: map[*machine]overdues{}, unplaced: overdues{}, follow: map[*master]pursuit{}, miscounted: map[dcos.AppID]time.Duration{}}
+	c.vitals = vitals{life: map[*machine]int{}, differing: map[*machine]differences{}, unplaced: overdues{}, follow: map[*master]pursuit{}, miscounted: map[dcos.AppID]time.Duration{}}
 	c.pulse()
 }
 
@@ -66,8 +75,8 @@ func (c *checker) takePulse() {
 	view := leader.store.View()
 	c.placeable(leader, view)
 	c.followers(leader, view.Index())
-	if slices.ContainsFunc(w.members(), func(m *master) bool { return m.low }) {
-		clear(v.differing) // if the disks of a majority are low, nothing is written
+	if w.mostDisksLow(leader) {
+		clear(v.differing)
 		clear(v.miscounted)
 		return
 	}
@@ -80,6 +89,18 @@ func (c *checker) takePulse() {
 		}
 		c.compare(m, view)
 	}
+}
+
+// mostDisksLow reports whether too few voters have space for anything to be written
+// (docs/reference/states.md#for-programs).
+func (w *world) mostDisksLow(leader *master) bool {
+	voters, low := leader.core.Status().Voters, 0
+	for _, m := range w.members() {
+		if m.low && slices.Contains(voters, m.id) {
+			low++
+		}
+	}
+	return 2*low >= len(voters)
 }
 
 // followers checks that members that the leader can reach apply all commits, so
@@ -107,20 +128,21 @@ func (m *master) troubled() bool { return m.paused > m.w.now || m.stall > m.w.no
 
 // compare checks the tasks of a machine whose agent has a session.
 func (c *checker) compare(m *machine, view state.View) {
-	before, now := c.vitals.differing[m], overdues{}
+	before, now := c.vitals.differing[m], differences{}
 	look := func(id dcos.TaskID) {
 		why, most := c.difference(m, view, id)
 		if why == "" {
 			return
 		}
-		from, ok := before[id]
+		key := differing{id, m.tasks[id] != nil && m.tasks[id].alive}
+		from, ok := before[key]
 		if !ok {
 			from = c.w.now
 		}
 		if c.w.now-from > most {
 			c.w.fail("agent %s, for %s: task %s %s", m.addr(), most, id, why)
 		}
-		now[id] = from
+		now[key] = from
 	}
 	for k := range view.TasksOn(m.id) {
 		look(k.ID)
@@ -138,8 +160,10 @@ func (c *checker) difference(m *machine, view state.View, id dcos.TaskID) (why s
 	wanted := ok && k.Live() && k.Node == m.id
 	p := c.procs[seat{m.id, id}]
 	switch has := m.tasks[id]; {
-	case has != nil && has.alive && (!wanted || k.Goal != dcos.GoalRun):
+	case has != nil && has.alive && !wanted:
 		return "runs, but should not", overdue
+	case has != nil && has.alive && k.Goal != dcos.GoalRun:
+		return "runs, but should not", overdue + patience(view, k)
 	case has != nil && has.alive && k.State != dcos.TaskRunning:
 		return "runs, but the state has it as " + k.State.String(), unheard
 	case wanted && p != nil && !p.alive && p.on == m && p.epoch == k.Epoch:
@@ -150,7 +174,7 @@ func (c *checker) difference(m *machine, view state.View, id dcos.TaskID) (why s
 
 // placeable checks that no task keeps waiting while an active node has the
 // resources for it. It ignores apps with constraints, apps in backoff, and tasks
-// that a quota holds back.
+// that a quota or their volumes hold back (docs/reference/apps.md#placement). At rest these must run too.
 func (c *checker) placeable(leader *master, view state.View) {
 	now, before := c.w.now, c.vitals.unplaced
 	at := max(view.Time(), dcos.TimeOf(leader.clock.wall()))

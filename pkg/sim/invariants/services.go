@@ -72,7 +72,8 @@ func (s *stops) command(c state.Command) error {
 	return nil
 }
 
-// overdue reports whether a task is on a machine that must be empty by now.
+// overdue reports whether a task is on a machine that must be empty by now
+// (docs/ops/lost-tasks.md#draining-and-removing-machines).
 func (s *stops) overdue(k *dcos.Task) bool {
 	n, ok := s.v.Node(k.Node)
 	return ok && n.Drain != nil && n.Drain.Deadline != 0 && n.Drain.Deadline <= s.now
