@@ -104,7 +104,7 @@ func (c *client) giveUpVolumes() {
 	for vol := range v.Volumes() {
 		row, ok := v.App(ownerOf(vol.ID))
 		switch m := v.Moving(vol.Reservation); {
-		case m != nil && m.Doubt != state.NoDoubt && w.machineOf(m.From).disk.all[vol.ID] == nil:
+		case m != nil && moveShown(v, m) && w.machineOf(m.From).disk.all[vol.ID] == nil:
 			c.order(state.CancelVolumeMove{Home: m.Home, Force: true})
 		case vol.Finding != dcos.VolumeMissing || vol.Dropped:
 		case !ok || row.App.Member == nil:

@@ -22,6 +22,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/dcos-go/dcos/pkg/sim/seedtest"
+	"github.com/dcos-go/dcos/pkg/sim/sizetest"
 )
 
 func must(t testing.TB, errs ...error) {
@@ -198,7 +199,7 @@ func stir(r *rand.Rand, dir string) {
 
 func TestCopyIsEqualAfterChangesDuringPassesAndBrokenConnections(t *testing.T) {
 	t.Parallel()
-	for seed := range seedtest.Seeds(t, 20) {
+	for seed := range seedtest.Seeds(t, sizetest.Pick[uint64](3, 20)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			r, from, to := rand.New(rand.NewPCG(seed, 1)), inMemory(t), inMemory(t)
 			target, w := connect(t, from, to)

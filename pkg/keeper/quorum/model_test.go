@@ -10,6 +10,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/keeper/wal"
 	"github.com/dcos-go/dcos/pkg/sim/seedtest"
+	"github.com/dcos-go/dcos/pkg/sim/sizetest"
 )
 
 const patience = 10 * time.Second
@@ -250,7 +251,7 @@ const seeds = 200
 
 func TestNoCommitIsLostAndAHealedServiceWorks(t *testing.T) {
 	t.Parallel()
-	for seed := range seedtest.Seeds(t, seeds) {
+	for seed := range seedtest.Seeds(t, sizetest.Pick[uint64](30, seeds)) {
 		if err := play(seed, ""); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/sim/seedtest"
+	"github.com/dcos-go/dcos/pkg/sim/sizetest"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -609,7 +610,7 @@ func TestEveryTicketIsAnsweredOnceUnderFaults(t *testing.T) {
 
 func TestSeededFaultsLoseNothing(t *testing.T) {
 	const seeds = 8 // pkg/sim runs thousands
-	for seed := range seedtest.Seeds(t, seeds) {
+	for seed := range seedtest.Seeds(t, sizetest.Pick[uint64](2, seeds)) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { chaos(t, seed) })
 	}
 }
@@ -683,7 +684,7 @@ func TestSameSeedGivesTheSameTrace(t *testing.T) {
 }
 
 func TestSoleMasterKeepsEverythingThroughCrashes(t *testing.T) {
-	for seed := range seedtest.Seeds(t, 10) {
+	for seed := range seedtest.Seeds(t, sizetest.Pick[uint64](3, 10)) {
 		w := newWorld(t, seed, 1)
 		w.cfg = Config{SnapshotBytes: 4 << 10}
 		m := w.ms[1]

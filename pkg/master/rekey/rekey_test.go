@@ -18,6 +18,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/peer/link"
 	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/sim/seedtest"
+	"github.com/dcos-go/dcos/pkg/sim/sizetest"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -175,7 +176,7 @@ func (w *world) authenticate(token string) error {
 
 func TestMachinesAcceptEachOtherWhoeverLeadsOrIsAway(t *testing.T) {
 	t.Parallel()
-	for seed := range seedtest.Seeds(t, 8) {
+	for seed := range seedtest.Seeds(t, sizetest.Pick[uint64](2, 8)) {
 		w, dice := newWorld(t, state.Level), mathrand.New(mathrand.NewPCG(seed, 0))
 		for range 3 {
 			w.begin(time.Duration(dice.IntN(2)) * 20 * time.Second)
