@@ -81,9 +81,11 @@ func narrow(root, pattern string) error {
 	return nil
 }
 
-// testsIn returns the top-level tests of a package that have no build tag.
+// testsIn returns the top-level tests of a package that need no other build tag than root.
 func testsIn(dir string) ([]string, error) {
-	p, err := build.ImportDir(dir, 0)
+	tagged := build.Default
+	tagged.BuildTags = []string{"root"}
+	p, err := tagged.ImportDir(dir, 0)
 	if err != nil {
 		return nil, err
 	}

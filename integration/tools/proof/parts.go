@@ -26,7 +26,7 @@ type claim struct {
 	used         bool
 }
 
-// readParts returns the parts in the order of their file. It fails if a test, a planted bug or a
+// readParts returns the parts in the order of their file. It fails if a test or a
 // fuzz target is in no part, or if a prefix selects nothing.
 func readParts(tree fs.FS) ([]*part, error) {
 	text, err := fs.ReadFile(tree, partsFile)
@@ -101,9 +101,6 @@ func findThings(tree fs.FS) (things []thing, err error) {
 			return err
 		case d.IsDir() && slices.Contains([]string{".git", "bin", "node_modules", "testdata"}, d.Name()):
 			return fs.SkipDir
-		case dir == "pkg/sim/mutants" && path.Ext(file) == ".txt":
-			name := strings.TrimSuffix(d.Name(), ".txt")
-			things = append(things, thing{"bug", name, "make bugs BUGS=" + name})
 		}
 		if !strings.HasSuffix(file, "_test.go") {
 			return nil

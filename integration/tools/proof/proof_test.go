@@ -19,15 +19,14 @@ func TestEverythingInThisTreeHasAPart(t *testing.T) {
 
 func TestWhatHasNoPartOrSelectsNothingIsNamed(t *testing.T) {
 	_, err := readParts(fstest.MapFS{
-		partsFile:                  {Data: []byte("a test Old Kept # a comment\nb test KeptToo\n")},
-		"integration/a_test.go":    {Data: []byte("\nfunc TestNew(t *testing.T) {}\nfunc TestKeptToo(*testing.T) {}")},
-		"pkg/x/x_test.go":          {Data: []byte("\nfunc FuzzX(f *testing.F) {}")},
-		"pkg/sim/mutants/lost.txt": {},
+		partsFile:               {Data: []byte("a test Old Kept # a comment\nb test KeptToo\n")},
+		"integration/a_test.go": {Data: []byte("\nfunc TestNew(t *testing.T) {}\nfunc TestKeptToo(*testing.T) {}")},
+		"pkg/x/x_test.go":       {Data: []byte("\nfunc FuzzX(f *testing.F) {}")},
 	})
 	if err == nil {
 		t.Fatal("no error")
 	}
-	mustMatch(t, err.Error(), "test New is in no part", "fuzz pkg/x is in no part", "bug lost is in no part", "Old selects nothing", "Kept selects nothing")
+	mustMatch(t, err.Error(), "test New is in no part", "fuzz pkg/x is in no part", "Old selects nothing", "Kept selects nothing")
 }
 
 func TestOnlyAnOrdinaryFailureOfAnIntegrationTestIsRepeated(t *testing.T) {
