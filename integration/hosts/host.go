@@ -234,6 +234,9 @@ func (h *Host) start() error {
 	if err := h.eachDrive((*drive).sync); err != nil { // what Put has written
 		return err
 	}
+	if err := removeCgroups(h.net.trees, h.cgroup); err != nil { // none outlasts a real boot
+		return err
+	}
 	if err := makeCgroups(h.net.trees, h.cgroup); err != nil {
 		return err
 	}
