@@ -31,7 +31,7 @@ type Rental struct {
 	// Progress is how far the machine has come in joining, or why it has failed to, by its own word.
 	Progress string `cbor:"323,keyasint,omitempty"`
 	// Offered and Isolation are what its node had when it joined. They outlast the node, so that a type
-	// that has turned out too small for some work is not rented for it again.
+	// that has turned out too small for some work is not rented for it again. A change of the pool clears them.
 	Offered   resource.Set `cbor:"315,keyasint,omitzero"`
 	Isolation Isolation    `cbor:"316,keyasint,omitempty"`
 

@@ -90,6 +90,13 @@ func (x *txn) putPool(c PutPool) error {
 			b.Ended[i].Rental.Offered, b.Ended[i].Rental.Isolation = resource.Set{}, 0
 		}
 	})
+	for _, r := range slices.Collect(v.RentalsOf(p.Name)) {
+		if !r.Offered.IsZero() && x.t.level() >= 5 {
+			r = new(*r)
+			r.Offered, r.Isolation = resource.Set{}, 0
+			rentalRows.put(x, r)
+		}
+	}
 	if had {
 		x.followPool(old, &p)
 	}

@@ -26,12 +26,13 @@ const sample dcos.NodeID = "sample"
 // Showroom imagines the nodes that the machines of pools would be.
 type Showroom struct {
 	joined  map[[2]string]*dcos.Node // the newest, by pool and type
+	before  map[[2]string]*dcos.Node // the same for those that joined before their pool was changed
 	daemons []placement.Request      // of the apps on every node
 }
 
 // NewShowroom returns the showroom of a view. It reads all apps.
 func NewShowroom(v state.View) *Showroom {
-	s := &Showroom{joined: map[[2]string]*dcos.Node{}}
+	s := &Showroom{joined: map[[2]string]*dcos.Node{}, before: map[[2]string]*dcos.Node{}}
 	remember := func(r *dcos.Rental) {
 		if p, _ := v.Pool(r.Pool); !r.Offered.IsZero() && !p.Installed() { // those need not be alike
 			s.joined[[2]string{r.Pool, r.Type}] = &dcos.Node{Total: r.Offered, Named: namedPorts(), Isolation: r.Isolation}
@@ -45,10 +46,14 @@ func NewShowroom(v state.View) *Showroom {
 		}
 	}
 	for r := range v.RentalsOf(state.AllPools) {
-		if n, ok := v.NodeOfRental(r); ok {
-			s.joined[[2]string{r.Pool, r.Type}] = n
-		} else {
+		key := [2]string{r.Pool, r.Type}
+		switch n, ok := v.NodeOfRental(r); {
+		case !ok:
 			remember(r)
+		case r.Offered.IsZero():
+			s.before[key] = n
+		default:
+			s.joined[key] = n
 		}
 	}
 	for row := range v.AllApps() {
@@ -66,7 +71,7 @@ func NewShowroom(v state.View) *Showroom {
 }
 
 // Node returns a new machine as a node. It is like the last of its type that has joined, since that
-// is more certain than what the pool says.
+// is more certain than what the pool says. A change of the pool may have mended what an older one lacks.
 func (s *Showroom) Node(id dcos.NodeID, pool *dcos.Pool, t *dcos.MachineType, zone string) *dcos.Node {
 	n := &dcos.Node{
 		ID: id, Hostname: string(id), State: dcos.NodeActive, Isolation: dcos.IsolationContainer,
@@ -74,8 +79,15 @@ func (s *Showroom) Node(id dcos.NodeID, pool *dcos.Pool, t *dcos.MachineType, zo
 	}
 	n.Total.Ports = resource.Ranges{{First: 1025, Last: 32000}}
 	n.Total.Disk = cmp.Or(n.Total.Disk, resource.Whole(1024*cmp.Or(pool.Provider.DiskGiB(), assumedDiskGiB)))
-	if like := s.joined[[2]string{pool.Name, t.Name}]; like != nil {
-		n.Total, n.Named, n.Isolation, n.Attributes = like.Total, like.Named, like.Isolation, like.Attributes
+	key := [2]string{pool.Name, t.Name}
+	if old := s.before[key]; old != nil {
+		n.Total, n.Named, n.Attributes = old.Total.Plus(n.Total.Excess(old.Total)), old.Named, old.Attributes
+	}
+	if like := s.joined[key]; like != nil {
+		n.Total, n.Named, n.Isolation = like.Total, like.Named, like.Isolation
+		if like.ID != "" { // of a returned machine they are not known
+			n.Attributes = like.Attributes
+		}
 		if n.Firewall = dcos.DropsNothing; !pool.Installed() { // they share an image, so more of them would not help
 			n.Firewall, n.NoOverlay = like.Firewall, like.NoOverlay
 		}

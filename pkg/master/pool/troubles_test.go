@@ -161,6 +161,23 @@ func TestATypeThatHasTurnedOutTooSmallIsRentedOnlyForWorkThatFits(t *testing.T) 
 	w.untilRunning(time.Minute, 1)
 }
 
+func TestAMendedPoolRentsAgainBesideAMachineThatIsTooSmall(t *testing.T) {
+	w := newWorld(t)
+	c := w.addPool("burst", func(p *dcos.Pool) { p.Types[0].Size = size(2) })
+	w.addPool("burst", func(p *dcos.Pool) { p.Min = 1 })
+	w.pass(time.Minute)
+	w.scale(1, `,"cpus":2`)
+	w.pass(time.Hour)
+	w.want("machines started", len(c.machines), 1)
+	w.addPool("burst", func(p *dcos.Pool) { p.Max++ })
+	w.pass(time.Hour)
+	w.want("machines started after a change that mends nothing", len(c.machines), 2)
+
+	c.cpus = 2
+	w.addPool("burst", func(p *dcos.Pool) { p.Max++ })
+	w.untilRunning(time.Minute, 1)
+}
+
 func TestMachinesThatTakeNoWorkAreNotLaunchedInALoop(t *testing.T) {
 	t.Parallel()
 	for _, calm := range []time.Duration{time.Second, 10 * time.Minute} {

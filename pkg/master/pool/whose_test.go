@@ -147,6 +147,10 @@ func TestAfterARestoreNoMachineEndsUntilItIsKnownToHaveNoVolumes(t *testing.T) {
 			}
 			if c.agreed {
 				w.must(state.DrainNode{Node: id, Remove: true})
+				if w.pass(time.Minute); known.State != cloud.Alive {
+					t.Fatalf("it was ended while it could answer%s", w.describe())
+				}
+				w.must(state.SetNodeState{Node: id, Boot: "boot", State: dcos.NodeLost})
 			} else {
 				w.must(state.ReportSurvey{Node: id, Inventory: dcos.Inventory{Volumes: c.has}})
 			}
