@@ -379,15 +379,13 @@ func TestFilesStayWithinTheirBounds(t *testing.T) {
 func filesStayWithinTheirBounds(t *testing.T) {
 	dir := t.TempDir()
 	cfg := config(dir)
-	cfg.Bytes = 40_000
+	cfg.Bytes, cfg.chapterAge = 100_000, 30*time.Minute // room for several chapters, wherever the last one begins
 	l := newLive(t, cfg)
 	defer func() { l.stop() }()
 	l.apply(time.Hour, state.InitCluster{Info: dcos.ClusterInfo{ID: "c", Level: state.Level}})
 	for i := range 400 {
 		l.apply(time.Minute, l.user(i%5))
-		if i%10 == 0 {
-			synctest.Wait() // a chapter grows while the snapshot for the next is being written
-		}
+		synctest.Wait() // a chapter grows while the snapshot for the next is being written
 	}
 	l.wait()
 	synctest.Wait()
@@ -406,7 +404,7 @@ func filesStayWithinTheirBounds(t *testing.T) {
 	l.wait()
 	l.stop()
 	l.h.trim()
-	if k := l.h.Kept(); len(k) == 0 || k[0].From < l.marks[300].at {
+	if k := l.h.Kept(); len(k) == 0 || k[0].From < l.marks[370].at {
 		t.Errorf("kept after 10 hours with an age of 30 minutes: %+v", k)
 	}
 }
