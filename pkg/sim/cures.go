@@ -19,10 +19,10 @@ func (u *serviceUser) curePlans() {
 	u.w.after(time.Second, "operator of the service", 0, func() {
 		u.ask(func(v state.View) (string, state.Command, error) {
 			for s := range v.Services() {
-				for _, row := range waits.Plans(v, s) {
-					what, c, err := planCure(v, s, row.Command)
+				if rows := waits.Plans(v, s); len(rows) > 0 {
+					what, c, err := planCure(v, s, rows[0].Command)
 					if err != nil {
-						u.w.fail("the status advises `%s`, which is refused: %v", row.Command, err)
+						u.w.fail("the status advises `%s`, which is refused: %v", rows[0].Command, err)
 					}
 					return what, c, nil
 				}

@@ -200,6 +200,9 @@ func (c *checker) restored(v state.View, kept []string) {
 		c.books.nodes[n.ID] = n
 	}
 	for k := range v.Tasks() {
+		if v.FrameworkOf(k) != nil { // a recovered log may have entries that were never committed
+			c.frameworks.containers[k.ID] = true
+		}
 		if k.Epoch > 0 {
 			c.placed[seat{k.Node, k.ID}] = k.Epoch
 		}

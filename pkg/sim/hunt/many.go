@@ -141,10 +141,10 @@ func runMany(ctx context.Context, o Options, out io.Writer) error {
 // batches divides the seeds among child processes. The last batches are small, so that all
 // jobs end together.
 func (o Options) batches(largest int) (all []Options) {
-	for left := o.Seeds; left > 0; left -= int(o.count) {
-		o.count = uint64(max(1, min(largest, left/(4*max(o.Jobs, 1)))))
-		all = append(all, o)
-		o.From += o.count
+	for done := 0; done < o.Seeds; {
+		batch, n := o, max(1, min(largest, (o.Seeds-done)/(4*max(o.Jobs, 1))))
+		batch.From, batch.count = o.From+uint64(done), uint64(n)
+		all, done = append(all, batch), done+n
 	}
 	return all
 }
