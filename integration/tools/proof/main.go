@@ -76,7 +76,7 @@ func prove(ctx context.Context, o options, out io.Writer) error {
 	if ctx.Err() != nil {
 		err = errInterrupted
 	}
-	r.results.print(out, all)
+	r.results.printTable(out, all)
 	if sum := r.results.tally(chosen...); err == nil && len(sum.failed)+sum.notRun > 0 {
 		return errUnproven
 	}

@@ -43,8 +43,8 @@ func (r *results) tally(parts ...*part) (t tally) {
 	return t
 }
 
-// print writes the table, and then names what is to be mended.
-func (r *results) print(out io.Writer, parts []*part) {
+// printTable writes the table, and then names what is to be mended.
+func (r *results) printTable(out io.Writer, parts []*part) {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "\npart\tcommit\tpassed\tfailed\tnot run\tminutes")
 	for _, p := range parts {
