@@ -199,6 +199,9 @@ func (m *master) keep(role int, term *roster.Term) {
 			})
 		}
 		if !w.operator.busy { // changes of the group take turns
+			for _, id := range roster.Strays(v, s) {
+				m.propose(state.Origin{}, []state.Command{state.RemoveMaster{ID: id}}, func(state.Result, error) {})
+			}
 			id, _ := term.DeadMaster(s, func(id dcos.MasterID) bool { o := w.member(id); return o != nil && o.up }, now)
 			if dead := w.member(id); dead != nil && !w.anyDamaged() {
 				w.count("dead master removed")

@@ -112,13 +112,8 @@ func answersSoon(n *dcos.Node) bool { return Awaited(n) && n.State == dcos.NodeA
 // MayHaveNewer returns a node that must be asked before an instance of an app starts in a home, or
 // with nil on empty volumes. It returns nil if there is none.
 func (v View) MayHaveNewer(app dcos.AppID, h *Home) *dcos.Node {
-	if v.Restored() == 0 {
+	if v.Restored() == 0 || h == nil && v.wantsBackup(app) {
 		return nil
-	}
-	for id := range v.Restores() {
-		if h == nil && Within(app, id) { // its data comes from a backup
-			return nil
-		}
 	}
 	if h != nil {
 		if m := v.Moving(h.ID); m != nil && m.Doubt == CopyAhead {
@@ -139,6 +134,22 @@ func (v View) MayHaveNewer(app dcos.AppID, h *Home) *dcos.Node {
 		return nil
 	}
 	return silent
+}
+
+// wantsBackup reports whether a user has asked the restored masters to take an app's data from a backup.
+// A restore that was under way in their snapshot may have ended long ago.
+func (v View) wantsBackup(app dcos.AppID) bool {
+	for r := range v.VolumeRestores() {
+		if Within(app, r.App.ID) {
+			return r.Problem != RestoreInDoubt
+		}
+	}
+	for id := range v.Restores() {
+		if s, ok := v.Service(id); ok && Within(app, id) {
+			return s.CreatedAt > v.t.cluster.RestoredTo
+		}
+	}
+	return false
 }
 
 // Has reports whether a survey has made a finding about one of the home's volumes.

@@ -295,3 +295,25 @@ func TestTheOnlyInstanceOfAServiceMayBeReplacedIfItsVolumeIsMissing(t *testing.T
 		t.Error(err)
 	}
 }
+
+func TestOnlyARestoreThatRestoredMastersBeginAwaitsNoNode(t *testing.T) {
+	t.Parallel()
+	w := newServiceWorld(t, 1)
+	restore := func(id dcos.AppID) {
+		cfg := ringConfig(1, "one")
+		cfg.Spec = "level: 4\nbackup: {save: [{command: cleanup}], load: [{command: cleanup}]}\n" + cfg.Spec
+		cfg.Service, cfg.Restore = id, &dcos.BackupSource{Place: dcos.BackupPlace{URL: "/backups/ring"}, Name: "20270101T000000Z"}
+		w.now = w.now.Add(time.Second)
+		w.do(service.Install(w.store.View(), cfg, nil))
+	}
+	restore("/earlier")
+	w.index += dcos.RestoreStep
+	w.must(w.store.View().AfterRestore()...)
+	restore("/later")
+	w.rest()
+	for id, want := range map[dcos.AppID]int{"/earlier/node-0": 0, "/later/node-0": 1} {
+		if got := w.count(id, dcos.TaskPlaced); got != want || len(w.tasks(id)) != 1 {
+			t.Errorf("%d of %d tasks of %s are placed, want %d of 1", got, len(w.tasks(id)), id, want)
+		}
+	}
+}
