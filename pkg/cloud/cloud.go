@@ -90,6 +90,8 @@ type Instance struct {
 	Cause      string // why it has failed or ended, if the provider says
 	// NoticeAt is when the provider takes it back; 0 without a notice.
 	NoticeAt dcos.Time
+	// StartedAt is 0 if the provider does not say. In a group it tells which machines are older than a restore.
+	StartedAt dcos.Time
 }
 
 // State is what a provider says of a machine.

@@ -27,6 +27,16 @@ type Term uint64
 // masters may have lost some of its reports.
 const RestoreStep = 1 << 20
 
+// restoreEpoch, the start of 2026, is the origin of the indexes and terms of restored clusters.
+const restoreEpoch Time = 1_767_225_600_000
+
+// RestoredIndex returns the least index of a cluster that is restored at a time.
+func RestoredIndex(at Time) Index { return Index(max(at-restoreEpoch, 0)/1000) * RestoreStep }
+
+// RestoredAt returns when a cluster with this index was last restored, if it ever was. That is a
+// second late for each RestoreStep of entries since.
+func (i Index) RestoredAt() Time { return restoreEpoch + Time(i/RestoreStep)*1000 }
+
 // NodeID identifies a node. It lasts as long as the machine's disk.
 type NodeID string
 

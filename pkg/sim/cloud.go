@@ -192,7 +192,7 @@ func (h *hybrid) restore(backup *state.Store) {
 	w.after(4*time.Minute, "restore", 0, func() {
 		w.note("a backup from %s is restored", backup.View().Time())
 		h.store = backup
-		if _, _, err := backup.Apply(dcos.RestoreStep*dcos.RestoreStep, nil); err != nil { // as package consensus does
+		if _, _, err := backup.Apply(dcos.RestoredIndex(h.time()), nil); err != nil { // as package consensus does
 			w.fail("%v", err)
 		}
 		w.data.restored(h.view())

@@ -154,10 +154,9 @@ func (a *audit) decided(l *renter, c pool.Call) {
 }
 
 // unknown counts the machines that restored masters may still see in a pool, and have no rental for.
-// Those of a group have no tags, so later ones count too (docs/ops/restore.md#newer-data).
 func (a *audit) unknown(name string) (n int) {
 	for _, m := range a.h.providerOf(name).machines {
-		if a.amnesia && a.rentalOf(m) == nil && (m.ended == 0 || m.ended > a.h.w.now-lingering) {
+		if a.amnesia && m.given && a.rentalOf(m) == nil && (m.ended == 0 || m.ended > a.h.w.now-lingering) {
 			n++
 		}
 	}
@@ -215,7 +214,8 @@ func (a *audit) stopped(m *vm) {
 	for _, vol := range m.doomedVolumes() {
 		w.data.replace(vol, content{}, "returned with machine "+m.id)
 	}
-	if v.KeepsData(m.node) {
+	// A rack keeps its disks, so it may go off before it has answered restored masters.
+	if v.KeepsData(m.node) && (m.slot == 0 || len(slices.Collect(v.ReservationsOn(m.node))) > 0) {
 		w.fail("machine %s is stopped, although it holds data", m.id)
 	}
 	for r := range v.RentalsOf(m.of.pool.Name) {

@@ -73,7 +73,7 @@ func (m *vm) runs() bool { return m.failed == 0 && m.ended == 0 }
 
 // at returns what the provider would have said of the machine at a time.
 func (m *vm) at(t time.Duration) cloud.Instance {
-	out := cloud.Instance{ID: m.id, Rental: m.rental, Addresses: []string{m.ip}, Type: m.machineType.Name, Zone: m.zone}
+	out := cloud.Instance{ID: m.id, Rental: m.rental, Addresses: []string{m.ip}, Type: m.machineType.Name, Zone: m.zone, StartedAt: m.h.start.Add(m.born)}
 	by := func(when time.Duration) bool { return when != 0 && when <= t }
 	if by(m.noticed) {
 		out.NoticeAt = m.h.start.Add(m.noticed + noticePeriod)
@@ -201,6 +201,9 @@ func (m *vm) vanish() {
 			m.h.w.data.lose(v)
 		}
 		if m.end(); m.of.kind == Group {
+			if m.given && len(m.of.live()) < m.of.size {
+				m.of.unasked++
+			}
 			m.of.fill()
 		}
 	}

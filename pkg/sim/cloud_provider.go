@@ -38,6 +38,7 @@ type provider struct {
 	quota     int // of machines; for a group its own maximum
 
 	size    int // of a group
+	unasked int // machines that a group is to start in place of given ones (docs/pools.md#money)
 	trouble *cloud.Error
 }
 
@@ -181,7 +182,11 @@ func (p *provider) fill() {
 			}
 			m := p.launch("", p.pool.Types[0].Name, p.pool.Zones[w.rng.below(len(p.pool.Zones))])
 			w.note("%s: the group starts %s", p.pool.Name, m.id)
-			p.h.audit.launched(p, m)
+			if m.given = p.unasked > 0; m.given {
+				p.unasked--
+			} else {
+				p.h.audit.launched(p, m)
+			}
 		}
 	})
 }

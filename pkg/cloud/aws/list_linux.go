@@ -75,6 +75,9 @@ func tag(in *types.Instance, key string) string {
 
 func machine(in *types.Instance) cloud.Instance {
 	m := cloud.Instance{ID: sdk.ToString(in.InstanceId), Rental: tag(in, cloud.TagRental), Type: string(in.InstanceType)}
+	if in.LaunchTime != nil {
+		m.StartedAt = dcos.TimeOf(*in.LaunchTime)
+	}
 	if in.Placement != nil {
 		m.Zone = sdk.ToString(in.Placement.AvailabilityZone)
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/resourcemanager/compute/armcompute/v9"
 
 	"github.com/dcos-go/dcos/pkg/cloud"
+	"github.com/dcos-go/dcos/pkg/dcos"
 )
 
 // member is a machine of the set. Its ID is Azure's vmId, by which cloud-init knows it too: names
@@ -114,6 +115,7 @@ func (s *scaleSet) members(ctx context.Context, set *armcompute.VirtualMachineSc
 		for _, vm := range vms {
 			p := of(vm.Properties)
 			m := member{handle: of(vm.InstanceID), path: of(vm.ID), Instance: cloud.Instance{ID: of(p.VMID), Type: cmp.Or(of(of(vm.SKU).Name), of(set.SKU.Name)), Zone: first(vm.Zones)}}
+			m.StartedAt = max(dcos.TimeOf(of(p.TimeCreated)), 0)
 			out = append(out, s.judge(m, of(vm.Name), of(p.ProvisioningState), of(p.InstanceView).Statuses))
 		}
 		return out, nil
@@ -129,6 +131,7 @@ func (s *scaleSet) members(ctx context.Context, set *armcompute.VirtualMachineSc
 			continue
 		}
 		m := member{handle: of(vm.Name), path: of(vm.ID), Instance: cloud.Instance{ID: of(p.VMID), Type: string(of(of(p.HardwareProfile).VMSize)), Zone: first(vm.Zones)}}
+		m.StartedAt = max(dcos.TimeOf(of(p.TimeCreated)), 0)
 		out = append(out, s.judge(m, of(vm.Name), of(p.ProvisioningState), of(p.InstanceView).Statuses))
 	}
 	return out, nil

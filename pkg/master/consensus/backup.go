@@ -16,16 +16,13 @@ import (
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
-// restoreEpoch is the origin of the indexes and terms of restored clusters.
-var restoreEpoch = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-
 // restoredAt returns the index or term from which a cluster continues after its
 // newest masters were lost. Agents and clients may have seen much higher
 // numbers than last, from before the loss or from an earlier restore, and must
 // not see them again. Only the clock is sure to be higher: no cluster advances
 // by RestoreStep within a second.
 func restoredAt(last uint64, now time.Time) uint64 {
-	return max(last+dcos.RestoreStep, uint64(max(now.Sub(restoreEpoch)/time.Second, 0))*dcos.RestoreStep)
+	return max(last+dcos.RestoreStep, uint64(dcos.RestoredIndex(dcos.TimeOf(now))))
 }
 
 // WriteSnapshot writes a view to w in the format of a snapshot file.

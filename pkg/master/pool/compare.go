@@ -118,7 +118,7 @@ func (c *comparison) unknown(in cloud.Instance) {
 		return
 	}
 	n := c.nodeOn(in)
-	if n == nil && (c.a.forgotten[in.ID] || in.Rental != "" && !hasRental && c.mayHoldData(in)) {
+	if n == nil && (c.forgotten(in) || in.Rental != "" && !hasRental && c.mayHoldData(in)) {
 		c.a.addStray(in)
 	}
 	if why := c.doubt(in, n); why != "" {

@@ -166,7 +166,8 @@ func (t *turn) advanceReturning(a *account, r *dcos.Rental, m *machine) {
 	// list has had, that was adopted from one, or that is old. Only EC2 may lose sight of one again
 	// that it has shown; it lists those that have ended.
 	ec2 := a.pool.Provider.AWS != nil && !a.pool.Provider.Grouped()
-	visible := (m.shown || r.Tries == 0) && !ec2 || t.now.Sub(max(r.AskedAt, r.TriedAt)) > Lag+CallTimeout
+	age := t.now.Sub(max(r.AskedAt, r.TriedAt)) - t.clock.sub(m.absentUntil) // when the last but one list began
+	visible := (m.shown || r.Tries == 0) && !ec2 || age > Lag+CallTimeout
 	if unstarted(r, m) || lost(r, m) || m.stops > 0 && visible && m.absences > 1 {
 		t.end(a, r, m, "")
 	}

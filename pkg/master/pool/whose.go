@@ -51,7 +51,7 @@ func olderThan(n *dcos.Node, r *dcos.Rental) bool { return r.Tries > 0 && n.Crea
 // doubt says why a machine without a rental is left alone, or returns "". n is from nodeOn.
 func (c *comparison) doubt(in cloud.Instance, n *dcos.Node) string {
 	switch {
-	case n == nil && c.a.forgotten[in.ID]:
+	case n == nil && c.forgotten(in):
 		return unknownWords(in)
 	case n == nil || c.a.pool.Installed():
 	case n.Rented != nil && n.Rented.Pool != c.a.pool.Name, n.Rented == nil && c.askedSince(n):
@@ -74,11 +74,25 @@ func (c *comparison) askedSince(n *dcos.Node) bool {
 	return slices.ContainsFunc(c.v.EndedRentals(p.Name), func(e dcos.EndedRental) bool { return e.At > p.CreatedAt && olderThan(n, &e.Rental) })
 }
 
+// forgotten reports whether a group's machine without a rental may have worked for the masters before a restore.
+func (c *comparison) forgotten(in cloud.Instance) bool {
+	if in.StartedAt == 0 {
+		return c.a.forgotten[in.ID]
+	}
+	return c.restoredGroup() && in.StartedAt < c.v.Index().RestoredAt() && c.mayHoldData(in)
+}
+
+// restoredGroup reports whether the pool is a group of restored masters. A new pool is given its machines.
+func (c *comparison) restoredGroup() bool {
+	p := c.a.pool
+	return p.Provider.Grouped() && c.v.Index() >= restoredIndex && c.now.Sub(p.CreatedAt) >= Lag
+}
+
 // noteForgotten takes the machines without a rental in a leader's first list. Those of a group have no
-// tags, so only their number shows that they are not just the ones that were asked for.
+// tags. Where their age is unknown too, only their number shows that they are not just the ones that were asked for.
 func (c *comparison) noteForgotten(unknown []cloud.Instance) {
 	p := c.a.pool
-	if !p.Provider.Grouped() || c.v.Index() < restoredIndex || c.now.Sub(p.CreatedAt) < Lag {
+	if !c.restoredGroup() {
 		return
 	}
 	found, asked := map[string]bool{}, 0

@@ -122,6 +122,56 @@ func TestAfterARestoreAGroupsMachineThatMayHoldVolumesIsLeftToTheOperator(t *tes
 	w.want("machines started", len(c.machines), 2)
 }
 
+func TestAGroupsMachineFromBeforeARestoreIsNotTakenForOneThatWasAskedFor(t *testing.T) {
+	w := newWorld(t)
+	c := w.addPool("burst", grouped)
+	born := w.now
+	w.pass(time.Hour)
+	w.index = dcos.RestoredIndex(w.now)
+	w.must(state.BeginSurvey{})
+	w.newLeader()
+	w.pass(time.Minute)
+	old := c.add(cloud.Launch{Type: "small"}) // the first list has missed it
+	old.joined, old.StartedAt, c.size = true, born, 1
+	w.scale(1)
+	if w.pass(time.Hour); old.State != cloud.Alive || w.running() != 1 {
+		t.Error(w.describe())
+	}
+}
+
+func TestRestoredMastersKeepAnInstalledMachineOnThatHasGotVolumes(t *testing.T) {
+	w := newWorld(t)
+	c := w.addPool("burst", func(p *dcos.Pool) { p.Provider.Command.Installed = true })
+	c.racks = 1
+	w.scale(1)
+	w.untilRunning(time.Minute, 1)
+	r := w.rentals("burst")[0]
+	w.index = dcos.RestoredIndex(w.now)
+	w.must(state.ReturnRental{ID: r.ID, Force: true}, state.BeginSurvey{})
+	w.newLeader()
+	w.pass(time.Minute)
+	w.must(state.ReportSurvey{Node: r.Node, Inventory: dcos.Inventory{Volumes: []dcos.DiskVolume{{ID: "db#data#1", Size: 1000, Epoch: 9}}}})
+	if w.pass(time.Hour); c.machines[0].State != cloud.Alive || w.running() != 1 {
+		t.Error(w.describe())
+	}
+}
+
+func TestListsFromWhenAMachineWasNewDoNotEndItsRental(t *testing.T) {
+	w := newWorld(t)
+	c := w.addPool("burst")
+	c.lag, c.noJoin = pool.Lag, true
+	w.scale(1)
+	w.pass(10 * time.Second)
+	w.scale(0)
+	w.must(state.ReturnRental{ID: w.rentals("burst")[0].ID})
+	w.pass(time.Minute) // the call to stop does not find it
+	c.refuse = func(pool.Op, cloud.Launch) error { return &cloud.Error{Kind: cloud.Throttled, Words: "too many calls"} }
+	w.pass(5 * time.Minute)
+	w.want("rentals", len(w.rentals("burst")), 1)
+	c.refuse = nil
+	w.untilEmpty(time.Hour, c)
+}
+
 func TestAfterARestoreNoMachineEndsUntilItIsKnownToHaveNoVolumes(t *testing.T) {
 	for name, c := range map[string]struct {
 		has          []dcos.DiskVolume
