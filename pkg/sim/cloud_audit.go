@@ -214,8 +214,9 @@ func (a *audit) stopped(m *vm) {
 	for _, vol := range m.doomedVolumes() {
 		w.data.replace(vol, content{}, "returned with machine "+m.id)
 	}
-	// A rack keeps its disks, so it may go off before it has answered restored masters.
-	if v.KeepsData(m.node) && (m.slot == 0 || len(slices.Collect(v.ReservationsOn(m.node))) > 0) {
+	// A rack keeps its disks, so it may go off before it has answered restored masters, or with what is no home.
+	wanted := func(vol *dcos.Volume) bool { return vol.Node == m.node && !vol.Dropped && vol.CopyOf == "" }
+	if v.KeepsData(m.node) && (m.slot == 0 || slices.ContainsFunc(slices.Collect(v.Volumes()), wanted)) {
 		w.fail("machine %s is stopped, although it holds data", m.id)
 	}
 	for r := range v.RentalsOf(m.of.pool.Name) {

@@ -96,6 +96,7 @@ func (m *machine) start() {
 		m.w.after(min(m.stall-m.w.now, time.Second), "supervisor", m.host, m.start)
 		return
 	}
+	clear(m.disk.gone)
 	j, records, err := journal.Open(m.fs, journal.Options{SegmentBytes: 64 << 10})
 	switch {
 	case errors.Is(err, journaltest.ErrCrashed):

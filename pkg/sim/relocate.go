@@ -143,6 +143,9 @@ func (s movers) order(node dcos.NodeID, path string, o wire.CopyOrder) (wire.Cop
 
 func (s movers) fetch(at *site, o wire.CopyOrder) wire.CopyReport {
 	w, c, source := s.w, o.Volumes[0], s.reach(o.To, o.From)
+	if at.gone[c.Copy] {
+		return wire.CopyReport{Trouble: "the copy was destroyed"}
+	}
 	made, err := at.enter(dcos.Mount{Volume: c.Copy, Size: resource.Whole(c.Bytes >> 20)}, 0)
 	switch {
 	case errors.Is(err, dcos.ErrNotFound):

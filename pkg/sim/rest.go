@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/scheduler"
 	"github.com/dcos-go/dcos/pkg/sim/invariants"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -47,6 +48,7 @@ func (c *checker) look() {
 			w.note("the cluster is at rest")
 			c.rest.at = w.now
 		case c.rest.at == 0 && w.now > c.rest.from+w.rules.rest:
+			c.noteWaits()
 			w.fail("not at rest %s after the faults: %s", w.rules.rest, why)
 		case c.rest.at != 0 && why != "":
 			w.fail("no longer at rest: %s", why)
@@ -266,4 +268,25 @@ func reread(v state.View) error {
 	}
 	_, err := state.Restore(&b)
 	return err
+}
+
+// noteWaits writes to the trace what `dcos why` says of all that waits.
+func (c *checker) noteWaits() {
+	if l := c.w.aLeader(); l != nil {
+		v := l.store.View()
+		for id := range v.WaitingApps() {
+			c.w.note("why %s: %s", id, explained(v, id))
+		}
+		for s := range v.Services() {
+			c.w.note("why %s: %s", s.ID, waitingFor(v, s.ID, v.Time()))
+		}
+	}
+}
+
+func explained(v state.View, id dcos.AppID) string {
+	why, err := scheduler.Explain(v, id, v.Time())
+	if err != nil {
+		return err.Error()
+	}
+	return fmt.Sprintf("%+v", why)
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -499,14 +500,15 @@ func waitingFor(v state.View, id dcos.AppID, now dcos.Time) string {
 	if err != nil {
 		return err.Error()
 	}
+	var open []string
 	for _, p := range s.Plans {
 		for _, ph := range p.Phases {
 			for _, st := range ph.Steps {
 				if st.State != service.StateComplete {
-					return fmt.Sprintf("%s of %s is %s: %s", st.Name, p.Name, st.State, st.Why)
+					open = append(open, fmt.Sprintf("%s of %s is %s: %s", st.Name, p.Name, st.State, st.Why))
 				}
 			}
 		}
 	}
-	return ""
+	return strings.Join(open, "; ")
 }

@@ -203,7 +203,7 @@ func (c *checker) placeable(leader *master, view state.View) {
 				from = now
 			}
 			if now-from > overdue {
-				c.w.fail("task %s has waited for %s although there are resources for it", k.ID, overdue)
+				c.w.fail("task %s has waited for %s although there are resources for it: %s", k.ID, overdue, explained(view, id))
 			}
 			c.vitals.unplaced[k.ID] = from
 		}
@@ -211,7 +211,7 @@ func (c *checker) placeable(leader *master, view state.View) {
 }
 
 // everywhere checks that an app on every node has as many instances as there
-// are nodes.
+// are nodes. On one that shuts down it stops last (docs/reference/machines.md#a-plain-reboot).
 func (c *checker) everywhere(view state.View) {
 	nodes := uint32(0)
 	for n := range view.Nodes() {
@@ -223,6 +223,10 @@ func (c *checker) everywhere(view state.View) {
 	for row := range view.Apps() {
 		a := row.App
 		from, late := miscounted[a.ID]
+		nodes := nodes
+		if a.EveryNode {
+			nodes += onNodesThatShutDown(view, a.ID)
+		}
 		switch {
 		case !a.EveryNode || row.Deleting || a.Instances == 0 || a.Instances == max(nodes, 1):
 			delete(miscounted, a.ID)
@@ -232,4 +236,13 @@ func (c *checker) everywhere(view state.View) {
 			c.w.fail("app %s has had %d instances for %s, but there are %d nodes", a.ID, a.Instances, unfollowed, nodes)
 		}
 	}
+}
+
+func onNodesThatShutDown(view state.View, app dcos.AppID) (tasks uint32) {
+	for k := range view.TasksOf(app) {
+		if n, ok := view.Node(k.Node); ok && n.ShutsDown() && k.Live() && !k.Final {
+			tasks++
+		}
+	}
+	return tasks
 }

@@ -28,11 +28,12 @@ type volumes struct {
 	of   map[dcos.TaskID][]dcos.VolumeID // that each task uses
 	owns map[dcos.TaskID][]dcos.VolumeID // those of them that it does not borrow
 	sent map[dcos.VolumeID]bool          // by a move; this outlives the volume
+	gone map[dcos.VolumeID]bool          // destroyed since the agent started
 }
 
 func newVolumes(node dcos.NodeID) volumes {
 	return volumes{
-		node: node, all: map[dcos.VolumeID]*volume{}, sent: map[dcos.VolumeID]bool{},
+		node: node, all: map[dcos.VolumeID]*volume{}, sent: map[dcos.VolumeID]bool{}, gone: map[dcos.VolumeID]bool{},
 		of: map[dcos.TaskID][]dcos.VolumeID{}, owns: map[dcos.TaskID][]dcos.VolumeID{},
 	}
 }
@@ -110,6 +111,7 @@ func (v *volumes) destroy(l *ledger, id dcos.VolumeID) {
 		l.w.note("volume %v is destroyed", one)
 		l.replace(one, content{}, "destroyed")
 	}
+	v.gone[id] = true
 	delete(v.all, id)
 }
 
