@@ -157,8 +157,9 @@ func (b *batch) placeResident(row *state.AppRow, def *dcos.App, rules *placement
 		got = b.find(&r, n)
 	}
 	role.TakeEach(need, len(got))
+	lent := lentHomes(b.view, def)
 	for i, p := range got {
-		b.emit(s, newHome(b.view, row, def, h.homeless[i], p))
+		b.emit(s, newHome(b.view, row, def, h.homeless[i], p, lent))
 		b.picked(w, p.Node)
 	}
 	if len(got) < n {
@@ -192,9 +193,20 @@ func (b *batch) moveIn(task dcos.TaskID, at *home, def *dcos.App, r *placement.R
 	return state.Place{Items: []state.Placement{at.placement(task, def, p.Ports)}}
 }
 
+// lentHomes returns the instances for which a home was made that another instance has had last.
+func lentHomes(v state.View, def *dcos.App) map[string]bool {
+	lent := map[string]bool{}
+	if !def.OwnerKeepsVolumes() {
+		for _, h := range v.Homes(def.ID) {
+			lent[h.Instance] = h.User != h.Instance
+		}
+	}
+	return lent
+}
+
 // newHome returns a command that reserves what an instance needs, creates its
 // volumes and places its task, or does nothing at all.
-func newHome(view state.View, row *state.AppRow, def *dcos.App, task dcos.TaskID, p placement.Placement) state.Command {
+func newHome(view state.View, row *state.AppRow, def *dcos.App, task dcos.TaskID, p placement.Placement, lent map[string]bool) state.Command {
 	seed := task
 	if at := view.Restored(); at != 0 { // the ids of tasks come again, and those of volumes must not
 		seed = dcos.TaskID(fmt.Sprintf("%s %d", task, at))
@@ -202,6 +214,11 @@ func newHome(view state.View, row *state.AppRow, def *dcos.App, task dcos.TaskID
 	res := dcos.Reservation{
 		ID: dcos.NewReservationID(def.ID, seed), Node: p.Node, Role: row.App.EffectiveRole(), Resources: def.ReservedResources(),
 		App: def.ID, Instance: dcos.InstanceOf(task),
+	}
+	// A new home takes the place of those that were made for the same instance. It must not
+	// do so with one that has passed to another instance.
+	if lent[res.Instance] {
+		res.Instance = string(res.ID)
 	}
 	cmds := []state.Command{state.Reserve{Reservation: res}}
 	place := state.Placement{Task: task, Node: p.Node, Ports: p.Ports, Reservation: res.ID}

@@ -266,3 +266,24 @@ func TestAStoppedAppReturnsOnItsOldestVolume(t *testing.T) {
 		t.Errorf("it has %s, want %s", got, first.Hold.Volumes[0])
 	}
 }
+
+// The new instance may be placed first, and get the home of the one that has failed.
+func TestScalingUpWhileAnInstanceHasFailedHidesNoVolume(t *testing.T) {
+	t.Parallel()
+	for _, id := range []dcos.AppID{"/a", "/b", "/c", "/d", "/e", "/f"} { // the order of tasks depends on their ids
+		w := newWorld(t)
+		w.addNodes(2, 4)
+		w.define(string(id), 1, withData)
+		w.settle()
+		w.report(w.runningOf(id)[0], dcos.TaskFailed)
+		w.rest()
+		w.define(string(id), 2, withData)
+		w.settle()
+		for _, k := range w.runningOf(id) {
+			w.report(k, dcos.TaskFailed)
+		}
+		if w.settle(); len(w.runningOf(id)) != 2 || len(w.volumes()) != 2 {
+			t.Errorf("%d instances of %s run, and there are %d volumes; want 2 of each", len(w.runningOf(id)), id, len(w.volumes()))
+		}
+	}
+}
