@@ -162,6 +162,7 @@ func (s movers) fetch(at *site, o wire.CopyOrder) wire.CopyReport {
 	got, done := source.all[c.Volume].content, !w.bad(40)
 	got.torn = got.torn || !done || !o.Last || source.written(c.Volume)
 	w.data.replace(made, got, "overwritten by a move")
+	made.Sealed, made.Instance, made.moved = 0, "", 0
 	if done && o.Last {
 		made.Sealed, made.Instance, made.moved = o.Round, o.Instance, o.Epoch
 	}

@@ -151,6 +151,10 @@ func (f *fetch) pass(o wire.CopyOrder) (done bool, err error) {
 		return false, errStale
 	case sealed == o.Round:
 		return true, nil
+	case sealed != 0: // restored masters must not take it for complete while it changes
+		if err := f.m.Seal(f.Copy, 0, ""); err != nil {
+			return false, err
+		}
 	}
 	if f.target == nil {
 		if err := f.connect(o); err != nil {

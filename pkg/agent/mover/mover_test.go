@@ -161,6 +161,10 @@ func TestDisksTellWhereAVolumeHasMoved(t *testing.T) {
 		if d := target.Inventory(nil).Volumes[0]; d.Epoch != o.Epoch || !d.Sent {
 			t.Errorf("the unused copy does not tell how new it is, or that it has a rival: %+v", d)
 		}
+		obey(t, target, order(3, false))
+		if d := target.Inventory(nil).Volumes[0]; d.Sealed != 0 || d.Epoch != 0 {
+			t.Errorf("a copy that changes again passes for complete: %+v", d)
+		}
 		if _, err := source.Attach("old", o.Epoch, 1<<20, ""); !errors.Is(err, dcos.ErrConflict) {
 			t.Errorf("the task that the move has ended gets the source again: %v", err)
 		}

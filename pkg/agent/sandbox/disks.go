@@ -105,6 +105,7 @@ func (v *Volumes) AttachOn(disk string, id dcos.VolumeID, epoch dcos.Epoch, size
 }
 
 // Seal durably records in which round of a move the copy in a volume was complete, and whose it is.
+// Round 0 takes that back.
 func (v *Volumes) Seal(id dcos.VolumeID, round uint64, instance string) error {
 	on, err := v.holder(id)
 	if err != nil {
@@ -116,7 +117,9 @@ func (v *Volumes) Seal(id dcos.VolumeID, round uint64, instance string) error {
 	if err != nil {
 		return err
 	}
-	rec.Sealed, rec.Instance = round, instance
+	if rec.Sealed, rec.Instance = round, instance; round == 0 {
+		rec.Moved = 0
+	}
 	return errors.Join(writeVolume(on.path(id), rec), journal.SyncDir(on.path(id)))
 }
 
