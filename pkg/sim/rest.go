@@ -288,5 +288,5 @@ func explained(v state.View, id dcos.AppID) string {
 	if err != nil {
 		return err.Error()
 	}
-	return fmt.Sprintf("%+v", why)
+	return why.Summary
 }

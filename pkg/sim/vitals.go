@@ -6,6 +6,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/share"
+	"github.com/dcos-go/dcos/pkg/master/waits"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -174,7 +175,7 @@ func (c *checker) difference(m *machine, view state.View, id dcos.TaskID) (why s
 
 // placeable checks that no task keeps waiting while an active node has the
 // resources for it. It ignores apps with constraints, apps in backoff, and tasks
-// that a quota or their volumes hold back (docs/reference/apps.md#placement). At rest these must run too.
+// that a quota, a missing secret or their volumes hold back (docs/reference/apps.md#placement). At rest these must run too.
 func (c *checker) placeable(leader *master, view state.View) {
 	now, before := c.w.now, c.vitals.unplaced
 	at := max(view.Time(), dcos.TimeOf(leader.clock.wall()))
@@ -183,7 +184,7 @@ func (c *checker) placeable(leader *master, view state.View) {
 	nodes := slices.Collect(view.Nodes())
 	for id := range view.WaitingApps() {
 		row, ok := view.App(id)
-		if !ok || row.Backoff.Until > at || !row.App.MovesItself() || awaitsHome(view, id) { // an instance may wait for its machine
+		if !ok || row.Backoff.Until > at || !row.App.MovesItself() || awaitsHome(view, id) || len(waits.Secrets(view, row)) > 0 { // an instance may wait for its machine
 			continue
 		}
 		for k := range view.TasksOf(id) {

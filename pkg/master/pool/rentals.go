@@ -92,7 +92,19 @@ func (t *turn) advanceStarting(a *account, r *dcos.Rental, m *machine) {
 		why := fmt.Sprintf("it did not join within %s: %s", span(joinTime(a.pool)), howFar(a.pool, r))
 		if t.giveUp(a, r, why) {
 			t.notJoined(a, r, why)
+		} else if a.pool.Installed() && t.v.KeepsData(r.Node) {
+			t.keepAsLost(r, why)
 		}
+	}
+}
+
+// keepAsLost leaves an installed machine on whose node holds data and has not come back. It then counts
+// like any lost node, so that no other work waits for it.
+func (t *turn) keepAsLost(r *dcos.Rental, why string) {
+	seen := state.Sighting{Instance: r.Instance, Aliases: r.Aliases, Addresses: r.Addresses, Zone: r.Zone}
+	adopt := state.AdoptRental{Pool: r.Pool, Type: r.Type, Seen: seen, Why: "it holds data", Node: r.Node}
+	if t.do(state.All{Commands: []state.Command{state.EndRental{ID: r.ID, Cause: why}, adopt}}, noteOf("keeping a machine", r, why)) {
+		t.need.again = true
 	}
 }
 

@@ -156,6 +156,19 @@ func TestRestoredMastersKeepAnInstalledMachineOnThatHasGotVolumes(t *testing.T) 
 	}
 }
 
+func TestNoWorkWaitsForAnInstalledMachineWithDataThatDoesNotComeBack(t *testing.T) {
+	w := newWorld(t)
+	c := w.addPool("burst", func(p *dcos.Pool) { p.Provider.Command.Installed, p.Min = true, 1 })
+	c.racks = 2
+	w.scale(1, rentedVolume)
+	w.untilRunning(time.Minute, 1)
+	c.machines[0].State, c.noJoin = cloud.Gone, true
+	w.pass(time.Hour)
+	if all := w.rentals("burst"); len(all) != 1 || all[0].Coming() || c.machines[1].State != cloud.Alive {
+		t.Error(w.describe())
+	}
+}
+
 func TestListsFromWhenAMachineWasNewDoNotEndItsRental(t *testing.T) {
 	w := newWorld(t)
 	c := w.addPool("burst")

@@ -317,3 +317,17 @@ func TestOnlyARestoreThatRestoredMastersBeginAwaitsNoNode(t *testing.T) {
 		}
 	}
 }
+
+func TestAReplacementThatWaitsForAnInstanceWithoutItsVolumeGivesWayToIt(t *testing.T) {
+	t.Parallel()
+	w := newServiceWorld(t, 3)
+	w.install(3)
+	k, _ := w.store.View().Task(w.status().Instances[2].Task)
+	w.index += dcos.RestoreStep
+	w.must(w.store.View().AfterRestore()...)
+	w.world.report(k, dcos.TaskKilled)
+	w.must(state.ReportSurvey{Node: k.Node, Asked: w.index, Inventory: dcos.Inventory{Gone: k.Hold.Volumes}})
+	w.do(service.ReplacePod(w.store.View(), ringID, "node-0"))
+	w.rest()
+	w.do(service.ReplacePod(w.store.View(), ringID, "node-2"))
+}

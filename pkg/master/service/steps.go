@@ -494,11 +494,17 @@ func (e *engine) replace(p *dcos.Plan, st *dcos.Step) outcome {
 // no peer from which a replacement could get their data.
 func (e *engine) onlyCopy(i *instance) bool {
 	home, ok := e.view.Home(i.row.App.ID)
-	if !ok || e.peerOf(i) != nil || new(e.view.HomeIn(home)).Has(dcos.VolumeMissing) {
+	if !ok || e.peerOf(i) != nil || e.missesVolumes(i) {
 		return false
 	}
 	n, ok := e.view.Node(home.Node)
 	return ok && (n.State == dcos.NodeActive || n.State == dcos.NodeSuspect)
+}
+
+// missesVolumes reports whether restored masters have found the volumes of an instance gone.
+func (e *engine) missesVolumes(i *instance) bool {
+	home, ok := e.view.Home(i.row.App.ID)
+	return ok && new(e.view.HomeIn(home)).Has(dcos.VolumeMissing)
 }
 
 // formerVolumes returns one volume of each unused reservation of a pod whose last owner

@@ -505,10 +505,12 @@ func ReplacePod(v state.View, id dcos.AppID, name string) (state.Command, error)
 			return fmt.Errorf("%w: no other instance like %s works, so its data would be lost: restart it instead, or add an instance first", dcos.ErrConflict, name)
 		}
 		if p := e.planFor(PlanReplace); p != nil {
-			if !e.beingReplaced(i) {
+			// One that has not begun would wait for ever for an instance whose volumes are gone.
+			yields := e.missesVolumes(i) && p.Phases[0].Steps[0].State == dcos.StepPending
+			if !e.beingReplaced(i) && !yields {
 				return fmt.Errorf("%w: another instance of %s is being replaced: wait for it, or stop the plan %s", dcos.ErrConflict, id, PlanReplace)
 			}
-			e.end(p, "an operator replaces it") // without waiting for its peers
+			e.end(p, "an operator replaces "+name) // without waiting for its peers
 		}
 		e.start(e.replacement(i, false))
 		return nil
