@@ -14,6 +14,9 @@ import (
 func unclaimed(v state.View, row *state.AppRow, g waitingGroup, now dcos.Time) []dcos.TaskID {
 	tasks := g.tasks
 	if def, ok := v.AppVersion(row.App.ID, g.version); ok && def.Resident() {
+		if v.MayHaveNewer(def.ID, nil) != nil {
+			return nil
+		}
 		homes, _ := homesOf(v, def, now)
 		tasks = house(tasks, homes).homeless
 	}

@@ -146,15 +146,13 @@ func (b *batch) placeResident(row *state.AppRow, def *dcos.App, rules *placement
 	if r.Disks != nil {
 		n = min(n, 1)
 	}
-	r.Placed, r.Need = w.placed, need
+	r.Need = need
 	var got []placement.Placement
-	if old := formerNodes(b.view, def); len(old) > 0 { // another machine is better
-		r.Placed = slices.Concat(w.placed, old)
-		got = b.find(&r, n)
-		r.Placed = w.placed
-	}
-	if len(got) == 0 {
-		got = b.find(&r, n)
+	for _, avoided := range betterAvoided(b.view, def) {
+		r.Placed = slices.Concat(w.placed, avoided)
+		if got = b.find(&r, n); len(got) > 0 {
+			break
+		}
 	}
 	role.TakeEach(need, len(got))
 	lent := lentHomes(b.view, def)

@@ -308,3 +308,17 @@ func TestKeptVolumesReturnInTheirRackFromLevel5(t *testing.T) {
 		}
 	}
 }
+
+func TestANewHomeAvoidsTheKeptVolumesOfLaterInstances(t *testing.T) {
+	t.Parallel()
+	w := newServiceWorld(t, 3)
+	w.install(3)
+	first, _ := w.store.View().Task(w.status().Instances[0].Task)
+	w.do(service.Uninstall(w.store.View(), ringID, true))
+	w.live(w.now + 60_000)
+	w.must(state.DropVolume{ID: first.Hold.Volumes[0]}) // its node is then the last choice
+	w.install(3)
+	if k, _ := w.store.View().Task(w.status().Instances[0].Task); k.Node != first.Node {
+		t.Errorf("node-0 shares %s", k.Node)
+	}
+}

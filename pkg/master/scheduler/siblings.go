@@ -1,7 +1,10 @@
 package scheduler
 
 import (
+	"slices"
+
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/service"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -45,6 +48,33 @@ func siblings(v state.View, id dcos.AppID, of kin) (nodes []dcos.NodeID, n int) 
 		}
 	}
 	return nodes, n
+}
+
+// betterAvoided returns ever shorter lists of nodes that a new home should not be on. The last is empty.
+func betterAvoided(v state.View, def *dcos.App) [][]dcos.NodeID {
+	kept := keptNodes(v, def)
+	return slices.CompactFunc([][]dcos.NodeID{append(formerNodes(v, def), kept...), kept, nil}, slices.Equal)
+}
+
+// keptNodes returns the nodes on which an uninstall has kept volumes for the next siblings of an
+// instance. Those return to them, whatever else runs there.
+func keptNodes(v state.View, def *dcos.App) (nodes []dcos.NodeID) {
+	if !def.OwnerKeepsVolumes() {
+		return nil
+	}
+	for m, index := def.Member, def.Member.Index+1; ; index++ {
+		id := m.Service + "/" + dcos.AppID(service.InstanceName(m.Pod, index))
+		if _, exists := v.App(id); exists {
+			continue
+		}
+		before := len(nodes)
+		for r := range v.ReservationsOf(id) {
+			nodes = append(nodes, r.Node)
+		}
+		if len(nodes) == before {
+			return nodes
+		}
+	}
 }
 
 // formerNodes returns the nodes with volumes of an instance that its service has given
