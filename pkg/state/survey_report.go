@@ -60,7 +60,6 @@ func (x *txn) reportSurvey(c ReportSurvey) error {
 		}
 	}
 	s.adoptAll(unknown)
-	n = s.keepMachine()
 	for _, id := range c.Inventory.Gone {
 		switch vol, ok := v.Volume(id); {
 		case !ok || vol.Node != n.ID:
@@ -83,20 +82,6 @@ func (x *txn) reportSurvey(c ReportSurvey) error {
 	}
 	s.settle()
 	return nil
-}
-
-// keepMachine calls off the switching off of an installed machine that has got volumes since the
-// snapshot. It returns the node as it is then.
-func (s *surveying) keepMachine() *dcos.Node {
-	v := View{s.t}
-	n, _ := v.Node(s.node.ID)
-	if old, ok := v.RentalOfNode(n.ID); ok && old.Phase == dcos.RentalReturning && v.keepsKnownData(n.ID) {
-		r := new(*old)
-		r.Ending, n = "", reopened(n)
-		s.putRental(r, dcos.RentalRunning)
-		put(s.txn, TableNodes, &s.t.nodes, string(n.ID), n)
-	}
-	return n
 }
 
 // settle decides about the apps with findings, and after the last answer about all that miss volumes.

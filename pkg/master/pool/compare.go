@@ -54,7 +54,10 @@ func (c *comparison) known(r *dcos.Rental, in cloud.Instance) {
 // whether it has. The answer to that rental's start was lost.
 func (c *comparison) switchedOnAgain(r *dcos.Rental, in cloud.Instance) bool {
 	later, ok := c.v.Rental(in.Rental)
-	if !ok || later.Pool != r.Pool || later.Instance != "" || !c.end(c.a, r, c.machineOf(c.a, r), cmp.Or(r.Ending, "it was found switched off")) {
+	if !ok || later.Going() && c.v.KeepsData(r.Node) { // that one would switch it off
+		return false
+	}
+	if later.Pool != r.Pool || later.Instance != "" || !c.end(c.a, r, c.machineOf(c.a, r), cmp.Or(r.Ending, "it was found switched off")) {
 		return false
 	}
 	c.claim(later, in)

@@ -93,14 +93,14 @@ func (t *turn) advanceStarting(a *account, r *dcos.Rental, m *machine) {
 		if t.giveUp(a, r, why) {
 			t.notJoined(a, r, why)
 		} else if a.pool.Installed() && t.v.KeepsData(r.Node) {
-			t.keepAsLost(r, why)
+			t.keepOn(r, why)
 		}
 	}
 }
 
-// keepAsLost leaves an installed machine on whose node holds data and has not come back. It then counts
-// like any lost node, so that no other work waits for it.
-func (t *turn) keepAsLost(r *dcos.Rental, why string) {
+// keepOn makes an installed machine whose node holds data a running one, so that it is not switched
+// off, and no work waits for its arrival.
+func (t *turn) keepOn(r *dcos.Rental, why string) {
 	seen := state.Sighting{Instance: r.Instance, Aliases: r.Aliases, Addresses: r.Addresses, Zone: r.Zone}
 	adopt := state.AdoptRental{Pool: r.Pool, Type: r.Type, Seen: seen, Why: "it holds data", Node: r.Node}
 	if t.do(state.All{Commands: []state.Command{state.EndRental{ID: r.ID, Cause: why}, adopt}}, noteOf("keeping a machine", r, why)) {
@@ -182,6 +182,8 @@ func (t *turn) advanceReturning(a *account, r *dcos.Rental, m *machine) {
 	visible := (m.shown || r.Tries == 0) && !ec2 || age > Lag+CallTimeout
 	if unstarted(r, m) || lost(r, m) || m.stops > 0 && visible && m.absences > 1 {
 		t.end(a, r, m, "")
+	} else if a.pool.Installed() && m.shown && m.state == cloud.Alive && !m.calling && t.v.KeepsData(r.Node) {
+		t.keepOn(r, "it was found to hold data")
 	}
 }
 

@@ -31,7 +31,7 @@ func (t *turn) stop(a *account, rentals []*dcos.Rental) {
 		case m.stops > 0 && (m.absences > 0 || a.listed <= m.ignored):
 			// It is stopped again only if a later list has it.
 		case a.pool.Installed() && t.mayBeReused(a, rentals):
-		case a.pool.Installed() && t.mayAnswer(r):
+		case a.pool.Installed() && t.mayKeepData(r):
 		case !t.due(m.nextCall):
 		case a.pool.Installed():
 			t.switchOff(a, r, m)
@@ -59,11 +59,11 @@ func (t *turn) switchOff(a *account, r *dcos.Rental, m *machine) {
 	t.plan.Commands, t.proposed = append(t.plan.Commands, state.All{}), append(t.proposed, step{then: func() { m.permit = deadline }})
 }
 
-// mayAnswer reports whether an installed machine may soon tell restored masters which volumes it has.
+// mayKeepData reports whether an installed machine has volumes, or may soon tell restored masters so.
 // It may have been switched on again since their snapshot.
-func (t *turn) mayAnswer(r *dcos.Rental) bool {
+func (t *turn) mayKeepData(r *dcos.Rental) bool {
 	n, ok := t.v.Node(r.Node)
-	return ok && n.Survey != dcos.Surveyed && (t.v.KeepsData(n.ID) || !t.due(termBegan.add(settleIn)))
+	return ok && (t.v.KeepsData(n.ID) || n.Survey != dcos.Surveyed && !t.due(termBegan.add(settleIn)))
 }
 
 // mayBeReused reports whether an installed machine that was switched off may be on again for another
