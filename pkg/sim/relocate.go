@@ -144,7 +144,7 @@ func (s movers) order(node dcos.NodeID, path string, o wire.CopyOrder) (wire.Cop
 func (s movers) fetch(at *site, o wire.CopyOrder) wire.CopyReport {
 	w, c, source := s.w, o.Volumes[0], s.reach(o.To, o.From)
 	if at.gone[c.Copy] {
-		return wire.CopyReport{Trouble: "the copy was destroyed"}
+		return wire.CopyReport{Trouble: "the copy was destroyed", Fatal: true}
 	}
 	made, err := at.enter(dcos.Mount{Volume: c.Copy, Size: resource.Whole(c.Bytes >> 20)}, 0)
 	switch {

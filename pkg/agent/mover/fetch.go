@@ -53,8 +53,8 @@ func (m *Mover) Fetch(ctx context.Context, o wire.CopyOrder) (wire.CopyReport, e
 	}
 	all := wire.CopyReport{Done: len(o.Volumes) > 0}
 	for _, c := range o.Volumes {
-		if _, gone := m.destroyed.Load(c.Copy); gone {
-			return wire.CopyReport{}, errStale
+		if _, gone := m.destroyed.Load(c.Copy); gone { // restored masters may still drive its move
+			return wire.CopyReport{Trouble: "the copy was destroyed", Fatal: true}, nil
 		}
 		f := m.fetches[c.Copy]
 		if f == nil {

@@ -113,8 +113,8 @@ func TestDelayedOrdersChangeNoFinishedCopy(t *testing.T) {
 			t.Errorf("a later round leaves %q", text)
 		}
 		must(t, m.Destroy("new"))
-		if _, err := m.Fetch(t.Context(), order(3, false)); !errors.Is(err, errStale) {
-			t.Errorf("an order for a destroyed copy: %v", err)
+		if r, text := obey(t, m, order(3, false)); !r.Fatal || text != "" {
+			t.Errorf("an order for a destroyed copy leaves %q: %+v", text, r)
 		}
 	})
 }
