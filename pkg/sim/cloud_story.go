@@ -226,7 +226,7 @@ func (h *hybrid) removePools() {
 	for _, p := range slices.Collect(h.view().Pools()) {
 		h.must(state.RemovePool{Name: p.Name})
 	}
-	h.await(15*time.Minute, h.audit.leftBehind, func() {
+	h.await(15*time.Minute, func() string { h.dropVolumes(); return h.audit.leftBehind() }, func() {
 		h.audit.books()
 		h.over = true
 	})

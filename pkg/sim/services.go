@@ -149,6 +149,9 @@ func (u *serviceUser) install(v state.View) (string, state.Command, error) {
 	what, cfg := "installed", u.config(v)
 	if cfg.Spec == laterRing && u.w.rng.one(2) {
 		what, cfg.Restore = "restored", &dcos.BackupSource{Place: dcos.BackupPlace{URL: "/backups/earlier"}, Name: "20270101T000000Z"}
+		for i := 0; i < u.most && v.MayHaveNewer("", nil) != nil; i++ { // it awaits no node: docs/ops/restore.md#newer-data
+			u.w.data.of(instanceOf(ringID, "node", uint32(i))).extra++
+		}
 	}
 	c, err := service.Install(v, cfg, nil)
 	return what, c, err

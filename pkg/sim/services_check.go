@@ -346,7 +346,7 @@ func (c *checker) memberRow(v state.View, ch *state.Change) {
 	before, _ := ch.Old.(*state.AppRow)
 	after, _ := ch.New.(*state.AppRow)
 	if after == nil {
-		delete(c.services.data, dcos.AppID(ch.Key))
+		c.services.data[dcos.AppID(ch.Key)] = datum{epoch: dcos.Epoch(v.Index())} // its last task may yet start
 		return
 	}
 	if before == nil || after.App.Member == nil || before.App.Member == nil || after.App.Member.Fresh == before.App.Member.Fresh {
@@ -372,7 +372,7 @@ func (c *checker) instanceStarts(m *machine, task dcos.TaskID) {
 	}
 	app := instanceOf(k.Service, k.Pod, k.Index)
 	now := datum{volumes: m.disk.of[task], epoch: c.placed[seat{m.id, task}], fresh: k.Fresh}
-	had, known := c.services.data[app]
+	had := c.services.data[app]
 	if now.epoch < had.epoch {
 		return // an earlier task, on a machine that has not heard of its end
 	}
@@ -383,7 +383,7 @@ func (c *checker) instanceStarts(m *machine, task dcos.TaskID) {
 	}
 	c.services.data[app] = now
 	switch {
-	case !known:
+	case had.volumes == nil:
 	case had.fresh != now.fresh && used:
 		c.w.fail("agent %s: %s was replaced, but starts on the old volumes %v", m.addr(), app, now.volumes)
 	case had.fresh == now.fresh && !slices.Equal(had.volumes, now.volumes):
