@@ -95,6 +95,8 @@ type mesosScheduler struct {
 	stream string
 	hangUp func() // closes the stream, as a crash would
 
+	seen []string // uuids of the updates that sees has acknowledged
+
 	mu     sync.Mutex
 	events []mesosEvent // guarded by mu; without heartbeats and rescinded offers, one offer each
 	ended  error        // guarded by mu; why the stream has ended

@@ -38,16 +38,20 @@ func launchGroup(executor string, fields mesosObject, tasks ...mesosObject) meso
 }
 
 // sees takes the next updates of a task, one for each text. An update's JSON must have the parts
-// of its text, which semicolons divide and which are written without quotes.
+// of its text, which semicolons divide and which are written without quotes. It passes over
+// repetitions, which come while the test waits for another task.
 func (s *mesosScheduler) sees(task string, texts ...string) {
 	s.t.Helper()
 	for _, text := range texts {
-		e := s.next("UPDATE", func(e mesosEvent) bool { return e.Update.Status.Task.Value == task })
+		e := s.next("UPDATE", func(e mesosEvent) bool {
+			return e.Update.Status.Task.Value == task && !slices.Contains(s.seen, string(e.Update.Status.UUID))
+		})
 		got, u := strings.ReplaceAll(e.Raw, `"`, ""), e.Update.Status
 		if slices.ContainsFunc(strings.Split(text, ";"), func(part string) bool { return !strings.Contains(got, part) }) {
 			s.t.Fatalf("task %s: got %s, want %s", task, got, text)
 		}
 		if u.UUID != nil {
+			s.seen = append(s.seen, string(u.UUID))
 			s.call("ACKNOWLEDGE", mesosObject{"agent_id": u.Agent, "task_id": u.Task, "uuid": u.UUID})
 		}
 	}
