@@ -144,23 +144,25 @@ func (f *fetch) pass(o wire.CopyOrder) (done bool, err error) {
 			return false, err
 		}
 	}
-	switch sealed, err := f.m.Sealed(f.Copy); {
+	sealed, err := f.m.Sealed(f.Copy)
+	switch {
 	case err != nil:
 		return false, err
 	case sealed > o.Round:
 		return false, errStale
 	case sealed == o.Round:
 		return true, nil
-	case sealed != 0: // restored masters must not take it for complete while it changes
-		if err := f.m.Seal(f.Copy, 0, ""); err != nil {
-			return false, err
-		}
 	}
 	if f.target == nil {
 		if err := f.connect(o); err != nil {
 			return false, err
 		}
 		f.note(o.Round, wire.CopyReport{})
+	}
+	if sealed != 0 { // restored masters must not take it for complete while it changes
+		if err := f.m.Seal(f.Copy, 0, ""); err != nil {
+			return false, err
+		}
 	}
 	began, before := time.Now(), f.took
 	if err := f.target.Pass(f.ctx, o.Last); err != nil {

@@ -119,6 +119,19 @@ func TestDelayedOrdersChangeNoFinishedCopy(t *testing.T) {
 	})
 }
 
+func TestACopyStaysCompleteWhileItsSourceCannotBeReached(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		source, _ := startSource(t)
+		m := start(t, "target", t.TempDir(), source)
+		obey(t, m, order(2, true))
+		source.Stop()
+		r, _ := obey(t, m, order(3, false))
+		if round, err := m.Sealed("new"); r.Trouble == "" || round != 2 || err != nil {
+			t.Errorf("the copy is sealed in round %d (%v) after %+v, want 2", round, err, r)
+		}
+	})
+}
+
 // Masters that were restored from a snapshot continue a move that has long ended. If it
 // failed, they would destroy the copy.
 func TestMoveThatHasEndedAlreadyDoesNotFail(t *testing.T) {
