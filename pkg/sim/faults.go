@@ -137,6 +137,11 @@ func (w *world) calmDown() {
 		for _, op := range []journaltest.Op{journaltest.OpSync, journaltest.OpWrite, journaltest.OpRead} {
 			m.fs.FailNth(op, never, errDisk)
 		}
+		if m.up { // a journal reports a fault that followed its last fsync only at the next call
+			if err := m.log.Append(); err != nil {
+				m.failed(err)
+			}
+		}
 		if !m.power {
 			w.after(w.rng.between(0, time.Second), "power on", m.host, m.powerOn)
 		}

@@ -218,6 +218,7 @@ func (c *checker) restored(v state.View, kept []string) {
 			c.books.of(r.Node).reserve(r, 1)
 		}
 	}
+	c.careRestored(v)
 	c.services.restored(v)
 	c.runs.restored()
 	c.roles.restored(v)
