@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"slices"
 	"strings"
 
 	"github.com/dcos-go/dcos/integration/hosts/cache"
@@ -111,12 +112,20 @@ func (s System) emulator() cache.Tool {
 	return cache.Tool{Program: "qemu-system-" + s.processor(), Package: "qemu-system-" + family}
 }
 
+// virtualizes reports whether this is an x86 processor that can run guests. /dev/kvm may exist
+// without that, as under PVM, where a stock kernel hangs in its boot.
+func virtualizes() bool {
+	text, _ := os.ReadFile("/proc/cpuinfo") // without it, emulate
+	flags := strings.Fields(string(text))
+	return slices.Contains(flags, "vmx") || slices.Contains(flags, "svm")
+}
+
 // machine returns the emulator's arguments for an image, with more options for its disk and its kernel.
 func (s System) machine(image, disk, kernel string) []string {
 	console, args := "ttyS0", []string{"-accel", "tcg"}
 	if s.arch == "arm64" {
 		console, args = "ttyAMA0", append(args, "-machine", "virt", "-cpu", "cortex-a72")
-	} else if runtime.GOARCH == "amd64" {
+	} else if virtualizes() {
 		args = append([]string{"-accel", "kvm"}, args...) // QEMU takes the first that works
 	}
 	return append(args, "-nodefaults", "-display", "none", "-serial", "stdio", "-device", "virtio-rng-pci",
