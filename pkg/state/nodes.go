@@ -233,6 +233,10 @@ func (x *txn) setNodeState(c SetNodeState) error {
 				x.lose(k, dcos.ReasonAgentLost, c.Why)
 			}
 		}
+		// A decommission from before the restore says nothing about newer data.
+		if n.Drain != nil && n.Drain.Remove && n.Drain.Since > x.t.cluster.RestoredTo {
+			x.stopAwaiting(&n)
+		}
 	}
 	return nil
 }

@@ -44,10 +44,11 @@ func (x *txn) drainNode(c DrainNode) error {
 		}
 	}
 	n := *old
-	if n.Drain = &d; Awaited(old) && c.Remove && !answersSoon(old) {
-		n.Survey = dcos.SurveyOpen
-	}
+	n.Drain = &d
 	x.putDrained(&n)
+	if c.Remove && !answersSoon(old) {
+		x.stopAwaiting(&n)
+	}
 	return nil
 }
 
@@ -155,6 +156,9 @@ func (x *txn) retire(old *dcos.Node, why string) error {
 		x.forgetRemoved()
 	}
 	x.t.updateOvercommitted(n.ID)
+	if Awaited(old) {
+		x.settleWithoutAnswer()
+	}
 	return nil
 }
 

@@ -84,6 +84,17 @@ func (x *txn) reportSurvey(c ReportSurvey) error {
 	return nil
 }
 
+// stopAwaiting lets instances start without the answer of a silent node that an operator has given up.
+func (x *txn) stopAwaiting(n *dcos.Node) {
+	if Awaited(n) {
+		x.setSurvey(n, dcos.SurveyOpen)
+		x.settleWithoutAnswer()
+	}
+}
+
+// settleWithoutAnswer decides what has waited for the last answer, if that will not come.
+func (x *txn) settleWithoutAnswer() { (&surveying{txn: x, apps: map[dcos.AppID]bool{}}).settle() }
+
 // settle decides about the apps with findings, and after the last answer about all that miss volumes.
 func (s *surveying) settle() {
 	v := View{s.t}

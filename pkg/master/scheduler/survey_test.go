@@ -260,6 +260,27 @@ func TestAMissingVolumeYieldsToAnotherInstancesOnlyAfterTheLastAnswer(t *testing
 	w.wantVolumes("/db", other.ID)
 }
 
+func TestGivingUpTheLastSilentNodeCountsAsItsAnswer(t *testing.T) {
+	t.Parallel()
+	decommission := state.DrainNode{Node: nodeID(1), Remove: true}
+	for name, giveUp := range map[string]func(*world){
+		"lost, then decommissioned": func(w *world) { w.lose(nodeID(1)); w.must(decommission) },
+		"decommissioned, then lost": func(w *world) { w.must(decommission); w.lose(nodeID(1)) },
+		"lost, then removed":        func(w *world) { w.lose(nodeID(1)); w.must(state.RetireNode{Node: nodeID(1)}) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w, _ := beforeRestore(t)
+			w.restoreMasters()
+			other := newer("/db", "other", forgotten)
+			w.answer(0, other)
+			w.wantVolumes("/db")
+			giveUp(w)
+			w.wantVolumes("/db", other.ID)
+		})
+	}
+}
+
 func TestANodeThatCanAnswerIsAwaitedThoughItWasLostOrIsDecommissioned(t *testing.T) {
 	t.Parallel()
 	w, home := beforeRestore(t)
