@@ -136,6 +136,17 @@ func TestAListHasEveryPageAndOnlyThePoolsMachines(t *testing.T) {
 	})
 }
 
+func TestAMachineThatWasStoppedAndStartedKeepsItsAge(t *testing.T) {
+	p, f := opened(t, testPool())
+	f.ec2("DescribeInstances", reservations(instance("i-1", "running", "burst", element("launchTime", "2026-06-02T12:00:00.000Z"),
+		element("networkInterfaceSet", element("item", element("attachment", element("attachTime", "2026-06-01T12:00:00.000Z")))))))
+	got, err := p.List(t.Context())
+	want := []cloud.Instance{{ID: "i-1", Rental: "r-i-1", StartedAt: dcos.TimeOf(time.Date(2026, 6, 1, 12, 0, 0, 0, time.UTC))}}
+	if diff := cmp.Diff(want, got.Instances); err != nil || diff != "" {
+		t.Fatalf("%v\n%s", err, diff)
+	}
+}
+
 func TestAListIsNeverAPart(t *testing.T) {
 	page := reply{status: 200, body: element("DescribeInstancesResponse", reservations(instance("i-1", "running", "burst")), element("nextToken", "more"))}
 	for words, second := range map[string]reply{

@@ -78,6 +78,11 @@ func machine(in *types.Instance) cloud.Instance {
 	if in.LaunchTime != nil {
 		m.StartedAt = dcos.TimeOf(*in.LaunchTime)
 	}
+	for _, card := range in.NetworkInterfaces { // a stop and a start reset LaunchTime, but not this
+		if a := card.Attachment; a != nil && a.AttachTime != nil {
+			m.StartedAt = min(m.StartedAt, dcos.TimeOf(*a.AttachTime))
+		}
+	}
 	if in.Placement != nil {
 		m.Zone = sdk.ToString(in.Placement.AvailabilityZone)
 	}
