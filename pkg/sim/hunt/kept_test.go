@@ -79,3 +79,11 @@ func TestAHuntGoesOnAfterFailuresAndPrintsLinesThatRunThemAgain(t *testing.T) {
 		}
 	}
 }
+
+func TestASeedThatFailsAnywayCatchesNoPlantedBug(t *testing.T) {
+	for seed, catches := range map[uint64]bool{1: true, 2: false, 3: false} {
+		if err := passesUnplanted(t.Context(), faulty, failure{Outcome: sim.Outcome{Seed: seed}}); (err == nil) != catches {
+			t.Errorf("seed %d: got %v", seed, err)
+		}
+	}
+}

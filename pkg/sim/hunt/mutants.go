@@ -121,6 +121,15 @@ func firstFailure(ctx context.Context, o Options) (tally, error) {
 	return spread(ctx, o.batches(1), 1, func(failure) bool { return false })
 }
 
+// passesUnplanted checks that a failure is that of a mutant: a program without it must pass the seed.
+func passesUnplanted(ctx context.Context, program []string, f failure) error {
+	got, err := child(ctx, f.run, program, f.Seed, 1)
+	if err == nil && got[0].Violation != "" {
+		return fmt.Errorf("seed %s fails without it too", f.name())
+	}
+	return err
+}
+
 // test runs seeds with one mutant until it is caught.
 func (p *panel) test(ctx context.Context, m mutant) {
 	from, program := time.Now(), filepath.Join(p.dir, m.name)
@@ -139,6 +148,9 @@ func (p *panel) test(ctx context.Context, m mutant) {
 		_ = os.Remove(program)
 	}
 	ran := time.Since(from) - built
+	if err == nil && len(t.failed) > 0 {
+		err = passesUnplanted(ctx, p.o.Self, t.failed[0])
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch {
