@@ -24,7 +24,7 @@ func TestMain(m *testing.M) {
 	}()
 	code := m.Run()
 	if err := dropShared(); err != nil {
-		fmt.Fprintln(os.Stderr, "remove the shared cluster:", err)
+		fmt.Fprintln(os.Stderr, "leaked: the shared cluster:", err)
 		code = max(code, 1)
 	}
 	exit(code)
