@@ -56,6 +56,14 @@ func TestAnInterruptedProofGoesOnUntilTheTreeChanges(t *testing.T) {
 	mustMatch(t, mustEnd(t, nil, slow), `^== slow: make good`, `slow +\w{8}\+ +3 +0 +0`)
 }
 
+func TestAShortenedRunDoesNotCountAsAWholeOne(t *testing.T) {
+	enterProject(t)
+	t.Setenv("SEEDS", "1")
+	mustMatch(t, mustEnd(t, nil, options{parts: []string{"good"}}), "hold only for .*SEEDS=1")
+	t.Setenv("SEEDS", "")
+	mustEnd(t, errUnproven, options{parts: []string{"good"}, table: true})
+}
+
 type interrupter func()
 
 func (f interrupter) Write(b []byte) (int, error) {

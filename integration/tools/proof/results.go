@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -115,7 +116,15 @@ func (r *results) keep(ctx context.Context, file string, list []result) error {
 // sources leaves out the cases that fuzz and property tests save when they fail.
 var sources = []string{"--", ":!*/testdata/fuzz/*", ":!*/testdata/rapid/*"}
 
-// resultsDir returns a directory that is named after the content of the files that git does not ignore.
+// settings returns the variables that make checks do something other than usual. Make exports those of its command line.
+func settings() []string {
+	matters := regexp.MustCompile(`^(SEEDS|FROM|BUGS|FUZZTIME|GOFLAGS|RAPID_\w+|DCOS_(CYCLES|HISTORIES|SEED|TEST_BINARY))=.`)
+	return slices.DeleteFunc(slices.Sorted(slices.Values(os.Environ())), func(v string) bool {
+		return !matters.MatchString(v) || v == "GOFLAGS=-trimpath" || v == "RAPID_SEED=1" // the Makefile's own
+	})
+}
+
+// resultsDir returns a directory that is named after the settings and the files that git does not ignore.
 func resultsDir(ctx context.Context) (string, error) {
 	tracked, err := git(ctx, "ls-files", "-z")
 	others, err2 := git(ctx, append([]string{"ls-files", "-z", "--others", "--exclude-standard"}, sources...)...)
@@ -123,6 +132,7 @@ func resultsDir(ctx context.Context) (string, error) {
 		return "", err
 	}
 	sum := sha256.New()
+	fmt.Fprintf(sum, "%q\n", settings())
 	for _, name := range slices.Sorted(strings.SplitSeq(tracked+others, "\x00")) {
 		if text, err := os.ReadFile(name); err == nil { // a deleted file counts by its absence
 			fmt.Fprintf(sum, "%q %x\n", name, sha256.Sum256(text))

@@ -54,6 +54,9 @@ func (r *results) printTable(out io.Writer, parts []*part) {
 	_ = w.Flush() // the exit status does not depend on it
 	sum := r.tally(parts...)
 	fmt.Fprintf(out, "%d passed, %d failed\n", sum.passed, len(sum.failed))
+	if set := settings(); len(set) > 0 {
+		fmt.Fprintln(out, "These results hold only for", strings.Join(set, " "))
+	}
 	if r.dir != "" {
 		fmt.Fprintf(out, "Results and logs are in %s. To start a part over, remove its files.\n", r.dir)
 	}
