@@ -64,6 +64,24 @@ func TestAShortenedRunDoesNotCountAsAWholeOne(t *testing.T) {
 	mustEnd(t, errUnproven, options{parts: []string{"good"}, table: true})
 }
 
+func TestTwoRunsDoNotOverwriteEachOther(t *testing.T) {
+	enterProject(t)
+	p, other := &part{name: "good"}, results{of: map[string][]result{}}
+	if err := other.open(t.Context(), []*part{p}); err != nil {
+		t.Fatal(err)
+	}
+	mustEnd(t, nil, options{parts: []string{p.name}})
+	log, err := other.take(p)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer log.Close()
+	if got := other.verdict(p, "make good"); got != passed {
+		t.Errorf("got %q, want the result of the run in between", got)
+	}
+	mustEnd(t, errBusy, options{parts: []string{p.name}})
+}
+
 type interrupter func()
 
 func (f interrupter) Write(b []byte) (int, error) {

@@ -13,6 +13,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 )
 
@@ -58,17 +59,42 @@ func (r *results) open(ctx context.Context, parts []*part) (err error) {
 		r.commit += "+"
 	}
 	for _, p := range parts {
-		text, err := os.ReadFile(r.file(p))
-		if errors.Is(err, fs.ErrNotExist) {
-			continue
+		if err := r.read(p); err != nil {
+			return err
 		}
-		var list []result
-		if err := errors.Join(err, json.Unmarshal(text, &list)); err != nil {
-			return fmt.Errorf("read %s: %w: remove it to run the part again", r.file(p), err)
-		}
-		r.of[p.name] = list
 	}
 	return os.MkdirAll(r.dir, 0o755)
+}
+
+func (r *results) read(p *part) error {
+	text, err := os.ReadFile(r.file(p))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	var list []result
+	if err := errors.Join(err, json.Unmarshal(text, &list)); err != nil {
+		return fmt.Errorf("read %s: %w: remove it to run the part again", r.file(p), err)
+	}
+	r.of[p.name] = list
+	return nil
+}
+
+var errBusy = errors.New("another proof is running this part: wait for it, or choose other parts")
+
+// take returns the log of a part. Until that is closed, no other run can overwrite the part's results.
+func (r *results) take(p *part) (*os.File, error) {
+	log, err := os.OpenFile(filepath.Join(r.dir, p.name+".log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
+	if err != nil {
+		return nil, err
+	}
+	if err = syscall.Flock(int(log.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); errors.Is(err, syscall.EWOULDBLOCK) {
+		err = errBusy
+	}
+	// Another run may have added results since this one began.
+	if err := errors.Join(err, r.read(p)); err != nil {
+		return nil, fmt.Errorf("%s: %w", p.name, errors.Join(err, log.Close()))
+	}
+	return log, nil
 }
 
 func (r *results) file(p *part) string { return filepath.Join(r.dir, p.name+".json") }

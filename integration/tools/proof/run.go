@@ -8,7 +8,6 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -27,7 +26,7 @@ type runner struct {
 // run runs the checks of a part that have no result. A failed check is not an error.
 func (r runner) run(ctx context.Context, p *part) error {
 	if r.results.dir != "" {
-		log, err := os.OpenFile(filepath.Join(r.results.dir, p.name+".log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
+		log, err := r.results.take(p)
 		if err != nil {
 			return err
 		}
