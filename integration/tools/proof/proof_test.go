@@ -34,8 +34,8 @@ func TestOnlyAnOrdinaryFailureOfAnIntegrationTestIsRepeated(t *testing.T) {
 	out := mustEnd(t, nil, options{parts: []string{"flaky"}})
 	mustMatch(t, out, `flaky +\w{8} +1 +0 +0`, `bad +- +0 +0 +6`, `repeated, mend it first: flaky: TestFlaky\n$`)
 	for range 2 { // a second run would pass most of them
-		out = mustEnd(t, errUnproven, options{parts: []string{"bad", "crash", "dirty"}})
-		mustMatch(t, out, `bad +\w{8} +0 +6 +0`, "crash: "+testProgram, "dirty: "+testProgram)
+		out = mustEnd(t, errUnproven, options{parts: []string{"bad", "crash", "dirty", "mixed"}})
+		mustMatch(t, out, `bad +\w{8} +0 +6 +0`, "crash: "+testProgram, "dirty: "+testProgram, "mixed: "+testProgram)
 	}
 }
 

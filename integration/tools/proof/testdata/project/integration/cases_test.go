@@ -11,6 +11,9 @@ var status int
 
 func TestMain(m *testing.M) {
 	code := m.Run()
+	if status != 0 && code != 0 {
+		println("remove the shared cluster: busy")
+	}
 	os.Exit(max(code, status))
 }
 
@@ -29,6 +32,9 @@ func TestBadRace(t *testing.T)          { failOnce(t, "WARNING: DATA RACE") }
 func TestBadLeavesNothing(t *testing.T) { failOnce(t, "a file") }
 func TestBadMount(t *testing.T)         { t.Run("sub", func(t *testing.T) { failOnce(t, "leaked: a mount") }) }
 func TestDirty(*testing.T)              { status = 1 }
+
+func TestMixedDirty(*testing.T)   { status = 1 }
+func TestMixedFlaky(t *testing.T) { failOnce(t, "too slow") }
 
 func TestCrash(t *testing.T) {
 	if firstTime(t) {
