@@ -82,10 +82,21 @@ func TestTwoRunsDoNotOverwriteEachOther(t *testing.T) {
 	mustEnd(t, errBusy, options{parts: []string{p.name}})
 }
 
+func TestAnInterruptionDoesNotHideAFailedCleanup(t *testing.T) {
+	enterProject(t)
+	dirty := options{parts: []string{"dirty"}}
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	if err := prove(ctx, dirty, interrupter(cancel)); !errors.Is(err, errInterrupted) {
+		t.Fatal(err)
+	}
+	mustEnd(t, errUnproven, dirty)
+}
+
 type interrupter func()
 
 func (f interrupter) Write(b []byte) (int, error) {
-	if bytes.HasPrefix(b, []byte("PASS TestSlowFirst")) {
+	if bytes.HasPrefix(b, []byte("PASS ")) {
 		f()
 	}
 	return len(b), nil

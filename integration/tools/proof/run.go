@@ -87,7 +87,7 @@ func (r runner) test(ctx context.Context, p *part, names ...string) error {
 	if err := errors.Join(err, cmd.Start()); err != nil {
 		return err
 	}
-	seen, err := r.follow(ctx, p, events)
+	seen, err := r.follow(ctx, p, events, len(names))
 	if err != nil {
 		stop()
 		_, _ = io.Copy(io.Discard, events) // the tests clean up
@@ -96,22 +96,26 @@ func (r runner) test(ctx context.Context, p *part, names ...string) error {
 	if err := errors.Join(err, ctx.Err()); err != nil {
 		return err
 	}
-	if seen.ended == len(names) && (exit == nil || seen.failures > 0) && !final("", seen.output[""]) {
-		return nil
+	if seen.ended != len(names) || exit != nil && seen.failures == 0 || final("", seen.output[""]) {
+		for _, name := range slices.Concat(names, []string{""}) {
+			fmt.Fprintf(r.out, "%s", seen.output[name])
+		}
+		err = r.results.add(ctx, p, result{Check: testProgram, Verdict: failed})
 	}
-	for _, name := range slices.Concat(names, []string{""}) {
-		fmt.Fprintf(r.out, "%s", seen.output[name])
+	if err != nil || seen.held == nil {
+		return err
 	}
-	return r.results.add(ctx, p, result{Check: testProgram, Verdict: failed})
+	return r.results.add(ctx, p, *seen.held)
 }
 
 type progress struct {
 	ended, failures int
 	output          map[string][]byte // of the tests that have not ended, and under "" the program's own
+	held            *result           // the last test's pass: no part may be green before the program has cleaned up
 }
 
 // follow reads the output of `go test -json`, and adds the result of each test when it ends.
-func (r runner) follow(ctx context.Context, p *part, events io.Reader) (progress, error) {
+func (r runner) follow(ctx context.Context, p *part, events io.Reader, tests int) (progress, error) {
 	seen, last := progress{output: map[string][]byte{}}, time.Now()
 	for dec := json.NewDecoder(events); dec.More(); {
 		var e struct {
@@ -128,7 +132,9 @@ func (r runner) follow(ctx context.Context, p *part, events io.Reader) (progress
 		}
 		ok := e.Action == "pass"
 		v := judge(r.results.verdict(p, name), ok, final(name, seen.output[name]))
-		if err := r.results.add(ctx, p, result{Check: name, Verdict: v, Took: time.Since(last)}); err != nil {
+		if one := (result{Check: name, Verdict: v, Took: time.Since(last)}); ok && seen.ended == tests-1 {
+			seen.held = &one
+		} else if err := r.results.add(ctx, p, one); err != nil {
 			return seen, err
 		}
 		if !ok {
