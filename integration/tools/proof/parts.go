@@ -93,7 +93,7 @@ func assign(things []thing, claims []*claim) error {
 type thing struct{ kind, name, check string }
 
 func findThings(tree fs.FS) (things []thing, err error) {
-	function := regexp.MustCompile(`\nfunc (Test|Fuzz)(\w+)\(\w* ?\*testing\.[TF]\)`)
+	function := regexp.MustCompile(`\nfunc (Test|Fuzz)(\w+)\(\s*\w* ?\*\w+\.[TF]\b`)
 	err = fs.WalkDir(tree, ".", func(file string, d fs.DirEntry, err error) error {
 		dir := path.Dir(file)
 		switch {

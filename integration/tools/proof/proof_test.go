@@ -20,7 +20,7 @@ func TestEverythingInThisTreeHasAPart(t *testing.T) {
 func TestWhatHasNoPartOrSelectsNothingIsNamed(t *testing.T) {
 	_, err := readParts(fstest.MapFS{
 		partsFile:               {Data: []byte("a test Old Kept # a comment\nb test KeptToo\n")},
-		"integration/a_test.go": {Data: []byte("\nfunc TestNew(t *testing.T) {}\nfunc TestKeptToo(*testing.T) {}")},
+		"integration/a_test.go": {Data: []byte("\nfunc TestNew(\n\tt *testing.T,\n) {}\nfunc TestKeptToo(*testing.T) {}")},
 		"pkg/x/x_test.go":       {Data: []byte("\nfunc FuzzX(f *testing.F) {}")},
 	})
 	if err == nil {
