@@ -93,6 +93,17 @@ func TestAnInterruptionDoesNotHideAFailedCleanup(t *testing.T) {
 	mustEnd(t, errUnproven, dirty)
 }
 
+func TestNoChangeOfTheTreeGoesUnseen(t *testing.T) {
+	enterProject(t)
+	mustEnd(t, nil, options{parts: []string{"good"}})
+	if err := errors.Join(os.Chmod("Makefile", 0o755), os.CopyFS("bin/archive/integration", os.DirFS("integration"))); err != nil {
+		t.Fatal(err)
+	}
+	mustEnd(t, errUnproven, options{parts: []string{"good"}, table: true})
+	t.Chdir("bin/archive")
+	mustEnd(t, errNoClone, options{})
+}
+
 type interrupter func()
 
 func (f interrupter) Write(b []byte) (int, error) {

@@ -150,18 +150,24 @@ func settings() []string {
 	})
 }
 
+var errNoClone = errors.New("git knows no files here: use a clone, or `make proof ARGS=-anew`, which keeps no results")
+
 // resultsDir returns a directory that is named after the settings and the files that git does not ignore.
 func resultsDir(ctx context.Context) (string, error) {
 	tracked, err := git(ctx, "ls-files", "-z")
-	others, err2 := git(ctx, append([]string{"ls-files", "-z", "--others", "--exclude-standard"}, sources...)...)
-	if err := errors.Join(err, err2); err != nil {
+	if tracked == "" { // also in a directory that a surrounding repository ignores
+		return "", errors.Join(err, errNoClone)
+	}
+	others, err := git(ctx, append([]string{"ls-files", "-z", "--others", "--exclude-standard"}, sources...)...)
+	if err != nil {
 		return "", err
 	}
 	sum := sha256.New()
 	fmt.Fprintf(sum, "%q\n", settings())
 	for _, name := range slices.Sorted(strings.SplitSeq(tracked+others, "\x00")) {
-		if text, err := os.ReadFile(name); err == nil { // a deleted file counts by its absence
-			fmt.Fprintf(sum, "%q %x\n", name, sha256.Sum256(text))
+		info, err := os.Stat(name)
+		if text, err2 := os.ReadFile(name); err == nil && err2 == nil { // a deleted file counts by its absence
+			fmt.Fprintf(sum, "%q %o %x\n", name, info.Mode()&0o100, sha256.Sum256(text))
 		}
 	}
 	return fmt.Sprintf("bin/proof/%.6x", sum.Sum(nil)), nil
