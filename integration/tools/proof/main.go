@@ -28,7 +28,11 @@ func main() {
 	flag.BoolVar(&o.anew, "anew", false, "neither read nor keep results")
 	flag.Parse()
 	o.parts = flag.Args()
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
+	if !signal.Ignored(syscall.SIGHUP) { // asking for it would undo nohup
+		signals = append(signals, syscall.SIGHUP)
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), signals...)
 	err := prove(ctx, o, os.Stdout)
 	stop()
 	if err != nil {
