@@ -126,7 +126,7 @@ short: build bin/prover ## one integration test for each capability
 
 integration: build ## any black-box tests of bin/dcos: make integration RUN='^TestX' (needs root)
 	@.ci/need test browser
-	go test -v -vet=off -count=1 -parallel=6 -timeout=0 -tags '$(TAGS),proof' -run '$(RUN)' ./integration 2>&1 | \
+	go test -v -vet=off -count=1 -parallel=6 -timeout=0 -tags '$(TAGS),proof' -run '$(value RUN)' ./integration 2>&1 | \
 		{ trap '' INT; sed -u '/^ok.*\[no tests to run\]/{s/^ok/FAIL/;q1}'; }
 
 # In turn, since they share this machine's interfaces and control groups.
