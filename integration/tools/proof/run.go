@@ -162,6 +162,6 @@ func judge(before verdict, ok, final bool) verdict {
 
 // final reports whether a failure shows a leak, a data race, a crash or a lost write. A busy machine excuses none of them.
 func final(test string, output []byte) bool {
-	return regexp.MustCompile(`Leak|Leaves?Nothing|Acknowledged|Linearizable|LosesNoCommit|^TestPowerCut`).MatchString(test) ||
-		regexp.MustCompile(`leaked: |remove the shared cluster: |DATA RACE|panic: |fatal error: `).Match(output)
+	return regexp.MustCompile(`Leak|Leaves?Nothing|Acknowledged|Linearizable|LosesNoCommit|LosesPower|KeepsFiles|KeepsEverything|KeepAll|^Test(PowerCut|WholeStory)`).MatchString(test) ||
+		regexp.MustCompile(`leaked: |writes are missing|DATA RACE|panic: |fatal error: `).Match(output)
 }

@@ -12,7 +12,7 @@ var status int
 func TestMain(m *testing.M) {
 	code := m.Run()
 	if status != 0 && code != 0 {
-		println("remove the shared cluster: busy")
+		println("leaked: the shared cluster: busy")
 	}
 	os.Exit(max(code, status))
 }
