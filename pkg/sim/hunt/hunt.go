@@ -117,6 +117,9 @@ func parseOptions(args []string, out io.Writer) (o Options, err error) {
 	if one && o.Seed == 0 {
 		return o, fmt.Errorf("sim: %w: --seed 0: the first seed is 1", dcos.ErrInvalid)
 	}
+	if one && (o.Mutate || o.Mutant != "") {
+		return o, fmt.Errorf("sim: %w: --seed runs without planted bugs: use --from %d to look for one from that seed on", dcos.ErrInvalid, o.Seed)
+	}
 	o.Length = time.Duration(minutes * float64(time.Minute))
 	if o.Length < sim.Least {
 		return o, fmt.Errorf("sim: %w: --minutes %v: a run needs at least %v", dcos.ErrInvalid, minutes, sim.Least)

@@ -68,7 +68,7 @@ func TestAFailureNamesItsSeedAndHowToReproduceIt(t *testing.T) {
 }
 
 func TestBadOptionsAreRefused(t *testing.T) {
-	for _, args := range [][]string{{"--minutes", "1"}, {"extra"}, {"--nonsense"}, {"--seeds", "x"}, {"--seed", "0"}, {"--seed", "1", "--replay", "0"}} {
+	for _, args := range [][]string{{"--minutes", "1"}, {"extra"}, {"--nonsense"}, {"--seeds", "x"}, {"--seed", "0"}, {"--seed", "1", "--replay", "0"}, {"--seed", "1", "--mutants"}} {
 		var out bytes.Buffer
 		if err := Command(t.Context(), []string{"sim"}, args, &out); !errors.Is(err, dcos.ErrInvalid) {
 			t.Errorf("%v: got error %v", args, err)
