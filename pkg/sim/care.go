@@ -93,20 +93,6 @@ func (c *checker) careEnded(v state.View, d *dcos.Deployment, cause string) {
 	}
 }
 
-// careRestored records the configurations that all instances run. Their deployments may have been
-// completed in the uncommitted end of a recovered log, which the checker never sees.
-func (c *checker) careRestored(v state.View) {
-	running := map[configuration]int{}
-	for k := range v.Tasks() {
-		if def, ok := v.AppVersion(k.App, k.Version); ok && k.State == dcos.TaskRunning {
-			config := configuration{k.App, def.LastConfigChange}
-			if running[config]++; running[config] >= int(def.Instances) {
-				c.completed[config] = true
-			}
-		}
-	}
-}
-
 // trialsKept checks that the scheduler takes no old instance from an app on trial, except
 // to move it, and gives it no more canaries than it asks for.
 func (c *checker) trialsKept(v state.View, cmds []state.Command) {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	pb "go.etcd.io/raft/v3/raftpb"
+
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/journal/journaltest"
 	"github.com/dcos-go/dcos/pkg/master/consensus"
@@ -174,10 +176,43 @@ func (m *master) restored(file []byte) (consensus.Content, error) {
 
 // recovered runs `dcos master recover`.
 func (m *master) recovered() (consensus.Content, error) {
+	m.w.check.learnUncommitted(m)
 	if _, err := consensus.Recover(m.logFS, m.snapFS, m.identity(), m.w.time()); err != nil {
 		return consensus.Content{}, err
 	}
 	return consensus.Examine(m.logFS, m.snapFS, m.identity())
+}
+
+// learnUncommitted shows the checker the entries of a master's log that nobody has applied, since
+// a recovery makes them count. It reads copies of the disks, which have no faults.
+func (c *checker) learnUncommitted(m *master) {
+	copied := func(from *journaltest.FS) *journaltest.FS {
+		to := journaltest.New(0)
+		for _, name := range from.Names() {
+			to.SetBytes(name, from.Bytes(name))
+		}
+		return to
+	}
+	s, err := consensus.Load(copied(m.logFS), consensus.NewSnapshots(copied(m.snapFS)), m.identity())
+	if err != nil {
+		return // the recovery reports it
+	}
+	for _, e := range s.Found.Entries {
+		var data []byte
+		if e.GetType() == pb.EntryNormal {
+			data = e.GetData()
+		}
+		commit, _, err := s.Store.Apply(dcos.Index(e.GetIndex()), data)
+		if at := c.at(commit.Index); err != nil || at < 0 || at < len(c.entries) && c.entries[at].term == dcos.Term(e.GetTerm()) {
+			continue
+		}
+		for _, ch := range commit.Changes {
+			c.w.data.changed(commit, &ch)
+			if ch.Table == state.TableDeployments {
+				c.deployment(commit.View, &ch)
+			}
+		}
+	}
 }
 
 // restored adjusts the checker to the state from which the masters continue. It
@@ -218,7 +253,6 @@ func (c *checker) restored(v state.View, kept []string) {
 			c.books.of(r.Node).reserve(r, 1)
 		}
 	}
-	c.careRestored(v)
 	c.services.restored(v)
 	c.runs.restored()
 	c.roles.restored(v)
