@@ -190,13 +190,13 @@ func TestFeatureLevelTwoBuilds(t *testing.T) {
 	if err := refused(c.ask(t.Context(), put), http.StatusConflict, "dcos upgrade finish"); err != nil {
 		t.Errorf("create a role before the upgrade is finished: %v", err)
 	}
-	if out, err := c.dcos(t, "upgrade", "finish", "--dry-run"); err != nil || !strings.Contains(out, "is 1, would be 4") {
+	if out, err := c.dcos(t, "upgrade", "finish", "--dry-run"); err != nil || !strings.Contains(out, "is 1, would be 5") {
 		t.Errorf("dcos upgrade finish --dry-run: %q, %v", out, err)
 	}
 	if out, err := c.dcos(t, "upgrade", "finish"); err != nil || !strings.Contains(out, "feature level is 5, was 1") {
 		t.Fatalf("dcos upgrade finish: %q, %v", out, err)
 	}
-	if out, err := c.dcos(t, "upgrade", "finish"); err != nil || !strings.Contains(out, "is already 4") {
+	if out, err := c.dcos(t, "upgrade", "finish"); err != nil || !strings.Contains(out, "is already 5") {
 		t.Errorf("dcos upgrade finish, again: %q, %v", out, err)
 	}
 	if err := c.ask(t.Context(), put); err != nil {
