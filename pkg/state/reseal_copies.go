@@ -90,6 +90,17 @@ func (t *tables) swapCopies(s swap) (writes []func(*txn)) {
 			writes = append(writes, func(x *txn) { x.replaceConfig(next) })
 		}
 	}
+	for row := range serviceRows.in(t).All() {
+		for _, name := range slices.Sorted(maps.Keys(row.Values)) {
+			sealed, err := base64.StdEncoding.DecodeString(row.Values[name])
+			if err != nil {
+				continue // it is no password; others that are none do not open
+			}
+			if next := s(SealedValue{Table: TableServiceConfigs, Bytes: sealed}); next != nil {
+				writes = append(writes, func(x *txn) { x.replacePassword(row.ID, name, next) })
+			}
+		}
+	}
 	for a := range t.versions.Scan {
 		if next := s.app(a); next != a {
 			writes = append(writes, func(x *txn) { x.replaceVersion(a, next) })
@@ -120,6 +131,15 @@ func (x *txn) replaceConfig(c *dcos.ServiceConfig) {
 		s.Revision++
 		serviceRows.put(x, s)
 	}
+}
+
+// replacePassword is replaceConfig for a password that was made at a service's installation.
+func (x *txn) replacePassword(id dcos.AppID, name string, sealed []byte) {
+	old, _ := serviceRows.in(x.t).Get(string(id)) // resealing removes no service
+	s := *old
+	s.Values, s.Revision = maps.Clone(s.Values), s.Revision+1
+	s.Values[name] = base64.StdEncoding.EncodeToString(sealed)
+	serviceRows.put(x, &s)
 }
 
 func (x *txn) replaceVersion(old, a *dcos.App) {

@@ -2,6 +2,7 @@ package scheduler_test
 
 import (
 	"bytes"
+	"encoding/base64"
 	"errors"
 	"slices"
 	"strings"
@@ -19,8 +20,8 @@ func TestResealingRestartsNoServiceAndLeavesNoOldBytes(t *testing.T) {
 	key, _ := w.store.View().Secret("/key")
 	cfg := ringConfig(3, "one")
 	cfg.Secrets = map[string][]byte{"a": []byte("own"), "b": key.AsOption()}
-	cfg.Spec = strings.Replace(ring, "    env:", `    files: {/etc/login: '{{ secret "a" }} {{ secret "b" }}'}`+"\n    env:", 1)
-	w.do(service.Install(w.store.View(), cfg, nil))
+	cfg.Spec = "values: {c: password}" + strings.Replace(ring, "    env:", `    files: {/etc/login: '{{ secret "a" }} {{ secret "b" }} {{ secret "value.c" }}'}`+"\n    env:", 1)
+	w.do(service.Install(w.store.View(), cfg, map[string]string{"c": base64.StdEncoding.EncodeToString([]byte("made"))}))
 	w.rest()
 	w.agents() // the first instance runs, and the others are yet to be rendered
 	first := w.tasks("/ring/node-0")
@@ -38,7 +39,7 @@ func TestResealingRestartsNoServiceAndLeavesNoOldBytes(t *testing.T) {
 	if s, _ := w.store.View().Service(ringID); s.Target != before.Target || !slices.Equal(first, w.tasks("/ring/node-0")) || len(first) != 1 {
 		t.Errorf("it was restarted: %+v", w.status())
 	}
-	if left := w.store.View().Resealable(); len(left) != 2 || string(left[0].Bytes)+string(left[1].Bytes) != "NAMEDOWN" {
+	if left := w.store.View().Resealable(); len(left) != 3 || string(slices.Concat(left[0].Bytes, left[1].Bytes, left[2].Bytes)) != "NAMEDOWNMADE" {
 		t.Errorf("the state has %v", left)
 	}
 }
