@@ -24,8 +24,11 @@ type suite struct {
 var suites = []suite{
 	{
 		name: "container", dir: "pkg/agent/container",
-		without: []string{"TestShimIsCleanUnderTheSanitizers", "TestImageProgramThatHandlesItsStopSignalGetsItAlone"},
-		reason:  "they need a compiler, and do not depend on control groups",
+		without: []string{
+			"TestShimIsCleanUnderTheSanitizers", "TestImageProgramThatHandlesItsStopSignalGetsItAlone",
+			"TestTheStopSignalReachesAProgramInAnotherGroupOrOnATerminal",
+		},
+		reason: "they need a compiler, and do not depend on control groups",
 	},
 	{name: "sandbox", dir: "pkg/agent/sandbox"},
 	{
