@@ -55,7 +55,7 @@ func TestEachPlantedBugIsActiveAlone(t *testing.T) {
 		t.Errorf("one build has %v, want the three in functions: %v", shared, err)
 	}
 	var out bytes.Buffer
-	if err := runMutants(t.Context(), Options{Source: root, From: 1}, &out); !errors.Is(err, ErrFound) {
+	if err := runMutants(t.Context(), Options{Self: []string{"sh", "-c", "echo {}"}, Source: root, From: 1}, &out); !errors.Is(err, ErrFound) {
 		t.Errorf("got %v, although one bug was not tested", err)
 	}
 	for _, b := range bugs {
