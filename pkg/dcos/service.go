@@ -20,7 +20,8 @@ type Service struct {
 	// port: "node.cql".
 	Ports map[string]uint16 `cbor:"5,keyasint,omitempty" since:"3"`
 	// Values were made at random when the service was installed, such as the id of
-	// a cluster. They never change.
+	// a cluster. Only a rotation of the keys changes them: it reseals passwords, and
+	// replaces the masters' CA.
 	Values map[string]string `cbor:"6,keyasint,omitempty" since:"3"`
 	// Plans are those under way, in the order of their start, and the last one that
 	// has ended of each name.
