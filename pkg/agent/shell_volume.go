@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -37,7 +38,7 @@ type UseNoter interface {
 func (a *Agent) noteUse(task dcos.TaskID, epoch dcos.Epoch, mounts []dcos.Mount, ended dcos.Time) {
 	for _, m := range mounts {
 		if n, ok := a.p.Volumes.(UseNoter); ok && !m.Borrowed {
-			_ = n.NoteUse(m.Volume, epoch, dcos.InstanceOf(task), ended) // a full disk must hold up no task
+			_ = n.NoteUse(m.Volume, epoch, cmp.Or(m.Instance, dcos.InstanceOf(task)), ended) // a full disk must hold up no task
 		}
 	}
 }

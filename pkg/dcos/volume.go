@@ -106,6 +106,8 @@ type Mount struct {
 	Shared string `cbor:"60,keyasint,omitempty"`
 	// Borrowed means that Volume belongs to another task, which goes on using it.
 	Borrowed bool `cbor:"120,keyasint,omitempty"`
+	// Instance is that of the volume's reservation, if it is not the task's. The disk keeps it for restored masters.
+	Instance string `cbor:"537,keyasint,omitempty" json:",omitempty" since:"5"`
 }
 
 // ReservedPaths returns the paths on and below which nothing may be mounted.

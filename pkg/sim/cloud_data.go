@@ -77,6 +77,9 @@ func (m *vm) useVolumes(k *dcos.Task, next dcos.TaskState) dcos.TaskState {
 		return next
 	}
 	mounts := []dcos.Mount{{Volume: k.Hold.Volumes[0], Size: resource.Whole(10)}}
+	if r, ok := m.h.view().Reservation(k.Hold.Reservation); ok {
+		mounts[0].Instance = r.Instance
+	}
 	if next == dcos.TaskRunning && m.disk().attach(agent.AttachVolumes{Task: k.ID, Epoch: k.Epoch, Mounts: mounts}) != nil {
 		return dcos.TaskFailed
 	}

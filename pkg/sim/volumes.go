@@ -82,7 +82,7 @@ func (v *volumes) attach(e agent.AttachVolumes) error {
 		if err != nil {
 			return err
 		}
-		one.Instance, own = cmp.Or(one.Instance, dcos.InstanceOf(e.Task)), append(own, m.Volume)
+		one.Instance, own = cmp.Or(one.Instance, m.Instance, dcos.InstanceOf(e.Task)), append(own, m.Volume)
 	}
 	v.of[e.Task.Row()], v.owns[e.Task.Row()] = ids, own
 	return nil

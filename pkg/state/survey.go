@@ -3,6 +3,7 @@ package state
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
@@ -156,6 +157,9 @@ func (v View) wantsBackup(app dcos.AppID) bool {
 func (h *Home) Has(f dcos.Finding) bool {
 	return slices.ContainsFunc(h.Volumes, func(vol *dcos.Volume) bool { return vol.Finding.Has(f) })
 }
+
+// MadeFor returns the instance that the home's disk names.
+func (h *Home) MadeFor() string { return strings.TrimPrefix(h.Instance, forgotten) }
 
 // doubt orders homes that a move has left with the same data: the lowest counts.
 func (h *Home) doubt() dcos.Finding { return h.Volumes[0].Finding &^ dcos.VolumeSent }

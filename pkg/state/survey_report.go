@@ -279,16 +279,33 @@ func (s *surveying) settleHomes(app dcos.AppID) {
 			s.leave(&old)
 			continue
 		}
-		for _, o := range slices.Collect(v.ReservationsOf(app)) { // with those that the heir has left behind
-			if next := *o; o.Instance == heir.Instance && o.Instance != r.Instance {
-				next.Instance = r.Instance
-				s.setReservation(o, &next)
-			}
+		if heir.Instance != r.Instance {
+			s.standIn(v.HomeIn(heir), old.freedAt)
 		}
 		for _, vol := range old.Volumes {
 			s.setVolume(vol, nil)
 		}
 		s.setReservation(r, nil)
+	}
+}
+
+// standIn gives the home of a forgotten instance the turn of a missing one. It keeps a name of its own:
+// the missing data may yet turn up, and then neither may hide the other.
+func (s *surveying) standIn(heir Home, freedAt dcos.Time) {
+	all, name := slices.Collect(View{s.t}.ReservationsOf(heir.App)), heir.MadeFor()
+	if slices.ContainsFunc(all, func(r *dcos.Reservation) bool { return r.Instance == name }) {
+		name = string(heir.ID)
+	}
+	for _, old := range all { // with those that it has left behind
+		if r := *old; r.Instance == heir.Instance {
+			r.Instance = name
+			s.setReservation(old, &r)
+		}
+	}
+	for _, old := range heir.Volumes {
+		vol := *old
+		vol.FreedAt = max(vol.FreedAt, freedAt)
+		s.setVolume(old, &vol)
 	}
 }
 

@@ -250,7 +250,7 @@ func (c *Core) launch(id dcos.TaskID, node *dcos.Node, features uint32) (dcos.La
 	return l, c.addFiles(&l, app, node)
 }
 
-// locateVolumes gives the mounts of a launch the disks and sizes that their volumes really have:
+// locateVolumes gives the mounts of a launch the disks, instances and sizes that their volumes really have:
 // one that has grown keeps its size when its app is rolled back. It reports whether any
 // is on a further disk.
 func (c *Core) locateVolumes(l *dcos.Launch) (further bool) {
@@ -259,6 +259,9 @@ func (c *Core) locateVolumes(l *dcos.Launch) (further bool) {
 		if v, ok := c.view.Volume(m.Volume); ok && !m.Borrowed {
 			m.Size, m.Disk = max(m.Size, v.Capacity()), v.Disk
 			further = further || v.Disk != ""
+			if r, ok := c.view.Reservation(v.Reservation); ok && r.Instance != dcos.InstanceOf(l.Task) {
+				m.Instance = r.Instance
+			}
 		}
 	}
 	for i := range l.Containers {

@@ -2,6 +2,7 @@ package scheduler
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -191,14 +192,27 @@ func (b *batch) moveIn(task dcos.TaskID, at *home, def *dcos.App, r *placement.R
 	return state.Place{Items: []state.Placement{at.placement(task, def, p.Ports)}}
 }
 
-// lentHomes returns the instances for which a home was made that another instance has had last.
+// lentHomes returns the instances whose home, made for them or used by them, another instance has had last.
 func lentHomes(v state.View, def *dcos.App) map[string]bool {
-	lent := map[string]bool{}
-	if !def.OwnerKeepsVolumes() {
-		for _, h := range v.Homes(def.ID) {
-			lent[h.Instance] = h.User != h.Instance
+	if def.OwnerKeepsVolumes() {
+		return nil
+	}
+	lent, users := map[string]bool{}, map[string]string{}
+	for _, h := range v.Homes(def.ID) {
+		users[h.Instance] = h.User
+		if first := h.MadeFor(); first != h.User {
+			lent[first] = true
 		}
 	}
+	for k := range v.EndedTasksOf(def.ID) {
+		if k.Hold == nil {
+			continue
+		}
+		if r, ok := v.Reservation(k.Hold.Reservation); ok && users[r.Instance] != "" && users[r.Instance] != dcos.InstanceOf(k.ID) {
+			lent[dcos.InstanceOf(k.ID)] = true
+		}
+	}
+	maps.DeleteFunc(lent, func(instance string, _ bool) bool { return users[instance] == instance }) // it has its own again
 	return lent
 }
 

@@ -260,6 +260,40 @@ func TestAMissingVolumeYieldsToAnotherInstancesOnlyAfterTheLastAnswer(t *testing
 	w.wantVolumes("/db", other.ID)
 }
 
+func TestAMissingVolumeThatTurnsUpIsUsedBesideItsStandIn(t *testing.T) {
+	t.Parallel()
+	w, home := beforeRestore(t)
+	w.restoreMasters()
+	other, moved := newer("/db", "other", forgotten), newer("/db", home.Instance, forgotten+1)
+	moved.ID = dcos.NewVolumeID("/db", "data", "moved")
+	w.answer(0, other)
+	w.answer(1)
+	w.wantVolumes("/db", other.ID)
+	w.must(state.PutNode{Node: node(2, 4)})
+	w.answer(2, moved)
+	w.define("/db", 2, withData)
+	if w.settle(); len(w.runningOf("/db")) != 2 || len(w.volumes()) != 2 {
+		t.Errorf("%d instances run, on %v; want 2, on the volumes that were found", len(w.runningOf("/db")), w.volumes())
+	}
+}
+
+func TestNoNewHomeIsNamedLikeAFoundOneThatAnotherInstanceHas(t *testing.T) {
+	t.Parallel()
+	for _, id := range []dcos.AppID{"/a", "/b", "/c", "/d", "/e", "/f"} { // the order of tasks depends on their ids
+		w := newWorld(t)
+		w.addNodes(1, 4)
+		w.restoreMasters()
+		w.define(string(id), 2, withData)
+		w.wantVolumes(id)
+		tasks := slices.Collect(w.store.View().TasksOf(id))
+		w.answer(0, newer(id, dcos.InstanceOf(tasks[1].ID), forgotten))
+		w.settle()
+		if homes := w.store.View().Homes(id); len(homes) != 2 || homes[0].MadeFor() == homes[1].MadeFor() {
+			t.Errorf("the disks do not tell the homes of %s apart: %+v", id, homes)
+		}
+	}
+}
+
 func TestGivingUpTheLastSilentNodeCountsAsItsAnswer(t *testing.T) {
 	t.Parallel()
 	decommission := state.DrainNode{Node: nodeID(1), Remove: true}

@@ -372,6 +372,7 @@ func encodeLaunch(e *encoder, l dcos.Launch) {
 			e.str(440, m.Disk)
 			e.str(60, m.Shared)
 			e.bool(120, m.Borrowed)
+			e.str(537, m.Instance)
 		})
 	}
 	if p := l.Process; p != nil {
