@@ -1,6 +1,7 @@
 package state
 
 import (
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"strings"
@@ -36,6 +37,17 @@ func TestGroupDeploymentsNeedLevelFourAndGoOnAfterASnapshot(t *testing.T) {
 	d, _ := c.s.View().GroupDeployment(item.Deployment)
 	if row, ok := c.s.View().App(web.ID); !ok || row.App.Version != item.Version || d.Step != 2 || d.State != GroupRunning {
 		t.Errorf("after the first step: %+v, %+v", d, row)
+	}
+}
+
+func TestPasswordsOfAServiceThatWaitsForItsTurnAreResealed(t *testing.T) {
+	t.Parallel()
+	c := secretCluster(t, Level)
+	db := Definition{Service: &dcos.ServiceConfig{Service: "/db"}, Values: map[string]string{"admin": base64.StdEncoding.EncodeToString([]byte("old"))}}
+	c.must(StartGroupDeployment{Group: "/", Actions: ActionList{putAction(1, db)}})
+	c.must(ResealWithCopies{Values: []Reseal{{Old: SealedValue{Table: TableServiceConfigs, Bytes: []byte("old")}, New: []byte("new")}}})
+	if left := c.s.View().Resealable(); len(left) != 1 || string(left[0].Bytes) != "new" {
+		t.Errorf("the state has %v", left)
 	}
 }
 

@@ -49,6 +49,28 @@ func (s swap) config(c *dcos.ServiceConfig) *dcos.ServiceConfig {
 	return c
 }
 
+// passwords takes the values that were made for a service. Those that are no passwords do not open, and stay.
+func (s swap) passwords(values map[string]string) (_ map[string]string, changed bool) {
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		sealed, err := base64.StdEncoding.DecodeString(values[name])
+		if err != nil {
+			continue
+		}
+		if next := s(SealedValue{Table: TableServiceConfigs, Bytes: sealed}); next != nil {
+			values, changed = maps.Clone(values), true
+			values[name] = base64.StdEncoding.EncodeToString(next)
+		}
+	}
+	return values, changed
+}
+
+func (s swap) definition(old Definition) (d Definition, changed bool) {
+	d = old
+	d.Service = s.config(old.Service)
+	d.Values, changed = s.passwords(old.Values)
+	return d, changed || d.Service != old.Service
+}
+
 func (s swap) files(files []dcos.File) (_ []dcos.File, changed bool) {
 	for i := range files {
 		for j, part := range files[i].Parts {
@@ -91,14 +113,8 @@ func (t *tables) swapCopies(s swap) (writes []func(*txn)) {
 		}
 	}
 	for row := range serviceRows.in(t).All() {
-		for _, name := range slices.Sorted(maps.Keys(row.Values)) {
-			sealed, err := base64.StdEncoding.DecodeString(row.Values[name])
-			if err != nil {
-				continue // it is no password; others that are none do not open
-			}
-			if next := s(SealedValue{Table: TableServiceConfigs, Bytes: sealed}); next != nil {
-				writes = append(writes, func(x *txn) { x.replacePassword(row.ID, name, next) })
-			}
+		if next, changed := s.passwords(row.Values); changed {
+			writes = append(writes, func(x *txn) { x.replacePasswords(row.ID, next) })
 		}
 	}
 	for a := range t.versions.Scan {
@@ -107,9 +123,10 @@ func (t *tables) swapCopies(s swap) (writes []func(*txn)) {
 		}
 	}
 	for a := range groupActionRows.in(t).All() {
-		if put, before := s.config(a.Put.Service), s.config(a.Before.Service); put != a.Put.Service || before != a.Before.Service {
+		put, newPut := s.definition(a.Put)
+		if before, newBefore := s.definition(a.Before); newPut || newBefore {
 			next := *a
-			next.Put.Service, next.Before.Service = put, before
+			next.Put, next.Before = put, before
 			writes = append(writes, func(x *txn) { groupActionRows.put(x, &next) })
 		}
 	}
@@ -133,12 +150,11 @@ func (x *txn) replaceConfig(c *dcos.ServiceConfig) {
 	}
 }
 
-// replacePassword is replaceConfig for a password that was made at a service's installation.
-func (x *txn) replacePassword(id dcos.AppID, name string, sealed []byte) {
+// replacePasswords is replaceConfig for the values that were made at a service's installation.
+func (x *txn) replacePasswords(id dcos.AppID, values map[string]string) {
 	old, _ := serviceRows.in(x.t).Get(string(id)) // resealing removes no service
 	s := *old
-	s.Values, s.Revision = maps.Clone(s.Values), s.Revision+1
-	s.Values[name] = base64.StdEncoding.EncodeToString(sealed)
+	s.Values, s.Revision = values, s.Revision+1
 	serviceRows.put(x, &s)
 }
 
