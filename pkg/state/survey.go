@@ -131,10 +131,17 @@ func (v View) MayHaveNewer(app dcos.AppID, h *Home) *dcos.Node {
 			silent = cmp.Or(silent, n)
 		}
 	}
-	if h != nil && !h.Has(dcos.VolumeSent) { // one dead machine must not stop all databases
+	if h != nil && !h.Has(dcos.VolumeSent) && !v.mayBeReplaced(h) { // one dead machine must not stop all databases
 		return nil
 	}
 	return silent
+}
+
+// mayBeReplaced reports whether a service would start on a home that the snapshot lacks. Services
+// replace their volumes routinely, and without this one the instance would wait too.
+func (v View) mayBeReplaced(h *Home) bool {
+	row, ok := v.App(h.App)
+	return ok && row.App.OwnerKeepsVolumes() && h.stray() && !v.wantsBackup(h.App)
 }
 
 // wantsBackup reports whether a user has asked the restored masters to take an app's data from a backup.
@@ -156,6 +163,11 @@ func (v View) wantsBackup(app dcos.AppID) bool {
 // Has reports whether a survey has made a finding about one of the home's volumes.
 func (h *Home) Has(f dcos.Finding) bool {
 	return slices.ContainsFunc(h.Volumes, func(vol *dcos.Volume) bool { return vol.Finding.Has(f) })
+}
+
+// stray reports whether the home is that of a forgotten instance, and no task has had it since it was found.
+func (h *Home) stray() bool {
+	return strings.HasPrefix(h.Instance, forgotten) && h.Has(dcos.VolumeFound)
 }
 
 // MadeFor returns the instance that the home's disk names.

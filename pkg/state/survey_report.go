@@ -196,7 +196,7 @@ func (v View) placeAmongHomes(r *dcos.Reservation, d dcos.DiskVolume) (instance 
 	}
 	for _, h := range v.Homes(r.App) {
 		switch {
-		case strings.HasPrefix(h.Instance, forgotten) && h.Has(dcos.VolumeFound):
+		case h.stray():
 		case d.Instance != "" && (h.Instance == d.Instance || h.User == d.Instance && h.Epoch < d.Epoch):
 			return h.Instance, v.Time()
 		default:

@@ -294,6 +294,17 @@ func TestNoNewHomeIsNamedLikeAFoundOneThatAnotherInstanceHas(t *testing.T) {
 	}
 }
 
+func TestTheVolumeOfAForgottenServiceWaitsForASilentNode(t *testing.T) {
+	t.Parallel()
+	w := newServiceWorld(t, 2)
+	w.restoreMasters()
+	w.world.lose(nodeID(1))
+	w.world.answer(0, newer("/ring/node-0", "replaced", forgotten))
+	w.do(service.Install(w.store.View(), ringConfig(1, "one"), nil))
+	w.wantVolumes("/ring/node-0")
+	w.whyHas("/ring/node-0", "has not said yet")
+}
+
 func TestGivingUpTheLastSilentNodeCountsAsItsAnswer(t *testing.T) {
 	t.Parallel()
 	decommission := state.DrainNode{Node: nodeID(1), Remove: true}
