@@ -201,7 +201,7 @@ func (m *vm) vanish() {
 			m.h.w.data.lose(v)
 		}
 		if m.end(); m.of.kind == Group {
-			if m.given && len(m.of.live()) < m.of.size {
+			if others, _ := asked(m.of); (m.given || len(others) >= m.h.audit.most(m.of)) && len(m.of.live()) < m.of.size {
 				m.of.unasked++
 			}
 			m.of.fill()

@@ -38,7 +38,7 @@ type provider struct {
 	quota     int // of machines; for a group its own maximum
 
 	size    int // of a group
-	unasked int // machines that a group is to start in place of given ones (docs/pools.md#money)
+	unasked int // machines that a group is to start in place of given ones, or ones above a lowered maximum (docs/pools.md#money)
 	trouble *cloud.Error
 }
 
