@@ -259,6 +259,17 @@ func TestServiceCassandraAndVolumesKeepAllThroughAnUpgrade(t *testing.T) {
 		}
 		return err
 	})
+	for name := range pods { // until then, reads may wait for the dead node
+		if name == lost.Name {
+			continue
+		}
+		eventually(t, 3*time.Minute, name+" knows that "+lost.Name+" is down", func() error {
+			if status := r.nodetool(t, name, "status"); !strings.Contains(status, "\nDN ") {
+				return errors.New(status)
+			}
+			return nil
+		})
+	}
 	r.admitsItsUsers(t)
 	c.mustDcos(t, "service", "pod", "replace", "cassandra", lost.Name)
 	r.moved(t, 10*time.Minute, lost)
