@@ -132,6 +132,9 @@ func (w *world) restore(m *master, kept []string, remake func(*master) (consensu
 	}
 	var again func()
 	again = func() {
+		if m.clock.set < -10*time.Minute { // the operator mends it, as the runbooks demand
+			m.clock.set = 0
+		}
 		have, err := remake(m)
 		switch {
 		case errors.Is(err, journaltest.ErrCrashed), errors.Is(err, errDisk), errors.Is(err, journaltest.ErrFull):

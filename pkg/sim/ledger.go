@@ -209,6 +209,7 @@ func (l *ledger) changed(c state.Commit, ch *state.Change) {
 			}
 		}
 	case *dcos.BackupSeries:
+		l.w.note("state: backups of %s at %s: %d begun, the last at %s, behind %d, listed %s", row.Of, c.View.Time(), row.Begun, row.BegunAt, row.Behind, lastBackup(row))
 		if name := lastBackup(row); name != lastBackup(ch.Old) {
 			l.backups[row.ID] = name
 		}
