@@ -102,7 +102,7 @@ func (t *turn) advanceStarting(a *account, r *dcos.Rental, m *machine) {
 // off, and no work waits for its arrival.
 func (t *turn) keepOn(r *dcos.Rental, why string) {
 	seen := state.Sighting{Instance: r.Instance, Aliases: r.Aliases, Addresses: r.Addresses, Zone: r.Zone}
-	adopt := state.AdoptRental{Pool: r.Pool, Type: r.Type, Seen: seen, Why: "it holds data", Node: r.Node}
+	adopt := state.AdoptRental{Pool: r.Pool, Type: r.Type, Seen: seen, Why: "it holds data", Node: t.installedAs(r)}
 	if t.do(state.All{Commands: []state.Command{state.EndRental{ID: r.ID, Cause: why}, adopt}}, noteOf("keeping a machine", r, why)) {
 		t.need.again = true
 	}
@@ -182,7 +182,7 @@ func (t *turn) advanceReturning(a *account, r *dcos.Rental, m *machine) {
 	visible := (m.shown || r.Tries == 0) && !ec2 || age > Lag+CallTimeout
 	if unstarted(r, m) || lost(r, m) || m.stops > 0 && visible && m.absences > 1 {
 		t.end(a, r, m, "")
-	} else if a.pool.Installed() && m.shown && m.state == cloud.Alive && !m.calling && t.v.KeepsData(r.Node) {
+	} else if a.pool.Installed() && m.shown && m.state == cloud.Alive && !m.calling && t.v.KeepsData(t.installedAs(r)) {
 		t.keepOn(r, "it was found to hold data")
 	}
 }

@@ -1,6 +1,7 @@
 package pool
 
 import (
+	"slices"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/cloud"
@@ -62,8 +63,23 @@ func (t *turn) switchOff(a *account, r *dcos.Rental, m *machine) {
 // mayKeepData reports whether an installed machine has volumes, or may soon tell restored masters so.
 // It may have been switched on again since their snapshot.
 func (t *turn) mayKeepData(r *dcos.Rental) bool {
-	n, ok := t.v.Node(r.Node)
+	n, ok := t.v.Node(t.installedAs(r))
 	return ok && (t.v.KeepsData(n.ID) || n.Survey != dcos.Surveyed && !t.due(termBegan.add(settleIn)))
+}
+
+// installedAs returns the node of an installed machine, or "". A rental that was given up before its
+// machine was listed has none, but that may be one with data that the pool has had before.
+func (t *turn) installedAs(r *dcos.Rental) dcos.NodeID {
+	if r.Node != "" {
+		return r.Node
+	}
+	for n := range t.v.Nodes() {
+		there := slices.Contains(r.Addresses, n.IP) || slices.Contains(r.Addresses, n.Hostname)
+		if there && n.Rented != nil && n.Rented.Pool == r.Pool && n.Rented.Rental == "" && t.v.KeepsData(n.ID) {
+			return n.ID
+		}
+	}
+	return ""
 }
 
 // mayBeReused reports whether an installed machine that was switched off may be on again for another

@@ -170,24 +170,31 @@ func TestNoWorkWaitsForAnInstalledMachineWithDataThatDoesNotComeBack(t *testing.
 }
 
 func TestAnInstalledMachineWithDataDoesNotPassToARentalThatWasGivenUp(t *testing.T) {
-	w := newWorld(t)
-	c := w.addPool("burst", func(p *dcos.Pool) { p.Provider.Command.Installed = true })
-	c.racks = 2
-	w.scale(1, rentedVolume)
-	w.untilRunning(time.Minute, 1)
-	c.refuse = func(op pool.Op, _ cloud.Launch) error {
-		if op == pool.OpStart {
-			return &cloud.Error{Kind: cloud.Unsure, Words: "no answer"}
-		}
-		return nil
-	}
-	w.scale(2, rentedVolume)
-	w.pass(10 * time.Second)
-	all := w.rentals("burst")
-	c.machines[0].Rental = all[1].ID // it had gone off, and that call has switched it on
-	w.must(state.SetNodeState{Node: all[0].Node, Boot: "boot", State: dcos.NodeLost}, state.ReturnRental{ID: all[1].ID})
-	if w.pass(10 * time.Minute); c.machines[0].State != cloud.Alive {
-		t.Error(w.describe())
+	for name, ended := range map[string]bool{"its rental goes on": false, "its rental has ended": true} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t)
+			c := w.addPool("burst", func(p *dcos.Pool) { p.Provider.Command.Installed = true })
+			c.racks = 2
+			w.scale(1, rentedVolume)
+			w.untilRunning(time.Minute, 1)
+			c.refuse = func(op pool.Op, _ cloud.Launch) error {
+				if op == pool.OpStart {
+					return &cloud.Error{Kind: cloud.Unsure, Words: "no answer"}
+				}
+				return nil
+			}
+			w.scale(2, rentedVolume)
+			w.pass(10 * time.Second)
+			all := w.rentals("burst")
+			c.machines[0].Rental = all[1].ID // it had gone off, and that call has switched it on
+			w.must(state.SetNodeState{Node: all[0].Node, Boot: "boot", State: dcos.NodeLost}, state.ReturnRental{ID: all[1].ID})
+			if ended {
+				w.must(state.EndRental{ID: all[0].ID})
+			}
+			if w.pass(10 * time.Minute); c.machines[0].State != cloud.Alive {
+				t.Error(w.describe())
+			}
+		})
 	}
 }
 
