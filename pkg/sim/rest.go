@@ -215,13 +215,14 @@ func (c *checker) machinesUnrest(v state.View) string {
 			return fmt.Sprintf("agent %s: the runtime has %d containers for %d tasks", m.addr(), len(m.tasks), len(want))
 		}
 		// Some stay: docs/reference/tasks.md#ended-tasks.
-		backupPods := map[dcos.AppID]bool{} // each step of each backup is an app
+		ofPod, ofBackups := map[dcos.AppID]int{}, 0 // each step of each backup is an app
 		for id := range m.sandboxes {
-			if app := id.App(); strings.Contains(string(app), "/backup.") {
-				backupPods[app] = true
+			if app := id.App(); strings.Contains(string(app), "/backup.") && ofPod[app] < 3 {
+				ofPod[app]++
+				ofBackups++
 			}
 		}
-		if most := len(want) + 3*(len(c.w.client.apps)+len(c.services.apps)+len(backupPods)) + 3*shopApps + len(c.runs.tasks) + len(c.frameworks.containers) + len(m.unremoved); len(m.sandboxes) > most {
+		if most := len(want) + 3*(len(c.w.client.apps)+len(c.services.apps)) + ofBackups + 3*shopApps + len(c.runs.tasks) + len(c.frameworks.containers) + len(m.unremoved); len(m.sandboxes) > most {
 			return fmt.Sprintf("agent %s keeps %d sandboxes, expected at most %d: %v", m.addr(), len(m.sandboxes), most, slices.Sorted(maps.Keys(m.sandboxes)))
 		}
 	}
