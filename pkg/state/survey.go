@@ -86,6 +86,9 @@ func (v View) surveyOf(n *dcos.Node) dcos.Survey {
 		return old.Survey
 	}
 	if n.Rented != nil {
+		if p, ok := v.Pool(n.Rented.Pool); ok && p.Installed() && !p.Spot { // its disks outlast rentals, and work waits for it
+			return dcos.SurveyAwaited
+		}
 		if r, ok := v.Rental(n.Rented.Rental); ok && r.AskedAt > v.t.cluster.RestoredTo {
 			return dcos.Surveyed
 		}

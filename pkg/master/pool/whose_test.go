@@ -156,6 +156,20 @@ func TestRestoredMastersKeepAnInstalledMachineOnThatHasGotVolumes(t *testing.T) 
 	}
 }
 
+func TestRestoredMastersAskAnInstalledMachineBeforeItGetsVolumes(t *testing.T) {
+	w := newWorld(t)
+	w.addPool("burst", func(p *dcos.Pool) { p.Provider.Command.Installed = true }).racks = 1
+	w.index = dcos.RestoredIndex(w.now)
+	w.must(state.BeginSurvey{})
+	w.pass(time.Minute)
+	w.scale(1, rentedVolume)
+	if w.pass(time.Minute); w.running() != 0 {
+		t.Fatal(w.describe())
+	}
+	w.must(state.ReportSurvey{Node: w.rentals("burst")[0].Node})
+	w.untilRunning(time.Minute, 1)
+}
+
 func TestNoWorkWaitsForAnInstalledMachineWithDataThatDoesNotComeBack(t *testing.T) {
 	w := newWorld(t)
 	c := w.addPool("burst", func(p *dcos.Pool) { p.Provider.Command.Installed, p.Min = true, 1 })
