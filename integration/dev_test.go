@@ -154,6 +154,15 @@ func startDev(t *testing.T, args ...string) *dev {
 	}
 	d := &dev{dataDir: dataDir, binary: binary, env: []string{"PATH=" + os.Getenv("PATH"), "HOME=" + t.TempDir(), "TMPDIR=" + t.TempDir()}}
 	d.program = start(t, "", d.env, binary, append([]string{"dev"}, args...)...)
+	t.Cleanup(func() { // killing it would leave its tasks and their cgroups
+		select {
+		case <-d.done:
+		default:
+			if err := d.stop(syscall.SIGINT); err != nil {
+				t.Errorf("stop dcos dev: %v", err)
+			}
+		}
+	})
 	found := d.says(t, time.Minute, urlLine)
 	d.url, d.login = found[1], found[2]
 	d.api = d.admin(t)

@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 )
@@ -18,11 +17,6 @@ type oldPorts struct{ mesos, agent, marathon string }
 func startDevForOldClients(t *testing.T, args ...string) (*dev, oldPorts) {
 	t.Helper()
 	d := startDev(t, append([]string{"--mesos", "--mesos-port=0", "--mesos-agent-port=0", "--marathon-port=0", "--api-port=0"}, args...)...)
-	t.Cleanup(func() {
-		if err := d.stop(syscall.SIGINT); err != nil {
-			t.Errorf("stop dcos dev: %v", err)
-		}
-	})
 	at := d.says(t, time.Minute, `Mesos is at (\S+), its agent at (\S+), Marathon at (\S+)`)
 	return d, oldPorts{"http://" + at[1], "http://" + at[2], "http://" + at[3]}
 }

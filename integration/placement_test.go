@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -17,13 +16,7 @@ import (
 // placeDev starts a cluster whose node has 2 CPUs, 2 GiB and attribute rack=r7.
 func placeDev(t *testing.T) *dev {
 	t.Helper()
-	d := startDev(t, "--resources", "cpus:2;mem:2048", "--attributes", "rack=r7,speed=2.50")
-	t.Cleanup(func() {
-		if err := d.stop(syscall.SIGINT); err != nil {
-			t.Errorf("stop dcos dev: %v", err)
-		}
-	})
-	return d
+	return startDev(t, "--resources", "cpus:2;mem:2048", "--attributes", "rack=r7,speed=2.50")
 }
 
 // app creates an app without waiting for it.
