@@ -28,6 +28,7 @@ func (t *turn) stop(a *account, rentals []*dcos.Rental) {
 		switch {
 		case a.calls[OpStop] >= maxCalls, rationed(a.pool) && a.calls[OpStop] > 0, !t.mayCall(a, OpStop):
 		case a.pool.Provider.Grouped() && (a.calls[OpGrow] > 0 || !t.due(a.group.settled)):
+		case a.listed == 0 && a.blind == 0: // the last leader may have stopped it
 		case m.calling, m.state == cloud.Ending, m.state == cloud.Gone:
 		case m.stops > 0 && (m.absences > 0 || a.listed <= m.ignored):
 			// It is stopped again only if a later list has it.

@@ -285,3 +285,16 @@ func TestMachinesThatAreLeftAloneCountForTheLimits(t *testing.T) {
 		})
 	}
 }
+
+func TestANewLeaderListsMachinesBeforeItStopsThem(t *testing.T) {
+	w := newWorld(t)
+	c := w.addPool("burst")
+	w.scale(1)
+	w.untilRunning(time.Minute, 1)
+	w.scale(0)
+	w.must(state.ReturnRental{ID: w.rentals("burst")[0].ID, Force: true})
+	c.machines[0].State = cloud.Ending // by the last leader's call
+	w.newLeader()
+	w.pass(10 * time.Second)
+	w.want("calls to stop", c.calls[pool.OpStop], 0)
+}
