@@ -3,6 +3,7 @@ package scheduler_test
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/service"
@@ -124,4 +125,18 @@ func TestATaskFromBeforeAReplacementGetsNoEmptyVolumes(t *testing.T) {
 	w.changes = append(late, w.changes...)
 	w.settleService()
 	w.wantRunning(3)
+}
+
+func TestANewLeaderWhoseClockIsAheadDoesNotHoldUpUpdates(t *testing.T) {
+	t.Parallel()
+	w := newServiceWorld(t, 3)
+	w.install(2)
+	w.core.Reset()
+	w.behind = -time.Hour
+	w.rest()
+	w.now = w.now.Add(time.Second)
+	w.do(service.Configure(w.store.View(), ringID, ringConfig(2, "two"), nil))
+	if w.settleService(); w.row().Deployed != w.row().Target {
+		t.Errorf("%+v", w.status())
+	}
 }

@@ -119,7 +119,7 @@ func (r *Reconciler) Reconcile(v state.View, _ *placement.Index, id string, now 
 	if cmd := endRestore(v, s); cmd != nil {
 		return []state.Command{cmd}, 0, false
 	}
-	if r.calm == 0 {
+	if r.calm == 0 || r.calm.Sub(now) > calmAfter { // the first turn may have gone by a clock that is ahead
 		r.calm = now.Add(calmAfter)
 	}
 	e := newEngine(v, s, now, &r.defs)
