@@ -71,8 +71,8 @@ fmt: $(NODE_MODULES) ## format every Go file and the web page's source as the ch
 
 page: ui/node_modules/.checked ## the web page's source: formatting, types, linter, unit tests
 
-# Directories count too, since removing a file changes only them.
-ui/node_modules/.checked: $(NODE_MODULES) $(shell find ui -name node_modules -prune -o -name dist -prune -o -print)
+# Directories count too, since removing a file changes only them. Plain "ui" would name the target that rewrites the page.
+ui/node_modules/.checked: $(NODE_MODULES) $(shell find ui/. -name node_modules -prune -o -name dist -prune -o -print)
 	@.ci/need ui
 	@touch $@.began
 	npm --prefix ui run check
