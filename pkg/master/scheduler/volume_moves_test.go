@@ -159,7 +159,7 @@ func (h *haul) ask(_ dcos.NodeID, path string, o wire.CopyOrder) (wire.CopyRepor
 	switch c := o.Volumes[0]; {
 	case h.fault(12) || path == wire.PathFetchVolumes && h.sealed[c.Copy] > o.Round:
 		return wire.CopyReport{}, dcos.ErrUnavailable
-	case h.fault(100):
+	case h.fault(20):
 		return wire.CopyReport{Trouble: "the disk is full", Fatal: true}, nil
 	case path == wire.PathSendVolumes: // it does not know of a launch that is on its way
 		return wire.CopyReport{Borrowed: h.fault(20)}, nil
@@ -181,7 +181,7 @@ func (h *haul) disturb(v state.View) {
 	switch n, _ := v.Node(nodeID(i)); h.r.IntN(40) {
 	case 0:
 		h.must(state.SetNodeState{Node: n.ID, Boot: n.Boot, State: dcos.NodeLost})
-	case 1:
+	case 1, 21, 22, 23:
 		h.apply(state.CancelVolumeMove{Home: home.ID})
 	case 2:
 		h.define("/db", h.r.IntN(3), onDisk(fmt.Sprint(`"size":`, 100+h.index)))
