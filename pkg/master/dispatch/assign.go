@@ -3,6 +3,7 @@ package dispatch
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -142,10 +143,10 @@ func (c *Core) assign(now time.Time, s *session, m wire.Assign, run, again []wir
 	executors := m.Executors // follow the launches
 	m.Executors = nil
 	total, lost, unable := 0, []dcos.TaskID(nil), []dcos.Status(nil)
+	n := c.node(s.node())
+	c.pruneRefusals(n)
 	refuse := func(ref wire.TaskRef, format string, args ...any) {
-		unable = append(unable, dcos.Status{
-			Task: ref.ID, Epoch: ref.Epoch, Seq: 1, State: dcos.TaskFailed, Reason: dcos.ReasonInvalid, Message: fmt.Sprintf(format, args...),
-		})
+		unable = append(unable, n.refuse(ref, fmt.Sprintf(format, args...)))
 	}
 	flush := func() {
 		s.seq++
@@ -154,6 +155,10 @@ func (c *Core) assign(now time.Time, s *session, m wire.Assign, run, again []wir
 		m, total = wire.Assign{}, 0
 	}
 	for i, ref := range slices.Concat(run, again) {
+		if st, ok := n.refused[ref.ID]; ok {
+			unable = append(unable, st)
+			continue
+		}
 		l, err := c.launch(ref.ID, node, s.hello.Features)
 		if errors.Is(err, errNoDefinition) {
 			lost = append(lost, ref.ID)
@@ -196,6 +201,24 @@ func (c *Core) assign(now time.Time, s *session, m wire.Assign, run, again []wir
 			Node: s.node(), Tasks: lost, Reason: dcos.ReasonReconciliation, Message: "the app definition that it runs is no longer stored",
 		})
 	}
+}
+
+// refuse returns the failure of a task that cannot be launched, and remembers it. Once proposed
+// it may be committed at any time, so the task must not start even if the cause goes away.
+func (n *node) refuse(ref wire.TaskRef, why string) dcos.Status {
+	if n.refused == nil {
+		n.refused = make(map[dcos.TaskID]dcos.Status)
+	}
+	n.refused[ref.ID] = dcos.Status{Task: ref.ID, Epoch: ref.Epoch, Seq: 1, State: dcos.TaskFailed, Reason: dcos.ReasonInvalid, Message: why}
+	return n.refused[ref.ID]
+}
+
+// pruneRefusals forgets the failures that the state has taken, or no longer would.
+func (c *Core) pruneRefusals(n *node) {
+	maps.DeleteFunc(n.refused, func(id dcos.TaskID, st dcos.Status) bool {
+		t, ok := c.view.Task(id)
+		return !ok || !t.Live() || t.Epoch != st.Epoch || t.StatusSeq >= st.Seq
+	})
 }
 
 // listening returns the checks of the ports on which a task must listen.

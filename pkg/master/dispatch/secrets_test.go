@@ -119,3 +119,20 @@ func TestASecretThatIsNamedAsBase64ArrivesDecoded(t *testing.T) {
 	r.running()
 	r.wantFiles("at the start", 1, "\x00\xff")
 }
+
+func TestATaskThatWasRefusedDoesNotStartWhenItsSecretIsBack(t *testing.T) {
+	t.Parallel()
+	r := secretRig(t, dcos.SecretRef{Source: "key"}, "first")
+	h := r.running()
+	r.apply(state.RemoveSecret{ID: "/key", Force: true})
+	r.clear()
+	r.hold = true
+	id := r.place("n", 1)[0]
+	r.fail(dcos.ErrUnavailable) // the failure may still be committed
+	r.hold = false
+	r.apply(state.RestoreSecret{ID: "/key", Version: 1})
+	r.later(2 * retryAfter)
+	r.open(2, h)
+	r.wantFiles("the agent is back", 2)
+	r.wantTask(id, dcos.TaskFailed)
+}

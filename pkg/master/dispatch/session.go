@@ -82,6 +82,8 @@ type node struct {
 	ended   []dcos.TaskID // tasks that ended after the view; see recordEnds
 	endedAt dcos.Index    // index that shows their end
 
+	refused map[dcos.TaskID]dcos.Status // failures that were proposed; see node.refuse
+
 	wakeAt time.Time
 }
 
