@@ -54,9 +54,10 @@ const (
 
 // Repositories are the package repositories of a cluster.
 type Repositories struct {
-	c        Config
-	client   *http.Client
-	patience time.Duration // see patience; tests have less
+	c           Config
+	client      *http.Client
+	patience    time.Duration // see patience; tests have less
+	addPatience time.Duration // see addPatience; tests have more
 
 	mu     sync.Mutex
 	copies map[string]*replica // guarded by mu; by the repository's name
@@ -70,7 +71,7 @@ func New(c Config) *Repositories {
 	if c.Refuse == nil {
 		c.Refuse = func() []netip.AddrPort { return nil }
 	}
-	return &Repositories{c: c, client: fetch.Client(redirects, c.Refuse), patience: patience, copies: map[string]*replica{}}
+	return &Repositories{c: c, client: fetch.Client(redirects, c.Refuse), patience: patience, addPatience: addPatience, copies: map[string]*replica{}}
 }
 
 // Packages returns the packages of all repositories in the state, in their order.
@@ -116,7 +117,7 @@ func (r *Repositories) replica(row *dcos.Repository) *replica {
 // cannot be used.
 func (r *Repositories) Try(ctx context.Context, row *dcos.Repository) error {
 	c := newReplica(row)
-	got := r.renew(ctx, c, 0, addPatience)
+	got := r.renew(ctx, c, 0, r.addPatience)
 	switch {
 	case got.err != nil:
 		return got.err

@@ -214,7 +214,7 @@ func TestBadRepositoriesAreRefusedWithTheReason(t *testing.T) {
 	refused := netip.MustParseAddrPort(master.Listener.Addr().String())
 	conf.Refuse = func() []netip.AddrPort { return []netip.AddrPort{refused} }
 	r := New(conf)
-	r.patience = time.Hour // a busy machine takes long to unpack the bomb
+	r.addPatience = time.Hour // a busy machine takes long to unpack the bomb
 	for _, tt := range []struct {
 		uri, want string
 		kind      error
