@@ -34,7 +34,8 @@ func (d *dev) browse(t *testing.T, story string) {
 }
 
 // browse runs a story of browser.mjs. asked is called for each line in which the story
-// asks for something.
+// asks for something. The test must not be parallel: Chromium drops its connections when
+// this machine's addresses change, as they do when test hosts start.
 func browse(t *testing.T, story string, env []string, asked func(line string)) {
 	t.Helper()
 	browserTools(t)
