@@ -69,6 +69,9 @@ func (v View) Home(id dcos.AppID) (*dcos.Reservation, bool) {
 	return v.homeAfter(id, row.App.Member.Fresh)
 }
 
+// KeptHome returns the reservation to which an uninstalled instance of a service would return.
+func (v View) KeptHome(id dcos.AppID) (*dcos.Reservation, bool) { return v.homeAfter(id, 0) }
+
 // homeAfter is Home for an instance whose volumes up to an epoch are given up.
 func (v View) homeAfter(id dcos.AppID, latest dcos.Epoch) (home *dcos.Reservation, ok bool) {
 	for r := range v.ReservationsOf(id) {

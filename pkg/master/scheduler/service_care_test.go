@@ -322,3 +322,21 @@ func TestANewHomeAvoidsTheKeptVolumesOfLaterInstances(t *testing.T) {
 		t.Errorf("node-0 shares %s", k.Node)
 	}
 }
+
+func TestANewHomeWaitsRatherThanTakeTheNodeOfAReturningInstance(t *testing.T) {
+	t.Parallel()
+	for count, want := range map[int]int{1: 1, 2: 0} { // with one instance, node-1 does not return
+		w := newServiceWorld(t, 2)
+		w.install(2)
+		first, _ := w.store.View().Task(w.status().Instances[0].Task)
+		w.do(service.Uninstall(w.store.View(), ringID, true))
+		w.settleService()
+		w.must(state.DropVolume{ID: first.Hold.Volumes[0]})
+		w.lose(first.Node)
+		w.do(service.Install(w.store.View(), ringConfig(count, "one"), nil))
+		w.settleService()
+		if got := w.count(ringID+"/node-0", dcos.TaskRunning); got != want {
+			t.Errorf("with %d instances, node-0 has %d running tasks, want %d", count, got, want)
+		}
+	}
+}

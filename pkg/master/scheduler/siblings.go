@@ -24,6 +24,10 @@ func kinOf(a *dcos.App) kin {
 	return kin{a.Member.Service, a.Member.Pod}
 }
 
+func (k kin) instance(index uint32) dcos.AppID {
+	return k.service + "/" + dcos.AppID(service.InstanceName(k.pod, index))
+}
+
 // siblings returns the nodes of an instance's siblings, and how many siblings there
 // are. The node of a sibling that does not run is the one with its volumes or its claim.
 func siblings(v state.View, id dcos.AppID, of kin) (nodes []dcos.NodeID, n int) {
@@ -47,7 +51,33 @@ func siblings(v state.View, id dcos.AppID, of kin) (nodes []dcos.NodeID, n int) 
 			nodes = append(nodes, home.Node)
 		}
 	}
-	return nodes, n
+	kept := returning(v, of)
+	return append(nodes, kept...), n + len(kept)
+}
+
+// returning returns the nodes with kept volumes of the instances that a plan has yet to create.
+func returning(v state.View, of kin) (nodes []dcos.NodeID) {
+	s, ok := v.Service(of.service)
+	if !ok {
+		return nil
+	}
+	for _, p := range s.Plans {
+		for _, phase := range p.Phases {
+			for _, step := range phase.Steps {
+				if p.EndedAt != 0 || step.Kind != dcos.StepRun || step.Pod != of.pod {
+					continue
+				}
+				id := of.instance(step.Index)
+				if _, exists := v.App(id); exists {
+					continue
+				}
+				if home, ok := v.KeptHome(id); ok {
+					nodes = append(nodes, home.Node)
+				}
+			}
+		}
+	}
+	return nodes
 }
 
 // betterAvoided returns ever shorter lists of nodes that a new home should not be on. The last is empty.
@@ -62,8 +92,8 @@ func keptNodes(v state.View, def *dcos.App) (nodes []dcos.NodeID) {
 	if !def.OwnerKeepsVolumes() {
 		return nil
 	}
-	for m, index := def.Member, def.Member.Index+1; ; index++ {
-		id := m.Service + "/" + dcos.AppID(service.InstanceName(m.Pod, index))
+	for index := def.Member.Index + 1; ; index++ {
+		id := kinOf(def).instance(index)
 		if _, exists := v.App(id); exists {
 			continue
 		}
