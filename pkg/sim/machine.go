@@ -97,6 +97,7 @@ func (m *machine) start() {
 		return
 	}
 	clear(m.disk.gone)
+	clear(m.disk.fetched)
 	j, records, err := journal.Open(m.fs, journal.Options{SegmentBytes: 64 << 10})
 	switch {
 	case errors.Is(err, journaltest.ErrCrashed):

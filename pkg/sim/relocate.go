@@ -146,6 +146,7 @@ func (s movers) fetch(at *site, o wire.CopyOrder) wire.CopyReport {
 	if at.gone[c.Copy] {
 		return wire.CopyReport{Trouble: "the copy was destroyed", Fatal: true}
 	}
+	at.fetched[c.Copy] = w.now
 	made, err := at.enter(dcos.Mount{Volume: c.Copy, Size: resource.Whole(c.Bytes >> 20)}, 0)
 	switch {
 	case errors.Is(err, dcos.ErrNotFound):

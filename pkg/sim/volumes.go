@@ -29,12 +29,15 @@ type volumes struct {
 	owns map[dcos.TaskID][]dcos.VolumeID // those of them that it does not borrow
 	sent map[dcos.VolumeID]bool          // by a move; this outlives the volume
 	gone map[dcos.VolumeID]bool          // destroyed since the agent started
+	// fetched holds the time of the last order for each copy since the agent started.
+	fetched map[dcos.VolumeID]time.Duration
 }
 
 func newVolumes(node dcos.NodeID) volumes {
 	return volumes{
 		node: node, all: map[dcos.VolumeID]*volume{}, sent: map[dcos.VolumeID]bool{}, gone: map[dcos.VolumeID]bool{},
 		of: map[dcos.TaskID][]dcos.VolumeID{}, owns: map[dcos.TaskID][]dcos.VolumeID{},
+		fetched: map[dcos.VolumeID]time.Duration{},
 	}
 }
 
@@ -110,6 +113,9 @@ func (v *volumes) destroy(l *ledger, id dcos.VolumeID) {
 	if one := v.all[id]; one != nil {
 		l.w.note("volume %v is destroyed", one)
 		l.replace(one, content{}, "destroyed")
+	}
+	if at, ok := v.fetched[id]; ok && l.w.now-at < time.Minute { // as long as an order lasts
+		v.sent[id] = true
 	}
 	v.gone[id] = true
 	delete(v.all, id)

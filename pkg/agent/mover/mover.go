@@ -151,6 +151,7 @@ func (m *Mover) Destroy(id dcos.VolumeID) error {
 	if f != nil {
 		f.end()
 		<-f.over
+		_ = m.NoteSent(id) // for orders that come after a restart; a full disk must not keep the copy
 	}
 	return m.Volumes.Destroy(id)
 }

@@ -116,6 +116,10 @@ func TestDelayedOrdersChangeNoFinishedCopy(t *testing.T) {
 		if r, text := obey(t, m, order(3, false)); !r.Fatal || text != "" {
 			t.Errorf("an order for a destroyed copy leaves %q: %+v", text, r)
 		}
+		m.Stop()
+		if r, text := obey(t, start(t, "target", dir, source), order(3, false)); !r.Fatal || text != "" {
+			t.Errorf("after a restart it leaves %q: %+v", text, r)
+		}
 	})
 }
 

@@ -14,8 +14,8 @@ import (
 // sentSuffix ends the name of an empty file in the register, which outlives its volume.
 const sentSuffix = "+sent"
 
-// NoteSent durably records that a move takes the last changes of a volume. Once it is destroyed, it
-// is never made again.
+// NoteSent durably records that a move takes the last changes of a volume, or gives up a copy. Once
+// the volume is destroyed, it is never made again.
 func (v *Volumes) NoteSent(id dcos.VolumeID) error {
 	if v.sent(id) {
 		return nil
