@@ -190,3 +190,18 @@ func (x *trace) wantEpoch(want dcos.Epoch) {
 		x.t.Fatalf("the last status has epoch %d, want %d", got, want)
 	}
 }
+
+// Restored masters may survey a node before it has heard of them.
+func TestADestructionIsRepeatedOnlyForAConnectedLeader(t *testing.T) {
+	t.Parallel()
+	x, order := newTrace(t), wire.Assign{Destroy: []dcos.VolumeID{"v"}}
+	x.open()
+	x.assign(order)
+	x.do(VolumeDestroyed{ID: "v", Err: dcos.ErrUnavailable})
+	x.do(Disconnected{Link: x.link})
+	x.later(destroyAgain)
+	x.wantNo("DestroyVolume")
+	x.open()
+	x.assign(order)
+	x.want("DestroyVolume")
+}

@@ -127,10 +127,13 @@ func (c *Core) setDoomed(now time.Time, ids []dcos.VolumeID) {
 	c.destroyDue(now)
 }
 
-// destroyDue destroys the doomed volumes that no task uses.
+// destroyDue destroys the doomed volumes that no task uses, while the leader that has doomed them is connected.
 func (c *Core) destroyDue(now time.Time) {
 	v := &c.volumes
 	v.dueAt = time.Time{}
+	if c.link.state != linkOpen || c.link.term != c.seen.Term {
+		return // restored masters may have found the volume meanwhile, and count on it
+	}
 	for _, id := range sortedKeys(v.doomed) {
 		d := v.doomed[id]
 		switch {
