@@ -224,6 +224,9 @@ func (c *checker) applied(m *master, e consensus.Entry, commit state.Commit) {
 	for i := range commit.Changes {
 		c.changed(commit, &commit.Changes[i])
 	}
+	if slices.ContainsFunc(commit.Changes, func(ch state.Change) bool { return ch.Table == state.TableReservations }) {
+		c.storeHomes(commit.View) // once the ledger has seen all that a survey has found
+	}
 	c.balance(commit)
 	c.quotas(commit.View)
 	// The books check only the changes; check the whole state from time to time.
@@ -278,7 +281,6 @@ func (c *checker) changed(commit state.Commit, ch *state.Change) {
 		c.deployment(commit.View, ch)
 	case state.TableReservations:
 		c.reservation(ch)
-		c.storeHomes(commit.View)
 	case state.TableVolumeMoves:
 		c.moveRow(ch)
 	case state.TableRebootMachines:
