@@ -276,7 +276,7 @@ func (s *surveying) settleHomes(app dcos.AppID) {
 			continue
 		}
 		if !old.allMissing() || v.Moving(r.ID) != nil {
-			s.leave(&old)
+			s.leave(&old, v.HomeIn(heir))
 			continue
 		}
 		if heir.Instance != r.Instance {
@@ -311,10 +311,10 @@ func (s *surveying) standIn(heir Home, freedAt dcos.Time) {
 
 // leave ends the use of a home that has an heir. Its task is not awaited, since its node may be dead:
 // it had ended or was given up before the heir was made.
-func (s *surveying) leave(old *Home) {
+func (s *surveying) leave(old *Home, heir Home) {
 	for _, vol := range old.Volumes {
-		if vol.Finding == dcos.VolumeSent {
-			s.note(vol, dcos.VolumeFound|dcos.VolumeSent, vol.Epoch)
+		if vol.Finding == dcos.VolumeSent || vol.Finding == dcos.VolumeAsKnown && heir.Has(dcos.VolumeFound) {
+			s.note(vol, dcos.VolumeFound|vol.Finding, vol.Epoch)
 		}
 	}
 	for _, vol := range old.Volumes {

@@ -397,3 +397,16 @@ func TestAReplacementThatWaitsForAnInstanceWithoutItsVolumeGivesWayToIt(t *testi
 	w.rest()
 	w.do(service.ReplacePod(w.store.View(), ringID, "node-2"))
 }
+
+// The finding puts it into the status, and keeps a service from destroying it.
+func TestAVolumeThatWasReplacedSinceTheSnapshotIsLeftToTheOperator(t *testing.T) {
+	t.Parallel()
+	w, home := beforeRestore(t)
+	old, found := home.Volumes[0].ID, newer("/db", home.Instance, forgotten)
+	w.restoreMasters()
+	w.answer(1, found)
+	w.answer(0, dcos.DiskVolume{ID: old, Epoch: home.Epoch})
+	if w.wantVolumes("/db", found.ID); w.volumes()[old].Finding != dcos.VolumeFound {
+		t.Errorf("the replaced volume is %+v", w.volumes()[old])
+	}
+}
