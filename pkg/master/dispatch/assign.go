@@ -168,6 +168,10 @@ func (c *Core) assign(now time.Time, s *session, m wire.Assign, run, again []wir
 			c.do(Note{Node: s.node(), Text: fmt.Sprintf("task %s keeps the files and the size that it has: %v", ref.ID, err)})
 			continue
 		}
+		if err != nil && s.asksForSecrets(ref) { // parts of it may run, so only its agent can end it
+			c.proposeAlone(s.node(), state.StopTasks{Tasks: []dcos.TaskID{ref.ID}, Message: err.Error()})
+			continue
+		}
 		if err != nil {
 			refuse(ref, "%v", err)
 			continue
@@ -201,6 +205,14 @@ func (c *Core) assign(now time.Time, s *session, m wire.Assign, run, again []wir
 			Node: s.node(), Tasks: lost, Reason: dcos.ReasonReconciliation, Message: "the app definition that it runs is no longer stored",
 		})
 	}
+}
+
+// asksForSecrets reports whether the hello that is being answered names a task that cannot go on
+// without its launch.
+func (s *session) asksForSecrets(ref wire.TaskRef) bool {
+	return slices.ContainsFunc(s.hello.Tasks, func(t wire.TaskRef) bool {
+		return t.ID == ref.ID && t.Epoch == ref.Epoch && t.Version == 0 && t.State != dcos.TaskRunning
+	})
 }
 
 // refuse returns the failure of a task that cannot be launched, and remembers it. Once proposed

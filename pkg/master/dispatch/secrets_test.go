@@ -136,3 +136,20 @@ func TestATaskThatWasRefusedDoesNotStartWhenItsSecretIsBack(t *testing.T) {
 	r.wantFiles("the agent is back", 2)
 	r.wantTask(id, dcos.TaskFailed)
 }
+
+func TestAStagingTaskIsStoppedIfItsRestartedAgentCannotGetItsSecret(t *testing.T) {
+	t.Parallel()
+	r := secretRig(t, dcos.SecretRef{Source: "key"}, "first")
+	h := r.running()
+	id := r.place("n", 1)[0]
+	r.report(1, r.status(id, 9, dcos.TaskStaging))
+	r.apply(state.RemoveSecret{ID: "/key", Force: true})
+	r.later(2 * retryAfter)
+	h.Tasks = append(h.Tasks, wire.TaskRef{ID: id, Epoch: r.ref(id).Epoch, State: dcos.TaskStaging})
+	r.open(2, h)
+	for k := range r.store.View().Tasks() {
+		if stopped := k.Goal != dcos.GoalRun; stopped != (k.ID == id) {
+			t.Errorf("the task that is %s: stopped %v", k.State, stopped)
+		}
+	}
+}
