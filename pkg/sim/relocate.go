@@ -31,6 +31,11 @@ func volumesUnrest(v state.View) string {
 	if s := v.ActiveSeries(storeID); s != nil && (s.Attempt != nil || s.Due != 0 && len(v.Homes(storeID)) > 0) {
 		return "a backup of the store is due or under way"
 	}
+	for s := range v.AllSeries() {
+		if s.Attempt != nil { // it goes on when its app is deleted
+			return "a backup is under way"
+		}
+	}
 	for vol := range v.Volumes() {
 		if m := v.Moving(vol.Reservation); m != nil {
 			return fmt.Sprintf("the move of volume %s is %s: %s", vol.ID, m.Phase, m.Why)
