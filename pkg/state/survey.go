@@ -140,11 +140,12 @@ func (v View) MayHaveNewer(app dcos.AppID, h *Home) *dcos.Node {
 	return silent
 }
 
-// mayBeReplaced reports whether a service would start on a home that the snapshot lacks. Services
-// replace their volumes routinely, and without this one the instance would wait too.
+// mayBeReplaced reports whether a service would start on a home that the snapshot lacks, or has
+// without a task. Services replace such volumes routinely, and the wait stops nothing that ran then.
 func (v View) mayBeReplaced(h *Home) bool {
 	row, ok := v.App(h.App)
-	return ok && row.App.OwnerKeepsVolumes() && h.stray() && !v.wantsBackup(h.App)
+	wasDown := !h.InUse && h.freedAt <= v.t.cluster.RestoredTo
+	return ok && row.App.OwnerKeepsVolumes() && (h.stray() || wasDown) && !v.wantsBackup(h.App)
 }
 
 // wantsBackup reports whether a user has asked the restored masters to take an app's data from a backup.

@@ -54,6 +54,9 @@ func (x *txn) reportSurvey(c ReportSurvey) error {
 		case max(uint64(d.Epoch), d.Sealed) >= uint64(v.Restored()): // these masters have made it so
 		case !known:
 			unknown = append(unknown, d)
+		case vol.Node == n.ID && vol.Dropped && d.Epoch > max(vol.Epoch, dcos.Epoch(d.Sealed)): // the order was about older data
+			_ = x.volumesGone(VolumesGone{Node: n.ID, Volumes: []dcos.VolumeID{d.ID}}) // it refuses nothing
+			unknown = append(unknown, d)
 		case vol.Node == n.ID:
 			onDisk[d.ID] = d
 			s.confirm(s.regrow(vol, d), d)

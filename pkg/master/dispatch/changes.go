@@ -51,6 +51,9 @@ func (c *Core) onChanged(now time.Time, ev Changed) {
 			}
 		case state.TableNodes:
 			touched[dcos.NodeID(ch.Key)] = true
+			if old, _ := ch.Old.(*dcos.Node); old != nil && state.Awaited(old) { // see droppedVolumes
+				tasks[old.ID] = true
+			}
 		case state.TableCluster: // its feature level decides what rows may say
 			for id := range c.nodes {
 				touched[id] = true

@@ -410,3 +410,41 @@ func TestAVolumeThatWasReplacedSinceTheSnapshotIsLeftToTheOperator(t *testing.T)
 		t.Errorf("the replaced volume is %+v", w.volumes()[old])
 	}
 }
+
+// Masters from another snapshot have used it meanwhile.
+func TestAVolumeThatTheSnapshotDestroysStaysIfItWasUsedSince(t *testing.T) {
+	t.Parallel()
+	for _, used := range []bool{false, true} {
+		w, home := beforeRestore(t)
+		d := dcos.DiskVolume{ID: home.Volumes[0].ID, Size: resource.Whole(100), Epoch: home.Epoch}
+		w.removeDatabase()
+		w.must(state.DropVolume{ID: d.ID})
+		if used {
+			d.Epoch = forgotten
+		}
+		w.restoreMasters()
+		if w.answer(0, d); w.volumes()[d.ID].Dropped == used {
+			t.Errorf("used %v: %+v", used, w.volumes()[d.ID])
+		}
+		w.wantVolumes("/db")
+	}
+}
+
+func TestAnInstanceThatWasDownInTheSnapshotWaitsForSilentNodes(t *testing.T) {
+	t.Parallel()
+	w := newServiceWorld(t, 2)
+	w.install(1)
+	const id = ringID + "/node-0"
+	home, at := w.store.View().Homes(id)[0], 0
+	if home.Node != nodeID(0) {
+		at = 1
+	}
+	w.world.report(w.runningOf(id)[0], dcos.TaskFailed)
+	w.restoreMasters()
+	w.world.lose(nodeID(1 - at))
+	w.answer(at, dcos.DiskVolume{ID: home.Volumes[0].ID, Epoch: home.Epoch})
+	w.wantVolumes(id)
+	w.must(state.PutNode{Node: node(1-at, 4)})
+	w.answer(1 - at)
+	w.wantVolumes(id, home.Volumes[0].ID)
+}
