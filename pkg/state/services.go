@@ -107,7 +107,7 @@ func (x *txn) putService(c PutService) error {
 		return fmt.Errorf("%w: service %s exists already", dcos.ErrConflict, s.ID)
 	case !exists && s.Revision != 0:
 		return fmt.Errorf("%w: service %s", dcos.ErrNotFound, s.ID)
-	case exists && s.Revision != old.Revision:
+	case exists && (s.Revision != old.Revision || s.CreatedAt != old.CreatedAt && x.t.level() >= 5): // each installation counts from 1
 		return fmt.Errorf("%w: service %s has changed since: read it again", dcos.ErrConflict, s.ID)
 	case !exists:
 		if row, taken := x.t.apps.Get(string(s.ID)); taken {

@@ -187,6 +187,7 @@ func TestTimelineSaysWhatTheClusterHasDone(t *testing.T) {
 
 	s := dcos.Service{ID: "/db", Target: 1, Runs: 1, Plans: []dcos.Plan{{Name: "deploy", Run: 1, Config: 1, StartedAt: c.now, Phases: []dcos.Phase{{Steps: []dcos.Step{{Kind: dcos.StepRun, Pod: "node", Attempt: 1, State: dcos.StepStarted}}}}}}}
 	says(PutService{Service: s, Add: &dcos.ServiceConfig{Service: "/db", Number: 1}}, "/db began its plan deploy")
+	s.CreatedAt = c.now
 	s.Revision, s.Plans[0].Phases[0].Steps[0].State = 1, dcos.StepFailed
 	says(PutService{Service: s}, "/db failed at node-0 in its plan deploy")
 	s.Revision, s.Plans[0].EndedAt, s.Plans[0].Phases[0].Steps[0].State = 2, c.now, dcos.StepSkipped

@@ -340,3 +340,16 @@ func TestANewHomeWaitsRatherThanTakeTheNodeOfAReturningInstance(t *testing.T) {
 		}
 	}
 }
+
+func TestAnOrderForAnEarlierInstallationIsRefused(t *testing.T) {
+	t.Parallel()
+	w := newServiceWorld(t, 1)
+	w.install(1)
+	stale, err := service.Uninstall(w.store.View(), ringID, false)
+	w.do(stale, err)
+	w.settleService()
+	w.install(1) // it reaches the same revision
+	if w.apply(stale).Err() == nil {
+		t.Error("the new service is uninstalled")
+	}
+}
