@@ -28,8 +28,8 @@ func awaitsHome(v state.View, app dcos.AppID) bool {
 
 // volumesUnrest names a volume that is missing, or being moved, backed up or destroyed.
 func volumesUnrest(v state.View) string {
-	if s := v.ActiveSeries(storeID); s != nil && (s.Attempt != nil || s.Due != 0 && len(v.Homes(storeID)) > 0) {
-		return "a backup of the store is due or under way"
+	if s := v.ActiveSeries(storeID); s != nil && s.Due != 0 && len(v.Homes(storeID)) > 0 {
+		return "a backup of the store is due"
 	}
 	for s := range v.AllSeries() {
 		if s.Attempt != nil { // it goes on when its app is deleted
