@@ -25,6 +25,7 @@ const (
 	VolumeFound   Finding = 1 // the masters did not know it, or have found a rival of it
 	VolumeSent    Finding = 2 // a move has left its data in two places, and the other one may have gone on
 	VolumeMissing Finding = 4 // it was moved or destroyed, or never made; this one stands alone
+	VolumeDoubted Finding = 8 // the snapshot has it as dropped, but it may have been used since
 )
 
 // Has reports whether a finding is among f.

@@ -55,6 +55,12 @@ func (x *txn) beginSurvey(BeginSurvey) error {
 			x.setSurvey(n, dcos.SurveyAwaited)
 		}
 	}
+	for _, old := range slices.Collect(v.Volumes()) {
+		if vol := *old; vol.Dropped {
+			vol.Finding = vol.Finding&^dcos.VolumeMissing | dcos.VolumeDoubted
+			x.setVolume(old, &vol)
+		}
+	}
 	for _, old := range slices.Collect(v.AllSeries()) {
 		s := *old
 		s.Behind, s.Revision = s.Begun+1, s.Revision+1
@@ -110,6 +116,16 @@ func (v View) Unsurveyed(r *dcos.Rental) bool {
 
 // Awaited reports whether instances wait for a node's survey. Decommissioning a silent node ends that.
 func Awaited(n *dcos.Node) bool { return n.Survey == dcos.SurveyAwaited }
+
+// MayDestroy reports whether a volume's node can be told to destroy it. An order from before a
+// restore waits for the node's full answer, however late, or for an operator to repeat it.
+func (v View) MayDestroy(vol *dcos.Volume) bool {
+	if !vol.Dropped {
+		return false
+	}
+	n, ok := v.Node(vol.Node)
+	return !ok || n.Survey == dcos.Surveyed || !Awaited(n) && !vol.Finding.Has(dcos.VolumeDoubted)
+}
 
 func answersSoon(n *dcos.Node) bool { return Awaited(n) && n.State == dcos.NodeActive }
 

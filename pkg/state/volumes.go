@@ -231,9 +231,9 @@ func (x *txn) dropVolume(c DropVolume) error {
 	for _, one := range all {
 		if c.Gone {
 			x.setVolume(one, nil)
-		} else if !one.Dropped {
+		} else if !one.Dropped || one.Finding.Has(dcos.VolumeDoubted) {
 			next := *one
-			next.Dropped = true
+			next.Dropped, next.Finding = true, one.Finding&^dcos.VolumeDoubted
 			x.setVolume(one, &next)
 		}
 	}

@@ -352,13 +352,10 @@ func (c *Core) volumesDestroyed(s *session, gone []dcos.VolumeID) {
 
 // droppedVolumes returns the volumes that a node must destroy, sorted by id.
 func (c *Core) droppedVolumes(n dcos.NodeID) []dcos.VolumeID {
-	if row := c.row(n); row != nil && state.Awaited(row) { // they may have been used since the snapshot
-		return nil
-	}
 	var out []dcos.VolumeID
 	for r := range c.view.ReservationsOn(n) {
 		for v := range c.view.VolumesOf(r.ID) {
-			if v.Dropped {
+			if c.view.MayDestroy(v) {
 				out = append(out, v.ID)
 			}
 		}

@@ -51,7 +51,7 @@ func (c *Core) onChanged(now time.Time, ev Changed) {
 			}
 		case state.TableNodes:
 			touched[dcos.NodeID(ch.Key)] = true
-			if old, _ := ch.Old.(*dcos.Node); old != nil && state.Awaited(old) { // see droppedVolumes
+			if old, _ := ch.Old.(*dcos.Node); old != nil && old.Survey != dcos.Surveyed { // see View.MayDestroy
 				tasks[old.ID] = true
 			}
 		case state.TableCluster: // its feature level decides what rows may say
