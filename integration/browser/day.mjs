@@ -93,6 +93,7 @@ export async function day({ open, enter, add, look, dcos, must, until, step }, u
     await press(dialog.getByRole('button', { name: 'Create' }))
     await page.getByRole('listitem').filter({ hasText: guest }).getByText('sees apps').waitFor()
     await press(page.getByRole('button', { name: 'Log out' }))
+    await page.getByRole('heading', { name: 'Log in to the cluster' }).waitFor()
     await fill(page.getByLabel('User'), guest)
     await fill(page.getByLabel('Password'), 'correct horse battery')
     await press(page.getByRole('button', { name: 'Log in' }))
