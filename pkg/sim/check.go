@@ -340,7 +340,7 @@ func (c *checker) task(commit state.Commit, before, after *dcos.Task) {
 		w.fail("task %s is reported as running, but was never started", after.ID)
 	}
 	if after.State.Terminal() && before.Live() {
-		c.ended(after)
+		c.ended(commit.View, after)
 		c.commandEnded(commit.View, after)
 	}
 }
@@ -362,12 +362,15 @@ func (c *checker) attempt(commit state.Commit, k *dcos.Task) {
 }
 
 // ended checks that the reported end of a task is what happened.
-func (c *checker) ended(k *dcos.Task) {
+func (c *checker) ended(v state.View, k *dcos.Task) {
 	p := c.procs[seat{k.Node, k.ID}]
+	n, known := v.Node(k.Node)
+	// A displaced task keeps that reason, also if its node comes back without it.
+	vanished := k.Reason == dcos.ReasonDisplaced && k.State == dcos.TaskLost && known && n.State == dcos.NodeActive
 	switch {
 	case k.State == dcos.TaskLost && k.Reason == dcos.ReasonReconciliation && !c.forgot(k.Node, k.Epoch):
 		c.w.fail("task %s on %s is lost (%s), but its agent has lost nothing", k.ID, k.Node, k.Message)
-	case c.copied[k.Node] && (k.Reason == dcos.ReasonReboot || k.Reason == dcos.ReasonReconciliation):
+	case c.copied[k.Node] && (k.Reason == dcos.ReasonReboot || k.Reason == dcos.ReasonReconciliation || vanished):
 		c.mistaken[k.ID] = true // reported by the copy, but it ran on the other machine
 	case c.pods[seat{k.Node, k.ID}] != nil && k.State != dcos.TaskLost:
 		c.podEnded(k)
