@@ -87,6 +87,7 @@ func (t *moving) end(m *state.Move, why string) {
 func (t *moving) follow(m *state.Move) {
 	v := t.view
 	old, _ := v.Task(m.Task)
+	row, exists := v.App(m.App)
 	_, deploying := v.DeploymentOf(m.App)
 	switch {
 	case old == nil || !old.Live() || old.Unreachable != 0:
@@ -100,6 +101,8 @@ func (t *moving) follow(m *state.Move) {
 		t.giveUp(m, why)
 	case deploying:
 		t.giveUp(m, "its app was changed")
+	case exists && Pinned(row.App) != "": // autoscaling changes what the upgrade strategy allows
+		t.giveUp(m, Pinned(row.App))
 	case t.now.Sub(m.Since) >= MoveDeadline:
 		t.giveUp(m, "its app's instances were not all ready after "+span(MoveDeadline.Milliseconds()))
 	}

@@ -173,3 +173,22 @@ func TestAMoveOrADrainGoesOnWhenASilentNodeAnswersAgain(t *testing.T) {
 		}
 	}
 }
+
+func TestAMoveEndsWhenAutoscalingLeavesNoRoomForAnAdditionalInstance(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.addNodes(1, 4)
+	w.define("/web", 1, `,"autoscale":{"min":1,"max":4,"cpu":50},"upgradeStrategy":{"minimumHealthCapacity":0.5,"maximumOverCapacity":0}`)
+	w.settle()
+	w.must(state.PutNode{Node: node(1, 4)}, state.StartRebalance{Moves: []state.PlannedMove{{Task: w.tasks("/web")[0].ID, To: nodeID(1), Goal: state.MoveRelieve}}})
+	w.rest()
+	row, _ := w.store.View().App("/web")
+	w.must(state.ScaleApp{App: "/web", Version: row.App.Version, From: 1, To: 4, Cause: dcos.ScaleCPU, Why: "busy"})
+	for range 5 {
+		w.rest()
+		w.work()
+	}
+	if p := w.store.View().Rebalance(); p.Running() || w.count("/web", dcos.TaskRunning) != 4 {
+		t.Errorf("%+v", p)
+	}
+}
