@@ -184,14 +184,14 @@ func TestCheckerDetectsEveryViolation(t *testing.T) {
 		}},
 		{"ended while it runs", "but its process runs", func(w *world, c *checker) {
 			c.procs[seat{"n1", id}] = &proc{on: w.machines[0], epoch: 7, alive: true}
-			c.task(state.Commit{}, task(dcos.TaskRunning, nil), task(dcos.TaskFailed, nil))
+			c.task(state.Commit{View: waitingView(t)}, task(dcos.TaskRunning, nil), task(dcos.TaskFailed, nil))
 		}},
 		{"wrong exit code", "exited with code 3, its process has exited with code 4", func(w *world, c *checker) {
 			c.procs[seat{"n1", id}] = &proc{on: w.machines[0], exit: &dcos.Exit{Code: 4}}
-			c.task(state.Commit{}, task(dcos.TaskRunning, nil), task(dcos.TaskFailed, func(k *dcos.Task) { k.Exit = &dcos.Exit{Code: 3} }))
+			c.task(state.Commit{View: waitingView(t)}, task(dcos.TaskRunning, nil), task(dcos.TaskFailed, func(k *dcos.Task) { k.Exit = &dcos.Exit{Code: 3} }))
 		}},
 		{"forgotten end", "its agent has lost nothing", func(_ *world, c *checker) {
-			c.task(state.Commit{}, task(dcos.TaskRunning, nil), task(dcos.TaskLost, func(k *dcos.Task) { k.Reason = dcos.ReasonReconciliation }))
+			c.task(state.Commit{View: waitingView(t)}, task(dcos.TaskRunning, nil), task(dcos.TaskLost, func(k *dcos.Task) { k.Reason = dcos.ReasonReconciliation }))
 		}},
 		{"removed alive", "is removed while it is TASK_RUNNING", func(_ *world, c *checker) {
 			c.task(state.Commit{}, task(dcos.TaskRunning, nil), nil)
