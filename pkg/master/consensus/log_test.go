@@ -286,7 +286,8 @@ func FuzzMessage(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		first := marker(1, 1)
 		first.Metadata.ConfState.Voters = []uint64{1, 2, 3}
-		c, err := NewCore(Config{ID: 1}, Recovered{Identity: Identity{"c", 1}, Snapshot: first})
+		hard := &pb.HardState{Term: new(uint64(1)), Commit: new(uint64(1))} // see Log.check
+		c, err := NewCore(Config{ID: 1}, Recovered{Identity: Identity{"c", 1}, Snapshot: first, Hard: hard})
 		must(t, err)
 		seq := uint64(0)
 		for _, e := range []Event{Tick{}, Received{From: 2, Msg: b}, Tick{}} {
