@@ -78,7 +78,8 @@ func runAtATerminal(t *testing.T, d *dev) {
 		code                 int
 	}{
 		{"echo ready; exec sh", "stty size; exit 5\n", "33 101\r\n", 5},
-		{"echo ready; exec sleep 1000", "\x03", "^C", 130},
+		// Linux sends the signal before it echoes ^C, so the terminal may close first.
+		{"echo ready; exec sleep 1000", "\x03", "killed by signal 2", 130},
 	} {
 		keyboard, terminal := openTerminal(t)
 		cmd, screen := exec.CommandContext(t.Context(), d.binary, "run", "--image", "busybox:1", "sh", "-c", c.command), &lockedBuffer{}
