@@ -202,6 +202,7 @@ func autoscaleSet(e *Env) *cobra.Command {
 		if rule.Suspended {
 			fmt.Fprintf(e.Err, "It stays suspended. To start it: dcos scale %s %d\n", s.ID, max(rule.Min, 1))
 		}
+		awaitRule(ctx, e, api, s.ID)
 		return nil
 	})
 	return c
@@ -222,7 +223,22 @@ func autoscaleOff(e *Env) *cobra.Command {
 			return err
 		}
 		fmt.Fprintf(e.Out, "%s is no longer scaled by its load\n", s.ID)
+		awaitRule(ctx, e, api, s.ID)
 		return nil
 	})
 	return c
+}
+
+// ruleTimeout is how long a command waits for the deployment of a changed rule.
+const ruleTimeout = 30 * time.Second
+
+// awaitRule waits for that deployment, which would block the user's next change.
+// The rule is stored already, so a deployment that takes longer is no failure.
+func awaitRule(ctx context.Context, e *Env, api *client.Client, app string) {
+	ctx, cancel := context.WithTimeout(ctx, ruleTimeout)
+	defer cancel()
+	ended := func(s client.Service, err error) (bool, error) { return s.Deployment == "", err }
+	if _, err := new(waitOptions).watch(ctx, api, app, ended); err != nil {
+		fmt.Fprintf(e.Err, "The change is accepted, but its deployment has not finished. To check: dcos why %s\n", app)
+	}
 }

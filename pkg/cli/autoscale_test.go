@@ -150,3 +150,17 @@ func TestAPodIsScaledLikeAnApp(t *testing.T) {
 		t.Error("the rollback has not brought the rule back")
 	}
 }
+
+func TestAChangeOfTheRuleLeavesTheAppUnlocked(t *testing.T) {
+	t.Parallel()
+	w := newScaledWorld(t, "/web")
+	w.leaves("1", `{"id":"/web","cmd":"serve","cpus":0.01,"mem":8}`, "marathon", "app", "add")
+	for _, line := range []string{"autoscale set /web --min 20 --max 30 --cpu 60", "autoscale off /web"} {
+		w.leaves("20", "", strings.Fields(line)...)
+		for d := range w.cluster.View().Deployments() {
+			t.Errorf("dcos %s has returned before deployment %s ended", line, d.ID)
+		}
+	}
+	// The rule is stored, so the command succeeds even if there is no room for its minimum.
+	contains(t, w.leaves("2000", "", "autoscale", "set", "/web", "--min", "2000", "--max", "2000", "--cpu", "60"), "dcos why /web")
+}
