@@ -221,3 +221,26 @@ func TestTheStopSignalReachesAProgramInAnotherGroupOrOnATerminal(t *testing.T) {
 		}
 	}
 }
+
+func TestATaskOnATerminalStopsAlthoughItsShimIsSlow(t *testing.T) {
+	b := newBench(t)
+	s := b.spec(dcos.KindCommand, "terminal", `stty -onlcr; sh -c 'echo up; exec sleep 1000'; echo ended`)
+	s.Process.TTY = true
+	pid := b.start(s)
+	b.until(s.Task, "up\n")
+	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	defer cancel()
+	p, err := readPids(b.r.taskDir(s.Task))
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = unix.Kill(p.shim, unix.SIGSTOP)
+	for !drops(pid, unix.SIGTERM) && pause(ctx, time.Millisecond) == nil {
+	}
+	if err := errors.Join(err, b.r.Signal(s.Task, int(unix.SIGTERM)), unix.Kill(p.shim, unix.SIGCONT)); err != nil {
+		t.Fatal(err)
+	}
+	if exit, err := b.r.Wait(ctx, s.Task); err != nil || exit.Signal != int(unix.SIGTERM) {
+		t.Errorf("%+v, %v", exit, err)
+	}
+}

@@ -54,14 +54,9 @@ func (r *Runtime) signal(dir string, kind dcos.Kind, signal unix.Signal) error {
 	if err != nil {
 		return err
 	}
-	// The shim is told first, while it is still there: after a request to end, it
-	// waits for the whole process group until the task is to be killed.
-	notice := shimAsked
-	if signal == unix.SIGKILL {
-		notice = shimKilled
-	}
-	if kind != dcos.KindImage {
-		_ = unix.Kill(p.shim, notice)
+	// After a request to end, the shim waits for the whole process group until it is told this.
+	if signal == unix.SIGKILL && kind != dcos.KindImage {
+		_ = unix.Kill(p.shim, shimKilled)
 	}
 	task, err := unix.PidfdOpen(p.task, 0)
 	if err != nil {

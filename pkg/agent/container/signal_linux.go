@@ -30,13 +30,15 @@ func signalImage(p pids, task int, signal unix.Signal) error {
 	return unix.PidfdSendSignal(task, signal, nil, 0) // the program decides what its children get
 }
 
-// signalCommand is signalImage for a task without an image.
+// signalCommand is signalImage for a task without an image. The shim is told before
+// the task can end, and only once: the kernel drops a signal that is already pending.
 func signalCommand(p pids, task int, signal unix.Signal) error {
 	// The end of the first process would hang up the terminal, which kills the others.
 	if input, _ := os.Readlink(fmt.Sprintf("/proc/%d/fd/0", p.task)); strings.HasPrefix(input, "/dev/pts/") &&
 		len(childrenOf(p.task)) > 0 && endsProcess(signal) && drops(p.task, signal) {
 		return signalFollowers(p, task, signal)
 	}
+	_ = unix.Kill(p.shim, shimAsked)
 	return signalGroups(groupsOf(p.task, signal), signal)
 }
 
@@ -46,7 +48,7 @@ func signalFollowers(p pids, task int, signal unix.Signal) error {
 	if err := unix.PidfdSendSignal(task, unix.SIGSTOP, nil, 0); err != nil {
 		return err
 	}
-	defer tellDropped(p.shim, signal)
+	tellDropped(p.shim, signal)
 	for n := 0; n < 200 && strings.IndexAny(procStatus(p.task)["State"], "RS") == 0; n++ {
 		<-time.After(time.Millisecond) // the signal would overtake the stop
 	}
