@@ -58,7 +58,8 @@ func (m machine) boot(ctx context.Context, dir string, limit time.Duration, line
 	cmd := exec.CommandContext(ctx, filepath.Join(lib, "ld-linux-x86-64.so.2"), "--library-path", lib+":"+usr,
 		filepath.Join(m.root, "usr/bin/qemu-system-x86_64"),
 		"-L", filepath.Join(m.root, "usr/share/qemu"), "-L", filepath.Join(m.root, "usr/share/seabios"),
-		"-accel", "tcg,thread=multi", "-cpu", "max", "-smp", "2", "-m", memory,
+		// With a thread for each processor, the guest can lock up under QEMU 7.2.
+		"-accel", "tcg,thread=single", "-cpu", "max", "-smp", "2", "-m", memory,
 		"-nodefaults", "-display", "none", "-no-reboot",
 		"-serial", "file:"+filepath.Join(dir, "console"), "-serial", "stdio",
 		"-drive", "if=virtio,format=raw,cache=unsafe,file="+filepath.Join(dir, "disk"),
