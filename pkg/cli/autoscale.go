@@ -239,6 +239,6 @@ func awaitRule(ctx context.Context, e *Env, api *client.Client, app string) {
 	defer cancel()
 	ended := func(s client.Service, err error) (bool, error) { return s.Deployment == "", err }
 	if _, err := new(waitOptions).watch(ctx, api, app, ended); err != nil {
-		fmt.Fprintf(e.Err, "The change is accepted, but its deployment has not finished. To check: dcos why %s\n", app)
+		fmt.Fprintf(e.Err, "The change is accepted, but its deployment may not have finished. To check: dcos why %s\n", app)
 	}
 }
