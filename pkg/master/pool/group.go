@@ -21,6 +21,10 @@ type group struct {
 	// size, alive and trouble are from the last list.
 	size, alive int
 	trouble     *cloud.Error
+	// owed counts the machines that it is to start although none is asked for, as in place of dead
+	// ones. It has owed some since owing.
+	owed  int
+	owing instant
 	// settled is when no earlier call can raise the size any more.
 	settled  instant
 	next     instant // of a call that repeats the last
@@ -29,21 +33,56 @@ type group struct {
 
 // groupListed takes what a list says of the whole group. It reports whether the group is still to
 // get machines beyond those that are asked for.
-func (t *turn) groupListed(f flight, l cloud.Listing) bool {
-	g := &f.account.group
+func (c *comparison) groupListed(l cloud.Listing) bool {
+	g := &c.a.group
 	g.size, g.alive, g.trouble = l.Size, 0, l.Trouble
 	for _, in := range l.Instances {
-		if in.State == cloud.Alive || in.State == cloud.Failed {
+		if (in.State == cloud.Alive || in.State == cloud.Failed) && !c.knownDead(in.ID) {
 			g.alive++
 		}
 	}
 	owed := g.size - g.alive
-	for r := range t.v.RentalsOf(f.Pool.Name) {
+	for r := range c.v.RentalsOf(c.a.pool.Name) {
 		if r.Phase == dcos.RentalAsked && r.Tries > 0 {
 			owed--
 		}
 	}
+	if g.owed == 0 {
+		g.owing = c.clock
+	}
+	g.owed = max(owed, 0)
 	return owed > 0
+}
+
+// knownDead reports whether a machine has ended, whatever a list says: it may be older than the last.
+func (c *comparison) knownDead(instance string) bool {
+	if r, ok := c.byInstance[instance]; ok {
+		return c.machineOf(c.a, r).state == cloud.Gone
+	}
+	_, ended := c.a.ended[instance]
+	return ended
+}
+
+// standsIn reports whether the rental of a machine that has ended must stay for one that the group
+// owes. It keeps the money for that one from being spent in another pool, also by the next leader.
+// A group that neither delivers nor complains in time replaces nothing, as on Azure.
+func (t *turn) standsIn(a *account, r *dcos.Rental) bool {
+	owed := a.group.owed
+	if owed == 0 || r.Instance == "" || a.group.trouble == nil && t.due(a.group.owing.add(joinTime(a.pool))) {
+		return false
+	}
+	for other := range t.v.RentalsOf(a.pool.Name) {
+		if other.ID != r.ID && lost(other, t.machineOf(a, other)) {
+			owed--
+		}
+	}
+	return owed > 0
+}
+
+// cannotReplace reports whether a group has failed to start what it owes.
+func (t *turn) cannotReplace(a *account) bool {
+	g := &a.group
+	return g.owed > 0 && g.trouble != nil && t.due(g.owing.add(groupReacts))
 }
 
 // resize raises the size of a group for the rentals that are asked, or withdraws what it has not
@@ -59,6 +98,7 @@ func (t *turn) resize(a *account, rentals []*dcos.Rental) {
 	var asked, fresh []*dcos.Rental
 	for _, r := range rentals {
 		m := t.machineOf(a, r)
+		withdrawn = withdrawn || r.Instance != "" && lost(r, m) && t.cannotReplace(a)
 		switch {
 		case r.Phase == dcos.RentalAsked:
 			if asked = append(asked, r); unstarted(r, m) {

@@ -94,7 +94,7 @@ func (t *turn) listed(f flight, l cloud.Listing, refusal *cloud.Error) {
 	for _, in := range unknown {
 		c.unknown(in)
 	}
-	owed := a.pool.Provider.Grouped() && t.groupListed(f, l)
+	owed := a.pool.Provider.Grouped() && c.groupListed(l)
 	for _, r := range rentals {
 		if m := t.machineOf(a, r); c.present[r.ID] || owed && r.Instance == "" {
 			m.absences = 0

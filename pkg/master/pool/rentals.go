@@ -203,7 +203,7 @@ func (t *turn) stay(r *dcos.Rental, why string) bool {
 
 // end removes a rental whose machine is gone, or never was.
 func (t *turn) end(a *account, r *dcos.Rental, m *machine, cause string) bool {
-	if !t.do(state.EndRental{ID: r.ID, Cause: cause, Refused: unstarted(r, m)}, noteOf("machine gone", r, cmp.Or(cause, r.Ending))) {
+	if t.standsIn(a, r) || !t.do(state.EndRental{ID: r.ID, Cause: cause, Refused: unstarted(r, m)}, noteOf("machine gone", r, cmp.Or(cause, r.Ending))) {
 		return false
 	}
 	if t.need.again = true; r.Instance != "" {

@@ -207,6 +207,43 @@ func TestAGroupThatGetsNoMachinesIsTrimmedAndTheNextPoolTakesOver(t *testing.T) 
 	w.want("machines of the group", len(first.machines), 0)
 }
 
+// groupLosesItsMachine returns a group whose machine has just died, and another pool. There is money for one machine.
+func groupLosesItsMachine(t *testing.T) (w *world, group, other *fakeCloud) {
+	w = newWorld(t)
+	group, other = w.addPool("group", grouped), w.addPool("other")
+	w.must(state.SetSpendLimit{Limit: dcos.SpendLimit{Hour: unit}})
+	w.scale(1)
+	w.untilRunning(time.Minute, 1)
+	w.addPool("group", func(p *dcos.Pool) { p.Order, p.JoinMillis = 9, 600_000 })
+	group.machines[0].State = cloud.Gone
+	return w, group, other
+}
+
+func TestTheMoneyForAGroupsReplacementIsNotSpentElsewhere(t *testing.T) {
+	w, group, other := groupLosesItsMachine(t)
+	group.idle = true
+	w.pass(3 * time.Minute)
+	w.newLeader()
+	w.pass(3 * time.Minute)
+	group.idle = false
+	w.untilRunning(2*time.Minute, 1)
+	w.want("machines of the other pool", len(other.machines), 0)
+	w.want("rentals of the group", len(w.rentals("group")), 1)
+}
+
+func TestAReplacementThatAGroupCannotGetIsWithdrawn(t *testing.T) {
+	w, group, other := groupLosesItsMachine(t)
+	group.soldOut = &cloud.Error{Kind: cloud.Capacity, Words: "sold out"}
+	w.until(3*time.Minute, "the other pool takes over", func() bool { return other.alive() == 1 })
+	w.want("size of the group", group.size, 0)
+}
+
+func TestAGroupThatReplacesNothingKeepsNoMoney(t *testing.T) {
+	w, group, other := groupLosesItsMachine(t)
+	group.idle = true
+	w.until(11*time.Minute, "the other pool takes over", func() bool { return other.alive() == 1 })
+}
+
 func TestAHangingStartDelaysNeitherOtherPoolsNorShrinking(t *testing.T) {
 	w := newWorld(t)
 	first, second := w.addPool("first", func(p *dcos.Pool) { p.Max = 2 }), w.addPool("second")

@@ -301,6 +301,7 @@ type fakeCloud struct {
 	hangs    pool.Op
 	noJoin   bool
 	soldOut  *cloud.Error // of a group
+	idle     bool         // a group starts nothing, and gives no reason
 	hideList bool
 }
 
@@ -344,7 +345,7 @@ func (c *fakeCloud) find(id string) *fakeMachine {
 
 // run lets a group deliver, machines join, and the nodes of ended ones be lost.
 func (c *fakeCloud) run() {
-	for c.grouped && c.soldOut == nil && c.alive() < c.size {
+	for c.grouped && c.soldOut == nil && !c.idle && c.alive() < c.size {
 		c.add(cloud.Launch{Type: "small"})
 	}
 	for _, m := range c.machines {
