@@ -73,6 +73,7 @@ type hybrid struct {
 	store   *state.Store
 	pending []*proposed // proposed by the leader, in order
 	leader  *renter     // nil during an election
+	elected []*renter   // also the former ones, which may only be paused
 	terms   int
 
 	providers []*provider
@@ -186,7 +187,9 @@ func (h *hybrid) depose(pause time.Duration) {
 // restore replaces the state by an earlier one, after all masters have been down for some minutes.
 func (h *hybrid) restore(backup *state.Store) {
 	w := h.w
-	h.leader.die()
+	for _, l := range h.elected {
+		l.die()
+	}
 	h.leader, h.pending = nil, nil
 	w.count("fault backup restored")
 	w.after(4*time.Minute, "restore", 0, func() {

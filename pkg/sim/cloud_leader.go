@@ -39,7 +39,7 @@ func (h *hybrid) elect() {
 		process: process{w: w, host: h.terms, up: true}, h: h, skew: w.rng.between(-h.story.skew, h.story.skew),
 		view: h.view(), placer: scheduler.New(), core: pool.New(),
 	}
-	h.leader = l
+	h.leader, h.elected = l, append(h.elected, l)
 	w.count("leader elected")
 	w.note("leader %d begins, its clock is off by %s", h.terms, l.skew)
 	l.placeIn(0)
