@@ -154,6 +154,9 @@ func (c *comparison) claim(r *dcos.Rental, in cloud.Instance) {
 	for _, op := range []Op{OpStart, OpGrow} { // the call has worked, whatever its answer was
 		c.succeeded(flight{Call: Call{ID: c.list.ID, Op: op}, account: c.a}, r.Type, r.Zone)
 	}
+	if r.Ending == endingBlind { // without a pause, lists that fail now and then would waste machines for ever
+		c.raiseFor(c.a, r, TroubleFailed, "machine "+r.ID+" was started in vain, because the provider's list failed: check the connection to the provider, and its rate limits")
+	}
 	r, _ = c.v.Rental(r.ID)
 	c.machineOf(c.a, r).failure = nil
 	c.known(r, in)

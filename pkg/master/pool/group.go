@@ -196,7 +196,7 @@ func (t *turn) awaitGroup(a *account, r *dcos.Rental, m *machine) {
 	case m.failure != nil && (m.failures > tolerated || !transient(m.failure)):
 		kind, why = kindOf(m.failure), m.failure.Words
 	case a.blind > tolerated && t.past(r.TriedAt.Add(blindPatience)):
-		t.giveUp(a, r, "the provider cannot be asked whether it has started it")
+		t.giveUp(a, r, endingBlind)
 		return
 	case t.silent(a, r.AskedAt):
 		why = fmt.Sprintf("the group has started no machine within %s: look at its activities at the provider", span(joinTime(a.pool)))

@@ -18,6 +18,7 @@ const (
 	// blindPatience is how long a machine that may have been started is waited for while the
 	// provider's list cannot be had.
 	blindPatience = 15 * time.Second
+	endingBlind   = "the provider cannot be asked whether it has started it"
 )
 
 // advance takes a rental to its next phase, or ends it, if that is due.
@@ -74,7 +75,7 @@ func (t *turn) advanceAsked(a *account, r *dcos.Rental, m *machine) {
 		}
 		t.end(a, r, m, why)
 	case a.blind > tolerated && t.past(r.TriedAt.Add(blindPatience)):
-		t.giveUp(a, r, "the provider cannot be asked whether it has started it")
+		t.giveUp(a, r, endingBlind)
 	}
 }
 

@@ -1,6 +1,7 @@
 package pool_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -242,6 +243,24 @@ func TestAGroupThatReplacesNothingKeepsNoMoney(t *testing.T) {
 	w, group, other := groupLosesItsMachine(t)
 	group.idle = true
 	w.until(11*time.Minute, "the other pool takes over", func() bool { return other.alive() == 1 })
+}
+
+func TestListsThatKeepFailingWasteFewMachines(t *testing.T) {
+	w := newWorld(t)
+	c := w.addPool("burst", grouped)
+	c.refuse = func(op pool.Op, _ cloud.Launch) error {
+		if op == pool.OpList && slices.ContainsFunc(w.rentals("burst"), (*dcos.Rental).Coming) {
+			return &cloud.Error{Kind: cloud.Throttled, Words: "too many calls"}
+		}
+		return nil
+	}
+	w.scale(4)
+	w.pass(time.Hour)
+	if n := len(c.machines); n > 20 || !strings.Contains(w.trouble("burst", pool.TroubleFailed).Words, "list failed") {
+		t.Fatalf("%d machines were started%s", n, w.describe())
+	}
+	c.refuse = nil
+	w.untilRunning(2*time.Hour, 4)
 }
 
 func TestAHangingStartDelaysNeitherOtherPoolsNorShrinking(t *testing.T) {
