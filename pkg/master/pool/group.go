@@ -157,7 +157,7 @@ func (t *turn) grow(a *account, size int, asked []*dcos.Rental) bool {
 		}
 	}
 	if len(tried) > 0 {
-		t.call(a, Call{Op: OpGrow, Size: min(size, int(a.pool.Max)+a.spared), Deadline: deadline}, tried...)
+		t.call(a, Call{Op: OpGrow, Size: min(size, int(a.pool.Max)+a.spared-a.strays), Deadline: deadline}, tried...)
 	}
 	return len(tried) > 0
 }

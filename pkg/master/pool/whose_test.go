@@ -139,6 +139,23 @@ func TestAGroupsMachineFromBeforeARestoreIsNotTakenForOneThatWasAskedFor(t *test
 	}
 }
 
+func TestAStrayThatIsListedLateDoesNotRaiseAGroupAboveItsMaximum(t *testing.T) {
+	w := newWorld(t)
+	c := w.addPool("burst", grouped, func(p *dcos.Pool) { p.Max = 2 })
+	born := w.now
+	w.pass(time.Hour)
+	w.index = dcos.RestoredIndex(w.now)
+	w.must(state.BeginSurvey{})
+	w.newLeader()
+	c.idle = true
+	w.scale(2)
+	w.until(time.Minute, "the group grows", func() bool { return c.size == 2 })
+	old := c.add(cloud.Launch{Type: "small"})
+	old.joined, old.StartedAt = true, born
+	w.pass(time.Minute)
+	w.want("size of the group", c.size, 2)
+}
+
 func TestRestoredMastersKeepAnInstalledMachineOnThatHasGotVolumes(t *testing.T) {
 	w := newWorld(t)
 	c := w.addPool("burst", func(p *dcos.Pool) { p.Provider.Command.Installed = true })
