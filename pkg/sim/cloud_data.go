@@ -157,3 +157,19 @@ func (h *hybrid) endUnknown() {
 		}
 	}
 }
+
+// repairKept boots the installed machines that never came up, and that their pools keep on for their
+// data (docs/pools.md#money). The status shows them as nodes that stopped answering.
+func (h *hybrid) repairKept() {
+	v := h.view()
+	for _, m := range h.all() {
+		if m.slot == 0 || m.joined || !m.runs() {
+			continue
+		}
+		if r, ok := v.RentalOfNode(m.node); ok && r.Phase == dcos.RentalRunning && v.KeepsData(m.node) {
+			h.w.note("%s is repaired", m.id)
+			m.joined = true
+			m.connect()
+		}
+	}
+}

@@ -157,6 +157,7 @@ func (h *hybrid) await(within time.Duration, lacks func() string, then func()) {
 	var look func()
 	look = func() {
 		h.endUnknown()
+		h.repairKept()
 		switch words := lacks(); {
 		case words == "" && h.leader != nil:
 			w.converged = max(w.converged, w.now-from)
