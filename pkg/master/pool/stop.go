@@ -69,14 +69,15 @@ func (t *turn) mayKeepData(r *dcos.Rental) bool {
 }
 
 // installedAs returns the node of an installed machine, or "". A rental that was given up before its
-// machine was listed has none, but that may be one with data that the pool has had before.
+// machine was listed has none, but that may be one with data that the pool has had before, also in a
+// time that restored masters have forgotten.
 func (t *turn) installedAs(r *dcos.Rental) dcos.NodeID {
 	if r.Node != "" {
 		return r.Node
 	}
 	for n := range t.v.Nodes() {
 		there := slices.Contains(r.Addresses, n.IP) || slices.Contains(r.Addresses, n.Hostname)
-		if there && n.Rented != nil && n.Rented.Pool == r.Pool && n.Rented.Rental == "" && t.v.KeepsData(n.ID) {
+		if there && (n.Rented == nil || n.Rented.Pool == r.Pool && n.Rented.Rental == "") && t.v.KeepsData(n.ID) {
 			return n.ID
 		}
 	}

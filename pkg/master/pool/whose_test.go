@@ -173,6 +173,23 @@ func TestRestoredMastersKeepAnInstalledMachineOnThatHasGotVolumes(t *testing.T) 
 	}
 }
 
+func TestAnInstalledMachineThatJoinedAfterTheSnapshotStaysOnForItsData(t *testing.T) {
+	w := newWorld(t)
+	c := w.addPool("burst", func(p *dcos.Pool) { p.Provider.Command.Installed = true })
+	c.racks, c.noJoin = 1, true
+	w.scale(1)
+	w.pass(10 * time.Second)
+	m := c.machines[0]
+	n := node(m.ID, m.Addresses[0], 1)
+	w.index = dcos.RestoredIndex(w.now)
+	w.must(state.ReturnRental{ID: w.rentals("burst")[0].ID}, state.BeginSurvey{}, state.PutNode{Node: n})
+	w.must(state.ReportSurvey{Node: n.ID, Inventory: dcos.Inventory{Volumes: []dcos.DiskVolume{{ID: "db#data#1", Size: 1000, Epoch: 9}}}})
+	w.newLeader()
+	if w.pass(time.Hour); m.State != cloud.Alive || w.rentals("burst")[0].Node != n.ID {
+		t.Error(w.describe())
+	}
+}
+
 func TestRestoredMastersAskAnInstalledMachineBeforeItGetsVolumes(t *testing.T) {
 	w := newWorld(t)
 	w.addPool("burst", func(p *dcos.Pool) { p.Provider.Command.Installed = true }).racks = 1
