@@ -35,12 +35,11 @@ func (m *master) reportRow(ctx context.Context) error {
 			return nil
 		case <-pulse.After(rowInterval):
 		}
-		row, ok := m.raft.View().Master(m.files.id)
-		if !ok || m.Leads() {
+		if m.Leads() {
 			continue
 		}
-		want := roster.WithOwnFields(row, m.row())
-		if want == *row {
+		want, due := rowToReport(ctx, m.raft, m.row)
+		if !due {
 			logged = ""
 			continue
 		}
@@ -49,6 +48,25 @@ func (m *master) reportRow(ctx context.Context) error {
 			m.log.Info("the leader does not accept this master's row yet", "err", err)
 		}
 	}
+}
+
+// rowToReport returns a master's row if the leader has to hear of it. own depends on the feature
+// level, so a master that still replays its log must catch up first: it would report that it has no
+// agent, and lose its edge. One that has moved may be unable to until the leader has its address.
+func rowToReport(ctx context.Context, feed state.Feed, own func() dcos.Master) (_ dcos.Master, due bool) {
+	is := own()
+	row, ok := feed.View().Master(is.ID)
+	if !ok || roster.WithOwnFields(row, is) == *row {
+		return is, false
+	}
+	ctx, cancel := context.WithTimeout(ctx, rowInterval)
+	defer cancel()
+	_, err := feed.Read(ctx)
+	if row, ok = feed.View().Master(is.ID); !ok {
+		return is, false
+	}
+	want := roster.WithOwnFields(row, own())
+	return want, want != *row && (err == nil || want.Peer != row.Peer)
 }
 
 func (m *master) sendRow(ctx context.Context, row dcos.Master) error {
