@@ -170,7 +170,9 @@ func memberOf(m serf.Member) Member {
 		out.Gossip = netip.AddrPortFrom(ip.Unmap(), m.Port)
 	}
 	switch m.Status {
-	case serf.StatusAlive:
+	// A member that restarts quickly can stay "leaving" for good, if the others hear of its leave
+	// after its return. One that does leave is "left" a moment later.
+	case serf.StatusAlive, serf.StatusLeaving:
 		out.State = Alive
 	case serf.StatusFailed:
 		out.State = Failed

@@ -335,3 +335,12 @@ func TestTheMachinesOfPoolsAreForgottenSoonerThanOthers(t *testing.T) {
 		}
 	}
 }
+
+func TestAMemberIsAliveUntilItHasReallyLeft(t *testing.T) {
+	t.Parallel()
+	for status, want := range map[serf.MemberStatus]State{serf.StatusAlive: Alive, serf.StatusLeaving: Alive, serf.StatusLeft: Left, serf.StatusFailed: Failed} {
+		if got := memberOf(serf.Member{Status: status}).State; got != want {
+			t.Errorf("a member that is %s counts as %s, want %s", status, got, want)
+		}
+	}
+}
