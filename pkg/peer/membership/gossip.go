@@ -40,14 +40,15 @@ const (
 
 // Gossip is this process's member of the gossip.
 type Gossip struct {
-	serf   *serf.Serf
-	cfg    Config
-	gate   *gate
-	ring   *memberlist.Keyring // used by memberlist; modified under mu
-	log    *slog.Logger
-	flaps  flaps // owned by follow
-	events chan serf.Event
-	news   chan struct{} // see hurry
+	serf    *serf.Serf
+	cfg     Config
+	gate    *gate
+	ring    *memberlist.Keyring // used by memberlist; modified under mu
+	log     *slog.Logger
+	flaps   flaps // owned by follow
+	events  chan serf.Event
+	news    chan struct{} // see hurry
+	elected chan struct{} // see repeatLeading
 
 	tagging chan struct{}     // a lock, held while tags change
 	tags    map[string]string // guarded by tagging; this member's tags
@@ -75,6 +76,7 @@ func Start(_ context.Context, cfg Config) (*Gossip, error) {
 	}
 	g := &Gossip{
 		cfg: cfg, gate: newGate(cfg.Cluster), ring: keyring, log: cfg.Log, events: make(chan serf.Event, maxEvents), news: make(chan struct{}, 1),
+		elected: make(chan struct{}, 1),
 		changed: make(chan struct{}), tagging: make(chan struct{}, 1), tags: maps.Clone(sc.Tags), keys: slices.Clone(keyring.GetKeys()),
 	}
 	g.list = sync.OnceValue(g.Members)
@@ -210,6 +212,10 @@ func (g *Gossip) SetLeading(term dcos.Term) error {
 	if err != nil {
 		return fmt.Errorf("gossip: announce leadership of term %d: %w", term, err)
 	}
+	select {
+	case g.elected <- struct{}{}:
+	default:
+	}
 	return nil
 }
 
@@ -221,9 +227,10 @@ func (g *Gossip) Run(ctx context.Context) error {
 	// follow ends when serf is shut down below. It must outlive ctx, because
 	// leaving causes events too.
 	parts.Go(g.follow)
-	parts.Go(g.spreadNews)                 // ends with serf
-	parts.Go(func() { g.stayJoined(ctx) }) // ends with ctx or serf
-	parts.Go(func() { g.keepKeys(ctx) })   // ends with ctx or serf
+	parts.Go(g.spreadNews)                    // ends with serf
+	parts.Go(func() { g.repeatLeading(ctx) }) // ends with ctx or serf
+	parts.Go(func() { g.stayJoined(ctx) })    // ends with ctx or serf
+	parts.Go(func() { g.keepKeys(ctx) })      // ends with ctx or serf
 	var early error
 	select {
 	case <-ctx.Done():

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"github.com/dcos-go/dcos/pkg/dcos"
 )
 
 // falseFailures returns the highest number of living members that any members
@@ -80,24 +82,39 @@ func TestTheLeaderIsKnownToAHundredMembersWithinSeconds(t *testing.T) {
 			}
 		})
 		settle(t, "join", gs, crowd, 2*time.Minute)
-		if err := gs[1].SetLeading(5); err != nil {
-			t.Fatal(err)
-		}
-		begun := time.Now()
-		for _, g := range gs {
-			for {
-				if l, ok := Leader(g.Members()); ok && l.Name == gs[1].cfg.name() {
-					break
-				}
-				if time.Since(begun) > 10*time.Second {
-					t.Fatalf("%s does not know the leader after %s", g.cfg.name(), time.Since(begun))
-				}
-				<-time.After(50 * time.Millisecond)
+		defer end(stop)
+		announce := func(term dcos.Term) {
+			if err := gs[1].SetLeading(term); err != nil {
+				t.Fatal(err)
 			}
 		}
-		t.Logf("known to all after %s", time.Since(begun))
-		end(stop)
+		announce(5)
+		awaitLeader(t, gs, gs[1], 5)
+
+		// A message is passed on only a few times, so a member can miss all of its copies.
+		for term := dcos.Term(6); term < 12; term++ {
+			deaf := gs[term].Addr()
+			n.partition(func(_, to string) bool { return to == deaf })
+			time.AfterFunc(1500*time.Millisecond, func() { n.partition(nil) })
+			announce(term)
+			awaitLeader(t, gs, gs[1], term)
+		}
 	})
+}
+
+func awaitLeader(t *testing.T, gs []*Gossip, leader *Gossip, term dcos.Term) {
+	t.Helper()
+	begun := time.Now()
+	for _, g := range gs {
+		for l, _ := Leader(g.Members()); l.Name != leader.cfg.name() || l.Leads != term; l, _ = Leader(g.Members()) {
+			if time.Since(begun) > 10*time.Second {
+				t.Errorf("%s does not know the leader of term %d after %s", g.cfg.name(), term, time.Since(begun))
+				return
+			}
+			<-time.After(50 * time.Millisecond)
+		}
+	}
+	t.Logf("known to all after %s", time.Since(begun))
 }
 
 // sealed encrypts a packet like memberlist (version 1).

@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"context"
 	"math/rand/v2"
 	"net"
 	"slices"
@@ -17,6 +18,9 @@ const (
 	extraRounds = 2  // enough for all repetitions of a message among maxMembers
 	masterRound = 200 * time.Millisecond
 	agentRound  = 500 * time.Millisecond
+
+	leaderRepeats = 2
+	repeatPause   = 2 * time.Second
 )
 
 // hurry asks for extra rounds.
@@ -59,6 +63,30 @@ func (g *Gossip) spreadNews() {
 		}
 		if g.serf.State() == serf.SerfLeaving {
 			g.hurry()
+		}
+	}
+}
+
+// repeatLeading announces each change of leadership again, until ctx or serf ends. Now and then a member
+// gets no copy of a message, and would wait half a minute or more for the next exchange of all state.
+func (g *Gossip) repeatLeading(ctx context.Context) {
+	for left := 0; ; {
+		var due <-chan time.Time
+		if left > 0 {
+			due = time.After(repeatPause)
+		}
+		select {
+		case <-g.elected:
+			left = leaderRepeats
+		case <-due:
+			left--
+			g.tagging <- struct{}{}                             // the library reads the tags
+			_ = g.serf.Memberlist().UpdateNode(time.Nanosecond) // it fails only in that the message is sent later
+			<-g.tagging
+		case <-ctx.Done():
+			return
+		case <-g.serf.ShutdownCh():
+			return
 		}
 	}
 }
