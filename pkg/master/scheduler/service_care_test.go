@@ -353,3 +353,35 @@ func TestAnOrderForAnEarlierInstallationIsRefused(t *testing.T) {
 		t.Error("the new service is uninstalled")
 	}
 }
+
+func TestAnInstanceDoesNotReturnToTheMachineOfASibling(t *testing.T) {
+	t.Parallel()
+	w := newServiceWorld(t, 2)
+	w.install(2)
+	first, _ := w.store.View().Task(w.status().Instances[0].Task)
+	second, _ := w.store.View().Task(w.status().Instances[1].Task)
+	kept := second.Hold.Volumes[0]
+	refused := func(_ state.Command, err error) {
+		t.Helper()
+		if !errors.Is(err, dcos.ErrConflict) || !strings.Contains(err.Error(), string(kept)) {
+			t.Fatalf("got %v, want a refusal that names %s", err, kept)
+		}
+	}
+	w.do(service.Uninstall(w.store.View(), ringID, true))
+	w.settleService()
+	w.must(state.DropVolume{ID: first.Hold.Volumes[0]})
+	w.lose(first.Node)
+	w.install(1) // on the only node that is left
+
+	refused(service.Configure(w.store.View(), ringID, ringConfig(2, "one"), nil))
+	w.do(service.Configure(w.store.View(), ringID, ringConfig(1, "two"), nil))
+	w.do(service.Uninstall(w.store.View(), ringID, true))
+	w.settleService()
+	refused(service.Install(w.store.View(), ringConfig(2, "one"), nil))
+
+	if _, err := w.store.View().Movable(kept); err != nil {
+		t.Errorf("the refusal advises a move, but: %v", err)
+	}
+	w.must(state.DropVolume{ID: kept})
+	w.do(service.Install(w.store.View(), ringConfig(2, "one"), nil))
+}

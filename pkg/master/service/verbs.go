@@ -39,7 +39,7 @@ func Install(v state.View, cfg dcos.ServiceConfig, values map[string]string) (st
 	if err := def.checkRestore(); err != nil {
 		return nil, err
 	}
-	if err := def.Check(&s); err != nil {
+	if err := cmp.Or(def.Check(&s), checkKept(v, nil, def)); err != nil {
 		return nil, err
 	}
 	return state.PutService{Service: s, Add: &cfg, By: "install " + cfg.Package + " " + cfg.Version}, nil
@@ -159,7 +159,7 @@ func configure(v state.View, id dcos.AppID, cfg dcos.ServiceConfig, values map[s
 	if err := def.checkAfter(&s, before.root["options"]); err != nil {
 		return none, err
 	}
-	if err := checkVolumes(v, &s, def); err != nil {
+	if err := cmp.Or(checkVolumes(v, &s, def), checkKept(v, before, def)); err != nil {
 		return none, err
 	}
 	return state.PutService{Service: s, Add: &cfg, By: "update to " + cfg.Package + " " + cfg.Version}, nil
