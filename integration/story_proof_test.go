@@ -340,7 +340,16 @@ func (s *story) growsAndShrinks(t *testing.T, cloud *programCloud) {
 	startsAtMost(t, cloud, 0)
 
 	leave := s.visit(t, 4)
-	s.takeOrders(t, s.onRented(s.webs(t, 5, 1)))
+	s.webs(t, 5, 1)
+	// On a busy machine the load dips, and the autoscaler may stop the first rented server unused.
+	atLast(t, "a web server on the rented machine takes orders", func() error {
+		all, err := s.live(t.Context(), "/shop/web")
+		served := func(k client.Task) bool { return passedOn(t, s.survivors()[0], k.ID, http.StatusCreated) > 0 }
+		if err == nil && !slices.ContainsFunc(s.onRented(all), served) {
+			err = fmt.Errorf("the access log has none, and the tasks are %+v", all)
+		}
+		return err
+	})
 	t.Log(s.mustDcos(t, "pool", "list"))
 	leave()
 	s.webs(t, 4, 0)
