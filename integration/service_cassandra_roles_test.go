@@ -76,7 +76,9 @@ func (r *ring) login(t *testing.T, user, password string) (*gocql.Session, error
 	return conf.CreateSession()
 }
 
-// connect gives the ring a new client.
+// connect gives the ring a new client. Call it again after a node restarts:
+// without the initial lookup gocql makes up the ids of its hosts, and can drop
+// them all when it reconnects and learns the real ones.
 func (r *ring) connect(t *testing.T, user, password string) {
 	t.Helper()
 	eventually(t, 2*time.Minute, user+" logs in", func() (err error) {
@@ -352,9 +354,9 @@ func TestServiceCassandraStopsOnlyNodesThatTheRingCanSpare(t *testing.T) {
 	})
 	r.untouched(t, pods["node-0"], pods["node-1"])
 
-	r.connect(t, ringAdmin, ringPassword)
 	r.update(t, `{"nodes": {"count": 2}}`)
 	r.says(t, "update", "too few nodes would be left for the replicas of k")
+	r.connect(t, ringAdmin, ringPassword)
 	r.rolesHave(t, "3")
 	r.exec(t, "ALTER KEYSPACE k WITH replication = {'class': 'NetworkTopologyStrategy', 'datacenter1': 2}")
 	r.ready(t, 10*time.Minute, 2)
