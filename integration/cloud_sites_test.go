@@ -77,7 +77,7 @@ func shopWithCloud(t *testing.T, delay time.Duration) (*storefront, *moto) {
 }
 
 func TestCloudFullHostsGrowIntoAWSAndWorkMovesHomeWithoutAFailedRequest(t *testing.T) {
-	parallel(t)
+	// Not parallel: two machines run cloud-init at once, under a load of requests, and need the processors.
 	atBothDistances(t, func(t *testing.T, delay time.Duration) {
 		s, m := shopWithCloud(t, delay)
 		s.mustDcos(t, "pool", "add", burstFile(t, awsPool(m, fmt.Sprintf("limit: {month: 300}, settings: {resources: %q}", oneCPU))))
