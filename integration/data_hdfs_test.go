@@ -5,8 +5,10 @@ package integration
 import (
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"os/exec"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -38,6 +40,26 @@ func (f *files) write(t *testing.T, name string) string {
 	return checksum.FindString(f.within(t, "head -c 3000000 /dev/urandom >/tmp/file; hdfs dfs -put /tmp/file "+name+"; md5sum </tmp/file"))
 }
 
+// occupy makes the data node on host the only busy one, and waits until the name node knows. A data node counts
+// idle connections as load, and keeps them for a minute.
+func (f *files) occupy(t *testing.T, host string) {
+	t.Helper()
+	for range 20 {
+		conn, err := new(net.Dialer).DialContext(t.Context(), "tcp", net.JoinHostPort(host, "9866"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = conn.Close() })
+	}
+	busy := regexp.MustCompile(`"TotalLoad" : [2-9]\d`)
+	eventually(t, 30*time.Second, "the name node sees the load", func() error {
+		if out := f.within(t, "jmx FSNamesystemState"); !busy.MatchString(out) {
+			return errors.New(out)
+		}
+		return nil
+	})
+}
+
 // upgrade takes the service to the package's version of Hadoop.
 func (f *files) upgrade(t *testing.T, instances int) {
 	t.Helper()
@@ -67,7 +89,7 @@ func TestDataHDFSKnowsZonesAndIsUpgraded(t *testing.T) {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	f.update(t, `{"data": {"count": 3}}`)
-	f.ready(t, 5*time.Minute, 4)
+	f.occupy(t, f.ready(t, 5*time.Minute, 4)["data-2"].IP)
 	out := f.within(t, "head -c 12000000 /dev/zero | hdfs dfs -put - /spread; hdfs fsck /spread -files -blocks -racks")
 	if strings.Count(out, "/a/") != 12 || strings.Count(out, "/b/") != 12 {
 		t.Errorf("want each of 12 blocks in both zones:\n%s", out)

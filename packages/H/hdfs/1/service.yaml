@@ -80,6 +80,8 @@ pods:
           {{- if eq .pod.name "name" }}
           <property><name>net.topology.script.file.name</name><value>/opt/dcos/scripts/rack.sh</value></property>
           <property><name>net.topology.script.number.args</name><value>1</value></property>
+          <!-- Hadoop would pass over a busy data node even if no other can take the replica, and accept the write without it. -->
+          <property><name>dfs.namenode.redundancy.considerLoad</name><value>false</value></property>
           {{- else if eq .pod.name "data" }}
           <!-- Hadoop would leave 1 GiB free, which is all of a small volume. -->
           <property><name>dfs.datanode.round-robin-volume-choosing-policy.additional-available-space</name><value>{{ mul (min 1024 (div .options.data.disk 10)) 1048576 }}</value></property>
