@@ -59,7 +59,7 @@ proof: build bin/prover ## everything, or some PARTS of integration/parts.txt; g
 bin/prover: $(wildcard integration/tools/proof/*.go)
 	go build -buildvcs=false -o $@ ./integration/tools/proof
 
-lint: imports scripts metrics released ## formatting, analysers, import rule, compatibility
+lint: imports scripts metrics released untagged ## formatting, analysers, import rule, compatibility
 	@.ci/need build
 	@# The build cache would give one clone the cgo sources of another, by a path that may be gone. A flag with
 	@# this clone's path makes that one package its own.
@@ -84,6 +84,10 @@ $(NODE_MODULES): ui/package-lock.json
 
 imports: ## layout, import rule, package kinds, file sizes
 	go test -vet=off -count=1 -tags '$(TAGS),proof' -run '^TestImports' ./integration
+
+untagged: ## packages with tests for root compile without them, as `make check` needs
+	@.ci/need build
+	go list -test -export -tags '$(TAGS)' $$(grep -rl --include='*.go' '^//go:build.*root' ./pkg ./packages | xargs dirname | sort -u) >/dev/null
 
 scripts: ## shellcheck over the scripts of the bundled packages
 	@.ci/need lint
@@ -182,4 +186,4 @@ release: ## snapshot of the release archives, checksums and SBOM in dist/
 	@.ci/need build release
 	.ci/release
 
-.PHONY: help build test check proof lint workflows bugs harness fmt page imports scripts released cross unit race sim hunt short integration guest bench proxies nomad fuzz ui proto docs up metrics vuln release
+.PHONY: help build test check proof lint workflows bugs harness fmt page imports untagged scripts released cross unit race sim hunt short integration guest bench proxies nomad fuzz ui proto docs up metrics vuln release
