@@ -101,13 +101,17 @@ func (c *checker) trialsKept(v state.View, cmds []state.Command) {
 			continue
 		}
 		row, _ := v.App(d.App)
-		old, canaries := sidesOf(v, row, d)
+		old, restarting, canaries := sidesOf(v, row, d)
 		stopped, added := 0, 0
 		for _, cmd := range cmds {
 			switch cmd := cmd.(type) {
 			case state.StopTasks:
 				for _, id := range cmd.Tasks {
-					if old[id] && cmd.Final {
+					if !cmd.Final {
+						continue
+					}
+					delete(restarting, id)
+					if old[id] {
 						stopped++
 					}
 				}
@@ -117,26 +121,31 @@ func (c *checker) trialsKept(v state.View, cmds []state.Command) {
 				}
 			}
 		}
-		if stopped > 0 && len(old)-stopped < int(d.Care.Instances) || added > 0 && canaries+added > app.Canaries(row.App) {
+		if stopped > 0 && len(old)-stopped+len(restarting) < int(d.Care.Instances) || added > 0 && canaries+added > app.Canaries(row.App) {
 			c.w.fail("in the trial of %s the scheduler stops %d of %d old instances, and adds %d to %d canaries", d.App, stopped, len(old), added, canaries)
 		}
 	}
 }
 
 // sidesOf returns the instances of a trial that can stay where they are: those of the good
-// version, and the number of canaries.
-func sidesOf(v state.View, row *state.AppRow, d *dcos.Deployment) (old map[dcos.TaskID]bool, canaries int) {
+// version, and the number of canaries. restarting has the old instances whose task is over on a
+// draining node. They get their next task elsewhere.
+func sidesOf(v state.View, row *state.AppRow, d *dcos.Deployment) (old, restarting map[dcos.TaskID]bool, canaries int) {
 	good, _ := v.AppVersion(d.App, d.Good)
-	old = map[dcos.TaskID]bool{}
+	old, restarting = map[dcos.TaskID]bool{}, map[dcos.TaskID]bool{}
 	for k := range v.TasksOf(d.App) {
 		n, placed := v.Node(k.Node)
 		switch def, _ := v.AppVersion(k.App, k.Version); {
-		case k.Final || k.Unreachable != 0 || placed && n.Drain != nil:
+		case k.Final || k.Unreachable != 0:
+		case placed && n.Drain != nil:
+			if def.LastConfigChange == good.LastConfigChange && (!k.Live() || k.Goal == dcos.GoalStop) {
+				restarting[k.ID] = true
+			}
 		case def.LastConfigChange == good.LastConfigChange:
 			old[k.ID] = true
 		case def.LastConfigChange == row.App.LastConfigChange:
 			canaries++
 		}
 	}
-	return old, canaries
+	return old, restarting, canaries
 }
