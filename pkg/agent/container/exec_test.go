@@ -88,7 +88,7 @@ func TestProgramBesideATaskIsNotSparedWhenMemoryRunsOut(t *testing.T) {
 func TestProgramBesideATaskSeesItsProcessesAndNoOthers(t *testing.T) {
 	b := newExecBench(t)
 	b.start(b.spec(dcos.KindCommand, "sees", "exec sleep 1234"))
-	code, out := b.exec(t, "sees", `cat /proc/[0-9]*/comm`)
+	code, out := b.exec(t, "sees", `until grep -qsx sleep /proc/[0-9]*/comm; do :; done; cat /proc/[0-9]*/comm`)
 	if code != 0 || !strings.Contains(out, "sleep") || strings.Count(out, "\n") > 5 {
 		t.Errorf("exit code %d: %s", code, out)
 	}
