@@ -207,6 +207,9 @@ func (c *checker) machinesUnrest(v state.View) string {
 			return fmt.Sprintf("agent %s runs %d tasks, the state wants %d: %v, not %v", m.addr(), len(got), len(want), got, want)
 		}
 		for _, id := range slices.Sorted(maps.Keys(m.parts)) {
+			if m.parts[id].alive && m.parts[id].stopping {
+				return fmt.Sprintf("agent %s is stopping %s", m.addr(), id)
+			}
 			if !m.parts[id].alive && containerOf(id) != setup {
 				return fmt.Sprintf("agent %s: %s has ended, but its pod runs", m.addr(), id)
 			}
