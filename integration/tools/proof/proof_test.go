@@ -82,15 +82,19 @@ func TestTwoRunsDoNotOverwriteEachOther(t *testing.T) {
 	mustEnd(t, errBusy, options{parts: []string{p.name}})
 }
 
-func TestAnInterruptionDoesNotHideAFailedCleanup(t *testing.T) {
-	enterProject(t)
-	dirty := options{parts: []string{"dirty"}}
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	if err := prove(ctx, dirty, interrupter(cancel)); !errors.Is(err, errInterrupted) {
-		t.Fatal(err)
+func TestAnInterruptionDoesNotHideAFailedCleanupOrSeed(t *testing.T) {
+	for _, name := range []string{"dirty", "hunt"} {
+		t.Run(name, func(t *testing.T) {
+			enterProject(t)
+			o := options{parts: []string{name}}
+			ctx, cancel := context.WithCancel(t.Context())
+			defer cancel()
+			if err := prove(ctx, o, interrupter(cancel)); !errors.Is(err, errInterrupted) {
+				t.Fatal(err)
+			}
+			mustEnd(t, errUnproven, o)
+		})
 	}
-	mustEnd(t, errUnproven, dirty)
 }
 
 func TestNoChangeOfTheTreeGoesUnseen(t *testing.T) {
@@ -107,7 +111,7 @@ func TestNoChangeOfTheTreeGoesUnseen(t *testing.T) {
 type interrupter func()
 
 func (f interrupter) Write(b []byte) (int, error) {
-	if bytes.HasPrefix(b, []byte("PASS ")) {
+	if bytes.Contains(b, []byte("PASS ")) {
 		f()
 	}
 	return len(b), nil

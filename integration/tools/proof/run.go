@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -37,7 +38,10 @@ func (r runner) run(ctx context.Context, p *part) error {
 		fmt.Fprintf(r.out, "== %s: %s\n", p.name, check)
 		began, v := time.Now(), passed
 		cmd := command(ctx, strings.Fields(check)...)
-		cmd.Stdout, cmd.Stderr = r.out, r.out
+		// An interruption must not hide a failure that has shown already. The command's own result replaces this one.
+		early := func() { _ = r.results.add(ctx, p, result{Check: check, Verdict: failed}) } // the next add meets the same error
+		out := io.MultiWriter(&failureWatch{seen: early}, r.out)
+		cmd.Stdout, cmd.Stderr = out, out
 		if err := cmd.Run(); err != nil {
 			fmt.Fprintln(r.out, "FAIL", check+":", err)
 			v = failed
@@ -59,6 +63,23 @@ func (r runner) run(ctx context.Context, p *part) error {
 		}
 	}
 	return nil
+}
+
+// failureWatch calls seen when `go test` or the simulator reports a failure.
+type failureWatch struct {
+	seen func()
+	line []byte // not yet ended
+}
+
+var failureLine = regexp.MustCompile(`^(FAIL\t|seed \d+ fails )`)
+
+func (w *failureWatch) Write(b []byte) (int, error) {
+	lines := bytes.Split(append(w.line, b...), []byte("\n"))
+	w.line = lines[len(lines)-1]
+	if slices.ContainsFunc(lines[:len(lines)-1], failureLine.Match) {
+		w.seen()
+	}
+	return len(b), nil
 }
 
 // with returns the checks that have a verdict.
