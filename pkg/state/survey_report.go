@@ -331,6 +331,16 @@ func (h *Home) allMissing() bool {
 	return !slices.ContainsFunc(h.Volumes, func(vol *dcos.Volume) bool { return vol.Finding != dcos.VolumeMissing })
 }
 
+// superseded reports whether a survey has found newer volumes of a home's instance. A task
+// must not get that home: its epoch would make the older data count as the newest.
+func (v View) superseded(r *dcos.Reservation) bool {
+	if v.Restored() == 0 {
+		return false
+	}
+	h := v.HomeIn(r)
+	return h.Has(dcos.VolumeFound) && v.heirOf(&h, false) != nil
+}
+
 // heirOf returns the home that has taken the place of another, or nil: a later one of the same
 // instance. A missing one also yields to its copy, and with strangers to any later one that was
 // found and is nobody's.

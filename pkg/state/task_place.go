@@ -126,6 +126,8 @@ func (x *txn) checkHold(p Placement, n *dcos.Node, def *dcos.App, role dcos.Role
 		return nil, nil, fmt.Errorf("%w: reservation %s is for app %s", dcos.ErrDenied, r.ID, r.App)
 	case r.Role == "":
 		return nil, nil, fmt.Errorf("%w: the volumes of reservation %s are being destroyed", dcos.ErrConflict, r.ID)
+	case View{x.t}.superseded(r):
+		return nil, nil, fmt.Errorf("%w: the restored masters have found newer volumes than those of reservation %s", dcos.ErrConflict, r.ID)
 	case !r.Role.Covers(role):
 		return nil, nil, fmt.Errorf("%w: reservation %s is for role %s, the task's is %s", dcos.ErrDenied, r.ID, r.Role, role)
 	}

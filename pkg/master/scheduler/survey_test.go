@@ -448,3 +448,18 @@ func TestAnInstanceThatWasDownInTheSnapshotWaitsForSilentNodes(t *testing.T) {
 	w.answer(1 - at)
 	w.wantVolumes(id, home.Volumes[0].ID)
 }
+
+func TestAPlacementFromBeforeAnAnswerDoesNotPassOverNewerData(t *testing.T) {
+	t.Parallel()
+	w, home := beforeRestore(t)
+	w.restoreMasters()
+	w.must(state.PutNode{Node: node(2, 4)}) // it joined after the snapshot, so nothing waits for it
+	w.answer(0, dcos.DiskVolume{ID: home.Volumes[0].ID, Epoch: home.Epoch, Sent: true})
+	w.answer(1)
+	stale, _ := w.core.Turn(w.now, w.store.View(), w.changes)
+	w.changes = nil
+	found := newer("/db", home.Instance, forgotten)
+	w.answer(2, found)
+	w.core.Done(w.now, w.apply(stale...), nil)
+	w.wantVolumes("/db", found.ID)
+}
