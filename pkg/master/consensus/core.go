@@ -299,6 +299,10 @@ func (c *Core) send(m *pb.Message) {
 		m = proto.CloneOf(m)
 		m.Commit = &commit
 	}
+	if m.GetType() == pb.MsgPreVote { // see commitByVote; raft ignores entries in this message
+		m = proto.CloneOf(m)
+		m.Entries = []*pb.Entry{{Index: new(c.applies.index), Term: new(c.applies.term)}}
+	}
 	b, err := proto.Marshal(m)
 	if err != nil {
 		panic(fmt.Sprintf("consensus: a message of raft cannot be encoded: %v", err))
@@ -344,6 +348,9 @@ func (c *Core) received(from dcos.MasterID, b []byte, snapshot bool) {
 	if m.GetType() == pb.MsgHeartbeat && m.GetTerm() >= c.term && m.GetCommit() > last {
 		c.stop(fmt.Errorf("%w: master %x knows that this one has acknowledged the log up to index %d, but the log ends at %d", ErrRolledBack, uint64(from), m.GetCommit(), last))
 		return
+	}
+	if m.GetType() == pb.MsgPreVote && len(m.GetEntries()) == 1 {
+		c.commitByVote(m.GetFrom(), m.GetTerm()-1, m.GetEntries()[0]) // it asks for the term after its own
 	}
 	_ = c.raw.Step(m)
 }

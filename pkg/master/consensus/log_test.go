@@ -273,6 +273,7 @@ func FuzzMessage(f *testing.F) {
 		{Type: pb.MsgHeartbeat.Enum(), Term: new(uint64(1))},
 		{Type: pb.MsgApp.Enum(), Term: new(uint64(2)), Index: new(uint64(1)), LogTerm: new(uint64(1)), Entries: []*pb.Entry{entry(2, 2, "x")}},
 		{Type: pb.MsgVote.Enum(), Term: new(uint64(3)), Index: new(uint64(9)), LogTerm: new(uint64(2))},
+		{Type: pb.MsgPreVote.Enum(), Term: new(uint64(3)), Entries: []*pb.Entry{{Index: new(uint64(2)), Term: new(uint64(1))}}},
 		{Type: pb.MsgReadIndex.Enum(), Entries: []*pb.Entry{{Data: []byte("c")}}},
 		{Type: pb.MsgSnap.Enum(), Term: new(uint64(4)), Snapshot: marker(5, 2)},
 	} {
@@ -287,7 +288,8 @@ func FuzzMessage(f *testing.F) {
 		first := marker(1, 1)
 		first.Metadata.ConfState.Voters = []uint64{1, 2, 3}
 		hard := &pb.HardState{Term: new(uint64(1)), Commit: new(uint64(1))} // see Log.check
-		c, err := NewCore(Config{ID: 1}, Recovered{Identity: Identity{"c", 1}, Snapshot: first, Hard: hard})
+		change := &pb.Entry{Type: pb.EntryConfChangeV2.Enum(), Index: new(uint64(2)), Term: new(uint64(1))}
+		c, err := NewCore(Config{ID: 1}, Recovered{Identity: Identity{"c", 1}, Snapshot: first, Hard: hard, Entries: []*pb.Entry{change}})
 		must(t, err)
 		seq := uint64(0)
 		for _, e := range []Event{Tick{}, Received{From: 2, Msg: b}, Tick{}} {

@@ -121,6 +121,28 @@ func (c *Core) answers(id uint64) bool {
 	return id == uint64(c.cfg.ID) || ok && c.ticks-at <= electionTicks/2
 }
 
+// commitByVote commits a change of members that a candidate has applied. Without
+// it, nobody might ever lead: the member with the longest log refuses its vote,
+// and by the members it knows, it is a learner or has no majority.
+func (c *Core) commitByVote(candidate, candidateTerm uint64, applied *pb.Entry) {
+	change := c.applies.conf.last
+	if c.leads || change <= c.hard.GetCommit() || change > applied.GetIndex() {
+		return
+	}
+	// Logs that share an entry share all earlier ones. A pending write may be
+	// replacing that entry; the candidate will ask again.
+	if term, err := c.mem.Term(applied.GetIndex()); err != nil || term != applied.GetTerm() || len(c.appends.pending) > 0 {
+		return
+	}
+	// Raft takes a commit index only from a leader. The candidate's term shuts out
+	// earlier leaders, whose logs may lack the entry.
+	_ = c.raw.Step(&pb.Message{
+		Type: pb.MsgHeartbeat.Enum(), From: &candidate, To: new(uint64(c.cfg.ID)),
+		Term: new(max(c.term, candidateTerm)), Commit: &change,
+	})
+	_ = c.raw.ForgetLeader()
+}
+
 func notMember(ok bool, id uint64) error {
 	if ok {
 		return nil

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	pb "go.etcd.io/raft/v3/raftpb"
+
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
 
@@ -462,4 +464,56 @@ func TestALeaderThatGotAChangeOfMembersBySnapshotAnnouncesCommits(t *testing.T) 
 	f.propose(nil)
 	w.settled()
 	w.checkAcked()
+}
+
+// The learner has the longer log, so it refuses its vote, and it has not heard
+// that its promotion is committed, so it does not campaign.
+func TestALearnerThatMissedItsPromotionLearnsOfItFromACandidate(t *testing.T) {
+	w := newWorld(t, 1, 2)
+	l := w.leader()
+	voter, learner := w.ms[3-l.id], w.join(3)
+	must(t, w.change(func(k Ticket) Event { return AddLearner{k, learner.id} }))
+	w.settled()
+	promotion := l.core.last + 1
+	w.drops = func(m *pb.Message) bool {
+		if m.GetTo() == uint64(learner.id) {
+			return m.GetCommit() >= promotion
+		}
+		return slices.ContainsFunc(m.GetEntries(), func(e *pb.Entry) bool { return e.GetIndex() > promotion })
+	}
+	l.ask(func(k Ticket) Event { return Promote{k, learner.id} }, func(Effect) {})
+	l.propose(nil)
+	w.run(300 * time.Millisecond)
+	l.crash()
+	w.drops = nil
+	if learner.core.voter() || voter.core.applies.index != promotion || learner.core.last <= voter.core.last {
+		t.Fatalf("the learner is not ahead, or both know the same members: %+v and %+v", learner.core.Status(), voter.core.Status())
+	}
+	clear(w.acked)
+	w.leader().propose(nil)
+	w.run(time.Second)
+	if len(w.acked) != 1 {
+		t.Fatalf("acknowledged: %v", w.acked)
+	}
+	w.checkAcked()
+}
+
+func TestACandidateWithAnotherLogCommitsNoChangeOfMembers(t *testing.T) {
+	w := newWorld(t, 1, 3)
+	old := w.leader()
+	w.settled()
+	w.isolate(old.id, true)
+	old.ask(func(k Ticket) Event { return AddLearner{k, 9} }, func(Effect) {})
+	w.run(5 * time.Second)
+	l := w.leader()
+	candidate := w.ms[6-old.id-l.id]
+	if change := old.core.applies.conf.last; candidate.core.applies.index != change {
+		t.Fatalf("the candidate has not applied another entry at %d: %+v", change, candidate.core.Status())
+	}
+	l.crash()
+	w.isolate(old.id, false)
+	w.settled()
+	if s := old.core.Status(); len(s.Learners) > 0 {
+		t.Fatalf("a change that was never committed took effect: %+v", s)
+	}
 }

@@ -36,6 +36,7 @@ type world struct {
 	loss    int           // percent of messages
 	slow    time.Duration // additional duration of an fsync
 	cut     map[[2]dcos.MasterID]bool
+	drops   func(*pb.Message) bool // chooses further messages to lose; may be nil
 	trace   hash.Hash64
 	leaders map[dcos.Term]dcos.MasterID
 	hashes  map[dcos.Index]uint64
@@ -244,6 +245,9 @@ func (m *member) carry(f Effect) {
 		}))
 	case Send:
 		m.sent++
+		if msg := (&pb.Message{}); w.drops != nil && decode(f.Msg, msg) == nil && w.drops(msg) {
+			return
+		}
 		w.deliver(m.id, f.To, func(to *member) { to.step(Received{From: m.id, Msg: f.Msg}) })
 	case SendSnapshot:
 		m.sendSnapshot(f)
