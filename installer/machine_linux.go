@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/dcos-go/dcos/pkg/agent/network"
+	"github.com/dcos-go/dcos/pkg/machine/network"
 )
 
 // Host is the machine on which this process runs.

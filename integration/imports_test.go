@@ -162,12 +162,25 @@ func checkImports(table map[string]row, from row, f *sourceFile) []string {
 			out = append(out, fmt.Sprintf("%s: imports %s, which is not in integration/levels.txt", f.at(spec), target))
 		case from.kind == "test" && target != "pkg/client" && to.kind != "test":
 			out = append(out, fmt.Sprintf("%s: imports %s: tests of the binary may only import pkg/client", f.at(spec), target))
+		case reachesIntoARole(from.path, target):
+			out = append(out, fmt.Sprintf("%s: imports %s, which belongs to one role: move what both need to a shared package", f.at(spec), target))
 		case from.kind != "test" && to.level >= from.level:
 			out = append(out, fmt.Sprintf("%s: %s (level %d) imports %s (level %d): packages may only import lower levels; to communicate upwards watch state, or define an interface in the consumer",
 				f.at(spec), from.path, from.level, target, to.level))
 		}
 	}
 	return out
+}
+
+// reachesIntoARole reports whether an import leads into pkg/master or pkg/agent from the other
+// one, or from what both share.
+func reachesIntoARole(from, to string) bool {
+	top := func(dir string) string {
+		name, _, _ := strings.Cut(strings.TrimPrefix(dir, "pkg/"), "/")
+		return name
+	}
+	above := []string{"api", "node", "cli", "sim", "bench", "cmd", "docs"}
+	return (top(to) == "master" || top(to) == "agent") && top(from) != top(to) && !slices.Contains(above, top(from))
 }
 
 // checkPackages checks rules that apply to packages as a whole.

@@ -119,7 +119,7 @@ func localNames(f *sourceFile) map[string]string {
 // rule.
 func TestImportsRulesFindEveryBreach(t *testing.T) {
 	t.Parallel()
-	const table = "0 pkg/low pure\n1 pkg/mid step\n2 pkg/top edge\n2 pkg/client edge\n9 integration test\n9 integration/hosts test\n"
+	const table = "0 pkg/low pure\n1 pkg/mid step\n2 pkg/top edge\n2 pkg/client edge\n0 pkg/master/x pure\n9 integration test\n9 integration/hosts test\n"
 	long := strings.Repeat("//\n", maxFileLines) + "// Package x.\npackage x\n"
 	for _, tt := range []struct{ name, file, source, want string }{
 		{"clock", "pkg/low/a.go", "import \"time\"\nvar x = time.Now()", "pkg/low/a.go:4: time.Now in a pure"},
@@ -144,6 +144,7 @@ func TestImportsRulesFindEveryBreach(t *testing.T) {
 		{"dot import", "pkg/low/a.go", "import . \"strings\"", "dot import of strings"},
 		{"upward", "pkg/mid/a.go", "import _ \"" + modulePath + "/pkg/top\"", "pkg/mid/a.go:3: pkg/mid (level 1) imports pkg/top (level 2)"},
 		{"sideways", "pkg/client/a.go", "import _ \"" + modulePath + "/pkg/top\"", "may only import lower levels"},
+		{"into a role", "pkg/top/a.go", "import _ \"" + modulePath + "/pkg/master/x\"", "belongs to one role"},
 		{"downward", "pkg/top/a.go", "import _ \"" + modulePath + "/pkg/low\"", ""},
 		{"upward from a test", "pkg/mid/a_test.go", "import _ \"" + modulePath + "/pkg/top\"", ""},
 		{"inside view", "integration/a_test.go", "import _ \"" + modulePath + "/pkg/low\"", "integration/a_test.go:3: imports pkg/low: tests of the binary"},

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/service"
+	"github.com/dcos-go/dcos/pkg/master/workloads/service"
 )
 
 // restoreScripts returns a directory with the scripts of a restore, and a function that

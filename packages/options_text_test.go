@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/dcos-go/dcos/packages"
-	"github.com/dcos-go/dcos/pkg/master/app"
+	"github.com/dcos-go/dcos/pkg/master/workloads/app"
 )
 
 // awkward is a text that means something in every format that packages write.

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/dcos-go/dcos/packages"
-	"github.com/dcos-go/dcos/pkg/master/app"
+	"github.com/dcos-go/dcos/pkg/master/workloads/app"
 )
 
 func TestPostgreSQLWritesNoSecretToADiskAndQuotesIt(t *testing.T) {

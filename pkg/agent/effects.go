@@ -35,8 +35,8 @@ type (
 		User   string
 		Logins []dcos.Artifact
 		// Config is a config.json from a secret, which takes the place of Logins.
-		Config []byte
-		Walled bool // as in dcos.Process
+		Config   []byte
+		Isolated bool // as in dcos.Process
 	}
 	// CreateSandbox creates the task's directory, unless it exists. Shared names
 	// directories that all containers of a pod can write to.
@@ -48,11 +48,11 @@ type (
 	// FetchArtifacts downloads files into the task's directory. They replace existing
 	// files of the same name.
 	FetchArtifacts struct {
-		Task   dcos.TaskID
-		App    dcos.AppID
-		Dir    string
-		All    []dcos.Artifact
-		Walled bool // as in dcos.Process
+		Task     dcos.TaskID
+		App      dcos.AppID
+		Dir      string
+		All      []dcos.Artifact
+		Isolated bool // as in dcos.Process
 	}
 	// AttachVolumes gives persistent volumes to a task, and creates missing ones.
 	// Borrowed volumes stay as they are and must exist.

@@ -3,7 +3,7 @@ package agent
 import (
 	"time"
 
-	"github.com/dcos-go/dcos/pkg/machine/pulse"
+	"github.com/dcos-go/dcos/pkg/machine/coarse"
 )
 
 const (
@@ -16,7 +16,7 @@ const (
 )
 
 // beatSooner returns how much earlier than after every the next beat should leave to save
-// wake-ups. In a small cluster it leaves at this process's pulse. In a large one the leader's
+// wake-ups. In a small cluster it leaves at this process's tick. In a large one the leader's
 // wake-ups matter more, so agents whose clocks agree send in bunches.
 func beatSooner(every time.Duration) time.Duration {
 	if every > smallClusterBeat {
@@ -26,9 +26,9 @@ func beatSooner(every time.Duration) time.Duration {
 	if every < smallClusterBeat {
 		return 0
 	}
-	sooner := every - pulse.Round(every)
+	sooner := every - coarse.Round(every)
 	if sooner < -beatSlack {
-		sooner += pulse.Every
+		sooner += coarse.Every
 	}
 	return sooner
 }

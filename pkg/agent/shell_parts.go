@@ -164,7 +164,7 @@ type Tables interface {
 type Parts struct {
 	Runtime   Runtime
 	Images    Images // optional: without it the node runs no images
-	Walled    Images // the same for the tasks of teams
+	Isolated  Images // the same for the tasks of teams
 	Prober    Prober // optional: without it no check has a result
 	Sandboxes Sandboxes
 	Fetcher   Fetcher // optional: without it the node downloads no artifacts

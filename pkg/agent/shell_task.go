@@ -126,8 +126,8 @@ func (a *Agent) createSandbox(e CreateSandbox) {
 
 func (a *Agent) pull(ctx context.Context, e PullImage) {
 	images := a.p.Images
-	if e.Walled {
-		images = a.p.Walled
+	if e.Isolated {
+		images = a.p.Isolated
 	}
 	if images == nil {
 		a.put(ImageReady{Task: e.Task, Err: fmt.Errorf("%w: this node cannot run images", dcos.ErrInvalid)})
@@ -164,7 +164,7 @@ func (a *Agent) logins(ctx context.Context, e PullImage) (_ *dcos.Logins, remove
 	}
 	dir, err := a.p.Sandboxes.Create(id, e.User)
 	if err == nil {
-		err = a.fetch(ctx, e.App, dir, e.Logins, e.Walled)
+		err = a.fetch(ctx, e.App, dir, e.Logins, e.Isolated)
 	}
 	if err != nil {
 		remove()
@@ -175,7 +175,7 @@ func (a *Agent) logins(ctx context.Context, e PullImage) (_ *dcos.Logins, remove
 
 func (a *Agent) fetchArtifacts(ctx context.Context, e FetchArtifacts) {
 	begin := time.Now()
-	err := a.fetch(ctx, e.App, e.Dir, e.All, e.Walled)
+	err := a.fetch(ctx, e.App, e.Dir, e.All, e.Isolated)
 	if err == nil {
 		a.p.Log.Info("artifacts are in the sandbox", "task", e.Task, "artifacts", len(e.All), "took", time.Since(begin))
 	}
@@ -183,9 +183,9 @@ func (a *Agent) fetchArtifacts(ctx context.Context, e FetchArtifacts) {
 }
 
 // fetch downloads files into a directory when it is the app's turn.
-func (a *Agent) fetch(ctx context.Context, app dcos.AppID, dir string, all []dcos.Artifact, walled bool) error {
+func (a *Agent) fetch(ctx context.Context, app dcos.AppID, dir string, all []dcos.Artifact, isolated bool) error {
 	fetcher := a.p.Fetcher
-	if walled {
+	if isolated {
 		fetcher = a.p.Outside
 	}
 	if fetcher == nil {

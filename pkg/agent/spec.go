@@ -144,7 +144,7 @@ func kindOf(l *dcos.Launch, f Facts) dcos.Kind {
 	return dcos.KindProcess
 }
 
-func walled(l *dcos.Launch) bool { return l.Process != nil && l.Process.Walled }
+func isolated(l *dcos.Launch) bool { return l.Process != nil && l.Process.Isolated }
 
 func userOf(l *dcos.Launch, img *dcos.Unpacked) string {
 	if l.User == "" && img != nil {
@@ -171,7 +171,7 @@ func sandboxOwner(l *dcos.Launch, img *dcos.Unpacked) string {
 // pullOf returns the request to pull a launch's image, with the registry credentials
 // from its secret, or else those among its artifacts.
 func pullOf(l *dcos.Launch) PullImage {
-	p := PullImage{Task: l.Task, Ref: l.Image, Force: l.ForcePull, App: l.App, Config: l.Logins, Walled: walled(l)}
+	p := PullImage{Task: l.Task, Ref: l.Image, Force: l.ForcePull, App: l.App, Config: l.Logins, Isolated: isolated(l)}
 	for _, a := range l.Fetch {
 		if len(p.Config) == 0 && holdsLogins(a) {
 			p.Logins, p.User = append(p.Logins, a), sandboxOwner(l, &dcos.Unpacked{})
@@ -245,7 +245,7 @@ func environ(l *dcos.Launch, img *dcos.Unpacked, f Facts, kind dcos.Kind) ([]str
 		}
 	} else {
 		env["HOME"] = sandbox
-		if walled(l) && l.User == dcos.TeamUser(l.App) { // the machine has no name for it
+		if isolated(l) && l.User == dcos.TeamUser(l.App) { // the machine has no name for it
 			env["USER"] = string(dcos.GroupRole(l.App))
 		}
 		env["DCOS_BINARY"] = f.Binary

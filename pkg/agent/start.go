@@ -122,7 +122,7 @@ func (c *Core) prepare(now time.Time, t *task, p *process) {
 	case p.sandbox == nil:
 		c.await(t, p, stepSandbox, CreateSandbox{Task: l.Task, User: sandboxOwner(l, p.image), Shared: sharedBy(l)})
 	case len(l.Fetch) > 0 && !p.fetched:
-		c.await(t, p, stepFetch, FetchArtifacts{Task: l.Task, App: l.App, Dir: p.sandbox.Dir, All: l.Fetch, Walled: walled(l)})
+		c.await(t, p, stepFetch, FetchArtifacts{Task: l.Task, App: l.App, Dir: p.sandbox.Dir, All: l.Fetch, Isolated: isolated(l)})
 	default:
 		c.start(now, t, p)
 	}

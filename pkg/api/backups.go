@@ -7,7 +7,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/walls"
+	"github.com/dcos-go/dcos/pkg/master/access/isolation"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -15,8 +15,8 @@ import (
 // a series. That takes the data out of tasks or into others, which is what exec allows.
 func (s State) MayReachBackups(r *http.Request, p dcos.BackupPlace) error {
 	who, exec := PrincipalOf(r.Context()), auth.Permission{Path: auth.AppsPath, Action: auth.ActionExec}
-	if !hasAllApps(who, auth.ActionWrite) { // the walls ask for exec on the id
-		if err := (warden{who: who}).allow("the backup", walls.HostPath(p.HostPath())); err != nil {
+	if !hasAllApps(who, auth.ActionWrite) { // isolation asks for exec on the id
+		if err := (warden{who: who}).allow("the backup", isolation.HostPath(p.HostPath())); err != nil {
 			return err
 		}
 	} else if err := auth.Allow(who, exec); err != nil {

@@ -8,14 +8,14 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/app"
-	"github.com/dcos-go/dcos/pkg/master/service"
+	"github.com/dcos-go/dcos/pkg/master/workloads/app"
+	"github.com/dcos-go/dcos/pkg/master/workloads/service"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
 // MayJoin returns an error if commands define an app on a network, or with a secret or a priority,
 // for which the request's principal has no grant. Whoever may change what an app runs reaches its
-// networks, reads its secrets and has its priority, so only scaling is exempt. It includes the walls of teams.
+// networks, reads its secrets and has its priority, so only scaling is exempt. It includes the isolation of teams.
 func MayJoin(r *http.Request, v state.View, cmds ...state.Command) error {
 	for _, c := range state.Effects(cmds...) {
 		var err error
@@ -35,7 +35,7 @@ func MayJoin(r *http.Request, v state.View, cmds ...state.Command) error {
 			return err
 		}
 	}
-	return mayPassWalls(PrincipalOf(r.Context()), v, cmds)
+	return mayLeaveIsolation(PrincipalOf(r.Context()), v, cmds)
 }
 
 // MayDefine returns an error if this master's configuration or the principal's grants forbid the
@@ -46,7 +46,7 @@ func (s State) MayDefine(p auth.Principal, a *dcos.App) error {
 
 func mayJoin(p auth.Principal, a *dcos.App) error {
 	for _, name := range a.Overlay.Names() {
-		if name == dcos.DefaultNetwork || a.Walled && name == string(dcos.GroupRole(a.ID)) {
+		if name == dcos.DefaultNetwork || a.Isolated && name == string(dcos.GroupRole(a.ID)) {
 			continue
 		}
 		if err := auth.Allow(p, auth.Permission{Path: auth.NetworksPath + "/" + name, Action: auth.ActionWrite}); err != nil {
@@ -85,7 +85,7 @@ func mayRank(r *http.Request, a *dcos.App) error {
 
 func onlyScales(v state.View, a *dcos.App) bool {
 	row, ok := v.App(a.ID)
-	return ok && !row.Deleting && row.App.Walled == a.Walled && !slices.ContainsFunc(app.Changed(row.App, a), func(field string) bool {
+	return ok && !row.Deleting && row.App.Isolated == a.Isolated && !slices.ContainsFunc(app.Changed(row.App, a), func(field string) bool {
 		return field != "instances" && field != "scaling.instances" && field != "autoscale.suspended"
 	})
 }

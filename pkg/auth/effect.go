@@ -73,7 +73,7 @@ func Permissions() []Permission {
 // CheckEffect returns dcos.ErrInvalid for a grant that allows no request. It is for
 // grants that are being given: stored ones stay valid.
 func CheckEffect(g dcos.Grant) error {
-	if opensWall(g) {
+	if relaxesIsolation(g) {
 		return nil
 	}
 	var paths, actions []string

@@ -74,7 +74,7 @@ func TestCertificatesFromAClockThatWasAheadAreReplaced(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		s := freshClusterKeys(t)
-		k := NewKeeper(issued(t, s, "n1", 400*day), dir, slog.New(slog.DiscardHandler))
+		k := NewRenewer(issued(t, s, "n1", 400*day), dir, slog.New(slog.DiscardHandler))
 		k.renewIfDue(t.Context(), func(context.Context) (*link.Credentials, error) { return issued(t, s, "n1", 0), nil })
 		if err := CheckCredentials(k.Credentials(), time.Now()); err != nil {
 			t.Errorf("the machine's: %v", err)

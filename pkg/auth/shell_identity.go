@@ -10,9 +10,9 @@ import (
 	"github.com/dcos-go/dcos/pkg/peer/link"
 )
 
-// Keeper holds a machine's certificate for one role and renews it in time. It
+// Renewer holds a machine's certificate for one role and renews it in time. It
 // is safe for concurrent use.
-type Keeper struct {
+type Renewer struct {
 	dir string
 	log *slog.Logger
 	now atomic.Pointer[link.Credentials]
@@ -22,26 +22,26 @@ type Keeper struct {
 	renewing sync.Mutex
 }
 
-// The keeper checks the clock often, because a timer does not notice that the machine
+// The renewer checks the clock often, because a timer does not notice that the machine
 // was suspended or that its clock was set.
 const (
-	keeperInterval = 10 * time.Second
-	keeperRetry    = time.Minute
+	renewerInterval = 10 * time.Second
+	renewerRetry    = time.Minute
 )
 
-// NewKeeper returns a keeper for credentials that are already stored in dir.
-func NewKeeper(c *link.Credentials, dir string, log *slog.Logger) *Keeper {
-	k := &Keeper{dir: dir, log: log}
+// NewRenewer returns a renewer for credentials that are already stored in dir.
+func NewRenewer(c *link.Credentials, dir string, log *slog.Logger) *Renewer {
+	k := &Renewer{dir: dir, log: log}
 	k.now.Store(c)
 	return k
 }
 
 // Credentials returns the current credentials. It has the signature that
 // link.Config needs.
-func (k *Keeper) Credentials() *link.Credentials { return k.now.Load() }
+func (k *Renewer) Credentials() *link.Credentials { return k.now.Load() }
 
 // Trouble returns why the certificate is neither valid nor replaced, or nil.
-func (k *Keeper) Trouble() error {
+func (k *Renewer) Trouble() error {
 	if err := k.failed.Load(); err != nil && CheckCredentials(k.Credentials(), time.Now()) != nil {
 		return *err
 	}
@@ -51,7 +51,7 @@ func (k *Keeper) Trouble() error {
 // Run renews the certificate until ctx ends, and then returns nil. renew
 // requests a new certificate for the same identity, and is called every minute
 // until it succeeds, more often while the certificate is not valid. A new certificate is used after it has been stored.
-func (k *Keeper) Run(ctx context.Context, renew func(ctx context.Context) (*link.Credentials, error)) error {
+func (k *Renewer) Run(ctx context.Context, renew func(ctx context.Context) (*link.Credentials, error)) error {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
@@ -66,23 +66,23 @@ func (k *Keeper) Run(ctx context.Context, renew func(ctx context.Context) (*link
 
 // renewIfDue renews the certificate if necessary and returns when to check
 // again.
-func (k *Keeper) renewIfDue(ctx context.Context, renew func(ctx context.Context) (*link.Credentials, error)) time.Duration {
+func (k *Renewer) renewIfDue(ctx context.Context, renew func(ctx context.Context) (*link.Credentials, error)) time.Duration {
 	err := k.Ensure(ctx, func(c *link.Credentials) bool { return !due(c.Certificate.Leaf, time.Now()) }, renew)
 	if err == nil {
-		return keeperInterval
+		return renewerInterval
 	}
 	old := k.Credentials()
 	if ctx.Err() == nil {
 		k.log.Warn("cannot renew the certificate", "machine", old.Self.String(), "expires", old.Certificate.Leaf.NotAfter, "error", err)
 	}
 	if CheckCredentials(old, time.Now()) != nil {
-		return keeperInterval
+		return renewerInterval
 	}
-	return keeperRetry
+	return renewerRetry
 }
 
 // Ensure renews the certificate now, unless the credentials are good.
-func (k *Keeper) Ensure(ctx context.Context, good func(*link.Credentials) bool, renew func(ctx context.Context) (*link.Credentials, error)) error {
+func (k *Renewer) Ensure(ctx context.Context, good func(*link.Credentials) bool, renew func(ctx context.Context) (*link.Credentials, error)) error {
 	k.renewing.Lock()
 	defer k.renewing.Unlock()
 	if good(k.Credentials()) {

@@ -142,7 +142,7 @@ func TestSecretsAreStoredForTheirOwnerOnly(t *testing.T) {
 	}
 }
 
-func TestKeeperRenewsInTimeAndTriesAgain(t *testing.T) {
+func TestRenewerRenewsInTimeAndTriesAgain(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
@@ -153,7 +153,7 @@ func TestKeeperRenewsInTimeAndTriesAgain(t *testing.T) {
 			t.Fatal(err)
 		}
 		begun := time.Now()
-		k := NewKeeper(first, dir, slog.New(slog.DiscardHandler))
+		k := NewRenewer(first, dir, slog.New(slog.DiscardHandler))
 		var asked []time.Duration
 		renew := func(context.Context) (*link.Credentials, error) {
 			asked = append(asked, time.Since(begun))

@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/keeper/wal"
+	"github.com/dcos-go/dcos/pkg/postgres/wal"
 )
 
 const (

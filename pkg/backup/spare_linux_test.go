@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/keeper/wal"
+	"github.com/dcos-go/dcos/pkg/postgres/wal"
 )
 
 func TestABackupThatHasLostDataOrMayBeTornReplacesNoSoundOne(t *testing.T) {

@@ -114,7 +114,7 @@ func suite() []benchmark {
 		{[]string{"team-read-app", "team-list"}, teamSpeed},
 		{fleetRows(), withFleet},
 		{[]string{"fleet-reconnect"}, reconnect},
-		{[]string{"steered-cpu", "steered-memory"}, steered},
+		{[]string{"steered-cpu", "steered-memory"}, autoscaled},
 		{[]string{"offer-pass"}, offerPass},
 		{[]string{"framework-offer", "framework-launch", "framework-memory"}, withFrameworks},
 		{[]string{"vip-connect"}, vipConnect},

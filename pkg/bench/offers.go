@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/offer"
+	"github.com/dcos-go/dcos/pkg/master/frameworks/offer"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 

@@ -11,9 +11,9 @@ import (
 	"github.com/dcos-go/dcos/pkg/cloud"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/manifest/poolfile"
-	"github.com/dcos-go/dcos/pkg/master/cost"
-	"github.com/dcos-go/dcos/pkg/master/demand"
-	"github.com/dcos-go/dcos/pkg/master/scheduler"
+	"github.com/dcos-go/dcos/pkg/master/capacity/cost"
+	"github.com/dcos-go/dcos/pkg/master/capacity/scaleup"
+	"github.com/dcos-go/dcos/pkg/master/scheduling/scheduler"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -97,7 +97,7 @@ func poolPlan(_ context.Context, b *bench) ([]figure, error) {
 			return nil, err
 		}
 		from := time.Now()
-		if len(demand.Plan(v, scheduler.Waiting(v, v.Time()), scheduler.Market(v, v.Time()))) == 0 {
+		if len(scaleup.Plan(v, scheduler.Waiting(v, v.Time()), scheduler.PoolOptions(v, v.Time()))) == 0 {
 			return nil, fmt.Errorf("no machine is planned for %d tasks", b.mixed)
 		}
 		ms = append(ms, float64(time.Since(from))/1e6)

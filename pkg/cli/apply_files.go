@@ -20,7 +20,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/input"
 	"github.com/dcos-go/dcos/pkg/manifest"
 	"github.com/dcos-go/dcos/pkg/manifest/compose"
-	"github.com/dcos-go/dcos/pkg/master/apply"
+	"github.com/dcos-go/dcos/pkg/master/workloads/apply"
 )
 
 // bundle is what files ask of a cluster.

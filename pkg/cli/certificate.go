@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dcos-go/dcos/pkg/client"
-	"github.com/dcos-go/dcos/pkg/master/issuer"
+	"github.com/dcos-go/dcos/pkg/master/traffic/issuer"
 )
 
 func certificateCommand(e *Env) *cobra.Command {

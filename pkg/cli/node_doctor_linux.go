@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dcos-go/dcos/installer"
+	"github.com/dcos-go/dcos/pkg/agent/subscriber"
 	"github.com/dcos-go/dcos/pkg/config"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/machine/doctor"
@@ -50,7 +51,7 @@ func nodeDoctor(e *Env) []*cobra.Command {
 		if err != nil {
 			role = "" // the configuration given is another one
 		}
-		machine := facts.Examine(cmd.Context(), conf, role, node.Running(conf.DataDir))
+		machine := examineMachine(cmd.Context(), conf, role)
 		found := machine.Judge()
 		t := newTable("AREA", "", "WHAT", "TO DO")
 		bad := 0
@@ -108,7 +109,7 @@ func doctorStep(ctx context.Context, e *Env, step string) error {
 		if err != nil {
 			return err
 		}
-		return answer.Encode(facts.Examine(ctx, conf, q.Role, node.Running(conf.DataDir)))
+		return answer.Encode(examineMachine(ctx, conf, q.Role))
 	}
 	var probes []doctor.Probe
 	if err := json.NewDecoder(io.LimitReader(in, maxStep)).Decode(&probes); err != nil {
@@ -131,3 +132,12 @@ func doctorStep(ctx context.Context, e *Env, step string) error {
 
 // maxStep bounds what a step reads.
 const maxStep = 16 << 20
+
+// examineMachine returns the facts of this machine, with the ports on which its edge should listen.
+func examineMachine(ctx context.Context, conf config.Config, role string) doctor.Facts {
+	f := facts.Examine(ctx, conf, role, node.Running(conf.DataDir))
+	if f.Role != "master" {
+		f.EdgePorts, _ = subscriber.EdgePorts(filepath.Join(conf.DataDir, "agent", "tables"), f.Address) // the agent names a damaged file
+	}
+	return f
+}

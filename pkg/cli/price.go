@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dcos-go/dcos/pkg/client"
-	"github.com/dcos-go/dcos/pkg/master/cost"
+	"github.com/dcos-go/dcos/pkg/master/capacity/cost"
 )
 
 func priceCommand(e *Env) *cobra.Command {

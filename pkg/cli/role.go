@@ -10,7 +10,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/share"
+	"github.com/dcos-go/dcos/pkg/master/scheduling/share"
 )
 
 func roleCommand(e *Env) *cobra.Command {

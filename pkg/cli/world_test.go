@@ -33,8 +33,8 @@ import (
 	"github.com/dcos-go/dcos/pkg/catalog"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/repository"
-	"github.com/dcos-go/dcos/pkg/master/scheduler"
+	"github.com/dcos-go/dcos/pkg/master/scheduling/scheduler"
+	"github.com/dcos-go/dcos/pkg/master/workloads/repository"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 

@@ -17,7 +17,7 @@ type App struct {
 	Env       map[string]string `cbor:"6,keyasint,omitempty"`
 	Labels    map[string]string `cbor:"7,keyasint,omitempty"`
 	Instances uint32            `cbor:"8,keyasint"`
-	// Need is what each instance asks for, without ports. See Booking for what it takes.
+	// Need is what each instance asks for, without ports. See Allocation for what it takes.
 	Need         resource.Set `cbor:"9,keyasint"`
 	Container    *Container   `cbor:"10,keyasint,omitempty"`
 	Ports        []PortDef    `cbor:"11,keyasint,omitempty"`
@@ -97,8 +97,8 @@ type App struct {
 	Framework *FrameworkOf `cbor:"213,keyasint,omitempty" since:"4"`
 	// Autoscale, if set, lets the leader set Instances.
 	Autoscale *Autoscale `cbor:"270,keyasint,omitempty" since:"4"`
-	// Walled is set for what a team runs on the overlay; see Process.Walled. No document names it.
-	Walled bool `cbor:"520,keyasint,omitempty" json:",omitempty" since:"4"`
+	// Isolated is set for what a team runs on the overlay; see Process.Isolated. No document names it.
+	Isolated bool `cbor:"520,keyasint,omitempty" json:"Walled,omitempty" since:"4"`
 }
 
 // Done reports whether a task has done the work of an app that runs once. A command of

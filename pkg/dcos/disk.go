@@ -42,17 +42,17 @@ func (a *App) ChoosesDisks() bool {
 	return slices.ContainsFunc(a.VolumeMounts(), func(v VolumeMount) bool { return v.Persistent != nil && v.Persistent.Disk != nil })
 }
 
-// BookedSize returns what a volume of a size takes of its reservation, and so of the data disk.
+// AllocatedSize returns what a volume of a size takes of its reservation, and so of the data disk.
 // One on a further disk takes 1 MiB for the agent's records, so no reservation is ever empty.
-func BookedSize(size resource.Scalar, further bool) resource.Scalar {
+func AllocatedSize(size resource.Scalar, further bool) resource.Scalar {
 	if further {
 		return resource.Whole(1)
 	}
 	return size
 }
 
-// Booked returns the volume's BookedSize.
-func (v *Volume) Booked() resource.Scalar { return BookedSize(v.Size, v.Disk != "") }
+// Allocated returns the volume's AllocatedSize.
+func (v *Volume) Allocated() resource.Scalar { return AllocatedSize(v.Size, v.Disk != "") }
 
 // Capacity returns how many MiB the volume may hold.
 func (v *Volume) Capacity() resource.Scalar { return cmp.Or(v.Whole, v.Size) }

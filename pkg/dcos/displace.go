@@ -9,7 +9,7 @@ import (
 // Claim keeps room on a node for a waiting task, while the tasks that give way to it end.
 type Claim struct {
 	Node NodeID `cbor:"1,keyasint"`
-	// Need is what the task will book, with the host ports that it names. Gap is that of its Booking.
+	// Need is what the task will book, with the host ports that it names. Gap is that of its Allocation.
 	Need resource.Set    `cbor:"2,keyasint"`
 	Gap  resource.Scalar `cbor:"3,keyasint,omitempty"`
 }

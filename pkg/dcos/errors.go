@@ -77,3 +77,6 @@ func (e *InvalidFields) Error() string {
 
 // Unwrap returns ErrInvalid.
 func (e *InvalidFields) Unwrap() error { return ErrInvalid }
+
+// RepairCommand repairs one master while a majority of the masters runs.
+const RepairCommand = "systemctl stop dcos; dcos master wipe --yes && systemctl start dcos"

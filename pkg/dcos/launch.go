@@ -53,7 +53,7 @@ type Launch struct {
 	// MaxRunMillis is as in App.
 	MaxRunMillis int64 `cbor:"226,keyasint,omitempty"`
 	// BestEffort tasks run in what others leave idle. Need is what any task has asked for,
-	// whatever is booked for it.
+	// whatever is allocated for it.
 	BestEffort bool `cbor:"245,keyasint,omitempty"`
 }
 

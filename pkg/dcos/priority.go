@@ -48,7 +48,7 @@ func (p Priority) valid() bool { return p >= PriorityBestEffort && p <= Priority
 // BestEffort reports whether the app's tasks run in what others leave idle.
 func (a *App) BestEffort() bool { return a.Priority == PriorityBestEffort }
 
-// Rightsize says which of an app's resources are booked by their use, not as asked.
+// Rightsize says which of an app's resources are allocated by their use, not as asked.
 type Rightsize string
 
 // The settings for right-sizing.
@@ -88,7 +88,7 @@ func (r Rightsize) Over(stored Rightsize) Rightsize {
 	return r.Stored()
 }
 
-// Allowed returns the part of a size that the setting lets be booked. The rest is zero.
+// Allowed returns the part of a size that the setting lets be allocated. The rest is zero.
 func (r Rightsize) Allowed(s Size) Size {
 	switch r {
 	case RightsizeAll:

@@ -25,9 +25,9 @@ type Process struct {
 	ReadOnly     bool     `cbor:"11,keyasint,omitempty" since:"2"` // mount the image's file system read-only
 	Session      Session  `cbor:"195,keyasint,omitempty" since:"4"`
 	Argv0        string   `cbor:"227,keyasint,omitempty" since:"4"` // as in App; not with an image
-	// Walled keeps the task, and what is fetched for it, from the cluster's machines and from the
+	// Isolated keeps the task, and what is fetched for it, from the cluster's machines and from the
 	// files that other tasks leave on them.
-	Walled bool `cbor:"520,keyasint,omitempty" json:",omitempty" since:"4"`
+	Isolated bool `cbor:"520,keyasint,omitempty" json:"Walled,omitempty" since:"4"`
 }
 
 // Session says that a task is started for a client that attaches to it.

@@ -180,7 +180,7 @@ type TaskHold struct {
 	// Guest means that an older group of the same default executor holds the executor's resources.
 	Guest bool `cbor:"215,keyasint,omitempty" since:"4"`
 
-	// Asked and BestEffort are those of the task's Booking.
+	// Asked and BestEffort are those of the task's Allocation.
 	Asked      Size `cbor:"245,keyasint,omitempty" since:"4"`
 	BestEffort bool `cbor:"246,keyasint,omitempty" since:"4"`
 

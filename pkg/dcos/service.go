@@ -40,9 +40,9 @@ type Service struct {
 	Racks map[string]string `cbor:"13,keyasint,omitempty" since:"4"`
 	// Certificates is nil unless its tasks have certificates.
 	Certificates *ServiceCertificates `cbor:"460,keyasint,omitempty" since:"4"`
-	// Role and Walled are those of its instances. They are set if it was installed in a team.
-	Role   RoleID `cbor:"520,keyasint,omitempty" json:",omitempty" since:"4"`
-	Walled bool   `cbor:"521,keyasint,omitempty" json:",omitempty" since:"4"`
+	// Role and Isolated are those of its instances. They are set if it was installed in a team.
+	Role     RoleID `cbor:"520,keyasint,omitempty" json:",omitempty" since:"4"`
+	Isolated bool   `cbor:"521,keyasint,omitempty" json:"Walled,omitempty" since:"4"`
 }
 
 // ServiceConfig is one configuration of a service. It never changes. It is kept

@@ -144,7 +144,7 @@ type Task struct {
 
 	Node  NodeID       `cbor:"8,keyasint,omitempty"`
 	Epoch Epoch        `cbor:"9,keyasint,omitempty"`
-	Need  resource.Set `cbor:"10,keyasint"` // what is booked, with its host ports once it is placed; see Asked
+	Need  resource.Set `cbor:"10,keyasint"` // what is allocated, with its host ports once it is placed; see Asked
 	// Ports are the host ports in the order of the app's port definitions.
 	Ports []uint16 `cbor:"11,keyasint,omitempty"`
 

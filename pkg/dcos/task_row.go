@@ -81,7 +81,7 @@ func AppendTask(b []byte, k *Task) (out []byte, ok bool) {
 	}
 	if k.Hold != nil {
 		field(22)
-		b = appendBooking(b, k.Hold)
+		b = appendAllocation(b, k.Hold)
 	}
 	if k.Health != 0 {
 		unsigned(23, uint64(k.Health))
@@ -94,14 +94,14 @@ const cborTrue = 0xf5
 
 // A hold that only books is a map with an empty reservation, then Asked, then perhaps BestEffort.
 const (
-	bookingBegin      = "\x01\x60\x18\xf5"
-	bookingBestEffort = "\x18\xf6\xf5"
+	allocationBegin      = "\x01\x60\x18\xf5"
+	allocationBestEffort = "\x18\xf6\xf5"
 )
 
-func appendBooking(b []byte, h *TaskHold) []byte {
-	b = append(append(b, plaincbor.Map<<5|(2+hashBit(h.BestEffort))), bookingBegin...)
+func appendAllocation(b []byte, h *TaskHold) []byte {
+	b = append(append(b, plaincbor.Map<<5|(2+hashBit(h.BestEffort))), allocationBegin...)
 	if b = appendSet(b, new(h.Asked.Set())); h.BestEffort {
-		b = append(b, bookingBestEffort...)
+		b = append(b, allocationBestEffort...)
 	}
 	return b
 }
@@ -211,7 +211,7 @@ func (r *taskReader) taskField(k *Task, key byte, shared Interner) {
 	case 21:
 		k.Unreachable = Time(r.Number())
 	case 22:
-		k.Hold = r.booking()
+		k.Hold = r.allocation()
 	case 23:
 		k.Health = Health(r.UpTo(math.MaxUint32))
 	default: // Exit is rare
@@ -219,11 +219,11 @@ func (r *taskReader) taskField(k *Task, key byte, shared Interner) {
 	}
 }
 
-// booking reads what appendBooking writes.
-func (r *taskReader) booking() *TaskHold {
+// allocation reads what appendAllocation writes.
+func (r *taskReader) allocation() *TaskHold {
 	fields := r.Head(plaincbor.Map)
 	h := &TaskHold{BestEffort: fields == 3}
-	r.expect(bookingBegin)
+	r.expect(allocationBegin)
 	var asked resource.Set
 	r.Fields(func(key byte) {
 		if r.setField(&asked, key); key > 2 {
@@ -231,7 +231,7 @@ func (r *taskReader) booking() *TaskHold {
 		}
 	})
 	if h.Asked = SizeOf(asked); h.BestEffort {
-		r.expect(bookingBestEffort)
+		r.expect(allocationBestEffort)
 	} else if fields != 2 {
 		r.Fail()
 	}

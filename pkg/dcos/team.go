@@ -41,9 +41,9 @@ func TeamUser(id AppID) string {
 	return fmt.Sprintf("%d:%[1]d", first+binary.BigEndian.Uint32(sum[:])%count)
 }
 
-// PutInsideWalls puts an app on the network of its team.
-func (a *App) PutInsideWalls() {
-	a.Walled, a.Network, a.Overlay = true, NetworkOverlay, Networks(GroupRole(a.ID))
+// Isolate puts an app on the network of its team.
+func (a *App) Isolate() {
+	a.Isolated, a.Network, a.Overlay = true, NetworkOverlay, Networks(GroupRole(a.ID))
 }
 
 // WallsPath is a path of grants. It has one below it for each thing that a definition may ask for only with write on

@@ -85,7 +85,7 @@ func (a *App) StopFirst() bool { return a.Fence != FenceNone || a.Resident() }
 func (a *App) ReservedResources() resource.Set {
 	s := a.Need
 	for _, v := range a.Persistent() {
-		s.Disk += BookedSize(v.Persistent.Size, v.Persistent.Disk != nil)
+		s.Disk += AllocatedSize(v.Persistent.Size, v.Persistent.Disk != nil)
 	}
 	return s
 }

@@ -32,7 +32,7 @@ type agentFiles struct {
 	id      dcos.NodeID
 	cluster string
 	gossip  [][]byte
-	keeper  *auth.Keeper
+	renewer *auth.Renewer
 }
 
 func (f *agentFiles) checkpoint() string { return filepath.Join(f.dir, "checkpoint") }
@@ -68,7 +68,7 @@ func openAgentFiles(ctx context.Context, p *process, log *slog.Logger) (*agentFi
 		return nil, err
 	}
 	f.cluster = creds.Self.Cluster
-	f.keeper = auth.NewKeeper(creds, f.dir, log)
+	f.renewer = auth.NewRenewer(creds, f.dir, log)
 	return f, nil
 }
 

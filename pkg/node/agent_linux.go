@@ -24,16 +24,16 @@ import (
 	"github.com/dcos-go/dcos/pkg/agent/sandbox"
 	"github.com/dcos-go/dcos/pkg/agent/subscriber"
 	"github.com/dcos-go/dcos/pkg/api"
-	"github.com/dcos-go/dcos/pkg/api/door"
+	"github.com/dcos-go/dcos/pkg/api/legacy"
 	mesosapi "github.com/dcos-go/dcos/pkg/api/mesos"
 	v1 "github.com/dcos-go/dcos/pkg/api/v1"
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/config"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/journal"
+	"github.com/dcos-go/dcos/pkg/machine/coarse"
 	"github.com/dcos-go/dcos/pkg/machine/facts"
-	"github.com/dcos-go/dcos/pkg/machine/pulse"
-	"github.com/dcos-go/dcos/pkg/master/consensus"
+	"github.com/dcos-go/dcos/pkg/master/cluster/consensus"
 	"github.com/dcos-go/dcos/pkg/peer/link"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -79,7 +79,7 @@ func newLocalAgent(ctx context.Context, p *process) (_ *localAgent, err error) {
 	if a.files, err = openAgentFiles(ctx, p, p.log); err != nil {
 		return nil, err
 	}
-	a.listener = link.NewListener(a.port, p.linkConfig(a.files.keeper.Credentials))
+	a.listener = link.NewListener(a.port, p.linkConfig(a.files.renewer.Credentials))
 	if err := a.openRuntime(); err != nil {
 		return nil, err
 	}
@@ -250,7 +250,7 @@ func (a *localAgent) parts() ([]part, error) {
 	}, agent.Parts{
 		Runtime: agentRuntime{a.runtime}, Images: a.images, Sandboxes: a.sandboxes, Fetcher: a.fetcher, Volumes: a.mover, Journal: a.checkpoint, Names: names, Tables: a.tables,
 		Outside:       a.fetcher.Outside(a.runtime.Inside),
-		Walled:        &image.Walled{Store: a.images, Closed: a.fetcher.Outside(a.runtime.Inside).Closed, Open: a.runtime.Network().OpenToTeams},
+		Isolated:      &image.Isolated{Store: a.images, Closed: a.fetcher.Outside(a.runtime.Inside).Closed, Open: a.runtime.Network().OpenToTeams},
 		Prober:        prober,
 		ServeExecutor: a.serveExecutor, Look: watch.Look, Rank: watch.Rank,
 		Master: a.nextMaster, Dial: a.dial, Probe: link.Probe, Usage: nodeUse(a.c.DataDir), TaskUse: tasksUse(meter), Weigh: weigher{a.runtime, a.sandboxes}.weigh, Now: a.runtime.Now, Log: a.log,
@@ -260,7 +260,7 @@ func (a *localAgent) parts() ([]part, error) {
 	}
 	a.records = nil
 	sessions := console.New(console.Config{Runtime: a.runtime, Logs: a.sandboxes, Log: a.log})
-	table, err := api.NewTable(a.moverRoutes(), a.rebootRoutes(api.IsOwn), a.keyRoutes(), door.AgentRoutes(a.runtime, a.log), mesosapi.AgentRoutes(mesosapi.AgentConfig{Node: a.node.ID, Console: sessions, Usage: taskUsage{meter, a.sandboxes}.all, Log: a.log}), v1.AgentRoutes(v1.AgentConfig{
+	table, err := api.NewTable(a.moverRoutes(), a.rebootRoutes(api.IsOwn), a.keyRoutes(), legacy.AgentRoutes(a.runtime, a.log), mesosapi.AgentRoutes(mesosapi.AgentConfig{Node: a.node.ID, Console: sessions, Usage: taskUsage{meter, a.sandboxes}.all, Log: a.log}), v1.AgentRoutes(v1.AgentConfig{
 		Node: a.node.ID, Cluster: a.files.cluster, Logs: a.sandboxes, Files: a.sandboxes, Own: a.ownLog(), Images: a.images,
 		Usage: taskUsage{meter, a.sandboxes}, Console: sessions, Figures: prober, Log: a.log,
 	}))
@@ -293,7 +293,7 @@ func (a *localAgent) parts() ([]part, error) {
 		{"API of the agent", func(ctx context.Context) error {
 			return api.Serve(ctx, api.PeerListener(ctx, accept, a.listener.Addr()), h, true, a.log)
 		}},
-		{"agent certificate", func(ctx context.Context) error { return a.files.keeper.Run(ctx, a.renew) }},
+		{"agent certificate", func(ctx context.Context) error { return a.files.renewer.Run(ctx, a.renew) }},
 		{"masters", a.trackMasters},
 		{"leader by gossip", a.followLeader},
 		{"images", a.images.Run},
@@ -323,7 +323,7 @@ func (a *localAgent) watchCapacity(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-look.C:
-			look.Reset(pulse.Round(capacityInterval))
+			look.Reset(coarse.Round(capacityInterval))
 		}
 		now, next, err := facts.CurrentCapacity(a.c, had, size)
 		if err != nil {

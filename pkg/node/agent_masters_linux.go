@@ -22,7 +22,7 @@ func (a *localAgent) dial(ctx context.Context, addr string) (net.Conn, error) {
 	if addr == "" {
 		return nil, fmt.Errorf("%w: no master is known", dcos.ErrUnavailable)
 	}
-	return link.Dial(ctx, addr, link.ProtoAgent, a.linkConfig(a.files.keeper.Credentials), link.Expect{Role: dcos.RoleMaster})
+	return link.Dial(ctx, addr, link.ProtoAgent, a.linkConfig(a.files.renewer.Credentials), link.Expect{Role: dcos.RoleMaster})
 }
 
 // nextMaster returns the address of the master to try next. It alternates
@@ -60,7 +60,7 @@ func (a *localAgent) renew(ctx context.Context) (*link.Credentials, error) {
 	if a.master != nil {
 		return a.files.issue(a.master.files)
 	}
-	had := a.files.keeper.Credentials()
+	had := a.files.renewer.Credentials()
 	j := auth.Joining{Role: dcos.RoleAgent, ID: string(a.files.id), Cluster: a.files.cluster, Build: config.Version, Level: config.FeatureLevel, Had: had}
 	ask := func(addr string) (*auth.Joined, error) { return auth.Renew(ctx, addr, had, j) }
 	if expired := auth.CheckExpiry(had, time.Now()); expired != nil {
@@ -89,7 +89,7 @@ func (a *localAgent) renew(ctx context.Context) (*link.Credentials, error) {
 
 // whyAlone says what may keep the agent from the masters.
 func (a *localAgent) whyAlone() string {
-	if err := a.files.keeper.Trouble(); err != nil {
+	if err := a.files.renewer.Trouble(); err != nil {
 		return ": " + err.Error()
 	}
 	if a.master != nil {
@@ -123,7 +123,7 @@ func (a *localAgent) fetchKeys(ctx context.Context) ([][]byte, uint64, error) {
 	masters := a.knownMasters()
 	for i := range masters {
 		addr := masters[(i+int(a.dials.Load()))%len(masters)] // spread the agents over the masters
-		keys, serial, err := auth.GossipKeys(ctx, addr, a.files.keeper.Credentials())
+		keys, serial, err := auth.GossipKeys(ctx, addr, a.files.renewer.Credentials())
 		if err == nil {
 			return keys, serial, a.files.keep(keys)
 		}

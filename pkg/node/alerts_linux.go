@@ -3,7 +3,7 @@ package node
 import (
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/alert"
+	"github.com/dcos-go/dcos/pkg/master/monitoring/alert"
 )
 
 // newAlerts returns what tells receivers about problems. The API gives it their source.

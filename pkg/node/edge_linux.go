@@ -16,27 +16,27 @@ func floatingFile(dataDir string) string { return filepath.Join(dataDir, "agent"
 
 // edgeParts adds the node's edge to c, and returns the parts that it needs.
 func (a *localAgent) edgeParts(c *subscriber.Config) []part {
-	keeper := floating.New(floating.Config{
+	holder := floating.New(floating.Config{
 		Node: a.node.ID, File: floatingFile(a.c.DataDir), Log: a.log, Changed: func() { a.tables.Recheck() },
 	})
 	e := edge.New(edge.Config{
-		Dir: edgeDir(a.c.DataDir), Node: a.node.ID, Shelter: a.runtime.Shelter, Floating: keeper, Listens: a.runtime.OpenEdge, Log: a.log,
+		Dir: edgeDir(a.c.DataDir), Node: a.node.ID, Shelter: a.runtime.Shelter, Floating: holder, Listens: a.runtime.OpenEdge, Log: a.log,
 		Waiting: func() { a.tables.Report() },
 	})
 	a.reboots.finish = e.Finish
 	a.reboots.handOver = func(ctx context.Context) func() {
-		e.Leave(ctx, func() { keeper.Abstain(true) })
-		return func() { keeper.Abstain(false); e.Stay(ctx) }
+		e.Leave(ctx, func() { holder.Abstain(true) })
+		return func() { holder.Abstain(false); e.Stay(ctx) }
 	}
-	c.Edge, c.Kernels = e, append(c.Kernels, floatingProblem{keeper})
-	return []part{{"edge", e.Run}, {"floating address", keeper.Run}}
+	c.Edge, c.Kernels = e, append(c.Kernels, floatingProblem{holder})
+	return []part{{"edge", e.Run}, {"floating address", holder.Run}}
 }
 
 // floatingProblem shows the operator what is wrong with the floating address.
-type floatingProblem struct{ keeper *floating.Keeper }
+type floatingProblem struct{ holder *floating.Holder }
 
 // Follow implements subscriber.Kernel.
-func (f floatingProblem) Follow(context.Context, table.Network) error { return f.keeper.Problem() }
+func (f floatingProblem) Follow(context.Context, table.Network) error { return f.holder.Problem() }
 
 // stopEdge gives up the floating address and ends the edge. An agent that only restarts must
 // not call it, even if it has no tasks: its edge leads to those of other nodes.

@@ -6,7 +6,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/api"
 	mesosapi "github.com/dcos-go/dcos/pkg/api/mesos"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/framework"
+	"github.com/dcos-go/dcos/pkg/master/frameworks/framework"
 )
 
 // newFrameworks returns the master's end of the scheduler API.

@@ -13,8 +13,8 @@ import (
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/machine/pulse"
-	"github.com/dcos-go/dcos/pkg/master/consensus"
+	"github.com/dcos-go/dcos/pkg/machine/coarse"
+	"github.com/dcos-go/dcos/pkg/master/cluster/consensus"
 	"github.com/dcos-go/dcos/pkg/peer/membership"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -96,7 +96,7 @@ func (m *master) rotateKeys(ctx context.Context, l leadership) error {
 			}
 			select {
 			case <-term.Done():
-			case <-pulse.After(keysAskInterval):
+			case <-coarse.After(keysAskInterval):
 			}
 		}
 	}

@@ -8,8 +8,8 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/journal"
-	"github.com/dcos-go/dcos/pkg/master/consensus"
-	"github.com/dcos-go/dcos/pkg/master/history"
+	"github.com/dcos-go/dcos/pkg/master/cluster/consensus"
+	"github.com/dcos-go/dcos/pkg/master/monitoring/history"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -63,7 +63,7 @@ func (m *master) historyBeyond(held consensus.LogExtent, last dcos.Index, at dco
 	if !held.Alone {
 		m.log.Warn("the log ends before the history of this master: unless the master was wiped, its disk has lost the end of the log",
 			"log", logDir, "log_end", held.Last, "history", historyDir, "history_end", last, "history_time", at.String(),
-			"next", "the other masters send the missing entries; if nobody wiped this master, check its disk and then run on it: "+consensus.RepairCommand)
+			"next", "the other masters send the missing entries; if nobody wiped this master, check its disk and then run on it: "+dcos.RepairCommand)
 		return
 	}
 	note := fmt.Sprintf(`The log of this master in

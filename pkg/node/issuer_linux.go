@@ -4,7 +4,7 @@ import (
 	"crypto/rand"
 
 	"github.com/dcos-go/dcos/pkg/auth"
-	"github.com/dcos-go/dcos/pkg/master/issuer"
+	"github.com/dcos-go/dcos/pkg/master/traffic/issuer"
 )
 
 // newIssuer returns what keeps the certificates of routes while this master leads.

@@ -14,7 +14,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/rekey"
+	"github.com/dcos-go/dcos/pkg/master/cluster/rekey"
 	"github.com/dcos-go/dcos/pkg/peer/link"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -69,7 +69,7 @@ func (m *master) sendKeys(ctx context.Context, keys *auth.ClusterKeys, told *syn
 		all.Go(func() { // ends with ctx
 			// Only the address in the state counts: whoever has the old keys can gossip another.
 			to := api.NewPeer(func(ctx context.Context) (net.Conn, error) {
-				return link.Dial(ctx, row.Peer, link.ProtoAPI, m.linkConfig(m.files.keeper.Credentials), link.Expect{Role: dcos.RoleMaster, ID: dcos.MasterIdentity("", row.ID).ID})
+				return link.Dial(ctx, row.Peer, link.ProtoAPI, m.linkConfig(m.files.renewer.Credentials), link.Expect{Role: dcos.RoleMaster, ID: dcos.MasterIdentity("", row.ID).ID})
 			})
 			defer to.Close()
 			if text, err := auth.EncodeClusterKeys(keys); err == nil && post(ctx, to, offerRoute, keyOffer{text}, nil) == nil {

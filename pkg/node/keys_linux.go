@@ -12,7 +12,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/consensus"
+	"github.com/dcos-go/dcos/pkg/master/cluster/consensus"
 	"github.com/dcos-go/dcos/pkg/peer/link"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -159,12 +159,12 @@ func (m *master) takeStep(ctx context.Context) error {
 	if err := m.files.follow(m.raft.View()); err != nil {
 		return err
 	}
-	had := m.files.keeper.Credentials()
-	if err := m.files.keeper.Ensure(ctx, func(c *link.Credentials) bool { return m.files.secrets().Issued(c) }, m.renew); err != nil {
+	had := m.files.renewer.Credentials()
+	if err := m.files.renewer.Ensure(ctx, func(c *link.Credentials) bool { return m.files.secrets().Issued(c) }, m.renew); err != nil {
 		return err
 	}
 	m.listener.CloseUntrusted()
-	if !had.CA.Equal(m.files.keeper.Credentials().CA) { // forward no more writes over connections that will be cut
+	if !had.CA.Equal(m.files.renewer.Credentials().CA) { // forward no more writes over connections that will be cut
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		for _, p := range m.peers {
@@ -250,7 +250,7 @@ func (m *master) keyRoutes() api.Dialect {
 
 func (m *master) answerStep(ctx context.Context, s keyStep) stepAnswer {
 	err := m.takeStep(ctx)
-	return s.answer(m.files.keeper.Credentials(), err)
+	return s.answer(m.files.renewer.Credentials(), err)
 }
 
 // keyRoutes returns the agent's part in a rotation. The request only makes it renew its
@@ -262,9 +262,9 @@ func (a *localAgent) keyRoutes() api.Dialect {
 			if err := api.ReadJSON(r, &s); err != nil {
 				return none, err
 			}
-			err := a.files.keeper.Ensure(r.Context(), s.reached, a.renew)
+			err := a.files.renewer.Ensure(r.Context(), s.reached, a.renew)
 			a.listener.CloseUntrusted()
-			return s.answer(a.files.keeper.Credentials(), err), nil
+			return s.answer(a.files.renewer.Credentials(), err), nil
 		}),
 	}}
 }

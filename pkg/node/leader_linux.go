@@ -12,8 +12,8 @@ import (
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/config"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/machine/pulse"
-	"github.com/dcos-go/dcos/pkg/master/roster"
+	"github.com/dcos-go/dcos/pkg/machine/coarse"
+	"github.com/dcos-go/dcos/pkg/master/cluster/roster"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -55,7 +55,7 @@ func (m *master) lead(ctx context.Context, l leadership) error {
 			}
 			select {
 			case <-term.Done():
-			case <-pulse.After(m.maintainPause()):
+			case <-coarse.After(m.maintainPause()):
 			}
 		}
 		if ctx.Err() == nil {
@@ -67,10 +67,10 @@ func (m *master) lead(ctx context.Context, l leadership) error {
 	}
 }
 
-// maintainPause lets a sole master sleep until its next pulse.
+// maintainPause lets a sole master sleep until its next tick.
 func (m *master) maintainPause() time.Duration {
 	if s := m.raft.Stats(); len(s.Voters)+len(s.Learners) == 1 {
-		return pulse.Every
+		return coarse.Every
 	}
 	return maintainInterval
 }

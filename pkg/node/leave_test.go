@@ -20,7 +20,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/config"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/consensus"
+	"github.com/dcos-go/dcos/pkg/master/cluster/consensus"
 )
 
 // group is a group of masters in this process, each with its own loopback

@@ -16,7 +16,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/config"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/journal"
-	"github.com/dcos-go/dcos/pkg/master/consensus"
+	"github.com/dcos-go/dcos/pkg/master/cluster/consensus"
 	"github.com/dcos-go/dcos/pkg/peer/link"
 )
 
@@ -31,13 +31,13 @@ import (
 //	replaced       its number before `dcos master wipe`, until it is a member again
 //	wiped          its log and snapshots from before, for as long
 type masterFiles struct {
-	dir    string
-	id     dcos.MasterID
-	held   atomic.Pointer[auth.ClusterKeys] // nil until loaded
-	keeper *auth.Keeper
-	log    journal.FS
-	snaps  journal.FS
-	joined *auth.Joined // nil unless this start joined a cluster
+	dir     string
+	id      dcos.MasterID
+	held    atomic.Pointer[auth.ClusterKeys] // nil until loaded
+	renewer *auth.Renewer
+	log     journal.FS
+	snaps   journal.FS
+	joined  *auth.Joined // nil unless this start joined a cluster
 
 	changing sync.Mutex                      // see changeKeys
 	awaited  atomic.Pointer[<-chan struct{}] // see briefly
@@ -110,7 +110,7 @@ func openMaster(ctx context.Context, c config.Config, dev bool, advertise string
 	if err != nil {
 		return nil, err
 	}
-	m.keeper = auth.NewKeeper(creds, m.dir, log)
+	m.renewer = auth.NewRenewer(creds, m.dir, log)
 	return m, nil
 }
 

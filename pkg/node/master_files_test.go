@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/consensus"
+	"github.com/dcos-go/dcos/pkg/master/cluster/consensus"
 )
 
 // bootstrap stays in the configuration, and must not create a new cluster over the old one.
@@ -59,7 +59,7 @@ func TestAMasterThatHasLostItsCertificateMakesAnother(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if of, _ := now.keeper.Credentials().Self.Master(); now.raft() != m.files.raft() || of != m.files.id {
+		if of, _ := now.renewer.Credentials().Self.Master(); now.raft() != m.files.raft() || of != m.files.id {
 			t.Errorf("identity %v with a certificate of %x, want %v", now.raft(), uint64(of), m.files.raft())
 		}
 	}

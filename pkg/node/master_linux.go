@@ -13,23 +13,23 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/packages"
-	"github.com/dcos-go/dcos/pkg/agent/fetch"
 	"github.com/dcos-go/dcos/pkg/api"
+	"github.com/dcos-go/dcos/pkg/api/appproxy"
 	"github.com/dcos-go/dcos/pkg/api/gateway"
-	"github.com/dcos-go/dcos/pkg/api/portal"
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/catalog"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/alert"
-	"github.com/dcos-go/dcos/pkg/master/consensus"
-	"github.com/dcos-go/dcos/pkg/master/dispatch"
-	"github.com/dcos-go/dcos/pkg/master/framework"
-	"github.com/dcos-go/dcos/pkg/master/history"
-	"github.com/dcos-go/dcos/pkg/master/meter"
-	"github.com/dcos-go/dcos/pkg/master/pool"
-	"github.com/dcos-go/dcos/pkg/master/repository"
-	"github.com/dcos-go/dcos/pkg/master/scheduler"
-	"github.com/dcos-go/dcos/pkg/master/signon"
+	"github.com/dcos-go/dcos/pkg/master/access/signon"
+	"github.com/dcos-go/dcos/pkg/master/capacity/pool"
+	"github.com/dcos-go/dcos/pkg/master/cluster/consensus"
+	"github.com/dcos-go/dcos/pkg/master/frameworks/framework"
+	"github.com/dcos-go/dcos/pkg/master/monitoring/alert"
+	"github.com/dcos-go/dcos/pkg/master/monitoring/history"
+	"github.com/dcos-go/dcos/pkg/master/monitoring/meter"
+	"github.com/dcos-go/dcos/pkg/master/scheduling/scheduler"
+	"github.com/dcos-go/dcos/pkg/master/workloads/dispatch"
+	"github.com/dcos-go/dcos/pkg/master/workloads/repository"
+	"github.com/dcos-go/dcos/pkg/outbound"
 	"github.com/dcos-go/dcos/pkg/peer/link"
 )
 
@@ -56,13 +56,13 @@ type master struct {
 	growth     growth
 	moves      rebalancing
 	scaling    *scaling
-	pools      *pool.Keeper
+	pools      *pool.Provisioner
 	alerts     *alert.Sender
 	signOn     *signon.Broker
 	lostWrites string // names acknowledged writes that are known to be lost, for the status
 	packages   *repository.Repositories
 	gateway    *gateway.Gateway
-	portal     *portal.Portal
+	appProxy   *appproxy.Proxy
 
 	memberLock ctxLock // held while this leader changes the group of masters
 	rowLock    ctxLock // held while this leader writes the masters' rows
@@ -106,7 +106,7 @@ func newMaster(ctx context.Context, p *process) (_ *master, err error) {
 	}
 	m.compareHistory()
 	m.scaling = newScaling(m.raft.View)
-	links := p.linkConfig(m.files.keeper.Credentials)
+	links := p.linkConfig(m.files.renewer.Credentials)
 	links.Boot, links.ForNewcomers = true, m.forNewcomers()
 	m.listener = link.NewListener(m.peerPort, links)
 	m.gate = auth.NewGate(m.loginKeys, nil)
@@ -145,8 +145,8 @@ func (m *master) close() {
 	if m.gateway != nil {
 		m.gateway.Close()
 	}
-	if m.portal != nil {
-		m.portal.Close()
+	if m.appProxy != nil {
+		m.appProxy.Close()
 	}
 }
 
@@ -163,10 +163,10 @@ func (m *master) parts() ([]part, error) {
 	m.pools = m.newPools(lead)
 	m.alerts = m.newAlerts(lead)
 	m.gateway = gateway.New(gateway.Config{Feed: m.raft, Dial: m.dialAgent, Log: m.log})
-	m.signOn = signon.New(signon.Config{Proposer: m.raft, Feed: m.raft, Lead: lead.Lead, Keys: m.files.secrets, Dial: fetch.Dialer(m.ownPorts).DialContext, Log: m.log})
+	m.signOn = signon.New(signon.Config{Proposer: m.raft, Feed: m.raft, Lead: lead.Lead, Keys: m.files.secrets, Dial: outbound.Dialer(m.ownPorts).DialContext, Log: m.log})
 	users := api.Credentials{Bearers: m.gate, Feed: m.raft}
 	var err error
-	if m.portal, err = portal.New(portal.Config{Feed: m.raft, Auth: users, ClusterKeys: m.files.secrets, Limits: m.limits(), Log: m.log}); err != nil {
+	if m.appProxy, err = appproxy.New(appproxy.Config{Feed: m.raft, Auth: users, ClusterKeys: m.files.secrets, Limits: m.limits(), Log: m.log}); err != nil {
 		return nil, err
 	}
 	table, err := m.table(m.apiState())
@@ -181,11 +181,11 @@ func (m *master) parts() ([]part, error) {
 		ClusterKeys: m.files.secrets,
 		Admit:       m.admit, Leave: m.leave, Claim: m.claim, Notice: m.notice, Log: m.log,
 	})
-	secure, plain, err := m.door(public)
+	secure, plain, err := m.withLegacy(public)
 	if err != nil {
 		return nil, err
 	}
-	front, err := m.publicAPI(m.portal.Before(secure))
+	front, err := m.publicAPI(m.appProxy.Before(secure))
 	if err != nil {
 		return nil, err
 	}
@@ -198,7 +198,7 @@ func (m *master) parts() ([]part, error) {
 		{"raft connections", m.serveRaft},
 		{"joins", func(ctx context.Context) error { return joins.Run(ctx, m.listener) }},
 		{"binary for pools", m.serveBoot},
-		{"certificate", func(ctx context.Context) error { return m.files.keeper.Run(ctx, m.renew) }},
+		{"certificate", func(ctx context.Context) error { return m.files.renewer.Run(ctx, m.renew) }},
 		{"leader", func(ctx context.Context) error { return m.lead(ctx, lead) }},
 		{"own row", m.reportRow},
 		{"own start", m.proveStart},
@@ -273,7 +273,7 @@ func (m *master) dialMaster(ctx context.Context, to dcos.MasterID, proto string)
 		return nil, fmt.Errorf("%w: the address of master %x is not known yet", dcos.ErrUnavailable, uint64(to))
 	}
 	dial := func(ctx context.Context, addr string) (net.Conn, error) {
-		return link.Dial(ctx, addr, proto, m.linkConfig(m.files.keeper.Credentials),
+		return link.Dial(ctx, addr, proto, m.linkConfig(m.files.renewer.Credentials),
 			link.Expect{Role: dcos.RoleMaster, ID: dcos.MasterIdentity("", to).ID})
 	}
 	if moved, ok := m.gossipAddress(to); ok && moved != addr {

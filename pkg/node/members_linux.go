@@ -11,7 +11,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/roster"
+	"github.com/dcos-go/dcos/pkg/master/cluster/roster"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 

@@ -7,8 +7,8 @@ import (
 	"runtime/metrics"
 	"time"
 
-	"github.com/dcos-go/dcos/pkg/machine/pages"
-	"github.com/dcos-go/dcos/pkg/machine/pulse"
+	"github.com/dcos-go/dcos/pkg/machine/coarse"
+	"github.com/dcos-go/dcos/pkg/machine/rss"
 )
 
 // A busy master may hold as much garbage as live memory, which is the runtime's
@@ -66,7 +66,7 @@ func tuneGC(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case at = <-t.C:
-			t.Reset(pulse.Round(gcInterval))
+			t.Reset(coarse.Round(gcInterval))
 		}
 		metrics.Read(sum)
 		if pace.observe(sum[0].Value.Uint64()) {
@@ -102,7 +102,7 @@ func (a *localAgent) unmapStartPages(ctx context.Context) error {
 	}
 	rest(ctx, startOver)
 	debug.FreeOSMemory()
-	if err := pages.UnmapBinary(); err != nil {
+	if err := rss.UnmapBinary(); err != nil {
 		a.log.Debug("cannot unmap the binary's pages", "err", err)
 	}
 	<-ctx.Done()

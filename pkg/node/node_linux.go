@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/journal"
-	"github.com/dcos-go/dcos/pkg/master/consensus"
+	"github.com/dcos-go/dcos/pkg/master/cluster/consensus"
 )
 
 // Ready describes a running dev cluster to its user.

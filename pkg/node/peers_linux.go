@@ -9,7 +9,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/config"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/machine/pulse"
+	"github.com/dcos-go/dcos/pkg/machine/coarse"
 	"github.com/dcos-go/dcos/pkg/peer/membership"
 )
 
@@ -72,7 +72,7 @@ func (p *process) trackMasters(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-pulse.After(mastersRound):
+		case <-coarse.After(mastersRound):
 		}
 	}
 	for members := range p.gossip.Changes(ctx) {

@@ -20,7 +20,7 @@ func TestListedPermissionsAreThoseOfTheRoutes(t *testing.T) {
 		{Path: auth.PrioritiesPath + "/high", Action: auth.ActionWrite}: true, {Path: auth.PrioritiesPath + "/critical", Action: auth.ActionWrite}: true,
 	}
 	m := testMaster(t)
-	for _, d := range append(m.dialects(apitest.New().State()), api.Dialect{Routes: m.portal.Routes()}) {
+	for _, d := range append(m.dialects(apitest.New().State()), api.Dialect{Routes: m.appProxy.Routes()}) {
 		for _, r := range d.Routes {
 			if r.Access == api.Permitted {
 				needed[r.Need] = true

@@ -11,18 +11,18 @@ import (
 	"github.com/dcos-go/dcos/pkg/cloud/command"
 	"github.com/dcos-go/dcos/pkg/cloud/openstack"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/pool"
-	"github.com/dcos-go/dcos/pkg/master/secret"
+	"github.com/dcos-go/dcos/pkg/master/access/secret"
+	"github.com/dcos-go/dcos/pkg/master/capacity/pool"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
 // newPools returns what rents and returns machines while this master leads.
-func (m *master) newPools(lead leadership) *pool.Keeper {
+func (m *master) newPools(lead leadership) *pool.Provisioner {
 	var seen func(state.View)
 	if m.dev { // it may be killed at any moment; for other masters, trackMasters is soon enough
 		seen = m.noteRented
 	}
-	return pool.NewKeeper(pool.Config{
+	return pool.NewProvisioner(pool.Config{
 		Proposer: m.raft, Feed: m.raft, Lead: lead.Lead, Open: m.openProvider, UserData: m.userData, Log: m.log, Seen: seen,
 		Secret: func(v state.View, id dcos.SecretID) ([]byte, error) { return secret.Stored(v, m.files.secrets(), id) },
 	})

@@ -18,9 +18,9 @@ import (
 	"github.com/dcos-go/dcos/pkg/agent/sandbox"
 	"github.com/dcos-go/dcos/pkg/config"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/machine/coarse"
 	"github.com/dcos-go/dcos/pkg/machine/facts"
-	"github.com/dcos-go/dcos/pkg/machine/pulse"
-	"github.com/dcos-go/dcos/pkg/master/consensus"
+	"github.com/dcos-go/dcos/pkg/master/cluster/consensus"
 	"github.com/dcos-go/dcos/pkg/peer/link"
 	"github.com/dcos-go/dcos/pkg/peer/membership"
 )
@@ -200,7 +200,7 @@ func (p *process) allParts(ctx context.Context) ([]part, error) {
 	if p.gossip, err = p.startGossip(ctx); err != nil {
 		return nil, err
 	}
-	pulse.Begin() // gossip has just started its timers, which cannot be moved
+	coarse.Begin() // gossip has just started its timers, which cannot be moved
 	parts := []part{{"gossip", p.gossip.Run}}
 	if p.master != nil {
 		own, err := p.master.parts()

@@ -10,7 +10,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/reboot"
+	"github.com/dcos-go/dcos/pkg/master/cluster/reboot"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 

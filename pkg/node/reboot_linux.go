@@ -12,7 +12,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/machine/facts"
-	"github.com/dcos-go/dcos/pkg/master/reboot"
+	"github.com/dcos-go/dcos/pkg/master/cluster/reboot"
 )
 
 // rebootRoute is where masters and agents take the leader's orders to reboot.

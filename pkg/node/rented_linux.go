@@ -142,7 +142,7 @@ func (a *localAgent) sendNotice(ctx context.Context, at time.Time) error {
 	masters = slices.Compact(slices.Sorted(slices.Values(masters)))
 	answers := make(chan error, len(masters))
 	for _, addr := range masters {
-		go func() { answers <- auth.Notice(ctx, addr, a.files.keeper.Credentials(), time.Until(at)) }() // ends with ctx
+		go func() { answers <- auth.Notice(ctx, addr, a.files.renewer.Credentials(), time.Until(at)) }() // ends with ctx
 	}
 	all := fmt.Errorf("%w: no master has taken the notice", dcos.ErrUnavailable)
 	for range masters {

@@ -19,8 +19,8 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/journal"
 	"github.com/dcos-go/dcos/pkg/machine/facts"
-	"github.com/dcos-go/dcos/pkg/master/consensus"
-	"github.com/dcos-go/dcos/pkg/master/rekey"
+	"github.com/dcos-go/dcos/pkg/master/cluster/consensus"
+	"github.com/dcos-go/dcos/pkg/master/cluster/rekey"
 	"github.com/dcos-go/dcos/pkg/peer/link"
 )
 

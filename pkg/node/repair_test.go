@@ -14,7 +14,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/config"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/consensus"
+	"github.com/dcos-go/dcos/pkg/master/cluster/consensus"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -99,7 +99,7 @@ func TestAMasterWhoseIDIsDamagedIsWiped(t *testing.T) {
 				t.Fatal(err)
 			}
 			_, err = openMaster(t.Context(), c, false, c.Advertise, quiet)
-			if err == nil || !NeedsOperator(err) || !strings.Contains(err.Error(), file) || !strings.Contains(err.Error(), consensus.RepairCommand) {
+			if err == nil || !NeedsOperator(err) || !strings.Contains(err.Error(), file) || !strings.Contains(err.Error(), dcos.RepairCommand) {
 				t.Errorf("start: %v, want the file and the repair", err)
 			}
 			s, err := OpenStopped(c, quiet)

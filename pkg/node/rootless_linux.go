@@ -9,7 +9,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/agent/container"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/launch"
+	"github.com/dcos-go/dcos/pkg/master/workloads/launch"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 

@@ -174,7 +174,7 @@ func (a *localAgent) startNames() {
 	}
 	names, err := resolver.Start(resolver.Config{
 		Dir: namesDir(a.c.DataDir), Shelter: a.runtime.Shelter, Log: a.log, Hostname: a.hostname, Addr: a.machine().Addr,
-		Ask: func(w wire.Watch) { a.core.AskNames(w) }, Walled: a.runtime.Network().Walled,
+		Ask: func(w wire.Watch) { a.core.AskNames(w) }, Isolated: a.runtime.Network().Isolated,
 	})
 	if err != nil {
 		a.log.Warn("tasks use the machine's name servers and cannot resolve the names of apps", "why", err)

@@ -15,8 +15,8 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/machine/pulse"
-	"github.com/dcos-go/dcos/pkg/master/size"
+	"github.com/dcos-go/dcos/pkg/machine/coarse"
+	"github.com/dcos-go/dcos/pkg/master/scheduling/size"
 )
 
 const (
@@ -41,7 +41,7 @@ func (s *sizes) run(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 		case <-tick.C:
-			tick.Reset(pulse.Round(copySizesEvery))
+			tick.Reset(coarse.Round(copySizesEvery))
 			l, _ := s.m.raft.Leadership()
 			fresh := l.Term != term
 			if fresh {

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/dispatch"
-	"github.com/dcos-go/dcos/pkg/master/size"
+	"github.com/dcos-go/dcos/pkg/master/scheduling/size"
+	"github.com/dcos-go/dcos/pkg/master/workloads/dispatch"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/backup"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/secret"
-	"github.com/dcos-go/dcos/pkg/master/snapshots"
+	"github.com/dcos-go/dcos/pkg/master/access/secret"
+	"github.com/dcos-go/dcos/pkg/master/cluster/snapshots"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 

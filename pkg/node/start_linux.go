@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/machine/pulse"
-	"github.com/dcos-go/dcos/pkg/master/consensus"
-	"github.com/dcos-go/dcos/pkg/master/roster"
+	"github.com/dcos-go/dcos/pkg/machine/coarse"
+	"github.com/dcos-go/dcos/pkg/master/cluster/consensus"
+	"github.com/dcos-go/dcos/pkg/master/cluster/roster"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -120,7 +120,7 @@ func (m *master) proveStart(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-pulse.After(wait):
+		case <-coarse.After(wait):
 		}
 		wait = askInterval
 		s := m.ownStart()

@@ -8,8 +8,8 @@ import (
 
 	"github.com/dcos-go/dcos/installer"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/machine/coarse"
 	"github.com/dcos-go/dcos/pkg/machine/doctor"
-	"github.com/dcos-go/dcos/pkg/machine/pulse"
 	"github.com/dcos-go/dcos/pkg/peer/wire"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -41,11 +41,11 @@ func (p *process) reportStatus(ctx context.Context) error {
 		switch {
 		case p.master == nil && healthy:
 		case p.master == nil: // the reason may change
-			tick = pulse.After(calmStatusInterval)
+			tick = coarse.After(calmStatusInterval)
 		case !healthy:
 			tick = time.After(statusInterval)
 		case p.agent != nil || strings.Contains(text, doctor.NoVote):
-			tick = pulse.After(calmStatusInterval)
+			tick = coarse.After(calmStatusInterval)
 		}
 		if healthy {
 			text = installer.Healthy + ": " + text

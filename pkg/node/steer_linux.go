@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/machine/pulse"
-	"github.com/dcos-go/dcos/pkg/master/cost"
-	"github.com/dcos-go/dcos/pkg/master/dispatch"
+	"github.com/dcos-go/dcos/pkg/machine/coarse"
+	"github.com/dcos-go/dcos/pkg/master/capacity/cost"
+	"github.com/dcos-go/dcos/pkg/master/workloads/dispatch"
 	"github.com/dcos-go/dcos/pkg/peer/wire"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -90,7 +90,7 @@ func (m *master) runSteering(term context.Context, s steering) {
 		case <-term.Done():
 			return
 		case <-tick.C:
-			tick.Reset(pulse.Round(s.every))
+			tick.Reset(coarse.Round(s.every))
 		case <-s.kick:
 			decide = s.urgent
 		}

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/dispatch"
-	"github.com/dcos-go/dcos/pkg/master/usage"
+	"github.com/dcos-go/dcos/pkg/master/monitoring/usage"
+	"github.com/dcos-go/dcos/pkg/master/workloads/dispatch"
 	"github.com/dcos-go/dcos/pkg/peer/wire"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/auth"
-	"github.com/dcos-go/dcos/pkg/master/usage"
+	"github.com/dcos-go/dcos/pkg/master/monitoring/usage"
 )
 
 // remember records an hour of use of 20 nodes and of the cluster.

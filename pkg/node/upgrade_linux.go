@@ -11,8 +11,8 @@ import (
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/config"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/machine/pulse"
-	"github.com/dcos-go/dcos/pkg/master/roster"
+	"github.com/dcos-go/dcos/pkg/machine/coarse"
+	"github.com/dcos-go/dcos/pkg/master/cluster/roster"
 	"github.com/dcos-go/dcos/pkg/peer/membership"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -33,7 +33,7 @@ func (m *master) reportRow(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-pulse.After(rowInterval):
+		case <-coarse.After(rowInterval):
 		}
 		if m.Leads() {
 			continue

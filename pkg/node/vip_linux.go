@@ -6,9 +6,9 @@ import (
 	"net/netip"
 	"path/filepath"
 
-	"github.com/dcos-go/dcos/pkg/agent/network"
 	"github.com/dcos-go/dcos/pkg/agent/vip"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/machine/network"
 )
 
 func vipMarker(dataDir string) string { return filepath.Join(dataDir, "agent", "vips") }

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/dispatch"
+	"github.com/dcos-go/dcos/pkg/master/workloads/dispatch"
 )
 
 // visitsRoute is where a master sends the leader a dispatch.Visited.
@@ -14,7 +14,7 @@ const visitsRoute = "/dcos/v1/internal/visits"
 
 // reportVisits keeps the leader from stopping the tasks to which this master has requests.
 func (m *master) reportVisits(ctx context.Context) error {
-	return m.portal.Run(ctx, func(ctx context.Context, tasks map[dcos.TaskID]uint32) {
+	return m.appProxy.Run(ctx, func(ctx context.Context, tasks map[dcos.TaskID]uint32) {
 		ctx, cancel := context.WithTimeout(ctx, time.Second)
 		defer cancel()
 		m.dispatch.Visited(ctx, tasks)                             // in case this master leads

@@ -19,7 +19,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/config"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/relocate"
+	"github.com/dcos-go/dcos/pkg/master/data/relocate"
 	"github.com/dcos-go/dcos/pkg/peer/link"
 	"github.com/dcos-go/dcos/pkg/peer/wire"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -64,7 +64,7 @@ func (a *localAgent) openDisks() {
 		Volumes: a.volumes,
 		Users:   func(ctx context.Context, id dcos.VolumeID) (bool, bool, error) { return a.core.VolumeUsers(ctx, id) },
 		Dial: func(ctx context.Context, node dcos.NodeID, addr string) (net.Conn, error) {
-			return link.Dial(ctx, addr, link.ProtoVolume, a.linkConfig(a.files.keeper.Credentials), link.Expect{Role: dcos.RoleAgent, ID: string(node)})
+			return link.Dial(ctx, addr, link.ProtoVolume, a.linkConfig(a.files.renewer.Credentials), link.Expect{Role: dcos.RoleAgent, ID: string(node)})
 		},
 	}
 }

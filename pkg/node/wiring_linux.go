@@ -8,7 +8,6 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/dcos-go/dcos/pkg/agent/network"
 	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/api/cosmos"
 	"github.com/dcos-go/dcos/pkg/api/marathon"
@@ -22,7 +21,8 @@ import (
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/config"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/dispatch"
+	"github.com/dcos-go/dcos/pkg/machine/network"
+	"github.com/dcos-go/dcos/pkg/master/workloads/dispatch"
 	"github.com/dcos-go/dcos/pkg/peer/link"
 	"github.com/dcos-go/dcos/pkg/peer/membership"
 	"github.com/dcos-go/dcos/pkg/peer/table"
@@ -95,7 +95,7 @@ func (m *master) table(st api.State) (*api.Table, error) {
 	if err != nil {
 		return nil, fmt.Errorf("build the table of routes: %w", err)
 	}
-	for _, r := range append(t.Rows(), m.portal.Routes()...) {
+	for _, r := range append(t.Rows(), m.appProxy.Routes()...) {
 		row := client.Route{Method: r.Method, Path: r.Pattern, Access: r.Access.String()}
 		if r.Access == api.Permitted {
 			row.Permission, row.Action = r.Need.Path, r.Need.Action
@@ -171,6 +171,6 @@ func (m *master) usage(id dcos.NodeID) (client.Usage, bool) {
 
 // dialAgent connects to an agent's own API.
 func (m *master) dialAgent(ctx context.Context, id dcos.NodeID, addr string) (net.Conn, error) {
-	return link.Dial(ctx, addr, link.ProtoAPI, m.linkConfig(m.files.keeper.Credentials),
+	return link.Dial(ctx, addr, link.ProtoAPI, m.linkConfig(m.files.renewer.Credentials),
 		link.Expect{Role: dcos.RoleAgent, ID: string(id)})
 }

@@ -9,7 +9,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/consensus"
+	"github.com/dcos-go/dcos/pkg/master/cluster/consensus"
 	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -74,8 +74,8 @@ func (c *checker) book(before, after *dcos.Task) {
 		a.add(before, -1)
 		c.checkPorts(after)
 		a.add(after, 1)
-		if before.Version == after.Version && before.Booking().Asked.Plus(after.Booking().Asked) != (dcos.Size{}) {
-			c.rebooked(a)
+		if before.Version == after.Version && before.Allocation().Asked.Plus(after.Allocation().Asked) != (dcos.Size{}) {
+			c.reallocated(a)
 		}
 	case was == is:
 	case is:
@@ -108,7 +108,7 @@ func (c *checker) allocated(k *dcos.Task) {
 		c.w.fail("task %s is placed with epoch %d, its instance had %d", k.ID, k.Epoch, o.epoch)
 	}
 	b.enter(k)
-	c.checkBooking(k)
+	c.checkAllocation(k)
 }
 
 // enter records a live task.

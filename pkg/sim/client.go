@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/app"
-	"github.com/dcos-go/dcos/pkg/master/consensus"
+	"github.com/dcos-go/dcos/pkg/master/cluster/consensus"
+	"github.com/dcos-go/dcos/pkg/master/workloads/app"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -355,7 +355,7 @@ func (c *client) write(a *userApp, force bool) {
 	}
 	c.w.route(&def)
 	c.withRotated(&def)
-	c.withBooking(a, &def)
+	c.withAllocation(a, &def)
 	if a.id != storeID {
 		c.w.withSecretFile(&def)
 	}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/pool"
+	"github.com/dcos-go/dcos/pkg/master/capacity/pool"
 	"github.com/dcos-go/dcos/pkg/sim/invariants"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -272,13 +272,13 @@ func (a *audit) stormOver() {
 func (a *audit) books() {
 	h := a.h
 	for _, p := range h.providers {
-		var booked int64
+		var allocated int64
 		for month := h.start; month <= h.time(); _, month = dcos.MonthOf(month) {
-			booked += h.view().Spent(p.pool.Name, month, h.time())
+			allocated += h.view().Spent(p.pool.Name, month, h.time())
 		}
 		slack := dcos.CostOf(2*unit, dcos.Time(len(p.machines))*dcos.Time(2*h.story.skew.Milliseconds()))
-		if bill := a.billed(p, h.start, h.time()); booked+slack < bill && p.kind != Group && !a.amnesia {
-			h.w.fail("pool %s has cost %d, but its books say %d", p.pool.Name, bill, booked)
+		if bill := a.billed(p, h.start, h.time()); allocated+slack < bill && p.kind != Group && !a.amnesia {
+			h.w.fail("pool %s has cost %d, but its books say %d", p.pool.Name, bill, allocated)
 		}
 	}
 }

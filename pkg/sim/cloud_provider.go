@@ -8,7 +8,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/cloud"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/pool"
+	"github.com/dcos-go/dcos/pkg/master/capacity/pool"
 )
 
 // manners are the ways in which a provider is unhelpful. Once the faults are over, only lag is left.

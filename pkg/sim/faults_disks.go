@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/journal/journaltest"
-	"github.com/dcos-go/dcos/pkg/master/consensus"
+	"github.com/dcos-go/dcos/pkg/master/cluster/consensus"
 )
 
 // diskFaults are faults of the disks of masters and machines.

@@ -3,7 +3,7 @@ package sim
 import (
 	"time"
 
-	"github.com/dcos-go/dcos/pkg/master/consensus"
+	"github.com/dcos-go/dcos/pkg/master/cluster/consensus"
 )
 
 // masterFaults are faults of the processes, power supplies and clocks of masters.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/journal/journaltest"
-	"github.com/dcos-go/dcos/pkg/master/consensus"
+	"github.com/dcos-go/dcos/pkg/master/cluster/consensus"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/framework"
-	"github.com/dcos-go/dcos/pkg/master/share"
+	"github.com/dcos-go/dcos/pkg/master/frameworks/framework"
+	"github.com/dcos-go/dcos/pkg/master/scheduling/share"
 	"github.com/dcos-go/dcos/pkg/mesos/mesospb"
 	"github.com/dcos-go/dcos/pkg/mesos/schedulerpb"
 	"github.com/dcos-go/dcos/pkg/state"

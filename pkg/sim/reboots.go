@@ -8,7 +8,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/agent"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/reboot"
+	"github.com/dcos-go/dcos/pkg/master/cluster/reboot"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/scale"
+	"github.com/dcos-go/dcos/pkg/master/scheduling/scale"
 	"github.com/dcos-go/dcos/pkg/peer/wire"
 	"github.com/dcos-go/dcos/pkg/state"
 )

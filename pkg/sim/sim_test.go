@@ -14,9 +14,9 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/app"
-	"github.com/dcos-go/dcos/pkg/master/consensus"
-	"github.com/dcos-go/dcos/pkg/master/placement"
+	"github.com/dcos-go/dcos/pkg/master/cluster/consensus"
+	"github.com/dcos-go/dcos/pkg/master/scheduling/placement"
+	"github.com/dcos-go/dcos/pkg/master/workloads/app"
 	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/state"
 )

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/rebalance"
+	"github.com/dcos-go/dcos/pkg/master/scheduling/rebalance"
 	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -16,8 +16,8 @@ import (
 // sizedMem is what such an app asks for: enough for room for a burst to decide placements.
 var sizedMem = resource.Whole(6 << 10)
 
-// withBooking makes a definition best-effort or right-sized.
-func (c *client) withBooking(a *userApp, def *dcos.App) {
+// withAllocation makes a definition best-effort or right-sized.
+func (c *client) withAllocation(a *userApp, def *dcos.App) {
 	if !c.w.rules.sizes || a.id == storeID || a.follows {
 		return
 	}
@@ -121,15 +121,15 @@ func (a *account) overdrawn(t resource.Set) bool {
 	return a.cpus > int64(t.CPUs) || a.mem+a.burst() > int64(t.Mem) || a.disk > int64(t.Disk) || a.gpus > t.GPUs
 }
 
-// rebooked notes that the size of a live task has changed. That alone may overdraw a node
+// reallocated notes that the size of a live task has changed. That alone may overdraw a node
 // (docs/reference/efficiency.md#right-sizing).
-func (c *checker) rebooked(a *account) {
+func (c *checker) reallocated(a *account) {
 	c.w.count("task booked anew")
 	a.excused, c.roles.shifting = true, true
 }
 
-// checkBooking judges a placement that the books have just entered.
-func (c *checker) checkBooking(k *dcos.Task) {
+// checkAllocation judges a placement that the books have just entered.
+func (c *checker) checkAllocation(k *dcos.Task) {
 	n, a := c.books.nodes[k.Node], c.books.of(k.Node)
 	if k.BestEffort() {
 		c.w.count("task borrows")
@@ -141,8 +141,8 @@ func (c *checker) checkBooking(k *dcos.Task) {
 	}
 }
 
-// hasRoomFor reports whether a node could take a task with that booking and so many ports.
-func hasRoomFor(v state.View, n *dcos.Node, b dcos.Booking, ports int) bool {
+// hasRoomFor reports whether a node could take a task with that allocation and so many ports.
+func hasRoomFor(v state.View, n *dcos.Node, b dcos.Allocation, ports int) bool {
 	free, _ := v.Placeable(n.ID)
 	free.Mem -= max(b.Gap()-v.Slack(n.ID).Burst, 0)
 	return n.Schedulable() && b.Need.FitsIn(free) && free.Ports.Size() >= ports && b.Borrowed().Excess(v.Lendable(n.ID)) == dcos.Size{}

@@ -40,7 +40,7 @@ type rules struct {
 	contest    *Contest // see Run.Contest
 
 	moves      bool // see client.rebalance
-	sizes      bool // see withBooking
+	sizes      bool // see withAllocation
 	ranked     bool // see crowdPriorities
 	scales     bool // see withAutoscale
 	rotates    bool // see rotated

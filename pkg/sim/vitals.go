@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/share"
-	"github.com/dcos-go/dcos/pkg/master/waits"
+	"github.com/dcos-go/dcos/pkg/master/monitoring/waits"
+	"github.com/dcos-go/dcos/pkg/master/scheduling/share"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -190,11 +190,11 @@ func (c *checker) placeable(leader *master, view state.View) {
 		for k := range view.TasksOf(id) {
 			def, ok := view.AppVersion(id, k.Version)
 			if ok {
-				allowed, _ := shares.Role(def.Role).Fit(row.Booking(def).Need)
+				allowed, _ := shares.Role(def.Role).Fit(row.Allocation(def).Need)
 				ok = allowed > 0
 			}
 			fits := func(n *dcos.Node) bool {
-				return hasRoomFor(view, n, row.Booking(def), len(def.Ports)) || claimIsDue(view, k, n)
+				return hasRoomFor(view, n, row.Allocation(def), len(def.Ports)) || claimIsDue(view, k, n)
 			}
 			if !ok || k.State != dcos.TaskWaiting || k.Goal != dcos.GoalRun || k.Final || len(def.Constraints) > 0 || !slices.ContainsFunc(nodes, fits) {
 				continue

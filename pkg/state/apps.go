@@ -68,7 +68,7 @@ type AppRow struct {
 	Unproven *Unproven `cbor:"140,keyasint,omitempty"`
 	// Return is set from the return of a deployment until the configuration changes again.
 	Return *dcos.Return `cbor:"141,keyasint,omitempty"`
-	// Size is what is booked for each task of the current configuration. An amount that is
+	// Size is what is allocated for each task of the current configuration. An amount that is
 	// zero means as asked; the others are less than that. See SetSizes.
 	Size dcos.Size `cbor:"245,keyasint,omitempty"`
 	// Record is empty for the apps of owners.

@@ -95,7 +95,7 @@ func (v View) Prospect(id dcos.NodeID, victims []*dcos.Task) (resource.Set, dcos
 	slack.Burst = 0
 	for k := range v.TasksOn(id) {
 		if !Vacating(k) && !slices.Contains(victims, k) {
-			slack.Burst = max(slack.Burst, k.Booking().Gap())
+			slack.Burst = max(slack.Burst, k.Allocation().Gap())
 			continue
 		}
 		if left = left.plus(amountsOf(k.Need)); len(k.Need.Ports) > 0 {
@@ -144,11 +144,11 @@ func (v View) Displaceable(k *dcos.Task) bool {
 
 // Demand returns what a new task of one of an app's definitions takes of a node that has no
 // reservation for it.
-func (r *AppRow) Demand(def *dcos.App) dcos.Booking {
+func (r *AppRow) Demand(def *dcos.App) dcos.Allocation {
 	if def.Resident() {
-		return dcos.Booking{Need: def.ReservedResources()}
+		return dcos.Allocation{Need: def.ReservedResources()}
 	}
-	return r.Booking(def)
+	return r.Allocation(def)
 }
 
 func (x *txn) displace(c Displace) error {

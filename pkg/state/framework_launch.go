@@ -174,7 +174,7 @@ func (x *txn) startContainer(l *launching) error {
 	row := &AppRow{App: a, Incarnation: x.t.index, NextOrdinal: 1}
 	k := x.newTask(row, a, dcos.NewTaskID(a.ID, row.Incarnation, 0, 1), 0, 1)
 	k.State, k.Node, k.Epoch, k.PlacedAt, k.Need = dcos.TaskPlaced, l.node.ID, dcos.Epoch(x.t.index), x.t.time, resource.Set{}
-	k.Book(dcos.Booking{BestEffort: a.BestEffort()})
+	k.Allocate(dcos.Allocation{BestEffort: a.BestEffort()})
 	x.t.draw(k, l.charged, 1)
 	if l.running != nil {
 		k.Hold = holdOf(k)

@@ -160,9 +160,9 @@ func (t *tables) draw(k *dcos.Task, portions []dcos.Portion, sign int) {
 		}
 		switch {
 		case p.Revocable:
-			b := k.Booking()
+			b := k.Allocation()
 			b.Asked = b.Asked.Plus(dcos.SizeOf(signed(p.Resources, sign).set()))
-			k.Book(b)
+			k.Allocate(b)
 		case sign < 0:
 			k.Need = k.Need.Minus(p.Resources)
 		default:

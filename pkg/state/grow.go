@@ -65,7 +65,7 @@ func (t *tables) grown(before *dcos.Reservation, c GrowHome, role dcos.RoleID) (
 		case size > resource.MaxScalar:
 			return nil, fmt.Errorf("%w: %s: a volume of %s MiB", dcos.ErrInvalid, c.App, size)
 		}
-		want.Disk += dcos.BookedSize(size, vol.Disk != "")
+		want.Disk += dcos.AllocatedSize(size, vol.Disk != "")
 		found++
 		grows = grows || size > vol.Size
 	}

@@ -19,7 +19,7 @@ func anySize(t *rapid.T) dcos.Size {
 	return size(pick[resource.Scalar](t, "size in cpus", 100, 50, 500, 0, 2500, -1), pick[int64](t, "size in MiB", 64, 100, 700, 0, 5000))
 }
 
-// drawSizing draws a command that bears on what is booked.
+// drawSizing draws a command that bears on what is allocated.
 func (m *machine) drawSizing(t *rapid.T) Command {
 	id := pick[dcos.AppID](t, "app", "/a", "/b", "/g/c")
 	row, exists := m.view().App(id)
@@ -61,8 +61,8 @@ func (m *machine) placeSome(t *rapid.T) {
 		lendable := m.view().Lendable(node)
 		m.commit(t, encode(t, Proposal{Commands: []Command{Place{Items: []Placement{{Task: k.ID, Node: node}}}}}))
 		placed, _ := m.view().Task(k.ID)
-		if placed.Live() && (m.view().Overcommitted(node) || placed.Booking().Borrowed().Excess(lendable) != dcos.Size{}) {
-			t.Fatalf("%+v is placed on %s, which had no room for it and %v to lend", placed.Booking(), node, lendable)
+		if placed.Live() && (m.view().Overcommitted(node) || placed.Allocation().Borrowed().Excess(lendable) != dcos.Size{}) {
+			t.Fatalf("%+v is placed on %s, which had no room for it and %v to lend", placed.Allocation(), node, lendable)
 		}
 	}
 }

@@ -117,9 +117,9 @@ func (t *tables) liveIndex(h *nodeUse, id dcos.TaskID) int {
 	return at
 }
 
-// bookTask adds a live task to the usage of its node and its role or
+// allocateTask adds a live task to the usage of its node and its role or
 // reservation.
-func (t *tables) bookTask(k *dcos.Task, s slots.Slot) {
+func (t *tables) allocateTask(k *dcos.Task, s slots.Slot) {
 	t.bookUse(k, 1)
 	h := t.mutableNodeUse(k.Node)
 	if h == nil {
@@ -130,7 +130,7 @@ func (t *tables) bookTask(k *dcos.Task, s slots.Slot) {
 		}
 	}
 	if k.Hold != nil {
-		b := k.Booking()
+		b := k.Allocation()
 		h.borrowed = h.borrowed.Plus(b.Borrowed())
 		t.countGap(h, b.Gap())
 	}
@@ -147,8 +147,8 @@ func (t *tables) bookTask(k *dcos.Task, s slots.Slot) {
 	}
 }
 
-// unbookTask reverses bookTask.
-func (t *tables) unbookTask(k *dcos.Task, s slots.Slot) {
+// releaseTask reverses allocateTask.
+func (t *tables) releaseTask(k *dcos.Task, s slots.Slot) {
 	t.bookUse(k, -1)
 	h := t.mutableNodeUse(k.Node)
 	if h == nil {
@@ -166,7 +166,7 @@ func (t *tables) unbookTask(k *dcos.Task, s slots.Slot) {
 		h.set.Ports = h.set.Ports.Minus(k.Need.Ports)
 	}
 	if k.Hold != nil {
-		b := k.Booking()
+		b := k.Allocation()
 		h.borrowed = h.borrowed.Minus(b.Borrowed())
 		t.uncountGap(h, b.Gap())
 	}
@@ -203,7 +203,7 @@ func (t *tables) uncountGap(h *nodeUse, gap resource.Scalar) {
 	t.pool.burst -= h.burst
 	h.burst = 0
 	for _, s := range h.live {
-		t.countGap(h, t.tasks.At(s).Booking().Gap())
+		t.countGap(h, t.tasks.At(s).Allocation().Gap())
 	}
 }
 
@@ -216,8 +216,8 @@ func (t *tables) updateOvercommitted(id dcos.NodeID) {
 	t.overcommitted.Delete(id)
 }
 
-// checkBooking returns an error if a node cannot take a task.
-func (t *tables) checkBooking(n *dcos.Node, b *dcos.Booking) error {
+// checkAllocation returns an error if a node cannot take a task.
+func (t *tables) checkAllocation(n *dcos.Node, b *dcos.Allocation) error {
 	if b.Asked == (dcos.Size{}) {
 		return t.checkRoom(n, b.Need)
 	}
@@ -240,7 +240,7 @@ func (t *tables) checkLendable(n *dcos.Node, more dcos.Size) error {
 	return nil
 }
 
-// checkRoom returns an error if resources cannot be booked on a node.
+// checkRoom returns an error if resources cannot be allocated on a node.
 func (t *tables) checkRoom(n *dcos.Node, need resource.Set) error {
 	remaining := amountsOf(n.Total)
 	if h, ok := t.nodeUse.Get(n.ID); ok {

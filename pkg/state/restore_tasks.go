@@ -11,10 +11,10 @@ import (
 type loading struct {
 	// nodes have live tasks. Their ports are in no order yet.
 	nodes map[dcos.NodeID]loadingNode
-	// unbooked is what the last tasks, all of one app, have not yet added to its role.
-	unbooked amounts
-	app      *dcos.App
-	number   uint32 // of app
+	// unallocated is what the last tasks, all of one app, have not yet added to its role.
+	unallocated amounts
+	app         *dcos.App
+	number      uint32 // of app
 }
 
 type loadingNode struct {
@@ -59,9 +59,9 @@ func (t *tables) loadTask(k *dcos.Task) error {
 }
 
 func (t *tables) bookLoaded() {
-	if l := t.loading; l.unbooked != (amounts{}) {
-		t.useRole(l.app.EffectiveRole(), func(u *roleUse) { u.unreserved = u.unreserved.plus(l.unbooked) })
-		l.unbooked = amounts{}
+	if l := t.loading; l.unallocated != (amounts{}) {
+		t.useRole(l.app.EffectiveRole(), func(u *roleUse) { u.unreserved = u.unreserved.plus(l.unallocated) })
+		l.unallocated = amounts{}
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/resource"
 )
 
-// SetSizes sets what is booked for each task of some apps, and books their live tasks anew.
+// SetSizes sets what is allocated for each task of some apps, and books their live tasks anew.
 // It makes neither a version nor a deployment, and no limit changes. Item.Errs has the
 // outcomes.
 //
@@ -30,7 +30,7 @@ type AppSize struct {
 }
 
 // SetAppRightsize changes App.Rightsize without a version or a deployment. What the new
-// setting does not allow is booked as asked at once.
+// setting does not allow is allocated as asked at once.
 type SetAppRightsize struct {
 	App       dcos.AppID     `cbor:"1,keyasint"`
 	Rightsize dcos.Rightsize `cbor:"2,keyasint,omitempty"`
@@ -47,13 +47,13 @@ func (SetSizes) isCommand()         {}
 func (SetAppRightsize) isCommand()  {}
 func (SetRoleRightsize) isCommand() {}
 
-// Booking returns what a new task of one of the app's definitions takes of its node. Size
+// Allocation returns what a new task of one of the app's definitions takes of its node. Size
 // applies only to the current configuration.
-func (r *AppRow) Booking(def *dcos.App) dcos.Booking {
+func (r *AppRow) Allocation(def *dcos.App) dcos.Allocation {
 	if def.LastConfigChange != r.App.LastConfigChange {
-		return def.Booking(dcos.Size{})
+		return def.Allocation(dcos.Size{})
 	}
-	return def.Booking(r.Size)
+	return def.Allocation(r.Size)
 }
 
 // RightsizeOf returns the setting that holds for an app: off, cpu or all. That is its own, or
@@ -128,7 +128,7 @@ func (x *txn) setSize(row *AppRow, size dcos.Size) {
 	var shared *dcos.TaskHold // by the tasks that had none
 	rose := false
 	for _, old := range slices.Collect(x.t.tasksOf(row.App.ID)) {
-		b, ok := x.t.rebooking(row, old)
+		b, ok := x.t.reallocation(row, old)
 		if !ok {
 			continue
 		}
@@ -136,7 +136,7 @@ func (x *txn) setSize(row *AppRow, size dcos.Size) {
 		if old.Hold == nil {
 			k.Hold = shared
 		}
-		if k.Book(b); old.Hold == nil {
+		if k.Allocate(b); old.Hold == nil {
 			shared = k.Hold
 		}
 		x.putTask(old, &k)
@@ -158,15 +158,15 @@ func lessThan(size dcos.Size, need resource.Set) dcos.Size {
 	return size
 }
 
-// rebooking returns what to book for a task at its app's size, and whether that is a change.
-func (t *tables) rebooking(row *AppRow, k *dcos.Task) (dcos.Booking, bool) {
+// reallocation returns what to book for a task at its app's size, and whether that is a change.
+func (t *tables) reallocation(row *AppRow, k *dcos.Task) (dcos.Allocation, bool) {
 	def, ok := t.definition(row, k.Version)
 	if !ok || !k.Live() || k.Hold != nil && k.Hold.Reservation != "" {
-		return dcos.Booking{}, false
+		return dcos.Allocation{}, false
 	}
-	b := def.Booking(row.Size)
+	b := def.Allocation(row.Size)
 	if def.LastConfigChange != row.App.LastConfigChange {
-		b = def.Booking(dcos.Size{CPUs: max(b.Need.CPUs, k.Need.CPUs), Mem: max(b.Need.Mem, k.Need.Mem)})
+		b = def.Allocation(dcos.Size{CPUs: max(b.Need.CPUs, k.Need.CPUs), Mem: max(b.Need.Mem, k.Need.Mem)})
 	}
 	return b, dcos.SizeOf(b.Need) != dcos.SizeOf(k.Need)
 }
@@ -182,9 +182,9 @@ func (x *txn) forceLimits(role dcos.RoleID) {
 	}
 }
 
-// redefine writes the row of an app with a new definition, and keeps its bookings right. A
+// redefine writes the row of an app with a new definition, and keeps its allocations right. A
 // new configuration starts from inheritedSize, and the tasks that it replaces keep their
-// bookings. An earlier one that returns gets the size of the tasks that still run it.
+// allocations. An earlier one that returns gets the size of the tasks that still run it.
 func (x *txn) redefine(before, row *AppRow) {
 	config := row.App.LastConfigChange
 	if config != before.App.LastConfigChange {
@@ -193,7 +193,7 @@ func (x *txn) redefine(before, row *AppRow) {
 	x.setAppRow(before, row)
 	if config != before.App.LastConfigChange && config != row.App.Version && x.t.level() >= 4 {
 		for k := range x.t.tasksOf(row.App.ID) {
-			if k.Live() && !k.BestEffort() && k.Booking().Asked != (dcos.Size{}) && !(View{x.t}).Outdated(row, k) {
+			if k.Live() && !k.BestEffort() && k.Allocation().Asked != (dcos.Size{}) && !(View{x.t}).Outdated(row, k) {
 				x.setSize(row, dcos.SizeOf(k.Need))
 				return
 			}
@@ -203,7 +203,7 @@ func (x *txn) redefine(before, row *AppRow) {
 }
 
 // inheritedSize returns the size with which a new configuration starts: the earlier one, except for
-// what it asks more of. Other work may have the room that was saved, so that tasks which booked
+// what it asks more of. Other work may have the room that was saved, so that tasks which allocated
 // all that they ask for could not replace the old ones.
 func (t *tables) inheritedSize(before *AppRow, def *dcos.App) dcos.Size {
 	size := before.Size

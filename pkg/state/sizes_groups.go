@@ -33,7 +33,7 @@ type GroupRightsize struct {
 }
 
 // SetGroupRightsize changes or removes the setting of a group. What the new setting does not
-// allow is booked as asked at once.
+// allow is allocated as asked at once.
 type SetGroupRightsize GroupRightsize
 
 func (SetGroupRightsize) isCommand() {}
@@ -77,7 +77,7 @@ func (x *txn) setGroupRightsize(c SetGroupRightsize) error {
 }
 
 // changeSetting calls change, which may alter the settings that hold for some apps, and lets
-// their bookings follow.
+// their allocations follow.
 func (x *txn) changeSetting(rows []*AppRow, change func()) {
 	was := make([]dcos.Rightsize, len(rows))
 	for i, row := range rows {

@@ -62,7 +62,7 @@ func (c *cluster) wantFree(want dcos.Size) {
 	}
 }
 
-func (c *cluster) wantBooked(id dcos.TaskID, want dcos.Size) {
+func (c *cluster) wantAllocated(id dcos.TaskID, want dcos.Size) {
 	c.t.Helper()
 	if k, _ := c.s.View().Task(id); dcos.SizeOf(k.Need) != want {
 		c.t.Fatalf("task %s books %s, want %v", id, k.Need, want)
@@ -166,7 +166,7 @@ func TestANewConfigurationKeepsTheSizeExceptForWhatItAsksMoreOf(t *testing.T) {
 		a.Cmd = "another"
 		change(&a)
 		c.must(AddTasks{App: "/a", Version: c.must(PutApp{App: a, Force: true}).Version, Count: 1, First: 1})
-		c.wantBooked(c.place(c.tasks("/a")[1].ID, "n1").ID, want)
+		c.wantAllocated(c.place(c.tasks("/a")[1].ID, "n1").ID, want)
 	}
 }
 
@@ -201,11 +201,11 @@ func TestAtLevelFourANewConfigurationStartsFromWhatItAsksFor(t *testing.T) {
 	c.refuse(dcos.ErrConflict, stale)
 	c.must(AddTasks{App: "/a", Version: at, Count: 1, First: 1})
 	next := c.place(c.tasks("/a")[1].ID, "n1")
-	c.wantBooked(next.ID, size(1000, 1000))
-	c.wantBooked(old.ID, size(200, 300))
+	c.wantAllocated(next.ID, size(1000, 1000))
+	c.wantAllocated(old.ID, size(200, 300))
 	c.setSize("/a", size(100, 500))
-	c.wantBooked(next.ID, size(100, 500))
-	c.wantBooked(old.ID, size(200, 500)) // it only rises
+	c.wantAllocated(next.ID, size(100, 500))
+	c.wantAllocated(old.ID, size(200, 500)) // it only rises
 }
 
 func TestACancelledDeploymentReturnsToTheSizeAndKeepsTheSetting(t *testing.T) {
@@ -250,9 +250,9 @@ func TestTheSettingOfAnAppWinsOverItsRolesAndBoundsItsSize(t *testing.T) {
 		if mode, from := c.s.View().RightsizeOf(row.App); mode != step.mode || from != step.from || row.App.Version != k.Version {
 			t.Fatalf("after %+v: %s from %q at version %s", step.cmd, mode, from, row.App.Version)
 		}
-		c.wantBooked(k.ID, step.want)
+		c.wantAllocated(k.ID, step.want)
 		c.setSize("/a", size(100, 50))
-		c.wantBooked(k.ID, step.then)
+		c.wantAllocated(k.ID, step.then)
 	}
 	c.refuse(dcos.ErrInvalid, SetAppRightsize{App: "/a", Rightsize: "some"})
 	c.refuse(dcos.ErrInvalid, SetRoleRightsize{Role: "new", Rightsize: "some"})
@@ -285,7 +285,7 @@ func TestBestEffortTasksBorrowAndKeepNobodyWaiting(t *testing.T) {
 	loans := c.start(bestEffortApp("/loan", 6, 500))
 	c.place(loans[0].ID, "n1")
 	c.place(loans[1].ID, "n1")
-	c.refuse(dcos.ErrExhausted, onN1(loans[2])) // without a figure, only what is not booked
+	c.refuse(dcos.ErrExhausted, onN1(loans[2])) // without a figure, only what is not allocated
 	c.runOn(testApp("/second", 2))
 	c.wantFree(size(0, 4096-512))
 
@@ -335,7 +335,7 @@ func TestASizedTaskIsResizedInPlaceIntoItsOwnRoomForABurst(t *testing.T) {
 	c.refuse(dcos.ErrExhausted, ResizeTasks{Tasks: []dcos.TaskID{k.ID}, Version: c.must(PutApp{App: a, Force: true}).Version})
 	a.Need.Mem = resource.Whole(4096)
 	c.must(ResizeTasks{Tasks: []dcos.TaskID{k.ID}, Version: c.must(PutApp{App: a, Force: true}).Version})
-	c.wantBooked(k.ID, size(1000, 4096))
+	c.wantAllocated(k.ID, size(1000, 4096))
 }
 
 func TestPrioritiesAndSizesComeWithTheUpgradeAndSurviveASnapshot(t *testing.T) {
@@ -357,7 +357,7 @@ func TestPrioritiesAndSizesComeWithTheUpgradeAndSurviveASnapshot(t *testing.T) {
 	for _, cmd := range cmds {
 		c.must(cmd)
 	}
-	c.wantBooked(old.ID, size(100, 28))
+	c.wantAllocated(old.ID, size(100, 28))
 	c.runOn(bestEffortApp("/loan", 1, 500))
 	v := reread(t, c.s.View()).View()
 	want := dcos.Slack{Burst: resource.Whole(100), Borrowed: size(1000, 500), Idle: size(2000, 2000), Measured: true}

@@ -129,7 +129,7 @@ func (s *surveying) regrow(old *dcos.Volume, d dcos.DiskVolume) *dcos.Volume {
 	home, _ := s.t.reservations.Get(string(old.Reservation)) // every volume has one
 	vol, r := *old, *home
 	vol.Size = d.Size
-	r.Resources.Disk += vol.Booked() - old.Booked()
+	r.Resources.Disk += vol.Allocated() - old.Allocated()
 	if d.Size <= old.Capacity() || old.Task != "" || r.App == "" || (View{s.t}).Moving(r.ID) != nil || cmp.Or(vol.Check(), r.Check()) != nil {
 		return old
 	}
@@ -232,7 +232,7 @@ func (s *surveying) adopt(found []dcos.DiskVolume) {
 			return
 		}
 		_ = s.t.takeDisk(r.Node, vol) // it lies there, with or without room
-		r.Resources.Disk += vol.Booked()
+		r.Resources.Disk += vol.Allocated()
 		volumes = append(volumes, vol)
 	}
 	if _, twice := v.Reservation(r.ID); twice || r.Check() != nil || s.t.volumes.Len() >= maxVolumes {

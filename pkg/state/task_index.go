@@ -80,8 +80,8 @@ func (t *tables) reindex(before, after *dcos.Task, s slots.Slot) {
 		t.frameworks.reindexContainer(of, before, after)
 	}
 	if before != nil && after != nil && before.Live() && after.Live() && resized(before, after) {
-		t.unbookTask(before, s)
-		t.bookTask(after, s)
+		t.releaseTask(before, s)
+		t.allocateTask(after, s)
 		t.updateOvercommitted(after.Node)
 	}
 	if before != nil {
@@ -98,7 +98,7 @@ func (t *tables) reindex(before, after *dcos.Task, s slots.Slot) {
 		t.instances.Set(t.age, n, after.Ordinal, s)
 	}
 	if after.Live() && (before == nil || !before.Live()) {
-		t.bookTask(after, s)
+		t.allocateTask(after, s)
 	}
 	if after.State == dcos.TaskWaiting && (before == nil || before.State != dcos.TaskWaiting) {
 		n, _ := t.waiting.Get(after.App)
@@ -109,7 +109,7 @@ func (t *tables) reindex(before, after *dcos.Task, s slots.Slot) {
 // resized reports whether a task may hold other resources than before.
 func resized(before, after *dcos.Task) bool {
 	return before.Version != after.Version || !before.Need.Equal(after.Need) ||
-		before.Hold != after.Hold && before.Booking().Asked != after.Booking().Asked
+		before.Hold != after.Hold && before.Allocation().Asked != after.Allocation().Asked
 }
 
 // unindex removes the index entries that apply to before but not to after.
@@ -123,7 +123,7 @@ func (t *tables) unindex(before, after *dcos.Task, s slots.Slot) {
 		t.instances.Remove(t.age, n, before.Ordinal)
 	}
 	if before.Live() && (after == nil || !after.Live()) {
-		t.unbookTask(before, s)
+		t.releaseTask(before, s)
 	}
 	if before.State == dcos.TaskWaiting && (after == nil || after.State != dcos.TaskWaiting) {
 		if n, _ := t.waiting.Get(before.App); n > 1 {

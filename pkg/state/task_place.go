@@ -59,8 +59,8 @@ func (x *txn) place(p Placement) error {
 	if err != nil {
 		return fmt.Errorf("place %s: %w", p.Task, err)
 	}
-	k, booking := *old, row.Booking(def)
-	k.Need.Ports, booking.Need.Ports = ports, ports
+	k, allocation := *old, row.Allocation(def)
+	k.Need.Ports, allocation.Need.Ports = ports, ports
 	role := row.App.EffectiveRole()
 	hold, from, err := x.checkHold(p, n, def, role)
 	if err == nil {
@@ -70,11 +70,11 @@ func (x *txn) place(p Placement) error {
 	case err != nil:
 		return fmt.Errorf("place %s: %w", p.Task, err)
 	case from != nil:
-		booking = k.Booking() // tasks in reservations are booked as asked
+		allocation = k.Allocation() // tasks in reservations are allocated as asked
 		err = x.t.checkReservedRoom(n, from, k.Need)
 	default:
-		if err = x.t.checkBooking(n, &booking); err == nil {
-			err = x.t.checkQuota(role, booking.Need)
+		if err = x.t.checkAllocation(n, &allocation); err == nil {
+			err = x.t.checkQuota(role, allocation.Need)
 		}
 	}
 	if err != nil {
@@ -87,7 +87,7 @@ func (x *txn) place(p Placement) error {
 	}
 	k.State, k.Node, k.Epoch, k.PlacedAt, k.Ports = dcos.TaskPlaced, n.ID, dcos.Epoch(x.t.index), x.t.time, def.TaskPorts(p.Ports)
 	k.Hold = hold
-	k.Book(booking)
+	k.Allocate(allocation)
 	x.putTask(old, &k)
 	if from != nil {
 		x.attach(&k)

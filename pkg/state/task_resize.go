@@ -32,8 +32,8 @@ func (t *tables) resized(row *AppRow, k *dcos.Task, m resizeCache) (*dcos.Task, 
 	}
 	next := *k
 	next.Version = row.App.Version
-	next.Book(row.Booking(row.App))
-	if err := t.checkLendable(n, next.Booking().Borrowed().Excess(k.Booking().Borrowed())); err != nil {
+	next.Allocate(row.Allocation(row.App))
+	if err := t.checkLendable(n, next.Allocation().Borrowed().Excess(k.Allocation().Borrowed())); err != nil {
 		return nil, err
 	}
 	more := next.Need.Excess(k.Need)
@@ -50,15 +50,15 @@ func (t *tables) resized(row *AppRow, k *dcos.Task, m resizeCache) (*dcos.Task, 
 }
 
 // burstChange returns by how much the room for a burst grows on a node if a live task is
-// booked anew.
+// allocated anew.
 func (t *tables) burstChange(k, next *dcos.Task) resource.Scalar {
-	burst := next.Booking().Gap()
-	if burst == k.Booking().Gap() {
+	burst := next.Allocation().Gap()
+	if burst == k.Allocation().Gap() {
 		return 0
 	}
 	for other := range t.tasksOn(k.Node) {
 		if other.ID != k.ID {
-			burst = max(burst, other.Booking().Gap())
+			burst = max(burst, other.Allocation().Gap())
 		}
 	}
 	return burst - t.slack(k.Node).Burst

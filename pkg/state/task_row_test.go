@@ -50,7 +50,7 @@ func drawTask(t *rapid.T) *dcos.Task {
 		k.Hold = &dcos.TaskHold{Reservation: "r"}
 	}
 	if some("sized") {
-		k.Book(dcos.Booking{Asked: dcos.Size{CPUs: resource.Scalar(number("asked cpus")), Mem: resource.Scalar(number("asked mem"))}, BestEffort: some("best-effort")})
+		k.Allocate(dcos.Allocation{Asked: dcos.Size{CPUs: resource.Scalar(number("asked cpus")), Mem: resource.Scalar(number("asked mem"))}, BestEffort: some("best-effort")})
 	}
 	return k
 }

@@ -99,7 +99,7 @@ func (t *tables) bookUse(k *dcos.Task, sign int) {
 		t.bookContainer(a, k, need, sign)
 	case k.Hold == nil || k.Hold.Reservation == "":
 		if l := t.loading; l != nil {
-			l.unbooked = l.unbooked.plus(need)
+			l.unallocated = l.unallocated.plus(need)
 			return
 		}
 		t.useRole(t.roleOf(k.App), func(u *roleUse) { u.unreserved = u.unreserved.plus(need) })
@@ -160,11 +160,11 @@ func (t *tables) reindexReservation(before, after *dcos.Reservation) {
 func (t *tables) reindexVolume(before, after *dcos.Volume) {
 	if before != nil {
 		t.volumesByReservation.Delete(before)
-		t.bookVolume(before.Reservation, -before.Booked(), -1)
+		t.bookVolume(before.Reservation, -before.Allocated(), -1)
 	}
 	if after != nil {
 		t.volumesByReservation.Set(after)
-		t.bookVolume(after.Reservation, after.Booked(), 1)
+		t.bookVolume(after.Reservation, after.Allocated(), 1)
 	}
 }
 

@@ -192,7 +192,7 @@ func (x *txn) reserveCopies(m *VolumeMove, home *Home, disks map[string]string) 
 	m.Copy = dcos.NewReservationID(m.App, seed)
 	r := &dcos.Reservation{ID: m.Copy, Node: n.ID, Resources: home.Need(), App: m.App, Instance: home.Instance, CreatedAt: x.t.time}
 	for _, vol := range home.Volumes {
-		r.Resources.Disk += dcos.BookedSize(vol.Size, disks[vol.Path] != "")
+		r.Resources.Disk += dcos.AllocatedSize(vol.Size, disks[vol.Path] != "")
 	}
 	if err := cmp.Or(x.t.checkGrowth(m.App, n.ID, r.Resources), x.t.checkTakeover(home, r.Resources)); err != nil {
 		return err
@@ -220,7 +220,7 @@ func (t *tables) checkTakeover(home *Home, other resource.Set) error {
 func (h *Home) Need() resource.Set {
 	need := h.Resources.Amounts()
 	for _, vol := range h.Volumes {
-		need.Disk -= vol.Booked()
+		need.Disk -= vol.Allocated()
 	}
 	return need
 }
@@ -323,7 +323,7 @@ func (x *txn) dropHome(id dcos.ReservationID) {
 	for _, old := range slices.Collect(View{x.t}.VolumesOf(id)) {
 		vol := *old
 		vol.Dropped, vol.CopyOf = true, ""
-		next.Resources.Disk += vol.Booked()
+		next.Resources.Disk += vol.Allocated()
 		x.setVolume(old, &vol)
 	}
 	x.setReservation(r, &next)

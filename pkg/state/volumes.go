@@ -126,7 +126,7 @@ func (x *txn) createVolume(c CreateVolume) error {
 	case x.t.volumes.Len() >= maxVolumes:
 		return fmt.Errorf("%w: there are %d volumes, which is the most", dcos.ErrExhausted, maxVolumes)
 	}
-	if err := cmp.Or(x.t.checkDisk(r, v.Booked()), x.t.takeDisk(r.Node, &v)); err != nil {
+	if err := cmp.Or(x.t.checkDisk(r, v.Allocated()), x.t.takeDisk(r.Node, &v)); err != nil {
 		return err
 	}
 	v.Reservation, v.Node, v.CreatedAt, v.Task, v.Epoch, v.Dropped, v.FreedAt = r.ID, r.Node, x.t.time, "", 0, false, 0

@@ -76,14 +76,14 @@ func (r *Runtime) openSource(s dcos.Spec, b dcos.Bind) (*os.File, error) {
 	case b.SandboxPath != "":
 		return openInSandbox(s.Sandbox, b.SandboxPath)
 	case b.HostPath != "":
-		return r.openHostPath(b.HostPath, s.Process.Walled)
+		return r.openHostPath(b.HostPath, s.Process.Isolated)
 	}
 	return nil, fmt.Errorf("%w: it has no source", dcos.ErrInvalid)
 }
 
 // openHostPath opens a host path if it is allowed, both as written and after
 // resolving symbolic links. A team's must have none: it could lay one out of the path that it was granted.
-func (r *Runtime) openHostPath(name string, walled bool) (*os.File, error) {
+func (r *Runtime) openHostPath(name string, isolated bool) (*os.File, error) {
 	if !dcos.PathWithin(path.Clean(name), r.hostPaths) {
 		return nil, notAllowed(name, "")
 	}
@@ -98,7 +98,7 @@ func (r *Runtime) openHostPath(name string, walled bool) (*os.File, error) {
 	if err == nil && !dcos.PathWithin(resolved, r.hostPaths) {
 		err = notAllowed(name, resolved)
 	}
-	if err == nil && walled && resolved != path.Clean(name) {
+	if err == nil && isolated && resolved != path.Clean(name) {
 		err = fmt.Errorf("%w: host path %s leads through a symbolic link, which the tasks of teams do not follow: name its target", dcos.ErrInvalid, name)
 	}
 	for _, dir := range r.hide {

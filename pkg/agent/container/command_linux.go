@@ -152,7 +152,7 @@ func (r *Runtime) planMounts(p *plan, s dcos.Spec, name string, group cgroups.Ma
 		p.cover(dir, hidden, own...)
 		p.mount("tmpfs", dir, "", restricted|unix.MS_REMOUNT|unix.MS_RDONLY, hidden)
 	}
-	if s.Process.Walled {
+	if s.Process.Isolated {
 		r.planWalls(p, s)
 	}
 	return r.planRun(p, s)

@@ -12,8 +12,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/dcos-go/dcos/pkg/agent/network"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/machine/network"
 )
 
 // A task's shim does not create the task's network namespaces: it is started
@@ -105,7 +105,7 @@ func (r *Runtime) inNetwork(ctx context.Context, dir string, s dcos.Spec, start 
 	default:
 		return start()
 	}
-	p, ns, err := r.plug(ctx, filepath.Base(dir), s.Bridge, s.Process.Walled)
+	p, ns, err := r.plug(ctx, filepath.Base(dir), s.Bridge, s.Process.Isolated)
 	if err != nil {
 		return 0, err
 	}

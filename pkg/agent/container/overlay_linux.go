@@ -7,8 +7,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/dcos-go/dcos/pkg/agent/network"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/machine/network"
 	"github.com/dcos-go/dcos/pkg/peer/table"
 )
 
@@ -58,9 +58,9 @@ func (r *Runtime) OverlayAddress(id dcos.TaskID) string {
 	return ""
 }
 
-func (r *Runtime) plug(ctx context.Context, key string, b *dcos.Bridge, walled bool) (network.Plug, *os.File, error) {
-	if walled {
-		return r.net.PlugWalled(ctx, key, *b)
+func (r *Runtime) plug(ctx context.Context, key string, b *dcos.Bridge, isolated bool) (network.Plug, *os.File, error) {
+	if isolated {
+		return r.net.PlugIsolated(ctx, key, *b)
 	}
 	if b.Networks != "" {
 		return r.net.PlugOverlay(ctx, key, *b)

@@ -135,7 +135,7 @@ const runDir = "/run"
 // resolver.
 func (r *Runtime) planRun(p *plan, s dcos.Spec) error {
 	allowed := r.hostPaths
-	if s.Process.Walled {
+	if s.Process.Isolated {
 		allowed = nil
 	}
 	if dcos.PathWithin(runDir, allowed) {

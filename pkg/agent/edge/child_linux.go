@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/dcos-go/dcos/pkg/agent/edge/balancer"
-	"github.com/dcos-go/dcos/pkg/machine/pages"
+	"github.com/dcos-go/dcos/pkg/machine/rss"
 	"github.com/dcos-go/dcos/pkg/peer/table"
 )
 
@@ -59,7 +59,7 @@ func runChild() error {
 	if err := unix.FcntlFlock(fdRecord, unix.F_SETLK, &unix.Flock_t{Type: unix.F_WRLCK}); err != nil {
 		return fmt.Errorf("lock the record: %w", err)
 	}
-	_ = pages.UnmapBinary() // it only saves memory
+	_ = rss.UnmapBinary() // it only saves memory
 	if err := dropRights(); err != nil {
 		return fmt.Errorf("become user %d: %w", user, err)
 	}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/outbound"
 )
 
 // Outside returns a fetcher for the tasks of teams. It connects neither to this machine nor to
@@ -63,9 +64,9 @@ func (p *plan) checkOutside(all ...netip.Addr) error {
 func (p *plan) client() *http.Client {
 	refuse := func() []netip.AddrPort { return p.Refuse }
 	if p.Closed == nil {
-		return Client(p.Limits.Redirects, refuse)
+		return outbound.Client(p.Limits.Redirects, refuse)
 	}
-	toProxy, direct := Dialer(refuse), Dialer(refuse)
+	toProxy, direct := outbound.Dialer(refuse), outbound.Dialer(refuse)
 	direct.Control = func(network, address string, c syscall.RawConn) error {
 		to, _ := netip.ParseAddrPort(address) // the other check refuses what is none
 		return cmp.Or(p.checkOutside(to.Addr()), toProxy.Control(network, address, c))
@@ -82,7 +83,7 @@ func (p *plan) client() *http.Client {
 		}
 		return proxy, cmp.Or(err, p.checkOutside(found...))
 	}
-	return clientOf(func(ctx context.Context, network, address string) (net.Conn, error) {
+	return outbound.ClientOf(func(ctx context.Context, network, address string) (net.Conn, error) {
 		host, _, _ := net.SplitHostPort(address)
 		if _, ok := proxies.Load(host); ok {
 			return toProxy.DialContext(ctx, network, address)

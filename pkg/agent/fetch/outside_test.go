@@ -21,7 +21,7 @@ func TestTeamFetchesThroughAProxyOnlyFromOutside(t *testing.T) {
 	t.Setenv("NO_PROXY", "")
 	t.Setenv("no_proxy", "")
 	free := fetcher(t, Config{Limits: Limits{Tries: 1}})
-	walled := free.Outside(func() []netip.Prefix { return []netip.Prefix{netip.MustParsePrefix("203.0.113.1/32")} })
+	isolated := free.Outside(func() []netip.Prefix { return []netip.Prefix{netip.MustParsePrefix("203.0.113.1/32")} })
 	for uri, want := range map[string]error{
 		"http://203.0.113.2/x": nil,
 		"http://203.0.113.1/x": dcos.ErrDenied,
@@ -31,7 +31,7 @@ func TestTeamFetchesThroughAProxyOnlyFromOutside(t *testing.T) {
 		if err := free.Fetch(t.Context(), sandbox(t), all); err != nil {
 			t.Errorf("%s without walls: %v", uri, err)
 		}
-		if err := walled.Fetch(t.Context(), sandbox(t), all); !errors.Is(err, want) {
+		if err := isolated.Fetch(t.Context(), sandbox(t), all); !errors.Is(err, want) {
 			t.Errorf("%s: got %v, want %v", uri, err, want)
 		}
 	}

@@ -14,15 +14,15 @@ import (
 // share running pulls, and so do all tasks without logins of their own. Teams pull apart from the others.
 type taskClient struct {
 	client
-	key string     // identifies the walls, and the app if it has logins
+	key string     // identifies the isolation, and the app if it has logins
 	app dcos.AppID // "" if it has no logins
 }
 
 // clientFor returns the client for an app's logins, or for those of the node.
-func (s *Store) clientFor(logins *dcos.Logins, walls *Walled) (taskClient, error) {
+func (s *Store) clientFor(logins *dcos.Logins, isolation *Isolated) (taskClient, error) {
 	c, kind := s.client, ""
-	if walls != nil {
-		c.walls, kind = walls, " walled "
+	if isolation != nil {
+		c.isolation, kind = isolation, " walled "
 	}
 	if logins == nil {
 		return taskClient{client: c, key: kind}, nil

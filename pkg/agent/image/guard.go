@@ -38,9 +38,9 @@ type guard struct {
 	local bool // on a loopback address
 	open  bool // configured with http://; redirects may go without TLS too, since an eavesdropper could redirect anywhere already
 	// foreign tells that it is neither named nor local. What listens on loopback often asks for no login.
-	foreign bool
-	walls   *Walled      // nil unless the image is for a team
-	inHouse *atomic.Bool // it has answered at a socket that is closed to teams
+	foreign   bool
+	isolation *Isolated    // nil unless the image is for a team
+	inHouse   *atomic.Bool // it has answered at a socket that is closed to teams
 	// login obtains a new token from the registry and returns a transport that
 	// uses it.
 	login func(context.Context) (http.RoundTripper, error)

@@ -32,7 +32,7 @@ import (
 type client struct {
 	mirrors     []mirror
 	guard       *guard
-	walls       *Walled // nil unless it works for a team
+	isolation   *Isolated // nil unless it works for a team
 	credentials func(string) (Login, error)
 	node        func(string) (Login, error) // credentials without those of a task
 }
@@ -163,7 +163,7 @@ func (c client) options(ctx context.Context, repo name.Repository) ([]remote.Opt
 	g.host, g.as = repo.RegistryStr(), l
 	g.named, g.local, g.open = c.named(g.host), loopback((&url.URL{Host: g.host}).Hostname()), g.isPlain(g.host)
 	g.foreign = !g.named && !g.local
-	g.walls, g.inHouse = c.walls, new(atomic.Bool)
+	g.isolation, g.inHouse = c.isolation, new(atomic.Bool)
 	g.login = func(ctx context.Context) (http.RoundTripper, error) {
 		return transport.NewWithContext(ctx, repo.Registry, auth, &g, []string{repo.Scope(transport.PullScope)})
 	}

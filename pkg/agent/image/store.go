@@ -190,12 +190,12 @@ func (s *Store) Ensure(ctx context.Context, task dcos.TaskID, ref string, force 
 	return s.ensure(ctx, nil, task, ref, force, logins, acquire)
 }
 
-func (s *Store) ensure(ctx context.Context, walls *Walled, task dcos.TaskID, ref string, force bool, logins *dcos.Logins, acquire func(context.Context) func()) (dcos.Unpacked, error) {
+func (s *Store) ensure(ctx context.Context, isolation *Isolated, task dcos.TaskID, ref string, force bool, logins *dcos.Logins, acquire func(context.Context) func()) (dcos.Unpacked, error) {
 	n, err := parse(ref)
 	if err != nil {
 		return dcos.Unpacked{}, err
 	}
-	as, err := s.clientFor(logins, walls)
+	as, err := s.clientFor(logins, isolation)
 	if err != nil {
 		return dcos.Unpacked{}, fmt.Errorf("image %s: %w", ref, err)
 	}

@@ -181,7 +181,7 @@ func TestTeamLeavesOthersRoomForQueries(t *testing.T) {
 	t.Parallel()
 	s := newServer(openFile(t, "answers", ""), &upstreams{})
 	shop, blog := netip.MustParseAddr("10.0.0.1"), netip.MustParseAddr("10.0.0.2")
-	s.walled = walled{shop: "shop", blog: "blog"}
+	s.isolated = isolated{shop: "shop", blog: "blog"}
 	for range maxQueries {
 		s.queries <- struct{}{}
 		if _, ok := s.admit(shop); !ok {

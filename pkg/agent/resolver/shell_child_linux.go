@@ -14,7 +14,7 @@ import (
 	"github.com/miekg/dns"
 	"golang.org/x/sys/unix"
 
-	"github.com/dcos-go/dcos/pkg/machine/pages"
+	"github.com/dcos-go/dcos/pkg/machine/rss"
 )
 
 // ChildWord in argv[1] makes this binary the server. The agent starts it with open files:
@@ -106,7 +106,7 @@ func serve(addrs []string) error {
 		}
 	}()
 	debug.FreeOSMemory()
-	_ = pages.UnmapBinary() // it only saves memory
+	_ = rss.UnmapBinary() // it only saves memory
 	look := time.NewTicker(expireEvery)
 	for {
 		select {

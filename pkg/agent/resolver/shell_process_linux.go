@@ -36,8 +36,8 @@ type Config struct {
 	// Hostname resolves to Addr if the machine's name servers do not know it.
 	Hostname string
 	Addr     netip.Addr
-	// Walled returns the networks of the tasks of teams, by their addresses. It may be nil.
-	Walled func() map[netip.Addr]dcos.Networks
+	// Isolated returns the networks of the tasks of teams, by their addresses. It may be nil.
+	Isolated func() map[netip.Addr]dcos.Networks
 }
 
 // Resolver is the agent's side of the server: it starts the server, finds the one that an
@@ -49,7 +49,7 @@ type Resolver struct {
 	mu    sync.Mutex
 	addrs []string      // guarded by mu; the server's addresses, that for the machine's network first
 	out   chan wire.Msg // guarded by mu; messages to the server; nil while there is no connection
-	told  walled        // guarded by mu; as last sent
+	told  isolated      // guarded by mu; as last sent
 	pids  []int         // guarded by mu; the servers that this process has started and not reaped
 }
 
@@ -95,7 +95,7 @@ func (r *Resolver) Host() netip.Addr {
 func (r *Resolver) Serve(at netip.Addr) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.tellWalled(false)
+	r.tellIsolated(false)
 	if err := r.ensure(at.String()); err != nil {
 		return fmt.Errorf("names: %w", err)
 	}
@@ -108,12 +108,12 @@ func (r *Resolver) Resend() { r.send(wire.Welcome{}) }
 // Answer passes answers to the server.
 func (r *Resolver) Answer(a wire.Answers) { r.send(a) }
 
-// tellWalled tells the server about the tasks of teams, if they have changed. mu must be held.
-func (r *Resolver) tellWalled(anyway bool) {
-	if r.c.Walled == nil {
+// tellIsolated tells the server about the tasks of teams, if they have changed. mu must be held.
+func (r *Resolver) tellIsolated(anyway bool) {
+	if r.c.Isolated == nil {
 		return
 	}
-	if now := walled(r.c.Walled()); anyway || !maps.Equal(now, r.told) {
+	if now := isolated(r.c.Isolated()); anyway || !maps.Equal(now, r.told) {
 		r.told = now
 		r.sendLocked(wire.Answers{Answers: now.answers()})
 	}
@@ -186,7 +186,7 @@ func (r *Resolver) connect(ctx context.Context) error {
 	out <- wire.Welcome{}
 	r.mu.Lock()
 	r.out = out
-	r.tellWalled(true)
+	r.tellIsolated(true)
 	r.mu.Unlock()
 	ended := make(chan struct{})
 	var writer sync.WaitGroup

@@ -37,17 +37,17 @@ type server struct {
 	turn      atomic.Uint32 // the first host of the next answer
 	asking    singleflight.Group
 
-	mu     sync.Mutex
-	cache  *cache      // guarded by mu
-	walled walled      // guarded by mu
-	agent  net.Conn    // guarded by mu; nil while there is none
-	self   wire.Answer // guarded by mu; the machine's own name
-	save   bool        // guarded by mu; a write to the file is planned
+	mu       sync.Mutex
+	cache    *cache      // guarded by mu
+	isolated isolated    // guarded by mu
+	agent    net.Conn    // guarded by mu; nil while there is none
+	self     wire.Answer // guarded by mu; the machine's own name
+	save     bool        // guarded by mu; a write to the file is planned
 }
 
 func newServer(file *os.File, up *upstreams) *server {
-	s := &server{file: file, upstreams: up, queries: make(chan struct{}, maxQueries), cache: newCache(), walled: walled{}}
-	s.cache.restore(time.Now(), s.walled.take(load(file)))
+	s := &server{file: file, upstreams: up, queries: make(chan struct{}, maxQueries), cache: newCache(), isolated: isolated{}}
+	s.cache.restore(time.Now(), s.isolated.take(load(file)))
 	return s
 }
 
@@ -137,7 +137,7 @@ func (s *server) dotted(name string, asker netip.Addr) wire.Answer {
 // master.
 func (s *server) lookup(name string, asker netip.Addr, timeout time.Duration) (wire.Answer, bool) {
 	s.mu.Lock()
-	e, ask := s.cache.get(time.Now(), name, s.walled[asker])
+	e, ask := s.cache.get(time.Now(), name, s.isolated[asker])
 	if len(ask.Add) > 0 {
 		s.tell(ask)
 	}
@@ -154,7 +154,7 @@ func (s *server) lookup(name string, asker netip.Addr, timeout time.Duration) (w
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.walled.shown(e.answer, asker), true
+	return s.isolated.shown(e.answer, asker), true
 }
 
 // tell sends a message to the agent. mu must be held, so that the order of messages is
@@ -198,7 +198,7 @@ func (s *server) serveAgent(c net.Conn) {
 			if len(m.Answers) == 1 && !dnsname.Ours(m.Answers[0].Name) { // from the agent itself
 				s.self = m.Answers[0]
 			}
-			s.cache.put(s.walled.take(m.Answers))
+			s.cache.put(s.isolated.take(m.Answers))
 			s.saveSoon()
 		}
 		s.mu.Unlock()
@@ -233,8 +233,8 @@ func (s *server) saveSoon() {
 func (s *server) write() {
 	s.mu.Lock()
 	all := s.cache.answers()
-	if len(s.walled) > 0 {
-		all = append(s.walled.answers(), all...)
+	if len(s.isolated) > 0 {
+		all = append(s.isolated.answers(), all...)
 	}
 	s.save = false
 	s.mu.Unlock()

@@ -7,7 +7,7 @@ import "net/netip"
 func (s *server) admit(asker netip.Addr) (leave func(), ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	by, open := s.walled[asker], s.cache.open
+	by, open := s.isolated[asker], s.cache.open
 	if by != "" && open[by] > maxQueries-len(s.queries) {
 		return nil, false
 	}

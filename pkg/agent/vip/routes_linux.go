@@ -10,7 +10,7 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
-	"github.com/dcos-go/dcos/pkg/agent/nft"
+	"github.com/dcos-go/dcos/pkg/machine/nft"
 )
 
 // Without a route, the kernel refuses a connection before any rule sees it.

@@ -9,7 +9,7 @@ import (
 	"github.com/google/nftables/expr"
 	"golang.org/x/sys/unix"
 
-	"github.com/dcos-go/dcos/pkg/agent/nft"
+	"github.com/dcos-go/dcos/pkg/machine/nft"
 	"github.com/dcos-go/dcos/pkg/peer/table"
 )
 

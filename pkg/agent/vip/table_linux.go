@@ -8,7 +8,7 @@ import (
 	"github.com/google/nftables"
 	"github.com/google/nftables/expr"
 
-	"github.com/dcos-go/dcos/pkg/agent/nft"
+	"github.com/dcos-go/dcos/pkg/machine/nft"
 )
 
 // contents is what the kernel's table holds.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dcos-go/dcos/pkg/agent/nft"
+	"github.com/dcos-go/dcos/pkg/machine/nft"
 	"github.com/dcos-go/dcos/pkg/peer/table"
 )
 

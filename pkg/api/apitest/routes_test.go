@@ -27,7 +27,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/catalog"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/repository"
+	"github.com/dcos-go/dcos/pkg/master/workloads/repository"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 

@@ -8,13 +8,13 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dcos-go/dcos/pkg/agent/fetch"
 	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/catalog"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/repository"
+	"github.com/dcos-go/dcos/pkg/master/workloads/repository"
+	"github.com/dcos-go/dcos/pkg/outbound"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -208,7 +208,7 @@ func position(v state.View, row *dcos.Repository, index *int) (uint32, error) {
 func unreadable(row *dcos.Repository, err error) error {
 	e := &apiError{typ: "RepositoryUriConnection", message: fmt.Sprintf("repository %s was not added: %s: %s", row.Name, row.URI, err), kind: err}
 	switch {
-	case errors.Is(err, fetch.ErrRedirect):
+	case errors.Is(err, outbound.ErrRedirect):
 		e.typ = "UnsupportedRedirect"
 	case errors.Is(err, repository.ErrAnswer):
 		e.typ = "UniverseClientHttpError"

@@ -20,7 +20,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/catalog"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/repository"
+	"github.com/dcos-go/dcos/pkg/master/workloads/repository"
 )
 
 // packageDoc returns a package that sleeps.

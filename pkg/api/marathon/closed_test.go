@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/dcos-go/dcos/pkg/client"
-	"github.com/dcos-go/dcos/pkg/master/app"
+	"github.com/dcos-go/dcos/pkg/master/workloads/app"
 )
 
 const modern = `{"id":"/shop/a","cmd":"sleep 1","routes":[{"host":"a.example.com"}],"tty":true,"env":{"K":{"secret":"k"}},

@@ -10,10 +10,10 @@ import (
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/app"
-	"github.com/dcos-go/dcos/pkg/master/launch"
-	"github.com/dcos-go/dcos/pkg/master/placement"
-	"github.com/dcos-go/dcos/pkg/master/scheduler"
+	"github.com/dcos-go/dcos/pkg/master/scheduling/placement"
+	"github.com/dcos-go/dcos/pkg/master/scheduling/scheduler"
+	"github.com/dcos-go/dcos/pkg/master/workloads/app"
+	"github.com/dcos-go/dcos/pkg/master/workloads/launch"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -133,7 +133,7 @@ func countFits(v state.View, a *dcos.App, out *client.DryRun) {
 	req := placement.NewRequest(a, rules, launch.Needs(a))
 	if row, ok := v.App(a.ID); ok && !row.Deleting {
 		if _, restarts := v.Differs(a); !restarts {
-			req.Book(row.Booking(row.App))
+			req.Allocate(row.Allocation(row.App))
 		}
 	}
 	if req.Disks.Within(v.FreeDisks) != nil && len(v.Homes(a.ID)) > 0 { // an instance has its disks already

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/group"
+	"github.com/dcos-go/dcos/pkg/master/workloads/group"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 

@@ -13,8 +13,8 @@ import (
 	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/config"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/framework"
-	"github.com/dcos-go/dcos/pkg/master/offer"
+	"github.com/dcos-go/dcos/pkg/master/frameworks/framework"
+	"github.com/dcos-go/dcos/pkg/master/frameworks/offer"
 )
 
 // Frameworks is what only the leader knows about frameworks. *framework.Server implements it.

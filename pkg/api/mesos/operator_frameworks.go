@@ -6,7 +6,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/accept"
+	"github.com/dcos-go/dcos/pkg/master/frameworks/accept"
 	"github.com/dcos-go/dcos/pkg/mesos/masterpb"
 	"github.com/dcos-go/dcos/pkg/mesos/mesospb"
 	"github.com/dcos-go/dcos/pkg/state"

@@ -9,7 +9,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/api/apitest"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/offer"
+	"github.com/dcos-go/dcos/pkg/master/frameworks/offer"
 	"github.com/dcos-go/dcos/pkg/mesos/mesospb"
 	"github.com/dcos-go/dcos/pkg/state"
 )

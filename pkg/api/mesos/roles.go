@@ -8,7 +8,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/share"
+	"github.com/dcos-go/dcos/pkg/master/scheduling/share"
 	"github.com/dcos-go/dcos/pkg/mesos/convert"
 	"github.com/dcos-go/dcos/pkg/mesos/masterpb"
 	"github.com/dcos-go/dcos/pkg/mesos/mesospb"

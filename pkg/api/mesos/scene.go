@@ -14,7 +14,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/offer"
+	"github.com/dcos-go/dcos/pkg/master/frameworks/offer"
 	"github.com/dcos-go/dcos/pkg/mesos"
 	"github.com/dcos-go/dcos/pkg/mesos/convert"
 	"github.com/dcos-go/dcos/pkg/mesos/mesospb"

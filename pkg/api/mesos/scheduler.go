@@ -10,7 +10,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	leader "github.com/dcos-go/dcos/pkg/master/framework"
+	leader "github.com/dcos-go/dcos/pkg/master/frameworks/framework"
 	"github.com/dcos-go/dcos/pkg/mesos"
 	"github.com/dcos-go/dcos/pkg/mesos/schedulerpb"
 )

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/api"
-	leader "github.com/dcos-go/dcos/pkg/master/framework"
+	leader "github.com/dcos-go/dcos/pkg/master/frameworks/framework"
 	"github.com/dcos-go/dcos/pkg/mesos"
 	"github.com/dcos-go/dcos/pkg/mesos/schedulerpb"
 )

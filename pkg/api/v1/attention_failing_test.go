@@ -10,8 +10,8 @@ import (
 	"github.com/dcos-go/dcos/pkg/api/apitest"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/framework"
-	"github.com/dcos-go/dcos/pkg/master/waits"
+	"github.com/dcos-go/dcos/pkg/master/frameworks/framework"
+	"github.com/dcos-go/dcos/pkg/master/monitoring/waits"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 

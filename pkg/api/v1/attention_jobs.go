@@ -7,9 +7,9 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/group"
-	"github.com/dcos-go/dcos/pkg/master/job"
-	"github.com/dcos-go/dcos/pkg/master/secret"
+	"github.com/dcos-go/dcos/pkg/master/access/secret"
+	"github.com/dcos-go/dcos/pkg/master/workloads/group"
+	"github.com/dcos-go/dcos/pkg/master/workloads/job"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/group"
+	"github.com/dcos-go/dcos/pkg/master/workloads/group"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 

@@ -9,9 +9,9 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/scheduler"
-	"github.com/dcos-go/dcos/pkg/master/service"
-	"github.com/dcos-go/dcos/pkg/master/waits"
+	"github.com/dcos-go/dcos/pkg/master/monitoring/waits"
+	"github.com/dcos-go/dcos/pkg/master/scheduling/scheduler"
+	"github.com/dcos-go/dcos/pkg/master/workloads/service"
 	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -214,7 +214,7 @@ func (cs *causes) addOverQuota(v state.View, t *trouble, owner string) bool {
 		if !ok {
 			continue
 		}
-		kind, over := info.Quota.Limit.Exceeded(plusWithoutPorts(plusWithoutPorts(v.Consumed(info.ID)), t.row.Booking(a).Need.Amounts()))
+		kind, over := info.Quota.Limit.Exceeded(plusWithoutPorts(plusWithoutPorts(v.Consumed(info.ID)), t.row.Allocation(a).Need.Amounts()))
 		if over && !slices.ContainsFunc(v.Homes(a.ID), func(h state.Home) bool { return !h.InUse }) { // those count already
 			quota := "the quota of role " + role + " for " + string(kind)
 			c := cs.of(kindNoRoom, "warn", quota, owner)
@@ -231,7 +231,7 @@ func (cs *causes) addNoRoom(known *census, t *trouble, owner string) {
 	if known.accepting == 0 && !known.pools && !known.partial {
 		return
 	}
-	need, key, borrows := t.row.Booking(t.row.App).Need.Amounts(), owner, t.row.App.BestEffort()
+	need, key, borrows := t.row.Allocation(t.row.App).Need.Amounts(), owner, t.row.App.BestEffort()
 	if borrows {
 		key = dcos.PriorityBestEffort.String()
 	} else if kind, lacks := need.Lacking(known.room); lacks {

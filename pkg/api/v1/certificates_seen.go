@@ -3,7 +3,7 @@ package v1
 import (
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/issuer"
+	"github.com/dcos-go/dcos/pkg/master/traffic/issuer"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 

@@ -3,7 +3,7 @@ package v1
 import (
 	dto "github.com/prometheus/client_model/go"
 
-	"github.com/dcos-go/dcos/pkg/master/usage"
+	"github.com/dcos-go/dcos/pkg/master/monitoring/usage"
 	"github.com/dcos-go/dcos/pkg/peer/table"
 	"github.com/dcos-go/dcos/pkg/state"
 	"github.com/dcos-go/dcos/pkg/traffic"

@@ -12,9 +12,9 @@ import (
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/manifest/poolfile"
-	"github.com/dcos-go/dcos/pkg/master/cost"
-	"github.com/dcos-go/dcos/pkg/master/scheduler"
-	"github.com/dcos-go/dcos/pkg/master/surplus"
+	"github.com/dcos-go/dcos/pkg/master/capacity/cost"
+	"github.com/dcos-go/dcos/pkg/master/capacity/scaledown"
+	"github.com/dcos-go/dcos/pkg/master/scheduling/scheduler"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -43,12 +43,12 @@ func (s *server) poolRows(v state.View, r *http.Request) *poolRows {
 }
 
 func whyKept(v state.View, now dcos.Time) map[string]string {
-	bounds := map[string]surplus.Bounds{}
+	bounds := map[string]scaledown.Bounds{}
 	for p := range v.Pools() {
 		b := scheduler.PoolBounds(p, now)
-		bounds[p.Name] = surplus.Bounds{Min: int(b.Min), Max: int(b.Max)}
+		bounds[p.Name] = scaledown.Bounds{Min: int(b.Min), Max: int(b.Max)}
 	}
-	return surplus.Kept(v, now, bounds)
+	return scaledown.Kept(v, now, bounds)
 }
 
 func (rows *poolRows) pool(p *dcos.Pool) client.Pool {

@@ -12,8 +12,8 @@ import (
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/app"
-	"github.com/dcos-go/dcos/pkg/master/rebalance"
+	"github.com/dcos-go/dcos/pkg/master/scheduling/rebalance"
+	"github.com/dcos-go/dcos/pkg/master/workloads/app"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
-	"github.com/dcos-go/dcos/pkg/master/reboot"
+	"github.com/dcos-go/dcos/pkg/master/cluster/reboot"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 

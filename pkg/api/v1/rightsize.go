@@ -9,8 +9,8 @@ import (
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/group"
-	"github.com/dcos-go/dcos/pkg/master/size"
+	"github.com/dcos-go/dcos/pkg/master/scheduling/size"
+	"github.com/dcos-go/dcos/pkg/master/workloads/group"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -137,7 +137,7 @@ func (s *server) adviceFor(v state.View, scope sizeScope) client.Rightsizing {
 		a := s.Sizes.Advise(v, row)
 		out.Apps[i] = client.SizeAdvice{
 			App: string(row.App.ID), Role: string(row.App.EffectiveRole()), Instances: int(row.App.Instances),
-			Asked: clientSize(a.Asked), Reserved: clientSize(a.Booked), Advised: clientSize(a.Advised), Settled: clientSize(a.Settled),
+			Asked: clientSize(a.Asked), Reserved: clientSize(a.Allocated), Advised: clientSize(a.Advised), Settled: clientSize(a.Settled),
 			HistorySeconds: int64(a.History.Seconds()), Young: a.Young(), Mode: string(a.Mode), SetBy: a.SetBy, Fixed: a.Fixed,
 			Warnings: a.Warnings(), Words: a.Words(row.App.ID),
 		}

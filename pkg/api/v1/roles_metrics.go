@@ -1,7 +1,7 @@
 package v1
 
 import (
-	"github.com/dcos-go/dcos/pkg/master/share"
+	"github.com/dcos-go/dcos/pkg/master/scheduling/share"
 	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/state"
 )

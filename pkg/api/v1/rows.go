@@ -8,8 +8,8 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/app"
-	"github.com/dcos-go/dcos/pkg/master/secret"
+	"github.com/dcos-go/dcos/pkg/master/access/secret"
+	"github.com/dcos-go/dcos/pkg/master/workloads/app"
 	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -130,7 +130,7 @@ func plainTaskRow(v state.View, k *dcos.Task) client.Task {
 	if k.Hold != nil {
 		out.OwnIP = k.Hold.IP
 	}
-	addBooking(&out, v, k)
+	addAllocation(&out, v, k)
 	for _, p := range k.Ports {
 		out.Ports = append(out.Ports, int(p))
 	}
@@ -176,7 +176,7 @@ func serviceAndTrouble(v state.View, row *state.AppRow, now dcos.Time) (client.S
 	a := row.App
 	out := client.Service{ID: string(a.ID), Instances: int(a.Instances), Version: a.Version.String(), Need: resources(a.Need), Pod: a.Pod != nil}
 	out.Service, out.Autoscale = string(a.Owner()), app.RenderAutoscale(a.Autoscale)
-	addAppBooking(&out, row)
+	addAppAllocation(&out, row)
 	var is tally
 	for k := range v.TasksOf(a.ID) {
 		is.add(a, k)

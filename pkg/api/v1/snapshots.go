@@ -11,8 +11,8 @@ import (
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/cron"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/backups"
-	"github.com/dcos-go/dcos/pkg/master/snapshots"
+	"github.com/dcos-go/dcos/pkg/master/cluster/snapshots"
+	"github.com/dcos-go/dcos/pkg/master/data/backups"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 

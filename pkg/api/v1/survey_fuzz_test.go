@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/relocate"
+	"github.com/dcos-go/dcos/pkg/master/data/relocate"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 

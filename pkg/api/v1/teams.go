@@ -88,12 +88,12 @@ func teamQuota(v state.View, name string) dcos.Quota {
 func outsideWalls(v state.View, group dcos.AppID) (ids []string) {
 	v = v.Within(dcos.NewScope(group))
 	for row := range v.Apps() {
-		if a := row.App; !a.Walled && !row.Deleting {
+		if a := row.App; !a.Isolated && !row.Deleting {
 			ids = append(ids, string(cmp.Or(a.Owner(), a.ID)))
 		}
 	}
 	for j := range v.Jobs() {
-		if !j.Work.Task.Walled {
+		if !j.Work.Task.Isolated {
 			ids = append(ids, string(j.ID.Path()))
 		}
 	}

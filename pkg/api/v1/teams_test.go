@@ -92,7 +92,7 @@ func TestTeamGivesItsNetworkAndRoleAndKeepsThemThroughUpdates(t *testing.T) {
 				t.Fatalf("%s: %v", doc, err)
 			}
 			row, _ := w.View().App(dcos.AppID(id))
-			if a := row.App; !a.Walled || a.Overlay != "shop" || a.Role != "shop" || len(a.Ports) != 1 || a.Ports[0].Name != "http" || len(a.HostPorts()) > 0 {
+			if a := row.App; !a.Isolated || a.Overlay != "shop" || a.Role != "shop" || len(a.Ports) != 1 || a.Ports[0].Name != "http" || len(a.HostPorts()) > 0 {
 				t.Errorf("%s, then %s: got %+v", fields, doc, a)
 			}
 		}

@@ -20,12 +20,12 @@ import (
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/alert"
-	"github.com/dcos-go/dcos/pkg/master/framework"
-	"github.com/dcos-go/dcos/pkg/master/meter"
-	"github.com/dcos-go/dcos/pkg/master/rebalance"
-	"github.com/dcos-go/dcos/pkg/master/signon"
-	"github.com/dcos-go/dcos/pkg/master/size"
+	"github.com/dcos-go/dcos/pkg/master/access/signon"
+	"github.com/dcos-go/dcos/pkg/master/frameworks/framework"
+	"github.com/dcos-go/dcos/pkg/master/monitoring/alert"
+	"github.com/dcos-go/dcos/pkg/master/monitoring/meter"
+	"github.com/dcos-go/dcos/pkg/master/scheduling/rebalance"
+	"github.com/dcos-go/dcos/pkg/master/scheduling/size"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/service"
+	"github.com/dcos-go/dcos/pkg/master/workloads/service"
 )
 
 // option is a change of one option.

@@ -6,12 +6,12 @@ import (
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
-// judge compares what apps use with what the state has booked for them, and with their machines.
+// judge compares what apps use with what the state has allocated for them, and with their machines.
 type judge struct {
-	apps   []*app
-	number map[dcos.AppID]int // in apps
-	booked []dcos.Size        // for each app
-	hosts  []host
+	apps      []*app
+	number    map[dcos.AppID]int // in apps
+	allocated []dcos.Size        // for each app
+	hosts     []host
 
 	cpus, mem           tally
 	intervals           int
@@ -33,7 +33,7 @@ type tally struct {
 }
 
 func newJudge(apps []*app, ids []dcos.AppID) *judge {
-	j := &judge{apps: apps, number: make(map[dcos.AppID]int), booked: make([]dcos.Size, len(apps))}
+	j := &judge{apps: apps, number: make(map[dcos.AppID]int), allocated: make([]dcos.Size, len(apps))}
 	j.cpus.above, j.mem.above = make([]bool, len(apps)), make([]bool, len(apps))
 	for i, a := range apps {
 		j.number[ids[i]] = i
@@ -42,7 +42,7 @@ func newJudge(apps []*app, ids []dcos.AppID) *judge {
 	return j
 }
 
-// look reads from the state where tasks run, and what is booked for them.
+// look reads from the state where tasks run, and what is allocated for them.
 func (j *judge) look(v state.View) {
 	if j.hosts = j.hosts[:0]; len(j.apps) == 0 {
 		return
@@ -51,7 +51,7 @@ func (j *judge) look(v state.View) {
 		h := host{size: dcos.SizeOf(n.Total)}
 		for k := range v.TasksOn(n.ID) {
 			if i, ok := j.number[k.App]; ok {
-				h.apps, j.booked[i] = append(h.apps, i), dcos.SizeOf(k.Need)
+				h.apps, j.allocated[i] = append(h.apps, i), dcos.SizeOf(k.Need)
 			} else {
 				h.others = h.others.Plus(dcos.SizeOf(k.Need))
 			}
@@ -71,8 +71,8 @@ func (j *judge) sample(interval int) {
 			a := j.apps[i]
 			used, _ := a.use(interval)
 			sum = sum.Plus(used)
-			j.cpus.add(i, a.asked.CPUs, j.booked[i].CPUs, used.CPUs)
-			j.mem.add(i, a.asked.Mem, j.booked[i].Mem, used.Mem)
+			j.cpus.add(i, a.asked.CPUs, j.allocated[i].CPUs, used.CPUs)
+			j.mem.add(i, a.asked.Mem, j.allocated[i].Mem, used.Mem)
 		}
 		if j.samples++; sum.CPUs > h.size.CPUs || sum.Mem > h.size.Mem {
 			j.overloaded++

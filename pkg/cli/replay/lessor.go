@@ -10,7 +10,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/cloud"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/manifest/poolfile"
-	"github.com/dcos-go/dcos/pkg/master/pool"
+	"github.com/dcos-go/dcos/pkg/master/capacity/pool"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -20,12 +20,12 @@ const maxTurns = 10_000
 // lessor is a cluster with the real reconciler of pools, and a cloud that answers at once.
 type lessor struct {
 	*cluster
-	o        *RentOptions
-	bill     *Bill
-	keeper   *pool.Core
-	chance   func() float64
-	machines []*leased // that exist
-	waited   time.Duration
+	o           *RentOptions
+	bill        *Bill
+	provisioner *pool.Core
+	chance      func() float64
+	machines    []*leased // that exist
+	waited      time.Duration
 }
 
 // leased is a machine of the cloud.
@@ -35,7 +35,7 @@ type leased struct {
 }
 
 func newLessor(c *cluster, o *RentOptions, b *Bill) *lessor {
-	return &lessor{cluster: c, o: o, bill: b, keeper: pool.New(), chance: trace.Chance(o.Seed, 0).Float64}
+	return &lessor{cluster: c, o: o, bill: b, provisioner: pool.New(), chance: trace.Chance(o.Seed, 0).Float64}
 }
 
 // runUntil lets time pass from event to event.
@@ -73,12 +73,12 @@ func (l *lessor) rest() [2]dcos.Time {
 	for range maxTurns {
 		l.join()
 		wake := l.settle()
-		p := l.keeper.Turn(l.now, l.view)
+		p := l.provisioner.Turn(l.now, l.view)
 		for _, call := range p.Calls {
-			l.keeper.Answer(l.now, l.answer(call))
+			l.provisioner.Answer(l.now, l.answer(call))
 		}
 		if len(p.Commands) > 0 {
-			l.keeper.Done(l.now, l.apply(p.Commands), nil)
+			l.provisioner.Done(l.now, l.apply(p.Commands), nil)
 		}
 		if slices.ContainsFunc(p.Commands, func(c state.Command) bool { _, asks := c.(state.AskRentals); return asks }) {
 			l.bill.Purchases++

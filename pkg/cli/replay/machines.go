@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/rebalance"
+	"github.com/dcos-go/dcos/pkg/master/scheduling/rebalance"
 	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/state"
 )

@@ -7,8 +7,8 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/cli/replay/trace"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/rebalance"
-	"github.com/dcos-go/dcos/pkg/master/size"
+	"github.com/dcos-go/dcos/pkg/master/scheduling/rebalance"
+	"github.com/dcos-go/dcos/pkg/master/scheduling/size"
 	"github.com/dcos-go/dcos/pkg/resource"
 )
 

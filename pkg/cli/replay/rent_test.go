@@ -10,7 +10,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/cli/replay/trace"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/manifest/poolfile"
-	"github.com/dcos-go/dcos/pkg/master/cost"
+	"github.com/dcos-go/dcos/pkg/master/capacity/cost"
 	"github.com/dcos-go/dcos/pkg/resource"
 )
 

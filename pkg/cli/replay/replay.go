@@ -16,7 +16,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/cli/replay/trace"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/cost"
+	"github.com/dcos-go/dcos/pkg/master/capacity/cost"
 	"github.com/dcos-go/dcos/pkg/resource"
 )
 
@@ -52,7 +52,7 @@ type Result struct {
 	// Apart has each workload on machines of its own. It is nil if there is only one, or if a
 	// trace lists the machines.
 	Apart *Outcome `json:"apart,omitempty"`
-	// Pool has all workloads on the same machines, booked as they ask.
+	// Pool has all workloads on the same machines, allocated as they ask.
 	Pool *Outcome `json:"pool"`
 	// Sized is the pool with right-sizing. It is nil if no trace has use.
 	Sized *Outcome `json:"sized,omitempty"`

@@ -13,7 +13,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/cli/replay/trace"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/cost"
+	"github.com/dcos-go/dcos/pkg/master/capacity/cost"
 	"github.com/dcos-go/dcos/pkg/resource"
 )
 

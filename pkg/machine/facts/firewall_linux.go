@@ -13,10 +13,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dcos-go/dcos/pkg/agent/network"
 	"github.com/dcos-go/dcos/pkg/config"
 	"github.com/dcos-go/dcos/pkg/lazy"
 	"github.com/dcos-go/dcos/pkg/machine/doctor"
+	"github.com/dcos-go/dcos/pkg/machine/network"
 	"github.com/dcos-go/dcos/pkg/resource"
 )
 

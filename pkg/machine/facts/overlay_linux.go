@@ -7,25 +7,22 @@ import (
 	"io"
 	"net"
 	"net/netip"
-	"path/filepath"
 	"strings"
 	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
 
-	"github.com/dcos-go/dcos/pkg/agent/network"
-	"github.com/dcos-go/dcos/pkg/agent/subscriber"
 	"github.com/dcos-go/dcos/pkg/config"
 	"github.com/dcos-go/dcos/pkg/machine/doctor"
+	"github.com/dcos-go/dcos/pkg/machine/network"
 )
 
-// readOverlay notes what an agent's edge and overlay need of the network.
+// readOverlay notes what an agent's overlay needs of the network.
 func readOverlay(f *doctor.Facts, c config.Config) {
 	if f.Role == "master" {
 		return
 	}
-	f.EdgePorts, _ = subscriber.EdgePorts(filepath.Join(c.DataDir, "agent", "tables"), f.Address) // the agent names a damaged file
 	name, _ := interfaceOf(f.Address)
 	if up, err := net.InterfaceByName(name); err == nil && c.BridgeSubnet != "none" && !strings.Contains(f.Address, ":") {
 		f.MTU = min(up.MTU, cmp.Or(c.PathMTU, up.MTU))

@@ -15,8 +15,8 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/dcos-go/dcos/installer"
+	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/machine/doctor"
-	"github.com/dcos-go/dcos/pkg/master/consensus"
 )
 
 // output runs a program for at most ten seconds.
@@ -87,8 +87,8 @@ func readUnits(ctx context.Context, f *doctor.Facts) {
 			} else {
 				f.Unit.Files, _ = strconv.ParseUint(limit, 10, 64) // 0 is less than any limit
 			}
-			if strings.Contains(f.Unit.Status, consensus.RepairCommand) {
-				f.Unit.Repair = consensus.RepairCommand
+			if strings.Contains(f.Unit.Status, dcos.RepairCommand) {
+				f.Unit.Repair = dcos.RepairCommand
 			}
 			if pid, _ := strconv.Atoi(unit["MainPID"]); pid > 0 {
 				f.Files = limitOf(pid, f.Files)

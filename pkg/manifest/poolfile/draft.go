@@ -11,10 +11,10 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/config"
+	"github.com/dcos-go/dcos/pkg/cron"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/input"
 	"github.com/dcos-go/dcos/pkg/manifest"
-	"github.com/dcos-go/dcos/pkg/master/app"
 	"github.com/dcos-go/dcos/pkg/resource"
 )
 
@@ -159,7 +159,7 @@ func (r *reader) schedules(d *Draft, in []client.AutoscaleSchedule) {
 			r.refuse(d.at, at+"/max", "got 0, expected 1 or more: a schedule cannot close a pool")
 			continue
 		}
-		for _, f := range app.CheckSchedule(w, d.Pool.Min, d.Pool.Max) {
+		for _, f := range cron.CheckWindow(w, d.Pool.Min, d.Pool.Max) {
 			r.refuse(d.at, at+f.Path, "%s", f.Rule)
 		}
 		d.Pool.Schedules = append(d.Pool.Schedules, w)

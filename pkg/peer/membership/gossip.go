@@ -18,7 +18,7 @@ import (
 	"github.com/hashicorp/serf/serf"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/machine/pulse"
+	"github.com/dcos-go/dcos/pkg/machine/coarse"
 )
 
 // Limits and intervals of gossip.
@@ -306,7 +306,7 @@ func (g *Gossip) stayJoined(ctx context.Context) {
 				}
 			}
 		}
-		timer.Reset(pulse.Round(joinPause))
+		timer.Reset(coarse.Round(joinPause))
 	}
 }
 

@@ -15,7 +15,7 @@ import (
 	"github.com/hashicorp/serf/serf"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/machine/pulse"
+	"github.com/dcos-go/dcos/pkg/machine/coarse"
 )
 
 // Ring identifies a set of gossip keys without revealing them.
@@ -189,7 +189,7 @@ func (g *Gossip) keepKeys(ctx context.Context) {
 	for {
 		select {
 		case <-tick.C:
-			tick.Reset(pulse.Round(keysEvery))
+			tick.Reset(coarse.Round(keysEvery))
 		case <-ctx.Done():
 			return
 		case <-g.serf.ShutdownCh():

@@ -52,7 +52,7 @@ type Item struct {
 	Ranges    *Ranges         `cbor:"6,keyasint,omitempty"`
 	Block     *Block          `cbor:"7,keyasint,omitempty"`
 	VIP       *VIP            `cbor:"8,keyasint,omitempty"`
-	Walls     *Walls          `cbor:"9,keyasint,omitempty"`
+	Isolation *Isolation      `cbor:"9,keyasint,omitempty"`
 }
 
 // Items are the items of a topic, by key.
@@ -125,8 +125,8 @@ type Ranges struct {
 	Overlay netip.Prefix `cbor:"2,keyasint"`
 }
 
-// Walls says which addresses the tasks of teams do not reach, besides those of nodes with blocks.
-type Walls struct {
+// Isolation says which addresses the tasks of teams do not reach, besides those of nodes with blocks.
+type Isolation struct {
 	Closed []netip.Addr `cbor:"1,keyasint,omitempty"` // of masters, and the floating ones
 	// Open are the exceptions: the HTTP and HTTPS ports of the default group of edges.
 	Open []netip.AddrPort `cbor:"2,keyasint,omitempty"`
@@ -166,9 +166,9 @@ type Target struct {
 
 // Network is what a node's kernel needs to know.
 type Network struct {
-	Ranges Ranges
-	Walls  *Walls // may be nil
-	Blocks map[netip.Prefix]*Block
+	Ranges    Ranges
+	Isolation *Isolation // may be nil
+	Blocks    map[netip.Prefix]*Block
 	// VIPs holds the literal virtual IPs and those that the node watches. A watched address
 	// that no app names has nil.
 	VIPs map[netip.Addr]*VIP

@@ -141,8 +141,8 @@ func (s *Set) Network() Network {
 			switch {
 			case it.Ranges != nil:
 				n.Ranges = *it.Ranges
-			case it.Walls != nil:
-				n.Walls = it.Walls
+			case it.Isolation != nil:
+				n.Isolation = it.Isolation
 			case it.Block != nil:
 				n.Blocks[it.Block.Subnet] = it.Block
 			case it.VIP != nil:

@@ -28,7 +28,7 @@ func encodeProcess(e *encoder, p *dcos.Process) {
 	e.bool(11, p.ReadOnly)
 	e.uint(195, uint64(p.Session))
 	e.str(227, p.Argv0)
-	e.bool(520, p.Walled)
+	e.bool(520, p.Isolated)
 }
 
 func (d *decoder) limits(l *dcos.ResourceLimits, f field) error {
@@ -100,7 +100,7 @@ func (d *decoder) process(p *dcos.Process, f field) error {
 		case 227:
 			return set(&p.Argv0, f)
 		case 520:
-			p.Walled = f.u != 0
+			p.Isolated = f.u != 0
 		}
 		return nil
 	})

@@ -192,7 +192,7 @@ func (c *checker) live(k *dcos.Task) {
 		c.nodes[k.Node] = n
 	}
 	n.tasks = append(n.tasks, k.ID)
-	c.booking(k, n)
+	c.allocation(k, n)
 	for _, p := range k.Ports {
 		if (p != 0 || k.OverlayIP() == "") && (!k.Need.Ports.Has(p) || n.ports[p]) {
 			c.fail("task %s: holds ports %s and uses %v, or port %d of node %s is held twice", k.ID, k.Need.Ports, k.Ports, p, k.Node)

@@ -17,7 +17,7 @@ func (c *checker) reservations() {
 		if !ok || r.Node != v.Node || v.Size <= 0 && !v.Dropped {
 			c.fail("volume %s: reservation %s is not on its node %s", v.ID, v.Reservation, v.Node)
 		}
-		c.use(v.Reservation, resource.Set{Disk: v.Booked()})
+		c.use(v.Reservation, resource.Set{Disk: v.Allocated()})
 		if v.Task != "" {
 			attached++
 		}

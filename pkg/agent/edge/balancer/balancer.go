@@ -67,7 +67,7 @@ type Balancer struct {
 	clients     *queue
 	journal     journal
 	floating    floating
-	hall        hall
+	backlog     backlog
 	crowd       crowd
 	standIn     func() (*tls.Certificate, error)
 
@@ -95,8 +95,8 @@ func newBalancer(head, stall time.Duration) *Balancer {
 	}
 	b.ctx, b.cancel = context.WithCancel(context.Background())
 	b.rules.Store(&rules{})
-	b.hall.waiting, b.hall.counted = make(chan struct{}, 1), time.Now()
-	b.hall.announce()
+	b.backlog.waiting, b.backlog.counted = make(chan struct{}, 1), time.Now()
+	b.backlog.announce()
 	b.tls = &tls.Config{MinVersion: tls.VersionTLS12, NextProtos: []string{"h2", "http/1.1"}, GetCertificate: b.certificate}
 	var protocols http.Protocols
 	protocols.SetHTTP1(true)
@@ -120,8 +120,8 @@ func (b *Balancer) Serve(items table.Items) {
 			t.pool.Store(&pool{})
 		}
 	}
-	b.targets, b.hall.demands = c.targets, c.demands
-	b.hall.announce()
+	b.targets, b.backlog.demands = c.targets, c.demands
+	b.backlog.announce()
 	// No pool has them any more, so a request that finds one withdrawn just picks again.
 	for key, be := range b.backends {
 		if c.listed[be] {

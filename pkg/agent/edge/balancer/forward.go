@@ -62,7 +62,7 @@ func (x *exchange) forward() {
 // send tries backends until one answers. It tries another after a failure only if nothing
 // was sent, or the request changes nothing.
 func (x *exchange) send() (res *http.Response, err error) {
-	if err = x.first(x.ctx, &x.b.hall); err != nil {
+	if err = x.first(x.ctx, &x.b.backlog); err != nil {
 		return nil, err
 	}
 	resends, began := 0, time.Now()

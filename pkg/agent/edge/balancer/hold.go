@@ -31,8 +31,8 @@ type demand struct {
 	backends []*backend // of the last table; requests do not use it
 }
 
-// hall is where requests wait.
-type hall struct {
+// backlog is where requests wait.
+type backlog struct {
 	held    atomic.Int64
 	served  atomic.Pointer[chan struct{}] // closed once the next table is in force
 	waiting chan struct{}
@@ -44,17 +44,17 @@ type hall struct {
 
 // Waiting yields when a request has begun to wait for an app that no other waited for. The
 // next Status names the app.
-func (b *Balancer) Waiting() <-chan struct{} { return b.hall.waiting }
+func (b *Balancer) Waiting() <-chan struct{} { return b.backlog.waiting }
 
 // announce lets all who wait look at the pools again.
-func (h *hall) announce() {
+func (h *backlog) announce() {
 	if old := h.served.Swap(new(make(chan struct{}))); old != nil {
 		close(*old)
 	}
 }
 
 // take adds the demand since the last call to a status.
-func (h *hall) take(st *table.EdgeStatus) {
+func (h *backlog) take(st *table.EdgeStatus) {
 	now := time.Now()
 	st.Over, h.counted = max(now.Sub(h.counted), 1), now
 	for app, d := range h.demands {
@@ -71,7 +71,7 @@ func (h *hall) take(st *table.EdgeStatus) {
 
 // first makes the first pick of a request or connection. If its app sleeps, it waits for an
 // instance until the route's timeout or the end of ctx.
-func (c *choice) first(ctx context.Context, h *hall) error {
+func (c *choice) first(ctx context.Context, h *backlog) error {
 	d := c.route.demand
 	if d != nil {
 		d.arrived.Add(1)
@@ -103,7 +103,7 @@ func (c *choice) first(ctx context.Context, h *hall) error {
 }
 
 // wait picks a backend, some time after there is one.
-func (c *choice) wait(ctx context.Context, h *hall, after time.Duration) error {
+func (c *choice) wait(ctx context.Context, h *backlog, after time.Duration) error {
 	for {
 		next := *h.served.Load() // before the pool, so that no table is missed
 		var turn <-chan time.Time

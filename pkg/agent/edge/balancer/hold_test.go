@@ -132,7 +132,7 @@ func TestOnlySoManyRequestsWaitButEachAppCanBeWoken(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
 	r.serve(sleeper(web))
-	r.hall.held.Add(maxHeld) // for other apps
+	r.backlog.held.Add(maxHeld) // for other apps
 	first := post(t.Context(), r.client(false), "x")
 	r.demands(1, 1)
 	crowded := func() {
@@ -142,8 +142,8 @@ func TestOnlySoManyRequestsWaitButEachAppCanBeWoken(t *testing.T) {
 		}
 	}
 	crowded()
-	r.hall.held.Add(-maxHeld)
-	r.hall.demands["/web"].waiting.Add(maxHeldOfApp - 1)
+	r.backlog.held.Add(-maxHeld)
+	r.backlog.demands["/web"].waiting.Add(maxHeldOfApp - 1)
 	crowded()
 	r.serve(sleeper(web, task(t, "a", echo)))
 	if got := <-first; got != "POST web.test/ x" {

@@ -42,7 +42,7 @@ func (b *Balancer) Status() table.EdgeStatus {
 	slices.Sort(st.Busy)
 	slices.Sort(st.Down)
 	st.Down = slices.Compact(st.Down)
-	b.hall.take(&st)
+	b.backlog.take(&st)
 	for _, t := range b.targets {
 		for side := 0; side < len(t.use) && len(st.Use) < maxUses; side++ {
 			if u := t.use[side].take(); u != nil {

@@ -190,7 +190,7 @@ func (c *compiler) demand(app *table.App, pools map[uint16]*pool) *demand {
 	if !app.Scaled {
 		return nil
 	}
-	d := cmp.Or(c.b.hall.demands[app.ID], &demand{})
+	d := cmp.Or(c.b.backlog.demands[app.ID], &demand{})
 	c.demands[app.ID], d.backends = d, nil
 	for _, p := range pools {
 		d.backends = append(append(d.backends, p.sides[stable]...), p.sides[canary]...)

@@ -19,7 +19,7 @@ func (b *Balancer) stream(c *client, r *route) {
 	var far *net.TCPConn
 	err := errNotAllowed
 	if r.admits(ch.client) {
-		err = ch.first(b.ctx, &b.hall)
+		err = ch.first(b.ctx, &b.backlog)
 	}
 	if err == nil {
 		far, err = ch.dial(b.ctx, proxyHeader{c.peer, c.local}.encode(r.SendProxy))

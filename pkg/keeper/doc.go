@@ -1,6 +1,0 @@
-// Package keeper runs one PostgreSQL server of the package postgres, inside its container.
-//
-// It starts, copies, rewinds and promotes the server as package quorum decides, and talks to
-// the other keepers of the service. It needs neither agent nor master, and is never between a
-// client and the server.
-package keeper

@@ -1,0 +1,267 @@
+// Package backups decides when backups are made, which are kept, and when one counts as failed or
+// missed. It takes the steps for the volumes of apps itself, and leaves those of services to their
+// engine.
+//
+// It never touches a store: tasks do, with package backup. A backup is listed only once it is
+// verified, and only then are older ones removed. Each decision is one command that names the
+// revision it follows from, so it is applied at most once.
+package backups
+
+import (
+	"cmp"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/dcos-go/dcos/pkg/cron"
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/scheduling/placement"
+	"github.com/dcos-go/dcos/pkg/state"
+)
+
+const (
+	// lateAfter is how long a backup may be overdue before it counts as missed.
+	lateAfter = 10 * time.Minute
+	// retryAfter is the pause after a scheduled backup has failed.
+	retryAfter = 15 * time.Minute
+	// lookEvery is the pace at which work under way is followed. That spares all other clusters a
+	// look at each change of a task.
+	lookEvery = time.Second
+
+	nameLayout = "20060102T150405Z"
+	// sparedLevel is the feature level that has dcos.Backup.Spared.
+	sparedLevel = 5
+)
+
+// Services makes the backups of services.
+type Services interface {
+	// WhyWait returns why a backup cannot begin now, or "".
+	WhyWait(state.View, *dcos.BackupSeries) string
+	// Start returns the command that begins the series' attempt.
+	Start(state.View, *dcos.BackupSeries) (state.Command, error)
+	// Follow returns the attempt's progress, and the command that would end it or nil.
+	Follow(state.View, *dcos.BackupSeries, dcos.Time) (dcos.BackupProgress, state.Command)
+}
+
+// Saver is the scheduler's reconciler for series of backups.
+type Saver struct {
+	Services Services
+	started  bool
+}
+
+// Absorb calls due for a series that has changed.
+func (*Saver) Absorb(_ state.View, ch *state.Change, due func(id string)) {
+	if ch.Table == state.TableBackups {
+		due(ch.Key)
+	}
+}
+
+// Due names every series, the first time.
+func (r *Saver) Due(v state.View, due func(id string)) {
+	if !r.started {
+		r.started = true
+		for s := range v.AllSeries() {
+			due(s.ID)
+		}
+	}
+}
+
+// Reconcile returns the next command for a series, and when to ask again.
+func (r *Saver) Reconcile(v state.View, _ *placement.Index, id string, now dcos.Time) (_ []state.Command, wake dcos.Time, place bool) {
+	old, ok := v.Series(id)
+	if !ok {
+		return nil, 0, false
+	}
+	t := turn{view: v, now: now, s: *old, services: r.Services}
+	switch s := &t.s; {
+	case s.Attempt != nil:
+		s.Attempt = new(*s.Attempt)
+		t.follow()
+	case len(s.Backups) == 0 && (s.Stopped || !v.HasOrigin(s)):
+		return []state.Command{state.PutBackups{Series: *s, Remove: true}}, 0, false
+	case s.Stopped, s.App == nil && !v.HasOrigin(s):
+		return nil, 0, false
+	case s.Due == 0 || s.Due > now:
+		return nil, s.Due, false
+	case !v.HasOrigin(s): // an app may come back to its volumes
+		s.Due = next(s, now)
+	default:
+		t.begin()
+	}
+	if len(t.cmds) == 0 && reflect.DeepEqual(old, &t.s) {
+		return nil, now.Add(lookEvery), false
+	}
+	return []state.Command{together(state.PutBackups{Series: t.s}, t.cmds...)}, now.Add(lookEvery), false
+}
+
+// together joins commands to one, and leaves out those that are nil.
+func together(first state.Command, more ...state.Command) state.All {
+	return state.All{Commands: slices.DeleteFunc(append([]state.Command{first}, more...), func(c state.Command) bool { return c == nil })}
+}
+
+// turn works on a copy of a series.
+type turn struct {
+	view     state.View
+	now      dcos.Time
+	s        dcos.BackupSeries
+	services Services
+	cmds     []state.Command
+}
+
+func next(s *dcos.BackupSeries, now dcos.Time) dcos.Time {
+	times, err := cron.ParseCrontab(s.Schedule)
+	if err != nil {
+		return 0 // it has none
+	}
+	return times.Next(now)
+}
+
+// WhyWait returns why the next backup of a series cannot begin, or "".
+func WhyWait(v state.View, s *dcos.BackupSeries, services Services) string {
+	switch {
+	case s.Attempt != nil:
+		return "backup " + s.Attempt.Name + " is still under way"
+	case s.App == nil:
+		return services.WhyWait(v, s)
+	case len(v.Homes(s.Of)) == 0:
+		return "it has no volumes yet"
+	case slices.ContainsFunc(v.Homes(s.Of), func(h state.Home) bool { return v.MayHaveNewer(s.Of, &h) != nil }):
+		return "the masters were restored, and a node may have newer volumes of it, see `dcos status`"
+	}
+	return ""
+}
+
+// noteLate records that a backup is overdue.
+func (t *turn) noteLate() {
+	if s := &t.s; s.Due != 0 && t.now.Sub(s.Due) >= lateAfter {
+		s.Problem, s.ProblemAt = fmt.Sprintf("the backup due at %s was missed: %s", s.Due, WhyWait(t.view, s, t.services)), s.Due
+	}
+}
+
+func (t *turn) begin() {
+	s := &t.s
+	if WhyWait(t.view, s, t.services) != "" {
+		t.noteLate()
+		return
+	}
+	s.Begun, s.BegunAt, s.Due = s.Begun+1, max(t.now, s.BegunAt.Add(time.Second)), next(s, t.now) // names grow, whatever the clock does
+	name := s.BegunAt.Std().Format(nameLayout)
+	s.Attempt = &dcos.BackupAttempt{Name: name, Oldest: oldestKept(t.view, s, name)}
+	err := cmp.Or(checkSameData(t.view, s), describe(t.view, s), checkSecret(t.view, s.Target.Secret, s.Of))
+	switch {
+	case err != nil:
+	case s.App != nil:
+		s.Attempt.Volumes = volumesOf(t.view, s.Of)
+	default:
+		var start state.Command
+		start, err = t.services.Start(t.view, s)
+		t.cmds = append(t.cmds, start)
+	}
+	if err != nil {
+		t.end(err.Error())
+	}
+}
+
+// checkSameData returns an error if empty volumes have replaced some in the last backup. Backups of
+// the new ones would push out those that are needed then. A service with several instances
+// refills a new volume from the others, as long as one is left.
+func checkSameData(v state.View, s *dcos.BackupSeries) error {
+	var created []dcos.Time
+	for _, h := range v.Homes(s.Of) {
+		created = append(created, h.CreatedAt)
+	}
+	for row := range v.Members(s.Of) {
+		if h, ok := v.Home(row.App.ID); ok {
+			created = append(created, h.CreatedAt)
+		}
+	}
+	if len(s.Backups) == 0 {
+		return nil
+	}
+	last, all := s.Backups[len(s.Backups)-1], len(created)
+	if row, ok := v.App(s.Of); ok {
+		all = max(all, int(row.App.Instances)) // a destroyed volume may not have its successor yet
+	}
+	kept := len(slices.DeleteFunc(created, func(at dcos.Time) bool { return at > last.At }))
+	if kept < min(all, max(1, int(last.Instances))) {
+		return fmt.Errorf("%s has got empty volumes since backup %s: restore that, or run `dcos backup set %[1]s` to keep it and go on in a new folder", s.Of, last.Name)
+	}
+	return nil
+}
+
+// oldestKept returns the first backup that stays once a new one is verified. One that is being
+// restored stays too.
+func oldestKept(v state.View, s *dcos.BackupSeries, name string) string {
+	if i := max(len(s.Backups)+1-int(s.Keep), 0); i < len(s.Backups) {
+		name = s.Backups[i].Name
+	}
+	if s.Behind != 0 { // Keep may have been raised since the snapshot, and this backup is often due at once
+		return dcos.Time(0).Std().Format(nameLayout)
+	}
+	for _, from := range v.Restores() {
+		if from.Place.URL == s.Place().URL {
+			name = min(name, from.Name)
+		}
+	}
+	return name
+}
+
+func (t *turn) follow() {
+	var p dcos.BackupProgress
+	var end state.Command
+	if t.s.App != nil {
+		p, end = t.followVolumes()
+	} else {
+		p, end = t.services.Follow(t.view, &t.s, t.now)
+	}
+	if p.Sealed && !t.recorded() {
+		t.record(p.Report)
+	}
+	if !p.Over && !t.s.Stopped {
+		t.noteLate()
+		return
+	}
+	t.cmds = append(t.cmds, end)
+	t.end(p.Failure)
+}
+
+func (t *turn) recorded() bool {
+	n := len(t.s.Backups)
+	return n > 0 && t.s.Backups[n-1].Name == t.s.Attempt.Name
+}
+
+// record lists the new backup in place of those that are about to be removed.
+func (t *turn) record(report string) {
+	a := t.s.Attempt
+	b := dcos.Backup{Name: a.Name, At: t.now, Instances: uint32(len(a.Volumes))}
+	if at := strings.Index(report, dcos.BackupReport); at >= 0 {
+		_, _ = fmt.Sscanf(report[at:], dcos.BackupReportFormat, &b.Bytes, &b.Changed) // it is good without a size too
+	}
+	_, spares, _ := strings.Cut(report, dcos.BackupReportSpares)
+	info, _ := t.view.Cluster()
+	var kept []dcos.Backup
+	for _, o := range t.s.Backups {
+		if spared := strings.Contains(spares, o.Name); spared || o.Name >= a.Oldest {
+			o.Spared = spared && info.Level >= sparedLevel
+			kept = append(kept, o)
+		}
+	}
+	if t.s.Backups = append(kept, b); t.s.Begun >= t.s.Behind {
+		t.s.Behind = 0
+	}
+}
+
+func (t *turn) end(failure string) {
+	switch s := &t.s; {
+	case failure == "":
+		s.Problem, s.ProblemAt = "", 0
+	case t.recorded():
+		s.Problem, s.ProblemAt = fmt.Sprintf("backup %s is good, but older ones were not removed: %s", s.Attempt.Name, failure), t.now
+	default:
+		s.Problem, s.ProblemAt = fmt.Sprintf("backup %s failed: %s", s.Attempt.Name, failure), t.now
+		s.Due = min(s.Due, t.now.Add(retryAfter))
+	}
+	t.s.Attempt = nil
+}

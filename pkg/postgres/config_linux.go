@@ -1,0 +1,121 @@
+package postgres
+
+import (
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"log/slog"
+	"net"
+	"os"
+	"path/filepath"
+	"strconv"
+	"syscall"
+	"time"
+
+	"sigs.k8s.io/yaml"
+
+	"github.com/dcos-go/dcos/pkg/journal"
+)
+
+// config is the file that the package writes for an instance.
+type config struct {
+	Instance   string
+	Hosts      map[string]string // of all instances that there may be
+	Port       int
+	KeeperPort int
+	Volume     string
+	VolumeMiB  int64
+	Memory     string // a directory for secrets
+	First      bool   // it creates the database, unless a peer has one
+	Patience   int    // in seconds
+	Secret     string // of the supervisors
+
+	ArchiveEvery int // in seconds
+
+	Users     map[string]string // their passwords
+	Databases map[string]string // their owners
+	Defaults  map[string]string
+	Settings  map[string]string // the user's
+	TLS       *struct{ Certificate, Key, CA string }
+
+	log *slog.Logger
+	// root is the volume, and the supervisor's only way to its files. A superuser can lay links there
+	// to the backups of others, which the supervisor reaches and the server does not.
+	root *os.Root
+}
+
+func readConfig(path string) (*config, error) {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return nil, fmt.Errorf("read the file in %s, which instances of the package postgres have: %w", configVariable, err)
+	}
+	c := config{log: slog.New(slog.NewTextHandler(os.Stdout, nil))}
+	if yaml.UnmarshalStrict(text, &c) != nil { // its error may quote a password
+		return nil, fmt.Errorf("%s is not a configuration that this version of dcos understands: upgrade the agent", path)
+	}
+	c.root, err = os.OpenRoot(c.Volume)
+	return &c, err
+}
+
+// The entries of the volume.
+const (
+	dataDir    = "data"
+	newDir     = "data.new" // becomes dataDir once it is complete
+	runDir     = "run"      // the socket and the generated settings
+	stateFile  = "keeper.json"
+	leaveFile  = "run/leave"
+	forceFile  = "run/take-over"
+	probeFile  = "run/probe"
+	fetchFile  = "run/not-fetched"
+	configFile = "run/postgresql.conf"
+	accessFile = "run/pg_hba.conf"
+)
+
+// path names an entry of the volume for PostgreSQL's programs.
+func (c *config) path(names ...string) string {
+	return filepath.Join(c.Volume, filepath.Join(names...))
+}
+
+func walPath(name string) string { return filepath.Join(dataDir, "pg_wal", name) }
+
+func (c *config) has(name string) bool {
+	_, err := c.root.Lstat(name)
+	return err == nil
+}
+
+// inDir calls do with an open directory of the volume.
+func (c *config) inDir(name string, do func(*os.File) error) error {
+	dir, err := c.root.OpenFile(name, os.O_RDONLY|syscall.O_DIRECTORY, 0)
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	return do(dir)
+}
+
+// replace is journal.WriteFile within the volume. A link in the file's place is replaced too.
+func (c *config) replace(name string, content []byte) error {
+	err := c.inDir(filepath.Dir(name), func(dir *os.File) error {
+		return journal.WriteFile(fmt.Sprintf("/proc/self/fd/%d/%s", dir.Fd(), filepath.Base(name)), content)
+	})
+	if err != nil {
+		return fmt.Errorf("write %s: %w", c.path(name), err)
+	}
+	return nil
+}
+
+func (c *config) patience() time.Duration { return time.Duration(c.Patience) * time.Second }
+
+func address(host string, port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }
+
+// sign returns a text that only supervisors of the service can derive from the words.
+func (c *config) sign(words ...string) string {
+	mac := hmac.New(sha256.New, []byte(c.Secret))
+	fmt.Fprintf(mac, "%q", words)
+	return hex.EncodeToString(mac.Sum(nil))
+}
+
+// termPassword is the password of supervisorRole. Since it changes with the term, nobody copies,
+// streams or confirms the log of another term than the one that it means.
+func (c *config) termPassword(term uint32) string { return c.sign("term", fmt.Sprint(term)) }
