@@ -23,6 +23,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/input"
 	"github.com/dcos-go/dcos/pkg/journal"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // Unit is the name of the machine's systemd unit, for every role.
@@ -115,8 +116,8 @@ func alone(ctx context.Context, p Paths, change func() error) error {
 		if !errors.Is(err, dcos.ErrConflict) {
 			return fmt.Errorf("lock %s: %w", p.UnitDir, err)
 		}
-		if err := pause(ctx, 100*time.Millisecond); err != nil {
-			return fmt.Errorf("another installation changes this machine: %w", err)
+		if !sleep.For(ctx, 100*time.Millisecond) {
+			return fmt.Errorf("another installation changes this machine: %w", ctx.Err())
 		}
 	}
 }
@@ -459,16 +460,4 @@ func Joined(p Paths) bool {
 		}
 	}
 	return false
-}
-
-// pause waits for d or until ctx ends.
-func pause(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-t.C:
-		return nil
-	}
 }

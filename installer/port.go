@@ -4,6 +4,8 @@ import (
 	"context"
 	"strings"
 	"time"
+
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // Parts of the status of a connected agent that describe its own port.
@@ -38,7 +40,7 @@ func reportPort(ctx context.Context, m Machine, r *Report) {
 			r.line("ok", "port", PortOpen)
 			return
 		}
-		if !strings.Contains(text, PortUntried) || pause(ctx, 100*time.Millisecond) != nil {
+		if !strings.Contains(text, PortUntried) || !sleep.For(ctx, 100*time.Millisecond) {
 			return
 		}
 	}

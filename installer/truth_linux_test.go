@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // running is a machine whose unit runs the installed binary as a real process.
@@ -57,8 +59,8 @@ func (r *running) grown() {
 		if time.Since(started) > tick {
 			return
 		}
-		if err := pause(r.t.Context(), tick); err != nil {
-			r.t.Fatal(err)
+		if !sleep.For(r.t.Context(), tick) {
+			r.t.Fatal(r.t.Context().Err())
 		}
 	}
 }

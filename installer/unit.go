@@ -13,6 +13,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/config"
 	"github.com/dcos-go/dcos/pkg/journal"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // unitFile returns the systemd unit. KillMode=process and Delegate keep tasks
@@ -263,7 +264,7 @@ func healthyStep(m Machine, o Options, p Paths, last *string) step {
 					}
 					status = s.text
 				}
-				if pause(ctx, 100*time.Millisecond) != nil {
+				if !sleep.For(ctx, 100*time.Millisecond) {
 					return "", fmt.Errorf("not healthy after %s: %s; see `journalctl -u dcos`, fix the problem, and run install again", wait, status)
 				}
 			}

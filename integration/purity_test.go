@@ -23,6 +23,7 @@ var effectImports = []struct{ path, why string }{
 	{"golang.org/x/sys/", "system calls belong to a shell or an edge package"},
 	{"net", "sockets belong to a shell or an edge package (use net/netip for addresses)"},
 	{"net/", "sockets belong to a shell or an edge package"},
+	{modulePath + "/pkg/sleep", "a core returns when it wants to be woken"},
 	{"log", "a core returns reasons, its shell logs them"},
 	{"log/", "a core returns reasons, its shell logs them"},
 	{"golang.org/x/sync/errgroup", "goroutines belong to a shell or an edge package"},

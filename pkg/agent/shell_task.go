@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 const waitAgainAfter = time.Second
@@ -286,7 +287,7 @@ func (a *Agent) watch(ctx context.Context, id dcos.TaskID, over func()) {
 				return
 			}
 			a.p.Log.Warn("task cannot be watched; will retry", "task", id, "why", err)
-			pause(ctx, waitAgainAfter)
+			sleep.For(ctx, waitAgainAfter)
 		}
 	})
 }
@@ -311,15 +312,6 @@ func (a *Agent) detail(id dcos.TaskID, exit dcos.Exit) string {
 		}
 	}
 	return ""
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-ctx.Done():
-	}
 }
 
 func (a *Agent) signal(e Signal) {

@@ -27,6 +27,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/cloud/account"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 const (
@@ -144,10 +145,8 @@ func (b *bucket) call(ctx context.Context, method, key string, q url.Values, dat
 		if !errors.Is(err, dcos.ErrUnavailable) || try == maxTries {
 			return body, err
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, 200*time.Millisecond<<try) {
 			return nil, err
-		case <-time.After(200 * time.Millisecond << try):
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/agent/resolver"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // sleepersApp is an app whose tasks do nothing.
@@ -47,13 +48,13 @@ func agentCosts(ctx context.Context, b *bench) (out []figure, err error) {
 func (b *bench) idle(ctx context.Context, r *running, suffix string) ([]figure, error) {
 	b.say("agent-rss%s, agent-cpu%s: %d windows of %s", suffix, suffix, b.rounds, b.window)
 	var rss, cpu []float64
-	if err := pause(ctx, b.settle); err != nil {
-		return nil, err
+	if !sleep.For(ctx, b.settle) {
+		return nil, ctx.Err()
 	}
 	for range b.rounds {
 		before, from := cpuOf(r.agent.pid()), time.Now()
-		if err := pause(ctx, b.window); err != nil {
-			return nil, err
+		if !sleep.For(ctx, b.window) {
+			return nil, ctx.Err()
 		}
 		cpu = append(cpu, 100*float64(cpuOf(r.agent.pid())-before)/float64(time.Since(from)))
 		bytes, err := procBytes(r.agent.pid(), "status", "VmRSS:")
@@ -68,17 +69,6 @@ func (b *bench) idle(ctx context.Context, r *running, suffix string) ([]figure, 
 	}, nil
 }
 
-func pause(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
 // taskMemory measures the memory that n running tasks add: the growth of the
 // agent plus all shims, in proportional set size.
 func (b *bench) taskMemory(ctx context.Context, r *running, row string, n int) (figure, error) {
@@ -91,7 +81,7 @@ func (b *bench) taskMemory(ctx context.Context, r *running, row string, n int) (
 		}
 		err = r.startSleepers(ctx, fmt.Sprintf(`"cpus":0.01,"mem":16,"instances":%d`, n), n)
 		if err == nil {
-			err = pause(ctx, b.settle)
+			err = letSettle(ctx, b.settle)
 		}
 		if err != nil {
 			return figure{}, err
@@ -171,4 +161,10 @@ func (r *running) startSleepers(ctx context.Context, size string, n int) error {
 		a, err := r.client.App(ctx, sleepersApp)
 		return a.TasksRunning == n, err
 	})
+}
+
+// letSettle leaves the cluster alone for a while. It fails if ctx ends.
+func letSettle(ctx context.Context, d time.Duration) error {
+	sleep.For(ctx, d)
+	return ctx.Err()
 }

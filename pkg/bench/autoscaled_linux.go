@@ -10,6 +10,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/agent"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // appsPerAgent is how many apps are scaled and sized for each agent.
@@ -76,15 +77,15 @@ func costOfApps(ctx context.Context, b *bench, fields string) (cpu, mb float64, 
 	if err := g.awaitRunning(ctx, len(specs)); err != nil {
 		return 0, 0, err
 	}
-	if err := pause(ctx, 6*b.window); err != nil { // until all agents report use, and sizes have begun to fall
+	if err := letSettle(ctx, 6*b.window); err != nil { // until all agents report use, and sizes have begun to fall
 		return 0, 0, err
 	}
 	pid := g.masters[0].pid()
 	before, from := cpuOf(pid), time.Now()
 	var sizes []float64
 	for range 2 * b.rounds {
-		if err := pause(ctx, b.window); err != nil {
-			return 0, 0, err
+		if !sleep.For(ctx, b.window) {
+			return 0, 0, ctx.Err()
 		}
 		rss, err := procBytes(pid, "status", "VmRSS:")
 		if err != nil {

@@ -44,11 +44,11 @@ func BenchmarkBesideNomad(b *testing.B) {
 	}
 	rate := paired{Budget: Budget{Name: "nomad-runs", What: "trivial tasks a second, over Nomad's raw_exec driver", Unit: "/s", AtLeast: bound(20)}}
 	for round := range *nomadRounds {
-		succeed(b, pause(ctx, own.settle))
+		succeed(b, letSettle(ctx, own.settle))
 		id, from := fmt.Sprint("true-", round), time.Now()
 		succeed(b, runJob(ctx, ours.client, ours.children, id, "true", *nomadRuns))
 		took := time.Since(from)
-		succeed(b, pause(ctx, own.settle))
+		succeed(b, letSettle(ctx, own.settle))
 		rate.add(float64(*nomadRuns)/took.Seconds(), theirs.rate(id, *nomadRuns))
 	}
 	succeed(b, writeTable(os.Stdout, "beside "+theirs.version, append(rows, start.row(), rate.row())))
@@ -77,10 +77,10 @@ func idleBeside(b *testing.B, ours *running, theirs *nomad) []Row {
 		}
 		return mb
 	}
-	succeed(b, pause(b.Context(), window))
+	succeed(b, letSettle(b.Context(), window))
 	for range *nomadRounds {
 		before := used()
-		succeed(b, pause(b.Context(), window))
+		succeed(b, letSettle(b.Context(), window))
 		after := used()
 		agent.add(after[0]-before[0], after[1]-before[1])
 		master.add(after[2]-before[2], after[3]-before[3])

@@ -129,7 +129,7 @@ func (g *group) withoutLeader(ctx context.Context, disable, enable func(*masterP
 	if err := leader.answers(ctx); err != nil {
 		return 0, err
 	}
-	return accepted.Sub(from), pause(ctx, g.b.settle/10)
+	return accepted.Sub(from), letSettle(ctx, g.b.settle/10)
 }
 
 // accepted returns when the first of many writes to the other masters was

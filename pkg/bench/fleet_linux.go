@@ -25,6 +25,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/peer/link"
 	"github.com/dcos-go/dcos/pkg/peer/wire"
 	"github.com/dcos-go/dcos/pkg/resource"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // FleetOptions describe simulated agents and the cluster that they join.
@@ -149,8 +150,8 @@ func (f *fleet) newAgent(ctx context.Context, token auth.Token, i int) (*agent.A
 		if ctx.Err() != nil || time.Now().After(until) || !errors.Is(err, dcos.ErrUnavailable) && !errors.Is(err, dcos.ErrExhausted) {
 			return nil, fmt.Errorf("simulated agent %s: %w", id, err)
 		}
-		if err := pause(ctx, 100*time.Millisecond); err != nil {
-			return nil, err
+		if !sleep.For(ctx, 100*time.Millisecond) {
+			return nil, ctx.Err()
 		}
 	}
 	f.joined.Add(1)

@@ -15,6 +15,8 @@ import (
 	"strconv"
 	"syscall"
 	"time"
+
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // floors returns the measurements of what this machine needs for a piece of work without dcos.
@@ -98,8 +100,8 @@ func wakeupFloor(ctx context.Context, d time.Duration) (float64, error) {
 	const wakeups = 10
 	before := cpuOf(os.Getpid())
 	for range wakeups {
-		if err := pause(ctx, d/wakeups); err != nil {
-			return 0, err
+		if !sleep.For(ctx, d/wakeups) {
+			return 0, ctx.Err()
 		}
 	}
 	return float64(cpuOf(os.Getpid())-before) / 1e9 / wakeups, nil

@@ -9,6 +9,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/mesos/mesospb"
 	"github.com/dcos-go/dcos/pkg/mesos/schedulerpb"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 const (
@@ -179,8 +180,8 @@ func (g *group) frameworkMemory(ctx context.Context, row string) (figure, error)
 	var sizes []float64
 	cpu, offered, from := cpuOf(pid), offers.Load(), time.Now()
 	for range g.b.rounds {
-		if err := pause(ctx, g.b.window); err != nil {
-			return figure{}, err
+		if !sleep.For(ctx, g.b.window) {
+			return figure{}, ctx.Err()
 		}
 		rss, err := procBytes(pid, "status", "VmRSS:")
 		if err = errors.Join(err, g.awaitFrameworks(ctx, "nothing", clients, func() bool { return true })); err != nil {

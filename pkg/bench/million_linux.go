@@ -204,7 +204,7 @@ func (b *bench) open(ctx context.Context, dir string) (o opened, err error) {
 		_, err = fmt.Sscan(line, &o.running)
 	}
 	if err == nil {
-		err = pause(ctx, b.settle)
+		err = letSettle(ctx, b.settle)
 	}
 	if err == nil {
 		o.rss, err = procBytes(cmd.Process.Pid, "status", "VmRSS:")

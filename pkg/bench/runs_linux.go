@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // submitters is how many requests that start runs are under way at a time.
@@ -103,8 +104,8 @@ func runHistory(ctx context.Context, b *bench) (_ []figure, err error) {
 		return nil, err
 	}
 	memory := func() (float64, error) {
-		if err := pause(ctx, b.window); err != nil {
-			return 0, err
+		if !sleep.For(ctx, b.window) {
+			return 0, ctx.Err()
 		}
 		return procBytes(g.masters[0].pid(), "status", "VmRSS:")
 	}

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // fleetLoads returns the loads that run on simulated agents. The last one stands
@@ -64,15 +65,15 @@ func withFleet(ctx context.Context, b *bench) (out []figure, err error) {
 
 // idleCPU measures the master's CPU usage while the agents are idle.
 func (g *group) idleCPU(ctx context.Context, row string) (figure, error) {
-	if err := pause(ctx, g.b.settle); err != nil {
-		return figure{}, err
+	if !sleep.For(ctx, g.b.settle) {
+		return figure{}, ctx.Err()
 	}
 	pid := g.masters[0].pid()
 	var shares []float64
 	for range g.b.rounds {
 		before, from := cpuOf(pid), time.Now()
-		if err := pause(ctx, g.b.window); err != nil {
-			return figure{}, err
+		if !sleep.For(ctx, g.b.window) {
+			return figure{}, ctx.Err()
 		}
 		shares = append(shares, 100*float64(cpuOf(pid)-before)/float64(time.Since(from)))
 	}
@@ -248,8 +249,8 @@ func (g *group) memory(ctx context.Context, row string) (figure, error) {
 	}
 	var sizes []float64
 	for range g.b.rounds {
-		if err := pause(ctx, g.b.settle); err != nil {
-			return figure{}, err
+		if !sleep.For(ctx, g.b.settle) {
+			return figure{}, ctx.Err()
 		}
 		rss, err := procBytes(g.masters[0].pid(), "status", "VmRSS:")
 		if err != nil {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // vipChanges is how many virtual IPs change in one round of vip-work.
@@ -120,8 +121,8 @@ func (v *vipGroup) change(ctx context.Context) (figure, error) {
 		if _, err := v.scale(ctx, 0, 0, 2); err != nil {
 			return figure{}, err
 		}
-		if err := pause(ctx, v.b.settle); err != nil {
-			return figure{}, err
+		if !sleep.For(ctx, v.b.settle) {
+			return figure{}, ctx.Err()
 		}
 		from := time.Now()
 		s, err := v.scale(ctx, 0, 0, 1)
@@ -148,8 +149,8 @@ func (v *vipGroup) work(ctx context.Context, n int) (costs []float64, messages f
 			return nil, 0, err
 		}
 		busy := cpuOf(pid)
-		if err := pause(ctx, time.Since(from)); err != nil {
-			return nil, 0, err
+		if !sleep.For(ctx, time.Since(from)) {
+			return nil, 0, ctx.Err()
 		}
 		idle := cpuOf(pid) - busy
 		costs = append(costs, float64(max(busy-cpu-idle, 1))/1e6/float64(n))

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // follow waits until everything in the files is up, whether it has changed or not.
@@ -183,9 +184,7 @@ func (u *upWatch) wait(ctx context.Context) error {
 		if row := u.behind; elapsed(&heldSince, row.State == "waiting", time.Now()) > blockedAfter && !u.patient {
 			return explanation{what: row.ID + " is not running", why: row.Why, next: "dcos why " + row.ID, err: context.DeadlineExceeded}
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !sleep.For(ctx, pause) {
 			return ctx.Err()
 		}
 	}

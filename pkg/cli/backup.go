@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 func backupCommand(e *Env) *cobra.Command {
@@ -140,7 +141,7 @@ func (w *backupWait) until(ctx context.Context, e *Env, id string, look func(con
 		case err == nil:
 			p.say("%s", doing)
 		}
-		pauseFor(ctx, pause)
+		sleep.For(ctx, pause)
 	}
 }
 

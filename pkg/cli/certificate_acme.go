@@ -11,6 +11,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/master/traffic/issuer"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // accountWait is how long the command waits for the CA's first answer.
@@ -112,10 +113,8 @@ func readACMESettings(e *Env, c *cobra.Command) (in client.ACMESettings, err err
 func showACME(ctx context.Context, e *Env, api *client.Client, wait, asJSON bool) error {
 	out, err := api.ACME(ctx)
 	for until := time.Now().Add(accountWait); err == nil && wait && out.On && out.Account == "" && out.Trouble == "" && time.Now().Before(until); {
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, slowestPoll/4) {
 			return ctx.Err()
-		case <-time.After(slowestPoll / 4):
 		}
 		out, err = api.ACME(ctx)
 	}

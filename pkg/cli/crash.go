@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // lastingRun is how long a task without checks must run before a command calls its start
@@ -95,9 +96,7 @@ func lasts(ctx context.Context, e *Env, api *client.Client, apps ...string) erro
 		if e.TTY {
 			p.say("%s: started; watching for a crash", apps[0])
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !sleep.For(ctx, pause) {
 			return ctx.Err()
 		}
 	}

@@ -24,6 +24,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/config"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/node"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // runDev runs a cluster in this process and, once it is up, tells the user how
@@ -197,10 +198,8 @@ func waitListening(ctx context.Context, address string) bool {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	for !isListening(address) {
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, 20*time.Millisecond) {
 			return false
-		case <-time.After(20 * time.Millisecond):
 		}
 	}
 	return true

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // routePatience is how long the welcome waits for the edge.
@@ -58,10 +59,8 @@ func waitRouted(ctx context.Context, at *url.URL) bool {
 				return true
 			}
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, 20*time.Millisecond) {
 			return false
-		case <-time.After(20 * time.Millisecond):
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 const (
@@ -113,10 +114,8 @@ func followRotation(ctx context.Context, e *Env, api *client.Client, keys client
 		if keys.Step == "settled" && len(keys.Keys) > 0 {
 			return keys, nil
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, gossipPoll) {
 			return keys, fmt.Errorf("the gossip key is still being rotated: %w", ctx.Err())
-		case <-time.After(gossipPoll):
 		}
 		// If the leader changes, the next one continues the rotation.
 		if next, err := api.GossipKeys(ctx); err == nil {

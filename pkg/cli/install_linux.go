@@ -26,6 +26,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/machine/facts"
 	"github.com/dcos-go/dcos/pkg/node"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // installLocal installs dcos on this machine.
@@ -220,10 +221,8 @@ func printJoinLines(ctx context.Context, e *Env, p installer.Paths) error {
 		if errors.As(err, &foreign) || !errors.Is(err, dcos.ErrUnavailable) && !errors.Is(err, dcos.ErrUnknown) {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, firstPoll*4) {
 			return err
-		case <-time.After(firstPoll * 4):
 		}
 	}
 }

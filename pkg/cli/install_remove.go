@@ -11,6 +11,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/machine/fleet"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 const (
@@ -147,10 +148,8 @@ func (r *removal) await(ctx context.Context, wanted func([]fleet.Member) bool, o
 		if members, err := r.members(ctx); err != nil || wanted(members) {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, slowestPoll) {
 			return ctx.Err()
-		case <-time.After(slowestPoll):
 		}
 	}
 	return otherwise

@@ -16,6 +16,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/journal"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 func keyCommand(e *Env) *cobra.Command {
@@ -132,10 +133,8 @@ func (f keyFlags) follow(ctx context.Context, e *Env, api *client.Client, made c
 			fmt.Fprintln(e.Err, printable(said))
 		}
 		before = line
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, gossipPoll) {
 			return fmt.Errorf("%s; the masters continue with the rotation, see `dcos key status`: %w", line, ctx.Err())
-		case <-time.After(gossipPoll):
 		}
 		api.Close() // a new connection learns the new CA
 		switch next, err := api.Keys(ctx); {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // masterCommands returns the subcommands of `dcos master` that call the API.
@@ -130,10 +131,8 @@ func (r *masterRetry) run(ctx context.Context, e *Env, api *client.Client, name 
 		if first {
 			fmt.Fprintf(e.Err, "Not possible yet, trying again: %s\n", printable(explain(err).what))
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, firstPoll*4) {
 			return err
-		case <-time.After(firstPoll * 4):
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/input"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 func nodeCommand(e *Env) *cobra.Command {
@@ -228,9 +229,7 @@ func (d *drainOptions) run(ctx context.Context, e *Env, api *client.Client, id s
 		case err == nil:
 			p.say("%s: %s", n.Hostname, n.Why)
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !sleep.For(ctx, pause) {
 			if errors.Is(ctx.Err(), context.Canceled) {
 				return fmt.Errorf("interrupted: %w", ctx.Err())
 			}

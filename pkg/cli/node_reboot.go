@@ -14,6 +14,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // mastersBackWithin is how long the command waits for a cluster's only master to reboot.
@@ -97,7 +98,7 @@ func (o *rebootOptions) run(ctx context.Context, e *Env, api *client.Client) err
 func followReboot(ctx context.Context, e *Env, api *client.Client, wait bool) (client.Reboot, error) {
 	p := &progress{e: e}
 	defer p.end()
-	for lostSince := (time.Time{}); ; pauseFor(ctx, slowestPoll) {
+	for lostSince := (time.Time{}); ; sleep.For(ctx, slowestPoll) {
 		one, cancel := context.WithTimeout(ctx, 20*time.Second)
 		r, err := api.Reboot(one)
 		cancel()

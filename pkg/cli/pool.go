@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 func poolCommand(e *Env) *cobra.Command {
@@ -160,7 +161,7 @@ func awaitPoolGone(ctx context.Context, e *Env, api *client.Client, name string,
 			why = pool.Why
 			p.say("%s: %s", name, why)
 		}
-		pauseFor(limited, pause)
+		sleep.For(limited, pause)
 	}
 	if ctx.Err() != nil {
 		return fmt.Errorf("interrupted: %w", ctx.Err())

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // rebalanceGoals are the goals of a plan, each with the help of its flag.
@@ -142,9 +143,7 @@ func awaitRebalance(ctx context.Context, e *Env, api *client.Client, number uint
 			fmt.Fprintln(e.Err, printable(s.Summary))
 			return nil
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !sleep.For(ctx, pause) {
 			const next = "it continues: `dcos rebalance status` follows it, `dcos rebalance cancel` ends it"
 			if errors.Is(ctx.Err(), context.Canceled) {
 				p.end()

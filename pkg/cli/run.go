@@ -18,6 +18,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 const (
@@ -279,6 +280,6 @@ func stopOwnRun(ctx context.Context, api *client.Client, id string) error {
 		if !passing(err) || ctx.Err() != nil {
 			return err
 		}
-		pauseFor(ctx, time.Second)
+		sleep.For(ctx, time.Second)
 	}
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 const (
@@ -156,7 +157,7 @@ func (f *follower) session(ctx context.Context, k client.RunTask, s client.Conso
 		if err == nil || !passing(err) || !f.tty && in.begun.Load() || tries == lastTries || ctx.Err() != nil {
 			return err
 		}
-		pauseFor(ctx, sessionPause)
+		sleep.For(ctx, sessionPause)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // serviceTimeout is how long a command waits for a plan: a ring of databases forms
@@ -87,10 +88,7 @@ func followFinite(ctx context.Context, e *Env, api *client.Client, id string) er
 		case pause == firstPoll:
 			fmt.Fprintf(e.Err, "Waiting for the job %s to end.\n", id)
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-		}
+		sleep.For(ctx, pause)
 	}
 	fmt.Fprintf(e.Err, "\nStopped waiting; the job %s goes on. To look at it: dcos service log %s\n", id, name)
 	return quietExit(exitTimeout)

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 func sparkRun(e *Env) *cobra.Command {
@@ -199,7 +200,7 @@ func (r *submission) placed(ctx context.Context, p *progress) error {
 		default:
 			p.say("%s", progressLine(sparkJobName(r.id), row))
 		}
-		pauseFor(ctx, pause)
+		sleep.For(ctx, pause)
 	}
 }
 
@@ -278,7 +279,7 @@ func (r *submission) output(ctx context.Context, l client.Logs) iter.Seq2[client
 				yield(client.LogEntry{}, failed)
 				return
 			}
-			pauseFor(ctx, readAgain)
+			sleep.For(ctx, readAgain)
 		}
 	}
 }
@@ -303,16 +304,6 @@ func (r *submission) over(ctx context.Context) (client.Service, error) {
 				return row, nil
 			}
 		}
-		pauseFor(ctx, pause)
-	}
-}
-
-// pauseFor waits for a time or until ctx ends.
-func pauseFor(ctx context.Context, d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-ctx.Done():
+		sleep.For(ctx, pause)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 func volumeMove(e *Env) *cobra.Command {
@@ -71,7 +72,7 @@ func awaitVolumeMove(ctx context.Context, e *Env, api *client.Client, m client.V
 	p := &progress{e: e}
 	words := func() string { return strings.TrimSuffix(m.State+": "+m.Why, ": ") }
 	for m.EndedAt == "" {
-		pauseFor(ctx, time.Second/2)
+		sleep.For(ctx, time.Second/2)
 		all, err := client.All(ctx, api.VolumeMoves, client.Query{})
 		switch i := slices.IndexFunc(all, func(o client.VolumeMove) bool { return o.ID == m.ID }); {
 		case ctx.Err() != nil:

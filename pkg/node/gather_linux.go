@@ -16,6 +16,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/config"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/peer/link"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // gatherPause is the time between two rounds of questions.
@@ -125,10 +126,8 @@ func (p *process) gather(ctx context.Context) error {
 			p.log.Info("no cluster yet", "why", wait)
 			p.notify.status(wait)
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, gatherPause) {
 			return ctx.Err()
-		case <-time.After(gatherPause):
 		}
 	}
 }

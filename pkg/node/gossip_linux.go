@@ -16,6 +16,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/machine/coarse"
 	"github.com/dcos-go/dcos/pkg/master/cluster/consensus"
 	"github.com/dcos-go/dcos/pkg/peer/membership"
+	"github.com/dcos-go/dcos/pkg/sleep"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -51,10 +52,8 @@ func (m *master) followCluster(ctx context.Context) error {
 				done = info.Gossip.Serial
 			}
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, keysInterval) {
 			return nil
-		case <-time.After(keysInterval):
 		}
 		if !failed {
 			// Its only errors are the ends of ctx and of raft, which ends ctx.
@@ -94,10 +93,7 @@ func (m *master) rotateKeys(ctx context.Context, l leadership) error {
 				logged = err.Error()
 				m.log.Warn("cannot continue the rotation of the gossip key", "err", err)
 			}
-			select {
-			case <-term.Done():
-			case <-coarse.After(keysAskInterval):
-			}
+			sleep.For(term, coarse.Round(keysAskInterval))
 		}
 	}
 }

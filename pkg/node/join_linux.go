@@ -15,6 +15,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/input"
 	"github.com/dcos-go/dcos/pkg/peer/link"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // joinPause is the time between two rounds over all addresses while no master
@@ -52,10 +53,8 @@ func joinCluster(ctx context.Context, c config.Config, j auth.Joining, log *slog
 				newNotifier().status("cannot join yet: " + why)
 			}
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, joinPause) {
 			return nil, gaveUp(ctx, logged)
-		case <-time.After(joinPause):
 		}
 	}
 }

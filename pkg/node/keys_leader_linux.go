@@ -16,6 +16,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/cluster/rekey"
 	"github.com/dcos-go/dcos/pkg/peer/link"
+	"github.com/dcos-go/dcos/pkg/sleep"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -137,7 +138,7 @@ func (m *master) rotateDuring(ctx context.Context) {
 			m.log.Warn("cannot continue the rotation of the keys", "err", err)
 		}
 		if m.raft.View().Rotation().Serial == r.Serial {
-			rest(ctx, keysInterval)
+			sleep.For(ctx, keysInterval)
 		}
 	}
 }
@@ -166,7 +167,7 @@ func (a *asking) record(ctx context.Context, who rekey.Machine, why string) {
 	a.answers[who] = why
 	a.mu.Unlock()
 	if why != "" {
-		rest(ctx, askAgain)
+		sleep.For(ctx, askAgain)
 		a.mu.Lock()
 		delete(a.open, who)
 		a.mu.Unlock()

@@ -14,6 +14,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/cluster/consensus"
 	"github.com/dcos-go/dcos/pkg/peer/link"
+	"github.com/dcos-go/dcos/pkg/sleep"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -128,7 +129,7 @@ func (m *master) followRotation(ctx context.Context) error {
 		if err == nil && r.Step != dcos.KeysTrust {
 			m.awaitRotation(ctx, r.Serial)
 		} else {
-			rest(ctx, keysInterval)
+			sleep.For(ctx, keysInterval)
 		}
 		if ctx.Err() != nil {
 			return nil
@@ -142,15 +143,8 @@ func (m *master) awaitRotation(ctx context.Context, serial uint64) {
 		// Its only errors are the ends of ctx and of raft, which ends ctx.
 		_, _ = consensus.Await(ctx, m.raft, func(now state.View) bool { return now.Index() != v.Index() })
 		if m.raft.View().Rotation().Serial == serial {
-			rest(ctx, keysInterval)
+			sleep.For(ctx, keysInterval)
 		}
-	}
-}
-
-func rest(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
 	}
 }
 

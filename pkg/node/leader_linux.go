@@ -14,6 +14,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/machine/coarse"
 	"github.com/dcos-go/dcos/pkg/master/cluster/roster"
+	"github.com/dcos-go/dcos/pkg/sleep"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -53,10 +54,7 @@ func (m *master) lead(ctx context.Context, l leadership) error {
 				logged = err.Error() // log a lasting error, such as a full disk, once
 				m.log.Warn("cannot maintain the group of masters", "err", err)
 			}
-			select {
-			case <-term.Done():
-			case <-coarse.After(m.maintainPause()):
-			}
+			sleep.For(term, coarse.Round(m.maintainPause()))
 		}
 		if ctx.Err() == nil {
 			m.log.Info("this master is no longer the leader")

@@ -17,6 +17,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/machine/facts"
 	"github.com/dcos-go/dcos/pkg/peer/link"
+	"github.com/dcos-go/dcos/pkg/sleep"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -134,10 +135,8 @@ func (u Uninstalling) leave(ctx context.Context, creds *link.Credentials, wait t
 				return false, lerr
 			}
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, joinPause) {
 			return false, err
-		case <-time.After(joinPause):
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/machine/coarse"
 	"github.com/dcos-go/dcos/pkg/machine/rss"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // A busy master may hold as much garbage as live memory, which is the runtime's
@@ -100,7 +101,7 @@ func (a *localAgent) unmapStartPages(ctx context.Context) error {
 		case <-changed:
 		}
 	}
-	rest(ctx, startOver)
+	sleep.For(ctx, startOver)
 	debug.FreeOSMemory()
 	if err := rss.UnmapBinary(); err != nil {
 		a.log.Debug("cannot unmap the binary's pages", "err", err)

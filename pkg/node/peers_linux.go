@@ -11,6 +11,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/machine/coarse"
 	"github.com/dcos-go/dcos/pkg/peer/membership"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // gossipSeeds returns addresses at which to reach other gossip members: the
@@ -69,10 +70,8 @@ func (p *process) trackMasters(ctx context.Context) error {
 				p.master.noteRented(v)
 			}
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, coarse.Round(mastersRound)) {
 			return nil
-		case <-coarse.After(mastersRound):
 		}
 	}
 	for members := range p.gossip.Changes(ctx) {

@@ -13,6 +13,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/machine/facts"
 	"github.com/dcos-go/dcos/pkg/master/cluster/reboot"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // rebootRoute is where masters and agents take the leader's orders to reboot.
@@ -115,8 +116,5 @@ func (p *process) rebootMachine(ctx context.Context) {
 		p.reboots.failure.Store(new(err.Error()))
 		return
 	}
-	select {
-	case <-ctx.Done():
-	case <-time.After(shutdownWithin):
-	}
+	sleep.For(ctx, shutdownWithin)
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/cluster/consensus"
 	"github.com/dcos-go/dcos/pkg/peer/link"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // replacedFile holds the member number of a master whose log was wiped. The
@@ -103,10 +104,8 @@ func requestRejoin(ctx context.Context, peers []string, as []*link.Credentials, 
 				}
 			}
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, joinPause) {
 			return ctx.Err()
-		case <-time.After(joinPause):
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/machine/coarse"
 	"github.com/dcos-go/dcos/pkg/master/cluster/consensus"
 	"github.com/dcos-go/dcos/pkg/master/cluster/roster"
+	"github.com/dcos-go/dcos/pkg/sleep"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -117,10 +118,8 @@ func (m *master) recordStart(ctx context.Context) error {
 func (m *master) proveStart(ctx context.Context) error {
 	proven, logged, wait := false, false, time.Duration(0)
 	for {
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, coarse.Round(wait)) {
 			return nil
-		case <-coarse.After(wait):
 		}
 		wait = askInterval
 		s := m.ownStart()

@@ -9,6 +9,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/master/monitoring/usage"
 	"github.com/dcos-go/dcos/pkg/master/workloads/dispatch"
 	"github.com/dcos-go/dcos/pkg/peer/wire"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // useHistory keeps the history of use on this master. The leader records it.
@@ -96,11 +97,9 @@ func (u *useHistory) run(ctx context.Context) error {
 	led, saved := false, time.Now()
 	for {
 		step, now := usage.Hour.Step(), time.Now()
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, now.Truncate(step).Add(step).Sub(now)) {
 			u.save()
 			return nil
-		case <-time.After(now.Truncate(step).Add(step).Sub(now)):
 		}
 		leads := u.m.Leads()
 		switch {

@@ -14,6 +14,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/machine/coarse"
 	"github.com/dcos-go/dcos/pkg/master/cluster/roster"
 	"github.com/dcos-go/dcos/pkg/peer/membership"
+	"github.com/dcos-go/dcos/pkg/sleep"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -30,10 +31,8 @@ const rowInterval = 2 * time.Second
 func (m *master) reportRow(ctx context.Context) error {
 	logged := ""
 	for {
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, coarse.Round(rowInterval)) {
 			return nil
-		case <-coarse.After(rowInterval):
 		}
 		if m.Leads() {
 			continue

@@ -22,6 +22,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/master/data/relocate"
 	"github.com/dcos-go/dcos/pkg/peer/link"
 	"github.com/dcos-go/dcos/pkg/peer/wire"
+	"github.com/dcos-go/dcos/pkg/sleep"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -154,10 +155,8 @@ func (m *master) driveMove(term context.Context, move *state.VolumeMove) {
 				m.log.Warn("cannot move volumes", "app", move.App, "err", err)
 			}
 		}
-		select {
-		case <-term.Done():
+		if !sleep.For(term, orderEvery) {
 			return
-		case <-time.After(orderEvery):
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/postgres/quorum"
 	"github.com/dcos-go/dcos/pkg/postgres/wal"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // storeTimeout limits one request to the store of backups.
@@ -35,7 +36,7 @@ type archiver struct {
 func (b *board) archive(ctx context.Context, series *backup.Series) {
 	a := archiver{config: b.config, series: series, sql: b.session()}
 	defer a.sql.close()
-	for pause(ctx, 2*tick) {
+	for sleep.For(ctx, 2*tick) {
 		me := b.status()
 		if me.Role != quorum.Primary || me.Committed == 0 {
 			continue
@@ -47,7 +48,7 @@ func (b *board) archive(ctx context.Context, series *backup.Series) {
 		err := a.catchUp(ctx, &me)
 		if b.setTrouble(err); err != nil {
 			b.log.Warn("the log does not reach the backups", "why", err)
-			pause(ctx, b.patience())
+			sleep.For(ctx, b.patience())
 		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/postgres/quorum"
 	"github.com/dcos-go/dcos/pkg/postgres/wal"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // basePart is the only part of a backup: the data directory as a tar archive, without the log.
@@ -59,7 +60,7 @@ func (s *saver) flush(ctx context.Context) (wal.Archive, error) {
 	if err != nil {
 		return nil, err
 	}
-	for pause(ctx, 4*tick) {
+	for sleep.For(ctx, 4*tick) {
 		if stored, err := listLogs(ctx, s.series); err != nil || stored.Has(s.primary.Lineage.Segment(end-1)) {
 			return stored, err
 		}
@@ -135,7 +136,7 @@ func restore(ctx context.Context, c *config) error {
 	}
 	// The log of a moment ago is still on its way.
 	due := time.Duration(c.ArchiveEvery)*time.Second + c.patience()
-	pause(ctx, min(due, time.Until(r.At.Add(due))))
+	sleep.For(ctx, min(due, time.Until(r.At.Add(due))))
 	l, err := restorable(ctx, r)
 	if err != nil {
 		return err

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/postgres/quorum"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // configVariable holds the path of the configuration.
@@ -81,7 +82,7 @@ func printStatus(ctx context.Context, c *config) error {
 // askUntil returns the statuses once they are good, or when a failover would long be over.
 func (c *config) askUntil(ctx context.Context, good func([]quorum.Status) bool) []quorum.Status {
 	for limit := time.Now().Add(min(4*c.patience(), time.Minute)); ; {
-		if all := c.askAll(ctx); good(all) || time.Now().After(limit) || !pause(ctx, 2*tick) {
+		if all := c.askAll(ctx); good(all) || time.Now().After(limit) || !sleep.For(ctx, 2*tick) {
 			return all
 		}
 	}
@@ -148,7 +149,7 @@ func leave(ctx context.Context, c *config) error {
 	if err := c.replace(leaveFile, nil); err != nil {
 		return err
 	}
-	for pause(ctx, tick) {
+	for sleep.For(ctx, tick) {
 		p := primaryOf(c.askAll(ctx))
 		if p != nil && p.Settled && !slices.ContainsFunc(p.Voters.Members, func(m quorum.Member) bool { return m.Instance() == c.Instance }) {
 			return nil

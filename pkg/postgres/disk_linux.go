@@ -4,13 +4,15 @@ import (
 	"context"
 	"os"
 	"time"
+
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // watchDisk writes to the volume now and then, until ctx ends. A server whose disk hangs still
 // answers, but commits nothing. Its supervisor then tells its peers nothing, so that they go on as if
 // the machine were dead. Errors are left to the server, which ends on those that matter.
 func (b *board) watchDisk(ctx context.Context) {
-	for pause(ctx, b.patience()/2) {
+	for sleep.For(ctx, b.patience()/2) {
 		b.probing.Store(new(time.Now()))
 		if f, err := b.root.OpenFile(probeFile, os.O_WRONLY|os.O_CREATE|os.O_SYNC, 0o600); err == nil {
 			_, _ = f.Write([]byte{1})

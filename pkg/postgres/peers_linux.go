@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/postgres/quorum"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // signatureHeader ties a question to the service, and a status to the question.
@@ -132,10 +133,10 @@ func (b *board) peers() (all []quorum.Peer) {
 
 // poll reads the status of an instance until ctx ends.
 func (b *board) poll(ctx context.Context, name string) {
-	for pause(ctx, tick) {
+	for sleep.For(ctx, tick) {
 		s, err := b.ask(ctx, b.Hosts[name])
 		if err != nil || s.Self.Instance() != name {
-			pause(ctx, tick)
+			sleep.For(ctx, tick)
 			continue
 		}
 		limited, cancel := context.WithTimeout(ctx, b.patience()/3)
@@ -162,13 +163,4 @@ func (b *board) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	default:
 		http.Error(w, string(s.Role), http.StatusServiceUnavailable)
 	}
-}
-
-// pause waits, and reports whether ctx is still alive.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
-	return ctx.Err() == nil
 }

@@ -19,6 +19,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/backup"
 	"github.com/dcos-go/dcos/pkg/postgres/quorum"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // tick is how often a supervisor looks at its server and its peers.
@@ -67,7 +68,7 @@ func keep(ctx context.Context, c *config) error {
 	if k.board.setTrouble(err); series != nil {
 		go k.board.archive(ctx, series) // until ctx ends; a hung mount must not hold up the exit
 	}
-	for wait := tick; pause(ctx, wait); {
+	for wait := tick; sleep.For(ctx, wait); {
 		wait = k.step(ctx)
 	}
 	k.shutDown(background)
@@ -162,7 +163,7 @@ func (k *supervisor) step(ctx context.Context) time.Duration {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	go func() { // until the action ends
-		for pause(ctx, tick) {
+		for sleep.For(ctx, tick) {
 			if me.Pointless(a, k.board.peers()) {
 				cancel()
 			}
@@ -193,6 +194,6 @@ func (k *supervisor) shutDown(ctx context.Context) {
 	if k.node.Role == quorum.Primary {
 		k.node.Resign()
 		k.board.publish(k.node.Status)
-		pause(ctx, 3*tick)
+		sleep.For(ctx, 3*tick)
 	}
 }

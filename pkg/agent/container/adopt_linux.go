@@ -13,7 +13,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/dcos-go/dcos/pkg/backoff"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // pids holds the process ids that the shim writes before the task's program runs.
@@ -96,7 +98,7 @@ var unknownExit = dcos.Exit{Code: -1, Unknown: true}
 // run directory is Gone.
 func (r *Runtime) Adopt(ctx context.Context, id dcos.TaskID) (Status, error) {
 	dir := r.taskDir(id)
-	for wait := time.Millisecond; ; wait = min(2*wait, 50*time.Millisecond) {
+	for delays := backoff.New(time.Millisecond, 50*time.Millisecond); ; {
 		st, settled, err := r.readStatus(ctx, dir)
 		if err != nil {
 			return Status{}, fmt.Errorf("adopt %s: %w", id, err)
@@ -105,8 +107,8 @@ func (r *Runtime) Adopt(ctx context.Context, id dcos.TaskID) (Status, error) {
 			return st, nil
 		}
 		// A shim is starting the task, which takes milliseconds.
-		if err := pause(ctx, wait); err != nil {
-			return Status{}, fmt.Errorf("adopt %s: it is still starting: %w", id, err)
+		if !sleep.For(ctx, delays.Next()) {
+			return Status{}, fmt.Errorf("adopt %s: it is still starting: %w", id, ctx.Err())
 		}
 	}
 }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/agent/sandbox"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // bothKinds runs a test for a task without an image and for one with an image.
@@ -40,7 +41,7 @@ func (b *bench) stopped(t *testing.T, s dcos.Spec) (dcos.Exit, string) {
 	b.until(s.Task, "up\n")
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
-	for !strings.HasPrefix(procStatus(pid)["State"], "S") && pause(ctx, time.Millisecond) == nil { // see drops
+	for !strings.HasPrefix(procStatus(pid)["State"], "S") && sleep.For(ctx, time.Millisecond) { // see drops
 	}
 	if err := b.r.Signal(s.Task, int(unix.SIGTERM)); err != nil {
 		t.Fatal(err)
@@ -235,7 +236,7 @@ func TestATaskOnATerminalStopsAlthoughItsShimIsSlow(t *testing.T) {
 		t.Fatal(err)
 	}
 	err = unix.Kill(p.shim, unix.SIGSTOP)
-	for !drops(pid, unix.SIGTERM) && pause(ctx, time.Millisecond) == nil {
+	for !drops(pid, unix.SIGTERM) && sleep.For(ctx, time.Millisecond) {
 	}
 	if err := errors.Join(err, b.r.Signal(s.Task, int(unix.SIGTERM)), unix.Kill(p.shim, unix.SIGCONT)); err != nil {
 		t.Fatal(err)

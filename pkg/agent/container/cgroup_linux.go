@@ -17,7 +17,9 @@ import (
 	"github.com/opencontainers/runc/libcontainer/specconv"
 	"golang.org/x/sys/unix"
 
+	"github.com/dcos-go/dcos/pkg/backoff"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // shimsName is the control group of all shims of an agent. No task's name begins
@@ -153,7 +155,7 @@ func (r *Runtime) oomFile(m cgroups.Manager) string {
 
 // killGroup kills the processes of a group until none remain.
 func killGroup(ctx context.Context, m cgroups.Manager) error {
-	for wait := time.Millisecond; ; wait = min(2*wait, 100*time.Millisecond) {
+	for delays := backoff.New(time.Millisecond, 100*time.Millisecond); ; {
 		remaining := 0
 		for _, file := range procsFiles(m) {
 			pids, err := cgroups.GetAllPids(filepath.Dir(file))
@@ -168,21 +170,9 @@ func killGroup(ctx context.Context, m cgroups.Manager) error {
 		if remaining == 0 {
 			return nil
 		}
-		if err := pause(ctx, wait); err != nil {
+		if !sleep.For(ctx, delays.Next()) {
 			return fmt.Errorf("%w: %d processes survive SIGKILL", dcos.ErrUnavailable, remaining)
 		}
-	}
-}
-
-// pause waits for d or until ctx is done.
-func pause(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-t.C:
-		return nil
 	}
 }
 

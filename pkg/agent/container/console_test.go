@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // transcript collects a program's output.
@@ -160,7 +161,7 @@ type late struct {
 }
 
 func (l *late) Read(p []byte) (int, error) {
-	_ = pause(context.Background(), l.after)
+	sleep.For(context.Background(), l.after)
 	l.after = 0
 	return l.Reader.Read(p)
 }
@@ -264,7 +265,7 @@ func TestProgramBesideATaskEndsWhenItsStarterIsKilled(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 			defer cancel()
 			for processes(t, "8765") < 2 { // it prints "ready" before both have started
-				if err := pause(ctx, time.Millisecond); err != nil {
+				if !sleep.For(ctx, time.Millisecond) {
 					t.Fatalf("%d of its 2 processes run", processes(t, "8765"))
 				}
 			}
@@ -273,7 +274,7 @@ func TestProgramBesideATaskEndsWhenItsStarterIsKilled(t *testing.T) {
 			}
 			_ = cmd.Wait() // it was killed
 			for processes(t, "8765") > 0 {
-				if err := pause(ctx, time.Millisecond); err != nil {
+				if !sleep.For(ctx, time.Millisecond) {
 					t.Fatalf("%d processes still run", processes(t, "8765"))
 				}
 			}

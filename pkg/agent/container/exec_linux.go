@@ -21,7 +21,9 @@ import (
 	"github.com/opencontainers/runc/libcontainer/exeseal"
 	"golang.org/x/sys/unix"
 
+	"github.com/dcos-go/dcos/pkg/backoff"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // execWord in argv[1] makes this binary run a program in a task; see
@@ -436,13 +438,13 @@ func removeExecGroups(group string) error {
 func (r *Runtime) endGroup(group string) {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
-	for wait := time.Millisecond; ; wait = min(2*wait, 100*time.Millisecond) {
+	for delays := backoff.New(time.Millisecond, 100*time.Millisecond); ; {
 		killAll(group)
 		err := unix.Rmdir(group)
 		if err == nil || errors.Is(err, unix.ENOENT) {
 			return
 		}
-		if pause(ctx, wait) != nil {
+		if !sleep.For(ctx, delays.Next()) {
 			r.log.Warn("processes of a program in a task survive SIGKILL", "group", strings.TrimPrefix(group, "/sys/fs/cgroup"), "why", err)
 			return
 		}

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // execKinds are the kinds of task that need no image.
@@ -229,7 +230,7 @@ func TestRemovalEndsProgramsWhoseStarterIsGone(t *testing.T) {
 		done <- err
 	}()
 	for processes(t, "6543") == 0 {
-		if err := pause(t.Context(), time.Millisecond); err != nil {
+		if !sleep.For(t.Context(), time.Millisecond) {
 			t.Fatal(err)
 		}
 	}

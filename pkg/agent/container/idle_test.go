@@ -13,6 +13,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/agent/guard"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // hold is a command that takes some MiB of memory, says so, and keeps them.
@@ -66,7 +67,7 @@ func (b *bench) lookUntil(w *Watch, what string, ok func(guard.Reading) bool) {
 		if err == nil && ok(r) {
 			return
 		}
-		if err != nil || pause(ctx, 50*time.Millisecond) != nil {
+		if err != nil || !sleep.For(ctx, 50*time.Millisecond) {
 			b.t.Fatalf("want %s: %+v, %v", what, r, err)
 		}
 	}

@@ -14,7 +14,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/dcos-go/dcos/pkg/agent/sandbox"
+	"github.com/dcos-go/dcos/pkg/backoff"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // Signal sends a signal to a task's process group, to include what a shell has
@@ -188,12 +190,14 @@ func (r *Runtime) stop(ctx context.Context, dir string, rec record) error {
 	}
 	bound, cancel := context.WithTimeout(ctx, killTimeout)
 	defer cancel()
-	for wait := time.Millisecond; ; wait = min(2*wait, time.Second) {
+	for delays := backoff.New(time.Millisecond, time.Second); ; {
+		wait := delays.Next()
 		err := r.signal(dir, rec.Kind, unix.SIGKILL)
 		if err == nil {
 			err = r.waitBriefly(bound, dir, 10*wait)
 		} else if errors.Is(err, dcos.ErrUnavailable) { // the task is still starting
-			err = pause(bound, wait)
+			sleep.For(bound, wait)
+			err = bound.Err()
 		} else {
 			return err
 		}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/agent/sandbox"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // A segment that begins while the disk has room for one more file, but not for
@@ -54,8 +55,8 @@ func TestLogGoesOnAfterADiskTookNoMoreFiles(t *testing.T) {
 			if _, err := os.Lstat(filepath.Join(s.Sandbox, sandbox.Stdout)); (err == nil) == exists {
 				return
 			}
-			if err := pause(ctx, time.Millisecond); err != nil {
-				t.Fatal(err)
+			if !sleep.For(ctx, time.Millisecond) {
+				t.Fatal(ctx.Err())
 			}
 		}
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/agent/sandbox"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/machine/coarse"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // Sample is a task's resource usage at one time.
@@ -127,7 +128,7 @@ func (m *Meter) Run(ctx context.Context) error {
 		if err := m.sample(); err != nil {
 			m.r.log.Warn("cannot read the resource usage of tasks, will retry", "why", err)
 		}
-		_ = pause(ctx, coarse.Round(sampleEvery))
+		sleep.For(ctx, coarse.Round(sampleEvery))
 	}
 	return nil
 }

@@ -23,6 +23,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/agent/sandbox"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // Without root, an image's shim starts in a user namespace that has one user and one
@@ -187,7 +188,7 @@ func destroyContainer(ctx context.Context, dir string) error {
 	}
 	_ = c.Signal(unix.SIGKILL) // it may have ended
 	for errors.Is(c.Destroy(), libcontainer.ErrRunning) {
-		if err := pause(ctx, 10*time.Millisecond); err != nil {
+		if !sleep.For(ctx, 10*time.Millisecond) {
 			return fmt.Errorf("%w: the container survives SIGKILL", dcos.ErrUnavailable)
 		}
 	}

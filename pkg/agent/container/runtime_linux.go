@@ -21,6 +21,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/agent/sandbox"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/machine/network"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // Runtime starts, finds, signals and removes tasks. All its state is in the run
@@ -229,7 +230,7 @@ func removeGroup(dir string) error {
 		if err == nil || errors.Is(err, unix.ENOENT) {
 			return nil
 		}
-		if !errors.Is(err, unix.EBUSY) || pause(ctx, time.Millisecond) != nil {
+		if !errors.Is(err, unix.EBUSY) || !sleep.For(ctx, time.Millisecond) {
 			return err
 		}
 	}

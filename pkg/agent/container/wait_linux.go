@@ -13,7 +13,9 @@ import (
 	"github.com/opencontainers/cgroups"
 	"golang.org/x/sys/unix"
 
+	"github.com/dcos-go/dcos/pkg/backoff"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // Wait returns the exit of a task once all its processes have ended. Any number
@@ -35,8 +37,8 @@ func (r *Runtime) Wait(ctx context.Context, id dcos.TaskID) (dcos.Exit, error) {
 			return exit, nil
 		}
 		// Another waiter may hold the lock of a dead shim while it cleans up.
-		if err := pause(ctx, time.Millisecond); err != nil {
-			return dcos.Exit{}, fmt.Errorf("wait for %s: %w", id, err)
+		if !sleep.For(ctx, time.Millisecond) {
+			return dcos.Exit{}, fmt.Errorf("wait for %s: %w", id, ctx.Err())
 		}
 	}
 }
@@ -127,7 +129,7 @@ func (r *Runtime) killRemaining(ctx context.Context, dir string, rec record) err
 // killMarked kills every process with the task's id in its environment.
 func killMarked(ctx context.Context, id dcos.TaskID) error {
 	mark := "MESOS_TASK_ID=" + string(id)
-	for wait := time.Millisecond; ; wait = min(2*wait, 100*time.Millisecond) {
+	for delays := backoff.New(time.Millisecond, 100*time.Millisecond); ; {
 		files, err := filepath.Glob("/proc/[0-9]*/environ")
 		if err != nil {
 			return err
@@ -148,7 +150,7 @@ func killMarked(ctx context.Context, id dcos.TaskID) error {
 		if remaining == 0 {
 			return nil
 		}
-		if err := pause(ctx, wait); err != nil {
+		if !sleep.For(ctx, delays.Next()) {
 			return fmt.Errorf("%w: %d processes survive SIGKILL", dcos.ErrUnavailable, remaining)
 		}
 	}

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // A process speaks only when its agent asks. A request for a sleeping app cannot wait for
@@ -32,10 +34,7 @@ func (e *Edge) answerBell(ctx context.Context) {
 			return
 		}
 		e.c.Waiting()
-		select {
-		case <-ctx.Done():
-		case <-time.After(bellPause):
-		}
+		sleep.For(ctx, bellPause)
 	}
 }
 

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 const (
@@ -34,10 +36,8 @@ func (e *Edge) Finish(ctx context.Context) {
 		if n.group == nil || time.Since(began) >= limit {
 			return
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, inFlight) {
 			return
-		case <-time.After(inFlight):
 		}
 	}
 }
@@ -60,10 +60,7 @@ func (n needs) notice(holds bool) time.Duration {
 // of new ones are dropped: clients repeat those, and reach the next holder.
 func (e *Edge) Leave(ctx context.Context, letGo func()) {
 	wait := func(d time.Duration) {
-		select {
-		case <-ctx.Done():
-		case <-time.After(d):
-		}
+		sleep.For(ctx, d)
 	}
 	holds, _ := e.c.Floating.State()
 	n, _ := e.setLeaving(ctx, true)

@@ -21,6 +21,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/dcos-go/dcos/pkg/peer/table"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // Each process has two files in the directory. Its record is named by a number and the
@@ -157,10 +158,8 @@ func (p *process) remove(ctx context.Context) (lastWords string, err error) {
 			if done, err := unix.Wait4(pid, nil, unix.WNOHANG, nil); done == pid || err != nil && p.holder() == 0 {
 				break
 			}
-			select {
-			case <-ctx.Done():
+			if !sleep.For(ctx, time.Millisecond) {
 				return "", fmt.Errorf("the edge's process %d does not end: %w", pid, ctx.Err())
-			case <-time.After(time.Millisecond):
 			}
 		}
 		p.pid = 0

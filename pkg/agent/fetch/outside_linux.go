@@ -15,6 +15,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/outbound"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // Outside returns a fetcher for the tasks of teams. It connects neither to this machine nor to
@@ -30,9 +31,7 @@ func (f *Fetcher) Closed(ctx context.Context) ([]netip.Prefix, error) {
 	}
 	all := f.inside()
 	for ; all == nil; all = f.inside() {
-		select {
-		case <-time.After(50 * time.Millisecond):
-		case <-ctx.Done():
+		if !sleep.For(ctx, 50*time.Millisecond) {
 			return nil, fmt.Errorf("fetch: wait for the addresses of the cluster: %w", context.Cause(ctx))
 		}
 	}

@@ -13,6 +13,8 @@ import (
 	"unicode"
 
 	"github.com/google/go-containerregistry/pkg/v1/remote/transport"
+
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // Registries that limit requests say how long to wait (Retry-After). A request
@@ -109,7 +111,7 @@ func (g *guard) sendPatiently(r *http.Request) (*http.Response, error) {
 	}
 	for {
 		if no, wait := g.refused.get(who); wait > 0 {
-			if left -= wait; left < 0 || !sleep(r.Context(), wait) {
+			if left -= wait; left < 0 || !sleepInTime(r.Context(), wait) {
 				return nil, no
 			}
 		}
@@ -130,20 +132,13 @@ func (g *guard) sendPatiently(r *http.Request) (*http.Response, error) {
 	}
 }
 
-// sleep waits for d and reports whether it did: it returns false early if ctx
+// sleepInTime waits for d and reports whether it did: it returns false early if ctx
 // would end first.
-func sleep(ctx context.Context, d time.Duration) bool {
+func sleepInTime(ctx context.Context, d time.Duration) bool {
 	if end, ok := ctx.Deadline(); ok && time.Until(end) < d {
 		return false
 	}
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
+	return sleep.For(ctx, d)
 }
 
 const maxWords = 300

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/dcos-go/dcos/pkg/backoff"
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
 
@@ -23,7 +24,7 @@ const (
 	stallAfter      = time.Minute
 )
 
-func pauseBetween(n int) time.Duration { return min(200*time.Millisecond<<min(n, 6), 10*time.Second) }
+func pauseBetween(n int) time.Duration { return backoff.Delay(200*time.Millisecond, 10*time.Second, n) }
 
 // resumed is a body that requests the rest of itself when the transfer breaks.
 // Its reader verifies the digest, so bytes from another version of the blob are

@@ -24,7 +24,9 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/agent/sandbox"
+	"github.com/dcos-go/dcos/pkg/backoff"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // Logs provides the logs of a node's tasks. *sandbox.Sandboxes implements it.
@@ -78,28 +80,23 @@ func New(c Config) (*Forwarder, error) {
 // Run forwards lines until ctx ends.
 func (f *Forwarder) Run(ctx context.Context) error {
 	defer f.to.close()
-	pause, failing := f.Every, false
-	for {
+	for failures := 0; ; {
 		more, err := f.pass(ctx)
 		switch {
 		case ctx.Err() != nil:
 			return nil
-		case err != nil && !failing:
+		case err != nil && failures == 0:
 			f.Log.Warn("the receiver does not accept the output of tasks, which stays in their logs", "receiver", f.To.String(), "err", err)
-		case err == nil && failing:
+		case err == nil && failures > 0:
 			f.Log.Info("the receiver accepts the output of tasks again", "receiver", f.To.String())
 		}
-		if failing = err != nil; failing {
-			pause = min(2*pause, max(maxPause, f.Every))
-		} else if pause = f.Every; more {
+		if err != nil {
+			failures++
+		} else if failures = 0; more {
 			continue
 		}
-		timer := time.NewTimer(pause)
-		select {
-		case <-ctx.Done():
-			timer.Stop()
+		if !sleep.For(ctx, backoff.Delay(f.Every, max(maxPause, f.Every), failures)) {
 			return nil
-		case <-timer.C:
 		}
 	}
 }

@@ -20,8 +20,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/dcos-go/dcos/pkg/backoff"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/peer/wire"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // Config configures a Resolver.
@@ -141,7 +143,7 @@ func (r *Resolver) sendLocked(m wire.Msg) {
 // ended. The server goes on without this process.
 func (r *Resolver) Run(ctx context.Context) error {
 	defer r.dir.Close()
-	wait := retryFirst
+	delays := backoff.New(retryFirst, retryLast)
 	for ctx.Err() == nil {
 		began := time.Now()
 		err := r.connect(ctx)
@@ -149,14 +151,10 @@ func (r *Resolver) Run(ctx context.Context) error {
 			return nil
 		}
 		if time.Since(began) > retryLast {
-			wait = retryFirst
+			delays.Reset()
 		}
 		r.c.Log.Info("the connection to the DNS server of tasks has ended", "why", err)
-		select {
-		case <-ctx.Done():
-		case <-time.After(wait):
-		}
-		wait = min(2*wait, retryLast)
+		sleep.For(ctx, delays.Next())
 		r.mu.Lock()
 		r.pids = slices.DeleteFunc(r.pids, func(pid int) bool {
 			done, err := unix.Wait4(pid, nil, unix.WNOHANG, nil)
@@ -329,10 +327,8 @@ func kill(ctx context.Context, lock int) error {
 	defer cancel()
 	_ = unix.Kill(readStatus(lock).Pid, unix.SIGKILL) // the lock is held, so the pid is the server's
 	for unix.Flock(lock, unix.LOCK_EX|unix.LOCK_NB) != nil {
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, time.Millisecond) {
 			return ctx.Err()
-		case <-time.After(time.Millisecond):
 		}
 	}
 	return nil

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/dcos-go/dcos/pkg/backoff"
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
 
@@ -160,7 +161,7 @@ func (l *Log) Read(p []byte) (int, error) {
 	if l.hurry {
 		longest = firstWait
 	}
-	for wait := firstWait; ; wait = min(wait*2, longest) {
+	for delays := backoff.New(firstWait, longest); ; {
 		over := !l.follow || l.ctx.Err() != nil // before the read, which then finds all that was written until the end
 		n, err := l.read(p)
 		l.release()
@@ -170,7 +171,7 @@ func (l *Log) Read(p []byte) (int, error) {
 		if over {
 			return 0, io.EOF
 		}
-		timer := time.NewTimer(wait)
+		timer := time.NewTimer(delays.Next())
 		select {
 		case <-l.ctx.Done():
 			timer.Stop()

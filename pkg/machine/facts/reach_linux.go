@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/machine/doctor"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // probeText starts the UDP packets with which the doctor tries a port. The address of
@@ -141,10 +142,8 @@ func sendProbe(ctx context.Context, p doctor.Probe) {
 	}
 	for range 3 { // some may be lost
 		_, _ = c.Write(text) // an error tells that an earlier one was refused
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, 50*time.Millisecond) {
 			return
-		case <-time.After(50 * time.Millisecond):
 		}
 	}
 }

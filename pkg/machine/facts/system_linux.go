@@ -17,6 +17,7 @@ import (
 	"github.com/dcos-go/dcos/installer"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/machine/doctor"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // output runs a program for at most ten seconds.
@@ -65,10 +66,7 @@ func settle(ctx context.Context) {
 		if state := unit["ActiveState"]; state != "active" && state != "activating" || strings.HasPrefix(unit["StatusText"], installer.Healthy) {
 			return
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(500 * time.Millisecond):
-		}
+		sleep.For(ctx, 500*time.Millisecond)
 	}
 }
 

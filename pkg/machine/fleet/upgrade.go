@@ -13,6 +13,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/machine/ssh"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // status is what systemd knows of dcos on a machine, whether the machine is still
@@ -154,10 +155,8 @@ func (f *Fleet) await(ctx context.Context, h *host) error {
 			return fmt.Errorf("%w: dcos does not work here (%s): repair it first, or take it off the list", dcos.ErrConflict, strings.Join(strings.Fields(text), " "))
 		}
 		f.Say(h.Address, "waits until dcos works")
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, time.Second) {
 			return ctx.Err()
-		case <-time.After(time.Second):
 		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // Conn is a connection to a machine. Where ssh can share one, a process holds it until Close
@@ -186,10 +187,8 @@ func (r *route) run(ctx context.Context, s *session) error {
 		if n == tries || !errors.As(err, &failed) || !failed.crowded {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, time.Duration(n)*500*time.Millisecond) {
 			return ctx.Err()
-		case <-time.After(time.Duration(n) * 500 * time.Millisecond):
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"unique"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // The first byte that the listener sends. It tells the dialer immediately whether
@@ -164,7 +165,7 @@ func (l *Listener) acceptAll(ctx context.Context, open *sync.WaitGroup) error {
 		case err != nil: // out of file descriptors, or the connection is already broken
 			pause = min(max(2*pause, 5*time.Millisecond), time.Second)
 			l.cfg.Log.Warn("connection not accepted", "error", err, "pause", pause)
-			if !wait(ctx, pause) {
+			if !sleep.For(ctx, pause) {
 				return nil
 			}
 			continue
@@ -295,17 +296,6 @@ func (l *Listener) tooLate(p *pending) bool {
 
 // maxWait returns the maximum age of a connection when its handshake starts.
 func (l *Listener) maxWait() time.Duration { return l.cfg.Timeout * 3 / 4 }
-
-func wait(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
 
 // handshake makes the handshake and puts the connection into the queue of its
 // protocol, or closes it. The caller must hold a turn, which handshake releases.

@@ -19,6 +19,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/machine/coarse"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // Limits and intervals of gossip.
@@ -178,9 +179,7 @@ func (g *Gossip) Changes(ctx context.Context) iter.Seq[[]Member] {
 				return
 			}
 			// Changes come in bursts, and each value contains all members.
-			select {
-			case <-time.After(changePause):
-			case <-ctx.Done():
+			if !sleep.For(ctx, changePause) {
 				return
 			}
 		}

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 const (
@@ -54,7 +56,7 @@ func (t *transport) receive(ctx context.Context) {
 	for buf := make([]byte, maxPacket); ctx.Err() == nil; {
 		n, from, err := t.udp.ReadFrom(buf)
 		if err != nil {
-			awaitRetry(ctx)
+			sleep.For(ctx, socketRetry)
 		} else if n > 0 {
 			select {
 			case t.packets <- &memberlist.Packet{Buf: bytes.Clone(buf[:n]), From: from, Timestamp: time.Now()}:
@@ -68,7 +70,7 @@ func (t *transport) accept(ctx context.Context) {
 	for ctx.Err() == nil {
 		c, err := t.tcp.Accept()
 		if err != nil {
-			awaitRetry(ctx)
+			sleep.For(ctx, socketRetry)
 			continue
 		}
 		select {
@@ -76,13 +78,6 @@ func (t *transport) accept(ctx context.Context) {
 		case <-ctx.Done():
 			c.Close()
 		}
-	}
-}
-
-func awaitRetry(ctx context.Context) {
-	select {
-	case <-time.After(socketRetry):
-	case <-ctx.Done():
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/dcos-go/dcos/pkg/backoff"
 	"github.com/dcos-go/dcos/pkg/cloud"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/scale"
@@ -199,5 +200,5 @@ func (t *turn) stir(a *account) {
 
 // doubling returns the pause after so many failures in a row.
 func doubling(first, longest time.Duration, failures int) time.Duration {
-	return min(first<<min(max(failures-1, 0), 16), longest)
+	return backoff.Delay(first, longest, failures-1)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/cloud"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/sleep"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -57,16 +58,7 @@ func (k *Provisioner) Run(ctx context.Context) error {
 		l.group.Go(func() { l.follow(term) }) // until the term ends, like the calls
 		l.run(term)
 		l.group.Wait()
-		pause(ctx, debounce)
-	}
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-	case <-t.C:
+		sleep.For(ctx, debounce)
 	}
 }
 
@@ -94,7 +86,7 @@ func (l *loop) follow(ctx context.Context) {
 			}
 		}
 	}
-	for ; ctx.Err() == nil; pause(ctx, retryFeed) {
+	for ; ctx.Err() == nil; sleep.For(ctx, retryFeed) {
 		v, err := l.c.Feed.Read(ctx)
 		if err != nil {
 			continue
@@ -119,7 +111,7 @@ func (l *loop) run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 		case <-l.changed:
-			pause(ctx, debounce)
+			sleep.For(ctx, debounce)
 		case a := <-l.answers:
 			l.core.Answer(now(), a)
 		case <-later:

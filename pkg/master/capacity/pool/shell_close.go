@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/sleep"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -19,7 +20,7 @@ const CloseWithin = 30 * time.Second
 func (k *Provisioner) Close(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, CloseWithin)
 	defer cancel()
-	for said := false; ctx.Err() == nil; pause(ctx, retryFeed) {
+	for said := false; ctx.Err() == nil; sleep.For(ctx, retryFeed) {
 		cmds, left := closing(k.c.Feed.View())
 		if len(cmds) == 0 && left == 0 {
 			return

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/journal"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // slowToOpen is a directory whose files take five seconds to open.
@@ -28,7 +29,7 @@ func TestAReadWaitsUntilTheSnapshotThatHoldsItIsInstalled(t *testing.T) {
 		learner := g.start(2).raft
 		learner.snaps.fs = slowToOpen{snaps}
 		must(t, leader.AddLearner(ctx, 2))
-		pause(ctx, 4*time.Second)
+		sleep.For(ctx, 4*time.Second)
 		if _, ok := learner.View().Token("seen"); ok {
 			t.Fatal("the snapshot is installed before the read")
 		}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // Frames on a connection of link.ProtoRaft consist of kind, length (32 bits,
@@ -195,7 +196,7 @@ func (p *peer) run(ctx context.Context, h Handler) {
 		if err != nil {
 			p.take()
 			p.l.logger().Debug("master not reached", "master", fmt.Sprintf("%x", uint64(p.id)), "error", err)
-			pause(ctx, backoff)
+			sleep.For(ctx, backoff)
 			backoff = min(2*backoff, maxBackoff)
 			continue
 		}
@@ -211,21 +212,12 @@ func (p *peer) run(ctx context.Context, h Handler) {
 		// One short connection may mean a restart. If there is another one, the member
 		// accepts connections only to close them: back off.
 		if short {
-			pause(ctx, backoff)
+			sleep.For(ctx, backoff)
 			backoff = min(2*backoff, maxBackoff)
 		}
 		if short = lasted < maxBackoff; !short {
 			backoff = minBackoff
 		}
-	}
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-	case <-t.C:
 	}
 }
 

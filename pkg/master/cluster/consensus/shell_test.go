@@ -19,6 +19,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/journal"
 	"github.com/dcos-go/dcos/pkg/journal/journaltest"
+	"github.com/dcos-go/dcos/pkg/sleep"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -242,7 +243,7 @@ func (g *group) retry(ctx context.Context, f func(*Raft) error) error {
 		if err == nil || !errors.Is(err, dcos.ErrUnavailable) || ctx.Err() != nil {
 			return err
 		}
-		pause(ctx, 10*time.Millisecond)
+		sleep.For(ctx, 10*time.Millisecond)
 	}
 }
 
@@ -325,7 +326,7 @@ func TestAcknowledgedWritesSurvivePowerFailuresOfRandomMembers(t *testing.T) {
 			if have >= n {
 				return
 			}
-			pause(ctx, 5*time.Millisecond)
+			sleep.For(ctx, 5*time.Millisecond)
 		}
 		t.Error("timeout: too few writes")
 	}
@@ -692,9 +693,9 @@ func TestASoleMasterAtRestWakesUpSeldomAndKeepsTheTime(t *testing.T) {
 		go func() { done <- r.Run(ctx) }() // until stop
 		synctest.Wait()
 		must(t, put(ctx, r, "before"))
-		pause(ctx, time.Second)
+		sleep.For(ctx, time.Second)
 		looks := 0
-		for last, end := r.status.Load(), time.Now().Add(time.Hour); time.Now().Before(end); pause(ctx, DefaultTick) {
+		for last, end := r.status.Load(), time.Now().Add(time.Hour); time.Now().Before(end); sleep.For(ctx, DefaultTick) {
 			if s := r.status.Load(); s != last {
 				last, looks = s, looks+1
 			}

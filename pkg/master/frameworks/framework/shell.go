@@ -14,6 +14,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/master/frameworks/offer"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/share"
 	"github.com/dcos-go/dcos/pkg/mesos/schedulerpb"
+	"github.com/dcos-go/dcos/pkg/sleep"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -81,10 +82,7 @@ func (s *Server) Run(ctx context.Context) error {
 		if leading.Err() == nil {
 			s.cfg.Log.Warn("frameworks must subscribe again", "cause", err)
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(retryPause):
-		}
+		sleep.For(ctx, retryPause)
 	}
 }
 

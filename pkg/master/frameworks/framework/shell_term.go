@@ -9,6 +9,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/share"
+	"github.com/dcos-go/dcos/pkg/sleep"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -249,10 +250,8 @@ func (t *term) watch(ctx context.Context, from dcos.Index, to chan<- Changed) {
 				send(Changed{View: c.View, Changes: c.Changes})
 			}
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, retryPause) {
 			return
-		case <-time.After(retryPause):
 		}
 		v := t.s.cfg.Feed.View()
 		send(Changed{View: v, Reset: true})

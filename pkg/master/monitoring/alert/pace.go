@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/dcos-go/dcos/pkg/backoff"
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
 
@@ -72,7 +73,7 @@ func (f *follower) sent(now dcos.Time) {
 // failed notes that a message was not accepted.
 func (f *follower) failed(why string, now dcos.Time) {
 	f.failures++
-	f.retryAt = now.Add(min(time.Second<<min(f.failures, 10), maxRetryWait))
+	f.retryAt = now.Add(backoff.Delay(time.Second, maxRetryWait, f.failures))
 	if why = line(why, maxLine); f.failures >= failingAfter && why != f.book.Failure {
 		f.book.Failure, f.book.FailingSince, f.changed = why, cmp.Or(f.book.FailingSince, now), true
 	}

@@ -17,6 +17,7 @@ import (
 	dto "github.com/prometheus/client_model/go"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/sleep"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -74,10 +75,7 @@ func (m *Meter) Follow(term context.Context, feed state.Feed) {
 	defer m.term.Store(nil)
 	for term.Err() == nil {
 		c.watch(term, feed)
-		select {
-		case <-term.Done():
-		case <-time.After(watchAgain):
-		}
+		sleep.For(term, watchAgain)
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/dcos-go/dcos/pkg/backoff"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/placement"
 	"github.com/dcos-go/dcos/pkg/master/workloads/app"
@@ -265,7 +266,7 @@ func (c *Core) touch(s subject) {
 // pause leaves a subject alone for a while, longer each time.
 func (c *Core) pause(s subject, now dcos.Time) {
 	n := c.faults[s].count
-	until := now.Add(min(minPause<<min(n, 10), maxPause))
+	until := now.Add(backoff.Delay(minPause, maxPause, n))
 	c.faults[s] = fault{n + 1, until}
 	c.wakeAt(s, until)
 }

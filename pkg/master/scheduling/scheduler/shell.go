@@ -12,6 +12,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/peer/table"
+	"github.com/dcos-go/dcos/pkg/sleep"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -67,7 +68,7 @@ func (s *Scheduler) Run(ctx context.Context) error {
 		case err != nil:
 			return fmt.Errorf("wait for leadership: %w", err)
 		case term.Err() != nil: // over before it began
-			pause(ctx, retryFeed)
+			sleep.For(ctx, retryFeed)
 			continue
 		}
 		s.log.Info("scheduler started: this master leads")
@@ -77,18 +78,9 @@ func (s *Scheduler) Run(ctx context.Context) error {
 				break
 			}
 			s.log.Warn("scheduler starts again from the current state", "cause", err)
-			pause(term, retryFeed)
+			sleep.For(term, retryFeed)
 		}
 		s.log.Info("scheduler stopped: this master no longer leads")
-	}
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-	case <-t.C:
 	}
 }
 

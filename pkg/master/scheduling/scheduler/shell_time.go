@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/sleep"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -21,25 +22,33 @@ const (
 	LongestPause = 180 * 24 * time.Hour
 )
 
-// catchUp brings command time to the present if it is stale. A failure only leaves that to
-// the next call.
-func (s *Scheduler) catchUp(ctx context.Context) {
-	at := s.feed.View().Time()
-	if age := dcos.TimeOf(time.Now()).Sub(at); at == 0 || age < staleTime || age > LongestPause {
-		return
+// CatchUp brings stale command time to the present, by calling write until it has arrived. Beyond
+// LongestPause it does so only if confirmed says that the clock is right. It reports whether it
+// has written. A failure only leaves the rest to the next call.
+func CatchUp(feed state.Feed, confirmed func() bool, write func() error) (wrote bool) {
+	at := feed.View().Time()
+	if age := dcos.TimeOf(time.Now()).Sub(at); at == 0 || age < staleTime || age > LongestPause && !confirmed() {
+		return false
 	}
-	for range LongestPause/state.MaxTimeStep + 1 {
-		res, err := s.proposer.Propose(ctx, state.Origin{}, state.All{})
-		if err != nil || res.Time.Sub(at) < state.MaxTimeStep {
-			return
+	for write() == nil {
+		was := at
+		if at = feed.View().Time(); at.Sub(was) < state.MaxTimeStep {
+			return true
 		}
-		at = res.Time
 	}
+	return false
+}
+
+func (s *Scheduler) catchUp(ctx context.Context) {
+	CatchUp(s.feed, func() bool { return false }, func() error {
+		_, err := s.proposer.Propose(ctx, state.Origin{}, state.All{})
+		return err
+	})
 }
 
 // keepTime calls catchUp from time to time, until ctx ends.
 func (s *Scheduler) keepTime(ctx context.Context) error {
-	for pause(ctx, lookAtTime); ctx.Err() == nil; pause(ctx, lookAtTime) {
+	for sleep.For(ctx, lookAtTime); ctx.Err() == nil; sleep.For(ctx, lookAtTime) {
 		s.catchUp(ctx)
 	}
 	return ctx.Err()

@@ -13,6 +13,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/outbound"
 	"github.com/dcos-go/dcos/pkg/peer/table"
+	"github.com/dcos-go/dcos/pkg/sleep"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -76,16 +77,7 @@ func (s *Issuer) Run(ctx context.Context) error {
 		l.group.Go(func() { l.follow(term) }) // until the term ends, like the jobs
 		l.run(term)
 		l.group.Wait()
-		pause(ctx, debounce)
-	}
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-	case <-t.C:
+		sleep.For(ctx, debounce)
 	}
 }
 
@@ -126,7 +118,7 @@ func (l *loop) post(add func(*inbox)) {
 
 // follow posts the changes that matter. If the feed breaks, it starts again from a new view.
 func (l *loop) follow(ctx context.Context) {
-	for ; ctx.Err() == nil; pause(ctx, retryPause) {
+	for ; ctx.Err() == nil; sleep.For(ctx, retryPause) {
 		v, err := l.c.Feed.Read(ctx) // has all that earlier leaders wrote
 		if err != nil {
 			continue
@@ -172,7 +164,7 @@ func (l *loop) run(ctx context.Context) {
 		case <-l.wake:
 		case <-later:
 		}
-		if pause(ctx, debounce); ctx.Err() != nil {
+		if sleep.For(ctx, debounce); ctx.Err() != nil {
 			return
 		}
 		p, v := l.decide()

@@ -14,6 +14,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/config"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/sleep"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -225,7 +226,7 @@ func (x *exchange) present(ctx context.Context, ch dcos.Challenge) error {
 		return &failure{kind: dcos.SetbackEdges, why: "the challenge could not be recorded (" + tidy(err.Error()) + ")"}
 	}
 	x.presented = res.Index
-	for began := time.Now(); !taken(x.job.edges, x.c.Standings(), res.Index, time.Since(began) < edgePatience); pause(ctx, edgePoll) {
+	for began := time.Now(); !taken(x.job.edges, x.c.Standings(), res.Index, time.Since(began) < edgePatience); sleep.For(ctx, edgePoll) {
 		if ctx.Err() != nil || time.Since(began) > edgeTimeout {
 			return &failure{kind: dcos.SetbackEdges, why: fmt.Sprintf("its edges have not taken the challenge within %.0f seconds", edgeTimeout.Seconds())}
 		}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/dcos-go/dcos/pkg/backoff"
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
 
@@ -57,7 +58,7 @@ func setbackAfter(old dcos.Setback, f *failure, now, expires dcos.Time) dcos.Set
 		s.Count += old.Count
 	}
 	w := waits[f.kind]
-	wait := min(w.first<<min(s.Count-1, 16), w.longest)
+	wait := backoff.Delay(w.first, w.longest, int(s.Count)-1)
 	s.Until = max(now.Add(hurry(wait, w.first, now, expires)), s.Told)
 	return s
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/peer/table"
 	"github.com/dcos-go/dcos/pkg/peer/wire"
+	"github.com/dcos-go/dcos/pkg/sleep"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -327,7 +328,7 @@ func (d *Dispatcher) whileLeading(ctx context.Context, role Role, changed <-chan
 			return
 		}
 		d.cfg.Log.Warn("dispatch reads the state again", "cause", err)
-		pause(term, readRetry)
+		sleep.For(term, readRetry)
 	}
 }
 
@@ -356,13 +357,4 @@ func (d *Dispatcher) watchState(ctx context.Context, role Role, leads *bool) err
 		d.post(ctx, Changed{View: c.View, Changes: c.Changes})
 	}
 	return ctx.Err()
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-ctx.Done():
-	}
 }

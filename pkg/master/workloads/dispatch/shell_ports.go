@@ -9,6 +9,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/machine/coarse"
 	"github.com/dcos-go/dcos/pkg/peer/wire"
+	"github.com/dcos-go/dcos/pkg/sleep"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -165,7 +166,7 @@ func (d *Dispatcher) watchPorts(ctx context.Context) {
 		case <-look.C:
 			look.Reset(coarse.Round(portTick))
 		case <-d.ports.wake:
-			pause(ctx, portRest-time.Since(woken))
+			sleep.For(ctx, portRest-time.Since(woken))
 			woken = time.Now()
 		case <-ctx.Done():
 		}
