@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dcos-go/dcos/pkg/auth"
+	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/machine/doctor"
 	"github.com/dcos-go/dcos/pkg/machine/fleet"
@@ -57,8 +58,13 @@ func doctorAll(ctx context.Context, e *Env, f *fleetFlags) error {
 		return err
 	}
 	rows, healthy := doctor.Examine(all, cluster)
+	var loops client.Controllers
+	if f.hosts == "" {
+		loops = controllersOf(ctx, e)
+	}
+	rows = append(rows, failingControllers(loops)...)
 	if f.json {
-		err = printJSON(e, map[string]any{"findings": append([]doctor.Row{}, rows...), "healthy": append([]string{}, healthy...)})
+		err = printJSON(e, map[string]any{"controllers": append([]client.Controller{}, loops.Items...), "findings": append([]doctor.Row{}, rows...), "healthy": append([]string{}, healthy...)})
 	} else {
 		err = printDiagnosis(e, rows, healthy)
 	}
@@ -75,6 +81,28 @@ func doctorAll(ctx context.Context, e *Env, f *fleetFlags) error {
 		return fmt.Errorf("%w: %s", dcos.ErrConflict, count(bad, "serious problem"))
 	}
 	return nil
+}
+
+// controllersOf returns nothing if the cluster is older, or the user may not read everything.
+func controllersOf(ctx context.Context, e *Env) (out client.Controllers) {
+	if api, err := connect(e); err == nil {
+		defer api.Close()
+		out, _ = api.Controllers(ctx)
+	}
+	return out
+}
+
+// failingControllers passes over a single failure, which every change of leader can bring.
+func failingControllers(all client.Controllers) (rows []doctor.Row) {
+	for _, c := range all.Items {
+		if c.Failure != "" && c.Failures > 1 {
+			rows = append(rows, doctor.Row{Machines: []string{all.Leader}, Finding: doctor.Finding{
+				Area: "cluster", Level: doctor.Warn, What: fmt.Sprintf("the controller %q has failed %d times", c.Name, c.Failures),
+				Cause: c.Failure, Fix: "remove that cause; the controller tries again by itself",
+			}})
+		}
+	}
+	return rows
 }
 
 // patients returns the machines to check and the id of their cluster, "" if it is not

@@ -13,8 +13,8 @@ import (
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/machine/coarse"
 	"github.com/dcos-go/dcos/pkg/master/cluster/consensus"
+	"github.com/dcos-go/dcos/pkg/master/control"
 	"github.com/dcos-go/dcos/pkg/peer/membership"
 	"github.com/dcos-go/dcos/pkg/sleep"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -79,23 +79,10 @@ func (m *master) adoptKeys(ring *dcos.GossipRing) error {
 	return m.gossip.SetKeys(ring.Serial, keys)
 }
 
-// rotateKeys carries out a rotation of the gossip key while this master leads.
-// Each step is recorded in the state, so that the next leader can continue.
-func (m *master) rotateKeys(ctx context.Context, l leadership) error {
-	for {
-		term, err := l.Lead(ctx)
-		if err != nil {
-			return unlessDone(ctx, err)
-		}
-		logged := ""
-		for term.Err() == nil {
-			if err := m.rotateKey(term); err != nil && term.Err() == nil && err.Error() != logged {
-				logged = err.Error()
-				m.log.Warn("cannot continue the rotation of the gossip key", "err", err)
-			}
-			sleep.For(term, coarse.Round(keysAskInterval))
-		}
-	}
+// gossipKeyController carries out a rotation of the gossip key. Each step is recorded in the
+// state, so that the next leader can continue.
+func (m *master) gossipKeyController() control.Controller {
+	return control.Controller{Name: "gossip key", Every: keysAskInterval, Begin: func(dcos.Time) control.Step { return control.Chore(m.rotateKey) }}
 }
 
 // rotateKey takes the next step of a rotation once every live member is ready

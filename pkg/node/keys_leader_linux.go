@@ -2,10 +2,8 @@ package node
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
-	"maps"
 	"net"
 	"strings"
 	"sync"
@@ -16,15 +14,10 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/cluster/rekey"
 	"github.com/dcos-go/dcos/pkg/peer/link"
-	"github.com/dcos-go/dcos/pkg/sleep"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
-const (
-	maxAsking   = 64               // machines at a time
-	stepTimeout = 30 * time.Second // an agent may try several masters
-	askAgain    = 2 * time.Second  // after a failure
-)
+const stepTimeout = 30 * time.Second // an agent may try several masters
 
 // offerKeys stores new keys on this master and on a majority of the voters, so that they last as
 // the entry does that begin proposes.
@@ -81,101 +74,21 @@ func (m *master) sendKeys(ctx context.Context, keys *auth.ClusterKeys, told *syn
 	all.Wait()
 }
 
-// asking holds the answers to one step. A new leader asks again.
-type asking struct {
-	step keyStep
+// Keys implements rekey.Holder.
+func (m *outside) Keys() *auth.ClusterKeys { return m.files.secrets() }
 
-	mu      sync.Mutex
-	answers rekey.Answers          // guarded by mu
-	open    map[rekey.Machine]bool // guarded by mu
+// FollowKeys implements rekey.Holder.
+func (m *outside) FollowKeys(v state.View) error { return m.files.follow(v) }
+
+// NewGossipKey implements rekey.Holder.
+func (m *outside) NewGossipKey(v state.View) (first state.Command, err error) {
+	err = m.spreadGossipKey(v, func(c state.Command) error { first = c; return nil })
+	return first, err
 }
 
-// driveRotation takes the steps of rotations while this master leads.
-func (m *master) driveRotation(ctx context.Context, l leadership) error {
-	for {
-		term, err := l.Lead(ctx)
-		if err != nil {
-			return unlessDone(ctx, err)
-		}
-		m.rotateDuring(term)
-	}
-}
-
-func (m *master) rotateDuring(ctx context.Context) {
-	var running sync.WaitGroup
-	defer running.Wait()
-	round, slots := &asking{}, make(chan struct{}, maxAsking)
-	for logged := ""; ctx.Err() == nil; {
-		v := m.raft.View()
-		r := v.Rotation()
-		if !rekey.Needed(v, m.files.secrets()) {
-			m.awaitRotation(ctx, r.Serial)
-			continue
-		}
-		if step := (keyStep{r.Step, r.CA}); step != round.step {
-			round = &asking{step: step, answers: rekey.Answers{}, open: map[rekey.Machine]bool{}}
-			m.log.Info("rotating the keys", "rotation", r.Generation, "step", r.Step.String())
-		}
-		err := m.files.follow(v)
-		turn := rekey.Next(v, m.files.secrets(), round.known(), dcos.TimeOf(time.Now()), rand.Reader)
-		for _, who := range round.claim(turn.Ask) {
-			of := round
-			running.Go(func() { // ends with ctx
-				slots <- struct{}{}
-				why := m.askStep(ctx, who, of.step)
-				<-slots
-				of.record(ctx, who, why)
-			})
-		}
-		if turn.Gossip {
-			err = errors.Join(err, m.spreadGossipKey(v, func(c state.Command) error { return m.propose(ctx, c) }))
-		}
-		if len(turn.Commands) > 0 {
-			err = errors.Join(err, m.propose(ctx, turn.Commands...))
-		}
-		if err != nil && ctx.Err() == nil && err.Error() != logged {
-			logged = err.Error()
-			m.log.Warn("cannot continue the rotation of the keys", "err", err)
-		}
-		if m.raft.View().Rotation().Serial == r.Serial {
-			sleep.For(ctx, keysInterval)
-		}
-	}
-}
-
-func (a *asking) known() rekey.Answers {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return maps.Clone(a.answers)
-}
-
-// claim returns those of the machines that are not being asked, for which record must be called.
-func (a *asking) claim(all []rekey.Machine) (out []rekey.Machine) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	for _, who := range all {
-		if !a.open[who] {
-			a.open[who], out = true, append(out, who)
-		}
-	}
-	return out
-}
-
-// record keeps an answer. After a failure it waits, and then lets the machine be asked again.
-func (a *asking) record(ctx context.Context, who rekey.Machine, why string) {
-	a.mu.Lock()
-	a.answers[who] = why
-	a.mu.Unlock()
-	if why != "" {
-		sleep.For(ctx, askAgain)
-		a.mu.Lock()
-		delete(a.open, who)
-		a.mu.Unlock()
-	}
-}
-
-// askStep has a machine take a step, and returns why it has not, or "".
-func (m *master) askStep(ctx context.Context, who rekey.Machine, s keyStep) string {
+// AskStep implements rekey.Holder.
+func (m *outside) AskStep(ctx context.Context, who rekey.Machine, r dcos.Rotation) string {
+	s := keyStep{r.Step, r.CA}
 	if who.Master == m.files.id {
 		return m.answerStep(ctx, s).Problem
 	}

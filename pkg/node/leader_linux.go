@@ -6,7 +6,9 @@ import (
 	"encoding/base32"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/auth"
@@ -14,7 +16,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/machine/coarse"
 	"github.com/dcos-go/dcos/pkg/master/cluster/roster"
-	"github.com/dcos-go/dcos/pkg/sleep"
+	"github.com/dcos-go/dcos/pkg/master/control"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -29,40 +31,49 @@ const adminName = dcos.FirstAdmin
 // masters.
 const maintainInterval = 500 * time.Millisecond
 
-// lead does what only the leader does for the group of masters: it creates the
-// cluster, keeps the masters' rows up to date and turns learners into voters.
-func (m *master) lead(ctx context.Context, l leadership) error {
-	for {
-		term, err := l.Lead(ctx)
-		if err != nil {
-			return unlessDone(ctx, err)
-		}
+// announce tells gossip, the log and the timeline of each term, and runs the meter during it.
+func (m *master) announce(ctx context.Context, l leadership) error {
+	return control.EachTerm(ctx, l.Lead, func(term context.Context) {
+		var counting sync.WaitGroup
+		counting.Go(func() { m.meter.Follow(term, m.raft) }) // until the term ends
 		now, _ := m.raft.Leadership()
 		if err := m.gossip.SetLeading(now.Term); err != nil {
 			m.log.Warn("cannot announce leadership by gossip", "err", err)
 		}
 		m.log.Info("this master is the leader", "term", now.Term)
-		seen := roster.Begin(roster.Policy{
-			DeadMaster: time.Duration(m.c.DeadMasterMinutes) * time.Minute, DeadAgent: time.Duration(m.c.DeadAgentMinutes) * time.Minute,
-		}, time.Now())
-		var catchUp time.Time
-		for logged := ""; term.Err() == nil; {
-			if !time.Now().Before(catchUp) {
-				catchUp = m.catchUp(term)
+		note := state.NoteLeader{Master: m.files.id}
+		if v := m.raft.View(); v.CheckLevel(note) == nil && len(slices.Collect(v.Masters())) > 1 {
+			if _, err := m.raft.Propose(term, state.Origin{}, note); err != nil {
+				m.log.Info("the timeline may lack this change of leader", "err", err)
 			}
-			if err := m.maintain(term, seen); err != nil && term.Err() == nil && err.Error() != logged {
-				logged = err.Error() // log a lasting error, such as a full disk, once
-				m.log.Warn("cannot maintain the group of masters", "err", err)
-			}
-			sleep.For(term, coarse.Round(m.maintainPause()))
 		}
-		if ctx.Err() == nil {
+		if counting.Wait(); ctx.Err() == nil {
 			m.log.Info("this master is no longer the leader")
 			if err := m.gossip.SetLeading(0); err != nil {
 				m.log.Warn("cannot announce the end of leadership by gossip", "err", err)
 			}
 		}
-	}
+	})
+}
+
+// rosterController creates the cluster, keeps the masters' rows up to date and turns learners into voters.
+func (m *master) rosterController() control.Controller {
+	return control.Controller{Name: "masters", Begin: func(dcos.Time) control.Step {
+		seen := roster.Begin(roster.Policy{
+			DeadMaster: time.Duration(m.c.DeadMasterMinutes) * time.Minute, DeadAgent: time.Duration(m.c.DeadAgentMinutes) * time.Minute,
+		}, time.Now())
+		var catchUp time.Time
+		maintain := control.Chore(func(ctx context.Context) error {
+			if !time.Now().Before(catchUp) {
+				catchUp = m.catchUp(ctx)
+			}
+			return m.maintain(ctx, seen)
+		})
+		return func(t *control.Turn) {
+			maintain(t)
+			t.WakeIn(coarse.Round(m.maintainPause()))
+		}
+	}}
 }
 
 // maintainPause lets a sole master sleep until its next tick.

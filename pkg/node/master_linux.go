@@ -22,6 +22,8 @@ import (
 	"github.com/dcos-go/dcos/pkg/master/access/signon"
 	"github.com/dcos-go/dcos/pkg/master/capacity/pool"
 	"github.com/dcos-go/dcos/pkg/master/cluster/consensus"
+	"github.com/dcos-go/dcos/pkg/master/control"
+	"github.com/dcos-go/dcos/pkg/master/controllers"
 	"github.com/dcos-go/dcos/pkg/master/frameworks/framework"
 	"github.com/dcos-go/dcos/pkg/master/monitoring/alert"
 	"github.com/dcos-go/dcos/pkg/master/monitoring/history"
@@ -40,29 +42,28 @@ type master struct {
 	peer  string // host:port of the mTLS port, as others reach it
 	api   string // host:port of the API
 
-	peerPort   net.Listener
-	apiPort    net.Listener
-	links      *consensus.Links
-	raft       *consensus.Raft
-	listener   *link.Listener
-	gate       *auth.Gate
-	dispatch   *dispatch.Dispatcher
-	sched      *scheduler.Scheduler
-	frameworks *framework.Server
-	history    *history.History // nil if no history is kept
-	trend      *useHistory
-	sizes      *sizes
-	meter      meter.Meter
-	growth     growth
-	moves      rebalancing
-	scaling    *scaling
-	pools      *pool.Provisioner
-	alerts     *alert.Sender
-	signOn     *signon.Broker
-	lostWrites string // names acknowledged writes that are known to be lost, for the status
-	packages   *repository.Repositories
-	gateway    *gateway.Gateway
-	appProxy   *appproxy.Proxy
+	peerPort    net.Listener
+	apiPort     net.Listener
+	links       *consensus.Links
+	raft        *consensus.Raft
+	listener    *link.Listener
+	gate        *auth.Gate
+	dispatch    *dispatch.Dispatcher
+	sched       *scheduler.Scheduler
+	frameworks  *framework.Server
+	history     *history.History // nil if no history is kept
+	trend       *useHistory
+	sizes       *sizes
+	meter       meter.Meter
+	controllers *controllers.Set
+	runtime     *control.Runtime
+	pools       *pool.Provisioner
+	alerts      *alert.Sender
+	signOn      *signon.Broker
+	lostWrites  string // names acknowledged writes that are known to be lost, for the status
+	packages    *repository.Repositories
+	gateway     *gateway.Gateway
+	appProxy    *appproxy.Proxy
 
 	memberLock ctxLock // held while this leader changes the group of masters
 	rowLock    ctxLock // held while this leader writes the masters' rows
@@ -105,7 +106,8 @@ func newMaster(ctx context.Context, p *process) (_ *master, err error) {
 		return nil, fmt.Errorf("open the replicated log in %s: %w", m.files.dir, err)
 	}
 	m.compareHistory()
-	m.scaling = newScaling(m.raft.View)
+	m.controllers = controllers.New()
+	m.runtime = &control.Runtime{Proposer: m.raft, Feed: m.raft, Leads: m.Leads, Log: p.log}
 	links := p.linkConfig(m.files.renewer.Credentials)
 	links.Boot, links.ForNewcomers = true, m.forNewcomers()
 	m.listener = link.NewListener(m.peerPort, links)
@@ -154,16 +156,16 @@ func (m *master) close() {
 func (m *master) parts() ([]part, error) {
 	lead := leadership{m.raft, m.files.id}
 	m.trend = newUseHistory(m)
-	m.sizes = newSizes(m)
+	m.sizes = &sizes{m.controllers.Sizes, m}
 	m.sched = scheduler.NewScheduler(m.raft, m.raft, lead, m.log)
 	m.sched.Turned = m.meter.Turned
 	m.frameworks = m.newFrameworks(lead)
 	m.sched.OnDemand(m.frameworks.Want)
 	m.dispatch = m.newDispatcher()
-	m.pools = m.newPools(lead)
-	m.alerts = m.newAlerts(lead)
+	m.pools = m.newPools()
+	m.alerts = m.newAlerts()
 	m.gateway = gateway.New(gateway.Config{Feed: m.raft, Dial: m.dialAgent, Log: m.log})
-	m.signOn = signon.New(signon.Config{Proposer: m.raft, Feed: m.raft, Lead: lead.Lead, Keys: m.files.secrets, Dial: outbound.Dialer(m.ownPorts).DialContext, Log: m.log})
+	m.signOn = signon.New(signon.Config{Proposer: m.raft, Feed: m.raft, Keys: m.files.secrets, Dial: outbound.Dialer(m.ownPorts).DialContext, Log: m.log})
 	users := api.Credentials{Bearers: m.gate, Feed: m.raft}
 	var err error
 	if m.appProxy, err = appproxy.New(appproxy.Config{Feed: m.raft, Auth: users, ClusterKeys: m.files.secrets, Limits: m.limits(), Log: m.log}); err != nil {
@@ -199,23 +201,16 @@ func (m *master) parts() ([]part, error) {
 		{"joins", func(ctx context.Context) error { return joins.Run(ctx, m.listener) }},
 		{"binary for pools", m.serveBoot},
 		{"certificate", func(ctx context.Context) error { return m.files.renewer.Run(ctx, m.renew) }},
-		{"leader", func(ctx context.Context) error { return m.lead(ctx, lead) }},
+		{"leader", func(ctx context.Context) error { return m.announce(ctx, lead) }},
 		{"own row", m.reportRow},
 		{"own start", m.proveStart},
 		{"feature level and gossip keys", m.followCluster},
-		{"change of the gossip key", func(ctx context.Context) error { return m.rotateKeys(ctx, lead) }},
-		{"meter", func(ctx context.Context) error { return m.measure(ctx, lead) }},
 		{"keys", m.followRotation},
-		{"rotation of the keys", func(ctx context.Context) error { return m.driveRotation(ctx, lead) }},
 		{"scheduler", m.sched.Run},
 		{"dispatch", m.dispatch.Run},
 		{"requests through /service/", m.reportVisits},
-		{"steering", func(ctx context.Context) error { return m.steer(ctx, lead) }},
-		{"pools", m.pools.Run},
-		{"alerts", m.alerts.Run},
-		{"certificates of routes", m.newIssuer(lead).Run},
+		{"controllers", func(ctx context.Context) error { return m.runControllers(ctx, lead) }},
 		{"package repositories", func(ctx context.Context) error { return m.packages.Run(ctx, m.raft) }},
-		{"single sign-on", m.signOn.Run},
 		{"sessions", m.serveAgents},
 		{"API for masters", func(ctx context.Context) error { return m.serveForwarded(ctx, forwarded) }},
 		{"API", front},

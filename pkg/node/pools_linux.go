@@ -17,13 +17,13 @@ import (
 )
 
 // newPools returns what rents and returns machines while this master leads.
-func (m *master) newPools(lead leadership) *pool.Provisioner {
+func (m *master) newPools() *pool.Provisioner {
 	var seen func(state.View)
 	if m.dev { // it may be killed at any moment; for other masters, trackMasters is soon enough
 		seen = m.noteRented
 	}
 	return pool.NewProvisioner(pool.Config{
-		Proposer: m.raft, Feed: m.raft, Lead: lead.Lead, Open: m.openProvider, UserData: m.userData, Log: m.log, Seen: seen,
+		Proposer: m.raft, Feed: m.raft, Open: m.openProvider, UserData: m.userData, Log: m.log, Seen: seen,
 		Secret: func(v state.View, id dcos.SecretID) ([]byte, error) { return secret.Stored(v, m.files.secrets(), id) },
 	})
 }

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"net"
-	"slices"
-	"sync"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/api"
@@ -16,47 +14,8 @@ import (
 
 const rebootOrderTimeout = 5 * time.Second
 
-// rebooting drives the rolling reboot for one term.
-func (m *master) rebooting(term context.Context) steering {
-	var answers map[state.Member]reboot.Answer
-	return steering{name: "go on with the reboot", every: reboot.Every, decide: func(v state.View, now dcos.Time) []state.Command {
-		if r, ok := v.Reboot(); !ok || r.Left == 0 {
-			answers = nil
-			return nil
-		}
-		v, err := m.raft.Read(term) // a leader that is cut off must give no orders
-		if err != nil {
-			return nil
-		}
-		cmds, orders := reboot.Step(v, now, m.seenForReboot(answers))
-		got := make([]reboot.Answer, len(orders))
-		var all sync.WaitGroup
-		for i, o := range orders {
-			all.Go(func() { got[i] = m.orderReboot(term, v, o) })
-		}
-		all.Wait()
-		answers = make(map[state.Member]reboot.Answer, len(orders))
-		for i, o := range orders {
-			answers[o.To] = got[i]
-		}
-		return cmds
-	}}
-}
-
-func (m *master) seenForReboot(answers map[state.Member]reboot.Answer) reboot.Seen {
-	raft := m.raft.Stats()
-	seen := reboot.Seen{Leader: m.files.id, Answers: answers, Following: map[dcos.MasterID]bool{m.files.id: !raft.Low}, Serving: map[dcos.NodeID]bool{}}
-	for id, f := range raft.Followers {
-		seen.Following[id] = f.Lag == 0 && !f.Low && slices.Contains(raft.Answering, id)
-	}
-	for id, s := range m.dispatch.Standings() {
-		seen.Serving[id] = s.Edge != nil && len(s.Edge.Deaf) == 0
-	}
-	return seen
-}
-
-// orderReboot returns the zero answer if the machine gives none.
-func (m *master) orderReboot(ctx context.Context, v state.View, o reboot.Order) (a reboot.Answer) {
+// Reboot implements controllers.Outside.
+func (m *outside) Reboot(ctx context.Context, v state.View, o reboot.Order) (a reboot.Answer) {
 	if o.To.Master == m.files.id {
 		return m.obey(ctx, o)
 	}

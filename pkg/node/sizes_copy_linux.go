@@ -16,6 +16,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/machine/coarse"
+	"github.com/dcos-go/dcos/pkg/master/controllers"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/size"
 )
 
@@ -27,6 +28,12 @@ const (
 	// copySizesEvery bounds what a change of leader loses.
 	copySizesEvery = 15 * time.Second
 )
+
+// sizes saves what right-sizing knows. The leader records it, and the others copy.
+type sizes struct {
+	*controllers.Sizes
+	m *master
+}
 
 // run keeps the histories until ctx ends: it reads what the last run saved, copies what the
 // leader records, and saves them.
@@ -68,9 +75,7 @@ func (s *sizes) run(ctx context.Context) error {
 
 func (s *sizes) follow(ctx context.Context, leader dcos.MasterID, after uint64) uint64 {
 	after = s.copyFrom(ctx, leader, after)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.sizer.Forget(s.m.raft.View())
+	s.With(func(z *size.Sizer) { z.Forget(s.m.raft.View()) })
 	return after
 }
 
@@ -90,16 +95,13 @@ func (s *sizes) copyFrom(ctx context.Context, id dcos.MasterID, after uint64) ui
 
 func (s *sizes) merge(from io.Reader) error {
 	return size.Read(bufio.NewReader(from), func(r size.Record) {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.sizer.Merge(r)
+		s.With(func(z *size.Sizer) { z.Merge(r) })
 	})
 }
 
 func (s *sizes) copyAfter(after uint64) (b []byte, serial uint64) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.sizer.Copy(after), s.sizer.Serial()
+	s.With(func(z *size.Sizer) { b, serial = z.Copy(after), z.Serial() })
+	return b, serial
 }
 
 func (s *sizes) file() string { return filepath.Join(s.m.files.dir, "sizes") }

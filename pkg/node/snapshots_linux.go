@@ -15,45 +15,26 @@ import (
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
-const (
-	snapshotLook    = 2 * time.Second
-	snapshotTimeout = 10 * time.Minute
-)
+const snapshotTimeout = 10 * time.Minute
 
-// savingSnapshots makes the scheduled snapshots of one term.
-func (m *master) savingSnapshots(term context.Context) steering {
-	var last state.ScheduleSnapshots
-	var hung string // the target of the attempt that is still to end
-	var ended chan snapshots.Outcome
-	decide := func(v state.View, now dcos.Time) []state.Command {
-		s, ok := v.SnapshotSchedule()
-		if !ok || !snapshots.Due(s, now) {
-			return nil
-		}
-		// While changes are refused, new snapshots would push out all old ones.
-		if last.Schedule.Revision == s.Revision {
-			return []state.Command{last}
-		}
-		ctx, cancel := context.WithTimeout(term, snapshotTimeout)
-		defer cancel()
-		if hung != s.Target.URL || len(ended) > 0 {
-			ended = make(chan snapshots.Outcome, 1)
-			go func(to chan<- snapshots.Outcome) { to <- m.saveSnapshot(ctx, v, s, now) }(ended) // a dead mount keeps it past ctx
-		}
-		var o snapshots.Outcome
-		select {
-		case o = <-ended:
-			hung = ""
-		case <-ctx.Done():
-			hung, o.Err = s.Target.URL, errors.New("the target does not answer")
-		}
-		if o.Err != nil {
-			o.Err = fmt.Errorf("master %s: %w", m.hostname, o.Err)
-		}
-		last = snapshots.Record(*s, dcos.TimeOf(time.Now()), o)
-		return []state.Command{last}
+// SaveSnapshot implements controllers.Outside.
+func (m *outside) SaveSnapshot(ctx context.Context, v state.View, s *state.SnapshotSchedule, now dcos.Time) (o snapshots.Outcome) {
+	ctx, cancel := context.WithTimeout(ctx, snapshotTimeout)
+	defer cancel()
+	if m.hung != s.Target.URL || len(m.saved) > 0 {
+		m.saved = make(chan snapshots.Outcome, 1)
+		go func(to chan<- snapshots.Outcome) { to <- m.saveSnapshot(ctx, v, s, now) }(m.saved) // a dead mount keeps it past ctx
 	}
-	return steering{name: "record a snapshot", every: snapshotLook, decide: decide}
+	select {
+	case o = <-m.saved:
+		m.hung = ""
+	case <-ctx.Done():
+		m.hung, o.Err = s.Target.URL, errors.New("the target does not answer")
+	}
+	if o.Err != nil {
+		o.Err = fmt.Errorf("master %s: %w", m.hostname, o.Err)
+	}
+	return o
 }
 
 func (m *master) snapshotFolder(v state.View, to dcos.BackupPlace) (backup.Folder, error) {

@@ -2,10 +2,8 @@ package node
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -19,22 +17,16 @@ import (
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/config"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/data/relocate"
 	"github.com/dcos-go/dcos/pkg/peer/link"
 	"github.com/dcos-go/dcos/pkg/peer/wire"
-	"github.com/dcos-go/dcos/pkg/sleep"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
 const (
-	orderEvery   = 100 * time.Millisecond
 	orderTimeout = 10 * time.Second
 	// diskPatience is how long one end of a move may leave data unread, as a busy disk makes it do.
 	diskPatience = time.Minute
-	// surveyPatience is how long instances wait for a connected agent that does not list its volumes.
-	surveyPatience = 2 * time.Minute
-	surveysAtOnce  = 64
-	maxReport      = state.MaxEntry * 7 / 8 // bytes; an inventory must fit into the log
+	maxReport    = state.MaxEntry * 7 / 8 // bytes; an inventory must fit into the log
 )
 
 // hiddenDirs returns the directories that tasks must not see.
@@ -119,76 +111,14 @@ func (a *localAgent) serveVolumes(ctx context.Context) error {
 	}
 }
 
-// movingVolumes gives each move a goroutine for the rest of a term, so that a silent machine
-// delays no other move.
-func (m *master) movingVolumes(term context.Context) steering {
-	var running sync.WaitGroup
-	var driven sync.Map
-	return steering{name: "move volumes", every: time.Second, end: running.Wait, decide: func(v state.View, _ dcos.Time) []state.Command {
-		for move := range v.VolumeMoves() {
-			if _, has := driven.Load(move.Home); !has && !move.Ended() {
-				driven.Store(move.Home, true)
-				running.Go(func() {
-					defer driven.Delete(move.Home)
-					m.driveMove(term, move)
-				})
-			}
-		}
-		return nil
-	}}
+// Copy implements controllers.Disks.
+func (m *outside) Copy(ctx context.Context, node dcos.NodeID, path string, o wire.CopyOrder) (wire.CopyReport, error) {
+	return orderAgent[wire.CopyReport](ctx, m.master, node, path, o)
 }
 
-func (m *master) driveMove(term context.Context, move *state.VolumeMove) {
-	ask := func(node dcos.NodeID, path string, o wire.CopyOrder) (wire.CopyReport, error) {
-		return orderAgent[wire.CopyReport](term, m, node, path, o)
-	}
-	for logged := ""; ; {
-		v := m.raft.View()
-		if v.Moving(move.Home) == nil {
-			_, _ = ask(move.From, wire.PathSendVolumes, relocate.Revoke(move)) // otherwise the permission runs out
-			return
-		}
-		move = v.Moving(move.Home)
-		if c := relocate.Step(v, move, dcos.TimeOf(time.Now()), ask); c != nil && term.Err() == nil {
-			if err := m.propose(term, c); err != nil && !errors.Is(err, dcos.ErrConflict) && err.Error() != logged {
-				logged = err.Error()
-				m.log.Warn("cannot move volumes", "app", move.App, "err", err)
-			}
-		}
-		if !sleep.For(term, orderEvery) {
-			return
-		}
-	}
-}
-
-// surveying asks the nodes of a restored cluster for their volumes.
-func (m *master) surveying(term context.Context) steering {
-	every := time.Second
-	if m.raft.View().Restored() == 0 { // which only changes while the master is stopped
-		every = 24 * time.Hour
-	}
-	since := map[dcos.NodeID]time.Time{}
-	return steering{name: "survey the volumes", every: every, decide: func(v state.View, _ dcos.Time) []state.Command {
-		var asking sync.WaitGroup
-		defer asking.Wait()
-		before, turns := since, make(chan struct{}, surveysAtOnce)
-		since = map[dcos.NodeID]time.Time{}
-		for _, node := range relocate.ToSurvey(v) {
-			since[node] = cmp.Or(before[node], time.Now())
-			overdue := time.Since(since[node]) > surveyPatience
-			turns <- struct{}{}
-			asking.Go(func() {
-				defer func() { <-turns }()
-				c := relocate.Survey(m.raft.View(), node, overdue, func(ids []dcos.VolumeID) (dcos.Inventory, error) {
-					return orderAgent[dcos.Inventory](term, m, node, wire.PathSurveyVolumes, ids)
-				})
-				if c != nil {
-					_ = m.propose(term, c) // or it is asked again, and the status names it
-				}
-			})
-		}
-		return nil
-	}}
+// Inventory implements controllers.Disks.
+func (m *outside) Inventory(ctx context.Context, node dcos.NodeID, expected []dcos.VolumeID) (dcos.Inventory, error) {
+	return orderAgent[dcos.Inventory](ctx, m.master, node, wire.PathSurveyVolumes, expected)
 }
 
 func orderAgent[Report any](ctx context.Context, m *master, node dcos.NodeID, path string, o any) (report Report, err error) {

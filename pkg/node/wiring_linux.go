@@ -49,7 +49,7 @@ func (m *master) newDispatcher() *dispatch.Dispatcher {
 		Used:       m.used,
 		Requests:   []func(dcos.NodeID, []table.Use){m.trend.served, m.sched.Served},
 
-		Demand:       m.scaling.demand,
+		Demand:       m.demand,
 		Readings:     m.read,
 		FromExecutor: m.frameworks.FromExecutor,
 	})
@@ -123,12 +123,12 @@ func (m *master) dialects(st api.State) []api.Dialect {
 		metronome.Routes(metronome.Config{State: st, Leader: leader, Log: m.log}),
 		sdk.Routes(sdk.Config{State: st, ClusterKeys: m.files.secrets, Log: m.log}),
 		v1.Routes(v1.Config{
-			State: st, Meter: &m.meter, Leader: leader, Term: func() dcos.Term { return m.raft.Stats().Term },
+			State: st, Meter: &m.meter, Controllers: m.runtime.Statuses, Leader: leader, Term: func() dcos.Term { return m.raft.Stats().Term },
 			LowDisk: func(id dcos.MasterID) bool { return slices.Contains(m.raft.Stats().LowDisks, id) },
 			Refuses: func() error { return m.raft.Stats().Refuses }, SnapshotPaths: m.c.SnapshotPaths,
 			Alive: m.alive, Usage: m.usage, UseHistory: m.trend, Sizes: m.sizes, ClosedPorts: m.dispatch.ClosedPorts, Gate: m.gate, SignOn: m.signOn, ClusterKeys: m.files.secrets, OfferKeys: m.offerKeys, Agents: m.gateway, Own: m.ownLog(),
 			Alerts: m.alerts, Providers: m.pools, PoolUserData: func(v state.View, p *dcos.Pool) (string, error) { return m.userData(v, p, nil) },
-			Heat: m.moves.use, Traffic: m.trafficFacts(), Scaling: m.scaling.explain, WhyNoGrowth: m.growth.explain, WhyOffers: m.frameworks.WhyOffers, Sessions: m.frameworks.Snapshot, RouteInto: network.RouteInto, Packages: packages.Define, Version: version, Log: m.log,
+			Heat: m.heat, Traffic: m.trafficFacts(), Scaling: m.controllers.Scaling.Explain, WhyNoGrowth: m.controllers.Growth.Explain, WhyOffers: m.frameworks.WhyOffers, Sessions: m.frameworks.Snapshot, RouteInto: network.RouteInto, Packages: packages.Define, Version: version, Log: m.log,
 		}),
 		mesosapi.Routes(mesosapi.Config{State: st, Leader: leader, Leads: m.Leads, Frameworks: m.frameworks, Settings: m.c, Log: m.log}),
 		system.Routes(system.Config{State: st, Leader: leader, Alive: m.alive, Usage: m.dispatch.Usage, Ask: m.gateway.Ask, Log: m.log}),

@@ -187,6 +187,7 @@ func (c *client) begin() {
 		c.changeSecretFile(0)
 		c.useVolumes()
 		c.rollReboots()
+		c.addReceiver()
 		w.service.begin()
 		c.beginJobs()
 		c.beginGroups()

@@ -9,6 +9,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/agent"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/controllers"
 	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -36,12 +37,11 @@ func (l *renter) driveMoves() {
 	if l.h.story.data == 0 && l.view.Restored() == 0 {
 		return
 	}
-	l.after(10*time.Second, "move volumes", func() {
-		for _, cmd := range (movers{l.w, l.h.site}).turn(l.view, l.time()) {
-			l.propose([]state.Command{cmd}, func(state.Result, error) {})
-		}
-		l.driveMoves()
-	})
+	disks := movers{l.w, l.h.site}
+	host{
+		process: &l.process, least: 10 * time.Second, now: l.time, propose: l.propose,
+		leads: func() bool { return l.up }, view: func() state.View { return l.view },
+	}.run(controllers.Surveys(disks), controllers.Moves(disks))
 }
 
 func (h *hybrid) site(_, node dcos.NodeID) *site {

@@ -178,6 +178,7 @@ func expected() []string {
 		state.FailGroupDeployment{},
 		state.CancelGroupDeployment{},
 		state.PutQuota{},
+		state.RecordAlerts{},
 		state.SubscribeFramework{},
 		state.DisconnectFramework{},
 		state.TeardownFramework{},

@@ -27,6 +27,7 @@ const (
 	Priorities  Feature = "priorities"
 	Autoscaling Feature = "autoscaling"
 	Rebalancing Feature = "rebalancing"
+	Alerts      Feature = "alerts"
 )
 
 // chanceOf returns the chance that a seed has for one purpose.
@@ -63,6 +64,7 @@ func (r *rules) mix(run Run) {
 	r.rotates, r.secretFile = run.has(Rotation, 25), run.has(SecretFiles, 25)
 	r.sizes, r.ranked = run.has(Sizes, 20), run.has(Priorities, 66)
 	r.scales, r.moves = run.has(Autoscaling, 15), run.has(Rebalancing, 30)
+	r.alerts = run.has(Alerts, 30)
 	if run.has(Restores, 30) {
 		r.faults = append(r.faults, slices.Repeat(restoreFaults, 1+len(r.faults)/12)...)
 	}

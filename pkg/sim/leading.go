@@ -37,6 +37,8 @@ type leading struct {
 	turns   *turns   // nil if the master does not lead or is still reading the state
 	serving *serving // likewise, and nil in a run without frameworks
 	feeds   int
+
+	controlled []*controlled
 }
 
 func newLeading() leading {
@@ -67,9 +69,7 @@ func (m *master) role() {
 	m.followDispatch(true)
 	m.followTurns()
 	m.serveFrameworks()
-	m.scaleApps()
-	m.driveMoves(m.leader.role)
-	m.driveReboot(l.role, nil)
+	m.control()
 	m.keep(l.role, roster.Begin(roster.Policy{DeadMaster: deadMasterAfter}, m.clock.mono()))
 	for _, a := range m.w.machines {
 		a.hears(l.term, m.id)
@@ -115,6 +115,9 @@ func (m *master) publish(c state.Commit) {
 			}
 		})
 	}
+	for _, d := range l.controlled {
+		d.commit(c, false)
+	}
 	if l.serving != nil {
 		l.serving.publish(c)
 	}
@@ -136,6 +139,9 @@ func (m *master) feedBreaks() {
 	}
 	role := l.role
 	l.dispFeed, l.turns = 0, nil
+	for _, d := range l.controlled {
+		d.commit(state.Commit{View: m.store.View()}, true)
+	}
 	if l.serving != nil {
 		l.serving.feedBreaks()
 	}

@@ -90,41 +90,6 @@ func (c *client) rollReboots() {
 	})
 }
 
-// driveReboot is the leader's loop, with the answers to its last orders. It ends with the role.
-func (m *master) driveReboot(role int, answers map[state.Member]reboot.Answer) {
-	if !m.w.rules.reboots || !m.valid(role) {
-		return
-	}
-	m.after(reboot.Every, "go on with the reboot", func() {
-		m.read(func(v state.View, err error) {
-			if err != nil || !m.valid(role) {
-				m.driveReboot(role, answers)
-				return
-			}
-			s := m.core.Status()
-			seen := reboot.Seen{Leader: m.id, Answers: answers, Following: map[dcos.MasterID]bool{m.id: !s.Low}}
-			for id, f := range s.Followers {
-				seen.Following[id] = f.Lag == 0 && !f.Low && slices.Contains(s.Answering, id)
-			}
-			cmds, orders := reboot.Step(v, dcos.TimeOf(m.clock.wall()), seen)
-			if answers == nil && len(orders) > 0 {
-				m.w.count("reboot taken over")
-			}
-			got := map[state.Member]reboot.Answer{}
-			for _, o := range orders {
-				if a := m.orderReboot(v, o); !m.w.bad(10) {
-					got[o.To] = a
-				}
-			}
-			if len(cmds) == 0 {
-				m.driveReboot(role, got)
-				return
-			}
-			m.propose(state.Origin{}, cmds, func(state.Result, error) { m.driveReboot(role, got) })
-		})
-	})
-}
-
 // booted returns the process of a machine, its boot, and what reboots it. A removed master has none.
 func (w *world) booted(id state.Member) (p *process, boot string, restart func()) {
 	if id.Node != "" {

@@ -1,14 +1,13 @@
 package sim
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/dcos-go/dcos/pkg/agent"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/data/relocate"
 	"github.com/dcos-go/dcos/pkg/peer/wire"
 	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -50,24 +49,6 @@ func volumesUnrest(v state.View) string {
 	return ""
 }
 
-// driveMoves is the leader's loop for surveys and moves. It ends with the role.
-func (m *master) driveMoves(role int) {
-	if !m.w.rules.store && m.store.View().Restored() == 0 {
-		return
-	}
-	m.after(500*time.Millisecond, "move volumes", func() {
-		if !m.valid(role) {
-			return
-		}
-		for _, cmd := range (movers{m.w, m.site}).turn(m.store.View(), dcos.TimeOf(m.clock.wall())) {
-			if m.valid(role) {
-				m.propose(state.Origin{}, []state.Command{cmd}, func(state.Result, error) {})
-			}
-		}
-		m.driveMoves(role)
-	})
-}
-
 // movers are the agents' parts in moves and surveys, as a leader finds them.
 type movers struct {
 	w *world
@@ -94,27 +75,6 @@ func (m *master) site(from, node dcos.NodeID) *site {
 	return &site{&a.disk, func(id dcos.VolumeID) bool { return len(a.disk.owns[a.userOf(id)]) > 0 }, a.core.UseOfVolume}
 }
 
-// turn returns what package relocate makes of one round of answers.
-func (s movers) turn(v state.View, now dcos.Time) (cmds []state.Command) {
-	for _, node := range relocate.ToSurvey(v) {
-		cmds = append(cmds, relocate.Survey(v, node, false, func(expected []dcos.VolumeID) (dcos.Inventory, error) {
-			at := s.reach("", node)
-			if at == nil || s.w.bad(30) {
-				return dcos.Inventory{}, dcos.ErrUnavailable
-			}
-			in := at.inventory(expected)
-			s.w.note("node %s has the volumes %+v", node, in)
-			return in, nil
-		}))
-	}
-	for move := range v.VolumeMoves() {
-		if !move.Ended() {
-			cmds = append(cmds, relocate.Step(v, move, now, s.order))
-		}
-	}
-	return slices.DeleteFunc(cmds, func(c state.Command) bool { return c == nil })
-}
-
 // reached returns the machine of a node if its agent answers a host, or nil.
 func (w *world) reached(from int, node dcos.NodeID) *machine {
 	if m := w.machineOf(node); m.up && m.core != nil && m.paused <= w.now && w.net.whole(from, m.host) {
@@ -127,8 +87,19 @@ func (w *world) machineOf(node dcos.NodeID) *machine {
 	return w.machines[slices.IndexFunc(w.machines, func(m *machine) bool { return m.id == node })]
 }
 
-// order answers as pkg/agent/mover does.
-func (s movers) order(node dcos.NodeID, path string, o wire.CopyOrder) (wire.CopyReport, error) {
+// Inventory lists the volumes of a node. Many answers are lost.
+func (s movers) Inventory(_ context.Context, node dcos.NodeID, expected []dcos.VolumeID) (dcos.Inventory, error) {
+	at := s.reach("", node)
+	if at == nil || s.w.bad(30) {
+		return dcos.Inventory{}, dcos.ErrUnavailable
+	}
+	in := at.inventory(expected)
+	s.w.note("node %s has the volumes %+v", node, in)
+	return in, nil
+}
+
+// Copy answers as pkg/agent/mover does.
+func (s movers) Copy(_ context.Context, node dcos.NodeID, path string, o wire.CopyOrder) (wire.CopyReport, error) {
 	id := o.Volumes[0].Volume
 	switch at := s.reach("", node); {
 	case at == nil:

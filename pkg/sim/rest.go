@@ -2,6 +2,7 @@ package sim
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -98,7 +99,7 @@ func (c *checker) unrest() string {
 	if v.Rebalance().Running() {
 		return "a plan of moves is running"
 	}
-	if why := rebootUnrest(v); why != "" {
+	if why := cmp.Or(rebootUnrest(v), w.alertsUnrest(v)); why != "" {
 		return why
 	}
 	if why := c.frameworksUnrest(v); why != "" {

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/controllers"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/scale"
 	"github.com/dcos-go/dcos/pkg/peer/wire"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -27,43 +28,31 @@ func (c *client) withAutoscale(a *userApp, def *dcos.App) bool {
 	return true
 }
 
-// scaler simulates the leader's loop that scales apps.
+// scaler reports to the leader's controller that scales apps.
 type scaler struct {
 	m      *master
-	role   int
-	core   *scale.Scaler
-	began  dcos.Time
 	queues map[dcos.AppID]int64
 }
 
-// scaleApps starts the loop, which ends with the master's role or with the faults.
-func (m *master) scaleApps() {
-	if m.w.rules.scales {
-		s := &scaler{m: m, role: m.leader.role, core: scale.New(), began: dcos.TimeOf(m.clock.mono()), queues: map[dcos.AppID]int64{}}
-		s.again()
-	}
-}
-
-func (s *scaler) again() { s.m.after(scale.Every, "scale", s.step) }
-
-func (s *scaler) step() {
-	m := s.m
-	if !m.valid(s.role) || m.w.calm {
-		return
-	}
-	v, now := m.store.View(), dcos.TimeOf(m.clock.mono())
-	s.core.Readings(v, now, s.readings(v))
-	cmds := s.core.Step(v, now)
-	if len(cmds) == 0 {
-		s.again()
-		return
-	}
-	for _, cmd := range cmds {
-		if c, ok := cmd.(state.ScaleApp); ok && c.To < c.From && now.Sub(s.began) < scaleCalm {
-			m.w.fail("master %d scales %s down %s after it has begun to lead", m.id, c.App, now.Sub(s.began))
+// scaleApps reports figures until the term or the faults end, and checks what the host proposes.
+func (m *master) scaleApps(h *host, set *controllers.Set) {
+	s, began, propose := &scaler{m: m, queues: map[dcos.AppID]int64{}}, m.clock.mono(), h.propose
+	var report func()
+	report = func() {
+		if h.leads() && !m.w.calm {
+			set.Read(h.view(), h.now(), s.readings(h.view()))
+			m.after(scale.Every, "readings", report)
 		}
 	}
-	m.propose(state.Origin{}, cmds, func(state.Result, error) { s.again() })
+	m.after(scale.Every, "readings", report)
+	h.propose = func(cmds []state.Command, done func(state.Result, error)) {
+		for _, cmd := range cmds {
+			if c, ok := cmd.(state.ScaleApp); ok && c.To < c.From && m.clock.mono().Sub(began) < scaleCalm {
+				m.w.fail("master %d scales %s down %s after it has begun to lead", m.id, c.App, m.clock.mono().Sub(began))
+			}
+		}
+		propose(cmds, done)
+	}
 }
 
 // readings returns what the running instances report. Some numbers are negative or wild.

@@ -45,6 +45,7 @@ type rules struct {
 	scales     bool // see withAutoscale
 	rotates    bool // see rotated
 	secretFile bool // see fileSecret
+	alerts     bool // see receiverName
 	reboots    bool // see rollsReboots
 }
 

@@ -42,6 +42,7 @@ type world struct {
 
 	calm      bool // the faults are over
 	converged time.Duration
+	told      []string // the alerts that the receiver has got
 }
 
 // at runs f at a virtual time.

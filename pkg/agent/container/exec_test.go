@@ -231,7 +231,7 @@ func TestRemovalEndsProgramsWhoseStarterIsGone(t *testing.T) {
 	}()
 	for processes(t, "6543") == 0 {
 		if !sleep.For(t.Context(), time.Millisecond) {
-			t.Fatal(err)
+			t.Fatal("the program has not started")
 		}
 	}
 	if err := b.r.Remove(t.Context(), "orphan"); err != nil {

@@ -94,6 +94,7 @@ func (s *server) metrics(w http.ResponseWriter, r *http.Request) error {
 	snapshotMetrics(x, v, s.State.Time())
 	backupMetrics(x, v, s.State.Time())
 	s.alertMetrics(x, v)
+	s.controllerMetrics(x)
 	poolMetrics(x, v, s.State.Time())
 	if s.Meter != nil {
 		measured, err := s.Meter.Gather(masterID(s.Leader()))

@@ -21,6 +21,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/access/signon"
+	"github.com/dcos-go/dcos/pkg/master/control"
 	"github.com/dcos-go/dcos/pkg/master/frameworks/framework"
 	"github.com/dcos-go/dcos/pkg/master/monitoring/alert"
 	"github.com/dcos-go/dcos/pkg/master/monitoring/meter"
@@ -53,6 +54,8 @@ type Config struct {
 	UseHistory UseHistory
 	// Meter has the leader's counts and times. nil means that there are none.
 	Meter *meter.Meter
+	// Controllers returns those that run on this master. nil means that there are none.
+	Controllers func() []control.Status
 	// Sizes gives advice on reservations. nil means that no app has a history.
 	Sizes Sizes
 	// Heat returns what the guaranteed tasks of nodes use, which only the leader knows. nil means
@@ -237,6 +240,10 @@ func Routes(c Config) api.Dialect {
 	// These check a permission for each kind of thing.
 	add(api.Route{Method: http.MethodGet, Pattern: "/dcos/v1/usage", Access: api.LoggedIn, AnsweredBy: api.LeaderOnly, Doc: useHistoryDoc()}, s.useHistory)
 	add(api.Route{Method: http.MethodGet, Pattern: "/dcos/v1/usage/now", Access: api.LoggedIn, AnsweredBy: api.LeaderOnly, Doc: useNowDoc()}, s.useNow)
+	add(api.Route{
+		Method: http.MethodGet, Pattern: "/dcos/v1/controllers", Access: api.Permitted, Need: need("/", auth.ActionRead), AnsweredBy: api.LeaderOnly,
+		Doc: shows[client.Controllers]("List the leader's controllers"),
+	}, s.controllers)
 	add(api.Route{
 		Method: http.MethodGet, Pattern: "/metrics", Access: api.Permitted, Need: need("/metrics", auth.ActionRead), AnsweredBy: api.LeaderOnly,
 	}, s.metrics)

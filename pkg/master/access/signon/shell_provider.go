@@ -38,11 +38,9 @@ const (
 type Config struct {
 	Proposer state.Proposer
 	Feed     state.Feed
-	// Lead waits until this master leads, and returns a context that ends with its term.
-	Lead func(context.Context) (context.Context, error)
-	Keys func() *auth.ClusterKeys
-	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
-	Log  *slog.Logger
+	Keys     func() *auth.ClusterKeys
+	Dial     func(ctx context.Context, network, addr string) (net.Conn, error)
+	Log      *slog.Logger
 }
 
 // Broker stands between people and the provider. It is safe for concurrent use.

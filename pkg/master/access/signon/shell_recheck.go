@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"sync"
 	"time"
 
@@ -12,7 +11,7 @@ import (
 	"golang.org/x/oauth2"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/machine/coarse"
+	"github.com/dcos-go/dcos/pkg/master/control"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -21,50 +20,40 @@ const (
 	retryAfter = 30 * time.Second
 )
 
-// Run asks the provider about all sessions while this master leads, until ctx ends. Only one
-// master may: many providers take the second use of a refresh token for theft.
-func (b *Broker) Run(ctx context.Context) error {
-	for {
-		term, err := b.c.Lead(ctx)
-		switch {
-		case ctx.Err() != nil:
-			return nil
-		case err != nil:
-			return fmt.Errorf("wait for leadership: %w", err)
-		}
-		b.lead(term)
-	}
+// Controller returns the controller that asks the provider about all sessions. Only one master
+// may: many providers take the second use of a refresh token for theft.
+func (b *Broker) Controller() control.Controller {
+	return control.Controller{Name: "sign-on", Every: time.Second, Begin: func(dcos.Time) control.Step { return (&rechecker{b: b}).step }}
 }
 
-func (b *Broker) lead(term context.Context) {
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
-	var last time.Time
-	failures := 0 // rounds in a row
-	for {
-		select {
-		case <-term.Done():
-			return
-		case <-tick.C:
-			tick.Reset(coarse.Round(time.Second))
-		}
-		s, on := b.c.Feed.View().SignOn()
-		if waited := time.Since(last); !on || waited < s.Recheck && (failures == 0 || waited < retryAfter) {
-			continue
-		}
-		last = time.Now()
-		problem := ""
-		if err := b.round(term, s); err == nil {
-			failures = 0
-		} else {
-			failures, problem = failures+1, describe(err)
-		}
-		// One failure is no news, and neither are the changing words of a lasting one.
-		if (problem == "") != (s.Problem == "") && failures != 1 && term.Err() == nil {
-			if err := b.propose(term, state.NoteSignOn{Problem: problem}); err != nil {
-				b.c.Log.Warn("cannot record the state of the sign-on provider", "problem", problem, "err", err)
-			}
-		}
+type rechecker struct {
+	b        *Broker
+	last     dcos.Time
+	failures int // rounds in a row
+}
+
+func (r *rechecker) step(t *control.Turn) {
+	s, on := t.View.SignOn()
+	if waited := t.Now.Sub(r.last).Abs(); !on || !t.Idle() || waited < s.Recheck && (r.failures == 0 || waited < retryAfter) {
+		return
+	}
+	r.last = t.Now
+	t.Order(control.Order{Do: func(ctx context.Context, _ state.View) control.Step {
+		err := r.b.round(ctx, s)
+		return func(t *control.Turn) { r.ended(t, s, err) }
+	}})
+}
+
+func (r *rechecker) ended(t *control.Turn, s *dcos.SignOn, err error) {
+	problem := ""
+	if err == nil {
+		r.failures = 0
+	} else {
+		r.failures, problem = r.failures+1, describe(err)
+	}
+	// One failure is no news, and neither are the changing words of a lasting one.
+	if (problem == "") != (s.Problem == "") && r.failures != 1 {
+		t.Propose(state.NoteSignOn{Problem: problem})
 	}
 }
 

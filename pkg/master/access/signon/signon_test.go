@@ -24,6 +24,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/control"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -147,7 +148,7 @@ func inWorld(t *testing.T, test func(*testing.T, *world)) {
 		s, err := w.broker.Prepare(t.Context(), dcos.SignOn{Issuer: w.mock.Issuer(), ClientID: w.mock.ClientID, Secret: "/client"})
 		w.ok(err)
 		w.do(state.PutSignOn{Settings: s})
-		go w.broker.lead(t.Context())
+		go w.lead(t.Context())
 		t.Cleanup(func() {
 			pass(time.Minute)
 			w.ok(w.mock.Server.Close())
@@ -478,4 +479,9 @@ func FuzzClaims(f *testing.F) {
 			t.Errorf("%d groups", len(groups))
 		}
 	})
+}
+
+func (w *world) lead(term context.Context) {
+	c := w.broker.c
+	(&control.Runtime{Proposer: c.Proposer, Feed: c.Feed, Log: c.Log}).Run(term, w.broker.Controller())
 }

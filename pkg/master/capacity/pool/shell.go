@@ -2,15 +2,13 @@ package pool
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"maps"
-	"sync"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/cloud"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/sleep"
+	"github.com/dcos-go/dcos/pkg/master/control"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -18,8 +16,6 @@ import (
 type Config struct {
 	Proposer state.Proposer
 	Feed     state.Feed
-	// Lead waits until this master leads. The context that it returns ends with the term.
-	Lead func(context.Context) (context.Context, error)
 	// Open returns the provider of a pool. It makes no request.
 	Open func(cloud.Config) (cloud.Provider, error)
 	// Secret returns the value of a stored secret.
@@ -31,151 +27,59 @@ type Config struct {
 	Log  *slog.Logger
 }
 
-const (
-	// debounce is the least time between two turns for changes of the state.
-	debounce       = 25 * time.Millisecond
-	proposeTimeout = 30 * time.Second
-	retryFeed      = 200 * time.Millisecond
-)
-
-// Provisioner runs a Core while this master leads.
+// Provisioner gives a Core its turns and its providers.
 type Provisioner struct{ c Config }
 
-// NewProvisioner returns a provisioner that does nothing until Run.
+// NewProvisioner returns a provisioner that does nothing until its controller runs.
 func NewProvisioner(c Config) *Provisioner { return &Provisioner{c} }
 
-// Run works whenever this master leads. It returns nil when ctx ends.
-func (k *Provisioner) Run(ctx context.Context) error {
-	for {
-		term, err := k.c.Lead(ctx)
-		switch {
-		case ctx.Err() != nil:
-			return nil
-		case err != nil:
-			return fmt.Errorf("wait for leadership: %w", err)
-		}
-		l := &loop{Provisioner: k, core: New(), changed: make(chan struct{}, 1), answers: make(chan Answer), sessions: map[string]*session{}}
-		l.group.Go(func() { l.follow(term) }) // until the term ends, like the calls
-		l.run(term)
-		l.group.Wait()
-		sleep.For(ctx, debounce)
+// Controller returns the controller of pools.
+func (k *Provisioner) Controller() control.Controller {
+	return control.Controller{
+		Name:  "pools",
+		Watch: func(c state.Commit) ([]state.Change, bool) { return nil, c.View.HasPools() },
+		Begin: func(dcos.Time) control.Step {
+			return (&term{Provisioner: k, core: New(), sessions: map[string]*session{}}).step
+		},
 	}
 }
 
 func now() dcos.Time { return dcos.TimeOf(time.Now()) }
 
-// loop runs the core during one term.
-type loop struct {
+// term is a provisioner during one term.
+type term struct {
 	*Provisioner
 	core     *Core
-	group    sync.WaitGroup
-	changed  chan struct{}
-	answers  chan Answer
 	sessions map[string]*session // by pool
-	failing  bool                // the last proposal has failed
 }
 
-// follow signals changes of the state while there are pools. The first signal comes only once
-// this master has all that earlier leaders wrote.
-func (l *loop) follow(ctx context.Context) {
-	signal := func(v state.View) {
-		if v.HasPools() {
-			select {
-			case l.changed <- struct{}{}:
-			default:
-			}
-		}
+func (l *term) step(t *control.Turn) {
+	if l.c.Seen != nil {
+		l.c.Seen(t.View)
 	}
-	for ; ctx.Err() == nil; sleep.For(ctx, retryFeed) {
-		v, err := l.c.Feed.Read(ctx)
-		if err != nil {
-			continue
-		}
-		commits, err := l.c.Feed.Watch(ctx, v.Index())
-		if err != nil {
-			continue
-		}
-		signal(v)
-		for c, err := range commits {
-			if err != nil {
-				break
-			}
-			signal(c.View)
-		}
+	p := l.core.Turn(t.Now, t.View)
+	l.call(t, p.Calls)
+	if len(p.Commands) > 0 {
+		t.Submit(control.Proposal{Commands: p.Commands, Then: l.done})
+	} else if p.Wake != 0 {
+		t.WakeIn(min(p.Wake.Sub(t.Now), longestSleep))
 	}
 }
 
-func (l *loop) run(ctx context.Context) {
-	var later <-chan time.Time
-	for {
-		select {
-		case <-ctx.Done():
-		case <-l.changed:
-			sleep.For(ctx, debounce)
-		case a := <-l.answers:
-			l.core.Answer(now(), a)
-		case <-later:
-		}
-		if ctx.Err() != nil {
-			return
-		}
-		if wake := l.turns(ctx); wake == 0 {
-			later = nil
-		} else {
-			later = time.After(min(wake.Sub(now()), longestSleep))
-		}
-	}
-}
-
-// turns runs the core until it has nothing to propose, and returns when it wants the next turn.
-func (l *loop) turns(ctx context.Context) dcos.Time {
-	for ctx.Err() == nil {
-		l.collect()
-		v := l.c.Feed.View()
-		if l.c.Seen != nil {
-			l.c.Seen(v)
-		}
-		p := l.core.Turn(now(), v)
-		l.call(ctx, v, p.Calls)
-		if len(p.Commands) == 0 {
-			return p.Wake
-		}
-		l.propose(ctx, p)
-	}
-	return 0
-}
-
-// collect gives the core all answers that wait, so that they share a proposal.
-func (l *loop) collect() {
-	for {
-		select {
-		case a := <-l.answers:
-			l.core.Answer(now(), a)
-		default:
-			return
-		}
-	}
-}
-
-func (l *loop) propose(term context.Context, p Plan) {
-	ctx, cancel := context.WithTimeout(term, proposeTimeout)
-	defer cancel()
-	res, err := l.c.Proposer.Propose(ctx, state.Origin{}, p.Commands...)
-	if err != nil && !l.failing && term.Err() == nil {
-		l.c.Log.Warn("cannot record changes of pools yet", "err", err)
-	}
-	l.failing = err != nil
-	for _, n := range l.core.Done(now(), res, err) {
-		level := slog.LevelInfo
+func (l *term) done(t *control.Turn, res state.Result, err error) {
+	for _, n := range l.core.Done(t.Now, res, err) {
+		log := t.Info
 		if n.Trouble {
-			level = slog.LevelWarn
+			log = t.Warn
 		}
-		l.c.Log.Log(term, level, n.Event, "pool", n.Pool, "machine", n.Machine, "why", n.Why)
+		log(n.Event, "pool", n.Pool, "machine", n.Machine, "why", n.Why)
 	}
+	t.Again()
 }
 
-// call starts a goroutine for each call. It ends with the call's deadline or with the term.
-func (l *loop) call(ctx context.Context, v state.View, calls []Call) {
+// call gives an order for each call. It ends with the call's deadline or with the term.
+func (l *term) call(t *control.Turn, calls []Call) {
+	v := t.View // in which the calls were decided
 	maps.DeleteFunc(l.sessions, func(name string, s *session) bool {
 		p, ok := v.Pool(name)
 		return !ok || p != s.pool || loginOf(v, p) != s.secret
@@ -186,12 +90,12 @@ func (l *loop) call(ctx context.Context, v state.View, calls []Call) {
 			s = &session{pool: c.Pool, secret: loginOf(v, c.Pool)}
 			l.sessions[c.Pool.Name] = s
 		}
-		l.group.Go(func() {
+		t.Order(control.Order{Key: c.ID, Do: func(ctx context.Context, _ state.View) control.Step {
 			a := l.perform(ctx, v, s, c)
-			select {
-			case l.answers <- a:
-			case <-ctx.Done():
+			return func(t *control.Turn) {
+				l.core.Answer(t.Now, a)
+				t.Again()
 			}
-		})
+		}})
 	}
 }

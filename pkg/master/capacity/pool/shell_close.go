@@ -16,11 +16,11 @@ import (
 const CloseWithin = 30 * time.Second
 
 // Close is for a cluster that ends for good. It removes all pools, returns their machines whatever runs
-// on them, and waits for that while Run goes on. Machines that hold data stay. Unreturned names what is left.
+// on them, and waits for that while the controller goes on. Machines that hold data stay. Unreturned names what is left.
 func (k *Provisioner) Close(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, CloseWithin)
 	defer cancel()
-	for said := false; ctx.Err() == nil; sleep.For(ctx, retryFeed) {
+	for said := false; ctx.Err() == nil; sleep.For(ctx, 200*time.Millisecond) {
 		cmds, left := closing(k.c.Feed.View())
 		if len(cmds) == 0 && left == 0 {
 			return

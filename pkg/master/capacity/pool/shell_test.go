@@ -19,6 +19,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/cloud/account"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/capacity/pool"
+	"github.com/dcos-go/dcos/pkg/master/control"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -44,7 +45,6 @@ func newRig(t *testing.T, start func(context.Context, cloud.Launch) error) *rig 
 	r.must(state.InitCluster{Info: dcos.ClusterInfo{ID: "5ee70a5c-0000-4000-8000-000000000001", Name: "test", Level: state.Level}})
 	r.provisioner = pool.NewProvisioner(pool.Config{
 		Proposer: r, Feed: r, Log: slog.New(slog.DiscardHandler),
-		Lead: func(ctx context.Context) (context.Context, error) { return ctx, ctx.Err() },
 		Open: func(c cloud.Config) (cloud.Provider, error) {
 			r.mu.Lock()
 			defer r.mu.Unlock()
@@ -58,11 +58,8 @@ func newRig(t *testing.T, start func(context.Context, cloud.Launch) error) *rig 
 		UserData: func(_ state.View, _ *dcos.Pool, rental *dcos.Rental) (string, error) { return "for " + rental.ID, nil },
 	})
 	var running sync.WaitGroup
-	running.Go(func() {
-		if err := r.provisioner.Run(t.Context()); err != nil {
-			t.Error(err)
-		}
-	})
+	runtime := &control.Runtime{Proposer: r, Feed: r, Log: slog.New(slog.DiscardHandler)}
+	running.Go(func() { runtime.Run(t.Context(), r.provisioner.Controller()) })
 	t.Cleanup(running.Wait)
 	return r
 }

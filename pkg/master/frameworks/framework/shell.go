@@ -11,10 +11,10 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/control"
 	"github.com/dcos-go/dcos/pkg/master/frameworks/offer"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/share"
 	"github.com/dcos-go/dcos/pkg/mesos/schedulerpb"
-	"github.com/dcos-go/dcos/pkg/sleep"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -67,23 +67,15 @@ func NewServer(cfg Config) *Server {
 // the HTTP server, or frameworks without a failover timeout are taken to have left.
 func (s *Server) Run(ctx context.Context) error {
 	var totals Counters
-	for {
-		leading, err := s.cfg.Lead(ctx)
-		if ctx.Err() != nil {
-			return nil
-		}
-		if err != nil {
-			return fmt.Errorf("wait for leadership: %w", err)
-		}
+	return control.EachTerm(ctx, s.cfg.Lead, func(leading context.Context) {
 		t := newTerm(s, &totals)
 		s.setTerm(t)
-		err = t.run(leading)
+		err := t.run(leading)
 		s.setTerm(nil)
 		if leading.Err() == nil {
 			s.cfg.Log.Warn("frameworks must subscribe again", "cause", err)
 		}
-		sleep.For(ctx, retryPause)
-	}
+	})
 }
 
 func (s *Server) setTerm(t *term) {

@@ -53,10 +53,11 @@ type follower struct {
 	changed bool              // the book differs from the recorded one
 	mailed  map[string]uint64 // see message
 
-	looked dcos.Time
-	since  map[uint64]dcos.Time // the cases of the last look
-	gone   map[uint64]dcos.Time // cases in the book that the last look lacked
-	ends   map[uint64]lastEnd
+	recorded dcos.Time
+	looked   dcos.Time
+	since    map[uint64]dcos.Time // the cases of the last look
+	gone     map[uint64]dcos.Time // cases in the book that the last look lacked
+	ends     map[uint64]lastEnd
 }
 
 // lastEnd is when a case was last over, and how long it must be gone the next time.

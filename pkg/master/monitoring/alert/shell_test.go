@@ -18,6 +18,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/api/apitest"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/control"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -64,11 +65,16 @@ func (m *master) RoundTrip(r *http.Request) (*http.Response, error) {
 func newMaster(refuse ...netip.AddrPort) (*master, *Sender) {
 	m := &master{Cluster: apitest.New(), calls: map[string]int{}}
 	s := New(Config{
-		Proposer: m, Feed: m, Self: 1, Leader: func() dcos.MasterID { return 1 }, Open: unsealed, Log: slog.New(slog.DiscardHandler),
-		Lead: func(ctx context.Context) (context.Context, error) { return ctx, ctx.Err() }, Refuse: func() []netip.AddrPort { return refuse },
+		Feed: m, Self: 1, Leader: func() dcos.MasterID { return 1 }, Open: unsealed,
+		Refuse: func() []netip.AddrPort { return refuse },
 	})
 	s.Watch(m)
 	return m, s
+}
+
+func (m *master) lead(ctx context.Context, s *Sender) {
+	r := control.Runtime{Proposer: m, Feed: m, Leads: func() bool { return true }, Log: slog.New(slog.DiscardHandler)}
+	r.Run(ctx, s.Controller(), s.WithoutLeader())
 }
 
 func (m *master) add(t *testing.T, name, kind, url string) {
@@ -89,7 +95,7 @@ func TestAnAlertLeavesOnceDespiteAHangingReceiverAndRefusedChanges(t *testing.T)
 		m.add(t, "b", dcos.ReceiverSlack, "http://chat.test")
 		m.add(t, "c", dcos.ReceiverHeartbeat, "http://beat.test")
 		m.full.Store(true)
-		go func() { _ = s.Run(t.Context()) }()
+		go m.lead(t.Context(), s)
 		after := func(d time.Duration, want string) {
 			t.Helper()
 			<-time.After(d)
@@ -150,7 +156,7 @@ func TestTheNextLeaderEndsAnAlertThatWasOnItsWay(t *testing.T) {
 		m, s := newMaster()
 		s.web.Transport = m
 		m.add(t, "a", dcos.ReceiverSlack, "http://hang.test")
-		go func() { _ = s.Run(t.Context()) }()
+		go m.lead(t.Context(), s)
 		<-time.After(6 * time.Second)
 		to, _ := m.View().Receiver("a")
 		next := follow(to, m.View().AlertBook("a"))

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/control"
 	"github.com/dcos-go/dcos/pkg/peer/table"
 	"github.com/dcos-go/dcos/pkg/sleep"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -60,17 +61,7 @@ func NewScheduler(p state.Proposer, f state.Feed, l Leadership, log *slog.Logger
 
 // Run schedules whenever this master leads. It returns nil when ctx ends.
 func (s *Scheduler) Run(ctx context.Context) error {
-	for {
-		term, err := s.lead.Lead(ctx)
-		switch {
-		case ctx.Err() != nil:
-			return nil
-		case err != nil:
-			return fmt.Errorf("wait for leadership: %w", err)
-		case term.Err() != nil: // over before it began
-			sleep.For(ctx, retryFeed)
-			continue
-		}
+	return control.EachTerm(ctx, s.lead.Lead, func(term context.Context) {
 		s.log.Info("scheduler started: this master leads")
 		for term.Err() == nil {
 			err := s.watchState(term)
@@ -81,7 +72,7 @@ func (s *Scheduler) Run(ctx context.Context) error {
 			sleep.For(term, retryFeed)
 		}
 		s.log.Info("scheduler stopped: this master no longer leads")
-	}
+	})
 }
 
 // errBehind ends a follow that has too many changes to catch up with.

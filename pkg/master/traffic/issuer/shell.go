@@ -3,17 +3,15 @@ package issuer
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net/http"
 	"net/netip"
-	"sync"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/control"
 	"github.com/dcos-go/dcos/pkg/outbound"
 	"github.com/dcos-go/dcos/pkg/peer/table"
-	"github.com/dcos-go/dcos/pkg/sleep"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -21,8 +19,6 @@ import (
 type Config struct {
 	Proposer state.Proposer
 	Feed     state.Feed
-	// Lead waits until this master leads. The context that it returns ends with the term.
-	Lead func(context.Context) (context.Context, error)
 	// Standings returns what the connected edges last reported.
 	Standings func() map[dcos.NodeID]table.Standing
 	// Seal and Open encrypt and decrypt keys.
@@ -33,15 +29,12 @@ type Config struct {
 }
 
 const (
-	// debounce collects a burst of changes for one turn.
+	// debounce collects the outcomes of several jobs for one step.
 	debounce       = 20 * time.Millisecond
 	proposeTimeout = 30 * time.Second
 	retryPause     = time.Second
 	// longestSleep bounds a wait, since timers do not follow a clock that is set.
 	longestSleep = time.Hour
-	// maxPending is how many changes are kept during a proposal. Beyond that, reading the view
-	// again is cheaper.
-	maxPending = 10_000
 )
 
 // Issuer keeps the certificates of routes while this master leads.
@@ -54,7 +47,7 @@ type Issuer struct {
 	reading chan struct{}
 }
 
-// New returns an issuer that does nothing until Run.
+// New returns an issuer that does nothing until its controller runs.
 func New(c Config) *Issuer {
 	dial := outbound.Dialer(c.Refuse).DialContext
 	return &Issuer{
@@ -63,171 +56,85 @@ func New(c Config) *Issuer {
 	}
 }
 
-// Run works whenever this master leads. It returns nil when ctx ends.
-func (s *Issuer) Run(ctx context.Context) error {
-	for {
-		term, err := s.c.Lead(ctx)
-		switch {
-		case ctx.Err() != nil:
-			return nil
-		case err != nil:
-			return fmt.Errorf("wait for leadership: %w", err)
-		}
-		l := &loop{Issuer: s, core: newCore(), wake: make(chan struct{}, 1), cancels: map[string]context.CancelFunc{}}
-		l.group.Go(func() { l.follow(term) }) // until the term ends, like the jobs
-		l.run(term)
-		l.group.Wait()
-		sleep.For(ctx, debounce)
-	}
+// Controller returns the controller of certificates.
+func (s *Issuer) Controller() control.Controller {
+	return control.Controller{Name: "certificates", Watch: watch, Begin: func(dcos.Time) control.Step {
+		return (&term{Issuer: s, core: newCore()}).step
+	}}
 }
 
-func now() dcos.Time { return dcos.TimeOf(time.Now()) }
-
-// loop runs the core during one term.
-type loop struct {
-	*Issuer
-	core    *core
-	group   sync.WaitGroup
-	wake    chan struct{}
-	cancels map[string]context.CancelFunc // of the running jobs
-	// route leads to the CA of the agreement with the index routeOf.
-	route   http.RoundTripper
-	routeOf dcos.Index
-
-	mu    sync.Mutex
-	inbox inbox // guarded by mu
-}
-
-// inbox is what has happened since the last turn.
-type inbox struct {
-	view     state.View // includes the changes
-	reset    bool
-	changes  []state.Change
-	outcomes []*outcome
-}
-
-func (l *loop) post(add func(*inbox)) {
-	l.mu.Lock()
-	add(&l.inbox)
-	l.mu.Unlock()
-	select {
-	case l.wake <- struct{}{}:
-	default:
-	}
-}
-
-// follow posts the changes that matter. If the feed breaks, it starts again from a new view.
-func (l *loop) follow(ctx context.Context) {
-	for ; ctx.Err() == nil; sleep.For(ctx, retryPause) {
-		v, err := l.c.Feed.Read(ctx) // has all that earlier leaders wrote
-		if err != nil {
-			continue
-		}
-		commits, err := l.c.Feed.Watch(ctx, v.Index())
-		if err != nil {
-			continue
-		}
-		l.post(func(in *inbox) { in.view, in.reset, in.changes = v, true, nil })
-		for c, err := range commits {
-			if err != nil {
-				break
-			}
-			l.postChanges(c)
-		}
-	}
-}
-
-func (l *loop) postChanges(c state.Commit) {
-	var changes []state.Change
+func watch(c state.Commit) (changes []state.Change, due bool) {
 	for _, ch := range c.Changes {
 		if matters(ch) {
 			changes = append(changes, state.Change{Table: ch.Table, Key: ch.Key})
 		}
 	}
-	if len(changes) == 0 {
-		return
-	}
-	l.post(func(in *inbox) {
-		if in.view, in.changes = c.View, append(in.changes, changes...); len(in.changes) > maxPending {
-			in.reset, in.changes = true, nil
-		}
-	})
+	return changes, len(changes) > 0
 }
 
-func (l *loop) run(ctx context.Context) {
-	var later <-chan time.Time
-	failing := false
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-l.wake:
-		case <-later:
-		}
-		if sleep.For(ctx, debounce); ctx.Err() != nil {
-			return
-		}
-		p, v := l.decide()
-		l.startJobs(ctx, p)
-		err := l.write(ctx, p, v)
-		if err != nil && !failing && ctx.Err() == nil {
-			l.c.Log.Warn("cannot record certificates yet", "err", err)
-		}
-		switch failing = err != nil; {
-		case failing:
-			later = time.After(retryPause)
-		case p.wake != 0:
-			later = time.After(min(p.wake.Sub(now()), longestSleep))
-		default:
-			later = nil
-		}
-	}
+func now() dcos.Time { return dcos.TimeOf(time.Now()) }
+
+// term is an issuer during one term.
+type term struct {
+	*Issuer
+	core     *core
+	outcomes []*outcome // since the last step
+	// route leads to the CA of the agreement with the index routeOf.
+	route   http.RoundTripper
+	routeOf dcos.Index
 }
 
-// decide empties the inbox into the core and gives it a turn.
-func (l *loop) decide() (plan, state.View) {
-	l.mu.Lock()
-	in := l.inbox
-	l.inbox = inbox{} // a view that is kept would pin old rows
-	l.mu.Unlock()
-	v := l.c.Feed.View() // has this loop's proposals, which the feed may not have brought yet
-	if in.view != (state.View{}) && in.view.Index() > v.Index() {
-		v = in.view
-	}
-	if in.reset {
-		l.core.reset(v)
+func (l *term) step(t *control.Turn) {
+	if t.Reset {
+		l.core.reset(t.View)
 	} else {
-		l.core.changed(v, in.changes)
+		l.core.changed(t.View, t.Changes)
 	}
-	for _, o := range in.outcomes {
-		l.cancels[o.job.name]()
-		delete(l.cancels, o.job.name)
+	for _, o := range l.outcomes {
 		l.core.end(o)
 	}
-	return l.core.turn(v, now()), v
+	l.outcomes = nil
+	p := l.core.turn(t.View, t.Now)
+	l.startJobs(t, p)
+	cmds, unmade := l.commands(p, t.View)
+	finish := func(t *control.Turn, res state.Result, err error) {
+		if err = errors.Join(unmade, err, refusals(res)); err != nil {
+			t.Report(err)
+			t.WakeIn(retryPause)
+		} else if p.wake != 0 {
+			t.WakeIn(min(max(p.wake.Sub(t.Now), debounce), longestSleep))
+		}
+	}
+	if len(cmds) == 0 {
+		finish(t, state.Result{}, nil)
+	} else {
+		t.Submit(control.Proposal{Commands: cmds, Then: finish})
+	}
 }
 
-func (l *loop) startJobs(ctx context.Context, p plan) {
+func (l *term) startJobs(t *control.Turn, p plan) {
 	for _, name := range p.cancel {
-		l.cancels[name]()
+		t.Cancel(name)
 	}
 	for _, j := range p.start {
 		if l.route == nil || l.routeOf != j.ca.Agreed {
 			l.route, l.routeOf = l.transport(j.ca), j.ca.Agreed
 		}
-		ctx, cancel := context.WithTimeout(ctx, jobTimeout)
-		l.cancels[j.name] = cancel
 		route := l.route
-		l.group.Go(func() {
+		t.Order(control.Order{Key: j.name, Do: func(ctx context.Context, _ state.View) control.Step {
+			ctx, cancel := context.WithTimeout(ctx, jobTimeout)
+			defer cancel()
 			o := l.do(ctx, j, route)
-			l.post(func(in *inbox) { in.outcomes = append(in.outcomes, o) })
-		})
+			return func(t *control.Turn) {
+				l.outcomes = append(l.outcomes, o)
+				t.WakeIn(debounce)
+			}
+		}})
 	}
 }
 
-// write proposes the rows of a plan.
-func (l *loop) write(ctx context.Context, p plan, v state.View) error {
-	var cmds []state.Command
+// commands returns those of the rows of a plan that could be made.
+func (l *term) commands(p plan, v state.View) (cmds []state.Command, _ error) {
 	var errs []error
 	if p.root {
 		root, err := l.found(v)
@@ -243,11 +150,11 @@ func (l *loop) write(ctx context.Context, p plan, v state.View) error {
 	if p.keep.Put = append(p.keep.Put, minted...); len(p.keep.Put)+len(p.keep.Forget) > 0 {
 		cmds = append(cmds, p.keep)
 	}
-	if len(cmds) == 0 {
-		return errors.Join(errs...)
-	}
-	res, err := l.propose(ctx, cmds...)
-	errs = append(errs, err)
+	return cmds, errors.Join(errs...)
+}
+
+func refusals(res state.Result) error {
+	var errs []error
 	for _, item := range res.Items {
 		for _, err := range append([]error{item.Err}, item.Errs...) {
 			if !errors.Is(err, dcos.ErrConflict) { // the change that came first leads to another turn

@@ -21,6 +21,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/api/apitest"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/control"
 	"github.com/dcos-go/dcos/pkg/peer/table"
 	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -91,7 +92,7 @@ func (w *world) Propose(ctx context.Context, by state.Origin, cmds ...state.Comm
 func (w *world) lead() {
 	s := New(Config{
 		Proposer: w, Feed: w.Cluster, Standings: w.standings, Seal: flip, Open: flip, Refuse: func() []netip.AddrPort { return nil },
-		Lead: func(ctx context.Context) (context.Context, error) { return ctx, ctx.Err() }, Log: slog.New(slog.NewTextHandler(&w.log, nil)),
+		Log: slog.New(slog.NewTextHandler(&w.log, nil)),
 	})
 	s.transport = func(*dcos.Issuer) http.RoundTripper { return w.ca }
 	s.look = func(_ context.Context, host string, ch dcos.Challenge) (sighting, string) {
@@ -103,13 +104,11 @@ func (w *world) lead() {
 		return w.seen[host], "its name leads elsewhere"
 	}
 	ctx, cancel := context.WithCancel(w.t.Context())
-	ended := make(chan error, 1)
-	go func() { ended <- s.Run(ctx) }()
+	var running sync.WaitGroup
+	running.Go(func() { (&control.Runtime{Proposer: w, Feed: w.Cluster, Log: s.c.Log}).Run(ctx, s.Controller()) })
 	w.depose = func() {
 		cancel()
-		if err := <-ended; err != nil {
-			w.t.Error(err)
-		}
+		running.Wait()
 	}
 }
 

@@ -1,10 +1,11 @@
-package node
+package controllers
 
 import (
 	"sync"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/control"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/scheduler"
 	"github.com/dcos-go/dcos/pkg/master/workloads/dispatch"
 	"github.com/dcos-go/dcos/pkg/master/workloads/service"
@@ -15,9 +16,9 @@ import (
 // growEvery is the time between two looks at the services that may grow.
 const growEvery = 2 * time.Second
 
-// growth gives the figures of instances to the grower, while this master leads. The zero value
+// Growth gives the figures of instances to the grower, while this master leads. The zero value
 // is ready for use.
-type growth struct {
+type Growth struct {
 	mu     sync.Mutex
 	grower *service.Grower // guarded by mu; nil unless this master leads
 
@@ -31,29 +32,28 @@ type growthKey struct {
 	disk bool
 }
 
-func (g *growth) steering() steering {
-	return steering{
-		name: "add an instance to a service", every: growEvery, decide: g.decide,
-		begin: func() { g.set(service.NewGrower(scheduler.Lacks), map[growthKey]wire.Reading{}) },
-		end:   func() { g.set(nil, nil) },
-	}
+func (g *Growth) controller() control.Controller {
+	return control.Controller{Name: "growth", Every: growEvery, End: func() { g.set(nil, nil) }, Begin: func(dcos.Time) control.Step {
+		g.set(service.NewGrower(scheduler.Lacks), map[growthKey]wire.Reading{})
+		return control.Decide(g.decide)
+	}}
 }
 
-func (g *growth) set(grower *service.Grower, news map[growthKey]wire.Reading) {
+func (g *Growth) set(grower *service.Grower, news map[growthKey]wire.Reading) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.grower = grower
 	g.swap(news)
 }
 
-func (g *growth) swap(news map[growthKey]wire.Reading) (old map[growthKey]wire.Reading) {
+func (g *Growth) swap(news map[growthKey]wire.Reading) (old map[growthKey]wire.Reading) {
 	g.reports.Lock()
 	defer g.reports.Unlock()
 	old, g.news = g.news, news
 	return old
 }
 
-func (g *growth) note(r wire.Reading) {
+func (g *Growth) note(r wire.Reading) {
 	g.reports.Lock()
 	defer g.reports.Unlock()
 	if g.news != nil {
@@ -62,7 +62,7 @@ func (g *growth) note(r wire.Reading) {
 }
 
 // used notes the CPU of the instances of services on a node.
-func (g *growth) used(v state.View, e dispatch.Used) {
+func (g *Growth) used(v state.View, e dispatch.Used) {
 	for _, a := range e.Apps {
 		if row, ok := v.App(a.App); !ok || !row.App.IsInstance() {
 			continue
@@ -76,7 +76,7 @@ func (g *growth) used(v state.View, e dispatch.Used) {
 }
 
 // read notes how full volumes are.
-func (g *growth) read(all []wire.Reading) {
+func (g *Growth) read(all []wire.Reading) {
 	for _, r := range all {
 		if r.Disk {
 			g.note(r)
@@ -84,7 +84,7 @@ func (g *growth) read(all []wire.Reading) {
 	}
 }
 
-func (g *growth) decide(v state.View, now dcos.Time) []state.Command {
+func (g *Growth) decide(v state.View, now dcos.Time) []state.Command {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, r := range g.swap(map[growthKey]wire.Reading{}) {
@@ -97,8 +97,8 @@ func (g *growth) decide(v state.View, now dcos.Time) []state.Command {
 	return g.grower.Decide(v, now)
 }
 
-// explain says why a service does not grow now. Only the leader knows it.
-func (g *growth) explain(v state.View, id dcos.AppID) []string {
+// Explain says why a service does not grow now. Only the leader knows it.
+func (g *Growth) Explain(v state.View, id dcos.AppID) []string {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.grower == nil {
