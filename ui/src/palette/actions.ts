@@ -1,15 +1,23 @@
 // What the palette offers to do with the things that it finds. Every change asks first.
 import type { JobStatus, Node, Service, Task } from '../api/types'
+import type { Question } from '../design/confirm'
+import type { Order } from '../routes/bulk/order'
 import { atJob, atService } from '../routes/links'
 import { removal, restarting, scaling } from '../routes/service-acts'
 import { ending } from '../routes/task-parts'
-import type { Entry } from './entries'
 import type { Verb } from './match'
 
 export type May = (action: string, path: string, id?: string) => boolean
 
+// Effect is what choosing an entry of the palette does.
+export interface Effect {
+  go?: { to: string; params?: object; search?: object }
+  ask?: () => Question
+  order?: Order
+}
+
 // Actions has the actions of one thing by verb, the most usual first. One that does not apply is false.
-export type Actions = Partial<Record<Verb, false | Partial<Pick<Entry, 'title' | 'go' | 'ask' | 'order'>>>>
+export type Actions = Partial<Record<Verb, false | (Effect & { title?: string })>>
 
 // ofApp takes the number of instances that the user has typed, if any.
 export function ofApp(s: Service, may: May, n: number | undefined): Actions {

@@ -4,26 +4,21 @@ import { useQuery } from '@tanstack/react-query'
 import { search } from '../api/calls'
 import { outlines } from '../api/outlines'
 import { routes } from '../api/traffic'
-import type { Question } from '../design/confirm'
 import { stateOf } from '../design/words'
 import { label, shortTask } from '../format'
 import { useTopic } from '../live/live'
 import { useSecrets } from '../live/secrets'
 import { groupsOf } from '../routes/branches'
 import { atGroup, atJob, atSecret, atService } from '../routes/links'
-import type { Order } from '../routes/bulk/selection'
 import { allows } from '../rights'
 import { useSession } from '../session'
-import { ofApp, ofJob, ofNode, ofTask, type Actions } from './actions'
+import { ofApp, ofJob, ofNode, ofTask, type Actions, type Effect } from './actions'
 import { best, index, order, type Index, type Named, type Verb } from './match'
 
-export interface Entry extends Named {
+export interface Entry extends Named, Effect {
   key: string
   kind: string // the word shown beside the title
   state?: { of: string; word: string }
-  go?: { to: string; params?: object; search?: object }
-  ask?: () => Question
-  order?: Order
   note?: string // the app that an image or a host belongs to
   actions?: (n?: number) => Actions
 }

@@ -3,7 +3,8 @@ import { Suspense, useEffect, useId, useRef, useState, type KeyboardEvent } from
 import { useNavigate } from '@tanstack/react-router'
 import { Confirm, type Question } from '../design/confirm'
 import { State } from '../design/state'
-import { BulkDialog, type Order } from '../routes/bulk/selection'
+import type { Order } from '../routes/bulk/order'
+import { BulkDialog } from '../routes/bulk/selection'
 import { useEntries, type Entry } from './entries'
 import './palette.css'
 

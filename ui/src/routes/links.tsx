@@ -2,7 +2,7 @@
 import type { ReactNode } from 'react'
 import { Link } from '@tanstack/react-router'
 import type { Task } from '../api/types'
-import type { Search } from '../router'
+import type { Search } from '../search'
 
 // atService returns where the router finds the page of a service.
 export const atService = (id: string, search: Search = {}) =>

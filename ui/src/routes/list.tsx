@@ -2,7 +2,7 @@
 import { useCallback, useId, type ReactNode } from 'react'
 import { useNavigate, useSearch } from '@tanstack/react-router'
 import { Icon } from '../design/icons'
-import type { Search } from '../router'
+import type { Search } from '../search'
 
 // useAddress returns what the address of the present screen holds, and a function that changes it. Changes
 // of the filter replace the entry in the browser's history.

@@ -7,7 +7,7 @@ import { Dialog } from '../../design/dialog'
 import { say } from '../../design/feedback'
 import { count } from '../../format'
 import { Losses } from './losses'
-import type { Order } from './selection'
+import type { Order } from './order'
 import { stepsOf, type Step } from './steps'
 
 const most = 500 // rows in one order

@@ -9,7 +9,7 @@ import { count } from '../../format'
 import { useTopic } from '../../live/live'
 import { useOutlines } from '../../live/outlines'
 import { useReadable } from '../../session'
-import type { Order } from './selection'
+import type { Order } from './order'
 
 interface Props {
   ids: string[]

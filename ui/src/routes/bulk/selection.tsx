@@ -1,32 +1,13 @@
 // The selected rows of a list, and the bar that acts on them.
 import { lazy, Suspense, useMemo, useState } from 'react'
-import type { JobStatus, Node, Service, Task } from '../../api/types'
 import { useFocusBack } from '../../design/focus'
 import type { Ticks } from '../../design/grid'
 import { allows } from '../../rights'
 import { useSession } from '../../session'
+import { verbs, type Kind, type Order, type Targets, type Verb } from './order'
 import './selection.css'
 
 export const BulkDialog = lazy(() => import('./dialog'))
-
-export interface Targets {
-  app: Service
-  task: Task
-  node: Node
-  job: JobStatus
-}
-export type Kind = keyof Targets
-
-const verbs = {
-  app: ['Restart', 'Start', 'Stop', 'Remove'],
-  task: ['Kill'],
-  node: ['Drain', 'Reactivate'],
-  job: ['Run', 'Pause', 'Resume', 'Remove'],
-} as const
-export type Verb<K extends Kind> = (typeof verbs)[K][number]
-
-// An Order holds its rows as they were when the user chose the verb.
-export type Order = { [K in Kind]: { kind: K; verb: Verb<K>; rows: readonly Targets[K][] } }[Kind]
 
 // grantFor returns the path on which changing a row needs a grant, or "" if nothing can be done with it.
 const grantFor: { [K in Kind]: (row: Targets[K]) => string } = {

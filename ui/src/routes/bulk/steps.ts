@@ -6,7 +6,7 @@ import * as nodes from '../../api/nodes'
 import * as operate from '../../api/operate'
 import type { JobStatus, Node, Service, Task } from '../../api/types'
 import { count, shortTask } from '../../format'
-import type { Order, Verb } from './selection'
+import type { Order, Verb } from './order'
 
 interface Act {
   effect: string // or why the row is skipped, if there is no run

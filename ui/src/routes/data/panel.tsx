@@ -2,7 +2,7 @@
 import { useQuery } from '@tanstack/react-query'
 import * as data from '../../api/data'
 import { Loaded } from '../../design/sheet'
-import type { PanelProps } from '../service/page'
+import type { PanelProps } from '../service/panel'
 import { Backups } from './backups'
 import { VolumeTable } from './volumes'
 

@@ -8,7 +8,7 @@ import { ErrorBox, Refusal, Skeleton } from '../../design/feedback'
 import { Icon } from '../../design/icons'
 import { useRefusal } from '../../session'
 import { useAddress } from '../list'
-import type { PanelProps } from './page'
+import type { PanelProps } from './panel'
 
 const most = 1000 // lines
 const every = 3000 // ms

@@ -3,7 +3,7 @@ import { Ago } from '../../design/ago'
 import { Glyph } from '../../design/state'
 import { ports } from '../../format'
 import { useCluster } from '../../live/live'
-import type { PanelProps } from './page'
+import type { PanelProps } from './panel'
 
 // Machine shows what the agent reports about its machine.
 export function Machine({ node: n }: PanelProps) {

@@ -1,7 +1,6 @@
 // The page of one node: its state and the actions on it, its resources, and a tab for each subject.
 import { lazy, Suspense, type ComponentType } from 'react'
 import { Link, useParams } from '@tanstack/react-router'
-import type { Node } from '../../api/types'
 import { Lasting } from '../../design/ago'
 import { Denied, Skeleton } from '../../design/feedback'
 import { State } from '../../design/state'
@@ -13,13 +12,10 @@ import { Timeline } from '../activity'
 import { useAddress } from '../list'
 import { Acts } from './acts'
 import { Machine } from './machine'
+import type { PanelProps } from './panel'
 import { NodeTasks } from './tasks'
 import { Tiles } from './tiles'
 import './page.css'
-
-export interface PanelProps {
-  node: Node
-}
 
 const panels: { key: string; title: string; panel: ComponentType<PanelProps> }[] = [
   { key: 'tasks', title: 'Tasks', panel: NodeTasks },

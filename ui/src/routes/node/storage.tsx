@@ -10,7 +10,7 @@ import { Bar } from '../../design/meter'
 import { dash, Loaded, Table } from '../../design/sheet'
 import { bytes, mib, percent } from '../../format'
 import { VolumeTable } from '../data/volumes'
-import type { PanelProps } from './page'
+import type { PanelProps } from './panel'
 
 export function Volumes({ node: n }: PanelProps) {
   const all = useQuery({

@@ -9,7 +9,7 @@ import { cpus, mib, shortTask } from '../../format'
 import { useDenied, useTopic } from '../../live/live'
 import { Denied, None } from '../../design/feedback'
 import { OwnerLink } from '../links'
-import type { PanelProps } from './page'
+import type { PanelProps } from './panel'
 
 const keyOf = (t: Task) => t.id
 const nameOf = (t: Task) => `${t.app} ${shortTask(t.id)}`

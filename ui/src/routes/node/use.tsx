@@ -1,5 +1,5 @@
 import { Use } from '../use'
-import type { PanelProps } from './page'
+import type { PanelProps } from './panel'
 
 export default function NodeUse({ node }: PanelProps) {
   return <Use of="node" id={node.id} />

@@ -5,7 +5,7 @@ import * as operate from '../../api/operate'
 import { asError } from '../../api/http'
 import { Cli, Copy } from '../../design/cli'
 import { ErrorBox, None, Skeleton } from '../../design/feedback'
-import type { PanelProps } from '../service/page'
+import type { PanelProps } from '../service/panel'
 import './operate.css'
 
 export default function Connect({ service: s }: PanelProps) {

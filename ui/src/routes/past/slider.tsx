@@ -7,7 +7,7 @@ import { extentOf } from '../../design/line'
 import { Segments } from '../../design/segments'
 import { Trend, type Band } from '../../design/trend'
 import { ago } from '../../format'
-import type { Search } from '../../router'
+import type { Search } from '../../search'
 import { useAddress } from '../list'
 import { clock, firstKnown, indexAt, lengths, spanOf, spans, timeAt } from '../overview/history'
 

@@ -14,7 +14,7 @@ import { usePlan } from '../edit/plan'
 import { Review } from '../edit/review'
 import { useAddress } from '../list'
 import { Definition } from './definition'
-import type { PanelProps } from './page'
+import type { PanelProps } from './panel'
 import { readDefinition, useVersions, Versions } from './versions'
 import './config.css'
 

@@ -4,7 +4,7 @@ import { useRefusal } from '../../session'
 import { Files } from '../files/browser'
 import { useAddress } from '../list'
 import { usePicked } from './pick'
-import type { PanelProps } from './page'
+import type { PanelProps } from './panel'
 
 export function ServiceFiles({ service: s }: PanelProps) {
   const { task, id, field } = usePicked(s.id, true)

@@ -16,7 +16,7 @@ import { atService, NodeLink } from '../links'
 import { useAddress } from '../list'
 import { addressOf, ending, sinceOf } from '../task-parts'
 import { useTasksOf } from './pick'
-import type { PanelProps } from './page'
+import type { PanelProps } from './panel'
 import './instances.css'
 
 const keyOf = (t: Task) => t.id

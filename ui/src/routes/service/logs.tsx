@@ -5,7 +5,7 @@ import { count, shortTask } from '../../format'
 import { useAddress } from '../list'
 import { LogView } from '../logs/view'
 import { newestFirst, Options, partsOf, useTasksOf } from './pick'
-import type { PanelProps } from './page'
+import type { PanelProps } from './panel'
 
 export function ServiceLogs({ service: s }: PanelProps) {
   const tasks = useTasksOf(s.id)

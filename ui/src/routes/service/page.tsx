@@ -19,13 +19,11 @@ import { WhyPanel } from '../why'
 import { Addresses } from './addresses'
 import { Returned } from './careful'
 import { Instances } from './instances'
+import type { PanelProps } from './panel'
 import { Rollout } from './rollout'
 import { Summary } from './summary'
 import './page.css'
 
-export interface PanelProps {
-  service: Service
-}
 type Panel = ComponentType<PanelProps>
 
 // planned reports whether a service consists of several pods, which are operated by plans.

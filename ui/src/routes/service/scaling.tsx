@@ -1,7 +1,7 @@
 // How many instances a service has and how large they are, where the cluster may decide that.
 import { Scaled } from '../efficiency/scaled'
 import { Sizes } from '../efficiency/sizes'
-import type { PanelProps } from './page'
+import type { PanelProps } from './panel'
 import '../efficiency/efficiency.css'
 
 export default function ServiceScaling({ service: s }: PanelProps) {

@@ -3,7 +3,7 @@ import { None, Refusal } from '../../design/feedback'
 import { useRefusal } from '../../session'
 import { Terminal } from '../terminal/terminal'
 import { usePicked } from './pick'
-import type { PanelProps } from './page'
+import type { PanelProps } from './panel'
 
 export function ServiceTerminal({ service: s }: PanelProps) {
   const { task, id, field } = usePicked(s.id, false)

@@ -15,7 +15,7 @@ import '../traffic/traffic.css'
 import { RouteTable } from '../traffic/routes'
 import { Use, type Graph } from '../use'
 import { useDefinition } from './addresses'
-import type { PanelProps } from './page'
+import type { PanelProps } from './panel'
 import { useTasksOf } from './pick'
 import { useMarks } from './use'
 

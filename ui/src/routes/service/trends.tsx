@@ -4,7 +4,7 @@ import { extentOf, lineOf } from '../../design/line'
 import { bytes, cpus, duration, perSecond } from '../../format'
 import { useUse } from '../../live/use'
 import { ServiceLink } from '../links'
-import type { PanelProps } from './page'
+import type { PanelProps } from './panel'
 import '../../design/sparkline.css'
 
 const cores = (n: number) => (n > 0 && n < 0.005 ? '< 0.01' : cpus(n))

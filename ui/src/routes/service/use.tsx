@@ -3,7 +3,7 @@ import { useQuery } from '@tanstack/react-query'
 import type { Service } from '../../api/types'
 import { versions } from '../../api/usage'
 import { Use } from '../use'
-import type { PanelProps } from './page'
+import type { PanelProps } from './panel'
 
 export const useMarks = (s: Service) =>
   useQuery({
