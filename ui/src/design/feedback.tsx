@@ -1,6 +1,6 @@
 // Empty states, errors, loading placeholders and notifications.
 import { useEffect, useRef, useState, useSyncExternalStore, type ReactNode } from 'react'
-import type { ApiError } from '../api/http'
+import { asError, type ApiError } from '../api/http'
 import { Cli } from './cli'
 
 export function Empty({ title, children, command }: { title: string; children?: ReactNode; command?: string }) {
@@ -21,6 +21,16 @@ export function None({ children }: { children: ReactNode }) {
 // Denied replaces content that the user has no permission to see.
 export function Denied({ what, why }: { what: string; why: string }) {
   return <Empty title={`You do not have access to ${what}`}>{why.replace(/\.?$/, '.')}</Empty>
+}
+
+// Placeholder stands for the page of something that is still loading, or that the user is denied.
+export function Placeholder({ title, what, denied }: { title: string; what: string; denied: string | undefined }) {
+  return (
+    <div className="screen">
+      <h1>{title}</h1>
+      {denied ? <Denied what={what} why={denied} /> : <Skeleton rows={8} />}
+    </div>
+  )
 }
 
 // Refusal explains why buttons are disabled. They refer to it with aria-describedby.
@@ -64,6 +74,11 @@ export function ErrorBox({
       )}
     </div>
   )
+}
+
+// QueryError shows why a query has failed, and offers to repeat it.
+export function QueryError({ title, query }: { title: string; query: { error: unknown; refetch: () => unknown } }) {
+  return <ErrorBox title={title} error={asError(query.error)} retry={() => void query.refetch()} />
 }
 
 // Skeleton is a placeholder for rows that are loading. It appears after 150 ms.

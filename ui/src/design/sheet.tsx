@@ -1,9 +1,8 @@
 // Plain tables for answers that are asked for, not streamed, and what goes with them.
 import { Fragment, type ReactNode } from 'react'
 import type { UseQueryResult } from '@tanstack/react-query'
-import { asError } from '../api/http'
 import type { Severity } from '../api/types'
-import { ErrorBox, None, Skeleton } from './feedback'
+import { None, QueryError, Skeleton } from './feedback'
 import { Glyph } from './state'
 import './sheet.css'
 
@@ -104,13 +103,7 @@ export function Loaded<T>({
 }) {
   return (
     <>
-      {query.isError && (
-        <ErrorBox
-          title={`Could not load the ${what}`}
-          error={asError(query.error)}
-          retry={() => void query.refetch()}
-        />
-      )}
+      {query.isError && <QueryError title={`Could not load the ${what}`} query={query} />}
       {query.isPending && <Skeleton rows={3} />}
       {query.data !== undefined && children(query.data)}
     </>

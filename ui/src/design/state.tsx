@@ -1,6 +1,7 @@
-import { memo } from 'react'
+import { memo, useMemo } from 'react'
 import type { Severity } from '../api/types'
-import { useWord } from './words'
+import type { Column } from './grid'
+import { stateOf, useRank, useWord } from './words'
 
 // Glyph shows a severity by shape as well as by colour.
 export function Glyph({ severity }: { severity: Severity }) {
@@ -34,3 +35,18 @@ export const State = memo(function State({ of, word }: { of: string; word: strin
     </span>
   )
 })
+
+// useStateColumn returns the column of a Grid that shows the states of its rows, and sorts the worst first.
+export function useStateColumn(of: string, width: string): Column<Parameters<typeof stateOf>[0]> {
+  const rank = useRank(of)
+  return useMemo(
+    () => ({
+      key: 'state',
+      title: 'State',
+      width,
+      sort: row => rank(stateOf(row)),
+      cell: row => <State of={of} word={stateOf(row)} />,
+    }),
+    [of, width, rank],
+  )
+}

@@ -2,12 +2,11 @@
 import { useState, type ReactNode } from 'react'
 import { Link } from '@tanstack/react-router'
 import { useQuery } from '@tanstack/react-query'
-import { asError } from '../api/http'
 import { timeline, timelineCli, type Choice } from '../api/timeline'
 import type { Death, Event } from '../api/types'
 import { Ago } from '../design/ago'
 import { Cli } from '../design/cli'
-import { ErrorBox, None, Skeleton } from '../design/feedback'
+import { None, QueryError, Skeleton } from '../design/feedback'
 import { Segments } from '../design/segments'
 import { bytes, humane, lasted } from '../format'
 import { useTopic } from '../live/live'
@@ -33,7 +32,7 @@ export function useTimeline(choice: Choice, most: number) {
   })
   const rows = found.data?.items ?? []
   const instead = found.isError ? (
-    <ErrorBox title="Could not load the timeline" error={asError(found.error)} retry={() => void found.refetch()} />
+    <QueryError title="Could not load the timeline" query={found} />
   ) : found.isPending ? (
     <Skeleton rows={3} />
   ) : rows.length === 0 ? (

@@ -1,7 +1,7 @@
 // Parts shared by the list screens: the header with its filter, and the state kept in the URL.
-import { useCallback, useId, type ReactNode } from 'react'
+import { useCallback, type ReactNode } from 'react'
 import { useNavigate, useSearch } from '@tanstack/react-router'
-import { Icon } from '../design/icons'
+import { Filter } from '../design/filter'
 import type { Search } from '../search'
 
 // useAddress returns what the address of the present screen holds, and a function that changes it. Changes
@@ -48,7 +48,6 @@ export function ListHead({
   total: number
   children?: ReactNode
 }) {
-  const id = useId()
   return (
     <div className="list-head">
       <h1>{title}</h1>
@@ -59,21 +58,7 @@ export function ListHead({
       </span>
       <span className="grow" />
       {children}
-      <span className="filter">
-        <Icon name="search" />
-        <label htmlFor={id} className="hidden">
-          Filter {title.toLowerCase()}
-        </label>
-        <input
-          id={id}
-          type="search"
-          placeholder="Filter"
-          value={filter}
-          onChange={e => setFilter(e.target.value)}
-          spellCheck={false}
-          autoComplete="off"
-        />
-      </span>
+      <Filter label={`Filter ${title.toLowerCase()}`} holder="Filter" value={filter} change={setFilter} />
     </div>
   )
 }

@@ -4,8 +4,8 @@ import type { Node } from '../api/types'
 import { Denied, Empty, Skeleton } from '../design/feedback'
 import { Grid, type Column } from '../design/grid'
 import { Meter } from '../design/meter'
-import { State } from '../design/state'
-import { stateOf, useRank } from '../design/words'
+import { useStateColumn } from '../design/state'
+import { stateOf } from '../design/words'
 import { cpus, mib } from '../format'
 import { useBegun, useDenied, useTopic } from '../live/live'
 import { useSelection } from './bulk/selection'
@@ -21,16 +21,10 @@ const inMib = (bytes: number | undefined) => (bytes === undefined ? undefined : 
 const place = (n: Node) => [n.region, n.zone].filter(Boolean).join('/')
 
 function useColumns(): Column<Node>[] {
-  const rank = useRank('node')
+  const state = useStateColumn('node', '92px')
   return useMemo(
     () => [
-      {
-        key: 'state',
-        title: 'State',
-        width: '92px',
-        sort: n => rank(stateOf(n)),
-        cell: n => <State of="node" word={stateOf(n)} />,
-      },
+      state,
       {
         key: 'name',
         title: 'Node',
@@ -101,7 +95,7 @@ function useColumns(): Column<Node>[] {
         room: 640,
       },
     ],
-    [rank],
+    [state],
   )
 }
 

@@ -6,8 +6,8 @@ import { Confirm, type Question } from '../design/confirm'
 import { Drawer } from '../design/drawer'
 import { Denied, Empty, Refusal, Skeleton } from '../design/feedback'
 import { Grid, type Column } from '../design/grid'
-import { State } from '../design/state'
-import { stateOf, useRank } from '../design/words'
+import { State, useStateColumn } from '../design/state'
+import { stateOf } from '../design/words'
 import { cpus, exitText, mib, shortTask } from '../format'
 import { useBegun, useComplete, useDenied, useTopic } from '../live/live'
 import { useRefusal } from '../session'
@@ -24,16 +24,10 @@ const kinds = { live: 'Live', ended: 'Ended', all: 'All' } as const
 type Kind = keyof typeof kinds
 
 function useColumns(): Column<Task>[] {
-  const rank = useRank('task')
+  const state = useStateColumn('task', '106px')
   return useMemo(
     () => [
-      {
-        key: 'state',
-        title: 'State',
-        width: '106px',
-        sort: t => rank(stateOf(t)),
-        cell: t => <State of="task" word={stateOf(t)} />,
-      },
+      state,
       {
         key: 'app',
         title: 'App',
@@ -86,7 +80,7 @@ function useColumns(): Column<Task>[] {
         room: 980,
       },
     ],
-    [rank],
+    [state],
   )
 }
 

@@ -1,10 +1,9 @@
 import { keepPreviousData, useQuery } from '@tanstack/react-query'
 import * as calls from '../api/calls'
-import { asError } from '../api/http'
 import type { Service, Severity, Why, WhyFilter } from '../api/types'
 import { Ago } from '../design/ago'
 import { Cli } from '../design/cli'
-import { ErrorBox, Skeleton } from '../design/feedback'
+import { QueryError, Skeleton } from '../design/feedback'
 import { Bar } from '../design/meter'
 import { count, humane } from '../format'
 import { useCluster } from '../live/live'
@@ -18,8 +17,7 @@ export function WhyPanel({ service: s, severity }: { service: Service; severity:
     queryFn: ({ signal }) => calls.why(s.id, signal),
     placeholderData: keepPreviousData,
   })
-  if (why.isError)
-    return <ErrorBox title="Could not find out why" error={asError(why.error)} retry={() => void why.refetch()} />
+  if (why.isError) return <QueryError title="Could not find out why" query={why} />
   const w = why.data
   return (
     <section className={`why ${severity}-edge`} aria-labelledby="why">

@@ -1,52 +1,22 @@
-import { useId, useState } from 'react'
 import * as alerts from '../../api/alerts'
 import type { NewReceiver } from '../../api/types'
 import { Confirm } from '../../design/confirm'
-
-// useFields returns the values of a form, and functions that draw its fields.
-function useFields<K extends string>(first: Record<K, string>) {
-  const id = useId()
-  const [values, set] = useState(first)
-  const bound = (key: K) => ({
-    id: id + key,
-    value: values[key],
-    onChange: (e: { target: { value: string } }) => set({ ...values, [key]: e.target.value }),
-  })
-  const text = (key: K, label: string, hint: string, type = 'text') => (
-    <div className="field">
-      <label htmlFor={id + key}>{label}</label>
-      <input
-        {...bound(key)}
-        type={type}
-        placeholder={hint}
-        autoComplete={type === 'password' ? 'new-password' : 'off'}
-        spellCheck={false}
-      />
-    </div>
-  )
-  const choice = (key: K, label: string, options: Record<string, string>) => (
-    <div className="field">
-      <label htmlFor={id + key}>{label}</label>
-      <select {...bound(key)}>
-        {Object.entries(options).map(([value, words]) => (
-          <option key={value} value={value}>
-            {words}
-          </option>
-        ))}
-      </select>
-    </div>
-  )
-  return { values, text, choice }
-}
+import { useFields } from '../../forms/use-fields'
 
 const kinds = { slack: 'Slack-compatible webhook', alertmanager: 'Alertmanager', mail: 'Mail', heartbeat: 'Heartbeat' }
 
 export function AddReceiver({ close }: { close: () => void }) {
-  const {
-    values: v,
-    text,
-    choice,
-  } = useFields({ name: '', kind: 'slack', team: '', url: '', server: '', from: '', to: '', user: '', password: '' })
+  const [v, text, choice] = useFields({
+    name: '',
+    kind: 'slack',
+    team: '',
+    url: '',
+    server: '',
+    from: '',
+    to: '',
+    user: '',
+    password: '',
+  })
   const receiver: NewReceiver = { name: v.name.trim(), kind: v.kind, team: v.kind === 'heartbeat' ? '' : v.team.trim() }
   if (v.kind === 'mail')
     receiver.mail = {
@@ -96,7 +66,7 @@ export function AddReceiver({ close }: { close: () => void }) {
 const spans = { 1: 'an hour', 4: '4 hours', 24: 'a day', 168: 'a week' }
 
 export function AddSilence({ close }: { close: () => void }) {
-  const { values: v, text, choice } = useFields({ of: '', kind: '', hours: '1', reason: '' })
+  const [v, text, choice] = useFields({ of: '', kind: '', hours: '1', reason: '' })
   const silence = { of: v.of.trim(), kind: v.kind.trim(), seconds: Number(v.hours) * 3600, reason: v.reason }
   const body = (
     <>

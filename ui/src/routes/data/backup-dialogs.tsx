@@ -1,30 +1,11 @@
 // The dialogs that set backups up and restore them.
-import { useEffect, useId, useState } from 'react'
+import { useEffect, useState } from 'react'
 import * as data from '../../api/data'
 import type { BackupSeries } from '../../api/types'
 import { Confirm } from '../../design/confirm'
 import { say } from '../../design/feedback'
 import { Foresight, type Change } from '../../design/foreseen'
-
-// useFields returns what was typed, and a function that shows a field.
-export function useFields<K extends string>(first: Record<K, string>) {
-  const id = useId()
-  const [typed, type] = useState(first)
-  const field = (key: K, label: string, example = '') => (
-    <div className="field">
-      <label htmlFor={id + key}>{label}</label>
-      <input
-        id={id + key}
-        value={typed[key]}
-        placeholder={example}
-        spellCheck={false}
-        autoComplete="off"
-        onChange={e => type({ ...typed, [key]: e.target.value })}
-      />
-    </div>
-  )
-  return [typed, field] as const
-}
+import { useFields } from '../../forms/use-fields'
 
 // AfterTyping makes the dry run once the user pauses.
 export function AfterTyping({ name, change }: { name: string; change: Change }) {

@@ -2,7 +2,6 @@
 import type { Doc } from '../../forms/document'
 import {
   apart,
-  at,
   imageOf,
   portOf,
   probeOf,
@@ -15,7 +14,7 @@ import {
   type Probe,
 } from '../../forms/app'
 import { put } from '../../forms/schema'
-import { Field, NumberField, Pairs, TextField, Variables } from './fields'
+import { Field, fieldsOf, NumberField, Pairs, TextField, Variables } from './fields'
 
 const probes: Record<Probe, string> = {
   none: 'None',
@@ -23,14 +22,17 @@ const probes: Record<Probe, string> = {
   tcp: 'TCP connection',
   other: 'Other (see JSON)',
 }
-const percent = (v: unknown) => (typeof v === 'number' ? Math.round(v * 100) : undefined)
+
+// percent shows a field that holds a fraction in whole per cent.
+const percent = (field: { at: string[]; value: unknown; set: (v: unknown) => void }) => ({
+  at: field.at,
+  step: 1,
+  value: typeof field.value === 'number' ? Math.round(field.value * 100) : undefined,
+  set: (v: number | undefined) => field.set(v === undefined ? undefined : v / 100),
+})
 
 export function AppForm({ doc, set, create }: { doc: Doc; set: (next: Doc) => void; create: boolean }) {
-  const field = (...path: string[]) => ({
-    at: [`/${path.join('/')}`],
-    value: at(doc, ...path),
-    set: (v: unknown) => set(put(doc, path, v === '' ? undefined : v)),
-  })
+  const field = fieldsOf(doc, set)
   const image = imageOf(doc),
     probe = probeOf(doc)
   return (
@@ -127,21 +129,13 @@ export function AppForm({ doc, set, create }: { doc: Doc; set: (next: Doc) => vo
           />
           <NumberField
             label="Minimum healthy, %"
-            step={1}
-            at={['/upgradeStrategy/minimumHealthCapacity']}
-            value={percent(at(doc, 'upgradeStrategy', 'minimumHealthCapacity'))}
-            set={v =>
-              set(put(doc, ['upgradeStrategy', 'minimumHealthCapacity'], v === undefined ? undefined : v / 100))
-            }
+            {...percent(field('upgradeStrategy', 'minimumHealthCapacity'))}
             holder="100"
             hint="Share of instances that stay up during a deployment."
           />
           <NumberField
             label="Maximum extra, %"
-            step={1}
-            at={['/upgradeStrategy/maximumOverCapacity']}
-            value={percent(at(doc, 'upgradeStrategy', 'maximumOverCapacity'))}
-            set={v => set(put(doc, ['upgradeStrategy', 'maximumOverCapacity'], v === undefined ? undefined : v / 100))}
+            {...percent(field('upgradeStrategy', 'maximumOverCapacity'))}
             holder="100"
             hint="Additional instances allowed during a deployment."
           />

@@ -3,9 +3,8 @@
 import { useMemo } from 'react'
 import { useIsMutating, useQuery } from '@tanstack/react-query'
 import * as apps from '../../api/apps'
-import { asError } from '../../api/http'
 import type { Service } from '../../api/types'
-import { ErrorBox, say, Skeleton } from '../../design/feedback'
+import { QueryError, say, Skeleton } from '../../design/feedback'
 import { useFocusBack } from '../../design/focus'
 import { parse, patchOf, print, type Doc } from '../../forms/document'
 import { same } from '../../forms/schema'
@@ -43,10 +42,7 @@ export function Change({
   const kept = draft && (draft.version === s.version || !same(parse(draft.text).doc, draft.base)) ? draft : null
   const shown = kept ?? (now.data && { version: s.version, base: now.data, text: print(now.data) })
   if (shown) return <Form service={s} draft={shown} setDraft={setDraft} json={json} setJson={setJson} close={close} />
-  if (now.error)
-    return (
-      <ErrorBox title="Could not load the definition" error={asError(now.error)} retry={() => void now.refetch()} />
-    )
+  if (now.error) return <QueryError title="Could not load the definition" query={now} />
   return <Skeleton rows={8} />
 }
 

@@ -1,7 +1,8 @@
 // The inputs of the form for apps. Each shows the errors that the cluster found in its part of the definition.
 import { createContext, useContext, useId, useState, type ReactNode } from 'react'
+import { at } from '../../forms/app'
 import type { Doc } from '../../forms/document'
-import { same } from '../../forms/schema'
+import { put, same } from '../../forms/schema'
 import { plainVariables, secretVariables, setPlainVariables, setSecretVariables } from '../../forms/secrets'
 
 export interface FieldError {
@@ -19,6 +20,15 @@ interface Shared {
 // errorsAt returns the errors in the fields at the paths, and below them.
 export const errorsAt = (errors: readonly FieldError[], paths: readonly string[]) =>
   errors.filter(e => paths.some(p => e.path === p || e.path.startsWith(`${p}/`) || e.path.startsWith(`${p}(`)))
+
+// fieldsOf returns a function that ties an input to a path in a definition. An empty input removes the field.
+export function fieldsOf(doc: Doc, set: (next: Doc) => void) {
+  return (...path: string[]) => ({
+    at: [`/${path.join('/')}`],
+    value: at(doc, ...path),
+    set: (v: unknown) => set(put(doc, path, v === '' ? undefined : v)),
+  })
+}
 
 export function Field({
   label,

@@ -1,11 +1,10 @@
 // Tells a user who is editing a service that somebody else has changed it, and how to go on.
 import { useQuery } from '@tanstack/react-query'
 import * as apps from '../../api/apps'
-import { asError } from '../../api/http'
 import type { Service } from '../../api/types'
 import { Ago } from '../../design/ago'
 import { Diff } from '../../design/diff'
-import { ErrorBox } from '../../design/feedback'
+import { QueryError } from '../../design/feedback'
 import { useFocusBack } from '../../design/focus'
 import { clashes, differences, merge, mergePatch, type Doc } from '../../forms/document'
 import { useRefusal } from '../../session'
@@ -35,14 +34,7 @@ export function Meanwhile({
     enabled: !unknown,
     queryFn: ({ signal }) => apps.authors(s.id, signal),
   })
-  if (theirs.error)
-    return (
-      <ErrorBox
-        title="This app changed while you were editing"
-        error={asError(theirs.error)}
-        retry={() => void theirs.refetch()}
-      />
-    )
+  if (theirs.error) return <QueryError title="This app changed while you were editing" query={theirs} />
   if (!theirs.data) return null
   const both = mine ? clashes(base, theirs.data, mine) : []
   return (

@@ -1,23 +1,17 @@
 // Would everything still fit? The cluster tries a scenario on a copy of its state.
-import { useId, useState } from 'react'
+import { useState } from 'react'
 import { useQuery } from '@tanstack/react-query'
 import * as efficiency from '../../api/efficiency'
 import type { WhatIf, WhatIfApp, WhatIfRoom } from '../../api/types'
 import { Cli } from '../../design/cli'
 import { Loaded, Mark, Table } from '../../design/sheet'
 import { count, share } from '../../format'
+import { useFields } from '../../forms/use-fields'
 import { ServiceLink } from '../links'
 import { Sentences } from './sizes'
 
-const fields = [
-  { name: 'lose', title: 'Lose nodes', example: 'zone=b' },
-  { name: 'add', title: 'Add nodes', example: '3,cpus=16,mem=65536' },
-  { name: 'scale', title: 'Scale apps', example: '/web=2x' },
-] as const
-
 export function WhatIfPanel() {
-  const id = useId()
-  const [texts, setTexts] = useState({ lose: '', add: '', scale: '' })
+  const [texts, field] = useFields({ lose: '', add: '', scale: '' })
   const [asked, setAsked] = useState<{ scenario: efficiency.Scenario; turn: number } | null>(null)
   const words = (text: string) => text.split(/\s+/).filter(Boolean)
   const scenario = { lose: words(texts.lose), add: words(texts.add), scale: words(texts.scale) }
@@ -33,19 +27,9 @@ export function WhatIfPanel() {
           setAsked({ scenario, turn: (asked?.turn ?? 0) + 1 })
         }}
       >
-        {fields.map(f => (
-          <div key={f.name} className="field">
-            <label htmlFor={id + f.name}>{f.title}</label>
-            <input
-              id={id + f.name}
-              value={texts[f.name]}
-              onChange={e => setTexts({ ...texts, [f.name]: e.target.value })}
-              placeholder={f.example}
-              autoComplete="off"
-              spellCheck={false}
-            />
-          </div>
-        ))}
+        {field('lose', 'Lose nodes', 'zone=b')}
+        {field('add', 'Add nodes', '3,cpus=16,mem=65536')}
+        {field('scale', 'Scale apps', '/web=2x')}
         <button type="submit" className="primary" disabled={Object.values(scenario).flat().length === 0}>
           Try it
         </button>

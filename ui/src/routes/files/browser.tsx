@@ -3,11 +3,10 @@
 import { useMemo, type ReactNode } from 'react'
 import { keepPreviousData, useQuery } from '@tanstack/react-query'
 import { browse, downloadOf, listCommand } from '../../api/files'
-import { asError } from '../../api/http'
 import type { File } from '../../api/types'
 import { Ago } from '../../design/ago'
 import { Cli } from '../../design/cli'
-import { ErrorBox, None, Skeleton } from '../../design/feedback'
+import { None, QueryError, Skeleton } from '../../design/feedback'
 import { Grid, type Column } from '../../design/grid'
 import { bytes } from '../../format'
 import { FileView } from './view'
@@ -138,8 +137,7 @@ function Folder({ node, task, path, open }: Omit<Props, 'children'>) {
     ],
     [node, task, path],
   )
-  if (list.isError)
-    return <ErrorBox title="Could not list the files" error={asError(list.error)} retry={() => void list.refetch()} />
+  if (list.isError) return <QueryError title="Could not list the files" query={list} />
   if (!list.data) return <Skeleton rows={6} />
   return (
     <>

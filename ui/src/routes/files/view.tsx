@@ -2,9 +2,8 @@
 import { useLayoutEffect, useRef, useState } from 'react'
 import { useInfiniteQuery } from '@tanstack/react-query'
 import { downloadCommand, downloadOf, readEnd } from '../../api/files'
-import { asError } from '../../api/http'
 import { Cli } from '../../design/cli'
-import { ErrorBox, None, Skeleton } from '../../design/feedback'
+import { None, QueryError, Skeleton } from '../../design/feedback'
 import { bytes } from '../../format'
 
 interface Props {
@@ -60,8 +59,7 @@ function Text({ node, task, path }: Props) {
     if (box.current && file.data && file.data.pages.at(-1)!.from + fromEnd.current > 0)
       box.current.scrollTop = box.current.scrollHeight - fromEnd.current
   }, [file.data])
-  if (file.isError)
-    return <ErrorBox title="Could not read the file" error={asError(file.error)} retry={() => void file.refetch()} />
+  if (file.isError) return <QueryError title="Could not read the file" query={file} />
   if (!file.data) return <Skeleton rows={8} />
   const parts = file.data.pages.toReversed(),
     all = parts.map(p => p.text).join('')

@@ -2,10 +2,9 @@
 import { useMemo, useState, type CSSProperties, type KeyboardEvent } from 'react'
 import { useQuery } from '@tanstack/react-query'
 import { Link } from '@tanstack/react-router'
-import { asError } from '../../api/http'
 import { routes } from '../../api/traffic'
 import type { Service } from '../../api/types'
-import { ErrorBox, None, Skeleton } from '../../design/feedback'
+import { None, QueryError, Skeleton } from '../../design/feedback'
 import { useRoom } from '../../design/grid'
 import { Icon } from '../../design/icons'
 import { Glyph } from '../../design/state'
@@ -40,9 +39,7 @@ export function GroupMap({ id, root, services }: { id: string; root: string; ser
   if (queries.some(q => q.isPending)) return <Skeleton rows={6} />
   return (
     <>
-      {failed && (
-        <ErrorBox title="The map is incomplete" error={asError(failed.error)} retry={() => void failed.refetch()} />
-      )}
+      {failed && <QueryError title="The map is incomplete" query={failed} />}
       <Picture label={`Map of ${id}`} graph={graph} />
     </>
   )

@@ -4,7 +4,7 @@ import { Link, useParams } from '@tanstack/react-router'
 import { mostLogs } from '../../api/logs'
 import type { GroupDeployment, Service } from '../../api/types'
 import { Confirm, type Question } from '../../design/confirm'
-import { Denied, None, Skeleton } from '../../design/feedback'
+import { None, Placeholder } from '../../design/feedback'
 import { State } from '../../design/state'
 import { Tabs } from '../../design/tabs'
 import { useRank } from '../../design/words'
@@ -32,12 +32,7 @@ export function GroupPage() {
   const begun = useBegun('services')
   const denied = useDenied('services')
   if (begun && !denied) return <Page key={id} id={id} />
-  return (
-    <div className="screen">
-      <h1>{id}</h1>
-      {denied ? <Denied what="groups" why={denied} /> : <Skeleton rows={8} />}
-    </div>
-  )
+  return <Placeholder title={id} what="groups" denied={denied} />
 }
 
 function Page({ id }: { id: string }) {

@@ -10,11 +10,10 @@ import { Would } from '../../design/foreseen'
 import { at } from '../../forms/app'
 import { differences, merge, mergePatch, parse, print, type Doc } from '../../forms/document'
 import { imageOf, scheduleOf, setImage, setRetries, setSchedule } from '../../forms/job'
-import { put } from '../../forms/schema'
 import { useRefusal } from '../../session'
 import { useDraft } from '../edit/draft'
 import { Editor } from '../edit/editor'
-import { NumberField, TextField, Variables } from '../edit/fields'
+import { fieldsOf, NumberField, TextField, Variables } from '../edit/fields'
 import { useDryRun } from '../edit/plan'
 import { Command } from '../edit/review'
 import { atJob, jobId } from '../links'
@@ -113,11 +112,7 @@ export function JobEditor({ id, stored, done }: { id: string; stored: Doc; done:
 }
 
 function JobForm({ doc, set, create }: { doc: Doc; set: (next: Doc) => void; create: boolean }) {
-  const field = (...path: string[]) => ({
-    at: [`/${path.join('/')}`],
-    value: at(doc, ...path),
-    set: (v: unknown) => set(put(doc, path, v === '' ? undefined : v)),
-  })
+  const field = fieldsOf(doc, set)
   const schedule = scheduleOf(doc)
   const plan = (fields: Doc) => set(setSchedule(doc, fields, Intl.DateTimeFormat().resolvedOptions().timeZone))
   return (

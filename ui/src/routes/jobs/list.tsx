@@ -6,7 +6,7 @@ import { Ago } from '../../design/ago'
 import { Denied, Empty, Skeleton } from '../../design/feedback'
 import { Grid, type Column } from '../../design/grid'
 import { dash } from '../../design/sheet'
-import { State } from '../../design/state'
+import { State, useStateColumn } from '../../design/state'
 import { stateOf, useRank } from '../../design/words'
 import { inZone } from '../../format'
 import { useBegun, useDenied, useTopic } from '../../live/live'
@@ -23,18 +23,11 @@ const nameOf = (j: JobStatus) => j.path
 export const zoneOf = (j: JobStatus) => j.schedules.find(s => s.enabled)?.timezone ?? 'UTC'
 
 function useColumns(): Column<JobStatus>[] {
-  const rank = useRank('job'),
+  const state = useStateColumn('job', '112px'),
     runRank = useRank('run')
   return useMemo(
     () => [
-      {
-        key: 'state',
-        title: 'State',
-        width: '112px',
-        sort: j => rank(stateOf(j)),
-        cell: j => <State of="job" word={stateOf(j)} />,
-        room: 500,
-      },
+      { ...state, room: 500 },
       {
         key: 'id',
         title: 'Job',
@@ -91,7 +84,7 @@ function useColumns(): Column<JobStatus>[] {
         room: 760,
       },
     ],
-    [rank, runRank],
+    [state, runRank],
   )
 }
 

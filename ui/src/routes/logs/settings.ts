@@ -1,8 +1,8 @@
 // What a reader of logs searches for, and how they like to see the lines.
-import { useEffect, useRef } from 'react'
+import { useEffect, useRef, useState } from 'react'
 
 // remembered returns a setting of this browser.
-export function remembered(name: string, otherwise: boolean): boolean {
+function remembered(name: string, otherwise: boolean): boolean {
   try {
     return (localStorage.getItem(`dcos.log.${name}`) ?? String(otherwise)) === 'true'
   } catch {
@@ -10,12 +10,22 @@ export function remembered(name: string, otherwise: boolean): boolean {
   }
 }
 
-export function remember(name: string, on: boolean) {
+function remember(name: string, on: boolean) {
   try {
     localStorage.setItem(`dcos.log.${name}`, String(on))
   } catch {
     /* storage is forbidden: it lasts until the page is closed */
   }
+}
+
+// useSetting returns a switch that this browser remembers, and a function that sets it.
+export function useSetting(name: string, otherwise: boolean) {
+  const [on, setOn] = useState(() => remembered(name, otherwise))
+  const set = (next: boolean) => {
+    setOn(next)
+    remember(name, next)
+  }
+  return [on, set] as const
 }
 
 // useLater calls act when a text has not changed for a moment.

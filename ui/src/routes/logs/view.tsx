@@ -1,15 +1,15 @@
 // Shows the logs of one or several tasks: follows them, searches them, and marks which instance wrote a line.
-import { useId, useMemo, useState, type ReactNode } from 'react'
+import { useMemo, useState, type ReactNode } from 'react'
 import { downloadPath, logCommand, type LogQuery, type Stream } from '../../api/logs'
 import { Cli } from '../../design/cli'
 import { ErrorBox, Refusal } from '../../design/feedback'
-import { Icon } from '../../design/icons'
+import { Filter } from '../../design/filter'
 import { Glyph } from '../../design/state'
 import { shortTask } from '../../format'
 import { useLogs } from '../../live/use-logs'
 import { useRefusal } from '../../session'
 import { Lines, type Look } from './lines'
-import { patternOf, remembered, remember, useLater } from './settings'
+import { patternOf, useLater, useSetting } from './settings'
 import './logs.css'
 
 // Choice is what the reader chooses to see. The page of a service keeps it in its address.
@@ -39,10 +39,9 @@ const streams: { key: Stream; text: string }[] = [
 const spans = { '': 'Newest', '-5m': 'Last 5 minutes', '-1h': 'Last hour', '-24h': 'Last day' }
 
 export function LogView({ of, id, name, tasks, nameOf = shortTask, over, choice, choose, children }: Props) {
-  const field = useId()
   const reading = useRefusal('Reading logs', 'read', '/logs')
-  const [wrap, setWrap] = useState(() => remembered('wrap', true))
-  const [times, setTimes] = useState(() => remembered('times', false))
+  const [wrap, setWrap] = useSetting('wrap', true)
+  const [times, setTimes] = useSetting('times', false)
   const [away, setAway] = useState(false)
   const [text, setText] = useState(choice.q ?? '')
   useLater(text, q => {
@@ -88,22 +87,13 @@ export function LogView({ of, id, name, tasks, nameOf = shortTask, over, choice,
   return (
     <section className="logs" aria-label={`Log of ${name}`}>
       <div className="logs-head">
-        <span className="filter">
-          <Icon name="search" />
-          <label htmlFor={field} className="hidden">
-            Search the log
-          </label>
-          <input
-            id={field}
-            type="search"
-            placeholder="Search, or /expression/"
-            value={text}
-            onChange={e => setText(e.target.value)}
-            spellCheck={false}
-            autoComplete="off"
-            aria-invalid={wrong !== ''}
-          />
-        </span>
+        <Filter
+          label="Search the log"
+          holder="Search, or /expression/"
+          value={text}
+          change={setText}
+          wrong={wrong !== ''}
+        />
         {children}
         <span className="segments" role="group" aria-label="Stream">
           {streams.map(s => (
@@ -125,25 +115,11 @@ export function LogView({ of, id, name, tasks, nameOf = shortTask, over, choice,
           ))}
         </select>
         <label className="check">
-          <input
-            type="checkbox"
-            checked={wrap}
-            onChange={e => {
-              setWrap(e.target.checked)
-              remember('wrap', e.target.checked)
-            }}
-          />
+          <input type="checkbox" checked={wrap} onChange={e => setWrap(e.target.checked)} />
           Wrap
         </label>
         <label className="check">
-          <input
-            type="checkbox"
-            checked={times}
-            onChange={e => {
-              setTimes(e.target.checked)
-              remember('times', e.target.checked)
-            }}
-          />
+          <input type="checkbox" checked={times} onChange={e => setTimes(e.target.checked)} />
           Times
         </label>
         <span className="grow" />

@@ -1,11 +1,10 @@
 // The log of a node's agent.
-import { useId, useLayoutEffect, useRef, useState } from 'react'
+import { useLayoutEffect, useRef, useState } from 'react'
 import { keepPreviousData, useQuery } from '@tanstack/react-query'
 import * as nodes from '../../api/nodes'
-import { asError } from '../../api/http'
 import { Cli } from '../../design/cli'
-import { ErrorBox, Refusal, Skeleton } from '../../design/feedback'
-import { Icon } from '../../design/icons'
+import { QueryError, Refusal, Skeleton } from '../../design/feedback'
+import { Filter } from '../../design/filter'
 import { useRefusal } from '../../session'
 import { useAddress } from '../list'
 import type { PanelProps } from './panel'
@@ -16,7 +15,6 @@ const every = 3000 // ms
 const escaped = (text: string) => text.replaceAll(/[\\^$.*+?()[\]{}|]/g, '\\$&')
 
 export default function NodeLog({ node: n }: PanelProps) {
-  const field = useId()
   const reading = useRefusal('Reading logs', 'read', '/logs', '/')
   const [{ q = '' }, go] = useAddress()
   const grep = q && `(?i)${escaped(q)}`
@@ -36,31 +34,20 @@ export default function NodeLog({ node: n }: PanelProps) {
   return (
     <div className="node-panel">
       <div className="list-head">
-        <span className="filter">
-          <Icon name="search" />
-          <label htmlFor={field} className="hidden">
-            Search the log
-          </label>
-          <input
-            id={field}
-            type="search"
-            placeholder="Search"
-            value={q}
-            onChange={e => {
-              setAway(false)
-              go({ q: e.target.value })
-            }}
-            spellCheck={false}
-            autoComplete="off"
-          />
-        </span>
+        <Filter
+          label="Search the log"
+          holder="Search"
+          value={q}
+          change={text => {
+            setAway(false)
+            go({ q: text })
+          }}
+        />
         <span className="muted">
           {away ? 'Scroll to the end to follow new lines.' : `The newest ${most.toLocaleString('en')} lines`}
         </span>
       </div>
-      {log.error && (
-        <ErrorBox title="Could not read the log" error={asError(log.error)} retry={() => void log.refetch()} />
-      )}
+      {log.error && <QueryError title="Could not read the log" query={log} />}
       {!log.data ? (
         !log.error && <Skeleton rows={8} />
       ) : (

@@ -2,7 +2,7 @@
 import { lazy, Suspense, type ComponentType } from 'react'
 import { Link, useParams } from '@tanstack/react-router'
 import { Lasting } from '../../design/ago'
-import { Denied, Skeleton } from '../../design/feedback'
+import { Placeholder, Skeleton } from '../../design/feedback'
 import { State } from '../../design/state'
 import { Tabs } from '../../design/tabs'
 import { stateOf } from '../../design/words'
@@ -32,21 +32,8 @@ export function NodePage() {
   const node = useTopic('nodes').find(n => n.id === id)
   const complete = useComplete()
   const denied = useDenied('nodes')
-  if (denied)
-    return (
-      <div className="screen">
-        <h1>{id}</h1>
-        <Denied what="nodes" why={denied} />
-      </div>
-    )
-  if (node) return <Page key={id} node={node} />
-  if (!complete)
-    return (
-      <div className="screen">
-        <h1>{id}</h1>
-        <Skeleton rows={8} />
-      </div>
-    )
+  if (node && !denied) return <Page key={id} node={node} />
+  if (denied || !complete) return <Placeholder title={id} what="nodes" denied={denied} />
   return (
     <div className="screen">
       <nav className="crumbs" aria-label="Place">

@@ -2,10 +2,9 @@
 import { useQuery } from '@tanstack/react-query'
 import * as data from '../../api/data'
 import * as nodes from '../../api/nodes'
-import { asError } from '../../api/http'
 import { Ago } from '../../design/ago'
 import { Cli } from '../../design/cli'
-import { ErrorBox, None, Skeleton } from '../../design/feedback'
+import { None, QueryError, Skeleton } from '../../design/feedback'
 import { Bar } from '../../design/meter'
 import { dash, Loaded, Table } from '../../design/sheet'
 import { bytes, mib, percent } from '../../format'
@@ -61,12 +60,7 @@ export function Images({ node: n }: PanelProps) {
     queryFn: ({ signal }) => nodes.images(n.id, signal),
     refetchInterval: 5000,
   })
-  if (!all.data)
-    return all.error ? (
-      <ErrorBox title="Could not list the images" error={asError(all.error)} retry={() => void all.refetch()} />
-    ) : (
-      <Skeleton />
-    )
+  if (!all.data) return all.error ? <QueryError title="Could not list the images" query={all} /> : <Skeleton />
   const { images, pulls } = all.data
   return (
     <div className="node-panel">

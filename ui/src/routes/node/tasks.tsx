@@ -3,8 +3,7 @@ import { useNavigate } from '@tanstack/react-router'
 import type { Task } from '../../api/types'
 import { Ago } from '../../design/ago'
 import { Grid, type Column } from '../../design/grid'
-import { State } from '../../design/state'
-import { stateOf, useRank } from '../../design/words'
+import { useStateColumn } from '../../design/state'
 import { cpus, mib, shortTask } from '../../format'
 import { useDenied, useTopic } from '../../live/live'
 import { Denied, None } from '../../design/feedback'
@@ -17,18 +16,12 @@ const nameOf = (t: Task) => `${t.app} ${shortTask(t.id)}`
 export function NodeTasks({ node: n }: PanelProps) {
   const all = useTopic('tasks')
   const denied = useDenied('tasks')
-  const rank = useRank('task')
+  const state = useStateColumn('task', '106px')
   const navigate = useNavigate()
   const tasks = useMemo(() => all.filter(t => t.node === n.id && !t.endedAt), [all, n.id])
   const columns = useMemo(
     (): Column<Task>[] => [
-      {
-        key: 'state',
-        title: 'State',
-        width: '106px',
-        sort: t => rank(stateOf(t)),
-        cell: t => <State of="task" word={stateOf(t)} />,
-      },
+      state,
       {
         key: 'app',
         title: 'App',
@@ -71,7 +64,7 @@ export function NodeTasks({ node: n }: PanelProps) {
         room: 400,
       },
     ],
-    [rank],
+    [state],
   )
   if (denied) return <Denied what="tasks" why={denied} />
   if (tasks.length === 0) return <None>No tasks on this node.</None>

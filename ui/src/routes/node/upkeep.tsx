@@ -9,8 +9,9 @@ import { None, Refusal } from '../../design/feedback'
 import { foreseen, type Change } from '../../design/foreseen'
 import { Loaded, Table } from '../../design/sheet'
 import { bytes, count } from '../../format'
+import { useFields } from '../../forms/use-fields'
 import { useRefusal } from '../../session'
-import { AfterTyping, ScheduleDialog, useFields } from '../data/backup-dialogs'
+import { AfterTyping, ScheduleDialog } from '../data/backup-dialogs'
 import { Problem } from '../data/backups'
 
 export default function Upkeep() {

@@ -3,9 +3,8 @@ import { useMemo, type ReactNode } from 'react'
 import { useQuery } from '@tanstack/react-query'
 import { Link } from '@tanstack/react-router'
 import * as calls from '../../api/calls'
-import { asError } from '../../api/http'
 import type { PackageSummary } from '../../api/types'
-import { Denied, Empty, ErrorBox, Skeleton } from '../../design/feedback'
+import { Denied, Empty, QueryError, Skeleton } from '../../design/feedback'
 import { Glyph } from '../../design/state'
 import { Tabs } from '../../design/tabs'
 import { useTopic } from '../../live/live'
@@ -41,7 +40,7 @@ export function Catalog() {
     return (
       <div className="screen">
         <h1>Catalog</h1>
-        <ErrorBox title="Could not load the catalog" error={asError(found.error)} retry={() => void found.refetch()} />
+        <QueryError title="Could not load the catalog" query={found} />
       </div>
     )
   if (sel)

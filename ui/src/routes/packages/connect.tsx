@@ -2,9 +2,8 @@
 import { useId } from 'react'
 import { useQuery } from '@tanstack/react-query'
 import * as operate from '../../api/operate'
-import { asError } from '../../api/http'
 import { Cli, Copy } from '../../design/cli'
-import { ErrorBox, None, Skeleton } from '../../design/feedback'
+import { None, QueryError, Skeleton } from '../../design/feedback'
 import type { PanelProps } from '../service/panel'
 import './operate.css'
 
@@ -14,10 +13,7 @@ export default function Connect({ service: s }: PanelProps) {
     queryFn: ({ signal }) => operate.endpoints(s.id, signal),
     placeholderData: old => old,
   })
-  if (found.isError)
-    return (
-      <ErrorBox title="Could not load the addresses" error={asError(found.error)} retry={() => void found.refetch()} />
-    )
+  if (found.isError) return <QueryError title="Could not load the addresses" query={found} />
   if (!found.data) return <Skeleton rows={3} />
   if (found.data.length === 0) return <None>This service has no addresses for clients.</None>
   return (

@@ -2,10 +2,9 @@
 import { useId } from 'react'
 import { useQuery } from '@tanstack/react-query'
 import { Link } from '@tanstack/react-router'
-import { asError } from '../../api/http'
 import * as packages from '../../api/packages'
 import type { InstalledPackage, PackageSummary } from '../../api/types'
-import { ErrorBox, Skeleton } from '../../design/feedback'
+import { QueryError, Skeleton } from '../../design/feedback'
 import { useAddress } from '../list'
 import { PackageIcon } from './icon'
 import { Install } from './install'
@@ -60,13 +59,7 @@ export function PackagePage({
           </span>
         )}
       </div>
-      {described.isError && (
-        <ErrorBox
-          title="Could not load the package"
-          error={asError(described.error)}
-          retry={() => void described.refetch()}
-        />
-      )}
+      {described.isError && <QueryError title="Could not load the package" query={described} />}
       {described.isPending && <Skeleton rows={5} />}
       {p && (
         <>

@@ -1,12 +1,11 @@
 // The plans of a service: what happens to it, step by step, and what each step waits for.
 import { useState } from 'react'
 import { cli } from '../../api/operate'
-import { asError } from '../../api/http'
 import type { Service, ServicePhase, ServicePlan, ServiceStep } from '../../api/types'
 import { Ago } from '../../design/ago'
 import { Cli } from '../../design/cli'
 import type { Question } from '../../design/confirm'
-import { ErrorBox, None, Skeleton } from '../../design/feedback'
+import { None, QueryError, Skeleton } from '../../design/feedback'
 import { Bar } from '../../design/meter'
 import { Glyph } from '../../design/state'
 import { count, label } from '../../format'
@@ -25,8 +24,7 @@ export default function Plans({ service: s }: PanelProps) {
   const [ask, dialog] = useAsk(s)
   const [starting, setStarting] = useState<ServicePlan | null>(null)
   const refused = useRefusal('Controlling a plan', 'write', '/apps', s.id)
-  if (found.isError)
-    return <ErrorBox title="Could not load the plans" error={asError(found.error)} retry={() => void found.refetch()} />
+  if (found.isError) return <QueryError title="Could not load the plans" query={found} />
   if (!found.data) return <Skeleton rows={5} />
   const all = ordered(found.data)
   const open = show ?? (all.find(underWay) ?? all.find(p => p.startedAt))?.name

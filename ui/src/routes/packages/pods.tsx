@@ -1,9 +1,8 @@
 // The instances of a service that consists of several pods. The page of a pod has its logs, files and use.
 import { useState } from 'react'
 import { Link } from '@tanstack/react-router'
-import { asError } from '../../api/http'
 import type { ServicePod } from '../../api/types'
-import { ErrorBox, None, Skeleton } from '../../design/feedback'
+import { None, QueryError, Skeleton } from '../../design/feedback'
 import { Glyph } from '../../design/state'
 import { count } from '../../format'
 import { useRefusal } from '../../session'
@@ -20,10 +19,7 @@ export default function Pods({ service: s }: PanelProps) {
   const [ask, dialog] = useAsk(s)
   const [all, setAll] = useState(false)
   const refused = useRefusal('Restarting or replacing an instance', 'write', '/apps', s.id)
-  if (found.isError)
-    return (
-      <ErrorBox title="Could not load the instances" error={asError(found.error)} retry={() => void found.refetch()} />
-    )
+  if (found.isError) return <QueryError title="Could not load the instances" query={found} />
   const pods = found.data
   if (!pods) return <Skeleton rows={4} />
   const may = refused === '' /* the head of the page says why */ && s.state !== 'deleting'

@@ -8,7 +8,7 @@ import { Choice } from '../../design/choice'
 import { Cli } from '../../design/cli'
 import { Confirm, type Question } from '../../design/confirm'
 import { Dialog } from '../../design/dialog'
-import { ErrorBox, Refusal, say, Skeleton } from '../../design/feedback'
+import { ErrorBox, QueryError, Refusal, say, Skeleton } from '../../design/feedback'
 import { Glyph } from '../../design/state'
 import { count } from '../../format'
 import { useRefusal } from '../../session'
@@ -31,14 +31,7 @@ export function Repositories() {
       client.invalidateQueries({ queryKey: ['repositories'] }),
       client.invalidateQueries({ queryKey: ['packages'] }),
     ])
-  if (found.isError)
-    return (
-      <ErrorBox
-        title="Could not load the repositories"
-        error={asError(found.error)}
-        retry={() => void found.refetch()}
-      />
-    )
+  if (found.isError) return <QueryError title="Could not load the repositories" query={found} />
   if (!found.data) return <Skeleton rows={3} />
   const removing = (r: Repository): Question => ({
     title: `Remove ${r.name}?`,

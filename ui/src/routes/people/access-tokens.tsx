@@ -1,13 +1,12 @@
 // The tokens with which programs act as a user.
 import { useState } from 'react'
 import { useQuery } from '@tanstack/react-query'
-import { asError } from '../../api/http'
 import { accessTokens, createAccessToken, peopleCli, revokeAccessToken } from '../../api/people'
 import type { AccessToken } from '../../api/types'
 import { Cli } from '../../design/cli'
 import { Confirm, type Question } from '../../design/confirm'
 import { Dialog } from '../../design/dialog'
-import { ErrorBox, say, Skeleton } from '../../design/feedback'
+import { QueryError, say, Skeleton } from '../../design/feedback'
 import { useRefusal } from '../../session'
 import { inWords, parseGrants } from './access'
 import { GrantLines, Name, useChanged } from './fields'
@@ -42,9 +41,7 @@ export function AccessTokens({ self, find }: { self: string; find: string }) {
           New token
         </button>
       </div>
-      {found.isError && (
-        <ErrorBox title="Could not load the tokens" error={asError(found.error)} retry={() => void found.refetch()} />
-      )}
+      {found.isError && <QueryError title="Could not load the tokens" query={found} />}
       {found.isPending && <Skeleton rows={2} />}
       {found.data?.items.length === 0 && <p className="muted">No tokens yet. CI and Prometheus log in with one.</p>}
       <ul className="rows">

@@ -6,7 +6,7 @@ import { peopleCli, removeGroup, saveGroup, signOn, userGroups } from '../../api
 import type { UserGroup } from '../../api/types'
 import { Cli } from '../../design/cli'
 import { Confirm, type Question } from '../../design/confirm'
-import { ErrorBox, say, Skeleton } from '../../design/feedback'
+import { ErrorBox, QueryError, say, Skeleton } from '../../design/feedback'
 import { useRefusal } from '../../session'
 import { grantEdits, grantText, inWords, linesOf, parseGrants, without } from './access'
 import { GrantLines, Lines, Name, useChanged } from './fields'
@@ -49,9 +49,7 @@ export function Groups({ find }: { find: string }) {
           </button>
         )}
       </div>
-      {found.isError && (
-        <ErrorBox title="Could not load the groups" error={asError(found.error)} retry={() => void found.refetch()} />
-      )}
+      {found.isError && <QueryError title="Could not load the groups" query={found} />}
       {found.isPending && <Skeleton rows={2} />}
       {found.data?.items.length === 0 && (
         <p className="muted">No user groups yet. A group gives its permissions to all its members.</p>

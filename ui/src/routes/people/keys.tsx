@@ -1,11 +1,11 @@
 // The cluster's keys, and their rotation.
 import { useEffect, useState } from 'react'
 import { useQuery, useQueryClient } from '@tanstack/react-query'
-import { asError, get, post } from '../../api/http'
+import { get, post } from '../../api/http'
 import type { DryRun, Keys as Status } from '../../api/types'
 import { Cli } from '../../design/cli'
 import { Confirm, type Question } from '../../design/confirm'
-import { ErrorBox, Skeleton } from '../../design/feedback'
+import { QueryError, Skeleton } from '../../design/feedback'
 import { foreseen } from '../../design/foreseen'
 import { until } from '../../format'
 import { useRefusal } from '../../session'
@@ -80,9 +80,7 @@ function Card() {
           </button>
         )}
       </div>
-      {found.isError && (
-        <ErrorBox title="Could not load the keys" error={asError(found.error)} retry={() => void found.refetch()} />
-      )}
+      {found.isError && <QueryError title="Could not load the keys" query={found} />}
       {found.isPending && <Skeleton rows={2} />}
       {k && (
         <>

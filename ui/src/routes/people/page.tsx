@@ -1,12 +1,11 @@
 // Who may use the cluster, and the tokens with which machines join it.
 import { useState } from 'react'
 import { useQuery, useQueryClient } from '@tanstack/react-query'
-import { asError } from '../../api/http'
 import { peopleCli, removeUser, users } from '../../api/people'
 import type { User } from '../../api/types'
 import { Ago } from '../../design/ago'
 import { Confirm, type Question } from '../../design/confirm'
-import { ErrorBox, Refusal, say, Skeleton } from '../../design/feedback'
+import { QueryError, Refusal, say, Skeleton } from '../../design/feedback'
 import { Icon } from '../../design/icons'
 import { useRefusal, useSession } from '../../session'
 import { grantText, inWords } from './access'
@@ -122,9 +121,7 @@ function Users({ find }: { find: string }) {
           </button>
         )}
       </div>
-      {found.isError && (
-        <ErrorBox title="Could not load the users" error={asError(found.error)} retry={() => void found.refetch()} />
-      )}
+      {found.isError && <QueryError title="Could not load the users" query={found} />}
       {found.isPending && <Skeleton rows={3} />}
       <ul className="rows">
         {shown.slice(0, most).map(u => (

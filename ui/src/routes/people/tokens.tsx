@@ -8,7 +8,7 @@ import { Choice } from '../../design/choice'
 import { Cli } from '../../design/cli'
 import { Confirm, type Question } from '../../design/confirm'
 import { Dialog } from '../../design/dialog'
-import { ErrorBox, say, Skeleton } from '../../design/feedback'
+import { ErrorBox, QueryError, say, Skeleton } from '../../design/feedback'
 import { until } from '../../format'
 import { useRefusal } from '../../session'
 
@@ -41,13 +41,7 @@ export function Tokens() {
           </button>
         )}
       </div>
-      {found.isError && (
-        <ErrorBox
-          title="Could not load the join tokens"
-          error={asError(found.error)}
-          retry={() => void found.refetch()}
-        />
-      )}
+      {found.isError && <QueryError title="Could not load the join tokens" query={found} />}
       {found.isPending && <Skeleton rows={2} />}
       {found.data?.items.length === 0 && <p className="muted">No join tokens. Machines need one to join.</p>}
       <ul className="rows">

@@ -4,7 +4,7 @@ import { useQuery } from '@tanstack/react-query'
 import { asError } from '../../api/http'
 import type { Service } from '../../api/types'
 import { Diff } from '../../design/diff'
-import { ErrorBox, Refusal, say, Skeleton } from '../../design/feedback'
+import { ErrorBox, QueryError, Refusal, say, Skeleton } from '../../design/feedback'
 import { useFocusBack } from '../../design/focus'
 import { differences, patchOf } from '../../forms/document'
 import { useRefusal } from '../../session'
@@ -73,7 +73,7 @@ function Current({ service: s, edit }: { service: Service; edit: () => void }) {
       </div>
       <Refusal id="config-refused" why={refused || theirs} />
       {now.error ? (
-        <ErrorBox title="Could not load the definition" error={asError(now.error)} retry={() => void now.refetch()} />
+        <QueryError title="Could not load the definition" query={now} />
       ) : now.data ? (
         <Definition doc={now.data} />
       ) : (

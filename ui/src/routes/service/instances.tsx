@@ -7,8 +7,7 @@ import { Ago } from '../../design/ago'
 import { Confirm, type Question } from '../../design/confirm'
 import { None, Refusal } from '../../design/feedback'
 import { Grid, type Column } from '../../design/grid'
-import { State } from '../../design/state'
-import { stateOf, useRank } from '../../design/words'
+import { useStateColumn } from '../../design/state'
 import { cpus, exitText, mib, shortTask } from '../../format'
 import { useRefusal } from '../../session'
 import { useSelection } from '../bulk/selection'
@@ -123,7 +122,7 @@ function useColumns(
   ended: readonly Task[],
   end: ((t: Task) => void) | null,
 ): Column<Task>[] {
-  const rank = useRank('task'),
+  const state = useStateColumn('task', '106px'),
     node = useNode()
   const now = useTasksNow(useMemo(() => [...new Set(live.flatMap(t => t.node ?? []))].sort(), [live]))
   const failures = useMemo(() => {
@@ -140,13 +139,7 @@ function useColumns(
         undefined,
       )
   const all: (Column<Task> | false)[] = [
-    {
-      key: 'state',
-      title: 'State',
-      width: '106px',
-      sort: t => rank(stateOf(t)),
-      cell: t => <State of="task" word={stateOf(t)} />,
-    },
+    state,
     id,
     mixed && {
       key: 'version',
@@ -269,17 +262,11 @@ function Containers({ of: t }: { of: Task }) {
 }
 
 function useEndedColumns(): Column<Task>[] {
-  const rank = useRank('task'),
+  const state = useStateColumn('task', '106px'),
     node = useNode()
   return useMemo(
-    () => [
-      {
-        key: 'state',
-        title: 'State',
-        width: '106px',
-        sort: t => rank(stateOf(t)),
-        cell: t => <State of="task" word={stateOf(t)} />,
-      },
+    (): Column<Task>[] => [
+      state,
       id,
       node,
       {
@@ -298,6 +285,6 @@ function useEndedColumns(): Column<Task>[] {
         cell: t => <span title={reasonOf(t)}>{reasonOf(t) || dash}</span>,
       },
     ],
-    [rank, node],
+    [state, node],
   )
 }

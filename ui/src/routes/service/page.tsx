@@ -3,7 +3,7 @@ import { lazy, Suspense, useEffect, useState, type ComponentType } from 'react'
 import { Link, useNavigate, useParams } from '@tanstack/react-router'
 import type { Service } from '../../api/types'
 import { Confirm, type Question } from '../../design/confirm'
-import { Denied, Refusal, Skeleton } from '../../design/feedback'
+import { Placeholder, Refusal, Skeleton } from '../../design/feedback'
 import { Mark } from '../../design/sheet'
 import { State } from '../../design/state'
 import { Tabs } from '../../design/tabs'
@@ -64,21 +64,8 @@ export function ServicePage() {
   const service = useTopic('services').find(s => s.id === id)
   const complete = useComplete()
   const denied = useDenied('services')
-  if (denied)
-    return (
-      <div className="screen">
-        <h1>{id}</h1>
-        <Denied what="apps" why={denied} />
-      </div>
-    )
-  if (service) return <Page key={id} service={service} />
-  if (!complete)
-    return (
-      <div className="screen">
-        <h1>{id}</h1>
-        <Skeleton rows={8} />
-      </div>
-    )
+  if (service && !denied) return <Page key={id} service={service} />
+  if (denied || !complete) return <Placeholder title={id} what="apps" denied={denied} />
   return <Missing key={id} id={id} />
 }
 

@@ -2,13 +2,12 @@
 import type { ReactNode } from 'react'
 import { useQuery } from '@tanstack/react-query'
 import { Link } from '@tanstack/react-router'
-import { asError } from '../../api/http'
 import { endpoints } from '../../api/operate'
 import { outlineOf, type Outline } from '../../api/outlines'
 import { vips } from '../../api/traffic'
 import type { App, Task } from '../../api/types'
 import { Ago } from '../../design/ago'
-import { ErrorBox, None } from '../../design/feedback'
+import { None, QueryError } from '../../design/feedback'
 import { Loaded, Mark, Sentence } from '../../design/sheet'
 import { State } from '../../design/state'
 import { stateOf, useRank } from '../../design/words'
@@ -54,13 +53,7 @@ function Cards({ service: s }: PanelProps) {
   )
   return (
     <div className="summary">
-      {query.error && (
-        <ErrorBox
-          title="Could not load the definitions"
-          error={asError(query.error)}
-          retry={() => void query.refetch()}
-        />
-      )}
+      {query.error && <QueryError title="Could not load the definitions" query={query} />}
       <Trends service={s} />
       {planned && <Figures id={s.id} />}
       <div className="summary-cards">

@@ -1,10 +1,9 @@
 // The versions of a definition: when each was made, by whom, and what it changed.
 import { useQueries, useQuery, type UseQueryOptions } from '@tanstack/react-query'
 import * as apps from '../../api/apps'
-import { asError } from '../../api/http'
 import type { Service } from '../../api/types'
 import { Ago } from '../../design/ago'
-import { ErrorBox } from '../../design/feedback'
+import { QueryError } from '../../design/feedback'
 import { differences, type Doc } from '../../forms/document'
 import { useRefusal } from '../../session'
 import { titleOf } from './names'
@@ -58,9 +57,7 @@ export function Versions({
   return (
     <nav className="versions" aria-label="Versions">
       <h2>Versions</h2>
-      {all.error && (
-        <ErrorBox title="Could not load the versions" error={asError(all.error)} retry={() => void all.refetch()} />
-      )}
+      {all.error && <QueryError title="Could not load the versions" query={all} />}
       <ul>
         {list.map((version, i) => (
           <li key={version}>

@@ -1,5 +1,5 @@
 // Teams: who is in them, and what they use of their quotas.
-import { useId, useState } from 'react'
+import { useState } from 'react'
 import { useQuery } from '@tanstack/react-query'
 import { quote } from '../../api/calls'
 import * as teams from '../../api/teams'
@@ -7,6 +7,7 @@ import type { Limit, Team } from '../../api/types'
 import { Confirm, type Question } from '../../design/confirm'
 import { None } from '../../design/feedback'
 import { dash, Loaded, Table } from '../../design/sheet'
+import { useFields } from '../../forms/use-fields'
 import { useRefusal, useSomewhere } from '../../session'
 import { amounts } from './amounts'
 import { every } from './framework'
@@ -102,8 +103,7 @@ const removal = ({ name }: Team): Question => ({
 
 // TeamForm creates a team, or changes the one that it is given.
 function TeamForm({ team, close }: { team: Team | undefined; close: () => void }) {
-  const id = useId(),
-    had = team?.members ?? []
+  const had = team?.members ?? []
   const { cpus, mem, ...others }: Limit = team?.limit ?? {}
   const first = {
     name: team?.name ?? '',
@@ -111,7 +111,7 @@ function TeamForm({ team, close }: { team: Team | undefined; close: () => void }
     mem: mem === undefined ? '' : String(mem / 1024),
     members: had.join(' '),
   }
-  const [form, setForm] = useState(first)
+  const [form, field] = useFields(first)
   const members = form.members.split(/[\s,]+/).filter(Boolean)
   const add = members.filter(m => !had.includes(m)),
     drop = had.filter(m => !members.includes(m))
@@ -128,19 +128,6 @@ function TeamForm({ team, close }: { team: Team | undefined; close: () => void }
     ...add.map(m => ` --member ${quote(m)}`),
     ...drop.map(m => ` --remove-member ${quote(m)}`),
   ].join('')
-  const field = (key: keyof typeof form, label: string, hint: string) => (
-    <div className="field">
-      <label htmlFor={id + key}>{label}</label>
-      <input
-        id={id + key}
-        value={form[key]}
-        placeholder={hint}
-        onChange={e => setForm({ ...form, [key]: e.target.value })}
-        autoComplete="off"
-        spellCheck={false}
-      />
-    </div>
-  )
   const question: Question = {
     title: team ? `Edit team ${team.name}` : 'New team',
     act: team ? 'Save' : 'Create',
