@@ -17,7 +17,7 @@ import (
 
 // startRoute is where a master asks the others after each start whether they
 // know of a later one. If they do, its data directory is an old copy and its
-// vote must not count. See docs/design/consensus.md.
+// vote must not count. See docs/design/cluster.md#consensus.
 const startRoute = "/dcos/v1/internal/masters/start"
 
 // start identifies one start of a master.

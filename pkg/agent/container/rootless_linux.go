@@ -28,7 +28,7 @@ import (
 
 // Without root, an image's shim starts in a user namespace that has one user and one
 // group: the task's, which are the agent's outside. Shim and helper have all capabilities
-// there, and work as they do for root. See docs/design/rootless.md.
+// there, and work as they do for root. See docs/design/agents.md#images-without-root.
 
 // probeRootless finds out whether images run without root, and records that in r.caps.
 func (r *Runtime) probeRootless() {

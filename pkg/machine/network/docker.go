@@ -8,7 +8,7 @@ import (
 )
 
 // Docker sets the policy of iptables' chain FORWARD to DROP, and no other table can accept what
-// that one drops. So FORWARD gets a last rule, which leads to this chain (docs/design/bridge.md):
+// that one drops. So FORWARD gets a last rule, which leads to this chain (docs/design/traffic.md#task-networks):
 //
 //	-o BRIDGE -j RETURN                                        (for each of Docker's)
 //	-i TASKS -j ACCEPT

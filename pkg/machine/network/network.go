@@ -17,7 +17,7 @@
 //
 // There is no bridge. Each pair of interfaces is a link between two hosts, and the
 // machine routes. So tasks cannot see or answer each other's packets, and the kernel's
-// filtering of bridges makes no difference (docs/design/bridge.md and overlay.md).
+// filtering of bridges makes no difference (docs/design/traffic.md#task-networks and #the-overlay).
 //
 // Config.Dir contains these files:
 //

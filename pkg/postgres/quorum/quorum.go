@@ -6,7 +6,7 @@
 // election begins.
 //
 // There are no messages: each supervisor publishes a Status and reads those of the others, which
-// may be of any age. The package has no effects. docs/design/postgres.md gives the reasons.
+// may be of any age. The package has no effects. docs/design/data.md#postgresqls-failover gives the reasons.
 package quorum
 
 import (
