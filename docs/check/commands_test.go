@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/dcos-go/dcos/pkg/cli"
+	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 )
 
 const shellWord = `(?:'[^']*'|"[^"]*"|\$\([^)]*\)|[^\s'"|&;<>()])+`
@@ -38,7 +39,7 @@ func calls(script string) (all [][]string) {
 
 // find returns the command that a command line names, and the rest of the line.
 func find(args ...string) (*cobra.Command, []string, error) {
-	tree, args := cli.Commands(&cli.Env{Args: args})
+	tree, args := cli.Commands(&cmdline.Env{Args: args})
 	tree.InitDefaultHelpCmd()
 	tree.InitDefaultCompletionCmd()
 	return tree.Find(args)

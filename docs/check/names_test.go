@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dcos-go/dcos/pkg/cli"
+	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/config"
 )
 
@@ -58,7 +59,7 @@ func routed(t *testing.T) func(string) bool {
 
 func TestNamesInCodeSpansExist(t *testing.T) {
 	words, tests, makefile := programWords(t), readAll(t, `^(pkg|installer|packages|ui|integration)/.*_test\.go$`), read(t, "Makefile")
-	tree, _ := cli.Commands(&cli.Env{})
+	tree, _ := cli.Commands(&cmdline.Env{})
 	tree.InitDefaultHelpFlag()
 	external := strings.Fields(read(t, "docs/check/facts/external.txt"))
 	kinds := map[string]struct {

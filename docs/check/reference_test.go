@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/dcos-go/dcos/pkg/cli"
+	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/config"
 )
 
@@ -34,7 +35,7 @@ func TestReferencesAreCurrent(t *testing.T) {
 }
 
 func commandReference() string {
-	tree, _ := cli.Commands(&cli.Env{})
+	tree, _ := cli.Commands(&cmdline.Env{})
 	var b strings.Builder
 	b.WriteString("# Commands\n\n`dcos COMMAND --help` prints the same text, and `dcos completion --help` explains shell completion.\n" +
 		"[Exit codes](api.md#scripting-the-command-line) are in the API overview.\n\n| command | purpose |\n|---|---|\n")

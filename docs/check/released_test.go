@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/dcos-go/dcos/pkg/cli"
+	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/config"
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
@@ -54,7 +55,7 @@ var (
 // surface returns a sorted line for each name that scripts and programs may rely on. The
 // routes are those of the reference, which an integration test compares with a master's.
 func surface(t *testing.T) []string {
-	tree, _ := cli.Commands(&cli.Env{})
+	tree, _ := cli.Commands(&cmdline.Env{})
 	out := commandSurface(tree)
 	for _, k := range config.Keys() {
 		for _, role := range k.Roles {

@@ -7,13 +7,14 @@ import (
 	"testing"
 
 	"github.com/dcos-go/dcos/pkg/cli"
+	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/manifest"
 )
 
 func TestReferencesAreCurrentForSchemas(t *testing.T) {
 	for _, kind := range append(manifest.Kinds(), manifest.AllKinds) {
 		var text bytes.Buffer
-		if code := cli.Run(t.Context(), &cli.Env{Args: []string{"schema", string(kind)}, Out: &text, Err: &text}); code != 0 {
+		if code := cli.Run(t.Context(), &cmdline.Env{Args: []string{"schema", string(kind)}, Out: &text, Err: &text}); code != 0 {
 			t.Fatal(text.String())
 		}
 		name := "docs/reference/schemas/" + string(kind) + ".json"

@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/client"
 )
 
@@ -17,7 +18,7 @@ const bridged = `{"id":"/web","cpus":1,"instances":0,"env":{"A":"1","B":"2"},"re
 
 func (w *world) app(id string) client.App {
 	w.t.Helper()
-	out, _ := w.run(exitOK, "", "marathon", "app", "show", id)
+	out, _ := w.run(cmdline.ExitOK, "", "marathon", "app", "show", id)
 	var a client.App
 	if err := json.Unmarshal([]byte(out), &a); err != nil {
 		w.t.Fatal(err)
@@ -31,7 +32,7 @@ func TestAnUpdateOfAnAppChangesExactlyWhatItNames(t *testing.T) {
 	w := newWorld(t, false)
 	w.attach()
 	w.live()
-	w.run(exitOK, bridged, "marathon", "app", "add")
+	w.run(cmdline.ExitOK, bridged, "marathon", "app", "add")
 	for _, tt := range []struct {
 		name, in string
 		args     []string
@@ -62,19 +63,19 @@ func TestAnUpdateOfAnAppChangesExactlyWhatItNames(t *testing.T) {
 		want := w.app("/web")
 		tt.change(&want)
 		args := append([]string{"marathon", "app", "update", "/web"}, tt.args...)
-		tried, _ := w.run(exitOK, tt.in, append(args, "--dry-run")...)
+		tried, _ := w.run(cmdline.ExitOK, tt.in, append(args, "--dry-run")...)
 		if fields := strings.TrimSpace(strings.TrimPrefix(tt.said, "Changed: ")); fields == "nothing" {
 			contains(t, tried, "leave app /web unchanged")
 		} else {
 			contains(t, tried, "change these fields of /web: "+fields+"\n")
 		}
-		_, said := w.run(exitOK, tt.in, args...)
+		_, said := w.run(cmdline.ExitOK, tt.in, args...)
 		contains(t, said, tt.said)
 		if d := cmp.Diff(want, w.app("/web")); d != "" {
 			t.Errorf("%s: differs:\n%s", tt.name, d)
 		}
 	}
-	_, errs := w.run(exitFailed, `{"env":{"A":"1","A":"2"}}`, "marathon", "app", "update", "/web")
+	_, errs := w.run(cmdline.ExitFailed, `{"env":{"A":"1","A":"2"}}`, "marathon", "app", "update", "/web")
 	contains(t, errs, `"A" is given twice`)
 }
 
@@ -83,7 +84,7 @@ func TestLabelsWithoutEffectAreSaidWhenAnAppIsAdded(t *testing.T) {
 	w := newWorld(t, false)
 	w.attach()
 	w.live()
-	_, errs := w.run(exitOK, `{"id":"/vip","cmd":"sleep 1","instances":0,"portDefinitions":[{"port":0,"labels":{"VIP_0":"/vip"}}]}`, "marathon", "app", "add")
+	_, errs := w.run(cmdline.ExitOK, `{"id":"/vip","cmd":"sleep 1","instances":0,"portDefinitions":[{"port":0,"labels":{"VIP_0":"/vip"}}]}`, "marathon", "app", "add")
 	contains(t, errs, `Warning: /vip: label "VIP_0" has no effect`)
 }
 
@@ -92,78 +93,38 @@ func TestAppsStartStopRestartAndShow(t *testing.T) {
 	w := newWorld(t, false)
 	w.attach()
 	w.live()
-	w.run(exitOK, clock, "marathon", "app", "add", "-")
+	w.run(cmdline.ExitOK, clock, "marathon", "app", "add", "-")
 	var app client.App
-	out, _ := w.run(exitOK, "", "marathon", "app", "show", "clock")
+	out, _ := w.run(cmdline.ExitOK, "", "marathon", "app", "show", "clock")
 	if err := json.Unmarshal([]byte(out), &app); err != nil || app.ID != "/clock" || app.TasksRunning != 1 {
 		t.Errorf("show: %v, %s", err, out)
 	}
-	w.run(exitOK, "", "marathon", "app", "update", "clock", "cmd=true", `env={"A": "b"}`)
-	out, _ = w.run(exitOK, "", "marathon", "app", "show", "clock", "--app-version", "-1")
+	w.run(cmdline.ExitOK, "", "marathon", "app", "update", "clock", "cmd=true", `env={"A": "b"}`)
+	out, _ = w.run(cmdline.ExitOK, "", "marathon", "app", "show", "clock", "--app-version", "-1")
 	contains(t, out, "while sleep 1")
-	out, _ = w.run(exitOK, "", "marathon", "app", "show", "clock")
+	out, _ = w.run(cmdline.ExitOK, "", "marathon", "app", "show", "clock")
 	contains(t, out, `"cmd": "true"`, `"A": "b"`)
 	var versions []string
-	out, _ = w.run(exitOK, "", "marathon", "app", "version", "list", "clock", "--max-count", "2")
+	out, _ = w.run(cmdline.ExitOK, "", "marathon", "app", "version", "list", "clock", "--max-count", "2")
 	if err := json.Unmarshal([]byte(out), &versions); err != nil || len(versions) != 2 {
 		t.Errorf("versions: %v, %s", err, out)
 	}
 	before := taskIDs(w)
-	w.run(exitOK, "", "marathon", "app", "restart", "clock")
+	w.run(cmdline.ExitOK, "", "marathon", "app", "restart", "clock")
 	if after := taskIDs(w); slices.Equal(before, after) {
 		t.Errorf("a restart kept the tasks %v", after)
 	}
-	_, errs := w.run(exitOK, "", "marathon", "app", "stop", "clock")
+	_, errs := w.run(cmdline.ExitOK, "", "marathon", "app", "stop", "clock")
 	contains(t, errs, "0 of 0 running")
-	_, errs = w.run(exitOK, "", "marathon", "app", "stop", "clock")
+	_, errs = w.run(cmdline.ExitOK, "", "marathon", "app", "stop", "clock")
 	contains(t, errs, "already stopped")
-	w.run(exitOK, "", "marathon", "app", "start", "clock", "2")
-	_, errs = w.run(exitOK, "", "marathon", "app", "start", "clock")
+	w.run(cmdline.ExitOK, "", "marathon", "app", "start", "clock", "2")
+	_, errs = w.run(cmdline.ExitOK, "", "marathon", "app", "start", "clock")
 	contains(t, errs, "already started, with 2 instances; to scale it: dcos marathon app update /clock instances=N")
-	out, _ = w.run(exitOK, "", "marathon", "task", "list", "clock", "--json")
+	out, _ = w.run(cmdline.ExitOK, "", "marathon", "task", "list", "clock", "--json")
 	contains(t, out, `"appId": "/clock"`)
-	out, _ = w.run(exitOK, "", "marathon", "app", "kill", "clock")
+	out, _ = w.run(cmdline.ExitOK, "", "marathon", "app", "kill", "clock")
 	if n := strings.Count(out, "clock.instance"); n != 2 {
 		t.Errorf("%d killed, want 2: %s", n, out)
-	}
-}
-
-func FuzzFields(f *testing.F) {
-	f.Add("instances=3")
-	f.Add("cmd=true")
-	f.Add(`env={"a":"b"}`)
-	f.Add("=")
-	f.Fuzz(func(t *testing.T, pair string) {
-		fields, err := parseFields([]string{pair})
-		if err != nil {
-			return
-		}
-		doc, err := json.Marshal(fields)
-		if err != nil {
-			t.Fatalf("%q becomes %q, which is not JSON: %v", pair, fields, err)
-		}
-		var back map[string]json.RawMessage
-		if err := json.Unmarshal(doc, &back); err != nil || len(back) != 1 {
-			t.Fatalf("%q becomes %s: %v", pair, doc, err)
-		}
-	})
-}
-
-func TestFieldsAreJSONOrText(t *testing.T) {
-	t.Parallel()
-	got, err := parseFields([]string{"instances=3", "cmd=true", `env={"A":"b"}`, "labels=x y", "id=7"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	text := map[string]string{}
-	for name, value := range got {
-		text[name] = string(value)
-	}
-	want := map[string]string{"instances": "3", "cmd": `"true"`, "env": `{"A":"b"}`, "labels": `"x y"`, "id": `"7"`}
-	if d := cmp.Diff(want, text); d != "" {
-		t.Errorf("(-want +got)\n%s", d)
-	}
-	if _, err := parseFields([]string{"a=1", "a=2"}); err == nil || !strings.Contains(err.Error(), "given twice") {
-		t.Errorf("a field given twice was accepted, or the error is another: %v", err)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -40,7 +41,7 @@ func (w scaledWorld) scaleTo(n uint32) {
 // leaves runs a command, and checks the instances that the app wants afterwards.
 func (w scaledWorld) leaves(want string, in string, args ...string) string {
 	w.t.Helper()
-	out, errs := w.run(exitOK, in, args...)
+	out, errs := w.run(cmdline.ExitOK, in, args...)
 	got := fmt.Sprint(w.app().Instances)
 	if a := w.app(); a.Asleep() {
 		got = "asleep"
@@ -66,14 +67,14 @@ func TestEfficiencyNoWriteFightsTheScaler(t *testing.T) {
 	w := newScaledWorld(t, "/shop/web")
 	const doc = `{"id":"/shop/web","cmd":"serve 1","cpus":0.1,"instances":3,"autoscale": {"min": 2, "max": 50, "requests": 100}}`
 	contains(t, w.leaves("3", "", "apply", w.file(doc)), "counts nothing until the app has routes")
-	saved, _ := w.run(exitOK, "", "marathon", "app", "show", "/shop/web")
+	saved, _ := w.run(cmdline.ExitOK, "", "marathon", "app", "show", "/shop/web")
 	first := w.app().Version
 	w.scaleTo(7)
 	w.leaves("7", "", "diff", w.file(doc))
 	w.leaves("7", "", "apply", w.file(doc))
 	w.leaves("7", "", "apply", w.file(saved))
 	w.leaves("7", doc, "marathon", "app", "update", "/shop/web")
-	exported, _ := w.run(exitOK, "", "export")
+	exported, _ := w.run(cmdline.ExitOK, "", "export")
 	if contains(t, exported, "autoscale"); strings.Contains(exported, "instances") || w.app().Version != first {
 		t.Errorf("a new version, or a number of instances in the export:\n%s", exported)
 	}
@@ -92,7 +93,7 @@ func TestAScaledAppIsScaledAndSuspendedByHand(t *testing.T) {
 	const doc = `{"id":"/shop/web","cmd":"serve","cpus":0.1,"autoscale":{"min":2,"max":10,"cpu":70}}`
 	w.leaves("2", doc, "marathon", "app", "add")
 	w.leaves("6", "", "scale", "/shop/web", "6")
-	_, errs := w.run(exitFailed, "", "scale", "/shop/web", "11")
+	_, errs := w.run(cmdline.ExitFailed, "", "scale", "/shop/web", "11")
 	contains(t, errs, "autoscale keeps 2 to 10", "dcos autoscale set /shop/web")
 	contains(t, w.leaves("10", "", "scale", "/shop", "--by", "2"), "gets 10 instances, not 12")
 	w.leaves("suspended", "", "scale", "/shop", "--by", "0")
@@ -128,7 +129,7 @@ func TestAPodIsScaledLikeAnApp(t *testing.T) {
 	t.Parallel()
 	w := newScaledWorld(t, "/pod")
 	w.leaves("1", `{"id":"/pod","containers":[{"name":"a","exec":{"command":{"shell":"serve"}},"resources":{"cpus":0.1,"mem":8}}]}`, "marathon", "pod", "add")
-	w.run(exitNotFound, "", "autoscale", "show", "/pod")
+	w.run(cmdline.ExitNotFound, "", "autoscale", "show", "/pod")
 	contains(t, w.leaves("1", "", "autoscale", "set", "pod", "--min", "2", "--max", "6", "--cpu", "60", "--dry-run"), "between 2 and 6 instances, beginning with 2")
 	w.leaves("2", "", "autoscale", "set", "pod", "--min", "2", "--max", "6", "--cpu", "60", "--calm", "90s")
 	w.leaves("4", "", "scale", "/pod", "4", "--force")
@@ -140,10 +141,10 @@ func TestAPodIsScaledLikeAnApp(t *testing.T) {
 	if err := json.Unmarshal([]byte(w.leaves("5", "", "autoscale", "list", "--json")), &all); err != nil || len(all) != 1 || all[0].Rule.CPU != 60 {
 		t.Errorf("the list: %+v, %v", all, err)
 	}
-	_, errs := w.run(exitFailed, "", "autoscale", "set", "/pod", "--min", "7")
+	_, errs := w.run(cmdline.ExitFailed, "", "autoscale", "set", "/pod", "--min", "7")
 	contains(t, errs, "expected at most max, which is 6")
-	w.run(exitUsage, "", "autoscale", "set", "/pod")
-	w.run(exitUsage, "", "autoscale", "set", "/pod", "--metric-name", "jobs")
+	w.run(cmdline.ExitUsage, "", "autoscale", "set", "/pod")
+	w.run(cmdline.ExitUsage, "", "autoscale", "set", "/pod", "--metric-name", "jobs")
 	w.leaves("5", "", "autoscale", "off", "/pod")
 	w.leaves("5", "", "rollback", "/pod")
 	if w.app().Autoscale == nil {

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/client"
 )
 
@@ -13,7 +14,7 @@ func carefulWorld(t *testing.T) *world {
 	w := newWorld(t, false)
 	w.attach()
 	w.live()
-	_, errs := w.run(exitOK, `{"id":"/web","cmd":"serve 1","cpus":0.1,"instances":2,"upgradeStrategy":{"canary":{},"rollback":{"stableSeconds":0}}}`, "marathon", "app", "add")
+	_, errs := w.run(cmdline.ExitOK, `{"id":"/web","cmd":"serve 1","cpus":0.1,"instances":2,"upgradeStrategy":{"canary":{},"rollback":{"stableSeconds":0}}}`, "marathon", "app", "add")
 	contains(t, errs, "the app has no routes")
 	return w
 }
@@ -21,9 +22,9 @@ func carefulWorld(t *testing.T) *world {
 func TestACanaryThatWaitsForAPersonSaysSoAndIsPromotedOrRolledBack(t *testing.T) {
 	t.Parallel()
 	w := carefulWorld(t)
-	out, _ := w.run(exitOK, "", "marathon", "app", "update", "/web", "cmd=serve 2", "--dry-run")
+	out, _ := w.run(cmdline.ExitOK, "", "marathon", "app", "update", "/web", "cmd=serve 2", "--dry-run")
 	contains(t, out, "first run 1 new instance of /web beside 2 old, until you promote")
-	_, errs := w.run(exitOK, "", "marathon", "app", "update", "/web", "cmd=serve 2")
+	_, errs := w.run(cmdline.ExitOK, "", "marathon", "app", "update", "/web", "cmd=serve 2")
 	contains(t, errs, "waits for you", "dcos marathon deployment promote /web", "dcos marathon deployment rollback /web")
 	for command, want := range map[string]string{
 		"why /web":                 "/web: 3 of 3 running\n  1 canary runs beside the old instances; the deployment waits for you",
@@ -32,42 +33,42 @@ func TestACanaryThatWaitsForAPersonSaysSoAndIsPromotedOrRolledBack(t *testing.T)
 		"marathon deployment promote /web --dry-run":  "promote the canaries of /web",
 		"marathon deployment rollback /web --dry-run": "return app /web to its last good version",
 	} {
-		out, _ = w.run(exitOK, "", strings.Fields(command)...)
+		out, _ = w.run(cmdline.ExitOK, "", strings.Fields(command)...)
 		contains(t, out, want)
 	}
-	_, errs = w.run(exitTimeout, "", "marathon", "app", "update", "/web", "cmd=serve 2", "--wait", "--timeout", "1s")
+	_, errs = w.run(cmdline.ExitTimeout, "", "marathon", "app", "update", "/web", "cmd=serve 2", "--wait", "--timeout", "1s")
 	contains(t, errs, "waits for you")
-	_, errs = w.run(exitOK, "", "marathon", "deployment", "promote", "web")
+	_, errs = w.run(cmdline.ExitOK, "", "marathon", "deployment", "promote", "web")
 	contains(t, errs, "/web: 2 of 2 running")
-	w.run(exitNotFound, "", "marathon", "deployment", "promote", "web")
+	w.run(cmdline.ExitNotFound, "", "marathon", "deployment", "promote", "web")
 
-	w.run(exitOK, "", "marathon", "app", "update", "/web", "cmd=serve 3")
-	w.run(exitOK, "", "marathon", "deployment", "rollback", "/web")
-	out, _ = w.run(exitOK, "", "why", "/web")
+	w.run(cmdline.ExitOK, "", "marathon", "app", "update", "/web", "cmd=serve 3")
+	w.run(cmdline.ExitOK, "", "marathon", "deployment", "rollback", "/web")
+	out, _ = w.run(cmdline.ExitOK, "", "why", "/web")
 	contains(t, out, "was rolled back", "because admin cancelled it")
-	out, _ = w.run(exitOK, "", "marathon", "app", "show", "/web")
+	out, _ = w.run(cmdline.ExitOK, "", "marathon", "app", "show", "/web")
 	contains(t, out, `"serve 2"`)
-	out, _ = w.run(exitOK, "", "events")
+	out, _ = w.run(cmdline.ExitOK, "", "events")
 	contains(t, out, "promoted the canary of /web")
 }
 
 func TestACommandWhoseDeploymentIsTakenBackFails(t *testing.T) {
 	t.Parallel()
 	w := carefulWorld(t)
-	_, errs := w.run(exitFailed, "", "marathon", "app", "update", "/web", "cpus=1000", `upgradeStrategy={"rollback":{"deadlineSeconds":1}}`)
+	_, errs := w.run(cmdline.ExitFailed, "", "marathon", "app", "update", "/web", "cpus=1000", `upgradeStrategy={"rollback":{"deadlineSeconds":1}}`)
 	contains(t, errs, "Error: the new version of /web was rolled back", "Why: only 0 of 1 new instance ran after 1s: no node could take", "Try: dcos why /web")
-	out, _ := w.run(exitOK, "", "status")
+	out, _ := w.run(cmdline.ExitOK, "", "status")
 	contains(t, out, "The new version of /web was rolled back")
-	out, _ = w.run(exitOK, "", "events")
+	out, _ = w.run(cmdline.ExitOK, "", "events")
 	contains(t, out, "rolled back the new version of /web")
-	w.run(exitOK, "", "marathon", "app", "update", "/web", "instances=3") // the return is not that of this command
+	w.run(cmdline.ExitOK, "", "marathon", "app", "update", "/web", "instances=3") // the return is not that of this command
 }
 
 func TestAProgramThatWaitsForADeploymentLearnsOfItsReturn(t *testing.T) {
 	t.Parallel()
 	w := carefulWorld(t)
 	e, _, _ := w.env("")
-	api, err := connect(e)
+	api, err := cmdline.Connect(e)
 	if err != nil {
 		t.Fatal(err)
 	}

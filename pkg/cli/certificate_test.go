@@ -15,6 +15,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/api/apitest"
 	"github.com/dcos-go/dcos/pkg/auth"
+	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -51,7 +52,7 @@ func TestCertificatesAreUploadedListedAndRemoved(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, false)
 	w.attach()
-	w.run(exitOK, routedApp, "marathon", "app", "add", "--no-wait")
+	w.run(cmdline.ExitOK, routedApp, "marathon", "app", "add", "--no-wait")
 	cert, key := certificateFiles(t, 10, "*.example.com", "example.com")
 	short, shortKey := certificateFiles(t, 60, "*.example.com")
 	old, oldKey := certificateFiles(t, -1, "shop.example.com")
@@ -62,17 +63,17 @@ func TestCertificatesAreUploadedListedAndRemoved(t *testing.T) {
 		"expired at":              {"--cert", old, "--key", oldKey},
 		"no name for":             {"--cert", cert, "--key", key, "--name", "My/Shop"},
 	} {
-		_, errs := w.run(exitFailed, "", append([]string{"certificate", "add"}, files...)...)
+		_, errs := w.run(cmdline.ExitFailed, "", append([]string{"certificate", "add"}, files...)...)
 		contains(t, errs, want)
 	}
-	_, errs := w.run(exitUsage, "hello", "certificate", "add", "--cert", "-")
+	_, errs := w.run(cmdline.ExitUsage, "hello", "certificate", "add", "--cert", "-")
 	contains(t, errs, "standard input holds neither")
-	said, _ := w.run(exitOK, "", "certificate", "add", "--cert", cert, "--key", key, "--dry-run")
+	said, _ := w.run(cmdline.ExitOK, "", "certificate", "add", "--cert", cert, "--key", key, "--dry-run")
 	if contains(t, said, "show it for shop.example.com"); w.cluster.View().Index() != before {
 		t.Fatal("the state has changed")
 	}
 
-	out, _ := w.run(exitOK, "", "certificate", "add", "--cert", cert, "--key", key)
+	out, _ := w.run(cmdline.ExitOK, "", "certificate", "add", "--cert", cert, "--key", key)
 	contains(t, out, "Stored uploaded:wildcard.example.com", "Edges serve it for shop.example.com")
 	for _, step := range [][2]string{
 		{"certificate list", "expiring"},
@@ -93,16 +94,16 @@ func TestCertificatesAreUploadedListedAndRemoved(t *testing.T) {
 		t.Errorf("the key is not sealed, or is shown: %v", err)
 	}
 
-	_, errs = w.run(exitConflict, "", "certificate", "add", "--cert", short, "--key", shortKey)
+	_, errs = w.run(cmdline.ExitConflict, "", "certificate", "add", "--cert", short, "--key", shortKey)
 	contains(t, errs, "is also for example.com")
-	w.run(exitOK, "", "certificate", "add", "--cert", short, "--key", shortKey, "--replace")
-	_, errs = w.run(exitFailed, "", "certificate", "renew", "wildcard.example.com")
+	w.run(cmdline.ExitOK, "", "certificate", "add", "--cert", short, "--key", shortKey, "--replace")
+	_, errs = w.run(cmdline.ExitFailed, "", "certificate", "renew", "wildcard.example.com")
 	contains(t, errs, "was uploaded")
-	_, errs = w.run(exitUsage, "", "certificate", "remove", "wildcard.example.com")
+	_, errs = w.run(cmdline.ExitUsage, "", "certificate", "remove", "wildcard.example.com")
 	contains(t, errs, "and its key", "which browsers do not trust, for shop.example.com", "--yes")
-	w.run(exitOK, "", "certificate", "remove", "wildcard.example.com", "--yes")
-	w.run(exitNotFound, "", "certificate", "remove", "wildcard.example.com", "--yes")
-	w.run(exitNotFound, "", "certificate", "ca")
+	w.run(cmdline.ExitOK, "", "certificate", "remove", "wildcard.example.com", "--yes")
+	w.run(cmdline.ExitNotFound, "", "certificate", "remove", "wildcard.example.com", "--yes")
+	w.run(cmdline.ExitNotFound, "", "certificate", "ca")
 }
 
 func TestAKeyInPlaceOfItsFileIsNotQuoted(t *testing.T) {
@@ -121,12 +122,12 @@ func TestAKeyInPlaceOfItsFileIsNotQuoted(t *testing.T) {
 		{"add", "--cert", string(key)},
 		{"acme", "--agree", "--dry-run", "--eab-id", "k", "--eab-key-file", secret[:44]},
 	} {
-		out, errs := w.run(exitUsage, "", append([]string{"certificate"}, args...)...)
+		out, errs := w.run(cmdline.ExitUsage, "", append([]string{"certificate"}, args...)...)
 		if contains(t, errs, args[len(args)-2]+" names", "not what is in it"); strings.Contains(out+errs, secret[:44]) {
 			t.Errorf("the key is quoted: %s", errs)
 		}
 	}
-	_, errs := w.run(exitUsage, "", "certificate", "add", "--cert", cert, "--key", "privkye.pem")
+	_, errs := w.run(cmdline.ExitUsage, "", "certificate", "add", "--cert", cert, "--key", "privkye.pem")
 	contains(t, errs, "privkye.pem")
 }
 
@@ -135,54 +136,54 @@ func TestACMENeedsAnAgreementAndKeepsItsAccount(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, false)
 	w.attach()
-	w.run(exitOK, routedApp, "marathon", "app", "add", "--no-wait")
+	w.run(cmdline.ExitOK, routedApp, "marathon", "app", "add", "--no-wait")
 	acme := func(code int, in, args string) (string, string) {
 		t.Helper()
 		return w.run(code, in, append([]string{"certificate", "acme", "--no-wait"}, strings.Fields(args)...)...)
 	}
-	out, _ := acme(exitOK, "", "")
+	out, _ := acme(cmdline.ExitOK, "", "")
 	contains(t, out, "ACME is off")
-	acme(exitUsage, "", "--email ops@example.com")
-	acme(exitUsage, "", "--agree --directory=")
+	acme(cmdline.ExitUsage, "", "--email ops@example.com")
+	acme(cmdline.ExitUsage, "", "--agree --directory=")
 	for _, bad := range []string{"--directory http://ca.test", "--directory https://u:p@ca.test", "--email ops", "--eab-id k", "--eab-id k --eab-key-file -"} {
-		acme(exitFailed, "!", "--agree "+bad)
+		acme(cmdline.ExitFailed, "!", "--agree "+bad)
 	}
-	out, _ = acme(exitOK, "", "--agree --dry-run")
+	out, _ = acme(cmdline.ExitOK, "", "--agree --dry-run")
 	contains(t, out, "letsencrypt.org", "order certificates for shop.example.com")
 	if _, ok := w.cluster.View().Issuer(dcos.CertificateACME); ok {
 		t.Fatal("the state has changed")
 	}
 
-	out, errs := acme(exitOK, "c2VjcmV0+w==\n", "--agree --directory https://ca.test/dir --email ops@example.com --eab-id k1 --eab-key-file -")
+	out, errs := acme(cmdline.ExitOK, "c2VjcmV0+w==\n", "--agree --directory https://ca.test/dir --email ops@example.com --eab-id k1 --eab-key-file -")
 	if contains(t, out, "https://ca.test/dir", "by admin", "k1"); strings.Contains(out+errs, "c2VjcmV0") {
 		t.Error("the key of the external account is shown")
 	}
 	first, _ := w.cluster.View().Issuer(dcos.CertificateACME)
-	acme(exitOK, "", "--off")
-	acme(exitOK, "", "--agree --private-names")
+	acme(cmdline.ExitOK, "", "--off")
+	acme(cmdline.ExitOK, "", "--agree --private-names")
 	again, _ := w.cluster.View().Issuer(dcos.CertificateACME)
 	binding, _ := w.secrets.Open(auth.ForCertificates, again.SealedBinding)
 	if again.Off || !again.PrivateNames || again.Directory != first.Directory || again.Email != first.Email || !bytes.Equal(again.SealedKey, first.SealedKey) || string(binding) != "c2VjcmV0-w" {
 		t.Errorf("after another agreement: %+v", again)
 	}
-	if _, errs = acme(exitOK, "", "--agree --directory https://other.test"); strings.Contains(errs, "delete") {
+	if _, errs = acme(cmdline.ExitOK, "", "--agree --directory https://other.test"); strings.Contains(errs, "delete") {
 		t.Errorf("with another directory: %s", errs)
 	}
-	_, errs = acme(exitOK, "", "--agree --directory https://third.test")
+	_, errs = acme(cmdline.ExitOK, "", "--agree --directory https://third.test")
 	contains(t, errs, "delete the key of the account with https://other.test")
-	acme(exitOK, "", "--agree --directory https://ca.test/dir")
+	acme(cmdline.ExitOK, "", "--agree --directory https://ca.test/dir")
 	if back, _ := w.cluster.View().Issuer(dcos.CertificateACME); !bytes.Equal(back.SealedKey, first.SealedKey) || back.BindingID != "k1" {
 		t.Errorf("back at the first CA: %+v", back)
 	}
-	out, _ = acme(exitOK, "", "--agree --new-account --dry-run")
+	out, _ = acme(cmdline.ExitOK, "", "--agree --new-account --dry-run")
 	contains(t, out, "delete the key of the account with https://ca.test/dir")
 
 	failing := dcos.Certificate{Name: "acme:shop.example.com", Source: dcos.CertificateACME, Hosts: []string{"shop.example.com"}}
 	failing.Setback = dcos.Setback{Kind: dcos.SetbackName, Why: "its name has no address in DNS", Until: dcos.TimeOf(apitest.Start.Add(time.Hour))}
 	w.cluster.Do(state.KeepCertificates{Put: []dcos.Certificate{failing}})
-	out, errs = w.run(exitOK, "", "certificate", "list")
+	out, errs = w.run(cmdline.ExitOK, "", "certificate", "list")
 	contains(t, out+errs, "failing", "because its name has no address in DNS: point the name at the edges")
-	w.run(exitOK, "", "certificate", "renew", "Shop.example.com")
+	w.run(cmdline.ExitOK, "", "certificate", "renew", "Shop.example.com")
 	if row, _ := w.cluster.View().Certificate(failing.Name); !row.Forced {
 		t.Errorf("after a renewal by hand: %+v", row)
 	}

@@ -11,8 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
+	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
@@ -27,49 +26,49 @@ func TestMistakesHaveTheirExitCodesAndSayWhatToDo(t *testing.T) {
 		args  string
 		words []string
 	}{
-		{exitUsage, "", "nonsense", []string{`unknown command "nonsense"`, "--help"}},
-		{exitUsage, "", "marathn", []string{"Try: dcos marathon"}},
-		{exitUsage, "", "marathon app lst", []string{"Try: dcos marathon app list"}},
-		{exitUsage, "", "task lst --help", []string{`unknown command "lst"`, "Try: dcos task list"}},
-		{exitUsage, "", "calico --help", []string{`unknown command "calico"`}},
-		{exitUsage, "", "help task lst", []string{`unknown command "lst"`, "Try: dcos task list"}},
-		{exitUsage, "", "events --lines many", []string{`--lines "many": expected a whole number` + "\n"}},
-		{exitUsage, "", "events --lines 99999999999999999999", []string{"at most 18 digits"}},
-		{exitUsage, "", "marathon app restart /a --timeout 3", []string{`--timeout "3": expected a duration such as 3s`}},
-		{exitUsage, "", "node list --nonsense", []string{"unknown flag: --nonsense"}},
-		{exitUsage, "", "node list extra", []string{"takes no arguments"}},
-		{exitUsage, "", "why", []string{"dcos why APP"}},
-		{exitUsage, "", "task log a b c", []string{"expected: dcos task log TASK"}},
-		{exitUsage, "", "task log a --lines 0", []string{"--lines 0"}},
-		{exitUsage, "{bad", "marathon app add", []string{"standard input: line 1"}},
-		{exitUsage, "", "marathon app add", []string{"standard input: it is empty"}},
-		{exitUsage, "{\"id\": \"M\xfcller\"}", "marathon app add", []string{"standard input: not UTF-8: line 1", "Windows-1252", "save it as UTF-8"}},
-		{exitFailed, `{"id":"/a","cmd":7}`, "marathon app add", []string{"Error: the definition is not valid\nWhy: /cmd: got 7, expected text in quotes\n"}},
-		{exitUsage, "", "marathon app add /no/such/file", []string{"no such file"}},
-		{exitUsage, "", "marathon app update /a instances", []string{"expected NAME=VALUE"}},
-		{exitUsage, "", "marathon app start /a none", []string{"INSTANCES"}},
-		{exitUsage, "", "package uninstall redis", []string{"--yes"}},
-		{exitUsage, "", "package install redis --options /no/such/file", []string{"no such file"}},
-		{exitUsage, "", "token create nobody", []string{"master or agent"}},
-		{exitUsage, "", "user create ann --grant x", []string{"PATH=ACTION"}},
-		{exitUsage, "", "user create ann", []string{"--password-file"}},
-		{exitUsage, "", "cluster setup ftp://x", []string{"not the address of a cluster"}},
-		{exitUsage, "", "cluster remove", []string{"--all"}},
-		{exitUsage, "", "node list --at tomorrow", []string{"--at", "is not a time", "-10m"}},
-		{exitUsage, "", "why /a --at -yesterday", []string{"--at", "is not a time ago"}},
-		{exitFailed, "", "master snapshot inspect cli_test.go", []string{"cli_test.go: ", "damaged", "Try: ", "dcos master snapshot save"}},
-		{exitNotFound, "", "why /nope", []string{"/nope"}},
-		{exitNotFound, "", "task log nope", []string{`no task matches "nope"`, "dcos task list --all"}},
-		{exitNotFound, "", "task kill nope", []string{`no live task matches "nope"`}},
-		{exitNotFound, "", "marathon app show nope", []string{"/nope"}},
-		{exitNotFound, "", "marathon app update nope instances=1", []string{"/nope"}},
-		{exitNotFound, "", "marathon task list nope", []string{"dcos marathon app list"}},
-		{exitNotFound, "", "package install nope --yes", []string{"nope"}},
-		{exitNotFound, "", "package uninstall redis --yes", []string{"redis"}},
-		{exitNotFound, "", "node show nope", []string{"nope"}},
-		{exitFailed, `{"id": "/a", "cmd": "x", "cpus": -1}`, "marathon app add", []string{"/cpus"}},
-		{exitFailed, `{"id": "/a", "cmd": "true", "whatever": 1}`, "marathon app add --strict", []string{"/whatever"}},
-		{exitFailed, `{"nonsense": 1}`, "package install hello-world --yes --options -", []string{"nonsense"}},
+		{cmdline.ExitUsage, "", "nonsense", []string{`unknown command "nonsense"`, "--help"}},
+		{cmdline.ExitUsage, "", "marathn", []string{"Try: dcos marathon"}},
+		{cmdline.ExitUsage, "", "marathon app lst", []string{"Try: dcos marathon app list"}},
+		{cmdline.ExitUsage, "", "task lst --help", []string{`unknown command "lst"`, "Try: dcos task list"}},
+		{cmdline.ExitUsage, "", "calico --help", []string{`unknown command "calico"`}},
+		{cmdline.ExitUsage, "", "help task lst", []string{`unknown command "lst"`, "Try: dcos task list"}},
+		{cmdline.ExitUsage, "", "events --lines many", []string{`--lines "many": expected a whole number` + "\n"}},
+		{cmdline.ExitUsage, "", "events --lines 99999999999999999999", []string{"at most 18 digits"}},
+		{cmdline.ExitUsage, "", "marathon app restart /a --timeout 3", []string{`--timeout "3": expected a duration such as 3s`}},
+		{cmdline.ExitUsage, "", "node list --nonsense", []string{"unknown flag: --nonsense"}},
+		{cmdline.ExitUsage, "", "node list extra", []string{"takes no arguments"}},
+		{cmdline.ExitUsage, "", "why", []string{"dcos why APP"}},
+		{cmdline.ExitUsage, "", "task log a b c", []string{"expected: dcos task log TASK"}},
+		{cmdline.ExitUsage, "", "task log a --lines 0", []string{"--lines 0"}},
+		{cmdline.ExitUsage, "{bad", "marathon app add", []string{"standard input: line 1"}},
+		{cmdline.ExitUsage, "", "marathon app add", []string{"standard input: it is empty"}},
+		{cmdline.ExitUsage, "{\"id\": \"M\xfcller\"}", "marathon app add", []string{"standard input: not UTF-8: line 1", "Windows-1252", "save it as UTF-8"}},
+		{cmdline.ExitFailed, `{"id":"/a","cmd":7}`, "marathon app add", []string{"Error: the definition is not valid\nWhy: /cmd: got 7, expected text in quotes\n"}},
+		{cmdline.ExitUsage, "", "marathon app add /no/such/file", []string{"no such file"}},
+		{cmdline.ExitUsage, "", "marathon app update /a instances", []string{"expected NAME=VALUE"}},
+		{cmdline.ExitUsage, "", "marathon app start /a none", []string{"INSTANCES"}},
+		{cmdline.ExitUsage, "", "package uninstall redis", []string{"--yes"}},
+		{cmdline.ExitUsage, "", "package install redis --options /no/such/file", []string{"no such file"}},
+		{cmdline.ExitUsage, "", "token create nobody", []string{"master or agent"}},
+		{cmdline.ExitUsage, "", "user create ann --grant x", []string{"PATH=ACTION"}},
+		{cmdline.ExitUsage, "", "user create ann", []string{"--password-file"}},
+		{cmdline.ExitUsage, "", "cluster setup ftp://x", []string{"not the address of a cluster"}},
+		{cmdline.ExitUsage, "", "cluster remove", []string{"--all"}},
+		{cmdline.ExitUsage, "", "node list --at tomorrow", []string{"--at", "is not a time", "-10m"}},
+		{cmdline.ExitUsage, "", "why /a --at -yesterday", []string{"--at", "is not a time ago"}},
+		{cmdline.ExitFailed, "", "master snapshot inspect cli_test.go", []string{"cli_test.go: ", "damaged", "Try: ", "dcos master snapshot save"}},
+		{cmdline.ExitNotFound, "", "why /nope", []string{"/nope"}},
+		{cmdline.ExitNotFound, "", "task log nope", []string{`no task matches "nope"`, "dcos task list --all"}},
+		{cmdline.ExitNotFound, "", "task kill nope", []string{`no live task matches "nope"`}},
+		{cmdline.ExitNotFound, "", "marathon app show nope", []string{"/nope"}},
+		{cmdline.ExitNotFound, "", "marathon app update nope instances=1", []string{"/nope"}},
+		{cmdline.ExitNotFound, "", "marathon task list nope", []string{"dcos marathon app list"}},
+		{cmdline.ExitNotFound, "", "package install nope --yes", []string{"nope"}},
+		{cmdline.ExitNotFound, "", "package uninstall redis --yes", []string{"redis"}},
+		{cmdline.ExitNotFound, "", "node show nope", []string{"nope"}},
+		{cmdline.ExitFailed, `{"id": "/a", "cmd": "x", "cpus": -1}`, "marathon app add", []string{"/cpus"}},
+		{cmdline.ExitFailed, `{"id": "/a", "cmd": "true", "whatever": 1}`, "marathon app add --strict", []string{"/whatever"}},
+		{cmdline.ExitFailed, `{"nonsense": 1}`, "package install hello-world --yes --options -", []string{"nonsense"}},
 	} {
 		_, errs := w.run(tt.code, tt.in, strings.Fields(tt.args)...)
 		contains(t, errs, tt.words...)
@@ -81,17 +80,17 @@ func TestConflictsAndDeploymentsInTheWayAreTold(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, false) // without a scheduler deployments never end
 	w.attach()
-	w.run(exitOK, clock, "marathon", "app", "add", "--no-wait")
-	_, errs := w.run(exitConflict, clock, "marathon", "app", "add", "--no-wait")
+	w.run(cmdline.ExitOK, clock, "marathon", "app", "add", "--no-wait")
+	_, errs := w.run(cmdline.ExitConflict, clock, "marathon", "app", "add", "--no-wait")
 	contains(t, errs, "already exists")
-	_, errs = w.run(exitConflict, "", "marathon", "app", "update", "clock", "instances=2")
+	_, errs = w.run(cmdline.ExitConflict, "", "marathon", "app", "update", "clock", "instances=2")
 	contains(t, errs, "blocked by deployment", "--force")
-	out, _ := w.run(exitOK, "", "marathon", "deployment", "list")
+	out, _ := w.run(cmdline.ExitOK, "", "marathon", "deployment", "list")
 	contains(t, out, "APP     ACTION", "/clock")
-	w.run(exitOK, "", "marathon", "app", "update", "clock", "instances=2", "--force", "--no-wait")
-	out, _ = w.run(exitOK, "", "marathon", "deployment", "list", "--quiet")
-	w.run(exitOK, "", "marathon", "deployment", "stop", strings.TrimSpace(out))
-	_, errs = w.run(exitOK, "", "marathon", "deployment", "list")
+	w.run(cmdline.ExitOK, "", "marathon", "app", "update", "clock", "instances=2", "--force", "--no-wait")
+	out, _ = w.run(cmdline.ExitOK, "", "marathon", "deployment", "list", "--quiet")
+	w.run(cmdline.ExitOK, "", "marathon", "deployment", "stop", strings.TrimSpace(out))
+	_, errs = w.run(cmdline.ExitOK, "", "marathon", "deployment", "list")
 	contains(t, errs, "no deployments")
 }
 
@@ -99,10 +98,10 @@ func TestAnAppThatIsBeingDeletedIsWaitedForNotForced(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, false)
 	w.attach()
-	w.run(exitOK, clock, "marathon", "app", "add", "--no-wait")
+	w.run(cmdline.ExitOK, clock, "marathon", "app", "add", "--no-wait")
 	w.cluster.Run("/clock", "n1")
-	w.run(exitOK, "", "marathon", "app", "remove", "clock", "--force", "--no-wait")
-	_, errs := w.run(exitConflict, clock, "marathon", "app", "add", "--no-wait")
+	w.run(cmdline.ExitOK, "", "marathon", "app", "remove", "clock", "--force", "--no-wait")
+	_, errs := w.run(cmdline.ExitConflict, clock, "marathon", "app", "add", "--no-wait")
 	contains(t, errs, "blocked by deployment", "wait until it has finished")
 	if strings.Contains(errs, "--force") {
 		t.Errorf("`app add` has no --force:\n%s", errs)
@@ -113,20 +112,20 @@ func TestWhoIsNotLoggedInIsToldHow(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, false)
 	w.attach()
-	w.run(exitOK, "", "auth", "logout")
-	_, errs := w.run(exitDenied, "", "node", "list")
+	w.run(cmdline.ExitOK, "", "auth", "logout")
+	_, errs := w.run(cmdline.ExitDenied, "", "node", "list")
 	contains(t, errs, "Try: log in: dcos auth login")
 	e, _, _ := w.env("", "auth", "login", "--username", "admin", "--password", "wrong")
-	if code := Run(t.Context(), e); code != exitDenied {
-		t.Errorf("a wrong password: exit code %d, want %d", code, exitDenied)
+	if code := Run(t.Context(), e); code != cmdline.ExitDenied {
+		t.Errorf("a wrong password: exit code %d, want %d", code, cmdline.ExitDenied)
 	}
 	e, _, out := w.env("admin\nwrong\nadmin\n"+password+"\n", "auth", "login")
 	e.TTY = true
-	if code := Run(t.Context(), e); code != exitOK {
+	if code := Run(t.Context(), e); code != cmdline.ExitOK {
 		t.Errorf("after one wrong password: exit code %d: %s", code, out)
 	}
-	w.run(exitOK, "", "node", "list")
-	text, _ := w.run(exitOK, "", "auth", "list-providers")
+	w.run(cmdline.ExitOK, "", "node", "list")
+	text, _ := w.run(cmdline.ExitOK, "", "auth", "list-providers")
 	contains(t, text, "PROVIDER ID", "dcos-users")
 }
 
@@ -134,20 +133,20 @@ func TestAKeptTokenIsNotSentToAnotherAddress(t *testing.T) {
 	t.Parallel()
 	w, other := newWorld(t, false), newWorld(t, false)
 	w.attach()
-	one, err := target(&Env{Home: w.home})
+	one, err := cmdline.Target(&cmdline.Env{Home: w.home})
 	if err != nil || one.Token == "" {
 		t.Fatalf("%+v, %v", one, err)
 	}
-	e := &Env{Home: w.home, Environ: []string{"DCOS_URL=" + other.server.URL}}
-	if one, err = target(e); err != nil || one.Token != "" || one.URL != other.server.URL {
+	e := &cmdline.Env{Home: w.home, Environ: []string{"DCOS_URL=" + other.server.URL}}
+	if one, err = cmdline.Target(e); err != nil || one.Token != "" || one.URL != other.server.URL {
 		t.Errorf("with DCOS_URL: %+v, %v, want no token", one, err)
 	}
 	e.Environ = append(e.Environ, "DCOS_ACS_TOKEN=t", "DCOS_SSL_VERIFY=false")
-	if one, err = target(e); err != nil || one.Token != "t" || one.SSLVerify != "false" {
+	if one, err = cmdline.Target(e); err != nil || one.Token != "t" || one.SSLVerify != "false" {
 		t.Errorf("with a token: %+v, %v", one, err)
 	}
 	e.Environ = []string{"DCOS_URL=" + w.server.URL}
-	if one, err = target(e); err != nil || one.Token == "" {
+	if one, err = cmdline.Target(e); err != nil || one.Token == "" {
 		t.Errorf("the same address: %+v, %v, want the stored token", one, err)
 	}
 }
@@ -157,10 +156,10 @@ func TestAClusterThatDoesNotAnswerIsUnreachable(t *testing.T) {
 	w := newWorld(t, false)
 	w.attach()
 	w.server.Close()
-	_, errs := w.run(exitUnreachable, "", "node", "list")
+	_, errs := w.run(cmdline.ExitUnreachable, "", "node", "list")
 	contains(t, errs, "Error: the cluster cannot be reached", "Why: ", "Try: is it running?", "`dcos cluster setup https://ADDRESS` connects to another master")
 	// Completion prints nothing.
-	out, errs := w.run(exitOK, "", "__complete", "why", "")
+	out, errs := w.run(cmdline.ExitOK, "", "__complete", "why", "")
 	if out != ":4\n" || strings.Contains(errs, "Error") {
 		t.Errorf("completion printed %q to standard output, %q to standard error", out, errs)
 	}
@@ -184,14 +183,14 @@ func TestAnotherMasterIsAskedWhenOneIsDown(t *testing.T) {
 		w.master(2, other)
 		e, _, errs := w.env("", "cluster", "setup", w.server.URL, "--no-check")
 		e.Environ = []string{"DCOS_USERNAME=admin", "DCOS_PASSWORD=" + password}
-		if code := Run(t.Context(), e); code != exitOK {
+		if code := Run(t.Context(), e); code != cmdline.ExitOK {
 			t.Fatalf("cluster setup: exit code %d: %s", code, errs)
 		}
 		w.server.Close()
 		if https {
-			out, _ := w.run(exitOK, "", "node", "list")
+			out, _ := w.run(cmdline.ExitOK, "", "node", "list")
 			contains(t, out, "n1")
-		} else if w.run(exitUnreachable, "", "node", "list"); asked {
+		} else if w.run(cmdline.ExitUnreachable, "", "node", "list"); asked {
 			t.Error("a token was sent to an address without proof that it belongs to the cluster")
 		}
 	}
@@ -201,17 +200,17 @@ func TestNamesAreCompleted(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, false)
 	w.attach()
-	w.run(exitOK, clock, "marathon", "app", "add", "--no-wait")
-	out, _ := w.run(exitOK, "", "__complete", "why", "/cl")
+	w.run(cmdline.ExitOK, clock, "marathon", "app", "add", "--no-wait")
+	out, _ := w.run(cmdline.ExitOK, "", "__complete", "why", "/cl")
 	if out != "/clock\n:4\n" {
 		t.Errorf("completion of /cl: %q", out)
 	}
-	out, _ = w.run(exitOK, "", "__complete", "package", "install", "red")
+	out, _ = w.run(cmdline.ExitOK, "", "__complete", "package", "install", "red")
 	if out != "redis\n:4\n" {
 		t.Errorf("completion of red: %q", out)
 	}
 	for _, shell := range []string{"bash", "zsh", "fish"} {
-		if out, _ := w.run(exitOK, "", "completion", shell); !strings.Contains(out, "dcos") {
+		if out, _ := w.run(cmdline.ExitOK, "", "completion", shell); !strings.Contains(out, "dcos") {
 			t.Errorf("no completion for %s", shell)
 		}
 	}
@@ -225,11 +224,11 @@ func TestAnInterruptWhileWaitingLeavesTheWorkGoingOn(t *testing.T) {
 	defer cancel()
 	e, _, errs := w.env(clock, "marathon", "app", "add", "--wait")
 	e.Err = &hook{errs, "/clock: ", cancel}
-	if code := Run(ctx, e); code != exitTimeout {
-		t.Errorf("exit code %d, want %d", code, exitTimeout)
+	if code := Run(ctx, e); code != cmdline.ExitTimeout {
+		t.Errorf("exit code %d, want %d", code, cmdline.ExitTimeout)
 	}
 	contains(t, errs.String(), "the cluster keeps working on it", "dcos why /clock")
-	_, out := w.run(exitTimeout, "", "marathon", "app", "restart", "clock", "--force", "--wait", "--timeout", "1ms")
+	_, out := w.run(cmdline.ExitTimeout, "", "marathon", "app", "restart", "clock", "--force", "--wait", "--timeout", "1ms")
 	contains(t, out, "/clock was not ready in time")
 }
 
@@ -251,7 +250,7 @@ func TestJSONIsWhatTheAPIAnswers(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, false)
 	w.attach()
-	w.run(exitOK, clock, "marathon", "app", "add", "--no-wait")
+	w.run(cmdline.ExitOK, clock, "marathon", "app", "add", "--no-wait")
 	ids := w.cluster.Run("/clock", "n1")
 	var tasks []client.Task
 	var nodes []client.Node
@@ -281,15 +280,15 @@ func TestJSONIsWhatTheAPIAnswers(t *testing.T) {
 		{"package repo list --json", &client.RepositoryList{}},
 		{"auth list-providers --json", &map[string]client.Provider{}},
 	} {
-		out, _ := w.run(exitOK, "", strings.Fields(tt.args)...)
+		out, _ := w.run(cmdline.ExitOK, "", strings.Fields(tt.args)...)
 		d := json.NewDecoder(strings.NewReader(out))
 		d.DisallowUnknownFields()
 		if err := d.Decode(tt.into); err != nil {
 			t.Errorf("%s: %v in %s", tt.args, err, out)
 		}
 	}
-	version, _ := w.run(exitOK, "", "version")
-	if flag, _ := w.run(exitOK, "", "--version"); flag != version {
+	version, _ := w.run(cmdline.ExitOK, "", "version")
+	if flag, _ := w.run(cmdline.ExitOK, "", "--version"); flag != version {
 		t.Errorf("--version prints %q, version prints %q", flag, version)
 	}
 	if len(tasks) != 1 || tasks[0].ID != string(ids[0]) || len(nodes) != 1 || len(apps) != 1 || status.Apps != 1 || why.Running != 1 {
@@ -303,17 +302,17 @@ func TestWithoutALeaderTheStatusIsAMastersOwn(t *testing.T) {
 	w.attach()
 	w.cluster.Fail(dcos.NotLeader{})
 	known := w.cluster.View().Time().String()
-	out, _ := w.run(exitOK, "", "cluster", "status")
+	out, _ := w.run(cmdline.ExitOK, "", "cluster", "status")
 	contains(t, out, "Stale     as of "+known, "no master leads", w.server.Listener.Addr().String(), "Nodes     1 active")
-	out, errs := w.run(exitOK, "", "master", "list")
+	out, errs := w.run(cmdline.ExitOK, "", "master", "list")
 	contains(t, out, w.server.Listener.Addr().String())
 	contains(t, errs, "as of "+known)
 	for _, args := range []string{"node list", "marathon app list", "marathon app remove /clock"} {
-		_, errs := w.run(exitUnreachable, "", strings.Fields(args)...)
+		_, errs := w.run(cmdline.ExitUnreachable, "", strings.Fields(args)...)
 		contains(t, errs, "no master leads", "docs/ops/lost-quorum.md", "dcos cluster status")
 	}
 	w.attach() // as when connecting to another master
-	out, _ = w.run(exitOK, "", "cluster", "list")
+	out, _ = w.run(cmdline.ExitOK, "", "cluster", "list")
 	contains(t, out, "*  test ")
 }
 
@@ -325,62 +324,31 @@ func TestUsersAndTokensAreManaged(t *testing.T) {
 	if err := os.WriteFile(file, []byte("another long secret\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	w.run(exitOK, "", "user", "create", "ann", "--password-file", file, "--grant", "/nodes=read")
-	out, _ := w.run(exitOK, "", "user", "list")
+	w.run(cmdline.ExitOK, "", "user", "create", "ann", "--password-file", file, "--grant", "/nodes=read")
+	out, _ := w.run(cmdline.ExitOK, "", "user", "list")
 	contains(t, out, "ID     GRANTS", "ann    /nodes=read", "admin")
-	w.run(exitOK, "yet another secret", "user", "passwd", "ann", "--password-file", "-")
-	w.run(exitOK, "", "auth", "login", "--username", "ann", "--password", "yet another secret")
-	w.run(exitDenied, "", "user", "list")
-	w.run(exitOK, "", "auth", "login", "--username", "admin", "--password", password)
-	w.run(exitOK, "", "user", "remove", "ann")
-	out, _ = w.run(exitOK, "", "token", "create", "agent")
+	w.run(cmdline.ExitOK, "yet another secret", "user", "passwd", "ann", "--password-file", "-")
+	w.run(cmdline.ExitOK, "", "auth", "login", "--username", "ann", "--password", "yet another secret")
+	w.run(cmdline.ExitDenied, "", "user", "list")
+	w.run(cmdline.ExitOK, "", "auth", "login", "--username", "admin", "--password", password)
+	w.run(cmdline.ExitOK, "", "user", "remove", "ann")
+	out, _ = w.run(cmdline.ExitOK, "", "token", "create", "agent")
 	contains(t, out, " | dcos install --role agent --join 10.0.0.1:7444 --token-file -")
-	out, _ = w.run(exitOK, "", "token", "list", "--json")
+	out, _ = w.run(cmdline.ExitOK, "", "token", "list", "--json")
 	var rows []client.TokenRow
 	if err := json.Unmarshal([]byte(out), &rows); err != nil || len(rows) != 1 {
 		t.Fatalf("%v: %s", err, out)
 	}
-	w.run(exitOK, "", "token", "remove", rows[0].ID)
-	_, errs := w.run(exitOK, "", "token", "list")
+	w.run(cmdline.ExitOK, "", "token", "remove", rows[0].ID)
+	_, errs := w.run(cmdline.ExitOK, "", "token", "list")
 	contains(t, errs, "no join tokens")
-}
-
-func TestTablesAlignNumbersAndKeepToTheTerminal(t *testing.T) {
-	t.Parallel()
-	tb := newTable("NAME", "MEM", "NOTE")
-	tb.add("a", "1.5", "x")
-	tb.add("long-name", "128", "evil \x1b[2J\ntext that is rather long")
-	tb.add("c", "", "")
-	var out bytes.Buffer
-	e := &Env{Out: &out, Err: &out, Width: 30}
-	if err := tb.write(e, ""); err != nil {
-		t.Fatal(err)
-	}
-	want := "NAME       MEM  NOTE\na          1.5  x\nlong-name  128  evil \ufffd[2J tex\u2026\nc            -  -\n"
-	if d := cmp.Diff(want, out.String()); d != "" {
-		t.Errorf("(-want +got)\n%s", d)
-	}
-}
-
-func TestSummariesReadWell(t *testing.T) {
-	t.Parallel()
-	killed := client.Event{Op: "upsert", Data: []byte(`{"state":"killed","message":"stopped by the master"}`)}
-	for want, got := range map[string]string{
-		"killed (stopped by the master)":                                           stateIn(killed),
-		"No key rotation in progress; these keys are on 1 of 1 machine":            gossipStatus(client.GossipKeys{Step: "settled", Members: 1}),
-		"Distributing the new key; these keys are on 1 of 2 machines, missing: n2": gossipStatus(client.GossipKeys{Step: "spread", Members: 2, Waiting: []string{"n2"}}),
-	} {
-		if got != want {
-			t.Errorf("got %q, want %q", got, want)
-		}
-	}
 }
 
 func TestArgumentsInOtherCodePagesChangeNothing(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, false)
 	w.attach()
-	w.run(exitOK, clock, "marathon", "app", "add", "--no-wait")
+	w.run(cmdline.ExitOK, clock, "marathon", "app", "add", "--no-wait")
 	w.cluster.Run("/clock", "n1")
 	before := w.cluster.View().Index()
 	for _, args := range [][]string{
@@ -390,7 +358,7 @@ func TestArgumentsInOtherCodePagesChangeNothing(t *testing.T) {
 		{"task", "exec", "clock", "echo", "Gr\xfc\xdfe"},
 		{"user", "create", "ann", "--grant", "/apps/M\xfcller=read"},
 	} {
-		_, errs := w.run(exitUsage, "", args...)
+		_, errs := w.run(cmdline.ExitUsage, "", args...)
 		contains(t, errs, "not UTF-8")
 	}
 	if now := w.cluster.View().Index(); now != before {

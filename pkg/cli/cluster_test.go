@@ -12,6 +12,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/dcos-go/dcos/pkg/cli/cluster"
+	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/cli/profile"
 )
 
@@ -23,29 +25,29 @@ func TestClustersAreListedRenamedAttachedAndRemoved(t *testing.T) {
 	if err := known.Write(profile.Cluster{ID: "dead", Name: "dead", URL: "http://127.0.0.1:1"}); err != nil {
 		t.Fatal(err)
 	}
-	var rows []clusterRow
-	out, _ := w.run(exitOK, "", "cluster", "list", "--json")
+	var rows []cluster.ClusterRow
+	out, _ := w.run(cmdline.ExitOK, "", "cluster", "list", "--json")
 	if err := json.Unmarshal([]byte(out), &rows); err != nil || len(rows) != 2 {
 		t.Fatalf("%v: %s", err, out)
 	}
-	want := []clusterRow{
+	want := []cluster.ClusterRow{
 		{ID: "dead", Name: "dead", Status: "UNAVAILABLE", URL: "http://127.0.0.1:1"},
 		{Attached: true, ID: "c0ffee00-0000-4000-8000-000000000001", Name: "test", Status: "AVAILABLE", URL: w.server.URL, Version: "0.1.0"},
 	}
 	if d := cmp.Diff(want, rows); d != "" {
 		t.Errorf("(-want +got)\n%s", d)
 	}
-	out, _ = w.run(exitOK, "", "cluster", "list")
+	out, _ = w.run(cmdline.ExitOK, "", "cluster", "list")
 	contains(t, out, "*  test", "   dead")
-	w.run(exitConflict, "", "cluster", "rename", "test", "dead")
-	w.run(exitOK, "", "cluster", "rename", "test", "mine")
-	w.run(exitOK, "", "cluster", "attach", "dead")
-	w.run(exitUnreachable, "", "node", "list")
-	w.run(exitOK, "", "cluster", "attach", "mine")
-	w.run(exitOK, "", "cluster", "remove", "--unavailable")
-	w.run(exitNotFound, "", "cluster", "remove", "dead")
-	w.run(exitOK, "", "cluster", "remove", "mine")
-	_, errs := w.run(exitNotFound, "", "node", "list")
+	w.run(cmdline.ExitConflict, "", "cluster", "rename", "test", "dead")
+	w.run(cmdline.ExitOK, "", "cluster", "rename", "test", "mine")
+	w.run(cmdline.ExitOK, "", "cluster", "attach", "dead")
+	w.run(cmdline.ExitUnreachable, "", "node", "list")
+	w.run(cmdline.ExitOK, "", "cluster", "attach", "mine")
+	w.run(cmdline.ExitOK, "", "cluster", "remove", "--unavailable")
+	w.run(cmdline.ExitNotFound, "", "cluster", "remove", "dead")
+	w.run(cmdline.ExitOK, "", "cluster", "remove", "mine")
+	_, errs := w.run(cmdline.ExitNotFound, "", "node", "list")
 	contains(t, errs, "no cluster is attached", "dcos cluster setup URL")
 }
 
@@ -64,21 +66,21 @@ func TestSetupTrustsOnlyTheCertificateThatWasAgreedTo(t *testing.T) {
 		}
 		return errs.String()
 	}
-	contains(t, setup(exitUsage, "", false), sha, "--fingerprint "+sha)
-	contains(t, setup(exitDenied, "", false, "--fingerprint", strings.Repeat("00", 32)), "does not have the given fingerprint")
-	contains(t, setup(exitFailed, "n\n", true), "was not set up")
+	contains(t, setup(cmdline.ExitUsage, "", false), sha, "--fingerprint "+sha)
+	contains(t, setup(cmdline.ExitDenied, "", false, "--fingerprint", strings.Repeat("00", 32)), "does not have the given fingerprint")
+	contains(t, setup(cmdline.ExitFailed, "n\n", true), "was not set up")
 	if _, err := os.Stat(filepath.Join(w.home, ".dcos")); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("a failed setup left files behind: %v", err)
 	}
-	setup(exitOK, "", false, "--fingerprint", strings.ToUpper(sha))
-	w.run(exitOK, "", "node", "list")
-	setup(exitOK, "y\n", true, "--name", "mine")
-	out, _ := w.run(exitOK, "", "cluster", "list")
+	setup(cmdline.ExitOK, "", false, "--fingerprint", strings.ToUpper(sha))
+	w.run(cmdline.ExitOK, "", "node", "list")
+	setup(cmdline.ExitOK, "y\n", true, "--name", "mine")
+	out, _ := w.run(cmdline.ExitOK, "", "cluster", "list")
 	contains(t, out, "mine", "AVAILABLE")
-	setup(exitOK, "", false, "--insecure")
+	setup(cmdline.ExitOK, "", false, "--insecure")
 
 	// The same address with another CA is a different cluster.
-	setup(exitOK, "", false, "--no-check")
+	setup(cmdline.ExitOK, "", false, "--no-check")
 	other := newWorld(t, true)
 	known := profile.Dir(filepath.Join(w.home, ".dcos"))
 	one, err := known.Read("c0ffee00-0000-4000-8000-000000000001")
@@ -89,6 +91,6 @@ func TestSetupTrustsOnlyTheCertificateThatWasAgreedTo(t *testing.T) {
 	if err := known.Write(one); err != nil {
 		t.Fatal(err)
 	}
-	_, errs := w.run(exitUnreachable, "", "node", "list")
+	_, errs := w.run(cmdline.ExitUnreachable, "", "node", "list")
 	contains(t, errs, "is not trusted", "dcos cluster setup URL")
 }

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -12,7 +13,7 @@ func TestLogsShowTheLastFailureUntilTheNewTaskHasWritten(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, false)
 	w.attach()
-	w.run(exitOK, clock, "marathon", "app", "add", "--no-wait")
+	w.run(cmdline.ExitOK, clock, "marathon", "app", "add", "--no-wait")
 	id := w.cluster.Run("/clock", "n1")[0]
 	for _, words := range []string{"out of tea\n", "out of coffee\n"} {
 		w.writeLog(id, "stderr", words)
@@ -25,7 +26,7 @@ func TestLogsShowTheLastFailureUntilTheNewTaskHasWritten(t *testing.T) {
 		w.cluster.Do(state.Place{Items: []state.Placement{{Task: id, Node: "n1", Ports: k.Ports}}})
 	}
 	shows := func(when, want string, earlier bool) {
-		out, errs := w.run(exitOK, "", "logs", "clock")
+		out, errs := w.run(cmdline.ExitOK, "", "logs", "clock")
 		if _, text, _ := strings.Cut(out, " | "); text != want || strings.Contains(errs, "failed earlier") != earlier {
 			t.Errorf("%s: %q, want %q; %s", when, out, want, errs)
 		}

@@ -4,68 +4,22 @@ package cli
 
 import (
 	"bytes"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/dcos-go/dcos/pkg/cli/profile"
+	"github.com/dcos-go/dcos/pkg/cli/cluster"
+	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/client"
-	"github.com/dcos-go/dcos/pkg/node"
 )
-
-func TestADevClusterIsKnownWhileItLives(t *testing.T) {
-	t.Parallel()
-	var out, errs bytes.Buffer
-	e := &Env{Out: &out, Err: &errs, Home: t.TempDir()}
-	known := profile.Dir(filepath.Join(e.Home, ".dcos"))
-	ids := func() (ids []string) {
-		t.Helper()
-		all, err := known.Clusters()
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, one := range all {
-			ids = append(ids, one.ID)
-		}
-		return ids
-	}
-	// A killed cluster left its entry, and the new one has the same address.
-	if err := known.Write(profile.Cluster{ID: "old", Name: "dcos", URL: "http://127.0.0.1:1", Ephemeral: true}); err != nil {
-		t.Fatal(err)
-	}
-	r := node.Ready{ClusterID: "new", ClusterName: "dcos", URL: "http://127.0.0.1:1", Token: "t"}
-	detach, err := register(e, r, true)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if d := cmp.Diff([]string{"new"}, ids()); d != "" {
-		t.Errorf("while it runs (-want +got)\n%s", d)
-	}
-	if one, err := known.Current(e.Get("DCOS_CLUSTER")); err != nil || one.Token != "t" {
-		t.Errorf("attached: %+v, %v", one, err)
-	}
-	detach()
-	if d := cmp.Diff([]string(nil), ids()); d != "" {
-		t.Errorf("after it has stopped (-want +got)\n%s", d)
-	}
-	// A cluster with a data directory stays in the list.
-	if detach, err = register(e, r, false); err != nil {
-		t.Fatal(err)
-	}
-	detach()
-	if d := cmp.Diff([]string{"new"}, ids()); d != "" || errs.Len() > 0 {
-		t.Errorf("after a cluster with a data directory has stopped (-want +got)\n%s%s", d, &errs)
-	}
-}
 
 func TestWelcomeWaitsForThePackagesAndShowsThreeNextCommands(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, false)
 	w.attach()
 	w.live()
-	one, err := target(&Env{Home: w.home})
+	one, err := cmdline.Target(&cmdline.Env{Home: w.home})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -76,16 +30,16 @@ func TestWelcomeWaitsForThePackagesAndShowsThreeNextCommands(t *testing.T) {
 	defer api.Close()
 	var errs bytes.Buffer
 	for range 2 { // the second time it is already installed
-		apps, err := installAll(t.Context(), &Env{Err: &errs}, api, []string{"hello-world"})
+		apps, err := cluster.InstallAll(t.Context(), &cmdline.Env{Err: &errs}, api, []string{"hello-world"})
 		if d := cmp.Diff([]string{"/hello-world"}, apps); err != nil || d != "" {
 			t.Fatalf("%v (-want +got)\n%s", err, d)
 		}
 	}
-	if _, err := installAll(t.Context(), &Env{Err: &errs}, api, []string{"nope"}); !isNotFound(err) {
+	if _, err := cluster.InstallAll(t.Context(), &cmdline.Env{Err: &errs}, api, []string{"nope"}); !cmdline.IsNotFound(err) {
 		t.Errorf("an unknown package: %v", err)
 	}
 	for _, apps := range [][]string{nil, {"/a"}} {
-		for _, line := range nextCommands(apps) {
+		for _, line := range cluster.NextCommands(apps) {
 			if line == "" {
 				t.Errorf("an empty next command for apps %v", apps)
 			}
@@ -96,11 +50,11 @@ func TestWelcomeWaitsForThePackagesAndShowsThreeNextCommands(t *testing.T) {
 func TestDevHelpShowsFiveFlagsAndPointsToTheRest(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, false)
-	out, _ := w.run(exitOK, "", "dev", "--help")
+	out, _ := w.run(cmdline.ExitOK, "", "dev", "--help")
 	if n := strings.Count(out, "\n      --"); n != 5 {
 		t.Errorf("got %d flags, want 5:\n%s", n, out)
 	}
 	contains(t, out, "--data-dir DIR", "dcos dev --help-all")
-	out, _ = w.run(exitOK, "", "dev", "--help-all")
+	out, _ = w.run(cmdline.ExitOK, "", "dev", "--help-all")
 	contains(t, out, "--data-dir string", "--gossip-port")
 }

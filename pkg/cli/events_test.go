@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/dcos-go/dcos/pkg/api/apitest"
+	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -23,7 +24,7 @@ func TestEventsThatAreMissedAreSaidToBe(t *testing.T) {
 		w.cluster.Do(state.PutNode{Node: apitest.Node("n1")}, state.PutNode{Node: apitest.Node("n2")})
 		w.cluster.Forget()
 	}
-	if got := <-code; got != exitOK || !strings.Contains(errs.String(), "are not shown") {
+	if got := <-code; got != cmdline.ExitOK || !strings.Contains(errs.String(), "are not shown") {
 		t.Errorf("exit code %d: %s", got, errs)
 	}
 }
@@ -32,13 +33,13 @@ func TestATopicThatTheUserMayNotSeeIsReportedOnce(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, false)
 	w.attach()
-	w.run(exitOK, "yet another secret", "user", "create", "ann", "--password-file", "-", "--grant", "/nodes=read")
-	w.run(exitOK, "", "auth", "login", "--username", "ann", "--password", "yet another secret")
+	w.run(cmdline.ExitOK, "yet another secret", "user", "create", "ann", "--password-file", "-", "--grant", "/nodes=read")
+	w.run(cmdline.ExitOK, "", "auth", "login", "--username", "ann", "--password", "yet another secret")
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	e, _, errs := w.env("", "events", "--follow", "--topic", "nodes,tasks")
 	e.Err = &hook{errs, "are not shown", cancel}
-	if code := Run(ctx, e); code != exitOK || strings.Count(errs.String(), "tasks are not shown") != 1 {
+	if code := Run(ctx, e); code != cmdline.ExitOK || strings.Count(errs.String(), "tasks are not shown") != 1 {
 		t.Errorf("exit code %d: %s", code, errs)
 	}
 }

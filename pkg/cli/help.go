@@ -1,11 +1,9 @@
 package cli
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 )
 
 // groupCommands divides the root's help into sections. The daily commands come first,
@@ -23,31 +21,4 @@ func groupCommands(root *cobra.Command) {
 			c.GroupID = "daily"
 		}
 	}
-}
-
-// briefHelp makes --help list only the flags in brief, with the texts given there, and adds
-// --help-all. No flag is hidden, so completion, manual pages and the reference have them all.
-// The command must have its RunE, and no subcommands.
-func briefHelp(c *cobra.Command, brief map[string]string) {
-	all := c.Flags().Bool("help-all", false, "show the help with all flags")
-	run, fullUsage := c.RunE, c.UsageFunc()
-	c.RunE = func(c *cobra.Command, args []string) error {
-		if *all {
-			return c.Help()
-		}
-		return run(c, args)
-	}
-	c.SetUsageFunc(func(c *cobra.Command) error {
-		if *all {
-			return fullUsage(c)
-		}
-		shown := pflag.NewFlagSet(c.Name(), pflag.ContinueOnError)
-		for name, usage := range brief {
-			f := *c.Flag(name)
-			f.Usage = usage
-			shown.AddFlag(&f)
-		}
-		_, err := fmt.Fprintf(c.OutOrStderr(), "Usage:\n  %s\n\nFlags:\n%s\nUse \"%s --help-all\" to see all flags.\n", c.UseLine(), shown.FlagUsages(), c.CommandPath())
-		return err
-	})
 }

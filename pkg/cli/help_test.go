@@ -3,11 +3,13 @@ package cli
 import (
 	"strings"
 	"testing"
+
+	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 )
 
 func TestHelpLeadsWithTheDailyCommands(t *testing.T) {
 	t.Parallel()
-	out, _ := newWorld(t, false).run(exitOK, "", "--help")
+	out, _ := newWorld(t, false).run(cmdline.ExitOK, "", "--help")
 	_, sections, _ := strings.Cut(out, "dcos [command]\n\n")
 	first, rest, _ := strings.Cut(sections, "\n\n")
 	contains(t, first, "Daily commands:", "\n  apply ", "\n  logs ", "\n  status ", "\n  why ")
@@ -21,16 +23,7 @@ func TestFlagsThatExcludeEachOtherAreNamedAndKeepTheirExitCode(t *testing.T) {
 		"marathon app restart /a --wait --no-wait": "--no-wait and --wait",
 		"node reboot --status --cancel":            "--cancel and --status",
 	} {
-		_, errs := w.run(exitFailed, "", strings.Fields(args)...)
+		_, errs := w.run(cmdline.ExitFailed, "", strings.Fields(args)...)
 		contains(t, errs, "Error: "+flags+" cannot be used together\n")
-	}
-}
-
-func TestBackupSizesHaveAUnitThatFits(t *testing.T) {
-	t.Parallel()
-	for n, want := range map[int64]string{300: "300 B", 2048: "2.0 KiB", 5 << 30: "5.0 GiB"} {
-		if got := backupSize(n); got != want {
-			t.Errorf("%d bytes: got %q, want %q", n, got, want)
-		}
 	}
 }

@@ -6,14 +6,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/spf13/cobra"
+	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 )
 
 func TestAPackageGetsUnitsCompletionsAndAPageForEachVisibleCommand(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, false)
 	dir := t.TempDir()
-	w.run(exitOK, "", "install", "files", dir)
+	w.run(cmdline.ExitOK, "", "install", "files", dir)
 	for name, want := range map[string]string{
 		"units/dcos.service":       "ExecStart=/usr/bin/dcos master --config /etc/dcos/config.yaml\n",
 		"units/dcos-agent.service": "ExecStart=/usr/bin/dcos agent --config /etc/dcos/config.yaml\n",
@@ -30,20 +30,5 @@ func TestAPackageGetsUnitsCompletionsAndAPageForEachVisibleCommand(t *testing.T)
 	}
 	if found, err := filepath.Glob(filepath.Join(dir, "man", "dcos-install-files*")); err != nil || len(found) > 0 {
 		t.Errorf("hidden commands have pages: %v, %v", found, err)
-	}
-}
-
-func TestAManPageShowsTextAsItIs(t *testing.T) {
-	t.Parallel()
-	root := &cobra.Command{Use: "dcos"}
-	c := &cobra.Command{Use: "try FILE", Short: "Try it", Long: "Look:\n  dcos try --fast\n.dot\n'quote\nC:\\x", Run: func(*cobra.Command, []string) {}}
-	root.AddCommand(c)
-	page := manPages(root)["dcos-try.1"]
-	for _, want := range []string{
-		`.TH "DCOS-TRY" 1 `, "\ndcos\\-try \\- Try it\n", "\n  dcos try \\-\\-fast\n\\&.dot\n\\&'quote\nC:\\ex\n", ".SH SEE ALSO\ndcos(1)\n",
-	} {
-		if !strings.Contains(page, want) {
-			t.Errorf("want %q in:\n%s", want, page)
-		}
 	}
 }

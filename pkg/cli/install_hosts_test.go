@@ -8,27 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dcos-go/dcos/pkg/machine/fleet"
+	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 )
-
-func TestAConnectionFollowsTheMastersToAnotherPort(t *testing.T) {
-	t.Parallel()
-	file, err := fleet.Read([]byte("masters: [10.0.0.1, {address: 10.0.0.2, settings: {api_port: 444}}, 10.0.0.3]\nsettings: {api_port: 443}"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for old, want := range map[string]string{
-		"https://10.0.0.1:8443":  "https://10.0.0.1:443",
-		"https://10.0.0.2:8443":  "https://10.0.0.2:444",
-		"https://balancer:8443":  "https://balancer:8443",
-		"https://10.0.0.3:443":   "https://10.0.0.3:443",
-		"https://10.0.0.30:8443": "https://10.0.0.30:8443",
-	} {
-		if got := currentURL(old, file); got != want {
-			t.Errorf("%s becomes %s, want %s", old, got, want)
-		}
-	}
-}
 
 func TestAnInterruptionEndsAQuestion(t *testing.T) {
 	t.Parallel()
@@ -36,9 +17,9 @@ func TestAnInterruptionEndsAQuestion(t *testing.T) {
 	defer out.Close()
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	e := &Env{Args: []string{"install", "init"}, In: in, Out: io.Discard, Err: io.Discard, Home: t.TempDir(), TTY: true}
-	if code := Run(ctx, e); code != exitInterrupted {
-		t.Errorf("exit code %d, want %d", code, exitInterrupted)
+	e := &cmdline.Env{Args: []string{"install", "init"}, In: in, Out: io.Discard, Err: io.Discard, Home: t.TempDir(), TTY: true}
+	if code := Run(ctx, e); code != cmdline.ExitInterrupted {
+		t.Errorf("exit code %d, want %d", code, cmdline.ExitInterrupted)
 	}
 }
 
@@ -52,9 +33,9 @@ func TestAWrongListOfMachinesOrBinaryIsAMistakeOfTheUser(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	_, stderr := w.run(exitUsage, "", "install", "--hosts", bad)
+	_, stderr := w.run(cmdline.ExitUsage, "", "install", "--hosts", bad)
 	contains(t, stderr, "expected 1, 3 or 5")
-	_, stderr = w.run(exitUsage, "", "upgrade", "--hosts", good, "--to", good)
+	_, stderr = w.run(cmdline.ExitUsage, "", "upgrade", "--hosts", good, "--to", good)
 	contains(t, stderr, "is no program for Linux")
 }
 
@@ -62,13 +43,13 @@ func TestCloudInitWarnsOfABinaryThatNothingChecks(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, false)
 	file := filepath.Join(t.TempDir(), "cluster.yaml")
-	w.run(exitOK, "", "install", "init", "10.0.0.1", "--output", file)
+	w.run(cmdline.ExitOK, "", "install", "init", "10.0.0.1", "--output", file)
 	for flags, want := range map[string]bool{
 		"--url http://files.test/dcos":                                     true,
 		"--url https://files.test/dcos":                                    false,
 		"--url http://files.test/dcos --sha256 " + strings.Repeat("0", 64): false,
 	} {
-		_, said := w.run(exitOK, "", append([]string{"install", "cloud-init", "--hosts", file, "--role", "agent"}, strings.Fields(flags)...)...)
+		_, said := w.run(cmdline.ExitOK, "", append([]string{"install", "cloud-init", "--hosts", file, "--role", "agent"}, strings.Fields(flags)...)...)
 		if strings.Contains(said, "add --sha256") != want {
 			t.Errorf("%s: %q", flags, said)
 		}

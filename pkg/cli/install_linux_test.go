@@ -14,10 +14,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	"github.com/dcos-go/dcos/installer"
 	"github.com/dcos-go/dcos/pkg/auth"
+	"github.com/dcos-go/dcos/pkg/cli/cluster"
+	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 )
 
 func TestAnInstalledMasterPrintsTheLinesToJoinBy(t *testing.T) {
@@ -40,15 +40,15 @@ func TestAnInstalledMasterPrintsTheLinesToJoinBy(t *testing.T) {
 		t.Fatal(err)
 	}
 	var out, errs bytes.Buffer
-	e := &Env{Out: &out, Err: &errs}
-	if err := printJoinLines(t.Context(), e, p); err != nil || out.Len() != 0 {
+	e := &cmdline.Env{Out: &out, Err: &errs}
+	if err := cluster.PrintJoinLines(t.Context(), e, p); err != nil || out.Len() != 0 {
 		t.Errorf("without the admin's file: %v, %s", err, &out)
 	}
 	contains(t, errs.String(), "dcos token create agent")
 	if err := os.WriteFile(filepath.Join(p.DataDir, "admin"), []byte("admin\n"+password+"\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := printJoinLines(t.Context(), e, p); err != nil {
+	if err := cluster.PrintJoinLines(t.Context(), e, p); err != nil {
 		t.Fatal(err)
 	}
 	if line := out.String(); !strings.HasPrefix(line, "agent: echo agent-") || !strings.HasSuffix(line, " | dcos install --role agent --join 10.0.0.1:7444 --token-file -\n") {
@@ -66,7 +66,7 @@ func TestAnInstalledMasterPrintsTheLinesToJoinBy(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "config.yaml"), []byte(conf), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := printJoinLines(t.Context(), e, p); err == nil || !strings.Contains(err.Error(), "certificate") {
+	if err := cluster.PrintJoinLines(t.Context(), e, p); err == nil || !strings.Contains(err.Error(), "certificate") {
 		t.Errorf("a server with another CA was trusted, or the error is another: %v", err)
 	}
 }
@@ -117,24 +117,7 @@ func TestTheLinesToJoinByAreAskedForUntilTheMasterAnswers(t *testing.T) {
 		t.Fatal(err)
 	}
 	var out, errs bytes.Buffer
-	if err := printJoinLines(t.Context(), &Env{Out: &out, Err: &errs}, p); err != nil || strings.Count(out.String(), "agent: ") != 1 {
+	if err := cluster.PrintJoinLines(t.Context(), &cmdline.Env{Out: &out, Err: &errs}, p); err != nil || strings.Count(out.String(), "agent: ") != 1 {
 		t.Errorf("%v, printed:\n%s%s", err, &out, &errs)
-	}
-}
-
-func TestSettingsOfAnInstallationAreReadAsTheirKeysWant(t *testing.T) {
-	t.Parallel()
-	got, err := parseSet([]string{"api_port=443", "join=[a, b]", "zone=x=y", "region=NO", `node_name="010"`, "attributes={os: 1.10}", "bootstrap=yes"})
-	want := map[string]any{
-		"api_port": 443, "join": []string{"a", "b"}, "zone": "x=y", "region": "NO", "node_name": "010",
-		"attributes": map[string]string{"os": "1.10"}, "bootstrap": true,
-	}
-	if d := cmp.Diff(want, got); err != nil || d != "" {
-		t.Errorf("%v (-want +got)\n%s", err, d)
-	}
-	for _, bad := range []string{"x", "=1", "join=[", "", "api_port=x", "colour=red"} {
-		if _, err := parseSet([]string{bad}); err == nil {
-			t.Errorf("%q was taken", bad)
-		}
 	}
 }

@@ -7,6 +7,8 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/agent/sandbox"
 	"github.com/dcos-go/dcos/pkg/api/apitest"
+	"github.com/dcos-go/dcos/pkg/cli/cmdline"
+	"github.com/dcos-go/dcos/pkg/cli/workloads"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -16,8 +18,8 @@ func shop(t *testing.T, instances int) (*world, []dcos.TaskID) {
 	t.Helper()
 	w := newWorld(t, false)
 	w.attach()
-	w.run(exitOK, fmt.Sprintf(`{"id":"/shop/web","cmd":"serve","cpus":0.01,"mem":32,"portDefinitions":[],"instances":%d}`, instances), "marathon", "app", "add", "--no-wait")
-	w.run(exitOK, "id: /shop/nightly\nrun:\n  cmd: work\n", "job", "add")
+	w.run(cmdline.ExitOK, fmt.Sprintf(`{"id":"/shop/web","cmd":"serve","cpus":0.01,"mem":32,"portDefinitions":[],"instances":%d}`, instances), "marathon", "app", "add", "--no-wait")
+	w.run(cmdline.ExitOK, "id: /shop/nightly\nrun:\n  cmd: work\n", "job", "add")
 	return w, w.cluster.Run("/shop/web", "n1")
 }
 
@@ -27,7 +29,7 @@ func TestASearchReadsEveryTaskOrSaysWhatItLeftOut(t *testing.T) {
 	for _, id := range ids[1:] {
 		w.writeLog(id, "stdout", "found\n")
 	}
-	for _, id := range ids[:rememberedTasks] {
+	for _, id := range ids[:workloads.RememberedTasks] {
 		w.cluster.Status(id, dcos.TaskFailed)
 	}
 	for _, tt := range []struct {
@@ -44,7 +46,7 @@ func TestASearchReadsEveryTaskOrSaysWhatItLeftOut(t *testing.T) {
 		{"task log /shop/web --all", 50, "leaves out 10 ended tasks"},
 		{"task log /shop/web --all --completed", 59, "no longer has its log"},
 	} {
-		out, errs := w.run(exitOK, "", strings.Fields(tt.args)...)
+		out, errs := w.run(cmdline.ExitOK, "", strings.Fields(tt.args)...)
 		if n := strings.Count(out, "found\n"); n != tt.lines || !strings.Contains(errs, tt.said) {
 			t.Errorf("%s: %d lines and %q, want %d and %q", tt.args, n, errs, tt.lines, tt.said)
 		}
@@ -55,7 +57,7 @@ func TestASearchReadsEarlierRuns(t *testing.T) {
 	t.Parallel()
 	w, _ := shop(t, 0)
 	for _, text := range []string{"monday\n", "tuesday\n"} {
-		w.run(exitOK, "", "job", "run", "nightly")
+		w.run(cmdline.ExitOK, "", "job", "run", "nightly")
 		w.cluster.Settle()
 		for k := range w.cluster.View().TasksOn("n1") {
 			w.writeLog(k.ID, "stdout", text)
@@ -64,7 +66,7 @@ func TestASearchReadsEarlierRuns(t *testing.T) {
 		w.cluster.Settle()
 	}
 	for _, name := range []string{"nightly", "shop"} {
-		out, errs := w.run(exitOK, "", "logs", name, "--grep", "day")
+		out, errs := w.run(cmdline.ExitOK, "", "logs", name, "--grep", "day")
 		if contains(t, out, "monday", "tuesday"); errs != "" {
 			t.Errorf("nothing is left out of %s: %s", name, errs)
 		}
@@ -75,7 +77,7 @@ func TestASearchReadsEarlierRuns(t *testing.T) {
 		w.cluster.Settle()
 	}
 	for args, want := range map[string]bool{"nightly --all": true, "shop --all": true, "nightly --since " + w.cluster.State().Time().String(): false} {
-		if _, errs := w.run(exitOK, "", strings.Fields("logs "+args)...); strings.Contains(errs, "2 runs of /shop/nightly that the cluster has forgotten") != want {
+		if _, errs := w.run(cmdline.ExitOK, "", strings.Fields("logs "+args)...); strings.Contains(errs, "2 runs of /shop/nightly that the cluster has forgotten") != want {
 			t.Errorf("%s says %q", args, errs)
 		}
 	}
@@ -86,9 +88,9 @@ func TestTheLastLinesDoNotHideASilentNode(t *testing.T) {
 	w, ids := shop(t, 1)
 	w.writeLog(ids[0], "stdout", "1\n2\n3\n")
 	w.cluster.Do(state.PutNode{Node: apitest.Node("n2")})
-	w.run(exitOK, `{"id":"/shop/db","cmd":"serve"}`, "marathon", "app", "add", "--no-wait")
+	w.run(cmdline.ExitOK, `{"id":"/shop/db","cmd":"serve"}`, "marathon", "app", "add", "--no-wait")
 	w.cluster.Run("/shop/db", "n2")
-	out, errs := w.run(exitOK, "", "logs", "shop", "--lines", "2")
+	out, errs := w.run(cmdline.ExitOK, "", "logs", "shop", "--lines", "2")
 	contains(t, out+errs, "| 2\n", "| 3\n", "lines of stdout are missing", "no route to n2")
 }
 
@@ -99,7 +101,7 @@ func TestLinesAreFoundAndShownAsAReaderSeesThem(t *testing.T) {
 	w.writeLog(ids[0], "stdout", "\x1b[31mERROR\x1b(B\x1b[m\x1b[K pay\tfailed\a\n"+long+long)
 	for flags, want := range map[string]string{"--grep ^ERROR.pay": "ERROR pay\tfailed\ufffd\n", "--lines 1": long, "--grep needle --lines 1": long} {
 		e, out, errs := w.env("", strings.Fields("logs "+string(ids[0])+" "+flags)...)
-		if e.TTY = true; Run(t.Context(), e) != exitOK || out.String() != want {
+		if e.TTY = true; Run(t.Context(), e) != cmdline.ExitOK || out.String() != want {
 			t.Errorf("%s: %d bytes %.60q, %s", flags, out.Len(), out, errs)
 		}
 	}
@@ -117,7 +119,7 @@ func TestASearchTellsOfLinesThatRotationRemoved(t *testing.T) {
 		fmt.Fprintln(log, strings.Repeat("x", 4095))
 	}
 	for args, want := range map[string]bool{"logs web --grep y": true, "task log web --since 1d --grep y": true, "logs web": false} {
-		if _, errs := w.run(exitOK, "", strings.Fields(args)...); strings.Contains(errs, "earlier lines of stdout are left out") != want {
+		if _, errs := w.run(cmdline.ExitOK, "", strings.Fields(args)...); strings.Contains(errs, "earlier lines of stdout are left out") != want {
 			t.Errorf("%s says %q", args, errs)
 		}
 	}
@@ -127,6 +129,6 @@ func TestWrongTimesAndPatternsAreWrongArguments(t *testing.T) {
 	t.Parallel()
 	w, _ := shop(t, 1)
 	for _, args := range []string{"logs web --since soon", "logs web --grep (", "logs web --stream both", "task log web --since 1h --until 2h", "timeline --since soon"} {
-		w.run(exitUsage, "", strings.Fields(args)...)
+		w.run(cmdline.ExitUsage, "", strings.Fields(args)...)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/dcos-go/dcos/pkg/api/apitest"
+	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -14,17 +15,17 @@ func TestADeactivatedNodeSaysHowToReactivateIt(t *testing.T) {
 	w.attach()
 	w.cluster.Do(state.PutNode{Node: apitest.Node("n2")})
 	deactivated := func() bool {
-		out, _ := w.run(exitOK, "", "node", "list")
+		out, _ := w.run(cmdline.ExitOK, "", "node", "list")
 		return strings.Contains(out, "DEACTIVATED") && strings.Contains(out, "dcos node reactivate n2")
 	}
-	if out, _ := w.run(exitOK, "", "node", "deactivate", "n2.example", "--dry-run"); !strings.Contains(out, "deactivate n2") || deactivated() {
+	if out, _ := w.run(cmdline.ExitOK, "", "node", "deactivate", "n2.example", "--dry-run"); !strings.Contains(out, "deactivate n2") || deactivated() {
 		t.Errorf("the dry run has changed the node, or says %q", out)
 	}
-	if w.run(exitOK, "", "node", "deactivate", "n2.example"); !deactivated() {
+	if w.run(cmdline.ExitOK, "", "node", "deactivate", "n2.example"); !deactivated() {
 		t.Error("the list does not show the deactivation")
 	}
-	if w.run(exitOK, "", "node", "reactivate", "n2"); deactivated() {
+	if w.run(cmdline.ExitOK, "", "node", "reactivate", "n2"); deactivated() {
 		t.Error("the node is still deactivated")
 	}
-	w.run(exitNotFound, "", "node", "deactivate", "nobody")
+	w.run(cmdline.ExitNotFound, "", "node", "deactivate", "nobody")
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/dcos-go/dcos/pkg/api/apitest"
+	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -19,14 +20,14 @@ func TestANodeIsCalledByItsIDItsNameOrItsAddress(t *testing.T) {
 		w.cluster.Do(state.PutNode{Node: n})
 	}
 	for _, name := range []string{"n2", "worker-2", "10.0.0.2"} {
-		if out, _ := w.run(exitOK, "", "node", "show", name); !strings.Contains(out, `"n2"`) {
+		if out, _ := w.run(cmdline.ExitOK, "", "node", "show", name); !strings.Contains(out, `"n2"`) {
 			t.Errorf("%s is %s", name, out)
 		}
-		w.run(exitOK, "", "node", "drain", name)
-		w.run(exitOK, "", "node", "drain", name, "--undo")
+		w.run(cmdline.ExitOK, "", "node", "drain", name)
+		w.run(cmdline.ExitOK, "", "node", "drain", name, "--undo")
 	}
-	if _, errs := w.run(exitUsage, "", "node", "drain", "twin"); !strings.Contains(errs, "n3, n4") {
+	if _, errs := w.run(cmdline.ExitUsage, "", "node", "drain", "twin"); !strings.Contains(errs, "n3, n4") {
 		t.Errorf("two nodes with the same name: %s", errs)
 	}
-	w.run(exitNotFound, "", "node", "drain", "nobody")
+	w.run(cmdline.ExitNotFound, "", "node", "drain", "nobody")
 }

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 )
 
 // writeRing writes the package ring below a folder.
@@ -27,26 +29,26 @@ func TestFoldersAreRepositoriesAndPackages(t *testing.T) {
 	dir := t.TempDir()
 	writeRing(t, filepath.Join(dir, "R", "ring", "4"), "4.0")
 	writeRing(t, filepath.Join(dir, "draft"), "5.0")
-	out, errs := w.run(exitOK, "", "package", "repo", "add", "--index", "0", "mine", dir)
+	out, errs := w.run(cmdline.ExitOK, "", "package", "repo", "add", "--index", "0", "mine", dir)
 	contains(t, out, "Added repository mine with 1 package\n")
 	if errs != "" {
 		t.Errorf("warnings: %s", errs)
 	}
-	out, _ = w.run(exitOK, "", "package", "repo", "list")
+	out, _ = w.run(cmdline.ExitOK, "", "package", "repo", "list")
 	contains(t, out, "mine     uploaded:mine\nBundled  bundled\n")
-	out, _ = w.run(exitOK, "", "package", "install", "ring", "--yes")
+	out, _ = w.run(cmdline.ExitOK, "", "package", "install", "ring", "--yes")
 	contains(t, out, "Installed ring 4.0 as /ring")
-	out, _ = w.run(exitOK, "", "package", "update", filepath.Join(dir, "draft"), "--yes")
+	out, _ = w.run(cmdline.ExitOK, "", "package", "update", filepath.Join(dir, "draft"), "--yes")
 	contains(t, out, "Updating /ring")
-	out, _ = w.run(exitOK, "", "package", "list")
+	out, _ = w.run(cmdline.ExitOK, "", "package", "list")
 	contains(t, out, "5.0")
-	w.run(exitOK, "", "package", "repo", "remove", "mine")
-	_, errs = w.run(exitNotFound, "", "package", "repo", "remove", "mine")
+	w.run(cmdline.ExitOK, "", "package", "repo", "remove", "mine")
+	_, errs = w.run(cmdline.ExitNotFound, "", "package", "repo", "remove", "mine")
 	contains(t, errs, "there is no repository [mine]")
-	out, _ = w.run(exitOK, "", "package", "repo", "pack", dir)
+	out, _ = w.run(cmdline.ExitOK, "", "package", "repo", "pack", dir)
 	contains(t, out, `{"packages":[`, `"releaseVersion":4`)
-	_, errs = w.run(exitUsage, "", "package", "repo", "add", "empty", t.TempDir())
+	_, errs = w.run(cmdline.ExitUsage, "", "package", "repo", "add", "empty", t.TempDir())
 	contains(t, errs, "no folder there has a package.json")
-	_, errs = w.run(exitUsage, "", "package", "repo", "add", "far", "repo.example")
+	_, errs = w.run(cmdline.ExitUsage, "", "package", "repo", "add", "far", "repo.example")
 	contains(t, errs, "begins with https://")
 }

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 )
 
 func TestAPackageIsSimulatedWithoutACluster(t *testing.T) {
@@ -20,19 +22,19 @@ func TestAPackageIsSimulatedWithoutACluster(t *testing.T) {
 		}
 	}
 	w := newWorld(t, false)
-	out, _ := w.run(exitOK, "", "package", "simulate", dir)
+	out, _ := w.run(cmdline.ExitOK, "", "package", "simulate", dir)
 	for _, want := range []string{"The service is deployed\n", "node-1 works on host-2", "One more instance: count from 2 to 3", "The service is uninstalled\n"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("%q is not in:\n%s", want, out)
 		}
 	}
-	if out, _ := w.run(exitOK, "", "package", "simulate", dir, "--nodes", "1"); strings.Contains(out, "node-1 ") {
+	if out, _ := w.run(cmdline.ExitOK, "", "package", "simulate", dir, "--nodes", "1"); strings.Contains(out, "node-1 ") {
 		t.Errorf("a single machine has the small form:\n%s", out)
 	}
 	if out, _ := w.run(1, "", "package", "simulate", dir, "--mem", "64"); !strings.Contains(out, "It does not end: plan deploy, node-0") {
 		t.Errorf("what does not fit:\n%s", out)
 	}
-	if _, errs := w.run(exitUsage, "", "package", "simulate", dir, "--nodes", "0"); !strings.Contains(errs, "--nodes") {
+	if _, errs := w.run(cmdline.ExitUsage, "", "package", "simulate", dir, "--nodes", "0"); !strings.Contains(errs, "--nodes") {
 		t.Errorf("error %q", errs)
 	}
 }

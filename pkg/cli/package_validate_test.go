@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 )
 
 // packageCopy returns a folder with the example package, in one of whose files a text
@@ -29,7 +31,7 @@ func packageCopy(t *testing.T, file, old, with string) string {
 func TestAPackageIsValidatedWithoutACluster(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, false)
-	out, _ := w.run(exitOK, "", "package", "validate", "testdata/hello")
+	out, _ := w.run(cmdline.ExitOK, "", "package", "validate", "testdata/hello")
 	if !strings.Contains(out, "hello 1.0.0 is valid") || !strings.Contains(out, "http 8080") {
 		t.Errorf("got %s", out)
 	}
@@ -37,10 +39,10 @@ func TestAPackageIsValidatedWithoutACluster(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if out, _ := w.run(exitOK, `{"web":{"greeting":"a<b"}}`, "package", "validate", "testdata/hello", "--options", "-", "--show", "web-1"); out != string(golden) {
+	if out, _ := w.run(cmdline.ExitOK, `{"web":{"greeting":"a<b"}}`, "package", "validate", "testdata/hello", "--options", "-", "--show", "web-1"); out != string(golden) {
 		t.Errorf("got %s\nwant %s", out, golden)
 	}
-	if out, _ := w.run(exitOK, "", "package", "validate", "../../packages/R/redis/0"); !strings.Contains(out, "is valid") {
+	if out, _ := w.run(cmdline.ExitOK, "", "package", "validate", "../../packages/R/redis/0"); !strings.Contains(out, "is valid") {
 		t.Errorf("a package with an app template: %s", out)
 	}
 }
@@ -48,7 +50,7 @@ func TestAPackageIsValidatedWithoutACluster(t *testing.T) {
 func TestValidateNamesKeywordsWithoutEffect(t *testing.T) {
 	t.Parallel()
 	dir := packageCopy(t, "config.json", `"type": "integer"`, `"type": "integer", "const": 2`)
-	if _, warned := newWorld(t, false).run(exitOK, "", "package", "validate", dir); !strings.Contains(warned, "count/const has no effect") {
+	if _, warned := newWorld(t, false).run(cmdline.ExitOK, "", "package", "validate", dir); !strings.Contains(warned, "count/const has no effect") {
 		t.Errorf("got %q", warned)
 	}
 }
@@ -67,14 +69,14 @@ func TestMistakesInAPackageAreNamedWithFileAndLine(t *testing.T) {
 		{"package.json", `"name": "hello"`, `"name": "Hello"`, `package name "Hello"`},
 		{"package.json", `"version"`, `"vrsion"`, `unknown field "vrsion"`},
 	} {
-		_, got := w.run(exitFailed, "", "package", "validate", packageCopy(t, tt.file, tt.old, tt.with))
+		_, got := w.run(cmdline.ExitFailed, "", "package", "validate", packageCopy(t, tt.file, tt.old, tt.with))
 		if !strings.Contains(got, tt.want) {
 			t.Errorf("%s with %s:\n%s\nwant %s", tt.file, tt.with, got, tt.want)
 		}
 	}
-	w.run(exitUsage, "", "package", "validate", "testdata/nothing")
-	w.run(exitUsage, "", "package", "validate", "testdata/hello", "--show", "web")
-	w.run(exitNotFound, "", "package", "validate", "testdata/hello", "--show", "db-0")
+	w.run(cmdline.ExitUsage, "", "package", "validate", "testdata/nothing")
+	w.run(cmdline.ExitUsage, "", "package", "validate", "testdata/hello", "--show", "web")
+	w.run(cmdline.ExitNotFound, "", "package", "validate", "testdata/hello", "--show", "db-0")
 }
 
 // The guide explains this package, so that its text is one that works.

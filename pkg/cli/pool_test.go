@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/dcos-go/dcos/pkg/api/apitest"
+	"github.com/dcos-go/dcos/pkg/cli/cluster"
+	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/cloud"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -30,7 +32,7 @@ func withRented(t *testing.T) *world {
 	t.Helper()
 	w := newWorld(t, false)
 	w.attach()
-	out, errs := w.run(exitOK, burstFile, "pool", "add", "-")
+	out, errs := w.run(cmdline.ExitOK, burstFile, "pool", "add", "-")
 	contains(t, out, "added pool burst: 0 to 3 machines from program lab, at most 300 USD a month")
 	contains(t, errs, "Warning: pool burst: the price list")
 	w.cluster.Do(state.AskRentals{Pool: "burst", Machines: []state.Ask{{Type: "m5.large", Why: "/web \x1b[2Jwaited"}}})
@@ -53,13 +55,13 @@ func TestRentedMachineShowsWhereverNodesDo(t *testing.T) {
 		"why r1.example":  {"rented from pool burst, running", "started at", "kept: "},
 		"why n1":          {"node n1\nactive, with 0 tasks"},
 	} {
-		out, _ := w.run(exitOK, "", strings.Fields(command)...)
+		out, _ := w.run(cmdline.ExitOK, "", strings.Fields(command)...)
 		if contains(t, out, want...); strings.Contains(out, "\x1b") {
 			t.Errorf("dcos %s prints a control character", command)
 		}
 	}
 	e, _, errs := w.env("")
-	machines, err := new(fleetFlags).machines(t.Context(), e)
+	machines, err := new(cluster.FleetFlags).Machines(t.Context(), e)
 	if contains(t, errs.String(), "Left out: 1 machine of pool burst"); err != nil || len(machines) != 2 {
 		t.Errorf("an upgrade would work on %v, %v", machines, err)
 	}
@@ -68,27 +70,27 @@ func TestRentedMachineShowsWhereverNodesDo(t *testing.T) {
 func TestPoolLimitKeepsWhatIsNotNamed(t *testing.T) {
 	t.Parallel()
 	w := withRented(t)
-	w.run(exitOK, "", "pool", "limit", "burst", "--hour", "2.50")
+	w.run(cmdline.ExitOK, "", "pool", "limit", "burst", "--hour", "2.50")
 	for _, amount := range []string{"0", "-1", "NaN", "Inf", "", "2,50"} {
-		_, errs := w.run(exitUsage, "", "pool", "limit", "burst", "--month="+amount)
+		_, errs := w.run(cmdline.ExitUsage, "", "pool", "limit", "burst", "--month="+amount)
 		contains(t, errs, "expected an amount above 0")
 	}
-	w.run(exitUsage, "", "pool", "limit", "", "--month", "1")
-	w.run(exitOK, "", "pool", "limit", "burst", "--hour", "none", "--dry-run")
-	out, _ := w.run(exitOK, "", "pool", "limit", "burst")
+	w.run(cmdline.ExitUsage, "", "pool", "limit", "", "--month", "1")
+	w.run(cmdline.ExitOK, "", "pool", "limit", "burst", "--hour", "none", "--dry-run")
+	out, _ := w.run(cmdline.ExitOK, "", "pool", "limit", "burst")
 	contains(t, out, "(at most 2.50)", "(at most 300.00)")
 }
 
 func TestRemovedPoolComesBackFromWhatWasPrinted(t *testing.T) {
 	t.Parallel()
 	w := withRented(t)
-	out, _ := w.run(exitOK, "", "pool", "return", "i-1", "--dry-run")
+	out, _ := w.run(cmdline.ExitOK, "", "pool", "return", "i-1", "--dry-run")
 	contains(t, out, "drain and return 1 machine (i-1)")
-	_, errs := w.run(exitUsage, "", "pool", "remove", "burst", "--forget")
+	_, errs := w.run(cmdline.ExitUsage, "", "pool", "remove", "burst", "--forget")
 	contains(t, errs, "never return the 1 machine", "--yes")
-	out, _ = w.run(exitOK, "", "pool", "remove", "burst")
+	out, _ = w.run(cmdline.ExitOK, "", "pool", "remove", "burst")
 	_, file, _ := strings.Cut(out, "\n\n")
-	if out, _ = w.run(exitOK, file, "pool", "add", "-"); out != "called off the removal of pool burst\n" {
+	if out, _ = w.run(cmdline.ExitOK, file, "pool", "add", "-"); out != "called off the removal of pool burst\n" {
 		t.Errorf("adding\n%s\nprints %s", file, out)
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 )
 
 func TestReplayRentPrintsTheBillOrWhatIsWrong(t *testing.T) {
@@ -22,7 +24,7 @@ func TestReplayRentPrintsTheBillOrWhatIsWrong(t *testing.T) {
 	}
 	good, tasks := pool("good.yaml", "m5.xlarge"), file("tasks.csv", "cpu_milli,mem_mib,instances\n1500,100,4\n")
 	w := newWorld(t, false)
-	out, _ := w.run(exitOK, "", "replay", "rent", good, tasks)
+	out, _ := w.run(cmdline.ExitOK, "", "replay", "rent", good, tasks)
 	if !strings.Contains(out, "2 rented in 1 purchase, 0 returned") || !strings.Contains(out, "Cost:      0.38 USD") {
 		t.Errorf("printed %q", out)
 	}
@@ -34,7 +36,7 @@ func TestReplayRentPrintsTheBillOrWhatIsWrong(t *testing.T) {
 		"at most 62 days":           {good, tasks, "--for", "2000h"},
 		"--boot must not be negat":  {good, tasks, "--boot", "-1s"},
 	} {
-		if _, errs := w.run(exitUsage, "", append([]string{"replay", "rent"}, args...)...); !strings.Contains(errs, want) {
+		if _, errs := w.run(cmdline.ExitUsage, "", append([]string{"replay", "rent"}, args...)...); !strings.Contains(errs, want) {
 			t.Errorf("%q: printed %q, want %q", args, errs, want)
 		}
 	}

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 )
 
 func TestReplayPackWritesThePlacementOfEachRow(t *testing.T) {
@@ -16,7 +18,7 @@ func TestReplayPackWritesThePlacementOfEachRow(t *testing.T) {
 		t.Fatal(err)
 	}
 	w := newWorld(t, false)
-	figures, notes := w.run(exitOK, "", "replay", "pack", in, "--node", "cpus:10;mem:100", "--placements", out)
+	figures, notes := w.run(cmdline.ExitOK, "", "replay", "pack", in, "--node", "cpus:10;mem:100", "--placements", out)
 	if !strings.Contains(figures, "Machines:      2\n") || !strings.Contains(notes, "1 of 4 tasks, the first in line 4") {
 		t.Errorf("printed %q and %q", figures, notes)
 	}
@@ -32,7 +34,7 @@ func TestReplayPackWritesThePlacementOfEachRow(t *testing.T) {
 		"--step must be":            {in, "--step", "0s"},
 		"neither sized nor moved":   {in, "--keep-sizing"},
 	} {
-		if _, errs := w.run(exitUsage, "", append([]string{"replay"}, args...)...); !strings.Contains(errs, want) {
+		if _, errs := w.run(cmdline.ExitUsage, "", append([]string{"replay"}, args...)...); !strings.Contains(errs, want) {
 			t.Errorf("%q: printed %q, want %q", args, errs, want)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/dcos-go/dcos/pkg/api/apitest"
+	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -31,7 +32,7 @@ func TestRollbackReturnsToTheImageThatWorked(t *testing.T) {
 		t.Run(steps, func(t *testing.T) {
 			w := applyWorld(t)
 			w.cluster.Do(state.PutNode{Node: apitest.Node("n1")})
-			w.run(exitOK, `{"id":"/web","cpus":0.1,"portDefinitions":[],"container":{"docker":{"image":"web:latest"}}}`, "marathon", "app", "add", "--no-wait")
+			w.run(cmdline.ExitOK, `{"id":"/web","cpus":0.1,"portDefinitions":[],"container":{"docker":{"image":"web:latest"}}}`, "marathon", "app", "add", "--no-wait")
 			want := w.pulls(0)
 			w.cluster.Settle()
 			for i, step := range strings.Fields(steps) {
@@ -39,10 +40,10 @@ func TestRollbackReturnsToTheImageThatWorked(t *testing.T) {
 					w.cluster.Settle()
 					continue
 				}
-				w.run(exitOK, fmt.Sprintf(`{"cmd":"serve %d"}`, i), "marathon", "app", step, "/web", "--force", "--no-wait")
+				w.run(cmdline.ExitOK, fmt.Sprintf(`{"cmd":"serve %d"}`, i), "marathon", "app", step, "/web", "--force", "--no-wait")
 				w.pulls(i + 1)
 			}
-			w.run(exitOK, "", "rollback", "/web", "--no-wait")
+			w.run(cmdline.ExitOK, "", "rollback", "/web", "--no-wait")
 			if row, _ := w.cluster.View().App("/web"); dcos.PinnedDigest(row.Pins, row.App, 0) != want {
 				t.Errorf("configuration %s has the pins %v", row.App.LastConfigChange, row.Pins)
 			}
@@ -61,7 +62,7 @@ func TestCancellingPassesOverWhatNeverCameUp(t *testing.T) {
 					w.releaseWeb(name, cmd)
 				}
 				d, _ := w.cluster.View().DeploymentOf("/shop/web")
-				w.run(exitOK, "", "marathon", "deployment", "rollback", string(w.cluster.View().Outermost(d)))
+				w.run(cmdline.ExitOK, "", "marathon", "deployment", "rollback", string(w.cluster.View().Outermost(d)))
 				if row, _ := w.cluster.View().App("/shop/web"); row.App.Cmd != want {
 					t.Errorf("went back to %q, want %q", row.App.Cmd, want)
 				}

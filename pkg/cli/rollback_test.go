@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/dcos-go/dcos/pkg/api/apitest"
+	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -23,11 +24,11 @@ func TestRollbackPassesOverWhatNeverCameUp(t *testing.T) {
 					w.releaseWeb(name, cmd)
 				}
 				if want == "" {
-					_, errs := w.run(exitNotFound, "", "rollback", name, "--no-wait")
+					_, errs := w.run(cmdline.ExitNotFound, "", "rollback", name, "--no-wait")
 					contains(t, errs, "that came up")
 					return
 				}
-				w.run(exitOK, "", "rollback", name, "--no-wait")
+				w.run(cmdline.ExitOK, "", "rollback", name, "--no-wait")
 				if row, _ := w.cluster.View().App("/shop/web"); row.App.Cmd != want {
 					t.Errorf("went back to %q, want %q", row.App.Cmd, want)
 				}
@@ -40,9 +41,9 @@ func TestRollbackPassesOverWhatNeverCameUp(t *testing.T) {
 func (w *world) releaseWeb(name, cmd string) {
 	doc := fmt.Sprintf(`{"id":"/shop/web","cmd":%q,"cpus":%d}`, cmd, map[bool]int{true: 1000, false: 1}[cmd == "huge"])
 	if _, exists := w.cluster.View().App("/shop/web"); exists && name != "/shop" {
-		w.run(exitOK, doc, "marathon", "app", "update", name, "--force", "--no-wait")
+		w.run(cmdline.ExitOK, doc, "marathon", "app", "update", name, "--force", "--no-wait")
 	} else {
-		w.run(exitOK, doc, "apply", "-", "--force", "--no-wait")
+		w.run(cmdline.ExitOK, doc, "apply", "-", "--force", "--no-wait")
 	}
 	w.cluster.Settle()
 	for k := range w.cluster.View().TasksOf("/shop/web") {
@@ -58,9 +59,9 @@ func TestARollbackIsAdvisedOnlyIfSomethingIsLeftToUndo(t *testing.T) {
 	for db, advised := range map[string]bool{"old": false, "new": true} {
 		w := applyWorld(t)
 		w.live()
-		w.run(exitOK, fmt.Sprintf(files, 1, 600, "old"), "apply", "-")
-		_, errs := w.run(exitFailed, fmt.Sprintf(files, 1000, 1, db), "apply", "-")
-		out, _ := w.run(exitOK, "", "status")
+		w.run(cmdline.ExitOK, fmt.Sprintf(files, 1, 600, "old"), "apply", "-")
+		_, errs := w.run(cmdline.ExitFailed, fmt.Sprintf(files, 1000, 1, db), "apply", "-")
+		out, _ := w.run(cmdline.ExitOK, "", "status")
 		if strings.Contains(errs, "dcos rollback") != advised || strings.Contains(out, "or roll back") != advised {
 			t.Errorf("with the %s database:\n%s%s", db, errs, out)
 		}

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/dcos-go/dcos/installer"
+	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 )
 
 // The systemd unit does not restart a process that ends with this exit code.
@@ -22,7 +23,7 @@ func TestAProcessThatOnlyAnOperatorCanMendSaysSoByItsExitCode(t *testing.T) {
 		t.Fatal(err)
 	}
 	var out, errs bytes.Buffer
-	e := &Env{Args: []string{"master", "--config", file}, Out: &out, Err: &errs}
+	e := &cmdline.Env{Args: []string{"master", "--config", file}, Out: &out, Err: &errs}
 	if code := Run(t.Context(), e); code != installer.NeedsOperator {
 		t.Errorf("exit code %d, want %d: %s", code, installer.NeedsOperator, &errs)
 	}
@@ -30,8 +31,8 @@ func TestAProcessThatOnlyAnOperatorCanMendSaysSoByItsExitCode(t *testing.T) {
 	// An error in the environment must not name the file.
 	errs.Reset()
 	e.Environ = []string{"DCOS_API_PORT=x"}
-	if code := Run(t.Context(), e); code != exitUsage || strings.Contains(errs.String(), file) {
-		t.Errorf("exit code %d, %s; want %d and nothing about %s", code, &errs, exitUsage, file)
+	if code := Run(t.Context(), e); code != cmdline.ExitUsage || strings.Contains(errs.String(), file) {
+		t.Errorf("exit code %d, %s; want %d and nothing about %s", code, &errs, cmdline.ExitUsage, file)
 	}
 	contains(t, errs.String(), "api_port is set by DCOS_API_PORT")
 }

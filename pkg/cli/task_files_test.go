@@ -6,13 +6,15 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 )
 
 func TestSandboxesAreListedAndCopied(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, false)
 	w.attach()
-	w.run(exitOK, clock, "marathon", "app", "add", "--no-wait")
+	w.run(cmdline.ExitOK, clock, "marathon", "app", "add", "--no-wait")
 	id := w.cluster.Run("/clock", "n1")[0]
 	w.writeLog(id, "stdout", "one\ntwo\n")
 	dir := w.boxes.Dir(id)
@@ -27,26 +29,26 @@ func TestSandboxesAreListedAndCopied(t *testing.T) {
 	if err := os.Symlink("/etc/passwd", filepath.Join(dir, "link")); err != nil {
 		t.Fatal(err)
 	}
-	out, _ := w.run(exitOK, "", "task", "ls", "clock")
+	out, _ := w.run(cmdline.ExitOK, "", "task", "ls", "clock")
 	if out != ".stdout.index\ndata/\nlink\nnotes.log\nstdout\nstdout.old\n" {
 		t.Errorf("list:\n%s", out)
 	}
-	out, _ = w.run(exitOK, "", "task", "ls", "clock", "data", "--long")
+	out, _ = w.run(cmdline.ExitOK, "", "task", "ls", "clock", "data", "--long")
 	contains(t, out, "-rw-r--r--", "b.txt", "drwxr-xr-x", "deep/")
-	out, _ = w.run(exitOK, "", "task", "log", "clock", "notes.log", "--lines", "1")
+	out, _ = w.run(cmdline.ExitOK, "", "task", "log", "clock", "notes.log", "--lines", "1")
 	if out != "last\n" {
 		t.Errorf("a file of its own: %q", out)
 	}
-	_, errs := w.run(exitNotFound, "", "task", "log", "clock", "typo")
+	_, errs := w.run(cmdline.ExitNotFound, "", "task", "log", "clock", "typo")
 	contains(t, errs, `no file "typo"`, "dcos task ls "+string(id))
-	w.run(exitFailed, "", "task", "log", "clock", "link") // it leads out of the sandbox
-	_, errs = w.run(exitNotFound, "", "task", "ls", "clock", "nothing")
+	w.run(cmdline.ExitFailed, "", "task", "log", "clock", "link") // it leads out of the sandbox
+	_, errs = w.run(cmdline.ExitNotFound, "", "task", "ls", "clock", "nothing")
 	contains(t, errs, "nothing")
-	_, errs = w.run(exitFailed, "", "task", "ls", "clock", "../..")
+	_, errs = w.run(cmdline.ExitFailed, "", "task", "ls", "clock", "../..")
 	contains(t, errs, "leaves the sandbox")
 
 	to := t.TempDir()
-	w.run(exitOK, "", "task", "download", "clock", "--target-dir", to)
+	w.run(cmdline.ExitOK, "", "task", "download", "clock", "--target-dir", to)
 	for name, want := range map[string]string{"data/deep/a.csv": "a", "data/b.txt": "b", "notes.log": "first\nlast\n", "stdout": "one\ntwo\n", "stdout.old": "kept"} {
 		if text, err := os.ReadFile(filepath.Join(to, name)); err != nil || string(text) != want {
 			t.Errorf("%s: %q, %v", name, text, err)
@@ -57,20 +59,20 @@ func TestSandboxesAreListedAndCopied(t *testing.T) {
 			t.Errorf("%s was copied", name)
 		}
 	}
-	out, _ = w.run(exitOK, "", "task", "download", "clock", "data/*", "--target-dir", t.TempDir())
+	out, _ = w.run(cmdline.ExitOK, "", "task", "download", "clock", "data/*", "--target-dir", t.TempDir())
 	if !strings.Contains(out, "data/b.txt") || !strings.Contains(out, "data/deep/a.csv") || strings.Contains(out, "notes") {
 		t.Errorf("by a pattern: %s", out)
 	}
-	_, errs = w.run(exitNotFound, "", "task", "download", "clock", "*.png", "--target-dir", t.TempDir())
+	_, errs = w.run(cmdline.ExitNotFound, "", "task", "download", "clock", "*.png", "--target-dir", t.TempDir())
 	contains(t, errs, "no file")
-	w.run(exitUsage, "", "task", "download", "clock", "[", "--target-dir", t.TempDir())
+	w.run(cmdline.ExitUsage, "", "task", "download", "clock", "[", "--target-dir", t.TempDir())
 }
 
 func TestAFileWhoseNameIsNotUTF8IsCopiedAsWell(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, false)
 	w.attach()
-	w.run(exitOK, clock, "marathon", "app", "add", "--no-wait")
+	w.run(cmdline.ExitOK, clock, "marathon", "app", "add", "--no-wait")
 	id := w.cluster.Run("/clock", "n1")[0]
 	w.writeLog(id, "stdout", "one\n")
 	names := []string{"M\xfcller.csv", "\xff/a%b.txt", "zoo.txt"}
@@ -81,7 +83,7 @@ func TestAFileWhoseNameIsNotUTF8IsCopiedAsWell(t *testing.T) {
 		}
 	}
 	to := t.TempDir()
-	w.run(exitOK, "", "task", "download", "clock", "--target-dir", to)
+	w.run(cmdline.ExitOK, "", "task", "download", "clock", "--target-dir", to)
 	for _, name := range names {
 		if text, err := os.ReadFile(filepath.Join(to, name)); err != nil || string(text) != name {
 			t.Errorf("%q: %q, %v", name, text, err)

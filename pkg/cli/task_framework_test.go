@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/dcos-go/dcos/pkg/api/apitest"
+	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -27,9 +28,9 @@ func TestTasksOfAFrameworkAreFoundByTheirOwnNamesEvenAfterTheirEnd(t *testing.T)
 	hosted, _ := w.cluster.View().FrameworkTask("f-1", "id-8")
 	w.writeLog(command.Container, "stdout", "sorted\n")
 	w.writeLog(hosted.Container, "stdout", "from the executor\n")
-	out, _ := w.run(exitOK, "", "task", "list", "f-1")
+	out, _ := w.run(cmdline.ExitOK, "", "task", "list", "f-1")
 	contains(t, out, "frameworks/queue/sort", "frameworks/queue/runner")
-	out, _ = w.run(exitOK, "", "task", "kill", "id-8", "--dry-run")
+	out, _ = w.run(cmdline.ExitOK, "", "task", "kill", "id-8", "--dry-run")
 	contains(t, out, "with all tasks in it", "f-1")
 
 	w.cluster.Status(command.Container, dcos.TaskFailed)
@@ -38,14 +39,14 @@ func TestTasksOfAFrameworkAreFoundByTheirOwnNamesEvenAfterTheirEnd(t *testing.T)
 		t.Fatal("the container is still there")
 	}
 	for name, want := range map[string]string{"id-7": "sorted\n", "sort": "sorted\n", "frameworks/queue/sort": "sorted\n", "id-8": "from the executor\n"} {
-		if out, _ := w.run(exitOK, "", "task", "log", name); out != want {
+		if out, _ := w.run(cmdline.ExitOK, "", "task", "log", name); out != want {
 			t.Errorf("the log of %s is %q, want %q", name, out, want)
 		}
-		if out, _ := w.run(exitOK, "", "logs", name); !strings.Contains(out, want) {
+		if out, _ := w.run(cmdline.ExitOK, "", "logs", name); !strings.Contains(out, want) {
 			t.Errorf("dcos logs %s gives %q, want %q", name, out, want)
 		}
 	}
-	if out, _ = w.run(exitOK, "", "task", "list", "--completed"); !strings.Contains(out, "frameworks/queue/sort") || strings.Contains(out, "runner") {
+	if out, _ = w.run(cmdline.ExitOK, "", "task", "list", "--completed"); !strings.Contains(out, "frameworks/queue/sort") || strings.Contains(out, "runner") {
 		t.Errorf("the ended tasks are\n%s", out)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/dcos-go/dcos/pkg/api/apitest"
+	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -23,7 +24,7 @@ func (w *world) follow(word string, during func(), args ...string) string {
 	if during != nil {
 		during()
 	}
-	if got := <-code; got != exitOK {
+	if got := <-code; got != cmdline.ExitOK {
 		w.t.Errorf("dcos %s: exit code %d: %s", strings.Join(args, " "), got, errs)
 	}
 	return out.String()
@@ -33,7 +34,7 @@ func TestFollowingATaskEndsWithIt(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, false)
 	w.attach()
-	w.run(exitOK, clock, "marathon", "app", "add", "--no-wait")
+	w.run(cmdline.ExitOK, clock, "marathon", "app", "add", "--no-wait")
 	id := w.cluster.Run("/clock", "n1")[0]
 	w.writeLog(id, "stdout", "first\n")
 	e, out, errs := w.env("", "task", "log", string(id), "--follow")
@@ -43,11 +44,11 @@ func TestFollowingATaskEndsWithIt(t *testing.T) {
 	go func() { code <- Run(t.Context(), e) }() // ends with the task
 	<-shown
 	w.cluster.Status(id, dcos.TaskFinished)
-	if got := <-code; got != exitOK || out.String() != "first\n" {
+	if got := <-code; got != cmdline.ExitOK || out.String() != "first\n" {
 		t.Errorf("exit code %d, %q, %s", got, out, errs)
 	}
 	// The log of a task that has already ended is shown to its end.
-	if out, _ := w.run(exitOK, "", "task", "log", string(id), "--follow"); out != "first\n" {
+	if out, _ := w.run(cmdline.ExitOK, "", "task", "log", string(id), "--follow"); out != "first\n" {
 		t.Errorf("after its end: %q", out)
 	}
 }
@@ -68,7 +69,7 @@ func TestFollowingEndsWithTheLastLinesWhenTheAppIsRemoved(t *testing.T) {
 			t.Parallel()
 			w := newWorld(t, false)
 			w.attach()
-			w.run(exitOK, tt.doc, "marathon", tt.kind, "add", "--no-wait")
+			w.run(cmdline.ExitOK, tt.doc, "marathon", tt.kind, "add", "--no-wait")
 			row := w.cluster.Run(tt.app, "n1")[0]
 			id := row
 			if tt.kind == "pod" {
@@ -89,7 +90,7 @@ func TestFollowingEndsWithTheLastLinesWhenTheAppIsRemoved(t *testing.T) {
 			w.cluster.Status(row, dcos.TaskKilled)
 			w.cluster.Do(state.RemoveApp{App: tt.app})
 			got := <-code
-			if text := strings.ReplaceAll(out.String(), string(id), "TASK"); got != exitOK || text != tt.want || !strings.Contains(errs.String(), tt.said) {
+			if text := strings.ReplaceAll(out.String(), string(id), "TASK"); got != cmdline.ExitOK || text != tt.want || !strings.Contains(errs.String(), tt.said) {
 				t.Errorf("exit code %d, %q, %s", got, text, errs)
 			}
 		})
@@ -100,7 +101,7 @@ func TestFollowingGoesOnUntilItIsInterrupted(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, false)
 	w.attach()
-	w.run(exitOK, strings.Replace(clock, `"mem"`, `"instances": 2, "mem"`, 1), "marathon", "app", "add", "--no-wait")
+	w.run(cmdline.ExitOK, strings.Replace(clock, `"mem"`, `"instances": 2, "mem"`, 1), "marathon", "app", "add", "--no-wait")
 	ids := w.cluster.Run("/clock", "n1")
 	w.writeLog(ids[0], "stdout", "from a\n")
 	w.writeLog(ids[1], "stdout", "from b\n")
@@ -118,7 +119,7 @@ func TestFollowingGoesOnUntilItIsInterrupted(t *testing.T) {
 					return
 				default:
 					e, _, errs := w.env("", "marathon", "app", "restart", "clock", "--force", "--no-wait")
-					if code := Run(context.Background(), e); code != exitOK {
+					if code := Run(context.Background(), e); code != cmdline.ExitOK {
 						t.Errorf("restart: exit code %d: %s", code, errs)
 						return
 					}
@@ -137,9 +138,9 @@ func TestLogsThatCannotBeReadAreAnError(t *testing.T) {
 	w := newWorld(t, false)
 	w.attach()
 	w.cluster.Do(state.PutNode{Node: apitest.Node("n2")}) // it does not answer
-	w.run(exitOK, strings.Replace(clock, `"mem"`, `"instances": 2, "mem"`, 1), "marathon", "app", "add", "--no-wait")
+	w.run(cmdline.ExitOK, strings.Replace(clock, `"mem"`, `"instances": 2, "mem"`, 1), "marathon", "app", "add", "--no-wait")
 	w.cluster.Run("/clock", "n2")
-	_, errs := w.run(exitFailed, "", "task", "log", "/clock")
+	_, errs := w.run(cmdline.ExitFailed, "", "task", "log", "/clock")
 	contains(t, errs, "no route to n2", "no log could be read")
 }
 
@@ -147,36 +148,36 @@ func TestLogsOfSeveralTasksAndOfEndedOnes(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, false)
 	w.attach()
-	w.run(exitOK, strings.Replace(clock, `"mem"`, `"instances": 2, "mem"`, 1), "marathon", "app", "add", "--no-wait")
-	_, errs := w.run(exitNotFound, "", "task", "log", "clock")
+	w.run(cmdline.ExitOK, strings.Replace(clock, `"mem"`, `"instances": 2, "mem"`, 1), "marathon", "app", "add", "--no-wait")
+	_, errs := w.run(cmdline.ExitNotFound, "", "task", "log", "clock")
 	contains(t, errs, "no task matches")
 	ids := w.cluster.Run("/clock", "n1")
 	w.writeLog(ids[0], "stdout", "from a\n")
 	w.writeLog(ids[1], "stdout", "from b\n")
 	w.writeLog(ids[1], "stderr", "oops\n")
-	out, _ := w.run(exitOK, "", "task", "log", "/clock")
+	out, _ := w.run(cmdline.ExitOK, "", "task", "log", "/clock")
 	contains(t, out, string(ids[0])+": from a\n", string(ids[1])+": from b\n")
-	out, _ = w.run(exitOK, "", "task", "log", "/clock", "--grep", "b$", "--timestamps")
+	out, _ = w.run(cmdline.ExitOK, "", "task", "log", "/clock", "--grep", "b$", "--timestamps")
 	if out != "2023-11-14T22:13:20.000Z "+string(ids[1])+": from b\n" {
 		t.Errorf("lines that match: %q", out)
 	}
-	_, errs = w.run(exitOK, "", "task", "log", "/clock", "--since", "1m")
+	_, errs = w.run(cmdline.ExitOK, "", "task", "log", "/clock", "--since", "1m")
 	contains(t, errs, "no line matches")
-	_, errs = w.run(exitUsage, "", "task", "log", "/clock", "core")
+	_, errs = w.run(cmdline.ExitUsage, "", "task", "log", "/clock", "core")
 	contains(t, errs, "can only be read from one task")
-	out, _ = w.run(exitOK, "", "task", "log", string(ids[1]), "stderr")
+	out, _ = w.run(cmdline.ExitOK, "", "task", "log", string(ids[1]), "stderr")
 	if out != "oops\n" {
 		t.Errorf("stderr: %q", out)
 	}
 	for _, id := range ids {
 		w.cluster.Status(id, dcos.TaskFailed)
 	}
-	out, errs = w.run(exitOK, "", "task", "log", "clock", "--all")
+	out, errs = w.run(cmdline.ExitOK, "", "task", "log", "clock", "--all")
 	contains(t, out, "from ")
 	contains(t, errs, "No task is running", "exited with code 3")
-	_, errs = w.run(exitOK, "", "task", "list", "clock")
+	_, errs = w.run(cmdline.ExitOK, "", "task", "list", "clock")
 	contains(t, errs, "no tasks match")
-	out, _ = w.run(exitOK, "", "task", "list", "clock", "--completed")
+	out, _ = w.run(cmdline.ExitOK, "", "task", "list", "clock", "--completed")
 	contains(t, out, "failed", "exited with code 3")
 }
 
@@ -185,15 +186,15 @@ func TestLogsOfARemovedAppAreFoundWithATimeWhenItWasThere(t *testing.T) {
 	w := newWorld(t, false)
 	w.attach()
 	w.live()
-	w.run(exitOK, clock, "marathon", "app", "add")
+	w.run(cmdline.ExitOK, clock, "marathon", "app", "add")
 	w.then = w.cluster.View()
-	out, _ := w.run(exitOK, "", "task", "list", "--quiet")
+	out, _ := w.run(cmdline.ExitOK, "", "task", "list", "--quiet")
 	id := strings.Fields(out)[0]
 	w.writeLog(dcos.TaskID(id), "stdout", "last words\n")
-	w.run(exitOK, "", "marathon", "app", "remove", "/clock")
-	_, errs := w.run(exitNotFound, "", "task", "log", id, "--completed")
+	w.run(cmdline.ExitOK, "", "marathon", "app", "remove", "/clock")
+	_, errs := w.run(cmdline.ExitNotFound, "", "task", "log", id, "--completed")
 	contains(t, errs, "--at")
-	if out, _ = w.run(exitOK, "", "task", "log", id, "--at", "-1m"); out != "last words\n" {
+	if out, _ = w.run(cmdline.ExitOK, "", "task", "log", id, "--at", "-1m"); out != "last words\n" {
 		t.Errorf("it wrote %q", out)
 	}
 }

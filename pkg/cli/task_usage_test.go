@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"testing"
 
+	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
@@ -32,19 +33,19 @@ func TestUsageIsShownForAllTasksAndInDetailForOne(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, false)
 	w.attach()
-	w.run(exitNotFound, "", "task", "usage")
-	w.run(exitOK, clock, "marathon", "app", "add", "--no-wait")
+	w.run(cmdline.ExitNotFound, "", "task", "usage")
+	w.run(cmdline.ExitOK, clock, "marathon", "app", "add", "--no-wait")
 	id := string(w.cluster.Run("/clock", "n1")[0])
-	out, _ := w.run(exitOK, "", "task", "usage")
+	out, _ := w.run(cmdline.ExitOK, "", "task", "usage")
 	contains(t, out, "WAITS", id, "0.25", "12.0 MiB", "cpu 0% mem 7% io 0%")
-	out, _ = w.run(exitOK, "", "task", "usage", "/clock")
+	out, _ = w.run(cmdline.ExitOK, "", "task", "usage", "/clock")
 	contains(t, out, "0.50", "none", "4 processes killed by the limit", "at most 20.0 MiB")
-	out, _ = w.run(exitOK, "", "task", "usage", "--json", "/clock")
+	out, _ = w.run(cmdline.ExitOK, "", "task", "usage", "--json", "/clock")
 	var one client.TaskUsage
 	if err := json.Unmarshal([]byte(out), &one); err != nil || one.Task != id || one.OOMKills != 4 {
 		t.Errorf("%v: %s", err, out)
 	}
-	out, _ = w.run(exitOK, "", "task", "usage", "--json")
+	out, _ = w.run(cmdline.ExitOK, "", "task", "usage", "--json")
 	var all []client.TaskNow
 	if err := json.Unmarshal([]byte(out), &all); err != nil || len(all) != 1 || all[0].Task != id || all[0].Pids != 3 {
 		t.Errorf("%v: %s", err, out)

@@ -5,17 +5,18 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/config"
 )
 
-func versionCommand(e *Env) *cobra.Command {
+func versionCommand(e *cmdline.Env) *cobra.Command {
 	var asJSON bool
 	c := &cobra.Command{
-		Use: "version", Short: "Print the version of this binary", Args: noArgs, GroupID: "see",
+		Use: "version", Short: "Print the version of this binary", Args: cmdline.NoArgs, GroupID: "see",
 		RunE: func(*cobra.Command, []string) error {
 			if asJSON {
-				return printJSON(e, client.Version{Version: config.Version, Commit: config.Commit, Date: config.Date, Level: config.FeatureLevel})
+				return cmdline.PrintJSON(e, client.Version{Version: config.Version, Commit: config.Commit, Date: config.Date, Level: config.FeatureLevel})
 			}
 			_, err := fmt.Fprintln(e.Out, versionLine())
 			return err

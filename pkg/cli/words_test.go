@@ -3,6 +3,8 @@ package cli
 import (
 	"strings"
 	"testing"
+
+	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 )
 
 func TestWordsOfOtherToolsLeadToTheRightCommand(t *testing.T) {
@@ -13,7 +15,7 @@ func TestWordsOfOtherToolsLeadToTheRightCommand(t *testing.T) {
 		"app delete a": "app remove", "secret create": "secret set", "user add": "user create", "node cordon": "node deactivate",
 		"whoami": "auth whoami", "marathon app logs": "logs", "logs a --tail 5": "logs --lines", "app list -o json": "app list --json", "apply -f a": "apply ",
 	} {
-		_, errs := w.run(exitUsage, "", strings.Fields(typed)...)
+		_, errs := w.run(cmdline.ExitUsage, "", strings.Fields(typed)...)
 		contains(t, errs, "Try: dcos "+want)
 	}
 }

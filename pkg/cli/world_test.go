@@ -31,6 +31,7 @@ import (
 	v1 "github.com/dcos-go/dcos/pkg/api/v1"
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/catalog"
+	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/scheduler"
@@ -179,9 +180,9 @@ func (w *world) agent(ctx context.Context) {
 }
 
 // env returns an Env for a command line with the cluster's profile.
-func (w *world) env(in string, args ...string) (*Env, *bytes.Buffer, *bytes.Buffer) {
+func (w *world) env(in string, args ...string) (*cmdline.Env, *bytes.Buffer, *bytes.Buffer) {
 	var out, errs bytes.Buffer
-	return &Env{Args: args, In: strings.NewReader(in), Out: &out, Err: &errs, Home: w.home}, &out, &errs
+	return &cmdline.Env{Args: args, In: strings.NewReader(in), Out: &out, Err: &errs, Home: w.home}, &out, &errs
 }
 
 // attach connects the command line to the cluster and logs in.
@@ -189,7 +190,7 @@ func (w *world) attach() {
 	w.t.Helper()
 	e, _, errs := w.env("", "cluster", "setup", w.server.URL)
 	e.Environ = []string{"DCOS_USERNAME=admin", "DCOS_PASSWORD=" + password}
-	if code := Run(w.t.Context(), e); code != exitOK {
+	if code := Run(w.t.Context(), e); code != cmdline.ExitOK {
 		w.t.Fatalf("cluster setup: exit code %d: %s", code, errs)
 	}
 }

@@ -1,0 +1,106 @@
+package access
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os/exec"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/dcos-go/dcos/pkg/backup"
+	"github.com/dcos-go/dcos/pkg/cli/cmdline"
+	"github.com/dcos-go/dcos/pkg/dcos"
+)
+
+// StoreCommand is what tasks call to write and read backups. Their environment says which.
+func StoreCommand(e *cmdline.Env) *cobra.Command {
+	hold := &cobra.Command{Use: "hold", Short: "Do nothing, in place of an app that is being restored", Args: cmdline.NoArgs, Run: func(c *cobra.Command, _ []string) { <-c.Context().Done() }}
+	c := cmdline.CommandGroup("store", "Write and read a backup from inside a task", "", append(append(storeWriters(e), storeReaders(e)...), hold)...)
+	c.Hidden = true
+	return c
+}
+
+// storeStep returns a command that works on what open returns. It reports a failure in one line,
+// since only the last one reaches the masters.
+func storeStep[T any](e *cmdline.Env, use, short string, args cobra.PositionalArgs, open func(context.Context) (*T, error), do func(context.Context, *T, []string) error) *cobra.Command {
+	return &cobra.Command{Use: use, Short: short, Args: args, RunE: func(c *cobra.Command, args []string) error {
+		at, err := open(c.Context())
+		if at == nil {
+			err = cmp.Or(err, errors.New("this task has no backup to work on: name its command under the key backup of service.yaml"))
+		} else if err = do(c.Context(), at, args); err == nil {
+			return nil
+		}
+		fmt.Fprintf(e.Err, "\n%.550s\n", cmdline.Printable(err.Error()))
+		return cmdline.QuietExit(cmdline.ExitCode(err))
+	}}
+}
+
+func storeWriters(e *cmdline.Env) []*cobra.Command {
+	open := func(context.Context) (*backup.Series, error) { return backup.Saving() }
+	var logsFrom string
+	var put *cobra.Command
+	put = storeStep(e, "put PART (PATH | -- COMMAND...)", "Add a file, a directory or a command's output to the backup", cobra.MinimumNArgs(2), open,
+		func(ctx context.Context, s *backup.Series, args []string) error {
+			switch {
+			case put.ArgsLenAtDash() == 1:
+				return s.PutFrom(ctx, backup.Name(), args[0], logsFrom, func(w io.Writer) error { return runInto(ctx, e, w, args[1:]) })
+			case len(args) > 2:
+				return cmdline.Usagef("expected one path, or -- before a command")
+			}
+			return s.PutPath(ctx, backup.Name(), args[0], args[1], logsFrom)
+		})
+	put.Flags().StringVar(&logsFrom, "logs-from", "", "the first log that the part needs")
+	return []*cobra.Command{
+		put,
+		storeStep(e, "begin", "Open the backup for parts", cmdline.NoArgs, open, func(ctx context.Context, s *backup.Series, _ []string) error { return s.Begin(ctx, backup.Name()) }),
+		storeStep(e, "seal KIND", "Verify the backup and complete it", cmdline.ExactArgs(1), open, func(ctx context.Context, s *backup.Series, args []string) error {
+			m, err := s.Seal(ctx, backup.Name(), args[0])
+			if err == nil {
+				report := fmt.Sprintf(dcos.BackupReportFormat, m.Bytes(), m.Changed())
+				if spared, _ := s.Spared(ctx); len(spared) > 0 { // the backup is good anyway, and prune meets the same error
+					report += dcos.BackupReportSpares + strings.Join(spared, " ")
+				}
+				fmt.Fprintf(e.Err, "%.550s\n", report)
+			}
+			return err
+		}),
+		storeStep(e, "prune OLDEST", "Remove the backups before one", cmdline.ExactArgs(1), open, func(ctx context.Context, s *backup.Series, args []string) error { return s.Prune(ctx, args[0]) }),
+	}
+}
+
+func runInto(ctx context.Context, e *cmdline.Env, w io.Writer, argv []string) error {
+	c := exec.CommandContext(ctx, argv[0], argv[1:]...)
+	c.Stdin, c.Stdout, c.Stderr = e.In, w, e.Err
+	if err := c.Run(); err != nil {
+		return fmt.Errorf("%s: %w: see the task's log", argv[0], err)
+	}
+	return nil
+}
+
+func storeReaders(e *cmdline.Env) []*cobra.Command {
+	return []*cobra.Command{
+		storeStep(e, "parts", "List the parts of the backup", cmdline.NoArgs, backup.Restoring, func(_ context.Context, r *backup.Restore, _ []string) error {
+			for _, p := range r.Parts {
+				fmt.Fprintln(e.Out, p.Name)
+			}
+			return nil
+		}),
+		storeStep(e, "get PART PATH", "Restore a part to a new path, or with - to standard output", cmdline.ExactArgs(2), backup.Restoring, func(ctx context.Context, r *backup.Restore, args []string) error {
+			if args[1] == "-" {
+				return r.Read(ctx, args[0], e.Out)
+			}
+			return r.Get(ctx, args[0], args[1])
+		}),
+		storeStep(e, "fill PART VOLUME COUNT", "Restore one of COUNT parts into a new volume", cmdline.ExactArgs(3), backup.Restoring, func(ctx context.Context, r *backup.Restore, args []string) error {
+			if strconv.Itoa(len(r.Parts)) != args[2] {
+				return fmt.Errorf("%w: backup %s has %s, and the app has %s: give it the instances and volumes of the old one", dcos.ErrInvalid, r.Name, cmdline.Count(len(r.Parts), "volume"), args[2])
+			}
+			return r.Fill(ctx, args[0], args[1])
+		}),
+	}
+}

@@ -1,0 +1,32 @@
+package cluster
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/dcos-go/dcos/pkg/cli/cmdline"
+	"github.com/dcos-go/dcos/pkg/machine/doctor"
+)
+
+func TestADiagnosisNamesMachineCauseAndCure(t *testing.T) {
+	t.Parallel()
+	diagnosis := func(rows []doctor.Row, healthy ...string) string {
+		var out strings.Builder
+		if err := printDiagnosis(&cmdline.Env{Out: &out}, rows, healthy); err != nil {
+			t.Fatal(err)
+		}
+		return out.String()
+	}
+	if got := diagnosis(nil, "a", "b"); got != "2 machines checked, nothing is wrong\n" {
+		t.Errorf("healthy machines: %q", got)
+	}
+	got := diagnosis([]doctor.Row{
+		{Machines: []string{"a"}, Finding: doctor.Finding{Level: doctor.Bad, What: "it is in memory", Cause: "a tmpfs\x1b[2J", Command: "umount /x", Fix: "umount /x, and edit /etc/fstab"}},
+		{Machines: strings.Split("abcdefg", ""), Finding: doctor.Finding{Level: doctor.Warn, What: "old", Cause: "age", Fix: "buy another"}},
+	}, "h")
+	want := "a: it is in memory\n  Why: a tmpfs\ufffd[2J\n  Run there as root: umount /x\n  And edit /etc/fstab\n\n" +
+		"a, b, c, d and 3 more: warning: old\n  Why: age\n  Try: buy another\n\nnothing is wrong with 1 other machine\n"
+	if got != want {
+		t.Errorf("got\n%swant\n%s", got, want)
+	}
+}

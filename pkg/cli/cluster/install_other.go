@@ -1,0 +1,18 @@
+//go:build !linux || !cgo
+
+package cluster
+
+import (
+	"context"
+	"runtime"
+
+	"github.com/dcos-go/dcos/pkg/cli/cmdline"
+)
+
+// installLocal refuses: this program has no masters and agents.
+func installLocal(context.Context, *cmdline.Env, *installing) error {
+	if runtime.GOOS == "linux" {
+		return onlyClient()
+	}
+	return cmdline.Usagef("dcos runs on Linux: install several machines from here with --hosts FILE, or run this command on each of them")
+}

@@ -1,0 +1,56 @@
+//go:build cgo
+
+package cluster
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"sigs.k8s.io/yaml"
+
+	"github.com/dcos-go/dcos/installer"
+	"github.com/dcos-go/dcos/pkg/cli/cmdline"
+	"github.com/dcos-go/dcos/pkg/node"
+)
+
+// advertised returns the address that this machine's configuration advertises,
+// or "" if there is none or the configuration cannot be read.
+func advertised(p installer.Paths) string {
+	content, _ := os.ReadFile(filepath.Join(p.ConfigDir, "config.yaml")) // an empty configuration advertises nothing
+	var c struct {
+		Advertise string `json:"advertise"`
+	}
+	if yaml.Unmarshal(content, &c) != nil {
+		return ""
+	}
+	return c.Advertise
+}
+
+func uninstallCommand(e *cmdline.Env) *cobra.Command {
+	var keepBinary, yes, force bool
+	c := &cobra.Command{
+		Use: "uninstall", Short: "Remove dcos from this machine, with all its tasks and data", GroupID: "run", Args: cmdline.NoArgs,
+		Long: "Stop dcos and all its tasks on this machine, and delete the program and all its data.\n\n" +
+			"The machine leaves its cluster first: a master gives up its vote, an agent is removed from the list of nodes.\n" +
+			"If a master cannot leave because no majority of the masters answers, nothing is removed.",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			p := installer.DefaultPaths()
+			r := &installer.Report{Out: e.Err}
+			c := node.Uninstalling{DataDir: p.DataDir, Advertise: advertised(p), Force: force}
+			warning := strings.Join(append([]string{"This stops all tasks on this machine and deletes dcos with all its data."}, c.Loss()...), " ")
+			if yes {
+				fmt.Fprintln(e.Err, warning)
+			} else if err := cmdline.Confirm(e, warning, "uninstall"); err != nil {
+				return err
+			}
+			return installer.Uninstall(cmd.Context(), p, host(p), c, keepBinary, r)
+		},
+	}
+	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
+	c.Flags().BoolVar(&force, "force", false, "uninstall even if this master cannot leave its cluster, which then still counts its vote")
+	c.Flags().BoolVar(&keepBinary, "keep-binary", false, "keep the dcos binary")
+	return c
+}

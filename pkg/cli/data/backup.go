@@ -1,0 +1,222 @@
+package data
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/dcos-go/dcos/pkg/cli/cmdline"
+	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/sleep"
+)
+
+// BackupCommand returns `dcos backup`.
+func BackupCommand(e *cmdline.Env) *cobra.Command {
+	return cmdline.CommandGroup("backup", "Back up and restore services and the volumes of apps", "use",
+		backupSet(e), backupNow(e), backupList(e), backupRestore(e), backupCheck(e),
+		backupEnd(e, "stop ID", "Make no further backups, and keep those that exist", (*client.Client).StopBackups),
+		backupEnd(e, "forget ID", "Take stopped and orphaned backups off the list, without deleting their data", (*client.Client).ForgetBackups))
+}
+
+func backedUpNames(ctx context.Context, e *cmdline.Env) ([]string, error) {
+	return cmdline.ListNames(ctx, e, func(c *client.Client) func(context.Context, client.Query) (client.List[client.BackupSeries], error) {
+		return c.Backups
+	}, func(s client.BackupSeries) string { return s.Of })
+}
+
+// StoreFlags adds the flags that describe an S3 store.
+func StoreFlags(e *cmdline.Env, c *cobra.Command, p *client.BackupPlace) {
+	c.Flags().StringVar(&p.Endpoint, "endpoint", "", "the `URL` of an S3 store other than Amazon's")
+	c.Flags().StringVar(&p.Region, "region", "", "the bucket's region (default us-east-1)")
+	ca := c.Flags().String("ca", "", "a `file` with the CA certificate of the store")
+	c.PreRunE = func(*cobra.Command, []string) error {
+		if *ca == "" {
+			return nil
+		}
+		text, err := cmdline.ReadFileOrStdin(e, *ca)
+		p.CA = string(text)
+		return err
+	}
+}
+
+func backupSet(e *cmdline.Env) *cobra.Command {
+	c := &cobra.Command{
+		Use: "set ID", Short: "Back up a service or an app's volumes on a schedule", Args: cmdline.ExactArgs(1), ValidArgsFunction: cmdline.Complete(e, cmdline.AppNames),
+		Long:    "Back up a service or an app's volumes on a schedule. Settings that you leave out keep their values. A new target\ngets its first backup at once.",
+		Example: "  dcos backup set /db --to s3://backups/shop --region eu-central-1 --secret /backup-key\n  dcos backup set /db --to /mnt/nfs/backups --schedule '0 */6 * * *' --keep 28",
+	}
+	var to client.BackupSettings
+	StoreFlags(e, c, &to.Target)
+	c.Flags().StringVar(&to.Target.URL, "to", "", "the `target`: s3://BUCKET/FOLDER, or a directory that the machines share")
+	c.Flags().StringVar(&to.Target.Secret, "secret", "", "the `path` of the secret with the access key for S3")
+	c.Flags().StringVar(&to.Schedule, "schedule", "", "a cron expression in UTC, or never (initially \"0 3 * * *\")")
+	c.Flags().IntVar(&to.Keep, "keep", 0, "how many backups to keep (initially 7)")
+	return awaitsBackup(e, c, func(api *client.Client, ctx context.Context, id string) (client.BackupSeries, error) {
+		if c.Flags().Changed("keep") && to.Keep < 1 {
+			return client.BackupSeries{}, cmdline.Usagef("--keep: at least one backup is kept")
+		}
+		return api.SetBackups(ctx, id, to)
+	})
+}
+
+func backupNow(e *cmdline.Env) *cobra.Command {
+	c := &cobra.Command{Use: "now ID", Short: "Make a backup now", Args: cmdline.ExactArgs(1), ValidArgsFunction: cmdline.Complete(e, backedUpNames)}
+	return awaitsBackup(e, c, (*client.Client).StartBackup)
+}
+
+// awaitsBackup makes c a command that waits for the backup which its write makes due.
+func awaitsBackup(e *cmdline.Env, c *cobra.Command, write func(*client.Client, context.Context, string) (client.BackupSeries, error)) *cobra.Command {
+	dry, asJSON, w := cmdline.DryRunFlag(c), cmdline.JSONFlag(c), BackupWaitFlags(c)
+	c.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, args []string) error {
+		id := cmdline.AppName(args[0])
+		if *dry {
+			return cmdline.DryRun(e, api, func(api *client.Client) error { _, err := write(api, ctx, id); return err })
+		}
+		s, err := write(api, ctx, id)
+		if awaited := s.Awaited; err == nil && s.Ended < awaited {
+			err = w.Until(ctx, e, id, func(ctx context.Context) (string, error) { return backupProgress(ctx, api, &s, awaited) })
+		}
+		switch {
+		case err != nil:
+			return err
+		case *asJSON:
+			return cmdline.PrintJSON(e, s)
+		}
+		s.Backups = s.Backups[:min(len(s.Backups), 1)]
+		return printBackups(e, []client.BackupSeries{s})
+	})
+	return c
+}
+
+// backupProgress reads a series again. It returns "" once the awaited attempt has succeeded.
+func backupProgress(ctx context.Context, api *client.Client, s *client.BackupSeries, awaited uint64) (string, error) {
+	found, err := client.All(ctx, api.Backups, client.Query{Filter: "id=" + s.ID})
+	if err != nil {
+		return "", err
+	}
+	if len(found) == 0 || found[0].State == "stopped" || found[0].State == "orphaned" {
+		return "", cmdline.Conflict("the backups of " + s.Of + " were stopped meanwhile")
+	}
+	switch *s = found[0]; {
+	case s.Ended < awaited:
+		return "The backup of " + s.Of + " is " + s.State + cmdline.InParentheses(s.Why), nil
+	case s.Problem != "":
+		return "", cmdline.Explanation{What: s.Problem, Next: "fix the cause, then: dcos backup now " + s.Of, Err: errors.New("failed")}
+	}
+	return "", nil
+}
+
+// BackupWait waits for a backup or a restore.
+type BackupWait struct {
+	not     bool
+	timeout time.Duration
+}
+
+// BackupWaitFlags adds --no-wait and --timeout.
+func BackupWaitFlags(c *cobra.Command) *BackupWait {
+	w := &BackupWait{}
+	c.Flags().BoolVar(&w.not, "no-wait", false, "do not wait")
+	c.Flags().DurationVar(&w.timeout, "timeout", 24*time.Hour, "how long to wait")
+	return w
+}
+
+// Until shows what look returns until that is "".
+func (w *BackupWait) Until(ctx context.Context, e *cmdline.Env, id string, look func(context.Context) (string, error)) error {
+	if w.not {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, w.timeout)
+	defer cancel()
+	p := &cmdline.Progress{E: e}
+	defer p.End()
+	var lostSince time.Time
+	for pause := cmdline.FirstPoll; ; pause = min(pause*3/2, cmdline.SlowestPoll) {
+		switch doing, err := look(ctx); {
+		case ctx.Err() != nil:
+			return cmdline.Explanation{What: "stopped waiting for " + id, Next: "dcos why " + id + " (the cluster keeps working on it)", Err: context.DeadlineExceeded}
+		case errors.As(err, &cmdline.Explanation{}), !cmdline.Retryable(err), cmdline.Elapsed(&lostSince, err != nil, time.Now()) > cmdline.UnreachableAfter, err == nil && doing == "":
+			return err
+		case err == nil:
+			p.Say("%s", doing)
+		}
+		sleep.For(ctx, pause)
+	}
+}
+
+func backupList(e *cmdline.Env) *cobra.Command {
+	c := &cobra.Command{Use: "list [ID]", Short: "List backups with their age and size", Args: cmdline.RangeArgs(0, 1), ValidArgsFunction: cmdline.Complete(e, backedUpNames)}
+	asJSON := cmdline.JSONFlag(c)
+	c.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, args []string) error {
+		all, err := client.All(ctx, api.Backups, client.Query{})
+		if err != nil {
+			return err
+		}
+		all = slices.DeleteFunc(all, func(s client.BackupSeries) bool { return len(args) > 0 && s.Of != cmdline.AppName(args[0]) })
+		if *asJSON {
+			return cmdline.PrintRows(e, true, all, nil, "")
+		}
+		return printBackups(e, all)
+	})
+	return c
+}
+
+func printBackups(e *cmdline.Env, all []client.BackupSeries) error {
+	t := cmdline.NewTable("OF", "NAME", "AGE", "SIZE", "FOLDER", "NOTE")
+	var notes []string
+	for _, s := range all {
+		for _, b := range s.Backups {
+			t.Add(s.Of, b.Name, backupAge(b.At), backupSize(b.Bytes), s.Target.URL+"/"+s.ID, changedNote(b.Changed))
+		}
+		note := fmt.Sprintf("%s to %s: %s%s, schedule %s, keeps %d", s.Of, s.Target.URL, s.State, cmdline.InParentheses(s.Why), s.Schedule, s.Keep)
+		notes = append(notes, strings.TrimSuffix(note+"; "+s.Problem, "; "))
+		notes = append(notes, s.Notes...)
+	}
+	err := t.Write(e, "no backups")
+	for _, note := range notes {
+		fmt.Fprintln(e.Err, cmdline.Printable(note))
+	}
+	return err
+}
+
+func changedNote(changed bool) string {
+	if changed {
+		return "files changed meanwhile"
+	}
+	return ""
+}
+
+func backupAge(at string) string {
+	t, err := time.Parse(time.RFC3339, at)
+	switch age := max(time.Since(t), 0); {
+	case err != nil:
+		return at
+	case age < 2*time.Hour:
+		return fmt.Sprintf("%dm", age/time.Minute)
+	case age < 48*time.Hour:
+		return fmt.Sprintf("%dh", age/time.Hour)
+	default:
+		return fmt.Sprintf("%dd", age/(24*time.Hour))
+	}
+}
+
+func backupEnd(e *cmdline.Env, use, short string, write func(*client.Client, context.Context, string) error) *cobra.Command {
+	c := &cobra.Command{Use: use, Short: short, Args: cmdline.ExactArgs(1), ValidArgsFunction: cmdline.Complete(e, backedUpNames)}
+	dry := cmdline.DryRunFlag(c)
+	c.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, args []string) error {
+		if *dry {
+			return cmdline.DryRun(e, api, func(api *client.Client) error { return write(api, ctx, cmdline.AppName(args[0])) })
+		}
+		return write(api, ctx, cmdline.AppName(args[0]))
+	})
+	return c
+}
+
+func backupSize(bytes int64) string {
+	n := float64(bytes)
+	return cmdline.ByteText(&n)
+}

@@ -1,0 +1,3 @@
+// Package frameworks has the commands for Mesos frameworks.
+// Package cli puts them into the tree of commands.
+package frameworks

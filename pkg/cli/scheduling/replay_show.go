@@ -1,0 +1,98 @@
+package scheduling
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/dcos-go/dcos/pkg/cli/cmdline"
+	"github.com/dcos-go/dcos/pkg/cli/replay"
+	"github.com/dcos-go/dcos/pkg/cli/replay/trace"
+)
+
+func printPacking(e *cmdline.Env, p *replay.Packing, rebalanced bool) error {
+	fmt.Fprintf(e.Out, "Tasks:         %d\n", p.Tasks-p.TooLarge)
+	if p.TooLarge > 0 {
+		fmt.Fprintf(e.Out, "Too large:     %d more\n", p.TooLarge)
+	}
+	if rebalanced {
+		fmt.Fprintf(e.Out, "On arrival:    %s\nMoves:         %d\n", cmdline.Count(p.OnArrival, "machine"), p.Moves)
+	}
+	_, err := fmt.Fprintf(e.Out, "Machines:      %d\nVolume bound:  %d\nOver bound:    %.4f\n", p.Machines, p.Bound, p.OverBound)
+	printNotes(e, p.Notes)
+	return err
+}
+
+func printNotes(e *cmdline.Env, notes []string) {
+	for _, note := range notes {
+		fmt.Fprintf(e.Err, "Note: %s\n", cmdline.Printable(note))
+	}
+}
+
+func printReplay(e *cmdline.Env, r *replay.Result) error {
+	defer printNotes(e, r.Notes)
+	for _, t := range r.Traces {
+		what := map[trace.Kind]string{
+			trace.Tasks: cmdline.Count(t.Rows, "task"), trace.Machines: cmdline.Count(t.Rows, "machine"),
+			trace.CPU: "the CPU use of " + cmdline.Count(t.Rows, "app"), trace.Memory: "the memory use of " + cmdline.Count(t.Rows, "app"),
+		}[t.Kind]
+		fmt.Fprintf(e.Out, "%s: %s\n", cmdline.Printable(t.Name), what)
+	}
+	if r.Pool.Peak == 0 && r.Pool.Waiting == 0 {
+		fmt.Fprintln(e.Out, "Nothing ran at any step.")
+		return nil
+	}
+	fmt.Fprintf(e.Out, "Judged over %.1f hours. MACHINES were enough for 99 %% of that time.\n\n", r.Hours)
+	t := cmdline.NewTable("PLAYED", "MACHINES", "MEAN", "PEAK", "GAIN", "OVERLOAD %")
+	add := func(name string, o *replay.Outcome) {
+		if o == nil {
+			return
+		}
+		overload := ""
+		if o.Samples > 0 {
+			overload = fmt.Sprintf("%.3f", 100*float64(o.Overloaded)/float64(o.Samples))
+		}
+		t.Add(name, strconv.Itoa(o.Machines), fmt.Sprintf("%.1f", o.Mean), strconv.Itoa(o.Peak), fmt.Sprintf("%.2f", o.Gain), overload)
+	}
+	add("apart, by request", r.Apart)
+	add("one pool, by request", r.Pool)
+	add("one pool, right-sized", r.Sized)
+	if err := t.Write(e, ""); err != nil {
+		return err
+	}
+	if lines := replayFindings(r); len(lines) > 0 {
+		fmt.Fprintf(e.Out, "\n%s\n", strings.Join(lines, "\n"))
+	}
+	return nil
+}
+
+func replayFindings(r *replay.Result) (lines []string) {
+	if r.Pool.Waiting > 0 {
+		lines = append(lines, fmt.Sprintf("By request, up to %s found no room.", cmdline.Count(r.Pool.Waiting, "task")))
+	}
+	s := r.Sized
+	if s == nil {
+		return lines
+	}
+	if s.Waiting > 0 {
+		lines = append(lines, fmt.Sprintf("Right-sized, up to %s found no room.", cmdline.Count(s.Waiting, "task")))
+	}
+	shares := func(a *replay.Amounts) string {
+		return fmt.Sprintf("%.1f %% of that is reserved, and %.1f %% is used.", 100*a.Reserved/a.Asked, 100*a.Used/a.Asked)
+	}
+	if a := s.CPUs; a != nil {
+		lines = append(lines, fmt.Sprintf("CPUs:    %.0f asked for by %s. %s", a.Asked, cmdline.Count(a.Apps, "app"), shares(a)))
+	}
+	if a := s.Mem; a != nil {
+		lines = append(lines, fmt.Sprintf("Memory:  %.0f GiB asked for by %s. %s", a.Asked/1024, cmdline.Count(a.Apps, "app"), shares(a)),
+			fmt.Sprintf("         %s (%.1f %%) ever used more than was reserved.", cmdline.Count(a.Above, "app"), 100*float64(a.Above)/float64(a.Apps)))
+	}
+	if s.Moves > 0 {
+		lines = append(lines, fmt.Sprintf("Moves:   %d, as sizes followed use.", s.Moves))
+	}
+	if c := r.Cost; c != nil && c.VMs > 0 {
+		lines = append(lines, fmt.Sprintf("Cost:    one VM for each app costs an estimated %s an hour.", strings.TrimSpace(fmt.Sprintf("%.2f %s", c.VMs, cmdline.Printable(c.Currency)))),
+			fmt.Sprintf("         The pool, with %d %% spare, costs %.2f of that by request and %.2f right-sized.", c.SparePercent, c.Pool/c.VMs, c.Sized/c.VMs))
+	}
+	return lines
+}

@@ -1,0 +1,57 @@
+package traffic
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/dcos-go/dcos/pkg/cli/cmdline"
+	"github.com/dcos-go/dcos/pkg/client"
+)
+
+// RouteCommand returns `dcos route`.
+func RouteCommand(e *cmdline.Env) *cobra.Command {
+	list := &cobra.Command{
+		Use: "list", Short: "List routes with their apps, ready instances, certificates, requests and errors", Args: cmdline.NoArgs,
+		Long: "List routes with their apps, ready instances and certificates, and the requests and errors of the last minute.\n" +
+			"An app gets routes from its field routes, or from the labels of marathon-lb. `dcos why URL` follows one request.",
+	}
+	asJSON := cmdline.JSONFlag(list)
+	list.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, _ []string) error {
+		all, err := client.All(ctx, api.AppRoutes, client.Query{})
+		if err != nil {
+			return err
+		}
+		t := cmdline.NewTable("ROUTE", "APP", "READY", "CERTIFICATE", "REQUESTS/MIN", "ERRORS/MIN", "GROUP")
+		for _, r := range all {
+			t.Add(cmp.Or(r.URL, r.Address), r.App, fmt.Sprintf("%d/%d", r.Ready, r.Wanted), routeCertificate(r), ifCounted(r.Requests), ifCounted(r.Errors), r.Group)
+		}
+		err = cmdline.PrintRows(e, *asJSON, all, t, `no routes: add "routes": [{"host": "shop.example.com"}] to an app`)
+		for _, r := range all {
+			if r.Problem != "" && !*asJSON {
+				fmt.Fprintln(e.Err, "Problem:", cmdline.Printable(cmp.Or(r.Address, r.App)+": "+r.Problem))
+			}
+		}
+		return err
+	})
+	return cmdline.CommandGroup("route", "Show how requests reach apps", "see", cmdline.WithAtFlag(list))
+}
+
+func routeCertificate(r client.RouteStatus) string {
+	if r.Certificate == "" {
+		return ""
+	}
+	day, _, _ := strings.Cut(r.CertificateUntil, "T")
+	return r.CertificateSource + ", until " + day
+}
+
+func ifCounted(n *uint64) string {
+	if n == nil {
+		return ""
+	}
+	return strconv.FormatUint(*n, 10)
+}

@@ -1,0 +1,218 @@
+package workloads
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/dcos-go/dcos/pkg/cli/cmdline"
+	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/manifest"
+	"github.com/dcos-go/dcos/pkg/manifest/compose"
+)
+
+// applying is one use of `dcos apply` or `dcos diff`.
+type applying struct {
+	e            *cmdline.Env
+	name         string
+	prune, force bool
+	compose      compose.Options
+	asJSON       *bool
+	files        bundle
+	request      client.Apply
+}
+
+// ApplyReport is what --json prints.
+type ApplyReport struct {
+	DryRun     bool                `json:"dryRun"`
+	Problems   []manifest.Problem  `json:"problems"`
+	Warnings   []manifest.Problem  `json:"warnings"`
+	Changes    []client.Difference `json:"changes"`
+	Deployment string              `json:"deployment,omitempty"`
+}
+
+// applyFlags adds the flags that say what files mean.
+func applyFlags(e *cmdline.Env, c *cobra.Command) *applying {
+	a := &applying{e: e, asJSON: cmdline.JSONFlag(c)}
+	c.GroupID, c.Args = "use", cmdline.RangeArgs(1, -1)
+	c.ValidArgsFunction = cobra.FixedCompletions([]string{"yaml", "yml", "json"}, cobra.ShellCompDirectiveFilterFileExt)
+	c.Flags().BoolVar(&a.prune, "prune", false, "remove what these files used to define, unless it holds data")
+	c.Flags().StringVar(&a.name, "name", "", "the name by which the cluster remembers these files, and the group of a compose project, such as shop/blog (default: the folder's)")
+	composeFlags(c, &a.compose)
+	return a
+}
+
+// ApplyCommand returns `dcos apply`.
+func ApplyCommand(e *cmdline.Env) *cobra.Command {
+	c := &cobra.Command{
+		Use: "apply FILE|FOLDER...", Short: "Make the cluster match files: apps, pods, groups, jobs, packages, or a compose file",
+		Long: "Make the cluster match files in YAML or JSON; - is standard input. It checks all of them, shows the difference,\n" +
+			"and follows the deployment. The cluster carries that out, even if the command is stopped.\n" +
+			"The exit code is 0 only if everything in the files is up.",
+		Example: "  dcos apply shop/\n  dcos apply shop/ --prune\n  dcos apply compose.yaml",
+	}
+	a, w, dry := applyFlags(e, c), cmdline.WaitFlags(c, true), cmdline.DryRunFlag(c)
+	c.Flags().BoolVar(&a.force, "force", false, "override a deployment that is in progress, and let --prune stop the runs of a job")
+	c.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, args []string) error {
+		answer, err := a.diff(ctx, api, args)
+		if err != nil {
+			return err
+		}
+		if a.show(&answer); *dry {
+			return a.report(&answer, nil)
+		}
+		a.request.Plan = answer.Plan
+		if answer, err = api.Apply(ctx, a.request); err != nil {
+			return a.refused(&answer, err)
+		}
+		if err := a.report(&answer, nil); err != nil {
+			return err
+		}
+		return a.follow(ctx, api, w, &answer)
+	})
+	return c
+}
+
+// DiffCommand returns `dcos diff`.
+func DiffCommand(e *cmdline.Env) *cobra.Command {
+	c := &cobra.Command{
+		Use: "diff FILE|FOLDER...", Short: "Show what dcos apply would change",
+		Long:    "Show what dcos apply would change, and change nothing.\nThe exit code is 0 if nothing differs, 1 if something does, and higher after an error.",
+		Example: "  dcos diff shop/",
+	}
+	a := applyFlags(e, c)
+	a.force = true // a deployment in the way is no reason to hide the difference
+	run := cmdline.WithClient(e, func(ctx context.Context, api *client.Client, args []string) error {
+		answer, err := a.diff(ctx, api, args)
+		if err != nil {
+			return err
+		}
+		a.show(&answer)
+		if err := a.report(&answer, nil); err != nil || !slices.ContainsFunc(answer.Changes, client.Difference.Changes) {
+			return err
+		}
+		return cmdline.QuietExit(cmdline.ExitFailed)
+	})
+	c.RunE = func(cmd *cobra.Command, args []string) error {
+		err := run(cmd, args)
+		if err == nil || errors.As(err, new(cmdline.QuietExit)) || cmdline.ExitCode(err) != cmdline.ExitFailed || cmd.Context().Err() != nil {
+			return err
+		}
+		cmdline.PrintError(e, err)
+		return cmdline.QuietExit(cmdline.ExitUsage)
+	}
+	return c
+}
+
+// diff reads the files and asks the cluster what they would change.
+func (a *applying) diff(ctx context.Context, api *client.Client, args []string) (client.Applied, error) {
+	a.files = readBundle(ctx, a.e, args, a.name, a.compose)
+	a.request = client.Apply{Source: sourceOf(args, a.name, a.files.source), Values: a.files.values, Prune: a.prune, Force: a.force}
+	for _, doc := range a.files.documents {
+		a.request.Documents = append(a.request.Documents, client.Document{Kind: string(doc.Kind), Definition: doc.JSON, Origin: fmt.Sprintf("%s:%d", doc.File, doc.Line(""))})
+	}
+	var answer client.Applied
+	switch broken := len(a.files.problems) > 0; {
+	case a.prune && a.request.Source == nil:
+		return answer, cmdline.Usagef("--prune needs --name with standard input: it removes what was applied under that name")
+	case len(a.request.Documents) == 0 && broken:
+		return answer, a.refused(&answer, nil)
+	case len(a.request.Documents) == 0:
+		return answer, cmdline.Usagef("%s: no definitions in files that end in .yaml, .yml or .json; nothing was changed. To remove an application: dcos marathon group remove GROUP", strings.Join(args, ", "))
+	case broken:
+		// The other files may have problems too. What they refer to may be in those that cannot be read.
+		a.request.Prune = false
+		answer, _ = api.Diff(ctx, a.request)
+		answer.Problems = slices.DeleteFunc(answer.Problems, func(r client.Remark) bool {
+			return strings.Contains(r.Text, " refers to ") || strings.Contains(r.Text, " does not exist")
+		})
+		return answer, a.refused(&client.Applied{Problems: answer.Problems}, nil)
+	}
+	answer, err := api.Diff(ctx, a.request)
+	a.spareSwitchedOff(&answer)
+	if a.spareUnread(&answer); err != nil || len(a.files.problems) > 0 {
+		err = a.refused(&answer, err)
+	}
+	return answer, err
+}
+
+// spareSwitchedOff deals with the services of a compose file whose profiles are off. The cluster
+// takes them for gone from the file: to list them as that would be wrong, and to prune them worse.
+func (a *applying) spareSwitchedOff(answer *client.Applied) {
+	answer.Changes = slices.DeleteFunc(answer.Changes, func(d client.Difference) bool {
+		at, off := a.files.off[d.ID]
+		if off && d.Action == client.ApplyDelete {
+			at.Text = fmt.Sprintf("--prune would remove %s only because its profile is off: give --profile, or delete it from the file", d.ID)
+			a.files.problems = append(a.files.problems, at)
+		}
+		return off && d.Kind != string(manifest.Secret) && slices.Contains([]string{client.ApplyDelete, client.ApplyLeftover, client.ApplyKeep}, d.Action)
+	})
+}
+
+// spareUnread refuses to prune while a part of the files could not be read.
+func (a *applying) spareUnread(answer *client.Applied) {
+	if i := slices.IndexFunc(answer.Changes, func(d client.Difference) bool { return d.Action == client.ApplyDelete }); i >= 0 {
+		for _, gap := range a.files.gaps {
+			gap.Text += fmt.Sprintf("; --prune would remove %s, which may be defined there: mend it, remove it, or name it in %s", answer.Changes[i].ID, manifest.IgnoreFile)
+			a.files.problems = append(a.files.problems, gap)
+		}
+	}
+}
+
+// locate gives the cluster's remarks their files and lines.
+func (a *applying) locate(remarks []client.Remark) (out manifest.Problems) {
+	for _, r := range remarks {
+		if r.Document < 0 || r.Document >= len(a.files.documents) {
+			out = append(out, manifest.Problem{Text: r.Text})
+			continue
+		}
+		if r.Pointer != "" {
+			r.Text = manifest.FieldName(r.Pointer) + ": " + r.Text
+		}
+		out = append(out, a.files.documents[r.Document].At(r.Pointer, r.Text))
+	}
+	return out
+}
+
+// refused reports the problems of the files. It returns err if that is about something else.
+func (a *applying) refused(answer *client.Applied, err error) error {
+	problems := slices.Concat(a.files.problems, a.locate(answer.Problems)).Sorted()
+	if len(problems) == 0 {
+		return err
+	}
+	for _, cause := range a.files.pasted {
+		inFile := func(p manifest.Problem) bool { return p.File == cause.File }
+		named := func(p manifest.Problem) bool { return inFile(p) && strings.HasSuffix(p.Text, cause.Text) }
+		if i := slices.IndexFunc(problems, inFile); i >= 0 && !slices.ContainsFunc(problems, named) {
+			problems = slices.Insert(problems, i, cause)
+		}
+	}
+	if err := a.report(answer, problems); err != nil {
+		return err
+	}
+	const most = 100
+	for _, p := range problems[:min(len(problems), most)] {
+		fmt.Fprintln(a.e.Err, cmdline.Printable(p.String()))
+	}
+	fmt.Fprintf(a.e.Err, "Error: %s; nothing was changed\n", cmdline.Count(len(problems), "problem"))
+	return cmdline.QuietExit(cmdline.ExitUsage)
+}
+
+func (a *applying) warnings(answer *client.Applied) manifest.Problems {
+	return slices.Concat(a.files.warnings, a.files.pasted, a.locate(answer.Warnings)).Sorted()
+}
+
+// report prints an answer if --json is given.
+func (a *applying) report(answer *client.Applied, problems manifest.Problems) error {
+	if !*a.asJSON {
+		return nil
+	}
+	return cmdline.PrintJSON(a.e, ApplyReport{
+		DryRun: answer.DryRun, Deployment: answer.Deployment, Changes: append([]client.Difference{}, answer.Changes...),
+		Problems: append([]manifest.Problem{}, problems...), Warnings: append([]manifest.Problem{}, a.warnings(answer)...),
+	})
+}

@@ -1,0 +1,216 @@
+package workloads
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"os"
+	"path"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/spf13/cobra"
+
+	"github.com/dcos-go/dcos/pkg/cli/cmdline"
+	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/dcos"
+)
+
+// findTask returns the one task that want selects, ended or not. Among several,
+// the one that has not ended is chosen.
+func findTask(ctx context.Context, e *cmdline.Env, api *client.Client, want string) (client.Task, error) {
+	found, err := new(LogFlags).findLogged(ctx, e, api, want, false)
+	if err != nil {
+		return client.Task{}, err
+	}
+	if len(found) != 1 {
+		return client.Task{}, cmdline.Usagef("%q matches %d tasks; use the id of one of them (dcos task list)", want, len(found))
+	}
+	return found[0], nil
+}
+
+func taskLs(e *cmdline.Env) *cobra.Command {
+	c := &cobra.Command{
+		Use: "ls TASK [PATH]", Short: "List the files in a task's sandbox", Args: cmdline.RangeArgs(1, 2), ValidArgsFunction: cmdline.Complete(e, cmdline.TaskNames),
+		Example: "  dcos task ls clock\n  dcos task ls clock data --long",
+	}
+	asJSON := cmdline.JSONFlag(c)
+	long := c.Flags().BoolP("long", "l", false, "show mode, owner, size and modification time")
+	c.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, args []string) error {
+		k, err := findTask(ctx, e, api, args[0])
+		if err != nil {
+			return err
+		}
+		dir := strings.Trim(strings.Join(args[1:], ""), "/")
+		files, err := api.Files(ctx, k.Node, k.ID, dir)
+		if err != nil {
+			return err
+		}
+		if *asJSON {
+			return cmdline.PrintJSON(e, files)
+		}
+		t := cmdline.NewTable("MODE", "LINKS", "UID", "GID", "SIZE", "MODIFIED", "NAME")
+		for _, f := range files {
+			name := cmdline.Printable(path.Base(f.Path))
+			if f.Mode != "" && f.Mode[0] == 'd' {
+				name += "/"
+			}
+			if !*long {
+				fmt.Fprintln(e.Out, name)
+				continue
+			}
+			t.Add(f.Mode, strconv.FormatUint(f.Links, 10), f.UID, f.GID, strconv.FormatInt(f.Size, 10),
+				time.UnixMilli(int64(f.Modified*1000)).UTC().Format(time.RFC3339), name)
+		}
+		if !*long {
+			return nil
+		}
+		return t.Write(e, "the directory is empty")
+	})
+	return c
+}
+
+func taskDownload(e *cmdline.Env) *cobra.Command {
+	c := &cobra.Command{
+		Use: "download TASK [PATTERN]", Short: "Download files from a task's sandbox", Args: cmdline.RangeArgs(1, 2), ValidArgsFunction: cmdline.Complete(e, cmdline.TaskNames),
+		Long: "Download files from a task's sandbox: all of them, or those whose path matches PATTERN. stdout and stderr are\n" +
+			"each downloaded as one file, even if the node stores them in segments. Links are skipped.",
+		Example: "  dcos task download clock --target-dir /tmp/clock\n  dcos task download clock 'data/*.csv'",
+	}
+	target := c.Flags().String("target-dir", ".", "directory to write the files to")
+	c.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, args []string) error {
+		k, err := findTask(ctx, e, api, args[0])
+		if err != nil {
+			return err
+		}
+		d := download{e: e, api: api, task: k, pattern: strings.Trim(strings.Join(args[1:], ""), "/")}
+		if _, err := path.Match(d.pattern, ""); err != nil {
+			return cmdline.Usagef("pattern %q: %v", d.pattern, err)
+		}
+		if err := os.MkdirAll(*target, 0o755); err != nil {
+			return cmdline.FileError(err)
+		}
+		// The task chose the names: none may lead out of the directory.
+		if d.root, err = os.OpenRoot(*target); err != nil {
+			return cmdline.FileError(err)
+		}
+		defer d.root.Close()
+		if err := d.dir(ctx, "", 0); err != nil {
+			return err
+		}
+		if d.failed > 0 {
+			return fmt.Errorf("%d files could not be copied, %d were copied", d.failed, d.count)
+		}
+		if d.count == 0 {
+			return cmdline.NotFound(fmt.Sprintf("no file of %s matches %q", k.ID, d.pattern), "dcos task ls "+k.ID)
+		}
+		return nil
+	})
+	return c
+}
+
+// download copies files of a task's sandbox.
+type download struct {
+	e       *cmdline.Env
+	api     *client.Client
+	task    client.Task
+	pattern string
+	root    *os.Root
+	count   int // files copied
+	failed  int // files and directories that could not be copied
+}
+
+// skippable reports whether an error concerns only this one file: the task may
+// have deleted it since it was listed, or its name may not be valid here.
+func skippable(name string, err error) bool {
+	return errors.Is(err, dcos.ErrNotFound) || errors.Is(err, dcos.ErrDenied) || errors.Is(err, dcos.ErrInvalid) || !utf8.ValidString(name)
+}
+
+// maxDepth is the maximum depth of directories that are copied.
+const maxDepth = 100
+
+func (d *download) dir(ctx context.Context, dir string, depth int) error {
+	if depth > maxDepth {
+		return fmt.Errorf("%w: %s is nested more than %d directories deep", dcos.ErrExhausted, cmdline.Printable(dir), maxDepth)
+	}
+	files, err := d.api.Files(ctx, d.task.Node, d.task.ID, dir)
+	if err != nil {
+		return err
+	}
+	for _, f := range files {
+		base := path.Base(f.Path)
+		name := path.Join(dir, base)
+		var err error
+		switch {
+		case f.Mode == "" || !filepath.IsLocal(name):
+		case f.Mode[0] == 'd':
+			err = d.dir(ctx, name, depth+1)
+		case f.Mode[0] != '-' || dir == "" && isLogSegment(base) || !d.matches(name):
+		default:
+			err = d.file(ctx, name)
+		}
+		if err != nil && (ctx.Err() != nil || !skippable(name, err)) {
+			return err
+		}
+		if err != nil {
+			d.failed++
+			fmt.Fprintln(d.e.Err, cmdline.Printable(cmdline.Explain(err).What))
+		}
+	}
+	return nil
+}
+
+// matches reports whether the path, or a directory above it, matches the
+// pattern.
+func (d *download) matches(name string) bool {
+	for ; name != "."; name = path.Dir(name) {
+		if ok, err := path.Match(d.pattern, name); d.pattern == "" || ok && err == nil {
+			return true
+		}
+	}
+	return false
+}
+
+// isLogSegment reports whether a file is one of the segments that stdout and
+// stderr are stored in. They are copied as one file.
+func isLogSegment(name string) bool {
+	for _, stream := range []string{"stdout", "stderr"} {
+		if strings.HasPrefix(name, "."+stream+".") {
+			return true
+		}
+		if number, ok := strings.CutPrefix(name, stream+"."); ok {
+			_, err := strconv.ParseUint(number, 10, 32)
+			return err == nil
+		}
+	}
+	return false
+}
+
+func (d *download) file(ctx context.Context, name string) error {
+	if dir := path.Dir(name); dir != "." {
+		if err := d.root.MkdirAll(filepath.FromSlash(dir), 0o755); err != nil {
+			return fmt.Errorf("make %s: %w", cmdline.Printable(dir), err)
+		}
+	}
+	// A file that is there already stays until its successor is complete.
+	part := filepath.FromSlash(path.Join(path.Dir(name), ".dcos-"+rand.Text()))
+	f, err := d.root.OpenFile(part, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
+	if err != nil {
+		return fmt.Errorf("write %s: %w", cmdline.Printable(name), err)
+	}
+	n, err := d.api.Download(ctx, d.task.Node, d.task.ID, name, f)
+	if err = errors.Join(err, f.Close()); err == nil {
+		err = d.root.Rename(part, filepath.FromSlash(name))
+	}
+	if err != nil {
+		_ = d.root.Remove(part) // the first error counts
+		return fmt.Errorf("copy %s: %w", cmdline.Printable(name), err)
+	}
+	d.count++
+	fmt.Fprintf(d.e.Out, "%s  %d\n", cmdline.Printable(name), n)
+	return nil
+}
