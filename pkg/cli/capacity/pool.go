@@ -11,7 +11,6 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/client"
-	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // PoolCommand returns `dcos pool`.
@@ -151,7 +150,7 @@ func awaitPoolGone(ctx context.Context, e *cmdline.Env, api *client.Client, name
 	limited, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	p, why := &cmdline.Progress{E: e}, "no master answers"
-	for pause := cmdline.FirstPoll; limited.Err() == nil; pause = min(2*pause, cmdline.SlowestPoll) {
+	for f := new(cmdline.Follower); limited.Err() == nil; {
 		switch pool, err := api.Pool(limited, name); {
 		case cmdline.IsNotFound(err):
 			return nil
@@ -161,7 +160,7 @@ func awaitPoolGone(ctx context.Context, e *cmdline.Env, api *client.Client, name
 			why = pool.Why
 			p.Say("%s: %s", name, why)
 		}
-		sleep.For(limited, pause)
+		f.Pause(limited)
 	}
 	if ctx.Err() != nil {
 		return fmt.Errorf("interrupted: %w", ctx.Err())

@@ -282,8 +282,8 @@ func (r *removal) vacate(ctx context.Context, d departure) error {
 func (r *removal) awaitEmpty(ctx context.Context, id string, data bool) error {
 	p := &cmdline.Progress{E: r.e}
 	defer p.End()
-	end := time.After(drainLimit)
-	for pause := cmdline.FirstPoll; ; pause = min(2*pause, cmdline.SlowestPoll) {
+	end := time.Now().Add(drainLimit)
+	for f := new(cmdline.Follower); ; {
 		n, err := r.api.Node(ctx, id)
 		var left []client.Volume
 		if err == nil && n.Tasks == 0 {
@@ -305,11 +305,10 @@ func (r *removal) awaitEmpty(ctx context.Context, id string, data bool) error {
 		default:
 			p.Say("%s: waits until %s no longer needs volume %s", n.Hostname, left[0].App, left[0].ID)
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !f.Pause(ctx) {
 			return fmt.Errorf("interrupted: %w", ctx.Err())
-		case <-end:
+		}
+		if time.Now().After(end) {
 			return fmt.Errorf("%w: it is not empty after %s (%s): `dcos why APP` shows what holds an app back", dcos.ErrConflict, drainLimit, p.Last)
 		}
 	}

@@ -17,7 +17,6 @@ import (
 	"github.com/dcos-go/dcos/pkg/cli/workloads"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/input"
-	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // NodeCommand returns `dcos node`.
@@ -193,7 +192,7 @@ func (d *drainOptions) run(ctx context.Context, e *cmdline.Env, api *client.Clie
 	ctx, cancel := context.WithTimeoutCause(ctx, d.timeout, context.DeadlineExceeded)
 	defer cancel()
 	p := &cmdline.Progress{E: e}
-	for pause := cmdline.FirstPoll; ; pause = min(2*pause, cmdline.SlowestPoll) {
+	for f := new(cmdline.Follower); ; {
 		n, err := api.Node(ctx, id)
 		switch {
 		case cmdline.IsNotFound(err) && d.Remove:
@@ -209,7 +208,7 @@ func (d *drainOptions) run(ctx context.Context, e *cmdline.Env, api *client.Clie
 		case err == nil:
 			p.Say("%s: %s", n.Hostname, n.Why)
 		}
-		if !sleep.For(ctx, pause) {
+		if !f.Pause(ctx) {
 			if errors.Is(ctx.Err(), context.Canceled) {
 				return fmt.Errorf("interrupted: %w", ctx.Err())
 			}

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/client"
-	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // lastingRun is how long a task without checks must run before a command calls its start
@@ -80,7 +79,7 @@ func Lasts(ctx context.Context, e *Env, api *client.Client, apps ...string) erro
 	p := &Progress{E: e}
 	defer p.End()
 	seen := map[string]time.Time{} // when each task was first seen running, by this computer's clock
-	for pause := FirstPoll; ; pause = min(pause*3/2, SlowestPoll/2) {
+	for f := new(Follower); ; {
 		var young []string
 		for _, app := range apps {
 			ok, err := hasLasted(ctx, api, app, seen)
@@ -97,7 +96,7 @@ func Lasts(ctx context.Context, e *Env, api *client.Client, apps ...string) erro
 		if e.TTY {
 			p.Say("%s: started; watching for a crash", apps[0])
 		}
-		if !sleep.For(ctx, pause) {
+		if !f.Pause(ctx) {
 			return ctx.Err()
 		}
 	}

@@ -11,7 +11,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/dcos-go/dcos/pkg/client"
-	"github.com/dcos-go/dcos/pkg/dcos"
 )
 
 // WaitOptions holds the flags of a change that can be waited for.
@@ -167,18 +166,16 @@ func StoppedWaiting(ctx context.Context, e *Env, app string, row client.Service,
 // until the app is blocked and that ends the wait.
 func (w *WaitOptions) Watch(ctx context.Context, api *client.Client, app string, done func(client.Service, error) (bool, error)) (client.Service, error) {
 	var last client.Service
-	var heldSince, lostSince time.Time
-	pause := FirstPoll
-	for {
+	var heldSince time.Time
+	for f := new(Follower); ; {
 		row, err := api.Service(ctx, app)
 		if ctx.Err() != nil {
 			return last, ctx.Err()
 		}
 		now := time.Now()
-		if !Retryable(err) {
-			return last, err
-		}
-		if Elapsed(&lostSince, err != nil && !IsNotFound(err), now) > UnreachableAfter {
+		if IsNotFound(err) {
+			f.lostSince = time.Time{} // a master has answered
+		} else if f.GivesUp(err) {
 			return last, err
 		}
 		if err == nil {
@@ -192,33 +189,10 @@ func (w *WaitOptions) Watch(ctx context.Context, api *client.Client, app string,
 		if Elapsed(&heldSince, held, now) > BlockedAfter && !w.Wait {
 			return row, errBlocked
 		}
-		t := time.NewTimer(pause)
-		select {
-		case <-t.C:
-		case <-ctx.Done():
-			t.Stop()
+		if !f.Pause(ctx) {
 			return last, ctx.Err()
 		}
-		pause = min(pause*3/2, SlowestPoll)
 	}
-}
-
-// Elapsed returns for how long is has been true without interruption. from
-// stores when that began.
-func Elapsed(from *time.Time, is bool, now time.Time) time.Duration {
-	if !is {
-		*from = time.Time{}
-		return 0
-	}
-	if from.IsZero() {
-		*from = now
-	}
-	return now.Sub(*from)
-}
-
-// Retryable reports whether polling again may help.
-func Retryable(err error) bool {
-	return err == nil || IsNotFound(err) || errors.Is(err, dcos.ErrUnavailable) || errors.Is(err, dcos.ErrExhausted)
 }
 
 // ProgressLine describes how far an app is.
@@ -247,32 +221,4 @@ func InParentheses(why string) string {
 		return ""
 	}
 	return " (" + why + ")"
-}
-
-// Progress shows the user how far the work is: one line that is overwritten on
-// a terminal, one line per change elsewhere.
-type Progress struct {
-	E    *Env
-	Last string
-}
-
-// Say shows a line, unless it is the last one again.
-func (p *Progress) Say(format string, args ...any) {
-	text := Printable(fmt.Sprintf(format, args...))
-	if text == p.Last {
-		return
-	}
-	p.Last = text
-	if p.E.TTY {
-		fmt.Fprint(p.E.Err, "\r\x1b[K"+Truncate(text, p.E.Width))
-		return
-	}
-	fmt.Fprintln(p.E.Err, text)
-}
-
-// End clears the progress line.
-func (p *Progress) End() {
-	if p.E.TTY && p.Last != "" {
-		fmt.Fprint(p.E.Err, "\r\x1b[K")
-	}
 }

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/client"
-	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // ServiceTimeout is how long a command waits for a plan: a ring of databases forms
@@ -30,8 +29,7 @@ func FollowPlan(ctx context.Context, e *Env, api *client.Client, id, plan string
 	show := TreeView{E: e}
 	look := fmt.Sprintf("dcos service plan status %s %s", strings.TrimPrefix(id, "/"), plan)
 	var last client.ServicePlan
-	var lostSince time.Time
-	for pause := FirstPoll; ; pause = min(pause*3/2, SlowestPoll) {
+	for f := new(Follower); ; {
 		p, err := api.ServicePlan(ctx, id, plan)
 		switch {
 		case ctx.Err() != nil:
@@ -39,7 +37,7 @@ func FollowPlan(ctx context.Context, e *Env, api *client.Client, id, plan string
 		case IsNotFound(err):
 			show.end()
 			return nil // nothing had to be done, or the service is gone
-		case !Retryable(err) || Elapsed(&lostSince, err != nil, time.Now()) > UnreachableAfter:
+		case f.GivesUp(err):
 			return err
 		case err == nil:
 			last = p
@@ -62,34 +60,28 @@ func FollowPlan(ctx context.Context, e *Env, api *client.Client, id, plan string
 				}
 			}
 		}
-		t := time.NewTimer(pause)
-		select {
-		case <-t.C:
-		case <-ctx.Done():
-			t.Stop()
-		}
+		f.Pause(ctx)
 	}
 }
 
 // followFinite waits for the end of a job, and returns an error if it has failed.
 func followFinite(ctx context.Context, e *Env, api *client.Client, id string) error {
 	name := strings.TrimPrefix(id, "/")
-	var lostSince time.Time
-	for pause := FirstPoll; ctx.Err() == nil; pause = min(pause*3/2, SlowestPoll) {
+	for f := new(Follower); ctx.Err() == nil; {
 		s, err := api.Service(ctx, id)
 		switch {
 		case ctx.Err() != nil:
-		case IsNotFound(err) || !Retryable(err) || Elapsed(&lostSince, err != nil, time.Now()) > UnreachableAfter:
+		case IsNotFound(err) || f.GivesUp(err):
 			return err
 		case s.State == "finished":
 			fmt.Fprintf(e.Err, "The job %s has finished.\n", id)
 			return nil
 		case s.State == "failed":
 			return Explanation{What: "the job " + id + " has failed", Why: s.Why, Next: "dcos service log " + name, Err: errors.New("failed")}
-		case pause == FirstPoll:
+		case f.looks == 0:
 			fmt.Fprintf(e.Err, "Waiting for the job %s to end.\n", id)
 		}
-		sleep.For(ctx, pause)
+		f.Pause(ctx)
 	}
 	fmt.Fprintf(e.Err, "\nStopped waiting; the job %s goes on. To look at it: dcos service log %s\n", id, name)
 	return QuietExit(ExitTimeout)

@@ -12,7 +12,6 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/client"
-	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // BackupCommand returns `dcos backup`.
@@ -134,17 +133,16 @@ func (w *BackupWait) Until(ctx context.Context, e *cmdline.Env, id string, look 
 	defer cancel()
 	p := &cmdline.Progress{E: e}
 	defer p.End()
-	var lostSince time.Time
-	for pause := cmdline.FirstPoll; ; pause = min(pause*3/2, cmdline.SlowestPoll) {
+	for f := new(cmdline.Follower); ; {
 		switch doing, err := look(ctx); {
 		case ctx.Err() != nil:
 			return cmdline.Explanation{What: "stopped waiting for " + id, Next: "dcos why " + id + " (the cluster keeps working on it)", Err: context.DeadlineExceeded}
-		case errors.As(err, &cmdline.Explanation{}), !cmdline.Retryable(err), cmdline.Elapsed(&lostSince, err != nil, time.Now()) > cmdline.UnreachableAfter, err == nil && doing == "":
+		case errors.As(err, &cmdline.Explanation{}), f.GivesUp(err), err == nil && doing == "":
 			return err
 		case err == nil:
 			p.Say("%s", doing)
 		}
-		sleep.For(ctx, pause)
+		f.Pause(ctx)
 	}
 }
 

@@ -14,7 +14,6 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/client"
-	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // rebalanceGoals are the goals of a plan, each with the help of its flag.
@@ -125,7 +124,7 @@ func awaitRebalance(ctx context.Context, e *cmdline.Env, api *client.Client, num
 	defer cancel()
 	p := &cmdline.Progress{E: e}
 	defer p.End()
-	for pause := cmdline.FirstPoll; ; pause = min(2*pause, cmdline.SlowestPoll) {
+	for f := new(cmdline.Follower); ; {
 		s, err := api.Rebalancing(ctx)
 		switch {
 		case ctx.Err() != nil:
@@ -145,7 +144,7 @@ func awaitRebalance(ctx context.Context, e *cmdline.Env, api *client.Client, num
 			fmt.Fprintln(e.Err, cmdline.Printable(s.Summary))
 			return nil
 		}
-		if !sleep.For(ctx, pause) {
+		if !f.Pause(ctx) {
 			const next = "it continues: `dcos rebalance status` follows it, `dcos rebalance cancel` ends it"
 			if errors.Is(ctx.Err(), context.Canceled) {
 				p.End()

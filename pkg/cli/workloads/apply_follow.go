@@ -10,7 +10,6 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/client"
-	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // follow waits until everything in the files is up, whether it has changed or not.
@@ -171,10 +170,10 @@ type upWatch struct {
 }
 
 func (u *upWatch) wait(ctx context.Context) error {
-	var heldSince, lostSince time.Time
-	for pause := cmdline.FirstPoll; ; pause = min(pause*3/2, cmdline.SlowestPoll) {
+	var heldSince time.Time
+	for f := new(cmdline.Follower); ; {
 		rows, err := client.All(ctx, u.api.Services, client.Query{})
-		if !cmdline.Retryable(err) || cmdline.Elapsed(&lostSince, err != nil, time.Now()) > cmdline.UnreachableAfter {
+		if f.GivesUp(err) {
 			return err
 		}
 		if err == nil {
@@ -185,7 +184,7 @@ func (u *upWatch) wait(ctx context.Context) error {
 		if row := u.behind; cmdline.Elapsed(&heldSince, row.State == "waiting", time.Now()) > cmdline.BlockedAfter && !u.patient {
 			return cmdline.Explanation{What: row.ID + " is not running", Why: row.Why, Next: "dcos why " + row.ID, Err: context.DeadlineExceeded}
 		}
-		if !sleep.For(ctx, pause) {
+		if !f.Pause(ctx) {
 			return ctx.Err()
 		}
 	}

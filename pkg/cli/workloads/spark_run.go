@@ -168,9 +168,8 @@ const removeTime = 10 * time.Second
 
 // placed waits until the driver runs, or has ended already. The time in the queue has no limit.
 func (r *submission) placed(ctx context.Context, p *cmdline.Progress) error {
-	var lostSince time.Time
 	limit := time.Now().Add(cmdline.ServiceTimeout)
-	for pause := cmdline.FirstPoll; ; pause = min(pause*3/2, cmdline.SlowestPoll) {
+	for f := new(cmdline.Follower); ; {
 		k, err := driverTask(ctx, r.api, r.id)
 		var row client.Service
 		if err == nil && k.State != "running" {
@@ -181,7 +180,7 @@ func (r *submission) placed(ctx context.Context, p *cmdline.Progress) error {
 			return ctx.Err()
 		case cmdline.IsNotFound(err):
 			return cmdline.NotFound("job "+sparkJobName(r.id)+" was removed in the meantime", "dcos events")
-		case !cmdline.Retryable(err) || cmdline.Elapsed(&lostSince, err != nil, time.Now()) > cmdline.UnreachableAfter:
+		case f.GivesUp(err):
 			return err
 		case err != nil:
 		case k.State == "running":
@@ -201,7 +200,7 @@ func (r *submission) placed(ctx context.Context, p *cmdline.Progress) error {
 		default:
 			p.Say("%s", cmdline.ProgressLine(sparkJobName(r.id), row))
 		}
-		sleep.For(ctx, pause)
+		f.Pause(ctx)
 	}
 }
 
@@ -291,13 +290,13 @@ const tidyTime = 20 * time.Second
 // over waits until the job has ended and the workers are gone, so that their place is
 // free for the next one.
 func (r *submission) over(ctx context.Context) (client.Service, error) {
-	var lostSince, overSince time.Time
-	for pause := cmdline.FirstPoll; ; pause = min(pause*3/2, cmdline.SlowestPoll) {
+	var overSince time.Time
+	for f := new(cmdline.Follower); ; {
 		row, err := r.api.Service(ctx, r.id)
 		switch {
 		case ctx.Err() != nil:
 			return row, ctx.Err()
-		case cmdline.IsNotFound(err), !cmdline.Retryable(err), cmdline.Elapsed(&lostSince, err != nil, time.Now()) > cmdline.UnreachableAfter:
+		case cmdline.IsNotFound(err), f.GivesUp(err):
 			return row, err
 		case err == nil && sparkJobOver(&row):
 			plan, err := r.api.ServicePlan(ctx, r.id, "finish")
@@ -305,6 +304,6 @@ func (r *submission) over(ctx context.Context) (client.Service, error) {
 				return row, nil
 			}
 		}
-		sleep.For(ctx, pause)
+		f.Pause(ctx)
 	}
 }
