@@ -1,29 +1,9 @@
 package api
 
 import (
-	"cmp"
-	"fmt"
-	"net/http"
-
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/state"
 )
-
-// mayGoBack checks the earlier definitions to which commands lead without containing them, as if
-// the request's principal wrote them now. The view is the whole one.
-func mayGoBack(r *http.Request, v state.View, cmds []state.Command) error {
-	for _, c := range cmds {
-		a, how := earlier(v, c)
-		if a == nil {
-			continue
-		}
-		put := state.PutApp{App: *a}
-		if err := cmp.Or(MayListen(r, v, put), MayJoin(r, v, put)); err != nil {
-			return fmt.Errorf("%s: %w", how, err)
-		}
-	}
-	return nil
-}
 
 // earlier returns the definition that a command brings back, at once or if its deployment fails,
 // and words for that. It returns nil if there is none.

@@ -73,7 +73,7 @@ func (s State) CheckPlan(r *http.Request, v state.View, p *group.Plan) error {
 			}
 		}
 	}
-	return s.May(r, v, p.Start)
+	return s.Admit(r, v, p.Start)
 }
 
 // named puts the id of an app before the paths of its field errors.

@@ -13,16 +13,11 @@ import (
 // firstFreePort is the lowest port that programs may have without being root.
 const firstFreePort = 1024
 
-// MayListen returns dcos.ErrDenied if commands make edges listen on a privileged port, and
+// mayListen returns dcos.ErrDenied if commands make edges listen on a privileged port, and
 // the user may not change edges. Clients trust such a port to be the operator's.
-func MayListen(r *http.Request, v state.View, cmds ...state.Command) error {
+func mayListen(r *http.Request, v state.View, cmds ...state.Command) error {
 	for _, c := range cmds {
-		switch c := c.(type) {
-		case state.All:
-			if err := MayListen(r, v, c.Commands...); err != nil {
-				return err
-			}
-		case state.PutApp:
+		if c, ok := c.(state.PutApp); ok {
 			for _, route := range v.NewRoutes(&c.App) {
 				if route.Listen == 0 || route.Listen >= firstFreePort {
 					continue

@@ -1,13 +1,15 @@
 package api
 
 import (
+	"net/http"
+
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/workloads/service"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
 // runnable returns the first error of CanRun for what commands would run.
-func (s State) runnable(v state.View, cmds []state.Command) error {
+func (s State) runnable(_ *http.Request, v state.View, cmds ...state.Command) error {
 	if s.CanRun == nil {
 		return nil
 	}

@@ -1,7 +1,6 @@
 package api
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -85,7 +84,7 @@ func TaskAfter(prefix, path string) dcos.TaskID {
 }
 
 // MayChange returns an error if commands change what lies outside the grants of the request's
-// principal. State.May includes it.
+// principal. State.Admit includes it.
 func MayChange(r *http.Request, v state.View, cmds ...state.Command) error {
 	if shareOf(r.Context()) == nil {
 		return nil
@@ -94,17 +93,6 @@ func MayChange(r *http.Request, v state.View, cmds ...state.Command) error {
 	for _, id := range ids {
 		if err := MayReach(r, id); err != nil {
 			return err
-		}
-	}
-	return err
-}
-
-// mayInstall returns an error if commands install a package where the principal may not run apps: the
-// options of most packages name an image or a command.
-func mayInstall(r *http.Request, cmds []state.Command) (err error) {
-	for _, c := range cmds {
-		if put, ok := c.(state.PutPackage); ok {
-			err = cmp.Or(err, auth.Allow(PrincipalOf(r.Context()), auth.Permission{Path: auth.AppsPath, Action: auth.ActionWrite}.On(put.Package.App)))
 		}
 	}
 	return err

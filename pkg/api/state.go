@@ -1,7 +1,6 @@
 package api
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,7 +11,6 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/workloads/app"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -37,38 +35,6 @@ type State struct {
 	// CanRun returns an error for a definition that this cluster cannot run, whatever node
 	// joins. It may be nil.
 	CanRun func(state.View, *dcos.App) error
-}
-
-// Allows returns an error if the configuration of this master forbids one of the
-// commands. It applies to every principal.
-func (s State) Allows(cmds ...state.Command) error {
-	for _, c := range cmds {
-		var err error
-		switch c := c.(type) {
-		case state.All:
-			err = s.Allows(c.Commands...)
-		case state.PutApp:
-			err = app.HostPaths(&c.App, s.HostPaths)
-		default:
-			if w := workOf(c); w != nil {
-				err = app.WorkHostPaths(w, s.HostPaths)
-			}
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// May returns an error if this master's configuration, or the grants of the request's principal
-// for ports, networks and secrets, forbid what commands define.
-func (s State) May(r *http.Request, v state.View, cmds ...state.Command) error {
-	cmds, v = state.Effects(cmds...), v.Whole()
-	if err := cmp.Or(MayChange(r, v, cmds...), mayInstall(r, cmds)); err != nil {
-		return err
-	}
-	return cmp.Or(s.Allows(cmds...), MayListen(r, v, cmds...), MayJoin(r, v, cmds...), mayGoBack(r, v, cmds), s.runnable(v, cmds))
 }
 
 // Time returns the present time.
@@ -200,7 +166,7 @@ func (s State) Propose(r *http.Request, cmds ...state.Command) (state.Result, er
 	if AsksForPast(r) {
 		return state.Result{}, fmt.Errorf("%w: t: a write cannot change the past", dcos.ErrInvalid)
 	}
-	if err := s.May(r, s.Feed.View(), cmds...); err != nil {
+	if err := s.Admit(r, s.Feed.View(), cmds...); err != nil {
 		return state.Result{}, err
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), writePatience)

@@ -61,7 +61,7 @@ func (s *server) install(r *request) (any, error) {
 		return nil, err
 	}
 	all := withPackage(v, state.PutApp{App: def, Mode: state.PutCreate}, s.packageRow(p, def.ID, r.options()))
-	if err := s.State.May(r.http, v, all); err != nil {
+	if err := s.State.Admit(r.http, v, all); err != nil {
 		return nil, err
 	}
 	if dryRun {
@@ -286,7 +286,7 @@ func postUninstall(p *dcos.Package) string {
 	return def.Notes
 }
 
-// mayRunSomething refuses early whom State.May would refuse for any id.
+// mayRunSomething refuses early whom State.Admit would refuse for any id.
 func mayRunSomething(r *request) error {
 	return auth.AllowBelow(api.PrincipalOf(r.http.Context()), auth.Permission{Path: auth.AppsPath, Action: auth.ActionWrite})
 }

@@ -47,7 +47,7 @@ func (s *server) installService(r *request, p *catalog.Package) (any, error) {
 			return nil, err
 		}
 		all := withPackage(v, put, s.packageRow(p, id, set.user))
-		if err := s.State.May(r.http, v, all); err != nil {
+		if err := s.State.Admit(r.http, v, all); err != nil {
 			return nil, err
 		}
 		forecast, err = s.tryInstall(v, p, id, all)

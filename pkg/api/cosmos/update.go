@@ -104,7 +104,7 @@ func (s *server) updatePackage(r *request) (any, error) {
 		if u, err = s.planUpdate(v, r); err != nil {
 			return nil, err
 		}
-		if err := s.State.May(r.http, v, u.change); err != nil {
+		if err := s.State.Admit(r.http, v, u.change); err != nil {
 			return nil, err
 		}
 		if _, ok := v.Service(u.row.App); !ok && !dryRun {

@@ -78,7 +78,7 @@ func (s *server) create(w http.ResponseWriter, r *http.Request, k kind, render f
 		if err := checkFree(v, &a); err != nil {
 			return err
 		}
-		return cmp.Or(api.MayReach(r, a.ID), checkRole(v, &a), group.CheckCycles(v, &a), app.CheckVolumes(v, &a), s.State.May(r, v, state.PutApp{App: a}))
+		return cmp.Or(api.MayReach(r, a.ID), checkRole(v, &a), group.CheckCycles(v, &a), app.CheckVolumes(v, &a), s.State.Admit(r, v, state.PutApp{App: a}))
 	})
 	if err != nil {
 		return err
@@ -308,7 +308,7 @@ func (s *server) change(w http.ResponseWriter, r *http.Request, o options, plan 
 			var apps []*dcos.App
 			for i := 0; err == nil && i < len(puts); i++ {
 				apps = append(apps, &puts[i].App)
-				err = cmp.Or(api.MayReach(r, puts[i].App.ID), checkRole(v, &puts[i].App), app.CheckVolumes(v, &puts[i].App), s.State.May(r, v, puts[i]))
+				err = cmp.Or(api.MayReach(r, puts[i].App.ID), checkRole(v, &puts[i].App), app.CheckVolumes(v, &puts[i].App), s.State.Admit(r, v, puts[i]))
 			}
 			return cmp.Or(err, group.CheckCycles(v, apps...))
 		})

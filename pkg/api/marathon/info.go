@@ -65,7 +65,7 @@ func (s *server) cancelDeployment(w http.ResponseWriter, r *http.Request) error 
 		return err
 	}
 	if o.dryRun {
-		if err := s.State.May(r, s.State.Local(r), state.CancelDeployment{ID: id, Force: o.force}); err != nil {
+		if err := s.State.Admit(r, s.State.Local(r), state.CancelDeployment{ID: id, Force: o.force}); err != nil {
 			return err
 		}
 		would := fmt.Sprintf("cancel deployment %s and restore the previous definition of app %s", id, d.App)

@@ -103,11 +103,11 @@ func (s *server) applyEnv(r *http.Request, v state.View) apply.Env {
 			}
 			switch {
 			case def.App != nil:
-				return api.RouteWarnings(r, v, def.App), s.State.May(r, v, state.PutApp{App: *def.App})
+				return api.RouteWarnings(r, v, def.App), s.State.Admit(r, v, state.PutApp{App: *def.App})
 			case def.Service != nil:
-				return nil, s.State.May(r, v, state.PutService{Service: dcos.Service{ID: def.Service.Service}, Add: def.Service})
+				return nil, s.State.Admit(r, v, state.PutService{Service: dcos.Service{ID: def.Service.Service}, Add: def.Service})
 			case def.Job != nil:
-				return nil, s.State.May(r, v, state.PutJob{Job: *def.Job})
+				return nil, s.State.Admit(r, v, state.PutJob{Job: *def.Job})
 			}
 			return nil, nil
 		},

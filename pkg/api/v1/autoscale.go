@@ -151,7 +151,7 @@ func (s *server) rescale(w http.ResponseWriter, r *http.Request, doc []byte) err
 }
 
 func (s *server) tryRescale(w http.ResponseWriter, r *http.Request, v state.View, stored *dcos.App, put state.PutApp) error {
-	if err := s.State.May(r, v, put); err != nil {
+	if err := s.State.Admit(r, v, put); err != nil {
 		return err
 	}
 	f, err := scheduler.Try(v, s.State.Time(), put)

@@ -75,7 +75,7 @@ func (s *server) changeBackups(w http.ResponseWriter, r *http.Request, id string
 			return all, nil
 		}
 		_, res, _ := v.Try(s.State.Time(), all)
-		return nil, cmp.Or(s.State.May(r, v, all), res.Err())
+		return nil, cmp.Or(s.State.Admit(r, v, all), res.Err())
 	})
 	switch {
 	case err != nil:

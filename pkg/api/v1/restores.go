@@ -210,7 +210,7 @@ func (s *server) restoreApp(r *http.Request, v state.View, p *restorePlan) (_ []
 		warnings = append(warnings, "files changed while backup "+p.source.Name+" was made, so they may not fit together")
 	}
 	cmd, err := backups.RestoreVolumes(v, s.State.Time(), &a, p.source)
-	return state.Effects(cmd), warnings, cmp.Or(s.State.May(r, v, state.PutApp{App: a}), err)
+	return state.Effects(cmd), warnings, cmp.Or(s.State.Admit(r, v, state.PutApp{App: a}), err)
 }
 
 // readRestoredApp reads the definition of an app or pod, and gives it an id.

@@ -150,7 +150,7 @@ func likeness(v state.View, name string) (*dcos.App, error) {
 
 // tryRun answers a dry run with what would start, and whether it has room.
 func (s *server) tryRun(w http.ResponseWriter, r *http.Request, v state.View, cmd state.StartRun, work *dcos.Work) error {
-	if err := s.State.May(r, v, cmd); err != nil {
+	if err := s.State.Admit(r, v, cmd); err != nil {
 		return err
 	}
 	after, res, _ := v.Try(max(s.State.Time(), v.Time()), cmd)
