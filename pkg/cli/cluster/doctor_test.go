@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
+	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/machine/doctor"
 )
 
@@ -28,5 +29,15 @@ func TestADiagnosisNamesMachineCauseAndCure(t *testing.T) {
 		"a, b, c, d and 3 more: warning: old\n  Why: age\n  Try: buy another\n\nnothing is wrong with 1 other machine\n"
 	if got != want {
 		t.Errorf("got\n%swant\n%s", got, want)
+	}
+}
+
+func TestDoctorNamesOnlyControllersThatKeepFailing(t *testing.T) {
+	t.Parallel()
+	rows := failingControllers(client.Controllers{Leader: "m1", Items: []client.Controller{
+		{Name: "once", Failures: 1, Failure: "not the leader"}, {Name: "long ago", Failures: 9}, {Name: "pools", Failures: 2, Failure: "the disk is full"},
+	}})
+	if len(rows) != 1 || rows[0].Machines[0] != "m1" || !strings.Contains(rows[0].What, `"pools"`) || rows[0].Cause != "the disk is full" {
+		t.Errorf("%+v", rows)
 	}
 }
