@@ -53,7 +53,9 @@ func (m *master) control() {
 		all = append(all, alert.Controller(w.problems, w.tell))
 	}
 	if w.rules.scales {
-		m.scaleApps(&h, set)
+		i := slices.IndexFunc(all, func(c control.Controller) bool { return c.Name == "autoscaling" })
+		m.scaleApps(h, set, all[i])
+		all = slices.Delete(all, i, i+1)
 	}
 	m.leader.controlled = h.run(all...)
 }

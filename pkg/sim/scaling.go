@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/control"
 	"github.com/dcos-go/dcos/pkg/master/controllers"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/scale"
 	"github.com/dcos-go/dcos/pkg/peer/wire"
@@ -34,12 +35,16 @@ type scaler struct {
 	queues map[dcos.AppID]int64
 }
 
-// scaleApps reports figures until the term or the faults end, and checks what the host proposes.
-func (m *master) scaleApps(h *host, set *controllers.Set) {
+// scaleApps runs the controller on random figures, and checks what it proposes. It ends with the
+// faults, since its last figures would scale apps after the cluster has come to rest.
+func (m *master) scaleApps(h host, set *controllers.Set, scaling control.Controller) {
+	leads := h.leads
+	h.now = func() dcos.Time { return dcos.TimeOf(m.clock.mono()) } // the check below knows no jumps
+	h.leads = func() bool { return leads() && !m.w.calm }
 	s, began, propose := &scaler{m: m, queues: map[dcos.AppID]int64{}}, m.clock.mono(), h.propose
 	var report func()
 	report = func() {
-		if h.leads() && !m.w.calm {
+		if h.leads() {
 			set.Read(h.view(), h.now(), s.readings(h.view()))
 			m.after(scale.Every, "readings", report)
 		}
@@ -53,6 +58,7 @@ func (m *master) scaleApps(h *host, set *controllers.Set) {
 		}
 		propose(cmds, done)
 	}
+	h.run(scaling)
 }
 
 // readings returns what the running instances report. Some numbers are negative or wild.
