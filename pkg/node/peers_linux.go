@@ -63,8 +63,11 @@ func (p *process) trackMasters(ctx context.Context) error {
 	var last []string
 	var noted dcos.Index
 	for p.master != nil {
-		if p.master.raft.Stats().Leader != 0 { // without a leader the state may be outdated
-			last = p.saveMasters(last, p.otherPeers())
+		if leader := p.master.raft.Stats().Leader; leader != 0 { // without a leader the state may be outdated
+			// A follower is never alone, though its state is empty just after a wipe.
+			if others := p.otherPeers(); len(others) > 0 || leader == p.master.files.id {
+				last = p.saveMasters(last, others)
+			}
 			if v := p.master.raft.View(); !p.dev && v.Index() != noted {
 				noted = v.Index()
 				p.master.noteRented(v)
