@@ -81,7 +81,7 @@ func (d *controlled) wakeIn(wait time.Duration) {
 	})
 }
 
-// commit passes a commit to a controller that watches. reset says that some were missed.
+// commit passes a commit to a controller that watches. If reset is true, some were missed.
 func (d *controlled) commit(c state.Commit, reset bool) {
 	if d.c.Watch == nil {
 		return

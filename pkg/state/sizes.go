@@ -9,7 +9,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/resource"
 )
 
-// SetSizes sets what is allocated for each task of some apps, and books their live tasks anew.
+// SetSizes sets what is allocated for each task of some apps, and applies that to their live tasks.
 // It makes neither a version nor a deployment, and no limit changes. Item.Errs has the
 // outcomes.
 //

@@ -33,7 +33,7 @@ func (l *Loop) Due() { l.due = true }
 // Call has the next turn call s.
 func (l *Loop) Call(s Step) { l.queue = append(l.queue, s) }
 
-// Changed keeps changes for the next step. reset says that some were missed.
+// Changed keeps changes for the next step. If reset is true, some were missed.
 func (l *Loop) Changed(changes []state.Change, reset bool) {
 	l.changes = append(l.changes, changes...)
 	if l.reset = l.reset || reset || len(l.changes) > maxChanges; l.reset {
