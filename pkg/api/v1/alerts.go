@@ -13,6 +13,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/monitoring/alert"
+	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -34,34 +35,22 @@ func silenceKind(r *http.Request, kind string) string {
 	return kind
 }
 
-func (s *server) addAlerts(add func(api.Route, api.Handler)) {
+func (s *server) addAlerts(rt *Router) {
 	if s.Alerts != nil {
 		s.Alerts.Watch(alertSource{s})
 	}
-	add(api.Route{
-		Method: http.MethodGet, Pattern: "/dcos/v1/status", Access: api.Permitted, Need: need(auth.AppsPath, auth.ActionRead), Below: true,
-		AnsweredBy: api.LeaderUnlessStale, Doc: views[client.ClusterStatus]("Show what needs attention as the leader sees it, also without a grant on the cluster"),
-	}, s.cluster)
-	const at = "/dcos/v1/alerts"
+	rt.Get("status", auth.AppsPath, s.cluster, views[client.ClusterStatus]("Show what needs attention as the leader sees it, also without a grant on the cluster")).By(api.LeaderUnlessStale)
+	const whoSilences = "It needs the grant `/cluster/alerts=write`, or `/apps=write` on what the silence is of. With only the latter, it holds only for the receivers of teams."
 	list := views[client.Alerts]("List the receivers of alerts, and the silences")
 	list.Details = "Those of a group need the grant `/apps=read` on it, the others `/cluster=read`."
-	add(api.Route{Method: http.MethodGet, Pattern: at, Access: api.LoggedIn, Doc: list}, s.alerts)
+	rt.Get("alerts", anyUser, s.alerts, list)
 
-	receivers := func(method, pattern string, h api.Handler, doc api.Doc) {
-		add(api.Route{
-			Method: method, Pattern: at + "/receivers" + pattern, Access: api.Permitted, Need: need(alertsGrant, auth.ActionWrite), AnsweredBy: api.LeaderOnly, DryRun: true, Doc: doc,
-		}, h)
-	}
-	receivers(http.MethodPost, "", s.addReceiver, does("Add a receiver of alerts", (*client.NewReceiver)(nil)))
-	receivers(http.MethodDelete, "/{name}", s.removeReceiver, does("Remove a receiver of alerts", nil))
-	receivers(http.MethodPost, "/{name}/test", s.testReceiver, does("Send a test message to a receiver", nil))
+	rt.Post("alerts/receivers", alertsGrant, s.addReceiver, does("Add a receiver of alerts", (*client.NewReceiver)(nil)))
+	rt.Delete("alerts/receivers/{name}", alertsGrant, s.removeReceiver, does("Remove a receiver of alerts", nil))
+	rt.Post("alerts/receivers/{name}/test", alertsGrant, s.testReceiver, does("Send a test message to a receiver", nil))
 
-	silences := func(method, pattern string, h api.Handler, doc api.Doc) {
-		doc.Details = "It needs the grant `/cluster/alerts=write`, or `/apps=write` on what the silence is of. With only the latter, it holds only for the receivers of teams."
-		add(api.Route{Method: method, Pattern: at + "/silences" + pattern, Access: api.LoggedIn, AnsweredBy: api.LeaderOnly, DryRun: true, Doc: doc}, h)
-	}
-	silences(http.MethodPost, "", s.silence, does("Keep problems from becoming alerts for a time", (*client.NewSilence)(nil)))
-	silences(http.MethodDelete, "/{of}", s.endSilence, does("End a silence; write the slashes of an id as %2F", nil, textParam("kind", "Its kind of problem, if it has one.")))
+	rt.Post("alerts/silences", anyUser, s.silence, does("Keep problems from becoming alerts for a time", (*client.NewSilence)(nil))).Details(whoSilences)
+	rt.Delete("alerts/silences/{of}", anyUser, s.endSilence, does("End a silence; write the slashes of an id as %2F", nil, textParam("kind", "Its kind of problem, if it has one."))).Details(whoSilences)
 }
 
 func (s *server) alerts(w http.ResponseWriter, r *http.Request) error {
@@ -218,8 +207,8 @@ func (s *server) silence(w http.ResponseWriter, r *http.Request) error {
 	switch v := s.State.Feed.View(); {
 	case err != nil:
 		return err
-	case in.Kind != "" && !slices.Contains(kindOrder, in.Kind):
-		return fmt.Errorf("%w: kind %.40q: expected one of %s", dcos.ErrInvalid, in.Kind, strings.Join(kindOrder, ", "))
+	case in.Kind != "" && !slices.Contains(problem.Kinds, in.Kind):
+		return fmt.Errorf("%w: kind %.40q: expected one of %s", dcos.ErrInvalid, in.Kind, strings.Join(problem.Kinds, ", "))
 	case in.Seconds < 1 || in.Seconds > maxSilence.Seconds():
 		return fmt.Errorf("%w: seconds (--for): a silence lasts from a second to %.0f days", dcos.ErrInvalid, maxSilence.Hours()/24)
 	case len(in.Reason) > maxReason:

@@ -8,19 +8,16 @@ import (
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/monitoring/alert"
-	"github.com/dcos-go/dcos/pkg/master/monitoring/waits"
+	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/state"
 )
-
-// kindReceiver is the kind of a receiver's problem, and what that is of.
-const kindReceiver = "receiver"
 
 // receiverAttention returns a row for each receiver that messages do not reach.
 func receiverAttention(v state.View, _ dcos.Time) (out []client.Attention) {
 	for to := range v.Receivers() {
 		if b := v.AlertBook(to.Name); b.Failure != "" {
 			out = append(out, client.Attention{
-				Severity: "warn", Kind: kindReceiver, Of: kindReceiver, Count: 1, IDs: []string{to.Name}, Since: b.FailingSince.String(),
+				Severity: "warn", Kind: problem.Receiver, Of: problem.Receiver, Count: 1, IDs: []string{to.Name}, Since: b.FailingSince.String(),
 				Title: "Messages do not reach the receiver " + to.Name, Cause: sentence(b.Failure),
 				Act: "They will be retried. Fix the receiver, or replace its address.", Command: "dcos alert test " + to.Name,
 			})
@@ -63,11 +60,11 @@ func (a alertSource) NoLeader(v state.View) alert.Problem {
 func forAlert(v state.View, row *client.Attention, now dcos.Time, forTeam bool) alert.Problem {
 	p := alert.Problem{Attention: *row, Topic: row.Kind, Silenced: map[string]bool{}}
 	switch row.Kind {
-	case kindUnhealthy: // an app whose checks fail is killed, and so is both in turn
-		p.Topic = kindCrashing
-	case kindPlanFailed, waits.KindPlanWaits, waits.KindMoveWaits, kindBackup: // one service can have several
+	case problem.Unhealthy: // an app whose checks fail is killed, and so is both in turn
+		p.Topic = problem.Crashing
+	case problem.PlanFailed, problem.PlanWaits, problem.MoveWaits, problem.Backup: // one service can have several
 		p.Topic += row.Title
-	case kindMaster: // one with a full disk may die too
+	case problem.Master: // one with a full disk may die too
 		if strings.Contains(row.Title, diskAlmostFull) {
 			p.Topic += diskAlmostFull
 		}

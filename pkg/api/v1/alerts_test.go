@@ -11,6 +11,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -82,7 +83,7 @@ func TestTeamMembersSilenceTheirOwnAppsAndChooseNoAddress(t *testing.T) {
 		dcos.ErrInvalid: {
 			ann.Silence(ctx, quiet("")), ann.Silence(ctx, client.NewSilence{Of: "/shop", Seconds: 1e300}), ann.Silence(ctx, client.NewSilence{Of: "/shop", Seconds: 9, Kind: "crash"}),
 		},
-		dcos.ErrNotFound: {w.admin.Silence(ctx, quiet("shop")), ann.EndSilence(ctx, "/shop", kindCrashing)},
+		dcos.ErrNotFound: {w.admin.Silence(ctx, quiet("shop")), ann.EndSilence(ctx, "/shop", problem.Crashing)},
 	} {
 		for i, err := range errs {
 			if !errors.Is(err, want) {
@@ -97,7 +98,7 @@ func TestTeamMembersSilenceTheirOwnAppsAndChooseNoAddress(t *testing.T) {
 	if s, err := ann.OwnStatus(ctx, false); err != nil || find(t, s.Attention, "/shop/web").SilencedUntil == "" {
 		t.Errorf("%+v, %v", s, err)
 	}
-	nodes, now := &client.Attention{Kind: kindNodes, Of: "node", IDs: []string{"n1", "n2"}}, w.State().Time()
+	nodes, now := &client.Attention{Kind: problem.NodesLost, Of: "node", IDs: []string{"n1", "n2"}}, w.State().Time()
 	if p, later := forAlert(w.View(), nodes, now, false), forAlert(w.View(), nodes, now.Add(time.Hour), false); !p.Silenced["n1"] || p.Names != "n2" || len(later.Silenced) > 0 {
 		t.Errorf("%+v, later %+v", p, later)
 	}
@@ -118,7 +119,7 @@ func TestTeamSilenceLeavesTheOperatorsTheirAlerts(t *testing.T) {
 			t.Errorf("%+v, %v", s, err)
 		}
 	}
-	for kind, listed := range map[string]string{"": "team:all", kindCrashing: "team:crashing"} {
+	for kind, listed := range map[string]string{"": "team:all", problem.Crashing: "team:crashing"} {
 		quiet := client.NewSilence{Of: "/shop", Kind: kind, Seconds: 3600}
 		after(ann.Silence(ctx, quiet), true, false)
 		after(w.admin.Silence(ctx, quiet), true, true)

@@ -19,26 +19,16 @@ import (
 // Packages returns the definition of a package for a request, with warnings. Package cosmos provides it.
 type Packages func(*http.Request, state.View, apply.Package) (state.Definition, []string, error)
 
-func (s *server) applyRoutes(add func(api.Route, api.Handler)) {
-	add(api.Route{
-		Method: http.MethodPost, Pattern: "/dcos/v1/apply", Access: api.Permitted, Need: need("/apps", auth.ActionWrite), Below: true,
-		AnsweredBy: api.LeaderOnly, DryRun: true, Upload: apply.MaxBytes,
-		Doc: api.Doc{
-			Summary: "Make the cluster match the documents of an application",
-			Details: "Checks all documents and starts one group deployment, or changes nothing. Packages, secrets, networks and " +
-				"privileged ports need their own grants. The fields of an error have paths like `/documents/2/env/HOME`.",
-			Body: (*client.Apply)(nil), Answers: api.JSON(http.StatusOK, (*client.Applied)(nil)),
-		},
-	}, s.apply)
-	add(api.Route{
-		Method: http.MethodGet, Pattern: "/dcos/v1/export", Access: api.Permitted, Need: need("/apps", auth.ActionRead), Below: true,
-		Doc: shows[client.Export]("Show definitions as documents that apply unchanged",
-			append(api.ViewParams(), textParam("id", "Only what is at or below this path."))...),
-	}, s.export)
-	add(api.Route{
-		Method: http.MethodGet, Pattern: "/dcos/v1/schemas/{kind}", Access: api.LoggedIn,
-		Doc: shows[map[string]any]("Show the JSON Schema of app, pod, group, job, package or secret, or that of any of them: all"),
-	}, schema)
+func (s *server) applyRoutes(rt *Router) {
+	rt.Post("apply", "/apps", s.apply, api.Doc{
+		Summary: "Make the cluster match the documents of an application",
+		Details: "Checks all documents and starts one group deployment, or changes nothing. Packages, secrets, networks and " +
+			"privileged ports need their own grants. The fields of an error have paths like `/documents/2/env/HOME`.",
+		Body: (*client.Apply)(nil), Answers: api.JSON(http.StatusOK, (*client.Applied)(nil)),
+	}).Upload(apply.MaxBytes)
+	rt.Get("export", "/apps", s.export, shows[client.Export]("Show definitions as documents that apply unchanged",
+		append(api.ViewParams(), textParam("id", "Only what is at or below this path."))...))
+	rt.Get("schemas/{kind}", anyUser, schema, shows[map[string]any]("Show the JSON Schema of app, pod, group, job, package or secret, or that of any of them: all"))
 }
 
 // maxPlans bounds how often an apply is planned because the state has changed in the meantime.

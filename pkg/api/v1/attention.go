@@ -10,8 +10,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/cluster/rekey"
-	"github.com/dcos-go/dcos/pkg/master/monitoring/waits"
+	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -23,37 +22,6 @@ const (
 	maxAlike     = 10 // rows of one kind; the rest shares a row
 	maxErrorLine = 300
 )
-
-// The kinds of problems, those that hide others first.
-const (
-	kindNoLeader    = "no-leader"
-	kindRefused     = "changes-refused"
-	kindMaster      = "master"
-	kindNodes       = "nodes-lost"
-	kindNoNodes     = "no-nodes"
-	kindFirewall    = "firewall"
-	kindCrashing    = "crashing"
-	kindUnhealthy   = "unhealthy"
-	kindPlanFailed  = waits.KindPlanFailed
-	kindGroupFailed = "group-failed"
-	kindNoRoom      = "no-room"
-	kindJobFailed   = "job-failed"
-	kindRetrying    = "run-failing"
-	kindJobStuck    = "job-stuck"
-	kindNotReady    = "not-ready"
-	kindFramework   = "framework"
-	kindDiskFull    = "disk-full"
-	kindClosedPorts = "ports-closed"
-	kindUpgrade     = "upgrade-unfinished"
-)
-
-var kindOrder = []string{
-	kindNoLeader, kindRefused, kindMaster, kindNodes, kindNoNodes, kindDiskFull, kindFirewall, kindEdge, kindRoutes, kindCrashing, kindUnhealthy, kindPlanFailed, kindNoSecret,
-	kindPoolFailing, kindPoolMoney, kindNoRoom, kindGroupFailed, kindTakenBack, kindCanaryWaits, waits.KindPlanWaits, waits.KindMoveWaits,
-	kindJobFailed, kindBackup, kindCertificate, kindTables,
-	kindNotReady, kindRetrying, kindJobStuck, kindFramework,
-	kindReboot, kindSnapshots, rekey.KindOfProblem, kindSignOn, kindTokenExpiry, kindClosedPorts, kindReceiver, kindUpgrade,
-}
 
 // census is what the problems of a cluster follow from. It is counted once for each
 // index.
@@ -130,13 +98,13 @@ func (s *server) findProblems(v state.View, known *census, c *client.ClusterStat
 // plannedAbsence reports whether a row is only about machines that reboot as planned.
 func plannedAbsence(v state.View, r *client.Attention) bool {
 	switch r.Kind {
-	case kindMaster:
+	case problem.Master:
 		for m := range v.Masters() {
 			if masterID(m.ID) == r.IDs[0] {
 				return v.Rebooting(state.Member{Node: m.Node, Master: m.ID})
 			}
 		}
-	case kindEdge, kindTables, kindClosedPorts:
+	case problem.EdgeFailing, problem.NodeNetwork, problem.PortsClosed:
 		return !slices.ContainsFunc(r.IDs, func(id string) bool { return !v.Rebooting(state.Member{Node: dcos.NodeID(id)}) })
 	}
 	return false
@@ -157,7 +125,7 @@ func forPeople(v state.View, rows []client.Attention, now dcos.Time, forTeam boo
 func byKind(a, b client.Attention) int {
 	return cmp.Or(
 		strings.Compare(a.Severity, b.Severity), // "bad" is before "warn"
-		cmp.Compare(slices.Index(kindOrder, a.Kind), slices.Index(kindOrder, b.Kind)),
+		cmp.Compare(slices.Index(problem.Kinds, a.Kind), slices.Index(problem.Kinds, b.Kind)),
 	)
 }
 
@@ -216,13 +184,13 @@ func rest(rows []client.Attention) client.Attention {
 
 // listCommands list the things that problems are of.
 var listCommands = map[string]string{
-	"service": "dcos app list", "node": "dcos node list", kindCertificate: "dcos certificate list",
-	ofJob: "dcos job list", ofGroup: "dcos marathon group history", ofPool: "dcos pool list", kindReceiver: "dcos alert list",
+	"service": "dcos app list", "node": "dcos node list", problem.Certificate: "dcos certificate list",
+	ofJob: "dcos job list", ofGroup: "dcos marathon group history", ofPool: "dcos pool list", problem.Receiver: "dcos alert list",
 	ofFramework: "dcos framework list", ofRun: "dcos job queue",
 }
 
 // alikeWords name the state of services in a row for many.
-var alikeWords = map[string]string{kindCrashing: statusCrashing, kindUnhealthy: statusUnhealthy, kindNoRoom: "without room"}
+var alikeWords = map[string]string{problem.Crashing: statusCrashing, problem.Unhealthy: statusUnhealthy, problem.NoRoom: "without room"}
 
 // earliest returns the earlier of two times as text; "" is no time.
 func earliest(a, b string) string {
@@ -271,9 +239,9 @@ func masterAttention(c *client.ClusterStatus, refused error) []client.Attention 
 		if answer, rest, ok := strings.Cut(act, "; "); ok {
 			cause, act = sentence(answer)+" "+cause, rest
 		}
-		add("bad", kindNoLeader, "The cluster has no leader", cause, sentence(act), "dcos cluster status")
+		add("bad", problem.NoLeader, "The cluster has no leader", cause, sentence(act), "dcos cluster status")
 	} else if refused != nil {
-		add("bad", kindRefused, "Changes are refused", sentence(strings.TrimPrefix(refused.Error(), dcos.ErrUnavailable.Error()+": ")), "", "dcos cluster status")
+		add("bad", problem.ChangesRefused, "Changes are refused", sentence(strings.TrimPrefix(refused.Error(), dcos.ErrUnavailable.Error()+": ")), "", "dcos cluster status")
 	}
 	for _, m := range c.Masters {
 		if m.Problem == "" {
@@ -284,11 +252,11 @@ func masterAttention(c *client.ClusterStatus, refused error) []client.Attention 
 			act = "check that its machine is on, reaches the other masters, and runs dcos (`systemctl status dcos`)"
 		}
 		out = append(out, client.Attention{
-			Severity: "bad", Kind: kindMaster, Title: "Master " + m.Name + " " + title, Of: "master", Count: 1, IDs: []string{m.ID}, Act: sentence(act), Command: "dcos doctor",
+			Severity: "bad", Kind: problem.Master, Title: "Master " + m.Name + " " + title, Of: "master", Count: 1, IDs: []string{m.ID}, Act: sentence(act), Command: "dcos doctor",
 		})
 	}
 	if canRaiseLevel(c) {
-		add("warn", kindUpgrade, "The upgrade is not finished", "The masters support a higher feature level than the cluster uses.", "Finish it once you are satisfied with the new version.", "dcos upgrade finish")
+		add("warn", problem.UpgradeUnfinished, "The upgrade is not finished", "The masters support a higher feature level than the cluster uses.", "Finish it once you are satisfied with the new version.", "dcos upgrade finish")
 	}
 	return out
 }

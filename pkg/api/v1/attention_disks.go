@@ -3,6 +3,7 @@ package v1
 import (
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -21,7 +22,7 @@ func diskAttention(v state.View, usage func(dcos.NodeID) (client.Usage, bool)) [
 		return nil
 	}
 	return []client.Attention{{
-		Severity: "bad", Kind: kindDiskFull, Of: "node", Count: len(ids), IDs: ids, Title: "The disk is full on " + someOf(names),
+		Severity: "bad", Kind: problem.DiskFull, Of: "node", Count: len(ids), IDs: ids, Title: "The disk is full on " + someOf(names),
 		Cause: "Tasks may fail to start, and to write to their volumes and logs.", Act: "Free some space, or enlarge the disk.", Command: "dcos doctor",
 	}}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/frameworks/framework"
 	"github.com/dcos-go/dcos/pkg/master/monitoring/waits"
+	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -17,7 +18,7 @@ const failedLaunches = 3
 
 func frameworkProblem(f *dcos.Framework, title, act string) client.Attention {
 	return client.Attention{
-		Severity: "warn", Kind: kindFramework, Of: ofFramework, Count: 1, IDs: []string{string(f.Path)},
+		Severity: "warn", Kind: problem.Framework, Of: ofFramework, Count: 1, IDs: []string{string(f.Path)},
 		Title: "The framework " + lastLine(cmp.Or(f.Name, string(f.ID))) + " " + title, Act: act, Command: "dcos why " + string(f.ID),
 	}
 }

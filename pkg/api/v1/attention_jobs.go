@@ -10,6 +10,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/master/access/secret"
 	"github.com/dcos-go/dcos/pkg/master/workloads/group"
 	"github.com/dcos-go/dcos/pkg/master/workloads/job"
+	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -33,7 +34,7 @@ func jobAttention(v state.View, now dcos.Time) []client.Attention {
 		if why, act, since := stuckJob(v, j, now); why != "" {
 			id := string(j.ID.Path())
 			out = append(out, client.Attention{
-				Severity: "warn", Kind: kindJobStuck, Of: ofJob, Count: 1, IDs: []string{id}, Since: since.String(),
+				Severity: "warn", Kind: problem.JobStuck, Of: ofJob, Count: 1, IDs: []string{id}, Since: since.String(),
 				Title: "The job " + id + " does not start", Cause: sentence(why), Act: act, Command: "dcos why " + id,
 			})
 		}
@@ -54,7 +55,7 @@ func failedJob(v state.View, j *dcos.Job, now dcos.Time) (row client.Attention, 
 	}
 	id := string(j.ID.Path())
 	row = client.Attention{
-		Severity: "warn", Kind: kindJobFailed, Of: ofJob, Count: 1, IDs: []string{id}, Since: s.LastFailureAt.String(),
+		Severity: "warn", Kind: problem.JobFailed, Of: ofJob, Count: 1, IDs: []string{id}, Since: s.LastFailureAt.String(),
 		Title: "The job " + id + " has failed", Act: "Run it again once the cause is fixed.", Command: "dcos why " + id,
 	}
 	if kept {
@@ -118,7 +119,7 @@ func runAttention(v state.View, now dcos.Time) (out []client.Attention) {
 			of, id, told[r.Job] = ofJob, path.Dir(id), true
 		}
 		out = append(out, client.Attention{
-			Severity: "warn", Kind: kindRetrying, Of: of, Count: 1, IDs: []string{id}, Since: r.StartedAt.String(), Task: string(k.ID),
+			Severity: "warn", Kind: problem.RunFailing, Of: of, Count: 1, IDs: []string{id}, Since: r.StartedAt.String(), Task: string(k.ID),
 			Title: "The " + of + " " + id + " keeps failing", Cause: "It is tried again after " + many(int(k.Attempt), "attempt") + ".",
 			LastError: lastLine(k.Outcome()), Act: "Fix the cause, or stop the run.", Command: "dcos logs " + string(r.ID),
 		})
@@ -144,7 +145,7 @@ func groupAttention(v state.View, now dcos.Time) []client.Attention {
 			act += ", or roll back"
 		}
 		out = append(out, client.Attention{
-			Severity: "warn", Kind: kindGroupFailed, Of: ofGroup, Count: 1, IDs: []string{id}, Since: d.EndedAt.String(),
+			Severity: "warn", Kind: problem.GroupFailed, Of: ofGroup, Count: 1, IDs: []string{id}, Since: d.EndedAt.String(),
 			Title: "The deployment of " + id + " has failed", Cause: sentence(lastLine(d.Message)),
 			Act: act + ".", Command: "dcos marathon group history " + id,
 		})

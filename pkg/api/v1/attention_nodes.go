@@ -9,6 +9,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -37,13 +38,13 @@ func nodeAttention(known *census, c *client.ClusterStatus) []client.Attention {
 			cause, command = "All connected nodes are deactivated or drained.", "dcos node reactivate "+string(n.ID)
 		}
 		out = append(out, client.Attention{
-			Severity: "warn", Kind: kindNoNodes, Title: "No node accepts tasks", Cause: cause, Of: "cluster", IDs: []string{},
+			Severity: "warn", Kind: problem.NoNodes, Title: "No node accepts tasks", Cause: cause, Of: "cluster", IDs: []string{},
 			Act: "Let one accept tasks again, or add a machine.", Command: command,
 		})
 	}
 	if c.Nodes[dcos.NodeActive.String()] == 0 && !known.pools {
 		out = append(out, client.Attention{
-			Severity: "warn", Kind: kindNoNodes, Title: "No node is connected", Cause: "Tasks need a node to run on.", Of: "cluster", IDs: []string{},
+			Severity: "warn", Kind: problem.NoNodes, Title: "No node is connected", Cause: "Tasks need a node to run on.", Of: "cluster", IDs: []string{},
 			Act: "Add a machine: the command prints what to run on it.", Command: "dcos token create agent",
 		})
 	}
@@ -53,7 +54,7 @@ func nodeAttention(known *census, c *client.ClusterStatus) []client.Attention {
 func awayRow(nodes []*dcos.Node, zones map[string]int) client.Attention {
 	first := nodes[0]
 	out := client.Attention{
-		Severity: "warn", Kind: kindNodes, Title: "Node " + cmp.Or(first.Hostname, string(first.ID)) + " stopped answering", Count: len(nodes), Of: "node",
+		Severity: "warn", Kind: problem.NodesLost, Title: "Node " + cmp.Or(first.Hostname, string(first.ID)) + " stopped answering", Count: len(nodes), Of: "node",
 		Since: first.Since.String(), Act: "Check power and network. Machines that come back join again by themselves.", Command: "dcos doctor",
 	}
 	lost, sameZone, sameWhy := 0, true, true
@@ -108,7 +109,7 @@ func portAttention(nodes []*dcos.Node) []client.Attention {
 	}
 	_, port, _ := net.SplitHostPort(nodes[0].Addr) // the master has tried to connect to it
 	out := client.Attention{
-		Severity: "warn", Kind: kindClosedPorts, Title: "The port of " + many(len(nodes), "node") + " is closed", Count: len(nodes), Of: "node",
+		Severity: "warn", Kind: problem.PortsClosed, Title: "The port of " + many(len(nodes), "node") + " is closed", Count: len(nodes), Of: "node",
 		Cause: "A master cannot connect to port " + port + ": logs and terminals of tasks do not work, and tasks are replaced a minute later if the node fails.",
 		Act:   "Open the port for TCP from every master.", Command: "dcos doctor",
 	}
@@ -150,7 +151,7 @@ func firewallAttention(nodes []*dcos.Node) []client.Attention {
 		which = "node " + cmp.Or(nodes[0].Hostname, string(nodes[0].ID))
 	}
 	out := client.Attention{
-		Severity: "warn", Kind: kindFirewall, Title: "The firewall of " + which + " drops the traffic of tasks", Count: len(nodes), Of: "node",
+		Severity: "warn", Kind: problem.Firewall, Title: "The firewall of " + which + " drops the traffic of tasks", Count: len(nodes), Of: "node",
 		Cause: "Tasks with their own network cannot reach each other or look up names there, so those that need it are placed elsewhere.",
 		Act:   "Let the interfaces dc* through the firewall: the doctor prints the commands.", Command: "dcos doctor",
 	}

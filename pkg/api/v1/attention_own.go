@@ -8,6 +8,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -33,9 +34,9 @@ func (who sight) sees(of string) bool {
 		return who.apps.All()
 	case "node", ofPool:
 		return who.nodes
-	case kindCertificate:
+	case problem.Certificate:
 		return who.certificates
-	case "cluster", "master", kindReceiver:
+	case "cluster", "master", problem.Receiver:
 		return who.cluster
 	}
 	return who.cluster && who.nodes && who.certificates && who.apps.All()
@@ -59,7 +60,7 @@ func (s *server) ownProblems(v state.View, known *census, scope dcos.Scope, now 
 		own.unrented = map[string]bool{}
 		all, _ := s.status.attention(v, known, now)
 		for i := range all {
-			if all[i].Kind == kindNoRoom {
+			if all[i].Kind == problem.NoRoom {
 				for _, id := range all[i].IDs {
 					own.unrented[id] = true
 				}
@@ -108,7 +109,7 @@ func (s *server) ownStatus(v state.View, scope dcos.Scope) client.ClusterStatus 
 	rows := s.ownProblems(v, known, scope, now)
 	if s.Leader() == 0 || s.Refuses() != nil {
 		rows = slices.Insert(rows, 0, client.Attention{
-			Severity: "bad", Kind: kindRefused, Of: "cluster", IDs: []string{}, Title: "Changes are refused",
+			Severity: "bad", Kind: problem.ChangesRefused, Of: "cluster", IDs: []string{}, Title: "Changes are refused",
 			Cause: "The masters have a problem. Running tasks continue.", Act: "Tell an operator if it persists.",
 		})
 	}

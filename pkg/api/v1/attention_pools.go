@@ -9,13 +9,12 @@ import (
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/scheduler"
+	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
 const (
-	ofPool          = "pool"
-	kindPoolFailing = "pool-failing"
-	kindPoolMoney   = "pool-limit"
+	ofPool = "pool"
 	// stateOff is that of a node of a pool that has switched its machine off.
 	stateOff = "off"
 	// maxUnrented is how many apps without room the pools are asked about, for one status.
@@ -48,7 +47,7 @@ func (cs *causes) addUnrented(v state.View, t *trouble, owner string, now dcos.T
 		if h.Cause == scheduler.CauseMachines {
 			coming = true
 		} else if h.Pools != "" {
-			c := cs.of(kindNoRoom, "warn", h.Pools, owner)
+			c := cs.of(problem.NoRoom, "warn", h.Pools, owner)
 			c.pools, c.instances, c.Since = h.Pools, c.instances+h.Count, earliest(c.Since, t.oldest.String())
 			return true
 		}
@@ -77,7 +76,7 @@ func rentedRow(v state.View, now dcos.Time) *client.Rented {
 // for the month is used up, or whose data keeps it over the limit for an hour.
 func poolAttention(v state.View, now dcos.Time) (out []client.Attention) {
 	for p := range v.Pools() {
-		row := client.Attention{Severity: "warn", Kind: kindPoolFailing, Of: ofPool, Count: 1, IDs: []string{p.Name}, Command: "dcos pool show " + p.Name}
+		row := client.Attention{Severity: "warn", Kind: problem.PoolFailing, Of: ofPool, Count: 1, IDs: []string{p.Name}, Command: "dcos pool show " + p.Name}
 		alike := map[string][]dcos.Trouble{}
 		for _, t := range v.Troubles(p.Name) {
 			alike[t.Kind] = append(alike[t.Kind], t)
@@ -88,7 +87,7 @@ func poolAttention(v state.View, now dcos.Time) (out []client.Attention) {
 		if why, monthly := lackOfMoney(v, p, now); monthly && !p.Removing {
 			out = append(out, moneyRow(row, v, why, now))
 		} else if held := holdingData(v, p.Name); len(held) > 0 && v.Purse(p.Name, now).Excess()+v.Purse(state.AllPools, now).Excess() > 0 {
-			row.Kind, row.Title, row.Cause, row.Act = kindPoolMoney, "Pool "+p.Name+" is over the hourly limit", sentence(why), heldWords(held)
+			row.Kind, row.Title, row.Cause, row.Act = problem.PoolLimit, "Pool "+p.Name+" is over the hourly limit", sentence(why), heldWords(held)
 			out = append(out, row)
 		}
 	}
@@ -119,7 +118,7 @@ func troubleRow(row client.Attention, troubles []dcos.Trouble, now dcos.Time) cl
 
 func moneyRow(row client.Attention, v state.View, why string, now dcos.Time) client.Attention {
 	name := row.IDs[0]
-	row.Kind, row.Title, row.Cause = kindPoolMoney, "Pool "+name+" has reached its monthly limit", sentence(why)
+	row.Kind, row.Title, row.Cause = problem.PoolLimit, "Pool "+name+" has reached its monthly limit", sentence(why)
 	row.Act, row.Command = "Raise the limit, or wait for the next month. Machines are returned before the limit is exceeded.", "dcos pool limit"
 	if strings.HasPrefix(why, limitOfWords(name)) {
 		row.Command += " " + name

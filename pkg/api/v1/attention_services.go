@@ -12,6 +12,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/master/monitoring/waits"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/scheduler"
 	"github.com/dcos-go/dcos/pkg/master/workloads/service"
+	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -125,7 +126,7 @@ func (cs *causes) addCrash(v state.View, t *trouble, owner string, now dcos.Time
 		last, relapse, since = t.relapse.Last, t.relapse.Words, cmp.Or(since, t.relapse.Last.EndedAt)
 	}
 	if last == nil {
-		c := cs.of(kindCrashing, "bad", owner, owner)
+		c := cs.of(problem.Crashing, "bad", owner, owner)
 		c.instances += int(t.row.App.Instances)
 		return
 	}
@@ -140,7 +141,7 @@ func (cs *causes) addCrash(v state.View, t *trouble, owner string, now dcos.Time
 	if !last.EndedItself() && last.Reason != dcos.ReasonHealth {
 		key = "error " + strings.NewReplacer(string(last.ID), "", string(last.Node), "", cmp.Or(host, string(last.Node)), "").Replace(text)
 	}
-	c := cs.of(kindCrashing, severity, key, owner)
+	c := cs.of(problem.Crashing, severity, key, owner)
 	c.instances += int(t.row.App.Instances)
 	c.hosts[host], c.unstarted = true, !last.EndedItself() && last.StartedAt == 0
 	c.Since = earliest(c.Since, since.String())
@@ -154,7 +155,7 @@ func (cs *causes) addUnready(t *trouble, now dcos.Time) {
 	if k == nil || t.row.App.Managed() || now.Sub(k.StartedAt) < readyWithin {
 		return
 	}
-	c := cs.of(kindNotReady, "warn", id, id)
+	c := cs.of(problem.NotReady, "warn", id, id)
 	c.Title, c.Cause, c.Since = id+" does not get ready", "The checks of "+many(t.unready, "running instance")+" have not passed.", k.StartedAt.String()
 	c.Act, c.Command = "Read the log of the instance and see what the check asks for.", "dcos why "+id
 	c.show(k.ID, k.Message, k.StartedAt)
@@ -178,11 +179,11 @@ func (c *cause) show(task dcos.TaskID, text string, at dcos.Time) {
 func (cs *causes) addUnhealthy(v state.View, t *trouble, owner string) {
 	if t.unhealthy == 0 {
 		if !v.AwaitsReboot(t.row.App.ID) {
-			cs.of(kindNodes, "bad", "", owner).instances += t.unreachable
+			cs.of(problem.NodesLost, "bad", "", owner).instances += t.unreachable
 		}
 		return
 	}
-	c := cs.of(kindUnhealthy, "bad", owner, owner)
+	c := cs.of(problem.Unhealthy, "bad", owner, owner)
 	c.instances += t.unhealthy
 	for k := range v.TasksOf(t.row.App.ID) {
 		if isUnhealthy(k) {
@@ -201,7 +202,7 @@ func (cs *causes) addHomeless(v state.View, known *census, t *trouble, owner str
 	if n == nil {
 		return v.AwaitsReboot(t.row.App.ID) || awaitsSurvey(v, t.row.App)
 	}
-	c := cs.of(kindNoRoom, "warn", "node "+string(n.ID), owner)
+	c := cs.of(problem.NoRoom, "warn", "node "+string(n.ID), owner)
 	c.home, c.instances, c.Since = n, c.instances+t.waiting, earliest(c.Since, t.oldest.String())
 	return true
 }
@@ -217,7 +218,7 @@ func (cs *causes) addOverQuota(v state.View, t *trouble, owner string) bool {
 		kind, over := info.Quota.Limit.Exceeded(plusWithoutPorts(plusWithoutPorts(v.Consumed(info.ID)), t.row.Allocation(a).Need.Amounts()))
 		if over && !slices.ContainsFunc(v.Homes(a.ID), func(h state.Home) bool { return !h.InUse }) { // those count already
 			quota := "the quota of role " + role + " for " + string(kind)
-			c := cs.of(kindNoRoom, "warn", quota, owner)
+			c := cs.of(problem.NoRoom, "warn", quota, owner)
 			c.quota, c.instances, c.Since = quota, c.instances+t.waiting, earliest(c.Since, t.oldest.String())
 			return true
 		}
@@ -237,7 +238,7 @@ func (cs *causes) addNoRoom(known *census, t *trouble, owner string) {
 	} else if kind, lacks := need.Lacking(known.room); lacks {
 		key = string(kind)
 	}
-	c := cs.of(kindNoRoom, "warn", key, owner)
+	c := cs.of(problem.NoRoom, "warn", key, owner)
 	if c.instances == 0 {
 		c.least, c.borrows = need, borrows
 	}
@@ -248,7 +249,7 @@ func (cs *causes) addNoRoom(known *census, t *trouble, owner string) {
 }
 
 func (cs *causes) addJob(owner string, task dcos.TaskID, text string, at dcos.Time) {
-	c := cs.of(kindJobFailed, "warn", "", owner)
+	c := cs.of(problem.JobFailed, "warn", "", owner)
 	c.Since = earliest(c.Since, at.String())
 	c.show(task, text, at)
 }
@@ -287,7 +288,7 @@ func (c *cause) row(known *census) client.Attention {
 		who, is = c.IDs[0], " is "
 	}
 	switch c.Kind {
-	case kindCrashing:
+	case problem.Crashing:
 		c.Title, c.Command = who+is+statusCrashing, "dcos why "+c.IDs[0]
 		c.Cause = plural(c.instances, "Its instance fails", "Instances fail") + " repeatedly soon after starting."
 		if !one {
@@ -311,17 +312,17 @@ func (c *cause) row(known *census) client.Attention {
 			c.Cause = "Its process ends with exit code 0 soon after starting, and is started again."
 			c.Act = "Keep the app's process in the foreground. For work that ends, use a job."
 		}
-	case kindUnhealthy:
+	case problem.Unhealthy:
 		c.Title, c.Command = who+is+statusUnhealthy, "dcos why "+c.IDs[0]
 		c.Cause = "The health checks of " + many(c.instances, "running instance") + " fail."
 		c.Act = "Read the log of the instance and see what the check asks for."
-	case kindNodes:
+	case problem.NodesLost:
 		c.Title, c.Command = who+plural(c.Count, " waits", " wait")+" for lost nodes", "dcos why "+c.IDs[0]
 		c.Cause = many(c.instances, "instance") + plural(c.instances, " is", " are") + " not given up yet, because of volumes or an unreachableStrategy."
 		c.Act = "An operator can bring the machines back, or declare them gone."
-	case kindNoRoom:
+	case problem.NoRoom:
 		c.noRoom(known, who+plural(c.Count, " has", " have"))
-	case kindJobFailed:
+	case problem.JobFailed:
 		c.Title, c.Act, c.Command = many(c.Count, "job")+" failed", "Read the log, and run it again once the cause is fixed.", "dcos why "+c.IDs[0]
 		if one {
 			c.Title = "Job " + c.IDs[0] + " failed"

@@ -5,6 +5,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -16,7 +17,7 @@ func surveyAttention(v state.View) (out []client.Attention) {
 	add := func(of string, ids, names []string, title, act, command string) {
 		if len(ids) > 0 {
 			out = append(out, client.Attention{
-				Severity: "warn", Kind: kindBackup, Of: of, Count: len(ids), IDs: ids[:min(len(ids), maxNamed)],
+				Severity: "warn", Kind: problem.Backup, Of: of, Count: len(ids), IDs: ids[:min(len(ids), maxNamed)],
 				Title: title, Cause: "The masters were restored. This concerns " + someOf(names) + ".", Act: act, Command: command,
 			})
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -161,11 +162,11 @@ func TestProblemsOfOneKindBeyondALimitShareARow(t *testing.T) {
 	t.Parallel()
 	var rows []client.Attention
 	for i := range 100 {
-		rows = append(rows, client.Attention{Kind: kindCrashing, Of: "service", Count: 1, IDs: []string{fmt.Sprint("/", i)}, Since: fmt.Sprint(1000 + i)})
+		rows = append(rows, client.Attention{Kind: problem.Crashing, Of: "service", Count: 1, IDs: []string{fmt.Sprint("/", i)}, Since: fmt.Sprint(1000 + i)})
 	}
-	rows = append(rows, client.Attention{Kind: kindNoRoom, Of: "service"})
+	rows = append(rows, client.Attention{Kind: problem.NoRoom, Of: "service"})
 	got := forPeople(apitest.New().View(), rows, 1, false)
-	if len(got) != maxAlike+1 || got[maxAlike].Kind != kindNoRoom {
+	if len(got) != maxAlike+1 || got[maxAlike].Kind != problem.NoRoom {
 		t.Fatalf("%d rows: %+v", len(got), got)
 	}
 	if last := got[maxAlike-1]; last.Title != "91 more apps are crashing" || len(last.IDs) != maxNamed || last.IDs[0] != "/9" || last.Since != "1009" {
@@ -180,7 +181,7 @@ func TestProblemsOfMastersSayWhatHelps(t *testing.T) {
 	t.Parallel()
 	c := client.ClusterStatus{Masters: []client.MasterStatus{{Name: "m1", Voter: true, Alive: true}, {Name: "m2", Voter: true, Problem: "does not answer"}, {Name: "m3", Voter: true, Problem: "has a full disk: free space there"}}}
 	rows := masterAttention(&c, nil)
-	if len(rows) != 3 || rows[0].Kind != kindNoLeader || !strings.Contains(rows[0].Act, "tart the others again") {
+	if len(rows) != 3 || rows[0].Kind != problem.NoLeader || !strings.Contains(rows[0].Act, "tart the others again") {
 		t.Fatalf("%+v", rows)
 	}
 	if rows[1].Title != "Master m2 does not answer" || rows[1].Act == "" || rows[2].Title != "Master m3 has a full disk" || rows[2].Act != "Free space there." {

@@ -7,7 +7,6 @@ import (
 	"net/http"
 
 	"github.com/dcos-go/dcos/pkg/api"
-	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/scale"
@@ -20,19 +19,14 @@ import (
 const scalingsInWhy = 3
 
 // addAutoscale adds the API of autoscaling. It is the same for apps and pods.
-func (s *server) addAutoscale(add func(api.Route, api.Handler)) {
-	const one = "/dcos/v1/autoscale/{app...}"
-	read := api.Route{Method: http.MethodGet, Access: api.Permitted, Need: need("/apps", auth.ActionRead), Below: true, AnsweredBy: api.LeaderUnlessStale}
-	read.Pattern, read.Doc = "/dcos/v1/autoscale", lists[client.AutoscaleStatus]("List the apps and pods that have autoscale")
-	add(read, s.autoscaled)
-	read.Pattern, read.Doc = one, views[client.AutoscaleStatus]("Show how an app or pod is scaled, and why")
-	add(read, s.autoscale)
-	write := api.Route{Pattern: one, Access: api.Permitted, Need: need("/apps", auth.ActionWrite), Below: true, AnsweredBy: api.LeaderOnly, DryRun: true}
+func (s *server) addAutoscale(rt *Router) {
+	const one = "autoscale/{app...}"
+	rt.Get("autoscale", "/apps", s.autoscaled, lists[client.AutoscaleStatus]("List the apps and pods that have autoscale")).By(api.LeaderUnlessStale)
+	rt.Get(one, "/apps", s.autoscale, views[client.AutoscaleStatus]("Show how an app or pod is scaled, and why")).By(api.LeaderUnlessStale)
 	force := flagParam("force", "Supersede the app's deployment. What it was rolling out is still rolled out.")
-	write.Method, write.Doc = http.MethodPut, does("Set the autoscale of an app or pod", (*client.Autoscale)(nil), force)
-	add(write, s.putAutoscale)
-	write.Method, write.Doc = http.MethodDelete, does("Remove the autoscale of an app or pod, which keeps its instances", nil, force)
-	add(write, func(w http.ResponseWriter, r *http.Request) error { return s.rescale(w, r, nil) })
+	rt.Put(one, "/apps", s.putAutoscale, does("Set the autoscale of an app or pod", (*client.Autoscale)(nil), force))
+	turnOff := func(w http.ResponseWriter, r *http.Request) error { return s.rescale(w, r, nil) }
+	rt.Delete(one, "/apps", turnOff, does("Remove the autoscale of an app or pod, which keeps its instances", nil, force))
 }
 
 // scaling tells how an app with autoscale is scaled.

@@ -19,24 +19,15 @@ import (
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
-func (s *server) addBackups(add func(api.Route, api.Handler)) {
-	read := func(pattern string, h api.Handler, doc api.Doc) {
-		add(api.Route{Method: http.MethodGet, Pattern: "/dcos/v1/" + pattern, Access: api.Permitted, Need: need("/apps", auth.ActionRead), Below: true, Doc: doc}, h)
-	}
-	write := func(method, pattern string, h api.Handler, doc api.Doc) {
-		add(api.Route{
-			Method: method, Pattern: "/dcos/v1/" + pattern, Access: api.Permitted, Need: need("/apps", auth.ActionWrite), Below: true, AnsweredBy: api.LeaderOnly, DryRun: true, Doc: doc,
-		}, h)
-	}
-	set := shows[client.BackupSeries]("Turn the backups of a service or app on, or change them")
-	set.Body = (*client.BackupSettings)(nil)
-	read("backups", s.backups, lists[client.BackupSeries]("List the backups, by service or app and target"))
-	write(http.MethodPut, "backups/{id...}", s.setBackups, set)
-	write(http.MethodPost, "backups/{id...}", s.startBackup, shows[client.BackupSeries]("Make a backup now"))
-	write(http.MethodDelete, "backups/{id...}", s.stopBackups, does("Make no further backups", nil,
+func (s *server) addBackups(rt *Router) {
+	set := Takes[client.BackupSettings, client.BackupSeries]("Turn the backups of a service or app on, or change them")
+	rt.Get("backups", "/apps", s.backups, lists[client.BackupSeries]("List the backups, by service or app and target"))
+	rt.Put("backups/{id...}", "/apps", s.setBackups, set)
+	rt.Post("backups/{id...}", "/apps", s.startBackup, shows[client.BackupSeries]("Make a backup now"))
+	rt.Delete("backups/{id...}", "/apps", s.stopBackups, does("Make no further backups", nil,
 		flagParam("forget", "Instead, take stopped and orphaned backups off the list. Their data stays.")))
-	read("restores", s.restores, lists[client.Restore]("List the restores under way"))
-	write(http.MethodPost, "restores", s.restore, creates[client.RestoreRequest, client.Restore]("Restore a backup into a new service or app"))
+	rt.Get("restores", "/apps", s.restores, lists[client.Restore]("List the restores under way"))
+	rt.Post("restores", "/apps", s.restore, creates[client.RestoreRequest, client.Restore]("Restore a backup into a new service or app"))
 }
 
 func (s *server) backups(w http.ResponseWriter, r *http.Request) error {

@@ -7,16 +7,14 @@ import (
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
-const kindBackup = "backup"
-
 // backupAttention returns a row for each backup that has failed or was missed, and for each restore
 // of volumes that fails. That of a service shows as a failed plan or a crashing instance. The rows
 // about a restore of the masters follow.
 func backupAttention(v state.View) (out []client.Attention) {
-	add := func(id dcos.AppID, title, problem string, at dcos.Time, act, command string) {
+	add := func(id dcos.AppID, title, fault string, at dcos.Time, act, command string) {
 		out = append(out, client.Attention{
-			Severity: "warn", Kind: kindBackup, Of: "service", Count: 1, IDs: []string{string(id)}, Since: at.String(),
-			Title: title, LastError: lastLine(problem), Act: act, Command: command + " " + string(id),
+			Severity: "warn", Kind: problem.Backup, Of: "service", Count: 1, IDs: []string{string(id)}, Since: at.String(),
+			Title: title, LastError: lastLine(fault), Act: act, Command: command + " " + string(id),
 		})
 	}
 	for b := range v.AllSeries() {

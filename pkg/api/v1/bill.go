@@ -20,12 +20,12 @@ import (
 
 const billMonth = "2006-01"
 
-func (s *server) addBill(add func(api.Route, api.Handler)) {
+func (s *server) addBill(rt *Router) {
 	doc := shows[client.Bill]("Show what rented machines have cost in a month, and for whom",
 		api.Param{Name: "by", Type: "", Text: "What a row stands for; group by default.", OneOf: []string{"group", "role", "app", "pool"}},
 		textParam("group", "Only what is in this group."), textParam("month", "Like 2026-01; this month by default."))
 	doc.Details = "It also needs the grant `/nodes=read`."
-	add(api.Route{Method: http.MethodGet, Pattern: "/dcos/v1/bill", Access: api.Permitted, Need: need("/apps", auth.ActionRead), Doc: doc}, s.bill)
+	rt.Get("bill", "/apps", s.bill, doc).Whole()
 }
 
 // costQuestion reads which rows a report or a bill is to have.

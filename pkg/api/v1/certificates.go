@@ -16,25 +16,15 @@ import (
 )
 
 // certificateRoutes adds the routes of certificates and of their CAs.
-func (s *server) certificateRoutes(add func(api.Route, api.Handler)) {
-	route := func(method, pattern string, h api.Handler, doc api.Doc) {
-		r := api.Route{Method: method, Pattern: "/dcos/v1/" + pattern, Access: api.Permitted, Need: need("/certificates", auth.ActionRead), Doc: doc}
-		if method != http.MethodGet {
-			r.Need.Action, r.AnsweredBy, r.DryRun = auth.ActionWrite, api.LeaderOnly, true
-		}
-		add(r, h)
-	}
-	route(http.MethodGet, "certificates", s.certificates, lists[client.Certificate]("List the certificates of routes, without their keys"))
-	route(http.MethodPost, "certificates", s.addCertificate, creates[client.CertificateUpload, client.Certificate]("Upload a certificate and its key"))
-	route(http.MethodDelete, "certificates/{name}", s.removeCertificate, does("Remove a certificate and its key", nil))
-	route(http.MethodPost, "certificates/{name}/renew", s.renewCertificate, does("Renew a certificate now", nil))
-	route(http.MethodGet, "acme", s.acme, views[client.ACME]("Show from which CA certificates are ordered"))
-	route(http.MethodPut, "acme", s.setACME, does("Agree to the terms of a CA, and order certificates from it", (*client.ACMESettings)(nil)))
-	route(http.MethodDelete, "acme", s.stopACME, does("Stop ordering certificates", nil))
-	add(api.Route{ // whoever visits a route needs it, and it is no secret
-		Method: http.MethodGet, Pattern: "/dcos/v1/certificate-root", Access: api.LoggedIn,
-		Doc: views[client.CertificateRoot]("Show the root of the cluster's own CA for routes"),
-	}, s.certificateRoot)
+func (s *server) certificateRoutes(rt *Router) {
+	rt.Get("certificates", "/certificates", s.certificates, lists[client.Certificate]("List the certificates of routes, without their keys"))
+	rt.Post("certificates", "/certificates", s.addCertificate, creates[client.CertificateUpload, client.Certificate]("Upload a certificate and its key"))
+	rt.Delete("certificates/{name}", "/certificates", s.removeCertificate, does("Remove a certificate and its key", nil))
+	rt.Post("certificates/{name}/renew", "/certificates", s.renewCertificate, does("Renew a certificate now", nil))
+	rt.Get("acme", "/certificates", s.acme, views[client.ACME]("Show from which CA certificates are ordered"))
+	rt.Put("acme", "/certificates", s.setACME, does("Agree to the terms of a CA, and order certificates from it", (*client.ACMESettings)(nil)))
+	rt.Delete("acme", "/certificates", s.stopACME, does("Stop ordering certificates", nil))
+	rt.Get("certificate-root", anyUser, s.certificateRoot, views[client.CertificateRoot]("Show the root of the cluster's own CA for routes")) // whoever visits a route needs it, and it is no secret
 }
 
 var certificateColumns = map[string]api.Column[client.Certificate]{

@@ -4,11 +4,9 @@ import (
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/traffic/issuer"
+	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/state"
 )
-
-// kindCertificate is a kind of problem, and also what such a problem is of.
-const kindCertificate = "certificate"
 
 // certificateAttention returns a row for each certificate that fails or is near its end.
 func certificateAttention(v state.View, now dcos.Time) []client.Attention {
@@ -16,7 +14,7 @@ func certificateAttention(v state.View, now dcos.Time) []client.Attention {
 	for _, t := range issuer.Troubles(v, now) {
 		c := t.About
 		row := client.Attention{
-			Severity: "warn", Kind: kindCertificate, Of: kindCertificate, Count: 1, IDs: []string{c.Name}, Since: c.Setback.Since.String(),
+			Severity: "warn", Kind: problem.Certificate, Of: problem.Certificate, Count: 1, IDs: []string{c.Name}, Since: c.Setback.Since.String(),
 			Title: "Certificate " + c.Name + " expires soon", Cause: sentence(t.Cause), Act: sentence(t.Next), Command: "dcos certificate list",
 		}
 		switch {
@@ -34,7 +32,7 @@ func certificateAttention(v state.View, now dcos.Time) []client.Attention {
 	}
 	if ca, ok := v.Issuer(dcos.CertificateACME); ok && len(rows) == 0 && ca.Account == "" && issuer.AccountTrouble(ca) != "" {
 		rows = append(rows, client.Attention{
-			Severity: "warn", Kind: kindCertificate, Of: kindCertificate, IDs: []string{}, Since: ca.Setback.Since.String(),
+			Severity: "warn", Kind: problem.Certificate, Of: problem.Certificate, IDs: []string{}, Since: ca.Setback.Since.String(),
 			Title: "The cluster has no account with its CA", Cause: sentence(issuer.AccountTrouble(ca)), Command: "dcos certificate acme",
 		})
 	}

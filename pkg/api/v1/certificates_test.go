@@ -9,6 +9,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/api/apitest"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -31,7 +32,7 @@ func TestAFailingCertificateIsSeenByThoseWhoMayReadIt(t *testing.T) {
 	}}})
 	for user, want := range map[string]int{"admin": 1, "watcher": 0} {
 		status, err := w.as(t, user).Cluster(t.Context())
-		rows := slices.DeleteFunc(status.Attention, func(a client.Attention) bool { return a.Kind != kindCertificate })
+		rows := slices.DeleteFunc(status.Attention, func(a client.Attention) bool { return a.Kind != problem.Certificate })
 		if err != nil || len(rows) != want || want == 1 && (rows[0].Severity != "bad" || !strings.Contains(rows[0].Cause, "because the CA cannot be reached")) {
 			t.Errorf("%s sees %+v, %v", user, rows, err)
 		}

@@ -14,13 +14,8 @@ import (
 	"github.com/dcos-go/dcos/pkg/master/monitoring/waits"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/scheduler"
 	"github.com/dcos-go/dcos/pkg/master/workloads/app"
+	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/state"
-)
-
-// The kinds of problems of careful deployments.
-const (
-	kindTakenBack   = "taken-back"
-	kindCanaryWaits = "canary-waits"
 )
 
 // takenBackFor is how long a return needs attention.
@@ -149,12 +144,12 @@ func (cs *causes) addCare(v state.View, t *trouble, now dcos.Time) {
 	id := string(t.row.App.ID)
 	care, back := careOf(v, t.row)
 	if _, waiting := waits.Canary(v, t.row.App, now); waiting && care != nil {
-		c := cs.of(kindCanaryWaits, "warn", id, id)
+		c := cs.of(problem.CanaryWaits, "warn", id, id)
 		c.Title, c.Cause, c.Since = "The canary of "+id+" waits", sentence(care.Text), t.trialFrom.String()
 		c.Act, c.Command = "Promote the deployment, or roll it back.", "dcos why "+id
 	}
 	if back != nil && now < t.returnUntil {
-		c := cs.of(kindTakenBack, "warn", id, id)
+		c := cs.of(problem.TakenBack, "warn", id, id)
 		c.Title, c.Cause, c.Since, c.Task = "The new version of "+id+" was rolled back", sentence(lastLine(back.Why)), back.At, back.Task
 		c.Act, c.Command = "Fix the new version and deploy it again.", "dcos why "+id
 		if c.suspects = v.SuspectSecrets(t.row); len(c.suspects) > 0 {

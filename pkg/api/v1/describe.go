@@ -28,6 +28,11 @@ func does(summary string, body any, params ...api.Param) api.Doc {
 	return api.Doc{Summary: summary, Params: params, Body: body, Answers: api.NoContent()}
 }
 
+// Takes describes a write that takes an In and answers with an Out.
+func Takes[In, Out any](summary string, params ...api.Param) api.Doc {
+	return api.Doc{Summary: summary, Params: params, Body: (*In)(nil), Answers: api.JSON(http.StatusOK, (*Out)(nil))}
+}
+
 // creates describes a write that takes an In and answers with the new Out.
 func creates[In, Out any](summary string) api.Doc {
 	return api.Doc{Summary: summary, Body: (*In)(nil), Answers: api.JSON(http.StatusCreated, (*Out)(nil))}

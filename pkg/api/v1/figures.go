@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/api"
-	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/workloads/service"
@@ -58,15 +57,9 @@ func (a *agentServer) figures(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-func (s *server) addFigures(add func(api.Route, api.Handler)) {
-	add(api.Route{
-		Method: http.MethodGet, Pattern: "/dcos/v1/figures/{id...}", Access: api.Permitted, Need: need("/apps", auth.ActionRead), Below: true, AnsweredBy: api.LeaderOnly,
-		Doc: shows[client.Figures]("Read the figures of a service from its instances"),
-	}, s.figures)
-	add(api.Route{
-		Method: http.MethodGet, Pattern: "/dcos/v1/metrics/targets", Access: api.Permitted, Need: need("/metrics", auth.ActionRead),
-		Doc: shows[[]client.MetricsTarget]("List the ports on which tasks serve metrics, for Prometheus"),
-	}, s.metricsTargets)
+func (s *server) addFigures(rt *Router) {
+	rt.Get("figures/{id...}", "/apps", s.figures, shows[client.Figures]("Read the figures of a service from its instances")).By(api.LeaderOnly)
+	rt.Get("metrics/targets", "/metrics", s.metricsTargets, shows[[]client.MetricsTarget]("List the ports on which tasks serve metrics, for Prometheus"))
 }
 
 func (s *server) figures(w http.ResponseWriter, r *http.Request) error {

@@ -27,21 +27,12 @@ const (
 	statusRemoved      = "removed"
 )
 
-func (s *server) addFrameworks(add func(api.Route, api.Handler)) {
-	read := func(pattern string, h api.Handler, doc api.Doc) {
-		add(api.Route{Method: http.MethodGet, Pattern: "/dcos/v1/" + pattern, Access: api.Permitted, Need: need("/apps", auth.ActionRead), Below: true, Doc: doc}, h)
-	}
-	read("frameworks", s.frameworks, lists[client.Framework]("List the Mesos frameworks, with the newest of those that were removed"))
-	read("frameworks/{id}", s.framework, views[client.Framework]("Show a framework, by its id or name"))
-	read("frameworks/{id}/tasks", s.frameworkTasks, lists[client.FrameworkTask]("List the tasks of a framework, newest first"))
-	add(api.Route{
-		Method: http.MethodGet, Pattern: "/dcos/v1/frameworks/{id}/why", Access: api.Permitted, Need: need("/apps", auth.ActionRead), Below: true, AnsweredBy: api.LeaderOnly,
-		Doc: shows[client.Why]("Explain why a framework gets no offers, or what it does with them"),
-	}, s.whyFramework)
-	add(api.Route{
-		Method: http.MethodDelete, Pattern: "/dcos/v1/frameworks/{id}", Access: api.LoggedIn, AnsweredBy: api.LeaderOnly, DryRun: true,
-		Doc: does("Tear a framework down and kill its tasks; for its owner, and for those who may write apps", nil),
-	}, s.teardownFramework)
+func (s *server) addFrameworks(rt *Router) {
+	rt.Get("frameworks", "/apps", s.frameworks, lists[client.Framework]("List the Mesos frameworks, with the newest of those that were removed"))
+	rt.Get("frameworks/{id}", "/apps", s.framework, views[client.Framework]("Show a framework, by its id or name"))
+	rt.Get("frameworks/{id}/tasks", "/apps", s.frameworkTasks, lists[client.FrameworkTask]("List the tasks of a framework, newest first"))
+	rt.Get("frameworks/{id}/why", "/apps", s.whyFramework, shows[client.Why]("Explain why a framework gets no offers, or what it does with them")).By(api.LeaderOnly)
+	rt.Delete("frameworks/{id}", anyUser, s.teardownFramework, does("Tear a framework down and kill its tasks; for its owner, and for those who may write apps", nil))
 }
 
 var frameworkColumns = map[string]api.Column[client.Framework]{

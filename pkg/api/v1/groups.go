@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/api"
-	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/workloads/group"
@@ -23,21 +22,13 @@ import (
 const longestPoll = time.Second
 
 // addGroups adds the API of groups and their deployments.
-func (s *server) addGroups(add func(api.Route, api.Handler)) {
-	read := api.Route{Method: http.MethodGet, Access: api.Permitted, Need: need("/apps", auth.ActionRead), Below: true}
-	read.Pattern, read.Doc = "/dcos/v1/group-deployments", lists[client.GroupDeployment]("List the deployments of groups, newest first, without their steps")
-	add(read, s.groupDeployments)
-	read.Pattern, read.Doc = "/dcos/v1/group-deployments/{id}", shows[client.GroupDeployment]("Show a deployment of a group, running or ended",
-		append(api.ViewParams(), textParam("after", "The ETag of an earlier answer: wait up to a second for the deployment to get further."))...)
-	add(read, s.groupDeployment)
-	write := api.Route{Method: http.MethodPost, Access: api.Permitted, Need: need("/apps", auth.ActionWrite), Below: true, AnsweredBy: api.LeaderOnly, DryRun: true}
+func (s *server) addGroups(rt *Router) {
+	rt.Get("group-deployments", "/apps", s.groupDeployments, lists[client.GroupDeployment]("List the deployments of groups, newest first, without their steps"))
+	rt.Get("group-deployments/{id}", "/apps", s.groupDeployment, shows[client.GroupDeployment]("Show a deployment of a group, running or ended",
+		append(api.ViewParams(), textParam("after", "The ETag of an earlier answer: wait up to a second for the deployment to get further."))...))
 	force := flagParam("force", "Supersede the deployments that are in the way.")
-	write.Pattern, write.Doc = "/dcos/v1/groups/scale/{id...}", shows[client.GroupDeployment]("Multiply the instances of a group's apps", force)
-	write.Doc.Body = (*client.GroupScale)(nil)
-	add(write, s.scaleGroup)
-	write.Pattern, write.Doc = "/dcos/v1/groups/rollback/{id...}", shows[client.GroupDeployment]("Roll a group back to earlier definitions", force)
-	write.Doc.Body = (*client.GroupRollback)(nil)
-	add(write, s.rollBackGroup)
+	rt.Post("groups/scale/{id...}", "/apps", s.scaleGroup, Takes[client.GroupScale, client.GroupDeployment]("Multiply the instances of a group's apps", force))
+	rt.Post("groups/rollback/{id...}", "/apps", s.rollBackGroup, Takes[client.GroupRollback, client.GroupDeployment]("Roll a group back to earlier definitions", force))
 }
 
 func (s *server) groupDeployments(w http.ResponseWriter, r *http.Request) error {

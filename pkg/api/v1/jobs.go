@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/dcos-go/dcos/pkg/api"
-	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/workloads/app"
@@ -18,25 +17,18 @@ import (
 // nextTimes is how many times of its schedule a job's row has.
 const nextTimes = 3
 
-func (s *server) addJobs(add func(api.Route, api.Handler)) {
-	route := func(method, pattern string, h api.Handler, doc api.Doc) {
-		r := api.Route{Method: method, Pattern: "/dcos/v1/" + pattern, Access: api.Permitted, Need: need("/apps", auth.ActionRead), Below: true, Doc: doc}
-		if r.Stream = doc.Answers[0].Many; method != http.MethodGet {
-			r.Need.Action, r.AnsweredBy, r.DryRun = auth.ActionWrite, api.LeaderOnly, true
-		}
-		add(r, h)
-	}
-	route(http.MethodGet, "jobs", s.jobs, lists[client.JobStatus]("List the jobs with their next runs and last results"))
-	route(http.MethodGet, "jobs/{job...}", s.job, views[client.JobStatus]("Show the state of a job"))
-	route(http.MethodGet, "runs", s.runs, lists[client.Run]("List the runs, newest first", textParam("object", "Only the runs of this job.")))
-	route(http.MethodPost, "runs", s.startRun, creates[client.RunRequest, client.Run]("Start a run of a job, or of a command"))
-	route(http.MethodGet, "runs/{id}", s.run, views[client.Run]("Show a run"))
-	route(http.MethodGet, "runs/{id}/watch", s.watchRun, api.Doc{
+func (s *server) addJobs(rt *Router) {
+	rt.Get("jobs", "/apps", s.jobs, lists[client.JobStatus]("List the jobs with their next runs and last results"))
+	rt.Get("jobs/{job...}", "/apps", s.job, views[client.JobStatus]("Show the state of a job"))
+	rt.Get("runs", "/apps", s.runs, lists[client.Run]("List the runs, newest first", textParam("object", "Only the runs of this job.")))
+	rt.Post("runs", "/apps", s.startRun, creates[client.RunRequest, client.Run]("Start a run of a job, or of a command"))
+	rt.Get("runs/{id}", "/apps", s.run, views[client.Run]("Show a run"))
+	rt.Get("runs/{id}/watch", "/apps", s.watchRun, api.Doc{
 		Summary: "Follow a run until it has ended", Details: "Each event holds the whole run.",
 		Answers: []api.Answer{{Status: http.StatusOK, Media: "text/event-stream", Body: (*client.Run)(nil), Many: true}},
-	})
-	route(http.MethodPost, "runs/{id}/stop", s.stopRun, shows[client.Run]("Stop the tasks of a run, which then fails"))
-	route(http.MethodPost, "runs/{id}/renew", s.renewRun, does("Renew the lease of a run", nil))
+	}).Stream()
+	rt.Post("runs/{id}/stop", "/apps", s.stopRun, shows[client.Run]("Stop the tasks of a run, which then fails"))
+	rt.Post("runs/{id}/renew", "/apps", s.renewRun, does("Renew the lease of a run", nil))
 }
 
 func jobRow(v state.View, j *dcos.Job, now dcos.Time) client.JobStatus {

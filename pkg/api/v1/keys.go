@@ -12,41 +12,28 @@ import (
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
-func (s *server) keyRoutes() []api.Route {
-	change := func(verb, summary string, body any, decide func(*http.Request, state.View) (rekey.Change, error)) api.Route {
-		return api.Route{
-			Method: http.MethodPost, Pattern: "/dcos/v1/keys/" + verb, Access: api.Permitted, Need: need("/", auth.ActionWrite), AnsweredBy: api.LeaderOnly, DryRun: true,
-			Doc:     api.Doc{Summary: summary, Body: body, Answers: api.JSON(http.StatusAccepted, client.KeyChange{})},
-			Handler: api.Handle(s.Log, api.WriteProblem, func(w http.ResponseWriter, r *http.Request) error { return s.changeKeys(w, r, decide) }),
+func (s *server) addKeys(rt *Router) {
+	rt.Get("keys", "/", s.showKeys, shows[client.Keys]("Show the cluster's CA and the progress of a rotation")).By(api.LeaderUnlessStale)
+	rt.Get("keys/successors", anybody, s.successors, shows[[]client.Successor]("List the CAs of rotations, each signed by the one before"))
+	change := func(verb, summary string, body any, decide func(*http.Request, state.View) (rekey.Change, error)) {
+		h := func(w http.ResponseWriter, r *http.Request) error { return s.changeKeys(w, r, decide) }
+		rt.Post("keys/"+verb, "/", h, api.Doc{Summary: summary, Body: body, Answers: api.JSON(http.StatusAccepted, client.KeyChange{})})
+	}
+	change("rotate", "Start to replace all keys of the cluster", client.KeyRotation{}, func(r *http.Request, v state.View) (rekey.Change, error) {
+		var in client.KeyRotation
+		if err := api.ReadJSON(r, &in); err != nil {
+			return rekey.Change{}, err
 		}
-	}
-	return []api.Route{
-		{
-			Method: http.MethodGet, Pattern: "/dcos/v1/keys", Access: api.Permitted, Need: need("/", auth.ActionRead), AnsweredBy: api.LeaderUnlessStale,
-			Doc:     api.Doc{Summary: "Show the cluster's CA and the progress of a rotation", Answers: api.JSON(http.StatusOK, client.Keys{})},
-			Handler: api.Handle(s.Log, api.WriteProblem, s.showKeys),
-		},
-		{
-			Method: http.MethodGet, Pattern: "/dcos/v1/keys/successors", Access: api.Public,
-			Doc:     api.Doc{Summary: "List the CAs of rotations, each signed by the one before", Answers: api.JSON(http.StatusOK, []client.Successor{})},
-			Handler: api.Handle(s.Log, api.WriteProblem, s.successors),
-		},
-		change("rotate", "Start to replace all keys of the cluster", client.KeyRotation{}, func(r *http.Request, v state.View) (rekey.Change, error) {
-			var in client.KeyRotation
-			if err := api.ReadJSON(r, &in); err != nil {
-				return rekey.Change{}, err
-			}
-			return rekey.Begin(v, s.ClusterKeys(), in, s.State.Time(), s.Random)
-		}),
-		change("finish", "End the grace period of a rotation", nil, func(_ *http.Request, v state.View) (rekey.Change, error) { return rekey.Finish(v) }),
-		change("skip", "Let a rotation continue without some nodes or services", client.KeySkip{}, func(r *http.Request, v state.View) (rekey.Change, error) {
-			var in client.KeySkip
-			if err := api.ReadJSON(r, &in); err != nil {
-				return rekey.Change{}, err
-			}
-			return rekey.Skip(v, in.IDs)
-		}),
-	}
+		return rekey.Begin(v, s.ClusterKeys(), in, s.State.Time(), s.Random)
+	})
+	change("finish", "End the grace period of a rotation", nil, func(_ *http.Request, v state.View) (rekey.Change, error) { return rekey.Finish(v) })
+	change("skip", "Let a rotation continue without some nodes or services", client.KeySkip{}, func(r *http.Request, v state.View) (rekey.Change, error) {
+		var in client.KeySkip
+		if err := api.ReadJSON(r, &in); err != nil {
+			return rekey.Change{}, err
+		}
+		return rekey.Skip(v, in.IDs)
+	})
 }
 
 var errNoClusterKeys = fmt.Errorf("%w: this master does not have the cluster's keys yet: try again", dcos.ErrUnavailable)

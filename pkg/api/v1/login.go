@@ -22,29 +22,18 @@ import (
 // read it to find out what they can use.
 const dcosVersion = "2.2.0"
 
-// loginRoutes returns the routes of DC/OS' login and what clients ask before it. A
+// addLogin adds the routes of DC/OS' login and what clients ask before it. A
 // login is not forwarded: only the process that made a one-time token knows it.
-func (s *server) loginRoutes() []api.Route {
-	handle := func(h api.Handler) http.HandlerFunc { return api.Handle(s.Log, writeLoginError, h) }
-	public := func(method, pattern string, h api.Handler) api.Route {
-		return api.Route{Method: method, Pattern: pattern, Access: api.Public, Handler: handle(h)}
-	}
-	loggedIn := func(method, pattern string, h api.Handler) api.Route {
-		return api.Route{Method: method, Pattern: pattern, Access: api.LoggedIn, Handler: handle(h)}
-	}
-	return []api.Route{
-		public(http.MethodPost, "/acs/api/v1/auth/login", s.login),
-		public(http.MethodGet, "/acs/api/v1/auth/providers", s.loginProviders),
-		public(http.MethodGet, "/ca/dcos-ca.crt", s.ca),
-		public(http.MethodGet, "/dcos-metadata/dcos-version.json", s.dcosVersion),
-		loggedIn(http.MethodGet, "/acs/api/v1/auth/logout", logout),
-		loggedIn(http.MethodPost, "/acs/api/v1/auth/logout", logout),
-		loggedIn(http.MethodGet, "/metadata", s.metadata),
-		loggedIn(http.MethodGet, "/pkgpanda/active.buildinfo.full.json", func(w http.ResponseWriter, _ *http.Request) error {
-			api.WriteJSON(w, http.StatusOK, struct{}{})
-			return nil
-		}),
-	}
+func (s *server) addLogin(rt *Router) {
+	rt = rt.With(writeLoginError)
+	rt.Post("/acs/api/v1/auth/login", anybody, s.login, undocumented).ChangesNoState()
+	rt.Get("/acs/api/v1/auth/providers", anybody, s.loginProviders, undocumented)
+	rt.Get("/ca/dcos-ca.crt", anybody, s.ca, undocumented)
+	rt.Get("/dcos-metadata/dcos-version.json", anybody, s.dcosVersion, undocumented)
+	rt.Get("/acs/api/v1/auth/logout", anyUser, logout, undocumented)
+	rt.Post("/acs/api/v1/auth/logout", anyUser, logout, undocumented).ChangesNoState()
+	rt.Get("/metadata", anyUser, s.metadata, undocumented)
+	rt.Get("/pkgpanda/active.buildinfo.full.json", anyUser, Always(struct{}{}), undocumented)
 }
 
 // loginError is a problem document that DC/OS clients can read too.

@@ -6,12 +6,11 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
 const (
-	kindSignOn      = "sign-on"
-	kindTokenExpiry = "token-expiry" //nolint:gosec // a kind of problem
 
 	// tokenNotice is how long before its end a service account's token needs attention, if it was
 	// made for at least lastingToken. Shorter ones are meant to run out.
@@ -23,7 +22,7 @@ const (
 func loginAttention(v state.View, now dcos.Time) (rows []client.Attention) {
 	if s, ok := v.SignOn(); ok && s.Problem != "" {
 		rows = append(rows, client.Attention{
-			Severity: "warn", Kind: kindSignOn, Of: "cluster", Count: 1, IDs: []string{}, Title: "The sign-on provider confirms no logins",
+			Severity: "warn", Kind: problem.SignOn, Of: "cluster", Count: 1, IDs: []string{}, Title: "The sign-on provider confirms no logins",
 			Cause: "Its users lose access within an hour. Local users are not affected.", LastError: s.Problem,
 			Act: "Check the provider, and the client's secret.", Command: "dcos auth sso show",
 		})
@@ -34,7 +33,7 @@ func loginAttention(v state.View, now dcos.Time) (rows []client.Attention) {
 		}
 		if u, ok := v.User(k.User); ok && kindOfUser(u) == client.UserService {
 			rows = append(rows, client.Attention{
-				Severity: "warn", Kind: kindTokenExpiry, Of: "cluster", Count: 1, IDs: []string{k.ID},
+				Severity: "warn", Kind: problem.TokenExpiry, Of: "cluster", Count: 1, IDs: []string{k.ID},
 				Title: fmt.Sprintf("The token %s of %s needs replacing", k.Name, k.User), Cause: "Its last day is " + k.Expires.Std().Format(time.DateOnly) + ".",
 				Act: "Give its program a new token, then revoke this one.", Command: "dcos auth token list --user " + k.User,
 			})

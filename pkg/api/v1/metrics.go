@@ -10,8 +10,8 @@ import (
 	"github.com/dcos-go/dcos/pkg/master/monitoring/usage"
 )
 
-// use adds the known values of a point.
-func (x *exposition) use(prefix string, p usage.Point, labels string) {
+// useMetrics adds the known values of a point.
+func useMetrics(x *exposition, prefix string, p usage.Point, labels string) {
 	for _, m := range []struct {
 		series     usage.Series
 		name, help string
@@ -62,7 +62,7 @@ func (s *server) metrics(w http.ResponseWriter, r *http.Request) error {
 		x.add("dcos_node_allocated_cpus", "CPU cores that tasks reserve.", took.CPUs.Float(), who)
 		x.add("dcos_node_allocated_memory_bytes", "Memory that tasks reserve.", useTotal(took).Mem, who)
 		p, _ := s.UseHistory.Newest(usage.Key{Of: usage.Node, ID: string(n.ID)})
-		x.use("dcos_node_", p, who)
+		useMetrics(x, "dcos_node_", p, who)
 	}
 	for row := range v.Apps() {
 		who := labels("app", string(row.App.ID))
@@ -72,7 +72,7 @@ func (s *server) metrics(w http.ResponseWriter, r *http.Request) error {
 		x.add("dcos_app_allocated_cpus", "CPU cores that the app's tasks reserve.", total.CPUs.Float(), who)
 		x.add("dcos_app_allocated_memory_bytes", "Memory that the app's tasks reserve.", useTotal(total).Mem, who)
 		p, _ := s.UseHistory.Newest(usage.Key{Of: usage.App, ID: string(row.App.ID)})
-		x.use("dcos_app_", p, who)
+		useMetrics(x, "dcos_app_", p, who)
 		s.sizeMetrics(x, v, row, who)
 		s.healthMetrics(x, v, row, who)
 	}

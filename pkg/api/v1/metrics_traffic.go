@@ -47,13 +47,13 @@ func (s *server) trafficMetrics(x *exposition, v state.View) {
 			x.add("dcos_app_waiting_requests", "Requests that edges hold until the app has woken up.", float64(waiting[row.App.ID]), labels("app", string(row.App.ID)))
 		}
 		if known {
-			x.requests(string(row.App.ID), s.UseHistory.Served(row.App.ID))
+			requestMetrics(x, string(row.App.ID), s.UseHistory.Served(row.App.ID))
 		}
 	}
 }
 
-// requests adds the counters and the histogram of an app.
-func (x *exposition) requests(app string, c usage.Counts) {
+// requestMetrics adds the counters and the histogram of an app.
+func requestMetrics(x *exposition, app string, c usage.Counts) {
 	who := labels("app", app)
 	x.count("dcos_app_requests_total", "Requests and TCP connections through edges.", float64(c.Requests), who)
 	x.count("dcos_app_request_errors_total", "Responses with status 500 or above, and failed connections.", float64(c.Errors), who)

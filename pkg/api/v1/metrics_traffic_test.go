@@ -62,7 +62,7 @@ func TestTheHistogramOfLatencyIsCumulative(t *testing.T) {
 	c := usage.Counts{Requests: 7, Errors: 1, Micros: 61_500_000}
 	c.Latency[0], c.Latency[2], c.Latency[len(c.Latency)-1] = 2, 3, 1
 	x := &exposition{}
-	x.requests("/shop", c)
+	requestMetrics(x, "/shop", c)
 	text := apitest.Do(x, "GET", "/metrics", "").Body
 	const name = "dcos_app_request_duration_seconds"
 	for _, want := range []string{

@@ -15,15 +15,9 @@ import (
 )
 
 // addNetworks adds the API of the overlay and of the ranges of addresses.
-func (s *server) addNetworks(add func(api.Route, api.Handler)) {
-	add(api.Route{
-		Method: http.MethodGet, Pattern: "/dcos/v1/networks", Access: api.Permitted, Need: need(auth.NetworksPath, auth.ActionRead), AnsweredBy: api.LeaderUnlessStale,
-		Doc: views[client.Networks]("Show overlay networks and address ranges"),
-	}, s.networks)
-	add(api.Route{
-		Method: http.MethodPut, Pattern: "/dcos/v1/networks/ranges", Access: api.Permitted, Need: need(auth.NetworksPath, auth.ActionWrite), AnsweredBy: api.LeaderOnly,
-		DryRun: true, Doc: does("Change the ranges of the overlay and of virtual IPs", (*client.NetworkRanges)(nil)),
-	}, s.setRanges)
+func (s *server) addNetworks(rt *Router) {
+	rt.Get("networks", auth.NetworksPath, s.networks, views[client.Networks]("Show overlay networks and address ranges")).By(api.LeaderUnlessStale)
+	rt.Put("networks/ranges", auth.NetworksPath, s.setRanges, does("Change the ranges of the overlay and of virtual IPs", (*client.NetworkRanges)(nil)))
 }
 
 func (s *server) networks(w http.ResponseWriter, r *http.Request) error {

@@ -6,7 +6,6 @@ import (
 	"net/http"
 
 	"github.com/dcos-go/dcos/pkg/api"
-	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/manifest/poolfile"
@@ -14,30 +13,18 @@ import (
 )
 
 // addPools adds the routes of pools.
-func (s *server) addPools(add func(api.Route, api.Handler)) {
-	read := func(pattern string, needs auth.Permission, h api.Handler, doc api.Doc) {
-		add(api.Route{Method: http.MethodGet, Pattern: "/dcos/v1/" + pattern, Access: api.Permitted, Need: needs, Doc: doc}, h)
-	}
-	nodes, all := need("/nodes", auth.ActionRead), need("/", auth.ActionWrite)
-	write := func(method, pattern string, h api.Handler, summary string, body any, params ...api.Param) {
-		doc := shows[client.PoolChange](summary, params...)
-		doc.Body = body
-		add(api.Route{Method: method, Pattern: "/dcos/v1/" + pattern, Access: api.Permitted, Need: all, AnsweredBy: api.LeaderOnly, DryRun: true, Doc: doc}, h)
-	}
-	read("pools", nodes, s.pools, lists[client.Pool]("List the pools of rented machines"))
-	read("pools/{name}", nodes, s.pool, views[client.Pool]("Show a pool"))
-	read("pools/{name}/file", need("/", auth.ActionRead), s.poolFile, views[client.PoolText]("Show a pool as a file"))
-	add(api.Route{ // no GET, since it hands out a token
-		Method: http.MethodPost, Pattern: "/dcos/v1/pools/{name}/user-data", Access: api.Permitted, Need: all,
-		Doc: shows[client.PoolUserData]("Make the user data for the machines of a group"),
-	}, s.poolUserData)
-	read("spending", nodes, s.spending, views[client.Spending]("Show what all pools cost together"))
-	write(http.MethodPost, "pools", s.putPools, "Create or replace the pools of a file", (*client.PoolText)(nil))
-	write(http.MethodDelete, "pools/{name}", s.removePool, "Return the machines of a pool, and remove it", nil,
-		flagParam("forget", "Remove it at once, and leave its machines running at the provider."))
-	write(http.MethodPost, "pools/{name}/machines/{id}/return", s.returnMachine, "Drain a rented machine, and return it", nil)
-	write(http.MethodPut, "pools/{name}/limit", s.setSpendLimit, "Set what a pool may cost", (*client.SpendLimit)(nil))
-	write(http.MethodPut, "spending/limit", s.setSpendLimit, "Set what all pools may cost together", (*client.SpendLimit)(nil))
+func (s *server) addPools(rt *Router) {
+	rt.Get("pools", "/nodes", s.pools, lists[client.Pool]("List the pools of rented machines"))
+	rt.Get("pools/{name}", "/nodes", s.pool, views[client.Pool]("Show a pool"))
+	rt.Get("pools/{name}/file", "/", s.poolFile, views[client.PoolText]("Show a pool as a file"))
+	rt.Post("pools/{name}/user-data", "/", s.poolUserData, shows[client.PoolUserData]("Make the user data for the machines of a group")).ChangesNoState() // no GET, since it hands out a token
+	rt.Get("spending", "/nodes", s.spending, views[client.Spending]("Show what all pools cost together"))
+	rt.Post("pools", "/", s.putPools, Takes[client.PoolText, client.PoolChange]("Create or replace the pools of a file"))
+	rt.Delete("pools/{name}", "/", s.removePool, shows[client.PoolChange]("Return the machines of a pool, and remove it",
+		flagParam("forget", "Remove it at once, and leave its machines running at the provider.")))
+	rt.Post("pools/{name}/machines/{id}/return", "/", s.returnMachine, shows[client.PoolChange]("Drain a rented machine, and return it"))
+	rt.Put("pools/{name}/limit", "/", s.setSpendLimit, Takes[client.SpendLimit, client.PoolChange]("Set what a pool may cost"))
+	rt.Put("spending/limit", "/", s.setSpendLimit, Takes[client.SpendLimit, client.PoolChange]("Set what all pools may cost together"))
 }
 
 func findPool(v state.View, name string) (*dcos.Pool, error) {

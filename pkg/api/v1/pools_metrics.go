@@ -36,15 +36,15 @@ func poolMetrics(x *exposition, v state.View, now dcos.Time) {
 		for _, kind := range slices.Sorted(maps.Keys(kinds)) {
 			x.add("dcos_pool_troubles", "Troubles of the pool by kind.", float64(kinds[kind]), labels("pool", p.Name, "kind", kind))
 		}
-		x.purse(poolMoneyMetrics, "the pool", v.Purse(p.Name, now), who)
+		purseMetrics(x, poolMoneyMetrics, "the pool", v.Purse(p.Name, now), who)
 	}
 	if all := v.Purse(state.AllPools, now); v.HasPools() || all.Spent > 0 {
-		x.purse(rentedMoneyMetrics, "all pools", all, "")
+		purseMetrics(x, rentedMoneyMetrics, "all pools", all, "")
 	}
 }
 
-// purse adds money, in the currency of the price list.
-func (x *exposition) purse(names [4]string, whose string, p dcos.Purse, labels string) {
+// purseMetrics adds money, in the currency of the price list.
+func purseMetrics(x *exposition, names [4]string, whose string, p dcos.Purse, labels string) {
 	x.add(names[0], "What the current machines of "+whose+" cost in an hour.", float64(p.Hourly)/1e6, labels)
 	x.add(names[1], "What the machines of "+whose+" have cost in this month.", float64(p.Spent)/1e6, labels)
 	if p.Limit.Hour > 0 {

@@ -7,25 +7,17 @@ import (
 	"strings"
 
 	"github.com/dcos-go/dcos/pkg/api"
-	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/capacity/cost"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
-func (s *server) addPrices(add func(api.Route, api.Handler)) {
-	const pattern = "/dcos/v1/prices"
-	add(api.Route{
-		Method: http.MethodGet, Pattern: pattern, Access: api.Permitted, Need: need("/nodes", auth.ActionRead), Doc: shows[client.Prices]("Show the price list"),
-	}, s.prices)
-	write := func(method string, h api.Handler, doc api.Doc) {
-		add(api.Route{
-			Method: method, Pattern: pattern, Access: api.Permitted, Need: need("/nodes", auth.ActionWrite), AnsweredBy: api.LeaderOnly, DryRun: true, Doc: doc,
-		}, h)
-	}
-	write(http.MethodPut, s.setPrices, does("Replace the price list", (*client.PriceSheet)(nil)))
-	write(http.MethodDelete, s.resetPrices, does("Go back to the built-in price list", nil))
+func (s *server) addPrices(rt *Router) {
+	const pattern = "prices"
+	rt.Get(pattern, "/nodes", s.prices, shows[client.Prices]("Show the price list"))
+	rt.Put(pattern, "/nodes", s.setPrices, does("Replace the price list", (*client.PriceSheet)(nil)))
+	rt.Delete(pattern, "/nodes", s.resetPrices, does("Go back to the built-in price list", nil))
 }
 
 func (s *server) prices(w http.ResponseWriter, _ *http.Request) error {

@@ -24,30 +24,22 @@ type planning struct {
 	turn chan struct{}
 }
 
-func (s *server) addPlanning(add func(api.Route, api.Handler)) {
+func (s *server) addPlanning(rt *Router) {
 	p := &planning{s, make(chan struct{}, 1)}
-	route := func(method, pattern string, h api.Handler, doc api.Doc) {
-		r := api.Route{Method: method, Pattern: "/dcos/v1/" + pattern, Access: api.Permitted, Need: need("/nodes", auth.ActionRead), AnsweredBy: api.LeaderOnly, Doc: doc}
-		if method != http.MethodGet {
-			r.Need.Action, r.DryRun = auth.ActionWrite, true
-		}
-		add(r, h)
-	}
 	status := shows[client.RebalanceStatus]("Show the policy of rebalancing, and the progress of the newest plan")
 	preview := shows[client.RebalancePlan]("Show a plan of rebalancing without starting it",
 		api.Param{Name: "goal", Type: []string{}, Text: "One of " + strings.Join(goalWords(), ", ") + ". Without goals and nodes to empty, all of them."},
 		api.Param{Name: "empty", Type: []string{}, Text: "Nodes to empty: " + nodesWords},
 		flagParam("tight", "Fill nodes completely, and move other instances to make room."),
 		api.Param{Name: "maxMoves", Type: 0, Text: fmt.Sprintf("The maximum number of moves; %d by default, up to %d.", rebalance.DefaultMoves, state.MaxMoves)})
-	start := shows[client.RebalancePlan]("Make a plan of rebalancing and start it")
-	start.Body = (*client.RebalanceRequest)(nil)
+	start := Takes[client.RebalanceRequest, client.RebalancePlan]("Make a plan of rebalancing and start it")
 	status.Details, preview.Details, start.Details = alsoApps, alsoApps, alsoApps
-	route(http.MethodGet, "rebalance", p.rebalanceStatus, status)
-	route(http.MethodGet, "rebalance/plan", p.previewRebalance, preview)
-	route(http.MethodPost, "rebalance", p.startRebalance, start)
-	route(http.MethodDelete, "rebalance", p.cancelRebalance, does("Cancel the plan that is being carried out", nil))
-	route(http.MethodPut, "rebalance/policy", p.setRebalancePolicy, does("Set the goals for which the leader rebalances by itself", (*client.RebalancePolicy)(nil)))
-	route(http.MethodGet, "whatif", p.whatIf, whatIfDoc())
+	rt.Get("rebalance", "/nodes", p.rebalanceStatus, status).By(api.LeaderOnly)
+	rt.Get("rebalance/plan", "/nodes", p.previewRebalance, preview).By(api.LeaderOnly)
+	rt.Post("rebalance", "/nodes", p.startRebalance, start)
+	rt.Delete("rebalance", "/nodes", p.cancelRebalance, does("Cancel the plan that is being carried out", nil))
+	rt.Put("rebalance/policy", "/nodes", p.setRebalancePolicy, does("Set the goals for which the leader rebalances by itself", (*client.RebalancePolicy)(nil)))
+	rt.Get("whatif", "/nodes", p.whatIf, whatIfDoc()).By(api.LeaderOnly)
 }
 
 // plan calls compute when it is the request's turn, if its user may see apps.

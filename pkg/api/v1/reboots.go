@@ -12,18 +12,11 @@ import (
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
-func (s *server) addReboots(add func(api.Route, api.Handler)) {
-	const pattern = "/dcos/v1/reboot"
-	add(api.Route{
-		Method: http.MethodGet, Pattern: pattern, Access: api.Permitted, Need: need("/nodes", auth.ActionRead), Doc: views[client.Reboot]("Show the last rolling reboot"),
-	}, showOne(s, rebootRow))
-	write := func(method string, h api.Handler, doc api.Doc) {
-		add(api.Route{
-			Method: method, Pattern: pattern, Access: api.Permitted, Need: need("/nodes", auth.ActionWrite), AnsweredBy: api.LeaderOnly, DryRun: true, Doc: doc,
-		}, h)
-	}
-	write(http.MethodPost, s.startReboot, does("Drain and reboot machines in turn", (*client.RebootRequest)(nil)))
-	write(http.MethodDelete, func(w http.ResponseWriter, r *http.Request) error {
+func (s *server) addReboots(rt *Router) {
+	const pattern = "reboot"
+	rt.Get(pattern, "/nodes", showOne(s, rebootRow), views[client.Reboot]("Show the last rolling reboot"))
+	rt.Post(pattern, "/nodes", s.startReboot, does("Drain and reboot machines in turn", (*client.RebootRequest)(nil)))
+	rt.Delete(pattern, "/nodes", func(w http.ResponseWriter, r *http.Request) error {
 		return s.change(w, r, "reboot no further machine, and end the drains", state.CancelReboot{})
 	}, does("Cancel the rolling reboot", nil))
 }

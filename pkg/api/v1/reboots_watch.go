@@ -5,15 +5,14 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/state"
 )
-
-const kindReboot = "reboot"
 
 // rebootAttention returns a row for the machines that are overdue or, at the end, were skipped.
 func rebootAttention(v state.View, _ dcos.Time) []client.Attention {
 	r, _ := v.Reboot()
-	row, who := client.Attention{Kind: kindReboot, Of: "node"}, ""
+	row, who := client.Attention{Kind: problem.Reboot, Of: "node"}, ""
 	for m := range v.RebootMachines() {
 		if _, member := v.MemberName(m.ID); !member || !m.Overdue && r.Left > 0 {
 			continue

@@ -18,17 +18,15 @@ import (
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
-func (s *server) addReport(add func(api.Route, api.Handler)) {
+func (s *server) addReport(rt *Router) {
 	doc := shows[client.Report]("Show who asks for, reserves and uses how much, and what that costs",
 		api.Param{Name: "by", Type: "", Text: "What a row stands for; group by default.", OneOf: []string{"group", "role", "app"}},
 		textParam("group", "Only what is in this group."),
 		api.Param{Name: "span", Type: "", Text: "The time over which use is averaged; hour by default.", OneOf: []string{"hour", "day", "month"}})
 	doc.Details = "Without the grant `/nodes=read`, the figures of the machines are zero."
-	add(api.Route{
-		Method: http.MethodGet, Pattern: "/dcos/v1/report", Access: api.Permitted, Need: need("/apps", auth.ActionRead), Below: true, AnsweredBy: api.LeaderOnly, Doc: doc,
-	}, s.report)
-	s.addBill(add)
-	s.addPrices(add)
+	rt.Get("report", "/apps", s.report, doc).By(api.LeaderOnly)
+	s.addBill(rt)
+	s.addPrices(rt)
 }
 
 func spanOf(word string) (usage.Span, error) {

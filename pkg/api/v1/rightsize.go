@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/dcos-go/dcos/pkg/api"
-	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/size"
@@ -20,23 +19,12 @@ type Sizes interface {
 	Resize(v state.View, rows []*state.AppRow) []state.Command
 }
 
-func (s *server) addRightsizing(add func(api.Route, api.Handler)) {
-	add(api.Route{
-		Method: http.MethodGet, Pattern: "/dcos/v1/rightsize", Access: api.Permitted, Need: need("/apps", auth.ActionRead), Below: true, AnsweredBy: api.LeaderOnly,
-		Doc: shows[client.Rightsizing]("Show what apps should reserve, by their use",
-			textParam("id", "Only this app, or those of this group or service."), textParam("role", "Only the apps of this role and of the roles below it.")),
-	}, s.rightsizing)
-	write := func(pattern, path, summary string, h api.Handler) {
-		doc := shows[client.Rightsizing](summary)
-		doc.Body = (*client.SizeMode)(nil)
-		add(api.Route{
-			Method: http.MethodPut, Pattern: "/dcos/v1/rightsize/" + pattern, Access: api.Permitted, Need: need(path, auth.ActionWrite), Below: auth.HasGroups(path),
-			AnsweredBy: api.LeaderOnly, DryRun: true, Doc: doc,
-		}, h)
-	}
-	write("apps", "/apps", "Set whether the reservations of all apps follow use", s.setAppsSizeMode)
-	write("apps/{id...}", "/apps", "Set whether the reservations of an app or a group follow use", s.setAppsSizeMode)
-	write("roles/{role...}", "/roles", "Set whether the reservations of a role's apps follow use", s.setRoleSizeMode)
+func (s *server) addRightsizing(rt *Router) {
+	rt.Get("rightsize", "/apps", s.rightsizing, shows[client.Rightsizing]("Show what apps should reserve, by their use",
+		textParam("id", "Only this app, or those of this group or service."), textParam("role", "Only the apps of this role and of the roles below it."))).By(api.LeaderOnly)
+	rt.Put("rightsize/apps", "/apps", s.setAppsSizeMode, Takes[client.SizeMode, client.Rightsizing]("Set whether the reservations of all apps follow use"))
+	rt.Put("rightsize/apps/{id...}", "/apps", s.setAppsSizeMode, Takes[client.SizeMode, client.Rightsizing]("Set whether the reservations of an app or a group follow use"))
+	rt.Put("rightsize/roles/{role...}", "/roles", s.setRoleSizeMode, Takes[client.SizeMode, client.Rightsizing]("Set whether the reservations of a role's apps follow use"))
 }
 
 // sizeScope selects the apps at or below an id and, unless role is "", of a role or below it.

@@ -15,17 +15,17 @@ func roleMetrics(x *exposition, v state.View) {
 		x.add("dcos_role_fair_share", "The part that the role's weight gives it among the roles with work.", s.Fair, who)
 		x.add("dcos_role_waiting_tasks", "Tasks of apps and runs of the role that wait for a node.", float64(s.Tasks), who)
 		x.add("dcos_role_frameworks", "Frameworks that have subscribed to the role.", float64(len(s.Frameworks)), who)
-		x.amounts(consumedMetrics, "What the role uses and has reserved", s.Consumed, who)
+		addAmounts(x, consumedMetrics, "What the role uses and has reserved", s.Consumed, who)
 		if s.Info == nil {
 			continue
 		}
 		q := s.Info.Quota
 		if !q.Guarantee.IsZero() {
-			x.amounts(guaranteeMetrics, "What is guaranteed to the role", q.Guarantee, who)
+			addAmounts(x, guaranteeMetrics, "What is guaranteed to the role", q.Guarantee, who)
 		}
 		for i, most := range limitAmounts(q.Limit) {
 			if most != nil {
-				x.amount(limitMetrics[i], "The most that the role may consume", i, *most, who)
+				addAmount(x, limitMetrics[i], "The most that the role may consume", i, *most, who)
 			}
 		}
 	}
@@ -59,13 +59,13 @@ func limitAmounts(l resource.Limit) []*resource.Scalar {
 	return []*resource.Scalar{l.CPUs, l.Mem, l.Disk, gpus}
 }
 
-func (x *exposition) amounts(names [len(roleUnits)]string, help string, s resource.Set, labels string) {
+func addAmounts(x *exposition, names [len(roleUnits)]string, help string, s resource.Set, labels string) {
 	for i, n := range []resource.Scalar{s.CPUs, s.Mem, s.Disk, resource.Whole(s.GPUs)} {
-		x.amount(names[i], help, i, n, labels)
+		addAmount(x, names[i], help, i, n, labels)
 	}
 }
 
-func (x *exposition) amount(name, help string, unit int, n resource.Scalar, labels string) {
+func addAmount(x *exposition, name, help string, unit int, n resource.Scalar, labels string) {
 	u := roleUnits[unit]
 	x.add(name, help+": "+u.words+".", n.Float()*u.factor, labels)
 }

@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/dcos-go/dcos/pkg/api"
-	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/traffic/issuer"
@@ -21,25 +20,13 @@ import (
 
 // addRoutesAndEdges adds the API of the routes of apps, of the edges that serve them, and of
 // explanations, which need the reports of edges too.
-func (s *server) addRoutesAndEdges(add func(api.Route, api.Handler)) {
-	read := func(pattern, path string, h api.Handler, doc api.Doc) {
-		add(api.Route{
-			Method: http.MethodGet, Pattern: pattern, Access: api.Permitted, Need: need(path, auth.ActionRead), Below: auth.HasGroups(path), AnsweredBy: api.LeaderUnlessStale, Doc: doc,
-		}, h)
-	}
-	write := func(method string, h api.Handler, doc api.Doc) {
-		add(api.Route{
-			Method: method, Pattern: "/dcos/v1/edges/{name}", Access: api.Permitted, Need: need("/edges", auth.ActionWrite), AnsweredBy: api.LeaderOnly,
-			DryRun: true, Doc: doc,
-		}, h)
-	}
-	read("/dcos/v1/why/{app...}", "/apps", s.why, views[client.Why]("Explain why instances do not run"))
-	read("/dcos/v1/routes", "/apps", s.routes, lists[client.RouteStatus]("List the routes of apps and pods"))
-	read("/dcos/v1/routes/why", "/apps", s.whyURL, shows[client.WhyURL]("Explain the path of a request through the edges",
-		append(api.ViewParams(), api.Param{Name: "url", Type: "", Required: true, Text: "The address, such as https://shop.example.com/cart or tcp://db.example.com:5432."})...))
-	read("/dcos/v1/edges", "/edges", s.edgeGroups, lists[client.EdgeGroup]("List the groups of edges"))
-	write(http.MethodPut, s.putEdgeGroup, does("Create a group of edges, or change some of its settings", (*client.EdgeSettings)(nil)))
-	write(http.MethodDelete, s.removeEdgeGroup, does("Remove a group of edges", nil, flagParam("force", "Remove it even if it has routes.")))
+func (s *server) addRoutesAndEdges(rt *Router) {
+	rt.Get("routes", "/apps", s.routes, lists[client.RouteStatus]("List the routes of apps and pods")).By(api.LeaderUnlessStale)
+	rt.Get("routes/why", "/apps", s.whyURL, shows[client.WhyURL]("Explain the path of a request through the edges",
+		append(api.ViewParams(), api.Param{Name: "url", Type: "", Required: true, Text: "The address, such as https://shop.example.com/cart or tcp://db.example.com:5432."})...)).By(api.LeaderUnlessStale)
+	rt.Get("edges", "/edges", s.edgeGroups, lists[client.EdgeGroup]("List the groups of edges")).By(api.LeaderUnlessStale)
+	rt.Put("edges/{name}", "/edges", s.putEdgeGroup, does("Create a group of edges, or change some of its settings", (*client.EdgeSettings)(nil)))
+	rt.Delete("edges/{name}", "/edges", s.removeEdgeGroup, does("Remove a group of edges", nil, flagParam("force", "Remove it even if it has routes.")))
 }
 
 var routeColumns = map[string]api.Column[client.RouteStatus]{

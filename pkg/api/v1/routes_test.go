@@ -13,6 +13,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/peer/table"
+	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -77,7 +78,7 @@ func TestWhyURLNamesTheHopThatFails(t *testing.T) {
 	const cart = "http://SHOP.example/cart/1"
 	c := w.leading(t, table.Standing{Edge: &table.EdgeStatus{}})
 	expectHop(t, c, cart, "edge bad the group external has no edges, because no machine outside")
-	expectAttention(t, c, kindRoutes, "has no edges")
+	expectAttention(t, c, problem.RoutesUnserved, "has no edges")
 	if err := c.SetEdgeGroup(t.Context(), "external", client.EdgeSettings{Nodes: &[]string{"n1.example"}}); err != nil {
 		t.Fatal(err)
 	}
@@ -101,7 +102,7 @@ func TestWhyURLNamesTheHopThatFails(t *testing.T) {
 	deaf := w.leading(t, table.Standing{Edge: &table.EdgeStatus{Deaf: []table.Deaf{{Port: 5432, Why: "address already in use"}}}})
 	expectHop(t, deaf, cart, "")
 	expectHop(t, deaf, "tcp://10.0.1.1:5432", "edge bad the edge on n1.example cannot listen on port 5432: address already in use")
-	expectAttention(t, deaf, kindEdge, "port 5432")
+	expectAttention(t, deaf, problem.EdgeFailing, "port 5432")
 	routes, err := deaf.AppRoutes(t.Context(), client.Query{})
 	if r := routes.Items; err != nil || len(r) != 2 || r[0].URL != "tcp://10.0.1.1:5432" || r[0].Problem == "" || r[1].Ready != 1 || *r[1].Requests != 7 {
 		t.Errorf("got %+v, %v", r, err)

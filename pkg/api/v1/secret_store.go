@@ -22,23 +22,20 @@ const (
 	octetStream = "application/octet-stream"
 )
 
-func (s *server) secretStoreRoutes(add func(api.Route, api.Handler)) {
+func (s *server) secretStoreRoutes(rt *Router) {
 	const store = "/secrets/v1/secret/" + storeName
 	const one = store + "/{id...}"
-	add(secretRoute(http.MethodPut, one, s.storeSecret(state.PutCreate, http.StatusCreated), api.Doc{}))
-	add(secretRoute(http.MethodPatch, one, s.storeSecret(state.PutUpdate, http.StatusNoContent), api.Doc{}))
-	add(secretRoute(http.MethodDelete, one, func(w http.ResponseWriter, r *http.Request, id dcos.SecretID) error {
+	rt.Put(one, auth.SecretsPath, onSecret(auth.ActionWrite, s.storeSecret(state.PutCreate, http.StatusCreated)), undocumented).Below()
+	rt.Patch(one, auth.SecretsPath, onSecret(auth.ActionWrite, s.storeSecret(state.PutUpdate, http.StatusNoContent)), undocumented).Below()
+	rt.Delete(one, auth.SecretsPath, onSecret(auth.ActionWrite, func(w http.ResponseWriter, r *http.Request, id dcos.SecretID) error {
 		return s.answerRemoval(w, r, id, http.StatusNoContent)
-	}, api.Doc{}))
+	}), undocumented).Below()
 	for _, pattern := range []string{store, one} { // a list and a value need different grants
-		add(api.Route{Method: http.MethodGet, Pattern: pattern, Access: api.LoggedIn, AnsweredBy: api.LeaderOnly}, s.readStore)
+		rt.Get(pattern, anyUser, s.readStore, undocumented).By(api.LeaderOnly)
 	}
 	about := map[string]any{"name": storeName, "description": "The secrets of this cluster", "driver": "dcos", "initialized": true, "sealed": false}
 	for pattern, body := range map[string]any{"/secrets/v1/store": map[string]any{"array": []any{about}}, "/secrets/v1/store/" + storeName: about} {
-		add(api.Route{Method: http.MethodGet, Pattern: pattern, Access: api.LoggedIn}, func(w http.ResponseWriter, _ *http.Request) error {
-			api.WriteJSON(w, http.StatusOK, body)
-			return nil
-		})
+		rt.Get(pattern, anyUser, Always(body), undocumented)
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/access/secret"
 	"github.com/dcos-go/dcos/pkg/master/monitoring/waits"
+	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -22,18 +23,14 @@ import (
 // permission.
 type secretHandler func(w http.ResponseWriter, r *http.Request, id dcos.SecretID) error
 
-// secretRoute returns the route for one secret, and its handler.
-func secretRoute(method, pattern string, h secretHandler, doc api.Doc) (api.Route, api.Handler) {
-	route := api.Route{Method: method, Pattern: pattern, Access: api.Permitted, Need: need(auth.SecretsPath, auth.ActionRead), Below: true, Doc: doc}
-	if method != http.MethodGet {
-		route.Need.Action, route.AnsweredBy, route.DryRun = auth.ActionWrite, api.LeaderOnly, true
-	}
-	return route, func(w http.ResponseWriter, r *http.Request) error {
+// onSecret calls h if the user may do that with the secret which the path names.
+func onSecret(action string, h secretHandler) api.Handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
 		id, err := dcos.ParseSecretID(r.PathValue("id"))
 		if err != nil {
 			return err
 		}
-		if err := auth.AllowSecret(api.PrincipalOf(r.Context()), id, route.Need.Action); err != nil {
+		if err := auth.AllowSecret(api.PrincipalOf(r.Context()), id, action); err != nil {
 			return err
 		}
 		return h(w, r, id)
@@ -41,21 +38,17 @@ func secretRoute(method, pattern string, h secretHandler, doc api.Doc) (api.Rout
 }
 
 // secretRoutes adds our routes for secrets, and those of DC/OS.
-func (s *server) secretRoutes(add func(api.Route, api.Handler)) {
-	const one = "/dcos/v1/secrets/{id...}"
-	set := shows[client.SecretChange]("Set or generate a secret")
-	set.Body = (*client.SecretWrite)(nil)
-	add(api.Route{
-		Method: http.MethodGet, Pattern: "/dcos/v1/secrets", Access: api.Permitted, Need: need(auth.SecretsPath, auth.ActionRead), Below: true,
-		Doc: lists[client.Secret]("List the secrets and their users, without values"),
-	}, s.secrets)
-	add(secretRoute(http.MethodGet, one, s.showSecret, views[client.Secret]("Show the versions and users of a secret, without values")))
-	add(secretRoute(http.MethodPut, one, s.writeSecret, set))
-	add(secretRoute(http.MethodDelete, one, s.removeSecret, shows[client.SecretChange]("Remove a secret",
-		flagParam("force", "Remove it even if it is in use."), flagParam("purge", "Forget all its values, so that it cannot be restored."))))
-	add(secretRoute(http.MethodPost, one, s.restoreSecret, shows[client.SecretChange]("Bring back an earlier value, or a removed secret",
-		api.Param{Name: "restore", Type: 0, Text: "The version. 0, the default, undoes the removal of a removed secret, and the last change of any other."})))
-	s.secretStoreRoutes(add)
+func (s *server) secretRoutes(rt *Router) {
+	const one = "secrets/{id...}"
+	set := Takes[client.SecretWrite, client.SecretChange]("Set or generate a secret")
+	rt.Get("secrets", auth.SecretsPath, s.secrets, lists[client.Secret]("List the secrets and their users, without values")).Below()
+	rt.Get(one, auth.SecretsPath, onSecret(auth.ActionRead, s.showSecret), views[client.Secret]("Show the versions and users of a secret, without values")).Below()
+	rt.Put(one, auth.SecretsPath, onSecret(auth.ActionWrite, s.writeSecret), set).Below()
+	rt.Delete(one, auth.SecretsPath, onSecret(auth.ActionWrite, s.removeSecret), shows[client.SecretChange]("Remove a secret",
+		flagParam("force", "Remove it even if it is in use."), flagParam("purge", "Forget all its values, so that it cannot be restored."))).Below()
+	rt.Post(one, auth.SecretsPath, onSecret(auth.ActionWrite, s.restoreSecret), shows[client.SecretChange]("Bring back an earlier value, or a removed secret",
+		api.Param{Name: "restore", Type: 0, Text: "The version. 0, the default, undoes the removal of a removed secret, and the last change of any other."})).Below()
+	s.secretStoreRoutes(rt)
 }
 
 var secretColumns = map[string]api.Column[client.Secret]{
@@ -330,8 +323,6 @@ func (s *server) secretMetrics(x *exposition, v state.View) {
 	}
 }
 
-const kindNoSecret = "secret-missing"
-
 // addNoSecret adds an app whose instances or deployment wait for a secret, and reports whether instances do.
 func (cs *causes) addNoSecret(v state.View, t *trouble, owner string) bool {
 	missing := waits.Secrets(v, t.row)
@@ -339,7 +330,7 @@ func (cs *causes) addNoSecret(v state.View, t *trouble, owner string) bool {
 		return false
 	}
 	id := string(missing[0])
-	c := cs.of(kindNoSecret, "bad", id, owner)
+	c := cs.of(problem.SecretMissing, "bad", id, owner)
 	c.instances += max(t.waiting, 1)
 	c.Title, c.Cause = "The secret "+id+" is missing", many(c.instances, "instance")+" cannot start without it."
 	c.Act, c.Command, c.Since = "Set it; they then start by themselves.", "dcos secret set "+id, earliest(c.Since, max(t.oldest, t.stalled).String())

@@ -10,6 +10,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/workloads/service"
+	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -63,7 +64,7 @@ func expiryAttention(v state.View, now dcos.Time) (out []client.Attention) {
 	for s := range v.Services() {
 		if service.Overdue(s.Certificates, now) {
 			out = append(out, client.Attention{
-				Severity: "bad", Kind: kindPlanFailed, Of: "service", IDs: []string{string(s.ID)}, Count: 1,
+				Severity: "bad", Kind: problem.PlanFailed, Of: "service", IDs: []string{string(s.ID)}, Count: 1,
 				Title: "The certificates of " + string(s.ID) + " are not being renewed", Cause: sentence(service.Expiry(s, now)[0]),
 				Act:     "See what the plan waits for. An instance that restarts has a new certificate.",
 				Command: "dcos service plan status " + strings.Trim(string(s.ID), "/") + " " + service.PlanRenew,

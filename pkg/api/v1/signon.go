@@ -89,12 +89,11 @@ func (s *server) removeSignOn(w http.ResponseWriter, r *http.Request) error {
 	return s.writeAccess(w, r, state.RemoveSignOn{}, "turn single sign-on off, and end "+many(signOnRow(s.State.Feed.View()).Sessions, "session"), nil)
 }
 
-// signOnRoutes returns the routes that a browser passes through.
-func (s *server) signOnRoutes() []api.Route {
-	return []api.Route{
-		{Method: http.MethodGet, Pattern: client.SignOnPath, Access: api.Public, Handler: api.Handle(s.Log, writeSignOnError, s.startSignOn)},
-		{Method: http.MethodGet, Pattern: client.SignOnCallback, Access: api.Public, AnsweredBy: api.LeaderOnly, Handler: api.Handle(s.Log, writeSignOnError, s.finishSignOn)},
-	}
+// addSignOn adds the routes that a browser passes through.
+func (s *server) addSignOn(rt *Router) {
+	rt = rt.With(writeSignOnError)
+	rt.Get(client.SignOnPath, anybody, s.startSignOn, undocumented)
+	rt.Get(client.SignOnCallback, anybody, s.finishSignOn, undocumented).By(api.LeaderOnly)
 }
 
 const (

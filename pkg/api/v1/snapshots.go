@@ -13,24 +13,15 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/cluster/snapshots"
 	"github.com/dcos-go/dcos/pkg/master/data/backups"
+	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
-const kindSnapshots = "snapshots"
-
-func (s *server) addSnapshots(add func(api.Route, api.Handler)) {
-	const pattern = "/dcos/v1/snapshot/schedule"
-	add(api.Route{
-		Method: http.MethodGet, Pattern: pattern, Access: api.Permitted, Need: need("/cluster", auth.ActionRead),
-		Doc: views[client.SnapshotSchedule]("Show the schedule of snapshots, and those that are kept"),
-	}, showOne(s, snapshotsRow))
-	write := func(method string, h api.Handler, doc api.Doc) {
-		add(api.Route{
-			Method: method, Pattern: pattern, Access: api.Permitted, Need: need("/cluster/snapshot", auth.ActionWrite), AnsweredBy: api.LeaderOnly, DryRun: true, Doc: doc,
-		}, h)
-	}
-	write(http.MethodPut, s.scheduleSnapshots, does("Turn scheduled snapshots on, or change them", (*client.SnapshotSettings)(nil)))
-	write(http.MethodDelete, func(w http.ResponseWriter, r *http.Request) error {
+func (s *server) addSnapshots(rt *Router) {
+	const pattern = "snapshot/schedule"
+	rt.Get(pattern, "/cluster", showOne(s, snapshotsRow), views[client.SnapshotSchedule]("Show the schedule of snapshots, and those that are kept"))
+	rt.Put(pattern, "/cluster/snapshot", s.scheduleSnapshots, does("Turn scheduled snapshots on, or change them", (*client.SnapshotSettings)(nil)))
+	rt.Delete(pattern, "/cluster/snapshot", func(w http.ResponseWriter, r *http.Request) error {
 		return s.change(w, r, "make no further snapshots, and leave those that exist", state.StopSnapshots{})
 	}, does("Turn scheduled snapshots off", nil))
 }
@@ -92,7 +83,7 @@ func snapshotAttention(v state.View, _ dcos.Time) []client.Attention {
 		return nil
 	}
 	return []client.Attention{{
-		Severity: "warn", Kind: kindSnapshots, Of: "cluster", IDs: []string{}, Since: s.FailingSince.String(), Title: "The snapshots of the masters fail",
+		Severity: "warn", Kind: problem.Snapshots, Of: "cluster", IDs: []string{}, Since: s.FailingSince.String(), Title: "The snapshots of the masters fail",
 		Cause: sentence(s.Problem), Act: "Fix the cause. They are retried automatically.", Command: "dcos master snapshot schedule --now",
 	}}
 }

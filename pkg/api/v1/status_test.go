@@ -8,6 +8,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -128,7 +129,7 @@ func TestThePageOfStatesHasEveryWordForUsersAndEveryKindOfProblem(t *testing.T) 
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, kind := range kindOrder {
+	for _, kind := range problem.Kinds {
 		if !strings.Contains(string(text), "| `"+kind+"` | ") {
 			t.Errorf("docs/reference/states.md lacks the kind of problem %q", kind)
 		}

@@ -15,19 +15,13 @@ import (
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
-func (s *server) addTeams(add func(api.Route, api.Handler)) {
-	const all, one = "/dcos/v1/teams", "/dcos/v1/teams/{team}"
-	read := func(pattern string, h api.Handler, doc api.Doc) {
-		add(api.Route{Method: http.MethodGet, Pattern: pattern, Access: api.Permitted, Need: need(auth.RolesPath, auth.ActionRead), Below: true, Doc: doc}, h)
-	}
-	write := func(method, pattern string, h api.Handler, doc api.Doc) {
-		add(api.Route{Method: method, Pattern: pattern, Access: api.Permitted, Need: need("/users", auth.ActionWrite), AnsweredBy: api.LeaderOnly, DryRun: true, Doc: doc}, h)
-	}
-	read(all, s.teams, lists[client.Team]("List the teams"))
-	read(one, s.team, views[client.Team]("Show a team"))
-	write(http.MethodPost, all, s.createTeam, does("Create a team with its group, role, quota, network and grants", (*client.TeamSettings)(nil)))
-	write(http.MethodPatch, one, s.updateTeam, does("Change the quota, members or grants of a team", (*client.TeamChange)(nil)))
-	write(http.MethodDelete, one, s.removeTeam, does("Remove a team, and keep its apps and data", nil))
+func (s *server) addTeams(rt *Router) {
+	const all, one = "teams", "teams/{team}"
+	rt.Get(all, auth.RolesPath, s.teams, lists[client.Team]("List the teams")).Below()
+	rt.Get(one, auth.RolesPath, s.team, views[client.Team]("Show a team")).Below()
+	rt.Post(all, "/users", s.createTeam, does("Create a team with its group, role, quota, network and grants", (*client.TeamSettings)(nil)))
+	rt.Patch(one, "/users", s.updateTeam, does("Change the quota, members or grants of a team", (*client.TeamChange)(nil)))
+	rt.Delete(one, "/users", s.removeTeam, does("Remove a team, and keep its apps and data", nil))
 }
 
 func (s *server) teams(w http.ResponseWriter, r *http.Request) error {

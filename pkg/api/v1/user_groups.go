@@ -8,44 +8,27 @@ import (
 	"slices"
 
 	"github.com/dcos-go/dcos/pkg/api"
-	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
-// userRoute returns a route that reads or writes what belongs to a path of grants. With "" its
-// handler decides who may.
-func userRoute(method, pattern, path string, doc api.Doc) api.Route {
-	r, action := api.Route{Method: method, Pattern: pattern, Access: api.LoggedIn, Doc: doc}, auth.ActionRead
-	if method != http.MethodGet {
-		r.AnsweredBy, r.DryRun, action = api.LeaderOnly, true, auth.ActionWrite
-	}
-	if path != "" {
-		r.Access, r.Need = api.Permitted, need(path, action)
-	}
-	return r
-}
-
 // addAccess adds the routes for grants, groups of users, tokens and single sign-on.
-func (s *server) addAccess(add func(api.Route, api.Handler)) {
-	route := func(method, pattern, path string, h api.Handler, doc api.Doc) {
-		add(userRoute(method, "/dcos/v1/"+pattern, path, doc), h)
-	}
-	route(http.MethodPatch, "users/{id}", "/users", s.changeUser, does("Edit the grants or the key of a user", (*client.UserChange)(nil)))
-	route(http.MethodGet, "user-groups", "/users", s.userGroups, lists[client.UserGroup]("List the groups of users"))
-	route(http.MethodPost, "user-groups/{name}", "/users", s.changeUserGroup, does("Create a group of users", (*client.UserGroupChange)(nil)))
-	route(http.MethodPatch, "user-groups/{name}", "/users", s.changeUserGroup, does("Edit the grants and members of a group of users", (*client.UserGroupChange)(nil)))
-	route(http.MethodDelete, "user-groups/{name}", "/users", s.removeUserGroup, does("Remove a group of users", nil))
-	route(http.MethodGet, "can", "", s.can, shows[client.Verdict]("Say whether a user has a grant, and why",
+func (s *server) addAccess(rt *Router) {
+	rt.Patch("users/{id}", "/users", s.changeUser, does("Edit the grants or the key of a user", (*client.UserChange)(nil)))
+	rt.Get("user-groups", "/users", s.userGroups, lists[client.UserGroup]("List the groups of users"))
+	rt.Post("user-groups/{name}", "/users", s.changeUserGroup, does("Create a group of users", (*client.UserGroupChange)(nil)))
+	rt.Patch("user-groups/{name}", "/users", s.changeUserGroup, does("Edit the grants and members of a group of users", (*client.UserGroupChange)(nil)))
+	rt.Delete("user-groups/{name}", "/users", s.removeUserGroup, does("Remove a group of users", nil))
+	rt.Get("can", anyUser, s.can, shows[client.Verdict]("Say whether a user has a grant, and why",
 		textParam("path", "The path of the grant."), textParam("actions", "Its actions, separated by commas."),
 		textParam("user", "A user other than the caller, which needs `/users=read`.")))
-	route(http.MethodGet, "access-tokens", "", s.accessTokens, lists[client.AccessToken]("List your tokens for programs, or with a grant on /users everybody's"))
-	route(http.MethodPost, "access-tokens", "", s.createAccessToken, creates[client.AccessTokenRequest, client.AccessToken]("Create a token for a program"))
-	route(http.MethodDelete, "access-tokens/{id}", "", s.revokeAccessToken, does("Revoke a token for a program", nil))
-	route(http.MethodGet, "sso", "/users", s.signOnStatus, views[client.SignOnStatus]("Show the settings and the state of single sign-on"))
-	route(http.MethodPut, "sso", "/", s.putSignOn, does("Set the provider for single sign-on, which takes /=full", (*client.SignOn)(nil)))
-	route(http.MethodDelete, "sso", "/", s.removeSignOn, does("Turn single sign-on off, which takes /=full", nil))
+	rt.Get("access-tokens", anyUser, s.accessTokens, lists[client.AccessToken]("List your tokens for programs, or with a grant on /users everybody's"))
+	rt.Post("access-tokens", anyUser, s.createAccessToken, creates[client.AccessTokenRequest, client.AccessToken]("Create a token for a program"))
+	rt.Delete("access-tokens/{id}", anyUser, s.revokeAccessToken, does("Revoke a token for a program", nil))
+	rt.Get("sso", "/users", s.signOnStatus, views[client.SignOnStatus]("Show the settings and the state of single sign-on"))
+	rt.Put("sso", "/", s.putSignOn, does("Set the provider for single sign-on, which takes /=full", (*client.SignOn)(nil)))
+	rt.Delete("sso", "/", s.removeSignOn, does("Turn single sign-on off, which takes /=full", nil))
 }
 
 func (s *server) userGroups(w http.ResponseWriter, r *http.Request) error {

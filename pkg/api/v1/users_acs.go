@@ -13,17 +13,14 @@ import (
 
 const acsUsers = "/acs/api/v1/users"
 
-// acsRoutes returns DC/OS' routes for users and service accounts.
-func (s *server) acsRoutes() []api.Route {
-	route := func(method, pattern string, h api.Handler) api.Route {
-		r := userRoute(method, acsUsers+pattern, "/users", api.Doc{})
-		r.Handler = api.Handle(s.Log, writeLoginError, h)
-		return r
-	}
-	return []api.Route{
-		route(http.MethodGet, "", s.acsList), route(http.MethodGet, "/{id}", s.acsShow),
-		route(http.MethodPut, "/{id}", s.acsWrite), route(http.MethodPatch, "/{id}", s.acsWrite), route(http.MethodDelete, "/{id}", s.removeUser),
-	}
+// addACS adds DC/OS' routes for users and service accounts.
+func (s *server) addACS(rt *Router) {
+	rt = rt.With(writeLoginError)
+	rt.Get(acsUsers, "/users", s.acsList, undocumented)
+	rt.Get(acsUsers+"/{id}", "/users", s.acsShow, undocumented)
+	rt.Put(acsUsers+"/{id}", "/users", s.acsWrite, undocumented)
+	rt.Patch(acsUsers+"/{id}", "/users", s.acsWrite, undocumented)
+	rt.Delete(acsUsers+"/{id}", "/users", s.removeUser, undocumented)
 }
 
 type acsUser struct {

@@ -10,15 +10,9 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/state"
 	"github.com/dcos-go/dcos/pkg/traffic"
-)
-
-// The kinds of problems with traffic.
-const (
-	kindEdge   = "edge-failing"
-	kindRoutes = "routes-unserved"
-	kindTables = "node-network"
 )
 
 // maxTrafficLines bounds what an explanation says about the traffic of an app.
@@ -98,7 +92,7 @@ func routeAttention(v state.View) []client.Attention {
 	rows := make(map[string]*client.Attention)
 	add := func(id dcos.AppID, severity, cause, command string) {
 		if rows[cause] == nil {
-			rows[cause] = &client.Attention{Severity: severity, Kind: kindRoutes, Of: "service", Cause: sentence(cause), Command: command}
+			rows[cause] = &client.Attention{Severity: severity, Kind: problem.RoutesUnserved, Of: "service", Cause: sentence(cause), Command: command}
 		}
 		if r := rows[cause]; len(r.IDs) == 0 || r.IDs[len(r.IDs)-1] != string(id) {
 			r.Count, r.IDs = r.Count+1, append(r.IDs, string(id))
@@ -151,7 +145,7 @@ func (t Traffic) heldAttention(v state.View, now dcos.Time) (out []client.Attent
 		}
 		app := string(cmp.Or(row.App.Owner(), k.App))
 		out = append(out, client.Attention{
-			Severity: "bad", Kind: kindRoutes, Of: "service", Count: 1, IDs: []string{app}, Since: since[id].String(),
+			Severity: "bad", Kind: problem.RoutesUnserved, Of: "service", Count: 1, IDs: []string{app}, Since: since[id].String(),
 			Title: string(k.App) + " takes no new requests", Cause: "No instance is ready, and one that must stop waits for " + waits + ".",
 			Act: "Wait, end those requests, or lower the route's timeoutSeconds and the app's grace period.", Command: "dcos why " + app,
 		})
@@ -169,11 +163,11 @@ func (f *edgeFacts) standingAttention() []client.Attention {
 		}
 		node := f.nodeRow(n)
 		row := client.Attention{
-			Severity: "warn", Kind: kindTables, Title: "Node " + n.Hostname + " has a problem with its network", Count: 1, Of: "node", IDs: []string{string(id)},
+			Severity: "warn", Kind: problem.NodeNetwork, Title: "Node " + n.Hostname + " has a problem with its network", Count: 1, Of: "node", IDs: []string{string(id)},
 			Cause: sentence(strings.Join(node.Problems[:min(len(node.Problems), 3)], "; ")), Command: "dcos doctor",
 		}
 		if node.Status == edgeFailing {
-			row.Severity, row.Kind, row.Title, row.Command = "bad", kindEdge, "The edge on "+n.Hostname+" does not serve all routes", "dcos edge list"
+			row.Severity, row.Kind, row.Title, row.Command = "bad", problem.EdgeFailing, "The edge on "+n.Hostname+" does not serve all routes", "dcos edge list"
 		}
 		if len(node.Problems) > 0 {
 			out = append(out, row)
