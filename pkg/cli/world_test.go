@@ -29,6 +29,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/api/metronome"
 	"github.com/dcos-go/dcos/pkg/api/sdk"
 	v1 "github.com/dcos-go/dcos/pkg/api/v1"
+	"github.com/dcos-go/dcos/pkg/api/v1/agents"
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/catalog"
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
@@ -107,7 +108,7 @@ func (w *world) handler() http.Handler {
 	st.Past = func(context.Context, dcos.Time) (state.View, error) { return w.then, nil }
 	leader := func() dcos.MasterID { return 1 }
 	mara := marathon.Routes(marathon.Config{State: st, Leader: leader, Scheme: "http", Log: apitest.Quiet()})
-	logs := v1.AgentRoutes(v1.AgentConfig{Node: "n1", Logs: w.boxes, Files: w.boxes, Usage: meter{w}, Log: apitest.Quiet()})
+	logs := agents.Dialect(agents.Config{Node: "n1", Logs: w.boxes, Files: w.boxes, Usage: meter{w}, Log: apitest.Quiet()})
 	agent := httptest.NewServer(apitest.Handler(apitest.Admin(), logs))
 	w.t.Cleanup(agent.Close)
 	manager := cosmos.Config{State: st, Repositories: w.repositories(cat), ClusterKeys: secrets, Log: apitest.Quiet()}

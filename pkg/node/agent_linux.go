@@ -26,7 +26,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/api/legacy"
 	mesosapi "github.com/dcos-go/dcos/pkg/api/mesos"
-	v1 "github.com/dcos-go/dcos/pkg/api/v1"
+	"github.com/dcos-go/dcos/pkg/api/v1/agents"
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/config"
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -260,7 +260,7 @@ func (a *localAgent) parts() ([]part, error) {
 	}
 	a.records = nil
 	sessions := console.New(console.Config{Runtime: a.runtime, Logs: a.sandboxes, Log: a.log})
-	table, err := api.NewTable(a.moverRoutes(), a.rebootRoutes(api.IsOwn), a.keyRoutes(), legacy.AgentRoutes(a.runtime, a.log), mesosapi.AgentRoutes(mesosapi.AgentConfig{Node: a.node.ID, Console: sessions, Usage: taskUsage{meter, a.sandboxes}.all, Log: a.log}), v1.AgentRoutes(v1.AgentConfig{
+	table, err := api.NewTable(a.moverRoutes(), a.rebootRoutes(api.IsOwn), a.keyRoutes(), legacy.AgentRoutes(a.runtime, a.log), mesosapi.AgentRoutes(mesosapi.AgentConfig{Node: a.node.ID, Console: sessions, Usage: taskUsage{meter, a.sandboxes}.all, Log: a.log}), agents.Dialect(agents.Config{
 		Node: a.node.ID, Cluster: a.files.cluster, Logs: a.sandboxes, Files: a.sandboxes, Own: a.ownLog(), Images: a.images,
 		Usage: taskUsage{meter, a.sandboxes}, Console: sessions, Figures: prober, Log: a.log,
 	}))

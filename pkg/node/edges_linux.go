@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 	"net"
 
-	v1 "github.com/dcos-go/dcos/pkg/api/v1"
+	"github.com/dcos-go/dcos/pkg/api/v1/endpoint"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/peer/table"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -68,8 +68,8 @@ func isFreePort(addr string, port uint16) bool {
 }
 
 // trafficFacts returns what the leader knows about edges, for the API.
-func (m *master) trafficFacts() v1.Traffic {
-	return v1.Traffic{
+func (m *master) trafficFacts() endpoint.Traffic {
+	return endpoint.Traffic{
 		Standings: func() (map[dcos.NodeID]table.Standing, bool) { return m.dispatch.Standings(), m.Leads() },
 		Held:      m.dispatch.Held,
 		HeldSince: m.dispatch.HeldSince,

@@ -11,7 +11,8 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/agent/logship"
 	"github.com/dcos-go/dcos/pkg/agent/sandbox"
-	v1 "github.com/dcos-go/dcos/pkg/api/v1"
+	"github.com/dcos-go/dcos/pkg/api/v1/agents"
+	"github.com/dcos-go/dcos/pkg/api/v1/endpoint"
 )
 
 // Limits of a process' own log: bytes on disk, lines that wait for the disk, and
@@ -73,7 +74,7 @@ func (p *process) openOwnLog() (end func()) {
 	boxes, err := sandbox.New(filepath.Join(p.c.DataDir, "log"))
 	var w *sandbox.Writer
 	if err == nil {
-		w, err = boxes.NewWriter(v1.OwnLog, sandbox.Stderr, ownLogBytes)
+		w, err = boxes.NewWriter(agents.OwnLog, sandbox.Stderr, ownLogBytes)
 	}
 	if err != nil {
 		p.log.Warn("cannot write a log below the data directory", "err", err)
@@ -103,7 +104,7 @@ func (p *process) openOwnLog() (end func()) {
 }
 
 // ownLog returns the log of this process for the API, or nil if there is none.
-func (p *process) ownLog() v1.Logs {
+func (p *process) ownLog() endpoint.Logs {
 	if p.ownLogs == nil {
 		return nil
 	}

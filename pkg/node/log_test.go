@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/dcos-go/dcos/pkg/agent/sandbox"
-	v1 "github.com/dcos-go/dcos/pkg/api/v1"
+	"github.com/dcos-go/dcos/pkg/api/v1/agents"
 	"github.com/dcos-go/dcos/pkg/config"
 )
 
@@ -23,7 +23,7 @@ func TestAProcessKeepsItsOwnLogAcrossStarts(t *testing.T) {
 		p.log.Info("hello", "start", start)
 		p.log.Debug("not wanted")
 		end()
-		text, _, err := p.ownLogs.Tail(v1.OwnLog, sandbox.Stderr, 1<<20)
+		text, _, err := p.ownLogs.Tail(agents.OwnLog, sandbox.Stderr, 1<<20)
 		if err != nil || strings.Count(string(text), "msg=hello") != start+1 || strings.Contains(string(text), "not wanted") {
 			t.Errorf("start %d: the log is %q, %v", start, text, err)
 		}

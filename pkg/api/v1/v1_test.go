@@ -2,13 +2,11 @@ package v1
 
 import (
 	"context"
-	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
@@ -18,18 +16,18 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
-	"go.uber.org/goleak"
 
 	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/api/apitest"
-	"github.com/dcos-go/dcos/pkg/api/marathon"
+	"github.com/dcos-go/dcos/pkg/api/v1/endpoint"
+	"github.com/dcos-go/dcos/pkg/api/v1/v1test"
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) { v1test.Main(m, Routes) }
 
 var update = flag.Bool("update", false, "rewrite the golden files")
 
@@ -55,90 +53,15 @@ func golden(t *testing.T, name string, doc any) {
 	}
 }
 
-const password = "correct horse battery"
-
-// world is a cluster with one node and two users, served with real authentication.
-type world struct {
-	*apitest.Cluster
-	gate   *auth.Gate
-	server *httptest.Server
-	closed []dcos.NodeID // for Config.ClosedPorts
-	clouds accounts
-	anon   *client.Client
-	admin  *client.Client
-}
-
-func newWorld(t *testing.T) *world {
-	t.Helper()
-	c := apitest.New()
-	secrets, err := auth.NewClusterKeys("test", time.Now(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	gate := auth.NewGate(func() *auth.ClusterKeys { return secrets }, nil)
-	admin := apitest.User("admin", password, auth.System().Grants)
-	reader := apitest.User("reader", password, []dcos.Grant{{Path: "/apps", Actions: []string{"read"}}, {Path: "/users", Actions: []string{"full"}}})
-	c.Do(state.PutNode{Node: apitest.Node("n1")}, state.PutUser{User: admin}, state.PutUser{User: reader})
-	leader := func() dcos.MasterID { return 1 }
-	w := &world{Cluster: c, gate: gate}
-	h := apitest.Handler(api.Credentials{Bearers: gate, Feed: c},
-		Routes(Config{
-			State: c.State(), Leader: leader, Term: func() dcos.Term { return 3 }, Gate: gate, ClosedPorts: func() []dcos.NodeID { return w.closed }, ClusterKeys: func() *auth.ClusterKeys { return secrets },
-			Version: client.Version{Version: "0.1.0", Commit: "abc"}, Log: apitest.Quiet(),
-			Providers: &w.clouds, PoolUserData: func(_ state.View, p *dcos.Pool) (string, error) { return "data for " + p.Name, nil },
-		}),
-		marathon.Routes(marathon.Config{State: c.State(), Leader: leader, Log: apitest.Quiet()}).Mount("/service/marathon"))
-	w.server = httptest.NewServer(h)
-	t.Cleanup(w.server.Close)
-	if w.anon, err = client.New(client.Config{URL: w.server.URL}); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(w.anon.Close)
-	w.admin = w.as(t, "admin")
-	return w
-}
-
-func (w *world) as(t *testing.T, user string) *client.Client {
-	t.Helper()
-	u, _ := w.View().User(user)
-	token, err := w.gate.Issue(u)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return w.anon.As(token)
-}
-
-func (w *world) app(t *testing.T, doc string) client.App {
-	t.Helper()
-	a, err := w.admin.CreateApp(t.Context(), []byte(doc))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return a
-}
-
-// end completes all deployments.
-func (w *world) end() {
-	var cmds []state.Command
-	for d := range w.View().Deployments() {
-		for n := d.Step; n <= len(d.Steps); n++ {
-			cmds = append(cmds, state.AdvanceDeployment{ID: d.ID, Step: n})
-		}
-	}
-	for _, c := range cmds {
-		w.Do(c)
-	}
-}
-
 func TestRowsHaveTheirShapes(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
+	w := v1test.NewWorld(t)
 	ctx := t.Context()
-	w.app(t, `{"id":"/web","cmd":"sleep 1","instances":2,"cpus":1,"mem":64}`)
+	w.App(t, `{"id":"/web","cmd":"sleep 1","instances":2,"cpus":1,"mem":64}`)
 	ids := w.Run("/web", "n1")
 	w.Status(ids[1], dcos.TaskFailed)
-	w.app(t, `{"id":"/huge","cmd":"sleep 1","cpus":64}`)
-	w.Do(state.AddTasks{App: "/huge", Version: mustApp(w, "/huge").Version, Count: 1})
+	w.App(t, `{"id":"/huge","cmd":"sleep 1","cpus":64}`)
+	w.Do(state.AddTasks{App: "/huge", Version: v1test.MustApp(w, "/huge").Version, Count: 1})
 
 	show := func(name string, v any, err error) {
 		t.Helper()
@@ -147,28 +70,28 @@ func TestRowsHaveTheirShapes(t *testing.T) {
 		}
 		golden(t, name, v)
 	}
-	nodes, err := w.admin.Nodes(ctx, client.Query{})
+	nodes, err := w.Admin.Nodes(ctx, client.Query{})
 	show("nodes", nodes, err)
-	tasks, err := w.admin.Tasks(ctx, client.Query{Sort: "created", Filter: "app=/web"})
+	tasks, err := w.Admin.Tasks(ctx, client.Query{Sort: "created", Filter: "app=/web"})
 	show("tasks", tasks, err)
-	services, err := w.admin.Services(ctx, client.Query{})
+	services, err := w.Admin.Services(ctx, client.Query{})
 	show("services", services, err)
-	cluster, err := w.admin.Cluster(ctx)
+	cluster, err := w.Admin.Cluster(ctx)
 	show("cluster", cluster, err)
-	why, err := w.admin.Why(ctx, "/huge")
+	why, err := w.Admin.Why(ctx, "/huge")
 	show("why", why, err)
-	events, err := w.admin.Events(ctx, client.Query{})
+	events, err := w.Admin.Events(ctx, client.Query{})
 	show("events", events, err)
-	words, err := w.admin.StateWords(ctx)
+	words, err := w.Admin.StateWords(ctx)
 	show("enums", words, err)
 }
 
 func TestAMasterThatDoesNotFollowIsAProblem(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
+	w := v1test.NewWorld(t)
 	since := dcos.TimeOf(apitest.Start)
 	w.Do(state.PutMaster{Master: dcos.Master{ID: 2, Name: "m2", Peer: "10.0.0.2:7444", API: "10.0.0.2:8443", Voter: true, Level: state.Level, Behind: since}})
-	s, err := w.admin.Cluster(t.Context())
+	s, err := w.Admin.Cluster(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -180,16 +103,16 @@ func TestAMasterThatDoesNotFollowIsAProblem(t *testing.T) {
 		t.Errorf("problems: %q", s.Problems)
 	}
 	w.Do(state.PutMaster{Master: dcos.Master{ID: 2, Name: "m2", Voter: true, Level: state.Level, Behind: since, Low: true}})
-	if s, err = w.admin.Cluster(t.Context()); err != nil || !strings.Contains(s.Masters[1].Problem, "almost full") {
+	if s, err = w.Admin.Cluster(t.Context()); err != nil || !strings.Contains(s.Masters[1].Problem, "almost full") {
 		t.Errorf("with a full disk, which may be the reason: %+v, %v", s.Masters[1], err)
 	}
 }
 
 func TestTheClosedPortOfAnAgentIsNamedAsAProblem(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
-	w.closed = []dcos.NodeID{"gone", "n1"}
-	s, err := w.admin.Cluster(t.Context())
+	w := v1test.NewWorld(t)
+	w.Closed = []dcos.NodeID{"gone", "n1"}
+	s, err := w.Admin.Cluster(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -208,7 +131,7 @@ func TestHealthSaysThatChangesAreRefused(t *testing.T) {
 	var full atomic.Bool
 	c := apitest.New()
 	c.Do(state.PutNode{Node: apitest.Node("n1")})
-	cl := serve(t, Config{
+	cl := v1test.Serve(t, endpoint.Config{
 		State: c.State(), LowDisk: func(dcos.MasterID) bool { return full.Load() },
 		Refuses: func() error {
 			if full.Load() {
@@ -217,8 +140,8 @@ func TestHealthSaysThatChangesAreRefused(t *testing.T) {
 			return nil
 		},
 	})
-	next, _ := listen(t, cl, client.Topics{Names: []string{"cluster"}})
-	until(t, next, "end of the snapshot", func(e client.Event) bool { return e.Op == "ping" })
+	next, _ := v1test.Listen(t, cl, client.Topics{Names: []string{"cluster"}})
+	v1test.Until(t, next, "end of the snapshot", func(e client.Event) bool { return e.Op == "ping" })
 	for _, want := range [][]string{{}, {"changes are refused: free space", "master m1 (10.0.0.1:8443) has a disk that is almost full"}, {}} {
 		full.Store(len(want) > 0)
 		s, err := cl.Cluster(t.Context())
@@ -226,7 +149,7 @@ func TestHealthSaysThatChangesAreRefused(t *testing.T) {
 			t.Errorf("full disks: %v: problems %q, %v", full.Load(), s.Problems, err)
 		}
 		if full.Load() {
-			until(t, next, "an open page is told", func(e client.Event) bool {
+			v1test.Until(t, next, "an open page is told", func(e client.Event) bool {
 				row, err := client.Row[client.ClusterStatus](e)
 				return e.Topic == "cluster" && err == nil && slices.EqualFunc(row.Problems, want, strings.HasPrefix)
 			})
@@ -234,118 +157,35 @@ func TestHealthSaysThatChangesAreRefused(t *testing.T) {
 	}
 }
 
-func TestNoLeaderIsExplainedByWhoAnswers(t *testing.T) {
-	t.Parallel()
-	masters := func(alive ...bool) (out []client.MasterStatus) {
-		for _, a := range alive {
-			out = append(out, client.MasterStatus{Voter: true, Alive: a})
-		}
-		return append(out, client.MasterStatus{Alive: true}) // a learner has no vote
-	}
-	for _, tt := range []struct {
-		masters []client.MasterStatus
-		want    string
-	}{
-		{masters(true, false, false), "1 of 3 masters answer and 2 are needed; start the others again or, if they are lost for good, see docs/ops/lost-quorum.md"},
-		{masters(true, true, false), "2 of 3 masters answer: try again in a few seconds, ask another master"},
-	} {
-		got := problems(&client.ClusterStatus{Masters: tt.masters}, nil, false)
-		if !strings.Contains(got[0], tt.want) {
-			t.Errorf("%q, want %q", got[0], tt.want)
-		}
-	}
-}
-
-func mustApp(w *world, id dcos.AppID) *dcos.App {
-	row, _ := w.View().App(id)
-	return row.App
-}
-
-func TestADrainedNodeSaysHowItsDrainIsEnded(t *testing.T) {
-	t.Parallel()
-	n := apitest.Node("n1")
-	n.Drain = &dcos.Drain{}
-	if got := drainWords(&n, 0, false); !strings.Contains(got, "dcos node drain n1 --undo") {
-		t.Errorf("got %q", got)
-	}
-}
-
-func TestEveryStateHasAWordWithAGlyph(t *testing.T) {
-	t.Parallel()
-	known := map[string]bool{}
-	for _, word := range words {
-		known[word.Of+" "+word.Word] = true
-		if glyphs[word.Severity] == "" || word.Meaning == "" {
-			t.Errorf("%+v has no glyph or no meaning", word)
-		}
-	}
-	for s := dcos.TaskWaiting; s <= dcos.TaskLost; s++ {
-		if !known["task "+taskWord(&dcos.Task{State: s, Goal: dcos.GoalRun})] {
-			t.Errorf("task state %v has no word", s)
-		}
-	}
-	for s := dcos.NodeActive; s <= dcos.NodeLost; s++ {
-		if !known["node "+s.String()] {
-			t.Errorf("node state %v has no word", s)
-		}
-	}
-	for _, tt := range []struct {
-		row       state.AppRow
-		s         client.Service
-		busy      int
-		deploying bool
-		want      string
-	}{
-		{s: client.Service{Instances: 2, Running: 2}, want: "running"},
-		{s: client.Service{Instances: 2, Running: 1}, want: "degraded"},
-		{s: client.Service{Instances: 2, Running: 1}, deploying: true, want: "deploying"},
-		{s: client.Service{Instances: 2, Running: 1, Waiting: 1}, deploying: true, want: "waiting"},
-		{s: client.Service{Instances: 3, Running: 1, Waiting: 1}, busy: 1, deploying: true, want: "deploying"},
-		{row: state.AppRow{Backoff: state.BackoffRow{Failures: 2, Until: 1}}, s: client.Service{Instances: 3, Waiting: 1}, busy: 1, want: "waiting"},
-		{row: state.AppRow{Deleting: true}, s: client.Service{Instances: 2, Running: 2}, want: "deleting"},
-		{row: state.AppRow{App: &dcos.App{Once: true}}, s: client.Service{Instances: 1}, want: "suspended"},
-		{row: state.AppRow{App: &dcos.App{Once: true}}, s: client.Service{Instances: 1}, busy: 1, want: "degraded"},
-		{want: "suspended"},
-	} {
-		if tt.row.App == nil {
-			tt.row.App = &dcos.App{}
-		}
-		got, _ := serviceState(&tt.row, tt.s, tt.busy, 0, tt.deploying, 0)
-		if got != tt.want || !known["service "+got] {
-			t.Errorf("%+v: %q, want %q", tt, got, tt.want)
-		}
-	}
-}
-
 func TestLoginGivesATokenAndACookieThatWritesOnlyFromOurPage(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
+	w := v1test.NewWorld(t)
 	ctx := t.Context()
-	if _, err := w.anon.Login(ctx, "admin", "wrong"); !errors.Is(err, dcos.ErrUnauthenticated) {
+	if _, err := w.Anon.Login(ctx, "admin", "wrong"); !errors.Is(err, dcos.ErrUnauthenticated) {
 		t.Errorf("wrong password: %v", err)
 	}
-	token, err := w.anon.Login(ctx, "admin", password)
+	token, err := w.Anon.Login(ctx, "admin", v1test.Password)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if me, err := w.anon.As(token).Me(ctx); err != nil || me.ID != "admin" {
+	if me, err := w.Anon.As(token).Me(ctx); err != nil || me.ID != "admin" {
 		t.Errorf("me: %+v, %v", me, err)
 	}
-	once := w.gate.LoginLink("admin")
-	if _, err := w.anon.LoginOnce(ctx, once); err != nil {
+	once := w.Gate.LoginLink("admin")
+	if _, err := w.Anon.LoginOnce(ctx, once); err != nil {
 		t.Errorf("login link: %v", err)
 	}
-	if _, err := w.anon.LoginOnce(ctx, once); !errors.Is(err, dcos.ErrUnauthenticated) {
+	if _, err := w.Anon.LoginOnce(ctx, once); !errors.Is(err, dcos.ErrUnauthenticated) {
 		t.Errorf("login link, the second time: %v", err)
 	}
 
-	h := w.server.Config.Handler
-	res := apitest.Do(h, "POST", "/acs/api/v1/auth/login", `{"uid":"admin","password":"`+password+`"}`)
+	h := w.Server.Config.Handler
+	res := apitest.Do(h, "POST", "/acs/api/v1/auth/login", `{"uid":"admin","password":"`+v1test.Password+`"}`)
 	set := res.Result().Cookies()[0]
 	if !set.HttpOnly || set.SameSite != http.SameSiteStrictMode || set.Path != "/" || set.Name != auth.CookieName {
 		t.Errorf("cookie %+v", set)
 	}
-	if res := apitest.Do(h, "POST", "/acs/api/v1/auth/login", `{"uid":"admin","password":"`+password+`"}`, "Origin: null"); res.Code != 200 || len(res.Result().Cookies()) > 0 {
+	if res := apitest.Do(h, "POST", "/acs/api/v1/auth/login", `{"uid":"admin","password":"`+v1test.Password+`"}`, "Origin: null"); res.Code != 200 || len(res.Result().Cookies()) > 0 {
 		t.Errorf("a login from sandboxed content: %d, cookies %v", res.Code, res.Result().Cookies())
 	}
 	cookie := "Cookie: " + set.Name + "=" + set.Value
@@ -375,39 +215,39 @@ func TestLoginGivesATokenAndACookieThatWritesOnlyFromOurPage(t *testing.T) {
 
 func TestNobodyGivesMoreThanTheyHave(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
+	w := v1test.NewWorld(t)
 	ctx := t.Context()
-	reader := w.as(t, "reader")
+	reader := w.As(t, "reader")
 	grant := func(path, action string) []client.Grant {
 		return []client.Grant{{Path: path, Actions: []string{action}}}
 	}
-	if _, err := reader.CreateUser(ctx, client.User{ID: "evil", Password: password, Grants: grant("/", "full")}); !errors.Is(err, dcos.ErrDenied) {
+	if _, err := reader.CreateUser(ctx, client.User{ID: "evil", Password: v1test.Password, Grants: grant("/", "full")}); !errors.Is(err, dcos.ErrDenied) {
 		t.Errorf("full grant by a reader: %v", err)
 	}
-	if err := reader.SetPassword(ctx, "admin", password+"!"); !errors.Is(err, dcos.ErrDenied) {
+	if err := reader.SetPassword(ctx, "admin", v1test.Password+"!"); !errors.Is(err, dcos.ErrDenied) {
 		t.Errorf("the administrator's password by a reader: %v", err)
 	}
 	if err := reader.RemoveUser(ctx, "admin"); !errors.Is(err, dcos.ErrDenied) {
 		t.Errorf("removal of the administrator by a reader: %v", err)
 	}
-	made, err := reader.CreateUser(ctx, client.User{ID: "second", Password: password, Grants: grant("/apps", "read")})
+	made, err := reader.CreateUser(ctx, client.User{ID: "second", Password: v1test.Password, Grants: grant("/apps", "read")})
 	if err != nil || made.ID != "second" || made.Password != "" {
 		t.Errorf("made %+v, %v", made, err)
 	}
-	if _, err := w.admin.CreateUser(ctx, client.User{ID: "second", Password: password}); !errors.Is(err, dcos.ErrConflict) {
+	if _, err := w.Admin.CreateUser(ctx, client.User{ID: "second", Password: v1test.Password}); !errors.Is(err, dcos.ErrConflict) {
 		t.Errorf("the same user again: %v", err)
 	}
-	second := w.as(t, "second")
-	if err := w.admin.SetPassword(ctx, "second", password+"2"); err != nil {
+	second := w.As(t, "second")
+	if err := w.Admin.SetPassword(ctx, "second", v1test.Password+"2"); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := second.Me(ctx); !errors.Is(err, dcos.ErrUnauthenticated) {
 		t.Errorf("a token from before the new password: %v", err)
 	}
-	if err := w.admin.RemoveUser(ctx, "admin"); !errors.Is(err, dcos.ErrConflict) {
+	if err := w.Admin.RemoveUser(ctx, "admin"); !errors.Is(err, dcos.ErrConflict) {
 		t.Errorf("removing oneself: %v", err)
 	}
-	users, err := w.admin.Users(ctx, client.Query{})
+	users, err := w.Admin.Users(ctx, client.Query{})
 	if text := fmt.Sprintf("%+v", users); err != nil || strings.Contains(text, "argon2") || users.Total != 3 {
 		t.Errorf("users %s, %v", text, err)
 	}
@@ -415,79 +255,79 @@ func TestNobodyGivesMoreThanTheyHave(t *testing.T) {
 
 func TestATokenOfARemovedUserStaysVoid(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
+	w := v1test.NewWorld(t)
 	ctx := t.Context()
 	var old *client.Client
 	for range 2 {
-		if _, err := w.admin.CreateUser(ctx, client.User{ID: "ann", Password: password}); err != nil {
+		if _, err := w.Admin.CreateUser(ctx, client.User{ID: "ann", Password: v1test.Password}); err != nil {
 			t.Fatal(err)
 		}
 		if old != nil {
 			break
 		}
-		old = w.as(t, "ann")
-		if err := w.admin.RemoveUser(ctx, "ann"); err != nil {
+		old = w.As(t, "ann")
+		if err := w.Admin.RemoveUser(ctx, "ann"); err != nil {
 			t.Fatal(err)
 		}
 	}
 	if _, err := old.Me(ctx); !errors.Is(err, dcos.ErrUnauthenticated) {
 		t.Errorf("a token of the removed user ann: %v", err)
 	}
-	if _, err := w.as(t, "ann").Me(ctx); err != nil {
+	if _, err := w.As(t, "ann").Me(ctx); err != nil {
 		t.Errorf("a token of the new user ann: %v", err)
 	}
 }
 
 func TestJoinTokensAreShownOnce(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
+	w := v1test.NewWorld(t)
 	ctx := t.Context()
-	token, err := w.admin.CreateToken(ctx, "agent")
+	token, err := w.Admin.CreateToken(ctx, "agent")
 	if err != nil || !strings.HasPrefix(token.Token, token.ID+".") || !strings.Contains(token.Command, "--join 10.0.0.1:7444 --token "+token.Token) {
 		t.Fatalf("%+v, %v", token, err)
 	}
 	if _, err := auth.ParseToken(token.Token); err != nil {
 		t.Error(err)
 	}
-	rows, err := w.admin.Tokens(ctx, client.Query{})
+	rows, err := w.Admin.Tokens(ctx, client.Query{})
 	secret := strings.Split(token.Token, ".")[1]
 	if err != nil || rows.Total != 1 || strings.Contains(fmt.Sprint(rows), secret) {
 		t.Errorf("%v, %v", rows, err)
 	}
-	if _, err := w.admin.CreateToken(ctx, "king"); !errors.Is(err, dcos.ErrInvalid) {
+	if _, err := w.Admin.CreateToken(ctx, "king"); !errors.Is(err, dcos.ErrInvalid) {
 		t.Errorf("role king: %v", err)
 	}
-	if err := w.admin.RemoveToken(ctx, token.ID); err != nil {
+	if err := w.Admin.RemoveToken(ctx, token.ID); err != nil {
 		t.Error(err)
 	}
-	if err := w.admin.RemoveToken(ctx, token.ID); !errors.Is(err, dcos.ErrNotFound) {
+	if err := w.Admin.RemoveToken(ctx, token.ID); !errors.Is(err, dcos.ErrNotFound) {
 		t.Errorf("removed again: %v", err)
 	}
 }
 
 func TestATokenForAMasterTakesEveryRight(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
+	w := v1test.NewWorld(t)
 	ctx := t.Context()
 	grants := []client.Grant{{Path: "/tokens", Actions: []string{"write"}}}
-	if _, err := w.admin.CreateUser(ctx, client.User{ID: "scaler", Password: password, Grants: grants}); err != nil {
+	if _, err := w.Admin.CreateUser(ctx, client.User{ID: "scaler", Password: v1test.Password, Grants: grants}); err != nil {
 		t.Fatal(err)
 	}
-	scaler := w.as(t, "scaler")
+	scaler := w.As(t, "scaler")
 	if _, err := scaler.CreateToken(ctx, "agent"); err != nil {
 		t.Errorf("for an agent: %v", err)
 	}
 	if _, err := scaler.CreateToken(ctx, "master"); !errors.Is(err, dcos.ErrDenied) {
 		t.Errorf("for a master: %v", err)
 	}
-	if _, err := w.admin.CreateToken(ctx, "master"); err != nil {
+	if _, err := w.Admin.CreateToken(ctx, "master"); err != nil {
 		t.Errorf("by the administrator: %v", err)
 	}
 }
 
 func TestJoinTokensAreGoodForADayAndForgottenThen(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
+	w := v1test.NewWorld(t)
 	ctx := t.Context()
 	w.Do(state.PutToken{Token: dcos.JoinToken{ID: "agent-k3x9ab", Role: dcos.RoleAgent, SecretHash: []byte{1}}}, // of version 0.1
 		state.PutToken{Token: dcos.JoinToken{ID: "agent-20200101t0000-k3x9ab", Role: dcos.RoleAgent, SecretHash: []byte{1}}})
@@ -499,7 +339,7 @@ func TestJoinTokensAreGoodForADayAndForgottenThen(t *testing.T) {
 		{client.TokenRequest{Role: "master", LifetimeSeconds: 90, Once: true}, 90 * time.Second},
 	} {
 		before := w.Now()
-		token, err := w.admin.NewToken(ctx, tt.ask)
+		token, err := w.Admin.NewToken(ctx, tt.ask)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -509,11 +349,11 @@ func TestJoinTokensAreGoodForADayAndForgottenThen(t *testing.T) {
 		}
 	}
 	for _, life := range []float64{-1, 1e12} {
-		if _, err := w.admin.NewToken(ctx, client.TokenRequest{Role: "agent", LifetimeSeconds: life}); !errors.Is(err, dcos.ErrInvalid) {
+		if _, err := w.Admin.NewToken(ctx, client.TokenRequest{Role: "agent", LifetimeSeconds: life}); !errors.Is(err, dcos.ErrInvalid) {
 			t.Errorf("a lifetime of %v s: %v", life, err)
 		}
 	}
-	all, err := w.admin.Tokens(ctx, client.Query{})
+	all, err := w.Admin.Tokens(ctx, client.Query{})
 	if err != nil || len(all.Items) != 3 || all.Items[2].ID != "agent-k3x9ab" && all.Items[1].ID != "agent-k3x9ab" {
 		t.Errorf("%v, tokens %+v; want the two new ones and the one of version 0.1, which does not expire", err, all.Items)
 	}
@@ -521,15 +361,15 @@ func TestJoinTokensAreGoodForADayAndForgottenThen(t *testing.T) {
 
 // Not parallel, because AllocsPerRun counts the allocations of the whole process.
 func TestAPageOfTasksCostsItsOwnRows(t *testing.T) {
-	w := newWorld(t)
-	w.app(t, `{"id":"/web","cmd":"sleep 1","instances":10000}`)
-	w.Do(state.AddTasks{App: "/web", Version: mustApp(w, "/web").Version, Count: 10000})
-	first, err := w.admin.Tasks(t.Context(), client.Query{Limit: 1})
+	w := v1test.NewWorld(t)
+	w.App(t, `{"id":"/web","cmd":"sleep 1","instances":10000}`)
+	w.Do(state.AddTasks{App: "/web", Version: v1test.MustApp(w, "/web").Version, Count: 10000})
+	first, err := w.Admin.Tasks(t.Context(), client.Query{Limit: 1})
 	if err != nil || first.Total != 10000 || len(first.Items) != 1 || first.Items[0].App != "/web" {
 		t.Fatalf("%+v, %v", first, err)
 	}
 	var next client.List[client.Task]
-	made := testing.AllocsPerRun(5, func() { next, err = w.admin.Tasks(t.Context(), client.Query{Limit: 1, Cursor: first.Cursor}) })
+	made := testing.AllocsPerRun(5, func() { next, err = w.Admin.Tasks(t.Context(), client.Query{Limit: 1, Cursor: first.Cursor}) })
 	if err != nil || len(next.Items) != 1 || next.Items[0].ID <= first.Items[0].ID {
 		t.Errorf("after %s: %+v, %v", first.Cursor, next.Items, err)
 	}
@@ -540,28 +380,28 @@ func TestAPageOfTasksCostsItsOwnRows(t *testing.T) {
 
 func TestATaskIsKilledOnce(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
-	w.app(t, `{"id":"/web","cmd":"sleep 1"}`)
+	w := v1test.NewWorld(t)
+	w.App(t, `{"id":"/web","cmd":"sleep 1"}`)
 	id := string(w.Run("/web", "n1")[0])
-	k, err := w.admin.KillTask(t.Context(), id)
+	k, err := w.Admin.KillTask(t.Context(), id)
 	if err != nil || k.State != "stopping" || k.Goal != "stop" || k.Message != "killed by admin" {
 		t.Errorf("%+v, %v", k, err)
 	}
 	w.Status(dcos.TaskID(id), dcos.TaskKilled)
-	if _, err := w.admin.KillTask(t.Context(), id); !errors.Is(err, dcos.ErrConflict) {
+	if _, err := w.Admin.KillTask(t.Context(), id); !errors.Is(err, dcos.ErrConflict) {
 		t.Errorf("an ended task: %v", err)
 	}
-	if _, err := w.admin.KillTask(t.Context(), "nope"); !errors.Is(err, dcos.ErrNotFound) {
+	if _, err := w.Admin.KillTask(t.Context(), "nope"); !errors.Is(err, dcos.ErrNotFound) {
 		t.Errorf("an unknown task: %v", err)
 	}
 }
 
 func TestBadInputChangesNothing(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
-	h, before := w.server.Config.Handler, w.View().Index()
+	w := v1test.NewWorld(t)
+	h, before := w.Server.Config.Handler, w.View().Index()
 	u, _ := w.View().User("admin")
-	token, err := w.gate.Issue(u)
+	token, err := w.Gate.Issue(u)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -573,9 +413,9 @@ func TestBadInputChangesNothing(t *testing.T) {
 		{"POST", "/dcos/v1/users", `{"id":"x","password":"p","grant":[]}`, 422, "grant"},
 		{"POST", "/dcos/v1/users", `{"id":7}`, 422, "id: got a number, expected text"},
 		{"POST", "/dcos/v1/users", `{"id":"x"`, 422, "JSON"},
-		{"POST", "/dcos/v1/users", `{"id":"../x","password":"` + password + `"}`, 422, "user id"},
+		{"POST", "/dcos/v1/users", `{"id":"../x","password":"` + v1test.Password + `"}`, 422, "user id"},
 		{"POST", "/dcos/v1/users", `{"id":"x","password":"short"}`, 422, "password"},
-		{"POST", "/dcos/v1/users", `{"id":"x","password":"` + password + `","grants":[{"path":"x","actions":["fly"]}]}`, 422, "grant on"},
+		{"POST", "/dcos/v1/users", `{"id":"x","password":"` + v1test.Password + `","grants":[{"path":"x","actions":["fly"]}]}`, 422, "grant on"},
 		{"POST", "/dcos/v1/users", strings.Repeat("x", api.MaxBody+1), 413, "too_large"},
 		{"POST", "/dcos/v1/tokens", `{"role":1e309}`, 422, "role"},
 		{"POST", "/acs/api/v1/auth/login", `[]`, 422, `"description":"`},
@@ -601,24 +441,24 @@ func TestBadInputChangesNothing(t *testing.T) {
 
 func TestWaitingForADeploymentEndsWithIt(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
+	w := v1test.NewWorld(t)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	a := w.app(t, `{"id":"/web","cmd":"sleep 1"}`)
+	a := w.App(t, `{"id":"/web","cmd":"sleep 1"}`)
 	id := (*a.Deployments)[0].ID
 	steps := make(chan int, 16)
 	done := make(chan error, 1)
 	go func() {
-		done <- w.admin.WaitDeployment(ctx, id, func(d client.DeploymentInfo) { steps <- d.CurrentStep })
+		done <- w.Admin.WaitDeployment(ctx, id, func(d client.DeploymentInfo) { steps <- d.CurrentStep })
 	}()
 	if n := <-steps; n != 1 {
 		t.Errorf("first step %d, want 1", n)
 	}
-	w.end()
+	w.End()
 	if err := <-done; err != nil {
 		t.Error(err)
 	}
-	if err := w.admin.WaitDeployment(ctx, id, nil); err != nil {
+	if err := w.Admin.WaitDeployment(ctx, id, nil); err != nil {
 		t.Errorf("one that has ended: %v", err)
 	}
 }
