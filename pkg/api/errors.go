@@ -123,7 +123,9 @@ func Fields(e *dcos.InvalidFields) []client.FieldErrors {
 		if !seen {
 			i = len(out)
 			at[f.Path] = i
-			out = append(out, client.FieldErrors{Path: f.Path})
+			out = append(out, client.FieldErrors{Path: f.Path, Kind: f.Kind})
+		} else if out[i].Kind != f.Kind {
+			out[i].Kind = ""
 		}
 		if f.Code != "" {
 			out[i].Errors = append(out[i].Errors, f.Code)

@@ -68,6 +68,7 @@ type (
 		// Pointer is the JSON pointer of the field; "" stands for the whole document.
 		Pointer string `json:"pointer,omitempty"`
 		Text    string `json:"text"`
+		Kind    string `json:"kind,omitempty"` // as in FieldErrors
 	}
 	// Difference tells what happens to one thing.
 	Difference struct {
@@ -127,7 +128,7 @@ func (c *Client) apply(ctx context.Context, a Apply, q url.Values) (Applied, err
 	err := c.do(ctx, call{method: http.MethodPost, path: "/dcos/v1/apply", query: q, body: a}, &out)
 	if refusal := new(Error); errors.As(err, &refusal) {
 		for _, f := range refusal.Fields {
-			r := Remark{Document: -1}
+			r := Remark{Document: -1, Kind: f.Kind}
 			if rest, ok := strings.CutPrefix(f.Path, "/documents/"); ok {
 				number, _, _ := strings.Cut(rest, "/")
 				if n, err := strconv.Atoi(number); err == nil && n >= 0 && n < len(a.Documents) {

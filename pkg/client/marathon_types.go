@@ -343,5 +343,7 @@ type (
 	FieldErrors struct {
 		Path   string   `json:"path"`
 		Errors []string `json:"errors"`
+		// Kind is set if all errors have reasons of the same kind: undefined or cycle.
+		Kind string `json:"kind,omitempty"`
 	}
 )

@@ -232,6 +232,8 @@ type (
 		Task      string   `json:"task,omitempty"`      // its log may tell more
 		Act       string   `json:"act,omitempty"`       // what helps
 		Command   string   `json:"command,omitempty"`   // a command that does it or tells more
+		// Reason is the kind of the reason, where problems of one kind can have several.
+		Reason string `json:"reason,omitempty"`
 		// SilencedUntil is set while the problem causes no alerts.
 		SilencedUntil string `json:"silencedUntil,omitempty"`
 	}
@@ -247,6 +249,16 @@ type (
 		Version string `json:"version,omitempty"`
 		Level   uint64 `json:"featureLevel,omitempty"` // highest level that it supports
 		Problem string `json:"problem,omitempty"`      // what is wrong with it and where to look
+		Reason  Reason `json:"reason,omitzero"`        // the parts of Problem
+	}
+	// Reason says why something is not as it should be. Programs go by Kind, whose values are in
+	// docs/reference/states.md; the words may change.
+	Reason struct {
+		Kind     string `json:"kind"`
+		Subject  string `json:"subject,omitempty"` // the id of what it is about
+		What     string `json:"what"`
+		Evidence string `json:"evidence,omitempty"`
+		Cure     string `json:"cure,omitempty"`
 	}
 	// Why explains why an app is not running.
 	Why struct {
@@ -259,6 +271,8 @@ type (
 		Suggest   []string     `json:"suggest"` // changes that would let it run, smallest first
 		RetryAt   string       `json:"retryAt,omitempty"`
 		LastError *TaskFailure `json:"lastError,omitempty"`
+		// Reasons has what holds instances back, for programs. Those furthest from running come first.
+		Reasons []Reason `json:"reasons,omitempty"`
 		// Kind is "job", "run" or "framework" if App names one of those.
 		Kind string `json:"kind,omitempty"`
 		// Traffic says what keeps requests from the app, and which tasks wait for their clients.

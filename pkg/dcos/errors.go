@@ -53,6 +53,7 @@ type FieldError struct {
 	Path string // like "/upgradeStrategy/minimumHealthCapacity" or "/constraints(0)"
 	Rule string // the message for users
 	Code string // Marathon's code, like "error.path.missing"; "" if it has none
+	Kind string // that of its reason, for programs; "" if it has none
 }
 
 // InvalidFields is an error that names the invalid fields of a request. It

@@ -48,3 +48,23 @@ var Kinds = []string{
 	Backup, Certificate, NodeNetwork, NotReady, RunFailing, JobStuck, Framework, Reboot, Snapshots, Keys, SignOn, TokenExpiry,
 	PortsClosed, Receiver, UpgradeUnfinished,
 }
+
+// The kinds of reasons for a problem of the kind Master.
+const (
+	NotAnswering = "not-answering"
+	LowDisk      = "low-disk"
+	Behind       = "behind"
+)
+
+// The kinds of reasons for which a definition is refused.
+const (
+	Undefined = "undefined" // it names something that does not exist
+	Cycle     = "cycle"
+)
+
+// The kinds of reasons for which a service waits in the queue, beside NoRoom.
+const (
+	Queued = "queued" // behind another
+	Paused = "paused"
+	Quota  = "quota"
+)

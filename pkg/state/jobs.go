@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/problem"
 )
 
 // TableJobs holds the jobs (dcos.Job), TableJobStatuses a dcos.JobStatus for each of them.
@@ -166,11 +167,13 @@ func (v View) checkDependencies(j *dcos.Job) error {
 			}
 			neededBy[id] = next[0].ID
 			if id == j.ID {
-				return fmt.Errorf("%w: job %s would depend on itself: %s", dcos.ErrInvalid, j.ID, cycleOf(id, neededBy))
+				return problem.Reason{Kind: problem.Cycle, What: fmt.Sprintf("job %s would depend on itself", j.ID), Evidence: cycleOf(id, neededBy)}.Invalid()
 			}
 			parent, ok := v.Job(id)
 			if !ok {
-				return fmt.Errorf("%w: job %s depends on job %.512s, which does not exist: create that first", dcos.ErrInvalid, j.ID, id)
+				return problem.Reason{
+					Kind: problem.Undefined, Subject: string(id), What: fmt.Sprintf("job %s depends on job %.512s, which does not exist", j.ID, id), Cure: "create that first",
+				}.Invalid()
 			}
 			next = append(next, parent)
 		}

@@ -18,6 +18,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/catalog"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/workloads/service"
+	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -140,7 +141,10 @@ func namedOption(r *request, v state.View, option string, id dcos.SecretID) ([]b
 	}
 	row, ok := v.Secret(id)
 	if !ok {
-		return nil, fmt.Errorf("%w: option %s names the secret %s, which does not exist: set it with `dcos secret set %[3]s`", dcos.ErrInvalid, option, id)
+		return nil, problem.Reason{
+			Kind: problem.Undefined, Subject: string(id), What: fmt.Sprintf("option %s names the secret %s, which does not exist", option, id),
+			Cure: fmt.Sprintf("set it with `dcos secret set %s`", id),
+		}.Invalid()
 	}
 	return row.AsOption(), nil
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/manifest"
 	"github.com/dcos-go/dcos/pkg/manifest/compose"
+	"github.com/dcos-go/dcos/pkg/problem"
 )
 
 // applying is one use of `dcos apply` or `dcos diff`.
@@ -127,9 +128,7 @@ func (a *applying) diff(ctx context.Context, api *client.Client, args []string) 
 		// The other files may have problems too. What they refer to may be in those that cannot be read.
 		a.request.Prune = false
 		answer, _ = api.Diff(ctx, a.request)
-		answer.Problems = slices.DeleteFunc(answer.Problems, func(r client.Remark) bool {
-			return strings.Contains(r.Text, " refers to ") || strings.Contains(r.Text, " does not exist")
-		})
+		answer.Problems = slices.DeleteFunc(answer.Problems, func(r client.Remark) bool { return r.Kind == problem.Undefined })
 		return answer, a.refused(&client.Applied{Problems: answer.Problems}, nil)
 	}
 	answer, err := api.Diff(ctx, a.request)

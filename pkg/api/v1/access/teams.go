@@ -69,7 +69,7 @@ func teamRow(v state.View, who auth.Principal, t *dcos.Team, members []string) c
 		out.Members, out.Grants = append(out.Members, members...), grantRows(v.TeamUsers(t).Grants)
 	}
 	if auth.Allow(who, endpoint.Need(auth.AppsPath, auth.ActionRead).On(t.Group())) == nil {
-		out.Outside = outsideWalls(v, t.Group())
+		out.Outside = notIsolated(v, t.Group())
 	}
 	return out
 }
@@ -81,8 +81,8 @@ func teamQuota(v state.View, name string) dcos.Quota {
 	return dcos.Quota{}
 }
 
-// outsideWalls returns what lies in a group and reaches the machines.
-func outsideWalls(v state.View, group dcos.AppID) (ids []string) {
+// notIsolated returns what lies in a group and reaches the machines.
+func notIsolated(v state.View, group dcos.AppID) (ids []string) {
 	v = v.Within(dcos.NewScope(group))
 	for row := range v.Apps() {
 		if a := row.App; !a.Isolated && !row.Deleting {
@@ -119,8 +119,8 @@ func (s *server) createTeam(w http.ResponseWriter, r *http.Request) error {
 	if err := cmp.Or(dcos.CheckTeamName(in.Name), badLimit, badGrant, auth.MayGrant(api.PrincipalOf(r.Context()), users.Grant)); err != nil {
 		return err
 	}
-	if ids := outsideWalls(v, group); len(ids) > 0 {
-		api.Warn(w, fmt.Sprintf("what is in %s already stays outside the team's walls until it is moved to the team's network: %.300s", group, strings.Join(ids, ", ")))
+	if ids := notIsolated(v, group); len(ids) > 0 {
+		api.Warn(w, fmt.Sprintf("what is already in %s is not isolated until it is moved to the team's network: %.300s", group, strings.Join(ids, ", ")))
 	}
 	for row := range v.Apps() {
 		if !row.App.ID.Within(group) && slices.Contains(row.App.Overlay.Names(), in.Name) {
@@ -128,13 +128,8 @@ func (s *server) createTeam(w http.ResponseWriter, r *http.Request) error {
 			break
 		}
 	}
-	would := fmt.Sprintf("create team %s with the group %s, its role and network, %s and %s", in.Name, group, quotaWords(quota), endpoint.Count(len(in.Members), "member"))
+	would := fmt.Sprintf("create team %s with the group %s, its role and network, %s and %s", in.Name, group, scheduling.LimitWords(quota), endpoint.Count(len(in.Members), "member"))
 	return s.Change(w, r, would, state.CreateTeam{Users: users, Quota: quota, Force: in.Force})
-}
-
-func quotaWords(q dcos.Quota) string {
-	_, limit, _ := strings.Cut(scheduling.SettingWords(0, q), " and ")
-	return limit
 }
 
 // managedTeam returns the team that a request names, if the caller holds all of its grants.
@@ -175,7 +170,7 @@ func (s *server) updateTeam(w http.ResponseWriter, r *http.Request) error {
 			return err
 		}
 		cmds = append(cmds, state.PutQuota{Role: dcos.RoleID(t.Name), Quota: quota, Force: in.Force})
-		would = append(would, fmt.Sprintf("give team %s %s", t.Name, quotaWords(quota)))
+		would = append(would, fmt.Sprintf("give team %s %s", t.Name, scheduling.LimitWords(quota)))
 	}
 	if len(cmds) == 0 {
 		return fmt.Errorf("%w: team %s: nothing to change: give a limit, members or grants", dcos.ErrInvalid, t.Name)

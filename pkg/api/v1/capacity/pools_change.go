@@ -185,7 +185,7 @@ func (c *poolChange) limitedBy(after state.View, p *dcos.Pool) {
 	above := func(l dcos.SpendLimit) bool {
 		return l.Hour > 0 && least > l.Hour || l.Month > 0 && least/1000*cost.HoursPerMonth > l.Month/1000
 	}
-	switch lack, _ := LackOfMoney(after, p, c.now); {
+	switch lack := LackOfMoney(after, p, c.now).String(); {
 	case lack != "" && after.Machines(p.Name) == 0:
 		c.warn("pool %s: %s", p.Name, lack)
 	case above(p.Limit) || above(all):
@@ -262,7 +262,7 @@ func (s *server) returnMachine(w http.ResponseWriter, r *http.Request) error {
 		}
 		c.commands = append(c.commands, state.LeaveRental{ID: m.ID, Why: why})
 		c.say("drain and return", "draining and returning", "%s of pool %s; `dcos node drain %s --undo` keeps it", c.load(m), p.Name, m.Node)
-		if lack, _ := LackOfMoney(c.v, p, c.now); lack != "" || c.v.Machines(p.Name) >= int(scheduler.PoolBounds(p, c.now).Max) {
+		if lack := LackOfMoney(c.v, p, c.now).String(); lack != "" || c.v.Machines(p.Name) >= int(scheduler.PoolBounds(p, c.now).Max) {
 			c.warn("pool %s can start no other machine before this one is gone; if the work fits nowhere else, `dcos node drain %s --deadline 1m` stops it", p.Name, m.Node)
 		}
 		return nil

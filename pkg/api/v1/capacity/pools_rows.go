@@ -17,6 +17,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/master/capacity/cost"
 	"github.com/dcos-go/dcos/pkg/master/capacity/scaledown"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/scheduler"
+	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -132,7 +133,7 @@ func (rows *poolRows) state(p *dcos.Pool, row *client.Pool) (word, why string) {
 	if len(row.Troubles) > 0 {
 		trouble = row.Troubles[len(row.Troubles)-1].Text
 	}
-	switch lack, _ := LackOfMoney(rows.v, p, rows.now); {
+	switch lack := LackOfMoney(rows.v, p, rows.now).String(); {
 	case p.Removing && trouble != "":
 		return client.PoolRemoving, "it cannot be removed yet: " + trouble
 	case p.Removing && all == 0:
@@ -155,22 +156,24 @@ func (rows *poolRows) state(p *dcos.Pool, row *client.Pool) (word, why string) {
 	return client.PoolSteady, "it has " + endpoint.Count(all, "machine") + ", and returns those that are not needed"
 }
 
-// LackOfMoney says which limit allows no further machine of a pool, or returns "". monthly tells
-// whether it is that of the month.
-func LackOfMoney(v state.View, p *dcos.Pool, now dcos.Time) (why string, monthly bool) {
+// LackOfMoney says which limit allows no further machine of a pool, or returns the zero value. Its
+// subject is the pool or state.AllPools, and only the limit of the month has the kind PoolLimit.
+func LackOfMoney(v state.View, p *dcos.Pool, now dcos.Time) (why problem.Reason) {
 	for _, of := range []string{p.Name, state.AllPools} {
 		purse := v.Purse(of, now)
 		month := purse
 		month.Limit.Hour = 0
 		switch {
 		case month.Room() < cheapest(p):
-			return fmt.Sprintf("%s of %s a month leaves no money for another machine: %.2f is spent",
-				LimitOfWords(of), moneyWords(v, purse.Limit.Month), poolfile.Money(purse.Spent)), true
+			return problem.Reason{
+				Kind: problem.PoolLimit, Subject: of, Evidence: fmt.Sprintf("%.2f is spent", poolfile.Money(purse.Spent)),
+				What: fmt.Sprintf("%s of %s a month leaves no money for another machine", limitOfWords(of), moneyWords(v, purse.Limit.Month)),
+			}
 		case purse.Room() < cheapest(p):
-			why = fmt.Sprintf("%s of %s an hour leaves no money for another machine", LimitOfWords(of), moneyWords(v, purse.Limit.Hour))
+			why.Subject, why.What = of, fmt.Sprintf("%s of %s an hour leaves no money for another machine", limitOfWords(of), moneyWords(v, purse.Limit.Hour))
 		}
 	}
-	return why, false
+	return why
 }
 
 // cheapest returns the lowest price of an hour in a pool.
@@ -178,8 +181,8 @@ func cheapest(p *dcos.Pool) int64 {
 	return slices.MinFunc(p.Types, func(a, b dcos.MachineType) int { return cmp.Compare(a.Hourly, b.Hourly) }).Hourly
 }
 
-// LimitOfWords names the spending limit of a pool, or of the cluster for "".
-func LimitOfWords(pool string) string {
+// limitOfWords names the spending limit of a pool, or of the cluster for "".
+func limitOfWords(pool string) string {
 	if pool == state.AllPools {
 		return "the limit for all pools"
 	}

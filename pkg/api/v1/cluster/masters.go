@@ -8,6 +8,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/api/v1/endpoint"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -21,9 +22,6 @@ func (s *server) masters(w http.ResponseWriter, r *http.Request) error {
 // MasterID returns a master's id as the API writes it.
 func MasterID(id dcos.MasterID) string { return fmt.Sprintf("%016x", uint64(id)) }
 
-// DiskAlmostFull is one of the problems in a master's row.
-const DiskAlmostFull = "has a disk that is almost full"
-
 // MasterRow shows a master as this one sees it.
 func MasterRow(s *endpoint.Server, _ state.View, m *dcos.Master) client.MasterStatus {
 	leads := m.ID == s.Leader()
@@ -31,13 +29,19 @@ func MasterRow(s *endpoint.Server, _ state.View, m *dcos.Master) client.MasterSt
 		ID: MasterID(m.ID), Name: m.Name, API: m.API, Peer: m.Peer, Voter: m.Voter,
 		Leader: leads, Alive: leads || s.Alive(m.ID), Version: m.Version, Level: m.Level,
 	}
+	why := problem.Reason{Subject: row.ID}
 	switch {
 	case !row.Alive:
-		row.Problem = "does not answer"
+		why.Kind, why.What = problem.NotAnswering, "does not answer"
 	case m.Low || s.LowDisk(m.ID):
-		row.Problem = DiskAlmostFull + ", with less than disk_reserve_mb left: free space there; changes are refused once this is so on a majority of the masters"
+		why.Kind, why.What = problem.LowDisk, "has a disk that is almost full, with less than disk_reserve_mb left"
+		why.Cure = "free space there; changes are refused once this is so on a majority of the masters"
 	case m.Behind != 0:
-		row.Problem = fmt.Sprintf("has not followed the log since %s: check that the other masters reach %s, then check its disk and its log (journalctl -u dcos)", m.Behind, m.Peer)
+		why.Kind, why.What = problem.Behind, "has not followed the log since "+m.Behind.String()
+		why.Cure = fmt.Sprintf("check that the other masters reach %s, then check its disk and its log (journalctl -u dcos)", m.Peer)
+	default:
+		return row
 	}
+	row.Problem, row.Reason = why.String(), client.Reason(why)
 	return row
 }

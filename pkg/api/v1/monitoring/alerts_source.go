@@ -67,8 +67,8 @@ func forAlert(v state.View, row *client.Attention, now dcos.Time, forTeam bool) 
 	case problem.PlanFailed, problem.PlanWaits, problem.MoveWaits, problem.Backup: // one service can have several
 		p.Topic += row.Title
 	case problem.Master: // one with a full disk may die too
-		if strings.Contains(row.Title, cluster.DiskAlmostFull) {
-			p.Topic += cluster.DiskAlmostFull
+		if row.Reason == problem.LowDisk {
+			p.Topic += "has a disk that is almost full" // the books of receivers store these words
 		}
 	}
 	var names []string

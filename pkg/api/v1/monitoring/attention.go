@@ -220,12 +220,9 @@ func masterAttention(c *client.ClusterStatus, refused error) []client.Attention 
 		out = append(out, client.Attention{Severity: severity, Kind: kind, Title: title, Cause: cause, Of: "cluster", IDs: []string{}, Act: act, Command: command})
 	}
 	if c.Leader == "" {
-		_, act, _ := strings.Cut(noLeader(c.Masters), ": ")
-		cause := "Running tasks continue, but changes have to wait."
-		if answer, rest, ok := strings.Cut(act, "; "); ok {
-			cause, act = endpoint.Sentence(answer)+" "+cause, rest
-		}
-		add("bad", problem.NoLeader, "The cluster has no leader", cause, endpoint.Sentence(act), "dcos cluster status")
+		why := noLeader(c.Masters)
+		cause := strings.TrimSpace(endpoint.Sentence(why.Evidence) + " Running tasks continue, but changes have to wait.")
+		add("bad", problem.NoLeader, "The cluster has no leader", cause, endpoint.Sentence(why.Cure), "dcos cluster status")
 	} else if refused != nil {
 		add("bad", problem.ChangesRefused, "Changes are refused", endpoint.Sentence(strings.TrimPrefix(refused.Error(), dcos.ErrUnavailable.Error()+": ")), "", "dcos cluster status")
 	}
@@ -233,12 +230,10 @@ func masterAttention(c *client.ClusterStatus, refused error) []client.Attention 
 		if m.Problem == "" {
 			continue
 		}
-		title, act, ok := strings.Cut(m.Problem, ": ")
-		if !ok {
-			act = "check that its machine is on, reaches the other masters, and runs dcos (`systemctl status dcos`)"
-		}
+		act := cmp.Or(m.Reason.Cure, "check that its machine is on, reaches the other masters, and runs dcos (`systemctl status dcos`)")
 		out = append(out, client.Attention{
-			Severity: "bad", Kind: problem.Master, Title: "Master " + m.Name + " " + title, Of: "master", Count: 1, IDs: []string{m.ID}, Act: endpoint.Sentence(act), Command: "dcos doctor",
+			Severity: "bad", Kind: problem.Master, Reason: m.Reason.Kind, Title: "Master " + m.Name + " " + m.Reason.What,
+			Of: "master", Count: 1, IDs: []string{m.ID}, Act: endpoint.Sentence(act), Command: "dcos doctor",
 		})
 	}
 	if canRaiseLevel(c) {

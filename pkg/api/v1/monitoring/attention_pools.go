@@ -67,10 +67,10 @@ func poolAttention(v state.View, now dcos.Time) (out []client.Attention) {
 		for _, troubles := range alike {
 			out = append(out, troubleRow(row, troubles, now))
 		}
-		if why, monthly := capacity.LackOfMoney(v, p, now); monthly && !p.Removing {
+		if why := capacity.LackOfMoney(v, p, now); why.Kind == problem.PoolLimit && !p.Removing {
 			out = append(out, moneyRow(row, v, why, now))
 		} else if held := capacity.HoldingData(v, p.Name); len(held) > 0 && v.Purse(p.Name, now).Excess()+v.Purse(state.AllPools, now).Excess() > 0 {
-			row.Kind, row.Title, row.Cause, row.Act = problem.PoolLimit, "Pool "+p.Name+" is over the hourly limit", endpoint.Sentence(why), heldWords(held)
+			row.Kind, row.Title, row.Cause, row.Act = problem.PoolLimit, "Pool "+p.Name+" is over the hourly limit", endpoint.Sentence(why.String()), heldWords(held)
 			out = append(out, row)
 		}
 	}
@@ -99,11 +99,11 @@ func troubleRow(row client.Attention, troubles []dcos.Trouble, now dcos.Time) cl
 	return row
 }
 
-func moneyRow(row client.Attention, v state.View, why string, now dcos.Time) client.Attention {
+func moneyRow(row client.Attention, v state.View, why problem.Reason, now dcos.Time) client.Attention {
 	name := row.IDs[0]
-	row.Kind, row.Title, row.Cause = problem.PoolLimit, "Pool "+name+" has reached its monthly limit", endpoint.Sentence(why)
+	row.Kind, row.Title, row.Cause = problem.PoolLimit, "Pool "+name+" has reached its monthly limit", endpoint.Sentence(why.String())
 	row.Act, row.Command = "Raise the limit, or wait for the next month. Machines are returned before the limit is exceeded.", "dcos pool limit"
-	if strings.HasPrefix(why, capacity.LimitOfWords(name)) {
+	if why.Subject == name {
 		row.Command += " " + name
 	}
 	over := func(p dcos.Purse) bool { return p.Limit.Month > 0 && p.Spent >= p.Limit.Month }

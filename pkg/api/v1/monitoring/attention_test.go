@@ -172,7 +172,7 @@ func TestProblemsOfOneKindBeyondALimitShareARow(t *testing.T) {
 
 func TestProblemsOfMastersSayWhatHelps(t *testing.T) {
 	t.Parallel()
-	c := client.ClusterStatus{Masters: []client.MasterStatus{{Name: "m1", Voter: true, Alive: true}, {Name: "m2", Voter: true, Problem: "does not answer"}, {Name: "m3", Voter: true, Problem: "has a full disk: free space there"}}}
+	c := client.ClusterStatus{Masters: []client.MasterStatus{{Name: "m1", Voter: true, Alive: true}, {Name: "m2", Voter: true, Problem: "does not answer", Reason: client.Reason{What: "does not answer"}}, {Name: "m3", Voter: true, Problem: "has a full disk: free space there"}}}
 	rows := masterAttention(&c, nil)
 	if len(rows) != 3 || rows[0].Kind != problem.NoLeader || !strings.Contains(rows[0].Act, "tart the others again") {
 		t.Fatalf("%+v", rows)

@@ -17,6 +17,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/monitoring/waits"
+	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -222,7 +223,7 @@ func canRaiseLevel(c *client.ClusterStatus) bool {
 
 // noLeader returns what to do without a leader. That depends on how many masters
 // answer this one.
-func noLeader(masters []client.MasterStatus) string {
+func noLeader(masters []client.MasterStatus) problem.Reason {
 	voters, alive := 0, 0
 	for _, m := range masters {
 		if m.Voter {
@@ -233,9 +234,15 @@ func noLeader(masters []client.MasterStatus) string {
 		}
 	}
 	if majority := voters/2 + 1; alive < majority {
-		return fmt.Sprintf("no master leads, changes are refused: %d of %d masters answer and %d are needed; start the others again or, if they are lost for good, see docs/ops/lost-quorum.md (dcos master recover)", alive, voters, majority)
+		return problem.Reason{
+			Kind: problem.NoLeader, What: "no master leads, changes are refused", Evidence: fmt.Sprintf("%d of %d masters answer and %d are needed", alive, voters, majority),
+			Cure: "start the others again or, if they are lost for good, see docs/ops/lost-quorum.md (dcos master recover)",
+		}
 	}
-	return fmt.Sprintf("this master knows no leader, though %d of %d masters answer: try again in a few seconds, ask another master, and check that they reach each other's peer ports", alive, voters)
+	return problem.Reason{
+		Kind: problem.NoLeader, What: fmt.Sprintf("this master knows no leader, though %d of %d masters answer", alive, voters),
+		Cure: "try again in a few seconds, ask another master, and check that they reach each other's peer ports",
+	}
 }
 
 // problems returns what an operator should look at, worst first. refused is the
@@ -243,7 +250,7 @@ func noLeader(masters []client.MasterStatus) string {
 func problems(c *client.ClusterStatus, refused error, pools bool) []string {
 	out := []string{}
 	if c.Leader == "" {
-		out = append(out, noLeader(c.Masters))
+		out = append(out, noLeader(c.Masters).String())
 	} else if refused != nil {
 		out = append(out, "changes are refused: "+strings.TrimPrefix(refused.Error(), dcos.ErrUnavailable.Error()+": "))
 	}

@@ -101,7 +101,7 @@ func TestEveryStatusOfTasksAndNodesIsAWordForUsers(t *testing.T) {
 
 func TestThePageOfStatesHasEveryWordForUsersAndEveryKindOfProblem(t *testing.T) {
 	t.Parallel()
-	text, err := os.ReadFile("../../../docs/reference/states.md")
+	text, err := os.ReadFile("../../../../docs/reference/states.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -57,12 +57,17 @@ func roleRow(s *share.Standing, named bool) client.Role {
 	return out
 }
 
-// SettingWords describes a weight, in thousandths, and a quota.
-func SettingWords(weight uint32, q dcos.Quota) string {
-	guarantee, limit := "no guarantee", "no limit"
+// settingWords describes a weight, in thousandths, and a quota.
+func settingWords(weight uint32, q dcos.Quota) string {
+	guarantee := "no guarantee"
 	if !q.Guarantee.IsZero() {
 		guarantee = "a guarantee of " + q.Guarantee.String()
 	}
+	return fmt.Sprintf("weight %s, %s and %s", resource.Scalar(cmp.Or(weight, 1000)), guarantee, LimitWords(q))
+}
+
+// LimitWords describes the limit of a quota.
+func LimitWords(q dcos.Quota) string {
 	var limits []string
 	for i, most := range limitAmounts(q.Limit) {
 		if most != nil {
@@ -70,9 +75,9 @@ func SettingWords(weight uint32, q dcos.Quota) string {
 		}
 	}
 	if len(limits) > 0 {
-		limit = "a limit of " + strings.Join(limits, "; ")
+		return "a limit of " + strings.Join(limits, "; ")
 	}
-	return fmt.Sprintf("weight %s, %s and %s", resource.Scalar(cmp.Or(weight, 1000)), guarantee, limit)
+	return "no limit"
 }
 
 // LimitOf shows one limit of a quota.
@@ -107,9 +112,9 @@ func (s *server) putRole(w http.ResponseWriter, r *http.Request) error {
 	if err := s.State.Try(r, state.PutRole{Role: id, Weight: weight}); err != nil { // alone, its error is in the user's words
 		return err
 	}
-	would, force := fmt.Sprintf("create role %s with %s", id, SettingWords(weight, quota)), in.Force
+	would, force := fmt.Sprintf("create role %s with %s", id, settingWords(weight, quota)), in.Force
 	if old, ok := s.State.Feed.View().Role(id); ok {
-		would = fmt.Sprintf("give role %s %s; it has %s", id, SettingWords(weight, quota), SettingWords(old.Weight, old.Quota))
+		would = fmt.Sprintf("give role %s %s; it has %s", id, settingWords(weight, quota), settingWords(old.Weight, old.Quota))
 		force = force || reflect.DeepEqual(old.Quota, quota) // what was forced once does not keep the weight from changing
 	}
 	return s.Change(w, r, would, state.All{Commands: []state.Command{
@@ -152,7 +157,7 @@ func (s *server) removeRole(w http.ResponseWriter, r *http.Request) error {
 	id := dcos.RoleID(r.PathValue("role"))
 	would := fmt.Sprintf("remove role %s", id)
 	if old, ok := s.State.Feed.View().Role(id); ok {
-		would += ", which has " + SettingWords(old.Weight, old.Quota)
+		would += ", which has " + settingWords(old.Weight, old.Quota)
 	}
 	return s.Change(w, r, would, state.RemoveRole{Role: id})
 }

@@ -47,11 +47,7 @@ func runSummary(v state.View, r *dcos.Run) client.Run {
 		CreatedAt: r.CreatedAt.String(), StartedAt: r.StartedAt.String(), EndedAt: r.EndedAt.String(), ExitCode: exitCodeOf(r), Tasks: []client.RunTask{},
 	}
 	if !r.Ended() {
-		why := job.WhyRun(v, r)
-		if r.State() == dcos.RunQueued && r.Stopped == "" {
-			why = append([]string{waitsForNode}, why...)
-		}
-		out.Why = strings.Join(why, "; ")
+		out.Why = whyUnended(v, r, "it waits for a node")
 	}
 	if r.Array != nil {
 		out.Array = &client.RunArray{Range: r.Array.String(), Total: int(r.Elements()), Succeeded: int(r.Succeeded), Failed: int(r.Failed)}
@@ -59,7 +55,14 @@ func runSummary(v state.View, r *dcos.Run) client.Run {
 	return out
 }
 
-const waitsForNode = "it waits for a node"
+// whyUnended says what a run waits for. noNode comes first while it has no node.
+func whyUnended(v state.View, r *dcos.Run, noNode string) string {
+	why := job.WhyRun(v, r)
+	if r.State() == dcos.RunQueued && r.Stopped == "" {
+		why = append([]string{noNode}, why...)
+	}
+	return strings.Join(why, "; ")
+}
 
 func exitCodeOf(r *dcos.Run) *int {
 	code := 0
@@ -102,7 +105,7 @@ func explainedRun(v state.View, r *dcos.Run, now dcos.Time) client.Run {
 	out := runRow(v, r)
 	if out.State == "waiting" && now.Sub(r.CreatedAt) >= explainAfter {
 		if why, err := scheduler.Explain(v, r.App, now); err == nil && len(why.Holds) > 0 {
-			out.Why = strings.Replace(out.Why, waitsForNode, why.Holds[0].Words, 1)
+			out.Why = whyUnended(v, r, why.Holds[0].Words)
 		}
 	}
 	return out

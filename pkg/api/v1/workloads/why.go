@@ -14,8 +14,12 @@ import (
 
 // Explain says why an app, a service or a group does not run as defined.
 func Explain(v state.View, id dcos.AppID, now dcos.Time) (client.Why, error) {
-	if _, ok := v.Service(id); ok {
-		return whyService(v, id, now)
+	if s, ok := v.Service(id); ok {
+		out, err := whyService(v, id, now)
+		if why := scheduler.QueueReason(v, s); why.Kind != "" {
+			out.Reasons = append(out.Reasons, client.Reason(why))
+		}
+		return out, err
 	}
 	if why, ok := whyGroup(v, id, now); ok {
 		return why, nil
@@ -34,6 +38,7 @@ func whyRow(why scheduler.Why) client.Why {
 		Details: []string{}, Funnel: []client.WhyFilter{}, Suggest: []string{},
 	}
 	for _, h := range why.Holds {
+		out.Reasons = append(out.Reasons, client.Reason(h.Reason(why.App)))
 		words := cmp.Or(h.Brief, h.Words)
 		if h.Placement != nil && len(out.Funnel) > 0 { // the funnel is that of an earlier hold
 			words = h.Words

@@ -6,6 +6,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/problem"
 )
 
 const (
@@ -15,9 +16,6 @@ const (
 	// stuckAfter is how long a step may wait before it does.
 	stuckAfter = 15 * time.Minute
 )
-
-// KindOfProblem is the kind of the rows of Problems.
-const KindOfProblem = "keys"
 
 var stepTexts = map[dcos.KeyStep]string{
 	0:                 "The keys have never been rotated",
@@ -67,7 +65,7 @@ func Problems(r dcos.Rotation, keys *auth.ClusterKeys, now dcos.Time) []client.A
 	if keys == nil {
 		return nil
 	}
-	row := client.Attention{Severity: "warn", Kind: KindOfProblem, Of: KindCluster, IDs: []string{}}
+	row := client.Attention{Severity: "warn", Kind: problem.Keys, Of: KindCluster, IDs: []string{}}
 	end := keys.Expiry()
 	if end.Sub(now.Std()) < alarmBefore {
 		row.Severity = "bad"

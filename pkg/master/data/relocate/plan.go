@@ -80,7 +80,7 @@ func choose(v state.View, r *placement.Request, from dcos.NodeID, to *dcos.Node)
 	}
 	switch lack := strings.Join(reasons, "; "); {
 	case to != nil:
-		return nil, to.Hostname + ": " + strings.ReplaceAll(lack, "none of them has more than", "it has no more than") + "; change that, or choose another node"
+		return nil, to.Hostname + ": " + lack + "; change that, or choose another node"
 	case e.Nodes > 0:
 		return nil, "any other node: " + lack
 	}

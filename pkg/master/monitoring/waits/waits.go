@@ -12,14 +12,8 @@ import (
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/workloads/service"
+	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/state"
-)
-
-// The kinds of problems.
-const (
-	KindPlanFailed = "plan-failed"
-	KindPlanWaits  = "plan-waits"
-	KindMoveWaits  = "move-waits"
 )
 
 const (
@@ -29,7 +23,7 @@ const (
 	promotionLate = time.Minute
 )
 
-func problem(kind string, of dcos.AppID, title string) client.Attention {
+func warning(kind string, of dcos.AppID, title string) client.Attention {
 	return client.Attention{Severity: "warn", Kind: kind, Of: "service", Count: 1, IDs: []string{string(of)}, Title: title}
 }
 
@@ -57,7 +51,7 @@ func holdsUp(ph dcos.Phase) bool {
 }
 
 func planProblem(s *dcos.Service, p *dcos.Plan, is, verb string) client.Attention {
-	row := problem(KindPlanWaits, s.ID, fmt.Sprintf("The plan %s of %s %s", p.Name, s.ID, is))
+	row := warning(problem.PlanWaits, s.ID, fmt.Sprintf("The plan %s of %s %s", p.Name, s.ID, is))
 	row.Command = fmt.Sprintf("dcos service plan %s %s %s", verb, strings.Trim(string(s.ID), "/"), p.Name)
 	return row
 }
@@ -76,7 +70,7 @@ func failed(s *dcos.Service, p *dcos.Plan) (row client.Attention, ok bool) {
 	}
 	slices.SortStableFunc(steps, func(a, b dcos.Step) int { return int(a.Since - b.Since) })
 	row = planProblem(s, p, "has failed", "status")
-	row.Severity, row.Kind, row.Since, row.LastError = "bad", KindPlanFailed, steps[0].Since.String(), steps[len(steps)-1].Message
+	row.Severity, row.Kind, row.Since, row.LastError = "bad", problem.PlanFailed, steps[0].Since.String(), steps[len(steps)-1].Message
 	row.Cause, row.Act = "1 step failed and waits for you.", "Fix the cause, then retry or skip the step."
 	if len(steps) > 1 {
 		row.Cause = fmt.Sprint(len(steps), " steps failed and wait for you.")
@@ -119,7 +113,7 @@ func Move(v state.View, m *state.VolumeMove) (row client.Attention, ok bool) {
 	if m.Ended() || m.Doubt == state.NoDoubt || away {
 		return row, false
 	}
-	row = problem(KindMoveWaits, m.App, "The move of volume "+string(m.Volumes[0])+" waits")
+	row = warning(problem.MoveWaits, m.App, "The move of volume "+string(m.Volumes[0])+" waits")
 	row.Cause = "Its source cannot be read, so the copy may have the only data."
 	if m.Doubt == state.CopyAhead {
 		row.Cause = "The masters were restored, and the copy may have newer data than its source."

@@ -312,6 +312,14 @@ func (v *survey) reasons() []Reason {
 	return out
 }
 
+// atMost says how much the best of the rejected nodes has.
+func (h *hit) atMost(amount any) string {
+	if h.nodes == 1 {
+		return fmt.Sprint("it has no more than ", amount)
+	}
+	return fmt.Sprint("none of them has more than ", amount)
+}
+
 func (v *survey) words(o obstacle, h *hit) string {
 	switch o.filter {
 	case FilterRole:
@@ -347,7 +355,7 @@ func (v *survey) words(o obstacle, h *hit) string {
 			}
 			return "host ports " + portList(n.exact) + " are not all free" + edge
 		}
-		return fmt.Sprintf("needs %d host ports, but none of them has more than %d free", v.s.ports.total, h.ports)
+		return fmt.Sprintf("needs %d host ports, but %s free", v.s.ports.total, h.atMost(h.ports))
 	case FilterInactive:
 		return "not active"
 	case FilterDrained:
@@ -366,7 +374,7 @@ func (v *survey) words(o obstacle, h *hit) string {
 		}
 		return text
 	}
-	text := v.s.shortage(o.filter, max(h.most.of(o.filter), 0))
+	text := v.s.shortage(o.filter, h.atMost(max(h.most.of(o.filter), 0)))
 	if whole := h.whole.of(o.filter); v.s.alone().of(o.filter) > whole {
 		text += fmt.Sprintf(", or more than %s in total", whole)
 	}

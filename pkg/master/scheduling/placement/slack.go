@@ -60,16 +60,16 @@ func (s *search) alone() amounts {
 }
 
 // shortage says how much of a resource a task wants, and the most that some nodes have for it.
-func (s *search) shortage(f Filter, most resource.Scalar) string {
+func (s *search) shortage(f Filter, most string) string {
 	want := s.want().of(f).String() + " " + unit(f)
 	switch {
 	case s.borrow != dcos.Size{} && (f == FilterCPUs || f == FilterMem):
-		return fmt.Sprintf("borrows %s as best-effort work, but none of them has more than %s idle to lend", want, most)
+		return fmt.Sprintf("borrows %s as best-effort work, but %s idle to lend", want, most)
 	case s.gap > 0 && f == FilterMem:
-		return fmt.Sprintf("needs %s and room to grow to the %s that it asks for, but beside such room none of them has more than %s free",
+		return fmt.Sprintf("needs %s and room to grow to the %s that it asks for, but beside such room %s free",
 			want, s.alone().mem, most)
 	}
-	return fmt.Sprintf("needs %s, but none of them has more than %s free", want, most)
+	return fmt.Sprintf("needs %s, but %s free", want, most)
 }
 
 // ask changes how much of a resource the tasks ask for, and returns how much that was. A

@@ -2,12 +2,14 @@ package scheduler
 
 import (
 	"fmt"
+	"iter"
 	"slices"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/placement"
 	"github.com/dcos-go/dcos/pkg/master/workloads/service"
+	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -93,53 +95,79 @@ type walk struct {
 	last  dcos.AppID // the newest job that waits and must not be passed
 }
 
-// admit returns the commands that let jobs begin, or give them another reason to wait.
-func admit(v state.View, all []service.Newcomer) []state.Command {
-	w := walk{view: v, now: freeRoom(v)}
-	for _, n := range all {
-		if service.WhyQueued(n.Service) == "" {
-			w.serve(n)
+// inQueue yields the jobs in the queue, each with its reason to wait. One without a reason may begin.
+func inQueue(v state.View, all []service.Newcomer) iter.Seq2[service.Newcomer, problem.Reason] {
+	return func(yield func(service.Newcomer, problem.Reason) bool) {
+		w := walk{view: v, now: freeRoom(v)}
+		for _, n := range all {
+			if service.WhyQueued(n.Service) == "" {
+				w.serve(n)
+			}
+		}
+		for _, n := range all {
+			if service.WhyQueued(n.Service) == "" {
+				continue
+			}
+			why := problem.Reason{Kind: problem.Paused, What: "its plan is paused"}
+			if !service.FirstDeployment(n.Service).Paused {
+				why = w.serve(n)
+			}
+			if why.Subject = string(n.Service.ID); !yield(n, why) {
+				return
+			}
 		}
 	}
-	var cmds []state.Command
-	for _, n := range all {
-		was := service.WhyQueued(n.Service)
-		if was == "" {
-			continue
-		}
-		why := "its plan is paused"
-		if !service.FirstDeployment(n.Service).Paused {
-			why = w.serve(n)
-		}
-		if why != was {
-			cmds = append(cmds, service.Hold(n.Service, why))
+}
+
+// admit returns the commands that let jobs begin, or give them another reason to wait.
+func admit(v state.View, all []service.Newcomer) (cmds []state.Command) {
+	for n, why := range inQueue(v, all) {
+		if why.String() != service.WhyQueued(n.Service) {
+			cmds = append(cmds, service.Hold(n.Service, why.String()))
 		}
 	}
 	return cmds
 }
 
+// QueueReason returns why a service waits in the queue, or the zero value.
+func QueueReason(v state.View, s *dcos.Service) problem.Reason {
+	if v = v.Whole(); service.WhyQueued(s) != "" {
+		for n, why := range inQueue(v, new(service.Newcomers).All(v)) {
+			if n.Service.ID == s.ID && why.Kind != "" {
+				return why
+			}
+		}
+	}
+	return problem.Reason{}
+}
+
 // serve sets aside what a job still needs, or returns why it has to wait. The reason names
 // no free amounts: every change of it is written to the log.
-func (w *walk) serve(n service.Newcomer) (why string) {
+func (w *walk) serve(n service.Newcomer) (why problem.Reason) {
 	id := n.Service.ID
 	if w.last != "" {
-		why, w.last = "it waits in the queue behind "+w.view.NameTo(id, w.last), id
+		why.Kind, why.What, w.last = problem.Queued, "it waits in the queue behind "+w.view.NameTo(id, w.last), id
 		return why
 	}
 	// Best-effort instances come and go with what is idle, so no room is set aside for them.
 	demands := slices.DeleteFunc(n.Demands(w.view), func(d service.Demand) bool { return d.Pod.BestEffort() })
 	lack := w.now.take(demands)
 	if lack == nil {
-		return ""
+		return why
+	}
+	if why.Kind = problem.NoRoom; lack.request.Quota != nil {
+		why.Kind = problem.Quota
 	}
 	if w.later == nil {
 		w.later = roomAfterJobs(w.view)
 	}
 	if !w.later.has(demands) {
-		return fmt.Sprintf("it waits in the queue for %s; the end of other jobs will not make enough, so later jobs may pass it", lack)
+		why.What = fmt.Sprintf("it waits in the queue for %s; the end of other jobs will not make enough, so later jobs may pass it", lack)
+		return why
 	}
 	w.last = id
-	return fmt.Sprintf("it is first in the queue and waits for %s", lack)
+	why.What = fmt.Sprintf("it is first in the queue and waits for %s", lack)
+	return why
 }
 
 // untangle ends the newest of several jobs that have had only their drivers for long, so that

@@ -84,9 +84,6 @@ func idleRoom(v state.View) *room {
 	return r
 }
 
-// lacksRoom begins the words of a lack that more machines may end.
-const lacksRoom = "room"
-
 // lack is the first instance of a job that does not fit.
 type lack struct {
 	name    string
@@ -97,7 +94,7 @@ type lack struct {
 
 // String names what is missing, the instance and its size.
 func (l *lack) String() string {
-	what := lacksRoom
+	what := "room"
 	if l.request.Quota != nil {
 		what = "quota"
 	}

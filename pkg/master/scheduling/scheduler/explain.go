@@ -11,6 +11,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/master/scheduling/placement"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/share"
 	"github.com/dcos-go/dcos/pkg/master/workloads/app"
+	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -75,6 +76,18 @@ type Hold struct {
 	// Placement explains what each node lacks. It may be set for
 	// CausePlacement and CauseSoon.
 	Placement *placement.Explanation
+}
+
+// Reason returns the hold of an app's instances as a value for programs.
+func (h *Hold) Reason(app dcos.AppID) problem.Reason {
+	r := problem.Reason{Kind: string(h.Cause), Subject: string(app), What: h.Words}
+	if h.Cause == CausePlacement && h.Placement != nil && h.Brief != "" {
+		r.What, r.Evidence = h.Brief, counted(h.Placement.Reasons)
+		if c := h.Placement.Smallest(); c != nil {
+			r.Cure = Advice(c)
+		}
+	}
+	return r
 }
 
 // maxHeld is how many tasks a Hold names.

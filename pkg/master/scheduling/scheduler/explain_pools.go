@@ -20,8 +20,6 @@ const CauseMachines Cause = "machines"
 // maxPoolsNamed is how many pools a sentence explains.
 const maxPoolsNamed = 4
 
-const aboutToAsk = " is about to ask for machines"
-
 // renting is what an explainer knows of the pools.
 type renting struct {
 	show    *scaleup.Templates
@@ -45,7 +43,7 @@ func (e *explainer) holdPools(h *Hold, r *placement.Request) {
 	if !e.view.HasPools() || e.row.App.EveryNode || e.shares.Role(e.row.App.EffectiveRole()).FitLimits(r.Need) == 0 {
 		return
 	}
-	words, served := "pools rent no machines for best-effort work", false
+	words, served, aboutToAsk := "pools rent no machines for best-effort work", false, false
 	if name := unknownPool(e.view, e.row.App); name != "" {
 		words = fmt.Sprintf("it asks for pool %.64q, which does not exist: see `dcos pool list`", name)
 	} else if from := rentsFrom(e.view, e.row, e.now); !r.BestEffort && from > max(e.now, e.row.Backoff.Until) {
@@ -53,9 +51,9 @@ func (e *explainer) holdPools(h *Hold, r *placement.Request) {
 	} else if !r.BestEffort {
 		onNew := *r
 		onNew.Quota = nil // new machines lift what guarantees keep
-		words, served = e.poolWords(e.row.App.ID, &onNew, h.Count)
+		words, served, aboutToAsk = e.poolWords(e.row.App.ID, &onNew, h.Count)
 	}
-	if strings.Contains(words, aboutToAsk) && !e.shares.Role(e.row.App.EffectiveRole()).Shortfall(r.Need).IsZero() {
+	if aboutToAsk && !e.shares.Role(e.row.App.EffectiveRole()).Shortfall(r.Need).IsZero() {
 		words, served = "pools rent for it only if their limits also allow machines for the guarantees of other roles", false
 	}
 	switch h.Pools = words; {
@@ -90,15 +88,16 @@ func PoolsForQueued(v state.View, id dcos.AppID, now dcos.Time) (sentences []str
 		if w.App != id {
 			continue
 		}
-		if words, _ := x.poolWords(id, &w.Request, w.Count); !slices.Contains(sentences, words) {
+		if words, _, _ := x.poolWords(id, &w.Request, w.Count); !slices.Contains(sentences, words) {
 			sentences = append(sentences, words)
 		}
 	}
 	return sentences
 }
 
-// poolWords says what each pool does for n tasks. served means that all of them get machines.
-func (x *Explainer) poolWords(id dcos.AppID, r *placement.Request, n int) (words string, served bool) {
+// poolWords says what each pool does for n tasks. served means that all of them get machines,
+// and aboutToAsk that none has been asked for yet.
+func (x *Explainer) poolWords(id dcos.AppID, r *placement.Request, n int) (words string, served, aboutToAsk bool) {
 	var coming, troubles, others, guesses []string
 	open := "" // the first pool that may rent for them
 	for i := range x.pools().options.Supplies {
@@ -127,7 +126,7 @@ func (x *Explainer) poolWords(id dcos.AppID, r *placement.Request, n int) (words
 	if text, planned := x.wouldWords(id); text != "" {
 		coming, n, open = append(coming, text), n-planned, ""
 	} else if len(coming) == 0 && open != "" {
-		coming = []string{"pool " + open + aboutToAsk}
+		coming, aboutToAsk = []string{"pool " + open + " is about to ask for machines"}, true
 	}
 	all := slices.Concat(coming, troubles)
 	if served = n <= 0 || open != ""; !served {
@@ -136,7 +135,7 @@ func (x *Explainer) poolWords(id dcos.AppID, r *placement.Request, n int) (words
 	if len(all) > maxPoolsNamed {
 		all = append(all[:maxPoolsNamed], "see `dcos pool list` for the other pools")
 	}
-	return strings.Join(append(all, guesses[:min(len(guesses), 1)]...), "; "), served
+	return strings.Join(append(all, guesses[:min(len(guesses), 1)]...), "; "), served, aboutToAsk
 }
 
 func unsuitable(p *dcos.Pool, lack *placement.Explanation, diskGuess string) string {

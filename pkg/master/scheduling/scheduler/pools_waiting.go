@@ -3,7 +3,6 @@ package scheduler
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/capacity/scaleup"
@@ -11,6 +10,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/master/scheduling/scale"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/share"
 	"github.com/dcos-go/dcos/pkg/master/workloads/service"
+	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -155,8 +155,8 @@ func queuedWork(v state.View, shares *share.Tree) (out []scaleup.Work) {
 	if countQueued(v) == 0 {
 		return nil
 	}
-	for _, n := range new(service.Newcomers).All(v) {
-		if !strings.Contains(service.WhyQueued(n.Service), " for "+lacksRoom) {
+	for n, why := range inQueue(v, new(service.Newcomers).All(v)) {
+		if why.Kind != problem.NoRoom {
 			continue
 		}
 		before := len(out)

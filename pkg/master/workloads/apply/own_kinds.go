@@ -14,6 +14,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/input"
 	"github.com/dcos-go/dcos/pkg/manifest"
 	"github.com/dcos-go/dcos/pkg/master/access/secret"
+	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -105,7 +106,7 @@ func (p *planner) readSecret(at place, doc []byte) {
 		c, err := secret.Generate(p.Keys, id, length, p.Random)
 		p.addSecret(t, client.ApplyCreate, c, err)
 	default:
-		p.problem(at.field("/id"), "%s", p.noSecret(id))
+		p.refuse(at.field("/id"), problem.Undefined, p.noSecret(id))
 	}
 }
 

@@ -7,12 +7,12 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/manifest"
 	"github.com/dcos-go/dcos/pkg/master/workloads/app"
 	"github.com/dcos-go/dcos/pkg/master/workloads/group"
+	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -241,7 +241,7 @@ func (p *planner) reportMissing() {
 	}
 	for _, m := range p.missing {
 		if !provided[m.id] {
-			p.problem(m.at, "%s", p.noSecret(m.id))
+			p.refuse(m.at, problem.Undefined, p.noSecret(m.id))
 		}
 	}
 }
@@ -309,10 +309,11 @@ func (p *planner) readJob(at place, how *app.Reading, o *outline, doc []byte) {
 
 // blamed returns the field that has most likely caused an error of the planner or of the state.
 func (t *thing) blamed(err error) string {
-	text, job := err.Error(), t.def.Job
+	why, job := problem.Of(err), t.def.Job
+	cycle, _ := errors.AsType[group.Cycle](err)
 	names := func(ids []dcos.AppID) bool {
 		return slices.ContainsFunc(ids, func(id dcos.AppID) bool {
-			return strings.Contains(text, " "+string(id)+",") || strings.Contains(text, " "+string(id)+" ->") || strings.Contains(text, "-> "+string(id)+":")
+			return string(id) == why.Subject || slices.ContainsFunc(cycle, func(member state.Target) bool { return member.ID == id })
 		})
 	}
 	switch {
@@ -320,7 +321,7 @@ func (t *thing) blamed(err error) string {
 		return "/after"
 	case job != nil && names(job.Before):
 		return "/before"
-	case errors.As(err, new(group.Cycle)), strings.Contains(text, " refers to "), strings.Contains(text, " depend"):
+	case why.Kind == problem.Cycle, why.Kind == problem.Undefined:
 		return "/dependencies"
 	case errors.As(err, new(state.ErrTaken)):
 		return "/routes"

@@ -8,6 +8,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/manifest"
+	"github.com/dcos-go/dcos/pkg/problem"
 )
 
 // place is a field of a document.
@@ -35,11 +36,16 @@ type remarks struct {
 }
 
 func (r *remarks) problem(at place, format string, args ...any) {
+	r.refuse(at, "", fmt.Sprintf(format, args...))
+}
+
+// refuse adds a problem whose reason has a kind.
+func (r *remarks) refuse(at place, kind, text string) {
 	if len(r.problems) == maxRemarks {
 		r.more++
 		return
 	}
-	f := dcos.FieldError{Path: "/", Rule: fmt.Sprintf(format, args...)}
+	f := dcos.FieldError{Path: "/", Rule: text, Kind: kind}
 	if at != nowhere {
 		f.Path = fmt.Sprintf("/documents/%d%s", at.document, at.pointer)
 	}
@@ -50,11 +56,11 @@ func (r *remarks) problem(at place, format string, args ...any) {
 func (r *remarks) report(at place, err error) {
 	var fields *dcos.InvalidFields
 	if !errors.As(err, &fields) {
-		r.problem(at, "%s", reason(err))
+		r.refuse(at, problem.Of(err).Kind, reason(err))
 		return
 	}
 	for _, f := range fields.Fields {
-		r.problem(at.field(f.Path), "%s", f.Rule)
+		r.refuse(at.field(f.Path), f.Kind, f.Rule)
 	}
 }
 

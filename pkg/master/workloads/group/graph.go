@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -19,7 +20,10 @@ type Cycle []state.Target
 const maxNamed = 20
 
 // Error names the members.
-func (c Cycle) Error() string {
+func (c Cycle) Error() string { return c.Unwrap().Error() }
+
+// Unwrap returns an error with the reason.
+func (c Cycle) Unwrap() error {
 	var ids []string
 	for _, t := range c[:min(len(c), maxNamed)] {
 		ids = append(ids, string(t.ID))
@@ -27,11 +31,8 @@ func (c Cycle) Error() string {
 	if len(c) > maxNamed {
 		ids = append(ids, "...")
 	}
-	return fmt.Sprintf("%v: cyclic dependencies: %s -> %s: remove one of them", dcos.ErrInvalid, strings.Join(ids, " -> "), c[0].ID)
+	return problem.Reason{Kind: problem.Cycle, What: fmt.Sprintf("cyclic dependencies: %s -> %s", strings.Join(ids, " -> "), c[0].ID), Cure: "remove one of them"}.Invalid()
 }
-
-// Unwrap returns dcos.ErrInvalid.
-func (Cycle) Unwrap() error { return dcos.ErrInvalid }
 
 // graph tells what waits for what, once the wanted definitions have replaced the stored ones. It
 // reads from the state only what a visit reaches. A group is a node of its own, so that a

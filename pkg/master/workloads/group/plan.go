@@ -13,6 +13,7 @@ import (
 	"slices"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -216,7 +217,7 @@ func (p *planner) checkReferences() error {
 			}
 			text := fmt.Sprintf("%s refers to %s, which is no app, pod, service, job or group", t, id)
 			if p.Strict {
-				return state.ErrAction{Target: t, Err: fmt.Errorf("%w: %s", dcos.ErrInvalid, text)}
+				return state.ErrAction{Target: t, Err: problem.Reason{Kind: problem.Undefined, Subject: string(id), What: text}.Invalid()}
 			}
 			p.plan.Warnings = append(p.plan.Warnings, text+": that has no effect")
 		}

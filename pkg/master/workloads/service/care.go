@@ -28,7 +28,7 @@ func (e *engine) care() {
 			if d.Deadline > e.now {
 				e.wakeAt(d.Deadline)
 			}
-			if late || e.consent(nil, i) == "" {
+			if late || e.consent(nil, nil, i) == "" {
 				e.halt(i, "its machine is being drained")
 			}
 			continue

@@ -19,8 +19,8 @@ const firstQuestion = math.MaxUint32
 const firstAskPause, lastAskPause = 10 * time.Second, time.Minute
 
 // consent returns why an instance must not be stopped now, "" if it may. Unlike mayStop,
-// it also asks the service. p is the plan that stops it, if there is one.
-func (e *engine) consent(p *dcos.Plan, i *instance) (why string) {
+// it also asks the service. p and st are the plan and the step that stop it, if there are any.
+func (e *engine) consent(p *dcos.Plan, st *dcos.Step, i *instance) (why string) {
 	if why := e.mayStop(i); why != "" || i.down != "" || p != nil && p.Forced {
 		return why
 	}
@@ -38,11 +38,17 @@ func (e *engine) consent(p *dcos.Plan, i *instance) (why string) {
 		return e.asking.name() + " is to be stopped first"
 	}
 	e.asking = i
-	return e.ask(def, typ.MayStop, i)
+	why, refused := e.ask(def, typ.MayStop, i)
+	if refused {
+		e.refused = append(e.refused, st)
+		return "the service cannot do without it now: " + why
+	}
+	return why
 }
 
 // ask runs a command beside an instance until it succeeds, and then returns "".
-func (e *engine) ask(def *Definition, command string, i *instance) (why string) {
+// refused means that why is the answer of the service.
+func (e *engine) ask(def *Definition, command string, i *instance) (why string, refused bool) {
 	m := *i.row.App.Member
 	m.Config = def.Config.Number
 	run := CommandRun{Name: command, Run: firstQuestion, Started: e.now, Node: i.task.Node, Ports: i.row.App.Ports}
@@ -51,14 +57,14 @@ func (e *engine) ask(def *Definition, command string, i *instance) (why string) 
 	}
 	app, timeout, _, err := def.Command(&e.s, Instance{Member: m}, run)
 	if err != nil {
-		return err.Error()
+		return err.Error(), false
 	}
 	why = "the service is asked whether it can do without it"
 	last, before := e.questions(i)
 	if before != nil { // its reason is shown until the next one has an answer
 		e.asked[before.App.ID] = true
 		if no, _ := e.answer(before, timeout); no != "" {
-			why = refusal + no
+			why, refused = no, true
 		}
 	}
 	if last != nil {
@@ -66,25 +72,22 @@ func (e *engine) ask(def *Definition, command string, i *instance) (why string) 
 		no, at := e.answer(last, timeout)
 		switch {
 		case at == 0:
-			return why
+			return why, refused
 		case no == "":
-			return ""
+			return "", false
 		}
-		why, app.Member.Run = refusal+no, last.App.Member.Run+1
+		why, refused, app.Member.Run = no, true, last.App.Member.Run+1
 		if at = at.Add(min(lastAskPause, firstAskPause*time.Duration(app.Member.Run-firstQuestion))); at > e.now {
 			e.wakeAt(at)
-			return why
+			return why, refused
 		}
 	}
 	app.ID += dcos.AppID(fmt.Sprintf("-ask-%d", e.s.Revision))
 	if e.touch(app.ID) {
 		e.emit(state.PutApp{App: app, Mode: state.PutCreate})
 	}
-	return why
+	return why, refused
 }
-
-// refusal begins the reason of a step that waits because the service has said no.
-const refusal = "the service cannot do without it now: "
 
 // questions returns the two newest questions about an instance; nil for one that is missing.
 func (e *engine) questions(i *instance) (last, before *state.AppRow) {

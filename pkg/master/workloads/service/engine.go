@@ -32,6 +32,7 @@ type engine struct {
 	stopped *instance
 	touched map[dcos.AppID]bool
 	waits   map[*dcos.Step]string // why steps wait
+	refused []*dcos.Step          // those that wait because the service has said no
 	// asking is the instance about which this turn asks the service, and asked are the
 	// pods of the questions.
 	asking *instance

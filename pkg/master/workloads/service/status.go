@@ -3,6 +3,7 @@ package service
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -204,7 +205,7 @@ func (e *engine) planStatus(p *dcos.Plan) PlanStatus {
 		for j := range ph.Steps {
 			st := &ph.Steps[j]
 			s := StepStatus{Name: stepName(st), State: stepState(st), Why: e.waits[st], App: podID(e.s.ID, st.Pod, st.Index)}
-			s.Refused = strings.HasPrefix(s.Why, refusal)
+			s.Refused = slices.Contains(e.refused, st)
 			if st.State.Over() {
 				s.Why = ""
 			} else if s.Why == "" {

@@ -250,7 +250,7 @@ func (e *engine) settle(p *dcos.Plan, st *dcos.Step, i *instance, want *dcos.App
 			return waitFor("%s", err)
 		}
 		if restarts {
-			if why := e.consent(p, i); why != "" {
+			if why := e.consent(p, st, i); why != "" {
 				return waitFor("%s", why)
 			}
 			e.stop(i)
@@ -434,7 +434,7 @@ func (e *engine) restart(p *dcos.Plan, st *dcos.Step) outcome {
 	case !i.exists() || i.task == nil:
 		return waitFor("%s", i.down)
 	case st.Before == "":
-		if why := e.consent(p, i); why != "" {
+		if why := e.consent(p, st, i); why != "" {
 			return waitFor("%s", why)
 		}
 		e.begin(st)
@@ -465,7 +465,7 @@ func (e *engine) replace(p *dcos.Plan, st *dcos.Step) outcome {
 		if e.onlyCopy(i) {
 			return waitFor("no other instance of its type works, so its data would be lost")
 		}
-		if why := e.consent(p, i); why != "" {
+		if why := e.consent(p, st, i); why != "" {
 			return waitFor("%s", why)
 		}
 		e.begin(st)
