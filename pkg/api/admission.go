@@ -21,9 +21,8 @@ func (s State) Admit(r *http.Request, v state.View, cmds ...state.Command) error
 	for _, c := range []check{
 		MayChange, // first, so that no other error tells about what the principal may not see
 		mayInstall,
-		s.allowsHostPaths,
-		mayDefine,
-		mayGoBack,
+		s.mayDefine,
+		s.mayGoBack,
 		s.runnable,
 	} {
 		if err := c(r, v, cmds...); err != nil {
@@ -33,17 +32,17 @@ func (s State) Admit(r *http.Request, v state.View, cmds ...state.Command) error
 	return nil
 }
 
-// mayDefine checks all grants that definitions need, whether they are new or brought back.
-func mayDefine(r *http.Request, v state.View, cmds ...state.Command) error {
-	return cmp.Or(mayListen(r, v, cmds...), MayJoin(r, v, cmds...))
+// mayDefine checks all that definitions need, whether they are new or brought back.
+func (s State) mayDefine(r *http.Request, v state.View, cmds ...state.Command) error {
+	return cmp.Or(s.allowsHostPaths(cmds), mayListen(r, v, cmds...), MayJoin(r, v, cmds...))
 }
 
 // mayGoBack checks the earlier definitions to which commands lead without containing them, as if
 // the request's principal wrote them now.
-func mayGoBack(r *http.Request, v state.View, cmds ...state.Command) error {
+func (s State) mayGoBack(r *http.Request, v state.View, cmds ...state.Command) error {
 	for _, c := range cmds {
 		if a, how := earlier(v, c); a != nil {
-			if err := mayDefine(r, v, state.PutApp{App: *a}); err != nil {
+			if err := s.mayDefine(r, v, state.PutApp{App: *a}); err != nil {
 				return fmt.Errorf("%s: %w", how, err)
 			}
 		}
@@ -52,7 +51,7 @@ func mayGoBack(r *http.Request, v state.View, cmds ...state.Command) error {
 }
 
 // allowsHostPaths checks the configuration of this master, which applies to every principal.
-func (s State) allowsHostPaths(_ *http.Request, _ state.View, cmds ...state.Command) (err error) {
+func (s State) allowsHostPaths(cmds []state.Command) (err error) {
 	for _, c := range cmds {
 		if put, ok := c.(state.PutApp); ok {
 			err = cmp.Or(err, app.HostPaths(&put.App, s.HostPaths))

@@ -60,7 +60,7 @@ func refuseDryRun(r *http.Request) error {
 func (s State) Try(r *http.Request, cmd state.Command) error {
 	_, err := s.Checked(r, func(v state.View) error {
 		_, res, _ := v.Try(s.Time(), cmd)
-		return cmp.Or(MayChange(r, v, cmd), res.Err())
+		return cmp.Or(s.Admit(r, v, cmd), res.Err())
 	})
 	return err
 }

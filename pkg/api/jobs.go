@@ -58,7 +58,7 @@ func (s State) Change(w http.ResponseWriter, r *http.Request, cmd state.Command,
 		}
 		return err == nil, err
 	}
-	if err := cmp.Or(s.Admit(r, s.Feed.View(), cmd), s.Try(r, cmd)); err != nil {
+	if err := s.Try(r, cmd); err != nil {
 		return false, err
 	}
 	WriteJSON(w, http.StatusOK, client.DryRun{DryRun: true, Would: would})

@@ -147,7 +147,7 @@ func (s *server) kill(w http.ResponseWriter, r *http.Request, pick func(state.Vi
 			ids[i] = k.ID
 		}
 		stop := state.StopTasks{Tasks: ids, Final: scale || wipe, Message: "killed by " + api.PrincipalOf(r.Context()).ID}
-		if err := api.MayChange(r, v, stop); err != nil {
+		if err := s.State.Admit(r, v, stop); err != nil {
 			return err
 		}
 		if o.dryRun {

@@ -124,7 +124,7 @@ func (s *server) createAccessToken(w http.ResponseWriter, r *http.Request) error
 	out.Token = token
 	w.Header().Set("Cache-Control", "no-store")
 	would := fmt.Sprintf("create the token %s of %s with the scope %v; expires: %s", k.Name, k.User, k.Scope, cmp.Or(out.ExpiresAt, "never"))
-	return s.writeAccess(w, r, state.CreateAccessToken{Token: k}, would, func() any { return out })
+	return s.Create(w, r, state.CreateAccessToken{Token: k}, func() any { return out }, would)
 }
 
 func (s *server) revokeAccessToken(w http.ResponseWriter, r *http.Request) error {
@@ -138,5 +138,5 @@ func (s *server) revokeAccessToken(w http.ResponseWriter, r *http.Request) error
 			return err
 		}
 	}
-	return s.writeAccess(w, r, state.RevokeAccessToken{ID: k.ID, User: k.User, Name: k.Name}, "revoke the token "+k.Name+" of "+k.User, nil)
+	return s.Change(w, r, state.RevokeAccessToken{ID: k.ID, User: k.User, Name: k.Name}, "revoke the token "+k.Name+" of "+k.User)
 }

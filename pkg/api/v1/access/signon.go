@@ -77,7 +77,7 @@ func (s *server) putSignOn(w http.ResponseWriter, r *http.Request) error {
 	if old, ok := v.SignOn(); ok && (old.Issuer != next.Issuer || old.ClientID != next.ClientID) {
 		api.Warn(w, fmt.Sprintf("this replaces the client %s at %s, and ends %s", old.ClientID, old.Issuer, endpoint.Many(signOnRow(v).Sessions, "session")))
 	}
-	return s.writeAccess(w, r, state.PutSignOn{Settings: next}, "let people sign on at "+next.Issuer+", with the scopes "+next.Scopes, nil)
+	return s.Change(w, r, state.PutSignOn{Settings: next}, "let people sign on at "+next.Issuer+", with the scopes "+next.Scopes)
 }
 
 func (s *server) removeSignOn(w http.ResponseWriter, r *http.Request) error {
@@ -87,7 +87,7 @@ func (s *server) removeSignOn(w http.ResponseWriter, r *http.Request) error {
 	if strings.HasPrefix(api.PrincipalOf(r.Context()).ID, dcos.SignOnPrefix) {
 		return fmt.Errorf("%w: turning single sign-on off would lock you out: log in as a local user to do it", dcos.ErrConflict)
 	}
-	return s.writeAccess(w, r, state.RemoveSignOn{}, "turn single sign-on off, and end "+endpoint.Many(signOnRow(s.State.Feed.View()).Sessions, "session"), nil)
+	return s.Change(w, r, state.RemoveSignOn{}, "turn single sign-on off, and end "+endpoint.Many(signOnRow(s.State.Feed.View()).Sessions, "session"))
 }
 
 // addSignOn adds the routes that a browser passes through.

@@ -129,7 +129,7 @@ func (s *server) createTeam(w http.ResponseWriter, r *http.Request) error {
 		}
 	}
 	would := fmt.Sprintf("create team %s with the group %s, its role and network, %s and %s", in.Name, group, scheduling.LimitWords(quota), endpoint.Count(len(in.Members), "member"))
-	return s.Change(w, r, would, state.CreateTeam{Users: users, Quota: quota, Force: in.Force})
+	return s.Change(w, r, state.CreateTeam{Users: users, Quota: quota, Force: in.Force}, would)
 }
 
 // managedTeam returns the team that a request names, if the caller holds all of its grants.
@@ -184,7 +184,7 @@ func (s *server) updateTeam(w http.ResponseWriter, r *http.Request) error {
 		warnOfKept(w, "the team", dcos.EditGrants(have, nil, revoke), revoke)
 		api.Warn(w, "what the team has defined with a revoked grant keeps running as it is")
 	}
-	return s.Change(w, r, strings.Join(would, "; "), state.All{Commands: cmds})
+	return s.Change(w, r, state.All{Commands: cmds}, strings.Join(would, "; "))
 }
 
 func (s *server) removeTeam(w http.ResponseWriter, r *http.Request) error {
@@ -193,5 +193,5 @@ func (s *server) removeTeam(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	would := fmt.Sprintf("remove team %s and take its grants from %s; everything in %s stays, and so does its quota", t.Name, endpoint.Count(len(v.UserGroupMembers()[t.Name]), "member"), t.Group())
-	return s.Change(w, r, would, state.RemoveTeam{Name: t.Name})
+	return s.Change(w, r, state.RemoveTeam{Name: t.Name}, would)
 }

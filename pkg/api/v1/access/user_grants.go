@@ -36,7 +36,7 @@ func grantsToGive(r *http.Request, in []client.Grant) ([]dcos.Grant, error) {
 	if err != nil {
 		return nil, err
 	}
-	return out, endpoint.MayGrant(api.PrincipalOf(r.Context()), out)
+	return out, auth.MayGrant(api.PrincipalOf(r.Context()), out)
 }
 
 // grantsToTake refuses to revoke what is not there, which would only seem to have worked.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/api/v1/endpoint"
+	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -59,7 +60,7 @@ func managedGroup(r *http.Request, v state.View, name string) (*dcos.UserGroup, 
 	if !ok {
 		return nil, fmt.Errorf("%w: group of users %.100q: `dcos user group list` shows them", dcos.ErrNotFound, name)
 	}
-	return g, endpoint.MayGrant(api.PrincipalOf(r.Context()), g.Grants)
+	return g, auth.MayGrant(api.PrincipalOf(r.Context()), g.Grants)
 }
 
 func (s *server) changeUserGroup(w http.ResponseWriter, r *http.Request) (err error) {
@@ -96,7 +97,7 @@ func (s *server) changeUserGroup(w http.ResponseWriter, r *http.Request) (err er
 		}
 	}
 	warnOfKept(w, "the group", dcos.EditGrants(g.Grants, nil, cmd.Revoke), cmd.Revoke)
-	return s.writeAccess(w, r, cmd, verb+" the group of users "+cmd.String(), nil)
+	return s.Change(w, r, cmd, verb+" the group of users "+cmd.String())
 }
 
 func (s *server) removeUserGroup(w http.ResponseWriter, r *http.Request) error {
@@ -106,5 +107,5 @@ func (s *server) removeUserGroup(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	would := fmt.Sprintf("remove the group of users %s, and take %v from %s", g.Name, g.Grants, endpoint.Many(len(v.UserGroupMembers()[g.Name]), "member"))
-	return s.writeAccess(w, r, state.RemoveUserGroup{Name: g.Name}, would, nil)
+	return s.Change(w, r, state.RemoveUserGroup{Name: g.Name}, would)
 }

@@ -87,7 +87,7 @@ func (s *server) addUser(w http.ResponseWriter, r *http.Request, in client.User)
 	}
 	u.Grants, u.Groups, u.Description = grants, in.Groups, in.Description
 	u.Generation = uint64(s.State.Time()) // keeps tokens of a removed user with this id invalid
-	return s.writeAccess(w, r, state.PutUser{User: u, Create: true}, "create user "+u.ID, func() any { return s.shownUser(&u) })
+	return s.Create(w, r, state.PutUser{User: u, Create: true}, func() any { return s.shownUser(&u) }, "create user "+u.ID)
 }
 
 // userWithLogin returns a new user with an id and a way to log in.
@@ -122,29 +122,6 @@ func (s *server) userWithLogin(in client.User) (u dcos.User, err error) {
 	return u, auth.CheckUserID(name)
 }
 
-// writeAccess proposes a command, or tries it for a dry run. created returns the answer, or is nil for none.
-func (s *server) writeAccess(w http.ResponseWriter, r *http.Request, cmd state.Command, would string, created func() any) error {
-	dry, err := api.DryRun(r)
-	if err != nil {
-		return err
-	}
-	if dry {
-		if err := s.State.Try(r, cmd); err != nil {
-			return err
-		}
-		return endpoint.DryRun(w, would)
-	}
-	if _, err := s.State.Propose(r, cmd); err != nil {
-		return err
-	}
-	if created == nil {
-		w.WriteHeader(http.StatusNoContent)
-	} else {
-		api.WriteJSON(w, http.StatusCreated, created())
-	}
-	return nil
-}
-
 // shownUser returns the row of a user as it was stored.
 func (s *server) shownUser(u *dcos.User) client.User {
 	if stored, ok := s.State.Feed.View().User(u.ID); ok {
@@ -160,7 +137,7 @@ func (s *server) managedUser(r *http.Request, id string) (*dcos.User, error) {
 	if !ok {
 		return nil, fmt.Errorf("user %.80q: %w", id, dcos.ErrNotFound)
 	}
-	return u, endpoint.MayGrant(api.PrincipalOf(r.Context()), auth.UserPrincipal(v, u).Grants)
+	return u, auth.MayGrant(api.PrincipalOf(r.Context()), auth.UserPrincipal(v, u).Grants)
 }
 
 func (s *server) removeUser(w http.ResponseWriter, r *http.Request) error {
@@ -177,7 +154,7 @@ func (s *server) removeUser(w http.ResponseWriter, r *http.Request) error {
 	if n := len(s.State.Feed.View().AccessTokensOf(u.ID)); n > 0 {
 		would += " and revoke " + endpoint.Many(n, "token")
 	}
-	return s.writeAccess(w, r, state.RemoveUser{ID: u.ID}, would, nil)
+	return s.Change(w, r, state.RemoveUser{ID: u.ID}, would)
 }
 
 func (s *server) changeUser(w http.ResponseWriter, r *http.Request) error {
@@ -217,7 +194,7 @@ func (s *server) editUser(w http.ResponseWriter, r *http.Request, in client.User
 	left := *u
 	left.Grants = dcos.EditGrants(u.Grants, nil, cmd.Revoke)
 	warnOfKept(w, u.ID, auth.UserPrincipal(s.State.Feed.View(), &left).Grants, cmd.Revoke)
-	return s.writeAccess(w, r, cmd, "change user "+cmd.String(), nil)
+	return s.Change(w, r, cmd, "change user "+cmd.String())
 }
 
 // setPassword gives another user a new password.
@@ -279,5 +256,5 @@ func (s *server) replacePassword(w http.ResponseWriter, r *http.Request, u *dcos
 	if n := len(v.AccessTokensOf(u.ID)); n > 0 {
 		api.Warn(w, fmt.Sprintf("%s keeps %s for programs: see `dcos auth token list --user %[1]s`", u.ID, endpoint.Many(n, "token")))
 	}
-	return s.writeAccess(w, r, cmd, "change the password of user "+u.ID+" and end their sessions", nil)
+	return s.Change(w, r, cmd, "change the password of user "+u.ID+" and end their sessions")
 }

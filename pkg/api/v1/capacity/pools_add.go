@@ -39,7 +39,7 @@ func (s *server) putPools(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	// A pool admits machines, runs a program on the masters, and sends any secret to its endpoint.
-	if who := api.PrincipalOf(r.Context()); endpoint.MayGrant(who, auth.System().Grants) != nil {
+	if who := api.PrincipalOf(r.Context()); auth.MayGrant(who, auth.System().Grants) != nil {
 		return fmt.Errorf("%w: adding or changing a pool takes the grant /=full, which %s does not have", dcos.ErrDenied, who.ID)
 	}
 	v, err := s.State.Checked(r, func(v state.View) error { return v.CheckLevel(state.PutPool{}) })

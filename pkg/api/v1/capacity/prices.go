@@ -59,7 +59,7 @@ func (s *server) setPrices(w http.ResponseWriter, r *http.Request) error {
 	v := s.State.Feed.View()
 	list.Currency = cmp.Or(list.Currency, in.Currency, cost.PricesOf(v).Currency)
 	warnOfCurrency(w, v, list.Currency)
-	return s.Change(w, r, fmt.Sprintf("replace %s by one with %s", priceWords(v), typeWords(list)), state.PutPrices{List: *list})
+	return s.Change(w, r, state.PutPrices{List: *list}, fmt.Sprintf("replace %s by one with %s", priceWords(v), typeWords(list)))
 }
 
 func (s *server) resetPrices(w http.ResponseWriter, r *http.Request) error {
@@ -68,7 +68,7 @@ func (s *server) resetPrices(w http.ResponseWriter, r *http.Request) error {
 		return fmt.Errorf("%w: there is no price list of your own: the built-in one applies already", dcos.ErrNotFound)
 	}
 	warnOfCurrency(w, v, cost.BuiltIn().Currency)
-	return s.Change(w, r, fmt.Sprintf("replace %s by the built-in one", priceWords(v)), state.RemovePrices{})
+	return s.Change(w, r, state.RemovePrices{}, fmt.Sprintf("replace %s by the built-in one", priceWords(v)))
 }
 
 func priceWords(v state.View) string {

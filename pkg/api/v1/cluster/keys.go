@@ -67,7 +67,7 @@ func (s *server) successors(w http.ResponseWriter, _ *http.Request) error {
 
 func (s *server) changeKeys(w http.ResponseWriter, r *http.Request, decide func(*http.Request, state.View) (rekey.Change, error)) error {
 	// Whoever chooses the cluster secret has every permission.
-	if err := endpoint.MayGrant(api.PrincipalOf(r.Context()), auth.System().Grants); err != nil {
+	if err := auth.MayGrant(api.PrincipalOf(r.Context()), auth.System().Grants); err != nil {
 		return fmt.Errorf("rotate the cluster's keys: %w", err)
 	}
 	dry, err := api.DryRun(r)

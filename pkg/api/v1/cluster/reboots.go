@@ -19,7 +19,7 @@ func (s *server) addReboots(rt *endpoint.Router) {
 	rt.Get(pattern, "/nodes", endpoint.ShowOne(s.Server, rebootRow), endpoint.Views[client.Reboot]("Show the last rolling reboot"))
 	rt.Post(pattern, "/nodes", s.startReboot, endpoint.Does("Drain and reboot machines in turn", (*client.RebootRequest)(nil)))
 	rt.Delete(pattern, "/nodes", func(w http.ResponseWriter, r *http.Request) error {
-		return s.Change(w, r, "reboot no further machine, and end the drains", state.CancelReboot{})
+		return s.Change(w, r, state.CancelReboot{}, "reboot no further machine, and end the drains")
 	}, endpoint.Does("Cancel the rolling reboot", nil))
 }
 

@@ -24,7 +24,7 @@ func (s *server) addSnapshots(rt *endpoint.Router) {
 	rt.Get(pattern, "/cluster", endpoint.ShowOne(s.Server, snapshotsRow), endpoint.Views[client.SnapshotSchedule]("Show the schedule of snapshots, and those that are kept"))
 	rt.Put(pattern, "/cluster/snapshot", s.scheduleSnapshots, endpoint.Does("Turn scheduled snapshots on, or change them", (*client.SnapshotSettings)(nil)))
 	rt.Delete(pattern, "/cluster/snapshot", func(w http.ResponseWriter, r *http.Request) error {
-		return s.Change(w, r, "make no further snapshots, and leave those that exist", state.StopSnapshots{})
+		return s.Change(w, r, state.StopSnapshots{}, "make no further snapshots, and leave those that exist")
 	}, endpoint.Does("Turn scheduled snapshots off", nil))
 }
 

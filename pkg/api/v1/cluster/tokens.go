@@ -86,7 +86,7 @@ func (s *server) createToken(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	if row.Role == dcos.RoleMaster { // a master gets the cluster's keys, and with them every permission
-		if err := endpoint.MayGrant(api.PrincipalOf(r.Context()), auth.System().Grants); err != nil {
+		if err := auth.MayGrant(api.PrincipalOf(r.Context()), auth.System().Grants); err != nil {
 			return fmt.Errorf("join token for a master: %w", err)
 		}
 	}
@@ -125,19 +125,5 @@ func (s *server) joinAddr() string {
 
 func (s *server) removeToken(w http.ResponseWriter, r *http.Request) error {
 	id := r.PathValue("id")
-	dry, err := api.DryRun(r)
-	if err != nil {
-		return err
-	}
-	if dry {
-		if _, ok := s.State.Feed.View().Token(id); !ok {
-			return fmt.Errorf("join token %.80q: %w", id, dcos.ErrNotFound)
-		}
-		return endpoint.DryRun(w, "revoke join token "+id)
-	}
-	if _, err := s.State.Propose(r, state.RemoveToken{ID: id}); err != nil {
-		return err
-	}
-	w.WriteHeader(http.StatusNoContent)
-	return nil
+	return s.Change(w, r, state.RemoveToken{ID: id}, "revoke join token "+id)
 }

@@ -143,7 +143,7 @@ func (s *server) cancelVolumeMove(w http.ResponseWriter, r *http.Request) error 
 	if m.Doubt != state.NoDoubt {
 		would += ", which may have the only or newest data"
 	}
-	return s.Change(w, r, would, state.CancelVolumeMove{Home: m.Home, Force: force})
+	return s.Change(w, r, state.CancelVolumeMove{Home: m.Home, Force: force}, would)
 }
 
 // StayingVolumes says what a drain leaves on a node, or returns nil.

@@ -84,7 +84,7 @@ func (s *server) destroyVolume(w http.ResponseWriter, r *http.Request) error {
 		if err != nil {
 			return err
 		}
-		if err := api.MayChange(r, v, drop); err != nil {
+		if err := s.State.Admit(r, v, drop); err != nil {
 			return err
 		}
 		would, err := wouldDestroy(v, drop)

@@ -10,7 +10,6 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/auth"
-	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/access/secret"
 	"github.com/dcos-go/dcos/pkg/master/access/signon"
@@ -18,104 +17,6 @@ import (
 	"github.com/dcos-go/dcos/pkg/peer/link"
 	"github.com/dcos-go/dcos/pkg/state"
 )
-
-// MayChangePackage checks the user's grant on an installed package.
-func MayChangePackage(r *http.Request, id dcos.AppID) error {
-	return auth.Allow(api.PrincipalOf(r.Context()), Need(auth.PackagesPath, auth.ActionWrite).On(id))
-}
-
-// CAHash returns the hash of the CA certificate that join tokens contain.
-func (s *Server) CAHash() [32]byte { return link.CAHash(s.ClusterKeys().CA.Cert()) }
-
-// ShowOne answers with something of which the cluster has one.
-func ShowOne[T any](s *Server, row func(state.View) T) api.Handler {
-	return func(w http.ResponseWriter, r *http.Request) error {
-		v, err := s.State.View(w, r)
-		if err == nil {
-			api.WriteJSON(w, http.StatusOK, row(v))
-		}
-		return err
-	}
-}
-
-// ChangePlanned is change for a command that follows from the state.
-func (s *Server) ChangePlanned(w http.ResponseWriter, r *http.Request, plan func(state.View) (state.Command, []string, error)) error {
-	dry, err := api.DryRun(r)
-	if err != nil {
-		return err
-	}
-	var would []string
-	_, err = s.State.Decide(r, func(v state.View) (cmd state.Command, err error) {
-		if cmd, would, err = plan(v); err == nil {
-			err = s.State.Try(r, cmd)
-		}
-		if err != nil || dry {
-			return nil, err
-		}
-		return cmd, nil
-	})
-	switch {
-	case err != nil:
-		return err
-	case dry:
-		return DryRun(w, would...)
-	}
-	w.WriteHeader(http.StatusNoContent)
-	return nil
-}
-
-// Change proposes a command, or tries it in a dry run.
-func (s *Server) Change(w http.ResponseWriter, r *http.Request, would string, cmd state.Command) error {
-	dry, err := api.DryRun(r)
-	if err != nil {
-		return err
-	}
-	if dry {
-		if err := s.State.Try(r, cmd); err != nil {
-			return err
-		}
-		return DryRun(w, would)
-	}
-	if _, err := s.State.Propose(r, cmd); err != nil {
-		return err
-	}
-	w.WriteHeader(http.StatusNoContent)
-	return nil
-}
-
-type guessMemo struct {
-	sync.Mutex
-	secret.Guesses
-}
-
-// Holds compares a value that a client has sent with a secret's; see secret.Guesses.
-func (s *Server) Holds(v state.View, id dcos.SecretID, value []byte) (same, compared bool) {
-	s.guesses.Lock()
-	defer s.guesses.Unlock()
-	return s.guesses.Holds(v, s.ClusterKeys(), id, value)
-}
-
-// The intervals of a stream.
-const (
-	FlushEvery = 250 * time.Millisecond // sends each changed row once per interval
-	FlushSoon  = 20 * time.Millisecond  // the same after a quiet time, for changes that come together
-	LookEvery  = 2 * time.Second        // for what changes without a commit, such as who leads
-	PingEvery  = 15 * time.Second
-	UsageEvery = 5 * time.Second // for the measured usage of nodes
-
-	UsagePerNode = 5 * time.Millisecond // the least time between two rows that tell only usage, on average
-)
-
-// ReadableApps returns what the request's principal may read of the tree of groups.
-func ReadableApps(r *http.Request) dcos.Scope {
-	return auth.ScopeOf(api.PrincipalOf(r.Context()), Need(auth.AppsPath, auth.ActionRead))
-}
-
-// MayGrant returns dcos.ErrDenied if the principal does not hold all the grants itself.
-func MayGrant(p auth.Principal, grants []dcos.Grant) error { return auth.MayGrant(p, grants) }
-
-// Need returns the permission for an action on a path.
-func Need(path, action string) auth.Permission { return auth.Permission{Path: path, Action: action} }
 
 // A Server is what the handlers of all capabilities share.
 type Server struct {
@@ -158,8 +59,52 @@ func NewServer(c Config) *Server {
 	return &Server{Config: c}
 }
 
-// DryRun answers a dry run with what the write would do.
-func DryRun(w http.ResponseWriter, would ...string) error {
-	api.WriteJSON(w, http.StatusOK, client.DryRun{DryRun: true, Would: would})
-	return nil
+// MayChangePackage checks the user's grant on an installed package.
+func MayChangePackage(r *http.Request, id dcos.AppID) error {
+	return auth.Allow(api.PrincipalOf(r.Context()), Need(auth.PackagesPath, auth.ActionWrite).On(id))
 }
+
+// CAHash returns the hash of the CA certificate that join tokens contain.
+func (s *Server) CAHash() [32]byte { return link.CAHash(s.ClusterKeys().CA.Cert()) }
+
+// ShowOne answers with something of which the cluster has one.
+func ShowOne[T any](s *Server, row func(state.View) T) api.Handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		v, err := s.State.View(w, r)
+		if err == nil {
+			api.WriteJSON(w, http.StatusOK, row(v))
+		}
+		return err
+	}
+}
+
+type guessMemo struct {
+	sync.Mutex
+	secret.Guesses
+}
+
+// Holds compares a value that a client has sent with a secret's; see secret.Guesses.
+func (s *Server) Holds(v state.View, id dcos.SecretID, value []byte) (same, compared bool) {
+	s.guesses.Lock()
+	defer s.guesses.Unlock()
+	return s.guesses.Holds(v, s.ClusterKeys(), id, value)
+}
+
+// The intervals of a stream.
+const (
+	FlushEvery = 250 * time.Millisecond // sends each changed row once per interval
+	FlushSoon  = 20 * time.Millisecond  // the same after a quiet time, for changes that come together
+	LookEvery  = 2 * time.Second        // for what changes without a commit, such as who leads
+	PingEvery  = 15 * time.Second
+	UsageEvery = 5 * time.Second // for the measured usage of nodes
+
+	UsagePerNode = 5 * time.Millisecond // the least time between two rows that tell only usage, on average
+)
+
+// ReadableApps returns what the request's principal may read of the tree of groups.
+func ReadableApps(r *http.Request) dcos.Scope {
+	return auth.ScopeOf(api.PrincipalOf(r.Context()), Need(auth.AppsPath, auth.ActionRead))
+}
+
+// Need returns the permission for an action on a path.
+func Need(path, action string) auth.Permission { return auth.Permission{Path: path, Action: action} }

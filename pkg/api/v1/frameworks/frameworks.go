@@ -211,5 +211,5 @@ func (s *server) teardownFramework(w http.ResponseWriter, r *http.Request) error
 		return fmt.Errorf("framework %s was removed already: %w", f.ID, dcos.ErrConflict)
 	}
 	would := fmt.Sprintf("remove framework %q (%s) for good and kill its %s; its reservations and volumes stay", f.Name, f.ID, endpoint.Count(v.FrameworkUse(f.ID).Tasks, "task"))
-	return s.Change(w, r, would, state.TeardownFramework{ID: f.ID})
+	return s.Change(w, r, state.TeardownFramework{ID: f.ID}, would)
 }

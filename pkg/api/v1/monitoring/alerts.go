@@ -130,7 +130,7 @@ func (s *server) addReceiver(w http.ResponseWriter, r *http.Request) error {
 	if old, ok := v.Receiver(row.Name); ok {
 		would += ", and forget the current address at " + old.Where
 	}
-	return s.Change(w, r, would, state.AddReceiver{Receiver: row, Replace: in.Replace})
+	return s.Change(w, r, state.AddReceiver{Receiver: row, Replace: in.Replace}, would)
 }
 
 // warnIfEmpty warns of what may be a mistyped id.
@@ -147,7 +147,7 @@ func warnIfEmpty(w http.ResponseWriter, v state.View, id dcos.AppID) {
 
 func (s *server) removeReceiver(w http.ResponseWriter, r *http.Request) error {
 	name := r.PathValue("name")
-	return s.Change(w, r, "remove the receiver "+name+" and forget its address; it is not told when its open alerts end", state.RemoveReceiver{Name: name})
+	return s.Change(w, r, state.RemoveReceiver{Name: name}, "remove the receiver "+name+" and forget its address; it is not told when its open alerts end")
 }
 
 func (s *server) testReceiver(w http.ResponseWriter, r *http.Request) error {
@@ -222,7 +222,7 @@ func (s *server) silence(w http.ResponseWriter, r *http.Request) error {
 		return fmt.Errorf("%w: no machine, pool, certificate or receiver is called %.80q; the ids of apps, jobs and groups begin with a slash", dcos.ErrNotFound, of)
 	}
 	row := dcos.Silence{Of: of, Kind: silenceKind(r, in.Kind), Until: s.State.Time() + dcos.Time(in.Seconds*1000), Reason: in.Reason}
-	return s.Change(w, r, fmt.Sprintf("silence %s (%s) until %s", of, cmp.Or(row.Kind, "all kinds"), row.Until), state.PutSilence{Silence: row})
+	return s.Change(w, r, state.PutSilence{Silence: row}, fmt.Sprintf("silence %s (%s) until %s", of, cmp.Or(row.Kind, "all kinds"), row.Until))
 }
 
 func (s *server) endSilence(w http.ResponseWriter, r *http.Request) error {
@@ -230,7 +230,7 @@ func (s *server) endSilence(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	return s.Change(w, r, "end the silence of "+of+", and report the problems that it has held back", state.EndSilence{Of: of, Kind: silenceKind(r, r.URL.Query().Get("kind"))})
+	return s.Change(w, r, state.EndSilence{Of: of, Kind: silenceKind(r, r.URL.Query().Get("kind"))}, "end the silence of "+of+", and report the problems that it has held back")
 }
 
 func (s *server) alertMetrics(x *endpoint.Exposition, v state.View) {

@@ -176,7 +176,7 @@ func (p *planning) cancelRebalance(w http.ResponseWriter, r *http.Request) error
 		return fmt.Errorf("%w: no plan is being carried out", dcos.ErrNotFound)
 	}
 	would := fmt.Sprintf("cancel plan %d, of whose %s %d have been made", plan.Plan, endpoint.Count(int(plan.Moves), "move"), plan.Made)
-	return p.changeRebalance(w, r, would, state.CancelRebalance{Plan: plan.Plan})
+	return p.Change(w, r, state.CancelRebalance{Plan: plan.Plan}, would)
 }
 
 func (p *planning) setRebalancePolicy(w http.ResponseWriter, r *http.Request) error {
@@ -191,20 +191,5 @@ func (p *planning) setRebalancePolicy(w http.ResponseWriter, r *http.Request) er
 	if err != nil {
 		return err
 	}
-	return p.changeRebalance(w, r, "rebalance by policy for: "+cmp.Or(strings.Join(goalsOf(policy), ", "), "nothing"), state.SetRebalancePolicy{Policy: policy})
-}
-
-func (p *planning) changeRebalance(w http.ResponseWriter, r *http.Request, would string, c state.Command) error {
-	dry, err := api.DryRun(r)
-	if err = cmp.Or(err, p.State.Feed.View().CheckLevel(c)); err != nil {
-		return err
-	}
-	if dry {
-		return endpoint.DryRun(w, would)
-	}
-	if _, err := p.State.Propose(r, c); err != nil {
-		return err
-	}
-	w.WriteHeader(http.StatusNoContent)
-	return nil
+	return p.Change(w, r, state.SetRebalancePolicy{Policy: policy}, "rebalance by policy for: "+cmp.Or(strings.Join(goalsOf(policy), ", "), "nothing"))
 }

@@ -117,9 +117,9 @@ func (s *server) putRole(w http.ResponseWriter, r *http.Request) error {
 		would = fmt.Sprintf("give role %s %s; it has %s", id, settingWords(weight, quota), settingWords(old.Weight, old.Quota))
 		force = force || reflect.DeepEqual(old.Quota, quota) // what was forced once does not keep the weight from changing
 	}
-	return s.Change(w, r, would, state.All{Commands: []state.Command{
+	return s.Change(w, r, state.All{Commands: []state.Command{
 		state.PutRole{Role: id, Weight: weight}, state.PutQuota{Role: id, Quota: quota, Force: force},
-	}})
+	}}, would)
 }
 
 // QuotaOf reads the settings of a role.
@@ -159,5 +159,5 @@ func (s *server) removeRole(w http.ResponseWriter, r *http.Request) error {
 	if old, ok := s.State.Feed.View().Role(id); ok {
 		would += ", which has " + settingWords(old.Weight, old.Quota)
 	}
-	return s.Change(w, r, would, state.RemoveRole{Role: id})
+	return s.Change(w, r, state.RemoveRole{Role: id}, would)
 }

@@ -93,27 +93,6 @@ func (s *server) tryChange(r *http.Request, decide func(state.View) (state.Comma
 	return c, err
 }
 
-// makeChange proposes a command, or answers a dry run with what it would do. body is nil for
-// an answer without one.
-func (s *server) makeChange(w http.ResponseWriter, r *http.Request, cmd state.Command, body any, would ...string) error {
-	dry, err := api.DryRun(r)
-	if err != nil {
-		return err
-	}
-	if dry {
-		return endpoint.DryRun(w, would...)
-	}
-	if _, err := s.State.Propose(r, cmd); err != nil {
-		return err
-	}
-	if body == nil {
-		w.WriteHeader(http.StatusNoContent)
-	} else {
-		api.WriteJSON(w, http.StatusCreated, body)
-	}
-	return nil
-}
-
 func (s *server) addCertificate(w http.ResponseWriter, r *http.Request) error {
 	var in client.CertificateUpload
 	if err := api.ReadJSON(r, &in); err != nil {
@@ -146,7 +125,7 @@ func (s *server) addCertificate(w http.ResponseWriter, r *http.Request) error {
 		would = append(would, "show it for "+someHosts(out.Serves))
 	}
 	api.Warn(w, pair.Warnings...)
-	return s.makeChange(w, r, c.cmd, out, would...)
+	return s.Create(w, r, c.cmd, func() any { return out }, would...)
 }
 
 // someHosts names the first few hosts of a list.
@@ -219,7 +198,7 @@ func (s *server) removeCertificate(w http.ResponseWriter, r *http.Request) error
 	if row.Source == dcos.CertificateACME && issuer.Survey(c.before, now)[row.Name].Next != 0 {
 		would = append(would, "order a new one, which counts against the CA's limits")
 	}
-	return s.makeChange(w, r, c.cmd, nil, would...)
+	return s.Change(w, r, c.cmd, would...)
 }
 
 func (s *server) renewCertificate(w http.ResponseWriter, r *http.Request) error {
@@ -239,5 +218,5 @@ func (s *server) renewCertificate(w http.ResponseWriter, r *http.Request) error 
 	if row.Source == dcos.CertificateACME {
 		would = "order certificate " + row.Name + " now, wherever its name leads, which counts against the CA's limits"
 	}
-	return s.makeChange(w, r, c.cmd, nil, would)
+	return s.Change(w, r, c.cmd, would)
 }

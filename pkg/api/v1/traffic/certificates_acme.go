@@ -63,7 +63,7 @@ func (s *server) setACME(w http.ResponseWriter, r *http.Request) error {
 	if hosts := issuer.ToOrder(c.after, s.State.Time()); len(hosts) > 0 {
 		would = append(would, "order certificates for "+someHosts(hosts)+"; a public CA publishes these names")
 	}
-	return s.makeChange(w, r, c.cmd, nil, would...)
+	return s.Change(w, r, c.cmd, would...)
 }
 
 func checkACME(in client.ACMESettings) error {
@@ -173,5 +173,5 @@ func (s *server) stopACME(w http.ResponseWriter, r *http.Request) error {
 	if len(hosts) > 0 {
 		would = append(would, "let the certificates of "+someHosts(hosts)+" expire")
 	}
-	return s.makeChange(w, r, c.cmd, nil, would...)
+	return s.Change(w, r, c.cmd, would...)
 }

@@ -99,26 +99,7 @@ func (s *server) setRanges(w http.ResponseWriter, r *http.Request) error {
 	if err := api.ReadJSON(r, &in); err != nil {
 		return err
 	}
-	dry, err := api.DryRun(r)
-	if err != nil {
-		return err
-	}
-	var cmd state.All
-	var would []string
-	if _, err := s.State.Checked(r, func(v state.View) (err error) {
-		cmd, would, err = s.rangeChange(v, in)
-		return err
-	}); err != nil {
-		return err
-	}
-	if dry {
-		return endpoint.DryRun(w, would...)
-	}
-	if _, err := s.State.Propose(r, cmd); err != nil {
-		return err
-	}
-	w.WriteHeader(http.StatusNoContent)
-	return nil
+	return s.ChangePlanned(w, r, func(v state.View) (state.Command, []string, error) { return s.rangeChange(v, in) })
 }
 
 // rangeChange checks a change of the ranges, and returns its command and what that does.

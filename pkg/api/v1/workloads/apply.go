@@ -1,7 +1,6 @@
 package workloads
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
@@ -49,7 +48,7 @@ func (s *server) apply(w http.ResponseWriter, r *http.Request) error {
 		}
 		plan, err := apply.Make(v, &request, s.applyEnv(r, v))
 		if err == nil && plan.Command != nil {
-			err = cmp.Or(api.MayChange(r, v, plan.Command), api.MayJoin(r, v.Whole(), plan.Command))
+			err = s.State.Admit(r, v, plan.Command)
 		}
 		if err != nil {
 			return api.NameRival(r, err)
