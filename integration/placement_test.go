@@ -45,7 +45,7 @@ func TestWhyNamesTheSmallestChange(t *testing.T) {
 	d := placeDev(t)
 
 	d.app(t, `{"id":"/wide","cmd":"sleep 1000","cpus":3,"mem":32}`)
-	text := d.whyText(t, "/wide", "needs 3 cpus, but none of them has more than 2 free, or more than 2 in total")
+	text := d.whyText(t, "/wide", "needs 3 cpus, but it has no more than 2 free, or more than 2 in total")
 	if first := suggestion(text); !strings.Contains(first, "ask for 2 cpus instead of 3 (fits on 1 node)") {
 		t.Errorf("the first proposal is %q:\n%s", first, text)
 	}
@@ -54,7 +54,7 @@ func TestWhyNamesTheSmallestChange(t *testing.T) {
 
 	// All CPUs are in use, so another node would help.
 	d.app(t, `{"id":"/more","cmd":"sleep 1000","cpus":0.5,"mem":32}`)
-	if text = d.whyText(t, "/more", "none of them has more than 0 free"); !strings.Contains(text, "add a node like") {
+	if text = d.whyText(t, "/more", "it has no more than 0 free"); !strings.Contains(text, "add a node like") {
 		t.Errorf("no node is proposed:\n%s", text)
 	}
 	d.must(t, "marathon", "app", "remove", "/wide")
