@@ -229,7 +229,7 @@ func TestAnInterruptWhileWaitingLeavesTheWorkGoingOn(t *testing.T) {
 	}
 	contains(t, errs.String(), "the cluster keeps working on it", "dcos why /clock")
 	_, out := w.run(cmdline.ExitTimeout, "", "marathon", "app", "restart", "clock", "--force", "--wait", "--timeout", "1ms")
-	contains(t, out, "/clock was not ready in time")
+	contains(t, out, "the deployment of /clock has not ended in time")
 }
 
 // hook calls a function when word is written.

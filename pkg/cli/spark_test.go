@@ -140,7 +140,7 @@ func TestAnInterruptedCommandLeavesAJobThatWorks(t *testing.T) {
 	if got := <-code; got != cmdline.ExitTimeout {
 		t.Errorf("exit code %d", got)
 	}
-	contains(t, errs.String(), "the job goes on", "dcos spark log job-", "dcos spark kill job-")
+	contains(t, errs.String(), "Stopped waiting for job job-", "the cluster keeps working on it", "dcos spark log job-", "dcos spark kill job-")
 	list, _ := w.run(cmdline.ExitOK, "", "spark", "list")
 	contains(t, list, "running")
 }

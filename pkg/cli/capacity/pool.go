@@ -108,8 +108,7 @@ func poolRemove(e *cmdline.Env) *cobra.Command {
 		Example: "  dcos pool remove burst --dry-run\n  dcos pool remove burst --wait",
 	}
 	write := poolWriteFlags(e, c)
-	wait := c.Flags().Bool("wait", false, "wait until the last machine is gone")
-	timeout := c.Flags().Duration("timeout", 10*time.Minute, "how long to wait")
+	w := cmdline.OptionalWaitFlags(c, 10*time.Minute, "wait until the last machine is gone")
 	forget := c.Flags().Bool("forget", false, "remove it at once and leave its machines running, for a provider that cannot be reached any more")
 	yes := c.Flags().Bool("yes", false, "do not ask before forgetting")
 	c.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, args []string) error {
@@ -130,8 +129,8 @@ func poolRemove(e *cmdline.Env) *cobra.Command {
 		if unread == nil && !*write.asJSON {
 			fmt.Fprintf(e.Out, "This file brings it back:\n\n%s", cmdline.Printable(file.Text))
 		}
-		if *wait {
-			return awaitPoolGone(ctx, e, api, args[0], *timeout)
+		if w.Wait {
+			return awaitPoolGone(ctx, e, api, args[0], w)
 		}
 		return nil
 	})
@@ -146,26 +145,21 @@ func confirmForgetting(ctx context.Context, e *cmdline.Env, api *client.Client, 
 	return cmdline.Confirm(e, fmt.Sprintf("dcos will never return the %s of pool %s: they cost money until you end them.", cmdline.Count(len(p.Machines), "machine"), p.Name), p.Name)
 }
 
-func awaitPoolGone(ctx context.Context, e *cmdline.Env, api *client.Client, name string, timeout time.Duration) error {
-	limited, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	p, why := &cmdline.Progress{E: e}, "no master answers"
-	for f := new(cmdline.Follower); limited.Err() == nil; {
-		switch pool, err := api.Pool(limited, name); {
+func awaitPoolGone(ctx context.Context, e *cmdline.Env, api *client.Client, name string, w *cmdline.WaitOptions) error {
+	f := w.Follow(e, "the removal of pool "+name, "dcos pool show "+name)
+	return f.Until(ctx, func(ctx context.Context) (bool, error) {
+		pool, err := api.Pool(ctx, name)
+		switch {
 		case cmdline.IsNotFound(err):
-			return nil
-		case err == nil && pool.State != client.PoolRemoving:
-			return cmdline.Conflict("pool " + name + " was added again")
-		case err == nil:
-			why = pool.Why
-			p.Say("%s: %s", name, why)
+			return true, nil
+		case err != nil:
+			return false, err
+		case pool.State != client.PoolRemoving:
+			return false, cmdline.Conflict("pool " + name + " was added again")
 		}
-		f.Pause(limited)
-	}
-	if ctx.Err() != nil {
-		return fmt.Errorf("interrupted: %w", ctx.Err())
-	}
-	return cmdline.Explanation{What: fmt.Sprintf("pool %s is still there after %s", name, timeout), Why: why, Next: "the removal continues: dcos pool show " + name, Err: limited.Err()}
+		f.Say("%s: %s", name, pool.Why)
+		return false, nil
+	})
 }
 
 func poolReturn(e *cmdline.Env) *cobra.Command {

@@ -11,12 +11,6 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/client"
-	"github.com/dcos-go/dcos/pkg/sleep"
-)
-
-const (
-	gossipTimeout = 10 * time.Minute // how long to wait for a key rotation
-	gossipPoll    = time.Second      // how often to look at it
 )
 
 // GossipCommand returns `dcos gossip`.
@@ -74,15 +68,15 @@ func gossipKeyRotate(e *cmdline.Env) *cobra.Command {
 			"is down during the rotation gets the new key from a master when it comes back.",
 	}
 	asJSON := cmdline.JSONFlag(c)
-	noWait := c.Flags().Bool("no-wait", false, "do not wait; the masters finish the rotation by themselves")
+	w := cmdline.NoWaitFlags(c, 10*time.Minute)
 	dry := c.Flags().Bool("dry-run", false, "only check whether the key can be rotated now")
 	c.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, _ []string) error {
 		keys, err := api.RotateGossipKey(ctx, *dry)
 		if err != nil {
 			return err
 		}
-		if !*noWait && !*dry {
-			if keys, err = followRotation(ctx, e, api, keys); err != nil {
+		if !w.NoWait && !*dry {
+			if keys, err = followRotation(ctx, e, api, keys, w); err != nil {
 				return err
 			}
 		}
@@ -93,7 +87,7 @@ func gossipKeyRotate(e *cmdline.Env) *cobra.Command {
 			_, err = fmt.Fprintln(e.Err, "The gossip key can be rotated now. Nothing was changed.")
 			return err
 		}
-		if *noWait {
+		if w.NoWait {
 			_, err = fmt.Fprintln(e.Err, GossipStatus(keys))
 			return err
 		}
@@ -104,26 +98,14 @@ func gossipKeyRotate(e *cmdline.Env) *cobra.Command {
 }
 
 // followRotation reports each step until the new key is the only one.
-func followRotation(ctx context.Context, e *cmdline.Env, api *client.Client, keys client.GossipKeys) (client.GossipKeys, error) {
-	ctx, cancel := context.WithTimeout(ctx, gossipTimeout)
-	defer cancel()
-	said := ""
-	for {
-		if line := GossipStatus(keys); line != said && keys.Step != "settled" {
-			said = line
-			fmt.Fprintln(e.Err, line)
+func followRotation(ctx context.Context, e *cmdline.Env, api *client.Client, keys client.GossipKeys, w *cmdline.WaitOptions) (client.GossipKeys, error) {
+	f := w.Follow(e, "the rotation of the gossip key", "dcos gossip key list")
+	f.Say("%s", GossipStatus(keys))
+	err := f.Until(ctx, func(ctx context.Context) (_ bool, err error) {
+		if keys, err = api.GossipKeys(ctx); err == nil && keys.Step != "settled" {
+			f.Say("%s", GossipStatus(keys))
 		}
-		if keys.Step == "settled" && len(keys.Keys) > 0 {
-			return keys, nil
-		}
-		if !sleep.For(ctx, gossipPoll) {
-			return keys, fmt.Errorf("the gossip key is still being rotated: %w", ctx.Err())
-		}
-		// If the leader changes, the next one continues the rotation.
-		if next, err := api.GossipKeys(ctx); err == nil {
-			keys = next
-		} else if ctx.Err() == nil && cmdline.ExitCode(err) != cmdline.ExitUnreachable {
-			return keys, err
-		}
-	}
+		return keys.Step == "settled" && len(keys.Keys) > 0, err
+	})
+	return keys, err
 }

@@ -222,7 +222,7 @@ func PrintJoinLines(ctx context.Context, e *cmdline.Env, p installer.Paths) erro
 		if errors.As(err, &foreign) || !errors.Is(err, dcos.ErrUnavailable) && !errors.Is(err, dcos.ErrUnknown) {
 			return err
 		}
-		if !sleep.For(ctx, cmdline.FirstPoll*4) {
+		if !sleep.For(ctx, retryPause) {
 			return err
 		}
 	}

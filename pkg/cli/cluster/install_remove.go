@@ -12,7 +12,6 @@ import (
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/machine/fleet"
-	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 const (
@@ -145,15 +144,18 @@ func (r *removal) members(ctx context.Context) ([]fleet.Member, error) {
 
 // await returns otherwise unless the members soon are as wanted.
 func (r *removal) await(ctx context.Context, wanted func([]fleet.Member) bool, otherwise error) error {
-	for end := time.Now().Add(noticeLimit); time.Now().Before(end); {
+	f := &cmdline.Follower{Progress: cmdline.Progress{E: r.e}, Patience: noticeLimit}
+	defer f.End()
+	var since time.Time
+	return f.Repeat(ctx, func(ctx context.Context) (bool, error) {
 		if members, err := r.members(ctx); err != nil || wanted(members) {
-			return err
+			return true, err
 		}
-		if !sleep.For(ctx, cmdline.SlowestPoll) {
-			return ctx.Err()
+		if f.Lasted(&since, true, noticeLimit) {
+			return false, cmdline.Explanation{What: otherwise.Error(), Err: otherwise}
 		}
-	}
-	return otherwise
+		return false, nil
+	})
 }
 
 // check finds a machine, and returns an error if it must not be removed. It changes nothing.
@@ -267,6 +269,9 @@ func (r *removal) vacate(ctx context.Context, d departure) error {
 		return err
 	}
 	err := r.awaitEmpty(ctx, d.Node, data)
+	if err != nil && ctx.Err() != nil {
+		err = fmt.Errorf("interrupted: %w", ctx.Err())
+	}
 	if err == nil || !data {
 		return err
 	}
@@ -279,11 +284,12 @@ func (r *removal) vacate(ctx context.Context, d departure) error {
 	return errors.Join(err, undone)
 }
 
+// awaitEmpty does not use Until, since the drain may be undone after a timeout or Ctrl-C.
 func (r *removal) awaitEmpty(ctx context.Context, id string, data bool) error {
-	p := &cmdline.Progress{E: r.e}
-	defer p.End()
-	end := time.Now().Add(drainLimit)
-	for f := new(cmdline.Follower); ; {
+	f := &cmdline.Follower{Progress: cmdline.Progress{E: r.e}, Patience: drainLimit}
+	defer f.End()
+	var since time.Time
+	return f.Repeat(ctx, func(ctx context.Context) (bool, error) {
 		n, err := r.api.Node(ctx, id)
 		var left []client.Volume
 		if err == nil && n.Tasks == 0 {
@@ -291,27 +297,25 @@ func (r *removal) awaitEmpty(ctx context.Context, id string, data bool) error {
 		}
 		switch {
 		case cmdline.IsNotFound(err): // masters of earlier releases forget it as soon as it is empty
-			return nil
+			return true, nil
 		case err != nil:
-			p.Say("no master answers: %v", err)
+			return false, err
 		case n.Drain == nil:
-			return fmt.Errorf("%w: somebody has undone its drain", dcos.ErrConflict)
+			return false, fmt.Errorf("%w: somebody has undone its drain", dcos.ErrConflict)
 		case n.Tasks > 0:
-			p.Say("%s: %s", n.Hostname, n.Why)
 		case len(left) == 0:
-			return nil
+			return true, nil
 		case !data:
-			return fmt.Errorf("%w: it has gained volumes in the meantime: run the command again", dcos.ErrConflict)
+			return false, fmt.Errorf("%w: it has gained volumes in the meantime: run the command again", dcos.ErrConflict)
 		default:
-			p.Say("%s: waits until %s no longer needs volume %s", n.Hostname, left[0].App, left[0].ID)
+			n.Why = fmt.Sprintf("waits until %s no longer needs volume %s", left[0].App, left[0].ID)
 		}
-		if !f.Pause(ctx) {
-			return fmt.Errorf("interrupted: %w", ctx.Err())
+		f.Say("%s: %s", n.Hostname, n.Why)
+		if f.Lasted(&since, true, drainLimit) {
+			return false, fmt.Errorf("%w: it is not empty after %s (%s: %s): `dcos why APP` shows what holds an app back", dcos.ErrConflict, drainLimit, n.Hostname, n.Why)
 		}
-		if time.Now().After(end) {
-			return fmt.Errorf("%w: it is not empty after %s (%s): `dcos why APP` shows what holds an app back", dcos.ErrConflict, drainLimit, p.Last)
-		}
-	}
+		return false, nil
+	})
 }
 
 // forget removes what the cluster still lists of a machine. Normally dcos has done that

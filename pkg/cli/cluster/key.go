@@ -13,7 +13,6 @@ import (
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // KeyCommand returns `dcos key`.
@@ -73,15 +72,12 @@ func waitText(w client.KeyWait) string {
 
 // keyFlags are those of the commands that change a rotation.
 type keyFlags struct {
-	asJSON, dry, noWait *bool
-	timeout             *time.Duration
+	asJSON, dry *bool
+	wait        *cmdline.WaitOptions
 }
 
 func newKeyFlags(c *cobra.Command) keyFlags {
-	return keyFlags{
-		cmdline.JSONFlag(c), cmdline.DryRunFlag(c), c.Flags().Bool("no-wait", false, "do not wait; the masters continue by themselves"),
-		c.Flags().Duration("timeout", 30*time.Minute, "how long to wait"),
-	}
+	return keyFlags{cmdline.JSONFlag(c), cmdline.DryRunFlag(c), cmdline.NoWaitFlags(c, 30*time.Minute)}
 }
 
 type keyWrite func(*client.Client) (client.KeyChange, error)
@@ -112,39 +108,53 @@ func (f keyFlags) run(ctx context.Context, e *cmdline.Env, api *client.Client, w
 
 // follow reports the steps until the rotation has ended, or waits only for the end of its grace.
 func (f keyFlags) follow(ctx context.Context, e *cmdline.Env, api *client.Client, made client.KeyChange) error {
-	ctx, cancel := context.WithTimeout(ctx, *f.timeout)
-	defer cancel()
-	k, said, before := made.Keys, "", ""
-	for !*f.noWait && k.Step != "done" && (k.Step != "grace" || k.OldClientsUntil == "") {
-		line := k.Text
-		if len(k.Waiting) > 0 {
-			line += "; " + waitText(k.Waiting[0])
-		}
-		if k.WaitingCount > 1 {
-			line += fmt.Sprintf(", and %d more to wait for", k.WaitingCount-1)
-		}
-		if !strings.HasPrefix(said, k.Text) {
-			said = k.Text
-			fmt.Fprintln(e.Err, cmdline.Printable(said))
-		} else if line == before && line != said && len(k.Waiting) > 0 { // only waits that last
-			said = line
-			fmt.Fprintln(e.Err, cmdline.Printable(said))
-		}
-		before = line
-		if !sleep.For(ctx, gossipPoll) {
-			return fmt.Errorf("%s; the masters continue with the rotation, see `dcos key status`: %w", line, ctx.Err())
-		}
+	k := made.Keys
+	if f.wait.NoWait || rotated(k) {
+		return printKeys(e, k, *f.asJSON)
+	}
+	p := f.wait.Follow(e, "the rotation of the keys", "dcos key status")
+	p.Say("%s", k.Text)
+	var stepSince time.Time
+	err := p.Until(ctx, func(ctx context.Context) (bool, error) {
 		api.Close() // a new connection learns the new CA
-		switch next, err := api.Keys(ctx); {
-		case err == nil:
-			k = next
-		case errors.Is(err, dcos.ErrUnauthenticated) && made.Token != "":
+		next, err := api.Keys(ctx)
+		if errors.Is(err, dcos.ErrUnauthenticated) && made.Token != "" {
 			api, made.Token = api.As(made.Token), ""
-		case ctx.Err() == nil && cmdline.ExitCode(err) != cmdline.ExitUnreachable:
-			return fmt.Errorf("the masters continue with the rotation, but it cannot be followed: %w", err)
+			return false, nil
+		} else if err != nil {
+			return false, fmt.Errorf("the masters continue with the rotation, but it cannot be followed: %w", err)
 		}
+		slow := p.Lasted(&stepSince, next.Text == k.Text, time.Second)
+		switch k, p.Why = next, rotationLine(next); {
+		case rotated(k):
+			return true, nil
+		case slow:
+			p.Say("%s", p.Why)
+		default:
+			p.Say("%s", k.Text)
+		}
+		return false, nil
+	})
+	if err != nil {
+		return err
 	}
 	return printKeys(e, k, *f.asJSON)
+}
+
+func rotated(k client.Keys) bool {
+	return k.Step == "done" || k.Step == "grace" && k.OldClientsUntil != ""
+}
+
+// rotationLine names the step of a rotation, and what it waits for.
+func rotationLine(k client.Keys) string {
+	line := k.Text
+	if len(k.Waiting) > 0 {
+		line += "; " + waitText(k.Waiting[0])
+	}
+	if k.WaitingCount > 1 {
+		line += fmt.Sprintf(", and %d more to wait for", k.WaitingCount-1)
+	}
+	return line
 }
 
 func keyRotate(e *cmdline.Env) *cobra.Command {

@@ -97,6 +97,9 @@ func masterChange(e *cmdline.Env, use, short, long, example string, action maste
 	return c
 }
 
+// retryPause is the time between two tries of a write that the masters cannot take yet.
+const retryPause = 200 * time.Millisecond
+
 // masterRetry repeats a change of the masters until it succeeds or times out:
 // another change may be in progress, a learner may have to catch up, or
 // leadership may move.
@@ -132,7 +135,7 @@ func (r *masterRetry) run(ctx context.Context, e *cmdline.Env, api *client.Clien
 		if first {
 			fmt.Fprintf(e.Err, "Not possible yet, trying again: %s\n", cmdline.Printable(cmdline.Explain(err).What))
 		}
-		if !sleep.For(ctx, cmdline.FirstPoll*4) {
+		if !sleep.For(ctx, retryPause) {
 			return err
 		}
 	}

@@ -21,7 +21,7 @@ func snapshotSchedule(e *cmdline.Env) *cobra.Command {
 	}
 	var to client.SnapshotSettings
 	data.StoreFlags(e, c, &to.Target)
-	f, dry, asJSON, w := c.Flags(), cmdline.DryRunFlag(c), cmdline.JSONFlag(c), data.BackupWaitFlags(c)
+	f, dry, asJSON, w := c.Flags(), cmdline.DryRunFlag(c), cmdline.JSONFlag(c), cmdline.NoWaitFlags(c, data.BackupTimeout)
 	f.StringVar(&to.Target.URL, "to", "", "the `target`: s3://BUCKET/FOLDER, or a directory in the masters' snapshot_paths")
 	f.StringVar(&to.Target.Secret, "secret", "", "the `path` of the secret with the access key for S3")
 	f.StringVar(&to.Schedule, "schedule", "", "a cron expression in UTC (initially \"0 * * * *\")")
@@ -45,11 +45,9 @@ func snapshotSchedule(e *cmdline.Env) *cobra.Command {
 		}
 		err := write(api)
 		if err == nil {
-			err = w.Until(ctx, e, "the snapshot", func(ctx context.Context) (string, error) { return snapshotProgress(ctx, api) })
+			err = data.AwaitBackup(ctx, e, w, "the snapshot", "dcos master snapshot list", func(ctx context.Context) (string, error) { return snapshotProgress(ctx, api) })
 		}
-		if errors.Is(err, context.DeadlineExceeded) {
-			return cmdline.Explanation{What: "stopped waiting for the snapshot", Next: "dcos master snapshot list", Err: context.DeadlineExceeded}
-		} else if err != nil {
+		if err != nil {
 			return err
 		}
 		return printSnapshots(ctx, e, api, *asJSON)

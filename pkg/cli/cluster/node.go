@@ -3,7 +3,6 @@ package cluster
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"strconv"
@@ -98,16 +97,14 @@ func withNode(e *cmdline.Env, body func(ctx context.Context, api *client.Client,
 // drainOptions are the flags of `node drain` and `node decommission`.
 type drainOptions struct {
 	client.DrainRequest
-	deadline, timeout time.Duration
-	wait              bool
+	deadline time.Duration
+	wait     *cmdline.WaitOptions
 }
 
 func drainFlags(c *cobra.Command) *drainOptions {
-	d := &drainOptions{}
+	d := &drainOptions{wait: cmdline.OptionalWaitFlags(c, 10*time.Minute, "wait until the node has no more tasks")}
 	c.Flags().DurationVar(&d.deadline, "deadline", 0, "stop the remaining tasks after this time, regardless of upgrade strategies; 0 means never")
 	c.Flags().StringVar(&d.Why, "why", "", "reason, shown wherever the node is shown")
-	c.Flags().BoolVar(&d.wait, "wait", false, "wait until the node has no more tasks")
-	c.Flags().DurationVar(&d.timeout, "timeout", 10*time.Minute, "how long to wait")
 	return d
 }
 
@@ -186,38 +183,28 @@ func (d *drainOptions) run(ctx context.Context, e *cmdline.Env, api *client.Clie
 	if err := api.DrainNode(ctx, id, d.DrainRequest); err != nil {
 		return err
 	}
-	if data.NoteStayingVolumes(ctx, e, api, id); !d.wait {
+	if data.NoteStayingVolumes(ctx, e, api, id); !d.wait.Wait {
 		return nil
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, d.timeout, context.DeadlineExceeded)
-	defer cancel()
-	p := &cmdline.Progress{E: e}
-	for f := new(cmdline.Follower); ; {
+	f := d.wait.Follow(e, "the drain of node "+id,
+		"`dcos why APP` shows what holds an app back, --deadline stops the remaining tasks, `dcos node drain "+id+" --undo` ends the drain")
+	return f.Until(ctx, func(ctx context.Context) (bool, error) {
 		n, err := api.Node(ctx, id)
 		switch {
 		case cmdline.IsNotFound(err) && d.Remove:
-			return nil
+			return true, nil
 		case cmdline.IsNotFound(err):
-			return cmdline.NotFound("node "+id+" was removed while it was being drained", "dcos node list")
-		case err != nil && ctx.Err() == nil:
-			p.Say("no master answers: %v", err)
-		case err == nil && n.Drain == nil:
-			return cmdline.NotFound("the drain of node "+id+" was undone", "dcos node list")
-		case err == nil && n.Tasks == 0 && !d.Remove:
-			return nil
-		case err == nil:
-			p.Say("%s: %s", n.Hostname, n.Why)
+			return false, cmdline.NotFound("node "+id+" was removed while it was being drained", "dcos node list")
+		case err != nil:
+			return false, err
+		case n.Drain == nil:
+			return false, cmdline.NotFound("the drain of node "+id+" was undone", "dcos node list")
+		case n.Tasks == 0 && !d.Remove:
+			return true, nil
 		}
-		if !f.Pause(ctx) {
-			if errors.Is(ctx.Err(), context.Canceled) {
-				return fmt.Errorf("interrupted: %w", ctx.Err())
-			}
-			return cmdline.Explanation{
-				What: fmt.Sprintf("node %s still has tasks after %s: %s", id, d.timeout, n.Why),
-				Next: "the drain continues: `dcos why APP` shows what holds an app back, --deadline stops the remaining tasks, `dcos node drain " + id + " --undo` ends the drain", Err: context.Cause(ctx),
-			}
-		}
-	}
+		f.Say("%s: %s", n.Hostname, n.Why)
+		return false, nil
+	})
 }
 
 func nodeImages(e *cmdline.Env) *cobra.Command {

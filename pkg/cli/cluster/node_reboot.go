@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,8 +13,6 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/client"
-	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // mastersBackWithin is how long the command waits for a cluster's only master to reboot.
@@ -41,7 +38,7 @@ func nodeReboot(e *cmdline.Env) *cobra.Command {
 	f.BoolVar(&o.AllowDowntime, "allow-downtime", false, "also reboot machines that an app, a service, the edges or the masters cannot do without")
 	f.DurationVar(&o.deadline, "deadline", 0, "with --allow-downtime: stop a machine's remaining tasks after this time")
 	f.BoolVar(&o.yes, "yes", false, "do not ask before rebooting all machines")
-	f.BoolVar(&o.noWait, "no-wait", false, "do not wait")
+	f.BoolVar(&o.noWait, "no-wait", false, "do not wait; the cluster keeps working on it")
 	f.BoolVar(&o.status, "status", false, "show the last reboot")
 	f.BoolVar(&o.cancel, "cancel", false, "reboot no further machine")
 	for _, name := range []string{"all", "parallel", "timeout", "allow-downtime", "deadline"} {
@@ -96,31 +93,34 @@ func (o *rebootOptions) run(ctx context.Context, e *cmdline.Env, api *client.Cli
 }
 
 // followReboot returns the last reboot, with wait once it no longer runs.
-func followReboot(ctx context.Context, e *cmdline.Env, api *client.Client, wait bool) (client.Reboot, error) {
-	p := &cmdline.Progress{E: e}
-	defer p.End()
-	for lostSince := (time.Time{}); ; sleep.For(ctx, cmdline.SlowestPoll) {
-		one, cancel := context.WithTimeout(ctx, 20*time.Second)
-		r, err := api.Reboot(one)
-		cancel()
-		switch {
-		case !wait || err == nil && r.State != "running":
-			return r, err
-		case ctx.Err() != nil, cmdline.Elapsed(&lostSince, err != nil, time.Now()) > mastersBackWithin,
-			!cmdline.Retryable(err) && !errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, dcos.ErrUnknown):
-			err = cmp.Or(ctx.Err(), err)
-			return r, cmdline.Explanation{What: "stopped waiting, but the reboot goes on", Why: err.Error(), Next: "dcos node reboot --status, or --cancel", Err: err}
-		case err != nil:
-			p.Say("waiting for the masters")
-		default:
-			line := fmt.Sprintf("%d of %d done", r.Done, r.Total)
-			busy := slices.DeleteFunc(r.Machines, func(m client.RebootMachine) bool { return m.Phase == "skipped" })
-			for _, m := range busy[:min(len(busy), 2)] {
-				line += "; " + m.Name + " is " + m.Phase + cmdline.InParentheses(m.Why)
-			}
-			p.Say("%s", cmdline.Printable(line))
-		}
+func followReboot(ctx context.Context, e *cmdline.Env, api *client.Client, wait bool) (r client.Reboot, err error) {
+	read := func(ctx context.Context) (client.Reboot, error) {
+		ctx, cancel := context.WithTimeout(ctx, 20*time.Second) // a master that reboots leaves requests unanswered
+		defer cancel()
+		return api.Reboot(ctx)
 	}
+	if !wait {
+		return read(ctx)
+	}
+	// The cluster applies --timeout, to each machine.
+	f := new(cmdline.WaitOptions).Follow(e, "the reboot", "dcos node reboot --status, or --cancel")
+	f.Patience = mastersBackWithin
+	err = f.Until(ctx, func(ctx context.Context) (_ bool, err error) {
+		if r, err = read(ctx); err != nil || r.State != "running" {
+			return true, err
+		}
+		line := fmt.Sprintf("%d of %d done", r.Done, r.Total)
+		busy := slices.DeleteFunc(r.Machines, func(m client.RebootMachine) bool { return m.Phase == "skipped" })
+		for _, m := range busy[:min(len(busy), 2)] {
+			line += "; " + m.Name + " is " + m.Phase + cmdline.InParentheses(m.Why)
+		}
+		f.Say("%s", line)
+		return false, nil
+	})
+	if err != nil && ctx.Err() == nil {
+		err = cmdline.Explanation{What: "stopped waiting, but the reboot goes on", Why: err.Error(), Next: f.Check, Err: err}
+	}
+	return r, err
 }
 
 func printReboot(e *cmdline.Env, r client.Reboot, asJSON bool) error {

@@ -19,17 +19,9 @@ const lastingRun = 3 * time.Second
 func CrashOf(ctx context.Context, api *client.Client, row client.Service) error {
 	tasks, err := tasksOfVersion(ctx, api, row)
 	if err != nil {
-		return unlessRetryable(err)
+		return err
 	}
 	return crashAmong(ctx, api, row.ID, tasks)
-}
-
-// unlessRetryable returns nil for an error after which a wait asks again.
-func unlessRetryable(err error) error {
-	if Retryable(err) {
-		return nil
-	}
-	return err
 }
 
 func tasksOfVersion(ctx context.Context, api *client.Client, row client.Service) ([]client.Task, error) {
@@ -73,36 +65,30 @@ func crashError(ctx context.Context, api *client.Client, app string, k client.Ta
 	return Explanation{What: app + " crashes", Why: why, Next: fmt.Sprintf("dcos logs %s, or dcos rollback %s; the cluster keeps starting it", app, app)}
 }
 
-// Lasts waits until the tasks of the apps' current versions have passed their checks or have
+// Survive waits until the tasks of the apps' current versions have passed their checks or have
 // run for lastingRun. It returns an error if they crash instead.
-func Lasts(ctx context.Context, e *Env, api *client.Client, apps ...string) error {
-	p := &Progress{E: e}
-	defer p.End()
+func (f *Follower) Survive(ctx context.Context, api *client.Client, apps ...string) error {
 	seen := map[string]time.Time{} // when each task was first seen running, by this computer's clock
-	for f := new(Follower); ; {
+	f.WakeOn(api, apps...)
+	return f.Repeat(ctx, func(ctx context.Context) (bool, error) {
 		var young []string
 		for _, app := range apps {
-			ok, err := hasLasted(ctx, api, app, seen)
-			if err != nil && (ctx.Err() != nil || !Retryable(err)) {
-				return err
-			}
-			if !ok && !IsNotFound(err) {
+			switch ok, err := f.hasSurvived(ctx, api, app, seen); {
+			case IsNotFound(err):
+			case err != nil:
+				return false, err
+			case !ok:
 				young = append(young, app)
 			}
 		}
-		if apps = young; len(apps) == 0 {
-			return nil
+		if apps = young; len(apps) > 0 && f.E.TTY {
+			f.Say("%s: started; watching for a crash", apps[0])
 		}
-		if e.TTY {
-			p.Say("%s: started; watching for a crash", apps[0])
-		}
-		if !f.Pause(ctx) {
-			return ctx.Err()
-		}
-	}
+		return len(apps) == 0, nil
+	})
 }
 
-func hasLasted(ctx context.Context, api *client.Client, app string, seen map[string]time.Time) (bool, error) {
+func (f *Follower) hasSurvived(ctx context.Context, api *client.Client, app string, seen map[string]time.Time) (bool, error) {
 	row, err := api.Service(ctx, app)
 	if err != nil {
 		return false, err
@@ -116,10 +102,9 @@ func hasLasted(ctx context.Context, api *client.Client, app string, seen map[str
 		if k.State != "running" || PassesChecks(k) {
 			continue
 		}
-		if _, known := seen[k.ID]; !known {
-			seen[k.ID] = time.Now()
-		}
-		ok = ok && time.Since(seen[k.ID]) >= lastingRun
+		since := seen[k.ID]
+		ok = f.Lasted(&since, true, lastingRun) && ok
+		seen[k.ID] = since
 	}
 	if ok {
 		return true, nil

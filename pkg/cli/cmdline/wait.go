@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -26,12 +25,34 @@ type WaitOptions struct {
 	Deployment string
 }
 
-// WaitFlags adds --wait, --no-wait and --timeout.
+// NoWaitFlags adds --no-wait and --timeout to a command that waits by default. A default timeout
+// of 0 means none.
+func NoWaitFlags(c *cobra.Command, timeout time.Duration) *WaitOptions {
+	w := timeoutFlag(c, timeout)
+	c.Flags().BoolVar(&w.NoWait, "no-wait", false, "do not wait; the cluster keeps working on it")
+	return w
+}
+
+// OptionalWaitFlags adds --wait and --timeout to a command that waits only if asked to.
+func OptionalWaitFlags(c *cobra.Command, timeout time.Duration, usage string) *WaitOptions {
+	w := timeoutFlag(c, timeout)
+	c.Flags().BoolVar(&w.Wait, "wait", false, usage)
+	return w
+}
+
+func timeoutFlag(c *cobra.Command, timeout time.Duration) *WaitOptions {
+	w := &WaitOptions{flags: c.Flags()}
+	c.Flags().DurationVar(&w.Timeout, "timeout", timeout, "how long to wait")
+	return w
+}
+
+func (w *WaitOptions) timeoutGiven() bool { return w.flags != nil && w.flags.Changed("timeout") }
+
+// WaitFlags adds --wait, --no-wait and --timeout to a command that starts a deployment.
 func WaitFlags(c *cobra.Command, mustRun bool) *WaitOptions {
-	w := &WaitOptions{MustRun: mustRun, flags: c.Flags()}
+	w := NoWaitFlags(c, 5*time.Minute)
+	w.MustRun = mustRun
 	c.Flags().BoolVar(&w.Wait, "wait", false, "wait until it is done, even if the app cannot be placed yet or its canary awaits promotion")
-	c.Flags().BoolVar(&w.NoWait, "no-wait", false, "do not wait")
-	c.Flags().DurationVar(&w.Timeout, "timeout", 5*time.Minute, "how long to wait")
 	c.MarkFlagsMutuallyExclusive("wait", "no-wait")
 	return w
 }
@@ -43,33 +64,32 @@ func PackageWaitFlags(c *cobra.Command, mustRun bool) *WaitOptions {
 	return w
 }
 
-// Intervals and limits of a wait.
-const (
-	FirstPoll   = 50 * time.Millisecond
-	SlowestPoll = time.Second
-	// BlockedAfter is how long an app must have been waiting before it counts as
-	// blocked: placing it takes a moment.
-	BlockedAfter = 2 * time.Second
-	// UnreachableAfter is how long a wait continues while no master answers.
-	UnreachableAfter = time.Minute
-)
+// Follow returns a Follower that outlasts a loss of the masters, and ends with ExitInterrupted
+// after Ctrl-C.
+func (w *WaitOptions) Follow(e *Env, what, check string) *Follower {
+	return &Follower{Progress: Progress{E: e}, What: what, Check: check, options: *w, interrupted: ExitInterrupted}
+}
+
+// FollowWorkload is Follow for deployments, plans and backups, whose exit codes differ:
+// ExitTimeout after Ctrl-C, and ExitUnreachable once no master has answered for unreachableAfter.
+func (w *WaitOptions) FollowWorkload(e *Env, what, check string) *Follower {
+	f := w.Follow(e, what, check)
+	f.interrupted, f.Patience = ExitTimeout, unreachableAfter
+	return f
+}
+
+// FollowDeployment is FollowWorkload for the deployment of an app or a group.
+func (w *WaitOptions) FollowDeployment(e *Env, id string) *Follower {
+	return w.FollowWorkload(e, "the deployment of "+id, "dcos why "+id)
+}
+
+// BlockedAfter is how long an app must have been waiting before it counts as blocked: placing it
+// takes a moment.
+const BlockedAfter = 2 * time.Second
 
 // errBlocked means that an app is waiting for something that time alone does not
 // bring, such as a node with enough room.
 var errBlocked = errors.New("the app is blocked")
-
-// Plan waits until a service's plan has ended, by default for longer than for an app.
-func (w *WaitOptions) Plan(ctx context.Context, e *Env, api *client.Client, id, plan string) error {
-	if w.NoWait {
-		fmt.Fprintf(e.Err, "To look at its progress: dcos service plan status %s\n", strings.TrimPrefix(id, "/"))
-		return nil
-	}
-	timeout := ServiceTimeout
-	if w.flags.Changed("timeout") {
-		timeout = w.Timeout
-	}
-	return FollowPlan(ctx, e, api, id, plan, timeout)
-}
 
 // Settled waits until an app runs as wanted: it has no deployment and all its
 // instances are running. Progress goes to standard error. Without --wait it
@@ -88,49 +108,45 @@ func (w *WaitOptions) until(ctx context.Context, e *Env, api *client.Client, app
 	if w.NoWait {
 		return nil
 	}
-	p, r := &Progress{E: e}, &returns{deployment: w.Deployment}
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	limit := time.AfterFunc(w.Timeout, func() { cancel(context.DeadlineExceeded) })
-	defer limit.Stop()
-	row, err := w.Watch(ctx, api, app, func(s client.Service, err error) (bool, error) {
-		if err == nil && !gone {
+	f, r := w.FollowDeployment(e, app), &returns{deployment: w.Deployment}
+	var row client.Service
+	look := func(ctx context.Context, s client.Service) (bool, error) {
+		if row = s; !gone {
 			r.see(s)
 		}
-		if decidedLater(s, time.Now()) && w.flags != nil && !w.flags.Changed("timeout") {
-			limit.Reset(w.Timeout) // the definition says how long this may take
+		if decidedLater(s, time.Now()) {
+			f.extend() // the definition says how long this may take
 		}
 		switch {
-		case err != nil && !IsNotFound(err):
-			p.Say("no master answers: %v", err)
-			return false, nil
-		case err != nil && gone:
-			return true, nil
-		case err != nil:
-			return true, NotFound("app "+app+" was removed in the meantime", "dcos events")
 		case waitsForPerson(s) && !w.Wait:
-			return true, errUndecided
-		case gone || s.Deployment != "" || s.State != "running" && s.State != "suspended":
-			p.Say("%s", ProgressLine(app, s))
-			if w.MustLast && s.Care == nil { // a careful deployment decides for itself
-				return false, CrashOf(ctx, api, s)
-			}
-			return false, nil
+			return false, errUndecided
+		case !gone && s.Deployment == "" && (s.State == "running" || s.State == "suspended"):
+			return true, nil
 		}
-		return true, nil
+		f.Say("%s", ProgressLine(app, s))
+		if w.MustLast && s.Care == nil { // a careful deployment decides for itself
+			return false, CrashOf(ctx, api, s)
+		}
+		return false, nil
+	}
+	err := f.During(ctx, func(ctx context.Context) error {
+		switch err := f.App(ctx, api, app, look); {
+		case r.back != nil:
+			return r.failure(app)
+		case IsNotFound(err) && gone:
+			return nil
+		case IsNotFound(err):
+			return NotFound("app "+app+" was removed in the meantime", "dcos events")
+		case err != nil || !w.MustLast:
+			return err
+		}
+		return f.Survive(ctx, api, app)
 	})
-	p.End()
-	if err == nil && w.MustLast && r.back == nil {
-		err = Lasts(ctx, e, api, app)
-	}
-	if r.back != nil {
-		return r.failure(app)
-	}
-	return w.report(ctx, e, app, gone, row, err)
+	return w.report(e, app, gone, row, err)
 }
 
-// report tells how a wait has ended, given the app's last row and the error of watch.
-func (w *WaitOptions) report(ctx context.Context, e *Env, app string, gone bool, row client.Service, err error) error {
+// report tells how a wait has ended, given the app's last row and the wait's error.
+func (w *WaitOptions) report(e *Env, app string, gone bool, row client.Service, err error) error {
 	switch {
 	case errors.Is(err, errUndecided):
 		fmt.Fprintf(e.Err, "%s: %s\n%s", app, row.Care.Text, howToDecide(app))
@@ -147,52 +163,29 @@ func (w *WaitOptions) report(ctx context.Context, e *Env, app string, gone bool,
 	case errors.Is(err, errBlocked):
 		return Explanation{What: app + " is accepted but not running yet", Why: row.Why, Next: "dcos why " + app, Err: context.DeadlineExceeded}
 	}
-	return StoppedWaiting(ctx, e, app, row, err)
-}
-
-// StoppedWaiting returns the error for a wait that ended before the work did.
-func StoppedWaiting(ctx context.Context, e *Env, app string, row client.Service, err error) error {
-	switch {
-	case errors.Is(context.Cause(ctx), context.DeadlineExceeded):
-		return Explanation{What: fmt.Sprintf("%s was not ready in time", app), Why: row.Why, Next: "dcos why " + app + " (the cluster keeps working on it)", Err: context.DeadlineExceeded}
-	case ctx.Err() != nil:
-		fmt.Fprintf(e.Err, "Stopped waiting; the cluster keeps working on it. To check: dcos why %s\n", app)
-		return QuietExit(ExitTimeout)
-	}
 	return err
 }
 
-// Watch polls an app's service row until done returns true or an error, or
-// until the app is blocked and that ends the wait.
-func (w *WaitOptions) Watch(ctx context.Context, api *client.Client, app string, done func(client.Service, error) (bool, error)) (client.Service, error) {
-	var last client.Service
+// App is Repeat with the row of an app. Without --wait, it fails once the app is blocked.
+func (f *Follower) App(ctx context.Context, api *client.Client, app string, look func(context.Context, client.Service) (bool, error)) error {
 	var heldSince time.Time
-	for f := new(Follower); ; {
+	f.WakeOn(api, app)
+	return f.Repeat(ctx, func(ctx context.Context) (bool, error) {
 		row, err := api.Service(ctx, app)
-		if ctx.Err() != nil {
-			return last, ctx.Err()
+		if err != nil {
+			return false, err
 		}
-		now := time.Now()
-		if IsNotFound(err) {
-			f.lostSince = time.Time{} // a master has answered
-		} else if f.GivesUp(err) {
-			return last, err
-		}
-		if err == nil {
-			last = row
-		}
-		if ok, err := done(row, err); ok || err != nil {
-			return row, err
+		f.Why = row.Why
+		if done, err := look(ctx, row); done || err != nil {
+			return done, err
 		}
 		// A deployment with a deadline comes to an end by itself.
 		held := row.State == "waiting" && (row.Care == nil || row.Care.Deadline == "")
-		if Elapsed(&heldSince, held, now) > BlockedAfter && !w.Wait {
-			return row, errBlocked
+		if f.Lasted(&heldSince, held && !f.options.Wait, BlockedAfter) {
+			return false, errBlocked
 		}
-		if !f.Pause(ctx) {
-			return last, ctx.Err()
-		}
-	}
+		return false, nil
+	})
 }
 
 // ProgressLine describes how far an app is.

@@ -1,6 +1,7 @@
 package cmdline
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,7 +12,8 @@ import (
 
 // groupWatch shows how a group deployment gets on, and notices when it is stuck.
 type groupWatch struct {
-	Progress
+	*Follower
+	step       int
 	told       map[string]bool // actions whose end was printed
 	stuck      client.GroupAction
 	stuckSince time.Time
@@ -24,20 +26,22 @@ func (w *WaitOptions) Group(ctx context.Context, e *Env, api *client.Client, id 
 	if w.NoWait {
 		return nil
 	}
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	limit := time.AfterFunc(w.Timeout, func() { cancel(context.DeadlineExceeded) })
-	defer limit.Stop()
-	g, step := &groupWatch{Progress: Progress{E: e}, told: map[string]bool{}}, 0
-	d, err := api.WaitGroupDeployment(ctx, id, func(d client.GroupDeployment) {
-		if d.CurrentStep != step && (w.flags == nil || !w.flags.Changed("timeout")) {
-			limit.Reset(w.Timeout) // the default is for each step
+	g := &groupWatch{Follower: w.FollowWorkload(e, "deployment "+id, "dcos marathon group history"), told: map[string]bool{}}
+	var d client.GroupDeployment
+	err := g.During(ctx, func(ctx context.Context) (err error) {
+		ctx, cancel := context.WithCancelCause(ctx)
+		defer cancel(nil)
+		// The master holds each request until the deployment gets further.
+		d, err = api.WaitGroupDeployment(ctx, id, func(d client.GroupDeployment) {
+			if g.see(&d) && !w.Wait {
+				cancel(errBlocked)
+			}
+		})
+		if err != nil && d.State == client.GroupRunning {
+			return cmp.Or(context.Cause(ctx), err)
 		}
-		if step = d.CurrentStep; g.see(&d) > BlockedAfter && !w.Wait {
-			cancel(errBlocked)
-		}
+		return err
 	})
-	g.End()
 	switch {
 	case err == nil && d.ID == "" || IsNotFound(err) && d.ID == "": // the cluster keeps no deployment without actions
 		fmt.Fprintln(e.Err, "Nothing to change")
@@ -47,21 +51,25 @@ func (w *WaitOptions) Group(ctx context.Context, e *Env, api *client.Client, id 
 		return nil
 	case errors.Is(err, client.ErrNotDeployed):
 		return groupFailure(&d)
-	case errors.Is(context.Cause(ctx), errBlocked):
+	case errors.Is(err, errBlocked):
 		return w.reportStuck(e, &d, g.stuck)
 	}
-	return StoppedWaiting(ctx, e, d.Group, client.Service{Why: d.Why}, err)
+	return err
 }
 
-// see prints what is new, and returns for how long one action has been stuck.
-func (g *groupWatch) see(d *client.GroupDeployment) time.Duration {
+// see prints what is new, and reports whether one action has been stuck for BlockedAfter.
+func (g *groupWatch) see(d *client.GroupDeployment) bool {
+	g.What, g.Why, g.Check = "the deployment of "+d.Group, d.Why, "dcos why "+d.Group
+	if d.CurrentStep != g.step {
+		g.step = d.CurrentStep
+		g.extend() // the default timeout is for each step
+	}
 	var stuck client.GroupAction
 	for _, step := range d.Steps {
 		for _, a := range step.Actions {
 			if text := doneWords(a); a.State == client.ActionDone && a.Kind != "group" && !g.told[text] {
 				g.told[text] = true
 				g.End()
-				g.Last = ""
 				fmt.Fprintln(g.E.Err, Printable(text))
 			}
 			if a.Stuck != "" && stuck.ID == "" {
@@ -76,7 +84,7 @@ func (g *groupWatch) see(d *client.GroupDeployment) time.Duration {
 		g.stuckSince = time.Time{}
 	}
 	g.stuck = stuck
-	return Elapsed(&g.stuckSince, stuck.ID != "", time.Now())
+	return g.Lasted(&g.stuckSince, stuck.ID != "", BlockedAfter)
 }
 
 // doneWords says what an action has achieved.

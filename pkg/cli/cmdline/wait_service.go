@@ -21,90 +21,77 @@ func IsService(ctx context.Context, api *client.Client, id string) bool {
 	return err == nil && row.Kind == KindService
 }
 
-// FollowPlan shows the progress of a plan until it has ended. A service that is gone
-// has ended its plan to uninstall it.
-func FollowPlan(ctx context.Context, e *Env, api *client.Client, id, plan string, timeout time.Duration) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, timeout, context.DeadlineExceeded)
-	defer cancel()
-	show := TreeView{E: e}
-	look := fmt.Sprintf("dcos service plan status %s %s", strings.TrimPrefix(id, "/"), plan)
-	var last client.ServicePlan
-	for f := new(Follower); ; {
-		p, err := api.ServicePlan(ctx, id, plan)
-		switch {
-		case ctx.Err() != nil:
-			return stoppedFollowing(ctx, e, id, plan, look, &last)
-		case IsNotFound(err):
-			show.end()
-			return nil // nothing had to be done, or the service is gone
-		case f.GivesUp(err):
-			return err
-		case err == nil:
-			last = p
-			show.Update(&p)
-		}
-		if err == nil && p.Job && plan == "deploy" && p.EndedAt != "" {
-			return followFinite(ctx, e, api, id)
-		}
-		if err == nil {
-			switch p.Status {
-			case "COMPLETE":
-				return nil
-			case "STOPPED":
-				return Explanation{What: fmt.Sprintf("plan %s of %s was stopped", plan, id), Why: p.Message, Next: look, Err: errors.New("stopped")}
-			case "ERROR":
-				return Explanation{
-					What: fmt.Sprintf("plan %s of %s has failed steps and waits for you", plan, id), Why: strings.Join(p.Errors, "\n     "),
-					Next: fmt.Sprintf("fix the cause, then: dcos service plan force-restart %s %s PHASE STEP", strings.TrimPrefix(id, "/"), plan),
-					Err:  errors.New("failed steps"),
-				}
-			}
-		}
-		f.Pause(ctx)
-	}
-}
-
-// followFinite waits for the end of a job, and returns an error if it has failed.
-func followFinite(ctx context.Context, e *Env, api *client.Client, id string) error {
+// Plan shows the progress of a service's plan until it has ended, by default for ServiceTimeout.
+// A service that is gone has ended its plan to uninstall it.
+func (w *WaitOptions) Plan(ctx context.Context, e *Env, api *client.Client, id, plan string) error {
 	name := strings.TrimPrefix(id, "/")
-	for f := new(Follower); ctx.Err() == nil; {
-		s, err := api.Service(ctx, id)
-		switch {
-		case ctx.Err() != nil:
-		case IsNotFound(err) || f.GivesUp(err):
-			return err
-		case s.State == "finished":
-			fmt.Fprintf(e.Err, "The job %s has finished.\n", id)
-			return nil
-		case s.State == "failed":
-			return Explanation{What: "the job " + id + " has failed", Why: s.Why, Next: "dcos service log " + name, Err: errors.New("failed")}
-		case f.looks == 0:
-			fmt.Fprintf(e.Err, "Waiting for the job %s to end.\n", id)
-		}
-		f.Pause(ctx)
+	if w.NoWait {
+		fmt.Fprintf(e.Err, "To look at its progress: dcos service plan status %s\n", name)
+		return nil
 	}
-	fmt.Fprintf(e.Err, "\nStopped waiting; the job %s goes on. To look at it: dcos service log %s\n", id, name)
-	return QuietExit(ExitTimeout)
-}
-
-// stoppedFollowing returns the error for a wait that ended before the plan did.
-func stoppedFollowing(ctx context.Context, e *Env, id, plan, look string, last *client.ServicePlan) error {
-	if errors.Is(context.Cause(ctx), context.DeadlineExceeded) {
-		why := last.Message
-		for _, phase := range last.Phases {
-			for _, step := range phase.Steps {
-				if why == "" && step.Status != "COMPLETE" {
-					why = step.Name + ": " + step.Message
-				}
+	f := w.FollowWorkload(e, "plan "+plan+" of "+id, "dcos service plan status "+name+" "+plan)
+	if !w.timeoutGiven() {
+		f.options.Timeout = ServiceTimeout
+	}
+	f.WakeOn(api, id)
+	show, jobRuns := TreeView{E: e}, false
+	return f.Until(ctx, func(ctx context.Context) (bool, error) {
+		if jobRuns {
+			return f.jobEnded(ctx, api, id)
+		}
+		p, err := api.ServicePlan(ctx, id, plan)
+		if IsNotFound(err) { // nothing had to be done, or the service is gone
+			show.end()
+			return true, nil
+		} else if err != nil {
+			return false, err
+		}
+		f.End()
+		show.Update(&p)
+		f.Why = waitsFor(&p)
+		switch jobRuns = p.Job && plan == "deploy" && p.EndedAt != ""; {
+		case jobRuns:
+			return f.jobEnded(ctx, api, id)
+		case p.Status == "STOPPED":
+			return false, Explanation{What: f.What + " was stopped", Why: p.Message, Next: f.Check, Err: errors.New("stopped")}
+		case p.Status == "ERROR":
+			return false, Explanation{
+				What: f.What + " has failed steps and waits for you", Why: strings.Join(p.Errors, "\n     "),
+				Next: fmt.Sprintf("fix the cause, then: dcos service plan force-restart %s %s PHASE STEP", name, plan),
+				Err:  errors.New("failed steps"),
 			}
 		}
-		return Explanation{
-			What: fmt.Sprintf("plan %s of %s has not ended in time", plan, id), Why: why,
-			Next: look + " (the cluster keeps working on it)", Err: context.DeadlineExceeded,
+		return p.Status == "COMPLETE", nil
+	})
+}
+
+// jobEnded is the look at a service that runs to an end.
+func (f *Follower) jobEnded(ctx context.Context, api *client.Client, id string) (bool, error) {
+	f.What, f.Check = "the job "+id, "dcos service log "+strings.TrimPrefix(id, "/")
+	switch s, err := api.Service(ctx, id); {
+	case err != nil:
+		return false, err
+	case s.State == "failed":
+		return false, Explanation{What: f.What + " has failed", Why: s.Why, Next: f.Check, Err: errors.New("failed")}
+	case s.State != "finished":
+		f.Say("Waiting for the job %s to end.", id)
+		return false, nil
+	}
+	f.End()
+	fmt.Fprintf(f.E.Err, "The job %s has finished.\n", id)
+	return true, nil
+}
+
+// waitsFor returns the message of a plan, or else that of its first step that is not complete.
+func waitsFor(p *client.ServicePlan) string {
+	for _, phase := range p.Phases {
+		for _, step := range phase.Steps {
+			if p.Message == "" && step.Status != "COMPLETE" {
+				return step.Name + ": " + step.Message
+			}
 		}
 	}
-	fmt.Fprintf(e.Err, "\nStopped waiting; the cluster goes on with plan %s of %s. To look at it: %s\n", plan, id, look)
-	return QuietExit(ExitTimeout)
+	return p.Message
 }
 
 // TreeView shows the progress of a plan: a tree that is redrawn on a terminal, one
@@ -146,9 +133,7 @@ func (t *TreeView) Update(p *client.ServicePlan) {
 	if text == t.drawn {
 		return
 	}
-	if n := strings.Count(t.drawn, "\n"); n > 0 {
-		fmt.Fprintf(t.E.Err, "\x1b[%dA\x1b[J", n)
-	}
+	t.end()
 	fmt.Fprint(t.E.Err, text)
 	t.drawn = text
 }
@@ -174,7 +159,7 @@ func (t *TreeView) lines(p *client.ServicePlan) {
 	}
 }
 
-// end removes the tree of a service that is gone.
+// end removes the tree from the terminal.
 func (t *TreeView) end() {
 	if n := strings.Count(t.drawn, "\n"); n > 0 {
 		fmt.Fprintf(t.E.Err, "\x1b[%dA\x1b[J", n)

@@ -70,7 +70,7 @@ func backupNow(e *cmdline.Env) *cobra.Command {
 
 // awaitsBackup makes c a command that waits for the backup which its write makes due.
 func awaitsBackup(e *cmdline.Env, c *cobra.Command, write func(*client.Client, context.Context, string) (client.BackupSeries, error)) *cobra.Command {
-	dry, asJSON, w := cmdline.DryRunFlag(c), cmdline.JSONFlag(c), BackupWaitFlags(c)
+	dry, asJSON, w := cmdline.DryRunFlag(c), cmdline.JSONFlag(c), cmdline.NoWaitFlags(c, BackupTimeout)
 	c.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, args []string) error {
 		id := cmdline.AppName(args[0])
 		if *dry {
@@ -78,7 +78,7 @@ func awaitsBackup(e *cmdline.Env, c *cobra.Command, write func(*client.Client, c
 		}
 		s, err := write(api, ctx, id)
 		if awaited := s.Awaited; err == nil && s.Ended < awaited {
-			err = w.Until(ctx, e, id, func(ctx context.Context) (string, error) { return backupProgress(ctx, api, &s, awaited) })
+			err = AwaitBackup(ctx, e, w, "the backup of "+id, "dcos why "+id, func(ctx context.Context) (string, error) { return backupProgress(ctx, api, &s, awaited) })
 		}
 		switch {
 		case err != nil:
@@ -110,40 +110,22 @@ func backupProgress(ctx context.Context, api *client.Client, s *client.BackupSer
 	return "", nil
 }
 
-// BackupWait waits for a backup or a restore.
-type BackupWait struct {
-	not     bool
-	timeout time.Duration
-}
+// BackupTimeout is how long a command waits for a backup or a restore.
+const BackupTimeout = 24 * time.Hour
 
-// BackupWaitFlags adds --no-wait and --timeout.
-func BackupWaitFlags(c *cobra.Command) *BackupWait {
-	w := &BackupWait{}
-	c.Flags().BoolVar(&w.not, "no-wait", false, "do not wait")
-	c.Flags().DurationVar(&w.timeout, "timeout", 24*time.Hour, "how long to wait")
-	return w
-}
-
-// Until shows what look returns until that is "".
-func (w *BackupWait) Until(ctx context.Context, e *cmdline.Env, id string, look func(context.Context) (string, error)) error {
-	if w.not {
+// AwaitBackup shows what progress returns until that is "", unless the user does not want to wait.
+func AwaitBackup(ctx context.Context, e *cmdline.Env, w *cmdline.WaitOptions, what, check string, progress func(context.Context) (string, error)) error {
+	if w.NoWait {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, w.timeout)
-	defer cancel()
-	p := &cmdline.Progress{E: e}
-	defer p.End()
-	for f := new(cmdline.Follower); ; {
-		switch doing, err := look(ctx); {
-		case ctx.Err() != nil:
-			return cmdline.Explanation{What: "stopped waiting for " + id, Next: "dcos why " + id + " (the cluster keeps working on it)", Err: context.DeadlineExceeded}
-		case errors.As(err, &cmdline.Explanation{}), f.GivesUp(err), err == nil && doing == "":
-			return err
-		case err == nil:
-			p.Say("%s", doing)
+	f := w.FollowWorkload(e, what, check)
+	return f.Until(ctx, func(ctx context.Context) (bool, error) {
+		doing, err := progress(ctx)
+		if doing != "" {
+			f.Say("%s", doing)
 		}
-		f.Pause(ctx)
-	}
+		return doing == "", err
+	})
 }
 
 func backupList(e *cmdline.Env) *cobra.Command {

@@ -33,7 +33,7 @@ func backupRestore(e *cmdline.Env) *cobra.Command {
 	c.Flags().StringVar(&r.PackageVersion, "package-version", "", "the version of the package")
 	options := c.Flags().String("options", "", "a JSON `file` with options that differ from the old service's")
 	app := c.Flags().String("app", "", "a JSON `file` with the definition of the app or pod")
-	dry, asJSON, w := cmdline.DryRunFlag(c), cmdline.JSONFlag(c), BackupWaitFlags(c)
+	dry, asJSON, w := cmdline.DryRunFlag(c), cmdline.JSONFlag(c), cmdline.NoWaitFlags(c, BackupTimeout)
 	c.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, args []string) (err error) {
 		if r.From.URL == "" {
 			r.Of, args = cmdline.AppName(args[0]), args[1:]
@@ -58,20 +58,20 @@ func backupRestore(e *cmdline.Env) *cobra.Command {
 	return c
 }
 
-func restoreBackup(ctx context.Context, e *cmdline.Env, api *client.Client, r client.RestoreRequest, w *BackupWait, asJSON bool) error {
+func restoreBackup(ctx context.Context, e *cmdline.Env, api *client.Client, r client.RestoreRequest, w *cmdline.WaitOptions, asJSON bool) error {
 	begun, err := api.StartRestore(ctx, r)
 	if err != nil {
 		return err
 	}
 	id := begun.ID
 	fmt.Fprintln(e.Err, cmdline.Printable(fmt.Sprintf("Restoring backup %s in %s as %s", begun.Name, begun.From, id)))
-	err = w.Until(ctx, e, id, func(ctx context.Context) (string, error) { return restoreProgress(ctx, api, id) })
+	err = AwaitBackup(ctx, e, w, "the restore of "+id, "dcos why "+id, func(ctx context.Context) (string, error) { return restoreProgress(ctx, api, id) })
 	switch {
 	case err != nil:
 		return err
 	case asJSON:
 		return cmdline.PrintJSON(e, begun)
-	case !w.not:
+	case !w.NoWait:
 		fmt.Fprintf(e.Out, "Restored %s. It has no backups of its own until you run `dcos backup set`.\n", id)
 	}
 	return nil

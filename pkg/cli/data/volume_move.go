@@ -5,13 +5,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/client"
-	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 func volumeMove(e *cmdline.Env) *cobra.Command {
@@ -27,7 +25,7 @@ func volumeMove(e *cmdline.Env) *cobra.Command {
 	_ = c.RegisterFlagCompletionFunc("to", func(c *cobra.Command, _ []string, prefix string) ([]string, cobra.ShellCompDirective) {
 		return cmdline.Complete(e, cmdline.NodeIDs)(c, nil, prefix)
 	}) // the flag exists
-	wait := c.Flags().Bool("wait", false, "wait until the move has ended")
+	w := cmdline.OptionalWaitFlags(c, 0, "wait until the move has ended")
 	cancel := c.Flags().Bool("cancel", false, "end the move, and leave the volume where it is")
 	force := c.Flags().Bool("force", false, "with --cancel: delete the copy even if it may have the only or newest data")
 	asJSON, dry := cmdline.JSONFlag(c), cmdline.DryRunFlag(c)
@@ -50,8 +48,8 @@ func volumeMove(e *cmdline.Env) *cobra.Command {
 			return cmdline.DryRun(e, api, write)
 		}
 		err := write(api)
-		if err == nil && *wait {
-			m, err = awaitVolumeMove(ctx, e, api, m)
+		if err == nil && w.Wait {
+			err = awaitVolumeMove(ctx, e, api, &m, w)
 		}
 		switch {
 		case err != nil || *cancel:
@@ -68,29 +66,26 @@ func volumeMove(e *cmdline.Env) *cobra.Command {
 	return c
 }
 
-// awaitVolumeMove returns a move once it is done, or an error if it ends otherwise.
-func awaitVolumeMove(ctx context.Context, e *cmdline.Env, api *client.Client, m client.VolumeMove) (client.VolumeMove, error) {
-	p := &cmdline.Progress{E: e}
-	words := func() string { return strings.TrimSuffix(m.State+": "+m.Why, ": ") }
-	for m.EndedAt == "" {
-		sleep.For(ctx, time.Second/2)
+// awaitVolumeMove updates m until it has ended. It is an error if the volume has not moved.
+func awaitVolumeMove(ctx context.Context, e *cmdline.Env, api *client.Client, m *client.VolumeMove, w *cmdline.WaitOptions) error {
+	f := w.Follow(e, "the move to "+m.To, "dcos volume moves")
+	return f.Until(ctx, func(ctx context.Context) (bool, error) {
 		all, err := client.All(ctx, api.VolumeMoves, client.Query{})
-		switch i := slices.IndexFunc(all, func(o client.VolumeMove) bool { return o.ID == m.ID }); {
-		case ctx.Err() != nil:
-			return m, fmt.Errorf("the move goes on, see `dcos volume moves`: %w", ctx.Err())
-		case err != nil:
-			p.Say("cannot follow the move: %v", err)
-		case i < 0:
-			return m, cmdline.NotFound("the move has ended and is no longer listed", "dcos volume list")
-		default:
-			m = all[i]
-			p.Say("%s to %s, %s", cmdline.Mebibytes(m.CopiedBytes), m.To, words())
+		if err != nil {
+			return false, err
 		}
-	}
-	if m.State != "moved" {
-		return m, fmt.Errorf("the volume stays on %s; move %s", m.From, words())
-	}
-	return m, nil
+		i := slices.IndexFunc(all, func(o client.VolumeMove) bool { return o.ID == m.ID })
+		if i < 0 {
+			return false, cmdline.NotFound("the move has ended and is no longer listed", "dcos volume list")
+		}
+		*m = all[i]
+		words := strings.TrimSuffix(m.State+": "+m.Why, ": ")
+		f.Say("%s to %s, %s", cmdline.Mebibytes(m.CopiedBytes), m.To, words)
+		if m.EndedAt != "" && m.State != "moved" {
+			return false, fmt.Errorf("the volume stays on %s; move %s", m.From, words)
+		}
+		return m.EndedAt != "", nil
+	})
 }
 
 func volumeMoves(e *cmdline.Env) *cobra.Command {

@@ -179,11 +179,12 @@ func (f *ruleFlags) over(r client.Autoscale) (client.Autoscale, error) {
 func autoscaleSet(e *cmdline.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use: "set APP", Short: "Give an app or pod a rule, or change its rule", Args: cmdline.ExactArgs(1), ValidArgsFunction: cmdline.Complete(e, cmdline.AppNames),
-		Long: "Give an app or pod a rule, or change its rule. What you leave out stays as it is, and 0 removes a target. No task restarts.",
+		Long: "Give an app or pod a rule, or change its rule. What you leave out stays as it is, and 0 removes a target. No task restarts." + waitsForRule,
 		Example: "  dcos autoscale set /shop/web --min 2 --max 50 --requests 100\n" +
 			"  dcos autoscale set /shop/mailer --max 20 --metric 30 --metric-name jobs_waiting --metric-shared",
 	}
 	flags, how, dry := newRuleFlags(c.Flags()), cmdline.WriteFlags(c, false), cmdline.DryRunFlag(c)
+	w := cmdline.NoWaitFlags(c, ruleTimeout)
 	c.RunE = withScalable(e, func(ctx context.Context, api *client.Client, s client.Service) error {
 		rule := client.Autoscale{Min: 1}
 		if s.Autoscale != nil {
@@ -204,8 +205,7 @@ func autoscaleSet(e *cmdline.Env) *cobra.Command {
 		if rule.Suspended {
 			fmt.Fprintf(e.Err, "It stays suspended. To start it: dcos scale %s %d\n", s.ID, max(rule.Min, 1))
 		}
-		awaitRule(ctx, e, api, s.ID)
-		return nil
+		return awaitRule(ctx, e, api, s.ID, w)
 	})
 	return c
 }
@@ -213,9 +213,10 @@ func autoscaleSet(e *cmdline.Env) *cobra.Command {
 func autoscaleOff(e *cmdline.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use: "off APP", Short: "Remove an app's rule, and keep its instances", Args: cmdline.ExactArgs(1), ValidArgsFunction: cmdline.Complete(e, cmdline.AppNames),
-		Long: "Remove the rule of an app or pod. It keeps the instances that it has, or gets one if it sleeps. `dcos rollback` brings the rule back.",
+		Long: "Remove the rule of an app or pod. It keeps the instances that it has, or gets one if it sleeps. `dcos rollback` brings the rule back." + waitsForRule,
 	}
 	how, dry := cmdline.WriteFlags(c, false), cmdline.DryRunFlag(c)
+	w := cmdline.NoWaitFlags(c, ruleTimeout)
 	c.RunE = withScalable(e, func(ctx context.Context, api *client.Client, s client.Service) error {
 		write := func(api *client.Client) error { return api.RemoveAutoscale(ctx, s.ID, *how) }
 		if *dry {
@@ -225,22 +226,34 @@ func autoscaleOff(e *cmdline.Env) *cobra.Command {
 			return err
 		}
 		fmt.Fprintf(e.Out, "%s is no longer scaled by its load\n", s.ID)
-		awaitRule(ctx, e, api, s.ID)
-		return nil
+		return awaitRule(ctx, e, api, s.ID, w)
 	})
 	return c
 }
+
+const waitsForRule = "\nThe command waits for the deployment of the change, which would block the next one. If that takes too long, it only warns."
 
 // ruleTimeout is how long a command waits for the deployment of a changed rule.
 const ruleTimeout = 30 * time.Second
 
 // awaitRule waits for that deployment, which would block the user's next change.
 // The rule is stored already, so a deployment that takes longer is no failure.
-func awaitRule(ctx context.Context, e *cmdline.Env, api *client.Client, app string) {
-	ctx, cancel := context.WithTimeout(ctx, ruleTimeout)
-	defer cancel()
-	ended := func(s client.Service, err error) (bool, error) { return s.Deployment == "", err }
-	if _, err := new(cmdline.WaitOptions).Watch(ctx, api, app, ended); err != nil {
-		fmt.Fprintf(e.Err, "The change is accepted, but its deployment may not have finished. To check: dcos why %s\n", app)
+func awaitRule(ctx context.Context, e *cmdline.Env, api *client.Client, app string, w *cmdline.WaitOptions) error {
+	if w.NoWait {
+		return nil
 	}
+	f := w.FollowDeployment(e, app)
+	err := f.During(ctx, func(ctx context.Context) error {
+		return f.App(ctx, api, app, func(_ context.Context, s client.Service) (bool, error) {
+			if s.Deployment != "" {
+				f.Say("%s", cmdline.ProgressLine(app, s))
+			}
+			return s.Deployment == "", nil
+		})
+	})
+	if err == nil || ctx.Err() != nil {
+		return err
+	}
+	fmt.Fprintf(e.Err, "The change is accepted, but its deployment may not have finished. To check: %s\n", f.Check)
+	return nil
 }

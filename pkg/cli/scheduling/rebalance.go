@@ -26,9 +26,9 @@ var rebalanceGoals = [...]struct{ name, help string }{
 
 type rebalanceOptions struct {
 	client.RebalanceRequest
-	goals                [len(rebalanceGoals)]bool
-	apply, wait, dry, js *bool
-	timeout              time.Duration
+	goals          [len(rebalanceGoals)]bool
+	apply, dry, js *bool
+	wait           *cmdline.WaitOptions
 }
 
 // RebalanceCommand returns `dcos rebalance`.
@@ -46,13 +46,12 @@ func RebalanceCommand(e *cmdline.Env) *cobra.Command {
 	f.BoolVar(&o.Tight, "tight", false, "fill nodes completely, and move other instances to make room")
 	f.IntVar(&o.MaxMoves, "max-moves", 0, "the maximum number of moves; 500 by default")
 	f.StringVar(&o.Digest, "plan", "", "with --apply: only if the plan is still the one that was shown with this `DIGEST`")
-	f.DurationVar(&o.timeout, "timeout", 30*time.Minute, "how long to wait")
-	o.apply, o.wait = f.Bool("apply", false, "carry the plan out"), f.Bool("wait", false, "with --apply: wait until all moves have ended")
+	o.apply, o.wait = f.Bool("apply", false, "carry the plan out"), cmdline.OptionalWaitFlags(c, 30*time.Minute, "with --apply: wait until all moves have ended")
 	o.dry, o.js = cmdline.DryRunFlag(c), cmdline.JSONFlag(c)
 	_ = c.RegisterFlagCompletionFunc("empty", cmdline.Complete(e, cmdline.NodeIDs)) // fails only for an unknown flag
 	c.PreRunE = func(*cobra.Command, []string) error {
 		switch {
-		case !*o.apply && (*o.wait || o.Digest != ""):
+		case !*o.apply && (o.wait.Wait || o.Digest != ""):
 			return cmdline.Usagef("--wait and --plan need --apply")
 		case f.Changed("max-moves") && o.MaxMoves < 1:
 			return cmdline.Usagef("--max-moves %d: expected 1 or more", o.MaxMoves)
@@ -83,8 +82,8 @@ func (o *rebalanceOptions) run(ctx context.Context, e *cmdline.Env, api *client.
 	switch {
 	case plan.Number == 0 && !apply && len(plan.Moves)+len(plan.Emptied) > 0 && !*o.js:
 		fmt.Fprintf(e.Err, "Nothing was changed. To carry this out, add: --apply --plan %s\n", plan.Digest)
-	case plan.Number != 0 && *o.wait:
-		err = awaitRebalance(ctx, e, api, plan.Number, o.timeout)
+	case plan.Number != 0 && o.wait.Wait:
+		err = awaitRebalance(ctx, e, api, plan.Number, o.wait)
 	case plan.Number != 0:
 		fmt.Fprintf(e.Err, "Plan %d has started: `dcos rebalance status` follows it, `dcos rebalance cancel` ends it.\n", plan.Number)
 	}
@@ -119,41 +118,26 @@ func printPlanOfMoves(e *cmdline.Env, p *client.RebalancePlan, asJSON bool) erro
 }
 
 // awaitRebalance waits for the end of a plan. It is an error if moves were skipped.
-func awaitRebalance(ctx context.Context, e *cmdline.Env, api *client.Client, number uint64, timeout time.Duration) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, timeout, context.DeadlineExceeded)
-	defer cancel()
-	p := &cmdline.Progress{E: e}
-	defer p.End()
-	for f := new(cmdline.Follower); ; {
+func awaitRebalance(ctx context.Context, e *cmdline.Env, api *client.Client, number uint64, w *cmdline.WaitOptions) error {
+	f := w.Follow(e, fmt.Sprint("plan ", number), "dcos rebalance status; to end it: dcos rebalance cancel")
+	return f.Until(ctx, func(ctx context.Context) (bool, error) {
 		s, err := api.Rebalancing(ctx)
 		switch {
-		case ctx.Err() != nil:
-		case err != nil && !cmdline.Retryable(err):
-			return err
 		case err != nil:
-			p.Say("no master answers: %v", err)
+			return false, err
 		case s.Number > number: // it has ended, and the policy has started the next
-			return nil
+			return true, nil
 		case s.Number < number || s.State == "running":
-			p.Say("%s", s.Summary)
+			f.Say("%s", s.Summary)
+			return false, nil
 		case s.Skipped > 0:
 			m := s.Moves[max(0, slices.IndexFunc(s.Moves, func(m client.Move) bool { return m.Why != "" }))]
-			return cmdline.Explanation{What: s.Summary, Why: m.App + ": " + m.Why, Next: "`dcos rebalance status` lists all moves", Err: errors.New("skipped")}
-		default:
-			p.End()
-			fmt.Fprintln(e.Err, cmdline.Printable(s.Summary))
-			return nil
+			return false, cmdline.Explanation{What: s.Summary, Why: m.App + ": " + m.Why, Next: "`dcos rebalance status` lists all moves", Err: errors.New("skipped")}
 		}
-		if !f.Pause(ctx) {
-			const next = "it continues: `dcos rebalance status` follows it, `dcos rebalance cancel` ends it"
-			if errors.Is(ctx.Err(), context.Canceled) {
-				p.End()
-				fmt.Fprintf(e.Err, "Plan %d was not interrupted; %s.\n", number, next)
-				return fmt.Errorf("interrupted: %w", ctx.Err())
-			}
-			return cmdline.Explanation{What: fmt.Sprintf("plan %d has not ended after %s", number, timeout), Next: next, Err: context.Cause(ctx)}
-		}
-	}
+		f.End()
+		fmt.Fprintln(e.Err, cmdline.Printable(s.Summary))
+		return true, nil
+	})
 }
 
 func rebalanceStatusCommand(e *cmdline.Env) *cobra.Command {

@@ -2,6 +2,7 @@ package traffic
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,7 +13,6 @@ import (
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/master/traffic/issuer"
-	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // accountWait is how long the command waits for the CA's first answer.
@@ -39,7 +39,8 @@ func acmeCommand(e *cmdline.Env) *cobra.Command {
 	f.String("eab-id", "", "the id of an external account's key, if the CA requires one")
 	f.String("eab-key-file", "", "a file with that key; - for standard input")
 	f.Bool("new-account", false, "discard the current account and its key")
-	off, noWait := f.Bool("off", false, "stop ordering and renewing"), f.Bool("no-wait", false, "do not wait until the account is registered")
+	off, w := f.Bool("off", false, "stop ordering and renewing"), cmdline.NoWaitFlags(c, accountWait)
+	c.Flag("no-wait").Usage = "do not wait until the account is registered"
 	dry, asJSON := cmdline.DryRunFlag(c), cmdline.JSONFlag(c)
 	c.MarkFlagsMutuallyExclusive("agree", "off")
 	c.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, _ []string) error {
@@ -59,7 +60,13 @@ func acmeCommand(e *cmdline.Env) *cobra.Command {
 				return err
 			}
 		}
-		return showACME(ctx, e, api, in.Agree && !*noWait, *asJSON)
+		if in.Agree && !w.NoWait {
+			// After a timeout the settings say that the account is not registered yet.
+			if err := awaitAccount(ctx, e, api, w); err != nil && !errors.Is(err, context.DeadlineExceeded) {
+				return err
+			}
+		}
+		return showACME(ctx, e, api, *asJSON)
 	})
 	return c
 }
@@ -109,21 +116,22 @@ func readACMESettings(e *cmdline.Env, c *cobra.Command) (in client.ACMESettings,
 	return in, nil
 }
 
-// showACME prints the settings. With wait, it first waits for the CA's answer, and returns a
-// refusal as an error.
-func showACME(ctx context.Context, e *cmdline.Env, api *client.Client, wait, asJSON bool) error {
-	out, err := api.ACME(ctx)
-	for until := time.Now().Add(accountWait); err == nil && wait && out.On && out.Account == "" && out.Trouble == "" && time.Now().Before(until); {
-		if !sleep.For(ctx, cmdline.SlowestPoll/4) {
-			return ctx.Err()
+// awaitAccount waits for the CA's first answer, and returns a refusal as an error.
+func awaitAccount(ctx context.Context, e *cmdline.Env, api *client.Client, w *cmdline.WaitOptions) error {
+	return w.Follow(e, "the registration with the CA", "dcos certificate acme").Until(ctx, func(ctx context.Context) (bool, error) {
+		out, err := api.ACME(ctx)
+		if out.Account == "" && out.Trouble != "" {
+			return false, fmt.Errorf("the settings are stored and the cluster keeps trying, but it has no account yet, because %s", out.Trouble)
 		}
-		out, err = api.ACME(ctx)
-	}
+		return !out.On || out.Account != "", err
+	})
+}
+
+func showACME(ctx context.Context, e *cmdline.Env, api *client.Client, asJSON bool) error {
+	out, err := api.ACME(ctx)
 	switch {
 	case err != nil:
 		return err
-	case wait && out.Account == "" && out.Trouble != "":
-		return fmt.Errorf("the settings are stored and the cluster keeps trying, but it has no account yet, because %s", out.Trouble)
 	case asJSON:
 		return cmdline.PrintJSON(e, out)
 	case out.Directory == "":

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -139,8 +140,6 @@ func logEnd(file string, lines []string) string {
 // allUp waits until the apps, pods and packages of the files run, and until those that have just
 // started have not crashed for a moment.
 func (a *applying) allUp(ctx context.Context, api *client.Client, w *cmdline.WaitOptions, answer *client.Applied) error {
-	ctx, cancel := context.WithTimeout(ctx, w.Timeout)
-	defer cancel()
 	restarts := answer.UnderWay || slices.ContainsFunc(answer.Changes, func(d client.Difference) bool { return d.Kind == "secret" && d.Action == client.ApplyUpdate })
 	fresh := map[string]bool{} // by id
 	for _, d := range answer.Changes {
@@ -148,12 +147,19 @@ func (a *applying) allUp(ctx context.Context, api *client.Client, w *cmdline.Wai
 			fresh[d.ID] = restarts || d.Changes()
 		}
 	}
-	u := upWatch{Progress: cmdline.Progress{E: a.e}, api: api, fresh: fresh, patient: w.Wait}
-	err := u.wait(ctx)
-	if u.End(); errors.Is(ctx.Err(), context.DeadlineExceeded) && err != nil {
-		return cmdline.StoppedWaiting(ctx, a.e, u.behind.ID, u.behind, err)
+	if len(fresh) == 0 {
+		return nil
 	}
-	if err == nil && len(fresh) > 0 {
+	ids := slices.Sorted(maps.Keys(fresh))
+	u := upWatch{Follower: w.FollowDeployment(a.e, ids[0]), api: api, ids: ids, fresh: fresh, patient: w.Wait}
+	u.WakeOn(api, ids...)
+	err := u.During(ctx, func(ctx context.Context) error {
+		if err := u.Repeat(ctx, u.look); err != nil {
+			return err
+		}
+		return u.Survive(ctx, api, u.young...)
+	})
+	if err == nil {
 		fmt.Fprintln(a.e.Err, "Everything is up")
 	}
 	return err
@@ -161,38 +167,31 @@ func (a *applying) allUp(ctx context.Context, api *client.Client, w *cmdline.Wai
 
 // upWatch waits until apps run.
 type upWatch struct {
-	cmdline.Progress
+	*cmdline.Follower
 	api *client.Client
+	ids []string // sorted
 	// fresh has all apps, and is true for those whose tasks may yet crash.
-	fresh   map[string]bool
-	patient bool           // wait even for what finds no node
-	behind  client.Service // the one that it waits for
+	fresh     map[string]bool
+	young     []string // the fresh ones that are up, without services
+	patient   bool     // wait even for what finds no node
+	heldSince time.Time
 }
 
-func (u *upWatch) wait(ctx context.Context) error {
-	var heldSince time.Time
-	for f := new(cmdline.Follower); ; {
-		rows, err := client.All(ctx, u.api.Services, client.Query{})
-		if f.GivesUp(err) {
-			return err
-		}
-		if err == nil {
-			if done, err := u.look(ctx, rows); done || err != nil {
-				return err
-			}
-		}
-		if row := u.behind; cmdline.Elapsed(&heldSince, row.State == "waiting", time.Now()) > cmdline.BlockedAfter && !u.patient {
-			return cmdline.Explanation{What: row.ID + " is not running", Why: row.Why, Next: "dcos why " + row.ID, Err: context.DeadlineExceeded}
-		}
-		if !f.Pause(ctx) {
-			return ctx.Err()
-		}
-	}
+// rows reads the apps, and none that sort before the first or after the last. Filters have no >=,
+// so the bounds lie just outside: "!" sorts before every character of an id, and "~" after.
+func (u *upWatch) rows(ctx context.Context) ([]client.Service, error) {
+	first, last := []byte(u.ids[0]), u.ids[len(u.ids)-1]
+	first[len(first)-1]--
+	rows, err := client.All(ctx, u.api.Services, client.Query{Filter: fmt.Sprintf("id>%s~,id<%s!", first, last)})
+	return slices.DeleteFunc(rows, func(row client.Service) bool { _, ours := u.fresh[row.ID]; return !ours }), err
 }
 
 // look reports whether all apps are up. It returns an error if one crashes or is gone.
-func (u *upWatch) look(ctx context.Context, rows []client.Service) (done bool, err error) {
-	rows = slices.DeleteFunc(rows, func(row client.Service) bool { _, ours := u.fresh[row.ID]; return !ours })
+func (u *upWatch) look(ctx context.Context) (bool, error) {
+	rows, err := u.rows(ctx)
+	if err != nil {
+		return false, err
+	}
 	if len(rows) < len(u.fresh) {
 		for id := range u.fresh {
 			if !slices.ContainsFunc(rows, func(row client.Service) bool { return row.ID == id }) {
@@ -200,18 +199,26 @@ func (u *upWatch) look(ctx context.Context, rows []client.Service) (done bool, e
 			}
 		}
 	}
-	var young []string
+	u.young = nil
 	for _, row := range rows {
 		down := row.Deployment != "" || row.State != "running" && row.State != "suspended" || row.Condition == "unhealthy"
 		if u.fresh[row.ID] = u.fresh[row.ID] || down || row.Condition != ""; down {
-			u.behind = row
-			u.Say("%s", cmdline.ProgressLine(row.ID, row))
-			return false, cmdline.CrashOf(ctx, u.api, row)
+			return false, u.behind(ctx, row)
 		}
 		if u.fresh[row.ID] && row.Kind != cmdline.KindService {
-			young, u.behind = append(young, row.ID), row
+			u.young = append(u.young, row.ID)
 		}
 	}
-	u.End()
-	return true, cmdline.Lasts(ctx, u.E, u.api, young...)
+	return true, nil
+}
+
+// behind shows the app that is not up yet. It returns an error if that crashes or is blocked.
+func (u *upWatch) behind(ctx context.Context, row client.Service) error {
+	u.What, u.Why, u.Check = "the deployment of "+row.ID, row.Why, "dcos why "+row.ID
+	u.Say("%s", cmdline.ProgressLine(row.ID, row))
+	err := cmdline.CrashOf(ctx, u.api, row)
+	if err == nil && u.Lasted(&u.heldSince, row.State == "waiting" && !u.patient, cmdline.BlockedAfter) {
+		return cmdline.Explanation{What: row.ID + " is not running", Why: row.Why, Next: u.Check, Err: context.DeadlineExceeded}
+	}
+	return err
 }

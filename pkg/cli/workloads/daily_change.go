@@ -71,7 +71,8 @@ func groupLasts(ctx context.Context, e *cmdline.Env, api *client.Client, w *cmdl
 			}
 		}
 	}
-	return cmdline.Lasts(ctx, e, api, started...)
+	f := w.FollowDeployment(e, d.Group)
+	return f.During(ctx, func(ctx context.Context) error { return f.Survive(ctx, api, started...) })
 }
 
 func scaleByName(e *cmdline.Env) *cobra.Command {

@@ -25,7 +25,7 @@ func jobRun(e *cmdline.Env) *cobra.Command {
 		Example: "  dcos job run shop.nightly --follow\n  dcos job run render --array 1-1000%50 --wait",
 	}
 	array := c.Flags().String("array", "", arrayUsage)
-	wait := c.Flags().Bool("wait", false, "wait until the run has ended")
+	w := cmdline.OptionalWaitFlags(c, 0, "wait until the run has ended")
 	follow := c.Flags().BoolP("follow", "f", false, "wait, and show what the run writes")
 	dry, asJSON := cmdline.DryRunFlag(c), cmdline.JSONFlag(c)
 	c.MarkFlagsMutuallyExclusive("follow", "json")
@@ -38,7 +38,7 @@ func jobRun(e *cmdline.Env) *cobra.Command {
 		switch {
 		case err != nil:
 			return err
-		case *wait || *follow:
+		case w.Wait || *follow:
 		case *asJSON:
 			return cmdline.PrintJSON(e, run)
 		default:
@@ -46,22 +46,25 @@ func jobRun(e *cmdline.Env) *cobra.Command {
 			return nil
 		}
 		fmt.Fprintln(e.Err, "Run ID:", run.ID)
-		return awaitRun(ctx, &follower{e: e, api: api, output: *follow}, run.ID, *asJSON)
+		return awaitRun(ctx, w, &runWatch{e: e, api: api, output: *follow}, run.ID, *asJSON)
 	})
 	return c
 }
 
 // awaitRun ends with the exit code of a run that goes on if the user interrupts.
-func awaitRun(ctx context.Context, f *follower, id string, asJSON bool) error {
-	run, err := f.follow(ctx, id)
-	if ctx.Err() != nil {
-		fmt.Fprintf(f.e.Err, "The run goes on; to stop it: dcos job kill %s\n", id)
-		return ctx.Err()
-	}
+func awaitRun(ctx context.Context, w *cmdline.WaitOptions, f *runWatch, id string, asJSON bool) error {
+	var run client.Run
+	err := w.Follow(f.e, "run "+id, "dcos job log "+id+" --follow; to stop it: dcos job kill "+id).During(ctx, func(ctx context.Context) (err error) {
+		run, err = f.follow(ctx, id)
+		return err
+	})
 	if err == nil && asJSON {
 		err = cmdline.PrintJSON(f.e, run)
 	}
-	return cmp.Or(err, f.outcome(run))
+	if err != nil {
+		return err
+	}
+	return f.outcome(run)
 }
 
 // runsOf returns the runs of a job, newest first, or of the whole cluster if job is "".
@@ -256,12 +259,12 @@ func jobLog(e *cmdline.Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		f := &follower{e: e, api: api, output: true}
+		f := &runWatch{e: e, api: api, output: true}
 		if *index >= 0 {
 			f.only = index
 		}
 		if *follow {
-			return awaitRun(ctx, f, run.ID, false)
+			return awaitRun(ctx, &cmdline.WaitOptions{}, f, run.ID, false)
 		}
 		return f.written(ctx, run)
 	})

@@ -104,7 +104,7 @@ func RunCommand(e *cmdline.Env) *cobra.Command {
 		case err != nil:
 			return refusedRun(err)
 		case !o.detach:
-			return ownRun(ctx, &follower{e: e, api: api, output: true, input: o.input, tty: o.tty}, run.ID)
+			return ownRun(ctx, &runWatch{e: e, api: api, output: true, input: o.input, tty: o.tty}, run.ID)
 		case *asJSON:
 			return cmdline.PrintJSON(e, run)
 		}
@@ -217,7 +217,7 @@ func (o *runFlags) variables(e *cmdline.Env, in *client.RunRequest, work map[str
 
 // ownRun follows a run that belongs to this command: it is stopped if the user interrupts, or
 // if its input or output cannot go on.
-func ownRun(ctx context.Context, f *follower, id string) error {
+func ownRun(ctx context.Context, f *runWatch, id string) error {
 	signal.Ignore(syscall.SIGPIPE) // a reader such as head may leave early, and the run must hear of it
 	staying, leave := context.WithCancel(context.WithoutCancel(ctx))
 	defer leave()
@@ -251,7 +251,7 @@ func ownRun(ctx context.Context, f *follower, id string) error {
 
 // keepRun renews the lease of a run with input. It returns true when own ends, and false when
 // staying does.
-func keepRun(own, staying context.Context, f *follower, id string) bool {
+func keepRun(own, staying context.Context, f *runWatch, id string) bool {
 	renew := time.NewTicker(runLease / 8)
 	defer renew.Stop()
 	for {
@@ -279,7 +279,7 @@ func stopOwnRun(ctx context.Context, api *client.Client, id string) error {
 		if err == nil || errors.Is(err, dcos.ErrConflict) { // it has ended by itself
 			return nil
 		}
-		if !passing(err) || ctx.Err() != nil {
+		if !cmdline.Transient(err) || ctx.Err() != nil {
 			return err
 		}
 		sleep.For(ctx, time.Second)

@@ -15,7 +15,6 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/client"
-	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
@@ -31,8 +30,8 @@ const (
 	longestLine = 64 << 10
 )
 
-// follower follows a run until it has ended.
-type follower struct {
+// runWatch follows a run until it has ended.
+type runWatch struct {
 	e          *cmdline.Env
 	api        *client.Client
 	output     bool // show what its tasks write
@@ -51,7 +50,7 @@ type follower struct {
 }
 
 // follow returns the run as it was last seen, once all its output has been shown.
-func (f *follower) follow(ctx context.Context, id string) (run client.Run, err error) {
+func (f *runWatch) follow(ctx context.Context, id string) (run client.Run, err error) {
 	f.progress.E, f.shown = f.e, map[string]bool{}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -80,7 +79,7 @@ func (f *follower) follow(ctx context.Context, id string) (run client.Run, err e
 }
 
 // unread returns the tasks of a run that have output which nobody reads yet.
-func (f *follower) unread(run client.Run) (tasks []client.RunTask) {
+func (f *runWatch) unread(run client.Run) (tasks []client.RunTask) {
 	for _, k := range run.Tasks {
 		if f.output && k.Node != "" && cmp.Or(k.StartedAt, k.EndedAt) != "" && !f.shown[k.ID] && (f.only == nil || k.Index != nil && *k.Index == *f.only) {
 			f.shown[k.ID], tasks = true, append(tasks, k)
@@ -91,7 +90,7 @@ func (f *follower) unread(run client.Run) (tasks []client.RunTask) {
 
 // note makes a change, and then says what the run waits for, or how far it is. It leaves the
 // screen to the run's output.
-func (f *follower) note(change func()) {
+func (f *runWatch) note(change func()) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	change()
@@ -99,7 +98,6 @@ func (f *follower) note(change func()) {
 	switch a := run.Array; {
 	case !f.telling || f.ended || run.Ended() || len(f.shown) > 0:
 		f.progress.End()
-		f.progress.Last = ""
 	case run.State == "waiting":
 		f.progress.Say("Waiting: %s", run.Why)
 	case a != nil && f.e.TTY:
@@ -112,7 +110,7 @@ func (f *follower) note(change func()) {
 }
 
 // show copies the output of a task until it has ended.
-func (f *follower) show(ctx context.Context, k client.RunTask) {
+func (f *runWatch) show(ctx context.Context, k client.RunTask) {
 	out, errs := f.writers(k)
 	s := client.Console{ConsoleStart: client.ConsoleStart{Input: f.input}}
 	err := runConsole(ctx, f.e, s, f.tty, func(ctx context.Context, s client.Console) (int, error) {
@@ -139,7 +137,7 @@ func (f *follower) show(ctx context.Context, k client.RunTask) {
 }
 
 // session connects to a task, and again where it was if the connection breaks.
-func (f *follower) session(ctx context.Context, k client.RunTask, s client.Console, out, errs *taskWriter) error {
+func (f *runWatch) session(ctx context.Context, k client.RunTask, s client.Console, out, errs *taskWriter) error {
 	connect := f.api.Output
 	if f.input || f.tty {
 		connect = f.api.Attach
@@ -155,7 +153,7 @@ func (f *follower) session(ctx context.Context, k client.RunTask, s client.Conso
 		}
 		f.mu.Unlock()
 		// Nobody knows how much of the input has arrived. A person at a terminal sees it.
-		if err == nil || !passing(err) || !f.tty && in.begun.Load() || tries == lastTries || ctx.Err() != nil {
+		if err == nil || !cmdline.Transient(err) || !f.tty && in.begun.Load() || tries == lastTries || ctx.Err() != nil {
 			return err
 		}
 		sleep.For(ctx, sessionPause)
@@ -163,7 +161,7 @@ func (f *follower) session(ctx context.Context, k client.RunTask, s client.Conso
 }
 
 // written shows what the tasks of a run have written so far, one after the other.
-func (f *follower) written(ctx context.Context, run client.Run) error {
+func (f *runWatch) written(ctx context.Context, run client.Run) error {
 	f.shown = map[string]bool{}
 	tasks := f.unread(run)
 	if len(tasks) == 0 {
@@ -189,7 +187,7 @@ func (f *follower) written(ctx context.Context, run client.Run) error {
 }
 
 // tellOfUnknown says if a large array has had more tasks than it remembers.
-func (f *follower) tellOfUnknown(run client.Run) {
+func (f *runWatch) tellOfUnknown(run client.Run) {
 	if a := run.Array; f.output && f.only == nil && a != nil && run.State == "succeeded" && len(f.shown) < a.Total {
 		cmdline.PrintWarning(f.e, fmt.Sprintf("this is the output of %d of the %d elements: the run does not remember the tasks of the others", len(f.shown), a.Total))
 	}
@@ -199,7 +197,7 @@ func (f *follower) tellOfUnknown(run client.Run) {
 // show no gap then, since they count only what was stored.
 const lostOutput = "bytes of output were lost"
 
-func (f *follower) missing(run client.Run) error {
+func (f *runWatch) missing(run client.Run) error {
 	for _, k := range run.Tasks {
 		if f.failed == nil && f.shown[k.ID] && strings.Contains(k.Message, lostOutput) {
 			f.failed = fmt.Errorf("on %s: %s", k.Hostname, k.Message)
@@ -213,7 +211,7 @@ func (f *follower) missing(run client.Run) error {
 
 // outcome returns what the command ends with after a run has ended: its exit code, and words
 // unless the program has chosen the code itself.
-func (f *follower) outcome(run client.Run) error {
+func (f *runWatch) outcome(run client.Run) error {
 	if errors.Is(f.failed, errReaderGone) {
 		return cmdline.QuietExit(exitBrokenPipe)
 	}
@@ -241,12 +239,7 @@ func (f *follower) outcome(run client.Run) error {
 	return cmdline.QuietExit(code)
 }
 
-// passing reports whether a request may succeed if it is made again.
-func passing(err error) bool {
-	return errors.Is(err, dcos.ErrUnavailable) || errors.Is(err, dcos.ErrUnknown) || errors.Is(err, dcos.ErrExhausted)
-}
-
-func (f *follower) writers(k client.RunTask) (out, errs *taskWriter) {
+func (f *runWatch) writers(k client.RunTask) (out, errs *taskWriter) {
 	prefix := ""
 	if k.Index != nil && f.only == nil {
 		prefix = fmt.Sprintf("[%d] ", *k.Index)

@@ -96,8 +96,7 @@ func planStart(e *cmdline.Env) *cobra.Command {
 		Example: "  dcos service plan start cassandra repair\n  dcos service plan start cassandra backup --param bucket=nightly --wait",
 	}
 	given := c.Flags().StringArrayP("param", "p", nil, "a parameter of the plan, as NAME=VALUE; can be repeated")
-	wait := c.Flags().Bool("wait", false, "wait until the plan has ended")
-	timeout := c.Flags().Duration("timeout", cmdline.ServiceTimeout, "how long to wait")
+	w := cmdline.OptionalWaitFlags(c, cmdline.ServiceTimeout, "wait until the plan has ended")
 	asJSON := cmdline.JSONFlag(c)
 	c.RunE = withService(e, func(ctx context.Context, api *client.Client, id string, args []string) error {
 		params, err := parseParams(*given)
@@ -108,10 +107,10 @@ func planStart(e *cmdline.Env) *cobra.Command {
 		if err == nil {
 			err = printAnswer(e, out, *asJSON)
 		}
-		if err != nil || !*wait {
+		if err != nil || !w.Wait {
 			return err
 		}
-		return cmdline.FollowPlan(ctx, e, api, id, args[0], *timeout)
+		return w.Plan(ctx, e, api, id, args[0])
 	})
 	return c
 }

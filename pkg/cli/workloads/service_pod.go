@@ -109,8 +109,7 @@ func servicePodInfo(e *cmdline.Env) *cobra.Command {
 // changePod makes c the command that changes an instance.
 func changePod(e *cmdline.Env, c *cobra.Command, do func(*client.Client, context.Context, string, string) (client.ServicePodChange, error)) *cobra.Command {
 	c.Args, c.ValidArgsFunction = cmdline.ExactArgs(2), cmdline.Complete(e, serviceNames)
-	wait := c.Flags().Bool("wait", false, "wait until the instance is ready again")
-	timeout := c.Flags().Duration("timeout", cmdline.ServiceTimeout, "how long to wait")
+	w := cmdline.OptionalWaitFlags(c, cmdline.ServiceTimeout, "wait until the instance is ready again")
 	asJSON := cmdline.JSONFlag(c)
 	c.RunE = withService(e, func(ctx context.Context, api *client.Client, id string, args []string) error {
 		out, err := do(api, ctx, id, args[0])
@@ -122,10 +121,10 @@ func changePod(e *cmdline.Env, c *cobra.Command, do func(*client.Client, context
 		default:
 			fmt.Fprintf(e.Out, "The %s of %s has begun\n", c.Name(), out.Pod)
 		}
-		if err != nil || !*wait {
+		if err != nil || !w.Wait {
 			return err
 		}
-		return cmdline.FollowPlan(ctx, e, api, id, c.Name(), *timeout) // the plan has the command's name
+		return w.Plan(ctx, e, api, id, c.Name()) // the plan has the command's name
 	})
 	return c
 }

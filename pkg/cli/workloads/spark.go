@@ -190,7 +190,7 @@ func sparkLog(e *cmdline.Env) *cobra.Command {
 		}
 		if k.State != "running" && !cmdline.EndedStates[k.State] && l.Follow && !sparkJobOver(&s) { // it may have no sandbox yet
 			r := submission{e: e, api: api, id: s.ID}
-			if err := r.begin(ctx); err != nil {
+			if err := r.follow(ctx, &cmdline.WaitOptions{}, r.begin); err != nil {
 				return err
 			}
 			k = r.driver

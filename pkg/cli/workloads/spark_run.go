@@ -34,7 +34,8 @@ func sparkRun(e *cmdline.Env) *cobra.Command {
 	a.flags(c.Flags())
 	text := c.Flags().String("submit-args", "", "flags, program and arguments in one string, as for spark-submit")
 	service := c.Flags().String("service", sparkPackage, "installed Spark service whose options apply")
-	noWait := c.Flags().Bool("no-wait", false, "print only the job's id, and do not wait for its end")
+	w := cmdline.NoWaitFlags(c, 0)
+	c.Flag("no-wait").Usage = "print only the job's id, and do not wait for its end"
 	c.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, args []string) error {
 		if *text != "" {
 			words, err := submitted(c.Flags(), *text)
@@ -58,20 +59,22 @@ func sparkRun(e *cmdline.Env) *cobra.Command {
 		if req.Options, err = json.Marshal(options); err != nil {
 			return err
 		}
-		r := submission{e: e, api: api, files: files, leaveQueued: *noWait && len(files) == 0}
+		r := submission{e: e, api: api, files: files, leaveQueued: w.NoWait && len(files) == 0}
 		if err := r.start(ctx, req, func(try int) string { return a.id(args[0], time.Now(), try) }); err != nil {
 			return err
 		}
-		if !*noWait || local {
-			if err := r.begin(ctx); err != nil {
-				return err
+		return r.follow(ctx, w, func(ctx context.Context) error {
+			if !w.NoWait || local {
+				if err := r.begin(ctx); err != nil {
+					return err
+				}
 			}
-		}
-		if *noWait {
-			fmt.Fprintln(e.Out, sparkJobName(r.id))
-			return nil
-		}
-		return r.watch(ctx)
+			if w.NoWait {
+				fmt.Fprintln(e.Out, sparkJobName(r.id))
+				return nil
+			}
+			return r.watch(ctx)
+		})
 	})
 	return c
 }
@@ -111,6 +114,7 @@ type submission struct {
 	id     string
 	files  []sparkFile
 	driver client.Task
+	f      *cmdline.Follower // set by follow
 	// leaveQueued ends the wait for the driver if the job has to wait in the queue.
 	leaveQueued bool
 }
@@ -136,22 +140,22 @@ func (r *submission) start(ctx context.Context, req client.PackageRequest, newID
 	}
 }
 
+// follow runs wait, which may call begin and watch.
+func (r *submission) follow(ctx context.Context, w *cmdline.WaitOptions, wait func(context.Context) error) error {
+	name := sparkJobName(r.id)
+	r.f = w.FollowWorkload(r.e, "job "+name, "dcos spark log "+name+" --follow; to end it: dcos spark kill "+name)
+	r.f.WakeOn(r.api, r.id)
+	return r.f.During(ctx, wait)
+}
+
 // begin waits until the driver runs and sends it the files. A job that cannot begin
 // without this command is removed if the command fails.
 func (r *submission) begin(ctx context.Context) error {
-	p := cmdline.Progress{E: r.e}
-	err := r.placed(ctx, &p)
+	err := r.placed(ctx)
 	if err == nil && r.driver.State == "running" && len(r.files) > 0 {
-		err = sendFiles(ctx, r.api, r.driver, r.files, p.Say)
+		err = sendFiles(ctx, r.api, r.driver, r.files, r.f.Say)
 	}
-	p.End()
-	if err == nil {
-		return nil
-	}
-	if len(r.files) == 0 {
-		if ctx.Err() != nil {
-			return r.left()
-		}
+	if r.f.End(); err == nil || len(r.files) == 0 {
 		return err
 	}
 	late, cancel := context.WithTimeout(context.WithoutCancel(ctx), removeTime)
@@ -160,48 +164,45 @@ func (r *submission) begin(ctx context.Context) error {
 		return errors.Join(err, fmt.Errorf("remove the job %s: %w", sparkJobName(r.id), failed))
 	}
 	fmt.Fprintf(r.e.Err, "Job %s has been removed, since its files could not be sent\n", sparkJobName(r.id))
-	return err
+	if errors.Is(context.Cause(ctx), context.DeadlineExceeded) {
+		return cmdline.Explanation{What: r.f.What + " has not begun in time", Next: "a longer --timeout", Err: context.DeadlineExceeded}
+	}
+	return cmdline.Explain(err) // so that nobody says that the job goes on
 }
 
 // removeTime is how long the removal of a job may take to be accepted.
 const removeTime = 10 * time.Second
 
 // placed waits until the driver runs, or has ended already. The time in the queue has no limit.
-func (r *submission) placed(ctx context.Context, p *cmdline.Progress) error {
+func (r *submission) placed(ctx context.Context) error {
 	limit := time.Now().Add(cmdline.ServiceTimeout)
-	for f := new(cmdline.Follower); ; {
+	return r.f.Repeat(ctx, func(ctx context.Context) (bool, error) {
 		k, err := driverTask(ctx, r.api, r.id)
 		var row client.Service
 		if err == nil && k.State != "running" {
 			row, err = r.api.Service(ctx, r.id)
 		}
 		switch {
-		case ctx.Err() != nil:
-			return ctx.Err()
 		case cmdline.IsNotFound(err):
-			return cmdline.NotFound("job "+sparkJobName(r.id)+" was removed in the meantime", "dcos events")
-		case f.GivesUp(err):
-			return err
+			return false, cmdline.NotFound("job "+sparkJobName(r.id)+" was removed in the meantime", "dcos events")
 		case err != nil:
+			return false, err
 		case k.State == "running":
 			r.driver = k
-			return nil
+			return true, nil
 		case sparkJobOver(&row): // the driver may have run since it was read
 			r.driver, err = driverTask(ctx, r.api, r.id)
-			return err
+			return true, err
 		case k.ID == "" && row.Status == "no room":
 			limit = time.Now().Add(cmdline.ServiceTimeout)
-			p.Say("%s: %s%s", sparkJobName(r.id), row.Why, r.stayNote())
-			if r.leaveQueued {
-				return nil
-			}
+			r.f.Say("%s: %s%s", sparkJobName(r.id), row.Why, r.stayNote())
+			return r.leaveQueued, nil
 		case time.Now().After(limit):
-			return cmdline.Explanation{What: "the driver of " + sparkJobName(r.id) + " was not running in time", Why: row.Why, Next: "dcos why " + r.id, Err: context.DeadlineExceeded}
-		default:
-			p.Say("%s", cmdline.ProgressLine(sparkJobName(r.id), row))
+			return false, cmdline.Explanation{What: "the driver of " + sparkJobName(r.id) + " was not running in time", Why: row.Why, Next: "dcos why " + r.id, Err: context.DeadlineExceeded}
 		}
-		f.Pause(ctx)
-	}
+		r.f.Say("%s", cmdline.ProgressLine(sparkJobName(r.id), row))
+		return false, nil
+	})
 }
 
 // stayNote says that a job in the queue depends on this command, if it does.
@@ -210,13 +211,6 @@ func (r *submission) stayNote() string {
 		return ""
 	}
 	return ". Keep this command running: it sends the files when the job begins"
-}
-
-// left tells the user that the job continues, and returns the exit code.
-func (r *submission) left() error {
-	name := sparkJobName(r.id)
-	fmt.Fprintf(r.e.Err, "\nStopped watching; the job goes on. To follow it: dcos spark log %s --follow. To end it: dcos spark kill %s\n", name, name)
-	return cmdline.QuietExit(cmdline.ExitTimeout)
 }
 
 // watch prints the driver's output until it ends, and returns its exit code.
@@ -235,8 +229,6 @@ func (r *submission) watch(ctx context.Context) error {
 	}
 	row, err := r.over(ctx)
 	switch {
-	case ctx.Err() != nil:
-		return r.left()
 	case cmdline.IsNotFound(err):
 		return cmdline.NotFound("job "+sparkJobName(r.id)+" was removed before its end", "dcos events")
 	case err != nil:
@@ -275,7 +267,7 @@ func (r *submission) output(ctx context.Context, l client.Logs) iter.Seq2[client
 			if failed == nil || ctx.Err() != nil {
 				return
 			}
-			if row, err := r.api.Service(ctx, r.id); !cmdline.Retryable(failed) || cmdline.IsNotFound(err) || err == nil && sparkJobOver(&row) {
+			if row, err := r.api.Service(ctx, r.id); !cmdline.Transient(failed) && !cmdline.IsNotFound(failed) || cmdline.IsNotFound(err) || err == nil && sparkJobOver(&row) {
 				yield(client.LogEntry{}, failed)
 				return
 			}
@@ -289,21 +281,14 @@ const tidyTime = 20 * time.Second
 
 // over waits until the job has ended and the workers are gone, so that their place is
 // free for the next one.
-func (r *submission) over(ctx context.Context) (client.Service, error) {
+func (r *submission) over(ctx context.Context) (row client.Service, err error) {
 	var overSince time.Time
-	for f := new(cmdline.Follower); ; {
-		row, err := r.api.Service(ctx, r.id)
-		switch {
-		case ctx.Err() != nil:
-			return row, ctx.Err()
-		case cmdline.IsNotFound(err), f.GivesUp(err):
-			return row, err
-		case err == nil && sparkJobOver(&row):
-			plan, err := r.api.ServicePlan(ctx, r.id, "finish")
-			if err != nil || plan.EndedAt != "" || cmdline.Elapsed(&overSince, true, time.Now()) > tidyTime {
-				return row, nil
-			}
+	err = r.f.Repeat(ctx, func(ctx context.Context) (_ bool, err error) {
+		if row, err = r.api.Service(ctx, r.id); err != nil || !sparkJobOver(&row) {
+			return false, err
 		}
-		f.Pause(ctx)
-	}
+		plan, err := r.api.ServicePlan(ctx, r.id, "finish")
+		return err != nil || plan.EndedAt != "" || r.f.Lasted(&overSince, true, tidyTime), nil
+	})
+	return row, err
 }
