@@ -3,6 +3,7 @@ package cluster
 import (
 	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -62,9 +63,10 @@ func doctorAll(ctx context.Context, e *cmdline.Env, f *FleetFlags) error {
 	rows, healthy := doctor.Examine(all, cluster)
 	var loops client.Controllers
 	if f.hosts == "" {
-		loops = controllersOf(ctx, e)
+		var findings []doctor.Row
+		loops, findings = checkControllers(ctx, e)
+		rows = append(rows, findings...)
 	}
-	rows = append(rows, failingControllers(loops)...)
 	if f.json {
 		err = cmdline.PrintJSON(e, map[string]any{"controllers": append([]client.Controller{}, loops.Items...), "findings": append([]doctor.Row{}, rows...), "healthy": append([]string{}, healthy...)})
 	} else {
@@ -85,13 +87,21 @@ func doctorAll(ctx context.Context, e *cmdline.Env, f *FleetFlags) error {
 	return nil
 }
 
-// controllersOf returns nothing if the cluster is older, or the user may not read everything.
-func controllersOf(ctx context.Context, e *cmdline.Env) (out client.Controllers) {
-	if api, err := cmdline.Connect(e); err == nil {
+// checkControllers returns nothing if the cluster is older, or the user may not read everything.
+// Any other failure to read them is a finding, so that those about the machines are still shown.
+func checkControllers(ctx context.Context, e *cmdline.Env) (all client.Controllers, _ []doctor.Row) {
+	api, err := cmdline.Connect(e)
+	if err == nil {
 		defer api.Close()
-		out, _ = api.Controllers(ctx)
+		all, err = api.Controllers(ctx)
 	}
-	return out
+	if err == nil || cmdline.IsNotFound(err) || errors.Is(err, dcos.ErrDenied) {
+		return all, failingControllers(all)
+	}
+	return all, []doctor.Row{{Machines: []string{"leader"}, Finding: doctor.Finding{
+		Area: "cluster", Level: doctor.Warn, What: "its controllers could not be checked",
+		Cause: err.Error(), Fix: "see whether a master leads (dcos cluster status), and run the doctor again",
+	}}}
 }
 
 // failingControllers passes over a single failure, which every change of leader can bring.

@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -39,5 +41,17 @@ func TestDoctorNamesOnlyControllersThatKeepFailing(t *testing.T) {
 	}})
 	if len(rows) != 1 || rows[0].Machines[0] != "m1" || !strings.Contains(rows[0].What, `"pools"`) || rows[0].Cause != "the disk is full" {
 		t.Errorf("%+v", rows)
+	}
+}
+
+func TestDoctorSaysWhyItCannotReadTheControllers(t *testing.T) {
+	t.Parallel()
+	for status, findings := range map[int]int{http.StatusNotFound: 0, http.StatusForbidden: 0, http.StatusUnauthorized: 1, http.StatusServiceUnavailable: 1} {
+		master := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { http.Error(w, "the reason", status) }))
+		_, rows := checkControllers(t.Context(), &cmdline.Env{Environ: []string{"DCOS_URL=" + master.URL}})
+		master.Close()
+		if len(rows) != findings || findings > 0 && rows[0].Cause != "the reason" {
+			t.Errorf("status %d: %+v", status, rows)
+		}
 	}
 }
