@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strconv"
 
+	"github.com/dcos-go/dcos/packages"
 	"github.com/dcos-go/dcos/pkg/catalog"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -20,12 +21,21 @@ func (s *server) search(r *request) (any, error) {
 	out := client.PackageSearch{Packages: []client.PackageSummary{}}
 	all := s.packages(r)
 	for _, p := range all.Search(r.body.Query) {
+		if superseded(p) {
+			continue
+		}
 		out.Packages = append(out.Packages, client.PackageSummary{
 			Name: p.Name, CurrentVersion: p.Version, Versions: releases(all.Versions(p.Name)), Description: p.Description,
 			Framework: p.Framework, Tags: append([]string{}, p.Tags...), Selected: p.Selected, Images: images(p),
 		})
 	}
 	return out, nil
+}
+
+// superseded reports whether a package is found only by those who ask for it by name. New users
+// should not have to choose between postgres and postgresql.
+func superseded(p *catalog.Package) bool {
+	return p.Source == packages.Source && p.Name == "postgresql"
 }
 
 // releases returns the release of each version.

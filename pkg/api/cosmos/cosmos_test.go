@@ -267,3 +267,19 @@ func FuzzInstall(f *testing.F) {
 		}
 	})
 }
+
+func TestSearchShowsOneBundledPostgresAndBothNamesWork(t *testing.T) {
+	t.Parallel()
+	for source, want := range map[string]int{packages.Source: 1, "a repository of the user": 2} {
+		cat, err := catalog.Load(source, packages.Files())
+		if err != nil {
+			t.Fatal(err)
+		}
+		h := apitest.Handler(apitest.Admin(), Routes(Config{State: apitest.New().State(), Repositories: only(cat), Log: apitest.Quiet()}))
+		var found client.PackageSearch
+		if post(t, h, 200, "search", `{"query":"postgresql"}`, &found); len(found.Packages) != want || found.Packages[0].Name != "postgres" {
+			t.Errorf("%s: found %+v", source, found.Packages)
+		}
+		post(t, h, 200, "install", `{"packageName":"postgresql"}`, new(client.PackageInstalled))
+	}
+}
