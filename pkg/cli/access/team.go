@@ -46,7 +46,7 @@ func teamShowCommand(e *cmdline.Env) *cobra.Command {
 			return cmdline.PrintJSON(e, team)
 		}
 		fmt.Fprintf(e.Out, "Team %s has the group /%[1]s, and the role and network of its name.\n", cmdline.Printable(team.Name))
-		for _, line := range [][2]string{{"Members", strings.Join(team.Members, ", ")}, {"Grants", grantsOf(team.Grants)}, {"Outside its walls", strings.Join(team.Outside, ", ")}} {
+		for _, line := range [][2]string{{"Members", strings.Join(team.Members, ", ")}, {"Grants", grantsOf(team.Grants)}, {"Not isolated", strings.Join(team.Outside, ", ")}} {
 			if line[1] != "" {
 				fmt.Fprintf(e.Out, "%s: %s\n", line[0], cmdline.Printable(line[1]))
 			}
