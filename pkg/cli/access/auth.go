@@ -227,20 +227,11 @@ func changeToken(e *cmdline.Env, id, token string) error {
 
 func authProviders(e *cmdline.Env) *cobra.Command {
 	c := &cobra.Command{Use: "list-providers", Short: "List login providers", Args: cmdline.NoArgs}
-	asJSON := cmdline.JSONFlag(c)
-	c.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, _ []string) error {
-		all, err := api.Providers(ctx)
-		if err != nil {
-			return err
-		}
-		if *asJSON {
-			return cmdline.PrintJSON(e, all)
-		}
+	return cmdline.ShowCommand(e, c, (*client.Client).Providers, func(all map[string]client.Provider) error {
 		t := cmdline.NewTable("PROVIDER ID", "LOGIN METHOD")
 		for _, id := range slices.Sorted(maps.Keys(all)) {
 			t.Add(id, all[id].Description)
 		}
 		return t.Write(e, "no login providers")
 	})
-	return c
 }

@@ -47,20 +47,11 @@ func authCan(e *cmdline.Env) *cobra.Command {
 
 func authWhoami(e *cmdline.Env) *cobra.Command {
 	c := &cobra.Command{Use: "whoami", Short: "Show who is logged in, with all their grants", Args: cmdline.NoArgs}
-	asJSON := cmdline.JSONFlag(c)
-	c.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, _ []string) error {
-		me, err := api.Me(ctx)
-		if err != nil {
-			return err
-		}
-		if *asJSON {
-			return cmdline.PrintJSON(e, me)
-		}
+	return cmdline.ShowCommand(e, c, (*client.Client).Me, func(me client.User) error {
 		fmt.Fprintln(e.Out, cmdline.Printable(labelledLines("User", me.ID, "Token", me.Token, "Groups", strings.Join(me.Groups, " "),
 			"At the provider", strings.Join(me.ProviderGroups, ", "), "Grants", grantsOf(me.Grants))))
 		return nil
 	})
-	return c
 }
 
 // labelledLines returns a line for each label whose value is not empty.

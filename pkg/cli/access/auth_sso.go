@@ -23,19 +23,11 @@ import (
 
 func authSSO(e *cmdline.Env) *cobra.Command {
 	show := &cobra.Command{Use: "show", Short: "Show the provider, and whether it works", Args: cmdline.NoArgs}
-	asJSON := cmdline.JSONFlag(show)
-	show.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, _ []string) error {
-		s, err := api.SignOn(ctx)
-		if err != nil {
-			return err
-		}
-		if *asJSON {
-			return cmdline.PrintJSON(e, s)
-		}
+	cmdline.ShowCommand(e, show, (*client.Client).SignOn, func(s client.SignOnStatus) error {
 		fmt.Fprintln(e.Out, cmdline.Printable(signOnLines(s)+"\n"+callbackLines(e)))
 		return nil
 	})
-	off := accessWrite(e, &cobra.Command{Use: "off", Short: "Turn single sign-on off, and log its users out", Args: cmdline.NoArgs},
+	off := cmdline.WriteCommand(e, &cobra.Command{Use: "off", Short: "Turn single sign-on off, and log its users out", Args: cmdline.NoArgs},
 		func(ctx context.Context, api *client.Client, _ []string) (string, error) {
 			s, err := api.SignOn(ctx)
 			if err != nil {
@@ -87,7 +79,7 @@ func authSSOSet(e *cmdline.Env) *cobra.Command {
 	ca := f.String("ca-certs", "", "file with the CA certificates of the provider, if the masters do not trust it")
 	scopes := f.StringSlice("scopes", nil, "the scopes to ask for; by default profile, email, groups and offline_access, if the provider offers them")
 	recheck := f.Duration("recheck", 5*time.Minute, "how often the provider is asked about those who have signed on")
-	return accessWrite(e, c, func(ctx context.Context, api *client.Client, args []string) (string, error) {
+	return cmdline.WriteCommand(e, c, func(ctx context.Context, api *client.Client, args []string) (string, error) {
 		old, err := api.SignOn(ctx)
 		s := old.Settings
 		switch {

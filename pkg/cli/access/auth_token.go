@@ -57,15 +57,9 @@ func authTokenCreate(e *cmdline.Env) *cobra.Command {
 		if want.LifetimeSeconds = cmdline.LifetimeSeconds(*lifetime); want.LifetimeSeconds <= 0 && !want.Forever {
 			return cmdline.Usagef("--lifetime %.40q: expected a time such as 12h or 30d, or forever", *lifetime)
 		}
-		if *dry {
-			return cmdline.DryRun(e, api, func(c *client.Client) error { _, err := c.CreateAccessToken(ctx, want); return err })
-		}
-		k, err := api.CreateAccessToken(ctx, want)
-		if err != nil {
-			return err
-		}
-		if *asJSON {
-			return cmdline.PrintJSON(e, k)
+		k, err := cmdline.Change(e, api, *dry, func(api *client.Client) (client.AccessToken, error) { return api.CreateAccessToken(ctx, want) })
+		if err != nil || *asJSON {
+			return cmdline.PrintAnswer(e, k, err)
 		}
 		fmt.Fprintln(e.Out, k.Token)
 		fmt.Fprintf(e.Err, "The token is shown only now. Expires: %s\n", cmp.Or(k.ExpiresAt, "never"))
@@ -77,7 +71,7 @@ func authTokenCreate(e *cmdline.Env) *cobra.Command {
 func authTokenRevoke(e *cmdline.Env) *cobra.Command {
 	c := &cobra.Command{Use: "revoke NAME", Short: "Revoke a token by its name or id", Args: cmdline.ExactArgs(1), ValidArgsFunction: cmdline.Complete(e, accessTokenNames)}
 	user := c.Flags().String("user", "", "whose token of that name; by default yours")
-	return accessWrite(e, c, func(ctx context.Context, api *client.Client, args []string) (string, error) {
+	return cmdline.WriteCommand(e, c, func(ctx context.Context, api *client.Client, args []string) (string, error) {
 		me, err := api.Me(ctx)
 		if err != nil {
 			return "", err
@@ -98,8 +92,6 @@ func authTokenRevoke(e *cmdline.Env) *cobra.Command {
 	})
 }
 
-func accessTokenNames(ctx context.Context, e *cmdline.Env) ([]string, error) {
-	return cmdline.ListNames(ctx, e, func(c *client.Client) func(context.Context, client.Query) (client.List[client.AccessToken], error) {
-		return c.AccessTokens
-	}, func(k client.AccessToken) string { return k.Name })
+func accessTokenNames(ctx context.Context, api *client.Client) ([]string, error) {
+	return cmdline.ListNames(ctx, api.AccessTokens, func(k client.AccessToken) string { return k.Name })
 }

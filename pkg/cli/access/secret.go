@@ -28,10 +28,8 @@ func SecretCommand(e *cmdline.Env) *cobra.Command {
 		setSecretCommand(e), cmdline.WithAtFlag(listSecretsCommand(e)), cmdline.WithAtFlag(showSecretCommand(e)), removeSecretCommand(e), restoreSecretCommand(e))
 }
 
-func secretNames(ctx context.Context, e *cmdline.Env) ([]string, error) {
-	return cmdline.ListNames(ctx, e, func(c *client.Client) func(context.Context, client.Query) (client.List[client.Secret], error) {
-		return c.Secrets
-	}, func(s client.Secret) string { return s.ID })
+func secretNames(ctx context.Context, api *client.Client) ([]string, error) {
+	return cmdline.ListNames(ctx, api.Secrets, func(s client.Secret) string { return s.ID })
 }
 
 // secretArg accepts the path of a secret. It quotes no second argument, which may be a value.
@@ -57,15 +55,9 @@ func secretChanger(e *cmdline.Env, c *cobra.Command, prepare func(ctx context.Co
 		if err != nil {
 			return err
 		}
-		if *dry {
-			return cmdline.DryRun(e, api, write.blind)
-		}
-		out, err := write(api)
-		if err != nil {
-			return err
-		}
-		if *asJSON {
-			return cmdline.PrintJSON(e, out)
+		out, err := cmdline.Change(e, api, *dry, write)
+		if err != nil || *asJSON {
+			return cmdline.PrintAnswer(e, out, err)
 		}
 		fmt.Fprintln(e.Out, cmdline.Printable(done(out)))
 		if len(out.Restarts) > 0 {
@@ -80,12 +72,6 @@ func secretChanger(e *cmdline.Env, c *cobra.Command, prepare func(ctx context.Co
 }
 
 type secretWrite func(*client.Client) (client.SecretChange, error)
-
-// blind makes the write and drops its answer.
-func (w secretWrite) blind(c *client.Client) error {
-	_, err := w(c)
-	return err
-}
 
 func setSecretCommand(e *cmdline.Env) *cobra.Command {
 	c := &cobra.Command{
@@ -245,15 +231,7 @@ func secretsIn(ctx context.Context, api *client.Client, all []client.Secret, nam
 
 func showSecretCommand(e *cmdline.Env) *cobra.Command {
 	c := &cobra.Command{Use: "show PATH", Short: "Show the versions and users of a secret, but no value", Args: secretArg, ValidArgsFunction: cmdline.Complete(e, secretNames)}
-	asJSON := cmdline.JSONFlag(c)
-	c.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, args []string) error {
-		s, err := api.Secret(ctx, args[0])
-		if err != nil {
-			return err
-		}
-		if *asJSON {
-			return cmdline.PrintJSON(e, s)
-		}
+	return cmdline.ShowNamedCommand(e, c, (*client.Client).Secret, func(s client.Secret) error {
 		fmt.Fprintf(e.Out, "%s\n\n", cmdline.Printable(secretStanding(s)))
 		versions, users := cmdline.NewTable("VERSION", "SET", "BY", "HOW"), cmdline.NewTable("USED BY", "KIND", "AS", "ON CHANGE", "STALE TASKS")
 		for _, v := range s.Versions {
@@ -262,13 +240,13 @@ func showSecretCommand(e *cmdline.Env) *cobra.Command {
 		for _, u := range s.Users {
 			users.Add(u.ID, u.Kind, strings.Join(u.As, ", "), u.OnChange, strconv.Itoa(u.Stale))
 		}
+		var err error
 		if len(s.Versions) > 0 {
 			err = versions.Write(e, "")
 			fmt.Fprintln(e.Out)
 		}
 		return cmp.Or(err, users.Write(e, "nothing uses it"))
 	})
-	return c
 }
 
 func secretStanding(s client.Secret) string {
@@ -308,11 +286,7 @@ func removeSecretCommand(e *cmdline.Env) *cobra.Command {
 		if !how.Purge || dry || *yes {
 			return write, nil
 		}
-		out, err := api.Try(write.blind)
-		if err != nil {
-			return nil, err
-		}
-		return write, cmdline.Confirm(e, "This will "+cmdline.Printable(strings.Join(out.Would, "; "))+".", "purge")
+		return write, cmdline.ConfirmWrite(e, api, "purge", cmdline.Unanswered(write))
 	}, func(out client.SecretChange) string {
 		if how.Purge {
 			return "Secret " + out.Secret.ID + " is removed, with all its values."

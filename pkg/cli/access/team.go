@@ -19,32 +19,19 @@ import (
 // TeamCommand returns `dcos team`.
 func TeamCommand(e *cmdline.Env) *cobra.Command {
 	list := &cobra.Command{Use: "list", Short: "List teams with what they use of their quotas", Args: cmdline.NoArgs}
-	asJSON := cmdline.JSONFlag(list)
-	list.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, _ []string) error {
-		all, err := client.All(ctx, api.Teams, client.Query{})
-		if err != nil {
-			return err
-		}
+	cmdline.ListCommand(e, list, (*client.Client).Teams, func(all []client.Team) error {
 		t := cmdline.NewTable("TEAM", "MEMBERS", "CPUS", "MEM", "LIMIT")
 		for _, one := range all {
 			t.Add(one.Name, strconv.Itoa(len(one.Members)), cmdline.FormatNumber(one.Consumed.CPUs), cmdline.FormatNumber(one.Consumed.Mem), cmdline.LimitsIn(one.Limit).String())
 		}
-		return cmdline.PrintRows(e, *asJSON, all, t, "no teams; to create one: dcos team create TEAM")
+		return t.Write(e, "no teams; to create one: dcos team create TEAM")
 	})
 	return cmdline.CommandGroup("team", "Give teams a part of the cluster to themselves", "run", list, teamShowCommand(e), teamCreateCommand(e), teamUpdateCommand(e), teamRemoveCommand(e))
 }
 
 func teamShowCommand(e *cmdline.Env) *cobra.Command {
 	c := &cobra.Command{Use: "show TEAM", Short: "Show the members, grants and quota of a team", Args: cmdline.ExactArgs(1), ValidArgsFunction: cmdline.Complete(e, teamNames)}
-	asJSON := cmdline.JSONFlag(c)
-	c.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, args []string) error {
-		team, err := api.Team(ctx, args[0])
-		if err != nil {
-			return err
-		}
-		if *asJSON {
-			return cmdline.PrintJSON(e, team)
-		}
+	return cmdline.ShowNamedCommand(e, c, (*client.Client).Team, func(team client.Team) error {
 		fmt.Fprintf(e.Out, "Team %s has the group /%[1]s, and the role and network of its name.\n", cmdline.Printable(team.Name))
 		for _, line := range [][2]string{{"Members", strings.Join(team.Members, ", ")}, {"Grants", grantsOf(team.Grants)}, {"Not isolated", strings.Join(team.Outside, ", ")}} {
 			if line[1] != "" {
@@ -58,7 +45,6 @@ func teamShowCommand(e *cmdline.Env) *cobra.Command {
 		}
 		return t.Write(e, "")
 	})
-	return c
 }
 
 // teamFlags are what create and update have in common.
@@ -116,18 +102,6 @@ func appendGrant(to *[]client.Grant) func(string) error {
 	}
 }
 
-// changeTeam makes a write or its dry run, and prints done after a real one.
-func changeTeam(e *cmdline.Env, api *client.Client, dry bool, done string, write func(*client.Client) error) error {
-	if dry {
-		return cmdline.DryRun(e, api, write)
-	}
-	if err := write(api); err != nil {
-		return err
-	}
-	fmt.Fprintln(e.Out, cmdline.Printable(done))
-	return nil
-}
-
 func teamCreateCommand(e *cmdline.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use: "create TEAM", Short: "Create a team with its group, role, quota, network and grants", Args: cmdline.ExactArgs(1),
@@ -139,7 +113,7 @@ func teamCreateCommand(e *cmdline.Env) *cobra.Command {
 	c.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, args []string) error {
 		in := client.TeamSettings{Name: args[0], Limit: o.limit.Over(cmdline.Amounts{}).Limit(), Members: o.members, Grants: o.grants, Force: o.force}
 		done := fmt.Sprintf("Created team %s with the group /%[1]s. To add a member: dcos team update %[1]s --member USER", in.Name)
-		return changeTeam(e, api, *o.dry, done, func(c *client.Client) error { return c.CreateTeam(ctx, in) })
+		return cmdline.Write(e, api, *o.dry, done, func(c *client.Client) error { return c.CreateTeam(ctx, in) })
 	})
 	return c
 }
@@ -163,7 +137,7 @@ func teamUpdateCommand(e *cmdline.Env) *cobra.Command {
 			}
 			in.Limit = new(o.limit.Over(cmdline.LimitsIn(team.Limit)).Limit())
 		}
-		return changeTeam(e, api, *o.dry, "Changed team "+args[0], func(c *client.Client) error { return c.UpdateTeam(ctx, args[0], in) })
+		return cmdline.Write(e, api, *o.dry, "Changed team "+args[0], func(c *client.Client) error { return c.UpdateTeam(ctx, args[0], in) })
 	})
 	return c
 }
@@ -188,13 +162,11 @@ func teamRemoveCommand(e *cmdline.Env) *cobra.Command {
 				done += fmt.Sprintf(" --grant '%s'", dcos.Grant(g))
 			}
 		}
-		return changeTeam(e, api, *dry, done, func(c *client.Client) error { return c.RemoveTeam(ctx, team.Name) })
+		return cmdline.Write(e, api, *dry, done, func(c *client.Client) error { return c.RemoveTeam(ctx, team.Name) })
 	})
 	return c
 }
 
-func teamNames(ctx context.Context, e *cmdline.Env) ([]string, error) {
-	return cmdline.ListNames(ctx, e, func(c *client.Client) func(context.Context, client.Query) (client.List[client.Team], error) {
-		return c.Teams
-	}, func(t client.Team) string { return t.Name })
+func teamNames(ctx context.Context, api *client.Client) ([]string, error) {
+	return cmdline.ListNames(ctx, api.Teams, func(t client.Team) string { return t.Name })
 }

@@ -3,7 +3,6 @@ package access
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -18,21 +17,16 @@ import (
 // UserCommand returns `dcos user`.
 func UserCommand(e *cmdline.Env) *cobra.Command {
 	list := &cobra.Command{Use: "list", Short: "List users", Args: cmdline.NoArgs}
-	asJSON := cmdline.JSONFlag(list)
-	list.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, _ []string) error {
-		all, err := client.All(ctx, api.Users, client.Query{})
-		if err != nil {
-			return err
-		}
+	cmdline.ListCommand(e, list, (*client.Client).Users, func(all []client.User) error {
 		t := cmdline.NewTable("ID", "GRANTS", "CREATED", "KIND", "GROUPS")
 		for _, u := range all {
 			t.Add(u.ID, grantsOf(u.Grants), u.CreatedAt, cmp.Or(u.Kind, "password"), strings.Join(u.Groups, " "))
 		}
-		return cmdline.PrintRows(e, *asJSON, all, t, "no users")
+		return t.Write(e, "no users")
 	})
 	edit := func(use, short string, args cobra.PositionalArgs, read func(*client.UserChange, []string) error) *cobra.Command {
 		c := &cobra.Command{Use: use, Short: short, Args: args, ValidArgsFunction: cmdline.Complete(e, userIDs)}
-		return accessWrite(e, c, func(ctx context.Context, api *client.Client, args []string) (string, error) {
+		return cmdline.WriteCommand(e, c, func(ctx context.Context, api *client.Client, args []string) (string, error) {
 			var change client.UserChange
 			if err := read(&change, args[1:]); err != nil {
 				return "", err
@@ -52,27 +46,11 @@ func UserCommand(e *cmdline.Env) *cobra.Command {
 		c.PublicKey, err = readPEMFile(e, args[0])
 		return err
 	})
-	remove := accessWrite(e, &cobra.Command{Use: "remove USER", Short: "Remove a user and revoke their tokens", Args: cmdline.ExactArgs(1), ValidArgsFunction: cmdline.Complete(e, userIDs)},
+	remove := cmdline.WriteCommand(e, &cobra.Command{Use: "remove USER", Short: "Remove a user and revoke their tokens", Args: cmdline.ExactArgs(1), ValidArgsFunction: cmdline.Complete(e, userIDs)},
 		func(ctx context.Context, api *client.Client, args []string) (string, error) {
 			return "", api.RemoveUser(ctx, args[0])
 		})
 	return cmdline.CommandGroup("user", "Manage users and their permissions", "run", userCreate(e), list, remove, userPassword(e), grant, revoke, key, userGroupCommand(e))
-}
-
-// accessWrite makes c the command for a write, with --dry-run. write returns what to print after it.
-func accessWrite(e *cmdline.Env, c *cobra.Command, write func(context.Context, *client.Client, []string) (string, error)) *cobra.Command {
-	dry := cmdline.DryRunFlag(c)
-	c.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, args []string) error {
-		if *dry {
-			return cmdline.DryRun(e, api, func(c *client.Client) error { _, err := write(ctx, c, args); return err })
-		}
-		text, err := write(ctx, api, args)
-		if err == nil && text != "" {
-			fmt.Fprintln(e.Out, cmdline.Printable(text))
-		}
-		return err
-	})
-	return c
 }
 
 const grantUsage = "permission as PATH=ACTION[,ACTION], with the actions read, write, exec and full; can be repeated"
@@ -103,10 +81,8 @@ func readPEMFile(e *cmdline.Env, name string) (string, error) {
 	return text, err
 }
 
-func userIDs(ctx context.Context, e *cmdline.Env) ([]string, error) {
-	return cmdline.ListNames(ctx, e, func(c *client.Client) func(context.Context, client.Query) (client.List[client.User], error) {
-		return c.Users
-	}, func(u client.User) string { return u.ID })
+func userIDs(ctx context.Context, api *client.Client) ([]string, error) {
+	return cmdline.ListNames(ctx, api.Users, func(u client.User) string { return u.ID })
 }
 
 func userCreate(e *cmdline.Env) *cobra.Command {
@@ -120,7 +96,7 @@ func userCreate(e *cmdline.Env) *cobra.Command {
 	c.Flags().StringArrayVar(&u.Groups, "group", nil, "a group of users or a team to join; can be repeated")
 	service := c.Flags().Bool("service", false, "create a service account, which has tokens or a key instead of a password")
 	keyFile := c.Flags().String("public-key", "", "file with the public RSA key of a service account")
-	return accessWrite(e, c, func(ctx context.Context, api *client.Client, args []string) (_ string, err error) {
+	return cmdline.WriteCommand(e, c, func(ctx context.Context, api *client.Client, args []string) (_ string, err error) {
 		u.ID = args[0]
 		if u.Grants, err = readGrants("--grant", *grants); err != nil {
 			return "", err

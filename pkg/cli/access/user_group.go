@@ -30,7 +30,7 @@ func userGroupCommand(e *cmdline.Env) *cobra.Command {
 	var change client.UserGroupChange
 	edit := func(use, short string, grants *[]client.Grant, names *[]string) *cobra.Command {
 		c := &cobra.Command{Use: use, Short: short, Args: cmdline.RangeArgs(2, -1), ValidArgsFunction: cmdline.Complete(e, userGroupNames)}
-		return accessWrite(e, c, func(ctx context.Context, api *client.Client, args []string) (_ string, err error) {
+		return cmdline.WriteCommand(e, c, func(ctx context.Context, api *client.Client, args []string) (_ string, err error) {
 			if names != nil {
 				*names = args[1:]
 			} else if *grants, err = readGrants("grant", args[1:]); err != nil {
@@ -57,7 +57,7 @@ func userGroupCreate(e *cmdline.Env) *cobra.Command {
 	grants := c.Flags().StringArray("grant", nil, grantUsage)
 	c.Flags().StringArrayVar(&with.Add, "member", nil, "a user who belongs to it; can be repeated")
 	c.Flags().StringArrayVar(&with.Link, "link", nil, "a group of the sign-on provider whose members belong to it; can be repeated")
-	return accessWrite(e, c, func(ctx context.Context, api *client.Client, args []string) (_ string, err error) {
+	return cmdline.WriteCommand(e, c, func(ctx context.Context, api *client.Client, args []string) (_ string, err error) {
 		if with.Grant, err = readGrants("--grant", *grants); err != nil {
 			return "", err
 		}
@@ -67,7 +67,7 @@ func userGroupCreate(e *cmdline.Env) *cobra.Command {
 
 func userGroupRemove(e *cmdline.Env) *cobra.Command {
 	c := &cobra.Command{Use: "remove GROUP", Short: "Remove a group of users, and print what it held", Args: cmdline.ExactArgs(1), ValidArgsFunction: cmdline.Complete(e, userGroupNames)}
-	return accessWrite(e, c, func(ctx context.Context, api *client.Client, args []string) (held string, _ error) {
+	return cmdline.WriteCommand(e, c, func(ctx context.Context, api *client.Client, args []string) (held string, _ error) {
 		all, err := client.All(ctx, api.UserGroups, client.Query{})
 		if err != nil {
 			return "", err
@@ -81,8 +81,6 @@ func userGroupRemove(e *cmdline.Env) *cobra.Command {
 	})
 }
 
-func userGroupNames(ctx context.Context, e *cmdline.Env) ([]string, error) {
-	return cmdline.ListNames(ctx, e, func(c *client.Client) func(context.Context, client.Query) (client.List[client.UserGroup], error) {
-		return c.UserGroups
-	}, func(g client.UserGroup) string { return g.Name })
+func userGroupNames(ctx context.Context, api *client.Client) ([]string, error) {
+	return cmdline.ListNames(ctx, api.UserGroups, func(g client.UserGroup) string { return g.Name })
 }

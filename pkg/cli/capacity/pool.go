@@ -19,18 +19,11 @@ func PoolCommand(e *cmdline.Env) *cobra.Command {
 		poolAdd(e), cmdline.WithAtFlag(poolList(e)), cmdline.WithAtFlag(poolShow(e)), poolLimit(e), poolReturn(e), poolUserData(e), poolRemove(e))
 }
 
-func poolNames(ctx context.Context, e *cmdline.Env) ([]string, error) {
-	return cmdline.ListNames(ctx, e, func(c *client.Client) func(context.Context, client.Query) (client.List[client.Pool], error) {
-		return c.Pools
-	}, func(p client.Pool) string { return p.Name })
+func poolNames(ctx context.Context, api *client.Client) ([]string, error) {
+	return cmdline.ListNames(ctx, api.Pools, func(p client.Pool) string { return p.Name })
 }
 
-func rentedNames(ctx context.Context, e *cmdline.Env) ([]string, error) {
-	api, err := cmdline.Connect(e)
-	if err != nil {
-		return nil, err
-	}
-	defer api.Close()
+func rentedNames(ctx context.Context, api *client.Client) ([]string, error) {
 	pools, err := api.Pools(ctx, client.Query{Stale: true})
 	var out []string
 	for _, p := range pools.Items {
@@ -52,23 +45,12 @@ func poolWriteFlags(e *cmdline.Env, c *cobra.Command) poolWriter {
 }
 
 func (p poolWriter) do(api *client.Client, write func(*client.Client) (client.PoolChange, error)) error {
-	try := func(c *client.Client) error { _, err := write(c); return err }
-	switch {
-	case *p.dry && *p.asJSON:
-		out, err := api.Try(try)
-		if err != nil {
-			return err
-		}
-		return cmdline.PrintJSON(p.e, out)
-	case *p.dry:
-		return cmdline.DryRun(p.e, api, try)
+	if *p.dry && *p.asJSON {
+		return cmdline.DryRunJSON(p.e, api, cmdline.Unanswered(write))
 	}
-	out, err := write(api)
-	if err != nil {
-		return err
-	}
-	if *p.asJSON {
-		return cmdline.PrintJSON(p.e, out)
+	out, err := cmdline.Change(p.e, api, *p.dry, write)
+	if err != nil || *p.asJSON {
+		return cmdline.PrintAnswer(p.e, out, err)
 	}
 	for _, line := range out.Changes {
 		fmt.Fprintln(p.e.Out, cmdline.OneLine(line))
@@ -187,19 +169,10 @@ func poolUserData(e *cmdline.Env) *cobra.Command {
 			"template or the scale set. It holds a token that admits only machines which the provider lists in that group.",
 		Example: "  dcos pool user-data burst >user-data",
 	}
-	asJSON := cmdline.JSONFlag(c)
-	c.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, args []string) error {
-		out, err := api.PoolUserData(ctx, args[0])
-		switch {
-		case err != nil:
-			return err
-		case *asJSON:
-			return cmdline.PrintJSON(e, out)
-		}
-		_, err = fmt.Fprint(e.Out, out.Text)
+	return cmdline.ShowNamedCommand(e, c, (*client.Client).PoolUserData, func(out client.PoolUserData) error {
+		_, err := fmt.Fprint(e.Out, out.Text)
 		return err
 	})
-	return c
 }
 
 func poolLimit(e *cmdline.Env) *cobra.Command {

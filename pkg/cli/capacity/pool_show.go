@@ -102,11 +102,8 @@ func poolShow(e *cmdline.Env) *cobra.Command {
 			return err
 		}
 		p, err := api.Pool(ctx, args[0])
-		switch {
-		case err != nil:
-			return err
-		case *asJSON:
-			return cmdline.PrintJSON(e, p)
+		if err != nil || *asJSON {
+			return cmdline.PrintAnswer(e, p, err)
 		}
 		return printPool(e, p)
 	})

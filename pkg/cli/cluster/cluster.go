@@ -115,7 +115,7 @@ func findCluster(e *cmdline.Env, want string) (profile.Dir, profile.Cluster, err
 
 func clusterAttach(e *cmdline.Env) *cobra.Command {
 	return &cobra.Command{
-		Use: "attach NAME", Short: "Attach a cluster, so that further commands use it", Args: cmdline.ExactArgs(1), ValidArgsFunction: cmdline.Complete(e, cmdline.ClusterNames),
+		Use: "attach NAME", Short: "Attach a cluster, so that further commands use it", Args: cmdline.ExactArgs(1), ValidArgsFunction: cmdline.CompleteClusters(e),
 		RunE: func(_ *cobra.Command, args []string) error {
 			profiles, cluster, err := findCluster(e, args[0])
 			if err != nil {
@@ -132,7 +132,7 @@ func clusterAttach(e *cmdline.Env) *cobra.Command {
 
 func clusterRename(e *cmdline.Env) *cobra.Command {
 	return &cobra.Command{
-		Use: "rename NAME NEW", Short: "Change the name that this command line uses for a cluster", Args: cmdline.ExactArgs(2), ValidArgsFunction: cmdline.Complete(e, cmdline.ClusterNames),
+		Use: "rename NAME NEW", Short: "Change the name that this command line uses for a cluster", Args: cmdline.ExactArgs(2), ValidArgsFunction: cmdline.CompleteClusters(e),
 		RunE: func(_ *cobra.Command, args []string) error {
 			profiles, cluster, err := findCluster(e, args[0])
 			if err != nil {
@@ -150,7 +150,7 @@ func clusterRename(e *cmdline.Env) *cobra.Command {
 }
 
 func clusterRemove(e *cmdline.Env) *cobra.Command {
-	c := &cobra.Command{Use: "remove NAME", Short: "Forget a cluster; the cluster itself keeps running", Args: cmdline.RangeArgs(0, 1), ValidArgsFunction: cmdline.Complete(e, cmdline.ClusterNames)}
+	c := &cobra.Command{Use: "remove NAME", Short: "Forget a cluster; the cluster itself keeps running", Args: cmdline.RangeArgs(0, 1), ValidArgsFunction: cmdline.CompleteClusters(e)}
 	all := c.Flags().Bool("all", false, "forget all clusters")
 	gone := c.Flags().Bool("unavailable", false, "forget the clusters that do not answer")
 	c.RunE = func(cmd *cobra.Command, args []string) error {

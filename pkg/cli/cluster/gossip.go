@@ -21,15 +21,7 @@ func GossipCommand(e *cmdline.Env) *cobra.Command {
 
 func gossipKeyList(e *cmdline.Env) *cobra.Command {
 	list := &cobra.Command{Use: "list", Short: "List the fingerprints of the gossip keys, and the machines that lack them", Args: cmdline.NoArgs}
-	asJSON := cmdline.JSONFlag(list)
-	list.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, _ []string) error {
-		keys, err := api.GossipKeys(ctx)
-		if err != nil {
-			return err
-		}
-		if *asJSON {
-			return cmdline.PrintJSON(e, keys)
-		}
+	return cmdline.ShowCommand(e, list, (*client.Client).GossipKeys, func(keys client.GossipKeys) error {
 		t := cmdline.NewTable("KEY", "ENCRYPTS")
 		for _, k := range keys.Keys {
 			t.Add(k.ID, strconv.FormatBool(k.Encrypts))
@@ -37,10 +29,9 @@ func gossipKeyList(e *cmdline.Env) *cobra.Command {
 		if err := t.Write(e, "no keys"); err != nil {
 			return err
 		}
-		_, err = fmt.Fprintln(e.Err, GossipStatus(keys))
+		_, err := fmt.Fprintln(e.Err, GossipStatus(keys))
 		return err
 	})
-	return list
 }
 
 // GossipStatus describes in one line how far a key rotation is.

@@ -22,15 +22,7 @@ func KeyCommand(e *cmdline.Env) *cobra.Command {
 
 func keyStatus(e *cmdline.Env) *cobra.Command {
 	c := &cobra.Command{Use: "status", Short: "Show the cluster's CA, and what a rotation waits for", Args: cmdline.NoArgs}
-	asJSON := cmdline.JSONFlag(c)
-	c.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, _ []string) error {
-		k, err := api.Keys(ctx)
-		if err != nil {
-			return err
-		}
-		return printKeys(e, k, *asJSON)
-	})
-	return c
+	return cmdline.ShowCommand(e, c, (*client.Client).Keys, func(k client.Keys) error { return printKeys(e, k, false) })
 }
 
 func printKeys(e *cmdline.Env, k client.Keys, asJSON bool) error {
@@ -82,23 +74,11 @@ func newKeyFlags(c *cobra.Command) keyFlags {
 
 type keyWrite func(*client.Client) (client.KeyChange, error)
 
-func (w keyWrite) try(api *client.Client) error {
-	_, err := w(api)
-	return err
-}
-
 func (f keyFlags) run(ctx context.Context, e *cmdline.Env, api *client.Client, write keyWrite) error {
 	if *f.dry && *f.asJSON {
-		would, err := api.Try(write.try)
-		if err != nil {
-			return err
-		}
-		return cmdline.PrintJSON(e, would)
+		return cmdline.DryRunJSON(e, api, cmdline.Unanswered(write))
 	}
-	if *f.dry {
-		return cmdline.DryRun(e, api, write.try)
-	}
-	made, err := write(api)
+	made, err := cmdline.Change(e, api, *f.dry, write)
 	if err != nil {
 		return err
 	}
@@ -209,7 +189,7 @@ func resumeRotation(ctx context.Context, e *cmdline.Env, api *client.Client, fil
 	resumed, err := file.complete(e, k.NewCA)
 	if !resumed && err == nil && k.Step != "none" && k.Step != "done" && k.Step != "grace" {
 		// Keys that no master has any more can be replaced.
-		_, refusal := api.Try(keyWrite(func(api *client.Client) (client.KeyChange, error) { return api.RotateKeys(ctx, client.KeyRotation{}) }).try)
+		_, refusal := api.Try(cmdline.Unanswered(func(api *client.Client) (client.KeyChange, error) { return api.RotateKeys(ctx, client.KeyRotation{}) }))
 		resumed = errors.Is(refusal, dcos.ErrConflict)
 	}
 	if resumed {

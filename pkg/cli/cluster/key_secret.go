@@ -116,7 +116,7 @@ func (f *secretFile) choose(ctx context.Context, api *client.Client) (old, next 
 // around returns a write that says what begin will do, and keeps the secret.
 func (f *secretFile) around(e *cmdline.Env, secret string, begin keyWrite) keyWrite {
 	return func(api *client.Client) (made client.KeyChange, err error) {
-		plan, err := api.Try(begin.try)
+		plan, err := api.Try(cmdline.Unanswered(begin))
 		if _, none := f.readPending(); errors.Is(err, dcos.ErrInvalid) && secret != "" && none == nil {
 			return made, fmt.Errorf("%w (the secret is that of an earlier run, in %s)", err, f.pending())
 		}

@@ -46,10 +46,7 @@ func NodeCommand(e *cmdline.Env) *cobra.Command {
 	show := &cobra.Command{Use: "show NODE", Short: "Show a node as JSON", Args: cmdline.ExactArgs(1), ValidArgsFunction: cmdline.Complete(e, cmdline.NodeIDs)}
 	show.RunE = withNode(e, func(ctx context.Context, api *client.Client, node string) error {
 		n, err := api.Node(ctx, node)
-		if err != nil {
-			return err
-		}
-		return cmdline.PrintJSON(e, n)
+		return cmdline.PrintAnswer(e, n, err)
 	})
 	all := append([]*cobra.Command{cmdline.WithAtFlag(list), cmdline.WithAtFlag(show), nodeLog(e), nodeImages(e), nodeDrain(e), nodeReboot(e), nodeDeactivate(e), nodeReactivate(e), nodeDecommission(e), nodeRemove(e)}, nodeDoctor(e)...)
 	return cmdline.CommandGroup("node", "Manage nodes", "see", all...)
@@ -139,10 +136,7 @@ func nodeSwitch(e *cmdline.Env, name, short string, change func(*client.Client, 
 	c := &cobra.Command{Use: name + " NODE", Short: short, Args: cmdline.ExactArgs(1), ValidArgsFunction: cmdline.Complete(e, cmdline.NodeIDs), Example: "  dcos node " + name + " node-7"}
 	dry := cmdline.DryRunFlag(c)
 	c.RunE = withNode(e, func(ctx context.Context, api *client.Client, node string) error {
-		if *dry {
-			return cmdline.DryRun(e, api, func(api *client.Client) error { return change(api, ctx, node) })
-		}
-		return change(api, ctx, node)
+		return cmdline.Write(e, api, *dry, "", func(api *client.Client) error { return change(api, ctx, node) })
 	})
 	return c
 }
@@ -216,11 +210,8 @@ func nodeImages(e *cmdline.Env) *cobra.Command {
 	asJSON := cmdline.JSONFlag(c)
 	c.RunE = withNode(e, func(ctx context.Context, api *client.Client, node string) error {
 		all, err := api.NodeImages(ctx, node)
-		if err != nil {
-			return err
-		}
-		if *asJSON {
-			return cmdline.PrintJSON(e, all)
+		if err != nil || *asJSON {
+			return cmdline.PrintAnswer(e, all, err)
 		}
 		return imageTable(all).Write(e, "no images")
 	})
@@ -241,11 +232,7 @@ func imageTable(all client.NodeImages) *cmdline.Table {
 		if i.InUse {
 			state = "in use"
 		}
-		names := strings.Join(i.Names, " ")
-		if names == "" {
-			names = "-"
-		}
-		t.Add(names, shortDigest(i.Digest), cmdline.Mebibytes(i.Bytes), strconv.Itoa(i.Layers), i.LastUsed, state)
+		t.Add(strings.Join(i.Names, " "), shortDigest(i.Digest), cmdline.Mebibytes(i.Bytes), strconv.Itoa(i.Layers), i.LastUsed, state)
 	}
 	return t
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -61,25 +60,15 @@ func (o *rebootOptions) run(ctx context.Context, e *cmdline.Env, api *client.Cli
 		}
 		return api.StartReboot(ctx, o.RebootRequest)
 	}
-	var err error
-	switch {
-	case o.status:
-	case *o.dry:
-		return cmdline.DryRun(e, api, write)
-	case o.All && !o.yes:
-		plan, err := api.Try(write)
-		if err == nil {
-			err = cmdline.Confirm(e, "This will "+cmdline.Printable(strings.Join(plan.Would, "; "))+".", "reboot")
-		}
-		if err != nil {
+	if o.All && !o.yes && !*o.dry {
+		if err := cmdline.ConfirmWrite(e, api, "reboot", write); err != nil {
 			return err
 		}
-		fallthrough
-	default:
-		err = write(api)
 	}
-	if err != nil {
-		return err
+	if !o.status {
+		if err := cmdline.Write(e, api, *o.dry, "", write); err != nil {
+			return err
+		}
 	}
 	wait := !o.status && !o.cancel && !o.noWait
 	r, err := followReboot(ctx, e, api, wait)

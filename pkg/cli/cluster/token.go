@@ -41,27 +41,19 @@ func TokenCommand(e *cmdline.Env) *cobra.Command {
 			return cmdline.Usagef("--lifetime %s: expected more than 0", *lifetime)
 		}
 		t, err := api.NewToken(ctx, client.TokenRequest{Role: args[0], LifetimeSeconds: lifetime.Seconds(), Once: *once})
-		if err != nil {
-			return err
-		}
-		if *asJSON {
-			return cmdline.PrintJSON(e, t)
+		if err != nil || *asJSON {
+			return cmdline.PrintAnswer(e, t, err)
 		}
 		fmt.Fprintln(e.Out, joinLine(t))
 		return nil
 	})
 	list := &cobra.Command{Use: "list", Short: "List join tokens, without their secrets", Args: cmdline.NoArgs}
-	listJSON := cmdline.JSONFlag(list)
-	list.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, _ []string) error {
-		all, err := client.All(ctx, api.Tokens, client.Query{})
-		if err != nil {
-			return err
-		}
+	cmdline.ListCommand(e, list, (*client.Client).Tokens, func(all []client.TokenRow) error {
 		t := cmdline.NewTable("ID", "ROLE", "CREATED", "EXPIRES", "ONCE")
 		for _, k := range all {
 			t.Add(k.ID, k.Role, k.CreatedAt, cmp.Or(k.ExpiresAt, "never"), strconv.FormatBool(k.Once))
 		}
-		return cmdline.PrintRows(e, *listJSON, all, t, "no join tokens; create one with `dcos token create agent`")
+		return t.Write(e, "no join tokens; create one with `dcos token create agent`")
 	})
 	remove := &cobra.Command{Use: "remove ID", Short: "Revoke a join token", Args: cmdline.ExactArgs(1)}
 	remove.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, args []string) error {

@@ -26,11 +26,8 @@ func UpgradeCommand(e *cmdline.Env) *cobra.Command {
 	dry := finish.Flags().Bool("dry-run", false, "only check whether the upgrade can be finished")
 	finish.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, _ []string) error {
 		out, err := api.FinishUpgrade(ctx, *dry)
-		if err != nil {
-			return err
-		}
-		if *asJSON {
-			return cmdline.PrintJSON(e, out)
+		if err != nil || *asJSON {
+			return cmdline.PrintAnswer(e, out, err)
 		}
 		text := fmt.Sprintf("feature level is %d, was %d", out.Level, out.Before)
 		switch {

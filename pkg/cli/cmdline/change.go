@@ -63,32 +63,12 @@ func WriteFlags(c *cobra.Command, force bool) *client.Write {
 	return how
 }
 
-// DryRunFlag adds --dry-run.
-func DryRunFlag(c *cobra.Command) *bool {
-	return c.Flags().Bool("dry-run", false, "show what would happen without changing anything")
-}
-
-// DryRun prints what a write would do.
-func DryRun(e *Env, api *client.Client, write func(*client.Client) error) error {
-	out, err := api.Try(write)
-	if err != nil {
-		return err
-	}
-	for _, line := range out.Would {
-		fmt.Fprintln(e.Out, Printable(line))
-	}
-	return nil
-}
-
 // KillCommand makes c a command that kills tasks or instances and prints their
 // ids.
 func KillCommand[T any](e *Env, c *cobra.Command, what string, name func(T) string, kill func(context.Context, *client.Client, []string) ([]T, error)) *cobra.Command {
 	dry, asJSON := DryRunFlag(c), JSONFlag(c)
 	c.RunE = WithClient(e, func(ctx context.Context, api *client.Client, args []string) error {
-		if *dry {
-			return DryRun(e, api, func(c *client.Client) error { _, err := kill(ctx, c, args); return err })
-		}
-		killed, err := kill(ctx, api, args)
+		killed, err := Change(e, api, *dry, func(api *client.Client) ([]T, error) { return kill(ctx, api, args) })
 		if err != nil {
 			return err
 		}
@@ -123,11 +103,8 @@ func ReadDocument(e *Env, args []string) ([]byte, error) {
 
 // CheckJSON returns a usage error that names the file if it is not JSON.
 func CheckJSON(name string, b []byte) error {
-	if name == "-" {
-		name = "standard input"
-	}
 	if err := input.CheckJSON(b); err != nil {
-		return Usagef("%s: %w", name, err)
+		return Usagef("%s: %w", NameOfInput(name), err)
 	}
 	return nil
 }

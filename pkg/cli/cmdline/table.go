@@ -110,8 +110,8 @@ func Count(n int, noun string) string {
 }
 
 // Fraction formats a part of a whole, as in 1.5/4.
-func Fraction(isLogSegment, whole float64) string {
-	return FormatNumber(isLogSegment) + "/" + FormatNumber(whole)
+func Fraction(part, whole float64) string {
+	return FormatNumber(part) + "/" + FormatNumber(whole)
 }
 
 // JSONFlag adds --json.

@@ -22,10 +22,8 @@ func BackupCommand(e *cmdline.Env) *cobra.Command {
 		backupEnd(e, "forget ID", "Take stopped and orphaned backups off the list, without deleting their data", (*client.Client).ForgetBackups))
 }
 
-func backedUpNames(ctx context.Context, e *cmdline.Env) ([]string, error) {
-	return cmdline.ListNames(ctx, e, func(c *client.Client) func(context.Context, client.Query) (client.List[client.BackupSeries], error) {
-		return c.Backups
-	}, func(s client.BackupSeries) string { return s.Of })
+func backedUpNames(ctx context.Context, api *client.Client) ([]string, error) {
+	return cmdline.ListNames(ctx, api.Backups, func(s client.BackupSeries) string { return s.Of })
 }
 
 // StoreFlags adds the flags that describe an S3 store.
@@ -73,18 +71,12 @@ func awaitsBackup(e *cmdline.Env, c *cobra.Command, write func(*client.Client, c
 	dry, asJSON, w := cmdline.DryRunFlag(c), cmdline.JSONFlag(c), cmdline.NoWaitFlags(c, BackupTimeout)
 	c.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, args []string) error {
 		id := cmdline.AppName(args[0])
-		if *dry {
-			return cmdline.DryRun(e, api, func(api *client.Client) error { _, err := write(api, ctx, id); return err })
-		}
-		s, err := write(api, ctx, id)
+		s, err := cmdline.Change(e, api, *dry, func(api *client.Client) (client.BackupSeries, error) { return write(api, ctx, id) })
 		if awaited := s.Awaited; err == nil && s.Ended < awaited {
 			err = AwaitBackup(ctx, e, w, "the backup of "+id, "dcos why "+id, func(ctx context.Context) (string, error) { return backupProgress(ctx, api, &s, awaited) })
 		}
-		switch {
-		case err != nil:
-			return err
-		case *asJSON:
-			return cmdline.PrintJSON(e, s)
+		if err != nil || *asJSON {
+			return cmdline.PrintAnswer(e, s, err)
 		}
 		s.Backups = s.Backups[:min(len(s.Backups), 1)]
 		return printBackups(e, []client.BackupSeries{s})
@@ -186,14 +178,9 @@ func backupAge(at string) string {
 
 func backupEnd(e *cmdline.Env, use, short string, write func(*client.Client, context.Context, string) error) *cobra.Command {
 	c := &cobra.Command{Use: use, Short: short, Args: cmdline.ExactArgs(1), ValidArgsFunction: cmdline.Complete(e, backedUpNames)}
-	dry := cmdline.DryRunFlag(c)
-	c.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, args []string) error {
-		if *dry {
-			return cmdline.DryRun(e, api, func(api *client.Client) error { return write(api, ctx, cmdline.AppName(args[0])) })
-		}
-		return write(api, ctx, cmdline.AppName(args[0]))
+	return cmdline.WriteCommand(e, c, func(ctx context.Context, api *client.Client, args []string) (string, error) {
+		return "", write(api, ctx, cmdline.AppName(args[0]))
 	})
-	return c
 }
 
 func backupSize(bytes int64) string {

@@ -18,12 +18,7 @@ func VolumeCommand(e *cmdline.Env) *cobra.Command {
 		Use: "list", Short: "List persistent volumes, where they are and which tasks use them", Args: cmdline.NoArgs,
 		Long: "List persistent volumes, where they are and which tasks use them. The volumes of a removed app are kept\nuntil you destroy them. A new app or pod with the same id gets them back.",
 	}
-	asJSON := cmdline.JSONFlag(list)
-	list.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, _ []string) error {
-		all, err := client.All(ctx, api.Volumes, client.Query{})
-		if err != nil {
-			return err
-		}
+	cmdline.ListCommand(e, list, (*client.Client).Volumes, func(all []client.Volume) error {
 		t := cmdline.NewTable("ID", "APP", "SIZE", "HOST", "STATE", "TASK")
 		for _, v := range all {
 			owner := v.App
@@ -38,7 +33,7 @@ func VolumeCommand(e *cmdline.Env) *cobra.Command {
 			}
 			t.Add(v.ID, owner, fmt.Sprintf("%s MiB", strconv.FormatFloat(v.SizeMiB, 'f', -1, 64)), v.Hostname, v.State, v.Task)
 		}
-		return cmdline.PrintRows(e, *asJSON, all, t, "no persistent volumes")
+		return t.Write(e, "no persistent volumes")
 	})
 	destroy := &cobra.Command{
 		Use: "destroy ID", Short: "Delete an unused volume and all its data", Args: cmdline.ExactArgs(1), ValidArgsFunction: cmdline.Complete(e, cmdline.VolumeIDs),

@@ -44,10 +44,7 @@ func volumeMove(e *cmdline.Env) *cobra.Command {
 			m, err = api.MoveVolume(ctx, args[0], target)
 			return err
 		}
-		if *dry {
-			return cmdline.DryRun(e, api, write)
-		}
-		err := write(api)
+		err := cmdline.Write(e, api, *dry, "", write)
 		if err == nil && w.Wait {
 			err = awaitVolumeMove(ctx, e, api, &m, w)
 		}
@@ -108,12 +105,7 @@ func volumeMoves(e *cmdline.Env) *cobra.Command {
 
 func volumeDisks(e *cmdline.Env) *cobra.Command {
 	c := &cobra.Command{Use: "disks", Short: "List the disks that agents offer besides their data disks", Args: cmdline.NoArgs}
-	asJSON := cmdline.JSONFlag(c)
-	c.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, _ []string) error {
-		all, err := client.All(ctx, api.Disks, client.Query{})
-		if err != nil {
-			return err
-		}
+	return cmdline.ListCommand(e, c, (*client.Client).Disks, func(all []client.Disk) error {
 		t := cmdline.NewTable("HOST", "PATH", "TYPE", "PROFILE", "SIZE", "FREE")
 		for _, d := range all {
 			size := fmt.Sprintf("%.0f MiB", d.SizeMiB)
@@ -122,9 +114,8 @@ func volumeDisks(e *cmdline.Env) *cobra.Command {
 			}
 			t.Add(d.Hostname, d.Path, d.Type, d.Profile, size, fmt.Sprintf("%.0f MiB", d.FreeMiB))
 		}
-		return cmdline.PrintRows(e, *asJSON, all, t, "no extra disks; agents offer those in their setting `disks`")
+		return t.Write(e, "no extra disks; agents offer those in their setting `disks`")
 	})
-	return c
 }
 
 // NoteStayingVolumes tells the user of the data that a drain does not take off a node.

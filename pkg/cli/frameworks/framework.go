@@ -3,7 +3,6 @@ package frameworks
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strconv"
 	"strings"
 
@@ -88,23 +87,12 @@ func frameworkTeardown(e *cmdline.Env) *cobra.Command {
 			return frameworkError(args[0], err)
 		}
 		write := func(c *client.Client) error { return c.TeardownFramework(ctx, f.ID) }
-		if *dry {
-			return cmdline.DryRun(e, api, write)
-		}
-		if !*yes {
-			out, err := api.Try(write)
-			if err != nil {
-				return err
-			}
-			if err := cmdline.Confirm(e, "This will "+cmdline.Printable(strings.Join(out.Would, "; "))+".", "teardown"); err != nil {
+		if !*dry && !*yes {
+			if err := cmdline.ConfirmWrite(e, api, "teardown", write); err != nil {
 				return err
 			}
 		}
-		if err := write(api); err != nil {
-			return err
-		}
-		fmt.Fprintf(e.Out, "Framework %s is removed.\n", cmdline.Printable(f.ID))
-		return nil
+		return cmdline.Write(e, api, *dry, "Framework "+f.ID+" is removed.", write)
 	})
 	return c
 }
@@ -116,8 +104,6 @@ func frameworkError(name string, err error) error {
 	return err
 }
 
-func frameworkNames(ctx context.Context, e *cmdline.Env) ([]string, error) {
-	return cmdline.ListNames(ctx, e, func(c *client.Client) func(context.Context, client.Query) (client.List[client.Framework], error) {
-		return c.Frameworks
-	}, func(f client.Framework) string { return f.Name })
+func frameworkNames(ctx context.Context, api *client.Client) ([]string, error) {
+	return cmdline.ListNames(ctx, api.Frameworks, func(f client.Framework) string { return f.Name })
 }

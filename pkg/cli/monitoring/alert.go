@@ -18,24 +18,11 @@ import (
 // AlertCommand returns `dcos alert`.
 func AlertCommand(e *cmdline.Env) *cobra.Command {
 	test := &cobra.Command{Use: "test NAME", Short: "Send a test message to a receiver", Args: cmdline.ExactArgs(1), ValidArgsFunction: cmdline.Complete(e, receiverNames)}
-	dry := cmdline.DryRunFlag(test)
-	test.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, args []string) error {
-		return alertWrite(e, api, *dry, args[0]+" has accepted the test", func(c *client.Client) error { return c.TestReceiver(ctx, args[0]) })
+	cmdline.WriteCommand(e, test, func(ctx context.Context, api *client.Client, args []string) (string, error) {
+		return args[0] + " has accepted the test", api.TestReceiver(ctx, args[0])
 	})
 	return cmdline.CommandGroup("alert", "Send problems to a chat, to Alertmanager or by mail, and silence them", "run",
 		alertAdd(e), alertList(e), test, alertRemove(e), alertSilence(e), alertUnsilence(e))
-}
-
-// alertWrite makes a write and says so, or tries it.
-func alertWrite(e *cmdline.Env, api *client.Client, dry bool, done string, write func(*client.Client) error) error {
-	if dry {
-		return cmdline.DryRun(e, api, write)
-	}
-	if err := write(api); err != nil {
-		return err
-	}
-	fmt.Fprintln(e.Out, cmdline.Printable(done))
-	return nil
 }
 
 func alertAdd(e *cmdline.Env) *cobra.Command {
@@ -83,7 +70,7 @@ func alertAdd(e *cmdline.Env) *cobra.Command {
 		if in.URL = strings.TrimSpace(in.URL); slices.ContainsFunc([]string{"server", "tls", "from", "to", "user", "password-file"}, f.Changed) {
 			in.Mail = &mail
 		}
-		return alertWrite(e, api, *dry, "Added. Try it: dcos alert test "+in.Name, func(c *client.Client) error { return c.AddReceiver(ctx, in) })
+		return cmdline.Write(e, api, *dry, "Added. Try it: dcos alert test "+in.Name, func(c *client.Client) error { return c.AddReceiver(ctx, in) })
 	})
 	return c
 }
@@ -113,7 +100,7 @@ func alertRemove(e *cmdline.Env) *cobra.Command {
 				return err
 			}
 		}
-		return alertWrite(e, api, *dry, "Removed "+args[0], remove)
+		return cmdline.Write(e, api, *dry, "Removed "+args[0], remove)
 	})
 	return c
 }
@@ -123,15 +110,7 @@ func alertList(e *cmdline.Env) *cobra.Command {
 		Use: "list", Short: "List the receivers and the silences", Args: cmdline.NoArgs,
 		Long: "List the receivers and the silences. `dcos status` shows the problems themselves.",
 	}
-	asJSON := cmdline.JSONFlag(c)
-	c.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, _ []string) error {
-		all, err := api.Alerts(ctx)
-		if err != nil {
-			return err
-		}
-		if *asJSON {
-			return cmdline.PrintJSON(e, all)
-		}
+	return cmdline.ShowCommand(e, c, (*client.Client).Alerts, func(all client.Alerts) error {
 		t := cmdline.NewTable("RECEIVER", "KIND", "GETS", "AT", "OPEN", "FAILURE")
 		for _, r := range all.Receivers {
 			t.Add(r.Name, r.Kind, receiverGets(&r), r.Where, strconv.Itoa(r.Open), r.Failure)
@@ -146,7 +125,6 @@ func alertList(e *cmdline.Env) *cobra.Command {
 		}
 		return t.Write(e, "")
 	})
-	return c
 }
 
 func receiverGets(r *client.Receiver) string {
@@ -196,7 +174,7 @@ func alertSilence(e *cmdline.Env) *cobra.Command {
 		if in.Seconds, in.Reason = cmdline.LifetimeSeconds(*lasts), *reason; in.Seconds <= 0 {
 			return cmdline.Usagef("--for %.40q: expected a time such as 30m, 2h or 2d", *lasts)
 		}
-		return alertWrite(e, api, *dry, "Silenced for "+*lasts, func(c *client.Client) error { return c.Silence(ctx, in) })
+		return cmdline.Write(e, api, *dry, "Silenced for "+*lasts, func(c *client.Client) error { return c.Silence(ctx, in) })
 	})
 	return c
 }
@@ -209,30 +187,21 @@ func alertUnsilence(e *cmdline.Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return alertWrite(e, api, *dry, "The silence has ended", func(c *client.Client) error { return c.EndSilence(ctx, in.Of, in.Kind) })
+		return cmdline.Write(e, api, *dry, "The silence has ended", func(c *client.Client) error { return c.EndSilence(ctx, in.Of, in.Kind) })
 	})
 	return c
 }
 
-func readAlerts(ctx context.Context, e *cmdline.Env) (client.Alerts, error) {
-	api, err := cmdline.Connect(e)
-	if err != nil {
-		return client.Alerts{}, err
-	}
-	defer api.Close()
-	return api.Alerts(ctx)
-}
-
-func receiverNames(ctx context.Context, e *cmdline.Env) (names []string, _ error) {
-	all, err := readAlerts(ctx, e)
+func receiverNames(ctx context.Context, api *client.Client) (names []string, _ error) {
+	all, err := api.Alerts(ctx)
 	for _, r := range all.Receivers {
 		names = append(names, r.Name)
 	}
 	return names, err
 }
 
-func silencedNames(ctx context.Context, e *cmdline.Env) (names []string, _ error) {
-	all, err := readAlerts(ctx, e)
+func silencedNames(ctx context.Context, api *client.Client) (names []string, _ error) {
+	all, err := api.Alerts(ctx)
 	for _, s := range all.Silences {
 		names = append(names, s.Of)
 	}

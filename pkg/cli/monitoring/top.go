@@ -43,10 +43,7 @@ func TopCommand(e *cmdline.Env) *cobra.Command {
 		}
 		if *asJSON {
 			now, err := api.UseNow(ctx, v.Of)
-			if err != nil {
-				return err
-			}
-			return cmdline.PrintJSON(e, now)
+			return cmdline.PrintAnswer(e, now, err)
 		}
 		in, isFile := e.In.(*os.File)
 		if e.TTY && !*once && isFile && term.IsTerminal(int(in.Fd())) {

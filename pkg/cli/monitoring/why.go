@@ -35,11 +35,8 @@ func WhyCommand(e *cmdline.Env) *cobra.Command {
 		if cmdline.IsNotFound(err) && strings.Contains(args[0], ".") && !strings.HasPrefix(args[0], "/") {
 			return cmdline.NotFound("app "+args[0]+" does not exist", "dcos why https://"+args[0]+", if you mean a host")
 		}
-		if err != nil {
-			return err
-		}
-		if *asJSON {
-			return cmdline.PrintJSON(e, why)
+		if err != nil || *asJSON {
+			return cmdline.PrintAnswer(e, why, err)
 		}
 		printWhy(e, why)
 		return nil

@@ -25,19 +25,13 @@ func AutoscaleCommand(e *cmdline.Env) *cobra.Command {
 
 func autoscaleList(e *cmdline.Env) *cobra.Command {
 	c := &cobra.Command{Use: "list", Short: "List the apps and pods that have autoscale", Args: cmdline.NoArgs}
-	asJSON := cmdline.JSONFlag(c)
-	c.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, _ []string) error {
-		all, err := client.All(ctx, api.Autoscaled, client.Query{})
-		if err != nil {
-			return err
-		}
+	return cmdline.ListCommand(e, c, (*client.Client).Autoscaled, func(all []client.AutoscaleStatus) error {
 		t := cmdline.NewTable("APP", "STATE", "READY", "MIN", "MAX", "NOW/TARGET", "WHY")
 		for _, s := range all {
 			t.Add(s.App, s.State, fmt.Sprintf("%d/%d", s.Ready, s.Instances), strconv.Itoa(s.Min), strconv.Itoa(s.Max), signalsCell(s.Signals), s.Why)
 		}
-		return cmdline.PrintRows(e, *asJSON, all, t, "nothing has autoscale; to begin: dcos autoscale set APP --max 10 --cpu 70")
+		return t.Write(e, "nothing has autoscale; to begin: dcos autoscale set APP --max 10 --cpu 70")
 	})
-	return c
 }
 
 func signalsCell(signals []client.AutoscaleSignal) string {
@@ -69,11 +63,8 @@ func autoscaleShow(e *cmdline.Env) *cobra.Command {
 	asJSON := cmdline.JSONFlag(c)
 	c.RunE = withScalable(e, func(ctx context.Context, api *client.Client, app client.Service) error {
 		s, err := api.Autoscale(ctx, app.ID)
-		if err != nil {
-			return err
-		}
-		if *asJSON {
-			return cmdline.PrintJSON(e, s)
+		if err != nil || *asJSON {
+			return cmdline.PrintAnswer(e, s, err)
 		}
 		lines := []string{fmt.Sprintf("%s: %s, %d of %d ready", s.App, s.State, s.Ready, s.Instances), "  " + s.Why}
 		for _, g := range s.Signals {
@@ -195,10 +186,7 @@ func autoscaleSet(e *cmdline.Env) *cobra.Command {
 			return err
 		}
 		write := func(api *client.Client) error { return api.SetAutoscale(ctx, s.ID, rule, *how) }
-		if *dry {
-			return cmdline.DryRun(e, api, write)
-		}
-		if err := write(api); err != nil {
+		if err := cmdline.Write(e, api, *dry, "", write); err != nil {
 			return err
 		}
 		fmt.Fprintf(e.Out, "%s: %s\n", s.ID, cmdline.Printable(ruleWords(rule)))
@@ -219,10 +207,7 @@ func autoscaleOff(e *cmdline.Env) *cobra.Command {
 	w := cmdline.NoWaitFlags(c, ruleTimeout)
 	c.RunE = withScalable(e, func(ctx context.Context, api *client.Client, s client.Service) error {
 		write := func(api *client.Client) error { return api.RemoveAutoscale(ctx, s.ID, *how) }
-		if *dry {
-			return cmdline.DryRun(e, api, write)
-		}
-		if err := write(api); err != nil {
+		if err := cmdline.Write(e, api, *dry, "", write); err != nil {
 			return err
 		}
 		fmt.Fprintf(e.Out, "%s is no longer scaled by its load\n", s.ID)

@@ -142,15 +142,8 @@ func awaitRebalance(ctx context.Context, e *cmdline.Env, api *client.Client, num
 
 func rebalanceStatusCommand(e *cmdline.Env) *cobra.Command {
 	c := &cobra.Command{Use: "status", Short: "Show the progress of the newest plan, and which nodes need relief", Args: cmdline.NoArgs}
-	asJSON := cmdline.JSONFlag(c)
-	c.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, _ []string) error {
-		s, err := api.Rebalancing(ctx)
-		switch {
-		case err != nil:
-			return err
-		case *asJSON:
-			return cmdline.PrintJSON(e, s)
-		case len(s.Moves) > 0:
+	return cmdline.ShowCommand(e, c, (*client.Client).Rebalancing, func(s client.RebalanceStatus) error {
+		if len(s.Moves) > 0 {
 			t := cmdline.NewTable("MOVE", "APP", "FROM", "TO", "GOAL", "STATE", "WHY")
 			for i, m := range s.Moves {
 				t.Add(strconv.Itoa(i+1), m.App, m.From.Hostname, m.To.Hostname, m.Goal, m.State, m.Why)
@@ -167,7 +160,6 @@ func rebalanceStatusCommand(e *cmdline.Env) *cobra.Command {
 		fmt.Fprintln(e.Out, "Policy:", policyWords(s.Policy))
 		return nil
 	})
-	return c
 }
 
 func printNodeNames(e *cmdline.Env, title string, nodes []client.NodeName) {
@@ -187,14 +179,9 @@ func rebalanceCancelCommand(e *cmdline.Env) *cobra.Command {
 		Use: "cancel", Short: "End the plan that is being carried out", Args: cmdline.NoArgs,
 		Long: "End the plan that is being carried out. What has moved stays where it is. New instances that are not ready\nare stopped, and nodes that have not been emptied yet accept tasks again.",
 	}
-	dry := cmdline.DryRunFlag(c)
-	c.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, _ []string) error {
-		if *dry {
-			return cmdline.DryRun(e, api, func(api *client.Client) error { return api.CancelRebalance(ctx) })
-		}
-		return api.CancelRebalance(ctx)
+	return cmdline.WriteCommand(e, c, func(ctx context.Context, api *client.Client, _ []string) (string, error) {
+		return "", api.CancelRebalance(ctx)
 	})
-	return c
 }
 
 func rebalancePolicyCommand(e *cmdline.Env) *cobra.Command {
@@ -215,19 +202,14 @@ func rebalancePolicyCommand(e *cmdline.Env) *cobra.Command {
 		case !off:
 			policy.Goals = append(strings.Split(strings.Join(args, ","), ","), rebalanceGoals[0].name)
 		}
-		if set := func(api *client.Client) error { return api.SetRebalancePolicy(ctx, policy) }; len(args) > 0 && *dry {
-			return cmdline.DryRun(e, api, set)
-		} else if len(args) > 0 {
-			if err := set(api); err != nil {
+		if len(args) > 0 {
+			if err := cmdline.Write(e, api, *dry, "", func(api *client.Client) error { return api.SetRebalancePolicy(ctx, policy) }); err != nil {
 				return err
 			}
 		}
 		s, err := api.Rebalancing(ctx)
-		switch {
-		case err != nil:
-			return err
-		case *asJSON:
-			return cmdline.PrintJSON(e, s.Policy)
+		if err != nil || *asJSON {
+			return cmdline.PrintAnswer(e, s.Policy, err)
 		}
 		fmt.Fprintln(e.Out, policyWords(s.Policy))
 		return nil

@@ -31,9 +31,9 @@ func RightsizeCommand(e *cmdline.Env) *cobra.Command {
 			"With --apply, reservations follow the advice from now on, also for apps that join the group or the role later. No\n" +
 			"task restarts, and each can still use all that it asks for. The nearest setting holds: the app's, a group's, a role's.",
 		Example: "  dcos rightsize\n  dcos rightsize /shop --apply\n  dcos rightsize /shop/db --off\n  dcos rightsize --role eng --apply --cpu-only",
-		ValidArgsFunction: cmdline.Complete(e, func(ctx context.Context, e *cmdline.Env) ([]string, error) {
-			apps, err := cmdline.AppNames(ctx, e)
-			groups, other := cmdline.GroupNames(ctx, e)
+		ValidArgsFunction: cmdline.Complete(e, func(ctx context.Context, api *client.Client) ([]string, error) {
+			apps, err := cmdline.AppNames(ctx, api)
+			groups, other := cmdline.GroupNames(ctx, api)
 			return append(groups, apps...), cmp.Or(err, other)
 		}),
 	}
@@ -106,17 +106,10 @@ func (f *rightsizeFlags) run(ctx context.Context, e *cmdline.Env, api *client.Cl
 		}
 		return err
 	}
-	switch {
-	case *f.dry && *f.asJSON:
-		would, err := api.Try(call)
-		if err != nil {
-			return err
-		}
-		return cmdline.PrintJSON(e, would)
-	case *f.dry:
-		return cmdline.DryRun(e, api, call)
+	if *f.dry && *f.asJSON {
+		return cmdline.DryRunJSON(e, api, call)
 	}
-	if err := call(api); err != nil {
+	if err := cmdline.Write(e, api, *f.dry, "", call); err != nil {
 		return err
 	}
 	if *f.asJSON {

@@ -21,30 +21,20 @@ func RoleCommand(e *cmdline.Env) *cobra.Command {
 		Long: "List roles with their shares of the cluster. SHARE is the largest part of any resource that a role consumes.\n" +
 			"FAIR is what its weight gives it if all roles with work want more than there is.",
 	}
-	asJSON := cmdline.JSONFlag(list)
-	list.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, _ []string) error {
-		all, err := client.All(ctx, api.Roles, client.Query{})
-		if err != nil {
-			return err
-		}
+	cmdline.ListCommand(e, list, (*client.Client).Roles, func(all []client.Role) error {
 		t := cmdline.NewTable("ROLE", "WEIGHT", "SHARE", "FAIR", "CPUS", "MEM", "WAITING", "FRAMEWORKS", "GUARANTEE", "LIMIT")
 		for _, r := range all {
 			t.Add(r.ID, cmdline.FormatNumber(r.Weight), share.Percent(r.Share), share.Percent(r.FairShare), cmdline.FormatNumber(r.Consumed.CPUs), cmdline.FormatNumber(r.Consumed.Mem),
 				fmt.Sprint(r.WaitingTasks), fmt.Sprint(len(frameworksOf(r))), cmdline.AmountsIn(r.Guarantee).String(), cmdline.LimitsIn(r.Limit).String())
 		}
-		return cmdline.PrintRows(e, *asJSON, all, t, "no roles; to create one: dcos role create ROLE")
+		return t.Write(e, "no roles; to create one: dcos role create ROLE")
 	})
 	remove := &cobra.Command{
 		Use: "remove ROLE", Short: "Remove an unused role with its weight and quota", Args: cmdline.ExactArgs(1), ValidArgsFunction: cmdline.Complete(e, roleNames),
 		Long: "Remove a role with its weight and quota. That is refused while an app, a job, a reservation or another role refers\nto it.",
 	}
-	dry := cmdline.DryRunFlag(remove)
-	remove.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, args []string) error {
-		write := func(c *client.Client) error { return c.RemoveRole(ctx, args[0]) }
-		if *dry {
-			return cmdline.DryRun(e, api, write)
-		}
-		return write(api)
+	cmdline.WriteCommand(e, remove, func(ctx context.Context, api *client.Client, args []string) (string, error) {
+		return "", api.RemoveRole(ctx, args[0])
 	})
 	return cmdline.CommandGroup("role", "Share the cluster by weights, guarantees and limits", "run", cmdline.WithAtFlag(list), cmdline.WithAtFlag(roleShowCommand(e)), roleSetCommand(e, true), roleSetCommand(e, false), remove)
 }
@@ -132,11 +122,7 @@ func roleSetCommand(e *cmdline.Env, create bool) *cobra.Command {
 }
 
 func putRole(ctx context.Context, e *cmdline.Env, api *client.Client, id string, in client.RoleSettings, dry bool) error {
-	write := func(c *client.Client) error { return c.PutRole(ctx, id, in) }
-	if dry {
-		return cmdline.DryRun(e, api, write)
-	}
-	return write(api)
+	return cmdline.Write(e, api, dry, "", func(c *client.Client) error { return c.PutRole(ctx, id, in) })
 }
 
 // findRole returns a role. The default role always exists.
@@ -164,8 +150,6 @@ func frameworksOf(r client.Role) (names []string) {
 	return names
 }
 
-func roleNames(ctx context.Context, e *cmdline.Env) ([]string, error) {
-	return cmdline.ListNames(ctx, e, func(c *client.Client) func(context.Context, client.Query) (client.List[client.Role], error) {
-		return c.Roles
-	}, func(r client.Role) string { return r.ID })
+func roleNames(ctx context.Context, api *client.Client) ([]string, error) {
+	return cmdline.ListNames(ctx, api.Roles, func(r client.Role) string { return r.ID })
 }

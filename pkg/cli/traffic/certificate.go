@@ -17,19 +17,14 @@ import (
 // CertificateCommand returns `dcos certificate`.
 func CertificateCommand(e *cmdline.Env) *cobra.Command {
 	list := &cobra.Command{Use: "list", Short: "List the certificates of routes, and what is wrong with them", Args: cmdline.NoArgs}
-	asJSON := cmdline.JSONFlag(list)
-	list.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, _ []string) error {
-		all, err := client.All(ctx, api.Certificates, client.Query{})
-		if err != nil {
-			return err
-		}
+	cmdline.ListCommand(e, list, (*client.Client).Certificates, func(all []client.Certificate) error {
 		t := cmdline.NewTable("NAME", "STATUS", "EXPIRES", "RENEWS", "ISSUER", "HOSTS")
 		for _, c := range all {
 			t.Add(c.Name, c.Status, cmdline.ToTheMinute(c.NotAfter), cmdline.ToTheMinute(c.RenewAt), c.Issuer, cmdline.Excerpt(strings.Join(c.Hosts, ",")))
 		}
-		err = cmdline.PrintRows(e, *asJSON, all, t, "no certificates; each host of a route gets one")
+		err := t.Write(e, "no certificates; each host of a route gets one")
 		for _, c := range all {
-			if c.Trouble != "" && c.Status != "ordering" && !*asJSON {
+			if c.Trouble != "" && c.Status != "ordering" {
 				fmt.Fprintln(e.Err, "Problem:", cmdline.Printable(c.Trouble))
 			}
 		}
@@ -41,26 +36,16 @@ func CertificateCommand(e *cmdline.Env) *cobra.Command {
 			"A client that trusts it accepts whatever name a route of this cluster has.",
 		Example: "  dcos certificate ca > routes-ca.pem\n  curl --cacert routes-ca.pem https://shop.internal",
 	}
-	rootJSON := cmdline.JSONFlag(root)
-	root.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, _ []string) error {
-		out, err := api.CertificateRoot(ctx)
-		if err != nil {
-			return err
-		}
-		if *rootJSON {
-			return cmdline.PrintJSON(e, out)
-		}
-		_, err = fmt.Fprint(e.Out, cmdline.Printable(out.PEM))
+	cmdline.ShowCommand(e, root, (*client.Client).CertificateRoot, func(out client.CertificateRoot) error {
+		_, err := fmt.Fprint(e.Out, cmdline.Printable(out.PEM))
 		return err
 	})
 	return cmdline.CommandGroup("certificate", "Manage the certificates of routes", "use",
 		cmdline.WithAtFlag(list), acmeCommand(e), addCertificateCommand(e), renewCertificateCommand(e), removeCertificateCommand(e), root)
 }
 
-func certificateNames(ctx context.Context, e *cmdline.Env) ([]string, error) {
-	return cmdline.ListNames(ctx, e, func(c *client.Client) func(context.Context, client.Query) (client.List[client.Certificate], error) {
-		return c.Certificates
-	}, func(c client.Certificate) string { return c.Name })
+func certificateNames(ctx context.Context, api *client.Client) ([]string, error) {
+	return cmdline.ListNames(ctx, api.Certificates, func(c client.Certificate) string { return c.Name })
 }
 
 // longestQuotedName is less than any private key takes in base64.
@@ -114,15 +99,9 @@ func addCertificateCommand(e *cmdline.Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if *dry {
-			return cmdline.DryRun(e, api, func(c *client.Client) error { _, err := c.AddCertificate(ctx, in); return err })
-		}
-		out, err := api.AddCertificate(ctx, in)
-		if err != nil {
-			return err
-		}
-		if *asJSON {
-			return cmdline.PrintJSON(e, out)
+		out, err := cmdline.Change(e, api, *dry, func(api *client.Client) (client.Certificate, error) { return api.AddCertificate(ctx, in) })
+		if err != nil || *asJSON {
+			return cmdline.PrintAnswer(e, out, err)
 		}
 		use := "No route uses it yet; it is for " + cmdline.Excerpt(strings.Join(out.Hosts, ", "))
 		if len(out.Serves) > 0 {
@@ -144,10 +123,7 @@ func renewCertificateCommand(e *cmdline.Env) *cobra.Command {
 	dry := cmdline.DryRunFlag(c)
 	c.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, args []string) error {
 		write := func(c *client.Client) error { return c.RenewCertificate(ctx, args[0]) }
-		if *dry {
-			return cmdline.DryRun(e, api, write)
-		}
-		if err := write(api); err != nil {
+		if err := cmdline.Write(e, api, *dry, "", write); err != nil {
 			return err
 		}
 		fmt.Fprintln(e.Err, "The renewal has begun; `dcos certificate list` shows how it ends.")
@@ -168,14 +144,10 @@ func removeCertificateCommand(e *cmdline.Env) *cobra.Command {
 		if *dry {
 			return cmdline.DryRun(e, api, write)
 		}
-		out, err := api.Try(write)
-		if err != nil {
-			return err
-		}
-		warning := "This will " + cmdline.Printable(strings.Join(out.Would, "; ")) + "."
 		if *yes {
-			fmt.Fprintln(e.Err, warning)
-		} else if err := cmdline.Confirm(e, warning, "remove"); err != nil {
+			return announced(e, api, write)
+		}
+		if err := cmdline.ConfirmWrite(e, api, "remove", write); err != nil {
 			return err
 		}
 		return write(api)

@@ -18,11 +18,8 @@ func EdgeGroupCommand(e *cmdline.Env) *cobra.Command {
 	asJSON := cmdline.JSONFlag(list)
 	list.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, _ []string) error {
 		all, err := client.All(ctx, api.EdgeGroups, client.Query{})
-		if err != nil {
-			return err
-		}
-		if *asJSON {
-			return cmdline.PrintJSON(e, all)
+		if err != nil || *asJSON {
+			return cmdline.PrintAnswer(e, all, err)
 		}
 		return printEdges(e, all)
 	})
@@ -32,11 +29,7 @@ func EdgeGroupCommand(e *cmdline.Env) *cobra.Command {
 	}
 	force, dry := remove.Flags().Bool("force", false, "remove it even if it has routes, which then stop answering"), cmdline.DryRunFlag(remove)
 	remove.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, args []string) error {
-		write := func(c *client.Client) error { return c.RemoveEdgeGroup(ctx, args[0], *force) }
-		if *dry {
-			return cmdline.DryRun(e, api, write)
-		}
-		return write(api)
+		return cmdline.Write(e, api, *dry, "", func(c *client.Client) error { return c.RemoveEdgeGroup(ctx, args[0], *force) })
 	})
 	return cmdline.CommandGroup("edge", "Choose the nodes that route requests to apps", "use", cmdline.WithAtFlag(list), edgeSetCommand(e), remove)
 }
@@ -104,11 +97,7 @@ func edgeSetCommand(e *cmdline.Env) *cobra.Command {
 			return cmdline.Usagef("--nodes is empty: name the nodes, or give --nodes none to switch the group off")
 		}
 		clearNone(all)
-		write := func(c *client.Client) error { return c.SetEdgeGroup(ctx, args[0], in) }
-		if *dry {
-			return cmdline.DryRun(e, api, write)
-		}
-		return write(api)
+		return cmdline.Write(e, api, *dry, "", func(c *client.Client) error { return c.SetEdgeGroup(ctx, args[0], in) })
 	})
 	return c
 }
@@ -135,8 +124,6 @@ func clearNone(in client.EdgeSettings) {
 	}
 }
 
-func edgeGroupNames(ctx context.Context, e *cmdline.Env) ([]string, error) {
-	return cmdline.ListNames(ctx, e, func(c *client.Client) func(context.Context, client.Query) (client.List[client.EdgeGroup], error) {
-		return c.EdgeGroups
-	}, func(g client.EdgeGroup) string { return g.Name })
+func edgeGroupNames(ctx context.Context, api *client.Client) ([]string, error) {
+	return cmdline.ListNames(ctx, api.EdgeGroups, func(g client.EdgeGroup) string { return g.Name })
 }

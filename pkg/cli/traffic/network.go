@@ -18,20 +18,12 @@ func NetworkCommand(e *cmdline.Env) *cobra.Command {
 		Use: "list", Short: "List overlay networks, address ranges, and what nodes cannot set up", Args: cmdline.NoArgs,
 		Long: "List overlay networks, address ranges, and what nodes cannot set up.\nA network exists as long as an app names it.",
 	}
-	asJSON := cmdline.JSONFlag(list)
-	list.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, _ []string) error {
-		all, err := api.Networks(ctx)
-		if err != nil {
-			return err
-		}
+	cmdline.ShowCommand(e, list, (*client.Client).Networks, func(all client.Networks) error {
 		t := cmdline.NewTable("NAME", "TASKS", "NODES", "APPS")
 		for _, n := range all.Networks {
 			t.Add(n.Name, strconv.Itoa(n.Tasks), strconv.Itoa(n.Nodes), strings.Join(n.Apps, " "))
 		}
-		if *asJSON {
-			return cmdline.PrintJSON(e, all)
-		}
-		if err := cmdline.PrintRows(e, false, all.Networks, t, `no networks; an app joins one with "networks": [{"mode": "container"}]`); err != nil {
+		if err := t.Write(e, `no networks; an app joins one with "networks": [{"mode": "container"}]`); err != nil {
 			return err
 		}
 		fmt.Fprintf(e.Out, "\nOverlay:     %s, %d of %d blocks in use\nVirtual IPs: %s\n", cmdline.Printable(all.OverlayRange), all.BlocksUsed, all.Blocks, cmdline.Printable(all.VIPRange))
@@ -58,11 +50,7 @@ func NetworkCommand(e *cmdline.Env) *cobra.Command {
 		return nil
 	}
 	set.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, _ []string) error {
-		write := func(c *client.Client) error { return c.SetNetworkRanges(ctx, in) }
-		if *dry {
-			return cmdline.DryRun(e, api, write)
-		}
-		return write(api)
+		return cmdline.Write(e, api, *dry, "", func(c *client.Client) error { return c.SetNetworkRanges(ctx, in) })
 	})
 	return cmdline.CommandGroup("network", "Show overlay networks, and set address ranges", "run", cmdline.WithAtFlag(list), set)
 }

@@ -2,7 +2,6 @@ package traffic
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"strconv"
 	"strings"
@@ -20,19 +19,14 @@ func RouteCommand(e *cmdline.Env) *cobra.Command {
 		Long: "List routes with their apps, ready instances and certificates, and the requests and errors of the last minute.\n" +
 			"An app gets routes from its field routes, or from the labels of marathon-lb. `dcos why URL` follows one request.",
 	}
-	asJSON := cmdline.JSONFlag(list)
-	list.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, _ []string) error {
-		all, err := client.All(ctx, api.AppRoutes, client.Query{})
-		if err != nil {
-			return err
-		}
+	cmdline.ListCommand(e, list, (*client.Client).AppRoutes, func(all []client.RouteStatus) error {
 		t := cmdline.NewTable("ROUTE", "APP", "READY", "CERTIFICATE", "REQUESTS/MIN", "ERRORS/MIN", "GROUP")
 		for _, r := range all {
 			t.Add(cmp.Or(r.URL, r.Address), r.App, fmt.Sprintf("%d/%d", r.Ready, r.Wanted), routeCertificate(r), ifCounted(r.Requests), ifCounted(r.Errors), r.Group)
 		}
-		err = cmdline.PrintRows(e, *asJSON, all, t, `no routes: add "routes": [{"host": "shop.example.com"}] to an app`)
+		err := t.Write(e, `no routes: add "routes": [{"host": "shop.example.com"}] to an app`)
 		for _, r := range all {
-			if r.Problem != "" && !*asJSON {
+			if r.Problem != "" {
 				fmt.Fprintln(e.Err, "Problem:", cmdline.Printable(cmp.Or(r.Address, r.App)+": "+r.Problem))
 			}
 		}

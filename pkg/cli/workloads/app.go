@@ -72,20 +72,14 @@ func appShow(e *cmdline.Env) *cobra.Command {
 		id := cmdline.AppName(args[0])
 		if *version == "" {
 			app, err := api.App(ctx, id)
-			if err != nil {
-				return err
-			}
-			return cmdline.PrintJSON(e, app)
+			return cmdline.PrintAnswer(e, app, err)
 		}
 		at, err := versionOf(ctx, api, id, *version)
 		if err != nil {
 			return err
 		}
 		app, err := api.AppVersion(ctx, id, at)
-		if err != nil {
-			return err
-		}
-		return cmdline.PrintJSON(e, app)
+		return cmdline.PrintAnswer(e, app, err)
 	})
 	return c
 }

@@ -2,7 +2,6 @@ package workloads
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -23,13 +22,9 @@ func deploymentPromote(e *cmdline.Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if *dry {
-			return cmdline.DryRun(e, api, func(c *client.Client) error { return c.PromoteDeployment(ctx, d.ID) })
-		}
-		if err := api.PromoteDeployment(ctx, d.ID); err != nil {
+		if err := cmdline.Write(e, api, *dry, "Promoted deployment "+d.ID, func(c *client.Client) error { return c.PromoteDeployment(ctx, d.ID) }); err != nil {
 			return err
 		}
-		fmt.Fprintf(e.Out, "Promoted deployment %s\n", d.ID)
 		w.Deployment = d.ID
 		return w.Settled(ctx, e, api, affected(d)[0])
 	})

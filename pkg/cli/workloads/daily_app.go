@@ -147,7 +147,7 @@ func dailyRemove(e *cmdline.Env) *cobra.Command {
 }
 
 // dailyNames lists apps and the groups that hold them.
-func dailyNames(ctx context.Context, e *cmdline.Env) ([]string, error) {
-	ids, err := cmdline.AppNames(ctx, e)
+func dailyNames(ctx context.Context, api *client.Client) ([]string, error) {
+	ids, err := cmdline.AppNames(ctx, api)
 	return cmdline.WithGroups(ids), err
 }

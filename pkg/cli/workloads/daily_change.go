@@ -40,10 +40,7 @@ func (n namedChange) command(e *cmdline.Env, c *cobra.Command) *cobra.Command {
 		default:
 			return what.Refuse(n.act)
 		}
-		if *dry {
-			return cmdline.DryRun(e, api, write)
-		}
-		if err := write(api); err != nil {
+		if err := cmdline.Write(e, api, *dry, "", write); err != nil {
 			return err
 		}
 		if what.Kind == cmdline.NamesGroup {

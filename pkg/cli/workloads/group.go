@@ -26,10 +26,7 @@ func groupChange(e *cmdline.Env, c *cobra.Command, act func(ctx context.Context,
 	how, w, dry := cmdline.WriteFlags(c, false), cmdline.WaitFlags(c, false), cmdline.DryRunFlag(c)
 	c.Flag("timeout").Usage = "how long to wait; the default is for each step"
 	c.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, args []string) error {
-		if *dry {
-			return cmdline.DryRun(e, api, func(c *client.Client) error { _, err := act(ctx, c, args, *how); return err })
-		}
-		deployment, err := act(ctx, api, args, *how)
+		deployment, err := cmdline.Change(e, api, *dry, func(api *client.Client) (string, error) { return act(ctx, api, args, *how) })
 		if err != nil {
 			return err
 		}
@@ -165,10 +162,7 @@ func groupShow(e *cmdline.Env) *cobra.Command {
 		} else {
 			g, err = api.GroupVersion(ctx, id, at)
 		}
-		if err != nil {
-			return err
-		}
-		return cmdline.PrintJSON(e, g)
+		return cmdline.PrintAnswer(e, g, err)
 	})
 	return c
 }
@@ -178,10 +172,7 @@ func groupVersions(e *cmdline.Env) *cobra.Command {
 	c.Flags().Bool("json", true, "print JSON")
 	c.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, args []string) error {
 		all, err := api.GroupVersions(ctx, args[0])
-		if err != nil {
-			return err
-		}
-		return cmdline.PrintJSON(e, all)
+		return cmdline.PrintAnswer(e, all, err)
 	})
 	return c
 }

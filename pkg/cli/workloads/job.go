@@ -27,10 +27,8 @@ func JobCommand(e *cmdline.Env) *cobra.Command {
 	return c
 }
 
-func jobNames(ctx context.Context, e *cmdline.Env) ([]string, error) {
-	return cmdline.ListNames(ctx, e, func(c *client.Client) func(context.Context, client.Query) (client.List[client.JobStatus], error) {
-		return c.JobStatuses
-	}, func(j client.JobStatus) string { return j.ID })
+func jobNames(ctx context.Context, api *client.Client) ([]string, error) {
+	return cmdline.ListNames(ctx, api.JobStatuses, func(j client.JobStatus) string { return j.ID })
 }
 
 // jobError replaces Metronome's short errors by those that name the job.
@@ -86,15 +84,9 @@ func jobWrite[T any](e *cmdline.Env, c *cobra.Command, prepare func(context.Cont
 		if err != nil {
 			return err
 		}
-		if *dry {
-			return cmdline.DryRun(e, api, func(c *client.Client) error { _, err := write(c); return err })
-		}
-		answer, err := write(api)
-		switch {
-		case err != nil:
-			return err
-		case *asJSON:
-			return cmdline.PrintJSON(e, answer)
+		answer, err := cmdline.Change(e, api, *dry, write)
+		if err != nil || *asJSON {
+			return cmdline.PrintAnswer(e, answer, err)
 		}
 		fmt.Fprintln(e.Err, cmdline.Printable(done(answer)))
 		return nil

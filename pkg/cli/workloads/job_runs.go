@@ -31,10 +31,7 @@ func jobRun(e *cmdline.Env) *cobra.Command {
 	c.MarkFlagsMutuallyExclusive("follow", "json")
 	c.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, args []string) error {
 		in := client.RunRequest{Job: args[0], Array: *array}
-		if *dry {
-			return cmdline.DryRun(e, api, func(c *client.Client) error { _, err := c.StartRun(ctx, in); return err })
-		}
-		run, err := api.StartRun(ctx, in)
+		run, err := cmdline.Change(e, api, *dry, func(api *client.Client) (client.Run, error) { return api.StartRun(ctx, in) })
 		switch {
 		case err != nil:
 			return err
@@ -167,11 +164,8 @@ func showRun(ctx context.Context, e *cmdline.Env, api *client.Client, name []str
 		return cmdline.Usagef("--run-id %q: expected an id like 20260131030000a1b2c", name[len(name)-1])
 	}
 	run, err := namedRun(ctx, api, name)
-	if err != nil {
-		return err
-	}
-	if *f.json {
-		return cmdline.PrintJSON(e, run)
+	if err != nil || *f.json {
+		return cmdline.PrintAnswer(e, run, err)
 	}
 	t := cmdline.NewTable("TASK ID", "INDEX", "HOST", "STATUS", "STARTED AT", "MESSAGE")
 	for _, k := range run.Tasks {

@@ -85,10 +85,7 @@ func deploymentCancel(e *cmdline.Env, word string, force bool) *cobra.Command {
 			}
 			id = d.ID
 		}
-		if *dry {
-			return cmdline.DryRun(e, api, func(c *client.Client) error { _, err := c.CancelDeployment(ctx, id, force); return err })
-		}
-		d, err := api.CancelDeployment(ctx, id, force)
+		d, err := cmdline.Change(e, api, *dry, func(api *client.Client) (client.DeploymentResult, error) { return api.CancelDeployment(ctx, id, force) })
 		if err != nil {
 			return err
 		}

@@ -86,11 +86,7 @@ func repoAdd(e *cmdline.Env) *cobra.Command {
 		}
 		for _, r := range all {
 			if r.Name == args[0] {
-				noun := " packages"
-				if r.Packages == 1 {
-					noun = " package"
-				}
-				fmt.Fprintln(e.Out, "Added repository "+cmdline.Printable(r.Name)+" with "+strconv.Itoa(r.Packages)+noun)
+				fmt.Fprintln(e.Out, "Added repository "+cmdline.Printable(r.Name)+" with "+cmdline.Count(r.Packages, "package"))
 			}
 		}
 		warnOfRepos(e, all, args[0])

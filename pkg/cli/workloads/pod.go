@@ -79,10 +79,7 @@ func podShow(e *cmdline.Env) *cobra.Command {
 	c.Flags().Bool("json", true, "print JSON")
 	c.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, args []string) error {
 		pod, err := api.PodStatus(ctx, cmdline.AppName(args[0]))
-		if err != nil {
-			return err
-		}
-		return cmdline.PrintJSON(e, pod)
+		return cmdline.PrintAnswer(e, pod, err)
 	})
 	return c
 }

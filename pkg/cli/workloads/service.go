@@ -46,12 +46,10 @@ func serviceList(e *cmdline.Env) *cobra.Command {
 }
 
 // serviceNames lists the services whose instances are pods.
-func serviceNames(ctx context.Context, e *cmdline.Env) ([]string, error) {
-	return cmdline.ListNames(ctx, e, func(c *client.Client) func(context.Context, client.Query) (client.List[client.Service], error) {
-		return func(ctx context.Context, q client.Query) (client.List[client.Service], error) {
-			q.Filter = "kind=" + cmdline.KindService
-			return c.Services(ctx, q)
-		}
+func serviceNames(ctx context.Context, api *client.Client) ([]string, error) {
+	return cmdline.ListNames(ctx, func(ctx context.Context, q client.Query) (client.List[client.Service], error) {
+		q.Filter = "kind=" + cmdline.KindService
+		return api.Services(ctx, q)
 	}, func(s client.Service) string { return strings.TrimPrefix(s.ID, "/") })
 }
 
@@ -150,7 +148,7 @@ func serviceEndpoints(e *cmdline.Env) *cobra.Command {
 		}
 		all, err := api.ServiceEndpoints(ctx, id)
 		if err != nil || *asJSON {
-			return firstError(err, func() error { return cmdline.PrintJSON(e, all) })
+			return cmdline.PrintAnswer(e, all, err)
 		}
 		t := cmdline.NewTable("ENDPOINT", "ADDRESS", "DNS")
 		for _, name := range all {
@@ -167,14 +165,6 @@ func serviceEndpoints(e *cmdline.Env) *cobra.Command {
 		return t.Write(e, id+" has no endpoints")
 	})
 	return c
-}
-
-// firstError returns err if it is not nil, and the result of then otherwise.
-func firstError(err error, then func() error) error {
-	if err != nil {
-		return err
-	}
-	return then()
 }
 
 // serviceLog shows the logs of an installed package's tasks.

@@ -28,7 +28,7 @@ func serviceFigures(e *cmdline.Env) *cobra.Command {
 	c.RunE = withService(e, func(ctx context.Context, api *client.Client, id string, _ []string) error {
 		all, err := api.Figures(ctx, id)
 		if err != nil || *asJSON {
-			return firstError(err, func() error { return cmdline.PrintJSON(e, all) })
+			return cmdline.PrintAnswer(e, all, err)
 		}
 		t := cmdline.NewTable("FIGURE", "VALUE", "INSTANCES")
 		for _, f := range all.Figures {

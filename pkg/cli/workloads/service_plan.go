@@ -27,7 +27,7 @@ func planList(e *cmdline.Env) *cobra.Command {
 	c.RunE = withService(e, func(ctx context.Context, api *client.Client, id string, _ []string) error {
 		names, err := api.ServicePlans(ctx, id)
 		if err != nil || *asJSON {
-			return firstError(err, func() error { return cmdline.PrintJSON(e, names) })
+			return cmdline.PrintAnswer(e, names, err)
 		}
 		t := cmdline.NewTable("PLAN", "STATUS", "STARTED", "ENDED", "WHY")
 		for _, name := range names {
@@ -72,7 +72,7 @@ func planStatus(e *cmdline.Env) *cobra.Command {
 	c.RunE = withService(e, func(ctx context.Context, api *client.Client, id string, args []string) error {
 		p, err := currentPlan(ctx, api, id, args)
 		if err != nil || *asJSON {
-			return firstError(err, func() error { return cmdline.PrintJSON(e, p) })
+			return cmdline.PrintAnswer(e, p, err)
 		}
 		fmt.Fprint(e.Out, cmdline.PlanTree(&p))
 		return nil
@@ -85,7 +85,7 @@ func planShow(e *cmdline.Env) *cobra.Command {
 	c.Flags().Bool("json", true, "print JSON")
 	c.RunE = withService(e, func(ctx context.Context, api *client.Client, id string, args []string) error {
 		p, err := currentPlan(ctx, api, id, args)
-		return firstError(err, func() error { return cmdline.PrintJSON(e, p) })
+		return cmdline.PrintAnswer(e, p, err)
 	})
 	return c
 }
@@ -105,7 +105,7 @@ func planStart(e *cmdline.Env) *cobra.Command {
 		}
 		out, err := api.StartPlan(ctx, id, args[0], params)
 		if err == nil {
-			err = printAnswer(e, out, *asJSON)
+			err = printMessage(e, out, *asJSON)
 		}
 		if err != nil || !w.Wait {
 			return err
@@ -127,7 +127,7 @@ func parseParams(given []string) (map[string]string, error) {
 	return params, nil
 }
 
-func printAnswer(e *cmdline.Env, a client.ServiceAnswer, asJSON bool) error {
+func printMessage(e *cmdline.Env, a client.ServiceAnswer, asJSON bool) error {
 	if asJSON {
 		return cmdline.PrintJSON(e, a)
 	}
@@ -154,7 +154,10 @@ func planControl(e *cmdline.Env, do client.PlanCommand, use, short string) *cobr
 		}
 		args = append(args, "", "")
 		out, err := api.ControlPlan(ctx, id, args[0], do, args[1], args[2])
-		return firstError(err, func() error { return printAnswer(e, out, *asJSON) })
+		if err != nil {
+			return err
+		}
+		return printMessage(e, out, *asJSON)
 	})
 	return c
 }

@@ -69,13 +69,13 @@ func servicePodStatus(e *cmdline.Env) *cobra.Command {
 		if len(args) > 0 {
 			one, err := api.ServicePod(ctx, id, args[0])
 			if err != nil || *asJSON {
-				return firstError(err, func() error { return cmdline.PrintJSON(e, one) })
+				return cmdline.PrintAnswer(e, one, err)
 			}
 			found = append(found, one)
 		} else {
 			all, err := api.ServicePods(ctx, id)
 			if err != nil || *asJSON {
-				return firstError(err, func() error { return cmdline.PrintJSON(e, all) })
+				return cmdline.PrintAnswer(e, all, err)
 			}
 			found = podsOf(all)
 		}
@@ -101,7 +101,7 @@ func servicePodInfo(e *cmdline.Env) *cobra.Command {
 	c.Flags().Bool("json", true, "print JSON")
 	c.RunE = withService(e, func(ctx context.Context, api *client.Client, id string, args []string) error {
 		out, err := api.ServicePodInfo(ctx, id, args[0])
-		return firstError(err, func() error { return cmdline.PrintJSON(e, out) })
+		return cmdline.PrintAnswer(e, out, err)
 	})
 	return c
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"strconv"
 	"strings"
 	"syscall"
 
@@ -134,11 +133,7 @@ func sparkList(e *cmdline.Env) *cobra.Command {
 func printSparkJobs(e *cmdline.Env, asJSON bool, jobs []sparkJob) error {
 	t := cmdline.NewTable("ID", "STATE", "EXIT CODE", "STARTED", "ENDED", "UI", "WHY")
 	for _, j := range jobs {
-		code := ""
-		if j.ExitCode != nil {
-			code = strconv.Itoa(*j.ExitCode)
-		}
-		t.Add(j.ID, j.State, code, j.StartedAt, j.EndedAt, j.UI, j.Why)
+		t.Add(j.ID, j.State, numberCell(j.ExitCode), j.StartedAt, j.EndedAt, j.UI, j.Why)
 	}
 	return cmdline.PrintRows(e, asJSON, jobs, t, "there are no Spark jobs; to start one: dcos spark run")
 }
@@ -228,8 +223,8 @@ func removeSparkJob(ctx context.Context, api *client.Client, id string) error {
 }
 
 // sparkJobNames lists the jobs.
-func sparkJobNames(ctx context.Context, e *cmdline.Env) ([]string, error) {
-	all, err := serviceNames(ctx, e)
+func sparkJobNames(ctx context.Context, api *client.Client) ([]string, error) {
+	all, err := serviceNames(ctx, api)
 	var out []string
 	for _, name := range all {
 		if job, ok := strings.CutPrefix("/"+name, SparkFolder); ok {

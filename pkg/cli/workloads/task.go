@@ -30,10 +30,7 @@ func taskList(e *cmdline.Env) *cobra.Command {
 	completed := c.Flags().Bool("completed", false, "show only tasks that have ended")
 	agent := c.Flags().String("agent-id", "", "show only tasks on the node with this id")
 	c.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, args []string) error {
-		want := ""
-		if len(args) > 0 {
-			want = args[0]
-		}
+		want := cmp.Or(args...)
 		found, err := cmdline.FindTasks(ctx, api, want, *all || *completed)
 		if err != nil {
 			return err
@@ -84,17 +81,11 @@ func taskKill(e *cmdline.Env) *cobra.Command {
 	c := &cobra.Command{Use: "kill TASK", Short: "Kill one task; its app replaces it", Args: cmdline.ExactArgs(1), ValidArgsFunction: cmdline.Complete(e, cmdline.TaskNames)}
 	dry := cmdline.DryRunFlag(c)
 	c.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, args []string) error {
-		found, err := findLiveTasks(ctx, api, args[0])
+		found, err := oneLiveTask(ctx, api, args[0])
 		if err != nil {
 			return err
 		}
-		if len(found) != 1 {
-			return cmdline.Usagef("%q matches %d tasks; use the id of one of them (dcos task list)", args[0], len(found))
-		}
-		if *dry {
-			return cmdline.DryRun(e, api, func(c *client.Client) error { _, err := c.KillTask(ctx, found[0].ID); return err })
-		}
-		k, err := api.KillTask(ctx, found[0].ID)
+		k, err := cmdline.Change(e, api, *dry, func(api *client.Client) (client.Task, error) { return api.KillTask(ctx, found.ID) })
 		if err != nil {
 			return err
 		}
@@ -116,4 +107,16 @@ func findLiveTasks(ctx context.Context, api *client.Client, want string) ([]clie
 		return nil, cmdline.NotFound(fmt.Sprintf("no live task matches %q", want), "dcos task list --all")
 	}
 	return found, nil
+}
+
+// oneLiveTask returns an error unless want selects exactly one task that has not ended.
+func oneLiveTask(ctx context.Context, api *client.Client, want string) (client.Task, error) {
+	found, err := findLiveTasks(ctx, api, want)
+	if err != nil {
+		return client.Task{}, err
+	}
+	if len(found) != 1 {
+		return client.Task{}, cmdline.Usagef("%q matches %d tasks; use the id of one of them (dcos task list)", want, len(found))
+	}
+	return found[0], nil
 }

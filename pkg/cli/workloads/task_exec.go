@@ -113,17 +113,11 @@ func taskAttach(e *cmdline.Env) *cobra.Command {
 
 // findLiveTask returns the one placed, live task that want selects.
 func findLiveTask(ctx context.Context, api *client.Client, want string) (client.Task, error) {
-	found, err := findLiveTasks(ctx, api, want)
-	if err != nil {
-		return client.Task{}, err
+	k, err := oneLiveTask(ctx, api, want)
+	if err == nil && k.Node == "" {
+		err = cmdline.NotFound(k.ID+" has not been placed on a node yet", "dcos why "+k.App)
 	}
-	if len(found) != 1 {
-		return client.Task{}, cmdline.Usagef("%q matches %d tasks; use the id of one of them (dcos task list)", want, len(found))
-	}
-	if found[0].Node == "" {
-		return client.Task{}, cmdline.NotFound(found[0].ID+" has not been placed on a node yet", "dcos why "+found[0].App)
-	}
-	return found[0], nil
+	return k, err
 }
 
 // runConsole runs a session with this process's streams and, if tty is set, its

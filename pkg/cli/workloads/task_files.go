@@ -47,11 +47,8 @@ func taskLs(e *cmdline.Env) *cobra.Command {
 		}
 		dir := strings.Trim(strings.Join(args[1:], ""), "/")
 		files, err := api.Files(ctx, k.Node, k.ID, dir)
-		if err != nil {
-			return err
-		}
-		if *asJSON {
-			return cmdline.PrintJSON(e, files)
+		if err != nil || *asJSON {
+			return cmdline.PrintAnswer(e, files, err)
 		}
 		t := cmdline.NewTable("MODE", "LINKS", "UID", "GID", "SIZE", "MODIFIED", "NAME")
 		for _, f := range files {

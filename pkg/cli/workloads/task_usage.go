@@ -34,11 +34,8 @@ func taskUsage(e *cmdline.Env) *cobra.Command {
 		}
 		if len(found) == 1 && want != "" && found[0].Node != "" {
 			usage, err := api.TaskUsage(ctx, found[0].Node, found[0].ID)
-			if err != nil {
-				return err
-			}
-			if *asJSON {
-				return cmdline.PrintJSON(e, usage)
+			if err != nil || *asJSON {
+				return cmdline.PrintAnswer(e, usage, err)
 			}
 			return usageTable(usage).Write(e, "")
 		}
