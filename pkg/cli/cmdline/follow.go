@@ -78,7 +78,7 @@ func (f *Follower) During(ctx context.Context, wait func(context.Context) error)
 	case err == nil, ctx.Err() == nil, errors.As(err, new(Explanation)):
 		return err
 	case errors.Is(context.Cause(ctx), context.DeadlineExceeded):
-		return Explanation{What: f.What + " has not ended in time", Why: why, Next: f.Check + " (the cluster keeps working on it)", Err: context.DeadlineExceeded}
+		return Explanation{What: f.What + " has not ended in time; the cluster keeps working on it", Why: why, Next: f.Check, Err: context.DeadlineExceeded}
 	}
 	fmt.Fprintln(f.E.Err, Printable("Stopped waiting for "+f.What+"; the cluster keeps working on it. To check: "+f.Check))
 	return f.interrupted

@@ -91,7 +91,7 @@ func TestAWaitThatEndsEarlyHasTheWordsAndExitCodeOfItsCause(t *testing.T) {
 	}{
 		"Ctrl-C":                   {w.Follow, nil, time.Second, time.Second, ExitInterrupted, stopped},
 		"Ctrl-C for a workload":    {w.FollowWorkload, nil, time.Second, time.Second, ExitTimeout, stopped},
-		"timeout":                  {w.Follow, nil, never, time.Hour, ExitTimeout, "Error: the work has not ended in time\nWhy: half way\nTry: dcos why"},
+		"timeout":                  {w.Follow, nil, never, time.Hour, ExitTimeout, "Error: the work has not ended in time; the cluster keeps working on it\nWhy: half way\nTry: dcos why"},
 		"no master":                {w.Follow, dcos.ErrUnavailable, never, time.Hour, ExitTimeout, "Why: no master answers"},
 		"no master for a workload": {w.FollowWorkload, dcos.ErrUnavailable, never, unreachableAfter, ExitUnreachable, "no master answers"},
 		"refusal":                  {w.Follow, dcos.ErrDenied, never, 0, ExitDenied, dcos.ErrDenied.Error()},
