@@ -19,18 +19,11 @@ func PoolCommand(e *cmdline.Env) *cobra.Command {
 		poolAdd(e), cmdline.WithAtFlag(poolList(e)), cmdline.WithAtFlag(poolShow(e)), poolLimit(e), poolReturn(e), poolUserData(e), poolRemove(e))
 }
 
-func poolNames(ctx context.Context, e *cmdline.Env) ([]string, error) {
-	return cmdline.ListNames(ctx, e, func(c *client.Client) func(context.Context, client.Query) (client.List[client.Pool], error) {
-		return c.Pools
-	}, func(p client.Pool) string { return p.Name })
+func poolNames(ctx context.Context, api *client.Client) ([]string, error) {
+	return cmdline.ListNames(ctx, api.Pools, func(p client.Pool) string { return p.Name })
 }
 
-func rentedNames(ctx context.Context, e *cmdline.Env) ([]string, error) {
-	api, err := cmdline.Connect(e)
-	if err != nil {
-		return nil, err
-	}
-	defer api.Close()
+func rentedNames(ctx context.Context, api *client.Client) ([]string, error) {
 	pools, err := api.Pools(ctx, client.Query{Stale: true})
 	var out []string
 	for _, p := range pools.Items {
@@ -52,23 +45,12 @@ func poolWriteFlags(e *cmdline.Env, c *cobra.Command) poolWriter {
 }
 
 func (p poolWriter) do(api *client.Client, write func(*client.Client) (client.PoolChange, error)) error {
-	try := func(c *client.Client) error { _, err := write(c); return err }
-	switch {
-	case *p.dry && *p.asJSON:
-		out, err := api.Try(try)
-		if err != nil {
-			return err
-		}
-		return cmdline.PrintJSON(p.e, out)
-	case *p.dry:
-		return cmdline.DryRun(p.e, api, try)
+	if *p.dry && *p.asJSON {
+		return cmdline.DryRunJSON(p.e, api, cmdline.Unanswered(write))
 	}
-	out, err := write(api)
-	if err != nil {
-		return err
-	}
-	if *p.asJSON {
-		return cmdline.PrintJSON(p.e, out)
+	out, err := cmdline.Change(p.e, api, *p.dry, write)
+	if err != nil || *p.asJSON {
+		return cmdline.PrintAnswer(p.e, out, err)
 	}
 	for _, line := range out.Changes {
 		fmt.Fprintln(p.e.Out, cmdline.OneLine(line))
@@ -108,8 +90,7 @@ func poolRemove(e *cmdline.Env) *cobra.Command {
 		Example: "  dcos pool remove burst --dry-run\n  dcos pool remove burst --wait",
 	}
 	write := poolWriteFlags(e, c)
-	wait := c.Flags().Bool("wait", false, "wait until the last machine is gone")
-	timeout := c.Flags().Duration("timeout", 10*time.Minute, "how long to wait")
+	w := cmdline.OptionalWaitFlags(c, 10*time.Minute, "wait until the last machine is gone")
 	forget := c.Flags().Bool("forget", false, "remove it at once and leave its machines running, for a provider that cannot be reached any more")
 	yes := c.Flags().Bool("yes", false, "do not ask before forgetting")
 	c.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, args []string) error {
@@ -130,8 +111,8 @@ func poolRemove(e *cmdline.Env) *cobra.Command {
 		if unread == nil && !*write.asJSON {
 			fmt.Fprintf(e.Out, "This file brings it back:\n\n%s", cmdline.Printable(file.Text))
 		}
-		if *wait {
-			return awaitPoolGone(ctx, e, api, args[0], *timeout)
+		if w.Wait {
+			return awaitPoolGone(ctx, e, api, args[0], w)
 		}
 		return nil
 	})
@@ -146,26 +127,21 @@ func confirmForgetting(ctx context.Context, e *cmdline.Env, api *client.Client, 
 	return cmdline.Confirm(e, fmt.Sprintf("dcos will never return the %s of pool %s: they cost money until you end them.", cmdline.Count(len(p.Machines), "machine"), p.Name), p.Name)
 }
 
-func awaitPoolGone(ctx context.Context, e *cmdline.Env, api *client.Client, name string, timeout time.Duration) error {
-	limited, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	p, why := &cmdline.Progress{E: e}, "no master answers"
-	for f := new(cmdline.Follower); limited.Err() == nil; {
-		switch pool, err := api.Pool(limited, name); {
+func awaitPoolGone(ctx context.Context, e *cmdline.Env, api *client.Client, name string, w *cmdline.WaitOptions) error {
+	f := w.Follow(e, "the removal of pool "+name, "dcos pool show "+name)
+	return f.Until(ctx, func(ctx context.Context) (bool, error) {
+		pool, err := api.Pool(ctx, name)
+		switch {
 		case cmdline.IsNotFound(err):
-			return nil
-		case err == nil && pool.State != client.PoolRemoving:
-			return cmdline.Conflict("pool " + name + " was added again")
-		case err == nil:
-			why = pool.Why
-			p.Say("%s: %s", name, why)
+			return true, nil
+		case err != nil:
+			return false, err
+		case pool.State != client.PoolRemoving:
+			return false, cmdline.Conflict("pool " + name + " was added again")
 		}
-		f.Pause(limited)
-	}
-	if ctx.Err() != nil {
-		return fmt.Errorf("interrupted: %w", ctx.Err())
-	}
-	return cmdline.Explanation{What: fmt.Sprintf("pool %s is still there after %s", name, timeout), Why: why, Next: "the removal continues: dcos pool show " + name, Err: limited.Err()}
+		f.Say("%s: %s", name, pool.Why)
+		return false, nil
+	})
 }
 
 func poolReturn(e *cmdline.Env) *cobra.Command {
@@ -193,19 +169,10 @@ func poolUserData(e *cmdline.Env) *cobra.Command {
 			"template or the scale set. It holds a token that admits only machines which the provider lists in that group.",
 		Example: "  dcos pool user-data burst >user-data",
 	}
-	asJSON := cmdline.JSONFlag(c)
-	c.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, args []string) error {
-		out, err := api.PoolUserData(ctx, args[0])
-		switch {
-		case err != nil:
-			return err
-		case *asJSON:
-			return cmdline.PrintJSON(e, out)
-		}
-		_, err = fmt.Fprint(e.Out, out.Text)
+	return cmdline.ShowNamedCommand(e, c, (*client.Client).PoolUserData, func(out client.PoolUserData) error {
+		_, err := fmt.Fprint(e.Out, out.Text)
 		return err
 	})
-	return c
 }
 
 func poolLimit(e *cmdline.Env) *cobra.Command {

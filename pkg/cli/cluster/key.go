@@ -13,7 +13,6 @@ import (
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // KeyCommand returns `dcos key`.
@@ -23,15 +22,7 @@ func KeyCommand(e *cmdline.Env) *cobra.Command {
 
 func keyStatus(e *cmdline.Env) *cobra.Command {
 	c := &cobra.Command{Use: "status", Short: "Show the cluster's CA, and what a rotation waits for", Args: cmdline.NoArgs}
-	asJSON := cmdline.JSONFlag(c)
-	c.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, _ []string) error {
-		k, err := api.Keys(ctx)
-		if err != nil {
-			return err
-		}
-		return printKeys(e, k, *asJSON)
-	})
-	return c
+	return cmdline.ShowCommand(e, c, (*client.Client).Keys, func(k client.Keys) error { return printKeys(e, k, false) })
 }
 
 func printKeys(e *cmdline.Env, k client.Keys, asJSON bool) error {
@@ -73,36 +64,21 @@ func waitText(w client.KeyWait) string {
 
 // keyFlags are those of the commands that change a rotation.
 type keyFlags struct {
-	asJSON, dry, noWait *bool
-	timeout             *time.Duration
+	asJSON, dry *bool
+	wait        *cmdline.WaitOptions
 }
 
 func newKeyFlags(c *cobra.Command) keyFlags {
-	return keyFlags{
-		cmdline.JSONFlag(c), cmdline.DryRunFlag(c), c.Flags().Bool("no-wait", false, "do not wait; the masters continue by themselves"),
-		c.Flags().Duration("timeout", 30*time.Minute, "how long to wait"),
-	}
+	return keyFlags{cmdline.JSONFlag(c), cmdline.DryRunFlag(c), cmdline.NoWaitFlags(c, 30*time.Minute)}
 }
 
 type keyWrite func(*client.Client) (client.KeyChange, error)
 
-func (w keyWrite) try(api *client.Client) error {
-	_, err := w(api)
-	return err
-}
-
 func (f keyFlags) run(ctx context.Context, e *cmdline.Env, api *client.Client, write keyWrite) error {
 	if *f.dry && *f.asJSON {
-		would, err := api.Try(write.try)
-		if err != nil {
-			return err
-		}
-		return cmdline.PrintJSON(e, would)
+		return cmdline.DryRunJSON(e, api, cmdline.Unanswered(write))
 	}
-	if *f.dry {
-		return cmdline.DryRun(e, api, write.try)
-	}
-	made, err := write(api)
+	made, err := cmdline.Change(e, api, *f.dry, write)
 	if err != nil {
 		return err
 	}
@@ -112,39 +88,53 @@ func (f keyFlags) run(ctx context.Context, e *cmdline.Env, api *client.Client, w
 
 // follow reports the steps until the rotation has ended, or waits only for the end of its grace.
 func (f keyFlags) follow(ctx context.Context, e *cmdline.Env, api *client.Client, made client.KeyChange) error {
-	ctx, cancel := context.WithTimeout(ctx, *f.timeout)
-	defer cancel()
-	k, said, before := made.Keys, "", ""
-	for !*f.noWait && k.Step != "done" && (k.Step != "grace" || k.OldClientsUntil == "") {
-		line := k.Text
-		if len(k.Waiting) > 0 {
-			line += "; " + waitText(k.Waiting[0])
-		}
-		if k.WaitingCount > 1 {
-			line += fmt.Sprintf(", and %d more to wait for", k.WaitingCount-1)
-		}
-		if !strings.HasPrefix(said, k.Text) {
-			said = k.Text
-			fmt.Fprintln(e.Err, cmdline.Printable(said))
-		} else if line == before && line != said && len(k.Waiting) > 0 { // only waits that last
-			said = line
-			fmt.Fprintln(e.Err, cmdline.Printable(said))
-		}
-		before = line
-		if !sleep.For(ctx, gossipPoll) {
-			return fmt.Errorf("%s; the masters continue with the rotation, see `dcos key status`: %w", line, ctx.Err())
-		}
+	k := made.Keys
+	if f.wait.NoWait || rotated(k) {
+		return printKeys(e, k, *f.asJSON)
+	}
+	p := f.wait.Follow(e, "the rotation of the keys", "dcos key status")
+	p.Say("%s", k.Text)
+	var stepSince time.Time
+	err := p.Until(ctx, func(ctx context.Context) (bool, error) {
 		api.Close() // a new connection learns the new CA
-		switch next, err := api.Keys(ctx); {
-		case err == nil:
-			k = next
-		case errors.Is(err, dcos.ErrUnauthenticated) && made.Token != "":
+		next, err := api.Keys(ctx)
+		if errors.Is(err, dcos.ErrUnauthenticated) && made.Token != "" {
 			api, made.Token = api.As(made.Token), ""
-		case ctx.Err() == nil && cmdline.ExitCode(err) != cmdline.ExitUnreachable:
-			return fmt.Errorf("the masters continue with the rotation, but it cannot be followed: %w", err)
+			return false, nil
+		} else if err != nil {
+			return false, fmt.Errorf("the masters continue with the rotation, but it cannot be followed: %w", err)
 		}
+		slow := p.Lasted(&stepSince, next.Text == k.Text, time.Second)
+		switch k, p.Why = next, rotationLine(next); {
+		case rotated(k):
+			return true, nil
+		case slow:
+			p.Say("%s", p.Why)
+		default:
+			p.Say("%s", k.Text)
+		}
+		return false, nil
+	})
+	if err != nil {
+		return err
 	}
 	return printKeys(e, k, *f.asJSON)
+}
+
+func rotated(k client.Keys) bool {
+	return k.Step == "done" || k.Step == "grace" && k.OldClientsUntil != ""
+}
+
+// rotationLine names the step of a rotation, and what it waits for.
+func rotationLine(k client.Keys) string {
+	line := k.Text
+	if len(k.Waiting) > 0 {
+		line += "; " + waitText(k.Waiting[0])
+	}
+	if k.WaitingCount > 1 {
+		line += fmt.Sprintf(", and %d more to wait for", k.WaitingCount-1)
+	}
+	return line
 }
 
 func keyRotate(e *cmdline.Env) *cobra.Command {
@@ -199,7 +189,7 @@ func resumeRotation(ctx context.Context, e *cmdline.Env, api *client.Client, fil
 	resumed, err := file.complete(e, k.NewCA)
 	if !resumed && err == nil && k.Step != "none" && k.Step != "done" && k.Step != "grace" {
 		// Keys that no master has any more can be replaced.
-		_, refusal := api.Try(keyWrite(func(api *client.Client) (client.KeyChange, error) { return api.RotateKeys(ctx, client.KeyRotation{}) }).try)
+		_, refusal := api.Try(cmdline.Unanswered(func(api *client.Client) (client.KeyChange, error) { return api.RotateKeys(ctx, client.KeyRotation{}) }))
 		resumed = errors.Is(refusal, dcos.ErrConflict)
 	}
 	if resumed {

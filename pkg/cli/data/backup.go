@@ -22,10 +22,8 @@ func BackupCommand(e *cmdline.Env) *cobra.Command {
 		backupEnd(e, "forget ID", "Take stopped and orphaned backups off the list, without deleting their data", (*client.Client).ForgetBackups))
 }
 
-func backedUpNames(ctx context.Context, e *cmdline.Env) ([]string, error) {
-	return cmdline.ListNames(ctx, e, func(c *client.Client) func(context.Context, client.Query) (client.List[client.BackupSeries], error) {
-		return c.Backups
-	}, func(s client.BackupSeries) string { return s.Of })
+func backedUpNames(ctx context.Context, api *client.Client) ([]string, error) {
+	return cmdline.ListNames(ctx, api.Backups, func(s client.BackupSeries) string { return s.Of })
 }
 
 // StoreFlags adds the flags that describe an S3 store.
@@ -70,21 +68,15 @@ func backupNow(e *cmdline.Env) *cobra.Command {
 
 // awaitsBackup makes c a command that waits for the backup which its write makes due.
 func awaitsBackup(e *cmdline.Env, c *cobra.Command, write func(*client.Client, context.Context, string) (client.BackupSeries, error)) *cobra.Command {
-	dry, asJSON, w := cmdline.DryRunFlag(c), cmdline.JSONFlag(c), BackupWaitFlags(c)
+	dry, asJSON, w := cmdline.DryRunFlag(c), cmdline.JSONFlag(c), cmdline.NoWaitFlags(c, BackupTimeout)
 	c.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, args []string) error {
 		id := cmdline.AppName(args[0])
-		if *dry {
-			return cmdline.DryRun(e, api, func(api *client.Client) error { _, err := write(api, ctx, id); return err })
-		}
-		s, err := write(api, ctx, id)
+		s, err := cmdline.Change(e, api, *dry, func(api *client.Client) (client.BackupSeries, error) { return write(api, ctx, id) })
 		if awaited := s.Awaited; err == nil && s.Ended < awaited {
-			err = w.Until(ctx, e, id, func(ctx context.Context) (string, error) { return backupProgress(ctx, api, &s, awaited) })
+			err = AwaitBackup(ctx, e, w, "the backup of "+id, "dcos why "+id, func(ctx context.Context) (string, error) { return backupProgress(ctx, api, &s, awaited) })
 		}
-		switch {
-		case err != nil:
-			return err
-		case *asJSON:
-			return cmdline.PrintJSON(e, s)
+		if err != nil || *asJSON {
+			return cmdline.PrintAnswer(e, s, err)
 		}
 		s.Backups = s.Backups[:min(len(s.Backups), 1)]
 		return printBackups(e, []client.BackupSeries{s})
@@ -110,40 +102,22 @@ func backupProgress(ctx context.Context, api *client.Client, s *client.BackupSer
 	return "", nil
 }
 
-// BackupWait waits for a backup or a restore.
-type BackupWait struct {
-	not     bool
-	timeout time.Duration
-}
+// BackupTimeout is how long a command waits for a backup or a restore.
+const BackupTimeout = 24 * time.Hour
 
-// BackupWaitFlags adds --no-wait and --timeout.
-func BackupWaitFlags(c *cobra.Command) *BackupWait {
-	w := &BackupWait{}
-	c.Flags().BoolVar(&w.not, "no-wait", false, "do not wait")
-	c.Flags().DurationVar(&w.timeout, "timeout", 24*time.Hour, "how long to wait")
-	return w
-}
-
-// Until shows what look returns until that is "".
-func (w *BackupWait) Until(ctx context.Context, e *cmdline.Env, id string, look func(context.Context) (string, error)) error {
-	if w.not {
+// AwaitBackup shows what progress returns until that is "", unless the user does not want to wait.
+func AwaitBackup(ctx context.Context, e *cmdline.Env, w *cmdline.WaitOptions, what, check string, progress func(context.Context) (string, error)) error {
+	if w.NoWait {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, w.timeout)
-	defer cancel()
-	p := &cmdline.Progress{E: e}
-	defer p.End()
-	for f := new(cmdline.Follower); ; {
-		switch doing, err := look(ctx); {
-		case ctx.Err() != nil:
-			return cmdline.Explanation{What: "stopped waiting for " + id, Next: "dcos why " + id + " (the cluster keeps working on it)", Err: context.DeadlineExceeded}
-		case errors.As(err, &cmdline.Explanation{}), f.GivesUp(err), err == nil && doing == "":
-			return err
-		case err == nil:
-			p.Say("%s", doing)
+	f := w.FollowWorkload(e, what, check)
+	return f.Until(ctx, func(ctx context.Context) (bool, error) {
+		doing, err := progress(ctx)
+		if doing != "" {
+			f.Say("%s", doing)
 		}
-		f.Pause(ctx)
-	}
+		return doing == "", err
+	})
 }
 
 func backupList(e *cmdline.Env) *cobra.Command {
@@ -204,14 +178,9 @@ func backupAge(at string) string {
 
 func backupEnd(e *cmdline.Env, use, short string, write func(*client.Client, context.Context, string) error) *cobra.Command {
 	c := &cobra.Command{Use: use, Short: short, Args: cmdline.ExactArgs(1), ValidArgsFunction: cmdline.Complete(e, backedUpNames)}
-	dry := cmdline.DryRunFlag(c)
-	c.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, args []string) error {
-		if *dry {
-			return cmdline.DryRun(e, api, func(api *client.Client) error { return write(api, ctx, cmdline.AppName(args[0])) })
-		}
-		return write(api, ctx, cmdline.AppName(args[0]))
+	return cmdline.WriteCommand(e, c, func(ctx context.Context, api *client.Client, args []string) (string, error) {
+		return "", write(api, ctx, cmdline.AppName(args[0]))
 	})
-	return c
 }
 
 func backupSize(bytes int64) string {

@@ -25,19 +25,13 @@ func AutoscaleCommand(e *cmdline.Env) *cobra.Command {
 
 func autoscaleList(e *cmdline.Env) *cobra.Command {
 	c := &cobra.Command{Use: "list", Short: "List the apps and pods that have autoscale", Args: cmdline.NoArgs}
-	asJSON := cmdline.JSONFlag(c)
-	c.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, _ []string) error {
-		all, err := client.All(ctx, api.Autoscaled, client.Query{})
-		if err != nil {
-			return err
-		}
+	return cmdline.ListCommand(e, c, (*client.Client).Autoscaled, func(all []client.AutoscaleStatus) error {
 		t := cmdline.NewTable("APP", "STATE", "READY", "MIN", "MAX", "NOW/TARGET", "WHY")
 		for _, s := range all {
 			t.Add(s.App, s.State, fmt.Sprintf("%d/%d", s.Ready, s.Instances), strconv.Itoa(s.Min), strconv.Itoa(s.Max), signalsCell(s.Signals), s.Why)
 		}
-		return cmdline.PrintRows(e, *asJSON, all, t, "nothing has autoscale; to begin: dcos autoscale set APP --max 10 --cpu 70")
+		return t.Write(e, "nothing has autoscale; to begin: dcos autoscale set APP --max 10 --cpu 70")
 	})
-	return c
 }
 
 func signalsCell(signals []client.AutoscaleSignal) string {
@@ -69,11 +63,8 @@ func autoscaleShow(e *cmdline.Env) *cobra.Command {
 	asJSON := cmdline.JSONFlag(c)
 	c.RunE = withScalable(e, func(ctx context.Context, api *client.Client, app client.Service) error {
 		s, err := api.Autoscale(ctx, app.ID)
-		if err != nil {
-			return err
-		}
-		if *asJSON {
-			return cmdline.PrintJSON(e, s)
+		if err != nil || *asJSON {
+			return cmdline.PrintAnswer(e, s, err)
 		}
 		lines := []string{fmt.Sprintf("%s: %s, %d of %d ready", s.App, s.State, s.Ready, s.Instances), "  " + s.Why}
 		for _, g := range s.Signals {
@@ -179,11 +170,12 @@ func (f *ruleFlags) over(r client.Autoscale) (client.Autoscale, error) {
 func autoscaleSet(e *cmdline.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use: "set APP", Short: "Give an app or pod a rule, or change its rule", Args: cmdline.ExactArgs(1), ValidArgsFunction: cmdline.Complete(e, cmdline.AppNames),
-		Long: "Give an app or pod a rule, or change its rule. What you leave out stays as it is, and 0 removes a target. No task restarts.",
+		Long: "Give an app or pod a rule, or change its rule. What you leave out stays as it is, and 0 removes a target. No task restarts." + waitsForRule,
 		Example: "  dcos autoscale set /shop/web --min 2 --max 50 --requests 100\n" +
 			"  dcos autoscale set /shop/mailer --max 20 --metric 30 --metric-name jobs_waiting --metric-shared",
 	}
 	flags, how, dry := newRuleFlags(c.Flags()), cmdline.WriteFlags(c, false), cmdline.DryRunFlag(c)
+	w := cmdline.NoWaitFlags(c, ruleTimeout)
 	c.RunE = withScalable(e, func(ctx context.Context, api *client.Client, s client.Service) error {
 		rule := client.Autoscale{Min: 1}
 		if s.Autoscale != nil {
@@ -194,18 +186,14 @@ func autoscaleSet(e *cmdline.Env) *cobra.Command {
 			return err
 		}
 		write := func(api *client.Client) error { return api.SetAutoscale(ctx, s.ID, rule, *how) }
-		if *dry {
-			return cmdline.DryRun(e, api, write)
-		}
-		if err := write(api); err != nil {
+		if err := cmdline.Write(e, api, *dry, "", write); err != nil {
 			return err
 		}
 		fmt.Fprintf(e.Out, "%s: %s\n", s.ID, cmdline.Printable(ruleWords(rule)))
 		if rule.Suspended {
 			fmt.Fprintf(e.Err, "It stays suspended. To start it: dcos scale %s %d\n", s.ID, max(rule.Min, 1))
 		}
-		awaitRule(ctx, e, api, s.ID)
-		return nil
+		return awaitRule(ctx, e, api, s.ID, w)
 	})
 	return c
 }
@@ -213,34 +201,44 @@ func autoscaleSet(e *cmdline.Env) *cobra.Command {
 func autoscaleOff(e *cmdline.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use: "off APP", Short: "Remove an app's rule, and keep its instances", Args: cmdline.ExactArgs(1), ValidArgsFunction: cmdline.Complete(e, cmdline.AppNames),
-		Long: "Remove the rule of an app or pod. It keeps the instances that it has, or gets one if it sleeps. `dcos rollback` brings the rule back.",
+		Long: "Remove the rule of an app or pod. It keeps the instances that it has, or gets one if it sleeps. `dcos rollback` brings the rule back." + waitsForRule,
 	}
 	how, dry := cmdline.WriteFlags(c, false), cmdline.DryRunFlag(c)
+	w := cmdline.NoWaitFlags(c, ruleTimeout)
 	c.RunE = withScalable(e, func(ctx context.Context, api *client.Client, s client.Service) error {
 		write := func(api *client.Client) error { return api.RemoveAutoscale(ctx, s.ID, *how) }
-		if *dry {
-			return cmdline.DryRun(e, api, write)
-		}
-		if err := write(api); err != nil {
+		if err := cmdline.Write(e, api, *dry, "", write); err != nil {
 			return err
 		}
 		fmt.Fprintf(e.Out, "%s is no longer scaled by its load\n", s.ID)
-		awaitRule(ctx, e, api, s.ID)
-		return nil
+		return awaitRule(ctx, e, api, s.ID, w)
 	})
 	return c
 }
+
+const waitsForRule = "\nThe command waits for the deployment of the change, which would block the next one. If that takes too long, it only warns."
 
 // ruleTimeout is how long a command waits for the deployment of a changed rule.
 const ruleTimeout = 30 * time.Second
 
 // awaitRule waits for that deployment, which would block the user's next change.
 // The rule is stored already, so a deployment that takes longer is no failure.
-func awaitRule(ctx context.Context, e *cmdline.Env, api *client.Client, app string) {
-	ctx, cancel := context.WithTimeout(ctx, ruleTimeout)
-	defer cancel()
-	ended := func(s client.Service, err error) (bool, error) { return s.Deployment == "", err }
-	if _, err := new(cmdline.WaitOptions).Watch(ctx, api, app, ended); err != nil {
-		fmt.Fprintf(e.Err, "The change is accepted, but its deployment may not have finished. To check: dcos why %s\n", app)
+func awaitRule(ctx context.Context, e *cmdline.Env, api *client.Client, app string, w *cmdline.WaitOptions) error {
+	if w.NoWait {
+		return nil
 	}
+	f := w.FollowDeployment(e, app)
+	err := f.During(ctx, func(ctx context.Context) error {
+		return f.App(ctx, api, app, func(_ context.Context, s client.Service) (bool, error) {
+			if s.Deployment != "" {
+				f.Say("%s", cmdline.ProgressLine(app, s))
+			}
+			return s.Deployment == "", nil
+		})
+	})
+	if err == nil || ctx.Err() != nil {
+		return err
+	}
+	fmt.Fprintf(e.Err, "The change is accepted, but its deployment may not have finished. To check: %s\n", f.Check)
+	return nil
 }

@@ -26,9 +26,9 @@ var rebalanceGoals = [...]struct{ name, help string }{
 
 type rebalanceOptions struct {
 	client.RebalanceRequest
-	goals                [len(rebalanceGoals)]bool
-	apply, wait, dry, js *bool
-	timeout              time.Duration
+	goals          [len(rebalanceGoals)]bool
+	apply, dry, js *bool
+	wait           *cmdline.WaitOptions
 }
 
 // RebalanceCommand returns `dcos rebalance`.
@@ -46,13 +46,12 @@ func RebalanceCommand(e *cmdline.Env) *cobra.Command {
 	f.BoolVar(&o.Tight, "tight", false, "fill nodes completely, and move other instances to make room")
 	f.IntVar(&o.MaxMoves, "max-moves", 0, "the maximum number of moves; 500 by default")
 	f.StringVar(&o.Digest, "plan", "", "with --apply: only if the plan is still the one that was shown with this `DIGEST`")
-	f.DurationVar(&o.timeout, "timeout", 30*time.Minute, "how long to wait")
-	o.apply, o.wait = f.Bool("apply", false, "carry the plan out"), f.Bool("wait", false, "with --apply: wait until all moves have ended")
+	o.apply, o.wait = f.Bool("apply", false, "carry the plan out"), cmdline.OptionalWaitFlags(c, 30*time.Minute, "with --apply: wait until all moves have ended")
 	o.dry, o.js = cmdline.DryRunFlag(c), cmdline.JSONFlag(c)
 	_ = c.RegisterFlagCompletionFunc("empty", cmdline.Complete(e, cmdline.NodeIDs)) // fails only for an unknown flag
 	c.PreRunE = func(*cobra.Command, []string) error {
 		switch {
-		case !*o.apply && (*o.wait || o.Digest != ""):
+		case !*o.apply && (o.wait.Wait || o.Digest != ""):
 			return cmdline.Usagef("--wait and --plan need --apply")
 		case f.Changed("max-moves") && o.MaxMoves < 1:
 			return cmdline.Usagef("--max-moves %d: expected 1 or more", o.MaxMoves)
@@ -83,8 +82,8 @@ func (o *rebalanceOptions) run(ctx context.Context, e *cmdline.Env, api *client.
 	switch {
 	case plan.Number == 0 && !apply && len(plan.Moves)+len(plan.Emptied) > 0 && !*o.js:
 		fmt.Fprintf(e.Err, "Nothing was changed. To carry this out, add: --apply --plan %s\n", plan.Digest)
-	case plan.Number != 0 && *o.wait:
-		err = awaitRebalance(ctx, e, api, plan.Number, o.timeout)
+	case plan.Number != 0 && o.wait.Wait:
+		err = awaitRebalance(ctx, e, api, plan.Number, o.wait)
 	case plan.Number != 0:
 		fmt.Fprintf(e.Err, "Plan %d has started: `dcos rebalance status` follows it, `dcos rebalance cancel` ends it.\n", plan.Number)
 	}
@@ -119,54 +118,32 @@ func printPlanOfMoves(e *cmdline.Env, p *client.RebalancePlan, asJSON bool) erro
 }
 
 // awaitRebalance waits for the end of a plan. It is an error if moves were skipped.
-func awaitRebalance(ctx context.Context, e *cmdline.Env, api *client.Client, number uint64, timeout time.Duration) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, timeout, context.DeadlineExceeded)
-	defer cancel()
-	p := &cmdline.Progress{E: e}
-	defer p.End()
-	for f := new(cmdline.Follower); ; {
+func awaitRebalance(ctx context.Context, e *cmdline.Env, api *client.Client, number uint64, w *cmdline.WaitOptions) error {
+	f := w.Follow(e, fmt.Sprint("plan ", number), "dcos rebalance status; to end it: dcos rebalance cancel")
+	return f.Until(ctx, func(ctx context.Context) (bool, error) {
 		s, err := api.Rebalancing(ctx)
 		switch {
-		case ctx.Err() != nil:
-		case err != nil && !cmdline.Retryable(err):
-			return err
 		case err != nil:
-			p.Say("no master answers: %v", err)
+			return false, err
 		case s.Number > number: // it has ended, and the policy has started the next
-			return nil
+			return true, nil
 		case s.Number < number || s.State == "running":
-			p.Say("%s", s.Summary)
+			f.Say("%s", s.Summary)
+			return false, nil
 		case s.Skipped > 0:
 			m := s.Moves[max(0, slices.IndexFunc(s.Moves, func(m client.Move) bool { return m.Why != "" }))]
-			return cmdline.Explanation{What: s.Summary, Why: m.App + ": " + m.Why, Next: "`dcos rebalance status` lists all moves", Err: errors.New("skipped")}
-		default:
-			p.End()
-			fmt.Fprintln(e.Err, cmdline.Printable(s.Summary))
-			return nil
+			return false, cmdline.Explanation{What: s.Summary, Why: m.App + ": " + m.Why, Next: "`dcos rebalance status` lists all moves", Err: errors.New("skipped")}
 		}
-		if !f.Pause(ctx) {
-			const next = "it continues: `dcos rebalance status` follows it, `dcos rebalance cancel` ends it"
-			if errors.Is(ctx.Err(), context.Canceled) {
-				p.End()
-				fmt.Fprintf(e.Err, "Plan %d was not interrupted; %s.\n", number, next)
-				return fmt.Errorf("interrupted: %w", ctx.Err())
-			}
-			return cmdline.Explanation{What: fmt.Sprintf("plan %d has not ended after %s", number, timeout), Next: next, Err: context.Cause(ctx)}
-		}
-	}
+		f.End()
+		fmt.Fprintln(e.Err, cmdline.Printable(s.Summary))
+		return true, nil
+	})
 }
 
 func rebalanceStatusCommand(e *cmdline.Env) *cobra.Command {
 	c := &cobra.Command{Use: "status", Short: "Show the progress of the newest plan, and which nodes need relief", Args: cmdline.NoArgs}
-	asJSON := cmdline.JSONFlag(c)
-	c.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, _ []string) error {
-		s, err := api.Rebalancing(ctx)
-		switch {
-		case err != nil:
-			return err
-		case *asJSON:
-			return cmdline.PrintJSON(e, s)
-		case len(s.Moves) > 0:
+	return cmdline.ShowCommand(e, c, (*client.Client).Rebalancing, func(s client.RebalanceStatus) error {
+		if len(s.Moves) > 0 {
 			t := cmdline.NewTable("MOVE", "APP", "FROM", "TO", "GOAL", "STATE", "WHY")
 			for i, m := range s.Moves {
 				t.Add(strconv.Itoa(i+1), m.App, m.From.Hostname, m.To.Hostname, m.Goal, m.State, m.Why)
@@ -183,7 +160,6 @@ func rebalanceStatusCommand(e *cmdline.Env) *cobra.Command {
 		fmt.Fprintln(e.Out, "Policy:", policyWords(s.Policy))
 		return nil
 	})
-	return c
 }
 
 func printNodeNames(e *cmdline.Env, title string, nodes []client.NodeName) {
@@ -203,14 +179,9 @@ func rebalanceCancelCommand(e *cmdline.Env) *cobra.Command {
 		Use: "cancel", Short: "End the plan that is being carried out", Args: cmdline.NoArgs,
 		Long: "End the plan that is being carried out. What has moved stays where it is. New instances that are not ready\nare stopped, and nodes that have not been emptied yet accept tasks again.",
 	}
-	dry := cmdline.DryRunFlag(c)
-	c.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, _ []string) error {
-		if *dry {
-			return cmdline.DryRun(e, api, func(api *client.Client) error { return api.CancelRebalance(ctx) })
-		}
-		return api.CancelRebalance(ctx)
+	return cmdline.WriteCommand(e, c, func(ctx context.Context, api *client.Client, _ []string) (string, error) {
+		return "", api.CancelRebalance(ctx)
 	})
-	return c
 }
 
 func rebalancePolicyCommand(e *cmdline.Env) *cobra.Command {
@@ -231,19 +202,14 @@ func rebalancePolicyCommand(e *cmdline.Env) *cobra.Command {
 		case !off:
 			policy.Goals = append(strings.Split(strings.Join(args, ","), ","), rebalanceGoals[0].name)
 		}
-		if set := func(api *client.Client) error { return api.SetRebalancePolicy(ctx, policy) }; len(args) > 0 && *dry {
-			return cmdline.DryRun(e, api, set)
-		} else if len(args) > 0 {
-			if err := set(api); err != nil {
+		if len(args) > 0 {
+			if err := cmdline.Write(e, api, *dry, "", func(api *client.Client) error { return api.SetRebalancePolicy(ctx, policy) }); err != nil {
 				return err
 			}
 		}
 		s, err := api.Rebalancing(ctx)
-		switch {
-		case err != nil:
-			return err
-		case *asJSON:
-			return cmdline.PrintJSON(e, s.Policy)
+		if err != nil || *asJSON {
+			return cmdline.PrintAnswer(e, s.Policy, err)
 		}
 		fmt.Fprintln(e.Out, policyWords(s.Policy))
 		return nil

@@ -40,10 +40,7 @@ func (n namedChange) command(e *cmdline.Env, c *cobra.Command) *cobra.Command {
 		default:
 			return what.Refuse(n.act)
 		}
-		if *dry {
-			return cmdline.DryRun(e, api, write)
-		}
-		if err := write(api); err != nil {
+		if err := cmdline.Write(e, api, *dry, "", write); err != nil {
 			return err
 		}
 		if what.Kind == cmdline.NamesGroup {
@@ -71,7 +68,8 @@ func groupLasts(ctx context.Context, e *cmdline.Env, api *client.Client, w *cmdl
 			}
 		}
 	}
-	return cmdline.Lasts(ctx, e, api, started...)
+	f := w.FollowDeployment(e, d.Group)
+	return f.During(ctx, func(ctx context.Context) error { return f.Survive(ctx, api, started...) })
 }
 
 func scaleByName(e *cmdline.Env) *cobra.Command {
