@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/agent"
+	"github.com/dcos-go/dcos/pkg/agent/agentdir"
 	"github.com/dcos-go/dcos/pkg/agent/console"
 	"github.com/dcos-go/dcos/pkg/agent/container"
 	"github.com/dcos-go/dcos/pkg/agent/fetch"
@@ -23,6 +24,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/agent/resolver"
 	"github.com/dcos-go/dcos/pkg/agent/sandbox"
 	"github.com/dcos-go/dcos/pkg/agent/subscriber"
+	"github.com/dcos-go/dcos/pkg/agent/uplink"
 	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/api/legacy"
 	mesosapi "github.com/dcos-go/dcos/pkg/api/mesos"
@@ -30,8 +32,6 @@ import (
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/config"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/journal"
-	"github.com/dcos-go/dcos/pkg/machine/coarse"
 	"github.com/dcos-go/dcos/pkg/machine/facts"
 	"github.com/dcos-go/dcos/pkg/master/cluster/consensus"
 	"github.com/dcos-go/dcos/pkg/peer/link"
@@ -41,7 +41,7 @@ import (
 // localAgent is the agent that runs in this process.
 type localAgent struct {
 	*process
-	files      *agentFiles
+	files      *agentdir.Files
 	port       net.Listener
 	listener   *link.Listener
 	node       dcos.Node
@@ -51,10 +51,9 @@ type localAgent struct {
 	fetcher    *fetch.Fetcher
 	volumes    *sandbox.Volumes
 	mover      *mover.Mover
-	checkpoint *journal.Journal
-	records    [][]byte // of the checkpoint, until the agent is made
+	checkpoint agentdir.Checkpoint
 	core       *agent.Agent
-	dials      atomic.Uint64      // attempts to reach a master, to try them in turn
+	masters    *uplink.Masters
 	names      *resolver.Resolver // nil if tasks use the machine's name servers
 	tables     *subscriber.Subscriber
 	gpus       dcos.GPUs
@@ -76,14 +75,14 @@ func newLocalAgent(ctx context.Context, p *process) (_ *localAgent, err error) {
 		return nil, fmt.Errorf("agent port: %w", err)
 	}
 	p.c.AgentPort = portOf(a.port)
-	if a.files, err = openAgentFiles(ctx, p, p.log); err != nil {
+	if err := a.openFiles(ctx); err != nil {
 		return nil, err
 	}
-	a.listener = link.NewListener(a.port, p.linkConfig(a.files.renewer.Credentials))
+	a.listener = link.NewListener(a.port, p.linkConfig(a.files.Renewer.Credentials))
 	if err := a.openRuntime(); err != nil {
 		return nil, err
 	}
-	if err := a.openCheckpoint(); err != nil {
+	if a.checkpoint, err = a.files.OpenCheckpoint(); err != nil {
 		return nil, err
 	}
 	a.tryFirewall(ctx)
@@ -96,15 +95,27 @@ func (a *localAgent) close() {
 	if a.port != nil {
 		_ = a.port.Close() // already closed if the parts ran
 	}
-	if a.checkpoint != nil {
+	if a.checkpoint.Journal != nil {
 		_ = a.checkpoint.Close() // everything that matters is synced
 	}
 }
 
+func (a *localAgent) openFiles(ctx context.Context) (err error) {
+	a.masters = &uplink.Masters{Config: a.c, Known: a.knownMasters, Log: a.log}
+	var keys *auth.ClusterKeys
+	if m := a.master; m != nil {
+		keys = m.files.Keys()
+		a.masters.Local = &uplink.Local{Peer: m.peer, Keys: m.files.Keys, Leads: func() bool { return m.member.Leader() == m.files.ID }}
+	}
+	a.files, err = agentdir.Open(ctx, a.c, a.advertise, keys, a.log)
+	a.masters.Files = a.files
+	return err
+}
+
 func (a *localAgent) openRuntime() error {
-	dir := a.files.dir
+	dir := a.files.Dir
 	var err error
-	if a.runtime, err = openContainers(&a.c, a.files.id, a.process); err != nil {
+	if a.runtime, err = openContainers(&a.c, a.files.ID, a.process); err != nil {
 		return err
 	}
 	a.startNames()
@@ -144,39 +155,6 @@ func (a *localAgent) openRuntime() error {
 // ownPorts returns the addresses that tasks may not fetch from.
 func (a *localAgent) ownPorts() []netip.AddrPort { return a.clusterPorts(a.knownMasters()) }
 
-// openCheckpoint opens the agent's journal. An empty journal gets a new id,
-// which is part of the boot nonce: a node that lost its checkpoint must not be
-// taken for the node it was before.
-func (a *localAgent) openCheckpoint() error {
-	dir, err := openDir(a.files.dir, "checkpoint")
-	if err != nil {
-		return err
-	}
-	path := a.files.checkpoint()
-	a.checkpoint, a.records, err = journal.Open(dir.WithRoomAhead(), journal.Options{
-		Repair: fmt.Sprintf("to continue without it, which ends this node's tasks: systemctl stop dcos; mv %s %s.damaged && systemctl start dcos", path, path),
-	})
-	if err != nil {
-		return fmt.Errorf("open the agent's checkpoint in %s: %w", path, err)
-	}
-	idFile := filepath.Join(a.files.dir, "checkpoint-id")
-	if len(a.records) == 0 {
-		if err := os.Remove(idFile); err != nil && !os.IsNotExist(err) {
-			return fmt.Errorf("renew the checkpoint's id: %w", err)
-		}
-	}
-	id, err := persistentID(idFile, "")
-	if err != nil {
-		return err
-	}
-	boot, err := facts.BootNonce()
-	if err != nil {
-		return err
-	}
-	a.node.Boot = boot + "-" + id
-	return nil
-}
-
 // volumeScanTimeout bounds the measuring of volumes at startup. Volumes that
 // are not measured in time count as empty, and the node offers less disk until
 // it starts again.
@@ -194,9 +172,14 @@ func (a *localAgent) describe(ctx context.Context) (err error) {
 		return err
 	}
 	caps := a.runtime.Capabilities()
+	nonce, err := facts.BootNonce()
+	if err != nil {
+		return err
+	}
 	n := &a.node
-	n.ID, n.Hostname, n.IP = a.files.id, a.hostname, a.advertise
-	n.Addr, n.Version = hostPort(a.advertise, a.c.AgentPort), config.Version
+	n.Boot = nonce + "-" + a.checkpoint.ID
+	n.ID, n.Hostname, n.IP = a.files.ID, a.hostname, a.advertise
+	n.Addr, n.Version = link.HostPort(a.advertise, a.c.AgentPort), config.Version
 	n.Region, n.Zone, n.Attributes, n.Total = a.c.Region, a.c.Zone, a.c.Attributes, total
 	n.Named = facts.NamedPorts(a.c)
 	n.Isolation, n.NotEnforced = dcos.IsolationProcess, caps.NotEnforced
@@ -219,6 +202,7 @@ func (a *localAgent) describe(ctx context.Context) (err error) {
 
 // parts returns the agent's parts in the order in which they start.
 func (a *localAgent) parts() ([]part, error) {
+	a.masters.Gossip = a.gossip
 	sum := sha256.Sum256([]byte(a.node.ID))
 	seed := binary.BigEndian.Uint64(sum[:])
 	self, err := os.Executable()
@@ -244,31 +228,30 @@ func (a *localAgent) parts() ([]part, error) {
 	a.core, err = agent.New(agent.Config{
 		Lease: lease, Quotas: a.volumes.Enforced(), LendWindow: time.Duration(a.c.LendSeconds) * time.Second,
 		Caps: caps, GPUs: a.gpus,
-		Node: a.node, Cluster: a.files.cluster, Seed: seed, Start: uint64(container.Uptime()), Binary: self,
+		Node: a.node, Cluster: a.files.Cluster, Seed: seed, Start: uint64(container.Uptime()), Binary: self,
 		LogBytes: a.c.LogBytes, Pids: a.c.TaskPids, KeepPerApp: a.c.SandboxKeep,
 		KeepFor: time.Duration(a.c.SandboxHours) * time.Hour, KeepBytes: a.c.SandboxMB << 20,
 	}, agent.Parts{
-		Runtime: agentRuntime{a.runtime}, Images: a.images, Sandboxes: a.sandboxes, Fetcher: a.fetcher, Volumes: a.mover, Journal: a.checkpoint, Names: names, Tables: a.tables,
+		Runtime: agentRuntime{a.runtime}, Images: a.images, Sandboxes: a.sandboxes, Fetcher: a.fetcher, Volumes: a.mover, Journal: a.checkpoint.Journal, Names: names, Tables: a.tables,
 		Outside:       a.fetcher.Outside(a.runtime.Inside),
 		Isolated:      &image.Isolated{Store: a.images, Closed: a.fetcher.Outside(a.runtime.Inside).Closed, Open: a.runtime.Network().OpenToTeams},
 		Prober:        prober,
 		ServeExecutor: a.serveExecutor, Look: watch.Look, Rank: watch.Rank,
-		Master: a.nextMaster, Dial: a.dial, Probe: link.Probe, Usage: nodeUse(a.c.DataDir), TaskUse: tasksUse(meter), Weigh: weigher{a.runtime, a.sandboxes}.weigh, Now: a.runtime.Now, Log: a.log,
-	}, a.records)
+		Master: a.masters.Next, Dial: a.masters.Dial, Probe: link.Probe, Usage: nodeUse(a.c.DataDir), TaskUse: tasksUse(meter), Weigh: a.weigh, Now: a.runtime.Now, Log: a.log,
+	}, a.checkpoint.Records)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", a.files.checkpoint(), err)
+		return nil, fmt.Errorf("%s: %w", a.files.CheckpointDir(), err)
 	}
-	a.records = nil
+	a.checkpoint.Records = nil
 	sessions := console.New(console.Config{Runtime: a.runtime, Logs: a.sandboxes, Log: a.log})
-	table, err := api.NewTable(a.moverRoutes(), a.rebootRoutes(api.IsOwn), a.keyRoutes(), legacy.AgentRoutes(a.runtime, a.log), mesosapi.AgentRoutes(mesosapi.AgentConfig{Node: a.node.ID, Console: sessions, Usage: taskUsage{meter, a.sandboxes}.all, Log: a.log}), v1.AgentRoutes(v1.AgentConfig{
-		Node: a.node.ID, Cluster: a.files.cluster, Logs: a.sandboxes, Files: a.sandboxes, Own: a.ownLog(), Images: a.images,
+	table, err := api.NewTable(a.moverRoutes(), a.rebootRoutes(api.IsOwn), a.masters.KeyRoutes(a.listener), legacy.AgentRoutes(a.runtime, a.log), mesosapi.AgentRoutes(mesosapi.AgentConfig{Node: a.node.ID, Console: sessions, Usage: taskUsage{meter, a.sandboxes}.all, Log: a.log}), v1.AgentRoutes(v1.AgentConfig{
+		Node: a.node.ID, Cluster: a.files.Cluster, Logs: a.sandboxes, Files: a.sandboxes, Own: a.ownLog(), Images: a.images,
 		Usage: taskUsage{meter, a.sandboxes}, Console: sessions, Figures: prober, Log: a.log,
 	}))
 	if err != nil {
 		return nil, err
 	}
 	h := api.New(api.Config{Table: table, Auth: api.Trusted(auth.System()), Log: a.log, Limits: api.Limits{StreamsPerUser: 1024}})
-	accept := func(ctx context.Context) (net.Conn, error) { return a.listener.Accept(ctx, link.ProtoAPI) }
 	more, err := a.forwarding()
 	if err != nil {
 		return nil, err
@@ -282,7 +265,7 @@ func (a *localAgent) parts() ([]part, error) {
 		more = append(more, part{"names", a.names.Run})
 	}
 	if a.c.SpotNotices != "" {
-		more = append(more, part{"notices of the cloud", a.watchNotices})
+		more = append(more, part{"notices of the cloud", a.masters.WatchNotices})
 	}
 	if a.master == nil {
 		more = append(more, part{"memory", a.unmapStartPages})
@@ -291,53 +274,19 @@ func (a *localAgent) parts() ([]part, error) {
 		{"agent port", a.listener.Run},
 		{"moves of volumes", a.serveVolumes},
 		{"API of the agent", func(ctx context.Context) error {
-			return api.Serve(ctx, api.PeerListener(ctx, accept, a.listener.Addr()), h, true, a.log)
+			return api.Serve(ctx, peerListener(ctx, a.listener, link.ProtoAPI), h, true, a.log)
 		}},
-		{"agent certificate", func(ctx context.Context) error { return a.files.renewer.Run(ctx, a.renew) }},
+		{"agent certificate", func(ctx context.Context) error { return a.files.Renewer.Run(ctx, a.masters.Renew) }},
 		{"masters", a.trackMasters},
-		{"leader by gossip", a.followLeader},
+		{"leader by gossip", func(ctx context.Context) error { return a.masters.FollowLeader(ctx, a.core.HintLeader) }},
 		{"images", a.images.Run},
-		{"capacity", a.watchCapacity},
+		{"capacity", func(ctx context.Context) error {
+			return facts.WatchCapacity(ctx, a.c, a.node.Total, a.core.CapacityChanged, a.log)
+		}},
 		{"usage of tasks", meter.Run},
 		{"networks of tasks", a.runtime.RunNetwork},
 		{"agent", a.run},
 	}, more...), nil
-}
-
-// capacityInterval is how often the agent checks whether the machine's
-// resources have changed.
-const capacityInterval = 10 * time.Second
-
-// watchCapacity tells the agent when the machine's capacity has changed.
-// Running tasks are not affected.
-func (a *localAgent) watchCapacity(ctx context.Context) error {
-	had := a.node.Total
-	size, err := facts.DiskMiB(a.c)
-	if err != nil {
-		return err
-	}
-	look := time.NewTicker(capacityInterval)
-	defer look.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-look.C:
-			look.Reset(coarse.Round(capacityInterval))
-		}
-		now, next, err := facts.CurrentCapacity(a.c, had, size)
-		if err != nil {
-			a.log.Warn("cannot read the machine's capacity", "err", err)
-			continue
-		}
-		size = next
-		if now.Equal(had) {
-			continue
-		}
-		a.log.Info("the machine's capacity has changed", "before", had.String(), "now", now.String())
-		had = now
-		a.core.CapacityChanged(now)
-	}
 }
 
 // run runs the agent. Next to a master it first waits until the cluster exists,

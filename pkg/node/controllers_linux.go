@@ -10,7 +10,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/cluster/consensus"
 	"github.com/dcos-go/dcos/pkg/master/cluster/rekey"
-	"github.com/dcos-go/dcos/pkg/master/cluster/snapshots"
+	"github.com/dcos-go/dcos/pkg/master/cluster/snapshots/saver"
 	"github.com/dcos-go/dcos/pkg/master/control"
 	"github.com/dcos-go/dcos/pkg/master/monitoring/alert"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/rebalance"
@@ -23,8 +23,7 @@ import (
 // outside is what a master's controllers reach beyond the state.
 type outside struct {
 	*master
-	hung  string // the target of the snapshot that is still to end
-	saved chan snapshots.Outcome
+	saver.Saver
 }
 
 // Raft implements controllers.Outside.
@@ -35,16 +34,16 @@ func (m *outside) Standings() map[dcos.NodeID]table.Standing { return m.dispatch
 
 // runControllers runs the controllers whenever this master leads. Those that it adds to the common
 // list need keys, or servers of other people.
-func (m *master) runControllers(ctx context.Context, lead leadership) error {
+func (m *master) runControllers(ctx context.Context) error {
 	var alone sync.WaitGroup
 	defer alone.Wait()
 	alone.Go(func() { m.runtime.Run(ctx, m.alerts.WithoutLeader()) })
 	certificates := m.newIssuer()
-	return control.EachTerm(ctx, lead.Lead, func(term context.Context) {
-		out := &outside{master: m}
+	return control.EachTerm(ctx, m.member.Lead, func(term context.Context) {
+		out := &outside{master: m, Saver: saver.Saver{Member: m.member}}
 		m.runtime.Run(term, append(m.controllers.All(out),
 			m.alerts.Controller(), m.pools.Controller(), m.signOn.Controller(), certificates.Controller(),
-			rekey.Controller(out, rand.Reader), m.gossipKeyController(), m.rosterController())...)
+			rekey.Controller(m.keys, rand.Reader), m.keys.GossipController(), m.member.Controller())...)
 	})
 }
 
@@ -52,7 +51,7 @@ func clock() dcos.Time { return dcos.TimeOf(time.Now()) }
 
 // used passes on what an agent reports.
 func (m *master) used(e dispatch.Used) {
-	m.trend.used(e)
+	m.trend.Used(e)
 	m.controllers.Used(m.raft.View(), clock(), e)
 }
 
@@ -71,9 +70,9 @@ func (m *master) heat() map[dcos.NodeID]rebalance.Use { return m.controllers.Reb
 // newAlerts returns what tells receivers about problems. The API gives it their source.
 func (m *master) newAlerts() *alert.Sender {
 	return alert.New(alert.Config{
-		Feed: m.raft, Self: m.files.id, Alive: m.alive, Refuse: m.ownPorts,
-		Leader: func() dcos.MasterID { l, _ := m.raft.Leadership(); return l.Leader },
-		Open:   func(sealed []byte) ([]byte, error) { return m.files.secrets().Open(auth.ForAlerts, sealed) },
+		Feed: m.raft, Self: m.files.ID, Alive: m.member.Alive, Refuse: m.ownPorts,
+		Leader: m.member.Leader,
+		Open:   func(sealed []byte) ([]byte, error) { return m.files.Keys().Open(auth.ForAlerts, sealed) },
 	})
 }
 
@@ -82,8 +81,8 @@ func (m *master) newIssuer() *issuer.Issuer {
 	return issuer.New(issuer.Config{
 		Proposer: m.raft, Feed: m.raft, Standings: m.dispatch.Standings, Refuse: m.ownPorts, Log: m.log,
 		Seal: func(key []byte) ([]byte, error) {
-			return m.files.secrets().Seal(auth.ForCertificates, key, rand.Reader)
+			return m.files.Keys().Seal(auth.ForCertificates, key, rand.Reader)
 		},
-		Open: func(sealed []byte) ([]byte, error) { return m.files.secrets().Open(auth.ForCertificates, sealed) },
+		Open: func(sealed []byte) ([]byte, error) { return m.files.Keys().Open(auth.ForCertificates, sealed) },
 	})
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/config"
+	"github.com/dcos-go/dcos/pkg/machine/datadir"
 )
 
 // labProgram is a provider whose one machine is a file beside it.
@@ -41,14 +42,14 @@ func rentAndEnd(ctx context.Context, t *testing.T) (machine, noted string) {
 		if err == nil {
 			_, err = api.AddPools(ctx, client.PoolText{Text: "{name: lab, min: 1, max: 1, types: [m5.large], command: {program: lab}}"})
 		}
-		for tick := time.Tick(10 * time.Millisecond); err == nil && !strings.Contains(Rented(c.DataDir), "box-1"); <-tick {
+		for tick := time.Tick(10 * time.Millisecond); err == nil && !strings.Contains(datadir.Rented(c.DataDir), "box-1"); <-tick {
 			err = ctx.Err()
 		}
 		if err != nil {
-			t.Errorf("rent a machine: %v; noted: %q", err, Rented(c.DataDir))
+			t.Errorf("rent a machine: %v; noted: %q", err, datadir.Rented(c.DataDir))
 		}
 	}
-	p := &process{c: c, log: slog.New(slog.DiscardHandler), notify: newNotifier(), dev: true, ready: rent}
+	p := &process{c: c, log: slog.New(slog.DiscardHandler), dev: true, ready: rent}
 	if err := p.run(ctx, true, false); err != nil {
 		t.Fatal(err)
 	}
@@ -56,7 +57,7 @@ func rentAndEnd(ctx context.Context, t *testing.T) (machine, noted string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return string(text), Rented(c.DataDir)
+	return string(text), datadir.Rented(c.DataDir)
 }
 
 func TestATemporaryDevClusterReturnsItsMachines(t *testing.T) {

@@ -305,6 +305,7 @@ func runGossip(t *testing.T, m *master) {
 		t.Fatal(err)
 	}
 	ended := make(chan error)
+	m.member.Gossip = m.gossip
 	go func() { ended <- m.gossip.Run(t.Context()) }()
 	t.Cleanup(func() {
 		if err := <-ended; err != nil {
@@ -318,7 +319,7 @@ func runGossip(t *testing.T, m *master) {
 func clusterBeforeAnUpgrade(t *testing.T, m *master) *apitest.Cluster {
 	t.Helper()
 	admin := apitest.User("admin", "correct horse", auth.System().Grants)
-	c := apitest.NewAt(state.Level-1, m.row())
+	c := apitest.NewAt(state.Level-1, m.member.Row())
 	n := apitest.Node("n1")
 	n.Named = facts.NamedPorts(m.c)
 	n.Total.Ports = n.Total.Ports.Union(n.Named)

@@ -23,8 +23,8 @@ func (a *localAgent) edgeParts(c *subscriber.Config) []part {
 		Dir: edgeDir(a.c.DataDir), Node: a.node.ID, Shelter: a.runtime.Shelter, Floating: holder, Listens: a.runtime.OpenEdge, Log: a.log,
 		Waiting: func() { a.tables.Report() },
 	})
-	a.reboots.finish = e.Finish
-	a.reboots.handOver = func(ctx context.Context) func() {
+	a.shutdown.Finish = e.Finish
+	a.shutdown.HandOver = func(ctx context.Context) func() {
 		e.Leave(ctx, func() { holder.Abstain(true) })
 		return func() { holder.Abstain(false); e.Stay(ctx) }
 	}

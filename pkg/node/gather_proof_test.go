@@ -35,10 +35,10 @@ func TestMastersWithTheSameFileFoundOneClusterAndTakeInNewMachines(t *testing.T)
 	if s, err := g.api.Cluster(t.Context()); err != nil || s.ID != secret.Cluster() {
 		t.Errorf("cluster %+v, %v", s, err)
 	}
-	if _, err := g.api.Login(t.Context(), adminName, secret.AdminPassword()); err != nil {
+	if _, err := g.api.Login(t.Context(), dcos.FirstAdmin, secret.AdminPassword()); err != nil {
 		t.Errorf("log in with the password that follows from the secret: %v", err)
 	}
-	for number, gone := range map[int]*member{3: third, 1: g.first} { // 1 has founded the cluster
+	for number, gone := range map[int]*masterRun{3: third, 1: g.first} { // 1 has founded the cluster
 		gone.stop()
 		if err := <-gone.err; err != nil {
 			t.Error(err)

@@ -5,20 +5,17 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net"
-	"net/http"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/machine/datadir"
 	"github.com/dcos-go/dcos/pkg/machine/facts"
+	"github.com/dcos-go/dcos/pkg/peer/join"
 	"github.com/dcos-go/dcos/pkg/peer/link"
-	"github.com/dcos-go/dcos/pkg/sleep"
-	"github.com/dcos-go/dcos/pkg/state"
 )
 
 // How long a machine that is being uninstalled asks the masters. A master must
@@ -54,11 +51,11 @@ func (u Uninstalling) Loss() []string {
 	if len(records) > 0 {
 		out = append(out, fmt.Sprintf("The data in these volumes is lost for good: %s.", strings.Join(records, ", ")))
 	}
-	last := len(readLines(filepath.Join(u.DataDir, mastersName))) == 0
+	last := len(datadir.Masters(u.DataDir)) == 0
 	if _, err := auth.LoadClusterKeys(filepath.Join(u.DataDir, "master")); err == nil && last {
 		out = append(out, "This is the last master: the cluster ends, with all its apps and users. Only a backup (docs/ops/restore.md) brings it back.")
 	}
-	if machines := Rented(u.DataDir); machines != "" && (last || u.Force) {
+	if machines := datadir.Rented(u.DataDir); machines != "" && (last || u.Force) {
 		out = append(out, "Once the cluster has ended, these rented machines run on and cost money:\n"+machines+
 			"Return them first with `dcos pool remove`, or end them at their provider.")
 	}
@@ -108,8 +105,6 @@ func (u Uninstalling) Gone(ctx context.Context) string {
 	return "the cluster has removed node " + creds.Self.ID
 }
 
-// leave asks the other masters in turn until one has removed this machine. It
-// returns true if there are no other masters.
 func (u Uninstalling) leave(ctx context.Context, creds *link.Credentials, wait time.Duration) (alone bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
@@ -117,75 +112,5 @@ func (u Uninstalling) leave(ctx context.Context, creds *link.Credentials, wait t
 	if err != nil {
 		return false, err
 	}
-	for {
-		// Read the file each time, since others may be leaving too.
-		peers := readLines(filepath.Join(u.DataDir, mastersName))
-		if len(peers) == 0 {
-			return true, nil
-		}
-		for _, addr := range peers {
-			lerr := auth.Leave(ctx, addr, creds, host)
-			if lerr == nil || errors.Is(lerr, dcos.ErrDenied) { // denied: it is no longer a member
-				return false, nil
-			}
-			if ctx.Err() == nil || err == nil {
-				err = lerr
-			}
-			if errors.Is(lerr, dcos.ErrConflict) && creds.Self.Role == dcos.RoleAgent { // an operator has to decide
-				return false, lerr
-			}
-		}
-		if !sleep.For(ctx, joinPause) {
-			return false, err
-		}
-	}
-}
-
-// leave removes a machine that is being uninstalled from the cluster.
-func (m *master) leave(ctx context.Context, id dcos.Identity, req auth.JoinRequest) error {
-	if at := addressOf(m.raft.View(), id); at != "" && !slices.Contains(req.Hosts, at) {
-		return fmt.Errorf("%w: %s %s is at %s: the machine at %.100q is a copy of it", dcos.ErrConflict, id.Role, id.ID, at, req.Hosts)
-	}
-	if _, ok := id.Master(); ok {
-		if m.Leads() {
-			return m.removeMaster(ctx, id.ID, true)
-		}
-		return m.callLeader(ctx, http.MethodDelete, "/dcos/v1/masters/"+id.ID+"?leave=true", nil)
-	}
-	if !m.Leads() {
-		l, _ := m.raft.Leadership()
-		return dcos.NotLeader{Leader: l.Leader}
-	}
-	n, _ := id.Node()
-	v := m.raft.View()
-	row, ok := v.Node(n)
-	if !ok {
-		return nil
-	}
-	const why = "dcos was uninstalled there"
-	var forget state.Command = state.RetireNode{Node: n, Why: why, Gone: true}
-	if v.CheckLevel(forget) != nil {
-		forget = state.RemoveNode{Node: n} // older masters do not know RetireNode
-	}
-	// Uninstalling has stopped the agent and its tasks.
-	return m.propose(ctx, state.SetNodeState{Node: n, Boot: row.Boot, State: dcos.NodeLost, Why: why}, forget)
-}
-
-// addressOf returns the last address that a machine announced.
-func addressOf(v state.View, id dcos.Identity) string {
-	addr := ""
-	if number, ok := id.Master(); ok {
-		if row, ok := v.Master(number); ok {
-			addr = row.Peer
-		}
-	} else if node, ok := id.Node(); ok {
-		if row, ok := v.Node(node); ok {
-			addr = row.Addr
-		}
-	}
-	host, _, err := net.SplitHostPort(addr)
-	if err != nil {
-		return ""
-	}
-	return host
+	return join.Leave(ctx, u.DataDir, host, creds)
 }

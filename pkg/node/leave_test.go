@@ -20,7 +20,10 @@ import (
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/config"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/machine/datadir"
 	"github.com/dcos-go/dcos/pkg/master/cluster/consensus"
+	"github.com/dcos-go/dcos/pkg/master/cluster/masterdir"
+	"github.com/dcos-go/dcos/pkg/peer/link"
 )
 
 // group is a group of masters in this process, each with its own loopback
@@ -30,11 +33,11 @@ type group struct {
 	ports config.Config
 	api   *client.Client
 	token string
-	first *member
+	first *masterRun
 }
 
-// member is one run of a master.
-type member struct {
+// masterRun is one run of a master.
+type masterRun struct {
 	dir  string
 	host string
 	stop context.CancelFunc
@@ -78,11 +81,11 @@ func (g *group) config(number int, dir string) config.Config {
 	return c
 }
 
-func (g *group) start(number int) *member { return g.startIn(g.config(number, "")) }
+func (g *group) start(number int) *masterRun { return g.startIn(g.config(number, "")) }
 
-func (g *group) startIn(c config.Config) *member {
+func (g *group) startIn(c config.Config) *masterRun {
 	ctx, cancel := context.WithCancel(context.Background())
-	m := &member{dir: c.DataDir, host: c.Advertise, stop: cancel, err: make(chan error, 1)}
+	m := &masterRun{dir: c.DataDir, host: c.Advertise, stop: cancel, err: make(chan error, 1)}
 	ended := make(chan struct{})
 	go func() { m.err <- Master(ctx, c, slog.New(slog.DiscardHandler)); close(ended) }()
 	g.t.Cleanup(func() { cancel(); <-ended })
@@ -90,7 +93,7 @@ func (g *group) startIn(c config.Config) *member {
 }
 
 func (g *group) peer(number int) string {
-	return hostPort(fmt.Sprintf("127.0.71.%d", number), g.ports.PeerPort)
+	return link.HostPort(fmt.Sprintf("127.0.71.%d", number), g.ports.PeerPort)
 }
 
 // eventually waits until look succeeds.
@@ -113,7 +116,7 @@ func (g *group) eventually(what string, look func() error) {
 
 // login creates the client and a join token for masters, with the first
 // master's admin account.
-func (g *group) login(first *member) {
+func (g *group) login(first *masterRun) {
 	g.t.Helper()
 	g.eventually("log in", func() error {
 		account, err := os.ReadFile(filepath.Join(first.dir, "admin"))
@@ -125,7 +128,7 @@ func (g *group) login(first *member) {
 			return err
 		}
 		api, err := client.New(client.Config{
-			URL: "https://" + hostPort("127.0.71.1", g.ports.APIPort),
+			URL: "https://" + link.HostPort("127.0.71.1", g.ports.APIPort),
 			CA:  pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: secrets.CA.Cert().Raw}),
 		})
 		if err != nil {
@@ -162,10 +165,10 @@ func (g *group) vote(want int) {
 }
 
 // joined waits until a master is listed with the id of this run.
-func (g *group) joined(m *member) {
+func (g *group) joined(m *masterRun) {
 	g.t.Helper()
 	g.eventually("it is listed", func() error {
-		id := readLines(filepath.Join(m.dir, "master", "id"))
+		id := datadir.Words(filepath.Join(m.dir, "master", "id"))
 		s, err := g.api.Cluster(g.t.Context())
 		if err == nil && !slices.ContainsFunc(s.Masters, func(have client.MasterStatus) bool { return len(id) > 0 && have.ID == id[0] }) {
 			err = fmt.Errorf("masters are %+v", s.Masters)
@@ -191,8 +194,8 @@ func TestAMasterThatIsUninstalledOrInstalledAnewLeavesNoVoteBehind(t *testing.T)
 		g.vote(3)
 	}
 	// Each of them is the leader when it leaves.
-	for i, m := range []*member{second, third} {
-		id := readLines(filepath.Join(m.dir, "master", "id"))[0]
+	for i, m := range []*masterRun{second, third} {
+		id := datadir.Words(filepath.Join(m.dir, "master", "id"))[0]
 		g.eventually("it leads", func() error { return g.api.ChangeMaster(t.Context(), id, "lead") })
 		msg, err := Uninstalling{DataDir: m.dir, Advertise: m.host}.Leave(t.Context())
 		if err != nil || !strings.Contains(msg, "go on without this one") {
@@ -205,7 +208,7 @@ func TestAMasterThatIsUninstalledOrInstalledAnewLeavesNoVoteBehind(t *testing.T)
 	}
 	// The repair that a removed master advises makes it a member again.
 	c := g.config(3, third.dir)
-	s, err := OpenStopped(c, slog.New(slog.DiscardHandler))
+	s, err := masterdir.OpenStopped(c, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -223,7 +226,7 @@ func TestAMasterThatIsUninstalledOrInstalledAnewLeavesNoVoteBehind(t *testing.T)
 		g.vote(1)
 	}
 	g.eventually("the last master records that it is alone", func() error {
-		if others := readLines(filepath.Join(first.dir, mastersName)); len(others) > 0 {
+		if others := datadir.Masters(first.dir); len(others) > 0 {
 			return fmt.Errorf("it knows %v", others)
 		}
 		return nil

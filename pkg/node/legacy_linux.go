@@ -71,8 +71,7 @@ func (m *master) withLegacy(public http.Handler) (http.Handler, []part, error) {
 		api.WriteProblem(w, r, fmt.Errorf("%w: this agent has the key mesos set, and master %s has not: set it on all masters", dcos.ErrUnavailable, m.hostname))
 	}
 	parts := []part{{"requests that agents relay", func(ctx context.Context) error {
-		accept := func(ctx context.Context) (net.Conn, error) { return m.listener.Accept(ctx, link.ProtoRelay) }
-		return api.Serve(ctx, api.PeerListener(ctx, accept, m.listener.Addr()), http.HandlerFunc(relayed), false, m.log)
+		return api.Serve(ctx, peerListener(ctx, m.listener, link.ProtoRelay), http.HandlerFunc(relayed), false, m.log)
 	}}}
 	switch {
 	case m.plain.mesos != nil:
@@ -98,23 +97,12 @@ func (m *master) wayIn() (port int, apps []string) {
 	return m.c.PlainPorts(true, false)["mesos_port"], apps
 }
 
-// relayTries is how many masters are tried for one request.
-const relayTries = 4
-
 // relay returns the part that serves the port of Mesos' agent, if it is open.
 func (a *localAgent) relay() ([]part, error) {
 	if a.plain.agent == nil {
 		return nil, nil
 	}
-	masters := api.NewPeer(func(ctx context.Context) (conn net.Conn, err error) {
-		for range relayTries {
-			conn, err = link.Dial(ctx, a.nextMaster(), link.ProtoRelay, a.linkConfig(a.files.renewer.Credentials), link.Expect{Role: dcos.RoleMaster})
-			if err == nil {
-				return conn, nil
-			}
-		}
-		return nil, err
-	})
+	masters := api.NewPeer(a.masters.DialRelay)
 	h, err := legacy.Relay(masters.Pass, a.log)
 	if err != nil {
 		return nil, err

@@ -3,14 +3,11 @@ package node
 import (
 	"context"
 	"crypto/tls"
-	"errors"
 	"fmt"
 	"net"
 	"net/http"
 	"net/netip"
 	"path/filepath"
-	"sync"
-	"time"
 
 	"github.com/dcos-go/dcos/packages"
 	"github.com/dcos-go/dcos/pkg/api"
@@ -19,26 +16,33 @@ import (
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/catalog"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/machine/gcpace"
 	"github.com/dcos-go/dcos/pkg/master/access/signon"
+	"github.com/dcos-go/dcos/pkg/master/capacity/boot"
 	"github.com/dcos-go/dcos/pkg/master/capacity/pool"
 	"github.com/dcos-go/dcos/pkg/master/cluster/consensus"
+	"github.com/dcos-go/dcos/pkg/master/cluster/keyring"
+	"github.com/dcos-go/dcos/pkg/master/cluster/masterdir"
+	"github.com/dcos-go/dcos/pkg/master/cluster/member"
 	"github.com/dcos-go/dcos/pkg/master/control"
 	"github.com/dcos-go/dcos/pkg/master/controllers"
 	"github.com/dcos-go/dcos/pkg/master/frameworks/framework"
 	"github.com/dcos-go/dcos/pkg/master/monitoring/alert"
 	"github.com/dcos-go/dcos/pkg/master/monitoring/history"
 	"github.com/dcos-go/dcos/pkg/master/monitoring/meter"
+	"github.com/dcos-go/dcos/pkg/master/monitoring/trend"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/scheduler"
 	"github.com/dcos-go/dcos/pkg/master/workloads/dispatch"
 	"github.com/dcos-go/dcos/pkg/master/workloads/repository"
 	"github.com/dcos-go/dcos/pkg/outbound"
+	"github.com/dcos-go/dcos/pkg/peer/join"
 	"github.com/dcos-go/dcos/pkg/peer/link"
 )
 
 // master is the master that runs in this process.
 type master struct {
 	*process
-	files *masterFiles
+	files *masterdir.Files
 	peer  string // host:port of the mTLS port, as others reach it
 	api   string // host:port of the API
 
@@ -46,14 +50,17 @@ type master struct {
 	apiPort     net.Listener
 	links       *consensus.Links
 	raft        *consensus.Raft
+	member      *member.Member
+	keys        *keyring.Keyring
+	machines    boot.Machines
 	listener    *link.Listener
 	gate        *auth.Gate
 	dispatch    *dispatch.Dispatcher
 	sched       *scheduler.Scheduler
 	frameworks  *framework.Server
 	history     *history.History // nil if no history is kept
-	trend       *useHistory
-	sizes       *sizes
+	trend       *trend.Use
+	sizes       *trend.Sizes
 	meter       meter.Meter
 	controllers *controllers.Set
 	runtime     *control.Runtime
@@ -64,24 +71,23 @@ type master struct {
 	packages    *repository.Repositories
 	gateway     *gateway.Gateway
 	appProxy    *appproxy.Proxy
-
-	memberLock ctxLock // held while this leader changes the group of masters
-	rowLock    ctxLock // held while this leader writes the masters' rows
-
-	mu    sync.Mutex
-	peers map[string]*api.Peer // guarded by mu; by identity of the agent or master
 }
 
 // newMaster binds the ports, opens the files and the log. The ports are bound
 // before the master joins a cluster, because the others are told them.
 func newMaster(ctx context.Context, p *process) (_ *master, err error) {
-	m := &master{process: p, peers: map[string]*api.Peer{}, memberLock: make(ctxLock, 1), rowLock: make(ctxLock, 1)}
+	m := &master{process: p}
 	defer func() {
 		if err != nil {
 			m.close()
 		}
 	}()
-	if err := p.gather(ctx); err != nil {
+	founds, err := join.Gather(ctx, p.c, p.advertise, p.listen, p.log)
+	if founds {
+		p.c.Join, p.c.Bootstrap = nil, true
+		err = p.checkData(true)
+	}
+	if err != nil {
 		return nil, err
 	}
 	if m.peerPort, err = p.listen(ctx, p.c.PeerPort); err != nil {
@@ -91,34 +97,40 @@ func newMaster(ctx context.Context, p *process) (_ *master, err error) {
 		return nil, fmt.Errorf("API port: %w", err)
 	}
 	p.c.PeerPort, p.c.APIPort = portOf(m.peerPort), portOf(m.apiPort)
-	m.peer, m.api = hostPort(p.advertise, p.c.PeerPort), hostPort(p.advertise, p.c.APIPort)
-	if m.files, err = openMaster(ctx, p.c, p.dev, p.advertise, p.log); err != nil {
+	m.peer, m.api = link.HostPort(p.advertise, p.c.PeerPort), link.HostPort(p.advertise, p.c.APIPort)
+	if m.files, err = masterdir.Open(ctx, p.c, p.dev, p.advertise, p.log); err != nil {
 		return nil, err
 	}
-	m.links = &consensus.Links{Dial: m.dialRaft, Log: p.log}
+	m.member = &member.Member{Config: p.c, Dev: p.dev, Files: m.files, Hostname: p.hostname, PeerAddr: m.peer, APIAddr: m.api, Log: p.log}
+	m.keys, m.machines = &keyring.Keyring{Member: m.member, Advertise: p.advertise}, boot.Machines{Member: m.member}
+	m.links = &consensus.Links{Log: p.log, Dial: func(ctx context.Context, to dcos.MasterID) (net.Conn, error) {
+		return m.member.DialMaster(ctx, to, link.ProtoRaft)
+	}}
 	m.openHistory()
 	m.raft, err = consensus.New(consensus.Options{
 		Applied: m.applied(), Committed: m.meter.Committed,
-		Identity: m.files.raft(), Log: m.files.log, Snapshots: m.files.snaps, Transport: m.links, Logger: p.log,
+		Identity: m.files.Identity(), Log: m.files.Log, Snapshots: m.files.Snapshots, Transport: m.links, Logger: p.log,
 		Reserve: uint64(p.c.DiskReserveMB) << 20, Core: consensus.Config{Prove: true},
 	})
 	if err != nil {
-		return nil, fmt.Errorf("open the replicated log in %s: %w", m.files.dir, err)
+		return nil, fmt.Errorf("open the replicated log in %s: %w", m.files.Dir, err)
 	}
+	m.member.Raft = m.raft
 	m.compareHistory()
 	m.controllers = controllers.New()
-	m.runtime = &control.Runtime{Proposer: m.raft, Feed: m.raft, Leads: m.Leads, Log: p.log}
-	links := p.linkConfig(m.files.renewer.Credentials)
-	links.Boot, links.ForNewcomers = true, m.forNewcomers()
+	m.runtime = &control.Runtime{Proposer: m.raft, Feed: m.raft, Leads: m.member.Leads, Log: p.log}
+	links := m.member.Link()
+	links.Boot, links.ForNewcomers = true, m.keys.ForNewcomers()
 	m.listener = link.NewListener(m.peerPort, links)
-	m.gate = auth.NewGate(m.loginKeys, nil)
+	m.keys.Listener = m.listener
+	m.gate = auth.NewGate(func() *auth.ClusterKeys { return m.files.LoginKeys(m.raft.View()) }, nil)
 	bundled, err := catalog.Load(packages.Source, packages.Files())
 	if err != nil {
 		return nil, fmt.Errorf("read the bundled catalog: %w", err)
 	}
 	m.packages = repository.New(repository.Config{
-		Bundled: bundled, Dir: filepath.Join(m.files.dir, "repositories"), Refuse: m.ownPorts, Log: p.log,
-		Open: func(sealed []byte) ([]byte, error) { return m.files.secrets().Open(auth.ForRepositories, sealed) },
+		Bundled: bundled, Dir: filepath.Join(m.files.Dir, "repositories"), Refuse: m.ownPorts, Log: p.log,
+		Open: func(sealed []byte) ([]byte, error) { return m.files.Keys().Open(auth.ForRepositories, sealed) },
 	})
 	return m, nil
 }
@@ -139,10 +151,8 @@ func (m *master) close() {
 			_ = l.Close() // already closed if the parts ran
 		}
 	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for _, p := range m.peers {
-		p.Close()
+	if m.member != nil {
+		m.member.HangUp()
 	}
 	if m.gateway != nil {
 		m.gateway.Close()
@@ -154,34 +164,37 @@ func (m *master) close() {
 
 // parts returns the master's parts in the order in which they start.
 func (m *master) parts() ([]part, error) {
-	lead := leadership{m.raft, m.files.id}
-	m.trend = newUseHistory(m)
-	m.sizes = &sizes{m.controllers.Sizes, m}
-	m.sched = scheduler.NewScheduler(m.raft, m.raft, lead, m.log)
+	m.member.Gossip = m.gossip
+	m.member.Heard = func(id dcos.NodeID) bool { _, ok := m.dispatch.Usage(id); return ok }
+	if m.agent != nil {
+		m.member.Agent, m.keys.SaveGossip = m.agent.files.ID, m.agent.files.SaveGossip
+	}
+	m.trend, m.sizes = trend.NewUse(m.member), trend.NewSizes(m.member, m.controllers.Sizes)
+	m.sched = scheduler.NewScheduler(m.raft, m.raft, m.member, m.log)
 	m.sched.Turned = m.meter.Turned
-	m.frameworks = m.newFrameworks(lead)
+	m.frameworks = m.newFrameworks()
 	m.sched.OnDemand(m.frameworks.Want)
 	m.dispatch = m.newDispatcher()
 	m.pools = m.newPools()
 	m.alerts = m.newAlerts()
-	m.gateway = gateway.New(gateway.Config{Feed: m.raft, Dial: m.dialAgent, Log: m.log})
-	m.signOn = signon.New(signon.Config{Proposer: m.raft, Feed: m.raft, Keys: m.files.secrets, Dial: outbound.Dialer(m.ownPorts).DialContext, Log: m.log})
+	m.gateway = gateway.New(gateway.Config{Feed: m.raft, Dial: m.member.DialAgent, Log: m.log})
+	m.signOn = signon.New(signon.Config{Proposer: m.raft, Feed: m.raft, Keys: m.files.Keys, Dial: outbound.Dialer(m.ownPorts).DialContext, Log: m.log})
 	users := api.Credentials{Bearers: m.gate, Feed: m.raft}
 	var err error
-	if m.appProxy, err = appproxy.New(appproxy.Config{Feed: m.raft, Auth: users, ClusterKeys: m.files.secrets, Limits: m.limits(), Log: m.log}); err != nil {
+	if m.appProxy, err = appproxy.New(appproxy.Config{Feed: m.raft, Auth: users, ClusterKeys: m.files.Keys, Limits: m.limits(), Log: m.log}); err != nil {
 		return nil, err
 	}
 	table, err := m.table(m.apiState())
 	if err != nil {
 		return nil, err
 	}
-	public := api.New(api.Config{Table: table, Auth: users, Leader: m, Log: m.log, Limits: m.limits(), Answered: m.meter.Answered})
+	public := api.New(api.Config{Table: table, Auth: users, Leader: m.member, Log: m.log, Limits: m.limits(), Answered: m.meter.Answered})
 	// Requests forwarded by other masters have limits of their own.
-	forwarded := api.New(api.Config{Table: table, Auth: peerAuth{users, m.isMember}, Leader: m, Log: m.log, Limits: m.limits(), Answered: m.meter.Answered})
+	forwarded := api.New(api.Config{Table: table, Auth: member.PeerAuth{Credentials: users}, Leader: m.member, Log: m.log, Limits: m.limits(), Answered: m.meter.Answered})
 	joins := auth.NewJoinServer(auth.JoinConfig{
-		Roster:      m.roster,
-		ClusterKeys: m.files.secrets,
-		Admit:       m.admit, Leave: m.leave, Claim: m.claim, Notice: m.notice, Log: m.log,
+		Roster:      m.member.Roster,
+		ClusterKeys: m.files.Keys,
+		Admit:       m.member.Admit, Leave: m.member.Leave, Claim: m.machines.Claim, Notice: m.machines.Notice, Log: m.log,
 	})
 	secure, plain, err := m.withLegacy(public)
 	if err != nil {
@@ -193,28 +206,30 @@ func (m *master) parts() ([]part, error) {
 	}
 	all := []part{
 		{"history", m.runHistory},
-		{"history of use", m.trend.run},
-		{"history of sizes", m.sizes.run},
-		{"raft", m.runRaft},
+		{"history of use", m.trend.Run},
+		{"history of sizes", m.sizes.Run},
+		{"raft", m.member.RunRaft},
 		{"peer port", m.listener.Run},
 		{"raft connections", m.serveRaft},
 		{"joins", func(ctx context.Context) error { return joins.Run(ctx, m.listener) }},
-		{"binary for pools", m.serveBoot},
-		{"certificate", func(ctx context.Context) error { return m.files.renewer.Run(ctx, m.renew) }},
-		{"leader", func(ctx context.Context) error { return m.announce(ctx, lead) }},
-		{"own row", m.reportRow},
-		{"own start", m.proveStart},
-		{"feature level and gossip keys", m.followCluster},
-		{"keys", m.followRotation},
+		{"binary for pools", func(ctx context.Context) error {
+			return m.machines.Serve(ctx, peerListener(ctx, m.listener, link.ProtoBoot))
+		}},
+		{"certificate", func(ctx context.Context) error { return m.files.Renewer.Run(ctx, m.keys.Renew) }},
+		{"leader", func(ctx context.Context) error { return m.member.Announce(ctx, &m.meter) }},
+		{"own row", m.member.ReportRow},
+		{"own start", m.member.ProveStart},
+		{"feature level and gossip keys", m.keys.FollowCluster},
+		{"keys", m.keys.FollowRotation},
 		{"scheduler", m.sched.Run},
 		{"dispatch", m.dispatch.Run},
 		{"requests through /service/", m.reportVisits},
-		{"controllers", func(ctx context.Context) error { return m.runControllers(ctx, lead) }},
+		{"controllers", m.runControllers},
 		{"package repositories", func(ctx context.Context) error { return m.packages.Run(ctx, m.raft) }},
 		{"sessions", m.serveAgents},
 		{"API for masters", func(ctx context.Context) error { return m.serveForwarded(ctx, forwarded) }},
 		{"API", front},
-		{"memory", tuneGC},
+		{"memory", gcpace.Run},
 	}
 	if m.agent == nil { // the agent has this part too
 		all = append(all, part{"masters", m.trackMasters})
@@ -223,102 +238,17 @@ func (m *master) parts() ([]part, error) {
 	return append(append(all, plain...), part{"frameworks", m.frameworks.Run}), nil
 }
 
-// roster returns what decides about joins. A cluster that is being created has no join
-// tokens yet, which must not look like a wrong one.
-func (m *master) roster(ctx context.Context) (auth.Roster, error) {
-	v, err := m.raft.Read(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if _, ok := v.Cluster(); !ok {
-		return nil, fmt.Errorf("%w: the cluster is being created", dcos.ErrUnavailable)
-	}
-	return v, m.files.follow(v) // or a machine could be set back by a step
-}
-
-// transferWait bounds how long a stopping leader waits for another one to take
-// over.
-const transferWait = 2 * time.Second
-
-// transferLeadership hands leadership to another master, so that nobody waits
-// for an election. An orderly stop begins with it, while the API still answers
-// and forwards requests to the new leader.
-func (m *master) transferLeadership() {
-	s := m.raft.Stats()
-	if s.Leader != m.files.id || len(s.Voters) < 2 {
-		return
-	}
-	from := time.Now()
-	ctx, cancel := context.WithTimeout(context.Background(), transferWait)
-	defer cancel()
-	if err := m.raft.Transfer(ctx, 0); err != nil {
-		m.log.Warn("cannot hand over leadership", "err", err)
-		return
-	}
-	m.log.Info("leadership handed over", "took", time.Since(from))
-}
-
-func (m *master) dialRaft(ctx context.Context, to dcos.MasterID) (net.Conn, error) {
-	return m.dialMaster(ctx, to, link.ProtoRaft)
-}
-
-func (m *master) dialMaster(ctx context.Context, to dcos.MasterID, proto string) (net.Conn, error) {
-	addr, ok := m.masterAddress(to)
-	if !ok {
-		return nil, fmt.Errorf("%w: the address of master %x is not known yet", dcos.ErrUnavailable, uint64(to))
-	}
-	dial := func(ctx context.Context, addr string) (net.Conn, error) {
-		return link.Dial(ctx, addr, proto, m.linkConfig(m.files.renewer.Credentials),
-			link.Expect{Role: dcos.RoleMaster, ID: dcos.MasterIdentity("", to).ID})
-	}
-	if moved, ok := m.gossipAddress(to); ok && moved != addr {
-		// The row of a master that has moved changes only after the leader has reached it.
-		try, cancel := context.WithTimeout(ctx, movedWait)
-		defer cancel()
-		if conn, err := dial(try, moved); err == nil {
-			return conn, nil
-		}
-	}
-	return dial(ctx, addr)
-}
-
-// movedWait bounds a connection attempt to the address that gossip has for a
-// master if its row has another one.
-const movedWait = time.Second
-
 // serveRaft passes connections from other masters to raft.
 func (m *master) serveRaft(ctx context.Context) error {
-	var open sync.WaitGroup
-	defer open.Wait()
-	for {
-		c, err := m.listener.Accept(ctx, link.ProtoRaft)
-		if err != nil {
-			return unlessDone(ctx, err)
-		}
+	return m.listener.Serve(ctx, link.ProtoRaft, func(c *link.Conn) {
 		from, ok := c.Peer.Master()
 		if !ok {
 			_ = c.Close() // cannot happen: link accepts only masters for this protocol
-			continue
+			return
 		}
-		open.Go(func() { // ends with the connection, which ends with ctx
-			stop := context.AfterFunc(ctx, func() { _ = c.Close() })
-			defer stop()
-			m.links.Serve(c, from)
-		})
-	}
-}
-
-// unlessDone returns err, or nil if ctx has ended.
-func unlessDone(ctx context.Context, err error) error {
-	if ctx.Err() != nil {
-		return nil
-	}
-	return err
-}
-
-// renew issues the master's own next certificate with the cluster's CA.
-func (m *master) renew(context.Context) (*link.Credentials, error) {
-	return m.files.issue(m.files.id, m.advertise)
+		defer context.AfterFunc(ctx, func() { _ = c.Close() })()
+		m.links.Serve(c, from)
+	})
 }
 
 // publicAPI returns the part that serves the API port: HTTPS, or plain HTTP in
@@ -326,11 +256,11 @@ func (m *master) renew(context.Context) (*link.Credentials, error) {
 func (m *master) publicAPI(h http.Handler) (func(ctx context.Context) error, error) {
 	var l net.Listener = api.LimitConns(m.apiPort, m.c.APIConns, m.c.APIConnsPerHost)
 	if !m.dev {
-		serving, err := m.servingCert()
+		certificate, err := m.keys.APICertificate()
 		if err != nil {
 			return nil, err
 		}
-		l = tls.NewListener(l, &tls.Config{MinVersion: tls.VersionTLS12, NextProtos: []string{"http/1.1"}, GetCertificate: m.orOwnCert(serving)})
+		l = tls.NewListener(l, &tls.Config{MinVersion: tls.VersionTLS12, NextProtos: []string{"http/1.1"}, GetCertificate: certificate})
 	}
 	return func(ctx context.Context) error { return api.Serve(ctx, l, h, false, m.log) }, nil
 }
@@ -340,124 +270,7 @@ func (m *master) limits() api.Limits {
 	return api.Limits{Requests: m.c.APIRequests, Streams: m.c.APIStreams, StreamsPerUser: m.c.APIStreamsPerUser, TeamOf: teamOf}
 }
 
-// servingCert returns the certificate of the API port.
-func (m *master) servingCert() (*auth.Serving, error) {
-	if m.c.TLSCert != "" {
-		return auth.ServeFiles(m.c.TLSCert, m.c.TLSKey, m.log)
-	}
-	return m.ownServing()
-}
-
 // serveForwarded serves requests that other masters forward to this one.
 func (m *master) serveForwarded(ctx context.Context, h http.Handler) error {
-	accept := func(ctx context.Context) (net.Conn, error) { return m.listener.Accept(ctx, link.ProtoAPI) }
-	return api.Serve(ctx, api.PeerListener(ctx, accept, m.listener.Addr()), h, true, m.log)
-}
-
-// peerAuth authenticates requests that come through another master: those it
-// forwards by the user's own token, and its own by its certificate.
-type peerAuth struct {
-	api.Credentials
-	// member reports whether a master is in the replicated state.
-	member func(dcos.MasterID) bool
-}
-
-// Authenticate implements api.Authenticator.
-func (f peerAuth) Authenticate(r *http.Request) (auth.Principal, error) {
-	if api.IsOwn(r) {
-		// The certificate of a removed master stays valid until it expires. All that
-		// such a master may do is ask to join again.
-		if c, ok := api.ConnOf(r.Context()).(*link.Conn); ok && r.URL.Path != memberRoute && r.URL.Path != startRoute {
-			if id, ok := c.Peer.Master(); !ok || !f.member(id) {
-				return auth.Principal{}, fmt.Errorf("%w: master %s is not a member of the cluster", dcos.ErrDenied, c.Peer.ID)
-			}
-		}
-		return auth.Principal{ID: "master", Kind: auth.KindNode, Grants: auth.System().Grants}, nil
-	}
-	return f.Credentials.Authenticate(r)
-}
-
-func (m *master) isMember(id dcos.MasterID) bool {
-	_, known := m.raft.View().Master(id)
-	return known
-}
-
-// Leads implements api.Leader.
-func (m *master) Leads() bool {
-	l, _ := m.raft.Leadership()
-	return l.Ready && l.Leader == m.files.id
-}
-
-func (m *master) masterPeer(id dcos.MasterID) *api.Peer {
-	return m.peerFor(dcos.MasterIdentity("", id).ID, func(ctx context.Context) (net.Conn, error) {
-		return m.dialMaster(ctx, id, link.ProtoAPI)
-	})
-}
-
-// maxPeers bounds the cached connections to other machines. When it is reached,
-// all are dropped.
-const maxPeers = 10_000
-
-func (m *master) peerFor(key string, dial api.Dialer) *api.Peer {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	p, ok := m.peers[key]
-	if !ok {
-		if len(m.peers) >= maxPeers {
-			for k, old := range m.peers {
-				old.Close()
-				delete(m.peers, k)
-			}
-		}
-		p = api.NewPeer(dial)
-		m.peers[key] = p
-	}
-	return p
-}
-
-// leadership tells the parts that only act on the leader when this master
-// leads.
-type leadership struct {
-	raft *consensus.Raft
-	self dcos.MasterID
-}
-
-// Lead implements scheduler.Leadership.
-func (l leadership) Lead(ctx context.Context) (context.Context, error) {
-	for {
-		now, changed := l.raft.Leadership()
-		if ctx.Err() != nil {
-			return nil, ctx.Err()
-		}
-		if now.Ready && now.Leader == l.self {
-			return l.term(ctx, now.Term), nil
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		}
-	}
-}
-
-// term returns a context that ends when this master no longer leads in that
-// term.
-func (l leadership) term(ctx context.Context, term dcos.Term) context.Context {
-	tctx, cancel := context.WithCancelCause(ctx)
-	go func() { // ends with the term or ctx
-		for {
-			now, changed := l.raft.Leadership()
-			if now.Term != term || !now.Ready || now.Leader != l.self {
-				cancel(errors.New("leadership was lost"))
-				return
-			}
-			select {
-			case <-changed:
-			case <-ctx.Done():
-				cancel(ctx.Err())
-				return
-			}
-		}
-	}()
-	return tctx
+	return api.Serve(ctx, peerListener(ctx, m.listener, link.ProtoAPI), h, true, m.log)
 }

@@ -1,12 +1,10 @@
 // Package node assembles the other packages into a running master, agent or
 // both, as the configuration says.
 //
-// It owns the order in which parts start and stop, the data directory, this
-// machine's identity, and the wiring between packages that know each other only
-// by interfaces. A data directory is used by one process at a time. Parts stop
-// in the reverse order of their start, and the first part that fails ends the
-// process with its error. Which machines belong to the cluster is for package
-// roster to say; the steps of a gossip key's rotation are still decided here.
+// It owns the order in which parts start and stop, and the wiring between packages that know each
+// other only by interfaces. A data directory is used by one process at a time. Parts stop in the
+// reverse order of their start, and the first part that fails ends the process with its error.
+// Decisions and protocols belong to the parts.
 package node
 
 import (
@@ -17,6 +15,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/journal"
+	"github.com/dcos-go/dcos/pkg/machine/systemd"
 	"github.com/dcos-go/dcos/pkg/master/cluster/consensus"
 )
 
@@ -97,15 +96,8 @@ func runParts(ctx context.Context, log *slog.Logger, parts []part) error {
 	return first
 }
 
-// permanent marks an error that the next start would run into again.
-type permanent struct{ error }
-
-// Unwrap returns the marked error.
-func (p permanent) Unwrap() error { return p.error }
-
 // NeedsOperator reports whether a process failed for a reason that only an
 // operator can fix, so that starting it again is pointless.
 func NeedsOperator(err error) bool {
-	var p permanent
-	return errors.As(err, &p) || errors.Is(err, consensus.ErrRemoved) || errors.Is(err, consensus.ErrRolledBack) || errors.Is(err, journal.ErrDamaged)
+	return systemd.IsPermanent(err) || errors.Is(err, consensus.ErrRemoved) || errors.Is(err, consensus.ErrRolledBack) || errors.Is(err, journal.ErrDamaged)
 }

@@ -5,17 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
 
 	"go.uber.org/goleak"
 
-	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/journal"
+	"github.com/dcos-go/dcos/pkg/machine/systemd"
 	"github.com/dcos-go/dcos/pkg/master/cluster/consensus"
 )
 
@@ -78,37 +76,6 @@ func TestTheFirstPartThatFailsEndsAllWithItsError(t *testing.T) {
 	}
 }
 
-func TestASecondStartIsRefusedWithThePid(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	release, err := lockDir(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, err = lockDir(dir)
-	if !errors.Is(err, dcos.ErrConflict) || !strings.Contains(err.Error(), "process "+strconv.Itoa(os.Getpid())) {
-		t.Errorf("second lock: %v, want a conflict with pid %d", err, os.Getpid())
-	}
-	release()
-	release, err = lockDir(dir)
-	if err != nil {
-		t.Fatalf("lock after release: %v", err)
-	}
-	release()
-}
-
-func TestIDsAreKept(t *testing.T) {
-	t.Parallel()
-	path := t.TempDir() + "/sub/id"
-	a, err := persistentID(path, "n-")
-	if err != nil || !strings.HasPrefix(a, "n-") || len(a) != 18 {
-		t.Fatalf("id %q, %v", a, err)
-	}
-	if b, err := persistentID(path, "n-"); err != nil || a != b {
-		t.Errorf("second time %q, %v, want %q", b, err, a)
-	}
-}
-
 func TestOnlyWhatAnotherStartWouldMeetAgainNeedsTheOperator(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct {
@@ -118,7 +85,7 @@ func TestOnlyWhatAnotherStartWouldMeetAgainNeedsTheOperator(t *testing.T) {
 		{consensus.ErrRemoved, true},
 		{fmt.Errorf("%w: start 3", consensus.ErrRolledBack), true},
 		{&journal.DamagedError{File: "raft/1.log", Reason: "zeros"}, true},
-		{permanent{errors.New("cut off")}, true},
+		{systemd.Permanent(errors.New("cut off")), true},
 		{errors.New("write: input/output error"), false},
 		{context.DeadlineExceeded, false},
 	} {

@@ -2,8 +2,6 @@ package node
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 
 	"github.com/dcos-go/dcos/pkg/cloud"
 	"github.com/dcos-go/dcos/pkg/cloud/aws"
@@ -11,6 +9,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/cloud/command"
 	"github.com/dcos-go/dcos/pkg/cloud/openstack"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/machine/datadir"
 	"github.com/dcos-go/dcos/pkg/master/access/secret"
 	"github.com/dcos-go/dcos/pkg/master/capacity/pool"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -23,27 +22,9 @@ func (m *master) newPools() *pool.Provisioner {
 		seen = m.noteRented
 	}
 	return pool.NewProvisioner(pool.Config{
-		Proposer: m.raft, Feed: m.raft, Open: m.openProvider, UserData: m.userData, Log: m.log, Seen: seen,
-		Secret: func(v state.View, id dcos.SecretID) ([]byte, error) { return secret.Stored(v, m.files.secrets(), id) },
+		Proposer: m.raft, Feed: m.raft, Open: m.openProvider, UserData: m.machines.UserData, Log: m.log, Seen: seen,
+		Secret: func(v state.View, id dcos.SecretID) ([]byte, error) { return secret.Stored(v, m.files.Keys(), id) },
 	})
-}
-
-// rentedFile names the rented machines in the data directory of a master.
-const rentedFile = "rented-machines"
-
-// Rented returns a line for each machine that was rented when a master last looked, even if it was killed.
-func Rented(dataDir string) string {
-	text, _ := os.ReadFile(filepath.Join(dataDir, rentedFile)) // most have none
-	return string(text)
-}
-
-// noteRented keeps the answer of Rented true.
-func (m *master) noteRented(v state.View) {
-	if text := pool.Unreturned(v); text != Rented(m.c.DataDir) {
-		if err := writeFile(filepath.Join(m.c.DataDir, rentedFile), []byte(text)); err != nil {
-			m.log.Warn("cannot note which machines are rented", "machines", text, "err", err)
-		}
-	}
 }
 
 // openProvider returns the provider of a pool.
@@ -60,3 +41,5 @@ func (m *master) openProvider(c cloud.Config) (cloud.Provider, error) {
 	}
 	return nil, fmt.Errorf("pool %s has no provider: give it one of aws, azure, openstack and command", c.Pool.Name)
 }
+
+func (m *master) noteRented(v state.View) { datadir.SaveRented(m.c.DataDir, pool.Unreturned(v), m.log) }

@@ -16,11 +16,16 @@ import (
 
 	"github.com/dcos-go/dcos/installer"
 	"github.com/dcos-go/dcos/pkg/agent/sandbox"
+	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/config"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/machine/coarse"
+	"github.com/dcos-go/dcos/pkg/machine/datadir"
 	"github.com/dcos-go/dcos/pkg/machine/facts"
+	"github.com/dcos-go/dcos/pkg/machine/shutdown"
+	"github.com/dcos-go/dcos/pkg/machine/systemd"
 	"github.com/dcos-go/dcos/pkg/master/cluster/consensus"
+	"github.com/dcos-go/dcos/pkg/peer/join"
 	"github.com/dcos-go/dcos/pkg/peer/link"
 	"github.com/dcos-go/dcos/pkg/peer/membership"
 )
@@ -29,7 +34,7 @@ import (
 type process struct {
 	c         config.Config
 	log       *slog.Logger
-	notify    notifier
+	service   bool // systemd runs it, and it is no dev cluster
 	dev       bool
 	ready     func(Ready) // called once by Dev
 	advertise string
@@ -43,18 +48,18 @@ type process struct {
 	gossip *membership.Gossip
 	plain  plainPorts
 
-	reboots rebooter
+	shutdown *shutdown.Machine
 }
 
 // Master runs a master until ctx ends.
 func Master(ctx context.Context, c config.Config, log *slog.Logger) error {
-	p := &process{c: c, log: log, notify: newNotifier()}
+	p := &process{c: c, log: log}
 	return p.run(ctx, true, c.WithAgent)
 }
 
 // Agent runs an agent until ctx ends. Its tasks keep running, unless the machine shuts down.
 func Agent(ctx context.Context, c config.Config, log *slog.Logger) error {
-	p := &process{c: c, log: log, notify: newNotifier()}
+	p := &process{c: c, log: log}
 	return p.run(ctx, false, true)
 }
 
@@ -64,9 +69,9 @@ func Dev(ctx context.Context, c config.Config, log *slog.Logger, ready func(Read
 	c = c.ForDev()
 	c.WithAgent = true
 	if c.Mesos && len(c.MesosTrust) == 0 {
-		c.MesosTrust = []string{"127.0.0.0/8=" + adminName}
+		c.MesosTrust = []string{"127.0.0.0/8=" + dcos.FirstAdmin}
 	}
-	p := &process{c: c, log: log, notify: newNotifier(), dev: true, ready: ready}
+	p := &process{c: c, log: log, dev: true, ready: ready}
 	err := p.run(ctx, true, true)
 	if err != nil && strings.Contains(err.Error(), consensus.Repair) {
 		err = devDamage{err, c.DataDir}
@@ -93,16 +98,16 @@ func (d devDamage) Unwrap() error { return d.error }
 func (p *process) run(ctx context.Context, isMaster, isAgent bool) (err error) {
 	defer func() {
 		if err != nil {
-			p.notify.status(installer.Failed + err.Error())
+			systemd.Status(installer.Failed + err.Error())
 		}
 	}()
-	p.dataDir = p.c.DataDir
-	if _, noToken := tokenText(p.c); len(p.c.Join) == 0 || noToken != nil { // a machine with a new disk may join again
+	p.service, p.dataDir = systemd.Supervised() && !p.dev, p.c.DataDir
+	if len(p.c.Join) == 0 || !join.HasToken(p.c) { // a machine with a new disk may join again
 		if err := p.checkData(isMaster); err != nil {
 			return err
 		}
 	}
-	release, err := lockDir(p.c.DataDir)
+	release, err := datadir.Lock(p.c.DataDir)
 	if err != nil {
 		return err
 	}
@@ -115,7 +120,7 @@ func (p *process) run(ctx context.Context, isMaster, isAgent bool) (err error) {
 	if err := p.identify(ctx); err != nil {
 		return err
 	}
-	p.notify.status("starting")
+	systemd.Status("starting")
 	defer p.plain.close()
 	if err := p.openPlain(ctx, isMaster, isAgent); err != nil {
 		return err
@@ -136,10 +141,10 @@ func (p *process) run(ctx context.Context, isMaster, isAgent bool) (err error) {
 	if err != nil {
 		return err
 	}
-	p.notify.ready()
+	systemd.Ready()
 	p.log.Info("started", "master", isMaster, "agent", isAgent, "address", p.advertise, "data", p.c.DataDir, "version", config.Version)
 	defer p.log.Info("ended")
-	defer p.notify.stopping()
+	defer systemd.Stopping()
 	running, end := context.WithCancel(context.WithoutCancel(ctx))
 	defer end()
 	var shutDown atomic.Bool
@@ -149,7 +154,7 @@ func (p *process) run(ctx context.Context, isMaster, isAgent bool) (err error) {
 		}
 		shutDown.Store(isAgent && p.agent.shutDown(running))
 		if isMaster {
-			p.master.transferLeadership()
+			p.master.member.TransferLeadership()
 		}
 		end()
 	})
@@ -164,7 +169,7 @@ func (p *process) run(ctx context.Context, isMaster, isAgent bool) (err error) {
 	switch {
 	case isAgent && isEphemeral(ctx):
 		// No later start adopts these tasks.
-		err = errors.Join(err, purge(context.WithoutCancel(ctx), p.agent.runtime, namesDir(p.c.DataDir)), removeVIPs(p.c.DataDir, p.agent.files.id))
+		err = errors.Join(err, purge(context.WithoutCancel(ctx), p.agent.runtime, namesDir(p.c.DataDir)), removeVIPs(p.c.DataDir, p.agent.files.ID))
 	case isAgent:
 		err = errors.Join(err, p.agent.stopNames(context.WithoutCancel(ctx)), p.agent.stopTraffic(context.WithoutCancel(ctx)))
 	}
@@ -201,6 +206,7 @@ func (p *process) allParts(ctx context.Context) ([]part, error) {
 		return nil, err
 	}
 	coarse.Begin() // gossip has just started its timers, which cannot be moved
+	p.shutdown = shutdown.New(p.log)
 	parts := []part{{"gossip", p.gossip.Run}}
 	if p.master != nil {
 		own, err := p.master.parts()
@@ -216,8 +222,11 @@ func (p *process) allParts(ctx context.Context) ([]part, error) {
 		}
 		parts = append(parts, own...)
 	}
-	p.reboots.orders = make(chan struct{})
-	return append(parts, part{"reboots", p.runReboots}, part{"watchdog", p.feedWatchdog}, part{"status", p.reportStatus}), nil
+	parts = append(parts, part{"reboots", p.shutdown.Run})
+	if p.service {
+		parts = append(parts, part{"watchdog", systemd.FeedWatchdog})
+	}
+	return append(parts, part{"status", p.reportStatus}), nil
 }
 
 // startGossip joins the cluster's gossip as one member that has all roles of
@@ -225,20 +234,20 @@ func (p *process) allParts(ctx context.Context) ([]part, error) {
 func (p *process) startGossip(ctx context.Context) (*membership.Gossip, error) {
 	c := membership.Config{
 		Version: config.Version, Region: p.c.Region, Zone: p.c.Zone,
-		Bind:        hostPort(p.c.Bind, p.c.GossipPort),
+		Bind:        link.HostPort(p.c.Bind, p.c.GossipPort),
 		KeyringFile: filepath.Join(p.c.DataDir, "gossip.keys"),
 		Seeds:       p.gossipSeeds, Log: p.log,
 	}
 	if p.advertise != p.c.Bind {
-		c.Advertise = hostPort(p.advertise, p.c.GossipPort)
+		c.Advertise = link.HostPort(p.advertise, p.c.GossipPort)
 	}
 	if m := p.master; m != nil {
-		c.Cluster, c.Master, c.API, c.Peer, c.Keys = m.files.cluster(), m.files.id, m.api, m.peer, m.files.secrets().Gossip
+		c.Cluster, c.Master, c.API, c.Peer, c.Keys = m.files.Cluster(), m.files.ID, m.api, m.peer, m.files.Keys().Gossip
 	}
 	if a := p.agent; a != nil {
-		c.Cluster, c.Node = a.files.cluster, a.files.id
+		c.Cluster, c.Node = a.files.Cluster, a.files.ID
 		if p.master == nil {
-			c.Keys, c.FetchKeys = a.files.gossip, a.fetchKeys
+			c.Keys, c.FetchKeys = a.files.Gossip, a.masters.FetchKeys
 		}
 	}
 	g, err := membership.Start(ctx, c)
@@ -257,10 +266,10 @@ func (p *process) linkConfig(credentials func() *link.Credentials) link.Config {
 // one, but never a port that the user chose.
 func (p *process) listen(ctx context.Context, port int) (net.Listener, error) {
 	var lc net.ListenConfig
-	l, err := lc.Listen(ctx, "tcp", hostPort(p.c.Bind, port))
+	l, err := lc.Listen(ctx, "tcp", link.HostPort(p.c.Bind, port))
 	d := config.Defaults()
 	if err != nil && p.dev && slices.Contains([]int{d.APIPort, d.PeerPort, d.AgentPort, d.MesosPort, d.MarathonPort, d.MesosAgentPort}, port) {
-		l, err = lc.Listen(ctx, "tcp", hostPort(p.c.Bind, 0))
+		l, err = lc.Listen(ctx, "tcp", link.HostPort(p.c.Bind, 0))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w: listen: %w; stop the program that uses the port (see ss -ltnp), or choose another port", dcos.ErrConflict, err)
@@ -326,4 +335,16 @@ func (p *process) clusterPorts(masters []string) []netip.AddrPort {
 		}
 	}
 	return all
+}
+
+func portOf(l net.Listener) int {
+	if a, ok := l.Addr().(*net.TCPAddr); ok {
+		return a.Port
+	}
+	return 0
+}
+
+// peerListener returns the connections of one protocol, for an HTTP server.
+func peerListener(ctx context.Context, l *link.Listener, proto string) net.Listener {
+	return api.PeerListener(ctx, func(ctx context.Context) (net.Conn, error) { return l.Accept(ctx, proto) }, l.Addr())
 }

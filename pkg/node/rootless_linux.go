@@ -9,6 +9,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/agent/container"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/access/secret"
 	"github.com/dcos-go/dcos/pkg/master/workloads/launch"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -19,7 +20,7 @@ func (p *process) devWithoutRoot() bool { return p.dev && os.Geteuid() != 0 }
 // canRunWithoutRoot is api.State.CanRun for such a cluster.
 func (p *process) canRunWithoutRoot(v state.View, a *dcos.App) error {
 	for n := range v.Nodes() {
-		if n.Isolation == dcos.IsolationContainer && n.ID != p.agent.files.id {
+		if n.Isolation == dcos.IsolationContainer && n.ID != p.agent.files.ID {
 			return nil
 		}
 	}
@@ -53,4 +54,14 @@ func needsRoot(a *dcos.App, caps container.Capabilities) string {
 // needsMount reports whether a link in the sandbox cannot stand in for a volume.
 func needsMount(m dcos.VolumeMount) bool {
 	return path.IsAbs(m.ContainerPath) || m.ReadOnly && m.Secret == ""
+}
+
+// canRun is api.State.CanRun.
+func (m *master) canRun(v state.View, a *dcos.App) error {
+	if m.devWithoutRoot() {
+		if err := m.canRunWithoutRoot(v, a); err != nil {
+			return err
+		}
+	}
+	return secret.CheckApp(v, m.files.Keys(), a)
 }

@@ -7,7 +7,6 @@ import (
 	"net"
 	"net/netip"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/agent"
@@ -16,6 +15,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/agent/resolver"
 	"github.com/dcos-go/dcos/pkg/config"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/machine/datadir"
 	"github.com/dcos-go/dcos/pkg/machine/facts"
 	"github.com/dcos-go/dcos/pkg/mesos/convert"
 	"github.com/dcos-go/dcos/pkg/peer/table"
@@ -33,7 +33,7 @@ func openContainers(conf *config.Config, id dcos.NodeID, p *process) (*container
 		c.Log, c.Machine = p.log, p.machine()
 		c.Rootless = p.devWithoutRoot() && conf.Isolation != "process"
 		var err error
-		if c.Closed, err = closedToTeams(conf, c.Machine.Addr); err != nil {
+		if c.Closed, err = facts.ClosedToTeams(conf, c.Machine.Addr); err != nil {
 			return nil, err
 		}
 	}
@@ -42,25 +42,6 @@ func openContainers(conf *config.Config, id dcos.NodeID, p *process) (*container
 		return nil, fmt.Errorf("open the container runtime: %w", err)
 	}
 	return r, nil
-}
-
-// closedToTeams returns the ranges of closed_to_teams. By default they are the networks of this
-// machine but that of own, since the other machines have addresses there that no master knows.
-func closedToTeams(conf *config.Config, own netip.Addr) ([]netip.Prefix, error) {
-	if len(conf.ClosedToTeams) > 0 || own.IsLoopback() {
-		return conf.ClosedRanges()
-	}
-	addrs, err := net.InterfaceAddrs()
-	if err != nil {
-		return nil, fmt.Errorf("list this machine's addresses: %w", err)
-	}
-	var all []netip.Prefix
-	for _, a := range addrs {
-		if p, _ := netip.ParsePrefix(a.String()); p.Addr().Is4() && !p.IsSingleIP() && !p.Contains(own) && !slices.Contains(all, p.Masked()) {
-			all = append(all, p.Masked())
-		}
-	}
-	return all, nil
 }
 
 // machine returns the name and the address under which tasks know this node.
@@ -123,11 +104,11 @@ func (a *localAgent) serveExecutor(ctx context.Context, l net.Listener, x *agent
 // Purge ends the edge and every task below a data directory, and frees what the
 // kernel holds for them. It does nothing if no agent has run there.
 func Purge(ctx context.Context, dataDir string) error {
-	id := readLines(filepath.Join(dataDir, "agent", "id"))
+	id := datadir.Words(filepath.Join(dataDir, "agent", "id"))
 	if len(id) != 1 {
 		return nil
 	}
-	release, err := lockDir(dataDir)
+	release, err := datadir.Lock(dataDir)
 	if err != nil {
 		return err
 	}

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/machine/coarse"
 	"github.com/dcos-go/dcos/pkg/machine/doctor"
+	"github.com/dcos-go/dcos/pkg/machine/systemd"
 	"github.com/dcos-go/dcos/pkg/peer/wire"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -51,7 +53,7 @@ func (p *process) reportStatus(ctx context.Context) error {
 			text = installer.Healthy + ": " + text
 		}
 		if text != last {
-			p.notify.status(text)
+			systemd.Status(text)
 			p.log.Info("status", "text", text)
 			last = text
 		}
@@ -81,14 +83,14 @@ func (p *process) statusText() (text string, healthy bool) {
 		switch {
 		case lead.Leader == 0 || !exists:
 			text, healthy = "master is waiting for a leader"+p.mastersTried(), false
-		case lead.Leader == m.files.id && !lead.Ready:
+		case lead.Leader == m.files.ID && !lead.Ready:
 			text, healthy = "master is taking over leadership", false
-		case lead.Leader == m.files.id:
+		case lead.Leader == m.files.ID:
 			text = "master, leads"
 		default:
 			text = fmt.Sprintf("master, follows %x", uint64(lead.Leader))
 		}
-		if row, ok := m.raft.View().Master(m.files.id); healthy && ok && !row.Voter {
+		if row, ok := m.raft.View().Master(m.files.ID); healthy && ok && !row.Voter {
 			text += "; " + doctor.NoVote
 		}
 		if m.lostWrites != "" {
@@ -106,11 +108,11 @@ func (p *process) statusText() (text string, healthy bool) {
 	}
 	if p.master != nil {
 		// A master in this process shows the node's state. Otherwise the session is enough.
-		if n, ok := p.master.raft.View().Node(p.agent.files.id); !ok || n.State != dcos.NodeActive {
+		if n, ok := p.master.raft.View().Node(p.agent.files.ID); !ok || n.State != dcos.NodeActive {
 			return text + "agent is being registered", false
 		}
 	}
-	text += "agent " + string(p.agent.files.id) + " in session"
+	text += "agent " + string(p.agent.files.ID) + " in session"
 	if dcos.Firewall(p.agent.firewall.Load()) > dcos.DropsMapped {
 		text += "; " + installer.Firewalled
 	}
@@ -135,7 +137,7 @@ func (p *process) reportReady() error {
 		return err
 	}
 	r := Ready{ClusterID: info.ID, ClusterName: info.Name, URL: "http://" + m.api, Token: token, DataDir: p.c.DataDir}
-	r.LoginURL = r.URL + "/#/login?token=" + m.gate.LoginLink(adminName)
+	r.LoginURL = r.URL + "/#/login?token=" + m.gate.LoginLink(dcos.FirstAdmin)
 	if p.agent != nil {
 		r.NotEnforced = p.agent.node.NotEnforced
 	}
@@ -148,9 +150,29 @@ func (p *process) reportReady() error {
 
 // adminToken returns a bearer token of the first admin.
 func (m *master) adminToken(v state.View) (string, error) {
-	u, ok := v.User(adminName)
+	u, ok := v.User(dcos.FirstAdmin)
 	if !ok {
-		return "", fmt.Errorf("%w: this cluster no longer has a user %s: log in with `dcos auth login`", dcos.ErrNotFound, adminName)
+		return "", fmt.Errorf("%w: this cluster no longer has a user %s: log in with `dcos auth login`", dcos.ErrNotFound, dcos.FirstAdmin)
 	}
 	return m.gate.Issue(u)
+}
+
+// whyAlone says what may keep the agent from the masters.
+func (a *localAgent) whyAlone() string {
+	if err := a.files.Renewer.Trouble(); err != nil {
+		return ": " + err.Error()
+	}
+	if a.master != nil {
+		return ""
+	}
+	return a.mastersTried()
+}
+
+// mastersTried names the addresses at which this machine looks for masters.
+func (p *process) mastersTried() string {
+	all := slices.Compact(slices.Sorted(slices.Values(p.knownMasters())))
+	if len(all) == 0 {
+		return ""
+	}
+	return " at " + strings.Join(all, ", ") + " (if the masters have other addresses now, list those and run `dcos install --hosts FILE`, or use `dcos install --join`)"
 }

@@ -11,7 +11,7 @@ import (
 // trafficParts returns what follows the leader's tables on this node.
 func (a *localAgent) trafficParts() []part {
 	c := subscriber.Config{
-		File: filepath.Join(a.files.dir, "tables"), Log: a.log,
+		File: filepath.Join(a.files.Dir, "tables"), Log: a.log,
 		Send: func(r wire.TableReport) { a.core.ReportTables(r) },
 	}
 	parts := a.edgeParts(&c)

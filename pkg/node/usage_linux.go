@@ -2,15 +2,10 @@ package node
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
-	"os"
 	"slices"
 	"time"
-
-	"golang.org/x/sys/unix"
 
 	"github.com/dcos-go/dcos/pkg/agent"
 	"github.com/dcos-go/dcos/pkg/agent/container"
@@ -121,45 +116,11 @@ func sampleOf(s container.Sample) client.UsageSample {
 	}
 }
 
-// weigher measures how much disk space tasks take.
-type weigher struct {
-	runtime *container.Runtime
-	boxes   *sandbox.Sandboxes
-}
-
 // weigh implements agent.Parts.Weigh.
-func (w weigher) weigh(ctx context.Context, id dcos.TaskID) (agent.Weight, error) {
-	var bytes, files int64
-	for _, dir := range []string{w.boxes.Dir(id), w.runtime.Dir(id)} {
-		root, err := os.OpenRoot(dir)
-		if errors.Is(err, fs.ErrNotExist) {
-			continue
-		}
-		if err != nil {
-			return agent.Weight{}, err
-		}
-		b, f, err := sandbox.Weigh(ctx, root)
-		root.Close()
-		if err != nil {
-			return agent.Weight{}, fmt.Errorf("weigh %s: %w", id, err)
-		}
-		bytes, files = bytes+b, files+f
-	}
-	var s unix.Statfs_t
-	if err := unix.Statfs(w.boxes.Dir(id), &s); err != nil {
+func (a *localAgent) weigh(ctx context.Context, id dcos.TaskID) (agent.Weight, error) {
+	share, text, err := sandbox.Share(ctx, a.sandboxes.Dir(id), a.runtime.Dir(id))
+	if err != nil {
 		return agent.Weight{}, fmt.Errorf("weigh %s: %w", id, err)
 	}
-	return weightOf(id, bytes, files, s), nil
-}
-
-// weightOf returns a task's share, in thousandths, of whichever the disk has
-// less of: space or files.
-func weightOf(id dcos.TaskID, bytes, files int64, s unix.Statfs_t) agent.Weight {
-	out := agent.Weight{Task: id, Text: fmt.Sprintf("%d MiB in %d files", bytes>>20, files)}
-	if s.Files > 0 && float64(s.Ffree)/float64(s.Files) < float64(s.Bavail)/float64(max(s.Blocks, 1)) {
-		out.Share = 1000 * files / int64(s.Files)
-	} else if s.Blocks > 0 {
-		out.Share = 1000 * (bytes / s.Bsize) / int64(s.Blocks)
-	}
-	return out
+	return agent.Weight{Task: id, Share: share, Text: text}, nil
 }

@@ -17,7 +17,7 @@ func vipMarker(dataDir string) string { return filepath.Join(dataDir, "agent", "
 func (a *localAgent) virtualIPs() *vip.Host {
 	bridge, _ := netip.ParsePrefix(a.c.BridgeSubnet) // it may be "none"
 	return vip.New(vip.Config{
-		Node: a.files.id, Addr: a.machine().Addr, Links: network.Links(string(a.files.id)), Bridge: bridge, Marker: vipMarker(a.c.DataDir), Log: a.log,
+		Node: a.files.ID, Addr: a.machine().Addr, Links: network.Links(string(a.files.ID)), Bridge: bridge, Marker: vipMarker(a.c.DataDir), Log: a.log,
 		Watch: func(add, drop []netip.Addr) { a.tables.Watch(add, drop) }, Recheck: func() { a.tables.Recheck() },
 	})
 }
@@ -33,5 +33,5 @@ func (a *localAgent) stopTraffic(ctx context.Context) error {
 	if tasks, err := a.runtime.List(); err != nil || len(tasks) > 0 || !a.dev {
 		return err
 	}
-	return errors.Join(removeVIPs(a.c.DataDir, a.files.id), leaveFirewall(ctx, a.runtime))
+	return errors.Join(removeVIPs(a.c.DataDir, a.files.ID), leaveFirewall(ctx, a.runtime))
 }

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/workloads/dispatch"
 )
@@ -17,17 +18,15 @@ func (m *master) reportVisits(ctx context.Context) error {
 	return m.appProxy.Run(ctx, func(ctx context.Context, tasks map[dcos.TaskID]uint32) {
 		ctx, cancel := context.WithTimeout(ctx, time.Second)
 		defer cancel()
-		m.dispatch.Visited(ctx, tasks)                             // in case this master leads
-		_ = m.callLeader(ctx, http.MethodPost, visitsRoute, tasks) // the next report follows in a moment
+		m.dispatch.Visited(ctx, tasks)                                    // in case this master leads
+		_ = m.member.CallLeader(ctx, http.MethodPost, visitsRoute, tasks) // the next report follows in a moment
 	})
 }
 
-// takeVisits answers visitsRoute.
-func (m *master) takeVisits(r *http.Request) (any, error) {
-	var v dispatch.Visited
-	if err := readFromMaster(r, "report their requests", &v); err != nil {
-		return nil, err
-	}
-	m.dispatch.Visited(r.Context(), v)
-	return struct{}{}, nil
+// takeVisits returns the leader's end of reportVisits.
+func (m *master) takeVisits() api.Route {
+	return api.PeerRoute(m.log, visitsRoute, api.LeaderOnly, api.FromMaster("report their requests", func(ctx context.Context, v dispatch.Visited) (any, error) {
+		m.dispatch.Visited(ctx, v)
+		return struct{}{}, nil
+	}))
 }

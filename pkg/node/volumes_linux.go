@@ -1,32 +1,18 @@
 package node
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
-	"fmt"
-	"io"
 	"net"
-	"net/http"
 	"os"
-	"sync"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/agent/mover"
 	"github.com/dcos-go/dcos/pkg/api"
-	"github.com/dcos-go/dcos/pkg/auth"
+	"github.com/dcos-go/dcos/pkg/api/gateway"
 	"github.com/dcos-go/dcos/pkg/config"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/peer/link"
 	"github.com/dcos-go/dcos/pkg/peer/wire"
-	"github.com/dcos-go/dcos/pkg/state"
-)
-
-const (
-	orderTimeout = 10 * time.Second
-	// diskPatience is how long one end of a move may leave data unread, as a busy disk makes it do.
-	diskPatience = time.Minute
-	maxReport    = state.MaxEntry * 7 / 8 // bytes; an inventory must fit into the log
 )
 
 // hiddenDirs returns the directories that tasks must not see.
@@ -57,7 +43,7 @@ func (a *localAgent) openDisks() {
 		Volumes: a.volumes,
 		Users:   func(ctx context.Context, id dcos.VolumeID) (bool, bool, error) { return a.core.VolumeUsers(ctx, id) },
 		Dial: func(ctx context.Context, node dcos.NodeID, addr string) (net.Conn, error) {
-			return link.Dial(ctx, addr, link.ProtoVolume, a.linkConfig(a.files.renewer.Credentials), link.Expect{Role: dcos.RoleAgent, ID: string(node)})
+			return link.Dial(ctx, addr, link.ProtoVolume, a.linkConfig(a.files.Renewer.Credentials), link.Expect{Role: dcos.RoleAgent, ID: string(node)})
 		},
 	}
 }
@@ -69,81 +55,31 @@ func (a *localAgent) moverRoutes() api.Dialect {
 		return a.volumes.Inventory(ids), nil
 	}
 	return api.Dialect{Name: "volumes", WriteError: api.WriteProblem, Routes: []api.Route{
-		orderRoute(a, wire.PathSendVolumes, move, a.mover.Send), orderRoute(a, wire.PathFetchVolumes, move, a.mover.Fetch),
-		orderRoute(a, wire.PathSurveyVolumes, "Tell restored masters which volumes are here", survey),
+		gateway.OrderRoute(a.log, wire.PathSendVolumes, move, a.mover.Send), gateway.OrderRoute(a.log, wire.PathFetchVolumes, move, a.mover.Fetch),
+		gateway.OrderRoute(a.log, wire.PathSurveyVolumes, "Tell restored masters which volumes are here", survey),
 	}}
 }
 
-func orderRoute[Order, Report any](a *localAgent, path, summary string, obey func(context.Context, Order) (Report, error)) api.Route {
-	return api.Route{
-		Method: http.MethodPost, Pattern: path, Access: api.Permitted, Need: auth.Permission{Path: "/nodes", Action: auth.ActionWrite},
-		Doc: api.Doc{Summary: summary, Answers: api.JSON(http.StatusOK, *new(Report))},
-		Handler: api.Handle(a.log, api.WriteProblem, func(w http.ResponseWriter, r *http.Request) error {
-			var o Order
-			if err := json.NewDecoder(io.LimitReader(r.Body, wire.MaxFrame)).Decode(&o); err != nil { // a newer master may add fields
-				return fmt.Errorf("%w: %w", dcos.ErrInvalid, err)
-			}
-			report, err := obey(r.Context(), o)
-			if err == nil {
-				api.WriteJSON(w, http.StatusOK, report)
-			}
-			return err
-		}),
-	}
-}
+// diskPatience is how long one end of a move may leave data unread, as a busy disk makes it do.
+const diskPatience = time.Minute
 
 // serveVolumes answers the agents that fetch volumes from this one.
 func (a *localAgent) serveVolumes(ctx context.Context) error {
-	var open sync.WaitGroup
-	defer open.Wait()
 	defer a.mover.Stop()
-	for {
-		c, err := a.listener.Accept(ctx, link.ProtoVolume)
-		if err != nil {
-			return unlessDone(ctx, err)
-		}
+	return a.listener.Serve(ctx, link.ProtoVolume, func(c *link.Conn) {
 		c.AllowSlowReader(diskPatience)
-		open.Go(func() { // ends with ctx
-			if err := a.mover.Serve(ctx, c, dcos.NodeID(c.Peer.ID)); err != nil && ctx.Err() == nil {
-				a.log.Info("a volume was not sent", "to", c.Peer.ID, "err", err)
-			}
-		})
-	}
+		if err := a.mover.Serve(ctx, c, dcos.NodeID(c.Peer.ID)); err != nil && ctx.Err() == nil {
+			a.log.Info("a volume was not sent", "to", c.Peer.ID, "err", err)
+		}
+	})
 }
 
 // Copy implements controllers.Disks.
 func (m *outside) Copy(ctx context.Context, node dcos.NodeID, path string, o wire.CopyOrder) (wire.CopyReport, error) {
-	return orderAgent[wire.CopyReport](ctx, m.master, node, path, o)
+	return gateway.Order[wire.CopyReport](ctx, m.gateway, node, path, o)
 }
 
 // Inventory implements controllers.Disks.
 func (m *outside) Inventory(ctx context.Context, node dcos.NodeID, expected []dcos.VolumeID) (dcos.Inventory, error) {
-	return orderAgent[dcos.Inventory](ctx, m.master, node, wire.PathSurveyVolumes, expected)
-}
-
-func orderAgent[Report any](ctx context.Context, m *master, node dcos.NodeID, path string, o any) (report Report, err error) {
-	ctx, cancel := context.WithTimeout(ctx, orderTimeout)
-	defer cancel()
-	body, err := json.Marshal(o)
-	if err != nil {
-		return report, err
-	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://agent"+path, bytes.NewReader(body))
-	if err != nil {
-		return report, err
-	}
-	req.Header.Set("Content-Type", "application/json")
-	res, err := m.gateway.Ask(node, req)
-	if err != nil {
-		return report, err
-	}
-	defer res.Body.Close()
-	if body, err = io.ReadAll(io.LimitReader(res.Body, maxReport)); err != nil {
-		return report, err
-	}
-	if res.StatusCode != http.StatusOK {
-		return report, fmt.Errorf("its agent answers %s: %.200s", res.Status, body)
-	}
-	err = json.Unmarshal(body, &report)
-	return report, err
+	return gateway.Order[dcos.Inventory](ctx, m.gateway, node, wire.PathSurveyVolumes, expected)
 }

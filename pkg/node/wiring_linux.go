@@ -3,10 +3,9 @@ package node
 import (
 	"context"
 	"fmt"
-	"net"
 	"net/http"
+	"net/url"
 	"slices"
-	"sync"
 
 	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/api/cosmos"
@@ -24,7 +23,6 @@ import (
 	"github.com/dcos-go/dcos/pkg/machine/network"
 	"github.com/dcos-go/dcos/pkg/master/workloads/dispatch"
 	"github.com/dcos-go/dcos/pkg/peer/link"
-	"github.com/dcos-go/dcos/pkg/peer/membership"
 	"github.com/dcos-go/dcos/pkg/peer/table"
 	"github.com/dcos-go/dcos/pkg/state"
 	"github.com/dcos-go/dcos/ui"
@@ -36,18 +34,18 @@ func (m *master) newDispatcher() *dispatch.Dispatcher {
 		Proposer: m.raft, Feed: m.raft, Log: m.log,
 		Leadership: func() (dispatch.Role, <-chan struct{}) {
 			l, changed := m.raft.Leadership()
-			r := dispatch.Role{Term: l.Term, Leads: l.Ready && l.Leader == m.files.id, Master: m.files.id}
-			if !r.Leads && l.Leader != m.files.id {
-				r.Leader, _ = m.masterAddress(l.Leader) // "" if unknown: the agent then tries all masters
+			r := dispatch.Role{Term: l.Term, Leads: l.Ready && l.Leader == m.files.ID, Master: m.files.ID}
+			if !r.Leads && l.Leader != m.files.ID {
+				r.Leader, _ = m.member.Address(l.Leader) // "" if unknown: the agent then tries all masters
 			}
 			return r, changed
 		},
 		Probe:      link.Probe,
-		OpenSecret: func(sealed []byte) ([]byte, error) { return m.files.secrets().OpenOption(sealed) },
-		Keys:       func() dispatch.Keys { return m.files.secrets() },
-		OpenKey:    func(sealed []byte) ([]byte, error) { return m.files.secrets().Open(auth.ForCertificates, sealed) },
+		OpenSecret: func(sealed []byte) ([]byte, error) { return m.files.Keys().OpenOption(sealed) },
+		Keys:       func() dispatch.Keys { return m.files.Keys() },
+		OpenKey:    func(sealed []byte) ([]byte, error) { return m.files.Keys().Open(auth.ForCertificates, sealed) },
 		Used:       m.used,
-		Requests:   []func(dcos.NodeID, []table.Use){m.trend.served, m.sched.Served},
+		Requests:   []func(dcos.NodeID, []table.Use){m.trend.Requests, m.sched.Served},
 
 		Demand:       m.demand,
 		Readings:     m.read,
@@ -57,19 +55,11 @@ func (m *master) newDispatcher() *dispatch.Dispatcher {
 
 // serveAgents passes connections from agents to the dispatcher.
 func (m *master) serveAgents(ctx context.Context) error {
-	var open sync.WaitGroup
-	defer open.Wait()
-	for {
-		c, err := m.listener.Accept(ctx, link.ProtoAgent)
-		if err != nil {
-			return unlessDone(ctx, err)
+	return m.listener.Serve(ctx, link.ProtoAgent, func(c *link.Conn) {
+		if err := m.dispatch.Serve(ctx, c, c.Peer); err != nil && ctx.Err() == nil {
+			m.log.Info("session ended", "node", c.Peer.ID, "err", err)
 		}
-		open.Go(func() { // ends with the connection, which ends with ctx
-			if err := m.dispatch.Serve(ctx, c, c.Peer); err != nil && ctx.Err() == nil {
-				m.log.Info("session ended", "node", c.Peer.ID, "err", err)
-			}
-		})
-	}
+	})
 }
 
 // apiState returns the state that the routes work on.
@@ -108,34 +98,34 @@ func (m *master) table(st api.State) (*api.Table, error) {
 // dialects returns all routes of a master except the one that lists them.
 func (m *master) dialects(st api.State) []api.Dialect {
 	version := client.Version{Version: config.Version, Commit: config.Commit, Date: config.Date, Level: config.FeatureLevel}
-	leader := func() dcos.MasterID { l, _ := m.raft.Leadership(); return l.Leader }
+	leader := m.member.Leader
 	scheme := "https"
 	if m.dev {
 		scheme = "http"
 	}
 	mara := marathon.Routes(marathon.Config{State: st, Leader: leader, Scheme: scheme, Version: version, Log: m.log})
-	packages := cosmos.Config{Masters: m.urlForTasks(), State: st, Repositories: m.packages, ClusterKeys: m.files.secrets, Guesses: &cosmos.Guesses{}, Log: m.log}
+	packages := cosmos.Config{Masters: m.urlForTasks(), State: st, Repositories: m.packages, ClusterKeys: m.files.Keys, Guesses: &cosmos.Guesses{}, Log: m.log}
 	packages.MesosPort, packages.TrustedApps = m.wayIn()
 	return []api.Dialect{
 		mara, mara.Mount("/service/marathon"),
 		mara.Mount("/marathon"), // DC/OS's older path, which go-marathon takes when it has a token
 		cosmos.Routes(packages),
 		metronome.Routes(metronome.Config{State: st, Leader: leader, Log: m.log}),
-		sdk.Routes(sdk.Config{State: st, ClusterKeys: m.files.secrets, Log: m.log}),
+		sdk.Routes(sdk.Config{State: st, ClusterKeys: m.files.Keys, Log: m.log}),
 		v1.Routes(v1.Config{
 			State: st, Meter: &m.meter, Controllers: m.runtime.Statuses, Leader: leader, Term: func() dcos.Term { return m.raft.Stats().Term },
 			LowDisk: func(id dcos.MasterID) bool { return slices.Contains(m.raft.Stats().LowDisks, id) },
 			Refuses: func() error { return m.raft.Stats().Refuses }, SnapshotPaths: m.c.SnapshotPaths,
-			Alive: m.alive, Usage: m.usage, UseHistory: m.trend, Sizes: m.sizes, ClosedPorts: m.dispatch.ClosedPorts, Gate: m.gate, SignOn: m.signOn, ClusterKeys: m.files.secrets, OfferKeys: m.offerKeys, Agents: m.gateway, Own: m.ownLog(),
-			Alerts: m.alerts, Providers: m.pools, PoolUserData: func(v state.View, p *dcos.Pool) (string, error) { return m.userData(v, p, nil) },
+			Alive: m.member.Alive, Usage: m.usage, UseHistory: m.trend, Sizes: m.sizes, ClosedPorts: m.dispatch.ClosedPorts, Gate: m.gate, SignOn: m.signOn, ClusterKeys: m.files.Keys, OfferKeys: m.keys.OfferKeys, Agents: m.gateway, Own: m.ownLog(),
+			Alerts: m.alerts, Providers: m.pools, PoolUserData: func(v state.View, p *dcos.Pool) (string, error) { return m.machines.UserData(v, p, nil) },
 			Heat: m.heat, Traffic: m.trafficFacts(), Scaling: m.controllers.Scaling.Explain, WhyNoGrowth: m.controllers.Growth.Explain, WhyOffers: m.frameworks.WhyOffers, Sessions: m.frameworks.Snapshot, RouteInto: network.RouteInto, Packages: packages.Define, Version: version, Log: m.log,
 		}),
-		mesosapi.Routes(mesosapi.Config{State: st, Leader: leader, Leads: m.Leads, Frameworks: m.frameworks, Settings: m.c, Log: m.log}),
-		system.Routes(system.Config{State: st, Leader: leader, Alive: m.alive, Usage: m.dispatch.Usage, Ask: m.gateway.Ask, Log: m.log}),
+		mesosapi.Routes(mesosapi.Config{State: st, Leader: leader, Leads: m.member.Leads, Frameworks: m.frameworks, Settings: m.c, Log: m.log}),
+		system.Routes(system.Config{State: st, Leader: leader, Alive: m.member.Alive, Usage: m.dispatch.Usage, Ask: m.gateway.Ask, Log: m.log}),
 		m.rebootRoutes(isMastersOwn),
 		mesosapi.SchedulerRoutes(mesosapi.SchedulerConfig{Schedulers: m.frameworks, Log: m.log}),
 		m.gateway.Routes(), mesosapi.NodeRoutes(mesosapi.Config{State: st, Leader: leader, Settings: m.c, Log: m.log}, m.gateway),
-		m.members(), m.trend.routes(), m.sizes.routes(), m.upgradeRoutes(st), m.gossipRoutes(st), m.keyRoutes(),
+		m.member.Routes(m.machines.Route(), m.takeVisits()), m.trend.Routes(), m.sizes.Routes(), m.member.UpgradeRoutes(st), m.keys.GossipRoutes(st), m.keys.Routes(),
 		page(),
 	}
 }
@@ -150,27 +140,16 @@ func page() api.Dialect {
 	return d
 }
 
-// alive reports whether gossip sees a master as alive.
-func (m *master) alive(id dcos.MasterID) bool {
-	if id == m.files.id {
-		return true
-	}
-	for _, g := range m.gossip.Members() {
-		if g.Master == id {
-			return g.State == membership.Alive
-		}
-	}
-	return false
-}
-
 // usage returns what a node really uses. Only the leader knows it.
 func (m *master) usage(id dcos.NodeID) (client.Usage, bool) {
 	u, ok := m.dispatch.Usage(id)
 	return client.Usage{CPUs: float64(u.CPUMilli) / 1000, MemBytes: u.MemBytes, DiskBytes: u.DiskBytes, MemTotal: u.MemTotal, DiskTotal: u.DiskTotal}, ok
 }
 
-// dialAgent connects to an agent's own API.
-func (m *master) dialAgent(ctx context.Context, id dcos.NodeID, addr string) (net.Conn, error) {
-	return link.Dial(ctx, addr, link.ProtoAPI, m.linkConfig(m.files.renewer.Credentials),
-		link.Expect{Role: dcos.RoleAgent, ID: string(id)})
+// urlForTasks returns where the tasks of the cluster reach its API.
+func (m *master) urlForTasks() url.URL {
+	if m.dev {
+		return url.URL{Scheme: "http", Host: link.HostPort(m.advertise, m.c.APIPort)}
+	}
+	return url.URL{Scheme: "https", Host: link.HostPort("leader.mesos", m.c.APIPort)}
 }

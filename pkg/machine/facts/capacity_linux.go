@@ -1,17 +1,21 @@
 package facts
 
 import (
+	"context"
 	"fmt"
+	"log/slog"
 	"math"
 	"os"
 	"runtime"
 	"strconv"
 	"strings"
+	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/dcos-go/dcos/pkg/config"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/machine/coarse"
 	"github.com/dcos-go/dcos/pkg/resource"
 )
 
@@ -151,4 +155,38 @@ func override(s resource.Set, text string) (resource.Set, error) {
 		return s, fmt.Errorf("resources: %w", err)
 	}
 	return s, nil
+}
+
+// capacityInterval is how often the agent checks whether the machine's
+// resources have changed.
+const capacityInterval = 10 * time.Second
+
+// WatchCapacity calls changed whenever the machine's capacity is no longer what it had, until ctx ends.
+func WatchCapacity(ctx context.Context, c config.Config, had resource.Set, changed func(resource.Set), log *slog.Logger) error {
+	size, err := DiskMiB(c)
+	if err != nil {
+		return err
+	}
+	look := time.NewTicker(capacityInterval)
+	defer look.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-look.C:
+			look.Reset(coarse.Round(capacityInterval))
+		}
+		now, next, err := CurrentCapacity(c, had, size)
+		if err != nil {
+			log.Warn("cannot read the machine's capacity", "err", err)
+			continue
+		}
+		size = next
+		if now.Equal(had) {
+			continue
+		}
+		log.Info("the machine's capacity has changed", "before", had.String(), "now", now.String())
+		had = now
+		changed(now)
+	}
 }

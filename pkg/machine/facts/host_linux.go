@@ -6,8 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"os"
+	"slices"
 	"strings"
+
+	"github.com/dcos-go/dcos/pkg/config"
 )
 
 // BootNonce returns a string that differs between any two boots of the machine.
@@ -57,4 +61,23 @@ func hostAddress(ctx context.Context) (string, error) {
 		}
 	}
 	return "", errors.New("cannot determine this machine's address: set it with --advertise")
+}
+
+// ClosedToTeams returns the ranges of closed_to_teams. By default they are the networks of this
+// machine but that of own, since the other machines have addresses there that no master knows.
+func ClosedToTeams(conf *config.Config, own netip.Addr) ([]netip.Prefix, error) {
+	if len(conf.ClosedToTeams) > 0 || own.IsLoopback() {
+		return conf.ClosedRanges()
+	}
+	addrs, err := net.InterfaceAddrs()
+	if err != nil {
+		return nil, fmt.Errorf("list this machine's addresses: %w", err)
+	}
+	var all []netip.Prefix
+	for _, a := range addrs {
+		if p, _ := netip.ParsePrefix(a.String()); p.Addr().Is4() && !p.IsSingleIP() && !p.Contains(own) && !slices.Contains(all, p.Masked()) {
+			all = append(all, p.Masked())
+		}
+	}
+	return all, nil
 }

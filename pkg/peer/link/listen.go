@@ -385,3 +385,21 @@ func (l *Listener) refuse(n *atomic.Uint64, c net.Conn, peer dcos.Identity, prot
 }
 
 var errFull = errors.New("too many connections wait to be accepted")
+
+// Serve calls serve in a goroutine of its own for each connection of a protocol. When ctx ends, which
+// must end those calls, it waits for them and returns nil.
+func (l *Listener) Serve(ctx context.Context, proto string, serve func(*Conn)) error {
+	var open sync.WaitGroup
+	defer open.Wait()
+	for {
+		c, err := l.Accept(ctx, proto)
+		switch {
+		case err == nil:
+			open.Go(func() { serve(c) })
+		case ctx.Err() != nil:
+			return nil
+		default:
+			return err
+		}
+	}
+}
