@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/dcos-go/dcos/pkg/agent/daemon"
 	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
@@ -58,7 +59,7 @@ func (c *child) setBell(fd int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.bell != noFile {
-		closeAll(c.bell)
+		daemon.Close(c.bell)
 	}
 	c.bell = fd
 }

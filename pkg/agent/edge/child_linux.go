@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/dcos-go/dcos/pkg/agent/daemon"
 	"github.com/dcos-go/dcos/pkg/agent/edge/balancer"
 	"github.com/dcos-go/dcos/pkg/machine/rss"
 	"github.com/dcos-go/dcos/pkg/peer/table"
@@ -34,11 +35,7 @@ const user = 65530
 // init takes over before the rest of the program is initialized, which would only cost memory.
 func init() {
 	if len(os.Args) == 2 && os.Args[1] == ChildWord {
-		if err := runChild(); err != nil {
-			fmt.Fprintln(os.Stderr, err)
-			os.Exit(1)
-		}
-		os.Exit(0)
+		daemon.Exit(runChild())
 	}
 }
 
@@ -60,8 +57,8 @@ func runChild() error {
 		return fmt.Errorf("lock the record: %w", err)
 	}
 	_ = rss.UnmapBinary() // it only saves memory
-	if err := dropRights(); err != nil {
-		return fmt.Errorf("become user %d: %w", user, err)
+	if err := errors.Join(daemon.Become(user), unix.Prctl(unix.PR_SET_DUMPABLE, 0, 0, 0, 0)); err != nil {
+		return err
 	}
 	control, err := listenerOf(fdControl)
 	if err != nil {
@@ -70,7 +67,7 @@ func runChild() error {
 	c := &child{b: balancer.New(), bell: noFile}
 	term := make(chan os.Signal, 1)
 	signal.Notify(term, syscall.SIGTERM)
-	go c.acceptAgents(control) // as long as the process
+	go daemon.Accept(control, c.obey) // as long as the process
 	for look := time.Tick(time.Second); !c.isOver(); {
 		select {
 		case <-look:
@@ -83,15 +80,6 @@ func runChild() error {
 		}
 	}
 	return nil
-}
-
-func dropRights() error {
-	if os.Getuid() == 0 {
-		if err := errors.Join(syscall.Setgroups(nil), syscall.Setgid(user), syscall.Setuid(user)); err != nil {
-			return err
-		}
-	}
-	return unix.Prctl(unix.PR_SET_DUMPABLE, 0, 0, 0, 0)
 }
 
 // listenerOf turns a socket into a listener, and closes it.
@@ -107,10 +95,8 @@ const reportPatience = 10 * time.Second
 func (c *child) isOver() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	var record unix.Stat_t
-	removed := unix.Fstat(fdRecord, &record) == nil && record.Nlink == 0
 	done := c.retired && c.b.Idle() && (!c.ended.IsZero() || time.Since(c.left) > reportPatience)
-	return !c.ended.IsZero() && time.Since(c.ended) > c.b.Patience() || !c.attended && (removed || done)
+	return !c.ended.IsZero() && time.Since(c.ended) > c.b.Patience() || !c.attended && (daemon.Abandoned(fdRecord) || done)
 }
 
 // end must be called with mu held.
@@ -119,17 +105,6 @@ func (c *child) end() {
 		c.retired, c.ended = true, time.Now()
 		c.b.Keep(nil)
 		c.b.End()
-	}
-}
-
-func (c *child) acceptAgents(control net.Listener) {
-	for {
-		conn, err := control.Accept()
-		if agent, ok := conn.(*net.UnixConn); ok && err == nil {
-			c.obey(agent)
-		} else {
-			<-time.After(100 * time.Millisecond) // out of files; there may be some again
-		}
 	}
 }
 

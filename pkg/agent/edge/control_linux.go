@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/dcos-go/dcos/pkg/agent/daemon"
 	"github.com/dcos-go/dcos/pkg/agent/edge/balancer"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/peer/table"
@@ -90,7 +91,7 @@ func receive(c *net.UnixConn) (m message, file int, err error) {
 	if hasFile && len(files) == 1 {
 		return m, files[0], nil
 	}
-	closeAll(files...)
+	daemon.Close(files...)
 	if hasFile {
 		err = errors.New("a socket was lost on its way: there may be too many open files")
 	}
@@ -106,10 +107,4 @@ func readMessage(r io.Reader, size uint32) (message, error) {
 		return message{}, err
 	}
 	return table.Decode[message](body)
-}
-
-func closeAll(files ...int) {
-	for _, fd := range files {
-		_ = unix.Close(fd) // nothing was written to it
-	}
 }

@@ -21,6 +21,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/dcos-go/dcos/pkg/agent/daemon"
 	"github.com/dcos-go/dcos/pkg/agent/edge/balancer"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/peer/table"
@@ -83,7 +84,7 @@ type Edge struct {
 
 // New returns an Edge that does nothing until Serve. Run must run beside it.
 func New(c Config) *Edge {
-	return &Edge{c: c, binary: "/proc/self/exe", ending: make(chan struct{}, 1), sockets: make(sockets), bell: noFile}
+	return &Edge{c: c, binary: daemon.Self, ending: make(chan struct{}, 1), sockets: make(sockets), bell: noFile}
 }
 
 // Serve returns once new requests follow the items in all processes. With nil, they finish
@@ -260,7 +261,7 @@ func (e *Edge) ensure(ctx context.Context) error {
 		return nil
 	}
 	old := e.current()
-	binary, err := identify(e.binary)
+	binary, err := daemon.Identify(e.binary)
 	if old != nil && (old.binary == binary || time.Since(e.failed) < upgradeRetry) {
 		return nil
 	}
@@ -281,11 +282,8 @@ func (e *Edge) start(ctx context.Context, binary string) error {
 		p.number = e.processes[n-1].number + 1
 	}
 	p.record = filepath.Join(e.c.Dir, fmt.Sprintf("%d-%s", p.number, binary))
-	err := p.start(e.binary)
+	err := p.start(e.binary, e.c)
 	if err == nil {
-		if err := e.c.Shelter(p.pid); err != nil {
-			e.c.Log.Warn("the edge may end with the agent", "why", err)
-		}
 		err = p.connect(ctx, e.sockets)
 	}
 	if err != nil {

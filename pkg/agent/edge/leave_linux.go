@@ -59,25 +59,22 @@ func (n needs) notice(holds bool) time.Duration {
 // Open connections cannot follow the address. So they are finished first, while the first packets
 // of new ones are dropped: clients repeat those, and reach the next holder.
 func (e *Edge) Leave(ctx context.Context, letGo func()) {
-	wait := func(d time.Duration) {
-		sleep.For(ctx, d)
-	}
 	holds, _ := e.c.Floating.State()
 	n, _ := e.setLeaving(ctx, true)
 	e.mu.Lock()
 	noticed := e.leftAt.Add(n.notice(holds))
 	e.mu.Unlock()
-	if wait(time.Until(noticed)); holds {
+	if sleep.For(ctx, time.Until(noticed)); holds {
 		e.holdBack(n.floating)
 		defer e.holdBack(netip.Addr{})
 		for end, open := time.Now().Add(finishTime), 1; open > 0 && time.Now().Before(end) && ctx.Err() == nil; {
-			wait(inFlight)
+			sleep.For(ctx, inFlight)
 			_, open = e.setLeaving(ctx, true)
 		}
-		wait(inFlight)
+		sleep.For(ctx, inFlight)
 	}
 	if letGo(); n.group != nil && len(n.group.Members) > 1 && n.floating.IsValid() {
-		wait(closingTime)
+		sleep.For(ctx, closingTime)
 	}
 }
 

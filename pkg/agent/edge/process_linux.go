@@ -4,24 +4,21 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"io/fs"
 	"net"
 	"net/netip"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/dcos-go/dcos/pkg/agent/daemon"
 	"github.com/dcos-go/dcos/pkg/peer/table"
-	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // Each process has two files in the directory. Its record is named by a number and the
@@ -29,10 +26,7 @@ import (
 // is. The other is its socket.
 const socketSuffix = ".socket"
 
-const (
-	callTimeout = 5 * time.Second
-	stopTimeout = 5 * time.Second
-)
+const callTimeout = 5 * time.Second
 
 // topic is the topic under which a process keeps its table.
 var topic = table.OfGroup("")
@@ -70,28 +64,8 @@ func findProcesses(dir string) ([]*process, error) {
 	return all, nil
 }
 
-// identify returns a name for the content of a binary. No other file can have it while a
-// process runs this one.
-func identify(binary string) (string, error) {
-	var st unix.Stat_t
-	if err := unix.Stat(binary, &st); err != nil {
-		return "", &fs.PathError{Op: "stat", Path: binary, Err: err}
-	}
-	return fmt.Sprintf("%x-%x", st.Dev, st.Ino), nil
-}
-
-// atSocket calls f with a path of the process' socket that is short enough for an address.
-func (p *process) atSocket(f func(path string) error) error {
-	dir, err := os.Open(filepath.Dir(p.record))
-	if err != nil {
-		return err
-	}
-	defer dir.Close()
-	return f(fmt.Sprintf("/proc/self/fd/%d/%s%s", dir.Fd(), filepath.Base(p.record), socketSuffix))
-}
-
 // start starts the process. It can be called at once.
-func (p *process) start(binary string) error {
+func (p *process) start(binary string, c Config) error {
 	if err := os.MkdirAll(filepath.Dir(p.record), 0o700); err != nil {
 		return err
 	}
@@ -100,35 +74,15 @@ func (p *process) start(binary string) error {
 		return err
 	}
 	defer record.Close()
-	control, err := unix.Socket(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
+	control, err := daemon.Listen(p.record + socketSuffix)
 	if err != nil {
 		return err
 	}
-	defer closeAll(control)
-	if err := p.atSocket(func(path string) error { return unix.Bind(control, &unix.SockaddrUnix{Name: path}) }); err != nil {
-		return err
-	}
-	if err := unix.Listen(control, 16); err != nil {
-		return err
-	}
-	null, err := os.OpenFile(os.DevNull, os.O_RDWR, 0)
-	if err != nil {
-		return err
-	}
-	defer null.Close()
-	done := make(chan error)
-	go func() { // its thread ends with it, since the flag cannot be taken back
-		runtime.LockOSThread()
-		err := unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0)
-		if err == nil {
-			p.pid, err = syscall.ForkExec(binary, []string{"dcos", ChildWord}, &syscall.ProcAttr{
-				Dir: "/", Sys: &syscall.SysProcAttr{Setsid: true},
-				Files: []uintptr{null.Fd(), null.Fd(), record.Fd(), uintptr(control)},
-			})
-		}
-		done <- err
-	}()
-	return <-done
+	defer daemon.Close(control)
+	p.pid, err = daemon.Start(daemon.Spec{
+		Name: "the edge", Binary: binary, Args: []string{ChildWord}, Stderr: record, Files: []int{control}, Shelter: c.Shelter, Log: c.Log,
+	})
+	return err
 }
 
 // holder returns the pid of the process, or 0 if it does not hold its lock.
@@ -149,21 +103,10 @@ func (p *process) holder() int {
 // has written, which is nothing unless it has crashed.
 func (p *process) remove(ctx context.Context) (lastWords string, err error) {
 	p.hangUp()
-	ctx, cancel := context.WithTimeout(ctx, stopTimeout)
-	defer cancel()
-	if pid := cmp.Or(p.pid, p.holder()); pid != 0 {
-		_ = unix.Kill(pid, unix.SIGKILL) // it may have ended
-		for {
-			// If it is a child, its ports are free once it is reaped. If not, the lock must do.
-			if done, err := unix.Wait4(pid, nil, unix.WNOHANG, nil); done == pid || err != nil && p.holder() == 0 {
-				break
-			}
-			if !sleep.For(ctx, time.Millisecond) {
-				return "", fmt.Errorf("the edge's process %d does not end: %w", pid, ctx.Err())
-			}
-		}
-		p.pid = 0
+	if err := daemon.Kill(ctx, cmp.Or(p.pid, p.holder()), func() bool { return p.holder() == 0 }); err != nil {
+		return "", err
 	}
+	p.pid = 0
 	if f, err := os.Open(p.record); err == nil {
 		text, _ := io.ReadAll(io.LimitReader(f, 2<<10)) // as much as there is
 		lastWords = strings.TrimSpace(string(text))
@@ -187,10 +130,8 @@ func (p *process) connect(ctx context.Context, held sockets) error {
 	if p.conn != nil {
 		return nil
 	}
-	err := p.atSocket(func(path string) (err error) {
-		p.conn, err = new(net.Dialer).DialUnix(ctx, "unix", nil, &net.UnixAddr{Name: path, Net: "unix"})
-		return err
-	})
+	var err error
+	p.conn, err = daemon.Dial(ctx, p.record+socketSuffix)
 	if errors.Is(err, unix.ECONNREFUSED) || errors.Is(err, fs.ErrNotExist) {
 		return errEnded
 	}
@@ -246,7 +187,7 @@ func (p *process) talk(ctx context.Context, held sockets, say func() error) (*re
 			held.adopt(*m.Socket, file)
 			p.sockets = append(p.sockets, *m.Socket)
 		case m.Bell: // only agents have one
-			closeAll(file)
+			daemon.Close(file)
 		case m.Report != nil:
 			p.retired = m.Report.Retired
 			return m.Report, nil

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/dcos-go/dcos/pkg/agent/daemon"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/peer/table"
 )
@@ -22,7 +23,7 @@ type sockets map[netip.AddrPort]int
 
 func (s sockets) adopt(at netip.AddrPort, fd int) {
 	if _, ok := s[at]; ok {
-		closeAll(fd)
+		daemon.Close(fd)
 	} else {
 		s[at] = fd
 		_ = ignoreNew(fd, netip.Addr{}) // the last agent may have been killed in Leave
@@ -37,7 +38,7 @@ func (s sockets) addrs() []netip.AddrPort {
 func (s sockets) keep(wanted []netip.AddrPort) (closed bool) {
 	for at, fd := range s {
 		if !slices.Contains(wanted, at) {
-			closeAll(fd)
+			daemon.Close(fd)
 			delete(s, at)
 			closed = true
 		}
@@ -100,7 +101,7 @@ func listen(at netip.AddrPort, absent bool) (int, error) {
 		err = unix.Listen(fd, math.MaxUint16) // the kernel lowers it to net.core.somaxconn
 	}
 	if err != nil {
-		closeAll(fd)
+		daemon.Close(fd)
 		return noFile, err
 	}
 	return fd, nil

@@ -2,7 +2,6 @@ package resolver
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -12,8 +11,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
-	"golang.org/x/sys/unix"
 
+	"github.com/dcos-go/dcos/pkg/agent/daemon"
 	"github.com/dcos-go/dcos/pkg/machine/rss"
 )
 
@@ -39,18 +38,14 @@ type status struct {
 // server takes them from this one.
 var held []*os.File
 
-// nobody is the user that the server becomes.
+// nobody is the user that the server becomes, since it reads messages of every task.
 const nobody = 65534
 
 // init takes over before the rest of the program is initialized, which would only cost
 // memory.
 func init() {
 	if len(os.Args) >= 3 && os.Args[1] == ChildWord {
-		if err := serve(os.Args[2:]); err != nil {
-			fmt.Fprintln(os.Stderr, err)
-			os.Exit(1)
-		}
-		os.Exit(0)
+		daemon.Exit(serve(os.Args[2:]))
 	}
 }
 
@@ -84,7 +79,7 @@ func serve(addrs []string) error {
 	if err != nil {
 		return err
 	}
-	if err := dropRights(); err != nil {
+	if err := daemon.Become(nobody); err != nil {
 		return fmt.Errorf("%s: %w", ChildWord, err)
 	}
 	end := make(chan os.Signal, 1)
@@ -92,19 +87,7 @@ func serve(addrs []string) error {
 	for _, one := range servers {
 		go func() { _ = one.ActivateAndServe() }() // until Shutdown
 	}
-	go func() { // until the listener is closed
-		for {
-			c, err := agent.Accept()
-			if errors.Is(err, net.ErrClosed) {
-				return
-			}
-			if err != nil {
-				<-time.After(time.Second) // out of files; there may be some again
-				continue
-			}
-			go s.serveAgent(c)
-		}
-	}()
+	go daemon.Accept(agent, func(c *net.UnixConn) { go s.serveAgent(c) }) // until the listener is closed
 	debug.FreeOSMemory()
 	_ = rss.UnmapBinary() // it only saves memory
 	look := time.NewTicker(expireEvery)
@@ -118,8 +101,7 @@ func serve(addrs []string) error {
 			return nil
 		case <-look.C:
 			s.expire()
-			var info unix.Stat_t
-			if s.alone() && unix.Fstat(fdLock, &info) == nil && info.Nlink == 0 {
+			if s.alone() && daemon.Abandoned(fdLock) {
 				return nil
 			}
 		}
@@ -148,21 +130,4 @@ func (s *server) listen(addrs int) ([]*dns.Server, error) {
 		}
 	}
 	return all, nil
-}
-
-// dropRights makes the process run as nobody: it reads messages of every task.
-func dropRights() error {
-	if os.Getuid() != 0 {
-		return nil
-	}
-	if err := os.Chdir("/"); err != nil {
-		return err
-	}
-	if err := syscall.Setgroups(nil); err != nil {
-		return err
-	}
-	if err := syscall.Setgid(nobody); err != nil {
-		return err
-	}
-	return syscall.Setuid(nobody)
 }

@@ -7,13 +7,12 @@ import (
 	"hash/fnv"
 	"io/fs"
 	"net/netip"
-	"os"
 	"slices"
-	"strconv"
 	"syscall"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/dcos-go/dcos/pkg/agent/daemon"
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
 
@@ -36,7 +35,7 @@ func openLock(path string) (fd int, running bool, err error) {
 	case errors.Is(err, unix.EWOULDBLOCK):
 		return fd, true, nil
 	case err != nil:
-		closeAll([]int{fd})
+		daemon.Close(fd)
 		return 0, false, fmt.Errorf("lock %s: %w", path, err)
 	}
 	return fd, false, nil
@@ -55,22 +54,6 @@ func readStatus(lock int) status {
 		return err != nil || !ip.Is4()
 	})
 	return s
-}
-
-// sameBinary reports whether a process runs this binary.
-func sameBinary(pid int) bool {
-	theirs, err := os.Stat("/proc/" + strconv.Itoa(pid) + "/exe")
-	if err != nil {
-		return false
-	}
-	ours, err := os.Stat("/proc/self/exe")
-	return err == nil && os.SameFile(ours, theirs)
-}
-
-func closeAll(fds []int) {
-	for _, fd := range fds {
-		_ = unix.Close(fd)
-	}
 }
 
 // take copies the files of a running server.
@@ -100,20 +83,10 @@ func (r *Resolver) open(f *files) (err error) {
 		return fmt.Errorf("open the file of answers: %w", err)
 	}
 	f.opened = append(f.opened, f.answers)
-	if f.agent, err = unix.Socket(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, 0); err != nil {
+	if f.agent, err = daemon.Listen(r.path(agentFile)); err != nil {
 		return err
 	}
 	f.opened = append(f.opened, f.agent)
-	path := r.path(agentFile)
-	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	if err := unix.Bind(f.agent, &unix.SockaddrUnix{Name: path}); err != nil {
-		return fmt.Errorf("open the socket for the agent: %w", err)
-	}
-	if err := unix.Listen(f.agent, 16); err != nil {
-		return err
-	}
 	had := f.addrs
 	f.addrs = nil
 	if len(had) == 0 || f.add(had[0]) != nil {
@@ -163,7 +136,7 @@ func (f *files) add(at string) error {
 	}
 	tcp, err := socket(at, unix.SOCK_STREAM, false)
 	if err != nil {
-		closeAll([]int{udp})
+		daemon.Close(udp)
 		return err
 	}
 	f.opened = append(f.opened, udp, tcp)
@@ -182,7 +155,7 @@ func socket(at string, kind int, shared bool) (fd int, err error) {
 	}
 	defer func() {
 		if err != nil {
-			closeAll([]int{fd})
+			daemon.Close(fd)
 			err = fmt.Errorf("listen on %s, port 53: %w", at, err)
 		}
 	}()

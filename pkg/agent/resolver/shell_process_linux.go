@@ -7,19 +7,17 @@ import (
 	"io/fs"
 	"log/slog"
 	"maps"
-	"net"
 	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/dcos-go/dcos/pkg/agent/daemon"
 	"github.com/dcos-go/dcos/pkg/backoff"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/peer/wire"
@@ -45,8 +43,7 @@ type Config struct {
 // Resolver is the agent's side of the server: it starts the server, finds the one that an
 // earlier agent has started, and connects it to the masters.
 type Resolver struct {
-	c   Config
-	dir *os.File // the path of a socket must be short, so it begins at this file
+	c Config
 
 	mu    sync.Mutex
 	addrs []string      // guarded by mu; the server's addresses, that for the machine's network first
@@ -59,7 +56,6 @@ const (
 	lockFile, answersFile, agentFile = "server", "answers", "agent"
 
 	startTimeout = 10 * time.Second
-	stopTimeout  = 5 * time.Second
 	retryFirst   = 100 * time.Millisecond
 	retryLast    = 30 * time.Second
 	sendBuffer   = 256
@@ -71,15 +67,10 @@ func Start(c Config) (*Resolver, error) {
 	if err := os.MkdirAll(c.Dir, 0o700); err != nil {
 		return nil, fmt.Errorf("names: %w", err)
 	}
-	dir, err := os.Open(c.Dir)
-	if err != nil {
-		return nil, fmt.Errorf("names: %w", err)
-	}
-	r := &Resolver{c: c, dir: dir}
+	r := &Resolver{c: c}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if err := r.ensure(""); err != nil {
-		dir.Close()
 		return nil, fmt.Errorf("names: %w", err)
 	}
 	return r, nil
@@ -142,7 +133,6 @@ func (r *Resolver) sendLocked(m wire.Msg) {
 // Run connects the server to the masters until ctx ends, and starts it again if it has
 // ended. The server goes on without this process.
 func (r *Resolver) Run(ctx context.Context) error {
-	defer r.dir.Close()
 	delays := backoff.New(retryFirst, retryLast)
 	for ctx.Err() == nil {
 		began := time.Now()
@@ -156,10 +146,7 @@ func (r *Resolver) Run(ctx context.Context) error {
 		r.c.Log.Info("the connection to the DNS server of tasks has ended", "why", err)
 		sleep.For(ctx, delays.Next())
 		r.mu.Lock()
-		r.pids = slices.DeleteFunc(r.pids, func(pid int) bool {
-			done, err := unix.Wait4(pid, nil, unix.WNOHANG, nil)
-			return done == pid || err != nil
-		})
+		r.pids = slices.DeleteFunc(r.pids, daemon.Reap)
 		if err := r.ensure(""); err != nil {
 			r.c.Log.Warn("tasks cannot resolve names", "why", err)
 		}
@@ -170,8 +157,7 @@ func (r *Resolver) Run(ctx context.Context) error {
 
 // connect carries messages between the server and the masters until one side ends.
 func (r *Resolver) connect(ctx context.Context) error {
-	var d net.Dialer
-	raw, err := d.DialContext(ctx, "unix", r.path(agentFile))
+	raw, err := daemon.Dial(ctx, r.path(agentFile))
 	if err != nil {
 		return err
 	}
@@ -216,10 +202,7 @@ func (r *Resolver) connect(ctx context.Context) error {
 	}
 }
 
-// path returns a short path of a file in the directory.
-func (r *Resolver) path(name string) string {
-	return filepath.Join("/proc/self/fd", strconv.Itoa(int(r.dir.Fd())), name)
-}
+func (r *Resolver) path(name string) string { return filepath.Join(r.c.Dir, name) }
 
 // ensure makes sure that a server of this binary runs and answers at one more address,
 // unless that is "". A server that does not is replaced by one that takes over its sockets,
@@ -229,22 +212,23 @@ func (r *Resolver) ensure(more string) error {
 	if err != nil {
 		return err
 	}
-	defer closeAll([]int{lock})
+	defer daemon.Close(lock)
 	old := readStatus(lock)
 	if slices.Contains(old.Addrs, more) {
 		more = ""
 	}
-	if running && more == "" && sameBinary(old.Pid) {
+	if running && more == "" && daemon.IsCurrent(old.Pid) {
 		r.addrs = old.Addrs
 		return nil
 	}
 	var f files
-	defer func() { closeAll(f.opened) }()
+	defer func() { daemon.Close(f.opened...) }()
 	if running {
 		if f, err = take(old); err != nil {
 			r.c.Log.Info("names do not resolve for a moment, while the DNS server starts again", "why", err)
-			closeAll(f.opened)
+			daemon.Close(f.opened...)
 			running, err = false, kill(context.Background(), lock)
+			r.pids = slices.DeleteFunc(r.pids, daemon.Reap)
 		}
 	}
 	if !running && err == nil {
@@ -271,26 +255,12 @@ func (r *Resolver) ensure(more string) error {
 
 // start starts a server and waits until it runs.
 func (r *Resolver) start(f files) (int, error) {
-	null, err := os.OpenFile(os.DevNull, os.O_RDWR, 0)
-	if err != nil {
-		return 0, err
-	}
-	defer null.Close()
-	n := null.Fd()
-	fds := []uintptr{n, n, n}
-	for _, fd := range append([]int{f.lock, f.answers, f.agent}, f.sockets...) {
-		fds = append(fds, uintptr(fd))
-	}
-	pid, err := syscall.ForkExec("/proc/self/exe", append([]string{"dcos", ChildWord}, f.addrs...), &syscall.ProcAttr{
-		Dir: "/", Env: []string{"GOGC=50", "GOMAXPROCS=2"}, Files: fds, Sys: &syscall.SysProcAttr{Setsid: true},
+	pid, err := daemon.Start(daemon.Spec{
+		Name: "the DNS server of tasks", Binary: daemon.Self, Args: append([]string{ChildWord}, f.addrs...), Env: []string{"GOGC=50", "GOMAXPROCS=2"},
+		Files: append([]int{f.lock, f.answers, f.agent}, f.sockets...), Shelter: r.c.Shelter, Log: r.c.Log,
 	})
 	if err != nil {
 		return 0, fmt.Errorf("start the server: %w", err)
-	}
-	if r.c.Shelter != nil {
-		if err := r.c.Shelter(pid); err != nil {
-			r.c.Log.Warn("the DNS server of tasks may end with the agent", "why", err)
-		}
 	}
 	for limit := time.Now().Add(startTimeout); readStatus(f.lock).Pid != pid; <-time.After(time.Millisecond) {
 		var how unix.WaitStatus
@@ -311,7 +281,7 @@ func Stop(ctx context.Context, dir string) error {
 	if err != nil {
 		return fmt.Errorf("end the DNS server of tasks: %w", err)
 	}
-	defer func() { closeAll([]int{lock}) }()
+	defer daemon.Close(lock)
 	if !running {
 		return nil
 	}
@@ -323,13 +293,6 @@ func Stop(ctx context.Context, dir string) error {
 
 // kill ends the server that holds a lock, and takes the lock.
 func kill(ctx context.Context, lock int) error {
-	ctx, cancel := context.WithTimeout(ctx, stopTimeout)
-	defer cancel()
-	_ = unix.Kill(readStatus(lock).Pid, unix.SIGKILL) // the lock is held, so the pid is the server's
-	for unix.Flock(lock, unix.LOCK_EX|unix.LOCK_NB) != nil {
-		if !sleep.For(ctx, time.Millisecond) {
-			return ctx.Err()
-		}
-	}
-	return nil
+	// The lock is held, so the pid is the server's.
+	return daemon.Kill(ctx, readStatus(lock).Pid, func() bool { return unix.Flock(lock, unix.LOCK_EX|unix.LOCK_NB) == nil })
 }
