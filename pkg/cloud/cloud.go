@@ -4,6 +4,7 @@ package cloud
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -129,3 +130,8 @@ const (
 	Capacity                // the zone has no machine of the type at present
 	Unreachable             // the request was not sent
 )
+
+// Errorf returns an Error of a kind, with formatted words.
+func Errorf(kind Kind, format string, args ...any) *Error {
+	return &Error{Kind: kind, Words: fmt.Sprintf(format, args...)}
+}

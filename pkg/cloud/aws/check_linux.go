@@ -94,11 +94,11 @@ func (s *session) sizes(ctx context.Context, names []string, spot bool) ([]dcos.
 		t := known[name]
 		switch {
 		case t.VCpuInfo == nil || t.MemoryInfo == nil:
-			return nil, refusal(cloud.Invalid, "AWS has no type %s in %s: see aws ec2 describe-instance-types", name, s.pool.Region)
+			return nil, cloud.Errorf(cloud.Invalid, "AWS has no type %s in %s: see aws ec2 describe-instance-types", name, s.pool.Region)
 		case t.ProcessorInfo != nil && !slices.Contains(t.ProcessorInfo.SupportedArchitectures, types.ArchitectureType(architecture())):
-			return nil, refusal(cloud.Invalid, "the type %s cannot run the masters' binary: choose a type for %s", name, architecture())
+			return nil, cloud.Errorf(cloud.Invalid, "the type %s cannot run the masters' binary: choose a type for %s", name, architecture())
 		case spot && len(t.SupportedUsageClasses) > 0 && !slices.Contains(t.SupportedUsageClasses, types.UsageClassTypeSpot):
-			return nil, refusal(cloud.Invalid, "AWS has no spot machines of the type %s: choose another type", name)
+			return nil, cloud.Errorf(cloud.Invalid, "AWS has no spot machines of the type %s: choose another type", name)
 		}
 		found = append(found, dcos.MachineType{Name: name, Size: size(&t)})
 	}
@@ -126,7 +126,7 @@ func (p *instances) image(ctx context.Context) (types.Image, error) {
 		return types.Image{}, p.explain("ec2:DescribeImages", err)
 	}
 	if len(out.Images) == 0 {
-		return types.Image{}, refusal(cloud.Invalid, "AWS has no image %s in %s: each region has ids of its own", p.spec.Image, p.pool.Region)
+		return types.Image{}, cloud.Errorf(cloud.Invalid, "AWS has no image %s in %s: each region has ids of its own", p.spec.Image, p.pool.Region)
 	}
 	p.rootDevice.Store(out.Images[0].RootDeviceName)
 	return out.Images[0], nil
@@ -136,7 +136,7 @@ func (p *instances) image(ctx context.Context) (types.Image, error) {
 func (p *instances) checkImage(ctx context.Context, offered []dcos.MachineType) error {
 	image, err := p.image(ctx)
 	if err == nil && string(image.Architecture) != architecture() {
-		return refusal(cloud.Invalid, "the image %s cannot run the masters' binary: choose an image for %s", p.spec.Image, architecture())
+		return cloud.Errorf(cloud.Invalid, "the image %s cannot run the masters' binary: choose an image for %s", p.spec.Image, architecture())
 	}
 	for _, d := range image.BlockDeviceMappings {
 		if d.Ebs != nil && sdk.ToString(d.DeviceName) == sdk.ToString(image.RootDeviceName) {
@@ -156,9 +156,9 @@ func (p *instances) checkSubnets(ctx context.Context) error {
 		case err != nil:
 			return p.explain("ec2:DescribeSubnets", err)
 		case len(out.Subnets) == 0:
-			return refusal(cloud.Invalid, "AWS has no subnet %s in %s: correct the pool's subnets", id, p.pool.Region)
+			return cloud.Errorf(cloud.Invalid, "AWS has no subnet %s in %s: correct the pool's subnets", id, p.pool.Region)
 		case zone != "" && zone != sdk.ToString(out.Subnets[0].AvailabilityZone):
-			return refusal(cloud.Invalid, "the subnet %s is in %.40s, not in %s: correct the pool's subnets", id, sdk.ToString(out.Subnets[0].AvailabilityZone), zone)
+			return cloud.Errorf(cloud.Invalid, "the subnet %s is in %.40s, not in %s: correct the pool's subnets", id, sdk.ToString(out.Subnets[0].AvailabilityZone), zone)
 		}
 	}
 	return nil
@@ -167,7 +167,7 @@ func (p *instances) checkSubnets(ctx context.Context) error {
 // checkLaunch has EC2 try the permissions for a launch in each zone.
 func (p *instances) checkLaunch(ctx context.Context) error {
 	if len(p.pool.Types) == 0 {
-		return refusal(cloud.Invalid, "the pool names no types: add some, such as m6i.large")
+		return cloud.Errorf(cloud.Invalid, "the pool names no types: add some, such as m6i.large")
 	}
 	zones := slices.Concat(p.pool.Zones, slices.Collect(maps.Keys(p.spec.Subnets)))
 	if slices.Sort(zones); len(zones) == 0 {
@@ -181,7 +181,7 @@ func (p *instances) checkLaunch(ctx context.Context) error {
 		request.DryRun, request.ClientToken, request.UserData = sdk.Bool(true), nil, nil
 		_, err = p.runInstances(ctx, request)
 		if err == nil {
-			return refusal(cloud.Unsure, "the endpoint has taken a dry run of ec2:RunInstances for a real one: end the instance with the tag %s=check", cloud.TagRental)
+			return cloud.Errorf(cloud.Unsure, "the endpoint has taken a dry run of ec2:RunInstances for a real one: end the instance with the tag %s=check", cloud.TagRental)
 		}
 		if refused := p.explain("ec2:RunInstances", err); code(err) != "DryRunOperation" && refused.Kind != cloud.Capacity && refused.Kind != cloud.Quota {
 			return refused

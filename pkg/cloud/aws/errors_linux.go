@@ -3,7 +3,6 @@ package aws
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"regexp"
 	"slices"
@@ -16,10 +15,6 @@ import (
 	"github.com/dcos-go/dcos/pkg/cloud"
 	"github.com/dcos-go/dcos/pkg/cloud/account"
 )
-
-func refusal(kind cloud.Kind, format string, args ...any) *cloud.Error {
-	return &cloud.Error{Kind: kind, Words: fmt.Sprintf(format, args...)}
-}
 
 // code returns the name that AWS has given an error, or "" if it has not answered with one.
 func code(err error) string {
@@ -41,15 +36,15 @@ func (s *session) explain(action string, err error, secrets ...string) *cloud.Er
 	case errors.As(err, &own):
 		return own
 	case unsent != nil:
-		return refusal(cloud.Unreachable, "AWS cannot be reached (%s): check the pool's region, endpoint and ca, and the masters' way out", account.Quote(unsent.Error()))
+		return cloud.Errorf(cloud.Unreachable, "AWS cannot be reached (%s): check the pool's region, endpoint and ca, and the masters' way out", account.Quote(unsent.Error()))
 	case errors.Is(err, context.DeadlineExceeded):
-		return refusal(cloud.Unsure, "AWS has not answered %s in time: check the masters' way out", action)
+		return cloud.Errorf(cloud.Unsure, "AWS has not answered %s in time: check the masters' way out", action)
 	case !errors.As(err, &answer) || answer.HTTPStatusCode() == 0:
-		return refusal(cloud.Unsure, "AWS has not answered %s (%s): check the masters' way out", action, account.Quote(cause(err).Error(), secrets...))
+		return cloud.Errorf(cloud.Unsure, "AWS has not answered %s (%s): check the masters' way out", action, account.Quote(cause(err).Error(), secrets...))
 	case code(err) == "" && answer.HTTPStatusCode() >= http.StatusInternalServerError:
-		return refusal(cloud.Unsure, "AWS has failed at %s (status %d): it is tried again later", action, answer.HTTPStatusCode())
+		return cloud.Errorf(cloud.Unsure, "AWS has failed at %s (status %d): it is tried again later", action, answer.HTTPStatusCode())
 	case code(err) == "" || !errors.As(err, &said):
-		return refusal(cloud.Unsure, "the answer to %s cannot be read (status %d): check the pool's endpoint", action, answer.HTTPStatusCode())
+		return cloud.Errorf(cloud.Unsure, "the answer to %s cannot be read (status %d): check the pool's endpoint", action, answer.HTTPStatusCode())
 	}
 	kind, next := s.classify(said.ErrorCode(), answer.HTTPStatusCode())
 	words := said.ErrorCode()
@@ -60,7 +55,7 @@ func (s *session) explain(action string, err error, secrets ...string) *cloud.Er
 	if denied := deniedAction(said.ErrorMessage()); kind == cloud.Permission && denied != "" {
 		action = denied
 	}
-	return refusal(kind, "AWS refuses %s (%s): %s", action, account.Quote(words, secrets...), next)
+	return cloud.Errorf(kind, "AWS refuses %s (%s): %s", action, account.Quote(words, secrets...), next)
 }
 
 func cause(err error) error {
@@ -135,5 +130,5 @@ func (g *group) explainActivity(message string) *cloud.Error {
 	case has("not authorized", "access denied"):
 		kind, next = cloud.Permission, "allow it for the group's service-linked role"
 	}
-	return refusal(kind, "the group %s cannot start a machine (%s): %s", g.spec.Group, account.Quote(message), next)
+	return cloud.Errorf(kind, "the group %s cannot start a machine (%s): %s", g.spec.Group, account.Quote(message), next)
 }

@@ -41,7 +41,7 @@ func (g *group) describe(ctx context.Context) (*types.AutoScalingGroup, error) {
 			return nil, err
 		}
 		if out.AutoScalingGroups == nil {
-			return nil, refusal(cloud.Unsure, "the answer to autoscaling:DescribeAutoScalingGroups is no list of groups: check the pool's endpoint")
+			return nil, cloud.Errorf(cloud.Unsure, "the answer to autoscaling:DescribeAutoScalingGroups is no list of groups: check the pool's endpoint")
 		}
 		for i, a := range out.AutoScalingGroups {
 			if sdk.ToString(a.AutoScalingGroupName) == g.spec.Group {
@@ -55,14 +55,14 @@ func (g *group) describe(ctx context.Context) (*types.AutoScalingGroup, error) {
 	}
 	cluster, pool := owner(found)
 	if cluster != "" && (cluster != g.cluster || pool != g.pool.Name) {
-		return nil, refusal(cloud.Invalid, "the group %s belongs to the pool %.64q of the cluster %.64q: if that pool is gone, remove the group's tags %s and %s",
+		return nil, cloud.Errorf(cloud.Invalid, "the group %s belongs to the pool %.64q of the cluster %.64q: if that pool is gone, remove the group's tags %s and %s",
 			g.spec.Group, pool, cluster, cloud.TagCluster, cloud.TagPool)
 	}
 	return found, nil
 }
 
 func (g *group) missing() *cloud.Error {
-	return refusal(cloud.Invalid, "AWS has no Auto Scaling group %s in %s: create it, or correct the pool's file", g.spec.Group, g.pool.Region)
+	return cloud.Errorf(cloud.Invalid, "AWS has no Auto Scaling group %s in %s: create it, or correct the pool's file", g.spec.Group, g.pool.Region)
 }
 
 func owner(a *types.AutoScalingGroup) (cluster, pool string) {
@@ -167,7 +167,7 @@ func (g *group) members(ctx context.Context, a *types.AutoScalingGroup) ([]cloud
 // trouble says why the group has fewer machines than it should, if that is known.
 func (g *group) trouble(ctx context.Context, a *types.AutoScalingGroup) *cloud.Error {
 	if suspended(a, "Launch") {
-		return refusal(cloud.Invalid, "the group %s may start no machines: resume its process Launch", g.spec.Group)
+		return cloud.Errorf(cloud.Invalid, "the group %s may start no machines: resume its process Launch", g.spec.Group)
 	}
 	out, err := g.describeActivities(ctx, &autoscaling.DescribeScalingActivitiesInput{AutoScalingGroupName: &g.spec.Group, MaxRecords: sdk.Int32(20)})
 	if err != nil || len(out.Activities) == 0 {
@@ -187,7 +187,7 @@ func (g *group) change(ctx context.Context, f func(*types.AutoScalingGroup) erro
 	case g.resizing <- struct{}{}:
 		defer func() { <-g.resizing }()
 	case <-ctx.Done():
-		return refusal(cloud.Throttled, "AWS is still busy with an earlier change of the group %s: it is tried again later", g.spec.Group)
+		return cloud.Errorf(cloud.Throttled, "AWS is still busy with an earlier change of the group %s: it is tried again later", g.spec.Group)
 	}
 	a, err := g.describe(ctx)
 	if err != nil {
@@ -207,7 +207,7 @@ func (g *group) Grow(ctx context.Context, size int) error {
 			return nil
 		}
 		if most := int(sdk.ToInt32(a.MaxSize)); want > most {
-			return refusal(cloud.Quota, "the group %s may have at most %d machines: raise its maximum size, or lower the pool's max", g.spec.Group, most)
+			return cloud.Errorf(cloud.Quota, "the group %s may have at most %d machines: raise its maximum size, or lower the pool's max", g.spec.Group, most)
 		}
 		if err := g.claim(ctx, a); err != nil {
 			return err
@@ -310,12 +310,12 @@ func (g *group) Stop(ctx context.Context, id string) error {
 func (g *group) refuseStranger(ctx context.Context, id string) error {
 	found, err := g.find(ctx, filter("instance-id", id))
 	if err == nil && len(found) > 0 && machine(&found[0]).State < cloud.Ending {
-		return refusal(cloud.Invalid, "the instance %s is not in the group %s, and is left alone: end it at AWS", id, g.spec.Group)
+		return cloud.Errorf(cloud.Invalid, "the instance %s is not in the group %s, and is left alone: end it at AWS", id, g.spec.Group)
 	}
 	return err
 }
 
 // Start implements cloud.Provider.
 func (g *group) Start(context.Context, cloud.Launch) (cloud.Instance, error) {
-	return cloud.Instance{}, refusal(cloud.Invalid, "the group %s starts its machines itself", g.spec.Group)
+	return cloud.Instance{}, cloud.Errorf(cloud.Invalid, "the group %s starts its machines itself", g.spec.Group)
 }

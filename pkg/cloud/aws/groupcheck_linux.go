@@ -31,7 +31,7 @@ func (g *group) Check(ctx context.Context) (cloud.Offer, error) {
 	case a == nil:
 		return cloud.Offer{}, g.missing()
 	case sdk.ToInt32(a.MinSize) > 0:
-		return cloud.Offer{}, refusal(cloud.Invalid, "the group %s has a minimum size, below which no machine could be returned: set it to 0, and use the pool's min", g.spec.Group)
+		return cloud.Offer{}, cloud.Errorf(cloud.Invalid, "the group %s has a minimum size, below which no machine could be returned: set it to 0, and use the pool's min", g.spec.Group)
 	}
 	r, err := g.recipe(ctx, a)
 	if err != nil {
@@ -60,7 +60,7 @@ func (g *group) machineType(ctx context.Context, names []string) (dcos.MachineTy
 	t := all[0]
 	for _, name := range g.typeNames() {
 		if t.Name = name; !slices.Contains(names, name) {
-			return t, refusal(cloud.Invalid, "the group %s starts %s, not %s: correct the pool's types", g.spec.Group, strings.Join(names, " or "), name)
+			return t, cloud.Errorf(cloud.Invalid, "the group %s starts %s, not %s: correct the pool's types", g.spec.Group, strings.Join(names, " or "), name)
 		}
 	}
 	for _, other := range all {
@@ -79,7 +79,7 @@ func (g *group) recipe(ctx context.Context, a *types.AutoScalingGroup) (r recipe
 		r, err = g.configuration(ctx, sdk.ToString(a.LaunchConfigurationName))
 	}
 	if err == nil && (len(r.types) == 0 || slices.Contains(r.types, "")) {
-		err = refusal(cloud.Invalid, "the group %s does not name the type of its machines: give its launch template an instance type", g.spec.Group)
+		err = cloud.Errorf(cloud.Invalid, "the group %s does not name the type of its machines: give its launch template an instance type", g.spec.Group)
 	}
 	return r, err
 }
@@ -94,7 +94,7 @@ func (g *group) mixed(ctx context.Context, policy *types.MixedInstancesPolicy) (
 	}
 	for _, o := range policy.LaunchTemplate.Overrides {
 		if weight := sdk.ToString(o.WeightedCapacity); weight != "" && weight != "1" {
-			return r, refusal(cloud.Invalid, "the group %s has weights, so its size is no number of machines: remove them", g.spec.Group)
+			return r, cloud.Errorf(cloud.Invalid, "the group %s has weights, so its size is no number of machines: remove them", g.spec.Group)
 		}
 		r.types = append(r.types, sdk.ToString(o.InstanceType))
 	}

@@ -55,7 +55,7 @@ func (p *instances) Start(ctx context.Context, l cloud.Launch) (cloud.Instance, 
 		return cloud.Instance{}, p.explain("ec2:RunInstances", err, l.UserData)
 	}
 	if len(out.Instances) != 1 || sdk.ToString(out.Instances[0].InstanceId) == "" {
-		return cloud.Instance{}, refusal(cloud.Unsure, "the answer to ec2:RunInstances does not name one instance: check the pool's endpoint")
+		return cloud.Instance{}, cloud.Errorf(cloud.Unsure, "the answer to ec2:RunInstances does not name one instance: check the pool's endpoint")
 	}
 	m := machine(&out.Instances[0])
 	m.Rental = l.Rental
@@ -64,7 +64,7 @@ func (p *instances) Start(ctx context.Context, l cloud.Launch) (cloud.Instance, 
 
 func (p *instances) request(ctx context.Context, l cloud.Launch) (*ec2.RunInstancesInput, error) {
 	if len(l.UserData) > maxUserData {
-		return nil, refusal(cloud.Invalid, "the user data has %d bytes, and EC2 takes %d: give the pool fewer settings", len(l.UserData), maxUserData)
+		return nil, cloud.Errorf(cloud.Invalid, "the user data has %d bytes, and EC2 takes %d: give the pool fewer settings", len(l.UserData), maxUserData)
 	}
 	// Clusters may share an account, and a token has at most 64 characters.
 	token := sha256.Sum256([]byte(p.cluster + "/" + l.Rental))
@@ -155,7 +155,7 @@ func (p *instances) Stop(ctx context.Context, id string) error {
 	case machine(&found[i]).State >= cloud.Ending:
 		return nil
 	case !p.owns(&found[i]):
-		return refusal(cloud.Invalid, "the instance %s lacks the tags of this cluster and pool, and is left alone: end it at AWS", id)
+		return cloud.Errorf(cloud.Invalid, "the instance %s lacks the tags of this cluster and pool, and is left alone: end it at AWS", id)
 	}
 	_, err = p.terminateInstances(ctx, &ec2.TerminateInstancesInput{InstanceIds: []string{id}})
 	if err != nil && code(err) != "InvalidInstanceID.NotFound" {
@@ -169,5 +169,5 @@ func (p *instances) Grow(ctx context.Context, _ int) error { return p.Trim(ctx) 
 
 // Trim implements cloud.Provider.
 func (p *instances) Trim(context.Context) error {
-	return refusal(cloud.Invalid, "the pool %s has no Auto Scaling group", p.pool.Name)
+	return cloud.Errorf(cloud.Invalid, "the pool %s has no Auto Scaling group", p.pool.Name)
 }

@@ -33,7 +33,7 @@ func (s *session) pages(action string, next func(token *string) (*string, error)
 			return nil
 		}
 	}
-	return refusal(cloud.Unsure, "the answer to %s has more than %d pages: check the pool's endpoint", action, maxPages)
+	return cloud.Errorf(cloud.Unsure, "the answer to %s has more than %d pages: check the pool's endpoint", action, maxPages)
 }
 
 func filter(name string, values ...string) types.Filter {
@@ -50,7 +50,7 @@ func (s *session) find(ctx context.Context, filters ...types.Filter) ([]types.In
 			return nil, err
 		}
 		if out.Reservations == nil { // AWS sends an empty set; any other document is no list
-			return nil, refusal(cloud.Unsure, "the answer to ec2:DescribeInstances is no list of instances: check the pool's endpoint")
+			return nil, cloud.Errorf(cloud.Unsure, "the answer to ec2:DescribeInstances is no list of instances: check the pool's endpoint")
 		}
 		for _, r := range out.Reservations {
 			for _, in := range r.Instances {

@@ -22,14 +22,14 @@ import (
 func Open(c cloud.Config) (cloud.Provider, error) {
 	client, err := account.Client(c.Pool.Provider.CA)
 	if err != nil {
-		return nil, refusal(cloud.Invalid, "%v", err)
+		return nil, cloud.Errorf(cloud.Invalid, "%v", err)
 	}
 	return open(c, client)
 }
 
 func open(c cloud.Config, client *http.Client) (cloud.Provider, error) {
 	if c.Pool.Region == "" {
-		return nil, refusal(cloud.Invalid, "a pool on AWS needs a region, such as eu-central-1")
+		return nil, cloud.Errorf(cloud.Invalid, "a pool on AWS needs a region, such as eu-central-1")
 	}
 	s := &session{cluster: c.Cluster, pool: c.Pool, spec: c.Pool.Provider.AWS}
 	conf, err := s.login(c.Secret)
@@ -107,7 +107,7 @@ func (s *session) login(secret []byte) (sdk.Config, error) {
 		err = errors.New("a key is missing")
 	}
 	if err != nil {
-		return sdk.Config{}, refusal(cloud.Login, "the secret %s is no login to AWS: %v; store the lines AWS_ACCESS_KEY_ID=... and AWS_SECRET_ACCESS_KEY=...", path, err)
+		return sdk.Config{}, cloud.Errorf(cloud.Login, "the secret %s is no login to AWS: %v; store the lines AWS_ACCESS_KEY_ID=... and AWS_SECRET_ACCESS_KEY=...", path, err)
 	}
 	token := l.Get("aws_session_token", "SessionToken")
 	s.secrets = []string{key, token, id}
@@ -119,7 +119,7 @@ func (s *session) login(secret []byte) (sdk.Config, error) {
 func (s *session) defaultLogin() (sdk.Config, error) {
 	conf, err := config.LoadDefaultConfig(context.Background(), config.WithRegion(s.pool.Region), config.WithLogger(logging.Nop{}))
 	if err != nil {
-		return conf, refusal(cloud.Login, "the leading master cannot read its settings for AWS: correct its AWS_ variables and ~/.aws, or name a secret in the pool")
+		return conf, cloud.Errorf(cloud.Login, "the leading master cannot read its settings for AWS: correct its AWS_ variables and ~/.aws, or name a secret in the pool")
 	}
 	chain := conf.Credentials
 	conf.Credentials = sdk.CredentialsProviderFunc(func(ctx context.Context) (sdk.Credentials, error) {
@@ -131,7 +131,7 @@ func (s *session) defaultLogin() (sdk.Config, error) {
 		if said := smithy.APIError(nil); errors.As(err, &said) {
 			detail = " (" + account.Quote(said.ErrorCode()) + ")"
 		}
-		return keys, refusal(cloud.Login, "the leading master finds no login to AWS%s: name a secret in the pool, or give every master a role or a file ~/.aws/credentials", detail)
+		return keys, cloud.Errorf(cloud.Login, "the leading master finds no login to AWS%s: name a secret in the pool, or give every master a role or a file ~/.aws/credentials", detail)
 	})
 	return conf, nil
 }

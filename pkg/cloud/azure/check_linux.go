@@ -74,7 +74,7 @@ func (s *scaleSet) unfit(set *armcompute.VirtualMachineScaleSet) error {
 	default:
 		return nil
 	}
-	return refusal(cloud.Invalid, "the scale set %s %s", s.spec.ScaleSet, why)
+	return cloud.Errorf(cloud.Invalid, "the scale set %s %s", s.spec.ScaleSet, why)
 }
 
 // warnings name the settings with which Azure would wipe machines, or leave something behind.

@@ -32,10 +32,6 @@ const (
 	readFlexibleNICs = "Microsoft.Network/networkInterfaces/read"
 )
 
-func refusal(kind cloud.Kind, format string, args ...any) *cloud.Error {
-	return &cloud.Error{Kind: kind, Words: fmt.Sprintf(format, args...)}
-}
-
 func (s *scaleSet) quote(text string) string { return account.Quote(text, s.secrets...) }
 
 // code returns the name that Azure has given an error, or "".
@@ -62,11 +58,11 @@ func (s *scaleSet) explain(action string, err error) *cloud.Error {
 	case errors.As(err, &own):
 		return own
 	case unsent != nil:
-		return refusal(cloud.Unreachable, "Azure cannot be reached (%s): check the pool's endpoint and ca, and the masters' way out", s.quote(unsent.Error()))
+		return cloud.Errorf(cloud.Unreachable, "Azure cannot be reached (%s): check the pool's endpoint and ca, and the masters' way out", s.quote(unsent.Error()))
 	case errors.Is(err, context.DeadlineExceeded):
-		return refusal(cloud.Unsure, "Azure has not answered %s in time: check the masters' way out", action)
+		return cloud.Errorf(cloud.Unsure, "Azure has not answered %s in time: check the masters' way out", action)
 	case !errors.As(err, &answer):
-		return refusal(cloud.Unsure, "Azure's answer to %s cannot be read (%s): check the pool's endpoint, and the masters' way out", action, s.quote(err.Error()))
+		return cloud.Errorf(cloud.Unsure, "Azure's answer to %s cannot be read (%s): check the pool's endpoint, and the masters' way out", action, s.quote(err.Error()))
 	}
 	var body struct{ Error struct{ Message string } }
 	payload(answer.RawResponse, &body)
@@ -78,7 +74,7 @@ func (s *scaleSet) explain(action string, err error) *cloud.Error {
 	} else if body.Error.Message != "" {
 		words += ": " + body.Error.Message
 	}
-	return refusal(kind, "Azure refuses %s (%s): %s", action, s.quote(words), next)
+	return cloud.Errorf(kind, "Azure refuses %s (%s): %s", action, s.quote(words), next)
 }
 
 // payload decodes as much of an answer as it can.
@@ -125,10 +121,10 @@ func (s *scaleSet) explainLogin(err error) *cloud.Error {
 	var failed *azidentity.AuthenticationFailedError
 	switch {
 	case !errors.As(err, &failed) && s.pool.Provider.Secret == "":
-		return refusal(cloud.Login, "the leader has no login to Azure: give the masters a managed identity, or name a secret in the pool")
+		return cloud.Errorf(cloud.Login, "the leader has no login to Azure: give the masters a managed identity, or name a secret in the pool")
 	case failed == nil || failed.RawResponse == nil:
 		words, _, _ := strings.Cut(err.Error(), "To troubleshoot")
-		return refusal(cloud.Unreachable, "the login to Azure gets no answer (%s): check the pool's authority and ca, and the masters' way out", s.quote(words))
+		return cloud.Errorf(cloud.Unreachable, "the login to Azure gets no answer (%s): check the pool's authority and ca, and the masters' way out", s.quote(words))
 	}
 	var body struct {
 		Description string `json:"error_description"`
@@ -136,7 +132,7 @@ func (s *scaleSet) explainLogin(err error) *cloud.Error {
 	payload(failed.RawResponse, &body)
 	words, _, _ := strings.Cut(cmp.Or(body.Description, fmt.Sprint("status ", failed.RawResponse.StatusCode)), "Trace ID")
 	if status := failed.RawResponse.StatusCode; status == http.StatusTooManyRequests || status >= http.StatusInternalServerError {
-		return refusal(cloud.Throttled, "the login to Azure fails (%s): it is tried again later", s.quote(words))
+		return cloud.Errorf(cloud.Throttled, "the login to Azure fails (%s): it is tried again later", s.quote(words))
 	}
 	return s.refusedLogin(words)
 }
@@ -146,5 +142,5 @@ func (s *scaleSet) refusedLogin(why string) *cloud.Error {
 	if path := s.pool.Provider.Secret; path != "" {
 		next = "store a valid login in the secret " + path
 	}
-	return refusal(cloud.Login, "Azure refuses the login (%s): %s", s.quote(why), next)
+	return cloud.Errorf(cloud.Login, "Azure refuses the login (%s): %s", s.quote(why), next)
 }

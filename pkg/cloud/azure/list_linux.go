@@ -62,11 +62,11 @@ func (s *scaleSet) find(ctx context.Context) (*armcompute.VirtualMachineScaleSet
 	case err != nil:
 		return nil, s.explainRead(readSet, err)
 	case set.ID == nil || set.Properties == nil:
-		return nil, refusal(cloud.Unreachable, "the answer to %s is no scale set: check the pool's endpoint", readSet)
+		return nil, cloud.Errorf(cloud.Unreachable, "the answer to %s is no scale set: check the pool's endpoint", readSet)
 	}
 	cluster, pool := tag(set, cloud.TagCluster), tag(set, cloud.TagPool)
 	if cluster != "" && (cluster != s.cluster || pool != s.pool.Name) {
-		return nil, refusal(cloud.Invalid, "the scale set %s belongs to the pool %.64q of the cluster %.64q: if that pool is gone, remove the set's tags %s and %s",
+		return nil, cloud.Errorf(cloud.Invalid, "the scale set %s belongs to the pool %.64q of the cluster %.64q: if that pool is gone, remove the set's tags %s and %s",
 			s.spec.ScaleSet, pool, cluster, cloud.TagCluster, cloud.TagPool)
 	}
 	set.SKU = cmp.Or(set.SKU, &armcompute.SKU{})
@@ -87,7 +87,7 @@ func (s *scaleSet) read(ctx context.Context) (*armcompute.VirtualMachineScaleSet
 }
 
 func (s *scaleSet) missing() *cloud.Error {
-	return refusal(cloud.Invalid, "Azure has no scale set %s in the resource group %s: create it, or correct the pool's file", s.spec.ScaleSet, s.spec.ResourceGroup)
+	return cloud.Errorf(cloud.Invalid, "Azure has no scale set %s in the resource group %s: create it, or correct the pool's file", s.spec.ScaleSet, s.spec.ResourceGroup)
 }
 
 func capacity(set *armcompute.VirtualMachineScaleSet) int { return int(of(set.SKU.Capacity)) }
@@ -175,7 +175,7 @@ func (s *scaleSet) failed(statuses []*armcompute.InstanceViewStatus) *cloud.Erro
 	for _, status := range statuses {
 		if code, ok := strings.CutPrefix(of(of(status).Code), "ProvisioningState/failed/"); ok {
 			kind, next := s.classify(code, of(status.Message), 0)
-			return refusal(kind, "Azure could not start a machine (%s): %s", s.quote(code+": "+of(status.Message)), next)
+			return cloud.Errorf(kind, "Azure could not start a machine (%s): %s", s.quote(code+": "+of(status.Message)), next)
 		}
 	}
 	return nil
@@ -187,5 +187,5 @@ func (s *scaleSet) failure(ctx context.Context, set *armcompute.VirtualMachineSc
 	if !isFlexible(set) {
 		statuses, _ = s.statuses(ctx) // only the words depend on it
 	}
-	return cmp.Or(s.failed(statuses), refusal(cloud.Capacity, "Azure could not grow the scale set %s: see its activity log", s.spec.ScaleSet))
+	return cmp.Or(s.failed(statuses), cloud.Errorf(cloud.Capacity, "Azure could not grow the scale set %s: see its activity log", s.spec.ScaleSet))
 }

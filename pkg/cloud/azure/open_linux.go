@@ -28,7 +28,7 @@ const (
 func Open(conf cloud.Config) (cloud.Provider, error) {
 	client, err := account.Client(conf.Pool.Provider.CA)
 	if err != nil {
-		return nil, refusal(cloud.Invalid, "%v", err)
+		return nil, cloud.Errorf(cloud.Invalid, "%v", err)
 	}
 	return open(conf, client)
 }
@@ -37,7 +37,7 @@ func open(conf cloud.Config, client *http.Client) (cloud.Provider, error) {
 	from := &conf.Pool.Provider
 	for _, address := range []string{from.Endpoint, from.Azure.Authority} {
 		if address != "" && !strings.HasPrefix(address, "https://") {
-			return nil, refusal(cloud.Invalid, "%.200q: the endpoint and the authority of Azure must begin with https://", address)
+			return nil, cloud.Errorf(cloud.Invalid, "%.200q: the endpoint and the authority of Azure must begin with https://", address)
 		}
 	}
 	s := &scaleSet{cluster: conf.Cluster, pool: conf.Pool, spec: from.Azure, changing: make(chan struct{}, 1)}
@@ -55,7 +55,7 @@ func open(conf cloud.Config, client *http.Client) (cloud.Provider, error) {
 	common.APIVersion = s.spec.APIVersion
 	clients, err := armcompute.NewClientFactory(s.spec.Subscription, explained(login, s), &arm.ClientOptions{ClientOptions: common, DisableRPRegistration: true})
 	if err = cmp.Or(err, refused); err != nil {
-		return nil, refusal(cloud.Invalid, "the SDK of Azure refuses the pool's settings: %s", s.quote(err.Error()))
+		return nil, cloud.Errorf(cloud.Invalid, "the SDK of Azure refuses the pool's settings: %s", s.quote(err.Error()))
 	}
 	s.calls = bind(clients, s.spec)
 	s.nics = bindNICs(network)
@@ -108,7 +108,7 @@ func (s *scaleSet) credential(secret []byte, common azcore.ClientOptions) (azcor
 }
 
 func (s *scaleSet) unusableSecret(why string) error {
-	return refusal(cloud.Login, "the secret %s is no login to Azure: %s: store what `az ad sp create-for-rbac` prints", s.pool.Provider.Secret, why)
+	return cloud.Errorf(cloud.Login, "the secret %s is no login to Azure: %s: store what `az ad sp create-for-rbac` prints", s.pool.Provider.Secret, why)
 }
 
 // tokens is a credential.

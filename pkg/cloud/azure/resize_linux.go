@@ -13,7 +13,7 @@ import (
 
 // Start implements cloud.Provider.
 func (*scaleSet) Start(context.Context, cloud.Launch) (cloud.Instance, error) {
-	return cloud.Instance{}, refusal(cloud.Invalid, "a scale set starts its machines itself")
+	return cloud.Instance{}, cloud.Errorf(cloud.Invalid, "a scale set starts its machines itself")
 }
 
 // Grow implements cloud.Provider.
@@ -27,7 +27,7 @@ func (s *scaleSet) Grow(ctx context.Context, size int) error {
 			return err
 		}
 		if types := s.pool.Types; len(types) > 0 && !strings.EqualFold(types[0].Name, of(set.SKU.Name)) {
-			return refusal(cloud.Invalid, "the scale set %s now has the type %s, not %s: add the pool again, with that type's price",
+			return cloud.Errorf(cloud.Invalid, "the scale set %s now has the type %s, not %s: add the pool again, with that type's price",
 				s.spec.ScaleSet, s.quote(of(set.SKU.Name)), types[0].Name)
 		}
 		return s.resize(ctx, set, size)
@@ -43,12 +43,12 @@ func (s *scaleSet) Trim(ctx context.Context) error {
 		}
 		state := strings.ToLower(of(set.Properties.ProvisioningState))
 		if state != "succeeded" && state != "failed" || staying(members) < len(members) {
-			return refusal(cloud.Throttled, "Azure is still changing the scale set %s: it is tried again later", s.spec.ScaleSet)
+			return cloud.Errorf(cloud.Throttled, "Azure is still changing the scale set %s: it is tried again later", s.spec.ScaleSet)
 		}
 		// The capacity of a flexible set may still count machines that were deleted in another way.
 		// Lowering it then ends as many of the others.
 		if isFlexible(set) && len(members) > 0 {
-			return refusal(cloud.Invalid, "the flexible scale set %s has %d machines for a capacity of %d, and lowering that could end them: "+
+			return cloud.Errorf(cloud.Invalid, "the flexible scale set %s has %d machines for a capacity of %d, and lowering that could end them: "+
 				"it is lowered once the set is empty, so return its machines (dcos pool return), or use a uniform set", s.spec.ScaleSet, len(members), capacity(set))
 		}
 		return s.resize(ctx, set, len(members))
@@ -73,7 +73,7 @@ func (s *scaleSet) StopAll(ctx context.Context, instances []string) error {
 			switch {
 			case m.ID == "" || m.State == cloud.Ending || !slices.Contains(instances, m.ID):
 			case m.handle == "" || m.handle == "*": // which would mean all
-				return refusal(cloud.Invalid, "Azure lists the machine %s without an instance id: delete it by hand", m.ID)
+				return cloud.Errorf(cloud.Invalid, "Azure lists the machine %s without an instance id: delete it by hand", m.ID)
 			default:
 				handles = append(handles, &m.handle)
 			}
@@ -94,7 +94,7 @@ func (s *scaleSet) alone(ctx context.Context, change func() error) error {
 		defer func() { <-s.changing }()
 		return change()
 	case <-ctx.Done():
-		return refusal(cloud.Throttled, "an earlier change of the scale set %s is not answered yet: it is tried again later", s.spec.ScaleSet)
+		return cloud.Errorf(cloud.Throttled, "an earlier change of the scale set %s is not answered yet: it is tried again later", s.spec.ScaleSet)
 	}
 }
 

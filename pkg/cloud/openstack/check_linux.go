@@ -18,7 +18,7 @@ import (
 // permissions to write are not checked.
 func (p *project) Check(ctx context.Context) (cloud.Offer, error) {
 	if p.pool.Spot {
-		return cloud.Offer{}, refusal(cloud.Invalid, "OpenStack has no spot machines: leave spot out")
+		return cloud.Offer{}, cloud.Errorf(cloud.Invalid, "OpenStack has no spot machines: leave spot out")
 	}
 	listed, err := p.List(ctx)
 	if err != nil {
@@ -127,7 +127,7 @@ func (c *check) key(ctx context.Context) error {
 	}
 	err := read(ctx, c.compute, "os-keypairs/"+url.PathEscape(name), &struct{}{})
 	if gophercloud.ResponseCodeIs(err, http.StatusNotFound) {
-		return refusal(cloud.Invalid, "the user of the login has no key pair %s: see `openstack keypair list`", name)
+		return cloud.Errorf(cloud.Invalid, "the user of the login has no key pair %s: see `openstack keypair list`", name)
 	}
 	if err != nil {
 		return c.unchecked("the key pair", err)

@@ -17,10 +17,6 @@ import (
 
 const forCapacity = "add other flavors or zones to the pool, or another pool"
 
-func refusal(kind cloud.Kind, format string, args ...any) *cloud.Error {
-	return &cloud.Error{Kind: kind, Words: fmt.Sprintf(format, args...)}
-}
-
 func (p *project) quote(text string, secrets ...string) string {
 	return account.Quote(text, append(p.login.secrets(), secrets...)...)
 }
@@ -50,7 +46,7 @@ func (p *project) explainRead(act string, err error) *cloud.Error {
 func (p *project) explainLogin(err error) *cloud.Error {
 	e := p.explainRead("the login", err)
 	if e.Kind == cloud.Invalid || e.Kind == cloud.Permission {
-		return refusal(cloud.Login, "OpenStack refuses the login (%s): check the identity service's address, and the login's user and project", p.said(err))
+		return cloud.Errorf(cloud.Login, "OpenStack refuses the login (%s): check the identity service's address, and the login's user and project", p.said(err))
 	}
 	return e
 }
@@ -61,14 +57,14 @@ func (p *project) explain(act string, err error, secrets ...string) *cloud.Error
 	words, call := p.said(err, secrets...), strings.Replace(act, "to ", "the request to ", 1)
 	switch unsent := account.Unsent(err); {
 	case unsent != nil:
-		return refusal(cloud.Unreachable, "OpenStack cannot be reached (%s): check the pool's endpoint and ca, and the masters' way to it", p.quote(unsent.Error()))
+		return cloud.Errorf(cloud.Unreachable, "OpenStack cannot be reached (%s): check the pool's endpoint and ca, and the masters' way to it", p.quote(unsent.Error()))
 	case errors.Is(err, context.DeadlineExceeded):
-		return refusal(cloud.Unsure, "OpenStack has not answered %s in time: check the masters' way to it", call)
+		return cloud.Errorf(cloud.Unsure, "OpenStack has not answered %s in time: check the masters' way to it", call)
 	case !errors.As(err, &answer):
-		return refusal(cloud.Unsure, "OpenStack gives no usable answer to %s (%s): check the pool's endpoint and region", call, words)
+		return cloud.Errorf(cloud.Unsure, "OpenStack gives no usable answer to %s (%s): check the pool's endpoint and region", call, words)
 	}
 	kind, next := p.classify(&answer)
-	return refusal(kind, "OpenStack refuses %s (%s): %s", act, words, next)
+	return cloud.Errorf(kind, "OpenStack refuses %s (%s): %s", act, words, next)
 }
 
 // classify returns the kind of an answer, and the next step.

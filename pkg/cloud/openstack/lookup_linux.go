@@ -120,7 +120,7 @@ func (p *project) idOf(ctx context.Context, service *gophercloud.ServiceClient, 
 	found, err := listOf(ctx, service, kind+"s", query, func(n *named) string { return n.ID })
 	if err != nil {
 		e := p.explainRead("to list "+kind+"s", err)
-		return "", refusal(e.Kind, "%s, or give the %s by its id", e.Words, kind)
+		return "", cloud.Errorf(e.Kind, "%s, or give the %s by its id", e.Words, kind)
 	}
 	switch found = slices.DeleteFunc(found, func(n named) bool { return n.Name != name }); len(found) {
 	case 0:
@@ -128,11 +128,11 @@ func (p *project) idOf(ctx context.Context, service *gophercloud.ServiceClient, 
 	case 1:
 		return found[0].ID, nil
 	}
-	return "", refusal(cloud.Invalid, "OpenStack has %d %ss named %s: give one by its id", len(found), kind, name)
+	return "", cloud.Errorf(cloud.Invalid, "OpenStack has %d %ss named %s: give one by its id", len(found), kind, name)
 }
 
 func unknown(kind, name string) error {
-	return refusal(cloud.Invalid, "OpenStack has no %s %s for this project: see `openstack %[1]s list`", kind, name)
+	return cloud.Errorf(cloud.Invalid, "OpenStack has no %s %s for this project: see `openstack %[1]s list`", kind, name)
 }
 
 // flavor returns the flavor with a name or an id.
@@ -148,7 +148,7 @@ func (k *ids) flavor(name string) (flavor, error) {
 		return k.flavors[i], nil
 	}
 	if near := input.Nearest(name, names); near != "" {
-		return flavor{}, refusal(cloud.Invalid, "OpenStack has no flavor %s for this project: did you mean %s?", name, account.Quote(near))
+		return flavor{}, cloud.Errorf(cloud.Invalid, "OpenStack has no flavor %s for this project: did you mean %s?", name, account.Quote(near))
 	}
 	return flavor{}, unknown("flavor", name)
 }

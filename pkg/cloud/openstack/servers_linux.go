@@ -130,7 +130,7 @@ func (p *project) Start(ctx context.Context, l cloud.Launch) (m cloud.Instance, 
 			return p.explain("to create a server", err, l.UserData)
 		}
 		if made.ID == "" {
-			return refusal(cloud.Unsure, "OpenStack's answer names no server: check the compute service's address in its catalog")
+			return cloud.Errorf(cloud.Unsure, "OpenStack's answer names no server: check the compute service's address in its catalog")
 		}
 		m = cloud.Instance{ID: made.ID, Rental: l.Rental, Type: l.Type, Zone: l.Zone}
 		p.known.Store(m.ID, m)
@@ -181,7 +181,7 @@ func (p *project) Stop(ctx context.Context, instance string) error {
 			return nil
 		}
 		if found.ID != instance || !p.owns(&found) {
-			return refusal(cloud.Invalid, "the server %s does not have the metadata of this pool, so it is left alone: delete it by hand if it is not needed", p.quote(instance))
+			return cloud.Errorf(cloud.Invalid, "the server %s does not have the metadata of this pool, so it is left alone: delete it by hand if it is not needed", p.quote(instance))
 		}
 		if err := servers.Delete(ctx, s.compute, id).ExtractErr(); err != nil && !gophercloud.ResponseCodeIs(err, http.StatusNotFound) {
 			return p.explain("to delete a server", err)
@@ -197,5 +197,5 @@ func (*project) Grow(context.Context, int) error { return noGroup() }
 func (*project) Trim(context.Context) error { return noGroup() }
 
 func noGroup() error {
-	return refusal(cloud.Invalid, "a pool on OpenStack starts single servers, and has no group")
+	return cloud.Errorf(cloud.Invalid, "a pool on OpenStack starts single servers, and has no group")
 }

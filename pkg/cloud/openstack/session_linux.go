@@ -38,7 +38,7 @@ type session struct{ compute, image, network *gophercloud.ServiceClient }
 func Open(conf cloud.Config) (cloud.Provider, error) {
 	client, err := account.Client(conf.Pool.Provider.CA)
 	if err != nil {
-		return nil, refusal(cloud.Invalid, "%v", err)
+		return nil, cloud.Errorf(cloud.Invalid, "%v", err)
 	}
 	return open(conf, client)
 }
@@ -56,7 +56,7 @@ func open(conf cloud.Config, client *http.Client) (cloud.Provider, error) {
 		p.login, err = loginOf(get, from.Endpoint, conf.Pool.Region)
 	}
 	if err != nil {
-		return nil, refusal(cloud.Login, what, err)
+		return nil, cloud.Errorf(cloud.Login, what, err)
 	}
 	return p, nil
 }
@@ -83,7 +83,7 @@ func (p *project) with(ctx context.Context, f func(*session) error) (err error) 
 func (p *project) logIn(ctx context.Context) (*session, error) {
 	client, err := sdk.NewClient(p.login.auth.IdentityEndpoint)
 	if err != nil {
-		return nil, refusal(cloud.Invalid, "the address of OpenStack's identity service cannot be read: correct auth_url, or the pool's endpoint")
+		return nil, cloud.Errorf(cloud.Invalid, "the address of OpenStack's identity service cannot be read: correct auth_url, or the pool's endpoint")
 	}
 	client.HTTPClient = *p.client
 	client.UserAgent.Prepend("dcos")
@@ -91,7 +91,7 @@ func (p *project) logIn(ctx context.Context) (*session, error) {
 		return nil, p.explainLogin(err)
 	}
 	if regions := computeRegions(client); p.login.region == "" && len(regions) > 1 {
-		return nil, refusal(cloud.Invalid, "this OpenStack has the regions %s: name one as the pool's region", p.quote(strings.Join(regions, ", ")))
+		return nil, cloud.Errorf(cloud.Invalid, "this OpenStack has the regions %s: name one as the pool's region", p.quote(strings.Join(regions, ", ")))
 	}
 	// The SDK's own constructors ask each service for its versions, without a time limit.
 	service := func(kind, version string) *gophercloud.ServiceClient {
@@ -103,7 +103,7 @@ func (p *project) logIn(ctx context.Context) (*session, error) {
 	}
 	s := &session{compute: service("compute", ""), image: service("image", "v2/"), network: service("network", "v2.0/")}
 	if s.compute == nil {
-		return nil, refusal(cloud.Invalid, "OpenStack has no %s compute service in the region %q for this login: correct the pool's region, or give the login a project",
+		return nil, cloud.Errorf(cloud.Invalid, "OpenStack has no %s compute service in the region %q for this login: correct the pool's region, or give the login a project",
 			p.quote(string(p.login.side)), p.quote(p.login.region))
 	}
 	return s, nil
@@ -145,7 +145,7 @@ func (c *cached[T]) get(ctx context.Context, life time.Duration, fetch func() (T
 	case c.lock <- struct{}{}:
 		defer func() { <-c.lock }()
 	case <-ctx.Done():
-		return none, refusal(cloud.Unreachable, "OpenStack has not answered in time: check the masters' way to it")
+		return none, cloud.Errorf(cloud.Unreachable, "OpenStack has not answered in time: check the masters' way to it")
 	}
 	if time.Since(c.at) > life {
 		value, err := fetch()
