@@ -17,6 +17,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/dcos-go/dcos/pkg/backoff"
 	"github.com/dcos-go/dcos/pkg/backup"
 	"github.com/dcos-go/dcos/pkg/postgres/quorum"
 	"github.com/dcos-go/dcos/pkg/sleep"
@@ -182,7 +183,7 @@ func (k *supervisor) step(ctx context.Context) time.Duration {
 		k.board.publish(k.node.Status)
 	}
 	k.failed++ // a promotion uses up a term each time, and a copy burdens the primary
-	return 2 * tick << min(k.failed, 5)
+	return backoff.Delay(2*tick, 64*tick, k.failed)
 }
 
 // shutDown lets a primary send its whole log, and tells the standbys not to wait for it.

@@ -23,6 +23,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/backoff"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/machine/capped"
 	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
@@ -155,21 +156,9 @@ func (r *Runtime) Exec(ctx context.Context, id dcos.TaskID, program dcos.Program
 // Run is a simple Exec without input. It returns the first limit bytes of the
 // program's output, standard output and errors combined.
 func (r *Runtime) Run(ctx context.Context, id dcos.TaskID, argv []string, limit int) (code int, output []byte, err error) {
-	kept := headBuffer{limit: limit}
+	kept := capped.Buffer{Limit: limit}
 	code, err = r.Exec(ctx, id, dcos.Program{Argv: argv, Streams: dcos.Streams{Output: &kept}})
-	return code, kept.text, err
-}
-
-// headBuffer keeps the first bytes that are written to it.
-type headBuffer struct {
-	text  []byte
-	limit int
-}
-
-// Write never fails; it discards what exceeds the limit.
-func (b *headBuffer) Write(p []byte) (int, error) {
-	b.text = append(b.text, p[:min(len(p), b.limit-len(b.text))]...)
-	return len(p), nil
+	return code, kept.Bytes, err
 }
 
 func (r *Runtime) exec(ctx context.Context, id dcos.TaskID, program dcos.Program) (int, error) {

@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // job is the work of one fetching process.
@@ -210,11 +211,7 @@ func (j *job) download(ctx context.Context, u *url.URL, to *os.File, i item) (me
 		if err == nil || !errors.Is(err, errRetry) || try == j.Limits.Tries {
 			return m, unmark(err, try)
 		}
-		t := time.NewTimer(pause)
-		select {
-		case <-t.C:
-		case <-ctx.Done():
-			t.Stop()
+		if !sleep.For(ctx, pause) {
 			return meta{}, context.Cause(ctx)
 		}
 		pause *= 3

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"log/slog"
 	"net/netip"
 	"os"
@@ -19,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/machine/capped"
 )
 
 // Fetcher fetches artifacts for the tasks of a node. Its methods may be called
@@ -146,8 +146,8 @@ func (f *Fetcher) run(ctx context.Context, dir *os.File, p plan) (outcome, error
 	if os.Geteuid() == 0 {
 		cmd.SysProcAttr.Credential = &syscall.Credential{Uid: st.Uid, Gid: st.Gid}
 	}
-	var answer, stderr bytes.Buffer
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(text), &truncated{w: &answer, left: maxPlan}, &truncated{w: &stderr, left: 4 << 10}
+	answer, stderr := capped.Buffer{Limit: maxPlan}, capped.Buffer{Limit: 4 << 10}
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(text), &answer, &stderr
 	// Pdeathsig is sent when the thread that started the process ends.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
@@ -155,14 +155,14 @@ func (f *Fetcher) run(ctx context.Context, dir *os.File, p plan) (outcome, error
 	if ctx.Err() != nil {
 		return o, fmt.Errorf("fetch: %w", context.Cause(ctx))
 	}
-	message := strings.ToValidUTF8(stderr.String(), "?")
+	message := strings.ToValidUTF8(string(stderr.Bytes), "?")
 	if err != nil && (strings.Contains(message, "out of memory") || strings.Contains(message, "failed to allocate")) { // from Go's runtime or the race detector
 		return o, fmt.Errorf("fetch: %w: an archive needs more than %d MiB of memory (\"extract\": false keeps it packed)", dcos.ErrExhausted, maxMemory>>20)
 	}
 	if err != nil {
 		return o, fmt.Errorf("fetch: %w: the fetching process ended: %w: %s", dcos.ErrUnavailable, err, message)
 	}
-	if err := json.Unmarshal(answer.Bytes(), &o); err != nil {
+	if err := json.Unmarshal(answer.Bytes, &o); err != nil {
 		return o, fmt.Errorf("fetch: %w: the fetching process returned no result", dcos.ErrUnavailable)
 	}
 	if o.Error == "" {
@@ -190,19 +190,4 @@ func environment() []string {
 		}
 	}
 	return env
-}
-
-// truncated silently discards everything beyond a limit.
-type truncated struct {
-	w    io.Writer
-	left int
-}
-
-func (l *truncated) Write(p []byte) (int, error) {
-	n := min(len(p), l.left)
-	l.left -= n
-	if _, err := l.w.Write(p[:n]); err != nil {
-		return 0, err
-	}
-	return len(p), nil
 }

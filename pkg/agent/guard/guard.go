@@ -10,6 +10,7 @@ package guard
 import (
 	"time"
 
+	"github.com/dcos-go/dcos/pkg/backoff"
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
 
@@ -144,7 +145,7 @@ func (g *Guard) Evicted(now time.Time) {
 	switch longest := longestPause * g.window; {
 	case g.Paused(now):
 	case g.pause > 0 && now.Sub(g.pausedUntil) < longest:
-		g.pause = min(2*g.pause, longest)
+		g.pause = backoff.Delay(g.pause, longest, 1)
 	default:
 		g.pause = g.window
 	}

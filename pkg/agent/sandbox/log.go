@@ -12,6 +12,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/backoff"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // Log reads one stream of one task across its segments. Offsets count from the first
@@ -171,12 +172,7 @@ func (l *Log) Read(p []byte) (int, error) {
 		if over {
 			return 0, io.EOF
 		}
-		timer := time.NewTimer(delays.Next())
-		select {
-		case <-l.ctx.Done():
-			timer.Stop()
-		case <-timer.C:
-		}
+		sleep.For(l.ctx, delays.Next())
 	}
 }
 

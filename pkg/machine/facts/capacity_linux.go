@@ -17,6 +17,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/machine/coarse"
 	"github.com/dcos-go/dcos/pkg/resource"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // Host ports that an agent offers unless its configuration names others: Mesos'
@@ -167,15 +168,7 @@ func WatchCapacity(ctx context.Context, c config.Config, had resource.Set, chang
 	if err != nil {
 		return err
 	}
-	look := time.NewTicker(capacityInterval)
-	defer look.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-look.C:
-			look.Reset(coarse.Round(capacityInterval))
-		}
+	for sleep.For(ctx, coarse.Round(capacityInterval)) {
 		now, next, err := CurrentCapacity(c, had, size)
 		if err != nil {
 			log.Warn("cannot read the machine's capacity", "err", err)
@@ -189,4 +182,5 @@ func WatchCapacity(ctx context.Context, c config.Config, had resource.Set, chang
 		had = now
 		changed(now)
 	}
+	return nil
 }

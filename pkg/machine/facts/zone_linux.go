@@ -1,7 +1,6 @@
 package facts
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -16,6 +15,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/config"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/input"
+	"github.com/dcos-go/dcos/pkg/machine/capped"
 )
 
 // Region and zone of a machine come from the configuration or, for what it leaves
@@ -72,10 +72,10 @@ func placeOf(ctx context.Context, how, metadata string) (place, error) {
 func scriptPlace(ctx context.Context, path string) (place, error) {
 	cmd := exec.CommandContext(ctx, path)
 	cmd.WaitDelay = time.Second
-	var out, stderr bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &limited{&out, maxZoneAnswer}, &limited{&stderr, 1024}
+	out, stderr := capped.Buffer{Limit: maxZoneAnswer}, capped.Buffer{Limit: 1024}
+	cmd.Stdout, cmd.Stderr = &out, &stderr
 	if err := cmd.Run(); err != nil {
-		return place{}, fmt.Errorf("%w: %w: %s", dcos.ErrInvalid, err, strings.TrimSpace(stderr.String()))
+		return place{}, fmt.Errorf("%w: %w: %s", dcos.ErrInvalid, err, strings.TrimSpace(string(stderr.Bytes)))
 	}
 	var answer struct {
 		Domain struct {
@@ -87,9 +87,9 @@ func scriptPlace(ctx context.Context, path string) (place, error) {
 			} `json:"zone"`
 		} `json:"fault_domain"`
 	}
-	err := json.Unmarshal(out.Bytes(), &answer)
+	err := json.Unmarshal(out.Bytes, &answer)
 	if err != nil {
-		err = errors.New(input.Explain(out.Bytes(), err))
+		err = errors.New(input.Explain(out.Bytes, err))
 	}
 	p := place{answer.Domain.Region.Name, answer.Domain.Zone.Name}
 	if err == nil && (p.region == "" || p.zone == "") {
@@ -99,19 +99,6 @@ func scriptPlace(ctx context.Context, path string) (place, error) {
 		return place{}, fmt.Errorf(`%w: it must print {"fault_domain": {"region": {"name": "..."}, "zone": {"name": "..."}}}: %w`, dcos.ErrInvalid, err)
 	}
 	return p, nil
-}
-
-// limited is a writer that keeps the first left bytes and drops the rest.
-type limited struct {
-	to   *bytes.Buffer
-	left int
-}
-
-func (l *limited) Write(p []byte) (int, error) {
-	n := min(len(p), l.left)
-	l.left -= n
-	l.to.Write(p[:n])
-	return len(p), nil
 }
 
 // metadataService is a client of a cloud's metadata service.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/machine/coarse"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // A busy master may hold as much garbage as live memory, which is the runtime's
@@ -54,20 +55,11 @@ func Run(ctx context.Context) error {
 		return nil
 	}
 	defer debug.SetGCPercent(busyPercent)
-	t := time.NewTicker(gcInterval)
-	defer t.Stop()
 	sum := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}}
 	var pace gcPace
 	var freed time.Time
 	owed := false // the memory of the last burst has not been returned yet
-	for {
-		var at time.Time
-		select {
-		case <-ctx.Done():
-			return nil
-		case at = <-t.C:
-			t.Reset(coarse.Round(gcInterval))
-		}
+	for sleep.For(ctx, coarse.Round(gcInterval)) {
 		metrics.Read(sum)
 		if pace.observe(sum[0].Value.Uint64()) {
 			if owed = pace.idle; pace.idle {
@@ -76,9 +68,10 @@ func Run(ctx context.Context) error {
 				debug.SetGCPercent(busyPercent)
 			}
 		}
-		if owed && (freed.IsZero() || at.Sub(freed) >= freeInterval) { // FreeOSMemory runs a full collection
-			freed, owed = at, false
+		if owed && (freed.IsZero() || time.Since(freed) >= freeInterval) { // FreeOSMemory runs a full collection
+			freed, owed = time.Now(), false
 			debug.FreeOSMemory()
 		}
 	}
+	return nil
 }

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/google/nftables"
-	"github.com/google/nftables/binaryutil"
 	"github.com/google/nftables/expr"
 	"golang.org/x/sys/unix"
 
@@ -313,18 +312,10 @@ func fromPort(port uint16) []expr.Any {
 	}
 }
 
-func ctState(bit uint32) []expr.Any { return ctBit(expr.CtKeySTATE, bit) }
+func ctState(bit uint32) []expr.Any { return nft.CtBits(expr.CtKeySTATE, bit) }
 
 // masqueraded matches connections whose source a rule has changed (IPS_SRC_NAT).
-func masqueraded() []expr.Any { return ctBit(expr.CtKeySTATUS, 1<<4) }
-
-func ctBit(key expr.CtKey, bit uint32) []expr.Any {
-	return []expr.Any{
-		&expr.Ct{Key: key, Register: 1},
-		&expr.Bitwise{SourceRegister: 1, DestRegister: 1, Len: 4, Mask: binaryutil.NativeEndian.PutUint32(bit), Xor: make([]byte, 4)},
-		&expr.Cmp{Op: expr.CmpOpNeq, Register: 1, Data: make([]byte, 4)},
-	}
-}
+func masqueraded() []expr.Any { return nft.CtBits(expr.CtKeySTATUS, 1<<4) }
 
 // reply matches the packets of the side that has not opened the connection.
 func reply() []expr.Any {

@@ -18,6 +18,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/machine/nft"
+	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
 // Passage says what the machine's firewall lets a task with its own network do.
@@ -101,12 +102,8 @@ func (t *trial) connect(ctx context.Context, w pair) end {
 			t.ends = append(t.ends, end{w, ns})
 			return end{w, ns}
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(firewallRest):
-			if errors.Is(err, unix.EEXIST) {
-				continue
-			}
+		if sleep.For(ctx, firewallRest) && errors.Is(err, unix.EEXIST) {
+			continue
 		}
 		t.err = err
 	}

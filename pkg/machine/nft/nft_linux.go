@@ -138,8 +138,8 @@ func DPort(first, last uint16) []expr.Any {
 	}
 }
 
-// ctBits matches connections in whose state or status any of the bits is set.
-func ctBits(key expr.CtKey, bits uint32) []expr.Any {
+// CtBits matches connections in whose state or status any of the bits is set.
+func CtBits(key expr.CtKey, bits uint32) []expr.Any {
 	return []expr.Any{
 		&expr.Ct{Key: key, Register: 1},
 		&expr.Bitwise{SourceRegister: 1, DestRegister: 1, Len: 4, Mask: binaryutil.NativeEndian.PutUint32(bits), Xor: make([]byte, 4)},
@@ -149,11 +149,11 @@ func ctBits(key expr.CtKey, bits uint32) []expr.Any {
 
 // Established matches the packets of connections that have been answered, and related ones.
 func Established() []expr.Any {
-	return ctBits(expr.CtKeySTATE, expr.CtStateBitESTABLISHED|expr.CtStateBitRELATED)
+	return CtBits(expr.CtKeySTATE, expr.CtStateBitESTABLISHED|expr.CtStateBitRELATED)
 }
 
 // Translated matches connections whose destination a rule has changed (IPS_DST_NAT).
-func Translated() []expr.Any { return ctBits(expr.CtKeySTATUS, 1<<5) }
+func Translated() []expr.Any { return CtBits(expr.CtKeySTATUS, 1<<5) }
 
 // ToLocal matches packets to an address of this machine.
 func ToLocal() []expr.Any {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/hashicorp/serf/serf"
 
+	"github.com/dcos-go/dcos/pkg/backoff"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/machine/coarse"
 )
@@ -185,7 +186,7 @@ func (g *Gossip) keepKeys(ctx context.Context) {
 	tick := time.NewTicker(keysEvery)
 	defer tick.Stop()
 	var at time.Time // of the next fetch; zero if none is planned
-	pause, last := minFetchPause, time.Time{}
+	failures, last := 0, time.Time{}
 	for {
 		select {
 		case <-tick.C:
@@ -203,11 +204,11 @@ func (g *Gossip) keepKeys(ctx context.Context) {
 		now := time.Now()
 		switch {
 		case !outdated:
-			at, pause = time.Time{}, minFetchPause
+			at, failures = time.Time{}, 0
 			continue
 		case at.IsZero():
 			at = now.Add(rand.N(min(max(time.Duration(n)*fetchSpread, 1), maxFetchSpread))) //nolint:gosec // spreads load, keeps no secret
-			if !last.IsZero() && at.Before(last.Add(pause)) {
+			if pause := backoff.Delay(minFetchPause, maxFetchPause, failures); !last.IsZero() && at.Before(last.Add(pause)) {
 				at = last.Add(pause)
 			}
 		}
@@ -215,9 +216,9 @@ func (g *Gossip) keepKeys(ctx context.Context) {
 			continue
 		}
 		if last, at = now, (time.Time{}); g.fetch(ctx) {
-			pause = minFetchPause
+			failures = 0
 		} else {
-			pause = min(2*pause, maxFetchPause)
+			failures++
 		}
 	}
 }
