@@ -45,7 +45,7 @@ func TestWhyNamesTheSmallestChange(t *testing.T) {
 	d := placeDev(t)
 
 	d.app(t, `{"id":"/wide","cmd":"sleep 1000","cpus":3,"mem":32}`)
-	text := d.whyText(t, "/wide", "needs 3 cpus, but it has no more than 2 free, or more than 2 in total")
+	text := d.whyText(t, "/wide", "needs 3 cpus, but it has no more than 2 free, and no more than 2 in total")
 	if first := suggestion(text); !strings.Contains(first, "ask for 2 cpus instead of 3 (fits on 1 node)") {
 		t.Errorf("the first proposal is %q:\n%s", first, text)
 	}

@@ -24,6 +24,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/config"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/machine/datadir"
 	"github.com/dcos-go/dcos/pkg/node"
 	"github.com/dcos-go/dcos/pkg/sleep"
 )
@@ -90,7 +91,7 @@ func welcomeAndWait(ctx context.Context, stop func(), e *cmdline.Env, conf confi
 
 // tellRented names the machines that a stopped cluster has not returned, with the next step.
 func tellRented(e *cmdline.Env, dir, next string) {
-	if machines := node.Rented(dir); machines != "" {
+	if machines := datadir.Rented(dir); machines != "" {
 		fmt.Fprintf(e.Err, "These rented machines may run on and cost money; to stop that, %s:\n%s", next, machines)
 	}
 }

@@ -20,13 +20,14 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/installer"
+	"github.com/dcos-go/dcos/pkg/agent/agentdir"
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/config"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/machine/facts"
-	"github.com/dcos-go/dcos/pkg/node"
+	"github.com/dcos-go/dcos/pkg/peer/join"
 	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
@@ -67,11 +68,11 @@ func installLocal(ctx context.Context, e *cmdline.Env, in *installing) error {
 	warnBuild(e)
 	r := &installer.Report{Out: e.Err}
 	if o.Token != "" {
-		if err := node.CheckToken(p.DataDir, o.Token); err != nil {
+		if err := join.CheckToken(p.DataDir, o.Token); err != nil {
 			return err
 		}
 	}
-	if expired := node.CheckExpiry(p.DataDir); expired != nil && o.Role == installer.RoleAgent && !in.back {
+	if expired := agentdir.CheckExpiry(p.DataDir); expired != nil && o.Role == installer.RoleAgent && !in.back {
 		if o.Expired = true; o.Token == "" {
 			return expired
 		}

@@ -14,18 +14,18 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/config"
-	"github.com/dcos-go/dcos/pkg/node"
+	"github.com/dcos-go/dcos/pkg/master/cluster/masterdir"
 )
 
 // stoppedCommand returns a command that works on the data directory of a master
 // that is not running.
-func stoppedCommand(e *cmdline.Env, use, short, long, example string, args cobra.PositionalArgs, run func(ctx context.Context, s *node.Stopped, args []string) error) *cobra.Command {
+func stoppedCommand(e *cmdline.Env, use, short, long, example string, args cobra.PositionalArgs, run func(ctx context.Context, s *masterdir.Stopped, args []string) error) *cobra.Command {
 	return stoppedWith(e, use, short, long, example, args, func(*config.Config, []string) {}, run)
 }
 
 // stoppedWith is stoppedCommand with a function that sets configuration values
 // from the arguments.
-func stoppedWith(e *cmdline.Env, use, short, long, example string, args cobra.PositionalArgs, set func(*config.Config, []string), run func(ctx context.Context, s *node.Stopped, args []string) error) *cobra.Command {
+func stoppedWith(e *cmdline.Env, use, short, long, example string, args cobra.PositionalArgs, set func(*config.Config, []string), run func(ctx context.Context, s *masterdir.Stopped, args []string) error) *cobra.Command {
 	c := &cobra.Command{Use: use, Short: short, Long: short + ".\n\n" + long, Example: example, Args: args}
 	file := configFlag(c)
 	config.BindFlags(c.Flags(), "master")
@@ -35,7 +35,7 @@ func stoppedWith(e *cmdline.Env, use, short, long, example string, args cobra.Po
 			return err
 		}
 		set(&conf, args)
-		s, err := node.OpenStopped(conf, slog.New(slog.NewTextHandler(e.Err, &slog.HandlerOptions{Level: slog.LevelWarn})))
+		s, err := masterdir.OpenStopped(conf, slog.New(slog.NewTextHandler(e.Err, &slog.HandlerOptions{Level: slog.LevelWarn})))
 		if err != nil {
 			return err
 		}
@@ -56,7 +56,7 @@ func masterJoin(e *cmdline.Env) *cobra.Command {
 			"learner; then it votes. To set up a new machine completely, use `dcos install --role master --join ADDRESS`.",
 		"  dcos token create master\n  dcos master join 10.0.0.1 --token-file token", cmdline.RangeArgs(1, -1),
 		func(c *config.Config, args []string) { c.Join = args },
-		func(ctx context.Context, s *node.Stopped, _ []string) error {
+		func(ctx context.Context, s *masterdir.Stopped, _ []string) error {
 			id, err := s.Join(ctx)
 			if err == nil {
 				fmt.Fprintf(e.Err, "This machine is now master %016x, a learner. To start it: systemctl start dcos\n", uint64(id))
@@ -73,7 +73,7 @@ func masterWipe(e *cmdline.Env) *cobra.Command {
 			"the state from them. It keeps the cluster's secrets, so it needs no token. Until they have admitted it,\n"+
 			"--undo brings the old log back.",
 		"  systemctl stop dcos\n  dcos master wipe --yes\n  systemctl start dcos", cmdline.NoArgs,
-		func(_ context.Context, s *node.Stopped, _ []string) error {
+		func(_ context.Context, s *masterdir.Stopped, _ []string) error {
 			if *undo {
 				err := s.Unwipe()
 				if err == nil {
@@ -105,7 +105,7 @@ func masterRecover(e *cmdline.Env) *cobra.Command {
 			"masters are left, recover the one with the highest index (--dry-run shows it), and run `dcos master wipe` on\n"+
 			"the others before you start them again.",
 		"  systemctl stop dcos\n  dcos master recover --yes\n  systemctl start dcos", cmdline.NoArgs,
-		func(ctx context.Context, s *node.Stopped, _ []string) error {
+		func(ctx context.Context, s *masterdir.Stopped, _ []string) error {
 			have, err := s.Examine()
 			if err != nil {
 				return err
@@ -156,7 +156,7 @@ func snapshotRestore(e *cmdline.Env) *cobra.Command {
 			"it lets the cluster keep its identity, so that its agents reconnect. The masters in the snapshot are removed;\n"+
 			"join further masters like new ones.",
 		"  dcos master snapshot restore backup.snap --secrets secrets.pem", cmdline.ExactArgs(1),
-		func(ctx context.Context, s *node.Stopped, args []string) error {
+		func(ctx context.Context, s *masterdir.Stopped, args []string) error {
 			if *secrets == "" {
 				return cmdline.Usagef("--secrets is missing: give a copy of DATA_DIR/master/secrets.pem from one of the cluster's masters")
 			}

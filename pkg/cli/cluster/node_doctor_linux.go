@@ -18,10 +18,10 @@ import (
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/config"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/machine/datadir"
 	"github.com/dcos-go/dcos/pkg/machine/doctor"
 	"github.com/dcos-go/dcos/pkg/machine/facts"
 	"github.com/dcos-go/dcos/pkg/machine/fleet"
-	"github.com/dcos-go/dcos/pkg/node"
 )
 
 // nodeDoctor checks the machine that it runs on; it needs no cluster.
@@ -136,7 +136,7 @@ const maxStep = 16 << 20
 
 // examineMachine returns the facts of this machine, with the ports on which its edge should listen.
 func examineMachine(ctx context.Context, conf config.Config, role string) doctor.Facts {
-	f := facts.Examine(ctx, conf, role, node.Running(conf.DataDir))
+	f := facts.Examine(ctx, conf, role, datadir.Running(conf.DataDir))
 	if f.Role != "master" {
 		f.EdgePorts, _ = subscriber.EdgePorts(filepath.Join(conf.DataDir, "agent", "tables"), f.Address) // the agent names a damaged file
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/resource"
 )
 
@@ -376,7 +377,7 @@ func (v *survey) words(o obstacle, h *hit) string {
 	}
 	text := v.s.shortage(o.filter, h.atMost(max(h.most.of(o.filter), 0)))
 	if whole := h.whole.of(o.filter); v.s.alone().of(o.filter) > whole {
-		text += fmt.Sprintf(", or more than %s in total", whole)
+		text += fmt.Sprintf(", %s more than %s in total", english.Plural(h.nodes, "and no", "or"), whole)
 	}
 	return text
 }

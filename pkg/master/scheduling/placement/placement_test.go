@@ -246,7 +246,7 @@ func TestNamedPortsAreNeverDrawn(t *testing.T) {
 	if got, _ = x.Pick(&r, 1); len(got) != 1 || min(got[0].Ports[0], got[0].Ports[1]) < 31000 {
 		t.Errorf("placed at %+v", got)
 	}
-	if _, left = x.Pick(&r, 1); left.Count != 1 || left.Reasons[0].Words != "needs 2 host ports, but none of them has more than 0 free" {
+	if _, left = x.Pick(&r, 1); left.Count != 1 || left.Reasons[0].Words != "needs 2 host ports, but it has no more than 0 free" {
 		t.Errorf("more ports than there are: %+v", left)
 	}
 }
