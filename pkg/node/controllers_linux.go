@@ -8,6 +8,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/access/signon"
 	"github.com/dcos-go/dcos/pkg/master/cluster/consensus"
 	"github.com/dcos-go/dcos/pkg/master/cluster/rekey"
 	"github.com/dcos-go/dcos/pkg/master/cluster/snapshots"
@@ -43,7 +44,7 @@ func (m *master) runControllers(ctx context.Context, lead leadership) error {
 	return control.EachTerm(ctx, lead.Lead, func(term context.Context) {
 		out := &outside{master: m}
 		m.runtime.Run(term, append(m.controllers.All(out),
-			m.alerts.Controller(), m.pools.Controller(), m.signOn.Controller(), certificates.Controller(),
+			m.alerts.Controller(), m.pools.Controller(), signon.Controller(m.signOn.Connect), certificates.Controller(),
 			rekey.Controller(out, rand.Reader), m.gossipKeyController(), m.rosterController())...)
 	})
 }

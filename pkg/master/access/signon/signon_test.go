@@ -14,6 +14,7 @@ import (
 	"net/url"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -42,6 +43,7 @@ type world struct {
 	said  claims // in ID tokens, over the usual ones
 	info  string
 	fault fault
+	full  bool // changes are refused
 }
 
 // fault answers in the provider's place.
@@ -63,6 +65,9 @@ func (w *world) Read(context.Context) (state.View, error) { return w.View(), nil
 func (w *world) Propose(_ context.Context, _ state.Origin, cmds ...state.Command) (state.Result, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if w.full {
+		return state.Result{}, dcos.ErrExhausted
+	}
 	b, err := state.EncodeProposal(state.Proposal{Commands: cmds})
 	w.ok(err)
 	_, results, err := w.store.Apply(w.store.View().Index()+1, state.EncodeEntry(dcos.TimeOf(time.Now()), b))
@@ -430,6 +435,21 @@ func TestTeamAnUnclearRefusalCountsOnceTheProviderIsSeenToWork(t *testing.T) {
 	})
 }
 
+func TestTeamNoRefreshTokenIsSpentWhileTheLastAnswerCannotBeStored(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		token := w.login()
+		var refreshes atomic.Int32
+		w.spoil(edits(func(map[string]any) { refreshes.Add(1) }))
+		w.set(func() { w.full = true })
+		if pass(3 * defaultRecheck); refreshes.Load() != 1 {
+			t.Errorf("%d refreshes, want 1", refreshes.Load())
+		}
+		w.set(func() { w.full = false })
+		pass(2 * grace)
+		w.expect(token, reads)
+	})
+}
+
 func TestTeamAnIDTokenIsEnoughWhereUserinfoIsClosed(t *testing.T) {
 	inWorld(t, func(_ *testing.T, w *world) {
 		w.spoil(answers(mockoidc.UserinfoEndpoint, 401, ""))
@@ -483,5 +503,5 @@ func FuzzClaims(f *testing.F) {
 
 func (w *world) lead(term context.Context) {
 	c := w.broker.c
-	(&control.Runtime{Proposer: c.Proposer, Feed: c.Feed, Log: c.Log}).Run(term, w.broker.Controller())
+	(&control.Runtime{Proposer: c.Proposer, Feed: c.Feed, Leads: func() bool { return true }, Log: c.Log}).Run(term, Controller(w.broker.Connect))
 }
