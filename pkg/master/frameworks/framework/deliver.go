@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/dcos-go/dcos/pkg/backoff"
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
 
@@ -26,7 +27,7 @@ type subject struct {
 // delivery follows the oldest update of a subject on one stream. It exists while the state has one.
 type delivery struct {
 	sent       dcos.UpdateID
-	wait       time.Duration
+	repeats    int
 	again      dcos.Time // when it is repeated; 0 once the framework has acknowledged it
 	considered bool      // it is in session.considered
 }
@@ -116,11 +117,11 @@ func (c *Core) deliver(s *session, of subject) {
 		delete(s.deliveries, of)
 		return
 	case update != d.sent:
-		d.sent, d.wait, d.again = update, firstRetry, c.now.Add(firstRetry)
+		d.sent, d.repeats, d.again = update, 0, c.now.Add(firstRetry)
 		c.send(s, c.oldestEvent(s.framework.row, of))
 	case d.again != 0 && d.again <= c.now:
-		d.wait = min(2*d.wait, lastRetry)
-		d.again = c.now.Add(d.wait)
+		d.repeats++
+		d.again = c.now.Add(backoff.Delay(firstRetry, lastRetry, d.repeats))
 		c.Totals.Repeated++
 		c.send(s, c.oldestEvent(s.framework.row, of))
 	}

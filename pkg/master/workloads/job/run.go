@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/dcos-go/dcos/pkg/backoff"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/placement"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -113,9 +114,8 @@ func RetryAt(r *dcos.Run, k *dcos.Task) dcos.Time {
 	case !r.Retry, r.MaxRetries != 0 && tries > r.MaxRetries, r.RetryUntil != 0 && k.EndedAt >= r.RetryUntil:
 		return 0
 	}
-	longest := seconds(cmp.Or(r.MaxLaunchDelaySeconds, dcos.DefaultMaxLaunchDelaySeconds))
-	pause := min(dcos.Time(FirstPause.Milliseconds())<<min(tries-1, 32), longest)
-	return earlier(k.EndedAt+pause, r.RetryUntil)
+	longest := time.Duration(cmp.Or(r.MaxLaunchDelaySeconds, dcos.DefaultMaxLaunchDelaySeconds)) * time.Second
+	return earlier(k.EndedAt.Add(backoff.Delay(FirstPause, longest, int(tries-1))), r.RetryUntil)
 }
 
 func seconds(n int64) dcos.Time { return dcos.Time(n * 1000) }
