@@ -164,6 +164,9 @@ func (c *checker) acked(m *master, r state.Result) {
 }
 
 func (c *checker) ackToken(name string) {
+	if c.w.upkeep != nil {
+		return // rotations revoke it (docs/ops/keys.md)
+	}
 	c.tokens = append(c.tokens, name)
 	c.ackedAt[name] = c.newestTerm()
 }
@@ -218,6 +221,9 @@ func (c *checker) applied(m *master, e consensus.Entry, commit state.Commit) {
 		c.w.fail("command time goes back at index %d", e.Index)
 	}
 	c.books.time, c.books.at = commit.Time, c.w.now
+	if c.w.upkeep != nil {
+		c.w.upkeep.applied(m, commit)
+	}
 	if len(commit.Changes) == 0 {
 		return
 	}

@@ -188,6 +188,9 @@ func (c *client) begin() {
 		c.useVolumes()
 		c.rollReboots()
 		c.addReceiver()
+		if w.upkeep != nil {
+			w.upkeep.begin(w)
+		}
 		w.service.begin()
 		c.beginJobs()
 		c.beginGroups()

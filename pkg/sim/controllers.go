@@ -6,9 +6,10 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/access/signon"
 	"github.com/dcos-go/dcos/pkg/master/cluster/consensus"
 	"github.com/dcos-go/dcos/pkg/master/cluster/reboot"
-	"github.com/dcos-go/dcos/pkg/master/cluster/snapshots"
+	"github.com/dcos-go/dcos/pkg/master/cluster/rekey"
 	"github.com/dcos-go/dcos/pkg/master/control"
 	"github.com/dcos-go/dcos/pkg/master/controllers"
 	"github.com/dcos-go/dcos/pkg/master/monitoring/alert"
@@ -45,7 +46,14 @@ func (m *master) control() {
 		now:     func() dcos.Time { return dcos.TimeOf(m.clock.wall()) },
 		propose: func(cmds []state.Command, done func(state.Result, error)) { m.propose(state.Origin{}, cmds, done) },
 	}
-	all := set.All(&outside{movers: movers{w, m.site}, m: m})
+	out := &outside{movers: movers{w, m.site}, m: m}
+	all := set.All(out)
+	if w.upkeep != nil {
+		if rekey.Needed(h.view(), out.Keys()) {
+			w.count("rotation taken over")
+		}
+		all = append(all, rekey.Controller(out, w.upkeep.keys.random), signon.Controller(out.connect))
+	}
 	if w.rules.sizes { // client.changeSizes takes their place
 		all = slices.DeleteFunc(all, func(c control.Controller) bool { return c.Name == "sizes" || c.Name == "lending" })
 	}
@@ -63,8 +71,12 @@ func (m *master) control() {
 func (h host) run(all ...control.Controller) (running []*controlled) {
 	for _, c := range all {
 		d := &controlled{host: h, c: c, loop: control.Begin(c, h.now())}
-		d.loop.Changed(nil, true)
-		d.wakeIn(max(c.Every, h.least))
+		if c.Watch == nil {
+			d.wakeIn(max(c.Every, h.least))
+		} else {
+			d.loop.Changed(nil, true)
+			d.wakeIn(h.least)
+		}
 		running = append(running, d)
 	}
 	return running
@@ -137,11 +149,13 @@ func (d *controlled) submit(all []control.Proposal) {
 	})
 }
 
-// outside implements controllers.Outside for one term.
+// outside is what the controllers of one term reach beyond the state.
 type outside struct {
 	movers
-	m      *master
-	rounds int // of the rolling reboot
+	m         *master
+	rounds    int        // of the rolling reboot
+	attempted dcos.Index // the revision of the schedule at the last snapshot
+	dropped   []*person  // whose sessions the last recheck had to end
 }
 
 // Raft is called once in each round of a rolling reboot.
@@ -162,10 +176,4 @@ func (o *outside) Reboot(_ context.Context, v state.View, order reboot.Order) re
 		return a
 	}
 	return reboot.Answer{}
-}
-
-// SaveSnapshot must not be called: no simulated operator sets a schedule.
-func (o *outside) SaveSnapshot(context.Context, state.View, *state.SnapshotSchedule, dcos.Time) snapshots.Outcome {
-	o.w.fail("master %d saves a snapshot that nobody has scheduled", o.m.id)
-	return snapshots.Outcome{}
 }

@@ -149,6 +149,9 @@ func (w *world) restore(m *master, kept []string, remake func(*master) (consensu
 		w.note("the cluster continues from index %d with master %d alone", have.Last, m.id)
 		w.check.restored(have.State, kept)
 		w.data.restored(have.State)
+		if w.upkeep != nil {
+			w.upkeep.restored(m, have.State)
+		}
 		w.outage()
 		w.client.restored(have.State)
 		for _, o := range w.members() {

@@ -12,40 +12,15 @@ import (
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
-const (
-	// One seed in rebootEvery has a second run, with rolling reboots.
-	rebootEvery  = 10
-	rebootLength = 12 * time.Minute
-	// rebootTime is added to the phase without faults: each machine may use up its timeout.
-	rebootTime = 5 * time.Minute
-)
+// rebootTime is added to the phase without faults: each machine may use up its timeout.
+const rebootTime = 5 * time.Minute
 
 // rebootEvents are the names of what must happen to rolling reboots.
 var rebootEvents = []string{"agent rebooted in turn", "master rebooted in turn", "reboots side by side", "reboot overdue", "reboot taken over", "machine shut down"}
 
-// withReboots adds the second run of a seed to the outcome of its first.
-func withReboots(r Run, first Outcome) Outcome {
-	out := Seeded(Run{Seed: r.Seed / rebootEvery, Length: rebootLength, Trace: r.Trace, reboots: true})
-	first.Violation, first.At, first.Last = out.Violation, out.At, out.Last
-	first.Hash, first.Events = first.Hash^out.Hash, first.Events+out.Events
-	for _, name := range rebootEvents {
-		first.Counts["event "+name] += out.Counts["event "+name]
-	}
-	return first
-}
-
-// rollsReboots keeps the cluster of a seed and its faults, but of its workload only the apps.
 func (r *rules) rollsReboots() {
-	*r = rules{
-		masters: r.masters, spares: r.spares, machines: r.machines, loss: r.loss, double: r.double, late: r.late, sync: r.sync,
-		flaky: r.flaky, drift: r.drift, every: 2 * r.every, snapshot: r.snapshot, level: state.Level, write: 2 * r.write,
-		calm: calmFor + rebootTime, rest: convergeIn + rebootTime, store: r.store, reboots: true,
-		faults: slices.DeleteFunc(r.faults, func(f fault) bool {
-			same := func(o fault) bool { return o.name == f.name }
-			return !slices.ContainsFunc(allFaults, same) || slices.ContainsFunc(restoreFaults, same) || f.name == "clone" || f.name == "clock jumps an hour"
-		}),
-	}
-	r.faults = append(r.faults, shutdownFault)
+	r.onlyApps(rebootTime)
+	r.reboots, r.faults = true, append(r.faults, shutdownFault)
 }
 
 // shutdownFault is a reboot that nobody has told the cluster about.
@@ -107,7 +82,7 @@ func (m *master) orderReboot(v state.View, o reboot.Order) reboot.Answer {
 	w := m.w
 	p, boot, restart := w.booted(o.To)
 	switch {
-	case p == nil || !p.up || p.paused > w.now || p.host != m.host && !w.net.whole(m.host, p.host):
+	case !m.reaches(p):
 		return reboot.Answer{}
 	case o.Check && w.bad(5):
 		return reboot.Answer{Boot: boot, Refusal: "it may not reboot"}

@@ -6,7 +6,7 @@ import (
 )
 
 func TestRebootsFollowEveryTenthSeedAndRepeatExactly(t *testing.T) {
-	r := Run{Seed: rebootEvery, Length: Least}
+	r := Run{Seed: 10, Length: Least}
 	out := Seeded(r)
 	if out.Violation != "" {
 		t.Fatalf("at %s: %s\n%s", out.At, out.Violation, strings.Join(out.Last, "\n"))

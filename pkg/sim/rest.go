@@ -99,7 +99,7 @@ func (c *checker) unrest() string {
 	if v.Rebalance().Running() {
 		return "a plan of moves is running"
 	}
-	if why := cmp.Or(rebootUnrest(v), w.alertsUnrest(v)); why != "" {
+	if why := cmp.Or(rebootUnrest(v), w.alertsUnrest(v), w.upkeep.unrest(v)); why != "" {
 		return why
 	}
 	if why := c.frameworksUnrest(v); why != "" {

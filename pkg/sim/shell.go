@@ -26,12 +26,12 @@ func (j *jitter) Read(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// Seeded runs one seed with deterministic jitter. Some seeds have a second run, with rolling reboots.
+// Seeded runs one seed with deterministic jitter. Some seeds have a second run.
 func Seeded(r Run) Outcome {
 	defer SeedJitter(r.Seed)()
 	out := Do(r)
-	if plain := r.Cloud == nil && r.Contest == nil && r.Burst == 0 && !r.reboots; plain && r.Seed%rebootEvery == 0 && out.Violation == "" {
-		return withReboots(r, out)
+	if plain := r.Cloud == nil && r.Contest == nil && r.Burst == 0 && r.second == nil; plain && out.Violation == "" {
+		return withSecond(r, out)
 	}
 	return out
 }

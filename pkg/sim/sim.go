@@ -37,7 +37,7 @@ type Run struct {
 	// Trace, if set, is called with every line of the trace.
 	Trace func(line string)
 
-	reboots bool // it is the second run of a seed; see withReboots
+	second *secondRun // nil in the first run of a seed
 }
 
 // Least is the shortest useful duration: the phase without faults takes much of

@@ -47,6 +47,7 @@ type rules struct {
 	secretFile bool // see fileSecret
 	alerts     bool // see receiverName
 	reboots    bool // see rollsReboots
+	upkeep     bool // see keepsUp
 }
 
 // draw returns the rules of a seed. They are independent of each other, so that
@@ -99,8 +100,8 @@ func newWorld(r Run) *world {
 	w.rules.mix(r)
 	w.rules.bursts(r)
 	w.rules.contests(r)
-	if r.reboots {
-		w.rules.rollsReboots()
+	if r.second != nil {
+		r.second.rules(&w.rules)
 	}
 	w.length, w.data = max(r.Length, Least, w.rules.calm+leastStorm), newLedger(w)
 	hosts := w.rules.masters + w.rules.spares
@@ -116,5 +117,8 @@ func newWorld(r Run) *world {
 	}
 	w.client = newClient(w)
 	w.service = serviceUser{w: w}
+	if w.rules.upkeep {
+		w.upkeep = newUpkeep(w)
+	}
 	return w
 }

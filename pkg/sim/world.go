@@ -34,6 +34,7 @@ type world struct {
 	outsiders []*outsider
 	operator  operator
 	service   serviceUser
+	upkeep    *upkeep // nil in most runs
 	check     checker
 	data      *ledger
 	cover     cover
@@ -132,6 +133,11 @@ type process struct {
 	up     bool
 	life   int           // counts its starts and ends
 	paused time.Duration // until then
+}
+
+// reaches reports whether another process, which may be nil, would answer a request.
+func (p *process) reaches(to *process) bool {
+	return to != nil && to.up && to.paused <= p.w.now && (to.host == p.host || p.w.net.whole(p.host, to.host))
 }
 
 // pause pauses the process until a time, unless it is already paused for longer.
