@@ -81,7 +81,7 @@ func (m *master) newAlerts() *alert.Sender {
 // newIssuer returns what keeps the certificates of routes.
 func (m *master) newIssuer() *issuer.Issuer {
 	return issuer.New(issuer.Config{
-		Proposer: m.raft, Feed: m.raft, Standings: m.dispatch.Standings, Refuse: m.ownPorts, Log: m.log,
+		Proposer: m.raft, Standings: m.dispatch.Standings, Refuse: m.ownPorts, Log: m.log,
 		Seal: func(key []byte) ([]byte, error) {
 			return m.files.secrets().Seal(auth.ForCertificates, key, rand.Reader)
 		},

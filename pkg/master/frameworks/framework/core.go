@@ -67,7 +67,6 @@ type framework struct {
 	pending int             // the subscriptions whose outcome is not known yet
 
 	deadline dcos.Time // of its failover; 0 while it is connected, or being torn down
-	since    dcos.Time // when it connected or disconnected
 	leaving  bool      // it has asked for its own teardown
 	counters Counters
 	touched  bool

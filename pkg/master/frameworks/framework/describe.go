@@ -19,7 +19,7 @@ func describe(who auth.Principal, info *mesospb.FrameworkInfo, suppressed []stri
 	if err != nil {
 		return row, offer.Framework{}, err
 	}
-	wants := offer.Framework{ID: row.ID, Name: row.Name, Roles: row.Roles, Capabilities: row.Capabilities, Constraints: map[dcos.RoleID]*offer.Constraints{}}
+	wants := offer.Framework{ID: row.ID, Roles: row.Roles, Capabilities: row.Capabilities, Constraints: map[dcos.RoleID]*offer.Constraints{}}
 	for _, role := range slices.Compact(slices.Sorted(slices.Values(roleIDs(suppressed)))) {
 		if !slices.Contains(row.Roles, role) {
 			return row, wants, invalid("suppressed_roles has %.80q, which is not a role of the framework", role)

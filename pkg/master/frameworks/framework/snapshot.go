@@ -20,12 +20,6 @@ type Snapshot struct {
 type Session struct {
 	ID        dcos.FrameworkID
 	Connected bool
-	// Since is when it connected or disconnected.
-	Since dcos.Time
-	// Deadline is when it is torn down unless it subscribes again; 0 while it is connected.
-	Deadline dcos.Time
-	// Withheld says why it gets no offers, if that is for being behind.
-	Withheld string
 	// Unacknowledged is the number of its tasks and operations that have an update for it.
 	Unacknowledged int
 	// Refusal is why its newest launch, operation or call that failed did so, and RefusedAt when.
@@ -70,9 +64,9 @@ func (c *Core) Snapshot() Snapshot {
 		if f.row == nil {
 			continue
 		}
-		one := Session{ID: id, Since: f.since, Deadline: f.deadline, Refusal: f.refusal, RefusedAt: f.refusedAt, RefusedInARow: f.inARow, Counters: f.counters}
+		one := Session{ID: id, Refusal: f.refusal, RefusedAt: f.refusedAt, RefusedInARow: f.inARow, Counters: f.counters}
 		if s := f.session; s != nil {
-			one.Connected, one.Withheld, one.Unacknowledged = true, s.withheld, len(s.deliveries)
+			one.Connected, one.Unacknowledged = true, len(s.deliveries)
 		}
 		out.Sessions = append(out.Sessions, one)
 	}

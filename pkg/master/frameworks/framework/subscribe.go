@@ -37,8 +37,8 @@ const (
 
 // inherit takes over a framework from an earlier leader.
 func (c *Core) inherit(row *dcos.Framework) {
-	f := &framework{id: row.ID, owner: row.Owner, row: row, issued: row.Session, since: earlier(row.DisconnectedAt, c.now)}
-	f.deadline = max(f.since.Add(failoverTimeout(row)), c.now.Add(leaderGrace))
+	f := &framework{id: row.ID, owner: row.Owner, row: row, issued: row.Session}
+	f.deadline = max(earlier(row.DisconnectedAt, c.now).Add(failoverTimeout(row)), c.now.Add(leaderGrace))
 	c.frameworks[f.id] = f
 	c.touch(f)
 	if row.DisconnectedAt == 0 {
@@ -145,7 +145,7 @@ func (c *Core) connect(s *session, wants offer.Framework, unnamed bool) {
 	if f.session != nil {
 		c.end(f.session, textFailedOver)
 	}
-	f.session, f.since, f.deadline, f.leaving = s, c.now, 0, false
+	f.session, f.deadline, f.leaving = s, 0, false
 	if f.row, _ = c.view.Framework(f.id); f.row == nil || f.row.Removed() {
 		c.end(s, textRemoved)
 		return
@@ -192,7 +192,7 @@ func (c *Core) disconnect(s *session, text, why string) {
 	if s.relayed {
 		wait = max(wait, relayGrace)
 	}
-	f.since, f.deadline = c.now, c.now.Add(wait)
+	f.deadline = c.now.Add(wait)
 	c.enqueue(f, step{command: state.DisconnectFramework{ID: f.id, Session: s.number}})
 	if !f.leaving {
 		c.effect(Note{f.id, fmt.Sprintf("framework %q disconnected, because %s; it has %s to subscribe again", f.row.Name, why, wait)})

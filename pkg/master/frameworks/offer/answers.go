@@ -33,7 +33,6 @@ func (c *Core) Decline(now dcos.Time, id dcos.FrameworkID, offers []ID, refusal 
 			c.end(o)
 			c.declined(o.m, o.n, o.what, o.cut, refusal)
 			o.m.sitting = o.m.sitting && !inTime
-			c.count(f, func(s *Stats) { s.Declined++ })
 		}
 	}
 }
@@ -70,7 +69,6 @@ func (c *Core) Claim(now dcos.Time, id dcos.FrameworkID, ids []ID) (*Offer, erro
 		fault = errors.New("no offers are named")
 	}
 	if fault != nil {
-		c.count(f, func(s *Stats) { s.Invalid++ })
 		return nil, fault
 	}
 	sum := *slices.MinFunc(offers, func(a, b *offer) int { return cmp.Compare(a.Made, b.Made) })
@@ -82,7 +80,7 @@ func (c *Core) Claim(now dcos.Time, id dcos.FrameworkID, ids []ID) (*Offer, erro
 		sum.Resources = sum.what.portions()
 	}
 	sum.Node = sum.n.row
-	c.claimed, c.claimedOffers = &sum, len(offers)
+	c.claimed = &sum
 	return &sum.Offer, nil
 }
 
@@ -159,10 +157,8 @@ func (c *Core) Take(now dcos.Time, claimed *Offer, used []dcos.Portion, tasks in
 	if t.used.isZero() && tasks == 0 {
 		m.sitting = m.sitting && now.Sub(o.Made) >= shortHeadStart
 		c.declined(m, n, o.what, o.cut, refusal)
-		c.count(m.f, func(s *Stats) { s.Declined += uint64(c.claimedOffers) })
 		return 0
 	}
-	c.count(m.f, func(s *Stats) { s.Accepted += uint64(c.claimedOffers) })
 	m.accepted(now, now.Sub(o.Made), t.used.amounts(), tasks)
 	if wait := refusal.duration(); wait > 0 {
 		c.refuse(m, n, o.what.minus(t.used), wait, false)

@@ -31,8 +31,7 @@ type Core struct {
 	line
 	handover
 
-	claimed       *offer // between Claim and Take
-	claimedOffers int    // of how many it was made
+	claimed *offer // between Claim and Take
 
 	takes     map[Ticket]*take
 	committed []*take     // that the view does not show yet
@@ -175,16 +174,8 @@ type Stats struct {
 	Outstanding int // offers that are neither answered nor rescinded
 	Filters     int // refusals that are in force
 
-	Offered   uint64
-	Accepted  uint64 // offers, not calls
-	Declined  uint64
-	Rescinded uint64 // includes TimedOut
-	TimedOut  uint64
-	// Overdue counts the offers that were not answered within their head start.
-	Overdue uint64
-	// Invalid counts the ACCEPTs whose offers were not valid, and Lost those that came
-	// second in a race.
-	Invalid, Lost uint64
+	TimedOut uint64 // offers that were rescinded for lack of an answer
+	Lost     uint64 // ACCEPTs that came second in a race
 }
 
 // count applies a change to the counters of a framework and to the totals.

@@ -47,7 +47,6 @@ type Inverse struct {
 // Framework is what a connected framework has said about the offers that it wants.
 type Framework struct {
 	ID         dcos.FrameworkID
-	Name       string        // for sentences
 	Roles      []dcos.RoleID // at least one
 	Suppressed []dcos.RoleID // those of Roles in which it wants no offers
 

@@ -126,7 +126,7 @@ func (c *Core) give(k *candidate, n *node, what *bundle, cut, detour bool) {
 		return
 	}
 	o.Resources = what.portions()
-	c.count(f, func(s *Stats) { s.Offered++; s.Outstanding++ })
+	c.count(f, func(s *Stats) { s.Outstanding++ })
 	news := c.tell(f)
 	news.Offers = append(news.Offers, &o.Offer)
 	c.noticeOffer(f, n)
@@ -153,7 +153,6 @@ func (c *Core) endHeadStart(o *offer) {
 	}
 	c.dropHeadStart(o)
 	o.m.sitting = true
-	c.count(o.m.f, func(s *Stats) { s.Overdue++ })
 	n := o.n
 	if n.missedAt == c.now {
 		return
@@ -199,11 +198,9 @@ func (c *Core) rescind(o *offer, why cause) {
 	f.taken.add(o)
 	news := c.tell(f)
 	news.Rescinded = append(news.Rescinded, o.ID)
-	c.count(f, func(s *Stats) {
-		if s.Rescinded++; why == timedOut {
-			s.TimedOut++
-		}
-	})
+	if why == timedOut {
+		c.count(f, func(s *Stats) { s.TimedOut++ })
+	}
 }
 
 // rescindOutgrown takes back the offers of a node that no longer fit. A framework may

@@ -234,7 +234,7 @@ type framework struct {
 }
 
 func (w *world) connect(name string, role dcos.RoleID, change ...func(*framework)) *framework {
-	f := &framework{w: w, info: offer.Framework{ID: dcos.FrameworkID(name), Name: name, Roles: []dcos.RoleID{role}}, delay: 5 * time.Millisecond}
+	f := &framework{w: w, info: offer.Framework{ID: dcos.FrameworkID(name), Roles: []dcos.RoleID{role}}, delay: 5 * time.Millisecond}
 	for _, c := range change {
 		c(f)
 	}

@@ -18,7 +18,6 @@ import (
 // Config configures an Issuer.
 type Config struct {
 	Proposer state.Proposer
-	Feed     state.Feed
 	// Standings returns what the connected edges last reported.
 	Standings func() map[dcos.NodeID]table.Standing
 	// Seal and Open encrypt and decrypt keys.

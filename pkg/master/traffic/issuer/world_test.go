@@ -91,7 +91,7 @@ func (w *world) Propose(ctx context.Context, by state.Origin, cmds ...state.Comm
 // lead starts a leader that knows only the state.
 func (w *world) lead() {
 	s := New(Config{
-		Proposer: w, Feed: w.Cluster, Standings: w.standings, Seal: flip, Open: flip, Refuse: func() []netip.AddrPort { return nil },
+		Proposer: w, Standings: w.standings, Seal: flip, Open: flip, Refuse: func() []netip.AddrPort { return nil },
 		Log: slog.New(slog.NewTextHandler(&w.log, nil)),
 	})
 	s.transport = func(*dcos.Issuer) http.RoundTripper { return w.ca }
