@@ -178,11 +178,13 @@ func (c *client) begin() {
 		for _, m := range w.machines {
 			w.after(w.rng.between(0, 2*time.Second), "power on", m.host, m.start)
 		}
-		c.loop()
+		w.often(w.rules.write/4, 2*w.rules.write, "user", c.act)
 		c.attendTrials()
 		c.rotate(1)
 		c.changeSizes()
-		c.rebalance()
+		if w.rules.moves {
+			w.often(500*time.Millisecond, 4*time.Second, "user rebalances", c.rebalance)
+		}
 		c.nameEdges()
 		c.changeSecretFile(0)
 		c.useVolumes()
@@ -196,29 +198,8 @@ func (c *client) begin() {
 		c.beginGroups()
 		c.beginFrameworks()
 		if w.rng.one(3) && w.rules.contest == nil {
-			c.rivals()
+			w.often(20*time.Millisecond, 500*time.Millisecond, "rival", c.rival)
 		}
-	})
-}
-
-// rivals calls rival from time to time.
-func (c *client) rivals() {
-	c.w.after(c.w.rng.between(20*time.Millisecond, 500*time.Millisecond), "rival", 0, func() {
-		if !c.w.calm {
-			c.rival()
-			c.rivals()
-		}
-	})
-}
-
-func (c *client) loop() {
-	every := c.w.rules.write
-	c.w.after(c.w.rng.between(every/4, 2*every), "user", 0, func() {
-		if c.w.calm {
-			return
-		}
-		c.act()
-		c.loop()
 	})
 }
 

@@ -60,9 +60,9 @@ func (l *renter) kill() {
 	}
 }
 
-// stall stops the leader's process for a while. When it continues, it takes itself for the leader
+// freeze stops the leader's process for a while. When it continues, it takes itself for the leader
 // for another moment.
-func (l *renter) stall(d time.Duration) {
+func (l *renter) freeze(d time.Duration) {
 	l.w.count("fault leader paused")
 	l.pause(l.w.now + d)
 	l.w.after(d+2*time.Second, "deposed", l.host, l.die)
@@ -86,7 +86,7 @@ func (l *renter) step(d time.Duration, what string, f func()) {
 			l.kill()
 		case n == s.PauseAt || !w.calm && s.deaths > 0 && w.rng.one(2*s.deaths):
 			w.note("leader %d is paused before: %s", l.host, what)
-			l.stall(w.rng.pick(10*time.Second, 50*time.Second, 150*time.Second, 4*time.Minute))
+			l.freeze(w.rng.pick(10*time.Second, 50*time.Second, 150*time.Second, 4*time.Minute))
 			l.after(0, what, f)
 		default:
 			f()

@@ -30,15 +30,6 @@ pods:
 
 const errandID = dcos.AppID("/errand")
 
-func (u *serviceUser) loopErrands() {
-	u.w.after(u.w.rng.between(time.Second, 20*time.Second), "user with an errand", 0, func() {
-		if !u.w.calm {
-			u.errand()
-			u.loopErrands()
-		}
-	})
-}
-
 // errand starts the job, ends it at any moment, or disturbs it.
 func (u *serviceUser) errand() {
 	g := &u.w.rng

@@ -27,7 +27,6 @@ type machine struct {
 	boot   int
 	cpus   int64
 	fs     *journaltest.FS
-	stall  time.Duration
 	containers
 	edge edge
 
@@ -344,16 +343,6 @@ func (m *machine) written(batch []diskJob) {
 	seq := batch[len(batch)-1].seq
 	m.after(m.w.rng.between(0, 300*time.Microsecond), "checkpointed", func() { m.step(agent.Checkpointed{Seq: seq}) })
 	m.write()
-}
-
-func (m *machine) onDisk(d time.Duration, what string, f func()) {
-	m.after(d, what, func() {
-		if m.stall > m.w.now {
-			m.onDisk(min(m.stall-m.w.now, time.Second), what, f)
-			return
-		}
-		f()
-	})
 }
 
 // failed handles a disk error: either the power has failed, or the agent stops

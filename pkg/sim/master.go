@@ -29,7 +29,6 @@ type master struct {
 	boot   int
 	logFS  *journaltest.FS
 	snapFS *journaltest.FS
-	stall  time.Duration // the disk does not respond until then
 	slow   time.Duration // each fsync takes long until then
 	low    bool          // the disk is nearly full
 	voted  bool          // last known result of votes
@@ -342,17 +341,6 @@ func (m *master) syncs() time.Duration {
 		return 200 * time.Millisecond
 	}
 	return m.w.rng.between(100*time.Microsecond, m.w.rules.sync)
-}
-
-// onDisk runs f after d, or when the disk responds again.
-func (m *master) onDisk(d time.Duration, what string, f func()) {
-	m.after(d, what, func() {
-		if m.stall > m.w.now {
-			m.onDisk(min(m.stall-m.w.now, time.Second), what, f)
-			return
-		}
-		f()
-	})
 }
 
 // failed handles a disk error: either the power has failed, or the disk is

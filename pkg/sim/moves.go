@@ -2,7 +2,6 @@ package sim
 
 import (
 	"slices"
-	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/rebalance"
@@ -10,31 +9,21 @@ import (
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
-// rebalance starts plans until the faults are over, and cancels some. They come from the state of any
+// rebalance starts or cancels a plan. It comes from the state of any
 // master, which may be long out of date.
 func (c *client) rebalance() {
-	w := c.w
-	if !w.rules.moves {
+	m := c.any()
+	if !m.up {
 		return
 	}
-	w.after(w.rng.between(500*time.Millisecond, 4*time.Second), "user rebalances", 0, func() {
-		if w.calm {
-			return
+	switch v := m.store.View(); {
+	case v.Rebalance().Running() && c.w.rng.one(5):
+		c.send(state.CancelRebalance{Plan: v.Rebalance().Plan}, func(state.Item, error) {})
+	case v.MayRebalance() == nil:
+		if start := c.drawPlan(v); len(start.Moves) > 0 {
+			c.send(start, func(state.Item, error) {})
 		}
-		defer c.rebalance()
-		m := c.any()
-		if !m.up {
-			return
-		}
-		switch v := m.store.View(); {
-		case v.Rebalance().Running() && w.rng.one(5):
-			c.send(state.CancelRebalance{Plan: v.Rebalance().Plan}, func(state.Item, error) {})
-		case v.MayRebalance() == nil:
-			if start := c.drawPlan(v); len(start.Moves) > 0 {
-				c.send(start, func(state.Item, error) {})
-			}
-		}
-	})
+	}
 }
 
 // drawPlan returns the planner's moves. So few nodes seldom need any, so it adds some at random.

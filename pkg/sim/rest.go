@@ -2,7 +2,6 @@ package sim
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -99,40 +98,15 @@ func (c *checker) unrest() string {
 	if v.Rebalance().Running() {
 		return "a plan of moves is running"
 	}
-	if why := cmp.Or(rebootUnrest(v), w.alertsUnrest(v), w.upkeep.unrest(v)); why != "" {
-		return why
+	for _, unrest := range []func(state.View) string{
+		rebootUnrest, w.alertsUnrest, w.upkeep.unrest, c.frameworksUnrest, c.appsUnrest, c.servicesUnrest, volumesUnrest, c.runsUnrest,
+		groupsUnrest, c.rotationUnrest, c.edgesUnrest, c.secretFileUnrest, c.certificatesUnrest, c.machinesUnrest,
+	} {
+		if why := unrest(v); why != "" {
+			return why
+		}
 	}
-	if why := c.frameworksUnrest(v); why != "" {
-		return why
-	}
-	if why := c.appsUnrest(v); why != "" {
-		return why
-	}
-	if why := c.servicesUnrest(v); why != "" {
-		return why
-	}
-	if why := volumesUnrest(v); why != "" {
-		return why
-	}
-	if why := c.runsUnrest(v); why != "" {
-		return why
-	}
-	if why := groupsUnrest(v); why != "" {
-		return why
-	}
-	if why := c.rotationUnrest(v); why != "" {
-		return why
-	}
-	if why := c.edgesUnrest(v); why != "" {
-		return why
-	}
-	if why := c.secretFileUnrest(v); why != "" {
-		return why
-	}
-	if why := c.certificatesUnrest(v); why != "" {
-		return why
-	}
-	return c.machinesUnrest(v)
+	return ""
 }
 
 func (c *checker) appsUnrest(v state.View) string {

@@ -82,20 +82,11 @@ func (r *rules) serves(g *chance) {
 func (u *serviceUser) begin() {
 	if u.w.rules.service {
 		u.most, u.keeps = min(3, u.w.rules.machines-1), u.w.rng.one(2)
-		u.loop()
+		u.w.often(time.Second, 25*time.Second, "operator of the service", u.act)
 	}
 	if u.w.rules.job {
-		u.loopErrands()
+		u.w.often(time.Second, 20*time.Second, "user with an errand", u.errand)
 	}
-}
-
-func (u *serviceUser) loop() {
-	u.w.after(u.w.rng.between(time.Second, 25*time.Second), "operator of the service", 0, func() {
-		if !u.w.calm {
-			u.act()
-			u.loop()
-		}
-	})
 }
 
 // act does what an operator may want, according to any master.

@@ -37,8 +37,7 @@ func (c *client) changeSizes() {
 	if !w.rules.sizes {
 		return
 	}
-	w.after(w.rng.between(300*time.Millisecond, 3*time.Second), "sizes change", 0, func() {
-		defer c.changeSizes()
+	w.repeat(300*time.Millisecond, 3*time.Second, "sizes change", func() {
 		var cmds []state.Command
 		if m := c.any(); m.up && !w.calm {
 			cmds = c.drawSizes(m.store.View())

@@ -36,7 +36,7 @@ func newUpkeep(w *world) *upkeep {
 }
 
 func (u *upkeep) begin(w *world) {
-	w.repeat(500*time.Millisecond, "masters follow the keys", u.keys.spread)
+	w.repeat(250*time.Millisecond, 750*time.Millisecond, "masters follow the keys", u.keys.spread)
 	w.atLeader(10*time.Second, "user rotates the keys", u.keys.operate)
 	w.atLeader(5*time.Second, "user seals a secret", u.keys.setSecret)
 	w.atLeader(time.Second, "people come and go", u.provider.operate)
@@ -62,17 +62,9 @@ func (u *upkeep) unrest(v state.View) string {
 	return cmp.Or(u.keys.unrest(v), u.provider.unrest(v), u.archive.unrest(v))
 }
 
-// repeat calls f until the run ends, with pauses of a mean length.
-func (w *world) repeat(mean time.Duration, what string, f func()) {
-	w.after(w.rng.between(mean/2, 3*mean/2), what, 0, func() {
-		f()
-		w.repeat(mean, what, f)
-	})
-}
-
 // atLeader repeats a request that the leader handles. It proposes the command of decide, unless that is nil.
 func (w *world) atLeader(mean time.Duration, what string, decide func(*master, state.View) state.Command) {
-	w.repeat(mean, what, func() {
+	w.repeat(mean/2, 3*mean/2, what, func() {
 		l := w.aLeader()
 		if l == nil {
 			return

@@ -49,14 +49,7 @@ type pursuit struct {
 
 func (c *checker) watchVitals() {
 	c.vitals = vitals{life: map[*machine]int{}, differing: map[*machine]differences{}, unplaced: overdues{}, follow: map[*master]pursuit{}, miscounted: map[dcos.AppID]time.Duration{}}
-	c.pulse()
-}
-
-func (c *checker) pulse() {
-	c.w.after(time.Second, "pulse", 0, func() {
-		c.takePulse()
-		c.pulse()
-	})
+	c.w.repeat(time.Second, time.Second, "pulse", c.takePulse)
 }
 
 func (c *checker) takePulse() {

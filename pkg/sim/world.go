@@ -60,6 +60,24 @@ func (w *world) turn() uint64 {
 
 func (w *world) after(d time.Duration, what string, who int, f func()) { w.at(w.now+d, what, who, f) }
 
+// repeat runs f at random intervals until the run ends.
+func (w *world) repeat(least, most time.Duration, what string, f func()) {
+	w.after(w.rng.between(least, most), what, 0, func() {
+		f()
+		w.repeat(least, most, what, f)
+	})
+}
+
+// often runs f at random intervals until the faults are over.
+func (w *world) often(least, most time.Duration, what string, f func()) {
+	w.after(w.rng.between(least, most), what, 0, func() {
+		if !w.calm {
+			f()
+			w.often(least, most, what, f)
+		}
+	})
+}
+
 func (w *world) time() time.Time { return epoch.Add(w.now) }
 
 func (w *world) stamp() string { return fmt.Sprintf("%.6f", w.now.Seconds()) }
@@ -133,6 +151,7 @@ type process struct {
 	up     bool
 	life   int           // counts its starts and ends
 	paused time.Duration // until then
+	stall  time.Duration // its disk does not respond until then
 }
 
 // reaches reports whether another process, which may be nil, would answer a request.
@@ -147,6 +166,17 @@ func (p *process) pause(until time.Duration) { p.paused = max(p.paused, until) }
 func (p *process) after(d time.Duration, what string, f func()) {
 	w := p.w
 	w.q.push(&item{at: max(w.now+d, w.now), seq: w.turn(), what: what, who: p.host, run: f, of: p, life: p.life})
+}
+
+// onDisk runs f after d, or when the disk responds again.
+func (p *process) onDisk(d time.Duration, what string, f func()) {
+	p.after(d, what, func() {
+		if p.stall > p.w.now {
+			p.onDisk(min(p.stall-p.w.now, time.Second), what, f)
+			return
+		}
+		f()
+	})
 }
 
 // masterAddr returns the session address of a master.
