@@ -8,6 +8,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/access/signon"
 	"github.com/dcos-go/dcos/pkg/master/cluster/consensus"
 	"github.com/dcos-go/dcos/pkg/master/cluster/rekey"
 	"github.com/dcos-go/dcos/pkg/master/cluster/snapshots/saver"
@@ -42,7 +43,7 @@ func (m *master) runControllers(ctx context.Context) error {
 	return control.EachTerm(ctx, m.member.Lead, func(term context.Context) {
 		out := &outside{master: m, Saver: saver.Saver{Member: m.member}}
 		m.runtime.Run(term, append(m.controllers.All(out),
-			m.alerts.Controller(), m.pools.Controller(), m.signOn.Controller(), certificates.Controller(),
+			m.alerts.Controller(), m.pools.Controller(), signon.Controller(m.signOn.Connect), certificates.Controller(),
 			rekey.Controller(m.keys, rand.Reader), m.keys.GossipController(), m.member.Controller())...)
 	})
 }
@@ -79,7 +80,7 @@ func (m *master) newAlerts() *alert.Sender {
 // newIssuer returns what keeps the certificates of routes.
 func (m *master) newIssuer() *issuer.Issuer {
 	return issuer.New(issuer.Config{
-		Proposer: m.raft, Feed: m.raft, Standings: m.dispatch.Standings, Refuse: m.ownPorts, Log: m.log,
+		Proposer: m.raft, Standings: m.dispatch.Standings, Refuse: m.ownPorts, Log: m.log,
 		Seal: func(key []byte) ([]byte, error) {
 			return m.files.Keys().Seal(auth.ForCertificates, key, rand.Reader)
 		},
