@@ -3,6 +3,7 @@ package slots
 import (
 	"encoding/binary"
 	"math/bits"
+	"slices"
 )
 
 // Lookup caches the slots of keys, so that a writer need not search the tree of
@@ -15,7 +16,7 @@ type Lookup[T any] struct {
 }
 
 type entry struct {
-	tag  uint32 // a part of the key's hash
+	tag  uint32 // the key's hash
 	slot Slot
 }
 
@@ -24,7 +25,7 @@ const perGroup = 8
 
 // hashOf is a fast hash function. It does not withstand keys that are chosen to
 // collide.
-func hashOf(key string) uint64 {
+func hashOf(key string) uint32 {
 	const odd = 0x9e3779b97f4a7c15
 	h := uint64(len(key)) * odd
 	b := key
@@ -36,7 +37,7 @@ func hashOf(key string) uint64 {
 	var tail [8]byte
 	copy(tail[:], b)
 	hi, lo := bits.Mul64(h^binary.LittleEndian.Uint64(tail[:]), odd)
-	return hi ^ lo
+	return uint32((hi ^ lo) >> 32)
 }
 
 // Find returns the same as the table's Find, mostly without searching its tree.
@@ -48,7 +49,7 @@ func (l *Lookup[T]) Find(t *Table[T], key string) (Slot, bool) {
 	if len(l.entries) > 0 {
 		group := l.group(h)
 		for i := range group {
-			if s := group[i].slot; group[i].tag == uint32(h) && s < t.next {
+			if s := group[i].slot; group[i].tag == h && s < t.next {
 				if k := t.At(s); k != nil && t.key(k) == key {
 					return s, true
 				}
@@ -62,9 +63,9 @@ func (l *Lookup[T]) Find(t *Table[T], key string) (Slot, bool) {
 	return s, ok
 }
 
-func (l *Lookup[T]) group(h uint64) []entry {
-	groups := uint64(len(l.entries) / perGroup)
-	first := (h >> 32) & (groups - 1) * perGroup
+func (l *Lookup[T]) group(h uint32) []entry {
+	groups := uint32(len(l.entries) / perGroup)
+	first := h & (groups - 1) * perGroup
 	return l.entries[first : first+perGroup]
 }
 
@@ -75,15 +76,22 @@ func (l *Lookup[T]) Add(t *Table[T], key string, s Slot) {
 	}
 }
 
-// add caches a slot. It replaces the oldest entry of its group.
-func (l *Lookup[T]) add(t *Table[T], h uint64, s Slot) {
-	if n := t.Len(); n > len(l.entries) || len(l.entries) == 0 {
-		l.entries = make([]entry, max(1<<bits.Len(uint(n)), 1024))
-		for i := range l.entries {
-			l.entries[i].slot = noSlot
+// add caches a slot, and lets the cache grow with the table.
+func (l *Lookup[T]) add(t *Table[T], h uint32, s Slot) {
+	if n, old := t.Len(), l.entries; n > len(old) || len(old) == 0 {
+		l.entries = slices.Repeat([]entry{{slot: noSlot}}, max(1<<bits.Len(uint(n)), 1024))
+		for _, e := range slices.Backward(old) {
+			if e.slot != noSlot {
+				l.put(e)
+			}
 		}
 	}
-	group := l.group(h)
+	l.put(entry{tag: h, slot: s})
+}
+
+// put replaces the oldest entry of a group.
+func (l *Lookup[T]) put(e entry) {
+	group := l.group(e.tag)
 	copy(group[1:], group)
-	group[0] = entry{tag: uint32(h), slot: s}
+	group[0] = e
 }

@@ -166,3 +166,23 @@ func TestCheckFindsCorruptTables(t *testing.T) {
 		}
 	}
 }
+
+func TestALookupKeepsItsEntriesWhenItGrows(t *testing.T) {
+	t.Parallel()
+	const rows = 4097 // one more than a size of the cache
+	tasks := New(func(k *task) string { return k.ID })
+	var seen Lookup[task]
+	for i := range rows {
+		k := &task{ID: fmt.Sprintf("task-%d", i)}
+		seen.Add(&tasks, k.ID, tasks.Add(0, k))
+	}
+	cached := 0
+	for k := range tasks.All() {
+		if h := hashOf(k.ID); slices.ContainsFunc(seen.group(h), func(e entry) bool { return e.tag == h }) {
+			cached++
+		}
+	}
+	if cached < rows*3/4 {
+		t.Errorf("%d of %d rows are cached", cached, rows)
+	}
+}
