@@ -2,7 +2,6 @@ package state
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
 	"iter"
 	"math"
@@ -48,7 +47,7 @@ var versionObject = object{
 }
 
 func lessVersion(a, b *dcos.App) bool {
-	return cmp.Or(cmp.Compare(a.ID, b.ID), cmp.Compare(a.Version, b.Version)) < 0
+	return a.ID < b.ID || a.ID == b.ID && a.Version < b.Version
 }
 
 const (
@@ -72,14 +71,15 @@ func (t *tables) appAt(id dcos.AppID, at dcos.Version) (*dcos.App, bool) {
 	return t.versions.Get(key)
 }
 
-// versionKeys has the keys of appAt. An app is large, and readers look one up for every task.
+// versionKeys has the keys for searches among versions. An app is large, and readers look one up for every task.
 var versionKeys = sync.Pool{New: func() any { return new(dcos.App) }}
 
 func (t *tables) appVersions(id dcos.AppID) iter.Seq[*dcos.App] {
 	return func(yield func(*dcos.App) bool) {
-		t.versions.Descend(&dcos.App{ID: id, Version: math.MaxInt64}, func(a *dcos.App) bool {
-			return a.ID == id && yield(a)
-		})
+		key := versionKeys.Get().(*dcos.App)
+		defer versionKeys.Put(key)
+		key.ID, key.Version = id, math.MaxInt64
+		t.versions.Descend(key, func(a *dcos.App) bool { return a.ID == id && yield(a) })
 	}
 }
 

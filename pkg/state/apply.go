@@ -53,7 +53,7 @@ func (s *Store) Apply(index dcos.Index, entry []byte) (Commit, []Result, error) 
 		s.t.time = nextTime(before, stamp)
 	}
 	x := newTxn(s.t, s.sums)
-	x.taskSlots = &s.taskSlots
+	x.taskSlots, x.changes = &s.taskSlots, s.changes
 	x.cause = causeExpire
 	x.sweepContainers()
 	results := make([]Result, 0, len(proposals))
@@ -74,7 +74,7 @@ func (s *Store) Apply(index dcos.Index, entry []byte) (Commit, []Result, error) 
 	x.settleMachines()
 	x.recordHappenings()
 	s.t, s.view = x.t, x.t.copy()
-	c := Commit{Index: index, Time: s.t.time, Changes: x.changes, View: View{s.view}}
+	c := Commit{Index: index, Time: s.t.time, Changes: s.handOver(x.changes), View: View{s.view}}
 	if len(proposals) == 1 {
 		c.Principal = proposals[0].principal
 	}

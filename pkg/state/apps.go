@@ -174,6 +174,16 @@ func (v View) Apps() iter.Seq[*AppRow] {
 // AllApps is like Apps, but includes the apps of runs and frameworks.
 func (v View) AllApps() iter.Seq[*AppRow] { return visibleBy(v, &v.t.apps, byPath) }
 
+// ScaledApps yields those of Apps whose number of instances the leader chooses. It costs nothing
+// in a cluster without autoscaling.
+func (v View) ScaledApps() iter.Seq[*AppRow] {
+	return func(yield func(*AppRow) bool) {
+		if v.t.autoscaled > 0 {
+			v.Apps()(func(row *AppRow) bool { return !row.App.Scaled() || yield(row) })
+		}
+	}
+}
+
 // Outdated reports whether a task runs another configuration than the current
 // one of its app. Restarting an app makes its tasks outdated, scaling does not.
 func (v View) Outdated(row *AppRow, k *dcos.Task) bool {
@@ -223,6 +233,9 @@ func (t *tables) reindexApp(before, after *AppRow) {
 		t.frameworks.reindexApp(before, after)
 	}
 	count := func(row *AppRow, by int) {
+		if row.App.Autoscale != nil {
+			t.autoscaled += by
+		}
 		for _, p := range row.App.Ports {
 			if p.Port < firstServicePort || p.Port > lastServicePort {
 				continue

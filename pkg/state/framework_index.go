@@ -172,7 +172,7 @@ func (t *tables) bookContainer(a *dcos.App, k *dcos.Task, need amounts, sign int
 			need = need.minus(drawn)
 		}
 	}
-	t.useRole(role, func(u *roleUse) { u.unreserved = u.unreserved.plus(need) })
+	t.useRole(role, roleUse{unreserved: need})
 }
 
 // signed returns the amounts of a set, negated if sign is negative.

@@ -229,16 +229,19 @@ type plain[T any] struct {
 // plainRows holds the rows of a plain table. They are modified in place as long
 // as no copy of the tables shares them.
 type plainRows[T any] struct {
-	table[T]
-	age uint64 // of the tables that created it
+	table table[T]
+	age   uint64 // of the tables that created it
 }
+
+// noRows stands for every table that was never written, so that looking into one allocates nothing.
+var noRows table[struct{}]
 
 // in returns the rows for reading.
 func (p plain[T]) in(t *tables) *table[T] {
 	if rows, ok := t.plain.Get(p.table); ok {
 		return &rows.(*plainRows[T]).table //nolint:forcetypeassert // written by mutable alone
 	}
-	return new(table[T])
+	return (*table[T])(&noRows)
 }
 
 // mutable returns the rows for writing.
@@ -249,8 +252,8 @@ func (p plain[T]) mutable(t *tables) *table[T] {
 		if old.age == t.age {
 			return &old.table
 		}
-		head := old.table // copy modifies its receiver, which others may be reading
-		next.table = head.copy()
+		head := old.table // Copy modifies its receiver, which others may be reading
+		next.table = head.Copy()
 	}
 	t.plain.Set(p.table, next)
 	return &next.table

@@ -135,6 +135,9 @@ func (v View) Progress(id dcos.AppID) Progress {
 // continues, or that are unreachable.
 func (v View) Irregular(id dcos.AppID) iter.Seq[*dcos.Task] {
 	return func(yield func(*dcos.Task) bool) {
+		if v.t.irregular.Len() == 0 {
+			return
+		}
 		v.t.irregular.Ascend(&dcos.Task{App: id}, func(k *dcos.Task) bool {
 			return k.App == id && yield(k)
 		})

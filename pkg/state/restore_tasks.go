@@ -60,7 +60,7 @@ func (t *tables) loadTask(k *dcos.Task) error {
 
 func (t *tables) bookLoaded() {
 	if l := t.loading; l.unallocated != (amounts{}) {
-		t.useRole(l.app.EffectiveRole(), func(u *roleUse) { u.unreserved = u.unreserved.plus(l.unallocated) })
+		t.useRole(l.app.EffectiveRole(), roleUse{unreserved: l.unallocated})
 		l.unallocated = amounts{}
 	}
 }

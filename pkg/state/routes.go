@@ -97,12 +97,21 @@ func (v View) EdgePorts(group string) resource.Ranges {
 // Placeable is Free without the ports on which the node's edge listens, and without the room
 // that is kept for the tasks Awaiting it.
 func (v View) Placeable(id dcos.NodeID) (resource.Set, bool) {
-	free, ok := v.Free(id)
-	if v.KeepsRoom(id) {
-		free = free.Minus(v.t.kept(id))
+	n, ok := v.t.nodes.Get(string(id))
+	if !ok {
+		return resource.Set{}, false
 	}
-	free.Ports = v.withoutEdgePorts(id, free.Ports)
-	return free, ok
+	return v.PlaceableOn(n), true
+}
+
+// PlaceableOn is Placeable for a node's row of this view.
+func (v View) PlaceableOn(n *dcos.Node) resource.Set {
+	free := n.Total.Minus(v.t.load(n.ID))
+	if v.KeepsRoom(n.ID) {
+		free = free.Minus(v.t.kept(n.ID))
+	}
+	free.Ports = v.withoutEdgePorts(n.ID, free.Ports)
+	return free
 }
 
 func (v View) withoutEdgePorts(id dcos.NodeID, ports resource.Ranges) resource.Ranges {

@@ -2,6 +2,7 @@ package state
 
 import (
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -85,6 +86,21 @@ func TestAScalingOutlastsTheEndOfADeployment(t *testing.T) {
 		c.must(CancelDeployment{ID: id})
 		if a := c.web(); a.Cmd != "a" || a.Instances != 9 {
 			t.Errorf("careful %v: back at %q with %d instances", careful, a.Cmd, a.Instances)
+		}
+	}
+}
+
+func TestScaledAppsFollowDefinitionsAndSurviveASnapshot(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t)
+	c.must(InitCluster{Info: dcos.ClusterInfo{ID: "c", Name: "c", Level: Level}})
+	c.must(PutApp{App: testApp("/other", 1)})
+	for i, a := range []dcos.App{scaledApp("a"), scaledApp("b"), testApp("/web", 1), scaledApp("c")} {
+		c.must(PutApp{App: a, Force: true})
+		for _, v := range []View{c.s.View(), reread(t, c.s.View()).View()} {
+			if n := len(slices.Collect(v.ScaledApps())); (n == 1) != a.Scaled() || n != v.t.autoscaled {
+				t.Errorf("definition %d: %d apps are scaled, and %d counted", i, n, v.t.autoscaled)
+			}
 		}
 	}
 }

@@ -1,8 +1,6 @@
 package state
 
 import (
-	"iter"
-
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/state/cow"
 	"github.com/dcos-go/dcos/pkg/state/rowfile"
@@ -10,18 +8,7 @@ import (
 )
 
 // table is a copy-on-write B-tree of immutable rows.
-type table[T any] struct{ cow.Map[string, *T] }
-
-// All yields the rows in the order of their keys.
-func (t *table[T]) All() iter.Seq[*T] {
-	return func(yield func(*T) bool) {
-		t.Scan(func(_ string, row *T) bool { return yield(row) })
-	}
-}
-
-// copy returns a copy that shares all rows. The first write to either side
-// duplicates only what it touches.
-func (t *table[T]) copy() table[T] { return table[T]{t.Copy()} }
+type table[T any] = cow.Map[string, *T]
 
 // tables holds the whole state. The first part is rows, which are hashed and
 // written to snapshots. The second part is derived from them: the functions
@@ -70,6 +57,7 @@ type tables struct {
 	frameworks    frameworkIndex
 	timeline      timelineIndex
 
+	autoscaled int // apps that have an Autoscale
 	priorities priorityCounts
 	awaiting   cow.Set[*dcos.Task] // waiting tasks with a claim, by its node
 
@@ -103,8 +91,8 @@ func newTables() *tables {
 func (t *tables) copy() *tables {
 	t.age++
 	c := *t
-	c.nodes, c.apps, c.tasks, c.plain = t.nodes.copy(), t.apps.copy(), t.tasks.Copy(), t.plain.Copy()
-	c.deployments, c.reservations, c.volumes = t.deployments.copy(), t.reservations.copy(), t.volumes.copy()
+	c.nodes, c.apps, c.tasks, c.plain = t.nodes.Copy(), t.apps.Copy(), t.tasks.Copy(), t.plain.Copy()
+	c.deployments, c.reservations, c.volumes = t.deployments.Copy(), t.reservations.Copy(), t.volumes.Copy()
 	c.roleUse, c.reserved, c.reservationUse = t.roleUse.Copy(), t.reserved.Copy(), t.reservationUse.Copy()
 	c.reservationsByNode, c.volumesByReservation = t.reservationsByNode.Copy(), t.volumesByReservation.Copy()
 	c.versions, c.endedByApp = t.versions.Copy(), t.endedByApp.Copy()

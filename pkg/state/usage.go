@@ -75,18 +75,21 @@ func withAncestors(role dcos.RoleID) iter.Seq[dcos.RoleID] {
 	}
 }
 
-// useRole changes what a role, and thereby all roles above it, consume.
-func (t *tables) useRole(role dcos.RoleID, change func(*roleUse)) {
+func (u roleUse) plus(more roleUse) roleUse {
+	return roleUse{reserved: u.reserved.plus(more.reserved), unreserved: u.unreserved.plus(more.unreserved)}
+}
+
+// useRole adds to what a role, and thereby all roles above it, consume.
+func (t *tables) useRole(role dcos.RoleID, more roleUse) {
 	for r := range withAncestors(role) {
 		u, _ := t.roleUse.Get(r)
-		change(&u)
-		if u == (roleUse{}) {
+		if u = u.plus(more); u == (roleUse{}) {
 			t.roleUse.Delete(r)
 		} else {
 			t.roleUse.Set(r, u)
 		}
 	}
-	change(&t.pool.use)
+	t.pool.use = t.pool.use.plus(more)
 	t.updatePromises(role)
 }
 
@@ -102,7 +105,7 @@ func (t *tables) bookUse(k *dcos.Task, sign int) {
 			l.unallocated = l.unallocated.plus(need)
 			return
 		}
-		t.useRole(t.roleOf(k.App), func(u *roleUse) { u.unreserved = u.unreserved.plus(need) })
+		t.useRole(t.roleOf(k.App), roleUse{unreserved: need})
 	default:
 		t.bookReserved(k.Node, k.Hold.Reservation, need, sign)
 	}
@@ -142,12 +145,12 @@ func (t *tables) reindexReservation(before, after *dcos.Reservation) {
 	if before != nil {
 		t.reservationsByNode.Delete(before)
 		on.set, on.n = on.set.Minus(before.Resources), on.n-1
-		t.useRole(before.Role, func(u *roleUse) { u.reserved = u.reserved.minus(amountsOf(before.Resources)) })
+		t.useRole(before.Role, roleUse{reserved: signed(before.Resources, -1)})
 	}
 	if after != nil {
 		t.reservationsByNode.Set(after)
 		on.set, on.n = on.set.Plus(after.Resources), on.n+1
-		t.useRole(after.Role, func(u *roleUse) { u.reserved = u.reserved.plus(amountsOf(after.Resources)) })
+		t.useRole(after.Role, roleUse{reserved: amountsOf(after.Resources)})
 	}
 	if on.n > 0 {
 		t.reserved.Set(r.Node, &on)

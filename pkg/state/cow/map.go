@@ -1,5 +1,7 @@
 package cow
 
+import "iter"
+
 // Map is a map sorted by its keys, which are strings. The zero value is empty.
 type Map[K ~string, V any] struct{ t byText }
 
@@ -28,6 +30,13 @@ func (m *Map[K, V]) Max() (K, V, bool) {
 // Scan calls yield for all entries in order, until it returns false.
 func (m *Map[K, V]) Scan(yield func(K, V) bool) {
 	m.t.scan(func(k string, v any) bool { return yield(K(k), as[V](v)) })
+}
+
+// All yields the values in the order of their keys.
+func (m *Map[K, V]) All() iter.Seq[V] {
+	return func(yield func(V) bool) {
+		m.t.scan(func(_ string, v any) bool { return yield(as[V](v)) })
+	}
 }
 
 // Ascend is like Scan, but starts at a key.

@@ -13,6 +13,10 @@ import "github.com/tidwall/btree"
 // each package that reads the state, and most of a build's time. So they hold values of the
 // type any, and only this file names them, in functions that are not inlined.
 
+// degree is half the number of children that a node can have. A write after a copy duplicates
+// whole nodes, and old copies keep theirs alive, so nodes are small.
+const degree = 16
+
 // tree is what maps and sets are made of.
 type tree struct {
 	root   any  // a B-tree; nil for an empty map
@@ -32,7 +36,9 @@ func readMap[K string | uint64](t *tree) *btree.Map[K, any] {
 }
 
 func writeMap[K string | uint64](t *tree) *btree.Map[K, any] {
-	if t.root == nil || t.shared {
+	if t.root == nil {
+		t.root, t.shared = btree.NewMap[K, any](degree), false
+	} else if t.shared {
 		head := *readMap[K](t) // Copy modifies its receiver, which others may be reading
 		t.root, t.shared = head.Copy(), false
 	}
@@ -127,7 +133,7 @@ type byOrder struct{ tree }
 //go:noinline
 func sortedBy(less func(a, b any) bool) byOrder {
 	// No locks: only one goroutine writes, and the others read copies.
-	return byOrder{tree{root: btree.NewBTreeGOptions(less, btree.Options{NoLocks: true})}}
+	return byOrder{tree{root: btree.NewBTreeGOptions(less, btree.Options{Degree: degree, NoLocks: true})}}
 }
 
 //go:noinline

@@ -76,8 +76,10 @@ func (h *Hasher) Of(table uint8, row any) Sum {
 // Added returns the hash of a new row, which must be a pointer and must not
 // change afterwards.
 func (h *Hasher) Added(table uint8, row any) Sum {
-	if h.newest == nil || len(h.newest) == maxNewest {
+	if h.newest == nil {
 		h.newest = map[any]Sum{}
+	} else if len(h.newest) == maxNewest {
+		clear(h.newest)
 	}
 	sum := h.Of(table, row)
 	h.newest[row] = sum
