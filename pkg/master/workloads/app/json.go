@@ -3,9 +3,7 @@ package app
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
 	"math"
 	"strconv"
 	"strings"
@@ -59,8 +57,7 @@ func readObject(doc []byte, strict bool) (*object, error) {
 	if err != nil {
 		return nil, &SyntaxError{err.Error()}
 	}
-	r := treeReader{json.NewDecoder(bytes.NewReader(doc)), strict}
-	r.UseNumber()
+	r := treeReader{doc: doc, strict: strict}
 	v, err := r.value(0)
 	if err != nil {
 		return nil, err
@@ -72,66 +69,96 @@ func readObject(doc []byte, strict bool) (*object, error) {
 	return o, nil
 }
 
+// treeReader reads a document that is known to be valid JSON in UTF-8.
 type treeReader struct {
-	*json.Decoder
+	doc    []byte
+	at     int
 	strict bool
 }
 
-func (r treeReader) token() (json.Token, error) {
-	t, err := r.Token()
-	if errors.Is(err, io.EOF) {
-		return nil, &SyntaxError{"unexpected end of the document"}
+// between has what lies between the keys and values of a document.
+const between = " \t\r\n,:"
+
+// take skips separators, and then the byte c if it is next.
+func (r *treeReader) take(c byte) bool {
+	for strings.IndexByte(between, r.doc[r.at]) >= 0 {
+		r.at++
 	}
-	if err != nil {
-		return nil, &SyntaxError{fmt.Sprintf("%v at byte %d", err, r.InputOffset())}
+	if r.doc[r.at] != c {
+		return false
 	}
-	return t, nil
+	r.at++
+	return true
 }
 
-func (r treeReader) value(depth int) (any, error) {
-	t, err := r.token()
-	if err != nil {
-		return nil, err
+func (r *treeReader) value(depth int) (any, error) {
+	if r.take('"') {
+		return r.text(), nil
 	}
-	d, ok := t.(json.Delim)
-	if !ok {
-		return t, nil
-	}
-	if depth == maxDepth {
-		return nil, &SyntaxError{fmt.Sprintf("nested deeper than %d at byte %d", maxDepth, r.InputOffset())}
-	}
-	if d == '[' {
+	switch isArray := r.take('['); {
+	case !isArray && !r.take('{'):
+		return r.literal(), nil
+	case depth == maxDepth:
+		return nil, &SyntaxError{fmt.Sprintf("nested deeper than %d at byte %d", maxDepth, r.at)}
+	case isArray:
 		return r.array(depth)
 	}
 	return r.object(depth)
 }
 
-func (r treeReader) array(depth int) (any, error) {
+// text reads the rest of a string, after its first quotation mark.
+func (r *treeReader) text() string {
+	from, escapes := r.at, false
+	for ; r.doc[r.at] != '"'; r.at++ {
+		if r.doc[r.at] == '\\' {
+			r.at, escapes = r.at+1, true
+		}
+	}
+	r.at++
+	if !escapes {
+		return string(r.doc[from : r.at-1])
+	}
+	var s string
+	_ = json.Unmarshal(r.doc[from-1:r.at], &s) // it is valid
+	return s
+}
+
+// literal reads null, a boolean or a number.
+func (r *treeReader) literal() any {
+	word := r.doc[r.at:]
+	if end := bytes.IndexAny(word, between+"]}"); end >= 0 {
+		word = word[:end]
+	}
+	r.at += len(word)
+	switch string(word) {
+	case "null":
+		return nil
+	case "true":
+		return true
+	case "false":
+		return false
+	}
+	return json.Number(word)
+}
+
+func (r *treeReader) array(depth int) (any, error) {
 	out := []any{}
-	for r.More() {
+	for !r.take(']') {
 		v, err := r.value(depth + 1)
 		if err != nil {
 			return nil, err
 		}
 		out = append(out, v)
 	}
-	_, err := r.token()
-	return out, err
+	return out, nil
 }
 
-func (r treeReader) object(depth int) (any, error) {
+func (r *treeReader) object(depth int) (any, error) {
 	o := &object{values: make(map[string]any)}
-	for r.More() {
-		t, err := r.token()
-		if err != nil {
-			return nil, err
-		}
-		key, ok := t.(string)
-		if !ok {
-			return nil, &SyntaxError{fmt.Sprintf("expected a key at byte %d", r.InputOffset())}
-		}
+	for r.take('"') {
+		key := r.text()
 		if o.has(key) && r.strict {
-			return nil, &SyntaxError{fmt.Sprintf("key %q is given twice, at byte %d", key, r.InputOffset())}
+			return nil, &SyntaxError{fmt.Sprintf("key %q is given twice, at byte %d", key, r.at)}
 		}
 		v, err := r.value(depth + 1)
 		if err != nil {
@@ -144,8 +171,8 @@ func (r treeReader) object(depth int) (any, error) {
 		}
 		o.values[key] = v
 	}
-	_, err := r.token()
-	return o, err
+	r.take('}')
+	return o, nil
 }
 
 // form collects all errors in a document, so that one answer names them all.
