@@ -109,7 +109,7 @@ func (s *server) stored(a dcos.App, item state.Item) *dcos.App {
 		return stored
 	}
 	a.Version = item.Version
-	return &a
+	return new(a)
 }
 
 // checkFree returns an error if an app or a pod with the same id exists.

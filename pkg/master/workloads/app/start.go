@@ -2,7 +2,6 @@ package app
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -107,17 +106,16 @@ func (s *starter) words(l *dcos.Launch, limits []dcos.Rlimit) {
 	for _, word := range l.Args {
 		total += len(word) + 1 + pointerSize
 	}
-	for _, name := range slices.Sorted(maps.Keys(l.Env)) {
-		word := name + "=" + l.Env[name]
-		total += len(word) + 1 + pointerSize
-		switch {
-		case strings.ContainsRune(word, 0):
-			s.rule(s.origin(name), "the variable %q must not contain a zero byte", cut(name))
-		case strings.Contains(name, "="):
-			s.rule(s.origin(name), `the name of the variable %q must not contain "="`, cut(name))
-		case len(word) > maxWord:
-			s.rule(s.origin(name), "the variable %q has %d bytes, but a program accepts %d at most", cut(name), len(word), maxWord)
+	var faulty []string
+	for name, value := range l.Env {
+		total += len(name) + len("=") + len(value) + 1 + pointerSize
+		if variableFault(name, value) != "" {
+			faulty = append(faulty, name)
 		}
+	}
+	slices.Sort(faulty)
+	for _, name := range faulty {
+		s.rule(s.origin(name), "%s", variableFault(name, l.Env[name]))
 	}
 	if l.Image == "" && max(len(l.Args), len(l.Env)) > maxWords {
 		s.rule(s.path("/", ""), "got %d arguments and %d variables, those of labels and ports included, expected at most %d of each without an image", len(l.Args), len(l.Env), maxWords)
@@ -129,6 +127,19 @@ func (s *starter) words(l *dcos.Launch, limits []dcos.Rlimit) {
 	if uint64(total) > most {
 		s.rule(s.path("/", ""), "the arguments and variables take %d bytes together, but a program accepts %d at most; put them into a file and fetch that", total, most)
 	}
+}
+
+// variableFault says why a program cannot be given a variable, or returns "".
+func variableFault(name, value string) string {
+	switch size := len(name) + len("=") + len(value); {
+	case strings.ContainsRune(name, 0) || strings.ContainsRune(value, 0):
+		return fmt.Sprintf("the variable %q must not contain a zero byte", cut(name))
+	case strings.Contains(name, "="):
+		return fmt.Sprintf(`the name of the variable %q must not contain "="`, cut(name))
+	case size > maxWord:
+		return fmt.Sprintf("the variable %q has %d bytes, but a program accepts %d at most", cut(name), size, maxWord)
+	}
+	return ""
 }
 
 // origin returns the path of the field that a variable comes from.

@@ -196,8 +196,9 @@ func endpointRune(c rune) rune {
 
 // decimal formats a scalar as Java does, with at least one decimal place.
 func decimal(s resource.Scalar) string {
-	if text := s.String(); strings.Contains(text, ".") {
+	text := s.String()
+	if strings.Contains(text, ".") {
 		return text
 	}
-	return s.String() + ".0"
+	return text + ".0"
 }

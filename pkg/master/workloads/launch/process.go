@@ -67,12 +67,12 @@ func CheckProcess(a *dcos.App) []dcos.FieldError {
 
 // process returns nil if the app leaves all settings at their defaults.
 func (s *settings) process() *dcos.Process {
-	p := s.Process
+	p := &s.Process
 	if p.Caps == nil && len(p.Rlimits) == 0 && !p.TTY && p.WorkDir == "" && p.StopSignal == 0 && p.Pids == 0 && p.ShmBytes == 0 &&
 		len(p.Entrypoint) == 0 && !p.NoEntrypoint && p.Hostname == "" && !p.ReadOnly && p.Session == 0 && p.Argv0 == "" && !p.Isolated {
 		return nil
 	}
-	return &p
+	return new(*p)
 }
 
 func (s *settings) setLinuxInfo(l *dcos.LinuxInfo) {
