@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -122,6 +123,19 @@ func (d *Dispatcher) Usage(id dcos.NodeID) (wire.Usage, bool) {
 	defer d.mu.Unlock()
 	u, ok := d.usage[id]
 	return u, ok
+}
+
+// ShortOfDisk returns, sorted, the nodes whose Usage has fewer bytes free on a disk of known size.
+func (d *Dispatcher) ShortOfDisk(bytes int64) (ids []dcos.NodeID) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for id, u := range d.usage {
+		if u.DiskTotal > 0 && u.DiskTotal-u.DiskBytes < bytes {
+			ids = append(ids, id)
+		}
+	}
+	slices.Sort(ids)
+	return ids
 }
 
 // ToExecutor sends a message to the custom executor in a container, or drops it. It does not

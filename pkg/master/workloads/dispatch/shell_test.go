@@ -312,7 +312,9 @@ func (g *rig) agent() (stop func()) {
 	}}, agent.Parts{
 		Runtime: g.runtime, Sandboxes: g.boxes, Journal: j, Master: func() string { return "" }, Dial: g.dial, Log: slog.New(slog.DiscardHandler),
 		Probe: func(context.Context, string) (bool, error) { return true, nil },
-		Usage: func(context.Context) (wire.Usage, error) { return wire.Usage{CPUMilli: 1234}, nil },
+		Usage: func(context.Context) (wire.Usage, error) {
+			return wire.Usage{CPUMilli: 1234, DiskBytes: 90, DiskTotal: 100}, nil
+		},
 	}, records)
 	if err != nil {
 		g.t.Fatal(err)
@@ -392,6 +394,9 @@ func TestTasksRunAndTheirExitCodesComeBackThroughBothShells(t *testing.T) {
 		}
 		if u, ok := g.disp.Usage("n1"); !ok || u.CPUMilli != 1234 {
 			t.Errorf("usage of the node is %+v, %v", u, ok)
+		}
+		if fine, short := g.disp.ShortOfDisk(10), g.disp.ShortOfDisk(11); len(fine) != 0 || !slices.Equal(short, []dcos.NodeID{"n1"}) {
+			t.Errorf("with 10 bytes free, %v are short of 10 and %v of 11", fine, short)
 		}
 		if len(g.runtime.started) != len(ids) {
 			t.Errorf("%d starts of %d tasks", len(g.runtime.started), len(ids))
