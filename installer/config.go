@@ -2,6 +2,7 @@ package installer
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -10,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"sigs.k8s.io/yaml"
+	"go.yaml.in/yaml/v3"
 
 	"github.com/dcos-go/dcos/pkg/config"
 )
@@ -48,11 +49,11 @@ func (o Options) configFile(p Paths, old []byte) ([]byte, error) {
 	maps.Copy(values, o.Set)
 	maps.Copy(values, determined)
 	maps.DeleteFunc(values, func(_ string, v any) bool { return v == nil })
-	before, err := yaml.Marshal(have) // sorted by key, so that equal settings give equal files
+	before, err := encodeSettings(have)
 	if err != nil {
 		return nil, fmt.Errorf("write configuration: %w", err)
 	}
-	b, err := yaml.Marshal(values)
+	b, err := encodeSettings(values)
 	if err != nil {
 		return nil, fmt.Errorf("write configuration: %w", err)
 	}
@@ -64,6 +65,16 @@ func (o Options) configFile(p Paths, old []byte) ([]byte, error) {
 		head += listedLine + strings.Join(listed, ", ") + "\n"
 	}
 	return append([]byte(head), b...), nil
+}
+
+// encodeSettings sorts by key, so that equal settings give equal files.
+func encodeSettings(values map[string]any) ([]byte, error) {
+	var b bytes.Buffer
+	e := yaml.NewEncoder(&b)
+	e.SetIndent(2)
+	e.CompactSeqIndent()
+	err := errors.Join(e.Encode(values), e.Close())
+	return b.Bytes(), err
 }
 
 // listedLine starts the line of the configuration with the keys that were set with Exact.

@@ -11,6 +11,18 @@ import (
 	"github.com/dcos-go/dcos/pkg/config"
 )
 
+func TestWrittenSettingsKeepTheirLayoutAndMeaning(t *testing.T) {
+	t.Parallel()
+	const file = "attributes:\n  \"on\": \"yes\"\nbootstrap: true\njoin:\n- 10.0.0.1\nregion: \"NO\"\ntask_log_bytes: 16777216\nzone: \"1.10\"\n"
+	values, err := config.Settings([]byte(strings.NewReplacer(`"`, "", "true", "yes").Replace(file)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, err := encodeSettings(values); err != nil || string(got) != file {
+		t.Errorf("got %q, %v, want %q", got, err, file)
+	}
+}
+
 // Keys that a list of machines has set and does not set any more return to their
 // defaults. Those that the operator has set on the machine stay.
 func TestSettingsEndWithTheirListing(t *testing.T) {

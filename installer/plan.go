@@ -17,8 +17,6 @@ import (
 	"strings"
 	"time"
 
-	"sigs.k8s.io/yaml"
-
 	"github.com/dcos-go/dcos/pkg/config"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/input"
@@ -169,18 +167,15 @@ func (o Options) checkInstalled(p Paths, conf []byte) ([]string, error) {
 	if role != "" && role != o.Role && (role != RoleMaster || o.Role != RoleBoth) {
 		return nil, fmt.Errorf("this machine is installed with the role %s: keep it with --role %s, and use another machine for the role %s. %s", role, role, o.Role, last)
 	}
-	var have struct {
-		Bootstrap bool     `json:"bootstrap"`
-		Join      []string `json:"join"`
-	}
-	if err := yaml.Unmarshal(conf, &have); err != nil {
+	have, err := config.Settings(conf)
+	if err != nil {
 		return nil, fmt.Errorf("read the current configuration: %w; correct %s", err, filepath.Join(p.ConfigDir, "config.yaml"))
 	}
-	if have.Bootstrap && len(o.Join) > 0 {
+	if bootstrap, _ := have["bootstrap"].(bool); bootstrap && len(o.Join) > 0 {
 		return nil, fmt.Errorf("this machine is a master of the cluster that it created, so it cannot join another one: run install without --join and --token to keep it. %s", last)
 	}
 	if len(o.Join) == 0 {
-		o.Join = have.Join
+		o.Join, _ = have["join"].([]string)
 	}
 	if o.Role == RoleAgent && len(o.Join) == 0 { // the configuration file is missing
 		return nil, o.check()

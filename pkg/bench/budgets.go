@@ -1,11 +1,12 @@
 package bench
 
 import (
+	"bytes"
 	_ "embed"
 	"fmt"
 	"strings"
 
-	"sigs.k8s.io/yaml"
+	"go.yaml.in/yaml/v3"
 )
 
 //go:embed budgets.yaml
@@ -13,16 +14,16 @@ var budgetFile []byte
 
 // Budget is the budget of one row.
 type Budget struct {
-	Name    string   `json:"name"`
-	What    string   `json:"what"`
-	Unit    string   `json:"unit"`
-	AtMost  *float64 `json:"atMost"`
-	AtLeast *float64 `json:"atLeast"`
+	Name    string   `yaml:"name"`
+	What    string   `yaml:"what"`
+	Unit    string   `yaml:"unit"`
+	AtMost  *float64 `yaml:"atMost"`
+	AtLeast *float64 `yaml:"atLeast"`
 	// Floor names work without dcos that is measured in the same run. AtMost is then a multiple
 	// of its time.
-	Floor string `json:"floor"`
+	Floor string `yaml:"floor"`
 	// Budget is "none" if there is neither limit.
-	Budget string `json:"budget"`
+	Budget string `yaml:"budget"`
 }
 
 // Budgets returns all rows in the order in which they are printed.
@@ -30,9 +31,11 @@ func Budgets() ([]Budget, error) { return parseBudgets(budgetFile) }
 
 func parseBudgets(text []byte) ([]Budget, error) {
 	var doc struct {
-		Rows []Budget `json:"rows"`
+		Rows []Budget `yaml:"rows"`
 	}
-	if err := yaml.UnmarshalStrict(text, &doc); err != nil {
+	d := yaml.NewDecoder(bytes.NewReader(text))
+	d.KnownFields(true)
+	if err := d.Decode(&doc); err != nil {
 		return nil, fmt.Errorf("read the budgets: %w", err)
 	}
 	seen := map[string]bool{}

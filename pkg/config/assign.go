@@ -19,18 +19,6 @@ func assignOne(f reflect.Value, from any) error {
 		return nil
 	case string:
 		return assignText(f, strings.TrimSpace(from))
-	case map[string]any: // pairs, as viper returns them
-		pairs := make(map[string]string, len(from))
-		for name, v := range from {
-			pairs[name] = fmt.Sprint(v)
-		}
-		return assignOne(f, pairs)
-	case []any: // a list, as viper returns it
-		list := make([]string, len(from))
-		for i, v := range from {
-			list[i] = fmt.Sprint(v)
-		}
-		return assignOne(f, list)
 	default:
 		return fmt.Errorf("got %v (%T), expected %s", from, from, f.Type())
 	}

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/spf13/pflag"
-	"github.com/spf13/viper"
 )
 
 // ErrInvalid is wrapped by every error about the configuration.
@@ -16,12 +15,15 @@ var ErrInvalid = errors.New("invalid configuration")
 // maxFile bounds the size of the configuration file.
 const maxFile = 1 << 20
 
+// values maps the names of keys to text, or to a value of the key's type.
+type values map[string]any
+
 // Defaults returns the default configuration.
 func Defaults() Config {
 	var c Config
-	v := viper.New()
-	for _, k := range Keys() {
-		v.SetDefault(k.Name, k.Default)
+	v := values{}
+	for _, k := range allKeys() {
+		v[k.Name] = k.Default
 	}
 	if err := assign(&c, v); err != nil {
 		panic("config: invalid default in the tags of Config: " + err.Error())
@@ -31,7 +33,7 @@ func Defaults() Config {
 
 // BindFlags adds a flag for each key that the role reads.
 func BindFlags(fs *pflag.FlagSet, role string) {
-	for _, k := range Keys() {
+	for _, k := range allKeys() {
 		if !k.ReadBy(role) {
 			continue
 		}
@@ -54,9 +56,9 @@ func BindFlags(fs *pflag.FlagSet, role string) {
 // variables and invalid values are errors. They name the key and the variable
 // or flag that set it. InFile reports whether the file is the cause.
 func Load(role string, file []byte, environ []string, flags *pflag.FlagSet) (Config, error) {
-	v := viper.New()
-	for _, k := range Keys() {
-		v.SetDefault(k.Name, k.defaultFor(role))
+	v := values{}
+	for _, k := range allKeys() {
+		v[k.Name] = k.defaultFor(role)
 	}
 	from := sources{}
 	if err := mergeFile(v, file, from); err != nil {
@@ -65,15 +67,8 @@ func Load(role string, file []byte, environ []string, flags *pflag.FlagSet) (Con
 	if err := mergeEnv(v, environ, from); err != nil {
 		return Config{}, err
 	}
-	if flags != nil {
-		for _, k := range Keys() {
-			if f := flags.Lookup(k.Flag()); f != nil && f.Changed {
-				if err := v.BindPFlag(k.Name, f); err != nil {
-					return Config{}, fmt.Errorf("bind flag --%s: %w", f.Name, err)
-				}
-				from[k.Name] = "--" + f.Name
-			}
-		}
+	if err := mergeFlags(v, flags, from); err != nil {
+		return Config{}, err
 	}
 	var c Config
 	if err := assign(&c, v); err != nil {
@@ -85,15 +80,13 @@ func Load(role string, file []byte, environ []string, flags *pflag.FlagSet) (Con
 	return c, nil
 }
 
-// mergeFile reads the file strictly. It does not use viper's YAML parser, which
-// converts keys to lower case, splits them at dots and ignores unknown ones.
-func mergeFile(v *viper.Viper, file []byte, from sources) error {
-	values, err := Settings(file)
+func mergeFile(v values, file []byte, from sources) error {
+	settings, err := Settings(file)
 	if err != nil {
 		return fmt.Errorf("%w file: %w; see `dcos config reference`", ErrInvalid, err)
 	}
-	for name, value := range values {
-		v.SetDefault(name, value)
+	for name, value := range settings {
+		v[name] = value
 		from[name] = sourceFile
 	}
 	return nil
@@ -119,9 +112,9 @@ func isOwn(name string) bool {
 	return ownVariables[name]
 }
 
-func mergeEnv(v *viper.Viper, environ []string, from sources) error {
+func mergeEnv(v values, environ []string, from sources) error {
 	byEnv := map[string]Key{}
-	for _, k := range Keys() {
+	for _, k := range allKeys() {
 		byEnv[k.Env()] = k
 	}
 	for _, pair := range environ {
@@ -133,19 +126,41 @@ func mergeEnv(v *viper.Viper, environ []string, from sources) error {
 		if !known {
 			return fmt.Errorf("%w: environment variable %s is not a configuration key; see `dcos config reference`", ErrInvalid, name)
 		}
-		v.SetDefault(k.Name, value)
+		v[k.Name] = value
 		from[k.Name] = name
 	}
 	return nil
 }
 
-// assign copies every key from viper to the struct.
-func assign(c *Config, v *viper.Viper) error {
+func mergeFlags(v values, flags *pflag.FlagSet, from sources) (err error) {
+	for _, k := range allKeys() {
+		name := k.Flag()
+		if flags == nil || !flags.Changed(name) {
+			continue
+		}
+		switch k.Kind {
+		case reflect.Slice:
+			v[k.Name], err = flags.GetStringSlice(name)
+		case reflect.Map:
+			v[k.Name], err = flags.GetStringToString(name)
+		default:
+			v[k.Name] = flags.Lookup(name).Value.String()
+		}
+		if err != nil {
+			return fmt.Errorf("%w: --%s: %w", ErrInvalid, name, err)
+		}
+		from[k.Name] = "--" + name
+	}
+	return nil
+}
+
+// assign copies every key to the struct.
+func assign(c *Config, v values) error {
 	var errs []error
 	value := reflect.ValueOf(c).Elem()
-	for _, k := range Keys() {
+	for _, k := range allKeys() {
 		f := value.Field(k.field)
-		if err := assignOne(f, v.Get(k.Name)); err != nil {
+		if err := assignOne(f, v[k.Name]); err != nil {
 			errs = append(errs, &fault{k.Name, err})
 		}
 	}

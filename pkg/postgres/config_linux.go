@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"bytes"
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/hex"
@@ -13,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"sigs.k8s.io/yaml"
+	"go.yaml.in/yaml/v3"
 
 	"github.com/dcos-go/dcos/pkg/journal"
 )
@@ -23,15 +24,15 @@ type config struct {
 	Instance   string
 	Hosts      map[string]string // of all instances that there may be
 	Port       int
-	KeeperPort int
+	KeeperPort int `yaml:"keeperPort"`
 	Volume     string
-	VolumeMiB  int64
+	VolumeMiB  int64  `yaml:"volumeMiB"`
 	Memory     string // a directory for secrets
 	First      bool   // it creates the database, unless a peer has one
 	Patience   int    // in seconds
 	Secret     string // of the supervisors
 
-	ArchiveEvery int // in seconds
+	ArchiveEvery int `yaml:"archiveEvery"` // in seconds
 
 	Users     map[string]string // their passwords
 	Databases map[string]string // their owners
@@ -51,7 +52,9 @@ func readConfig(path string) (*config, error) {
 		return nil, fmt.Errorf("read the file in %s, which instances of the package postgres have: %w", configVariable, err)
 	}
 	c := config{log: slog.New(slog.NewTextHandler(os.Stdout, nil))}
-	if yaml.UnmarshalStrict(text, &c) != nil { // its error may quote a password
+	d := yaml.NewDecoder(bytes.NewReader(text))
+	d.KnownFields(true)
+	if d.Decode(&c) != nil { // its error may quote a password
 		return nil, fmt.Errorf("%s is not a configuration that this version of dcos understands: upgrade the agent", path)
 	}
 	c.root, err = os.OpenRoot(c.Volume)

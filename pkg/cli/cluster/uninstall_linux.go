@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"sigs.k8s.io/yaml"
+	"go.yaml.in/yaml/v3"
 
 	"github.com/dcos-go/dcos/installer"
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
@@ -20,13 +20,15 @@ import (
 // or "" if there is none or the configuration cannot be read.
 func advertised(p installer.Paths) string {
 	content, _ := os.ReadFile(filepath.Join(p.ConfigDir, "config.yaml")) // an empty configuration advertises nothing
-	var c struct {
-		Advertise string `json:"advertise"`
+	// Unlike config.Settings, this passes over mistakes in other keys.
+	var keys map[string]any
+	_ = yaml.Unmarshal(content, &keys) // it keeps what it could read
+	for name, value := range keys {
+		if address, ok := value.(string); ok && strings.EqualFold(name, "advertise") {
+			return address
+		}
 	}
-	if yaml.Unmarshal(content, &c) != nil {
-		return ""
-	}
-	return c.Advertise
+	return ""
 }
 
 func uninstallCommand(e *cmdline.Env) *cobra.Command {
