@@ -3,6 +3,7 @@ package state
 import (
 	"fmt"
 	"reflect"
+	"sync"
 
 	"github.com/dcos-go/dcos/pkg/config"
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -70,6 +71,14 @@ func (t *tables) admits(c Command) error {
 	return nil
 }
 
+// lazyLevelOf walks a command's type at its first use, since most processes handle no commands.
+// Inlined, it would be in the binary once for each command.
+//
+//go:noinline
+func lazyLevelOf(t reflect.Type) func() config.LevelOf {
+	return sync.OnceValue(func() config.LevelOf { return config.Since(t) })
+}
+
 // requiredLevel returns the feature level that a command needs, and the name of
 // the part that needs it. It does not look at commands within All.
 func requiredLevel(c Command) (level uint64, what string) {
@@ -80,8 +89,8 @@ func requiredLevel(c Command) (level uint64, what string) {
 	if put, ok := c.(PutApp); ok && put.App.Unreachable != (dcos.Unreachable{}) {
 		return 2, "an unreachableStrategy other than 0, 0" // older builds have the field but accept no other value
 	}
-	if kind.fields != nil {
-		if l, field := kind.fields(reflect.ValueOf(c)); l > kind.level {
+	if levelOf := kind.fields(); levelOf != nil {
+		if l, field := levelOf(reflect.ValueOf(c)); l > kind.level {
 			return l, "field " + field + " of " + kind.name
 		}
 	}

@@ -61,6 +61,13 @@ func TestLevelOfACommandFollowsFromTheFieldsThatAreSet(t *testing.T) {
 	}
 }
 
+func TestEveryCommandHasValidLevelTags(t *testing.T) {
+	t.Parallel()
+	for _, kind := range commands {
+		kind.fields() // panics at a wrong tag or a recursive type
+	}
+}
+
 // Release 0.1.0 refuses unknown fields, and its masters would stop. Fields that
 // it does not know must therefore have a level.
 func TestEveryFieldThatCameLaterCarriesItsLevel(t *testing.T) {

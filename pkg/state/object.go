@@ -127,7 +127,7 @@ type command struct {
 	name    string // in the audit
 	level   uint64 // feature level that introduced it
 	typ     reflect.Type
-	fields  config.LevelOf // finds fields that need a higher level; nil if there are none
+	fields  func() config.LevelOf // finds fields that need a higher level; returns nil if there are none
 	decode  func([]byte) (Command, error)
 	apply   func(*txn, Command) Item
 	subject func(Command) string // for the audit; nil if only the system proposes the command
@@ -142,7 +142,8 @@ func define[C Command](number uint64, name string, apply func(*txn, C) error, su
 // defineItem is like define, for a command that returns more than an error.
 func defineItem[C Command](number uint64, name string, apply func(*txn, C) Item, subject func(C) string) *command {
 	c := &command{
-		number: number, name: name, level: 1, typ: reflect.TypeFor[C](), fields: config.Since(reflect.TypeFor[C]()),
+		number: number, name: name, level: 1, typ: reflect.TypeFor[C](),
+		fields: lazyLevelOf(reflect.TypeFor[C]()),
 		decode: func(body []byte) (Command, error) {
 			var c C
 			err := decMode.Unmarshal(body, &c)
@@ -183,7 +184,7 @@ const allNumber = 27
 var commands = allCommands()
 
 func allCommands() []*command {
-	all := []*command{{number: allNumber, name: "all", level: 1, typ: reflect.TypeFor[All]()}}
+	all := []*command{{number: allNumber, name: "all", level: 1, typ: reflect.TypeFor[All](), fields: lazyLevelOf(reflect.TypeFor[All]())}}
 	tables := make(map[Table]string, len(objects))
 	for _, o := range objects {
 		if twin, ok := tables[o.rows.table]; ok {
