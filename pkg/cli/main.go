@@ -10,16 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/dcos-go/dcos/pkg/cli/access"
-	"github.com/dcos-go/dcos/pkg/cli/capacity"
-	"github.com/dcos-go/dcos/pkg/cli/cluster"
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
-	"github.com/dcos-go/dcos/pkg/cli/data"
-	"github.com/dcos-go/dcos/pkg/cli/frameworks"
-	"github.com/dcos-go/dcos/pkg/cli/monitoring"
-	"github.com/dcos-go/dcos/pkg/cli/scheduling"
-	"github.com/dcos-go/dcos/pkg/cli/traffic"
-	"github.com/dcos-go/dcos/pkg/cli/workloads"
 	"github.com/dcos-go/dcos/pkg/client"
 )
 
@@ -37,7 +28,7 @@ func Main() int {
 // Run runs one command line and returns its exit code.
 func Run(ctx context.Context, e *cmdline.Env) int {
 	e.Interrupted = ctx.Done()
-	root, args := Commands(e)
+	root, args := neededCommands(e)
 	root.SetArgs(args)
 	root.SetIn(e.In)
 	root.SetOut(e.Out)
@@ -65,14 +56,7 @@ func Run(ctx context.Context, e *cmdline.Env) int {
 	return cmdline.ExitCode(err)
 }
 
-// Commands returns the tree of all commands, and the arguments of e in the order in
-// which the tree expects them. It runs nothing.
-func Commands(e *cmdline.Env) (root *cobra.Command, args []string) {
-	root = newRoot(e)
-	return root, workloads.ServiceFirst(root, e.Args)
-}
-
-func newRoot(e *cmdline.Env) *cobra.Command {
+func newRoot(below []*cobra.Command) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "dcos",
 		Short: "The datacenter operating system in one binary",
@@ -94,11 +78,7 @@ func newRoot(e *cmdline.Env) *cobra.Command {
 	root.Flags().Bool("version", false, "print the version of this binary")
 	root.SetFlagErrorFunc(cmdline.FlagError)
 	root.SuggestionsMinimumDistance = 2
-	root.AddCommand(versionCommand(e), cluster.ConfigCommand(e), cluster.HelloCommand(e), workloads.JmxCommand(e))
-	root.AddCommand(workloads.DailyCommands(e)...)
-	root.AddCommand(cluster.LoginCommand(e))
-	root.AddCommand(apiCommands(e)...)
-	root.AddCommand(cluster.ServeCommands(e)...)
+	root.AddCommand(below...)
 	groupCommands(root)
 	return root
 }
@@ -130,18 +110,4 @@ func checkHelp(root *cobra.Command) *error {
 		}
 	}
 	return &unknown
-}
-
-// apiCommands returns the commands that only call a cluster's API. They work on
-// every operating system.
-func apiCommands(e *cmdline.Env) []*cobra.Command {
-	return []*cobra.Command{
-		workloads.ApplyCommand(e), workloads.DiffCommand(e), workloads.ExportCommand(e), cluster.ImportCommand(e), workloads.SchemaCommand(e),
-		workloads.MarathonCommand(e), workloads.PackageCommand(e), workloads.TaskCommand(e), workloads.ServiceCommand(e), workloads.JobCommand(e), workloads.RunCommand(e), frameworks.FrameworkCommand(e), workloads.SparkCommand(e), traffic.VIPCommand(e), traffic.CertificateCommand(e), access.SecretCommand(e),
-		scheduling.AutoscaleCommand(e), capacity.ReportCommand(e), capacity.PriceCommand(e), capacity.PoolCommand(e), scheduling.RebalanceCommand(e), scheduling.WhatIfCommand(e),
-		monitoring.StatusCommand(e), cmdline.WithAtFlag(monitoring.WhyCommand(e)), cluster.NodeCommand(e), data.VolumeCommand(e), data.BackupCommand(e), access.StoreCommand(e), traffic.NetworkCommand(e), traffic.RouteCommand(e), traffic.EdgeGroupCommand(e), monitoring.EventsCommand(e), monitoring.TopCommand(e),
-		scheduling.RightsizeCommand(e), monitoring.AlertCommand(e),
-		cluster.ClusterCommand(e), access.AuthCommand(e), cluster.TokenCommand(e), access.UserCommand(e), access.TeamCommand(e), scheduling.RoleCommand(e), scheduling.QuotaCommand(e), cluster.UpgradeCommand(e), cluster.DoctorCommand(e), cluster.GossipCommand(e), cluster.KeyCommand(e),
-		scheduling.ReplayCommand(e), monitoring.TimelineCommand(e), monitoring.MetricsCommand(e),
-	}
 }
