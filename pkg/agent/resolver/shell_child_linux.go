@@ -1,13 +1,13 @@
 package resolver
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
 	"os"
 	"os/signal"
-	"runtime/debug"
 	"syscall"
 	"time"
 
@@ -105,8 +105,7 @@ func serve(addrs []string) error {
 			go s.serveAgent(c)
 		}
 	}()
-	debug.FreeOSMemory()
-	_ = rss.UnmapBinary() // it only saves memory
+	go func() { _ = rss.Trim(context.Background()) }() // until the process ends; it only saves memory
 	look := time.NewTicker(expireEvery)
 	for {
 		select {

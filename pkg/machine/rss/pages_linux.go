@@ -1,5 +1,5 @@
-// Package rss lets a long-running process give back the pages of the binary that only its
-// start has touched. It changes nothing that the process can observe.
+// Package rss lets a long-running process give back garbage, and the pages of the binary
+// that it rarely uses. It changes nothing that the process can observe.
 package rss
 
 import (
