@@ -88,7 +88,7 @@ func tuneGC(ctx context.Context) error {
 const startOver = time.Second
 
 // unmapStartPages gives back the memory that only the start has needed, once the first
-// session is open. It runs on agents without a master.
+// session is open, and keeps the process small from then on. It runs on agents without a master.
 func (a *localAgent) unmapStartPages(ctx context.Context) error {
 	for {
 		connected, changed := a.core.Connected()
@@ -102,8 +102,7 @@ func (a *localAgent) unmapStartPages(ctx context.Context) error {
 		}
 	}
 	sleep.For(ctx, startOver)
-	debug.FreeOSMemory()
-	if err := rss.UnmapBinary(); err != nil {
+	if err := rss.Trim(ctx); err != nil {
 		a.log.Debug("cannot unmap the binary's pages", "err", err)
 	}
 	<-ctx.Done()
