@@ -105,7 +105,7 @@ func (c *Catalog) readPackages(d *json.Decoder) (flaws []Flaw, err error) {
 		p, err := readRelease(doc)
 		if err != nil {
 			name := fmt.Sprintf("package %d", n)
-			if validName.MatchString(p.Name) && len(p.Name) <= maxName {
+			if validName().MatchString(p.Name) && len(p.Name) <= maxName {
 				name = strings.TrimSpace(fmt.Sprintf("%s %.40s", p.Name, p.Version))
 			}
 			flaws = append(flaws, Flaw{Package: name, Err: err})

@@ -11,9 +11,9 @@ package catalog
 import (
 	"encoding/json"
 	"fmt"
-	"regexp"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/lazy"
 )
 
 // Package is one release of a package.
@@ -75,8 +75,8 @@ type Template struct {
 }
 
 var (
-	validName    = regexp.MustCompile(`^[a-z][a-z0-9-]*[a-z0-9]$`)
-	validVersion = regexp.MustCompile(`^[-a-zA-Z0-9.]+$`)
+	validName    = lazy.Regexp(`^[a-z][a-z0-9-]*[a-z0-9]$`)
+	validVersion = lazy.Regexp(`^[-a-zA-Z0-9.]+$`)
 )
 
 // Maximum sizes of a package's parts.
@@ -99,9 +99,9 @@ func (p *Package) check() error {
 // check.
 func (p *Package) checkFields() error {
 	switch {
-	case len(p.Name) > maxName || !validName.MatchString(p.Name):
+	case len(p.Name) > maxName || !validName().MatchString(p.Name):
 		return fmt.Errorf("%w: package name %q, expected lower-case letters, digits and dashes", dcos.ErrInvalid, p.Name)
-	case len(p.Version) > maxName || !validVersion.MatchString(p.Version):
+	case len(p.Version) > maxName || !validVersion().MatchString(p.Version):
 		return fmt.Errorf("%w: package %s: version %q, expected letters, digits, dots and dashes", dcos.ErrInvalid, p.Name, p.Version)
 	case p.Release < 0:
 		return fmt.Errorf("%w: package %s %s: releaseVersion %d is negative", dcos.ErrInvalid, p.Name, p.Version, p.Release)

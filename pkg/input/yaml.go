@@ -7,15 +7,20 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 )
 
 // The forms of the YAML library's messages.
 var (
-	yamlLine    = regexp.MustCompile(`(?s)^line (\d+): (.*)$`)
-	yamlType    = regexp.MustCompile("(?s)^cannot unmarshal !!(\\w+)(?: `(.*)`)? into (.+)$")
-	yamlUnknown = regexp.MustCompile(`(?s)^field (.*) not found in type `)
-	yamlTwice   = regexp.MustCompile(`(?s)^mapping key (".*") already defined at line (\d+)$`)
-	yamlAnchor  = regexp.MustCompile(`(?s)^unknown anchor '(.*)' referenced$`)
+	yamlLine = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?s)^line (\d+): (.*)$`) })
+	yamlType = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile("(?s)^cannot unmarshal !!(\\w+)(?: `(.*)`)? into (.+)$")
+	})
+	yamlUnknown = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?s)^field (.*) not found in type `) })
+	yamlTwice   = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`(?s)^mapping key (".*") already defined at line (\d+)$`)
+	})
+	yamlAnchor = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?s)^unknown anchor '(.*)' referenced$`) })
 )
 
 // yamlCauses are the usual causes of the library's errors of syntax, by a part of its
@@ -57,20 +62,20 @@ func ExplainYAML(doc []byte, err error) (line int, words string) {
 	if all, ok := strings.CutPrefix(words, "unmarshal errors:\n  "); ok {
 		words, _, _ = strings.Cut(all, "\n  line ")
 	}
-	if m := yamlLine.FindStringSubmatch(words); m != nil {
+	if m := yamlLine().FindStringSubmatch(words); m != nil {
 		line, _ = strconv.Atoi(m[1]) // it is the library's number
 		words = m[2]
 	}
-	if m := yamlType.FindStringSubmatch(words); m != nil {
+	if m := yamlType().FindStringSubmatch(words); m != nil {
 		return line, fmt.Sprintf("got %s, expected %s", cmp.Or(yamlKinds[m[1]], strconv.Quote(m[2])), goKind(m[3]))
 	}
-	if m := yamlUnknown.FindStringSubmatch(words); m != nil {
+	if m := yamlUnknown().FindStringSubmatch(words); m != nil {
 		return line, fmt.Sprintf("unknown field %.64q", m[1])
 	}
-	if m := yamlTwice.FindStringSubmatch(words); m != nil {
+	if m := yamlTwice().FindStringSubmatch(words); m != nil {
 		return line, fmt.Sprintf("%.64s is already set in line %s", m[1], m[2])
 	}
-	if m := yamlAnchor.FindStringSubmatch(words); m != nil {
+	if m := yamlAnchor().FindStringSubmatch(words); m != nil {
 		return lineWith(doc, 0, func(text string) bool { return strings.Contains(text, "*"+m[1]) }),
 			fmt.Sprintf("not YAML: there is no anchor &%.64s before this alias; a value that begins with * must be in quotes", m[1])
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"regexp"
 	"strconv"
 	"strings"
 
@@ -13,6 +12,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/agent/sandbox"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/lazy"
 )
 
 // OOMDetails describes how a task exceeded its memory limit, or returns "" if nothing
@@ -65,9 +65,9 @@ func (k oomKill) String() string {
 }
 
 var (
-	oomLine   = regexp.MustCompile(`oom-kill:.*task_memcg=([^,]+),task=(.*),pid=(\d+),uid=\d+`)
-	limitLine = regexp.MustCompile(`oom_memcg=([^,]+),`)
-	killLine  = regexp.MustCompile(`Killed process (\d+) .*anon-rss:(\d+)kB, file-rss:(\d+)kB, shmem-rss:(\d+)kB`)
+	oomLine   = lazy.Regexp(`oom-kill:.*task_memcg=([^,]+),task=(.*),pid=(\d+),uid=\d+`)
+	limitLine = lazy.Regexp(`oom_memcg=([^,]+),`)
+	killLine  = lazy.Regexp(`Killed process (\d+) .*anon-rss:(\d+)kB, file-rss:(\d+)kB, shmem-rss:(\d+)kB`)
 )
 
 // lastKill returns the last kill in a control group. The log names groups from
@@ -76,16 +76,16 @@ var (
 func lastKill(log []byte, group string) (oomKill, bool) {
 	var last oomKill
 	for line := range bytes.Lines(log) {
-		if f := oomLine.FindSubmatch(line); f != nil {
+		if f := oomLine().FindSubmatch(line); f != nil {
 			if strings.HasSuffix(string(f[1]), group) {
 				last = oomKill{process: string(f[2]), pid: string(f[3])}
-				if of := limitLine.FindSubmatch(line); of != nil {
+				if of := limitLine().FindSubmatch(line); of != nil {
 					last.limitOf = string(of[1])
 				}
 			}
 			continue
 		}
-		if f := killLine.FindSubmatch(line); f != nil && string(f[1]) == last.pid {
+		if f := killLine().FindSubmatch(line); f != nil && string(f[1]) == last.pid {
 			last.rss = 0
 			for _, part := range f[2:] {
 				n, _ := strconv.ParseInt(string(part), 10, 40)

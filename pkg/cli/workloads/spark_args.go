@@ -7,7 +7,6 @@ import (
 	"math"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,6 +17,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/catalog"
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/input"
+	"github.com/dcos-go/dcos/pkg/lazy"
 )
 
 // sparkArgs is a command line of spark-submit, to which a few flags are added.
@@ -172,7 +172,7 @@ var sparkFlags = map[string]string{
 }
 
 // sparkVariable matches the names of variables that a program can be given.
-var sparkVariable = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
+var sparkVariable = lazy.Regexp(`^[A-Za-z_][A-Za-z0-9_]*$`)
 
 // options returns the options of package spark that run a program with its arguments,
 // and the files to send. base are the options to which they are added.
@@ -209,7 +209,7 @@ func (a *sparkArgs) options(f *pflag.FlagSet, program []string, base map[string]
 	for _, pair := range a.env {
 		name, value, ok := strings.Cut(pair, "=")
 		// The first release of the package, which an installed service may have, gives the name to a shell.
-		if !ok || !sparkVariable.MatchString(name) {
+		if !ok || !sparkVariable().MatchString(name) {
 			return nil, nil, cmdline.Usagef("--env %q: expected NAME=VALUE, with a name of letters, digits and _ that does not begin with a digit", pair)
 		}
 		env[name] = value
@@ -338,12 +338,12 @@ const leastHeap = 512
 // It is the inverse of what the package does with the options mem.
 func withHeap(heap int) int { return max(heap+512, ((heap+192)*5+3)/4) }
 
-var sparkSize = regexp.MustCompile(`^([0-9]{1,9}) ?([kmgt]?)(i?b)?$`)
+var sparkSize = lazy.Regexp(`^([0-9]{1,9}) ?([kmgt]?)(i?b)?$`)
 
 // sparkMemory returns the MiB of a size as Spark writes it: 512m, 2g, or a number of
 // MiB.
 func sparkMemory(flag, text string) (int, error) {
-	m := sparkSize.FindStringSubmatch(strings.ToLower(strings.TrimSpace(text)))
+	m := sparkSize().FindStringSubmatch(strings.ToLower(strings.TrimSpace(text)))
 	if m == nil {
 		return 0, cmdline.Usagef("%s %q: expected a size such as 512m or 2g", flag, text)
 	}
@@ -359,12 +359,12 @@ func sparkMemory(flag, text string) (int, error) {
 	return max(n, leastHeap), nil
 }
 
-var notInNames = regexp.MustCompile(`[^a-z0-9]+`)
+var notInNames = lazy.Regexp(`[^a-z0-9]+`)
 
 // id returns the id of a new job. Later tries give others.
 func (a *sparkArgs) id(program string, now time.Time, try int) string {
 	name := cmp.Or(a.name, a.class[strings.LastIndexByte(a.class, '.')+1:], strings.TrimSuffix(path.Base(filepath.ToSlash(program)), path.Ext(program)))
-	name = strings.Trim(notInNames.ReplaceAllString(strings.ToLower(name), "-"), "-")
+	name = strings.Trim(notInNames().ReplaceAllString(strings.ToLower(name), "-"), "-")
 	name = strings.Trim(name[:min(len(name), 30)], "-")
 	id := SparkFolder + cmp.Or(name, "job") + now.UTC().Format("-20060102-150405")
 	if try > 1 {

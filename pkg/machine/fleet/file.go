@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"maps"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -19,6 +18,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/config"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/input"
+	"github.com/dcos-go/dcos/pkg/lazy"
 	"github.com/dcos-go/dcos/pkg/machine/ssh"
 )
 
@@ -246,16 +246,16 @@ func Expand(entries []string) ([]string, error) {
 }
 
 var (
-	hostName = regexp.MustCompile(`^[A-Za-z0-9_]([A-Za-z0-9_-]*[A-Za-z0-9])?(\.[A-Za-z0-9_]([A-Za-z0-9_-]*[A-Za-z0-9])?)*\.?$`)
-	numbers  = regexp.MustCompile(`^[0-9.-]+$`) // meant as an address, but none
+	hostName = lazy.Regexp(`^[A-Za-z0-9_]([A-Za-z0-9_-]*[A-Za-z0-9])?(\.[A-Za-z0-9_]([A-Za-z0-9_-]*[A-Za-z0-9])?)*\.?$`)
+	numbers  = lazy.Regexp(`^[0-9.-]+$`) // meant as an address, but none
 )
 
-var addressRange = regexp.MustCompile(`^(\d{1,3}\.\d{1,3}\.\d{1,3}\.)(\d{1,3})-(\d{1,3})$`)
+var addressRange = lazy.Regexp(`^(\d{1,3}\.\d{1,3}\.\d{1,3}\.)(\d{1,3})-(\d{1,3})$`)
 
 // expand returns the addresses that an entry stands for.
 func expand(text string) ([]string, error) {
 	text = strings.TrimSpace(text)
-	if m := addressRange.FindStringSubmatch(text); m != nil {
+	if m := addressRange().FindStringSubmatch(text); m != nil {
 		first, err := netip.ParseAddr(m[1] + m[2])
 		last, err2 := netip.ParseAddr(m[1] + m[3])
 		if err != nil || err2 != nil || last.Less(first) {
@@ -267,7 +267,7 @@ func expand(text string) ([]string, error) {
 		}
 		return out, nil
 	}
-	if _, err := netip.ParseAddr(text); err != nil && (len(text) > 253 || !hostName.MatchString(text) || numbers.MatchString(text)) {
+	if _, err := netip.ParseAddr(text); err != nil && (len(text) > 253 || !hostName().MatchString(text) || numbers().MatchString(text)) {
 		return nil, fmt.Errorf("got %.80q, expected an address or name without a port", text)
 	}
 	return []string{text}, nil

@@ -14,7 +14,6 @@ import (
 	"os/exec"
 	"os/user"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -306,29 +305,29 @@ func (e *loginError) Error() string { return e.kind.Error() + ": " + e.text }
 func (e *loginError) Unwrap() error { return e.kind }
 
 var (
-	saysRefused = regexp.MustCompile(`Permission denied \(|Too many authentication failures`)
-	saysChanged = regexp.MustCompile(`[Hh]ost key for (\S+) has changed`)
-	saysUnknown = regexp.MustCompile(`host key is known for (\S+)`)
-	saysHungUp  = regexp.MustCompile(`(kex|ssh)_exchange_identification|Exceeded MaxStartups|Connection (closed|reset) by \S+ port`)
+	saysRefused = lazy.Regexp(`Permission denied \(|Too many authentication failures`)
+	saysChanged = lazy.Regexp(`[Hh]ost key for (\S+) has changed`)
+	saysUnknown = lazy.Regexp(`host key is known for (\S+)`)
+	saysHungUp  = lazy.Regexp(`(kex|ssh)_exchange_identification|Exceeded MaxStartups|Connection (closed|reset) by \S+ port`)
 )
 
 // failure interprets what ssh has said about a login that has failed.
 func (r *route) failure(said string, err error) *loginError {
 	name, words := r.get("hostname"), sentence(said, err)
-	if m := saysChanged.FindStringSubmatch(said); m != nil {
+	if m := saysChanged().FindStringSubmatch(said); m != nil {
 		return &loginError{kind: dcos.ErrDenied, text: fmt.Sprintf("the key of %s is not the one that ssh knows: if the machine was reinstalled, "+
 			"remove the old key with `ssh-keygen -R '%s'`; otherwise something may intercept the connection", m[1], m[1])}
 	}
 	switch {
 	case strings.Contains(said, "Host key verification failed"):
-		return &loginError{kind: dcos.ErrDenied, unknown: saysUnknown.MatchString(said), text: fmt.Sprintf("log in to %s: %s", name, words)}
-	case saysRefused.MatchString(said):
+		return &loginError{kind: dcos.ErrDenied, unknown: saysUnknown().MatchString(said), text: fmt.Sprintf("log in to %s: %s", name, words)}
+	case saysRefused().MatchString(said):
 		return &loginError{kind: dcos.ErrDenied, refused: true, text: fmt.Sprintf("%s accepts none of your keys (%s): check `ssh -p %s -l %s %s`, "+
 			"add a key with a passphrase to your agent with ssh-add, or name user and key in the file under ssh", name, words, r.get("port"), r.get("user"), r.to.Host)}
 	}
 	return &loginError{
 		kind: dcos.ErrUnavailable, text: fmt.Sprintf("log in to %s: %s", name, words),
-		crowded: saysHungUp.MatchString(said) && !strings.Contains(said, "forwarding failed") && !strings.Contains(said, "open failed"),
+		crowded: saysHungUp().MatchString(said) && !strings.Contains(said, "forwarding failed") && !strings.Contains(said, "open failed"),
 	}
 }
 

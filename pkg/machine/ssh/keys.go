@@ -86,7 +86,7 @@ func (r *route) meet(ctx context.Context, failed *loginError) error {
 	}, "exit")
 	text, _ := os.ReadFile(name) // without it, there are no fields
 	line, _, _ := strings.Cut(string(text), "\n")
-	fields, addr := strings.Fields(line), saysUnknown.FindStringSubmatch(failed.text)
+	fields, addr := strings.Fields(line), saysUnknown().FindStringSubmatch(failed.text)
 	file := nextPath.Split(r.get("userknownhostsfile"), 2)[0]
 	if len(fields) < 3 || addr == nil || file == "" {
 		return cmp.Or(ctx.Err(), fmt.Errorf("%w; read its key: %s", failed, sentence(said, err)))

@@ -5,7 +5,6 @@ import (
 	"encoding/pem"
 	"fmt"
 	"path"
-	"regexp"
 	"strings"
 	"time"
 
@@ -26,7 +25,7 @@ const (
 
 var (
 	validBucket   = lazy.Regexp(`^s3://[a-z0-9][a-z0-9.-]{1,61}[a-z0-9](/\w[\w.=-]*)*$`)
-	validEndpoint = regexp.MustCompile(`^(https?://([\w.-]+|\[[0-9a-fA-F:]+\])(:\d{1,5})?(/[\w.-]+)*/?)?$`)
+	validEndpoint = lazy.Regexp(`^(https?://([\w.-]+|\[[0-9a-fA-F:]+\])(:\d{1,5})?(/[\w.-]+)*/?)?$`)
 	validRegion   = lazy.Regexp(`^[\w-]{0,64}$`)
 )
 
@@ -45,7 +44,7 @@ func CheckPlace(v state.View, p dcos.BackupPlace, user dcos.AppID) error {
 		return nil
 	case !validBucket().MatchString(p.URL):
 		rule = "expected s3://BUCKET/FOLDER, or an absolute path without . and .."
-	case !validEndpoint.MatchString(p.Endpoint):
+	case !validEndpoint().MatchString(p.Endpoint):
 		rule = "expected an endpoint like https://s3.example.com:9000, without a login"
 	case !validRegion().MatchString(p.Region):
 		rule = "expected a region like eu-central-1"

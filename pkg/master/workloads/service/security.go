@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -13,6 +12,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/lazy"
 	"github.com/dcos-go/dcos/pkg/traffic"
 )
 
@@ -82,15 +82,17 @@ func (r *reader) checkSecurity(s *spec) {
 }
 
 var (
-	loginName = regexp.MustCompile(`^[A-Za-z0-9_-]+$`)
-	hostLabel = regexp.MustCompile(`^[A-Za-z0-9_]([A-Za-z0-9_-]*[A-Za-z0-9_])?$`)
+	loginName = lazy.Regexp(`^[A-Za-z0-9_-]+$`)
+	hostLabel = lazy.Regexp(`^[A-Za-z0-9_]([A-Za-z0-9_-]*[A-Za-z0-9_])?$`)
 )
 
-func isLogin(s string) bool { return len(s) < 64 && s != dcos.OwnAuthority && loginName.MatchString(s) }
+func isLogin(s string) bool {
+	return len(s) < 64 && s != dcos.OwnAuthority && loginName().MatchString(s)
+}
 
 func isHost(s string) bool {
 	_, err := netip.ParseAddr(s)
-	return err == nil || len(s) < 254 && !slices.ContainsFunc(strings.Split(s, "."), func(l string) bool { return len(l) > 63 || !hostLabel.MatchString(l) })
+	return err == nil || len(s) < 254 && !slices.ContainsFunc(strings.Split(s, "."), func(l string) bool { return len(l) > 63 || !hostLabel().MatchString(l) })
 }
 
 // distinctWords renders texts that each give any number of words.

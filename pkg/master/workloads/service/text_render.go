@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/input"
+	"github.com/dcos-go/dcos/pkg/lazy"
 )
 
 // Limits of one rendering of a pod or command.
@@ -109,12 +109,12 @@ func (r *renderer) text(t text) string {
 }
 
 // execError matches the errors of text/template.
-var execError = regexp.MustCompile(`(?s)^template: t:(\d+):\d+: executing "t" at <(.*?)>: (.*)$`)
+var execError = lazy.Regexp(`(?s)^template: t:(\d+):\d+: executing "t" at <(.*?)>: (.*)$`)
 
 // explain adds the error of a template in the words of its author.
 func (r *renderer) explain(t text, err error) {
 	line, rule := t.line, err.Error()
-	if m := execError.FindStringSubmatch(rule); m != nil {
+	if m := execError().FindStringSubmatch(rule); m != nil {
 		n, _ := strconv.Atoi(m[1])
 		line, rule = t.line+max(n, 1)-1, "{{ "+m[2]+" }}: "+m[3]
 	}
