@@ -7,7 +7,7 @@ MAKEFLAGS     += --no-print-directory
 # One way to compile for all targets: what one has built the others find in the cache.
 export GOFLAGS ?= -trimpath
 
-TAGS     := seccomp,netgo,osusergo
+TAGS     := seccomp,netgo,osusergo,runc_nocriu
 # Tags of unit tests: root for those that need root or Debian's packages, proof for the long ones.
 MORE      = root
 UNIT      = $(addsuffix /...,$(wildcard ./pkg ./packages ./installer ./ui ./cmd ./docs ./integration/tools ./integration/history))

@@ -10,7 +10,7 @@ builds:
     goos: [linux]
     goarch: [amd64, arm64]
     goamd64: [v1]
-    flags: [-trimpath, -buildvcs=false, '-tags=seccomp,netgo,osusergo']
+    flags: [-trimpath, -buildvcs=false, '-tags=seccomp,netgo,osusergo,runc_nocriu']
     ldflags: ["-s -w {{ .Env.STAMP }} -linkmode external -extldflags '-static -no-pie'"]
     env: [CGO_ENABLED=1]
     overrides:

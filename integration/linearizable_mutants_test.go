@@ -69,7 +69,7 @@ func (p planted) overlay(t *testing.T) string {
 func (p planted) build(t *testing.T) string {
 	t.Helper()
 	out := filepath.Join(t.TempDir(), "dcos")
-	cmd := exec.CommandContext(t.Context(), "go", "build", "-overlay", p.overlay(t), "-trimpath", "-buildvcs=false", "-tags", "seccomp,netgo,osusergo",
+	cmd := exec.CommandContext(t.Context(), "go", "build", "-overlay", p.overlay(t), "-trimpath", "-buildvcs=false", "-tags", "seccomp,netgo,osusergo,runc_nocriu",
 		"-ldflags", "-s -w -linkmode external -extldflags '-static -no-pie'", "-o", out, "./cmd/dcos")
 	cmd.Dir, cmd.Env = root, append(os.Environ(), "CGO_ENABLED=1")
 	if text, err := cmd.CombinedOutput(); err != nil {

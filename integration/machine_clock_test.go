@@ -37,7 +37,7 @@ func newShifted(t *testing.T, h *hosts.Host) *shifted {
 	if err := os.WriteFile(s.binary+".json", []byte(overlay), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	build := exec.CommandContext(t.Context(), "go", "build", "-overlay", s.binary+".json", "-buildvcs=false", "-tags", "seccomp,netgo,osusergo", "-o", s.binary,
+	build := exec.CommandContext(t.Context(), "go", "build", "-overlay", s.binary+".json", "-buildvcs=false", "-tags", "seccomp,netgo,osusergo,runc_nocriu", "-o", s.binary,
 		"-ldflags", "-s -w -checklinkname=0 -linkmode external -extldflags '-static -no-pie'", "./cmd/dcos")
 	build.Dir = top
 	if out, err := build.CombinedOutput(); err != nil {
