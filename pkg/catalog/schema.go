@@ -14,6 +14,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/input"
+	"github.com/dcos-go/dcos/pkg/lazy"
 )
 
 // The limits of a schema. The largest one of Universe describes about 500 options.
@@ -83,6 +84,7 @@ func (s *schema) compile() error {
 			ids[id] = true
 		}
 	})
+	lazy.InitJSONSchema()
 	c := jsonschema.NewCompiler()
 	c.DefaultDraft(jsonschema.Draft4)
 	c.UseLoader(noLoader{})

@@ -18,6 +18,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/api/openapi"
+	"github.com/dcos-go/dcos/pkg/lazy"
 )
 
 // maxChecked is how much of a sequence of documents is checked. Streams have no end.
@@ -163,6 +164,7 @@ var compiled sync.Map
 
 // validate checks documents against s. schemas is the JSON of those that s may refer to.
 func validate(s *openapi.Schema, schemas string, documents ...[]byte) error {
+	lazy.InitJSONSchema()
 	validator, err := compile(s, schemas)
 	if err != nil {
 		return fmt.Errorf("compile the schema: %w", err)

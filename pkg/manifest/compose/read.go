@@ -21,6 +21,7 @@ import (
 	"github.com/sirupsen/logrus" //nolint:depguard // compose-go warns through it
 
 	"github.com/dcos-go/dcos/pkg/input"
+	"github.com/dcos-go/dcos/pkg/lazy"
 	"github.com/dcos-go/dcos/pkg/manifest"
 )
 
@@ -42,6 +43,8 @@ type reading struct {
 var loading sync.Mutex
 
 func read(ctx context.Context, o Options) (*reading, error) {
+	lazy.InitJSONSchema() // compose-go uses both
+	lazy.InitReference()
 	loading.Lock()
 	defer loading.Unlock()
 	r := &reading{sources: sources{stdin: o.Stdin}}

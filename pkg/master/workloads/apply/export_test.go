@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/lazy"
 	"github.com/dcos-go/dcos/pkg/manifest"
 	"github.com/dcos-go/dcos/pkg/master/workloads/apply"
 )
@@ -77,6 +78,7 @@ var (
 )
 
 func TestExportedFilesApplyUnchangedAndFitTheSchema(t *testing.T) {
+	lazy.InitJSONSchema()
 	compiler := jsonschema.NewCompiler()
 	schema, _ := manifest.Schema(manifest.AllKinds)
 	if err := compiler.AddResource("all.json", decoded(t, schema)); err != nil {
