@@ -1,12 +1,12 @@
 package resolver
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"net"
 	"os"
 	"os/signal"
-	"runtime/debug"
 	"syscall"
 	"time"
 
@@ -88,8 +88,7 @@ func serve(addrs []string) error {
 		go func() { _ = one.ActivateAndServe() }() // until Shutdown
 	}
 	go daemon.Accept(agent, func(c *net.UnixConn) { go s.serveAgent(c) }) // until the listener is closed
-	debug.FreeOSMemory()
-	_ = rss.UnmapBinary() // it only saves memory
+	go func() { _ = rss.Trim(context.Background()) }() // until the process ends; it only saves memory
 	look := time.NewTicker(expireEvery)
 	for {
 		select {
