@@ -116,7 +116,7 @@ func (m *master) dialects(st api.State) []api.Dialect {
 			State: st, Meter: &m.meter, Controllers: m.runtime.Statuses, Leader: leader, Term: func() dcos.Term { return m.raft.Stats().Term },
 			LowDisk: func(id dcos.MasterID) bool { return slices.Contains(m.raft.Stats().LowDisks, id) },
 			Refuses: func() error { return m.raft.Stats().Refuses }, SnapshotPaths: m.c.SnapshotPaths,
-			Alive: m.member.Alive, Usage: m.usage, UseHistory: m.trend, Sizes: m.sizes, ClosedPorts: m.dispatch.ClosedPorts, Gate: m.gate, SignOn: m.signOn, ClusterKeys: m.files.Keys, OfferKeys: m.keys.OfferKeys, Agents: m.gateway, Own: m.ownLog(),
+			Alive: m.member.Alive, Usage: m.usage, ShortOfDisk: m.dispatch.ShortOfDisk, UseHistory: m.trend, Sizes: m.sizes, ClosedPorts: m.dispatch.ClosedPorts, Gate: m.gate, SignOn: m.signOn, ClusterKeys: m.files.Keys, OfferKeys: m.keys.OfferKeys, Agents: m.gateway, Own: m.ownLog(),
 			Alerts: m.alerts, Providers: m.pools, PoolUserData: func(v state.View, p *dcos.Pool) (string, error) { return m.machines.UserData(v, p, nil) },
 			Heat: m.heat, Traffic: m.trafficFacts(), Scaling: m.controllers.Scaling.Explain, WhyNoGrowth: m.controllers.Growth.Explain, WhyOffers: m.frameworks.WhyOffers, Sessions: m.frameworks.Snapshot, RouteInto: network.RouteInto, Packages: packages.Define, Version: version, Log: m.log,
 		}),

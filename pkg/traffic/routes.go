@@ -50,11 +50,12 @@ func HasLabels(a *dcos.App) bool {
 }
 
 func compile(a *dcos.App) compiler {
-	c := compiler{app: a, routes: slices.Clone(a.Routes)}
+	c := compiler{routes: slices.Clone(a.Routes)}
 	for i := range c.routes {
 		c.routes[i].Group = cmp.Or(c.routes[i].Group, dcos.DefaultEdgeGroup)
 	}
 	if HasLabels(a) {
+		c.app = new(*a) // or the definitions of all callers would escape to the heap
 		c.labels()
 	}
 	return c

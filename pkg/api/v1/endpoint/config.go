@@ -114,6 +114,8 @@ type Config struct {
 	// Usage returns the measured usage of a node, which only the leader knows. nil
 	// means that it is never known.
 	Usage func(dcos.NodeID) (client.Usage, bool)
+	// ShortOfDisk returns, sorted, the nodes whose Usage has fewer bytes free. nil means none.
+	ShortOfDisk func(bytes int64) []dcos.NodeID
 	// UseHistory is the history of use, which the leader answers from. nil means that
 	// nothing is known.
 	UseHistory UseHistory

@@ -81,7 +81,7 @@ func (s *server) allProblems(v state.View) []client.Attention {
 func (s *server) findProblems(v state.View, known *census, c *client.ClusterStatus) []client.Attention {
 	now := s.State.Time()
 	services, _ := s.status.attention(v, known, now)
-	rows := slices.Concat(masterAttention(c, s.Refuses()), nodeAttention(known, c), portAttention(s.closedNodes(v)), diskAttention(v, s.Usage),
+	rows := slices.Concat(masterAttention(c, s.Refuses()), nodeAttention(known, c), portAttention(s.closedNodes(v)), s.diskAttention(v),
 		traffic.EdgeFactsOf(s.Server, v, false).StandingAttention(), cluster.KeyAttention(s.Server, v, now), s.refusalAttention(v), traffic.HeldAttention(s.Traffic, v, now), known.routes, services)
 	for _, check := range clusterChecks {
 		rows = append(rows, check(v, now)...)

@@ -12,10 +12,14 @@ import (
 const lastBytes = 256 << 20
 
 // diskAttention returns a row for the connected nodes whose disk is full.
-func diskAttention(v state.View, usage func(dcos.NodeID) (client.Usage, bool)) []client.Attention {
+func (s *server) diskAttention(v state.View) []client.Attention {
+	if s.ShortOfDisk == nil {
+		return nil
+	}
 	var ids, names []string
-	for n := range v.Nodes() {
-		if u, ok := usage(n.ID); ok && n.State == dcos.NodeActive && u.DiskTotal > 0 && u.DiskTotal-u.DiskBytes < min(u.DiskTotal/32, lastBytes) {
+	for _, id := range s.ShortOfDisk(lastBytes) {
+		n, known := v.Node(id)
+		if u, ok := s.Usage(id); ok && known && n.State == dcos.NodeActive && u.DiskTotal > 0 && u.DiskTotal-u.DiskBytes < min(u.DiskTotal/32, lastBytes) {
 			ids, names = append(ids, string(n.ID)), append(names, n.Hostname)
 		}
 	}

@@ -40,7 +40,7 @@ func (s *Scaler) Step(v state.View, now dcos.Time) (cmds []state.Command) {
 	s.steps++
 	s.groups, s.woken = nil, nil
 	seen := 0
-	for row := range v.Apps() {
+	for row := range v.ScaledApps() {
 		w := s.watch(row)
 		if w == nil {
 			continue

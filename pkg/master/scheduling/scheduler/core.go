@@ -404,8 +404,7 @@ func (c *Core) refreshIndex(v state.View) {
 			continue
 		}
 		c.arrivals.note(v, n)
-		free, _ := v.Placeable(id)
-		c.index.Set(n, c.sharing.bound(id, free), v.Slack(id))
+		c.index.Set(n, c.sharing.bound(id, v.PlaceableOn(n)), v.Slack(id))
 	}
 }
 

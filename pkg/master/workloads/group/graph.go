@@ -314,6 +314,9 @@ func Running(v state.View, id dcos.AppID) (n int) {
 
 // CheckCycles returns an error if the dependencies of apps that are put one by one form a cycle.
 func CheckCycles(v state.View, apps ...*dcos.App) error {
+	if !slices.ContainsFunc(apps, func(a *dcos.App) bool { return len(a.Dependencies) > 0 }) {
+		return nil
+	}
 	g := newGraph(v)
 	for _, a := range apps {
 		g.wanted[appTarget(a.ID)] = state.Definition{App: a}
