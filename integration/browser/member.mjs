@@ -23,7 +23,7 @@ export async function member({ open, login, look, dcos, must, step, add, file, b
   const everyTab = async () => {
     await check()
     for (const tab of await page.getByRole('tab').all()) {
-      if ((await tab.textContent()) === 'Terminal') continue // the app was there before the team, so it is outside its walls
+      if ((await tab.textContent()) === 'Terminal') continue // the app was there before the team, so it is not isolated
       await tab.click()
       await check()
     }

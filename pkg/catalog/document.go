@@ -12,6 +12,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/input"
+	"github.com/dcos-go/dcos/pkg/problem"
 )
 
 // maxRelease is the maximum size of a release in a repository's document. Its parts
@@ -30,7 +31,7 @@ type Flaw struct {
 
 // Error returns the reason with the package.
 func (f Flaw) Error() string {
-	return f.Package + ": " + strings.TrimPrefix(f.Err.Error(), dcos.ErrInvalid.Error()+": ")
+	return f.Package + ": " + problem.Words(f.Err, dcos.ErrInvalid)
 }
 
 // errNoDocument is the error for anything that is not a repository's document.

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/problem"
 )
 
 // CheckWindow returns what is wrong with a schedule of an app or pool whose bounds are least and most.
@@ -40,7 +41,7 @@ func (f *faults) add(path, format string, args ...any) {
 }
 
 func (f *faults) refuse(path string, err error) {
-	f.add(path, "%s", strings.Replace(err.Error(), dcos.ErrInvalid.Error()+": ", "", 1))
+	f.add(path, "%s", problem.Words(err, dcos.ErrInvalid))
 }
 
 // times reads the beginnings or the ends of a schedule, or returns nil.

@@ -1,6 +1,7 @@
 package dcos
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 )
@@ -44,3 +45,6 @@ func ParseTime(s string) (Time, error) {
 // Version identifies a definition of an app. It is the time at which the
 // definition was accepted; the versions of an app are unique and increase.
 type Version = Time
+
+// Earlier returns the earlier of two times, where 0 means never.
+func Earlier(a, b Time) Time { return min(cmp.Or(a, b), cmp.Or(b, a)) }

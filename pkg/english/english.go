@@ -68,3 +68,11 @@ func Shorten(text string, most int) string {
 func OneLine(text string) string {
 	return strings.Join(strings.FieldsFunc(strings.ToValidUTF8(text, "?"), func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) }), " ")
 }
+
+// Colon returns a reason with a colon before it, or "" if there is none.
+func Colon(why string) string {
+	if why == "" {
+		return ""
+	}
+	return ": " + why
+}

@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"runtime/debug"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/machine/rss"

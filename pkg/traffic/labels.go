@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 )
 
 const (
@@ -57,12 +58,7 @@ func (c *compiler) addNote(withholds bool, label, format string, args ...any) {
 	}
 }
 
-func shown(text string) string {
-	if len(text) > maxShown {
-		return strings.ToValidUTF8(text[:maxShown], "") + "..."
-	}
-	return text
-}
+func shown(text string) string { return english.Shorten(text, maxShown) }
 
 // sortedLabels returns the names of the labels of marathon-lb.
 func sortedLabels(labels map[string]string) []string {

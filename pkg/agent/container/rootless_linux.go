@@ -23,6 +23,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/agent/sandbox"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
@@ -35,7 +36,7 @@ func (r *Runtime) probeRootless() {
 	r.caps.Rootless = true
 	isolation := "isolation: without root commands are plain processes, and an image has a single user (nobody, unless it or the app names one)"
 	if err := r.tryImage(); err != nil {
-		why := strings.TrimPrefix(err.Error(), dcos.ErrUnavailable.Error()+": ")
+		why := problem.Words(err, dcos.ErrUnavailable)
 		r.caps.Rootless, r.caps.NoImages = false, "this machine allows no container in a user namespace ("+why+")"
 		isolation = "isolation: without root tasks are plain processes, and images cannot run: " + r.caps.NoImages
 	}

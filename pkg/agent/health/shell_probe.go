@@ -20,6 +20,8 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
+	"github.com/dcos-go/dcos/pkg/problem"
 )
 
 // Commands runs programs beside a task.
@@ -308,7 +310,7 @@ func (p *Prober) command(ctx context.Context, id dcos.TaskID, c dcos.Check) Outc
 	case ctx.Err() != nil:
 		return Outcome{Why: "did not end in time"}
 	case errors.Is(err, dcos.ErrInvalid) && !scarce(err):
-		return Outcome{Why: strings.TrimPrefix(err.Error(), dcos.ErrInvalid.Error()+": "), Code: 127}
+		return Outcome{Why: problem.Words(err, dcos.ErrInvalid), Code: 127}
 	case err != nil:
 		return Outcome{Void: true, Why: err.Error()}
 	case code == 0:
@@ -329,7 +331,7 @@ func lastLine(out []byte) string {
 		}
 		return r
 	}, text[strings.LastIndexByte(text, '\n')+1:])
-	return strings.ToValidUTF8(text[:min(len(text), 200)], "")
+	return english.Cut(text, 200)
 }
 
 // readMost reads up to limit bytes.

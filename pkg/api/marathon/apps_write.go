@@ -12,6 +12,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/input"
 	"github.com/dcos-go/dcos/pkg/master/workloads/app"
 	"github.com/dcos-go/dcos/pkg/master/workloads/group"
@@ -431,7 +432,7 @@ func (s *server) restart(w http.ResponseWriter, r *http.Request, k kind, id dcos
 	}
 	cmd := state.RestartApp{App: id, Force: o.force}
 	if o.dryRun {
-		return s.dryRunCommand(w, v, o, id, fmt.Sprintf("replace the %s of %s %s with new ones", count(countLive(v, id), "task"), k, id), cmd)
+		return s.dryRunCommand(w, v, o, id, fmt.Sprintf("replace the %s of %s %s with new ones", english.Count(countLive(v, id), "task"), k, id), cmd)
 	}
 	res, err := s.State.Propose(r, cmd)
 	if err != nil {
@@ -501,7 +502,7 @@ func (s *server) remove(w http.ResponseWriter, r *http.Request, k kind, id dcos.
 		cmd = state.All{Commands: []state.Command{cmd, state.RemovePackage{App: id}}}
 	}
 	if o.dryRun {
-		return s.dryRunCommand(w, v, o, id, fmt.Sprintf("delete %s %s and end its %s", k, id, count(countLive(v, id), "task")), cmd)
+		return s.dryRunCommand(w, v, o, id, fmt.Sprintf("delete %s %s and end its %s", k, id, english.Count(countLive(v, id), "task")), cmd)
 	}
 	res, err := s.State.Propose(r, cmd)
 	switch {

@@ -3,13 +3,13 @@ package marathon
 import (
 	"fmt"
 	"net/http"
-	"strconv"
 	"strings"
 
 	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/placement"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/scheduler"
 	"github.com/dcos-go/dcos/pkg/master/workloads/app"
@@ -94,22 +94,14 @@ func countLive(v state.View, id dcos.AppID) int {
 	return n
 }
 
-// count formats a number of things: "1 task", "2 tasks".
-func count(n int, noun string) string {
-	if n != 1 {
-		noun += "s"
-	}
-	return strconv.Itoa(n) + " " + noun
-}
-
 // describe returns what putting a definition would do.
 func describe(v state.View, a *dcos.App) string {
 	row, ok := v.App(a.ID)
 	if !ok || row.Deleting {
-		return fmt.Sprintf("create %s %s with %s", kindOf(a), a.ID, count(int(a.Instances), "instance"))
+		return fmt.Sprintf("create %s %s with %s", kindOf(a), a.ID, english.Count(int(a.Instances), "instance"))
 	}
 	if before := row.App.Instances; before != a.Instances {
-		return fmt.Sprintf("change %s %s and scale it from %d to %s", kindOf(a), a.ID, before, count(int(a.Instances), "instance"))
+		return fmt.Sprintf("change %s %s and scale it from %d to %s", kindOf(a), a.ID, before, english.Count(int(a.Instances), "instance"))
 	}
 	if _, restarts := v.Differs(a); !restarts {
 		return fmt.Sprintf("change %s %s and keep its tasks", kindOf(a), a.ID)
@@ -142,7 +134,7 @@ func countFits(v state.View, a *dcos.App, out *client.DryRun) {
 	e := x.Count(&req)
 	out.Nodes, out.Fits = e.Nodes, e.Fit
 	if e.Fit > 0 {
-		out.Would = append(out.Would, fmt.Sprintf("one instance fits on %d of %s right now", e.Fit, count(e.Nodes, "node")))
+		out.Would = append(out.Would, fmt.Sprintf("one instance fits on %d of %s right now", e.Fit, english.Count(e.Nodes, "node")))
 	}
 }
 

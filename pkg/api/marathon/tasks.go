@@ -11,6 +11,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -151,7 +152,7 @@ func (s *server) kill(w http.ResponseWriter, r *http.Request, pick func(state.Vi
 			return err
 		}
 		if o.dryRun {
-			would := "end " + count(len(tasks), "task")
+			would := "end " + english.Count(len(tasks), "task")
 			if scale && len(tasks) > 0 {
 				if err := s.State.Try(r, state.All{Commands: append(scaleDown(v, tasks, o.force), stop)}); err != nil {
 					return err

@@ -20,6 +20,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/input"
 	"github.com/dcos-go/dcos/pkg/master/access/secret"
+	"github.com/dcos-go/dcos/pkg/problem"
 )
 
 // SecretCommand returns `dcos secret`.
@@ -41,7 +42,7 @@ func secretArg(c *cobra.Command, args []string) error {
 		return err
 	}
 	if _, err := dcos.ParseSecretID(args[0]); err != nil {
-		return cmdline.Usagef("%s", strings.TrimPrefix(err.Error(), dcos.ErrInvalid.Error()+": "))
+		return cmdline.Usagef("%s", problem.Words(err, dcos.ErrInvalid))
 	}
 	return nil
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/backup"
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 )
 
 // StoreCommand is what tasks call to write and read backups. Their environment says which.
@@ -98,7 +99,7 @@ func storeReaders(e *cmdline.Env) []*cobra.Command {
 		}),
 		storeStep(e, "fill PART VOLUME COUNT", "Restore one of COUNT parts into a new volume", cmdline.ExactArgs(3), backup.Restoring, func(ctx context.Context, r *backup.Restore, args []string) error {
 			if strconv.Itoa(len(r.Parts)) != args[2] {
-				return fmt.Errorf("%w: backup %s has %s, and the app has %s: give it the instances and volumes of the old one", dcos.ErrInvalid, r.Name, cmdline.Count(len(r.Parts), "volume"), args[2])
+				return fmt.Errorf("%w: backup %s has %s, and the app has %s: give it the instances and volumes of the old one", dcos.ErrInvalid, r.Name, english.Count(len(r.Parts), "volume"), args[2])
 			}
 			return r.Fill(ctx, args[0], args[1])
 		}),

@@ -11,6 +11,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/english"
 )
 
 // PoolCommand returns `dcos pool`.
@@ -124,7 +125,7 @@ func confirmForgetting(ctx context.Context, e *cmdline.Env, api *client.Client, 
 	if err != nil || len(p.Machines) == 0 {
 		return err
 	}
-	return cmdline.Confirm(e, fmt.Sprintf("dcos will never return the %s of pool %s: they cost money until you end them.", cmdline.Count(len(p.Machines), "machine"), p.Name), p.Name)
+	return cmdline.Confirm(e, fmt.Sprintf("dcos will never return the %s of pool %s: they cost money until you end them.", english.Count(len(p.Machines), "machine"), p.Name), p.Name)
 }
 
 func awaitPoolGone(ctx context.Context, e *cmdline.Env, api *client.Client, name string, w *cmdline.WaitOptions) error {

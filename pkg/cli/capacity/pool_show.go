@@ -10,6 +10,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/english"
 )
 
 func poolList(e *cmdline.Env) *cobra.Command {
@@ -131,9 +132,9 @@ func printPool(e *cmdline.Env, p client.Pool) error {
 
 // RentedWords sums up the pools for dcos status.
 func RentedWords(r *client.Rented) string {
-	text := cmdline.Count(r.Machines, "machine")
+	text := english.Count(r.Machines, "machine")
 	if r.Starting > 0 {
 		text += fmt.Sprintf(" (%d starting)", r.Starting)
 	}
-	return text + " in " + cmdline.Count(r.Pools, "pool") + "; " + cmdline.SpendingWords(r.Spending)
+	return text + " in " + english.Count(r.Pools, "pool") + "; " + cmdline.SpendingWords(r.Spending)
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/english"
 )
 
 // ReportCommand returns `dcos report`.
@@ -162,7 +163,7 @@ func printReport(e *cmdline.Env, r *client.Report) error {
 		return err
 	}
 	if r.Nodes > 0 { // not for a user who may not see them
-		fmt.Fprintf(e.Out, "\nThe cluster: %s, %s. Unreserved: %s.\n", cmdline.Count(r.Nodes, "node"), amountWords(r.Capacity, currency), amountWords(r.Unreserved, currency))
+		fmt.Fprintf(e.Out, "\nThe cluster: %s, %s. Unreserved: %s.\n", english.Count(r.Nodes, "node"), amountWords(r.Capacity, currency), amountWords(r.Unreserved, currency))
 	}
 	if r.Nodes > 0 && r.Group == "" && r.Total.OwnVMs > 0 {
 		fmt.Fprintf(e.Out, "A VM for each task would cost ~%.2f %s; the cluster costs %.0f%% of that.\n", r.Total.OwnVMs, currency, 100*r.Capacity.Cost/r.Total.OwnVMs)

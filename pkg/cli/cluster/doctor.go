@@ -13,6 +13,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/machine/doctor"
 	"github.com/dcos-go/dcos/pkg/machine/fleet"
 )
@@ -82,7 +83,7 @@ func doctorAll(ctx context.Context, e *cmdline.Env, f *FleetFlags) error {
 		}
 	}
 	if bad > 0 {
-		return fmt.Errorf("%w: %s", dcos.ErrConflict, cmdline.Count(bad, "serious problem"))
+		return fmt.Errorf("%w: %s", dcos.ErrConflict, english.Count(bad, "serious problem"))
 	}
 	return nil
 }
@@ -173,9 +174,9 @@ func printDiagnosis(e *cmdline.Env, rows []doctor.Row, healthy []string) error {
 	}
 	switch {
 	case len(rows) == 0:
-		fmt.Fprintf(w, "%s checked, nothing is wrong\n", cmdline.Count(len(healthy), "machine"))
+		fmt.Fprintf(w, "%s checked, nothing is wrong\n", english.Count(len(healthy), "machine"))
 	case len(healthy) > 0:
-		fmt.Fprintf(w, "nothing is wrong with %s\n", cmdline.Count(len(healthy), "other machine"))
+		fmt.Fprintf(w, "nothing is wrong with %s\n", english.Count(len(healthy), "other machine"))
 	}
 	return w.Flush()
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/config"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/machine/doctor"
 	"github.com/dcos-go/dcos/pkg/machine/fleet"
 	"github.com/dcos-go/dcos/pkg/machine/redact"
@@ -192,7 +193,7 @@ func (b *supportBundle) addMachines(ctx context.Context, e *cmdline.Env, f *Flee
 		b.addConfig(dir+"config.json", got.Config)
 	}
 	if n := len(targets) - bundleMachines; n > 0 {
-		b.missing = append(b.missing, "the logs of "+cmdline.Count(n, "further machine"))
+		b.missing = append(b.missing, "the logs of "+english.Count(n, "further machine"))
 	}
 	return nil
 }

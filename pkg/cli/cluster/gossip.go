@@ -11,6 +11,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/english"
 )
 
 // GossipCommand returns `dcos gossip`.
@@ -42,7 +43,7 @@ func GossipStatus(k client.GossipKeys) string {
 		"use":     "Using the new key, about to remove the old one",
 	}[k.Step]
 	have := k.Members - len(k.Waiting)
-	text += fmt.Sprintf("; these keys are on %d of %s", have, cmdline.Count(k.Members, "machine"))
+	text += fmt.Sprintf("; these keys are on %d of %s", have, english.Count(k.Members, "machine"))
 	if n := len(k.Waiting); n > 0 {
 		text += ", missing: " + strings.Join(k.Waiting[:min(n, 5)], " ")
 		if n > 5 {

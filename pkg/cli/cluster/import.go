@@ -15,6 +15,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/cli/workloads"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 )
 
 // What an import writes beside the definitions. apply reads neither.
@@ -88,7 +89,7 @@ func (i *importing) run(ctx context.Context, e *cmdline.Env, dry, asJSON bool) e
 	case len(r.Ready)+len(r.Held) == 0:
 		fmt.Fprintf(e.Err, "There is nothing to import in the group %s\n", cmdline.Printable(i.group))
 	case dry:
-		fmt.Fprintf(e.Err, "Would write %s to %s, and hold back %d\n", cmdline.Count(len(r.Ready), "file"), i.dir, len(r.Held))
+		fmt.Fprintf(e.Err, "Would write %s to %s, and hold back %d\n", english.Count(len(r.Ready), "file"), i.dir, len(r.Held))
 	default:
 		if err := i.write(e, r, text); err != nil {
 			return err
@@ -143,9 +144,9 @@ func (i *importing) write(e *cmdline.Env, r move.Result, decisions string) error
 	if err := workloads.WriteFiles(i.dir, files, i.force); err != nil {
 		return err
 	}
-	fmt.Fprintf(e.Err, "Wrote %s to %s\n", cmdline.Count(len(r.Ready), "definition"), i.dir)
+	fmt.Fprintf(e.Err, "Wrote %s to %s\n", english.Count(len(r.Ready), "definition"), i.dir)
 	if len(r.Held) > 0 {
-		fmt.Fprintf(e.Err, "Held back %s in %s, which apply does not read\n", cmdline.Count(len(r.Held), "definition"), filepath.Join(i.dir, heldFolder))
+		fmt.Fprintf(e.Err, "Held back %s in %s, which apply does not read\n", english.Count(len(r.Held), "definition"), filepath.Join(i.dir, heldFolder))
 	}
 	return nil
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/config"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/machine/fleet"
 	"github.com/dcos-go/dcos/pkg/machine/ssh"
 )
@@ -97,9 +98,9 @@ func (f *FleetFlags) decide(e *cmdline.Env, strangers []*ssh.UnknownHost) error 
 	case f.trust:
 		return nil
 	case !e.TTY:
-		return cmdline.Usagef("ssh does not know the keys of %s: compare them, and give --accept-new to trust them", cmdline.Count(len(strangers), "machine"))
+		return cmdline.Usagef("ssh does not know the keys of %s: compare them, and give --accept-new to trust them", english.Count(len(strangers), "machine"))
 	}
-	fmt.Fprintf(e.Err, "Trust %s and remember their keys? [y/n] ", cmdline.Count(len(strangers), "machine"))
+	fmt.Fprintf(e.Err, "Trust %s and remember their keys? [y/n] ", english.Count(len(strangers), "machine"))
 	answer, err := cmdline.ReadLine(e)
 	if err != nil {
 		return err
@@ -199,7 +200,7 @@ func failures(all []fleet.Result) error {
 	if n == 0 {
 		return nil
 	}
-	return fmt.Errorf("%w: %s failed, the others are ready: correct what the table says, and run the command again", fleet.Kind(first), cmdline.Count(n, "machine"))
+	return fmt.Errorf("%w: %s failed, the others are ready: correct what the table says, and run the command again", fleet.Kind(first), english.Count(n, "machine"))
 }
 
 // attachFounded connects this command line to the cluster of a file, unless it is

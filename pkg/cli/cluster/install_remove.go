@@ -11,6 +11,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/machine/fleet"
 )
 
@@ -128,7 +129,7 @@ func (d departure) loss() string {
 	}
 	text := "deletes " + strings.Join(lost, ", ")
 	if d.Tasks > 0 {
-		text = fmt.Sprintf("replaces %s on other machines, then %s", cmdline.Count(d.Tasks, "task"), text)
+		text = fmt.Sprintf("replaces %s on other machines, then %s", english.Count(d.Tasks, "task"), text)
 	}
 	return text
 }

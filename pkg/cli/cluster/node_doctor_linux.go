@@ -18,6 +18,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/config"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/machine/datadir"
 	"github.com/dcos-go/dcos/pkg/machine/doctor"
 	"github.com/dcos-go/dcos/pkg/machine/facts"
@@ -66,7 +67,7 @@ func nodeDoctor(e *cmdline.Env) []*cobra.Command {
 			return err
 		}
 		if bad > 0 {
-			return fmt.Errorf("%w: %s on this machine", dcos.ErrConflict, cmdline.Count(bad, "serious problem"))
+			return fmt.Errorf("%w: %s on this machine", dcos.ErrConflict, english.Count(bad, "serious problem"))
 		}
 		return nil
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/english"
 )
 
 // mastersBackWithin is how long the command waits for a cluster's only master to reboot.
@@ -117,7 +118,7 @@ func printReboot(e *cmdline.Env, r client.Reboot, asJSON bool) error {
 		return cmdline.PrintJSON(e, r)
 	}
 	if r.State != "none" {
-		fmt.Fprintf(e.Out, "The reboot of %s is %s: %d of %s rebooted\n", r.StartedAt, r.State, r.Done, cmdline.Count(r.Total, "machine"))
+		fmt.Fprintf(e.Out, "The reboot of %s is %s: %d of %s rebooted\n", r.StartedAt, r.State, r.Done, english.Count(r.Total, "machine"))
 		if len(r.Machines) == 0 {
 			return nil
 		}

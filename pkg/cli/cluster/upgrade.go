@@ -11,6 +11,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/machine/fleet"
 )
 
@@ -170,7 +171,7 @@ func withoutRented(ctx context.Context, e *cmdline.Env, api *client.Client, node
 			next = "They are switched off; raise the pool's min to include them."
 		}
 		if left := before - len(nodes); left > 0 {
-			fmt.Fprintln(e.Err, cmdline.OneLine(fmt.Sprintf("Left out: %s of pool %s. %s", cmdline.Count(left, "machine"), p.Name, next)))
+			fmt.Fprintln(e.Err, cmdline.OneLine(fmt.Sprintf("Left out: %s of pool %s. %s", english.Count(left, "machine"), p.Name, next)))
 		}
 	}
 	return nodes, nil

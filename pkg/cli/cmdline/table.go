@@ -101,14 +101,6 @@ func Excerpt(s string) string { return Truncate(strings.Join(strings.Fields(s), 
 // FormatNumber formats a number with as few digits as possible.
 func FormatNumber(f float64) string { return strconv.FormatFloat(f, 'f', -1, 64) }
 
-// Count formats a number of things: "1 task", "2 tasks".
-func Count(n int, noun string) string {
-	if n != 1 {
-		noun += "s"
-	}
-	return strconv.Itoa(n) + " " + noun
-}
-
 // Fraction formats a part of a whole, as in 1.5/4.
 func Fraction(part, whole float64) string {
 	return FormatNumber(part) + "/" + FormatNumber(whole)

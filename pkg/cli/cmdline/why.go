@@ -10,6 +10,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 )
 
 // PoolSummary says how a pool is, where its troubles are printed too.
@@ -63,7 +64,7 @@ func MachineWords(m client.PoolMachine, currency string) (head string, reasons [
 		head += ", " + m.Instance
 	}
 	if m.Hostname != "" {
-		head += fmt.Sprintf(", node %s with %s", m.Hostname, Count(m.Tasks, "task"))
+		head += fmt.Sprintf(", node %s with %s", m.Hostname, english.Count(m.Tasks, "task"))
 	}
 	head += fmt.Sprintf(", %s %s an hour, %s in all", Money(m.Hourly), currency, Money(m.Cost))
 	if m.Started != "" {
@@ -99,7 +100,7 @@ func WhyPoolOrNode(ctx context.Context, api *client.Client, name string) (client
 		return out, false
 	}
 	n, err := api.Node(ctx, id)
-	out.Kind, out.Summary = "node", cmp.Or(n.Status, n.State)+", with "+Count(n.Tasks, "task")
+	out.Kind, out.Summary = "node", cmp.Or(n.Status, n.State)+", with "+english.Count(n.Tasks, "task")
 	if n.Why != "" {
 		out.Details = append(out.Details, n.Why)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 )
 
 type timelineFlags struct {
@@ -96,7 +97,7 @@ func (f *timelineFlags) list(ctx context.Context, e *cmdline.Env, api *client.Cl
 		}
 	}
 	if more := page.Total - len(page.Items); more > 0 {
-		fmt.Fprintf(e.Err, "Not shown: %s. Raise --lines to see more.\n", cmdline.Count(more, "older event"))
+		fmt.Fprintf(e.Err, "Not shown: %s. Raise --lines to see more.\n", english.Count(more, "older event"))
 	}
 	return nil
 }

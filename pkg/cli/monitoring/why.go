@@ -13,6 +13,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 )
 
 // WhyCommand returns `dcos why`.
@@ -70,7 +71,7 @@ func printWhy(e *cmdline.Env, why client.Why) {
 		line("  %s", t)
 	}
 	for _, f := range why.Funnel {
-		line("  %s: %s rejected, %d left", f.Filter, cmdline.Count(f.Rejected, "node"), f.Left)
+		line("  %s: %s rejected, %d left", f.Filter, english.Count(f.Rejected, "node"), f.Left)
 		for _, r := range f.Reasons {
 			line("    %s", r)
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/workloads/app"
+	"github.com/dcos-go/dcos/pkg/problem"
 )
 
 // Definitions are those of another cluster, as it has sent them.
@@ -228,4 +229,4 @@ func withoutState(doc json.RawMessage) json.RawMessage {
 	return out
 }
 
-func words(err error) string { return strings.TrimPrefix(err.Error(), dcos.ErrInvalid.Error()+": ") }
+func words(err error) string { return problem.Words(err, dcos.ErrInvalid) }

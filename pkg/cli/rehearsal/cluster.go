@@ -115,7 +115,7 @@ func (c *cluster) reports() (next dcos.Time, cmds []state.Command) {
 			}
 			due[r] = at
 			if at > c.now {
-				next = earlier(next, at)
+				next = dcos.Earlier(next, at)
 				continue
 			}
 			c.seq++
@@ -134,13 +134,6 @@ func (c *cluster) reports() (next dcos.Time, cmds []state.Command) {
 	}
 	c.due = due
 	return next, cmds
-}
-
-func earlier(a, b dcos.Time) dcos.Time {
-	if a == 0 {
-		return b
-	}
-	return min(a, b)
 }
 
 // nextOf returns what an agent will say next of a task and how long that takes, 0 if

@@ -12,6 +12,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/english"
 )
 
 // AutoscaleCommand returns `dcos autoscale`.
@@ -84,7 +85,7 @@ func autoscaleShow(e *cmdline.Env) *cobra.Command {
 
 // ruleWords tells a rule in one line.
 func ruleWords(r client.Autoscale) string {
-	parts := []string{fmt.Sprintf("%d to %s", r.Min, cmdline.Count(r.Max, "instance"))}
+	parts := []string{fmt.Sprintf("%d to %s", r.Min, english.Count(r.Max, "instance"))}
 	target := func(format string, x float64) {
 		if x > 0 {
 			parts = append(parts, fmt.Sprintf(format, strconv.FormatFloat(x, 'f', -1, 64)))

@@ -16,6 +16,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/cli/replay/trace"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/capacity/cost"
+	"github.com/dcos-go/dcos/pkg/problem"
 )
 
 const (
@@ -254,7 +255,7 @@ func readTrace(e *cmdline.Env, name string) (*trace.Trace, error) {
 // replayError makes a usage error of a replay that cannot be played as it was asked for.
 func replayError(err error) error {
 	if errors.Is(err, dcos.ErrInvalid) {
-		return cmdline.Usagef("%s", strings.TrimPrefix(err.Error(), dcos.ErrInvalid.Error()+": "))
+		return cmdline.Usagef("%s", problem.Words(err, dcos.ErrInvalid))
 	}
 	return err
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/cli/replay"
 	"github.com/dcos-go/dcos/pkg/cli/replay/trace"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/manifest/poolfile"
 )
 
@@ -79,7 +80,7 @@ func printRent(e *cmdline.Env, b *replay.Bill) error {
 	}
 	lines := []string{
 		fmt.Sprintf("Played:    %.1f hours", b.Hours),
-		fmt.Sprintf("Machines:  %d rented in %s, %d returned, at most %d at a time", b.Rented, cmdline.Count(b.Purchases, "purchase"), b.Returned, b.Peak),
+		fmt.Sprintf("Machines:  %d rented in %s, %d returned, at most %d at a time", b.Rented, english.Count(b.Purchases, "purchase"), b.Returned, b.Peak),
 		fmt.Sprintf("Tasks:     waited %.0f s on average, %d moved, %d wait at the end", b.MeanWait, b.Moves, b.Waiting),
 		"Cost:      " + money(b.Cost),
 	}

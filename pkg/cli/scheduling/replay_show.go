@@ -8,6 +8,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/cli/replay"
 	"github.com/dcos-go/dcos/pkg/cli/replay/trace"
+	"github.com/dcos-go/dcos/pkg/english"
 )
 
 func printPacking(e *cmdline.Env, p *replay.Packing, rebalanced bool) error {
@@ -16,7 +17,7 @@ func printPacking(e *cmdline.Env, p *replay.Packing, rebalanced bool) error {
 		fmt.Fprintf(e.Out, "Too large:     %d more\n", p.TooLarge)
 	}
 	if rebalanced {
-		fmt.Fprintf(e.Out, "On arrival:    %s\nMoves:         %d\n", cmdline.Count(p.OnArrival, "machine"), p.Moves)
+		fmt.Fprintf(e.Out, "On arrival:    %s\nMoves:         %d\n", english.Count(p.OnArrival, "machine"), p.Moves)
 	}
 	_, err := fmt.Fprintf(e.Out, "Machines:      %d\nVolume bound:  %d\nOver bound:    %.4f\n", p.Machines, p.Bound, p.OverBound)
 	printNotes(e, p.Notes)
@@ -33,8 +34,8 @@ func printReplay(e *cmdline.Env, r *replay.Result) error {
 	defer printNotes(e, r.Notes)
 	for _, t := range r.Traces {
 		what := map[trace.Kind]string{
-			trace.Tasks: cmdline.Count(t.Rows, "task"), trace.Machines: cmdline.Count(t.Rows, "machine"),
-			trace.CPU: "the CPU use of " + cmdline.Count(t.Rows, "app"), trace.Memory: "the memory use of " + cmdline.Count(t.Rows, "app"),
+			trace.Tasks: english.Count(t.Rows, "task"), trace.Machines: english.Count(t.Rows, "machine"),
+			trace.CPU: "the CPU use of " + english.Count(t.Rows, "app"), trace.Memory: "the memory use of " + english.Count(t.Rows, "app"),
 		}[t.Kind]
 		fmt.Fprintf(e.Out, "%s: %s\n", cmdline.Printable(t.Name), what)
 	}
@@ -68,24 +69,24 @@ func printReplay(e *cmdline.Env, r *replay.Result) error {
 
 func replayFindings(r *replay.Result) (lines []string) {
 	if r.Pool.Waiting > 0 {
-		lines = append(lines, fmt.Sprintf("By request, up to %s found no room.", cmdline.Count(r.Pool.Waiting, "task")))
+		lines = append(lines, fmt.Sprintf("By request, up to %s found no room.", english.Count(r.Pool.Waiting, "task")))
 	}
 	s := r.Sized
 	if s == nil {
 		return lines
 	}
 	if s.Waiting > 0 {
-		lines = append(lines, fmt.Sprintf("Right-sized, up to %s found no room.", cmdline.Count(s.Waiting, "task")))
+		lines = append(lines, fmt.Sprintf("Right-sized, up to %s found no room.", english.Count(s.Waiting, "task")))
 	}
 	shares := func(a *replay.Amounts) string {
 		return fmt.Sprintf("%.1f %% of that is reserved, and %.1f %% is used.", 100*a.Reserved/a.Asked, 100*a.Used/a.Asked)
 	}
 	if a := s.CPUs; a != nil {
-		lines = append(lines, fmt.Sprintf("CPUs:    %.0f asked for by %s. %s", a.Asked, cmdline.Count(a.Apps, "app"), shares(a)))
+		lines = append(lines, fmt.Sprintf("CPUs:    %.0f asked for by %s. %s", a.Asked, english.Count(a.Apps, "app"), shares(a)))
 	}
 	if a := s.Mem; a != nil {
-		lines = append(lines, fmt.Sprintf("Memory:  %.0f GiB asked for by %s. %s", a.Asked/1024, cmdline.Count(a.Apps, "app"), shares(a)),
-			fmt.Sprintf("         %s (%.1f %%) ever used more than was reserved.", cmdline.Count(a.Above, "app"), 100*float64(a.Above)/float64(a.Apps)))
+		lines = append(lines, fmt.Sprintf("Memory:  %.0f GiB asked for by %s. %s", a.Asked/1024, english.Count(a.Apps, "app"), shares(a)),
+			fmt.Sprintf("         %s (%.1f %%) ever used more than was reserved.", english.Count(a.Above, "app"), 100*float64(a.Above)/float64(a.Apps)))
 	}
 	if s.Moves > 0 {
 		lines = append(lines, fmt.Sprintf("Moves:   %d, as sizes followed use.", s.Moves))

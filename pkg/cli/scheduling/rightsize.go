@@ -12,6 +12,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/size"
 )
 
@@ -191,10 +192,10 @@ func sizeSavings(apps []client.SizeAdvice, target string) (lines []string) {
 		}
 	}
 	if unmeasured > 0 {
-		lines = append(lines, fmt.Sprintf("There is no advice for %s yet: it comes within a minute once an app is deployed and runs.", cmdline.Count(unmeasured, "app")))
+		lines = append(lines, fmt.Sprintf("There is no advice for %s yet: it comes within a minute once an app is deployed and runs.", english.Count(unmeasured, "app")))
 	}
 	if young > 0 {
-		lines = append(lines, fmt.Sprintf("The advice for %s rests on less than %s, so it stays nearer to what is asked.", cmdline.Count(young, "app"), size.Span(size.Settles)))
+		lines = append(lines, fmt.Sprintf("The advice for %s rests on less than %s, so it stays nearer to what is asked.", english.Count(young, "app"), size.Span(size.Settles)))
 	}
 	if free.CPUs > 0 || free.Mem > 0 {
 		lines = append(lines, fmt.Sprintf("To free %s CPUs and %.0f MiB now: dcos rightsize %s --apply", cmdline.FormatNumber(math.Round(free.CPUs*1000)/1000), free.Mem, target))

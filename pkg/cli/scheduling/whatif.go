@@ -10,6 +10,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/english"
 )
 
 // WhatIfCommand returns `dcos whatif`.
@@ -67,7 +68,7 @@ func printWhatIf(e *cmdline.Env, w *client.WhatIf) error {
 	var notes []string
 	for i, a := range w.Apps {
 		if i >= shownApps && a.Waiting == 0 {
-			notes = append(notes, fmt.Sprintf("%s would change too, and fit; --json lists all.", cmdline.Count(len(w.Apps)-i, "more app")))
+			notes = append(notes, fmt.Sprintf("%s would change too, and fit; --json lists all.", english.Count(len(w.Apps)-i, "more app")))
 			break
 		}
 		apps.Add(a.App, strconv.Itoa(a.Wanted), strconv.Itoa(a.Kept), strconv.Itoa(a.Lost), strconv.Itoa(a.Stopped), strconv.Itoa(a.Started), strconv.Itoa(a.Waiting))

@@ -12,6 +12,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/input"
 )
 
@@ -223,7 +224,7 @@ func appStart(e *cmdline.Env) *cobra.Command {
 		if app.Instances == 0 {
 			return ""
 		}
-		return fmt.Sprintf("%s is already started, with %s; to scale it: dcos marathon app update %s instances=N", app.ID, cmdline.Count(app.Instances, "instance"), app.ID)
+		return fmt.Sprintf("%s is already started, with %s; to scale it: dcos marathon app update %s instances=N", app.ID, english.Count(app.Instances, "instance"), app.ID)
 	})
 }
 

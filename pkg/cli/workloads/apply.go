@@ -11,6 +11,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/manifest"
 	"github.com/dcos-go/dcos/pkg/manifest/compose"
 	"github.com/dcos-go/dcos/pkg/problem"
@@ -197,7 +198,7 @@ func (a *applying) refused(answer *client.Applied, err error) error {
 	for _, p := range problems[:min(len(problems), most)] {
 		fmt.Fprintln(a.e.Err, cmdline.Printable(p.String()))
 	}
-	fmt.Fprintf(a.e.Err, "Error: %s; nothing was changed\n", cmdline.Count(len(problems), "problem"))
+	fmt.Fprintf(a.e.Err, "Error: %s; nothing was changed\n", english.Count(len(problems), "problem"))
 	return cmdline.QuietExit(cmdline.ExitUsage)
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/english"
 )
 
 // show prints the warnings of an answer and, unless --json is given, its difference.
@@ -116,7 +117,7 @@ func changedLines(before, after []string) []string {
 			out = append(out, "    "+sign+" "+cmdline.Truncate(strings.ReplaceAll(line, "\t", "    "), MaxShownValue))
 		}
 		if more := len(lines) - len(out); more > 0 {
-			out = append(out, fmt.Sprintf("    %s ... and %s", sign, cmdline.Count(more, "more line")))
+			out = append(out, fmt.Sprintf("    %s ... and %s", sign, english.Count(more, "more line")))
 		}
 		return out
 	}

@@ -18,6 +18,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/manifest"
 )
 
@@ -84,7 +85,7 @@ func writeFolder(e *cmdline.Env, dir string, docs []client.Document, overwrite b
 	if err := WriteFiles(dir, files, overwrite); err != nil {
 		return err
 	}
-	fmt.Fprintf(e.Err, "Wrote %s to %s\n", cmdline.Count(len(docs), "file"), dir)
+	fmt.Fprintf(e.Err, "Wrote %s to %s\n", english.Count(len(docs), "file"), dir)
 	return nil
 }
 
@@ -136,7 +137,7 @@ func checkFree(dir string, names []string, files map[string][]byte) error {
 		return nil
 	}
 	return cmdline.Explanation{
-		What: fmt.Sprintf("%s would be overwritten; nothing was written", cmdline.Count(len(taken), "file")), Why: cmdline.Truncate(strings.Join(taken, ", "), MaxShownValue),
+		What: fmt.Sprintf("%s would be overwritten; nothing was written", english.Count(len(taken), "file")), Why: cmdline.Truncate(strings.Join(taken, ", "), MaxShownValue),
 		Next: "another folder, or --force", Err: cmdline.Conflict("files exist"),
 	}
 }

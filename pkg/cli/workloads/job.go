@@ -12,6 +12,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/manifest"
 )
 
@@ -156,7 +157,7 @@ func jobRemove(e *cmdline.Env) *cobra.Command {
 	return jobWrite(e, c, func(ctx context.Context, api *client.Client, args []string) (putJob, error) {
 		j, err := api.Job(ctx, args[0], "activeRuns")
 		if err == nil && !*stop && j.ActiveRuns != nil && len(*j.ActiveRuns) > 0 {
-			what := fmt.Sprintf("job %s has %s under way", j.ID, cmdline.Count(len(*j.ActiveRuns), "run"))
+			what := fmt.Sprintf("job %s has %s under way", j.ID, english.Count(len(*j.ActiveRuns), "run"))
 			err = cmdline.Explanation{What: what, Next: "dcos job remove " + j.ID + " --stop-current-job-runs", Err: cmdline.Conflict(what)}
 		}
 		j.ActiveRuns = nil

@@ -12,6 +12,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -118,7 +119,7 @@ func everyTask(ctx context.Context, e *cmdline.Env, api *client.Client, n cmdlin
 	}
 	for _, j := range jobs {
 		if lost := forgottenRuns(j, runs, since); lost > 0 && err == nil {
-			cmdline.PrintWarning(e, fmt.Sprintf("this leaves out up to %s of %s that the cluster has forgotten; for those, give an earlier time with --at", cmdline.Count(lost, "run"), j.Path))
+			cmdline.PrintWarning(e, fmt.Sprintf("this leaves out up to %s of %s that the cluster has forgotten; for those, give an earlier time with --at", english.Count(lost, "run"), j.Path))
 		}
 	}
 	for _, run := range runs {

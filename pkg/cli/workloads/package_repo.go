@@ -17,6 +17,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/catalog"
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/english"
 )
 
 func packageRepos(e *cmdline.Env) *cobra.Command {
@@ -86,7 +87,7 @@ func repoAdd(e *cmdline.Env) *cobra.Command {
 		}
 		for _, r := range all {
 			if r.Name == args[0] {
-				fmt.Fprintln(e.Out, "Added repository "+cmdline.Printable(r.Name)+" with "+cmdline.Count(r.Packages, "package"))
+				fmt.Fprintln(e.Out, "Added repository "+cmdline.Printable(r.Name)+" with "+english.Count(r.Packages, "package"))
 			}
 		}
 		warnOfRepos(e, all, args[0])

@@ -18,6 +18,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/workloads/app"
 	"github.com/dcos-go/dcos/pkg/master/workloads/service"
+	"github.com/dcos-go/dcos/pkg/problem"
 )
 
 func packageValidate(e *cmdline.Env) *cobra.Command {
@@ -147,7 +148,7 @@ func invalidPackage(dir string, err error) cmdline.Explanation {
 			lines = append(lines, "options: "+v.Path+": "+v.Rule)
 		}
 	default:
-		lines = []string{strings.TrimPrefix(err.Error(), dcos.ErrInvalid.Error()+": ")}
+		lines = []string{problem.Words(err, dcos.ErrInvalid)}
 	}
 	out.Why = strings.Join(lines, "\n     ")
 	return out

@@ -17,6 +17,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/input"
 )
 
@@ -265,7 +266,7 @@ func (l *LogFlags) tellOfEnded(e *cmdline.Env, found, shown []client.Task) {
 		return !cmdline.EndedStates[k.State] || slices.ContainsFunc(shown, func(s client.Task) bool { return s.ID == k.ID })
 	})
 	if len(left) > 0 {
-		cmdline.PrintWarning(e, fmt.Sprintf("this leaves out %s; `dcos logs` and `dcos task log --completed` do not", cmdline.Count(len(left), "ended task")))
+		cmdline.PrintWarning(e, fmt.Sprintf("this leaves out %s; `dcos logs` and `dcos task log --completed` do not", english.Count(len(left), "ended task")))
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/master/access/secret"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -270,7 +271,7 @@ func wouldChangeSecret(before state.View, cmd state.Command, out *client.SecretC
 	case state.RemoveSecret:
 		would = append(would, fmt.Sprintf("remove secret %s, which can be restored until %s", row.ID, row.KeptUntil))
 		if old, ok := before.KeptSecret(c.ID); ok && c.Purge {
-			would[0] = fmt.Sprintf("forget secret %s and its %s, which only a backup could bring back", row.ID, endpoint.Many(len(old.Versions), "value"))
+			would[0] = fmt.Sprintf("forget secret %s and its %s, which only a backup could bring back", row.ID, english.Many(len(old.Versions), "value"))
 		}
 		for _, u := range row.Users {
 			would = append(would, fmt.Sprintf("leave %s %s without it", u.Kind, u.ID))

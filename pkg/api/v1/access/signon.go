@@ -15,6 +15,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/master/access/signon"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -75,7 +76,7 @@ func (s *server) putSignOn(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	if old, ok := v.SignOn(); ok && (old.Issuer != next.Issuer || old.ClientID != next.ClientID) {
-		api.Warn(w, fmt.Sprintf("this replaces the client %s at %s, and ends %s", old.ClientID, old.Issuer, endpoint.Many(signOnRow(v).Sessions, "session")))
+		api.Warn(w, fmt.Sprintf("this replaces the client %s at %s, and ends %s", old.ClientID, old.Issuer, english.Many(signOnRow(v).Sessions, "session")))
 	}
 	return s.Change(w, r, state.PutSignOn{Settings: next}, "let people sign on at "+next.Issuer+", with the scopes "+next.Scopes)
 }
@@ -87,7 +88,7 @@ func (s *server) removeSignOn(w http.ResponseWriter, r *http.Request) error {
 	if strings.HasPrefix(api.PrincipalOf(r.Context()).ID, dcos.SignOnPrefix) {
 		return fmt.Errorf("%w: turning single sign-on off would lock you out: log in as a local user to do it", dcos.ErrConflict)
 	}
-	return s.Change(w, r, state.RemoveSignOn{}, "turn single sign-on off, and end "+endpoint.Many(signOnRow(s.State.Feed.View()).Sessions, "session"))
+	return s.Change(w, r, state.RemoveSignOn{}, "turn single sign-on off, and end "+english.Many(signOnRow(s.State.Feed.View()).Sessions, "session"))
 }
 
 // addSignOn adds the routes that a browser passes through.

@@ -15,6 +15,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -128,7 +129,7 @@ func (s *server) createTeam(w http.ResponseWriter, r *http.Request) error {
 			break
 		}
 	}
-	would := fmt.Sprintf("create team %s with the group %s, its role and network, %s and %s", in.Name, group, scheduling.LimitWords(quota), endpoint.Count(len(in.Members), "member"))
+	would := fmt.Sprintf("create team %s with the group %s, its role and network, %s and %s", in.Name, group, scheduling.LimitWords(quota), english.Count(len(in.Members), "member"))
 	return s.Change(w, r, state.CreateTeam{Users: users, Quota: quota, Force: in.Force}, would)
 }
 
@@ -192,6 +193,6 @@ func (s *server) removeTeam(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	would := fmt.Sprintf("remove team %s and take its grants from %s; everything in %s stays, and so does its quota", t.Name, endpoint.Count(len(v.UserGroupMembers()[t.Name]), "member"), t.Group())
+	would := fmt.Sprintf("remove team %s and take its grants from %s; everything in %s stays, and so does its quota", t.Name, english.Count(len(v.UserGroupMembers()[t.Name]), "member"), t.Group())
 	return s.Change(w, r, state.RemoveTeam{Name: t.Name}, would)
 }

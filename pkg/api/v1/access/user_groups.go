@@ -12,6 +12,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -106,6 +107,6 @@ func (s *server) removeUserGroup(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	would := fmt.Sprintf("remove the group of users %s, and take %v from %s", g.Name, g.Grants, endpoint.Many(len(v.UserGroupMembers()[g.Name]), "member"))
+	would := fmt.Sprintf("remove the group of users %s, and take %v from %s", g.Name, g.Grants, english.Many(len(v.UserGroupMembers()[g.Name]), "member"))
 	return s.Change(w, r, state.RemoveUserGroup{Name: g.Name}, would)
 }

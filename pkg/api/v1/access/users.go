@@ -12,6 +12,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/master/access/signon"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -152,7 +153,7 @@ func (s *server) removeUser(w http.ResponseWriter, r *http.Request) error {
 	}
 	would := "delete user " + u.ID
 	if n := len(s.State.Feed.View().AccessTokensOf(u.ID)); n > 0 {
-		would += " and revoke " + endpoint.Many(n, "token")
+		would += " and revoke " + english.Many(n, "token")
 	}
 	return s.Change(w, r, state.RemoveUser{ID: u.ID}, would)
 }
@@ -254,7 +255,7 @@ func (s *server) replacePassword(w http.ResponseWriter, r *http.Request, u *dcos
 		cmd = state.PutUser{User: dcos.User{ID: u.ID, PasswordHash: hash, Grants: u.Grants, Generation: u.Generation + 1}}
 	}
 	if n := len(v.AccessTokensOf(u.ID)); n > 0 {
-		api.Warn(w, fmt.Sprintf("%s keeps %s for programs: see `dcos auth token list --user %[1]s`", u.ID, endpoint.Many(n, "token")))
+		api.Warn(w, fmt.Sprintf("%s keeps %s for programs: see `dcos auth token list --user %[1]s`", u.ID, english.Many(n, "token")))
 	}
 	return s.Change(w, r, cmd, "change the password of user "+u.ID+" and end their sessions")
 }

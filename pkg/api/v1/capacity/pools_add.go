@@ -16,6 +16,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/manifest"
 	"github.com/dcos-go/dcos/pkg/manifest/poolfile"
 	"github.com/dcos-go/dcos/pkg/master/capacity/cost"
@@ -150,9 +151,9 @@ func (c *poolCheck) run(ctx context.Context) {
 	case machines > 0: // the state refuses it
 	case offer.Present > 0 && !c.adopt:
 		c.refuse("", "%s has %s already, which would become the pool's: dcos terminates those that do not join or are not needed. If that is what you want, repeat with --adopt",
-			c.pool.Source(), endpoint.Count(offer.Present, "machine"))
+			c.pool.Source(), english.Count(offer.Present, "machine"))
 	case offer.Present > 0:
-		c.warnings = append(c.warnings, fmt.Sprintf("pool %s: it is given %s; those that do not join or are not needed are terminated", c.pool.Name, endpoint.Count(offer.Present, "machine")))
+		c.warnings = append(c.warnings, fmt.Sprintf("pool %s: it is given %s; those that do not join or are not needed are terminated", c.pool.Name, english.Count(offer.Present, "machine")))
 	}
 }
 
@@ -192,8 +193,8 @@ func (c *poolCheck) keepsSight(ctx context.Context, field string) {
 	}
 	if len(missing) > 0 {
 		c.refuse(field, "with this change the provider does not list %s, so dcos could not return %s. For another account, add a pool with another name and remove this one; "+
-			"for machines that were just started, try again in a minute", endpoint.SomeOf(missing), endpoint.Plural(len(missing), "it", "them"))
+			"for machines that were just started, try again in a minute", english.First(8, missing), english.Plural(len(missing), "it", "them"))
 	} else if len(unsure) > 0 {
-		c.warnings = append(c.warnings, fmt.Sprintf("pool %s: the provider does not list %s; if the account has changed, look for machines in the old one", c.pool.Name, endpoint.SomeOf(unsure)))
+		c.warnings = append(c.warnings, fmt.Sprintf("pool %s: the provider does not list %s; if the account has changed, look for machines in the old one", c.pool.Name, english.First(8, unsure)))
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/api/v1/endpoint"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/manifest/poolfile"
 	"github.com/dcos-go/dcos/pkg/master/capacity/cost"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/scheduler"
@@ -116,7 +117,7 @@ func (c *poolChange) put(p *dcos.Pool) {
 		for _, t := range p.Types {
 			types = append(types, t.Name+" at "+moneyWords(c.v, t.Hourly))
 		}
-		c.say("add", "added", "pool %s: %d to %s from %s, %s; an hour costs: %s", p.Name, p.Min, endpoint.Count(int(p.Max), "machine"), p.Source(), c.limitWords(p.Limit), endpoint.SomeOf(types))
+		c.say("add", "added", "pool %s: %d to %s from %s, %s; an hour costs: %s", p.Name, p.Min, english.Count(int(p.Max), "machine"), p.Source(), c.limitWords(p.Limit), english.First(8, types))
 		if p.Provider.Grouped() {
 			c.note("its machines can join only with the user data that `dcos pool user-data %s` prints: put that into the group", p.Name)
 		}
@@ -161,13 +162,13 @@ func (c *poolChange) consequences(after state.View) {
 			c.warn("with the current machines, the monthly budget for %s lasts until %s", of, out)
 		}
 		if held := HoldingData(after, name); len(c.Changes) > said && len(held) > 0 {
-			c.warn("machines that hold data are never returned, and keep costing money: %s", endpoint.SomeOf(held))
+			c.warn("machines that hold data are never returned, and keep costing money: %s", english.First(8, held))
 		}
 	}
 }
 
 func machinesAre(n int) string {
-	return endpoint.Count(n, "machine") + endpoint.Plural(n, " is", " are")
+	return english.Count(n, "machine") + english.Plural(n, " is", " are")
 }
 
 // limitedBy says what a pool's maximum returns, and warns of limits that contradict its bounds.
@@ -189,7 +190,7 @@ func (c *poolChange) limitedBy(after state.View, p *dcos.Pool) {
 	case lack != "" && after.Machines(p.Name) == 0:
 		c.warn("pool %s: %s", p.Name, lack)
 	case above(p.Limit) || above(all):
-		c.warn("pool %s: its minimum of %s costs %s an hour, which the limits do not allow all month; the limits win", p.Name, endpoint.Count(int(bounds.Min), "machine"), moneyWords(after, least))
+		c.warn("pool %s: its minimum of %s costs %s an hour, which the limits do not allow all month; the limits win", p.Name, english.Count(int(bounds.Min), "machine"), moneyWords(after, least))
 	}
 }
 
@@ -213,7 +214,7 @@ func (c *poolChange) load(rentals ...*dcos.Rental) string {
 			tasks++
 		}
 	}
-	return fmt.Sprintf("%s (%s) with %s", endpoint.Count(len(names), "machine"), endpoint.SomeOf(names), endpoint.Count(tasks, "task"))
+	return fmt.Sprintf("%s (%s) with %s", english.Count(len(names), "machine"), english.First(8, names), english.Count(tasks, "task"))
 }
 
 func (s *server) removePool(w http.ResponseWriter, r *http.Request) error {
@@ -234,7 +235,7 @@ func (s *server) removePool(w http.ResponseWriter, r *http.Request) error {
 		case forget:
 			c.say("forget", "forgot", "pool %s, without asking its provider whether a machine is left", p.Name)
 		case len(rentals) > 0:
-			c.say("remove", "removing", "pool %s: %s %s drained and returned first; work that fits nowhere else is stopped", p.Name, c.load(rentals...), endpoint.Plural(len(rentals), "is", "are"))
+			c.say("remove", "removing", "pool %s: %s %s drained and returned first; work that fits nowhere else is stopped", p.Name, c.load(rentals...), english.Plural(len(rentals), "is", "are"))
 		default:
 			c.say("remove", "removing", "pool %s, which has no machines", p.Name)
 		}

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/api"
-	"github.com/dcos-go/dcos/pkg/api/v1/endpoint"
 	"github.com/dcos-go/dcos/pkg/api/v1/present"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/manifest/poolfile"
 	"github.com/dcos-go/dcos/pkg/master/capacity/cost"
 	"github.com/dcos-go/dcos/pkg/master/capacity/scaledown"
@@ -139,21 +139,21 @@ func (rows *poolRows) state(p *dcos.Pool, row *client.Pool) (word, why string) {
 	case p.Removing && all == 0:
 		return client.PoolRemoving, "it is removed once its provider confirms that no machine is left"
 	case p.Removing:
-		return client.PoolRemoving, "it is removed with the last of its machines; it has " + endpoint.Count(all, "machine")
+		return client.PoolRemoving, "it is removed with the last of its machines; it has " + english.Count(all, "machine")
 	case trouble != "":
 		return client.PoolFailing, trouble
 	case coming > 0:
-		return client.PoolGrowing, endpoint.Count(coming, "machine") + endpoint.Plural(coming, " is", " are") + " starting"
+		return client.PoolGrowing, english.Count(coming, "machine") + english.Plural(coming, " is", " are") + " starting"
 	case going > 0:
-		return client.PoolShrinking, endpoint.Count(going, "machine") + endpoint.Plural(going, " is", " are") + " being returned"
+		return client.PoolShrinking, english.Count(going, "machine") + english.Plural(going, " is", " are") + " being returned"
 	case all >= row.Max:
-		return client.PoolLimited, "it has its maximum of " + endpoint.Count(row.Max, "machine")
+		return client.PoolLimited, "it has its maximum of " + english.Count(row.Max, "machine")
 	case lack != "":
 		return client.PoolLimited, lack
 	case all == 0:
 		return client.PoolIdle, "it has no machines, and starts some when work waits that fits on them"
 	}
-	return client.PoolSteady, "it has " + endpoint.Count(all, "machine") + ", and returns those that are not needed"
+	return client.PoolSteady, "it has " + english.Count(all, "machine") + ", and returns those that are not needed"
 }
 
 // LackOfMoney says which limit allows no further machine of a pool, or returns the zero value. Its

@@ -10,6 +10,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/api/v1/endpoint"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/master/capacity/cost"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -79,5 +80,5 @@ func priceWords(v state.View) string {
 }
 
 func typeWords(l *dcos.PriceList) string {
-	return fmt.Sprintf("%s of machine in %s", endpoint.Count(len(l.Types), "type"), l.Currency)
+	return fmt.Sprintf("%s of machine in %s", english.Count(len(l.Types), "type"), l.Currency)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/master/capacity/cost"
 	"github.com/dcos-go/dcos/pkg/master/monitoring/usage"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/size"
@@ -107,9 +108,9 @@ func savingOf(s cost.Saving) client.Saving {
 	case s.App != "":
 		out.Text, out.Command = fmt.Sprintf("Reserve what %s uses", s.App), fmt.Sprintf("dcos rightsize %s --apply", s.App)
 	case s.Empty:
-		out.Text, out.Command = "Give back "+endpoint.Count(s.Machines, "empty machine"), "dcos node list"
+		out.Text, out.Command = "Give back "+english.Count(s.Machines, "empty machine"), "dcos node list"
 	default:
-		out.Text, out.Command = "Empty up to "+endpoint.Count(s.Machines, "machine")+", if constraints and volumes allow it", "dcos rebalance"
+		out.Text, out.Command = "Empty up to "+english.Count(s.Machines, "machine")+", if constraints and volumes allow it", "dcos rebalance"
 	}
 	return out
 }
@@ -129,7 +130,7 @@ func estimates(r *cost.Report, ownPrices bool, span string) []string {
 		out = append(out, "Right-sizing frees that much if use stays as it is; it takes "+size.Span(size.Settles)+" of history to get there.")
 	}
 	if r.Total.Unmeasured > 0 {
-		out = append(out, fmt.Sprintf("Used and idle leave out %s without figures: new apps, runs and frameworks have none.", endpoint.Count(r.Total.Unmeasured, "task")))
+		out = append(out, fmt.Sprintf("Used and idle leave out %s without figures: new apps, runs and frameworks have none.", english.Count(r.Total.Unmeasured, "task")))
 	}
 	return out
 }

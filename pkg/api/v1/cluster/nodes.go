@@ -14,6 +14,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/api/v1/present"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/scheduler"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -53,7 +54,7 @@ func (s *server) tryNode(w http.ResponseWriter, id dcos.NodeID, would string, c 
 	for range v.TasksOn(id) {
 		tasks++
 	}
-	out := client.DryRun{DryRun: true, Would: []string{fmt.Sprintf("%s %s (%s, %s, with %s)", would, id, n.Hostname, n.State, endpoint.Count(tasks, "task"))}}
+	out := client.DryRun{DryRun: true, Would: []string{fmt.Sprintf("%s %s (%s, %s, with %s)", would, id, n.Hostname, n.State, english.Count(tasks, "task"))}}
 	if _, drains := c.(state.DrainNode); drains {
 		out.Would = append(out.Would, data.StayingVolumes(v, id)...)
 	}

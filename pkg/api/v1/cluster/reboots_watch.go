@@ -7,6 +7,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/api/v1/present"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -22,7 +23,7 @@ func RebootAttention(v state.View, _ dcos.Time) []client.Attention {
 		if row.Count++; row.Count == 1 {
 			who, row.Cause, row.Since = m.Name, "Machine "+m.Name+": "+m.Why+".", m.Since.String()
 		} else {
-			who = endpoint.Many(row.Count, "machine")
+			who = english.Many(row.Count, "machine")
 		}
 		if len(row.IDs) < present.MaxNamed {
 			row.IDs = append(row.IDs, m.ID.String())

@@ -13,6 +13,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/cron"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/master/cluster/snapshots"
 	"github.com/dcos-go/dcos/pkg/master/data/backups"
 	"github.com/dcos-go/dcos/pkg/problem"
@@ -49,7 +50,7 @@ func (s *server) scheduleSnapshots(w http.ResponseWriter, r *http.Request) error
 		if err := cmp.Or(v.CheckLevel(state.ScheduleSnapshots{}), mayUse(target.Secret), err, mayUse(to.Target.Secret)); err != nil {
 			return nil, nil, err
 		}
-		would := []string{fmt.Sprintf("save the masters' state to %s (schedule: %s) and keep %s", snapshots.Folder(v, to.Target), to.Cron, endpoint.Count(to.Keep, "snapshot"))}
+		would := []string{fmt.Sprintf("save the masters' state to %s (schedule: %s) and keep %s", snapshots.Folder(v, to.Target), to.Cron, english.Count(to.Keep, "snapshot"))}
 		if in.Now || to.Due == 0 {
 			to.Due, would = 0, append(would, "make a snapshot now")
 		}
@@ -87,7 +88,7 @@ func SnapshotAttention(v state.View, _ dcos.Time) []client.Attention {
 	}
 	return []client.Attention{{
 		Severity: "warn", Kind: problem.Snapshots, Of: "cluster", IDs: []string{}, Since: s.FailingSince.String(), Title: "The snapshots of the masters fail",
-		Cause: endpoint.Sentence(s.Problem), Act: "Fix the cause. They are retried automatically.", Command: "dcos master snapshot schedule --now",
+		Cause: english.Sentence(s.Problem), Act: "Fix the cause. They are retried automatically.", Command: "dcos master snapshot schedule --now",
 	}}
 }
 

@@ -3,10 +3,10 @@ package data
 import (
 	"slices"
 
-	"github.com/dcos-go/dcos/pkg/api/v1/endpoint"
 	"github.com/dcos-go/dcos/pkg/api/v1/present"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -20,7 +20,7 @@ func surveyAttention(v state.View) (out []client.Attention) {
 		if len(ids) > 0 {
 			out = append(out, client.Attention{
 				Severity: "warn", Kind: problem.Backup, Of: of, Count: len(ids), IDs: ids[:min(len(ids), present.MaxNamed)],
-				Title: title, Cause: "The masters were restored. This concerns " + endpoint.SomeOf(names) + ".", Act: act, Command: command,
+				Title: title, Cause: "The masters were restored. This concerns " + english.First(8, names) + ".", Act: act, Command: command,
 			})
 		}
 	}
@@ -28,7 +28,7 @@ func surveyAttention(v state.View) (out []client.Attention) {
 	add("service", missing, missing, "Volumes are no longer on their nodes", "Start the agents that have them now, or destroy them to start empty.", "dcos volume list")
 	act := "They may hold the newest data. Add their apps, or scale them up."
 	if older := leftBehind(v, found); len(older) > 0 {
-		act += " Copy what you need from those that a later volume has replaced, and destroy them: " + endpoint.SomeOf(older) + "."
+		act += " Copy what you need from those that a later volume has replaced, and destroy them: " + english.First(8, older) + "."
 	}
 	add("service", found, found, "Volumes were found that no instance uses", act, "dcos volume list")
 	if v != v.Whole() { // machines are no team's business

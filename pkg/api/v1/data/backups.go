@@ -14,6 +14,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/cron"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/master/data/backups"
 	"github.com/dcos-go/dcos/pkg/master/workloads/service"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -114,7 +115,7 @@ func (s *server) setBackups(w http.ResponseWriter, r *http.Request) error {
 			c.stop(*old)
 		}
 		c.cmds, c.answer = append(c.cmds, state.PutBackups{Series: b, By: fmt.Sprintf("back up to %s, keep %d", b.Target.URL, b.Keep)}), seriesRow(s.Server, v, &b)
-		c.would = append(c.would, fmt.Sprintf("back up %s to %s (schedule: %s) and keep %s", id, b.Target.URL, cmp.Or(b.Schedule, backups.Never), endpoint.Count(int(b.Keep), "backup")))
+		c.would = append(c.would, fmt.Sprintf("back up %s to %s (schedule: %s) and keep %s", id, b.Target.URL, cmp.Or(b.Schedule, backups.Never), english.Count(int(b.Keep), "backup")))
 		if n := len(b.Backups) + 1 - int(b.Keep); n > 1 {
 			loss := fmt.Sprintf("remove the %d backups up to %s after the next one", n, b.Backups[n-1].Name)
 			c.would = append(c.would, loss)
@@ -127,7 +128,7 @@ func (s *server) setBackups(w http.ResponseWriter, r *http.Request) error {
 func (c *backupChange) stop(b dcos.BackupSeries) {
 	b.Stopped = true
 	c.cmds = append(c.cmds, state.PutBackups{Series: b, By: "stop"})
-	c.would = append(c.would, fmt.Sprintf("stop backing up %s to %s, and keep %s there", b.Of, b.Target.URL, endpoint.Count(len(b.Backups), "backup")))
+	c.would = append(c.would, fmt.Sprintf("stop backing up %s to %s, and keep %s there", b.Of, b.Target.URL, english.Count(len(b.Backups), "backup")))
 }
 
 // tellService gives the place of its backups to a series' service, if it is of one.
@@ -194,7 +195,7 @@ func (c *backupChange) forget(v state.View, id dcos.AppID) error {
 	for b := range v.AllSeries() {
 		if b.Of == id && b.Attempt == nil && (b.Stopped || !v.HasOrigin(b)) {
 			c.cmds = append(c.cmds, state.PutBackups{Series: *b, Remove: true, By: "forget " + b.Place().URL})
-			c.would = append(c.would, fmt.Sprintf("forget %s, whose data stays in %s", endpoint.Count(len(b.Backups), "backup"), b.Place().URL))
+			c.would = append(c.would, fmt.Sprintf("forget %s, whose data stays in %s", english.Count(len(b.Backups), "backup"), b.Place().URL))
 		}
 	}
 	if len(c.cmds) == 0 {

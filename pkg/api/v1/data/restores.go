@@ -16,6 +16,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/catalog"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/master/data/backups"
 	"github.com/dcos-go/dcos/pkg/master/workloads/apply"
 	"github.com/dcos-go/dcos/pkg/master/workloads/service"
@@ -205,7 +206,7 @@ func (s *server) restoreApp(r *http.Request, v state.View, p *restorePlan) (_ []
 		return nil, nil, err
 	}
 	if n := p.backup.Instances; n != 0 && n != a.Instances && p.source.Before == "" {
-		return nil, nil, fmt.Errorf("%w: backup %s has the volumes of %s: give the app as many", dcos.ErrInvalid, p.source.Name, endpoint.Count(int(n), "instance"))
+		return nil, nil, fmt.Errorf("%w: backup %s has the volumes of %s: give the app as many", dcos.ErrInvalid, p.source.Name, english.Count(int(n), "instance"))
 	}
 	if p.backup.Changed {
 		warnings = append(warnings, "files changed while backup "+p.source.Name+" was made, so they may not fit together")

@@ -17,6 +17,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/mesos/mesospb"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -210,6 +211,6 @@ func (s *server) teardownFramework(w http.ResponseWriter, r *http.Request) error
 	if f.Removed() {
 		return fmt.Errorf("framework %s was removed already: %w", f.ID, dcos.ErrConflict)
 	}
-	would := fmt.Sprintf("remove framework %q (%s) for good and kill its %s; its reservations and volumes stay", f.Name, f.ID, endpoint.Count(v.FrameworkUse(f.ID).Tasks, "task"))
+	would := fmt.Sprintf("remove framework %q (%s) for good and kill its %s; its reservations and volumes stay", f.Name, f.ID, english.Count(v.FrameworkUse(f.ID).Tasks, "task"))
 	return s.Change(w, r, state.TeardownFramework{ID: f.ID}, would)
 }

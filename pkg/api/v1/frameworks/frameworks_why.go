@@ -12,6 +12,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/api/v1/present"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/master/frameworks/framework"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -35,7 +36,7 @@ func (s *server) whyFramework(w http.ResponseWriter, r *http.Request) error {
 		why.Summary = row.Why
 		why.Suggest = append(why.Suggest, "start its scheduler with this framework id", "end it and its tasks: dcos framework teardown "+string(f.ID))
 	default:
-		why.Summary = cmp.Or(row.Why, fmt.Sprintf("it is connected and has %s, %d of them running", endpoint.Count(row.Tasks, "task"), why.Running))
+		why.Summary = cmp.Or(row.Why, fmt.Sprintf("it is connected and has %s, %d of them running", english.Count(row.Tasks, "task"), why.Running))
 		if s.WhyOffers != nil && !api.AsksForPast(r) {
 			offers, err := s.WhyOffers(r.Context(), f.ID)
 			if err != nil {
@@ -75,13 +76,13 @@ func explainFrameworkTasks(v state.View, f *dcos.Framework, why *client.Why) (fa
 	}
 	why.Running = tasks[present.StatusRunning] + tasks[present.StatusUnhealthy]
 	if n := tasks[present.StatusUnhealthy]; n > 0 {
-		why.Details = append(why.Details, "unhealthy: "+endpoint.Count(n, "task"))
+		why.Details = append(why.Details, "unhealthy: "+english.Count(n, "task"))
 	}
 	if n := tasks[present.StatusNotAnswering]; n > 0 {
-		why.Details = append(why.Details, "on lost nodes: "+endpoint.Count(n, "task"))
+		why.Details = append(why.Details, "on lost nodes: "+english.Count(n, "task"))
 	}
 	if failed != nil {
-		why.Details = append(why.Details, fmt.Sprintf("its history has %s: %d failed, %d lost", endpoint.Count(ended, "ended task"), tasks[present.StatusFailed], tasks[present.StatusLost]))
+		why.Details = append(why.Details, fmt.Sprintf("its history has %s: %d failed, %d lost", english.Count(ended, "ended task"), tasks[present.StatusFailed], tasks[present.StatusLost]))
 	}
 	return failed
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/api/v1/endpoint"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/master/monitoring/alert"
 	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -20,7 +21,7 @@ func receiverAttention(v state.View, _ dcos.Time) (out []client.Attention) {
 		if b := v.AlertBook(to.Name); b.Failure != "" {
 			out = append(out, client.Attention{
 				Severity: "warn", Kind: problem.Receiver, Of: problem.Receiver, Count: 1, IDs: []string{to.Name}, Since: b.FailingSince.String(),
-				Title: "Messages do not reach the receiver " + to.Name, Cause: endpoint.Sentence(b.Failure),
+				Title: "Messages do not reach the receiver " + to.Name, Cause: english.Sentence(b.Failure),
 				Act: "They will be retried. Fix the receiver, or replace its address.", Command: "dcos alert test " + to.Name,
 			})
 		}
@@ -80,7 +81,7 @@ func forAlert(v state.View, row *client.Attention, now dcos.Time, forTeam bool) 
 		}
 	}
 	if len(names) > 1 || len(names) == 1 && !strings.Contains(row.Title, names[0]) {
-		p.Names = endpoint.SomeOf(names)
+		p.Names = english.First(8, names)
 	}
 	return p
 }

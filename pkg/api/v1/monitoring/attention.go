@@ -7,11 +7,11 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/api/v1/access"
 	"github.com/dcos-go/dcos/pkg/api/v1/cluster"
-	"github.com/dcos-go/dcos/pkg/api/v1/endpoint"
 	"github.com/dcos-go/dcos/pkg/api/v1/present"
 	"github.com/dcos-go/dcos/pkg/api/v1/traffic"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -166,12 +166,12 @@ func rest(rows []client.Attention) client.Attention {
 	if noun == "service" { // the API's name for everything that `dcos app list` shows
 		noun = "app"
 	}
-	out.Title = "The same is true of " + endpoint.Many(out.Count, "more "+noun)
+	out.Title = "The same is true of " + english.Many(out.Count, "more "+noun)
 	if first.Of == "cluster" {
-		out.Title = endpoint.Many(len(rows), "more problem") + " of the kind " + first.Kind
+		out.Title = english.Many(len(rows), "more problem") + " of the kind " + first.Kind
 	}
 	if of := alikeWords[first.Kind]; of != "" {
-		out.Title = endpoint.Many(out.Count, "more "+noun) + " " + endpoint.Plural(out.Count, "is ", "are ") + of
+		out.Title = english.Many(out.Count, "more "+noun) + " " + english.Plural(out.Count, "is ", "are ") + of
 	}
 	return out
 }
@@ -193,7 +193,7 @@ func headline(c *client.ClusterStatus) string {
 	case n == 1:
 		return c.Attention[0].Title + "."
 	case n > 1:
-		return c.Attention[0].Title + ", and " + endpoint.Many(n-1, "more problem") + "."
+		return c.Attention[0].Title + ", and " + english.Many(n-1, "more problem") + "."
 	case c.Apps == 0:
 		return "Ready. Nothing is installed yet."
 	}
@@ -221,10 +221,10 @@ func masterAttention(c *client.ClusterStatus, refused error) []client.Attention 
 	}
 	if c.Leader == "" {
 		why := noLeader(c.Masters)
-		cause := strings.TrimSpace(endpoint.Sentence(why.Evidence) + " Running tasks continue, but changes have to wait.")
-		add("bad", problem.NoLeader, "The cluster has no leader", cause, endpoint.Sentence(why.Cure), "dcos cluster status")
+		cause := strings.TrimSpace(english.Sentence(why.Evidence) + " Running tasks continue, but changes have to wait.")
+		add("bad", problem.NoLeader, "The cluster has no leader", cause, english.Sentence(why.Cure), "dcos cluster status")
 	} else if refused != nil {
-		add("bad", problem.ChangesRefused, "Changes are refused", endpoint.Sentence(strings.TrimPrefix(refused.Error(), dcos.ErrUnavailable.Error()+": ")), "", "dcos cluster status")
+		add("bad", problem.ChangesRefused, "Changes are refused", english.Sentence(problem.Words(refused, dcos.ErrUnavailable)), "", "dcos cluster status")
 	}
 	for _, m := range c.Masters {
 		if m.Problem == "" {
@@ -233,7 +233,7 @@ func masterAttention(c *client.ClusterStatus, refused error) []client.Attention 
 		act := cmp.Or(m.Reason.Cure, "check that its machine is on, reaches the other masters, and runs dcos (`systemctl status dcos`)")
 		out = append(out, client.Attention{
 			Severity: "bad", Kind: problem.Master, Reason: m.Reason.Kind, Title: "Master " + m.Name + " " + m.Reason.What,
-			Of: "master", Count: 1, IDs: []string{m.ID}, Act: endpoint.Sentence(act), Command: "dcos doctor",
+			Of: "master", Count: 1, IDs: []string{m.ID}, Act: english.Sentence(act), Command: "dcos doctor",
 		})
 	}
 	if canRaiseLevel(c) {

@@ -1,9 +1,9 @@
 package monitoring
 
 import (
-	"github.com/dcos-go/dcos/pkg/api/v1/endpoint"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -27,7 +27,7 @@ func (s *server) diskAttention(v state.View) []client.Attention {
 		return nil
 	}
 	return []client.Attention{{
-		Severity: "bad", Kind: problem.DiskFull, Of: "node", Count: len(ids), IDs: ids, Title: "The disk is full on " + endpoint.SomeOf(names),
+		Severity: "bad", Kind: problem.DiskFull, Of: "node", Count: len(ids), IDs: ids, Title: "The disk is full on " + english.First(8, names),
 		Cause: "Tasks may fail to start, and to write to their volumes and logs.", Act: "Free some space, or enlarge the disk.", Command: "dcos doctor",
 	}}
 }

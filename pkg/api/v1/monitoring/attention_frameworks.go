@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/dcos-go/dcos/pkg/api/v1/endpoint"
 	"github.com/dcos-go/dcos/pkg/api/v1/frameworks"
 	"github.com/dcos-go/dcos/pkg/api/v1/present"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/master/frameworks/framework"
 	"github.com/dcos-go/dcos/pkg/master/monitoring/waits"
 	"github.com/dcos-go/dcos/pkg/problem"
@@ -87,7 +87,7 @@ func (s *server) refusalAttention(v state.View) (out []client.Attention) {
 		}
 		if one, _ := all.Session(f.ID); one.RefusedInARow >= failedLaunches {
 			row := frameworkProblem(f, "cannot launch its tasks", "Change what the error names in the framework's tasks.")
-			row.Cause, row.LastError = "Its launches were refused "+endpoint.Many(one.RefusedInARow, "time")+" in a row.", present.LastLine(one.Refusal)
+			row.Cause, row.LastError = "Its launches were refused "+english.Many(one.RefusedInARow, "time")+" in a row.", present.LastLine(one.Refusal)
 			out = append(out, row)
 		}
 	}

@@ -5,10 +5,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dcos-go/dcos/pkg/api/v1/endpoint"
 	"github.com/dcos-go/dcos/pkg/api/v1/present"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/master/access/secret"
 	"github.com/dcos-go/dcos/pkg/master/workloads/group"
 	"github.com/dcos-go/dcos/pkg/master/workloads/job"
@@ -30,7 +30,7 @@ func jobAttention(v state.View, now dcos.Time) []client.Attention {
 			id := string(j.ID.Path())
 			out = append(out, client.Attention{
 				Severity: "warn", Kind: problem.JobStuck, Of: present.OfJob, Count: 1, IDs: []string{id}, Since: since.String(),
-				Title: "The job " + id + " does not start", Cause: endpoint.Sentence(why), Act: act, Command: "dcos why " + id,
+				Title: "The job " + id + " does not start", Cause: english.Sentence(why), Act: act, Command: "dcos why " + id,
 			})
 		}
 	}
@@ -115,7 +115,7 @@ func runAttention(v state.View, now dcos.Time) (out []client.Attention) {
 		}
 		out = append(out, client.Attention{
 			Severity: "warn", Kind: problem.RunFailing, Of: of, Count: 1, IDs: []string{id}, Since: r.StartedAt.String(), Task: string(k.ID),
-			Title: "The " + of + " " + id + " keeps failing", Cause: "It is tried again after " + endpoint.Many(int(k.Attempt), "attempt") + ".",
+			Title: "The " + of + " " + id + " keeps failing", Cause: "It is tried again after " + english.Many(int(k.Attempt), "attempt") + ".",
 			LastError: present.LastLine(k.Outcome()), Act: "Fix the cause, or stop the run.", Command: "dcos logs " + string(r.ID),
 		})
 	}
@@ -141,7 +141,7 @@ func groupAttention(v state.View, now dcos.Time) []client.Attention {
 		}
 		out = append(out, client.Attention{
 			Severity: "warn", Kind: problem.GroupFailed, Of: present.OfGroup, Count: 1, IDs: []string{id}, Since: d.EndedAt.String(),
-			Title: "The deployment of " + id + " has failed", Cause: endpoint.Sentence(present.LastLine(d.Message)),
+			Title: "The deployment of " + id + " has failed", Cause: english.Sentence(present.LastLine(d.Message)),
 			Act: act + ".", Command: "dcos marathon group history " + id,
 		})
 	}

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dcos-go/dcos/pkg/api/v1/endpoint"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -68,7 +68,7 @@ func awayRow(nodes []*dcos.Node, zones map[string]int) client.Attention {
 	}
 	var cause []string
 	if len(nodes) > 1 {
-		out.Title = endpoint.Many(len(nodes), "node") + " stopped answering"
+		out.Title = english.Many(len(nodes), "node") + " stopped answering"
 		switch {
 		case !sameZone || first.Zone == "" || len(zones) < 2:
 		case zones[first.Zone] == len(nodes):
@@ -85,7 +85,7 @@ func awayRow(nodes []*dcos.Node, zones map[string]int) client.Attention {
 		return out
 	}
 	if sameWhy && first.Why != "" {
-		cause = append(cause, endpoint.Sentence(first.Why))
+		cause = append(cause, english.Sentence(first.Why))
 	}
 	switch {
 	case lost == 0:
@@ -95,7 +95,7 @@ func awayRow(nodes []*dcos.Node, zones map[string]int) client.Attention {
 		cause = append(cause, "Their tasks are replaced on other nodes.")
 	default:
 		out.Severity = "bad"
-		cause = append(cause, "Tasks of "+endpoint.Many(lost, "lost node")+" are replaced on other nodes.")
+		cause = append(cause, "Tasks of "+english.Many(lost, "lost node")+" are replaced on other nodes.")
 	}
 	if out.Cause = strings.Join(cause, " "); len(nodes) == 1 {
 		out.Cause = strings.Replace(out.Cause, "Their tasks", "Its tasks", 1)
@@ -110,7 +110,7 @@ func portAttention(nodes []*dcos.Node) []client.Attention {
 	}
 	_, port, _ := net.SplitHostPort(nodes[0].Addr) // the master has tried to connect to it
 	out := client.Attention{
-		Severity: "warn", Kind: problem.PortsClosed, Title: "The port of " + endpoint.Many(len(nodes), "node") + " is closed", Count: len(nodes), Of: "node",
+		Severity: "warn", Kind: problem.PortsClosed, Title: "The port of " + english.Many(len(nodes), "node") + " is closed", Count: len(nodes), Of: "node",
 		Cause: "A master cannot connect to port " + port + ": logs and terminals of tasks do not work, and tasks are replaced a minute later if the node fails.",
 		Act:   "Open the port for TCP from every master.", Command: "dcos doctor",
 	}
@@ -147,7 +147,7 @@ func firewallAttention(nodes []*dcos.Node) []client.Attention {
 	if len(nodes) == 0 {
 		return nil
 	}
-	which := endpoint.Many(len(nodes), "node")
+	which := english.Many(len(nodes), "node")
 	if len(nodes) == 1 {
 		which = "node " + cmp.Or(nodes[0].Hostname, string(nodes[0].ID))
 	}

@@ -6,10 +6,10 @@ import (
 	"strings"
 
 	"github.com/dcos-go/dcos/pkg/api/v1/capacity"
-	"github.com/dcos-go/dcos/pkg/api/v1/endpoint"
 	"github.com/dcos-go/dcos/pkg/api/v1/present"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/scheduler"
 	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -70,7 +70,7 @@ func poolAttention(v state.View, now dcos.Time) (out []client.Attention) {
 		if why := capacity.LackOfMoney(v, p, now); why.Kind == problem.PoolLimit && !p.Removing {
 			out = append(out, moneyRow(row, v, why, now))
 		} else if held := capacity.HoldingData(v, p.Name); len(held) > 0 && v.Purse(p.Name, now).Excess()+v.Purse(state.AllPools, now).Excess() > 0 {
-			row.Kind, row.Title, row.Cause, row.Act = problem.PoolLimit, "Pool "+p.Name+" is over the hourly limit", endpoint.Sentence(why.String()), heldWords(held)
+			row.Kind, row.Title, row.Cause, row.Act = problem.PoolLimit, "Pool "+p.Name+" is over the hourly limit", english.Sentence(why.String()), heldWords(held)
 			out = append(out, row)
 		}
 	}
@@ -89,9 +89,9 @@ func troubleRow(row client.Attention, troubles []dcos.Trouble, now dcos.Time) cl
 			places = append(places, strings.TrimSpace(t.Type+" "+t.Zone))
 		}
 	}
-	row.Title, row.Cause, row.Since = "Pool "+row.IDs[0]+" has trouble", endpoint.Sentence(last.Words), troubles[0].Since.String()
+	row.Title, row.Cause, row.Since = "Pool "+row.IDs[0]+" has trouble", english.Sentence(last.Words), troubles[0].Since.String()
 	if len(places) == len(troubles) {
-		row.Title += " with " + endpoint.SomeOf(places)
+		row.Title += " with " + english.First(8, places)
 	}
 	if last.RetryAt > now {
 		row.Act = "It is tried again at " + last.RetryAt.String() + ", or when the pool is changed. Other types, zones and pools are used meanwhile."
@@ -101,7 +101,7 @@ func troubleRow(row client.Attention, troubles []dcos.Trouble, now dcos.Time) cl
 
 func moneyRow(row client.Attention, v state.View, why problem.Reason, now dcos.Time) client.Attention {
 	name := row.IDs[0]
-	row.Kind, row.Title, row.Cause = problem.PoolLimit, "Pool "+name+" has reached its monthly limit", endpoint.Sentence(why.String())
+	row.Kind, row.Title, row.Cause = problem.PoolLimit, "Pool "+name+" has reached its monthly limit", english.Sentence(why.String())
 	row.Act, row.Command = "Raise the limit, or wait for the next month. Machines are returned before the limit is exceeded.", "dcos pool limit"
 	if why.Subject == name {
 		row.Command += " " + name
@@ -117,5 +117,5 @@ func moneyRow(row client.Attention, v state.View, why problem.Reason, now dcos.T
 }
 
 func heldWords(held []string) string {
-	return "Machines that hold data are never returned, whatever they cost: " + endpoint.SomeOf(held) + ". Move their volumes, or raise the limit."
+	return "Machines that hold data are never returned, whatever they cost: " + english.First(8, held) + ". Move their volumes, or raise the limit."
 }

@@ -9,11 +9,11 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/api/v1/cluster"
 	"github.com/dcos-go/dcos/pkg/api/v1/data"
-	"github.com/dcos-go/dcos/pkg/api/v1/endpoint"
 	"github.com/dcos-go/dcos/pkg/api/v1/present"
 	"github.com/dcos-go/dcos/pkg/api/v1/workloads"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/master/monitoring/waits"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/scheduler"
 	"github.com/dcos-go/dcos/pkg/master/workloads/service"
@@ -161,7 +161,7 @@ func (cs *causes) addUnready(t *present.Trouble, now dcos.Time) {
 		return
 	}
 	c := cs.of(problem.NotReady, "warn", id, id)
-	c.Title, c.Cause, c.Since = id+" does not get ready", "The checks of "+endpoint.Many(t.Unready, "running instance")+" have not passed.", k.StartedAt.String()
+	c.Title, c.Cause, c.Since = id+" does not get ready", "The checks of "+english.Many(t.Unready, "running instance")+" have not passed.", k.StartedAt.String()
 	c.Act, c.Command = "Read the log of the instance and see what the check asks for.", "dcos why "+id
 	c.show(k.ID, k.Message, k.StartedAt)
 }
@@ -288,18 +288,18 @@ func waitAttention(v state.View) (out []client.Attention) {
 // row completes the row with its sentences.
 func (c *cause) row(known *census) client.Attention {
 	one := c.Count == 1
-	who, is := endpoint.Many(c.Count, "app"), " are "
+	who, is := english.Many(c.Count, "app"), " are "
 	if one {
 		who, is = c.IDs[0], " is "
 	}
 	switch c.Kind {
 	case problem.Crashing:
 		c.Title, c.Command = who+is+present.StatusCrashing, "dcos why "+c.IDs[0]
-		c.Cause = endpoint.Plural(c.instances, "Its instance fails", "Instances fail") + " repeatedly soon after starting."
+		c.Cause = english.Plural(c.instances, "Its instance fails", "Instances fail") + " repeatedly soon after starting."
 		if !one {
 			c.Title += " with the same error"
 		} else if c.relapse != "" {
-			c.Cause = endpoint.Sentence(c.relapse)
+			c.Cause = english.Sentence(c.relapse)
 		}
 		if len(c.hosts) == 1 && c.instances > 1 && known.accepting > 1 {
 			for host := range c.hosts {
@@ -319,22 +319,22 @@ func (c *cause) row(known *census) client.Attention {
 		}
 	case problem.Unhealthy:
 		c.Title, c.Command = who+is+present.StatusUnhealthy, "dcos why "+c.IDs[0]
-		c.Cause = "The health checks of " + endpoint.Many(c.instances, "running instance") + " fail."
+		c.Cause = "The health checks of " + english.Many(c.instances, "running instance") + " fail."
 		c.Act = "Read the log of the instance and see what the check asks for."
 	case problem.NodesLost:
-		c.Title, c.Command = who+endpoint.Plural(c.Count, " waits", " wait")+" for lost nodes", "dcos why "+c.IDs[0]
-		c.Cause = endpoint.Many(c.instances, "instance") + endpoint.Plural(c.instances, " is", " are") + " not given up yet, because of volumes or an unreachableStrategy."
+		c.Title, c.Command = who+english.Plural(c.Count, " waits", " wait")+" for lost nodes", "dcos why "+c.IDs[0]
+		c.Cause = english.Many(c.instances, "instance") + english.Plural(c.instances, " is", " are") + " not given up yet, because of volumes or an unreachableStrategy."
 		c.Act = "An operator can bring the machines back, or declare them gone."
 	case problem.NoRoom:
-		c.noRoom(known, who+endpoint.Plural(c.Count, " has", " have"))
+		c.noRoom(known, who+english.Plural(c.Count, " has", " have"))
 	case problem.JobFailed:
-		c.Title, c.Act, c.Command = endpoint.Many(c.Count, "job")+" failed", "Read the log, and run it again once the cause is fixed.", "dcos why "+c.IDs[0]
+		c.Title, c.Act, c.Command = english.Many(c.Count, "job")+" failed", "Read the log, and run it again once the cause is fixed.", "dcos why "+c.IDs[0]
 		if one {
 			c.Title = "Job " + c.IDs[0] + " failed"
 		}
 	}
 	if one && len(c.suspects) > 0 {
-		c.Cause += " " + endpoint.Sentence(workloads.SuspectWords(c.suspects))
+		c.Cause += " " + english.Sentence(workloads.SuspectWords(c.suspects))
 		c.Act, c.Command = "Set a value that works, or restore the one before. If the value is right, restart the app.", "dcos secret restore "+string(c.suspects[0])
 	}
 	return c.Attention
@@ -342,19 +342,19 @@ func (c *cause) row(known *census) client.Attention {
 
 // noRoom completes a row for services without room. who is the beginning of its title.
 func (c *cause) noRoom(known *census, who string) {
-	c.Title, c.Command = who+" no room for "+endpoint.Many(c.instances, "instance"), "dcos why "+c.IDs[0]
+	c.Title, c.Command = who+" no room for "+english.Many(c.instances, "instance"), "dcos why "+c.IDs[0]
 	c.Act = "Ask for less, stop something else, or add a node."
 	if c.quota != "" {
 		c.Cause, c.Act = "Another instance would exceed "+c.quota+".", "Ask for less, stop something else in that role, or have an operator raise the quota."
 		return
 	}
 	if n := c.home; n != nil {
-		c.Cause = endpoint.Plural(c.Count, "Its", "Their") + " volumes are on node " + cmp.Or(n.Hostname, string(n.ID)) + ", which is drained."
+		c.Cause = english.Plural(c.Count, "Its", "Their") + " volumes are on node " + cmp.Or(n.Hostname, string(n.ID)) + ", which is drained."
 		c.Act, c.Command = "An operator can end the drain, or move the volumes.", "dcos node drain "+string(n.ID)+" --undo"
 		return
 	}
 	if c.pools != "" {
-		c.Cause, c.Act = endpoint.Sentence(c.pools), "Otherwise ask for less, stop something else, or add a node."
+		c.Cause, c.Act = english.Sentence(c.pools), "Otherwise ask for less, stop something else, or add a node."
 		return
 	}
 	if c.borrows {
@@ -379,7 +379,7 @@ func (c *cause) noRoom(known *census, who string) {
 	default:
 		need, most, unit = strconv.FormatInt(c.least.GPUs, 10), strconv.FormatInt(known.room.GPUs, 10), "GPUs"
 	}
-	c.Cause = "No node has " + need + " " + unit + " free, which " + endpoint.Plural(c.Count, "each instance needs", "the smallest of them needs") + "; the most is " + most + "."
+	c.Cause = "No node has " + need + " " + unit + " free, which " + english.Plural(c.Count, "each instance needs", "the smallest of them needs") + "; the most is " + most + "."
 }
 
 // addCare adds an app whose canaries wait, or whose deployment was taken back.
@@ -391,12 +391,12 @@ func (cs *causes) addCare(v state.View, t *present.Trouble, now dcos.Time) {
 	care, back := present.CareOf(v, t.Row)
 	if _, waiting := waits.Canary(v, t.Row.App, now); waiting && care != nil {
 		c := cs.of(problem.CanaryWaits, "warn", id, id)
-		c.Title, c.Cause, c.Since = "The canary of "+id+" waits", endpoint.Sentence(care.Text), t.TrialFrom.String()
+		c.Title, c.Cause, c.Since = "The canary of "+id+" waits", english.Sentence(care.Text), t.TrialFrom.String()
 		c.Act, c.Command = "Promote the deployment, or roll it back.", "dcos why "+id
 	}
 	if back != nil && now < t.ReturnUntil {
 		c := cs.of(problem.TakenBack, "warn", id, id)
-		c.Title, c.Cause, c.Since, c.Task = "The new version of "+id+" was rolled back", endpoint.Sentence(present.LastLine(back.Why)), back.At, back.Task
+		c.Title, c.Cause, c.Since, c.Task = "The new version of "+id+" was rolled back", english.Sentence(present.LastLine(back.Why)), back.At, back.Task
 		c.Act, c.Command = "Fix the new version and deploy it again.", "dcos why "+id
 		if c.suspects = v.SuspectSecrets(t.Row); len(c.suspects) > 0 {
 			c.Title = "The restart of " + id + " for a secret was rolled back"
@@ -413,7 +413,7 @@ func (cs *causes) addNoSecret(v state.View, t *present.Trouble, owner string) bo
 	id := string(missing[0])
 	c := cs.of(problem.SecretMissing, "bad", id, owner)
 	c.instances += max(t.Waiting, 1)
-	c.Title, c.Cause = "The secret "+id+" is missing", endpoint.Many(c.instances, "instance")+" cannot start without it."
+	c.Title, c.Cause = "The secret "+id+" is missing", english.Many(c.instances, "instance")+" cannot start without it."
 	c.Act, c.Command, c.Since = "Set it; they then start by themselves.", "dcos secret set "+id, present.Earliest(c.Since, max(t.Oldest, t.Stalled).String())
 	if _, removed := v.KeptSecret(missing[0]); removed {
 		c.Act, c.Command = "Restore it; they then start by themselves.", "dcos secret restore "+id

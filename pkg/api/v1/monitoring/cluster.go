@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"net/http"
-	"strings"
 	"sync"
 	"time"
 
@@ -16,6 +15,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/api/v1/workloads"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/master/monitoring/waits"
 	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/resource"
@@ -75,7 +75,7 @@ func (s *server) clusterStatus(v state.View, who present.Sight) client.ClusterSt
 	out.Problems = present.ServiceProblems(&out, known.troubles, now)
 	out.Problems = append(problems(&out, s.Refuses(), known.pools), closedPorts(s.closedNodes(v))...)
 	if n := len(known.firewalled); n > 0 {
-		out.Problems = append(out.Problems, "the firewall of "+endpoint.Count(n, "node")+" drops the traffic of tasks with their own network: run `dcos doctor`")
+		out.Problems = append(out.Problems, "the firewall of "+english.Count(n, "node")+" drops the traffic of tasks with their own network: run `dcos doctor`")
 	}
 	if who.Sees(present.OfPool) {
 		out.Rented = rentedRow(v, now)
@@ -252,7 +252,7 @@ func problems(c *client.ClusterStatus, refused error, pools bool) []string {
 	if c.Leader == "" {
 		out = append(out, noLeader(c.Masters).String())
 	} else if refused != nil {
-		out = append(out, "changes are refused: "+strings.TrimPrefix(refused.Error(), dcos.ErrUnavailable.Error()+": "))
+		out = append(out, "changes are refused: "+problem.Words(refused, dcos.ErrUnavailable))
 	}
 	for _, m := range c.Masters {
 		if m.Problem != "" {
@@ -260,10 +260,10 @@ func problems(c *client.ClusterStatus, refused error, pools bool) []string {
 		}
 	}
 	if n := c.Nodes["lost"]; n > 0 {
-		out = append(out, "lost: "+endpoint.Count(n, "node"))
+		out = append(out, "lost: "+english.Count(n, "node"))
 	}
 	if n := c.Nodes["suspect"]; n > 0 {
-		out = append(out, "not answering: "+endpoint.Count(n, "node")+"; their tasks are not replaced yet")
+		out = append(out, "not answering: "+english.Count(n, "node")+"; their tasks are not replaced yet")
 	}
 	if c.Nodes["active"] == 0 && !pools {
 		out = append(out, "no agent is connected: no task can run; `dcos token create agent` prints the command that adds a machine")
@@ -296,7 +296,7 @@ func closedPorts(nodes []*dcos.Node) []string {
 		out = append(out, fmt.Sprintf("node %s (%s): this master cannot connect to its port %s: open it for TCP from every master; until then its logs and `dcos task exec` are not available, and its tasks are replaced a minute later if it fails", n.ID, n.Hostname, n.Addr))
 	}
 	if more := len(nodes) - len(out); more > 0 {
-		out = append(out, "the same applies to "+endpoint.Count(more, "more node"))
+		out = append(out, "the same applies to "+english.Count(more, "more node"))
 	}
 	return out
 }

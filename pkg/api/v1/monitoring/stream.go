@@ -16,6 +16,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -144,7 +145,7 @@ func (s *server) newStream(r *http.Request) (*stream, string, error) {
 			}
 			if st.topics[name] = err == nil; err != nil {
 				refusal = err
-				st.denied = append(st.denied, client.Event{Topic: name, Op: "denied", Text: strings.TrimPrefix(err.Error(), dcos.ErrDenied.Error()+": ")})
+				st.denied = append(st.denied, client.Event{Topic: name, Op: "denied", Text: problem.Words(err, dcos.ErrDenied)})
 			}
 		}
 	}

@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"github.com/dcos-go/dcos/pkg/api/v1/agents"
-	"github.com/dcos-go/dcos/pkg/api/v1/endpoint"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -78,9 +78,9 @@ func (w *witness) sentence(h *dcos.Happening) string {
 	}
 	d := h.Deaths[len(h.Deaths)-1]
 	if h.Count == 1 {
-		return fmt.Sprintf("a task of %s %s on %s%s", h.Of, fateOf(h.Kind, "was"), d.Host, endpoint.Colon(w.message(d)))
+		return fmt.Sprintf("a task of %s %s on %s%s", h.Of, fateOf(h.Kind, "was"), d.Host, english.Colon(w.message(d)))
 	}
-	return fmt.Sprintf("%d tasks of %s %s, the last on %s%s", h.Count, h.Of, fateOf(h.Kind, "were"), d.Host, endpoint.Colon(w.message(d)))
+	return fmt.Sprintf("%d tasks of %s %s, the last on %s%s", h.Count, h.Of, fateOf(h.Kind, "were"), d.Host, english.Colon(w.message(d)))
 }
 
 // message keeps the name of another team's app from those who gave way to it.

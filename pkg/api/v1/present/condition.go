@@ -3,9 +3,9 @@ package present
 import (
 	"fmt"
 
-	"github.com/dcos-go/dcos/pkg/api/v1/endpoint"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/scheduler"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -91,7 +91,7 @@ func addCondition(out *client.Service, t *Trouble, now dcos.Time) {
 			out.Why += fmt.Sprintf(", next try at %s", t.Row.Backoff.Until)
 		}
 	case unhealthy:
-		out.Why = "the health checks of " + endpoint.Count(t.Unhealthy, "instance") + " fail"
+		out.Why = "the health checks of " + english.Count(t.Unhealthy, "instance") + " fail"
 	default:
 		if t.Relapses(now) {
 			out.Why = t.Relapse.Words
@@ -117,11 +117,11 @@ func ServiceProblems(c *client.ClusterStatus, troubles []Trouble, now dcos.Time)
 	}
 	out := []string{}
 	if waiting > 0 && c.Nodes["active"] > 0 {
-		out = append(out, "waiting for a node: "+endpoint.Count(waiting, "instance")+"; see `dcos why APP`")
+		out = append(out, "waiting for a node: "+english.Count(waiting, "instance")+"; see `dcos why APP`")
 	}
 	for _, c := range []struct{ condition, status string }{{CrashLooping, StatusCrashing}, {unhealthy, StatusUnhealthy}} {
 		if n[c.condition] > 0 {
-			out = append(out, c.status+": "+endpoint.Count(n[c.condition], "app")+"; see `dcos why APP`")
+			out = append(out, c.status+": "+english.Count(n[c.condition], "app")+"; see `dcos why APP`")
 		}
 	}
 	return out

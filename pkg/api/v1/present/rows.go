@@ -10,6 +10,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/api/v1/endpoint"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/master/access/secret"
 	"github.com/dcos-go/dcos/pkg/master/workloads/app"
 	"github.com/dcos-go/dcos/pkg/resource"
@@ -94,7 +95,7 @@ func drainWords(n *dcos.Node, tasks int, data bool) string {
 	d, words := n.Drain, "drained: accepts no tasks until `dcos node drain "+string(n.ID)+" --undo`"
 	switch {
 	case tasks > 0:
-		if words = endpoint.Count(tasks, "task") + " left to move"; d.Deadline != 0 {
+		if words = english.Count(tasks, "task") + " left to move"; d.Deadline != 0 {
 			words += fmt.Sprintf("; tasks that are still there at %s will be stopped", d.Deadline)
 		}
 	case d.Remove && data:
@@ -225,9 +226,9 @@ func ServiceAndTrouble(v state.View, row *state.AppRow, now dcos.Time) (client.S
 func serviceState(row *state.AppRow, s client.Service, busy, unready int, deploying bool, now dcos.Time) (word, why string) {
 	switch {
 	case row.Deleting:
-		return "deleting", endpoint.Count(s.Running+busy, "task") + " left to stop"
+		return "deleting", english.Count(s.Running+busy, "task") + " left to stop"
 	case s.Waiting > 0 && row.Backoff.Until > now:
-		return "waiting", fmt.Sprintf("its tasks ended %s, next try at %s", endpoint.Count(int(row.Backoff.Failures), "time"), row.Backoff.Until)
+		return "waiting", fmt.Sprintf("its tasks ended %s, next try at %s", english.Count(int(row.Backoff.Failures), "time"), row.Backoff.Until)
 	case s.Waiting > 0 && busy == 0:
 		return "waiting", fmt.Sprintf("%d of %d waiting for a node", s.Waiting, s.Instances)
 	case deploying:

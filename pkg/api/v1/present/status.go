@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/dcos-go/dcos/pkg/api/v1/endpoint"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/scheduler"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -157,7 +157,7 @@ func whyStatus(t *Trouble, s *client.Service) string {
 	case s.Status == StatusNoRoom:
 		return fmt.Sprintf("%d of %d waiting for a node", t.Waiting, s.Instances)
 	case s.Status == StatusUnhealthy:
-		return "the nodes of " + endpoint.Count(t.Unreachable, "instance") + " do not answer"
+		return "the nodes of " + english.Count(t.Unreachable, "instance") + " do not answer"
 	}
 	return ""
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/api/v1/endpoint"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/scale"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/scheduler"
 	"github.com/dcos-go/dcos/pkg/master/workloads/app"
@@ -154,9 +155,9 @@ func (s *server) tryRescale(w http.ResponseWriter, r *http.Request, v state.View
 		return err
 	}
 	a := &put.App
-	would := fmt.Sprintf("stop scaling %s, and keep it at %s", a.ID, endpoint.Count(int(a.Instances), "instance"))
+	would := fmt.Sprintf("stop scaling %s, and keep it at %s", a.ID, english.Count(int(a.Instances), "instance"))
 	if rule := a.Autoscale; rule != nil {
-		would = fmt.Sprintf("scale %s between %d and %s, beginning with %d (it has %d)", a.ID, rule.Min, endpoint.Count(int(rule.Max), "instance"), a.Instances, stored.Instances)
+		would = fmt.Sprintf("scale %s between %d and %s, beginning with %d (it has %d)", a.ID, rule.Min, english.Count(int(rule.Max), "instance"), a.Instances, stored.Instances)
 	}
 	out := client.DryRun{DryRun: true, Would: []string{would}}
 	api.AddOutcomes(&out, f.Apps)

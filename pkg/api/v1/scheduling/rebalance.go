@@ -13,6 +13,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/rebalance"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -175,7 +176,7 @@ func (p *planning) cancelRebalance(w http.ResponseWriter, r *http.Request) error
 	if !plan.Running() {
 		return fmt.Errorf("%w: no plan is being carried out", dcos.ErrNotFound)
 	}
-	would := fmt.Sprintf("cancel plan %d, of whose %s %d have been made", plan.Plan, endpoint.Count(int(plan.Moves), "move"), plan.Made)
+	would := fmt.Sprintf("cancel plan %d, of whose %s %d have been made", plan.Plan, english.Count(int(plan.Moves), "move"), plan.Made)
 	return p.Change(w, r, state.CancelRebalance{Plan: plan.Plan}, would)
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/rebalance"
 	"github.com/dcos-go/dcos/pkg/master/workloads/app"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -61,16 +62,16 @@ func planRow(v state.View, p *rebalance.Plan) client.RebalancePlan {
 		row.Text += ": " + o.Words + "."
 		out.Obstacles = append(out.Obstacles, row)
 	}
-	out.Summary = fmt.Sprintf("%s; %s in use, then %d.", endpoint.Count(len(p.Moves), "move"), endpoint.Count(p.UsedBefore, "node"), p.UsedAfter)
+	out.Summary = fmt.Sprintf("%s; %s in use, then %d.", english.Count(len(p.Moves), "move"), english.Count(p.UsedBefore, "node"), p.UsedAfter)
 	if len(p.Moves) == 0 {
-		out.Summary = fmt.Sprintf("Nothing to move; %s in use.", endpoint.Count(p.UsedBefore, "node"))
+		out.Summary = fmt.Sprintf("Nothing to move; %s in use.", english.Count(p.UsedBefore, "node"))
 	}
 	if len(out.Emptied) > 0 {
 		hosts := make([]string, len(out.Emptied))
 		for i, n := range out.Emptied {
 			hosts[i] = n.Hostname
 		}
-		out.Summary += " Empty afterwards: " + endpoint.SomeOf(hosts) + "."
+		out.Summary += " Empty afterwards: " + english.First(8, hosts) + "."
 	}
 	if p.Limited {
 		out.Summary += " More moves may achieve more."
@@ -115,7 +116,7 @@ func (s *server) rebalanceStatus(w http.ResponseWriter, r *http.Request) error {
 				out.State = "cancelled"
 			}
 		}
-		out.Summary = fmt.Sprintf("Plan %d of %s is %s: %d of %s made, %d skipped.", p.Plan, cmp.Or(p.By, "the policy"), out.State, p.Made, endpoint.Count(int(p.Moves), "move"), p.Skipped)
+		out.Summary = fmt.Sprintf("Plan %d of %s is %s: %d of %s made, %d skipped.", p.Plan, cmp.Or(p.By, "the policy"), out.State, p.Made, english.Count(int(p.Moves), "move"), p.Skipped)
 	}
 	api.WriteJSON(w, http.StatusOK, out)
 	return nil
@@ -158,7 +159,7 @@ func ExplainMoves(v state.View, now dcos.Time, why *client.Why) {
 		}
 	}
 	if len(hosts) > 0 && !v.Rebalance().Running() {
-		why.Details = append(why.Details, "more is reserved than there is on "+endpoint.SomeOf(hosts)+"; `dcos rebalance --overcommitted` shows what can move")
+		why.Details = append(why.Details, "more is reserved than there is on "+english.First(8, hosts)+"; `dcos rebalance --overcommitted` shows what can move")
 	}
 }
 

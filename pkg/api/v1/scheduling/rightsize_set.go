@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"fmt"
 	"net/http"
-	"strings"
 
 	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/api/v1/endpoint"
 	"github.com/dcos-go/dcos/pkg/api/v1/present"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/size"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -123,7 +123,7 @@ func (s *server) planSizeMode(v state.View, scope sizeScope, mode dcos.Rightsize
 	after, _, _ := set.Try(s.State.Time(), sizes...)
 	notes := s.sizeNotes(v, after, scope, mode)
 	if len(removed) > 0 {
-		notes = append(notes, "this removes the settings of "+firstFew(removed))
+		notes = append(notes, "this removes the settings of "+english.First(5, removed))
 	}
 	return sizeChange{append(cmds, sizes...), after, notes}, res.Err()
 }
@@ -174,10 +174,10 @@ func (s *server) sizeNotes(before, after state.View, scope sizeScope, mode dcos.
 		notes = append(notes, fmt.Sprintf("reserved together: %s in place of %s", size.Amounts(is), size.Amounts(was)))
 	}
 	if len(young) > 0 {
-		notes = append(notes, fmt.Sprintf("reservations fall step by step until %s of use are known: %s", size.Span(size.Settles), firstFew(young)))
+		notes = append(notes, fmt.Sprintf("reservations fall step by step until %s of use are known: %s", size.Span(size.Settles), english.First(5, young)))
 	}
 	if len(others) > 0 {
-		notes = append(notes, "these apps keep a nearer setting, until --inherit removes it: "+firstFew(others))
+		notes = append(notes, "these apps keep a nearer setting, until --inherit removes it: "+english.First(5, others))
 	}
 	var full []string
 	for id := range after.OvercommittedNodes() {
@@ -186,16 +186,7 @@ func (s *server) sizeNotes(before, after state.View, scope sizeScope, mode dcos.
 		}
 	}
 	if len(full) > 0 {
-		notes = append(notes, "tasks run on, but more is reserved than these nodes have, until instances move to others: "+firstFew(full))
+		notes = append(notes, "tasks run on, but more is reserved than these nodes have, until instances move to others: "+english.First(5, full))
 	}
 	return notes
-}
-
-// firstFew lists names, and only counts those after the fifth.
-func firstFew(names []string) string {
-	const most = 5
-	if len(names) <= most {
-		return strings.Join(names, ", ")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/api/v1/endpoint"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/scheduler"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -72,9 +73,9 @@ func whatIfSummary(fates []scheduler.Fate) string {
 		apps += min(f.Waiting, 1)
 	}
 	if waiting == 0 {
-		return fmt.Sprintf("Everything would fit: %s would start.", endpoint.Count(started, "new instance"))
+		return fmt.Sprintf("Everything would fit: %s would start.", english.Count(started, "new instance"))
 	}
-	text := fmt.Sprintf("Not everything would fit: %s of %s would have no node", endpoint.Count(waiting, "instance"), endpoint.Count(apps, "app"))
+	text := fmt.Sprintf("Not everything would fit: %s of %s would have no node", english.Count(waiting, "instance"), english.Count(apps, "app"))
 	if already > 0 {
 		text += fmt.Sprintf(", which is already true of %d of them", already)
 	}
@@ -93,7 +94,7 @@ func whatIfWarnings(v, after state.View, s *scheduler.Scenario, fates []schedule
 		}
 	}
 	if len(down) > 0 {
-		out = append(out, "No instance would be left running of "+endpoint.SomeOf(down)+".")
+		out = append(out, "No instance would be left running of "+english.First(8, down)+".")
 	}
 	for _, id := range slices.Sorted(maps.Keys(s.Scale)) {
 		if row, ok := after.App(id); ok && row.App.Instances != s.Scale[id] {
@@ -126,7 +127,7 @@ func lossWarnings(v, after state.View, lost []*dcos.Node) []string {
 		}
 	}
 	if votersLost > 0 && 2*votersLost >= voters {
-		out = append(out, fmt.Sprintf("%d of %s would be lost too. Without a majority of them nothing is placed at all.", votersLost, endpoint.Count(voters, "master")))
+		out = append(out, fmt.Sprintf("%d of %s would be lost too. Without a majority of them nothing is placed at all.", votersLost, english.Count(voters, "master")))
 	}
 	delete(edges, "")
 	for n := range after.Nodes() {
@@ -135,13 +136,13 @@ func lossWarnings(v, after state.View, lost []*dcos.Node) []string {
 		}
 	}
 	if len(edges) > 0 {
-		out = append(out, "No node would be left in the edge group "+endpoint.SomeOf(slices.Sorted(maps.Keys(edges)))+".")
+		out = append(out, "No node would be left in the edge group "+english.First(8, slices.Sorted(maps.Keys(edges)))+".")
 	}
 	if volumes > 0 {
-		out = append(out, fmt.Sprintf("The data of %s would be out of reach.", endpoint.Count(volumes, "persistent volume")))
+		out = append(out, fmt.Sprintf("The data of %s would be out of reach.", english.Count(volumes, "persistent volume")))
 	}
 	if owned > 0 {
-		out = append(out, fmt.Sprintf("%s of runs and frameworks would be lost. Their owners decide what follows, so the answer leaves them out.", endpoint.Count(owned, "task")))
+		out = append(out, fmt.Sprintf("%s of runs and frameworks would be lost. Their owners decide what follows, so the answer leaves them out.", english.Count(owned, "task")))
 	}
 	return out
 }

@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/dcos-go/dcos/pkg/api/v1/endpoint"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/scheduler"
 	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -123,7 +123,7 @@ func selectOne(all []*dcos.Node, text string) (found []*dcos.Node, err error) {
 	case len(values) == 0:
 		return nil, fmt.Errorf("%w: %.80q: no node has a value for %.40q", dcos.ErrNotFound, text, key)
 	}
-	return nil, fmt.Errorf("%w: %.80q: no node has that value, only %s", dcos.ErrNotFound, text, endpoint.SomeOf(slices.Sorted(maps.Keys(values))))
+	return nil, fmt.Errorf("%w: %.80q: no node has that value, only %s", dcos.ErrNotFound, text, english.First(8, slices.Sorted(maps.Keys(values))))
 }
 
 // addNodes adds the nodes that a text describes: a number, and then in what they differ from a

@@ -12,6 +12,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/master/traffic/issuer"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -132,7 +133,7 @@ func (s *server) addCertificate(w http.ResponseWriter, r *http.Request) error {
 func someHosts(hosts []string) string {
 	const most = 5
 	if len(hosts) > most {
-		return strings.Join(hosts[:most], ", ") + " and " + endpoint.Many(len(hosts)-most, "more host")
+		return strings.Join(hosts[:most], ", ") + " and " + english.Many(len(hosts)-most, "more host")
 	}
 	return strings.Join(hosts, ", ")
 }

@@ -4,6 +4,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/api/v1/endpoint"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/master/traffic/issuer"
 	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -16,7 +17,7 @@ func CertificateAttention(v state.View, now dcos.Time) []client.Attention {
 		c := t.About
 		row := client.Attention{
 			Severity: "warn", Kind: problem.Certificate, Of: problem.Certificate, Count: 1, IDs: []string{c.Name}, Since: c.Setback.Since.String(),
-			Title: "Certificate " + c.Name + " expires soon", Cause: endpoint.Sentence(t.Cause), Act: endpoint.Sentence(t.Next), Command: "dcos certificate list",
+			Title: "Certificate " + c.Name + " expires soon", Cause: english.Sentence(t.Cause), Act: english.Sentence(t.Next), Command: "dcos certificate list",
 		}
 		switch {
 		case len(c.Chain) == 0:
@@ -34,7 +35,7 @@ func CertificateAttention(v state.View, now dcos.Time) []client.Attention {
 	if ca, ok := v.Issuer(dcos.CertificateACME); ok && len(rows) == 0 && ca.Account == "" && issuer.AccountTrouble(ca) != "" {
 		rows = append(rows, client.Attention{
 			Severity: "warn", Kind: problem.Certificate, Of: problem.Certificate, IDs: []string{}, Since: ca.Setback.Since.String(),
-			Title: "The cluster has no account with its CA", Cause: endpoint.Sentence(issuer.AccountTrouble(ca)), Command: "dcos certificate acme",
+			Title: "The cluster has no account with its CA", Cause: english.Sentence(issuer.AccountTrouble(ca)), Command: "dcos certificate acme",
 		})
 	}
 	return rows

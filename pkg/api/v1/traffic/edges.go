@@ -14,6 +14,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/api/v1/present"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/master/workloads/launch"
 	"github.com/dcos-go/dcos/pkg/peer/table"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -223,7 +224,7 @@ func findNode(v state.View, name string) (dcos.NodeID, error) {
 	case len(ids) == 0:
 		return "", fmt.Errorf("%w: node %.80q: see `dcos node list`", dcos.ErrNotFound, name)
 	case len(ids) > 1:
-		return "", fmt.Errorf("%w: %.80q stands for %s: give the id of one, such as %s", dcos.ErrInvalid, name, endpoint.Count(len(ids), "node"), ids[0])
+		return "", fmt.Errorf("%w: %.80q stands for %s: give the id of one, such as %s", dcos.ErrInvalid, name, english.Count(len(ids), "node"), ids[0])
 	}
 	return dcos.NodeID(ids[0]), nil
 }
@@ -297,7 +298,7 @@ func edgeChanges(before, after state.View, name string) (would, warnings []strin
 	if g, ok := after.EdgeGroup(name); ok {
 		would[0] = fmt.Sprintf("set the group of edges %s, with HTTP on port %d and HTTPS on port %d", name, g.HTTPPort, g.HTTPSPort)
 	}
-	routes := endpoint.Count(countRoutes(after, name), "route")
+	routes := english.Count(countRoutes(after, name), "route")
 	for _, n := range before.Edges(name) {
 		if now, _ := after.Node(n.ID); now.Edge != name {
 			would = append(would, fmt.Sprintf("stop serving its %s on %s", routes, n.Hostname))

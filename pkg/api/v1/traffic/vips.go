@@ -10,6 +10,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/api/v1/endpoint"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/state"
 	"github.com/dcos-go/dcos/pkg/traffic"
 )
@@ -85,9 +86,9 @@ func WhyVIPs(v state.View, id dcos.AppID) []string {
 		case port.Backends == 0:
 			out = append(out, fmt.Sprintf("the virtual IP %s refuses connections, because no instance is ready", vip))
 		case len(port.Apps) > 1:
-			out = append(out, fmt.Sprintf("the virtual IP %s leads to %s of %d apps, which `dcos vip list` names", vip, endpoint.Count(port.Backends, "ready instance"), len(port.Apps)))
+			out = append(out, fmt.Sprintf("the virtual IP %s leads to %s of %d apps, which `dcos vip list` names", vip, english.Count(port.Backends, "ready instance"), len(port.Apps)))
 		default:
-			out = append(out, fmt.Sprintf("the virtual IP %s leads to %s", vip, endpoint.Count(port.Backends, "ready instance")))
+			out = append(out, fmt.Sprintf("the virtual IP %s leads to %s", vip, english.Count(port.Backends, "ready instance")))
 		}
 	}
 	return slices.Compact(out)

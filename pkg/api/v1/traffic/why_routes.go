@@ -11,6 +11,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/api/v1/endpoint"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/state"
 	"github.com/dcos-go/dcos/pkg/traffic"
@@ -36,7 +37,7 @@ func WhyTraffic(s *endpoint.Server, f *EdgeFacts, id dcos.AppID) []string {
 		f.whyRoutes(row.App, routes, say)
 	}
 	if n := f.Waiting()[id]; n > 0 {
-		say("the edges hold %s until an instance is ready", endpoint.Count(int(n), "request"))
+		say("the edges hold %s until an instance is ready", english.Count(int(n), "request"))
 	}
 	follows := len(routes)+len(traffic.VIPs(row.App)) > 0 || row.App.Network > dcos.NetworkBridge
 	for k := range f.TasksOf(id) {
@@ -93,7 +94,7 @@ func RouteAttention(v state.View) []client.Attention {
 	rows := make(map[string]*client.Attention)
 	add := func(id dcos.AppID, severity, cause, command string) {
 		if rows[cause] == nil {
-			rows[cause] = &client.Attention{Severity: severity, Kind: problem.RoutesUnserved, Of: "service", Cause: endpoint.Sentence(cause), Command: command}
+			rows[cause] = &client.Attention{Severity: severity, Kind: problem.RoutesUnserved, Of: "service", Cause: english.Sentence(cause), Command: command}
 		}
 		if r := rows[cause]; len(r.IDs) == 0 || r.IDs[len(r.IDs)-1] != string(id) {
 			r.Count, r.IDs = r.Count+1, append(r.IDs, string(id))
@@ -116,7 +117,7 @@ func RouteAttention(v state.View) []client.Attention {
 	var out []client.Attention
 	for _, cause := range slices.Sorted(maps.Keys(rows)) {
 		r := *rows[cause]
-		if r.Title = "Routes of " + endpoint.Many(r.Count, "service") + " are not served"; r.Count == 1 {
+		if r.Title = "Routes of " + english.Many(r.Count, "service") + " are not served"; r.Count == 1 {
 			r.Title = "A route of " + r.IDs[0] + " is not served"
 		}
 		out = append(out, r)
@@ -165,7 +166,7 @@ func (f *EdgeFacts) StandingAttention() []client.Attention {
 		node := f.nodeRow(n)
 		row := client.Attention{
 			Severity: "warn", Kind: problem.NodeNetwork, Title: "Node " + n.Hostname + " has a problem with its network", Count: 1, Of: "node", IDs: []string{string(id)},
-			Cause: endpoint.Sentence(strings.Join(node.Problems[:min(len(node.Problems), 3)], "; ")), Command: "dcos doctor",
+			Cause: english.Sentence(strings.Join(node.Problems[:min(len(node.Problems), 3)], "; ")), Command: "dcos doctor",
 		}
 		if node.Status == edgeFailing {
 			row.Severity, row.Kind, row.Title, row.Command = "bad", problem.EdgeFailing, "The edge on "+n.Hostname+" does not serve all routes", "dcos edge list"

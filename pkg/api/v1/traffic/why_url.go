@@ -10,10 +10,10 @@ import (
 	"strings"
 
 	"github.com/dcos-go/dcos/pkg/api"
-	"github.com/dcos-go/dcos/pkg/api/v1/endpoint"
 	"github.com/dcos-go/dcos/pkg/api/v1/present"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/scheduler"
 	"github.com/dcos-go/dcos/pkg/master/traffic/issuer"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -213,7 +213,7 @@ func (f *EdgeFacts) noRouteHop(q asked, group string) client.Hop {
 func (s *server) backendsHop(f *EdgeFacts, c *state.Claim) client.Hop {
 	row, _ := f.App(c.App)
 	ready := f.backends(c)
-	hop := client.Hop{Name: "backends", Result: hopWarn, Text: fmt.Sprintf("%d of %s ready", len(ready), endpoint.Count(max(len(ready), int(row.App.Instances)), "instance")), Try: "dcos why " + string(c.App)}
+	hop := client.Hop{Name: "backends", Result: hopWarn, Text: fmt.Sprintf("%d of %s ready", len(ready), english.Count(max(len(ready), int(row.App.Instances)), "instance")), Try: "dcos why " + string(c.App)}
 	down, where := f.unreached(c.Route.Group, ready)
 	var requests, errors uint64
 	if f.live && s.Traffic.RouteUse != nil {
@@ -259,7 +259,7 @@ func (f *EdgeFacts) unreached(group string, tasks []*dcos.Task) (n int, example 
 		}
 	}
 	if n > 1 {
-		example += ", and edges fail with " + endpoint.Count(n-1, "other")
+		example += ", and edges fail with " + english.Count(n-1, "other")
 	}
 	return n, example
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/scheduler"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -166,7 +167,7 @@ func (s *server) tryRun(w http.ResponseWriter, r *http.Request, v state.View, cm
 	if cmd.Job != "" {
 		what += " of job " + string(cmd.Job)
 	}
-	would := []string{fmt.Sprintf("start %s with %s of %s CPUs and %s MiB: %s", what, endpoint.Count(int(run.Elements()), "task"), need.CPUs, need.Mem, run.Command)}
+	would := []string{fmt.Sprintf("start %s with %s of %s CPUs and %s MiB: %s", what, english.Count(int(run.Elements()), "task"), need.CPUs, need.Mem, run.Command)}
 	if c := work.Task.Container; c != nil && c.Image != "" {
 		would = append(would, "use the image "+c.Image)
 	}

@@ -6,10 +6,10 @@ import (
 	"strings"
 
 	"github.com/dcos-go/dcos/pkg/api"
-	"github.com/dcos-go/dcos/pkg/api/v1/endpoint"
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/master/workloads/service"
 	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -66,7 +66,7 @@ func ExpiryAttention(v state.View, now dcos.Time) (out []client.Attention) {
 		if service.Overdue(s.Certificates, now) {
 			out = append(out, client.Attention{
 				Severity: "bad", Kind: problem.PlanFailed, Of: "service", IDs: []string{string(s.ID)}, Count: 1,
-				Title: "The certificates of " + string(s.ID) + " are not being renewed", Cause: endpoint.Sentence(service.Expiry(s, now)[0]),
+				Title: "The certificates of " + string(s.ID) + " are not being renewed", Cause: english.Sentence(service.Expiry(s, now)[0]),
 				Act:     "See what the plan waits for. An instance that restarts has a new certificate.",
 				Command: "dcos service plan status " + strings.Trim(string(s.ID), "/") + " " + service.PlanRenew,
 			})

@@ -13,6 +13,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/api/v1/present"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/scheduler"
 	"github.com/dcos-go/dcos/pkg/master/workloads/service"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -178,7 +179,7 @@ func summaryOf(st *service.Status) string {
 		if st.Queued {
 			return st.Why
 		}
-		return "it is being deployed" + endpoint.Colon(st.Why)
+		return "it is being deployed" + english.Colon(st.Why)
 	}
 	return cmp.Or(st.Why, "it is "+st.State)
 }

@@ -3,10 +3,10 @@ package workloads
 import (
 	"cmp"
 
-	"github.com/dcos-go/dcos/pkg/api/v1/endpoint"
 	"github.com/dcos-go/dcos/pkg/api/v1/scheduling"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/placement"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/scheduler"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -43,7 +43,7 @@ func whyRow(why scheduler.Why) client.Why {
 		if h.Placement != nil && len(out.Funnel) > 0 { // the funnel is that of an earlier hold
 			words = h.Words
 		}
-		out.Details = append(out.Details, endpoint.Count(h.Count, "instance")+": "+words)
+		out.Details = append(out.Details, english.Count(h.Count, "instance")+": "+words)
 		if h.Turn != "" && words == h.Brief {
 			out.Details = append(out.Details, h.Turn)
 		}
@@ -81,7 +81,7 @@ func funnelOf(e *placement.Explanation) []client.WhyFilter {
 	out, left := []client.WhyFilter{}, e.Nodes
 	for _, r := range e.Reasons {
 		left -= r.Nodes
-		text := endpoint.Count(r.Nodes, "node") + ": " + r.Words
+		text := english.Count(r.Nodes, "node") + ": " + r.Words
 		if n := len(out); n > 0 && out[n-1].Filter == r.Filter.String() {
 			out[n-1].Rejected, out[n-1].Left = out[n-1].Rejected+r.Nodes, left
 			out[n-1].Reasons = append(out[n-1].Reasons, text)

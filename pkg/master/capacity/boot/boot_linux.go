@@ -25,6 +25,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/config"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/machine/fleet"
 )
 
@@ -140,7 +141,7 @@ func (s *bootServer) takeFailure(w http.ResponseWriter, r *http.Request, rental 
 // lastWords makes one short, printable line of text.
 func lastWords(text string) string {
 	text = strings.Join(strings.FieldsFunc(text, func(c rune) bool { return c == ' ' || !unicode.IsPrint(c) }), " ")
-	return strings.ToValidUTF8(text[:min(len(text), maxLastWords)], "")
+	return english.Cut(text, maxLastWords)
 }
 
 // open opens the binary for a processor, which is named as by uname -m. The name of another

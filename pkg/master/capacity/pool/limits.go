@@ -28,15 +28,12 @@ func (t *turn) keepLimits(pools []*account) {
 	all := t.v.Purse(state.AllPools, t.now)
 	for _, a := range pools {
 		own := t.v.Purse(a.pool.Name, t.now)
-		t.keepMonth(a, earlier(own.RunsOut(), all.RunsOut()))
+		t.keepMonth(a, dcos.Earlier(own.RunsOut(), all.RunsOut()))
 		t.keepHour(a.pool.Name, own)
 		t.keepMax(a)
 	}
 	t.keepHour(state.AllPools, t.v.Purse(state.AllPools, t.now))
 }
-
-// earlier returns the earlier of two times, of which 0 means never.
-func earlier(a, b dcos.Time) dcos.Time { return min(cmp.Or(a, b), cmp.Or(b, a)) }
 
 // keepMonth returns all machines of a pool whose money runs out soon. Those that are still there when
 // it would last again, because others have gone or the limit was raised, stay.

@@ -3,10 +3,10 @@ package relocate
 import (
 	"cmp"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/peer/wire"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -65,7 +65,7 @@ func Step(v state.View, m *state.VolumeMove, now dcos.Time, ask Ask) state.Comma
 	default:
 		c.Phase = state.VolumesFinishing
 	}
-	c.Why = strings.ToValidUTF8(c.Why[:min(len(c.Why), dcos.MaxMessage)], "")
+	c.Why = english.Cut(c.Why, dcos.MaxMessage)
 	if c.Phase == m.Phase && c.Doubt == m.Doubt && (c.Why == m.Why && c.Bytes == m.Bytes || max(now, v.Time()).Sub(m.ChangedAt) < noteEvery) {
 		return nil
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/mesos/convert"
 	"github.com/dcos-go/dcos/pkg/mesos/mesospb"
+	"github.com/dcos-go/dcos/pkg/problem"
 )
 
 // Refusals answer operations that were not carried out. They have no uuids and are sent once.
@@ -113,7 +114,7 @@ func (r refuser) operation(kind, id string, err error) {
 // words returns an error as a message of bounded length. The state of an update says already
 // that something is invalid.
 func words(err error) string {
-	text := strings.Replace(err.Error(), dcos.ErrInvalid.Error()+": ", "", 1)
+	text := problem.Words(err, dcos.ErrInvalid)
 	if len(text) > dcos.MaxMessage {
 		text = strings.ToValidUTF8(text[:dcos.MaxMessage-3], "") + "..."
 	}

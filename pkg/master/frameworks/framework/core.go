@@ -161,7 +161,7 @@ func (c *Core) Turn(now dcos.Time) (effects []Effect, wake dcos.Time) {
 		made.Wake = now
 	}
 	effects, c.effects = c.effects, nil
-	return effects, earlier(c.alarm, made.Wake)
+	return effects, dcos.Earlier(c.alarm, made.Wake)
 }
 
 // serveTouched reports whether it has changed who may have offers.
@@ -191,17 +191,9 @@ func (c *Core) touch(f *framework) {
 // due reports whether a time has come, and otherwise has all frameworks looked at then.
 func (c *Core) due(at dcos.Time) bool {
 	if at > c.now {
-		c.alarm = earlier(c.alarm, at)
+		c.alarm = dcos.Earlier(c.alarm, at)
 	}
 	return at <= c.now
-}
-
-// earlier returns the earlier of two times, of which 0 means never.
-func earlier(a, b dcos.Time) dcos.Time {
-	if a == 0 || b != 0 && b < a {
-		return b
-	}
-	return a
 }
 
 func (c *Core) effect(e Effect) { c.effects = append(c.effects, e) }

@@ -101,7 +101,7 @@ func (c *Core) considerRetries(s *session) {
 	s.retryAt = 0
 	c.considerIf(s, func(d *delivery) bool {
 		if d.again > c.now {
-			s.retryAt = earlier(s.retryAt, max(d.again, c.now.Add(retryStep)))
+			s.retryAt = dcos.Earlier(s.retryAt, max(d.again, c.now.Add(retryStep)))
 		}
 		return d.again != 0 && d.again <= c.now
 	})
@@ -125,7 +125,7 @@ func (c *Core) deliver(s *session, of subject) {
 		c.Totals.Repeated++
 		c.send(s, c.oldestEvent(s.framework.row, of))
 	}
-	s.retryAt = earlier(s.retryAt, d.again)
+	s.retryAt = dcos.Earlier(s.retryAt, d.again)
 }
 
 // acknowledge ignores what is not the oldest update of a subject, or was acknowledged before. So

@@ -38,7 +38,7 @@ const (
 // inherit takes over a framework from an earlier leader.
 func (c *Core) inherit(row *dcos.Framework) {
 	f := &framework{id: row.ID, owner: row.Owner, row: row, issued: row.Session}
-	f.deadline = max(earlier(row.DisconnectedAt, c.now).Add(failoverTimeout(row)), c.now.Add(leaderGrace))
+	f.deadline = max(dcos.Earlier(row.DisconnectedAt, c.now).Add(failoverTimeout(row)), c.now.Add(leaderGrace))
 	c.frameworks[f.id] = f
 	c.touch(f)
 	if row.DisconnectedAt == 0 {

@@ -147,14 +147,6 @@ func (c *Core) wakeBy(at dcos.Time) {
 	}
 }
 
-// earlier returns the earlier of two times, of which 0 means never.
-func earlier(a, b dcos.Time) dcos.Time {
-	if a == 0 || b == 0 {
-		return max(a, b)
-	}
-	return min(a, b)
-}
-
 // tell returns the news for a framework in the next result.
 func (c *Core) tell(f *framework) *News {
 	if !f.told {

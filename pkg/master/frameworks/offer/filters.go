@@ -45,7 +45,7 @@ func (c *Core) refuse(m *member, n *node, what *bundle, wait time.Duration, cut 
 		m.filters = map[*node]*filter{}
 	}
 	m.filters[n] = added
-	m.sweepAt = earlier(m.sweepAt, added.until)
+	m.sweepAt = dcos.Earlier(m.sweepAt, added.until)
 	c.count(m.f, func(s *Stats) { s.Filters += kept - had })
 }
 
@@ -94,7 +94,7 @@ func (c *Core) expireFilters(m *member) {
 		head := first
 		for at := &head; *at != nil; {
 			if f := *at; f.until > c.now {
-				m.sweepAt, at = earlier(m.sweepAt, f.until), &f.older
+				m.sweepAt, at = dcos.Earlier(m.sweepAt, f.until), &f.older
 				continue
 			}
 			*at = (*at).older

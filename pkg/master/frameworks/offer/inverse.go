@@ -86,7 +86,7 @@ func (c *Core) askAgain(f *framework) {
 	for _, v := range f.inverses {
 		if v.Offer == nil && v.due != 0 {
 			v.due = min(v.due, v.Answered.Add(minAskAgain))
-			f.askAt = earlier(f.askAt, v.due)
+			f.askAt = dcos.Earlier(f.askAt, v.due)
 		}
 	}
 }
@@ -127,7 +127,7 @@ func (c *Core) askToLeave(f *framework) {
 		if v.due != 0 && v.due <= c.now {
 			due = append(due, n)
 		} else {
-			f.askAt = earlier(f.askAt, v.due)
+			f.askAt = dcos.Earlier(f.askAt, v.due)
 		}
 	}
 	slices.SortFunc(due, func(a, b *node) int { return cmp.Compare(a.id, b.id) })
@@ -138,7 +138,7 @@ func (c *Core) askToLeave(f *framework) {
 			continue
 		}
 		v.Offer, v.due = &Inverse{ID: c.newID(), Framework: f.ID, Node: n.row, Made: c.now}, c.soon(c.opt.Timeout)
-		f.askAt = earlier(f.askAt, v.due)
+		f.askAt = dcos.Earlier(f.askAt, v.due)
 		news := c.tell(f)
 		news.Inverse = append(news.Inverse, v.Offer)
 	}
@@ -161,7 +161,7 @@ func (c *Core) AnswerInverse(now dcos.Time, id dcos.FrameworkID, ids []ID, accep
 		if v.Offer != nil && named[v.Offer.ID] {
 			v.Offer, v.Answered, v.Accepted = nil, now, accepted
 			v.due = c.soon(max(refusal.duration(), minAskAgain))
-			f.askAt = earlier(f.askAt, v.due)
+			f.askAt = dcos.Earlier(f.askAt, v.due)
 		}
 	}
 }

@@ -165,7 +165,7 @@ func (c *Core) absorb(ch *state.Change) {
 			c.markStale(dcos.NodeID(ch.Key))
 		}
 	case state.TableRoles:
-		c.trimAt = earlier(c.trimAt, c.now)
+		c.trimAt = dcos.Earlier(c.trimAt, c.now)
 	default:
 		for _, n := range c.view.EdgesChangedBy(ch) {
 			c.markStale(n.ID)
@@ -196,7 +196,7 @@ func (c *Core) absorbTask(ch *state.Change) {
 func (c *Core) restock() {
 	c.followLending()
 	if len(c.stale) > 0 && c.totals.Outstanding > 0 {
-		c.trimAt = earlier(c.trimAt, c.soon(trimEvery))
+		c.trimAt = dcos.Earlier(c.trimAt, c.soon(trimEvery))
 	}
 	for _, n := range c.stale {
 		n.stale = false

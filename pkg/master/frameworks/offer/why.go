@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/placement"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/share"
 	"github.com/dcos-go/dcos/pkg/resource"
@@ -44,7 +45,7 @@ func (c *Core) Why(now dcos.Time, id dcos.FrameworkID) []string {
 		}
 	}
 	if more := len(f.members) - maxExplained; more > 0 {
-		out = append(out, fmt.Sprintf("it has %s, which are not shown", plural(more, "more role")))
+		out = append(out, fmt.Sprintf("it has %s, which are not shown", english.Count(more, "more role")))
 	}
 	return append(out, c.history(f)...)
 }
@@ -60,7 +61,7 @@ func (c *Core) holding(f *framework) []string {
 		sum = added(sum, o.what.amounts(), 1)
 	}
 	out := []string{fmt.Sprintf("it has not answered %s of %s; the oldest is %s old, and is rescinded when it is %s old",
-		plural(len(offers), "offer"), words(sum), span(c.now.Sub(offers[0].Made)), span(c.opt.Timeout))}
+		english.Count(len(offers), "offer"), words(sum), span(c.now.Sub(offers[0].Made)), span(c.opt.Timeout))}
 	if c.full(f) {
 		out = append(out, "it gets no more offers until it answers some of these")
 	}
@@ -114,7 +115,7 @@ func (f *finding) add(n *node, until dcos.Time) {
 	if f.nodes++; f.first == nil {
 		f.first = n
 	}
-	f.until = earlier(f.until, until)
+	f.until = dcos.Earlier(f.until, until)
 }
 
 // diagnose is examine, but tells apart the reasons for which too little is available.
@@ -142,7 +143,7 @@ func (c *Core) diagnose(m *member, n *node) (o obstacle, until dcos.Time) {
 func (c *Core) sentence(m *member, o obstacle, f *finding) string {
 	nodes := f.first.row.Hostname
 	if f.nodes > 1 {
-		nodes += " and " + plural(f.nodes-1, "more node")
+		nodes += " and " + english.Count(f.nodes-1, "more node")
 	}
 	because := func(format string, args ...any) string {
 		return "it gets no offers of " + nodes + ": " + fmt.Sprintf(format, args...)
@@ -204,10 +205,10 @@ func (c *Core) history(f *framework) []string {
 	var out []string
 	if n := int(f.stats.Lost); n > 0 {
 		out = append(out, fmt.Sprintf("it has lost %s for resources that others were offered too, the last one %s ago to %s",
-			plural(n, "race"), span(c.now.Sub(f.lostAt)), f.lastLoss))
+			english.Count(n, "race"), span(c.now.Sub(f.lostAt)), f.lastLoss))
 	}
 	if n := int(f.stats.TimedOut); n > 0 {
-		out = append(out, fmt.Sprintf("it has let %s expire", plural(n, "offer")))
+		out = append(out, fmt.Sprintf("it has let %s expire", english.Count(n, "offer")))
 	}
 	if asked := c.Inverses(f.ID); len(asked) > 0 {
 		first, answer := asked[0], "has not answered"
@@ -216,18 +217,11 @@ func (c *Core) history(f *framework) []string {
 		}
 		s := fmt.Sprintf("it was asked to leave %s, and %s", c.nodes[first.Node].row.Hostname, answer)
 		if len(asked) > 1 {
-			s += "; it was also asked to leave " + plural(len(asked)-1, "more node")
+			s += "; it was also asked to leave " + english.Count(len(asked)-1, "more node")
 		}
 		out = append(out, s)
 	}
 	return out
-}
-
-func plural(n int, noun string) string {
-	if n != 1 {
-		noun += "s"
-	}
-	return fmt.Sprintf("%d %s", n, noun)
 }
 
 // span rounds a duration up to whole seconds.

@@ -8,12 +8,12 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode"
 
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 )
 
 // Limits of texts, in bytes.
@@ -25,17 +25,7 @@ const (
 )
 
 // line returns text as one line of limited length, without invisible characters.
-func line(text string, most int) string {
-	text = strings.Join(strings.FieldsFunc(strings.ToValidUTF8(text, "?"), func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) }), " ")
-	return clip(text, most)
-}
-
-func clip(text string, most int) string {
-	if len(text) <= most {
-		return text
-	}
-	return strings.ToValidUTF8(text[:most], "") + "..."
-}
+func line(text string, most int) string { return english.Shorten(english.OneLine(text), most) }
 
 // describe gives an alert the words of a problem.
 func describe(a *dcos.Alert, p *Problem) {
@@ -53,7 +43,7 @@ func describe(a *dcos.Alert, p *Problem) {
 	if p.Task != "" && len(p.IDs) > 0 { // the task's own log may be gone by the morning
 		add("More: dcos timeline ", p.IDs[0])
 	}
-	a.Title, a.Evidence, a.Command = line(p.Title, maxLine), clip(strings.Join(lines, "\n"), maxEvidence), line(p.Command, maxLine)
+	a.Title, a.Evidence, a.Command = line(p.Title, maxLine), english.Shorten(strings.Join(lines, "\n"), maxEvidence), line(p.Command, maxLine)
 	if a.Rest && len(a.Cases) > len(p.IDs) {
 		a.Title += fmt.Sprintf(", and %d more of its kind", len(a.Cases)-len(p.IDs))
 	}
@@ -128,7 +118,7 @@ func (m *message) news() []dcos.Alert {
 // text returns the news for people. There must be some.
 func (m *message) text() (subject, body string) {
 	news, from := m.news(), "["+line(m.cluster.Name, 63)+"] "
-	if subject = clip(from+heading(&news[0]), maxSubject); len(news) > 1 {
+	if subject = english.Shorten(from+heading(&news[0]), maxSubject); len(news) > 1 {
 		subject += fmt.Sprintf(" (+%d)", len(news)-1)
 	}
 	body = from + paragraph(&news[0])

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/resource"
 )
 
@@ -127,7 +128,7 @@ func (v *survey) change(r *Request, o obstacle, h *hit) (Change, bool) {
 			break
 		}
 		c.Kind, c.weight, c.To = ChangePortCount, weighPortCount, resource.Whole(int64(h.portsAlone))
-		c.Words = fmt.Sprintf("ask for at most %s", plural(int(h.portsAlone), "host port", "host ports"))
+		c.Words = fmt.Sprintf("ask for at most %s", english.Count(int(h.portsAlone), "host port"))
 		changed.Ports = r.Ports[:h.portsAlone]
 	case FilterInactive:
 		c.Kind, c.weight, c.Words = ChangeActivate, weighActivate, "bring back the agents that are not active"
@@ -373,7 +374,7 @@ func (v *survey) atLeast() string {
 		}
 	}
 	if n := v.s.ports.total; n > 0 {
-		text := plural(int(n), "host port", "host ports")
+		text := english.Count(int(n), "host port")
 		if v.s.ports.exacts > 0 {
 			text = "host port " + portList(v.s.ports.exact)
 		}

@@ -371,7 +371,7 @@ func (v *survey) words(o obstacle, h *hit) string {
 	case FilterVersion:
 		text := TooOld(v.s.x.nodes[v.s.x.slots[h.examples[0]]], v.s.needs)
 		if h.nodes > 1 {
-			text += ", nor can " + plural(h.nodes-1, "other old agent", "other old agents")
+			text += ", nor can " + english.Count(h.nodes-1, "other old agent")
 		}
 		return text
 	}

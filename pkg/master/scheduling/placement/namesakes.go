@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 )
 
 // namesakes are the nodes that a constraint on the host name rejects though they have no
@@ -34,7 +35,7 @@ func (n *namesakes) words() string {
 	if n.nodes == 0 {
 		return ""
 	}
-	return fmt.Sprintf(", since %s the same host name as a node with an instance, such as %q", plural(n.nodes, "node has", "nodes have"), n.name)
+	return fmt.Sprintf(", since %s the same host name as a node with an instance, such as %q", english.CountOf(n.nodes, "node has", "nodes have"), n.name)
 }
 
 // change proposes other names. It comes before giving up instances or the constraint, which

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 )
 
 // Outcome is what would happen to one app if a write were made.
@@ -43,13 +44,6 @@ type Spot struct {
 // namedSpots is how many nodes a sentence names.
 const namedSpots = 5
 
-func plural(n int, one, many string) string {
-	if n == 1 {
-		many = one
-	}
-	return fmt.Sprintf("%d %s", n, many)
-}
-
 // Sentences describes the outcome to a user.
 func (o *Outcome) Sentences() []string {
 	out := slices.Clone(o.Care)
@@ -58,7 +52,7 @@ func (o *Outcome) Sentences() []string {
 		for _, s := range o.Spots[:min(len(o.Spots), namedSpots)] {
 			names = append(names, fmt.Sprintf("%s (%d)", cmp.Or(s.Hostname, string(s.Node)), s.Tasks))
 		}
-		text := fmt.Sprintf("%s: %s can start now, on %s: %s", o.App, plural(o.Started, "new task", "new tasks"), plural(o.Nodes, "node", "nodes"), strings.Join(names, ", "))
+		text := fmt.Sprintf("%s: %s can start now, on %s: %s", o.App, english.Count(o.Started, "new task"), english.Count(o.Nodes, "node"), strings.Join(names, ", "))
 		if more := o.Nodes - len(names); more > 0 {
 			text += fmt.Sprintf(" and %d more", more)
 		}
@@ -68,10 +62,10 @@ func (o *Outcome) Sentences() []string {
 		out = append(out, fmt.Sprintf("%s: it displaces %s", o.App, o.Displaced))
 	}
 	if o.Kept > 0 || o.Stopped > 0 {
-		out = append(out, fmt.Sprintf("%s: %s running, %s", o.App, plural(o.Kept, "task keeps", "tasks keep"), plural(o.Stopped, "stops", "stop")))
+		out = append(out, fmt.Sprintf("%s: %s running, %s", o.App, english.CountOf(o.Kept, "task keeps", "tasks keep"), english.CountOf(o.Stopped, "stops", "stop")))
 	}
 	if o.Waiting > 0 {
-		out = append(out, fmt.Sprintf("%s: no node has room now for %d of %s", o.App, o.Waiting, plural(o.Wanted, "instance", "instances")))
+		out = append(out, fmt.Sprintf("%s: no node has room now for %d of %s", o.App, o.Waiting, english.Count(o.Wanted, "instance")))
 	}
 	out = append(out, o.Reasons...)
 	for _, c := range o.Changes[:min(len(o.Changes), 1)] {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -226,12 +227,7 @@ func number(x float64) string {
 	return strconv.FormatFloat(rounded, 'f', -1, 64)
 }
 
-func instances(n uint32) string {
-	if n == 1 {
-		return "1 instance"
-	}
-	return strconv.Itoa(int(n)) + " instances"
-}
+func instances(n uint32) string { return english.Count(int(n), "instance") }
 
 // span formats a time in whole seconds, such as "5m" or "1m30s".
 func span(d time.Duration) string {

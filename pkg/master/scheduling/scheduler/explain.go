@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/master/access/secret"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/placement"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/share"
@@ -299,7 +300,7 @@ func (e *explainer) holdWaiting() {
 
 func (e *explainer) holdBack(h *Hold) {
 	h.Cause, h.Until = CauseBackoff, e.row.Backoff.Until
-	why := "its tasks ended " + plural(int(e.row.Backoff.Failures), "time", "times")
+	why := "its tasks ended " + english.Count(int(e.row.Backoff.Failures), "time")
 	if e.loop {
 		why = "the app is crashing"
 	}
@@ -360,7 +361,7 @@ func (e *explainer) holdPlace(h *Hold, w *waiting, g waitingGroup) {
 		return
 	}
 	if p.Fit > 0 {
-		h.Cause, h.Words = CauseSoon, fmt.Sprintf("%s room; the scheduler is about to place them", plural(p.Fit, "node has", "nodes have"))
+		h.Cause, h.Words = CauseSoon, fmt.Sprintf("%s room; the scheduler is about to place them", english.CountOf(p.Fit, "node has", "nodes have"))
 		return
 	}
 	if e.holdSiege(h, w, g) {
@@ -415,7 +416,7 @@ func Advice(c *placement.Change) string {
 	if c.Kind == placement.ChangeInstances || c.Kind == placement.ChangeNode {
 		return c.Words
 	}
-	return fmt.Sprintf("%s (fits on %s)", c.Words, plural(c.Nodes, "node", "nodes"))
+	return fmt.Sprintf("%s (fits on %s)", c.Words, english.Count(c.Nodes, "node"))
 }
 
 // indexOf returns an index of a view's nodes.
@@ -438,13 +439,13 @@ func (e *explainer) summarize() {
 	case w.Relapse != "" && len(w.Holds) == 0:
 		w.Summary = fmt.Sprintf("%s is crashing: %s%s", w.App, w.Relapse, e.lastFailure())
 	case e.row.Deleting:
-		w.Summary = fmt.Sprintf("%s is being deleted; %s to stop", w.App, plural(w.Stopping+w.Running+w.Starting, "task has", "tasks have"))
+		w.Summary = fmt.Sprintf("%s is being deleted; %s to stop", w.App, english.CountOf(w.Stopping+w.Running+w.Starting, "task has", "tasks have"))
 	case e.done > 0 && w.Wanted == 0 && len(w.Holds) == 0:
 		w.Summary = fmt.Sprintf("%s runs once, and has ended", w.App)
 	case w.Running == w.Wanted && len(w.Holds) == 0 && w.Deployment == nil:
-		w.Summary = fmt.Sprintf("%s runs as wanted: %d of %s", w.App, w.Running, plural(w.Wanted, "instance", "instances"))
+		w.Summary = fmt.Sprintf("%s runs as wanted: %d of %s", w.App, w.Running, english.Count(w.Wanted, "instance"))
 	default:
-		w.Summary = fmt.Sprintf("%s: %d of %s running", w.App, w.Running, plural(w.Wanted, "instance", "instances"))
+		w.Summary = fmt.Sprintf("%s: %d of %s running", w.App, w.Running, english.Count(w.Wanted, "instance"))
 		if w.Running > w.Wanted {
 			w.Summary = fmt.Sprintf("%s: %d running, %d wanted", w.App, w.Running, w.Wanted)
 		}
@@ -469,11 +470,4 @@ func actionOf(d *dcos.Deployment) dcos.Action {
 		return d.Steps[d.Step-1]
 	}
 	return ""
-}
-
-func plural(n int, one, many string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return fmt.Sprintf("%d %s", n, many)
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/master/capacity/scaleup"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/placement"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -176,7 +177,7 @@ func (x *Explainer) comingWords(id dcos.AppID, p *dcos.Pool, kinds []scaleup.Kin
 			return "", 0
 		}
 	}
-	return fmt.Sprintf("waiting for %s from pool %s, asked for %s ago", plural(len(meant), "machine", "machines"), p.Name, roughly(x.now.Sub(meant[0].AskedAt))), tasks
+	return fmt.Sprintf("waiting for %s from pool %s, asked for %s ago", english.Count(len(meant), "machine"), p.Name, roughly(x.now.Sub(meant[0].AskedAt))), tasks
 }
 
 func tasksIn(id dcos.AppID, load []dcos.Lot) int {
@@ -224,9 +225,9 @@ func (x *Explainer) closed(s *scaleup.Supply, kinds []scaleup.Kind) (words strin
 	case cheapest == dcos.NoSpendLimit:
 		return fmt.Sprintf("pool %s tries again in %s: %s", p.Name, roughly(first.RetryAt.Sub(x.now)), first.Words), true
 	case s.Machines == 0 && most < p.Max:
-		return fmt.Sprintf("a schedule allows pool %s no more than %s at present", p.Name, plural(int(most), "machine", "machines")), false
+		return fmt.Sprintf("a schedule allows pool %s no more than %s at present", p.Name, english.Count(int(most), "machine")), false
 	case s.Machines == 0:
-		return fmt.Sprintf("pool %s is at its maximum of %s: raise max in its file", p.Name, plural(int(most), "machine", "machines")), false
+		return fmt.Sprintf("pool %s is at its maximum of %s: raise max in its file", p.Name, english.Count(int(most), "machine")), false
 	case s.Hourly < cheapest:
 		return fmt.Sprintf("another machine of pool %s would pass its limit of %s: raise the limit in its file", p.Name, x.limitWords(p.Name, cheapest)), false
 	case x.renting.options.Hourly < cheapest:

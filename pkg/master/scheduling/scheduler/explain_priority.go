@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -77,11 +78,11 @@ func victimWords(v state.View, tasks []*dcos.Task) string {
 	var parts []string
 	rest := len(tasks)
 	for _, k := range first[:min(len(first), maxVictimsNamed)] {
-		parts = append(parts, fmt.Sprintf("%s of %s (priority %s)", plural(counts[k.App], "task", "tasks"), v.Name(k.App), v.PriorityOf(k)))
+		parts = append(parts, fmt.Sprintf("%s of %s (priority %s)", english.Count(counts[k.App], "task"), v.Name(k.App), v.PriorityOf(k)))
 		rest -= counts[k.App]
 	}
 	if rest > 0 {
-		parts = append(parts, plural(rest, "other task", "other tasks"))
+		parts = append(parts, english.Count(rest, "other task"))
 	}
 	last := len(parts) - 1
 	if last == 0 {

@@ -2,10 +2,9 @@ package issuer
 
 import (
 	"bytes"
-	"strings"
-	"unicode"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/peer/table"
 )
 
@@ -174,10 +173,4 @@ func learn(ca *dcos.Issuer, o *outcome) {
 const maxWords = 1000
 
 // tidy returns the words of a CA or a certificate as one short line.
-func tidy(text string) string {
-	words := strings.FieldsFunc(strings.ToValidUTF8(text, ""), func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) })
-	if text = strings.Join(words, " "); len(text) > maxWords {
-		return strings.ToValidUTF8(text[:maxWords], "") + "..."
-	}
-	return text
-}
+func tidy(text string) string { return english.Shorten(english.OneLine(text), maxWords) }

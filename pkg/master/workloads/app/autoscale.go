@@ -10,6 +10,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/cron"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/traffic"
 )
 
@@ -182,7 +183,7 @@ func (d *draft) meantInstances(stored *dcos.App) (n uint32, meant bool) {
 	case !s.counted:
 		return 0, false
 	case s.suspended != nil && *s.suspended:
-		d.rule(autoscaleAt+"/suspended", "must not be true with %s: leave one of the two out", count(int(n), "instance"))
+		d.rule(autoscaleAt+"/suspended", "must not be true with %s: leave one of the two out", english.Count(int(n), "instance"))
 	case stored != nil && stored.Autoscale == nil && n > 0:
 		return n, true
 	case d.scalesOnly(stored):

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -63,7 +64,7 @@ func (c *census) takeCare() bool {
 		c.emit(state.ReadyTrial{App: d.App, ID: d.ID, Ready: ready})
 	case !ready && c.now >= deadline:
 		task, why := c.laggard()
-		c.emit(takeBack(d, dcos.ReturnDeadline, task, fmt.Sprintf("only %d of %s ran after %s%s", running, count(wanted, "new instance"), span(a.Rollback.DeadlineMillis), why)))
+		c.emit(takeBack(d, dcos.ReturnDeadline, task, fmt.Sprintf("only %d of %s ran after %s%s", running, english.Count(wanted, "new instance"), span(a.Rollback.DeadlineMillis), why)))
 		return true
 	case !ready:
 		c.wakeAt(deadline)
@@ -75,14 +76,14 @@ func (c *census) takeCare() bool {
 }
 
 func takeBack(d *dcos.Deployment, cause dcos.ReturnCause, task dcos.TaskID, why string) state.Command {
-	why = strings.ToValidUTF8(why[:min(len(why), dcos.MaxMessage)], "")
+	why = english.Cut(why, dcos.MaxMessage)
 	return state.ReturnDeployment{App: d.App, ID: d.ID, Cause: cause, Why: why, Task: task}
 }
 
 // failures says how the tasks of the watched version have failed.
 func (c *census) failures() string {
 	care := c.watched.Care
-	why := "its tasks failed " + count(int(care.Failures), "time")
+	why := "its tasks failed " + english.Count(int(care.Failures), "time")
 	if t, ok := c.view.Task(care.Failed); ok {
 		why += "; the last one: " + cmp.Or(t.Message, t.State.String())
 	}
@@ -156,13 +157,6 @@ func (c *census) maintain() {
 	} else {
 		c.scale(0)
 	}
-}
-
-func count(n int, thing string) string {
-	if n != 1 {
-		thing += "s"
-	}
-	return itoa(n) + " " + thing
 }
 
 // span formats milliseconds such as "10m" or "1m30s".

@@ -5,6 +5,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/state"
 	"github.com/dcos-go/dcos/pkg/traffic"
 )
@@ -27,7 +28,7 @@ func RenderCare(v state.View, d *dcos.Deployment) *client.Care {
 	if d.Trial == nil || d.Trial.Since == 0 {
 		out.Deadline = (d.Care.Since + dcos.Time(a.Rollback.DeadlineMillis)).String()
 	}
-	limits := fmt.Sprintf("%s returns to version %s if they do not all run by %s, or after %s", a.ID, out.ReturnsTo, out.Deadline, count(int(a.Rollback.Failures), "failure"))
+	limits := fmt.Sprintf("%s returns to version %s if they do not all run by %s, or after %s", a.ID, out.ReturnsTo, out.Deadline, english.Count(int(a.Rollback.Failures), "failure"))
 	if out.Failures > 0 {
 		limits += fmt.Sprintf(" (%d so far)", out.Failures)
 	}
@@ -86,7 +87,7 @@ func trialWords(a *dcos.App, t *dcos.Trial, shown *client.Trial) string {
 	case measure{canary: t.Canary, old: t.Old, margin: toleratedRate}.suspect():
 		return text + "; the promotion waits until it is clear that the new version has no more errors"
 	case routed && t.Canary.Requests < uint64(least):
-		return fmt.Sprintf("%s; the promotion waits for %s and for %s to the new version", text, shown.PromoteAt, count(int(least), "request"))
+		return fmt.Sprintf("%s; the promotion waits for %s and for %s to the new version", text, shown.PromoteAt, english.Count(int(least), "request"))
 	case routed && least > 0:
 		return text + "; the promotion follows the first request to the new version after " + shown.PromoteAt + ", unless it refuses more requests than the old one"
 	}
@@ -121,11 +122,11 @@ func PlanOfCare(v state.View, id dcos.AppID) []string {
 		return []string{fmt.Sprintf("not take %s back if it fails: %s", id, noReturn(d))}
 	}
 	back := fmt.Sprintf("return %s to version %s after %s, or if its new instances do not run within %s",
-		id, d.Good, count(int(a.Rollback.Failures), "failure"), span(a.Rollback.DeadlineMillis))
+		id, d.Good, english.Count(int(a.Rollback.Failures), "failure"), span(a.Rollback.DeadlineMillis))
 	if d.Trial == nil {
 		return []string{back}
 	}
-	first, until := fmt.Sprintf("first run %s of %s beside %d old", count(Canaries(a), "new instance"), id, d.Care.Instances), "until you promote the deployment"
+	first, until := fmt.Sprintf("first run %s of %s beside %d old", english.Count(Canaries(a), "new instance"), id, d.Care.Instances), "until you promote the deployment"
 	if len(traffic.Routes(a)) > 0 {
 		first += fmt.Sprintf(", with %d%% of the requests", d.Trial.Share)
 		back += ", or answer with more errors than the old ones"

@@ -6,6 +6,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/problem"
 )
 
 // artifacts returns the list in v and clears the app's artifacts. fetch and uris
@@ -104,7 +105,7 @@ func knownArchive(uri string) bool {
 func (d *draft) artifact(path string, a dcos.Artifact) bool {
 	err := a.Check()
 	if err != nil {
-		d.rule(path, "%s", strings.TrimPrefix(err.Error(), dcos.ErrInvalid.Error()+": "))
+		d.rule(path, "%s", problem.Words(err, dcos.ErrInvalid))
 	}
 	return err == nil
 }

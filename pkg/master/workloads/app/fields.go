@@ -9,6 +9,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/resource"
 )
 
@@ -333,7 +334,7 @@ func (d *draft) role(path string, v any) {
 	}
 	id, err := dcos.ParseRoleID(s)
 	if err != nil {
-		d.rule(path, "%s", strings.TrimPrefix(err.Error(), dcos.ErrInvalid.Error()+": "))
+		d.rule(path, "%s", problem.Words(err, dcos.ErrInvalid))
 	} else if id == PublicRole && !d.how.HasPublicRole && !d.how.Strict {
 		d.noEffect(path, "it is the default role of DC/OS, and this cluster's is used instead")
 	} else if d.namesRole = true; id != dcos.DefaultRole {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -131,7 +132,7 @@ func (f *form) resolve(at string, group dcos.AppID, v any) dcos.AppID {
 	}
 	id, err := dcos.ParseAppID(text)
 	if err != nil {
-		f.rule(at, "%s", strings.TrimPrefix(err.Error(), dcos.ErrInvalid.Error()+": "))
+		f.rule(at, "%s", problem.Words(err, dcos.ErrInvalid))
 	}
 	return id
 }

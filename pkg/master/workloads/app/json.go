@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/input"
 )
 
@@ -245,12 +246,7 @@ func (f *form) rule(path, format string, args ...any) {
 }
 
 // short limits a message that contains names or values of any length.
-func short(s string) string {
-	if len(s) <= maxFaultText {
-		return s
-	}
-	return strings.ToValidUTF8(s[:maxFaultText], "") + "..."
-}
+func short(s string) string { return english.Shorten(s, maxFaultText) }
 
 func (f *form) unsupported(path, hint string) {
 	if hint != "" {
@@ -328,12 +324,7 @@ func (f *form) number(path string, v any, least, most float64) (float64, bool) {
 }
 
 // cut shortens a long value for a message.
-func cut(s string) string {
-	if len(s) > 30 {
-		return strings.ToValidUTF8(s[:30], "") + "..."
-	}
-	return s
-}
+func cut(s string) string { return english.Shorten(s, 30) }
 
 // whole reads an integer between 0 and most.
 func (f *form) whole(path string, v any, most int64) (int64, bool) {

@@ -2,10 +2,10 @@ package app
 
 import (
 	"cmp"
-	"strings"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/placement"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -79,7 +79,7 @@ type moving struct {
 
 // end ends a move; see state.EndMove.
 func (t *moving) end(m *state.Move, why string) {
-	why = strings.ToValidUTF8(why[:min(len(why), dcos.MaxMessage)], "")
+	why = english.Cut(why, dcos.MaxMessage)
 	t.cmds = append(t.cmds, state.EndMove{Plan: t.plan.Plan, Move: m.Number, Why: why})
 }
 

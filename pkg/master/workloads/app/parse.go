@@ -15,6 +15,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/placement"
+	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/resource"
 )
 
@@ -130,7 +131,7 @@ func (d *draft) id(v any) dcos.AppID {
 	}
 	id, err := dcos.ParseAppID(s)
 	if err != nil {
-		d.rule("/id", "%s", strings.TrimPrefix(err.Error(), dcos.ErrInvalid.Error()+": "))
+		d.rule("/id", "%s", problem.Words(err, dcos.ErrInvalid))
 	}
 	return id
 }

@@ -5,10 +5,10 @@ import (
 	"maps"
 	"path"
 	"slices"
-	"strings"
 
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/problem"
 )
 
 // The values of onChange, which Marathon does not have.
@@ -74,7 +74,7 @@ func (d *draft) neededText(at string, o *object, key string) string {
 
 // refused reports an error of package dcos as that of a field.
 func (d *draft) refused(at string, err error) {
-	d.rule(at, "%s", strings.Replace(err.Error(), dcos.ErrInvalid.Error()+": ", "", 1))
+	d.rule(at, "%s", problem.Words(err, dcos.ErrInvalid))
 }
 
 // secretKey reads {"secret": KEY}.

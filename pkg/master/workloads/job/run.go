@@ -72,7 +72,7 @@ func (s *Runs) Reconcile(v state.View, _ *placement.Index, id string, now dcos.T
 		case at <= now:
 			step.Retry = append(step.Retry, k.ID)
 		default:
-			wake = earlier(wake, at)
+			wake = dcos.Earlier(wake, at)
 		}
 	}
 	if !stopped { // the window was full, or nothing is left to begin
@@ -88,7 +88,7 @@ func (s *Runs) Reconcile(v state.View, _ *placement.Index, id string, now dcos.T
 // be one.
 func (s *Runs) overdue(r *dcos.Run, now dcos.Time) (why string, wake dcos.Time) {
 	passed := func(at dcos.Time) bool {
-		wake = earlier(wake, at)
+		wake = dcos.Earlier(wake, at)
 		return at <= now
 	}
 	switch {
@@ -115,15 +115,7 @@ func RetryAt(r *dcos.Run, k *dcos.Task) dcos.Time {
 		return 0
 	}
 	longest := time.Duration(cmp.Or(r.MaxLaunchDelaySeconds, dcos.DefaultMaxLaunchDelaySeconds)) * time.Second
-	return earlier(k.EndedAt.Add(backoff.Delay(FirstPause, longest, int(tries-1))), r.RetryUntil)
+	return dcos.Earlier(k.EndedAt.Add(backoff.Delay(FirstPause, longest, int(tries-1))), r.RetryUntil)
 }
 
 func seconds(n int64) dcos.Time { return dcos.Time(n * 1000) }
-
-// earlier returns the earlier of two times, of which 0 means never.
-func earlier(a, b dcos.Time) dcos.Time {
-	if a == 0 || b == 0 {
-		return max(a, b)
-	}
-	return min(a, b)
-}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -160,12 +161,7 @@ func (e *engine) removed(st *dcos.Step) bool {
 	return err == nil && !slices.ContainsFunc(def.Pods, func(t PodType) bool { return t.Name == st.Pod && st.Index < t.Count })
 }
 
-func cut(s string) string {
-	if len(s) > dcos.MaxMessage {
-		return strings.ToValidUTF8(s[:dcos.MaxMessage], "")
-	}
-	return s
-}
+func cut(s string) string { return english.Cut(s, dcos.MaxMessage) }
 
 func (e *engine) set(st *dcos.Step, to dcos.StepState) {
 	if st.State != to {

@@ -69,7 +69,7 @@ export function Teams() {
                 { title: 'Members', cell: t => (t.members ?? []).join(', ') || dash },
                 { title: 'Holds', cell: t => amounts(t.consumed) || dash },
                 { title: 'Limit', cell: t => amounts(t.limit, true) || dash },
-                { title: 'Outside its walls', cell: t => t.outside?.join(', ') ?? dash },
+                { title: 'Not isolated', cell: t => t.outside?.join(', ') ?? dash },
                 ...(manages ? [{ title: 'Actions', cell: acts }] : []),
               ]}
             />
