@@ -180,6 +180,7 @@ export interface Attention {
   kind: string
   lastError?: string
   of: string
+  reason?: string
   severity: 'bad' | 'warn'
   silencedUntil?: string
   since?: string
@@ -589,6 +590,7 @@ export interface Exit {
 
 export interface FieldErrors {
   errors: string[] | null
+  kind?: string
   path: string
 }
 
@@ -911,6 +913,7 @@ export interface MasterStatus {
   name: string
   peer: string
   problem?: string
+  reason?: Reason
   version?: string
   voter: boolean
 }
@@ -1303,6 +1306,14 @@ export interface ReadinessCheckResult {
   name: string
   ready: boolean
   taskId: string
+}
+
+export interface Reason {
+  cure?: string
+  evidence?: string
+  kind: string
+  subject?: string
+  what: string
 }
 
 export interface RebalanceObstacle {
@@ -2192,6 +2203,7 @@ export interface Why {
   kind?: string
   lastError?: TaskFailure
   log?: WhyLog
+  reasons?: Reason[]
   retryAt?: string
   return?: Return
   running: number
