@@ -122,9 +122,9 @@ func (g *gates) pass(r *http.Request, row *entry, who auth.Principal) (leave fun
 	case row.Access == Public: // cheap, or limited by its handler
 		return func() {}, nil
 	case row.subscription:
-		return g.subscriptions.enter(who.ID)
+		return g.subscriptions.enter(who.ID, false)
 	case row.Stream:
-		return g.streams.enter(who.ID)
+		return g.streams.enter(who.ID, r.URL.Query().Get("optional") == "true")
 	case r.Method != http.MethodGet && r.Method != http.MethodHead && !row.reads:
 		return g.writes.enter(r.Context())
 	case r.URL.Query().Has("stale"):
@@ -182,13 +182,14 @@ type streams struct {
 	byUser map[string]int // guarded by mu; entries are removed at 0
 }
 
-func (s *streams) enter(user string) (leave func(), err error) {
+// enter counts a stream. One that its client can do without leaves half of each limit to the others.
+func (s *streams) enter(user string, optional bool) (leave func(), err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
-	case s.byUser[user] >= s.limits.StreamsPerUser:
+	case s.byUser[user] >= s.limits.StreamsPerUser, optional && s.byUser[user] >= s.limits.StreamsPerUser/2:
 		return nil, fmt.Errorf("%w: %s has %d streams open on this master already: close one, or use another master", dcos.ErrExhausted, user, s.byUser[user])
-	case s.total >= s.limits.Streams:
+	case s.total >= s.limits.Streams, optional && s.total >= s.limits.Streams/2:
 		return nil, fmt.Errorf("%w: this master has %d streams open already: use another master", dcos.ErrUnavailable, s.total)
 	}
 	s.total++

@@ -483,3 +483,15 @@ func TestTeamLeavesOthersHalfOfAMaster(t *testing.T) {
 		})
 	}
 }
+
+func TestOptionalStreamsLeaveRoomForOthers(t *testing.T) {
+	t.Parallel()
+	for _, limits := range []Limits{{Streams: 100, StreamsPerUser: 4}, {Streams: 4, StreamsPerUser: 100}} {
+		s := streams{limits: limits, byUser: map[string]int{}}
+		for i, c := range []struct{ optional, enters bool }{{true, true}, {true, true}, {true, false}, {false, true}, {false, true}, {false, false}} {
+			if _, err := s.enter("ci", c.optional); (err == nil) != c.enters {
+				t.Errorf("%+v, stream %d: %v", limits, i, err)
+			}
+		}
+	}
+}

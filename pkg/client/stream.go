@@ -23,6 +23,8 @@ type Topics struct {
 	Since uint64   // resume after this frame; 0 starts with a snapshot
 	// Object and Show are those of Query, for the topic events. Its rows are Events, by default all.
 	Object, Show string
+	// Optional is for callers that can poll instead. A master refuses such a stream once half of its limit is in use.
+	Optional bool
 }
 
 // Row decodes the row of an upsert.
@@ -47,6 +49,9 @@ func (c *Client) Stream(ctx context.Context, t Topics) iter.Seq2[Event, error] {
 	q.Set("topics", strings.Join(t.Names, ","))
 	if t.App != "" {
 		q.Set("app", t.App)
+	}
+	if t.Optional {
+		q.Set("optional", "true")
 	}
 	last := ""
 	if t.Since > 0 {

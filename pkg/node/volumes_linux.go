@@ -66,6 +66,7 @@ const diskPatience = time.Minute
 // serveVolumes answers the agents that fetch volumes from this one.
 func (a *localAgent) serveVolumes(ctx context.Context) error {
 	defer a.mover.Stop()
+	defer context.AfterFunc(ctx, a.mover.Stop)() // Serve waits for the senders, which may not notice a closed connection
 	return a.listener.Serve(ctx, link.ProtoVolume, func(c *link.Conn) {
 		c.AllowSlowReader(diskPatience)
 		if err := a.mover.Serve(ctx, c, dcos.NodeID(c.Peer.ID)); err != nil && ctx.Err() == nil {

@@ -101,7 +101,7 @@ func command(ctx context.Context, words ...string) *exec.Cmd {
 func (r runner) test(ctx context.Context, p *part, names ...string) error {
 	running, stop := context.WithCancel(ctx)
 	defer stop()
-	cmd := command(running, "go", "test", "-json", "-vet=off", "-tags=proof,seccomp,netgo,osusergo", "-count=1", "-parallel=6", "-timeout=2h",
+	cmd := command(running, "go", "test", "-json", "-vet=off", "-tags=proof,seccomp,netgo,osusergo,runc_nocriu", "-count=1", "-parallel=6", "-timeout=2h",
 		"-run=^("+strings.Join(names, "|")+")$", "./integration")
 	cmd.Stderr = os.Stderr
 	events, err := cmd.StdoutPipe()

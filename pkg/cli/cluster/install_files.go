@@ -14,7 +14,7 @@ import (
 )
 
 // rebuild builds a dcos that lacks nothing.
-const rebuild = "go install -tags seccomp,netgo,osusergo github.com/dcos-go/dcos/cmd/dcos@latest"
+const rebuild = "go install -tags seccomp,netgo,osusergo,runc_nocriu github.com/dcos-go/dcos/cmd/dcos@latest"
 
 // installFiles writes what a distribution's package contains besides the binary.
 func installFiles() *cobra.Command {

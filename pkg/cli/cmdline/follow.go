@@ -171,7 +171,7 @@ func (c *changes) listen(ctx context.Context, api *client.Client, apps []string)
 	}
 	c.signal() // for what has changed between the last look and that index
 	unrelated := 0
-	for ev, err := range api.Stream(ctx, client.Topics{Names: []string{"services"}, Since: page.Index}) {
+	for ev, err := range api.Stream(ctx, client.Topics{Names: []string{"services"}, Since: page.Index, Optional: true}) {
 		ours := slices.Contains(apps, ev.Key)
 		if !ours {
 			unrelated += len(ev.Data)

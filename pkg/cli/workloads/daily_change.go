@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -68,7 +69,9 @@ func groupLasts(ctx context.Context, e *cmdline.Env, api *client.Client, w *cmdl
 			}
 		}
 	}
-	f := w.FollowDeployment(e, d.Group)
+	// The deployment is over, so neither its timeout nor its exit code for Ctrl-C applies.
+	f := new(cmdline.WaitOptions).Follow(e, "the apps of "+d.Group, "dcos why "+d.Group)
+	f.Patience = time.Minute
 	return f.During(ctx, func(ctx context.Context) error { return f.Survive(ctx, api, started...) })
 }
 

@@ -23,6 +23,9 @@ const (
 	maxEvents = 256
 )
 
+// lateEnd is how long cancelled orders may take before that is logged.
+const lateEnd = 10 * time.Second
+
 // driver runs one loop.
 type driver struct {
 	*Runtime
@@ -56,7 +59,11 @@ func (r *Runtime) drive(ctx context.Context, c Controller) {
 		d.turn(ctx)
 	}
 	d.timer.Stop()
+	late := time.AfterFunc(lateEnd, func() {
+		r.Log.Warn("an order of a controller does not end; until it does, this master cannot start its controllers again", "controller", c.Name)
+	})
 	d.group.Wait()
+	late.Stop()
 	r.running.Delete(c.Name)
 	if c.End != nil {
 		c.End()

@@ -315,6 +315,7 @@ func streamDoc() api.Doc {
 			endpoint.TextParam("object", "For the topic events: only those of this object."),
 			endpoint.TextParam("show", "For the topic events: all (the default), failures or changes."),
 			endpoint.TextParam("since", "The same as Last-Event-ID, for clients that cannot send it."),
+			{Name: "optional", Type: "", OneOf: []string{"true"}, Text: "For clients that can poll instead: refuse the stream once half of the limit is in use."},
 			endpoint.ResumeParam(),
 		},
 		Answers: []api.Answer{{Status: http.StatusOK, Media: "text/event-stream", Body: (*client.Event)(nil), Many: true}},
