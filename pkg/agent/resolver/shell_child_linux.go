@@ -88,7 +88,7 @@ func serve(addrs []string) error {
 		go func() { _ = one.ActivateAndServe() }() // until Shutdown
 	}
 	go daemon.Accept(agent, func(c *net.UnixConn) { go s.serveAgent(c) }) // until the listener is closed
-	go func() { _ = rss.Trim(context.Background()) }() // until the process ends; it only saves memory
+	go func() { _ = rss.Trim(context.Background()) }()                    // until the process ends; it only saves memory
 	look := time.NewTicker(expireEvery)
 	for {
 		select {

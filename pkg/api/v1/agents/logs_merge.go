@@ -310,7 +310,7 @@ func (t agentTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 // askLog returns the entries of one log.
-func askLog(s *endpoint.Server, ctx context.Context, src source, l client.Logs) iter.Seq2[client.LogEntry, error] {
+func askLog(ctx context.Context, s *endpoint.Server, src source, l client.Logs) iter.Seq2[client.LogEntry, error] {
 	l.File = src.file
 	if src.node == "" {
 		return func(yield func(client.LogEntry, error) bool) { yield(client.LogEntry{}, errForgotten) }
@@ -339,7 +339,7 @@ func (s *server) history(ctx context.Context, m *mergeQuery, sources []source, c
 			l.Lines = m.lines
 			h := &head{source: src}
 			src.warn = h.deleted
-			next, stop := iter.Pull2(askLog(s.Server, ctx, src, l))
+			next, stop := iter.Pull2(askLog(ctx, s.Server, src, l))
 			defer stop()
 			h.pull, heads = next, append(heads, h)
 		}

@@ -226,7 +226,7 @@ func (f *merger) finish(ctx context.Context) {
 	for key, r := range f.running {
 		l := f.m.choice
 		l.From = f.cursors[key]
-		for e, err := range askLog(f.s.Server, ctx, r.source, l) {
+		for e, err := range askLog(ctx, f.s.Server, r.source, l) {
 			if err != nil {
 				break // the node may be gone too
 			}
@@ -244,7 +244,7 @@ func (f *merger) finish(ctx context.Context) {
 // read to its end.
 func (f *merger) read(ctx context.Context, src source, l client.Logs) (failed bool) {
 	key := src.key()
-	for e, err := range askLog(f.s.Server, ctx, src, l) {
+	for e, err := range askLog(ctx, f.s.Server, src, l) {
 		if errors.Is(err, dcos.ErrNotFound) || ctx.Err() != nil {
 			break // nothing written yet: keep tries again
 		}

@@ -43,7 +43,7 @@ func LastWords(s *endpoint.Server, r *http.Request, v state.View, k *dcos.Task) 
 	task := failingContainer(v, k)
 	for _, file := range []string{sandbox.Stderr, sandbox.Stdout} {
 		var lines []string
-		for e, err := range askLog(s, ctx, source{task: task, node: k.Node, file: file}, client.Logs{Lines: whyLogRead}) {
+		for e, err := range askLog(ctx, s, source{task: task, node: k.Node, file: file}, client.Logs{Lines: whyLogRead}) {
 			if err != nil {
 				return keptWords(v, k)
 			}

@@ -32,7 +32,7 @@ func reportServer(t *testing.T) http.Handler {
 		c.Do(state.PutApp{App: dcos.App{ID: id, Instances: instances, Cmd: "true", Need: resource.Set{CPUs: 1000, Mem: resource.Whole(2048)}}})
 		c.Run(id, "n1")
 	}
-	k := v1test.Kept{usage.New(), time.Date(2026, 1, 31, 12, 0, 16, 0, time.UTC)}
+	k := v1test.Kept{Store: usage.New(), Now: time.Date(2026, 1, 31, 12, 0, 16, 0, time.UTC)}
 	one := v1test.UseOf(0.25, 1<<30)
 	one[usage.Instances] = 1
 	k.Add(usage.SlotOf(k.Now), usage.Key{Of: usage.App, ID: "/shop/web"}, one)

@@ -27,7 +27,7 @@ func TestMetricsAreWellFormedWhateverNamesAreCalled(t *testing.T) {
 	node.Hostname = "a\"} 1\nevil{x=\"\\"
 	c.Do(state.PutNode{Node: node}, state.PutNode{Node: apitest.Node("n2")}, state.PutApp{App: dcos.App{ID: "/web", Instances: 1, Cmd: "true"}})
 	c.Run("/web", "n1")
-	k := v1test.Kept{usage.New(), c.Now()}
+	k := v1test.Kept{Store: usage.New(), Now: c.Now()}
 	k.Add(usage.SlotOf(k.Now), usage.Key{Of: usage.Node, ID: "n1"}, v1test.UseOf(1.5, 4<<30))
 	h := apitest.Handler(apitest.Admin(), v1test.Routes(endpoint.Config{
 		State: c.State(), Leader: func() dcos.MasterID { return 1 }, Term: func() dcos.Term { return 7 }, UseHistory: k, Log: apitest.Quiet(),
@@ -77,7 +77,7 @@ func TestAScraperNeedsNoMoreThanTheMetrics(t *testing.T) {
 // BenchmarkMetricsOf5000Nodes answers one scrape of a large cluster.
 func BenchmarkMetricsOf5000Nodes(b *testing.B) {
 	c := apitest.New()
-	k := v1test.Kept{usage.New(), c.Now()}
+	k := v1test.Kept{Store: usage.New(), Now: c.Now()}
 	for i := range 5000 {
 		n := apitest.Node(fmt.Sprintf("node-%04d", i))
 		c.Do(state.PutNode{Node: n})

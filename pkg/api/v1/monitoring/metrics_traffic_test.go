@@ -20,7 +20,7 @@ func withTraffic() http.Handler {
 	c := apitest.New()
 	c.Do(state.PutNode{Node: apitest.Node("n1")}, state.PutApp{App: dcos.App{ID: "/batch", Cmd: "true"}})
 	c.Do(state.PutApp{App: dcos.App{ID: "/shop", Instances: 2, Cmd: "true", Ports: []dcos.PortDef{{Protocol: "tcp"}}, Routes: []dcos.Route{{Host: "shop.example.com"}}}})
-	k := v1test.Kept{usage.New(), c.Now()}
+	k := v1test.Kept{Store: usage.New(), Now: c.Now()}
 	p := usage.Unknown()
 	p[usage.Requests], p[usage.Errors], p[usage.Latency] = 12.5, 0.0667, 0.00042
 	k.Add(usage.SlotOf(k.Now), usage.Key{Of: usage.Traffic, ID: "/shop"}, p)

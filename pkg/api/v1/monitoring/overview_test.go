@@ -48,7 +48,7 @@ func TestAnEarlierStatusHasTheProblemsOfItsTime(t *testing.T) {
 func TestTheUseOfAGroupIsThatOfItsReadableApps(t *testing.T) {
 	t.Parallel()
 	w := v1test.NewWorld(t)
-	k := v1test.Kept{usage.New(), w.Now()}
+	k := v1test.Kept{Store: usage.New(), Now: w.Now()}
 	var requests []usage.Sample
 	for _, id := range []string{"/shop/a", "/shop/b", "/shopping/c"} {
 		w.App(t, `{"id":"`+id+`","cmd":"true","routes":[{"host":"`+id[len(id)-1:]+`.example.com"}]}`)

@@ -26,7 +26,7 @@ func usageServer(t *testing.T, who api.Authenticator) func(path string, want int
 	c.Do(state.PutApp{App: dcos.App{ID: "/web", Instances: 2, Cmd: "true", Need: resource.Set{CPUs: 500, Mem: resource.Whole(64)}}})
 	c.Run("/web", "n1")
 	now := time.Date(2026, 1, 31, 12, 0, 16, 0, time.UTC)
-	k := v1test.Kept{usage.New(), now}
+	k := v1test.Kept{Store: usage.New(), Now: now}
 	at := usage.SlotOf(now)
 	k.Add(at, usage.Key{Of: usage.Cluster}, v1test.UseOf(1.5, 4<<30))
 	k.Add(at, usage.Key{Of: usage.Node, ID: "n1"}, v1test.UseOf(1.5, 4<<30))

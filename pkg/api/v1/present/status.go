@@ -59,6 +59,7 @@ type tally struct {
 	Slowest *dcos.Task
 }
 
+// Add counts a task of an app.
 func (t *tally) Add(a *dcos.App, k *dcos.Task) {
 	switch {
 	case k.State == dcos.TaskWaiting:

@@ -148,7 +148,7 @@ func Tells(t *testing.T, got string, want ...string) {
 }
 
 // AppWithKey needs the secret /shop/key.
-const AppWithKey = `{"id":"/shop/web","cmd":"serve","cpus":0.1,"secrets":{"k":{"source":"/shop/key"}},"env":{"KEY":{"secret":"k"}}}`
+const AppWithKey = `{"id":"/shop/web","cmd":"serve","cpus":0.1,"secrets":{"k":{"source":"/shop/key"}},"env":{"KEY":{"secret":"k"}}}` //nolint:gosec // it only names one
 
 // Granted makes a user with grants like "/apps=write", and returns a function that sends requests
 // as that user and expects a status.
@@ -240,8 +240,10 @@ func (k Kept) Window(key usage.Key, span usage.Span) (time.Time, []usage.Point) 
 // Newest implements endpoint.UseHistory.
 func (k Kept) Newest(key usage.Key) (usage.Point, bool) { return k.Store.Newest(key, k.Now) }
 
+// Served implements endpoint.UseHistory.
 func (Kept) Served(dcos.AppID) usage.Counts { return usage.Counts{} }
 
+// EdgeUp implements endpoint.UseHistory.
 func (Kept) EdgeUp(dcos.NodeID) bool { return false }
 
 // UseOf returns a point with a CPU use and a memory use in bytes.
