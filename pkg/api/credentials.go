@@ -5,9 +5,12 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"sync"
+	"time"
 
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/sleep"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -23,6 +26,27 @@ type TokenAuthenticator interface {
 type Credentials struct {
 	Bearers TokenAuthenticator
 	Feed    state.Feed
+	// CaughtUp, if set, is called before a token is checked; see AwaitCatchUp.
+	CaughtUp func()
+}
+
+// catchUpPatience is how long after its start a master lets requests wait for the newest state.
+// Without a leader it must answer in the end, so that operators can see what is wrong.
+const catchUpPatience = 5 * time.Second
+
+// AwaitCatchUp returns a function that waits until a master that starts now has had the newest
+// state once. While it replays its log, revoked tokens would work again, and new ones not yet.
+func AwaitCatchUp(feed state.Feed) func() {
+	deadline := time.Now().Add(catchUpPatience)
+	return sync.OnceFunc(func() {
+		ctx, cancel := context.WithDeadline(context.Background(), deadline)
+		defer cancel()
+		for {
+			if _, err := feed.Read(ctx); err == nil || !sleep.For(ctx, 10*time.Millisecond) {
+				return
+			}
+		}
+	})
 }
 
 // Authenticate returns the principal that a request's token belongs to.
@@ -39,6 +63,10 @@ func (c Credentials) Authenticate(r *http.Request) (auth.Principal, error) {
 	v := c.Feed.View()
 	if err := RequireState(v); err != nil {
 		return auth.Principal{}, err
+	}
+	if c.CaughtUp != nil {
+		c.CaughtUp()
+		v = c.Feed.View()
 	}
 	return c.Bearers.Authenticate(v, token)
 }

@@ -179,7 +179,7 @@ func (m *master) parts() ([]part, error) {
 	m.alerts = m.newAlerts()
 	m.gateway = gateway.New(gateway.Config{Feed: m.raft, Dial: m.member.DialAgent, Log: m.log})
 	m.signOn = signon.New(signon.Config{Proposer: m.raft, Feed: m.raft, Keys: m.files.Keys, Dial: outbound.Dialer(m.ownPorts).DialContext, Log: m.log})
-	users := api.Credentials{Bearers: m.gate, Feed: m.raft}
+	users := api.Credentials{Bearers: m.gate, Feed: m.raft, CaughtUp: api.AwaitCatchUp(m.raft)}
 	var err error
 	if m.appProxy, err = appproxy.New(appproxy.Config{Feed: m.raft, Auth: users, ClusterKeys: m.files.Keys, Limits: m.limits(), Log: m.log}); err != nil {
 		return nil, err

@@ -80,7 +80,15 @@ func (w *WaitOptions) FollowWorkload(e *Env, what, check string) *Follower {
 
 // FollowDeployment is FollowWorkload for the deployment of an app or a group.
 func (w *WaitOptions) FollowDeployment(e *Env, id string) *Follower {
-	return w.FollowWorkload(e, "the deployment of "+id, "dcos why "+id)
+	return w.FollowWorkload(e, "the deployment of "+id, WhyHint(id))
+}
+
+// WhyHint returns the command that explains an app or a group.
+func WhyHint(id string) string {
+	if id == "/" {
+		return "dcos status"
+	}
+	return "dcos why " + id
 }
 
 // BlockedAfter is how long an app must have been waiting before it counts as blocked: placing it

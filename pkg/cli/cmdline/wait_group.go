@@ -59,7 +59,7 @@ func (w *WaitOptions) Group(ctx context.Context, e *Env, api *client.Client, id 
 
 // see prints what is new, and reports whether one action has been stuck for BlockedAfter.
 func (g *groupWatch) see(d *client.GroupDeployment) bool {
-	g.What, g.Why, g.Check = "the deployment of "+d.Group, d.Why, "dcos why "+d.Group
+	g.What, g.Why, g.Check = "the deployment of "+d.Group, d.Why, WhyHint(d.Group)
 	if d.CurrentStep != g.step {
 		g.step = d.CurrentStep
 		g.extend() // the default timeout is for each step
@@ -113,7 +113,7 @@ func (w *WaitOptions) reportStuck(e *Env, d *client.GroupDeployment, a client.Gr
 func groupFailure(d *client.GroupDeployment) error {
 	out := Explanation{
 		What: fmt.Sprintf("the deployment of %s ended in step %d of %d: %s", d.Group, d.CurrentStep, d.TotalSteps, d.State),
-		Why:  d.Why, Next: "dcos why " + d.Group, Err: client.ErrNotDeployed,
+		Why:  d.Why, Next: WhyHint(d.Group), Err: client.ErrNotDeployed,
 	}
 	for _, step := range d.Steps {
 		for _, a := range step.Actions {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/dcos"
 )
 
 // rebalanceGoals are the goals of a plan, each with the help of its flag.
@@ -76,6 +77,9 @@ func (o *rebalanceOptions) run(ctx context.Context, e *cmdline.Env, api *client.
 	if err != nil {
 		return err
 	}
+	if !apply && o.Digest != "" && o.Digest != plan.Digest {
+		return fmt.Errorf("%w: the plan is no longer %.40s: look at it again", dcos.ErrConflict, o.Digest)
+	}
 	if err := printPlanOfMoves(e, &plan, *o.js); err != nil {
 		return err
 	}
@@ -87,7 +91,7 @@ func (o *rebalanceOptions) run(ctx context.Context, e *cmdline.Env, api *client.
 	case plan.Number != 0:
 		fmt.Fprintf(e.Err, "Plan %d has started: `dcos rebalance status` follows it, `dcos rebalance cancel` ends it.\n", plan.Number)
 	}
-	if i := slices.IndexFunc(plan.Obstacles, func(o client.RebalanceObstacle) bool { return o.Goal == "empty" }); err == nil && apply && i >= 0 {
+	if i := slices.IndexFunc(plan.Obstacles, func(o client.RebalanceObstacle) bool { return o.Goal == "empty" }); err == nil && *o.apply && i >= 0 {
 		return cmdline.Explanation{
 			What: plan.Obstacles[i].Node.Hostname + " is not emptied",
 			Next: "add a node, try --tight, or use `dcos node drain`, which also stops what cannot be moved", Err: errors.New("obstacle"),

@@ -70,7 +70,7 @@ func groupLasts(ctx context.Context, e *cmdline.Env, api *client.Client, w *cmdl
 		}
 	}
 	// The deployment is over, so neither its timeout nor its exit code for Ctrl-C applies.
-	f := new(cmdline.WaitOptions).Follow(e, "the apps of "+d.Group, "dcos why "+d.Group)
+	f := new(cmdline.WaitOptions).Follow(e, "the apps of "+d.Group, cmdline.WhyHint(d.Group))
 	f.Patience = time.Minute
 	return f.During(ctx, func(ctx context.Context) error { return f.Survive(ctx, api, started...) })
 }

@@ -158,3 +158,19 @@ func TestTeamIsMadeWholeOrNotAtAll(t *testing.T) {
 		t.Errorf("before an upgrade is finished: %s", got)
 	}
 }
+
+func TestWhyDoesNotNameTheTeamForWhichRoomIsKept(t *testing.T) {
+	t.Parallel()
+	w, ann := withTeams(t)
+	w.Granted(t, "operator", "/=full")(204, `PUT /dcos/v1/roles/bank {"guarantee":{"cpus":3}}`)
+	if _, err := ann.CreateApp(t.Context(), []byte(`{"id":"/shop/web","cmd":"serve","cpus":2}`)); err != nil {
+		t.Fatal(err)
+	}
+	w.Settle()
+	for user, named := range map[*client.Client]bool{ann: false, w.Admin: true} {
+		why, err := user.Why(t.Context(), "/shop/web")
+		if text := fmt.Sprint(why); err != nil || !strings.Contains(text, "guarantee") || strings.Contains(text, "bank") != named {
+			t.Errorf("bank is to be named: %v; got %s, %v", named, text, err)
+		}
+	}
+}

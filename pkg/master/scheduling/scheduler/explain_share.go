@@ -47,5 +47,8 @@ func (x *Explainer) turnWords(role dcos.RoleID, p *placement.Explanation) string
 	if first == own {
 		return ""
 	}
+	if x.shares.Hides(first.ID) {
+		return "another team is first in line for what becomes free"
+	}
 	return fmt.Sprintf("role %s is first in line for what becomes free: %s", first.ID, share.Reason(first, own))
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/resource"
+	"github.com/dcos-go/dcos/pkg/state"
 )
 
 // Bound is a reason why a role may take only so much of one kind of resource.
@@ -166,7 +167,11 @@ func (b Bound) keptFor() (whom string, kept resource.Scalar) {
 			continue
 		}
 		if unmet := t.Role(info.ID).unmet()[b.k]; unmet > 0 {
-			names, kept = append(names, string(info.ID)), kept+unmet
+			name := string(info.ID)
+			if t.Hides(info.ID) {
+				name = state.Unnamed
+			}
+			names, kept = append(names, name), kept+unmet
 		}
 	}
 	switch n := len(names); {
@@ -177,4 +182,11 @@ func (b Bound) keptFor() (whom string, kept resource.Scalar) {
 	default:
 		return fmt.Sprintf("roles %s and %s", strings.Join(names[:n-1], ", "), names[n-1]), kept
 	}
+}
+
+// Hides reports whether a role is that of a team which the view's user may not see.
+func (t *Tree) Hides(id dcos.RoleID) bool {
+	top, _, _ := strings.Cut(string(id), "/")
+	team, ok := t.view.Team(top)
+	return ok && !t.view.Sees(team.Group())
 }
