@@ -200,8 +200,8 @@ var writes = []string{
 func TestNoDryRunChangesTheState(t *testing.T) {
 	t.Parallel()
 	m := testMaster(t)
-	runGossip(t, m)
 	m.c.PoolPrograms = t.TempDir()
+	runGossip(t, m)
 	if err := os.WriteFile(filepath.Join(m.c.PoolPrograms, "lab"), []byte("#!/bin/sh\necho '{\"machines\":[]}'\n"), 0o755); err != nil {
 		t.Fatal(err)
 	}
