@@ -42,14 +42,6 @@ func (v View) CompletedFrameworkTasks(f dcos.FrameworkID) iter.Seq[*dcos.Framewo
 	return ofFramework(completedRows.in(v.t), f)
 }
 
-// FrameworkTasksOn yields the tasks on a node that FrameworkTask finds. It reads those of all
-// nodes; TasksOn and TasksIn are faster for tasks that have not ended.
-func (v View) FrameworkTasksOn(n dcos.NodeID) iter.Seq[*dcos.FrameworkTask] {
-	return func(yield func(*dcos.FrameworkTask) bool) {
-		frameworkTaskRows.in(v.t).Scan(func(_ string, m *dcos.FrameworkTask) bool { return m.Node != n || yield(m) })
-	}
-}
-
 // Operation returns an operation whose feedback is not acknowledged yet.
 func (v View) Operation(f dcos.FrameworkID, id string) (*dcos.Operation, bool) {
 	return operationRows.in(v.t).Get(frameworkKey(f, id))

@@ -79,7 +79,7 @@ func Reap(pid int) bool {
 
 const stopTimeout = 5 * time.Second
 
-// Kill ends a process, and waits until unlocked says that its lock is free. A child is reaped too, so
+// Kill ends a process, and waits until unlocked reports that its lock is free. A child is reaped too, so
 // that its ports are free. If the pid is 0, which means unknown, Kill only waits.
 func Kill(ctx context.Context, pid int, unlocked func() bool) error {
 	ctx, cancel := context.WithTimeout(ctx, stopTimeout)

@@ -84,7 +84,7 @@ func (f *Follower) During(ctx context.Context, wait func(context.Context) error)
 	return f.interrupted
 }
 
-// extend starts the timeout anew, unless the user has chosen it.
+// extend restarts the timeout, unless the user set it.
 func (f *Follower) extend() {
 	if f.limit != nil && !f.options.timeoutGiven() {
 		f.limit.Reset(f.options.Timeout)

@@ -167,7 +167,7 @@ func (r *submission) begin(ctx context.Context) error {
 	if errors.Is(context.Cause(ctx), context.DeadlineExceeded) {
 		return cmdline.Explanation{What: r.f.What + " has not begun in time", Next: "a longer --timeout", Err: context.DeadlineExceeded}
 	}
-	return cmdline.Explain(err) // so that nobody says that the job goes on
+	return cmdline.Explain(err) // keeps the follower from reporting that the job continues
 }
 
 // removeTime is how long the removal of a job may take to be accepted.

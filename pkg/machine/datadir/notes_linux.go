@@ -9,7 +9,7 @@ import (
 )
 
 // MastersFile returns the file with the peer addresses of the other masters, by which the next start
-// finds them. On a master, an empty file says that there are none.
+// finds them. On a master, an empty file means there are none.
 func MastersFile(dataDir string) string { return filepath.Join(dataDir, "masters") }
 
 // Masters returns the addresses in that file.
