@@ -3,6 +3,7 @@ package cli
 import (
 	"errors"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
@@ -85,4 +86,28 @@ func TestAProgramThatWaitsForADeploymentLearnsOfItsReturn(t *testing.T) {
 	if !errors.Is(err, client.ErrTakenBack) {
 		t.Errorf("the wait ends with %v", err)
 	}
+}
+
+func TestAWaitFailsIfSomebodyElseRollsItsDeploymentBack(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, false)
+	w.attach()
+	w.live()
+	w.run(cmdline.ExitOK, `{"id":"/web","cmd":"serve","cpus":0.1}`, "marathon", "app", "add")
+	for _, c := range []struct {
+		other, says string
+		code        int
+	}{
+		{"marathon deployment rollback /web", "cancelled by admin", cmdline.ExitFailed},
+		{"marathon app update /web cpus=0.2 --force", "1 of 1 running", cmdline.ExitOK},
+	} {
+		e, _, errs := w.env("", "marathon", "app", "update", "/web", "cpus=1000", "--wait")
+		e.Err = &hook{errs, "/web: ", sync.OnceFunc(func() { w.words(cmdline.ExitOK, c.other) })}
+		if code := Run(t.Context(), e); code != c.code {
+			t.Errorf("after %q: exit code %d, want %d", c.other, code, c.code)
+		}
+		contains(t, errs.String(), c.says)
+	}
+	_, errs := w.run(cmdline.ExitNotFound, "", "why", "/")
+	contains(t, errs, "Try: dcos status")
 }

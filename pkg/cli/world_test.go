@@ -147,7 +147,8 @@ func (w *world) live() {
 	var group sync.WaitGroup
 	s := scheduler.NewScheduler(w.cluster, w.cluster, leads{}, apitest.Quiet())
 	group.Go(func() { _ = s.Run(ctx) }) // only returns the error of ctx
-	group.Go(func() { w.agent(ctx) })
+	from := w.cluster.View().Index()    // the goroutine may start after the first task is placed
+	group.Go(func() { w.agent(ctx, from) })
 	w.t.Cleanup(func() { cancel(); group.Wait() })
 }
 
@@ -156,9 +157,8 @@ type leads struct{}
 func (leads) Lead(ctx context.Context) (context.Context, error) { return ctx, ctx.Err() }
 
 // agent starts placed tasks and stops those whose goal is to stop.
-func (w *world) agent(ctx context.Context) {
-	view := w.cluster.View()
-	changes, err := w.cluster.Watch(ctx, view.Index())
+func (w *world) agent(ctx context.Context, from dcos.Index) {
+	changes, err := w.cluster.Watch(ctx, from)
 	if err != nil {
 		w.t.Error(err)
 		return
@@ -167,8 +167,7 @@ func (w *world) agent(ctx context.Context) {
 		if err != nil {
 			return // the test has ended
 		}
-		view = w.cluster.View()
-		for k := range view.Tasks() {
+		for k := range w.cluster.View().Tasks() {
 			switch {
 			case k.Node == "" || k.State.Terminal():
 			case k.Goal == dcos.GoalStop:

@@ -129,7 +129,7 @@ func (w *WaitOptions) until(ctx context.Context, e *Env, api *client.Client, app
 		case waitsForPerson(s) && !w.Wait:
 			return false, errUndecided
 		case !gone && s.Deployment == "" && (s.State == "running" || s.State == "suspended"):
-			return true, nil
+			return true, r.cancelled(ctx, api, s)
 		}
 		f.Say("%s", ProgressLine(app, s))
 		if w.MustLast && s.Care == nil { // a careful deployment decides for itself

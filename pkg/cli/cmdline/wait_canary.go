@@ -1,11 +1,13 @@
 package cmdline
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/dcos"
 )
 
 // errUndecided ends a wait because canaries wait for a person.
@@ -15,6 +17,7 @@ var errUndecided = errors.New("the canaries await promotion")
 type returns struct {
 	deployment string // "" if it is not known
 	seen       bool
+	version    string         // of the app, when it was first seen with a deployment
 	earlier    string         // the deployment that had been taken back before the wait
 	back       *client.Return // what has happened, if anything
 }
@@ -27,7 +30,25 @@ func (r *returns) see(s client.Service) {
 	default:
 		r.earlier = back.Deployment
 	}
+	if !r.seen && s.Deployment != "" {
+		r.version = s.Version
+	}
 	r.seen = true
+}
+
+// cancelled returns an error if somebody has cancelled the deployment, given the app's last row.
+// For an app without an automatic rollback, only the timeline tells that from a later change.
+func (r *returns) cancelled(ctx context.Context, api *client.Client, last client.Service) error {
+	if r.version == "" || r.version == last.Version {
+		return nil
+	}
+	events, _ := api.Events(ctx, client.Query{Object: last.ID, Show: client.ShowAll, Since: r.version, Filter: "kind=" + string(dcos.HappenedRollback)}) // older masters have none
+	for _, ev := range events.Items {
+		if ev.Key == last.ID && ev.Time > r.version { // the awaited deployment may itself be a rollback
+			return Explanation{What: "the change of " + last.ID + " was rolled back", Why: ev.Text, Next: "dcos why " + last.ID, Err: client.ErrTakenBack}
+		}
+	}
+	return nil
 }
 
 func (r *returns) failure(app string) error {

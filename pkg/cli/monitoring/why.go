@@ -27,6 +27,9 @@ func WhyCommand(e *cmdline.Env) *cobra.Command {
 		if strings.Contains(args[0], "://") {
 			return whyURL(ctx, e, api, args[0], *asJSON)
 		}
+		if cmdline.AppName(args[0]) == "/" {
+			return cmdline.NotFound("/ is the group of all apps, not an app", "dcos status")
+		}
 		why, err := cmdline.WhyAppOrFramework(ctx, api, args[0])
 		if cmdline.IsNotFound(err) || errors.Is(err, dcos.ErrInvalid) {
 			if other, ok := cmdline.WhyPoolOrNode(ctx, api, args[0]); ok {
