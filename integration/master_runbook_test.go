@@ -354,3 +354,46 @@ func failed(t *testing.T, h *hosts.Host, words ...string) {
 		return nil
 	})
 }
+
+func TestMastersWithoutALeaderReachOnlyAgentsWithoutOne(t *testing.T) {
+	parallel(t)
+	c := newCluster(t, 3, 1)
+	app := sleeper("/runs", 1)
+	app["constraints"] = [][]string{{"hostname", "IS", c.agents[0].Name()}}
+	c.create(t, app)
+	k := c.running(t, time.Minute, "/runs", 1)[0]
+	alone, leader := c.follower(t), c.mustLeader(t)
+	api := c.own(t, alone)
+	answers := func(when string, refused bool) {
+		t.Helper()
+		eventually(t, time.Minute, when, func() error {
+			for _, err := range api.Log(t.Context(), k.ID, client.Logs{Node: k.Node}) {
+				if err == nil {
+					continue
+				}
+				if refused && strings.Contains(err.Error(), "cut off from the leader") {
+					return nil
+				}
+				return err
+			}
+			if refused {
+				return errors.New("the log is served")
+			}
+			return nil
+		})
+	}
+	answers("a follower serves the log", false)
+	for _, h := range c.masters {
+		if h == alone {
+			continue
+		}
+		if err := errors.Join(c.net.Cut(h, alone), c.net.Cut(alone, h)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	answers("the agent refuses a master that is cut off", true)
+	if err := leader.PowerOff(); err != nil {
+		t.Fatal(err)
+	}
+	answers("without a majority, the log is served again", false)
+}

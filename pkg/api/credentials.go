@@ -124,8 +124,24 @@ func sameOrigin(r *http.Request) bool {
 }
 
 // Trusted is the Authenticator of a listener that has already authenticated the
-// other end, such as the agent's port, which accepts masters only.
+// other end.
 type Trusted auth.Principal
 
 // Authenticate returns the same principal for every request.
 func (t Trusted) Authenticate(*http.Request) (auth.Principal, error) { return auth.Principal(t), nil }
+
+// NoLeaderHeader tells an agent that the master which asks knows no leader.
+const NoLeaderHeader = "X-Dcos-No-Leader"
+
+// Masters is the Authenticator of the agent's port, which accepts masters only. A master that is
+// cut off from the others goes by old tokens and grants, so an agent that has a leader refuses
+// it. If neither has one, logs and consoles work: operators need them most then.
+type Masters struct{ HasLeader func() bool }
+
+// Authenticate implements Authenticator.
+func (m Masters) Authenticate(r *http.Request) (auth.Principal, error) {
+	if r.Header.Get(NoLeaderHeader) != "" && m.HasLeader() {
+		return auth.Principal{}, fmt.Errorf("%w: this master is cut off from the leader: use another master", dcos.ErrUnavailable)
+	}
+	return auth.System(), nil
+}

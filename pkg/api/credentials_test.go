@@ -75,3 +75,49 @@ func TestAStartingMasterChecksTokensAgainstTheNewestState(t *testing.T) {
 		}
 	})
 }
+
+// lagging is a master that catches up during a read.
+type lagging struct {
+	state.Feed
+	has state.View
+}
+
+func (f *lagging) View() state.View { return f.has }
+
+func (f *lagging) Read(ctx context.Context) (v state.View, err error) {
+	f.has, err = f.Feed.Read(ctx)
+	return f.has, err
+}
+
+func TestAReadThatCatchesUpChecksItsTokenAgain(t *testing.T) {
+	t.Parallel()
+	c := apitest.New()
+	c.Do(state.PutUser{User: apitest.User("gone", "a long password", nil)}, state.PutUser{User: apitest.User("kept", "a long password", nil)})
+	old := c.View()
+	c.Do(state.RemoveUser{ID: "gone"})
+	keys, err := auth.NewClusterKeys("test", time.Now(), rand.Reader)
+	if err != nil {
+		t.Fatal(err)
+	}
+	gate := auth.NewGate(func() *auth.ClusterKeys { return keys }, nil)
+	for id, want := range map[string]int{"gone": http.StatusUnauthorized, "kept": http.StatusOK} {
+		feed := &lagging{c, old}
+		read := func(w http.ResponseWriter, r *http.Request) error {
+			_, err := api.State{Feed: feed}.View(w, r)
+			return err
+		}
+		h := apitest.Unchecked(api.Credentials{Bearers: gate, Feed: feed}, api.Dialect{Name: "test", WriteError: api.WriteProblem, Routes: []api.Route{
+			{Method: http.MethodGet, Pattern: "/read", Access: api.LoggedIn, Handler: api.Handle(apitest.Quiet(), api.WriteProblem, read)},
+		}})
+		u, _ := old.User(id)
+		token, err := gate.Issue(u)
+		if err != nil {
+			t.Fatal(err)
+		}
+		w, r := httptest.NewRecorder(), httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/read", nil)
+		r.Header.Set("Authorization", "Bearer "+token)
+		if h.ServeHTTP(w, r); w.Code != want {
+			t.Errorf("%s: %d %s, want %d", id, w.Code, w.Body, want)
+		}
+	}
+}

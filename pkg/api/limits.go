@@ -64,7 +64,7 @@ func (l Limits) withDefaults() Limits {
 // answered while there is no leader and other reads wait for one.
 type gates struct {
 	reads, stale, writes *gate
-	streams              *streams
+	streams, waits       *streams
 	subscriptions        *streams
 	bodies               atomic.Int64 // bytes
 	limits               Limits
@@ -77,6 +77,7 @@ func newGates(l Limits) *gates {
 		limits: l,
 		reads:  newGate("reads", l.Requests, l.Queue), stale: newGate("stale reads", l.Requests, l.Queue),
 		writes: newGate("writes", l.Requests, l.Queue), streams: &streams{limits: l, byUser: map[string]int{}},
+		waits:         &streams{limits: l, byUser: map[string]int{}},
 		subscriptions: &streams{limits: Limits{Streams: maxSubscriptions, StreamsPerUser: maxSubscriptionsPerUser}, byUser: map[string]int{}},
 	}
 }
@@ -123,6 +124,8 @@ func (g *gates) pass(r *http.Request, row *entry, who auth.Principal) (leave fun
 		return func() {}, nil
 	case row.subscription:
 		return g.subscriptions.enter(who.ID, false)
+	case row.Waits:
+		return g.waits.enter(who.ID, false)
 	case row.Stream:
 		return g.streams.enter(who.ID, r.URL.Query().Get("optional") == "true")
 	case r.Method != http.MethodGet && r.Method != http.MethodHead && !row.reads:

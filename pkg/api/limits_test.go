@@ -495,3 +495,14 @@ func TestOptionalStreamsLeaveRoomForOthers(t *testing.T) {
 		}
 	}
 }
+
+func TestWaitsDoNotUseUpTheStreamsOfTheirUser(t *testing.T) {
+	t.Parallel()
+	g, r := newGates(Limits{StreamsPerUser: 1}), httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/", nil)
+	for i, c := range []struct{ waits, enters bool }{{true, true}, {true, false}, {false, true}, {false, false}} {
+		row := &entry{Route: Route{Access: LoggedIn, Stream: true, Waits: c.waits}}
+		if _, err := g.enter(r, row, auth.Principal{ID: "ci"}); (err == nil) != c.enters {
+			t.Errorf("stream %d: %v", i, err)
+		}
+	}
+}

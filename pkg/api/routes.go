@@ -70,6 +70,9 @@ type Route struct {
 	AnsweredBy Place
 	// Stream marks routes that answer for as long as the client listens.
 	Stream bool
+	// Waits marks a stream that only tells when work has ended. Such streams are counted apart, so
+	// that a script's many waits do not keep its user from logs.
+	Waits bool
 	// DryRun declares that the handler answers ?dryRun with what it would do, and
 	// changes nothing. The server refuses ?dryRun on every other route that Acts.
 	DryRun bool

@@ -79,6 +79,7 @@ const (
 	streamKey
 	loginKey
 	shareKey
+	recheckKey
 )
 
 // PrincipalOf returns the authenticated principal of a request, or the zero value
@@ -292,16 +293,34 @@ func (s *Server) answer(w http.ResponseWriter, r *http.Request, row *entry, who 
 		}
 		return s.c.Leader.Forward(w, r)
 	}
+	if who.Kind == auth.KindUser && (r.Method == http.MethodGet || row.reads || !row.Acts()) { // a write may end its own right
+		first := r
+		r = r.WithContext(context.WithValue(r.Context(), recheckKey, func() error { return s.recheck(first, who) }))
+	}
 	row.Handler(w, r)
+	return nil
+}
+
+// recheck returns an error if the user of a request has since been removed, has got a new
+// password or has lost a grant. A token may expire in the meantime.
+func (s *Server) recheck(r *http.Request, who auth.Principal) error {
+	now, err := s.c.Auth.Authenticate(r)
+	if expired := new(auth.ExpiredError); errors.As(err, &expired) {
+		now, err = expired.Now, nil
+	}
+	switch {
+	case errors.Is(err, dcos.ErrUnauthenticated) && !errors.Is(err, auth.ErrExpired):
+		return err
+	case err == nil && !now.Holds(who.Grants):
+		return fmt.Errorf("%w: the grants of %s have just changed: try again", dcos.ErrUnavailable, who.ID)
+	}
 	return nil
 }
 
 // recheckEvery is how soon a stream ends after its user has lost the right to it.
 const recheckEvery = 10 * time.Second
 
-// whileAllowed returns a context that ends with the request, or when its user is
-// removed, gets a new password or loses a grant. A token that merely expires does
-// not end the stream.
+// whileAllowed returns a context that ends with the request, or when recheck fails.
 func (s *Server) whileAllowed(r *http.Request, who auth.Principal) (ctx context.Context, done context.CancelFunc) {
 	ctx, done = context.WithCancel(r.Context())
 	if who.Kind != auth.KindUser {
@@ -317,12 +336,7 @@ func (s *Server) whileAllowed(r *http.Request, who auth.Principal) (ctx context.
 				return
 			case <-recheck.C:
 			}
-			now, err := s.c.Auth.Authenticate(r)
-			if expired := new(auth.ExpiredError); errors.As(err, &expired) {
-				now, err = expired.Now, nil
-			}
-			lost := errors.Is(err, dcos.ErrUnauthenticated) && !errors.Is(err, auth.ErrExpired)
-			if lost || err == nil && !now.Holds(who.Grants) {
+			if s.recheck(r, who) != nil {
 				done()
 			}
 		}

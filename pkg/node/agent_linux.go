@@ -251,7 +251,8 @@ func (a *localAgent) parts() ([]part, error) {
 	if err != nil {
 		return nil, err
 	}
-	h := api.New(api.Config{Table: table, Auth: api.Trusted(auth.System()), Log: a.log, Limits: api.Limits{StreamsPerUser: 1024}})
+	masters := api.Masters{HasLeader: func() bool { yes, _ := a.core.Connected(); return yes }}
+	h := api.New(api.Config{Table: table, Auth: masters, Log: a.log, Limits: api.Limits{StreamsPerUser: 1024}})
 	more, err := a.forwarding()
 	if err != nil {
 		return nil, err

@@ -177,7 +177,7 @@ func (m *master) parts() ([]part, error) {
 	m.dispatch = m.newDispatcher()
 	m.pools = m.newPools()
 	m.alerts = m.newAlerts()
-	m.gateway = gateway.New(gateway.Config{Feed: m.raft, Dial: m.member.DialAgent, Log: m.log})
+	m.gateway = gateway.New(gateway.Config{Feed: m.raft, Dial: m.member.DialAgent, Leader: m.member.Leader, Log: m.log})
 	m.signOn = signon.New(signon.Config{Proposer: m.raft, Feed: m.raft, Keys: m.files.Keys, Dial: outbound.Dialer(m.ownPorts).DialContext, Log: m.log})
 	users := api.Credentials{Bearers: m.gate, Feed: m.raft, CaughtUp: api.AwaitCatchUp(m.raft)}
 	var err error

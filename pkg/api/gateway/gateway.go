@@ -31,7 +31,9 @@ type Config struct {
 	// Dial connects to the API of a node's agent over mutual TLS, and verifies that it
 	// is this node.
 	Dial func(ctx context.Context, node dcos.NodeID, addr string) (net.Conn, error)
-	Log  *slog.Logger
+	// Leader returns the master that leads as far as this one knows, or 0. It may be nil.
+	Leader func() dcos.MasterID
+	Log    *slog.Logger
 }
 
 var (
@@ -97,6 +99,7 @@ func (g *Gateway) Ask(node dcos.NodeID, r *http.Request) (*http.Response, error)
 	if !ok {
 		return nil, fmt.Errorf("node %.80q: %w", node, dcos.ErrNotFound)
 	}
+	g.mark(r)
 	res, err := g.peer(n).RoundTrip(r)
 	if err != nil {
 		return nil, fmt.Errorf("node %s (%s) at %s cannot be reached: %w: %w", n.ID, n.State, n.Addr, dcos.ErrUnavailable, err)
@@ -140,6 +143,7 @@ func (g *Gateway) Pass(w http.ResponseWriter, r *http.Request) error {
 	r.Header.Del("Authorization")
 	r.Header.Del("Cookie")
 	api.ForUser(r)
+	g.mark(r)
 	if err := g.peer(n).Pass(w, r); err != nil {
 		why := n.State.String()
 		if n.Why != "" {
@@ -148,6 +152,12 @@ func (g *Gateway) Pass(w http.ResponseWriter, r *http.Request) error {
 		return fmt.Errorf("node %s (%s) at %s cannot be reached: %w", n.ID, why, n.Addr, err)
 	}
 	return nil
+}
+
+func (g *Gateway) mark(r *http.Request) {
+	if g.c.Leader != nil && g.c.Leader() == 0 {
+		r.Header.Set(api.NoLeaderHeader, "true")
+	}
 }
 
 // peer returns the connections to a node. It replaces them if the node's address has

@@ -105,6 +105,9 @@ func (r Route) Whole() Route { r.r.Below = false; return r }
 // Stream lets the route answer for as long as the client listens.
 func (r Route) Stream() Route { r.r.Stream = true; return r }
 
+// Waits is Stream for a route that only tells when work has ended.
+func (r Route) Waits() Route { r.r.Waits = true; return r.Stream() }
+
 // Upload sets the size of the largest body.
 func (r Route) Upload(bytes int64) Route { r.r.Upload = bytes; return r }
 

@@ -28,7 +28,7 @@ func (s *server) addJobs(rt *endpoint.Router) {
 	rt.Get("runs/{id}/watch", "/apps", s.watchRun, api.Doc{
 		Summary: "Follow a run until it has ended", Details: "Each event holds the whole run.",
 		Answers: []api.Answer{{Status: http.StatusOK, Media: "text/event-stream", Body: (*client.Run)(nil), Many: true}},
-	}).Stream()
+	}).Waits()
 	rt.Post("runs/{id}/stop", "/apps", s.stopRun, endpoint.Shows[client.Run]("Stop the tasks of a run, which then fails"))
 	rt.Post("runs/{id}/renew", "/apps", s.renewRun, endpoint.Does("Renew the lease of a run", nil))
 }
