@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"net/http/httputil"
+	"strings"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -65,9 +66,11 @@ func NewPeer(dial Dialer) *Peer {
 			r.Out.Host = r.In.Host
 			r.SetXForwarded()
 			// The proxy removes headers that the client lists in Connection.
-			// Credentials must arrive unchanged, so copy them again.
-			for _, name := range []string{"Authorization", "Cookie", userHeader} {
-				r.Out.Header[name] = r.In.Header[name]
+			// Credentials, and what one node tells another, must arrive: copy them again.
+			for name, values := range r.In.Header {
+				if name == "Authorization" || name == "Cookie" || strings.HasPrefix(name, "X-Dcos-") {
+					r.Out.Header[name] = values
+				}
 			}
 			r.Out.Header.Del(ownHeader)
 		},

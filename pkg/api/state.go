@@ -61,16 +61,16 @@ func (s State) View(w http.ResponseWriter, r *http.Request) (state.View, error) 
 	if stale {
 		w.Header().Set("X-Dcos-Stale", "true")
 		w.Header().Set("X-Dcos-Age", s.Time().Sub(v.Time()).String())
-	} else if v, err = Newest(r, s.Feed); err != nil {
+	} else if v, err = newest(r, s.Feed); err != nil {
 		return v, err
 	}
 	w.Header().Set("X-Dcos-Index", strconv.FormatUint(uint64(v.Index()), 10))
 	return Cut(r.Context(), v), nil
 }
 
-// Newest returns the whole of the newest state. It checks the token of a read again: a master
+// newest returns the whole of the newest state. It checks the token of a read again: a master
 // that was behind may only now have learned that it is revoked.
-func Newest(r *http.Request, feed state.Feed) (state.View, error) {
+func newest(r *http.Request, feed state.Feed) (state.View, error) {
 	ctx, cancel := context.WithTimeout(r.Context(), readPatience)
 	defer cancel()
 	v, err := feed.Read(ctx)
@@ -138,7 +138,7 @@ func (s State) Checked(r *http.Request, check func(state.View) error) (state.Vie
 	if err == nil || !errors.Is(err, dcos.ErrNotFound) && !errors.Is(err, dcos.ErrConflict) {
 		return v, err
 	}
-	if v, err = Newest(r, s.Feed); err != nil {
+	if v, err = newest(r, s.Feed); err != nil {
 		return v, err
 	}
 	v = Cut(r.Context(), v)

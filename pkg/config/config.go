@@ -50,7 +50,7 @@ type Config struct {
 	APIConns          int `json:"api_connections" default:"4096" roles:"master,dev" doc:"Maximum number of concurrent connections to the API port. Beyond it, the connection that has been idle the longest is closed."`
 	APIConnsPerHost   int `json:"api_connections_per_address" default:"1024" roles:"master,dev" doc:"Maximum number of these connections from one address, except this machine's own."`
 	APIRequests       int `json:"api_requests" default:"64" roles:"master,dev" doc:"Maximum number of concurrent reads, and of concurrent writes. 1,024 more of each wait for up to two seconds; the rest get status 503 with Retry-After."`
-	APIStreams        int `json:"api_streams" default:"1024" roles:"master,dev" doc:"Maximum number of clients that subscribe to events or follow logs. Others get status 503 with Retry-After."`
+	APIStreams        int `json:"api_streams" default:"1024" roles:"master,dev" doc:"Maximum number of clients that subscribe to events or follow logs. As many again may wait for runs. Others get status 503 with Retry-After."`
 	APIStreamsPerUser int `json:"api_streams_per_user" default:"64" roles:"master,dev" doc:"Maximum number of these clients per user. Others get status 429 with Retry-After."`
 
 	DiskReserveMB     int `json:"disk_reserve_mb" default:"256" roles:"master" doc:"Free space in the data directory, in MiB, below which a master accepts no writes."`

@@ -125,3 +125,25 @@ func TestFilesByThePathOfLogsTakeThePermissionForFiles(t *testing.T) {
 		}
 	}
 }
+
+func TestAClientCannotRemoveWhatTheMasterTellsTheAgent(t *testing.T) {
+	t.Parallel()
+	c := apitest.New()
+	c.Do(state.PutNode{Node: apitest.Node("n1")})
+	agent := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		if r.Header.Get(api.NoLeaderHeader) == "" || api.UserOf(r) != "u" {
+			t.Errorf("the agent gets %v", r.Header)
+		}
+	}))
+	defer agent.Close()
+	g := New(Config{Feed: c, Log: apitest.Quiet(), Leader: func() dcos.MasterID { return 0 }, Dial: func(ctx context.Context, _ dcos.NodeID, _ string) (net.Conn, error) {
+		return (&net.Dialer{}).DialContext(ctx, "tcp", agent.Listener.Addr().String())
+	}})
+	defer g.Close()
+	h := apitest.Handler(api.Trusted{ID: "u", Kind: auth.KindUser, Grants: auth.System().Grants}, g.Routes())
+	w, r := httptest.NewRecorder(), httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/system/v1/agent/n1/logs/v2/task/t", nil)
+	r.Header.Set("Connection", api.NoLeaderHeader+", X-Dcos-User")
+	if h.ServeHTTP(w, r); w.Code != http.StatusOK {
+		t.Errorf("%d %s", w.Code, w.Body)
+	}
+}

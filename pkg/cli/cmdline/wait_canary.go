@@ -42,7 +42,10 @@ func (r *returns) cancelled(ctx context.Context, api *client.Client, last client
 	if r.version == "" || r.version == last.Version {
 		return nil
 	}
-	events, _ := api.Events(ctx, client.Query{Object: last.ID, Show: client.ShowAll, Since: r.version, Filter: "kind=" + string(dcos.HappenedRollback)}) // older masters have none
+	events, err := api.Events(ctx, client.Query{Object: last.ID, Show: client.ShowAll, Since: r.version, Filter: "kind=" + string(dcos.HappenedRollback)})
+	if Transient(err) || err != nil && ctx.Err() != nil { // any other refusal is an older master's
+		return err
+	}
 	for _, ev := range events.Items {
 		if ev.Key == last.ID && ev.Time > r.version { // the awaited deployment may itself be a rollback
 			return Explanation{What: "the change of " + last.ID + " was rolled back", Why: ev.Text, Next: "dcos why " + last.ID, Err: client.ErrTakenBack}
