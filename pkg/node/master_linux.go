@@ -19,7 +19,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/machine/gcpace"
 	"github.com/dcos-go/dcos/pkg/master/access/signon"
 	"github.com/dcos-go/dcos/pkg/master/capacity/boot"
-	"github.com/dcos-go/dcos/pkg/master/capacity/pool"
+	"github.com/dcos-go/dcos/pkg/master/capacity/provision"
 	"github.com/dcos-go/dcos/pkg/master/cluster/consensus"
 	"github.com/dcos-go/dcos/pkg/master/cluster/keyring"
 	"github.com/dcos-go/dcos/pkg/master/cluster/masterdir"
@@ -64,7 +64,7 @@ type master struct {
 	meter       meter.Meter
 	controllers *controllers.Set
 	runtime     *control.Runtime
-	pools       *pool.Provisioner
+	pools       *provision.Provisioner
 	alerts      *alert.Sender
 	signOn      *signon.Broker
 	lostWrites  string // names acknowledged writes that are known to be lost, for the status

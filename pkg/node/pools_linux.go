@@ -11,17 +11,17 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/machine/datadir"
 	"github.com/dcos-go/dcos/pkg/master/access/secret"
-	"github.com/dcos-go/dcos/pkg/master/capacity/pool"
+	"github.com/dcos-go/dcos/pkg/master/capacity/provision"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
 // newPools returns what rents and returns machines while this master leads.
-func (m *master) newPools() *pool.Provisioner {
+func (m *master) newPools() *provision.Provisioner {
 	var seen func(state.View)
 	if m.dev { // it may be killed at any moment; for other masters, trackMasters is soon enough
 		seen = m.noteRented
 	}
-	return pool.NewProvisioner(pool.Config{
+	return provision.NewProvisioner(provision.Config{
 		Proposer: m.raft, Feed: m.raft, Open: m.openProvider, UserData: m.machines.UserData, Log: m.log, Seen: seen,
 		Secret: func(v state.View, id dcos.SecretID) ([]byte, error) { return secret.Stored(v, m.files.Keys(), id) },
 	})
@@ -42,4 +42,6 @@ func (m *master) openProvider(c cloud.Config) (cloud.Provider, error) {
 	return nil, fmt.Errorf("pool %s has no provider: give it one of aws, azure, openstack and command", c.Pool.Name)
 }
 
-func (m *master) noteRented(v state.View) { datadir.SaveRented(m.c.DataDir, pool.Unreturned(v), m.log) }
+func (m *master) noteRented(v state.View) {
+	datadir.SaveRented(m.c.DataDir, provision.Unreturned(v), m.log)
+}

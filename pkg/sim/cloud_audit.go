@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/capacity/pool"
+	"github.com/dcos-go/dcos/pkg/master/capacity/provision"
 	"github.com/dcos-go/dcos/pkg/sim/invariants"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -146,9 +146,9 @@ func (a *audit) lost(before state.View, k *dcos.Task) {
 }
 
 // decided checks a call when a leader decides on it.
-func (a *audit) decided(l *renter, c pool.Call) {
+func (a *audit) decided(l *renter, c provision.Call) {
 	a.h.w.count("call " + string(c.Op))
-	if have := l.view.Machines(c.Pool.Name); c.Op == pool.OpGrow && c.Size > have+a.unknown(c.Pool.Name) {
+	if have := l.view.Machines(c.Pool.Name); c.Op == provision.OpGrow && c.Size > have+a.unknown(c.Pool.Name) {
 		a.h.w.fail("pool %s has %d rentals, but its group is to grow to %d", c.Pool.Name, have, c.Size)
 	}
 }

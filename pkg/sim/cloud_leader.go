@@ -7,7 +7,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/cloud"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/capacity/pool"
+	"github.com/dcos-go/dcos/pkg/master/capacity/provision"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/scheduler"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -25,8 +25,8 @@ type renter struct {
 	placing  bool // a batch is proposed and not answered
 	placeNow alarm
 
-	core    *pool.Core
-	answers []pool.Answer
+	core    *provision.Core
+	answers []provision.Answer
 	busy    bool // likewise
 	rentNow alarm
 }
@@ -37,7 +37,7 @@ func (h *hybrid) elect() {
 	h.terms++
 	l := &renter{
 		process: process{w: w, host: h.terms, up: true}, h: h, skew: w.rng.between(-h.story.skew, h.story.skew),
-		view: h.view(), placer: scheduler.New(), core: pool.New(),
+		view: h.view(), placer: scheduler.New(), core: provision.New(),
 	}
 	h.leader, h.elected = l, append(h.elected, l)
 	w.count("leader elected")
@@ -194,8 +194,8 @@ func (l *renter) record(cmds []state.Command) {
 }
 
 // call sends a call to its provider, and gives it up at its deadline.
-func (l *renter) call(c pool.Call) {
-	answer := func(d time.Duration, a pool.Answer) {
+func (l *renter) call(c provision.Call) {
+	answer := func(d time.Duration, a provision.Answer) {
 		a.ID = c.ID
 		l.step(d, "answer to "+string(c.Op), func() {
 			l.answers = append(l.answers, a)
@@ -204,7 +204,7 @@ func (l *renter) call(c pool.Call) {
 	}
 	left := c.Deadline.Sub(l.time())
 	if left <= 0 {
-		answer(0, pool.Answer{Err: &cloud.Error{Kind: cloud.Unreachable, Words: "too late"}})
+		answer(0, provision.Answer{Err: &cloud.Error{Kind: cloud.Unreachable, Words: "too late"}})
 		return
 	}
 	l.h.providerOf(c.Pool.Name).receive(c, left, answer)

@@ -8,7 +8,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/cloud"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/capacity/pool"
+	"github.com/dcos-go/dcos/pkg/master/capacity/provision"
 )
 
 // manners are the ways in which a provider is unhelpful. Once the faults are over, only lag is left.
@@ -64,23 +64,23 @@ func (p *provider) way() time.Duration {
 }
 
 // receive carries a call out, or not, within the time that is left to it. It calls answer once.
-func (p *provider) receive(c pool.Call, left time.Duration, answer func(after time.Duration, a pool.Answer)) {
+func (p *provider) receive(c provision.Call, left time.Duration, answer func(after time.Duration, a provision.Answer)) {
 	w, there := p.h.w, p.way()
 	p.h.audit.called(p)
 	if there >= left || w.bad(p.loses) {
 		w.count("fault request lost")
-		answer(left, pool.Answer{Err: errSilent})
+		answer(left, provision.Answer{Err: errSilent})
 		return
 	}
 	w.after(there, "provider", 0, func() {
 		a := p.serve(c)
-		if c.Op != pool.OpList {
+		if c.Op != provision.OpList {
 			w.note("%s: %s %s%s size %d: %s %v", p.pool.Name, c.Op, idOf(c.Rental), " "+c.Instance, c.Size, a.Instance.ID, a.Err)
 		}
 		back := p.way()
 		if there+back >= left || w.bad(p.loses) {
 			w.count("fault answer lost")
-			back, a = min(left-there, w.rng.pick(back, left)), pool.Answer{Err: errSilent}
+			back, a = min(left-there, w.rng.pick(back, left)), provision.Answer{Err: errSilent}
 		}
 		answer(back, a)
 	})
@@ -93,7 +93,7 @@ func idOf(r *dcos.Rental) string {
 	return r.ID
 }
 
-func (p *provider) serve(c pool.Call) (a pool.Answer) {
+func (p *provider) serve(c provision.Call) (a provision.Answer) {
 	w := p.h.w
 	switch {
 	case w.now < p.lockedOut:
@@ -101,15 +101,15 @@ func (p *provider) serve(c pool.Call) (a pool.Answer) {
 	case w.bad(p.throttle):
 		w.count("fault throttled")
 		a.Err = refusal(cloud.Throttled, "too many calls")
-	case c.Op == pool.OpList:
+	case c.Op == provision.OpList:
 		a.Listing = p.list()
-	case c.Op == pool.OpStop:
+	case c.Op == provision.OpStop:
 		p.stop(c.Instance)
-	case (c.Op == pool.OpStart) == (p.kind == Group):
+	case (c.Op == provision.OpStart) == (p.kind == Group):
 		w.fail("pool %s is of kind %s, and gets the call %s", p.pool.Name, p.kind, c.Op)
-	case c.Op == pool.OpStart:
+	case c.Op == provision.OpStart:
 		a.Instance, a.Err = p.start(c.Rental)
-	case c.Op == pool.OpTrim:
+	case c.Op == provision.OpTrim:
 		p.size, p.trouble = min(p.size, len(p.live())), nil
 	case c.Size > p.quota:
 		w.count("fault group at its maximum")
@@ -229,7 +229,7 @@ func (p *provider) list() cloud.Listing {
 			out.Instances = append(out.Instances, m.at(seen))
 		}
 	}
-	if n := len(out.Instances); n > 1 && w.now > p.skipped+5*pool.Lag && w.bad(p.skips) {
+	if n := len(out.Instances); n > 1 && w.now > p.skipped+5*provision.Lag && w.bad(p.skips) {
 		if i := w.rng.below(n); p.settled(out.Instances[i].ID) {
 			w.count("fault machine between pages")
 			out.Instances, p.skipped = slices.Delete(out.Instances, i, i+1), w.now
@@ -240,5 +240,5 @@ func (p *provider) list() cloud.Listing {
 
 // settled reports whether lists could have shown a machine for some time.
 func (p *provider) settled(id string) bool {
-	return !slices.ContainsFunc(p.machines, func(m *vm) bool { return m.id == id && p.h.w.now < m.born+2*pool.Lag })
+	return !slices.ContainsFunc(p.machines, func(m *vm) bool { return m.id == id && p.h.w.now < m.born+2*provision.Lag })
 }

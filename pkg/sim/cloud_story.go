@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/capacity/pool"
+	"github.com/dcos-go/dcos/pkg/master/capacity/provision"
 	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -90,7 +90,7 @@ func (h *hybrid) newProvider(i int) *provider {
 		Name: fmt.Sprint("p", i+1), Order: uint32(i), Types: []dcos.MachineType{small, large}, Zones: []string{"a", "b"}, Max: 5, Limit: s.own,
 		Provider: dcos.Provider{Command: &dcos.CommandProvider{Program: "cloud"}}, JoinMillis: joinTime.Milliseconds(), CalmMillis: calmTime.Milliseconds(),
 	}}
-	lag := pool.Lag - 5*time.Second // the rest is for the leaders' clocks
+	lag := provision.Lag - 5*time.Second // the rest is for the leaders' clocks
 	p.manners, p.pool.Spot = manners{lag: lag, slow: 50 * time.Second, loses: 15, throttle: 10}, true
 	if s.Provider == "" {
 		p.manners = manners{

@@ -10,7 +10,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/cloud"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/manifest/poolfile"
-	"github.com/dcos-go/dcos/pkg/master/capacity/pool"
+	"github.com/dcos-go/dcos/pkg/master/capacity/provision"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -22,7 +22,7 @@ type lessor struct {
 	*cluster
 	o           *RentOptions
 	bill        *Bill
-	provisioner *pool.Core
+	provisioner *provision.Core
 	chance      func() float64
 	machines    []*leased // that exist
 	waited      time.Duration
@@ -35,7 +35,7 @@ type leased struct {
 }
 
 func newLessor(c *cluster, o *RentOptions, b *Bill) *lessor {
-	return &lessor{cluster: c, o: o, bill: b, provisioner: pool.New(), chance: trace.Chance(o.Seed, 0).Float64}
+	return &lessor{cluster: c, o: o, bill: b, provisioner: provision.New(), chance: trace.Chance(o.Seed, 0).Float64}
 }
 
 // runUntil lets time pass from event to event.
@@ -111,19 +111,19 @@ func (l *lessor) join() {
 	l.do(state.JoinRental{ID: r.ID, Node: n.ID}, state.PutNode{Node: n})
 }
 
-func (l *lessor) answer(call pool.Call) pool.Answer {
-	a := pool.Answer{ID: call.ID}
+func (l *lessor) answer(call provision.Call) provision.Answer {
+	a := provision.Answer{ID: call.ID}
 	switch call.Op {
-	case pool.OpStart:
+	case provision.OpStart:
 		boot := time.Duration(float64(l.o.Boot) * (0.75 + l.chance()/2))
 		m := &leased{call.Rental, l.now.Add(boot) + 1}
 		l.machines, a.Instance = append(l.machines, m), m.instance()
 		l.bill.Rented++
-	case pool.OpStop:
+	case provision.OpStop:
 		had := len(l.machines)
 		l.machines = slices.DeleteFunc(l.machines, func(m *leased) bool { return m.rental.ID == call.Instance })
 		l.bill.Returned += had - len(l.machines)
-	case pool.OpList:
+	case provision.OpList:
 		for _, m := range l.machines {
 			if m.rental.Pool == call.Pool.Name {
 				a.Listing.Instances = append(a.Listing.Instances, m.instance())

@@ -5,7 +5,7 @@
 // within every rule of placement and with the wished spare room left. It is closed once that has been
 // so for its pool's calm period. Its apps then move, each new instance before the old one ends, runs
 // finish, a drain moves what must stop first, and daemons and best-effort work are stopped last. A
-// machine that holds data is never chosen. The package returns no machine: package pool does, when the
+// machine that holds data is never chosen. The package returns no machine: package provision does, when the
 // node has no task left. One that is needed but far too large is exchanged for cheaper ones.
 package scaledown
 

@@ -1,4 +1,4 @@
-package pool_test
+package provision_test
 
 import (
 	"slices"
@@ -8,28 +8,28 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/cloud"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/capacity/pool"
+	"github.com/dcos-go/dcos/pkg/master/capacity/provision"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
 func TestCloudEveryRefusalIsSaidAndTheNextPoolTakesOver(t *testing.T) {
 	t.Parallel()
-	starting, all := []pool.Op{pool.OpStart, pool.OpGrow}, []pool.Op{pool.OpStart, pool.OpGrow, pool.OpList}
+	starting, all := []provision.Op{provision.OpStart, provision.OpGrow}, []provision.Op{provision.OpStart, provision.OpGrow, provision.OpList}
 	for _, tt := range []struct {
 		trouble string
 		kind    cloud.Kind
-		ops     []pool.Op
+		ops     []provision.Op
 		within  time.Duration
 	}{
-		{pool.TroubleCapacity, cloud.Capacity, starting, time.Second},
-		{pool.TroubleQuota, cloud.Quota, starting, time.Second},
-		{pool.TroubleInvalid, cloud.Invalid, starting, time.Second},
-		{pool.TroublePermission, cloud.Permission, starting, time.Second},
-		{pool.TroubleLogin, cloud.Login, all, time.Second},
-		{pool.TroubleUnreachable, cloud.Unreachable, all, time.Second},
-		{pool.TroubleThrottled, cloud.Throttled, starting, 10 * time.Second},
-		{pool.TroubleNoAnswer, cloud.Unsure, all, 10 * time.Second},
-		{pool.TroubleNoAnswer, cloud.Unsure, starting, pool.CallTimeout + pool.Lag + 20*time.Second},
+		{provision.TroubleCapacity, cloud.Capacity, starting, time.Second},
+		{provision.TroubleQuota, cloud.Quota, starting, time.Second},
+		{provision.TroubleInvalid, cloud.Invalid, starting, time.Second},
+		{provision.TroublePermission, cloud.Permission, starting, time.Second},
+		{provision.TroubleLogin, cloud.Login, all, time.Second},
+		{provision.TroubleUnreachable, cloud.Unreachable, all, time.Second},
+		{provision.TroubleThrottled, cloud.Throttled, starting, 10 * time.Second},
+		{provision.TroubleNoAnswer, cloud.Unsure, all, 10 * time.Second},
+		{provision.TroubleNoAnswer, cloud.Unsure, starting, provision.CallTimeout + provision.Lag + 20*time.Second},
 	} {
 		for name, kind := range map[string]func(*dcos.Pool){"single": func(*dcos.Pool) {}, "group": grouped} {
 			t.Run(tt.trouble+"/"+name, func(t *testing.T) {
@@ -41,7 +41,7 @@ func TestCloudEveryRefusalIsSaidAndTheNextPoolTakesOver(t *testing.T) {
 				if tr := w.trouble("first", tt.trouble); tr.Words != "the cloud says no" {
 					t.Errorf("the trouble is not said%s", w.describe())
 				}
-				w.pass(pool.Forget + 10*time.Minute)
+				w.pass(provision.Forget + 10*time.Minute)
 				w.want("rentals of the first pool", len(w.rentals("first")), 0)
 				w.want("machines of the second", len(second.machines), 3)
 			})
@@ -52,15 +52,15 @@ func TestCloudEveryRefusalIsSaidAndTheNextPoolTakesOver(t *testing.T) {
 func TestAZoneWithoutCapacityLeavesTheOthers(t *testing.T) {
 	w := newWorld(t)
 	c := w.addPool("burst", func(p *dcos.Pool) { p.Zones = []string{"a", "b"} })
-	c.refuse = func(op pool.Op, l cloud.Launch) error {
+	c.refuse = func(op provision.Op, l cloud.Launch) error {
 		if l.Zone == "a" {
-			return refusing(cloud.Capacity, pool.OpStart)(op, l)
+			return refusing(cloud.Capacity, provision.OpStart)(op, l)
 		}
 		return nil
 	}
 	w.scale(4)
 	w.until(time.Second, "four machines", func() bool { return c.alive() == 4 })
-	if tr := w.trouble("burst", pool.TroubleCapacity); tr.Zone != "a" || tr.Failures != 1 {
+	if tr := w.trouble("burst", provision.TroubleCapacity); tr.Zone != "a" || tr.Failures != 1 {
 		t.Errorf("%+v", tr)
 	}
 }
@@ -68,10 +68,10 @@ func TestAZoneWithoutCapacityLeavesTheOthers(t *testing.T) {
 func TestRefusedCallsGetRarerCostNothingAndEndWithASuccess(t *testing.T) {
 	w := newWorld(t)
 	c := w.addPool("burst")
-	c.refuse = refusing(cloud.Permission, pool.OpStart)
+	c.refuse = refusing(cloud.Permission, provision.OpStart)
 	w.scale(1)
 	w.pass(time.Hour)
-	if calls := c.calls[pool.OpStart]; calls < 10 || calls > 16 {
+	if calls := c.calls[provision.OpStart]; calls < 10 || calls > 16 {
 		t.Errorf("%d calls in an hour", calls)
 	}
 	w.want("spent", int(w.store.View().Spent("burst", w.now, w.now)), 0)
@@ -83,10 +83,10 @@ func TestRefusedCallsGetRarerCostNothingAndEndWithASuccess(t *testing.T) {
 func TestAMomentOfThrottlingDoesNotMoveWorkToTheNextPool(t *testing.T) {
 	w := newWorld(t)
 	first, second := w.addPool("first"), w.addPool("second")
-	first.refuse = refusing(cloud.Throttled, pool.OpStart, pool.OpList)
+	first.refuse = refusing(cloud.Throttled, provision.OpStart, provision.OpList)
 	w.scale(5)
 	w.pass(1500 * time.Millisecond)
-	first.refuse = refusing(cloud.Throttled, pool.OpStart)
+	first.refuse = refusing(cloud.Throttled, provision.OpStart)
 	w.pass(3 * time.Second)
 	first.refuse = nil
 	w.untilRunning(time.Minute, 5)
@@ -96,7 +96,7 @@ func TestAMomentOfThrottlingDoesNotMoveWorkToTheNextPool(t *testing.T) {
 func TestAChangedPoolIsTriedAtOnce(t *testing.T) {
 	w := newWorld(t)
 	c := w.addPool("burst")
-	c.refuse = refusing(cloud.Login, pool.OpList)
+	c.refuse = refusing(cloud.Login, provision.OpList)
 	w.scale(1)
 	w.pass(10 * time.Minute)
 	c.refuse = nil
@@ -110,7 +110,7 @@ func TestCloudMachinesThatNeverJoinAreReturnedAndNotLaunchedInALoop(t *testing.T
 		w.scale(4)
 		w.until(time.Minute, "four machines", func() bool { return c.alive() == 4 })
 		w.untilEmpty(3*time.Minute, c)
-		if tr := w.trouble("burst", pool.TroubleNoJoin); !strings.Contains(tr.Words, "did not join within 2 minutes") {
+		if tr := w.trouble("burst", provision.TroubleNoJoin); !strings.Contains(tr.Words, "did not join within 2 minutes") {
 			w.Fatalf("no cause%s", w.describe())
 		}
 		for range 12 {
@@ -138,7 +138,7 @@ func TestMachinesThatEndAtOnceAreNotLaunchedInALoop(t *testing.T) {
 		}
 		return false
 	})
-	if n := len(c.machines); n > 2*4+8 || !strings.Contains(w.trouble("burst", pool.TroubleFailed).Words, "no such key") {
+	if n := len(c.machines); n > 2*4+8 || !strings.Contains(w.trouble("burst", provision.TroubleFailed).Words, "no such key") {
 		t.Errorf("%d machines in two hours%s", n, w.describe())
 	}
 }
@@ -189,7 +189,7 @@ func TestMachinesThatTakeNoWorkAreNotLaunchedInALoop(t *testing.T) {
 			w.step()
 			w.stalled = true
 			w.pass(2 * time.Hour)
-			if n := len(c.machines); n < 4 || n > 3+3 || !strings.Contains(w.trouble("burst", pool.TroubleUnused).Words, "see `dcos why` for that work") {
+			if n := len(c.machines); n < 4 || n > 3+3 || !strings.Contains(w.trouble("burst", provision.TroubleUnused).Words, "see `dcos why` for that work") {
 				t.Errorf("%d machines in two hours%s", n, w.describe())
 			}
 		})
@@ -202,7 +202,7 @@ func TestAGroupThatGetsNoMachinesIsTrimmedAndTheNextPoolTakesOver(t *testing.T) 
 	first.soldOut = &cloud.Error{Kind: cloud.Capacity, Words: "sold out"}
 	w.scale(3)
 	w.until(10*time.Second, "the second pool takes over", func() bool { return second.alive() == 3 })
-	w.untilEmpty(pool.CallTimeout+pool.Lag+time.Minute, first)
+	w.untilEmpty(provision.CallTimeout+provision.Lag+time.Minute, first)
 	first.soldOut = nil
 	w.pass(10 * time.Minute)
 	w.want("machines of the group", len(first.machines), 0)
@@ -248,15 +248,15 @@ func TestAGroupThatReplacesNothingKeepsNoMoney(t *testing.T) {
 func TestListsThatKeepFailingWasteFewMachines(t *testing.T) {
 	w := newWorld(t)
 	c := w.addPool("burst", grouped)
-	c.refuse = func(op pool.Op, _ cloud.Launch) error {
-		if op == pool.OpList && slices.ContainsFunc(w.rentals("burst"), (*dcos.Rental).Coming) {
+	c.refuse = func(op provision.Op, _ cloud.Launch) error {
+		if op == provision.OpList && slices.ContainsFunc(w.rentals("burst"), (*dcos.Rental).Coming) {
 			return &cloud.Error{Kind: cloud.Throttled, Words: "too many calls"}
 		}
 		return nil
 	}
 	w.scale(4)
 	w.pass(time.Hour)
-	if n := len(c.machines); n > 20 || !strings.Contains(w.trouble("burst", pool.TroubleFailed).Words, "list failed") {
+	if n := len(c.machines); n > 20 || !strings.Contains(w.trouble("burst", provision.TroubleFailed).Words, "list failed") {
 		t.Fatalf("%d machines were started%s", n, w.describe())
 	}
 	c.refuse = nil
@@ -268,7 +268,7 @@ func TestAHangingStartDelaysNeitherOtherPoolsNorShrinking(t *testing.T) {
 	first, second := w.addPool("first", func(p *dcos.Pool) { p.Max = 2 }), w.addPool("second")
 	w.scale(1)
 	w.untilRunning(time.Minute, 1)
-	first.hangs = pool.OpStart
+	first.hangs = provision.OpStart
 	w.scale(3)
 	w.until(time.Second, "a machine of the second pool", func() bool { return second.alive() == 1 })
 	w.must(state.ReturnRental{ID: w.rentals("first")[0].ID, Force: true})
@@ -279,12 +279,12 @@ func TestAHangingStartDelaysNeitherOtherPoolsNorShrinking(t *testing.T) {
 func TestAMachineThatCannotBeStoppedIsSaidAndGoesOnCounting(t *testing.T) {
 	w := newWorld(t)
 	c := w.addPool("burst")
-	c.refuse = refusing(cloud.Permission, pool.OpStop)
+	c.refuse = refusing(cloud.Permission, provision.OpStop)
 	w.scale(1)
 	w.untilRunning(time.Minute, 1)
 	w.scale(0)
 	w.pass(time.Hour)
-	if !strings.Contains(w.trouble("burst", pool.TroubleReturn).Words, "the cloud says no") || len(w.rentals("burst")) != 1 || c.calls[pool.OpStop] > 25 {
+	if !strings.Contains(w.trouble("burst", provision.TroubleReturn).Words, "the cloud says no") || len(w.rentals("burst")) != 1 || c.calls[provision.OpStop] > 25 {
 		t.Fatal(w.describe())
 	}
 	c.refuse = nil

@@ -1,4 +1,4 @@
-package pool_test
+package provision_test
 
 import (
 	"strings"
@@ -7,7 +7,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/cloud"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/capacity/pool"
+	"github.com/dcos-go/dcos/pkg/master/capacity/provision"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -38,7 +38,7 @@ func TestANewMachineWithAnOwnNodesAddressIsNeitherTakenNorEnded(t *testing.T) {
 	w.wantOwnNode()
 	w.pass(time.Hour)
 	w.wantOwnNode()
-	if m := c.machines[0]; m.State != cloud.Alive || c.alive() > 2 || !strings.Contains(w.trouble("burst", pool.TroubleReturn).Words, m.ID) {
+	if m := c.machines[0]; m.State != cloud.Alive || c.alive() > 2 || !strings.Contains(w.trouble("burst", provision.TroubleReturn).Words, m.ID) {
 		t.Fatal(w.describe())
 	}
 }
@@ -52,7 +52,7 @@ func TestAnUnaskedMachineWithAnOwnNodesAddressIsReportedAndLeftAlone(t *testing.
 	c.size, c.noJoin = 2, true
 	w.pass(10 * time.Minute)
 	w.wantOwnNode()
-	if m := c.machines[1]; m.State != cloud.Alive || !strings.Contains(w.trouble("burst", pool.TroubleReturn).Words, m.ID) {
+	if m := c.machines[1]; m.State != cloud.Alive || !strings.Contains(w.trouble("burst", provision.TroubleReturn).Words, m.ID) {
 		t.Fatal(w.describe())
 	}
 }
@@ -115,7 +115,7 @@ func TestAfterARestoreAGroupsMachineThatMayHoldVolumesIsLeftToTheOperator(t *tes
 		w.newLeader()
 		w.pass(10 * time.Minute)
 	}
-	if m.State != cloud.Alive || !strings.Contains(w.trouble("burst", pool.TroubleReturn).Words, m.ID) {
+	if m.State != cloud.Alive || !strings.Contains(w.trouble("burst", provision.TroubleReturn).Words, m.ID) {
 		t.Fatal(w.describe())
 	}
 	w.want("instances", w.running(), 1)
@@ -225,8 +225,8 @@ func TestAnInstalledMachineWithDataDoesNotPassToARentalThatWasGivenUp(t *testing
 			c.racks = 2
 			w.scale(1, rentedVolume)
 			w.untilRunning(time.Minute, 1)
-			c.refuse = func(op pool.Op, _ cloud.Launch) error {
-				if op == pool.OpStart {
+			c.refuse = func(op provision.Op, _ cloud.Launch) error {
+				if op == provision.OpStart {
 					return &cloud.Error{Kind: cloud.Unsure, Words: "no answer"}
 				}
 				return nil
@@ -249,13 +249,15 @@ func TestAnInstalledMachineWithDataDoesNotPassToARentalThatWasGivenUp(t *testing
 func TestListsFromWhenAMachineWasNewDoNotEndItsRental(t *testing.T) {
 	w := newWorld(t)
 	c := w.addPool("burst")
-	c.lag, c.noJoin = pool.Lag, true
+	c.lag, c.noJoin = provision.Lag, true
 	w.scale(1)
 	w.pass(10 * time.Second)
 	w.scale(0)
 	w.must(state.ReturnRental{ID: w.rentals("burst")[0].ID})
 	w.pass(time.Minute) // the call to stop does not find it
-	c.refuse = func(pool.Op, cloud.Launch) error { return &cloud.Error{Kind: cloud.Throttled, Words: "too many calls"} }
+	c.refuse = func(provision.Op, cloud.Launch) error {
+		return &cloud.Error{Kind: cloud.Throttled, Words: "too many calls"}
+	}
 	w.pass(5 * time.Minute)
 	w.want("rentals", len(w.rentals("burst")), 1)
 	c.refuse = nil
@@ -330,5 +332,5 @@ func TestANewLeaderListsMachinesBeforeItStopsThem(t *testing.T) {
 	c.machines[0].State = cloud.Ending // by the last leader's call
 	w.newLeader()
 	w.pass(10 * time.Second)
-	w.want("calls to stop", c.calls[pool.OpStop], 0)
+	w.want("calls to stop", c.calls[provision.OpStop], 0)
 }

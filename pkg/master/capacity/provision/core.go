@@ -1,4 +1,4 @@
-// Package pool keeps the machines of pools: it asks providers for those that package scaleup wants,
+// Package provision keeps the machines of pools: it asks providers for those that package scaleup wants,
 // returns those that package scaledown has emptied, and brings the providers' lists and the state
 // together.
 //
@@ -8,7 +8,7 @@
 // must outlive it: the next leader begins with the state and a list.
 //
 // Core decides, and has neither a clock nor effects. Provisioner is its shell.
-package pool
+package provision
 
 import (
 	"maps"

@@ -1,4 +1,4 @@
-package pool_test
+package provision_test
 
 import (
 	"context"
@@ -10,7 +10,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/cloud"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/capacity/pool"
+	"github.com/dcos-go/dcos/pkg/master/capacity/provision"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/scheduler"
 	"github.com/dcos-go/dcos/pkg/master/workloads/app"
 	"github.com/dcos-go/dcos/pkg/resource"
@@ -31,10 +31,10 @@ type world struct {
 	now     dcos.Time
 	sched   *scheduler.Core
 	changes []state.Change
-	core    *pool.Core
+	core    *provision.Core
 	wake    dcos.Time
 	clouds  map[string]*fakeCloud
-	hanging []pool.Call
+	hanging []provision.Call
 	crashes bool // tasks fail after 3 s
 	stalled bool // the scheduler does nothing
 	// lose, if set, says which proposals of the core get no answer, although they are applied.
@@ -43,7 +43,7 @@ type world struct {
 
 func newWorld(t *testing.T) *world {
 	t.Parallel()
-	w := &world{T: t, store: state.New(), sched: scheduler.New(), core: pool.New(), clouds: map[string]*fakeCloud{}}
+	w := &world{T: t, store: state.New(), sched: scheduler.New(), core: provision.New(), clouds: map[string]*fakeCloud{}}
 	w.now = dcos.TimeOf(time.Date(2030, 3, 4, 6, 0, 0, 0, time.UTC))
 	w.must(state.InitCluster{Info: dcos.ClusterInfo{ID: "5ee70a5c-0000-4000-8000-000000000001", Name: "test", Level: state.Level}})
 	return w
@@ -76,7 +76,7 @@ func (w *world) addPool(name string, changes ...func(*dcos.Pool)) *fakeCloud {
 	}
 	w.must(state.PutPool{Pool: p})
 	if w.clouds[name] == nil {
-		w.clouds[name] = &fakeCloud{w: w, name: name, number: len(w.clouds) + 1, grouped: p.Provider.Grouped(), cpus: 1, calls: map[pool.Op]int{}}
+		w.clouds[name] = &fakeCloud{w: w, name: name, number: len(w.clouds) + 1, grouped: p.Provider.Grouped(), cpus: 1, calls: map[provision.Op]int{}}
 	}
 	return w.clouds[name]
 }
@@ -119,7 +119,7 @@ func (w *world) scale(instances int, more ...string) {
 }
 
 // newLeader replaces the cores. Calls that hang get no answer.
-func (w *world) newLeader() { w.core, w.sched, w.hanging = pool.New(), scheduler.New(), nil }
+func (w *world) newLeader() { w.core, w.sched, w.hanging = provision.New(), scheduler.New(), nil }
 
 // step lets everybody act until nothing more happens at this time.
 func (w *world) step() {
@@ -145,9 +145,9 @@ func (w *world) step() {
 
 // turn gives the core a turn, and reports whether it has done anything.
 func (w *world) turn() bool {
-	w.hanging = slices.DeleteFunc(w.hanging, func(c pool.Call) bool {
+	w.hanging = slices.DeleteFunc(w.hanging, func(c provision.Call) bool {
 		if c.Deadline <= w.now {
-			w.core.Answer(w.now, pool.Answer{ID: c.ID, Err: context.DeadlineExceeded})
+			w.core.Answer(w.now, provision.Answer{ID: c.ID, Err: context.DeadlineExceeded})
 		}
 		return c.Deadline <= w.now
 	})
@@ -155,7 +155,7 @@ func (w *world) turn() bool {
 	w.wake = p.Wake
 	for _, c := range p.Calls {
 		provider := w.clouds[c.Pool.Name]
-		if c.Op == pool.OpStart {
+		if c.Op == provision.OpStart {
 			if r, ok := w.store.View().Rental(c.Rental.ID); !ok || r.Tries == 0 {
 				w.Fatalf("%s is started before the state knows", c.Rental.ID)
 			}
@@ -163,7 +163,7 @@ func (w *world) turn() bool {
 		if provider.calls[c.Op]++; provider.hangs == c.Op {
 			w.hanging = append(w.hanging, c)
 		} else {
-			w.core.Answer(w.now, pool.Perform(w.Context(), provider, c, ""))
+			w.core.Answer(w.now, provision.Perform(w.Context(), provider, c, ""))
 		}
 	}
 	if len(p.Commands) > 0 {
@@ -293,12 +293,12 @@ type fakeCloud struct {
 	cpus     int64 // that its machines really have
 	machines []*fakeMachine
 	size     int
-	calls    map[pool.Op]int
+	calls    map[provision.Op]int
 
 	lag      time.Duration // until a new machine is listed
-	refuse   func(op pool.Op, l cloud.Launch) error
+	refuse   func(op provision.Op, l cloud.Launch) error
 	lost     int // answers to calls that start machines
-	hangs    pool.Op
+	hangs    provision.Op
 	noJoin   bool
 	soldOut  *cloud.Error // of a group
 	idle     bool         // a group starts nothing, and gives no reason
@@ -374,7 +374,7 @@ func (c *fakeCloud) run() {
 	}
 }
 
-func (c *fakeCloud) refusal(op pool.Op, l cloud.Launch) error {
+func (c *fakeCloud) refusal(op provision.Op, l cloud.Launch) error {
 	if c.refuse == nil {
 		return nil
 	}
@@ -403,11 +403,11 @@ func (c *fakeCloud) List(context.Context) (cloud.Listing, error) {
 			l.Instances = append(l.Instances, m.Instance)
 		}
 	}
-	return l, c.refusal(pool.OpList, cloud.Launch{})
+	return l, c.refusal(provision.OpList, cloud.Launch{})
 }
 
 func (c *fakeCloud) Start(_ context.Context, l cloud.Launch) (cloud.Instance, error) {
-	if err := c.refusal(pool.OpStart, l); err != nil {
+	if err := c.refusal(provision.OpStart, l); err != nil {
 		return cloud.Instance{}, err
 	}
 	m := c.add(l)
@@ -418,7 +418,7 @@ func (c *fakeCloud) Start(_ context.Context, l cloud.Launch) (cloud.Instance, er
 }
 
 func (c *fakeCloud) Grow(_ context.Context, size int) error {
-	if err := c.refusal(pool.OpGrow, cloud.Launch{}); err != nil {
+	if err := c.refusal(provision.OpGrow, cloud.Launch{}); err != nil {
 		return err
 	}
 	c.size = max(c.size, size)
@@ -431,7 +431,7 @@ func (c *fakeCloud) Trim(context.Context) error {
 }
 
 func (c *fakeCloud) Stop(_ context.Context, id string) error {
-	if err := c.refusal(pool.OpStop, cloud.Launch{}); err != nil {
+	if err := c.refusal(provision.OpStop, cloud.Launch{}); err != nil {
 		return err
 	}
 	if m := c.find(id); m != nil && c.w.now.Sub(m.born) >= c.lag {
@@ -443,8 +443,8 @@ func (c *fakeCloud) Stop(_ context.Context, id string) error {
 }
 
 // refusing returns a cloud's refusal of some calls.
-func refusing(kind cloud.Kind, ops ...pool.Op) func(pool.Op, cloud.Launch) error {
-	return func(op pool.Op, _ cloud.Launch) error {
+func refusing(kind cloud.Kind, ops ...provision.Op) func(provision.Op, cloud.Launch) error {
+	return func(op provision.Op, _ cloud.Launch) error {
 		if slices.Contains(ops, op) {
 			return &cloud.Error{Kind: kind, Words: "the cloud says no"}
 		}

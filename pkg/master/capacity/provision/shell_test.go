@@ -1,4 +1,4 @@
-package pool_test
+package provision_test
 
 import (
 	"context"
@@ -18,7 +18,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/cloud"
 	"github.com/dcos-go/dcos/pkg/cloud/account"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/capacity/pool"
+	"github.com/dcos-go/dcos/pkg/master/capacity/provision"
 	"github.com/dcos-go/dcos/pkg/master/control"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -29,7 +29,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 type rig struct {
 	cloud.Provider
 	*testing.T
-	provisioner *pool.Provisioner
+	provisioner *provision.Provisioner
 	start       func(context.Context, cloud.Launch) error
 	commits     chan state.Commit
 
@@ -43,7 +43,7 @@ type rig struct {
 func newRig(t *testing.T, start func(context.Context, cloud.Launch) error) *rig {
 	r := &rig{T: t, start: start, store: state.New(), commits: make(chan state.Commit, 1000)}
 	r.must(state.InitCluster{Info: dcos.ClusterInfo{ID: "5ee70a5c-0000-4000-8000-000000000001", Name: "test", Level: state.Level}})
-	r.provisioner = pool.NewProvisioner(pool.Config{
+	r.provisioner = provision.NewProvisioner(provision.Config{
 		Proposer: r, Feed: r, Log: slog.New(slog.DiscardHandler),
 		Open: func(c cloud.Config) (cloud.Provider, error) {
 			r.mu.Lock()
@@ -192,7 +192,7 @@ func TestAProviderThatHangsOrPanicsIsATroubleAndItsMachinesStillCount(t *testing
 		synctest.Test(t, func(t *testing.T) {
 			r := newRig(t, start)
 			r.must(poolOfTwo(""))
-			if words := r.after(pool.CallTimeout + time.Second); !strings.Contains(words, want) || r.View().Machines("burst") != 2 || len(r.launches) != 2 {
+			if words := r.after(provision.CallTimeout + time.Second); !strings.Contains(words, want) || r.View().Machines("burst") != 2 || len(r.launches) != 2 {
 				t.Errorf("%q, %d machines, %d launches", words, r.View().Machines("burst"), len(r.launches))
 			}
 		})
@@ -206,7 +206,7 @@ func TestAClusterThatEndsReturnsItsMachinesAndNamesThoseNotKnownToBeGone(t *test
 		r.after(time.Second)
 		r.provisioner.Close(t.Context())
 		synctest.Wait()
-		if left := pool.Unreturned(r.View()); len(r.launches) != 2 || len(r.stopped) != 2 || !strings.Contains(left, r.stopped[0]+" of pool burst") {
+		if left := provision.Unreturned(r.View()); len(r.launches) != 2 || len(r.stopped) != 2 || !strings.Contains(left, r.stopped[0]+" of pool burst") {
 			t.Errorf("%d started, %q stopped, and left are:\n%s", len(r.launches), r.stopped, left)
 		}
 	})
@@ -228,7 +228,7 @@ func TestARetryAfterOfAnyCloudReachesTheCore(t *testing.T) {
 			}
 			return errors.Join(answer.Body.Close(), &cloud.Error{Kind: cloud.Throttled})
 		}}
-		a := pool.Perform(t.Context(), r, pool.Call{Op: pool.OpStart, Rental: &dcos.Rental{}}, "")
+		a := provision.Perform(t.Context(), r, provision.Call{Op: provision.OpStart, Rental: &dcos.Rental{}}, "")
 		if e := new(cloud.Error); !errors.As(a.Err, &e) || e.Kind != cloud.Throttled || e.RetryAfter.Round(1000*time.Second) != 3000*time.Second {
 			t.Errorf("%s: %#v", header, a.Err)
 		}

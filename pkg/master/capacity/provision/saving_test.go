@@ -1,4 +1,4 @@
-package pool_test
+package provision_test
 
 import (
 	"fmt"
@@ -8,7 +8,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/cloud"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/capacity/pool"
+	"github.com/dcos-go/dcos/pkg/master/capacity/provision"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/scheduler"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -77,15 +77,15 @@ func TestAMachineIsExchangedOnceForAMuchCheaperOneThatDoesAllItDoes(t *testing.T
 
 func TestNoCallIsRepeatedSoonerThanTheProviderHasAsked(t *testing.T) {
 	t.Parallel()
-	for _, op := range []pool.Op{pool.OpList, pool.OpStart, pool.OpGrow, pool.OpStop} {
+	for _, op := range []provision.Op{provision.OpList, provision.OpStart, provision.OpGrow, provision.OpStop} {
 		t.Run(string(op), func(t *testing.T) {
 			w := newWorld(t)
 			c := w.addPool("burst")
-			if op == pool.OpGrow {
+			if op == provision.OpGrow {
 				w.addPool("burst", grouped).grouped = true
 			}
 			var refused dcos.Time
-			c.refuse = func(called pool.Op, _ cloud.Launch) error {
+			c.refuse = func(called provision.Op, _ cloud.Launch) error {
 				if called == op && refused == 0 {
 					refused = w.now
 					return &cloud.Error{Kind: cloud.Throttled, Words: "slow down", RetryAfter: 90 * time.Second}
@@ -112,13 +112,13 @@ func TestAScaleSetIsListedSparinglyAndLosesAWaveInOneCall(t *testing.T) {
 	})
 	w.scale(100)
 	took := w.untilRunning(time.Minute, 100)
-	if lists := c.calls[pool.OpList]; lists > 6+int(took/(10*time.Second)) {
+	if lists := c.calls[provision.OpList]; lists > 6+int(took/(10*time.Second)) {
 		t.Errorf("%d lists in %s", lists, took)
 	}
 	w.pass(time.Minute) // so that all become idle together
 	w.scale(0)
 	w.untilEmpty(2*time.Minute, c)
-	w.want("calls to stop", c.calls[pool.OpStop], 1)
+	w.want("calls to stop", c.calls[provision.OpStop], 1)
 }
 
 func TestABurstableMachineOffersItsBaseline(t *testing.T) {

@@ -1,4 +1,4 @@
-package pool_test
+package provision_test
 
 import (
 	"slices"
@@ -8,7 +8,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/cloud"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/capacity/pool"
+	"github.com/dcos-go/dcos/pkg/master/capacity/provision"
 	"github.com/dcos-go/dcos/pkg/master/workloads/app"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -42,7 +42,7 @@ func TestAPoolGrowsAtOnceKeepsItsMachinesAndReturnsToNone(t *testing.T) {
 		for round := 1; round <= 2; round++ {
 			w.pass(time.Minute)
 			w.scale(4)
-			w.until(pool.Calm, "the provider is asked", func() bool { return c.alive() == 3 })
+			w.until(provision.Calm, "the provider is asked", func() bool { return c.alive() == 3 })
 			w.untilRunning(time.Minute, 4)
 			index := w.index
 			w.pass(time.Hour)
@@ -61,7 +61,7 @@ func TestWorkThatKeepsChangingIsPlannedAllTheSame(t *testing.T) {
 	w.pass(time.Minute)
 	for n := 1; n <= 7; n++ {
 		w.scale(n)
-		w.pass(pool.Patience / 6)
+		w.pass(provision.Patience / 6)
 	}
 	w.want("machines", c.alive(), 5)
 }
@@ -93,13 +93,13 @@ func TestAProposalWithoutAnAnswerDoublesNothing(t *testing.T) {
 func TestANewLeaderWaitsOutTheLagForACallThatMayHaveBeenMade(t *testing.T) {
 	w := newWorld(t)
 	c := w.addPool("burst")
-	c.hangs = pool.OpStart
+	c.hangs = provision.OpStart
 	w.scale(1)
-	w.until(time.Second, "the call", func() bool { return c.calls[pool.OpStart] == 1 })
+	w.until(time.Second, "the call", func() bool { return c.calls[provision.OpStart] == 1 })
 	w.newLeader()
 	c.hangs = ""
-	w.pass(pool.CallTimeout + pool.Lag - time.Second)
-	w.want("calls", c.calls[pool.OpStart], 1)
+	w.pass(provision.CallTimeout + provision.Lag - time.Second)
+	w.want("calls", c.calls[provision.OpStart], 1)
 	w.untilRunning(time.Minute, 1)
 	w.want("machines started", len(c.machines), 1)
 }
@@ -114,8 +114,8 @@ func TestAClockThatIsSetNeitherEndsTheDoubtNorStopsTheCore(t *testing.T) {
 	w.pass(time.Minute)
 	w.want("machines started", len(c.machines), 1)
 	w.now = w.now.Add(-time.Hour)
-	lists := c.calls[pool.OpList]
-	w.until(15*time.Second, "a list", func() bool { return c.calls[pool.OpList] > lists })
+	lists := c.calls[provision.OpList]
+	w.until(15*time.Second, "a list", func() bool { return c.calls[provision.OpList] > lists })
 }
 
 func TestAMachineThatIsReturnedBeforeAnyListHasItIsNotForgotten(t *testing.T) {
@@ -137,7 +137,7 @@ func TestNoListTakesANodeWhoseAgentAnswers(t *testing.T) {
 		w.pass(time.Hour)
 		w.want("instances", w.running(), 2)
 		w.want("machines started", len(c.machines), 2)
-		w.want("calls to stop", c.calls[pool.OpStop], 0)
+		w.want("calls to stop", c.calls[provision.OpStop], 0)
 	})
 }
 
@@ -190,7 +190,7 @@ func TestAfterARestoreAMachineThatMayHoldVolumesIsLeftToTheOperator(t *testing.T
 	w.scale(0, rentedVolume)
 	m := c.add(cloud.Launch{Rental: "later", Type: "small"})
 	w.pass(10 * time.Minute)
-	if m.State != cloud.Alive || !strings.Contains(w.trouble("burst", pool.TroubleReturn).Words, m.ID) {
+	if m.State != cloud.Alive || !strings.Contains(w.trouble("burst", provision.TroubleReturn).Words, m.ID) {
 		t.Fatal(w.describe())
 	}
 	m.State = cloud.Gone
@@ -343,7 +343,7 @@ func TestALoweredLimitForAllPoolsReturnsJustEnoughMachines(t *testing.T) {
 	w.scale(4)
 	w.untilRunning(time.Minute, 4)
 	w.must(state.SetSpendLimit{Limit: dcos.SpendLimit{Hour: 3 * unit}})
-	w.until(pool.DrainTime+time.Minute, "three machines", func() bool { return a.alive()+b.alive() == 3 })
+	w.until(provision.DrainTime+time.Minute, "three machines", func() bool { return a.alive()+b.alive() == 3 })
 	w.pass(time.Hour)
 	w.want("machines of the first pool", a.alive(), 2)
 	w.want("machines of the second", b.alive(), 1)
@@ -355,7 +355,7 @@ func TestARemovedPoolGoesWithItsLastMachine(t *testing.T) {
 		w.scale(2)
 		w.untilRunning(time.Minute, 2)
 		w.must(state.RemovePool{Name: "burst"})
-		w.until(pool.DrainTime+time.Minute, "the pool is gone", func() bool { return !w.store.View().HasPools() })
+		w.until(provision.DrainTime+time.Minute, "the pool is gone", func() bool { return !w.store.View().HasPools() })
 		w.want("machines left", c.alive()+c.size, 0)
 		if !slices.ContainsFunc(w.store.View().EndedRentals("burst"), func(e dcos.EndedRental) bool { return strings.Contains(e.Rental.Ending, "removed") }) {
 			w.Errorf("no cause: %+v", w.store.View().EndedRentals("burst"))
@@ -376,5 +376,5 @@ func TestAMachineWithDataOutlastsEveryLimit(t *testing.T) {
 	w.want("writes", int(w.index-index), 0)
 	w.must(state.SetNodeState{Node: w.rentals("burst")[0].Node, Boot: "boot", State: dcos.NodeLost})
 	w.pass(time.Hour)
-	w.want("calls to stop", c.calls[pool.OpStop], 0)
+	w.want("calls to stop", c.calls[provision.OpStop], 0)
 }

@@ -1,4 +1,4 @@
-package pool_test
+package provision_test
 
 import (
 	"strings"
