@@ -41,6 +41,11 @@ func TestDevCircle(t *testing.T) {
 	d.must(t, "marathon", "app", "update", "/web", "instances=3")
 	d.runningTasks(t, "/web", 3)
 
+	// The doctor needs no SSH server here.
+	if text := d.must(t, "doctor", "--json"); !strings.Contains(text, `"rent"`) {
+		t.Errorf("the doctor names no controller: %s", text)
+	}
+
 	// An app that cannot run has a reason.
 	if _, errs, code := d.run(t, `{"id":"/giant","cmd":"sleep 1","cpus":1000,"mem":32}`, "marathon", "app", "add", "--no-wait"); code != 0 {
 		t.Fatalf("app add: %d %s", code, errs)

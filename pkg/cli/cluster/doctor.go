@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -52,12 +54,7 @@ func doctorAll(ctx context.Context, e *cmdline.Env, f *FleetFlags) error {
 	if err != nil {
 		return err
 	}
-	fl, b, err := f.open(ctx, e, targets)
-	if err != nil {
-		return err
-	}
-	all, err := fl.Doctor(ctx, targets)
-	b.end()
+	all, err := f.examine(ctx, e, targets)
 	if err != nil {
 		return err
 	}
@@ -86,6 +83,27 @@ func doctorAll(ctx context.Context, e *cmdline.Env, f *FleetFlags) error {
 		return fmt.Errorf("%w: %s", dcos.ErrConflict, english.Count(bad, "serious problem"))
 	}
 	return nil
+}
+
+// examine collects the facts about machines over SSH.
+func (f *FleetFlags) examine(ctx context.Context, e *cmdline.Env, targets []fleet.Target) ([]doctor.Machine, error) {
+	if f.hosts == "" && isDev(e, targets) {
+		fmt.Fprintln(e.Err, "Left out: the machine of `dcos dev`. To check it: dcos node doctor")
+		return nil, nil
+	}
+	fl, b, err := f.open(ctx, e, targets)
+	if err != nil {
+		return nil, err
+	}
+	defer b.end()
+	return fl.Doctor(ctx, targets)
+}
+
+// isDev reports whether the cluster serves plain HTTP, and all its machines have loopback addresses.
+func isDev(e *cmdline.Env, machines []fleet.Target) bool {
+	cluster, err := cmdline.Target(e)
+	remote := func(t fleet.Target) bool { return !net.ParseIP(t.Address).IsLoopback() }
+	return err == nil && strings.HasPrefix(cluster.URL, "http:") && !slices.ContainsFunc(machines, remote)
 }
 
 // checkControllers returns nothing if the cluster is older, or the user may not read everything.
