@@ -54,7 +54,7 @@ func CloudTable(out io.Writer, counts map[string]int) (never []string) {
 			"group at its maximum,new machine not found,machine between pages,machine never joins,machine joins late,machine too small," +
 			"spot notice,machine vanishes,machine fails,link cut,stray machine,node decommissioned,maximum changed",
 		"command": "AskRentals,TryRental,SeeRental,AdoptRental,JoinRental,NoticeRental,LeaveRental,StayRental,ReturnRental,EndRental," +
-			"PutTrouble,ClearTrouble,DropPool,StartRebalance,DropVolume,MoveVolumes,ReportSurvey",
+			"PutTrouble,ClearTrouble,DropPool,StartRebalance,DropVolume,MoveVolumes,ReportSurvey,AddCharges",
 		"event": "call list,call start,call grow,call trim,call stop,outcome unknown,volume written",
 	} {
 		for name := range strings.SplitSeq(names, ",") {
@@ -81,6 +81,7 @@ type hybrid struct {
 	disks     map[dcos.NodeID]*volumes
 	made      int // numbers machines and boots
 	audit     audit
+	metered   bool // leaders charge the rent to the work
 	over      bool
 }
 
@@ -98,6 +99,7 @@ func runCloud(r Run) (out Outcome) {
 	h := &hybrid{w: w, story: drawStory(&w.rng, r), store: state.New(), disks: map[dcos.NodeID]*volumes{}}
 	w.data = newLedger(w)
 	h.start, h.audit = h.story.start, newAudit(h)
+	h.metered = r.Seed%11 == 0 // not drawn, so that the kept seeds keep their stories
 	h.begin()
 	for !h.over {
 		it := w.q.pop() // the audit always has a next round

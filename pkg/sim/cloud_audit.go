@@ -267,8 +267,8 @@ func (a *audit) stormOver() {
 	}
 }
 
-// books checks that the state has not counted less than the providers have billed. A group's own
-// replacements are counted only once a list shows them (docs/pools.md#money).
+// books checks that the state has not counted less than the providers have billed, or than work was
+// charged. A group's own replacements are counted only once a list shows them (docs/pools.md#money).
 func (a *audit) books() {
 	h := a.h
 	for _, p := range h.providers {
@@ -279,6 +279,15 @@ func (a *audit) books() {
 		slack := dcos.CostOf(2*unit, dcos.Time(len(p.machines))*dcos.Time(2*h.story.skew.Milliseconds()))
 		if bill := a.billed(p, h.start, h.time()); allocated+slack < bill && p.kind != Group && !a.amnesia {
 			h.w.fail("pool %s has cost %d, but its books say %d", p.pool.Name, bill, allocated)
+		}
+		var charged int64
+		for c := range h.view().Charges() {
+			if c.Pool == p.pool.Name {
+				charged += c.Cost
+			}
+		}
+		if charged > allocated+slack {
+			h.w.fail("work was charged %d for pool %s, but its books say %d", charged, p.pool.Name, allocated)
 		}
 	}
 }

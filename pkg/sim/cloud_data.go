@@ -9,7 +9,6 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/agent"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/master/controllers"
 	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -30,18 +29,6 @@ func (h *hybrid) useData() {
 			_ = h.write(cmd)
 		}
 	}
-}
-
-// driveMoves is the leader's loop for surveys and moves.
-func (l *renter) driveMoves() {
-	if l.h.story.data == 0 && l.view.Restored() == 0 {
-		return
-	}
-	disks := movers{l.w, l.h.site}
-	host{
-		process: &l.process, least: 10 * time.Second, now: l.time, propose: l.propose,
-		leads: func() bool { return l.up }, view: func() state.View { return l.view },
-	}.run(controllers.Surveys(disks), controllers.Moves(disks))
 }
 
 func (h *hybrid) site(_, node dcos.NodeID) *site {

@@ -8,6 +8,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/cloud"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/capacity/provision"
+	"github.com/dcos-go/dcos/pkg/master/controllers"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/scheduler"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -44,7 +45,22 @@ func (h *hybrid) elect() {
 	w.note("leader %d begins, its clock is off by %s", h.terms, l.skew)
 	l.placeIn(0)
 	l.rentIn(0)
-	l.driveMoves()
+	l.control()
+}
+
+// control starts the controllers that the story has work for.
+func (l *renter) control() {
+	on := host{
+		process: &l.process, least: 10 * time.Second, now: l.time, propose: l.propose,
+		leads: func() bool { return l.up }, view: func() state.View { return l.view },
+	}
+	if l.h.story.data != 0 || l.view.Restored() != 0 {
+		disks := movers{l.w, l.h.site}
+		on.run(controllers.Surveys(disks), controllers.Moves(disks))
+	}
+	if l.h.metered {
+		on.run(controllers.Rent())
+	}
 }
 
 func (l *renter) time() dcos.Time { return l.h.time().Add(l.skew) }

@@ -112,6 +112,12 @@ func (d *controlled) turn() {
 		return
 	}
 	p := d.loop.Turn(d.view(), d.now())
+	if p.Err != nil { // no violation, since faults cause errors
+		d.w.note("controller %s fails: %v", d.c.Name, p.Err)
+	}
+	for _, n := range p.Notes {
+		d.w.note("controller %s: %s", d.c.Name, n.Text)
+	}
 	d.wakeIn(p.Wake)
 	for _, o := range p.Orders {
 		d.carryOut(o)

@@ -52,7 +52,7 @@ func (s *Set) All(out Outside) []control.Controller {
 		s.Scaling.controller(),
 		s.Growth.controller(),
 		s.Rebalancing.controller(),
-		rent(),
+		Rent(),
 		Moves(out),
 		Surveys(out),
 		reboots(out),

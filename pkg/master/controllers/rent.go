@@ -6,8 +6,8 @@ import (
 	"github.com/dcos-go/dcos/pkg/master/control"
 )
 
-// rent divides what rented machines cost among the work on them.
-func rent() control.Controller {
+// Rent divides what rented machines cost among the work on them.
+func Rent() control.Controller {
 	return control.Controller{Name: "rent", Every: cost.MeterEvery, Begin: func(dcos.Time) control.Step {
 		return control.Decide(new(cost.Meter).Step)
 	}}
