@@ -3,7 +3,6 @@ package api
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"net/http"
@@ -14,9 +13,6 @@ import (
 	"github.com/dcos-go/dcos/pkg/master/access/secret"
 	"github.com/dcos-go/dcos/pkg/state"
 )
-
-// NewRunID returns the id for a run that starts now.
-func (s State) NewRunID() dcos.RunID { return dcos.NewRunID(s.Time(), rand.Text()) }
 
 // workOf returns the work that a command defines, or nil.
 func workOf(c state.Command) *dcos.Work {
