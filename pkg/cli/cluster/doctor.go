@@ -88,7 +88,7 @@ func doctorAll(ctx context.Context, e *cmdline.Env, f *FleetFlags) error {
 // examine collects the facts about machines over SSH.
 func (f *FleetFlags) examine(ctx context.Context, e *cmdline.Env, targets []fleet.Target) ([]doctor.Machine, error) {
 	if f.hosts == "" && isDev(e, targets) {
-		fmt.Fprintln(e.Err, "Left out: the machine of `dcos dev`. To check it: dcos node doctor")
+		fmt.Fprintln(e.Err, "Only the controllers are checked, since `dcos dev` has no machines to reach over SSH.")
 		return nil, nil
 	}
 	fl, b, err := f.open(ctx, e, targets)
