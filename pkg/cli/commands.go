@@ -61,7 +61,7 @@ var topCommands = map[string]func(*cmdline.Env) *cobra.Command{
 	"service":     workloads.ServiceCommand,
 	"spark":       workloads.SparkCommand,
 	"status":      monitoring.StatusCommand,
-	"store":       access.StoreCommand,
+	"store":       data.StoreCommand,
 	"task":        workloads.TaskCommand,
 	"team":        access.TeamCommand,
 	"timeline":    monitoring.TimelineCommand,

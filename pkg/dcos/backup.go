@@ -1,28 +1,5 @@
 package dcos
 
-import (
-	"cmp"
-	"fmt"
-	"maps"
-	"path"
-	"slices"
-	"strings"
-)
-
-// BackupPlace is a folder in an object store or on a mounted disk.
-type BackupPlace struct {
-	// URL is s3://BUCKET/FOLDER, or an absolute path that all machines share. The next four fields are
-	// for S3.
-	URL      string   `cbor:"1,keyasint" since:"4"`
-	Endpoint string   `cbor:"2,keyasint,omitempty" since:"4"`
-	Region   string   `cbor:"3,keyasint,omitempty" since:"4"`
-	CA       string   `cbor:"4,keyasint,omitempty" since:"4"`
-	Secret   SecretID `cbor:"5,keyasint,omitempty" since:"4"`
-	// Within is the allowed host path in which a directory lies, or "". Instances mount that, so
-	// that they start even if the directory is missing.
-	Within string `cbor:"6,keyasint,omitempty" since:"4"`
-}
-
 // BackupSeries is the backups of one service, or of the volumes of one app, in one target. It
 // outlives what it is of.
 type BackupSeries struct {
@@ -40,6 +17,10 @@ type BackupSeries struct {
 	Schedule string      `cbor:"8,keyasint,omitempty"` // cron in UTC; "" means on demand
 	Keep     uint32      `cbor:"9,keyasint"`
 	Stopped  bool        `cbor:"10,keyasint,omitempty"`
+	// Rules is nil if none is set.
+	Rules *BackupRules `cbor:"704,keyasint,omitempty" json:",omitempty" since:"5"`
+	// Inherits means that target, schedule and retention follow those of the cluster's backups.
+	Inherits bool `cbor:"705,keyasint,omitempty" json:",omitempty" since:"5"`
 
 	// Due is when the next backup is to begin, 0 for never.
 	Due Time `cbor:"11,keyasint,omitempty"`
@@ -55,6 +36,16 @@ type BackupSeries struct {
 	// Behind is set while the target may have later backups, since the masters were restored. It is
 	// the number of the first attempt after that.
 	Behind uint64 `cbor:"534,keyasint,omitempty" json:",omitempty" since:"5"`
+}
+
+// BackupRules are the settings that a series may have besides its target, schedule and Keep.
+type BackupRules struct {
+	// Days, Weeks and Months each keep the last backup of so many periods that have one.
+	Days   uint32 `cbor:"1,keyasint,omitempty" since:"5"`
+	Weeks  uint32 `cbor:"2,keyasint,omitempty" since:"5"`
+	Months uint32 `cbor:"3,keyasint,omitempty" since:"5"`
+	// Trials is the schedule of trial restores, as cron in UTC, or "".
+	Trials string `cbor:"4,keyasint,omitempty" since:"5"`
 }
 
 // Place returns the series' own folder.
@@ -137,82 +128,4 @@ const SeedContainer = "restore-backup"
 // Seeded reports whether the app is an instance that starts from a backup.
 func (a *App) Seeded() bool {
 	return a.IsInstance() && a.Pod != nil && len(a.Pod.Containers) > 0 && a.Pod.Containers[0].Name == SeedContainer
-}
-
-// With returns the place with another way to reach it, as far as o gives one.
-func (p BackupPlace) With(o BackupPlace) BackupPlace {
-	return BackupPlace{p.URL, cmp.Or(o.Endpoint, p.Endpoint), cmp.Or(o.Region, p.Region), cmp.Or(o.CA, p.CA), cmp.Or(o.Secret, p.Secret), p.Within}
-}
-
-// HostPath returns the directory that a container mounts for a series' place, "" for S3.
-func (p BackupPlace) HostPath() string {
-	if !path.IsAbs(p.URL) {
-		return ""
-	}
-	return path.Dir(p.URL)
-}
-
-// SaveFrom lets a container of a pod write to a series' place. name is the backup under way, or "".
-func (p BackupPlace) SaveFrom(a *App, c *PodContainer, name string) {
-	p.connect(a, c, "backup", map[string]string{"_NAME": name})
-}
-
-// RestoreInto lets a container of a pod read the backup, if it is of that kind.
-func (s *BackupSource) RestoreInto(a *App, c *PodContainer, kind string) {
-	env := map[string]string{"_NAME": s.Name, "_KIND": kind, "_BEFORE": s.Before}
-	if s.At != 0 {
-		env["_AT"] = s.At.String()
-	}
-	s.Place.connect(a, c, "restore", env)
-}
-
-// connect gives a container the program, the variables that package backup reads, and either the
-// directory or the access key.
-func (p BackupPlace) connect(a *App, c *PodContainer, use string, env map[string]string) {
-	c.AddBinary()
-	volume := VolumeMount{ContainerPath: "dcos-" + use, HostPath: p.HostPath()}
-	mount := PodMount{Volume: volume.ContainerPath, Path: volume.ContainerPath, ReadOnly: use == "restore"}
-	if c.Image != "" {
-		mount.Path = "/opt/dcos/" + use
-	}
-	if volume.HostPath != "" {
-		if env["_NAME"] == "" { // it has other work than one backup
-			volume.HostPath = cmp.Or(p.Within, volume.HostPath)
-		}
-		env[""] = path.Join(mount.Path, strings.TrimPrefix(p.URL, volume.HostPath))
-	} else {
-		maps.Copy(env, map[string]string{"": p.URL, "_ENDPOINT": p.Endpoint, "_REGION": p.Region, "_CA": p.CA, "_KEY_FILE": mount.Path})
-		if volume.Secret = mount.Volume; a.Secrets == nil {
-			a.Secrets = map[string]SecretRef{}
-		}
-		a.Secrets[volume.Secret] = SecretRef{Source: string(p.Secret), InPlace: true}
-	}
-	if !slices.Contains(a.Pod.Volumes, volume) {
-		a.Pod.Volumes = append(a.Pod.Volumes, volume)
-	}
-	if c.Mounts = append(c.Mounts, mount); c.Env == nil {
-		c.Env = map[string]string{}
-	}
-	for suffix, value := range env {
-		if value != "" {
-			c.Env[fmt.Sprintf("DCOS_%s%s", strings.ToUpper(use), suffix)] = value
-		}
-	}
-}
-
-// AddBinary gives the container the agent's program unless it has it, and returns how to call it.
-func (c *PodContainer) AddBinary() string {
-	call := BinaryPath
-	if c.Image == "" {
-		call = "./dcos"
-	}
-	if at := path.Clean(call); !slices.ContainsFunc(c.Files, func(f File) bool { return f.Path == at }) {
-		c.Files = append(c.Files, File{Path: at, Binary: true})
-	}
-	return call
-}
-
-// RunStore makes `dcos store` with these arguments the container's command.
-func (c *PodContainer) RunStore(args ...string) {
-	c.Cmd, c.Args, c.NoEntrypoint = "", append([]string{c.AddBinary(), "store"}, args...), true
 }

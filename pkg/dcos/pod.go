@@ -83,6 +83,8 @@ type PodContainer struct {
 
 	MaxRunMillis int64  `cbor:"226,keyasint,omitempty" since:"4"`
 	Argv0        string `cbor:"227,keyasint,omitempty" since:"4"`
+	// Pause lets the container pause the task whose volumes it borrows. Only masters set it.
+	Pause *BackupHooks `cbor:"703,keyasint,omitempty" json:",omitempty" since:"5"`
 }
 
 // PodMount mounts a volume of the pod into a container.

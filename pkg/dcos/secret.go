@@ -130,14 +130,20 @@ type SecretRef struct {
 	// Sealed takes the place of Source if a framework has sent the value with its task. It is
 	// that value, sealed for InlineSecret, in base64.
 	Sealed string `cbor:"226,keyasint,omitempty" since:"4"`
+	// RecoveryKey and Folder take its place for the key of a folder of backups. Only masters set them.
+	RecoveryKey string `cbor:"701,keyasint,omitempty" json:",omitempty" since:"5"`
+	Folder      string `cbor:"702,keyasint,omitempty" json:",omitempty" since:"5"`
 }
+
+// Stored reports whether the entry names a secret by its path.
+func (r SecretRef) Stored() bool { return r.Sealed == "" && r.Folder == "" }
 
 // InlineSecret is what the values in SecretRef.Sealed are sealed for. No secret has this id.
 const InlineSecret SecretID = "given with the task"
 
 // ID returns the secret that the entry names.
 func (r SecretRef) ID() SecretID {
-	if r.Sealed != "" {
+	if !r.Stored() {
 		return InlineSecret
 	}
 	return SecretID(path.Join("/", r.Source))
@@ -214,7 +220,7 @@ func (a *App) secretsFor(counts func(SecretUse) bool) []SecretID {
 	}
 	var out []SecretID
 	for _, u := range a.SecretUses() {
-		if ref := a.Secrets[u.Key]; ref.Sealed == "" && counts(u) {
+		if ref := a.Secrets[u.Key]; ref.Stored() && counts(u) {
 			out = append(out, ref.ID())
 		}
 	}
@@ -238,7 +244,7 @@ func (a *App) checkSecrets() error {
 		return fmt.Errorf("%w: app %s: %d secrets, expected at most %d", ErrInvalid, a.ID, n, MaxSecretsOfApp)
 	}
 	for _, key := range slices.Sorted(maps.Keys(a.Secrets)) {
-		if a.Secrets[key].Sealed != "" {
+		if !a.Secrets[key].Stored() {
 			continue
 		}
 		id, err := ParseSecretID(a.Secrets[key].Source)

@@ -36,15 +36,6 @@ type PersistentVolume struct {
 	Disk *DiskChoice `cbor:"440,keyasint,omitempty" json:",omitempty" since:"4"`
 }
 
-// Residency decides what happens to an instance with persistent volumes when
-// its node is lost.
-type Residency struct {
-	// Relaunch starts the instance on another node after TimeoutSeconds, with
-	// empty volumes; the old volumes are kept. Otherwise it waits for its node.
-	Relaunch       bool  `cbor:"1,keyasint,omitempty"`
-	TimeoutSeconds int64 `cbor:"2,keyasint,omitempty"`
-}
-
 // VolumeMounts returns the volumes of an app's container, or those of a pod.
 func (a *App) VolumeMounts() []VolumeMount {
 	switch {
