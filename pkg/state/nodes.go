@@ -177,6 +177,7 @@ func (x *txn) putNode(c PutNode) error {
 	}
 	n.State, n.Why, n.Since, n.CreatedAt = dcos.NodeActive, "", x.t.time, x.t.time
 	n.Edge, n.Rented = View{x.t}.groupOf(n.ID), nil
+	n.Deactivated = max(n.Deactivated, View{x.t}.heldSince())
 	if old, ok := x.t.nodes.Get(string(n.ID)); ok {
 		n.ID, n.CreatedAt = old.ID, old.CreatedAt
 		if old.State == dcos.NodeActive {

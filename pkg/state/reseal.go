@@ -41,6 +41,7 @@ var resealable = []sealedTable{
 
 // resealableSince5 continues resealable from feature level 5 on.
 var resealableSince5 = []sealedTable{
+	sealedIn(recoveryKeyRows, func(k *dcos.RecoveryKey) []*[]byte { return []*[]byte{&k.Sealed} }),
 	sealedIn(repositoryRows, func(r *dcos.Repository) []*[]byte { return []*[]byte{&r.Sealed} }),
 	sealedIn(issuerRows, func(i *dcos.Issuer) []*[]byte {
 		if i.Former == nil {

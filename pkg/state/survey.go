@@ -22,6 +22,9 @@ const RestoreInDoubt = "the masters were restored meanwhile, so it is not tried 
 
 // AfterRestore returns the commands with which a state goes on when later entries may be lost.
 func (v View) AfterRestore() (cmds []Command) {
+	if v.justRecovered() { // its restores are new, but a machine with data may have survived
+		return []Command{BeginSurvey{}}
+	}
 	for m := range v.VolumeMoves() {
 		if !m.Ended() {
 			const why = "the masters were restored, and the move may have ended since their snapshot"
@@ -60,6 +63,9 @@ func (x *txn) beginSurvey(BeginSurvey) error {
 			vol.Finding = vol.Finding&^dcos.VolumeMissing | dcos.VolumeDoubted
 			x.setVolume(old, &vol)
 		}
+	}
+	if v.justRecovered() { // its series are new too
+		return nil
 	}
 	for _, old := range slices.Collect(v.AllSeries()) {
 		s := *old

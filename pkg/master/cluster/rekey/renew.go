@@ -22,6 +22,8 @@ func purposeOf(s state.SealedValue) string {
 	switch s.Table {
 	case state.TableSecrets:
 		return auth.ForSecret(dcos.SecretID(s.Key))
+	case state.TableRecoveryKeys:
+		return auth.ForSecret(dcos.RecoverySecret)
 	case state.TableReceivers:
 		return auth.ForAlerts
 	case state.TableRepositories:

@@ -20,6 +20,13 @@ func (c *Core) secretValue(app dcos.AppID, ref dcos.SecretRef) ([]byte, error) {
 	if ref.Sealed != "" {
 		return secret.OpenInline(c.keys(), ref)
 	}
+	if ref.Folder != "" {
+		key, err := secret.FolderKey(c.view, c.keys(), ref.RecoveryKey, ref.Folder)
+		if err != nil {
+			return nil, err
+		}
+		return key.Bytes(), nil
+	}
 	return secret.Value(c.view, c.keys(), app, ref.ID())
 }
 
@@ -51,7 +58,7 @@ func (c *Core) secretFilesChangedAt(app *dcos.App) dcos.Index {
 		ref := app.Secrets[u.Key]
 		changes := u.Form == dcos.SecretFile && ref.InPlace
 		s, ok := c.view.Secret(ref.ID())
-		if inPlace, missing = inPlace || changes, missing || !ok; ok && changes {
+		if inPlace, missing = inPlace || changes, missing || !ok && ref.Stored(); ok && changes {
 			last = max(last, s.Changed)
 		}
 	}
