@@ -23,6 +23,20 @@ type BackupSettings struct {
 	Target   BackupPlace `json:"target,omitzero"`
 	Schedule string      `json:"schedule,omitempty"` // five fields of cron in UTC, or "never"
 	Keep     int         `json:"keep,omitempty"`
+	Rules    BackupRules `json:"rules,omitzero"`
+	// Before and After are shell commands that run in an app's tasks around a backup. "" removes one.
+	Before *string `json:"before,omitempty"`
+	After  *string `json:"after,omitempty"`
+}
+
+// BackupRules say which older backups stay, and when backups are tried. In a request, fields that
+// are left out keep their values.
+type BackupRules struct {
+	// These each keep the last backup of so many days, weeks or months that have one.
+	KeepDaily   *int   `json:"keepDaily,omitempty"`
+	KeepWeekly  *int   `json:"keepWeekly,omitempty"`
+	KeepMonthly *int   `json:"keepMonthly,omitempty"`
+	Trials      string `json:"trials,omitempty"` // five fields of cron in UTC, or "never"
 }
 
 // BackupSeries is the backups of one service or app in one target.
@@ -45,7 +59,13 @@ type BackupSeries struct {
 	Awaited uint64   `json:"awaited"`
 	Backups []Backup `json:"backups"` // the newest first
 	// Notes say why the newest backup in the list may not be the one to restore.
-	Notes []string `json:"notes,omitempty"`
+	Notes     []string    `json:"notes,omitempty"`
+	Rules     BackupRules `json:"rules,omitzero"`
+	Before    string      `json:"before,omitempty"`
+	After     string      `json:"after,omitempty"`
+	Encrypted bool        `json:"encrypted,omitempty"`
+	// Inherits means that target, schedule and rules follow those of the cluster's backups.
+	Inherits bool `json:"inherits,omitempty"`
 }
 
 // Backup is a verified backup.
@@ -54,7 +74,11 @@ type Backup struct {
 	At    string `json:"at"`    // when it was complete
 	Bytes int64  `json:"bytes"` // in the target
 	// Changed means that files changed while they were copied.
-	Changed bool `json:"changed,omitempty"`
+	Changed bool  `json:"changed,omitempty"`
+	Added   int64 `json:"added,omitempty"` // the bytes that no earlier backup had
+	// Instant says how the files of each instance came to show one moment, if they do.
+	Instant      string `json:"instant,omitempty" enum:"idle,reflink,paused"`
+	PausedMillis int64  `json:"pausedMillis,omitempty"`
 }
 
 // RestoreRequest restores a backup into a new service or app.

@@ -1,5 +1,11 @@
 package dcos
 
+import (
+	"slices"
+
+	"github.com/dcos-go/dcos/pkg/resource"
+)
+
 // BackupSeries is the backups of one service, or of the volumes of one app, in one target. It
 // outlives what it is of.
 type BackupSeries struct {
@@ -21,6 +27,8 @@ type BackupSeries struct {
 	Rules *BackupRules `cbor:"704,keyasint,omitempty" json:",omitempty" since:"5"`
 	// Inherits means that target, schedule and retention follow those of the cluster's backups.
 	Inherits bool `cbor:"705,keyasint,omitempty" json:",omitempty" since:"5"`
+	// Hooks is nil if an app has none.
+	Hooks *BackupHooks `cbor:"750,keyasint,omitempty" json:",omitempty" since:"5"`
 
 	// Due is when the next backup is to begin, 0 for never.
 	Due Time `cbor:"11,keyasint,omitempty"`
@@ -36,6 +44,8 @@ type BackupSeries struct {
 	// Behind is set while the target may have later backups, since the masters were restored. It is
 	// the number of the first attempt after that.
 	Behind uint64 `cbor:"534,keyasint,omitempty" json:",omitempty" since:"5"`
+	// Locked means that the target has refused to delete old backups, the last time.
+	Locked bool `cbor:"751,keyasint,omitempty" json:",omitempty" since:"5"`
 }
 
 // BackupRules are the settings that a series may have besides its target, schedule and Keep.
@@ -63,6 +73,15 @@ type BackupAttempt struct {
 	// Volumes, by instance, and the number of the present Step are for an app.
 	Volumes [][]VolumeID `cbor:"3,keyasint,omitempty"`
 	Step    uint32       `cbor:"4,keyasint,omitempty"`
+	// Also are backups that are kept though they may lie before Oldest.
+	Also []string `cbor:"752,keyasint,omitempty" json:",omitempty" since:"5"`
+	// Together means that one step saves all volumes of an instance.
+	Together bool `cbor:"753,keyasint,omitempty" json:",omitempty" since:"5"`
+}
+
+// Keeps reports whether a backup stays once the attempt is verified, even if it is not spared.
+func (a *BackupAttempt) Keeps(name string) bool {
+	return name >= a.Oldest || slices.Contains(a.Also, name)
 }
 
 // Backup is a verified backup.
@@ -76,6 +95,12 @@ type Backup struct {
 	Instances uint32 `cbor:"5,keyasint,omitempty"`
 	// Spared means that it stays because no later one replaces it.
 	Spared bool `cbor:"535,keyasint,omitempty" json:",omitempty" since:"5"`
+	// Added is how many bytes the target has grown by, if the task has reported that.
+	Added        int64   `cbor:"754,keyasint,omitempty" json:",omitempty" since:"5"`
+	Instant      Instant `cbor:"755,keyasint,omitempty" json:",omitempty" since:"5"`
+	PausedMillis int64   `cbor:"756,keyasint,omitempty" json:",omitempty" since:"5"`
+	// Alone means that the logs which followed it are gone.
+	Alone bool `cbor:"757,keyasint,omitempty" json:",omitempty" since:"5"`
 }
 
 // BackupProgress is how far an attempt has come.
@@ -83,19 +108,26 @@ type BackupProgress struct {
 	// Sealed is set once the backup is verified. Report is the message of the task that did it.
 	Sealed bool
 	Report string
+	// Pruned is the message of the task that has removed older ones.
+	Pruned string
 	// Over means that the attempt has ended, with Failure unless all went well.
 	Over    bool
 	Failure string
 }
 
 // BackupReport begins the line of standard error with which a command of a service reports the
-// backup that it has sealed: its bytes, and whether files changed. BackupReportSpares may follow, with
+// backup that it has sealed: its bytes, and whether files changed. BackupReportDetails may follow, with
+// the Instant "none" for "", and then BackupReportSpares, with
 // the names of earlier backups that stay however many are kept.
 const (
-	BackupReport       = "backup verified: "
-	BackupReportFormat = BackupReport + "%d bytes, changed: %t"
-	BackupReportSpares = " spares: "
+	BackupReport        = "backup verified: "
+	BackupReportFormat  = BackupReport + "%d bytes, changed: %t"
+	BackupReportSpares  = " spares: "
+	BackupReportDetails = " added: %d instant: %s paused: %dms"
 )
+
+// BackupsLocked is the line of standard error of a task that has pruned nothing, through no fault.
+const BackupsLocked = "the target forbids deleting"
 
 // BackupSource is what a restore reads.
 type BackupSource struct {
@@ -120,6 +152,14 @@ type VolumeRestore struct {
 	Pod       AppID  `cbor:"6,keyasint,omitempty"`
 	Problem   string `cbor:"7,keyasint,omitempty"`
 	ProblemAt Time   `cbor:"8,keyasint,omitempty"`
+}
+
+// MakeRoomFor raises the limits of a container to what the work on a place takes. That of an encrypted
+// one holds an index, and hashes beside reading.
+func (c *PodContainer) MakeRoomFor(p BackupPlace) {
+	if p.Key != "" && c.Limits != nil {
+		c.Limits = &ResourceLimits{CPUs: max(c.Limits.CPUs, resource.Whole(2)), Mem: max(c.Limits.Mem, resource.Whole(1024))}
+	}
 }
 
 // SeedContainer is the name of the container that puts restored data into an instance.

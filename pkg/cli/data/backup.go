@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -41,6 +42,46 @@ func StoreFlags(e *cmdline.Env, c *cobra.Command, p *client.BackupPlace) {
 	}
 }
 
+// optional is a flag whose value stays nil unless it is given.
+type optional[T any] struct {
+	to    **T
+	parse func(string) (T, error)
+}
+
+// Set implements pflag.Value.
+func (o optional[T]) Set(text string) error {
+	value, err := o.parse(text)
+	*o.to = &value
+	return err
+}
+
+// Type implements pflag.Value.
+func (optional[T]) Type() string { return fmt.Sprintf("%T", *new(T)) }
+
+// String implements pflag.Value.
+func (optional[T]) String() string { return "" }
+
+// ruleFlags adds the flags for retention by periods, and for trials.
+func ruleFlags(c *cobra.Command, r *client.BackupRules) {
+	c.Flags().Var(optional[int]{&r.KeepDaily, strconv.Atoi}, "keep-daily", "also keep the last backup of each of so many days")
+	c.Flags().Var(optional[int]{&r.KeepWeekly, strconv.Atoi}, "keep-weekly", "also keep the last backup of each of so many weeks")
+	c.Flags().Var(optional[int]{&r.KeepMonthly, strconv.Atoi}, "keep-monthly", "also keep the last backup of each of so many months")
+	c.Flags().StringVar(&r.Trials, "trials", "", "when to try a restore: a cron expression in UTC, or never (as initially)")
+}
+
+// ruleWords continues a line that says how many backups are kept.
+func ruleWords(r client.BackupRules) (words string) {
+	for i, n := range []*int{r.KeepDaily, r.KeepWeekly, r.KeepMonthly} {
+		if n != nil && *n > 0 {
+			words += fmt.Sprintf(", %d %s", *n, []string{"daily", "weekly", "monthly"}[i])
+		}
+	}
+	if r.Trials != "" {
+		words += ", trials " + r.Trials
+	}
+	return words
+}
+
 func backupSet(e *cmdline.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use: "set ID", Short: "Back up a service or an app's volumes on a schedule", Args: cmdline.ExactArgs(1), ValidArgsFunction: cmdline.Complete(e, cmdline.AppNames),
@@ -53,6 +94,10 @@ func backupSet(e *cmdline.Env) *cobra.Command {
 	c.Flags().StringVar(&to.Target.Secret, "secret", "", "the `path` of the secret with the access key for S3")
 	c.Flags().StringVar(&to.Schedule, "schedule", "", "a cron expression in UTC, or never (initially \"0 3 * * *\")")
 	c.Flags().IntVar(&to.Keep, "keep", 0, "how many backups to keep (initially 7)")
+	ruleFlags(c, &to.Rules)
+	asGiven := func(text string) (string, error) { return text, nil }
+	c.Flags().Var(optional[string]{&to.Before, asGiven}, "before", "a shell `command` to run in each task of an app before its volumes are saved, or '' for none")
+	c.Flags().Var(optional[string]{&to.After, asGiven}, "after", "a shell `command` to run there afterwards, or '' for none")
 	return awaitsBackup(e, c, func(api *client.Client, ctx context.Context, id string) (client.BackupSeries, error) {
 		if c.Flags().Changed("keep") && to.Keep < 1 {
 			return client.BackupSeries{}, cmdline.Usagef("--keep: at least one backup is kept")
@@ -142,9 +187,12 @@ func printBackups(e *cmdline.Env, all []client.BackupSeries) error {
 	var notes []string
 	for _, s := range all {
 		for _, b := range s.Backups {
-			t.Add(s.Of, b.Name, backupAge(b.At), backupSize(b.Bytes), s.Target.URL+"/"+s.ID, changedNote(b.Changed))
+			t.Add(s.Of, b.Name, backupAge(b.At), backupSize(b.Bytes), s.Target.URL+"/"+s.ID, backupNote(b))
 		}
-		note := fmt.Sprintf("%s to %s: %s%s, schedule %s, keeps %d", s.Of, s.Target.URL, s.State, cmdline.InParentheses(s.Why), s.Schedule, s.Keep)
+		note := fmt.Sprintf("%s to %s: %s%s, schedule %s, keeps %d", s.Of, s.Target.URL, s.State, cmdline.InParentheses(s.Why), s.Schedule, s.Keep) + ruleWords(s.Rules)
+		if s.Encrypted {
+			note += ", encrypted"
+		}
 		notes = append(notes, strings.TrimSuffix(note+"; "+s.Problem, "; "))
 		notes = append(notes, s.Notes...)
 	}
@@ -153,6 +201,17 @@ func printBackups(e *cmdline.Env, all []client.BackupSeries) error {
 		fmt.Fprintln(e.Err, cmdline.Printable(note))
 	}
 	return err
+}
+
+func backupNote(b client.Backup) string {
+	note := changedNote(b.Changed)
+	if b.Instant != "" {
+		note = "one instant (" + b.Instant + ")"
+	}
+	if b.Added != 0 && b.Added != b.Bytes {
+		note += ", added " + backupSize(b.Added)
+	}
+	return strings.TrimPrefix(note, ", ")
 }
 
 func changedNote(changed bool) string {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/api/v1/endpoint"
+	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/cron"
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -91,23 +92,48 @@ func BackupPlace(in client.BackupPlace) (p dcos.BackupPlace, err error) {
 	return p, err
 }
 
+// backupSettings reads what a request wants of backups, and warns about its schedules.
+func (s *server) backupSettings(w http.ResponseWriter, r *http.Request, in client.BackupSettings) (backups.Settings, error) {
+	target, err := BackupPlace(in.Target)
+	target.Within = backups.Within(target.URL, s.State.HostPaths)
+	api.Warn(w, append(cron.Warnings(in.Schedule), cron.Warnings(in.Rules.Trials)...)...)
+	return backups.Settings{
+		Target: target, Schedule: in.Schedule, Keep: in.Keep, Before: in.Before, After: in.After,
+		Days: in.Rules.KeepDaily, Weeks: in.Rules.KeepWeekly, Months: in.Rules.KeepMonthly, Trials: in.Rules.Trials,
+	}, cmp.Or(err, api.MayKnowSecret(r, target.Secret))
+}
+
+func rulesRow(r *dcos.BackupRules) client.BackupRules {
+	if r == nil {
+		return client.BackupRules{}
+	}
+	return client.BackupRules{KeepDaily: new(int(r.Days)), KeepWeekly: new(int(r.Weeks)), KeepMonthly: new(int(r.Months)), Trials: r.Trials}
+}
+
+// lossWords names the backups of a series that go, of which there must be some.
+func lossWords(b *dcos.BackupSeries, going []string) string {
+	last := going[len(going)-1]
+	if stay := slices.IndexFunc(b.Backups, func(o dcos.Backup) bool { return o.Name == last }) + 1 - len(going); stay > 0 {
+		return fmt.Sprintf("backups from %s to %s that no rule keeps", going[0], last)
+	}
+	return "backups up to " + last
+}
+
 func (s *server) setBackups(w http.ResponseWriter, r *http.Request) error {
 	var in client.BackupSettings
 	if err := api.ReadJSON(r, &in); err != nil {
 		return err
 	}
-	target, err := BackupPlace(in.Target)
-	if err := cmp.Or(err, api.MayKnowSecret(r, target.Secret)); err != nil {
+	want, err := s.backupSettings(w, r, in)
+	if err != nil {
 		return err
 	}
-	target.Within = backups.Within(target.URL, s.State.HostPaths)
-	api.Warn(w, cron.Warnings(in.Schedule)...)
 	var random [5]byte
 	if _, err := io.ReadFull(s.Random, random[:]); err != nil {
 		return fmt.Errorf("name the folder of the backups: %w", err)
 	}
 	return s.changeBackups(w, r, r.PathValue("id"), http.StatusOK, func(v state.View, id dcos.AppID, c *backupChange) error {
-		b, err := backups.Set(v, s.State.Time(), id, backups.Settings{Target: target, Schedule: in.Schedule, Keep: in.Keep}, hex.EncodeToString(random[:]))
+		b, err := backups.Set(v, s.State.Time(), id, want, hex.EncodeToString(random[:]))
 		if err != nil {
 			return err
 		}
@@ -115,9 +141,15 @@ func (s *server) setBackups(w http.ResponseWriter, r *http.Request) error {
 			c.stop(*old)
 		}
 		c.cmds, c.answer = append(c.cmds, state.PutBackups{Series: b, By: fmt.Sprintf("back up to %s, keep %d", b.Target.URL, b.Keep)}), seriesRow(s.Server, v, &b)
-		c.would = append(c.would, fmt.Sprintf("back up %s to %s (schedule: %s) and keep %s", id, b.Target.URL, cmp.Or(b.Schedule, backups.Never), english.Count(int(b.Keep), "backup")))
-		if n := len(b.Backups) + 1 - int(b.Keep); n > 1 {
-			loss := fmt.Sprintf("remove the %d backups up to %s after the next one", n, b.Backups[n-1].Name)
+		c.would = append(c.would, fmt.Sprintf("back up %s to %s (schedule: %s) and keep %s", id, b.Target.URL, cmp.Or(b.Schedule, backups.Never), backups.PolicyOf(&b).Keeps()))
+		if b.Hooks != nil {
+			c.would = append(c.would, "run the commands before and after in each of its tasks")
+			if err := auth.Allow(api.PrincipalOf(r.Context()), endpoint.Need(auth.AppsPath, auth.ActionExec).On(id)); err != nil {
+				return fmt.Errorf("run commands around the backups of %s: %w", id, err)
+			}
+		}
+		if going := backups.Going(v, &b, s.State.Time()); len(going) > 1 {
+			loss := fmt.Sprintf("remove the %d %s after the next one", len(going), lossWords(&b, going))
 			c.would = append(c.would, loss)
 			api.Warn(w, "this will "+loss)
 		}
@@ -163,8 +195,8 @@ func (s *server) startBackup(w http.ResponseWriter, r *http.Request) error {
 		b.Due = min(cmp.Or(b.Due, now), now)
 		c.cmds, c.answer = []state.Command{state.PutBackups{Series: b, By: "back up now"}}, seriesRow(s.Server, v, &b)
 		c.would = []string{fmt.Sprintf("back up %s to %s", id, b.Target.URL)}
-		if n := len(b.Backups) - int(b.Keep); n >= 0 {
-			c.would = append(c.would, "then remove the backups up to "+b.Backups[n].Name)
+		if going := backups.Going(v, &b, now); len(going) > 0 {
+			c.would = append(c.would, "then remove the "+lossWords(&b, going))
 		}
 		if b.App == nil {
 			return endpoint.MayChangePackage(r, id)
@@ -210,12 +242,18 @@ func seriesRow(s *endpoint.Server, v state.View, b *dcos.BackupSeries) client.Ba
 		ID: b.ID, Of: string(b.Of), Kind: backups.KindVolumes, Schedule: cmp.Or(b.Schedule, backups.Never), Keep: int(b.Keep), State: "idle",
 		Target:  client.BackupPlace{URL: t.URL, Endpoint: t.Endpoint, Region: t.Region, CA: t.CA, Secret: string(t.Secret)},
 		Problem: b.Problem, Ended: b.Begun, Awaited: b.Begun, Backups: []client.Backup{}, Notes: backups.Notes(b),
+		Rules: rulesRow(b.Rules), Encrypted: t.Key != "", Inherits: b.Inherits,
+	}
+	if b.Hooks != nil {
+		out.Before, out.After = b.Hooks.Before, b.Hooks.After
 	}
 	if b.Package != nil {
 		out.Kind = b.Package.Name
 	}
 	for _, one := range slices.Backward(b.Backups) {
-		out.Backups = append(out.Backups, client.Backup{Name: one.Name, At: one.At.String(), Bytes: one.Bytes, Changed: one.Changed})
+		out.Backups = append(out.Backups, client.Backup{
+			Name: one.Name, At: one.At.String(), Bytes: one.Bytes, Changed: one.Changed, Added: one.Added, Instant: string(one.Instant), PausedMillis: one.PausedMillis,
+		})
 	}
 	switch {
 	case b.Stopped:

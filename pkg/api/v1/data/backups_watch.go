@@ -1,6 +1,8 @@
 package data
 
 import (
+	"cmp"
+
 	"github.com/dcos-go/dcos/pkg/api/v1/endpoint"
 	"github.com/dcos-go/dcos/pkg/api/v1/present"
 	"github.com/dcos-go/dcos/pkg/client"
@@ -65,9 +67,14 @@ func BackupMetrics(x *endpoint.Exposition, v state.View, now dcos.Time) {
 		who, n := endpoint.Labels("service", string(b.Of)), len(b.Backups)
 		x.Flag("dcos_backup_failing", "Whether the last backup has failed or was missed.", b.Problem != "", who)
 		x.Add("dcos_backups", "Verified backups that are kept.", float64(n), who)
+		x.Flag("dcos_backup_encrypted", "Whether the backups are encrypted.", b.Target.Key != "", who)
 		if n > 0 {
 			x.Add("dcos_backup_age_seconds", "Time since the newest backup was verified.", now.Sub(b.Backups[n-1].At).Seconds(), who)
 			x.Add("dcos_backup_bytes", "Size of the newest backup in its target.", float64(b.Backups[n-1].Bytes), who)
+			last := b.Backups[n-1]
+			x.Add("dcos_backup_added_bytes", "What the newest backup has added to its target.", float64(last.Added), who)
+			x.Add("dcos_backup_paused_seconds", "How long the newest backup has paused a task, by its way to one instant.", float64(last.PausedMillis)/1000,
+				endpoint.Labels("service", string(b.Of), "instant", cmp.Or(string(last.Instant), "none")))
 		}
 	}
 }

@@ -15,7 +15,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dcos-go/dcos/pkg/cron"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/placement"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -31,9 +30,13 @@ const (
 	lookEvery = time.Second
 
 	nameLayout = "20060102T150405Z"
-	// sparedLevel is the feature level that has dcos.Backup.Spared.
-	sparedLevel = 5
 )
+
+// hasLevel5 reports whether the state takes the fields of that feature level.
+func hasLevel5(v state.View) bool {
+	info, _ := v.Cluster()
+	return info.Level >= 5
+}
 
 // Services makes the backups of services.
 type Services interface {
@@ -86,7 +89,7 @@ func (r *Saver) Reconcile(v state.View, _ *placement.Index, id string, now dcos.
 	case s.Due == 0 || s.Due > now:
 		return nil, s.Due, false
 	case !v.HasOrigin(s): // an app may come back to its volumes
-		s.Due = next(s, now)
+		s.Due = next(s.Schedule, now)
 	default:
 		t.begin()
 	}
@@ -108,14 +111,6 @@ type turn struct {
 	s        dcos.BackupSeries
 	services Services
 	cmds     []state.Command
-}
-
-func next(s *dcos.BackupSeries, now dcos.Time) dcos.Time {
-	times, err := cron.ParseCrontab(s.Schedule)
-	if err != nil {
-		return 0 // it has none
-	}
-	return times.Next(now)
 }
 
 // WhyWait returns why the next backup of a series cannot begin, or "".
@@ -146,14 +141,13 @@ func (t *turn) begin() {
 		t.noteLate()
 		return
 	}
-	s.Begun, s.BegunAt, s.Due = s.Begun+1, max(t.now, s.BegunAt.Add(time.Second)), next(s, t.now) // names grow, whatever the clock does
-	name := s.BegunAt.Std().Format(nameLayout)
-	s.Attempt = &dcos.BackupAttempt{Name: name, Oldest: oldestKept(t.view, s, name)}
+	s.Begun, s.BegunAt, s.Due = s.Begun+1, max(t.now, s.BegunAt.Add(time.Second)), next(s.Schedule, t.now) // names grow, whatever the clock does
+	s.Attempt = attemptAt(t.view, s, s.BegunAt)
 	err := cmp.Or(checkSameData(t.view, s), describe(t.view, s), checkSecret(t.view, s.Target.Secret, s.Of))
 	switch {
 	case err != nil:
 	case s.App != nil:
-		s.Attempt.Volumes = volumesOf(t.view, s.Of)
+		s.Attempt.Volumes, s.Attempt.Together = volumesOf(t.view, s.Of), s.Target.Key != "" || s.Hooks != nil
 	default:
 		var start state.Command
 		start, err = t.services.Start(t.view, s)
@@ -191,23 +185,6 @@ func checkSameData(v state.View, s *dcos.BackupSeries) error {
 	return nil
 }
 
-// oldestKept returns the first backup that stays once a new one is verified. One that is being
-// restored stays too.
-func oldestKept(v state.View, s *dcos.BackupSeries, name string) string {
-	if i := max(len(s.Backups)+1-int(s.Keep), 0); i < len(s.Backups) {
-		name = s.Backups[i].Name
-	}
-	if s.Behind != 0 { // Keep may have been raised since the snapshot, and this backup is often due at once
-		return dcos.Time(0).Std().Format(nameLayout)
-	}
-	for _, from := range v.Restores() {
-		if from.Place.URL == s.Place().URL {
-			name = min(name, from.Name)
-		}
-	}
-	return name
-}
-
 func (t *turn) follow() {
 	var p dcos.BackupProgress
 	var end state.Command
@@ -223,6 +200,9 @@ func (t *turn) follow() {
 		t.noteLate()
 		return
 	}
+	if p.Over && p.Failure == "" {
+		t.s.Locked = strings.Contains(p.Pruned, dcos.BackupsLocked) && hasLevel5(t.view)
+	}
 	t.cmds = append(t.cmds, end)
 	t.end(p.Failure)
 }
@@ -237,14 +217,19 @@ func (t *turn) record(report string) {
 	a := t.s.Attempt
 	b := dcos.Backup{Name: a.Name, At: t.now, Instances: uint32(len(a.Volumes))}
 	if at := strings.Index(report, dcos.BackupReport); at >= 0 {
-		_, _ = fmt.Sscanf(report[at:], dcos.BackupReportFormat, &b.Bytes, &b.Changed) // it is good without a size too
+		_, _ = fmt.Sscanf(report[at:], dcos.BackupReportFormat+dcos.BackupReportDetails, &b.Bytes, &b.Changed, &b.Added, &b.Instant, &b.PausedMillis) // it is good without a size too
+	}
+	if !slices.Contains([]dcos.Instant{dcos.InstantIdle, dcos.InstantReflink, dcos.InstantPaused}, b.Instant) {
+		b.Instant = ""
+	}
+	if !hasLevel5(t.view) {
+		b.Added, b.Instant, b.PausedMillis = 0, "", 0
 	}
 	_, spares, _ := strings.Cut(report, dcos.BackupReportSpares)
-	info, _ := t.view.Cluster()
 	var kept []dcos.Backup
 	for _, o := range t.s.Backups {
-		if spared := strings.Contains(spares, o.Name); spared || o.Name >= a.Oldest {
-			o.Spared = spared && info.Level >= sparedLevel
+		if spared := strings.Contains(spares, o.Name); spared || a.Keeps(o.Name) {
+			o.Spared, o.Alone = spared && hasLevel5(t.view), o.Alone || !spared && o.Name < a.Oldest
 			kept = append(kept, o)
 		}
 	}

@@ -31,10 +31,14 @@ func unlisted(v state.View, of dcos.AppID, name string, at dcos.Time) (*dcos.Bac
 	return s, dcos.Backup{Name: name}
 }
 
-// Notes says why the newest backup in the list of a series may not be the one to restore.
+// Notes says why the newest backup in the list of a series may not be the one to restore, and what else
+// its target holds.
 func Notes(s *dcos.BackupSeries) (notes []string) {
 	if s.Behind != 0 {
 		notes = append(notes, fmt.Sprintf("the masters were restored, so %s may have newer backups than they list: `dcos backup check %s` shows all", s.Of, s.Target.URL))
+	}
+	if s.Locked {
+		notes = append(notes, fmt.Sprintf("%s, so backups of %s that have left the list still take room there", dcos.BackupsLocked, s.Of))
 	}
 	for _, b := range s.Backups {
 		if !b.Spared {

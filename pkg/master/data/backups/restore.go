@@ -169,8 +169,8 @@ func (t *restoring) fill() {
 	if holder, ok := t.view.Task(vol.Task); !ok || holder.State != dcos.TaskRunning {
 		return // its directory may not exist yet
 	}
-	pod, c, at := commandOn(&r.App, dcos.AppID(fmt.Sprintf("%s/restore.%d", r.App.ID, r.Revision)), vol, false)
-	c.RunStore("fill", partOf(r.Volumes, vol), at, strconv.Itoa(len(all)))
+	pod, c := commandOn(&r.App, dcos.AppID(fmt.Sprintf("%s/restore.%d", r.App.ID, r.Revision)), r.Source.Place, false, vol)
+	c.RunStore("fill", partOf(r.Volumes, vol), c.Mounts[0].Path, strconv.Itoa(len(all)))
 	if r.Source.RestoreInto(pod, c, KindVolumes); t.create(pod) {
 		r.Pod = pod.ID
 	}

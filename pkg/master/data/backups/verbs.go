@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dcos-go/dcos/pkg/cron"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/lazy"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -19,6 +18,7 @@ const (
 	defaultKeep     = 7
 	maxKeep         = 1000
 	maxCA           = 16 << 10 // bytes
+	maxHook         = 4096     // bytes
 	// Never is the schedule of backups that are only made on demand.
 	Never = "never"
 )
@@ -38,7 +38,7 @@ func CheckPlace(v state.View, p dcos.BackupPlace, user dcos.AppID) error {
 		rule = "none is set yet: give one with --to"
 	case len(p.URL)+len(p.Endpoint) > 700:
 		rule = "its address is too long"
-	case path.IsAbs(p.URL) && p != dcos.BackupPlace{URL: p.URL, Within: p.Within}:
+	case path.IsAbs(p.URL) && p != dcos.BackupPlace{URL: p.URL, Within: p.Within, Key: p.Key}:
 		rule = "a directory has no endpoint, region, ca or secret"
 	case path.IsAbs(p.URL) && p.URL != "/" && path.Clean(p.URL) == p.URL && !strings.ContainsAny(p.URL, "\x00\n"):
 		return nil
@@ -101,11 +101,17 @@ func describe(v state.View, s *dcos.BackupSeries) error {
 	return nil
 }
 
-// Settings are what a user asks of backups. Fields that are zero keep their value.
-type Settings struct {
-	Target   dcos.BackupPlace
-	Schedule string
-	Keep     int
+// setHooks changes the commands around the backups of a series.
+func setHooks(s *dcos.BackupSeries, want Settings) error {
+	h := valueOf(s.Hooks)
+	h.Before, h.After = *cmp.Or(want.Before, &h.Before), *cmp.Or(want.After, &h.After)
+	switch s.Hooks = unlessZero(h); {
+	case s.Hooks != nil && s.App == nil:
+		return fmt.Errorf("%w: %s is a service, whose package says how it is saved: leave out before and after", dcos.ErrInvalid, s.Of)
+	case max(len(h.Before), len(h.After)) > maxHook || strings.Contains(h.Before+h.After, "\x00"):
+		return fmt.Errorf("%w: before and after: expected shell commands of up to %d bytes, without NUL", dcos.ErrInvalid, maxHook)
+	}
+	return nil
 }
 
 // Set returns the series that backs up a service or app as wanted: the one that it has had in that
@@ -115,39 +121,30 @@ func Set(v state.View, now dcos.Time, of dcos.AppID, want Settings, random strin
 	before := cmp.Or(v.ActiveSeries(of), &dcos.BackupSeries{Schedule: defaultSchedule, Keep: defaultKeep})
 	to, was := want.Target, before.Target
 	if to.URL = cmp.Or(to.URL, was.URL); to.URL == was.URL {
-		was.Within = cmp.Or(to.Within, was.Within)
+		was.Within, was.Key = cmp.Or(to.Within, was.Within), cmp.Or(to.Key, was.Key)
 		to = was.With(to)
 	}
 	if v.TeamOf(of) != nil {
 		to.Within = "" // it may hold the directories of others
 	}
-	s := dcos.BackupSeries{ID: fmt.Sprintf("%.100s-%s", strings.ReplaceAll(string(of[1:]), "/", "_"), random), Of: of, Schedule: before.Schedule, Keep: before.Keep}
+	s := dcos.BackupSeries{ID: fmt.Sprintf("%.100s-%s", strings.ReplaceAll(string(of[1:]), "/", "_"), random), Of: of, Schedule: before.Schedule, Keep: before.Keep, Rules: before.Rules, Hooks: before.Hooks}
 	for old := range v.AllSeries() {
-		if old.Of == of && old.Target.URL == to.URL && old.Target.Endpoint == to.Endpoint && v.HasOrigin(old) && checkSameData(v, old) == nil {
+		if old.Of == of && old.Target.URL == to.URL && old.Target.Endpoint == to.Endpoint && old.Target.Key == to.Key && v.HasOrigin(old) && checkSameData(v, old) == nil {
 			s = *old
 		}
 	}
-	if err := cmp.Or(describe(v, &s), CheckPlace(v, to, of)); err != nil {
+	p, err := PolicyOf(&s).With(want, now)
+	if err := cmp.Or(describe(v, &s), CheckPlace(v, to, of), err, setHooks(&s, want)); err != nil {
 		return s, err
 	}
-	if want.Keep < 0 || want.Keep > maxKeep {
-		return s, fmt.Errorf("%w: keep: got %d, expected 1 to %d backups", dcos.ErrInvalid, want.Keep, maxKeep)
-	}
-	if want.Schedule == Never {
-		s.Schedule = ""
-	} else if want.Schedule != "" {
-		if times, err := cron.ParseCrontab(want.Schedule); err != nil || times.Next(now) == 0 {
-			return s, fmt.Errorf("%w: schedule: got %.64q, expected five fields of cron such as %q, or %s", dcos.ErrInvalid, want.Schedule, defaultSchedule, Never)
-		}
-		s.Schedule = want.Schedule
-	}
+	s.Schedule, s.Keep, s.Rules = p.Schedule, p.Keep, p.Rules
 	switch {
 	case s.Target != to || s.Stopped || s.Problem != "":
 		s.Due = now
 	case s.Due == 0 || s.Due > now:
-		s.Due = next(&s, now)
+		s.Due = next(s.Schedule, now)
 	}
-	s.Target, s.Keep, s.Stopped = to, cmp.Or(uint32(want.Keep), s.Keep), false
+	s.Target, s.Stopped = to, false
 	return s, nil
 }
 
@@ -171,7 +168,9 @@ func Choose(v state.View, of dcos.AppID, name string, at dcos.Time) (in *dcos.Ba
 			what += " that was complete by " + at.String()
 		}
 		return nil, found, fmt.Errorf("%w: %s has no %s: see `dcos backup list %[2]s`", dcos.ErrNotFound, of, what)
-	case in.Attempt != nil && found.Name < in.Attempt.Oldest:
+	case at != 0 && found.Alone && in.App == nil:
+		return nil, found, fmt.Errorf("%w: the logs after backup %s are no longer kept: restore it by its name alone, or take a later time", dcos.ErrNotFound, found.Name)
+	case in.Attempt != nil && (!in.Attempt.Keeps(found.Name) || at != 0 && found.Name < in.Attempt.Oldest):
 		return nil, found, fmt.Errorf("%w: backup %s is about to make room for a new one: take a later one, or save it with `dcos backup stop %s`", dcos.ErrConflict, found.Name, of)
 	}
 	return in, found, nil

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -83,19 +84,25 @@ func podLike(of *dcos.App, id dcos.AppID) (*dcos.App, *dcos.PodContainer) {
 	return a, &a.Pod.Containers[0]
 }
 
-// commandOn returns a pod that runs once beside a volume, like a command of a service, and the
-// path at which it sees the volume.
-func commandOn(of *dcos.App, id dcos.AppID, vol *dcos.Volume, readOnly bool) (_ *dcos.App, _ *dcos.PodContainer, at string) {
+// commandOn returns a pod that runs once beside volumes of one home, like a command of a service. Its
+// container mounts them first, in their order.
+func commandOn(of *dcos.App, id dcos.AppID, place dcos.BackupPlace, readOnly bool, volumes ...*dcos.Volume) (*dcos.App, *dcos.PodContainer) {
 	a, c := podLike(of, id)
 	a.Once, a.Member = true, &dcos.Member{Service: of.ID, Pod: KindVolumes, Run: 1}
-	a.Constraints = []dcos.Constraint{{Field: dcos.FieldNode, Operator: dcos.Is, Value: string(vol.Node)}}
-	if at = "volume"; c.Image != "" {
-		at = "/opt/dcos/volume"
+	a.Constraints = []dcos.Constraint{{Field: dcos.FieldNode, Operator: dcos.Is, Value: string(volumes[0].Node)}}
+	for i, vol := range volumes {
+		m := dcos.PodMount{Volume: "volume", ReadOnly: readOnly}
+		if i > 0 {
+			m.Volume += strconv.Itoa(i)
+		}
+		if m.Path = m.Volume; c.Image != "" {
+			m.Path = "/opt/dcos/" + m.Volume
+		}
+		a.Pod.Volumes, c.Mounts = append(a.Pod.Volumes, dcos.VolumeMount{ContainerPath: m.Volume, Borrow: vol.ID}), append(c.Mounts, m)
 	}
-	a.Pod.Volumes = []dcos.VolumeMount{{ContainerPath: "volume", Borrow: vol.ID}}
-	c.Mounts = []dcos.PodMount{{Volume: "volume", Path: at, ReadOnly: readOnly}}
 	c.Limits = &dcos.ResourceLimits{CPUs: resource.Whole(1), Mem: resource.Whole(256)}
-	return a, c, at
+	c.MakeRoomFor(place)
+	return a, c
 }
 
 // create returns the command that creates an app, or why the state would refuse it.
@@ -145,44 +152,64 @@ func outcome(v state.View, id dcos.AppID, vol *dcos.Volume, now dcos.Time) (done
 	return nil, ""
 }
 
-// followVolumes takes the next step of an app's backup: begin, one for each volume, seal, prune.
+// followVolumes takes the next step of an app's backup: begin, one for each volume or instance, seal, prune.
 func (t *turn) followVolumes() (p dcos.BackupProgress, end state.Command) {
 	a := t.s.Attempt
-	all, step := slices.Concat(a.Volumes...), int(a.Step)
+	all, step := a.Volumes, int(a.Step)
+	if !a.Together {
+		all = slices.Collect(slices.Chunk(slices.Concat(all...), 1))
+	}
 	id := dcos.AppID(fmt.Sprintf("%s/backup.%s.%d.%d", t.s.Of, t.s.ID[strings.LastIndexByte(t.s.ID, '-')+1:], t.s.Begun, step))
 	end = removal(t.view, id)
-	volume := all[min(max(step, 1), len(all))-1]
-	switch vol, ok := t.view.Volume(volume); {
+	switch volumes, gone := present(t.view, all[min(max(step, 1), len(all))-1]); {
 	case t.s.Stopped:
-	case !ok || vol.Dropped:
-		p.Failure = fmt.Sprintf("volume %s was moved or destroyed meanwhile", volume)
+	case gone != "":
+		p.Failure = fmt.Sprintf("volume %s was moved or destroyed meanwhile", gone)
 	case end == nil:
-		put, err := create(t.view, t.now, t.stepPod(id, vol, len(all)))
+		put, err := create(t.view, t.now, t.stepPod(id, volumes, len(all)))
 		if t.cmds = append(t.cmds, put); err != nil {
 			p.Failure = err.Error()
 		}
 	default:
 		var done *dcos.Task
-		if done, p.Failure = outcome(t.view, id, vol, t.now); done != nil {
+		if done, p.Failure = outcome(t.view, id, volumes[0], t.now); done != nil {
 			a.Step, t.cmds = a.Step+1, append(t.cmds, end)
-			return dcos.BackupProgress{Sealed: step == len(all)+1, Report: done.Message, Over: step == len(all)+2}, nil
+			return dcos.BackupProgress{Sealed: step == len(all)+1, Report: done.Message, Pruned: done.Message, Over: step == len(all)+2}, nil
 		}
 	}
 	p.Over = p.Failure != ""
 	return p, end
 }
 
-func (t *turn) stepPod(id dcos.AppID, vol *dcos.Volume, volumes int) *dcos.App {
-	pod, c, at := commandOn(t.s.App, id, vol, true)
-	switch a := t.s.Attempt; int(a.Step) {
-	case 0:
+// present returns the rows of volumes, or one that is gone.
+func present(v state.View, ids []dcos.VolumeID) (volumes []*dcos.Volume, gone dcos.VolumeID) {
+	for _, id := range ids {
+		vol, ok := v.Volume(id)
+		if !ok || vol.Dropped {
+			return nil, id
+		}
+		volumes = append(volumes, vol)
+	}
+	return volumes, ""
+}
+
+func (t *turn) stepPod(id dcos.AppID, volumes []*dcos.Volume, saves int) *dcos.App {
+	pod, c := commandOn(t.s.App, id, t.s.Target, true, volumes...)
+	switch a, step := t.s.Attempt, int(t.s.Attempt.Step); {
+	case step == 0:
 		c.RunStore("begin")
-	case volumes + 1:
+	case step == saves+1:
 		c.RunStore("seal", KindVolumes)
-	case volumes + 2:
-		c.RunStore("prune", a.Oldest)
+	case step == saves+2:
+		c.RunStore(append([]string{"prune", a.Oldest}, a.Also...)...)
+	case a.Together:
+		c.RunStore("snapshot")
+		for i, vol := range volumes {
+			c.Args = append(c.Args, partOf(a.Volumes, vol)+"="+c.Mounts[i].Path)
+		}
+		c.Pause = new(valueOf(t.s.Hooks))
 	default:
-		c.RunStore("put", partOf(a.Volumes, vol), at)
+		c.RunStore("put", partOf(a.Volumes, volumes[0]), c.Mounts[0].Path)
 	}
 	t.s.Place().SaveFrom(pod, c, t.s.Attempt.Name)
 	return pod

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -180,7 +181,8 @@ func (Backups) Start(v state.View, b *dcos.BackupSeries) (state.Command, error) 
 			}
 			phases[n].Steps[0].Index = i.index
 		}
-		e.start(dcos.Plan{Name: PlanBackup, Config: e.s.Target, Phases: phases, Params: map[string]string{paramBackup: b.Attempt.Name, paramOldest: b.Attempt.Oldest}})
+		kept := strings.Join(append([]string{b.Attempt.Oldest}, b.Attempt.Also...), " ")
+		e.start(dcos.Plan{Name: PlanBackup, Config: e.s.Target, Phases: phases, Params: map[string]string{paramBackup: b.Attempt.Name, paramOldest: kept}})
 		return nil
 	})
 }
@@ -223,10 +225,9 @@ func (e *engine) backupProgress(p *dcos.Plan) (out dcos.BackupProgress) {
 			st := &ph.Steps[n] // commandID knows a step by its address
 			switch i := e.instance(st.Pod, st.Index); {
 			case st.State == dcos.StepComplete && st.Command == commandSeal:
-				out.Sealed = true
-				for t := range e.view.TasksOf(commandID(e.s.ID, p, st, st.Attempt)) {
-					out.Report += t.Message
-				}
+				out.Sealed, out.Report = true, e.saidBy(p, st)
+			case st.State == dcos.StepComplete && st.Command == commandPrune:
+				out.Pruned = e.saidBy(p, st)
 			case st.State == dcos.StepComplete:
 			case st.State == dcos.StepFailed:
 				out.Failure = st.Message
@@ -247,6 +248,15 @@ func (e *engine) backupProgress(p *dcos.Plan) (out dcos.BackupProgress) {
 	}
 	out.Over = p.EndedAt != 0 || out.Failure != ""
 	return out
+}
+
+// saidBy returns the messages of the tasks of a step's command, which may have been removed.
+func (e *engine) saidBy(p *dcos.Plan, st *dcos.Step) (said string) {
+	id := commandID(e.s.ID, p, st, st.Attempt)
+	for _, t := range slices.AppendSeq(slices.Collect(e.view.TasksOf(id)), e.view.EndedTasksOf(id)) {
+		said += t.Message + "\n"
+	}
+	return said
 }
 
 // cannotStart returns why the command of a step keeps failing before it runs, as when its directory

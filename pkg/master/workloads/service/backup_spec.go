@@ -2,6 +2,7 @@ package service
 
 import (
 	"slices"
+	"strings"
 
 	"go.yaml.in/yaml/v3"
 
@@ -100,6 +101,7 @@ func (r *renderer) connectInstance(p *podSpec, a *dcos.App) {
 		c := r.commandContainer(p, p.command(b.seed[i].command.value))
 		c.Name, c.Kind, c.Need = dcos.SeedContainer, dcos.ContainerInit, a.Pod.Containers[mainIndex(p)].Need
 		c.Limits = &dcos.ResourceLimits{CPUs: max(c.Limits.CPUs, c.Need.CPUs), Mem: max(c.Limits.Mem, c.Need.Mem)}
+		c.MakeRoomFor(cfg.Restore.Place)
 		a.Pod.Containers = slices.Insert(a.Pod.Containers, 0, c)
 		if a.Readiness != nil {
 			a.Readiness.Container++
@@ -131,12 +133,14 @@ func (r *renderer) connectCommand(p *podSpec, a *dcos.App, run CommandRun) {
 	case commandSeal:
 		c.RunStore("seal", cfg.Package)
 	case commandPrune:
-		c.RunStore("prune", run.Params[paramOldest])
+		c.RunStore(strings.Fields("prune " + run.Params[paramOldest])...)
 	}
 	if name := run.Params[paramBackup]; cfg.Backup != nil && (name != "" || b.isContinuous(p.name)) {
 		cfg.Backup.SaveFrom(a, c, name)
+		c.MakeRoomFor(*cfg.Backup)
 	}
 	if cfg.Restore != nil && (runsIn(b.load, p.name, run.Name) || b.isContinuous(p.name)) {
 		cfg.Restore.RestoreInto(a, c, cfg.Package)
+		c.MakeRoomFor(cfg.Restore.Place)
 	}
 }
