@@ -3,18 +3,16 @@
 package integration
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/dcos-go/dcos/integration/hosts"
-	"github.com/dcos-go/dcos/integration/hosts/cache"
 	"github.com/dcos-go/dcos/pkg/client"
 )
 
@@ -29,21 +27,13 @@ type seaweed struct {
 
 func (c *cluster) seaweed(t *testing.T) *seaweed {
 	t.Helper()
-	dir, err := cache.Build(t.Context(), "seaweedfs-"+seaweedVersion, func(ctx context.Context, dir string) error {
-		if out, err := exec.CommandContext(ctx, "micromamba", "create", "-qy", "-p", dir+"/env", "-c", "conda-forge", "seaweedfs="+seaweedVersion).CombinedOutput(); err != nil {
-			return fmt.Errorf("install SeaweedFS with micromamba: %w: %s", err, out)
-		}
-		return nil
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	dir := filepath.Dir(condaPrograms(t, "seaweedfs="+seaweedVersion))
 	s := &seaweed{c.masters[0], "http://" + c.masters[0].IP() + ":8333"}
 	const users = `{"identities": [{"name": "u", "credentials": [{"accessKey": "id", "secretKey": "open/sesame+"}], "actions": ["Read", "Write", "List"]}]}`
 	if err := errors.Join(s.host.Share(dir), s.host.WriteFile("/srv/users.json", []byte(users), 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	weed := dir + "/env/bin/weed"
+	weed := dir + "/bin/weed"
 	s.sh(t, "ip route del default; systemd-run -u weed "+weed+" server -dir=/srv -ip=127.0.0.1 -ip.bind=0.0.0.0 -master.telemetry=false "+
 		"-master.volumeSizeLimitMB=200 -volume.max=30 -volume.port=8380 -s3 -s3.config=/srv/users.json")
 	eventually(t, 2*time.Minute, "the store has its bucket", func() error {

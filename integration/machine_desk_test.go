@@ -36,3 +36,13 @@ func (d *desk) follow(b *runbook, where string, pairs ...string) string {
 }
 
 func (d *desk) env() []string { return []string{"HOME=" + d.home, "PATH=" + os.Getenv("PATH")} }
+
+// rewrite replaces a text that a file must have.
+func rewrite(t *testing.T, file, from, to string) {
+	t.Helper()
+	text, err := os.ReadFile(file)
+	if err != nil || !strings.Contains(string(text), from) {
+		t.Fatalf("%s has no %q: %v", file, from, err)
+	}
+	must(t, os.WriteFile(file, []byte(strings.Replace(string(text), from, to, 1)), 0o600))
+}

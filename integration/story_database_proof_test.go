@@ -31,7 +31,7 @@ func (s *story) getsItsDatabase(t *testing.T, file func(string) string) {
 	rewrite(t, file("migrate"), "after: [db]", "")
 	s.offer(t, postgresImage)
 	slowly(t, s.team, "package", "install", "postgres", "--yes", "--app-id", "db", "--options", s.file(t, `{
-		"service": {"failover_seconds": 20}, "nodes": {"cpus": 0.9, "mem": 384, "disk": 1024, "constraint": "hostname LIKE h[123]"},
+		"service": {"failover_seconds": 20}, "nodes": {"cpus": 0.9, "mem": 384, "disk": 1024, "constraint": "hostname LIKE (new-)?h[123]"},
 		"users": ["shop"], "databases": [{"name": "shop", "owner": "shop"}]}`))
 }
 

@@ -116,16 +116,6 @@ func (s *story) hold(t *testing.T) {
 	}
 }
 
-// rewrite replaces a text that a file must have.
-func rewrite(t *testing.T, file, from, to string) {
-	t.Helper()
-	text, err := os.ReadFile(file)
-	if err != nil || !strings.Contains(string(text), from) {
-		t.Fatalf("%s has no %q: %v", file, from, err)
-	}
-	must(t, os.WriteFile(file, []byte(strings.Replace(string(text), from, to, 1)), 0o600))
-}
-
 // operator returns the desk for a chapter.
 func (s *story) operator(t *testing.T) *desk { return &desk{t: t, home: s.desk.home} }
 
@@ -236,7 +226,16 @@ func (s *story) isUpgraded(t *testing.T) {
 }
 
 func (s *story) opensTheShop(t *testing.T) {
-	dir, last := t.TempDir(), s.agents[4]
+	s.openShop(t, s.agents[4], storyWeb, 4)
+	if _, err := s.team.app(t.Context(), "/hello"); refused(err, http.StatusForbidden) != nil && !isNotFound(err) {
+		t.Errorf("a member reads an app outside the team: %v", err)
+	}
+}
+
+// openShop has a team apply the example with other lines for the size of its web servers. The CA runs on last.
+func (s *story) openShop(t *testing.T, last *hosts.Host, size string, webs int) {
+	t.Helper()
+	dir := t.TempDir()
 	must(t, os.CopyFS(dir, os.DirFS(filepath.Join(root, "docs", "examples"))))
 	pushShop(t, s.cluster, filepath.Join(dir, "shop-image"))
 	file := func(name string) string { return filepath.Join(dir, "shop", name+".yaml") }
@@ -244,19 +243,16 @@ func (s *story) opensTheShop(t *testing.T) {
 		rewrite(t, file(name), "registry.example.com", "docker.io/example")
 	}
 	rewrite(t, file("web"), "host: shop.localhost", "{host: "+certHost+", accessLog: true}")
-	rewrite(t, file("web"), "mem: 192", storyWeb)
+	rewrite(t, file("web"), "mem: 192", size)
 	for _, h := range s.agents {
 		certPoint(t, h, certHost, s.masters...)
 	}
 	s.certPebble(t, last, 90*24*time.Hour)
 
 	s.team = s.teamMember(t, "shop", "--cpus", "6", "--mem", "32g")
-	if _, err := s.team.app(t.Context(), "/hello"); refused(err, http.StatusForbidden) != nil && !isNotFound(err) {
-		t.Errorf("a member reads an app outside the team: %v", err)
-	}
 	s.getsItsDatabase(t, file)
 	t.Log(slowly(t, s.team, "apply", filepath.Join(dir, "shop")))
-	s.webs(t, 4, 0)
+	s.webs(t, webs, 0)
 	for _, edge := range s.masters {
 		certVerified(t, last, edge, certHost, "/root/pebble.pem", "")
 	}

@@ -92,6 +92,15 @@ var catalog = []recipe{
 		config:   v1.Config{Cmd: []string{"sh"}, Env: []string{path}},
 	},
 	{
+		tags:     []string{"sqlite:3"},
+		packages: []string{"sqlite3", "busybox-static"},
+		programs: []string{"usr/bin/sqlite3", "usr/bin/busybox"},
+		applets:  "usr/bin",
+		links:    map[string]string{"bin": "usr/bin", "lib": "usr/lib", "lib64": "usr/lib64"},
+		files:    append(skeleton("", ""), dir("usr/bin", 0o755, 0)),
+		config:   v1.Config{Env: []string{path}},
+	},
+	{
 		tags:     []string{"redis:7", "redis:7.0", "redis:7.2", "redis:latest"},
 		packages: []string{"redis-server", "redis-tools", "busybox-static", "util-linux"},
 		programs: []string{

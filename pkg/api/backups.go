@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"net/http"
+	"path"
 
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -13,10 +14,10 @@ import (
 
 // MayReachBackups returns an error unless the request's principal may have tasks use the place of
 // a series. That takes the data out of tasks or into others, which is what exec allows.
-func (s State) MayReachBackups(r *http.Request, p dcos.BackupPlace) error {
+func (s State) MayReachBackups(r *http.Request, v state.View, p dcos.BackupPlace) error {
 	who, exec := PrincipalOf(r.Context()), auth.Permission{Path: auth.AppsPath, Action: auth.ActionExec}
 	if !hasAllApps(who, auth.ActionWrite) { // isolation asks for exec on the id
-		if err := (warden{who: who}).allow("the backup", isolation.HostPath(p.HostPath())); err != nil {
+		if err := (warden{who, v.Whole()}).allow("the backup", isolation.HostPath(p.HostPath())); err != nil {
 			return err
 		}
 	} else if err := auth.Allow(who, exec); err != nil {
@@ -26,6 +27,21 @@ func (s State) MayReachBackups(r *http.Request, p dcos.BackupPlace) error {
 		return fmt.Errorf("%w: tasks may not use the host path %s; operators allow paths with host_paths in the configuration of masters and agents", dcos.ErrInvalid, dir)
 	}
 	return mayUseKey(r, &p)
+}
+
+// ownBackups reports whether a need is that for the directory which the cluster's backups have given to
+// a team of the principal's.
+func (g warden) ownBackups(n isolation.Need) bool {
+	p, ok := g.view.BackupPlan()
+	if !ok || !path.IsAbs(p.Target.URL) {
+		return false
+	}
+	for team := range g.view.Teams() {
+		if n.Path == dcos.WallPaths+p.FolderFor(team) {
+			return g.moveData("/"+dcos.AppID(team.Name)) == nil
+		}
+	}
+	return false
 }
 
 func mayUseKey(r *http.Request, p *dcos.BackupPlace) error {

@@ -77,7 +77,7 @@ func (g warden) enter(a *dcos.App) error {
 
 func (g warden) allow(id dcos.AppID, needs ...[]isolation.Need) error {
 	for _, n := range slices.Concat(needs...) {
-		if auth.Allow(g.who, auth.Permission{Path: n.Path, Action: n.Action}) != nil {
+		if auth.Allow(g.who, auth.Permission{Path: n.Path, Action: n.Action}) != nil && !g.ownBackups(n) {
 			return fmt.Errorf("%w: %s %s: %s, or ask an operator for the grant %s=%s", dcos.ErrDenied, id, n.What, n.Instead, n.Path, n.Action)
 		}
 	}

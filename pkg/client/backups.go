@@ -90,6 +90,8 @@ type RestoreRequest struct {
 	Name string      `json:"name,omitempty"` // "" means the newest
 	At   string      `json:"at,omitempty"`   // a point in time, for packages that keep logs
 	As   string      `json:"as"`             // the new id
+	// RecoveryKey opens the folder in From if that is encrypted. The masters keep it.
+	RecoveryKey string `json:"recoveryKey,omitempty"`
 	// Options are merged into those of the old service.
 	Package        string          `json:"package,omitempty"`
 	PackageVersion string          `json:"packageVersion,omitempty"`

@@ -1,5 +1,7 @@
 package dcos
 
+import "fmt"
+
 // RecoveryKey is a key for backups, as masters keep it. Earlier ones stay, since their backups do.
 type RecoveryKey struct {
 	ID     string `cbor:"1,keyasint"`
@@ -22,11 +24,15 @@ type BackupPlan struct {
 	Rules    *BackupRules `cbor:"6,keyasint,omitempty"`
 	// Except are the apps, services and groups whose data needs no backup, sorted.
 	Except []AppID `cbor:"7,keyasint,omitempty"`
-	// TrustTeams gives the target's access key to the backups of teams, whose members can then read it.
-	TrustTeams bool `cbor:"8,keyasint,omitempty"`
 
-	// Due is when the state is saved next; 0 means at once.
-	Due Time `cbor:"9,keyasint,omitempty"`
+	// Gaps are the first of the data that no backup covers, and MoreGaps counts the rest.
+	Gaps     []BackupGap `cbor:"13,keyasint,omitempty"`
+	MoreGaps int         `cbor:"14,keyasint,omitempty"`
+	// Asked is when a copy of the state was last asked for, and Tried when the last attempt began.
+	Asked Time `cbor:"8,keyasint,omitempty"`
+	Tried Time `cbor:"9,keyasint,omitempty"`
+	// AllAsked makes a backup due in each series that has begun none since.
+	AllAsked Time `cbor:"15,keyasint,omitempty"`
 	// Saved is the newest copy of the state in the present folder, or nil.
 	Saved *SavedState `cbor:"10,keyasint,omitempty"`
 	// Problem says how the last attempt has failed, and FailingSince when the first in a row did.
@@ -34,13 +40,19 @@ type BackupPlan struct {
 	FailingSince Time   `cbor:"12,keyasint,omitempty"`
 }
 
+// BackupGap is data that no backup covers. Why continues a sentence that begins with its id.
+type BackupGap struct {
+	Of  AppID  `cbor:"1,keyasint"`
+	Why string `cbor:"2,keyasint"`
+}
+
 // SavedState is a verified copy of the masters' state and keys.
 type SavedState struct {
 	Name  string `cbor:"1,keyasint"`
 	At    Time   `cbor:"2,keyasint"` // it has all that happened before
 	Bytes int64  `cbor:"3,keyasint,omitempty"`
-	// Teams are those that have a folder in the target.
-	Teams []string `cbor:"4,keyasint,omitempty"`
+	// Folders are those for series that the masters have made in the target.
+	Folders []string `cbor:"4,keyasint,omitempty"`
 }
 
 // FolderFor returns the folder that holds the series of a team, or with nil those of all others.
@@ -48,7 +60,7 @@ func (p *BackupPlan) FolderFor(team *Team) string {
 	if team == nil {
 		return p.Target.URL + "/data"
 	}
-	return p.Target.URL + "/team-" + team.Name + "-" + p.Random
+	return fmt.Sprintf("%s/team-%s-%x", p.Target.URL, team.Name, int64(team.CreatedAt))
 }
 
 // Recovery records that the cluster was brought back from its backups on new machines.

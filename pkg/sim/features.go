@@ -18,7 +18,8 @@ const (
 	Store       Feature = "store"    // an app with volumes, which users move
 	Backups     Feature = "backups"  // of the store
 	Restores    Feature = "restores" // of the masters, far more often than other faults
-	Jobs        Feature = "jobs"     // and deployments of groups
+	Everything  Feature = "backups of the cluster"
+	Jobs        Feature = "jobs" // and deployments of groups
 	Frameworks  Feature = "frameworks"
 	Edges       Feature = "edges"
 	Rotation    Feature = "rotation"
@@ -57,7 +58,8 @@ func (r *rules) mix(run Run) {
 		return
 	}
 	r.store, r.backups = run.has(Store, 40), run.has(Backups, 40)
-	if r.store && r.backups { // one may be under way and another due, and moves wait for both
+	r.everything = run.has(Everything, 5)
+	if r.store && r.backups || r.everything { // one may be under way and another due, and moves wait for both
 		r.calm, r.rest = r.calm+time.Minute, r.rest+time.Minute
 	}
 	r.runs, r.frameworks, r.edges = run.has(Jobs, 33), run.has(Frameworks, 33), run.has(Edges, 33)

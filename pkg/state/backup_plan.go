@@ -89,7 +89,7 @@ func (x *txn) addRecoveryKey(c AddRecoveryKey) error {
 		}
 		if old, ok := v.BackupPlan(); ok { // the state gets a new folder
 			p := *old
-			p.Revision, p.Saved, p.Due = x.t.index, nil, 0
+			p.Revision, p.Saved, p.Tried = x.t.index, nil, 0
 			backupPlanRows.put(x, &p)
 		}
 		k.Since = max(x.t.time, 1)

@@ -73,6 +73,9 @@ func (x *txn) fireSchedule(c FireSchedule) error {
 
 // inTheWay says why the schedule of a job must skip a time, or returns "".
 func (v View) inTheWay(j *dcos.Job) string {
+	if v.Recovery().Rehearsal {
+		return "the cluster is a rehearsal"
+	}
 	n := 0
 	for r := range v.ActiveRunsOf(j.ID) {
 		if j.Schedule().Forbid {

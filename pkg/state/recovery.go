@@ -111,3 +111,11 @@ func (p plain[T]) clear(x *txn) {
 		p.remove(x, p.key(row))
 	}
 }
+
+// Removal returns the commands that remove an app at once. None of its tasks may be live.
+func (r *AppRow) Removal() []Command {
+	if r.Deleting {
+		return []Command{RemoveApp{App: r.App.ID}}
+	}
+	return []Command{DeleteApp{App: r.App.ID, Force: true}, RemoveApp{App: r.App.ID}}
+}

@@ -91,6 +91,9 @@ func (v View) SecretUsers() map[dcos.SecretID][]SecretUser {
 	if s, ok := v.SnapshotSchedule(); ok && s.Target.Secret != "" {
 		out[s.Target.Secret] = append(out[s.Target.Secret], SecretUser{Kind: UserBackups, ID: "masters"})
 	}
+	if p, ok := v.BackupPlan(); ok && p.Target.Secret != "" {
+		out[p.Target.Secret] = append(out[p.Target.Secret], SecretUser{Kind: UserBackups, ID: "cluster"})
+	}
 	for p := range v.Pools() {
 		if id := dcos.SecretID(p.Provider.Secret); id != "" {
 			out[id] = append(out[id], SecretUser{Kind: UserPool, ID: p.Name})

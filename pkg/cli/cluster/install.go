@@ -16,6 +16,7 @@ type installing struct {
 	tokenFile string
 	back      bool
 	remove    bool
+	restore   restoring
 	FleetFlags
 }
 
@@ -33,7 +34,9 @@ func installCommand(e *cmdline.Env) *cobra.Command {
 			"  dcos install --role both                                       a cluster on a single machine\n\n" +
 			"Or install all machines of a cluster from here, over SSH:\n\n" +
 			"  dcos install init 10.0.0.1-5      writes cluster.yaml\n" +
-			"  dcos install --hosts cluster.yaml",
+			"  dcos install --hosts cluster.yaml\n\n" +
+			"With --restore, the new cluster is the one that `dcos backup cluster` has saved, with all its data:\n\n" +
+			"  dcos install --hosts cluster.yaml --restore /mnt/nfs/backups --recovery-key recovery.key",
 	}
 	f := c.Flags()
 	f.StringVar(&o.Role, "role", "", "master, agent or both")
@@ -52,12 +55,18 @@ func installCommand(e *cmdline.Env) *cobra.Command {
 	f.BoolVar(&in.remove, "remove", false, "with --hosts: remove machines from the cluster that the file does not list any more, after their tasks have moved")
 	f.IntVar(&in.parallel, "parallel", 32, "with --hosts: how many machines to work on at a time")
 	f.BoolVar(&in.trust, "accept-new", false, "with --hosts: trust machines whose keys ssh does not know yet")
+	in.restore.addFlags(e, c)
 	c.RunE = func(cmd *cobra.Command, _ []string) error {
-		if in.hosts != "" {
+		switch err := in.restore.read(e); {
+		case err != nil:
+			return err
+		case in.hosts != "":
 			return installHosts(cmd.Context(), e, in)
+		case in.restore.wanted():
+			return restoreLocal(cmd.Context(), e, in)
 		}
 		return installLocal(cmd.Context(), e, in)
 	}
-	c.AddCommand(installInit(e), installCloudInit(e), installFiles())
+	c.AddCommand(installInit(e), installCloudInit(e), installFiles(), restoreStateCommand(e))
 	return c
 }

@@ -130,6 +130,9 @@ func installHosts(ctx context.Context, e *cmdline.Env, in *installing) error {
 		return err
 	}
 	fl.Masters = func(ctx context.Context) ([]string, error) { return runningMasters(ctx, e, file) }
+	if in.restore.wanted() { // the old masters are not to be joined
+		fl.Masters, fl.Found = nil, in.restore.founder(file, machines)
+	}
 	all, err := fl.Install(ctx, file, o.DryRun)
 	b.end()
 	for _, w := range fl.Warnings {
@@ -157,7 +160,10 @@ func installHosts(ctx context.Context, e *cmdline.Env, in *installing) error {
 	if o.DryRun {
 		done = "would change"
 	}
-	return in.report(e, all, err, done)
+	if err := in.report(e, all, err, done); err != nil || !in.restore.wanted() {
+		return err
+	}
+	return in.finishRestore(ctx, e, func() (*client.Client, error) { return connectTo(ctx, e, file) })
 }
 
 // report prints what has become of the machines. It returns err, or an error if a

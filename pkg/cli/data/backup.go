@@ -17,8 +17,8 @@ import (
 
 // BackupCommand returns `dcos backup`.
 func BackupCommand(e *cmdline.Env) *cobra.Command {
-	return cmdline.CommandGroup("backup", "Back up and restore services and the volumes of apps", "use",
-		backupSet(e), backupNow(e), backupList(e), backupRestore(e), backupCheck(e),
+	return cmdline.CommandGroup("backup", "Back up and restore the cluster, its services and the volumes of apps", "use",
+		backupCluster(e), backupKey(e), backupSet(e), backupNow(e), backupList(e), backupRestore(e), backupCheck(e),
 		backupEnd(e, "stop ID", "Make no further backups, and keep those that exist", (*client.Client).StopBackups),
 		backupEnd(e, "forget ID", "Take stopped and orphaned backups off the list, without deleting their data", (*client.Client).ForgetBackups))
 }
@@ -40,6 +40,14 @@ func StoreFlags(e *cmdline.Env, c *cobra.Command, p *client.BackupPlace) {
 		p.CA = string(text)
 		return err
 	}
+}
+
+func targetFlags(e *cmdline.Env, c *cobra.Command, to *client.BackupPlace, schedule *string, keep *int) {
+	StoreFlags(e, c, to)
+	c.Flags().StringVar(&to.URL, "to", "", "the `target`: s3://BUCKET/FOLDER, or a directory that the machines share")
+	c.Flags().StringVar(&to.Secret, "secret", "", "the `path` of the secret with the access key for S3")
+	c.Flags().StringVar(schedule, "schedule", "", "a cron expression in UTC, or never (initially \"0 3 * * *\")")
+	c.Flags().IntVar(keep, "keep", 0, "how many backups to keep (initially 7)")
 }
 
 // optional is a flag whose value stays nil unless it is given.
@@ -89,11 +97,7 @@ func backupSet(e *cmdline.Env) *cobra.Command {
 		Example: "  dcos backup set /db --to s3://backups/shop --region eu-central-1 --secret /backup-key\n  dcos backup set /db --to /mnt/nfs/backups --schedule '0 */6 * * *' --keep 28",
 	}
 	var to client.BackupSettings
-	StoreFlags(e, c, &to.Target)
-	c.Flags().StringVar(&to.Target.URL, "to", "", "the `target`: s3://BUCKET/FOLDER, or a directory that the machines share")
-	c.Flags().StringVar(&to.Target.Secret, "secret", "", "the `path` of the secret with the access key for S3")
-	c.Flags().StringVar(&to.Schedule, "schedule", "", "a cron expression in UTC, or never (initially \"0 3 * * *\")")
-	c.Flags().IntVar(&to.Keep, "keep", 0, "how many backups to keep (initially 7)")
+	targetFlags(e, c, &to.Target, &to.Schedule, &to.Keep)
 	ruleFlags(c, &to.Rules)
 	asGiven := func(text string) (string, error) { return text, nil }
 	c.Flags().Var(optional[string]{&to.Before, asGiven}, "before", "a shell `command` to run in each task of an app before its volumes are saved, or '' for none")

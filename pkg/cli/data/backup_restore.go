@@ -1,16 +1,14 @@
 package data
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
-	"github.com/dcos-go/dcos/pkg/backup"
+	"github.com/dcos-go/dcos/pkg/backup/crypt"
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/client"
 )
@@ -31,6 +29,7 @@ func backupRestore(e *cmdline.Env) *cobra.Command {
 	c.Flags().StringVar(&r.From.Secret, "secret", "", "the `path` of the secret with the access key for S3")
 	c.Flags().StringVar(&r.Package, "package", "", "the package of the service, with --from")
 	c.Flags().StringVar(&r.PackageVersion, "package-version", "", "the version of the package")
+	key := c.Flags().String("recovery-key", "", "the `file` with the recovery key, with --from")
 	options := c.Flags().String("options", "", "a JSON `file` with options that differ from the old service's")
 	app := c.Flags().String("app", "", "a JSON `file` with the definition of the app or pod")
 	dry, asJSON, w := cmdline.DryRunFlag(c), cmdline.JSONFlag(c), cmdline.NoWaitFlags(c, BackupTimeout)
@@ -46,6 +45,11 @@ func backupRestore(e *cmdline.Env) *cobra.Command {
 		}
 		if *app != "" && err == nil {
 			r.App, err = cmdline.ReadDocument(e, []string{*app})
+		}
+		if *key != "" && err == nil {
+			var k crypt.RecoveryKey
+			k, err = ReadRecoveryKey(e, *key)
+			r.RecoveryKey = k.Text()
 		}
 		switch {
 		case err != nil:
@@ -97,74 +101,4 @@ func restoreProgress(ctx context.Context, api *client.Client, id string) (string
 		next = fmt.Sprintf("dcos package uninstall %s --app-id %s, then restore again", s.Package, id)
 	}
 	return "", cmdline.Explanation{What: "the restore of " + id + " fails", Why: found[0].Problem, Next: next, Err: errors.New("failed")}
-}
-
-// checkedBackup is a row of `dcos backup check`.
-type checkedBackup struct {
-	Folder  string `json:"folder"`
-	Name    string `json:"name"`
-	Kind    string `json:"kind,omitempty"`
-	Bytes   int64  `json:"bytes"`
-	State   string `json:"state"` // good, complete (not read), partial or bad
-	Problem string `json:"problem,omitempty"`
-	Changed bool   `json:"changed,omitempty"` // files changed while they were copied
-}
-
-func backupCheck(e *cmdline.Env) *cobra.Command {
-	c := &cobra.Command{
-		Use: "check TARGET [NAME]", Short: "Find the backups in a target and verify them, without a cluster", Args: cmdline.RangeArgs(1, 2),
-		Example: "  dcos backup check /mnt/nfs/backups\n  dcos backup check s3://backups/shop --region eu-central-1 --key-file key.env --quick",
-	}
-	var store client.BackupPlace
-	StoreFlags(e, c, &store)
-	key := c.Flags().String("key-file", "", "a `file` with the access key for S3")
-	quick, asJSON := c.Flags().Bool("quick", false, "only list them, without reading their data"), cmdline.JSONFlag(c)
-	c.RunE = func(c *cobra.Command, args []string) error {
-		if strings.HasPrefix(args[0], "s3://") && *key == "" {
-			return cmdline.Usagef("S3 needs --key-file")
-		}
-		place := backup.Place{URL: args[0], Endpoint: store.Endpoint, Region: store.Region, CA: store.CA, KeyFile: *key}
-		found, err := backup.Find(c.Context(), place)
-		found = slices.DeleteFunc(found, func(f backup.Found) bool { return len(args) > 1 && f.Name != args[1] })
-		if err != nil || len(found) == 0 {
-			return cmp.Or(err, cmdline.NotFound("no such backups are in "+args[0], "check the folder and the name"))
-		}
-		var rows []checkedBackup
-		var series *backup.Series // it reads each log once
-		var failure error
-		t := cmdline.NewTable("FOLDER", "NAME", "KIND", "SIZE", "STATE")
-		for _, f := range found {
-			row := checkedBackup{Folder: f.URL, Name: f.Name, State: "partial"}
-			if series == nil || place.URL != f.URL {
-				place.URL = f.URL
-				if series, err = backup.Open(place); err != nil {
-					return err
-				}
-			}
-			if f.Complete {
-				if bad := row.check(c.Context(), series, *quick); bad != nil {
-					row.State, row.Problem, failure = "bad", bad.Error(), bad
-				}
-			}
-			rows = append(rows, row)
-			t.Add(row.Folder, row.Name, row.Kind, backupSize(row.Bytes), row.State+cmdline.InParentheses(changedNote(row.Changed)))
-		}
-		return cmp.Or(cmdline.PrintRows(e, *asJSON, rows, t, ""), failure)
-	}
-	return c
-}
-
-func (b *checkedBackup) check(ctx context.Context, s *backup.Series, quick bool) error {
-	r, err := s.Restore(ctx, b.Name)
-	if err != nil {
-		return err
-	}
-	if b.Kind, b.Bytes, b.Changed, b.State = r.Kind, r.Bytes(), r.Changed(), "complete"; quick {
-		return nil
-	}
-	b.State = "good"
-	if err := r.Verify(ctx); err != nil {
-		return err
-	}
-	return r.CheckGaps(ctx)
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 )
 
 // StatusCommand returns `dcos status`.
@@ -40,7 +41,9 @@ func StatusCommand(e *cmdline.Env) *cobra.Command {
 			if stale != "" {
 				fmt.Fprintln(e.Err, cmdline.Printable("Stale: "+stale))
 			}
-			err = printAttention(e, &s)
+			if err = printAttention(e, &s); stale == "" && !s.Partial {
+				warnOfGaps(ctx, e, api)
+			}
 		}
 		if err == nil && *check && (stale != "" || len(s.Attention) > 0 || s.Headline == "" && len(s.Problems) > 0) {
 			return cmdline.QuietExit(cmdline.ExitFailed)
@@ -119,5 +122,16 @@ func printClusterTotals(out io.Writer, s *client.ClusterStatus) {
 			share = 100 * r.used / r.total
 		}
 		fmt.Fprintf(out, "%-8s%s of %s%s reserved (%.0f%%)\n", r.name, cmdline.FormatNumber(r.used), cmdline.FormatNumber(r.total), r.unit, share)
+	}
+}
+
+// warnOfGaps names data without backups. That counts as a problem only once the whole cluster is to have them.
+func warnOfGaps(ctx context.Context, e *cmdline.Env, api *client.Client) {
+	if b, err := api.ClusterBackups(ctx); err == nil && b.State == "off" && len(b.Gaps) > 0 {
+		whose := b.Gaps[0].Of
+		if more := len(b.Gaps) - 1; more > 0 {
+			whose += " and " + english.Count(more, "other")
+		}
+		fmt.Fprintf(e.Err, "No backup covers the data of %s: see `dcos backup cluster set --help`.\n", cmdline.Printable(whose))
 	}
 }

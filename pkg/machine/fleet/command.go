@@ -70,15 +70,8 @@ func (f *Fleet) run(ctx context.Context, h *host, masters []string, secret auth.
 	if !h.joined || h.Role == roleAgent { // an agent's certificate may have expired
 		words = append(words, "--token-file", "-")
 	}
-	settings := maps.Clone(h.Settings)
-	if address := h.advertise(); address != "" {
-		if settings == nil {
-			settings = map[string]any{}
-		}
-		settings["advertise"] = address
-	}
-	for _, name := range slices.Sorted(maps.Keys(settings)) {
-		words = append(words, "--set", name+"="+settingText(settings[name]))
+	for _, one := range h.settings() {
+		words = append(words, "--set", one)
 	}
 	var stdout bytes.Buffer
 	lines := &lineWriter{say: func(line string) {
@@ -98,6 +91,21 @@ func (f *Fleet) run(ctx context.Context, h *host, masters []string, secret auth.
 		return out, fmt.Errorf("%w: the answer of dcos on the machine: %w", dcos.ErrUnknown, err)
 	}
 	return out, nil
+}
+
+// settings returns the settings of a machine as --set takes them.
+func (t Target) settings() (all []string) {
+	settings := maps.Clone(t.Settings)
+	if address := t.advertise(); address != "" {
+		if settings == nil {
+			settings = map[string]any{}
+		}
+		settings["advertise"] = address
+	}
+	for _, name := range slices.Sorted(maps.Keys(settings)) {
+		all = append(all, name+"="+settingText(settings[name]))
+	}
+	return all
 }
 
 // advertise returns the address that the file gives a machine, "" if it has to choose one.

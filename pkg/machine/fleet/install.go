@@ -32,6 +32,8 @@ type Fleet struct {
 	// knows any that run. Install asks if the file lists none of them, and then sets Moves.
 	Masters func(ctx context.Context) ([]string, error)
 	Moves   bool
+	// Found is optional. Without it, a new cluster is empty.
+	Found Founder
 }
 
 // Result is what has become of a machine.
@@ -135,6 +137,9 @@ func (f *Fleet) Install(ctx context.Context, file *File, dry bool) ([]Result, er
 		return results(hosts), errors.Join(err, ctx.Err())
 	}
 	running, err := f.unlisted(ctx, hosts)
+	if err == nil {
+		err = f.found(ctx, hosts, dry)
+	}
 	if err != nil {
 		return results(hosts), err
 	}

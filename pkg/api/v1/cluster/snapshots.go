@@ -69,7 +69,7 @@ func snapshotsRow(v state.View) client.SnapshotSchedule {
 	t := s.Target
 	out := client.SnapshotSchedule{
 		State: "idle", Folder: snapshots.Folder(v, t), Schedule: s.Cron, Keep: s.Keep, NextAt: s.Due.String(), Problem: s.Problem,
-		Target:  client.BackupPlace{URL: t.URL, Endpoint: t.Endpoint, Region: t.Region, CA: t.CA, Secret: string(t.Secret)},
+		Target:  data.PlaceRow(t),
 		SavedAt: s.SavedAt.String(), Bytes: s.Bytes, Files: append([]string{}, s.Files...),
 	}
 	if slices.Reverse(out.Files); s.Due == 0 {

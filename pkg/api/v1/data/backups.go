@@ -17,6 +17,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/master/data/backups"
+	"github.com/dcos-go/dcos/pkg/master/data/coverage"
 	"github.com/dcos-go/dcos/pkg/master/workloads/service"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -133,7 +134,7 @@ func (s *server) setBackups(w http.ResponseWriter, r *http.Request) error {
 		return fmt.Errorf("name the folder of the backups: %w", err)
 	}
 	return s.changeBackups(w, r, r.PathValue("id"), http.StatusOK, func(v state.View, id dcos.AppID, c *backupChange) error {
-		b, err := backups.Set(v, s.State.Time(), id, want, hex.EncodeToString(random[:]))
+		b, err := coverage.SetOne(v, s.State.Time(), id, want, hex.EncodeToString(random[:]))
 		if err != nil {
 			return err
 		}
@@ -153,7 +154,7 @@ func (s *server) setBackups(w http.ResponseWriter, r *http.Request) error {
 			c.would = append(c.would, loss)
 			api.Warn(w, "this will "+loss)
 		}
-		return cmp.Or(s.State.MayReachBackups(r, b.Place()), c.tellService(r, v, &b, new(b.Place())))
+		return cmp.Or(s.State.MayReachBackups(r, v, b.Place()), c.tellService(r, v, &b, new(b.Place())))
 	})
 }
 
@@ -218,6 +219,9 @@ func (s *server) stopBackups(w http.ResponseWriter, r *http.Request) error {
 		if err != nil {
 			return err
 		}
+		if b.Inherits {
+			return fmt.Errorf("%w: %s is part of the cluster's backups: leave it out with `dcos backup cluster set --except %[2]s`", dcos.ErrConflict, id)
+		}
 		c.stop(b)
 		return c.tellService(r, v, &b, nil)
 	})
@@ -240,7 +244,7 @@ func seriesRow(s *endpoint.Server, v state.View, b *dcos.BackupSeries) client.Ba
 	t := b.Target
 	out := client.BackupSeries{
 		ID: b.ID, Of: string(b.Of), Kind: backups.KindVolumes, Schedule: cmp.Or(b.Schedule, backups.Never), Keep: int(b.Keep), State: "idle",
-		Target:  client.BackupPlace{URL: t.URL, Endpoint: t.Endpoint, Region: t.Region, CA: t.CA, Secret: string(t.Secret)},
+		Target:  PlaceRow(t),
 		Problem: b.Problem, Ended: b.Begun, Awaited: b.Begun, Backups: []client.Backup{}, Notes: backups.Notes(b),
 		Rules: rulesRow(b.Rules), Encrypted: t.Key != "", Inherits: b.Inherits,
 	}

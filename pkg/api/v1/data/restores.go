@@ -66,17 +66,24 @@ func (s *server) restore(w http.ResponseWriter, r *http.Request) error {
 	if in.As == "" {
 		return fmt.Errorf("%w: as: a restore needs the id of a new service or app", dcos.ErrInvalid)
 	}
+	key, err := s.recoveryKey(in.RecoveryKey, false)
+	if err != nil {
+		return err
+	}
 	return s.changeBackups(w, r, in.As, http.StatusCreated, func(v state.View, id dcos.AppID, c *backupChange) (err error) {
 		p := restorePlan{RestoreRequest: in, id: id}
 		if err := p.find(v, s.State.Time()); err != nil {
 			return err
+		}
+		if p.Of == "" { // even the cluster's own key must be shown, since the folder may be anybody's
+			p.source.Place.Key = key.ID
 		}
 		if of := p.series.Of; of != "" { // its data is worth as much as a shell in its tasks
 			if err := auth.Allow(api.PrincipalOf(r.Context()), endpoint.Need(auth.AppsPath, auth.ActionExec).On(of)); err != nil {
 				return fmt.Errorf("restore the data of %s: %w", of, err)
 			}
 		}
-		if err := cmp.Or(s.State.MayReachBackups(r, p.source.Place), backups.CheckPlace(v, p.source.Place, id)); err != nil {
+		if err := cmp.Or(s.State.MayReachBackups(r, v, p.source.Place), backups.CheckPlace(v, p.source.Place, id)); err != nil {
 			return err
 		}
 		_, isService := v.Service(id)
@@ -91,6 +98,9 @@ func (s *server) restore(w http.ResponseWriter, r *http.Request) error {
 			c.cmds, warnings, err = s.restoreApp(r, v, &p)
 		default:
 			c.cmds, warnings, err = s.restoreService(r, v, &p)
+		}
+		if key.ID != "" {
+			c.cmds = append(c.cmds, key)
 		}
 		w.Header().Del("Warning") // of an earlier attempt
 		api.Warn(w, append(warnings, p.doubts()...)...)

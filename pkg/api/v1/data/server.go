@@ -12,6 +12,7 @@ type server struct{ *endpoint.Server }
 func Routes(rt *endpoint.Router, shared *endpoint.Server) {
 	s := &server{Server: shared}
 	s.addBackups(rt)
+	s.addClusterBackups(rt)
 	rt.Get("volumes", "/apps", s.volumes, endpoint.Lists[client.Volume]("List the persistent volumes"))
 	rt.Delete("volumes/{id}", "/apps", s.destroyVolume, endpoint.Does("Destroy a volume and its data", nil,
 		endpoint.FlagParam("gone", "The volume's node is lost and stays off: remove the volume from the list at once.")))

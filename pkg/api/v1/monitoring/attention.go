@@ -7,6 +7,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/api/v1/access"
 	"github.com/dcos-go/dcos/pkg/api/v1/cluster"
+	"github.com/dcos-go/dcos/pkg/api/v1/data"
 	"github.com/dcos-go/dcos/pkg/api/v1/present"
 	"github.com/dcos-go/dcos/pkg/api/v1/traffic"
 	"github.com/dcos-go/dcos/pkg/client"
@@ -66,6 +67,7 @@ var clusterChecks = []func(state.View, dcos.Time) []client.Attention{
 	poolAttention,
 	cluster.RebootAttention,
 	cluster.SnapshotAttention,
+	data.ClusterBackupAttention,
 	access.LoginAttention,
 	receiverAttention,
 }

@@ -101,6 +101,7 @@ func (s *server) metrics(w http.ResponseWriter, r *http.Request) error {
 	traffic.CertificateMetrics(x, v, s.State.Time())
 	cluster.RebootMetrics(x, v)
 	cluster.SnapshotMetrics(x, v, s.State.Time())
+	data.ClusterBackupMetrics(x, v, s.State.Time())
 	data.BackupMetrics(x, v, s.State.Time())
 	s.alertMetrics(x, v)
 	cluster.ControllerMetrics(s.Server, x)

@@ -94,9 +94,9 @@ func (s *Stopped) Recover() (dcos.Index, error) {
 	return index, datadir.Remove(datadir.MastersFile(s.c.DataDir))
 }
 
-// checkVacant returns dcos.ErrConflict if the directory already contains a
+// CheckVacant returns dcos.ErrConflict if the directory already contains a
 // master.
-func (s *Stopped) checkVacant() error {
+func (s *Stopped) CheckVacant() error {
 	err := s.load()
 	if err == nil {
 		if _, err = s.files.load(); s.files.Keys() != nil {
@@ -114,7 +114,7 @@ func (s *Stopped) checkVacant() error {
 // content of secrets.pem from one of its masters.
 func (s *Stopped) Restore(ctx context.Context, b *consensus.Backup, secrets []byte) (dcos.Index, error) {
 	m := s.files
-	if err := s.checkVacant(); err != nil {
+	if err := s.CheckVacant(); err != nil {
 		return 0, err
 	}
 	held, err := auth.DecodeClusterKeys(secrets)
@@ -162,7 +162,7 @@ func (s *Stopped) Join(ctx context.Context) (dcos.MasterID, error) {
 	if err != nil {
 		return 0, err
 	}
-	if err := s.checkVacant(); err != nil {
+	if err := s.CheckVacant(); err != nil {
 		return 0, err
 	}
 	s.c.Bootstrap = false
@@ -183,13 +183,23 @@ func (s *Stopped) Survivors(ctx context.Context, masters []*dcos.Master) ([]stri
 	if err != nil {
 		return nil, err
 	}
+	voters := slices.DeleteFunc(slices.Clone(masters), func(m *dcos.Master) bool { return !m.Voter })
+	names := s.Answering(ctx, creds, voters)
+	if len(names) > len(voters)/2 {
+		return names, fmt.Errorf("%w: the masters %s still run and are a majority, so a recovery would make two clusters: start this master again, or stop them first",
+			dcos.ErrConflict, strings.Join(names, ", "))
+	}
+	return names, ctx.Err()
+}
+
+// Answering returns the names of those masters that answer.
+func (s *Stopped) Answering(ctx context.Context, creds *link.Credentials, masters []*dcos.Master) []string {
 	bound, cancel := context.WithTimeout(ctx, survivorWait)
 	defer cancel()
 	conf := link.Config{Credentials: func() *link.Credentials { return creds }, Log: s.log}
-	voters := slices.DeleteFunc(slices.Clone(masters), func(m *dcos.Master) bool { return !m.Voter })
-	names := make([]string, len(voters))
+	names := make([]string, len(masters))
 	var all sync.WaitGroup
-	for i, m := range voters {
+	for i, m := range masters {
 		all.Go(func() { // ends with bound
 			if c, err := link.Dial(bound, m.Peer, link.ProtoAPI, conf, link.Expect{Role: dcos.RoleMaster, ID: dcos.MasterIdentity("", m.ID).ID}); err == nil {
 				names[i] = fmt.Sprintf("%s (%s)", m.Name, m.Peer)
@@ -198,9 +208,5 @@ func (s *Stopped) Survivors(ctx context.Context, masters []*dcos.Master) ([]stri
 		})
 	}
 	all.Wait()
-	if names = slices.DeleteFunc(names, func(n string) bool { return n == "" }); len(names) > len(voters)/2 {
-		return names, fmt.Errorf("%w: the masters %s still run and are a majority, so a recovery would make two clusters: start this master again, or stop them first",
-			dcos.ErrConflict, strings.Join(names, ", "))
-	}
-	return names, ctx.Err()
+	return slices.DeleteFunc(names, func(n string) bool { return n == "" })
 }

@@ -52,3 +52,6 @@ func Notes(s *dcos.BackupSeries) (notes []string) {
 	}
 	return notes
 }
+
+// Name returns the name of a backup that begins at a time.
+func Name(at dcos.Time) string { return at.Std().Format(nameLayout) }

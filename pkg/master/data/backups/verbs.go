@@ -129,6 +129,9 @@ func Set(v state.View, now dcos.Time, of dcos.AppID, want Settings, random strin
 	}
 	s := dcos.BackupSeries{ID: fmt.Sprintf("%.100s-%s", strings.ReplaceAll(string(of[1:]), "/", "_"), random), Of: of, Schedule: before.Schedule, Keep: before.Keep, Rules: before.Rules, Hooks: before.Hooks}
 	for old := range v.AllSeries() {
+		if old.Stopped && old.BegunAt < v.Recovery().At { // the folder is the lost cluster's
+			continue
+		}
 		if old.Of == of && old.Target.URL == to.URL && old.Target.Endpoint == to.Endpoint && old.Target.Key == to.Key && v.HasOrigin(old) && checkSameData(v, old) == nil {
 			s = *old
 		}

@@ -16,15 +16,7 @@ func followSecrets(v state.View, s *dcos.Service) state.Command {
 	if !ok {
 		return nil
 	}
-	var next map[string][]byte
-	for option, id := range target.NamedSecrets() {
-		if row, ok := v.Secret(id); ok && !bytes.Equal(row.AsOption(), target.Secrets[option]) {
-			if next == nil {
-				next = maps.Clone(target.Secrets)
-			}
-			next[option] = row.AsOption()
-		}
-	}
+	next := newerSecrets(v, target)
 	if next == nil {
 		return nil
 	}
@@ -35,4 +27,17 @@ func followSecrets(v state.View, s *dcos.Service) state.Command {
 		return nil // it is being uninstalled, or runs once and keeps its values
 	}
 	return cmd
+}
+
+// newerSecrets returns the secret options of a configuration with their present values, or nil if it has those.
+func newerSecrets(v state.View, cfg *dcos.ServiceConfig) (next map[string][]byte) {
+	for option, id := range cfg.NamedSecrets() {
+		if row, ok := v.Secret(id); ok && !bytes.Equal(row.AsOption(), cfg.Secrets[option]) {
+			if next == nil {
+				next = maps.Clone(cfg.Secrets)
+			}
+			next[option] = row.AsOption()
+		}
+	}
+	return next
 }

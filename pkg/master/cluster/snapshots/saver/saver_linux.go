@@ -1,5 +1,5 @@
-// Package saver writes scheduled snapshots to their target, and removes those that package snapshots
-// does not keep. A target that hangs holds one goroutine, and never the caller beyond a limit.
+// Package saver writes the masters' state to the targets of scheduled snapshots and of the cluster's
+// backups. A target that hangs holds one goroutine, and never the caller beyond a limit.
 package saver
 
 import (
@@ -22,29 +22,48 @@ import (
 type Saver struct {
 	Member *member.Member
 
-	hung  string // the target of the snapshot that is still to end
-	saved chan snapshots.Outcome
+	snapshots bounded[snapshots.Outcome]
+	states    bounded[*dcos.SavedState]
 }
 
 const snapshotTimeout = 10 * time.Minute
 
-// SaveSnapshot implements controllers.Outside.
-func (w *Saver) SaveSnapshot(ctx context.Context, v state.View, s *state.SnapshotSchedule, now dcos.Time) (o snapshots.Outcome) {
+// bounded does one piece of work at a time, and waits only so long for it.
+type bounded[T any] struct {
+	hung  string // the target of the work that is still to end
+	ended chan func() (T, error)
+}
+
+func (b *bounded[T]) do(ctx context.Context, master, target string, work func(context.Context) (T, error)) (out T, err error) {
 	ctx, cancel := context.WithTimeout(ctx, snapshotTimeout)
 	defer cancel()
-	if w.hung != s.Target.URL || len(w.saved) > 0 {
-		w.saved = make(chan snapshots.Outcome, 1)
-		go func(to chan<- snapshots.Outcome) { to <- w.saveSnapshot(ctx, v, s, now) }(w.saved) // a dead mount keeps it past ctx
+	if b.hung != target || len(b.ended) > 0 {
+		b.ended = make(chan func() (T, error), 1)
+		go func(to chan<- func() (T, error)) { // a dead mount keeps it past ctx
+			out, err := work(ctx)
+			to <- func() (T, error) { return out, err }
+		}(b.ended)
 	}
 	select {
-	case o = <-w.saved:
-		w.hung = ""
+	case result := <-b.ended:
+		out, err = result()
+		b.hung = ""
 	case <-ctx.Done():
-		w.hung, o.Err = s.Target.URL, errors.New("the target does not answer")
+		b.hung, err = target, errors.New("the target does not answer")
 	}
-	if o.Err != nil {
-		o.Err = fmt.Errorf("master %s: %w", w.Member.Hostname, o.Err)
+	if err != nil {
+		err = fmt.Errorf("master %s: %w", master, err)
 	}
+	return out, err
+}
+
+// SaveSnapshot implements controllers.Outside.
+func (w *Saver) SaveSnapshot(ctx context.Context, v state.View, s *state.SnapshotSchedule, now dcos.Time) snapshots.Outcome {
+	o, err := w.snapshots.do(ctx, w.Member.Hostname, s.Target.URL, func(ctx context.Context) (snapshots.Outcome, error) {
+		o := w.saveSnapshot(ctx, v, s, now)
+		return o, o.Err
+	})
+	o.Err = err
 	return o
 }
 

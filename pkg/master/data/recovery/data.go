@@ -1,0 +1,160 @@
+package recovery
+
+import (
+	"cmp"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/data/backups"
+	"github.com/dcos-go/dcos/pkg/master/data/coverage"
+	"github.com/dcos-go/dcos/pkg/master/workloads/service"
+	"github.com/dcos-go/dcos/pkg/state"
+)
+
+// data gives each service and app its backup, and a new series.
+func (b *builder) data() {
+	active, had := coverage.Active(b.before), map[dcos.AppID]bool{}
+	for _, id := range slices.AppendSeq(coverage.Owners(b.before), maps.Keys(active)) {
+		had[id] = true
+	}
+	for id := range b.before.Restores() {
+		had[id] = true
+	}
+	b.endSeries()
+	for s := range b.before.Services() {
+		if !backups.IsTrial(b.before, s.ID) {
+			b.service(s.ID, had[s.ID], b.successor(active[s.ID]))
+		}
+		delete(had, s.ID)
+	}
+	for _, id := range slices.Sorted(maps.Keys(had)) {
+		if row, ok := b.v.App(id); ok && !row.Deleting && row.App.Resident() {
+			b.successor(active[id])
+			b.app(id)
+		} else {
+			b.note("the volumes of %s belonged to no app, and are not restored: `dcos backup list` may still have them", id)
+		}
+	}
+}
+
+// endSeries stops all series, and what their tasks were doing. Their backups stay listed.
+func (b *builder) endSeries() {
+	for row := range b.v.Apps() {
+		if row.App.IsCommand() {
+			b.do(row.Removal()...)
+		}
+	}
+	for old := range b.v.AllSeries() {
+		s := *old
+		s.Target, s.Stopped, s.Attempt, s.Problem, s.ProblemAt = b.moved(s.Target), true, nil, "", 0
+		b.do(state.PutBackups{Series: s})
+	}
+}
+
+// successor continues a series, which may be nil, in a new folder. It returns that, or nil.
+func (b *builder) successor(old *dcos.BackupSeries) *dcos.BackupPlace {
+	if old == nil || b.Rehearsal {
+		return nil
+	}
+	s, err := coverage.SetOne(b.v, b.At, old.Of, backups.Settings{Target: b.moved(old.Target)}, coverage.Suffix(b.v, b.At, old.Of))
+	if err != nil {
+		b.note("the backups of %s do not go on in %s: %v", old.Of, old.Target.URL, err)
+		return nil
+	}
+	s.Schedule, s.Keep, s.Rules, s.Hooks, s.Inherits = old.Schedule, old.Keep, old.Rules, old.Hooks, old.Inherits
+	b.do(state.PutBackups{Series: s})
+	return new(s.Place())
+}
+
+// source returns the backup that a service or app starts from, or nil. Series that were stopped count,
+// since their successors may have none yet.
+func (b *builder) source(id dcos.AppID) (from *dcos.BackupSource, best Stored) {
+	var notes []string
+	for s := range b.before.AllSeries() {
+		if s.Of != id || !b.before.HasOrigin(s) {
+			continue
+		}
+		if found := b.newest(s); found.Name > best.Name {
+			from, best, notes = &dcos.BackupSource{Place: b.moved(s.Place()), Name: found.Name}, found, backups.Notes(s)
+		}
+	}
+	if b.Notes = append(b.Notes, notes...); b.Then && best.Name > b.Backup {
+		b.note("%s has no backup from before %s, and gets a later one", id, b.Backup)
+	}
+	return from, best
+}
+
+// newest asks the folder of a series, which may have later backups than the state lists. If it has
+// none of them, the list counts: the restore then fails until the folder is back, and nothing starts empty.
+func (b *builder) newest(s *dcos.BackupSeries) (found Stored) {
+	var err error
+	at := b.moved(s.Place())
+	if b.Then {
+		found, err = b.Find(b.v, at, b.Backup)
+	}
+	if found.Name == "" && err == nil {
+		found, err = b.Find(b.v, at, "")
+	}
+	if err != nil && strings.HasPrefix(at.URL, b.Target.URL+"/") && !errors.Is(err, dcos.ErrInvalid) {
+		b.err = cmp.Or(b.err, err)
+	}
+	if len(s.Backups) == 0 {
+		return found
+	}
+	last := s.Backups[len(s.Backups)-1]
+	if found.Name < last.Name && !s.Stopped && !b.Then {
+		b.note("the first master cannot read backup %s of %s in %s", last.Name, s.Of, at.URL)
+	}
+	if found.Name == "" {
+		found.Name = last.Name
+		for n := range last.Instances {
+			found.Instances = append(found.Instances, n)
+		}
+	}
+	return found
+}
+
+func (b *builder) service(id dcos.AppID, hadData bool, next *dcos.BackupPlace) {
+	def, err := service.Wanted(b.v, id)
+	if err != nil {
+		b.note("%s is not restored: %v", id, err)
+		return
+	}
+	from, found := b.source(id)
+	if from != nil && def.KeepsLogs() && (b.Then || found.Gap) {
+		if from.At = backups.Began(from.Name); !b.Then {
+			b.note("the logs of %s have a gap, so none is replayed: `dcos backup restore %[1]s --at TIME` may get further", id)
+		}
+	}
+	if pending := def.Config.Restore; pending != nil && from == nil {
+		from = new(*pending)
+		from.Place = b.moved(from.Place)
+	}
+	cmds, err := service.Redeploy(b.v, id, service.Anew{From: from, Backup: next, CA: b.New.CA.PEM()})
+	if b.doAll(cmds, err); !hadData || len(cmds) == 0 {
+		return
+	}
+	part := dcos.RecoveredPart{Of: id}
+	if pods, _ := def.Unsaved(); from != nil {
+		if part.Backup, part.Logs = from.Name, def.KeepsLogs() && from.At == 0; len(pods) > 0 {
+			b.note("the volumes of %s in %s are in no backup, and start empty", strings.Join(pods, " and "), id)
+		}
+	}
+	b.Parts = append(b.Parts, part)
+}
+
+func (b *builder) app(id dcos.AppID) {
+	from, found := b.source(id)
+	if pending, ok := b.v.VolumeRestore(id); ok { // it begins again with its new volumes
+		r := *pending
+		r.Source.Place, found.Name = b.moved(r.Source.Place), r.Source.Name
+		b.do(state.PutRestore{Restore: r})
+	} else if from != nil {
+		cmd, err := backups.Refill(b.v, b.At, id, *from, found.Instances)
+		b.doAll([]state.Command{cmd}, err)
+	}
+	b.Parts = append(b.Parts, dcos.RecoveredPart{Of: id, Backup: found.Name})
+}

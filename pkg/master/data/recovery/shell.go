@@ -1,0 +1,182 @@
+package recovery
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/dcos-go/dcos/pkg/auth"
+	"github.com/dcos-go/dcos/pkg/backup"
+	"github.com/dcos-go/dcos/pkg/backup/crypt"
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/access/secret"
+	"github.com/dcos-go/dcos/pkg/master/cluster/consensus"
+	"github.com/dcos-go/dcos/pkg/master/data/coverage"
+	"github.com/dcos-go/dcos/pkg/state"
+)
+
+// The parts of a copy are the two files that `dcos master snapshot restore` takes.
+const statePart, keysPart = "state.snap", "secrets.pem"
+
+// open returns the series at a place, and the names of its complete backups.
+func open(ctx context.Context, v state.View, keys secret.Keys, at dcos.BackupPlace) (s *backup.Series, names []string, err error) {
+	p := backup.Place{URL: at.URL, Endpoint: at.Endpoint, Region: at.Region, CA: at.CA}
+	if at.Secret != "" {
+		p.Key, err = secret.Value(v, keys, dcos.AppID(at.Secret), at.Secret)
+	}
+	if err == nil && at.Key != "" {
+		p.FolderKey, err = secret.FolderKey(v, keys, at.Key, path.Base(at.URL))
+	}
+	if err == nil {
+		s, err = backup.Open(p)
+	}
+	if err == nil {
+		names, err = s.Complete(ctx)
+	}
+	return s, names, err
+}
+
+// Save adds the snapshot that write makes to the cluster's backups, with the keys. If it returns both
+// results, only the removal of older copies has failed.
+func Save(ctx context.Context, v state.View, p *dcos.BackupPlan, now dcos.Time, keys func() *auth.ClusterKeys, write func(io.Writer) error) (*dcos.SavedState, error) {
+	s, names, err := open(ctx, v, keys(), coverage.StatePlace(v, p))
+	if err != nil {
+		return nil, err
+	}
+	name := coverage.StateName(names, now)
+	if err := s.Begin(ctx, name); err != nil {
+		return nil, err
+	}
+	if err := s.PutFrom(ctx, name, statePart, "", write); err != nil {
+		return nil, err
+	}
+	text, err := auth.EncodeClusterKeys(keys()) // after the state, since newer keys open all older ones
+	if err != nil {
+		return nil, err
+	}
+	if err := s.Put(ctx, name, keysPart, bytes.NewReader(text), ""); err != nil {
+		return nil, err
+	}
+	m, err := s.Seal(ctx, name, coverage.StatesFolder)
+	if err != nil {
+		return nil, err
+	}
+	saved := &dcos.SavedState{Name: name, At: now, Bytes: m.Bytes(), Folders: coverage.Folders(v, p)}
+	oldest, also := coverage.KeptStates(p, append(names, name))
+	if err := s.Prune(ctx, oldest, also...); err != nil && !errors.Is(err, backup.ErrUndeletable) {
+		return saved, fmt.Errorf("backup %s is good, but older ones were not removed: %w", name, err)
+	}
+	return saved, nil
+}
+
+// Copy is a saved state with its keys.
+type Copy struct {
+	backup.Found
+	State *consensus.Backup
+	Keys  *auth.ClusterKeys
+	// Skipped says what is wrong with newer ones.
+	Skipped []string
+}
+
+// Load reads from a target the copy with a name, or with "" the newest that is intact.
+func Load(ctx context.Context, target backup.Place, key crypt.RecoveryKey, name string) (*Copy, error) {
+	at := target
+	at.URL += "/" + coverage.StatesFolder
+	found, err := backup.Find(ctx, at)
+	if err == nil {
+		found, err = candidates(found, key.ID(), name)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", target.URL, err)
+	}
+	c := &Copy{}
+	for _, c.Found = range found {
+		at.URL, at.FolderKey = c.URL, key.ForFolder(path.Base(c.URL))
+		if err = c.read(ctx, at); !errors.Is(err, dcos.ErrInvalid) || errors.Is(err, state.ErrNewer) {
+			break
+		}
+		c.Skipped = append(c.Skipped, fmt.Sprintf("the newer state %s cannot be used: %v", c.Name, err))
+	}
+	return c, err
+}
+
+// candidates returns the copies that a key opens, the newest first.
+func candidates(all []backup.Found, key, name string) ([]backup.Found, error) {
+	all = slices.DeleteFunc(all, func(f backup.Found) bool { return !f.Complete })
+	slices.SortStableFunc(all, func(a, b backup.Found) int { return cmp.Compare(b.Name, a.Name) })
+	own := slices.DeleteFunc(slices.Clone(all), func(f backup.Found) bool { return !strings.HasSuffix(f.URL, "-"+key) })
+	switch named := slices.IndexFunc(own, func(f backup.Found) bool { return f.Name == name }); {
+	case len(all) == 0:
+		return nil, fmt.Errorf("%w: no cluster was backed up there: name the target that `dcos backup cluster set` was given", dcos.ErrNotFound)
+	case len(own) == 0:
+		return nil, fmt.Errorf("%w: its backups were made with another recovery key, and open only with that one", dcos.ErrDenied)
+	case named >= 0:
+		return own[named:][:1], nil
+	case name != "":
+		return nil, fmt.Errorf("%w: there is no state %.64s, only some from %s to %s: `dcos backup check` lists them", dcos.ErrNotFound, name, own[len(own)-1].Name, own[0].Name)
+	}
+	cluster, _, _ := strings.Cut(path.Base(own[0].URL), "-")
+	for _, f := range all {
+		if f.Name > own[0].Name && strings.HasPrefix(path.Base(f.URL), cluster+"-") {
+			return nil, fmt.Errorf("%w: this recovery key was replaced, and a later one has backups up to %s: use that, or take the last of this one with --backup %s", dcos.ErrConflict, f.Name, own[0].Name)
+		}
+	}
+	return own, nil
+}
+
+func (c *Copy) read(ctx context.Context, at backup.Place) error {
+	s, err := backup.Open(at)
+	if err != nil {
+		return err
+	}
+	r, err := s.Restore(ctx, c.Name)
+	if err != nil {
+		return err
+	}
+	var snapshot, keys bytes.Buffer
+	if err := cmp.Or(r.Read(ctx, keysPart, &keys), r.Read(ctx, statePart, &snapshot)); err != nil {
+		return err
+	}
+	if c.Keys, err = auth.DecodeClusterKeys(keys.Bytes()); err == nil {
+		c.State, err = consensus.ReadSnapshot(&snapshot)
+	}
+	return err
+}
+
+// Finder returns an Order.Find that reads the targets.
+func Finder(ctx context.Context, keys secret.Keys) func(state.View, dcos.BackupPlace, string) (Stored, error) {
+	return func(v state.View, at dcos.BackupPlace, upTo string) (none Stored, _ error) {
+		s, names, err := open(ctx, v, keys, at)
+		for _, name := range slices.Backward(names) {
+			if upTo != "" && name > upTo {
+				continue
+			}
+			r, err := s.Restore(ctx, name)
+			if errors.Is(err, dcos.ErrInvalid) {
+				continue
+			} else if err != nil {
+				return none, err
+			}
+			return Stored{Name: name, Instances: instancesIn(&r.Manifest), Gap: errors.Is(r.CheckGaps(ctx), dcos.ErrInvalid)}, nil
+		}
+		return none, err
+	}
+}
+
+func instancesIn(m *backup.Manifest) (numbers []uint32) {
+	for _, p := range m.Parts {
+		number, _, _ := strings.Cut(p.Name, ".")
+		if n, err := strconv.ParseUint(number, 10, 32); err == nil {
+			numbers = append(numbers, uint32(n))
+		}
+	}
+	slices.Sort(numbers)
+	return slices.Compact(numbers)
+}
