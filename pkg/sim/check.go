@@ -221,6 +221,7 @@ func (c *checker) applied(m *master, e consensus.Entry, commit state.Commit) {
 		c.w.fail("command time goes back at index %d", e.Index)
 	}
 	c.books.time, c.books.at = commit.Time, c.w.now
+	c.w.checkDisaster(commit.View)
 	if c.w.upkeep != nil {
 		c.w.upkeep.applied(m, commit)
 	}

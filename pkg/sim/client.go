@@ -193,6 +193,9 @@ func (c *client) begin() {
 		if w.upkeep != nil {
 			w.upkeep.begin(w)
 		}
+		if w.rules.everything {
+			w.atLeader(20*time.Second, "user backs up the cluster", w.changeKey)
+		}
 		w.service.begin()
 		c.beginJobs()
 		c.beginGroups()

@@ -9,32 +9,33 @@ import (
 
 // rules are the parameters of a run, which depend on its seed.
 type rules struct {
-	masters  int           // members at the start
-	spares   int           // machines for more masters
-	machines int           // with agents
-	loss     int           // percent of datagrams that are lost
-	double   int           // percent of datagrams that are duplicated
-	late     time.Duration // highest latency of a message
-	sync     time.Duration // longest duration of an fsync
-	flaky    int           // percent of the runtime's actions that fail
-	drift    int           // highest drift of a clock, in parts per million
-	every    time.Duration // mean time between faults
-	faults   []fault       // kinds of faults in this run
-	snapshot int64         // bytes of log between snapshots
-	level    uint64        // feature level of the masters at the start
-	fenced   bool          // some apps run under a lease
-	crowded  bool          // there are more tasks than resources for them
-	calm     time.Duration // length of the phase without faults
-	rest     time.Duration // how long after its start the cluster must be at rest
-	large    bool          // some writes are sent in parts
-	write    time.Duration // mean time between writes
-	service  bool          // there is a service
-	store    bool          // there is an app with volumes
-	backups  bool          // users back it up
-	job      bool          // there are jobs beside the service
-	runs     bool          // there are jobs with schedules, and runs
-	burst    int           // see Run.Burst
-	edges    bool          // some apps have routes, and two machines are edges
+	masters    int           // members at the start
+	spares     int           // machines for more masters
+	machines   int           // with agents
+	loss       int           // percent of datagrams that are lost
+	double     int           // percent of datagrams that are duplicated
+	late       time.Duration // highest latency of a message
+	sync       time.Duration // longest duration of an fsync
+	flaky      int           // percent of the runtime's actions that fail
+	drift      int           // highest drift of a clock, in parts per million
+	every      time.Duration // mean time between faults
+	faults     []fault       // kinds of faults in this run
+	snapshot   int64         // bytes of log between snapshots
+	level      uint64        // feature level of the masters at the start
+	fenced     bool          // some apps run under a lease
+	crowded    bool          // there are more tasks than resources for them
+	calm       time.Duration // length of the phase without faults
+	rest       time.Duration // how long after its start the cluster must be at rest
+	large      bool          // some writes are sent in parts
+	write      time.Duration // mean time between writes
+	service    bool          // there is a service
+	store      bool          // there is an app with volumes
+	backups    bool          // users back it up
+	everything bool          // the whole cluster is backed up
+	job        bool          // there are jobs beside the service
+	runs       bool          // there are jobs with schedules, and runs
+	burst      int           // see Run.Burst
+	edges      bool          // some apps have routes, and two machines are edges
 
 	frameworks bool
 	contest    *Contest // see Run.Contest
