@@ -73,6 +73,7 @@ type (
 	StartProcess struct {
 		Spec     dcos.Spec
 		Executor *dcos.ExecutorLaunch
+		Pausing  *dcos.Launch // for Pauses.Serve, or nil
 	}
 	// FitProcess changes the limits of a running task to those of another version of
 	// its app.
@@ -92,6 +93,7 @@ type (
 	Adopt struct {
 		Task     dcos.TaskID
 		Executor *dcos.ExecutorLaunch
+		Pausing  *dcos.Launch // as in StartProcess
 	}
 	// Signal asks a running task to end. A Kill follows if it does not.
 	Signal struct {

@@ -93,7 +93,7 @@ func (c *Core) advancePod(now time.Time, t *task) {
 	for i := range t.containers {
 		if p := &t.containers[i]; p.unadopted {
 			t.begin(stepAdopt, p)
-			c.do(Adopt{Task: t.launchOf(p).Task})
+			c.do(Adopt{Task: t.launchOf(p).Task, Pausing: pausing(t.launchOf(p))})
 			return
 		}
 	}

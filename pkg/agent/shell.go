@@ -164,6 +164,10 @@ func (a *Agent) Run(ctx context.Context) error {
 				q.answer <- a.core.UseOfVolume(q.volume)
 				continue
 			}
+			if q, ok := ev.(holderAsked); ok {
+				q.answer <- a.core.HolderFor(q.borrower)
+				continue
+			}
 			if f, ok := ev.(journalFailed); ok {
 				return fmt.Errorf("agent: checkpoint: %w: free or replace the disk, then start the agent again", f.err)
 			}

@@ -29,10 +29,14 @@ func (a *Agent) check(ctx context.Context, e RunCheck) {
 		}
 		defer room.leave(e.App)
 		o := health.Outcome{Void: true, Why: "this node runs no checks"}
-		if a.p.Prober != nil {
+		paused := a.watchPauses(e.Task)
+		if a.p.Prober != nil && !paused() {
 			cctx, cancel := context.WithTimeout(ctx, health.Timeout(&e.Run.Check))
 			o = a.p.Prober.Check(cctx, e.Task, e.Run.Check)
 			cancel()
+		}
+		if !o.OK && paused() {
+			o = health.Outcome{Void: true, Why: "the task was paused for a backup"}
 		}
 		if ctx.Err() == nil {
 			a.put(Checked{Task: e.Task, Index: e.Run.Index, N: e.Run.N, Outcome: o})

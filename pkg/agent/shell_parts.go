@@ -170,6 +170,7 @@ type Parts struct {
 	Fetcher   Fetcher // optional: without it the node downloads no artifacts
 	Outside   Fetcher // the same for the tasks of teams
 	Volumes   Volumes // optional: without it the node has no persistent volumes
+	Pauses    Pauses  // optional: without it backups that pause tasks fail
 	Names     Names   // optional: without it tasks use the machine's name servers
 	Tables    Tables  // optional: without it the node directs no traffic
 	Journal   Journal // open; its records are passed to New

@@ -204,8 +204,14 @@ func (a *Agent) fetch(ctx context.Context, app dcos.AppID, dir string, all []dco
 // with the job.
 func (a *Agent) start(ctx, jctx context.Context, e StartProcess) {
 	begin, s := time.Now(), &e.Spec
+	unpause, err := a.servePause(ctx, e.Pausing)
+	if err != nil {
+		a.put(Started{Task: s.Task, Err: err})
+		return
+	}
 	pid, endpoint, err := a.startProcess(jctx, e)
 	if ctx.Err() != nil {
+		unpause()
 		if endpoint != nil {
 			endpoint.Close()
 		}
@@ -213,11 +219,13 @@ func (a *Agent) start(ctx, jctx context.Context, e StartProcess) {
 	}
 	a.put(Started{Task: s.Task, Pid: pid, IP: a.address(s.Task, err == nil), Err: err})
 	if err != nil {
+		unpause()
 		a.p.Log.Warn("task not started", "task", s.Task, "why", err)
 		return
 	}
 	a.p.Log.Info("task started", "task", s.Task, "pid", pid, "took", time.Since(begin))
-	a.watch(ctx, s.Task, a.serveEndpoint(ctx, s.Task, e.Executor, endpoint))
+	stop := a.serveEndpoint(ctx, s.Task, e.Executor, endpoint)
+	a.watch(ctx, s.Task, func() { stop(); unpause() })
 }
 
 func (a *Agent) fit(e FitProcess) {
@@ -263,10 +271,22 @@ func (a *Agent) adopt(ctx, jctx context.Context, e Adopt) {
 		x := a.exited(id, *exit)
 		ev.Exit, ev.Detail, ev.Said, ev.Crowded, ev.Found = &x.Exit, x.Detail, x.Said, x.Crowded, x.Found
 	}
+	if err != nil {
+		a.put(ev)
+		return
+	}
+	unpause, err := a.servePause(ctx, e.Pausing)
+	if err != nil {
+		a.p.Log.Warn("a backup cannot reach the agent again, and will fail", "task", id, "why", err)
+	}
+	if !alive {
+		unpause()
+	}
 	a.put(ev)
-	if err == nil && alive {
+	if alive {
 		a.p.Log.Info("task adopted", "task", id)
-		a.watch(ctx, id, a.serveEndpoint(ctx, id, e.Executor, a.reopenEndpoint(jctx, e)))
+		stop := a.serveEndpoint(ctx, id, e.Executor, a.reopenEndpoint(jctx, e))
+		a.watch(ctx, id, func() { stop(); unpause() })
 	}
 }
 

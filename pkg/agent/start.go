@@ -150,7 +150,8 @@ func (c *Core) start(now time.Time, t *task, p *process) {
 		c.putTask(t)
 	}
 	p.image = nil
-	c.await(t, p, stepStart, StartProcess{Spec: spec, Executor: l.Executor})
+	c.countStart(t)
+	c.await(t, p, stepStart, StartProcess{Spec: spec, Executor: l.Executor, Pausing: pausing(l)})
 }
 
 // recordStart records what a later run of the agent must know of a task's own process,

@@ -24,6 +24,8 @@ type task struct {
 
 	dirs      map[dcos.VolumeID]string // directories of its persistent volumes, once attached
 	measureAt time.Time                // when its volumes are measured next
+	// ownerStarts counts the processes that the owners of its volumes have started.
+	ownerStarts int
 
 	// freed is set once nothing of the task runs, as far as can be known, so that the
 	// next task of its instance may start.
@@ -400,7 +402,7 @@ func (c *Core) onTaskTimer(now time.Time, t *task) {
 	case stepCleanup, stepScrub:
 		c.do(Cleanup{Task: t.stepID()})
 	case stepAdopt:
-		c.do(Adopt{Task: t.stepID(), Executor: t.rec.Launch.Executor})
+		c.do(Adopt{Task: t.stepID(), Executor: t.rec.Launch.Executor, Pausing: pausing(t.launchOf(t.stepOf))})
 	case stepRemove:
 		c.do(RemoveSandbox{Task: t.id()})
 	default:

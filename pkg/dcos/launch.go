@@ -55,6 +55,8 @@ type Launch struct {
 	// BestEffort tasks run in what others leave idle. Need is what any task has asked for,
 	// whatever is allocated for it.
 	BestEffort bool `cbor:"245,keyasint,omitempty"`
+	// Pause is as in PodContainer.
+	Pause *BackupHooks `cbor:"720,keyasint,omitempty" json:",omitempty" since:"5"`
 }
 
 // LaunchFile is a File with its text for one machine.

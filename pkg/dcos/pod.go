@@ -181,6 +181,9 @@ func (p *Pod) check(a *App) error {
 			return fmt.Errorf("%w: pod %s: container name %.64q: expected a unique name of 1 to %d bytes without dots, other than %s", ErrInvalid, a.ID, c.Name, MaxContainerName, appContainer)
 		}
 		names[c.Name] = true
+		if c.Pause != nil && !a.Managed() {
+			return fmt.Errorf("%w: pod %s: container %s: only backups pause other tasks", ErrInvalid, a.ID, c.Name)
+		}
 		if err := CheckSet(c.Need); err != nil {
 			return fmt.Errorf("pod %s: container %s: %w", a.ID, c.Name, err)
 		}

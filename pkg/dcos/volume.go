@@ -9,7 +9,7 @@ import (
 )
 
 // VolumeMount mounts a volume into a container. At most one of HostPath,
-// SandboxPath, Persistent, Borrow and Secret is set; only volumes of pods may have none.
+// SandboxPath, Persistent, Borrow, Secret and Network is set; only volumes of pods may have none.
 type VolumeMount struct {
 	// ContainerPath is the mount point: absolute, or relative to the sandbox.
 	ContainerPath string `cbor:"1,keyasint"`
@@ -26,6 +26,8 @@ type VolumeMount struct {
 	Borrow VolumeID `cbor:"120,keyasint,omitempty" since:"3"`
 	// Secret is the key of a secret. The volume is then a file with its value.
 	Secret string `cbor:"170,keyasint,omitempty" since:"4"`
+	// Network is what Marathon calls an external volume.
+	Network *NetworkVolume `cbor:"721,keyasint,omitempty" json:",omitempty" since:"5"`
 }
 
 // PersistentVolume asks for a directory that outlives its tasks, on disk space

@@ -21,6 +21,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/agent/health"
 	"github.com/dcos-go/dcos/pkg/agent/image"
 	"github.com/dcos-go/dcos/pkg/agent/mover"
+	"github.com/dcos-go/dcos/pkg/agent/pauser"
 	"github.com/dcos-go/dcos/pkg/agent/resolver"
 	"github.com/dcos-go/dcos/pkg/agent/sandbox"
 	"github.com/dcos-go/dcos/pkg/agent/subscriber"
@@ -236,6 +237,7 @@ func (a *localAgent) parts() ([]part, error) {
 		Outside:       a.fetcher.Outside(a.runtime.Inside),
 		Isolated:      &image.Isolated{Store: a.images, Closed: a.fetcher.Outside(a.runtime.Inside).Closed, Open: a.runtime.Network().OpenToTeams},
 		Prober:        prober,
+		Pauses:        &pauser.Server{Runtime: a.runtime, Sandboxes: a.sandboxes, Volumes: a.volumes, Log: a.log},
 		ServeExecutor: a.serveExecutor, Look: watch.Look, Rank: watch.Rank,
 		Master: a.masters.Next, Dial: a.masters.Dial, Probe: link.Probe, Usage: nodeUse(a.c.DataDir), TaskUse: tasksUse(meter), Weigh: a.weigh, Now: a.runtime.Now, Log: a.log,
 	}, a.checkpoint.Records)

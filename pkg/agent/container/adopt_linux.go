@@ -97,6 +97,7 @@ var unknownExit = dcos.Exit{Code: -1, Unknown: true}
 // Gone and Ended tasks keep their run directory until Remove. A task without a
 // run directory is Gone.
 func (r *Runtime) Adopt(ctx context.Context, id dcos.TaskID) (Status, error) {
+	r.thaw(id) // the helper of a pause may have been killed with the agent
 	dir := r.taskDir(id)
 	for delays := backoff.New(time.Millisecond, 50*time.Millisecond); ; {
 		st, settled, err := r.readStatus(ctx, dir)

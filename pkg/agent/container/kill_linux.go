@@ -35,6 +35,7 @@ func (r *Runtime) Signal(id dcos.TaskID, signal int) error {
 	if err != nil {
 		return fmt.Errorf("signal %s: %w", id, err)
 	}
+	defer r.thaw(id)
 	if err := r.signal(dir, rec.Kind, unix.Signal(signal)); err != nil {
 		return fmt.Errorf("signal %s: %w", id, err)
 	}
@@ -117,6 +118,7 @@ const killTimeout = 20 * time.Second
 // mounts, control groups and files. It may be called at any time, and again after
 // an error.
 func (r *Runtime) Remove(ctx context.Context, id dcos.TaskID) error {
+	r.thaw(id)
 	dir := r.taskDir(id)
 	rec, err := r.record(dir)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -62,16 +62,25 @@ func (r *Runtime) Lease() (time.Time, error) {
 	var latest time.Time
 	for _, id := range ids {
 		dir := r.taskDir(id)
-		b, err := os.ReadFile(filepath.Join(dir, leaseFile))
-		rec, err2 := r.record(dir)
-		if err != nil || err2 != nil || len(b) != 8 || rec.Boot != r.boot {
+		end, ok := leaseIn(dir)
+		rec, err := r.record(dir)
+		if !ok || err != nil || rec.Boot != r.boot {
 			continue // no lease, or one from before a reboot, by another clock
 		}
-		if until := r.started.Add(time.Duration(binary.NativeEndian.Uint64(b))); until.After(latest) {
+		if until := r.started.Add(end); until.After(latest) {
 			latest = until
 		}
 	}
 	return latest, nil
+}
+
+// leaseIn returns the Uptime at which the lease in a run directory ends, if there is one.
+func leaseIn(dir string) (time.Duration, bool) {
+	b, err := os.ReadFile(filepath.Join(dir, leaseFile))
+	if err != nil || len(b) != 8 {
+		return 0, false
+	}
+	return time.Duration(binary.NativeEndian.Uint64(b)), true
 }
 
 // planLease writes the lease before the shim starts.

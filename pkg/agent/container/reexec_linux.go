@@ -26,6 +26,8 @@ func init() {
 	case initWord:
 		awaitFilter()
 		libcontainer.Init()
+	case freezeWord:
+		syscall.Exit(runFreezer(freezer(os.Args[len(os.Args)-1])))
 	case helperWord:
 		syscall.Exit(runImageHelper(os.Args[2:])) // os.Exit waits for a second under the race detector
 	}

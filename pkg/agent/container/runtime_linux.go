@@ -58,6 +58,8 @@ type Runtime struct {
 	// attached maps a channel for each running Attach to its task's id. The channel is
 	// closed when Attach has the exit.
 	attached sync.Map
+
+	thawing sync.Mutex // makes a thaw and the removal of its frozenLink one step
 }
 
 // record is the content of task.json.

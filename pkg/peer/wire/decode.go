@@ -373,6 +373,8 @@ func (d *decoder) launch(l *dcos.Launch, f field) error {
 			l.MaxRunMillis = int64(f.u)
 		case 245:
 			l.BestEffort = f.u != 0
+		case 720:
+			return d.hooks(l, f)
 		}
 		return nil
 	})

@@ -399,6 +399,9 @@ func encodeLaunch(e *encoder, l dcos.Launch) {
 	}
 	e.int(226, l.MaxRunMillis)
 	e.bool(245, l.BestEffort)
+	if h := l.Pause; h != nil {
+		e.msg(720, func(e *encoder) { e.str(1, h.Before); e.str(2, h.After) })
+	}
 }
 
 func encodeFile(e *encoder, f dcos.LaunchFile) {

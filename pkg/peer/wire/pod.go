@@ -70,3 +70,16 @@ func (d *decoder) containerState(s *dcos.Status, f field) error {
 	s.Containers = append(s.Containers, c)
 	return err
 }
+
+func (d *decoder) hooks(l *dcos.Launch, f field) error {
+	l.Pause = &dcos.BackupHooks{}
+	return d.each(f.b, func(f field) error {
+		switch f.num {
+		case 1:
+			return set(&l.Pause.Before, f)
+		case 2:
+			return set(&l.Pause.After, f)
+		}
+		return nil
+	})
+}

@@ -21,12 +21,17 @@ var BestEffort = dcos.Feature{Since: 6, Words: "run best-effort tasks"}
 // Disks is what an agent needs for volumes on further disks, and at either end of a move.
 var Disks = dcos.Feature{Since: 7, Words: "move volumes, or keep them on extra disks"}
 
+// Pauses is what an agent needs for a container with dcos.PodContainer.Pause.
+var Pauses = dcos.Feature{Since: 9, Words: "pause tasks for backups"}
+
 // Needs returns the newest feature that the launches of an app use. An agent
 // without it would silently ignore a part of them, so the scheduler places no
 // task on its node, and dispatch sends it none.
 func Needs(a *dcos.App) dcos.Feature {
 	volumes := a.VolumeMounts()
 	switch { // the newest first
+	case a.Pod != nil && slices.ContainsFunc(a.Pod.Containers, func(c dcos.PodContainer) bool { return c.Pause != nil }):
+		return Pauses
 	case a.Isolated:
 		return dcos.Feature{Since: 8, Words: "keep teams apart"}
 	case usesBinary(a):

@@ -31,6 +31,7 @@ func containers(pod *dcos.App, t *dcos.Task, n *dcos.Node, volumes []dcos.Mount)
 		a := ContainerApp(pod, i)
 		l := command(a, &ct, settingsOf(a))
 		l.Env = containerEnv(pod, c, &ct, t, n)
+		l.Pause = c.Pause
 		for _, m := range c.Mounts {
 			for _, v := range volumes {
 				if v.Target != m.Volume {
