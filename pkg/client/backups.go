@@ -27,6 +27,8 @@ type BackupSettings struct {
 	// Before and After are shell commands that run in an app's tasks around a backup. "" removes one.
 	Before *string `json:"before,omitempty"`
 	After  *string `json:"after,omitempty"`
+	// TrialStart is false for an app whose trials are only to restore its files.
+	TrialStart *bool `json:"trialStart,omitempty"`
 }
 
 // BackupRules say which older backups stay, and when backups are tried. In a request, fields that
@@ -65,7 +67,23 @@ type BackupSeries struct {
 	After     string      `json:"after,omitempty"`
 	Encrypted bool        `json:"encrypted,omitempty"`
 	// Inherits means that target, schedule and rules follow those of the cluster's backups.
-	Inherits bool `json:"inherits,omitempty"`
+	Inherits bool         `json:"inherits,omitempty"`
+	Trial    BackupTrials `json:"trial,omitzero"`
+}
+
+// BackupTrials describes the trial restores of a series.
+type BackupTrials struct {
+	// Ended and Awaited count trials, as those of a BackupSeries count attempts.
+	Ended   uint64 `json:"ended"`
+	Awaited uint64 `json:"awaited"`
+	Doing   string `json:"doing,omitempty"` // what one that is due or under way does
+	NextAt  string `json:"nextAt,omitempty"`
+	NoStart bool   `json:"noStart,omitempty"` // see BackupSettings.TrialStart
+	// The other fields are about the last one that has ended.
+	Backup     string `json:"backup,omitempty"`
+	At         string `json:"at,omitempty"`
+	Failure    string `json:"failure,omitempty"`
+	NotStarted string `json:"notStarted,omitempty"` // why no copy was run on the data
 }
 
 // Backup is a verified backup.
@@ -100,7 +118,7 @@ type RestoreRequest struct {
 
 // Restore is a restore under way.
 type Restore struct {
-	ID      string `json:"id"` // of the new service or app
+	ID      string `json:"id"` // of the service or app that gets the data
 	From    string `json:"from"`
 	Name    string `json:"name"`
 	At      string `json:"at,omitempty"`
@@ -148,4 +166,15 @@ func (c *Client) StartRestore(ctx context.Context, r RestoreRequest) (out Restor
 // Restores lists the restores under way.
 func (c *Client) Restores(ctx context.Context, q Query) (List[Restore], error) {
 	return list[Restore](ctx, c, "restores", q)
+}
+
+// CancelRestore lets those instances of an app start empty that wait for the data of a backup.
+func (c *Client) CancelRestore(ctx context.Context, id string) error {
+	return c.do(ctx, call{method: http.MethodDelete, path: "/dcos/v1/restores" + strings.TrimPrefix(appPath(id), "/apps")}, nil)
+}
+
+// TryBackup makes a trial restore of the newest backup due at once.
+func (c *Client) TryBackup(ctx context.Context, id string) (out BackupSeries, err error) {
+	err = c.do(ctx, call{method: http.MethodPost, path: "/dcos/v1/backup-trials" + strings.TrimPrefix(appPath(id), "/apps")}, &out)
+	return out, err
 }

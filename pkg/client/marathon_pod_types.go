@@ -120,6 +120,8 @@ type (
 		KillSelection string          `json:"killSelection"`
 		// UnreachableStrategy is "disabled" or an object.
 		UnreachableStrategy json.RawMessage `json:"unreachableStrategy"`
+		// Residency is an extension of dcos, for what UnreachableStrategy cannot say.
+		Residency *Residency `json:"residency,omitempty"`
 	}
 	// PodBackoff delays restarts of a pod that keeps failing. Times are in
 	// seconds.

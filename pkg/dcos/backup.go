@@ -46,6 +46,10 @@ type BackupSeries struct {
 	Behind uint64 `cbor:"534,keyasint,omitempty" json:",omitempty" since:"5"`
 	// Locked means that the target has refused to delete old backups, the last time.
 	Locked bool `cbor:"751,keyasint,omitempty" json:",omitempty" since:"5"`
+	// Saved has the Instance of each home in the last backup of an app, by its number there.
+	Saved []string `cbor:"758,keyasint,omitempty" json:",omitempty" since:"5"`
+	// Trials is nil if it would be zero.
+	Trials *BackupTrials `cbor:"759,keyasint,omitempty" json:",omitempty" since:"5"`
 }
 
 // BackupRules are the settings that a series may have besides its target, schedule and Keep.

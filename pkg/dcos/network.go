@@ -21,6 +21,8 @@ type Bridge struct {
 	// IP and Networks are set for a task on the overlay.
 	IP       string   `cbor:"160,keyasint,omitempty"`
 	Networks Networks `cbor:"161,keyasint,omitempty"`
+	// Cut means that nothing enters or leaves the namespace.
+	Cut bool `cbor:"761,keyasint,omitempty" json:",omitempty"`
 }
 
 // PortMap forwards a port of the node to a port of a task.

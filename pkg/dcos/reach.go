@@ -16,7 +16,7 @@ const (
 // with volumes needs a constraint on FieldPool, and persistent volumes are never on spot machines.
 func (a *App) Reach() Reach {
 	switch {
-	case a.EveryNode || a.IsCommand(): // they serve what runs there anyway
+	case a.EveryNode || a.IsCommand() && !a.IsTrial(): // they serve what runs there anyway
 		return ReachSpot
 	case a.Framework != nil: // it has chosen among its offers
 		return ReachRented

@@ -139,6 +139,8 @@ var writes = []string{
 	`POST /v2/apps {"id":"/db","cmd":"serve","container":{"type":"MESOS","volumes":[{"containerPath":"d","mode":"RW","persistent":{"size":1}}]}}`,
 	`PUT /dcos/v1/backups/db {"target":{"url":"s3://backups","secret":"/backup-key"}}`,
 	`POST /dcos/v1/backups/db`,
+	`POST /dcos/v1/backup-trials/db`,
+	`DELETE /dcos/v1/restores/db`,
 	`DELETE /dcos/v1/backups/db`,
 	`DELETE /v2/apps/db`,
 	`POST /dcos/v1/volumes/VOLUME/move {"to":"target"}`,
@@ -244,6 +246,8 @@ func TestNoDryRunChangesTheState(t *testing.T) {
 			}
 		case "/dcos/v1/spending/limit":
 			c.Do(state.AskRentals{Pool: "lab", Machines: []state.Ask{{Type: "m5.large"}}})
+		case "/dcos/v1/restores/db":
+			c.Do(state.PutRefill{Refill: dcos.Refill{App: "/db"}})
 		case "/mesos/teardown":
 			c.Do(state.SubscribeFramework{Framework: dcos.Framework{ID: "f", Session: 1}})
 		case "/dcos/v1/frameworks/leaving":

@@ -101,6 +101,14 @@ func (v View) Restores() iter.Seq2[dcos.AppID, *dcos.BackupSource] {
 				return
 			}
 		}
+		seen := map[dcos.AppID]bool{}
+		for r := range v.Refills() {
+			if row, _ := v.App(r.App); !seen[r.App] && v.Refilling(r) && !row.App.IsTrial() {
+				if seen[r.App] = true; !yield(r.App, &r.Source) {
+					return
+				}
+			}
+		}
 		for s := range v.Services() {
 			number := s.Deployed
 			if number == 0 {

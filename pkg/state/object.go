@@ -40,6 +40,7 @@ var objects = []object{
 	packageObject,
 	backupObject,
 	restoreObject,
+	refillObject,
 	repositoryObject,
 	priceObject,
 	receiverObject,

@@ -69,6 +69,8 @@ func (t *touched) command(c Command) {
 		t.add(c.Group)
 	case PutBackups:
 		t.add(c.Series.Of)
+	case PutRefill:
+		t.add(c.Refill.App)
 	case PutRestore:
 		t.add(c.Restore.App.ID)
 	case SetSecret, ReadSecret:

@@ -12,7 +12,7 @@ import (
 var (
 	// rowsOfGroups are the tables whose rows are for those who see their group.
 	rowsOfGroups = strings.Fields(`apps tasks deployments services packages jobs job-statuses runs groups group-rightsizes
-		group-deployments origins volumes volume-moves backups restores`)
+		group-deployments origins volumes volume-moves backups restores refills`)
 	// rowsOfNoGroup are hidden by the filter. They have grants of their own, or are reached through a row of a group.
 	rowsOfNoGroup = strings.Fields(`
 		cluster masters nodes maintenance reboot reboot-machines snapshot-schedule idle roles reservations versions scalings

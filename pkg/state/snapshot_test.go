@@ -89,6 +89,7 @@ func populated(t testing.TB) *cluster {
 	c.must(PutNode{Node: testNode("n3")})
 	c.must(MoveVolumes{Home: home, To: "n3"})
 	c.must(PutBackups{Series: dcos.BackupSeries{ID: "a-1", Of: "/a", App: &app, Keep: 1}})
+	c.must(PutRefill{Refill: dcos.Refill{App: "/copy", Source: dcos.BackupSource{Name: "1"}}})
 	c.must(PutRestore{Restore: dcos.VolumeRestore{App: testApp("/copy", 1), Volumes: [][]dcos.VolumeID{{"v"}}}})
 	for _, o := range objects {
 		if o.rows.count(c.s.View().t) == 0 && len(o.commands) > 0 { // text in all fields is enough for most rows

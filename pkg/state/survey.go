@@ -39,6 +39,11 @@ func (v View) AfterRestore() (cmds []Command) {
 		r.Pod, r.Problem, r.ProblemAt = "", RestoreInDoubt, v.Time()
 		cmds = append(cmds, PutRestore{Restore: r})
 	}
+	for r := range v.Refills() {
+		if r.Home != "" && r.FilledAt == 0 { // its app may have run there since
+			cmds = append(cmds, Anew(*r))
+		}
+	}
 	if v.t.cluster.ID != "" && v.CheckLevel(BeginSurvey{}) == nil {
 		cmds = append(cmds, BeginSurvey{})
 	}

@@ -147,6 +147,8 @@ func (v View) Movable(id dcos.VolumeID) (Home, error) {
 		return Home{}, fmt.Errorf("%w: volume %s belongs to a framework, which decides where its data lies", dcos.ErrConflict, id)
 	case exists && row.App.OwnerKeepsVolumes():
 		return Home{}, fmt.Errorf("%w: volume %s belongs to service %s: rebuild that instance elsewhere with dcos service pod replace", dcos.ErrConflict, id, row.App.Owner())
+	case v.Unfilled(r.ID) != nil:
+		return Home{}, fmt.Errorf("%w: volume %s is being filled from a backup: move it when that has ended", dcos.ErrConflict, id)
 	case n.State == dcos.NodeLost:
 		return Home{}, fmt.Errorf("%w: volume %s cannot be read, because its node %s is lost: bring the machine back", dcos.ErrConflict, id, n.Hostname)
 	}

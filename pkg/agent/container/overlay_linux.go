@@ -59,6 +59,9 @@ func (r *Runtime) OverlayAddress(id dcos.TaskID) string {
 }
 
 func (r *Runtime) plug(ctx context.Context, key string, b *dcos.Bridge, isolated bool) (network.Plug, *os.File, error) {
+	if b.Cut {
+		return r.net.PlugCut(ctx, key)
+	}
 	if isolated {
 		return r.net.PlugIsolated(ctx, key, *b)
 	}

@@ -23,6 +23,9 @@ var Start = time.Date(2026, 1, 31, 12, 0, 0, 0, time.UTC)
 
 // Cluster is the state of a cluster with one master.
 type Cluster struct {
+	// Reports, if set, may change each status before an agent reports it.
+	Reports func(*dcos.App, *dcos.Status)
+
 	mu      sync.Mutex
 	store   *state.Store   // guarded by mu
 	commits []state.Commit // guarded by mu; those after kept
@@ -228,6 +231,9 @@ func (c *Cluster) Status(id dcos.TaskID, s dcos.TaskState) {
 		status.Reason, status.Message, status.Exit = dcos.ReasonCommand, "exited with code 3", &dcos.Exit{Code: 3}
 	case dcos.TaskFinished, dcos.TaskKilled:
 		status.Exit = &dcos.Exit{}
+	}
+	if def, ok := c.View().AppVersion(k.App, k.Version); ok && c.Reports != nil {
+		c.Reports(def, &status)
 	}
 	c.Do(state.TaskStatuses{Node: k.Node, Statuses: []dcos.Status{status}})
 }

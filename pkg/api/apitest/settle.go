@@ -66,7 +66,9 @@ func (c *Cluster) report() bool {
 			continue
 		case k.Goal == dcos.GoalStop:
 			to = dcos.TaskKilled
-		case k.State == dcos.TaskRunning && def != nil && def.IsCommand():
+		case v.AwaitsData(k):
+			continue
+		case k.State == dcos.TaskRunning && def != nil && def.IsCommand() && !def.CutOff():
 			to = dcos.TaskFinished
 		case k.State == dcos.TaskRunning:
 			continue

@@ -18,7 +18,8 @@ import (
 // BackupCommand returns `dcos backup`.
 func BackupCommand(e *cmdline.Env) *cobra.Command {
 	return cmdline.CommandGroup("backup", "Back up and restore services and the volumes of apps", "use",
-		backupSet(e), backupNow(e), backupList(e), backupRestore(e), backupCheck(e),
+		backupSet(e), backupNow(e), backupList(e), backupRestore(e), backupCheck(e), backupTry(e),
+		backupEnd(e, "cancel ID", "Let the instances of an app that wait for the data of a backup start empty", (*client.Client).CancelRestore),
 		backupEnd(e, "stop ID", "Make no further backups, and keep those that exist", (*client.Client).StopBackups),
 		backupEnd(e, "forget ID", "Take stopped and orphaned backups off the list, without deleting their data", (*client.Client).ForgetBackups))
 }
@@ -98,6 +99,7 @@ func backupSet(e *cmdline.Env) *cobra.Command {
 	asGiven := func(text string) (string, error) { return text, nil }
 	c.Flags().Var(optional[string]{&to.Before, asGiven}, "before", "a shell `command` to run in each task of an app before its volumes are saved, or '' for none")
 	c.Flags().Var(optional[string]{&to.After, asGiven}, "after", "a shell `command` to run there afterwards, or '' for none")
+	c.Flags().VarPF(optional[bool]{&to.TrialStart, strconv.ParseBool}, "trial-start", "", "whether trials start a copy of the app, without a network (initially true)").NoOptDefVal = "true"
 	return awaitsBackup(e, c, func(api *client.Client, ctx context.Context, id string) (client.BackupSeries, error) {
 		if c.Flags().Changed("keep") && to.Keep < 1 {
 			return client.BackupSeries{}, cmdline.Usagef("--keep: at least one backup is kept")
@@ -129,16 +131,24 @@ func awaitsBackup(e *cmdline.Env, c *cobra.Command, write func(*client.Client, c
 	return c
 }
 
-// backupProgress reads a series again. It returns "" once the awaited attempt has succeeded.
-func backupProgress(ctx context.Context, api *client.Client, s *client.BackupSeries, awaited uint64) (string, error) {
+// rereadSeries reads a series again, which must still go on.
+func rereadSeries(ctx context.Context, api *client.Client, s *client.BackupSeries) error {
 	found, err := client.All(ctx, api.Backups, client.Query{Filter: "id=" + s.ID})
 	if err != nil {
-		return "", err
+		return err
 	}
 	if len(found) == 0 || found[0].State == "stopped" || found[0].State == "orphaned" {
-		return "", cmdline.Conflict("the backups of " + s.Of + " were stopped meanwhile")
+		return cmdline.Conflict("the backups of " + s.Of + " were stopped meanwhile")
 	}
-	switch *s = found[0]; {
+	*s = found[0]
+	return nil
+}
+
+// backupProgress reads a series again. It returns "" once the awaited attempt has succeeded.
+func backupProgress(ctx context.Context, api *client.Client, s *client.BackupSeries, awaited uint64) (string, error) {
+	switch err := rereadSeries(ctx, api, s); {
+	case err != nil:
+		return "", err
 	case s.Ended < awaited:
 		return "The backup of " + s.Of + " is " + s.State + cmdline.InParentheses(s.Why), nil
 	case s.Problem != "":
@@ -195,6 +205,9 @@ func printBackups(e *cmdline.Env, all []client.BackupSeries) error {
 		}
 		notes = append(notes, strings.TrimSuffix(note+"; "+s.Problem, "; "))
 		notes = append(notes, s.Notes...)
+		if s.Trial.Backup != "" {
+			notes = append(notes, trialWords(&s))
+		}
 	}
 	err := t.Write(e, "no backups")
 	for _, note := range notes {

@@ -17,6 +17,7 @@ func encodeBridge(e *encoder, b *dcos.Bridge) {
 	}
 	e.str(160, b.IP)
 	e.str(161, string(b.Networks))
+	e.bool(761, b.Cut)
 }
 
 func (d *decoder) bridge(l *dcos.Launch, f field) error {
@@ -30,6 +31,9 @@ func (d *decoder) bridge(l *dcos.Launch, f field) error {
 			return set(&l.Bridge.IP, f)
 		case 161:
 			return set(&l.Bridge.Networks, f)
+		case 761:
+			l.Bridge.Cut = f.u != 0
+			return nil
 		default:
 			return nil
 		}

@@ -28,6 +28,8 @@ func (s *server) addBackups(rt *endpoint.Router) {
 	rt.Post("backups/{id...}", "/apps", s.startBackup, endpoint.Shows[client.BackupSeries]("Make a backup now"))
 	rt.Delete("backups/{id...}", "/apps", s.stopBackups, endpoint.Does("Make no further backups", nil,
 		endpoint.FlagParam("forget", "Instead, take stopped and orphaned backups off the list. Their data stays.")))
+	rt.Post("backup-trials/{id...}", "/apps", s.tryBackup, endpoint.Shows[client.BackupSeries]("Restore the newest backup as a trial"))
+	rt.Delete("restores/{id...}", "/apps", s.cancelRestore, endpoint.Does("Let the instances of an app that wait for a backup start empty", nil))
 	rt.Get("restores", "/apps", s.restores, endpoint.Lists[client.Restore]("List the restores under way"))
 	rt.Post("restores", "/apps", s.restore, endpoint.Creates[client.RestoreRequest, client.Restore]("Restore a backup into a new service or app"))
 }
@@ -98,7 +100,7 @@ func (s *server) backupSettings(w http.ResponseWriter, r *http.Request, in clien
 	target.Within = backups.Within(target.URL, s.State.HostPaths)
 	api.Warn(w, append(cron.Warnings(in.Schedule), cron.Warnings(in.Rules.Trials)...)...)
 	return backups.Settings{
-		Target: target, Schedule: in.Schedule, Keep: in.Keep, Before: in.Before, After: in.After,
+		Target: target, Schedule: in.Schedule, Keep: in.Keep, Before: in.Before, After: in.After, TrialStart: in.TrialStart,
 		Days: in.Rules.KeepDaily, Weeks: in.Rules.KeepWeekly, Months: in.Rules.KeepMonthly, Trials: in.Rules.Trials,
 	}, cmp.Or(err, api.MayKnowSecret(r, target.Secret))
 }
@@ -225,7 +227,7 @@ func (s *server) stopBackups(w http.ResponseWriter, r *http.Request) error {
 
 func (c *backupChange) forget(v state.View, id dcos.AppID) error {
 	for b := range v.AllSeries() {
-		if b.Of == id && b.Attempt == nil && (b.Stopped || !v.HasOrigin(b)) {
+		if b.Of == id && b.Attempt == nil && backups.Trials(b).Present.Backup == "" && (b.Stopped || !v.HasOrigin(b)) {
 			c.cmds = append(c.cmds, state.PutBackups{Series: *b, Remove: true, By: "forget " + b.Place().URL})
 			c.would = append(c.would, fmt.Sprintf("forget %s, whose data stays in %s", english.Count(len(b.Backups), "backup"), b.Place().URL))
 		}
@@ -242,7 +244,7 @@ func seriesRow(s *endpoint.Server, v state.View, b *dcos.BackupSeries) client.Ba
 		ID: b.ID, Of: string(b.Of), Kind: backups.KindVolumes, Schedule: cmp.Or(b.Schedule, backups.Never), Keep: int(b.Keep), State: "idle",
 		Target:  client.BackupPlace{URL: t.URL, Endpoint: t.Endpoint, Region: t.Region, CA: t.CA, Secret: string(t.Secret)},
 		Problem: b.Problem, Ended: b.Begun, Awaited: b.Begun, Backups: []client.Backup{}, Notes: backups.Notes(b),
-		Rules: rulesRow(b.Rules), Encrypted: t.Key != "", Inherits: b.Inherits,
+		Rules: rulesRow(b.Rules), Encrypted: t.Key != "", Inherits: b.Inherits, Trial: trialsRow(v, b, s.State.Time()),
 	}
 	if b.Hooks != nil {
 		out.Before, out.After = b.Hooks.Before, b.Hooks.After

@@ -45,7 +45,18 @@ func restoreRow(v state.View, id dcos.AppID, from *dcos.BackupSource) client.Res
 	if r, ok := v.VolumeRestore(id); ok {
 		out.Problem = r.Problem
 	}
+	for _, r := range v.RefillsOf(id) {
+		out.Problem = cmp.Or(out.Problem, r.Problem)
+	}
 	return out
+}
+
+func (s *server) cancelRestore(w http.ResponseWriter, r *http.Request) error {
+	return s.changeBackups(w, r, r.PathValue("id"), http.StatusNoContent, func(v state.View, id dcos.AppID, c *backupChange) (err error) {
+		c.cmds, err = backups.GiveUp(v, id)
+		c.would = []string{fmt.Sprintf("let %s of %s start with empty volumes, in place of the data in its backup", english.Count(len(c.cmds), "instance"), id)}
+		return err
+	})
 }
 
 // restorePlan is a request for a restore, with what it refers to.
@@ -83,7 +94,7 @@ func (s *server) restore(w http.ResponseWriter, r *http.Request) error {
 		_, isApp := v.App(id)
 		var warnings []string
 		switch asApp := len(p.App) > 0 || p.series.App != nil; {
-		case isService || isApp || hasVolumesBelow(v, id):
+		case isService || isApp || hasVolumesBelow(v, id) || len(v.RefillsOf(id)) > 0:
 			return fmt.Errorf("%w: %s exists or has left volumes, and a restore overwrites nothing: take another id", dcos.ErrConflict, id)
 		case asApp == (p.Package != "" || p.series.Package != nil), asApp && len(p.Options)+len(p.PackageVersion) > 0:
 			return fmt.Errorf("%w: a service's backup needs a package and takes options, and one of volumes needs an app: give one of the two", dcos.ErrInvalid)

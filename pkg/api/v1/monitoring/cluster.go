@@ -16,6 +16,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/english"
+	"github.com/dcos-go/dcos/pkg/master/data/backups"
 	"github.com/dcos-go/dcos/pkg/master/monitoring/waits"
 	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/resource"
@@ -176,6 +177,9 @@ func countAll(v state.View) *census {
 			out.Tasks[present.TaskWord(k)]++
 			out.TaskStatus[present.TaskStatus(k)]++
 			t.Add(row.App, k)
+		}
+		if row.App.IsCommand() && backups.IsTrial(v, row.App.ID) { // its series says how it fares
+			continue
 		}
 		t.Judge(v)
 		t.TrialFrom, t.ReturnUntil = workloads.AttendTo(v, row)

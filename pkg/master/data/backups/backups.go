@@ -78,25 +78,32 @@ func (r *Saver) Reconcile(v state.View, _ *placement.Index, id string, now dcos.
 		return nil, 0, false
 	}
 	t := turn{view: v, now: now, s: *old, services: r.Services}
+	if old.Attempt == nil && len(old.Backups) == 0 && (old.Stopped || !v.HasOrigin(old)) && Trials(old).Present.Backup == "" {
+		return []state.Command{state.PutBackups{Series: *old, Remove: true}}, 0, false
+	}
+	trial, backup := t.try(), t.save()
+	if len(t.cmds) == 0 && reflect.DeepEqual(old, &t.s) {
+		return nil, min(cmp.Or(trial, backup), cmp.Or(backup, trial)), false
+	}
+	return []state.Command{together(state.PutBackups{Series: t.s}, t.cmds...)}, now.Add(lookEvery), false
+}
+
+// save takes the next step of the series' backups, and returns when to look again.
+func (t *turn) save() (wake dcos.Time) {
 	switch s := &t.s; {
 	case s.Attempt != nil:
 		s.Attempt = new(*s.Attempt)
 		t.follow()
-	case len(s.Backups) == 0 && (s.Stopped || !v.HasOrigin(s)):
-		return []state.Command{state.PutBackups{Series: *s, Remove: true}}, 0, false
-	case s.Stopped, s.App == nil && !v.HasOrigin(s):
-		return nil, 0, false
-	case s.Due == 0 || s.Due > now:
-		return nil, s.Due, false
-	case !v.HasOrigin(s): // an app may come back to its volumes
-		s.Due = next(s.Schedule, now)
+	case s.Stopped, s.App == nil && !t.view.HasOrigin(s):
+		return 0
+	case s.Due == 0 || s.Due > t.now:
+		return s.Due
+	case !t.view.HasOrigin(s): // an app may come back to its volumes
+		s.Due = next(s.Schedule, t.now)
 	default:
 		t.begin()
 	}
-	if len(t.cmds) == 0 && reflect.DeepEqual(old, &t.s) {
-		return nil, now.Add(lookEvery), false
-	}
-	return []state.Command{together(state.PutBackups{Series: t.s}, t.cmds...)}, now.Add(lookEvery), false
+	return t.now.Add(lookEvery)
 }
 
 // together joins commands to one, and leaves out those that are nil.
@@ -120,6 +127,8 @@ func WhyWait(v state.View, s *dcos.BackupSeries, services Services) string {
 		return "backup " + s.Attempt.Name + " is still under way"
 	case s.App == nil:
 		return services.WhyWait(v, s)
+	case awaitsRefill(v, s.Of):
+		return "its data has yet to come back from a backup"
 	case len(v.Homes(s.Of)) == 0:
 		return "it has no volumes yet"
 	case slices.ContainsFunc(v.Homes(s.Of), func(h state.Home) bool { return v.MayHaveNewer(s.Of, &h) != nil }):
@@ -128,9 +137,14 @@ func WhyWait(v state.View, s *dcos.BackupSeries, services Services) string {
 	return ""
 }
 
+// awaitsRefill reports whether an app lacks data that it wants from a backup, or has no other.
+func awaitsRefill(v state.View, id dcos.AppID) bool {
+	return slices.ContainsFunc(v.RefillsOf(id), func(r *dcos.Refill) bool { return v.Refilling(r) || r.FilledAt == 0 && len(v.Homes(id)) == 0 })
+}
+
 // noteLate records that a backup is overdue.
 func (t *turn) noteLate() {
-	if s := &t.s; s.Due != 0 && t.now.Sub(s.Due) >= lateAfter {
+	if s, v := &t.s, t.view; s.Due != 0 && t.now.Sub(s.Due) >= lateAfter && (len(v.Homes(s.Of)) > 0 || !awaitsRefill(v, s.Of)) {
 		s.Problem, s.ProblemAt = fmt.Sprintf("the backup due at %s was missed: %s", s.Due, WhyWait(t.view, s, t.services)), s.Due
 	}
 }
@@ -224,6 +238,8 @@ func (t *turn) record(report string) {
 	}
 	if !hasLevel5(t.view) {
 		b.Added, b.Instant, b.PausedMillis = 0, "", 0
+	} else {
+		t.s.Saved = instancesOf(t.view, a.Volumes)
 	}
 	_, spares, _ := strings.Cut(report, dcos.BackupReportSpares)
 	var kept []dcos.Backup

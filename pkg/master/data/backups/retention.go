@@ -24,6 +24,7 @@ type Settings struct {
 	Days, Weeks, Months *int
 	Trials              string
 	Before, After       *string
+	TrialStart          *bool
 }
 
 // Policy says when backups are made and tried, and which are kept, as in a dcos.BackupSeries.
@@ -66,7 +67,12 @@ func (p Policy) Keeps() string {
 	return words
 }
 
-func valueOf[T any](p *T) T { return *cmp.Or(p, new(T)) }
+func valueOf[T any](p *T) (value T) {
+	if p != nil {
+		value = *p
+	}
+	return value
+}
 
 func unlessZero[T comparable](value T) *T {
 	if value == *new(T) {
@@ -148,6 +154,12 @@ func attemptAt(v state.View, s *dcos.BackupSeries, at dcos.Time) *dcos.BackupAtt
 			a.Oldest = min(a.Oldest, from.Name)
 		}
 	}
+	for r := range v.Refills() { // which may wait for years
+		if r.FilledAt == 0 && r.Source.Place.URL == s.Place().URL && !a.Keeps(r.Source.Name) {
+			a.Also = append(a.Also, r.Source.Name)
+		}
+	}
+	a.Oldest = min(a.Oldest, cmp.Or(Trials(s).Present.Backup, a.Oldest))
 	return a
 }
 

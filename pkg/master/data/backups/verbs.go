@@ -138,6 +138,9 @@ func Set(v state.View, now dcos.Time, of dcos.AppID, want Settings, random strin
 		return s, err
 	}
 	s.Schedule, s.Keep, s.Rules = p.Schedule, p.Keep, p.Rules
+	trials := Trials(&s)
+	trials.NoStart = !*cmp.Or(want.TrialStart, new(!trials.NoStart && !Trials(before).NoStart))
+	s.Trials = unlessZero(trials)
 	switch {
 	case s.Target != to || s.Stopped || s.Problem != "":
 		s.Due = now

@@ -20,11 +20,24 @@ const (
 	stepTimeout = 24 * time.Hour
 )
 
+var commandBackoff = dcos.Backoff{InitialMillis: 1000, FactorMilli: 1500, MaxMillis: 60_000}
+
+// instancesOf returns the instance of each of some homes, or "" if that is gone.
+func instancesOf(v state.View, homes [][]dcos.VolumeID) (all []string) {
+	for _, ids := range homes {
+		vol, _ := v.Volume(ids[0])
+		home, _ := v.Reservation(valueOf(vol).Reservation)
+		all = append(all, valueOf(home).Instance)
+	}
+	return all
+}
+
 // volumesOf returns the volumes of an app by instance, the oldest instance first.
 func volumesOf(v state.View, id dcos.AppID) (all [][]dcos.VolumeID) {
 	homes := v.Homes(id)
+	saved := valueOf(v.ActiveSeries(id)).Saved // a home that is moved or restored gets another id
 	slices.SortFunc(homes, func(a, b state.Home) int {
-		return cmp.Or(cmp.Compare(a.CreatedAt, b.CreatedAt), cmp.Compare(a.ID, b.ID))
+		return cmp.Or(cmp.Compare(a.CreatedAt, b.CreatedAt), slices.Index(saved, a.Instance)-slices.Index(saved, b.Instance), cmp.Compare(a.ID, b.ID))
 	})
 	for _, h := range homes {
 		var ids []dcos.VolumeID
@@ -38,7 +51,11 @@ func volumesOf(v state.View, id dcos.AppID) (all [][]dcos.VolumeID) {
 
 // partOf returns the name of a volume in a backup, such as "0.data".
 func partOf(all [][]dcos.VolumeID, vol *dcos.Volume) string {
-	name := fmt.Appendf(nil, "%d.", slices.IndexFunc(all, func(ids []dcos.VolumeID) bool { return slices.Contains(ids, vol.ID) }))
+	return partName(slices.IndexFunc(all, func(ids []dcos.VolumeID) bool { return slices.Contains(ids, vol.ID) }), vol)
+}
+
+func partName(instance int, vol *dcos.Volume) string {
+	name := fmt.Appendf(nil, "%d.", instance)
 	for _, b := range []byte(vol.Path) {
 		if 'a' <= b && b <= 'z' || '0' <= b && b <= '9' || b == '-' || b == '_' {
 			name = append(name, b)
@@ -73,7 +90,7 @@ func podLike(of *dcos.App, id dcos.AppID) (*dcos.App, *dcos.PodContainer) {
 	}
 	a := &dcos.App{
 		ID: id, Instances: 1, Pod: &dcos.Pod{Containers: []dcos.PodContainer{c}},
-		Backoff: dcos.Backoff{InitialMillis: 1000, FactorMilli: 1500, MaxMillis: 60_000}, Unreachable: dcos.Unreachable{Disabled: true},
+		Backoff: commandBackoff, Unreachable: dcos.Unreachable{Disabled: true},
 	}
 	if of.Isolated {
 		a.Isolated, a.Network, a.Overlay = true, of.Network, of.Overlay
@@ -91,18 +108,21 @@ func commandOn(of *dcos.App, id dcos.AppID, place dcos.BackupPlace, readOnly boo
 	a.Once, a.Member = true, &dcos.Member{Service: of.ID, Pod: KindVolumes, Run: 1}
 	a.Constraints = []dcos.Constraint{{Field: dcos.FieldNode, Operator: dcos.Is, Value: string(volumes[0].Node)}}
 	for i, vol := range volumes {
-		m := dcos.PodMount{Volume: "volume", ReadOnly: readOnly}
-		if i > 0 {
-			m.Volume += strconv.Itoa(i)
-		}
-		if m.Path = m.Volume; c.Image != "" {
-			m.Path = "/opt/dcos/" + m.Volume
-		}
+		m := mountIn(c, "volume"+strings.TrimPrefix(strconv.Itoa(i), "0"))
+		m.ReadOnly = readOnly
 		a.Pod.Volumes, c.Mounts = append(a.Pod.Volumes, dcos.VolumeMount{ContainerPath: m.Volume, Borrow: vol.ID}), append(c.Mounts, m)
 	}
 	c.Limits = &dcos.ResourceLimits{CPUs: resource.Whole(1), Mem: resource.Whole(256)}
 	c.MakeRoomFor(place)
 	return a, c
+}
+
+// mountIn returns a mount of a pod's volume that hides nothing of a container's image.
+func mountIn(c *dcos.PodContainer, volume string) dcos.PodMount {
+	if c.Image != "" {
+		return dcos.PodMount{Volume: volume, Path: "/opt/dcos/" + volume}
+	}
+	return dcos.PodMount{Volume: volume, Path: volume}
 }
 
 // create returns the command that creates an app, or why the state would refuse it.

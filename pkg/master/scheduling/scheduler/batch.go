@@ -243,6 +243,8 @@ func weight(cmd state.Command) int {
 			n += len(path) + 16
 		}
 		return n
+	case state.PutRefill:
+		return 32*itemBytes + len(cmd.Refill.Source.Place.CA)
 	case state.CreateVolume:
 		return 4*itemBytes + len(cmd.Volume.ID) + len(cmd.Volume.Reservation) + len(cmd.Volume.Path)
 	case state.AddTasks:

@@ -99,7 +99,8 @@ func placeClaimant(v state.View, row *state.AppRow, def *dcos.App, k *dcos.Task,
 	}
 	for _, g := range waitingOf(v, row, nil).groups {
 		if slices.Contains(unclaimed(v, row, g, now), k.ID) {
-			return []state.Command{newHome(v, row, def, k.ID, p, lentHomes(v, def))}
+			homes, _ := homesOf(v, def, now)
+			return []state.Command{newHome(v, row, def, k.ID, p, lentHomes(v, def), house(g.tasks, homes).refills[k.ID])}
 		}
 	}
 	return nil

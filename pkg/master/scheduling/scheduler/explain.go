@@ -229,7 +229,9 @@ func (e *explainer) sort() {
 				e.looping.add(t.ID)
 				continue
 			}
-			e.starting.add(t.ID)
+			if e.starting.add(t.ID); e.view.AwaitsData(t) {
+				e.starting.Words = "placed; they start when their volumes have been filled from a backup"
+			}
 			if n, ok := e.view.Node(t.Node); ok && n.State != dcos.NodeActive {
 				silent++
 			}

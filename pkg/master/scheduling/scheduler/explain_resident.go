@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/data/backups"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/placement"
 	"github.com/dcos-go/dcos/pkg/master/workloads/app"
 	"github.com/dcos-go/dcos/pkg/master/workloads/launch"
@@ -82,7 +83,7 @@ func (e *explainer) keptFrom(at *home, def *dcos.App) string {
 			e.host(at.Node), awayWords(at.node), replaceCommand(def))
 	case away:
 		return fmt.Sprintf("volume %s is on node %s, which %s; %s, and the data is kept unless it is given up with `dcos volume destroy`",
-			at.Volumes[0].ID, e.host(at.Node), awayWords(at.node), untilWords(def, at.node))
+			at.Volumes[0].ID, e.host(at.Node), awayWords(at.node), e.untilWords(def, at))
 	case at.InUse:
 		return fmt.Sprintf("an earlier task still has its volumes on node %s", at.node.Hostname)
 	case at.node.NoOverlay != "" && def.Network == dcos.NetworkOverlay:
@@ -157,9 +158,18 @@ func awayWords(n *dcos.Node) string {
 	return "is " + placement.DrainWords(n)
 }
 
-func untilWords(def *dcos.App, n *dcos.Node) string {
+func (e *explainer) untilWords(def *dcos.App, at *home) string {
+	n := at.node
 	if r := def.Residency; r != nil && r.Relaunch && n != nil && n.State == dcos.NodeLost {
-		return fmt.Sprintf("at %s the instance starts again with empty volumes", n.Since+dcos.Time(r.TimeoutSeconds*1000))
+		until := n.Since + dcos.Time(r.TimeoutSeconds*1000)
+		if !r.Restore {
+			return fmt.Sprintf("at %s the instance starts again with empty volumes", until)
+		}
+		refill, whyNot := backups.Replacement(e.view, &at.Home, n.Since, e.now)
+		if refill == nil {
+			return "the instance waits, because " + whyNot
+		}
+		return fmt.Sprintf("at %s the instance goes on elsewhere from backup %s", until, refill.Source.Name)
 	}
 	if n != nil && n.State == dcos.NodeActive && !placement.Reboots(n) && !n.ShutsDown() {
 		return "the instance waits for the node, or for `dcos volume move`"

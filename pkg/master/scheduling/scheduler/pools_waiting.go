@@ -64,7 +64,7 @@ func Waiting(v state.View, now dcos.Time) []scaleup.Work {
 	var rows []*state.AppRow
 	add := func(id dcos.AppID) {
 		row, ok := v.App(id)
-		if ok && !row.Deleting && rentsFrom(v, row, now) <= now && !row.App.BestEffort() && !row.App.EveryNode && row.App.Framework == nil {
+		if ok && !row.Deleting && rentsFrom(v, row, now) <= now && !row.App.BestEffort() && !row.App.EveryNode && row.App.Framework == nil && !row.App.IsTrial() {
 			rows = append(rows, row)
 		}
 	}

@@ -47,6 +47,7 @@ func kinds(apps *app.Reconciler) []kind {
 		{table: state.TableGroupDeployments, reconciler: group.NewReconciler(changeService)},
 		{table: state.TableBackups, reconciler: &backups.Saver{Services: service.Backups{}}},
 		{table: state.TableRestores, reconciler: &backups.Restorer{}},
+		{table: state.TableRefills, reconciler: &backups.Refiller{}},
 		{table: state.TableJobs, reconciler: &job.Jobs{}},
 		{table: state.TableRuns, reconciler: &job.Runs{}},
 		{table: state.TableServiceConfigs, reconciler: &admission{}},

@@ -1,12 +1,14 @@
 package scheduler
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/data/backups"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/placement"
 	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -16,6 +18,9 @@ import (
 type home struct {
 	state.Home
 	node *dcos.Node // nil if it was removed
+	// refill is set if the data is in a backup, and the instance gets new volumes for it. Home is then
+	// the lost one, or zero.
+	refill *dcos.Refill
 }
 
 // homesOf returns the homes that instances of a definition get, in the order in which
@@ -27,30 +32,46 @@ func homesOf(v state.View, def *dcos.App, now dcos.Time) (homes []home, wake dco
 	if def.OwnerKeepsVolumes() { // it has only one, and gets another when its service gives that up
 		if r, ok := v.Home(def.ID); ok {
 			n, _ := v.Node(r.Node)
-			homes = append(homes, home{v.HomeIn(r), n})
+			homes = append(homes, home{Home: v.HomeIn(r), node: n})
 		}
-		return homes, 0
+		return withOwed(v, def, homes), 0
 	}
 	for _, h := range v.Homes(def.ID) {
 		if h.InUse {
 			continue
 		}
 		n, _ := v.Node(h.Node)
-		if res := def.Residency; res != nil && res.Relaunch && n != nil && n.State == dcos.NodeLost {
+		at := home{Home: h, node: n}
+		if res := def.Residency; res != nil && res.Relaunch && n != nil && n.State == dcos.NodeLost && v.Unfilled(h.ID) == nil {
 			until := n.Since + dcos.Time(res.TimeoutSeconds*1000)
 			if v.Rebooting(state.Member{Node: n.ID}) { // its data is expected back
 				until = max(until, now.Add(time.Minute))
 			}
-			if until <= now {
+			if until <= now && !res.Restore {
 				continue
+			}
+			if until <= now {
+				at.refill, _ = backups.Replacement(v, &h, n.Since, now)
+				until = now.Add(backupEvery)
 			}
 			if wake == 0 || until < wake {
 				wake = until
 			}
 		}
-		homes = append(homes, home{h, n})
+		homes = append(homes, at)
 	}
-	return homes, wake
+	return withOwed(v, def, homes), wake
+}
+
+// backupEvery is the pace at which an instance that has waited long enough looks for a backup.
+const backupEvery = 10 * time.Second
+
+// withOwed adds the data that waits in backups to the homes of an app.
+func withOwed(v state.View, def *dcos.App, homes []home) []home {
+	for _, r := range backups.Owed(v, def.ID) {
+		homes = append(homes, home{refill: r})
+	}
+	return homes
 }
 
 // open reports whether the home is free and its node takes tasks.
@@ -69,14 +90,15 @@ func (h *home) placement(task dcos.TaskID, def *dcos.App, ports []uint16) state.
 // housing says which waiting task gets which home.
 type housing struct {
 	homes    map[dcos.TaskID]*home
-	homeless []dcos.TaskID // get new volumes
+	homeless []dcos.TaskID                // get new volumes
+	refills  map[dcos.TaskID]*dcos.Refill // of some of those, which come first
 }
 
 // house assigns homes to waiting tasks. An instance gets the home that it had, and the
 // others get the rest in order. A task gets new volumes only if there are more tasks than
 // homes: an instance waits for the node that has its data.
 func house(tasks []dcos.TaskID, homes []home) housing {
-	h := housing{homes: make(map[dcos.TaskID]*home)}
+	h := housing{homes: make(map[dcos.TaskID]*home), refills: make(map[dcos.TaskID]*dcos.Refill)}
 	own := make(map[string]int, len(homes))
 	for i := range slices.Backward(homes) {
 		own[homes[i].User] = i
@@ -92,6 +114,15 @@ func house(tasks []dcos.TaskID, homes []home) housing {
 	for i := range homes {
 		if !used[i] && len(h.homeless) > 0 {
 			h.homes[h.homeless[0]], h.homeless = &homes[i], h.homeless[1:]
+		}
+	}
+	for i := range slices.Backward(homes) {
+		if homes[i].refill == nil {
+			continue
+		}
+		if at := slices.IndexFunc(tasks, func(id dcos.TaskID) bool { return h.homes[id] == &homes[i] }); at >= 0 {
+			delete(h.homes, tasks[at])
+			h.homeless, h.refills[tasks[at]] = slices.Insert(h.homeless, 0, tasks[at]), homes[i].refill
 		}
 	}
 	return h
@@ -158,7 +189,7 @@ func (b *batch) placeResident(row *state.AppRow, def *dcos.App, rules *placement
 	role.TakeEach(need, len(got))
 	lent := lentHomes(b.view, def)
 	for i, p := range got {
-		b.emit(s, newHome(b.view, row, def, h.homeless[i], p, lent))
+		b.emit(s, newHome(b.view, row, def, h.homeless[i], p, lent, h.refills[h.homeless[i]]))
 		b.picked(w, p.Node)
 	}
 	if len(got) < n {
@@ -217,8 +248,8 @@ func lentHomes(v state.View, def *dcos.App) map[string]bool {
 }
 
 // newHome returns a command that reserves what an instance needs, creates its
-// volumes and places its task, or does nothing at all.
-func newHome(view state.View, row *state.AppRow, def *dcos.App, task dcos.TaskID, p placement.Placement, lent map[string]bool) state.Command {
+// volumes and places its task, or does nothing at all. refill is nil for empty volumes.
+func newHome(view state.View, row *state.AppRow, def *dcos.App, task dcos.TaskID, p placement.Placement, lent map[string]bool, refill *dcos.Refill) state.Command {
 	seed := task
 	if at := view.Restored(); at != 0 { // the ids of tasks come again, and those of volumes must not
 		seed = dcos.TaskID(fmt.Sprintf("%s %d", task, at))
@@ -232,6 +263,9 @@ func newHome(view state.View, row *state.AppRow, def *dcos.App, task dcos.TaskID
 	if lent[res.Instance] {
 		res.Instance = string(res.ID)
 	}
+	if refill != nil {
+		res.Instance = cmp.Or(refill.Instance, string(res.ID))
+	}
 	cmds := []state.Command{state.Reserve{Reservation: res}}
 	place := state.Placement{Task: task, Node: p.Node, Ports: p.Ports, Reservation: res.ID}
 	var disks map[string]string
@@ -242,6 +276,11 @@ func newHome(view state.View, row *state.AppRow, def *dcos.App, task dcos.TaskID
 		v := dcos.Volume{ID: dcos.NewVolumeID(def.ID, m.ContainerPath, seed), Reservation: res.ID, Size: m.Persistent.Size, Path: m.ContainerPath, Disk: disks[m.ContainerPath]}
 		cmds = append(cmds, state.CreateVolume{Volume: v})
 		place.Volumes = append(place.Volumes, v.ID)
+	}
+	if refill != nil {
+		r := *refill
+		r.Home, r.Instance, r.Step = res.ID, res.Instance, 0
+		cmds = append(cmds, state.PutRefill{Refill: r})
 	}
 	return state.All{Commands: append(cmds, state.Place{Items: []state.Placement{place}})}
 }

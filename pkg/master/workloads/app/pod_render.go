@@ -28,6 +28,9 @@ func RenderPod(a *dcos.App) client.Pod {
 			KillSelection: renderKillSelection(a.KillSelection), UnreachableStrategy: renderUnreachable(a.Unreachable),
 		},
 	}
+	if r := a.Residency; r != nil && a.Member == nil && *r != *impliedResidency(a) {
+		out.Scheduling.Residency = renderResidency(r)
+	}
 	out.Priority, out.Rightsize, out.Spot = RenderPriority(a.Priority), string(a.Rightsize), a.Spot
 	out.Secrets, out.Environment = renderSecrets(a.Secrets), renderEnv(a.Env, a.SecretEnv)
 	for _, c := range a.Constraints {

@@ -161,6 +161,10 @@ var schedulingFields = map[string]handler{
 		d.given["unreachableStrategy"] = true
 		d.unreachable(path, v)
 	},
+	"residency": func(d *draft, path string, v any) {
+		d.given["residency"] = true
+		d.residency(path, v)
+	},
 }
 
 func (d *draft) scheduling(path string, v any) { d.below(path, v, schedulingFields) }

@@ -116,7 +116,9 @@ func renderResidency(r *dcos.Residency) *client.Residency {
 		return nil
 	}
 	out := &client.Residency{TaskLostBehavior: waitForever, RelaunchEscalationTimeoutSeconds: r.TimeoutSeconds}
-	if r.Relaunch {
+	if r.Restore {
+		out.TaskLostBehavior = restoreAfter
+	} else if r.Relaunch {
 		out.TaskLostBehavior = relaunchAfter
 	}
 	return out

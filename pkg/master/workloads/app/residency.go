@@ -6,6 +6,7 @@ import "github.com/dcos-go/dcos/pkg/dcos"
 const (
 	waitForever     = "WAIT_FOREVER"
 	relaunchAfter   = "RELAUNCH_AFTER_TIMEOUT"
+	restoreAfter    = "RESTORE_AFTER_TIMEOUT" // which only dcos has
 	relaunchSeconds = 3600
 )
 
@@ -19,13 +20,22 @@ func (d *draft) residency(at string, v any) {
 	d.onlyFields(at, o, "taskLostBehavior", "relaunchEscalationTimeoutSeconds")
 	if b := o.values["taskLostBehavior"]; b != nil {
 		s, ok := d.text(at+"/taskLostBehavior", b)
-		if r.Relaunch = s == relaunchAfter; ok && !r.Relaunch && s != waitForever {
-			d.oneOf(at+"/taskLostBehavior", s, waitForever, relaunchAfter)
+		r.Restore = s == restoreAfter
+		if r.Relaunch = s == relaunchAfter || r.Restore; ok && !r.Relaunch && s != waitForever {
+			d.oneOf(at+"/taskLostBehavior", s, waitForever, relaunchAfter, restoreAfter)
 		}
 	}
 	if t := o.values["relaunchEscalationTimeoutSeconds"]; t != nil {
 		r.TimeoutSeconds, _ = d.whole(at+"/relaunchEscalationTimeoutSeconds", t, maxSeconds)
 	}
+}
+
+// impliedResidency returns the residency of a definition that gives none, like all of Marathon's pods.
+func impliedResidency(a *dcos.App) *dcos.Residency {
+	if after := a.Unreachable.ExpungeSeconds; a.Pod != nil && after > 0 {
+		return &dcos.Residency{Relaunch: true, TimeoutSeconds: after}
+	}
+	return &dcos.Residency{TimeoutSeconds: relaunchSeconds}
 }
 
 // settleResidency sets what persistent volumes imply: an instance waits for the
@@ -34,16 +44,13 @@ func (d *draft) settleResidency() {
 	a := &d.app
 	if !a.Resident() {
 		if a.Residency != nil && d.given["residency"] {
-			d.rule("/residency", "must not be given without persistent volumes")
+			d.rule(pathIn(a, "/residency", "/scheduling/residency"), "must not be given without persistent volumes")
 		}
 		a.Residency = nil
 		return
 	}
 	if a.Residency == nil {
-		a.Residency = &dcos.Residency{TimeoutSeconds: relaunchSeconds}
-		if after := a.Unreachable.ExpungeSeconds; a.Pod != nil && after > 0 { // a pod has no field residency
-			a.Residency = &dcos.Residency{Relaunch: true, TimeoutSeconds: after}
-		}
+		a.Residency = impliedResidency(a)
 	}
 	if !d.given["upgradeStrategy"] && a.Upgrade == defaults().Upgrade {
 		a.Upgrade = dcos.Upgrade{MinHealth: 0.5}

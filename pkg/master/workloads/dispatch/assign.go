@@ -27,6 +27,7 @@ func (c *Core) wanted(id dcos.NodeID, runs []wire.TaskRef) (run, stop []wire.Tas
 			held = slices.IndexFunc(runs, func(r wire.TaskRef) bool { return r.ID == t.ID && r.Epoch == t.Epoch })
 		}
 		switch {
+		case t.Goal == dcos.GoalRun && c.view.AwaitsData(t):
 		case t.Goal == dcos.GoalRun:
 			ref.Version = t.Version
 			run = append(run, ref)
@@ -272,7 +273,8 @@ func (c *Core) launch(id dcos.TaskID, node *dcos.Node, features uint32) (dcos.La
 	if row, ok := c.view.App(t.App); ok && row.App.Scaled() {
 		launch.Hurry(&l)
 	}
-	if c.locateVolumes(&l) && !launch.Disks.In(features) {
+	further := c.locateVolumes(&l)
+	if (c.lendUnfilled(&l) || further) && !launch.Disks.In(features) {
 		return dcos.Launch{}, fmt.Errorf("dcos %s on node %s cannot %s: upgrade it", node.Version, node.ID, launch.Disks.Words)
 	}
 	if row, ok := c.view.App(t.App); ok {
@@ -303,6 +305,20 @@ func (c *Core) locateVolumes(l *dcos.Launch) (further bool) {
 		c.locateVolumes(&l.Containers[i].Launch)
 	}
 	return further
+}
+
+// lendUnfilled lets the pod of a refill make the volume that it borrows, and has that given to the
+// user of its container. On the disk the volume has no epoch until the app's task starts, so no survey
+// takes it for data. It reports whether the volume is on a further disk.
+func (c *Core) lendUnfilled(l *dcos.Launch) (further bool) {
+	if _, ok := c.view.Refill(l.App); !ok || len(l.Mounts) == 0 || !l.Mounts[0].Borrowed {
+		return false
+	}
+	m := &l.Mounts[0]
+	if v, ok := c.view.Volume(m.Volume); ok && c.view.Unfilled(v.Reservation) != nil {
+		m.Size, m.Disk, l.Containers[0].Launch.Mounts[0].Borrowed = v.Capacity(), v.Disk, false
+	}
+	return m.Disk != ""
 }
 
 // launchSize estimates the encoded size of a launch in bytes.

@@ -39,6 +39,12 @@ func (c *Core) onChanged(now time.Time, ev Changed) {
 					tasks[v.Node], touched[v.Node] = true, true
 				}
 			}
+		case state.TableRefills:
+			if r, _ := ch.Old.(*dcos.Refill); r != nil {
+				if home, ok := c.view.Reservation(r.Home); ok {
+					tasks[home.Node], touched[home.Node] = true, true
+				}
+			}
 		case state.TableFrameworkTasks:
 			if id := executorNode(ch); id != "" {
 				tasks[id], touched[id] = true, true

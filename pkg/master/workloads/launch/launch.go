@@ -186,7 +186,7 @@ func bridge(a *dcos.App, t *dcos.Task) *dcos.Bridge {
 	if a.Network == dcos.NetworkHost {
 		return nil
 	}
-	b := &dcos.Bridge{IP: t.OverlayIP(), Networks: a.Overlay}
+	b := &dcos.Bridge{IP: t.OverlayIP(), Networks: a.Overlay, Cut: a.CutOff()}
 	for i, p := range t.Ports {
 		if i >= len(a.Ports) {
 			break
