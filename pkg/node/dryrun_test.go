@@ -14,6 +14,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/api/apitest"
 	"github.com/dcos-go/dcos/pkg/auth"
+	"github.com/dcos-go/dcos/pkg/backup/crypt"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/machine/facts"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -98,6 +99,10 @@ var writes = []string{
 	`PUT /dcos/v1/secrets/backup-key {"generate":true}`,
 	`PUT /dcos/v1/snapshot/schedule {"target":{"url":"s3://backups","secret":"/backup-key"}}`,
 	`DELETE /dcos/v1/snapshot/schedule`,
+	`PUT /dcos/v1/recovery-key {"key":"` + crypt.RecoveryKey{1}.Text() + `"}`,
+	`PUT /dcos/v1/cluster-backups {"target":{"url":"s3://backups","secret":"/backup-key"}}`,
+	`POST /dcos/v1/cluster-backups`,
+	`DELETE /dcos/v1/cluster-backups`,
 	`POST /dcos/v1/reboot {"machines":["n1"]}`,
 	`DELETE /dcos/v1/reboot`,
 	`POST /dcos/v1/tokens {"role":"agent"}`,

@@ -19,8 +19,8 @@ const (
 	unit     = 1_000_000 // one of the currency
 	joinTime = 4 * time.Minute
 	calmTime = 2 * time.Minute
-	// recovery is how long the longest back-off, and a round of starts after it, may take.
-	recovery = 80 * time.Minute
+	// recoverIn is how long the longest back-off, and a round of starts after it, may take.
+	recoverIn = 80 * time.Minute
 )
 
 // flaw is what is wrong with the first pool throughout the storm.
@@ -189,7 +189,7 @@ func (h *hybrid) serve() {
 	}
 	h.scale(webApp, 12)
 	h.scale(batchApp, 0)
-	h.await(recovery, func() string { return h.audit.unserved(12) }, func() {
+	h.await(recoverIn, func() string { return h.audit.unserved(12) }, func() {
 		if s.steady == 0 {
 			h.ebb()
 			return
@@ -210,12 +210,12 @@ func (h *hybrid) ebb() {
 	if _, ok := h.view().App(dataApp); ok {
 		h.must(state.DeleteApp{App: dataApp, Force: true})
 	}
-	h.await(recovery, func() string { h.dropVolumes(); return h.audit.surplus() }, func() {
+	h.await(recoverIn, func() string { h.dropVolumes(); return h.audit.surplus() }, func() {
 		if h.story.steady == 0 {
 			h.removePools()
 			return
 		}
-		w.after(recovery, "rest", 0, func() { // troubles may still expire
+		w.after(recoverIn, "rest", 0, func() { // troubles may still expire
 			h.audit.resting = true
 			w.after(15*time.Minute, "remove", 0, h.removePools)
 		})

@@ -7,6 +7,8 @@
 package apitest
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"iter"
@@ -45,6 +47,19 @@ func New() *Cluster {
 func NewAt(level uint64, m dcos.Master) *Cluster {
 	c := &Cluster{store: state.New(), now: dcos.TimeOf(Start), grown: make(chan struct{})}
 	c.Do(state.InitCluster{Info: dcos.ClusterInfo{ID: "c0ffee00-0000-4000-8000-000000000001", Name: "test", Level: level}}, state.PutMaster{Master: m})
+	return c
+}
+
+// From returns a cluster that goes on from a state, as a restored one does.
+func From(v state.View) *Cluster {
+	var file bytes.Buffer
+	written := v.WriteSnapshot(&file)
+	store, err := state.Restore(&file)
+	if err := cmp.Or(written, err); err != nil {
+		panic(err)
+	}
+	c := &Cluster{store: store, now: v.Time(), kept: v.Index(), seq: uint64(v.Index()), grown: make(chan struct{})}
+	c.Do(v.AfterRestore()...)
 	return c
 }
 

@@ -13,8 +13,8 @@ import (
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 )
 
-// rebuild builds a dcos that lacks nothing.
-const rebuild = "go install -tags seccomp,netgo,osusergo,runc_nocriu github.com/dcos-go/dcos/cmd/dcos@latest"
+// fullBuild builds a dcos that lacks nothing.
+const fullBuild = "go install -tags seccomp,netgo,osusergo,runc_nocriu github.com/dcos-go/dcos/cmd/dcos@latest"
 
 // installFiles writes what a distribution's package contains besides the binary.
 func installFiles() *cobra.Command {

@@ -80,7 +80,7 @@ func warnBuild(e *cmdline.Env) {
 			return
 		}
 	}
-	fmt.Fprintf(e.Err, "warning: this dcos was built without seccomp, so agents do not filter the system calls of tasks; use a release, or install libseccomp-dev and run %s\n", rebuild)
+	fmt.Fprintf(e.Err, "warning: this dcos was built without seccomp, so agents do not filter the system calls of tasks; use a release, or install libseccomp-dev and run %s\n", fullBuild)
 }
 
 func logger(e *cmdline.Env, c config.Config) (*slog.Logger, error) {

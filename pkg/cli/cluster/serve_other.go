@@ -29,5 +29,5 @@ func onlyClient() error {
 	if runtime.GOOS != "linux" {
 		return errors.New("dcos runs on Linux; here it is only the command line")
 	}
-	return errors.New("this dcos was built without cgo, so it is only a command line: use a release, or install gcc, pkg-config and libseccomp-dev and run CGO_ENABLED=1 " + rebuild)
+	return errors.New("this dcos was built without cgo, so it is only a command line: use a release, or install gcc, pkg-config and libseccomp-dev and run CGO_ENABLED=1 " + fullBuild)
 }

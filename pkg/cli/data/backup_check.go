@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -102,6 +103,9 @@ func openSeries(ctx context.Context, p *backup.Place, key crypt.RecoveryKey) (*b
 	switch file, err := s.KeyFile(ctx); {
 	case errors.Is(err, dcos.ErrNotFound):
 		return s, nil
+	case errors.Is(err, dcos.ErrInvalid): // only restic needs that file
+		p.FolderKey = key.ForFolder(filepath.Base(p.URL))
+		return backup.Open(*p)
 	case err != nil || file.RecoveryKey != key.ID():
 		return nil, err
 	default:

@@ -1,8 +1,8 @@
-// Rolling reboots and scheduled snapshots.
+// Rolling reboots, scheduled snapshots and the backups of the cluster.
 import { quote } from './calls'
-import { change, flags, type Settings } from './data'
+import { change, cli, flags, type Settings } from './data'
 import { get } from './http'
-import type { Reboot, SnapshotSchedule } from './types'
+import type { ClusterBackups, Reboot, Recovery, RecoveryKey, SnapshotSchedule } from './types'
 
 export const reboot = ({ signal }: { signal: AbortSignal }) => get<Reboot>('/dcos/v1/reboot', signal)
 export const snapshots = ({ signal }: { signal: AbortSignal }) =>
@@ -25,3 +25,11 @@ export const setSnapshots = (to: Settings) => {
 }
 export const snapshotNow = { change: change('PUT', 'snapshot/schedule', { now: true }), command: `${schedule} --now` }
 export const stopSnapshots = { change: change('DELETE', 'snapshot/schedule'), command: `${schedule} --off` }
+
+export const clusterBackups = ({ signal }: { signal: AbortSignal }) => get<ClusterBackups>('/dcos/v1/cluster-backups', signal)
+export const recovery = ({ signal }: { signal: AbortSignal }) => get<Recovery>('/dcos/v1/recovery', signal)
+export const suggestKey = () => get<RecoveryKey>('/dcos/v1/recovery-key/suggestion')
+export const setKey = (key: string) => ({ change: change('PUT', 'recovery-key', { key }), command: 'dcos backup key new' })
+export const setClusterBackups = (to: Settings) => ({ change: change('PUT', 'cluster-backups', to), command: `dcos backup cluster set${cli.settings(to)}` })
+export const backUpCluster = { change: change('POST', 'cluster-backups'), command: 'dcos backup cluster now' }
+export const stopClusterBackups = { change: change('DELETE', 'cluster-backups'), command: 'dcos backup cluster stop' }

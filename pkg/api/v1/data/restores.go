@@ -18,6 +18,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/master/data/backups"
+	"github.com/dcos-go/dcos/pkg/master/data/recovery"
 	"github.com/dcos-go/dcos/pkg/master/workloads/apply"
 	"github.com/dcos-go/dcos/pkg/master/workloads/service"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -38,15 +39,9 @@ func restoreRows(v state.View) iter.Seq[client.Restore] {
 }
 
 func restoreRow(v state.View, id dcos.AppID, from *dcos.BackupSource) client.Restore {
-	out := client.Restore{ID: string(id), From: from.Place.URL, Name: from.Name, Problem: service.WhyNotRestored(v, id)}
+	out := client.Restore{ID: string(id), From: from.Place.URL, Name: from.Name, Problem: recovery.Problem(v, id)}
 	if from.At != 0 {
 		out.At = from.At.String()
-	}
-	if r, ok := v.VolumeRestore(id); ok {
-		out.Problem = r.Problem
-	}
-	for _, r := range v.RefillsOf(id) {
-		out.Problem = cmp.Or(out.Problem, r.Problem)
 	}
 	return out
 }

@@ -35,6 +35,7 @@ const Password = "correct horse battery"
 type World struct {
 	*apitest.Cluster
 	Gate   *auth.Gate
+	Keys   *auth.ClusterKeys
 	Server *httptest.Server
 	Closed []dcos.NodeID // for Config.ClosedPorts
 	Clouds Accounts
@@ -55,7 +56,7 @@ func NewWorld(t *testing.T) *World {
 	reader := apitest.User("reader", Password, []dcos.Grant{{Path: "/apps", Actions: []string{"read"}}, {Path: "/users", Actions: []string{"full"}}})
 	c.Do(state.PutNode{Node: apitest.Node("n1")}, state.PutUser{User: admin}, state.PutUser{User: reader})
 	leader := func() dcos.MasterID { return 1 }
-	w := &World{Cluster: c, Gate: gate}
+	w := &World{Cluster: c, Gate: gate, Keys: secrets}
 	h := apitest.Handler(api.Credentials{Bearers: gate, Feed: c},
 		Routes(endpoint.Config{
 			State: c.State(), Leader: leader, Term: func() dcos.Term { return 3 }, Gate: gate, ClosedPorts: func() []dcos.NodeID { return w.Closed }, ClusterKeys: func() *auth.ClusterKeys { return secrets },

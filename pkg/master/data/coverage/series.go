@@ -35,9 +35,10 @@ func Owners(v state.View) []dcos.AppID {
 		if row, ok := v.App(id); ok && row.App.IsInstance() {
 			id = row.App.Owner()
 		}
-		if !backups.IsTrial(v, id) {
-			all[id] = true
-		}
+		all[id] = true
+	}
+	for s := range v.AllSeries() {
+		delete(all, backups.Trials(s).Present.Copy)
 	}
 	return slices.Sorted(maps.Keys(all))
 }

@@ -25,9 +25,7 @@ func (b *builder) data() {
 	}
 	b.endSeries()
 	for s := range b.before.Services() {
-		if !backups.IsTrial(b.before, s.ID) {
-			b.service(s.ID, had[s.ID], b.successor(active[s.ID]))
-		}
+		b.service(s.ID, had[s.ID], b.successor(active[s.ID]))
 		delete(had, s.ID)
 	}
 	for _, id := range slices.Sorted(maps.Keys(had)) {

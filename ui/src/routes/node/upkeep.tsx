@@ -1,18 +1,18 @@
-// The rolling reboot of machines, and the snapshots of the masters.
-import { useState, type ReactNode } from 'react'
+// The rolling reboot of machines, the backups of the cluster, and the snapshots of the masters.
+import { useState } from 'react'
 import { useQuery } from '@tanstack/react-query'
 import { Link } from '@tanstack/react-router'
 import * as upkeep from '../../api/upkeep'
 import { Ago } from '../../design/ago'
 import { Confirm } from '../../design/confirm'
-import { None, Refusal } from '../../design/feedback'
-import { foreseen, type Change } from '../../design/foreseen'
+import { None } from '../../design/feedback'
 import { Loaded, Table } from '../../design/sheet'
 import { bytes, count } from '../../format'
 import { useFields } from '../../forms/use-fields'
-import { useRefusal } from '../../session'
 import { AfterTyping, ScheduleDialog } from '../data/backup-dialogs'
 import { Problem } from '../data/backups'
+import { ClusterBackups } from './cluster-backups'
+import { useActs } from './use-acts'
 
 export default function Upkeep() {
   return (
@@ -24,38 +24,10 @@ export default function Upkeep() {
         <h1>Upkeep</h1>
       </div>
       <Reboots />
+      <ClusterBackups />
       <Snapshots />
     </div>
   )
-}
-
-// useActs returns buttons that need a grant, and what they show.
-function useActs(doing: string, path: string, refetch: () => unknown) {
-  const refusal = useRefusal(doing, 'write', path)
-  const [dialog, show] = useState<ReactNode>()
-  const close = () => {
-    show(undefined)
-    refetch()
-  }
-  const button = (text: string, opens: ReactNode) => (
-    <button
-      type="button"
-      disabled={refusal !== ''}
-      aria-describedby={refusal ? path : undefined}
-      onClick={() => show(opens)}
-    >
-      {text}
-    </button>
-  )
-  const ask = (act: string, { command, change }: { command: string; change: Change }) =>
-    button(act, <Confirm close={close} question={foreseen({ title: `${act}?`, act, command }, change, close)} />)
-  const shown = (
-    <>
-      <Refusal id={path} why={refusal} />
-      {dialog}
-    </>
-  )
-  return { button, ask, close, shown }
 }
 
 function Reboots() {
