@@ -151,7 +151,7 @@ proxies: build ## the edge beside those of haproxy, traefik and caddy that are i
 
 nomad: build ## beside Nomad, from PATH or conda-forge (needs root)
 	@.ci/need test
-	nomad=$$(.ci/nomad); PATH=$${nomad%/*}:$$PATH \
+	nomad=$$(.ci/peer nomad); PATH=$${nomad%/*}:$$PATH \
 		go test -count=1 -tags '$(TAGS)' -run '^$$' -bench BesideNomad -benchtime 1x -timeout 1h -exec 'unshare --net' ./pkg/bench $(ARGS)
 
 fuzz: ## every fuzz target for FUZZTIME

@@ -7,7 +7,11 @@
 //	backups/NAME/data/PART.TRY.N  a part, compressed with zstd and cut into chunks
 //	backups/NAME/parts/PART       its checksums
 //	backups/NAME/manifest.json    written last, after every chunk has been read back
+//	backups/NAME/alone            says that the logs after its own have been removed
 //	logs/NAME                     a log for restores to a point in time
+//
+// An encrypted series is also a repository of restic. Its packs take the place of the chunks, and
+// the other files are sealed together with their names.
 //
 // Only a backup with a manifest exists. No byte is handed out before its checksum has been
 // checked, and every operation can be repeated after an interruption. The package does not
@@ -16,13 +20,17 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/dcos-go/dcos/pkg/backup/crypt"
+	"github.com/dcos-go/dcos/pkg/backup/restic"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/lazy"
 )
@@ -32,11 +40,23 @@ type objects interface {
 	put(ctx context.Context, key string, data []byte) error
 	// get returns dcos.ErrNotFound only if the store is there and lacks the object.
 	get(ctx context.Context, key string) ([]byte, error)
-	// list returns the sorted keys below a folder, without the folder's name.
-	list(ctx context.Context, folder string) ([]string, error)
+	// readAt is get for a stretch. It fills p, unless the object ends before.
+	readAt(ctx context.Context, key string, p []byte, offset int64) (int, error)
+	// walk visits the keys below a folder, without the folder's name. Their sizes may cost extra.
+	walk(ctx context.Context, folder string, visit func(key string, size func() (int64, error)) error) error
 	// remove succeeds if the object does not exist.
 	remove(ctx context.Context, key string) error
 }
+
+// list returns the sorted keys below a folder, without the folder's name.
+func list(ctx context.Context, in objects, folder string) (keys []string, _ error) {
+	err := in.walk(ctx, folder, func(key string, _ func() (int64, error)) error { keys = append(keys, key); return nil })
+	slices.Sort(keys)
+	return keys, err
+}
+
+// ErrUndeletable means that a target takes backups, but does not let old ones be removed.
+var ErrUndeletable = errors.New(dcos.BackupsLocked)
 
 // maxObject bounds what is read into memory, in bytes.
 const maxObject = 64 << 20
@@ -51,36 +71,65 @@ type Place struct {
 	KeyFile string
 	// Key stands for the content of that file.
 	Key []byte
+	// FolderKey is nil unless the series is encrypted.
+	FolderKey *crypt.FolderKey
 }
 
 // Series is the backups and logs of one service or app. It is safe for concurrent use.
 type Series struct {
+	// Warn, if set, is told of trouble that a backup gets around.
+	Warn func(error)
+
 	objects  objects
+	sealed   *sealed  // the same, or nil if the series is not encrypted
 	chunk    int      // bytes
-	verified sync.Map // the names of logs
+	verified sync.Map // the names of logs, and the ids of packs
 }
 
 // Open returns the series at a place, without touching it.
 func Open(p Place) (*Series, error) {
-	s := &Series{chunk: 16 << 20}
 	if !strings.Contains(p.URL, "://") {
-		s.objects = directory(filepath.Clean(p.URL))
-		return s, nil
+		return seriesIn(directory(filepath.Clean(p.URL)), p.FolderKey), nil
 	}
 	b, err := openBucket(p)
 	if err != nil {
 		return nil, err
 	}
-	s.objects = b
-	return s, nil
+	return seriesIn(b, p.FolderKey), nil
+}
+
+func seriesIn(folder objects, key *crypt.FolderKey) *Series {
+	s := &Series{objects: folder, chunk: 16 << 20}
+	if key != nil {
+		s.sealed = &sealed{folder, restic.Key{Cipher: key.Cipher(), Secret: key.Bytes()}, key.File}
+		s.objects = s.sealed
+	}
+	return s
+}
+
+func (s *Series) warn(what string, err error) {
+	if err != nil && s.Warn != nil {
+		s.Warn(fmt.Errorf("%s: %w", what, err))
+	}
 }
 
 func fromEnv(name string) (*Series, error) {
 	get := func(suffix string) string { return os.Getenv(name + suffix) }
-	if get("") == "" {
+	url, encrypted := strings.CutPrefix(get(""), dcos.EncryptedPrefix)
+	if url == "" {
 		return nil, nil
 	}
-	return Open(Place{URL: get(""), Endpoint: get("_ENDPOINT"), Region: get("_REGION"), CA: get("_CA"), KeyFile: get("_KEY_FILE")})
+	p := Place{URL: url, Endpoint: get("_ENDPOINT"), Region: get("_REGION"), CA: get("_CA"), KeyFile: get("_KEY_FILE")}
+	if encrypted {
+		data, err := os.ReadFile(get("_FOLDER_KEY_FILE"))
+		if err != nil {
+			return nil, fmt.Errorf("%w: read the key of the backups: %w", dcos.ErrInvalid, err)
+		}
+		if p.FolderKey, err = crypt.ParseFolderKey(data); err != nil {
+			return nil, err
+		}
+	}
+	return Open(p)
 }
 
 // Saving returns the series to which this container saves, or nil if there is none.

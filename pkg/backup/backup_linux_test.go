@@ -81,11 +81,26 @@ func sh(t *testing.T, dir, script string) string {
 	return string(out)
 }
 
-func TestATreeComesBackAsItWas(t *testing.T) {
-	s, _ := newSeries(t)
-	ctx, from, to, volume := t.Context(), t.TempDir(), filepath.Join(t.TempDir(), "data"), t.TempDir()
-	sh(t, from, `mkdir -p a/b empty; head -c 9000 /dev/urandom >a/b/f; ln a/b/f hard; ln -s /nowhere soft; : >"$(printf 'odd \377\n.')"
+func oddTree(t *testing.T) string {
+	dir := t.TempDir()
+	sh(t, dir, `mkdir -p a/b empty; head -c 9000 /dev/urandom >a/b/f; ln a/b/f hard; ln -s /nowhere soft; : >"$(printf 'odd \377\n.')"
+		ln -s "$(printf '\376')" 'a"\b'; seq 90000 >a.txt; touch -d 1960-01-01 a.txt
 		truncate -s 20M sparse; [ "$(id -u)" != 0 ] || chown 12:34 hard; chmod 2750 a; chmod 400 hard`)
+	return dir
+}
+
+func sameTree(t *testing.T, dir, as string) {
+	t.Helper()
+	const look = `find . -type l -printf '%p %l\n' -o -printf '%p %M %n %U %G %T@\n' | sort; cksum hard sparse a.txt; du -m sparse`
+	if got, want := sh(t, dir, look), sh(t, as, look); got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+}
+
+func TestATreeComesBackAsItWas(t *testing.T) { bothFormats(t, aTreeComesBack) }
+
+func aTreeComesBack(t *testing.T, s *Series, _ string) {
+	ctx, from, to, volume, piped := t.Context(), oddTree(t), filepath.Join(t.TempDir(), "data"), t.TempDir(), t.TempDir()
 	must(t, s.Begin(ctx, "1"))
 	must(t, s.PutPath(ctx, "1", "p", from, ""))
 	m, err := s.Seal(ctx, "1", "db")
@@ -97,11 +112,10 @@ func TestATreeComesBackAsItWas(t *testing.T) {
 	must(t, r.Get(ctx, "p", to))
 	must(t, r.Fill(ctx, "p", volume))
 	must(t, r.Fill(ctx, "p", volume))
-	const look = `find . -type l -printf '%p %l\n' -o -printf '%p %M %n %U %G %T@\n' | sort; cksum hard sparse; du -m sparse`
-	for _, dir := range []string{to, volume} {
-		if got, want := sh(t, dir, look), sh(t, from, look); got != want {
-			t.Errorf("got\n%s\nwant\n%s", got, want)
-		}
+	stream, err := load(ctx, s, "1")
+	must(t, errors.Join(err, unpack(bytes.NewReader(stream), piped)))
+	for _, dir := range []string{to, volume, piped} {
+		sameTree(t, dir, from)
 	}
 	refused(t, r.Get(ctx, "p", to), dcos.ErrConflict, "overwrites nothing")
 	refused(t, r.Get(ctx, "p", to+"/hard"), dcos.ErrConflict, "overwrites nothing")
@@ -112,7 +126,9 @@ func TestAChangeDuringTheCopyIsNoticed(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "f")
 	must(t, os.WriteFile(file, noise(200_000), 0o600))
-	changed, _, err := pack(dir, &chunker{size: 50_000, store: func([]byte) error { return os.Truncate(file, 1) }})
+	check, _, err := pack(dir, &chunker{size: 50_000, store: func([]byte) error { return os.Truncate(file, 1) }})
+	must(t, err)
+	changed, err := check()
 	if must(t, err); !changed {
 		t.Error("it was not")
 	}
@@ -193,8 +209,9 @@ func TestAnInterruptionAtAnyStepLeavesAGoodBackupAndNoLitter(t *testing.T) {
 	}
 }
 
-func TestAFailedBackupReplacesNoGoodOne(t *testing.T) {
-	s, _ := newSeries(t)
+func TestAFailedBackupReplacesNoGoodOne(t *testing.T) { bothFormats(t, aFailedBackup) }
+
+func aFailedBackup(t *testing.T, s *Series, _ string) {
 	ctx := t.Context()
 	must(t, save(ctx, s, "1", nil, ""))
 	refused(t, s.Put(ctx, "2", "p", strings.NewReader("x"), ""), dcos.ErrConflict, "same shared directory")
@@ -210,8 +227,9 @@ func TestAFailedBackupReplacesNoGoodOne(t *testing.T) {
 	must(t, err)
 }
 
-func TestLogsStayWhileABackupNeedsThem(t *testing.T) {
-	s, dir := newSeries(t)
+func TestLogsStayWhileABackupNeedsThem(t *testing.T) { bothFormats(t, logsStay) }
+
+func logsStay(t *testing.T, s *Series, dir string) {
 	ctx := t.Context()
 	for _, name := range []string{"0.history", "01", "01.base", "02", "02.base", "03", "03"} {
 		must(t, s.PutLog(ctx, name, []byte(name)))

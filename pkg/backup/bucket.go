@@ -36,6 +36,8 @@ const (
 	maxKeys        = 2_000_000 // of a list
 )
 
+var errSlow = errors.New("a request took more than " + requestTimeout.String())
+
 // bucket keeps objects in a store with the S3 protocol.
 type bucket struct {
 	name, folder    string
@@ -86,62 +88,104 @@ func publicRoots() string {
 }
 
 func (b *bucket) put(ctx context.Context, key string, data []byte) error {
-	_, err := b.call(ctx, http.MethodPut, key, nil, data)
+	_, err := b.call(ctx, request{method: http.MethodPut, key: key, body: data})
 	return err
 }
 
 func (b *bucket) get(ctx context.Context, key string) ([]byte, error) {
-	return b.call(ctx, http.MethodGet, key, nil, nil)
+	return b.call(ctx, request{method: http.MethodGet, key: key})
+}
+
+func (b *bucket) readAt(ctx context.Context, key string, p []byte, offset int64) (n int, _ error) {
+	for into := range slices.Chunk(p, maxObject/2) {
+		got, err := b.call(ctx, request{method: http.MethodGet, key: key, into: into, offset: offset + int64(n)})
+		if n += len(got); err != nil || len(got) < len(into) {
+			return n, err
+		}
+	}
+	return n, nil
 }
 
 func (b *bucket) remove(ctx context.Context, key string) error {
-	if _, err := b.call(ctx, http.MethodDelete, key, nil, nil); !errors.Is(err, dcos.ErrNotFound) {
+	if _, err := b.call(ctx, request{method: http.MethodDelete, key: key}); !errors.Is(err, dcos.ErrNotFound) {
 		return err
 	}
 	return nil
 }
 
-func (b *bucket) list(ctx context.Context, folder string) (keys []string, _ error) {
+func (b *bucket) walk(ctx context.Context, folder string, visit func(string, func() (int64, error)) error) error {
 	prefix := strings.TrimLeft(path.Join("/", b.folder, folder)+"/", "/")
 	q := url.Values{"list-type": {"2"}, "prefix": {prefix}}
-	for pages := 0; len(keys)+100*pages < maxKeys; pages++ {
-		body, err := b.call(ctx, http.MethodGet, "", q, nil)
+	for keys := 0; keys < maxKeys; keys += 100 { // empty pages count too
+		body, err := b.call(ctx, request{method: http.MethodGet, query: q})
 		if err != nil {
-			return nil, err
+			return err
 		}
 		var page struct {
-			XMLName     xml.Name `xml:"ListBucketResult"`
-			Keys        []string `xml:"Contents>Key"`
-			Next        string   `xml:"NextContinuationToken"`
+			XMLName  xml.Name `xml:"ListBucketResult"`
+			Contents []struct {
+				Key  string
+				Size int64
+			}
+			Next        string `xml:"NextContinuationToken"`
 			IsTruncated bool
 		}
 		if xml.Unmarshal(body, &page) != nil || page.IsTruncated && page.Next == "" {
-			return nil, fmt.Errorf("%w: %s does not answer like S3: check the endpoint", dcos.ErrInvalid, b.base.Host)
+			return fmt.Errorf("%w: %s does not answer like S3: check the endpoint", dcos.ErrInvalid, b.base.Host)
 		}
-		for _, key := range page.Keys {
-			if key, ok := strings.CutPrefix(key, prefix); ok && path.Clean("/"+key) == "/"+key && key != "" {
-				keys = append(keys, key)
+		for _, o := range page.Contents {
+			if key, ok := strings.CutPrefix(o.Key, prefix); err == nil && ok && path.Clean("/"+key) == "/"+key && key != "" {
+				keys, err = keys+1, visit(key, func() (int64, error) { return o.Size, nil })
 			}
 		}
-		if !page.IsTruncated {
-			slices.Sort(keys)
-			return keys, nil
+		if err != nil || !page.IsTruncated {
+			return err
 		}
 		q.Set("continuation-token", page.Next)
 	}
-	return nil, fmt.Errorf("%w: s3://%s/%s has too many objects to list", dcos.ErrExhausted, b.name, prefix)
+	return fmt.Errorf("%w: s3://%s/%s has too many objects to list", dcos.ErrExhausted, b.name, prefix)
 }
 
-// call sends a request for an object, or with the key "" for the bucket. It repeats the request
-// while the store is unavailable.
-func (b *bucket) call(ctx context.Context, method, key string, q url.Values, data []byte) ([]byte, error) {
+// request is for an object, or with the key "" for the bucket.
+type request struct {
+	method, key string
+	query       url.Values
+	body        []byte
+	into        []byte // if only a stretch of the object is wanted
+	offset      int64
+}
+
+// read returns the body of an answer, which the client limits.
+func (q request) read(answer *http.Response) ([]byte, error) {
+	if q.into == nil || answer.StatusCode/100 != 2 {
+		return io.ReadAll(answer.Body)
+	}
+	if answer.StatusCode != http.StatusPartialContent { // the store sends it all
+		if _, err := io.Copy(io.Discard, io.LimitReader(answer.Body, q.offset)); err != nil {
+			return nil, err
+		}
+	}
+	n := 0 // io.ReadFull cannot tell a short object from a broken connection
+	for n < len(q.into) {
+		more, err := answer.Body.Read(q.into[n:])
+		if n += more; errors.Is(err, io.EOF) {
+			break
+		} else if err != nil {
+			return nil, err
+		}
+	}
+	return q.into[:n], nil
+}
+
+// call repeats a request while the store is unavailable.
+func (b *bucket) call(ctx context.Context, q request) ([]byte, error) {
 	u := b.base
-	if u.RawQuery = q.Encode(); key != "" {
-		u.Path = path.Join(u.Path, b.folder, key)
+	if u.RawQuery = q.query.Encode(); q.key != "" {
+		u.Path = path.Join(u.Path, b.folder, q.key)
 	}
 	u.RawPath = httpbinding.EscapePath(u.Path, false)
 	for try := 1; ; try++ {
-		body, err := b.send(ctx, method, u.String(), data)
+		body, err := b.send(ctx, u.String(), q)
 		if !errors.Is(err, dcos.ErrUnavailable) || try == maxTries {
 			return body, err
 		}
@@ -151,21 +195,24 @@ func (b *bucket) call(ctx context.Context, method, key string, q url.Values, dat
 	}
 }
 
-func (b *bucket) send(ctx context.Context, method, address string, data []byte) ([]byte, error) {
+func (b *bucket) send(ctx context.Context, address string, q request) ([]byte, error) {
 	key, err := b.readKey()
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	ctx, cancel := context.WithTimeoutCause(ctx, requestTimeout, errSlow)
 	defer cancel()
-	r, err := http.NewRequestWithContext(ctx, method, address, bytes.NewReader(data))
+	r, err := http.NewRequestWithContext(ctx, q.method, address, bytes.NewReader(q.body))
 	if err != nil {
 		return nil, err
 	}
-	sum := checksum(data)
+	sum := checksum(q.body)
 	r.Header.Set("X-Amz-Content-Sha256", sum)
-	if method == http.MethodPut {
-		digest := md5.Sum(data) //nolint:gosec // buckets with Object Lock insist on it; SHA-256 protects the data
+	if q.into != nil {
+		r.Header.Set("Range", fmt.Sprintf("bytes=%d-%d", q.offset, q.offset+int64(len(q.into))-1))
+	}
+	if q.method == http.MethodPut {
+		digest := md5.Sum(q.body) //nolint:gosec // buckets with Object Lock insist on it; SHA-256 protects the data
 		r.Header.Set("Content-MD5", base64.StdEncoding.EncodeToString(digest[:]))
 	}
 	signer := v4.NewSigner(func(o *v4.SignerOptions) { o.DisableURIPathEscaping = true })
@@ -173,16 +220,22 @@ func (b *bucket) send(ctx context.Context, method, address string, data []byte) 
 		return nil, err
 	}
 	answer, err := b.client.Do(r)
-	if err != nil {
+	if errors.Is(context.Cause(ctx), errSlow) && err != nil {
+		return nil, fmt.Errorf("%w: the store at %s is too slow: check it and the network (%w)", dcos.ErrUnavailable, b.base.Host, errSlow)
+	} else if err != nil {
 		return nil, fmt.Errorf("%w: cannot reach the store at %s: check the endpoint and its authority (%w)", dcos.ErrUnavailable, b.base.Host, errors.Unwrap(err))
 	}
 	defer answer.Body.Close()
-	body, err := io.ReadAll(answer.Body) // the client limits it
-	switch {
+	body, err := q.read(answer)
+	switch status := answer.StatusCode; {
 	case err != nil:
 		return nil, fmt.Errorf("%w: the store at %s broke off: %w", dcos.ErrUnavailable, b.base.Host, err)
-	case answer.StatusCode/100 != 2:
-		return nil, b.refusal(answer.StatusCode, body, key)
+	case q.into != nil && status == http.StatusRequestedRangeNotSatisfiable:
+		return nil, nil
+	case q.method == http.MethodDelete && (status == http.StatusForbidden || status == http.StatusMethodNotAllowed || bytes.Contains(body, []byte("WORM")) || bytes.Contains(body, []byte("ObjectLocked"))):
+		return nil, fmt.Errorf("%w: %w", ErrUndeletable, b.refusal(status, body, key))
+	case status/100 != 2:
+		return nil, b.refusal(status, body, key)
 	}
 	return body, nil
 }

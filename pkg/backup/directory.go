@@ -10,7 +10,6 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"slices"
 	"syscall"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -71,33 +70,55 @@ func syncDir(dir string) error {
 	return cmp.Or(err, f.Close())
 }
 
-func (d directory) get(ctx context.Context, key string) ([]byte, error) {
+func (d directory) open(key string) (*os.File, error) {
 	f, err := os.Open(d.path(key))
 	if errors.Is(err, fs.ErrNotExist) {
 		if _, err = os.Stat(filepath.Dir(string(d))); err == nil {
 			return nil, fmt.Errorf("%w: %s", dcos.ErrNotFound, key)
 		}
 	}
+	return f, explain(err)
+}
+
+func (d directory) readAt(ctx context.Context, key string, p []byte, offset int64) (int, error) {
+	f, err := d.open(key)
 	if err != nil {
-		return nil, explain(err)
+		return 0, err
+	}
+	defer f.Close()
+	n, err := f.ReadAt(p, offset)
+	if errors.Is(err, io.EOF) {
+		err = nil
+	}
+	return n, cmp.Or(explain(err), ctx.Err())
+}
+
+func (d directory) get(ctx context.Context, key string) ([]byte, error) {
+	f, err := d.open(key)
+	if err != nil {
+		return nil, err
 	}
 	defer f.Close()
 	data, err := io.ReadAll(io.LimitReader(f, maxObject))
 	return data, cmp.Or(explain(err), ctx.Err())
 }
 
-func (d directory) list(ctx context.Context, folder string) (keys []string, _ error) {
-	err := fs.WalkDir(os.DirFS(d.path(folder)), ".", func(key string, e fs.DirEntry, err error) error {
-		switch {
-		case errors.Is(err, fs.ErrNotExist):
+func (d directory) walk(ctx context.Context, folder string, visit func(string, func() (int64, error)) error) error {
+	return explain(fs.WalkDir(os.DirFS(d.path(folder)), ".", func(key string, e fs.DirEntry, err error) error {
+		if err == nil && !e.IsDir() {
+			err = visit(key, func() (int64, error) {
+				info, err := e.Info()
+				if err != nil {
+					return 0, err
+				}
+				return info.Size(), nil
+			})
+		}
+		if errors.Is(err, fs.ErrNotExist) {
 			_, err = os.Stat(filepath.Dir(string(d)))
-		case err == nil && !e.IsDir():
-			keys = append(keys, key)
 		}
 		return cmp.Or(err, ctx.Err())
-	})
-	slices.Sort(keys)
-	return keys, explain(err)
+	}))
 }
 
 func (d directory) remove(_ context.Context, key string) error {
@@ -109,8 +130,11 @@ func (d directory) remove(_ context.Context, key string) error {
 	case path.Base(key) == begunFile: // the last of its backup
 		err = cmp.Or(os.RemoveAll(dir), syncDir(filepath.Dir(dir)))
 	}
-	if errors.Is(err, fs.ErrNotExist) {
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
 		return nil
+	case errors.Is(err, fs.ErrPermission):
+		return fmt.Errorf("%w: %w", ErrUndeletable, explain(err))
 	}
 	return explain(err)
 }

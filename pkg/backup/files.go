@@ -36,7 +36,7 @@ func (f Folder) Put(ctx context.Context, name string, data []byte) error {
 }
 
 // List returns the sorted names of the files.
-func (f Folder) List(ctx context.Context) ([]string, error) { return f.objects.list(ctx, "") }
+func (f Folder) List(ctx context.Context) ([]string, error) { return list(ctx, f.objects, "") }
 
 // Remove removes a file, if it exists.
 func (f Folder) Remove(ctx context.Context, name string) error { return f.objects.remove(ctx, name) }

@@ -2,12 +2,15 @@ package backup
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
+	"github.com/dcos-go/dcos/pkg/backup/restic"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/postgres/wal"
 )
@@ -28,6 +31,9 @@ func (s *Series) PutLog(ctx context.Context, name string, data []byte) error {
 	case !errors.Is(err, dcos.ErrNotFound):
 		return err
 	}
+	if err := s.claim(ctx); err != nil {
+		return err
+	}
 	out := bytes.NewBufferString(checksum(data) + "\n")
 	if err := compress(out, func(w io.Writer) error { _, err := w.Write(data); return err }); err != nil {
 		return err
@@ -41,22 +47,60 @@ func (s *Series) GetLog(ctx context.Context, name string) ([]byte, error) {
 		return nil, err
 	}
 	stored, err := s.objects.get(ctx, logsFolder+"/"+name)
-	if err != nil {
+	if err != nil && !errors.Is(err, restic.ErrDamaged) {
 		return nil, fmt.Errorf("log %s: %w", name, err)
 	}
 	sum, packed, _ := bytes.Cut(stored, []byte("\n"))
 	var data []byte
 	err = expand(bytes.NewReader(packed), func(r io.Reader) (err error) { data, err = io.ReadAll(io.LimitReader(r, maxLog)); return err })
 	if err != nil || checksum(data) != string(sum) {
-		return nil, fmt.Errorf("%w: log %s is damaged: restore to an earlier time, or from a later backup", dcos.ErrInvalid, name)
+		return nil, cmp.Or(s.checkKey(ctx), fmt.Errorf("%w: log %s is damaged: restore to an earlier time, or from a later backup", dcos.ErrInvalid, name))
 	}
 	return data, nil
 }
 
 // Logs returns the names of the logs, sorted.
 func (s *Series) Logs(ctx context.Context) ([]string, error) {
-	names, err := s.objects.list(ctx, logsFolder)
+	names, err := list(ctx, s.objects, logsFolder)
 	return slices.DeleteFunc(names, unfinished), err
+}
+
+// sequenceOf returns the place of a log among those like first, or "" if it is of another kind. Names
+// of one kind have the same length, and NAME.ENDING goes with NAME.
+func sequenceOf(log, first string) string {
+	if stem, _, _ := strings.Cut(log, "."); len(stem) == len(first) {
+		return stem
+	}
+	return ""
+}
+
+// lastLog returns the last log of the same kind as first, which may be "".
+func (s *Series) lastLog(ctx context.Context, first string) (last string, _ error) {
+	if first == "" {
+		return "", nil
+	}
+	names, err := s.Logs(ctx)
+	for _, name := range names {
+		if sequenceOf(name, first) == name {
+			last = name
+		}
+	}
+	return last, err
+}
+
+// needs reports whether a part needs a log: any from its first to its last, and all of other kinds.
+func (p Part) needs(log string) bool {
+	at := sequenceOf(log, p.LogsFrom)
+	return p.LogsFrom != "" && (at == "" || at >= p.LogsFrom && (p.LogsTo == "" || at <= p.LogsTo))
+}
+
+// Alone reports whether Prune has left the backup only its own logs, so that it restores no later time.
+func (r *Restore) Alone(ctx context.Context) (bool, error) {
+	_, err := r.Series.objects.get(ctx, keyOf(r.Name, aloneFile))
+	if errors.Is(err, dcos.ErrNotFound) {
+		return false, nil
+	}
+	return err == nil, err
 }
 
 // verifyLogs checks that a log exists, unless first is "", and that neither it nor a later one is
@@ -71,7 +115,7 @@ func (s *Series) verifyLogs(ctx context.Context, first string) error {
 	}
 	at, found := slices.BinarySearch(names, first)
 	if !found {
-		return damaged(logsFolder+"/"+first, "is missing")
+		return restic.Damaged(logsFolder+"/"+first, "is missing")
 	}
 	for _, name := range names[at:] {
 		if _, done := s.verified.Load(name); done {
@@ -86,7 +130,7 @@ func (s *Series) verifyLogs(ctx context.Context, first string) error {
 }
 
 // CheckGaps returns an error if a segment of PostgreSQL's log is missing between the backup and the
-// end of the newest timeline. The names of other logs do not tell.
+// end of the newest timeline, or of its own logs if it is Alone. The names of other logs do not tell.
 func (r *Restore) CheckGaps(ctx context.Context) error {
 	for _, p := range r.Parts {
 		from, ok := wal.SegmentOf(p.LogsFrom)
@@ -101,7 +145,11 @@ func (r *Restore) CheckGaps(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if gap := wal.Archive(stored).Gap(l, from.LSN); gap != "" {
+		alone, err := r.Alone(ctx)
+		if err != nil {
+			return err
+		}
+		if gap := wal.Archive(stored).Gap(l, from.LSN); gap != "" && (!alone || p.needs(gap)) {
 			return fmt.Errorf("%w: the backups lack the log %s, so backup %s restores nothing after that gap: use a later backup, or make one", dcos.ErrInvalid, gap, r.Name)
 		}
 	}

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"archive/tar"
 	"cmp"
 	"context"
 	"errors"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
+	"github.com/dcos-go/dcos/pkg/backup/restic"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/journal"
 )
@@ -38,11 +40,11 @@ func (s *Series) Restore(ctx context.Context, name string) (*Restore, error) {
 	case errors.Is(err, dcos.ErrNotFound):
 		return nil, fmt.Errorf("%w: backup %s does not exist or was never completed: `dcos backup check` lists those in a target", dcos.ErrNotFound, name)
 	case err != nil:
-		return nil, err
+		return nil, s.blameKey(ctx, err)
 	case r.Format != format:
 		return nil, fmt.Errorf("%w: backup %s has the format %d: upgrade dcos", dcos.ErrInvalid, name, r.Format)
-	case r.Name != name || slices.ContainsFunc(r.Parts, func(p Part) bool { return !validName().MatchString(p.Name) || !validName().MatchString(p.Try) }):
-		return nil, damaged(key, "describes something else")
+	case r.Name != name || (r.Snapshot == nil) != (s.sealed == nil) || slices.ContainsFunc(r.Parts, func(p Part) bool { return !validName().MatchString(p.Name) || !validName().MatchString(p.Try) }):
+		return nil, restic.Damaged(key, "describes something else")
 	}
 	return r, nil
 }
@@ -60,7 +62,7 @@ func Find(ctx context.Context, p Place) (all []Found, _ error) {
 	if err != nil {
 		return nil, err
 	}
-	keys, err := s.objects.list(ctx, "")
+	keys, err := list(ctx, s.objects, "")
 	for _, key := range keys {
 		dir, file := path.Dir("/"+key), path.Base(key)
 		series, ok := strings.CutSuffix(path.Dir(dir), "/"+backupsFolder)
@@ -78,9 +80,12 @@ func Find(ctx context.Context, p Place) (all []Found, _ error) {
 
 // Verify reads all parts, and the stored logs from the first that they need, and checks their checksums.
 func (r *Restore) Verify(ctx context.Context) error {
+	intact := r.Snapshot != nil && r.verifyPacks(ctx) == nil // if not, the damage may be to other backups
 	for _, p := range r.Parts {
-		if err := r.Read(ctx, p.Name, io.Discard); err != nil {
-			return err
+		if !intact {
+			if err := r.Read(ctx, p.Name, io.Discard); err != nil {
+				return err
+			}
 		}
 		if err := r.Series.verifyLogs(ctx, p.LogsFrom); err != nil {
 			return err
@@ -89,34 +94,64 @@ func (r *Restore) Verify(ctx context.Context) error {
 	return nil
 }
 
-// Read writes a part, a tree as a tar archive. After an error, w has got a correct beginning.
-func (r *Restore) Read(ctx context.Context, part string, w io.Writer) error {
-	return r.read(ctx, part, func(_ *Part, in io.Reader) error { _, err := io.Copy(w, in); return err })
+func (m *Manifest) part(name string) (*Part, error) {
+	var names []string
+	for i, p := range m.Parts {
+		if names = append(names, p.Name); p.Name == name {
+			return &m.Parts[i], nil
+		}
+	}
+	return nil, fmt.Errorf("%w: backup %s has no part %s, only %.300s", dcos.ErrNotFound, m.Name, name, strings.Join(names, ", "))
 }
 
-func (r *Restore) read(ctx context.Context, part string, use func(*Part, io.Reader) error) error {
-	var names []string
-	for i := range r.Parts {
-		p := &r.Parts[i]
-		if names = append(names, p.Name); p.Name != part {
-			continue
-		}
-		c := &chunks{count: len(p.Chunks), load: func(n int) ([]byte, error) { return r.chunk(ctx, p, n) }}
-		err := expand(c, func(in io.Reader) error { return use(p, in) })
-		return cmp.Or(c.err, err)
+// Read writes a part, a tree as a tar archive. After an error, w has got a correct beginning.
+func (r *Restore) Read(ctx context.Context, part string, w io.Writer) error {
+	switch p, err := r.part(part); {
+	case err != nil:
+		return err
+	case r.Snapshot == nil:
+		return r.readChunks(ctx, p, func(in io.Reader) error { _, err := io.Copy(w, in); return err })
+	case !p.Tree:
+		return r.readNodes(ctx, part, func(string, *restic.Node) error { return nil }, w)
 	}
-	return fmt.Errorf("%w: backup %s has no part %s, only %.300s", dcos.ErrNotFound, r.Name, part, strings.Join(names, ", "))
+	out := tar.NewWriter(w)
+	if err := r.readTree(ctx, part, out); err != nil {
+		return err
+	}
+	return out.Close()
+}
+
+func (r *Restore) readChunks(ctx context.Context, p *Part, use func(io.Reader) error) error {
+	c := &chunks{count: len(p.Chunks), load: func(n int) ([]byte, error) { return r.chunk(ctx, p, n) }}
+	err := expand(c, use)
+	return cmp.Or(c.err, err)
+}
+
+func (r *Restore) makeTree(ctx context.Context, p *Part, dir string) error {
+	if r.Snapshot == nil {
+		return r.readChunks(ctx, p, func(in io.Reader) error { return unpack(in, dir) })
+	}
+	return build(dir, func(to archive) error { return r.readTree(ctx, p.Name, to) })
+}
+
+func (r *Restore) makeFile(ctx context.Context, p *Part, name string) error {
+	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	out := &holes{f: f}
+	return cmp.Or(r.Read(ctx, p.Name, out), out.end(), f.Sync(), f.Close())
 }
 
 func (r *Restore) chunk(ctx context.Context, p *Part, n int) ([]byte, error) {
 	key := keyOf(r.Name, p.chunk(n))
 	switch data, err := r.Series.objects.get(ctx, key); {
 	case errors.Is(err, dcos.ErrNotFound):
-		return nil, damaged(key, "is missing")
+		return nil, restic.Damaged(key, "is missing")
 	case err != nil:
 		return nil, err
 	case checksum(data) != p.Chunks[n]:
-		return nil, damaged(key, "has the wrong checksum")
+		return nil, restic.Damaged(key, "has the wrong checksum")
 	default:
 		return data, nil
 	}
@@ -163,16 +198,14 @@ func (r *Restore) Get(ctx context.Context, part, to string) error {
 	if err := cmp.Or(journal.MakeDir(filepath.Dir(to), 0o750), removeTree(partial)); err != nil {
 		return err
 	}
-	err := r.read(ctx, part, func(p *Part, in io.Reader) error {
-		if p.Tree {
-			return unpack(in, partial)
-		}
-		f, err := os.OpenFile(partial, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-		if err != nil {
-			return err
-		}
-		return cmp.Or(writeSparse(f, in), f.Sync(), f.Close())
-	})
+	p, err := r.part(part)
+	switch {
+	case err != nil:
+	case p.Tree:
+		err = r.makeTree(ctx, p, partial)
+	default:
+		err = r.makeFile(ctx, p, partial)
+	}
 	if err == nil {
 		if err = os.Remove(to); err == nil || errors.Is(err, fs.ErrNotExist) {
 			err = os.Rename(partial, to)
@@ -187,14 +220,16 @@ func (r *Restore) Get(ctx context.Context, part, to string) error {
 // Fill unpacks a tree into a new volume, which cannot be renamed. It deletes whatever an earlier
 // attempt has left there, so nothing else may use the volume before Fill has succeeded.
 func (r *Restore) Fill(ctx context.Context, part, volume string) error {
-	return r.read(ctx, part, func(_ *Part, in io.Reader) error {
-		left, err := os.ReadDir(volume)
-		for _, e := range left {
-			err = cmp.Or(err, removeTree(filepath.Join(volume, e.Name())))
-		}
-		if err != nil {
-			return err
-		}
-		return unpack(in, volume)
-	})
+	p, err := r.part(part)
+	if err != nil {
+		return err
+	}
+	left, err := os.ReadDir(volume)
+	for _, e := range left {
+		err = cmp.Or(err, removeTree(filepath.Join(volume, e.Name())))
+	}
+	if err != nil {
+		return err
+	}
+	return r.makeTree(ctx, p, volume)
 }

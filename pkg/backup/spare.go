@@ -56,6 +56,7 @@ func (s *Series) Spared(ctx context.Context) (spared []string, _ error) {
 		if len(later) > 0 && !slices.ContainsFunc(later, func(m *Manifest) bool { return m.replaces(&r.Manifest) }) {
 			spared = append(spared, name)
 		}
+		r.Packs = nil
 		for i := range r.Parts {
 			r.Parts[i].Chunks = nil // most of its memory
 		}

@@ -1,7 +1,9 @@
 package backup
 
 import (
+	"errors"
 	"fmt"
+	"io"
 	"os"
 	"strings"
 	"testing"
@@ -11,7 +13,10 @@ import (
 )
 
 func TestABackupThatHasLostDataOrMayBeTornReplacesNoSoundOne(t *testing.T) {
-	s, _ := newSeries(t)
+	bothFormats(t, soundOnesStay)
+}
+
+func soundOnesStay(t *testing.T, s *Series, _ string) {
 	s.chunk = 1 << 20
 	ctx, dir := t.Context(), t.TempDir()
 	const fill = "head -c 50000 /dev/urandom >a/f; "
@@ -78,7 +83,9 @@ func TestSmallHolesAreRestored(t *testing.T) {
 	must(t, err)
 	defer f.Close()
 	const odd = 25 << 10
-	must(t, writeSparse(f, &chunks{count: len(data) / odd, load: func(n int) ([]byte, error) { return []byte(data[n*odd:][:odd]), nil }}))
+	out := &holes{f: f}
+	_, err = io.Copy(out, &chunks{count: len(data) / odd, load: func(n int) ([]byte, error) { return []byte(data[n*odd:][:odd]), nil }})
+	must(t, errors.Join(err, out.end()))
 	if used := sh(t, dir, "du -m f"); used != "1\tf\n" || sh(t, dir, "cat f") != data {
 		t.Errorf("it takes %q MiB, or differs", used)
 	}

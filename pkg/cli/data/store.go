@@ -7,12 +7,14 @@ import (
 	"fmt"
 	"io"
 	"os/exec"
+	"runtime/debug"
 	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/dcos-go/dcos/pkg/backup"
+	"github.com/dcos-go/dcos/pkg/backup/pause"
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/english"
@@ -30,6 +32,7 @@ func StoreCommand(e *cmdline.Env) *cobra.Command {
 // since only the last one reaches the masters.
 func storeStep[T any](e *cmdline.Env, use, short string, args cobra.PositionalArgs, open func(context.Context) (*T, error), do func(context.Context, *T, []string) error) *cobra.Command {
 	return &cobra.Command{Use: use, Short: short, Args: args, RunE: func(c *cobra.Command, args []string) error {
+		defer debug.SetGCPercent(debug.SetGCPercent(30)) // most of the heap is an index that stays, and containers are small
 		at, err := open(c.Context())
 		if at == nil {
 			err = cmp.Or(err, errors.New("this task has no backup to work on: name its command under the key backup of service.yaml"))
@@ -42,7 +45,13 @@ func storeStep[T any](e *cmdline.Env, use, short string, args cobra.PositionalAr
 }
 
 func storeWriters(e *cmdline.Env) []*cobra.Command {
-	open := func(context.Context) (*backup.Series, error) { return backup.Saving() }
+	open := func(context.Context) (*backup.Series, error) {
+		s, err := backup.Saving()
+		if s != nil {
+			s.Warn = func(err error) { fmt.Fprintln(e.Err, "warning:", cmdline.Printable(err.Error())) }
+		}
+		return s, err
+	}
 	var logsFrom string
 	var put *cobra.Command
 	put = storeStep(e, "put PART (PATH | -- COMMAND...)", "Add a file, a directory or a command's output to the backup", cobra.MinimumNArgs(2), open,
@@ -59,19 +68,54 @@ func storeWriters(e *cmdline.Env) []*cobra.Command {
 	return []*cobra.Command{
 		put,
 		storeStep(e, "begin", "Open the backup for parts", cmdline.NoArgs, open, func(ctx context.Context, s *backup.Series, _ []string) error { return s.Begin(ctx, backup.Name()) }),
+		storeStep(e, "snapshot PART=PATH...", "Add directories to the backup as they are at one instant", cobra.MinimumNArgs(1), open, storeSnapshot),
 		storeStep(e, "seal KIND", "Verify the backup and complete it", cmdline.ExactArgs(1), open, func(ctx context.Context, s *backup.Series, args []string) error {
 			m, err := s.Seal(ctx, backup.Name(), args[0])
 			if err == nil {
-				report := fmt.Sprintf(dcos.BackupReportFormat, m.Bytes(), m.Changed())
-				if spared, _ := s.Spared(ctx); len(spared) > 0 { // the backup is good anyway, and prune meets the same error
-					report += dcos.BackupReportSpares + strings.Join(spared, " ")
-				}
-				fmt.Fprintf(e.Err, "%.550s\n", report)
+				fmt.Fprintf(e.Err, "%.550s\n", sealReport(ctx, s, m))
 			}
 			return err
 		}),
-		storeStep(e, "prune OLDEST", "Remove the backups before one", cmdline.ExactArgs(1), open, func(ctx context.Context, s *backup.Series, args []string) error { return s.Prune(ctx, args[0]) }),
+		storeStep(e, "prune OLDEST [NAME...]", "Remove the backups before one, except for the named ones", cobra.MinimumNArgs(1), open, func(ctx context.Context, s *backup.Series, args []string) error {
+			err := s.Prune(ctx, args[0], args[1:]...)
+			if !errors.Is(err, backup.ErrUndeletable) {
+				return err
+			}
+			s.Warn(err)
+			fmt.Fprintln(e.Err, dcos.BackupsLocked)
+			return nil
+		}),
 	}
+}
+
+func storeSnapshot(ctx context.Context, s *backup.Series, args []string) error {
+	dirs := map[string]string{}
+	for _, arg := range args {
+		part, dir, _ := strings.Cut(arg, "=")
+		if dir == "" || dirs[part] != "" {
+			return cmdline.Usagef("%.64q: expected PART=PATH, and each part once", arg)
+		}
+		dirs[part] = dir
+	}
+	agent, err := pause.Dial()
+	switch {
+	case err != nil:
+		return err
+	case agent == nil:
+		return s.PutVolumes(ctx, backup.Name(), dirs, nil)
+	}
+	defer agent.Close()
+	return s.PutVolumes(ctx, backup.Name(), dirs, agent)
+}
+
+// sealReport returns the line from which the masters learn about a backup.
+func sealReport(ctx context.Context, s *backup.Series, m *backup.Manifest) string {
+	instant, paused := m.Instant()
+	report := fmt.Sprintf(dcos.BackupReportFormat+dcos.BackupReportDetails, m.Bytes(), m.Changed(), m.Added(), cmp.Or(instant, "none"), paused.Milliseconds())
+	if spared, _ := s.Spared(ctx); len(spared) > 0 { // the backup is good anyway, and prune meets the same error
+		report += dcos.BackupReportSpares + strings.Join(spared, " ")
+	}
+	return report
 }
 
 func runInto(ctx context.Context, e *cmdline.Env, w io.Writer, argv []string) error {
