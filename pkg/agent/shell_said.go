@@ -38,7 +38,7 @@ func (a *Agent) said(id dcos.TaskID, exit dcos.Exit) string {
 	}
 	text := strings.TrimSpace(strings.ToValidUTF8(string(end), ""))
 	line := text[strings.LastIndexByte(text, '\n')+1:]
-	if exit.Code == 0 && !strings.HasPrefix(line, dcos.BackupReport) {
+	if exit.Code == 0 && !strings.HasPrefix(line, dcos.BackupReport) && line != dcos.BackupsLocked {
 		return ""
 	}
 	return strings.Join(strings.FieldsFunc(line, unicode.IsControl), " ")
