@@ -132,7 +132,7 @@ func (d *dev) badRequests(t *testing.T) {
 		{"bad constraint", "POST", "/v2/apps", app(`"constraints":[["hostname","NEARBY"]]`), 422, "NEARBY"},
 		{"bad pattern", "POST", "/v2/apps", app(`"constraints":[["hostname","LIKE","("]]`), 422, "constraints"},
 		{"host path", "POST", "/v2/apps", app(`"container":{"type":"MESOS","volumes":[{"containerPath":"/x","hostPath":"/","mode":"RW"}]}`), 422, "host_paths"},
-		{"not supported", "POST", "/v2/apps", app(`"container":{"type":"MESOS","volumes":[{"containerPath":"/x","external":{"name":"v"},"mode":"RW"}]}`), 422, "not supported yet"},
+		{"not supported", "POST", "/v2/apps", app(`"container":{"type":"MESOS","volumes":[{"containerPath":"/x","external":{"name":"v","provider":"csi"},"mode":"RW"}]}`), 422, "not supported yet"},
 		{"bad image", "POST", "/v2/apps", app(`"container":{"type":"DOCKER","docker":{"image":"UPPER case::"}}`), 422, "image"},
 		{"image whose last part is dots", "POST", "/v2/apps", app(`"container":{"type":"DOCKER","docker":{"image":"localhost:5000/..:x"}}`), 422, "image"},
 		{"image that climbs", "POST", "/v2/apps", app(`"container":{"type":"DOCKER","docker":{"image":"../../etc/passwd"}}`), 422, "image"},

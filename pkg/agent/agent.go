@@ -152,6 +152,7 @@ func Restore(cfg Config, now time.Time, records [][]byte) (*Core, []Effect, erro
 		}
 	}
 	c.checkpoint.records = len(records)
+	c.awaitOldLeases(now)
 	if c.checkpoint.boot != cfg.Node.Boot {
 		// A new boot tells masters that everything before it has ended. So tasks of a
 		// lost checkpoint must end before the agent connects: by the sweep or, at the
@@ -288,6 +289,7 @@ func (c *Core) onFired(now time.Time) {
 	}
 	c.checksDue(now)
 	c.measureDue(now)
+	c.mountsDue(now)
 	c.executorsDue(now)
 	c.endOverdue(now)
 	c.lookDue(now)
@@ -327,6 +329,7 @@ func (c *Core) nextDue() time.Time {
 	for _, t := range c.timed {
 		add(t.wakeAt)
 	}
+	add(c.volumes.mountAt)
 	if len(c.checks) > 0 {
 		add(c.checks[0].checkAt)
 	}

@@ -47,6 +47,7 @@ func (c *Core) onAssign(now time.Time, m wire.Assign) {
 	}
 	if restored {
 		c.reportWanted(now)
+		c.distrustHolders(now)
 		c.record(record{Seen: &at}) // last, so that the reports are repeated after a crash
 	}
 	for i := range m.Run {

@@ -17,9 +17,9 @@ import (
 func binds(l *dcos.Launch, img *dcos.Unpacked, f Facts) ([]dcos.Bind, error) {
 	var out []dcos.Bind
 	for _, m := range l.Mounts {
-		b := dcos.Bind{Target: m.Target, ReadOnly: m.ReadOnly, HostPath: m.HostPath, SandboxPath: m.SandboxPath}
+		b := dcos.Bind{Target: m.Target, ReadOnly: m.ReadOnly, HostPath: m.HostPath, SandboxPath: m.SandboxPath, Network: m.Network != nil}
 		if m.HostPath == "" && m.SandboxPath == "" {
-			if b.Dir, b.Borrowed = f.Volumes[m.Volume], m.Borrowed; m.Shared != "" {
+			if b.Dir, b.Borrowed = f.Volumes[m.Key()], m.Borrowed || b.Network; m.Shared != "" {
 				b.Dir = f.Shared[m.Shared]
 			}
 			if b.Dir == "" {
@@ -65,8 +65,11 @@ func bindVolumes(all []dcos.Bind, mounts []dcos.Mount, dirs map[dcos.VolumeID]st
 	for _, m := range mounts {
 		for i := range all {
 			b := &all[i]
-			if below, ok := strings.CutPrefix(b.SandboxPath+"/", m.Target+"/"); ok && m.Volume != "" && b.Dir == "" && b.SandboxPath != "" {
-				b.Dir, b.SandboxPath = dirs[m.Volume], strings.TrimSuffix(below, "/")
+			if below, ok := strings.CutPrefix(b.SandboxPath+"/", m.Target+"/"); ok && m.Key() != "" && b.Dir == "" && b.SandboxPath != "" {
+				b.Dir, b.SandboxPath = dirs[m.Key()], strings.TrimSuffix(below, "/")
+				if m.Network != nil {
+					b.Network, b.Borrowed, b.ReadOnly = true, true, b.ReadOnly || m.ReadOnly
+				}
 			}
 		}
 	}

@@ -29,6 +29,7 @@ type record struct {
 	// NextSeq is a lower bound for the number of the next status.
 	NextSeq  uint64          `cbor:"7,keyasint,omitempty"`
 	Executor *executorRecord `cbor:"231,keyasint,omitempty"`
+	Wary     *bool           `cbor:"723,keyasint,omitempty"` // see volumes.wary
 }
 
 // seen identifies an assignment.
@@ -86,6 +87,8 @@ type taskRecord struct {
 	Fits dcos.Version `cbor:"110,keyasint,omitempty"`
 	// Deadline is when its process has run for the launch's MaxRunMillis, or 0.
 	Deadline dcos.Time `cbor:"226,keyasint,omitempty"`
+	// Disowned means that its lease is no longer extended, see distrustHolders.
+	Disowned bool `cbor:"724,keyasint,omitempty"`
 }
 
 var encMode, decMode = func() (cbor.EncMode, cbor.DecMode) {
@@ -201,6 +204,9 @@ func (c *Core) snapshot() [][]byte {
 	saved := c.checkpoint.pending
 	c.checkpoint.pending = nil
 	c.record(record{Boot: c.checkpoint.boot, Seen: &c.seen, NextSeq: c.outbox.next})
+	if c.volumes.wary {
+		c.record(record{Wary: new(true)})
+	}
 	for _, t := range c.sorted() {
 		r := t.rec
 		c.record(record{Task: &r})
@@ -224,6 +230,9 @@ func (c *Core) replay(b []byte) error {
 	}
 	if r.Boot != "" {
 		c.checkpoint.boot = r.Boot
+	}
+	if r.Wary != nil {
+		c.volumes.wary = *r.Wary
 	}
 	if r.Seen != nil && c.seen.before(*r.Seen) {
 		c.seen = *r.Seen

@@ -122,6 +122,8 @@ type (
 		// Owner is its launch if it has had volumes of its own, until EndedAt.
 		Owner   *dcos.Launch
 		EndedAt dcos.Time
+		// Network are its network volumes. Those that are not shared are unmounted before the answer.
+		Network []dcos.Mount
 	}
 	// List asks for all tasks that the runtime knows, and all that have a sandbox.
 	List struct{}

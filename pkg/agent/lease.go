@@ -77,7 +77,7 @@ func (c *Core) onLease(now time.Time, m wire.BeatAck) {
 func (c *Core) underLease() []dcos.TaskID {
 	var ids []dcos.TaskID
 	for _, id := range sortedKeys(c.fenced) {
-		if t := c.fenced[id]; mayRun(t) {
+		if t := c.fenced[id]; mayRun(t) && !c.disowned(t) {
 			ids = append(ids, t.processIDs()...)
 		}
 	}

@@ -96,6 +96,10 @@ func (o *outbox) holdsEnd(id dcos.TaskID, epoch dcos.Epoch) bool {
 // report puts the task's current state into the outbox. The checkpoint gets its record
 // and the status together, so that a crash loses both or neither.
 func (c *Core) report(now time.Time, t *task) {
+	if t.unmounting() {
+		c.putTask(t)
+		return
+	}
 	s := c.number(now, dcos.Status{
 		Task: t.id(), Epoch: t.rec.Launch.Epoch, State: t.rec.State, Reason: t.rec.Reason, Message: t.rec.Message, Exit: t.rec.Exit,
 		Health: t.rec.Health, Digests: t.rec.Digests, IP: t.rec.IP, Containers: t.containerStates(), Remains: t.takeRemains(),

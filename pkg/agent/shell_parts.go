@@ -171,6 +171,7 @@ type Parts struct {
 	Outside   Fetcher // the same for the tasks of teams
 	Volumes   Volumes // optional: without it the node has no persistent volumes
 	Pauses    Pauses  // optional: without it backups that pause tasks fail
+	Mounter   Mounter // optional: without it the node has no network volumes
 	Names     Names   // optional: without it tasks use the machine's name servers
 	Tables    Tables  // optional: without it the node directs no traffic
 	Journal   Journal // open; its records are passed to New

@@ -51,6 +51,9 @@ type job struct {
 	do      func(ctx context.Context)
 }
 
+// apart returns a kind for one job alone. Jobs on network volumes may hang, and must not take the places of others.
+func apart() chan struct{} { return make(chan struct{}, 1) }
+
 func newPool() *pool {
 	return &pool{
 		fetches: newShares(fetchesMax), pulls: newShares(pullsMax),

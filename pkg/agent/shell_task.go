@@ -28,6 +28,8 @@ func (a *Agent) taskEffect(ctx context.Context, e Effect) {
 		add(e.Task, nil, 0, func(ctx context.Context) { a.fetchArtifacts(ctx, e) })
 	case AttachVolumes:
 		add(e.Task, p.others, cleanTimeout, func(context.Context) { a.attach(e) })
+	case MountVolumes:
+		add(e.Task, apart(), mountTimeout, func(ctx context.Context) { a.mount(ctx, e) })
 	case MeasureVolumes:
 		a.measure(ctx, e)
 	case DestroyVolume:
@@ -36,6 +38,9 @@ func (a *Agent) taskEffect(ctx context.Context, e Effect) {
 		kind, timeout := p.starts, startTimeout
 		if slices.ContainsFunc(e.Spec.Binds, func(b dcos.Bind) bool { return b.FromImage }) {
 			kind, timeout = p.copies, copyTimeout
+		}
+		if slices.ContainsFunc(e.Spec.Binds, func(b dcos.Bind) bool { return b.Network }) {
+			kind = apart()
 		}
 		add(e.Spec.Task, kind, timeout, func(jctx context.Context) { a.start(ctx, jctx, e) })
 	case FitProcess:
@@ -61,10 +66,17 @@ func (a *Agent) taskEffect(ctx context.Context, e Effect) {
 	case ExtendLease:
 		a.extendLease(e)
 	case Cleanup:
-		a.jobs.add(ctx, &a.work, e.Task, job{kind: p.others, timeout: cleanTimeout, urgent: true, do: func(ctx context.Context) {
+		kind := p.others
+		if len(e.Network) > 0 {
+			kind = apart()
+		}
+		a.jobs.add(ctx, &a.work, e.Task, job{kind: kind, timeout: cleanTimeout, urgent: true, do: func(ctx context.Context) {
 			err := a.p.Runtime.Remove(ctx, e.Task)
 			if err == nil && a.p.Images != nil {
 				a.p.Images.Release(e.Task)
+			}
+			if err == nil {
+				err = a.unmount(ctx, e)
 			}
 			if l := e.Owner; l != nil {
 				a.noteUse(l.Task, l.Epoch, l.Mounts, e.EndedAt)
@@ -105,6 +117,11 @@ func (a *Agent) list() {
 	if err != nil {
 		a.put(Listed{Err: err})
 		return
+	}
+	if a.p.Mounter != nil {
+		tasks = append(tasks, a.p.Mounter.Tasks()...)
+		slices.Sort(tasks)
+		tasks = slices.Compact(tasks)
 	}
 	boxes, err := a.p.Sandboxes.List()
 	a.put(Listed{Tasks: tasks, Sandboxes: boxes, Err: err})

@@ -2,6 +2,7 @@ package agent
 
 import (
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -30,7 +31,7 @@ type step uint8
 const (
 	stepNone    step = iota
 	stepImage        // PullImage
-	stepVolumes      // AttachVolumes
+	stepVolumes      // AttachVolumes, MountVolumes
 	stepSandbox      // CreateSandbox
 	stepFetch        // FetchArtifacts
 	stepStart        // StartProcess
@@ -119,6 +120,10 @@ func (c *Core) prepare(now time.Time, t *task, p *process) {
 		c.await(t, p, stepImage, pullOf(l))
 	case len(volumes) > 0 && t.dirs == nil:
 		c.await(t, p, stepVolumes, AttachVolumes{Task: l.Task, Epoch: t.rec.Launch.Epoch, Mounts: volumes, User: sandboxOwner(t.rec.Launch, p.image)})
+	case t.lacksMounts():
+		if !c.volumes.wary {
+			c.await(t, p, stepVolumes, MountVolumes{Task: l.Task, Mounts: t.networkVolumes()})
+		}
 	case p.sandbox == nil:
 		c.await(t, p, stepSandbox, CreateSandbox{Task: l.Task, User: sandboxOwner(l, p.image), Shared: sharedBy(l)})
 	case len(l.Fetch) > 0 && !p.fetched:
@@ -202,6 +207,7 @@ func (c *Core) onVolumes(now time.Time, ev VolumesAttached) {
 		c.failStart(now, t, p, dcos.ReasonLaunch, ev.Err)
 		return
 	}
+	maps.Copy(ev.Dirs, t.dirs)
 	t.dirs = ev.Dirs
 	c.prepared(now, t)
 }

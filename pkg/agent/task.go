@@ -102,6 +102,9 @@ func (c *Core) take(now time.Time, l dcos.Launch) {
 		return
 	}
 	t := &task{rec: taskRecord{ID: l.Task, Launch: &l, Phase: phaseTaken, State: dcos.TaskStaging}}
+	if c.volumes.wary && t.lacksMounts() {
+		t.rec.Message = waitsForLeases
+	}
 	newest := c.newestOf(l.Instance)
 	c.add(t)
 	c.report(now, t)
@@ -309,7 +312,7 @@ func (c *Core) end(now time.Time, t *task, state dcos.TaskState, why dcos.Reason
 	// Only what names the task is kept of the launch, since the rest may be large, and
 	// its volumes, which it has until nothing of it runs.
 	l := t.rec.Launch
-	t.rec.Launch = &dcos.Launch{Task: l.Task, App: l.App, Epoch: l.Epoch, Instance: l.Instance, Version: l.Version, Mounts: t.volumes()}
+	t.rec.Launch = &dcos.Launch{Task: l.Task, App: l.App, Epoch: l.Epoch, Instance: l.Instance, Version: l.Version, Mounts: append(t.volumes(), t.networkVolumes()...)}
 	t.own, t.containers, t.exec = process{}, nil, nil
 	t.rec.ImageCheck, t.rec.Verdict = nil, nil
 	c.report(now, t)
@@ -319,7 +322,7 @@ func (c *Core) end(now time.Time, t *task, state dcos.TaskState, why dcos.Reason
 func (c *Core) cleanup(t *task) {
 	t.tries = 0
 	c.wake(t, time.Time{})
-	e := Cleanup{Task: t.id()}
+	e := Cleanup{Task: t.id(), Network: t.networkVolumes()}
 	if len(t.ownVolumes()) > 0 {
 		e.Owner, e.EndedAt = t.rec.Launch, t.rec.EndedAt
 	}
@@ -336,6 +339,7 @@ func (c *Core) onCleaned(now time.Time, ev Cleaned) {
 	}
 	if ev.Err != nil {
 		c.do(Note{Text: "cleanup of a task failed; will retry", Task: ev.Task, Why: ev.Err.Error()})
+		c.explainUnmounting(now, t, ev.Err)
 		if t.rec.Exit != nil && !t.rec.Exit.Unknown && t.rec.Containers == nil {
 			c.free(now, t) // its process is known to have ended; a pod's containers may still run
 		}
@@ -351,9 +355,14 @@ func (c *Core) onCleaned(now time.Time, ev Cleaned) {
 		return
 	}
 	t.step = stepNone
+	unreported := t.unmounting()
 	t.rec.Phase = phaseCleaned
 	c.live--
-	c.putTask(t)
+	if unreported {
+		c.report(now, t)
+	} else {
+		c.putTask(t)
+	}
 	c.keep(t)
 	c.free(now, t)
 	c.collect(now)
@@ -400,7 +409,7 @@ func (c *Core) onTaskTimer(now time.Time, t *task) {
 	c.wake(t, time.Time{})
 	switch t.step {
 	case stepCleanup, stepScrub:
-		c.do(Cleanup{Task: t.stepID()})
+		c.do(Cleanup{Task: t.stepID(), Network: t.networkVolumes()})
 	case stepAdopt:
 		c.do(Adopt{Task: t.stepID(), Executor: t.rec.Launch.Executor, Pausing: pausing(t.launchOf(t.stepOf))})
 	case stepRemove:

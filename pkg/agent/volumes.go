@@ -20,6 +20,9 @@ type volumes struct {
 	// doomed are the volumes that the master wants destroyed.
 	doomed map[dcos.VolumeID]*destruction
 	dueAt  time.Time // when a destruction is repeated; zero if none waits
+	// wary means that no network volume is mounted before mountAt, see distrustHolders.
+	wary    bool
+	mountAt time.Time
 }
 
 // destruction is the progress of destroying a volume.

@@ -9,13 +9,13 @@ import (
 // relaxesIsolation reports whether a grant makes an exception to the isolation of teams.
 func relaxesIsolation(g dcos.Grant) bool {
 	whole := []string{dcos.WallCapabilities, dcos.WallHostNetwork, dcos.WallNames, dcos.WallQuota, dcos.WallRoot}
-	divided := []string{dcos.WallHosts, dcos.WallPaths, dcos.WallPorts, dcos.WallRoles, dcos.WallSuperusers}
+	divided := []string{dcos.WallHosts, dcos.WallPaths, dcos.WallPorts, dcos.WallRoles, dcos.WallSuperusers, dcos.WallVolumes}
 	return (slices.Contains(g.Actions, ActionWrite) || slices.Contains(g.Actions, ActionFull)) &&
 		(slices.Contains(whole, g.Path) || dcos.PathWithin(g.Path, divided))
 }
 
 // wallAdvice is for a grant below dcos.WallsPath that opens nothing.
-const wallAdvice = "the action is write, and below " + dcos.WallsPath + " are capabilities, host-network, hosts/HOST, names, paths/DIRECTORY, ports/NUMBER, quota, roles/ROLE, root and superusers/SERVICE"
+const wallAdvice = "the action is write, and below " + dcos.WallsPath + " are capabilities, host-network, hosts/HOST, names, paths/DIRECTORY, ports/NUMBER, quota, roles/ROLE, root, superusers/SERVICE and volumes/DRIVER/NAME"
 
 // TeamGrants returns the grants that every member of a team has.
 func TeamGrants(name string) []dcos.Grant {

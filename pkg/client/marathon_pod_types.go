@@ -101,6 +101,7 @@ type (
 		Host       string            `json:"host,omitempty"`
 		Persistent *PersistentVolume `json:"persistent,omitempty"`
 		Secret     string            `json:"secret,omitempty"` // a key of the pod's secrets
+		External   *ExternalVolume   `json:"external,omitempty"`
 	}
 	// PodLifecycle controls how a container is stopped.
 	PodLifecycle struct {

@@ -115,6 +115,7 @@ type (
 		HostPath      string            `json:"hostPath,omitempty"`
 		Persistent    *PersistentVolume `json:"persistent,omitempty"`
 		Secret        string            `json:"secret,omitempty"` // a key of the app's secrets
+		External      *ExternalVolume   `json:"external,omitempty"`
 	}
 	// PersistentVolume describes a persistent volume. Size is in MiB.
 	PersistentVolume struct {

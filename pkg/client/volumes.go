@@ -108,3 +108,31 @@ type Disk struct {
 func (c *Client) Disks(ctx context.Context, q Query) (List[Disk], error) {
 	return list[Disk](ctx, c, "disks", q)
 }
+
+// ExternalVolume asks for a network volume in a definition.
+type ExternalVolume struct {
+	Name     string `json:"name"`
+	Provider string `json:"provider"` // dvdi
+	// Options has dvdi/driver, and those for that driver with the same prefix.
+	Options map[string]string `json:"options"`
+	Size    int64             `json:"size,omitempty"` // GiB
+	Shared  bool              `json:"shared,omitempty"`
+}
+
+// NetworkVolume is one app's use of a network volume.
+type NetworkVolume struct {
+	ID     string `json:"id"` // DRIVER/NAME
+	App    string `json:"app"`
+	Shared bool   `json:"shared"`
+	// State is attached, free, waiting (the app's task has no node) or away (that node is lost).
+	State string `json:"state"`
+	Why   string `json:"why,omitempty"`
+	// Tasks is how many of the app's tasks have it, on Hostnames.
+	Tasks     int      `json:"tasks"`
+	Hostnames []string `json:"hostnames,omitempty"`
+}
+
+// NetworkVolumes lists the network volumes that apps and pods name.
+func (c *Client) NetworkVolumes(ctx context.Context, q Query) (List[NetworkVolume], error) {
+	return list[NetworkVolume](ctx, c, "network-volumes", q)
+}

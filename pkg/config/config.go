@@ -72,12 +72,15 @@ type Config struct {
 	Attributes   map[string]string `json:"attributes" roles:"agent,dev" doc:"Attributes for placement constraints, as name=value."`
 	HostPaths    []string          `json:"host_paths" roles:"master,agent,dev" doc:"Absolute paths on the hosts that tasks may use as volumes, including everything below them. Masters refuse apps that request other paths, and agents refuse such tasks. Tasks without an image can see paths below /run without requesting them. Default: none."`
 	Disks        []string          `json:"disks" roles:"agent,dev" doc:"Extra disks for persistent volumes, each as TYPE:MOUNTPOINT or TYPE:MOUNTPOINT:PROFILE. A disk of type mount goes to one volume as a whole; volumes share one of type path. Default: none."`
-	BridgeSubnet string            `json:"bridge_subnet" default:"172.31.254.0/24" roles:"agent,dev" doc:"Addresses for tasks with their own network (mode container/bridge). They are only known on their machine. If the machine already uses them, the next lower network of the same size is used. none gives no task its own network."`
-	Offload      string            `json:"overlay_offload" default:"on" roles:"agent,dev" doc:"Whether the network card computes the checksums of packets on the overlay (on or off). off takes more CPU time, and helps with cards that get them wrong."`
-	PathMTU      int               `json:"path_mtu" default:"0" roles:"agent,dev" doc:"Largest packet, in bytes, that reaches all other agents, if that is less than the machine's interface takes, as over a VPN. The overlay sends no larger ones. 0 means that of the interface."`
-	DNS          string            `json:"dns" default:"on" roles:"agent,dev" doc:"Whether tasks can resolve the names of apps and services (on or off). With off, tasks use the machine's name servers."`
-	Region       string            `json:"region" roles:"master,agent,dev" doc:"Region of this machine. Constraints refer to it as @region."`
-	Zone         string            `json:"zone" roles:"master,agent,dev" doc:"Zone of this machine. Constraints refer to it as @zone."`
+
+	VolumeDrivers []string `json:"volume_drivers" roles:"agent,dev" doc:"Drivers for network volumes: directory:NAME:PATH for a directory that all machines mount, program:NAME:PATH, plugin:NAME:SOCKET for a Docker volume plug-in, or nfs:SERVER:EXPORT. Words after a space name the options that apps may give a program or plug-in, or are the options of the NFS mount. Default: none."`
+
+	BridgeSubnet string `json:"bridge_subnet" default:"172.31.254.0/24" roles:"agent,dev" doc:"Addresses for tasks with their own network (mode container/bridge). They are only known on their machine. If the machine already uses them, the next lower network of the same size is used. none gives no task its own network."`
+	Offload      string `json:"overlay_offload" default:"on" roles:"agent,dev" doc:"Whether the network card computes the checksums of packets on the overlay (on or off). off takes more CPU time, and helps with cards that get them wrong."`
+	PathMTU      int    `json:"path_mtu" default:"0" roles:"agent,dev" doc:"Largest packet, in bytes, that reaches all other agents, if that is less than the machine's interface takes, as over a VPN. The overlay sends no larger ones. 0 means that of the interface."`
+	DNS          string `json:"dns" default:"on" roles:"agent,dev" doc:"Whether tasks can resolve the names of apps and services (on or off). With off, tasks use the machine's name servers."`
+	Region       string `json:"region" roles:"master,agent,dev" doc:"Region of this machine. Constraints refer to it as @region."`
+	Zone         string `json:"zone" roles:"master,agent,dev" doc:"Zone of this machine. Constraints refer to it as @zone."`
 
 	FaultDomain string `json:"fault_domain" roles:"agent,dev" doc:"Where region and zone come from if they are not set: aws, gcp or azure (the cloud's metadata), or the path of a script that prints them like DC/OS' fault-domain-detect."`
 	InstanceID  string `json:"instance_id" roles:"agent" doc:"What the cloud calls this machine. The user data of a pool sets it."`
@@ -266,6 +269,9 @@ func (c *Config) Check(role string) error {
 	}
 	if _, err := c.ClosedRanges(); err != nil {
 		fault("closed_to_teams", "%v", err)
+	}
+	if _, err := c.Drivers(); err != nil {
+		fault("volume_drivers", "%v", err)
 	}
 	if _, err := c.FurtherDisks(); err != nil {
 		fault("disks", "%v", err)

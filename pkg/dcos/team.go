@@ -62,4 +62,5 @@ const (
 	WallRoles        = WallsPath + "/roles" // has roles below it
 	WallRoot         = WallsPath + "/root"
 	WallSuperusers   = WallsPath + "/superusers" // has the ids of services below it
+	WallVolumes      = WallsPath + "/volumes"    // has the ids of network volumes below it
 )

@@ -56,6 +56,9 @@ func (n *Node) Check() error {
 			return fmt.Errorf("%w: node %s: expected at most %d disks, each with a path and a size", ErrInvalid, n.ID, MaxDisks)
 		}
 	}
+	if len(n.Drivers) > MaxDrivers || slices.ContainsFunc(n.Drivers, func(d string) bool { return len(d) > MaxVolumeText }) {
+		return fmt.Errorf("%w: node %s: expected at most %d drivers for volumes, of %d bytes each", ErrInvalid, n.ID, MaxDrivers, MaxVolumeText)
+	}
 	if err := CheckSet(n.Total); err != nil {
 		return fmt.Errorf("node %s: %w", n.ID, err)
 	}
@@ -139,6 +142,9 @@ func (a *App) Check() error {
 		return err
 	}
 	if err := a.checkAutoscale(); err != nil {
+		return err
+	}
+	if err := a.checkNetworkVolumes(); err != nil {
 		return err
 	}
 	if err := a.checkSecrets(); err != nil {

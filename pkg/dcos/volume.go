@@ -101,6 +101,16 @@ type Mount struct {
 	Borrowed bool `cbor:"120,keyasint,omitempty"`
 	// Instance is that of the volume's reservation, if it is not the task's. The disk keeps it for restored masters.
 	Instance string `cbor:"537,keyasint,omitempty" json:",omitempty" since:"5"`
+	// Network is as in VolumeMount.
+	Network *NetworkVolume `cbor:"721,keyasint,omitempty" json:",omitempty" since:"5"`
+}
+
+// Key tells the persistent and the network volumes of a task apart. It is "" for other mounts.
+func (m Mount) Key() VolumeID {
+	if m.Network != nil {
+		return VolumeID("network " + m.Network.ID())
+	}
+	return m.Volume
 }
 
 // ReservedPaths returns the paths on and below which nothing may be mounted.
@@ -138,6 +148,8 @@ type Bind struct {
 	Borrowed bool `cbor:"120,keyasint,omitempty"`
 	// Link means that Dir is a symbolic link, and that the task sees the link itself.
 	Link bool `cbor:"185,keyasint,omitempty"`
+	// Network means that Dir is a network volume. It is Borrowed, unless it is empty and root's.
+	Network bool `cbor:"721,keyasint,omitempty" json:",omitempty"`
 }
 
 // maxVolumeApp bounds the part of an app's id in the id of a volume, in bytes.

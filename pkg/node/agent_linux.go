@@ -219,6 +219,10 @@ func (a *localAgent) parts() ([]part, error) {
 	if err != nil {
 		return nil, fmt.Errorf("task_capabilities: %w", err)
 	}
+	mounts, err := a.offerDrivers()
+	if err != nil {
+		return nil, err
+	}
 	traffic := a.trafficParts()
 	var names agent.Names
 	if a.names != nil {
@@ -237,6 +241,7 @@ func (a *localAgent) parts() ([]part, error) {
 		Outside:       a.fetcher.Outside(a.runtime.Inside),
 		Isolated:      &image.Isolated{Store: a.images, Closed: a.fetcher.Outside(a.runtime.Inside).Closed, Open: a.runtime.Network().OpenToTeams},
 		Prober:        prober,
+		Mounter:       mounts,
 		Pauses:        &pauser.Server{Runtime: a.runtime, Sandboxes: a.sandboxes, Volumes: a.volumes, Log: a.log},
 		ServeExecutor: a.serveExecutor, Look: watch.Look, Rank: watch.Rank,
 		Master: a.masters.Next, Dial: a.masters.Dial, Probe: link.Probe, Usage: nodeUse(a.c.DataDir), TaskUse: tasksUse(meter), Weigh: a.weigh, Now: a.runtime.Now, Log: a.log,
@@ -276,6 +281,7 @@ func (a *localAgent) parts() ([]part, error) {
 	return append([]part{
 		{"agent port", a.listener.Run},
 		{"moves of volumes", a.serveVolumes},
+		{"network volumes", mounts.Run},
 		{"API of the agent", func(ctx context.Context) error {
 			return api.Serve(ctx, peerListener(ctx, a.listener, link.ProtoAPI), h, true, a.log)
 		}},

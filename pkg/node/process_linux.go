@@ -169,7 +169,7 @@ func (p *process) run(ctx context.Context, isMaster, isAgent bool) (err error) {
 	switch {
 	case isAgent && isEphemeral(ctx):
 		// No later start adopts these tasks.
-		err = errors.Join(err, purge(context.WithoutCancel(ctx), p.agent.runtime, namesDir(p.c.DataDir)), removeVIPs(p.c.DataDir, p.agent.files.ID))
+		err = errors.Join(err, purge(context.WithoutCancel(ctx), p.agent.runtime, p.c.DataDir, p.agent.files.ID), removeVIPs(p.c.DataDir, p.agent.files.ID))
 	case isAgent:
 		err = errors.Join(err, p.agent.stopNames(context.WithoutCancel(ctx)), p.agent.stopTraffic(context.WithoutCancel(ctx)))
 	}

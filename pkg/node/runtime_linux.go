@@ -120,11 +120,11 @@ func Purge(ctx context.Context, dataDir string) error {
 	if err != nil {
 		return err
 	}
-	return purge(ctx, r, namesDir(dataDir))
+	return purge(ctx, r, dataDir, dcos.NodeID(id[0]))
 }
 
-// purge ends all tasks and the DNS server with its files in names.
-func purge(ctx context.Context, r *container.Runtime, names string) error {
+// purge ends all tasks and the DNS server, and unmounts the network volumes.
+func purge(ctx context.Context, r *container.Runtime, dataDir string, id dcos.NodeID) error {
 	tasks, err := r.List()
 	if err != nil {
 		return fmt.Errorf("list tasks: %w", err)
@@ -139,7 +139,7 @@ func purge(ctx context.Context, r *container.Runtime, names string) error {
 	if err := r.Follow(ctx, table.Network{}); err != nil { // leaves the overlay
 		return err
 	}
-	if err := resolver.Stop(ctx, names); err != nil {
+	if err := errors.Join(resolver.Stop(ctx, namesDir(dataDir)), purgeMounts(ctx, dataDir, id)); err != nil {
 		return err
 	}
 	return errors.Join(leaveFirewall(ctx, r), r.Close())

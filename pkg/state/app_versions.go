@@ -41,6 +41,7 @@ var versionObject = object{
 				}
 			}
 			t.versions.Load(a)
+			t.countMounter(a, 1)
 			return a, nil
 		},
 	},
@@ -209,6 +210,7 @@ func (x *txn) raiseFloor(to dcos.Version) {
 // use.
 func (x *txn) putVersion(a *dcos.App) {
 	x.t.versions.Set(a)
+	x.t.countMounter(a, 1)
 	x.recordChange(TableVersions, versionKey(a), nil, a)
 	versions := slices.Collect(x.t.appVersions(a.ID))
 	if len(versions) <= maxVersions {
@@ -233,6 +235,7 @@ func (x *txn) putVersion(a *dcos.App) {
 
 func (x *txn) removeVersion(a *dcos.App) {
 	x.t.versions.Delete(a)
+	x.t.countMounter(a, -1)
 	x.recordChange(TableVersions, versionKey(a), a, nil)
 }
 

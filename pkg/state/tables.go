@@ -51,6 +51,7 @@ type tables struct {
 	servicePorts  cow.Numbered[uint16, int]      // in the managed range, with the number of definitions that name them
 	deploymentOf  cow.Map[dcos.AppID, *dcos.Deployment]
 	claims        cow.Map[string, *Claim] // by claimKey
+	mounters      cow.Map[string, int]    // see countMounter
 	vips          vipIndex
 	overlay       overlayIndex
 	jobs          jobIndex
@@ -102,7 +103,7 @@ func (t *tables) copy() *tables {
 	c.waiting, c.nodeUse, c.overcommitted = t.waiting.Copy(), t.nodeUse.Copy(), t.overcommitted.Copy()
 	c.servicePorts, c.deploymentOf, c.claims = t.servicePorts.Copy(), t.deploymentOf.Copy(), t.claims.Copy()
 	c.vips, c.timeline = t.vips.copy(), t.timeline.copy()
-	c.overlay = t.overlay.copy()
+	c.overlay, c.mounters = t.overlay.copy(), t.mounters.Copy()
 	c.jobs, c.frameworks = t.jobs.copy(), t.frameworks.copy()
 	c.pool = t.pool.copy()
 	return &c

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -64,7 +65,7 @@ func (x *txn) place(p Placement) error {
 	role := row.App.EffectiveRole()
 	hold, from, err := x.checkHold(p, n, def, role)
 	if err == nil {
-		err = x.checkReach(n, def, from)
+		err = cmp.Or(x.checkReach(n, def, from), View{x.t}.checkMounts(n, def))
 	}
 	switch {
 	case err != nil:

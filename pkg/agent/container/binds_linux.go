@@ -3,6 +3,7 @@ package container
 import (
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path"
@@ -69,6 +70,8 @@ func (r *Runtime) openSource(s dcos.Spec, b dcos.Bind) (*os.File, error) {
 	switch {
 	case b.Link:
 		return openLink(b.Dir)
+	case b.Network:
+		return openNetwork(b)
 	case b.Dir != "" && b.SandboxPath != "":
 		return openInSandbox(b.Dir, b.SandboxPath)
 	case b.Dir != "":
@@ -79,6 +82,32 @@ func (r *Runtime) openSource(s dcos.Spec, b dcos.Bind) (*os.File, error) {
 		return r.openHostPath(b.HostPath, s.Process.Isolated)
 	}
 	return nil, fmt.Errorf("%w: it has no source", dcos.ErrInvalid)
+}
+
+// openNetwork opens a network volume. A task that has the volume above it could lay a link in its place.
+func openNetwork(b dcos.Bind) (*os.File, error) {
+	dir, err := sandbox.OpenPath(unix.AT_FDCWD, b.Dir, unix.RESOLVE_NO_SYMLINKS)
+	if err != nil || b.SandboxPath == "" {
+		return dir, err
+	}
+	defer dir.Close()
+	return openInSandbox(handlePath(dir), b.SandboxPath)
+}
+
+// giveIfNew gives the task's user a network volume that is root's, closed to others, and empty.
+func giveIfNew(mount *os.File, b dcos.Bind, who identity) {
+	var st unix.Stat_t
+	if !b.Network || b.ReadOnly || who.uid == 0 || unix.Fstat(int(mount.Fd()), &st) != nil || st.Uid != 0 || st.Mode&0o022 != 0 {
+		return
+	}
+	dir, err := os.OpenFile(handlePath(mount), unix.O_DIRECTORY, 0)
+	if err != nil {
+		return
+	}
+	defer dir.Close()
+	if names, err := dir.Readdirnames(2); errors.Is(err, io.EOF) || slices.Equal(names, []string{"lost+found"}) {
+		_ = dir.Chown(who.uid, who.gid) // the server may not allow it
+	}
 }
 
 // openHostPath opens a host path if it is allowed, both as written and after
@@ -203,6 +232,7 @@ func detach(source *os.File, readOnly bool) (*os.File, error) {
 // for an image: a pod has no user of its own.
 func giveVolumes(s dcos.Spec, mounts []*os.File, who identity) error {
 	for i, b := range s.Binds {
+		giveIfNew(mounts[i], b, who)
 		if !inPod(s) || who.uid == 0 || b.Dir == "" || b.ReadOnly || b.Borrowed || b.Link {
 			continue
 		}
@@ -389,6 +419,7 @@ func (h helperPlan) openBinds() (mounts []*os.File, err error) {
 // stage attaches one mount. It gives the task's user a writable volume, and a
 // writable sandbox path that was created for root because the sandbox was.
 func stage(mount *os.File, place string, b dcos.Bind, who identity) error {
+	giveIfNew(mount, b, who)
 	fd := int(mount.Fd())
 	var st unix.Stat_t
 	if err := unix.Fstat(fd, &st); err != nil {

@@ -70,7 +70,7 @@ func saveSpec(dir string, s dcos.Spec) error {
 func volumesIn(s dcos.Spec) map[string]string {
 	out := make(map[string]string)
 	for _, b := range s.Binds {
-		if b.Dir != "" && b.SandboxPath == "" && !path.IsAbs(b.Target) {
+		if b.Dir != "" && !b.Network && b.SandboxPath == "" && !path.IsAbs(b.Target) {
 			out[path.Clean(b.Target)] = b.Dir
 		}
 	}
@@ -81,7 +81,7 @@ func volumesIn(s dcos.Spec) map[string]string {
 // their paths there: persistent volumes, and those that the containers of a pod
 // share.
 //
-// Host paths are left out: the agent would read them as root, and letting tasks
+// Network volumes are left out, since they may hang. So are host paths: the agent would read them as root, and letting tasks
 // mount them does not allow that. After Remove there are none, because another
 // task may get the volumes then.
 func (r *Runtime) Volumes(id dcos.TaskID) map[string]string {

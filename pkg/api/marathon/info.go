@@ -155,7 +155,7 @@ var rejectReasons = []struct {
 	{"AgentMaintenance", []placement.Filter{placement.FilterInactive, placement.FilterDrained}},
 	{"InsufficientCpus", []placement.Filter{placement.FilterCPUs}},
 	{"InsufficientMemory", []placement.Filter{placement.FilterMem}},
-	{"InsufficientDisk", []placement.Filter{placement.FilterDisk, placement.FilterDisks}},
+	{"InsufficientDisk", []placement.Filter{placement.FilterDisk, placement.FilterDisks, placement.FilterMounts}},
 	{"InsufficientGpus", []placement.Filter{placement.FilterGPUs}},
 	{"InsufficientPorts", []placement.Filter{placement.FilterPorts}},
 	{"DeclinedScarceResources", nil},

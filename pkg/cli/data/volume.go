@@ -16,7 +16,7 @@ import (
 func VolumeCommand(e *cmdline.Env) *cobra.Command {
 	list := &cobra.Command{
 		Use: "list", Short: "List persistent volumes, where they are and which tasks use them", Args: cmdline.NoArgs,
-		Long: "List persistent volumes, where they are and which tasks use them. The volumes of a removed app are kept\nuntil you destroy them. A new app or pod with the same id gets them back.",
+		Long: "List persistent volumes, where they are and which tasks use them. The volumes of a removed app are kept\nuntil you destroy them. A new app or pod with the same id gets them back. For network volumes, see `dcos volume network`.",
 	}
 	cmdline.ListCommand(e, list, (*client.Client).Volumes, func(all []client.Volume) error {
 		t := cmdline.NewTable("ID", "APP", "SIZE", "HOST", "STATE", "TASK")
@@ -56,5 +56,23 @@ func VolumeCommand(e *cmdline.Env) *cobra.Command {
 		}
 		return write(api)
 	})
-	return cmdline.CommandGroup("volume", "Manage persistent volumes", "use", cmdline.WithAtFlag(list), volumeMove(e), volumeMoves(e), volumeDisks(e), destroy)
+	return cmdline.CommandGroup("volume", "Manage persistent volumes", "use", cmdline.WithAtFlag(list), volumeMove(e), volumeMoves(e), volumeDisks(e), networkVolumes(e), destroy)
+}
+
+func networkVolumes(e *cmdline.Env) *cobra.Command {
+	c := &cobra.Command{
+		Use: "network", Short: "List network volumes, and where they are mounted", Args: cmdline.NoArgs,
+		Long: "List the network volumes of apps and pods, and where they are mounted. A volume leaves the list with its app,\nbut keeps its data: dcos never deletes that.",
+	}
+	return cmdline.ListCommand(e, c, (*client.Client).NetworkVolumes, func(all []client.NetworkVolume) error {
+		t := cmdline.NewTable("ID", "APP", "WRITERS", "STATE", "HOSTS", "NOTE")
+		for _, v := range all {
+			writers := "one"
+			if v.Shared {
+				writers = "many"
+			}
+			t.Add(v.ID, v.App, writers, v.State, strings.Join(v.Hostnames, ","), v.Why)
+		}
+		return t.Write(e, "no network volumes")
+	})
 }

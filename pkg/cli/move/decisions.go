@@ -42,7 +42,7 @@ func (t Topic) Advice() string {
 	return map[Topic]string{
 		Unread:     "Not read",
 		Package:    "Packages and frameworks, held back: see `dcos package search`, and move their data with their own tools",
-		External:   "External volumes, held back: use a persistent volume, or a host path where the machines mount the storage",
+		External:   "External volumes, held back: dcos runs no CSI plug-ins, so use the provider dvdi with a plain name",
 		Privileges: "Privileges, held back: no task gets them all; name the capabilities that it needs",
 		Refused:    "Other definitions that dcos refuses, held back",
 		Dependency: "Dependencies on what is not in the folder: bring that up first, or remove them",
@@ -95,6 +95,9 @@ func (c *converter) examine(id string, a *dcos.App) {
 	for _, v := range a.VolumeMounts() {
 		if v.Persistent != nil {
 			c.decide(Data, id, "%s, %s MiB for each instance", v.ContainerPath, v.Persistent.Size)
+		}
+		if v.Network != nil {
+			c.decide(Machines, id, "a driver in volume_drivers for the network volume %s, which the old cluster must have stopped using", v.Network.ID())
 		}
 		if v.HostPath != "" {
 			c.decide(Machines, id, "the path %s, with its files, allowed by host_paths", v.HostPath)

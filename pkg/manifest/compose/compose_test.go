@@ -229,6 +229,8 @@ func TestMistakesAreRefusedWithFileAndLine(t *testing.T) {
 		"compose.yaml:4: services.web.volumes./s: the cluster runs no Docker":                          web("volumes: [/var/run/docker.sock:/s]"),
 		"compose.yaml:4: services.web.ports: got 2001, expected at most 100":                           web("ports: ['2000-4000:2000-4000']"),
 		"compose.yaml:3: services.b.volumes./v: a uses the volume vol too":                             one(sharing),
+		`volumes.vol.driver_opts: got the type "none"`:                                                 one(sharing + "    driver_opts: {type: none, o: bind, device: /srv}\n"),
+		"volumes.vol.driver_opts: expected a host name":                                                one(sharing + "    driver_opts: {type: nfs, o: addr=a, device: ':/x/../y'}\n"),
 		"compose.yaml:6: volumes.vol.external":                                                         one(sharing + "    external: true\n"),
 		"compose.yaml:6: volumes.vol.x-dcos: expected size":                                            one(sharing + "    x-dcos: {sise: 1g}\n"),
 		"compose.yaml:3: services.a_b: would be /shop/a-b":                                             one("services:\n  a-b: {image: a}\n  a_b: {image: a}\n"),

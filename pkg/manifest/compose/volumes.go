@@ -27,6 +27,8 @@ type storage struct {
 	HostPath string `yaml:"host_path"`
 	// Separate gives each service a volume of its own.
 	Separate bool `yaml:"separate"`
+	// Shared says whether several tasks may have a network volume at once; nil leaves it to the file's services.
+	Shared *bool `yaml:"shared"`
 }
 
 // user is a mount of something that holds data.
@@ -39,10 +41,10 @@ type user struct {
 func (c *converter) storageOf(ext types.Extensions, at key) (st storage) {
 	own, ok := ext[extension].(object)
 	for name := range own {
-		ok = ok && slices.Contains([]string{"size", "host_path", "separate"}, name)
+		ok = ok && slices.Contains([]string{"size", "host_path", "separate", "shared"}, name)
 	}
 	if ext[extension] != nil && (!ok || loader.Transform(own, &st) != nil || st.Size < 0 || st.HostPath != "" && !path.IsAbs(st.HostPath)) {
-		c.refuse(at.in(extension), "expected size (like 10g), host_path (an absolute path) or separate (true)")
+		c.refuse(at.in(extension), "expected size (like 10g), host_path (an absolute path), separate (true) or shared (true or false)")
 	} else if st.Size > 0 && st.Size < 1<<20 {
 		c.refuse(at.in(extension, "size"), "got %d bytes, expected a size with its unit, like 10g", st.Size)
 	}
@@ -84,16 +86,30 @@ func (s *service) mount(volume object, at key) {
 
 // mountPath mounts a path of the machine or, if it is relative, of the sandbox.
 func (s *service) mountPath(source string, v types.ServiceVolumeConfig, at key) {
-	mode := "RW"
+	s.mount(object{"containerPath": v.Target, "hostPath": source, "mode": modeOf(v)}, at)
+}
+
+func modeOf(v types.ServiceVolumeConfig) string {
 	if v.ReadOnly {
-		mode = "RO"
+		return "RO"
 	}
-	s.mount(object{"containerPath": v.Target, "hostPath": source, "mode": mode}, at)
+	return "RW"
+}
+
+// nextMount returns a path in the sandbox that no other mount has.
+func (s *service) nextMount() string { return path.Join(".mounts", fmt.Sprint(len(s.mounts))) }
+
+func (s *service) subpath(v types.ServiceVolumeConfig, at key) string {
+	below := cmp.Or(v.Volume, &types.ServiceVolumeVolume{}).Subpath
+	if below != "" && !filepath.IsLocal(below) {
+		s.refuse(at, "got the subpath %q, expected one within the volume", below)
+	}
+	return below
 }
 
 // scratch mounts an empty directory that ends with the task.
 func (s *service) scratch(target string, at key) {
-	s.mountPath(path.Join(".mounts", fmt.Sprint(len(s.mounts))), types.ServiceVolumeConfig{Target: target}, at)
+	s.mountPath(s.nextMount(), types.ServiceVolumeConfig{Target: target}, at)
 }
 
 func (s *service) temporary(v types.ServiceVolumeConfig, at key) {
@@ -110,17 +126,15 @@ func (s *service) temporary(v types.ServiceVolumeConfig, at key) {
 func (s *service) named(v types.ServiceVolumeConfig, at key) {
 	declared, home := s.project.Volumes[v.Source], key{"volumes", v.Source}
 	st := s.storageOf(declared.Extensions, home)
-	const instead = "remove the key to start with an empty volume, or mount the storage on the machines and give its path as x-dcos.host_path"
 	switch {
 	case v.Extensions[extension] != nil:
 		s.refuse(at.in(extension), "belongs under volumes.%s", v.Source)
 	case st.HostPath != "":
 	case bool(declared.External):
-		s.refuse(home.in("external"), "the cluster does not have Docker's volumes: %s", instead)
-	case len(declared.DriverOpts) > 0:
-		s.refuse(home.in("driver_opts"), "there are no drivers for volumes: %s", instead)
-	case declared.Driver != "" && declared.Driver != "local":
-		s.refuse(home.in("driver"), "there are no drivers for volumes: %s", instead)
+		s.refuse(home.in("external"), "the cluster does not have Docker's volumes: %s", otherStorage)
+	case len(declared.DriverOpts) > 0 || hasDriver(declared):
+		s.networkVolume(st, v, at)
+		return
 	}
 	if declared.Name != s.project.Name+"_"+v.Source && !declared.External {
 		s.warn(home.in("name"), "has no effect: the volume belongs to its service, and no other project can use it")
@@ -130,9 +144,9 @@ func (s *service) named(v types.ServiceVolumeConfig, at key) {
 
 // persistent mounts something that keeps data. what names it for users.
 func (s *service) persistent(name, what string, st storage, v types.ServiceVolumeConfig, at key) {
-	below := cmp.Or(v.Volume, &types.ServiceVolumeVolume{}).Subpath
-	if below != "" && !filepath.IsLocal(below) {
-		s.refuse(at, "got the subpath %q, expected one within the volume", below)
+	below := s.subpath(v, at)
+	if st.Shared != nil {
+		s.refuse(at, "%s is no network volume, so it cannot have x-dcos.shared: give it a driver", what)
 	}
 	switch {
 	case st.HostPath != "":

@@ -260,6 +260,8 @@ func (d *decoder) node(n *dcos.Node, f field) error {
 			return small(&n.Isolation, f)
 		case 12:
 			return d.strs(&n.NotEnforced, f)
+		case 722:
+			return d.strs(&n.Drivers, f)
 		case 120:
 			return d.portRange(&named, f)
 		case 440:
@@ -464,6 +466,9 @@ func (d *decoder) mount(to *[]dcos.Mount, f field) error {
 			m.Borrowed = f.u != 0
 		case 537:
 			return set(&m.Instance, f)
+		case 721:
+			m.Network = &dcos.NetworkVolume{}
+			return d.networkVolume(m.Network, f)
 		}
 		return nil
 	})

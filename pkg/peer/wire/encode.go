@@ -301,6 +301,7 @@ func encodeNode(e *encoder, n dcos.Node) {
 	e.msg(10, func(e *encoder) { encodeSet(e, n.Total) })
 	e.uint(11, uint64(n.Isolation))
 	e.strs(12, n.NotEnforced)
+	e.strs(722, n.Drivers)
 	encodeRanges(e, 120, n.Named)
 	for _, d := range n.Disks {
 		e.msg(440, func(e *encoder) {
@@ -373,6 +374,7 @@ func encodeLaunch(e *encoder, l dcos.Launch) {
 			e.str(60, m.Shared)
 			e.bool(120, m.Borrowed)
 			e.str(537, m.Instance)
+			encodeNetworkVolume(e, m.Network)
 		})
 	}
 	if p := l.Process; p != nil {

@@ -52,3 +52,34 @@ type CopyReport struct {
 	// Ahead means that a copy is of a later round than the order, or that a task has had it.
 	Ahead bool `json:"ahead,omitempty"`
 }
+
+func encodeNetworkVolume(e *encoder, n *dcos.NetworkVolume) {
+	if n == nil {
+		return
+	}
+	e.msg(721, func(e *encoder) {
+		e.str(1, n.Driver)
+		e.str(2, n.Name)
+		e.strMap(3, n.Options)
+		e.int(4, n.GiB)
+		e.bool(5, n.Shared)
+	})
+}
+
+func (d *decoder) networkVolume(n *dcos.NetworkVolume, f field) error {
+	return d.each(f.b, func(f field) error {
+		switch f.num {
+		case 1:
+			return set(&n.Driver, f)
+		case 2:
+			return set(&n.Name, f)
+		case 3:
+			return d.strMap(&n.Options, f)
+		case 4:
+			n.GiB = int64(f.u)
+		case 5:
+			n.Shared = f.u != 0
+		}
+		return nil
+	})
+}

@@ -19,5 +19,6 @@ func Routes(rt *endpoint.Router, shared *endpoint.Server) {
 	rt.Delete("volumes/{id}/move", "/apps", s.cancelVolumeMove, endpoint.Does("Cancel the move of a volume", nil,
 		endpoint.FlagParam("force", "Delete the copy even if it may have the only or newest data.")))
 	rt.Get("volume-moves", "/apps", s.volumeMoves, endpoint.Lists[client.VolumeMove]("List the moves of volumes"))
+	rt.Get("network-volumes", "/apps", s.networkVolumes, endpoint.Lists[client.NetworkVolume]("List the network volumes of apps and pods"))
 	rt.Get("disks", "/nodes", s.disks, endpoint.Lists[client.Disk]("List the extra disks of agents"))
 }

@@ -180,12 +180,15 @@ func diskRows(v state.View) iter.Seq[client.Disk] {
 	return slices.Values(all)
 }
 
-// VolumeMetrics adds the moves that are under way, and the further disks.
+// VolumeMetrics adds the moves that are under way, the network volumes and the further disks.
 func VolumeMetrics(x *endpoint.Exposition, v state.View) {
 	for m := range v.VolumeMoves() {
 		if !m.Ended() {
 			x.Add("dcos_volume_move_copied_bytes", "What a move that is under way has copied.", float64(m.Bytes), endpoint.Labels("app", string(m.App), "volume", string(m.Volumes[0])))
 		}
+	}
+	for n := range networkRows(v) {
+		x.Add("dcos_network_volume_tasks", "The tasks of an app that have a network volume.", float64(n.Tasks), endpoint.Labels("app", n.App, "volume", n.ID))
 	}
 	for d := range diskRows(v) {
 		which := endpoint.Labels("node", d.Node, "hostname", d.Hostname, "path", d.Path)

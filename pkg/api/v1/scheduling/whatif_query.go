@@ -170,7 +170,7 @@ func modelNode(v state.View, lost []*dcos.Node, fields map[string]string) (n dco
 		}
 		like, lost = all[0], nil
 	}
-	n = dcos.Node{Boot: "whatif", Version: like.Version, Total: like.Total, Named: like.Named, Isolation: like.Isolation, Attributes: make(map[string]string)}
+	n = dcos.Node{Boot: "whatif", Version: like.Version, Total: like.Total, Named: like.Named, Isolation: like.Isolation, Drivers: like.Drivers, Attributes: make(map[string]string)}
 	maps.Copy(n.Attributes, like.Attributes)
 	for _, key := range slices.Sorted(maps.Keys(fields)) {
 		switch _, known := n.Attributes[key]; {

@@ -71,6 +71,9 @@ func Reach(v state.View, a *dcos.App) []Need {
 	}
 	for _, m := range a.VolumeMounts() {
 		n = append(n, HostPath(m.HostPath)...)
+		if m.Network != nil {
+			n.add(dcos.WallVolumes+"/"+m.Network.ID(), "uses the network volume "+m.Network.ID(), "keep the data in a persistent volume")
+		}
 	}
 	for _, l := range launch.Commands(a) {
 		n.process(&l)

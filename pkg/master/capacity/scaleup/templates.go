@@ -86,7 +86,7 @@ func (s *Templates) Node(id dcos.NodeID, pool *dcos.Pool, t *dcos.MachineType, z
 	if like := s.joined[key]; like != nil {
 		n.Total, n.Named, n.Isolation = like.Total, like.Named, like.Isolation
 		if like.ID != "" { // of a returned machine they are not known
-			n.Attributes = like.Attributes
+			n.Attributes, n.Drivers = like.Attributes, like.Drivers
 		}
 		if n.Firewall = dcos.DropsNothing; !pool.Installed() { // they share an image, so more of them would not help
 			n.Firewall, n.NoOverlay = like.Firewall, like.NoOverlay

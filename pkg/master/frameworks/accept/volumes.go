@@ -44,11 +44,11 @@ func (d *definition) volumes(c *mesospb.ContainerInfo) {
 		d.mount(m)
 	}
 	if c.GetDocker().GetVolumeDriver() != "" {
-		d.noEffect("container.docker.volume_driver", "there are no drivers for external storage")
+		d.noEffect("container.docker.volume_driver", "frameworks have no drivers for external storage")
 	}
 }
 
-const noDrivers = "there are no drivers for external storage: use a persistent volume, or a host path where the machine mounts the storage"
+const noDrivers = "frameworks have no drivers for external storage: use a persistent volume, or a host path where the machine mounts the storage"
 
 func (d *definition) source(at string, s *mesospb.Volume_Source, m *dcos.VolumeMount) {
 	switch kind := s.GetType(); {

@@ -146,6 +146,9 @@ func (v *survey) change(r *Request, o obstacle, h *hit) (Change, bool) {
 			c.Words = "end the maintenance of a machine that is down (POST /mesos/machine/up)"
 		}
 		return c, true
+	case FilterMounts:
+		c.Kind, c.weight, c.Words = ChangeDisks, weighNode, "add the driver to the setting `volume_drivers` of an agent"
+		return c, v.s.mounts.InUse == ""
 	case FilterDisks:
 		c.Kind, c.weight, c.Words = ChangeDisks, weighNode, "add such a disk to the setting `disks` of an agent"
 		return c, true
@@ -225,7 +228,7 @@ func (r *Rules) without(at int) *Rules {
 func (v *survey) newNode() (Change, bool) {
 	s := v.s
 	c := Change{Kind: ChangeNode, Constraint: -1, weight: weighNode, Nodes: 1}
-	if s.noRole || s.onEdge || s.quota != nil || s.disks != nil { // a new node is no edge, and has no further disks
+	if s.noRole || s.onEdge || s.quota != nil || s.disks != nil || s.mounts.Volumes != nil { // a new node is no edge, and has no further disks or drivers
 		return c, false
 	}
 	seen := make(map[string]bool)

@@ -113,3 +113,20 @@ func (d *Disks) String() string {
 	}
 	return strings.Join(all, " and ")
 }
+
+// Mounts are the network volumes of a task.
+type Mounts struct {
+	Volumes []dcos.VolumeMount
+	// InUse says why no node can have them now, or is "".
+	InUse string
+}
+
+func (m *Mounts) fit(n *dcos.Node) bool { return m.InUse == "" && n.CannotMount(m.Volumes) == nil }
+
+// Obstacle says why a node cannot have them, or returns "".
+func (m *Mounts) Obstacle(n *dcos.Node) string {
+	if lacked := n.CannotMount(m.Volumes); lacked != nil && m.InUse == "" {
+		return "has no driver for the network volume " + lacked.ID()
+	}
+	return m.InUse
+}

@@ -24,6 +24,7 @@ const (
 	FilterVolumes
 	FilterSpot
 	FilterDisks
+	FilterMounts
 	FilterCPUs
 	FilterMem
 	FilterDisk
@@ -39,7 +40,7 @@ const (
 	Filters
 )
 
-var filterNames = [Filters]string{"role", "quota", "constraint", "volumes", "spot", "disks", "cpus", "mem", "disk", "gpus", "ports", "inactive", "drained", "images", "version", "firewall", "overlay"}
+var filterNames = [Filters]string{"role", "quota", "constraint", "volumes", "spot", "disks", "mounts", "cpus", "mem", "disk", "gpus", "ports", "inactive", "drained", "images", "version", "firewall", "overlay"}
 
 // String returns the filter's name in JSON.
 func (f Filter) String() string {
@@ -227,6 +228,9 @@ func (s *search) obstacles(out []obstacle, slot int32) []obstacle {
 	if !s.disks.fit(s.x.nodes[slot]) {
 		out = append(out, obstacle{FilterDisks, -1})
 	}
+	if !s.mounts.fit(s.x.nodes[slot]) {
+		out = append(out, obstacle{FilterMounts, -1})
+	}
 	want, room := s.want(), s.room(slot)
 	for f := FilterCPUs; f <= FilterGPUs; f++ {
 		if want.of(f) > room.of(f) {
@@ -337,6 +341,8 @@ func (v *survey) words(o obstacle, h *hit) string {
 		return "excluded by constraint " + v.constraint(o.constraint) + h.namesakes.words()
 	case FilterVolumes:
 		return "rented, and tasks with volumes stay on own machines unless they have a constraint on " + dcos.FieldPool
+	case FilterMounts:
+		return v.s.mounts.Obstacle(v.s.x.nodes[v.s.x.slots[h.examples[0]]])
 	case FilterDisks:
 		return "has no free " + v.s.disks.String() + " (see `dcos volume disks`)"
 	case FilterSpot:

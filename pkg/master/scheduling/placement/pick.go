@@ -24,6 +24,7 @@ type Request struct {
 	Reach        dcos.Reach       // which rented machines they may use
 	Volumes      bool             // the app WritesData, which narrows its reach
 	Disks        *Disks           // that the new volumes of one task need; nil if none
+	Mounts       Mounts           // their network volumes
 	Quota        *Refusal         // why the quota allows no more tasks; nil if it does
 	// Placed has the node of each instance of the app that stays where it is.
 	Placed []dcos.NodeID
@@ -54,6 +55,7 @@ func NewRequest(a *dcos.App, rules *Rules, needs dcos.Feature) Request {
 		Ports: a.HostPorts(), RequirePorts: a.RequirePorts, Rules: rules, Roles: a.Roles,
 		Image: a.RunsInContainer(), Feature: needs, Wanted: int(a.Instances), Instances: int(a.Instances),
 		Reach: a.Reach(), Volumes: a.WritesData(), Disks: DisksFor(a.VolumeMounts()), Network: a.Network,
+		Mounts: Mounts{Volumes: a.NetworkVolumes()},
 	}
 	r.Allocate(a.Allocation(dcos.Size{}))
 	return r
@@ -110,6 +112,7 @@ type search struct {
 	quota  *Refusal
 	rules  *Rules
 	disks  *Disks
+	mounts Mounts
 	wanted int64
 	apart  string // see Request
 
@@ -138,7 +141,7 @@ func (x *Index) search(r *Request, asked int) *search {
 	onEdge := !acceptsAny(r.Roles) && slices.Contains(r.Roles, EdgeRole)
 	s := &search{
 		x: x, need: amountsOf(r.Need), ports: newPortNeed(r), image: r.Image, needs: r.Feature,
-		noRole: !acceptsAny(r.Roles) && !onEdge, onEdge: onEdge, quota: r.Quota, rules: r.Rules, apart: r.Apart, disks: r.Disks,
+		noRole: !acceptsAny(r.Roles) && !onEdge, onEdge: onEdge, quota: r.Quota, rules: r.Rules, apart: r.Apart, disks: r.Disks, mounts: r.Mounts,
 		beyond: beyond(r.Reach), barred: r.barred(), onHost: x.onHost, hosts: x.hosts, inZone: make([]int32, len(x.zoneOf)),
 		dominant: make([]int8, len(x.classes)), grain: make([]int64, len(x.classes)),
 	}
@@ -237,7 +240,7 @@ func (s *search) fixedAllow(slot int32) bool {
 			return false
 		}
 	}
-	return s.disks == nil || s.disks.fit(s.x.nodes[slot])
+	return (s.disks == nil || s.disks.fit(s.x.nodes[slot])) && (s.mounts.Volumes == nil || s.mounts.fit(s.x.nodes[slot]))
 }
 
 // cost returns the cost of a node: that of its tier, plus the share that would stay free,
@@ -379,7 +382,7 @@ func (x *Index) Hosts(r *Request) map[dcos.NodeID]bool {
 // It returns false if the node takes no such task or lacks the ports.
 func (x *Index) PlaceOn(id dcos.NodeID, r *Request) (Placement, bool) {
 	slot, ok := x.slots[id]
-	if !ok {
+	if !ok || !r.Mounts.fit(x.nodes[slot]) {
 		return Placement{}, false
 	}
 	ports, st := newPortNeed(r), x.status[slot]

@@ -326,6 +326,9 @@ func (c *Core) absorb(v state.View, changes []state.Change) {
 	for i := range changes {
 		ch := &changes[i]
 		c.absorbRoom(ch)
+		if freesVolume(v, ch) {
+			c.stuck.releaseAll()
+		}
 		c.absorbRoutes(v, ch)
 		for _, k := range c.kinds {
 			k.Absorb(v, ch, k.touch)

@@ -2,6 +2,7 @@ package scheduler
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/placement"
@@ -53,8 +54,13 @@ func (e *explainer) lostRule(t *dcos.Task, h *Hold) string {
 	return fmt.Sprintf("it has a replacement; if it comes back before %s, one of the two is stopped", h.Until)
 }
 
-// addMoving adds a task if its node is being drained, or if rebalancing moves it.
+// addMoving adds a task if its node is being drained, if rebalancing moves it, or if its network volume changes hands.
 func (e *explainer) addMoving(t *dcos.Task) {
+	if h := &e.moving; t.Live() && strings.HasPrefix(t.Message, dcos.VolumeWait) {
+		h.Cause, h.Words = CauseDrain, fmt.Sprintf("on %s, %s", e.host(t.Node), t.Message)
+		h.add(t.ID)
+		return
+	}
 	n, ok := e.view.Node(t.Node)
 	if !ok || !t.Live() || t.Goal != dcos.GoalRun || t.Unreachable != 0 {
 		return

@@ -93,6 +93,10 @@ func (e *explainer) keptFrom(at *home, def *dcos.App) string {
 	if f := launch.Needs(def); !f.In(at.node.Features()) {
 		return fmt.Sprintf("it stays with its volume %s, and %s; %s", at.Volumes[0].ID, placement.TooOld(at.node, f), placement.UpgradeAdvice(at.node))
 	}
+	mounts := placement.Mounts{Volumes: def.NetworkVolumes(), InUse: e.view.VolumeInUse(def)}
+	if words := mounts.Obstacle(at.node); words != "" {
+		return fmt.Sprintf("it stays with its volume %s on node %s: %s", at.Volumes[0].ID, at.node.Hostname, words)
+	}
 	_, err := e.view.GrowthOf(&at.Home, def)
 	switch {
 	case err == nil:

@@ -4,6 +4,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/placement"
 	"github.com/dcos-go/dcos/pkg/resource"
+	"github.com/dcos-go/dcos/pkg/state"
 )
 
 // stuck holds the apps with tasks that fit on no node, and the least that such
@@ -89,4 +90,14 @@ func least(a *resource.Set, b resource.Set) *resource.Set {
 		return &resource.Set{CPUs: b.CPUs, Mem: b.Mem, Disk: b.Disk, GPUs: b.GPUs}
 	}
 	return &resource.Set{CPUs: min(a.CPUs, b.CPUs), Mem: min(a.Mem, b.Mem), Disk: min(a.Disk, b.Disk), GPUs: min(a.GPUs, b.GPUs)}
+}
+
+// freesVolume reports whether a change may end the use of a network volume, which helps on any node.
+func freesVolume(v state.View, ch *state.Change) bool {
+	before, _ := ch.Old.(*dcos.Task)
+	if after, _ := ch.New.(*dcos.Task); before == nil || !before.Live() || after != nil && after.Live() || !v.HasNetworkVolumes() {
+		return false
+	}
+	def, ok := v.AppVersion(before.App, before.Version)
+	return !ok || len(def.NetworkVolumes()) > 0
 }

@@ -75,6 +75,7 @@ func (w *waiting) request(row *state.AppRow, def *dcos.App, rules *placement.Rul
 	r := placement.NewRequest(def, rules, launch.Needs(def))
 	r.Allocate(row.Allocation(def))
 	r.Placed = w.placed
+	r.Mounts.InUse = w.view.VolumeInUse(def)
 	if r.Disks != nil {
 		r.Disks.Free = w.view.FreeDisks
 	}

@@ -150,6 +150,9 @@ func (d *draft) task(id dcos.AppID, labels map[string]string, def *object, ucr b
 	t.finish()
 	t.allowShortCommand()
 	t.app.Ports, t.app.Labels = nil, labels // a network gives it a port, and no label has a meaning here
+	if len(t.app.NetworkVolumes()) > 0 {
+		t.rule("/container/volumes", "must not be external: only apps and pods have network volumes; use a hostPath")
+	}
 	if t.app.Resident() {
 		t.rule("/container/volumes", "must not be persistent: a run keeps nothing; use a hostPath, or an app")
 	}

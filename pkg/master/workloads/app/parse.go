@@ -166,6 +166,7 @@ func (d *draft) finish() {
 // settleUpgrade sets the missing fields of an upgrade strategy to the defaults of
 // an app without one.
 func (d *draft) settleUpgrade() {
+	d.settleSoleWriter()
 	usual := defaults().Upgrade
 	switch {
 	case d.app.Pod == nil && d.app.Labels[labelSingle] == "true":

@@ -240,7 +240,7 @@ func TestParseNamesWhatIsNotSupportedYetAndTakesItsNeutralValue(t *testing.T) {
 		{"acceptedResourceRoles", `["dev"]`, `["*"]`},
 		{"networks", `[{"mode":"container","name":"dcos6"}]`, `[{"mode":"host"}]`},
 		{"networks", `[{"name":"dcos6"}]`, `[]`},
-		{"container", `{"type":"MESOS","volumes":[{"containerPath":"a","mode":"RW","external":{"name":"v"}}]}`, `{"type":"MESOS","volumes":[],"portMappings":[],"docker":null}`},
+		{"container", `{"type":"MESOS","volumes":[{"containerPath":"a","mode":"RW","external":{"name":"v","provider":"csi"}}]}`, `{"type":"MESOS","volumes":[],"portMappings":[],"docker":null}`},
 		{"container", `{"docker":{"image":"x","privileged":true}}`, `{"docker":{"image":"x","privileged":false,"parameters":[]}}`},
 		{"container", `{"docker":{"image":"x","network":"NONE"}}`, `{"docker":{"image":"x","network":"HOST","portMappings":[]}}`},
 		{"container", `{"docker":{"image":"x","credential":{"principal":"p"}}}`, `{"docker":{"image":"x","pullConfig":null}}`},

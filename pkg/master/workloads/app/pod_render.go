@@ -35,7 +35,7 @@ func RenderPod(a *dcos.App) client.Pod {
 			client.PodConstraint{FieldName: c.Field, Operator: string(c.Operator), Value: c.Value})
 	}
 	for i, v := range a.Pod.Volumes {
-		out.Volumes[i] = client.PodVolume{Name: v.ContainerPath, Host: v.HostPath, Persistent: renderPersistent(v.Persistent), Secret: v.Secret}
+		out.Volumes[i] = client.PodVolume{Name: v.ContainerPath, Host: v.HostPath, Persistent: renderPersistent(v.Persistent), Secret: v.Secret, External: renderExternal(v.Network)}
 	}
 	for i := range a.Pod.Containers {
 		out.Containers[i] = renderPodContainer(&a.Pod.Containers[i])

@@ -96,7 +96,7 @@ func (d *draft) podVolumes(at string, v any) {
 		if !ok {
 			continue
 		}
-		d.onlyFields(at, o, "name", "host", "persistent", "secret")
+		d.onlyFields(at, o, "name", "host", "persistent", "secret", "external")
 		v := dcos.VolumeMount{ContainerPath: d.name(at, o)}
 		if s := o.values["host"]; s != nil {
 			v.HostPath, _ = d.text(at+"/host", s)
@@ -114,6 +114,11 @@ func (d *draft) podVolumes(at string, v any) {
 		if o.values["secret"] != nil {
 			if v.Secret = d.neededText(at, o, "secret"); v.HostPath != "" || v.Persistent != nil {
 				d.rule(at, "must not have host or persistent beside secret")
+			}
+		}
+		if e := o.values["external"]; e != nil {
+			if v.Network = d.external(at+"/external", e); v.HostPath != "" || v.Persistent != nil || v.Secret != "" {
+				d.rule(at, "must not have host, persistent or secret beside external")
 			}
 		}
 		d.app.Pod.Volumes = append(d.app.Pod.Volumes, v)

@@ -105,7 +105,7 @@ func renderVolumes(volumes []dcos.VolumeMount) []client.AppVolume {
 		if v.ReadOnly {
 			one.Mode = "RO"
 		}
-		one.Persistent = renderPersistent(v.Persistent)
+		one.Persistent, one.External = renderPersistent(v.Persistent), renderExternal(v.Network)
 		out = append(out, one)
 	}
 	return out

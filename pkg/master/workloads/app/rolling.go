@@ -117,6 +117,9 @@ func (c *census) replace(stays func(member) bool, versionStays func(dcos.Version
 	if c.move != nil && slices.ContainsFunc(old, func(m member) bool { return c.rebalanced(m.task) }) {
 		minHealthy = wanted // nothing forces the move, so it must cost no capacity at all
 	}
+	if c.blocksItself() {
+		minHealthy = 0
+	}
 	kill := max(0, olds+running-minHealthy, olds-wanted)
 	if c.moving == 0 && len(c.view.MissingSecrets(c.row.App)) > 0 { // no successor could start
 		kill = max(0, olds+running-wanted)

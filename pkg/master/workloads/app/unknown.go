@@ -115,8 +115,7 @@ var (
 		"a container's volumeMounts":  "mountPath containerPath readOnly",
 		"volumes, as host":            "hostPath",
 		"volumes, as persistent.size": "size",
-		"volumes":                     "persistent",
-		"volumes, as persistent or host, since there are no drivers for external storage": "external",
+		"volumes":                     "persistent external",
 	})
 )
 

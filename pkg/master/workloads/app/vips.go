@@ -12,7 +12,7 @@ import (
 // Warnings explains which labels for virtual IPs have no effect in a cluster, and which secrets
 // it lacks. Neither is refused: earlier releases took any label, and Marathon any secret.
 func Warnings(v state.View, a *dcos.App) []string {
-	texts := traffic.VIPProblems(a)
+	texts := append(traffic.VIPProblems(a), volumeWarnings(v, a)...)
 	for _, vip := range traffic.VIPs(a) {
 		if why := v.VIPProblem(vip.Name); why != "" {
 			texts = append(texts, fmt.Sprintf("the virtual IP %s has no effect: %s", vip, why))

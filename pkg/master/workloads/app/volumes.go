@@ -45,7 +45,7 @@ func (d *draft) volume(at string, o *object) dcos.VolumeMount {
 	}
 	kinds := slices.DeleteFunc(slices.Clone(volumeKinds), func(k string) bool { return o.values[k] == nil })
 	if len(kinds) != 1 {
-		d.rule(at, "expected exactly one of hostPath, persistent and secret, got %s", orNone(kinds))
+		d.rule(at, "expected exactly one of hostPath, persistent, external and secret, got %s", orNone(kinds))
 		return v
 	}
 	v.ReadOnly = d.volumeMode(at, o, kinds[0])
@@ -61,7 +61,7 @@ func (d *draft) volume(at string, o *object) dcos.VolumeMount {
 				"got %q, expected a name without / and # of at most %d bytes: a persistent volume is mounted in the sandbox; to mount it elsewhere too, add a volume with this name as hostPath", v.ContainerPath, maxVolumeName)
 		}
 	case "external":
-		d.unsupported(at, "there are no drivers for external storage (dvdi, csi); use persistent, or a hostPath where the machine mounts the storage")
+		v.Network = d.external(at, from)
 	default: // secret
 		if v.Secret, _ = d.text(at, from); from == "" {
 			d.schema(at, "error.minLength")
@@ -192,8 +192,10 @@ func (d *draft) checkVolumes() {
 // warnOfSandboxPaths points out relative host paths that may be the mistyped name of a persistent volume.
 func (d *draft) warnOfSandboxPaths() {
 	var kept []string
-	for _, v := range d.app.Persistent() {
-		kept = append(kept, v.ContainerPath)
+	for _, v := range slices.Concat(d.app.Persistent(), d.app.NetworkVolumes()) {
+		if !path.IsAbs(v.ContainerPath) {
+			kept = append(kept, v.ContainerPath)
+		}
 	}
 	for i, v := range d.app.Container.Volumes {
 		if d.given["container"] && len(kept) > 0 && v.SandboxPath != "" && !v.ReadOnly && !dcos.PathWithin(v.SandboxPath, kept) {

@@ -28,7 +28,6 @@ var leftOut = map[string]string{
 	"package":      "value",
 	"container":    "appc",
 	"docker":       "credential requirePorts",
-	"volume":       "external",
 	"jobVolume":    "external persistent",
 	"shellCommand": "argv",
 	"seccomp":      "profileName",

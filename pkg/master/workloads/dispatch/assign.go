@@ -326,6 +326,12 @@ func launchSize(l *dcos.Launch) int {
 	for i := range l.Mounts {
 		m := &l.Mounts[i]
 		n += 32 + len(m.Target) + len(m.HostPath) + len(m.SandboxPath) + len(m.Volume) + len(m.Disk)
+		if m.Network != nil {
+			n += (1 + len(m.Network.Options)) * (32 + dcos.MaxVolumeText)
+		}
+	}
+	if l.Pause != nil {
+		n += 32 + len(l.Pause.Before) + len(l.Pause.After)
 	}
 	for _, f := range l.Files {
 		n += 32 + len(f.Path) + len(f.Text)

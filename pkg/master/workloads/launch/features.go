@@ -32,6 +32,8 @@ func Needs(a *dcos.App) dcos.Feature {
 	switch { // the newest first
 	case a.Pod != nil && slices.ContainsFunc(a.Pod.Containers, func(c dcos.PodContainer) bool { return c.Pause != nil }):
 		return Pauses
+	case len(a.NetworkVolumes()) > 0:
+		return dcos.Feature{Since: 9, Words: "mount network volumes"}
 	case a.Isolated:
 		return dcos.Feature{Since: 8, Words: "keep teams apart"}
 	case usesBinary(a):

@@ -165,7 +165,7 @@ func mounts(a *dcos.App, t *dcos.Task) []dcos.Mount {
 		if v.Secret != "" {
 			continue
 		}
-		m := dcos.Mount{Target: v.ContainerPath, ReadOnly: v.ReadOnly, HostPath: v.HostPath, SandboxPath: v.SandboxPath}
+		m := dcos.Mount{Target: v.ContainerPath, ReadOnly: v.ReadOnly, HostPath: v.HostPath, SandboxPath: v.SandboxPath, Network: v.Network}
 		if v.Persistent != nil {
 			m.Size = v.Persistent.Size
 			if len(volumes) > 0 {

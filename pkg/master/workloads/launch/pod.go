@@ -37,7 +37,7 @@ func containers(pod *dcos.App, t *dcos.Task, n *dcos.Node, volumes []dcos.Mount)
 				if v.Target != m.Volume {
 					continue
 				}
-				if v.HostPath == "" && v.SandboxPath == "" && v.Volume == "" {
+				if v.HostPath == "" && v.SandboxPath == "" && v.Key() == "" {
 					v.Shared = m.Volume
 				}
 				v.Target, v.ReadOnly = m.Path, m.ReadOnly || v.ReadOnly

@@ -4,6 +4,7 @@ import * as data from '../../api/data'
 import { Loaded } from '../../design/sheet'
 import type { PanelProps } from '../service/panel'
 import { Backups } from './backups'
+import { NetworkVolumes } from './network'
 import { VolumeTable } from './volumes'
 
 export default function Data({ service: s }: PanelProps) {
@@ -15,6 +16,7 @@ export default function Data({ service: s }: PanelProps) {
       <Loaded what="volumes" query={all}>
         {rows => <VolumeTable rows={rows.filter(v => own(v.app))} none="No persistent volumes." />}
       </Loaded>
+      <NetworkVolumes only={v => own(v.app)} />
     </div>
   )
 }

@@ -8,6 +8,7 @@ import { None, QueryError, Skeleton } from '../../design/feedback'
 import { Bar } from '../../design/meter'
 import { dash, Loaded, Table } from '../../design/sheet'
 import { bytes, mib, percent } from '../../format'
+import { NetworkVolumes } from '../data/network'
 import { VolumeTable } from '../data/volumes'
 import type { PanelProps } from './panel'
 
@@ -28,6 +29,7 @@ export function Volumes({ node: n }: PanelProps) {
       <Loaded what="volumes" query={all}>
         {({ items }) => <VolumeTable rows={items} none="No volumes on this node." />}
       </Loaded>
+      <NetworkVolumes only={v => v.hostnames?.includes(n.hostname) ?? false} />
       <Loaded what="disks" query={disks}>
         {rows =>
           rows.length > 0 && (
