@@ -34,6 +34,8 @@ func Needs(a *dcos.App) dcos.Feature {
 		return Pauses
 	case a.IsTrial():
 		return dcos.Feature{Since: 9, Words: "try backups"}
+	case len(a.NetworkVolumes()) > 0:
+		return dcos.Feature{Since: 9, Words: "mount network volumes"}
 	case a.Isolated:
 		return dcos.Feature{Since: 8, Words: "keep teams apart"}
 	case usesBinary(a):
