@@ -55,7 +55,7 @@ func (c *config) source(primary *quorum.Status) (string, error) {
 	text := fmt.Sprintf("host=%s port=%d user=%s dbname=postgres passfile=%s connect_timeout=%d keepalives_idle=10 keepalives_interval=5 keepalives_count=4",
 		c.Hosts[primary.Self.Instance()], c.Port, supervisorRole, file, c.Patience)
 	if c.TLS != nil {
-		text += " sslmode=verify-full sslrootcert=" + c.TLS.CA
+		text += " sslmode=verify-full sslrootcert=" + c.inMemory(c.TLS.CA)
 	}
 	return text, journal.WriteFile(file, []byte("*:*:*:*:"+c.termPassword(primary.Term)))
 }

@@ -49,6 +49,11 @@ func dispatch(args []string) error {
 	if err != nil {
 		return err
 	}
+	if c.TLS != nil {
+		if _, err := os.Stat(c.inMemory(c.TLS.Certificate)); err != nil { // renewals are the supervisor's
+			c.copyTLS()
+		}
+	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT)
 	defer stop()
 	return commands[args[0]](ctx, c)

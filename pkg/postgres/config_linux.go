@@ -108,6 +108,23 @@ func (c *config) replace(name string, content []byte) error {
 	return nil
 }
 
+// inMemory returns the path of a file with that name in the directory for secrets.
+func (c *config) inMemory(file string) string { return filepath.Join(c.Memory, filepath.Base(file)) }
+
+// copyTLS keeps the files of TLS where confined programs can read them, and reports whether one has changed.
+func (c *config) copyTLS() (changed bool) {
+	if c.TLS == nil {
+		return false
+	}
+	for _, file := range []string{c.TLS.CA, c.TLS.Key, c.TLS.Certificate} {
+		text, err := os.ReadFile(file)
+		if old, _ := os.ReadFile(c.inMemory(file)); err == nil && !bytes.Equal(old, text) {
+			changed = journal.WriteFile(c.inMemory(file), text) == nil || changed
+		}
+	}
+	return changed
+}
+
 func (c *config) patience() time.Duration { return time.Duration(c.Patience) * time.Second }
 
 func address(host string, port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }

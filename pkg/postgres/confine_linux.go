@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
+	"strings"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
@@ -17,7 +18,7 @@ import (
 
 // An instance mounts a directory that also holds the backups of others, and a superuser can read
 // files and run programs as the server. Only the supervisor needs that directory, so PostgreSQL's
-// programs run under Landlock, which closes it to them and to all that they start.
+// programs run under Landlock, which closes it and the key of the backups to them and to all that they start.
 
 // confinedCommand is the supervisor's command that runs a program in that way.
 const confinedCommand = "confined"
@@ -25,11 +26,31 @@ const confinedCommand = "confined"
 // backupMounts returns the directories with backups that this container has.
 func backupMounts() (dirs []string) {
 	for variable, dir := range map[string]string{"DCOS_BACKUP": "/opt/dcos/backup", "DCOS_RESTORE": "/opt/dcos/restore"} {
-		if dcos.PathWithin(os.Getenv(variable), []string{dir}) {
+		if dcos.PathWithin(folder(variable), []string{dir}) {
 			dirs = append(dirs, dir)
 		}
 	}
 	return dirs
+}
+
+// folder returns the address of backups in a variable, whether they are encrypted or not.
+func folder(variable string) string {
+	return strings.TrimPrefix(os.Getenv(variable), dcos.EncryptedPrefix)
+}
+
+// secretsDir shows a container all its secret files once more, if the agent may replace one of them.
+const secretsDir = "/dev/secrets" //nolint:gosec // a path
+
+// confinement returns the paths that are closed to programs, and those in them that a restore needs.
+func confinement() (closed, except []string) {
+	closed, except = backupMounts(), []string{folder("DCOS_RESTORE")}
+	if key := os.Getenv("DCOS_BACKUP_FOLDER_KEY_FILE"); key != "" {
+		closed = append(closed, key, secretsDir)
+	}
+	if login, err := filepath.EvalSymlinks(os.Getenv("DCOS_RESTORE_KEY_FILE")); err == nil {
+		except = append(except, login)
+	}
+	return closed, slices.DeleteFunc(except, func(name string) bool { return !filepath.IsAbs(name) })
 }
 
 // landlockRights returns the rights on files that the kernel can withhold, 0 without Landlock.
@@ -58,7 +79,7 @@ func landlockGap(rights uint64) string {
 
 // confined returns the command line that runs a program without the directories of backups.
 func confined(name string, args []string) (string, []string) {
-	if backupMounts() == nil || landlockRights() == 0 {
+	if closed, _ := confinement(); closed == nil || landlockRights() == 0 {
 		return name, args
 	}
 	return dcos.BinaryPath, append([]string{"keeper", confinedCommand, name}, args...)
@@ -71,14 +92,14 @@ func execConfined(argv []string) error {
 		return err
 	}
 	runtime.LockOSThread() // the rules and the signal belong to the thread that becomes the program
-	if err := errors.Join(confine(backupMounts(), os.Getenv("DCOS_RESTORE")), unix.Prctl(unix.PR_SET_PDEATHSIG, uintptr(unix.SIGQUIT), 0, 0, 0)); err != nil {
+	if err := errors.Join(confine(confinement()), unix.Prctl(unix.PR_SET_PDEATHSIG, uintptr(unix.SIGQUIT), 0, 0, 0)); err != nil {
 		return fmt.Errorf("close the backups to %s: %w", argv[0], err)
 	}
 	return unix.Exec(program, argv, os.Environ())
 }
 
-// confine closes directories to the calling thread for good, except for one folder in them.
-func confine(closed []string, except string) error {
+// confine closes paths to the calling thread for good, with exceptions.
+func confine(closed, except []string) error {
 	attr := unix.LandlockRulesetAttr{Handled_access_fs: landlockRights()}
 	fd, _, errno := unix.Syscall(unix.SYS_LANDLOCK_CREATE_RULESET, uintptr(unsafe.Pointer(&attr)), unsafe.Sizeof(attr), 0) //nolint:gosec // unix has no wrapper
 	if errno != 0 {
@@ -87,7 +108,7 @@ func confine(closed []string, except string) error {
 	rules := os.NewFile(fd, "landlock")
 	defer rules.Close()
 	open, err := allBut("/", closed)
-	for _, name := range append(open, except) {
+	for _, name := range append(open, except...) {
 		err = errors.Join(err, allow(fd, name, attr.Handled_access_fs))
 	}
 	if err := errors.Join(err, unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0)); err != nil {

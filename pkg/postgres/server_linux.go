@@ -34,8 +34,6 @@ type server struct {
 	limits  map[string]int // the values of sharedLimits that the options ask for
 	raised  bool           // it runs with higher ones
 
-	certificate []byte // that it was last told to read
-
 	replayed          string    // how far a standby has got
 	progress, greeted time.Time // when it last got further, and last took a connection
 }
@@ -100,7 +98,7 @@ func (s *server) configure(m mode) error {
 	}
 	if s.TLS != nil {
 		host = "hostssl"
-		own["ssl"], own["ssl_cert_file"], own["ssl_key_file"] = "on", s.TLS.Certificate, s.TLS.Key
+		own["ssl"], own["ssl_cert_file"], own["ssl_key_file"] = "on", s.inMemory(s.TLS.Certificate), s.inMemory(s.TLS.Key)
 	}
 	var text []byte
 	for _, settings := range []map[string]string{s.Defaults, s.Settings, own} { // the last value counts
@@ -136,13 +134,8 @@ func (s *server) reload() error {
 
 // renew has the server take a new certificate. Open connections are not affected.
 func (s *server) renew() {
-	if s.TLS == nil {
-		return
-	}
-	certificate, err := os.ReadFile(s.TLS.Certificate)
-	key, keyErr := os.ReadFile(s.TLS.Key) // a new CA brings a new key, and either file may come first
-	if now := slices.Concat(certificate, key); err == nil && keyErr == nil && !bytes.Equal(now, s.certificate) && s.reload() == nil {
-		s.certificate = now
+	if s.copyTLS() {
+		_ = s.reload() // fails if the server has ended
 	}
 }
 
