@@ -96,7 +96,7 @@ func sealedFiles(t *testing.T, target string) map[string][32]byte {
 	return sums
 }
 
-func diary(id string) string {
+func logbook(id string) string {
 	return fmt.Sprintf(`{"id": %q, "cmd": "echo $WORD >>data/starts; echo $(cat data/starts); sleep 3600", "cpus": 0.1, "mem": 32, "taskKillGracePeriodSeconds": 1,
 		"secrets": {"w": {"source": "/word"}}, "env": {"WORD": {"secret": "w"}},
 		"container": {"type": "MESOS", "volumes": [{"containerPath": "data", "mode": "RW", "persistent": {"size": 8}}]}}`, id)
@@ -113,7 +113,7 @@ func TestStorageClusterComesBackAsTheManualSays(t *testing.T) {
 	old.desk.must("package", "install", ledgerPackage(t, 1, 1<<20), "--yes", "--options", c.file(t, `{"word": "`+marked+`"}`))
 	mustContain(t, "the status", old.desk.must("status"), "No backup covers the data of /ledger")
 	old.desk.follow(book, "anywhere", "/mnt/nfs/backups", target)
-	old.desk.must("marathon", "app", "add", c.file(t, diary("/later")))
+	old.desk.must("marathon", "app", "add", c.file(t, logbook("/later")))
 	old.awaitOutput(t, marked, "task", "log", "/later")
 	must(t, matchesAll(old.desk.follow(book, "anywhere"), `^/later +\d{8}T`, `^/ledger +\d{8}T`, `^masters +\d{8}T`))
 	rows := old.mustDcos(t, "task", "exec", "ledger/node-0", "md5sum", "/data/db/rows", "/word")

@@ -112,7 +112,7 @@ func TestTeamSnapshotsGoToS3OnTime(t *testing.T) {
 
 func TestTeamUpkeepPage(t *testing.T) {
 	c := newCluster(t, 1, 1)
-	mustInstall(t, c.masters[0], installer, "--set", "snapshot_paths=[/mnt]")
+	mustInstall(t, c.masters[0], installer, "--set", "snapshot_paths=[/mnt]", "--set", "host_paths=[/mnt]")
 	c.mustBeHealthy(t)
 	c.agents[0].FollowReboots(t)
 	c.browse(t, "upkeep", nil)

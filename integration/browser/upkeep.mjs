@@ -21,6 +21,18 @@ export async function upkeep({ open, look, step, enter, base }) {
     await page.getByText(/Z\.snap/).first().waitFor(slow)
   })
 
+  await step('the cluster gets a recovery key and backups', async () => {
+    await click('Make a recovery key')
+    await dialog.getByText(/^DCOS(-\w{5}){8}$/).waitFor()
+    await dialog.getByLabel(/to confirm/).fill('stored')
+    await look(page, 'upkeep-key')
+    await confirm('Use this key')
+    await click('Set up backups')
+    await dialog.getByLabel('Target').fill('/mnt')
+    await confirm('Save')
+    await page.getByRole('row', { name: /masters \d{8}T/ }).waitFor(slow)
+  })
+
   await step('a machine is rebooted, but not the only master', async () => {
     expected.push('status of 409')
     await click('Reboot machines')

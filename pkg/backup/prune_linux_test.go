@@ -38,7 +38,7 @@ func turn(ctx context.Context, s *Series, name string) error {
 func recovers(t *testing.T, m *memory, atLeast int) {
 	t.Helper()
 	s := seriesIn(m, testKey)
-	names, err := s.complete(t.Context())
+	names, err := s.Complete(t.Context())
 	if must(t, err); len(names) < atLeast {
 		t.Fatal("no backup is left")
 	}

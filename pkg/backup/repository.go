@@ -62,7 +62,7 @@ func (s *Series) repoAndLast(ctx context.Context) (*restic.Repo, *Manifest, erro
 	if err != nil {
 		return nil, nil, err
 	}
-	names, err := s.complete(ctx)
+	names, err := s.Complete(ctx)
 	for _, name := range slices.Backward(names) {
 		if r, err := s.Restore(ctx, name); err == nil {
 			return repo, &r.Manifest, nil

@@ -236,7 +236,7 @@ func TestNamedOlderBackupsStayWithOnlyTheirOwnLogs(t *testing.T) {
 		}
 		must(t, s.Prune(ctx, "2", "0"))
 		logs, _ := s.Logs(ctx)
-		if left, _ := s.complete(ctx); fmt.Sprint(left) != "[0 2]" || !slices.Equal(logs, []string{segment(0), segment(1), segment(6), segment(7), segment(8)}) {
+		if left, _ := s.Complete(ctx); fmt.Sprint(left) != "[0 2]" || !slices.Equal(logs, []string{segment(0), segment(1), segment(6), segment(7), segment(8)}) {
 			t.Fatalf("got %v with %v", left, logs)
 		}
 		for name, own := range map[string]string{"0": segment(1), "2": segment(7)} {

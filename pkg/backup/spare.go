@@ -44,7 +44,7 @@ func (m *Manifest) began() time.Time {
 // Spared returns the backups, the newest first, that have later ones of which none replaces them.
 // Prune keeps them.
 func (s *Series) Spared(ctx context.Context) (spared []string, _ error) {
-	names, err := s.complete(ctx)
+	names, err := s.Complete(ctx)
 	var later []*Manifest
 	for _, name := range slices.Backward(names) {
 		r, err := s.Restore(ctx, name)
@@ -65,8 +65,8 @@ func (s *Series) Spared(ctx context.Context) (spared []string, _ error) {
 	return spared, err
 }
 
-// complete returns the names of the backups that have a manifest, sorted.
-func (s *Series) complete(ctx context.Context) ([]string, error) {
+// Complete returns the names of the backups that have a manifest, sorted.
+func (s *Series) Complete(ctx context.Context) ([]string, error) {
 	all, err := s.contents(ctx)
 	maps.DeleteFunc(all, func(_ string, files []string) bool { return !slices.Contains(files, manifestFile) })
 	return slices.Sorted(maps.Keys(all)), err
@@ -77,7 +77,7 @@ func (s *Series) newest(ctx context.Context, known, before string) (string, erro
 	if before == "" {
 		return known, nil
 	}
-	names, err := s.complete(ctx)
+	names, err := s.Complete(ctx)
 	if i, _ := slices.BinarySearch(names, before); i > 0 {
 		known = max(known, names[i-1])
 	}

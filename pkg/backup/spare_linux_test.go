@@ -42,7 +42,7 @@ func soundOnesStay(t *testing.T, s *Series, _ string) {
 		m.Parts[0].Changed = step.script == ": torn"
 		must(t, s.putRecord(ctx, keyOf(name, manifestFile), m))
 		must(t, s.Prune(ctx, name))
-		if left, err := s.complete(ctx); err != nil || fmt.Sprint(left) != step.want {
+		if left, err := s.Complete(ctx); err != nil || fmt.Sprint(left) != step.want {
 			t.Fatalf("after %q: got %v, %v; want %s", step.script, left, err, step.want)
 		}
 	}

@@ -36,7 +36,7 @@ func TestARecoveryKeyIsReadAsPeopleKeepIt(t *testing.T) {
 func TestKeysAreDerivedAsInTheFirstRelease(t *testing.T) {
 	t.Parallel()
 	got := fmt.Sprintf("%s %s %.8x", testKey.Text(), testKey.ID(), sha256.Sum256(testKey.ForFolder("db").Bytes()))
-	if want := "GOLDEN"; got != want {
+	if want := "DCOS-OR3WK-3TUPE-QGE6L-UMVZS-A33GE-BVWK6-JOZVB-XENTK 4b9b241fcb2aa8f9 8920abdaab4eb5c2"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }

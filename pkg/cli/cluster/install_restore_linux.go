@@ -18,6 +18,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/config"
 	"github.com/dcos-go/dcos/pkg/master/cluster/masterdir"
 	"github.com/dcos-go/dcos/pkg/master/data/recovery"
+	"github.com/dcos-go/dcos/pkg/master/data/recovery/rebuild"
 )
 
 // restoreState writes the files of the first master of a restored cluster.

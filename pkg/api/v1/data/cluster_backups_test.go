@@ -160,7 +160,7 @@ func TestARehearsalActsOnNothingOutside(t *testing.T) {
 	cover(w.Cluster)
 	w.AddPools(t, v1test.Burst)
 	shared, _ := w.View().App("/db")
-	w.Do(state.AddReceiver{Receiver: dcos.Receiver{Name: "ops", Sealed: []byte{1}}}, state.AgreeToACME{Issuer: dcos.Issuer{Source: dcos.CertificateACME, Directory: "https://ca.test"}},
+	w.Do(state.AddReceiver{Receiver: dcos.Receiver{Name: "ops", Sealed: []byte{1}}}, state.AgreeToACME{Issuer: dcos.Issuer{Source: dcos.CertificateACME, Directory: "https://ca.test", SealedKey: []byte{1}}},
 		state.PutJob{Job: dcos.Job{ID: "mail", Work: dcos.Work{Task: dcos.App{ID: "/mail", Cmd: "send", Need: shared.App.Need}}, Schedules: []dcos.Schedule{{ID: "s", Cron: "*/10 * * * *", Zone: "UTC", StartingDeadlineSeconds: 900}}}},
 		state.PutApp{App: dcos.App{ID: "/nfs", Cmd: "write", Instances: 1, Container: &dcos.Container{Volumes: []dcos.VolumeMount{{ContainerPath: "n", HostPath: "/mnt"}}}}})
 
