@@ -130,8 +130,10 @@ func TestAClusterComesBackEvenIfItIsLostAgainMeanwhile(t *testing.T) {
 	cover(w.Cluster)
 
 	c, keys := rebuilt(t, w.View(), w.Keys, false)
-	if got := join(c, "a"); got != "/raw empty;/s restoring;/db restoring;/idle deferred;" || len(slices.Collect(c.View().Volumes())) > 0 {
-		t.Fatalf("with one of two nodes: %s", got)
+	c.Do(state.PutNode{Node: apitest.Node("a")})
+	early := recovery.Release(c.View(), c.View().Time())
+	if c.Settle(); early != nil || len(slices.Collect(c.View().Volumes())) > 0 || recovery.Describe(c.View()).State != "restoring" {
+		t.Fatal("it does not wait for the second node")
 	}
 	c, keys = rebuilt(t, c.View(), keys, false)
 	for id, from := range c.View().Restores() {
