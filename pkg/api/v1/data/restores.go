@@ -45,7 +45,18 @@ func restoreRow(v state.View, id dcos.AppID, from *dcos.BackupSource) client.Res
 	if r, ok := v.VolumeRestore(id); ok {
 		out.Problem = r.Problem
 	}
+	for _, r := range v.RefillsOf(id) {
+		out.Problem = cmp.Or(out.Problem, r.Problem)
+	}
 	return out
+}
+
+func (s *server) cancelRestore(w http.ResponseWriter, r *http.Request) error {
+	return s.changeBackups(w, r, r.PathValue("id"), http.StatusNoContent, func(v state.View, id dcos.AppID, c *backupChange) (err error) {
+		c.cmds, err = backups.GiveUp(v, id)
+		c.would = []string{fmt.Sprintf("let %s of %s start with empty volumes, in place of the data in its backup", english.Count(len(c.cmds), "instance"), id)}
+		return err
+	})
 }
 
 // restorePlan is a request for a restore, with what it refers to.
@@ -66,24 +77,31 @@ func (s *server) restore(w http.ResponseWriter, r *http.Request) error {
 	if in.As == "" {
 		return fmt.Errorf("%w: as: a restore needs the id of a new service or app", dcos.ErrInvalid)
 	}
+	key, err := s.recoveryKey(in.RecoveryKey, false)
+	if err != nil {
+		return err
+	}
 	return s.changeBackups(w, r, in.As, http.StatusCreated, func(v state.View, id dcos.AppID, c *backupChange) (err error) {
 		p := restorePlan{RestoreRequest: in, id: id}
 		if err := p.find(v, s.State.Time()); err != nil {
 			return err
+		}
+		if p.Of == "" { // even the cluster's own key must be shown, since the folder may be anybody's
+			p.source.Place.Key = key.ID
 		}
 		if of := p.series.Of; of != "" { // its data is worth as much as a shell in its tasks
 			if err := auth.Allow(api.PrincipalOf(r.Context()), endpoint.Need(auth.AppsPath, auth.ActionExec).On(of)); err != nil {
 				return fmt.Errorf("restore the data of %s: %w", of, err)
 			}
 		}
-		if err := cmp.Or(s.State.MayReachBackups(r, p.source.Place), backups.CheckPlace(v, p.source.Place, id)); err != nil {
+		if err := cmp.Or(s.State.MayReachBackups(r, v, p.source.Place), backups.CheckPlace(v, p.source.Place, id)); err != nil {
 			return err
 		}
 		_, isService := v.Service(id)
 		_, isApp := v.App(id)
 		var warnings []string
 		switch asApp := len(p.App) > 0 || p.series.App != nil; {
-		case isService || isApp || hasVolumesBelow(v, id):
+		case isService || isApp || hasVolumesBelow(v, id) || len(v.RefillsOf(id)) > 0:
 			return fmt.Errorf("%w: %s exists or has left volumes, and a restore overwrites nothing: take another id", dcos.ErrConflict, id)
 		case asApp == (p.Package != "" || p.series.Package != nil), asApp && len(p.Options)+len(p.PackageVersion) > 0:
 			return fmt.Errorf("%w: a service's backup needs a package and takes options, and one of volumes needs an app: give one of the two", dcos.ErrInvalid)
@@ -91,6 +109,9 @@ func (s *server) restore(w http.ResponseWriter, r *http.Request) error {
 			c.cmds, warnings, err = s.restoreApp(r, v, &p)
 		default:
 			c.cmds, warnings, err = s.restoreService(r, v, &p)
+		}
+		if key.ID != "" {
+			c.cmds = append(c.cmds, key)
 		}
 		w.Header().Del("Warning") // of an earlier attempt
 		api.Warn(w, append(warnings, p.doubts()...)...)
