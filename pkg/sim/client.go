@@ -62,6 +62,11 @@ func newClient(w *world) *client {
 	if w.rules.contest != nil {
 		return c
 	}
+	if w.rules.mounts {
+		c.apps = mountingApps()
+		c.beCareful()
+		return c
+	}
 	room := int64(0)
 	for _, m := range w.machines {
 		room += m.cpus * 1000
@@ -317,6 +322,9 @@ func (c *client) put(a *userApp) {
 func (c *client) write(a *userApp, force bool) {
 	g := &c.w.rng
 	n := g.below(a.most + 1)
+	if c.w.rules.mounts {
+		n = 1
+	}
 	over := []string{"0.5", "1", "0"}[g.below(3)]
 	grace := g.below(4)
 	rev, cpus := a.rev, a.cpus

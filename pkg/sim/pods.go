@@ -19,6 +19,10 @@ func podOf(a dcos.App) dcos.App {
 		{Name: serve, Cmd: a.Cmd, Need: need, Endpoints: []dcos.Endpoint{{Name: "web", Protocol: "tcp", Mapped: true}}, KillGraceMillis: a.KillGraceMillis},
 		{Name: setup, Kind: dcos.ContainerInit, Cmd: setup, Need: need},
 	}}
+	if all := a.NetworkVolumes(); all != nil {
+		a.Container, a.Pod.Volumes = nil, all
+		a.Pod.Containers[1].Mounts = []dcos.PodMount{{Volume: all[0].ContainerPath, Path: all[0].ContainerPath}}
+	}
 	a.Cmd, a.Need, a.Ports, a.RequirePorts = "", a.Pod.Need(), a.Pod.Ports(), false
 	return a
 }

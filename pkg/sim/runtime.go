@@ -117,6 +117,8 @@ func (r *containers) do(e agent.Effect) {
 		}})
 	case agent.AttachVolumes:
 		r.attach(e, ms(20))
+	case agent.MountVolumes:
+		r.mount(e, ms(2000))
 	case agent.DestroyVolume:
 		r.destroy(e.ID, ms(20))
 	case agent.MeasureVolumes: // they are never too large
@@ -353,6 +355,7 @@ func (r *containers) start(s dcos.Spec) error {
 		w.count("fenced process started")
 		r.expires(c)
 	}
+	r.soleWriter(c, s)
 	w.note("agent %s: started %s", r.m.addr(), short(s.Task))
 	r.writes(c)
 	if life, code, ends := w.client.fate(s); ends {

@@ -18,6 +18,7 @@ type secondRun struct {
 var secondRuns = map[uint64]*secondRun{
 	0: {12 * time.Minute, (*rules).rollsReboots, rebootEvents},
 	5: {10 * time.Minute, (*rules).keepsUp, upkeepEvents},
+	7: {12 * time.Minute, (*rules).mountsVolumes, mountEvents},
 }
 
 // withSecond adds the second run of a seed, if it has one, to the outcome of its first.

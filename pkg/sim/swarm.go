@@ -41,6 +41,7 @@ type rules struct {
 	contest    *Contest // see Run.Contest
 
 	moves      bool // see client.rebalance
+	mounts     bool // see mountsVolumes
 	sizes      bool // see withAllocation
 	ranked     bool // see crowdPriorities
 	scales     bool // see withAutoscale
@@ -95,7 +96,7 @@ func draw(g *chance) rules {
 func newWorld(r Run) *world {
 	w := &world{
 		rng: chance{r.Seed * 0x9e3779b97f4a7c15}, trace: newTrace(r.Trace), counts: map[string]int{},
-		cover: newCover(), struck: map[string]bool{}, drained: map[dcos.NodeID]bool{},
+		cover: newCover(), struck: map[string]bool{}, drained: map[dcos.NodeID]bool{}, writers: map[string]writer{},
 	}
 	w.rules = draw(&w.rng)
 	w.rules.mix(r)

@@ -15,6 +15,8 @@ var epoch = time.UnixMilli(1_800_000_000_000)
 
 // world is the state of a run.
 type world struct {
+	writers map[string]writer // the last of each network volume
+
 	length time.Duration
 	rng    chance
 	now    time.Duration
