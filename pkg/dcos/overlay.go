@@ -64,7 +64,7 @@ func (a *App) checkOverlay() error {
 		return fmt.Errorf("%w: app %s: networks %.100q: expected 1 to %d sorted names on the overlay, and none elsewhere", ErrInvalid, a.ID, a.Overlay, MaxNetworks)
 	case len(a.Aliases) > MaxAliases:
 		return fmt.Errorf("%w: app %s: %d aliases, expected at most %d", ErrInvalid, a.ID, len(a.Aliases), MaxAliases)
-	case !on && slices.ContainsFunc(a.Ports, PortDef.private):
+	case !on && !a.CutOff() && slices.ContainsFunc(a.Ports, PortDef.private):
 		return fmt.Errorf("%w: app %s: only on the overlay can a port do without a host port", ErrInvalid, a.ID)
 	}
 	return nil

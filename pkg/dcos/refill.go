@@ -34,6 +34,13 @@ func (r *Refill) Pod() AppID {
 	return AppID(fmt.Sprintf("%s/restore.%s.%d", r.App, strings.ToLower(r.Source.Name), r.Number))
 }
 
+// Anew returns the refill as it begins again, in another home.
+func (r *Refill) Anew() Refill {
+	next := *r
+	next.Home, next.Step = "", 0
+	return next
+}
+
 // BackupTrials is what a series knows of its trial restores.
 type BackupTrials struct {
 	// Due is when the next is to begin, or 0. Schedule is the one from which that follows.

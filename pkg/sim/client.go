@@ -188,6 +188,7 @@ func (c *client) begin() {
 		c.nameEdges()
 		c.changeSecretFile(0)
 		c.useVolumes()
+		c.beginRefills()
 		c.rollReboots()
 		c.addReceiver()
 		if w.upkeep != nil {
@@ -339,6 +340,7 @@ func (c *client) write(a *userApp, force bool) {
 		def = podOf(def)
 	}
 	c.w.route(&def)
+	c.w.withResidency(&def)
 	c.withRotated(&def)
 	c.withAllocation(a, &def)
 	if a.id != storeID {

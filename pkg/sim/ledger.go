@@ -19,6 +19,7 @@ type ledger struct {
 	// heard is the index from which restored masters must know of each node. It is nil without a restore.
 	heard   map[dcos.NodeID]dcos.Epoch
 	backups map[string]string // the last acknowledged backup of each series
+	parts   map[string]string // the instance whose volume is in each part of a backup
 	adopted int               // homes of the store that surveys have made
 }
 
@@ -36,7 +37,8 @@ type dataset struct {
 	acked  int        // writes
 	writer dcos.Epoch // of the last
 	copies []*volume
-	void   bool // an accident has taken it, or it was replaced on request
+	part   string // of a backup, if it began with one
+	void   bool   // an accident has taken it, or it was replaced on request
 }
 
 // content is what a volume holds.
@@ -47,7 +49,7 @@ type content struct {
 }
 
 func newLedger(w *world) *ledger {
-	return &ledger{w: w, owners: map[dcos.AppID]*holdings{}, doomed: map[string]bool{}, backups: map[string]string{}}
+	return &ledger{w: w, owners: map[dcos.AppID]*holdings{}, doomed: map[string]bool{}, backups: map[string]string{}, parts: map[string]string{}}
 }
 
 func (l *ledger) of(app dcos.AppID) *holdings {
@@ -97,6 +99,8 @@ func (l *ledger) needed(d *dataset) bool {
 func (l *ledger) write(v *volume) {
 	h, d := l.of(ownerOf(v.ID)), v.data
 	switch {
+	case d != nil && d.part != "" && d.acked == 0:
+		l.resumes(v)
 	case d != nil && (v.torn || v.writes < d.acked):
 		if l.needed(d) {
 			l.passedOver(v, d)

@@ -46,7 +46,7 @@ func volumesUnrest(v state.View) string {
 			return fmt.Sprintf("volume %s is being destroyed", vol.ID)
 		}
 	}
-	return ""
+	return trialsUnrest(v)
 }
 
 // movers are the agents' parts in moves and surveys, as a leader finds them.

@@ -38,6 +38,7 @@ type container struct {
 	borrows  int64  // see borrowedBy
 	file     []byte // see fileSecret
 	rotated  string // the value of rotatedVariable
+	succeeds func() // see runStore
 }
 
 // lane holds the jobs for one task, which are carried out one by one.
@@ -355,6 +356,7 @@ func (r *containers) start(s dcos.Spec) error {
 	}
 	w.note("agent %s: started %s", r.m.addr(), short(s.Task))
 	r.writes(c)
+	c.succeeds = r.runStore(s)
 	if life, code, ends := w.client.fate(s); ends {
 		r.endIn(s.Task, life, dcos.Exit{Code: code})
 	}
@@ -374,6 +376,9 @@ func (r *containers) endIn(id dcos.TaskID, d time.Duration, x dcos.Exit) {
 		}
 		x.At = dcos.TimeOf(w.time())
 		c.alive, c.exit = false, &x
+		if c.succeeds != nil && x.Code == 0 && x.Signal == 0 {
+			c.succeeds()
+		}
 		w.check.exited(r.m, id, x)
 		if c.watched == r.m.life && r.m.up {
 			r.tell(c)

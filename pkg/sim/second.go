@@ -17,6 +17,7 @@ type secondRun struct {
 // secondRuns has the kinds by the last digit of their seeds.
 var secondRuns = map[uint64]*secondRun{
 	0: {12 * time.Minute, (*rules).rollsReboots, rebootEvents},
+	3: {10 * time.Minute, (*rules).losesHomes, refillEvents},
 	5: {10 * time.Minute, (*rules).keepsUp, upkeepEvents},
 }
 

@@ -48,6 +48,7 @@ type rules struct {
 	alerts     bool // see receiverName
 	reboots    bool // see rollsReboots
 	upkeep     bool // see keepsUp
+	refills    bool // see losesHomes
 }
 
 // draw returns the rules of a seed. They are independent of each other, so that

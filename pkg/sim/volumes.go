@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/agent"
@@ -76,6 +77,9 @@ func (v *volumes) attach(e agent.AttachVolumes) error {
 	var ids, own []dcos.VolumeID
 	for _, m := range e.Mounts {
 		if ids = append(ids, m.Volume); m.Borrowed {
+			if v.all[m.Volume] == nil && m.Size != 0 && ownerOf(m.Volume) == storeID { // it is to be filled
+				_, _ = v.enter(m, 0) // a refusal shows next
+			}
 			if v.all[m.Volume] == nil {
 				return fmt.Errorf("%w: volume %s", dcos.ErrNotFound, m.Volume)
 			}
@@ -105,7 +109,9 @@ func (v *volumes) release(task dcos.TaskID, epoch dcos.Epoch, at dcos.Time) {
 // write has a task write to its own volumes.
 func (v *volumes) write(l *ledger, task dcos.TaskID) {
 	for _, id := range v.owns[task] {
-		l.write(v.all[id])
+		if !strings.HasPrefix(string(id), "store_trial.") { // which nobody needs
+			l.write(v.all[id])
+		}
 	}
 }
 

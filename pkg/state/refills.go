@@ -29,6 +29,8 @@ var refillObject = object{
 type PutRefill struct {
 	Refill dcos.Refill `cbor:"1,keyasint"`
 	Remove bool        `cbor:"2,keyasint,omitempty"`
+	// Doubt means that the masters were restored, so the task in that home may have been launched.
+	Doubt bool `cbor:"3,keyasint,omitempty"`
 }
 
 func (PutRefill) isCommand() {}
@@ -110,7 +112,7 @@ func (x *txn) putRefill(c PutRefill) error {
 		x.startDelete(row, from)
 	}
 	if old.FilledAt == 0 && r.FilledAt == 0 && (c.Remove || r.Home != old.Home) {
-		x.abandon(old.Home)
+		x.abandon(old.Home, c.Doubt)
 	}
 	if r.Revision = max(r.Revision+1, uint64(x.t.index)); c.Remove { // a later row of this id repeats no revision
 		refillRows.remove(x, string(r.Pod()))
@@ -140,13 +142,18 @@ func (x *txn) beginFilling(r *dcos.Refill) error {
 
 // abandon destroys a home on which no task was launched. Restored masters may be wrong about that.
 // The disk then has a higher epoch than 0, for which their survey takes the volumes back.
-func (x *txn) abandon(id dcos.ReservationID) {
+func (x *txn) abandon(id dcos.ReservationID, doubt bool) {
 	h, ok := View{x.t}.HomeAt(id)
 	if !ok {
 		return
 	}
-	if k, ok := x.task(h.Volumes[0].Task); ok && k.Live() {
-		x.lose(k, dcos.ReasonReconciliation, "the restore of its volumes was broken off")
+	if old, ok := x.task(h.Volumes[0].Task); ok && old.Live() {
+		k := *old
+		k.State, k.Goal, k.Reason, k.Message, k.EndedAt = dcos.TaskKilled, dcos.GoalStop, dcos.ReasonKilled, "the restore of its volumes was broken off", x.t.time
+		if doubt {
+			k.State = dcos.TaskLost
+		}
+		x.endTask(old, &k)
 	}
 	for _, old := range slices.Collect(View{x.t}.VolumesOf(id)) {
 		vol := *old
@@ -154,10 +161,4 @@ func (x *txn) abandon(id dcos.ReservationID) {
 		x.setVolume(old, &vol)
 	}
 	x.dropHome(id)
-}
-
-// Anew returns the command that makes a refill begin again, in another home.
-func Anew(r dcos.Refill) PutRefill {
-	r.Home, r.Step = "", 0
-	return PutRefill{Refill: r}
 }

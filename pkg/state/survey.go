@@ -41,7 +41,7 @@ func (v View) AfterRestore() (cmds []Command) {
 	}
 	for r := range v.Refills() {
 		if r.Home != "" && r.FilledAt == 0 { // its app may have run there since
-			cmds = append(cmds, Anew(*r))
+			cmds = append(cmds, PutRefill{Refill: r.Anew(), Doubt: true})
 		}
 	}
 	if v.t.cluster.ID != "" && v.CheckLevel(BeginSurvey{}) == nil {

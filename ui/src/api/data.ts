@@ -1,12 +1,13 @@
 // The figures, backups and volumes of services, and the disks of nodes.
 import { path, quote } from './calls'
 import { call, get } from './http'
-import type { BackupPlace, BackupSeries, Disk, DryRun, Figures, Restore, Volume, VolumeMove } from './types'
+import type { BackupPlace, BackupRules, BackupSeries, Disk, DryRun, Figures, Restore, Volume, VolumeMove } from './types'
 
 export interface Settings {
   target: BackupPlace
   schedule: string
   keep: number
+  rules?: BackupRules
 }
 export type Restoring = Record<'of' | 'name' | 'at' | 'as', string>
 
@@ -28,6 +29,7 @@ export const change = (method: string, at: string, body?: unknown) => (query: st
 export const setBackups = (id: string, to: Settings) => change('PUT', `backups${path(id)}`, to)
 export const backUp = (id: string) => change('POST', `backups${path(id)}`)
 export const stopBackups = (id: string) => change('DELETE', `backups${path(id)}`)
+export const tryBackup = (id: string) => change('POST', `backup-trials${path(id)}`)
 export const restore = (r: Restoring) => change('POST', 'restores', r)
 export const move = (id: string, to: string) => change('POST', `volumes/${encodeURIComponent(id)}/move`, { to })
 export const cancelMove = (id: string) => change('DELETE', `volumes/${encodeURIComponent(id)}/move`)
@@ -37,10 +39,14 @@ export const flags = (all: Record<string, string | number | undefined>) =>
     .map(([name, value]) => (value ? ` --${name} ${quote(String(value))}` : ''))
     .join('')
 
+const ruleFlags = (r: BackupRules = {}) =>
+  flags({ 'keep-daily': r.keepDaily?.toString(), 'keep-weekly': r.keepWeekly?.toString(), 'keep-monthly': r.keepMonthly?.toString(), trials: r.trials })
+
 export const cli = {
-  setBackups: (id: string, { target: t, schedule, keep }: Settings) =>
-    `dcos backup set ${quote(id)}${flags({ to: t.url, endpoint: t.endpoint, region: t.region, secret: t.secret, schedule, keep })}`,
+  setBackups: (id: string, { target: t, schedule, keep, rules }: Settings) =>
+    `dcos backup set ${quote(id)}${flags({ to: t.url, endpoint: t.endpoint, region: t.region, secret: t.secret, schedule, keep })}${ruleFlags(rules)}`,
   backUp: (id: string) => `dcos backup now ${quote(id)}`,
+  tryBackup: (id: string) => `dcos backup try ${quote(id)}`,
   stopBackups: (id: string) => `dcos backup stop ${quote(id)}`,
   restore: (r: Restoring) =>
     `dcos backup restore ${quote(r.of)}${r.name && ` ${quote(r.name)}`}${flags({ as: r.as, at: r.at })}`,

@@ -155,7 +155,7 @@ func (*Refiller) Reconcile(v state.View, _ *placement.Index, id string, now dcos
 	case r.FilledAt != 0 || r.Home == "":
 		return nil, 0, false
 	case !housed || pointless(v, r, &home):
-		cmd = state.Anew(*r)
+		cmd = state.PutRefill{Refill: r.Anew()}
 	default:
 		cmd = fillNext(v, *r, &home, now)
 	}

@@ -1,7 +1,7 @@
 // The dialogs that set backups up and restore them.
-import { useEffect, useState } from 'react'
+import { Fragment, useEffect, useState } from 'react'
 import * as data from '../../api/data'
-import type { BackupSeries } from '../../api/types'
+import type { BackupRules, BackupSeries } from '../../api/types'
 import { Confirm } from '../../design/confirm'
 import { say } from '../../design/feedback'
 import { Foresight, type Change } from '../../design/foreseen'
@@ -31,6 +31,32 @@ interface Scheduling {
   close: () => void
 }
 
+const periods = [
+  ['keepDaily', 'Days'],
+  ['keepWeekly', 'Weeks'],
+  ['keepMonthly', 'Months'],
+] as const
+
+// useRules returns the rules that the user has changed, whether they are numbers, and their fields.
+function useRules(was: BackupRules = {}) {
+  const first = { keepDaily: String(was.keepDaily ?? 0), keepWeekly: String(was.keepWeekly ?? 0), keepMonthly: String(was.keepMonthly ?? 0), trials: was.trials ?? 'never' }
+  const [values, field] = useFields(first)
+  const rules: BackupRules = values.trials === first.trials ? {} : { trials: values.trials || 'never' }
+  for (const [key] of periods) if (values[key] !== first[key]) rules[key] = Number(values[key])
+  const valid = periods.every(([key]) => /^\d{0,6}$/.test(values[key]))
+  const fields = (
+    <details>
+      <summary>Older backups and trial restores</summary>
+      {periods.map(([key, name]) => (
+        <Fragment key={key}>{field(key, `${name} whose last backup stays too`)}</Fragment>
+      ))}
+      {!valid && <p className="field-error">Enter whole numbers.</p>}
+      {field('trials', 'Trial restores: five cron fields in UTC, or never')}
+    </details>
+  )
+  return { changed: Object.keys(rules).length > 0 && { rules }, valid, fields }
+}
+
 export function ScheduleDialog({ title, what, first, set, close }: Scheduling) {
   const [{ schedule, keep, ...place }, field] = useFields<
     'url' | 'secret' | 'region' | 'endpoint' | 'schedule' | 'keep'
@@ -43,10 +69,11 @@ export function ScheduleDialog({ title, what, first, set, close }: Scheduling) {
     schedule: first.schedule,
     keep: String(first.keep),
   })
+  const rules = useRules(first.rules)
   const s3 = place.url.startsWith('s3:')
-  const to = { target: s3 ? place : { url: place.url }, schedule, keep: Number(keep) }
+  const to = { target: s3 ? place : { url: place.url }, schedule, keep: Number(keep), ...rules.changed }
   const counted = /^[1-9]\d{0,5}$/.test(keep)
-  const blocked = place.url === '' || !counted
+  const blocked = place.url === '' || !counted || !rules.valid
   const { command, change } = set(to)
   const body = (
     <>
@@ -57,6 +84,7 @@ export function ScheduleDialog({ title, what, first, set, close }: Scheduling) {
       {field('schedule', `Schedule: five cron fields in UTC${what === 'Backups' ? ', or never' : ''}`)}
       {field('keep', `${what} to keep`)}
       {!counted && <p className="field-error">Enter a whole number above 0.</p>}
+      {what === 'Backups' && rules.fields}
       {!blocked && <AfterTyping name={command} change={change} />}
     </>
   )

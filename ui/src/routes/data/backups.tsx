@@ -2,7 +2,7 @@
 import { Fragment, useState, type ReactNode } from 'react'
 import { useQuery } from '@tanstack/react-query'
 import * as data from '../../api/data'
-import type { BackupSeries } from '../../api/types'
+import type { BackupSeries, BackupTrials } from '../../api/types'
 import { Ago } from '../../design/ago'
 import { Confirm } from '../../design/confirm'
 import { None, Refusal, say } from '../../design/feedback'
@@ -50,6 +50,7 @@ export function Backups({ id, gone = false }: { id: string; gone?: boolean }) {
       <div className="section-head">
         <h2>Backups</h2>
         {current && ask('Back up now', data.cli.backUp(id), data.backUp(id), 'The backup will start shortly.')}
+        {current?.backups?.[0] && ask('Try the newest', data.cli.tryBackup(id), data.tryBackup(id), 'The trial will start shortly.')}
         {!gone &&
           all.data &&
           button(current ? 'Settings' : 'Set up backups', <SettingsDialog id={id} of={series[0]} close={close} />)}
@@ -65,6 +66,8 @@ export function Backups({ id, gone = false }: { id: string; gone?: boolean }) {
         <Fragment key={s.id}>
           <Summary of={s} />
           <Problem text={s.problem} />
+          {s.notes?.map(note => <p key={note} className="muted"><Sentence text={note} /></p>)}
+          {s.trial && isOn(s) && <Trial of={s.trial} />}
           {s.backups && s.backups.length > 0 && (
             <Table
               label={`backups in ${s.id}`}
@@ -75,6 +78,8 @@ export function Backups({ id, gone = false }: { id: string; gone?: boolean }) {
                 { title: 'Name', cell: b => b.name },
                 { title: 'Verified', cell: b => <Ago at={b.at} /> },
                 { title: 'Size', number: true, cell: b => bytes(b.bytes) },
+{ title: 'Added', number: true, cell: b => bytes(b.added ?? b.bytes) },
+{ title: 'One instant', cell: b => b.instant ?? (s.kind === 'volumes' ? 'no' : 'by its package') },
                 {
                   title: 'Actions',
                   cell: b =>
@@ -90,10 +95,32 @@ export function Backups({ id, gone = false }: { id: string; gone?: boolean }) {
   )
 }
 
+function Trial({ of: t }: { of: BackupTrials }) {
+  return (
+    <>
+      <p className="muted">
+        {t.at && !t.failure && (
+          <>
+            Backup {t.backup} was tried <Ago at={t.at} />: restored, {t.notStarted ? `but not started, because ${t.notStarted}` : 'started and healthy'}.{' '}
+          </>
+        )}
+        {t.doing && <Sentence text={`${t.doing}.`} />}
+        {!t.doing && t.nextAt && <>The next trial is <Ago at={t.nextAt} ahead />.</>}
+      </p>
+      <Problem text={t.failure && `The last trial has failed: ${t.failure}`} />
+    </>
+  )
+}
+
 function Summary({ of: s }: { of: BackupSeries }) {
+  const older = Object.entries({ daily: s.rules?.keepDaily, weekly: s.rules?.keepWeekly, monthly: s.rules?.keepMonthly })
+    .map(([kind, n]) => (n ? `, ${n} ${kind}` : ''))
+    .join('')
   return (
     <p className="muted">
-      In <code>{s.target.url}</code>, {isOn(s) ? `which keeps the last ${s.keep}.` : 'to which no more are added.'}{' '}
+      In <code>{s.target.url}</code>, {isOn(s) ? `which keeps the last ${s.keep}${older}.` : 'to which no more are added.'}{' '}
+      {s.encrypted && 'They are encrypted. '}
+      {s.inherits && 'These are the settings of the cluster. '}
       {s.state === 'running' && 'A backup is running.'}
       {s.state === 'waiting' && <Sentence text={`A backup is due${s.why ? `: ${humane(s.why)}` : ''}.`} />}
       {s.state === 'idle' && s.nextAt && (
