@@ -18,6 +18,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/master/data/backups"
+	"github.com/dcos-go/dcos/pkg/master/data/recovery"
 	"github.com/dcos-go/dcos/pkg/master/workloads/apply"
 	"github.com/dcos-go/dcos/pkg/master/workloads/service"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -38,15 +39,9 @@ func restoreRows(v state.View) iter.Seq[client.Restore] {
 }
 
 func restoreRow(v state.View, id dcos.AppID, from *dcos.BackupSource) client.Restore {
-	out := client.Restore{ID: string(id), From: from.Place.URL, Name: from.Name, Problem: service.WhyNotRestored(v, id)}
+	out := client.Restore{ID: string(id), From: from.Place.URL, Name: from.Name, Problem: recovery.Problem(v, id)}
 	if from.At != 0 {
 		out.At = from.At.String()
-	}
-	if r, ok := v.VolumeRestore(id); ok {
-		out.Problem = r.Problem
-	}
-	for _, r := range v.RefillsOf(id) {
-		out.Problem = cmp.Or(out.Problem, r.Problem)
 	}
 	return out
 }
@@ -77,17 +72,24 @@ func (s *server) restore(w http.ResponseWriter, r *http.Request) error {
 	if in.As == "" {
 		return fmt.Errorf("%w: as: a restore needs the id of a new service or app", dcos.ErrInvalid)
 	}
+	key, err := s.recoveryKey(in.RecoveryKey, false)
+	if err != nil {
+		return err
+	}
 	return s.changeBackups(w, r, in.As, http.StatusCreated, func(v state.View, id dcos.AppID, c *backupChange) (err error) {
 		p := restorePlan{RestoreRequest: in, id: id}
 		if err := p.find(v, s.State.Time()); err != nil {
 			return err
+		}
+		if p.Of == "" { // even the cluster's own key must be shown, since the folder may be anybody's
+			p.source.Place.Key = key.ID
 		}
 		if of := p.series.Of; of != "" { // its data is worth as much as a shell in its tasks
 			if err := auth.Allow(api.PrincipalOf(r.Context()), endpoint.Need(auth.AppsPath, auth.ActionExec).On(of)); err != nil {
 				return fmt.Errorf("restore the data of %s: %w", of, err)
 			}
 		}
-		if err := cmp.Or(s.State.MayReachBackups(r, p.source.Place), backups.CheckPlace(v, p.source.Place, id)); err != nil {
+		if err := cmp.Or(s.State.MayReachBackups(r, v, p.source.Place), backups.CheckPlace(v, p.source.Place, id)); err != nil {
 			return err
 		}
 		_, isService := v.Service(id)
@@ -102,6 +104,9 @@ func (s *server) restore(w http.ResponseWriter, r *http.Request) error {
 			c.cmds, warnings, err = s.restoreApp(r, v, &p)
 		default:
 			c.cmds, warnings, err = s.restoreService(r, v, &p)
+		}
+		if key.ID != "" {
+			c.cmds = append(c.cmds, key)
 		}
 		w.Header().Del("Warning") // of an earlier attempt
 		api.Warn(w, append(warnings, p.doubts()...)...)
