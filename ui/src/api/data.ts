@@ -1,7 +1,17 @@
 // The figures, backups and volumes of services, and the disks of nodes.
 import { path, quote } from './calls'
 import { call, get } from './http'
-import type { BackupPlace, BackupRules, BackupSeries, Disk, DryRun, Figures, Restore, Volume, VolumeMove } from './types'
+import type {
+  BackupPlace,
+  BackupRules,
+  BackupSeries,
+  Disk,
+  DryRun,
+  Figures,
+  Restore,
+  Volume,
+  VolumeMove,
+} from './types'
 
 export interface Settings {
   target: BackupPlace
@@ -40,7 +50,12 @@ export const flags = (all: Record<string, string | number | undefined>) =>
     .join('')
 
 const ruleFlags = (r: BackupRules = {}) =>
-  flags({ 'keep-daily': r.keepDaily?.toString(), 'keep-weekly': r.keepWeekly?.toString(), 'keep-monthly': r.keepMonthly?.toString(), trials: r.trials })
+  flags({
+    'keep-daily': r.keepDaily?.toString(),
+    'keep-weekly': r.keepWeekly?.toString(),
+    'keep-monthly': r.keepMonthly?.toString(),
+    trials: r.trials,
+  })
 
 export const cli = {
   setBackups: (id: string, { target: t, schedule, keep, rules }: Settings) =>

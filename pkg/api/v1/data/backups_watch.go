@@ -19,6 +19,9 @@ import (
 // about a restore of the masters follow.
 func BackupAttention(v state.View) (out []client.Attention) {
 	add := func(id dcos.AppID, title, fault string, at dcos.Time, act, command string) {
+		if len(out) > 0 && out[len(out)-1].Title == title { // of another instance
+			return
+		}
 		out = append(out, client.Attention{
 			Severity: "warn", Kind: problem.Backup, Of: "service", Count: 1, IDs: []string{string(id)}, Since: at.String(),
 			Title: title, LastError: present.LastLine(fault), Act: act, Command: command + " " + string(id),

@@ -39,7 +39,12 @@ const periods = [
 
 // useRules returns the rules that the user has changed, whether they are numbers, and their fields.
 function useRules(was: BackupRules = {}) {
-  const first = { keepDaily: String(was.keepDaily ?? 0), keepWeekly: String(was.keepWeekly ?? 0), keepMonthly: String(was.keepMonthly ?? 0), trials: was.trials ?? 'never' }
+  const first = {
+    keepDaily: String(was.keepDaily ?? 0),
+    keepWeekly: String(was.keepWeekly ?? 0),
+    keepMonthly: String(was.keepMonthly ?? 0),
+    trials: was.trials ?? 'never',
+  }
   const [values, field] = useFields(first)
   const rules: BackupRules = values.trials === first.trials ? {} : { trials: values.trials || 'never' }
   for (const [key] of periods) if (values[key] !== first[key]) rules[key] = Number(values[key])

@@ -50,7 +50,8 @@ export function Backups({ id, gone = false }: { id: string; gone?: boolean }) {
       <div className="section-head">
         <h2>Backups</h2>
         {current && ask('Back up now', data.cli.backUp(id), data.backUp(id), 'The backup will start shortly.')}
-        {current?.backups?.[0] && ask('Try the newest', data.cli.tryBackup(id), data.tryBackup(id), 'The trial will start shortly.')}
+        {current?.backups?.[0] &&
+          ask('Try the newest', data.cli.tryBackup(id), data.tryBackup(id), 'The trial will start shortly.')}
         {!gone &&
           all.data &&
           button(current ? 'Settings' : 'Set up backups', <SettingsDialog id={id} of={series[0]} close={close} />)}
@@ -66,7 +67,11 @@ export function Backups({ id, gone = false }: { id: string; gone?: boolean }) {
         <Fragment key={s.id}>
           <Summary of={s} />
           <Problem text={s.problem} />
-          {s.notes?.map(note => <p key={note} className="muted"><Sentence text={note} /></p>)}
+          {s.notes?.map(note => (
+            <p key={note} className="muted">
+              <Sentence text={note} />
+            </p>
+          ))}
           {s.trial && isOn(s) && <Trial of={s.trial} />}
           {s.backups && s.backups.length > 0 && (
             <Table
@@ -78,8 +83,8 @@ export function Backups({ id, gone = false }: { id: string; gone?: boolean }) {
                 { title: 'Name', cell: b => b.name },
                 { title: 'Verified', cell: b => <Ago at={b.at} /> },
                 { title: 'Size', number: true, cell: b => bytes(b.bytes) },
-{ title: 'Added', number: true, cell: b => bytes(b.added ?? b.bytes) },
-{ title: 'One instant', cell: b => b.instant ?? (s.kind === 'volumes' ? 'no' : 'by its package') },
+                { title: 'Added', number: true, cell: b => bytes(b.added ?? b.bytes) },
+                { title: 'One instant', cell: b => b.instant ?? (s.kind === 'volumes' ? 'no' : 'by its package') },
                 {
                   title: 'Actions',
                   cell: b =>
@@ -101,11 +106,16 @@ function Trial({ of: t }: { of: BackupTrials }) {
       <p className="muted">
         {t.at && !t.failure && (
           <>
-            Backup {t.backup} was tried <Ago at={t.at} />: restored, {t.notStarted ? `but not started, because ${t.notStarted}` : 'started and healthy'}.{' '}
+            Backup {t.backup} was tried <Ago at={t.at} />: restored,{' '}
+            {t.notStarted ? `but not started, because ${t.notStarted}` : 'started and healthy'}.{' '}
           </>
         )}
         {t.doing && <Sentence text={`${t.doing}.`} />}
-        {!t.doing && t.nextAt && <>The next trial is <Ago at={t.nextAt} ahead />.</>}
+        {!t.doing && t.nextAt && (
+          <>
+            The next trial is <Ago at={t.nextAt} ahead />.
+          </>
+        )}
       </p>
       <Problem text={t.failure && `The last trial has failed: ${t.failure}`} />
     </>
@@ -113,12 +123,17 @@ function Trial({ of: t }: { of: BackupTrials }) {
 }
 
 function Summary({ of: s }: { of: BackupSeries }) {
-  const older = Object.entries({ daily: s.rules?.keepDaily, weekly: s.rules?.keepWeekly, monthly: s.rules?.keepMonthly })
+  const older = Object.entries({
+    daily: s.rules?.keepDaily,
+    weekly: s.rules?.keepWeekly,
+    monthly: s.rules?.keepMonthly,
+  })
     .map(([kind, n]) => (n ? `, ${n} ${kind}` : ''))
     .join('')
   return (
     <p className="muted">
-      In <code>{s.target.url}</code>, {isOn(s) ? `which keeps the last ${s.keep}${older}.` : 'to which no more are added.'}{' '}
+      In <code>{s.target.url}</code>,{' '}
+      {isOn(s) ? `which keeps the last ${s.keep}${older}.` : 'to which no more are added.'}{' '}
       {s.encrypted && 'They are encrypted. '}
       {s.inherits && 'These are the settings of the cluster. '}
       {s.state === 'running' && 'A backup is running.'}
