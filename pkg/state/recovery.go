@@ -103,6 +103,7 @@ func (x *txn) loseMachines(c LoseMachines) error {
 	info := x.t.cluster
 	info.ID, info.Gossip = c.Cluster, nil
 	x.setCluster(info)
+	x.settleMachines() // Try leaves that out
 	return nil
 }
 
