@@ -93,7 +93,7 @@ func TestStorageNetworkVolumeMovesAndNeverHasTwoWriters(t *testing.T) {
 	// Its successor would run beside it, if the old task's volume allowed that.
 	shared := signerOn("/db", "shared/rows", true)
 	shared["upgradeStrategy"] = map[string]int{"minimumHealthCapacity": 1, "maximumOverCapacity": 1}
-	c.mustDcos(t, "apply", "-f", c.jsonFile(t, shared))
+	c.mustDcos(t, "apply", c.jsonFile(t, shared))
 	signs(c.replaced(t, time.Minute, "/db", k))
 
 	c.create(t, signerOn("/rival", "shared/rows", false))

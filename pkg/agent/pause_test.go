@@ -1,6 +1,12 @@
 package agent
 
-import "testing"
+import (
+	"context"
+	"testing"
+
+	"github.com/dcos-go/dcos/pkg/agent/health"
+	"github.com/dcos-go/dcos/pkg/dcos"
+)
 
 func TestBorrowerSeesEveryChangeOfTheHolder(t *testing.T) {
 	t.Parallel()
@@ -21,4 +27,32 @@ func TestBorrowerSeesEveryChangeOfTheHolder(t *testing.T) {
 	want(Holder{Unsettled: true, Starts: 1})
 	x.do(Cleaned{Task: "i._app.1"})
 	want(Holder{Starts: 1})
+}
+
+// stalled is a task whose checks fail, perhaps because a pause begins during them.
+type stalled struct {
+	Pauses
+	pauses, paused bool
+}
+
+func (s *stalled) Watch(dcos.TaskID) func() bool { return func() bool { return s.paused } }
+
+func (s *stalled) Check(context.Context, dcos.TaskID, dcos.Check) health.Outcome {
+	s.paused = s.pauses
+	return health.Outcome{Why: "did not end in time"}
+}
+
+func TestCheckThatMeetsAPauseDoesNotCount(t *testing.T) {
+	t.Parallel()
+	for _, pauses := range []bool{false, true} {
+		s := &stalled{pauses: pauses}
+		a, err := New(config(), Parts{Prober: s, Pauses: s}, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		a.check(t.Context(), RunCheck{Task: "i._app.1"})
+		if got := (<-a.events).(Checked).Outcome; got.Void != pauses {
+			t.Errorf("paused %t: %+v", pauses, got)
+		}
+	}
 }

@@ -83,7 +83,7 @@ func (d *draft) settleSoleWriter() {
 	case !d.given["upgradeStrategy"] && a.Upgrade == defaults().Upgrade:
 		a.Upgrade.MinHealth = 0.5
 	case a.Upgrade.MaxOver != 0 && !d.noMaxOver:
-		d.noEffect(pathIn(a, "/upgradeStrategy", "/scheduling/upgrade")+"/maximumOverCapacity", why)
+		d.warn(pathIn(a, "/upgradeStrategy", "/scheduling/upgrade")+"/maximumOverCapacity", "counts as 0: "+why)
 	}
 	a.Fence, a.Upgrade.MaxOver = dcos.FenceLease, 0
 }

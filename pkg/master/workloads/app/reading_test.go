@@ -91,7 +91,7 @@ func TestFieldsThatLookLikeKnownOnesAreRefused(t *testing.T) {
 		{podOf("", `,"mem":2`), "/containers(0)/mem", "resources"},
 		// These volumes would silently lose their data with their instance.
 		{podOf(`,"volumes":[{"name":"v","hostPath":"/srv"}]`, ""), "/volumes(0)/hostPath", "as host"},
-		{podOf(`,"volumes":[{"name":"v","external":{"name":"v","provider":"csi"}}]`, ""), "/volumes(0)/external", "CSI plug-ins"},
+		{podOf(`,"external":{"name":"v"}`, ""), "/external", "volumes"},
 		{podOf(`,"volumes":[{"name":"v","persistence":{"size":1}}]`, ""), "/volumes(0)/persistence", `did you mean "persistent"?`},
 	} {
 		_, err := readAny(&app.Reading{}, tt.doc)
