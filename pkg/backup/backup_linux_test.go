@@ -332,3 +332,21 @@ func TestAFileThatIsReplacedWhileItIsListedIsSavedWhole(t *testing.T) {
 		t.Errorf("the archive is %q", archive.String())
 	}
 }
+
+func TestATrialFindsDamageAndLeavesNothing(t *testing.T) {
+	bothFormats(t, func(t *testing.T, s *Series, dir string) {
+		ctx, volume := t.Context(), t.TempDir()
+		sh(t, volume, "mkdir -p .dcos-trial/left other")
+		must(t, errors.Join(s.PutLog(ctx, "01", nil), s.Begin(ctx, "1"), s.PutPath(ctx, "1", "tree", volume, ""), save(ctx, s, "1", noise(900), "01")))
+		r, err := s.Restore(ctx, "1")
+		must(t, err)
+		must(t, r.Try(ctx, volume))
+		sh(t, dir, "rm logs/01")
+		refused(t, r.Try(ctx, volume), dcos.ErrInvalid, "logs/01 is missing")
+		sh(t, dir, "rm -rf data backups/1/data")
+		refused(t, r.Try(ctx, volume), dcos.ErrInvalid, "data/")
+		if left := sh(t, volume, "ls -A"); left != "other\n" {
+			t.Errorf("got %q", left)
+		}
+	})
+}

@@ -233,3 +233,14 @@ func (r *Restore) Fill(ctx context.Context, part, volume string) error {
 	}
 	return r.makeTree(ctx, p, volume)
 }
+
+// Try restores each part below a directory and removes it again. Then it checks the logs.
+func (r *Restore) Try(ctx context.Context, dir string) error {
+	to := filepath.Join(dir, ".dcos-trial")
+	for _, p := range r.Parts {
+		if err := cmp.Or(removeTree(to), r.Get(ctx, p.Name, to), removeTree(to), r.Series.verifyLogs(ctx, p.LogsFrom)); err != nil {
+			return fmt.Errorf("part %s: %w", p.Name, err)
+		}
+	}
+	return r.CheckGaps(ctx)
+}

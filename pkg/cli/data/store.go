@@ -141,6 +141,9 @@ func storeReaders(e *cmdline.Env) []*cobra.Command {
 			}
 			return r.Get(ctx, args[0], args[1])
 		}),
+		storeStep(e, "try DIR", "Restore each part below a directory, remove it again, and check the logs", cmdline.ExactArgs(1), backup.Restoring, func(ctx context.Context, r *backup.Restore, args []string) error {
+			return r.Try(ctx, args[0])
+		}),
 		storeStep(e, "fill PART VOLUME COUNT", "Restore one of COUNT parts into a new volume", cmdline.ExactArgs(3), backup.Restoring, func(ctx context.Context, r *backup.Restore, args []string) error {
 			if strconv.Itoa(len(r.Parts)) != args[2] {
 				return fmt.Errorf("%w: backup %s has %s, and the app has %s: give it the instances and volumes of the old one", dcos.ErrInvalid, r.Name, english.Count(len(r.Parts), "volume"), args[2])
