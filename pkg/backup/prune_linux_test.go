@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"math"
 	"path"
 	"strings"
@@ -92,17 +93,20 @@ func TestOneFailedRequestAnywhereHarmsNoBackup(t *testing.T) {
 
 // zombie is a task that stands still between requests for as long as a test likes.
 type zombie struct {
-	may, has, ended chan struct{}
-	err             error
+	may        chan bool
+	has, ended chan struct{}
+	err        error
 }
 
 func startZombie(in objects, stops func(op, key string) bool, work func(*Series) error) *zombie {
-	z := &zombie{may: make(chan struct{}), has: make(chan struct{}), ended: make(chan struct{})}
+	z := &zombie{may: make(chan bool), has: make(chan struct{}), ended: make(chan struct{})}
 	go func() {
 		defer close(z.ended)
 		z.err = work(watch(in, func(op, key string, do func() error) error {
 			if stops(op, key) {
-				<-z.may
+				for may := false; !may; {
+					may = <-z.may
+				}
 				defer func() { z.has <- struct{}{} }()
 			}
 			return do()
@@ -111,12 +115,14 @@ func startZombie(in objects, stops func(op, key string) bool, work func(*Series)
 	return z
 }
 
-// step reports whether it has made so many more requests.
+// step lets it make so many requests, and reports whether it then waits at another.
 func (z *zombie) step(n int) bool {
-	for range n {
+	for ; n >= 0; n-- {
 		select {
-		case z.may <- struct{}{}:
-			<-z.has
+		case z.may <- n > 0:
+			if n > 0 {
+				<-z.has
+			}
 		case <-z.ended:
 			return false
 		}
@@ -165,6 +171,29 @@ func TestPruningIsSafeAtAnyPointOfAnotherTask(t *testing.T) {
 				restores(t, target, name, versions[name])
 			}
 		}
+	}
+}
+
+func TestTwoPruningsThatPreferDifferentCopiesLeaveOne(t *testing.T) {
+	ctx, start, data := t.Context(), newMemory(), seeded(1, 900)
+	s := seriesIn(start, testKey)
+	must(t, s.Begin(ctx, "1"))
+	must(t, s.PutFrom(ctx, "1", "q", "", func(w io.Writer) error {
+		_, err := w.Write(data)
+		return errors.Join(err, s.Put(ctx, "1", "p", bytes.NewReader(data), ""))
+	}))
+	_, err := s.Seal(ctx, "1", "db")
+	must(t, err)
+	prune := func(s *Series) error { return s.Prune(ctx, "1") }
+	stops := func(op, key string) bool { return writes(op) && path.Base(key) != "probe" }
+	for i := range 200 { // each prefers the copy whose index it happens to read first
+		target := start.clone()
+		a := startZombie(target, stops, prune)
+		a.step(0)
+		b := startZombie(target, stops, prune)
+		b.step([]int{1, math.MaxInt}[i%2])
+		_, _ = a.finish(), b.finish()
+		restores(t, target, "1", data)
 	}
 }
 
