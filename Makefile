@@ -143,7 +143,7 @@ guest: build ## the core of the agent's tests on cgroup v2, in a virtual machine
 
 bench: build ## measured against the budgets: make bench ARGS=--json; without ARGS also beside other programs
 	bin/dcos bench $(ARGS)
-	@$(if $(ARGS),,$(MAKE) nomad proxies)
+	@$(if $(ARGS),,$(MAKE) nomad restic proxies)
 
 proxies: build ## the edge beside those of haproxy, traefik and caddy that are in PATH (needs root)
 	@.ci/need bench
@@ -153,6 +153,10 @@ nomad: build ## beside Nomad, from PATH or conda-forge (needs root)
 	@.ci/need test
 	nomad=$$(.ci/peer nomad); PATH=$${nomad%/*}:$$PATH \
 		go test -count=1 -tags '$(TAGS)' -run '^$$' -bench BesideNomad -benchtime 1x -timeout 1h -exec 'unshare --net' ./pkg/bench $(ARGS)
+
+restic: build ## backups beside restic, from PATH or conda-forge (needs 15 GB in TMPDIR)
+	restic=$$(.ci/peer restic); PATH=$${restic%/*}:$$PATH \
+		go test -count=1 -tags '$(TAGS)' -run '^$$' -bench BesideRestic -benchtime 1x -timeout 1h ./pkg/bench $(ARGS)
 
 fuzz: ## every fuzz target for FUZZTIME
 	.ci/fuzz $(FUZZTIME) $(UNIT)
@@ -186,4 +190,4 @@ release: ## snapshot of the release archives, checksums and SBOM in dist/
 	@.ci/need build release
 	.ci/release
 
-.PHONY: help build test check proof lint workflows bugs harness fmt page imports untagged scripts released cross unit race sim hunt short integration guest bench proxies nomad fuzz ui proto docs up metrics vuln release
+.PHONY: help build test check proof lint workflows bugs harness fmt page imports untagged scripts released cross unit race sim hunt short integration guest bench proxies nomad restic fuzz ui proto docs up metrics vuln release

@@ -13,8 +13,8 @@ import (
 )
 
 var (
-	measuredBinary = flag.String("dcos", "../../bin/dcos", "the binary that BenchmarkBesideNomad measures")
-	nomadRounds    = flag.Int("rounds", 5, "rounds of BenchmarkBesideNomad")
+	measuredBinary = flag.String("dcos", "../../bin/dcos", "the binary that is measured beside other programs")
+	besideRounds   = flag.Int("rounds", 5, "rounds beside other programs")
 	nomadRuns      = flag.Int("runs", 200, "runs in each round of BenchmarkBesideNomad")
 )
 
@@ -33,7 +33,7 @@ func BenchmarkBesideNomad(b *testing.B) {
 
 	rows := idleBeside(b, ours, theirs)
 	start := paired{Budget: Budget{Name: "nomad-start", What: "submit to process start, Nomad's exec driver over dcos", Unit: "ms", AtLeast: bound(25)}, inverse: true}
-	for round := range *nomadRounds {
+	for round := range *besideRounds {
 		got, err := own.timeSubmits(ctx, ours, "", "")
 		succeed(b, err)
 		var ms []float64
@@ -43,7 +43,7 @@ func BenchmarkBesideNomad(b *testing.B) {
 		start.add(got[0].value, median(ms))
 	}
 	rate := paired{Budget: Budget{Name: "nomad-runs", What: "trivial tasks a second, over Nomad's raw_exec driver", Unit: "/s", AtLeast: bound(20)}}
-	for round := range *nomadRounds {
+	for round := range *besideRounds {
 		succeed(b, letSettle(ctx, own.settle))
 		id, from := fmt.Sprint("true-", round), time.Now()
 		succeed(b, runJob(ctx, ours.client, ours.children, id, "true", *nomadRuns))
@@ -51,7 +51,7 @@ func BenchmarkBesideNomad(b *testing.B) {
 		succeed(b, letSettle(ctx, own.settle))
 		rate.add(float64(*nomadRuns)/took.Seconds(), theirs.rate(id, *nomadRuns))
 	}
-	succeed(b, writeTable(os.Stdout, "beside "+theirs.version, append(rows, start.row(), rate.row())))
+	succeed(b, writeTable(os.Stdout, "beside "+theirs.version, append(rows, start.row("Nomad"), rate.row("Nomad"))))
 	b.ReportMetric(0, "ns/op")
 }
 
@@ -78,7 +78,7 @@ func idleBeside(b *testing.B, ours *running, theirs *nomad) []Row {
 		return mb
 	}
 	succeed(b, letSettle(b.Context(), window))
-	for range *nomadRounds {
+	for range *besideRounds {
 		before := used()
 		succeed(b, letSettle(b.Context(), window))
 		after := used()
@@ -87,13 +87,13 @@ func idleBeside(b *testing.B, ours *running, theirs *nomad) []Row {
 		memory.add(resident(ours.agent.pid(), "VmRSS:"), resident(theirs.client, "VmRSS:"))
 		heap.add(resident(ours.agent.pid(), "RssAnon:"), resident(theirs.client, "RssAnon:"))
 	}
-	return []Row{agent.row(), master.row(), memory.row(), heap.row()}
+	return []Row{agent.row("Nomad"), master.row("Nomad"), memory.row("Nomad"), heap.row("Nomad")}
 }
 
 // paired collects one figure of both programs. Its limit is for their ratio.
 type paired struct {
 	Budget
-	inverse              bool // Nomad's figure is the numerator
+	inverse              bool // the other program's figure is the numerator
 	ours, theirs, ratios []float64
 }
 
@@ -105,9 +105,9 @@ func (p *paired) add(ours, theirs float64) {
 	p.ratios = append(p.ratios, ours/theirs)
 }
 
-func (p *paired) row() Row {
+func (p *paired) row(other string) Row {
 	r := newRow(p.Budget)
-	r.fill(p.Budget, summarize(p.Name, p.ratios, fmt.Sprintf("dcos %s, Nomad %s %s", number(median(p.ours)), number(median(p.theirs)), p.Unit)))
+	r.fill(p.Budget, summarize(p.Name, p.ratios, fmt.Sprintf("dcos %s, %s %s %s", number(median(p.ours)), other, number(median(p.theirs)), p.Unit)))
 	r.Unit = "times"
 	return r
 }
