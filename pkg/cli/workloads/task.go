@@ -12,6 +12,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/dcos"
 )
 
 // TaskCommand returns `dcos task`.
@@ -114,6 +115,12 @@ func oneLiveTask(ctx context.Context, api *client.Client, want string) (client.T
 	found, err := findLiveTasks(ctx, api, want)
 	if err != nil {
 		return client.Task{}, err
+	}
+	// The container called server, as in services, stands for its instance.
+	row := dcos.TaskID(found[0].ID).Row()
+	server := slices.IndexFunc(found, func(k client.Task) bool { return dcos.TaskID(k.ID) == dcos.ContainerTaskID(row, "server") })
+	if server >= 0 && !slices.ContainsFunc(found, func(k client.Task) bool { return dcos.TaskID(k.ID).Row() != row }) {
+		return found[server], nil
 	}
 	if len(found) != 1 {
 		return client.Task{}, cmdline.Usagef("%q matches %d tasks; use the id of one of them (dcos task list)", want, len(found))

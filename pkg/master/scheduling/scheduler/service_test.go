@@ -47,6 +47,7 @@ type serviceWorld struct {
 	failed map[string]int       // how many times a command is still to fail
 	ran    []string             // commands in the order of their end
 	most   int                  // the highest number of instances down at a time, once all were up
+	last   []uint32             // the instances that want to be stopped last
 	ready  bool
 }
 
@@ -96,6 +97,9 @@ func (w *serviceWorld) agents() {
 					w.failed[name]--
 					s.State, s.Exit, s.Message = dcos.TaskFailed, &dcos.Exit{Code: 1}, "exit code 1"
 					s.Reason = dcos.ReasonCommand
+				}
+				if name == "safe" && slices.Contains(w.last, row.App.Member.Index) {
+					s.State, s.Exit, s.Reason = dcos.TaskFailed, &dcos.Exit{Code: 75}, dcos.ReasonCommand
 				}
 				w.ran = append(w.ran, fmt.Sprintf("%s@%s-%d", name, row.App.Member.Pod, row.App.Member.Index))
 			case t.State == dcos.TaskRunning:

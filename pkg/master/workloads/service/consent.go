@@ -18,11 +18,36 @@ const firstQuestion = math.MaxUint32
 // The pauses after a refusal.
 const firstAskPause, lastAskPause = 10 * time.Second, time.Minute
 
+// exitGoesLast is the exit code with which may-stop, from level 5 on, agrees but wants the other
+// instances of a phase to go first. A primary then hands over only once.
+const exitGoesLast = 75
+
+// goesLast is that answer, and the message of a step that was put off by it. None is put off twice.
+const goesLast = "it is stopped after the others"
+
+// othersFirst reports whether the phase of a step has others that are neither over nor put off.
+func othersFirst(p *dcos.Plan, st *dcos.Step) bool {
+	for _, ph := range p.Phases {
+		own, open := false, false
+		for i := range ph.Steps {
+			o := &ph.Steps[i]
+			own, open = own || o == st, open || o != st && !o.State.Over() && o.Message != goesLast
+		}
+		if own {
+			return open
+		}
+	}
+	return false
+}
+
 // consent returns why an instance must not be stopped now, "" if it may. Unlike mayStop,
 // it also asks the service. p and st are the plan and the step that stop it, if there are any.
 func (e *engine) consent(p *dcos.Plan, st *dcos.Step, i *instance) (why string) {
 	if why := e.mayStop(i); why != "" || i.down != "" || p != nil && p.Forced {
 		return why
+	}
+	if p != nil && st.Message == goesLast && othersFirst(p, st) {
+		return goesLast
 	}
 	typ, def := e.typeOf(i)
 	if typ.MayStop == "" { // the update to a release with the command has the use of it
@@ -39,6 +64,14 @@ func (e *engine) consent(p *dcos.Plan, st *dcos.Step, i *instance) (why string) 
 	}
 	e.asking = i
 	why, refused := e.ask(def, typ.MayStop, i)
+	if why == goesLast {
+		if p == nil || st.State != dcos.StepPending || !othersFirst(p, st) {
+			return ""
+		}
+		st.Message, e.changed, e.asking = goesLast, true, nil
+		e.wakeAt(e.now)
+		return why
+	}
 	if refused {
 		e.refused = append(e.refused, st)
 		return "the service cannot do without it now: " + why
@@ -46,7 +79,7 @@ func (e *engine) consent(p *dcos.Plan, st *dcos.Step, i *instance) (why string) 
 	return why
 }
 
-// ask runs a command beside an instance until it succeeds, and then returns "".
+// ask runs a command beside an instance until it succeeds, and then returns "" or goesLast.
 // refused means that why is the answer of the service.
 func (e *engine) ask(def *Definition, command string, i *instance) (why string, refused bool) {
 	m := *i.row.App.Member
@@ -63,18 +96,18 @@ func (e *engine) ask(def *Definition, command string, i *instance) (why string, 
 	last, before := e.questions(i)
 	if before != nil { // its reason is shown until the next one has an answer
 		e.asked[before.App.ID] = true
-		if no, _ := e.answer(before, timeout); no != "" {
+		if no, _ := e.answer(def, before, timeout); no != "" {
 			why, refused = no, true
 		}
 	}
 	if last != nil {
 		e.asked[last.App.ID] = true
-		no, at := e.answer(last, timeout)
+		no, at := e.answer(def, last, timeout)
 		switch {
 		case at == 0:
 			return why, refused
-		case no == "":
-			return "", false
+		case no == "", no == goesLast:
+			return no, false
 		}
 		why, refused, app.Member.Run = no, true, last.App.Member.Run+1
 		if at = at.Add(min(lastAskPause, firstAskPause*time.Duration(app.Member.Run-firstQuestion))); at > e.now {
@@ -104,12 +137,14 @@ func (e *engine) questions(i *instance) (last, before *state.AppRow) {
 }
 
 // answer returns when a question was answered, 0 if it is open, and why the answer is no,
-// "" if it is yes.
-func (e *engine) answer(row *state.AppRow, timeout time.Duration) (no string, at dcos.Time) {
+// "" or goesLast if it is yes.
+func (e *engine) answer(def *Definition, row *state.AppRow, timeout time.Duration) (no string, at dcos.Time) {
 	t, end := look(e.view, "", 0, row).task, row.App.Version.Add(timeout)
 	switch {
 	case t != nil && t.State == dcos.TaskFinished:
 		return "", t.EndedAt
+	case t != nil && t.EndedItself() && t.Exit != nil && t.Exit.Code == exitGoesLast && def.spec.level >= level5:
+		return goesLast, t.EndedAt
 	case t != nil && t.State.Terminal() && (t.EndedItself() || t.Final):
 		return failure(t), t.EndedAt
 	case end > e.now:

@@ -180,6 +180,7 @@ func Open(cfg *dcos.ServiceConfig) (*Definition, error) {
 	}
 	for i := range s.pods {
 		p := &s.pods[i]
+		r.leaveOut(p)
 		d.Pods = append(d.Pods, PodType{
 			Name: p.name, Count: uint32(r.whole(p.count, 1, 0, maxCount)), Parallel: r.flag(p.parallel), Canary: uint32(r.whole(p.canary, 0, 0, maxCount)),
 			Joined: p.joined.value, Leave: p.leave.value, Gone: p.gone.value, LiveFailures: r.liveFailures(p.live),

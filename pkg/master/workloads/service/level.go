@@ -12,14 +12,14 @@ import (
 
 // Every master must render a service.yaml alike. One that uses more than the first
 // builds with services knew therefore names the feature level that has it.
-const firstLevel, level4 = 3, 4
+const firstLevel, level4, level5 = 3, 4, 5
 
 func (r *reader) level(path string, n *yaml.Node) uint64 {
 	w := r.word(path, n)
 	level, err := strconv.ParseUint(w.value, 10, 32)
 	switch {
 	case err != nil || level < level4:
-		r.add(n.Line, path, "got %.20q, expected %d", w.value, level4)
+		r.add(n.Line, path, "got %.20q, expected %d or more", w.value, level4)
 	case level > state.Level:
 		r.add(n.Line, path, "the package needs feature level %d, and this build has %d: upgrade dcos", level, state.Level)
 	}

@@ -82,6 +82,7 @@ type volumeSpec struct {
 }
 
 type portSpec struct {
+	when     text // see leaveOut
 	name     string
 	line     int
 	number   text
@@ -96,6 +97,7 @@ type pair struct {
 }
 
 type containerSpec struct {
+	when            text // see leaveOut
 	name            string
 	line            int
 	kind            dcos.ContainerKind

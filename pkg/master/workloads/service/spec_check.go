@@ -20,6 +20,7 @@ func (r *reader) check(s *spec) {
 	r.checkSecurity(s)
 	for i := range s.pods {
 		r.checkPod(&s.pods[i])
+		r.checkOptional(s, &s.pods[i])
 		r.checkHooks(s, &s.pods[i])
 	}
 	r.checkBackup(s)

@@ -168,6 +168,7 @@ func (r *reader) pod(name, path string, n *yaml.Node) podSpec {
 			r.named(path, n, func(name, path string, n *yaml.Node) {
 				c := containerSpec{name: name, line: n.Line}
 				known := r.container(&c)
+				known["if"] = r.textTo(&c.when)
 				known["kind"] = func(path string, n *yaml.Node) {
 					kinds := []string{dcos.ContainerMain.String(), dcos.ContainerInit.String(), dcos.ContainerSidecar.String()}
 					c.kind = dcos.ContainerKind(slices.Index(kinds, r.oneOf(path, n, kinds...)))
@@ -266,6 +267,7 @@ func (r *reader) port(name, path string, n *yaml.Node) portSpec {
 	}
 	r.object(path, n, fields{
 		"port":     r.textTo(&p.number),
+		"if":       r.textTo(&p.when),
 		"internal": r.flagTo(&p.internal),
 		"protocol": func(path string, n *yaml.Node) { p.protocol = r.oneOf(path, n, "tcp", "udp", "udp,tcp") },
 		"vip": r.since4(func(path string, n *yaml.Node) {

@@ -71,10 +71,10 @@ func (e *engine) choose(ph *dcos.Phase) *dcos.Step {
 		case st.State != dcos.StepPending:
 			return st
 		}
-		if first == nil {
+		if first == nil || first.Message == goesLast && st.Message != goesLast {
 			first = st
 		}
-		if in := e.instance(st.Pod, st.Index); down == nil && st.Kind == dcos.StepRun && in.exists() && in.down != "" {
+		if in := e.instance(st.Pod, st.Index); down == nil && (st.Kind == dcos.StepRun || st.Message == goesLast) && in.exists() && in.down != "" {
 			down = st
 		}
 	}
