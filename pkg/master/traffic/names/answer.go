@@ -37,7 +37,7 @@ func (x *Index) Answer(v state.View, leading dcos.MasterID, name string) wire.An
 			}
 		}
 	case apps:
-		found := ofOneOwner(v, x.find(q))
+		found := ofOneOwner(v, f.preferNamed(x.find(q)))
 		a.Only = only(v, found)
 		a.Exists = len(found) > 0 || !dnsname.IsService(name) && x.below[q.path] > 0
 		for _, id := range found {

@@ -48,10 +48,8 @@ func pathsOf(row *state.AppRow) []string {
 		return nil
 	case row.App.IsInstance():
 		paths := []string{pathOf(row.App.ID), pathOf(m.Service), m.Pod + "." + pathOf(m.Service)}
-		if path, _ := primaryPath(row.App); path != "" {
-			paths = append(paths, path)
-		}
-		return paths
+		roles, _ := rolePaths(row.App)
+		return append(paths, roles...)
 	}
 	return []string{pathOf(row.App.ID)}
 }

@@ -1,6 +1,7 @@
 package names_test
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -16,6 +17,7 @@ import (
 
 // world is a real store with three nodes, 10.0.0.0 to 10.0.0.2.
 type world struct {
+	port  string // the name of the next apps' port, if it is not http
 	t     *testing.T
 	store *state.Store
 	index dcos.Index
@@ -57,7 +59,7 @@ func (w *world) run(id string, member *dcos.Member, nodes ...int) {
 	w.t.Helper()
 	v := w.apply(state.PutApp{App: dcos.App{
 		ID: dcos.AppID(id), Cmd: "true", Instances: uint32(len(nodes)), Need: resource.Set{CPUs: 1}, Member: member,
-		Ports:   []dcos.PortDef{{Protocol: "tcp", Name: "http", Port: 10000 + uint16(w.index)}},
+		Ports:   []dcos.PortDef{{Protocol: "tcp", Name: cmp.Or(w.port, "http"), Port: 10000 + uint16(w.index)}},
 		Backoff: dcos.Backoff{InitialMillis: 1, FactorMilli: 1000, MaxMillis: 1}, Upgrade: dcos.Upgrade{MinHealth: 1, MaxOver: 1},
 	}}).Items[0].Version
 	if len(nodes) == 0 {
@@ -205,6 +207,20 @@ func TestServicesHaveNamesForTheirPodsAndInstances(t *testing.T) {
 	w.ready("/db/cassandra/node-1", 1)
 	w.want("cassandra.db.dcos", "1")
 	w.want("node-0.cassandra.db.dcos", "0")
+}
+
+func TestTheStandbysTakeTheirNameFromNobody(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.port = "is-primary"
+	w.run("/db/node-0", &dcos.Member{Service: "/db", Pod: "node", Config: 1}, 0)
+	if a := names.NewIndex(w.store.View()).Answer(w.store.View(), 2, "standby.db.dcos"); len(a.Hosts) != 1 || a.Hosts[0].Port() == 0 {
+		t.Errorf("got %+v, want one candidate", a)
+	}
+	w.run("/standby-db", nil, 2)
+	w.want("standby-db.marathon.mesos", "2")
+	w.run("/db/standby-0", &dcos.Member{Service: "/db", Pod: "standby", Config: 1}, 1)
+	w.want("standby.db.dcos", "1")
 }
 
 func TestEveryIDHasItsMesosName(t *testing.T) {

@@ -2,6 +2,7 @@ package names
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
@@ -9,24 +10,47 @@ import (
 // primaryPort names the port at which the instances of a service say whether they are its primary.
 const primaryPort = "is-primary"
 
-// primaryPath returns the path of the primary that an app may become, or "", and the index of its port.
-func primaryPath(a *dcos.App) (path string, port int) {
+// rolePaths returns the paths of the primary and of the standbys if an app may become either, and the index of its port.
+func rolePaths(a *dcos.App) (paths []string, port int) {
 	port = slices.IndexFunc(a.Ports, func(p dcos.PortDef) bool { return p.Name == primaryPort })
 	if port < 0 || !a.IsInstance() {
-		return "", 0
+		return nil, 0
 	}
-	return "primary." + pathOf(a.Member.Service), port
+	paths = []string{"primary." + pathOf(a.Member.Service)}
+	if a.Member.Pod != standby {
+		paths = append(paths, standby+"."+pathOf(a.Member.Service))
+	}
+	return paths, port
 }
 
-// addCandidate adds an instance if the query is for the primary, and reports whether it is. One
-// that the masters cannot reach may be the primary all the same.
-func (f *finder) addCandidate(id dcos.AppID) bool {
+const standby = "standby"
+
+// candidate reports whether the query is for a role that an app may have, and returns the index of its port.
+func (f *finder) candidate(id dcos.AppID) (port int, _ bool) {
 	row, ok := f.v.App(id)
 	if !ok {
-		return false
+		return 0, false
 	}
-	path, port := primaryPath(row.App)
-	if path == "" || label(path) != label(f.q.path) {
+	paths, port := rolePaths(row.App)
+	return port, slices.ContainsFunc(paths, func(path string) bool { return label(path) == label(f.q.path) })
+}
+
+// preferNamed leaves the name of the standbys to the apps and pods that are called so, if there are any.
+func (f *finder) preferNamed(found []dcos.AppID) []dcos.AppID {
+	if !strings.HasPrefix(f.q.path, standby) {
+		return found
+	}
+	if named := slices.DeleteFunc(slices.Clone(found), func(id dcos.AppID) bool { _, is := f.candidate(id); return is }); len(named) > 0 {
+		return named
+	}
+	return found
+}
+
+// addCandidate adds an instance if the query is for a role, and reports whether it is. One
+// that the masters cannot reach may have the role all the same.
+func (f *finder) addCandidate(id dcos.AppID) bool {
+	port, ok := f.candidate(id)
+	if !ok {
 		return false
 	}
 	for t := range f.v.TasksOf(id) {
