@@ -17,15 +17,18 @@ const patience = 10 * time.Second
 
 // machine is a supervisor with a model of PostgreSQL. A record is the term in which it was written.
 type machine struct {
-	node    *Node // nil while it is off
-	stored  State
-	shown   Status
-	pending Action
-	seen    [5]*Peer
-	frozen  bool
-	leaving bool
+	node     *Node // nil while it is off
+	stored   State
+	shown    Status
+	pending  Action
+	seen     [5]*Peer
+	frozen   bool
+	leaving  bool
+	wish     Wish
+	converts bool // at its next promotion
 
 	log              []uint32
+	layout           Layout
 	lineage          wal.Lineage
 	writes, receives uint32 // the term in which the server does so, or 0
 	waitsFor         Voters
@@ -59,14 +62,29 @@ func (w *world) act(i int, m *machine) (r Result) {
 			m.receives = 0
 		}
 		if m.stored.Data != None {
-			r.End = m.lineage.At(wal.LSN(len(m.log)))
+			r.End, r.Layout = m.lineage.At(wal.LSN(len(m.log))), m.layout
 		}
 	case Clone, Rewind:
 		p := w.primaryOf(i, a.Primary.Term)
 		m.log, m.receives = nil, 0
 		if r.Failed = p == nil; p != nil {
 			m.log, m.lineage = slices.Clone(p.log[:1+w.IntN(len(p.log))]), p.lineage
+			if a.Verb == Clone {
+				m.layout = p.layout
+			}
 		}
+	case Swap:
+		p := w.primaryOf(i, a.Primary.Term)
+		if r.Failed = p == nil; p != nil {
+			m.log, m.lineage, m.layout = slices.Clone(p.log), p.lineage, p.layout
+		}
+	case Yield:
+		for j, o := range w.all {
+			if w.primaryOf(j, o.receives) == m && !o.frozen {
+				o.log = slices.Clone(m.log)
+			}
+		}
+		m.writes = 0
 	case Follow:
 		m.receives, m.lineage = a.Primary.Term, a.Primary.Lineage
 	case Promote:
@@ -78,6 +96,10 @@ func (w *world) act(i int, m *machine) (r Result) {
 		m.lineage = append(m.lineage.UpTo(end.Timeline), wal.Position{Timeline: term, LSN: end.LSN})
 		w.promoted[term], m.writes, m.receives, m.confirmed = true, term, 0, map[Member]wal.LSN{}
 		m.log, m.waitsFor, r.Lineage = append(m.log, term), m.stored.Voters, m.lineage
+		if m.converts {
+			m.layout, m.converts = Layout{Major: 17 + w.IntN(2), System: fmt.Sprint(term)}, false
+		}
+		r.Layout = m.layout
 	case Require:
 		if w.bug != "commits wait for the old voters" {
 			m.waitsFor = m.stored.Voters
@@ -104,10 +126,12 @@ func (w *world) keep(i int, m *machine) {
 			peers = append(peers, *m.seen[j])
 		}
 	}
-	m.node.Leaving = m.leaving
+	m.node.Leaving, m.node.Wish = m.leaving, m.wish
 	switch w.bug {
 	case "a copy forgets the position":
 		m.node.Floor = wal.Position{}
+	case "a conversion goes unnoticed":
+		m.node.Layout = Layout{}
 	case "voters change without waiting":
 		m.node.Settled = true
 	}
@@ -136,7 +160,7 @@ func agree(a, b []uint32) bool {
 
 func (w *world) serve(i int, m *machine) {
 	if p := w.primaryOf(i, m.receives); p != nil {
-		if len(m.log) > len(p.log) || !agree(m.log, p.log) {
+		if len(m.log) > len(p.log) || !agree(m.log, p.log) || m.layout != p.layout {
 			w.err = fmt.Errorf("%s follows a log that is not its own", m.stored.Self)
 			return
 		}
@@ -212,9 +236,15 @@ func (w *world) fault(loseDisks bool) {
 	}
 }
 
+// operate asks for a switchover, or for a conversion.
+func (w *world) operate() {
+	m, to := w.all[w.IntN(len(w.all))], w.all[w.IntN(len(w.all))]
+	m.wish, to.converts = Wish{Term: m.shown.Term, For: to.stored.Self}, w.IntN(2) == 0
+}
+
 var errStalled = errors.New("the healed service does not work")
 
-func play(seed uint64, bug string) error {
+func newWorld(seed uint64, bug string) *world {
 	w := &world{Rand: rand.New(rand.NewPCG(seed, 0)), bug: bug, now: time.Unix(0, 0), promoted: map[uint32]bool{}}
 	for i := range w.all {
 		w.all[i] = &machine{stored: State{Self: Member(fmt.Sprintf("node-%d_a", i))}, leaving: i > 2}
@@ -222,11 +252,28 @@ func play(seed uint64, bug string) error {
 	first := w.all[0]
 	first.stored = State{Self: "node-0_a", Database: "d", Term: 1, Data: Whole, Voters: Voters{Members: []Member{"node-0_a"}}}
 	first.log, first.lineage = []uint32{1}, wal.Lineage{{Timeline: 1}}
+	first.layout = Layout{Major: 17}
 	w.heal()
+	return w
+}
+
+// play runs a seed without an operator, and with one.
+func play(seed uint64, bug string) error {
+	if err := playOnce(seed, bug, false); err != nil {
+		return err
+	}
+	return playOnce(seed, bug, true)
+}
+
+func playOnce(seed uint64, bug string, operated bool) error {
+	w := newWorld(seed, bug)
 	loseDisks := seed%4 == 0 // perhaps of a majority, after which nothing may commit
 	for range 6000 {
 		if w.tick(); w.IntN(25) == 0 {
 			w.fault(loseDisks)
+		}
+		if operated && w.IntN(100) == 0 {
+			w.operate()
 		}
 	}
 	w.heal()
@@ -263,6 +310,7 @@ func TestTheModelFindsPlantedBugs(t *testing.T) {
 	for _, bug := range []string{
 		"a voter goes on receiving", "a copy forgets the position", "a replacement inherits the vote",
 		"commits wait for the old voters", "voters change without waiting",
+		"a conversion goes unnoticed",
 	} {
 		t.Run(bug, func(t *testing.T) {
 			t.Parallel()
@@ -275,4 +323,51 @@ func TestTheModelFindsPlantedBugs(t *testing.T) {
 			t.Error("no seed loses a commit")
 		})
 	}
+}
+
+// until runs a world without faults, in which supervisors are fast, until something holds.
+func (w *world) until(t *testing.T, what string, holds func() bool) {
+	t.Helper()
+	for n := 0; !holds(); n++ {
+		if w.tick(); w.err != nil || n > 50_000 {
+			t.Fatalf("waiting until %s: %v", what, w.err)
+		}
+		w.now = w.now.Add(-90 * time.Millisecond)
+	}
+}
+
+func (w *world) inStep() bool {
+	return !slices.ContainsFunc(w.all[:3], func(m *machine) bool { return !m.shown.Ready })
+}
+
+func TestASwitchoverTakesOneTermAndLeadsToTheWishedMember(t *testing.T) {
+	t.Parallel()
+	for seed := range seedtest.Seeds(t, 30) {
+		w := newWorld(seed, "")
+		w.until(t, "all are in step", w.inStep)
+		term, to := w.all[0].writes, w.all[seed%3]
+		w.all[1].wish = Wish{Term: term, For: to.stored.Self}
+		end := w.now.Add(5 * patience)
+		if w.until(t, "time has passed", func() bool { return w.now.After(end) }); to.writes != term+1 || !w.inStep() {
+			t.Fatalf("seed %d: after term %d: %+v", seed, term, to.shown)
+		}
+	}
+}
+
+func TestTheOldVersionGoesOnIfTheOnlyConvertedMemberIsLost(t *testing.T) {
+	t.Parallel()
+	w := newWorld(1, "")
+	w.until(t, "all are in step", w.inStep)
+	first := w.all[0]
+	first.wish, first.converts = Wish{Term: first.writes, For: first.stored.Self}, true
+	held := w.all[1:3]
+	w.until(t, "both standbys copy", func() bool {
+		for _, m := range held {
+			m.frozen = m.shown.Role == Copying
+		}
+		return held[0].frozen && held[1].frozen
+	})
+	first.node, first.writes, held[0].frozen, held[1].frozen = nil, 0, false, false
+	before := len(w.committed)
+	w.until(t, "commits go on", func() bool { return len(w.committed) > before+20 })
 }

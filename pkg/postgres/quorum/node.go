@@ -46,6 +46,9 @@ func (n *Node) Step(now time.Time, server Server, peers []Peer) Action {
 		if n.Role != Detached {
 			return n.detach("a later term has begun")
 		}
+		if n.wished() != "" { // its candidacy may not have been seen yet
+			n.good = now
+		}
 		n.Term, n.Vote = newest, ""
 	}
 	switch n.Role {
@@ -87,11 +90,14 @@ func (n *Node) Done(now time.Time, a Action, r Result) {
 		}
 		n.Resign()
 	case a.Verb == Detach:
-		n.Role, n.End = Detached, r.End
+		n.Role, n.End, n.Layout = Detached, r.End, r.Layout
+	case a.Verb == Swap, a.Verb == Yield:
+		n.Resign()
 	case a.Verb == Clone, a.Verb == Rewind:
 		n.Role, n.Data, n.CopiedIn, n.failures = Detached, Copied, n.Term, 0
+		n.Layout = a.Primary.Layout
 	case a.Verb == Promote:
-		n.Role, n.Lineage, n.good, n.Committed = Primary, r.Lineage, now, 0
+		n.Role, n.Lineage, n.good, n.Committed, n.Layout = Primary, r.Lineage, now, 0, r.Layout
 	}
 }
 
@@ -189,8 +195,26 @@ func (n *Node) seek() Action {
 	return Action{}
 }
 
+// wished returns the member that should lead the next term, or "".
+func (n *Node) wished() (m Member) {
+	if n.Wish.Term == n.Term {
+		m = n.Wish.For
+	}
+	for _, p := range n.peers {
+		if p.Wish.Term == n.Term {
+			m = max(m, p.Wish.For)
+		}
+	}
+	return m
+}
+
 // courtesy returns how long a member leaves an election to better ones.
 func (n *Node) courtesy() (wait time.Duration) {
+	if m := n.wished(); m == n.Self {
+		return 0
+	} else if m != "" {
+		wait = n.patience
+	}
 	shy := func(s *Status) int {
 		if s.Reluctant || s.Leaving {
 			return 1
@@ -207,6 +231,11 @@ func (n *Node) courtesy() (wait time.Duration) {
 }
 
 func (n *Node) join(primary *Status) Action {
+	// All standbys copy at once then. If they gave up their data for that, the primary had the only one.
+	if n.Data == Whole && n.Layout != primary.Layout && n.Layout.Major != 0 && primary.Layout.Major != 0 {
+		n.Role, n.Vote = Copying, primary.Self
+		return Action{Verb: Swap, Primary: *primary, Why: "the primary has another major version"}
+	}
 	had := n.known()
 	n.Database, n.Vote, n.Floor, n.End = primary.Database, primary.Self, primary.Lineage.Clamp(had), wal.Position{}
 	a := Action{Verb: Clone, Primary: *primary}
@@ -266,6 +295,9 @@ func (n *Node) lead(server Server) Action {
 	}
 	if n.Leaving && len(n.Voters.Members) > 1 {
 		return n.detach("the instance leaves")
+	}
+	if m := n.wished(); m == n.Self || n.Voters.Has(m) && server.Standbys[m] != 0 {
+		return Action{Verb: Yield, Why: m.Instance() + " is to lead"}
 	}
 	return n.changeVoters(server)
 }

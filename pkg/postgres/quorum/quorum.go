@@ -82,6 +82,21 @@ type State struct {
 	Floor wal.Position `json:"floor"`
 }
 
+// Layout tells which servers can share a log. A member that has won an election may convert its data
+// to another layout, and that is the first entry of its term: it counts once most voters have it.
+// Earlier releases publish the zero value.
+type Layout struct {
+	Major  int    `json:"major"`
+	System string `json:"system"` // PostgreSQL's identifier, which is new after each conversion
+}
+
+// Wish asks the primary of one term to make way for a member, which may be itself. It decides only
+// when an election begins and who stands first.
+type Wish struct {
+	Term uint32 `json:"term"`
+	For  Member `json:"for"`
+}
+
 // Role is what a member does.
 type Role string
 
@@ -105,6 +120,8 @@ type Status struct {
 	Reluctant bool         `json:"reluctant"` // it has failed as the primary, so others go first
 	Leaving   bool         `json:"leaving"`
 	Ready     bool         `json:"ready"` // it votes, and serves or streams
+	Layout    Layout       `json:"layout,omitzero"`
+	Wish      Wish         `json:"wish,omitzero"`
 
 	// Of a primary:
 	Lineage   wal.Lineage `json:"lineage,omitempty"`
@@ -157,10 +174,12 @@ const (
 	Wait    Verb = ""
 	Detach  Verb = "detach"  // stop writing and receiving, and find the end of the log
 	Clone   Verb = "clone"   // copy the primary's data
+	Swap    Verb = "swap"    // the same, but the data stays whole: it changes at once or not at all
 	Rewind  Verb = "rewind"  // undo what the primary does not have
 	Follow  Verb = "follow"  // stream from the primary
 	Promote Verb = "promote" // begin the timeline Term, with commits that wait for Voters
 	Require Verb = "require" // make commits wait for Voters
+	Yield   Verb = "yield"   // stop writing, and send the standbys the rest of the log
 )
 
 // Action is the next thing to do.
@@ -176,4 +195,5 @@ type Result struct {
 	Spoiled bool         // the data must not be used again
 	End     wal.Position // after Detach
 	Lineage wal.Lineage  // after Promote
+	Layout  Layout       // after both
 }
