@@ -57,9 +57,11 @@ const ruleFlags = (r: BackupRules = {}) =>
     trials: r.trials,
   })
 
+export const settingFlags = ({ target: t, schedule, keep, rules }: Settings) =>
+  flags({ to: t.url, endpoint: t.endpoint, region: t.region, secret: t.secret, schedule, keep }) + ruleFlags(rules)
+
 export const cli = {
-  setBackups: (id: string, { target: t, schedule, keep, rules }: Settings) =>
-    `dcos backup set ${quote(id)}${flags({ to: t.url, endpoint: t.endpoint, region: t.region, secret: t.secret, schedule, keep })}${ruleFlags(rules)}`,
+  setBackups: (id: string, to: Settings) => `dcos backup set ${quote(id)}${settingFlags(to)}`,
   backUp: (id: string) => `dcos backup now ${quote(id)}`,
   tryBackup: (id: string) => `dcos backup try ${quote(id)}`,
   stopBackups: (id: string) => `dcos backup stop ${quote(id)}`,

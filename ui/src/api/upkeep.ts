@@ -1,6 +1,6 @@
 // Rolling reboots, scheduled snapshots and the backups of the cluster.
 import { quote } from './calls'
-import { change, cli, flags, type Settings } from './data'
+import { change, settingFlags, type Settings } from './data'
 import { get } from './http'
 import type { ClusterBackups, Reboot, Recovery, RecoveryKey, SnapshotSchedule } from './types'
 
@@ -16,13 +16,7 @@ export const startReboot = (machines: string[], allowDowntime: boolean) => ({
 export const cancelReboot = { change: change('DELETE', 'reboot'), command: 'dcos node reboot --cancel' }
 
 const schedule = 'dcos master snapshot schedule'
-export const setSnapshots = (to: Settings) => {
-  const { url, endpoint, region, secret } = to.target
-  return {
-    change: change('PUT', 'snapshot/schedule', to),
-    command: schedule + flags({ to: url, endpoint, region, secret, schedule: to.schedule, keep: to.keep }),
-  }
-}
+export const setSnapshots = (to: Settings) => ({ change: change('PUT', 'snapshot/schedule', to), command: schedule + settingFlags(to) })
 export const snapshotNow = { change: change('PUT', 'snapshot/schedule', { now: true }), command: `${schedule} --now` }
 export const stopSnapshots = { change: change('DELETE', 'snapshot/schedule'), command: `${schedule} --off` }
 
@@ -30,6 +24,6 @@ export const clusterBackups = ({ signal }: { signal: AbortSignal }) => get<Clust
 export const recovery = ({ signal }: { signal: AbortSignal }) => get<Recovery>('/dcos/v1/recovery', signal)
 export const suggestKey = () => get<RecoveryKey>('/dcos/v1/recovery-key/suggestion')
 export const setKey = (key: string) => ({ change: change('PUT', 'recovery-key', { key }), command: 'dcos backup key new' })
-export const setClusterBackups = (to: Settings) => ({ change: change('PUT', 'cluster-backups', to), command: `dcos backup cluster set${cli.settings(to)}` })
+export const setClusterBackups = (to: Settings) => ({ change: change('PUT', 'cluster-backups', to), command: `dcos backup cluster set${settingFlags(to)}` })
 export const backUpCluster = { change: change('POST', 'cluster-backups'), command: 'dcos backup cluster now' }
 export const stopClusterBackups = { change: change('DELETE', 'cluster-backups'), command: 'dcos backup cluster stop' }
