@@ -18,7 +18,7 @@ import (
 
 const seaweedVersion = "4.18"
 
-// seaweed is an S3 store that checks signatures, on a cluster's first master. It has the bucket
+// seaweed is an S3 store that checks signatures. It has the bucket
 // "backups", and the secret /backup-key has its key.
 type seaweed struct {
 	host     *hosts.Host
@@ -27,8 +27,15 @@ type seaweed struct {
 
 func (c *cluster) seaweed(t *testing.T) *seaweed {
 	t.Helper()
+	return c.seaweedOn(t, c.masters[0])
+}
+
+const seaweedKey = "AWS_ACCESS_KEY_ID=id\nAWS_SECRET_ACCESS_KEY=open/sesame+"
+
+func (c *cluster) seaweedOn(t *testing.T, h *hosts.Host) *seaweed {
+	t.Helper()
 	dir := filepath.Dir(condaPrograms(t, "seaweedfs="+seaweedVersion))
-	s := &seaweed{c.masters[0], "http://" + c.masters[0].IP() + ":8333"}
+	s := &seaweed{h, "http://" + h.IP() + ":8333"}
 	const users = `{"identities": [{"name": "u", "credentials": [{"accessKey": "id", "secretKey": "open/sesame+"}], "actions": ["Read", "Write", "List"]}]}`
 	if err := errors.Join(s.host.Share(dir), s.host.WriteFile("/srv/users.json", []byte(users), 0o600)); err != nil {
 		t.Fatal(err)
@@ -40,7 +47,7 @@ func (c *cluster) seaweed(t *testing.T) *seaweed {
 		out, _, err := s.host.Run(t.Context(), "sh", "-c", "ss -ltn | grep -q :8333 && echo s3.bucket.create -name backups | timeout 60 "+weed+" shell")
 		return errors.Join(err, matchesAll(out, "created bucket"))
 	})
-	c.mustDcos(t, "secret", "set", "/backup-key", "--file", c.file(t, "AWS_ACCESS_KEY_ID=id\nAWS_SECRET_ACCESS_KEY=open/sesame+"))
+	c.mustDcos(t, "secret", "set", "/backup-key", "--file", c.file(t, seaweedKey))
 	return s
 }
 
