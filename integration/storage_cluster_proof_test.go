@@ -28,7 +28,7 @@ func TestStorageClusterKeepsItsIdentityThroughS3AndNewKeys(t *testing.T) {
 	old.burnDown(t)
 
 	next := c.more(t, "new")[0]
-	rewrite(t, filepath.Join(d.home, "cluster.yaml"), old.agents[0].IP(), next.IP())
+	output(t, d.home, "sed", "-i", "s/"+old.agents[0].IP()+"/"+next.IP()+"/", "cluster.yaml")
 	restore := slices.Clip([]string{"install", "--hosts", "cluster.yaml", "--accept-new", "--restore", "s3://backups/all/", "--endpoint", store.endpoint, "--key-file", c.file(t, seaweedKey), "--recovery-key"})
 	d.refuses("this recovery key was replaced", append(restore, "lost.key")...)
 	must(t, matchesAll(d.must(append(restore, "new.key", "--dry-run")...), `^/book .* would be restored`))

@@ -7,7 +7,7 @@ func TestTheClustersBackupsFollowNewKeysThroughFaults(t *testing.T) {
 	saved := 0
 	for seed := uint64(1); seed <= 3; seed++ {
 		out := Seeded(Run{Seed: seed, Length: Least, Features: []Feature{Everything, Store, Service}})
-		if saved += out.Counts["state backed up"]; out.Violation != "" {
+		if saved += out.Counts["event state backed up"]; out.Violation != "" {
 			t.Errorf("seed %d: %v", seed, out.Violation)
 		}
 	}
