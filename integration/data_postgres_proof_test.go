@@ -3,10 +3,13 @@
 package integration
 
 import (
+	"archive/tar"
+	"bytes"
 	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,6 +19,7 @@ import (
 	"testing"
 	"time"
 
+	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 
@@ -24,14 +28,15 @@ import (
 	"github.com/dcos-go/dcos/integration/images"
 )
 
-// offerPostgres18 offers the look-alike with conda-forge's build of the official image's major version.
-func (c *cluster) offerPostgres18(t *testing.T) {
+// offerPostgres offers the look-alike with conda-forge's build of a major version in place of its own, and with pgvector.
+func (c *cluster) offerPostgres(t *testing.T, major string) {
 	t.Helper()
-	dir, err := cache.Build(t.Context(), "postgresql-18-layer", func(ctx context.Context, dir string) error {
-		cmd := exec.CommandContext(ctx, "sh", "-ec", `micromamba create -qy -p "$PWD/opt/pg" --relocate-prefix /opt/pg -c conda-forge postgresql=18
-			for name in dl.so.2 rt.so.1 pthread.so.0; do cp -L /usr/lib/$(uname -m)-linux-gnu/lib$name opt/pg/lib; done
-			tar --exclude '*.a' --exclude include --exclude terminfo --exclude man --exclude doc -cf - opt | gzip -1 >layer.tgz
-			rm -r opt`)
+	dir, err := cache.Build(t.Context(), "postgresql-"+major+"-with-vector", func(ctx context.Context, dir string) error {
+		cmd := exec.CommandContext(ctx, "sh", "-ec", `micromamba create -qy -p "$PWD/opt/pg$0" --relocate-prefix /opt/pg$0 -c conda-forge pgvector postgresql=$0
+			mkdir -p usr/lib usr/share; touch usr/lib/.wh.postgresql usr/share/.wh.postgresql
+			for name in dl.so.2 rt.so.1 pthread.so.0; do cp -L /usr/lib/$(uname -m)-linux-gnu/lib$name opt/pg$0/lib; done
+			tar --exclude '*.a' --exclude include --exclude terminfo --exclude man --exclude doc -cf - opt usr | gzip -1 >layer.tgz
+			rm -r opt usr`, major)
 		cmd.Dir = dir
 		if out, err := cmd.CombinedOutput(); err != nil {
 			return fmt.Errorf("install PostgreSQL with micromamba: %w: %s", err, out)
@@ -43,14 +48,33 @@ func (c *cluster) offerPostgres18(t *testing.T) {
 	must(t, err)
 	file, err := image.ConfigFile()
 	must(t, err)
-	file.Config.Env[0] = "PATH=/opt/pg/bin:/usr/local/bin:/usr/bin"
+	file.Config.Env[0] = "PATH=/opt/pg" + major + "/bin:/usr/local/bin:/usr/bin"
 	image, err = mutate.Config(image, file.Config)
 	must(t, err)
 	layer, err := tarball.LayerFromFile(filepath.Join(dir, "layer.tgz"))
 	must(t, err)
 	image, err = mutate.AppendLayers(image, layer)
 	must(t, err)
-	must(t, c.registry.Push(t.Context(), postgresImage, image))
+	c.pushPostgres(t, major, image)
+}
+
+// pushPostgres offers an image of a major version. Unlike Debian's builds, conda-forge's insist on
+// their directory, so that of another version leads to where its image lends it.
+func (c *cluster) pushPostgres(t *testing.T, major string, image v1.Image) {
+	t.Helper()
+	var links bytes.Buffer
+	w := tar.NewWriter(&links)
+	for _, other := range []string{"17", "18"} {
+		if dir := "opt/pg" + other; other != major {
+			must(t, w.WriteHeader(&tar.Header{Typeflag: tar.TypeSymlink, Name: dir, Linkname: "/var/lib/postgresql/programs/" + other + "/" + dir}))
+		}
+	}
+	must(t, w.Close())
+	layer, err := tarball.LayerFromOpener(func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(links.Bytes())), nil })
+	must(t, err)
+	image, err = mutate.AppendLayers(image, layer)
+	must(t, err)
+	must(t, c.registry.Push(t.Context(), "postgres:"+major+"-trixie", image))
 }
 
 func TestDataPostgresLosesNoCommitWhateverHappensToItsPrimary(t *testing.T) {
@@ -133,7 +157,7 @@ func TestDataPostgresIsReplacedResizedAndTakenOver(t *testing.T) {
 	p.inStep(t)
 
 	p.update(t, `{"postgres": {"work_mem": "plenty"}}`)
-	c.awaitOutput(t, `invalid value for parameter .*work_mem`, "task", "log", "postgres/node-0", "stderr", "--completed")
+	c.awaitOutput(t, `invalid value for parameter .*work_mem`, "task", "log", "postgres/", "stderr", "--completed")
 	p.resumes(t, "a wrong setting", nil)
 	p.update(t, `{"postgres": {"work_mem": null, "max_connections": 30}, "users": ["app", "no"], "databases": [{"name": "select", "owner": "no"}]}`)
 	p.ready(t, 5*time.Minute, 3)
@@ -176,7 +200,7 @@ func (c *cluster) awaitOutput(t *testing.T, pattern string, args ...string) {
 func TestDataPostgresIsLockedAndRestoredAcrossAFailover(t *testing.T) {
 	parallel(t)
 	c := newCluster(t, 1, 3)
-	c.offerPostgres18(t)
+	c.offerPostgres(t, "18")
 	target := c.postgresTarget(t)
 	p := installPostgres(t, c, `{"security": {"enabled": true, "certificate_lifetime": "2m"}, `+postgresNodes+"}")
 	if _, err := p.connect(t.Context(), c.agents[0]); err == nil || !strings.Contains(err.Error(), "no encryption") {

@@ -230,7 +230,7 @@ exec "$@"
 
 // recipes returns all recipes.
 func recipes() []recipe {
-	return slices.Concat(catalog, services, onJavaServices, []recipe{rails, keptPostgres()})
+	return slices.Concat(catalog, services, onJavaServices, []recipe{rails, keptPostgres(), pgbouncer})
 }
 
 // Names returns the sorted references that Get accepts.

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"path/filepath"
 	"strconv"
+	"syscall"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/journal"
@@ -20,15 +21,24 @@ func (s *server) do(ctx context.Context, a quorum.Action, me *quorum.Status) (r 
 	case quorum.Detach:
 		if s.detach(ctx); me.Data != quorum.None {
 			r.End, err = s.end(ctx, me.Floor)
+			if err == nil {
+				r.Layout, err = s.layout(ctx)
+			}
 		}
 	case quorum.Clone:
 		err = s.clone(ctx, &a.Primary)
+	case quorum.Swap:
+		err = s.swap(ctx, &a.Primary)
+	case quorum.Yield:
+		s.yield()
 	case quorum.Rewind:
 		err = s.rewind(ctx, &a.Primary)
 	case quorum.Follow:
 		err = s.follow(ctx, &a.Primary)
 	case quorum.Promote:
-		r.Lineage, err = s.promote(ctx, me)
+		if r.Lineage, err = s.promote(ctx, me); err == nil {
+			r.Layout, err = s.layout(ctx)
+		}
 	case quorum.Require:
 		err = s.require(ctx, me.Voters)
 	case quorum.Wait:
@@ -49,6 +59,9 @@ func (s *server) detach(ctx context.Context) {
 	}
 }
 
+// yield ends the server in good order: a primary sends its whole log first.
+func (s *server) yield() { s.stop(syscall.SIGINT, s.patience()) }
+
 // source returns the connection string for a primary. It holds no secret, since servers log it.
 func (c *config) source(primary *quorum.Status) (string, error) {
 	file := filepath.Join(c.Memory, "pgpass")
@@ -62,14 +75,41 @@ func (c *config) source(primary *quorum.Status) (string, error) {
 
 func (s *server) clone(ctx context.Context, primary *quorum.Status) error {
 	s.kill()
-	source, err := s.source(primary)
-	if err = errors.Join(err, s.makeRoom()); err != nil {
+	if err := s.makeRoom(); err != nil {
 		return err
 	}
-	if _, err := run(ctx, "pg_basebackup", "-d", source, "-D", s.path(newDir), "--checkpoint=fast", "--no-manifest", "--no-clean", "--no-password"); err != nil {
+	if err := s.copyPrimary(ctx, primary, newDir); err != nil {
 		return err
 	}
 	return s.adopt()
+}
+
+func (c *config) copyPrimary(ctx context.Context, primary *quorum.Status, dir string) error {
+	source, err := c.source(primary)
+	if err == nil {
+		_, err = run(ctx, c.program(primary.Layout.Major, "pg_basebackup"), "-d", source, "-D", c.path(dir), "--checkpoint=fast", "--no-manifest", "--no-clean", "--no-password")
+	}
+	return err
+}
+
+// swap gets a consistent copy of the primary's data before it gives up its own.
+func (s *server) swap(ctx context.Context, primary *quorum.Status) error {
+	s.kill()
+	return s.beside(newDir, func(next *server) error {
+		if err := next.copyPrimary(ctx, primary, dataDir); err != nil {
+			return err
+		}
+		if err := errors.Join(next.setLineage(dataDir, primary.Lineage, primary.Term), next.configure(mode{})); err != nil {
+			return err
+		}
+		if err := next.startStandby(ctx); err != nil {
+			return err
+		}
+		if err := next.await(ctx, "true"); err != nil {
+			return err
+		}
+		return s.takeData(next)
+	})
 }
 
 func (s *server) rewind(ctx context.Context, primary *quorum.Status) error {
@@ -81,9 +121,9 @@ func (s *server) rewind(ctx context.Context, primary *quorum.Status) error {
 	}
 	for _, step := range [][]string{
 		// pg_rewind needs a clean shutdown that has kept the log, and the new timeline in the primary's control file.
-		append(append([]string{"postgres", "--single"}, args...), "--wal_keep_size=1TB", "template1"),
+		append(append([]string{s.tool("postgres"), "--single"}, args...), "--wal_keep_size=1TB", "template1"),
 		{"psql", "-Xw", "-d", source, "-c", "CHECKPOINT"},
-		{"pg_rewind", "-D", s.path(dataDir), "--source-server", source},
+		{s.tool("pg_rewind"), "-D", s.path(dataDir), "--source-server", source},
 	} {
 		if _, err := run(ctx, step[0], step[1:]...); err != nil {
 			return err
@@ -111,6 +151,10 @@ func (s *server) follow(ctx context.Context, primary *quorum.Status) error {
 	if err := s.configure(mode{source: source + " application_name=" + string(s.self)}); err != nil || s.running() {
 		return err
 	}
+	return s.startStandby(ctx)
+}
+
+func (s *server) startStandby(ctx context.Context) error {
 	fields, err := s.control(ctx)
 	if err != nil {
 		return err
@@ -137,6 +181,9 @@ func (s *server) promote(ctx context.Context, me *quorum.Status) (wal.Lineage, e
 	}
 	if l.Tip() != me.Term || l.Clamp(me.End) != me.End {
 		return nil, fmt.Errorf("%w: it has the timelines %v, expected %d after %v", errSpoiled, l, me.Term, me.End)
+	}
+	if err := s.convertIfOrdered(ctx, me, l); err != nil {
+		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, 6*s.patience()) // the voters wait meanwhile
 	defer cancel()

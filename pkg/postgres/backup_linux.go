@@ -8,7 +8,6 @@ import (
 	"io"
 	"os"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/backup"
@@ -87,7 +86,7 @@ func save(ctx context.Context, c *config) error {
 	}
 	first := s.primary.Lineage.Segment(from)
 	err = s.series.PutFrom(ctx, backup.Name(), basePart, first, func(w io.Writer) error {
-		return pipe(ctx, nil, w, "pg_basebackup", "-d", s.address, "-D", "-", "--format=tar", "--wal-method=none", "--checkpoint=fast", "--no-manifest", "--no-password")
+		return pipe(ctx, nil, w, c.program(s.primary.Layout.Major, "pg_basebackup"), "-d", s.address, "-D", "-", "--format=tar", "--wal-method=none", "--checkpoint=fast", "--no-manifest", "--no-password")
 	})
 	if err != nil {
 		return err
@@ -119,7 +118,7 @@ func checkArchive(ctx context.Context, c *config) error {
 	}
 	if from, ok := stored.Base(); ok {
 		if gap := stored.Gap(s.primary.Lineage, from); gap != "" {
-			return fmt.Errorf("the backups lack the log %s, so nothing later can be restored: run dcos backup now", gap)
+			return fmt.Errorf("the backups lack the log %s, so nothing later can be restored, as after a major upgrade: run dcos backup now", gap)
 		}
 	}
 	return nil
@@ -156,6 +155,9 @@ func restore(ctx context.Context, c *config) error {
 	}()
 	if err := cmp.Or(r.Read(ctx, basePart, out), out.Close(), <-unpacked); err != nil {
 		return err
+	}
+	if own, err := imageMajor(ctx); err != nil || own != c.major(newDir) {
+		return cmp.Or(err, fmt.Errorf("backup %s is of PostgreSQL %d, and the image has %d: restore it with --options that name an image of its version as service.image", r.Name, c.major(newDir), own))
 	}
 	s := &server{config: c, sql: c.session()}
 	defer s.kill()
@@ -221,7 +223,7 @@ func (s *server) replay(ctx context.Context, l wal.Lineage, target string) error
 		why, _ := s.root.ReadFile(fetchFile)
 		return fmt.Errorf("replay the log: %s", cmp.Or(string(why), err.Error()))
 	}
-	s.stop(syscall.SIGINT, time.Hour)
+	s.finish()
 	if l, err = s.lineage(newDir); err != nil {
 		return err
 	}

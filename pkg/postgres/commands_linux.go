@@ -27,6 +27,9 @@ func Init() {
 	}
 	if err := dispatch(os.Args[2:]); err != nil {
 		fmt.Fprintln(os.Stderr, err)
+		if errors.Is(err, errGoesLast) {
+			os.Exit(exitGoesLast)
+		}
 		os.Exit(1)
 	}
 	os.Exit(0)
@@ -36,11 +39,15 @@ func dispatch(args []string) error {
 	if len(args) > 1 && args[0] == confinedCommand {
 		return execConfined(args[1:])
 	}
+	with := func(do func(context.Context, *config, []string) error) func(context.Context, *config) error {
+		return func(ctx context.Context, c *config) error { return do(ctx, c, args[1:]) }
+	}
 	commands := map[string]func(context.Context, *config) error{
-		"run": keep, "status": printStatus, "may-stop": mayStop, "leave": leave, "take-over": takeOver,
-		"check-servers": checkServers, "save": save, "check-archive": checkArchive, "restore": restore,
-		"fetch": func(ctx context.Context, c *config) error { return fetch(ctx, c, args[1:]) },
-		"gone":  func(ctx context.Context, c *config) error { return gone(ctx, c, args[len(args)-1]) },
+		"run": keep, "status": printStatus, "may-stop": with(mayStop), "leave": leave, "take-over": takeOver,
+		"check-servers": checkServers, "save": save, "check-archive": checkArchive, "restore": restore, "fetch": with(fetch),
+		"switchover": with(switchover), "lend": lend, "settle": with(settle), "pool": pool,
+		"move-in": with(moving((*move).begin)), "finish-move-in": with(moving((*move).finish)), "cancel-move-in": with(moving((*move).cancel)),
+		"gone": func(ctx context.Context, c *config) error { return gone(ctx, c, args[len(args)-1]) },
 	}
 	if len(args) == 0 || commands[args[0]] == nil {
 		return fmt.Errorf("expected one of the commands %s", strings.Join(slices.Sorted(maps.Keys(commands)), ", "))
@@ -95,7 +102,19 @@ func (c *config) askUntil(ctx context.Context, good func([]quorum.Status) bool) 
 
 // checkServers fails unless the servers of all voters work. The engine sees only the supervisors.
 func checkServers(ctx context.Context, c *config) error {
-	return serversProblem(c.askUntil(ctx, func(all []quorum.Status) bool { return serversProblem(all) == nil }))
+	_, err := c.inStep(ctx)
+	return err
+}
+
+// inStep returns the primary once the servers of all voters work.
+func (c *config) inStep(ctx context.Context) (*quorum.Status, error) {
+	all := c.askUntil(ctx, func(all []quorum.Status) bool { return serversProblem(all) == nil })
+	return primaryOf(all), serversProblem(all)
+}
+
+// primary waits out a failover.
+func (c *config) primary(ctx context.Context) *quorum.Status {
+	return primaryOf(c.askUntil(ctx, func(all []quorum.Status) bool { return primaryOf(all) != nil }))
 }
 
 func serversProblem(all []quorum.Status) error {
@@ -114,8 +133,13 @@ func serversProblem(all []quorum.Status) error {
 	return nil
 }
 
+// exitGoesLast is the exit code with which may-stop agrees, but wants the other instances to go first.
+const exitGoesLast = 75
+
+var errGoesLast = errors.New("the primary is stopped after its standbys")
+
 // mayStop succeeds if commits go on without the instance, or if waiting cannot help.
-func mayStop(ctx context.Context, c *config) error {
+func mayStop(ctx context.Context, c *config, args []string) error {
 	all := c.askUntil(ctx, func(all []quorum.Status) bool { return primaryOf(all) != nil })
 	primary := primaryOf(all)
 	if primary == nil { // the restart may be the cure
@@ -134,6 +158,9 @@ func mayStop(ctx context.Context, c *config) error {
 	})
 	if !enough && down != nil {
 		return fmt.Errorf("too few servers would be left to confirm commits; not in step: %s", strings.Join(down, ", "))
+	}
+	if slices.Contains(args, "primary-last") && primary.Self.Instance() == c.Instance && len(primary.Voters.Members) > 1 {
+		return errGoesLast
 	}
 	return nil
 }

@@ -39,6 +39,13 @@ type config struct {
 	Defaults  map[string]string
 	Settings  map[string]string // the user's
 	TLS       *struct{ Certificate, Key, CA string }
+	Access    []string // the user's lines of pg_hba.conf
+	Pooled    []string // the users that may come by way of PgBouncer
+	Borrows   bool     // another image has lent its programs
+	Source    *outside
+
+	lent  string // the directory of those programs, or ""
+	aside bool   // the volume is a directory for work, whose server nobody else may reach
 
 	log *slog.Logger
 	// root is the volume, and the supervisor's only way to its files. A superuser can lay links there
@@ -57,22 +64,31 @@ func readConfig(path string) (*config, error) {
 	if d.Decode(&c) != nil { // its error may quote a password
 		return nil, fmt.Errorf("%s is not a configuration that this version of dcos understands: upgrade the agent", path)
 	}
-	c.root, err = os.OpenRoot(c.Volume)
+	if c.Borrows {
+		c.lent = c.path(programsDir)
+	}
+	if c.Volume != "" { // PgBouncer has none
+		c.root, err = os.OpenRoot(c.Volume)
+	}
 	return &c, err
 }
 
 // The entries of the volume.
 const (
-	dataDir    = "data"
-	newDir     = "data.new" // becomes dataDir once it is complete
-	runDir     = "run"      // the socket and the generated settings
-	stateFile  = "keeper.json"
-	leaveFile  = "run/leave"
-	forceFile  = "run/take-over"
-	probeFile  = "run/probe"
-	fetchFile  = "run/not-fetched"
-	configFile = "run/postgresql.conf"
-	accessFile = "run/pg_hba.conf"
+	dataDir      = "data"
+	newDir       = "data.new" // becomes dataDir once it is complete
+	runDir       = "run"      // the socket and the generated settings
+	programsDir  = "programs" // those of another image, by major version
+	rehearsalDir = "rehearsal"
+	orderFile    = "run/order"
+	failureFile  = "run/order-failed"
+	stateFile    = "keeper.json"
+	leaveFile    = "run/leave"
+	forceFile    = "run/take-over"
+	probeFile    = "run/probe"
+	fetchFile    = "run/not-fetched"
+	configFile   = "run/postgresql.conf"
+	accessFile   = "run/pg_hba.conf"
 )
 
 // path names an entry of the volume for PostgreSQL's programs.

@@ -11,18 +11,30 @@ import (
 	"strings"
 
 	"github.com/dcos-go/dcos/pkg/journal"
+	"github.com/dcos-go/dcos/pkg/postgres/quorum"
 	"github.com/dcos-go/dcos/pkg/postgres/wal"
 )
 
 // control returns the fields of the data's control file.
 func (c *config) control(ctx context.Context) (map[string]string, error) {
-	out, err := run(ctx, "pg_controldata", "-D", c.path(dataDir))
+	out, err := run(ctx, c.tool("pg_controldata"), "-D", c.path(dataDir))
 	fields := map[string]string{}
 	for line := range strings.Lines(out) {
 		name, value, _ := strings.Cut(line, ":")
 		fields[name] = strings.TrimSpace(value)
 	}
 	return fields, err
+}
+
+func (c *config) layout(ctx context.Context) (quorum.Layout, error) {
+	fields, err := c.control(ctx)
+	return quorum.Layout{Major: c.major(dataDir), System: fields["Database system identifier"]}, err
+}
+
+// initdb makes an empty data directory of the image's version.
+func (c *config) initdb(ctx context.Context, dir string) error {
+	_, err := run(ctx, "initdb", "-D", c.path(dir), "--username=postgres", "--auth=reject", "--encoding=UTF8", "--data-checksums")
+	return err
 }
 
 // lineage returns that of the newest real timeline in a data directory.
@@ -109,17 +121,21 @@ func (c *config) adopt() error {
 	return journal.SyncDir(c.Volume)
 }
 
-// makeRoom prepares for a copy. The old data stays until that is complete, if both fit.
-func (c *config) makeRoom() error {
-	var size int64
-	_ = fs.WalkDir(c.root.FS(), dataDir, func(path string, _ fs.DirEntry, _ error) error { // an estimate
+// sizeMiB estimates the size of a directory.
+func (c *config) sizeMiB(dir string) (size int64) {
+	_ = fs.WalkDir(c.root.FS(), dir, func(path string, _ fs.DirEntry, _ error) error {
 		if info, err := c.root.Lstat(path); err == nil {
 			size += info.Size()
 		}
 		return nil
 	})
+	return size >> 20
+}
+
+// makeRoom prepares for a copy. The old data stays until that is complete, if both fit.
+func (c *config) makeRoom() error {
 	var err error
-	if size>>20 > c.VolumeMiB/3 || c.has(newDir) { // the last copy may have failed for lack of room
+	if c.sizeMiB(dataDir) > c.VolumeMiB/3 || c.has(newDir) { // the last copy may have failed for lack of room
 		err = c.root.RemoveAll(dataDir)
 	}
 	return errors.Join(err, c.root.RemoveAll(newDir))

@@ -159,7 +159,8 @@ func (b *board) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
 		w.Header().Set(signatureHeader, b.sign("status", r.URL.RawQuery, string(body)))
 		_, _ = w.Write(body) // the peer asks again
-	case path == "/primary" && s.Serves(b.peers()), path == "/ready" && s.Ready, path == "/live":
+	case path == "/primary" && s.Serves(b.peers()), path == "/standby" && s.Role == quorum.Standby && s.Ready,
+		path == "/ready" && s.Ready, path == "/live":
 	default:
 		http.Error(w, string(s.Role), http.StatusServiceUnavailable)
 	}

@@ -62,7 +62,7 @@ func pipe(ctx context.Context, in io.Reader, out io.Writer, name string, args ..
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = in, out, &said
 	if err := cmd.Run(); err != nil {
 		said.Next(max(0, said.Len()-600))
-		return fmt.Errorf("%s: %w: %s", name, err, strings.Join(strings.Fields(said.String()), " "))
+		return fmt.Errorf("%s: %w: %s", filepath.Base(name), err, strings.Join(strings.Fields(said.String()), " "))
 	}
 	return nil
 }
@@ -79,6 +79,7 @@ type mode struct {
 	source string         // the primary's connection string
 	voters *quorum.Voters // without them, no commit ever returns
 	open   bool           // to standbys
+	alone  bool           // it serves only the supervisor, and starts no work of its own
 }
 
 // configure writes the settings, and has a running server read them.
@@ -92,12 +93,16 @@ func (s *server) configure(m mode) error {
 	if m.voters != nil {
 		own["synchronous_standby_names"] = standbyNames(*m.voters, s.self)
 	}
-	host, supervisors := "host", "reject"
-	if m.open {
-		supervisors = "scram-sha-256"
+	if m.alone || s.aside {
+		own["listen_addresses"] = ""
+	}
+	if m.alone { // a subscription in a copy would take changes away from the original
+		maps.Copy(own, map[string]string{
+			"synchronous_standby_names": "", "max_worker_processes": "0", "max_logical_replication_workers": "0",
+			"shared_buffers": "32MB", "default_transaction_read_only": "off", "statement_timeout": "0",
+		})
 	}
 	if s.TLS != nil {
-		host = "hostssl"
 		own["ssl"], own["ssl_cert_file"], own["ssl_key_file"] = "on", s.inMemory(s.TLS.Certificate), s.inMemory(s.TLS.Key)
 	}
 	var text []byte
@@ -106,11 +111,28 @@ func (s *server) configure(m mode) error {
 			text = fmt.Appendf(text, "%s = %s\n", name, quoted(settings[name]))
 		}
 	}
-	access := fmt.Appendf(nil, "local all,replication postgres trust\n%[1]s all,replication %s all %s\n%[1]s all all all scram-sha-256\n", host, supervisorRole, supervisors)
-	if err := errors.Join(s.replace(configFile, text), s.replace(accessFile, access)); err != nil {
+	if err := errors.Join(s.replace(configFile, text), s.replace(accessFile, s.access(m))); err != nil {
 		return err
 	}
 	return s.reload()
+}
+
+// access returns pg_hba.conf. The first line that fits counts, so the user's can neither lock the
+// supervisors out, nor let in a standby of another term or a client without TLS.
+func (c *config) access(m mode) []byte {
+	lines, supervisors := []string{"local all,replication postgres trust"}, "reject"
+	if m.open {
+		supervisors = "scram-sha-256"
+	}
+	if c.TLS != nil {
+		lines = append(lines, "hostnossl all,replication all all reject")
+	}
+	lines = append(lines, "host all,replication "+supervisorRole+" all "+supervisors,
+		"host replication all all reject") // a stranger could confirm commits under a voter's name
+	for _, user := range c.Pooled { // PgBouncer has applied the user's lines
+		lines = append(lines, "host all "+identifier(user)+" 127.0.0.1/32 scram-sha-256")
+	}
+	return []byte(strings.Join(append(lines, c.Access...), "\n") + "\nhost all all all scram-sha-256\n")
 }
 
 // standbyNames returns the setting with which a commit needs a majority, counting the primary.
@@ -154,18 +176,7 @@ func (s *server) check(ctx context.Context) error {
 			return fmt.Errorf("check the settings; correct them with dcos package update: %w", err)
 		}
 	}
-	had, err := s.root.ReadFile(filepath.Join(dataDir, "PG_VERSION"))
-	if errors.Is(err, os.ErrNotExist) {
-		return nil
-	}
-	number, failed := run(ctx, "postgres", "-C", "server_version_num", "-D", s.path(runDir))
-	if err := errors.Join(err, failed); err != nil {
-		return err
-	}
-	if had = bytes.TrimSpace(had); !strings.HasPrefix(number, string(had)) {
-		return fmt.Errorf("the data is of PostgreSQL %s, and the image has %.2s: go back to the old image, and move the data to a new service", had, number)
-	}
-	return nil
+	return s.checkPrograms(ctx)
 }
 
 func (s *server) running() bool {
@@ -194,13 +205,16 @@ func (s *server) prepare(dir string) ([]string, error) {
 	return []string{"-D", s.path(dir), "--config_file=" + s.path(configFile)}, errors.Join(errs...)
 }
 
-// start starts the server, always in recovery.
+// start starts the server in recovery. Only data that has never had a standby goes without a signal.
 func (s *server) start(ctx context.Context, dir, signal string, more ...string) error {
 	args, err := s.prepare(dir)
-	if err = errors.Join(err, s.replace(filepath.Join(dir, signal), nil)); err != nil {
+	if signal != "" {
+		err = errors.Join(err, s.replace(filepath.Join(dir, signal), nil))
+	}
+	if err != nil {
 		return err
 	}
-	cmd := command(context.WithoutCancel(ctx), "postgres", append(args, more...)...)
+	cmd := command(context.WithoutCancel(ctx), s.program(s.major(dir), "postgres"), append(args, more...)...)
 	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stdout // which `dcos service log` shows
 	if err := cmd.Start(); err != nil {
 		return err
@@ -210,7 +224,7 @@ func (s *server) start(ctx context.Context, dir, signal string, more ...string) 
 		_ = cmd.Wait()
 		close(ended)
 	}()
-	s.process, s.ended, s.writes = cmd.Process, ended, signal == recoverySignal
+	s.process, s.ended, s.writes = cmd.Process, ended, signal != standbySignal
 	return nil
 }
 

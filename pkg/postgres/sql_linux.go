@@ -145,6 +145,8 @@ func (s *session) setRole(ctx context.Context, name, rights, password string) er
 	return nil
 }
 
+const createDatabase = "CREATE DATABASE %s OWNER %s TEMPLATE template0"
+
 // provide creates the users and databases of the options. It drops none.
 func (s *session) provide(ctx context.Context, c *config) error {
 	var errs []error
@@ -152,7 +154,7 @@ func (s *session) provide(ctx context.Context, c *config) error {
 		errs = append(errs, s.setRole(ctx, name, "", c.Users[name]))
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.Databases)) {
-		form := "CREATE DATABASE %s OWNER %s TEMPLATE template0"
+		form := createDatabase
 		if s.holds(ctx, literal(name)+" IN (SELECT datname FROM pg_database)") {
 			form = "ALTER DATABASE %s OWNER TO %s"
 		}

@@ -14,7 +14,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/backoff"
@@ -78,7 +77,7 @@ func keep(ctx context.Context, c *config) error {
 
 // open reads the member's state, or makes a new member.
 func (k *supervisor) open(ctx context.Context) error {
-	if err := errors.Join(k.root.MkdirAll(runDir, 0o700), k.root.RemoveAll(forceFile)); err != nil {
+	if err := errors.Join(k.root.MkdirAll(runDir, 0o700), k.root.RemoveAll(forceFile), k.writeSourceLogin()); err != nil {
 		return err
 	}
 	if err := k.server.check(ctx); err != nil {
@@ -95,6 +94,9 @@ func (k *supervisor) open(ctx context.Context) error {
 		return fmt.Errorf("set up %s: %w", k.Instance, err)
 	}
 	k.node, k.server.self = quorum.New(k.stored, k.patience()), k.stored.Self
+	if k.stored.Data == quorum.Whole { // what a conversion or a swap has left
+		return k.root.RemoveAll(newDir)
+	}
 	return nil
 }
 
@@ -107,7 +109,7 @@ func (k *supervisor) create(ctx context.Context) error {
 		if err := k.root.RemoveAll(newDir); err != nil {
 			return err
 		}
-		if _, err := run(ctx, "initdb", "-D", k.path(newDir), "--username=postgres", "--auth=reject", "--encoding=UTF8", "--data-checksums"); err != nil {
+		if err := k.initdb(ctx, newDir); err != nil {
 			return err
 		}
 		if err := k.adopt(); err != nil {
@@ -139,7 +141,7 @@ func (k *supervisor) store(s quorum.State) error {
 // step does the next thing, and returns how long to wait afterwards.
 func (k *supervisor) step(ctx context.Context) time.Duration {
 	k.server.renew()
-	k.node.Leaving = k.has(leaveFile)
+	k.node.Leaving, k.node.Wish = k.has(leaveFile), k.order().Wish
 	if k.root.Remove(forceFile) == nil && k.node.TakeOver() {
 		k.log.Warn("the operator has made this instance the only voter")
 	}
@@ -191,7 +193,7 @@ func (k *supervisor) shutDown(ctx context.Context) {
 	limited, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	_, _ = k.server.sql.query(limited, "CHECKPOINT") // only shortens the one during which clients are locked out
-	k.server.stop(syscall.SIGINT, k.patience())
+	k.server.yield()
 	if k.node.Role == quorum.Primary {
 		k.node.Resign()
 		k.board.publish(k.node.Status)
