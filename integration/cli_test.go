@@ -3,6 +3,7 @@ package integration
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -75,4 +76,16 @@ func (c *cluster) packageInstall(t *testing.T, name, options string) {
 	if out, err := c.dcos(t, "package", "install", name, "--yes", "--options", file); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
+}
+
+// awaitOutput repeats a command until it prints something, whatever its exit code.
+func (c *cluster) awaitOutput(t *testing.T, pattern string, args ...string) {
+	t.Helper()
+	eventually(t, 3*time.Minute, strings.Join(args, " "), func() error {
+		out, failed := c.dcos(t, args...)
+		if err := matchesAll(out, pattern); err != nil {
+			return errors.Join(err, failed, pause(t.Context(), 2*time.Second))
+		}
+		return nil
+	})
 }

@@ -185,18 +185,6 @@ func TestDataPostgresIsReplacedResizedAndTakenOver(t *testing.T) {
 	c.awaitOutput(t, "COMPLETE", "service", "plan", "status", "postgres", "check-servers")
 }
 
-// awaitOutput repeats a command until it prints something, whatever its exit code.
-func (c *cluster) awaitOutput(t *testing.T, pattern string, args ...string) {
-	t.Helper()
-	eventually(t, 3*time.Minute, strings.Join(args, " "), func() error {
-		out, failed := c.dcos(t, args...)
-		if err := matchesAll(out, pattern); err != nil {
-			return errors.Join(err, failed, pause(t.Context(), 2*time.Second))
-		}
-		return nil
-	})
-}
-
 func TestDataPostgresIsLockedAndRestoredAcrossAFailover(t *testing.T) {
 	parallel(t)
 	c := newCluster(t, 1, 3)

@@ -40,6 +40,7 @@ var used = []any{
 	client.SnapshotSchedule{},
 	client.ClusterBackups{},
 	client.Recovery{},
+	client.NetworkVolume{},
 	client.RecoveryKey{},
 	client.List[client.Event]{},
 	client.List[client.User]{},

@@ -156,6 +156,7 @@ export interface AppTask {
 
 export interface AppVolume {
   containerPath: string
+  external?: ExternalVolume
   hostPath?: string
   mode: string
   persistent?: PersistentVolume
@@ -249,10 +250,24 @@ export interface AutoscaleStatusList {
 }
 
 export interface Backup {
+  added?: number
   at: string
   bytes: number
   changed?: boolean
+  instant?: 'idle' | 'reflink' | 'paused'
   name: string
+  pausedMillis?: number
+}
+
+export interface BackupGap {
+  of: string
+  why: string
+}
+
+export interface BackupPart {
+  at?: string
+  backup?: string
+  of: string
 }
 
 export interface BackupPlace {
@@ -263,20 +278,33 @@ export interface BackupPlace {
   url?: string
 }
 
+export interface BackupRules {
+  keepDaily?: number
+  keepMonthly?: number
+  keepWeekly?: number
+  trials?: string
+}
+
 export interface BackupSeries {
+  after?: string
   awaited: number
   backups: Backup[] | null
+  before?: string
+  encrypted?: boolean
   ended: number
   id: string
+  inherits?: boolean
   keep: number
   kind: string
   nextAt?: string
   notes?: string[]
   of: string
   problem?: string
+  rules?: BackupRules
   schedule: string
   state: 'idle' | 'waiting' | 'running' | 'stopped' | 'orphaned'
   target: BackupPlace
+  trial?: BackupTrials
   why?: string
 }
 
@@ -285,6 +313,18 @@ export interface BackupSeriesList {
   index: number
   items: BackupSeries[]
   total: number
+}
+
+export interface BackupTrials {
+  at?: string
+  awaited: number
+  backup?: string
+  doing?: string
+  ended: number
+  failure?: string
+  nextAt?: string
+  noStart?: boolean
+  notStarted?: string
 }
 
 export interface Bill {
@@ -343,6 +383,21 @@ export interface CheckResult {
   command?: CommandResult
   http?: HTTPResult
   tcp?: TCPResult
+}
+
+export interface ClusterBackups {
+  except: string[] | null
+  gaps: BackupGap[] | null
+  keep?: number
+  keyId?: string
+  keySince?: string
+  parts: BackupPart[] | null
+  pending: string[] | null
+  problems: string[] | null
+  rules?: BackupRules
+  schedule?: string
+  state: 'off' | 'idle' | 'running' | 'failing'
+  target?: BackupPlace
 }
 
 export interface ClusterStatus {
@@ -586,6 +641,14 @@ export interface Exit {
   oom?: boolean
   signal?: number
   unknown?: boolean
+}
+
+export interface ExternalVolume {
+  name: string
+  options: Record<string, string> | null
+  provider: string
+  shared?: boolean
+  size?: number
 }
 
 export interface FieldErrors {
@@ -1187,11 +1250,13 @@ export interface PodScheduling {
   backoff: PodBackoff
   killSelection: string
   placement: PodPlacement
+  residency?: Residency
   unreachableStrategy: unknown
   upgrade: UpgradeStrategy
 }
 
 export interface PodVolume {
+  external?: ExternalVolume
   host?: string
   name: string
   persistent?: PersistentVolume
@@ -1383,6 +1448,29 @@ export interface Receiver {
   open: number
   team?: string
   where: string
+}
+
+export interface RecoveredPart {
+  at?: string
+  backup?: string
+  logs?: boolean
+  of: string
+  problem?: string
+  state: 'restoring' | 'deferred' | 'restored' | 'empty'
+}
+
+export interface Recovery {
+  at?: string
+  awaits?: number
+  from?: string
+  notes: string[] | null
+  parts: RecoveredPart[] | null
+  rehearsal?: boolean
+  state: 'none' | 'restoring' | 'done'
+}
+
+export interface RecoveryKey {
+  key: string
 }
 
 export interface Rented {

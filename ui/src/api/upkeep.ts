@@ -16,14 +16,24 @@ export const startReboot = (machines: string[], allowDowntime: boolean) => ({
 export const cancelReboot = { change: change('DELETE', 'reboot'), command: 'dcos node reboot --cancel' }
 
 const schedule = 'dcos master snapshot schedule'
-export const setSnapshots = (to: Settings) => ({ change: change('PUT', 'snapshot/schedule', to), command: schedule + settingFlags(to) })
+export const setSnapshots = (to: Settings) => ({
+  change: change('PUT', 'snapshot/schedule', to),
+  command: schedule + settingFlags(to),
+})
 export const snapshotNow = { change: change('PUT', 'snapshot/schedule', { now: true }), command: `${schedule} --now` }
 export const stopSnapshots = { change: change('DELETE', 'snapshot/schedule'), command: `${schedule} --off` }
 
-export const clusterBackups = ({ signal }: { signal: AbortSignal }) => get<ClusterBackups>('/dcos/v1/cluster-backups', signal)
+export const clusterBackups = ({ signal }: { signal: AbortSignal }) =>
+  get<ClusterBackups>('/dcos/v1/cluster-backups', signal)
 export const recovery = ({ signal }: { signal: AbortSignal }) => get<Recovery>('/dcos/v1/recovery', signal)
 export const suggestKey = () => get<RecoveryKey>('/dcos/v1/recovery-key/suggestion')
-export const setKey = (key: string) => ({ change: change('PUT', 'recovery-key', { key }), command: 'dcos backup key new' })
-export const setClusterBackups = (to: Settings) => ({ change: change('PUT', 'cluster-backups', to), command: `dcos backup cluster set${settingFlags(to)}` })
+export const setKey = (key: string) => ({
+  change: change('PUT', 'recovery-key', { key }),
+  command: 'dcos backup key new',
+})
+export const setClusterBackups = (to: Settings) => ({
+  change: change('PUT', 'cluster-backups', to),
+  command: `dcos backup cluster set${settingFlags(to)}`,
+})
 export const backUpCluster = { change: change('POST', 'cluster-backups'), command: 'dcos backup cluster now' }
 export const stopClusterBackups = { change: change('DELETE', 'cluster-backups'), command: 'dcos backup cluster stop' }

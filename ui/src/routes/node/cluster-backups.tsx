@@ -23,7 +23,9 @@ export function ClusterBackups() {
   const all = query.data
   const on = all && all.state !== 'off'
   const first = { target: {}, schedule: '0 3 * * *', keep: 7, ...all }
-  const settings = <ScheduleDialog title="Cluster backups" what="Backups" first={first} set={upkeep.setClusterBackups} close={close} />
+  const settings = (
+    <ScheduleDialog title="Cluster backups" what="Backups" first={first} set={upkeep.setClusterBackups} close={close} />
+  )
   return (
     <section aria-label="Cluster backups">
       <div className="section-head">
@@ -34,7 +36,9 @@ export function ClusterBackups() {
         {on && ask('Stop backups', upkeep.stopClusterBackups)}
       </div>
       {shown}
-      {all?.problems.map(text => <Problem key={text} text={text} />)}
+      {all?.problems.map(text => (
+        <Problem key={text} text={text} />
+      ))}
       <Loaded what="backups" query={query}>
         {b =>
           b.state === 'off' ? (
@@ -42,7 +46,9 @@ export function ClusterBackups() {
           ) : (
             <>
               <p>
-                Encrypted, in <code>{b.target?.url}</code>{b.except.length > 0 && `, except ${b.except.join(', ')}`}. {b.pending[0] && <Sentence text={`Now ${b.pending[0]}.`} />}
+                Encrypted, in <code>{b.target?.url}</code>
+                {b.except.length > 0 && `, except ${b.except.join(', ')}`}.{' '}
+                {b.pending[0] && <Sentence text={`Now ${b.pending[0]}.`} />}
               </p>
               <Table label="parts" rows={b.parts} keyOf={p => p.of} fields={partFields} />
             </>
@@ -50,7 +56,12 @@ export function ClusterBackups() {
         }
       </Loaded>
       {all && all.gaps.length > 0 && (
-        <Table label="data without backups" rows={all.gaps} keyOf={g => g.of + g.why} fields={[{ title: 'Not covered', cell: g => `${g.of} ${g.why}` }]} />
+        <Table
+          label="data without backups"
+          rows={all.gaps}
+          keyOf={g => g.of + g.why}
+          fields={[{ title: 'Not covered', cell: g => `${g.of} ${g.why}` }]}
+        />
       )}
       <Restored />
     </section>
@@ -66,7 +77,9 @@ function KeyDialog({ close }: { close: () => void }) {
       {({ key }) => (
         <>
           <p>Store this key outside the cluster. It is shown only once, and nothing can be restored without it.</p>
-          <p><code>{key}</code></p>
+          <p>
+            <code>{key}</code>
+          </p>
           <Foresight name={command} change={change} />
         </>
       )}
@@ -75,19 +88,47 @@ function KeyDialog({ close }: { close: () => void }) {
   const run = async () => {
     await change('')
   }
-  return <Confirm close={close} question={{ title: 'New recovery key', act: 'Use this key', typed: 'stored', blocked: !query.data, body, command, run }} />
+  return (
+    <Confirm
+      close={close}
+      question={{
+        title: 'New recovery key',
+        act: 'Use this key',
+        typed: 'stored',
+        blocked: !query.data,
+        body,
+        command,
+        run,
+      }}
+    />
+  )
 }
 
 function Restored() {
-  const { data: r } = useQuery({ queryKey: ['recovery'], queryFn: upkeep.recovery, refetchInterval: q => q.state.data?.state === 'restoring' && 3000 })
+  const { data: r } = useQuery({
+    queryKey: ['recovery'],
+    queryFn: upkeep.recovery,
+    refetchInterval: q => q.state.data?.state === 'restoring' && 3000,
+  })
   return (
     r?.at && (
       <details open={r.state === 'restoring' || r.rehearsal}>
         <summary>
-          This cluster was restored {r.rehearsal && 'as a rehearsal '}<Ago at={r.at} />
+          This cluster was restored {r.rehearsal && 'as a rehearsal '}
+          <Ago at={r.at} />
         </summary>
-        <Table label="restored parts" rows={r.parts} keyOf={p => p.of} problem={p => p.problem} fields={[...partFields, { title: 'State', cell: p => p.state }]} />
-        {r.notes.map(note => <p key={note}><Sentence text={`Note: ${note}.`} /></p>)}
+        <Table
+          label="restored parts"
+          rows={r.parts}
+          keyOf={p => p.of}
+          problem={p => p.problem}
+          fields={[...partFields, { title: 'State', cell: p => p.state }]}
+        />
+        {r.notes.map(note => (
+          <p key={note}>
+            <Sentence text={`Note: ${note}.`} />
+          </p>
+        ))}
       </details>
     )
   )

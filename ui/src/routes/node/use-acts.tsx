@@ -32,4 +32,3 @@ export function useActs(doing: string, path: string, refetch: () => unknown) {
   )
   return { button, ask, close, shown }
 }
-
