@@ -121,7 +121,7 @@ func (c *Core) prepare(now time.Time, t *task, p *process) {
 	case len(volumes) > 0 && t.dirs == nil:
 		c.await(t, p, stepVolumes, AttachVolumes{Task: l.Task, Epoch: t.rec.Launch.Epoch, Mounts: volumes, User: sandboxOwner(t.rec.Launch, p.image)})
 	case t.lacksMounts():
-		if !c.volumes.wary {
+		if !c.volumes.wary || t.rec.Phase == phaseRunning { // a pod that runs has them already
 			c.await(t, p, stepVolumes, MountVolumes{Task: l.Task, Mounts: t.networkVolumes()})
 		}
 	case p.sandbox == nil:

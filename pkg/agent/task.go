@@ -62,9 +62,11 @@ const (
 
 // retryIn returns the delay before the next attempt.
 func (t *task) retryIn() time.Duration {
-	d := min(retryFirst<<min(t.tries, 6), retryLast)
-	t.tries++
-	return d
+	doublings := t.tries
+	if t.tries++; t.unmounting() { // its app is down meanwhile
+		doublings /= 4
+	}
+	return min(retryFirst<<min(doublings, 6), retryLast)
 }
 
 // stepID returns the id of the process that the task's step is for.

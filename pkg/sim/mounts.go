@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -13,14 +14,14 @@ import (
 const simDriver = "san"
 
 // mountEvents are the names of what must happen in runs with network volumes.
-var mountEvents = []string{"network volume mounted", "network volume moved", "network volume changed its app", "writer cut off"}
+var mountEvents = []string{"network volume mounted", "network volume moved", "network volume changed its app", "writer cut off", "network volume of a pod"}
 
 // mountsVolumes makes a run one of apps on network volumes. Masters are restored at once, without
 // the wait that the runbook demands for other fenced apps.
 func (r *rules) mountsVolumes() {
 	r.onlyApps(2 * (dcos.LeaseFor + dcos.LeaseMargin))
 	r.mounts, r.store = true, false
-	r.faults = append(r.faults, restoreFaults...)
+	r.faults = append(r.faults, slices.Repeat(restoreFaults, 1+len(r.faults)/12)...)
 }
 
 // mountingApps returns an app and a pod with a volume each, and two that want the same until the faults are over.
@@ -65,6 +66,9 @@ func (r *containers) soleWriter(c *container, s dcos.Spec) {
 	for _, b := range s.Binds {
 		if !b.Network {
 			continue
+		}
+		if c.id.Row() != c.id {
+			w.count("network volume of a pod")
 		}
 		volume, _, _ := strings.Cut(b.Dir, "/")
 		switch last := w.writers[volume]; {

@@ -11,6 +11,7 @@ const setup, serve, sidecar = "setup", "serve", "sidecar"
 
 // podOf converts an app to a pod with the same resources.
 func podOf(a dcos.App) dcos.App {
+	all := a.NetworkVolumes()
 	need, little := a.Need, a.Need
 	little.CPUs, little.Mem = 100, 1000
 	need.CPUs, need.Mem = need.CPUs-little.CPUs, need.Mem-little.Mem
@@ -19,7 +20,7 @@ func podOf(a dcos.App) dcos.App {
 		{Name: serve, Cmd: a.Cmd, Need: need, Endpoints: []dcos.Endpoint{{Name: "web", Protocol: "tcp", Mapped: true}}, KillGraceMillis: a.KillGraceMillis},
 		{Name: setup, Kind: dcos.ContainerInit, Cmd: setup, Need: need},
 	}}
-	if all := a.NetworkVolumes(); all != nil {
+	if all != nil {
 		a.Container, a.Pod.Volumes = nil, all
 		a.Pod.Containers[1].Mounts = []dcos.PodMount{{Volume: all[0].ContainerPath, Path: all[0].ContainerPath}}
 	}

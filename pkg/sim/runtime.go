@@ -228,10 +228,10 @@ func (r *containers) probe(e agent.RunCheck) health.Outcome {
 }
 
 // hangs returns an additional delay of a start, after which the task's lease
-// may have expired.
+// may have expired. Containers get none: their pod would seem overdue.
 func (r *containers) hangs(s dcos.Spec) time.Duration {
 	w := r.m.w
-	if s.Lease.IsZero() || w.calm || !w.rng.one(50) {
+	if s.Lease.IsZero() || s.Task.Row() != s.Task || w.calm || !w.rng.one(50) {
 		return 0
 	}
 	return min(r.m.clock.takes(max(s.Lease.Sub(r.m.clock.mono()), 0)), w.length-w.rules.calm-w.now)

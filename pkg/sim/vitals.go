@@ -187,6 +187,9 @@ func (c *checker) placeable(leader *master, view state.View) {
 				ok = allowed > 0
 			}
 			fits := func(n *dcos.Node) bool {
+				if n.CannotMount(def.VolumeMounts()) != nil || view.VolumeInUse(def) != "" {
+					return false
+				}
 				return hasRoomFor(view, n, row.Allocation(def), len(def.Ports)) || claimIsDue(view, k, n)
 			}
 			if !ok || k.State != dcos.TaskWaiting || k.Goal != dcos.GoalRun || k.Final || len(def.Constraints) > 0 || !slices.ContainsFunc(nodes, fits) {
