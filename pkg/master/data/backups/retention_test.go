@@ -52,3 +52,26 @@ func TestOnlyWhatStaysInItsContainerIsStartedInATrial(t *testing.T) {
 		}
 	}
 }
+
+func TestTheCopyOfATeamsPodIsCutOffAndLeavesItsFixedPortFree(t *testing.T) {
+	t.Parallel()
+	v, _, _ := state.New().View().Try(1000, state.InitCluster{Info: dcos.ClusterInfo{ID: "c", Level: state.Level}})
+	pod := &dcos.Pod{
+		Volumes:    []dcos.VolumeMount{{ContainerPath: "d", Persistent: &dcos.PersistentVolume{Size: 1}}},
+		Containers: []dcos.PodContainer{{Name: "c", Image: "db", Endpoints: []dcos.Endpoint{{Name: "p", Protocol: "tcp", Mapped: true, HostPort: 80}}}},
+	}
+	check := dcos.Check{Purpose: dcos.ForHealth, Probe: dcos.ProbeTCP, PortName: "p", IntervalMillis: 1000, TimeoutMillis: 1000}
+	of := dcos.App{ID: "/team/db", Pod: pod, Ports: pod.Ports(), HealthChecks: []dcos.Check{check}, Aliases: []string{"db"}}
+	of.Isolate()
+	turn, trial := turn{view: v, now: 1000, s: dcos.BackupSeries{Of: of.ID, App: &of}}, dcos.BackupTrial{Backup: "1"}
+	if err := turn.makeCopy(&trial); err != nil {
+		t.Fatal(err)
+	}
+	v, _, _ = v.Try(1000, turn.cmds...)
+	if row, _ := v.App(trial.Copy); !row.App.CutOff() || row.App.Named() || row.App.HostPort(0) != 0 || pod.Ports()[0].HostPort != 80 {
+		t.Errorf("got %+v", row.App)
+	}
+	if a := filler(v, v.RefillsOf(trial.Copy)[0], &dcos.Volume{}, 1); a.Overlay != "team" {
+		t.Errorf("its volumes are filled outside the team's network: %+v", a)
+	}
+}
