@@ -7,7 +7,6 @@ import (
 	"io"
 	"io/fs"
 	"math"
-	"slices"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -15,7 +14,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/backup/restic"
 )
 
-// entry is what is known of a file, link or directory. There may be millions, so it is kept small.
+// entry is what is known of a file, link or directory.
 type entry struct {
 	name string
 	stamp
@@ -26,7 +25,7 @@ type entry struct {
 }
 
 type extras struct {
-	entries    []entry // by their names
+	listing
 	target     string
 	attributes []restic.Attribute
 	device     uint64 // 0 for that of the volume
@@ -105,7 +104,7 @@ func recall(ctx context.Context, repo *restic.Repo, n *restic.Node, settled int6
 			e.entries = append(e.entries, below)
 			return err
 		})
-		e.entries = slices.Clone(e.entries) // without the spare room
+		e.fold()
 	case restic.File:
 		e.stamp = stamp{n.Inode, n.Size, n.ChangeTime.UnixNano(), n.ModTime.Unix(), uint32(n.ModTime.Nanosecond()), n.UID, n.GID, uint16(unix.S_IFREG | unixMode(n.Mode)), uint16(n.Links)}
 		if e.pieces = repo.Pieces(n.Content); n.Attributes != nil {
@@ -139,7 +138,7 @@ func (e *entry) node(w *restic.Writer, p *Part) (_ *restic.Node, err error) {
 		n.Type, n.Mode, p.Empty = restic.Symlink, n.Mode|fs.ModeSymlink, false
 	case unix.S_IFDIR:
 		n.Type, n.Mode = restic.Dir, n.Mode|fs.ModeDir
-		n.Subtree, err = w.SaveTree(len(more.entries), func(i int) (*restic.Node, error) { return more.entries[i].node(w, p) })
+		n.Subtree, err = w.SaveTree(len(more.unfold()), func(i int) (*restic.Node, error) { return more.entries[i].node(w, p) })
 	default:
 		n = nil
 	}

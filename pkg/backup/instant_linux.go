@@ -121,7 +121,7 @@ func (c *capture) pass(ctx context.Context) (changed bool, saved int64, err erro
 		}
 	}
 	var total atomic.Int64
-	changed, err = scanAll(ctx, c.volumes, func(ctx context.Context, v *volume, e *entry, f *os.File) error {
+	changed, err = scanAll(ctx, c.volumes, false, func(ctx context.Context, v *volume, e *entry, f *os.File) error {
 		if err := c.w.Compare(ctx, f, e.pieces); err != nil {
 			return err
 		}
@@ -167,7 +167,7 @@ func (c *capture) frozen(ctx context.Context, limit time.Duration, read reader) 
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	_, err := scanAll(ctx, c.volumes, read)
+	_, err := scanAll(ctx, c.volumes, true, read)
 	held, stuck := c.task.Thaw()
 	if c.paused += time.Since(began); !held || errors.Is(err, context.DeadlineExceeded) {
 		err = errors.New("it went on before all changes were read")

@@ -54,14 +54,15 @@ type reader func(ctx context.Context, v *volume, e *entry, f *os.File) error
 type scan struct {
 	*volume
 	read    reader
+	lends   bool
 	helpers chan struct{}
 	changed atomic.Bool
 }
 
-// scanAll reports whether names or stamps have changed.
-func scanAll(ctx context.Context, volumes []*volume, read reader) (changed bool, _ error) {
+// scanAll reports whether names or stamps have changed. With lends, read may keep its entries until the next scan.
+func scanAll(ctx context.Context, volumes []*volume, lends bool, read reader) (changed bool, _ error) {
 	for _, v := range volumes {
-		s := &scan{volume: v, read: read, helpers: make(chan struct{}, restic.Workers())}
+		s := &scan{volume: v, read: read, lends: lends, helpers: make(chan struct{}, restic.Workers())}
 		if err := s.visit(ctx, int(v.dir.Fd()), v.path, ".", &v.top); err != nil {
 			return false, err
 		}
@@ -196,12 +197,15 @@ func (s *scan) directory(ctx context.Context, f *os.File, e *entry) error {
 		return ctx.Err()
 	}
 	g.Go(work)
-	return g.Wait()
+	if err = g.Wait(); !s.lends || !slices.ContainsFunc(e.entries, func(e entry) bool { return e.kind() == unix.S_IFREG && !e.trusted }) {
+		e.fold()
+	}
+	return err
 }
 
 // rename gives a directory these entries, and reports whether it had others.
 func (e *entry) rename(names []string) bool {
-	old := e.entries
+	old := e.unfold()
 	if slices.EqualFunc(old, names, func(e entry, name string) bool { return e.name == name }) {
 		return false
 	}

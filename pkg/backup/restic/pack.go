@@ -145,7 +145,7 @@ func (r *Repo) open(dst []byte, b *blob, sealed []byte) (_ []byte, ok bool) {
 
 // verify reads all of a pack, as a restore would.
 func (r *Repo) verify(ctx context.Context, p *pack) error {
-	data := packBuffers.get(max(int(p.size), packRoom))[:p.size]
+	data := packBuffers.get(int(p.size) | (1<<20 - 1))[:p.size] // rounded up, so that it fits others
 	defer packBuffers.put(data)
 	if err := r.readAt(ctx, p, data, 0); err != nil {
 		return err

@@ -17,7 +17,8 @@ type Piece struct {
 	// Blob has its content, or is 0 if that is yet to be saved.
 	Blob Ref
 	Size uint32
-	sum  uint64 // a keyed hash that is 20 times as fast as the id; 0 if this process has not seen the content
+	// Sum is a keyed hash that is much faster than the id, or 0 if this Repo has not seen the content.
+	Sum uint64
 }
 
 // Pieces have 96 KiB on average, a sixteenth of restic's, so that scattered changes cost little.
@@ -96,8 +97,8 @@ func (w *Writer) compare(f io.ReaderAt, offset int64, p *Piece) error {
 	if err != nil && !errors.Is(err, io.EOF) {
 		return err
 	}
-	if sum := maphash.Bytes(w.r.blobs.seed, data[:n]); sum == p.sum || p.sum == 0 && hash(data[:n]) == w.id(p.Blob) {
-		p.sum = sum
+	if sum := maphash.Bytes(w.r.blobs.seed, data[:n]); sum == p.Sum || p.Sum == 0 && hash(data[:n]) == w.id(p.Blob) {
+		p.Sum = sum
 	} else {
 		p.Blob = 0
 	}
@@ -192,7 +193,7 @@ func (s *splitter) save(batch []byte, pieces []Piece) {
 		p := &pieces[i]
 		data := batch[:p.Size]
 		p.Blob, _ = s.w.save(handle{id: hash(data)}, data) // finish reports it
-		p.sum, batch = maphash.Bytes(s.w.r.blobs.seed, data), batch[p.Size:]
+		p.Sum, batch = maphash.Bytes(s.w.r.blobs.seed, data), batch[p.Size:]
 	}
 }
 

@@ -103,8 +103,10 @@ func (w *Writer) pack(ref Ref, tree bool, sealed []byte, expanded int) {
 		o, full = &w.trees, treePackSize
 	}
 	if len(o.content)+len(sealed) > full || len(o.header) >= indexBlobs*entrySize {
-		w.upload(o)
-		o.content = packBuffers.get(packRoom) // small backups do without
+		large := len(o.content) > packSize/2
+		if w.upload(o); large { // so the next is likely to be
+			o.content = packBuffers.get(packRoom)
+		}
 	}
 	o.content = append(o.content, sealed...)
 	w.r.mu.Lock()
@@ -133,8 +135,8 @@ func (w *Writer) upload(from *openPack) {
 		w.r.mu.Unlock()
 		if err := w.r.store.Put(w.ctx, o.name(), data); err != nil {
 			w.fail(err)
-			return
+		} else if cap(data) >= packRoom {
+			packBuffers.put(data)
 		}
-		packBuffers.put(data)
 	})
 }
