@@ -23,19 +23,19 @@ type ClusterBackupSettings struct {
 type ClusterBackups struct {
 	State string `json:"state" enum:"off,idle,running,failing"`
 	// Pending says what is due or under way, and Problems what has failed.
-	Pending  []string    `json:"pending"`
-	Problems []string    `json:"problems"`
+	Pending  []string    `json:"pending" null:"never"`
+	Problems []string    `json:"problems" null:"never"`
 	Target   BackupPlace `json:"target,omitzero"`
 	Schedule string      `json:"schedule,omitempty"`
 	Keep     int         `json:"keep,omitempty"`
 	Rules    BackupRules `json:"rules,omitzero"`
-	Except   []string    `json:"except"`
+	Except   []string    `json:"except" null:"never"`
 	// KeyID names the recovery key of new backups, which has been in use since KeySince.
 	KeyID    string `json:"keyId,omitempty"`
 	KeySince string `json:"keySince,omitempty"`
 	// Parts are what a restore would bring back now.
-	Parts []BackupPart `json:"parts"`
-	Gaps  []BackupGap  `json:"gaps"`
+	Parts []BackupPart `json:"parts" null:"never"`
+	Gaps  []BackupGap  `json:"gaps" null:"never"`
 }
 
 // BackupPart is the state of the masters, or the data of one service or app.
@@ -64,8 +64,8 @@ type Recovery struct {
 	From      string          `json:"from,omitempty"`
 	Rehearsal bool            `json:"rehearsal,omitempty"`
 	Awaits    int             `json:"awaits,omitempty"` // the nodes that must have joined before tasks start
-	Parts     []RecoveredPart `json:"parts"`
-	Notes     []string        `json:"notes"`
+	Parts     []RecoveredPart `json:"parts" null:"never"`
+	Notes     []string        `json:"notes" null:"never"`
 }
 
 // RecoveredPart is how far a part has come.

@@ -386,14 +386,14 @@ export interface CheckResult {
 }
 
 export interface ClusterBackups {
-  except: string[] | null
-  gaps: BackupGap[] | null
+  except: string[]
+  gaps: BackupGap[]
   keep?: number
   keyId?: string
   keySince?: string
-  parts: BackupPart[] | null
-  pending: string[] | null
-  problems: string[] | null
+  parts: BackupPart[]
+  pending: string[]
+  problems: string[]
   rules?: BackupRules
   schedule?: string
   state: 'off' | 'idle' | 'running' | 'failing'
@@ -1010,6 +1010,16 @@ export interface NetworkUse {
   tasks: number
 }
 
+export interface NetworkVolume {
+  app: string
+  hostnames?: string[]
+  id: string
+  shared: boolean
+  state: string
+  tasks: number
+  why?: string
+}
+
 export interface Networks {
   blocks: number
   blocksUsed: number
@@ -1463,8 +1473,8 @@ export interface Recovery {
   at?: string
   awaits?: number
   from?: string
-  notes: string[] | null
-  parts: RecoveredPart[] | null
+  notes: string[]
+  parts: RecoveredPart[]
   rehearsal?: boolean
   state: 'none' | 'restoring' | 'done'
 }
