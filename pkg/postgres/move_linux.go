@@ -17,6 +17,9 @@ import (
 	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
+// oldestSource is the first major version from which a database can move in.
+const oldestSource = 12
+
 // outside is a server from which databases move in.
 type outside struct {
 	Host, User, Password, SSLMode, CA string
@@ -163,8 +166,8 @@ func (m *move) check(from, to *remote) error {
 	switch {
 	case from.value("current_setting('is_superuser')") != "on":
 		why = "source.user is no superuser there: name one"
-	case from.value(major+" BETWEEN 12 AND "+cmp.Or(own, "0")) != "t":
-		why = "the source must run PostgreSQL 12 to " + own + ": choose another service.image, or use pg_dump"
+	case from.value(fmt.Sprintf("%s BETWEEN %d AND %s", major, oldestSource, cmp.Or(own, "0"))) != "t":
+		why = fmt.Sprintf("the source must run PostgreSQL %d to %s: choose another service.image, or use pg_dump", oldestSource, own)
 	case from.value("current_setting('wal_level')") != "logical":
 		why = "the source does not allow logical replication: set its wal_level to logical, and restart it"
 	case to.has(ownRelations+" AND relkind IN ('r', 'p', 'm', 'v', 'f')") || to.has("pg_largeobject_metadata"):

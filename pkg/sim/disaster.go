@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"math/rand/v2"
 	"sync"
 	"time"
 
@@ -65,7 +64,7 @@ func uncovered(v state.View) string {
 }
 
 var keysAfterDisaster = sync.OnceValue(func() *auth.ClusterKeys {
-	return sure(auth.NewClusterKeys("restored", time.Unix(0, 0), rand.NewChaCha8([32]byte{})))
+	return sure(auth.NewClusterKeys("restored", time.Unix(0, 0), &jitter{}))
 })
 
 // checkDisaster checks that a cluster could be rebuilt from a state, whatever is under way in it.
