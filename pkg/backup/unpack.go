@@ -40,7 +40,7 @@ func unpack(r io.Reader, dir string) error {
 			if err := to.WriteHeader(h); err != nil {
 				return err
 			}
-			if _, err := io.CopyBuffer(to, in, buf); err != nil {
+			if _, err := io.CopyBuffer(to, in, buf); err != nil { //nolint:gosec // a restore is as large as its backup, and the volume bounds it
 				return err
 			}
 		}

@@ -39,7 +39,7 @@ func folder(variable string) string {
 }
 
 // secretsDir shows a container all its secret files once more, if the agent may replace one of them.
-const secretsDir = "/dev/secrets" //nolint:gosec // a path
+const secretsDir = "/dev/secrets"
 
 // confinement returns the paths that are closed to programs, and those in them that a restore needs.
 func confinement() (closed, except []string) {
