@@ -68,6 +68,8 @@ var zebraWrites = []string{
 	`POST /v2/apps {"id":"/zebra/db","cmd":"serve","cpus":0.1,` + zebraDisk + `}`,
 	`PUT /dcos/v1/backups/zebra/db {"target":{"url":"s3://zebra","secret":"/zebra/key"}}`,
 	`POST /dcos/v1/backups/zebra/db`,
+	`POST /dcos/v1/backup-trials/zebra/db`,
+	`DELETE /dcos/v1/restores/zebra/db`,
 	`DELETE /dcos/v1/backups/zebra/db`,
 	`DELETE /v2/apps/zebra/db`,
 	`POST /dcos/v1/volumes/VOLUME/move {"to":"target"}`,
@@ -343,7 +345,11 @@ func TestTeamSeesAndChangesNothingOfAnother(t *testing.T) {
 
 	for _, line := range zebraWrites {
 		if line == "LOOK" {
+			mounts := []dcos.VolumeMount{{ContainerPath: "n", Network: &dcos.NetworkVolume{Driver: "nas", Name: "zebra", Shared: true}}}
+			c.Do(state.PutApp{App: dcos.App{ID: "/zebra/nas", Cmd: "serve", Container: &dcos.Container{Volumes: mounts}}}) // a member lacks the grant
 			shown = slices.Concat(shown, c.look(), c.readOwn())
+			c.Do(state.DeleteApp{App: "/zebra/nas", Force: true})
+			c.Settle()
 			for _, line := range trespasses {
 				c.changesNothing(c.fillIn(line))
 			}
@@ -352,6 +358,9 @@ func TestTeamSeesAndChangesNothingOfAnother(t *testing.T) {
 		}
 		if strings.Contains(line, `"to":"target"`) {
 			c.Do(state.PutNode{Node: apitest.Node("target")})
+		}
+		if strings.HasPrefix(line, "DELETE /dcos/v1/restores") {
+			c.Do(state.PutRefill{Refill: dcos.Refill{App: "/zebra/db"}})
 		}
 		line = c.fillIn(line)
 		c.changesNothing(line)
