@@ -89,6 +89,9 @@ func populated(t testing.TB) *cluster {
 	c.must(PutNode{Node: testNode("n3")})
 	c.must(MoveVolumes{Home: home, To: "n3"})
 	c.must(PutBackups{Series: dcos.BackupSeries{ID: "a-1", Of: "/a", App: &app, Keep: 1}})
+	mounter := testApp("/nas", 0)
+	mounter.Container = &dcos.Container{Volumes: []dcos.VolumeMount{{ContainerPath: "n", Network: &dcos.NetworkVolume{Driver: "nas", Name: "n", Shared: true}}}}
+	c.must(PutApp{App: mounter})
 	c.must(AddRecoveryKey{ID: "k", Sealed: []byte{1}, Use: true})
 	c.must(PutBackupPlan{Plan: dcos.BackupPlan{Target: dcos.BackupPlace{URL: "/backups"}, Random: "r", Keep: 1}})
 	c.must(PutRecovery{Recovery: dcos.Recovery{At: 1, Parts: []dcos.RecoveredPart{{Of: "/a"}}}})
