@@ -18,6 +18,14 @@ type NetworkVolume struct {
 	Shared bool `cbor:"5,keyasint,omitempty" json:",omitempty" since:"5"`
 }
 
+// Stray is a shared volume of an unfenced task that was given up with its node, and may still run.
+type Stray struct {
+	Driver string `cbor:"1,keyasint" since:"5"`
+	Name   string `cbor:"2,keyasint" since:"5"`
+	// GraceMillis is the grace period that its definition names, or 0.
+	GraceMillis int64 `cbor:"3,keyasint,omitempty" since:"5"`
+}
+
 // NetworkVolumes returns the app's network volumes in the order of its definition.
 func (a *App) NetworkVolumes() []VolumeMount {
 	var out []VolumeMount

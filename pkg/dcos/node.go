@@ -89,6 +89,7 @@ type Node struct {
 	Disks []Disk `cbor:"440,keyasint,omitempty" json:",omitempty" since:"4"`
 	// Drivers are the paths below which it can mount network volumes, see NetworkVolume.ID.
 	Drivers []string `cbor:"722,keyasint,omitempty" json:",omitempty" since:"5"`
+	Strays  []Stray  `cbor:"719,keyasint,omitempty" json:",omitempty" since:"5"`
 	// Firewall is what the agent has found by trying. The node keeps the tasks that it bars.
 	Firewall Firewall `cbor:"500,keyasint,omitempty" json:",omitempty" since:"5"`
 	// NoOverlay says why the node cannot join an overlay with the range NoOverlayIn, or is "". The

@@ -86,11 +86,11 @@ func (v View) VolumeHolder(def *dcos.App) (*dcos.Task, *dcos.NetworkVolume) {
 	return nil, nil
 }
 
-// VolumeInUse puts the result of VolumeHolder into words, or returns "".
+// VolumeInUse says why a task of a definition must wait for a network volume, or returns "".
 func (v View) VolumeInUse(def *dcos.App) string {
 	k, volume := v.VolumeHolder(def)
 	if k == nil {
-		return ""
+		return v.strayUse(def)
 	}
 	who := "another app"
 	if n, ok := v.Node(k.Node); ok && v.Sees(k.App) {

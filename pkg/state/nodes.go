@@ -30,6 +30,7 @@ var nodeObject = object{
 		define(5, "put-node", (*txn).putNode, func(c PutNode) string { return string(c.Node.ID) }),
 		define(6, "set-node-state", (*txn).setNodeState, nil),
 		define(7, "remove-node", (*txn).removeNode, func(c RemoveNode) string { return string(c.Node) }),
+		define(719, "forget-strays", (*txn).forgetStrays, nil).since(5),
 		define(41, "drain-node", (*txn).drainNode, func(c DrainNode) string { return string(c.Node) }).since(2),
 		define(42, "activate-node", (*txn).activateNode, func(c ActivateNode) string { return string(c.Node) }).since(2),
 		define(43, "retire-node", (*txn).retireNode, func(c RetireNode) string { return string(c.Node) }).since(2),
@@ -176,7 +177,7 @@ func (x *txn) putNode(c PutNode) error {
 		return err
 	}
 	n.State, n.Why, n.Since, n.CreatedAt = dcos.NodeActive, "", x.t.time, x.t.time
-	n.Edge, n.Rented = View{x.t}.groupOf(n.ID), nil
+	n.Edge, n.Rented, n.Strays = View{x.t}.groupOf(n.ID), nil, nil
 	n.Deactivated = max(n.Deactivated, View{x.t}.heldSince())
 	if old, ok := x.t.nodes.Get(string(n.ID)); ok {
 		n.ID, n.CreatedAt = old.ID, old.CreatedAt
@@ -190,6 +191,8 @@ func (x *txn) putNode(c PutNode) error {
 		case old.Boot != n.Boot:
 			n.Since, n.Drain = x.t.time, old.LastingDrain()
 			x.forgetIdle(n.ID)
+		default:
+			n.Strays = old.Strays
 		}
 		for _, k := range slices.Collect(x.t.tasksOn(n.ID)) {
 			if _, kept := slices.BinarySearch(c.Keep, k.ID); kept || old.Boot == n.Boot {
@@ -236,7 +239,8 @@ func (x *txn) setNodeState(c SetNodeState) error {
 		}
 		// A decommission from before the restore says nothing about newer data.
 		if n.Drain != nil && n.Drain.Remove && n.Drain.Since > x.t.cluster.RestoredTo {
-			x.stopAwaiting(&n)
+			lost, _ := View{x.t}.Node(n.ID) // with its strays
+			x.stopAwaiting(lost)
 		}
 	}
 	return nil

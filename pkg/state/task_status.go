@@ -164,6 +164,7 @@ func (x *txn) loseTasks(c LoseTasks) Item {
 func (x *txn) lose(old *dcos.Task, reason dcos.Reason, message string) {
 	k := *old
 	k.State, k.Reason, k.Message, k.EndedAt = dcos.TaskLost, reason.Interned(), message, x.t.time
+	x.noteStray(old)
 	x.endTask(old, &k)
 }
 

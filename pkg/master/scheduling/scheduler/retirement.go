@@ -8,8 +8,8 @@ import (
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
-// retirement removes decommissioned nodes from the cluster once they are empty.
-// It is the reconciler for nodes.
+// retirement removes decommissioned nodes from the cluster once they are empty, and
+// forgets the strays of nodes that are back. It is the reconciler for nodes.
 type retirement struct{ started bool }
 
 // Absorb implements reconciler.
@@ -34,7 +34,7 @@ func (r *retirement) Absorb(v state.View, ch *state.Change, due func(id string))
 	default:
 		return
 	}
-	if n, ok := v.Node(id); ok && retiring(n) {
+	if n, ok := v.Node(id); ok && (retiring(n) || len(n.Strays) > 0) {
 		due(string(id))
 	}
 }
@@ -49,16 +49,25 @@ func (r *retirement) Due(v state.View, due func(id string)) {
 		return
 	}
 	r.started = true
-	for n := range v.DrainingOrSuspect() {
-		if retiring(n) {
+	for n := range v.Nodes() {
+		if retiring(n) || len(n.Strays) > 0 {
 			due(string(n.ID))
 		}
 	}
 }
 
 // Reconcile implements reconciler.
-func (r *retirement) Reconcile(v state.View, _ *placement.Index, id string, _ dcos.Time) (cmds []state.Command, wake dcos.Time, place bool) {
+func (r *retirement) Reconcile(v state.View, _ *placement.Index, id string, now dcos.Time) (cmds []state.Command, wake dcos.Time, place bool) {
 	n, ok := v.Node(dcos.NodeID(id))
+	if ok && len(n.Strays) > 0 && n.State == dcos.NodeActive {
+		for _, s := range n.Strays {
+			wake = max(wake, n.Since.Add(dcos.LeaseFor)+dcos.Time(s.GraceMillis))
+		}
+		if now < wake {
+			return nil, wake, false
+		}
+		return []state.Command{state.ForgetStrays{Node: n.ID, Since: n.Since}}, 0, false
+	}
 	if !ok || !retiring(n) {
 		return nil, 0, false
 	}

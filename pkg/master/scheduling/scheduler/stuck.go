@@ -94,6 +94,9 @@ func least(a *resource.Set, b resource.Set) *resource.Set {
 
 // freesVolume reports whether a change may end the use of a network volume, which helps on any node.
 func freesVolume(v state.View, ch *state.Change) bool {
+	if n, ok := ch.Old.(*dcos.Node); ok {
+		return len(n.Strays) > 0
+	}
 	before, _ := ch.Old.(*dcos.Task)
 	if after, _ := ch.New.(*dcos.Task); before == nil || !before.Live() || after != nil && after.Live() || !v.HasNetworkVolumes() {
 		return false

@@ -102,7 +102,7 @@ func volumeWarnings(v state.View, a *dcos.App) (texts []string) {
 			texts = append(texts, fmt.Sprintf("its tasks wait until an agent has a driver for the network volume %s in its setting volume_drivers", m.Network.ID()))
 		}
 	}
-	if k, _ := v.VolumeHolder(a); k != nil && k.App != a.ID {
+	if k, _ := v.VolumeHolder(a); k != nil && k.App != a.ID || k == nil && v.VolumeInUse(a) != "" {
 		texts = append(texts, v.VolumeInUse(a))
 	}
 	return texts

@@ -304,7 +304,7 @@ func (c *Core) loseUnknown(s *session) {
 // sameNode reports whether a node's row matches what its agent says.
 func sameNode(row, said dcos.Node) bool {
 	said.State, said.Why, said.Since, said.CreatedAt = row.State, row.Why, row.Since, row.CreatedAt
-	said.Edge, said.Deactivated, said.Maintenance = row.Edge, row.Deactivated, row.Maintenance
+	said.Edge, said.Deactivated, said.Maintenance, said.Strays = row.Edge, row.Deactivated, row.Maintenance, row.Strays
 	return reflect.DeepEqual(row, said)
 }
 
