@@ -8,6 +8,7 @@ import (
 	"io"
 	"os/exec"
 	"runtime/debug"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -108,6 +109,19 @@ func storeSnapshot(ctx context.Context, s *backup.Series, args []string) error {
 	return s.PutVolumes(ctx, backup.Name(), dirs, agent)
 }
 
+func storeSeed(ctx context.Context, r *backup.Restore, args []string) error {
+	for _, arg := range args {
+		part, dir, _ := strings.Cut(arg, "=")
+		if !strings.HasPrefix(part, "0.") && !slices.ContainsFunc(r.Parts, func(p backup.Part) bool { return p.Name == part }) {
+			continue // the service has grown since
+		}
+		if err := r.Seed(ctx, part, dir); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // sealReport returns the line from which the masters learn about a backup.
 func sealReport(ctx context.Context, s *backup.Series, m *backup.Manifest) string {
 	instant, paused := m.Instant()
@@ -141,6 +155,7 @@ func storeReaders(e *cmdline.Env) []*cobra.Command {
 			}
 			return r.Get(ctx, args[0], args[1])
 		}),
+		storeStep(e, "seed PART=VOLUME...", "Restore the volumes of an instance, unless they have data", cobra.MinimumNArgs(1), backup.Restoring, storeSeed),
 		storeStep(e, "try DIR", "Restore each part below a directory, remove it again, and check the logs", cmdline.ExactArgs(1), backup.Restoring, func(ctx context.Context, r *backup.Restore, args []string) error {
 			return r.Try(ctx, args[0])
 		}),

@@ -38,8 +38,9 @@ func SetBackup(v state.View, id dcos.AppID, place *dcos.BackupPlace) (_ state.Co
 		return nil, false, err
 	}
 	cfg, b := *def.Config, def.spec.backup
+	info, _ := v.Cluster()
 	switch now, ok := v.ServiceConfig(id, s.Deployed); {
-	case place != nil && b == nil:
+	case place != nil && (b == nil || b.copies && info.Level < level5):
 		return nil, false, errNoBackups(&cfg)
 	case reflect.DeepEqual(cfg.Backup, place):
 		return nil, false, nil

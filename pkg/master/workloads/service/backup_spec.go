@@ -15,6 +15,7 @@ type backupSpec struct {
 	save, load []phaseSpec
 	seed       []phaseSpec // only pod and command
 	continuous []word      // pods
+	copies     bool        // see copyByDefault
 }
 
 // The commands that the engine adds to the pod of the first phase that saves.
@@ -76,10 +77,14 @@ func (r *reader) checkBackup(s *spec) {
 		if p.command(name) != nil {
 			r.add(b.line, "pods."+p.name+".commands."+name, "is a command of the key backup: choose another name")
 		}
-		p.commands = append(p.commands, commandSpec{
-			containerSpec: containerSpec{name: name, line: b.line, image: like.image, user: like.user},
-			timeout:       text{path: "backup", line: b.line, source: "24h"}, retries: text{path: "backup", line: b.line, source: "0"},
-		})
+		p.commands = append(p.commands, b.ownCommand(name, &like.containerSpec))
+	}
+}
+
+func (b *backupSpec) ownCommand(name string, like *containerSpec) commandSpec {
+	return commandSpec{
+		containerSpec: containerSpec{name: name, line: b.line, image: like.image, user: like.user},
+		timeout:       text{path: "backup", line: b.line, source: "24h"}, retries: text{path: "backup", line: b.line, source: "0"},
 	}
 }
 
@@ -102,6 +107,9 @@ func (r *renderer) connectInstance(p *podSpec, a *dcos.App) {
 		c.Name, c.Kind, c.Need = dcos.SeedContainer, dcos.ContainerInit, a.Pod.Containers[mainIndex(p)].Need
 		c.Limits = &dcos.ResourceLimits{CPUs: max(c.Limits.CPUs, c.Need.CPUs), Mem: max(c.Limits.Mem, c.Need.Mem)}
 		c.MakeRoomFor(cfg.Restore.Place)
+		if b.copies {
+			copyVolumes(&c, "seed", a.Member.Index)
+		}
 		a.Pod.Containers = slices.Insert(a.Pod.Containers, 0, c)
 		if a.Readiness != nil {
 			a.Readiness.Container++
@@ -124,10 +132,15 @@ func (r *renderer) connectInstance(p *podSpec, a *dcos.App) {
 // connectCommand is connectInstance for the pod of a command.
 func (r *renderer) connectCommand(p *podSpec, a *dcos.App, run CommandRun) {
 	b, cfg, c := r.def.spec.backup, r.def.Config, &a.Pod.Containers[0]
-	if b == nil {
+	if b == nil || b.copies && run.Params[paramBackup] == "" {
 		return
 	}
 	switch run.Name {
+	case commandCopy:
+		if b.copies {
+			copyVolumes(c, "snapshot", a.Member.Index)
+			c.Pause = &dcos.BackupHooks{}
+		}
 	case commandBegin:
 		c.RunStore("begin")
 	case commandSeal:

@@ -150,6 +150,9 @@ func (p *problems) take(err error) error {
 func (d *Definition) checkCommands(s *dcos.Service, m dcos.Member, r *renderer) error {
 	p := d.spec.pod(m.Pod)
 	for i := range p.commands {
+		if len(p.volumes) > 0 && d.spec.backup.adds(p.commands[i].name) { // it must not make a package invalid
+			continue
+		}
 		for _, params := range d.uses(p, p.commands[i].name) {
 			if r.spend(0) != nil {
 				return nil

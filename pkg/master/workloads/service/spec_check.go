@@ -33,6 +33,9 @@ func (r *reader) check(s *spec) {
 			r.checkPhase(s, at("plans."+p.name+".phases", j), &p.phases[j])
 		}
 	}
+	if s.backup == nil {
+		copyByDefault(s)
+	}
 }
 
 // ownPlans are the names of the engine's plans.
