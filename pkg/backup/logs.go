@@ -9,6 +9,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/dcos-go/dcos/pkg/backup/restic"
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -34,7 +35,11 @@ func (s *Series) PutLog(ctx context.Context, name string, data []byte) error {
 	if err := s.claim(ctx); err != nil {
 		return err
 	}
-	out := bytes.NewBufferString(checksum(data) + "\n")
+	head := checksum(data)
+	if s.sealed != nil { // earlier releases read plain logs
+		head += " " + time.Now().UTC().Format(time.RFC3339)
+	}
+	out := bytes.NewBufferString(head + "\n")
 	if err := compress(out, func(w io.Writer) error { _, err := w.Write(data); return err }); err != nil {
 		return err
 	}
@@ -50,13 +55,32 @@ func (s *Series) GetLog(ctx context.Context, name string) ([]byte, error) {
 	if err != nil && !errors.Is(err, restic.ErrDamaged) {
 		return nil, fmt.Errorf("log %s: %w", name, err)
 	}
-	sum, packed, _ := bytes.Cut(stored, []byte("\n"))
+	sum, _, packed := splitLog(stored)
 	var data []byte
 	err = expand(bytes.NewReader(packed), func(r io.Reader) (err error) { data, err = io.ReadAll(io.LimitReader(r, maxLog)); return err })
-	if err != nil || checksum(data) != string(sum) {
+	if err != nil || checksum(data) != sum {
 		return nil, cmp.Or(s.checkKey(ctx), fmt.Errorf("%w: log %s is damaged: restore to an earlier time, or from a later backup", dcos.ErrInvalid, name))
 	}
 	return data, nil
+}
+
+// splitLog returns a stored log's checksum, the time when it was stored or zero, and its content.
+func splitLog(stored []byte) (sum string, at time.Time, packed []byte) {
+	head, packed, _ := bytes.Cut(stored, []byte("\n"))
+	sum, when, _ := strings.Cut(string(head), " ")
+	at, _ = time.Parse(time.RFC3339, when)
+	return sum, at, packed
+}
+
+// LoggedUntil returns when the last log after the backup was stored, or zero if that is unknown.
+func (r *Restore) LoggedUntil(ctx context.Context) (at time.Time) {
+	for _, p := range r.Parts {
+		if last, _ := r.Series.lastLog(ctx, p.LogsFrom); last != "" {
+			stored, _ := r.Series.objects.get(ctx, logsFolder+"/"+last)
+			_, at, _ = splitLog(stored)
+		}
+	}
+	return at
 }
 
 // Logs returns the names of the logs, sorted.

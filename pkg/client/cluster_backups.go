@@ -73,7 +73,8 @@ type RecoveredPart struct {
 	BackupPart
 	// State is deferred for an app without the instances that are to get the data, and empty without a backup.
 	State   string `json:"state" enum:"restoring,deferred,restored,empty"`
-	Logs    bool   `json:"logs,omitempty"` // the logs after the backup are replayed too
+	Logs    bool   `json:"logs,omitempty"`   // the logs after the backup are replayed too
+	LogsTo  string `json:"logsTo,omitempty"` // when the last of them was stored
 	Problem string `json:"problem,omitempty"`
 }
 

@@ -84,4 +84,6 @@ type RecoveredPart struct {
 	Backup string `cbor:"2,keyasint,omitempty"`
 	// Logs means that the logs after that backup are replayed too.
 	Logs bool `cbor:"3,keyasint,omitempty"`
+	// LogsTo is when the last of them was stored, if that is known.
+	LogsTo Time `cbor:"9,keyasint,omitempty"`
 }

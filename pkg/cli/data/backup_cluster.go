@@ -161,7 +161,9 @@ func PrintRecovery(e *cmdline.Env, r client.Recovery) error {
 	t := cmdline.NewTable("PART", "BACKUP", "AGE", "STATE", "NOTE")
 	for _, p := range r.Parts {
 		note := map[string]string{"empty": "it has no backup", "deferred": "further instances get their data when it is scaled up"}[p.State]
-		if p.Logs {
+		if p.LogsTo != "" {
+			note = fmt.Sprintf("and all logs that were archived since, the last one %s ago", backupAge(p.LogsTo))
+		} else if p.Logs {
 			note = "and all logs that were archived since"
 		}
 		t.Add(p.Of, p.Backup, backupAge(p.At), p.State, cmp.Or(p.Problem, note))

@@ -141,6 +141,9 @@ func (b *builder) service(id dcos.AppID, hadData bool, next *dcos.BackupPlace) {
 			b.note("the volumes of %s in %s are in no backup, and start empty", strings.Join(pods, " and "), id)
 		}
 	}
+	if part.Logs {
+		part.LogsTo = found.LogsTo
+	}
 	b.Parts = append(b.Parts, part)
 }
 

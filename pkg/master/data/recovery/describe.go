@@ -30,7 +30,7 @@ func Describe(v state.View) client.Recovery {
 	out.State, out.Parts = "done", append(out.Parts, client.RecoveredPart{BackupPart: Part(coverage.StatesFolder, r.Backup), State: "restored"})
 	restoring := maps.Collect(v.Restores())
 	for _, p := range r.Parts {
-		row := client.RecoveredPart{BackupPart: Part(string(p.Of), p.Backup), State: "restored", Logs: p.Logs}
+		row := client.RecoveredPart{BackupPart: Part(string(p.Of), p.Backup), State: "restored", Logs: p.Logs, LogsTo: p.LogsTo.String()}
 		switch {
 		case !v.Sees(p.Of):
 			continue

@@ -51,6 +51,8 @@ type Stored struct {
 	Instances []uint32
 	// Gap means that some of the logs after it are missing.
 	Gap bool
+	// LogsTo is when the last of them was stored, or 0.
+	LogsTo dcos.Time
 }
 
 // builder applies commands to a state until one fails.
