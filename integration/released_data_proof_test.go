@@ -5,6 +5,9 @@ package integration
 import (
 	"context"
 	"fmt"
+	"path/filepath"
+	"regexp"
+	"strings"
 	"testing"
 	"time"
 
@@ -53,6 +56,11 @@ func TestReleasedClusterOfLevel4UpgradesWhole(t *testing.T) {
 
 	c.upgrade(t, c.masters[0], built)
 	whole("with old agents")
+	c.mustDcos(t, "backup", "now", "/db")
+	newKey := []string{"backup", "key", "new", "--save-key", filepath.Join(t.TempDir(), "recovery.key")}
+	if _, err := c.dcos(t, newKey...); err == nil || !strings.Contains(err.Error(), "upgrade finish") {
+		t.Errorf("a recovery key at level 4: %v", err)
+	}
 	for _, h := range c.agents {
 		replace(t, h, built)
 		mustRun(t, h, "systemctl", "start", "dcos") // waits for the restart
@@ -69,4 +77,14 @@ func TestReleasedClusterOfLevel4UpgradesWhole(t *testing.T) {
 	c.mustDcos(t, "backup", "now", "/db")
 	c.mustDcos(t, "marathon", "app", "restart", "/db", "--wait")
 	c.says(t, "task log "+c.replaced(t, time.Minute, "/db", db).ID+" data/lines", first.ID, db.ID)
+
+	plain := regexp.MustCompile(`\d{8}T\d{6}Z`).FindString(c.mustDcos(t, "backup", "list", "/db"))
+	c.mustDcos(t, newKey...)
+	mustRun(t, c.masters[0], "systemctl", "restart", "dcos")
+	c.mustBeHealthy(t)
+	c.mustDcos(t, "backup", "now", "/db")
+	c.mustDcos(t, "backup", "restore", "/db", "--as", "/encrypted")
+	c.says(t, "task log /encrypted data/lines", first.ID, db.ID)
+	c.mustDcos(t, "backup", "restore", "/db", plain, "--as", "/plain")
+	c.says(t, "task log /plain data/lines", first.ID)
 }
