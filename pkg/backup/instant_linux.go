@@ -122,6 +122,8 @@ func (c *capture) pass(ctx context.Context) (changed bool, saved int64, err erro
 	}
 	var total atomic.Int64
 	changed, err = scanAll(ctx, c.volumes, false, func(ctx context.Context, v *volume, e *entry, f *os.File) error {
+		// A write sets the ctime only as it begins. Unlike a read, this waits for its end on ext4 and btrfs.
+		_, _ = unix.Seek(int(f.Fd()), e.size, unix.SEEK_DATA)
 		if err := c.w.Compare(ctx, f, e.pieces); err != nil {
 			return err
 		}

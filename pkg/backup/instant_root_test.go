@@ -7,8 +7,10 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"sync"
 	"testing"
 	"time"
+	"unsafe"
 
 	"golang.org/x/sys/unix"
 
@@ -41,7 +43,7 @@ func TestSettledFilesAreNotReadAgainUnlessTheyChange(t *testing.T) {
 		page, err := unix.Mmap(int(f.Fd()), 0, 4, unix.PROT_WRITE, unix.MAP_SHARED)
 		must(t, errors.Join(err, f.Close(), unix.Setxattr(dir+"/a/still", "user.a=b%", []byte("\x00\xff"), 0)))
 		page[0] = 'O'
-		sleep.For(t.Context(), 2*time.Second) // ctimes follow the kernel's clock
+		ageFiles(t)
 		saveVolumes(t, s, "1", dir, nil)
 		pack := target.largest()
 
@@ -107,3 +109,46 @@ func startSQLite(t *testing.T, file string) (_ *scripted, stop func()) {
 		thaw: func() { must(t, c.Process.Signal(unix.SIGCONT)) },
 	}, func() { _, _ = c.Process.Kill(), c.Wait() }
 }
+
+// stalledWrite overwrites a file with zeros in one call, which has begun but waits for its memory until finish.
+func stalledWrite(t *testing.T, name string, size int) (finish func()) {
+	const api, register, missingPages = 0xc018aa3f, 0xc020aa00, 1 // of userfaultfd
+	f, err := os.OpenFile(name, os.O_WRONLY, 0)
+	must(t, err)
+	from, err := unix.Mmap(-1, 0, size, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON)
+	must(t, err)
+	fd, _, _ := unix.Syscall(unix.SYS_USERFAULTFD, unix.O_CLOEXEC, 0, 0)
+	control := func(request uintptr, words [4]uint64) {
+		if _, _, errno := unix.Syscall(unix.SYS_IOCTL, fd, request, uintptr(unsafe.Pointer(&words))); errno != 0 {
+			t.Fatal("userfaultfd:", errno)
+		}
+	}
+	control(api, [4]uint64{0xaa})
+	control(register, [4]uint64{uint64(uintptr(unsafe.Pointer(&from[0]))), uint64(size), missingPages})
+	faults, done := os.NewFile(fd, "faults"), make(chan error, 1)
+	go func() { _, err := f.Write(from); done <- err }()
+	_, err = faults.Read(make([]byte, 32))
+	must(t, err)
+	return sync.OnceFunc(func() {
+		if err := errors.Join(faults.Close(), <-done, f.Close(), unix.Munmap(from)); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+func TestAWriteThatOutlastsABackupIsInTheNext(t *testing.T) {
+	onDisks(t, func(t *testing.T, dir string, _ dcos.Instant) {
+		s := seriesIn(newMemory(), testKey)
+		sh(t, dir, "mkdir a; seq 90000 >a/f")
+		finish := stalledWrite(t, dir+"/a/f", 64<<10)
+		time.AfterFunc(4*time.Second, finish) // the backup may wait for it
+		ageFiles(t)
+		saveVolumes(t, s, "1", dir, nil)
+		finish()
+		_, restored := saveVolumes(t, s, "2", dir, nil)
+		sh(t, dir, "diff -r . "+restored)
+	})
+}
+
+// ageFiles returns when the present ctimes are old enough to be trusted. They follow the kernel's clock.
+func ageFiles(t *testing.T) { sleep.For(t.Context(), 2*time.Second) }
