@@ -291,6 +291,9 @@ func TestRefusalsOfABucketAreNamed(t *testing.T) {
 		{404, "", "endpoint", dcos.ErrInvalid},
 		{403, "SignatureDoesNotMatch", "(secret)", dcos.ErrDenied},
 		{403, "QuotaExceeded", "full", dcos.ErrExhausted},
+		{400, "IncompleteBody", "fails", dcos.ErrUnavailable},
+		{408, "", "fails", dcos.ErrUnavailable},
+		{409, "OperationAborted", "fails", dcos.ErrUnavailable},
 		{301, "PermanentRedirect", "region", dcos.ErrInvalid},
 	} {
 		body := "<Error><Code>" + c.code + "</Code><Message>hunter2</Message></Error>"

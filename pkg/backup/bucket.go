@@ -253,7 +253,8 @@ func (b *bucket) refusal(status int, body []byte, key aws.Credentials) error {
 		return fmt.Errorf("%w: bucket %s is full: make room in it (%s)", dcos.ErrExhausted, b.name, said)
 	case status == http.StatusForbidden || status == http.StatusUnauthorized:
 		return fmt.Errorf("%w: bucket %s refuses the access key: check the secret, and that it may list, read, write and delete (%s)", dcos.ErrDenied, b.name, said)
-	case status >= 500 || status == http.StatusTooManyRequests || e.Code == "RequestTimeout":
+	case status >= 500 || status == http.StatusTooManyRequests || status == http.StatusRequestTimeout ||
+		e.Code == "RequestTimeout" || e.Code == "IncompleteBody" || e.Code == "OperationAborted":
 		return fmt.Errorf("%w: the store at %s fails (%s)", dcos.ErrUnavailable, b.base.Host, said)
 	}
 	return fmt.Errorf("%w: %s refuses a request for bucket %s: check the endpoint and the region (%s)", dcos.ErrInvalid, b.base.Host, b.name, said)
