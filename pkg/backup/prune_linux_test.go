@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"math"
 	"path"
 	"strings"
@@ -235,4 +236,20 @@ func TestManySmallBackupsMakeFewFiles(t *testing.T) {
 		t.Errorf("got %d packs and %d index files", packs, indexes)
 	}
 	restores(t, target, "107", []byte{7})
+}
+
+func TestASnapshotComesBackOnlyWithItsData(t *testing.T) {
+	ctx, target := t.Context(), withVersions(t, "1")
+	s := seriesIn(target, testKey)
+	maps.DeleteFunc(target.files, func(key string, _ []byte) bool { return !strings.HasPrefix(key, backupsFolder) }) // as by restic forget --prune
+	must(t, save(ctx, s, "2", versions["2"], ""))
+	refused(t, s.Prune(ctx, "1"), dcos.ErrInvalid, "delete backups/1 ")
+	if n, _ := target.usage("snapshots"); n != 1 {
+		t.Errorf("got %d snapshots, and restic neither checks nor prunes with a broken one", n)
+	}
+	maps.DeleteFunc(target.files, func(key string, _ []byte) bool {
+		return strings.HasPrefix(key, "backups/1/") || strings.HasPrefix(key, "snapshots")
+	})
+	must(t, s.Prune(ctx, "1"))
+	tidy(t, target, 1, len(versions["2"]))
 }

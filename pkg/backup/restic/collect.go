@@ -54,7 +54,7 @@ func (c *collector) probe(ctx context.Context) error {
 	return c.store.Remove(ctx, probeFile)
 }
 
-// survey finds the backups, and makes the snapshots agree with them.
+// survey finds the backups, and removes the snapshots of those that are gone.
 func (c *collector) survey(ctx context.Context) (err error) {
 	var likely []string
 	err = eachJSON(ctx, c.Repo, snapshotsFolder, func(file string, s *snapshotJSON) {
@@ -75,16 +75,7 @@ func (c *collector) survey(ctx context.Context) (err error) {
 			delete(c.snapshots, file)
 		}
 	}
-	err = each(ctx, requests, needless, c.store.Remove)
-	for backup, s := range c.kept {
-		if s == nil || err != nil {
-			continue
-		}
-		if file, data := c.snapshotFile(backup, s); c.snapshots[file] == nil {
-			c.snapshots[file], err = &snapshotJSON{Snapshot: *s, Tags: []string{backup}, Program: program}, c.store.Put(ctx, file, data)
-		}
-	}
-	return err
+	return each(ctx, requests, needless, c.store.Remove)
 }
 
 func (c *collector) keeps(s *snapshotJSON) bool {
@@ -92,9 +83,25 @@ func (c *collector) keeps(s *snapshotJSON) bool {
 	return s.backup() == "" || kept && (want == nil || want.Tree == s.Tree && want.Time.Equal(s.Time))
 }
 
+// mark finds what is needed. It puts a missing snapshot back only if its backup can be read, since
+// restic does not work beside a broken one.
 func (c *collector) mark(ctx context.Context) error {
 	if _, err := c.refresh(ctx); err != nil {
 		return err
+	}
+	for backup, s := range c.kept {
+		if s == nil {
+			continue
+		}
+		err := c.needs.Add(ctx, &Node{Subtree: s.Tree})
+		if file, data := c.snapshotFile(backup, s); err == nil && c.snapshots[file] == nil {
+			c.snapshots[file], err = &snapshotJSON{Snapshot: *s}, c.store.Put(ctx, file, data)
+		}
+		if errors.Is(err, ErrDamaged) {
+			return fmt.Errorf("no room is freed until backup %s can be read, or you delete backups/%[1]s in its folder: %w", backup, err)
+		} else if err != nil {
+			return err
+		}
 	}
 	for file, s := range c.snapshots {
 		if err := c.needs.Add(ctx, &Node{Subtree: s.Tree}); err != nil {
