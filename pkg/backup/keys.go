@@ -58,7 +58,7 @@ func (s *sealed) own() crypt.KeyFile {
 
 // KeyFile says which recovery key opens the series, and under which folder's name. It needs no key.
 // The error is dcos.ErrNotFound if the series is not encrypted, and dcos.ErrInvalid if the file is
-// damaged; the right key opens the series all the same.
+// damaged or missing; the right key opens the series all the same.
 func (s *Series) KeyFile(ctx context.Context) (crypt.KeyFile, error) {
 	folder := s.objects
 	if s.sealed != nil {
@@ -69,6 +69,11 @@ func (s *Series) KeyFile(ctx context.Context) (crypt.KeyFile, error) {
 		return crypt.KeyFile{}, err
 	}
 	fault := fmt.Errorf("%w: the backups are not encrypted", dcos.ErrNotFound)
+	if s.sealed == nil {
+		if _, err := folder.get(ctx, restic.ConfigFile); err == nil {
+			fault = fmt.Errorf("%w: the backups are encrypted, but their key file is missing: give their recovery key, or use another folder", dcos.ErrInvalid)
+		}
+	}
 	for _, name := range slices.DeleteFunc(names, unfinished) {
 		data, err := folder.get(ctx, keysFolder+"/"+name)
 		if err != nil {

@@ -51,6 +51,9 @@ func TestOnlyTheRightKeyOpensAFolderAndOthersWriteNothing(t *testing.T) {
 	}
 	_, err := seriesIn(plain, nil).KeyFile(ctx)
 	refused(t, err, dcos.ErrNotFound, "not encrypted")
+	delete(encrypted.files, keysFolder+"/"+checksum(testKey.File))
+	_, err = seriesIn(encrypted, nil).KeyFile(ctx)
+	refused(t, err, dcos.ErrInvalid, "key file is missing")
 }
 
 func TestATaskWritesNothingInTheClear(t *testing.T) {
