@@ -185,6 +185,9 @@ func mkdirOwned(root *os.Root, name string) error {
 	at := ""
 	for _, part := range strings.Split(path.Clean(name), "/") {
 		at = path.Join(at, part)
+		if _, err := root.Lstat(at); err == nil { // NFS may refuse the mkdir before it looks
+			continue
+		}
 		err := root.Mkdir(at, 0o755)
 		if errors.Is(err, fs.ErrExist) {
 			continue

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"os"
 	"os/exec"
@@ -13,7 +14,6 @@ import (
 	"slices"
 	"strings"
 	"syscall"
-	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -21,7 +21,6 @@ import (
 	"github.com/dcos-go/dcos/pkg/config"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/english"
-	"github.com/dcos-go/dcos/pkg/machine/capped"
 )
 
 // maxSaid bounds what a driver says about a failure, in bytes.
@@ -66,10 +65,10 @@ func (m *Mounter) attach(ctx context.Context, r *record) (string, error) {
 	switch {
 	case err != nil:
 	case d.Kind == config.DriverProgram:
-		err = m.run(ctx, requestOf(r, at), d.Path, "mount")
+		err = m.run(ctx, r, at, d.Path, "mount")
 	default:
 		if within = strings.TrimPrefix(r.Volume.ID(), d.Offer()); !isMounted(at) {
-			err = m.mountNFS(ctx, d, at)
+			err = m.mountNFS(ctx, r, at)
 		}
 	}
 	if err != nil {
@@ -81,9 +80,10 @@ func (m *Mounter) attach(ctx context.Context, r *record) (string, error) {
 	return below(at, within)
 }
 
-func (m *Mounter) mountNFS(ctx context.Context, d config.Driver, at string) error {
+func (m *Mounter) mountNFS(ctx context.Context, r *record, at string) error {
+	d := r.Driver
 	options := strings.Join(append([]string{"nosuid", "nodev", "retry=0"}, d.Options...), ",")
-	if err := m.run(ctx, nil, "mount", "-t", "nfs", "-o", options, d.Name+":"+d.Path, at); err != nil {
+	if err := m.run(ctx, r, at, "mount", "-t", "nfs", "-o", options, d.Name+":"+d.Path, at); err != nil {
 		return fmt.Errorf("%w; check the export, and that this machine has NFS (nfs-common or nfs-utils)", err)
 	}
 	return nil
@@ -98,7 +98,7 @@ func (m *Mounter) detach(ctx context.Context, r *record) (err error) {
 	case config.DriverPlugin:
 		return plugin{r.Driver.Path, m.c.Node}.unmount(ctx, &r.Volume)
 	case config.DriverProgram:
-		err = m.run(ctx, requestOf(r, at), r.Driver.Path, "unmount")
+		err = m.run(ctx, r, at, r.Driver.Path, "unmount")
 	default:
 		_ = unix.Unmount(at, unix.UMOUNT_NOFOLLOW) // removing the directory tells whether it is still mounted
 	}
@@ -122,7 +122,10 @@ func below(root, name string) (string, error) {
 	for part := range strings.FieldsFuncSeq(name+"/.", func(r rune) bool { return r == '/' }) {
 		dir, err := sandbox.OpenPath(unix.AT_FDCWD, at, unix.RESOLVE_NO_SYMLINKS)
 		if err == nil {
-			err = unix.Mkdirat(int(dir.Fd()), part, 0o755)
+			// NFS refuses a mkdir that is not allowed even if the directory exists.
+			if err = unix.Fstatat(int(dir.Fd()), part, new(unix.Stat_t), unix.AT_SYMLINK_NOFOLLOW); err != nil {
+				err = unix.Mkdirat(int(dir.Fd()), part, 0o755)
+			}
 			dir.Close()
 		}
 		if at = filepath.Join(at, part); err != nil && !errors.Is(err, unix.EEXIST) {
@@ -141,15 +144,16 @@ type request struct {
 	Options map[string]string `json:"options,omitempty"`
 }
 
-func requestOf(r *record, at string) *request {
-	return &request{r.Volume.Name, at, r.Volume.GiB, r.Volume.Shared, r.Volume.Options}
-}
-
-// run runs a program, which ends with ctx and with the agent. What it leaves running stays.
-func (m *Mounter) run(ctx context.Context, r *request, program string, args ...string) error {
-	said := &capped.Buffer{Limit: 16 * maxSaid}
+// run runs a program, which ends with ctx and with the agent. What it leaves running stays, so its
+// standard error is a file: a closed pipe would kill a FUSE server that logs.
+func (m *Mounter) run(ctx context.Context, r *record, at, program string, args ...string) error {
+	log, err := os.OpenFile(m.file(r, ".log"), os.O_RDWR|os.O_CREATE|os.O_TRUNC|os.O_APPEND, 0o600)
+	if err != nil {
+		return err
+	}
+	defer log.Close()
 	cmd := exec.CommandContext(ctx, program, args...)
-	cmd.Dir, cmd.Stderr, cmd.WaitDelay = "/", said, time.Second
+	cmd.Dir, cmd.Stderr = "/", log
 	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "DCOS_") || strings.HasPrefix(v, "NOTIFY_SOCKET=") })
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
@@ -165,12 +169,11 @@ func (m *Mounter) run(ctx context.Context, r *request, program string, args ...s
 	if m.c.Shelter != nil {
 		_ = m.c.Shelter(cmd.Process.Pid) // it may have ended
 	}
-	if r != nil {
-		_ = json.NewEncoder(in).Encode(r) // it need not read
-	}
+	_ = json.NewEncoder(in).Encode(request{r.Volume.Name, at, r.Volume.GiB, r.Volume.Shared, r.Volume.Options}) // it need not read
 	in.Close()
-	if err := cmd.Wait(); err != nil && !errors.Is(err, exec.ErrWaitDelay) {
-		return fmt.Errorf("%s: %w: %s", program, err, oneLine(string(said.Bytes)))
+	if err := cmd.Wait(); err != nil {
+		said, _ := io.ReadAll(io.NewSectionReader(log, 0, 16*maxSaid))
+		return fmt.Errorf("%s: %w: %s", program, err, oneLine(string(said)))
 	}
 	return nil
 }

@@ -94,6 +94,10 @@ func Open(c Config) (*Mounter, error) {
 
 func (r *record) key() string { return fmt.Sprintf("%.12x", sha256.Sum256([]byte(r.Volume.ID()))) }
 
+func (m *Mounter) file(r *record, ending string) string {
+	return filepath.Join(m.c.Records, r.key()+ending)
+}
+
 // change changes a record, on disk too, and returns it. One with nothing left to do is removed.
 func (m *Mounter) change(v *volume, f func(*record)) (record, error) {
 	m.mu.Lock()
@@ -103,13 +107,13 @@ func (m *Mounter) change(v *volume, f func(*record)) (record, error) {
 }
 
 func (m *Mounter) save(v *volume) error {
-	file := filepath.Join(m.c.Records, v.key()+".json")
+	file := m.file(&v.record, ".json")
 	switch {
 	case m.volumes[v.Volume.ID()] != v:
 		return nil
 	case len(v.Tasks) == 0 && !v.Asked:
 		delete(m.volumes, v.Volume.ID())
-		return os.RemoveAll(file)
+		return errors.Join(os.RemoveAll(m.file(&v.record, ".log")), os.RemoveAll(file))
 	}
 	text, _ := json.Marshal(v.record) // it has only plain fields
 	return errors.Join(os.MkdirAll(m.c.Records, 0o700), journal.WriteFile(file, text), journal.SyncDir(m.c.Records))

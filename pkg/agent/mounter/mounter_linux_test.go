@@ -9,8 +9,13 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"runtime"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/dcos-go/dcos/pkg/config"
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -65,7 +70,7 @@ func TestNoNameLeadsOutOfWhatTheOperatorOffers(t *testing.T) {
 func TestPluginMountsOnce(t *testing.T) {
 	dir, calls := t.TempDir(), make(chan string, 100)
 	hanging, giveUp := context.WithCancel(t.Context())
-	s := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	servePlugin(t, dir+"/s", func(w http.ResponseWriter, r *http.Request) {
 		switch body := string(must(io.ReadAll(r.Body))); {
 		case strings.Contains(body, "hangs"):
 			giveUp()
@@ -76,10 +81,7 @@ func TestPluginMountsOnce(t *testing.T) {
 			calls <- r.URL.Path + body
 			fmt.Fprintf(w, `{"Mountpoint":%q}`, dir)
 		}
-	})}
-	l := must(net.Listen("unix", dir+"/s"))
-	go func() { _ = s.Serve(l) }()
-	defer s.Close()
+	})
 	asked := func(want string) {
 		t.Helper()
 		got := ""
@@ -119,4 +121,59 @@ func FuzzAnswersOfPluginsMakeShortErrors(f *testing.F) {
 			t.Errorf("status %d: %q", status, text)
 		}
 	})
+}
+
+func TestAPluginMayLackAVolumeWithoutAnError(t *testing.T) {
+	for answer, want := range map[string]bool{`{"Err":""}`: true, `{"Volume":null}`: true, `{"Volume":{"Name":"a"}}`: false} {
+		var created atomic.Bool
+		dir := t.TempDir()
+		servePlugin(t, dir+"/s", func(w http.ResponseWriter, r *http.Request) {
+			if created.CompareAndSwap(false, r.URL.Path == "/VolumeDriver.Create"); r.URL.Path == "/VolumeDriver.Get" {
+				fmt.Fprint(w, answer)
+			} else {
+				fmt.Fprintf(w, `{"Mountpoint":%q}`, dir)
+			}
+		})
+		if must(plugin{socket: dir + "/s"}.mount(t.Context(), named("p/a"))); created.Load() != want {
+			t.Errorf("after %s it was created: %t", answer, !want)
+		}
+	}
+}
+
+func servePlugin(t *testing.T, socket string, answer http.HandlerFunc) {
+	s, l := &http.Server{Handler: answer}, must(net.Listen("unix", socket))
+	go func() { _ = s.Serve(l) }()
+	t.Cleanup(func() { s.Close() })
+}
+
+func TestAVolumeThatExistsNeedsNoRightToMakeIt(t *testing.T) {
+	root, done := t.TempDir(), make(chan struct{})
+	must(below(root, "shop/a"))
+	go func() {
+		defer close(done)
+		runtime.LockOSThread() // the thread ends with its filter, which answers as NFS does with root_squash
+		filter := []unix.SockFilter{
+			{Code: unix.BPF_LD | unix.BPF_W | unix.BPF_ABS},
+			{Code: unix.BPF_JMP | unix.BPF_JEQ, K: unix.SYS_MKDIRAT, Jf: 1},
+			{Code: unix.BPF_RET, K: unix.SECCOMP_RET_ERRNO | uint32(unix.EACCES)},
+			{Code: unix.BPF_RET, K: unix.SECCOMP_RET_ALLOW},
+		}
+		wantError(t, unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0), "")
+		_, _, _ = unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, 0, uintptr(unsafe.Pointer(&unix.SockFprog{Len: 4, Filter: &filter[0]})))
+		for name, want := range map[string]string{"shop/a": "", "shop/b": "permission denied"} {
+			_, err := below(root, name)
+			wantError(t, err, want)
+		}
+	}()
+	<-done
+}
+
+func TestWhatADriverLeavesRunningMayGoOnLogging(t *testing.T) {
+	dir := t.TempDir()
+	wantError(t, os.WriteFile(dir+"/driver", []byte("#!/bin/sh\ncd "+dir+"; mkfifo pipe; (echo later >&2; echo alive) >pipe &\necho so far >/dev/stderr; exit 3"), 0o700), "")
+	_, err := open(t, "program:p:"+dir+"/driver").Mount(t.Context(), "k", named("p/a"))
+	wantError(t, err, "exit status 3: so far")
+	if got := string(must(os.ReadFile(dir + "/pipe"))); got != "alive\n" {
+		t.Errorf("got %q", got)
+	}
 }

@@ -34,12 +34,17 @@ type pluginRequest struct {
 	Opts map[string]string `json:",omitzero"`
 }
 
+type pluginAnswer struct {
+	Mountpoint, Err string
+	Volume          any
+}
+
 func (p plugin) mount(ctx context.Context, n *dcos.NetworkVolume) (string, error) {
 	if _, err := p.call(ctx, "Plugin.Activate", pluginRequest{}); err != nil {
 		return "", err
 	}
-	_, err := p.call(ctx, "VolumeDriver.Get", pluginRequest{Name: n.Name})
-	if errors.Is(err, errRefused) { // the protocol has no special answer for a missing volume
+	a, err := p.call(ctx, "VolumeDriver.Get", pluginRequest{Name: n.Name})
+	if errors.Is(err, errRefused) || err == nil && a.Volume == nil { // the protocol has no special answer for a missing volume
 		options := map[string]string{}
 		if maps.Copy(options, n.Options); n.GiB > 0 {
 			options["size"] = strconv.FormatInt(n.GiB, 10)
@@ -49,13 +54,13 @@ func (p plugin) mount(ctx context.Context, n *dcos.NetworkVolume) (string, error
 	if err != nil {
 		return "", err
 	}
-	dir, err := p.call(ctx, "VolumeDriver.Mount", pluginRequest{Name: n.Name, ID: p.caller})
+	a, err = p.call(ctx, "VolumeDriver.Mount", pluginRequest{Name: n.Name, ID: p.caller})
 	if err != nil {
 		return "", err
 	}
-	found, err := filepath.EvalSymlinks(dir)
-	if err != nil || !filepath.IsAbs(dir) || found == "/" {
-		return "", fmt.Errorf("%w: the plug-in names %.200q, which is no volume on this machine: run it on the machine itself, not in a container", dcos.ErrUnavailable, dir)
+	found, err := filepath.EvalSymlinks(a.Mountpoint)
+	if err != nil || !filepath.IsAbs(a.Mountpoint) || found == "/" {
+		return "", fmt.Errorf("%w: the plug-in names %.200q, which is no volume on this machine: run it on the machine itself, not in a container", dcos.ErrUnavailable, a.Mountpoint)
 	}
 	return found, nil
 }
@@ -65,35 +70,33 @@ func (p plugin) unmount(ctx context.Context, n *dcos.NetworkVolume) error {
 	return err
 }
 
-// call returns the mount point in the answer to a request, if it has one.
-func (p plugin) call(ctx context.Context, method string, r pluginRequest) (string, error) {
+func (p plugin) call(ctx context.Context, method string, r pluginRequest) (a pluginAnswer, _ error) {
 	body, _ := json.Marshal(r) // it has only plain fields
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://plugin/"+method, bytes.NewReader(body))
 	if err != nil {
-		return "", err
+		return a, err
 	}
 	req.Header = http.Header{"Accept": {pluginType}, "Content-Type": {pluginType}}
 	t := &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return daemon.Dial(ctx, p.socket) }}
 	res, err := t.RoundTrip(req)
 	if err != nil {
-		return "", fmt.Errorf("%s at %s: %w: check that the plug-in runs", method, p.socket, err)
+		return a, fmt.Errorf("%s at %s: %w: check that the plug-in runs", method, p.socket, err)
 	}
 	defer res.Body.Close()
-	dir, err := readAnswer(res.StatusCode, res.Body)
+	a, err = readAnswer(res.StatusCode, res.Body)
 	if err != nil {
-		return "", fmt.Errorf("%s: %w", method, err)
+		return a, fmt.Errorf("%s: %w", method, err)
 	}
-	return dir, nil
+	return a, nil
 }
 
-func readAnswer(status int, body io.Reader) (string, error) {
+func readAnswer(status int, body io.Reader) (a pluginAnswer, _ error) {
 	text, err := io.ReadAll(io.LimitReader(body, maxAnswer))
 	if err != nil {
-		return "", err
+		return a, err
 	}
-	var a struct{ Mountpoint, Err string }
 	if json.Unmarshal(text, &a) != nil || a.Err != "" || status != http.StatusOK {
-		return "", fmt.Errorf("%w: %s", errRefused, oneLine(cmp.Or(a.Err, fmt.Sprint(status, " ", string(text)))))
+		return a, fmt.Errorf("%w: %s", errRefused, oneLine(cmp.Or(a.Err, fmt.Sprint(status, " ", string(text)))))
 	}
-	return a.Mountpoint, nil
+	return a, nil
 }
