@@ -13,6 +13,7 @@ func TestStorageRedisComesBackWithoutBackupCommands(t *testing.T) {
 	parallel(t)
 	c, target := bareCluster(t, "old-1", "old-2"), t.TempDir()
 	old := newPremises(t, c, target, c.agents)
+	old.masters = old.masters[:1]
 	old.list(t)
 	old.desk.must("install", "--hosts", "cluster.yaml", "--accept-new")
 	old.enter(t)
@@ -29,6 +30,7 @@ func TestStorageRedisComesBackWithoutBackupCommands(t *testing.T) {
 	sealedFiles(t, target)
 
 	next := newPremises(t, c, target, c.more(t, "new-1", "new-2"))
+	next.masters = next.masters[:1]
 	next.list(t)
 	out := next.desk.must("install", "--hosts", "cluster.yaml", "--accept-new", "--restore", target, "--recovery-key", filepath.Join(old.desk.home, "recovery.key"))
 	must(t, matchesAll(out, `^/redis .* restored`))

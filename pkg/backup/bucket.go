@@ -18,6 +18,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -45,6 +46,8 @@ type bucket struct {
 	region, keyFile string
 	key             []byte
 	client          *http.Client
+	// written counts the objects that it has stored since it last gave up.
+	written atomic.Int64
 }
 
 func openBucket(p Place) (*bucket, error) {
@@ -177,7 +180,8 @@ func (q request) read(answer *http.Response) ([]byte, error) {
 	return q.into[:n], nil
 }
 
-// call repeats a request while the store is unavailable.
+// call repeats a request while the store is unavailable. The more work a failure would waste, the
+// longer: up to about two minutes, which outlasts a restart of the store.
 func (b *bucket) call(ctx context.Context, q request) ([]byte, error) {
 	u := b.base
 	if u.RawQuery = q.query.Encode(); q.key != "" {
@@ -186,8 +190,15 @@ func (b *bucket) call(ctx context.Context, q request) ([]byte, error) {
 	u.RawPath = httpbinding.EscapePath(u.Path, false)
 	for try := 1; ; try++ {
 		body, err := b.send(ctx, u.String(), q)
-		if !errors.Is(err, dcos.ErrUnavailable) || try == maxTries {
+		if err == nil && q.method == http.MethodPut {
+			b.written.Add(1)
+		}
+		if !errors.Is(err, dcos.ErrUnavailable) {
 			return body, err
+		}
+		if try >= maxTries+int(min(b.written.Load()/16, 4)) {
+			b.written.Store(0)
+			return nil, err
 		}
 		if !sleep.For(ctx, 200*time.Millisecond<<try) {
 			return nil, err

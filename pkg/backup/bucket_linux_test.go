@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
+	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -13,6 +14,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"golang.org/x/crypto/x509roots/fallback/bundle"
@@ -59,4 +61,52 @@ func TestPublicAuthoritiesAreTrustedBesideThoseOfTheImage(t *testing.T) {
 	}
 	_, err := openBucket(Place{URL: "s3://b/f", Endpoint: private.URL, CA: "text"})
 	refused(t, err, dcos.ErrInvalid, "no certificate in PEM")
+}
+
+// answering is a store without a network.
+type answering func() (status int, body string)
+
+func (a answering) RoundTrip(*http.Request) (*http.Response, error) {
+	status, body := a()
+	return &http.Response{StatusCode: status, ContentLength: -1, Body: io.NopCloser(strings.NewReader(body))}, nil
+}
+
+func (a answering) bucket() *bucket {
+	return &bucket{name: "b", key: []byte("AWS_ACCESS_KEY_ID=a\nAWS_SECRET_ACCESS_KEY=b\n"), client: &http.Client{Transport: a}}
+}
+
+func TestOnlyALongBackupWaitsForAStoreThatRestarts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		back := time.Now().Add(time.Minute)
+		b := answering(func() (int, string) {
+			if time.Now().Before(back) {
+				return http.StatusServiceUnavailable, ""
+			}
+			return http.StatusOK, ""
+		}).bucket()
+		refused(t, b.put(t.Context(), "k", nil), dcos.ErrUnavailable, "fails")
+		back = time.Now()
+		for range 64 {
+			must(t, b.put(t.Context(), "k", nil))
+		}
+		back = time.Now().Add(time.Minute)
+		must(t, b.put(t.Context(), "k", nil))
+	})
+}
+
+func FuzzBucketListing(f *testing.F) {
+	f.Add("<ListBucketResult><Contents><Key>logs/a</Key></Contents><Contents><Key>logs/../b</Key></Contents></ListBucketResult>")
+	f.Add("<ListBucketResult><IsTruncated>true</IsTruncated><NextContinuationToken>t</NextContinuationToken></ListBucketResult>")
+	f.Fuzz(func(t *testing.T, page string) {
+		b := answering(func() (_ int, body string) {
+			body, page = page, ""
+			return http.StatusOK, body
+		}).bucket()
+		keys, _ := list(t.Context(), b, "logs")
+		for _, key := range keys {
+			if !filepath.IsLocal(key) {
+				t.Errorf("it lists %q", key)
+			}
+		}
+	})
 }
