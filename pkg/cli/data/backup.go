@@ -13,6 +13,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/dcos"
 )
 
 // BackupCommand returns `dcos backup`.
@@ -124,7 +125,7 @@ func awaitsBackup(e *cmdline.Env, c *cobra.Command, write func(*client.Client, c
 		id := cmdline.AppName(args[0])
 		s, err := cmdline.Change(e, api, *dry, func(api *client.Client) (client.BackupSeries, error) { return write(api, ctx, id) })
 		if awaited := s.Awaited; err == nil && s.Ended < awaited {
-			err = AwaitBackup(ctx, e, w, "the backup of "+id, "dcos why "+id, func(ctx context.Context) (string, error) { return backupProgress(ctx, api, &s, awaited) })
+			err = AwaitBackup(ctx, e, w, "the backup of "+id, "dcos why "+id, func(ctx context.Context) (string, error) { return backupProgress(ctx, api, &s, &awaited) })
 		}
 		if err != nil || *asJSON {
 			return cmdline.PrintAnswer(e, s, err)
@@ -135,13 +136,15 @@ func awaitsBackup(e *cmdline.Env, c *cobra.Command, write func(*client.Client, c
 	return c
 }
 
+func goesOn(s client.BackupSeries) bool { return s.State != "stopped" && s.State != "orphaned" }
+
 // rereadSeries reads a series again, which must still go on.
 func rereadSeries(ctx context.Context, api *client.Client, s *client.BackupSeries) error {
 	found, err := client.All(ctx, api.Backups, client.Query{Filter: "id=" + s.ID})
 	if err != nil {
 		return err
 	}
-	if len(found) == 0 || found[0].State == "stopped" || found[0].State == "orphaned" {
+	if len(found) == 0 || !goesOn(found[0]) {
 		return cmdline.Conflict("the backups of " + s.Of + " were stopped meanwhile")
 	}
 	*s = found[0]
@@ -149,11 +152,18 @@ func rereadSeries(ctx context.Context, api *client.Client, s *client.BackupSerie
 }
 
 // backupProgress reads a series again. It returns "" once the awaited attempt has succeeded.
-func backupProgress(ctx context.Context, api *client.Client, s *client.BackupSeries, awaited uint64) (string, error) {
-	switch err := rereadSeries(ctx, api, s); {
+func backupProgress(ctx context.Context, api *client.Client, s *client.BackupSeries, awaited *uint64) (string, error) {
+	err := rereadSeries(ctx, api, s)
+	if errors.Is(err, dcos.ErrConflict) { // with a new recovery key, it goes on in a new folder
+		all, _ := client.All(ctx, api.Backups, client.Query{})
+		if i := slices.IndexFunc(all, func(o client.BackupSeries) bool { return o.Of == s.Of && o.Target.URL == s.Target.URL && goesOn(o) }); i >= 0 {
+			*s, *awaited, err = all[i], 1, nil
+		}
+	}
+	switch {
 	case err != nil:
 		return "", err
-	case s.Ended < awaited:
+	case s.Ended < *awaited:
 		return "The backup of " + s.Of + " is " + s.State + cmdline.InParentheses(s.Why), nil
 	case s.Problem != "":
 		return "", cmdline.Explanation{What: s.Problem, Next: "fix the cause, then: dcos backup now " + s.Of, Err: errors.New("failed")}
