@@ -90,6 +90,9 @@ func (t *turn) buy(pools []*account) {
 		return
 	}
 	t.need.first, t.need.again, t.need.planned, t.need.index = 0, false, t.clock, t.base.Index()
+	if t.v.Recovery().Awaits > 0 { // all work waits, and new machines would take none either
+		return
+	}
 	work := scheduler.Waiting(t.v, t.now)
 	for _, a := range pools {
 		t.distrust(a, work)

@@ -55,6 +55,18 @@ func TestAPoolGrowsAtOnceKeepsItsMachinesAndReturnsToNone(t *testing.T) {
 	})
 }
 
+func TestARestoredClusterRentsNothingWhileItHoldsItsNodes(t *testing.T) {
+	w := newWorld(t)
+	c := w.addPool("burst")
+	w.must(state.PutRecovery{Recovery: dcos.Recovery{At: 1, Awaits: 2}}, state.PutNode{Node: node("own", "10.0.0.1", 3)})
+	w.scale(4)
+	w.pass(time.Minute)
+	w.want("machines meanwhile", len(c.machines), 0)
+	w.must(state.PutRecovery{Recovery: dcos.Recovery{At: 1}})
+	w.untilRunning(time.Minute, 4)
+	w.want("machines", len(c.machines), 1)
+}
+
 func TestWorkThatKeepsChangingIsPlannedAllTheSame(t *testing.T) {
 	w := newWorld(t)
 	c := w.addPool("burst")
