@@ -18,6 +18,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/access/secret"
 	"github.com/dcos-go/dcos/pkg/master/cluster/consensus"
+	"github.com/dcos-go/dcos/pkg/master/data/backups"
 	"github.com/dcos-go/dcos/pkg/master/data/coverage"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -25,15 +26,21 @@ import (
 // The parts of a copy are the two files that `dcos master snapshot restore` takes.
 const statePart, keysPart = "state.snap", "secrets.pem"
 
-// open returns the series at a place, and the names of its complete backups.
-func open(ctx context.Context, v state.View, keys secret.Keys, at dcos.BackupPlace) (s *backup.Series, names []string, err error) {
-	p := backup.Place{URL: at.URL, Endpoint: at.Endpoint, Region: at.Region, CA: at.CA}
+// reach returns a place with its keys.
+func reach(v state.View, keys secret.Keys, at dcos.BackupPlace) (p backup.Place, err error) {
+	p = backup.Place{URL: at.URL, Endpoint: at.Endpoint, Region: at.Region, CA: at.CA}
 	if at.Secret != "" {
 		p.Key, err = secret.Value(v, keys, dcos.AppID(at.Secret), at.Secret)
 	}
 	if err == nil && at.Key != "" {
 		p.FolderKey, err = secret.FolderKey(v, keys, at.Key, path.Base(at.URL))
 	}
+	return p, err
+}
+
+// open returns the series at a place, and the names of its complete backups.
+func open(ctx context.Context, v state.View, keys secret.Keys, at dcos.BackupPlace) (s *backup.Series, names []string, _ error) {
+	p, err := reach(v, keys, at)
 	if err == nil {
 		s, err = backup.Open(p)
 	}
@@ -43,10 +50,32 @@ func open(ctx context.Context, v state.View, keys secret.Keys, at dcos.BackupPla
 	return s, names, err
 }
 
+// checkKey returns an error if restored masters have gone back to a recovery key that was replaced,
+// and so may be lost or have leaked.
+func checkKey(ctx context.Context, v state.View, keys secret.Keys, p *dcos.BackupPlan) error {
+	at, err := reach(v, keys, p.Target)
+	if err != nil || v.Restored() == 0 {
+		return err
+	}
+	at.URL += "/" + coverage.StatesFolder
+	found, _ := backup.Find(ctx, at) // the folders of other clusters may be closed
+	key := v.KeyForBackups()
+	for _, f := range found {
+		id, own := strings.CutPrefix(f.URL, strings.TrimSuffix(coverage.StatePlace(v, p).URL, key.ID))
+		if _, known := v.RecoveryKey(id); own && !known && backups.Began(f.Name) > key.Since {
+			return fmt.Errorf("%w: the restore of the masters has brought back a recovery key that was replaced: run `dcos backup key new`", dcos.ErrConflict)
+		}
+	}
+	return nil
+}
+
 // Save adds the snapshot that write makes to the cluster's backups, with the keys. If it returns both
 // results, only the removal of older copies has failed.
 func Save(ctx context.Context, v state.View, p *dcos.BackupPlan, now dcos.Time, keys func() *auth.ClusterKeys, write func(io.Writer) error) (*dcos.SavedState, error) {
 	s, names, err := open(ctx, v, keys(), coverage.StatePlace(v, p))
+	if err == nil {
+		err = checkKey(ctx, v, keys(), p)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -154,10 +183,12 @@ func (c *Copy) read(ctx context.Context, at backup.Place) error {
 func Finder(ctx context.Context, keys secret.Keys) func(state.View, dcos.BackupPlace, string) (Stored, error) {
 	return func(v state.View, at dcos.BackupPlace, upTo string) (none Stored, _ error) {
 		s, names, err := open(ctx, v, keys, at)
-		for _, name := range slices.Backward(names) {
-			if upTo != "" && name > upTo {
-				continue
-			}
+		later := slices.IndexFunc(names, func(name string) bool { return upTo != "" && name > upTo })
+		if later < 0 {
+			later = len(names)
+		}
+		slices.Reverse(names[:later])
+		for _, name := range names {
 			r, err := s.Restore(ctx, name)
 			if errors.Is(err, dcos.ErrInvalid) {
 				continue

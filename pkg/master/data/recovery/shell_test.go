@@ -2,6 +2,7 @@ package recovery
 
 import (
 	"crypto/rand"
+	"errors"
 	"io"
 	"os"
 	"path/filepath"
@@ -15,26 +16,75 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/access/secret"
 	"github.com/dcos-go/dcos/pkg/master/cluster/consensus"
+	"github.com/dcos-go/dcos/pkg/master/data/coverage"
 	"github.com/dcos-go/dcos/pkg/state"
 )
+
+func at(hour int) dcos.Time { return dcos.TimeOf(time.Date(2026, 1, 1, hour, 0, 0, 0, time.UTC)) }
+
+// masters are those of a cluster that is backed up to a directory.
+type masters struct {
+	v    state.View
+	keys *auth.ClusterKeys
+	plan *dcos.BackupPlan
+}
+
+func newMasters(t *testing.T, target string, hour int) masters {
+	t.Helper()
+	keys, err := auth.NewClusterKeys("c", time.Now(), rand.Reader)
+	if err := errors.Join(err, os.MkdirAll(target+"/masters", 0o700)); err != nil {
+		t.Fatal(err)
+	}
+	v, _, _ := state.New().View().Try(at(hour), state.InitCluster{Info: dcos.ClusterInfo{ID: "c", Level: state.Level}})
+	return masters{v, keys, &dcos.BackupPlan{Target: dcos.BackupPlace{URL: target}, Random: "r"}}
+}
+
+func (m masters) with(key crypt.RecoveryKey, hour int) masters {
+	add, _ := secret.AddRecoveryKey(m.keys, key.Text(), rand.Reader)
+	add.Use = true
+	m.v, _, _ = m.v.Try(at(hour), add)
+	return m
+}
+
+func (m masters) save(t *testing.T, hour int) (*dcos.SavedState, error) {
+	t.Helper()
+	return Save(t.Context(), m.v, m.plan, at(hour), func() *auth.ClusterKeys { return m.keys }, func(w io.Writer) error { return consensus.WriteSnapshot(w, m.v, 1, nil) })
+}
 
 // saveState saves a cluster that was founded at some hour, and returns the name of the copy.
 func saveState(t *testing.T, target string, key crypt.RecoveryKey, founded, hour int) string {
 	t.Helper()
-	at := func(hour int) dcos.Time { return dcos.TimeOf(time.Date(2026, 1, 1, hour, 0, 0, 0, time.UTC)) }
-	keys, err := auth.NewClusterKeys("c", time.Now(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	add, _ := secret.AddRecoveryKey(keys, key.Text(), rand.Reader)
-	add.Use = true
-	v, _, _ := state.New().View().Try(at(founded), state.InitCluster{Info: dcos.ClusterInfo{ID: "c", Level: state.Level}}, add)
-	saved, err := Save(t.Context(), v, &dcos.BackupPlan{Target: dcos.BackupPlace{URL: target}, Random: "r"}, at(hour),
-		func() *auth.ClusterKeys { return keys }, func(w io.Writer) error { return consensus.WriteSnapshot(w, v, 1, nil) })
+	saved, err := newMasters(t, target, founded).with(key, founded).save(t, hour)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return saved.Name
+}
+
+func TestRestoredMastersDoNotGoBackToAReplacedKey(t *testing.T) {
+	t.Parallel()
+	target := t.TempDir()
+	m := newMasters(t, target, 0).with(crypt.RecoveryKey{1}, 0)
+	saveState(t, target, crypt.RecoveryKey{2}, 0, 1)
+	m.v, _, _ = m.v.Try(at(2), m.v.AfterRestore()...)
+	if _, err := m.save(t, 2); !errors.Is(err, dcos.ErrConflict) {
+		t.Errorf("with the replaced key: %v", err)
+	}
+	if _, err := m.with(crypt.RecoveryKey{3}, 3).save(t, 3); err != nil {
+		t.Errorf("with a new key: %v", err)
+	}
+}
+
+func TestGoingBackBeforeAllBackupsFindsTheOldest(t *testing.T) {
+	t.Parallel()
+	target, key := t.TempDir(), crypt.RecoveryKey{1}
+	m := newMasters(t, target, 0).with(key, 0)
+	first, second := saveState(t, target, key, 0, 1), saveState(t, target, key, 0, 2)
+	for upTo, want := range map[string]string{"": second, second: second, first: first, "20250101T000000Z": first} {
+		if got, err := Finder(t.Context(), m.keys)(m.v, coverage.StatePlace(m.v, m.plan), upTo); got.Name != want {
+			t.Errorf("up to %q: got %q, %v", upTo, got.Name, err)
+		}
+	}
 }
 
 func TestAKeyFindsTheNewestSoundStateOfItsCluster(t *testing.T) {
@@ -48,9 +98,6 @@ func TestAKeyFindsTheNewestSoundStateOfItsCluster(t *testing.T) {
 		}
 	}
 	loads(1, "", "no cluster was backed up there")
-	if err := os.Mkdir(target+"/masters", 0o700); err != nil {
-		t.Fatal(err)
-	}
 	first, second := saveState(t, target, crypt.RecoveryKey{1}, 0, 2), saveState(t, target, crypt.RecoveryKey{1}, 0, 1) // its clock has gone back
 	loads(2, "", "another recovery key")
 	loads(2, "", saveState(t, target, crypt.RecoveryKey{2}, 1, 5))
