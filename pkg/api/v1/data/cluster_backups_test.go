@@ -92,18 +92,21 @@ func TestTheClustersBackupsCoverWhatComesLaterAndNameTheRest(t *testing.T) {
 }
 
 // rebuilt returns the cluster that comes back from a state under other keys, in another bucket.
-func rebuilt(t *testing.T, v state.View, old *auth.ClusterKeys, rehearsal bool) (*apitest.Cluster, *auth.ClusterKeys) {
+func rebuilt(t *testing.T, v state.View, old *auth.ClusterKeys, rehearsal bool, changes ...func(*recovery.Order)) (*apitest.Cluster, *auth.ClusterKeys) {
 	t.Helper()
 	keys, err := auth.NewClusterKeys("next", time.Now(), rand.Reader)
 	if err != nil {
 		t.Fatal(err)
 	}
-	v, err = recovery.Rebuild(v, recovery.Order{
+	o := recovery.Order{
 		Recovery: dcos.Recovery{Rehearsal: rehearsal, Awaits: 2}, Target: dcos.BackupPlace{URL: "s3://copy"}, AccessKey: []byte("k"),
 		Old: old, New: keys, AdminHash: apitest.User("admin", v1test.Password, nil).PasswordHash, Random: rand.Reader,
 		Find: func(state.View, dcos.BackupPlace, string) (recovery.Stored, error) { return recovery.Stored{}, nil },
-	})
-	if err != nil {
+	}
+	for _, change := range changes {
+		change(&o)
+	}
+	if v, err = recovery.Rebuild(v, o); err != nil {
 		t.Fatal(err)
 	}
 	return apitest.From(v), keys

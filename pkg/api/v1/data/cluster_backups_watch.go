@@ -62,9 +62,14 @@ func (s *server) addSeries(v state.View, out *client.ClusterBackups) {
 		if len(row.Backups) > 0 {
 			newest = row.Backups[0].Name
 		}
+		owed := backups.Owed(v, id)
+		deferred := len(owed) > 0 && len(v.Homes(id)) == 0 && !v.Refilling(owed[0])
+		if deferred { // it has no data but that backup
+			newest = owed[0].Source.Name
+		}
 		out.Parts = append(out.Parts, recovery.Part(row.Of, newest))
 		switch stuck := row.State == "waiting" && row.Why != "" && row.Problem != ""; {
-		case row.Ended < row.Awaited && !stuck:
+		case row.Ended < row.Awaited && !stuck && !deferred:
 			out.Pending = append(out.Pending, strings.TrimSuffix("the backup of "+row.Of+" is "+row.State+": "+row.Why, ": "))
 		case row.Problem != "":
 			out.Problems = append(out.Problems, row.Of+": "+row.Problem)

@@ -145,7 +145,7 @@ func emptied(t *testing.T) (*storeWorld, *dcos.BackupSeries) {
 	for _, h := range w.View().Homes("/a") {
 		w.Do(state.DropVolume{ID: h.Volumes[0].ID})
 	}
-	w.Settled(t)(backups.Refill(w.View(), 0, "/a", dcos.BackupSource{Place: s.Place(), Name: s.Backups[0].Name}, []uint32{2, 0, 1}))
+	w.Settled(t)(backups.Refill(w.View(), 0, "/a", dcos.BackupSource{Place: s.Place(), Name: s.Backups[0].Name}, []uint32{0, 1, 2}))
 	return w, s
 }
 

@@ -13,10 +13,9 @@ import (
 )
 
 // Refill returns the command by which the next new volumes of an app get the data of a backup.
-// instances are all numbers in the names of its parts. What earlier calls have left for other
-// numbers stays.
+// instances are all numbers in the names of its parts, in the order in which they are wanted. What
+// earlier calls have left stays behind them, unless it is another backup of the same instance.
 func Refill(v state.View, _ dcos.Time, id dcos.AppID, from dcos.BackupSource, instances []uint32) (state.Command, error) {
-	instances = slices.Compact(slices.Sorted(slices.Values(instances)))
 	switch row, ok := v.App(id); {
 	case !ok || row.Deleting:
 		return nil, fmt.Errorf("%w: there is no app %s", dcos.ErrNotFound, id)
@@ -31,13 +30,19 @@ func Refill(v state.View, _ dcos.Time, id dcos.AppID, from dcos.BackupSource, in
 	if s := seriesAt(v, from.Place); s != nil && len(s.Backups) > 0 {
 		made = min(made, s.Backups[len(s.Backups)-1].At)
 	}
+	count := uint32(len(instances))
 	for _, old := range v.RefillsOf(id) {
-		if made = min(made, old.CreatedAt); old.FilledAt != 0 || slices.Contains(instances, old.Number) {
+		made = min(made, old.CreatedAt)
+		at, spent := slices.Index(instances, old.Number), old.FilledAt != 0 || old.Replaces != ""
+		switch same := at >= 0 && old.Source.Place.URL == from.Place.URL; {
+		case same && !spent && old.Source.Name == from.Name:
+			instances = slices.Concat(instances[:at], instances[at+1:])
+		case same || spent:
 			all.Commands = append(all.Commands, state.PutRefill{Refill: *old, Remove: true})
 		}
 	}
 	for i, number := range instances {
-		r := dcos.Refill{App: id, Source: from, Number: number, Instances: uint32(len(instances)), CreatedAt: made - dcos.Time(len(instances)-i)}
+		r := dcos.Refill{App: id, Source: from, Number: number, Instances: count, CreatedAt: made - dcos.Time(len(instances)-i)}
 		all.Commands = append(all.Commands, state.PutRefill{Refill: r})
 	}
 	return all, cmp.Or(CheckName(from.Name, 0), v.CheckLevel(all))
@@ -55,7 +60,9 @@ func seriesAt(v state.View, p dcos.BackupPlace) *dcos.BackupSeries {
 
 // Owed returns the refills that new homes of an app must take, in order, before any stays empty.
 func Owed(v state.View, id dcos.AppID) []*dcos.Refill {
-	return slices.DeleteFunc(v.RefillsOf(id), func(r *dcos.Refill) bool {
+	all := v.RefillsOf(id)
+	slices.SortStableFunc(all, func(a, b *dcos.Refill) int { return cmp.Compare(a.CreatedAt, b.CreatedAt) })
+	return slices.DeleteFunc(all, func(r *dcos.Refill) bool {
 		_, housed := v.HomeAt(r.Home)
 		return housed || r.FilledAt != 0 || needless(v, r)
 	})

@@ -100,7 +100,7 @@ func OwnSecret(v state.View, p *dcos.BackupPlan, team *dcos.Team) dcos.SecretID 
 // target or a policy of its own.
 func SetOne(v state.View, now dcos.Time, id dcos.AppID, want backups.Settings, random string) (dcos.BackupSeries, error) {
 	old := v.ActiveSeries(id)
-	inherits := old != nil && old.Inherits && want == backups.Settings{Before: want.Before, After: want.After}
+	inherits := old != nil && old.Inherits && want == backups.Settings{Before: want.Before, After: want.After, TrialStart: want.TrialStart}
 	want.Target.Key = v.KeyForBackups().ID
 	s, err := backups.Set(v, now, id, want, random)
 	s.Inherits = inherits

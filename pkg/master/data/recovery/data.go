@@ -47,8 +47,16 @@ func (b *builder) endSeries() {
 	}
 	for old := range b.v.AllSeries() {
 		s := *old
-		s.Target, s.Stopped, s.Attempt, s.Problem, s.ProblemAt = b.moved(s.Target), true, nil, "", 0
+		s.Target, s.Stopped, s.Attempt, s.Problem, s.ProblemAt = b.movedSeries(old), true, nil, "", 0
+		if row, ok := b.v.App(s.Of); ok && s.App != nil && b.before.HasOrigin(old) { // only its volumes may have told that
+			s.Origin = uint64(row.Incarnation)
+		}
 		b.do(state.PutBackups{Series: s})
+	}
+	for old := range b.v.Refills() {
+		r := old.Anew()
+		r.Source.Place, r.Problem, r.ProblemAt = b.moved(r.Source.Place), "", 0
+		b.do(state.PutRefill{Refill: r})
 	}
 }
 
@@ -57,7 +65,8 @@ func (b *builder) successor(old *dcos.BackupSeries) *dcos.BackupPlace {
 	if old == nil || b.Rehearsal {
 		return nil
 	}
-	s, err := coverage.SetOne(b.v, b.At, old.Of, backups.Settings{Target: b.moved(old.Target)}, coverage.Suffix(b.v, b.At, old.Of))
+	want := backups.Settings{Target: b.movedSeries(old), TrialStart: new(!backups.Trials(old).NoStart)}
+	s, err := coverage.SetOne(b.v, b.At, old.Of, want, coverage.Suffix(b.v, b.At, old.Of))
 	if err != nil {
 		b.note("the backups of %s do not go on in %s: %v", old.Of, old.Target.URL, err)
 		return nil
@@ -71,32 +80,68 @@ func (b *builder) successor(old *dcos.BackupSeries) *dcos.BackupPlace {
 // since their successors may have none yet.
 func (b *builder) source(id dcos.AppID) (from *dcos.BackupSource, best Stored) {
 	var notes []string
+	var late bool // best is after its limit
 	for s := range b.before.AllSeries() {
 		if s.Of != id || !b.before.HasOrigin(s) {
 			continue
 		}
-		if found := b.newest(s); found.Name > best.Name {
-			from, best, notes = &dcos.BackupSource{Place: b.moved(s.Place()), Name: found.Name}, found, backups.Notes(s)
+		upTo := b.limit(s)
+		found := b.newest(s, upTo)
+		after := upTo != "" && found.Name > upTo
+		if found.Name != "" && (from == nil || !after && (late || found.Name > best.Name) || late && found.Name < best.Name) {
+			b.inUseFirst(s, found.Instances)
+			from, best, late, notes = &dcos.BackupSource{Place: b.moved(s.Place()), Name: found.Name}, found, after, backups.Notes(s)
 		}
 	}
-	if b.Notes = append(b.Notes, notes...); b.Then && best.Name > b.Backup {
-		b.note("%s has no backup from before %s, and gets a later one", id, b.Backup)
+	if b.Notes = append(b.Notes, notes...); late {
+		b.note("%s has no backup that is old enough, and gets a later one", id)
 	}
 	return from, best
 }
 
+// limit returns the name up to which the backups of a series are wanted, or "". What an earlier
+// recovery has passed over is no part of this cluster's past.
+func (b *builder) limit(s *dcos.BackupSeries) (upTo string) {
+	if b.Then {
+		upTo = b.Backup
+	}
+	if s.Stopped && s.BegunAt < b.before.Recovery().At {
+		return cmp.Or(b.earlier(s.Of).Backup, upTo)
+	}
+	return upTo
+}
+
+// earlier returns what the last recovery gave to a service or app, which may be zero.
+func (b *builder) earlier(id dcos.AppID) (none dcos.RecoveredPart) {
+	for _, p := range b.before.Recovery().Parts {
+		if p.Of == id {
+			return p
+		}
+	}
+	return none
+}
+
+// inUseFirst sorts the numbers in an app's backup as its instances would get their homes. Those that
+// it was using keep their order of age.
+func (b *builder) inUseFirst(s *dcos.BackupSeries, numbers []uint32) {
+	homes, rank := b.before.Homes(s.Of), map[uint32]int{}
+	for n, instance := range s.Saved {
+		if i := slices.IndexFunc(homes, func(h state.Home) bool { return h.Instance == instance }); i < 0 {
+			rank[uint32(n)] = len(homes) + 1
+		} else if !homes[i].InUse {
+			rank[uint32(n)] = i + 1
+		}
+	}
+	slices.SortStableFunc(numbers, func(x, y uint32) int { return rank[x] - rank[y] })
+}
+
 // newest asks the folder of a series, which may have later backups than the state lists. If it has
 // none of them, the list counts: the restore then fails until the folder is back, and nothing starts empty.
-func (b *builder) newest(s *dcos.BackupSeries) (found Stored) {
-	var err error
+func (b *builder) newest(s *dcos.BackupSeries, upTo string) Stored {
 	at := b.moved(s.Place())
-	if b.Then {
-		found, err = b.Find(b.v, at, b.Backup)
-	}
-	if found.Name == "" && err == nil {
-		found, err = b.Find(b.v, at, "")
-	}
-	if err != nil && strings.HasPrefix(at.URL, b.Target.URL+"/") && !errors.Is(err, dcos.ErrInvalid) {
+	found, err := b.Find(b.v, at, upTo)
+	// A bucket fails as a whole, but a directory may be open only to the user of its tasks.
+	if err != nil && at.HostPath() == "" && strings.HasPrefix(at.URL, b.Target.URL+"/") && !errors.Is(err, dcos.ErrInvalid) {
 		b.err = cmp.Or(b.err, err)
 	}
 	if len(s.Backups) == 0 {
@@ -122,8 +167,9 @@ func (b *builder) service(id dcos.AppID, hadData bool, next *dcos.BackupPlace) {
 		return
 	}
 	from, found := b.source(id)
-	if from != nil && def.KeepsLogs() && (b.Then || found.Gap) {
-		if from.At = backups.Began(from.Name); !b.Then {
+	then := b.Then || b.earlier(id) == dcos.RecoveredPart{Of: id, Backup: found.Name, Logs: false}
+	if from != nil && def.KeepsLogs() && (then || found.Gap) {
+		if from.At = backups.Began(from.Name); !then {
 			b.note("the logs of %s have a gap, so none is replayed: `dcos backup restore %[1]s --at TIME` may get further", id)
 		}
 	}

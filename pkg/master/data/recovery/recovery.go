@@ -40,7 +40,8 @@ type Order struct {
 	AdminHash string
 	Tokens    []dcos.JoinToken
 	Random    io.Reader
-	// Find returns the newest backup in a series' folder, up to a name unless that is "". It is zero if there is none.
+	// Find returns the newest backup in a series' folder, up to a name unless that is "", or else the
+	// first after that name. It is zero if there is none.
 	Find func(v state.View, folder dcos.BackupPlace, upTo string) (Stored, error)
 }
 
@@ -139,6 +140,15 @@ func (b *builder) moved(p dcos.BackupPlace) dcos.BackupPlace {
 	to := b.Target
 	if to.URL, to.Key = to.URL+strings.TrimPrefix(p.URL, plan.Target.URL), p.Key; p.Within == "" {
 		to.Within = ""
+	}
+	return to
+}
+
+// movedSeries is moved for the target of a series. That keeps an access key of its own where it still fits.
+func (b *builder) movedSeries(s *dcos.BackupSeries) dcos.BackupPlace {
+	to := b.moved(s.Target)
+	if to.URL == s.Target.URL && to.Endpoint == s.Target.Endpoint {
+		to.Secret = s.Target.Secret
 	}
 	return to
 }
