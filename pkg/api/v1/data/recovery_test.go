@@ -130,3 +130,13 @@ func TestARestoredClusterKeepsTheSettingsOfItsSeries(t *testing.T) {
 		}
 	}
 }
+
+func TestACopyDoesNotTakeTheNetworkVolumeOfItsOriginal(t *testing.T) {
+	t.Parallel()
+	w, _ := covered(t, 1)
+	w.do(200, `PUT /service/marathon/v2/apps/a {"container":{"type":"MESOS","volumes":[{"containerPath":"n","mode":"RW","external":{"name":"v","options":{"dvdi/driver":"nas"}}},
+		{"containerPath":"d","mode":"RW","persistent":{"size":1}},{"containerPath":"e","mode":"RW","persistent":{"size":1}}]}}`)
+	w.do(200, "POST /dcos/v1/backups/a")
+	w.Settle()
+	v1test.Says(t, w.do(409, `POST /dcos/v1/restores {"of":"a","as":"copy"}`), "--app")
+}

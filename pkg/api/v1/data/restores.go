@@ -218,6 +218,9 @@ func (s *server) restoreApp(r *http.Request, v state.View, p *restorePlan) (_ []
 	var a dcos.App
 	if len(p.App) == 0 {
 		a = backups.CopyOf(p.series.App, p.id, cmp.Or(p.backup.Instances, p.series.App.Instances))
+		if a.SoleWriter() && v.HasOrigin(&p.series) {
+			return nil, nil, fmt.Errorf("%w: the copy would take the network volume of %s when that restarts: give it a definition of its own with --app", dcos.ErrConflict, p.series.Of)
+		}
 	} else if a, warnings, err = readRestoredApp(v, p.id, p.App); err != nil {
 		return nil, nil, err
 	}
