@@ -140,3 +140,44 @@ func TestACopyDoesNotTakeTheNetworkVolumeOfItsOriginal(t *testing.T) {
 	w.Settle()
 	v1test.Says(t, w.do(409, `POST /dcos/v1/restores {"of":"a","as":"copy"}`), "--app")
 }
+
+func TestTheClustersBackupsTakeTurnsOnAMachine(t *testing.T) {
+	t.Parallel()
+	w, most := v1test.BackupWorld(t), 0
+	for i := range 8 {
+		w.App(t, strings.ReplaceAll(v1test.WithVolume, "/db", fmt.Sprint("/db", i)))
+	}
+	w.Reports = func(*dcos.App, *dcos.Status) {
+		most = max(most, len(slices.DeleteFunc(slices.Collect(w.View().AllSeries()), func(s *dcos.BackupSeries) bool { return s.Attempt == nil })))
+	}
+	w.Granted(t, "ann", "/=full")(204, backUpAll)
+	if cover(w.Cluster); most != 4 {
+		t.Errorf("%d ran at once", most)
+	}
+	for s := range w.View().AllSeries() {
+		if len(s.Backups) != 1 {
+			t.Errorf("got %+v", s)
+		}
+	}
+}
+
+func TestOnlyAPodWithSeveralUsersIsSavedAndRestoredByRoot(t *testing.T) {
+	t.Parallel()
+	const container = `{"name":%q,"user":%q,"image":{"kind":"DOCKER","id":"db"},"resources":{"cpus":0.1,"mem":32},"volumeMounts":[{"name":"d","mountPath":"/d"}]}`
+	for second, want := range map[string]string{"7": "7", "8": "0"} {
+		w, users := newStoreWorld(t, `"instances":0`), map[string]bool{}
+		w.Reports = func(def *dcos.App, _ *dcos.Status) {
+			if def.IsCommand() {
+				users[def.Pod.Containers[0].User] = true
+			}
+		}
+		w.do(201, fmt.Sprintf(`POST /service/marathon/v2/pods {"id":"/p","volumes":[{"name":"d","persistent":{"size":1}}],"containers":[`+container+","+container+"]}", "x", "7", "y", second))
+		w.do(204, backUpAll)
+		cover(w.Cluster)
+		w.do(200, "POST /dcos/v1/backup-trials/p")
+		w.do(201, `POST /dcos/v1/restores {"of":"p","as":"q"}`)
+		if w.Settle(); len(users) != 1 || !users[want] {
+			t.Errorf("got the users %v, want %s", users, want)
+		}
+	}
+}

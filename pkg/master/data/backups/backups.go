@@ -28,6 +28,9 @@ const (
 	// lookEvery is the pace at which work under way is followed. That spares all other clusters a
 	// look at each change of a task.
 	lookEvery = time.Second
+	// perMachine is how many of the cluster's backups a machine makes at once. They are all due at the
+	// same time, and no memory is reserved for them.
+	perMachine = 4
 
 	nameLayout = "20060102T150405Z"
 )
@@ -100,10 +103,36 @@ func (t *turn) save() (wake dcos.Time) {
 		return s.Due
 	case !t.view.HasOrigin(s): // an app may come back to its volumes
 		s.Due = next(s.Schedule, t.now)
+	case s.Inherits && WhyWait(t.view, s, t.services) == "" && t.queued():
+		return t.now.Add(queueEvery)
 	default:
 		t.begin()
 	}
 	return t.now.Add(lookEvery)
+}
+
+// queued reports whether enough backups of other apps come first on one of an app's machines. One that
+// takes long stops counting, so that no app can keep the others from being saved.
+func (t *turn) queued() bool {
+	v := t.view
+	return slices.ContainsFunc(v.Homes(t.s.Of), func(h state.Home) bool {
+		near, ahead := map[dcos.AppID]bool{}, 0
+		for r := range v.ReservationsOn(h.Node) {
+			near[r.App] = true
+		}
+		for o := range v.AllSeries() {
+			if !near[o.Of] || o.Stopped {
+				continue
+			}
+			first := o.Due != 0 && cmp.Or(cmp.Compare(o.Due, t.s.Due), cmp.Compare(o.ID, t.s.ID)) < 0
+			if o.Attempt != nil && t.now.Sub(o.BegunAt) < lateAfter || first && v.HasOrigin(o) && WhyWait(v, o, t.services) == "" {
+				if ahead++; ahead == perMachine {
+					return true
+				}
+			}
+		}
+		return false
+	})
 }
 
 // together joins commands to one, and leaves out those that are nil.

@@ -34,7 +34,7 @@ func RestoreVolumes(v state.View, now dcos.Time, a *dcos.App, from dcos.BackupSo
 
 // standIn returns an idle pod that is placed like an app, and so gets its volumes made.
 func standIn(of *dcos.App, backup string) *dcos.App {
-	a, c := podLike(of, of.ID)
+	a, c := podLike(of, of.ID, dcos.BackupPlace{})
 	a.Instances, a.Role, a.Roles, a.Constraints = of.Instances, of.Role, of.Roles, of.Constraints
 	a.Labels, a.Residency, a.Pod.Volumes = map[string]string{standInLabel: backup}, &dcos.Residency{}, of.Persistent()
 	c.Need, c.Limits = of.Need, &dcos.ResourceLimits{CPUs: max(of.Need.CPUs, resource.Whole(1)), Mem: max(of.Need.Mem, resource.Whole(128))}

@@ -84,7 +84,7 @@ func unpacker(v state.View, s *dcos.BackupSeries, id dcos.AppID, from dcos.Backu
 	if like == nil {
 		return nil
 	}
-	a, c := podLike(like, id)
+	a, c := podLike(like, id, from.Place)
 	a.Role, a.Roles, a.Constraints = like.Role, like.Roles, like.Constraints
 	a.Pod.Volumes, c.Mounts = []dcos.VolumeMount{{ContainerPath: "volume", Persistent: &largest}}, []dcos.PodMount{mountIn(c, "volume")}
 	c.Limits = &dcos.ResourceLimits{CPUs: resource.Whole(1), Mem: resource.Whole(256)}

@@ -67,8 +67,9 @@ func partName(instance int, vol *dcos.Volume) string {
 }
 
 // podLike returns a pod with one container, which has the image and the user of the app's first
-// container with persistent volumes. So it can do no more to the files than the app.
-func podLike(of *dcos.App, id dcos.AppID) (*dcos.App, *dcos.PodContainer) {
+// container with persistent volumes. So it can do no more to the files than the app. Only root can
+// read and restore the files of several users; plain series keep the user that owns their folders.
+func podLike(of *dcos.App, id dcos.AppID, place dcos.BackupPlace) (*dcos.App, *dcos.PodContainer) {
 	c := dcos.PodContainer{Name: "store", User: of.User}
 	if from := of.Container; from != nil {
 		c.Image, c.PullSecret = from.Image, from.PullSecret
@@ -82,10 +83,15 @@ func podLike(of *dcos.App, id dcos.AppID) (*dcos.App, *dcos.PodContainer) {
 		persistent := func(m dcos.PodMount) bool {
 			return slices.ContainsFunc(of.Persistent(), func(v dcos.VolumeMount) bool { return v.ContainerPath == m.Volume })
 		}
+		users := map[string]bool{}
 		for _, from := range slices.Backward(of.Pod.Containers) {
 			if slices.ContainsFunc(from.Mounts, persistent) {
 				c.Image, c.PullSecret, c.User = from.Image, from.PullSecret, cmp.Or(from.User, of.User)
+				users[cmp.Or(c.User, "that of "+c.Image)] = true
 			}
+		}
+		if len(users) > 1 && c.Image != "" && place.Key != "" {
+			c.User = "0"
 		}
 	}
 	a := &dcos.App{
@@ -104,7 +110,7 @@ func podLike(of *dcos.App, id dcos.AppID) (*dcos.App, *dcos.PodContainer) {
 // commandOn returns a pod that runs once beside volumes of one home, like a command of a service. Its
 // container mounts them first, in their order.
 func commandOn(of *dcos.App, id dcos.AppID, place dcos.BackupPlace, readOnly bool, volumes ...*dcos.Volume) (*dcos.App, *dcos.PodContainer) {
-	a, c := podLike(of, id)
+	a, c := podLike(of, id, place)
 	a.Once, a.Member = true, &dcos.Member{Service: of.ID, Pod: KindVolumes, Run: 1}
 	a.Constraints = []dcos.Constraint{{Field: dcos.FieldNode, Operator: dcos.Is, Value: string(volumes[0].Node)}}
 	for i, vol := range volumes {
