@@ -5,6 +5,8 @@ package integration
 import (
 	"context"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -152,9 +154,8 @@ func TestStoragePostgresOfTheFirstReleaseIsUpgradedAndKeepsItsBackups(t *testing
 	w.run(t, strings.ReplaceAll(w.book.take(t, ""), ":17", ":15"))
 	w.run(t, "dcos logs postgres --grep rehearsal", "The rehearsal has brought all rows")
 	c.psql(t, "postgres/node-0", "app", "CREATE TABLE since AS SELECT version(); TABLE since", "PostgreSQL 18")
-	_, err = c.dcos(t, "task", "exec", "postgres/node-0", "/opt/dcos/bin/dcos", "keeper", "check-archive")
-	postgresRefuses(t, err, "run dcos backup now")
-	c.mustDcos(t, "backup", "now", "postgres")
+	c.mustDcos(t, "task", "exec", "postgres/node-0", "/opt/dcos/bin/dcos", "keeper", "check-archive")
+	c.awaitOutput(t, `(?s)(\d{8}T\d{6}Z.*good.*){2}`, "backup", "check", target)
 	for as, more := range map[string][]string{"15": {"--at", before, "--options", options}, "18": nil} {
 		_, err := c.dcosWithin(t, 5*time.Minute, append([]string{"backup", "restore", "postgres", "--as", "v" + as}, more...)...)
 		must(t, err)
@@ -166,6 +167,37 @@ func TestStoragePostgresOfTheFirstReleaseIsUpgradedAndKeepsItsBackups(t *testing
 	w.run(t, strings.ReplaceAll(w.book.take(t, ""), ":17", ":15"))
 	c.psql(t, "postgres/node-0", "app", awkwardRows, awkwardWant)
 	c.psql(t, "postgres/node-0", "app", "SELECT *, version() FROM since", "PostgreSQL 18.*PostgreSQL 15")
+}
+
+func TestStoragePostgresComesBackFromADisasterJustAfterAnUpgrade(t *testing.T) {
+	parallel(t)
+	c, target := bareCluster(t, "old"), t.TempDir()
+	old := newPremises(t, c, target, c.agents)
+	old.list(t)
+	old.desk.must("install", "--hosts", "cluster.yaml", "--accept-new")
+	old.enter(t)
+	old.offerPostgres(t, "17")
+	old.offerPostgres(t, "18")
+	old.desk.must("package", "install", "postgres", "--yes", "--options", c.file(t, `{"service": {"image": "postgres:17-trixie"}}`))
+	p, key := &postgres{service: &service{old.cluster, "postgres"}}, filepath.Join(old.desk.home, "recovery.key")
+	must(t, p.change(t, majorChange(17, 18, true)))
+	old.desk.must("backup", "cluster", "set", "--to", target, "--schedule", "never", "--save-key", key)
+	old.psql(t, "postgres/node-0", "app", awkwardSchema, "") // only the log has it
+	must(t, p.change(t, majorChange(17, 18, false)))
+	old.awaitOutput(t, `(?s)(\d{8}T\d{6}Z.*){2}`, "backup", "list", "postgres")
+	old.desk.must("backup", "cluster", "now")
+	old.burnDown(t)
+	all, _ := filepath.Glob(target + "/*/postgres-*/backups/*")
+	for _, later := range all[1:] {
+		must(t, os.RemoveAll(later))
+	}
+
+	next := newPremises(t, c, target, c.more(t, "new"))
+	next.list(t)
+	t.Log(next.desk.must("install", "--hosts", "cluster.yaml", "--accept-new", "--restore", target, "--recovery-key", key))
+	next.enter(t)
+	next.psql(t, "postgres/node-0", "app", awkwardRows, awkwardWant)
+	next.psql(t, "postgres/node-0", "app", "SHOW server_version", "^18")
 }
 
 func TestStoragePostgresSwitchesOverOnceAndServesSeveralAppsThroughAPooler(t *testing.T) {

@@ -19,7 +19,7 @@ const maxSaid = 600
 
 // said returns the last line that a pod's container has written to standard error before
 // it exited with a failure, without its secrets; "" if there is none. After a success, only the
-// report of a backup counts.
+// lines about backups count.
 func (a *Agent) said(id dcos.TaskID, exit dcos.Exit) string {
 	logs, ok := a.p.Sandboxes.(Tailer)
 	if !ok || exit.Code < 0 || id.Row() == id {
@@ -38,7 +38,7 @@ func (a *Agent) said(id dcos.TaskID, exit dcos.Exit) string {
 	}
 	text := strings.TrimSpace(strings.ToValidUTF8(string(end), ""))
 	line := text[strings.LastIndexByte(text, '\n')+1:]
-	if exit.Code == 0 && !strings.HasPrefix(line, dcos.BackupReport) && line != dcos.BackupsLocked {
+	if exit.Code == 0 && !strings.HasPrefix(line, dcos.BackupReport) && line != dcos.BackupsLocked && line != dcos.BackupWanted {
 		return ""
 	}
 	return strings.Join(strings.FieldsFunc(line, unicode.IsControl), " ")

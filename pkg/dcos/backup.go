@@ -133,6 +133,9 @@ const (
 // BackupsLocked is the line of standard error of a task that has pruned nothing, through no fault.
 const BackupsLocked = "the target forbids deleting"
 
+// BackupWanted is the last line of standard error of a service's command that succeeds and asks for a backup.
+const BackupWanted = "the service needs a new backup"
+
 // BackupSource is what a restore reads.
 type BackupSource struct {
 	Place BackupPlace `cbor:"1,keyasint" since:"4"` // of a series

@@ -106,7 +106,8 @@ func save(ctx context.Context, c *config) error {
 	return s.series.PutLog(ctx, first+wal.BaseSuffix, []byte(backup.Name()))
 }
 
-// checkArchive succeeds if the newest backup can be restored up to this moment.
+// checkArchive succeeds if the newest backup can be restored up to this moment. If that is from
+// before a conversion, it asks for a new one instead.
 func checkArchive(ctx context.Context, c *config) error {
 	s, err := c.saver(ctx)
 	if err != nil {
@@ -116,17 +117,33 @@ func checkArchive(ctx context.Context, c *config) error {
 	if err != nil {
 		return fmt.Errorf("the log does not reach the backups: %w", err)
 	}
-	if from, ok := stored.Base(); ok {
-		if gap := stored.Gap(s.primary.Lineage, from); gap != "" {
-			return fmt.Errorf("the backups lack the log %s, so nothing later can be restored, as after a major upgrade: run dcos backup now", gap)
-		}
+	from, ok := stored.Base()
+	if !ok {
+		return nil
 	}
-	return nil
+	gap, converted, err := findGap(ctx, s.series, stored, s.primary.Lineage, from)
+	if converted {
+		fmt.Fprintln(os.Stderr, dcos.BackupWanted)
+	} else if gap != "" {
+		return fmt.Errorf("the backups lack the log %s, so nothing later can be restored: run dcos backup now", gap)
+	}
+	return err
 }
+
+// findGap returns the first segment that is missing after an offset, or reports that a conversion ends the log.
+func findGap(ctx context.Context, series *backup.Series, stored wal.Archive, l wal.Lineage, from wal.LSN) (gap string, converted bool, _ error) {
+	own, err := stored.UpToConversion(l, from, func(name string) ([]byte, error) { return series.GetLog(ctx, name) })
+	if err != nil {
+		return "", false, err
+	}
+	return own.Gap(l, from), len(own) < len(stored), nil
+}
+
+func (c *config) awaitsData() bool { return c.First && !c.has(stateFile) && !c.has(dataDir) }
 
 // restore gives the first instance of a new service its data. The others copy it from there.
 func restore(ctx context.Context, c *config) error {
-	if !c.First || c.has(stateFile) || c.has(dataDir) {
+	if !c.awaitsData() {
 		return nil
 	}
 	r, err := backup.Restoring(ctx)
@@ -156,8 +173,32 @@ func restore(ctx context.Context, c *config) error {
 	if err := cmp.Or(r.Read(ctx, basePart, out), out.Close(), <-unpacked); err != nil {
 		return err
 	}
+	if own, err := imageMajor(ctx); err != nil || c.Borrows && own != c.major(newDir) {
+		return err // resumeRestore runs next, in the other image
+	}
+	return c.finishRestore(ctx, r, l)
+}
+
+// resumeRestore takes over a backup that restore has unpacked, but could not run.
+func (c *config) resumeRestore(ctx context.Context) error {
+	if !c.awaitsData() {
+		return nil
+	}
+	r, err := backup.Restoring(ctx)
+	if r == nil {
+		return err
+	}
+	l, err := restorable(ctx, r)
+	if err != nil {
+		return err
+	}
+	return c.finishRestore(ctx, r, l)
+}
+
+// finishRestore turns the backup in newDir into the data.
+func (c *config) finishRestore(ctx context.Context, r *backup.Restore, l wal.Lineage) error {
 	if own, err := imageMajor(ctx); err != nil || own != c.major(newDir) {
-		return cmp.Or(err, fmt.Errorf("backup %s is of PostgreSQL %d, and the image has %d: restore it with --options that name an image of its version as service.image", r.Name, c.major(newDir), own))
+		return cmp.Or(err, fmt.Errorf("backup %s needs an image of PostgreSQL %d: name one as service.image, or as upgrade.from_image to convert the data, with dcos package update", r.Name, c.major(newDir)))
 	}
 	s := &server{config: c, sql: c.session()}
 	defer s.kill()
@@ -184,8 +225,13 @@ func restorable(ctx context.Context, r *backup.Restore) (wal.Lineage, error) {
 	}
 	for _, part := range r.Parts {
 		from, _ := wal.SegmentOf(part.LogsFrom)
-		if gap := stored.Gap(l, from.LSN); gap != "" {
+		switch gap, converted, err := findGap(ctx, r.Series, stored, l, from.LSN); {
+		case err != nil:
+			return nil, err
+		case gap != "":
 			return nil, fmt.Errorf("the backups lack the log %s: restore to an earlier time with --at", gap)
+		case converted:
+			fmt.Fprintf(os.Stdout, "warning: the major version changed after backup %s, so the restore ends at that change\n", r.Name)
 		}
 	}
 	return l, nil

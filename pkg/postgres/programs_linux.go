@@ -90,6 +90,9 @@ func (c *config) checkPrograms(ctx context.Context) error {
 
 // lend copies this image's PostgreSQL to the volume. It runs before each start, so nothing needs to be synced.
 func lend(ctx context.Context, c *config) error {
+	if err := cmp.Or(c.root.RemoveAll(programsDir), c.resumeRestore(ctx)); err != nil {
+		return err
+	}
 	major, err := imageMajor(ctx)
 	if err != nil {
 		return err
@@ -103,7 +106,7 @@ func lend(ctx context.Context, c *config) error {
 	}
 	bin, to := filepath.Dir(postgres), filepath.Join(programsDir, strconv.Itoa(major))
 	dirs, err := run(ctx, filepath.Join(bin, "pg_config"), "--bindir", "--pkglibdir", "--sharedir")
-	if err = cmp.Or(err, c.root.RemoveAll(programsDir)); err != nil {
+	if err != nil {
 		return err
 	}
 	for _, dir := range strings.Fields(dirs) {

@@ -49,11 +49,14 @@ func (c *config) upgrade(ctx context.Context, rehearseOnly bool) error {
 		why, _ := c.root.ReadFile(failureFile)
 		return fmt.Errorf("PostgreSQL %d serves on: %s", primary.Layout.Major, cmp.Or(string(why), "the conversion was interrupted, so try again"))
 	}
-	fmt.Fprintf(os.Stdout, "PostgreSQL %d serves. If the service has backups, run dcos backup now.\n", want)
+	fmt.Fprintf(os.Stdout, "PostgreSQL %d serves.\n", want)
 	address, err := c.source(primary)
 	if err == nil { // the planner's statistics are not all carried over
 		_, err = inEachDatabase(ctx, address, "ANALYZE")
 	}
+	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
+	defer cancel()
+	_ = checkArchive(ctx, c) // asks for a backup; its own plan tries again, and reports failures
 	return err
 }
 

@@ -1,6 +1,8 @@
 package wal
 
 import (
+	"bytes"
+	"cmp"
 	"slices"
 	"strings"
 )
@@ -47,6 +49,26 @@ func (a Archive) Gap(l Lineage, from LSN) string {
 		}
 	}
 	return ""
+}
+
+// UpToConversion returns the files that a backup which begins at an offset can use. A change of the
+// major version ends its log: after a gap, the segments have another system identifier.
+func (a Archive) UpToConversion(l Lineage, from LSN, read func(name string) ([]byte, error)) (Archive, error) {
+	gap, ok := SegmentOf(a.Gap(l, from))
+	if !ok || gap.LSN <= from {
+		return a, nil
+	}
+	next := slices.IndexFunc(a, func(name string) bool {
+		p, ok := SegmentOf(name)
+		return ok && p.LSN > gap.LSN && l.Segment(p.LSN) == name
+	})
+	before, err := read(l.Segment(gap.LSN - SegmentSize))
+	after, failed := read(a[next])
+	const id, end = 24, 32 // in the header of a segment
+	if min(len(before), len(after)) >= end && !bytes.Equal(before[id:end], after[id:end]) {
+		a = a[:next]
+	}
+	return a, cmp.Or(err, failed)
 }
 
 // Tip returns the newest timeline with a history file, or 0.

@@ -122,3 +122,23 @@ func FuzzParseHistory(f *testing.F) {
 		}
 	})
 }
+
+func TestAConversionEndsALogAndALossDoesNot(t *testing.T) {
+	t.Parallel()
+	l, systems := Lineage{{1, 0}, {2, 5*SegmentSize + 8}}, "-a-aa--bb"
+	var a Archive
+	for n, id := range systems {
+		if id != '-' {
+			a = append(a, l.Segment(LSN(n)*SegmentSize))
+		}
+	}
+	read := func(name string) ([]byte, error) {
+		p, _ := SegmentOf(name)
+		return []byte{31: systems[p.LSN/SegmentSize]}, nil
+	}
+	for from, want := range map[LSN]LSN{1: 9, 3: 5, 5: 9, 7: 9} {
+		if own, err := a.UpToConversion(l, from*SegmentSize, read); err != nil || own.End(l) != want*SegmentSize {
+			t.Errorf("from segment %d: got %v, %v", from, own, err)
+		}
+	}
+}

@@ -155,3 +155,19 @@ func TestBackupsRefuseBadInputAndMissingGrants(t *testing.T) {
 		t.Error("the state has changed")
 	}
 }
+
+func TestACommandOfAServiceAsksForABackup(t *testing.T) {
+	t.Parallel()
+	for said, want := range map[string]int{"": 1, "container save: " + dcos.BackupWanted: 2} {
+		w, cfg := v1test.BackupWorld(t), v1test.SavingConfig()
+		cfg.Spec += "\nplans: {check: {phases: [{command: save, parallel: true}]}}"
+		w.Settled(t)(service.Install(w.View(), cfg, nil))
+		w.Granted(t, "ann", "/=full")(200, "PUT /dcos/v1/backups/s "+v1test.ToBucket+`,"schedule":"never"}`)
+		w.Settle()
+		w.Reports = func(_ *dcos.App, s *dcos.Status) { s.Message = said }
+		w.Settled(t)(service.StartPlan(w.View(), "/s", "check", nil))
+		if s := w.View().ActiveSeries("/s"); len(s.Backups) != want || s.Due != 0 {
+			t.Errorf("after %q: %+v", said, s)
+		}
+	}
+}

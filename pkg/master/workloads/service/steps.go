@@ -389,9 +389,21 @@ func (e *engine) watch(p *dcos.Plan, st *dcos.Step, row *state.AppRow, timeout t
 		}
 		return waitFor("%s: %s", st.Command, c.down)
 	case t.State == dcos.TaskFinished:
+		if strings.HasSuffix(t.Message, dcos.BackupWanted) {
+			e.backUp()
+		}
 		return outcome{done: true}
 	}
 	return e.again(p, st, row, failure(t), retries)
+}
+
+// backUp makes a backup due, unless the service has none, or one is already due or under way.
+func (e *engine) backUp() {
+	if old := e.view.ActiveSeries(e.s.ID); old != nil && old.Attempt == nil && (old.Due == 0 || old.Due > e.now) && e.touch(e.s.ID) {
+		s := *old
+		s.Due = e.now
+		e.emit(state.PutBackups{Series: s})
+	}
 }
 
 // failure returns why the task of a command has failed, without the name of its only
