@@ -100,6 +100,7 @@ func (s *server) configure(m mode) error {
 		maps.Copy(own, map[string]string{
 			"synchronous_standby_names": "", "max_worker_processes": "0", "max_logical_replication_workers": "0",
 			"shared_buffers": "32MB", "default_transaction_read_only": "off", "statement_timeout": "0",
+			"max_slot_wal_keep_size": "-1", // with any other, pg_upgrade cannot start early releases of 17
 		})
 	}
 	if s.TLS != nil {

@@ -69,3 +69,12 @@ func FuzzTheRowsOfADumpPassUnchanged(f *testing.F) {
 		}
 	})
 }
+
+func TestAConversionLiftsTheLimitOfSlots(t *testing.T) {
+	t.Parallel()
+	s := &server{config: emptyVolume(t)}
+	err := s.configure(mode{alone: true})
+	if text, _ := s.root.ReadFile(configFile); err != nil || !strings.Contains(string(text), "max_slot_wal_keep_size = '-1'") {
+		t.Errorf("got %s, %v", text, err)
+	}
+}
