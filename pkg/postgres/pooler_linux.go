@@ -9,6 +9,7 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"net/netip"
 	"os"
 	"strings"
 	"syscall"
@@ -58,7 +59,7 @@ func (c *config) poolerFiles() map[string]string {
 	maps.Copy(settings, c.Settings)
 	files := map[string]string{
 		"pgbouncer.ini": fmt.Sprintf("[databases]\n* = host=127.0.0.1 port=%d\n[pgbouncer]\n", c.Port), "users": "",
-		"access": strings.Join(c.Access, "\n") + "\nhost all all 0.0.0.0/0 scram-sha-256\nhost all all ::/0 scram-sha-256\n",
+		"access": poolerAccess(c.Access) + "host all all 0.0.0.0/0 scram-sha-256\nhost all all ::/0 scram-sha-256\n",
 	}
 	for name, value := range settings {
 		files["pgbouncer.ini"] += name + " = " + value + "\n"
@@ -71,6 +72,21 @@ func (c *config) poolerFiles() map[string]string {
 		files["users"] += identifier(name) + " " + identifier(password) + "\n"
 	}
 	return files
+}
+
+// poolerAccess clears the host bits of addresses such as 10.1.2.3/16. PostgreSQL ignores those bits,
+// while in PgBouncer such a line matches nobody.
+func poolerAccess(lines []string) (text string) {
+	for _, line := range lines {
+		words := strings.Fields(line)
+		for i, word := range words {
+			if p, err := netip.ParsePrefix(word); err == nil {
+				words[i] = p.Masked().String()
+			}
+		}
+		text += strings.Join(words, " ") + "\n"
+	}
+	return text
 }
 
 // runPooler also ends PgBouncer when its server ceases to be the primary. Its clients would

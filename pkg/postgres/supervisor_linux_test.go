@@ -68,3 +68,11 @@ func FuzzReadRows(f *testing.F) {
 		}
 	})
 }
+
+func TestPgBouncerRejectsTheSameNetworksAsTheServer(t *testing.T) {
+	t.Parallel()
+	c := config{Access: []string{"host all all 10.1.2.3/16 reject", "host a b fd00::1/64 reject"}}
+	if got := c.poolerFiles()["access"]; !strings.HasPrefix(got, "host all all 10.1.0.0/16 reject\nhost a b fd00::/64 reject\n") {
+		t.Errorf("got %s", got)
+	}
+}

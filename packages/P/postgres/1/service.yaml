@@ -39,7 +39,7 @@ refuse:
   # PgBouncer passes over lines that it does not understand, and would let in whom they reject.
   - |
     {{ $names := `[\w.-]+(,[\w.-]+)*` }}{{ $groups := `\+?[\w.-]+(,\+?[\w.-]+)*` }}{{ $byte := `(25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)` -}}
-    {{ $range := print `((` $byte `\.){3}` $byte `/(3[0-2]|[12]?\d)|[0-9a-f]*:[0-9a-f:]+/(12[0-8]|1[01]\d|\d?\d))` -}}
+    {{ $range := print `((` $byte `\.){3}` $byte `/(3[0-2]|[12]?\d)|[0-9a-f]*:[0-9a-f:]+/(12[0-8]|1[01]\d|[1-9]?\d))` -}}
     {{ range .options.pg_hba -}}
     {{ if not (matches (print `^host(ssl|nossl)? +` $names ` +` $groups ` +(` $range `|[a-z.][\w.-]*) +(reject|scram-sha-256|md5|trust|(ldap|radius|gss)( [ -\[\]-~]*)?)$`) .) -}}
     pg_hba has {{ quote . }}, expected host, hostssl or hostnossl, databases, users, an address such as 10.0.0.0/8, and reject, scram-sha-256, md5, trust, ldap, radius or gss
