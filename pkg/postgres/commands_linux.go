@@ -61,6 +61,9 @@ func dispatch(args []string) error {
 			c.copyTLS()
 		}
 	}
+	if err := c.useLentLibraries(); err != nil {
+		return err
+	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT)
 	defer stop()
 	return commands[args[0]](ctx, c)

@@ -79,6 +79,7 @@ const (
 	newDir       = "data.new" // becomes dataDir once it is complete
 	runDir       = "run"      // the socket and the generated settings
 	programsDir  = "programs" // those of another image, by major version
+	librariesDir = "programs/libraries"
 	rehearsalDir = "rehearsal"
 	orderFile    = "run/order"
 	failureFile  = "run/order-failed"

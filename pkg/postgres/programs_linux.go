@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -48,11 +49,16 @@ func (c *config) program(major int, name string) string {
 func (c *config) tool(name string) string { return c.program(c.major(dataDir), name) }
 
 // systemRelease names the image's operating system, whose library decides how text sorts.
-func systemRelease() (name string) {
+func systemRelease() string {
 	text, _ := os.ReadFile("/etc/os-release") // not every image has one
-	for line := range strings.Lines(string(text)) {
+	return releaseIn(string(text))
+}
+
+func releaseIn(text string) (name string) {
+	for line := range strings.Lines(text) {
 		if key, value, _ := strings.Cut(line, "="); key == "ID" || key == "VERSION_ID" {
-			name += " " + strings.Trim(value, "\"\n")
+			parts := strings.Split(strings.Trim(value, "\"\n"), ".")
+			name += " " + strings.Join(parts[:min(2, len(parts))], ".") // Alpine adds a patch level
 		}
 	}
 	return strings.TrimSpace(name)
@@ -69,7 +75,7 @@ func (c *config) checkPrograms(ctx context.Context) error {
 		unused = filepath.Join(programsDir, strconv.Itoa(own))
 	}
 	had := c.major(dataDir)
-	if err := c.root.RemoveAll(unused); err != nil || had == 0 || had == own {
+	if err := cmp.Or(c.root.RemoveAll(unused), c.pickLibraries(own)); err != nil || had == 0 || had == own {
 		return err
 	}
 	switch release, err := c.root.ReadFile(filepath.Join(programsDir, strconv.Itoa(had), "release")); {
@@ -114,7 +120,45 @@ func lend(ctx context.Context, c *config) error {
 			return fmt.Errorf("copy the programs of upgrade.from_image to the volume: %w", err)
 		}
 	}
-	return errors.Join(c.root.Symlink("."+bin, filepath.Join(to, "lent")), c.root.WriteFile(filepath.Join(to, "release"), []byte(systemRelease()), 0o600))
+	return errors.Join(c.lendLibraries(ctx, bin, to), c.root.Symlink("."+bin, filepath.Join(to, "lent")), c.root.WriteFile(filepath.Join(to, "release"), []byte(systemRelease()), 0o600))
+}
+
+// lendLibraries copies the shared libraries of the programs, each under its escaped path.
+func (c *config) lendLibraries(ctx context.Context, bin, to string) error {
+	err := c.root.MkdirAll(filepath.Join(to, "needs"), 0o700)
+	for _, name := range []string{"postgres", "psql"} {
+		list, _ := run(ctx, "ldd", filepath.Join(bin, name)) // without ldd, the other image must have them all
+		for _, path := range strings.Fields(list) {
+			if file, missing := filepath.EvalSymlinks(path); missing == nil && filepath.IsAbs(path) {
+				err = cmp.Or(err, c.copyIn(file, filepath.Join(to, "needs", url.PathEscape(path))))
+			}
+		}
+	}
+	return err
+}
+
+// pickLibraries fills librariesDir with the lent libraries that this image lacks, as the official one
+// of 17 lacks the liburing of 18, and with the libpq of a later version. It removes the others.
+func (c *config) pickLibraries(own int) error {
+	files, err := fs.Glob(c.root.FS(), programsDir+"/*/needs/*")
+	for _, file := range files {
+		major, _ := strconv.Atoi(strings.Split(file, "/")[1])
+		path, _ := url.PathUnescape(filepath.Base(file))
+		if _, missing := os.Stat(path); missing != nil || major > own && strings.Contains(path, "/libpq.so") {
+			err = cmp.Or(err, c.root.MkdirAll(librariesDir, 0o700), c.root.Rename(file, filepath.Join(librariesDir, filepath.Base(path))))
+		} else {
+			err = cmp.Or(err, c.root.Remove(file))
+		}
+	}
+	return err
+}
+
+// useLentLibraries applies to all programs that this process starts, since pg_upgrade runs both versions.
+func (c *config) useLentLibraries() error {
+	if !c.Borrows {
+		return nil
+	}
+	return os.Setenv("LD_LIBRARY_PATH", strings.TrimSuffix(c.path(librariesDir)+":"+os.Getenv("LD_LIBRARY_PATH"), ":"))
 }
 
 // copyIn copies a tree of the image to the volume. Links to other directories would lead nowhere

@@ -78,3 +78,28 @@ func TestAConversionLiftsTheLimitOfSlots(t *testing.T) {
 		t.Errorf("got %s, %v", text, err)
 	}
 }
+
+func TestLentProgramsBringTheLibrariesThatTheImageLacks(t *testing.T) {
+	c, image := emptyVolume(t), t.TempDir()
+	c.Borrows = true
+	t.Setenv("LD_LIBRARY_PATH", "")
+	sh := func(script string) error {
+		return pipe(t.Context(), nil, nil, "sh", "-ec", `cd "$0"; lib() { echo "void $2(void) {}" | gcc -shared -xc - -o lib$1.so; }; `+script, image)
+	}
+	err := errors.Join(
+		sh(`lib uring ring; lib pq later; echo 'void ring(void), later(void); int main() { ring(); later(); }' |
+			gcc -xc - -o postgres -L. -luring -lpq -Wl,--enable-new-dtags,-rpath,"$0"`),
+		c.lendLibraries(t.Context(), image, programsDir+"/18"),
+		sh("rm liburing.so; lib pq earlier"),
+		c.pickLibraries(17), c.useLentLibraries(), sh("./postgres"))
+	if taken, _ := os.ReadDir(c.path(librariesDir)); err != nil || len(taken) != 2 {
+		t.Errorf("got %v, %v", taken, err)
+	}
+}
+
+func TestAPatchLevelIsNotAnotherSystem(t *testing.T) {
+	t.Parallel()
+	if got := releaseIn("ID=alpine\nVERSION_ID=3.22.1\n"); got != "alpine 3.22" {
+		t.Errorf("got %q", got)
+	}
+}
