@@ -145,6 +145,8 @@ func TestStoragePostgresOfTheFirstReleaseIsUpgradedAndKeepsItsBackups(t *testing
 	c.mustDcos(t, "package", "install", "postgres", "--package-version", "18", "--yes", "--options", options)
 	c.mustDcos(t, "backup", "set", "postgres", "--to", target)
 	c.psql(t, "postgres/node-0", "app", awkwardSchema, "")
+	c.psql(t, "postgres/node-0", "postgres", "CREATE DATABASE shared TEMPLATE app", "")
+	c.psql(t, "postgres/node-0", "shared", "UPDATE pg_attribute SET attoptions = NULL WHERE attrelid >= 16384; ALTER DATABASE shared SET role = readers", "")
 	// Debian's minor release may be later than conda-forge's, and give columns options that this does not know.
 	c.psql(t, "postgres/node-0", "app", "UPDATE pg_attribute SET attoptions = NULL WHERE attrelid >= 16384", "")
 	before := time.Now().Add(time.Millisecond).Format(time.RFC3339Nano)
@@ -290,13 +292,18 @@ func TestStoragePostgresMovesInFromARunningServer(t *testing.T) {
 		"args": ["postgres", "--wal_level=logical", "--timezone=Asia/Tokyo"], "constraints": [["hostname", "IS", "`+c.agents[0].Name()+`"]], "secrets": {"p": {"source": "/old-password"}},
 		"env": {"POSTGRES_DB": "shop", "POSTGRES_PASSWORD": {"secret": "p"}, "PGPORT": "5999", "PGHOST": "/tmp", "PGUSER": "postgres"}}`))
 	c.awaitOutput(t, "accepting", "task", "exec", "/old", "pg_isready")
-	c.psql(t, "/old", "shop", awkwardSchema+"; CREATE TABLE orders (id int PRIMARY KEY)", "")
+	c.psql(t, "/old", "shop", awkwardSchema+`; CREATE TABLE orders (id int PRIMARY KEY); INSERT INTO orders VALUES (-1);
+		ALTER TABLE orders ADD CHECK (id >= 0) NOT VALID, REPLICA IDENTITY FULL, OWNER TO readers, ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY;
+		CREATE TABLE audit (id serial PRIMARY KEY);
+		CREATE FUNCTION note() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO public.audit DEFAULT VALUES; END';
+		CREATE EVENT TRIGGER note ON ddl_command_end EXECUTE FUNCTION note()`, "")
 	acknowledged := insistOnWriting(t, c.agents[0])
 	p, w := &postgres{service: &service{c, "postgres"}}, c.walkThrough(t, readRunbook(t, "reference/services.md#moving-into-postgresql"))
 	w.run(t, strings.NewReplacer(`"old.example.com"`, `"old.dcos", "port": 5999`, `{"users"`, "{"+postgresNodes+`, "users"`).Replace(w.book.take(t, "")))
 	const shop, odd = "--param=database=shop", `host=primary.postgres.dcos dbname=shop user=o\'dd password=odd`
 	c.psql(t, "postgres/node-0", odd, "SELECT", "too many connections")
 	c.psql(t, "postgres/node-0", "shop", "SELECT subconninfo ~ 'päss' FROM pg_subscription", "^f$")
+	c.psql(t, "postgres/node-0", "shop", "SELECT min(id) FROM orders", "^-1$")
 
 	c.psql(t, "/old", "shop", "UPDATE keyless SET note = note; CREATE TABLE late ()", "")
 	postgresRefuses(t, p.plan(t, "finish-move-in", shop), "the schema has changed")
@@ -322,5 +329,6 @@ func TestStoragePostgresMovesInFromARunningServer(t *testing.T) {
 	postgresRefuses(t, p.plan(t, "cancel-move-in", shop), "is not moving in")
 	c.psql(t, "postgres/node-1", "shop", "SELECT array_agg(id) @> ARRAY["+acknowledged()+"] FROM orders", "^t$")
 	c.psql(t, "postgres/node-1", "shop", awkwardRows, awkwardWant)
+	c.psql(t, "postgres/node-1", "shop", "INSERT INTO orders VALUES (-2)", "violates check")
 	c.psql(t, "postgres/node-1", odd, "SHOW work_mem", "^7MB$")
 }

@@ -25,10 +25,12 @@ func (m *move) finish(ctx context.Context) error {
 	if err := m.reopen(ctx); err != nil { // after an attempt that was killed
 		return err
 	}
-	from, to := connect(ctx, m.from), connect(ctx, m.to)
+	from, to := m.sessions(ctx)
 	if err := m.sameSchema(ctx); err != nil {
 		return err
 	}
+	checks := from.value(`format('ALTER TABLE %s ADD CONSTRAINT %I %s; COMMENT ON CONSTRAINT %2$I ON %1$s IS %4$L;',
+		conrelid::regclass, conname, pg_get_constraintdef(k.oid), obj_description(k.oid, 'pg_constraint'))` + unvalidated)
 	if err := m.catchUp(ctx, from, to); err != nil {
 		return err
 	}
@@ -39,7 +41,7 @@ func (m *move) finish(ctx context.Context) error {
 		}
 		return fmt.Errorf("the source serves on: %w", err)
 	}
-	to.query("BEGIN", m.unsubscribe(), m.alter()+" CONNECTION LIMIT -1", m.mark(movedMark), "COMMIT")
+	to.query("BEGIN", checks, m.unsubscribe(), m.alter()+" CONNECTION LIMIT -1", m.mark(movedMark), "COMMIT")
 	if to.err != nil {
 		return fmt.Errorf("the move may be complete, so the source stays closed; try again: %w", to.err)
 	}
@@ -165,7 +167,7 @@ func (m *move) cancel(ctx context.Context) error {
 		if err := m.reopen(ctx); err != nil {
 			return err
 		}
-		from, to := connect(ctx, m.from), connect(ctx, m.to)
+		from, to := m.sessions(ctx)
 		switch subscribed := to.has(m.subscription()); {
 		case subscribed && !from.has("pg_publication WHERE pubname = '"+m.name+"'"):
 			return cmp.Or(from.err, errors.New("the copy has come from another database, and stays: name that one's server as source"))

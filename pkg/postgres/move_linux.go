@@ -119,15 +119,27 @@ func (m *move) mark(text string) string {
 
 // keyed holds for the tables that can be streamed. Publishing another would make the source refuse its updates.
 const keyed = `relkind = 'r' AND relpersistence = 'p' AND EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indimmediate AND indisvalid
-	AND (relreplident = 'd' AND indisprimary OR relreplident = 'i' AND indisreplident)
-	AND NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND attnum = ANY (indkey) AND attgenerated <> ''))`
+	AND (relreplident IN ('d', 'f') AND indisprimary OR relreplident = 'i' AND indisreplident)
+	AND NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND (attnum = ANY (indkey) OR relreplident = 'f') AND attgenerated <> ''))`
+
+// unvalidated are the checks that old rows may violate. The copy gets them last, as in a dump.
+const unvalidated = ` FROM pg_constraint k WHERE contype = 'c' AND NOT convalidated AND coninhcount = 0 AND conrelid IN (SELECT oid FROM ` + ownRelations + `)`
+
+// sessions opens both databases. Event triggers stay off, since what they write would make the two differ.
+func (m *move) sessions(ctx context.Context) (from, to *remote) {
+	const quiet = "set_config('session_replication_role', 'replica', false) WHERE current_setting('is_superuser')::bool"
+	from, to = connect(ctx, m.from), connect(ctx, m.to)
+	from.value(quiet)
+	to.value(quiet)
+	return from, to
+}
 
 // begin returns once the tables with keys are here and follow the source, which serves on.
 func (m *move) begin(ctx context.Context) error {
 	if m.done {
 		return fmt.Errorf("%s has moved in already", m.database)
 	}
-	from, to := connect(ctx, m.from), connect(ctx, m.to)
+	from, to := m.sessions(ctx)
 	if m.schema == "" {
 		if err := m.check(from, to); err != nil {
 			return err
@@ -146,9 +158,12 @@ func (m *move) begin(ctx context.Context) error {
 		if from.value("pg_create_logical_replication_slot('" + m.name + "', 'pgoutput')"); from.err != nil {
 			return fmt.Errorf("prepare the source: %w", from.err)
 		}
+		to.query(from.query("SELECT format('ALTER TABLE %s DROP CONSTRAINT IF EXISTS %I', conrelid::regclass, conname)" + unvalidated)...)
+		// From 16 on, changes are applied as each table's owner by default, whom row security may stop.
+		asSuperuser := to.value("', run_as_owner = true' WHERE current_setting('server_version_num')::int >= 160000")
 		// The source may forget a change only when most voters have it.
-		to.query(fmt.Sprintf("CREATE SUBSCRIPTION %s CONNECTION %s PUBLICATION %[1]s WITH (create_slot = false, synchronous_commit = on)",
-			m.name, literal(m.from+keyword("options", "-cstatement_timeout=0"))))
+		to.query(fmt.Sprintf("CREATE SUBSCRIPTION %s CONNECTION %s PUBLICATION %[1]s WITH (create_slot = false, synchronous_commit = on%[3]s)",
+			m.name, literal(m.from+keyword("options", "-cstatement_timeout=0 -crole=none")), asSuperuser))
 	}
 	if err := m.catchUp(ctx, from, to); err != nil {
 		return err

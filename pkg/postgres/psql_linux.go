@@ -18,7 +18,7 @@ import (
 const plainSession = " application_name=dcos client_encoding=UTF8 options='-cstatement_timeout=0 -clock_timeout=0 " +
 	"-cidle_in_transaction_session_timeout=0 -cdefault_transaction_read_only=off -csynchronous_commit=on -csearch_path=pg_catalog " +
 	"-crow_security=off -cclient_min_messages=error -ctimezone=UTC -cdatestyle=ISO -cintervalstyle=postgres -cextra_float_digits=3 " +
-	"-cbytea_output=hex -clc_monetary=C -cstandard_conforming_strings=on'"
+	"-cbytea_output=hex -clc_monetary=C -cstandard_conforming_strings=on -crole=none'"
 
 // keyword returns one more part of a connection string. It replaces an earlier one of its name.
 func keyword(name, value string) string {

@@ -49,7 +49,7 @@ var sharedLimits = map[string]string{
 func command(ctx context.Context, name string, args ...string) *exec.Cmd {
 	name, args = confined(name, args)
 	cmd := exec.CommandContext(ctx, name, args...)
-	cmd.Env = append(os.Environ(), "LC_MESSAGES=C", "PGOPTIONS=-cstatement_timeout=0")
+	cmd.Env = append(os.Environ(), "LC_MESSAGES=C", "PGOPTIONS=-cstatement_timeout=0 -crole=none")
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGQUIT}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	return cmd
