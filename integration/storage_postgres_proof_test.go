@@ -307,7 +307,10 @@ func TestStoragePostgresMovesInFromARunningServer(t *testing.T) {
 
 	c.psql(t, "/old", "shop", "UPDATE keyless SET note = note; CREATE TABLE late ()", "")
 	postgresRefuses(t, p.plan(t, "finish-move-in", shop), "the schema has changed")
+	must(t, p.change(t, `{"databases": [{"name": "shop", "owner": "shop", "users": []}]}`))
 	must(t, p.plan(t, "cancel-move-in", shop))
+	c.psql(t, "postgres/node-0", odd, "SELECT", "permission denied")
+	c.psql(t, "postgres/node-0", "shop", "GRANT CONNECT ON DATABASE shop TO readers", "")
 	c.psql(t, "/old", "shop", "SELECT (SELECT count(*) FROM pg_replication_slots), count(*) FROM pg_publication", `^0\|0$`)
 	must(t, p.plan(t, "move-in", shop))
 

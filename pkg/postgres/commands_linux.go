@@ -46,7 +46,7 @@ func dispatch(args []string) error {
 		"run": keep, "status": printStatus, "may-stop": with(mayStop), "leave": leave, "take-over": takeOver,
 		"check-servers": checkServers, "save": save, "check-archive": checkArchive, "restore": restore, "fetch": with(fetch),
 		"switchover": with(switchover), "lend": lend, "settle": with(settle), "pool": pool,
-		"move-in": with(moving((*move).begin)), "finish-move-in": with(moving((*move).finish)), "cancel-move-in": with(moving((*move).cancel)),
+		"move-in": with(moving((*move).begin)), "finish-move-in": with(moving((*move).finish)), "cancel-move-in": with(cancelMove),
 		"gone": func(ctx context.Context, c *config) error { return gone(ctx, c, args[len(args)-1]) },
 	}
 	if len(args) == 0 || commands[args[0]] == nil {

@@ -3,6 +3,7 @@ package postgres
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -155,6 +156,18 @@ func (m *move) dropSlot(ctx context.Context) error {
 	}
 	m.there.value("pg_drop_replication_slot(slot_name) FROM " + m.slot())
 	return m.there.err
+}
+
+// cancelMove takes a database and the option databases, whose users and extensions the empty one gets again.
+func cancelMove(ctx context.Context, c *config, args []string) error {
+	var all []database
+	if len(args) != 2 || json.Unmarshal([]byte(args[1]), &all) != nil {
+		return errors.New("expected a database, and all databases as JSON")
+	}
+	if err := moving((*move).cancel)(ctx, c, args[:1]); err != nil {
+		return err
+	}
+	return c.setUp(ctx, all)
 }
 
 // cancel leaves the source as it was, and the database here empty. It needs the source's database,

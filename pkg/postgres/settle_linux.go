@@ -28,6 +28,11 @@ func settle(ctx context.Context, c *config, args []string) error {
 			return err
 		}
 	}
+	return c.setUp(ctx, all)
+}
+
+// setUp gives databases their users and extensions.
+func (c *config) setUp(ctx context.Context, all []database) error {
 	address, err := c.primaryAddress(ctx)
 	if err != nil {
 		return err

@@ -211,7 +211,7 @@ pods:
         mem: "{{ .options.nodes.mem }}"
         timeout: 24h
         retries: 0
-      cancel-move-in: {run: [/opt/dcos/bin/dcos, keeper, cancel-move-in, "{{ .params.database }}"], retries: 0}
+      cancel-move-in: {run: [/opt/dcos/bin/dcos, keeper, cancel-move-in, "{{ .params.database }}", "{{ json .options.databases }}"], retries: 0}
       leave: {run: [/opt/dcos/bin/dcos, keeper, leave], timeout: 10m}
       gone: {run: [/opt/dcos/bin/dcos, keeper, gone, "{{ .params.ip }}"], timeout: 5m}
       may-stop: {run: [/opt/dcos/bin/dcos, keeper, may-stop, primary-last], timeout: 5m}
