@@ -159,6 +159,7 @@ func (m *move) begin(ctx context.Context) error {
 			return fmt.Errorf("prepare the source: %w", from.err)
 		}
 		to.query(from.query("SELECT format('ALTER TABLE %s DROP CONSTRAINT IF EXISTS %I', conrelid::regclass, conname)" + unvalidated)...)
+		to.query("ALTER ROLE SESSION_USER SET role = none") // for the subscription's workers, if the database has a default role
 		// From 16 on, changes are applied as each table's owner by default, whom row security may stop.
 		asSuperuser := to.value("', run_as_owner = true' WHERE current_setting('server_version_num')::int >= 160000")
 		// The source may forget a change only when most voters have it.
