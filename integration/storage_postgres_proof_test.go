@@ -315,7 +315,7 @@ func TestStoragePostgresMovesInFromARunningServer(t *testing.T) {
 	must(t, p.plan(t, "move-in", shop))
 
 	c.psql(t, "postgres/node-0", "shop", "UPDATE parted SET n = 6", "")
-	postgresRefuses(t, p.plan(t, "finish-move-in", shop), `the source serves on.*public\.part`)
+	postgresRefuses(t, p.plan(t, "finish-move-in", shop), `the source is open again.*public\.part`)
 	c.psql(t, "/old", "shop", "UPDATE keyless SET note = note", "")
 	c.psql(t, "postgres/node-0", "shop", "UPDATE parted SET n = 5", "")
 

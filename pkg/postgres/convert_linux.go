@@ -131,7 +131,7 @@ func (s *server) pgUpgrade(ctx context.Context, next *server, more ...string) er
 	return fmt.Errorf("pg_upgrade: %w: %.300s; dcos logs --all has more", err, strings.Join(strings.Fields(why), " "))
 }
 
-// dumpInto is the way to an earlier version, which pg_upgrade does not go.
+// dumpInto converts to an earlier version, which pg_upgrade cannot do.
 func (s *server) dumpInto(ctx context.Context, next *server) error {
 	if !s.sql.holds(ctx, `NOT EXISTS (SELECT FROM pg_prepared_xacts) AND NOT EXISTS (SELECT FROM pg_database WHERE NOT datallowconn AND datname <> 'template0')`) {
 		return errors.New("a dump would lack prepared transactions, and databases that allow no connections: end the former, and open or drop the latter")
@@ -142,7 +142,7 @@ func (s *server) dumpInto(ctx context.Context, next *server) error {
 	}, func(r io.Reader) error { return psql(ctx, s.tool("psql"), next.local(), r, nil) })
 }
 
-// forEarlier copies a dump without what every dump has, and a new server of an earlier version refuses.
+// forEarlier copies a dump without the boilerplate that a new server of an earlier version refuses.
 func forEarlier(to io.Writer, dump io.Reader, major int) error {
 	in, out := bufio.NewReader(dump), bufio.NewWriter(to)
 	for roles, previous := true, ""; ; {

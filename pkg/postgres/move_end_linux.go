@@ -40,7 +40,7 @@ func (m *move) finish(ctx context.Context) error {
 		if m.reopen(ctx) != nil {
 			return fmt.Errorf("the source may be closed until you try again or start cancel-move-in: %w", err)
 		}
-		return fmt.Errorf("the source serves on: %w", err)
+		return fmt.Errorf("the source is open again: %w", err)
 	}
 	to.query("BEGIN", checks, m.unsubscribe(), m.alter()+" CONNECTION LIMIT -1", m.mark(movedMark), "COMMIT")
 	if to.err != nil {

@@ -134,7 +134,7 @@ func (m *move) sessions(ctx context.Context) (from, to *remote) {
 	return from, to
 }
 
-// begin returns once the tables with keys are here and follow the source, which serves on.
+// begin returns once the tables with keys are here and follow the source, which keeps serving.
 func (m *move) begin(ctx context.Context) error {
 	if m.done {
 		return fmt.Errorf("%s has moved in already", m.database)
@@ -258,7 +258,7 @@ func (m *move) catchUp(ctx context.Context, from, to *remote) error {
 		if err := cmp.Or(from.err, to.err); err != nil || there {
 			return err
 		} else if fails {
-			return errors.New("the changes of the source do not arrive: dcos service log says why; mend that and try again, or start cancel-move-in")
+			return errors.New("the changes of the source do not arrive: dcos service log says why; fix that and try again, or start cancel-move-in")
 		}
 	}
 	return ctx.Err()

@@ -68,7 +68,7 @@ func (c *config) give(o order) error {
 // handOver has the primary make way for an instance, and returns the next one once that commits.
 func (c *config) handOver(ctx context.Context, from *quorum.Status, to quorum.Member, convert bool) (*quorum.Status, error) {
 	address, err := c.source(from)
-	if err == nil { // shortens the one during which clients are locked out
+	if err == nil { // shortens the last checkpoint, during which clients are locked out
 		_, err = queryOnce(ctx, address, "CHECKPOINT")
 	}
 	if err == nil {

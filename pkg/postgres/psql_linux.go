@@ -93,12 +93,12 @@ func (r *remote) query(statements ...string) (rows []string) {
 	return nil
 }
 
-// value returns that of an expression, or "".
+// value returns the value of an expression, or "".
 func (r *remote) value(expression string) string {
 	return strings.Join(r.query("SELECT "+expression), "")
 }
 
-// has reports whether there is known to be a row in a table, which a condition may follow.
+// has reports whether a table, with an optional WHERE clause, has a row. It is false after an error.
 func (r *remote) has(table string) bool { return r.value("EXISTS (SELECT FROM "+table+")") == "t" }
 
 func queryOnce(ctx context.Context, address string, statements ...string) ([]string, error) {
@@ -120,7 +120,7 @@ func inEachDatabase(ctx context.Context, address, sql string) (all []string, _ e
 	return all, err
 }
 
-// ownRelations are those, as c, that belong to users and not to PostgreSQL or an extension.
+// ownRelations selects, as c, the relations that belong to users and not to PostgreSQL or an extension.
 const ownRelations = `pg_class c WHERE c.oid >= 16384 AND relpersistence <> 't'
 	AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = 'pg_class'::regclass AND objid = c.oid AND deptype = 'e')`
 

@@ -118,7 +118,7 @@ func (s *server) configure(m mode) error {
 	return s.reload()
 }
 
-// access returns pg_hba.conf. The first line that fits counts, so the user's can neither lock the
+// access returns pg_hba.conf. The first matching line applies, so the user's can neither lock the
 // supervisors out, nor let in a standby of another term or a client without TLS.
 func (c *config) access(m mode) []byte {
 	lines, supervisors := []string{"local all,replication postgres trust"}, "reject"

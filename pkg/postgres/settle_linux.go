@@ -16,7 +16,7 @@ type database struct {
 	Users       []string // if not nil, the only ones besides the owner that may connect
 }
 
-// settle ends a deployment or update with what needs all instances at work, and restarts none.
+// settle ends a deployment or update with the work that needs all instances running. It restarts none.
 // Its arguments are the options upgrade.rehearse_only and databases.
 func settle(ctx context.Context, c *config, args []string) error {
 	var all []database
@@ -56,7 +56,7 @@ func (c *config) primaryAddress(ctx context.Context) (string, error) {
 	return c.source(primary)
 }
 
-// statements returns those that make the database as its options say. users are those of the service.
+// statements returns the SQL that applies the options of a database. users are those of the service.
 func (d database) statements(users []string) (sql []string) {
 	if d.Users != nil {
 		sql = []string{"BEGIN", "REVOKE CONNECT ON DATABASE " + identifier(d.Name) + " FROM PUBLIC"}

@@ -16,7 +16,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/sleep"
 )
 
-// upgrade brings the service to the image's major version, be that a later or an earlier one.
+// upgrade brings the service to the image's major version, whether later or earlier.
 // It rehearses on a copy, and then has this instance elected to convert its data.
 func (c *config) upgrade(ctx context.Context, rehearseOnly bool) error {
 	want, err := imageMajor(ctx)
@@ -28,7 +28,7 @@ func (c *config) upgrade(ctx context.Context, rehearseOnly bool) error {
 		return err
 	}
 	if err := c.rehearse(ctx, primary, want); err != nil {
-		return fmt.Errorf("the rehearsal has failed, and PostgreSQL %d serves on: %w", primary.Layout.Major, err)
+		return fmt.Errorf("the rehearsal has failed, and PostgreSQL %d is still serving: %w", primary.Layout.Major, err)
 	} else if rehearseOnly {
 		return nil
 	}
@@ -47,9 +47,9 @@ func (c *config) upgrade(ctx context.Context, rehearseOnly bool) error {
 	}
 	if primary.Layout.Major != want {
 		why, _ := c.root.ReadFile(failureFile)
-		return fmt.Errorf("PostgreSQL %d serves on: %s", primary.Layout.Major, cmp.Or(string(why), "the conversion was interrupted, so try again"))
+		return fmt.Errorf("PostgreSQL %d is still serving: %s", primary.Layout.Major, cmp.Or(string(why), "the conversion was interrupted, so try again"))
 	}
-	fmt.Fprintf(os.Stdout, "PostgreSQL %d serves.\n", want)
+	fmt.Fprintf(os.Stdout, "PostgreSQL %d is now serving.\n", want)
 	address, err := c.source(primary)
 	if err == nil { // the planner's statistics are not all carried over
 		_, err = inEachDatabase(ctx, address, "ANALYZE")
@@ -73,7 +73,7 @@ func (c *config) flushArchive(ctx context.Context) error {
 // spareMiB is the room for an empty data directory and the first segments of log.
 const spareMiB = 128
 
-// checkRoom keeps a conversion from filling the volume of a server that works.
+// checkRoom keeps a conversion from filling the volume of a running server.
 func (c *config) checkRoom(back bool) error {
 	data := c.sizeMiB(dataDir) - c.sizeMiB(walPath(""))
 	more := data + spareMiB
@@ -157,7 +157,7 @@ func (s *server) passLogOn(ctx context.Context, next *server, l wal.Lineage) err
 	return next.startAs(ctx, mode{alone: true}) // without a run, a log that was reset allows no recovery
 }
 
-// reapServers collects those that pg_upgrade has left to the container's first process. No other may be running.
+// reapServers reaps the servers that pg_upgrade has left to the container's first process. No other may be running.
 func reapServers() {
 	all, _ := filepath.Glob("/proc/[0-9]*")
 	for _, p := range all {

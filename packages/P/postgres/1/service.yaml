@@ -36,7 +36,7 @@ refuse:
     {{ range $db := .options.databases }}{{ if has . "users" }}{{ range .users }}{{ if not (has $.options.users .) -}}
     the database {{ $db.name }} admits {{ quote . }}: add that to users, or change databases
     {{ end }}{{ end }}{{ end }}{{ end }}
-  # PgBouncer passes over lines that it does not understand, and would let in whom they reject.
+  # PgBouncer skips lines that it does not understand, and would admit the clients that they reject.
   - |
     {{ $names := `[\w.-]+(,[\w.-]+)*` }}{{ $groups := `\+?[\w.-]+(,\+?[\w.-]+)*` }}{{ $byte := `(25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)` -}}
     {{ $range := print `((` $byte `\.){3}` $byte `/(3[0-2]|[12]?\d)|[0-9a-f]*:[0-9a-f:]+/(12[0-8]|1[01]\d|[1-9]?\d))` -}}
@@ -197,7 +197,7 @@ pods:
         run:
           - /opt/dcos/bin/dcos
           - keeper
-          # Without work, a command that the keepers of earlier agents have too.
+          # With nothing to do, use a command that the keepers of earlier agents know too.
           - '{{ if or .options.upgrade.from_image (matches `"(extensions|users)":` (json .options.databases)) }}settle{{ else }}status{{ end }}'
           - "{{ .options.upgrade.rehearse_only }}"
           - "{{ json .options.databases }}"
