@@ -5,6 +5,8 @@ package integration
 import (
 	"context"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -143,6 +145,8 @@ func TestStoragePostgresOfTheFirstReleaseIsUpgradedAndKeepsItsBackups(t *testing
 	c.mustDcos(t, "package", "install", "postgres", "--package-version", "18", "--yes", "--options", options)
 	c.mustDcos(t, "backup", "set", "postgres", "--to", target)
 	c.psql(t, "postgres/node-0", "app", awkwardSchema, "")
+	c.psql(t, "postgres/node-0", "postgres", "CREATE DATABASE shared TEMPLATE app", "")
+	c.psql(t, "postgres/node-0", "shared", "UPDATE pg_attribute SET attoptions = NULL WHERE attrelid >= 16384; ALTER DATABASE shared SET role = readers", "")
 	// Debian's minor release may be later than conda-forge's, and give columns options that this does not know.
 	c.psql(t, "postgres/node-0", "app", "UPDATE pg_attribute SET attoptions = NULL WHERE attrelid >= 16384", "")
 	before := time.Now().Add(time.Millisecond).Format(time.RFC3339Nano)
@@ -152,9 +156,8 @@ func TestStoragePostgresOfTheFirstReleaseIsUpgradedAndKeepsItsBackups(t *testing
 	w.run(t, strings.ReplaceAll(w.book.take(t, ""), ":17", ":15"))
 	w.run(t, "dcos logs postgres --grep rehearsal", "The rehearsal has brought all rows")
 	c.psql(t, "postgres/node-0", "app", "CREATE TABLE since AS SELECT version(); TABLE since", "PostgreSQL 18")
-	_, err = c.dcos(t, "task", "exec", "postgres/node-0", "/opt/dcos/bin/dcos", "keeper", "check-archive")
-	postgresRefuses(t, err, "run dcos backup now")
-	c.mustDcos(t, "backup", "now", "postgres")
+	c.mustDcos(t, "task", "exec", "postgres/node-0", "/opt/dcos/bin/dcos", "keeper", "check-archive")
+	c.awaitOutput(t, `(?s)(\d{8}T\d{6}Z.*good.*){2}`, "backup", "check", target)
 	for as, more := range map[string][]string{"15": {"--at", before, "--options", options}, "18": nil} {
 		_, err := c.dcosWithin(t, 5*time.Minute, append([]string{"backup", "restore", "postgres", "--as", "v" + as}, more...)...)
 		must(t, err)
@@ -166,6 +169,37 @@ func TestStoragePostgresOfTheFirstReleaseIsUpgradedAndKeepsItsBackups(t *testing
 	w.run(t, strings.ReplaceAll(w.book.take(t, ""), ":17", ":15"))
 	c.psql(t, "postgres/node-0", "app", awkwardRows, awkwardWant)
 	c.psql(t, "postgres/node-0", "app", "SELECT *, version() FROM since", "PostgreSQL 18.*PostgreSQL 15")
+}
+
+func TestStoragePostgresComesBackFromADisasterJustAfterAnUpgrade(t *testing.T) {
+	parallel(t)
+	c, target := bareCluster(t, "old"), t.TempDir()
+	old := newPremises(t, c, target, c.agents)
+	old.list(t)
+	old.desk.must("install", "--hosts", "cluster.yaml", "--accept-new")
+	old.enter(t)
+	old.offerPostgres(t, "17")
+	old.offerPostgres(t, "18")
+	old.desk.must("package", "install", "postgres", "--yes", "--options", c.file(t, `{"service": {"image": "postgres:17-trixie"}}`))
+	p, key := &postgres{service: &service{old.cluster, "postgres"}}, filepath.Join(old.desk.home, "recovery.key")
+	must(t, p.change(t, majorChange(17, 18, true)))
+	old.desk.must("backup", "cluster", "set", "--to", target, "--schedule", "never", "--save-key", key)
+	old.psql(t, "postgres/node-0", "app", awkwardSchema, "") // only the log has it
+	must(t, p.change(t, majorChange(17, 18, false)))
+	old.awaitOutput(t, `(?s)(\d{8}T\d{6}Z.*){2}`, "backup", "list", "postgres")
+	old.desk.must("backup", "cluster", "now")
+	old.burnDown(t)
+	all, _ := filepath.Glob(target + "/*/postgres-*/backups/*")
+	for _, later := range all[1:] {
+		must(t, os.RemoveAll(later))
+	}
+
+	next := newPremises(t, c, target, c.more(t, "new"))
+	next.list(t)
+	t.Log(next.desk.must("install", "--hosts", "cluster.yaml", "--accept-new", "--restore", target, "--recovery-key", key))
+	next.enter(t)
+	next.psql(t, "postgres/node-0", "app", awkwardRows, awkwardWant)
+	next.psql(t, "postgres/node-0", "app", "SHOW server_version", "^18")
 }
 
 func TestStoragePostgresSwitchesOverOnceAndServesSeveralAppsThroughAPooler(t *testing.T) {
@@ -258,22 +292,30 @@ func TestStoragePostgresMovesInFromARunningServer(t *testing.T) {
 		"args": ["postgres", "--wal_level=logical", "--timezone=Asia/Tokyo"], "constraints": [["hostname", "IS", "`+c.agents[0].Name()+`"]], "secrets": {"p": {"source": "/old-password"}},
 		"env": {"POSTGRES_DB": "shop", "POSTGRES_PASSWORD": {"secret": "p"}, "PGPORT": "5999", "PGHOST": "/tmp", "PGUSER": "postgres"}}`))
 	c.awaitOutput(t, "accepting", "task", "exec", "/old", "pg_isready")
-	c.psql(t, "/old", "shop", awkwardSchema+"; CREATE TABLE orders (id int PRIMARY KEY)", "")
+	c.psql(t, "/old", "shop", awkwardSchema+`; CREATE TABLE orders (id int PRIMARY KEY); INSERT INTO orders VALUES (-1);
+		ALTER TABLE orders ADD CHECK (id >= 0) NOT VALID, REPLICA IDENTITY FULL, OWNER TO readers, ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY;
+		CREATE TABLE audit (id serial PRIMARY KEY);
+		CREATE FUNCTION note() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO public.audit DEFAULT VALUES; END';
+		CREATE EVENT TRIGGER note ON ddl_command_end EXECUTE FUNCTION note()`, "")
 	acknowledged := insistOnWriting(t, c.agents[0])
 	p, w := &postgres{service: &service{c, "postgres"}}, c.walkThrough(t, readRunbook(t, "reference/services.md#moving-into-postgresql"))
 	w.run(t, strings.NewReplacer(`"old.example.com"`, `"old.dcos", "port": 5999`, `{"users"`, "{"+postgresNodes+`, "users"`).Replace(w.book.take(t, "")))
 	const shop, odd = "--param=database=shop", `host=primary.postgres.dcos dbname=shop user=o\'dd password=odd`
 	c.psql(t, "postgres/node-0", odd, "SELECT", "too many connections")
 	c.psql(t, "postgres/node-0", "shop", "SELECT subconninfo ~ 'päss' FROM pg_subscription", "^f$")
+	c.psql(t, "postgres/node-0", "shop", "SELECT min(id) FROM orders", "^-1$")
 
 	c.psql(t, "/old", "shop", "UPDATE keyless SET note = note; CREATE TABLE late ()", "")
 	postgresRefuses(t, p.plan(t, "finish-move-in", shop), "the schema has changed")
+	must(t, p.change(t, `{"databases": [{"name": "shop", "owner": "shop", "users": []}]}`))
 	must(t, p.plan(t, "cancel-move-in", shop))
+	c.psql(t, "postgres/node-0", odd, "SELECT", "permission denied")
+	c.psql(t, "postgres/node-0", "shop", "GRANT CONNECT ON DATABASE shop TO readers", "")
 	c.psql(t, "/old", "shop", "SELECT (SELECT count(*) FROM pg_replication_slots), count(*) FROM pg_publication", `^0\|0$`)
 	must(t, p.plan(t, "move-in", shop))
 
 	c.psql(t, "postgres/node-0", "shop", "UPDATE parted SET n = 6", "")
-	postgresRefuses(t, p.plan(t, "finish-move-in", shop), `the source serves on.*public\.part`)
+	postgresRefuses(t, p.plan(t, "finish-move-in", shop), `the source is open again.*public\.part`)
 	c.psql(t, "/old", "shop", "UPDATE keyless SET note = note", "")
 	c.psql(t, "postgres/node-0", "shop", "UPDATE parted SET n = 5", "")
 
@@ -290,5 +332,6 @@ func TestStoragePostgresMovesInFromARunningServer(t *testing.T) {
 	postgresRefuses(t, p.plan(t, "cancel-move-in", shop), "is not moving in")
 	c.psql(t, "postgres/node-1", "shop", "SELECT array_agg(id) @> ARRAY["+acknowledged()+"] FROM orders", "^t$")
 	c.psql(t, "postgres/node-1", "shop", awkwardRows, awkwardWant)
+	c.psql(t, "postgres/node-1", "shop", "INSERT INTO orders VALUES (-2)", "violates check")
 	c.psql(t, "postgres/node-1", odd, "SHOW work_mem", "^7MB$")
 }

@@ -3,6 +3,7 @@ package postgres
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -25,10 +26,12 @@ func (m *move) finish(ctx context.Context) error {
 	if err := m.reopen(ctx); err != nil { // after an attempt that was killed
 		return err
 	}
-	from, to := connect(ctx, m.from), connect(ctx, m.to)
+	from, to := m.sessions(ctx)
 	if err := m.sameSchema(ctx); err != nil {
 		return err
 	}
+	checks := from.value(`format('ALTER TABLE %s ADD CONSTRAINT %I %s; COMMENT ON CONSTRAINT %2$I ON %1$s IS %4$L;',
+		conrelid::regclass, conname, pg_get_constraintdef(k.oid), obj_description(k.oid, 'pg_constraint'))` + unvalidated)
 	if err := m.catchUp(ctx, from, to); err != nil {
 		return err
 	}
@@ -37,9 +40,9 @@ func (m *move) finish(ctx context.Context) error {
 		if m.reopen(ctx) != nil {
 			return fmt.Errorf("the source may be closed until you try again or start cancel-move-in: %w", err)
 		}
-		return fmt.Errorf("the source serves on: %w", err)
+		return fmt.Errorf("the source is open again: %w", err)
 	}
-	to.query("BEGIN", m.unsubscribe(), m.alter()+" CONNECTION LIMIT -1", m.mark(movedMark), "COMMIT")
+	to.query("BEGIN", checks, m.unsubscribe(), m.alter()+" CONNECTION LIMIT -1", m.mark(movedMark), "COMMIT")
 	if to.err != nil {
 		return fmt.Errorf("the move may be complete, so the source stays closed; try again: %w", to.err)
 	}
@@ -155,6 +158,18 @@ func (m *move) dropSlot(ctx context.Context) error {
 	return m.there.err
 }
 
+// cancelMove takes a database and the option databases, whose users and extensions the empty one gets again.
+func cancelMove(ctx context.Context, c *config, args []string) error {
+	var all []database
+	if len(args) != 2 || json.Unmarshal([]byte(args[1]), &all) != nil {
+		return errors.New("expected a database, and all databases as JSON")
+	}
+	if err := moving((*move).cancel)(ctx, c, args[:1]); err != nil {
+		return err
+	}
+	return c.setUp(ctx, all)
+}
+
 // cancel leaves the source as it was, and the database here empty. It needs the source's database,
 // without which the copy may be all that is left.
 func (m *move) cancel(ctx context.Context) error {
@@ -165,7 +180,7 @@ func (m *move) cancel(ctx context.Context) error {
 		if err := m.reopen(ctx); err != nil {
 			return err
 		}
-		from, to := connect(ctx, m.from), connect(ctx, m.to)
+		from, to := m.sessions(ctx)
 		switch subscribed := to.has(m.subscription()); {
 		case subscribed && !from.has("pg_publication WHERE pubname = '"+m.name+"'"):
 			return cmp.Or(from.err, errors.New("the copy has come from another database, and stays: name that one's server as source"))

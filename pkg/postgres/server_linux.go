@@ -49,7 +49,7 @@ var sharedLimits = map[string]string{
 func command(ctx context.Context, name string, args ...string) *exec.Cmd {
 	name, args = confined(name, args)
 	cmd := exec.CommandContext(ctx, name, args...)
-	cmd.Env = append(os.Environ(), "LC_MESSAGES=C", "PGOPTIONS=-cstatement_timeout=0")
+	cmd.Env = append(os.Environ(), "LC_MESSAGES=C", "PGOPTIONS=-cstatement_timeout=0 -crole=none")
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGQUIT}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	return cmd
@@ -100,6 +100,7 @@ func (s *server) configure(m mode) error {
 		maps.Copy(own, map[string]string{
 			"synchronous_standby_names": "", "max_worker_processes": "0", "max_logical_replication_workers": "0",
 			"shared_buffers": "32MB", "default_transaction_read_only": "off", "statement_timeout": "0",
+			"max_slot_wal_keep_size": "-1", // with any other, pg_upgrade cannot start early releases of 17
 		})
 	}
 	if s.TLS != nil {
@@ -117,7 +118,7 @@ func (s *server) configure(m mode) error {
 	return s.reload()
 }
 
-// access returns pg_hba.conf. The first line that fits counts, so the user's can neither lock the
+// access returns pg_hba.conf. The first matching line applies, so the user's can neither lock the
 // supervisors out, nor let in a standby of another term or a client without TLS.
 func (c *config) access(m mode) []byte {
 	lines, supervisors := []string{"local all,replication postgres trust"}, "reject"
