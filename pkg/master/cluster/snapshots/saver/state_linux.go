@@ -22,7 +22,7 @@ func (w *Saver) SaveState(ctx context.Context, v state.View, p *dcos.BackupPlan,
 		if err := snapshots.CheckPath(p.Target, w.Member.Config.SnapshotPaths); err != nil {
 			return nil, err
 		}
-		if err := makeFolders(p.Target.URL, coverage.Folders(v, p)); err != nil {
+		if err := makeFolders(p.Target.URL, coverage.Folders(v, p), p.Saved != nil); err != nil {
 			return nil, fmt.Errorf("the backup directory cannot be used: check that it is mounted, exists and is writable (%w)", err)
 		}
 		return recovery.Save(ctx, v, p, now, w.Member.Files.Keys, func(to io.Writer) error {
@@ -32,8 +32,8 @@ func (w *Saver) SaveState(ctx context.Context, v state.View, p *dcos.BackupPlan,
 }
 
 // makeFolders prepares a target that is a directory. Tasks run as any user, so the folders for their
-// series are like /tmp.
-func makeFolders(target string, forSeries []string) error {
+// series are like /tmp. One that was used and is empty now may be a bare mount point on the local disk.
+func makeFolders(target string, forSeries []string, used bool) error {
 	if !path.IsAbs(target) {
 		return nil
 	}
@@ -42,6 +42,9 @@ func makeFolders(target string, forSeries []string) error {
 		return err
 	}
 	defer root.Close()
+	if _, err := root.Stat(coverage.StatesFolder); used && errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("the earlier backups are not in %s; to go on without them, create the directory %[1]s/%s", target, coverage.StatesFolder)
+	}
 	for _, name := range append([]string{coverage.StatesFolder}, forSeries...) {
 		err := root.Mkdir(name, 0o700)
 		if err != nil && !errors.Is(err, fs.ErrExist) {
