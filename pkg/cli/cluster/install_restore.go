@@ -34,6 +34,7 @@ type restoreOrder struct {
 type restoring struct {
 	restoreOrder
 	recoveryFile, accessFile string
+	keyID                    string
 	planned                  client.Recovery // what the first master has answered
 }
 
@@ -73,7 +74,7 @@ func (r *restoring) read(e *cmdline.Env) error {
 		}
 	}
 	key, err := data.ReadRecoveryKey(e, r.recoveryFile)
-	r.RecoveryKey = key.Text()
+	r.RecoveryKey, r.keyID = key.Text(), key.ID()
 	return err
 }
 
@@ -119,7 +120,10 @@ func (in *installing) finishRestore(ctx context.Context, e *cmdline.Env, connect
 		e = new(*e)
 		e.Out = e.Err
 	}
-	if in.options.DryRun {
+	if in.options.DryRun && r.State == "" {
+		fmt.Fprintln(e.Err, "These machines already have a cluster, so no restore would begin.")
+		return nil
+	} else if in.options.DryRun {
 		for i := range r.Parts {
 			r.Parts[i].State = "would be " + strings.Replace(r.Parts[i].State, "restoring", "restored", 1)
 		}
@@ -135,18 +139,28 @@ func (in *installing) finishRestore(ctx context.Context, e *cmdline.Env, connect
 		if r, err = api.Recovery(ctx); err != nil {
 			return "", err
 		}
-		return recoveryProgress(ctx, api, r), nil
+		return recoveryProgress(ctx, api, r), in.restore.checkSame(r)
 	})
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case r.State == "none" || r.Rehearsal != in.restore.Rehearsal:
-		return cmdline.Conflict("these machines already run a cluster, and a restore overwrites nothing: use machines without dcos")
 	}
 	if err := data.PrintRecovery(e, r); err != nil || r.State == "done" {
 		return err
 	}
 	return cmdline.Explanation{What: "some data is not restored yet", Next: "fix what the table says, and it goes on; see: " + check, Err: errors.New("failed")}
+}
+
+// checkSame returns an error unless the cluster on the machines comes from the restore that is asked for.
+func (r *restoring) checkSame(got client.Recovery) error {
+	what := "a cluster"
+	switch {
+	case len(got.Parts) == 0 || got.Rehearsal != r.Rehearsal:
+	case !strings.HasPrefix(got.From, strings.TrimRight(r.Target.URL, "/")+"/") || !strings.HasSuffix(got.From, r.keyID), r.Backup != "" && r.Backup != got.Parts[0].Backup:
+		what = fmt.Sprintf("the cluster from backup %s in %s", got.Parts[0].Backup, got.From)
+	default:
+		return nil
+	}
+	return cmdline.Conflict("these machines already run " + what + ", and a restore overwrites nothing: use machines without dcos")
 }
 
 // recoveryProgress returns "" once each part is restored or fails.
