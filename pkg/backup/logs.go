@@ -75,7 +75,12 @@ func splitLog(stored []byte) (sum string, at time.Time, packed []byte) {
 // LoggedUntil returns when the last log after the backup was stored, or zero if that is unknown.
 func (r *Restore) LoggedUntil(ctx context.Context) (at time.Time) {
 	for _, p := range r.Parts {
-		if last, _ := r.Series.lastLog(ctx, p.LogsFrom); last != "" {
+		last, _ := r.Series.lastLog(ctx, p.LogsFrom)
+		if from, ok := wal.SegmentOf(p.LogsFrom); ok {
+			own, l, _ := r.Series.archive(ctx, from.LSN, false) // after an error, no log has that name
+			last = l.Segment(own.End(l) - 1)
+		}
+		if last != "" {
 			stored, _ := r.Series.objects.get(ctx, logsFolder+"/"+last)
 			_, at, _ = splitLog(stored)
 		}
@@ -161,23 +166,33 @@ func (r *Restore) CheckGaps(ctx context.Context) error {
 		if !ok {
 			continue
 		}
-		stored, err := r.Series.Logs(ctx)
-		if err != nil {
-			return err
-		}
-		l, err := r.Series.lineage(ctx, stored)
-		if err != nil {
-			return err
-		}
 		alone, err := r.Alone(ctx)
 		if err != nil {
 			return err
 		}
-		if gap := wal.Archive(stored).Gap(l, from.LSN); gap != "" && (!alone || p.needs(gap)) {
+		stored, l, err := r.Series.archive(ctx, from.LSN, alone)
+		if err != nil {
+			return err
+		}
+		if gap := stored.Gap(l, from.LSN); gap != "" && (!alone || p.needs(gap)) {
 			return fmt.Errorf("%w: the backups lack the log %s, so backup %s restores nothing after that gap: use a later backup, or make one", dcos.ErrInvalid, gap, r.Name)
 		}
 	}
 	return nil
+}
+
+// archive returns PostgreSQL's logs: all of them, or those up to a change of the major version after an offset.
+func (s *Series) archive(ctx context.Context, from wal.LSN, all bool) (stored wal.Archive, l wal.Lineage, err error) {
+	if stored, err = s.Logs(ctx); err == nil {
+		l, err = s.lineage(ctx, stored)
+	}
+	if err == nil && !all {
+		stored, err = stored.UpToConversion(l, from, func(name string) ([]byte, error) { return s.GetLog(ctx, name) })
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	return stored, l, nil
 }
 
 // lineage reads the history of the newest timeline that has a file. The first one needs none.
