@@ -1464,6 +1464,7 @@ export interface RecoveredPart {
   at?: string
   backup?: string
   logs?: boolean
+  logsTo?: string
   of: string
   problem?: string
   state: 'restoring' | 'deferred' | 'restored' | 'empty'

@@ -96,6 +96,9 @@ func (b *builder) source(id dcos.AppID) (from *dcos.BackupSource, best Stored) {
 	if b.Notes = append(b.Notes, notes...); late {
 		b.note("%s has no backup that is old enough, and gets a later one", id)
 	}
+	if best.Changed {
+		b.note("files of %s changed while backup %s was made, so they may not fit together: `dcos backup list %[1]s` shows the others", id, best.Name)
+	}
 	return from, best
 }
 

@@ -50,6 +50,8 @@ type Stored struct {
 	Name string
 	// Instances are the numbers of an app's instances in it.
 	Instances []uint32
+	// Changed means that it shows no single instant.
+	Changed bool
 	// Gap means that some of the logs after it are missing.
 	Gap bool
 	// LogsTo is when the last of them was stored, or 0.

@@ -195,7 +195,10 @@ func Finder(ctx context.Context, keys secret.Keys) func(state.View, dcos.BackupP
 			} else if err != nil {
 				return none, err
 			}
-			return Stored{Name: name, Instances: instancesIn(&r.Manifest), Gap: errors.Is(r.CheckGaps(ctx), dcos.ErrInvalid), LogsTo: max(dcos.TimeOf(r.LoggedUntil(ctx)), 0)}, nil
+			return Stored{
+				Name: name, Instances: instancesIn(&r.Manifest), Changed: r.Changed(),
+				Gap: errors.Is(r.CheckGaps(ctx), dcos.ErrInvalid), LogsTo: max(dcos.TimeOf(r.LoggedUntil(ctx)), 0),
+			}, nil
 		}
 		return none, err
 	}
