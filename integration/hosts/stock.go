@@ -42,6 +42,11 @@ var (
 		suite: "bookworm", arch: "amd64", variant: "important", packages: "network-manager cloud-init",
 		setup: `printf 'datasource_list: [NoCloud]\nssh_deletekeys: false\nssh_genkeytypes: [ed25519]\nnetwork: {config: disabled}\n' >/etc/cloud/cloud.cfg.d/99-test.cfg`,
 	}
+	// Debian13WithNFS is a minimal system with the kernel's NFS server, which exports nothing yet.
+	Debian13WithNFS = System{
+		suite: "trixie", arch: "amd64", variant: "apt", packages: "nfs-kernel-server",
+		setup: withNetworkd + "nfsconf --set nfsd grace-time 10; nfsconf --set nfsd lease-time 10",
+	}
 	// Debian13OnArm is a minimal system for arm64, without any tools for firewalls.
 	Debian13OnArm = System{suite: "trixie", arch: "arm64", variant: "apt", setup: withNetworkd}
 )
