@@ -30,7 +30,10 @@ func TestStorageALostInstanceGoesOnFromItsLastBackup(t *testing.T) {
 		c.mustDcos(t, "task", "exec", "/notes", "sh", "-c", "cd $MESOS_SANDBOX; echo "+word+" | tee -a a/f b/f && sync a/f")
 	}
 	write("saved")
+	c.mustDcos(t, "backup", "key", "new")
 	c.mustDcos(t, "backup", "set", "/notes", "--to", target, "--schedule", "never")
+	c.says(t, "backup list", "one instant") // which only encrypted ones have
+	c.mustDcos(t, "backup", "try", "/notes")
 	write("late")
 	old := c.agents[0]
 	if c.appTask(t, "/notes").Host != old.Name() {

@@ -20,10 +20,12 @@ import (
 )
 
 // till moves money between accounts without a pause, so their sum is always 0.
+// With checkpoints as rare as by default, most copies would be sound even if they were not of one instant.
 const till = `cd /data
 sqlite3 db "PRAGMA journal_mode=WAL; CREATE TABLE IF NOT EXISTS a (id INTEGER PRIMARY KEY, n, pad); CREATE INDEX IF NOT EXISTS i ON a (pad);
 	INSERT OR IGNORE INTO a SELECT value, 0, '$WORD' || hex(randomblob(100)) FROM generate_series(1, 20000)"
-yes "BEGIN; UPDATE a SET n = n + 1, pad = '$WORD' || hex(randomblob(100)) WHERE id = (SELECT 2 + abs(random()) % 19999); UPDATE a SET n = n - 1 WHERE id = 1; COMMIT;" | sqlite3 db`
+yes "BEGIN; UPDATE a SET n = n + 1, pad = '$WORD' || hex(randomblob(100)) WHERE id = (SELECT 2 + abs(random()) % 19999); UPDATE a SET n = n - 1 WHERE id = 1; COMMIT;" |
+	sqlite3 -cmd "PRAGMA wal_autocheckpoint=10" db`
 
 const (
 	tillCheck   = "PRAGMA integrity_check; SELECT sum(n), -min(n) FROM a"
@@ -101,7 +103,9 @@ func TestStorageShopSurvivesTheLossOfAllMachines(t *testing.T) {
 		dir := t.TempDir()
 		restic(series.Target.URL+"/"+series.ID, "restore", "latest", "--tag", b.Name, "--target", dir)
 		moved = tillIsSound(t, output(t, dir, bin+"sqlite3", "0.data/db", tillCheck), moved)
-		t.Logf("%+v", b)
+		if t.Logf("%+v", b); b.Instant == "" {
+			t.Errorf("backup %s is not of one instant", b.Name)
+		}
 	}
 	if !maps.Equal(before, sealedFiles(t, target)) {
 		t.Error("restic has changed the target")
