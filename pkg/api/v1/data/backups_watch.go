@@ -41,7 +41,11 @@ func BackupAttention(v state.View) (out []client.Attention) {
 	}
 	for r := range v.Refills() {
 		if r.Problem != "" && v.Refilling(r) && !backups.IsTrial(v, r.App) {
-			add(r.App, "The restore of "+string(r.App)+" fails", r.Problem, r.ProblemAt, "It is tried again. Fix the cause, or give it up with dcos backup cancel.", "dcos why")
+			act := "It is tried again. Fix the cause, or give it up with dcos backup cancel."
+			if r.Replaces == "" {
+				act += fmt.Sprintf(" To take another backup, run dcos backup restore %s NAME --as %[1]s.", r.App)
+			}
+			add(r.App, "The restore of "+string(r.App)+" fails", r.Problem, r.ProblemAt, act, "dcos why")
 		} else if words := lossOf(v, r); words != "" && v.Time().Sub(r.FilledAt) < lossShownFor {
 			add(r.App, string(r.App)+" has gone on from a backup", words, r.FilledAt, "If the machine returns, save what you need from the old volume. Then destroy that.", "dcos why")
 		}

@@ -179,6 +179,23 @@ func TestTheDataOfABackupWaitsUntilAnInstanceWantsIt(t *testing.T) {
 	}
 }
 
+func TestAnEarlierBackupCanTakeThePlaceOfADamagedOne(t *testing.T) {
+	t.Parallel()
+	w, s := emptied(t)
+	const damaged = "20990101T000000Z"
+	w.Settled(t)(backups.Refill(w.View(), 0, "/a", dcos.BackupSource{Place: s.Place(), Name: damaged}, []uint32{0, 1, 2}))
+	w.Do(state.PutRecovery{Recovery: dcos.Recovery{At: 1, Parts: []dcos.RecoveredPart{{Of: "/a", Backup: damaged}}}})
+	earlier := `POST /dcos/v1/restores {"of":"/a","as":"/a","name":"` + s.Backups[0].Name + `"}`
+	w.fails = "fill 1.e"
+	w.scale(3)
+	w.ran, w.fails = nil, ""
+	w.do(201, earlier)
+	v1test.Says(t, w.do(200, "GET /dcos/v1/restores"), s.Backups[0].Name)
+	w.runs("fill", "fill 1.d volume 6", "fill 1.e volume 6")
+	v1test.Says(t, w.do(200, "GET /dcos/v1/recovery"), s.Backups[0].Name)
+	v1test.Says(t, w.do(409, earlier), "overwrites nothing")
+}
+
 func TestRestoredMastersFillNoVolumeThatWasUsedSince(t *testing.T) {
 	t.Parallel()
 	for used, want := range map[bool][]string{true: nil, false: {"fill 0.d volume 6", "fill 0.e volume 6"}} {

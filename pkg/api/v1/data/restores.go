@@ -95,7 +95,11 @@ func (s *server) restore(w http.ResponseWriter, r *http.Request) error {
 		_, isService := v.Service(id)
 		_, isApp := v.App(id)
 		var warnings []string
+		what := "create"
 		switch asApp := len(p.App) > 0 || p.series.App != nil; {
+		case p.series.Of == id && p.Name != "" && len(p.App)+len(p.At) == 0 && slices.ContainsFunc(v.RefillsOf(id), backups.Stuck):
+			what = "fill the waiting volumes of"
+			c.cmds, err = backups.FallBack(v, id, p.source, p.backup.Instances)
 		case isService || isApp || hasVolumesBelow(v, id) || len(v.RefillsOf(id)) > 0:
 			return fmt.Errorf("%w: %s exists or has left volumes, and a restore overwrites nothing: take another id", dcos.ErrConflict, id)
 		case asApp == (p.Package != "" || p.series.Package != nil), asApp && len(p.Options)+len(p.PackageVersion) > 0:
@@ -110,7 +114,7 @@ func (s *server) restore(w http.ResponseWriter, r *http.Request) error {
 		}
 		w.Header().Del("Warning") // of an earlier attempt
 		api.Warn(w, append(warnings, p.doubts()...)...)
-		c.would, c.answer = []string{fmt.Sprintf("create %s with the data of backup %s in %s", id, p.source.Name, p.source.Place.URL)}, restoreRow(v, id, &p.source)
+		c.would, c.answer = []string{fmt.Sprintf("%s %s with the data of backup %s in %s", what, id, p.source.Name, p.source.Place.URL)}, restoreRow(v, id, &p.source)
 		return err
 	})
 }

@@ -124,6 +124,31 @@ func GiveUp(v state.View, id dcos.AppID) (cmds []state.Command, _ error) {
 	return cmds, nil
 }
 
+// Stuck reports whether a refill fails, and there is no old home that its instance could go back to.
+func Stuck(r *dcos.Refill) bool { return r.Problem != "" && r.Replaces == "" }
+
+// FallBack returns the commands by which the Stuck refills of an app begin again with another backup,
+// which has so many instances.
+func FallBack(v state.View, id dcos.AppID, from dcos.BackupSource, instances uint32) (cmds []state.Command, _ error) {
+	for _, old := range v.RefillsOf(id) {
+		if !Stuck(old) {
+			continue
+		}
+		if instances != old.Instances || instances > 1 && from.Place.URL != old.Source.Place.URL { // their numbers may differ
+			return nil, fmt.Errorf("%w: backup %s has other instances than %s: restore it under another id", dcos.ErrConflict, from.Name, old.Source.Name)
+		}
+		r := dcos.Refill{App: id, Source: from, Number: old.Number, Instances: instances, CreatedAt: old.CreatedAt}
+		cmds = append(cmds, state.PutRefill{Refill: *old, Remove: true}, state.PutRefill{Refill: r})
+	}
+	last := v.Recovery()
+	if i := slices.IndexFunc(last.Parts, func(p dcos.RecoveredPart) bool { return p.Of == id }); i >= 0 {
+		last.Parts = slices.Clone(last.Parts)
+		last.Parts[i].Backup = from.Name
+		cmds = append(cmds, state.PutRecovery{Recovery: last})
+	}
+	return cmds, nil
+}
+
 // Refiller is the scheduler's reconciler for refills.
 type Refiller struct{ current bool }
 
