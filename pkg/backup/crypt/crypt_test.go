@@ -35,7 +35,8 @@ func TestARecoveryKeyIsReadAsPeopleKeepIt(t *testing.T) {
 // Stored backups open only while these stay the same.
 func TestKeysAreDerivedAsInTheFirstRelease(t *testing.T) {
 	t.Parallel()
-	got := fmt.Sprintf("%s %s %.8x", testKey.Text(), testKey.ID(), sha256.Sum256(testKey.ForFolder("db").Bytes()))
+	folder := testKey.ForFolder("db")
+	got := fmt.Sprintf("%s %s %.8x", testKey.Text(), testKey.ID(), sha256.Sum256(append(folder.key[:], folder.File...)))
 	if want := "DCOS-OR3WK-3TUPE-QGE6L-UMVZS-A33GE-BVWK6-JOZVB-XENTK 4b9b241fcb2aa8f9 8920abdaab4eb5c2"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}

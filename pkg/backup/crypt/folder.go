@@ -1,6 +1,7 @@
 package crypt
 
 import (
+	"encoding/base64"
 	"encoding/json"
 	"fmt"
 
@@ -45,15 +46,21 @@ func (k RecoveryKey) ForFolder(name string) *FolderKey {
 // Cipher returns the cipher for the folder's files.
 func (k *FolderKey) Cipher() *Cipher { return newCipher(k.key) }
 
-// Bytes returns the key as tasks get it.
-func (k *FolderKey) Bytes() []byte { return append(k.key[:], k.File...) }
+// Bytes returns the key as tasks get it. The file is encoded, or agents would hide the folder's name
+// in errors, as part of a secret.
+func (k *FolderKey) Bytes() []byte { return base64.StdEncoding.AppendEncode(k.key[:], k.File) }
 
 // ParseFolderKey is the reverse of Bytes.
 func ParseFolderKey(data []byte) (*FolderKey, error) {
-	if _, err := ParseKeyFile(data[min(len(data), keySize):]); err != nil {
+	text := string(data[min(len(data), keySize):])
+	file, _ := base64.StdEncoding.DecodeString(text)
+	if base64.StdEncoding.EncodeToString(file) != text {
+		file = nil
+	}
+	if _, err := ParseKeyFile(file); err != nil {
 		return nil, err
 	}
-	return &FolderKey{[keySize]byte(data), data[keySize:]}, nil
+	return &FolderKey{[keySize]byte(data), file}, nil
 }
 
 // ParseKeyFile reads the public fields of a key file.
