@@ -114,7 +114,9 @@ func TestStorageShopSurvivesTheLossOfAllMachines(t *testing.T) {
 	next := newPremises(t, c, target, c.more(t, "new-h1", "new-h2", "new-h3"))
 	next.list(t)
 	began := time.Now()
-	t.Log(next.desk.must("install", "--hosts", "cluster.yaml", "--accept-new", "--restore", target, "--recovery-key", key), time.Since(began))
+	report := next.desk.must("install", "--hosts", "cluster.yaml", "--accept-new", "--restore", target, "--recovery-key", key)
+	t.Log(report, time.Since(began))
+	must(t, matchesAll(report, `^/shop/db .* the last one \d+m ago`))
 	next.enter(t)
 	s.cluster = next.cluster
 	s.hasAllOrders(t)
@@ -124,6 +126,7 @@ func TestStorageShopSurvivesTheLossOfAllMachines(t *testing.T) {
 	}
 	tillIsSound(t, s.mustDcos(t, "task", "exec", "/shop/till", "--", "sqlite3", "-cmd", ".timeout 60000", "/data/db", tillCheck), moved-1)
 	mustContain(t, "the teams", s.mustDcos(t, "team", "list"), "shop")
+	s.asMemberOf(t, "shop").mustDcos(t, "task", "exec", "/shop/db/node-0", "true")
 	s.visit(t, 1) // they trust only the CA that has burnt down
 	s.customers.areServed(t, s.masters...)
 	t.Log(next.desk.must("backup", "cluster", "now"))

@@ -17,13 +17,19 @@ import (
 // teamMember creates a team with one member, and returns the cluster as that member uses it.
 func (c *cluster) teamMember(t *testing.T, team string, flags ...string) *cluster {
 	t.Helper()
-	const password = "a long password of a member"
 	c.mustDcos(t, append([]string{"team", "create", team}, flags...)...)
-	c.mustDcos(t, "user", "create", team+"-dev", "--password-file", c.file(t, password), "--group", team)
+	c.mustDcos(t, "user", "create", team+"-dev", "--password-file", c.file(t, teamMemberPassword), "--group", team)
+	return c.asMemberOf(t, team)
+}
+
+const teamMemberPassword = "a long password of a member"
+
+func (c *cluster) asMemberOf(t *testing.T, team string) *cluster {
+	t.Helper()
 	member := *c
 	api, err := c.on(c.masters[0])
 	if err == nil {
-		member.token, err = api.Login(t.Context(), team+"-dev", password)
+		member.token, err = api.Login(t.Context(), team+"-dev", teamMemberPassword)
 	}
 	if err != nil {
 		t.Fatal(err)
