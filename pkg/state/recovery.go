@@ -120,3 +120,21 @@ func (r *AppRow) Removal() []Command {
 	}
 	return []Command{DeleteApp{App: r.App.ID, Force: true}, RemoveApp{App: r.App.ID}}
 }
+
+// SetRecovered corrects which backup the last recovery has given to an app, if that was part of it.
+type SetRecovered struct {
+	App    dcos.AppID `cbor:"1,keyasint" since:"5"`
+	Backup string     `cbor:"2,keyasint,omitempty" since:"5"` // "" for none
+}
+
+func (SetRecovered) isCommand() {}
+
+func (x *txn) setRecovered(c SetRecovered) error {
+	last := View{x.t}.Recovery()
+	if i := slices.IndexFunc(last.Parts, func(p dcos.RecoveredPart) bool { return p.Of == c.App }); i >= 0 {
+		last.Parts = slices.Clone(last.Parts)
+		last.Parts[i].Backup = c.Backup
+		recoveryRows.put(x, &last)
+	}
+	return nil
+}

@@ -21,6 +21,7 @@ var refillObject = object{
 		define(750, "put-refill", (*txn).putRefill, func(c PutRefill) string {
 			return fmt.Sprintf("%s: instance %d of backup %s", c.Refill.App, c.Refill.Number, c.Refill.Source.Name)
 		}).since(5),
+		define(751, "set-recovered", (*txn).setRecovered, nil).since(5),
 	},
 }
 

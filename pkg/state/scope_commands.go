@@ -71,6 +71,8 @@ func (t *touched) command(c Command) {
 		t.add(c.Series.Of)
 	case PutRefill:
 		t.add(c.Refill.App)
+	case SetRecovered:
+		t.add(c.App)
 	case PutRestore:
 		t.add(c.Restore.App.ID)
 	case SetSecret, ReadSecret:

@@ -160,7 +160,7 @@ func recoveryShow(e *cmdline.Env) *cobra.Command {
 func PrintRecovery(e *cmdline.Env, r client.Recovery) error {
 	t := cmdline.NewTable("PART", "BACKUP", "AGE", "STATE", "NOTE")
 	for _, p := range r.Parts {
-		note := map[string]string{"empty": "it has no backup", "deferred": "further instances get their data when it is scaled up"}[p.State]
+		note := map[string]string{"empty": "it has no backup, or its restore was cancelled", "deferred": "further instances get their data when it is scaled up"}[p.State]
 		if p.LogsTo != "" {
 			note = fmt.Sprintf("and all logs that were archived since, the last one %s ago", backupAge(p.LogsTo))
 		} else if p.Logs {

@@ -75,10 +75,8 @@ func restoreBackup(ctx context.Context, e *cmdline.Env, api *client.Client, r cl
 		return err
 	case asJSON:
 		return cmdline.PrintJSON(e, begun)
-	case !w.NoWait && r.Of == cmdline.AppName(id): // its backups may go on
-		fmt.Fprintf(e.Out, "Restored %s. `dcos backup list %[1]s` says whether it is being backed up.\n", id)
 	case !w.NoWait:
-		fmt.Fprintf(e.Out, "Restored %s. It has no backups of its own until you run `dcos backup set`.\n", id)
+		fmt.Fprintf(e.Out, "Restored %s. `dcos backup list %[1]s` says whether it is being backed up.\n", id)
 	}
 	return nil
 }

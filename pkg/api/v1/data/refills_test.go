@@ -196,6 +196,16 @@ func TestAnEarlierBackupCanTakeThePlaceOfADamagedOne(t *testing.T) {
 	v1test.Says(t, w.do(409, earlier), "overwrites nothing")
 }
 
+func TestAnAppWhoseRestoreIsGivenUpCountsAsEmpty(t *testing.T) {
+	t.Parallel()
+	w, s := emptied(t)
+	name := s.Backups[0].Name
+	w.Settled(t)(backups.Refill(w.View(), 0, "/a", dcos.BackupSource{Place: s.Place(), Name: name}, []uint32{0, 1, 2}))
+	w.Do(state.PutRecovery{Recovery: dcos.Recovery{At: 1, Parts: []dcos.RecoveredPart{{Of: "/a", Backup: name}}}})
+	w.do(204, "DELETE /dcos/v1/restores/a")
+	v1test.Says(t, w.do(200, "GET /dcos/v1/recovery"), `"empty"`)
+}
+
 func TestRestoredMastersFillNoVolumeThatWasUsedSince(t *testing.T) {
 	t.Parallel()
 	for used, want := range map[bool][]string{true: nil, false: {"fill 0.d volume 6", "fill 0.e volume 6"}} {

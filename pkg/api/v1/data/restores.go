@@ -48,8 +48,9 @@ func restoreRow(v state.View, id dcos.AppID, from *dcos.BackupSource) client.Res
 
 func (s *server) cancelRestore(w http.ResponseWriter, r *http.Request) error {
 	return s.changeBackups(w, r, r.PathValue("id"), http.StatusNoContent, func(v state.View, id dcos.AppID, c *backupChange) (err error) {
+		waiting := slices.DeleteFunc(v.RefillsOf(id), func(r *dcos.Refill) bool { return r.FilledAt != 0 })
 		c.cmds, err = backups.GiveUp(v, id)
-		c.would = []string{fmt.Sprintf("let %s of %s start with empty volumes, in place of the data in its backup", english.Count(len(c.cmds), "instance"), id)}
+		c.would = []string{fmt.Sprintf("let %s of %s start with empty volumes, in place of the data in its backup", english.Count(len(waiting), "instance"), id)}
 		return err
 	})
 }

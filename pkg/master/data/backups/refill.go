@@ -121,6 +121,9 @@ func GiveUp(v state.View, id dcos.AppID) (cmds []state.Command, _ error) {
 	if len(cmds) == 0 {
 		return nil, fmt.Errorf("%w: no instance of %s waits for a backup; to give up a restore into a new app or service, remove that", dcos.ErrNotFound, id)
 	}
+	if r := v.RefillsOf(id)[0]; r.Replaces == "" && len(cmds) >= int(r.Instances) { // none has got its data
+		cmds = append(cmds, state.SetRecovered{App: id})
+	}
 	return cmds, nil
 }
 
@@ -140,13 +143,7 @@ func FallBack(v state.View, id dcos.AppID, from dcos.BackupSource, instances uin
 		r := dcos.Refill{App: id, Source: from, Number: old.Number, Instances: instances, CreatedAt: old.CreatedAt}
 		cmds = append(cmds, state.PutRefill{Refill: *old, Remove: true}, state.PutRefill{Refill: r})
 	}
-	last := v.Recovery()
-	if i := slices.IndexFunc(last.Parts, func(p dcos.RecoveredPart) bool { return p.Of == id }); i >= 0 {
-		last.Parts = slices.Clone(last.Parts)
-		last.Parts[i].Backup = from.Name
-		cmds = append(cmds, state.PutRecovery{Recovery: last})
-	}
-	return cmds, nil
+	return append(cmds, state.SetRecovered{App: id, Backup: from.Name}), nil
 }
 
 // Refiller is the scheduler's reconciler for refills.
