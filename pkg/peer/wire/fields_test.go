@@ -53,6 +53,7 @@ var notSent = map[string]string{
 	"Node.Drain":       "only operators drain a node",
 	"Node.Edge":        "only operators make a node an edge",
 	"Node.Deactivated": "only operators deactivate a node",
+	"Node.Strays":      "only masters give tasks up",
 	"Node.Maintenance": "only operators schedule maintenance",
 	"Node.Rented":      "only the masters know which machines are rented",
 	"Node.Survey":      "only the masters know that they were restored",

@@ -50,6 +50,7 @@ func installStores(t *testing.T, w *v1test.World) {
 	w.Settled(t)(service.Install(w.View(), cfg, nil))
 	cfg.Service = "/raw"
 	cfg.Spec, _, _ = strings.Cut(cfg.Spec, "backup:")
+	cfg.Spec = strings.Replace(cfg.Spec, "image: db,", "image: db, gone: save,", 1) // independent instances would be copied
 	w.Settled(t)(service.Install(w.View(), cfg, nil))
 }
 
