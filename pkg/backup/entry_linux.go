@@ -64,7 +64,7 @@ func (e *entry) gaps() (gaps []gap) {
 	var at int64
 	for i, p := range e.pieces {
 		end := at + int64(p.Size)
-		// The last piece of a file that has grown is cut anew, or a log would consist of tiny pieces.
+		// The last piece of a file that has grown is cut again, so that logs do not fragment.
 		if p.Blob != 0 && (end == e.size || end < e.size && i < len(e.pieces)-1) {
 			if open.from < i {
 				gaps = append(gaps, gap{open.from, i, open.offset, at - open.offset})

@@ -8,7 +8,8 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
 
-// ForgetStrays says that a node, active since that time, has stopped the tasks that were given up.
+// ForgetStrays clears the strays of a node that has had time to stop them. It fails unless the node
+// has been active from Since on.
 type ForgetStrays struct {
 	Node  dcos.NodeID `cbor:"1,keyasint" since:"5"`
 	Since dcos.Time   `cbor:"2,keyasint" since:"5"`

@@ -40,8 +40,8 @@ type Order struct {
 	AdminHash string
 	Tokens    []dcos.JoinToken
 	Random    io.Reader
-	// Find returns the newest backup in a series' folder, up to a name unless that is "", or else the
-	// first after that name. It is zero if there is none.
+	// Find returns the newest backup in a series' folder, up to the given name, if any. If all are
+	// later, it returns the oldest. An empty folder gives the zero value.
 	Find func(v state.View, folder dcos.BackupPlace, upTo string) (Stored, error)
 }
 
