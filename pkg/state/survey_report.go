@@ -197,7 +197,11 @@ func (v View) placeAmongHomes(r *dcos.Reservation, d dcos.DiskVolume) (instance 
 	if home, ok := v.Home(r.App); ok { // the pod of a service has one instance, under whatever id
 		return home.Instance, v.Time()
 	}
-	for _, h := range v.Homes(r.App) {
+	homes := v.Homes(r.App)
+	if v.t.level() >= 5 && d.Instance != "" && slices.ContainsFunc(homes, func(h Home) bool { return h.Instance == d.Instance && !h.stray() }) {
+		return d.Instance, v.Time() // even if that instance has since used another home
+	}
+	for _, h := range homes {
 		switch {
 		case h.stray():
 		case d.Instance != "" && (h.Instance == d.Instance || h.User == d.Instance && h.Epoch < d.Epoch):
