@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
@@ -40,6 +41,11 @@ func (x *txn) noteStray(k *dcos.Task) {
 		return
 	}
 	n, grace := *old, *cmp.Or(def.KillGraceMillis, new(int64))
+	for _, p := range cmp.Or(def.Container, &dcos.Container{}).Parameters {
+		if seconds, _ := strconv.ParseInt(p.Value, 10, 32); p.Key == "stop-timeout" { // the definition was checked
+			grace = max(grace, seconds*1000)
+		}
+	}
 	if def.Pod != nil {
 		for i := range def.Pod.Containers {
 			grace += *cmp.Or(def.Pod.Containers[i].KillGraceMillis, new(int64))
@@ -55,23 +61,43 @@ func (x *txn) noteStray(k *dcos.Task) {
 	}
 }
 
+// AwaitsStrays reports whether a task waits for a volume that a node may still write to.
+func (v View) AwaitsStrays(n *dcos.Node) bool {
+	if len(n.Strays) == 0 {
+		return false
+	}
+	for id := range v.WaitingApps() {
+		if row, ok := v.App(id); ok && contested(n, row.App) != nil {
+			return true
+		}
+	}
+	return false
+}
+
+// contested returns a volume that a definition wants for itself and that is a stray of the node, or nil.
+func contested(n *dcos.Node, def *dcos.App) *dcos.NetworkVolume {
+	for _, s := range n.Strays {
+		for _, m := range def.NetworkVolumes() {
+			if m.Network.Excludes(&dcos.NetworkVolume{Driver: s.Driver, Name: s.Name, Shared: true}) {
+				return m.Network
+			}
+		}
+	}
+	return nil
+}
+
 // strayUse says which node may still write to a volume that a definition wants for itself, or returns "".
 func (v View) strayUse(def *dcos.App) string {
 	if !def.SoleWriter() {
 		return ""
 	}
 	for n := range v.Nodes() {
-		for _, s := range n.Strays {
-			for _, m := range def.NetworkVolumes() {
-				if !m.Network.Excludes(&dcos.NetworkVolume{Driver: s.Driver, Name: s.Name, Shared: true}) {
-					continue
-				}
-				host, next := cmp.Or(n.Hostname, string(n.ID)), "which is stopping it"
-				if n.State == dcos.NodeLost {
-					next = fmt.Sprintf("which is lost: if the machine stays off, run `dcos node remove %s --gone`", host)
-				}
-				return fmt.Sprintf("a task that shared the network volume %s may still run on %s, %s", m.Network.ID(), host, next)
+		if vol := contested(n, def); vol != nil {
+			host, next := cmp.Or(n.Hostname, string(n.ID)), "which is stopping it"
+			if n.State == dcos.NodeLost {
+				next = fmt.Sprintf("which is lost: if the machine stays off, run `dcos node remove %s --gone`", host)
 			}
+			return fmt.Sprintf("a task that shared the network volume %s may still run on %s, %s", vol.ID(), host, next)
 		}
 	}
 	return ""

@@ -99,6 +99,19 @@ func TestAFolderThatIsClosedToTheMasterStopsNoRestore(t *testing.T) {
 	owes(t, c, firstOf("/mnt", s)+"0")
 }
 
+func TestARestoreNamesABackupWhoseFilesChanged(t *testing.T) {
+	t.Parallel()
+	w, _ := covered(t, 1)
+	c, _ := rebuilt(t, w.View(), w.Keys, false, func(o *recovery.Order) {
+		o.Find = func(state.View, dcos.BackupPlace, string) (recovery.Stored, error) {
+			return recovery.Stored{Name: "29990101T000000Z", Instances: []uint32{0}, Changed: true}, nil
+		}
+	})
+	if notes := fmt.Sprint(c.View().Recovery().Notes); !strings.Contains(notes, "files of /a changed while backup 29990101T000000Z was made") {
+		t.Errorf("got %s", notes)
+	}
+}
+
 func TestAStoppedAppHoldsUpNoBackupOfARestoredCluster(t *testing.T) {
 	t.Parallel()
 	w, _ := covered(t, 1)

@@ -34,7 +34,7 @@ func (t *Term) Retirements(v state.View, now time.Time) []state.RetireNode {
 		c, limit := state.RetireNode{Node: n.ID}, t.policy.DeadAgent
 		if next, ok := active[machine{n.Hostname, n.Addr}]; ok {
 			c.Why = "its machine has joined again as " + string(next)
-		} else if limit > 0 && !switchedOff(v, n) && now.Sub(t.began) >= limit && dcos.TimeOf(now).Sub(n.Since) >= limit {
+		} else if limit > 0 && !switchedOff(v, n) && !v.AwaitsStrays(n) && now.Sub(t.began) >= limit && dcos.TimeOf(now).Sub(n.Since) >= limit {
 			c.Why = fmt.Sprintf("it did not answer for %d minutes", limit/time.Minute)
 		}
 		if c.Why != "" && v.CheckLevel(c) == nil {

@@ -6,12 +6,13 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/cluster/roster"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
 func TestASoleWriterWaitsForALostTaskThatSharedItsVolume(t *testing.T) {
 	t.Parallel()
-	const volume = `,"taskKillGracePeriodSeconds":100,"container":{"type":"MESOS","volumes":[{"containerPath":"data","mode":"RW",
+	const volume = `,"container":{"type":"DOCKER","docker":{"image":"web","parameters":[{"key":"stop-timeout","value":"100"}]},"volumes":[{"containerPath":"/data","mode":"RW",
 		"external":{"name":"files","shared":%t,"options":{"dvdi/driver":"nas"}}}]}`
 	join := func(i int) state.PutNode {
 		n := node(i, 4)
@@ -48,6 +49,9 @@ func TestASoleWriterWaitsForALostTaskThatSharedItsVolume(t *testing.T) {
 			}
 			if w.whyHas("/web", "--gone"); w.count("/web", dcos.TaskWaiting) != 1 {
 				t.Fatal("the sole writer does not wait")
+			}
+			if got := roster.Begin(roster.Policy{DeadAgent: time.Minute}, time.Time{}).Retirements(w.store.View(), w.now.Std()); got != nil {
+				t.Errorf("silence ends the wait: %v", got)
 			}
 			end(w)
 			w.settle()

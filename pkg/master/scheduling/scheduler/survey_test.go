@@ -180,6 +180,25 @@ func TestRestoredMastersLearnOfRelaunchesGrowthAndScaling(t *testing.T) {
 	}
 }
 
+func TestAFoundVolumeSucceedsTheHomeThatWasMadeForItsInstance(t *testing.T) {
+	t.Parallel()
+	w, _ := beforeRestore(t)
+	for instances := range 2 {
+		w.define("/db", instances, withData)
+		w.settle()
+	}
+	used := w.store.View().Homes("/db")[0]
+	made := dcos.Reservation{ID: "/db#made", Node: nodeID(0), Role: used.Role, App: "/db", Instance: used.User, Resources: resource.Set{Disk: resource.Whole(100)}}
+	w.must(state.Reserve{Reservation: made}, state.CreateVolume{Volume: dcos.Volume{ID: "older", Reservation: made.ID, Path: "data", Size: made.Resources.Disk}})
+	w.restoreMasters()
+	w.answer(1, newer("/db", used.User, forgotten))
+	for _, h := range w.store.View().Homes("/db") {
+		if h.ID == made.ID {
+			t.Error("an instance can still start on the older volume")
+		}
+	}
+}
+
 func TestRestoredMastersAwaitNoTaskThatWasReplacedOnADeadNode(t *testing.T) {
 	t.Parallel()
 	w, home := beforeRestore(t)
