@@ -60,6 +60,9 @@ func uncovered(v state.View) string {
 			return "the store is not backed up with the newest key"
 		}
 	}
+	if due, _ := new(coverage.Planner).Compare(v, v.Time(), 1); ok && len(due) > 0 {
+		return "the leader has yet to " + due[0].Words
+	}
 	return ""
 }
 
