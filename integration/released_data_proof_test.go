@@ -61,14 +61,18 @@ func TestReleasedClusterOfLevel4UpgradesWhole(t *testing.T) {
 	if _, err := c.dcos(t, newKey...); err == nil || !strings.Contains(err.Error(), "upgrade finish") {
 		t.Errorf("a recovery key at level 4: %v", err)
 	}
+	push := "image push " + savedShop(t, "one") + " shop/web:1"
+	member.refuses(t, push, "upgrade finish")
 	for _, h := range c.agents {
 		replace(t, h, built)
 		mustRun(t, h, "systemctl", "start", "dcos") // waits for the restart
 	}
 	c.mustBeHealthy(t)
 	mustContain(t, "the upgrade", c.mustDcos(t, "upgrade", "finish"), "feature level is 5, was 4")
+	member.mustDcos(t, strings.Fields(push)...)
 	mustRun(t, c.masters[0], "systemctl", "restart", "dcos")
 	whole("after the upgrade")
+	mustContain(t, "the run", c.mustDcos(t, "run", "--image", "images.dcos/shop/web:1", "--", "env"), "RELEASE=one")
 	c.says(t, "status", "Nothing needs attention")
 
 	c.mustDcos(t, "node", "deactivate", first.Node) // only the other one has the target

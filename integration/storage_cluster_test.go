@@ -115,6 +115,7 @@ func TestStorageClusterComesBackAsTheManualSays(t *testing.T) {
 	old.desk.follow(book, "anywhere", "/mnt/nfs/backups", target)
 	old.desk.must("marathon", "app", "add", c.file(t, logbook("/later")))
 	old.awaitOutput(t, marked, "task", "log", "/later")
+	old.desk.must("image", "push", savedShop(t, marked), "shop/web:1")
 	must(t, matchesAll(old.desk.follow(book, "anywhere"), `^/later +\d{8}T`, `^/ledger +\d{8}T`, `^masters +\d{8}T`))
 	rows := old.mustDcos(t, "task", "exec", "ledger/node-0", "md5sum", "/data/db/rows", "/word")
 
@@ -129,6 +130,7 @@ func TestStorageClusterComesBackAsTheManualSays(t *testing.T) {
 	if got := next.mustDcos(t, "task", "exec", "ledger/node-0", "md5sum", "/data/db/rows", "/word"); got != rows {
 		t.Errorf("the service has %q, want %q", got, rows)
 	}
+	mustContain(t, "the restored image", next.desk.must("run", "--image", "images.dcos/shop/web:1", "--", "env"), marked)
 	next.desk.must("backup", "cluster", "now")
 	next.burnDown(t)
 	after := sealedFiles(t, target)

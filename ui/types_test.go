@@ -76,6 +76,7 @@ var used = []any{
 	client.List[client.GroupDeployment]{},
 	client.JobStatus{},
 	client.List[client.Run]{},
+	client.Image{},
 	client.List[client.Secret]{},
 	client.SecretWrite{},
 	client.List[client.Role]{},

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -77,6 +78,9 @@ func (g warden) enter(a *dcos.App) error {
 
 func (g warden) allow(id dcos.AppID, needs ...[]isolation.Need) error {
 	for _, n := range slices.Concat(needs...) {
+		if image, ok := strings.CutPrefix(n.Path, auth.FilesPath); ok && auth.AllowPull(g.who, dcos.AppID(image)) == nil {
+			continue
+		}
 		if auth.Allow(g.who, auth.Permission{Path: n.Path, Action: n.Action}) != nil && !g.ownBackups(n) {
 			return fmt.Errorf("%w: %s %s: %s, or ask an operator for the grant %s=%s", dcos.ErrDenied, id, n.What, n.Instead, n.Path, n.Action)
 		}

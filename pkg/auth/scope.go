@@ -65,3 +65,12 @@ func ScopeOf(p Principal, need Permission) dcos.Scope {
 	}
 	return dcos.NewScope(ids...)
 }
+
+// AllowPull returns nil if a principal may pull and run the cluster's images at a path. They hold
+// source code, so it is not enough to see the apps there.
+func AllowPull(p Principal, path dcos.AppID) error {
+	if path.Within(dcos.PublicImages) || Allow(p, Permission{AppsPath, ActionWrite}.On(path)) == nil {
+		return nil
+	}
+	return Allow(p, Permission{FilesPath, ActionRead}.On(path))
+}

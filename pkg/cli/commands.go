@@ -12,6 +12,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/cli/data"
 	"github.com/dcos-go/dcos/pkg/cli/frameworks"
+	"github.com/dcos-go/dcos/pkg/cli/images"
 	"github.com/dcos-go/dcos/pkg/cli/monitoring"
 	"github.com/dcos-go/dcos/pkg/cli/scheduling"
 	"github.com/dcos-go/dcos/pkg/cli/traffic"
@@ -37,6 +38,7 @@ var topCommands = map[string]func(*cmdline.Env) *cobra.Command{
 	"gossip":      cluster.GossipCommand,
 	"hello-world": cluster.HelloCommand,
 	"import":      cluster.ImportCommand,
+	"image":       images.Command,
 	"jmx":         workloads.JmxCommand,
 	"job":         workloads.JobCommand,
 	"key":         cluster.KeyCommand,

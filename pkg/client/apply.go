@@ -24,6 +24,8 @@ type (
 		Prune bool `json:"prune,omitempty"`
 		// Force overrides deployments that are in the way.
 		Force bool `json:"force,omitempty"`
+		// KeepImages keeps the images that were released, even if their tags have moved.
+		KeepImages bool `json:"keepImages,omitempty"`
 		// Plan, if set, is that of an earlier answer. The request is refused as a conflict if
 		// it would now do anything else.
 		Plan string `json:"plan,omitempty"`

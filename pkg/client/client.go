@@ -132,6 +132,7 @@ func New(c Config) (*Client, error) {
 		TLSClientConfig:        conf,
 		TLSHandshakeTimeout:    10 * time.Second,
 		ResponseHeaderTimeout:  90 * time.Second,
+		ExpectContinueTimeout:  5 * time.Second,
 		IdleConnTimeout:        30 * time.Second,
 		MaxIdleConnsPerHost:    16,
 	}
@@ -212,7 +213,7 @@ type call struct {
 	method string
 	path   string // ids in it are escaped
 	query  url.Values
-	body   any // []byte is sent unchanged, other types as JSON, nil as no body
+	body   any // []byte and sized are sent unchanged, other types as JSON, nil as no body
 	header map[string]string
 	also   int // a status that is an answer as well, 0 for none
 }
@@ -273,6 +274,8 @@ func (c *Client) request(ctx context.Context, k call) (*http.Request, error) {
 	var body io.Reader
 	switch b := k.body.(type) {
 	case nil:
+	case sized:
+		body = b
 	case []byte:
 		body = bytes.NewReader(b)
 	default:
@@ -304,6 +307,9 @@ func (c *Client) request(ctx context.Context, k call) (*http.Request, error) {
 	r, err := http.NewRequestWithContext(ctx, k.method, target, body)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", dcos.ErrInvalid, err)
+	}
+	if b, ok := body.(sized); ok {
+		r.ContentLength = b.size
 	}
 	r.Header.Set("Accept", "application/json")
 	r.Header.Set("User-Agent", c.agent)

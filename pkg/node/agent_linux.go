@@ -31,6 +31,7 @@ import (
 	mesosapi "github.com/dcos-go/dcos/pkg/api/mesos"
 	"github.com/dcos-go/dcos/pkg/api/v1/agents"
 	"github.com/dcos-go/dcos/pkg/auth"
+	"github.com/dcos-go/dcos/pkg/blob"
 	"github.com/dcos-go/dcos/pkg/config"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/machine/facts"
@@ -131,7 +132,10 @@ func (a *localAgent) openRuntime() error {
 	c := image.Config{
 		Dir: filepath.Join(dir, "images"), Mirrors: a.c.ImageMirrors,
 		Limits: image.Limits{UnpackedBytes: a.c.ImageLimitMB << 20}, High: a.c.ImageHigh, Low: a.c.ImageLow,
-		Used: a.runtime.Layers, Log: a.log,
+		Used: a.runtime.Layers, Log: a.log, Leader: a.masters.DialImages, Reserve: a.blobReserve(),
+		Agent: func(id dcos.NodeID, addr string) blob.Remote {
+			return toAgent(a.linkConfig(a.files.Renewer.Credentials), id, addr)
+		},
 	}
 	if a.runtime.Capabilities().Rootless { // its layers have other owners and marks than root expects
 		c.Dir += "-rootless"
@@ -230,6 +234,7 @@ func (a *localAgent) parts() ([]part, error) {
 	}
 	prober := &health.Prober{Address: a.advertise, Commands: a.runtime, Network: a.runtime.NetworkNamespace, Overlay: a.runtime.OverlayAddress}
 	watch := a.watch(meter)
+	isolated := &image.Isolated{Store: a.images, Closed: a.fetcher.Outside(a.runtime.Inside).Closed, Open: a.runtime.Network().OpenToTeams}
 	a.core, err = agent.New(agent.Config{
 		Lease: lease, Quotas: a.volumes.Enforced(), LendWindow: time.Duration(a.c.LendSeconds) * time.Second,
 		Caps: caps, GPUs: a.gpus,
@@ -239,7 +244,7 @@ func (a *localAgent) parts() ([]part, error) {
 	}, agent.Parts{
 		Runtime: agentRuntime{a.runtime}, Images: a.images, Sandboxes: a.sandboxes, Fetcher: a.fetcher, Volumes: a.mover, Journal: a.checkpoint.Journal, Names: names, Tables: a.tables,
 		Outside:       a.fetcher.Outside(a.runtime.Inside),
-		Isolated:      &image.Isolated{Store: a.images, Closed: a.fetcher.Outside(a.runtime.Inside).Closed, Open: a.runtime.Network().OpenToTeams},
+		Isolated:      isolated,
 		Prober:        prober,
 		Mounter:       mounts,
 		Pauses:        &pauser.Server{Runtime: a.runtime, Sandboxes: a.sandboxes, Volumes: a.volumes, Log: a.log},
@@ -289,6 +294,7 @@ func (a *localAgent) parts() ([]part, error) {
 		{"masters", a.trackMasters},
 		{"leader by gossip", func(ctx context.Context) error { return a.masters.FollowLeader(ctx, a.core.HintLeader) }},
 		{"images", a.images.Run},
+		a.serveLayers(isolated),
 		{"capacity", func(ctx context.Context) error {
 			return facts.WatchCapacity(ctx, a.c, a.node.Total, a.core.CapacityChanged, a.log)
 		}},

@@ -17,6 +17,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/master/scheduling/rebalance"
 	"github.com/dcos-go/dcos/pkg/master/traffic/issuer"
 	"github.com/dcos-go/dcos/pkg/master/workloads/dispatch"
+	"github.com/dcos-go/dcos/pkg/master/workloads/images"
 	"github.com/dcos-go/dcos/pkg/peer/table"
 	"github.com/dcos-go/dcos/pkg/peer/wire"
 )
@@ -34,7 +35,7 @@ func (m *outside) Raft() consensus.Status { return m.raft.Stats().Status }
 func (m *outside) Standings() map[dcos.NodeID]table.Standing { return m.dispatch.Standings() }
 
 // runControllers runs the controllers whenever this master leads. Those that it adds to the common
-// list need keys, or servers of other people.
+// list need keys, disks, or servers of other people.
 func (m *master) runControllers(ctx context.Context) error {
 	var alone sync.WaitGroup
 	defer alone.Wait()
@@ -44,7 +45,7 @@ func (m *master) runControllers(ctx context.Context) error {
 		out := &outside{master: m, Saver: saver.Saver{Member: m.member}}
 		m.runtime.Run(term, append(m.controllers.All(out),
 			m.alerts.Controller(), m.pools.Controller(), signon.Controller(m.signOn.Connect), certificates.Controller(),
-			rekey.Controller(m.keys, rand.Reader), m.keys.GossipController(), m.member.Controller())...)
+			rekey.Controller(m.keys, rand.Reader), m.keys.GossipController(), m.member.Controller(), images.Controller(m.registry.Copies.Repair))...)
 	})
 }
 

@@ -24,6 +24,7 @@ import (
 // them, and have a line in writes.
 var withoutDryRun = []string{
 	"POST /acs/api/v1/auth/login", "POST /acs/api/v1/auth/logout",
+	"POST /registry/v2/{path...}", "PATCH /registry/v2/{path...}", "PUT /registry/v2/{path...}", "DELETE /registry/v2/{path...}",
 	"POST /api/v1/scheduler", "POST /mesos/api/v1/scheduler",
 	"POST /agent/{node}/api/v1", "POST /slave/{node}/api/v1", "POST /agent/{node}/slave(1)/api/v1", "POST /slave/{node}/slave(1)/api/v1",
 	"GET /system/v1/agent/{node}/attach/{task}", "GET /system/v1/agent/{node}/exec/{task}",
@@ -145,6 +146,7 @@ var writes = []string{
 	`PUT /dcos/v1/backups/db {"target":{"url":"s3://backups","secret":"/backup-key"}}`,
 	`POST /dcos/v1/backups/db`,
 	`POST /dcos/v1/backup-trials/db`,
+	`DELETE /dcos/v1/images/web:1`,
 	`DELETE /dcos/v1/restores/db`,
 	`DELETE /dcos/v1/backups/db`,
 	`DELETE /v2/apps/db`,
@@ -204,6 +206,10 @@ var writes = []string{
 	`DELETE /dcos/v1/nodes/lost`,
 }
 
+func pushed(repository, tag string) state.Command {
+	return state.PutImage{Image: dcos.StoredImage{Repository: repository, Digest: "sha256:" + strings.Repeat("1", 64)}, Tag: tag}
+}
+
 func TestNoDryRunChangesTheState(t *testing.T) {
 	t.Parallel()
 	m := testMaster(t)
@@ -253,6 +259,8 @@ func TestNoDryRunChangesTheState(t *testing.T) {
 			c.Do(state.AskRentals{Pool: "lab", Machines: []state.Ask{{Type: "m5.large"}}})
 		case "/dcos/v1/restores/db":
 			c.Do(state.PutRefill{Refill: dcos.Refill{App: "/db"}})
+		case "/dcos/v1/images/web:1":
+			c.Do(pushed("web", "1"))
 		case "/mesos/teardown":
 			c.Do(state.SubscribeFramework{Framework: dcos.Framework{ID: "f", Session: 1}})
 		case "/dcos/v1/frameworks/leaving":

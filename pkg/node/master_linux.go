@@ -13,6 +13,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/api/appproxy"
 	"github.com/dcos-go/dcos/pkg/api/gateway"
+	"github.com/dcos-go/dcos/pkg/api/registry"
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/catalog"
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -69,6 +70,7 @@ type master struct {
 	signOn      *signon.Broker
 	lostWrites  string // names acknowledged writes that are known to be lost, for the status
 	packages    *repository.Repositories
+	registry    *registry.Server
 	gateway     *gateway.Gateway
 	appProxy    *appproxy.Proxy
 }
@@ -226,6 +228,7 @@ func (m *master) parts() ([]part, error) {
 		{"requests through /service/", m.reportVisits},
 		{"controllers", m.runControllers},
 		{"package repositories", func(ctx context.Context) error { return m.packages.Run(ctx, m.raft) }},
+		m.serveImages("registry", m.listener, m.registry.Copies.Own.Routes(), m.registry.ServeAgent),
 		{"sessions", m.serveAgents},
 		{"API for masters", func(ctx context.Context) error { return m.serveForwarded(ctx, forwarded) }},
 		{"API", front},

@@ -18,7 +18,7 @@ var aboutNoTeam = strings.Fields(`
 	/acs/api/v1/auth/logout /capabilities /metadata /dcos-metadata/ui-config.json /pkgpanda/active.buildinfo.full.json
 	/dcos/v1/certificate-root /dcos/v1/version /dcos/v1/schemas/{kind} /dcos/v1/meta/enums /dcos/v1/meta/openapi.json /dcos/v1/meta/routes
 	/dcos/v1/frameworks /dcos/v1/frameworks/{id} /dcos/v1/frameworks/{id}/tasks /dcos/v1/frameworks/{id}/why
-	/ping /v2/info /v2/leader /v2/plugins /secrets/v1/store /secrets/v1/store/default
+	/registry/v2 /ping /v2/info /v2/leader /v2/plugins /secrets/v1/store /secrets/v1/store/default
 	/service/metronome/info /service/metronome/leader /service/metronome/ping /service/metronome/{unknown...}
 	/system/health/v1/diagnostics /system/health/v1/diagnostics/{rest...} /system/health/v1/report/diagnostics/{rest...}`)
 
@@ -32,6 +32,7 @@ var ownReads = map[string]string{
 	"/dcos/v1/runs/RUN_ID/watch":                            "",
 	"/dcos/v1/client-files/client.properties/zebra/zk":      "",
 	"/dcos/v1/logs?app=/zebra/a":                            "",
+	"/registry/v2/zebra/a/tags/list":                        `"1"`,
 	"/dcos/v1/restores":                                     "/zebra/restored",
 	"/system/v1/logs/v2/task/TASK":                          "",
 	"/secrets/v1/secret/default/zebra?list=true":            `"key"`,

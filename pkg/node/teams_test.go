@@ -69,6 +69,7 @@ var zebraWrites = []string{
 	`PUT /dcos/v1/backups/zebra/db {"target":{"url":"s3://zebra","secret":"/zebra/key"}}`,
 	`POST /dcos/v1/backups/zebra/db`,
 	`POST /dcos/v1/backup-trials/zebra/db`,
+	`DELETE /dcos/v1/images/zebra/a:2`,
 	`DELETE /dcos/v1/restores/zebra/db`,
 	`DELETE /dcos/v1/backups/zebra/db`,
 	`DELETE /v2/apps/zebra/db`,
@@ -107,6 +108,8 @@ var zebraWrites = []string{
 
 // trespasses are writes that must leave zebra alone, and that its own members have no use for.
 var trespasses = []string{
+	`POST /registry/v2/zebra/a/blobs/uploads`, `PATCH /registry/v2/zebra/a/blobs/uploads/1`,
+	`PUT /registry/v2/zebra/a/manifests/1 {"schemaVersion":2,"mediaType":"application/vnd.oci.image.index.v1+json"}`, `DELETE /registry/v2/zebra/a/manifests/1`,
 	`POST /dcos/v1/runs {"like":"/zebra/a","run":{"cmd":"env"}}`,
 	`POST /dcos/v1/runs {"job":"zebra.j"}`,
 	`POST /dcos/v1/restores {"of":"/zebra/db","as":"/blog/stolen"}`,
@@ -334,6 +337,7 @@ func TestTeamSeesAndChangesNothingOfAnother(t *testing.T) {
 	for _, id := range []dcos.FrameworkID{"zebra", "other"} { // no member sees them
 		c.Do(state.SubscribeFramework{Framework: dcos.Framework{ID: id, Name: "zebra", Session: 1}})
 	}
+	c.Do(pushed("zebra/a", "1"), pushed("zebra/a", "2"))
 	_, refusal := c.ask("rival", "GET /dcos/v1/stream?topics=none")
 	topics := strings.ReplaceAll(regexp.MustCompile(`one of ([a-z, ]+)`).FindStringSubmatch(refusal)[1], " ", "")
 	var shown []string
@@ -438,6 +442,22 @@ func TestTeamRollsBackItsPartOfAnOperatorsDeployment(t *testing.T) {
 	for id, cmd := range map[dcos.AppID]string{"/blog/web": "second", "/blog/api": "second", "/zebra/a": "third"} {
 		if row, ok := c.View().App(id); !ok || row.App.Cmd != cmd {
 			t.Errorf("%s does not run the %s version", id, cmd)
+		}
+	}
+}
+
+func TestTeamRunsOnlyImagesThatItMayPull(t *testing.T) {
+	t.Parallel()
+	c := newTwoTeams(t)
+	for group, allowed := range map[string]bool{"zebra": false, "blog/../zebra": false, "blog": true, "public": true} {
+		for _, line := range []string{
+			`POST /v2/apps?dryRun {"id":"/blog/a","cpus":0.1,"container":{"docker":{"image":"IMAGE"}}}`,
+			`POST /v2/pods?dryRun {"id":"/blog/p","containers":[{"name":"c","resources":{"cpus":0.1,"mem":32},"image":{"kind":"DOCKER","id":"IMAGE"}}]}`,
+			`POST /dcos/v1/runs?dryRun {"like":"/blog/web","run":{"cmd":"env","docker":{"image":"IMAGE"}}}`,
+		} {
+			if status, body := c.ask("rival", strings.Replace(line, "IMAGE", "images.dcos/"+group+"/a:1", 1)); (status < 300) != allowed {
+				t.Errorf("%s with an image of %s: %d %s", line, group, status, body)
+			}
 		}
 	}
 }

@@ -33,6 +33,7 @@ const (
 	Framework         = "framework"
 	Reboot            = "reboot"
 	Snapshots         = "snapshots"
+	Images            = "images"
 	Keys              = "keys"
 	SignOn            = "sign-on"
 	TokenExpiry       = "token-expiry" //nolint:gosec // no credential
@@ -45,7 +46,7 @@ const (
 var Kinds = []string{
 	NoLeader, ChangesRefused, Master, NodesLost, NoNodes, DiskFull, Firewall, EdgeFailing, RoutesUnserved, Crashing, Unhealthy,
 	PlanFailed, SecretMissing, PoolFailing, PoolLimit, NoRoom, GroupFailed, TakenBack, CanaryWaits, PlanWaits, MoveWaits, JobFailed,
-	Backup, Certificate, NodeNetwork, NotReady, RunFailing, JobStuck, Framework, Reboot, Snapshots, Keys, SignOn, TokenExpiry,
+	Backup, Certificate, NodeNetwork, NotReady, RunFailing, JobStuck, Framework, Reboot, Snapshots, Images, Keys, SignOn, TokenExpiry,
 	PortsClosed, Receiver, UpgradeUnfinished,
 }
 

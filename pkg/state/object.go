@@ -57,6 +57,8 @@ var objects = []object{
 	virtualIPObject,
 	blockObject,
 	secretObject,
+	imageObject,
+	imageCopiesObject,
 	jobObject,
 	jobStatusObject,
 	runObject,

@@ -105,6 +105,8 @@ func (v View) seesRow(row any) bool {
 		return v.Sees(row.App)
 	case *dcos.BackupSeries:
 		return v.Sees(row.Of)
+	case *dcos.StoredImage:
+		return v.Sees(row.Name().Path()) || row.Name().Path().Within(dcos.PublicImages)
 	case *dcos.Refill:
 		return v.Sees(row.App)
 	case *dcos.VolumeRestore:

@@ -75,6 +75,10 @@ func (t *touched) command(c Command) {
 		t.add(c.App)
 	case PutRestore:
 		t.add(c.Restore.App.ID)
+	case PutImage:
+		t.add(c.name().Path())
+	case RemoveImage:
+		t.add(c.Name.Path())
 	case SetSecret, ReadSecret:
 	default:
 		t.several(c)

@@ -12,14 +12,14 @@ import (
 var (
 	// rowsOfGroups are the tables whose rows are for those who see their group.
 	rowsOfGroups = strings.Fields(`apps tasks deployments services packages jobs job-statuses runs groups group-rightsizes
-		group-deployments origins volumes volume-moves backups restores refills`)
+		group-deployments origins volumes volume-moves backups restores refills images`)
 	// rowsOfNoGroup are hidden by the filter. They have grants of their own, or are reached through a row of a group.
 	rowsOfNoGroup = strings.Fields(`
 		cluster masters nodes maintenance reboot reboot-machines snapshot-schedule idle roles reservations versions scalings
 		service-configs repositories prices receivers alerts silences budget pool-books pools rentals charges edges issuers
 		certificates virtual-ips blocks secrets frameworks removed-frameworks framework-tasks completed-tasks operations accepts
 		group-actions group-locks rebalance moves user-groups users access-tokens sign-on sign-on-sessions teams tokens rotation
-		audit timeline proposers outcomes parts floors recovery-keys backup-plan recovery`)
+		audit timeline proposers outcomes parts floors recovery-keys backup-plan recovery image-copies`)
 	// wholeLists are the methods of View that a scope does not cut, or only in part. Whoever shows their rows checks a grant.
 	wholeLists = strings.Fields(`
 		AccessTokens ActiveMoves AfterRestore AllAwaiting Audit Blocks Certificates Charges DrainingOrSuspect EdgeGroups

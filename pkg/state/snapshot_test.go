@@ -95,6 +95,8 @@ func populated(t testing.TB) *cluster {
 	c.must(AddRecoveryKey{ID: "k", Sealed: []byte{1}, Use: true})
 	c.must(PutBackupPlan{Plan: dcos.BackupPlan{Target: dcos.BackupPlace{URL: "/backups"}, Random: "r", Keep: 1}})
 	c.must(PutRecovery{Recovery: dcos.Recovery{At: 1, Parts: []dcos.RecoveredPart{{Of: "/a"}}}})
+	c.must(AnnounceHolder{Node: "a"})
+	c.must(PutImage{Image: dcos.StoredImage{Repository: "group/web", Digest: fmt.Sprintf("sha256:%064d", 1)}, Tag: "1"})
 	c.must(PutRefill{Refill: dcos.Refill{App: "/copy", Source: dcos.BackupSource{Name: "1"}}})
 	c.must(PutRestore{Restore: dcos.VolumeRestore{App: testApp("/copy", 1), Volumes: [][]dcos.VolumeID{{"v"}}}})
 	for _, o := range objects {

@@ -108,6 +108,11 @@ const secrets = createRoute({
   path: '/secrets',
   component: lazyRouteComponent(() => import('./routes/secrets/page'), 'Secrets'),
 })
+const images = createRoute({
+  ...parent,
+  path: '/images',
+  component: lazyRouteComponent(() => import('./routes/images/page'), 'Images'),
+})
 const tasks = createRoute({ ...parent, path: '/tasks', component: Tasks })
 const catalog = createRoute({
   ...parent,
@@ -159,6 +164,7 @@ export const router = createRouter({
     job,
     createJob,
     secrets,
+    images,
     tasks,
     traffic,
     alerts,

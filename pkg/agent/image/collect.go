@@ -28,6 +28,7 @@ func (s *Store) Run(ctx context.Context) error {
 			return nil
 		case <-t.C: // not earlier: by then, containers that were starting when the last agent ended have their mounts
 		}
+		s.forgetShared(keepShared)
 		if n, err := s.Collect(0); err != nil {
 			s.conf.Log.Warn("cannot delete unused images", "why", err)
 		} else if n > 0 {
@@ -48,6 +49,9 @@ func (s *Store) Collect(need int64) (int, error) {
 	defer s.prune.Unlock()
 	if full, err := s.over(s.conf.High, need); err != nil || !full {
 		return 0, err
+	}
+	if s.forgetShared(5 * time.Minute); need > 0 { // a rollout may still need the newest
+		s.forgetShared(time.Nanosecond)
 	}
 	return s.clear(func() (bool, error) { return s.over(s.conf.Low, need) })
 }

@@ -29,6 +29,30 @@ func (w *Isolated) Ensure(ctx context.Context, task dcos.TaskID, ref string, for
 	return w.ensure(ctx, w, task, ref, force, logins, acquire)
 }
 
+// LookUp returns the digest of a tag, for a task of a team or any other.
+func (w *Isolated) LookUp(ctx context.Context, q dcos.TagLookup) (string, error) {
+	var logins *dcos.Logins
+	if q.Logins != "" {
+		logins = &dcos.Logins{Config: []byte(q.Logins)}
+	}
+	isolation := w
+	if !q.Isolated {
+		isolation = nil
+	}
+	n, badName := parse(q.Image)
+	as, err := w.clientFor(logins, isolation)
+	if err = cmp.Or(badName, err); err != nil {
+		return "", err
+	}
+	ctx, cancel := context.WithTimeout(ctx, LookupTimeout)
+	defer cancel()
+	digest, err := as.digest(ctx, n)
+	if err != nil && ctx.Err() != nil {
+		err = fmt.Errorf("%s does not answer", n.Context().RegistryStr())
+	}
+	return digest, err
+}
+
 // withinWalls returns the request to send, or an error if a team's registry may not lead there.
 //
 // A name that resolves otherwise a moment later gains nothing: the server needs a certificate for it.

@@ -51,7 +51,7 @@ func (s *Store) pull(ctx context.Context, as taskClient, n name.Reference) (mani
 		}
 		requested[diff] = true
 		g.Go(func() error { // ends with its layer, at the latest with gctx
-			if err := s.ensureLayer(gctx, layer, diff, b, pr); err != nil {
+			if err := s.ensureLayer(gctx, n.Context(), layer, diff, b, pr); err != nil {
 				return fmt.Errorf("layer %d of %d: %w", i+1, len(layers), err)
 			}
 			return nil
@@ -205,16 +205,18 @@ func wrongPlatform(has ...string) error {
 // ensureLayer unpacks a layer unless it is in the store. The layer gets its name
 // only when it is complete, verified and on disk. If the transfer breaks and
 // cannot be resumed, ensureLayer starts it again once.
-func (s *Store) ensureLayer(ctx context.Context, layer v1.Layer, diff string, b *budget, pr *progress) error {
+func (s *Store) ensureLayer(ctx context.Context, in name.Repository, layer v1.Layer, diff string, b *budget, pr *progress) error {
 	if _, err := os.Lstat(s.layerPath(diff)); err == nil {
 		pr.skip(layer)
 		return nil
 	}
-	fetch := func(root string) error { return s.fetchLayer(ctx, root, layer, diff, b, pr) }
-	err := s.makeLayer(diff, fetch)
+	unpack := func(from v1.Layer) error {
+		return s.makeLayer(diff, func(root string) error { return s.fetchLayer(ctx, root, from, diff, b, pr) })
+	}
+	err := s.withPeers(ctx, in, layer, unpack)
 	if errors.Is(err, dcos.ErrUnavailable) && ctx.Err() == nil {
 		s.conf.Log.Warn("layer download failed, retrying", "layer", diff, "why", err)
-		err = s.makeLayer(diff, fetch)
+		err = unpack(layer)
 	}
 	return err
 }

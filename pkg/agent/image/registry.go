@@ -23,6 +23,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/remote"
 	"github.com/google/go-containerregistry/pkg/v1/remote/transport"
 
+	"github.com/dcos-go/dcos/pkg/blob"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/outbound/proxy"
 	"github.com/dcos-go/dcos/pkg/outbound/trust"
@@ -32,6 +33,7 @@ import (
 type client struct {
 	mirrors     []mirror
 	guard       *guard
+	leader      blob.Remote
 	isolation   *Isolated // nil unless it works for a team
 	credentials func(string) (Login, error)
 	node        func(string) (Login, error) // credentials without those of a task
@@ -58,7 +60,7 @@ func newClient(c Config) (client, error) {
 		})
 	}
 	g := newGuard(inner)
-	cl := client{guard: g, credentials: c.Credentials, node: c.Credentials}
+	cl := client{guard: g, leader: c.Leader, credentials: c.Credentials, node: c.Credentials}
 	for _, text := range c.Mirrors {
 		u, err := url.Parse(text)
 		if err != nil || !strings.Contains(text, "://") {
@@ -92,6 +94,9 @@ func notOfCloud(_, address string, _ syscall.RawConn) error {
 func (c client) places(n name.Reference) []name.Reference {
 	var all []name.Reference
 	repo := n.Context()
+	if repo.RegistryStr() == dcos.OwnRegistry {
+		return []name.Reference{n}
+	}
 	for _, m := range c.mirrors {
 		path := repo.RepositoryStr()
 		if repo.RegistryStr() != name.DefaultRegistry {
@@ -150,7 +155,8 @@ func (c client) named(host string) bool {
 func (c client) options(ctx context.Context, repo name.Repository) ([]remote.Option, error) {
 	var l Login
 	var err error
-	if c.credentials != nil {
+	own := repo.RegistryStr() == dcos.OwnRegistry && c.leader != nil
+	if c.credentials != nil && !own {
 		if l, err = c.credentials(repo.RegistryStr()); err != nil {
 			return nil, err
 		}
@@ -164,6 +170,9 @@ func (c client) options(ctx context.Context, repo name.Repository) ([]remote.Opt
 	g.named, g.local, g.open = c.named(g.host), loopback((&url.URL{Host: g.host}).Hostname()), g.isPlain(g.host)
 	g.foreign = !g.named && !g.local
 	g.isolation, g.inHouse = c.isolation, new(atomic.Bool)
+	if own { // decided here, so that no other registry can redirect to it
+		g.inner, g.isolation = c.leader, nil
+	}
 	g.login = func(ctx context.Context) (http.RoundTripper, error) {
 		return transport.NewWithContext(ctx, repo.Registry, auth, &g, []string{repo.Scope(transport.PullScope)})
 	}

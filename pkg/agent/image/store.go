@@ -13,6 +13,7 @@ package image
 
 import (
 	"context"
+	"crypto/rand"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
@@ -24,11 +25,13 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/google/go-containerregistry/pkg/name"
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
+	"github.com/dcos-go/dcos/pkg/blob"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/journal"
 )
@@ -55,6 +58,11 @@ type Config struct {
 	High, Low int
 	// Transport is used for all requests; nil means a transport with timeouts.
 	Transport http.RoundTripper
+	// Leader has the cluster's own images, and knows which Agent has a layer. Both may be nil.
+	Leader blob.Remote
+	Agent  func(id dcos.NodeID, addr string) blob.Remote
+	// Reserve is the bytes that the layers for other agents leave free on the disk.
+	Reserve uint64
 	// Limits apply to each image; zero values mean the defaults.
 	Limits Limits
 	Log    *slog.Logger
@@ -95,6 +103,10 @@ type Store struct {
 	client client
 
 	disk func() (used, total int64, err error) // of the disk with the images
+
+	shared     *blob.Store // layers for other agents
+	ticketKey  string
+	aloneUntil atomic.Int64 // in Unix seconds
 
 	mu     sync.Mutex
 	held   map[dcos.TaskID][]string // guarded by mu; digests by task; a pod holds those of all its containers
@@ -151,10 +163,11 @@ func New(c Config) (*Store, error) {
 		held: make(map[dcos.TaskID][]string), coming: make(map[*progress]bool),
 	}
 	s.disk = s.statfs
+	s.shared, s.ticketKey = &blob.Store{Dir: s.path("shared"), Reserve: c.Reserve, Cache: true}, rand.Text()
 	if s.client, err = newClient(c); err != nil {
 		return nil, err
 	}
-	if err := os.RemoveAll(s.path("tmp")); err != nil {
+	if err := errors.Join(os.RemoveAll(s.path("tmp")), os.RemoveAll(s.shared.Dir)); err != nil {
 		return nil, fmt.Errorf("images: %w", err)
 	}
 	for _, sub := range []string{"tmp", "layers", "manifests", "names"} {
@@ -376,9 +389,8 @@ func (s *Store) cached(n name.Reference) (manifest, bool) {
 	return m, ok
 }
 
-// lookupTimeout limits the lookup of a tag if there is a local image to use
-// instead.
-const lookupTimeout = 5 * time.Second
+// LookupTimeout limits the lookup of a tag that no pull depends on.
+const LookupTimeout = 5 * time.Second
 
 // moved reports whether a name now stands for another image than m. It returns
 // false if that cannot be found out.
@@ -386,7 +398,7 @@ func (s *Store) moved(ctx context.Context, as taskClient, n name.Reference, m ma
 	if _, pinned := n.(name.Digest); pinned {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	ctx, cancel := context.WithTimeout(ctx, LookupTimeout)
 	defer cancel()
 	found, err := s.share(ctx, "look "+n.Name()+as.key, func(ctx context.Context) (manifest, error) {
 		root, err := as.digest(ctx, n)

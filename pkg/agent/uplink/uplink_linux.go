@@ -30,7 +30,8 @@ type Masters struct {
 	Local *Local // nil if there is no master in this process
 	Log   *slog.Logger
 
-	dials atomic.Uint64 // attempts to reach a master, to try them in turn
+	session atomic.Pointer[string]
+	dials   atomic.Uint64 // attempts to reach a master, to try them in turn
 }
 
 // Local is the master in the agent's process.
@@ -49,7 +50,20 @@ func (u *Masters) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	if addr == "" {
 		return nil, fmt.Errorf("%w: no master is known", dcos.ErrUnavailable)
 	}
-	return u.dialFor(ctx, addr, link.ProtoAgent)
+	conn, err := u.dialFor(ctx, addr, link.ProtoAgent)
+	if err == nil {
+		u.session.Store(&addr)
+	}
+	return conn, err
+}
+
+// DialImages connects to the master of the agent's latest session, or else to any.
+func (u *Masters) DialImages(ctx context.Context) (net.Conn, error) {
+	addr := u.session.Load()
+	if addr == nil {
+		addr = new(u.Next())
+	}
+	return u.dialFor(ctx, *addr, link.ProtoImages)
 }
 
 // Next returns the address of the master to try next. It alternates

@@ -5,7 +5,7 @@
 // It finds out which user a request stands for, gives the request a token of that user,
 // and passes it to the API under the path that it has there. So it grants nothing: the
 // API's table decides, and forwarding to the leader needs nothing new. Only the routes of
-// Mesos and Marathon can be reached this way. Browsers and proxies are never trusted
+// Mesos, Marathon and the registry can be reached this way. Browsers and proxies are never trusted
 // for their address, since they send what others tell them to.
 package legacy
 
@@ -19,7 +19,9 @@ import (
 	"strings"
 
 	"github.com/dcos-go/dcos/pkg/api"
+	"github.com/dcos-go/dcos/pkg/api/registry"
 	"github.com/dcos-go/dcos/pkg/auth"
+	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/config"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/peer/link"
@@ -67,6 +69,8 @@ type caller struct {
 	conn net.Conn
 	// host is what wrong passwords are counted by.
 	host string
+	// asks means that it tries without a login first, to learn which kind is wanted.
+	asks bool
 }
 
 // callerOf returns the caller of a request that has come to this machine directly.
@@ -101,9 +105,13 @@ func (d *Server) Marathon(w http.ResponseWriter, r *http.Request) {
 	d.pass(w, r, "", callerOf(r))
 }
 
-// Secure serves the API port. It takes Basic logins for the routes of Mesos and Marathon
-// there, and trusts nobody for an address.
+// Secure serves the API port. It takes Basic logins for the routes of Mesos, Marathon and the
+// registry there, and trusts nobody for an address.
 func (d *Server) Secure(w http.ResponseWriter, r *http.Request) {
+	if registry.Claims(r.URL.Path) {
+		d.pass(w, r, client.RegistryPath, caller{host: callerOf(r).host, asks: true})
+		return
+	}
 	if _, _, basic := r.BasicAuth(); basic && !fromBrowser(r) &&
 		below(r, "/mesos", "/master", "/api/v1", "/agent", "/slave", "/v2", "/marathon", "/service/marathon") {
 		d.pass(w, r, "", caller{host: callerOf(r).host})
@@ -164,6 +172,9 @@ func (d *Server) token(r *http.Request, from caller) (string, error) {
 	}
 	if uid != "" { // some clients send an empty login for none
 		return d.c.Logins.Basic(r.Context(), v, uid, password, from.host)
+	}
+	if from.asks {
+		return "", fmt.Errorf("%w: log in as a user of dcos, with a password or a token", dcos.ErrUnauthenticated)
 	}
 	u, err := d.trusted(r, v, from)
 	if err != nil {

@@ -41,7 +41,7 @@ func clusterSet(e *cmdline.Env) *cobra.Command {
 	var to client.ClusterBackupSettings
 	targetFlags(e, c, &to.Target, &to.Schedule, &to.Keep)
 	ruleFlags(c, &to.Rules)
-	c.Flags().StringSliceVar(&to.Except, "except", nil, "the `ids` of apps, services and groups whose data needs no backup")
+	c.Flags().StringSliceVar(&to.Except, "except", nil, "the `ids` of apps, services and groups whose data needs no backup, or images.dcos for the cluster's images")
 	c.Flags().StringSliceVar(&to.Include, "include", nil, "the `ids` to take off that list")
 	file := saveKeyFlag(c)
 	return awaitsCluster(e, c, func(ctx context.Context, api *client.Client, dry bool) error {

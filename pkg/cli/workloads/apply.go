@@ -22,6 +22,7 @@ type applying struct {
 	e            *cmdline.Env
 	name         string
 	prune, force bool
+	keepImages   bool
 	compose      compose.Options
 	asJSON       *bool
 	files        bundle
@@ -44,6 +45,7 @@ func applyFlags(e *cmdline.Env, c *cobra.Command) *applying {
 	c.ValidArgsFunction = cobra.FixedCompletions([]string{"yaml", "yml", "json"}, cobra.ShellCompDirectiveFilterFileExt)
 	c.Flags().BoolVar(&a.prune, "prune", false, "remove what these files used to define, unless it holds data")
 	c.Flags().StringVar(&a.name, "name", "", "the name by which the cluster remembers these files, and the group of a compose project, such as shop/blog (default: the folder's)")
+	c.Flags().BoolVar(&a.keepImages, "keep-images", false, "keep the images that were released, even if their tags have moved")
 	composeFlags(c, &a.compose)
 	return a
 }
@@ -113,7 +115,7 @@ func DiffCommand(e *cmdline.Env) *cobra.Command {
 // diff reads the files and asks the cluster what they would change.
 func (a *applying) diff(ctx context.Context, api *client.Client, args []string) (client.Applied, error) {
 	a.files = readBundle(ctx, a.e, args, a.name, a.compose)
-	a.request = client.Apply{Source: sourceOf(args, a.name, a.files.source), Values: a.files.values, Prune: a.prune, Force: a.force}
+	a.request = client.Apply{Source: sourceOf(args, a.name, a.files.source), Values: a.files.values, Prune: a.prune, Force: a.force, KeepImages: a.keepImages}
 	for _, doc := range a.files.documents {
 		a.request.Documents = append(a.request.Documents, client.Document{Kind: string(doc.Kind), Definition: doc.JSON, Origin: fmt.Sprintf("%s:%d", doc.File, doc.Line(""))})
 	}

@@ -55,14 +55,15 @@ func (r *fileReader) pickCompose(dir string, files []string) []string {
 func explainComposeFlag(c *cobra.Command, err error) error {
 	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
 		for names, instead := range map[string]string{
-			"p project-name":      "use --name",
-			"project-directory":   "paths start at the folder of the first file",
-			"remove-orphans":      "use --prune",
-			"d detach":            "services always run in the background; dcos apply --no-wait does not wait for them",
-			"wait-timeout":        "use dcos apply --timeout",
-			"build":               "run `docker compose build --push` first",
-			"force-recreate pull": "use `dcos app restart`, which also looks the tag up again",
-			"scale":               "give scale in the file, or use `dcos scale`",
+			"p project-name":    "use --name",
+			"project-directory": "paths start at the folder of the first file",
+			"remove-orphans":    "use --prune",
+			"d detach":          "services always run in the background; dcos apply --no-wait does not wait for them",
+			"wait-timeout":      "use dcos apply --timeout",
+			"build":             "run `docker compose build --push` first",
+			"force-recreate":    "use `dcos app restart`",
+			"pull":              "dcos apply looks up all tags, unless it is given --keep-images",
+			"scale":             "give scale in the file, or use `dcos scale`",
 		} {
 			if slices.Contains(strings.Fields(names), unknown.GetSpecifiedName()) {
 				return cmdline.UsageError{Err: fmt.Errorf("%w: %s", err, instead)}

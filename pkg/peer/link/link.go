@@ -35,6 +35,7 @@ const (
 	ProtoAPI    = "dcos-api/1"    // HTTP from a master: passed on to the leader, or to an agent's own API
 	ProtoRelay  = "dcos-relay/1"  // HTTP from an agent: what old clients have sent to its port of Mesos
 	ProtoVolume = "dcos-volume/1" // an agent fetches a volume that moves to it
+	ProtoImages = "dcos-images/1" // HTTP about images and their layers
 	ProtoBoot   = "http/1.1"      // curl on a pool's new machine, which has no dcos yet
 )
 
@@ -47,6 +48,7 @@ var speakers = map[string][]dcos.Role{
 	ProtoBoot:   nil,
 	ProtoAPI:    {dcos.RoleMaster},
 	ProtoRelay:  {dcos.RoleAgent},
+	ProtoImages: {dcos.RoleMaster, dcos.RoleAgent},
 	ProtoVolume: {dcos.RoleAgent},
 }
 

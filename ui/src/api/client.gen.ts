@@ -843,6 +843,18 @@ export interface IPCInfo {
   shmSize?: number
 }
 
+export interface Image {
+  bytes: number
+  digest: string
+  incomplete?: boolean
+  keptUntil?: string
+  pushedAt: string
+  pushedBy: string
+  repository: string
+  tags: string[]
+  users: string[]
+}
+
 export interface InfoCheck {
   delaySeconds: number
   exec?: ExecCheck

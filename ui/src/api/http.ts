@@ -116,3 +116,17 @@ export const post = <T>(path: string, body: unknown, signal?: AbortSignal) => ca
 export function asError(e: unknown): ApiError {
   return e instanceof ApiError ? e : new ApiError(0, e instanceof Error ? e.message : String(e))
 }
+
+// getAll reads all pages of a list.
+export async function getAll<T>(path: string, signal?: AbortSignal): Promise<T[]> {
+  const out: T[] = []
+  for (let cursor = ''; ;) {
+    const page = await get<{ items: T[]; cursor?: string }>(
+      `${path}?limit=1000&cursor=${encodeURIComponent(cursor)}`,
+      signal,
+    )
+    out.push(...page.items)
+    if (!page.cursor || page.cursor === cursor) return out
+    cursor = page.cursor
+  }
+}

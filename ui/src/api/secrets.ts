@@ -1,19 +1,11 @@
 // Secrets. Values only ever go to the cluster: no answer has one.
 import { path, quote } from './calls'
-import { call, get } from './http'
-import type { DryRun, Secret, SecretList, SecretWrite } from './types'
+import { call, getAll } from './http'
+import type { DryRun, Secret, SecretWrite } from './types'
 
 const at = (id: string) => `/dcos/v1/secrets${path(id)}`
 
-export async function all(signal?: AbortSignal): Promise<Secret[]> {
-  const out: Secret[] = []
-  for (let cursor = ''; ;) {
-    const page = await get<SecretList>(`/dcos/v1/secrets?limit=1000&cursor=${encodeURIComponent(cursor)}`, signal)
-    out.push(...page.items)
-    if (!page.cursor || page.cursor === cursor) return out
-    cursor = page.cursor
-  }
-}
+export const all = (signal?: AbortSignal) => getAll<Secret>('/dcos/v1/secrets', signal)
 
 // Each change takes the query of its request, so that the same function makes its dry run.
 export const write = (id: string, body: SecretWrite) => (query: string) =>

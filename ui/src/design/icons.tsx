@@ -5,6 +5,7 @@ const paths = {
   tasks: 'M4 6h2M4 12h2M4 18h2M9 6h11M9 12h11M9 18h11',
   jobs: 'M4 6h16v14H4zM4 10h16M8 3v5M16 3v5M9 15l2 2 4-4',
   secrets: 'M5 11h14v10H5zM8 11V7a4 4 0 0 1 8 0v4M12 15v2',
+  images: 'M3 7h18v11H3zM8 10v5M12 10v5M16 10v5',
   more: 'M4 7h16M4 12h16M4 17h16',
   volume: 'M4 6c0-4 16-4 16 0s-16 4-16 0v12c0 4 16 4 16 0V6M4 12c0 4 16 4 16 0',
   fold: 'M9.5 7l5 5-5 5',

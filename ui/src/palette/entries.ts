@@ -30,6 +30,7 @@ const screens: readonly (Entry & { need?: string })[] = [
   { title: 'Jobs', to: '/jobs', need: 'read /apps' },
   { title: 'Create a job', to: '/new-job', need: 'write /apps' },
   { title: 'Secrets', to: '/secrets', need: 'read /secrets' },
+  { title: 'Images', to: '/images' },
   { title: 'Tasks', to: '/tasks' },
   { title: 'Nodes', to: '/nodes' },
   { title: 'Upkeep: reboots and snapshots', to: '/upkeep' },

@@ -165,6 +165,8 @@ type Config struct {
 	Packages Packages
 	// Own is the log of this process; nil if none is kept.
 	Own Logs
+	// LookUpTag returns the digest of a tag for an app; nil leaves tags as they are.
+	LookUpTag func(context.Context, dcos.AppID, dcos.TagLookup) (string, error)
 	// Agents gives access to the agents; nil turns merged logs off.
 	Agents  Agents
 	Version client.Version

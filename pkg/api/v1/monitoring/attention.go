@@ -10,6 +10,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/api/v1/data"
 	"github.com/dcos-go/dcos/pkg/api/v1/present"
 	"github.com/dcos-go/dcos/pkg/api/v1/traffic"
+	"github.com/dcos-go/dcos/pkg/api/v1/workloads"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/english"
@@ -68,6 +69,7 @@ var clusterChecks = []func(state.View, dcos.Time) []client.Attention{
 	cluster.RebootAttention,
 	cluster.SnapshotAttention,
 	data.ClusterBackupAttention,
+	workloads.ImageAttention,
 	access.LoginAttention,
 	receiverAttention,
 }

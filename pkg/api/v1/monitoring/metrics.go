@@ -102,6 +102,7 @@ func (s *server) metrics(w http.ResponseWriter, r *http.Request) error {
 	cluster.RebootMetrics(x, v)
 	cluster.SnapshotMetrics(x, v, s.State.Time())
 	data.ClusterBackupMetrics(x, v, s.State.Time())
+	workloads.ImageMetrics(x, v)
 	data.BackupMetrics(x, v, s.State.Time())
 	s.alertMetrics(x, v)
 	cluster.ControllerMetrics(s.Server, x)

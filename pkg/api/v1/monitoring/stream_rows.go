@@ -51,7 +51,7 @@ func (st *stream) note(c *state.Commit) {
 	}
 	for _, ch := range c.Changes {
 		switch ch.Table {
-		case state.TableCluster, state.TableMasters, state.TableReceivers, state.TableAlertBooks, state.TableSilences, state.TableBackupPlan:
+		case state.TableCluster, state.TableMasters, state.TableReceivers, state.TableAlertBooks, state.TableSilences, state.TableBackupPlan, state.TableImageCopies:
 			st.touch("cluster", "")
 		case state.TableNodes:
 			st.touch("nodes", ch.Key)

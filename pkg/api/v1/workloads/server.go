@@ -24,5 +24,6 @@ func Routes(rt *endpoint.Router, shared *endpoint.Server) {
 	s.addJobs(rt)
 	s.addGroups(rt)
 	s.applyRoutes(rt)
+	s.imageRoutes(rt)
 	rt.Get("packages", "/packages", s.packages, endpoint.Lists[client.InstalledPackage]("List the installed packages"))
 }

@@ -142,6 +142,9 @@ func (n *needs) sources(l *dcos.Launch) {
 			n.add(dcos.WallPaths, "fetches a file of its machine", "fetch it by HTTP")
 		}
 	}
+	if image, own := dcos.OwnImage(l.Image); own {
+		*n = append(*n, Need{"/files" + string(image.Path()), "read", "runs the image " + l.Image, "use one of its own group"})
+	}
 	registry, _, named := strings.Cut(l.Image, "/")
 	host := (&url.URL{Host: registry}).Hostname()
 	if ip, _ := netip.ParseAddr(host); named && (strings.EqualFold(host, "localhost") || ip.IsLoopback()) { // only those need no certificate

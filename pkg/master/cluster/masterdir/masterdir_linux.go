@@ -258,3 +258,6 @@ func masterID(dir, text string) (dcos.MasterID, error) {
 
 // Hex returns a master's id as files and people see it.
 func Hex(id dcos.MasterID) string { return fmt.Sprintf("%016x", uint64(id)) }
+
+// Blobs returns where a master keeps the cluster's own images.
+func Blobs(dataDir string) string { return filepath.Join(dataDir, "master", "blobs") }

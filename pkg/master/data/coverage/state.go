@@ -22,6 +22,17 @@ const (
 	keepDays     = 30
 )
 
+// ImageBytes returns at most how much the cluster's own images add to a copy of the state, or 0
+// if they are no part of it.
+func ImageBytes(v state.View, p *dcos.BackupPlan) (sum int64) {
+	if !slices.Contains(p.Except, "/"+dcos.OwnRegistry) {
+		for i := range v.Images() {
+			sum += i.Bytes
+		}
+	}
+	return sum
+}
+
 // StatePlace returns the folder of the masters' state. Its name has three parts: one that restored
 // clusters inherit, the plan's own, and the id of the key.
 func StatePlace(v state.View, p *dcos.BackupPlan) dcos.BackupPlace {

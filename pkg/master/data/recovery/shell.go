@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"path"
 	"slices"
 	"strconv"
@@ -16,6 +17,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/backup"
 	"github.com/dcos-go/dcos/pkg/backup/crypt"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/journal"
 	"github.com/dcos-go/dcos/pkg/master/access/secret"
 	"github.com/dcos-go/dcos/pkg/master/cluster/consensus"
 	"github.com/dcos-go/dcos/pkg/master/data/backups"
@@ -23,8 +25,8 @@ import (
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
-// The parts of a copy are the two files that `dcos master snapshot restore` takes.
-const statePart, keysPart = "state.snap", "secrets.pem"
+// The parts of a copy are the two files that `dcos master snapshot restore` takes, and the blobs of images.
+const statePart, keysPart, imagesPart = "state.snap", "secrets.pem", "blobs"
 
 // reach returns a place with its keys.
 func reach(v state.View, keys secret.Keys, at dcos.BackupPlace) (p backup.Place, err error) {
@@ -69,9 +71,9 @@ func checkKey(ctx context.Context, v state.View, keys secret.Keys, p *dcos.Backu
 	return nil
 }
 
-// Save adds the snapshot that write makes to the cluster's backups, with the keys. If it returns both
-// results, only the removal of older copies has failed.
-func Save(ctx context.Context, v state.View, p *dcos.BackupPlan, now dcos.Time, keys func() *auth.ClusterKeys, write func(io.Writer) error) (*dcos.SavedState, error) {
+// Save adds the snapshot that write makes to the cluster's backups, with the keys and the directory
+// of images. If it returns both results, only the removal of older copies has failed.
+func Save(ctx context.Context, v state.View, p *dcos.BackupPlan, now dcos.Time, images string, keys func() *auth.ClusterKeys, write func(io.Writer) error) (*dcos.SavedState, error) {
 	s, names, err := open(ctx, v, keys(), coverage.StatePlace(v, p))
 	if err == nil {
 		err = checkKey(ctx, v, keys(), p)
@@ -93,6 +95,11 @@ func Save(ctx context.Context, v state.View, p *dcos.BackupPlan, now dcos.Time, 
 	if err := s.Put(ctx, name, keysPart, bytes.NewReader(text), ""); err != nil {
 		return nil, err
 	}
+	if coverage.ImageBytes(v, p) > 0 { // after the state, since blobs come before their rows and go after them
+		if err := cmp.Or(os.MkdirAll(images, 0o700), s.PutPath(ctx, name, imagesPart, images, "")); err != nil {
+			return nil, fmt.Errorf("save the images, which --except %s would leave out: %w", dcos.OwnRegistry, err)
+		}
+	}
 	m, err := s.Seal(ctx, name, coverage.StatesFolder)
 	if err != nil {
 		return nil, err
@@ -112,6 +119,29 @@ type Copy struct {
 	Keys  *auth.ClusterKeys
 	// Skipped says what is wrong with newer ones.
 	Skipped []string
+
+	from *backup.Restore
+}
+
+// Images adds the blobs of the cluster's own images to a directory. Damage to them does not keep a
+// cluster from coming back: its status then names what is incomplete.
+func (c *Copy) Images(ctx context.Context, dir string) error {
+	if !slices.ContainsFunc(c.from.Parts, func(p backup.Part) bool { return p.Name == imagesPart }) {
+		return nil
+	}
+	aside := dir + "-restored"
+	defer os.RemoveAll(aside)
+	err := cmp.Or(journal.MakeDir(dir, 0o700), os.MkdirAll(aside, 0o700), c.from.Fill(ctx, imagesPart, aside))
+	if errors.Is(err, dcos.ErrInvalid) {
+		return nil
+	} else if err != nil {
+		return fmt.Errorf("restore the images: %w", err)
+	}
+	files, err := os.ReadDir(aside)
+	for _, f := range files {
+		err = cmp.Or(err, os.Rename(path.Join(aside, f.Name()), path.Join(dir, f.Name())))
+	}
+	return cmp.Or(err, journal.SyncDir(dir))
 }
 
 // Load reads from a target the copy with a name, or with "" the newest that is intact.
@@ -169,6 +199,7 @@ func (c *Copy) read(ctx context.Context, at backup.Place) error {
 	if err != nil {
 		return err
 	}
+	c.from = r
 	var snapshot, keys bytes.Buffer
 	if err := cmp.Or(r.Read(ctx, keysPart, &keys), r.Read(ctx, statePart, &snapshot)); err != nil {
 		return err

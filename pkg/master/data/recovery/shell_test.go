@@ -48,7 +48,7 @@ func (m masters) with(key crypt.RecoveryKey, hour int) masters {
 
 func (m masters) save(t *testing.T, hour int) (*dcos.SavedState, error) {
 	t.Helper()
-	return Save(t.Context(), m.v, m.plan, at(hour), func() *auth.ClusterKeys { return m.keys }, func(w io.Writer) error { return consensus.WriteSnapshot(w, m.v, 1, nil) })
+	return Save(t.Context(), m.v, m.plan, at(hour), "", func() *auth.ClusterKeys { return m.keys }, func(w io.Writer) error { return consensus.WriteSnapshot(w, m.v, 1, nil) })
 }
 
 // saveState saves a cluster that was founded at some hour, and returns the name of the copy.

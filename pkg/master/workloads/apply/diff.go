@@ -44,7 +44,7 @@ func (p *planner) differences(steps *group.Plan) []client.Difference {
 		}
 	}
 	for _, t := range p.things {
-		entry(t.target, t.def)
+		addNote(entry(t.target, t.def), t.note)
 	}
 	return out
 }
@@ -110,7 +110,8 @@ func summary(a *dcos.App) string {
 		text = "1 instance"
 	}
 	if a.Container != nil && a.Container.Image != "" {
-		text += " of " + a.Container.Image
+		name, _, _ := strings.Cut(a.Container.Image, "@")
+		text += " of " + name
 	}
 	return text
 }

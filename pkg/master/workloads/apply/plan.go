@@ -48,6 +48,8 @@ type Env struct {
 	Package func(state.View, Package) (state.Definition, []string, error)
 	// Check is asked about each definition that changes. It returns warnings, or why it is not allowed.
 	Check func(state.View, state.Definition) ([]string, error)
+	// LookUp, if set, asks registries for tags.
+	LookUp func([]*Lookup)
 	// MaySet returns an error unless the user may set a secret.
 	MaySet func(dcos.SecretID) error
 	// MayKnow returns an error unless the user may learn whether a secret outside the view exists.
@@ -76,6 +78,7 @@ type planner struct {
 	byID    map[state.Target]*thing
 	secrets []state.Command
 	missing []missingSecret
+	tags    []*tagged
 	// denied is the first error that is not about a document: a lack of permission, or of a master.
 	denied error
 }
@@ -89,6 +92,7 @@ func Make(v state.View, request *client.Apply, env Env) (*Plan, error) {
 	p := &planner{Env: env, view: v, before: v, request: request, byID: map[state.Target]*thing{}}
 	p.Reading.Strict = true
 	p.read()
+	p.release()
 	origins := p.origins()
 	p.checkShortNames(origins.removals())
 	steps := p.order(origins.removals())

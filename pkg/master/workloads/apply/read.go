@@ -26,6 +26,7 @@ type thing struct {
 	needs []dcos.AppID // the dependencies of a service
 	// action is what happens to a secret.
 	action string
+	note   string // for its difference
 }
 
 // outline is the part of a document that counts before it is parsed, and that parsers fill in
@@ -175,6 +176,7 @@ func (p *planner) addApp(at place, kind manifest.Kind, a *dcos.App, o *outline) 
 			p.warn(at, fmt.Sprintf("%s is stopped, and stays so because its file gives no instances; to start it: dcos scale %[1]s 1", a.ID))
 		}
 	}
+	p.noteTags(t)
 	p.checkSecrets(at, a)
 	p.check(t)
 }
@@ -302,6 +304,7 @@ func (p *planner) readJob(at place, how *app.Reading, o *outline, doc []byte) {
 	}
 	t := &thing{at: at, kind: manifest.Job, def: state.Definition{Job: &job}}
 	if t.target = t.def.Target(); p.add(t) {
+		p.noteTags(t)
 		p.checkSecrets(at.field("/run"), &job.Work.Task)
 		p.check(t)
 	}

@@ -23,6 +23,7 @@ type world struct {
 	*apitest.Cluster
 	t    testing.TB
 	keys *auth.ClusterKeys
+	tag  string        // what all tags stand for; "" while the registry is down
 	late time.Duration // by how much plans are made after the last entry
 }
 
@@ -45,6 +46,11 @@ func (w *world) plan(request *client.Apply) (*apply.Plan, error) {
 	return apply.Make(w.View(), request, apply.Env{
 		Holds: func(v state.View, id dcos.SecretID, value []byte) (bool, bool) {
 			return secret.Holds(v, w.keys, id, value), true
+		},
+		LookUp: func(all []*apply.Lookup) {
+			for _, q := range all {
+				q.Digest = w.tag
+			}
 		},
 		ReadsApps:        dcos.NewScope("/"),
 		MayChangePackage: func(dcos.AppID) error { return nil },

@@ -32,6 +32,8 @@ func Needs(a *dcos.App) dcos.Feature {
 	switch { // the newest first
 	case a.Pod != nil && slices.ContainsFunc(a.Pod.Containers, func(c dcos.PodContainer) bool { return c.Pause != nil }):
 		return Pauses
+	case slices.ContainsFunc(a.Images(), func(i dcos.ContainerImage) bool { _, own := dcos.OwnImage(*i.Name); return own }):
+		return dcos.StoredImages
 	case a.IsTrial():
 		return dcos.Feature{Since: 9, Words: "try backups"}
 	case len(a.NetworkVolumes()) > 0:

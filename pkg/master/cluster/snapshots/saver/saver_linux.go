@@ -30,12 +30,13 @@ const snapshotTimeout = 10 * time.Minute
 
 // bounded does one piece of work at a time, and waits only so long for it.
 type bounded[T any] struct {
-	hung  string // the target of the work that is still to end
+	hung  string        // the target of the work that is still to end
+	extra time.Duration // beyond snapshotTimeout
 	ended chan func() (T, error)
 }
 
 func (b *bounded[T]) do(ctx context.Context, master, target string, work func(context.Context) (T, error)) (out T, err error) {
-	ctx, cancel := context.WithTimeout(ctx, snapshotTimeout)
+	ctx, cancel := context.WithTimeout(ctx, snapshotTimeout+b.extra)
 	defer cancel()
 	if b.hung != target || len(b.ended) > 0 {
 		b.ended = make(chan func() (T, error), 1)

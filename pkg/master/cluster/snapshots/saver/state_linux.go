@@ -8,8 +8,10 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/cluster/masterdir"
 	"github.com/dcos-go/dcos/pkg/master/cluster/snapshots"
 	"github.com/dcos-go/dcos/pkg/master/data/coverage"
 	"github.com/dcos-go/dcos/pkg/master/data/recovery"
@@ -18,6 +20,7 @@ import (
 
 // SaveState implements controllers.Outside.
 func (w *Saver) SaveState(ctx context.Context, v state.View, p *dcos.BackupPlan, now dcos.Time) (*dcos.SavedState, error) {
+	w.states.extra = time.Duration(min(coverage.ImageBytes(v, p)>>20, 6*3600)) * time.Second // for 1 MiB a second
 	return w.states.do(ctx, w.Member.Hostname, p.Target.URL, func(ctx context.Context) (*dcos.SavedState, error) {
 		if err := snapshots.CheckPath(p.Target, w.Member.Config.SnapshotPaths); err != nil {
 			return nil, err
@@ -25,7 +28,7 @@ func (w *Saver) SaveState(ctx context.Context, v state.View, p *dcos.BackupPlan,
 		if err := makeFolders(p.Target.URL, coverage.Folders(v, p), p.Saved != nil); err != nil {
 			return nil, fmt.Errorf("the backup directory cannot be used: check that it is mounted, exists and is writable (%w)", err)
 		}
-		return recovery.Save(ctx, v, p, now, w.Member.Files.Keys, func(to io.Writer) error {
+		return recovery.Save(ctx, v, p, now, masterdir.Blobs(w.Member.Config.DataDir), w.Member.Files.Keys, func(to io.Writer) error {
 			return w.Member.Raft.WriteSnapshot(ctx, false, func(dcos.Index) (io.Writer, error) { return to, nil })
 		})
 	})

@@ -69,6 +69,9 @@ func Master(ctx context.Context, s *masterdir.Stopped, c config.Config, r Reques
 	if err = cmp.Or(ctx.Err(), err); err != nil || r.DryRun {
 		return v, err
 	}
+	if err := saved.Images(ctx, masterdir.Blobs(c.DataDir)); err != nil {
+		return none, err
+	}
 	if err := datadir.Write(cmp.Or(c.AdminFile, filepath.Join(c.DataDir, "admin")), []byte(dcos.FirstAdmin+"\n"+password+"\n")); err != nil {
 		return none, err
 	}

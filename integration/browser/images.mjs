@@ -1,0 +1,21 @@
+// The cluster keeps shop/web:1, which /shop/web runs, and shop/web:draft.
+export async function images({ open, look, step, enter }) {
+  const { page, done } = await open('401')
+  const dialog = page.getByRole('dialog', { name: /^Remove/ })
+  await enter(page, 'ada', '/=full')
+  await page.getByRole('link', { name: 'Images', exact: true }).click()
+
+  await step('a tag is removed, and then its image', async () => {
+    await page.getByText('/shop/migrate, /shop/web').waitFor()
+    await look(page, 'images')
+    await page.getByRole('row').filter({ hasText: 'draft' }).getByRole('button').click()
+    for (const [name, state] of [['Remove the tag draft', 'visible'], ['Remove the image', 'hidden']]) {
+      await look(page, `images-${state}`)
+      await page.getByRole('button', { name }).click()
+      await dialog.getByRole('list', { name: 'What happens' }).waitFor()
+      await dialog.getByRole('button', { name: 'Remove', exact: true }).click()
+      await page.getByText('expires', { exact: true }).first().waitFor({ state })
+    }
+  })
+  await done()
+}
