@@ -51,6 +51,7 @@ func TestShipStockClientsPushThroughAFollowerAndTheLeaderDies(t *testing.T) {
 	for _, file := range []string{"oci.tar", "layout", "plain.tar.gz"} {
 		shop.mustDcos(t, "image", "push", dir+"/"+file, "shop/copy:"+file)
 	}
+	shop.says(t, "timeline", "pushed images.dcos/shop/web:1")
 	blog.refuses(t, "image push "+dir+"/oci.tar shop/web:1", "no grant")
 	blog.refuses(t, "apply "+c.file(t, `{"id": "/blog/web", "cpus": 0.1, "container": {"docker": {"image": "images.dcos/shop/web:1"}}}`), "/files/shop/web=read")
 

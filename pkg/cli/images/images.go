@@ -13,6 +13,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/problem"
 )
 
 // Command returns `dcos image`.
@@ -22,7 +23,10 @@ func Command(e *cmdline.Env) *cobra.Command {
 
 func parseName(text string) (dcos.ImageName, error) {
 	name, _ := dcos.OwnImage(strings.TrimPrefix(text, "/"))
-	return name, name.Check()
+	if err := name.Check(); err != nil {
+		return name, cmdline.Usagef("%s", problem.Words(err, dcos.ErrInvalid))
+	}
+	return name, nil
 }
 
 // shortDigest is the length of the digests in the list, which remove takes too.

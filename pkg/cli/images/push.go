@@ -54,7 +54,7 @@ func pushCommand(e *cmdline.Env) *cobra.Command {
 		p := &pushing{e: e, api: api, DryRun: *dry, seen: map[string]bool{}}
 		defer p.close()
 		if p.from, err = p.open(ctx, args[0]); err != nil {
-			return cmp.Or(ctx.Err(), fmt.Errorf("%w: %s: %w", dcos.ErrInvalid, args[0], err))
+			return cmp.Or(ctx.Err(), cmdline.Usagef("%s: %v", args[0], err))
 		}
 		name.Digest = p.from.digest
 		p.Image = name.String()
@@ -89,9 +89,9 @@ func (p *pushing) close() {
 
 func (p *pushing) open(ctx context.Context, arg string) (*source, error) {
 	if arg == "-" {
-		return p.spool(func(to io.Writer) error { return unzip(to, p.e.In) })
+		return p.spool(ctx, func(to io.Writer) error { return unzip(to, p.e.In) })
 	} else if !isArchive(arg) {
-		return p.spool(func(to io.Writer) error { return p.save(ctx, to, arg) })
+		return p.spool(ctx, func(to io.Writer) error { return p.save(ctx, to, arg) })
 	}
 	f, err := os.Open(arg)
 	if err != nil {
@@ -103,9 +103,23 @@ func (p *pushing) open(ctx context.Context, arg string) (*source, error) {
 	}
 	head := make([]byte, len(gzipMagic))
 	if _, err := f.ReadAt(head, 0); err != nil || string(head) == gzipMagic { // a pipe fails
-		return p.spool(func(to io.Writer) error { return unzip(to, f) })
+		return p.spool(ctx, func(to io.Writer) error { return unzip(to, f) })
 	}
-	return readArchive(f)
+	return readArchive(stoppable{f, ctx.Err})
+}
+
+// stoppable lets Ctrl-C end the compression of a large layer.
+type stoppable struct {
+	file    io.ReaderAt
+	stopped func() error
+}
+
+// ReadAt implements io.ReaderAt.
+func (s stoppable) ReadAt(p []byte, at int64) (int, error) {
+	if err := s.stopped(); err != nil {
+		return 0, err
+	}
+	return s.file.ReadAt(p, at)
 }
 
 const gzipMagic = "\x1f\x8b"
@@ -129,7 +143,7 @@ func unzip(to io.Writer, from io.Reader) (err error) {
 const maxArchive = 64 << 30
 
 // spool reads an archive through a temporary file, since its table of contents may come last.
-func (p *pushing) spool(write func(io.Writer) error) (*source, error) {
+func (p *pushing) spool(ctx context.Context, write func(io.Writer) error) (*source, error) {
 	f, err := os.CreateTemp("", "dcos-image-")
 	if err != nil {
 		return nil, err
@@ -137,10 +151,11 @@ func (p *pushing) spool(write func(io.Writer) error) (*source, error) {
 	if p.after = append(p.after, f.Close); os.Remove(f.Name()) != nil { // Windows removes no open file
 		p.after = append(p.after, func() error { return os.Remove(f.Name()) })
 	}
+	defer context.AfterFunc(ctx, func() { _ = f.Close() })() // ends the writing
 	if err := write(f); err != nil {
 		return nil, err
 	}
-	return readArchive(f)
+	return readArchive(stoppable{f, ctx.Err})
 }
 
 func (p *pushing) save(ctx context.Context, to io.Writer, image string) error {

@@ -22,6 +22,7 @@ var acts = map[string]string{
 	"put-app": "deployed", "restart-app": "restarted", "delete-app": "deleted", "reset-backoff": "ended the wait after failures of",
 	"cancel-deployment": "cancelled deployment", "stop-tasks": "killed task", "put-service": "on",
 	"record-source": "applied", "start-group-deployment": "deployed group", "cancel-group-deployment": "cancelled deployment",
+	"put-image": "pushed", "remove-image": "removed",
 	"promote-deployment": "promoted the canary of", "return-deployment": "rolled back the new version of",
 	"drain-node": "drained node", "activate-node": "ended the drain of node", "retire-node": "removed node", "remove-node": "removed node",
 	"deactivate-node": "deactivated node", "schedule-maintenance": "scheduled maintenance for", "start-maintenance": "took down for maintenance:",

@@ -77,6 +77,9 @@ func placeOfChange(v state.View, a *state.AuditRow) dcos.AppID {
 	case "put-app", "restart-app", "delete-app", "reset-backoff", "set-app-rightsize", "set-group-rightsize", "promote-deployment", "return-deployment",
 		"start-group-deployment", "put-service", "put-package", "remove-package", "put-backups", "restore-volumes", "grow-home", "move-volumes", "cancel-volume-move":
 		return dcos.AppID(name)
+	case "put-image", "remove-image":
+		image, _ := dcos.OwnImage(a.Subject)
+		return image.Path()
 	case "stop-tasks":
 		return dcos.TaskID(name).App()
 	case "put-job", "delete-job":
