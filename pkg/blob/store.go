@@ -1,8 +1,8 @@
 // Package blob keeps files under their SHA-256 digests, and passes them between machines.
 //
 // A blob gets its name only when it is whole and matches it. One that no longer matches when it is
-// read is removed, so that a repair finds it missing. The package knows neither images nor who may
-// have them.
+// read is removed, so that a repair finds it missing. Images and permissions are up
+// to the caller.
 package blob
 
 import (

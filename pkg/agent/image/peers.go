@@ -123,7 +123,7 @@ func (l *sharedLayer) fetch(ctx context.Context, unpack func(v1.Layer) error, le
 	if l.kept != nil {
 		defer l.kept.Discard()
 	} else if l.from.Node == "" {
-		leave() // the others would wait in vain
+		leave() // this agent will have nothing to share
 	}
 	if err := unpack(l); err != nil {
 		return err

@@ -1,7 +1,7 @@
 // Package registry serves the cluster's own images by the OCI distribution API, and tells agents
 // where to fetch layers.
 //
-// A digest alone gives access to nothing: a blob exists only for those who may pull an image that
+// Knowing a digest is not enough: a blob exists only for those who may pull an image that
 // has it. Unfinished pushes live in the leader's memory, and start again after an election.
 package registry
 
