@@ -2,12 +2,14 @@ package main
 
 import (
 	"github.com/dcos-go/dcos/pkg/agent/fetch"
+	"github.com/dcos-go/dcos/pkg/build"
 	"github.com/dcos-go/dcos/pkg/postgres"
 )
 
-// runHelper does not return if this process was started to fetch a task's files or to keep
-// its PostgreSQL. Otherwise it does nothing.
+// runHelper does not return if this process was started to fetch a task's files, to keep
+// its PostgreSQL or to build an image. Otherwise it does nothing.
 func runHelper() {
 	fetch.Init()
 	postgres.Init()
+	build.Init()
 }

@@ -83,7 +83,7 @@ func (r recipe) key() string {
 	if r.java {
 		parts = append(parts, javaModules, javaOptions)
 	}
-	return strings.ReplaceAll(r.tags[0], ":", "-") + "-" + hash(parts...)
+	return strings.NewReplacer(":", "-", "/", "-").Replace(r.tags[0]) + "-" + hash(parts...)
 }
 
 func hash(parts ...string) string {
@@ -238,6 +238,9 @@ func (r recipe) layers(ctx context.Context, from, product tree) ([]tree, error) 
 		parts = append(parts, p)
 	}
 	for _, p := range r.sources {
+		parts = append(parts, p)
+	}
+	for _, p := range r.modules {
 		parts = append(parts, p)
 	}
 	for _, p := range parts {

@@ -24,6 +24,7 @@ type recipe struct {
 	jars      []jars
 	wheels    []wheels
 	sources   []source
+	modules   []module
 	path      string // more directories for the PATH of software on Java
 }
 
@@ -239,7 +240,7 @@ exec "$@"
 
 // recipes returns all recipes.
 func recipes() []recipe {
-	return slices.Concat(catalog, services, onJavaServices, []recipe{rails, keptPostgres(), pgbouncer})
+	return slices.Concat(catalog, services, onJavaServices, []recipe{rails, buildkit, keptPostgres(), pgbouncer})
 }
 
 // Names returns the sorted references that Get accepts.

@@ -48,6 +48,8 @@ type Config struct {
 	Pids     int64
 	// Caps are the capabilities that tasks may be granted besides dcos.DefaultCaps.
 	Caps uint64
+	// Privileges are for chosen apps.
+	Privileges dcos.Privileges
 	// GPUs are the node's GPUs, from which tasks get what their Need.GPUs asks for.
 	GPUs dcos.GPUs
 	// KeepPerApp is the number of sandboxes kept of each app's ended tasks, and KeepFor

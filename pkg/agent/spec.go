@@ -23,6 +23,8 @@ type Facts struct {
 	// Shared holds the directories shared by the containers of a pod, by name.
 	Shared map[string]string
 	Caps   uint64 // capabilities that tasks may be granted besides dcos.DefaultCaps
+	// Privileges are for chosen apps.
+	Privileges dcos.Privileges
 }
 
 // Paths that tasks see.
@@ -112,9 +114,12 @@ func setProcess(s *dcos.Spec, l *dcos.Launch, f Facts) error {
 	if s.Kind == dcos.KindProcess && (p.Caps != nil || p.ShmBytes != 0) {
 		return fmt.Errorf("%w: this node's agent runs plain processes, whose capabilities and shared memory cannot be set: place the app on a node that runs containers", dcos.ErrInvalid)
 	}
+	if err := f.Privileges.Allow(l.App, p.Asks()...); err != nil {
+		return fmt.Errorf("%w: on this node, %w", dcos.ErrInvalid, err)
+	}
 	if c := p.Caps; c != nil {
-		if extra := c.Bounding &^ (dcos.DefaultCaps | f.Caps); extra != 0 {
-			return fmt.Errorf("%w: this node does not grant %s: remove it from the app, or have the operator add it to task_capabilities in the agent's configuration", dcos.ErrInvalid, strings.Join(dcos.CapNames(extra), ", "))
+		if extra := c.Bounding &^ (dcos.DefaultCaps | f.Caps | f.Privileges.Caps(l.App)); extra != 0 {
+			return fmt.Errorf("%w: this node does not grant %s: remove it from the app, or have the operator add it to privileges or task_capabilities in the agent's configuration", dcos.ErrInvalid, strings.Join(dcos.CapNames(extra), ", "))
 		}
 	}
 	if p.Pids > 0 {

@@ -137,7 +137,7 @@ func (c *Core) prepare(now time.Time, t *task, p *process) {
 func (c *Core) start(now time.Time, t *task, p *process) {
 	l := t.launchOf(p)
 	spec, err := MakeSpec(l, p.image, Facts{
-		Isolation: c.cfg.Node.Isolation, Binary: c.cfg.Binary, LogBytes: c.cfg.LogBytes, Pids: c.cfg.Pids, Caps: c.cfg.Caps,
+		Isolation: c.cfg.Node.Isolation, Binary: c.cfg.Binary, LogBytes: c.cfg.LogBytes, Pids: c.cfg.Pids, Caps: c.cfg.Caps, Privileges: c.cfg.Privileges,
 		Sandbox: p.sandbox.Dir, Shared: p.sandbox.Shared, Volumes: t.dirs,
 	})
 	if err != nil {

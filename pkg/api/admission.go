@@ -6,6 +6,7 @@ import (
 	"net/http"
 
 	"github.com/dcos-go/dcos/pkg/auth"
+	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/workloads/app"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -34,7 +35,7 @@ func (s State) Admit(r *http.Request, v state.View, cmds ...state.Command) error
 
 // mayDefine checks all that definitions need, whether they are new or brought back.
 func (s State) mayDefine(r *http.Request, v state.View, cmds ...state.Command) error {
-	return cmp.Or(s.allowsHostPaths(cmds), mayListen(r, v, cmds...), MayJoin(r, v, cmds...))
+	return cmp.Or(s.allowsAll(cmds), mayListen(r, v, cmds...), MayJoin(r, v, cmds...))
 }
 
 // mayGoBack checks the earlier definitions to which commands lead without containing them, as if
@@ -50,13 +51,17 @@ func (s State) mayGoBack(r *http.Request, v state.View, cmds ...state.Command) e
 	return nil
 }
 
-// allowsHostPaths checks the configuration of this master, which applies to every principal.
-func (s State) allowsHostPaths(cmds []state.Command) (err error) {
+// allows checks the configuration of this master, which applies to every principal.
+func (s State) allows(a *dcos.App) error {
+	return cmp.Or(app.HostPaths(a, s.HostPaths), app.CheckPrivileges(a, s.Privileges))
+}
+
+func (s State) allowsAll(cmds []state.Command) (err error) {
 	for _, c := range cmds {
 		if put, ok := c.(state.PutApp); ok {
-			err = cmp.Or(err, app.HostPaths(&put.App, s.HostPaths))
+			err = cmp.Or(err, s.allows(&put.App))
 		} else if w := workOf(c); w != nil {
-			err = cmp.Or(err, app.WorkHostPaths(w, s.HostPaths))
+			err = cmp.Or(err, app.InWork(s.allows(&w.Task)))
 		}
 	}
 	return err

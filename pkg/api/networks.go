@@ -41,7 +41,7 @@ func MayJoin(r *http.Request, v state.View, cmds ...state.Command) error {
 // MayDefine returns an error if this master's configuration or the principal's grants forbid the
 // host paths, networks or secrets of a definition. It is for what a framework launches.
 func (s State) MayDefine(p auth.Principal, a *dcos.App) error {
-	return cmp.Or(app.HostPaths(a, s.HostPaths), mayJoin(p, a), mayUseSecrets(p, a))
+	return cmp.Or(s.allows(a), mayJoin(p, a), mayUseSecrets(p, a))
 }
 
 func mayJoin(p auth.Principal, a *dcos.App) error {

@@ -37,6 +37,14 @@ func (e *entry) admit(ctx context.Context, who auth.Principal) (context.Context,
 	return context.WithValue(ctx, shareKey, own), nil
 }
 
+// AsMaster returns a request with all grants, for what a master does by its own rules because a
+// user has asked. Its commands are still proposed in that user's name.
+func AsMaster(r *http.Request) *http.Request {
+	who := PrincipalOf(r.Context())
+	who.Grants = []dcos.Grant{{Path: "/", Actions: []string{auth.ActionFull}}}
+	return r.WithContext(context.WithValue(context.WithValue(r.Context(), shareKey, nil), principalKey, who))
+}
+
 func shareOf(ctx context.Context) *share {
 	own, _ := ctx.Value(shareKey).(*share)
 	return own

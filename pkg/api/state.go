@@ -32,6 +32,8 @@ type State struct {
 	Now func() time.Time
 	// HostPaths are the host paths that apps may mount.
 	HostPaths []string
+	// Privileges are those that chosen apps may ask for.
+	Privileges dcos.Privileges
 	// CanRun returns an error for a definition that this cluster cannot run, whatever node
 	// joins. It may be nil.
 	CanRun func(state.View, *dcos.App) error

@@ -26,6 +26,11 @@ type (
 		Force bool `json:"force,omitempty"`
 		// KeepImages keeps the images that were released, even if their tags have moved.
 		KeepImages bool `json:"keepImages,omitempty"`
+		// Remove removes all that the source has made, except volumes and secrets. The documents
+		// only tell sources of one name apart, and may be left out.
+		Remove bool `json:"remove,omitempty"`
+		// ExpireSeconds removes the source's environment after this time. Without it, the environment stays.
+		ExpireSeconds int64 `json:"expireSeconds,omitempty"`
 		// Plan, if set, is that of an earlier answer. The request is refused as a conflict if
 		// it would now do anything else.
 		Plan string `json:"plan,omitempty"`
@@ -38,6 +43,16 @@ type (
 		Place string `json:"place,omitempty"`
 		// Within names the sources of which this one may be a part. What they have made stays theirs.
 		Within []string `json:"within,omitempty"`
+		// Environment tells copies of one application apart. None can change what another has made.
+		Environment string `json:"environment,omitempty"`
+	}
+	// Environment is what a source has made in one environment.
+	Environment struct {
+		Source string `json:"source"`
+		Name   string `json:"name"` // "" for what was applied without one
+		// Things are the ids of its apps, jobs and services.
+		Things    []string `json:"things" null:"never"`
+		ExpiresAt string   `json:"expiresAt,omitempty"`
 	}
 	// Document is one definition.
 	Document struct {
@@ -143,6 +158,11 @@ func (c *Client) apply(ctx context.Context, a Apply, q url.Values) (Applied, err
 		}
 	}
 	return out, err
+}
+
+// Environments lists what each source has made.
+func (c *Client) Environments(ctx context.Context, q Query) (List[Environment], error) {
+	return list[Environment](ctx, c, "environments", q)
 }
 
 // Export returns the definitions of everything at or below a path, without their defaults.

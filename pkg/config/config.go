@@ -100,6 +100,7 @@ type Config struct {
 	ForwardLogs  string   `json:"forward_logs" roles:"agent,dev" doc:"Where to forward the output of tasks: journald, syslog (of this machine), udp://HOST:PORT or tcp://HOST:PORT (syslog, RFC 5424). Default: nowhere."`
 	TaskPids     int64    `json:"task_pids" default:"4096" roles:"agent,dev" doc:"Maximum number of processes and threads per task."`
 	TaskCaps     []string `json:"task_capabilities" roles:"agent,dev" doc:"Capabilities (for example NET_ADMIN) that apps may request in addition to the default ones. Others are refused. Each one gives tasks more control over the machine."`
+	Privileges   []string `json:"privileges" roles:"master,agent,dev" doc:"What chosen apps, jobs or groups may request, each as ID=privileged, ID=CAPABILITY or ID=/dev/DEVICE. Whoever may change a privileged app is root on its machines. Default: none, except that builders are privileged unless refuse_root is set."`
 	RefuseRoot   bool     `json:"refuse_root" roles:"agent,dev" doc:"Refuse tasks without an image that would run as root, so that they must name another user. Root in such a task can change every file on the machine, and thus take it over."`
 
 	ShutdownSeconds int `json:"shutdown_seconds" default:"240" roles:"agent" doc:"How long a reboot or shutdown of the machine waits for its tasks before it kills them. A quarter of it, at most 30 seconds, is for moving tasks and clients elsewhere; the rest is for grace periods."`

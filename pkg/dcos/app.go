@@ -180,6 +180,7 @@ type Container struct {
 	Linux      *LinuxInfo  `cbor:"61,keyasint,omitempty" since:"2"`
 	// PullSecret is the key of the secret that holds the logins for the image's registry.
 	PullSecret string `cbor:"170,keyasint,omitempty" since:"4"`
+	Privileged bool   `cbor:"706,keyasint,omitempty" json:",omitempty" since:"5"`
 }
 
 // PortDef asks for one host port.

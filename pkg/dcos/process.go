@@ -28,6 +28,9 @@ type Process struct {
 	// Isolated keeps the task, and what is fetched for it, from the cluster's machines and from the
 	// files that other tasks leave on them.
 	Isolated bool `cbor:"520,keyasint,omitempty" json:"Walled,omitempty" since:"4"`
+	// Privileged and Devices, which are as ParseDevice takes them, need an image and Privileges.
+	Privileged bool     `cbor:"706,keyasint,omitempty" json:",omitempty" since:"5"`
+	Devices    []string `cbor:"707,keyasint,omitempty" json:",omitempty" since:"5"`
 }
 
 // Session says that a task is started for a client that attaches to it.

@@ -57,8 +57,11 @@ func (r RoleID) Covers(other RoleID) bool {
 }
 
 // GroupRole returns the role with the name of the top-level group around an id,
-// or "" if there is no such group.
+// or "" if there is no such group. A team's builder counts as lying in the team's group.
 func GroupRole(id AppID) RoleID {
+	if team := id.buildsFor(); team != "" {
+		return RoleID(team)
+	}
 	if top, _, ok := strings.Cut(strings.TrimPrefix(string(id), "/"), "/"); ok {
 		return RoleID(top)
 	}

@@ -13,12 +13,40 @@ import (
 // Read returns the documents of a file, and what is wrong with the others. A file holds
 // one definition, a list of them or, in YAML, several with --- between them. The end of
 // its name tells the format; otherwise the first character does.
-func Read(name string, text []byte) ([]Document, Problems) { return read(name, text, "") }
+func Read(name string, text []byte) ([]Document, Problems) { return Reader{}.Read(name, text) }
+
+// Reader reads files that refer to the user's computer. Both fields may be nil.
+type Reader struct {
+	// Expand replaces the variables in a value. What it returns stays one value.
+	Expand  func(string) (string, error)
+	Builder Builder
+}
+
+// Read is as the function of that name.
+func (r Reader) Read(name string, text []byte) ([]Document, Problems) { return r.read(name, text, "") }
+
+func (r Reader) expand(v *value, room *budget) *mistake {
+	if r.Expand != nil && strings.Contains(v.text, "${") {
+		var err error
+		if v.text, err = r.Expand(v.text); err != nil {
+			return mistakef(v.line, "%v", err)
+		} else if v.isNull() {
+			v.form = quoted
+		}
+		return room.spend(v.line, 0, 0, v.text)
+	}
+	for _, item := range v.items {
+		if m := r.expand(item, room); m != nil {
+			return m
+		}
+	}
+	return nil
+}
 
 // ReadOne returns the only document of a file, which must be of a kind. Its error is of
 // the type Problems.
 func ReadOne(name string, text []byte, kind Kind) (Document, error) {
-	docs, problems := read(name, text, kind)
+	docs, problems := Reader{}.read(name, text, kind)
 	switch {
 	case len(problems) > 0:
 		return Document{}, problems
@@ -33,15 +61,15 @@ func ReadOne(name string, text []byte, kind Kind) (Document, error) {
 }
 
 // read is Read. Documents that do not name their kind are of the usual one, unless that is "".
-func read(name string, text []byte, usual Kind) (docs []Document, problems Problems) {
+func (r Reader) read(name string, text []byte, usual Kind) (docs []Document, problems Problems) {
 	values, failed := parse(name, text)
+	var room budget
 	for _, v := range values {
-		doc, m := document(v, usual)
+		doc, m := r.document(name, v, usual, &room)
 		if m != nil {
 			problems = append(problems, Problem{name, m.line, m.text})
 			continue
 		}
-		doc.File = name
 		docs = append(docs, doc)
 	}
 	if failed != nil {
@@ -100,7 +128,7 @@ func isJSON(name string, text []byte) bool {
 }
 
 // document returns the document of a value.
-func document(v *value, usual Kind) (Document, *mistake) {
+func (r Reader) document(file string, v *value, usual Kind, room *budget) (Document, *mistake) {
 	if v.form != object {
 		return Document{}, mistakef(v.line, "expected a definition with keys and values, like id: /web; %s", ifForeign)
 	}
@@ -109,7 +137,10 @@ func document(v *value, usual Kind) (Document, *mistake) {
 		return Document{}, m
 	}
 	v.dropIgnored()
-	return v.document("", kind), nil
+	if m = r.expand(v, room); m == nil && r.Builder != nil {
+		m = r.takeBuilds(file, v, shapeOf(kind), "/")
+	}
+	return v.document(file, kind), m
 }
 
 // dropIgnored removes the keys of a document that are not for dcos.

@@ -237,7 +237,7 @@ func (a *localAgent) parts() ([]part, error) {
 	isolated := &image.Isolated{Store: a.images, Closed: a.fetcher.Outside(a.runtime.Inside).Closed, Open: a.runtime.Network().OpenToTeams}
 	a.core, err = agent.New(agent.Config{
 		Lease: lease, Quotas: a.volumes.Enforced(), LendWindow: time.Duration(a.c.LendSeconds) * time.Second,
-		Caps: caps, GPUs: a.gpus,
+		Caps: caps, Privileges: a.privileges(), GPUs: a.gpus,
 		Node: a.node, Cluster: a.files.Cluster, Seed: seed, Start: uint64(container.Uptime()), Binary: self,
 		LogBytes: a.c.LogBytes, Pids: a.c.TaskPids, KeepPerApp: a.c.SandboxKeep,
 		KeepFor: time.Duration(a.c.SandboxHours) * time.Hour, KeepBytes: a.c.SandboxMB << 20,

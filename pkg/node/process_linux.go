@@ -101,6 +101,9 @@ func (p *process) run(ctx context.Context, isMaster, isAgent bool) (err error) {
 			systemd.Status(installer.Failed + err.Error())
 		}
 	}()
+	if err := dcos.Privileges(p.c.Privileges).Check(); err != nil {
+		return fmt.Errorf("%w: privileges: %w", dcos.ErrInvalid, err)
+	}
 	p.service, p.dataDir = systemd.Supervised() && !p.dev, p.c.DataDir
 	if len(p.c.Join) == 0 || !join.HasToken(p.c) { // a machine with a new disk may join again
 		if err := p.checkData(isMaster); err != nil {

@@ -37,6 +37,8 @@ func (p *process) canRunWithoutRoot(v state.View, a *dcos.App) error {
 func needsRoot(a *dcos.App, caps container.Capabilities) string {
 	for _, l := range launch.Commands(a) {
 		switch {
+		case l.Process.Asks() != nil:
+			return "it is privileged or has devices"
 		case l.Image != "" && !caps.Rootless:
 			return "it has an image, and " + cmp.Or(caps.NoImages, "isolation is set to process")
 		case l.Image == "" && !container.IsOwnUser(l.User):
@@ -54,6 +56,14 @@ func needsRoot(a *dcos.App, caps container.Capabilities) string {
 // needsMount reports whether a link in the sandbox cannot stand in for a volume.
 func needsMount(m dcos.VolumeMount) bool {
 	return path.IsAbs(m.ContainerPath) || m.ReadOnly && m.Secret == ""
+}
+
+// privileges returns those that this machine grants.
+func (p *process) privileges() dcos.Privileges {
+	if p.c.RefuseRoot {
+		return p.c.Privileges
+	}
+	return dcos.Privileges(p.c.Privileges).WithBuilders()
 }
 
 // canRun is api.State.CanRun.

@@ -79,9 +79,9 @@ func (u ImageUses) Users(i *dcos.StoredImage) []dcos.AppID {
 // IndexOf returns an index that lists an image, or nil.
 func (u ImageUses) IndexOf(i *dcos.StoredImage) *dcos.StoredImage { return u.indexes[i.Name()] }
 
-// Expiry returns when an image is collected, or 0 while it has a tag or is needed.
+// Expiry returns when an image is collected, or 0 while it has a tag of a user's or is needed.
 func (u ImageUses) Expiry(i *dcos.StoredImage) dcos.Time {
-	if len(i.Tags)+len(u.users[i.Name()]) > 0 || u.IndexOf(i) != nil {
+	if slices.ContainsFunc(i.Tags, func(tag string) bool { return !dcos.IsSourceTag(tag) }) || len(u.users[i.Name()]) > 0 || u.IndexOf(i) != nil {
 		return 0
 	}
 	return max(i.PushedAt, i.UntaggedAt).Add(KeepUntagged)

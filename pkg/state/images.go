@@ -162,7 +162,9 @@ func (x *txn) putImage(c PutImage) error {
 		return fmt.Errorf("%w: the cluster has %d images, which is the most: remove some with `dcos image remove`", dcos.ErrExhausted, maxImages)
 	}
 	if c.Tag != "" && !slices.Contains(next.Tags, c.Tag) {
-		if len(next.Tags) >= maxTags {
+		if i := slices.IndexFunc(next.Tags, dcos.IsSourceTag); i >= 0 && len(next.Tags) >= maxTags {
+			next.Tags = slices.Delete(slices.Clone(next.Tags), i, i+1)
+		} else if len(next.Tags) >= maxTags {
 			return fmt.Errorf("%w: the image has %d tags, which is the most: remove some with `dcos image remove`", dcos.ErrExhausted, maxTags)
 		}
 		x.untag(dcos.ImageName{Repository: next.Repository, Tag: c.Tag})

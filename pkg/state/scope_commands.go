@@ -111,6 +111,9 @@ func (t *touched) several(c Command) {
 				t.add(made.ID)
 			}
 		}
+		for _, m := range c.Renewed { // which may remove it
+			t.add(m.Target.ID)
+		}
 	default:
 		t.indirect(c)
 	}

@@ -225,5 +225,8 @@ func (x *txn) removeService(c RemoveService) error {
 		serviceConfigRows.remove(x, key)
 	}
 	serviceRows.remove(x, string(c.ID))
+	if x.t.level() >= environmentLevel {
+		x.noteExistence(Target{KindService, c.ID}, false)
+	}
 	return nil
 }

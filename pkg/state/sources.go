@@ -16,6 +16,9 @@ const (
 	maxOrigins    = 200_000
 )
 
+// environmentLevel is the feature level of environments.
+const environmentLevel = 5
+
 // KindSecret is the kind of a secret's origin. No action has it.
 const KindSecret Kind = "secret"
 
@@ -32,6 +35,8 @@ var originObject = object{
 type Source struct {
 	Name  string `cbor:"1,keyasint"`
 	Place string `cbor:"2,keyasint,omitempty"` // tells sources of one name apart
+	// Environment tells copies of one application apart.
+	Environment string `cbor:"708,keyasint,omitempty" json:",omitempty" since:"5"`
 }
 
 // Made tells which source has made a thing, or is about to. The row goes when an app or a job is
@@ -41,6 +46,8 @@ type Made struct {
 	Target Target    `cbor:"1,keyasint"`
 	Source Source    `cbor:"2,keyasint"`
 	At     dcos.Time `cbor:"3,keyasint"`
+	// Expires is when the thing is removed, or 0.
+	Expires dcos.Time `cbor:"709,keyasint,omitempty" json:",omitempty" since:"5"`
 }
 
 // RecordSource records what a source has made. It stands in one All before the group deployment
@@ -52,6 +59,9 @@ type RecordSource struct {
 	// The command fails with ErrOutdated unless all of them are as given.
 	Pruned []Made `cbor:"3,keyasint,omitempty"`
 	Gone   []Made `cbor:"4,keyasint,omitempty"`
+	// Expires is for the rows of Made, and for Renewed, which must be as given too.
+	Expires dcos.Time `cbor:"709,keyasint,omitempty" since:"5"`
+	Renewed []Made    `cbor:"708,keyasint,omitempty" since:"5"`
 }
 
 func (RecordSource) isCommand() {}
@@ -63,10 +73,10 @@ func (v View) MadeBy(t Target) (*Made, bool) { return lookUp(v, originRows.in(v.
 func (v View) Origins() iter.Seq[*Made] { return visible(v, originRows.in(v.t).All()) }
 
 func (x *txn) recordSource(c RecordSource) error {
-	if s := c.Source; s.Name == "" || max(len(s.Name), len(s.Place)) > MaxSourceName {
+	if s := c.Source; s.Name == "" || max(len(s.Name), len(s.Place), len(s.Environment)) > MaxSourceName {
 		return fmt.Errorf("%w: a source needs a name, and that and its place have at most %d bytes", dcos.ErrInvalid, MaxSourceName)
 	}
-	for _, rows := range [][]Made{c.Pruned, c.Gone} {
+	for _, rows := range [][]Made{c.Pruned, c.Gone, c.Renewed} {
 		for _, seen := range rows {
 			if now, ok := (View{x.t}).MadeBy(seen.Target); !ok || *now != seen {
 				return fmt.Errorf("%w: %s has another origin now: try again", ErrOutdated, seen.Target)
@@ -80,7 +90,11 @@ func (x *txn) recordSource(c RecordSource) error {
 		originRows.remove(x, m.Target.String())
 	}
 	for _, t := range c.Made {
-		originRows.put(x, &Made{Target: t, Source: c.Source, At: x.t.time})
+		originRows.put(x, &Made{Target: t, Source: c.Source, At: x.t.time, Expires: c.Expires})
+	}
+	for _, m := range c.Renewed {
+		m.Expires = c.Expires
+		originRows.put(x, &m)
 	}
 	return nil
 }

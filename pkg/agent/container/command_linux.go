@@ -56,7 +56,9 @@ func planRlimits(p *plan, s dcos.Spec) {
 
 // capsOf returns the capabilities of a task.
 func capsOf(s dcos.Spec) dcos.Caps {
-	if c := s.Process.Caps; c != nil {
+	if s.Process.Privileged {
+		return dcos.Caps{Bounding: ownCaps(), Effective: ownCaps()}
+	} else if c := s.Process.Caps; c != nil {
 		return *c
 	}
 	return dcos.Caps{Bounding: dcos.DefaultCaps, Effective: dcos.DefaultCaps}

@@ -371,8 +371,9 @@ func (r *Runtime) planExec(p *plan, dir string, target *os.File, b savedSpec) (g
 // and take on the task's rights.
 func (r *Runtime) planEntry(p *plan, more int, b savedSpec, who identity) {
 	p.add("ns", strconv.Itoa(unix.CLONE_NEWPID|unix.CLONE_NEWNS|unix.CLONE_NEWIPC|unix.CLONE_NEWUTS|unix.CLONE_NEWCGROUP|more))
-	if r.filter != "" {
-		p.add("filter", r.filter)
+	filter := r.filterOf(&b.Process)
+	if filter != "" {
+		p.add("filter", filter)
 	}
 	if !hasEnv(b.Env, "HOME") {
 		p.add("env", "HOME="+who.home)
@@ -380,7 +381,7 @@ func (r *Runtime) planEntry(p *plan, more int, b savedSpec, who identity) {
 	p.add("chdir", b.workDir())
 	planRights(p, dcos.Spec{Process: b.Process}, who)
 	p.add("nonewprivs")
-	if r.filter != "" {
+	if filter != "" {
 		p.add("seccomp")
 	}
 }
@@ -407,19 +408,16 @@ func killAll(group string) {
 	}
 }
 
-// removeExecGroups removes the control groups of programs whose starter was
-// killed.
-func removeExecGroups(group string) error {
-	names, err := fs.Glob(os.DirFS(group), execPrefix+"*")
-	if err != nil {
-		return err
-	}
-	for _, name := range names {
-		if err := removeGroup(filepath.Join(group, name)); err != nil {
+// removeGroups removes a control group with those in it, which belong to programs whose starter
+// was killed, or were made by a privileged task.
+func removeGroups(group string) error {
+	entries, _ := os.ReadDir(group) // if it is still there, its removal fails
+	for _, e := range slices.DeleteFunc(entries, func(e fs.DirEntry) bool { return !e.IsDir() }) {
+		if err := removeGroups(filepath.Join(group, e.Name())); err != nil {
 			return err
 		}
 	}
-	return nil
+	return removeGroup(group)
 }
 
 // endGroup kills a program's processes and removes its control group. Processes

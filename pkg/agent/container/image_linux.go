@@ -60,7 +60,7 @@ func (r *Runtime) planImage(p *plan, dir string, s dcos.Spec) error {
 	if err := r.planWatch(p, dir); err != nil {
 		return err
 	}
-	text, err := json.Marshal(helperPlan{Dir: dir, Group: r.groupPath(r.groupName(dir)), Filter: r.filter, Armor: r.profile(s.Kind), Caps: r.caps, Spec: s, Hide: r.hide, HostPaths: r.hostPaths})
+	text, err := json.Marshal(helperPlan{Dir: dir, Group: r.groupPath(r.groupName(dir)), Filter: r.filterOf(&s.Process), Armor: r.profile(s.Kind), Caps: r.caps, Spec: s, Hide: r.hide, HostPaths: r.hostPaths})
 	if err != nil {
 		return err
 	}
@@ -185,6 +185,8 @@ func containerConfig(h helperPlan, root string, who identity, places []string) (
 	spec := containerSpec(h, root, who, places)
 	if h.Caps.Rootless {
 		return rootlessConfig(spec)
+	} else if h.Spec.Process.Privileged {
+		unconfine(spec)
 	}
 	config, err := specconv.CreateLibcontainerConfig(&specconv.CreateOpts{CgroupName: filepath.Base(h.Group), Spec: spec})
 	if err != nil {
@@ -194,7 +196,7 @@ func containerConfig(h helperPlan, root string, who identity, places []string) (
 	limits.MaxCPUs = dcos.NoLimit // until limitProgram
 	config.Cgroups.Resources = r.resources(limits)
 	r.allowDevices(config.Cgroups.Resources, h.Spec.Devices)
-	return config, nil
+	return config, addHostDevices(config, &h.Spec.Process)
 }
 
 // containerSpec has no seccomp profile: see filter_linux.go.

@@ -175,10 +175,7 @@ func (r *Runtime) removeRemaining(ctx context.Context, dir string, rec record) e
 		if err := r.killRemaining(ctx, dir, rec); err != nil {
 			return err
 		}
-		if err := removeExecGroups(group); err != nil {
-			return err
-		}
-		if err := removeGroup(group); err != nil {
+		if err := removeGroups(group); err != nil {
 			return err
 		}
 	}

@@ -68,6 +68,8 @@ func (r *Runtime) check(s dcos.Spec) error {
 		return fmt.Errorf("%w: negative limit", dcos.ErrInvalid)
 	case s.Kind < dcos.KindImage || s.Kind > dcos.KindPod:
 		return fmt.Errorf("%w: unknown kind of task %d", dcos.ErrInvalid, s.Kind)
+	case s.Process.Asks() != nil && (s.Kind != dcos.KindImage || !r.caps.Root):
+		return fmt.Errorf("%w: privileges and devices need an image, and an agent that runs as root", dcos.ErrInvalid)
 	case s.Kind == dcos.KindImage && len(s.Lower) == 0:
 		return fmt.Errorf("%w: an image task without image layers", dcos.ErrInvalid)
 	}

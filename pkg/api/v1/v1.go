@@ -12,6 +12,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/api/v1/access"
 	"github.com/dcos-go/dcos/pkg/api/v1/agents"
+	"github.com/dcos-go/dcos/pkg/api/v1/builds"
 	"github.com/dcos-go/dcos/pkg/api/v1/capacity"
 	"github.com/dcos-go/dcos/pkg/api/v1/cluster"
 	"github.com/dcos-go/dcos/pkg/api/v1/data"
@@ -32,6 +33,7 @@ func Routes(c Config) api.Dialect {
 	cluster.Routes(rt, s)
 	access.Routes(rt, s)
 	workloads.Routes(rt, s)
+	builds.Routes(rt, s)
 	scheduling.Routes(rt, s)
 	frameworks.Routes(rt, s)
 	capacity.Routes(rt, s)

@@ -43,7 +43,7 @@ func (t Topic) Advice() string {
 		Unread:     "Not read",
 		Package:    "Packages and frameworks, held back: see `dcos package search`, and move their data with their own tools",
 		External:   "External volumes, held back: dcos runs no CSI plug-ins, so use the provider dvdi with a plain name",
-		Privileges: "Privileges, held back: no task gets them all; name the capabilities that it needs",
+		Privileges: "Privileges, held back: name the capabilities that it needs, or have an operator grant them in privileges",
 		Refused:    "Other definitions that dcos refuses, held back",
 		Dependency: "Dependencies on what is not in the folder: bring that up first, or remove them",
 		Secret:     "Secrets, whose values were not read: set each with `dcos secret set PATH`",

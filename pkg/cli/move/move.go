@@ -152,7 +152,7 @@ func (c *converter) read(kind, id string, doc json.RawMessage) (minimal json.Raw
 	default:
 		a, err = r.Parse("", doc)
 	}
-	if err != nil {
+	if err = cmp.Or(err, app.CheckPrivileges(&a, nil)); err != nil {
 		return nil, err
 	}
 	if minimal == nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
+	"github.com/dcos-go/dcos/pkg/cli/images"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/manifest"
@@ -19,14 +20,17 @@ import (
 
 // applying is one use of `dcos apply` or `dcos diff`.
 type applying struct {
-	e            *cmdline.Env
-	name         string
-	prune, force bool
-	keepImages   bool
-	compose      compose.Options
-	asJSON       *bool
-	files        bundle
-	request      client.Apply
+	e                   *cmdline.Env
+	name                string
+	prune, force        bool
+	keepImages          bool
+	environment, expire string
+	command             *cobra.Command
+	builds              images.Builds
+	compose             compose.Options
+	asJSON              *bool
+	files               bundle
+	request             client.Apply
 }
 
 // ApplyReport is what --json prints.
@@ -38,60 +42,76 @@ type ApplyReport struct {
 	Deployment string              `json:"deployment,omitempty"`
 }
 
-// applyFlags adds the flags that say what files mean.
-func applyFlags(e *cmdline.Env, c *cobra.Command) *applying {
-	a := &applying{e: e, asJSON: cmdline.JSONFlag(c)}
-	c.GroupID, c.Args = "use", cmdline.RangeArgs(1, -1)
+// sourceFlags adds the flags that say what files mean.
+func sourceFlags(e *cmdline.Env, c *cobra.Command) *applying {
+	a := &applying{e: e, command: c, asJSON: cmdline.JSONFlag(c), builds: images.Builds{Env: e}}
+	c.GroupID, c.Args = "use", cmdline.RangeArgs(0, -1)
 	c.ValidArgsFunction = cobra.FixedCompletions([]string{"yaml", "yml", "json"}, cobra.ShellCompDirectiveFilterFileExt)
-	c.Flags().BoolVar(&a.prune, "prune", false, "remove what these files used to define, unless it holds data")
 	c.Flags().StringVar(&a.name, "name", "", "the name by which the cluster remembers these files, and the group of a compose project, such as shop/blog (default: the folder's)")
-	c.Flags().BoolVar(&a.keepImages, "keep-images", false, "keep the images that were released, even if their tags have moved")
+	c.Flags().StringVarP(&a.environment, "environment", "e", "", "the `name` of a copy of the application, such as staging or that of a branch")
 	composeFlags(c, &a.compose)
+	return a
+}
+
+// applyFlags adds those of both `dcos apply` and `dcos diff`.
+func applyFlags(e *cmdline.Env, c *cobra.Command) *applying {
+	a := sourceFlags(e, c)
+	c.Flags().BoolVar(&a.prune, "prune", false, "remove what these files used to define, unless it holds data")
+	c.Flags().BoolVar(&a.keepImages, "keep-images", false, "keep the images that were released, even if their tags have moved")
 	return a
 }
 
 // ApplyCommand returns `dcos apply`.
 func ApplyCommand(e *cmdline.Env) *cobra.Command {
 	c := &cobra.Command{
-		Use: "apply FILE|FOLDER...", Short: "Make the cluster match files: apps, pods, groups, jobs, packages, or a compose file",
-		Long: "Make the cluster match files in YAML or JSON; - is standard input. It checks all of them, shows the difference,\n" +
+		Use: "apply [FILE|FOLDER...]", Short: "Make the cluster match files: apps, pods, groups, jobs, packages, or a compose file",
+		Long: "Make the cluster match files in YAML or JSON; - is standard input. Without a name, it takes this folder if that has\n" +
+			"dcos.yaml or a compose file. It checks all files, builds the images whose source has changed, shows the difference,\n" +
 			"and follows the deployment. The cluster carries that out, even if the command is stopped.\n" +
 			"The exit code is 0 only if everything in the files is up.",
-		Example: "  dcos apply shop/\n  dcos apply shop/ --prune\n  dcos apply compose.yaml",
+		Example: "  dcos apply shop/\n  dcos apply shop/ --prune\n  dcos apply compose.yaml\n  dcos apply --environment fix-login --expire 3d",
 	}
 	a, w, dry := applyFlags(e, c), cmdline.WaitFlags(c, true), cmdline.DryRunFlag(c)
 	c.Flags().BoolVar(&a.force, "force", false, "override a deployment that is in progress, and let --prune stop the runs of a job")
+	c.Flags().StringVar(&a.expire, "expire", "", "remove the environment this `long` after its last apply, such as 12h or 7d")
+	a.builds.Flags(c)
 	c.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, args []string) error {
-		answer, err := a.diff(ctx, api, args)
+		answer, err := a.prepare(ctx, api, args, *dry)
 		if err != nil {
 			return err
 		}
 		if a.show(&answer); *dry {
 			return a.report(&answer, nil)
 		}
-		a.request.Plan = answer.Plan
-		if answer, err = api.Apply(ctx, a.request); err != nil {
-			return a.refused(&answer, err)
-		}
-		if err := a.report(&answer, nil); err != nil {
-			return err
-		}
-		return a.follow(ctx, api, w, &answer)
+		return a.apply(ctx, api, w, answer.Plan)
 	})
 	return c
+}
+
+// apply carries out the plan that was shown.
+func (a *applying) apply(ctx context.Context, api *client.Client, w *cmdline.WaitOptions, plan string) error {
+	a.request.Plan = plan
+	answer, err := api.Apply(ctx, a.request)
+	if err != nil {
+		return a.refused(&answer, err)
+	}
+	if err := a.report(&answer, nil); err != nil {
+		return err
+	}
+	return a.follow(ctx, api, w, &answer)
 }
 
 // DiffCommand returns `dcos diff`.
 func DiffCommand(e *cmdline.Env) *cobra.Command {
 	c := &cobra.Command{
-		Use: "diff FILE|FOLDER...", Short: "Show what dcos apply would change",
+		Use: "diff [FILE|FOLDER...]", Short: "Show what dcos apply would change",
 		Long:    "Show what dcos apply would change, and change nothing.\nThe exit code is 0 if nothing differs, 1 if something does, and higher after an error.",
 		Example: "  dcos diff shop/",
 	}
 	a := applyFlags(e, c)
 	a.force = true // a deployment in the way is no reason to hide the difference
 	run := cmdline.WithClient(e, func(ctx context.Context, api *client.Client, args []string) error {
-		answer, err := a.diff(ctx, api, args)
+		answer, err := a.prepare(ctx, api, args, true)
 		if err != nil {
 			return err
 		}
@@ -112,13 +132,56 @@ func DiffCommand(e *cmdline.Env) *cobra.Command {
 	return c
 }
 
-// diff reads the files and asks the cluster what they would change.
-func (a *applying) diff(ctx context.Context, api *client.Client, args []string) (client.Applied, error) {
+func orHere(args []string) []string {
+	if len(args) == 0 {
+		return []string{"."}
+	}
+	return args
+}
+
+// prepare reads and checks the files, builds their images, and returns what they would change.
+func (a *applying) prepare(ctx context.Context, api *client.Client, args []string, dry bool) (answer client.Applied, err error) {
+	if len(args) == 0 && !isProject(".") { // it may be the home directory
+		return answer, cmdline.Usagef("this folder has neither %s nor a compose file: name a FILE or FOLDER, or run `dcos init` beside a Dockerfile", projectFile)
+	}
+	args, a.compose.Builder = orHere(args), func(b manifest.Build) (string, error) { return a.builds.Add(ctx, b) }
+	if err := a.read(ctx, args); err != nil {
+		return answer, err
+	}
+	if answer, err = a.diff(ctx, api, args); err != nil {
+		return answer, err
+	}
+	if built, err := a.builds.Run(ctx, api, dry); !built || dry {
+		return answer, err
+	}
+	return a.diff(ctx, api, args)
+}
+
+// read makes the request.
+func (a *applying) read(ctx context.Context, args []string) error {
+	lifetime := cmdline.LifetimeSeconds(a.expire)
+	switch {
+	case a.environment == "" && a.command.Flags().Changed("environment"): // an unset variable must not mean production
+		return cmdline.Usagef("--environment is empty: give a name, or leave the flag out")
+	case a.expire != "" && (lifetime < 1 || a.environment == ""):
+		return cmdline.Usagef("--expire needs --environment, and a time like 12h or 7d")
+	}
+	a.compose.Environment = compose.EnvironmentName(a.environment)
 	a.files = readBundle(ctx, a.e, args, a.name, a.compose)
 	a.request = client.Apply{Source: sourceOf(args, a.name, a.files.source), Values: a.files.values, Prune: a.prune, Force: a.force, KeepImages: a.keepImages}
 	for _, doc := range a.files.documents {
 		a.request.Documents = append(a.request.Documents, client.Document{Kind: string(doc.Kind), Definition: doc.JSON, Origin: fmt.Sprintf("%s:%d", doc.File, doc.Line(""))})
 	}
+	if a.request.ExpireSeconds = int64(lifetime); a.request.Source != nil {
+		a.request.Source.Environment = a.compose.Environment
+	} else if a.environment != "" {
+		return cmdline.Usagef("--environment needs --name with standard input")
+	}
+	return ctx.Err()
+}
+
+// diff asks the cluster what the files would change.
+func (a *applying) diff(ctx context.Context, api *client.Client, args []string) (client.Applied, error) {
 	var answer client.Applied
 	switch broken := len(a.files.problems) > 0; {
 	case a.prune && a.request.Source == nil:
@@ -126,7 +189,7 @@ func (a *applying) diff(ctx context.Context, api *client.Client, args []string) 
 	case len(a.request.Documents) == 0 && broken:
 		return answer, a.refused(&answer, nil)
 	case len(a.request.Documents) == 0:
-		return answer, cmdline.Usagef("%s: no definitions in files that end in .yaml, .yml or .json; nothing was changed. To remove an application: dcos marathon group remove GROUP", strings.Join(args, ", "))
+		return answer, cmdline.Usagef("%s: no definitions in files that end in .yaml, .yml or .json; nothing was changed. To remove an application: dcos down --name NAME", strings.Join(args, ", "))
 	case broken:
 		// The other files may have problems too. What they refer to may be in those that cannot be read.
 		a.request.Prune = false
@@ -205,7 +268,7 @@ func (a *applying) refused(answer *client.Applied, err error) error {
 }
 
 func (a *applying) warnings(answer *client.Applied) manifest.Problems {
-	return slices.Concat(a.files.warnings, a.files.pasted, a.locate(answer.Warnings)).Sorted()
+	return slices.Concat(a.files.warnings, a.builds.Warnings, a.files.pasted, a.locate(answer.Warnings)).Sorted()
 }
 
 // report prints an answer if --json is given.

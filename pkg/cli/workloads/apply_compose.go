@@ -18,7 +18,7 @@ import (
 // composeFlags adds the flags that say how to read a compose file.
 func composeFlags(c *cobra.Command, o *compose.Options) {
 	c.Flags().StringSliceVar(&o.Profiles, "profile", nil, "also run the services of a compose file that have this `profile` (default: COMPOSE_PROFILES)")
-	c.Flags().StringArrayVar(&o.EnvFiles, "env-file", nil, "read the variables of a compose file from this `file` (default: .env beside it)")
+	c.Flags().StringArrayVar(&o.EnvFiles, "env-file", nil, "read variables from this `file` (default: .env and .env.ENVIRONMENT beside the files)")
 	c.SetFlagErrorFunc(explainComposeFlag)
 }
 
@@ -26,7 +26,7 @@ func composeFlags(c *cobra.Command, o *compose.Options) {
 func readCompose(ctx context.Context, o compose.Options) bundle {
 	p, err := compose.Load(ctx, o)
 	problems, _ := errors.AsType[manifest.Problems](err) // it has no other errors
-	return bundle{source: p.Name, documents: p.Documents, values: p.Values, off: p.Off, problems: problems, warnings: p.Warnings}
+	return bundle{source: p.Source, documents: p.Documents, values: p.Values, off: p.Off, problems: problems, warnings: p.Warnings}
 }
 
 // pickCompose returns the files that make the project of a folder, given the compose files in it.
@@ -60,7 +60,7 @@ func explainComposeFlag(c *cobra.Command, err error) error {
 			"remove-orphans":    "use --prune",
 			"d detach":          "services always run in the background; dcos apply --no-wait does not wait for them",
 			"wait-timeout":      "use dcos apply --timeout",
-			"build":             "run `docker compose build --push` first",
+			"build":             "dcos apply builds whatever has changed",
 			"force-recreate":    "use `dcos app restart`",
 			"pull":              "dcos apply looks up all tags, unless it is given --keep-images",
 			"scale":             "give scale in the file, or use `dcos scale`",

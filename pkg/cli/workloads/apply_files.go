@@ -48,6 +48,8 @@ type fileReader struct {
 	options       compose.Options
 	composed      []string // the compose files among them
 	stdin         []byte
+	home          string          // the folder of the argument that is being read
+	variables     bool            // all definitions have them
 	seen          map[string]bool // real paths
 	walked, bytes int
 	files         int // those with definitions, and all that were named again
@@ -57,8 +59,11 @@ type fileReader struct {
 func readBundle(ctx context.Context, e *cmdline.Env, args []string, name string, o compose.Options) bundle {
 	o.Name, o.Environ = name, e.Environ
 	r := &fileReader{e: e, options: o, seen: map[string]bool{}}
+	// Beside a compose file, --env-file is only for that.
+	r.variables = o.Environment != "" || len(o.EnvFiles) > 0 && !slices.ContainsFunc(args, isCompose)
 	for _, arg := range args {
 		before := r.taken()
+		r.home = filepath.Dir(arg)
 		switch info, err := os.Stat(arg); {
 		case arg == "-":
 			r.standardInput()
@@ -66,8 +71,8 @@ func readBundle(ctx context.Context, e *cmdline.Env, args []string, name string,
 			r.fail(arg, err)
 		case !info.IsDir():
 			r.file(arg, true)
-		case !r.composeProject(arg):
-			r.folder(arg, nil)
+		default:
+			r.project(arg)
 		}
 		if r.taken() == before {
 			r.gap(arg, "it holds no definitions")
@@ -78,8 +83,8 @@ func readBundle(ctx context.Context, e *cmdline.Env, args []string, name string,
 		c := readCompose(ctx, r.options)
 		r.source, r.values, r.off, r.documents = c.source, c.values, c.off, append(c.documents, r.documents...)
 		r.problems, r.warnings = append(r.problems, c.problems...), append(r.warnings, c.warnings...)
-	} else if len(o.EnvFiles)+len(o.Profiles) > 0 {
-		r.warn("", "--env-file and --profile have no effect: they are for compose files, and definitions have no variables")
+	} else if len(o.Profiles) > 0 {
+		r.warn("", "--profile has no effect: it is for compose files")
 	}
 	return r.bundle
 }
@@ -178,7 +183,7 @@ func (r *fileReader) add(name string, text []byte) {
 	} else if err == nil && len(bytes.TrimSpace(plain)) == 0 {
 		r.gap(name, "it is blank")
 	}
-	docs, problems := manifest.Read(name, text)
+	docs, problems := r.reader(plain).Read(name, text)
 	r.documents, r.problems = append(r.documents, docs...), append(r.problems, problems...)
 	for _, doc := range docs {
 		r.bytes += len(doc.JSON)

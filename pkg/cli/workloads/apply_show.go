@@ -24,7 +24,7 @@ func (a *applying) show(answer *client.Applied) {
 		if counts[d.Action]++; d.Runs {
 			counts["run"]++
 		}
-		for _, line := range differenceLines(d) {
+		for _, line := range differenceLines(d, a.request.Remove) {
 			fmt.Fprintln(a.e.Out, cmdline.Printable(line))
 		}
 	}
@@ -40,12 +40,14 @@ func (a *applying) show(answer *client.Applied) {
 	fmt.Fprintf(a.e.Err, "%s, %d unchanged\n", strings.Join(parts, ", "), counts[client.ApplyUnchanged])
 }
 
-func differenceLines(d client.Difference) []string {
+func differenceLines(d client.Difference, down bool) []string {
 	var notes []string
 	sign := map[string]string{client.ApplyCreate: "+", client.ApplyUpdate: "~", client.ApplyDelete: "-", client.ApplyLeftover: "?", client.ApplyKeep: "?"}[d.Action]
 	switch {
 	case d.Action == client.ApplyLeftover:
 		notes = []string{"no longer in the files; --prune removes it"}
+	case d.Action == client.ApplyKeep && down:
+		notes = []string{"stays"}
 	case d.Action == client.ApplyKeep:
 		notes = []string{"no longer in the files, and stays"}
 	case sign == "" && !d.Runs:

@@ -9,8 +9,10 @@ package compose
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/dcos-go/dcos/pkg/manifest"
 )
@@ -32,12 +34,18 @@ type Options struct {
 	EnvFiles []string
 	// Environ holds variables as NAME=VALUE. They win over those of files.
 	Environ []string
+	// Environment, if set, ends the project's name. The file .env.ENVIRONMENT then wins over .env.
+	Environment string
+	// Builder is needed for services with build.
+	Builder manifest.Builder
 }
 
 // Project is what compose files ask of a cluster.
 type Project struct {
 	// Name is that of the project's group, without the leading slash.
-	Name      string
+	Name string
+	// Source is that name without the environment.
+	Source    string
 	Documents []manifest.Document
 	// Values holds the values of the secrets among the documents, by their ids.
 	Values map[string][]byte
@@ -48,17 +56,53 @@ type Project struct {
 
 // Load reads a project. Its error is of the type manifest.Problems.
 func Load(ctx context.Context, o Options) (Project, error) {
-	r, err := read(ctx, o)
+	c, err := convert(ctx, o)
 	if err != nil {
 		return Project{}, err
 	}
-	c := &converter{reading: r, name: cmp.Or(r.nested, slug(r.project.Name)), values: map[string][]byte{}}
-	c.convert()
-	if len(c.problems) > 0 {
-		return Project{}, c.problems.Sorted()
-	}
-	return Project{Name: c.name, Documents: c.documents, Values: c.values, Off: c.switchedOff(), Warnings: r.warnings.Sorted()}, nil
+	return Project{Name: c.name, Source: strings.TrimSuffix(c.name, o.suffix()), Documents: c.documents, Values: c.values, Off: c.switchedOff(), Warnings: c.warnings.Sorted()}, nil
 }
+
+func convert(ctx context.Context, o Options) (*converter, error) {
+	r, err := read(ctx, o)
+	if err == nil && o.Environment != "" { // the names of networks and volumes follow from the project's
+		o.Name = cmp.Or(r.nested, r.project.Name) + o.suffix()
+		r, err = read(ctx, o)
+	}
+	if err != nil {
+		return nil, err
+	}
+	c := &converter{reading: r, name: cmp.Or(r.nested, slug(r.project.Name)), values: map[string][]byte{}, builder: o.Builder}
+	if c.convert(); len(c.problems) > 0 {
+		return nil, c.problems.Sorted()
+	}
+	return c, nil
+}
+
+// WebServer returns the service that has a port, and the name of that port. 0 stands for the likeliest one.
+func WebServer(ctx context.Context, o Options, port uint16) (service, name string, err error) {
+	c, err := convert(ctx, o)
+	if err != nil {
+		return "", "", err
+	}
+	ports := []uint16{port}
+	if port == 0 {
+		ports = []uint16{80, 3000, 8080, 8000, 5000, 4000}
+	}
+	for _, port := range ports {
+		for _, service := range sortedKeys(c.services) {
+			for _, m := range c.services[service].maps {
+				if m["containerPort"] == uint32(port) && m["protocol"] == "tcp" {
+					return service, fmt.Sprint(m["name"]), nil
+				}
+			}
+		}
+	}
+	return "", "", manifest.Problems{{File: o.Files[0], Text: "no service has the port of a web server under ports or expose: name one that it has with --port, or run `dcos apply` without a host name"}}
+}
+
+// Slug returns a name that can be part of an id.
+func Slug(name string) string { return slug(name) }
 
 // Pick returns those among the files of a folder that Docker Compose would read if it were
 // given none: the main file and its override. It returns nil if there is no main file.

@@ -30,6 +30,7 @@ type object = map[string]any
 type converter struct {
 	*reading
 	name      string
+	builder   manifest.Builder
 	services  map[string]*service
 	users     map[string][]user // of each volume and each directory for data
 	dots      int               // the most in a short name

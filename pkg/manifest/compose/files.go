@@ -169,20 +169,33 @@ func (c *converter) contentOf(o types.FileObjectConfig, at key, limit int) ([]by
 	return data, err == nil
 }
 
-// secretFiles mounts the service's secrets. One that is external must be in the cluster already.
+func (c *converter) secretName(source string) string {
+	if name := c.project.Secrets[source].Name; name != c.project.Name+"_"+source {
+		return name
+	}
+	return source
+}
+
+// externalSecret returns the id of a secret that must be in the cluster already, or "".
+func (c *converter) externalSecret(source string) string {
+	switch name := c.secretName(source); {
+	case !bool(c.project.Secrets[source].External):
+		return ""
+	case strings.HasPrefix(name, "/"):
+		return name
+	default:
+		return "/" + c.name + "/" + name
+	}
+}
+
+// secretFiles mounts the service's secrets.
 func (s *service) secretFiles() {
 	for _, use := range s.Secrets {
 		declared, home := types.FileObjectConfig(s.project.Secrets[use.Source]), key{"secrets", use.Source}
-		name := declared.Name
-		if name == s.project.Name+"_"+use.Source {
-			name = use.Source
-		}
-		id := "/" + s.name + "/" + name
-		if bool(declared.External) && strings.HasPrefix(name, "/") {
-			id = name
-		} else if !declared.External {
+		id := s.externalSecret(use.Source)
+		if id == "" {
 			data, _ := s.contentOf(declared, home, dcos.MaxSecretBytes)
-			id = s.keep(name, data, home)
+			id = s.keep(s.secretName(use.Source), data, home)
 		}
 		target := cmp.Or(use.Target, use.Source)
 		if !path.IsAbs(target) {

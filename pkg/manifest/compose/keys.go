@@ -37,7 +37,8 @@ func table(effective string, ignored, refused map[string]string) map[string]trea
 
 // serviceKeys returns the treatments of the keys of services and jobs.
 func serviceKeys() map[string]treatment {
-	return table(`name profiles extends image build pull_policy command entrypoint environment env_file labels label_file user working_dir
+	return table(`name profiles extends image privileged devices pull_policy command entrypoint environment env_file labels label_file user working_dir
+		build.context build.dockerfile build.dockerfile_inline build.target build.args build.secrets build.ssh build.additional_contexts
 		hostname container_name links tty read_only restart scale stop_signal stop_grace_period cap_add cap_drop security_opt ulimits shm_size
 		pids_limit cpus mem_limit mem_reservation gpus.count tmpfs expose network_mode networks.aliases networks.use_service_name_alias
 		depends_on.condition depends_on.required depends_on.restart configs.source configs.target configs.mode secrets.source secrets.target
@@ -58,9 +59,16 @@ func serviceKeys() map[string]treatment {
 
 func ignoredKeys() map[string]string {
 	return map[string]string{ //nolint:gosec // names of keys, not credentials
-		"privileged devices device_cgroup_rules use_api_socket":                          "no task gets the privileges or devices of its machine",
-		"cgroup cgroup_parent ipc pid uts userns_mode isolation runtime":                 "each task has namespaces and control groups of its own",
-		"cpu_count cpu_percent cpu_period cpu_quota cpu_rt_period cpu_rt_runtime cpuset": "limit the CPU with cpus",
+		"device_cgroup_rules": "name each device under devices",
+		"use_api_socket":      "the cluster runs no Docker",
+		"build.no_cache build.no_cache_filter build.pull": "for a fresh image, use dcos apply --rebuild",
+		"build.cache_from build.cache_to":                 "the builder keeps its cache on a volume",
+		"build.platforms":                                 "the image is for the platform of the builder's machine",
+		"build.labels build.tags":                         "use LABEL in the Dockerfile, and dcos build for a tag",
+		"build.entitlements build.privileged build.network build.extra_hosts build.isolation": "all steps run unprivileged, on the builder's network",
+		"build.provenance build.sbom build.shm_size build.ulimits":                            "builds have no such setting",
+		"cgroup cgroup_parent ipc pid uts userns_mode isolation runtime":                      "each task has namespaces and control groups of its own",
+		"cpu_count cpu_percent cpu_period cpu_quota cpu_rt_period cpu_rt_runtime cpuset":      "limit the CPU with cpus",
 		"cpu_shares": "reserve CPU with deploy.resources.reservations.cpus",
 		"memswap_limit mem_swappiness oom_kill_disable oom_score_adj": "limit memory with mem_limit, which includes swap",
 		"blkio_config storage_opt":                                    "disks are not throttled",
@@ -75,7 +83,7 @@ func ignoredKeys() map[string]string {
 		"init":                                                                         "the image's program is process 1",
 		"platform":                                                                     "each machine pulls the image for its own platform",
 		"pull_refresh_after":                                                           "a tag is looked up again whenever the service changes or restarts",
-		"dockerfile develop":                                                           "dcos builds no images and watches no files",
+		"dockerfile develop":                                                           "dcos builds what stands under build, and watches no files",
 		"sysctls group_add umask credential_spec models volume_driver": "dcos has no such setting",
 		"annotations":                          "use labels",
 		"post_start pre_stop":                  "dcos runs no hooks: put the command into the entry point",

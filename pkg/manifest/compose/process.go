@@ -12,6 +12,7 @@ import (
 
 	"github.com/compose-spec/compose-go/v2/types"
 
+	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/traffic"
 )
 
@@ -28,14 +29,16 @@ const leastCPUs, leastMemMiB = 0.01, 32
 
 // image returns container.docker without its parameters.
 func (s *service) image() object {
-	switch {
-	case s.Image == "" && s.Build != nil:
-		s.refuse(s.at.in("build"), "dcos builds no images: add `image: REGISTRY/%s-%s:1` beside it, run `docker compose build --push`, and apply again", s.name, slug(s.Name))
-	case s.Build != nil:
-		s.warn(s.at.in("build"), "dcos builds no images, and pulls %s: push it first, with `docker compose build --push`", s.Image)
-	}
 	docker := object{"image": s.Image}
 	s.from["/container/docker/image"] = s.at.in("image")
+	if s.Privileged {
+		docker["privileged"], s.from["/container/docker/privileged"] = true, s.at.in("privileged")
+	}
+	if maker := s.maker(); maker != nil {
+		docker["image"] = maker.build()
+		s.dropSourceMounts(maker.Build.Context)
+		return docker
+	}
 	switch s.PullPolicy {
 	case "", types.PullPolicyMissing:
 	case types.PullPolicyAlways:
@@ -78,6 +81,14 @@ func (s *service) process() {
 	}
 	if s.ShmSize > 0 {
 		s.parameter("shm-size", strconv.FormatInt(int64(s.ShmSize), 10), "shm_size")
+	}
+	for _, d := range s.Devices {
+		text := d.Source + ":" + cmp.Or(d.Target, d.Source) + ":" + d.Permissions
+		if _, err := dcos.ParseDevice(text); err != nil {
+			s.warn(s.at.in("devices"), "%s has no effect: expected a path in /dev", d.Source)
+		} else {
+			s.parameter("device", text, "devices")
+		}
 	}
 	for _, name := range s.CapAdd {
 		s.parameter("cap-add", name, "cap_add", name)

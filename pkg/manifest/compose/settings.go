@@ -37,6 +37,7 @@ func pathsIn(folder, list, separator string) (paths []string) {
 // Its error is of the type manifest.Problems.
 func variables(o Options, home string) (types.Mapping, error) {
 	vars, files := types.NewMapping(o.Environ), o.EnvFiles
+	vars[VarEnvironment], vars[VarSuffix] = o.Environment, o.suffix()
 	if len(files) == 0 {
 		files = pathsIn(o.Folder, vars["COMPOSE_ENV_FILES"], ",")
 	}
@@ -48,12 +49,14 @@ func variables(o Options, home string) (types.Mapping, error) {
 		return vars, addVariables(vars, files...)
 	}
 	for _, dir := range slices.Compact([]string{filepath.Clean(cmp.Or(o.Folder, home)), filepath.Clean(home)}) {
-		usual := filepath.Join(dir, ".env")
-		_, absent := os.Lstat(usual)                                   // a link that leads nowhere is an error
-		if python, _ := isDirectory(usual); absent == nil && !python { // its environments have that name too
-			if err := addVariables(vars, usual); err != nil {
-				return vars, err
-			}
+		usual := slices.Compact([]string{filepath.Join(dir, ".env"), filepath.Join(dir, strings.TrimSuffix(".env."+o.Environment, "."))})
+		usual = slices.DeleteFunc(usual, func(name string) bool {
+			_, absent := os.Lstat(name)    // a link that leads nowhere is an error
+			python, _ := isDirectory(name) // its environments have that name too
+			return absent != nil || python
+		})
+		if err := addVariables(vars, usual...); err != nil {
+			return vars, err
 		}
 	}
 	return vars, nil
@@ -81,7 +84,7 @@ func (c *converter) warnOfSettings() {
 		"COMPOSE_REMOVE_ORPHANS COMPOSE_IGNORE_ORPHANS":                            "what has left the files is listed, and only --prune removes it",
 		"COMPOSE_PARALLEL_LIMIT":                                                   "only depends_on makes services wait for each other",
 		"DOCKER_DEFAULT_PLATFORM":                                                  "each machine pulls the image for its own platform",
-		"COMPOSE_BAKE COMPOSE_DOCKER_CLI_BUILD":                                    "dcos builds no images",
+		"COMPOSE_BAKE COMPOSE_DOCKER_CLI_BUILD":                                    "the cluster builds with BuildKit",
 		"COMPOSE_ANSI COMPOSE_PROGRESS COMPOSE_STATUS_STDOUT COMPOSE_MENU":         "for programs, there is --json",
 		"COMPOSE_COMPATIBILITY COMPOSE_CONVERT_WINDOWS_PATHS COMPOSE_EXPERIMENTAL": "dcos has no such setting",
 	}, nil)

@@ -60,6 +60,7 @@ func (s *Set) All(out Outside) []control.Controller {
 		reboots(out),
 		scheduledSnapshots(out),
 		clusterBackups(out),
+		environments(),
 	}
 }
 

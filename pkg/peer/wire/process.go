@@ -29,6 +29,8 @@ func encodeProcess(e *encoder, p *dcos.Process) {
 	e.uint(195, uint64(p.Session))
 	e.str(227, p.Argv0)
 	e.bool(520, p.Isolated)
+	e.bool(706, p.Privileged)
+	e.strs(707, p.Devices)
 }
 
 func (d *decoder) limits(l *dcos.ResourceLimits, f field) error {
@@ -101,6 +103,10 @@ func (d *decoder) process(p *dcos.Process, f field) error {
 			return set(&p.Argv0, f)
 		case 520:
 			p.Isolated = f.u != 0
+		case 706:
+			p.Privileged = f.u != 0
+		case 707:
+			return d.strs(&p.Devices, f)
 		}
 		return nil
 	})

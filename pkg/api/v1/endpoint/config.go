@@ -167,6 +167,8 @@ type Config struct {
 	Own Logs
 	// LookUpTag returns the digest of a tag for an app; nil leaves tags as they are.
 	LookUpTag func(context.Context, dcos.AppID, dcos.TagLookup) (string, error)
+	// ServeBuilder is the registry for the build of an image.
+	ServeBuilder func(http.ResponseWriter, *http.Request, dcos.ImageName)
 	// Agents gives access to the agents; nil turns merged logs off.
 	Agents  Agents
 	Version client.Version

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/api"
@@ -21,6 +22,8 @@ import (
 // A Server is what the handlers of all capabilities share.
 type Server struct {
 	Config
+	// Builds counts those that this master has led.
+	Builds  struct{ Succeeded, Failed atomic.Uint64 }
 	guesses guessMemo
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/dcos-go/dcos/pkg/api/v1/access"
+	"github.com/dcos-go/dcos/pkg/api/v1/builds"
 	"github.com/dcos-go/dcos/pkg/api/v1/capacity"
 	"github.com/dcos-go/dcos/pkg/api/v1/cluster"
 	"github.com/dcos-go/dcos/pkg/api/v1/data"
@@ -103,6 +104,7 @@ func (s *server) metrics(w http.ResponseWriter, r *http.Request) error {
 	cluster.SnapshotMetrics(x, v, s.State.Time())
 	data.ClusterBackupMetrics(x, v, s.State.Time())
 	workloads.ImageMetrics(x, v)
+	builds.Metrics(s.Server, x)
 	data.BackupMetrics(x, v, s.State.Time())
 	s.alertMetrics(x, v)
 	cluster.ControllerMetrics(s.Server, x)

@@ -3,7 +3,9 @@ package workloads
 import (
 	"errors"
 	"fmt"
+	"iter"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/dcos-go/dcos/pkg/api"
@@ -23,6 +25,7 @@ func (s *server) applyRoutes(rt *endpoint.Router) {
 			"privileged ports need their own grants. The fields of an error have paths like `/documents/2/env/HOME`.",
 		Body: (*client.Apply)(nil), Answers: api.JSON(http.StatusOK, (*client.Applied)(nil)),
 	}).Upload(apply.MaxBytes)
+	rt.Get("environments", "/apps", s.environments, endpoint.Lists[client.Environment]("List what each source has made, by environment"))
 	rt.Get("export", "/apps", s.export, endpoint.Shows[client.Export]("Show definitions as documents that apply unchanged",
 		append(api.ViewParams(), endpoint.TextParam("id", "Only what is at or below this path."))...))
 	rt.Get("schemas/{kind}", endpoint.AnyUser, schema, endpoint.Shows[map[string]any]("Show the JSON Schema of app, pod, group, job, package or secret, or that of any of them: all"))
@@ -46,7 +49,9 @@ func (s *server) apply(w http.ResponseWriter, r *http.Request) error {
 		if err != nil {
 			return err
 		}
-		plan, err := apply.Make(v, &request, s.applyEnv(r, v))
+		env := s.applyEnv(r, v)
+		env.DryRun = dry
+		plan, err := apply.Make(v, &request, env)
 		if err == nil && plan.Command != nil {
 			err = s.State.Admit(r, v, plan.Command)
 		}
@@ -73,7 +78,7 @@ func (s *server) applyEnv(r *http.Request, v state.View) apply.Env {
 	who := api.PrincipalOf(r.Context())
 	return apply.Env{
 		Holds: s.Holds, ReadsApps: auth.ScopeOf(who, endpoint.Need(auth.AppsPath, auth.ActionRead)), ReadsPackages: auth.ScopeOf(who, endpoint.Need(auth.PackagesPath, auth.ActionRead)),
-		Now: s.State.Time(), Reading: *api.Reading(v, true), Keys: s.ClusterKeys(), Random: s.Random,
+		Now: s.State.Time(), Reading: *api.Reading(v, true), Keys: s.ClusterKeys(), Random: s.Random, Privileges: s.State.Privileges,
 		LookUp:  func(all []*apply.Lookup) { s.lookUpTags(r.Context(), all) },
 		MayKnow: func(id dcos.SecretID) error { return api.MayKnowSecret(r, id) },
 		MaySet: func(id dcos.SecretID) error {
@@ -101,6 +106,23 @@ func (s *server) applyEnv(r *http.Request, v state.View) apply.Env {
 		},
 		MayChangePackage: func(id dcos.AppID) error { return endpoint.MayChangePackage(r, id) },
 	}
+}
+
+func (s *server) environments(w http.ResponseWriter, r *http.Request) error {
+	all := func(v state.View) iter.Seq[[]state.Made] { return slices.Values(apply.Environments(v)) }
+	row := func(_ state.View, rows []state.Made) client.Environment {
+		out := client.Environment{Source: rows[0].Source.Name, Name: rows[0].Source.Environment}
+		for _, m := range rows {
+			if out.Things = append(out.Things, string(m.Target.ID)); m.Expires != 0 {
+				out.ExpiresAt = max(out.ExpiresAt, m.Expires.String())
+			}
+		}
+		return out
+	}
+	return endpoint.Page(s.Server, w, r, all, func(rows []state.Made) string { return fmt.Sprint(rows[0].Source) }, row, map[string]api.Column[client.Environment]{
+		"source": endpoint.Text(func(e client.Environment) string { return e.Source }),
+		"name":   endpoint.Text(func(e client.Environment) string { return e.Name }),
+	})
 }
 
 func (s *server) export(w http.ResponseWriter, r *http.Request) error {

@@ -124,6 +124,11 @@ func (n *needs) process(l *dcos.Launch) {
 	case caps.Ambient && caps.Effective != 0, p.WorkDir != "": // the directory is entered as root
 		n.add(dcos.WallRoot, "has capabilities or a workdir on the files of its machine", "use an image")
 	}
+	if p.Privileged {
+		n.add(dcos.WallRoot, "is privileged", "leave that out")
+	} else if len(p.Devices) > 0 {
+		n.add(dcos.WallCapabilities, "has devices of its machine", "leave them out")
+	}
 	if extra := caps.Bounding &^ dcos.DefaultCaps; extra != 0 {
 		n.add(dcos.WallCapabilities, "has the capabilities "+strings.Join(dcos.CapNames(extra), ", "), "keep to the default ones")
 	}

@@ -28,7 +28,7 @@ func Owners(v state.View) []dcos.AppID {
 	all := map[dcos.AppID]bool{}
 	for vol := range v.Volumes() {
 		r, ok := v.Reservation(vol.Reservation)
-		if !ok || vol.Dropped || vol.CopyOf != "" {
+		if !ok || vol.Dropped || vol.CopyOf != "" || r.App.IsBuilder() { // whose volume is a cache
 			continue
 		}
 		id := cmp.Or(r.App, frameworks)

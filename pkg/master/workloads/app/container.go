@@ -80,9 +80,7 @@ func (d *draft) docker(path string, v any, c *dcos.Container) {
 		case "forcePullImage":
 			c.ForcePull = d.flag(at, v)
 		case "privileged":
-			if d.flag(at, v) {
-				d.unsupported(at, "")
-			}
+			c.Privileged = d.flag(at, v)
 		case "network":
 			d.dockerNetwork(at, v)
 		case "portMappings":

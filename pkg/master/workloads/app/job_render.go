@@ -87,9 +87,9 @@ func renderJobContainer(c *dcos.Container, ofApp *client.AppContainer, out *clie
 	switch {
 	case c.Image == "":
 	case c.Type == "DOCKER" || len(c.Parameters) > 0:
-		out.Docker = &client.JobDocker{Image: c.Image, ForcePullImage: c.ForcePull, Parameters: ofApp.Docker.Parameters, PullConfig: pull}
+		out.Docker = &client.JobDocker{Image: c.Image, ForcePullImage: c.ForcePull, Privileged: c.Privileged, Parameters: ofApp.Docker.Parameters, PullConfig: pull}
 	default:
-		out.UCR = &client.JobUCR{Image: client.JobImage{ID: c.Image, Kind: "docker", ForcePull: c.ForcePull, PullConfig: pull}}
+		out.UCR = &client.JobUCR{Image: client.JobImage{ID: c.Image, Kind: "docker", ForcePull: c.ForcePull, PullConfig: pull}, Privileged: c.Privileged}
 	}
 	for i, v := range c.Volumes {
 		switch {

@@ -172,9 +172,8 @@ func (d *draft) task(id dcos.AppID, labels map[string]string, def *object, ucr b
 	return t.app
 }
 
-// WorkHostPaths is HostPaths for the work of a job or a run.
-func WorkHostPaths(w *dcos.Work, allowed []string) error {
-	err := HostPaths(&w.Task, allowed)
+// InWork gives an error about the task of a job or a run the paths of a job's fields.
+func InWork(err error) error {
 	if invalid := (*dcos.InvalidFields)(nil); errors.As(err, &invalid) {
 		for i, f := range invalid.Fields {
 			invalid.Fields[i].Path = inJob(f.Path, false)

@@ -87,7 +87,7 @@ func seconds(millis int64) float64 { return (time.Duration(millis) * time.Millis
 func renderContainer(c *dcos.Container) *client.AppContainer {
 	out := &client.AppContainer{Type: c.Type, Volumes: renderVolumes(c.Volumes)}
 	if c.Image != "" {
-		out.Docker = &client.DockerContainer{Image: c.Image, ForcePullImage: c.ForcePull, Parameters: []client.DockerParameter{}, PullConfig: renderPullConfig(c.PullSecret)}
+		out.Docker = &client.DockerContainer{Image: c.Image, ForcePullImage: c.ForcePull, Privileged: c.Privileged, Parameters: []client.DockerParameter{}, PullConfig: renderPullConfig(c.PullSecret)}
 		for _, p := range c.Parameters {
 			out.Docker.Parameters = append(out.Docker.Parameters, client.DockerParameter{Key: p.Key, Value: p.Value})
 		}

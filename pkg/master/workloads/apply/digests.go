@@ -30,7 +30,7 @@ type tagged struct {
 func (p *planner) noteTags(t *thing) {
 	stored := p.view.Definition(t.target)
 	for _, image := range t.def.Task().Images() {
-		if strings.Contains(*image.Name, "@") {
+		if p.keepBuilt(image, stored.Task()); strings.Contains(*image.Name, "@") {
 			continue
 		}
 		g := &tagged{ContainerImage: image, of: t, tag: *image.Name}
@@ -43,6 +43,20 @@ func (p *planner) noteTags(t *thing) {
 			}
 		}
 		p.tags = append(p.tags, g)
+	}
+}
+
+// keepBuilt leaves a container the name that it has if changed files have given the same image.
+func (p *planner) keepBuilt(image dcos.ContainerImage, stored *dcos.App) {
+	name, own := dcos.OwnImage(*image.Name)
+	if !own || !dcos.IsSourceTag(name.Tag) {
+		return
+	}
+	built, ok := p.view.Image(name)
+	for _, old := range stored.Images() {
+		if was, own := dcos.OwnImage(*old.Name); ok && own && old.Container == image.Container && was.Repository == built.Repository && was.Digest == built.Digest {
+			*image.Name = *old.Name
+		}
 	}
 }
 
@@ -88,7 +102,7 @@ func (p *planner) lookUp() {
 		case own:
 			if image, ok := p.view.Whole().Image(name); ok {
 				q.Digest = image.Digest
-			} else if q.Err = state.NoImage(name); g.runs == "" {
+			} else if q.Err = state.NoImage(name); g.runs == "" && (!p.DryRun || !dcos.IsSourceTag(name.Tag)) {
 				p.fail(g.of.at, q.Err)
 			}
 		case q.Err != nil:

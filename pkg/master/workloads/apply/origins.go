@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -28,7 +29,7 @@ func (o *origins) removals() (out []state.Target) {
 
 // command returns the change of the record, if there is one.
 func (o *origins) command() (state.RecordSource, bool) {
-	return o.record, len(o.record.Made)+len(o.record.Pruned)+len(o.record.Gone) > 0
+	return o.record, len(o.record.Made)+len(o.record.Pruned)+len(o.record.Gone)+len(o.record.Renewed) > 0
 }
 
 func (p *planner) origins() *origins {
@@ -36,14 +37,15 @@ func (p *planner) origins() *origins {
 	if from == nil {
 		return o
 	}
-	places := p.ownPlaces()
-	own := func(m *state.Made) bool { return m.Source.Name == from.Name && slices.Contains(places, m.Source.Place) }
-	o.record.Source = state.Source{Name: from.Name, Place: places[0]}
+	if p.places == nil {
+		p.places = p.ownPlaces()
+	}
+	o.record.Source = state.Source{Name: from.Name, Place: p.places[0], Environment: from.Environment}
 	taken := map[state.Source][]*thing{}
 	for _, t := range p.things {
 		m, known := p.view.MadeBy(t.target)
 		switch exists := present(p.before, t.target); {
-		case exists && known && (own(m) || slices.Contains(from.Within, m.Source.Name)):
+		case exists && known && (p.owns(m) || slices.Contains(from.Within, m.Source.Name)):
 		case exists && t.target.Kind == state.KindSecret: // many may ask for it, and only one makes it
 		default:
 			o.record.Made = append(o.record.Made, t.target)
@@ -56,13 +58,38 @@ func (p *planner) origins() *origins {
 	for m := range p.view.Origins() {
 		switch {
 		case p.byID[m.Target] != nil:
-		case own(m):
+		case p.owns(m):
 			p.leftOver(o, m)
-		case p.request.Prune && m.Source.Name == from.Name && len(taken[m.Source]) > 0 && present(p.view, m.Target):
+		case p.request.Prune && p.namesake(m) && len(taken[m.Source]) > 0 && present(p.view, m.Target):
 			p.warn(nowhere, fmt.Sprintf("%s is not pruned, since another folder named %q has made it: if that is a copy of this one, remove it by hand, and use --name from now on", m.Target, from.Name))
 		}
 	}
+	p.renew(&o.record)
 	return o
+}
+
+// namesake reports whether a source of the request's name has made a thing in the request's environment.
+func (p *planner) namesake(m *state.Made) bool {
+	return m.Source.Name == p.request.Source.Name && m.Source.Environment == p.request.Source.Environment
+}
+
+func (p *planner) owns(m *state.Made) bool {
+	return p.namesake(m) && slices.Contains(p.places, m.Source.Place)
+}
+
+// renew gives all that the source keeps the request's lifetime.
+func (p *planner) renew(record *state.RecordSource) {
+	if seconds := p.request.ExpireSeconds; seconds > 0 {
+		record.Expires = p.Now.Add(time.Duration(seconds) * time.Second)
+	}
+	for m := range p.view.Origins() {
+		if m.Expires != record.Expires && !p.request.Remove && p.owns(m) && present(p.before, m.Target) {
+			record.Renewed = append(record.Renewed, *m)
+		}
+	}
+	if slices.ContainsFunc(record.Renewed, func(m state.Made) bool { return m.Expires == 0 && m.Target.Kind != state.KindSecret }) {
+		p.warn(nowhere, fmt.Sprintf("the environment %s was permanent, and will now be removed: to keep it, apply it again without --expire", record.Source.Environment))
+	}
 }
 
 // warnOfTaken warns once for each other source whose things the request takes over.
@@ -94,7 +121,7 @@ func (p *planner) ownPlaces() []string {
 		}
 	}
 	for m := range p.view.Origins() {
-		if m.Source.Name == from.Name && counts(m.Target) {
+		if p.namesake(m) && counts(m.Target) {
 			if made[m.Source.Place]++; p.byID[m.Target] != nil {
 				shared[m.Source.Place]++
 			}
@@ -129,6 +156,10 @@ func (p *planner) leftOver(o *origins, m *state.Made) {
 		return
 	case t.Kind == state.KindSecret:
 		d.Note = fmt.Sprintf("to remove it: dcos secret remove %s", t.ID)
+	case p.request.Remove && def.Package != nil && p.MayChangePackage(t.ID) != nil:
+		p.fail(nowhere, fmt.Errorf("remove package %s: %w", t.ID, p.MayChangePackage(t.ID)))
+	case p.request.Remove:
+		d.Action, d.Note, o.record.Pruned = client.ApplyDelete, keptVolumes(p.view, t), append(o.record.Pruned, *m)
 	case t.Kind == state.KindService || def.Package != nil && def.App.Resident():
 		d.Note = "it has data; to remove it: dcos package uninstall" + uninstallArgs(t.ID, def.Package)
 	case def.App != nil && def.App.Resident():

@@ -102,7 +102,7 @@ func (p *planner) readSecret(at place, doc []byte) {
 	case given:
 		p.setSecret(t, exists, value)
 	case exists:
-	case generate && !kept: // data may be locked with a value that was removed
+	case generate && (!kept || p.request.ExpireSeconds > 0): // data may be locked with a value that was removed, unless it expired
 		c, err := secret.Generate(p.Keys, id, length, p.Random)
 		p.addSecret(t, client.ApplyCreate, c, err)
 	default:

@@ -48,6 +48,10 @@ type Env struct {
 	Package func(state.View, Package) (state.Definition, []string, error)
 	// Check is asked about each definition that changes. It returns warnings, or why it is not allowed.
 	Check func(state.View, state.Definition) ([]string, error)
+	// Privileges are those that the master grants.
+	Privileges dcos.Privileges
+	// DryRun lets documents name images that are yet to be built.
+	DryRun bool
 	// LookUp, if set, asks registries for tags.
 	LookUp func([]*Lookup)
 	// MaySet returns an error unless the user may set a secret.
@@ -79,6 +83,7 @@ type planner struct {
 	secrets []state.Command
 	missing []missingSecret
 	tags    []*tagged
+	places  []string // see ownPlaces
 	// denied is the first error that is not about a document: a lack of permission, or of a master.
 	denied error
 }
@@ -91,7 +96,12 @@ func Make(v state.View, request *client.Apply, env Env) (*Plan, error) {
 	}
 	p := &planner{Env: env, view: v, before: v, request: request, byID: map[state.Target]*thing{}}
 	p.Reading.Strict = true
-	p.read()
+	if p.read(); request.Remove {
+		if err := p.forgetDocuments(); err != nil {
+			return nil, err
+		}
+	}
+	p.guardEnvironments()
 	p.release()
 	origins := p.origins()
 	p.checkShortNames(origins.removals())
@@ -119,16 +129,16 @@ func checkRequest(v state.View, r *client.Apply) error {
 	switch cluster, _ := v.Cluster(); {
 	case cluster.Level < level:
 		return fmt.Errorf("%w: apply needs feature level %d, and the cluster is at %d: run `dcos upgrade finish`", dcos.ErrConflict, level, cluster.Level)
-	case len(r.Documents) == 0:
+	case len(r.Documents) == 0 && !r.Remove:
 		return fmt.Errorf("%w: there are no documents; to remove a whole application, remove its group", dcos.ErrInvalid)
 	case len(r.Documents) > MaxDocuments:
 		return fmt.Errorf("%w: %d documents, expected at most %d: apply them in parts", dcos.ErrInvalid, len(r.Documents), MaxDocuments)
 	case r.Source != nil && len(r.Source.Within) > maxWithin:
 		return fmt.Errorf("%w: the source is within %d others, expected at most %d", dcos.ErrInvalid, len(r.Source.Within), maxWithin)
-	case r.Prune && r.Source == nil:
+	case (r.Prune || r.Remove) && r.Source == nil:
 		return fmt.Errorf("%w: prune needs a source, since it removes only what that has made", dcos.ErrInvalid)
 	}
-	return nil
+	return checkEnvironment(r)
 }
 
 // token returns a short text that stands for what differences do.

@@ -14,6 +14,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/master/workloads/group"
 	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/state"
+	"github.com/dcos-go/dcos/pkg/traffic"
 )
 
 // thing is what a document, or a part of a group's, defines.
@@ -176,9 +177,18 @@ func (p *planner) addApp(at place, kind manifest.Kind, a *dcos.App, o *outline) 
 			p.warn(at, fmt.Sprintf("%s is stopped, and stays so because its file gives no instances; to start it: dcos scale %[1]s 1", a.ID))
 		}
 	}
+	p.limitPrivileges(at, a, a.Labels)
 	p.noteTags(t)
 	p.checkSecrets(at, a)
 	p.check(t)
+}
+
+// limitPrivileges lets the service of a compose file run without what it is not granted. Many files ask
+// for more than they need.
+func (p *planner) limitPrivileges(at place, a *dcos.App, labels map[string]string) {
+	if labels[traffic.LabelCompose] != "" {
+		p.warn(at, app.DropPrivileges(a, p.Privileges)...)
+	}
 }
 
 // keepScale leaves the number of instances to the leader, even if the file was saved from the
@@ -304,6 +314,7 @@ func (p *planner) readJob(at place, how *app.Reading, o *outline, doc []byte) {
 	}
 	t := &thing{at: at, kind: manifest.Job, def: state.Definition{Job: &job}}
 	if t.target = t.def.Target(); p.add(t) {
+		p.limitPrivileges(at, &job.Work.Task, job.Labels)
 		p.noteTags(t)
 		p.checkSecrets(at.field("/run"), &job.Work.Task)
 		p.check(t)

@@ -34,6 +34,8 @@ func Needs(a *dcos.App) dcos.Feature {
 		return Pauses
 	case slices.ContainsFunc(a.Images(), func(i dcos.ContainerImage) bool { _, own := dcos.OwnImage(*i.Name); return own }):
 		return dcos.StoredImages
+	case a.Container != nil && (a.Container.Privileged || slices.ContainsFunc(a.Container.Parameters, func(p dcos.Parameter) bool { return p.Key == "device" })):
+		return dcos.Feature{Since: 9, Words: "give privileges and devices to tasks"}
 	case a.IsTrial():
 		return dcos.Feature{Since: 9, Words: "try backups"}
 	case len(a.NetworkVolumes()) > 0:

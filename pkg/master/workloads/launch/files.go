@@ -16,6 +16,9 @@ import (
 // filled in. racks are those of its service, and identity the facts of its certificate.
 // open decrypts the secrets.
 func Files(l *dcos.Launch, a *dcos.App, n *dcos.Node, racks, identity map[string]string, open func(sealed []byte) ([]byte, error)) error {
+	if a.ID.IsBuilder() { // each build runs it
+		l.Files = append(l.Files, dcos.LaunchFile{Path: dcos.BinaryPath, Mode: dcos.DefaultFileMode, Binary: true, Plain: true})
+	}
 	if len(l.Containers) == 0 && len(a.Files) == 0 {
 		return nil
 	}

@@ -32,6 +32,11 @@ var parameters = map[string]func(s *settings, v string) error{
 	"user":       func(s *settings, v string) error { s.user = v; return checkNotEmpty(v) },
 	"tty":        func(s *settings, v string) error { return setBool(&s.TTY, v) },
 	"read-only":  func(s *settings, v string) error { return setBool(&s.ReadOnly, v) },
+	"device": func(s *settings, v string) error {
+		s.Devices = append(s.Devices, v)
+		_, err := dcos.ParseDevice(v)
+		return err
+	},
 	"stop-signal": func(s *settings, v string) (err error) {
 		s.StopSignal, err = parseSignal(v)
 		return err

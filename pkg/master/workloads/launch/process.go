@@ -35,7 +35,7 @@ func settingsOf(a *dcos.App) *settings {
 	if c == nil {
 		return s
 	}
-	if c.Linux != nil {
+	if s.Privileged = c.Privileged; c.Linux != nil {
 		s.setLinuxInfo(c.Linux)
 	}
 	for i, p := range c.Parameters {
@@ -69,7 +69,7 @@ func CheckProcess(a *dcos.App) []dcos.FieldError {
 func (s *settings) process() *dcos.Process {
 	p := &s.Process
 	if p.Caps == nil && len(p.Rlimits) == 0 && !p.TTY && p.WorkDir == "" && p.StopSignal == 0 && p.Pids == 0 && p.ShmBytes == 0 &&
-		len(p.Entrypoint) == 0 && !p.NoEntrypoint && p.Hostname == "" && !p.ReadOnly && p.Session == 0 && p.Argv0 == "" && !p.Isolated {
+		len(p.Entrypoint) == 0 && !p.NoEntrypoint && p.Hostname == "" && !p.ReadOnly && p.Session == 0 && p.Argv0 == "" && !p.Isolated && p.Asks() == nil {
 		return nil
 	}
 	return new(*p)

@@ -1,0 +1,136 @@
+package builds
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"strings"
+	"time"
+
+	"github.com/dcos-go/dcos/pkg/api"
+	"github.com/dcos-go/dcos/pkg/api/v1/endpoint"
+	"github.com/dcos-go/dcos/pkg/api/v1/present"
+	"github.com/dcos-go/dcos/pkg/auth"
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/workloads/apply"
+	"github.com/dcos-go/dcos/pkg/sleep"
+	"github.com/dcos-go/dcos/pkg/state"
+)
+
+func (b *building) chooseBuilder(v state.View, who auth.Principal) error {
+	if team := v.TeamOf(b.image.Path()); team != nil {
+		b.builder = dcos.TeamBuilders + team.Group()
+		return nil
+	}
+	// Whoever shares the operators' cache can read and change what they build.
+	if b.builder = dcos.ClusterBuilder; auth.Allow(who, endpoint.Need(auth.AppsPath, auth.ActionWrite)) == nil || auth.Allow(who, endpoint.Need(dcos.WallRoot, auth.ActionWrite)) == nil {
+		return nil
+	}
+	return fmt.Errorf("%w: %s belongs to no team, so only operators may build it: ask one to make its group a team, or for the grant %s=write", dcos.ErrDenied, b.image.Repository, dcos.WallRoot)
+}
+
+// installation returns the command that installs the builder, or nil if it exists. That of a team
+// takes the options of the cluster's, and reserves all the memory that it may use.
+func (b *building) installation(v state.View) (state.Command, error) {
+	if _, ok := v.App(b.builder); ok {
+		return nil, nil //nolint:nilnil // there is nothing to do
+	} else if b.Packages == nil {
+		return nil, fmt.Errorf("%w: this master has no packages", dcos.ErrInvalid)
+	}
+	options := struct {
+		Service  map[string]any  `json:"service"`
+		Buildkit json.RawMessage `json:"buildkit,omitempty"`
+	}{Service: map[string]any{}}
+	if like, ok := v.Package(dcos.ClusterBuilder); ok {
+		_ = json.Unmarshal(like.Options, &options) // it may have none
+	}
+	if b.builder != dcos.ClusterBuilder {
+		service := map[string]any{}
+		maps.Copy(service, options.Service)
+		service["name"], service["instances"], service["reserve_mem"], options.Service = b.builder, 1, true, service
+	}
+	text, _ := json.Marshal(options) // they were decoded
+	r := api.AsMaster(b.r)
+	def, _, err := b.Packages(r, v, apply.Package{ID: b.builder, Name: "buildkit", Options: text})
+	if err == nil && def.App == nil {
+		err = fmt.Errorf("%w: the package buildkit of the first repository is no single app", dcos.ErrInvalid)
+	}
+	var all state.All
+	if err == nil {
+		all.Commands = []state.Command{state.PutApp{App: *def.App}, state.PutPackage{Package: *def.Package}}
+		err = b.State.Try(r, all)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("install the builder: %w", err)
+	}
+	return all, nil
+}
+
+// patience is how long a builder may be without a task on a node. It leaves a lost one sooner.
+const patience = 20 * time.Second
+
+// await returns the builder's task once it runs, and says meanwhile what it waits for.
+func (b *building) await(ctx context.Context) (*dcos.Task, error) {
+	const pause = 100 * time.Millisecond
+	for idle, said := time.Duration(0), ""; ; idle += pause {
+		v := b.State.Feed.View()
+		row, ok := v.App(b.builder)
+		if !ok || row.App.Instances == 0 {
+			return nil, fmt.Errorf("%w: the builder is stopped: an operator can start it with `dcos scale %s 1`", dcos.ErrConflict, b.builder)
+		}
+		if drops := abandoned(v, b.builder); drops != nil {
+			_, _ = b.State.Propose(api.AsMaster(b.r), drops...) // the next build tries again
+		}
+		why := present.ServiceRow(v, row, b.State.Time()).Why
+		for k := range v.TasksOf(b.builder) {
+			switch {
+			case !k.Live() || k.Goal != dcos.GoalRun || k.Unreachable != 0:
+			case k.State == dcos.TaskRunning:
+				return k, nil
+			default: // as while its image is pulled
+				idle, why = idle-pause, cmp.Or(k.Message, why)
+			}
+		}
+		if idle > patience {
+			return nil, fmt.Errorf("%w: the builder %s does not run: %s", dcos.ErrConflict, b.builder, why)
+		} else if why != said && why != "" {
+			fmt.Fprintln(b, "Waiting for the builder:", why)
+		}
+		if said = why; !sleep.For(ctx, pause) {
+			return nil, ctx.Err()
+		}
+	}
+}
+
+// abandoned returns the commands that destroy the caches which a builder has left behind, or which
+// would keep it waiting for their node. They would count for its team's quota.
+func abandoned(v state.View, builder dcos.AppID) (drops []state.Command) {
+	homes := v.Homes(builder)
+	for r := range v.ReservationsOf(builder) {
+		n, known := v.Node(r.Node)
+		if h := v.HomeIn(r); len(h.Volumes) > 0 && !h.InUse && (!known || n.State == dcos.NodeLost || n.State == dcos.NodeRemoved || h.ID != homes[0].ID) {
+			drops = append(drops, state.DropVolume{ID: h.Volumes[0].ID})
+		}
+	}
+	return drops
+}
+
+// copies returns the images from bundles, as build.Order has them.
+func copies(v state.View) map[string]string {
+	all := map[string]string{}
+	for i := range v.Images() {
+		original, ok := strings.CutPrefix(i.Repository, "public/")
+		host, rest, _ := strings.Cut(original, "/")
+		if !ok || !strings.Contains(host, ".") {
+			continue
+		}
+		original = strings.Replace(host, "_", ":", 1) + "/" + rest
+		all[original+"@"+i.Digest] = i.Name().String()
+		for _, tag := range i.Tags {
+			all[original+":"+tag] = dcos.ImageName{Repository: i.Repository, Tag: tag}.String()
+		}
+	}
+	return all
+}
