@@ -79,6 +79,9 @@ func (dial Remote) RoundTrip(r *http.Request) (*http.Response, error) {
 	return (&http.Transport{DialContext: connect, DialTLSContext: connect, DisableKeepAlives: true, DisableCompression: true}).RoundTrip(r)
 }
 
+// Watch returns a connection that breaks when it stalls.
+func Watch(c net.Conn) net.Conn { return watched{c} }
+
 // watched moves both deadlines with each use, since an answer is awaited while a request is sent.
 type watched struct{ net.Conn }
 

@@ -26,6 +26,7 @@ var topCommands = map[string]func(*cmdline.Env) *cobra.Command{
 	"auth":        access.AuthCommand,
 	"autoscale":   scheduling.AutoscaleCommand,
 	"backup":      data.BackupCommand,
+	"bundle":      images.BundleCommand,
 	"certificate": traffic.CertificateCommand,
 	"cluster":     cluster.ClusterCommand,
 	"config":      cluster.ConfigCommand,

@@ -12,6 +12,10 @@ const (
 	OwnRegistry = "images.dcos"
 	// PublicImages is the group whose images every user may pull and run.
 	PublicImages AppID = "/public"
+	// BundledPrefix precedes the registry in the names of images that came with a bundle.
+	BundledPrefix = "public/"
+	// DockerHub is the registry of images that name none.
+	DockerHub = "docker.io"
 )
 
 // StoredImages is what an agent needs to pull or keep the cluster's own images, and to look up tags.
@@ -38,6 +42,38 @@ func OwnImage(text string) (n ImageName, own bool) {
 		n.Tag = "latest"
 	}
 	return n, own
+}
+
+// BundledName returns the name that the cluster's copy of a registry's image has, if there is one:
+// ruby:3.3 is public/docker.io/library/ruby:3.3. It checks nothing.
+func BundledName(image string) ImageName {
+	host, rest, found := strings.Cut(image, "/")
+	if host = strings.ToLower(host); !found || !strings.ContainsAny(host, ".:") && host != "localhost" {
+		host, rest = DockerHub, image
+	} else if host == "index."+DockerHub || host == "registry-1."+DockerHub {
+		host = DockerHub
+	}
+	if host == DockerHub && !strings.Contains(rest, "/") {
+		rest = "library/" + rest
+	}
+	n, _ := OwnImage(BundledPrefix + strings.ReplaceAll(host, ":", "_") + "/" + rest)
+	return n
+}
+
+// Bundled reports whether BundledName can return such a name. The image then runs in place of
+// another, in anybody's tasks.
+func (n ImageName) Bundled() bool {
+	rest, public := strings.CutPrefix(n.Repository, BundledPrefix)
+	host, _, found := strings.Cut(rest, "/")
+	return public && found && (strings.ContainsAny(host, "._") || host == "localhost")
+}
+
+// Owner returns the group in which one must be allowed to write to push or remove the image.
+func (n ImageName) Owner() AppID {
+	if n.Bundled() {
+		return "/"
+	}
+	return n.Path()
 }
 
 // Check returns an error unless the parts of the name are well-formed.

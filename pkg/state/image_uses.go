@@ -52,7 +52,7 @@ func (u ImageUses) add(v View, a *dcos.App) {
 	for _, image := range a.Images() {
 		n, own := dcos.OwnImage(*image.Name)
 		if !own {
-			continue
+			n = dcos.BundledName(*image.Name)
 		}
 		if n.Digest == "" { // a restart looks the tag up again
 			u.users[n] = append(u.users[n], a.ID)

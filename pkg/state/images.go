@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -128,6 +129,19 @@ func (v View) Image(n dcos.ImageName) (*dcos.StoredImage, bool) {
 	return nil, false
 }
 
+// ImageSource returns the name under which an image is pulled: that of its copy from a bundle, if the
+// cluster has one, and otherwise its own.
+func (v View) ImageSource(image string) string {
+	if image == "" || imageRows.in(v.t).Len() == 0 || strings.HasPrefix(image, dcos.OwnRegistry+"/") {
+		return image
+	}
+	n := dcos.BundledName(image)
+	if _, ok := v.Image(n); ok {
+		return n.String()
+	}
+	return image
+}
+
 // NoImage returns the error for a name that stands for no image.
 func NoImage(n dcos.ImageName) error {
 	return fmt.Errorf("%w: image %.400s: `dcos image list` shows those that were pushed", dcos.ErrNotFound, n)
@@ -150,7 +164,9 @@ func (x *txn) putImage(c PutImage) error {
 	}
 	for _, digest := range next.Children {
 		child, ok := v.Image(dcos.ImageName{Repository: next.Repository, Digest: digest})
-		if !ok {
+		if !ok && c.name().Bundled() { // a bundle leaves platforms out, and the index must keep its digest
+			continue
+		} else if !ok {
 			return fmt.Errorf("%w: the index lists %s: push that first", dcos.ErrInvalid, digest)
 		}
 		next.Bytes = min(next.Bytes+child.Bytes, 1<<40) // indexes can list indexes

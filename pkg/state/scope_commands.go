@@ -76,9 +76,9 @@ func (t *touched) command(c Command) {
 	case PutRestore:
 		t.add(c.Restore.App.ID)
 	case PutImage:
-		t.add(c.name().Path())
+		t.add(c.name().Owner())
 	case RemoveImage:
-		t.add(c.Name.Path())
+		t.add(c.Name.Owner())
 	case SetSecret, ReadSecret:
 	default:
 		t.several(c)

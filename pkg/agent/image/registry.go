@@ -274,6 +274,9 @@ func (c client) get(ctx context.Context, place name.Reference) (img v1.Image, ro
 		if desc.MediaType.IsIndex() && strings.Contains(err.Error(), "no child with platform") {
 			return nil, "", wrongPlatform(platformsOf(desc.Manifest)...)
 		}
+		if n, own := dcos.OwnImage(place.Name()); own && n.Bundled() && errors.Is(explain(place, err), dcos.ErrNotFound) {
+			return nil, "", fmt.Errorf("%w: its bundle was made for another architecture: load one from `dcos bundle --arch %s`", dcos.ErrInvalid, runtime.GOARCH)
+		}
 		return nil, "", err
 	}
 	raw, err := img.RawManifest()

@@ -42,12 +42,14 @@ func (s *Server) ServeAgent(w http.ResponseWriter, r *http.Request, id dcos.Node
 	}
 }
 
-// runs returns an error unless a task on a node has an image from a repository.
+// runs returns an error unless a task on a node has an image from a repository, or one whose copy lies there.
 func runs(v state.View, node dcos.NodeID, repository string) error {
 	for k := range v.TasksOn(node) {
 		def, _ := v.AppVersion(k.App, k.Version)
 		for _, image := range def.Images() {
-			if n, err := name.ParseReference(*image.Name); err == nil && n.Context().Name() == repository {
+			if dcos.OwnRegistry+"/"+dcos.BundledName(*image.Name).Repository == repository {
+				return nil
+			} else if n, err := name.ParseReference(*image.Name); err == nil && n.Context().Name() == repository {
 				return nil
 			}
 		}

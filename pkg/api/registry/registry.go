@@ -102,6 +102,9 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, mayPull func(dcos
 	if err := c.name.Check(); err != nil {
 		return coded{err, "NAME_INVALID"}
 	}
+	if c.name.Bundled() && api.MayReach(r, c.name.Owner()) != nil {
+		return fmt.Errorf("%w: %s runs in place of a registry's image for all users, so changing it needs the grant /apps=write: ask an operator", dcos.ErrDenied, c.name)
+	}
 	if err := cmp.Or(api.MayReach(r, c.name.Path()), mayPull(c.name)); err != nil {
 		return err
 	}

@@ -90,6 +90,22 @@ func TestADigestOpensNothingToAnotherTeam(t *testing.T) {
 	}
 }
 
+func TestShipOnlyOperatorsChangeBundledImages(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	const ruby = "public/docker.io/library/ruby"
+	operator, team := w.as("/apps", "write"), w.as("/apps/public", "full")
+	w.do(operator, 201, "POST "+ruby+"/blobs/uploads/?digest="+layer+" source")
+	w.do(operator, 201, "PUT "+ruby+"/manifests/1 "+manifest)
+	w.do(team, 200, "GET "+ruby+"/manifests/1")
+	w.do(team, 201, "PUT public/base/ruby/manifests/1 "+manifest)
+	w.do(team, 403, "PUT "+ruby+"/manifests/2 "+manifest)
+	w.do(team, 403, "DELETE "+ruby+"/manifests/1")
+	if got, _ := w.State.Feed.View().Touches(state.RemoveImage{Name: dcos.BundledName("ruby:1")}); got[0] != state.RootGroup {
+		t.Errorf("other routes ask for a grant on %s", got)
+	}
+}
+
 func TestFailedUploadsLeaveNothing(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

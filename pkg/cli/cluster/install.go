@@ -7,6 +7,7 @@ import (
 
 	"github.com/dcos-go/dcos/installer"
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
+	"github.com/dcos-go/dcos/pkg/machine/fleet"
 )
 
 // installing holds the flags of `dcos install`.
@@ -14,9 +15,11 @@ type installing struct {
 	options   installer.Options
 	set       []string
 	tokenFile string
+	bundle    string
 	back      bool
 	remove    bool
 	restore   restoring
+	file      *fleet.File // of --hosts, once it is read
 	FleetFlags
 }
 
@@ -55,11 +58,14 @@ func installCommand(e *cmdline.Env) *cobra.Command {
 	f.BoolVar(&in.remove, "remove", false, "with --hosts: remove machines from the cluster that the file does not list any more, after their tasks have moved")
 	f.IntVar(&in.parallel, "parallel", 32, "with --hosts: how many machines to work on at a time")
 	f.BoolVar(&in.trust, "accept-new", false, "with --hosts: trust machines whose keys ssh does not know yet")
+	f.StringVar(&in.bundle, "bundle", "", "archive of dcos bundle, with the binary and the images for a cluster without internet")
 	in.restore.addFlags(e, c)
 	c.RunE = func(cmd *cobra.Command, _ []string) error {
 		switch err := in.restore.read(e); {
 		case err != nil:
 			return err
+		case in.bundle != "":
+			return installBundle(cmd.Context(), e, in)
 		case in.hosts != "":
 			return installHosts(cmd.Context(), e, in)
 		case in.restore.wanted():

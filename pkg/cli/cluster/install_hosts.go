@@ -121,6 +121,7 @@ func installHosts(ctx context.Context, e *cmdline.Env, in *installing) error {
 	if err != nil {
 		return err
 	}
+	in.file = file
 	machines, err := file.Targets()
 	if err != nil {
 		return err

@@ -4,8 +4,10 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"runtime"
 
+	"github.com/dcos-go/dcos/installer"
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/client"
 )
@@ -16,6 +18,10 @@ func installLocal(context.Context, *cmdline.Env, *installing) error {
 		return onlyClient()
 	}
 	return cmdline.Usagef("dcos runs on Linux: install several machines from here with --hosts FILE, or run this command on each of them")
+}
+
+func localAdmin(context.Context, installer.Paths) (*client.Client, error) {
+	return nil, errors.ErrUnsupported
 }
 
 func restoreLocal(ctx context.Context, e *cmdline.Env, in *installing) error {

@@ -42,33 +42,53 @@ var errNoImage = errors.New("it is neither an OCI archive nor what `docker save`
 
 const maxEntries = 10_000
 
-// readArchive reads an uncompressed archive.
-func readArchive(file io.ReaderAt) (*source, error) {
-	whole, files := io.NewSectionReader(file, 0, math.MaxInt64), map[string][2]int64{}
-	for entries := tar.NewReader(whole); ; {
+// contents are the files of an uncompressed archive, by name.
+type contents map[string]*io.SectionReader
+
+// readContents also returns the files that come before an error.
+func readContents(file io.ReaderAt) (contents, error) {
+	whole, files := io.NewSectionReader(file, 0, math.MaxInt64), contents{}
+	for entries := tar.NewReader(whole); len(files) <= maxEntries; {
 		h, err := entries.Next()
 		if errors.Is(err, io.EOF) {
-			break
-		} else if err != nil && len(files) > 0 {
-			return nil, fmt.Errorf("it is cut off or damaged (%w): save it again", err)
-		} else if err != nil || len(files) > maxEntries {
-			return nil, errNoImage
+			return files, nil
+		} else if err != nil {
+			return files, err
 		}
 		at, _ := whole.Seek(0, io.SeekCurrent) // cannot fail
-		files[path.Clean(h.Name)] = [2]int64{at, h.Size}
+		files[path.Clean(h.Name)] = io.NewSectionReader(file, at, max(h.Size, 0))
 	}
-	// Docker's archives may also have an index, which lists platforms that they lack.
-	if _, saved := files["manifest.json"]; saved {
-		return readSaved(file)
-	}
-	return readLayout(func(name string) (io.ReadCloser, error) {
-		at, ok := files[name]
-		if !ok {
-			return nil, fmt.Errorf("%s: %w", name, fs.ErrNotExist)
-		}
-		return io.NopCloser(io.NewSectionReader(file, at[0], at[1])), nil
-	})
+	return nil, fmt.Errorf("it has more than %d files", maxEntries)
 }
+
+func (c contents) open(name string) (io.ReadCloser, error) {
+	if c[name] == nil {
+		return nil, fmt.Errorf("%s: %w", name, fs.ErrNotExist)
+	}
+	return io.NopCloser(io.NewSectionReader(c[name].Outer())), nil
+}
+
+// readArchive reads an uncompressed archive.
+func readArchive(file io.ReaderAt) (*source, error) {
+	switch files, err := readContents(file); {
+	case err != nil && len(files) > 0:
+		return nil, fmt.Errorf("it is cut off or damaged (%w): save it again", err)
+	case err != nil:
+		return nil, errNoImage
+	case files[binaryFile] != nil:
+		return nil, errors.New("it is a bundle: use `dcos bundle load`")
+	case files["manifest.json"] != nil: // Docker's archives may also have an index, which lists platforms that they lack
+		return readSaved(file)
+	default:
+		return readLayout(files.open)
+	}
+}
+
+// blobFile returns where an OCI image layout has a blob.
+func blobFile(digest string) string { return "blobs/" + strings.Replace(digest, ":", "/", 1) }
+
+// blob opens a blob of an OCI image layout.
+func (open opener) blob(digest string) (io.ReadCloser, error) { return open(blobFile(digest)) }
 
 // readLayout reads an OCI image layout.
 func readLayout(open opener) (*source, error) {
@@ -82,9 +102,7 @@ func readLayout(open opener) (*source, error) {
 	if len(all) != 1 {
 		return nil, fmt.Errorf("it holds %d images: save one at a time", len(all))
 	}
-	return &source{all[0].Digest, all[0].MediaType, func(digest string) (io.ReadCloser, error) {
-		return open("blobs/" + strings.Replace(digest, ":", "/", 1))
-	}}, nil
+	return &source{all[0].Digest, all[0].MediaType, open.blob}, nil
 }
 
 // seekable lets a reader of archives skip what it does not look for.

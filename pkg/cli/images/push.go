@@ -184,6 +184,9 @@ func (p *pushing) manifest(ctx context.Context, name dcos.ImageName, mediaType s
 		return cmp.Or(err, fmt.Errorf("%w: manifest %.80q is damaged: save the image again", dcos.ErrInvalid, name.Digest))
 	}
 	for _, digest := range image.Children {
+		if _, err := p.from.blob.document(digest); name.Bundled() && errors.Is(err, os.ErrNotExist) {
+			continue // another platform
+		}
 		if err := p.manifest(ctx, dcos.ImageName{Repository: name.Repository, Digest: digest}, "application/vnd.oci.image.manifest.v1+json"); err != nil {
 			return err
 		}

@@ -58,7 +58,7 @@ func incomplete(v state.View, i *dcos.StoredImage) bool {
 	copies, _ := v.ImageCopies()
 	return copies.Lacks(i) || slices.ContainsFunc(i.Children, func(digest string) bool {
 		child, ok := v.Image(dcos.ImageName{Repository: i.Repository, Digest: digest})
-		return !ok || copies.Lacks(child)
+		return ok && copies.Lacks(child) // a bundle leaves platforms out
 	})
 }
 

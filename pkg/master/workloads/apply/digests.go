@@ -82,7 +82,7 @@ func (p *planner) lookUp() {
 			logins, err := secret.Value(p.view, p.Keys, a.ID, a.Secrets[g.PullSecret].ID())
 			q.Logins, q.Err = string(logins), err
 		}
-		switch name, own := dcos.OwnImage(g.tag); {
+		switch name, own := dcos.OwnImage(p.view.ImageSource(g.tag)); {
 		case p.request.KeepImages && g.runs != "":
 			q.Digest = g.runs
 		case own:

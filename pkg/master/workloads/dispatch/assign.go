@@ -284,6 +284,12 @@ func (c *Core) launch(id dcos.TaskID, node *dcos.Node, features uint32) (dcos.La
 			c.Image = dcos.Pinned(c.Image, dcos.PinnedDigest(row.Pins, app, i))
 		}
 	}
+	if dcos.StoredImages.In(features) {
+		l.Image = c.view.ImageSource(l.Image)
+		for i := range l.Containers {
+			l.Containers[i].Launch.Image = c.view.ImageSource(l.Containers[i].Launch.Image)
+		}
+	}
 	return l, c.addFiles(&l, app, node)
 }
 
