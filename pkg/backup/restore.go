@@ -127,6 +127,36 @@ func (r *Restore) readChunks(ctx context.Context, p *Part, use func(io.Reader) e
 	return cmp.Or(c.err, err)
 }
 
+// Salvage writes those files at the top of a tree that are intact into a directory. It is for
+// files that are of use one by one.
+func (r *Restore) Salvage(ctx context.Context, part, dir string) error {
+	if r.Snapshot == nil {
+		return r.Fill(ctx, part, dir)
+	}
+	repo, err := r.Series.repo(ctx)
+	if err != nil {
+		return err
+	}
+	top, err := findNode(ctx, repo, r.Snapshot.Tree, part)
+	if err != nil {
+		return err
+	}
+	return repo.Nodes(ctx, top.Subtree, func(n *restic.Node) error {
+		if n.Type != restic.File {
+			return nil
+		}
+		f, err := os.OpenFile(filepath.Join(dir, n.Name), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+		if err != nil {
+			return err
+		}
+		err = cmp.Or(repo.Read(ctx, n, func(string, *restic.Node) error { return nil }, f), f.Sync(), f.Close())
+		if errors.Is(err, dcos.ErrInvalid) {
+			return os.Remove(f.Name())
+		}
+		return err
+	})
+}
+
 func (r *Restore) makeTree(ctx context.Context, p *Part, dir string) error {
 	if r.Snapshot == nil {
 		return r.readChunks(ctx, p, func(in io.Reader) error { return unpack(in, dir) })

@@ -131,7 +131,7 @@ func (c *Copy) Images(ctx context.Context, dir string) error {
 	}
 	aside := dir + "-restored"
 	defer os.RemoveAll(aside)
-	err := cmp.Or(journal.MakeDir(dir, 0o700), os.MkdirAll(aside, 0o700), c.from.Fill(ctx, imagesPart, aside))
+	err := cmp.Or(journal.MakeDir(dir, 0o700), os.RemoveAll(aside), os.MkdirAll(aside, 0o700), c.from.Salvage(ctx, imagesPart, aside))
 	if errors.Is(err, dcos.ErrInvalid) {
 		return nil
 	} else if err != nil {

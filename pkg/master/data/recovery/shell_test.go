@@ -75,6 +75,39 @@ func TestRestoredMastersDoNotGoBackToAReplacedKey(t *testing.T) {
 	}
 }
 
+func TestShipADamagedLayerCostsARestoreNoOther(t *testing.T) {
+	t.Parallel()
+	target, blobs, restored, key := t.TempDir(), t.TempDir(), t.TempDir(), crypt.RecoveryKey{1}
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	m := newMasters(t, target, 0).with(key, 0)
+	m.v, _, _ = m.v.Try(at(0), state.PutImage{Image: dcos.StoredImage{Repository: "web", Digest: "sha256:" + strings.Repeat("0", 64), Bytes: 1}})
+	layer := make([]byte, 200<<10)
+	for _, name := range []string{"a", "b", "c"} {
+		rand.Read(layer)
+		must(os.WriteFile(filepath.Join(blobs, name), layer, 0o600))
+	}
+	_, err := Save(t.Context(), m.v, m.plan, at(1), blobs, func() *auth.ClusterKeys { return m.keys }, func(w io.Writer) error { return consensus.WriteSnapshot(w, m.v, 1, nil) })
+	must(err)
+	must(filepath.WalkDir(target, func(name string, _ os.DirEntry, err error) error {
+		if pack, _ := os.ReadFile(name); len(pack) > len(layer) {
+			pack[len(pack)/2] ^= 1
+			return errors.Join(os.Remove(name), os.WriteFile(name, pack, 0o600))
+		}
+		return err
+	}))
+	c, err := Load(t.Context(), backup.Place{URL: target}, key, "")
+	must(err)
+	must(c.Images(t.Context(), restored))
+	if got, err := os.ReadDir(restored); len(got) != 2 {
+		t.Errorf("got %v, %v; want two of three layers", got, err)
+	}
+}
+
 func TestGoingBackBeforeAllBackupsFindsTheOldest(t *testing.T) {
 	t.Parallel()
 	target, key := t.TempDir(), crypt.RecoveryKey{1}
