@@ -1,7 +1,9 @@
 package framework
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
 	"slices"
 
 	"google.golang.org/protobuf/proto"
@@ -57,7 +59,7 @@ func (c *Core) accept(s *session, e Called) {
 		return s.info, ok
 	}
 	if c.May != nil {
-		r.May = func(a *dcos.App) error { return c.May(e.Who, a) }
+		r.May = func(a *dcos.App) error { return cmp.Or(c.May(e.Who, a), mayPull(e.Who, a)) }
 	}
 	plan := accept.Check(r, call.Operations)
 	taken := c.offers.Take(c.now, o, plan.Used, plan.Tasks, refusalOf(call.Filters))
@@ -170,4 +172,16 @@ func (c *Core) noteOnce(f *framework, text string) {
 		f.noted = append(f.noted, text)
 		c.effect(Note{f.id, text})
 	}
+}
+
+// mayPull returns an error if a definition names one of the cluster's images that is closed to a user.
+func mayPull(who auth.Principal, a *dcos.App) error {
+	for _, image := range a.Images() {
+		if name, own := dcos.OwnImage(*image.Name); own {
+			if err := cmp.Or(name.Check(), auth.AllowPull(who, name.Path())); err != nil {
+				return fmt.Errorf("run the image %s: %w", *image.Name, err)
+			}
+		}
+	}
+	return nil
 }
