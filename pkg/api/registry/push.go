@@ -125,11 +125,8 @@ func (c *call) suspend(u *upload, status int) error {
 // receive adds the request's body to an upload, and finishes that if the request has the digest.
 // Any failure ends the upload.
 func (c *call) receive(u *upload) error {
-	err := c.Copies.Own.Fits(c.r.ContentLength)
-	if err == nil {
-		_, err = io.Copy(u, c)
-	}
 	digest := c.r.URL.Query().Get("digest")
+	err := c.extend(u, digest)
 	if err == nil && digest == "" && c.r.Method != http.MethodPut {
 		return c.suspend(u, http.StatusAccepted)
 	}
@@ -141,6 +138,21 @@ func (c *call) receive(u *upload) error {
 		return err
 	}
 	return c.stored(digest)
+}
+
+// extend adds the request's body to an upload, if the disk and the team have room for it.
+func (c *call) extend(u *upload, digest string) error {
+	left, full := c.room(digest)
+	if err := c.Copies.Own.Fits(c.r.ContentLength); err != nil || c.r.ContentLength > left-u.Size {
+		return cmp.Or(err, full)
+	}
+	if _, err := io.Copy(u, io.LimitReader(c, left-u.Size+1)); err != nil {
+		return err
+	}
+	if now, _ := c.room(digest); u.Size > min(left, now) { // other uploads may have ended meanwhile
+		return full
+	}
+	return nil
 }
 
 // Read reads the request's body, which may take any time as long as it does not stall.
@@ -185,7 +197,7 @@ func (c *call) putManifest() error {
 	if err = cmp.Or(c.name.Check(), err); err != nil {
 		return coded{err, "MANIFEST_INVALID"}
 	}
-	if err := cmp.Or(c.check(parts), c.announce()); err != nil {
+	if err := cmp.Or(c.check(parts), c.mayAdd(image.Digest, len(doc)), c.announce()); err != nil {
 		return err
 	}
 	// A client that tires of waiting finds the copies made when it tries again.

@@ -18,6 +18,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/blob"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/workloads/images"
+	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -104,6 +105,40 @@ func TestShipOnlyOperatorsChangeBundledImages(t *testing.T) {
 	if got, _ := w.State.Feed.View().Touches(state.RemoveImage{Name: dcos.BundledName("ruby:1")}); got[0] != state.RootGroup {
 		t.Errorf("other routes ask for a grant on %s", got)
 	}
+}
+
+func TestShipImagesOfATeamStayWithinItsQuota(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.c.Do(state.CreateTeam{Users: state.ChangeUserGroup{Name: "shop"}}, state.PutRole{Role: "shop"},
+		state.PutQuota{Role: "shop", Quota: dcos.Quota{Limit: resource.Limit{Disk: new(resource.Whole(1))}}})
+	h := w.as("/apps", "write")
+	push := func(status int, repository, letter string) {
+		t.Helper()
+		content := strings.Repeat(letter, 400<<10)
+		unsized, got := io.MultiReader(strings.NewReader(content)), httptest.NewRecorder()
+		h.ServeHTTP(got, httptest.NewRequest(http.MethodPost, "/registry/v2/"+repository+"/blobs/uploads?digest="+blob.Digest([]byte(content)), unsized))
+		if got.Code != status {
+			t.Errorf("%s to %s: got %d %s", letter, repository, got.Code, got.Body)
+		}
+	}
+	push(201, "shop/web", "a")
+	waiting := w.do(h, 202, "POST shop/web/blobs/uploads/ "+strings.Repeat("w", 400<<10))
+	push(201, "shop/api", "a")
+	push(403, "shop/api", "b")
+	push(403, "shop", "b")
+	push(201, "blog/web", "b")
+	w.do(h, 204, "DELETE "+waiting)
+	push(201, "shop/api", "b")
+
+	w.do(h, 201, "POST shop/web/blobs/uploads/?digest="+layer+" source")
+	w.do(h, 201, "PUT shop/web/manifests/1 "+manifest)
+	for i := range 1999 {
+		w.c.Do(state.PutImage{Image: dcos.StoredImage{Repository: fmt.Sprint("shop/", i), Digest: layer}})
+	}
+	w.do(h, 201, "PUT shop/web/manifests/2 "+manifest)
+	w.do(h, 403, "PUT shop/api/manifests/1 "+manifest)
+	w.do(h, 201, "PUT blog/web/manifests/1 "+manifest)
 }
 
 func TestFailedUploadsLeaveNothing(t *testing.T) {
