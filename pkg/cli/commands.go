@@ -27,6 +27,7 @@ var topCommands = map[string]func(*cmdline.Env) *cobra.Command{
 	"autoscale":   scheduling.AutoscaleCommand,
 	"backup":      data.BackupCommand,
 	"build":       images.BuildCommand,
+	"bundle":      images.BundleCommand,
 	"certificate": traffic.CertificateCommand,
 	"cluster":     cluster.ClusterCommand,
 	"config":      cluster.ConfigCommand,
