@@ -143,7 +143,10 @@ guest: build ## the core of the agent's tests on cgroup v2, in a virtual machine
 
 bench: build ## measured against the budgets: make bench ARGS=--json; without ARGS also beside other programs
 	bin/dcos bench $(ARGS)
-	@$(if $(ARGS),,$(MAKE) nomad restic proxies)
+	@$(if $(ARGS),,$(MAKE) nomad restic proxies builds)
+
+builds: ## a release beside buildctl, and a large image on ten nodes (needs root)
+	@$(MAKE) integration RUN='^TestShip(Speed|TenNodes)'
 
 proxies: build ## the edge beside those of haproxy, traefik and caddy that are in PATH (needs root)
 	@.ci/need bench

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/integration/hosts"
+	"github.com/dcos-go/dcos/integration/images"
 )
 
 const fromBase = "FROM images.dcos/public/base:1\n"
@@ -134,4 +135,45 @@ func TestShipPrivilegesAreOnlyForChosenApps(t *testing.T) {
 	must(t, c.tryInside(t, "/lab/vpn", true, network))
 	must(t, c.tryInside(t, "/lab/plain", false, mount))
 	must(t, c.tryInside(t, "/lab/plain", false, network))
+}
+
+// TestShipSpeedBesideBuildctl takes turns with buildctl, which builds the same change in the same
+// builder, and pushes nothing. It asserts no times.
+func TestShipSpeedBesideBuildctl(t *testing.T) {
+	c := newCluster(t, 1, 2)
+	c.canBuild(t)
+	c.mustDcos(t, "edge", "set", "external", "--nodes", c.agents[0].Name())
+	site := newProject(t, "site", "Dockerfile", "FROM scratch\nCOPY . /\nRUN [\"/busybox\", \"cp\", \"/line\", \"/index.html\"]\nEXPOSE 80\nSTOPSIGNAL KILL\nCMD [\"/busybox\", \"httpd\", \"-f\"]\n", "line", "0")
+	c.mustDcos(t, "package", "install", "buildkit", "--yes")
+	c.in(t, site, `dcos exec buildkit cat /usr/bin/busybox >busybox; chmod +x busybox; dcos init; dcos apply
+		tar -C .. -c site | dcos exec -i buildkit -- tar -x`)
+	const round = `echo %d >line; began=$EPOCHREALTIME; dcos apply >../log 2>&1 &
+		for _ in $(seq 3000); do [ "$(curl -s --noproxy '*' --connect-to ::%s:80 site.localhost)" != %[1]d ] || break; sleep 0.02; done
+		echo $began $EPOCHREALTIME; wait $!
+		dcos exec buildkit -- sh -c 'echo own %[1]d >site/line; time -f %%e buildctl build --progress=quiet --frontend=dockerfile.v0 --local=context=site --local=dockerfile=site --output=type=image'`
+	var ours, theirs []float64
+	for n := range 7 {
+		var began, answered, alone float64
+		_, err := fmt.Sscan(c.in(t, site, fmt.Sprintf(round, n+1, c.agents[0].IP())), &began, &answered, &alone)
+		must(t, err)
+		ours, theirs = append(ours, answered-began), append(theirs, alone)
+	}
+	slices.Sort(ours)
+	slices.Sort(theirs)
+	t.Logf("from a changed line to its answer: %.2f s; buildctl alone: %.2f s; the medians differ by %.2f s (budget: 1.5)", ours, theirs, ours[3]-theirs[3])
+}
+
+func TestServerBuildsAFolder(t *testing.T) {
+	r := newServerRoom(t, hosts.ServerOptions{Name: "s1"})
+	image, err := images.Get(t.Context(), images.BuildKit)
+	must(t, err)
+	must(t, r.registry.Push(t.Context(), images.BuildKit, image))
+	r.install()
+	r.must("image", "push", savedShop(t, "base"), "public/base:1")
+	site := string(newProject(t, "site", "Dockerfile", siteDockerfile+"RUN wget -qO /www/index.html "+r.registry.URL()+"/v2/ && echo built >/www/index.html"))
+	r.must("init", site)
+	t.Log(r.must("apply", site, "--timeout", emulated.String()))
+	mustContain(t, "the page", r.must("exec", "/site/web", "--", "wget", "-qO-", "--header", "Host: site.localhost", r.servers[0].IP()), "built")
+	r.must("app", "restart", "/dcos/buildkit")
+	r.must("build", site, "--tag", "site/again", "--rebuild")
 }

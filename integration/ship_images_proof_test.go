@@ -117,7 +117,11 @@ func TestShipImagesPage(t *testing.T) {
 	c.mustDcos(t, "image", "push", savedShop(t, "one"), "shop/web:1")
 	c.mustDcos(t, "image", "push", savedShop(t, "two"), "shop/web:draft")
 	c.mustDcos(t, "apply", shopOf(t, "images.dcos/shop/web:1", 1))
-	c.browse(t, "images", nil)
+	c.canBuild(t)
+	c.mustDcos(t, "package", "install", "buildkit", "--yes")
+	c.browse(t, "images", func(string) {
+		c.in(t, newProject(t, "src", "Dockerfile", fromBase+"RUN seq 99; echo '<b>began'; sleep 99"), "! dcos build -t shop/next --build-timeout 15s")
+	})
 }
 
 func TestShipRegistryPassesTheConformanceSuite(t *testing.T) {

@@ -62,6 +62,7 @@ var used = []any{
 	client.File{},
 	client.FileData{},
 	client.NodeImages{},
+	client.Build{},
 	client.NodeTaskUsage{},
 	client.ConsoleStart{},
 	client.ConsoleControl{},

@@ -17,5 +17,15 @@ export async function images({ open, look, step, enter }) {
       await page.getByText('expires', { exact: true }).first().waitFor({ state })
     }
   })
+  await step('a build shows its output while it runs', async () => {
+    await page.getByRole('link', { name: 'Builds' }).click()
+    await page.getByText('No recent builds').waitFor()
+    console.log('please build')
+    await page.getByRole('row').filter({ hasText: 'running' }).getByRole('button').click()
+    for (const text of [/\d <b>began/, /Error: the build was stopped/]) {
+      await page.getByRole('region', { name: 'Output' }).filter({ hasText: text }).waitFor({ timeout: 60_000 })
+    }
+    await look(page, 'builds')
+  })
   await done()
 }

@@ -113,6 +113,11 @@ const images = createRoute({
   path: '/images',
   component: lazyRouteComponent(() => import('./routes/images/page'), 'Images'),
 })
+const builds = createRoute({
+  ...parent,
+  path: '/builds',
+  component: lazyRouteComponent(() => import('./routes/images/builds'), 'Builds'),
+})
 const tasks = createRoute({ ...parent, path: '/tasks', component: Tasks })
 const catalog = createRoute({
   ...parent,
@@ -165,6 +170,7 @@ export const router = createRouter({
     createJob,
     secrets,
     images,
+    builds,
     tasks,
     traffic,
     alerts,

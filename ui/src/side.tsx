@@ -21,7 +21,7 @@ const sections: Record<string, Screen[]> = {
     { name: 'tasks', title: 'Tasks', needs: ['/apps'] },
     { name: 'traffic', title: 'Traffic', needs: ['/apps', '/edges', '/certificates', '/networks'] },
     { name: 'secrets', title: 'Secrets', needs: ['/secrets'] },
-    { name: 'images', title: 'Images', needs: ['/apps'] },
+    { name: 'images', title: 'Images', needs: ['/apps'], pages: ['builds'] },
     { name: 'catalog', title: 'Catalog', needs: ['/packages'] },
   ],
   Cluster: [

@@ -6,7 +6,7 @@ run:
   cpus: 0.5
   mem: 192
   networks: [{mode: container, name: shop}]
-  docker: {image: "registry.example.com/shop:1"}
+  docker: {build: ../shop-image}
   env:
     DATABASE_URL: postgresql://shop@db.shop.dcos/shop
     PGPASSWORD: {secret: db}

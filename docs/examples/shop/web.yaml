@@ -8,7 +8,7 @@ resourceLimits: {cpus: unlimited}
 constraints: [[hostname, GROUP_BY]]
 networks: [{mode: container, name: shop}]
 container:
-  docker: {image: "registry.example.com/shop:1"}
+  docker: {build: ../shop-image}
   portMappings: [{containerPort: 3000, name: http}]
 env:
   DATABASE_URL: postgresql://shop@db.shop.dcos/shop

@@ -6,7 +6,7 @@ mem: 192
 resourceLimits: {cpus: unlimited}
 networks: [{mode: container, name: shop}]
 container:
-  docker: {image: "registry.example.com/shop:1"}
+  docker: {build: ../shop-image}
 env:
   DATABASE_URL: postgresql://shop@db.shop.dcos/shop
   PGPASSWORD: {secret: db}

@@ -24,8 +24,10 @@ func init() {
 	}
 	switch os.Args[1] {
 	case initWord:
-		awaitFilter()
-		libcontainer.Init()
+		if os.Getenv("_LIBCONTAINER_INITPIPE") != "" { // otherwise it is the user's `dcos init`
+			awaitFilter()
+			libcontainer.Init()
+		}
 	case freezeWord:
 		syscall.Exit(runFreezer(freezer(os.Args[len(os.Args)-1])))
 	case helperWord:

@@ -1,6 +1,8 @@
 package workloads
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -161,8 +163,22 @@ func (a *applying) allUp(ctx context.Context, api *client.Client, w *cmdline.Wai
 	})
 	if err == nil {
 		fmt.Fprintln(a.e.Err, "Everything is up")
+		a.showRoutes(ctx, api, ids)
 	}
 	return err
+}
+
+// showRoutes prints the first addresses at which some apps answer, or why they do not.
+func (a *applying) showRoutes(ctx context.Context, api *client.Client, ids []string) {
+	const most = 10
+	if !slices.ContainsFunc(a.request.Documents, func(d client.Document) bool { return bytes.Contains(d.Definition, []byte(`"routes"`)) }) {
+		return
+	}
+	all, _ := client.All(ctx, api.AppRoutes, client.Query{}) // they are only an addition
+	all = slices.DeleteFunc(all, func(r client.RouteStatus) bool { _, ours := slices.BinarySearch(ids, r.App); return !ours })
+	for _, r := range all[:min(len(all), most)] {
+		fmt.Fprintln(a.e.Err, cmdline.Printable(cmp.Or(r.URL, r.Address)+cmdline.InParentheses(cmp.Or(r.Problem, r.App))))
+	}
 }
 
 // upWatch waits until apps run.

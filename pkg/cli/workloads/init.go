@@ -34,7 +34,7 @@ container:
   docker: {build: .}
   portMappings: [{containerPort: %d}]
 env: {PORT: %[2]d}
-healthChecks: [{protocol: TCP, intervalSeconds: 2}]
+healthChecks: [{protocol: TCP, delaySeconds: 0.2, intervalSeconds: 2}]
 routes:
   - host: %s
 `

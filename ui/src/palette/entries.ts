@@ -31,6 +31,7 @@ const screens: readonly (Entry & { need?: string })[] = [
   { title: 'Create a job', to: '/new-job', need: 'write /apps' },
   { title: 'Secrets', to: '/secrets', need: 'read /secrets' },
   { title: 'Images', to: '/images' },
+  { title: 'Builds', to: '/builds' },
   { title: 'Tasks', to: '/tasks' },
   { title: 'Nodes', to: '/nodes' },
   { title: 'Upkeep: reboots and snapshots', to: '/upkeep' },

@@ -121,12 +121,11 @@ func abandoned(v state.View, builder dcos.AppID) (drops []state.Command) {
 func copies(v state.View) map[string]string {
 	all := map[string]string{}
 	for i := range v.Images() {
-		original, ok := strings.CutPrefix(i.Repository, "public/")
-		host, rest, _ := strings.Cut(original, "/")
-		if !ok || !strings.Contains(host, ".") {
+		if !i.Name().Bundled() {
 			continue
 		}
-		original = strings.Replace(host, "_", ":", 1) + "/" + rest
+		host, rest, _ := strings.Cut(strings.TrimPrefix(i.Repository, dcos.BundledPrefix), "/")
+		original := strings.Replace(host, "_", ":", 1) + "/" + rest
 		all[original+"@"+i.Digest] = i.Name().String()
 		for _, tag := range i.Tags {
 			all[original+":"+tag] = dcos.ImageName{Repository: i.Repository, Tag: tag}.String()

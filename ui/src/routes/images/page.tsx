@@ -1,6 +1,7 @@
 // The images that the cluster keeps, and what needs them.
 import { useCallback, useState } from 'react'
 import { useQuery, useQueryClient } from '@tanstack/react-query'
+import { Link } from '@tanstack/react-router'
 import { call, getAll } from '../../api/http'
 import type { DryRun, Image } from '../../api/types'
 import { Ago } from '../../design/ago'
@@ -78,7 +79,9 @@ export function Images() {
   return (
     <div className={image ? 'screen list split' : 'screen list'}>
       <div className="list-pane">
-        <ListHead title="Images" filter={q} setFilter={x => go({ q: x })} shown={shown.length} total={rows.length} />
+        <ListHead title="Images" filter={q} setFilter={x => go({ q: x })} shown={shown.length} total={rows.length}>
+          <Link to="/builds">Builds</Link>
+        </ListHead>
         <Loaded what="images" query={found}>
           {all =>
             all.length === 0 ? (

@@ -3,8 +3,6 @@
 package integration
 
 import (
-	"archive/tar"
-	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -12,15 +10,11 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
-
-	"github.com/google/go-containerregistry/pkg/v1/mutate"
-	"github.com/google/go-containerregistry/pkg/v1/tarball"
 
 	"github.com/dcos-go/dcos/integration/images"
 )
@@ -32,43 +26,47 @@ const failingMigration = `class AddTax < ActiveRecord::Migration[6.1]
 end
 `
 
-// TestApplicationRailsShopIsReleasedUnderLoad follows the tutorial.
-func TestApplicationRailsShopIsReleasedUnderLoad(t *testing.T) {
+// TestShipRailsShopIsBuiltAndReleasedUnderLoad follows the tutorial, on hosts that reach no registry.
+func TestShipRailsShopIsBuiltAndReleasedUnderLoad(t *testing.T) {
 	parallel(t)
-	c := newCluster(t, 1, 3)
-	edge := c.agents[0]
-	c.mustDcos(t, "edge", "set", "external", "--nodes", edge.Name())
+	registry := images.Serve(t, "127.0.0.1:0", images.BuildKit, "rails:6.1", "postgres:15")
+	c := installFromBundle(t, makeBundle(t, registry, "--package", "buildkit", "--image", "rails:6.1", "--image", "postgres:15"), "h1", "h2", "h3").cluster
 	w := c.walkThrough(t, readRunbook(t, "tutorial.md"))
 	if err := os.CopyFS(w.dir, os.DirFS(filepath.Join(root, "docs", "examples"))); err != nil {
 		t.Fatal(err)
 	}
+	w.run(t, "sed -i 's/BASE=rails$/BASE=rails:6.1/' shop-image/Dockerfile")
+	source := project(filepath.Join(w.dir, "shop-image")).with(t, "RELEASE", "1")
+	w.next(t, `^/shop/db +running`, `^/shop/web +running +1/1`, `^/shop/worker +running`)
+	builder := c.hostOfApp(t, "/dcos/buildkit")
+	edge := c.hostOfApp(t, "/shop/db")
+	if edge == builder { // whose machine is to die
+		edge = c.agents[(slices.Index(c.agents, builder)+1)%len(c.agents)]
+		c.mustDcos(t, "volume", "move", "/shop/db", "--to", edge.Name())
+	}
 	if err := os.WriteFile(filepath.Join(w.dir, ".curlrc"), fmt.Appendf(nil, "connect-to = \"::%s:80\"\nnoproxy = *\n", edge.IP()), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	w.env = append(w.env, "REGISTRY=docker.io/example", "URL=http://shop.localhost", "CURL_HOME="+w.dir)
-	pushShop(t, c, filepath.Join(w.dir, "shop-image"))
+	w.env = append(w.env, "URL=http://shop.localhost", "CURL_HOME="+w.dir)
 	sql := func(query string) string {
 		t.Helper()
 		return strings.TrimSpace(c.mustDcos(t, "exec", "db", "--", "psql", "-h", "/tmp", "-U", "shop", "-Atc", query))
 	}
 	releaseIs := func(tag string, instances int) {
 		t.Helper()
-		for _, app := range []string{"/shop/web", "/shop/worker"} {
-			mustContain(t, app, c.mustDcos(t, "marathon", "app", "show", app), "example/shop:"+tag)
-		}
-		for _, k := range c.running(t, time.Minute, "/shop/web", instances) {
+		for _, k := range append(c.running(t, time.Minute, "/shop/web", instances), c.running(t, time.Minute, "/shop/worker", 1)...) {
 			if got := strings.TrimSpace(c.mustDcos(t, "exec", k.ID, "cat", "/shop/RELEASE")); got != tag {
 				t.Errorf("task %s runs release %s, want %s", k.ID, got, tag)
 			}
 		}
 	}
 
-	w.next(t, `^/shop/db +running`, `^/shop/web +running +1/1`, `^/shop/worker +running`)
 	load := orderLoad(t, edge.IP())
 	w.next(t, `"item":"book"`, `^orders: [1-9]`, `^web [0-9a-f]{8}\.1 \| .*Listening`)
 	load.survived(t, "the start")
 	w.run(t, "dcos diff shop/")
 
+	source.with(t, "RELEASE", "2")
 	w.next(t)
 	load.survived(t, "the release")
 	releaseIs("2", 1)
@@ -84,7 +82,8 @@ func TestApplicationRailsShopIsReleasedUnderLoad(t *testing.T) {
 	releaseIs("1", 3)
 
 	before := c.running(t, time.Minute, "/shop/web", 3)
-	w.run(t, `sed -i 's/shop:2/shop:3/' shop/*.yaml; dcos apply shop/ || echo "exit code $?"`, `^exit code 1$`, `"invoices" does not exist`)
+	source.with(t, "RELEASE", "3", "db/migrate/20260301000000_add_tax.rb", failingMigration)
+	w.run(t, `dcos apply shop/ || echo "exit code $?"`, `^exit code 1$`, `"invoices" does not exist`)
 	load.survived(t, "a failing migration")
 	releaseIs("1", 3)
 	for i, k := range c.running(t, time.Minute, "/shop/web", 3) {
@@ -107,47 +106,16 @@ func TestApplicationRailsShopIsReleasedUnderLoad(t *testing.T) {
 		return nil
 	})
 	t.Logf("%d orders, no failed request", len(taken))
-}
 
-// pushShop does what the example's Dockerfile does, for three releases: the source, that with
-// the tutorial's migration, and that with one that fails.
-func pushShop(t *testing.T, c *cluster, source string) {
-	t.Helper()
-	tutorial, err := os.ReadFile(filepath.Join(root, "docs", "tutorial.md"))
-	must(t, err)
-	postgres, err := images.Get(t.Context(), "postgres:15")
-	must(t, err)
-	must(t, c.registry.Push(t.Context(), "postgres:15", postgres))
-	base, err := images.Get(t.Context(), "rails:6.1")
-	must(t, err)
-	file, err := base.ConfigFile()
-	must(t, err)
-	config := file.Config
-	config.WorkingDir, config.User, config.Env = "/shop", "nobody", append(config.Env, "RAILS_ENV=production", "RACK_ENV=production")
-	base, err = mutate.Config(base, config)
-	must(t, err)
-	for i, added := range []struct{ name, text string }{
-		{},
-		{"20260201000000_add_note.rb", regexp.MustCompile("(?s)```ruby\n(.*?)```").FindStringSubmatch(string(tutorial))[1]},
-		{"20260301000000_add_tax.rb", failingMigration},
-	} {
-		tag := fmt.Sprint(i + 1)
-		must(t, os.WriteFile(filepath.Join(source, "RELEASE"), []byte(tag), 0o644))
-		if added.name != "" {
-			must(t, os.WriteFile(filepath.Join(source, "db", "migrate", added.name), []byte(added.text), 0o644))
-		}
-		dir := t.TempDir()
-		must(t, os.CopyFS(filepath.Join(dir, "shop"), os.DirFS(source)))
-		var files bytes.Buffer
-		archive := tar.NewWriter(&files)
-		must(t, archive.AddFS(os.DirFS(dir)))
-		must(t, archive.Close())
-		layer, err := tarball.LayerFromOpener(func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(files.Bytes())), nil })
-		must(t, err)
-		image, err := mutate.AppendLayers(base, layer)
-		must(t, err)
-		must(t, c.registry.Push(t.Context(), "example/shop:"+tag, image))
-	}
+	source.with(t, "RELEASE", "4")
+	w.run(t, "rm shop-image/db/migrate/*add_tax.rb; dcos apply shop/")
+	releaseIs("4", 3)
+	must(t, builder.PowerOff())
+	eventually(t, 2*time.Minute, "the builder's node is lost", func() error { return c.nodeIs(t.Context(), builder, "lost") })
+	c.mustDcos(t, "rollback", "/shop")
+	c.mustDcos(t, "scale", "/shop/web", "4")
+	releaseIs("1", 4)
+	w.run(t, `curl -sS --fail -d item=last "$URL/orders"`, `"item":"last"`)
 }
 
 // orders places orders without a pause, and remembers those that the shop has taken.
