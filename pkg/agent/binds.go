@@ -17,9 +17,9 @@ import (
 func binds(l *dcos.Launch, img *dcos.Unpacked, f Facts) ([]dcos.Bind, error) {
 	var out []dcos.Bind
 	for _, m := range l.Mounts {
-		b := dcos.Bind{Target: m.Target, ReadOnly: m.ReadOnly, HostPath: m.HostPath, SandboxPath: m.SandboxPath, Network: m.Network != nil}
+		b := dcos.Bind{Target: m.Target, ReadOnly: m.ReadOnly, HostPath: m.HostPath, SandboxPath: m.SandboxPath, Network: m.Network != nil, Joint: m.Joint}
 		if m.HostPath == "" && m.SandboxPath == "" {
-			if b.Dir, b.Borrowed = f.Volumes[m.Key()], m.Borrowed || b.Network; m.Shared != "" {
+			if b.Dir, b.Borrowed = f.Volumes[m.Key()], m.Borrowed || b.Network || b.Joint; m.Shared != "" {
 				b.Dir = f.Shared[m.Shared]
 			}
 			if b.Dir == "" {
@@ -30,7 +30,7 @@ func binds(l *dcos.Launch, img *dcos.Unpacked, f Facts) ([]dcos.Bind, error) {
 	}
 	bindVolumes(out, l.Mounts, f.Volumes)
 	for i, b := range out {
-		out[i].FromImage = img != nil && b.Dir != "" && !b.Borrowed && path.IsAbs(b.Target) && startsAsInImage(l, b.Target)
+		out[i].FromImage = img != nil && b.Dir != "" && (!b.Borrowed || b.Joint) && path.IsAbs(b.Target) && startsAsInImage(l, b.Target)
 	}
 	out, err := addImageVolumes(out, img, f.Volumes)
 	slices.SortStableFunc(out, func(a, b dcos.Bind) int {
@@ -39,12 +39,14 @@ func binds(l *dcos.Launch, img *dcos.Unpacked, f Facts) ([]dcos.Bind, error) {
 	return out, err
 }
 
+// labelPrefix begins the variables in which a launch has its app's labels.
+const labelPrefix = "MARATHON_APP_LABEL_"
+
 // startsAsInImage reports whether the volume at a path is a named one of a compose file, which
-// gets the image's files as in Docker. A launch has its app's labels as variables.
+// gets the image's files as in Docker.
 func startsAsInImage(l *dcos.Launch, target string) bool {
-	const label = "MARATHON_APP_LABEL_"
 	for name, value := range l.Env {
-		if strings.HasPrefix(name, label+traffic.LabelCopy) && path.Clean(value) == path.Clean(target) {
+		if strings.HasPrefix(name, labelPrefix+traffic.LabelCopy) && path.Clean(value) == path.Clean(target) {
 			return true
 		}
 	}
@@ -67,8 +69,8 @@ func bindVolumes(all []dcos.Bind, mounts []dcos.Mount, dirs map[dcos.VolumeID]st
 			b := &all[i]
 			if below, ok := strings.CutPrefix(b.SandboxPath+"/", m.Target+"/"); ok && m.Key() != "" && b.Dir == "" && b.SandboxPath != "" {
 				b.Dir, b.SandboxPath = dirs[m.Key()], strings.TrimSuffix(below, "/")
-				if m.Network != nil {
-					b.Network, b.Borrowed, b.ReadOnly = true, true, b.ReadOnly || m.ReadOnly
+				if m.Network != nil || m.Joint {
+					b.Network, b.Joint, b.Borrowed, b.ReadOnly = !m.Joint, m.Joint, true, b.ReadOnly || m.ReadOnly
 				}
 			}
 		}

@@ -2,10 +2,13 @@ package agent
 
 import (
 	"container/heap"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/agent/health"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/traffic"
 )
 
 // checkHeap orders the tasks that have checks by the time of their next check.
@@ -62,6 +65,32 @@ func checksOf(t *task) []dcos.Check {
 		}
 	}
 	return append([]dcos.Check{*t.rec.ImageCheck}, checks...)
+}
+
+// leastImageGrace is how long an image's check may fail before its first success. Docker kills no
+// unhealthy container, so images give start periods that are too short for a first start.
+const leastImageGrace = 5 * time.Minute
+
+// imageCheck returns the check of an image as traffic.LabelImageCheck wants it, or nil.
+func imageCheck(l *dcos.Launch, h *dcos.ImageHealth) *dcos.Check {
+	c := h.Check()
+	switched, settings, _ := strings.Cut(l.Env[labelPrefix+traffic.LabelImageCheck], " ")
+	if c == nil || switched == "off" {
+		return nil
+	} else if switched != "on" {
+		return c
+	}
+	times := map[string]*int64{"interval": &c.IntervalMillis, "timeout": &c.TimeoutMillis, "start_period": &c.GraceMillis}
+	for setting := range strings.FieldsSeq(settings) {
+		name, value, _ := strings.Cut(setting, "=")
+		if d, _ := time.ParseDuration(value); d > 0 && times[name] != nil {
+			*times[name] = max(d, time.Second).Milliseconds()
+		} else if n, _ := strconv.Atoi(value); n > 0 && name == "retries" {
+			c.MaxFailures = uint32(min(n, dcos.MaxCheckFailures))
+		}
+	}
+	c.Purpose, c.Eager, c.DelayMillis, c.GraceMillis = dcos.ForHealth, true, 0, max(c.GraceMillis, leastImageGrace.Milliseconds())
+	return c
 }
 
 // beginChecks begins to check a running task. resumed means that an earlier run of the

@@ -2,6 +2,7 @@ package agent
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
@@ -12,6 +13,8 @@ type Holder struct {
 	Task dcos.TaskID // "" if none runs
 	// Process is the task, or the running container of its pod that mounts one of the volumes, or "".
 	Process dcos.TaskID
+	// Sharers are the running tasks of other apps that may write to them, each followed by a space.
+	Sharers string
 	// Unsettled means that other processes may use the volumes, too: they are starting or ending.
 	Unsettled bool
 	Starts    int
@@ -36,7 +39,31 @@ func (c *Core) HolderFor(borrower dcos.TaskID) Holder {
 			}
 		}
 	}
+	c.addSharers(&h, b)
 	return h
+}
+
+func (c *Core) addSharers(h *Holder, borrower *task) {
+	for _, m := range borrower.volumes() {
+		writes := func(o dcos.Mount) bool { return o.Volume == m.Volume && o.Borrowed }
+		for _, t := range c.volumes.users[m.Volume] {
+			switch {
+			case !slices.ContainsFunc(t.writtenVolumes(), writes), !t.ended() && !mayRun(t):
+			case t.rec.Phase != phaseRunning:
+				h.Unsettled = true
+			case !slices.Contains(h.Writers(), t.id()):
+				h.Sharers += string(t.id()) + " "
+			}
+		}
+	}
+}
+
+// Writers returns the tasks that must stand still for a backup.
+func (h Holder) Writers() (ids []dcos.TaskID) {
+	for id := range strings.FieldsSeq(h.Sharers + string(h.Task)) {
+		ids = append(ids, dcos.TaskID(id))
+	}
+	return ids
 }
 
 // processWith returns the first running process with such a mount, or "". One that may write comes first.
@@ -59,7 +86,7 @@ func (t *task) processWith(such func(dcos.Mount) bool) (reader dcos.TaskID) {
 
 // countStart lets the borrowers of a task's volumes know that it starts a process.
 func (c *Core) countStart(t *task) {
-	for _, m := range t.ownVolumes() {
+	for _, m := range t.writtenVolumes() {
 		for _, user := range c.volumes.users[m.Volume] {
 			user.ownerStarts++
 		}

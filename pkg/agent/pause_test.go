@@ -6,6 +6,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/agent/health"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/peer/wire"
 )
 
 func TestBorrowerSeesEveryChangeOfTheHolder(t *testing.T) {
@@ -27,6 +28,25 @@ func TestBorrowerSeesEveryChangeOfTheHolder(t *testing.T) {
 	want(Holder{Unsettled: true, Starts: 1})
 	x.do(Cleaned{Task: "i._app.1"})
 	want(Holder{Starts: 1})
+}
+
+func TestShipSharersCountAsWritersForBackupsAndMoves(t *testing.T) {
+	t.Parallel()
+	x := newTrace(t)
+	x.open()
+	x.runBorrowing("c._app.1", 3, "v")
+	for _, id := range []string{"writer._app.1", "reader._app.1"} {
+		l := launch(id, 4)
+		l.Mounts = []dcos.Mount{{Target: "data", Volume: "v", Borrowed: true, Joint: true, ReadOnly: id[0] == 'r'}}
+		x.assign(wire.Assign{Run: []dcos.Launch{l}})
+		x.do(VolumesAttached{Task: l.Task, Dirs: map[dcos.VolumeID]string{"v": "/volumes/v/data"}})
+		x.do(SandboxReady{Task: l.Task, Dir: "/s"})
+		x.do(Started{Task: l.Task, Pid: 1})
+		x.ackAll()
+	}
+	if h, use := x.core.HolderFor("c._app.1"), x.core.UseOfVolume("v"); h != (Holder{Sharers: "writer._app.1 ", Starts: 1}) || !use.Owned {
+		t.Errorf("holder %+v, use %+v", h, use)
+	}
 }
 
 // stalled is a task whose checks fail, perhaps because a pause begins during them.

@@ -20,10 +20,14 @@ func (a *Agent) attach(e AttachVolumes) {
 		if out.Err != nil {
 			break
 		}
+		user := e.User
+		if m.Joint {
+			user = dcos.KeepOwner
+		}
 		if m.Borrowed {
-			out.Dirs[m.Volume], out.Err = a.borrow(m, e.User)
+			out.Dirs[m.Volume], out.Err = a.borrow(m, user)
 		} else {
-			out.Dirs[m.Volume], out.Err = a.p.Volumes.AttachOn(m.Disk, m.Volume, e.Epoch, mebibytes(m.Size), e.User)
+			out.Dirs[m.Volume], out.Err = a.p.Volumes.AttachOn(m.Disk, m.Volume, e.Epoch, mebibytes(m.Size), user)
 		}
 	}
 	a.noteUse(e.Task, e.Epoch, e.Mounts, 0)
@@ -43,8 +47,8 @@ func (a *Agent) noteUse(task dcos.TaskID, epoch dcos.Epoch, mounts []dcos.Mount,
 	}
 }
 
-// borrow returns the directory of a volume that a task uses beside others. One with a size is a
-// framework's, which may have no owner: its first borrower creates it, with an epoch below all.
+// borrow returns the directory of a volume that a task uses beside others. One with a size may
+// have had no owner yet: its first borrower creates it, with an epoch below all.
 func (a *Agent) borrow(m dcos.Mount, user string) (string, error) {
 	dir, err := a.p.Volumes.Find(m.Volume)
 	if m.Size == 0 || !errors.Is(err, dcos.ErrNotFound) {

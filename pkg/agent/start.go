@@ -163,7 +163,7 @@ func (c *Core) start(now time.Time, t *task, p *process) {
 // and does not find in the launch.
 func (c *Core) recordStart(t *task, stopSignal int) {
 	if t.own.image != nil {
-		t.rec.ImageCheck = t.own.image.Health.Check()
+		t.rec.ImageCheck = imageCheck(t.rec.Launch, t.own.image.Health)
 	}
 	if t.rec.StopSignal = stopSignal; stopSignal != 0 || t.rec.ImageCheck != nil {
 		c.putTask(t)

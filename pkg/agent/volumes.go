@@ -53,6 +53,14 @@ func (t *task) ownVolumes() []dcos.Mount {
 	return slices.DeleteFunc(t.volumes(), func(m dcos.Mount) bool { return m.Borrowed })
 }
 
+// works reports whether a mount is its owner's or a sharer's, and not that of a command beside them.
+func works(m dcos.Mount) bool { return !m.Borrowed || m.Joint }
+
+// writtenVolumes returns the mounts of the volumes whose size a task must keep to.
+func (t *task) writtenVolumes() []dcos.Mount {
+	return slices.DeleteFunc(t.volumes(), func(m dcos.Mount) bool { return m.Borrowed && (!m.Joint || m.ReadOnly) })
+}
+
 // useVolumes records a task as a user of its volumes.
 func (c *Core) useVolumes(t *task) {
 	for _, m := range t.volumes() {
@@ -87,8 +95,15 @@ func (c *Core) stopUsers(now time.Time, t *task) {
 }
 
 // volumesInUse reports whether an older task of this node may still have one of the
-// task's own volumes.
+// task's own volumes, or is a predecessor that is still ending on a shared one.
 func (c *Core) volumesInUse(t *task) bool {
+	l := t.rec.Launch
+	ending := func(o *task) bool {
+		return o.rec.Launch.App == l.App && o.rec.Launch.Epoch < l.Epoch && o.rec.Stop != ""
+	}
+	if slices.ContainsFunc(l.Mounts, func(m dcos.Mount) bool { return m.Joint && slices.ContainsFunc(c.volumes.users[m.Volume], ending) }) {
+		return true
+	}
 	return slices.ContainsFunc(t.ownVolumes(), func(m dcos.Mount) bool { return len(c.earlierOwners(t, m.Volume)) > 0 })
 }
 
@@ -108,11 +123,11 @@ func (c *Core) earlierOwners(t *task, volume dcos.VolumeID) []*task {
 // VolumeUse says which kinds of tasks may still use a volume.
 type VolumeUse struct{ Owned, Borrowed bool }
 
-// UseOfVolume reports whether an owner or a borrower of a volume might still be running.
+// UseOfVolume reports whether an owner or a borrower of a volume might still be running. Sharers count as owners.
 func (c *Core) UseOfVolume(id dcos.VolumeID) VolumeUse {
 	use := VolumeUse{Owned: !c.sweep.done} // until then, tasks may run that the checkpoint lacks
 	for _, t := range c.volumes.users[id] {
-		owns := slices.ContainsFunc(t.ownVolumes(), func(m dcos.Mount) bool { return m.Volume == id })
+		owns := slices.ContainsFunc(t.volumes(), func(m dcos.Mount) bool { return m.Volume == id && works(m) })
 		use.Owned, use.Borrowed = use.Owned || owns, use.Borrowed || !owns
 	}
 	return use
@@ -184,7 +199,7 @@ func (c *Core) destroyed() []dcos.VolumeID {
 // watchVolumes begins to measure the volumes of a running task, unless the kernel
 // limits their size.
 func (c *Core) watchVolumes(now time.Time, t *task) {
-	if c.cfg.Quotas || len(t.ownVolumes()) == 0 {
+	if c.cfg.Quotas || len(t.writtenVolumes()) == 0 {
 		return
 	}
 	t.measureAt = now.Add(measureEvery)
@@ -200,7 +215,7 @@ func (c *Core) measureDue(now time.Time) {
 			delete(c.measured, id)
 		case !t.measureAt.After(now):
 			t.measureAt = now.Add(measureEvery)
-			c.do(MeasureVolumes{Task: id, Mounts: t.ownVolumes()})
+			c.do(MeasureVolumes{Task: id, Mounts: t.writtenVolumes()})
 		}
 	}
 }

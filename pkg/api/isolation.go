@@ -73,6 +73,9 @@ func (g warden) enter(a *dcos.App) error {
 	if foreign != nil {
 		return fmt.Errorf("%s has a secret from outside its team: %w", a.ID, foreign)
 	}
+	if keeper := a.Keeper(); keeper != "" {
+		return g.allow(a.ID, isolation.On(auth.ActionExec, keeper), isolation.Reach(g.view, a))
+	}
 	return g.allow(a.ID, isolation.Reach(g.view, a))
 }
 

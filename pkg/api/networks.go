@@ -44,7 +44,13 @@ func (s State) MayDefine(p auth.Principal, a *dcos.App) error {
 	return cmp.Or(app.HostPaths(a, s.HostPaths), mayJoin(p, a), mayUseSecrets(p, a))
 }
 
+// mayJoin checks the grants for what a definition has in common with others: volumes and networks.
 func mayJoin(p auth.Principal, a *dcos.App) error {
+	if keeper := a.Keeper(); keeper != "" {
+		if err := auth.Allow(p, auth.Permission{Path: auth.AppsPath, Action: auth.ActionWrite}.On(keeper)); err != nil {
+			return fmt.Errorf("%s mounts a volume of %s: %w", a.ID, keeper, err)
+		}
+	}
 	for _, name := range a.Overlay.Names() {
 		if name == dcos.DefaultNetwork || a.Isolated && name == string(dcos.GroupRole(a.ID)) {
 			continue

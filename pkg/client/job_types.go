@@ -92,10 +92,11 @@ type (
 	}
 	// JobVolume is a path of the host, or a file with the value of a secret.
 	JobVolume struct {
-		ContainerPath string `json:"containerPath"`
-		HostPath      string `json:"hostPath,omitempty"`
-		Mode          string `json:"mode,omitempty"`
-		Secret        string `json:"secret,omitempty"`
+		ContainerPath string        `json:"containerPath"`
+		HostPath      string        `json:"hostPath,omitempty"`
+		Mode          string        `json:"mode,omitempty"`
+		Secret        string        `json:"secret,omitempty"`
+		From          *SharedVolume `json:"from,omitempty"`
 	}
 	// JobRestart says whether a failed task is started again. MaxRetries is not part of
 	// Metronome's API.

@@ -116,6 +116,7 @@ type (
 		Persistent    *PersistentVolume `json:"persistent,omitempty"`
 		Secret        string            `json:"secret,omitempty"` // a key of the app's secrets
 		External      *ExternalVolume   `json:"external,omitempty"`
+		From          *SharedVolume     `json:"from,omitempty"`
 	}
 	// PersistentVolume describes a persistent volume. Size is in MiB.
 	PersistentVolume struct {

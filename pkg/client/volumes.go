@@ -29,6 +29,17 @@ type Volume struct {
 	Disk string `json:"disk,omitempty"`
 	// MovingTo is the name of the host to which it is being moved.
 	MovingTo string `json:"movingTo,omitempty"`
+	// Sharers are the apps of which a kept version mounts volumes of App, with spaces between them.
+	Sharers string `json:"sharers,omitempty"`
+	// OfProject means that any service of a compose project in App's group gets the volume by its
+	// name: App is removed, only keeps volumes, or is a service that has Sharers.
+	OfProject bool `json:"ofProject,omitempty"`
+}
+
+// SharedVolume names a persistent volume of another app.
+type SharedVolume struct {
+	App    string `json:"app"`
+	Volume string `json:"volume"`
 }
 
 // Volumes lists persistent volumes.

@@ -18,7 +18,7 @@ func (a *App) Reach() Reach {
 	switch {
 	case a.EveryNode || a.IsCommand() && !a.IsTrial(): // they serve what runs there anyway
 		return ReachSpot
-	case a.Framework != nil: // it has chosen among its offers
+	case a.Framework != nil, a.Keeper() != "": // the framework or the keeper has chosen
 		return ReachRented
 	case a.WritesData() && !slices.ContainsFunc(a.Constraints, func(c Constraint) bool { return c.Field == FieldPool }):
 		return ReachOwn
@@ -28,9 +28,11 @@ func (a *App) Reach() Reach {
 	return ReachRented
 }
 
-// WritesData reports whether the app has persistent volumes, or may write to a directory of the host.
+// WritesData reports whether the app mounts persistent volumes, or may write to a directory of the host.
 func (a *App) WritesData() bool {
-	return slices.ContainsFunc(a.VolumeMounts(), func(v VolumeMount) bool { return v.Persistent != nil || v.HostPath != "" && !v.ReadOnly })
+	return slices.ContainsFunc(a.VolumeMounts(), func(v VolumeMount) bool {
+		return v.Persistent != nil || v.From != nil || v.HostPath != "" && !v.ReadOnly
+	})
 }
 
 // Admits reports whether a node is within the reach.

@@ -1,6 +1,7 @@
 package dcos
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -144,7 +145,7 @@ func (a *App) Check() error {
 	if err := a.checkAutoscale(); err != nil {
 		return err
 	}
-	if err := a.checkNetworkVolumes(); err != nil {
+	if err := cmp.Or(a.checkNetworkVolumes(), a.CheckSharing()); err != nil {
 		return err
 	}
 	if err := a.checkSecrets(); err != nil {

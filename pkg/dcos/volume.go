@@ -9,7 +9,7 @@ import (
 )
 
 // VolumeMount mounts a volume into a container. At most one of HostPath,
-// SandboxPath, Persistent, Borrow, Secret and Network is set; only volumes of pods may have none.
+// SandboxPath, Persistent, Borrow, From, Secret and Network is set; only volumes of pods may have none.
 type VolumeMount struct {
 	// ContainerPath is the mount point: absolute, or relative to the sandbox.
 	ContainerPath string `cbor:"1,keyasint"`
@@ -24,6 +24,8 @@ type VolumeMount struct {
 	// Borrow is a persistent volume of another task on the same node, which both
 	// may use at the same time. It is for the commands of a service.
 	Borrow VolumeID `cbor:"120,keyasint,omitempty" since:"3"`
+	// From is a persistent volume of another app.
+	From *SharedVolume `cbor:"710,keyasint,omitempty" json:",omitempty" since:"5"`
 	// Secret is the key of a secret. The volume is then a file with its value.
 	Secret string `cbor:"170,keyasint,omitempty" since:"4"`
 	// Network is what Marathon calls an external volume.
@@ -67,11 +69,11 @@ func (a *App) Resident() bool {
 }
 
 // TiedToNode reports whether no other node can take over a task of the app at once.
-func (a *App) TiedToNode() bool { return a.EveryNode || a.Resident() }
+func (a *App) TiedToNode() bool { return a.EveryNode || a.Resident() || a.Keeper() != "" }
 
 // StopFirst reports whether a task must have ended before another one may replace
 // it, because the app is fenced or its tasks pass on volumes.
-func (a *App) StopFirst() bool { return a.Fence != FenceNone || a.Resident() }
+func (a *App) StopFirst() bool { return a.Fence != FenceNone || a.Resident() || a.Keeper() != "" }
 
 // ReservedResources returns the resources to reserve for an instance of an app with
 // persistent volumes: what it needs, and the size of its volumes.
@@ -99,6 +101,9 @@ type Mount struct {
 	Shared string `cbor:"60,keyasint,omitempty"`
 	// Borrowed means that Volume belongs to another task, which goes on using it.
 	Borrowed bool `cbor:"120,keyasint,omitempty"`
+	// Joint means that several apps may use Volume, so no task takes it from its owner. With
+	// Borrowed, the task is a sharer.
+	Joint bool `cbor:"711,keyasint,omitempty" json:",omitempty" since:"5"`
 	// Instance is that of the volume's reservation, if it is not the task's. The disk keeps it for restored masters.
 	Instance string `cbor:"537,keyasint,omitempty" json:",omitempty" since:"5"`
 	// Network is as in VolumeMount.
@@ -148,6 +153,8 @@ type Bind struct {
 	Borrowed bool `cbor:"120,keyasint,omitempty"`
 	// Link means that Dir is a symbolic link, and that the task sees the link itself.
 	Link bool `cbor:"185,keyasint,omitempty"`
+	// Joint is as in Mount. Dir is Borrowed, unless it is empty and root's.
+	Joint bool `cbor:"711,keyasint,omitempty" json:",omitempty"`
 	// Network means that Dir is a network volume. It is Borrowed, unless it is empty and root's.
 	Network bool `cbor:"721,keyasint,omitempty" json:",omitempty"`
 }

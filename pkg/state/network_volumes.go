@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/state/cow"
 )
 
 // Network volumes have no rows. A live task holds those of its definition, and a fenced task is
@@ -19,21 +20,29 @@ func familyOf(n *dcos.NetworkVolume) string {
 	return strings.ToLower(n.Driver+"/"+top) + " "
 }
 
-// countMounter enters a stored version into the index, or with -1 takes it out.
+// countMounter enters a stored version into the indexes, or with -1 takes it out.
 func (t *tables) countMounter(a *dcos.App, by int) {
 	for _, m := range a.NetworkVolumes() {
-		key := familyOf(m.Network) + string(a.ID)
-		if n, _ := t.mounters.Get(key); n+by > 0 {
-			t.mounters.Set(key, n+by)
-		} else {
-			t.mounters.Delete(key)
-		}
+		countKey(&t.mounters, familyOf(m.Network)+string(a.ID), by)
+	}
+	if keeper := a.Keeper(); keeper != "" {
+		countKey(&t.sharers, string(keeper+" "+a.ID), by)
+	}
+}
+
+func countKey(index *cow.Map[string, int], key string, by int) {
+	if n, _ := index.Get(key); n+by > 0 {
+		index.Set(key, n+by)
+	} else {
+		index.Delete(key)
 	}
 }
 
 // mountersOf returns the apps with a version that names a volume of a family, or with "" any.
-func (t *tables) mountersOf(family string) (ids []dcos.AppID) {
-	t.mounters.Ascend(family, func(key string, _ int) bool {
+func (t *tables) mountersOf(family string) []dcos.AppID { return appsUnder(&t.mounters, family) }
+
+func appsUnder(index *cow.Map[string, int], family string) (ids []dcos.AppID) {
+	index.Ascend(family, func(key string, _ int) bool {
 		if !strings.HasPrefix(key, family) {
 			return false
 		}
@@ -99,10 +108,13 @@ func (v View) VolumeInUse(def *dcos.App) string {
 	return fmt.Sprintf("the network volume %s is in use by a task of %s, which must end first", volume.ID(), who)
 }
 
-// checkMounts returns an error if a task of a definition must not get its network volumes on a node.
+// checkMounts returns an error if a task of a definition must not get its network or shared volumes on a node.
 func (v View) checkMounts(n *dcos.Node, def *dcos.App) error {
 	if lacked := n.CannotMount(def.VolumeMounts()); lacked != nil {
 		return fmt.Errorf("%w: node %s has no driver for the network volume %s", dcos.ErrConflict, n.ID, lacked.ID())
+	}
+	if at, wait := v.SharedNode(def); wait != "" || at != nil && at.ID != n.ID {
+		return fmt.Errorf("%w: %s", dcos.ErrConflict, cmp.Or(wait, "the volumes that it shares are on another node"))
 	}
 	if words := v.VolumeInUse(def); words != "" {
 		return fmt.Errorf("%w: %s", dcos.ErrConflict, words)

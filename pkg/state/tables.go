@@ -52,6 +52,7 @@ type tables struct {
 	deploymentOf  cow.Map[dcos.AppID, *dcos.Deployment]
 	claims        cow.Map[string, *Claim] // by claimKey
 	mounters      cow.Map[string, int]    // see countMounter
+	sharers       cow.Map[string, int]    // likewise
 	vips          vipIndex
 	overlay       overlayIndex
 	jobs          jobIndex
@@ -103,7 +104,7 @@ func (t *tables) copy() *tables {
 	c.waiting, c.nodeUse, c.overcommitted = t.waiting.Copy(), t.nodeUse.Copy(), t.overcommitted.Copy()
 	c.servicePorts, c.deploymentOf, c.claims = t.servicePorts.Copy(), t.deploymentOf.Copy(), t.claims.Copy()
 	c.vips, c.timeline = t.vips.copy(), t.timeline.copy()
-	c.overlay, c.mounters = t.overlay.copy(), t.mounters.Copy()
+	c.overlay, c.mounters, c.sharers = t.overlay.copy(), t.mounters.Copy(), t.sharers.Copy()
 	c.jobs, c.frameworks = t.jobs.copy(), t.frameworks.copy()
 	c.pool = t.pool.copy()
 	return &c

@@ -92,6 +92,7 @@ func (x *txn) place(p Placement) error {
 	x.putTask(old, &k)
 	if from != nil {
 		x.attach(&k)
+		x.recallSharers(def, n.ID)
 		if def.OwnerKeepsVolumes() || x.t.level() >= 4 {
 			x.fitHome(hold.Reservation)
 		}

@@ -260,6 +260,11 @@ func (x *txn) advanceVolumeMove(c AdvanceVolumeMove) error {
 		if vol, ok := x.t.volumes.Get(string(m.Volumes[0])); ok && vol.Task != "" {
 			_ = x.stopTask(vol.Task, false, "stopped: its volumes are being moved") // fails only if it has ended
 		}
+		if home, ok := x.t.reservations.Get(string(m.Home)); ok {
+			for _, k := range (View{x.t}).SharingTasks(home) {
+				_ = x.stopTask(k.ID, false, "stopped: the volumes that it shares are being moved") // it is live
+			}
+		}
 	case VolumesMoved:
 		if err := x.switchHome(old); err != nil {
 			return err
@@ -291,7 +296,7 @@ func (x *txn) switchHome(m *VolumeMove) error {
 		return fmt.Errorf("%w: node %s cannot take over the volumes of %s", dcos.ErrConflict, m.To, m.App)
 	}
 	home := v.HomeIn(from)
-	if m.Phase != VolumesFinishing || home.InUse {
+	if m.Phase != VolumesFinishing || home.InUse || len(v.SharingTasks(from)) > 0 {
 		return fmt.Errorf("%w: the volumes in %s may still change", dcos.ErrConflict, m.Home)
 	}
 	next := *to

@@ -257,8 +257,11 @@ func (v View) CheckDrop(c DropVolume) error {
 }
 
 // checkGivenUp returns ErrMember if a user destroys a volume that an instance of a
-// service needs.
+// service needs, and dcos.ErrConflict if a sharer uses it.
 func (x *txn) checkGivenUp(v *dcos.Volume, r *dcos.Reservation) error {
+	if tasks := (View{x.t}).SharingTasks(r); len(tasks) > 0 {
+		return fmt.Errorf("%w: volume %s is shared with task %s: stop that first", dcos.ErrConflict, v.ID, tasks[0].ID)
+	}
 	if row, ok := x.t.apps.Get(string(r.App)); ok && row.App.OwnerKeepsVolumes() && v.Epoch > row.App.Member.Fresh {
 		return x.checkUser(r.App)
 	}

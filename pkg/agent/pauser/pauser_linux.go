@@ -153,24 +153,34 @@ func (x *session) scratch(at string) (int, error) {
 	return 0, fmt.Errorf("%w: %.200q is in no volume of this backup", dcos.ErrInvalid, at)
 }
 
-// freeze calls during while the holder stands still, or returns an error.
+// freeze calls during while the holder and all sharers stand still, or returns an error.
 func (x *session) freeze(limit time.Duration, during func()) (held bool, err error) {
 	h := x.holder()
-	if h.Task == "" || h.Unsettled {
+	if h.Unsettled {
 		during()
-		return !h.Unsettled && x.holder() == h, nil
+		return false, nil
 	}
-	if !x.begin(h.Task, limit) {
-		return false, fmt.Errorf("%w: another backup has paused task %s: try again", dcos.ErrConflict, h.Task)
-	}
-	defer x.end(h.Task)
-	held, err = x.Runtime.Freeze(h.Task, limit, during)
+	held, err = x.freezeAll(h.Writers(), limit, during)
 	same := x.holder() == h
 	if err != nil && !same { // it was just ending
 		during()
 		return false, nil
 	}
 	return held && same, err
+}
+
+// freezeAll nests the pauses of tasks. It has not called during if it returns an error.
+func (x *session) freezeAll(ids []dcos.TaskID, limit time.Duration, during func()) (held bool, err error) {
+	if len(ids) == 0 {
+		during()
+		return true, nil
+	}
+	if !x.begin(ids[0], limit) {
+		return false, fmt.Errorf("%w: another backup has paused task %s: try again", dcos.ErrConflict, ids[0])
+	}
+	defer x.end(ids[0])
+	first, failure := x.Runtime.Freeze(ids[0], limit, func() { held, err = x.freezeAll(ids[1:], limit, during) })
+	return first && held, errors.Join(failure, err)
 }
 
 // span is a pause. While it is open, until is its limit.

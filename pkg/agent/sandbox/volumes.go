@@ -153,7 +153,7 @@ func (v *Volumes) path(id dcos.VolumeID) string {
 // Attach gives a volume to the task of an epoch and returns its directory, which it
 // creates the first time; if that is missing later, it returns dcos.ErrNotFound. The
 // directory then belongs to the user (as in Create), unless the task had the volume
-// already. Attach returns dcos.ErrConflict if a task of a higher epoch had it: then this
+// already, or the user is dcos.KeepOwner. Attach returns dcos.ErrConflict if a task of a higher epoch had it: then this
 // task was replaced. The caller must make sure that the previous task does not run.
 func (v *Volumes) Attach(id dcos.VolumeID, epoch dcos.Epoch, size int64, userName string) (string, error) {
 	data, err := v.attach(id, epoch, size, userName)
@@ -188,6 +188,7 @@ func (v *Volumes) attach(id dcos.VolumeID, epoch dcos.Epoch, size int64, userNam
 // enter creates a volume's directory, gives it to the user of a new task, and then
 // records the task.
 func (v *Volumes) enter(id dcos.VolumeID, epoch dcos.Epoch, size int64, userName string) (data string, project uint32, err error) {
+	userName, keep := strings.CutPrefix(userName, dcos.KeepOwner)
 	uid, gid, err := owner(userName)
 	if err != nil {
 		return "", 0, err
@@ -228,7 +229,7 @@ func (v *Volumes) enter(id dcos.VolumeID, epoch dcos.Epoch, size int64, userName
 	if err != nil && !errors.Is(err, fs.ErrExist) {
 		return "", 0, err
 	}
-	if !again || err == nil { // a task that has the volume may have changed its owner
+	if !again && !keep || err == nil { // a task that has the volume may have changed its owner
 		if err := giveTo(data, uid, gid); err != nil {
 			return "", 0, fmt.Errorf("change its owner to %s (needs root): %w", userName, err)
 		}

@@ -464,6 +464,8 @@ func (d *decoder) mount(to *[]dcos.Mount, f field) error {
 			return set(&m.Shared, f)
 		case 120:
 			m.Borrowed = f.u != 0
+		case 711:
+			m.Joint = f.u != 0
 		case 537:
 			return set(&m.Instance, f)
 		case 721:

@@ -373,6 +373,7 @@ func encodeLaunch(e *encoder, l dcos.Launch) {
 			e.str(440, m.Disk)
 			e.str(60, m.Shared)
 			e.bool(120, m.Borrowed)
+			e.bool(711, m.Joint)
 			e.str(537, m.Instance)
 			encodeNetworkVolume(e, m.Network)
 		})

@@ -126,6 +126,13 @@ func wouldMoveVolumes(v state.View, c state.MoveVolumes) (would []string) {
 	if task != "" {
 		would = append(would, fmt.Sprintf("stop task %s for the last changes, and start its instance on %s", task, hostOrID(v, c.To)))
 	}
+	if home, ok := v.Reservation(c.Home); ok {
+		for _, k := range v.SharingTasks(home) {
+			if _, ofRun := v.Run(k.ID.Run()); !ofRun {
+				would = append(would, fmt.Sprintf("stop task %s, which shares the volumes, and start its instance on %s", k.ID, hostOrID(v, c.To)))
+			}
+		}
+	}
 	return append(would, "delete the old data once the copy is verified")
 }
 

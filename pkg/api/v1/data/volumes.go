@@ -5,12 +5,14 @@ import (
 	"iter"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/api/v1/endpoint"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/state"
+	"github.com/dcos-go/dcos/pkg/traffic"
 )
 
 func (s *server) volumes(w http.ResponseWriter, r *http.Request) error {
@@ -46,9 +48,13 @@ func volumeRow(v state.View, row *dcos.Volume) client.Volume {
 	if m := v.Moving(row.Reservation); m != nil {
 		out.MovingTo = hostOrID(v, m.To)
 	}
+	shared := false
 	if r, ok := v.Reservation(row.Reservation); ok {
 		if out.App = string(r.App); r.Dynamic() {
 			out.Role, out.Name = string(r.Role), row.Name
+		} else if r.App != "" {
+			out.Sharers, out.OfProject = sharing(v, r.App)
+			shared = len(v.SharingTasks(r)) > 0
 		}
 	}
 	n, ok := v.Node(row.Node)
@@ -58,12 +64,25 @@ func volumeRow(v state.View, row *dcos.Volume) client.Volume {
 	switch {
 	case row.Dropped:
 		out.State = "destroying"
-	case row.Task != "" || row.Borrowers > 0:
+	case row.Task != "" || row.Borrowers > 0 || shared:
 		out.State = "attached"
 	case !ok || !n.Schedulable() || row.Finding == dcos.VolumeMissing:
 		out.State = "away"
 	}
 	return out
+}
+
+// sharing returns the fields of that name for the volumes of an app.
+func sharing(v state.View, keeper dcos.AppID) (sharers string, ofProject bool) {
+	var ids []string
+	for _, id := range v.Sharers(keeper) {
+		if row, ok := v.App(id); ok && row.App.Listed() {
+			ids = append(ids, string(id))
+		}
+	}
+	row, ok := v.App(keeper)
+	_, restoring := v.VolumeRestore(keeper)
+	return strings.Join(ids, " "), !ok || row.Deleting || restoring || row.App.Idle() || len(ids) > 0 && row.App.Labels[traffic.LabelCompose] != ""
 }
 
 // destroyVolume marks a volume for destruction. It stays in the list until its node has

@@ -69,6 +69,11 @@ func Reach(v state.View, a *dcos.App) []Need {
 	} else {
 		n.network(a)
 	}
+	if keeper, ok := v.App(a.Keeper()); ok && keeper.App.Resident() { // it may run what others write there
+		for _, need := range Reach(v, keeper.App) {
+			n = append(n, Need{need.Path, need.Action, "shares the volumes of an app that " + need.What, "give it volumes of its own"})
+		}
+	}
 	for _, m := range a.VolumeMounts() {
 		n = append(n, HostPath(m.HostPath)...)
 		if m.Network != nil {

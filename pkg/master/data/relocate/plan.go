@@ -32,7 +32,7 @@ func Plan(v state.View, id dcos.VolumeID, to *dcos.Node) (c state.MoveVolumes, e
 	if _, restoring := v.VolumeRestore(home.App); restoring {
 		return c, fmt.Errorf("%w: %s is being restored: move its volumes when that has ended", dcos.ErrConflict, home.App)
 	}
-	r, err := request(v, &home)
+	r, err := request(v, &home, to == nil || to.ID != home.Node)
 	if err != nil {
 		return c, err
 	}
@@ -89,7 +89,7 @@ func choose(v state.View, r *placement.Request, from dcos.NodeID, to *dcos.Node)
 
 // request returns what the instance of a home asks of a new node. If the app is gone, its volumes
 // stay on their types of disks.
-func request(v state.View, home *state.Home) (placement.Request, error) {
+func request(v state.View, home *state.Home, withSharers bool) (placement.Request, error) {
 	def := &dcos.App{ID: home.App}
 	if row, ok := v.App(home.App); ok {
 		def = row.App
@@ -126,5 +126,31 @@ func request(v state.View, home *state.Home) (placement.Request, error) {
 			r.Placed = append(r.Placed, other.Node)
 		}
 	}
+	if withSharers {
+		r, _ = WithCompany(v, def, r)
+	}
 	return r, err
+}
+
+// WithCompany adds to the request for a keeper's home what its sharers ask of that node, and reports
+// whether there are any.
+func WithCompany(v state.View, keeper *dcos.App, r placement.Request) (placement.Request, bool) {
+	apps, need := v.Company(keeper.ID)
+	if len(apps) == 0 {
+		return r, false
+	}
+	all := slices.Clone(keeper.Constraints)
+	for _, a := range apps {
+		r.Image = r.Image || a.RunsInContainer()
+		for _, c := range a.Constraints {
+			if (c.Operator == dcos.Is || c.Operator == dcos.Like || c.Operator == dcos.Unlike) && !slices.Contains(all, c) {
+				all = append(all, c)
+			}
+		}
+	}
+	if rules, err := placement.Compile(all); err == nil { // there may be too many
+		r.Rules = rules
+	}
+	r.Need, r.Feature = r.Need.Plus(need), launch.Sharing
+	return r, true
 }

@@ -78,8 +78,10 @@ func survey(v state.View, m *state.VolumeMove, to *dcos.Node, ask Ask) (r wire.C
 	from, _ := v.Node(m.From) // a node with volumes cannot be removed
 	o := wire.CopyOrder{Round: m.Round, From: m.From, Addr: from.Addr, To: m.To, Last: m.Phase == state.VolumesFinishing}
 	var awaited *dcos.Node
+	var sharers []*dcos.Task
 	if r, ok := v.Reservation(m.Home); ok {
 		home := v.HomeIn(r)
+		sharers = v.SharingTasks(r)
 		o.Instance, o.Epoch, awaited = home.Instance, home.Epoch, v.MayHaveNewer(m.App, &home)
 	}
 	for i, id := range m.Copies {
@@ -100,6 +102,11 @@ func survey(v state.View, m *state.VolumeMove, to *dcos.Node, ask Ask) (r wire.C
 		wait = "waits for a backup or another task that borrows the volumes"
 		if o.Last { // it may take long, and may write
 			return wire.CopyReport{Trouble: wait}, "", true
+		}
+	}
+	for _, k := range sharers {
+		if _, ofRun := v.Run(k.ID.Run()); o.Last || ofRun { // a run that is stopped has failed
+			wait = "waits for the end of a task that shares the volumes"
 		}
 	}
 	if vol, _ := v.Volume(m.Volumes[0]); o.Last && (vol.Task != "" || source.Owned) {

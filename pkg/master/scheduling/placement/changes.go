@@ -148,6 +148,9 @@ func (v *survey) change(r *Request, o obstacle, h *hit) (Change, bool) {
 		return c, true
 	case FilterMounts:
 		c.Kind, c.weight, c.Words = ChangeDisks, weighNode, "add the driver to the setting `volume_drivers` of an agent"
+		if v.s.mounts.At != nil {
+			c.Words = "move the volumes of " + string(v.s.mounts.Keeper) + " with `dcos volume move`"
+		}
 		return c, v.s.mounts.InUse == ""
 	case FilterDisks:
 		c.Kind, c.weight, c.Words = ChangeDisks, weighNode, "add such a disk to the setting `disks` of an agent"
@@ -228,7 +231,7 @@ func (r *Rules) without(at int) *Rules {
 func (v *survey) newNode() (Change, bool) {
 	s := v.s
 	c := Change{Kind: ChangeNode, Constraint: -1, weight: weighNode, Nodes: 1}
-	if s.noRole || s.onEdge || s.quota != nil || s.disks != nil || s.mounts.Volumes != nil { // a new node is no edge, and has no further disks or drivers
+	if s.noRole || s.onEdge || s.quota != nil || s.disks != nil || !s.mounts.none() { // a new node is no edge, and has no further disks or drivers
 		return c, false
 	}
 	seen := make(map[string]bool)

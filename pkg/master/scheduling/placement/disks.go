@@ -114,17 +114,27 @@ func (d *Disks) String() string {
 	return strings.Join(all, " and ")
 }
 
-// Mounts are the network volumes of a task.
+// Mounts are the volumes of a task that exist without it: network volumes, and shared ones.
 type Mounts struct {
 	Volumes []dcos.VolumeMount
 	// InUse says why no node can have them now, or is "".
 	InUse string
+	// Keeper is the app whose volumes it shares, or "". At is their node, or nil.
+	Keeper dcos.AppID
+	At     *dcos.Node
 }
 
-func (m *Mounts) fit(n *dcos.Node) bool { return m.InUse == "" && n.CannotMount(m.Volumes) == nil }
+func (m *Mounts) none() bool { return m.Volumes == nil && m.Keeper == "" }
+
+func (m *Mounts) fit(n *dcos.Node) bool {
+	return m.InUse == "" && n.CannotMount(m.Volumes) == nil && (m.At == nil || m.At.ID == n.ID)
+}
 
 // Obstacle says why a node cannot have them, or returns "".
 func (m *Mounts) Obstacle(n *dcos.Node) string {
+	if m.At != nil && m.At.ID != n.ID && m.InUse == "" {
+		return "the volumes that it shares with " + string(m.Keeper) + " are on " + m.At.Hostname
+	}
 	if lacked := n.CannotMount(m.Volumes); lacked != nil && m.InUse == "" {
 		return "has no driver for the network volume " + lacked.ID()
 	}

@@ -24,7 +24,7 @@ type Request struct {
 	Reach        dcos.Reach       // which rented machines they may use
 	Volumes      bool             // the app WritesData, which narrows its reach
 	Disks        *Disks           // that the new volumes of one task need; nil if none
-	Mounts       Mounts           // their network volumes
+	Mounts       Mounts           // their network and shared volumes
 	Quota        *Refusal         // why the quota allows no more tasks; nil if it does
 	// Placed has the node of each instance of the app that stays where it is.
 	Placed []dcos.NodeID
@@ -55,7 +55,7 @@ func NewRequest(a *dcos.App, rules *Rules, needs dcos.Feature) Request {
 		Ports: a.HostPorts(), RequirePorts: a.RequirePorts, Rules: rules, Roles: a.Roles,
 		Image: a.RunsInContainer(), Feature: needs, Wanted: int(a.Instances), Instances: int(a.Instances),
 		Reach: a.Reach(), Volumes: a.WritesData(), Disks: DisksFor(a.VolumeMounts()), Network: a.Network,
-		Mounts: Mounts{Volumes: a.NetworkVolumes()},
+		Mounts: Mounts{Volumes: a.NetworkVolumes(), Keeper: a.Keeper()},
 	}
 	r.Allocate(a.Allocation(dcos.Size{}))
 	return r
@@ -240,7 +240,7 @@ func (s *search) fixedAllow(slot int32) bool {
 			return false
 		}
 	}
-	return (s.disks == nil || s.disks.fit(s.x.nodes[slot])) && (s.mounts.Volumes == nil || s.mounts.fit(s.x.nodes[slot]))
+	return (s.disks == nil || s.disks.fit(s.x.nodes[slot])) && (s.mounts.none() || s.mounts.fit(s.x.nodes[slot]))
 }
 
 // cost returns the cost of a node: that of its tier, plus the share that would stay free,

@@ -381,7 +381,7 @@ func (c *Core) absorbRoom(ch *state.Change) {
 			}
 		}
 		c.stuck.releaseAll()
-	case state.TableRoles, state.TableVolumes, state.TableVolumeMoves, state.TableSecrets:
+	case state.TableRoles, state.TableVolumes, state.TableVolumeMoves, state.TableRestores, state.TableRefills, state.TableSecrets:
 		c.stuck.releaseAll()
 	case state.TableApps:
 		for _, row := range []any{ch.Old, ch.New} {

@@ -78,6 +78,9 @@ func compareTickets(a, b ticket) int {
 
 // laneKey returns all that decides whether a task of a run fits on a node.
 func laneKey(a *dcos.App) string {
+	if a.Keeper() != "" {
+		return string(a.ID) // it depends on the volumes that it names
+	}
 	for _, c := range a.Constraints {
 		if c.Operator != dcos.Is && c.Operator != dcos.Like && c.Operator != dcos.Unlike {
 			return string(a.ID) // it depends on where its other tasks are

@@ -9,6 +9,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/data/backups"
+	"github.com/dcos-go/dcos/pkg/master/data/relocate"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/placement"
 	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -182,7 +183,7 @@ func (b *batch) placeResident(row *state.AppRow, def *dcos.App, rules *placement
 	var got []placement.Placement
 	for _, avoided := range betterAvoided(b.view, def) {
 		r.Placed = slices.Concat(w.placed, avoided)
-		if got = b.find(&r, n); len(got) > 0 {
+		if got = b.findHome(def, &r, n); len(got) > 0 {
 			break
 		}
 	}
@@ -205,6 +206,19 @@ func (b *batch) placeResident(row *state.AppRow, def *dcos.App, rules *placement
 		b.c.ready.push(s) // the next batch places the others
 	}
 	return placed, unplaced
+}
+
+// findHome is find for new volumes. It prefers a node that suits their sharers too.
+func (b *batch) findHome(def *dcos.App, r *placement.Request, n int) []placement.Placement {
+	if n != 1 {
+		return b.find(r, n)
+	}
+	if with, shared := relocate.WithCompany(b.view, def, *r); shared {
+		if got := b.find(&with, n); len(got) > 0 {
+			return got
+		}
+	}
+	return b.find(r, n)
 }
 
 // moveIn returns the next command that brings a task to its home: the home grows, or the

@@ -92,8 +92,11 @@ func least(a *resource.Set, b resource.Set) *resource.Set {
 	return &resource.Set{CPUs: min(a.CPUs, b.CPUs), Mem: min(a.Mem, b.Mem), Disk: min(a.Disk, b.Disk), GPUs: min(a.GPUs, b.GPUs)}
 }
 
-// freesVolume reports whether a change may end the use of a network volume, which helps on any node.
+// freesVolume reports whether a change may end the use of a network volume, or is one of a keeper. That helps on any node.
 func freesVolume(v state.View, ch *state.Change) bool {
+	if ch.Table == state.TableApps {
+		return len(v.Sharers(dcos.AppID(ch.Key))) > 0
+	}
 	if n, ok := ch.Old.(*dcos.Node); ok {
 		return len(n.Strays) > 0
 	}

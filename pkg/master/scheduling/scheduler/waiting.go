@@ -75,7 +75,8 @@ func (w *waiting) request(row *state.AppRow, def *dcos.App, rules *placement.Rul
 	r := placement.NewRequest(def, rules, launch.Needs(def))
 	r.Allocate(row.Allocation(def))
 	r.Placed = w.placed
-	r.Mounts.InUse = w.view.VolumeInUse(def)
+	at, wait := w.view.SharedNode(def)
+	r.Mounts.At, r.Mounts.InUse = at, cmp.Or(wait, w.view.VolumeInUse(def))
 	if r.Disks != nil {
 		r.Disks.Free = w.view.FreeDisks
 	}

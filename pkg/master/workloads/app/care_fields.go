@@ -115,7 +115,7 @@ func (d *draft) checkCanary(stored *dcos.App) {
 // alone returns what keeps an app from running more instances than it wants, or "".
 func alone(a *dcos.App) string {
 	switch {
-	case a.Resident():
+	case a.Resident() || a.Keeper() != "":
 		return "persistent volumes"
 	case a.Fence != dcos.FenceNone:
 		return "a fence"

@@ -14,6 +14,9 @@ import (
 // the volumes that exist under its id, even those of an app that was removed. Lack of
 // room is no error: the instances wait for it. It returns a *dcos.InvalidFields.
 func CheckVolumes(v state.View, def *dcos.App) error {
+	if err := checkSharing(v, def); err != nil {
+		return err
+	}
 	row, ok := v.App(def.ID)
 	exists := ok && !row.Deleting
 	if exists && sameHome(row.App, def) || !exists && !def.Resident() {

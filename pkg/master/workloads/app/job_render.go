@@ -96,7 +96,7 @@ func renderJobContainer(c *dcos.Container, ofApp *client.AppContainer, out *clie
 		case v.Secret != "":
 			out.Volumes = append(out.Volumes, client.JobVolume{ContainerPath: v.ContainerPath, Secret: v.Secret})
 		case v.Persistent == nil && v.Borrow == "":
-			out.Volumes = append(out.Volumes, client.JobVolume{ContainerPath: v.ContainerPath, HostPath: v.HostPath + v.SandboxPath, Mode: ofApp.Volumes[i].Mode})
+			out.Volumes = append(out.Volumes, client.JobVolume{ContainerPath: v.ContainerPath, HostPath: v.HostPath + v.SandboxPath, Mode: ofApp.Volumes[i].Mode, From: ofApp.Volumes[i].From})
 		}
 	}
 }

@@ -154,7 +154,7 @@ func (d *draft) task(id dcos.AppID, labels map[string]string, def *object, ucr b
 		t.rule("/container/volumes", "must not be external: only apps and pods have network volumes; use a hostPath")
 	}
 	if t.app.Resident() {
-		t.rule("/container/volumes", "must not be persistent: a run keeps nothing; use a hostPath, or an app")
+		t.rule("/container/volumes", "must not be persistent: a run keeps nothing; use a hostPath, or an app's volume with from")
 	}
 	if t.err() == nil && d.err() == nil {
 		t.checkStart(nil)

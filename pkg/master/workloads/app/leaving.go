@@ -28,7 +28,7 @@ func (c *census) inactive(t *dcos.Task) bool {
 	u := def.Unreachable
 	inactive, expunge := t.Unreachable+dcos.Time(u.InactiveSeconds*1000), t.Unreachable+dcos.Time(u.ExpungeSeconds*1000)
 	switch {
-	case u.Disabled:
+	case u.Disabled, def.Keeper() != "" && !def.Transient(): // no other node has its volumes
 		return false
 	case c.now >= expunge:
 		c.lost = append(c.lost, t)

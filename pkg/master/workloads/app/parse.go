@@ -167,6 +167,7 @@ func (d *draft) finish() {
 // an app without one.
 func (d *draft) settleUpgrade() {
 	d.settleSoleWriter()
+	d.settleSharing()
 	usual := defaults().Upgrade
 	switch {
 	case d.app.Pod == nil && d.app.Labels[labelSingle] == "true":

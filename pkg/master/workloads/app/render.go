@@ -106,6 +106,9 @@ func renderVolumes(volumes []dcos.VolumeMount) []client.AppVolume {
 			one.Mode = "RO"
 		}
 		one.Persistent, one.External = renderPersistent(v.Persistent), renderExternal(v.Network)
+		if v.From != nil {
+			one.From = &client.SharedVolume{App: string(v.From.App), Volume: v.From.Volume}
+		}
 		out = append(out, one)
 	}
 	return out

@@ -18,7 +18,7 @@ const (
 )
 
 // volumeKinds are the keys of which a volume has exactly one.
-var volumeKinds = []string{"hostPath", "persistent", "external", "secret"}
+var volumeKinds = []string{"hostPath", "persistent", "external", "secret", "from"}
 
 func (d *draft) volumes(at string, v any, c *dcos.Container) {
 	c.Volumes = nil
@@ -37,7 +37,7 @@ func (d *draft) volumes(at string, v any, c *dcos.Container) {
 
 func (d *draft) volume(at string, o *object) dcos.VolumeMount {
 	var v dcos.VolumeMount
-	d.onlyFields(at, o, "containerPath", "mode", "hostPath", "persistent", "external", "secret")
+	d.onlyFields(at, o, "containerPath", "mode", "hostPath", "persistent", "external", "secret", "from")
 	if p := o.values["containerPath"]; p == nil {
 		d.schema(at+"/containerPath", "error.path.missing")
 	} else if s, ok := d.text(at+"/containerPath", p); ok {
@@ -45,7 +45,7 @@ func (d *draft) volume(at string, o *object) dcos.VolumeMount {
 	}
 	kinds := slices.DeleteFunc(slices.Clone(volumeKinds), func(k string) bool { return o.values[k] == nil })
 	if len(kinds) != 1 {
-		d.rule(at, "expected exactly one of hostPath, persistent, external and secret, got %s", orNone(kinds))
+		d.rule(at, "expected exactly one of hostPath, persistent, from, external and secret, got %s", orNone(kinds))
 		return v
 	}
 	v.ReadOnly = d.volumeMode(at, o, kinds[0])
@@ -62,6 +62,8 @@ func (d *draft) volume(at string, o *object) dcos.VolumeMount {
 		}
 	case "external":
 		v.Network = d.external(at, from)
+	case "from":
+		v.From = d.sharedVolume(at, from)
 	default: // secret
 		if v.Secret, _ = d.text(at, from); from == "" {
 			d.schema(at, "error.minLength")

@@ -51,7 +51,7 @@ func TestParseRefusesVolumesAndNamesTheField(t *testing.T) {
 		{"no path", `{"hostPath":"/x","mode":"RO"}`, true, v0 + "/containerPath", "error.path.missing"},
 		{"no mode", `{"containerPath":"/x","hostPath":"/x"}`, true, v0 + "/mode", "error.path.missing"},
 		{"mode", `{"containerPath":"/x","hostPath":"/x","mode":"WO"}`, true, v0 + "/mode", "enum"},
-		{"no kind", `{"containerPath":"/x","mode":"RO"}`, false, v0, "exactly one of hostPath, persistent, external and secret, got none"},
+		{"no kind", `{"containerPath":"/x","mode":"RO"}`, false, v0, "exactly one of hostPath, persistent, from, external and secret, got none"},
 		{"two kinds", `{"containerPath":"x","mode":"RW","hostPath":"/x","persistent":{"size":1}}`, false, v0, "got hostPath and persistent"},
 		{"traversal 27", `{"containerPath":"/x","hostPath":"/srv/../etc","mode":"RO"}`, false, v0 + "/hostPath", "without .."},
 		{"sandbox traversal", `{"containerPath":"/x","hostPath":"../x","mode":"RO"}`, false, v0 + "/hostPath", "without .."},

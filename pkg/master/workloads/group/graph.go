@@ -193,18 +193,29 @@ func (g *graph) waitsFor(t state.Target) (out []state.Target) {
 	return slices.Concat(out, g.routeHolders(t), g.portHolders(t))
 }
 
-// portHolders returns the apps that this plan removes and whose host ports a target newly wants.
+// portHolders returns the apps that this plan removes and whose host ports or shared volumes a target newly wants.
 func (g *graph) portHolders(t state.Target) (out []state.Target) {
 	app := g.wanted[t].App
-	if app == nil || !g.early || SharedPort(app, app) == 0 {
+	if app == nil || !g.early || SharedPort(app, app) == 0 && app.Keeper() == "" {
 		return nil
 	}
 	for _, other := range sorted(g.removed) {
-		if holder := g.view.Definition(other).App; SharedPort(app, holder) != 0 && SharedPort(g.view.Definition(t).App, holder) == 0 {
+		holder, now := g.view.Definition(other).App, g.view.Definition(t).App
+		if SharedPort(app, holder) != 0 && SharedPort(now, holder) == 0 || now == nil && WriteTogether(app, holder) {
 			out = append(out, other)
 		}
 	}
 	return out
+}
+
+// WriteTogether reports whether two apps write to the same shared volume, as a database and its
+// renamed successor must not. Either may be nil.
+func WriteTogether(a, b *dcos.App) bool {
+	return a != nil && b != nil && b.Instances > 0 && slices.ContainsFunc(a.VolumeMounts(), func(m dcos.VolumeMount) bool {
+		return m.From != nil && !m.ReadOnly && slices.ContainsFunc(b.VolumeMounts(), func(o dcos.VolumeMount) bool {
+			return o.From != nil && !o.ReadOnly && *o.From == *m.From
+		})
+	})
 }
 
 // SharedPort returns a host port that the instances of two apps both require, or 0. Either may be nil.

@@ -29,7 +29,7 @@ type Wanted struct {
 	// Needs holds the dependencies of services, which have no field for them.
 	Needs map[dcos.AppID][]dcos.AppID
 	// RemoveFirst is Marathon's order. Otherwise removals come last, except that of an app whose
-	// route or host port another one takes.
+	// route, host port or shared volume another one takes.
 	RemoveFirst bool
 	// Strict makes a dependency on nothing an error instead of a warning.
 	Strict bool

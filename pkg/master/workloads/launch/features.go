@@ -24,6 +24,9 @@ var Disks = dcos.Feature{Since: 7, Words: "move volumes, or keep them on extra d
 // Pauses is what an agent needs for a container with dcos.PodContainer.Pause.
 var Pauses = dcos.Feature{Since: 9, Words: "pause tasks for backups"}
 
+// Sharing is what an agent needs for volumes that several apps use.
+var Sharing = dcos.Feature{Since: 9, Words: "share volumes between apps"}
+
 // Needs returns the newest feature that the launches of an app use. An agent
 // without it would silently ignore a part of them, so the scheduler places no
 // task on its node, and dispatch sends it none.
@@ -34,6 +37,8 @@ func Needs(a *dcos.App) dcos.Feature {
 		return Pauses
 	case slices.ContainsFunc(a.Images(), func(i dcos.ContainerImage) bool { _, own := dcos.OwnImage(*i.Name); return own }):
 		return dcos.StoredImages
+	case a.Keeper() != "" || a.Idle():
+		return Sharing
 	case a.IsTrial():
 		return dcos.Feature{Since: 9, Words: "try backups"}
 	case len(a.NetworkVolumes()) > 0:

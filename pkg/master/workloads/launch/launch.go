@@ -32,6 +32,9 @@ func New(a *dcos.App, t *dcos.Task, n *dcos.Node) dcos.Launch {
 	l.Checks = checks(a, t)
 	l.Mounts = mounts(a, t)
 	l.Bridge = bridge(a, t)
+	if a.Idle() {
+		l.Files = []dcos.LaunchFile{{Path: dcos.BinaryPath, Mode: dcos.DefaultFileMode, Binary: true, Plain: true}}
+	}
 	if a.Pod != nil {
 		l.Containers = containers(a, t, n, l.Mounts)
 		l.Explains = a.IsCommand() || a.Seeded()
