@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/compose-spec/compose-go/v2/types"
+
+	"github.com/dcos-go/dcos/pkg/traffic"
 )
 
 // Docker's defaults for health checks, and the time for a first start.
@@ -25,7 +27,11 @@ const (
 // app returns the definition of a service that runs all the time.
 func (s *service) app(docker object) object {
 	s.set("id", s.id)
-	s.set("labels", s.labels(), "labels")
+	labels := s.labels()
+	if !s.hasCheck() {
+		labels[traffic.LabelImageCheck] = cmp.Or(labels[traffic.LabelImageCheck], s.imageCheck())
+	}
+	s.set("labels", labels, "labels")
 	s.aliases()
 	s.ports()
 	s.health()
@@ -39,13 +45,17 @@ func (s *service) app(docker object) object {
 		container["volumes"] = s.mounts
 	}
 	s.set("container", container)
-	if ids := s.dependencies(false); len(ids) > 0 {
+	if ids := s.withKeeper(s.dependencies(false)); len(ids) > 0 {
 		s.set("dependencies", ids, "depends_on")
 	}
 	if policy, at := s.restartPolicy(); policy == types.RestartPolicyNo || strings.HasPrefix(policy, types.RestartPolicyOnFailure) {
 		s.warn(at, "the service is started again whenever it ends; for work that runs once, give deploy.mode: replicated-job")
 	}
 	s.extend()
+	if k := s.keeperOf[s.id]; k != nil && s.fields["residency"] != nil && s.idle(k) {
+		k.residency = s.fields["residency"]
+		delete(s.fields, "residency")
+	}
 	return s.fields
 }
 
@@ -57,8 +67,8 @@ func (s *service) dependencies(withJobs bool) (ids []string) {
 		if other == nil { // it is not required, and its profile is off
 			continue
 		}
-		if s.DependsOn[name].Condition == types.ServiceConditionHealthy && !other.hasCheck() {
-			s.warn(s.at.in("depends_on", name), "%s has no healthcheck.test, so it is awaited only until it runs", name)
+		if s.DependsOn[name].Condition == types.ServiceConditionHealthy && other.imageCheck() == "off" {
+			s.warn(s.at.in("depends_on", name), "%s has its healthcheck switched off, so it is awaited only until it runs", name)
 		}
 		if other.triggers != nil {
 			s.warn(s.at.in("depends_on", name), "%s runs at its own times, so nothing waits for it: make it a service", name)
@@ -72,17 +82,42 @@ func (s *service) dependencies(withJobs bool) (ids []string) {
 	return ids
 }
 
+// withKeeper adds the service's keeper to its dependencies, if that is idle. It makes new volumes
+// first, or ends the service whose place it takes.
+func (s *service) withKeeper(ids []string) []string {
+	if k := s.keeperOf[s.id]; k != nil && k.id != s.id && s.idle(k) {
+		return append(ids, k.id)
+	}
+	return ids
+}
+
 func (s *service) hasCheck() bool {
 	h := s.HealthCheck
 	return h != nil && !h.Disable && len(h.Test) > 1 && h.Test[0] != "NONE"
 }
 
+// imageCheck returns the value of traffic.LabelImageCheck for a service without a test of its own.
+func (s *service) imageCheck() string {
+	h := cmp.Or(s.HealthCheck, &types.HealthCheckConfig{})
+	if h.Disable || len(h.Test) > 0 && h.Test[0] == "NONE" {
+		return "off"
+	}
+	value := "on"
+	times := map[string]*types.Duration{"interval": h.Interval, "timeout": h.Timeout, "start_period": h.StartPeriod}
+	for _, name := range sortedKeys(times) {
+		if times[name] != nil {
+			value += " " + name + "=" + times[name].String()
+		}
+	}
+	if h.Retries != nil {
+		value += " retries=" + strconv.FormatUint(*h.Retries, 10)
+	}
+	return value
+}
+
 func (s *service) health() {
 	h := s.HealthCheck
 	if !s.hasCheck() {
-		if h != nil && !h.Disable && len(h.Test) == 0 {
-			s.warn(s.at.in("healthcheck"), "has no effect without test: the result of the image's own check is only shown")
-		}
 		return
 	}
 	command := object{"argv": h.Test[1:]}
@@ -117,8 +152,8 @@ func (s *service) scale() {
 	holdsPort := s.NetworkMode == hostMode || slices.ContainsFunc(s.Ports, func(p types.ServicePortConfig) bool { return p.Mode == hostMode })
 	if order := cmp.Or(d.UpdateConfig, &types.UpdateConfig{}).Order; order == "stop-first" || order == "" && holdsPort {
 		s.set("upgradeStrategy", object{"minimumHealthCapacity": 0.5, "maximumOverCapacity": 0}, "deploy", "update_config")
-	} else if order == "start-first" && len(s.kept) > 0 {
-		s.warn(s.at.in("deploy", "update_config", "order"), "has no effect: only one task at a time can use a volume")
+	} else if order == "start-first" && (len(s.kept) > 0 || s.keeperOf[s.id] != nil) {
+		s.warn(s.at.in("deploy", "update_config", "order"), "has no effect: with a volume, the old task ends first")
 	}
 }
 

@@ -18,7 +18,7 @@ func TestTheExtensionAddsToWhatAServiceHas(t *testing.T) {
 		"  env: {P: {secret: p}}", "  secrets: {p: {source: /shop/p}}", "  labels: {b: c}", "  aliases: [web, www]", "  mem: 64",
 		"  routes: [{host: a.test}, {listen: 82, allow: [10.0.0.0/8]}]", "  container: {volumes: [{containerPath: /p, secret: p}]}"))
 	for pointer, want := range map[string]string{
-		"env": `{"A":"a","P":{"secret":"p"}}`, "labels": `{"DCOS_COMPOSE_SERVICE":"web","b":"c"}`, "aliases": `["web","www"]`, "mem": "64",
+		"env": `{"A":"a","P":{"secret":"p"}}`, "labels": `{"DCOS_COMPOSE_SERVICE":"web","DCOS_IMAGE_HEALTHCHECK":"on","b":"c"}`, "aliases": `["web","www"]`, "mem": "64",
 		"routes":            `[{"listen":81,"port":"tcp-80"},{"allow":["10.0.0.0/8"],"listen":82,"port":"tcp-80"},{"host":"a.test"}]`,
 		"container/volumes": `[{"containerPath":"/a","hostPath":"/srv/a","mode":"RW"},{"containerPath":"/p","secret":"p"}]`,
 	} {
@@ -92,5 +92,5 @@ func TestTheShellChoosesTheFilesOfVariables(t *testing.T) {
 func TestDirectoriesAndNocopyHideTheFilesOfTheImage(t *testing.T) {
 	t.Parallel()
 	l := mustLoad(t, oneFile("services: {web: {image: a, volumes: ['aa:/a', 'bb:/b:nocopy', './c:/c']}}\nvolumes: {aa: {}, bb: {}}"))
-	l.has(t, "/shop/web", "labels", `{"DCOS_COMPOSE_COPY_0":"/a","DCOS_COMPOSE_SERVICE":"web"}`)
+	l.has(t, "/shop/web", "labels", `{"DCOS_COMPOSE_COPY_0":"/a","DCOS_COMPOSE_SERVICE":"web","DCOS_IMAGE_HEALTHCHECK":"on"}`)
 }

@@ -49,6 +49,9 @@ func (s *service) step(job object) {
 		}
 	}
 	after := s.dependencies(true)
+	if len(before)+len(after) > 0 {
+		after = s.withKeeper(after)
+	}
 	if len(before) > 0 {
 		job["before"] = before
 	}

@@ -31,13 +31,6 @@ type storage struct {
 	Shared *bool `yaml:"shared"`
 }
 
-// user is a mount of something that holds data.
-type user struct {
-	service  string
-	at       key
-	readOnly bool
-}
-
 func (c *converter) storageOf(ext types.Extensions, at key) (st storage) {
 	own, ok := ext[extension].(object)
 	for name := range own {
@@ -74,6 +67,11 @@ func (s *service) volumes() {
 			if s.ReadOnly { // otherwise the image's directory serves, with its files
 				s.scratch(v.Target, at)
 			}
+		}
+	}
+	if k := s.keepers[s.id]; k != nil && !s.once {
+		for _, name := range sortedKeys(k.sizes) {
+			s.declare(k, name, s.at.in("volumes"))
 		}
 	}
 }
@@ -137,7 +135,7 @@ func (s *service) named(v types.ServiceVolumeConfig, at key) {
 		return
 	}
 	if declared.Name != s.project.Name+"_"+v.Source && !declared.External {
-		s.warn(home.in("name"), "has no effect: the volume belongs to its service, and no other project can use it")
+		s.warn(home.in("name"), "has no effect: the volume belongs to its project, and no other can use it")
 	}
 	s.persistent(v.Source, "the volume "+v.Source, st, v, at)
 }
@@ -155,42 +153,41 @@ func (s *service) persistent(name, what string, st storage, v types.ServiceVolum
 	case s.once && st.Separate:
 		s.scratch(v.Target, at)
 		return
-	case s.once:
-		s.refuse(at, "the service runs as a job, which cannot keep %s: %s", what, sharingAdvice)
+	}
+	u := s.useOf(name, what, st, v, at)
+	if s.surveying {
+		s.uses = append(s.uses, u)
 		return
-	case !st.Separate:
-		s.users[what] = append(s.users[what], user{s.Name, at, v.ReadOnly})
-	}
-	if s.GetScale() > 1 && !st.Separate {
-		s.warn(at, "each of the %d instances gets a volume of its own", s.GetScale())
-	}
-	if len(name) > 63 || dcos.LogPath(name) || strings.HasPrefix(name, ".") {
-		name = slug("volume-" + name)
-	}
-	if other := s.kept[name]; other != "" && other != what {
-		s.refuse(at, "%s and %s would be one volume in the cluster, called %s: use named volumes with different names", other, what, name)
-	} else if other == "" {
-		s.kept[name] = what
-		s.mount(object{"containerPath": name, "mode": "RW", "persistent": object{"size": cmp.Or(mebibytes(st.Size), usualVolumeMiB)}}, at)
 	}
 	if v.Type != types.VolumeTypeBind && (v.Volume == nil || !v.Volume.NoCopy) {
 		s.filled = append(s.filled, v.Target)
 	}
+	if s.mountShared(u, below, v) {
+		return
+	}
+	if s.GetScale() > 1 && !st.Separate {
+		s.warn(at, "each of the %d instances gets a volume of its own", s.GetScale())
+	}
+	name = u.own
+	if other := s.kept[name]; other != "" && other != what {
+		s.refuse(at, "%s and %s would be one volume in the cluster, called %s: use named volumes with different names", other, what, name)
+	} else if other == "" {
+		s.kept[name] = what
+		s.mount(persistentVolume(name, u.size), at)
+	}
 	s.mountPath(path.Join(name, below), v, at)
 }
 
-const sharingAdvice = "under its x-dcos, give host_path for a directory that all machines mount, or separate: true if each service can have files of its own"
+func persistentVolume(name string, size float64) object {
+	return object{"containerPath": name, "mode": "RW", "persistent": object{"size": cmp.Or(size, usualVolumeMiB)}}
+}
 
-// checkSharing refuses data that several services use. Each would get a volume of its own, and
-// miss the other's files without any error.
-func (c *converter) checkSharing() {
-	for _, what := range sortedKeys(c.users) {
-		all := c.users[what]
-		other := slices.IndexFunc(all, func(u user) bool { return u.service != all[0].service })
-		if other > 0 && slices.ContainsFunc(all, func(u user) bool { return !u.readOnly }) {
-			c.refuse(all[other].at, "%s uses %s too, and may run on another machine: %s", all[0].service, what, sharingAdvice)
-		}
+// volumeName returns a name that a persistent volume can have.
+func volumeName(name string) string {
+	if len(name) > 63 || dcos.LogPath(name) || strings.HasPrefix(name, ".") {
+		return slug("volume-" + name)
 	}
+	return name
 }
 
 // bind converts the mount of a path. One of the project's travels with the definition.
@@ -213,6 +210,7 @@ func (s *service) bind(v types.ServiceVolumeConfig, at key) {
 	switch _, unlinked := os.Lstat(v.Source); {
 	case missing && unlinked == nil:
 		s.refuse(at, "%s is a link that leads nowhere: mend it, or remove the mount", shown)
+	case v.ReadOnly && (missing || err == nil && len(found) == 0) && s.readsShared(s.useOf(name, what, st, v, at), v):
 	case missing && (v.ReadOnly || looksLikeFile(v.Source) || looksLikeFile(v.Target) || v.Bind != nil && !bool(v.Bind.CreateHostPath)):
 		s.refuse(at, "%s does not exist: create it, or remove the mount", shown)
 	case errors.Is(err, errTooLarge):
@@ -220,12 +218,11 @@ func (s *service) bind(v types.ServiceVolumeConfig, at key) {
 	case err != nil && !missing:
 		s.refuse(at, "%s: %v; if it holds data, use a named volume", shown, err)
 	case len(found) == 0 && v.ReadOnly:
-		s.users[what] = append(s.users[what], user{s.Name, at, true})
 		s.scratch(v.Target, at)
 	case len(found) == 0:
 		s.warn(at, "%s has no files, so it counts as a place for data: the service gets a persistent volume of %d MiB in the cluster, and the directory here stays empty", shown, usualVolumeMiB)
 		s.persistent(name, what, st, v, at)
-	default:
+	case !s.surveying:
 		s.copyFiles(found, shown, v, at)
 	}
 }
