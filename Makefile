@@ -193,4 +193,4 @@ release: ## snapshot of the release archives, checksums and SBOM in dist/
 	@.ci/need build release
 	.ci/release
 
-.PHONY: help build test check proof lint workflows bugs harness fmt page imports untagged scripts released cross unit race sim hunt short integration guest bench proxies nomad restic fuzz ui proto docs up metrics vuln release
+.PHONY: help build test check proof lint workflows bugs harness fmt page imports untagged scripts released cross unit race sim hunt short integration guest bench proxies nomad restic builds fuzz ui proto docs up metrics vuln release

@@ -290,10 +290,10 @@ func TestDataPostgresCarriesTheRailsShopThroughAFailover(t *testing.T) {
 	c.mustDcos(t, "edge", "set", "external", "--nodes", edge.Name())
 	dir := t.TempDir()
 	must(t, os.CopyFS(dir, os.DirFS(filepath.Join(root, "docs", "examples"))))
-	pushShop(t, c, filepath.Join(dir, "shop-image"))
+	pushShop(t, c, dir)
 	must(t, errors.Join(os.Remove(dir+"/shop/db.yaml"), os.Remove(dir+"/shop/nightly.yaml")))
 	onEdge := "constraints: [[hostname, IS, " + edge.Name() + "]]"
-	edit := strings.NewReplacer("registry.example.com", "docker.io/example", "/shop/db-password", "/postgres.app",
+	edit := strings.NewReplacer("/shop/db-password", "/postgres.app",
 		"after: [db]", "", "constraints: [[hostname, GROUP_BY]]", "", "dependencies: [db]", onEdge,
 		"shop@db.shop.dcos/shop", "app@primary.postgres.dcos/app?connect_timeout=5&keepalives_idle=5&keepalives_interval=2&tcp_user_timeout=10000")
 	for _, name := range []string{"web", "worker", "migrate"} {

@@ -3,6 +3,8 @@
 package integration
 
 import (
+	"archive/tar"
+	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -15,6 +17,9 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/google/go-containerregistry/pkg/v1/mutate"
+	"github.com/google/go-containerregistry/pkg/v1/tarball"
 
 	"github.com/dcos-go/dcos/integration/images"
 )
@@ -116,6 +121,32 @@ func TestShipRailsShopIsBuiltAndReleasedUnderLoad(t *testing.T) {
 	c.mustDcos(t, "scale", "/shop/web", "4")
 	releaseIs("1", 4)
 	w.run(t, `curl -sS --fail -d item=last "$URL/orders"`, `"item":"last"`)
+}
+
+// pushShop makes a copy of the examples take the shop's image from the registry, as if CI had built it.
+func pushShop(t *testing.T, c *cluster, examples string) {
+	t.Helper()
+	c.offer(t, "postgres:15")
+	base, err := images.Get(t.Context(), "rails:6.1")
+	must(t, err)
+	file, err := base.ConfigFile()
+	must(t, err)
+	config := file.Config
+	config.WorkingDir, config.User, config.Env = "/shop-image", "nobody", append(config.Env, "RAILS_ENV=production", "RACK_ENV=production")
+	base, err = mutate.Config(base, config)
+	must(t, err)
+	var files bytes.Buffer
+	archive := tar.NewWriter(&files)
+	must(t, archive.AddFS(os.DirFS(examples)))
+	must(t, archive.Close())
+	layer, err := tarball.LayerFromOpener(func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(files.Bytes())), nil })
+	must(t, err)
+	image, err := mutate.AppendLayers(base, layer)
+	must(t, err)
+	must(t, c.registry.Push(t.Context(), "example/shop:1", image))
+	for _, name := range []string{"web", "worker", "migrate", "nightly"} {
+		rewrite(t, filepath.Join(examples, "shop", name+".yaml"), "build: ../shop-image", `image: "docker.io/example/shop:1"`)
+	}
 }
 
 // orders places orders without a pause, and remembers those that the shop has taken.

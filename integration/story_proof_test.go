@@ -237,11 +237,8 @@ func (s *story) openShop(t *testing.T, last *hosts.Host, size string, webs int) 
 	t.Helper()
 	dir := t.TempDir()
 	must(t, os.CopyFS(dir, os.DirFS(filepath.Join(root, "docs", "examples"))))
-	pushShop(t, s.cluster, filepath.Join(dir, "shop-image"))
+	pushShop(t, s.cluster, dir)
 	file := func(name string) string { return filepath.Join(dir, "shop", name+".yaml") }
-	for _, name := range []string{"web", "worker", "migrate", "nightly"} {
-		rewrite(t, file(name), "registry.example.com", "docker.io/example")
-	}
 	rewrite(t, file("web"), "host: shop.localhost", "{host: "+certHost+", accessLog: true}")
 	rewrite(t, file("web"), "mem: 192", size)
 	for _, h := range s.agents {

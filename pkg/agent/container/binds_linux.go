@@ -94,10 +94,10 @@ func openNetwork(b dcos.Bind) (*os.File, error) {
 	return openInSandbox(handlePath(dir), b.SandboxPath)
 }
 
-// giveIfNew gives the task's user a network volume that is root's, closed to others, and empty.
+// giveIfNew gives the task's user a network or joint volume that is root's, closed to others, and empty.
 func giveIfNew(mount *os.File, b dcos.Bind, who identity) {
 	var st unix.Stat_t
-	if !b.Network || b.ReadOnly || who.uid == 0 || unix.Fstat(int(mount.Fd()), &st) != nil || st.Uid != 0 || st.Mode&0o022 != 0 {
+	if !b.Network && !b.Joint || b.ReadOnly || who.uid == 0 || unix.Fstat(int(mount.Fd()), &st) != nil || st.Uid != 0 || st.Mode&0o022 != 0 {
 		return
 	}
 	dir, err := os.OpenFile(handlePath(mount), unix.O_DIRECTORY, 0)

@@ -22,7 +22,7 @@ const copyingDir, copiedDir = ".dcos-copying", ".dcos-copied"
 const usedAttribute = "user.dcos.used"
 
 // fillVolumes gives the persistent volumes that ask for it the files of the image at root, if they are
-// new and empty. Nothing else may write to them meanwhile.
+// new and empty. Tasks that share a volume take turns.
 func fillVolumes(root string, binds []dcos.Bind, who identity) error {
 	for _, b := range binds {
 		if b.FromImage && !imageOwn(b) {
@@ -35,6 +35,14 @@ func fillVolumes(root string, binds []dcos.Bind, who identity) error {
 }
 
 func fillVolume(root string, b dcos.Bind, who identity) error {
+	turn, err := os.Open(filepath.Dir(b.Dir)) // which no task can lock
+	if err != nil {
+		return err
+	}
+	defer turn.Close()
+	if err := unix.Flock(int(turn.Fd()), unix.LOCK_EX); err != nil {
+		return err
+	}
 	from, err := openInImage(root, b.Target+"/")
 	if err != nil {
 		return nil // the image has no directory there
@@ -43,6 +51,10 @@ func fillVolume(root string, b dcos.Bind, who identity) error {
 	model, err := from.Stat()
 	if err != nil {
 		return err
+	}
+	uid, gid, owned := ownerOf(model)
+	if b.Joint && uid == 0 && gid == 0 && model.Mode().Perm() == 0o755 && isEmptyDir(handlePath(from)) {
+		return nil // a mere mount point: the image of another sharer may have more to say
 	}
 	volume, err := openInSandbox(b.Dir, cmp.Or(b.SandboxPath, "."))
 	if err != nil {
@@ -54,11 +66,14 @@ func fillVolume(root string, b dcos.Bind, who identity) error {
 		return err
 	}
 	if _, unused := unix.Getxattr(dir, usedAttribute, nil); unused != nil && isEmptyDir(dir) {
-		if err = os.Chmod(dir, model.Mode()); err == nil && !isEmptyDir(handlePath(from)) {
+		if b.Joint && owned && (uid != 0 || gid != 0) {
+			err = os.Chown(dir, uid, gid)
+		}
+		if err = cmp.Or(err, os.Chmod(dir, model.Mode())); err == nil && !isEmptyDir(handlePath(from)) {
 			err = copyAside(root, b.Target, dir)
 		}
 	}
-	if uid, gid, ok := ownerOf(model); err == nil && ok && who.uid == 0 {
+	if err == nil && owned && !b.Joint && who.uid == 0 {
 		err = os.Chown(dir, uid, gid) // a program that starts as root may become that user
 	}
 	if err = cmp.Or(err, moveUp(volume)); err == nil {

@@ -145,6 +145,7 @@ func (a *applying) prepare(ctx context.Context, api *client.Client, args []strin
 		return answer, cmdline.Usagef("this folder has neither %s nor a compose file: name a FILE or FOLDER, or run `dcos init` beside a Dockerfile", projectFile)
 	}
 	args, a.compose.Builder = orHere(args), func(b manifest.Build) (string, error) { return a.builds.Add(ctx, b) }
+	a.compose.Volumes = func() ([]client.Volume, error) { return client.All(ctx, api.Volumes, client.Query{}) }
 	if err := a.read(ctx, args); err != nil {
 		return answer, err
 	}

@@ -22,9 +22,6 @@ func (s *service) builds() bool {
 func (s *service) maker() *service {
 	if s.builds() {
 		return s
-	} else if s.Build != nil {
-		s.warn(s.at.in("build"), "has no effect: %s is pulled from its registry; to build it in the cluster, give pull_policy: build", s.Image)
-		return nil
 	}
 	for _, name := range sortedKeys(s.services) {
 		other := s.services[name]
@@ -68,9 +65,10 @@ func (s *service) build() string {
 }
 
 // dropSourceMounts leaves out the mounts by which a developer edits a build's source while it runs.
-func (s *service) dropSourceMounts(context string) {
+func (s *service) dropSourceMounts() {
+	maker := s.maker()
 	s.Volumes = slices.DeleteFunc(slices.Clone(s.Volumes), func(v types.ServiceVolumeConfig) bool {
-		if v.Type != types.VolumeTypeBind || filepath.Clean(v.Source) != filepath.Clean(context) || v.Extensions[extension] != nil {
+		if maker == nil || v.Type != types.VolumeTypeBind || filepath.Clean(v.Source) != filepath.Clean(maker.Build.Context) || v.Extensions[extension] != nil {
 			return false
 		}
 		s.warn(s.at.in("volumes", v.Target), "has no effect: the folder is the build's context, so the service has only what the Dockerfile copies from it, and keeps nothing there")

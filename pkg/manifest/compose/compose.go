@@ -2,7 +2,7 @@
 //
 // compose-go reads them, so that variables, override files, profiles, include and extends mean
 // what they mean to Docker. Every key then has its effect, causes a warning, or is refused with
-// its file and line. The package reads local files only, and knows nothing of a cluster: whether
+// its file and line. The package reads local files only, and knows of a cluster only its volumes: whether
 // the documents are valid there is for the masters to say.
 package compose
 
@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/manifest"
 )
 
@@ -38,6 +39,9 @@ type Options struct {
 	Environment string
 	// Builder is needed for services with build.
 	Builder manifest.Builder
+	// Volumes lists the cluster's persistent volumes, so that services find their data whichever app
+	// keeps it. It is called only for a project with data; nil stands for an empty cluster.
+	Volumes func() ([]client.Volume, error)
 }
 
 // Project is what compose files ask of a cluster.
@@ -73,6 +77,7 @@ func convert(ctx context.Context, o Options) (*converter, error) {
 		return nil, err
 	}
 	c := &converter{reading: r, name: cmp.Or(r.nested, slug(r.project.Name)), values: map[string][]byte{}, builder: o.Builder}
+	c.listVolumes = o.Volumes
 	if c.convert(); len(c.problems) > 0 {
 		return nil, c.problems.Sorted()
 	}

@@ -29,11 +29,11 @@ type object = map[string]any
 // converter turns a project into documents.
 type converter struct {
 	*reading
+	keeping
 	name      string
 	builder   manifest.Builder
 	services  map[string]*service
-	users     map[string][]user // of each volume and each directory for data
-	dots      int               // the most in a short name
+	dots      int // the most in a short name
 	documents []manifest.Document
 	values    map[string][]byte
 	problems  manifest.Problems
@@ -93,7 +93,10 @@ func (c *converter) convert() {
 	c.warnOfSettings()
 	c.gather()
 	c.screen(projectKeys(), nil, "", reflect.ValueOf(*p))
-	c.users = map[string][]user{}
+	for _, s := range c.services {
+		s.dropSourceMounts()
+	}
+	c.chooseKeepers()
 	for _, name := range sortedKeys(c.services) {
 		c.services[name].convert()
 	}
@@ -102,7 +105,7 @@ func (c *converter) convert() {
 		c.services[name].emit()
 	}
 	c.warnOfEnding()
-	c.checkSharing()
+	c.emitKeepers()
 }
 
 // gather gives each service and job its id, and decides which services become jobs.

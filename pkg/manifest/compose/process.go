@@ -36,8 +36,9 @@ func (s *service) image() object {
 	}
 	if maker := s.maker(); maker != nil {
 		docker["image"] = maker.build()
-		s.dropSourceMounts(maker.Build.Context)
 		return docker
+	} else if s.Build != nil {
+		s.warn(s.at.in("build"), "has no effect: %s is pulled from its registry; to build it in the cluster, give pull_policy: build", s.Image)
 	}
 	switch s.PullPolicy {
 	case "", types.PullPolicyMissing:

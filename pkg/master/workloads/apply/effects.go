@@ -69,7 +69,7 @@ func (p *planner) effectOf(a *state.GroupAction, early bool) string {
 	case removes && now.Job != nil && (now.Job.Schedule() != nil || len(now.Job.Dependencies) > 0 || p.runOf(a.Target) != ""):
 		return "stops any run that is under way"
 	case removes && early:
-		return "stops first, to free its route or host port"
+		return "stops first, to free its route, host port or shared volume"
 	case a.Change == dcos.ActionRestart && now.App != nil && now.App.Instances > 0:
 		return "replaces its tasks"
 	case a.Change == dcos.ActionRestart && now.Service != nil:
@@ -130,6 +130,9 @@ func (p *planner) warnOfSuccessors(old *dcos.App) {
 		if port := group.SharedPort(a, old); port != 0 && !group.Up(p.view, t.target) {
 			p.warn(t.at, fmt.Sprintf("%s needs host port %d, which %s holds on its nodes until it is stopped or removed", a.ID, port, old.ID))
 		}
+		if group.WriteTogether(a, old) && !present(p.view, t.target) {
+			p.warn(t.at, fmt.Sprintf("%s would write to the same volume as %s, which runs on: if it takes that one's place, apply with --prune", a.ID, old.ID))
+		}
 		if a != nil && old.Resident() && slices.ContainsFunc(a.Persistent(), inOld) && !present(p.view, t.target) {
 			p.warn(t.at, fmt.Sprintf("%s does not get the data of %s: volumes belong to an id, so keep the old one to go on with them", a.ID, old.ID))
 		}
@@ -145,9 +148,15 @@ func (p *planner) warnOfOldAddresses(replaced map[dcos.AppID]bool) {
 			continue
 		}
 		for _, id := range a.Dependencies {
-			if replaced[id] {
+			if replaced[id] && !p.idle(id) {
 				p.warn(t.at, fmt.Sprintf("%s runs on while %s gets a new address: if it looks the name up only once, restart it; restart: true under its depends_on does so at each release", a.ID, id))
 			}
 		}
 	}
+}
+
+// idle reports whether an app only keeps volumes, so that nobody knows its address.
+func (p *planner) idle(id dcos.AppID) bool {
+	row, ok := p.view.App(id)
+	return ok && row.App.Idle()
 }

@@ -273,6 +273,9 @@ func (c *Core) launch(id dcos.TaskID, node *dcos.Node, features uint32) (dcos.La
 	if row, ok := c.view.App(t.App); ok && row.App.Scaled() {
 		launch.Hurry(&l)
 	}
+	if err := c.shareVolumes(&l, app, node.ID); err != nil {
+		return dcos.Launch{}, err
+	}
 	further := c.locateVolumes(&l)
 	if (c.lendUnfilled(&l) || further) && !launch.Disks.In(features) {
 		return dcos.Launch{}, fmt.Errorf("dcos %s on node %s cannot %s: upgrade it", node.Version, node.ID, launch.Disks.Words)
