@@ -101,7 +101,7 @@ FROM scratch`, "compose.yaml", `services:
 volumes: {rows: {x-dcos: {size: 10m}}}`)
 	c.in(t, p, "dcos init; dcos apply; dcos job log notes.migrate", "live$", "notes.localhost")
 	c.in(t, p.with(t, "app/README", "two"), "dcos apply; dcos diff", "Building", "Nothing to change")
-	c.in(t, p, "dcos apply --rebuild", "has moved")
+	c.in(t, p, "dcos apply --rebuild", "^~ app /notes/web", "migrate has run")
 	c.in(t, p, "dcos apply -e pr-7 --expire 1h; dcos exec /notes-pr-7/web cat /word", "^draft$", "notes-pr-7.localhost")
 	c.in(t, p, "! dcos apply --name notes-pr-7", "belongs to the environment pr-7")
 	c.in(t, p, "dcos apply -e pr-7 --expire 1s --no-wait")

@@ -112,7 +112,11 @@ func (b *Builds) Run(ctx context.Context, api *client.Client, dry bool) (built b
 }
 
 func (b *Builds) run(ctx context.Context, api *client.Client, f *build.Folder) (string, error) {
-	return api.Build(ctx, f.NewBuild, f.Send, printable{b.Env.Err})
+	image, err := api.Build(ctx, f.NewBuild, f.Send, printable{b.Env.Err})
+	if failed, ok := errors.AsType[*client.Error](err); ok && errors.Is(err, dcos.ErrConflict) { // scripts retry after a conflict
+		err = errors.New(strings.TrimPrefix(failed.Message, dcos.ErrConflict.Error()+": "))
+	}
+	return image, err
 }
 
 // printable keeps the output of a build from steering the terminal.

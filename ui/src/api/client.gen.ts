@@ -157,6 +157,7 @@ export interface AppTask {
 export interface AppVolume {
   containerPath: string
   external?: ExternalVolume
+  from?: SharedVolume
   hostPath?: string
   mode: string
   persistent?: PersistentVolume
@@ -341,6 +342,18 @@ export interface Bill {
 export interface BillItem {
   estimatedCost: number
   name: string
+}
+
+export interface Build {
+  builder: string
+  by: string
+  endedAt?: string
+  id: string
+  image: string
+  output?: string
+  startedAt: string
+  state: 'running' | 'succeeded' | 'failed'
+  why?: string
 }
 
 export interface Canary {
@@ -1901,6 +1914,11 @@ export interface ServiceTask {
   status: string
 }
 
+export interface SharedVolume {
+  app: string
+  volume: string
+}
+
 export interface SignOn {
   ca?: string
   clientId: string
@@ -2236,9 +2254,11 @@ export interface Volume {
   movingTo?: string
   name?: string
   node: string
+  ofProject?: boolean
   path?: string
   reservation: string
   role?: string
+  sharers?: string
   sizeMiB: number
   state: string
   task?: string

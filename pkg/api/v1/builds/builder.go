@@ -14,6 +14,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/api/v1/present"
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/scheduling/scheduler"
 	"github.com/dcos-go/dcos/pkg/master/workloads/apply"
 	"github.com/dcos-go/dcos/pkg/sleep"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -94,7 +95,8 @@ func (b *building) await(ctx context.Context) (*dcos.Task, error) {
 			}
 		}
 		if idle > patience {
-			return nil, fmt.Errorf("%w: the builder %s does not run: %s", dcos.ErrConflict, b.builder, why)
+			cause, _ := scheduler.Explain(v.Within(dcos.NewScope(append(endpoint.ReadableApps(b.r), b.builder)...)), b.builder, b.State.Time()) // the app exists
+			return nil, fmt.Errorf("%w: the builder %s does not run: %s", dcos.ErrConflict, b.builder, cmp.Or(cause.Summary, why))
 		} else if why != said && why != "" {
 			fmt.Fprintln(b, "Waiting for the builder:", why)
 		}

@@ -23,6 +23,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/access/secret"
+	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -175,7 +176,7 @@ func (b *building) end(image string, err error) client.BuildEvent {
 	}
 	p := api.ProblemOf(err)
 	b.Builds.Failed.Add(1)
-	b.row.State, b.row.Why = "failed", p.Detail
+	b.row.State, b.row.Why = "failed", problem.Words(err, dcos.ErrConflict)
 	return client.BuildEvent{Problem: &p}
 }
 

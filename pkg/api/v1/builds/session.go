@@ -69,7 +69,7 @@ func (b *building) run(ctx context.Context, install state.Command) (string, erro
 	case result == nil && err != nil:
 		return "", fmt.Errorf("the builder %s is out of reach: try again: %w", b.builder, err)
 	case result == nil:
-		return "", fmt.Errorf("%w: the build was killed (exit code %d): see `dcos why %s`, which may need more memory", dcos.ErrConflict, code, b.builder)
+		return "", fmt.Errorf("%w: the build was killed (exit code %d): the builder %s was stopped, or needs more memory", dcos.ErrConflict, code, b.builder)
 	case result.Error != "":
 		return "", fmt.Errorf("%w: the build failed: %s", dcos.ErrConflict, result.Error)
 	default:
