@@ -17,7 +17,6 @@ import (
 	"github.com/dcos-go/dcos/pkg/build"
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/dcos"
-	"github.com/dcos-go/dcos/pkg/manifest"
 	"github.com/dcos-go/dcos/pkg/manifest/compose"
 	"github.com/dcos-go/dcos/pkg/peer/dnsname"
 )
@@ -141,7 +140,7 @@ func exposed(dockerfile string) (port uint16, volumes bool) {
 }
 
 func (s *starting) forCompose(ctx context.Context, names []string) error {
-	o := compose.Options{Folder: s.dir, Environ: s.e.Environ, Builder: func(manifest.Build) (string, error) { return "scratch", nil }}
+	o := compose.Options{Folder: s.dir, Environ: s.e.Environ}
 	for _, name := range names {
 		o.Files = append(o.Files, filepath.Join(s.dir, name))
 	}

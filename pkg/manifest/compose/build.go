@@ -54,6 +54,8 @@ func (s *service) build() string {
 		s.refuse(at.in("additional_contexts"), "a build has one context: choose a folder that holds them all")
 	case len(how.SSH) > 0:
 		s.refuse(at.in("ssh"), "the builder does not reach your SSH agent: give it a key or a token under secrets")
+	case s.builder == nil:
+		return "scratch"
 	default:
 		image, err := s.builder(b)
 		if err != nil {

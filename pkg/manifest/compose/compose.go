@@ -37,7 +37,7 @@ type Options struct {
 	Environ []string
 	// Environment, if set, ends the project's name. The file .env.ENVIRONMENT then wins over .env.
 	Environment string
-	// Builder is needed for services with build.
+	// Builder names the images of services with build. nil leaves a stand-in, for callers that apply nothing.
 	Builder manifest.Builder
 	// Volumes lists the cluster's persistent volumes, so that services find their data whichever app
 	// keeps it. It is called only for a project with data; nil stands for an empty cluster.

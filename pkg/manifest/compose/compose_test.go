@@ -121,7 +121,7 @@ func TestOverridesProfilesIncludesAndNamesWorkAsInDocker(t *testing.T) {
 	t.Parallel()
 	files := map[string]string{
 		"compose.yaml":         "name: My_Shop\ninclude: [sub/more.yaml]\nservices:\n  tasks: {image: a, profiles: [extra]}\n  web: {image: '${X:-b}', user: $WHO}\n",
-		"compose.override.yml": "services:\n  web:\n    scale: 3\n    privileged: true\n",
+		"compose.override.yml": "services:\n  web:\n    scale: 3\n    stdin_open: true\n",
 		"docker-compose.yml":   "not read",
 		"sub/more.yaml":        "services:\n  more:\n    image: c\n    init: true\n    volumes: [./f.txt:/f]\n",
 		"sub/f.txt":            "f",
@@ -133,7 +133,7 @@ func TestOverridesProfilesIncludesAndNamesWorkAsInDocker(t *testing.T) {
 	l.has(t, "/my-shop/web", "instances", "3")
 	l.has(t, "/my-shop/tasks-service", "aliases", `["tasks"]`)
 	l.has(t, "/my-shop/more", "files", `[{"mode":"0644","path":"/f","text":"f"}]`)
-	l.says(t, "compose.override.yml:4: services.web.privileged: has no effect", "sub/more.yaml:4: services.more.init", "compose.yaml:5: the variable WHO is not set")
+	l.says(t, "compose.override.yml:4: services.web.stdin_open: has no effect", "sub/more.yaml:4: services.more.init", "compose.yaml:5: the variable WHO is not set")
 	if l, _ = try(t, files, Options{Name: "other"}); l.Name != "other" || len(l.apps) != 2 {
 		t.Errorf("with a name and no profile: %s has %d apps", l.Name, len(l.apps))
 	}
@@ -212,7 +212,7 @@ func TestMistakesAreRefusedWithFileAndLine(t *testing.T) {
 		laughs += fmt.Sprintf("x-%d: &a%[1]d [%s]\n", i+1, strings.Repeat(fmt.Sprintf("*a%d,", i), 9))
 	}
 	for want, files := range map[string]map[string]string{
-		"compose.yaml:3: services.web.build: dcos builds no images: add `image:":                       one("services:\n  web:\n    build: .\n"),
+		"compose.yaml:3: services.web.build: the context must be a folder":                             one("services:\n  web:\n    build: https://example.com/a.git\n"),
 		`compose.yaml:4: services.web.enviroment: compose files have no such key, did you mean "envir`: web("enviroment: {}"),
 		`compose.yaml:5: service "web" depends on undefined service "db"`:                              web("depends_on:", "- db"),
 		"compose.yaml:4: dependency cycle":                                                             web("depends_on: [web]"),
