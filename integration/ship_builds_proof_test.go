@@ -32,7 +32,7 @@ RUN --mount=type=cache,target=/cache touch "/cache/$WHO"; echo has $(ls /cache)`
 	c.in(t, p, "! dcos build -t ops/web", "builder is stopped")
 	shop.in(t, p, "dcos build -t shop/web --build-arg WHO=shop; dcos build -t shop/web --build-arg WHO=a,b", "has a,b shop$")
 	blog.in(t, p, "dcos build -t blog/web --build-arg WHO=blog", "has blog$")
-	tiny.in(t, p, "! dcos build -t tiny/web", "quota")
+	tiny.in(t, p, "! dcos build -t tiny/web", "raise the limit of role tiny")
 	blog.in(t, p, "! dcos build -t shop/web", "no grant")
 	blog.in(t, p.with(t, "other", "FROM images.dcos/shop/web\n"), "! dcos build -t blog/web -f other", "403|denied")
 	builder := c.running(t, time.Minute, "/dcos/builders/shop", 1)[0]

@@ -46,8 +46,8 @@ func TestShipRailsShopIsBuiltAndReleasedUnderLoad(t *testing.T) {
 	builder := c.hostOfApp(t, "/dcos/buildkit")
 	edge := c.hostOfApp(t, "/shop/db")
 	if edge == builder { // whose machine is to die
-		edge = c.agents[(slices.Index(c.agents, builder)+1)%len(c.agents)]
-		c.mustDcos(t, "volume", "move", "/shop/db", "--to", edge.Name())
+		builder = c.agents[(slices.Index(c.agents, builder)+1)%len(c.agents)]
+		w.run(t, "dcos volume move $(dcos volume list | grep -o '^dcos_buildkit[^ ]*') --wait --to "+builder.Name())
 	}
 	if err := os.WriteFile(filepath.Join(w.dir, ".curlrc"), fmt.Appendf(nil, "connect-to = \"::%s:80\"\nnoproxy = *\n", edge.IP()), 0o600); err != nil {
 		t.Fatal(err)

@@ -31,7 +31,7 @@ var withoutDryRun = []string{
 	"POST /dcos/v1/internal/masters", "POST /dcos/v1/internal/masters/row", "POST /dcos/v1/internal/masters/start", "POST /dcos/v1/internal/usage",
 	"POST /dcos/v1/internal/sizes", "POST /dcos/v1/internal/rented", "POST /dcos/v1/internal/visits", "POST /dcos/v1/internal/keys/offer", "POST /dcos/v1/internal/keys/step", "POST /dcos/v1/internal/reboot",
 	"DELETE /dcos/v1/masters/{id}", "POST /dcos/v1/masters/{id}/demote", "POST /dcos/v1/masters/{id}/lead", "POST /dcos/v1/masters/{id}/promote",
-	"POST /dcos/v1/snapshot", "POST /dcos/v1/pools/{name}/user-data", "POST /service/{path...}",
+	"PUT /dcos/v1/builds/{id}/files", "POST /dcos/v1/snapshot", "POST /dcos/v1/pools/{name}/user-data", "POST /service/{path...}",
 	"PUT /system/health/v1/diagnostics/{id}", "DELETE /system/health/v1/diagnostics/{id}", "POST /system/health/v1/report/diagnostics/{rest...}",
 }
 
@@ -147,6 +147,8 @@ var writes = []string{
 	`POST /dcos/v1/backups/db`,
 	`POST /dcos/v1/backup-trials/db`,
 	`DELETE /dcos/v1/images/web:1`,
+	`POST /dcos/v1/builds {"image":"web","dockerfile":"FROM scratch","timeoutSeconds":1}`,
+	`POST /package/uninstall {"packageName":"buildkit"}`,
 	`DELETE /dcos/v1/restores/db`,
 	`DELETE /dcos/v1/backups/db`,
 	`DELETE /v2/apps/db`,

@@ -1,7 +1,9 @@
 package node
 
 import (
+	"bufio"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -41,7 +43,9 @@ var ownReads = map[string]string{
 
 // readOwn makes ownReads, and returns the routes that have answered the owner.
 func (c *twoTeams) readOwn() (shown []string) {
-	for path, text := range ownReads {
+	reads := maps.Clone(ownReads)
+	reads["/dcos/v1/builds"], reads["/dcos/v1/builds/"+c.beginBuild()] = "zebra/a", "zebra/a"
+	for path, text := range reads {
 		line := "GET " + c.fillIn(path)
 		c.learnsNothing(line)
 		gets := func(user string) bool {
@@ -56,6 +60,27 @@ func (c *twoTeams) readOwn() (shown []string) {
 		}
 	}
 	return shown
+}
+
+// beginBuild returns the id of a build of zebra's, which ends while it waits for its builder.
+func (c *twoTeams) beginBuild() string {
+	server := httptest.NewServer(c.h)
+	defer server.Close()
+	r, _ := http.NewRequestWithContext(c.t.Context(), http.MethodPost, server.URL+"/dcos/v1/builds", strings.NewReader(`{"image":"zebra/a","dockerfile":"FROM scratch"}`))
+	r.Header.Set("Authorization", "owner")
+	res, err := server.Client().Do(r)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	defer res.Body.Close()
+	for lines := bufio.NewScanner(res.Body); lines.Scan(); {
+		var id string
+		if _, err := fmt.Sscanf(lines.Text(), `data: {"id":%q`, &id); err == nil {
+			return id
+		}
+	}
+	c.t.Fatalf("no build has begun: %s", res.Status)
+	return ""
 }
 
 // callsForAll are the calls of Mesos that need only a login.

@@ -112,6 +112,8 @@ var trespasses = []string{
 	`PUT /registry/v2/zebra/a/manifests/1 {"schemaVersion":2,"mediaType":"application/vnd.oci.image.index.v1+json"}`, `DELETE /registry/v2/zebra/a/manifests/1`,
 	`POST /dcos/v1/runs {"like":"/zebra/a","run":{"cmd":"env"}}`,
 	`POST /dcos/v1/runs {"job":"zebra.j"}`,
+	`POST /dcos/v1/builds {"image":"zebra/a","dockerfile":"FROM scratch"}`, `PUT /dcos/v1/builds/zebra/files`,
+	`POST /dcos/v1/apply {"source":{"name":"files"},"remove":true,"documents":[]}`,
 	`POST /dcos/v1/restores {"of":"/zebra/db","as":"/blog/stolen"}`,
 	`POST /v2/groups {"id":"/blog/g","apps":[{"id":"../../zebra/x","cmd":"serve"}]}`,
 	`PUT /v2/apps [{"id":"/blog/web","mem":50},{"id":"/zebra/a","cmd":"other"}]`,

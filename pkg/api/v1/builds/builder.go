@@ -96,7 +96,7 @@ func (b *building) await(ctx context.Context) (*dcos.Task, error) {
 		}
 		if idle > patience {
 			cause, _ := scheduler.Explain(v.Within(dcos.NewScope(append(endpoint.ReadableApps(b.r), b.builder)...)), b.builder, b.State.Time()) // the app exists
-			return nil, fmt.Errorf("%w: the builder %s does not run: %s", dcos.ErrConflict, b.builder, cmp.Or(cause.Summary, why))
+			return nil, fmt.Errorf("%w: the builder does not run: %s", dcos.ErrConflict, cmp.Or(cause.Summary, why))
 		} else if why != said && why != "" {
 			fmt.Fprintln(b, "Waiting for the builder:", why)
 		}

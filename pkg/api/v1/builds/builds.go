@@ -54,7 +54,8 @@ func Routes(rt *endpoint.Router, shared *endpoint.Server) {
 		Summary: "Build an image, and keep it", Details: "The build ends with the request. An event with `want` asks for files.",
 		Body: (*client.NewBuild)(nil), Answers: []api.Answer{{Status: http.StatusOK, Media: "text/event-stream", Body: (*client.BuildEvent)(nil), Many: true}},
 	}).Stream().Upload(build.MaxRequest)
-	rt.Put("builds/{id}/files", "/apps", s.receive, endpoint.Does("Send the contents of the files that a build wants, one after the other", nil)).Stream().Upload(build.MaxContext)
+	rt.Put("builds/{id}/files", "/apps", s.receive, endpoint.Does("Send the contents of the files that a build wants, one after the other", nil)).
+		ChangesNoState().By(api.LeaderOnly).Stream().Upload(build.MaxContext)
 	rt.Get("builds", "/apps", s.list, endpoint.Lists[client.Build]("List the last builds under this leader")).By(api.LeaderOnly)
 	rt.Get("builds/{id}", "/logs", s.show, endpoint.Shows[client.Build]("Show a build with the end of its output")).By(api.LeaderOnly)
 }
@@ -77,9 +78,14 @@ func (s *server) start(w http.ResponseWriter, r *http.Request) error {
 		return endpoint.DryRun(w, "install the package buildkit as "+string(b.builder), would)
 	case dry:
 		return endpoint.DryRun(w, would)
+	case install != nil:
+		_, err := s.State.Propose(api.AsMaster(r), install)
+		if _, ok := s.State.Feed.View().App(b.builder); !ok && err != nil { // another build may have been faster
+			return fmt.Errorf("install the builder: %w", err)
+		}
 	}
 	if events, err := api.StartEvents(w); err == nil { // or the client is gone
-		b.stream(r.Context(), events, install)
+		b.stream(r.Context(), events, install != nil)
 	}
 	return nil
 }
@@ -115,7 +121,7 @@ func (b *building) admit(v state.View) error {
 }
 
 // stream runs a build, and sends its events.
-func (b *building) stream(ctx context.Context, to *api.Events, install state.Command) {
+func (b *building) stream(ctx context.Context, to *api.Events, installed bool) {
 	limit := cmp.Or(time.Duration(b.order.TimeoutSeconds)*time.Second, build.DefaultTimeout)
 	ctx, b.stop = context.WithCancelCause(ctx)
 	defer b.stop(nil)
@@ -128,7 +134,7 @@ func (b *building) stream(ctx context.Context, to *api.Events, install state.Com
 	b.begin()
 	ended := make(chan client.BuildEvent)
 	go func() {
-		image, err := b.run(ctx, install)
+		image, err := b.run(ctx, installed)
 		if err != nil {
 			err = cmp.Or(context.Cause(ctx), err)
 		}
@@ -194,13 +200,10 @@ func (s *server) find(r *http.Request) (record, error) {
 
 func (s *server) receive(w http.ResponseWriter, r *http.Request) error {
 	b, err := s.find(r)
-	switch dry, malformed := api.DryRun(r); {
-	case err != nil || malformed != nil:
-		return cmp.Or(malformed, err)
-	case b.row.By != api.PrincipalOf(r.Context()).ID:
+	if err != nil {
+		return err
+	} else if b.row.By != api.PrincipalOf(r.Context()).ID {
 		return fmt.Errorf("%w: another user has started this build", dcos.ErrDenied)
-	case dry:
-		return endpoint.DryRun(w, "pass the files on to "+b.row.Builder)
 	}
 	defer b.files.Close()
 	if _, err := io.Copy(b.files, r.Body); err != nil {

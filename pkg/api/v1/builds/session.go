@@ -52,13 +52,9 @@ func (b *building) Write(p []byte) (int, error) {
 }
 
 // run returns the name of the image.
-func (b *building) run(ctx context.Context, install state.Command) (string, error) {
-	if install != nil {
+func (b *building) run(ctx context.Context, installed bool) (string, error) {
+	if installed {
 		fmt.Fprintln(b, "Installing the builder", b.builder)
-		_, err := b.State.Propose(api.AsMaster(b.r), install)
-		if _, ok := b.State.Feed.View().App(b.builder); !ok && err != nil { // another build may have been faster
-			return "", fmt.Errorf("install the builder: %w", err)
-		}
 	}
 	task, err := b.await(ctx)
 	if err != nil {

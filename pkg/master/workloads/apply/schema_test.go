@@ -95,6 +95,7 @@ func (w *schemaWalk) visit(name string, s map[string]any, pointer string, wrap f
 		return
 	}
 	w.seen[name] = true
+	delete(fields, "build") // package manifest reads it
 	with := func(more map[string]any) any {
 		o := map[string]any{}
 		for _, key := range []string{"id", "name"} { // without them, the rest is not looked at
