@@ -35,7 +35,10 @@ func TestEveryBundledPackageRendersToAValidApp(t *testing.T) {
 		if p.IsService(nil) {
 			continue // see services_test.go
 		}
-		if !strings.HasPrefix(p.PostInstall, "To see its address: dcos task list") {
+		id := "/" + p.Name
+		if p.Name == "buildkit" { // it has no address
+			id = "/dcos/buildkit"
+		} else if !strings.HasPrefix(p.PostInstall, "To see its address: dcos task list") {
 			t.Errorf("%s: the notes after the installation are %q", p.Name, p.PostInstall)
 		}
 		doc, err := p.Render(packages.Source, nil, "")
@@ -48,7 +51,7 @@ func TestEveryBundledPackageRendersToAValidApp(t *testing.T) {
 			t.Errorf("%s: %v\n%s", p.Name, err, doc)
 			continue
 		}
-		if string(a.ID) != "/"+p.Name || a.Labels["DCOS_PACKAGE_NAME"] != p.Name || a.RequirePorts {
+		if string(a.ID) != id || a.Labels["DCOS_PACKAGE_NAME"] != p.Name || a.RequirePorts {
 			t.Errorf("%s: id %s, labels %v, ports required: %v", p.Name, a.ID, a.Labels, a.RequirePorts)
 		}
 	}

@@ -61,7 +61,7 @@ func TestTheFlagsAndVariablesOfComposeAreHonouredOrNamed(t *testing.T) {
 		contains(t, errs, want)
 	}
 	_, errs = w.run(cmdline.ExitFailed, idleApp("a"), "diff", "-", "--profile", "b")
-	contains(t, errs, "--profile have no effect")
+	contains(t, errs, "--profile has no effect")
 	_, errs = w.run(cmdline.ExitFailed, "", "diff", folderOf(t, "compose.yaml", idleCompose, "docker-compose.yml", idleCompose))
 	contains(t, errs, "docker-compose.yml: it is not read")
 }

@@ -22,7 +22,10 @@ func (id AppID) buildsFor() string {
 }
 
 // A source tag is SourceTag and SourceDigits of the checksum of what an image was built from.
-const SourceTag, SourceDigits = "src-", 24
+const (
+	SourceTag    = "src-"
+	SourceDigits = 24
+)
 
 // IsSourceTag reports whether a tag is one. Unlike others, it keeps no image from being collected.
 func IsSourceTag(tag string) bool {

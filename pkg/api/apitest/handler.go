@@ -13,7 +13,9 @@ import (
 )
 
 // State returns the cluster as dialects need it.
-func (c *Cluster) State() api.State { return api.State{Proposer: c, Feed: c, Now: c.Now} }
+func (c *Cluster) State() api.State {
+	return api.State{Proposer: c, Feed: c, Now: c.Now, Privileges: dcos.Privileges{}.WithBuilders()}
+}
 
 // Quiet returns a logger that discards everything.
 func Quiet() *slog.Logger { return slog.New(slog.DiscardHandler) }

@@ -138,7 +138,7 @@ func (c *converter) take(kind, id string, doc json.RawMessage) {
 // read returns a definition without its defaults, and notes what it needs.
 func (c *converter) read(kind, id string, doc json.RawMessage) (minimal json.RawMessage, err error) {
 	var a dcos.App
-	r := &app.Reading{Now: c.now}
+	r := &app.Reading{Now: c.now, Unprivileged: true}
 	switch kind {
 	case "job":
 		var job dcos.Job

@@ -161,7 +161,7 @@ func (s *starting) write(name, text string) error {
 		fmt.Fprintf(s.e.Out, "# Would write %s\n%s", name, text)
 		return nil
 	}
-	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
+	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644) //nolint:gosec // source code, without secrets
 	if errors.Is(err, fs.ErrExist) {
 		return cmdline.Usagef("%s exists, and stays as it is: run `dcos apply`, or see a new one with --dry-run", name)
 	} else if err != nil {

@@ -212,6 +212,8 @@ func TestMistakesAreRefusedWithFileAndLine(t *testing.T) {
 		laughs += fmt.Sprintf("x-%d: &a%[1]d [%s]\n", i+1, strings.Repeat(fmt.Sprintf("*a%d,", i), 9))
 	}
 	for want, files := range map[string]map[string]string{
+		"compose.yaml:3: services.web.build.ssh":                                                       one("services:\n  web:\n    build: {ssh: [default]}\n"),
+		"compose.yaml:3: services.web.build.additional_contexts":                                       one("services:\n  web:\n    build: {additional_contexts: {a: b}}\n"),
 		"compose.yaml:3: services.web.build: the context must be a folder":                             one("services:\n  web:\n    build: https://example.com/a.git\n"),
 		`compose.yaml:4: services.web.enviroment: compose files have no such key, did you mean "envir`: web("enviroment: {}"),
 		`compose.yaml:5: service "web" depends on undefined service "db"`:                              web("depends_on:", "- db"),

@@ -12,6 +12,8 @@ import (
 
 	"github.com/compose-spec/compose-go/v2/types"
 	"go.yaml.in/yaml/v3"
+
+	"github.com/dcos-go/dcos/pkg/manifest"
 )
 
 // An upgrade of compose-go that brings a key fails here, until the key has a treatment.
@@ -50,7 +52,8 @@ const everything = `name: all
 services:
   a:
     image: a
-    build: .
+    privileged: true
+    devices: [/dev/fuse]
     pull_policy: always
     command: [b]
     entrypoint: [c]
@@ -110,6 +113,8 @@ services:
   d: {image: d}
   e: {image: e, deploy: {mode: global}}
   f: {image: f, deploy: {replicas: 3}}
+  built: {build: {context: sub, dockerfile: other, target: t, args: {A: b}, secrets: [s]}}
+  inline: {build: {dockerfile_inline: FROM scratch}}
   off: {image: o, profiles: [off]}
 jobs:
   j:
@@ -142,6 +147,7 @@ func TestEveryKeyWithoutAWarningHasAnEffect(t *testing.T) {
 		t.Fatal(err)
 	}
 	o.Files = []string{filepath.Join(folder(t, map[string]string{"a.env": "B=c"}), "compose.yaml")}
+	o.Builder = func(b manifest.Build) (string, error) { b.At.Line = 0; return fmt.Sprint(b), nil }
 	outcome := func() (out string) {
 		text, _ := yaml.Marshal(whole)
 		if err := os.WriteFile(o.Files[0], text, 0o600); err != nil {
@@ -177,7 +183,7 @@ func TestEveryKeyWithoutAWarningHasAnEffect(t *testing.T) {
 	walk(projectKeys(), "", "", whole)
 	// These ask for what holds anyway, are compose-go's own, or are refused unless they are at their default.
 	for _, k := range []string{
-		"service name", "service volumes.bind.create_host_path", "networks.attachable", "networks.external",
+		"service name", "service build.ssh", "service build.additional_contexts", "service volumes.bind.create_host_path", "networks.attachable", "networks.external",
 		"volumes.driver", "volumes.driver_opts", "volumes.external", "secrets.content", "configs.name", "configs.external",
 	} {
 		shown[k] = true

@@ -12,7 +12,10 @@ import (
 )
 
 // The variables that tell the environment: its name, and that with a dash before it. Both may be empty.
-const VarEnvironment, VarSuffix = "DCOS_ENVIRONMENT", "DCOS_SUFFIX"
+const (
+	VarEnvironment = "DCOS_ENVIRONMENT"
+	VarSuffix      = "DCOS_SUFFIX"
+)
 
 // EnvironmentName returns the name of an environment for any text, such as the name of a branch.
 func EnvironmentName(text string) string {

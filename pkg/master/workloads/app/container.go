@@ -80,7 +80,9 @@ func (d *draft) docker(path string, v any, c *dcos.Container) {
 		case "forcePullImage":
 			c.ForcePull = d.flag(at, v)
 		case "privileged":
-			c.Privileged = d.flag(at, v)
+			if c.Privileged = d.flag(at, v); c.Privileged && d.how.Unprivileged {
+				d.rule(at, "needs a grant by an operator")
+			}
 		case "network":
 			d.dockerNetwork(at, v)
 		case "portMappings":

@@ -232,6 +232,27 @@ func TestParseTakesUnreachableStrategyAndFence(t *testing.T) {
 	}
 }
 
+func TestPrivilegesAreRefusedUnlessGrantedToTheApp(t *testing.T) {
+	t.Parallel()
+	const privileged, device = `"privileged":true`, `"parameters":[{"key":"device","value":"/dev/dri/../sda"}]`
+	for _, tt := range []struct {
+		asks, grant string
+		allowed     bool
+	}{
+		{`"privileged":false,"parameters":[]`, "/b=privileged", true},
+		{privileged, "/ab=privileged", true},
+		{privileged, "/a=privileged", false},
+		{privileged, "/ab=/dev/sda", false},
+		{device, "/ab/c=/dev/sda", true},
+		{device, "/ab/c=/dev/dri", false},
+	} {
+		a, err := app.Parse([]byte(`{"id":"/ab/c","container":{"docker":{"image":"x",` + tt.asks + `}}}`))
+		if refused := app.CheckPrivileges(&a, dcos.Privileges{tt.grant}); err != nil || (refused == nil) != tt.allowed {
+			t.Errorf("%s with %s: %v, %v", tt.asks, tt.grant, err, refused)
+		}
+	}
+}
+
 func TestParseNamesWhatIsNotSupportedYetAndTakesItsNeutralValue(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct{ field, refused, neutral string }{
@@ -241,7 +262,6 @@ func TestParseNamesWhatIsNotSupportedYetAndTakesItsNeutralValue(t *testing.T) {
 		{"networks", `[{"mode":"container","name":"dcos6"}]`, `[{"mode":"host"}]`},
 		{"networks", `[{"name":"dcos6"}]`, `[]`},
 		{"container", `{"type":"MESOS","volumes":[{"containerPath":"a","mode":"RW","external":{"name":"v","provider":"csi"}}]}`, `{"type":"MESOS","volumes":[],"portMappings":[],"docker":null}`},
-		{"container", `{"docker":{"image":"x","privileged":true}}`, `{"docker":{"image":"x","privileged":false,"parameters":[]}}`},
 		{"container", `{"docker":{"image":"x","network":"NONE"}}`, `{"docker":{"image":"x","network":"HOST","portMappings":[]}}`},
 		{"container", `{"docker":{"image":"x","credential":{"principal":"p"}}}`, `{"docker":{"image":"x","pullConfig":null}}`},
 	} {

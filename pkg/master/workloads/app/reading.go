@@ -17,6 +17,8 @@ type Reading struct {
 	HasPublicRole bool
 	// NoEdges tells that the cluster is below the feature level of routes.
 	NoEdges bool
+	// Unprivileged refuses privileged with the other mistakes, for callers that know no grants.
+	Unprivileged bool
 	// Stored is the definition that a document replaces, or nil. What keeps it from
 	// starting is not refused again, so that it can still be scaled.
 	Stored *dcos.App
