@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -66,6 +67,8 @@ func (b *building) run(ctx context.Context, installed bool) (string, error) {
 		return "", fmt.Errorf("the builder %s is out of reach: try again: %w", b.builder, err)
 	case result == nil:
 		return "", fmt.Errorf("%w: the build was killed (exit code %d): the builder %s was stopped, or needs more memory", dcos.ErrConflict, code, b.builder)
+	case strings.HasSuffix(result.Error, "exit code: 137"): // BuildKit knows the cause only with cgroup version 2
+		return "", fmt.Errorf("%w: the build failed: %s; it probably ran out of memory: raise the option mem of %s", dcos.ErrConflict, result.Error, b.builder)
 	case result.Error != "":
 		return "", fmt.Errorf("%w: the build failed: %s", dcos.ErrConflict, result.Error)
 	default:
