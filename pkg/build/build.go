@@ -50,7 +50,7 @@ type Order struct {
 	Copies map[string]string
 }
 
-// Result has the digest of the image that a builder has pushed, or why there is none.
+// Result holds the digest of the pushed image, or an error.
 type Result struct{ Digest, Error string }
 
 // Protocol is that between master and builder. It carries many requests over one pipe.

@@ -59,7 +59,7 @@ type starting struct {
 func InitCommand(e *cmdline.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use: "init [FOLDER]", Short: "Write the definition that serves a folder with a Dockerfile or a compose file", GroupID: "use", Args: cmdline.RangeArgs(0, 1),
-		Long: "For a Dockerfile, write dcos.yaml and, if there is none, .dockerignore. For a compose file, which runs as it is, write\n" +
+		Long: "For a Dockerfile, write dcos.yaml, and .dockerignore if it is missing. For a compose file, write\n" +
 			"compose.override.yaml with a host name for its web server. It overwrites nothing, and needs no cluster.",
 		Example: "  dcos init\n  dcos init shop/ --host shop.example.com --port 3000",
 	}

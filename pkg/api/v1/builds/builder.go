@@ -109,10 +109,14 @@ func (b *building) await(ctx context.Context) (*dcos.Task, error) {
 // abandoned returns the commands that destroy the caches which a builder has left behind, or which
 // would keep it waiting for their node. They would count for its team's quota.
 func abandoned(v state.View, builder dcos.AppID) (drops []state.Command) {
+	if p, ok := v.Package(builder); !ok || p.Name != "buildkit" { // a user's app may have this id
+		return nil
+	}
 	homes := v.Homes(builder)
 	for r := range v.ReservationsOf(builder) {
 		n, known := v.Node(r.Node)
-		if h := v.HomeIn(r); len(h.Volumes) > 0 && !h.InUse && (!known || n.State == dcos.NodeLost || n.State == dcos.NodeRemoved || h.ID != homes[0].ID) {
+		gone := !known || n.State == dcos.NodeLost || n.State == dcos.NodeRemoved
+		if h := v.HomeIn(r); len(h.Volumes) == 1 && h.Volumes[0].Path == "cache" && !h.InUse && (gone || h.ID != homes[0].ID) {
 			drops = append(drops, state.DropVolume{ID: h.Volumes[0].ID})
 		}
 	}

@@ -78,3 +78,16 @@ func TestAPreviewExpiresAfterItsLastApplyAndKeepsItsData(t *testing.T) {
 	preview("a", time.Hour)
 	after(0, "/a/web /a/key /b/key /c/web")
 }
+
+func TestAnApplyThatJoinsADeploymentStillEndsTheExpiry(t *testing.T) {
+	t.Parallel()
+	w, docs := newWorld(t), []string{app("/a/db"), app("/a/web", "dependencies: [db]")}
+	w.start(w.environment("a", time.Hour, docs...))
+	if !w.start(w.environment("a", 0, docs...)).UnderWay {
+		t.Fatal("the first deployment has ended")
+	}
+	w.Settle()
+	if _, next := apply.Expire(w.View(), dcos.TimeOf(w.Now())); next != 0 || len(apply.Environments(w.View())[0]) != len(docs) {
+		t.Errorf("the environment expires at %v, and has %v", next, apply.Environments(w.View()))
+	}
+}

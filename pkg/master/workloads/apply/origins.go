@@ -64,7 +64,7 @@ func (p *planner) origins() *origins {
 			p.warn(nowhere, fmt.Sprintf("%s is not pruned, since another folder named %q has made it: if that is a copy of this one, remove it by hand, and use --name from now on", m.Target, from.Name))
 		}
 	}
-	p.renew(&o.record)
+	p.renew(&o.record, false)
 	return o
 }
 
@@ -77,17 +77,18 @@ func (p *planner) owns(m *state.Made) bool {
 	return p.namesake(m) && slices.Contains(p.places, m.Source.Place)
 }
 
-// renew gives all that the source keeps the request's lifetime.
-func (p *planner) renew(record *state.RecordSource) {
+// renew gives all that the source keeps the request's lifetime. With coming, that includes what a
+// deployment is yet to make.
+func (p *planner) renew(record *state.RecordSource, coming bool) {
 	if seconds := p.request.ExpireSeconds; seconds > 0 {
 		record.Expires = p.Now.Add(time.Duration(seconds) * time.Second)
 	}
 	for m := range p.view.Origins() {
-		if m.Expires != record.Expires && !p.request.Remove && p.owns(m) && present(p.before, m.Target) {
+		if m.Expires != record.Expires && !p.request.Remove && p.owns(m) && (coming || present(p.before, m.Target)) {
 			record.Renewed = append(record.Renewed, *m)
 		}
 	}
-	if slices.ContainsFunc(record.Renewed, func(m state.Made) bool { return m.Expires == 0 && m.Target.Kind != state.KindSecret }) {
+	if !coming && slices.ContainsFunc(record.Renewed, func(m state.Made) bool { return m.Expires == 0 && m.Target.Kind != state.KindSecret }) {
 		p.warn(nowhere, fmt.Sprintf("the environment %s was permanent, and will now be removed: to keep it, apply it again without --expire", record.Source.Environment))
 	}
 }

@@ -192,6 +192,11 @@ func (p *planner) order(remove []state.Target) (steps group.Plan) {
 func (p *planner) commands(plan *Plan, steps *group.Plan, origins *origins) error {
 	if d := p.underWay(steps); d != nil {
 		plan.Deployment, plan.UnderWay = string(d.ID), true
+		if record := (state.RecordSource{Source: origins.record.Source}); record.Source.Environment != "" {
+			if p.renew(&record, true); len(record.Renewed) > 0 {
+				plan.Command = record
+			}
+		}
 		return nil
 	}
 	changes := slices.ContainsFunc(plan.Changes, client.Difference.Changes)
