@@ -116,7 +116,7 @@ func TestShipImagesPage(t *testing.T) {
 	c := newCluster(t, 1, 1)
 	c.mustDcos(t, "image", "push", savedShop(t, "one"), "shop/web:1")
 	c.mustDcos(t, "image", "push", savedShop(t, "two"), "shop/web:draft")
-	c.mustDcos(t, "apply", shopOf(t, "images.dcos/shop/web:1", 1))
+	c.mustDcos(t, "apply", shopOf(t, "images.dcos/shop/web:1", 1), "--environment", "pr-7", "--expire", "3d")
 	c.canBuild(t)
 	c.mustDcos(t, "package", "install", "buildkit", "--yes")
 	c.browse(t, "images", func(string) {

@@ -63,6 +63,7 @@ var used = []any{
 	client.FileData{},
 	client.NodeImages{},
 	client.Build{},
+	client.Environment{},
 	client.NodeTaskUsage{},
 	client.ConsoleStart{},
 	client.ConsoleControl{},

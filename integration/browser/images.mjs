@@ -27,5 +27,13 @@ export async function images({ open, look, step, enter }) {
     }
     await look(page, 'builds')
   })
+  await step('a preview shows its apps and when it ends', async () => {
+    await page.getByRole('link', { name: /^Apps/ }).first().click()
+    await page.getByRole('link', { name: 'Environments' }).click()
+    await page.getByRole('row').filter({ hasText: /pr-7.*until/ }).getByRole('button').click()
+    await page.getByText('--environment pr-7').waitFor()
+    await page.getByRole('link', { name: '/shop/web' }).waitFor()
+    await look(page, 'environments')
+  })
   await done()
 }

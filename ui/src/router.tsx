@@ -113,6 +113,11 @@ const images = createRoute({
   path: '/images',
   component: lazyRouteComponent(() => import('./routes/images/page'), 'Images'),
 })
+const environments = createRoute({
+  ...parent,
+  path: '/environments',
+  component: lazyRouteComponent(() => import('./routes/environments'), 'Environments'),
+})
 const builds = createRoute({
   ...parent,
   path: '/builds',
@@ -171,6 +176,7 @@ export const router = createRouter({
     secrets,
     images,
     builds,
+    environments,
     tasks,
     traffic,
     alerts,

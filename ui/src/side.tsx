@@ -16,7 +16,13 @@ interface Screen {
 const sections: Record<string, Screen[]> = {
   '': [{ name: 'overview', title: 'Overview', pages: [''], daily: true }],
   Workloads: [
-    { name: 'services', title: 'Apps', needs: ['/apps'], pages: ['service', 'group', 'new'], daily: true },
+    {
+      name: 'services',
+      title: 'Apps',
+      needs: ['/apps'],
+      pages: ['service', 'group', 'new', 'environments'],
+      daily: true,
+    },
     { name: 'jobs', title: 'Jobs', needs: ['/apps'], pages: ['job', 'new-job'], daily: true },
     { name: 'tasks', title: 'Tasks', needs: ['/apps'] },
     { name: 'traffic', title: 'Traffic', needs: ['/apps', '/edges', '/certificates', '/networks'] },

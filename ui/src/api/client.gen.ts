@@ -616,6 +616,13 @@ export interface Enums {
   states: StateWord[]
 }
 
+export interface Environment {
+  expiresAt?: string
+  name: string
+  source: string
+  things: string[]
+}
+
 export interface Event {
   by?: string
   count?: number

@@ -32,6 +32,7 @@ const screens: readonly (Entry & { need?: string })[] = [
   { title: 'Secrets', to: '/secrets', need: 'read /secrets' },
   { title: 'Images', to: '/images' },
   { title: 'Builds', to: '/builds' },
+  { title: 'Environments', to: '/environments' },
   { title: 'Tasks', to: '/tasks' },
   { title: 'Nodes', to: '/nodes' },
   { title: 'Upkeep: reboots and snapshots', to: '/upkeep' },

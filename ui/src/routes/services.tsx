@@ -39,6 +39,7 @@ export function Services() {
               Install a package
             </Link>
           )}
+          <Link to="/environments">Environments</Link>
         </ListHead>
         <Refusal id="installing" why={installing} />
         <Refusal id="changing" why={changing} />
