@@ -52,7 +52,7 @@ func mayJoin(p auth.Principal, a *dcos.App) error {
 		}
 	}
 	for _, name := range a.Overlay.Names() {
-		if name == dcos.DefaultNetwork || a.Isolated && name == string(dcos.GroupRole(a.ID)) {
+		if name == dcos.DefaultNetwork || a.Isolated && dcos.OwnNetwork(a.ID, name) {
 			continue
 		}
 		if err := auth.Allow(p, auth.Permission{Path: auth.NetworksPath + "/" + name, Action: auth.ActionWrite}); err != nil {

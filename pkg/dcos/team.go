@@ -21,6 +21,17 @@ func (t *Team) Group() AppID { return "/" + AppID(t.Name) }
 // ProjectNetwork follows the name of a compose project in that of its default network.
 const ProjectNetwork = "-default"
 
+// EnvironmentNetwork ends the names of the networks that an environment of a compose project has in a
+// nested group. They begin with the top-level group and two dashes.
+const EnvironmentNetwork = "--env"
+
+// OwnNetwork reports whether a network belongs to the team of an app: it is the team's, or that of one of its environments.
+func OwnNetwork(id AppID, network string) bool {
+	team := string(GroupRole(id))
+	owner, rest, _ := strings.Cut(network, "--")
+	return network == team || owner == team && strings.HasSuffix(rest, EnvironmentNetwork)
+}
+
 // CheckTeamName returns ErrInvalid unless a team may have a name.
 func CheckTeamName(name string) error {
 	reserved := []string{DefaultNetwork, "dcos6", "marathon", "metronome", "run", string(FrameworksPath[1:])}

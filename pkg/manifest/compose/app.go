@@ -28,7 +28,7 @@ const (
 func (s *service) app(docker object) object {
 	s.set("id", s.id)
 	labels := s.labels()
-	if !s.hasCheck() {
+	if !s.hasCheck() && !s.borrowsImage() {
 		labels[traffic.LabelImageCheck] = cmp.Or(labels[traffic.LabelImageCheck], s.imageCheck())
 	}
 	s.set("labels", labels, "labels")
@@ -94,6 +94,17 @@ func (s *service) withKeeper(ids []string) []string {
 func (s *service) hasCheck() bool {
 	h := s.HealthCheck
 	return h != nil && !h.Disable && len(h.Test) > 1 && h.Test[0] != "NONE"
+}
+
+// borrowsImage reports whether a service is like a worker in the image of a web server, whose check
+// it never passes. In Docker that does no harm, unless something waits for its health.
+func (s *service) borrowsImage() bool {
+	for _, other := range s.services {
+		if other.DependsOn[s.Name].Condition == types.ServiceConditionHealthy {
+			return false
+		}
+	}
+	return s.HealthCheck == nil && len(s.Command)+len(s.Entrypoint) > 0 && len(s.Ports)+len(s.Expose) == 0
 }
 
 // imageCheck returns the value of traffic.LabelImageCheck for a service without a test of its own.

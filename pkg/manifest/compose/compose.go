@@ -77,7 +77,7 @@ func convert(ctx context.Context, o Options) (*converter, error) {
 		return nil, err
 	}
 	c := &converter{reading: r, name: cmp.Or(r.nested, slug(r.project.Name)), values: map[string][]byte{}, builder: o.Builder}
-	c.listVolumes = o.Volumes
+	c.listVolumes, c.environment = o.Volumes, o.Environment
 	if c.convert(); len(c.problems) > 0 {
 		return nil, c.problems.Sorted()
 	}

@@ -30,13 +30,14 @@ type object = map[string]any
 type converter struct {
 	*reading
 	keeping
-	name      string
-	builder   manifest.Builder
-	services  map[string]*service
-	dots      int // the most in a short name
-	documents []manifest.Document
-	values    map[string][]byte
-	problems  manifest.Problems
+	name        string
+	environment string
+	builder     manifest.Builder
+	services    map[string]*service
+	dots        int // the most in a short name
+	documents   []manifest.Document
+	values      map[string][]byte
+	problems    manifest.Problems
 }
 
 // service is a service or a job on its way to a document.
@@ -159,9 +160,12 @@ func (c *converter) switchedOff() map[string]manifest.Problem {
 	return off
 }
 
+const longestSlug = 63
+
 // slug returns a name that can be part of an id, and that of a network.
-func slug(name string) string {
-	const longest = 63
+func slug(name string) string { return slugWithin(name, longestSlug) }
+
+func slugWithin(name string, longest int) string {
 	out := strings.Trim(strings.Map(func(r rune) rune {
 		if r >= 'a' && r <= 'z' || r >= '0' && r <= '9' {
 			return r
@@ -169,7 +173,7 @@ func slug(name string) string {
 		return '-'
 	}, strings.ToLower(name)), "-")
 	if out == "" || len(out) > longest {
-		return fmt.Sprintf("%.55s%.4x", out, sha256.Sum256([]byte(name)))
+		return fmt.Sprintf("%.*s%.4x", longest-8, out, sha256.Sum256([]byte(name)))
 	}
 	return out
 }

@@ -49,6 +49,10 @@ func (c *converter) networkName(name string) string {
 	if n.EnableIPv4 != nil && !*n.EnableIPv4 {
 		c.warn(key{"networks", name, "enable_ipv4"}, "has no effect: the overlay has only IPv4")
 	}
+	// On its team's network, an environment would have the short names of production.
+	if top, _, nested := strings.Cut(c.name, "/"); nested && c.environment != "" && !strings.Contains(top, "--") && n.Name == c.project.Name+"_"+name {
+		return slugWithin(n.Name, longestSlug-len(dcos.EnvironmentNetwork)) + dcos.EnvironmentNetwork
+	}
 	return slug(n.Name)
 }
 

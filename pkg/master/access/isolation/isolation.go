@@ -100,7 +100,7 @@ func wayInside(v state.View, a *dcos.App) string {
 
 func (n *needs) network(a *dcos.App) {
 	for _, name := range a.Overlay.Names() {
-		if name != string(dcos.GroupRole(a.ID)) {
+		if !dcos.OwnNetwork(a.ID, name) {
 			n.add("/networks/"+name, "is on the network "+name, "use the team's own")
 		}
 	}

@@ -179,6 +179,7 @@ func (p *planner) addApp(at place, kind manifest.Kind, a *dcos.App, o *outline) 
 	}
 	p.limitPrivileges(at, a, a.Labels)
 	p.noteTags(t)
+	p.deferLabels(t, now.App)
 	p.checkSecrets(at, a)
 	p.check(t)
 }
