@@ -102,6 +102,7 @@ func Make(v state.View, request *client.Apply, env Env) (*Plan, error) {
 		}
 	}
 	p.guardEnvironments()
+	p.keepApart()
 	p.release()
 	origins := p.origins()
 	p.checkShortNames(origins.removals())
