@@ -21,7 +21,7 @@ const (
 func EnvironmentName(text string) string {
 	const longest = 30 // it is a part of ids and of hosts
 	if name := slug(text); text != "" && (name != text || len(name) > longest) {
-		return fmt.Sprintf("%s-%.2x", strings.TrimRight(name[:min(len(name), longest-5)], "-"), sha256.Sum256([]byte(text)))
+		return fmt.Sprintf("%s-%.4x", strings.TrimRight(name[:min(len(name), longest-9)], "-"), sha256.Sum256([]byte(text)))
 	}
 	return text
 }

@@ -1,11 +1,24 @@
 package compose
 
 import (
+	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/dcos-go/dcos/pkg/manifest"
 )
+
+func TestShipBranchesWithOnePrefixGetEnvironmentsOfTheirOwn(t *testing.T) {
+	t.Parallel()
+	seen := map[string]bool{}
+	for i := range 1000 {
+		name := EnvironmentName("dependabot/npm_and_yarn/frontend/" + strconv.Itoa(i))
+		if seen[name] || EnvironmentName(name) != name {
+			t.Fatalf("branch %d gets %s", i, name)
+		}
+		seen[name] = true
+	}
+}
 
 func TestVariablesOfDefinitionsStayValues(t *testing.T) {
 	t.Parallel()
