@@ -151,8 +151,14 @@ func (p *pushing) spool(ctx context.Context, write func(io.Writer) error) (*sour
 	if p.after = append(p.after, f.Close); os.Remove(f.Name()) != nil { // Windows removes no open file
 		p.after = append(p.after, func() error { return os.Remove(f.Name()) })
 	}
-	defer context.AfterFunc(ctx, func() { _ = f.Close() })() // ends the writing
-	if err := write(f); err != nil {
+	written := make(chan error, 1)
+	go func() { written <- write(f) }() // a read of standard input cannot be interrupted
+	select {
+	case err = <-written:
+	case <-ctx.Done():
+		err = ctx.Err()
+	}
+	if err != nil {
 		return nil, err
 	}
 	return readArchive(stoppable{f, ctx.Err})
@@ -221,5 +227,8 @@ func (p *pushing) blob(ctx context.Context, repository string, b images.Part) er
 	if b.Size >= 1<<20 {
 		fmt.Fprintf(p.e.Err, "Sending layer %.19s (%s)\n", b.Digest, cmdline.Mebibytes(b.Size))
 	}
-	return p.api.PushBlob(ctx, repository, b.Digest, b.Size, from)
+	if err = p.api.PushBlob(ctx, repository, b.Digest, b.Size, from); errors.Is(err, dcos.ErrUnknown) {
+		return fmt.Errorf("the push broke off; repeat it, which sends only the missing layers: %w", err)
+	}
+	return err
 }
