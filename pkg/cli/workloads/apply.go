@@ -175,6 +175,7 @@ func (a *applying) read(ctx context.Context, args []string) error {
 	}
 	if a.request.ExpireSeconds = int64(lifetime); a.request.Source != nil {
 		a.request.Source.Environment = a.compose.Environment
+		a.request.Source.Place += a.files.variant()
 	} else if a.environment != "" {
 		return cmdline.Usagef("--environment needs --name with standard input")
 	}

@@ -36,6 +36,8 @@ type bundle struct {
 	gaps manifest.Problems
 	// pasted holds what input.Pasted has found: warnings, or the cause if their file has problems.
 	pasted manifest.Problems
+	// filled holds, for each text that had variables, their values.
+	filled map[string][]string
 }
 
 // maxWalked bounds the entries of the folders that one command reads.
@@ -58,7 +60,7 @@ type fileReader struct {
 // readBundle reads files and folders; "-" is standard input. name is that of a compose project, or "".
 func readBundle(ctx context.Context, e *cmdline.Env, args []string, name string, o compose.Options) bundle {
 	o.Name, o.Environ = name, e.Environ
-	r := &fileReader{e: e, options: o, seen: map[string]bool{}}
+	r := &fileReader{e: e, options: o, seen: map[string]bool{}, bundle: bundle{filled: map[string][]string{}}}
 	// Beside a compose file, --env-file is only for that.
 	r.variables = o.Environment != "" || len(o.EnvFiles) > 0 && !slices.ContainsFunc(args, isCompose)
 	for _, arg := range args {

@@ -2,13 +2,17 @@ package workloads
 
 import (
 	"bytes"
+	"crypto/sha256"
+	"encoding/json"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
 
 	"github.com/dcos-go/dcos/pkg/build"
+	"github.com/dcos-go/dcos/pkg/lazy"
 	"github.com/dcos-go/dcos/pkg/manifest"
 	"github.com/dcos-go/dcos/pkg/manifest/compose"
 )
@@ -52,7 +56,43 @@ func (r *fileReader) reader(text []byte) manifest.Reader {
 	if r.variables || bytes.Contains(text, []byte("${"+compose.VarSuffix)) || bytes.Contains(text, []byte("${"+compose.VarEnvironment)) {
 		expand, err := compose.Expander(r.options, r.home)
 		problems, _ := errors.AsType[manifest.Problems](err) // it has no other errors
-		reader.Expand, r.problems = expand, append(r.problems, problems...)
+		reader.Expand, r.problems = r.noting(expand), append(r.problems, problems...)
 	}
 	return reader
+}
+
+var variable = lazy.Regexp(`\$\{\w+`)
+
+// noting records in filled what a function replaces. The cluster knows the environment by itself.
+func (b *bundle) noting(expand func(string) (string, error)) func(string) (string, error) {
+	return func(text string) (string, error) {
+		out, err := expand(text)
+		for _, start := range variable().FindAllString(text, -1) {
+			if value, _ := expand(start + "}"); value != "" && start != "${"+compose.VarSuffix && start != "${"+compose.VarEnvironment {
+				b.filled[out] = append(b.filled[out], value)
+			}
+		}
+		return out, err
+	}
+}
+
+// variant returns a checksum of the values that variables have given to ids, or "". Other values
+// make another copy of the application, which this one must neither prune nor take down.
+func (b *bundle) variant() string {
+	type named struct {
+		ID           string
+		Apps, Groups []named
+	}
+	all := make([]named, len(b.documents))
+	for i, doc := range b.documents {
+		_ = json.Unmarshal(doc.JSON, &all[i]) // the cluster reports mistakes
+	}
+	var values []string
+	for ; len(all) > 0; all = all[1:] {
+		values, all = append(values, b.filled[all[0].ID]...), append(append(all, all[0].Apps...), all[0].Groups...)
+	}
+	if slices.Sort(values); len(values) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("-%.8x", sha256.Sum256(fmt.Append(nil, slices.Compact(values))))
 }

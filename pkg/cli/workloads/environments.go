@@ -44,8 +44,13 @@ func DownCommand(e *cmdline.Env) *cobra.Command {
 	yes := c.Flags().Bool("yes", false, "do not ask")
 	c.Flags().BoolVar(&a.force, "force", false, "override a deployment that is in progress, and stop the runs of jobs")
 	c.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, args []string) error {
-		if a.name == "" || len(args) > 0 {
+		switch {
+		case a.name == "" && c.Flags().Changed("name"): // an unset variable must not mean production
+			return cmdline.Usagef("--name is empty: give a name, or leave the flag out")
+		case a.name == "":
 			args = orHere(args)
+		case len(args) == 0 && len(a.compose.EnvFiles) > 0:
+			return cmdline.Usagef("--env-file says nothing without the definitions: name their FILE or FOLDER too")
 		}
 		a.compose.Builder = func(manifest.Build) (string, error) { return "scratch", nil } // only ids count
 		if err := a.read(ctx, args); err != nil || len(a.files.problems) > 0 {

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -51,6 +52,7 @@ services:
 type starting struct {
 	e               *cmdline.Env
 	dir, name, host string
+	group           string // as --name gives it
 	port            uint16
 	dry             *bool
 }
@@ -58,36 +60,56 @@ type starting struct {
 // InitCommand returns `dcos init`.
 func InitCommand(e *cmdline.Env) *cobra.Command {
 	c := &cobra.Command{
-		Use: "init [FOLDER]", Short: "Write the definition that serves a folder with a Dockerfile or a compose file", GroupID: "use", Args: cmdline.RangeArgs(0, 1),
+		Use: "init [FOLDER|DOCKERFILE]", Short: "Write the definition that serves a folder with a Dockerfile or a compose file", GroupID: "use", Args: cmdline.RangeArgs(0, 1),
 		Long: "For a Dockerfile, write dcos.yaml, and .dockerignore if it is missing. For a compose file, write\n" +
 			"compose.override.yaml with a host name for its web server. It overwrites nothing, and needs no cluster.",
 		Example: "  dcos init\n  dcos init shop/ --host shop.example.com --port 3000",
 	}
 	s := &starting{e: e, dry: cmdline.DryRunFlag(c)}
-	c.Flags().StringVar(&s.name, "name", "", "the `group` of the app, such as shop/blog (default: the folder's name)")
+	c.Flags().StringVar(&s.group, "name", "", "the `group` of the app, such as shop/blog (default: the folder's name)")
 	c.Flags().StringVar(&s.host, "host", "", "the host `name` to serve (default: NAME.localhost)")
 	c.Flags().Uint16Var(&s.port, "port", 0, "the `port` that the server listens on (default: that in the Dockerfile or the compose file)")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		s.dir = orHere(args)[0]
-		id, err := dcos.ParseAppID(cmp.Or(s.name, compose.Slug(filepath.Base(realPath(s.dir)))))
+		run := s.run
+		if dir := filepath.Dir(s.dir); filepath.Base(s.dir) == build.UsualFile(dir) {
+			s.dir, run = dir, s.forDockerfile
+		}
+		id, err := dcos.ParseAppID(cmp.Or(s.group, compose.Slug(filepath.Base(realPath(s.dir)))))
 		if s.name, s.host = string(id), strings.ToLower(cmp.Or(s.host, path.Base(string(id))+".localhost")); err != nil {
 			return cmdline.Usagef("%v: give another with --name", err)
 		} else if !dnsname.ValidAlias(s.host) || !strings.Contains(s.host, ".") {
 			return cmdline.Usagef("--host: got %q, expected a name like shop.example.com", s.host)
 		}
-		if err = s.run(c.Context()); err == nil && !*s.dry {
-			fmt.Fprintln(e.Err, "Next:", strings.TrimSuffix("dcos apply "+s.dir, " ."))
-		}
-		return err
+		return run(c.Context())
 	}
 	return c
 }
 
 func (s *starting) run(ctx context.Context) error {
 	names, _ := fs.Glob(os.DirFS(s.dir), "*compose*") // the pattern is well-formed
-	if files := compose.Pick(names); files != nil {
-		return s.forCompose(ctx, files)
+	files := compose.Pick(names)
+	if files == nil {
+		return s.forDockerfile(ctx)
+	} else if file := build.UsualFile(s.dir); file != "" {
+		fmt.Fprintf(s.e.Err, "Using %s; to serve the Dockerfile alone: dcos init %s\n", files[0], filepath.Join(s.dir, file))
 	}
+	err := s.forCompose(ctx, files)
+	if s.group != "" { // in the file, it would rename Docker's project too
+		return s.next(err, " --name "+s.group)
+	}
+	return s.next(err, "")
+}
+
+// next names the next command, unless there is an error, which it returns.
+func (s *starting) next(err error, flags string) error {
+	if err == nil && !*s.dry {
+		fmt.Fprintln(s.e.Err, "Next:", strings.TrimSuffix("dcos apply "+s.dir, " .")+flags)
+	}
+	return err
+}
+
+func (s *starting) forDockerfile(context.Context) error {
 	file := build.UsualFile(s.dir)
 	if file == "" {
 		return cmdline.Usagef("%s has neither a Dockerfile nor a compose file: add one, or name the folder that has it", realPath(s.dir))
@@ -98,45 +120,84 @@ func (s *starting) run(ctx context.Context) error {
 	}
 	port, volumes := exposed(string(text))
 	if port = cmp.Or(s.port, port); port == 0 {
-		return cmdline.Usagef("%s names no port with EXPOSE: give the one that the server listens on with --port", file)
+		return cmdline.Usagef("the last stage of %s names no port with EXPOSE: give the one that the server listens on with --port", file)
 	}
 	if err := s.write(projectFile, fmt.Sprintf(firstApp, s.name, port, s.hosts("${DCOS_SUFFIX}"))); err != nil {
 		return err
 	} else if volumes {
 		fmt.Fprintf(s.e.Err, "Warning: %s has a VOLUME, whose files are lost at each release: to keep them, add a persistent volume to %s\n", file, projectFile)
 	}
+	return s.next(s.ignore(), "")
+}
+
+// ignore writes .dockerignore if it is missing.
+func (s *starting) ignore() error {
 	if _, err := os.Lstat(filepath.Join(s.dir, ".dockerignore")); err == nil {
 		return nil
 	}
-	return s.write(".dockerignore", ".git\n.env\n.env.*\n**/node_modules\n"+projectFile+"\n")
+	if found, _ := fs.Glob(os.DirFS(s.dir), ".env*"); len(found) > 0 { // the pattern is well-formed
+		fmt.Fprintf(s.e.Err, "Warning: .dockerignore keeps %s out of the image: give variables under env in %s, or add a line like !%s\n", strings.Join(found, ", "), projectFile, found[0])
+	}
+	return s.write(".dockerignore", ".git\n.env*\n**/node_modules\n"+projectFile+"\n")
 }
 
 // hosts returns a name that differs in each environment.
 func (s *starting) hosts(suffix string) string { return strings.Replace(s.host, ".", suffix+".", 1) }
 
-// exposed returns the first TCP port of the last stage that has any, and whether a stage has volumes.
-func exposed(dockerfile string) (port uint16, volumes bool) {
-	vars, found := map[string]string{}, false
-	for line := range strings.Lines(strings.NewReplacer("\\\n", " ", "\\\r\n", " ", `"`, "").Replace(dockerfile)) {
-		words := append(strings.Fields(os.Expand(line, func(name string) string { return vars[name] })), "")
-		for _, word := range words[1:] {
-			switch strings.ToUpper(words[0]) {
-			case "FROM":
-				found = false
-			case "VOLUME":
-				volumes = true
-			case "ARG", "ENV":
-				if name, value, ok := strings.Cut(word, "="); ok {
-					vars[name] = value
-				}
-			case "EXPOSE":
-				if n, err := strconv.ParseUint(strings.TrimSuffix(word, "/tcp"), 10, 16); err == nil && !found {
-					port, found = uint16(n), true
+// stage is what a stage of a Dockerfile says about its server.
+type stage struct {
+	ports   []string // the likeliest first
+	volumes bool
+}
+
+// lastStage includes what that stage inherits from others.
+func lastStage(dockerfile string) *stage {
+	vars, stages, now := map[string]string{}, map[string]*stage{}, &stage{}
+	own := 0 // how many of the ports are not inherited
+	value := func(text string) string {
+		name, otherwise, _ := strings.Cut(text, ":-")
+		return cmp.Or(vars[name], otherwise)
+	}
+	for line := range strings.Lines(strings.NewReplacer("\\\n", " ", "\\\r\n", " ", `"`, "", "'", "").Replace(strings.ToUpper(dockerfile))) {
+		words := slices.DeleteFunc(strings.Fields(os.Expand(line, value)), func(word string) bool { return strings.HasPrefix(word, "--") })
+		if len(words) < 2 {
+			continue
+		}
+		switch args := words[1:]; words[0] {
+		case "FROM":
+			base := *cmp.Or(stages[args[0]], &stage{})
+			if now, own = &base, 0; len(args) > 1 {
+				stages[args[len(args)-1]] = now
+			}
+		case "VOLUME":
+			now.volumes = true
+		case "EXPOSE":
+			now.ports = slices.Concat(now.ports[:own], args, now.ports[own:])
+			own += len(args)
+		case "ARG", "ENV":
+			if !strings.Contains(args[0], "=") { // as in ENV PORT 80
+				args = []string{strings.Join(args, "=")}
+			}
+			for _, arg := range args {
+				if name, text, ok := strings.Cut(arg, "="); ok {
+					vars[name] = text
 				}
 			}
 		}
 	}
-	return port, volumes
+	return now
+}
+
+// exposed returns the port that most likely serves plain HTTP, or 0, and whether the image has volumes.
+func exposed(dockerfile string) (port uint16, volumes bool) {
+	const ssh, https, debugger = 22, 443, 9229
+	last := lastStage(dockerfile)
+	for _, word := range last.ports {
+		if n, err := strconv.ParseUint(strings.TrimSuffix(word, "/TCP"), 10, 16); err == nil && n != ssh && n != https && n != debugger {
+			return uint16(n), last.volumes
+		}
+	}
+	return 0, last.volumes
 }
 
 func (s *starting) forCompose(ctx context.Context, names []string) error {
@@ -148,6 +209,7 @@ func (s *starting) forCompose(ctx context.Context, names []string) error {
 	if err != nil {
 		return err
 	}
+	fmt.Fprintf(s.e.Err, "%s will lead to the port %s of the service %s; --port chooses another\n", s.host, port, service)
 	text := fmt.Sprintf(firstRoute, service, s.hosts("${DCOS_SUFFIX:-}"), port)
 	if len(names) > 1 {
 		fmt.Fprint(s.e.Out, text)
