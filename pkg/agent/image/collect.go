@@ -233,7 +233,7 @@ func (s *Store) trashLayer(hex string) (string, error) {
 	if s.pinned[hex] > 0 || s.spared[hex] {
 		return "", os.Remove(trash)
 	}
-	return trash, os.Rename(s.layerPath(hex), filepath.Join(trash, hex))
+	return trash, errors.Join(os.RemoveAll(s.path("sources", hex)), os.Rename(s.layerPath(hex), filepath.Join(trash, hex)))
 }
 
 // sweepLayers deletes the layers that neither these images nor containers nor

@@ -34,7 +34,7 @@ func (s *Store) pull(ctx context.Context, as taskClient, n name.Reference) (mani
 	m.root = root
 	s.pin(m.Layers, 1)
 	defer s.pin(m.Layers, -1)
-	if err := s.makeRoom(missing(s, m, layers)); err != nil {
+	if err := s.makeRoom(s.missing(as, n.Context(), m, layers)); err != nil {
 		return manifest{}, err
 	}
 	pr := s.begin(n.Name(), layers)
@@ -51,7 +51,7 @@ func (s *Store) pull(ctx context.Context, as taskClient, n name.Reference) (mani
 		}
 		requested[diff] = true
 		g.Go(func() error { // ends with its layer, at the latest with gctx
-			if err := s.ensureLayer(gctx, n.Context(), layer, diff, b, pr); err != nil {
+			if err := s.ensureLayer(gctx, as, n.Context(), layer, diff, b, pr); err != nil {
 				return fmt.Errorf("layer %d of %d: %w", i+1, len(layers), err)
 			}
 			return nil
@@ -97,11 +97,11 @@ func (s *Store) pull(ctx context.Context, as taskClient, n name.Reference) (mani
 // layersAtOnce is how many layers of an image are fetched concurrently.
 const layersAtOnce = 3
 
-// missing returns the compressed size of the layers that are not in the store.
-func missing(s *Store, m manifest, layers []v1.Layer) int64 {
+// missing returns the compressed size of the layers that must be fetched.
+func (s *Store) missing(as taskClient, in name.Repository, m manifest, layers []v1.Layer) int64 {
 	var total int64
 	for i, l := range layers {
-		if _, err := os.Lstat(s.layerPath(m.Layers[len(m.Layers)-1-i])); err == nil {
+		if s.has(as, in, l, m.Layers[len(m.Layers)-1-i]) {
 			continue
 		}
 		if n, err := l.Size(); err == nil {
@@ -202,16 +202,42 @@ func wrongPlatform(has ...string) error {
 		dcos.ErrInvalid, cmp.Or(strings.Join(has, " and "), "no known platform"), runtime.GOARCH)
 }
 
-// ensureLayer unpacks a layer unless it is in the store. The layer gets its name
+// has reports whether a pull can take a layer from the store. Anybody can write a diff id into an
+// image, so for a team the layer must have come from the same source before.
+func (s *Store) has(as taskClient, in name.Repository, layer v1.Layer, diff string) bool {
+	_, err := os.Lstat(s.layerPath(diff))
+	if err == nil && as.isolation != nil {
+		_, err = os.Lstat(s.sourcePath(in, layer, diff))
+	}
+	return err == nil
+}
+
+// sourcePath returns the directory that exists once a blob of a repository has unpacked to a layer.
+func (s *Store) sourcePath(in name.Repository, layer v1.Layer, diff string) string {
+	source := in.Name()
+	if in.RegistryStr() == dcos.OwnRegistry { // it takes a manifest only from those who may have its blobs
+		source = dcos.OwnRegistry
+	}
+	digest, _ := layer.Digest() // it stands in the manifest
+	return s.path("sources", diff, fmt.Sprintf("%x", sha256.Sum256([]byte(source+"@"+digest.String()))))
+}
+
+// ensureLayer unpacks a layer unless the store has it. The layer gets its name
 // only when it is complete, verified and on disk. If the transfer breaks and
 // cannot be resumed, ensureLayer starts it again once.
-func (s *Store) ensureLayer(ctx context.Context, in name.Repository, layer v1.Layer, diff string, b *budget, pr *progress) error {
-	if _, err := os.Lstat(s.layerPath(diff)); err == nil {
+func (s *Store) ensureLayer(ctx context.Context, as taskClient, in name.Repository, layer v1.Layer, diff string, b *budget, pr *progress) error {
+	if s.has(as, in, layer, diff) {
 		pr.skip(layer)
 		return nil
 	}
 	unpack := func(from v1.Layer) error {
-		return s.makeLayer(diff, func(root string) error { return s.fetchLayer(ctx, root, from, diff, b, pr) })
+		if s.has(as, in, layer, diff) { // another pull was faster
+			return nil
+		}
+		if err := s.writeLayer(diff, func(root string) error { return s.fetchLayer(ctx, root, from, diff, b, pr) }); err != nil {
+			return err
+		}
+		return os.MkdirAll(s.sourcePath(in, layer, diff), 0o700)
 	}
 	err := s.withPeers(ctx, in, layer, unpack)
 	if errors.Is(err, dcos.ErrUnavailable) && ctx.Err() == nil {
@@ -226,6 +252,11 @@ func (s *Store) makeLayer(hex string, fill func(root string) error) error {
 	if _, err := os.Lstat(s.layerPath(hex)); err == nil {
 		return nil
 	}
+	return s.writeLayer(hex, fill)
+}
+
+// writeLayer always calls fill, and drops its files if the layer exists.
+func (s *Store) writeLayer(hex string, fill func(root string) error) error {
 	tmp, err := os.MkdirTemp(s.path("tmp"), "layer-")
 	if err != nil {
 		return err
