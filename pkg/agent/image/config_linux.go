@@ -31,6 +31,9 @@ func (s *Store) unpacked(m manifest) (dcos.Unpacked, error) {
 			Test: h.Test, IntervalMillis: h.Interval.Milliseconds(), TimeoutMillis: h.Timeout.Milliseconds(),
 			StartPeriodMillis: h.StartPeriod.Milliseconds(), Retries: h.Retries,
 		}
+		if len(h.Test) > 1 && h.Test[0] == "CMD-SHELL" && len(m.Config.Shell) > 0 { // as in Docker
+			u.Health.Test = slices.Concat([]string{"CMD"}, m.Config.Shell, h.Test[1:])
+		}
 	}
 	if sig := m.Config.StopSignal; sig != "" {
 		if u.StopSignal = signal(sig); u.StopSignal <= 0 || u.StopSignal > signalMax {

@@ -1,10 +1,19 @@
 package image
 
 import (
+	"slices"
 	"testing"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 )
+
+func TestShipTheCheckOfAnImageRunsInItsShell(t *testing.T) {
+	check := &v1.HealthConfig{Test: []string{"CMD-SHELL", "[[ -f up ]]"}}
+	u, err := new(Store).unpacked(manifest{Config: v1.Config{Shell: []string{"/bin/bash", "-c"}, Healthcheck: check}})
+	if err != nil || !slices.Equal(u.Health.Test, []string{"CMD", "/bin/bash", "-c", "[[ -f up ]]"}) {
+		t.Errorf("got %+v, %v", u.Health, err)
+	}
+}
 
 func TestStopSignalsAreReadAsDockerDoes(t *testing.T) {
 	s := &Store{}
