@@ -17,6 +17,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/partial"
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 
+	"github.com/dcos-go/dcos/pkg/blob"
 	"github.com/dcos-go/dcos/pkg/master/workloads/images"
 )
 
@@ -77,11 +78,54 @@ func readArchive(file io.ReaderAt) (*source, error) {
 		return nil, errNoImage
 	case files[binaryFile] != nil:
 		return nil, errors.New("it is a bundle: use `dcos bundle load`")
-	case files["manifest.json"] != nil: // Docker's archives may also have an index, which lists platforms that they lack
+	case files["manifest.json"] != nil:
+		if s := files.stored(); s != nil {
+			return s, nil
+		}
 		return readSaved(file)
 	default:
 		return readLayout(files.open)
 	}
+}
+
+// stored returns the image that Docker has saved from containerd's store, or nil. There
+// manifest.json has only one platform and no types of layers, and the index lists absent platforms.
+func (c contents) stored() *source {
+	s, err := readLayout(c.open)
+	if err != nil {
+		return nil
+	} else if c.hasCompressed(s.digest) {
+		return s
+	}
+	var index v1.IndexManifest
+	if doc, err := s.blob.document(s.digest); err != nil || json.Unmarshal(doc, &index) != nil || blob.Digest(doc) != s.digest {
+		return nil
+	}
+	listed := len(index.Manifests)
+	index.Manifests = slices.DeleteFunc(index.Manifests, func(d v1.Descriptor) bool { return len(c.layers(d.Digest.String())) == 0 })
+	if len(index.Manifests) == 0 {
+		return nil
+	} else if len(index.Manifests) < listed {
+		doc, _ := json.Marshal(index) // it was decoded
+		s.digest = blob.Digest(doc)
+		c[blobFile(s.digest)] = io.NewSectionReader(bytes.NewReader(doc), 0, int64(len(doc)))
+	}
+	return s
+}
+
+// layers returns those of a manifest, or none unless the archive has the whole image.
+func (c contents) layers(digest string) []v1.Descriptor {
+	var m v1.Manifest
+	absent := func(d v1.Descriptor) bool { return c[blobFile(d.Digest.String())] == nil }
+	if doc, err := opener(c.open).document(blobFile(digest)); err != nil || json.Unmarshal(doc, &m) != nil || absent(m.Config) || slices.ContainsFunc(m.Layers, absent) {
+		return nil
+	}
+	return m.Layers
+}
+
+// hasCompressed reports whether an image has a compressed layer, which none from Docker's classic store has.
+func (c contents) hasCompressed(digest string) bool {
+	return slices.ContainsFunc(c.layers(digest), func(d v1.Descriptor) bool { return !strings.HasSuffix(string(d.MediaType), ".tar") })
 }
 
 // blobFile returns where an OCI image layout has a blob.
@@ -92,13 +136,17 @@ func (open opener) blob(digest string) (io.ReadCloser, error) { return open(blob
 
 // readLayout reads an OCI image layout.
 func readLayout(open opener) (*source, error) {
-	var index struct {
-		Manifests []struct{ Digest, MediaType string }
+	type entry struct {
+		Digest, MediaType string
+		Annotations       struct {
+			Subject string `json:"io.containerd.manifest.subject"` // of a signature or an attestation
+		}
 	}
+	var index struct{ Manifests []entry }
 	if doc, err := open.document("index.json"); err != nil || json.Unmarshal(doc, &index) != nil {
 		return nil, errNoImage
 	}
-	all := slices.Compact(index.Manifests) // one for each tag
+	all := slices.Compact(slices.DeleteFunc(index.Manifests, func(e entry) bool { return e.Annotations.Subject != "" })) // one for each tag
 	if len(all) != 1 {
 		return nil, fmt.Errorf("it holds %d images: save one at a time", len(all))
 	}
