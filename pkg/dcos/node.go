@@ -85,6 +85,8 @@ type Node struct {
 	// Named are the ports that only tasks get that ask for them by number. In the
 	// state they are part of Total; agents report them apart from it.
 	Named resource.Ranges `cbor:"25,keyasint,omitempty" since:"3"`
+	// Arch is its architecture as images name it, or "" if its agent does not say.
+	Arch string `cbor:"716,keyasint,omitempty" json:",omitempty" since:"5"`
 	// Disks are its further disks.
 	Disks []Disk `cbor:"440,keyasint,omitempty" json:",omitempty" since:"4"`
 	// Drivers are the paths below which it can mount network volumes, see NetworkVolume.ID.

@@ -47,7 +47,7 @@ func (n *Node) Check() error {
 	if n.ID == "" || n.Boot == "" {
 		return fmt.Errorf("%w: node without an id or boot nonce", ErrInvalid)
 	}
-	for _, s := range []string{string(n.ID), n.Hostname, n.Addr, n.IP, n.Boot, n.Version, n.Region, n.Zone} {
+	for _, s := range []string{string(n.ID), n.Hostname, n.Addr, n.IP, n.Boot, n.Version, n.Region, n.Zone, n.Arch} {
 		if len(s) > MaxName {
 			return fmt.Errorf("%w: node %.64q: field of %d bytes, expected at most %d", ErrInvalid, n.ID, len(s), MaxName)
 		}

@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -182,7 +183,7 @@ func (a *localAgent) describe(ctx context.Context) (err error) {
 		return err
 	}
 	n := &a.node
-	n.Boot = nonce + "-" + a.checkpoint.ID
+	n.Boot, n.Arch = nonce+"-"+a.checkpoint.ID, runtime.GOARCH
 	n.ID, n.Hostname, n.IP = a.files.ID, a.hostname, a.advertise
 	n.Addr, n.Version = link.HostPort(a.advertise, a.c.AgentPort), config.Version
 	n.Region, n.Zone, n.Attributes, n.Total = a.c.Region, a.c.Zone, a.c.Attributes, total

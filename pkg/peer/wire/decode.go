@@ -260,6 +260,8 @@ func (d *decoder) node(n *dcos.Node, f field) error {
 			return small(&n.Isolation, f)
 		case 12:
 			return d.strs(&n.NotEnforced, f)
+		case 716:
+			return set(&n.Arch, f)
 		case 722:
 			return d.strs(&n.Drivers, f)
 		case 120:

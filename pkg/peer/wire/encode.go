@@ -301,6 +301,7 @@ func encodeNode(e *encoder, n dcos.Node) {
 	e.msg(10, func(e *encoder) { encodeSet(e, n.Total) })
 	e.uint(11, uint64(n.Isolation))
 	e.strs(12, n.NotEnforced)
+	e.str(716, n.Arch)
 	e.strs(722, n.Drivers)
 	encodeRanges(e, 120, n.Named)
 	for _, d := range n.Disks {
