@@ -192,14 +192,17 @@ func buildFlags(e *cmdline.Env, c *cobra.Command) func(folder string) (manifest.
 		}
 		for _, text := range *secrets {
 			var s manifest.BuildSecret
-			var id string
+			var id, kind string
 			for pair := range strings.SplitSeq(text, ",") {
 				key, value, _ := strings.Cut(pair, "=")
-				to := map[string]*string{"id": &id, "src": &s.File, "source": &s.File, "env": &s.Env, "secret": &s.Source}[key]
-				if to == nil {
+				to := map[string]*string{"id": &id, "type": &kind, "src": &s.File, "source": &s.File, "env": &s.Env, "secret": &s.Source}[key]
+				if to == nil || key == "type" && value != "file" && value != "env" {
 					return how, errors.New("--secret: expected id=NAME and one of src=FILE, env=VARIABLE and secret=ID, with a comma between them")
 				}
 				*to = value
+			}
+			if kind == "env" || s.File+s.Env+s.Source == "" && kind == "" { // as in Docker
+				s.Env, s.File = cmp.Or(s.Env, s.File, id), ""
 			}
 			how.Secrets[id] = s
 		}
