@@ -42,6 +42,9 @@ const Command = "run-build"
 // Logins is the name of the secret that holds a config.json with logins for base images.
 const Logins = "docker-config"
 
+// Bases precedes the full names of base images in the master's registry, with _ before a port. No group has such a name.
+const Bases = "base__images/"
+
 // Order is what a builder gets from GET /order. It then sends the indexes of the files that it lacks
 // to POST /files, uses /v2 as a registry, and ends with POST /result.
 type Order struct {

@@ -58,6 +58,11 @@ func (r *run) arguments() []string {
 	if r.NoCache {
 		args = append(args, "--no-cache")
 	}
+	if os.Getenv("HTTP_PROXY") != "" { // steps get these without an ARG, and images do not keep them
+		for _, name := range []string{"HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY"} {
+			args = append(args, "--opt", "build-arg:"+name+"="+os.Getenv(name))
+		}
+	}
 	for name, value := range r.Args {
 		args = append(args, "--opt", "build-arg:"+name+"="+value)
 	}
@@ -73,7 +78,7 @@ func (r *run) writeInputs() error {
 	}
 	if s, given := r.Secrets[Logins]; !given {
 		logins.Auths = map[string]map[string]any{}
-	} else if json.Unmarshal(s.Value, &logins) != nil || logins.Auths == nil {
+	} else if json.Unmarshal(s.Value, &logins) != nil || len(logins.Auths) == 0 {
 		return fmt.Errorf("secret %s: expected Docker's config.json, with auths", Logins)
 	}
 	logins.Auths[r.registry] = map[string]any{"auth": []byte("dcos:" + r.password)}
@@ -101,7 +106,8 @@ func inMemory(name string, data []byte) error {
 	return cmp.Or(os.WriteFile(at, data, 0o600), os.Symlink(at, name))
 }
 
-// policy returns the rules by which BuildKit takes base images from the cluster.
+// policy returns the rules by which BuildKit takes base images from the master. It applies the first
+// that changes a name, until none does.
 func (r *run) policy() []byte {
 	const scheme = "docker-image://"
 	rule := func(from, to string) any {
@@ -111,10 +117,15 @@ func (r *run) policy() []byte {
 			"updates":  map[string]string{"identifier": scheme + to},
 		}
 	}
-	rules := []any{rule(regexp.QuoteMeta(dcos.OwnRegistry)+"(/.*)", r.registry+"$1")}
+	var rules []any
 	for original, own := range r.Copies {
 		rules = append(rules, rule(strings.Replace(regexp.QuoteMeta(original), "@", "(:[^@]+)?@", 1), own))
 	}
+	bases := r.registry + "/" + Bases
+	rules = append(rules,
+		rule("(?:"+regexp.QuoteMeta(bases)+")?([a-z0-9._:-]+/.*)", bases+"$1"), // other hosts cannot be a part of a path
+		rule(regexp.QuoteMeta(bases)+`([^/:]+):(\d+/.*)`, bases+"${1}_$2"),
+	)
 	text, _ := json.Marshal(map[string]any{"rules": rules}) // it has only texts
 	return text
 }
@@ -122,7 +133,7 @@ func (r *run) policy() []byte {
 // relay passes on the output of buildctl in the user's words, without secrets. It returns the error that it ends with.
 func (r *run) relay(to io.Writer, from io.Reader) (why string) {
 	const shortestSecret = 6
-	pairs := []string{r.registry, dcos.OwnRegistry}
+	pairs := []string{r.registry + "/" + Bases, "", Bases + dcos.OwnRegistry + "/", "", r.registry, dcos.OwnRegistry}
 	for _, s := range r.Secrets {
 		for line := range strings.Lines(string(s.Value)) {
 			if line = strings.TrimSpace(line); len(line) >= shortestSecret {

@@ -38,6 +38,8 @@ func toAgent(c link.Config, id dcos.NodeID, addr string) blob.Remote {
 	}
 }
 
+func (m *master) imagesOf(n *dcos.Node) blob.Remote { return toAgent(m.member.Link(), n.ID, n.Addr) }
+
 func forBlobs(c net.Conn, err error) (net.Conn, error) {
 	if l, ok := c.(*link.Conn); ok && err == nil {
 		l.AllowSlowReader(blob.Stall)
@@ -64,7 +66,7 @@ func (m *master) newRegistry(st api.State) *registry.Server {
 	own := &blob.Store{Dir: masterdir.Blobs(m.c.DataDir), Reserve: m.blobReserve()}
 	return &registry.Server{State: st, Log: m.log, Copies: &images.Copies{Self: m.files.ID, Own: own, Reach: func(h images.Holder) images.Disk {
 		if n, ok := m.raft.View().Node(h.Node); ok {
-			return toAgent(m.member.Link(), n.ID, n.Addr)
+			return m.imagesOf(n)
 		}
 		return blob.Remote(func(ctx context.Context) (net.Conn, error) {
 			return forBlobs(m.member.DialMaster(ctx, h.Master, link.ProtoImages))
@@ -87,7 +89,7 @@ func (m *master) lookUpTag(ctx context.Context, app dcos.AppID, q dcos.TagLookup
 	nodes = slices.DeleteFunc(nodes, func(n *dcos.Node) bool { return n.State != dcos.NodeActive || !dcos.StoredImages.In(n.Features()) })
 	for _, n := range nodes[:min(len(nodes), 2)] {
 		try, cancel := context.WithTimeout(ctx, image.LookupTimeout+time.Second)
-		err = toAgent(m.member.Link(), n.ID, n.Addr).Call(try, "/tag", q, &digest)
+		err = m.imagesOf(n).Call(try, "/tag", q, &digest)
 		if cancel(); err == nil {
 			break
 		}
@@ -98,5 +100,6 @@ func (m *master) lookUpTag(ctx context.Context, app dcos.AppID, q dcos.TagLookup
 func (a *localAgent) serveLayers(isolated *image.Isolated) part {
 	masters := (&blob.Store{Dir: filepath.Join(a.files.Dir, "blobs"), Reserve: a.blobReserve()}).Routes()
 	masters.Handle("POST /tag", blob.Answer(isolated.LookUp))
+	masters.Handle("POST /part", blob.AnswerPart(isolated.Part))
 	return a.serveImages("layers for other machines", a.listener, masters, func(w http.ResponseWriter, r *http.Request, _ dcos.NodeID) { a.images.ServeLayer(w, r) })
 }

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/google/go-containerregistry/pkg/name"
+
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
 
@@ -29,8 +31,8 @@ func (w *Isolated) Ensure(ctx context.Context, task dcos.TaskID, ref string, for
 	return w.ensure(ctx, w, task, ref, force, logins, acquire)
 }
 
-// LookUp returns the digest of a tag, for a task of a team or any other.
-func (w *Isolated) LookUp(ctx context.Context, q dcos.TagLookup) (string, error) {
+// clientOf returns the client for a master's question, and the name in it.
+func (w *Isolated) clientOf(q dcos.TagLookup) (taskClient, name.Reference, error) {
 	var logins *dcos.Logins
 	if q.Logins != "" {
 		logins = &dcos.Logins{Config: []byte(q.Logins)}
@@ -41,7 +43,13 @@ func (w *Isolated) LookUp(ctx context.Context, q dcos.TagLookup) (string, error)
 	}
 	n, badName := parse(q.Image)
 	as, err := w.clientFor(logins, isolation)
-	if err = cmp.Or(badName, err); err != nil {
+	return as, n, cmp.Or(badName, err)
+}
+
+// LookUp returns the digest of a tag, for a task of a team or any other.
+func (w *Isolated) LookUp(ctx context.Context, q dcos.TagLookup) (string, error) {
+	as, n, err := w.clientOf(q)
+	if err != nil {
 		return "", err
 	}
 	ctx, cancel := context.WithTimeout(ctx, LookupTimeout)

@@ -200,18 +200,8 @@ func (c client) digest(ctx context.Context, n name.Reference) (root string, err 
 		if err != nil {
 			return err
 		}
-		desc, err := remote.Head(place, options...)
-		if err == nil {
-			root = desc.Digest.String()
-			return nil
-		}
-		if !wantsGet(err) {
-			return err
-		}
-		full, err := remote.Get(place, options...)
-		if err == nil {
-			root = full.Digest.String()
-		}
+		p, err := openPart(place, blob.Want{Head: true}, options)
+		root = p.Digest
 		return err
 	})
 	return root, err

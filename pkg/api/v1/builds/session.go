@@ -32,6 +32,7 @@ type building struct {
 	events  chan client.BuildEvent
 	wanted  *io.PipeReader // the contents of files
 	result  atomic.Pointer[build.Result]
+	noBase  atomic.Pointer[string] // why a base image could not be fetched
 	stop    context.CancelCauseFunc
 	stopped <-chan struct{}
 }
@@ -69,6 +70,8 @@ func (b *building) run(ctx context.Context, installed bool) (string, error) {
 		return "", fmt.Errorf("%w: the build was killed (exit code %d): the builder %s was stopped, or needs more memory", dcos.ErrConflict, code, b.builder)
 	case strings.HasSuffix(result.Error, "exit code: 137"): // BuildKit knows the cause only with cgroup version 2
 		return "", fmt.Errorf("%w: the build failed: %s; it probably ran out of memory: raise the option mem of %s", dcos.ErrConflict, result.Error, b.builder)
+	case result.Error != "" && b.noBase.Load() != nil:
+		return "", fmt.Errorf("%w: the build failed: %s", dcos.ErrConflict, *b.noBase.Load())
 	case result.Error != "":
 		return "", fmt.Errorf("%w: the build failed: %s", dcos.ErrConflict, result.Error)
 	default:
@@ -93,10 +96,16 @@ func (b *building) session(ctx context.Context, task *dcos.Task) (int, error) {
 	if err != nil {
 		return 0, err
 	}
+	v := b.State.Feed.View()
+	node, ok := v.Node(task.Node)
+	if !ok {
+		return 0, fmt.Errorf("%w: its node was removed", dcos.ErrUnavailable)
+	}
+	warnOfArch(b, node, v.Nodes())
 	near, far := net.Pipe()
 	defer far.Close()
 	s := http.Server{
-		Handler: b.routes(), Protocols: build.Protocol(), BaseContext: func(net.Listener) context.Context { return ctx },
+		Handler: b.routes(node), Protocols: build.Protocol(), BaseContext: func(net.Listener) context.Context { return ctx },
 		ReadHeaderTimeout: time.Minute, ErrorLog: slog.NewLogLogger(b.Log.Handler(), slog.LevelDebug),
 	}
 	_ = s.Serve(&oneConn{Conn: near}) // it returns at once, and the connection is served until it closes
@@ -104,11 +113,12 @@ func (b *building) session(ctx context.Context, task *dcos.Task) (int, error) {
 	return agent.Exec(ctx, string(task.Node), string(task.ID), client.Console{ConsoleStart: start, In: far, Out: far, Errors: b})
 }
 
-func (b *building) routes() http.Handler {
+func (b *building) routes(node *dcos.Node) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /order", func(w http.ResponseWriter, _ *http.Request) { api.WriteJSON(w, http.StatusOK, b.order) })
 	mux.HandleFunc("POST /files", b.passFiles)
 	mux.HandleFunc("/v2/", func(w http.ResponseWriter, r *http.Request) { b.ServeBuilder(w, r, b.image) })
+	mux.HandleFunc("GET /v2/"+build.Bases+"{registry}/{path...}", func(w http.ResponseWriter, r *http.Request) { b.serveBase(w, r, node) })
 	mux.HandleFunc("POST /result", func(_ http.ResponseWriter, r *http.Request) {
 		if result := new(build.Result); decode(r, result) == nil {
 			b.result.Store(result)

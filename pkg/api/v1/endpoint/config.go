@@ -11,6 +11,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/agent/sandbox"
 	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/auth"
+	"github.com/dcos-go/dcos/pkg/blob"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/cloud"
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -167,6 +168,8 @@ type Config struct {
 	Own Logs
 	// LookUpTag returns the digest of a tag for an app; nil leaves tags as they are.
 	LookUpTag func(context.Context, dcos.AppID, dcos.TagLookup) (string, error)
+	// ImagesOf returns the way to the agent that fetches base images for a builder.
+	ImagesOf func(*dcos.Node) blob.Remote
 	// ServeBuilder is the registry for the build of an image.
 	ServeBuilder func(http.ResponseWriter, *http.Request, dcos.ImageName)
 	// Agents gives access to the agents; nil turns merged logs off.
