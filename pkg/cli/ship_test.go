@@ -36,6 +36,12 @@ func TestShipAnEmptyFlagDoesNotMeanProduction(t *testing.T) {
 	w.run(cmdline.ExitUsage, "", "down", dir, "--environment", "", "--yes")
 }
 
+func TestShipBuildDropsNoTag(t *testing.T) {
+	t.Parallel()
+	_, errs := applyWorld(t).run(cmdline.ExitUsage, "", "build", "-t", "shop/web:1", "-t", "shop/web:latest")
+	contains(t, errs, "one name")
+}
+
 func TestShipInitFindsThePortOfTheLastStage(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, false)

@@ -115,6 +115,8 @@ func (b *Builds) run(ctx context.Context, api *client.Client, f *build.Folder) (
 	image, err := api.Build(ctx, f.NewBuild, f.Send, printable{b.Env.Err})
 	if failed, ok := errors.AsType[*client.Error](err); ok && errors.Is(err, dcos.ErrConflict) { // scripts retry after a conflict
 		err = errors.New(strings.TrimPrefix(failed.Message, dcos.ErrConflict.Error()+": "))
+	} else if errors.Is(err, dcos.ErrUnknown) {
+		err = fmt.Errorf("the build broke off, and nothing was released; repeat the command: %w", err)
 	}
 	return image, err
 }
@@ -142,13 +144,14 @@ func BuildCommand(e *cmdline.Env) *cobra.Command {
 	}
 	b, dry, asJSON := &Builds{Env: e}, cmdline.DryRunFlag(c), cmdline.JSONFlag(c)
 	b.Flags(c)
-	tag := c.Flags().StringP("tag", "t", "", "the `name` of the image, which begins with the group that owns it")
+	tags := c.Flags().StringArrayP("tag", "t", nil, "the `name` of the image, which begins with the group that owns it")
 	read := buildFlags(e, c)
 	c.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, args []string) error {
-		name, err := parseName(*tag)
-		if *tag == "" {
-			return cmdline.Usagef("the image needs a name: give --tag GROUP/NAME:TAG")
-		} else if err != nil {
+		if len(*tags) != 1 {
+			return cmdline.Usagef("the image needs one name: give --tag GROUP/NAME:TAG once; a further build for another name comes from the cache")
+		}
+		name, err := parseName((*tags)[0])
+		if err != nil {
 			return err
 		}
 		how, err := read(strings.Join(args, ""))

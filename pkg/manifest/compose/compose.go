@@ -9,7 +9,6 @@ package compose
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -82,28 +81,6 @@ func convert(ctx context.Context, o Options) (*converter, error) {
 		return nil, c.problems.Sorted()
 	}
 	return c, nil
-}
-
-// WebServer returns the service that has a port, and the name of that port. 0 stands for the likeliest one.
-func WebServer(ctx context.Context, o Options, port uint16) (service, name string, err error) {
-	c, err := convert(ctx, o)
-	if err != nil {
-		return "", "", err
-	}
-	ports := []uint16{port}
-	if port == 0 {
-		ports = []uint16{80, 3000, 8080, 8000, 5000, 4000}
-	}
-	for _, port := range ports {
-		for _, service := range sortedKeys(c.services) {
-			for _, m := range c.services[service].maps {
-				if m["containerPort"] == uint32(port) && m["protocol"] == "tcp" {
-					return service, fmt.Sprint(m["name"]), nil
-				}
-			}
-		}
-	}
-	return "", "", manifest.Problems{{File: o.Files[0], Text: "no service has the port of a web server under ports or expose: name one that it has with --port, or run `dcos apply` without a host name"}}
 }
 
 // Slug returns a name that can be part of an id.
