@@ -26,7 +26,7 @@ type Outside interface {
 	Reboot(ctx context.Context, v state.View, o reboot.Order) reboot.Answer
 	// SaveSnapshot saves the state, and removes the files that are too old.
 	SaveSnapshot(ctx context.Context, v state.View, s *state.SnapshotSchedule, now dcos.Time) snapshots.Outcome
-	// SaveState adds the state and the keys to the cluster's backups. With both results, only tidying up has failed.
+	// SaveState adds the state and the keys to the cluster's backups. With both results, only the images or tidying up have failed.
 	SaveState(ctx context.Context, v state.View, p *dcos.BackupPlan, now dcos.Time) (*dcos.SavedState, error)
 	// Raft returns this master's view of the others.
 	Raft() consensus.Status

@@ -58,7 +58,7 @@ func StateDue(v state.View, p *dcos.BackupPlan, now dcos.Time) bool {
 	switch since := now.Sub(p.Tried).Abs(); {
 	case p.Asked > p.Tried || since >= stateEvery:
 		return true
-	case p.Problem != "":
+	case p.Problem != "" && (p.Saved == nil || p.Saved.At != p.Tried): // attempts that make copies would push out the old ones
 		return since >= retryAfter
 	case p.Saved == nil || !slices.Equal(p.Saved.Folders, Folders(v, p)):
 		return true

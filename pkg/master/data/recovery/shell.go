@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/dcos-go/dcos/pkg/auth"
 	"github.com/dcos-go/dcos/pkg/backup"
@@ -72,7 +73,7 @@ func checkKey(ctx context.Context, v state.View, keys secret.Keys, p *dcos.Backu
 }
 
 // Save adds the snapshot that write makes to the cluster's backups, with the keys and the directory
-// of images. If it returns both results, only the removal of older copies has failed.
+// of images. If it returns both results, only the images or the removal of older copies have failed.
 func Save(ctx context.Context, v state.View, p *dcos.BackupPlan, now dcos.Time, images string, keys func() *auth.ClusterKeys, write func(io.Writer) error) (*dcos.SavedState, error) {
 	s, names, err := open(ctx, v, keys(), coverage.StatePlace(v, p))
 	if err == nil {
@@ -81,7 +82,47 @@ func Save(ctx context.Context, v state.View, p *dcos.BackupPlan, now dcos.Time, 
 	if err != nil {
 		return nil, err
 	}
+	var m *backup.Manifest
+	var failed error
 	name := coverage.StateName(names, now)
+	if coverage.ImageBytes(v, p) > 0 {
+		limited, cancel := context.WithTimeout(ctx, ImageTime(v, p))
+		defer cancel()
+		if m, err = put(limited, s, name, images, keys, write); err != nil {
+			name = coverage.StateName([]string{name}, now) // its beginning frees the room that this attempt took
+			failed = fmt.Errorf("backup %s is good, but lacks the images, which --except %s would leave out: %w", name, dcos.OwnRegistry, err)
+		}
+	}
+	if m == nil {
+		if m, err = put(ctx, s, name, "", keys, write); err != nil {
+			return nil, err
+		}
+	}
+	saved := &dcos.SavedState{Name: name, At: now, Bytes: m.Bytes(), Folders: coverage.Folders(v, p)}
+	oldest, also := coverage.KeptStates(p, append(names, name))
+	if failed != nil {
+		if last, err := withImages(ctx, s, name); err != nil {
+			return saved, failed
+		} else if last != nil {
+			also = append(also, last.Name)
+		}
+	}
+	if err := s.Prune(ctx, oldest, also...); err != nil && !errors.Is(err, backup.ErrUndeletable) {
+		failed = cmp.Or(failed, fmt.Errorf("backup %s is good, but older ones were not removed: %w", name, err))
+	}
+	return saved, failed
+}
+
+// ImageTime returns how long Save tries to include the images. It allows for 1 MiB a second.
+func ImageTime(v state.View, p *dcos.BackupPlan) time.Duration {
+	if size := coverage.ImageBytes(v, p); size > 0 {
+		return 10*time.Minute + time.Duration(min(size>>20, 6*3600))*time.Second
+	}
+	return 0
+}
+
+// put makes one copy, with the directory of images unless that is "".
+func put(ctx context.Context, s *backup.Series, name, images string, keys func() *auth.ClusterKeys, write func(io.Writer) error) (*backup.Manifest, error) {
 	if err := s.Begin(ctx, name); err != nil {
 		return nil, err
 	}
@@ -95,21 +136,25 @@ func Save(ctx context.Context, v state.View, p *dcos.BackupPlan, now dcos.Time, 
 	if err := s.Put(ctx, name, keysPart, bytes.NewReader(text), ""); err != nil {
 		return nil, err
 	}
-	if coverage.ImageBytes(v, p) > 0 { // after the state, since blobs come before their rows and go after them
+	if images != "" { // after the state, since blobs come before their rows and go after them
 		if err := cmp.Or(os.MkdirAll(images, 0o700), s.PutPath(ctx, name, imagesPart, images, "")); err != nil {
-			return nil, fmt.Errorf("save the images, which --except %s would leave out: %w", dcos.OwnRegistry, err)
+			return nil, err
 		}
 	}
-	m, err := s.Seal(ctx, name, coverage.StatesFolder)
-	if err != nil {
-		return nil, err
+	return s.Seal(ctx, name, coverage.StatesFolder)
+}
+
+// withImages returns the newest copy up to a name that has images, or nil.
+func withImages(ctx context.Context, s *backup.Series, upTo string) (*backup.Restore, error) {
+	names, err := s.Complete(ctx)
+	for _, name := range slices.Backward(slices.DeleteFunc(names, func(name string) bool { return name > upTo })) {
+		switch r, err := s.Restore(ctx, name); {
+		case errors.Is(err, dcos.ErrInvalid):
+		case err != nil, slices.ContainsFunc(r.Parts, func(p backup.Part) bool { return p.Name == imagesPart }):
+			return r, err
+		}
 	}
-	saved := &dcos.SavedState{Name: name, At: now, Bytes: m.Bytes(), Folders: coverage.Folders(v, p)}
-	oldest, also := coverage.KeptStates(p, append(names, name))
-	if err := s.Prune(ctx, oldest, also...); err != nil && !errors.Is(err, backup.ErrUndeletable) {
-		return saved, fmt.Errorf("backup %s is good, but older ones were not removed: %w", name, err)
-	}
-	return saved, nil
+	return nil, err
 }
 
 // Copy is a saved state with its keys.
@@ -120,18 +165,19 @@ type Copy struct {
 	// Skipped says what is wrong with newer ones.
 	Skipped []string
 
-	from *backup.Restore
+	series *backup.Series
 }
 
-// Images adds the blobs of the cluster's own images to a directory. Damage to them does not keep a
-// cluster from coming back: its status then names what is incomplete.
+// Images adds the blobs of the cluster's own images to a directory, from an earlier copy if this has none.
+// Damage to them does not keep a cluster from coming back: its status then names what is incomplete.
 func (c *Copy) Images(ctx context.Context, dir string) error {
-	if !slices.ContainsFunc(c.from.Parts, func(p backup.Part) bool { return p.Name == imagesPart }) {
-		return nil
+	from, err := withImages(ctx, c.series, c.Name)
+	if err != nil || from == nil {
+		return err
 	}
 	aside := dir + "-restored"
 	defer os.RemoveAll(aside)
-	err := cmp.Or(journal.MakeDir(dir, 0o700), os.RemoveAll(aside), os.MkdirAll(aside, 0o700), c.from.Salvage(ctx, imagesPart, aside))
+	err = cmp.Or(journal.MakeDir(dir, 0o700), os.RemoveAll(aside), os.MkdirAll(aside, 0o700), from.Salvage(ctx, imagesPart, aside))
 	if errors.Is(err, dcos.ErrInvalid) {
 		return nil
 	} else if err != nil {
@@ -199,7 +245,7 @@ func (c *Copy) read(ctx context.Context, at backup.Place) error {
 	if err != nil {
 		return err
 	}
-	c.from = r
+	c.series = s
 	var snapshot, keys bytes.Buffer
 	if err := cmp.Or(r.Read(ctx, keysPart, &keys), r.Read(ctx, statePart, &snapshot)); err != nil {
 		return err

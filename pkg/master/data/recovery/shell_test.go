@@ -108,6 +108,31 @@ func TestShipADamagedLayerCostsARestoreNoOther(t *testing.T) {
 	}
 }
 
+func TestShipTheStateIsSavedWhileItsImagesCannotBe(t *testing.T) {
+	t.Parallel()
+	target, blobs, restored, key := t.TempDir(), t.TempDir(), t.TempDir(), crypt.RecoveryKey{1}
+	m := newMasters(t, target, 0).with(key, 0)
+	m.v, _, _ = m.v.Try(at(0), state.PutImage{Image: dcos.StoredImage{Repository: "web", Digest: "sha256:" + strings.Repeat("0", 64), Bytes: 1}})
+	layer := filepath.Join(blobs, "layer")
+	err := os.WriteFile(layer, []byte("one"), 0o600)
+	var saved *dcos.SavedState
+	for day := 0; day < 50 && err == nil; day++ { // more than are kept
+		var failed error
+		saved, failed = Save(t.Context(), m.v, m.plan, at(1+24*day), blobs, func() *auth.ClusterKeys { return m.keys }, func(w io.Writer) error { return consensus.WriteSnapshot(w, m.v, 1, nil) })
+		if blobs = filepath.Join(layer, "no directory"); saved == nil || (failed == nil) != (day == 0) {
+			t.Fatalf("day %d: got %v, %v", day, saved, failed)
+		}
+	}
+	c, err := Load(t.Context(), backup.Place{URL: target}, key, "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = c.Images(t.Context(), restored)
+	if got, _ := os.ReadFile(filepath.Join(restored, "layer")); string(got) != "one" || c.Name != saved.Name {
+		t.Errorf("state %s comes with the layer %q: %v", c.Name, got, err)
+	}
+}
+
 func TestGoingBackBeforeAllBackupsFindsTheOldest(t *testing.T) {
 	t.Parallel()
 	target, key := t.TempDir(), crypt.RecoveryKey{1}

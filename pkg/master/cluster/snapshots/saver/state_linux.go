@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"os"
 	"path"
-	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/cluster/masterdir"
@@ -20,7 +19,7 @@ import (
 
 // SaveState implements controllers.Outside.
 func (w *Saver) SaveState(ctx context.Context, v state.View, p *dcos.BackupPlan, now dcos.Time) (*dcos.SavedState, error) {
-	w.states.extra = time.Duration(min(coverage.ImageBytes(v, p)>>20, 6*3600)) * time.Second // for 1 MiB a second
+	w.states.extra = recovery.ImageTime(v, p)
 	return w.states.do(ctx, w.Member.Hostname, p.Target.URL, func(ctx context.Context) (*dcos.SavedState, error) {
 		if err := snapshots.CheckPath(p.Target, w.Member.Config.SnapshotPaths); err != nil {
 			return nil, err
