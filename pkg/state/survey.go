@@ -69,6 +69,12 @@ func (x *txn) beginSurvey(BeginSurvey) error {
 			x.setVolume(old, &vol)
 		}
 	}
+	for _, old := range slices.Collect(v.Origins()) {
+		if m := *old; m.Expires != 0 { // a later apply may have made it permanent
+			m.Expires = 0
+			originRows.put(x, &m)
+		}
+	}
 	if v.justRecovered() { // its series are new too
 		return nil
 	}

@@ -79,6 +79,16 @@ func TestAPreviewExpiresAfterItsLastApplyAndKeepsItsData(t *testing.T) {
 	after(0, "/a/web /a/key /b/key /c/web")
 }
 
+func TestShipRestoredMastersRemoveNoPreview(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.apply(w.environment("a", time.Hour, app("/a/web")), "create /a/web")
+	w.Do(w.View().AfterRestore()...)
+	if cmds, next := apply.Expire(w.View(), dcos.TimeOf(w.Now().Add(2*time.Hour))); next != 0 {
+		t.Errorf("got %v", cmds)
+	}
+}
+
 func TestAnApplyThatJoinsADeploymentStillEndsTheExpiry(t *testing.T) {
 	t.Parallel()
 	w, docs := newWorld(t), []string{app("/a/db"), app("/a/web", "dependencies: [db]")}
