@@ -167,6 +167,9 @@ func (m *master) close() {
 // parts returns the master's parts in the order in which they start.
 func (m *master) parts() ([]part, error) {
 	m.member.Gossip = m.gossip
+	m.member.MayLeave = func(ctx context.Context, id dcos.MasterID) error {
+		return m.registry.Copies.MayLeave(ctx, m.raft.View(), id)
+	}
 	m.member.Heard = func(id dcos.NodeID) bool { _, ok := m.dispatch.Usage(id); return ok }
 	if m.agent != nil {
 		m.member.Agent, m.keys.SaveGossip = m.agent.files.ID, m.agent.files.SaveGossip

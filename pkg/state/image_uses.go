@@ -2,6 +2,7 @@ package state
 
 import (
 	"slices"
+	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
@@ -10,11 +11,24 @@ import (
 type ImageUses struct {
 	users   map[dcos.ImageName][]dcos.AppID // names have a tag or a digest, not both
 	indexes map[dcos.ImageName]*dcos.StoredImage
+	spared  dcos.Time
+}
+
+// afterRestore is how long restored masters remove neither images nor blobs. Definitions that were
+// lost may need them, and a newer snapshot may turn up.
+const afterRestore = 7 * 24 * time.Hour
+
+// ImagesSpared returns the time before which nothing is collected, or 0.
+func (v View) ImagesSpared() dcos.Time {
+	if c, _ := v.ImageCopies(); c.Restored != 0 {
+		return c.RestoredAt.Add(afterRestore)
+	}
+	return 0
 }
 
 // ImageUses reads every definition that runs or could run again, whoever may see it.
 func (v View) ImageUses() ImageUses {
-	u := ImageUses{map[dcos.ImageName][]dcos.AppID{}, map[dcos.ImageName]*dcos.StoredImage{}}
+	u := ImageUses{map[dcos.ImageName][]dcos.AppID{}, map[dcos.ImageName]*dcos.StoredImage{}, v.ImagesSpared()}
 	v = v.Whole()
 	for i := range v.Images() {
 		for _, digest := range i.Children {
@@ -81,10 +95,10 @@ func (u ImageUses) IndexOf(i *dcos.StoredImage) *dcos.StoredImage { return u.ind
 
 // Expiry returns when an image is collected, or 0 while it has a tag of a user's or is needed.
 func (u ImageUses) Expiry(i *dcos.StoredImage) dcos.Time {
-	if slices.ContainsFunc(i.Tags, func(tag string) bool { return !dcos.IsSourceTag(tag) }) || len(u.users[i.Name()]) > 0 || u.IndexOf(i) != nil {
+	if slices.ContainsFunc(i.Tags, func(tag string) bool { return !dcos.IsSourceTag(tag) }) || len(u.Users(i)) > 0 || u.IndexOf(i) != nil {
 		return 0
 	}
-	return max(i.PushedAt, i.UntaggedAt).Add(KeepUntagged)
+	return max(max(i.PushedAt, i.UntaggedAt).Add(KeepUntagged), u.spared)
 }
 
 // ExpiredImages returns what CollectImages would remove.

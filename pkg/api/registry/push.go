@@ -17,6 +17,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/blob"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/workloads/images"
+	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -37,8 +38,9 @@ type upload struct {
 func (c *call) user() string { return api.PrincipalOf(c.r.Context()).ID }
 
 // announce makes the state know the machines to which this request may write.
-func (c *call) announce() error {
-	cmd := images.Announce(c.v)
+func (c *call) announce() error { return c.commit(images.Announce(c.v)) }
+
+func (c *call) commit(cmd state.Command) error {
 	if cmd == nil {
 		return nil
 	}
@@ -134,7 +136,9 @@ func (c *call) receive(u *upload) error {
 	if err == nil {
 		err = u.Commit(digest)
 	}
-	if err != nil {
+	if errors.Is(err, dcos.ErrExhausted) { // clients would try again, and then report only that the upload has ended
+		return fmt.Errorf("%w: %s", api.ErrTooLarge, problem.Words(err, dcos.ErrExhausted))
+	} else if err != nil {
 		return err
 	}
 	return c.stored(digest)
@@ -205,7 +209,7 @@ func (c *call) putManifest() error {
 	if err := c.Copies.Own.Put(ctx, cmp.Or(c.name.Digest, image.Digest), bytes.NewReader(doc)); err != nil {
 		return err
 	}
-	if err := c.Copies.Secure(ctx, c.v, append([]string{image.Digest}, image.Blobs...)); err != nil {
+	if err := c.Copies.Secure(ctx, c.v, append([]string{image.Digest}, image.Blobs...), c.commit); err != nil {
 		return err
 	}
 	image.Repository, image.By = c.name.Repository, c.user()

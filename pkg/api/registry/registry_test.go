@@ -152,7 +152,7 @@ func TestFailedUploadsLeaveNothing(t *testing.T) {
 		h.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, "/registry/v2/web/blobs/uploads", cut))
 		full, abandoned := w.do(h, 202, "POST web/blobs/uploads/"), w.do(h, 202, "POST web/blobs/uploads/ sou")
 		w.Copies.Own.Reserve = 1 << 60
-		w.do(h, 429, "PATCH "+full+" source")
+		w.do(h, 413, "PATCH "+full+" source")
 		<-time.After(11 * time.Minute)
 		w.do(h, 404, "GET "+abandoned)
 		if left, err := os.ReadDir(w.Copies.Own.Dir); len(left) > 0 || err != nil {

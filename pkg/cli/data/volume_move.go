@@ -10,6 +10,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/dcos"
 )
 
 func volumeMove(e *cmdline.Env) *cobra.Command {
@@ -122,7 +123,7 @@ func volumeDisks(e *cmdline.Env) *cobra.Command {
 func NoteStayingVolumes(ctx context.Context, e *cmdline.Env, api *client.Client, node string) {
 	all, _ := client.All(ctx, api.Volumes, client.Query{}) // the user may lack the permission
 	if slices.ContainsFunc(all, func(v client.Volume) bool {
-		return v.Node == node && v.App != "" && v.State != "destroying" && v.MovingTo == ""
+		return v.Node == node && v.App != "" && v.State != "destroying" && v.MovingTo == "" && !dcos.AppID(v.App).IsBuilder()
 	}) {
 		fmt.Fprintln(e.Err, "The node has volumes (dcos volume list). Those of apps stay, and their instances wait, until you run `dcos volume move`.")
 	}

@@ -81,9 +81,6 @@ func (b *building) await(ctx context.Context) (*dcos.Task, error) {
 		if !ok || row.App.Instances == 0 {
 			return nil, fmt.Errorf("%w: the builder is stopped: an operator can start it with `dcos scale %s 1`", dcos.ErrConflict, b.builder)
 		}
-		if drops := abandoned(v, b.builder); drops != nil {
-			_, _ = b.State.Propose(api.AsMaster(b.r), drops...) // the next build tries again
-		}
 		why := present.ServiceRow(v, row, b.State.Time()).Why
 		for k := range v.TasksOf(b.builder) {
 			switch {
@@ -104,23 +101,6 @@ func (b *building) await(ctx context.Context) (*dcos.Task, error) {
 			return nil, ctx.Err()
 		}
 	}
-}
-
-// abandoned returns the commands that destroy the caches which a builder has left behind, or which
-// would keep it waiting for their node. They would count for its team's quota.
-func abandoned(v state.View, builder dcos.AppID) (drops []state.Command) {
-	if p, ok := v.Package(builder); !ok || p.Name != "buildkit" { // a user's app may have this id
-		return nil
-	}
-	homes := v.Homes(builder)
-	for r := range v.ReservationsOf(builder) {
-		n, known := v.Node(r.Node)
-		gone := !known || n.State == dcos.NodeLost || n.State == dcos.NodeRemoved
-		if h := v.HomeIn(r); len(h.Volumes) == 1 && h.Volumes[0].Path == "cache" && !h.InUse && (gone || h.ID != homes[0].ID) {
-			drops = append(drops, state.DropVolume{ID: h.Volumes[0].ID})
-		}
-	}
-	return drops
 }
 
 // copies returns the images from bundles, as build.Order has them.

@@ -156,7 +156,7 @@ func (s *server) cancelVolumeMove(w http.ResponseWriter, r *http.Request) error 
 // StayingVolumes says what a drain leaves on a node, or returns nil.
 func StayingVolumes(v state.View, node dcos.NodeID) (would []string) {
 	for r := range v.ReservationsOn(node) {
-		if volumes := v.HomeIn(r).Volumes; len(volumes) > 0 {
+		if volumes := v.HomeIn(r).Volumes; len(volumes) > 0 && !r.App.IsBuilder() {
 			if _, err := v.Movable(volumes[0].ID); err == nil {
 				would = append(would, fmt.Sprintf("leave data of %s on the node, until you run dcos volume move '%s'", r.App, volumes[0].ID))
 			}

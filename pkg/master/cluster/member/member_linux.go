@@ -34,6 +34,8 @@ type Member struct {
 	Agent dcos.NodeID
 	// Heard reports whether a node has reported to this master.
 	Heard func(dcos.NodeID) bool
+	// MayLeave, unless it is nil, returns an error while the leader needs what is on a live master's disk.
+	MayLeave func(context.Context, dcos.MasterID) error
 
 	memberLock ctxLock // held while this leader changes the group of masters
 	rowLock    ctxLock // held while this leader writes the masters' rows

@@ -91,6 +91,11 @@ func (m *Member) removeMaster(ctx context.Context, text string, leave bool) erro
 	if !leave && m.Alive(id) {
 		return fmt.Errorf("%w: master %s is alive: remove it with `dcos master leave %s`, or stop it first (systemctl stop dcos on its machine)", dcos.ErrConflict, text, text)
 	}
+	if leave && m.MayLeave != nil {
+		if err := m.MayLeave(ctx, id); err != nil {
+			return err
+		}
+	}
 	return m.removeMember(ctx, id)
 }
 

@@ -17,12 +17,13 @@ const (
 	retryAfter  = 15 * time.Second
 )
 
-// Controller collects images and has their copies repaired. It does nothing before the first push.
+// Controller collects images and the caches of builders, and has the copies of images repaired.
 func Controller(repair func(context.Context, state.View, dcos.Time) (r state.ReportImages, complete bool)) control.Controller {
 	return control.Controller{Name: "images", Every: 2 * time.Second, Begin: func(dcos.Time) control.Step {
 		var seen string
 		var due dcos.Time
 		return func(t *control.Turn) {
+			t.Propose(dropCaches(t.View)...)
 			if _, begun := t.View.ImageCopies(); !begun || !t.Idle() {
 				return
 			}

@@ -32,27 +32,41 @@ func holders(v state.View, self dcos.MasterID) (all []Holder) {
 
 // second returns the agent with the second copy beside a single master, or nil. It changes only
 // if it must, since its successor has to copy everything.
-func second(v state.View) (best *dcos.Node) {
-	masters := slices.Collect(v.Masters())
-	if len(masters) != 1 {
-		return nil
-	}
-	fit := func(n *dcos.Node) bool {
-		return n.ID != masters[0].Node && dcos.StoredImages.In(n.Features()) && (n.Drain == nil || !n.Drain.Remove)
-	}
+func second(v state.View) *dcos.Node {
 	copies, _ := v.ImageCopies()
 	for _, id := range slices.Backward(copies.Nodes) {
-		if n, ok := v.Node(id); ok && fit(n) && n.State != dcos.NodeLost && n.State != dcos.NodeRemoved {
+		if n, ok := v.Node(id); ok && mayHold(v, n) && n.State != dcos.NodeLost && n.State != dcos.NodeRemoved {
 			return n
 		}
 	}
-	lasting := func(n *dcos.Node) int { return slices.Index([]bool{n.Spot(), n.Rented != nil, true}, true) }
-	for n := range v.Nodes() {
-		if n.State == dcos.NodeActive && fit(n) && (best == nil || cmp.Or(lasting(n)-lasting(best), cmp.Compare(n.Total.Disk, best.Total.Disk)) > 0) {
-			best = n
+	if all := candidates(v); len(all) > 0 {
+		return all[0]
+	}
+	return nil
+}
+
+func mayHold(v state.View, n *dcos.Node) bool {
+	masters := 0
+	for m := range v.Masters() {
+		if masters++; m.Node == n.ID {
+			return false
 		}
 	}
-	return best
+	return masters == 1 && dcos.StoredImages.In(n.Features()) && (n.Drain == nil || !n.Drain.Remove)
+}
+
+// candidates returns the agents that could take the second copy now, the best first.
+func candidates(v state.View) (all []*dcos.Node) {
+	for n := range v.Nodes() {
+		if n.State == dcos.NodeActive && mayHold(v, n) {
+			all = append(all, n)
+		}
+	}
+	lasting := func(n *dcos.Node) int { return slices.Index([]bool{n.Spot(), n.Rented != nil, true}, true) }
+	slices.SortStableFunc(all, func(a, b *dcos.Node) int {
+		return cmp.Or(lasting(b)-lasting(a), cmp.Compare(b.Total.Disk, a.Total.Disk))
+	})
+	return all
 }
 
 // former returns the agents in reach whose copies are no longer wanted, and those that have left.

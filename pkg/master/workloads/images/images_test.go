@@ -57,7 +57,7 @@ func (w *world) push(text string) error {
 	if c := images.Announce(w.View()); c != nil {
 		w.Do(c)
 	}
-	err := errors.Join(w.Own.Put(w.t.Context(), digest, strings.NewReader(text)), w.Secure(w.t.Context(), w.View(), []string{digest}))
+	err := errors.Join(w.Own.Put(w.t.Context(), digest, strings.NewReader(text)), w.Secure(w.t.Context(), w.View(), []string{digest}, func(c state.Command) error { w.Do(c); return nil }))
 	if err == nil {
 		w.Do(state.PutImage{Image: dcos.StoredImage{Repository: "web", Digest: digest}, Tag: text})
 	}
@@ -128,13 +128,47 @@ func TestAPushWithoutASecondCopyFailsAndExpires(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	must(t, w.push("one"))
-	w.disks["a"].Reserve = 1 << 60
+	w.disks["a"].Reserve, w.disks["b"].Reserve = 1<<60, 1<<60
 	if err := w.push("two"); !strings.Contains(fmt.Sprint(err), "MiB free") {
 		t.Errorf("got %v", err)
 	}
 	w.repairs("2 1 0 0")
 	w.age()
 	w.repairs("1 1 0 0")
+}
+
+func TestShipAnotherAgentStandsInForAFullOneAndRestoredMastersFindIt(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	must(t, w.push("one"))
+	snapshot := w.View()
+	w.disks["a"].Reserve = 1 << 60
+	must(t, w.push("two"))
+	w.repairs("2 0 2 0")
+
+	w.Cluster = apitest.From(snapshot)
+	w.Do(snapshot.AfterRestore()...)
+	must(t, os.RemoveAll(w.Own.Dir))
+	w.repairs("1 0 2 0")
+}
+
+func TestShipABuiltImageStaysAfterARestoreAndWhileItsTagIsNamed(t *testing.T) {
+	t.Parallel()
+	w, tag := newWorld(t), dcos.SourceTag+strings.Repeat("0", dcos.SourceDigits)
+	expired := func(days time.Duration, want int) {
+		t.Helper()
+		if got := w.View().ExpiredImages(w.View().Time().Add(days * 24 * time.Hour)); len(got) != want {
+			t.Errorf("after %d days, %d images have expired", days, len(got))
+		}
+	}
+	must(t, w.push(tag))
+	expired(2, 1)
+	w.Do(w.View().AfterRestore()...)
+	w.repairs("1 1 0 0")
+	expired(2, 0)
+	expired(8, 1)
+	w.Do(state.PutApp{App: dcos.App{ID: "/web", Container: &dcos.Container{Image: "images.dcos/web:" + tag}}})
+	expired(8, 0)
 }
 
 // age lets the master restart after the grace period.

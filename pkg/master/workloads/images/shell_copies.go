@@ -17,8 +17,8 @@ import (
 // Grace is how long a blob stays that no image lists. A push sends its manifest last.
 const Grace = time.Hour
 
-// afterRestore is how long restored masters remove no blobs, since a newer snapshot may turn up.
-const afterRestore = 7 * 24 * time.Hour
+// maxStandIns is how many other agents a push tries.
+const maxStandIns = 3
 
 // maxMissing bounds the digests of a report.
 const maxMissing = 2000
@@ -58,10 +58,10 @@ func (c *Copies) Open(ctx context.Context, v state.View, digest string) (*blob.R
 }
 
 // gather carries out an order on this master, and returns the blobs that nobody could give it.
-func (c *Copies) gather(ctx context.Context, v state.View, o blob.Order) (missing []string, err error) {
+func (c *Copies) gather(ctx context.Context, v state.View, o blob.Order, more ...Holder) (missing []string, err error) {
 	missing, err = c.Own.Keep(ctx, o)
 	earlier, _ := former(v)
-	for _, h := range append(holders(v, c.Self), earlier...) {
+	for _, h := range slices.Concat(holders(v, c.Self), earlier, more) {
 		var last error
 		missing = slices.DeleteFunc(missing, func(digest string) bool {
 			if err != nil || errors.Is(last, blob.ErrSilent) {
@@ -93,7 +93,8 @@ func (c *Copies) supply(ctx context.Context, h Holder, o blob.Order, lost []stri
 }
 
 // Secure returns when blobs of this master are on a second machine too, if the cluster has one.
-func (c *Copies) Secure(ctx context.Context, v state.View, digests []string) error {
+// If the agent with the second copy is full or silent, another takes its place by way of commit.
+func (c *Copies) Secure(ctx context.Context, v state.View, digests []string, commit func(state.Command) error) error {
 	o := blob.Order{Digests: digests}
 	if missing, err := c.Own.Keep(ctx, o); err != nil || len(missing) > 0 {
 		return cmp.Or(err, fmt.Errorf("%w: a layer has just expired: push again", dcos.ErrUnavailable))
@@ -106,17 +107,50 @@ func (c *Copies) Secure(ctx context.Context, v state.View, digests []string) err
 		}
 		failed = fmt.Errorf("%w: the image got no second copy: %w", dcos.ErrUnavailable, err)
 	}
+	tried := second(v)
+	others := slices.DeleteFunc(candidates(v), func(n *dcos.Node) bool { return n == tried })
+	for _, n := range others[:min(len(others), maxStandIns)] {
+		if commit(state.AnnounceHolder{Node: n.ID}) == nil && c.supply(ctx, holderOf(n), o, nil) == nil {
+			return nil
+		}
+	}
+	if len(others) > 0 {
+		_ = commit(state.AnnounceHolder{Node: tried.ID}) // it has the older blobs; if this fails, they are copied
+	}
 	return failed
+}
+
+// has reports whether a holder answers that it has one of some blobs.
+func (c *Copies) has(ctx context.Context, h Holder, digests []string) bool {
+	if len(digests) == 0 {
+		return false
+	}
+	missing, err := c.Reach(h).Keep(ctx, blob.Order{Digests: digests})
+	return err == nil && len(missing) < len(digests)
+}
+
+// MayLeave returns dcos.ErrUnavailable while another master has blobs that this one lacks.
+func (c *Copies) MayLeave(ctx context.Context, v state.View, id dcos.MasterID) error {
+	missing, err := c.Own.Keep(ctx, blob.Order{Digests: blobs(v)})
+	if id != c.Self && c.has(ctx, Holder{Master: id}, missing) {
+		return fmt.Errorf("%w: the leader is yet to copy images from this master: try again later, and see `dcos status` if it lasts", dcos.ErrUnavailable)
+	}
+	return err
 }
 
 // Repair gives every holder all blobs, and removes those that have expired. A former holder is
 // emptied only when two others have everything.
 func (c *Copies) Repair(ctx context.Context, v state.View, now dcos.Time) (r state.ReportImages, complete bool) {
 	o := blob.Order{Digests: blobs(v), Expire: Grace}
-	if copies, _ := v.ImageCopies(); copies.Restored != 0 && now.Sub(copies.RestoredAt) < afterRestore {
+	if now < v.ImagesSpared() {
 		o.Expire = 0
 	}
 	lost, err := c.gather(ctx, v, o)
+	for n := range v.Nodes() { // the second copy may have moved since the snapshot of restored masters
+		if err == nil && o.Expire == 0 && n.State == dcos.NodeActive && c.has(ctx, holderOf(n), lost) {
+			lost, err = c.gather(ctx, v, o, holderOf(n))
+		}
+	}
 	if err != nil {
 		return state.ReportImages{Problem: "the leading master: " + err.Error()}, false
 	}
