@@ -21,9 +21,24 @@ import (
 
 // buildctl builds and pushes the image, and returns its digest.
 func (r *run) buildctl(ctx context.Context) (string, error) {
+	const tries = 4
 	if err := r.writeInputs(); err != nil {
 		return "", err
 	}
+	for try := 1; ; try++ {
+		digest, err := r.solve(ctx)
+		if err == nil || try == tries || !ofAnotherBuild().MatchString(err.Error()) {
+			return digest, err
+		}
+		fmt.Fprintln(os.Stderr, "The build that was fetching the base image has ended: trying again")
+	}
+}
+
+// ofAnotherBuild finds the registry of another build in an error; relay has renamed this one's.
+// BuildKit fetches a base image once for all builds that run, by way of the first.
+var ofAnotherBuild = lazy.Regexp(`127\.0\.0\.1:\d+/v2/` + Bases + `|no active session`)
+
+func (r *run) solve(ctx context.Context) (string, error) {
 	cmd := exec.CommandContext(ctx, "buildctl", r.arguments()...)
 	cmd.Dir, cmd.Env = r.dir, append(os.Environ(), "DOCKER_CONFIG="+r.dir)
 	output, err := cmd.StderrPipe()

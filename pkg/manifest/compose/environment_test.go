@@ -32,3 +32,13 @@ func TestShipTheNetworkOfAnEnvironmentBelongsToOneTeam(t *testing.T) {
 		}
 	}
 }
+
+func TestShipTheVariablesOfTasksAreLeftToThem(t *testing.T) {
+	expand, err := Expander(Options{Environ: []string{"HOST=shop"}}, t.TempDir())
+	if got, bad := expand("${HOST}:${PORT0} ${MESOS_SANDBOX}"); got != "shop:${PORT0} ${MESOS_SANDBOX}" || err != nil || bad != nil {
+		t.Errorf("got %q, %v, %v", got, err, bad)
+	}
+	if _, err := expand("${PORTAL}"); err == nil {
+		t.Error("a variable without a value has passed")
+	}
+}

@@ -30,15 +30,20 @@ func (o *Options) suffix() string { return strings.TrimSuffix("-"+o.Environment,
 
 var dollars = lazy.Regexp(`\$\$\{|\$\{\w+\}|\$\{|\$`)
 
+// ofTasks finds variables that the cluster gives to tasks.
+var ofTasks = lazy.Regexp(`\{(HOST|PORTS?|PORT\d+|(PORT|MESOS|MARATHON)_\w+)\}`)
+
 // Expander returns what replaces the variables in a text of a definition, with the values that a
 // compose file in a folder would get. Only those in braces count, because commands are full of
-// others, and one without a value is an error. Its own error is of the type manifest.Problems.
+// others, and one without a value is an error unless tasks get it. Its own error is of the type manifest.Problems.
 func Expander(o Options, folder string) (func(string) (string, error), error) {
 	vars, err := variables(o, folder)
 	return func(text string) (string, error) {
 		text = dollars().ReplaceAllStringFunc(text, func(found string) string {
 			if found == "$" {
 				return "$$"
+			} else if _, set := vars.Resolve(strings.Trim(found, "${}")); !set && ofTasks().MatchString(found) {
+				return "$" + found
 			}
 			return strings.Replace(found, "}", "?}", 1)
 		})

@@ -3,9 +3,7 @@ package builds
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
-	"maps"
 	"strings"
 	"time"
 
@@ -32,27 +30,14 @@ func (b *building) chooseBuilder(v state.View, who auth.Principal) error {
 	return fmt.Errorf("%w: %s belongs to no team, so only operators may build it: ask one to make its group a team, or for the grant %s=write", dcos.ErrDenied, b.image.Repository, dcos.WallRoot)
 }
 
-// installation returns the command that installs the builder, or nil if it exists. That of a team
-// takes the options of the cluster's, and reserves all the memory that it may use.
+// installation returns the command that installs or confines the builder, or nil if it is as it should be.
 func (b *building) installation(v state.View) (state.Command, error) {
-	if _, ok := v.App(b.builder); ok {
+	text := wantedOptions(v, b.builder)
+	if text == nil {
 		return nil, nil //nolint:nilnil // there is nothing to do
 	} else if b.Packages == nil {
 		return nil, fmt.Errorf("%w: this master has no packages", dcos.ErrInvalid)
 	}
-	options := struct {
-		Service  map[string]any  `json:"service"`
-		Buildkit json.RawMessage `json:"buildkit,omitempty"`
-	}{Service: map[string]any{}}
-	if like, ok := v.Package(dcos.ClusterBuilder); ok {
-		_ = json.Unmarshal(like.Options, &options) // it may have none
-	}
-	if b.builder != dcos.ClusterBuilder {
-		service := map[string]any{}
-		maps.Copy(service, options.Service)
-		service["name"], service["instances"], service["reserve_mem"], options.Service = b.builder, 1, true, service
-	}
-	text, _ := json.Marshal(options) // they were decoded
 	r := api.AsMaster(b.r)
 	def, _, err := b.Packages(r, v, apply.Package{ID: b.builder, Name: "buildkit", Options: text})
 	if err == nil && def.App == nil {
@@ -60,7 +45,12 @@ func (b *building) installation(v state.View) (state.Command, error) {
 	}
 	var all state.All
 	if err == nil {
-		all.Commands = []state.Command{state.PutApp{App: *def.App}, state.PutPackage{Package: *def.Package}}
+		put := state.PutApp{App: *def.App}
+		if row, ok := v.App(b.builder); ok {
+			put.Mode, put.Force, put.IfVersion = state.PutUpdate, true, row.App.Version
+			all.Commands = []state.Command{state.RemovePackage{App: b.builder}}
+		}
+		all.Commands = append(all.Commands, put, state.PutPackage{Package: *def.Package})
 		err = b.State.Try(r, all)
 	}
 	if err != nil {
@@ -84,7 +74,7 @@ func (b *building) await(ctx context.Context) (*dcos.Task, error) {
 		why := present.ServiceRow(v, row, b.State.Time()).Why
 		for k := range v.TasksOf(b.builder) {
 			switch {
-			case !k.Live() || k.Goal != dcos.GoalRun || k.Unreachable != 0:
+			case !k.Live() || k.Goal != dcos.GoalRun || k.Unreachable != 0 || v.Outdated(row, k):
 			case k.State == dcos.TaskRunning:
 				return k, nil
 			default: // as while its image is pulled

@@ -80,7 +80,7 @@ func (s *server) start(w http.ResponseWriter, r *http.Request) error {
 		return endpoint.DryRun(w, would)
 	case install != nil:
 		_, err := s.State.Propose(api.AsMaster(r), install)
-		if _, ok := s.State.Feed.View().App(b.builder); !ok && err != nil { // another build may have been faster
+		if err != nil && wantedOptions(s.State.Feed.View(), b.builder) != nil { // another build may have been faster
 			return fmt.Errorf("install the builder: %w", err)
 		}
 	}

@@ -26,8 +26,8 @@ type home struct {
 
 // homesOf returns the homes that instances of a definition get, in the order in which
 // they get them. Whether a home suits the definition does not matter: an instance never
-// starts with empty volumes because its data is in the wrong place. The only exception
-// is a home on a node that has been lost for longer than the app waits for it
+// starts with empty volumes because its data is in the wrong place. The exceptions
+// are a builder's cache, and a home on a node that has been lost for longer than the app waits for it
 // (dcos.Residency). wake is when the next of these waits ends, 0 if there is none.
 func homesOf(v state.View, def *dcos.App, now dcos.Time) (homes []home, wake dcos.Time) {
 	if def.OwnerKeepsVolumes() { // it has only one, and gets another when its service gives that up
@@ -38,10 +38,10 @@ func homesOf(v state.View, def *dcos.App, now dcos.Time) (homes []home, wake dco
 		return withOwed(v, def, homes), 0
 	}
 	for _, h := range v.Homes(def.ID) {
-		if h.InUse {
+		n, known := v.Node(h.Node)
+		if h.InUse || known && v.BarredBuilder(def.ID, n) {
 			continue
 		}
-		n, _ := v.Node(h.Node)
 		at := home{Home: h, node: n}
 		if res := def.Residency; res != nil && res.Relaunch && n != nil && n.State == dcos.NodeLost && v.Unfilled(h.ID) == nil {
 			until := n.Since + dcos.Time(res.TimeoutSeconds*1000)

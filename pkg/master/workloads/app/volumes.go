@@ -200,7 +200,8 @@ func (d *draft) warnOfSandboxPaths() {
 		}
 	}
 	for i, v := range d.app.Container.Volumes {
-		if d.given["container"] && len(kept) > 0 && v.SandboxPath != "" && !v.ReadOnly && !dcos.PathWithin(v.SandboxPath, kept) {
+		hidden := strings.HasPrefix(v.SandboxPath, ".") // no typing mistake; compose files get such
+		if d.given["container"] && len(kept) > 0 && !hidden && v.SandboxPath != "" && !v.ReadOnly && !dcos.PathWithin(v.SandboxPath, kept) {
 			d.warn(fmt.Sprintf("/container/volumes(%d)/hostPath", i),
 				fmt.Sprintf("%q is in no persistent volume, so its files go with the task: to keep them, use %s", v.SandboxPath, strings.Join(kept, " or ")))
 		}

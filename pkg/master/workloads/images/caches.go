@@ -9,7 +9,7 @@ import (
 // would keep them waiting for their node. Those would count for a quota, and keep the node from leaving.
 func dropCaches(v state.View) (drops []state.Command) {
 	for p := range v.Packages() {
-		if !p.App.IsBuilder() || p.Name != "buildkit" { // a user's app may have such an id
+		if !v.Builds(p.App) {
 			continue
 		}
 		for r := range v.ReservationsOf(p.App) {
@@ -17,7 +17,7 @@ func dropCaches(v state.View) (drops []state.Command) {
 			if len(h.Volumes) != 1 || h.Volumes[0].Path != "cache" || h.InUse || v.Moving(h.ID) != nil {
 				continue
 			}
-			if n, known := v.Node(r.Node); !known || away(n) || h.ID != v.Homes(p.App)[0].ID {
+			if n, known := v.Node(r.Node); !known || away(n) || v.BarredBuilder(p.App, n) || h.ID != v.Homes(p.App)[0].ID {
 				drops = append(drops, state.DropVolume{ID: h.Volumes[0].ID})
 			}
 		}
