@@ -3,6 +3,7 @@
 package integration
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -174,6 +175,26 @@ func TestServerBuildsAFolder(t *testing.T) {
 	r.must("init", site)
 	t.Log(r.must("apply", site, "--timeout", emulated.String()))
 	mustContain(t, "the page", r.must("exec", "/site/web", "--", "wget", "-qO-", "--header", "Host: site.localhost", r.servers[0].IP()), "built")
-	r.must("app", "restart", "/dcos/buildkit")
-	r.must("build", site, "--tag", "site/again", "--rebuild")
+
+	steps := string(newProject(t, "steps", "Dockerfile", fromBase+"ARG STEP\nRUN $STEP", "options", `{"service": {"mem": 256}}`))
+	r.must("package", "update", "buildkit", "--yes", "--options", steps+"/options")
+	build := []string{"build", steps, "--tag", "site/step", "--build-arg"}
+	r.refuses("option mem", append(build, "STEP=dd if=/dev/zero of=/dev/null bs=300M count=1")...)
+	ended := make(chan error, 1)
+	go func() { _, _, err := r.run(append(build, "STEP=sleep 77777")...); ended <- err }()
+	shows := func(script, pattern string) {
+		t.Helper()
+		eventually(t, emulated, script, func() error {
+			out, _, err := r.servers[0].Run(t.Context(), "sh", "-c", script)
+			return cmp.Or(err, matchesAll(out, pattern))
+		})
+	}
+	const groups = "for p in $(grep -la '^7777[7]' -z /proc/[0-9]*/cmdline); do cat ${p%/*}/cgroup; done"
+	shows(groups, `^0::/dcos/.+/buildkit/\w+$`)
+	shows("kill -9 $(pidof buildkitd)", "")
+	shows(groups+"; find /sys/fs/cgroup -name buildkit", `\A\z`)
+	if <-ended == nil {
+		t.Error("a build has outlived its builder")
+	}
+	eventually(t, emulated, "the next builder works", func() error { _, _, err := r.run("build", site, "--tag", "site/again"); return err })
 }
