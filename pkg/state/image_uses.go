@@ -39,8 +39,14 @@ func (v View) ImageUses() ImageUses {
 	for j := range v.Jobs() {
 		u.add(v, &j.Work.Task)
 	}
+	releases := map[Target]int{}
 	for _, d := range v.GroupDeployments() {
 		for a := range v.GroupActions(d.ID, 0) {
+			if releases[a.Target] >= maxVersions { // no rollback goes that far
+				continue
+			} else if d.State == GroupSucceeded && a.Changes() {
+				releases[a.Target]++
+			}
 			u.add(v, a.Put.Task())
 			u.add(v, a.Before.Task())
 		}

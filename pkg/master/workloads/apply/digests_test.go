@@ -96,3 +96,16 @@ func TestImagesThatARollbackNeedsAreKeptForYears(t *testing.T) {
 		}
 	}
 }
+
+func TestShipImagesGoThatNoRollbackReaches(t *testing.T) {
+	t.Parallel()
+	const web = "images.dcos/shop/web"
+	w := newWorld(t)
+	for n := range 60 {
+		w.Do(state.PutImage{Image: dcos.StoredImage{Repository: "shop/web", Digest: digest(n)}, Tag: "latest"})
+		w.releases(w.withImage(web), web+"@"+digest(n), true)
+	}
+	if gone := w.View().ExpiredImages(w.View().Time().Add(25 * time.Hour)); len(gone) != 9 || gone[8].Digest != digest(8) {
+		t.Errorf("%d images have expired, want the first 9", len(gone))
+	}
+}
