@@ -67,8 +67,8 @@ func (b *building) run(ctx context.Context, installed bool) (string, error) {
 	case result == nil && err != nil:
 		return "", fmt.Errorf("the builder %s is out of reach: try again: %w", b.builder, err)
 	case result == nil:
-		return "", fmt.Errorf("%w: the build was killed (exit code %d): the builder %s was stopped, or needs more memory or disk", dcos.ErrConflict, code, b.builder)
-	case strings.HasSuffix(result.Error, "exit code: 137"): // BuildKit knows the cause only with cgroup version 2
+		return "", fmt.Errorf("%w: the build was killed (exit code %d): the builder %s was stopped, or needs a higher option mem or option disk: `dcos why %[3]s` tells which", dcos.ErrConflict, code, b.builder)
+	case strings.HasSuffix(result.Error, "exit code: 137"), strings.HasSuffix(result.Error, "cannot allocate memory"): // cgroup versions 1 and 2
 		return "", fmt.Errorf("%w: the build failed: %s; it probably ran out of memory: raise the option mem of %s", dcos.ErrConflict, result.Error, b.builder)
 	case result.Error != "" && b.noBase.Load() != nil:
 		return "", fmt.Errorf("%w: the build failed: %s", dcos.ErrConflict, *b.noBase.Load())

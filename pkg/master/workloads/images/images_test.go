@@ -155,9 +155,9 @@ func TestShipAnotherAgentStandsInForAFullOneAndRestoredMastersFindIt(t *testing.
 func TestShipABuiltImageStaysAfterARestoreAndWhileItsTagIsNamed(t *testing.T) {
 	t.Parallel()
 	w, tag := newWorld(t), dcos.SourceTag+strings.Repeat("0", dcos.SourceDigits)
-	expired := func(days time.Duration, want int) {
+	expired := func(days, want int) {
 		t.Helper()
-		if got := w.View().ExpiredImages(w.View().Time().Add(days * 24 * time.Hour)); len(got) != want {
+		if got := w.View().ExpiredImages(w.View().Time().Add(time.Duration(days) * 24 * time.Hour)); len(got) != want {
 			t.Errorf("after %d days, %d images have expired", days, len(got))
 		}
 	}
