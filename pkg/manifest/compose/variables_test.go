@@ -32,7 +32,7 @@ func TestVariablesOfDefinitionsStayValues(t *testing.T) {
 		"cmd: ${TEXT}":                `"cmd":"a\", b: $c"}`,
 		"cmd: ${EMPTY}":               `"cmd":""}`,
 		"cmd: $N $$ $${N} ${NONE:-x}": `"cmd":"$N $$ ${N} x"}`,
-		"cmd: ${PORT0}":               "a.yaml:2: the variable PORT0 is not set",
+		"cmd: ${TOKEN}":               "a.yaml:2: the variable TOKEN is not set",
 	} {
 		docs, problems := manifest.Reader{Expand: expand}.Read("a.yaml", []byte("id: /a${DCOS_SUFFIX}/web\n"+text))
 		got := problems.Error()
