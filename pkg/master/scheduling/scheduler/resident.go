@@ -38,8 +38,11 @@ func homesOf(v state.View, def *dcos.App, now dcos.Time) (homes []home, wake dco
 		return withOwed(v, def, homes), 0
 	}
 	for _, h := range v.Homes(def.ID) {
-		n, known := v.Node(h.Node)
-		if h.InUse || known && v.BarredBuilder(def.ID, n) {
+		if h.InUse {
+			continue
+		}
+		n, _ := v.Node(h.Node)
+		if n != nil && v.BarredBuilder(def.ID, n) {
 			continue
 		}
 		at := home{Home: h, node: n}
