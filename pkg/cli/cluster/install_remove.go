@@ -204,7 +204,7 @@ func (r *removal) checkVolumes(ctx context.Context, d *departure) (err error) {
 		}
 		switch {
 		case v.State == "destroying":
-		case dcos.AppID(v.App).IsBuilder() && !d.Lost: // the drain ends its cache
+		case dcos.AppID(v.App).IsBuilder() && v.Path == "cache" && !d.Lost: // the drain ends its cache
 		case owner.Service == "":
 			return fmt.Errorf("%w: volume %s of %s would be lost: list the machine again, run `dcos volume move %[2]s`, or give up the data with `dcos volume destroy %[2]s`", dcos.ErrConflict, v.ID, v.App)
 		case d.Lost:
