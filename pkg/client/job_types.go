@@ -59,6 +59,17 @@ type (
 		LinuxInfo      *LinuxInfo      `json:"linuxInfo,omitempty"`
 		Files          []AppFile       `json:"files,omitempty"`
 		TTY            bool            `json:"tty,omitempty"`
+
+		// Nodes asks for so many members, each on a node of its own, that start, fail and give way
+		// together. Together asks the same of the elements of Array, which may share nodes.
+		Nodes    int  `json:"nodes,omitempty"`
+		Together bool `json:"together,omitempty"`
+		// Within is a field of nodes, such as "@zone" or "rack", in which those of all members are alike.
+		Within string `json:"within,omitempty"`
+		// MPI runs the command only in the first of Nodes, from which mpirun reaches the others.
+		MPI bool `json:"mpi,omitempty"`
+		// StartingDeadlineSeconds fails a run that has waited so long for its first node.
+		StartingDeadlineSeconds int64 `json:"startingDeadlineSeconds,omitempty"`
 	}
 	// JobPlacement chooses the nodes of a job's tasks.
 	JobPlacement struct {
@@ -187,7 +198,7 @@ type (
 	Run struct {
 		ID    string `json:"id"`
 		Job   string `json:"job,omitempty"`
-		State string `json:"state" enum:"waiting,running,stopping,succeeded,failed"`
+		State string `json:"state" enum:"waiting,running,suspended,stopping,succeeded,failed"`
 		// By is the user, schedule or deployment that started it.
 		Cause   string `json:"cause" enum:"manual,schedule,dependencies,deployment"`
 		By      string `json:"by,omitempty"`
@@ -211,6 +222,21 @@ type (
 		Running   int    `json:"running"`
 		Succeeded int    `json:"succeeded"`
 		Failed    int    `json:"failed"`
+		// Together means that the elements are members, which start and fail together.
+		Together bool `json:"together,omitempty"`
+	}
+	// WaitingRun is a run with tasks that wait for a node.
+	WaitingRun struct {
+		Run
+		Role     string    `json:"role"`
+		Priority string    `json:"priority"`
+		Waiting  int       `json:"waiting"` // how many of its tasks wait
+		Need     Resources `json:"need"`    // of each
+		// Kept means that room is kept for it, which later runs take only if they do not delay it.
+		Kept bool `json:"kept,omitempty"`
+		// ExpectedStart is when it gets a node if no other work comes, and runs take until their
+		// timeouts, or else as long as their job's last success. It is absent if that tells no time.
+		ExpectedStart string `json:"expectedStart,omitempty"`
 	}
 	// RunTask is a task of a run. Its log can be read with its ID and Node.
 	RunTask struct {

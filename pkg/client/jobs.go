@@ -5,6 +5,7 @@ import (
 	"iter"
 	"net/http"
 	"net/url"
+	"strconv"
 	"strings"
 )
 
@@ -131,6 +132,24 @@ func (c *Client) StartRun(ctx context.Context, in RunRequest) (Run, error) {
 func (c *Client) StopRun(ctx context.Context, id string) (Run, error) {
 	var out Run
 	return out, c.do(ctx, call{method: http.MethodPost, path: runPath(id) + "/stop"}, &out)
+}
+
+// SuspendRun takes a run out of the queue and stops its tasks, which start again after ResumeRun.
+// Unless restart is set, that is refused if tasks run that were promised to start at most once.
+func (c *Client) SuspendRun(ctx context.Context, id string, restart bool) (Run, error) {
+	var out Run
+	return out, c.do(ctx, call{method: http.MethodPost, path: runPath(id) + "/suspend", query: url.Values{"restart": {strconv.FormatBool(restart)}}}, &out)
+}
+
+// ResumeRun puts a suspended run back at its place in the queue.
+func (c *Client) ResumeRun(ctx context.Context, id string) (Run, error) {
+	var out Run
+	return out, c.do(ctx, call{method: http.MethodPost, path: runPath(id) + "/resume"}, &out)
+}
+
+// RunQueue lists the runs with tasks that wait for a node, oldest first. q.Object, if set, names a job.
+func (c *Client) RunQueue(ctx context.Context, q Query) (List[WaitingRun], error) {
+	return list[WaitingRun](ctx, c, "queue", q)
 }
 
 // RenewRun starts the lease of a run anew; see RunRequest.

@@ -22,9 +22,9 @@ func (t *Task) Claim() *Claim {
 	return t.Hold.Claim
 }
 
-// Preempts reports whether the reason is an eviction, a displacement or the end of a rented machine.
+// Preempts reports whether the reason is an eviction, a displacement, a suspension or the end of a rented machine.
 func (r Reason) Preempts() bool {
-	return r == ReasonEvicted || r == ReasonDisplaced || r == ReasonReclaimed
+	return r == ReasonEvicted || r == ReasonDisplaced || r == ReasonReclaimed || r == ReasonSuspended
 }
 
 // Preempted reports whether the task has ended because its room was taken from it. That is no

@@ -114,6 +114,10 @@ type Work struct {
 	TimeoutSeconds int64 `cbor:"7,keyasint,omitempty" since:"4"`
 	// Session says what the client of a run without a job does with its task.
 	Session Session `cbor:"195,keyasint,omitempty" since:"4"`
+	// Gang, if set, has the elements of Array run together.
+	Gang *Gang `cbor:"780,keyasint,omitempty" since:"5"`
+	// StartSeconds fails a run that has had no node that long after its creation; 0 means never.
+	StartSeconds int64 `cbor:"781,keyasint,omitempty" since:"5"`
 }
 
 const (
@@ -136,12 +140,12 @@ func (w *Work) Check() error {
 	case len(a.Ports) > 0 || len(a.Routes) > 0 || len(a.Persistent()) > 0:
 		return fmt.Errorf("%w: %s: a run has no ports, routes or persistent volumes", ErrInvalid, a.ID)
 	}
-	for _, s := range []int64{w.DeadlineSeconds, w.MaxLaunchDelaySeconds, w.TimeoutSeconds} {
+	for _, s := range []int64{w.DeadlineSeconds, w.MaxLaunchDelaySeconds, w.TimeoutSeconds, w.StartSeconds} {
 		if s < 0 || s > MaxWorkSeconds {
 			return fmt.Errorf("%w: %s: %d seconds, expected 0 to %d", ErrInvalid, a.ID, s, MaxWorkSeconds)
 		}
 	}
-	if err := w.Array.Check(); err != nil {
+	if err := cmp.Or(w.Array.Check(), w.checkGang()); err != nil {
 		return err
 	}
 	return w.App("", "run").Check()
@@ -151,9 +155,12 @@ func (w *Work) Check() error {
 func (w *Work) App(job JobID, run RunID) *App {
 	a := w.Task
 	a.ID += "/" + AppID(run)
-	a.Run, a.Once, a.Instances = &RunOf{Job: job, Run: run, Array: w.Array != nil, Session: w.Session}, true, w.Array.Window()
+	a.Run, a.Once, a.Instances = &RunOf{Job: job, Run: run, Array: w.Array != nil, Session: w.Session, Gang: w.Gang}, true, w.Array.Window()
 	a.Unreachable = Unreachable{InactiveSeconds: RunUnreachableSeconds, ExpungeSeconds: RunUnreachableSeconds}
 	a.EveryNode, a.Autoscale, a.Residency, a.Canary, a.Rollback, a.Dependencies, a.Aliases = false, nil, nil, nil, nil, nil, nil
+	if w.Gang != nil {
+		w.Gang.bind(&a)
+	}
 	return &a
 }
 

@@ -1,6 +1,7 @@
 package dcos
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
@@ -53,8 +54,9 @@ type RunOf struct {
 	Run RunID `cbor:"2,keyasint" since:"4"`
 	// Array means that the ordinal of each task is the number of an element.
 	Array bool `cbor:"3,keyasint,omitempty" since:"4"`
-	// Session is that of its Work.
+	// Session and Gang are those of its Work.
 	Session Session `cbor:"195,keyasint,omitempty" since:"4"`
+	Gang    *Gang   `cbor:"780,keyasint,omitempty" since:"5"`
 }
 
 // RunCause says what has started a run.
@@ -99,7 +101,7 @@ type Run struct {
 	EndedAt   Time `cbor:"11,keyasint,omitempty"`
 
 	// The run is stopped if it is still queued at StartBy, or under way at LeaseUntil or
-	// TimeoutSeconds after StartedAt. 0 means never.
+	// EndsBy. 0 means never.
 	StartBy        Time  `cbor:"12,keyasint,omitempty"`
 	TimeoutSeconds int64 `cbor:"13,keyasint,omitempty"`
 	LeaseUntil     Time  `cbor:"14,keyasint,omitempty"`
@@ -123,6 +125,41 @@ type Run struct {
 	// Preempted counts, by element, the attempts that were evicted or displaced. They count as
 	// no retries. An array forgets the elements that have ended.
 	Preempted map[uint32]uint32 `cbor:"255,keyasint,omitempty" since:"4"`
+
+	// Gang is that of its Work.
+	Gang *Gang `cbor:"780,keyasint,omitempty" since:"5"`
+	// Suspended means that no task of it waits for a node or is meant to run.
+	Suspended bool `cbor:"781,keyasint,omitempty" since:"5"`
+	// PausedAt is when a run that had started lost all its nodes, by a suspension or before
+	// another attempt of its gang. The next placement adds that time to PausedMillis.
+	PausedAt     Time  `cbor:"782,keyasint,omitempty" since:"5"`
+	PausedMillis int64 `cbor:"783,keyasint,omitempty" since:"5"`
+	// Overdue means that it has been the oldest in the queue for long. Room is then kept for it
+	// whatever the shares of roles are, until its next placement.
+	Overdue bool `cbor:"784,keyasint,omitempty" since:"5"`
+}
+
+// Pause stops the clock of the run's timeout until its next placement.
+func (r *Run) Pause(now Time) {
+	if r.StartedAt != 0 && r.PausedAt == 0 {
+		r.PausedAt = now
+	}
+}
+
+// Queued reports whether the run has had no node since it was created or paused.
+func (r *Run) Queued() bool { return !r.Ended() && (r.StartedAt == 0 || r.PausedAt != 0) }
+
+// EndsBy returns when the run's timeout stops it, or 0 if it has none. One that is Queued is
+// taken to get a node now.
+func (r *Run) EndsBy(now Time) Time {
+	if r.TimeoutSeconds == 0 {
+		return 0
+	}
+	end := cmp.Or(r.StartedAt, now) + Time(r.TimeoutSeconds*1000+r.PausedMillis)
+	if r.PausedAt != 0 {
+		end += now - r.PausedAt
+	}
+	return end
 }
 
 // MaxRunTasks is how many ended tasks a run remembers.
@@ -177,7 +214,9 @@ func (r *Run) Failure() string {
 	switch {
 	case k == nil:
 		return "it failed"
-	case r.Array != nil:
+	case r.Gang != nil && k.State != TaskKilled:
+		return fmt.Sprintf("member %d failed in attempt %d: %s", k.Element-r.Array.Start(), k.Attempt, k.Outcome())
+	case r.Array != nil && r.Gang == nil:
 		return fmt.Sprintf("%d of %d elements failed; element %d: %s", r.Failed, r.Elements(), k.Element, k.Outcome())
 	case r.Tries(k.Element, k.Attempt) > 1:
 		return fmt.Sprintf("%d attempts failed; the last: %s", r.Tries(k.Element, k.Attempt), k.Outcome())

@@ -236,6 +236,9 @@ func (c *checker) applied(m *master, e consensus.Entry, commit state.Commit) {
 	}
 	c.balance(commit)
 	c.quotas(commit.View)
+	if c.w.rules.gangs {
+		c.gangsAreWhole(commit.View)
+	}
 	// The books check only the changes; check the whole state from time to time.
 	if c.checked++; c.checked%wholeEvery == 0 {
 		if err := invariants.Check(commit.View); err != nil {
@@ -373,7 +376,7 @@ func (c *checker) ended(v state.View, k *dcos.Task) {
 	p := c.procs[seat{k.Node, k.ID}]
 	n, known := v.Node(k.Node)
 	// A displaced task keeps that reason, also if its node comes back without it.
-	vanished := k.Reason == dcos.ReasonDisplaced && k.State == dcos.TaskLost && known && n.State == dcos.NodeActive
+	vanished := (k.Reason == dcos.ReasonDisplaced || k.Reason == dcos.ReasonSuspended) && k.State == dcos.TaskLost && known && n.State == dcos.NodeActive
 	switch {
 	case k.State == dcos.TaskLost && k.Reason == dcos.ReasonReconciliation && !c.forgot(k.Node, k.Epoch):
 		c.w.fail("task %s on %s is lost (%s), but its agent has lost nothing", k.ID, k.Node, k.Message)

@@ -15,6 +15,8 @@ import (
 // client simulates the users. They write through any master and remember what was
 // acknowledged.
 type client struct {
+	flooding bool // see flood
+
 	w        *world
 	apps     []*userApp
 	tokens   int
@@ -204,6 +206,7 @@ func (c *client) begin() {
 		}
 		w.service.begin()
 		c.beginJobs()
+		c.beginGangs()
 		c.beginGroups()
 		c.beginFrameworks()
 		if w.rng.one(3) && w.rules.contest == nil {

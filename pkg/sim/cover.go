@@ -173,6 +173,9 @@ func expected() []string {
 		state.StopRun{},
 		state.RenewRun{},
 		state.AdvanceRun{},
+		state.PlaceGang{},
+		state.SuspendRun{},
+		state.ResumeRun{},
 		state.StartGroupDeployment{},
 		state.FinishGroupActions{},
 		state.FailGroupDeployment{},
@@ -213,7 +216,7 @@ func expected() []string {
 	}
 	all = append(all, "deployment started", "deployment advanced", "deployment ended", "deployment promoted",
 		"deployment taken back for errors", "deployment taken back for failures", "deployment taken back for deadline")
-	for _, what := range slices.Concat(events, rebootEvents, mountEvents, upkeepEvents, refillEvents) {
+	for _, what := range slices.Concat(events, rebootEvents, mountEvents, upkeepEvents, refillEvents, gangEvents) {
 		all = append(all, "event "+what)
 	}
 	return all

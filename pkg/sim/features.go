@@ -19,7 +19,8 @@ const (
 	Backups     Feature = "backups"  // of the store
 	Restores    Feature = "restores" // of the masters, far more often than other faults
 	Everything  Feature = "backups of the cluster"
-	Jobs        Feature = "jobs" // and deployments of groups
+	Jobs        Feature = "jobs"  // and deployments of groups
+	Gangs       Feature = "gangs" // and suspensions, and a flood of small runs
 	Frameworks  Feature = "frameworks"
 	Edges       Feature = "edges"
 	Rotation    Feature = "rotation"
@@ -67,6 +68,9 @@ func (r *rules) mix(run Run) {
 	r.sizes, r.ranked = run.has(Sizes, 20), run.has(Priorities, 66)
 	r.scales, r.moves = run.has(Autoscaling, 15), run.has(Rebalancing, 30)
 	r.alerts = run.has(Alerts, 30)
+	if r.gangs = run.has(Gangs, 20); r.gangs { // the flood comes after all that waits
+		r.calm, r.rest = r.calm+time.Minute, r.rest+time.Minute
+	}
 	if run.has(Restores, 30) {
 		r.faults = append(r.faults, slices.Repeat(restoreFaults, 1+len(r.faults)/12)...)
 	}

@@ -138,6 +138,9 @@ func (c *client) startRun() {
 
 // endJobs removes the schedules, so that the cluster can come to rest.
 func (c *client) endJobs() {
+	if c.w.rules.gangs {
+		c.flood("")
+	}
 	if c.w.rules.runs {
 		for _, id := range []dcos.JobID{everyMinute, oneAtATime} {
 			c.insist(state.PutJob{Job: dcos.Job{ID: id, Work: workOf(id.Path())}}, func() {}, nil)

@@ -23,7 +23,7 @@ type runFacts struct {
 	row      *dcos.Run
 	attempts map[uint32]uint32 // by element: the newest
 	finished map[uint32]bool   // by element
-	yields   map[uint32]uint32 // by element: the attempts that had to give way
+	yields   map[uint32]uint32 // by element: the attempts that had to give way; for a gang, 1 for each such attempt
 }
 
 // firing is one time of a job's schedule.
@@ -59,6 +59,9 @@ func (c *checker) runRow(commit state.Commit, ch *state.Change) {
 		c.runBegins(commit, r)
 	case before.Ended():
 		c.w.fail("run %s changes after its end", r.ID)
+	}
+	if r.Suspended && !before.Suspended {
+		c.w.count("run suspended")
 	}
 	f := b.runs[r.ID]
 	if f != nil {
@@ -135,17 +138,16 @@ func (c *checker) runTask(v state.View, before, k *dcos.Task) {
 	b := &c.runs
 	b.tasks[k.ID] = true
 	if b.runs[r.ID] == nil && before == nil && r.CreatedAt == v.Time() {
-		b.runs[r.ID] = &runFacts{row: r, attempts: map[uint32]uint32{}, finished: map[uint32]bool{}}
+		b.runs[r.ID] = &runFacts{row: r, attempts: map[uint32]uint32{}, finished: map[uint32]bool{}, yields: map[uint32]uint32{}}
 	}
 	f := b.runs[r.ID]
 	switch {
 	case f == nil:
+	case r.Gang != nil:
+		c.gangTask(f, before, k)
 	case k.State == dcos.TaskFinished:
 		f.finished[k.Ordinal] = true
-	case before != nil && k.Preempted() && before.Live():
-		if f.yields == nil {
-			f.yields = map[uint32]uint32{}
-		}
+	case before != nil && k.Preempted() && !before.State.Terminal():
 		f.yields[k.Ordinal]++
 	case before != nil:
 	case k.Attempt != f.attempts[k.Ordinal]+1 || f.finished[k.Ordinal] || tooMany(r, k.Attempt-f.yields[k.Ordinal]):
@@ -172,6 +174,9 @@ func (c *checker) runStarts(id dcos.TaskID) {
 func (c *checker) runsUnrest(v state.View) string {
 	for r := range v.ActiveRuns() {
 		return fmt.Sprintf("run %s is %s, with the tasks %+v", r.App, r.State(), slices.Collect(v.TasksOf(r.App)))
+	}
+	if c.w.client.flooding {
+		return "the large run has not started"
 	}
 	if c.w.rules.burst > 0 {
 		return c.burstUnrest(v)

@@ -79,7 +79,7 @@ func (m *machine) config() agent.Config {
 			ID: m.id, Hostname: m.addr(), Addr: m.addr(), IP: fmt.Sprintf("10.0.0.%d", m.number+1), Boot: fmt.Sprintf("boot-%s-%d", m.addr(), m.boot),
 			Zone: fmt.Sprintf("zone-%d", m.number%2), Isolation: dcos.IsolationContainer, Drivers: m.drivers(),
 			Total: resource.Set{
-				CPUs: resource.Whole(m.cpus) + spare, Mem: resource.Whole(64 << 10), Disk: resource.Whole(1 << 20),
+				CPUs: resource.Whole(m.cpus) + spare, Mem: resource.Whole(64 << 10), Disk: resource.Whole(machineDisk),
 				Ports: resource.NewRanges(resource.Range{First: 31000, Last: 31020}),
 			},
 		},

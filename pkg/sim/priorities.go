@@ -2,6 +2,7 @@ package sim
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -31,7 +32,7 @@ func (c *checker) displacement(v state.View, before, k *dcos.Task) {
 // victim checks that a task gives way only to more important work.
 func (c *checker) victim(v state.View, k *dcos.Task) {
 	row, ok := v.App(k.App)
-	if !ok || k.BestEffort() {
+	if !ok || k.BestEffort() || strings.HasPrefix(k.Message, "stopped with member") { // that member is judged
 		return
 	}
 	outranks := func(o *dcos.Task) bool { return v.PriorityOf(o) > row.App.Priority }

@@ -33,6 +33,7 @@ type rules struct {
 	backups    bool          // users back it up
 	everything bool          // the whole cluster is backed up
 	job        bool          // there are jobs beside the service
+	gangs      bool          // a user runs gangs, and suspends runs
 	runs       bool          // there are jobs with schedules, and runs
 	burst      int           // see Run.Burst
 	edges      bool          // some apps have routes, and two machines are edges

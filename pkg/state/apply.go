@@ -142,7 +142,7 @@ func (x *txn) do(c Command) Item {
 // all applies commands atomically. If one of them fails, a copy restores the
 // state from before.
 func (x *txn) all(c All) Item {
-	saved, changes, audited := x.t.copy(), len(x.changes), x.audited
+	undo := x.savepoint()
 	x.withService = changesService(c.Commands)
 	defer func() { x.withService = false }()
 	var out Item
@@ -155,7 +155,7 @@ func (x *txn) all(c All) Item {
 			got = x.do(inner)
 		}
 		if err := firstError(got); err != nil {
-			x.t, x.changes, x.audited = saved, x.changes[:changes], audited
+			undo()
 			return Item{Err: fmt.Errorf("%s (part %d of %d): %w", commandName(inner), i+1, len(c.Commands), err)}
 		}
 		if _, runs := x.t.deployments.Get(string(got.Deployment)); runs || out.Deployment == "" {
@@ -167,6 +167,12 @@ func (x *txn) all(c All) Item {
 		x.recordAudit(inner)
 	}
 	return out
+}
+
+// savepoint returns a function that takes back all that the transaction does from now on.
+func (x *txn) savepoint() (undo func()) {
+	saved, changes, audited := x.t.copy(), len(x.changes), x.audited
+	return func() { x.t, x.changes, x.audited = saved, x.changes[:changes], audited }
 }
 
 // firstError returns the error that makes All fail. One failed element of a

@@ -179,11 +179,16 @@ func (x *txn) displace(c Displace) error {
 	if kind, lacks := need.Lacking(free); lacks {
 		return fmt.Errorf("%w: node %s would still have too little %s for task %s", dcos.ErrExhausted, n.ID, kind, c.Task)
 	}
-	for _, was := range victims {
+	stopped := make([]*dcos.Task, len(victims))
+	for i, was := range victims {
 		why := shorten(fmt.Sprintf("displaced by %s, whose priority is %s", View{x.t}.NameTo(was.App, row.App.ID), rank), dcos.MaxMessage)
 		k := *was
 		k.Goal, k.Reason, k.Message = dcos.GoalStop, dcos.ReasonDisplaced, why
 		x.putTask(was, &k)
+		stopped[i] = &k
+	}
+	for i, was := range victims { // only now, since several may be of one gang
+		x.followGang(was, stopped[i])
 	}
 	k := *old
 	k.Hold = &dcos.TaskHold{Claim: &dcos.Claim{Node: n.ID, Need: b.Need, Gap: b.Gap()}}
@@ -216,10 +221,10 @@ func (x *txn) dropClaim(c DropClaim) error {
 	return nil
 }
 
-// keepDisplacement lets a displaced task go on saying so, whatever its agent reports about how
+// keepDisplacement lets a displaced or suspended task go on saying so, whatever its agent reports about how
 // it stops. Only an end of its own replaces that.
 func keepDisplacement(before, after *dcos.Task) {
-	if before.Reason == dcos.ReasonDisplaced && before.Goal == dcos.GoalStop && after.State != dcos.TaskFinished && after.State != dcos.TaskFailed {
+	if (before.Reason == dcos.ReasonDisplaced || before.Reason == dcos.ReasonSuspended) && before.Goal == dcos.GoalStop && after.State != dcos.TaskFinished && after.State != dcos.TaskFailed {
 		after.Reason, after.Message = before.Reason, before.Message
 	}
 }

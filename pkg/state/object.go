@@ -62,6 +62,7 @@ var objects = []object{
 	jobObject,
 	jobStatusObject,
 	runObject,
+	pastUseObject,
 	frameworkObject,
 	removedFrameworkObject,
 	frameworkTaskObject,

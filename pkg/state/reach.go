@@ -33,10 +33,11 @@ func (x *txn) noteReclaimed(before, after *dcos.Task) {
 		return
 	}
 	forced := n.Drain != nil && n.Drain.Deadline != 0
-	if before.Goal == dcos.GoalStop && (!forced || x.t.time < n.Drain.Deadline) {
+	r, ok := View{x.t}.Run(after.ID.Run())
+	withGang := ok && r.Gang != nil && after.State != dcos.TaskKilled // the others may have missed it first
+	if before.Goal == dcos.GoalStop && !withGang && (!forced || x.t.time < n.Drain.Deadline) {
 		return // somebody has stopped it for another reason
 	}
-	r, ok := View{x.t}.Run(after.ID.Run())
 	if ok && r.Stopped == "" && (forced || n.Spot() && (after.Reason == dcos.ReasonAgentRemoved || n.ShutsDown())) && (n.Spot() || r.Retry || after.BestEffort()) {
 		after.Reason, after.Message = dcos.ReasonReclaimed, fmt.Sprintf("its machine %s had to go back to pool %s", n.Hostname, n.Rented.Pool)
 	}

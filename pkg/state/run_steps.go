@@ -30,17 +30,14 @@ func (x *txn) advanceRun(c AdvanceRun) error {
 	if c.Stop != "" {
 		x.stopRun(&r, c.Stop)
 	}
-	row, _ := x.t.apps.Get(string(r.App)) // a run under way has its app
 	for i, id := range slices.Concat(c.Close, c.Retry) {
 		k, _ := x.task(id) // checkAdvance has found it
-		retried := i >= len(c.Close)
-		x.removeTask(k)
-		recordTask(&r, k, retried)
-		countPreempted(&r, k, retried)
-		if retried {
-			x.putTask(nil, x.newTask(row, row.App, dcos.NewTaskID(k.App, row.Incarnation, k.Ordinal, k.Attempt+1), k.Ordinal, k.Attempt+1))
-		}
+		x.closeTask(&r, k, i >= len(c.Close), k.Preempted())
 	}
+	if c.CloseGang || c.RetryGang {
+		x.advanceGang(&r, c.RetryGang)
+	}
+	row, _ := x.t.apps.Get(string(r.App)) // a run under way has its app
 	if c.Add > 0 {
 		x.addInstances(row, row.App, c.Add)
 	}
@@ -58,41 +55,67 @@ func (x *txn) advanceRun(c AdvanceRun) error {
 	return nil
 }
 
+// closeTask records an ended task in a run whose Tasks and Preempted nobody shares, and removes it.
+// If it is retried, the next attempt takes its place; preempted means that this uses up no retry.
+func (x *txn) closeTask(r *dcos.Run, k *dcos.Task, retried, preempted bool) {
+	row, _ := x.t.apps.Get(string(r.App)) // a run under way has its app
+	x.removeTask(k)
+	x.notePastUse(row.App.EffectiveRole(), k)
+	if k.Node != "" || !retried || k.Reason != dcos.ReasonSuspended { // one that only left the queue is no news
+		recordTask(r, k, retried)
+	}
+	countPreempted(r, k.Ordinal, retried, preempted)
+	if retried {
+		x.putTask(nil, x.newTask(row, row.App, dcos.NewTaskID(k.App, row.Incarnation, k.Ordinal, k.Attempt+1), k.Ordinal, k.Attempt+1))
+	}
+}
+
 // checkAdvance returns an error if a run must not take the steps. It guards the promise
 // that an element runs again only if its work asks for that, or if it had to give way.
 func (x *txn) checkAdvance(r *dcos.Run, c *AdvanceRun) error {
-	stopped := r.Stopped != "" || c.Stop != ""
+	halted := r.Stopped != "" || c.Stop != "" || r.Suspended
 	switch {
 	case r.Revision != c.Revision:
 		return fmt.Errorf("%w: run %s has changed since", dcos.ErrConflict, r.ID)
-	case len(c.Retry) > 0 && stopped, c.Add > 0 && stopped, c.Add > min(View{x.t}.Unbegun(r), dcos.MaxArrayWindow):
+	case halted && (len(c.Retry) > 0 || c.RetryGang || c.Add > 0), c.Add > min(View{x.t}.Unbegun(r), dcos.MaxArrayWindow):
 		return fmt.Errorf("%w: run %s cannot start these tasks", dcos.ErrInvalid, r.ID)
 	}
 	seen := make(map[dcos.TaskID]bool, len(c.Close)+len(c.Retry))
 	for i, id := range slices.Concat(c.Close, c.Retry) {
 		k, ok := x.task(id)
-		switch {
-		case !ok || k.App != r.App || !k.State.Terminal() || seen[id]:
+		if !ok || k.App != r.App || !k.State.Terminal() || seen[id] {
 			return fmt.Errorf("%w: %.600s is not an ended task of run %s", dcos.ErrConflict, id, r.ID)
-		case i >= len(c.Close) && !r.Retry && !k.Preempted():
-			return fmt.Errorf("%w: run %s cannot start these tasks", dcos.ErrInvalid, r.ID)
-		case i >= len(c.Close) && (k.State == dcos.TaskFinished || k.Epoch == dcos.Epoch(x.t.index)): // see retryTask
-			return fmt.Errorf("%w: task %s cannot be tried again", dcos.ErrConflict, id)
 		}
-		seen[id] = true
+		if seen[id] = true; i < len(c.Close) {
+			continue
+		}
+		if err := x.checkRetry(r, k); err != nil {
+			return err
+		}
+	}
+	return x.checkGangAdvance(r, c)
+}
+
+// checkRetry returns an error unless another attempt may follow an ended task.
+func (x *txn) checkRetry(r *dcos.Run, k *dcos.Task) error {
+	switch {
+	case !r.Retry && !k.Preempted():
+		return fmt.Errorf("%w: run %s cannot start these tasks", dcos.ErrInvalid, r.ID)
+	case k.State == dcos.TaskFinished || k.Epoch == dcos.Epoch(x.t.index): // see retryTask
+		return fmt.Errorf("%w: task %s cannot be tried again", dcos.ErrConflict, k.ID)
 	}
 	return nil
 }
 
 // countPreempted updates r.Preempted, which nobody shares, for a task that is recorded.
-func countPreempted(r *dcos.Run, k *dcos.Task, retried bool) {
+func countPreempted(r *dcos.Run, element uint32, retried, preempted bool) {
 	switch {
-	case retried && k.Preempted() && r.Preempted == nil:
-		r.Preempted = map[uint32]uint32{k.Ordinal: 1}
-	case retried && k.Preempted():
-		r.Preempted[k.Ordinal]++
+	case retried && preempted && r.Preempted == nil:
+		r.Preempted = map[uint32]uint32{element: 1}
+	case retried && preempted:
+		r.Preempted[element]++
 	case !retried && r.Array != nil:
-		if delete(r.Preempted, k.Ordinal); len(r.Preempted) == 0 {
+		if delete(r.Preempted, element); len(r.Preempted) == 0 {
 			r.Preempted = nil
 		}
 	}

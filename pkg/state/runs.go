@@ -27,12 +27,16 @@ var runObject = object{
 		define(185, "stop-run", (*txn).stopRunCommand, func(c StopRun) string { return string(c.ID) }).since(4),
 		define(186, "renew-run", (*txn).renewRun, nil).since(4),
 		define(187, "advance-run", (*txn).advanceRun, nil).since(4),
+		define(780, "place-gang", (*txn).placeGang, nil).since(5),
+		define(781, "suspend-run", (*txn).suspendRun, func(c SuspendRun) string { return string(c.ID) }).since(5),
+		define(782, "resume-run", (*txn).resumeRun, func(c ResumeRun) string { return string(c.ID) }).since(5),
+		define(783, "mark-overdue", (*txn).markOverdue, nil).since(5),
 	},
 }
 
 const (
 	// MaxActiveRuns is how many runs may be under way in a cluster, queued ones included.
-	MaxActiveRuns = 10_000
+	MaxActiveRuns = 100_000
 	maxRunText    = 256 // bytes of a command or a task's message that a run keeps
 )
 
@@ -80,12 +84,21 @@ type AdvanceRun struct {
 	Retry []dcos.TaskID `cbor:"5,keyasint,omitempty"`
 	// Add is how many more elements begin.
 	Add uint32 `cbor:"6,keyasint,omitempty"`
+	// CloseGang and RetryGang are Close and Retry for all members of a gang, when all have ended.
+	CloseGang bool `cbor:"780,keyasint,omitempty" since:"5"`
+	RetryGang bool `cbor:"781,keyasint,omitempty" since:"5"`
 }
 
-func (StartRun) isCommand()   {}
-func (StopRun) isCommand()    {}
-func (RenewRun) isCommand()   {}
-func (AdvanceRun) isCommand() {}
+// MarkOverdue makes a run that waits dcos.Run.Overdue.
+type MarkOverdue struct {
+	ID dcos.RunID `cbor:"1,keyasint"`
+}
+
+func (StartRun) isCommand()    {}
+func (StopRun) isCommand()     {}
+func (RenewRun) isCommand()    {}
+func (AdvanceRun) isCommand()  {}
+func (MarkOverdue) isCommand() {}
 
 func (x *txn) startRun(c StartRun) error {
 	if err := c.ID.Check(); err != nil {
@@ -128,9 +141,17 @@ func (x *txn) runIDTaken(id dcos.RunID, w *dcos.Work) bool {
 	return isRun || isApp || x.removedApps[app]
 }
 
+// mostRuns returns MaxActiveRuns as it is at the state's level.
+func (t *tables) mostRuns() int {
+	if t.level() < 5 {
+		return MaxActiveRuns / 10
+	}
+	return MaxActiveRuns
+}
+
 func (t *tables) checkRunLimit(id dcos.AppID) error {
-	if t.jobs.active.Len() >= MaxActiveRuns {
-		return fmt.Errorf("%w: %d runs are queued or running already: wait for some to end, or use an array", dcos.ErrExhausted, MaxActiveRuns)
+	if t.jobs.active.Len() >= t.mostRuns() {
+		return fmt.Errorf("%w: %d runs are queued or running already: wait for some to end, or use an array", dcos.ErrExhausted, t.mostRuns())
 	}
 	return t.shareOfRuns(id)
 }
@@ -141,6 +162,9 @@ func (x *txn) describeRun(r *dcos.Run, w *dcos.Work) {
 	r.Retry, r.MaxRetries, r.MaxLaunchDelaySeconds, r.TimeoutSeconds, r.Array = w.Retry, w.MaxRetries, w.MaxLaunchDelaySeconds, w.TimeoutSeconds, w.Array
 	if w.DeadlineSeconds > 0 {
 		r.RetryUntil = x.t.time + dcos.Time(w.DeadlineSeconds*1000)
+	}
+	if r.Gang = w.Gang; w.StartSeconds > 0 {
+		r.StartBy = dcos.Earlier(r.StartBy, x.t.time+dcos.Time(w.StartSeconds*1000))
 	}
 	command := cmp.Or(w.Task.Cmd, strings.Join(w.Task.Args, " "))
 	if command == "" && w.Task.Container != nil {
@@ -183,11 +207,28 @@ func (x *txn) activeRun(id dcos.RunID) (*dcos.Run, error) {
 
 // notePlaced records that a task of a run has got a node.
 func (x *txn) notePlaced(id dcos.RunID) {
-	if old, err := x.activeRun(id); err == nil && old.StartedAt == 0 {
+	if old, err := x.activeRun(id); err == nil && (old.Queued() || old.Overdue) {
 		r := *old
-		r.StartedAt = x.t.time
+		if r.PausedAt != 0 {
+			r.PausedMillis += int64(x.t.time - r.PausedAt)
+		}
+		r.StartedAt, r.PausedAt, r.Overdue = cmp.Or(r.StartedAt, x.t.time), 0, false
 		x.setRun(old, &r)
 	}
+}
+
+func (x *txn) markOverdue(c MarkOverdue) error {
+	old, err := x.activeRun(c.ID)
+	if err != nil {
+		return err
+	}
+	if old.Overdue || (View{x.t}).Waiting(old.App) == 0 {
+		return fmt.Errorf("%w: run %s does not wait, or is overdue already", dcos.ErrConflict, c.ID)
+	}
+	r := *old
+	r.Overdue = true
+	x.setRun(old, &r)
+	return nil
 }
 
 func (x *txn) renewRun(c RenewRun) error {
@@ -215,6 +256,10 @@ func (x *txn) stopRunCommand(c StopRun) error {
 // stopRun stops the tasks of a run, which the caller writes afterwards.
 func (x *txn) stopRun(r *dcos.Run, why string) {
 	r.Stopped = cmp.Or(r.Stopped, shorten(why, maxRunText))
+	if r.Suspended = false; r.Gang != nil {
+		x.stopAll(r, "", r.Stopped)
+		return
+	}
 	for _, k := range slices.Collect(x.t.tasksOf(r.App)) {
 		_ = x.stopTask(k.ID, false, r.Stopped) // fails only for tasks that have ended
 	}

@@ -130,6 +130,10 @@ func (t *touched) indirect(c Command) {
 		}
 	case StopRun:
 		t.run(c.ID)
+	case SuspendRun:
+		t.run(c.ID)
+	case ResumeRun:
+		t.run(c.ID)
 	case RenewRun:
 		t.run(c.ID)
 	case CancelDeployment:

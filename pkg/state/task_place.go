@@ -31,8 +31,11 @@ type Placement struct {
 
 func (Place) isCommand() {}
 
-// place repeats all checks of the scheduler, which may have used an older view.
-func (x *txn) place(p Placement) error {
+func (x *txn) place(p Placement) error { return x.seat(p, false) }
+
+// seat places a task, alone or with its gang. It repeats all checks of the scheduler, which may have
+// used an older view.
+func (x *txn) seat(p Placement, withGang bool) error {
 	old, ok := x.task(p.Task)
 	switch {
 	case !ok:
@@ -43,6 +46,9 @@ func (x *txn) place(p Placement) error {
 	row, def, err := x.activeApp(old.App, old.Version)
 	if err != nil {
 		return err
+	}
+	if def.Gang() != nil && !withGang {
+		return fmt.Errorf("%w: task %s gets a node only with the other members of its run", dcos.ErrInvalid, p.Task)
 	}
 	if row.Backoff.Until > x.t.time {
 		return fmt.Errorf("%w: app %s is held back until %s after failures", dcos.ErrUnavailable, old.App, row.Backoff.Until)

@@ -110,15 +110,19 @@ func (t *tables) hasNews(old *dcos.Task, s *dcos.Status) bool {
 // that was requested is not a failure.
 func (x *txn) endTask(before, after *dcos.Task) {
 	after.Unreachable = 0
-	keepDisplacement(before, after)
 	ofRun := x.t.ofRun(after)
+	if keepDisplacement(before, after); ofRun {
+		x.keepYield(before, after)
+	}
 	if ofRun && after.State == dcos.TaskKilled && before.Goal == dcos.GoalStop && before.Message != "" {
 		after.Message = before.Message // the run's history tells why; its agent knows only how
 	}
 	if ofRun {
 		x.noteReclaimed(before, after)
 	}
-	x.putTask(before, after)
+	if x.putTask(before, after); ofRun {
+		x.followGang(before, after)
+	}
 	if after.Goal == dcos.GoalRun && !ofRun && x.t.frameworkApp(after) == nil { // their owners have pauses and records of their own
 		x.recordFailure(after)
 	}

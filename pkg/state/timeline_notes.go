@@ -139,7 +139,7 @@ func (x *txn) keepRemains(s *dcos.Status) {
 // deathKind returns what it means if a live task enters a state, or "" if that was wanted.
 func (t *tables) deathKind(k *dcos.Task, in dcos.TaskState, why dcos.Reason) dcos.HappeningKind {
 	switch {
-	case !k.Live() || !in.Terminal():
+	case !k.Live() || !in.Terminal() || k.Reason == dcos.ReasonSuspended:
 		return ""
 	case in != dcos.TaskFinished && (why.Preempts() || k.Reason.Preempts()):
 		return dcos.HappenedEviction

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -214,29 +213,6 @@ func endedRuns(ctx context.Context, api *client.Client, job string, failed bool,
 	}
 	page, err := api.Runs(ctx, client.Query{Object: job, Filter: filter, Limit: most})
 	return page.Items, err
-}
-
-func jobQueue(e *cmdline.Env) *cobra.Command {
-	c := &cobra.Command{
-		Use: "queue [JOB]", Short: "List the runs that wait for a node, oldest first", Args: cmdline.RangeArgs(0, 1), ValidArgsFunction: cmdline.Complete(e, jobNames),
-		Long: "List the runs that wait for a node, oldest first. `dcos why RUN` says what one waits for.",
-	}
-	f := addListFlags(c)
-	c.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, args []string) error {
-		runs, err := runsOf(ctx, api, cmp.Or(args...), "state=waiting")
-		if err != nil {
-			return err
-		}
-		if slices.Reverse(runs); *f.json {
-			return cmdline.PrintRows(e, true, runs, nil, "")
-		}
-		t := cmdline.NewTable("JOB ID", "RUN ID", "SINCE", "COMMAND")
-		for _, r := range runs {
-			t.Add(r.Job, r.ID, r.CreatedAt, cmdline.Excerpt(r.Command))
-		}
-		return f.write(e, t, 1, "no runs are waiting")
-	})
-	return c
 }
 
 func jobLog(e *cmdline.Env) *cobra.Command {

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os/signal"
 	"path"
+	"reflect"
 	"strings"
 	"sync"
 	"syscall"
@@ -36,12 +37,12 @@ const (
 type runFlags struct {
 	set                             *pflag.FlagSet
 	image, like, group, user, array string
-	priority                        string
-	spot                            bool
+	priority, within                string
+	spot, together, mpi             bool
 	env, secrets, networks          []string
 	cpus, mem                       float64
-	gpus, retries                   int
-	timeout                         time.Duration
+	gpus, retries, nodes            int
+	timeout, startWithin            time.Duration
 	input, tty, detach              bool
 }
 
@@ -64,11 +65,17 @@ func (o *runFlags) add(c *cobra.Command) {
 	f.BoolVar(&o.spot, "spot", false, "allow spot machines; it starts again if one is taken back")
 	f.IntVar(&o.retries, "retries", 0, "try again this many times if it fails")
 	f.DurationVar(&o.timeout, "timeout", 0, "stop it when it has run for this long")
+	f.DurationVar(&o.startWithin, "start-within", 0, "fail if it has waited this long for a node")
 	f.StringVar(&o.array, "array", "", arrayUsage)
+	f.IntVar(&o.nodes, "nodes", 0, "run on this many nodes at once, with --cpus, --mem and --gpus on each; each member finds its number in DCOS_RANK")
+	f.BoolVar(&o.together, "together", false, "start all elements of the array together or none, as with --nodes, but let them share nodes")
+	f.StringVar(&o.within, "within", "", "keep all members in one zone, one region, or one value of an attribute such as rack")
+	f.BoolVar(&o.mpi, "mpi", false, "with --nodes: run the command only on the first, from where mpirun reaches the others")
 	f.BoolVarP(&o.input, "interactive", "i", false, "pass standard input to the command")
 	f.BoolVarP(&o.tty, "tty", "t", false, "run the command in a terminal; at a terminal, -i and -t are the default")
 	f.BoolVarP(&o.detach, "detach", "d", false, "print the id of the run, and do not wait for it")
 	c.MarkFlagsMutuallyExclusive("like", "group")
+	c.MarkFlagsMutuallyExclusive("nodes", "array")
 }
 
 // RunCommand returns `dcos run`.
@@ -81,6 +88,7 @@ func RunCommand(e *cmdline.Env) *cobra.Command {
 			"started. Ctrl-C stops it. If this program dies, a run that takes input is stopped within two minutes, and\n" +
 			"any other goes on.",
 		Example: "  dcos run -- hostname\n  dcos run --like /shop/web -- bin/rails console\n" +
+			"  dcos run --nodes 4 --gpus 8 --image pytorch/pytorch -- torchrun train.py\n" +
 			"  dcos run -i --like /shop/db -- psql -h db < dump.sql\n  dcos run --image alpine --array 1-100%10 -- sh -c 'echo $DCOS_ARRAY_INDEX'",
 	}
 	var o runFlags
@@ -124,17 +132,19 @@ func refusedRun(err error) error {
 
 // request checks the flags, and returns what they ask for.
 func (o *runFlags) request(e *cmdline.Env, command []string) (in client.RunRequest, err error) {
-	several := o.array != "" || o.retries > 0
+	several := o.array != "" || o.retries > 0 || o.nodes > 0 || o.together
 	if e.TTY && !several && !o.detach && !o.set.Changed("tty") && !o.set.Changed("interactive") {
 		o.input, o.tty = true, true
 	}
 	switch {
 	case (o.input || o.tty) && (several || o.detach):
-		return in, cmdline.Usagef("-i and -t cannot be used with --array, --retries or --detach")
+		return in, cmdline.Usagef("-i and -t cannot be used with --array, --nodes, --retries or --detach")
 	case len(command) == 0 && o.image == "" && o.like == "":
 		return in, cmdline.Usagef("give a command, an image or an app, as in: dcos run -- hostname")
-	case o.retries < 0 || o.timeout < 0:
-		return in, cmdline.Usagef("--retries and --timeout must not be negative")
+	case o.retries < 0 || o.timeout < 0 || o.startWithin < 0:
+		return in, cmdline.Usagef("--retries, --timeout and --start-within must not be negative")
+	case o.set.Changed("nodes") && o.nodes < 1:
+		return in, cmdline.Usagef("--nodes %d: expected 1 or more", o.nodes)
 	}
 	in = client.RunRequest{Like: o.like, Group: o.group, Array: o.array, Attached: !o.detach, Input: o.input}
 	if o.input {
@@ -157,7 +167,7 @@ func (o *runFlags) request(e *cmdline.Env, command []string) (in client.RunReque
 
 // work returns the fields of a job's run that the flags set, except its variables.
 func (o *runFlags) work() map[string]any {
-	work := map[string]any{"tty": o.tty, "timeoutSeconds": int64((o.timeout + time.Second - 1) / time.Second), "restart": map[string]int{"maxRetries": o.retries}}
+	work := map[string]any{"tty": o.tty, "timeoutSeconds": wholeSeconds(o.timeout), "restart": map[string]int{"maxRetries": o.retries}}
 	for name, value := range map[string]any{"cpus": o.cpus, "mem": o.mem, "gpus": o.gpus, "user": o.user} {
 		if o.like == "" || o.set.Changed(name) {
 			work[name] = value
@@ -166,11 +176,16 @@ func (o *runFlags) work() map[string]any {
 	if o.like == "" && !o.set.Changed("cpus") {
 		work["resourceLimits"] = map[string]string{"cpus": "unlimited"}
 	}
-	if o.priority != "" {
-		work["priority"] = o.priority
+	within := o.within
+	if within == "zone" || within == "region" {
+		within = "@" + within
 	}
-	if o.spot {
-		work["spot"] = true
+	for name, value := range map[string]any{
+		"priority": o.priority, "spot": o.spot, "nodes": o.nodes, "together": o.together, "within": within, "mpi": o.mpi, "startingDeadlineSeconds": wholeSeconds(o.startWithin),
+	} {
+		if !reflect.ValueOf(value).IsZero() { // older masters do not know them all
+			work[name] = value
+		}
 	}
 	if o.image != "" {
 		work["docker"] = map[string]string{"image": o.image}
@@ -184,6 +199,8 @@ func (o *runFlags) work() map[string]any {
 	}
 	return work
 }
+
+func wholeSeconds(d time.Duration) int64 { return int64((d + time.Second - 1) / time.Second) }
 
 // variables adds the variables and secrets to work, and chooses a group that may have those.
 func (o *runFlags) variables(e *cmdline.Env, in *client.RunRequest, work map[string]any) error {

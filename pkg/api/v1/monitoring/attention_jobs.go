@@ -90,7 +90,7 @@ func stuckJob(v state.View, j *dcos.Job, now dcos.Time) (why, act string, since 
 // onlyQueued returns the oldest run of a job if all that are under way wait for their first node.
 func onlyQueued(v state.View, id dcos.JobID) (oldest *dcos.Run) {
 	for r := range v.ActiveRunsOf(id) {
-		if r.State() != dcos.RunQueued {
+		if r.State() != dcos.RunQueued || r.Suspended {
 			return nil
 		}
 		if oldest == nil || r.CreatedAt < oldest.CreatedAt {

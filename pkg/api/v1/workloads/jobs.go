@@ -1,6 +1,7 @@
 package workloads
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"slices"
@@ -23,6 +24,8 @@ func (s *server) addJobs(rt *endpoint.Router) {
 	rt.Get("jobs", "/apps", s.jobs, endpoint.Lists[client.JobStatus]("List the jobs with their next runs and last results"))
 	rt.Get("jobs/{job...}", "/apps", s.job, endpoint.Views[client.JobStatus]("Show the state of a job"))
 	rt.Get("runs", "/apps", s.runs, endpoint.Lists[client.Run]("List the runs, newest first", endpoint.TextParam("object", "Only the runs of this job.")))
+	rt.Get("queue", "/apps", s.queue, endpoint.Lists[client.WaitingRun]("List the runs with tasks that wait for a node, oldest first, with their expected starts",
+		endpoint.TextParam("object", "Only the runs of this job.")))
 	rt.Post("runs", "/apps", s.startRun, endpoint.Creates[client.RunRequest, client.Run]("Start a run of a job, or of a command"))
 	rt.Get("runs/{id}", "/apps", s.run, endpoint.Views[client.Run]("Show a run"))
 	rt.Get("runs/{id}/watch", "/apps", s.watchRun, api.Doc{
@@ -30,6 +33,9 @@ func (s *server) addJobs(rt *endpoint.Router) {
 		Answers: []api.Answer{{Status: http.StatusOK, Media: "text/event-stream", Body: (*client.Run)(nil), Many: true}},
 	}).Waits()
 	rt.Post("runs/{id}/stop", "/apps", s.stopRun, endpoint.Shows[client.Run]("Stop the tasks of a run, which then fails"))
+	rt.Post("runs/{id}/suspend", "/apps", s.suspendRun, endpoint.Shows[client.Run]("Take a run out of the queue, and stop its tasks until it is resumed",
+		endpoint.FlagParam("restart", "Also stop tasks that were promised to start at most once.")))
+	rt.Post("runs/{id}/resume", "/apps", s.resumeRun, endpoint.Shows[client.Run]("Put a suspended run back into the queue"))
 	rt.Post("runs/{id}/renew", "/apps", s.renewRun, endpoint.Does("Renew the lease of a run", nil))
 }
 
@@ -56,7 +62,7 @@ func JobRow(v state.View, j *dcos.Job, now dcos.Time) client.JobStatus {
 		out.Last, out.Why = &last, last.Why
 	}
 	for r := range v.ActiveRunsOf(j.ID) {
-		if out.Active++; r.State() == dcos.RunActive {
+		if out.Active++; !r.Queued() {
 			out.State, out.Why = present.StatusRunning, ""
 		} else if out.Active == 1 {
 			out.State, out.Why = "waiting", runSummary(v, r).Why
@@ -128,7 +134,7 @@ func WhyJobOrRun(v state.View, name string, now dcos.Time) (why client.Why, fail
 	why = client.Why{Summary: "it has not run yet", Details: []string{}, Funnel: []client.WhyFilter{}, Suggest: []string{}}
 	r, _ := v.Run(v.JobStatus(j.ID).LastRun)
 	for active := range v.ActiveRunsOf(j.ID) {
-		if r = active; r.State() == dcos.RunQueued {
+		if r = active; r.Queued() {
 			break
 		}
 	}
@@ -151,10 +157,20 @@ func JobMetrics(x *endpoint.Exposition, v state.View) {
 		x.Flag("dcos_job_failing", "Whether the job's last run has failed.", s.LastRun != "" && s.Success == 0, who)
 		x.Add("dcos_job_last_success_timestamp_seconds", "When a run of the job last succeeded; 0 if none has.", float64(s.LastSuccessAt)/1000, who)
 	}
-	runs := map[dcos.RunState]float64{}
+	var waiting, running, suspended, longest float64
 	for r := range v.ActiveRuns() {
-		runs[r.State()]++
+		switch {
+		case r.Suspended:
+			suspended++
+		case r.Queued():
+			waiting, longest = waiting+1, max(longest, v.Time().Sub(cmp.Or(r.PausedAt, r.CreatedAt)).Seconds())
+		default:
+			running++
+		}
 	}
-	x.Add("dcos_runs", "Runs under way, by state.", runs[dcos.RunQueued], endpoint.Labels("state", "waiting"))
-	x.Add("dcos_runs", "Runs under way, by state.", runs[dcos.RunActive], endpoint.Labels("state", present.StatusRunning))
+	const help = "Runs under way, by state."
+	x.Add("dcos_runs", help, waiting, endpoint.Labels("state", "waiting"))
+	x.Add("dcos_runs", help, running, endpoint.Labels("state", present.StatusRunning))
+	x.Add("dcos_runs", help, suspended, endpoint.Labels("state", "suspended"))
+	x.Add("dcos_runs_longest_wait_seconds", "For how long the oldest run that waits has had no node.", longest, "")
 }

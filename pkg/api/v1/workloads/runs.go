@@ -34,7 +34,9 @@ func runWord(r *dcos.Run) string {
 		return string(r.State())
 	case r.Stopped != "":
 		return "stopping"
-	case r.State() == dcos.RunQueued:
+	case r.Suspended:
+		return "suspended"
+	case r.Queued():
 		return "waiting"
 	}
 	return present.StatusRunning
@@ -50,7 +52,7 @@ func runSummary(v state.View, r *dcos.Run) client.Run {
 		out.Why = whyUnended(v, r, "it waits for a node")
 	}
 	if r.Array != nil {
-		out.Array = &client.RunArray{Range: r.Array.String(), Total: int(r.Elements()), Succeeded: int(r.Succeeded), Failed: int(r.Failed)}
+		out.Array = &client.RunArray{Range: r.Array.String(), Total: int(r.Elements()), Succeeded: int(r.Succeeded), Failed: int(r.Failed), Together: r.Gang != nil}
 	}
 	return out
 }
@@ -58,7 +60,7 @@ func runSummary(v state.View, r *dcos.Run) client.Run {
 // whyUnended says what a run waits for. noNode comes first while it has no node.
 func whyUnended(v state.View, r *dcos.Run, noNode string) string {
 	why := job.WhyRun(v, r)
-	if r.State() == dcos.RunQueued && r.Stopped == "" {
+	if runWord(r) == "waiting" {
 		why = append([]string{noNode}, why...)
 	}
 	return strings.Join(why, "; ")
@@ -118,18 +120,23 @@ func whyRun(v state.View, r *dcos.Run, now dcos.Time) (out client.Why, failed *d
 		out = whyRow(why)
 	}
 	lines := job.WhyRun(v, r)
-	switch r.State() {
-	case dcos.RunSucceeded:
+	switch s := r.State(); {
+	case r.Suspended:
+		out.Summary, lines = lines[0], lines[1:]
+	case r.Queued():
+		out.Summary = "it has been waiting since " + cmp.Or(r.PausedAt, r.CreatedAt).String()
+	case s == dcos.RunSucceeded:
 		out.Summary = "it succeeded at " + r.EndedAt.String()
-	case dcos.RunFailed:
+	case s == dcos.RunFailed:
 		out.Summary, lines = lines[0], lines[1:]
 		if k := r.FailedTask(); k != nil && k.Node != "" {
 			failed = r.Task(k)
 		}
-	case dcos.RunQueued:
-		out.Summary = "it has been waiting since " + r.CreatedAt.String()
-	case dcos.RunActive:
+	default:
 		out.Summary = "it has been running since " + r.StartedAt.String()
+	}
+	if v.Waiting(r.App) > 0 {
+		lines = append(lines, scheduler.Foresee(v, now, r.App).Words(r.App)...)
 	}
 	out.App, out.Kind, out.Details = string(r.ID), "run", append(out.Details, lines...)
 	return out, failed
@@ -229,11 +236,28 @@ func (s *server) watchRun(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (s *server) stopRun(w http.ResponseWriter, r *http.Request) error {
+	return s.changeRun(w, r, "stop", func(id dcos.RunID) state.Command { return state.StopRun{ID: id} })
+}
+
+func (s *server) suspendRun(w http.ResponseWriter, r *http.Request) error {
+	restart, err := api.Flag(r.URL.Query(), "restart", false)
+	if err != nil {
+		return err
+	}
+	return s.changeRun(w, r, "suspend", func(id dcos.RunID) state.Command { return state.SuspendRun{ID: id, Restart: restart} })
+}
+
+func (s *server) resumeRun(w http.ResponseWriter, r *http.Request) error {
+	return s.changeRun(w, r, "resume", func(id dcos.RunID) state.Command { return state.ResumeRun{ID: id} })
+}
+
+// changeRun proposes a command for the run of a request's path, and answers with the run.
+func (s *server) changeRun(w http.ResponseWriter, r *http.Request, verb string, command func(dcos.RunID) state.Command) error {
 	run, err := s.knownRun(r)
 	if err != nil {
 		return err
 	}
-	if changed, err := s.State.Change(w, r, state.StopRun{ID: run.ID}, "stop run "+string(run.ID)); !changed {
+	if changed, err := s.State.Change(w, r, command(run.ID), verb+" run "+string(run.ID)); !changed {
 		return err
 	}
 	return s.writeRun(w, http.StatusOK, s.State.Local(r), run.ID)

@@ -168,6 +168,9 @@ func (s *server) tryRun(w http.ResponseWriter, r *http.Request, v state.View, cm
 		what += " of job " + string(cmd.Job)
 	}
 	would := []string{fmt.Sprintf("start %s with %s of %s CPUs and %s MiB: %s", what, english.Count(int(run.Elements()), "task"), need.CPUs, need.Mem, run.Command)}
+	if run.Gang != nil {
+		would = append(would, "start them together, or none")
+	}
 	if c := work.Task.Container; c != nil && c.Image != "" {
 		would = append(would, "use the image "+c.Image)
 	}
@@ -176,7 +179,7 @@ func (s *server) tryRun(w http.ResponseWriter, r *http.Request, v state.View, cm
 	}
 	if why, err := scheduler.Explain(after, run.App, s.State.Time()); err == nil {
 		for _, h := range why.Holds {
-			if h.Placement != nil || h.Cause == scheduler.CauseNoNodes {
+			if h.Placement != nil || h.Cause == scheduler.CauseNoNodes || run.Gang != nil || h.Cause == scheduler.CauseQueue {
 				would = append(would, "keep it in the queue: "+h.Words)
 			}
 		}

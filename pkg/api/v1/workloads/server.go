@@ -8,7 +8,10 @@ import (
 	"github.com/dcos-go/dcos/pkg/client"
 )
 
-type server struct{ *endpoint.Server }
+type server struct {
+	*endpoint.Server
+	outlook outlook
+}
 
 // Routes adds a master's routes.
 func Routes(rt *endpoint.Router, shared *endpoint.Server) {

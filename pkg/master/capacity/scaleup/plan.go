@@ -36,6 +36,9 @@ func Plan(v state.View, work []Work, m Options) []Purchase {
 			p.serve(class)
 		}
 	}
+	if rest, changed := p.wholeOnly(work); changed {
+		return Plan(v, rest, m)
+	}
 	if rest := p.coverGuarantees(work); len(rest) < len(work) {
 		return Plan(v, rest, m)
 	}

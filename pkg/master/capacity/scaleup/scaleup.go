@@ -25,6 +25,8 @@ type Work struct {
 	Shortfall resource.Set
 	// Queued means that App is a service in the queue. It has no tasks yet, so no load names it.
 	Queued bool
+	// Whole means that the tasks run together or not at all, so a machine for some of them is of no use.
+	Whole bool
 }
 
 // Options is what may be bought at present.

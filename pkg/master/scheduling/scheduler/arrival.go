@@ -79,7 +79,7 @@ func (b *batch) load(id dcos.NodeID, lots []dcos.Lot) {
 	for i, l := range lots {
 		s := appSubject(l.App)
 		row, ok := b.view.App(l.App)
-		if !ok || row.Deleting || row.Backoff.Until > b.now || b.c.paused(s, b.now) || slices.ContainsFunc(lots[:i], func(o dcos.Lot) bool { return o.App == l.App }) {
+		if !ok || row.Deleting || row.App.Gang() != nil || row.Backoff.Until > b.now || b.c.paused(s, b.now) || slices.ContainsFunc(lots[:i], func(o dcos.Lot) bool { return o.App == l.App }) {
 			continue
 		}
 		b.placeApp(s, row, int(l.Count))

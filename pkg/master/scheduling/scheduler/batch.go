@@ -45,6 +45,7 @@ type batch struct {
 	contested bool                 // several roles wait with the priority that is being served
 	begun     map[subject]*waiting // apps that may get another turn in this batch
 	only      dcos.NodeID          // the one node that may get tasks; "" if all may
+	keeping
 }
 
 func (b *batch) emit(s subject, cmd state.Command) {
@@ -94,6 +95,10 @@ func (b *batch) placeApp(s subject, row *state.AppRow, limit int) (placed int, m
 	if b.view.Waiting(id) == 0 {
 		return 0, false, nil
 	}
+	if row.App.Gang() != nil {
+		placed, unplaced = b.placeGang(s, row)
+		return placed, false, unplaced
+	}
 	if w == nil {
 		w = waitingOf(b.view, row, b.stopping)
 		w.placed = append(w.placed, b.near[w.kin]...)
@@ -139,13 +144,13 @@ func (b *batch) placeApp(s subject, row *state.AppRow, limit int) (placed int, m
 		}
 		role := b.shares.Role(row.App.EffectiveRole())
 		asked := n
-		if n = allowed(role, need, n); n < asked {
+		if n = b.allowed(role, need, n); n < asked {
 			// The end of any task may lift the bound.
 			unplaced = &resource.Set{}
 		}
 		r := w.request(row, def, rules, *g)
 		got := b.find(&r, n)
-		role.TakeEach(need, len(got))
+		b.took(row, role, need, got)
 		for i, p := range got {
 			items = append(items, state.Placement{Task: g.tasks[i], Node: p.Node, Ports: p.Ports})
 			b.picked(w, p.Node)
@@ -214,6 +219,8 @@ func weight(cmd state.Command) int {
 			}
 		}
 		return n
+	case state.PlaceGang:
+		return itemBytes * (1 + len(cmd.Seats))
 	case state.StopTasks:
 		return idBytes(cmd.Tasks)
 	case state.Displace:

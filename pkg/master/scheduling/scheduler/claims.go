@@ -44,6 +44,9 @@ func (b *batch) settle() bool {
 				nodes.push(id) // the app has a timer, or is in the batch
 				continue
 			}
+			if now, _ := after.Task(k.ID); now.Claim() == nil {
+				continue // it was settled with its gang
+			}
 			cmds := b.redeem(after, k)
 			for _, cmd := range cmds {
 				b.emit(s, cmd)
@@ -60,6 +63,9 @@ func (b *batch) settle() bool {
 // redeem returns the commands that end the claim of a task, and place it if that is possible.
 // It returns none while the task has to wait for its victims.
 func (b *batch) redeem(v state.View, k *dcos.Task) []state.Command {
+	if row, _ := v.App(k.App); row.App.Gang() != nil {
+		return b.redeemGang(v, row)
+	}
 	drop := []state.Command{state.DropClaim{Task: k.ID}}
 	id := k.Claim().Node
 	v, _, _ = v.Try(v.Time(), drop...)

@@ -49,6 +49,7 @@ type Core struct {
 	sharing    sharing
 	displacing displacing
 	arrivals   arrivals
+	backfill   backfill
 
 	inFlight bool
 	owners   []owner    // of the commands in flight
@@ -92,8 +93,8 @@ func (c *Core) Reset() {
 		sharing: sharing{room: c.sharing.room},
 	}
 	for i := range c.kinds {
-		k := &c.kinds[i]
-		k.touch = func(id string) { c.touch(subject{k.table, id}) }
+		table := c.kinds[i].table
+		c.kinds[i].touch = func(id string) { c.touch(subject{table, id}) }
 	}
 }
 
@@ -162,6 +163,9 @@ func (c *Core) turn(now dcos.Time, v state.View, changes []state.Change) (cmds [
 		return nil, until
 	}
 	c.sharing.seen = c.sharing.room.Round
+	if at := c.backfill.review; c.staleNodes.len() > 0 || at != 0 && at <= now {
+		c.unbar()
+	}
 	c.refreshIndex(v)
 	c.stuck.release(c.index, c.ready.push)
 	for _, k := range c.kinds {
@@ -296,7 +300,7 @@ func (c *Core) nextWake(now dcos.Time) dcos.Time {
 	if c.dirty.len() > 0 || c.ready.len() > 0 || len(c.line.backlogs) > 0 {
 		return now
 	}
-	next := c.timers.next()
+	next := dcos.Earlier(c.timers.next(), c.backfill.review)
 	if at := max(now, c.displacing.next); c.displacing.due && (next == 0 || at < next) {
 		return at
 	}
@@ -314,11 +318,7 @@ func (c *Core) start(v state.View) {
 	for k := range v.AllAwaiting() {
 		c.staleNodes.push(k.Claim().Node) // which may be gone
 	}
-	for id := range v.WaitingApps() { // all at once, so that the oldest is first
-		if row, ok := v.App(id); ok && row.App.Run != nil {
-			c.line.enter(row)
-		}
-	}
+	c.line.enterAll(v)
 }
 
 // absorb records which nodes and subjects the changes affect.
@@ -326,6 +326,7 @@ func (c *Core) absorb(v state.View, changes []state.Change) {
 	for i := range changes {
 		ch := &changes[i]
 		c.absorbRoom(ch)
+		c.absorbQueue(v, ch)
 		if freesVolume(v, ch) {
 			c.stuck.releaseAll()
 		}
@@ -397,6 +398,7 @@ func (c *Core) absorbRoom(ch *state.Change) {
 func (c *Core) refreshIndex(v state.View) {
 	for c.staleNodes.len() > 0 {
 		id := c.staleNodes.pop()
+		delete(c.backfill.endings, id)
 		if v.KeepsRoom(id) {
 			c.displacing.nodes.push(id)
 		}

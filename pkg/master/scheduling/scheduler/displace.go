@@ -119,6 +119,9 @@ func (p *campaign) serve(row *state.AppRow) {
 
 // serveGroup reports false if one of the group's tasks is left without a way to make room.
 func (p *campaign) serveGroup(row *state.AppRow, w *waiting, g waitingGroup) bool {
+	if row.App.Gang() != nil {
+		return p.serveGang(row, w, g)
+	}
 	tasks := unclaimed(p.view, row, g, p.now)
 	if len(tasks) == 0 {
 		return true
@@ -133,10 +136,7 @@ func (p *campaign) serveGroup(row *state.AppRow, w *waiting, g waitingGroup) boo
 		if c == nil {
 			return false
 		}
-		cmd := state.Displace{Task: id, Node: c.node.ID, Ports: c.ports}
-		for _, k := range c.victims {
-			cmd.Victims = append(cmd.Victims, k.ID)
-		}
+		cmd := c.command(id)
 		after, res, _ := p.after.Try(p.after.Time(), cmd)
 		if res.Err() != nil || p.bytes >= maxBatch {
 			return false

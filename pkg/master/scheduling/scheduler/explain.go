@@ -35,6 +35,7 @@ const (
 	CauseLoop       Cause = "loop"       // crash-looping: running or starting after repeated failures
 	CauseDisplacing Cause = "displacing" // tasks of lower priority are making room for it
 	CauseDisplaced  Cause = "displaced"  // told to stop, to make room for a higher priority
+	CauseQueue      Cause = "queue"      // the room that it would fit into is kept for an earlier run
 )
 
 // Why explains what keeps an app from running as wanted.
@@ -110,6 +111,7 @@ type Explainer struct {
 	work   share.Work // nil until it is needed
 
 	renting *renting // likewise
+	queue   *batch   // likewise; see atRest
 	trial   bool     // the view is only imagined, so no pool has acted on it
 }
 
@@ -359,7 +361,7 @@ func (e *explainer) holdPlace(h *Hold, w *waiting, g waitingGroup) {
 		})
 	}
 	h.Placement = &p
-	if p.Fit > 0 && e.holdAddress(h, def) {
+	if p.Fit > 0 && (e.holdAddress(h, def) || e.holdGang(h, &r) || e.holdQueue(h)) {
 		return
 	}
 	if p.Fit > 0 {
@@ -464,7 +466,7 @@ var causeWords = map[Cause]string{
 	CauseBackoff: "waiting", CauseNoNodes: "waiting", CausePlacement: "waiting", CauseSoon: "waiting",
 	CauseDeployment: "to come", CauseStarting: "starting", CauseStopping: "stopping", CauseLost: "on lost nodes", CauseDrain: "moving",
 	CauseHealth: "not healthy or ready", CauseLoop: "crashing", CauseSecret: "waiting",
-	CauseDisplacing: "waiting", CauseDisplaced: "stopping", CauseMachines: "without room",
+	CauseQueue: "waiting", CauseDisplacing: "waiting", CauseDisplaced: "stopping", CauseMachines: "without room",
 }
 
 func actionOf(d *dcos.Deployment) dcos.Action {

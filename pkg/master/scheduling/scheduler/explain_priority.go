@@ -45,7 +45,7 @@ func (e *explainer) holdSiege(h *Hold, w *waiting, g waitingGroup) bool {
 		return false
 	}
 	c := s.best()
-	if c == nil {
+	if c == nil || s.gang { // one member's room says nothing of the others
 		return false
 	}
 	h.Cause, h.Placement, h.Words = CauseDisplacing, nil, fmt.Sprintf("they are about to get the room of tasks that are stopping on %s", e.host(c.node.ID))

@@ -34,6 +34,7 @@ func (b *batch) place() {
 		return
 	}
 	b.shares = share.New(b.view)
+	l.unshelve(b.now)
 	tries := max(minFailing, maxFailing/len(l.backlogs))
 	all := make([]contender, 0, len(l.backlogs))
 	for of, q := range l.backlogs { // the order of ranks is total, so that of the map does not matter
@@ -61,6 +62,7 @@ func (b *batch) place() {
 			all = slices.Delete(all, first, first+1)
 		}
 	}
+	b.bind(nil, 0)
 	l.tidy()
 }
 
@@ -78,7 +80,10 @@ func (b *batch) lineUp() {
 		case row.App.Run == nil:
 			c.line.backlog(rankOf(row.App)).apps.push(s)
 		case b.view.Waiting(row.App.ID) > 0 && !c.paused(s, b.now):
-			c.line.enter(row)
+			c.line.enter(b.view, row)
+			if t, ok := c.line.of[row.App.ID]; ok && c.backfill.barred.has(t.lane.key) {
+				c.line.reopen(t.lane.key) // this one may be short enough to pass
+			}
 		}
 	}
 }
@@ -97,6 +102,7 @@ func (b *batch) serveApp(r *contender) {
 		c.wakeAt(s, row.Backoff.Until)
 		return
 	}
+	b.bind(nil, 0) // no room is kept from apps
 	switch more, unplaced := b.serve(s, row); {
 	case more: // whether it is stuck shows when all have been tried
 		r.apps.push(s)
@@ -107,25 +113,41 @@ func (b *batch) serveApp(r *contender) {
 	}
 }
 
-// serveRun places tasks of the role's oldest run that is not known to be stuck.
+// serveRun places tasks of the role's oldest run that is not known to be stuck. If only the room
+// that is kept for an earlier run stops it, a later one of its lane that ends in time goes instead.
 func (b *batch) serveRun(r *contender) {
 	c, n := b.c, r.open[0]
-	id := n.tickets[0].app
-	row, ok := b.view.App(id)
-	if !ok || c.paused(appSubject(id), b.now) {
-		c.line.leave(id) // after a pause it enters again
-		return
+	b.rankOverdue(n)
+	b.bind(b.ahead(n), n.tickets[0].lasts)
+	unplaced := b.serveTicket(n.tickets[0].app)
+	if unplaced != nil && b.bars(*unplaced) {
+		if id, ok := b.bar(n); ok {
+			b.bind(nil, 0)
+			unplaced = b.serveTicket(id)
+		}
 	}
-	switch more, unplaced := b.serve(appSubject(id), row); {
-	case more:
-	case unplaced != nil:
+	if unplaced != nil {
 		r.laneTries--
 		c.displacing.changed = true
 		c.line.close(n)
 		c.stuck.push(n.subject(), *unplaced)
-	default:
-		c.line.leave(id)
 	}
+}
+
+// serveTicket serves a run, which leaves the line when no task of it waits any more. It returns what
+// placeApp does as unplaced.
+func (b *batch) serveTicket(id dcos.AppID) (unplaced *resource.Set) {
+	more := false
+	if row, ok := b.view.App(id); ok && !b.c.paused(appSubject(id), b.now) { // after a pause it enters again
+		more, unplaced = b.serve(appSubject(id), row)
+	}
+	switch {
+	case more:
+		return nil
+	case unplaced == nil:
+		b.c.line.leave(id)
+	}
+	return unplaced
 }
 
 // serve places as many tasks of an app as one turn allows. It returns what

@@ -142,8 +142,8 @@ func appendWork(out []scaleup.Work, v state.View, now dcos.Time, shares *share.T
 		r.Allocate(row.Demand(def))
 		r.Placed = slices.Concat(w.placed, w.claimed)
 		n := min(len(unclaimed(v, row, g, now)), role.FitLimits(r.Need))
-		if n > 0 {
-			out = append(out, scaleup.Work{App: row.App.ID, Priority: row.App.Priority, Request: r, Count: n, Home: allowed(role, r.Need, n)})
+		if whole := def.Gang() != nil; n > 0 && (!whole || n == len(g.tasks)) {
+			out = append(out, scaleup.Work{App: row.App.ID, Priority: row.App.Priority, Request: r, Count: n, Home: allowed(role, r.Need, n), Whole: whole})
 			role.TakeEach(r.Need, n)
 		}
 	}

@@ -10,9 +10,14 @@ type queue[T comparable] struct {
 
 func (q *queue[T]) len() int { return len(q.items) - q.head }
 
+func (q *queue[T]) has(v T) bool {
+	_, there := q.in[v]
+	return there
+}
+
 // push appends v, unless it is in the queue already.
 func (q *queue[T]) push(v T) {
-	if _, there := q.in[v]; there {
+	if q.has(v) {
 		return
 	}
 	if q.in == nil {

@@ -21,6 +21,15 @@ type clearing struct {
 	oldest  dcos.Time // when the first of them was placed
 }
 
+// command returns the command that carries the clearing out for a task.
+func (c *clearing) command(id dcos.TaskID) state.Displace {
+	cmd := state.Displace{Task: id, Node: c.node.ID, Ports: c.ports}
+	for _, k := range c.victims {
+		cmd.Victims = append(cmd.Victims, k.ID)
+	}
+	return cmd
+}
+
 // siege looks for the victims of the waiting tasks of one definition.
 type siege struct {
 	view     state.View
@@ -29,6 +38,7 @@ type siege struct {
 	role     *share.Role
 	priority dcos.Priority
 	request  placement.Request
+	gang     bool // its members need a clearing even where they fit
 	// known holds the best clearing of each node that was examined; nil if it has none.
 	known     map[dcos.NodeID]*clearing
 	strengths map[dcos.AppID]*strength // see strengthOf
@@ -48,7 +58,7 @@ func newSiege(v state.View, x *placement.Index, shares *share.Tree, row *state.A
 		return nil
 	}
 	s := &siege{
-		view: v, index: x, shares: shares, role: shares.Role(row.App.EffectiveRole()), priority: row.App.Priority,
+		view: v, index: x, shares: shares, role: shares.Role(row.App.EffectiveRole()), priority: row.App.Priority, gang: def.Gang() != nil,
 		request: w.request(row, def, rules, g), known: map[dcos.NodeID]*clearing{}, strengths: map[dcos.AppID]*strength{},
 	}
 	s.request.Allocate(row.Demand(def))
@@ -65,7 +75,7 @@ func (s *siege) best() *clearing {
 	nodes := s.index.Suitable(&s.request)
 	s.work += s.index.Len() / 16
 	for _, n := range nodes {
-		if _, ok := s.known[n.ID]; ok {
+		if _, ok := s.known[n.ID]; ok || s.gang {
 			continue
 		}
 		free, _ := s.view.Placeable(n.ID)
@@ -112,6 +122,7 @@ type suspect struct {
 	*dcos.Task
 	priority dcos.Priority
 	ready    bool
+	inGang   bool
 	of       *strength
 }
 
@@ -271,4 +282,9 @@ func (s *siege) record(v state.View, c *clearing) {
 	s.view, s.request.Placed = v, append(s.request.Placed, c.node.ID)
 	s.request.Seed++
 	s.known[c.node.ID] = s.clear(c.node)
+	for _, k := range c.victims {
+		if s.inGang(k) {
+			clear(s.known) // its other members make room on their nodes
+		}
+	}
 }

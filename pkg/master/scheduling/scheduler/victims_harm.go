@@ -11,7 +11,7 @@ type harm int
 const (
 	harmNone   harm = iota // it keeps its healthy minimum
 	harmUsual              // it does not, or has a single instance
-	harmOutage             // the last of its instances goes
+	harmOutage             // the last of its instances goes, or a whole gang
 )
 
 // strength is how many ready instances an app has, and how many it should keep.
@@ -39,6 +39,8 @@ func (s *siege) strengthOf(id dcos.AppID) *strength {
 // harm returns what it does to take a task besides those that were counted out.
 func (k suspect) harm() harm {
 	switch {
+	case k.inGang:
+		return harmOutage
 	case k.of == nil || !k.ready:
 		return harmUsual
 	case k.of.ready <= 1:
@@ -57,7 +59,12 @@ func (k suspect) count(n int) {
 }
 
 func (s *siege) suspectOf(k *dcos.Task) suspect {
-	return suspect{Task: k, priority: s.view.PriorityOf(k), ready: s.view.Ready(k.ID), of: s.strengthOf(k.App)}
+	return suspect{Task: k, priority: s.view.PriorityOf(k), ready: s.view.Ready(k.ID), inGang: s.inGang(k), of: s.strengthOf(k.App)}
+}
+
+func (s *siege) inGang(k *dcos.Task) bool {
+	row, ok := s.view.App(k.App)
+	return ok && row.App.Gang() != nil && row.App.Instances > 1
 }
 
 // harmOf returns the worst that the loss of all victims does to an app.

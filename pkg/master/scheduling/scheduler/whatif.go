@@ -50,8 +50,7 @@ func WhatIf(v state.View, now dcos.Time, s Scenario) (state.View, []Fate, error)
 	after, _, _ = after.Try(now, s.fencesEnd(after)...)
 	t := trial{view: after, now: now, until: now.Add(maxServiceTime), apps: s.affected(v)}
 	t.core = trialCore(after, t.apps)
-	// No schedule starts runs, which would never end here.
-	t.core.kinds = slices.DeleteFunc(t.core.kinds, func(k kind) bool { return k.table == state.TableJobs })
+	t.core.withoutSchedules() // their runs would never end here
 	for _, id := range t.apps {
 		if d, ok := v.DeploymentOf(id); ok {
 			t.earlier = append(t.earlier, d.ID)

@@ -2,7 +2,8 @@
 // enough for all, and how much a role may still take.
 //
 // The order is weighted dominant resource fairness, applied at each level of the
-// tree of roles. The bounds are the limits of a role and of those above it, and
+// tree of roles. A role's share counts as no less than what its runs have had lately.
+// The bounds are the limits of a role and of those above it, and
 // what is kept free for the guarantees of others. The state checks the same
 // bounds when it applies a command. Nothing here takes resources from running
 // tasks, or knows on which node resources are.
@@ -41,6 +42,7 @@ type Role struct {
 	guarantee amounts
 	consumed  amounts
 	below     amounts // kept free for the roles below
+	past      amounts // see state.View.PastUse
 	rank      rank
 
 	// What the role's own work consumes, without the roles below.
@@ -51,7 +53,7 @@ type Role struct {
 // rank orders the roles that have the same parent.
 type rank struct {
 	short    bool    // it has less than its guarantee of every guaranteed kind
-	weighted float64 // dominant share over weight
+	weighted float64 // dominant share or past use, whichever is more, over weight
 }
 
 // guaranteeLevel is the feature level from which guarantees count. Earlier
@@ -93,7 +95,7 @@ func (t *Tree) Role(id dcos.RoleID) *Role {
 		}
 	}
 	if !t.idle {
-		r.consumed, r.below = t.consumed(id), t.promised(id)
+		r.consumed, r.below, r.past = t.consumed(id), t.promised(id), t.past(id)
 	}
 	r.updateRank()
 	t.roles[id] = r
@@ -112,6 +114,11 @@ func (t *Tree) promised(id dcos.RoleID) amounts {
 func (t *Tree) consumed(id dcos.RoleID) amounts {
 	unreserved, reserved := t.view.Consumed(id)
 	return amountsOf(unreserved).plus(amountsOf(reserved))
+}
+
+func (t *Tree) past(id dcos.RoleID) amounts {
+	cpus, mem, gpus := t.view.PastUse(id)
+	return amounts{cpus, mem, 0, gpus}
 }
 
 // Dominant returns the largest part of any of the cluster's resources that s is.
@@ -170,7 +177,7 @@ func (r *Role) KeptForOthers() resource.Set {
 func (r *Role) unmet() amounts { return r.guarantee.excess(r.consumed.plus(r.below)) }
 
 func (r *Role) updateRank() {
-	r.rank = rank{short: r.guarantee != amounts{}, weighted: r.Share() / r.weight}
+	r.rank = rank{short: r.guarantee != amounts{}, weighted: max(r.Share(), r.tree.dominant(r.past)) / r.weight}
 	for k, promised := range r.guarantee {
 		if promised > 0 && r.consumed[k] >= promised {
 			r.rank.short = false

@@ -136,7 +136,11 @@ func (r *Role) words(rival *Role) string {
 	if r == rival.parent {
 		return fmt.Sprintf("the work of role %s itself has %s of the cluster with weight 1", r.ID, Percent(r.directRank().weighted))
 	}
-	return fmt.Sprintf("role %s has %s of the cluster with weight %s", r.ID, Percent(r.Share()), strconv.FormatFloat(r.weight, 'f', -1, 64))
+	has, past := Percent(r.Share()), ""
+	if all := Percent(r.rank.weighted * r.weight); all != has {
+		past = " (" + all + " lately)"
+	}
+	return fmt.Sprintf("role %s has %s of the cluster%s with weight %s", r.ID, has, past, strconv.FormatFloat(r.weight, 'f', -1, 64))
 }
 
 // Percent formats a share: "12.5%".

@@ -54,7 +54,9 @@ func renderWork(w *dcos.Work) client.JobWork {
 		Restart: client.JobRestart{Policy: "NEVER", ActiveDeadlineSeconds: w.DeadlineSeconds, MaxRetries: int(w.MaxRetries)},
 		Role:    string(a.Role), ResourceLimits: app.ResourceLimits, TTY: a.TTY, Files: app.Files,
 		Array: w.Array.String(), TimeoutSeconds: w.TimeoutSeconds, Priority: app.Priority, Spot: a.Spot,
+		StartingDeadlineSeconds: w.StartSeconds,
 	}
+	renderGang(w, &out)
 	if w.Retry {
 		out.Restart.Policy = "ON_FAILURE"
 	}

@@ -15,7 +15,8 @@ import (
 // warnings are then written back.
 
 var workFields = strings.Fields(`cmd args user cpus mem disk gpus env secrets placement artifacts maxLaunchDelay docker ucr volumes
-	restart taskKillGracePeriodSeconds networks array timeoutSeconds role resourceLimits linuxInfo files tty priority spot`)
+	restart taskKillGracePeriodSeconds networks array timeoutSeconds role resourceLimits linuxInfo files tty priority spot
+	nodes together within mpi startingDeadlineSeconds`)
 
 // ParseWork parses the field run of a job alone, for a task with an id. If like is not nil,
 // the document changes what that app's tasks are given: objects such as env are merged,
@@ -107,6 +108,9 @@ func (d *draft) work(id dcos.AppID, labels map[string]string, run *object, befor
 			}
 		case "timeoutSeconds":
 			w.TimeoutSeconds = d.duration(at, v)
+		case "startingDeadlineSeconds":
+			w.StartSeconds = d.duration(at, v)
+		case "nodes", "together", "within", "mpi": // see gang
 		case "artifacts":
 			def.set("fetch", v)
 		case "placement":
@@ -134,6 +138,7 @@ func (d *draft) work(id dcos.AppID, labels map[string]string, run *object, befor
 	if run.values["docker"] != nil && run.values["ucr"] != nil {
 		d.rule("/run", "must not have both docker and ucr")
 	}
+	d.gang(run, &w)
 	w.Task = d.task(id, labels, def, run.values["ucr"] != nil, before)
 	return w
 }

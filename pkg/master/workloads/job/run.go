@@ -63,12 +63,29 @@ func (s *Runs) Reconcile(v state.View, _ *placement.Index, id string, now dcos.T
 	if r.Stopped == "" {
 		step.Stop, wake = s.overdue(r, now)
 	}
+	if r.Gang != nil {
+		wake = dcos.Earlier(wake, advanceGang(v, r, &step, now))
+	} else {
+		wake = dcos.Earlier(wake, advanceElements(v, r, &step, now))
+	}
+	if step.Stop == "" && len(step.Close)+len(step.Retry) == 0 && !step.CloseGang && !step.RetryGang {
+		return nil, wake, false
+	}
+	return []state.Command{step}, wake, false
+}
+
+// advanceElements adds the ended tasks of a run to its next step, and returns when a retry is due.
+func advanceElements(v state.View, r *dcos.Run, step *state.AdvanceRun, now dcos.Time) (wake dcos.Time) {
 	stopped := r.Stopped != "" || step.Stop != ""
+	if r.Suspended && !stopped && v.Unbegun(r) > 0 {
+		return 0 // each element that is closed would begin another
+	}
 	for k := range v.Irregular(r.App) {
 		switch at := RetryAt(r, k); {
 		case !k.State.Terminal() || len(step.Close)+len(step.Retry) == maxSteps:
 		case at == 0 || stopped:
 			step.Close = append(step.Close, k.ID)
+		case r.Suspended:
 		case at <= now:
 			step.Retry = append(step.Retry, k.ID)
 		default:
@@ -78,10 +95,23 @@ func (s *Runs) Reconcile(v state.View, _ *placement.Index, id string, now dcos.T
 	if !stopped { // the window was full, or nothing is left to begin
 		step.Add = min(uint32(len(step.Close)), v.Unbegun(r))
 	}
-	if step.Stop == "" && len(step.Close)+len(step.Retry) == 0 {
-		return nil, wake, false
+	return wake
+}
+
+// advanceGang is advanceElements for a gang, which fares as the member that caused its end.
+func advanceGang(v state.View, r *dcos.Run, step *state.AdvanceRun, now dcos.Time) (wake dcos.Time) {
+	a := v.AttemptOf(r)
+	if !a.Ended {
+		return 0
 	}
-	return []state.Command{step}, wake, false
+	if !a.Succeeded && step.Stop == "" {
+		wake = RetryAt(r, a.Cause)
+	}
+	step.CloseGang, step.RetryGang = wake == 0, wake != 0 && wake <= now && !r.Suspended
+	if wake <= now || r.Suspended {
+		return 0
+	}
+	return wake
 }
 
 // overdue returns the reason to stop a run now. If there is none, it returns when there may
@@ -93,8 +123,8 @@ func (s *Runs) overdue(r *dcos.Run, now dcos.Time) (why string, wake dcos.Time) 
 	}
 	switch {
 	case r.StartBy != 0 && r.StartedAt == 0 && passed(r.StartBy):
-		return fmt.Sprintf("it got no node within its starting deadline of %s", r.StartBy.Sub(r.DueAt)), 0
-	case r.TimeoutSeconds != 0 && r.StartedAt != 0 && passed(r.StartedAt+seconds(r.TimeoutSeconds)):
+		return fmt.Sprintf("it got no node within its starting deadline of %s", r.StartBy.Sub(cmp.Or(r.DueAt, r.CreatedAt))), 0
+	case r.TimeoutSeconds != 0 && !r.Queued() && passed(r.EndsBy(now)):
 		return fmt.Sprintf("stopped: it took longer than its timeout of %s", time.Duration(r.TimeoutSeconds)*time.Second), 0
 	case r.LeaseUntil != 0 && passed(max(r.LeaseUntil, s.since+seconds(r.LeaseSeconds))):
 		return "stopped: the command that started it is gone", 0

@@ -78,6 +78,9 @@ func WhyRun(v state.View, r *dcos.Run) (lines []string) {
 	case r.StartedAt == 0 && r.StartBy != 0:
 		lines = append(lines, fmt.Sprintf("it fails unless it gets a node by %s, its starting deadline", r.StartBy))
 	}
+	if r.Suspended {
+		return append([]string{"it is suspended: dcos job resume " + string(r.ID)}, lines...)
+	}
 	if k := KeepsFailing(v, r, v.Time()); k != nil {
 		lines = append(lines, fmt.Sprintf("attempt %d%s failed, like those before it: %s", k.Attempt, ofElement(r, r.Task(k)), k.Outcome()))
 	}
@@ -90,7 +93,15 @@ func WhyRun(v state.View, r *dcos.Run) (lines []string) {
 			break
 		}
 	}
-	for k := range v.Irregular(r.App) {
+	ended := v.Irregular(r.App)
+	if r.Gang != nil {
+		cause := v.AttemptOf(r).Cause
+		if cause == nil {
+			return lines
+		}
+		ended = slices.Values([]*dcos.Task{cause})
+	}
+	for k := range ended {
 		if at := RetryAt(r, k); at != 0 {
 			return append(lines, fmt.Sprintf("attempt %d%s ended (%s), and the next begins at %s", k.Attempt, ofElement(r, k), k.Message, at))
 		}
@@ -120,8 +131,11 @@ func KeepsFailing(v state.View, r *dcos.Run, now dcos.Time) *dcos.RunTask {
 }
 
 func ofElement(r *dcos.Run, k *dcos.Task) string {
-	if r.Array == nil {
+	switch {
+	case r.Array == nil:
 		return ""
+	case r.Gang != nil:
+		return fmt.Sprintf(" of member %d", k.Ordinal-r.Array.Start())
 	}
 	return fmt.Sprintf(" at element %d", k.Ordinal)
 }
