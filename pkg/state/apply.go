@@ -132,6 +132,7 @@ func (x *txn) do(c Command) Item {
 	}
 	function := x.t.hashFunction()
 	item := kind.apply(x, c)
+	x.followGangs()
 	x.followContainers()
 	if x.t.hashFunction() != function { // the command has raised the level
 		x.t.sum = x.t.hashAll(x.sums)

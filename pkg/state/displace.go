@@ -179,16 +179,12 @@ func (x *txn) displace(c Displace) error {
 	if kind, lacks := need.Lacking(free); lacks {
 		return fmt.Errorf("%w: node %s would still have too little %s for task %s", dcos.ErrExhausted, n.ID, kind, c.Task)
 	}
-	stopped := make([]*dcos.Task, len(victims))
-	for i, was := range victims {
+	for _, was := range victims {
 		why := shorten(fmt.Sprintf("displaced by %s, whose priority is %s", View{x.t}.NameTo(was.App, row.App.ID), rank), dcos.MaxMessage)
 		k := *was
 		k.Goal, k.Reason, k.Message = dcos.GoalStop, dcos.ReasonDisplaced, why
 		x.putTask(was, &k)
-		stopped[i] = &k
-	}
-	for i, was := range victims { // only now, since several may be of one gang
-		x.followGang(was, stopped[i])
+		x.noteHalt(was, &k)
 	}
 	k := *old
 	k.Hold = &dcos.TaskHold{Claim: &dcos.Claim{Node: n.ID, Need: b.Need, Gap: b.Gap()}}

@@ -52,14 +52,29 @@ func (x *txn) placeGang(c PlaceGang) error {
 	return nil
 }
 
-// followGang stops the other members of a gang after one has failed or was told to stop, and
-// after the one that leads has finished. They hold room in vain from then on.
-func (x *txn) followGang(before, k *dcos.Task) {
-	if before.Goal != dcos.GoalRun || !x.t.ofRun(k) {
+// noteHalt remembers a task that has ended or was told to stop, if its gang must follow.
+func (x *txn) noteHalt(before, k *dcos.Task) {
+	if before.Goal != dcos.GoalRun || x.t.jobs.active.Len() == 0 {
 		return
 	}
+	if row, ok := x.t.apps.Get(string(k.App)); ok && row.App.Gang() != nil {
+		x.halted = append(x.halted, k)
+	}
+}
+
+// followGangs is called after each command, since the command may still hold the rows of other members.
+func (x *txn) followGangs() {
+	for _, k := range x.halted {
+		x.followGang(k)
+	}
+	x.halted = x.halted[:0]
+}
+
+// followGang stops the other members of a gang after one has failed or was told to stop, and
+// after the one that leads has finished. They hold room in vain from then on.
+func (x *txn) followGang(k *dcos.Task) {
 	r, err := x.activeRun(k.ID.Run())
-	if err != nil || r.Gang == nil {
+	if err != nil {
 		return
 	}
 	rank := k.Ordinal - r.Array.Start()

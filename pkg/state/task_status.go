@@ -120,9 +120,8 @@ func (x *txn) endTask(before, after *dcos.Task) {
 	if ofRun {
 		x.noteReclaimed(before, after)
 	}
-	if x.putTask(before, after); ofRun {
-		x.followGang(before, after)
-	}
+	x.putTask(before, after)
+	x.noteHalt(before, after)
 	if after.Goal == dcos.GoalRun && !ofRun && x.t.frameworkApp(after) == nil { // their owners have pauses and records of their own
 		x.recordFailure(after)
 	}

@@ -324,7 +324,7 @@ func (x *txn) stopTask(id dcos.TaskID, final bool, message string) error {
 		k.State, k.EndedAt, k.Hold = dcos.TaskKilled, x.t.time, nil
 	}
 	x.putTask(old, &k)
-	x.followGang(old, &k)
+	x.noteHalt(old, &k)
 	if history(&k) {
 		x.trimEnded(k.App)
 	}

@@ -24,6 +24,8 @@ type txn struct {
 	acceptedAt  uint64 // the serial at which the current Accept began
 	// unfollowed are the changes of containers that their frameworks' tasks have yet to follow.
 	unfollowed []containerChange
+	// halted are the members of gangs that the current command has ended or told to stop.
+	halted []*dcos.Task
 	// remains are those of the tasks that have ended in this entry.
 	remains map[dcos.TaskID]*dcos.Remains
 	// group is the deployment whose action is being carried out, if any.

@@ -265,7 +265,7 @@ func (c *checker) apps() {
 			}
 			break
 		}
-		if row.App.Pod == nil && row.App.Framework == nil {
+		if row.App.Pod == nil && !row.App.Transient() { // the port of a gang's member serves no clients
 			for _, p := range row.App.Ports {
 				if p.Port == 0 {
 					c.fail("app %s: a service port was not assigned", id)

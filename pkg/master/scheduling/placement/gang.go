@@ -64,6 +64,17 @@ func (x *Index) PlaceAll(r *Request, n int) []Placement {
 	return nil
 }
 
+// Holds reports whether there is room for n tasks of a request together, and places none.
+func (x *Index) Holds(r *Request, n int) bool {
+	if n > 1 {
+		return x.MostSeats(r) >= n
+	}
+	s := x.search(r, 1)
+	defer s.end()
+	_, ok := s.finder(1)()
+	return ok
+}
+
 // MostSeats returns for how many tasks of a request there is room together, within its CLUSTER rule.
 func (x *Index) MostSeats(r *Request) int {
 	if all := x.domains(r, 1); len(all) > 0 {

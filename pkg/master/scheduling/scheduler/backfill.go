@@ -8,6 +8,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/placement"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/share"
+	"github.com/dcos-go/dcos/pkg/master/workloads/launch"
 	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -74,6 +75,25 @@ func (b *batch) allowed(role *share.Role, need resource.Set, n int) int {
 		}
 	}
 	return allowed(role, need, n)
+}
+
+// hasRoom reports whether the next tasks of a run may have room, if nothing is kept from them.
+func (b *batch) hasRoom(id dcos.AppID) bool {
+	row, ok := b.view.App(id)
+	if !ok {
+		return false
+	}
+	rules, _ := b.c.rulesOf(row.App) // with invalid ones it is not placed anyway
+	r, n := placement.NewRequest(row.App, rules, launch.Needs(row.App)), 1
+	if r.Allocate(row.Allocation(row.App)); row.App.Gang() != nil {
+		n = int(row.App.Instances)
+	}
+	if r.Mounts = (placement.Mounts{}); b.c.index.Holds(&r, n) {
+		return true
+	}
+	hid := b.hiding != nil
+	b.bind(nil, 0)
+	return hid && b.c.index.Holds(&r, n)
 }
 
 // compareLanes orders lanes as their first runs are served. nil comes last.
@@ -195,8 +215,8 @@ func (b *batch) bars(need resource.Set) bool {
 }
 
 // bar remembers that a lane is stuck behind the binding promises, and returns its oldest run that
-// would end in time for them.
-func (b *batch) bar(n *lane) (id dcos.AppID, ok bool) {
+// would end in time for them, or nil.
+func (b *batch) bar(n *lane) *ticket {
 	f, left := &b.c.backfill, forever
 	f.barred.push(n.key)
 	for _, p := range b.binding {
@@ -205,7 +225,10 @@ func (b *batch) bar(n *lane) (id dcos.AppID, ok bool) {
 		}
 	}
 	i := slices.IndexFunc(n.tickets, func(t ticket) bool { return t.lasts <= left })
-	return n.tickets[max(i, 0)].app, i > 0
+	if i <= 0 {
+		return nil
+	}
+	return new(n.tickets[i])
 }
 
 // unbar has the lanes tried again that are stuck behind promises, since those may have changed.

@@ -81,6 +81,8 @@ type lane struct {
 	in       *laneHeap // backlog.open or line.closed; nil while it is stuck and hopeless
 	at       int       // in that
 	hopeless bool
+	// passer, if set, is the run whose turn it is, since the first would take what is kept for another.
+	passer *ticket
 }
 
 // ticket is the place of a run's app in a lane.
@@ -167,6 +169,7 @@ func (l *line) leave(id dcos.AppID) {
 		l.overdue = ""
 	}
 	n := t.lane
+	n.passer = nil
 	if len(n.tickets) == 1 {
 		delete(l.lanes, n.key)
 		n.moveTo(nil)
@@ -183,6 +186,7 @@ func (l *line) leave(id dcos.AppID) {
 func (l *line) reopen(key string) {
 	if n, ok := l.lanes[key]; ok {
 		n.moveTo(&l.backlog(n.rank).open)
+		n.pass(nil)
 	}
 }
 
@@ -200,6 +204,9 @@ func (l *line) close(n *lane) {
 	}
 	n.moveTo(l.closed[n.rank])
 }
+
+// mayKeep reports whether anything may be kept for a run.
+func (l *line) mayKeep() bool { return len(l.closed) > 0 || l.overdue != "" }
 
 // isClosed reports whether a lane is stuck, and not known to be hopeless.
 func (l *line) isClosed(n *lane) bool { return n.in != nil && n.in == l.closed[n.rank] }
@@ -243,6 +250,17 @@ func (n *lane) moveTo(h *laneHeap) {
 	}
 }
 
+// next returns the run whose turn it is.
+func (n *lane) next() *ticket { return cmp.Or(n.passer, &n.tickets[0]) }
+
+// pass sets or clears the passer.
+func (n *lane) pass(t *ticket) {
+	if n.passer != t {
+		n.passer = t
+		n.reorder()
+	}
+}
+
 func (n *lane) reorder() {
 	if n.in != nil {
 		heap.Fix(n.in, n.at)
@@ -254,7 +272,7 @@ type laneHeap []*lane
 
 func (h laneHeap) Len() int { return len(h) }
 
-func (h laneHeap) Less(i, j int) bool { return compareTickets(h[i].tickets[0], h[j].tickets[0]) < 0 }
+func (h laneHeap) Less(i, j int) bool { return compareTickets(*h[i].next(), *h[j].next()) < 0 }
 
 func (h laneHeap) Swap(i, j int) {
 	h[i], h[j] = h[j], h[i]

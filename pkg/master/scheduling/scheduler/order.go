@@ -113,17 +113,22 @@ func (b *batch) serveApp(r *contender) {
 	}
 }
 
-// serveRun places tasks of the role's oldest run that is not known to be stuck. If only the room
-// that is kept for an earlier run stops it, a later one of its lane that ends in time goes instead.
+// serveRun places tasks of the role's oldest run that is not known to be stuck. If only what is kept
+// for an earlier run stops it, a later one of its lane that ends in time gets a turn.
 func (b *batch) serveRun(r *contender) {
 	c, n := b.c, r.open[0]
-	b.rankOverdue(n)
-	b.bind(b.ahead(n), n.tickets[0].lasts)
-	unplaced := b.serveTicket(n.tickets[0].app)
-	if unplaced != nil && b.bars(*unplaced) {
-		if id, ok := b.bar(n); ok {
-			b.bind(nil, 0)
-			unplaced = b.serveTicket(id)
+	t, passing := *n.next(), n.passer != nil
+	n.pass(nil)
+	if c.line.mayKeep() && b.hasRoom(t.app) { // promises take far longer than a search
+		b.rankOverdue(n)
+		b.bind(b.ahead(n), t.lasts)
+	} else {
+		b.bind(nil, 0)
+	}
+	unplaced := b.serveTicket(t.app)
+	if unplaced != nil && !passing && b.bars(*unplaced) {
+		if n.pass(b.bar(n)); n.passer != nil {
+			return
 		}
 	}
 	if unplaced != nil {

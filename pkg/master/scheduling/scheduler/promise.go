@@ -139,7 +139,10 @@ func (s *seating) earliest() (best []seat) {
 	var domains [][]seat
 	number := map[string]int{}
 	for _, node := range s.c.index.Suitable(&s.request) {
-		value, _ := node.Attribute(s.gang.Within)
+		value := ""
+		if s.gang.Within != "" {
+			value, _ = node.Attribute(s.gang.Within)
+		}
 		i, ok := number[value]
 		if !ok {
 			i, number[value], domains = len(domains), len(domains), append(domains, nil)
