@@ -126,6 +126,14 @@ func openTerminal(t *testing.T) (keyboard, terminal *os.File) {
 	return keyboard, terminal
 }
 
+func TestQueueManualRunsMembersTogetherAndSuspends(t *testing.T) {
+	parallel(t)
+	l := startLesson(t, readRunbook(t, "jobs.md#run-on-several-machines"))
+	l.do(t, `^\[1\] member 0 of 3$`, `^\[3\] member 2 of 3$`)
+	l.do(t, "is suspended$", "is (waiting|running)$", "Killing 1")
+	l.end(t)
+}
+
 func TestApplicationJobsRunRetryFollowAndQueue(t *testing.T) {
 	parallel(t)
 	l := startLesson(t, readRunbook(t, "jobs.md#define-a-job"))

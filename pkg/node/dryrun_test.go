@@ -172,6 +172,8 @@ var writes = []string{
 	`PUT /service/metronome/v0/scheduled-jobs/k {"run":{"cmd":"other"}}`,
 	`POST /dcos/v1/runs {"run":{"cmd":"work"},"leaseSeconds":86400}`,
 	`POST /dcos/v1/runs/RUN_ID/renew`,
+	`POST /dcos/v1/runs/RUN_ID/suspend?restart=true`,
+	`POST /dcos/v1/runs/RUN_ID/resume`,
 	`POST /dcos/v1/runs/RUN_ID/stop`,
 
 	`POST /package/repository/add {"name":"r","uri":"REPOSITORY"}`,

@@ -11,7 +11,7 @@ import (
 // Routes returns all routes of an app, each with its group: first those of its field routes,
 // then those that its labels ask for. No two have the same group and address.
 func Routes(a *dcos.App) []dcos.Route {
-	if a.Framework != nil { // nobody has checked its labels against the routes of others
+	if a.Transient() { // nobody has checked its labels against the routes of others
 		return nil
 	}
 	return compile(a).routes

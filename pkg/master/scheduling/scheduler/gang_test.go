@@ -1,6 +1,7 @@
 package scheduler_test
 
 import (
+	"bytes"
 	"errors"
 	"slices"
 	"testing"
@@ -11,6 +12,7 @@ import (
 	jobs "github.com/dcos-go/dcos/pkg/master/workloads/job"
 	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/state"
+	"github.com/dcos-go/dcos/pkg/traffic"
 )
 
 // gang returns work for so many nodes.
@@ -265,4 +267,89 @@ func TestARunFailsThatMissesItsDeadlineToStart(t *testing.T) {
 	w.pass(2 * time.Second)
 	w.expectRun(first, dcos.RunActive, "")
 	w.expectRun(second, dcos.RunFailed, "starting deadline of 1m30s")
+}
+
+func TestPoolsRentForAWholeGangOrNotAtAll(t *testing.T) {
+	for name, c := range map[string]struct {
+		own, most int
+		within    string
+		want      string
+	}{
+		"a machine for each member":       {0, 20, "", "p/small@a p/small@a p/small@a"},
+		"own machines first":              {2, 20, "", "p/small@a"},
+		"the pool is too small":           {0, 2, "", ""},
+		"own machines are in other zones": {2, 20, "@zone", "p/small@a p/small@a p/small@a"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t)
+			w.addNodes(c.own, 2)
+			w.addPool("p", func(p *dcos.Pool) { p.Max, p.Zones = uint32(c.most), []string{"a"} })
+			work := gang(3, 1)
+			work.Gang.Within = c.within
+			id := w.startWork(work)
+			if w.wantRent(c.want); c.want != "" {
+				w.arrive()
+				w.expectLive(id, 3)
+			}
+		})
+	}
+}
+
+func TestTheFirstMachinesOfAGangAreKeptUntilTheLastHasCome(t *testing.T) {
+	w := newWorld(t)
+	w.addPool("p", func(p *dcos.Pool) { p.Max = 2 })
+	id := w.startWork(gang(2, 2))
+	w.wantRent("p/small p/small")
+	small := w.startWork(chore("/small", 1))
+	w.arrive()
+	w.expectLive(id, 2)
+	w.expectLive(small, 0)
+}
+
+func TestRunsOfLevel4GetTheQueueOfLevel5AfterTheUpgrade(t *testing.T) {
+	w := worldAt(t, 4)
+	earlier := w.startWork(chore("/run", 1))
+	w.pass(time.Hour)
+	w.finish(earlier)
+	id := w.startWork(chore("/run", 1))
+	for _, c := range []state.Command{state.SuspendRun{ID: id, Restart: true}, state.StartRun{ID: dcos.NewRunID(w.now, "gang"), Work: new(gang(2, 1))}} {
+		if err := w.store.View().CheckLevel(c); !errors.Is(err, dcos.ErrConflict) {
+			t.Errorf("level 4 answers %T with %v", c, err)
+		}
+	}
+	if cpus, _, _ := w.store.View().PastUse(dcos.DefaultRole); cpus != 0 {
+		t.Errorf("level 4 stores a past use of %s CPUs", cpus)
+	}
+	w.must(state.RaiseLevel{Level: 5})
+	w.pass(time.Hour)
+	w.must(state.SuspendRun{ID: id, Restart: true})
+	w.follow()
+	members := w.startWork(gang(3, 4))
+	w.must(state.ResumeRun{ID: id})
+	w.rest()
+
+	var snapshot bytes.Buffer
+	err := w.store.View().WriteSnapshot(&snapshot)
+	if err == nil {
+		w.store, err = state.Restore(&snapshot)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	if cpus, _, _ := w.store.View().PastUse(dcos.DefaultRole); cpus == 0 {
+		t.Error("an hour of a CPU has left no past use")
+	}
+	w.core = scheduler.New()
+	w.finish(members)
+	w.finish(id)
+	w.expectRun(members, dcos.RunSucceeded, "")
+	w.expectRun(id, dcos.RunSucceeded, "")
+}
+
+func TestTheLabelsOfAJobGiveItsMembersNoRoute(t *testing.T) {
+	work := gang(2, 1)
+	work.Task.Labels = map[string]string{"HAPROXY_GROUP": "external", "HAPROXY_0_VHOST": "shop.example.com"}
+	if routes := traffic.Routes(work.App("train", "run")); len(routes) > 0 {
+		t.Errorf("the members are served as %+v", routes)
+	}
 }

@@ -40,7 +40,11 @@ func readsBack(t *testing.T, job dcos.Job) {
 }
 
 func TestARenderedJobParsesToTheSameJob(t *testing.T) {
-	for _, doc := range goodJobs {
+	gangs := []string{
+		`{"id": "a", "run": {"cmd": "x", "nodes": 3, "within": "@zone", "mpi": true, "startingDeadlineSeconds": 60}}`,
+		`{"id": "a", "run": {"cmd": "x", "array": "5-8", "together": true}}`,
+	}
+	for _, doc := range append(gangs, goodJobs...) {
 		job, err := (&Reading{Strict: true}).ParseJob("", []byte(doc))
 		if err == nil {
 			err = job.Check()
@@ -66,17 +70,21 @@ func TestAJobsNeighboursStartAtItsGroup(t *testing.T) {
 
 func TestErrorsInAJobHaveItsOwnPaths(t *testing.T) {
 	for fields, want := range map[string]string{
-		`"run": {}`:                                                        "/run: must have cmd, args, or an image in docker or ucr",
-		`"cmd": "x", "run": {"cmd": "x"}`:                                  "/cmd: unknown field here: it belongs in run",
-		`"run": {"cmd": "x", "cpu": 1}`:                                    `/run/cpu: unknown field, did you mean "cpus"?`,
-		`"run": {"cmd": "x", "mem": "much"}`:                               "/run/mem: got",
-		`"run": {"docker": {"image": "A B"}}`:                              "/run/docker/image: ",
-		`"run": {"ucr": {"image": {"id": ""}}}`:                            "/run/ucr/image/id: must not be empty",
-		`"run": {"docker": {"image": "a"}, "ucr": {"image": {"id": "a"}}}`: "/run: must not have both",
-		`"run": {"cmd": "x", "artifacts": [{}]}`:                           "/run/artifacts(0)/uri: must be given",
-		`"run": {"cmd": "x", "array": "1-1000000"}`:                        "/run/array: array 1-1000000 has 1000000 elements",
-		`"run": {"cmd": "x", "env": {"A": {"secret": "k"}}}`:               "/run/env/A",
-		`"run": {"cmd": "x", "restart": {"policy": "ALWAYS"}}`:             "/run/restart/policy: ",
+		`"run": {}`:                       "/run: must have cmd, args, or an image in docker or ucr",
+		`"cmd": "x", "run": {"cmd": "x"}`: "/cmd: unknown field here: it belongs in run",
+		`"run": {"cmd": "x", "nodes": 2, "array": "1-2"}`:                                                           "/run/nodes: must not be given with array",
+		`"run": {"cmd": "x", "nodes": 1001}`:                                                                        "/run/nodes: ",
+		`"run": {"cmd": "x", "within": "rack"}`:                                                                     "/run/within: needs nodes or together",
+		`"run": {"cmd": "x", "together": true, "mpi": true}`:                                                        "/run/mpi: needs nodes",
+		`"run": {"cmd": "x", "cpu": 1}`:                                                                             `/run/cpu: unknown field, did you mean "cpus"?`,
+		`"run": {"cmd": "x", "mem": "much"}`:                                                                        "/run/mem: got",
+		`"run": {"docker": {"image": "A B"}}`:                                                                       "/run/docker/image: ",
+		`"run": {"ucr": {"image": {"id": ""}}}`:                                                                     "/run/ucr/image/id: must not be empty",
+		`"run": {"docker": {"image": "a"}, "ucr": {"image": {"id": "a"}}}`:                                          "/run: must not have both",
+		`"run": {"cmd": "x", "artifacts": [{}]}`:                                                                    "/run/artifacts(0)/uri: must be given",
+		`"run": {"cmd": "x", "array": "1-1000000"}`:                                                                 "/run/array: array 1-1000000 has 1000000 elements",
+		`"run": {"cmd": "x", "env": {"A": {"secret": "k"}}}`:                                                        "/run/env/A",
+		`"run": {"cmd": "x", "restart": {"policy": "ALWAYS"}}`:                                                      "/run/restart/policy: ",
 		`"run": {"cmd": "x", "placement": {"constraints": [{"attribute": "a", "operator": "LIKE", "value": "("}]}}`: "/run/placement/constraints(0): ",
 		`"run": {"cmd": "x", "volumes": [{"containerPath": "d", "mode": "RW", "persistent": {"size": 1}}]}`:         "/run/volumes: must not be persistent",
 		`"run": {"cmd": "x"}, "schedules": [{"cron": "0 0 31 2 *"}]`:                                                "/schedules(0)/cron: ",
