@@ -68,6 +68,7 @@ func MakeSpec(l *dcos.Launch, img *dcos.Unpacked, f Facts) (dcos.Spec, error) {
 	if s.Argv, err = argv(l, img); err != nil {
 		return dcos.Spec{}, err
 	}
+	s.Argv = withStarter(&s)
 	s.Env, err = environ(l, img, f, s.Kind)
 	return s, err
 }

@@ -30,6 +30,11 @@ func (clearKeys) CertifyTask(_ dcos.AppID, _ dcos.TaskID, c *dcos.ServiceCertifi
 	return map[string]string{dcos.FactCertificate: c.Until.String()}, nil
 }
 
+// GangKey implements dispatch.Keys.
+func (clearKeys) GangKey(run dcos.RunID, attempt uint32, _ dcos.Time) ([]byte, error) {
+	return fmt.Append(nil, fileMark, run, attempt), nil
+}
+
 // withSecretFile gives the file to an app, or to the main container of a pod.
 func (w *world) withSecretFile(a *dcos.App) {
 	if !w.rules.secretFile {

@@ -261,7 +261,9 @@ func (c *Core) launch(id dcos.TaskID, node *dcos.Node, features uint32) (dcos.La
 		return dcos.Launch{}, fmt.Errorf("dcos %s on node %s cannot %s: upgrade it", node.Version, node.ID, f.Words)
 	}
 	l := launch.New(app, t, node)
-	c.addGang(&l, app)
+	if err := c.addGang(&l, app, t); err != nil {
+		return l, err
+	}
 	if err := c.addExecutor(&l, app); err != nil {
 		return l, err
 	}

@@ -8,10 +8,11 @@ import (
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
-// Keys open secrets, and certify the tasks of services. They are an *auth.ClusterKeys.
+// Keys open secrets, certify the tasks of services, and give gangs their keys. They are an *auth.ClusterKeys.
 type Keys interface {
 	secret.Keys
 	CertifyTask(service dcos.AppID, task dcos.TaskID, c *dcos.ServiceCertificates, hosts []string) (map[string]string, error)
+	GangKey(run dcos.RunID, attempt uint32, placed dcos.Time) ([]byte, error)
 }
 
 // certificatesOf returns what describes the certificates of an app's tasks, nil if they have none.

@@ -33,14 +33,10 @@ func Gang(l *dcos.Launch, a *dcos.App, rank int, peers []Peer) {
 		hosts[i] = p.IP
 	}
 	own, size, port := fmt.Sprint(rank), fmt.Sprint(len(peers)), fmt.Sprint(peers[0].Port)
-	for name, value := range map[string]string{
+	offer(l, a, map[string]string{
 		"DCOS_RANK": own, "DCOS_MEMBERS": size, "DCOS_HOSTS": strings.Join(hosts, ","),
 		"RANK": own, "NODE_RANK": own, "LOCAL_RANK": "0", "WORLD_SIZE": size, "MASTER_ADDR": hosts[0], "MASTER_PORT": port,
 		"PET_NODE_RANK": own, "PET_NNODES": size, "PET_MASTER_ADDR": hosts[0], "PET_MASTER_PORT": port,
 		"PET_NPROC_PER_NODE": fmt.Sprint(cmp.Or(a.Need.GPUs, 1)),
-	} {
-		if _, given := a.Env[name]; !given {
-			l.Env[name] = value
-		}
-	}
+	})
 }
