@@ -22,7 +22,7 @@ func JobCommand(e *cmdline.Env) *cobra.Command {
 	show.AddCommand(cmdline.WithAtFlag(jobShowRuns(e)))
 	c := cmdline.CommandGroup("job", "Manage jobs: work that runs to completion, on demand or on a schedule", "use",
 		jobAdd(e), jobUpdate(e), jobRemove(e), cmdline.WithAtFlag(jobList(e)), show, cmdline.WithAtFlag(jobHistory(e)),
-		jobRun(e), jobKill(e), jobSuspend(e), jobResume(e), jobQueue(e), jobLog(e), jobSchedule(e))
+		jobRun(e), jobKill(e), jobSuspend(e), jobResume(e), jobQueue(e), jobLog(e), jobDownload(e), jobSchedule(e))
 	c.Long = "Manage jobs: work that runs to completion, on demand, on a schedule or after other jobs. A job is named as\n" +
 		"shop.nightly or as /shop/nightly. To run a command once, without a job, see `dcos run`."
 	return c

@@ -19,22 +19,27 @@ const arrayUsage = "run a task for each number, as in 1-1000%50 for at most 50 a
 func jobRun(e *cmdline.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use: "run JOB", Short: "Start a run of a job now", Args: cmdline.ExactArgs(1), ValidArgsFunction: cmdline.Complete(e, jobNames),
-		Long: "Start a run of a job now, whatever its schedule and its other runs. With --wait or --follow this command\n" +
-			"returns the run's exit code; Ctrl-C then stops waiting, and the run continues.",
+		Long: "Start a run of a job now, whatever its schedule and its other runs. With --wait, --follow or --download this\n" +
+			"command returns the run's exit code; Ctrl-C then stops waiting, and the run continues.",
 		Example: "  dcos job run shop.nightly --follow\n  dcos job run render --array 1-1000%50 --wait",
 	}
 	array := c.Flags().String("array", "", arrayUsage)
 	w := cmdline.OptionalWaitFlags(c, 0, "wait until the run has ended")
 	follow := c.Flags().BoolP("follow", "f", false, "wait, and show what the run writes")
+	var files runFiles
+	files.add(c)
 	dry, asJSON := cmdline.DryRunFlag(c), cmdline.JSONFlag(c)
 	c.MarkFlagsMutuallyExclusive("follow", "json")
 	c.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, args []string) error {
+		if err := files.check(); err != nil {
+			return err
+		}
 		in := client.RunRequest{Job: args[0], Array: *array}
 		run, err := cmdline.Change(e, api, *dry, func(api *client.Client) (client.Run, error) { return api.StartRun(ctx, in) })
 		switch {
 		case err != nil:
 			return err
-		case w.Wait || *follow:
+		case w.Wait || *follow || len(files.patterns) > 0:
 		case *asJSON:
 			return cmdline.PrintJSON(e, run)
 		default:
@@ -42,7 +47,7 @@ func jobRun(e *cmdline.Env) *cobra.Command {
 			return nil
 		}
 		fmt.Fprintln(e.Err, "Run ID:", run.ID)
-		return awaitRun(ctx, w, &runWatch{e: e, api: api, output: *follow}, run.ID, *asJSON)
+		return awaitRun(ctx, w, &runWatch{e: e, api: api, output: *follow, files: files}, run.ID, *asJSON)
 	})
 	return c
 }
@@ -60,7 +65,7 @@ func awaitRun(ctx context.Context, w *cmdline.WaitOptions, f *runWatch, id strin
 	if err != nil {
 		return err
 	}
-	return f.outcome(run)
+	return f.finish(ctx, run)
 }
 
 // runsOf returns the runs of a job, newest first, or of the whole cluster if job is "".

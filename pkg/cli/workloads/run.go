@@ -44,6 +44,10 @@ type runFlags struct {
 	gpus, retries, nodes            int
 	timeout, startWithin            time.Duration
 	input, tty, detach              bool
+	files                           runFiles
+	send                            bool         // --script
+	script                          *localScript // nil unless the command is one
+	unsent                          bool         // the command is the node's, although a script here has its name
 }
 
 func (o *runFlags) add(c *cobra.Command) {
@@ -74,6 +78,9 @@ func (o *runFlags) add(c *cobra.Command) {
 	f.BoolVarP(&o.input, "interactive", "i", false, "pass standard input to the command")
 	f.BoolVarP(&o.tty, "tty", "t", false, "run the command in a terminal; at a terminal, -i and -t are the default")
 	f.BoolVarP(&o.detach, "detach", "d", false, "print the id of the run, and do not wait for it")
+	f.BoolVar(&o.send, "script", false, "the command is a script on this computer: send it along; the default if its path is relative and it has #SBATCH lines")
+	o.files.add(c)
+	c.MarkFlagsMutuallyExclusive("detach", "download")
 	c.MarkFlagsMutuallyExclusive("like", "group")
 	c.MarkFlagsMutuallyExclusive("nodes", "array")
 }
@@ -83,12 +90,14 @@ func RunCommand(e *cmdline.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use: "run [--image IMAGE | --like APP] [--] [COMMAND [ARG]...]", Short: "Run a command once, somewhere in the cluster", GroupID: "use",
 		Long: "Run a command once, on a node that has room, and show what it writes. No shell reads it: for one, run\n" +
-			"sh -c '...'. Without a command, that of the image or app runs.\n\n" +
+			"sh -c '...'. Without a command, that of the image or app runs. A script on this computer with #SBATCH lines is\n" +
+			"sent along and gets what those ask for, unless flags say otherwise.\n\n" +
 			"This returns the command's exit code, 128 plus the signal's number if it was killed, or 127 if it cannot be\n" +
 			"started. Ctrl-C stops it. If this program dies, a run that takes input is stopped within two minutes, and\n" +
 			"any other goes on.",
 		Example: "  dcos run -- hostname\n  dcos run --like /shop/web -- bin/rails console\n" +
 			"  dcos run --nodes 4 --gpus 8 --image pytorch/pytorch -- torchrun train.py\n" +
+			"  dcos run --nodes 4 --cpus 16 --mpi -- mpirun /opt/solver\n  dcos run --download results job.sh\n" +
 			"  dcos run -i --like /shop/db -- psql -h db < dump.sql\n  dcos run --image alpine --array 1-100%10 -- sh -c 'echo $DCOS_ARRAY_INDEX'",
 	}
 	var o runFlags
@@ -98,6 +107,9 @@ func RunCommand(e *cmdline.Env) *cobra.Command {
 	_ = c.RegisterFlagCompletionFunc("like", cmdline.Complete(e, cmdline.AppNames)) // the flag exists
 	c.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, args []string) error {
 		in, err := o.request(e, args)
+		if err == nil && o.script != nil {
+			err = checkScripts(ctx, api)
+		}
 		switch {
 		case err != nil:
 			return err
@@ -112,7 +124,7 @@ func RunCommand(e *cmdline.Env) *cobra.Command {
 		case err != nil:
 			return refusedRun(err)
 		case !o.detach:
-			return ownRun(ctx, &runWatch{e: e, api: api, output: true, input: o.input, tty: o.tty}, run.ID)
+			return ownRun(ctx, &runWatch{e: e, api: api, output: true, input: o.input, tty: o.tty, files: o.files, unsent: o.unsent}, run.ID)
 		case *asJSON:
 			return cmdline.PrintJSON(e, run)
 		}
@@ -132,8 +144,16 @@ func refusedRun(err error) error {
 
 // request checks the flags, and returns what they ask for.
 func (o *runFlags) request(e *cmdline.Env, command []string) (in client.RunRequest, err error) {
+	if len(command) > 0 {
+		if command, err = program(command); err != nil {
+			return in, err
+		}
+	}
+	if err := cmp.Or(o.readScript(e, command), o.files.check()); err != nil {
+		return in, err
+	}
 	several := o.array != "" || o.retries > 0 || o.nodes > 0 || o.together
-	if e.TTY && !several && !o.detach && !o.set.Changed("tty") && !o.set.Changed("interactive") {
+	if e.TTY && !several && o.script == nil && !o.detach && !o.set.Changed("tty") && !o.set.Changed("interactive") {
 		o.input, o.tty = true, true
 	}
 	switch {
@@ -152,12 +172,14 @@ func (o *runFlags) request(e *cmdline.Env, command []string) (in client.RunReque
 	}
 	work := o.work()
 	if len(command) > 0 {
-		if work["args"], err = program(command); err != nil {
-			return in, err
-		}
+		work["args"] = command
 	}
-	if err := o.variables(e, &in, work); err != nil {
+	env := map[string]any{}
+	if err := o.variables(e, &in, work, env); err != nil {
 		return in, err
+	}
+	if o.script != nil {
+		o.script.addTo(work, env, command[1:], o.array)
 	}
 	if in.Run, err = json.Marshal(work); err != nil {
 		return in, cmdline.Usagef("--cpus and --mem must be numbers")
@@ -203,8 +225,8 @@ func (o *runFlags) work() map[string]any {
 func wholeSeconds(d time.Duration) int64 { return int64((d + time.Second - 1) / time.Second) }
 
 // variables adds the variables and secrets to work, and chooses a group that may have those.
-func (o *runFlags) variables(e *cmdline.Env, in *client.RunRequest, work map[string]any) error {
-	env, secrets := map[string]any{}, map[string]client.SecretSource{}
+func (o *runFlags) variables(e *cmdline.Env, in *client.RunRequest, work, env map[string]any) error {
+	secrets := map[string]client.SecretSource{}
 	if term := e.Get("TERM"); o.tty && term != "" {
 		env["TERM"] = term
 	}
@@ -257,7 +279,7 @@ func ownRun(ctx context.Context, f *runWatch, id string) error {
 	case run.Ended() && ctx.Err() != nil:
 		return cmdline.QuietExit(cmdline.ExitInterrupted)
 	case run.Ended():
-		return f.outcome(run)
+		return f.finish(ctx, run)
 	}
 	err = cmp.Or(unstopped, err, dcos.ErrUnknown)
 	return cmdline.Explanation{

@@ -39,19 +39,22 @@ type runWatch struct {
 	input, tty bool
 	// broken, if set, is called when input or output cannot go on.
 	broken func()
+	files  runFiles // to download at the end
+	unsent bool     // as in runFlags
 
 	mu       sync.Mutex // guards the streams of e and what follows
 	progress cmdline.Progress
-	shown    map[string]bool // the tasks whose output was or is being read
-	run      client.Run      // as it was last seen
-	telling  bool            // quietStart has passed
+	shown    map[string]bool           // the tasks whose output was or is being read
+	last     map[string]client.RunTask // see noteLast; a large array forgets tasks that were seen here
+	run      client.Run                // as it was last seen
+	telling  bool                      // quietStart has passed
 	ended    bool
 	failed   error // the first reason for which output is missing
 }
 
 // follow returns the run as it was last seen, once all its output has been shown.
 func (f *runWatch) follow(ctx context.Context, id string) (run client.Run, err error) {
-	f.progress.E, f.shown = f.e, map[string]bool{}
+	f.progress.E, f.shown, f.last = f.e, map[string]bool{}, map[string]client.RunTask{}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var sessions sync.WaitGroup
@@ -63,7 +66,9 @@ func (f *runWatch) follow(ctx context.Context, id string) (run client.Run, err e
 			break
 		}
 		var unread []client.RunTask
-		run = now
+		if run = now; len(f.files.patterns) > 0 {
+			noteLast(f.last, now)
+		}
 		f.note(func() { f.run, unread = now, f.unread(now) })
 		for _, k := range unread {
 			sessions.Go(func() {
@@ -209,6 +214,20 @@ func (f *runWatch) missing(run client.Run) error {
 	return cmdline.Explanation{What: "output of run " + run.ID + " is missing", Why: f.failed.Error(), Err: f.failed}
 }
 
+// finish downloads the files of a run that has ended, whether or not it has succeeded, and returns its outcome.
+func (f *runWatch) finish(ctx context.Context, run client.Run) (err error) {
+	if len(f.files.patterns) > 0 {
+		aside := *f.e
+		aside.Out = f.e.Err // standard output is the run's
+		err = f.files.fetch(ctx, &aside, f.api, run, f.last)
+	}
+	outcome := f.outcome(run)
+	if outcome != nil && err != nil {
+		cmdline.PrintError(f.e, err)
+	}
+	return cmp.Or(outcome, err)
+}
+
 // outcome returns what the command ends with after a run has ended: its exit code, and words
 // unless the program has chosen the code itself.
 func (f *runWatch) outcome(run client.Run) error {
@@ -235,6 +254,9 @@ func (f *runWatch) outcome(run client.Run) error {
 	}
 	if own := len(run.Tasks) == 1 && last.State == "failed" && last.StartedAt != "" && last.Exit != nil && *last.Exit == (client.Exit{Code: code}); !own || !f.output {
 		fmt.Fprintf(f.e.Err, "Error: run %s failed: %s\n", run.ID, cmdline.Printable(run.Why))
+	}
+	if f.unsent && code == cmdline.ExitNoProgram {
+		cmdline.PrintWarning(f.e, "the program was looked for on the node: to send the script on this computer along, add --script")
 	}
 	return cmdline.QuietExit(code)
 }

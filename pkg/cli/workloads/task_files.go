@@ -1,6 +1,7 @@
 package workloads
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -84,26 +85,16 @@ func taskDownload(e *cmdline.Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		d := download{e: e, api: api, task: k, pattern: strings.Trim(strings.Join(args[1:], ""), "/")}
-		if _, err := path.Match(d.pattern, ""); err != nil {
-			return cmdline.Usagef("pattern %q: %v", d.pattern, err)
+		pattern := strings.Trim(strings.Join(args[1:], ""), "/")
+		if _, err := path.Match(pattern, ""); err != nil {
+			return cmdline.Usagef("pattern %q: %v", pattern, err)
 		}
-		if err := os.MkdirAll(*target, 0o755); err != nil {
-			return cmdline.FileError(err)
-		}
-		// The task chose the names: none may lead out of the directory.
-		if d.root, err = os.OpenRoot(*target); err != nil {
-			return cmdline.FileError(err)
-		}
-		defer d.root.Close()
-		if err := d.dir(ctx, "", 0); err != nil {
+		d := download{e: e, api: api, task: k, patterns: []string{cmp.Or(pattern, "*")}, matched: map[string]bool{}, target: *target}
+		if err := d.all(ctx); err != nil {
 			return err
 		}
-		if d.failed > 0 {
-			return fmt.Errorf("%d files could not be copied, %d were copied", d.failed, d.count)
-		}
 		if d.count == 0 {
-			return cmdline.NotFound(fmt.Sprintf("no file of %s matches %q", k.ID, d.pattern), "dcos task ls "+k.ID)
+			return cmdline.NotFound(fmt.Sprintf("no file of %s matches %q", k.ID, pattern), "dcos task ls "+k.ID)
 		}
 		return nil
 	})
@@ -112,13 +103,44 @@ func taskDownload(e *cmdline.Env) *cobra.Command {
 
 // download copies files of a task's sandbox.
 type download struct {
-	e       *cmdline.Env
-	api     *client.Client
-	task    client.Task
-	pattern string
-	root    *os.Root
-	count   int // files copied
-	failed  int // files and directories that could not be copied
+	e        *cmdline.Env
+	api      *client.Client
+	task     client.Task
+	patterns []string
+	matched  map[string]bool // the patterns that a file has matched
+	target   string          // the directory here, which the first file makes
+	shown    string          // what comes before the names in the list
+	skip     string          // a directory that is left out
+	keep     bool            // files that exist are not replaced
+	root     *os.Root
+	count    int // files copied
+	failed   int // files and directories that could not be copied
+}
+
+// all copies every file that matches.
+func (d *download) all(ctx context.Context) error {
+	err := d.dir(ctx, "", 0)
+	if d.root != nil {
+		d.root.Close()
+	}
+	if err == nil && d.failed > 0 {
+		err = fmt.Errorf("%d files could not be copied, %d were copied", d.failed, d.count)
+	}
+	return err
+}
+
+// open makes the target. The task chose the names: none may lead out of it.
+func (d *download) open() (err error) {
+	if d.root != nil {
+		return nil
+	}
+	if err = os.MkdirAll(d.target, 0o755); err == nil {
+		d.root, err = os.OpenRoot(d.target)
+	}
+	if err != nil {
+		return cmdline.FileError(err)
+	}
+	return nil
 }
 
 // skippable reports whether an error concerns only this one file: the task may
@@ -143,7 +165,7 @@ func (d *download) dir(ctx context.Context, dir string, depth int) error {
 		name := path.Join(dir, base)
 		var err error
 		switch {
-		case f.Mode == "" || !filepath.IsLocal(name):
+		case f.Mode == "" || !filepath.IsLocal(name) || name == d.skip:
 		case f.Mode[0] == 'd':
 			err = d.dir(ctx, name, depth+1)
 		case f.Mode[0] != '-' || dir == "" && isLogSegment(base) || !d.matches(name):
@@ -161,15 +183,16 @@ func (d *download) dir(ctx context.Context, dir string, depth int) error {
 	return nil
 }
 
-// matches reports whether the path, or a directory above it, matches the
-// pattern.
-func (d *download) matches(name string) bool {
+// matches reports whether the path, or a directory above it, matches a pattern.
+func (d *download) matches(name string) (some bool) {
 	for ; name != "."; name = path.Dir(name) {
-		if ok, err := path.Match(d.pattern, name); d.pattern == "" || ok && err == nil {
-			return true
+		for _, p := range d.patterns {
+			if ok, err := path.Match(p, name); ok && err == nil {
+				d.matched[p], some = true, true
+			}
 		}
 	}
-	return false
+	return some
 }
 
 // isLogSegment reports whether a file is one of the segments that stdout and
@@ -188,6 +211,15 @@ func isLogSegment(name string) bool {
 }
 
 func (d *download) file(ctx context.Context, name string) error {
+	if err := d.open(); err != nil {
+		return err
+	}
+	shown := cmdline.Printable(path.Join(filepath.ToSlash(d.shown), name))
+	if _, err := d.root.Lstat(filepath.FromSlash(name)); d.keep && err == nil {
+		d.failed++
+		fmt.Fprintf(d.e.Err, "%s exists and is kept: add --overwrite, or choose another --target-dir\n", shown)
+		return nil
+	}
 	if dir := path.Dir(name); dir != "." {
 		if err := d.root.MkdirAll(filepath.FromSlash(dir), 0o755); err != nil {
 			return fmt.Errorf("make %s: %w", cmdline.Printable(dir), err)
@@ -208,6 +240,6 @@ func (d *download) file(ctx context.Context, name string) error {
 		return fmt.Errorf("copy %s: %w", cmdline.Printable(name), err)
 	}
 	d.count++
-	fmt.Fprintf(d.e.Out, "%s  %d\n", cmdline.Printable(name), n)
+	fmt.Fprintf(d.e.Out, "%s  %d\n", shown, n)
 	return nil
 }
