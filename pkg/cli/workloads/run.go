@@ -124,7 +124,7 @@ func RunCommand(e *cmdline.Env) *cobra.Command {
 		case err != nil:
 			return refusedRun(err)
 		case !o.detach:
-			return ownRun(ctx, &runWatch{e: e, api: api, output: true, input: o.input, tty: o.tty, files: o.files, unsent: o.unsent}, run.ID)
+			return ownRun(ctx, &runWatch{e: e, api: api, output: true, input: o.input, tty: o.tty, files: o.files, unsent: o.unsent, mpi: o.mpi}, run.ID)
 		case *asJSON:
 			return cmdline.PrintJSON(e, run)
 		}

@@ -38,9 +38,9 @@ type runWatch struct {
 	only       *int // but only this element of an array
 	input, tty bool
 	// broken, if set, is called when input or output cannot go on.
-	broken func()
-	files  runFiles // to download at the end
-	unsent bool     // as in runFlags
+	broken      func()
+	files       runFiles // to download at the end
+	unsent, mpi bool     // as in runFlags
 
 	mu       sync.Mutex // guards the streams of e and what follows
 	progress cmdline.Progress
@@ -263,7 +263,7 @@ func (f *runWatch) outcome(run client.Run) error {
 
 func (f *runWatch) writers(k client.RunTask) (out, errs *taskWriter) {
 	prefix := ""
-	if k.Index != nil && f.only == nil {
+	if k.Index != nil && f.only == nil && (!f.mpi || *k.Index > 0) { // with mpi, the first has all output
 		prefix = fmt.Sprintf("[%d] ", *k.Index)
 	}
 	return &taskWriter{mu: &f.mu, to: f.e.Out, prefix: prefix}, &taskWriter{mu: &f.mu, to: f.e.Err, prefix: prefix}
