@@ -78,6 +78,7 @@ var used = []any{
 	client.List[client.GroupDeployment]{},
 	client.JobStatus{},
 	client.List[client.Run]{},
+	client.List[client.WaitingRun]{},
 	client.Image{},
 	client.List[client.Secret]{},
 	client.SecretWrite{},

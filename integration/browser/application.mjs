@@ -121,6 +121,27 @@ export async function application({ open, look, dcos, must, until, step, file, l
     await page.getByRole('link', { name: 'Open: The job /shop/nightly has failed' }).waitFor()
   })
 
+  await step('a gang is suspended and resumed, and the queue tells who waits', async () => {
+    const start = async (...flags) => (await dcos('run', '-d', '--mem', '32', ...flags, 'sleep', '600')).trim()
+    const gang = await start('--array', '0-1', '--together', '--timeout', '10m')
+    await at(page, `#/jobs?show=runs&sel=${gang}`)
+    const run = page.getByRole('region', { name: /^Run / })
+    await run.getByRole('table').getByText('running').nth(1).waitFor()
+    await button('Suspend').click()
+    await dialog.getByText('start from the beginning').first().waitFor()
+    await confirm('Suspend and restart later', gang)
+    await run.locator('.state').getByText('suspended').waitFor()
+    await button('Resume').click()
+    await confirm('Resume', gang)
+    await run.getByRole('table').getByText('running').nth(1).waitFor()
+    await look(page, 'application-gang')
+    const large = await start('--nodes', '2')
+    await button('Queue').click()
+    await page.getByRole('row').filter({ hasText: large }).getByText('2 together').waitFor()
+    await look(page, 'application-queue')
+    for (const id of [gang, large]) await dcos('job', 'kill', id)
+  })
+
   await step('a job is changed and removed, and a secret gets a generated value', async () => {
     await at(page, '#/job/shop/migrate?tab=definition')
     await page.getByLabel('Description').fill('moves columns')

@@ -2,7 +2,7 @@
 import type { Doc } from '../forms/document'
 import { given, quote } from './calls'
 import { call, get, post } from './http'
-import type { DryRun, Run, RunList, Schedule } from './types'
+import type { DryRun, Run, RunList, Schedule, WaitingRunList } from './types'
 
 const metronome = '/service/metronome'
 const at = (id: string) => `${metronome}/v1/jobs/${encodeURIComponent(id)}`
@@ -19,10 +19,15 @@ export async function definition(id: string, signal?: AbortSignal): Promise<Doc>
 export const runs = (job: string, signal?: AbortSignal) =>
   get<RunList>(`/dcos/v1/runs?object=${encodeURIComponent(job)}&limit=200`, signal)
 export const run = (id: string, signal?: AbortSignal) => get<Run>(runAt(id), signal)
+// queue lists the runs with tasks that wait for a node, oldest first.
+export const queue = (signal?: AbortSignal) => get<WaitingRunList>('/dcos/v1/queue?limit=200', signal)
 
 // Each change takes the query of its request, so that the same function makes its dry run.
 export const start = (job: string) => (query: string) => post<DryRun>(`/dcos/v1/runs?${query}`, { job })
 export const stop = (id: string) => (query: string) => post<DryRun>(`${runAt(id)}/stop?${query}`, {})
+export const suspend = (id: string, restart: boolean) => (query: string) =>
+  post<DryRun>(`${runAt(id)}/suspend?restart=${restart}&${query}`, {})
+export const resume = (id: string) => (query: string) => post<DryRun>(`${runAt(id)}/resume?${query}`, {})
 export const remove = (id: string, stopRuns: boolean) => (query: string) =>
   call<DryRun>('DELETE', `${at(id)}?stopCurrentJobRuns=${stopRuns}&${query}`)
 export const enable = (job: string, s: Schedule, enabled: boolean) => (query: string) =>
@@ -37,6 +42,8 @@ export const save = (id: string, doc: Doc) => (query: string) =>
 export const cli = {
   start: (job: string) => `dcos job run ${quote(job)}`,
   stop: (id: string) => `dcos job kill ${quote(id)}`,
+  suspend: (id: string, restart: boolean) => `dcos job suspend ${quote(id)}${restart ? ' --restart' : ''}`,
+  resume: (id: string) => `dcos job resume ${quote(id)}`,
   remove: (id: string, stopRuns: boolean) =>
     `dcos job remove ${quote(id)}${stopRuns ? ' --stop-current-job-runs' : ''}`,
   enable: (job: string, enabled: boolean) => `dcos job schedule ${enabled ? 'enable' : 'disable'} ${quote(job)}`,

@@ -84,6 +84,7 @@ var words = []client.StateWord{
 	{Of: "run", Word: StatusFailed, Status: true, Severity: "bad", Meaning: "a task has failed and is not tried again, or the run was stopped", Act: "`dcos logs RUN` shows what it wrote"},
 	{Of: "run", Word: "waiting", Status: true, Severity: "warn", Meaning: "it has no node yet", Act: "`dcos why RUN` shows what it waits for"},
 	{Of: "run", Word: StatusRunning, Status: true, Severity: "working", Meaning: "its tasks are under way"},
+	{Of: "run", Word: "suspended", Status: true, Severity: "idle", Meaning: "it waits until somebody resumes it"},
 	{Of: "run", Word: "stopping", Status: true, Severity: "working", Meaning: "its tasks were told to stop"},
 	{Of: "run", Word: "succeeded", Status: true, Severity: "ok", Meaning: "each of its tasks has ended with exit code 0"},
 

@@ -14,6 +14,7 @@ import { useRefusal } from '../../session'
 import { useSelection } from '../bulk/selection'
 import { atJob } from '../links'
 import { ListHead, matches, NoMatch, useAddress } from '../list'
+import { Queue } from './queue'
 import { Runs } from './runs'
 
 const keyOf = (j: JobStatus) => j.id
@@ -120,25 +121,29 @@ export function Jobs() {
     () => (q ? rows.filter(j => matches(q, j.id, j.path, j.description, stateOf(j), j.last?.state)) : rows),
     [rows, q],
   )
+  const ofRuns = show === 'runs' || show === 'queue'
   const views = (
     <span className="segments" role="group" aria-label="Show">
-      <button type="button" aria-pressed={show !== 'runs'} onClick={() => go({ show: '', sel: '', task: '' })}>
+      <button type="button" aria-pressed={!ofRuns} onClick={() => go({ show: '', sel: '', task: '' })}>
         Jobs
       </button>
       <button type="button" aria-pressed={show === 'runs'} onClick={() => go({ show: 'runs' })}>
         All runs
       </button>
+      <button type="button" aria-pressed={show === 'queue'} onClick={() => go({ show: 'queue', sel: '', task: '' })}>
+        Queue
+      </button>
     </span>
   )
-  if (show === 'runs' && !denied)
+  if (ofRuns && !denied)
     return (
       <div className="screen service-page members">
         <div className="list-head">
-          <h1>Runs</h1>
+          <h1>{show === 'queue' ? 'Queue' : 'Runs'}</h1>
           <span className="grow" />
           {views}
         </div>
-        <Runs />
+        {show === 'queue' ? <Queue /> : <Runs />}
       </div>
     )
   return (

@@ -1,6 +1,7 @@
 // The runs of a job, and one of them with its tasks and their logs.
 import { useState } from 'react'
 import { useQuery, useQueryClient } from '@tanstack/react-query'
+import { asError } from '../../api/http'
 import * as jobs from '../../api/jobs'
 import type { JobStatus, Run, RunArray, RunTask } from '../../api/types'
 import { Ago, useNow } from '../../design/ago'
@@ -84,6 +85,7 @@ function Took({ of: r }: { of: Pick<Run, 'startedAt' | 'endedAt'> }) {
 
 function Elements({ of: a }: { of: RunArray }) {
   const n = (x: number) => x.toLocaleString('en')
+  if (a.together) return `${n(a.total)} together`
   return (
     <span className="elements">
       <span>
@@ -96,20 +98,50 @@ function Elements({ of: a }: { of: RunArray }) {
   )
 }
 
-function Details({ id }: { id: string }) {
+// Details shows one run, and what can be done with it.
+export function Details({ id }: { id: string }) {
   const run = useQuery({
     queryKey: ['jobs', 'runs', 'one', id],
     queryFn: ({ signal }) => jobs.run(id, signal),
     refetchInterval: q => !q.state.data?.endedAt && !q.state.error && every,
   })
   const cache = useQueryClient()
-  const refused = useRefusal('Stopping a run', 'write', '/apps')
+  const refused = useRefusal('Changing a run', 'write', '/apps')
   const [question, setQuestion] = useState<Question | null>(null)
+  const done = (text: string) => () => {
+    void cache.invalidateQueries({ queryKey: ['jobs', 'runs'] })
+    say(text)
+  }
   const stopping = () =>
-    foreseen({ title: `Stop run ${id}?`, act: 'Stop', danger: true, command: jobs.cli.stop(id) }, jobs.stop(id), () => {
-      void cache.invalidateQueries({ queryKey: ['jobs', 'runs'] })
-      say('The run is being stopped.')
-    })
+    foreseen(
+      { title: `Stop run ${id}?`, act: 'Stop', danger: true, command: jobs.cli.stop(id) },
+      jobs.stop(id),
+      done('The run is being stopped.'),
+    )
+  const resuming = () =>
+    foreseen(
+      { title: `Resume run ${id}?`, act: 'Resume', command: jobs.cli.resume(id) },
+      jobs.resume(id),
+      done('The run is back in the queue.'),
+    )
+  // Only the cluster knows whether the run was promised to start at most once.
+  const suspending = async () => {
+    const restart = await jobs
+      .suspend(
+        id,
+        false,
+      )('dryRun=1')
+      .then(
+        () => false,
+        (e: unknown) => asError(e).detail.includes('--restart'),
+      )
+    const body = restart && (
+      <p>This run has no retries. Its tasks are stopped now, and start from the beginning when it is resumed.</p>
+    )
+    const act = restart ? 'Suspend and restart later' : 'Suspend'
+    const q = { title: `Suspend run ${id}?`, act, body, danger: restart, command: jobs.cli.suspend(id, restart) }
+    setQuestion(foreseen(q, jobs.suspend(id, restart), done('The run is suspended.')))
+  }
   return (
     <Loaded what="run" query={run}>
       {r => (
@@ -129,6 +161,16 @@ function Details({ id }: { id: string }) {
             </span>
             <span className="grow" />
             {!refused && (r.state === 'waiting' || r.state === 'running') && (
+              <button type="button" onClick={() => void suspending()}>
+                Suspend
+              </button>
+            )}
+            {!refused && r.state === 'suspended' && (
+              <button type="button" onClick={() => setQuestion(resuming())}>
+                Resume
+              </button>
+            )}
+            {!refused && !r.endedAt && r.state !== 'stopping' && (
               <button type="button" className="danger" onClick={() => setQuestion(stopping())}>
                 Stop
               </button>
@@ -139,7 +181,7 @@ function Details({ id }: { id: string }) {
               <Sentence text={humane(r.why)} />
             </p>
           )}
-          {r.array && <Elements of={r.array} />}
+          {r.array?.together ? <Members of={r} /> : r.array && <Elements of={r.array} />}
           <Output of={r} />
           {question && <Confirm question={question} close={() => setQuestion(null)} />}
         </section>
@@ -148,8 +190,26 @@ function Details({ id }: { id: string }) {
   )
 }
 
-const nameOf = (t: RunTask) =>
-  [t.index === undefined ? shortTask(t.id) : `element ${t.index}`, exitText(t.exit) || t.state].join(': ')
+// Members shows the newest attempt of each member of a gang.
+function Members({ of: r }: { of: Run }) {
+  const newest = [...new Map(r.tasks.map(t => [t.index ?? 0, t]))].sort(([a], [b]) => a - b).map(([, t]) => t)
+  return (
+    <Table
+      label="members"
+      rows={newest}
+      keyOf={t => t.id}
+      fields={[
+        { title: 'State', cell: t => <State of="task" word={t.state} /> },
+        { title: 'Member', cell: t => t.index },
+        { title: 'Node', cell: t => (t.node ? <NodeLink id={t.node}>{t.hostname ?? t.node}</NodeLink> : dash) },
+        { title: 'Message', cell: t => t.message ?? (exitText(t.exit) || dash) },
+      ]}
+    />
+  )
+}
+
+const nameOf = (t: RunTask, what: string) =>
+  [t.index === undefined ? shortTask(t.id) : `${what} ${t.index}`, exitText(t.exit) || t.state].join(': ')
 
 // Output shows the log of one task. Unless the reader chooses, that is the last one that failed, or else any.
 function Output({ of: r }: { of: Run }) {
@@ -174,7 +234,7 @@ function Output({ of: r }: { of: Run }) {
           <select aria-label="Task" value={t.id} onChange={e => go({ sel: r.id, task: e.target.value })}>
             {placed.map(x => (
               <option key={x.id} value={x.id}>
-                {nameOf(x)}
+                {nameOf(x, r.array?.together ? 'member' : 'element')}
               </option>
             ))}
           </select>
