@@ -83,7 +83,8 @@ func compileSum(t *testing.T, to string, flags ...string) {
 }
 
 // survives runs a command on the three agents, and cuts the power of the last after the third
-// step. A new host takes its place.
+// step. A new host takes its place. The operator says that it is gone, or the run would wait
+// five minutes for it.
 func (c mpiCluster) survives(t *testing.T, spare string, args ...string) {
 	t.Helper()
 	p := c.begin(t, c.common, slices.Concat([]string{"run", "--nodes=3", "--retries=1"}, args, []string{c.common + "/checkpoint-" + spare, "pause"})...)
@@ -93,6 +94,11 @@ func (c mpiCluster) survives(t *testing.T, spare string, args ...string) {
 	c.agents[2] = c.more(t, spare)[0]
 	must(t, c.prepare(t.Context(), c.agents[2]))
 	must(t, c.add(t.Context(), c.agents[2], false))
+	eventually(t, time.Minute, "the node is given up", func() error {
+		_, err := c.dcos(t, "node", "remove", lost.Name(), "--gone")
+		return err
+	})
+	p.says(t, 5*time.Minute, "ranks from step")
 	p.endsWith(t, 0, "is on a1$", "is on a2$", "is on "+lost.Name()+"$", "is on "+spare+"$", "3 ranks from step 3: 18003000$")
 }
 
@@ -103,8 +109,10 @@ func TestQueueMPIAndTorchGoOnFromTheirCheckpoints(t *testing.T) {
 	c := newMPICluster(t, torch)
 	c.deploy(t, "shop", 2, 1, c.agents[:2]...)
 	load := c.load(t)
-	c.survives(t, "a4", "--mpi", "mpirun", "sum")
-	c.survives(t, "a5", "--mem=1024", torch+"/bin/python", "-m", "torch.distributed.run", c.common+"/sum.py")
+	t.Run("Open MPI", func(t *testing.T) { c.survives(t, "a4", "--mpi", "mpirun", "sum") })
+	t.Run("PyTorch", func(t *testing.T) {
+		c.survives(t, "a5", "--mem=1024", torch+"/bin/python", "-m", "torch.distributed.run", c.common+"/sum.py")
+	})
 	if failures := load.goesOn(t, 100); len(failures) > 0 {
 		t.Errorf("requests have failed: %q", failures)
 	}
@@ -116,7 +124,7 @@ func TestQueueEveryMPIFindsTheMembers(t *testing.T) {
 	c := newMPICluster(t, others...)
 	const onAll = `(?s)(is on a\d.*){4}4 ranks from step 0: 18003000$`
 	for _, prefix := range append(others, "/usr") {
-		t.Run(filepath.Base(filepath.Dir(prefix)), func(t *testing.T) {
+		t.Run(filepath.Base(strings.TrimSuffix(prefix, "/env")), func(t *testing.T) {
 			program := "/usr/local/bin/sum"
 			if prefix != "/usr" {
 				program = c.common + "/other"

@@ -59,6 +59,7 @@ func (f *runWatch) follow(ctx context.Context, id string) (run client.Run, err e
 	defer cancel()
 	var sessions sync.WaitGroup
 	slots := make(chan struct{}, maxSessions)
+	leave := map[string]context.CancelFunc{} // by task
 	defer time.AfterFunc(quietStart, func() { f.note(func() { f.telling = true }) }).Stop()
 	for now, failure := range f.api.WatchRun(ctx, id) {
 		if err = failure; err != nil {
@@ -71,16 +72,38 @@ func (f *runWatch) follow(ctx context.Context, id string) (run client.Run, err e
 		}
 		f.note(func() { f.run, unread = now, f.unread(now) })
 		for _, k := range unread {
+			own, end := context.WithCancel(ctx)
+			leave[k.ID] = end
 			sessions.Go(func() {
+				defer end()
 				slots <- struct{}{}
-				f.show(ctx, k)
+				f.show(own, k)
 				<-slots
 			})
 		}
+		f.leaveLost(now, leave)
 	}
 	f.note(func() { f.ended = true })
 	sessions.Wait()
 	return run, cmp.Or(err, ctx.Err())
+}
+
+// leaveLost gives up the output of tasks that were lost and are tried again. Their nodes may
+// never answer, and the run can still succeed.
+func (f *runWatch) leaveLost(run client.Run, leave map[string]context.CancelFunc) {
+	newest := map[string]string{}
+	for _, k := range run.Tasks {
+		newest[numberCell(k.Index)] = k.ID
+	}
+	for _, k := range run.Tasks {
+		if end := leave[k.ID]; end != nil && k.State == "lost" && newest[numberCell(k.Index)] != k.ID {
+			end()
+			delete(leave, k.ID)
+			f.note(func() {
+				cmdline.PrintWarning(f.e, cmdline.Printable("a task on "+cmp.Or(k.Hostname, k.Node)+" was lost and starts again; the end of its output may be missing"))
+			})
+		}
+	}
 }
 
 // unread returns the tasks of a run that have output which nobody reads yet.

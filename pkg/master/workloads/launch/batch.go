@@ -3,7 +3,7 @@ package launch
 import (
 	"cmp"
 	"fmt"
-	"net"
+	"net/netip"
 	"path"
 	"strconv"
 	"strings"
@@ -42,7 +42,8 @@ func Batch(l *dcos.Launch, a *dcos.App, t *dcos.Task, rank int, peers []Peer, ke
 		hosts = hosts[:0]
 		var addresses []string
 		for _, p := range peers {
-			hosts, addresses = append(hosts, p.IP), append(addresses, net.JoinHostPort(p.IP, fmt.Sprint(p.Port)))
+			ip, _ := netip.ParseAddr(p.IP) // a member whose node is gone has none, and ends the attempt
+			hosts, addresses = append(hosts, p.IP), append(addresses, netip.AddrPortFrom(ip, p.Port).String())
 		}
 		l.Env[batch.PeersVariable] = strings.Join(addresses, ",")
 		l.Files = append(l.Files, dcos.LaunchFile{Path: batch.Key, Mode: 0o400, Text: key})
