@@ -6,7 +6,7 @@ const small = { cpus: 0.1, mem: 32 }
 const secret = { env: { PASSWORD: { secret: 'db' } }, secrets: { db: { source: '/shop/password' } } }
 
 export async function application({ open, look, dcos, must, until, step, file, link, enter }) {
-  const { page, done } = await open()
+  const { page, done } = await open('409') // the page asks whether a run may be suspended without a restart
   const button = name => page.getByRole('button', { name, exact: true })
   const dialog = page.getByRole('dialog')
   // confirm waits for what the cluster says would happen, and agrees.

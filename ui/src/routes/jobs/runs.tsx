@@ -212,11 +212,14 @@ const nameOf = (t: RunTask, what: string) =>
   [t.index === undefined ? shortTask(t.id) : `${what} ${t.index}`, exitText(t.exit) || t.state].join(': ')
 
 // Output shows the log of one task. Unless the reader chooses, that is the last one that failed, or else any.
+// A gang that has not failed shows the newest attempt of its first member.
 function Output({ of: r }: { of: Run }) {
   const [{ task }, go] = useAddress()
   const [choice, setChoice] = useState<Choice>({})
   const placed = r.tasks.filter(t => t.node)
-  const usual = r.array ? (placed.findLast(t => t.state === 'failed') ?? placed[0]) : placed.at(-1)
+  const first = Math.min(...placed.map(t => t.index ?? 0))
+  const leading = r.array?.together && r.state !== 'failed' ? placed.findLast(t => t.index === first) : undefined
+  const usual = leading ?? (r.array ? (placed.findLast(t => t.state === 'failed') ?? placed[0]) : placed.at(-1))
   const t = placed.find(x => x.id === task) ?? usual
   if (!t) return r.startedAt && r.endedAt ? <p className="muted">Its logs are no longer kept.</p> : null
   return (
