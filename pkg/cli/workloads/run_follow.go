@@ -38,24 +38,28 @@ type runWatch struct {
 	only       *int // but only this element of an array
 	input, tty bool
 	// broken, if set, is called when input or output cannot go on.
-	broken func()
+	broken      func()
+	files       runFiles // to download at the end
+	unsent, mpi bool     // as in runFlags
 
 	mu       sync.Mutex // guards the streams of e and what follows
 	progress cmdline.Progress
-	shown    map[string]bool // the tasks whose output was or is being read
-	run      client.Run      // as it was last seen
-	telling  bool            // quietStart has passed
+	shown    map[string]bool           // the tasks whose output was or is being read
+	last     map[string]client.RunTask // see noteLast; a large array forgets tasks that were seen here
+	run      client.Run                // as it was last seen
+	telling  bool                      // quietStart has passed
 	ended    bool
 	failed   error // the first reason for which output is missing
 }
 
 // follow returns the run as it was last seen, once all its output has been shown.
 func (f *runWatch) follow(ctx context.Context, id string) (run client.Run, err error) {
-	f.progress.E, f.shown = f.e, map[string]bool{}
+	f.progress.E, f.shown, f.last = f.e, map[string]bool{}, map[string]client.RunTask{}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var sessions sync.WaitGroup
 	slots := make(chan struct{}, maxSessions)
+	leave := map[string]context.CancelFunc{} // by task
 	defer time.AfterFunc(quietStart, func() { f.note(func() { f.telling = true }) }).Stop()
 	for now, failure := range f.api.WatchRun(ctx, id) {
 		if err = failure; err != nil {
@@ -63,19 +67,43 @@ func (f *runWatch) follow(ctx context.Context, id string) (run client.Run, err e
 			break
 		}
 		var unread []client.RunTask
-		run = now
+		if run = now; len(f.files.patterns) > 0 {
+			noteLast(f.last, now)
+		}
 		f.note(func() { f.run, unread = now, f.unread(now) })
 		for _, k := range unread {
+			own, end := context.WithCancel(ctx)
+			leave[k.ID] = end
 			sessions.Go(func() {
+				defer end()
 				slots <- struct{}{}
-				f.show(ctx, k)
+				f.show(own, k)
 				<-slots
 			})
 		}
+		f.leaveLost(now, leave)
 	}
 	f.note(func() { f.ended = true })
 	sessions.Wait()
 	return run, cmp.Or(err, ctx.Err())
+}
+
+// leaveLost gives up the output of tasks that were lost and are tried again. Their nodes may
+// never answer, and the run can still succeed.
+func (f *runWatch) leaveLost(run client.Run, leave map[string]context.CancelFunc) {
+	newest := map[string]string{}
+	for _, k := range run.Tasks {
+		newest[numberCell(k.Index)] = k.ID
+	}
+	for _, k := range run.Tasks {
+		if end := leave[k.ID]; end != nil && k.State == "lost" && newest[numberCell(k.Index)] != k.ID {
+			end()
+			delete(leave, k.ID)
+			f.note(func() {
+				cmdline.PrintWarning(f.e, cmdline.Printable("a task on "+cmp.Or(k.Hostname, k.Node)+" was lost and starts again; the end of its output may be missing"))
+			})
+		}
+	}
 }
 
 // unread returns the tasks of a run that have output which nobody reads yet.
@@ -209,6 +237,20 @@ func (f *runWatch) missing(run client.Run) error {
 	return cmdline.Explanation{What: "output of run " + run.ID + " is missing", Why: f.failed.Error(), Err: f.failed}
 }
 
+// finish downloads the files of a run that has ended, whether or not it has succeeded, and returns its outcome.
+func (f *runWatch) finish(ctx context.Context, run client.Run) (err error) {
+	if len(f.files.patterns) > 0 {
+		aside := *f.e
+		aside.Out = f.e.Err // standard output is the run's
+		err = f.files.fetch(ctx, &aside, f.api, run, f.last)
+	}
+	outcome := f.outcome(run)
+	if outcome != nil && err != nil {
+		cmdline.PrintError(f.e, err)
+	}
+	return cmp.Or(outcome, err)
+}
+
 // outcome returns what the command ends with after a run has ended: its exit code, and words
 // unless the program has chosen the code itself.
 func (f *runWatch) outcome(run client.Run) error {
@@ -236,12 +278,15 @@ func (f *runWatch) outcome(run client.Run) error {
 	if own := len(run.Tasks) == 1 && last.State == "failed" && last.StartedAt != "" && last.Exit != nil && *last.Exit == (client.Exit{Code: code}); !own || !f.output {
 		fmt.Fprintf(f.e.Err, "Error: run %s failed: %s\n", run.ID, cmdline.Printable(run.Why))
 	}
+	if f.unsent && code == cmdline.ExitNoProgram {
+		cmdline.PrintWarning(f.e, "the program was looked for on the node: to send the script on this computer along, add --script")
+	}
 	return cmdline.QuietExit(code)
 }
 
 func (f *runWatch) writers(k client.RunTask) (out, errs *taskWriter) {
 	prefix := ""
-	if k.Index != nil && f.only == nil {
+	if k.Index != nil && f.only == nil && (!f.mpi || *k.Index > 0) { // with mpi, the first has all output
 		prefix = fmt.Sprintf("[%d] ", *k.Index)
 	}
 	return &taskWriter{mu: &f.mu, to: f.e.Out, prefix: prefix}, &taskWriter{mu: &f.mu, to: f.e.Err, prefix: prefix}
