@@ -50,7 +50,8 @@ type Config struct {
 	Caps uint64
 	// Privileges are for chosen apps.
 	Privileges dcos.Privileges
-	// GPUs are the node's GPUs, from which tasks get what their Need.GPUs asks for.
+	// GPUs are the node's GPUs, from which tasks get what their Need asks for. Node.Total
+	// counts the failed ones too.
 	GPUs dcos.GPUs
 	// KeepPerApp is the number of sandboxes kept of each app's ended tasks, and KeepFor
 	// how long they are kept. None is kept if either is 0. KeepBytes limits their total
@@ -246,6 +247,8 @@ func (c *Core) Step(now time.Time, ev Event) []Effect {
 		c.onLeads(now, ev)
 	case CapacityChanged:
 		c.onCapacityChanged(now, ev)
+	case GPUsSeen:
+		c.onGPUs(now, ev)
 	case FirewallChanged:
 		// The next beat says it. Without its session, a node behind a new firewall would seem to be down.
 		c.cfg.Node.Firewall = ev.Drops

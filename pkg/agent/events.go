@@ -157,6 +157,8 @@ type (
 	}
 	// CapacityChanged reports the machine's new total resources.
 	CapacityChanged struct{ Total resource.Set }
+	// GPUsSeen reports the present state of the node's GPUs.
+	GPUsSeen struct{ GPUs dcos.GPUs }
 	// FirewallChanged reports the new value of dcos.Node.Firewall.
 	FirewallChanged struct{ Drops dcos.Firewall }
 	// OverlayChanged reports the new values of dcos.Node.NoOverlay and NoOverlayIn.
@@ -199,6 +201,7 @@ func (TablesReported) isEvent()  {}
 func (Quit) isEvent()            {}
 func (TimerFired) isEvent()      {}
 func (CapacityChanged) isEvent() {}
+func (GPUsSeen) isEvent()        {}
 func (FirewallChanged) isEvent() {}
 func (OverlayChanged) isEvent()  {}
 func (VolumesAttached) isEvent() {}

@@ -152,7 +152,7 @@ func (c *Core) onLinked(now time.Time, ev Connected) {
 // answer can matter, or else this process and its session are gone.
 func (c *Core) hello(link uint64) wire.Hello {
 	m := wire.Hello{
-		Versions: wire.Supported, Node: c.cfg.Node, Cluster: c.cfg.Cluster, Conn: c.cfg.Start + link,
+		Versions: wire.Supported, Node: c.described(), Cluster: c.cfg.Cluster, Conn: c.cfg.Start + link,
 		Term: c.seen.Term, Seq: c.seen.Seq, Features: wire.Features,
 	}
 	for _, id := range sortedKeys(c.tasks) {

@@ -104,6 +104,9 @@ func (a *Agent) HintLeader(term dcos.Term, addr string) { a.put(LeaderHint{Term:
 // like HintLeader.
 func (a *Agent) CapacityChanged(total resource.Set) { a.put(CapacityChanged{Total: total}) }
 
+// GPUsSeen tells the agent the present state of its GPUs. It may be called like HintLeader.
+func (a *Agent) GPUsSeen(gpus dcos.GPUs) { a.put(GPUsSeen{GPUs: gpus}) }
+
 // FirewallChanged tells the agent what its machine drops of the traffic of tasks. It may be
 // called like HintLeader.
 func (a *Agent) FirewallChanged(drops dcos.Firewall) { a.put(FirewallChanged{Drops: drops}) }

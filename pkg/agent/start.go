@@ -147,7 +147,7 @@ func (c *Core) start(now time.Time, t *task, p *process) {
 	if l.Fenced {
 		spec.Lease = c.lease.until
 	}
-	c.giveGPUs(t.gpusOf(p), &spec)
+	c.giveGPUs(t, p, &spec)
 	if p == &t.own {
 		c.recordStart(t, spec.StopSignal)
 	} else {

@@ -30,7 +30,8 @@ type task struct {
 	// freed is set once nothing of the task runs, as far as can be known, so that the
 	// next task of its instance may start.
 	freed     bool
-	wantsGPUs bool      // it waits for GPUs that other tasks still have
+	wantsGPUs bool // it waits for GPUs that other tasks still have
+	gpuUse    gpuUse
 	seenAt    time.Time // when the guard first saw it run
 	tries     int       // failed attempts at the present step
 	wakeAt    time.Time // zero if it waits for no time

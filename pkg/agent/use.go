@@ -67,6 +67,9 @@ func (c *Core) onTaskUse(tasks map[dcos.TaskID]TaskUse) {
 		sum.Tasks++
 		sum.PeakCPUMilli = max(sum.PeakCPUMilli, use.PeakCPUMilli, use.CPUMilli)
 		sum.PeakMemBytes = max(sum.PeakMemBytes, use.PeakMemBytes, use.MemBytes)
+		if g := t.gpuUse; g.samples > 0 {
+			sum.GPUMilli, sum.GPUKnown = sum.GPUMilli+int64(g.sum)/g.samples, true
+		}
 		if use.Net.Known {
 			sum.Net = wire.NetUse{In: sum.Net.In + use.Net.In, Out: sum.Net.Out + use.Net.Out, Known: true}
 		}

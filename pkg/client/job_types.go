@@ -35,6 +35,9 @@ type (
 		Mem              float64                 `json:"mem"`
 		Disk             float64                 `json:"disk"`
 		GPUs             int64                   `json:"gpus"`
+		GPUShare         float64                 `json:"gpuShare,omitempty"`
+		GPUModel         string                  `json:"gpuModel,omitempty"`
+		GPUMem           int64                   `json:"gpuMem,omitempty"`
 		Env              Variables               `json:"env" null:"never"`
 		Secrets          map[string]SecretSource `json:"secrets" null:"never"`
 		Placement        JobPlacement            `json:"placement"`

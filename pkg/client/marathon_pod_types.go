@@ -26,6 +26,9 @@ type (
 		Priority  string `json:"priority,omitempty"`
 		Rightsize string `json:"rightsize,omitempty"`
 		Spot      bool   `json:"spot,omitempty"`
+		// GPUModel and GPUMem are the same as in App.
+		GPUModel string `json:"gpuModel,omitempty"`
+		GPUMem   int64  `json:"gpuMem,omitempty"`
 		// Secrets are the same as in App.
 		Secrets map[string]SecretSource `json:"secrets,omitempty"`
 		Aliases []string                `json:"aliases,omitempty"`

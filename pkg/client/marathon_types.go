@@ -52,6 +52,11 @@ type (
 		Rightsize string `json:"rightsize,omitempty"`
 		// Spot allows spot machines, which may be taken back at short notice; not part of Marathon's API.
 		Spot bool `json:"spot,omitempty"`
+		// GPUShare asks for a part of one GPU, instead of GPUs. GPUModel and GPUMem, in MiB, choose among
+		// GPUs. None of them is part of Marathon's API.
+		GPUShare float64 `json:"gpuShare,omitempty"`
+		GPUModel string  `json:"gpuModel,omitempty"`
+		GPUMem   int64   `json:"gpuMem,omitempty"`
 		// EveryNode runs one instance on each node; not part of Marathon's API.
 		EveryNode bool `json:"everyNode,omitempty"`
 		// Routes bring requests to the app; not part of Marathon's API.

@@ -47,6 +47,16 @@ type ReportRow struct {
 	Idle       *ReportAmount `json:"idle,omitempty"` // reserved and not used
 	// OwnVMs is the price of a machine for each task, by what it asks for.
 	OwnVMs float64 `json:"estimatedCostOnOwnVMs"`
+	// GPUs is set if the tasks have GPUs.
+	GPUs *ReportGPUs `json:"gpus,omitempty"`
+}
+
+// ReportGPUs says how busy reserved GPUs are. Its amounts have only GPUs and what these cost.
+type ReportGPUs struct {
+	Reserved ReportAmount `json:"reserved"`
+	// Used and Idle leave out the GPUs without figures, and are missing if none has any.
+	Used *ReportAmount `json:"used,omitempty"`
+	Idle *ReportAmount `json:"idle,omitempty"`
 }
 
 // Saving is one way to free resources.

@@ -38,6 +38,8 @@ type (
 		NotEnforced []string          `json:"notEnforced,omitempty"`
 		Usage       *Usage            `json:"usage,omitempty"` // current usage; only the leader knows it
 		Drain       *Drain            `json:"drain,omitempty"` // set while the node is draining or drained
+		// GPUFaults says what is wrong with its GPUs. Those that have failed are not in Total.
+		GPUFaults []string `json:"gpuFaults,omitempty"`
 		// Burst is the part of Allocated's memory that is kept so that any one right-sized task
 		// can take all that it asks for, in MiB.
 		Burst float64 `json:"burst,omitempty"`
@@ -76,6 +78,8 @@ type (
 		Disk  float64 `json:"disk"`
 		GPUs  int64   `json:"gpus"`
 		Ports string  `json:"ports,omitempty"`
+		// GPUShare is the sum of the parts of further GPUs.
+		GPUShare float64 `json:"gpuShare,omitempty"`
 	}
 	// Usage is what a node actually uses.
 	Usage struct {

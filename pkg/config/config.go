@@ -107,6 +107,7 @@ type Config struct {
 
 	ClosedToTeams []string `json:"closed_to_teams" roles:"agent,dev" doc:"IPv4 ranges that the tasks of teams do not reach, besides the advertised addresses of the machines, or none. By default, the networks that this machine is on when the agent starts, except that of its advertised address."`
 	GPUDir        string   `json:"gpu_dir" default:"/dev" roles:"agent,dev" doc:"Directory with the device nodes of NVIDIA's driver (nvidia0, nvidia1, nvidiactl, nvidia-uvm). If empty, no GPUs are offered."`
+	CDIDirs       string   `json:"cdi_dirs" default:"/etc/cdi:/var/run/cdi" roles:"agent,dev" doc:"Directories, separated by colons, with the CDI file that describes the GPUs and their driver. A later one wins."`
 	ImageLimitMB  int64    `json:"image_limit_mb" default:"20480" roles:"agent,dev" doc:"Maximum size of an unpacked image, in MiB."`
 	LogLevel      string   `json:"log_level" default:"info" roles:"master,agent,dev" doc:"Minimum level of log messages: debug, info, warn or error. The default in dev is warn."`
 	LogFormat     string   `json:"log_format" default:"text" roles:"master,agent,dev" doc:"Format of the log: text or json."`

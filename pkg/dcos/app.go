@@ -62,6 +62,9 @@ type App struct {
 	Rightsize Rightsize `cbor:"246,keyasint,omitempty" since:"4"`
 	// Spot allows its tasks on machines that a provider may take back at short notice.
 	Spot bool `cbor:"306,keyasint,omitempty" json:",omitempty" since:"4"`
+	// GPUModel and GPUMem, in MiB, choose among GPUs. Constraints has an entry for each.
+	GPUModel string `cbor:"801,keyasint,omitempty" json:",omitempty" since:"5"`
+	GPUMem   int64  `cbor:"802,keyasint,omitempty" json:",omitempty" since:"5"`
 	// Member is set for the pods of a service.
 	Member *Member `cbor:"120,keyasint,omitempty" since:"3"`
 	// Canary and Rollback make deployments careful. They are no part of the configuration:

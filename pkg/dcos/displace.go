@@ -55,5 +55,5 @@ func (c *Claim) appendHash(b []byte) []byte {
 	for _, r := range c.Need.Ports {
 		b = binary.LittleEndian.AppendUint32(b, uint32(r.First)<<16|uint32(r.Last))
 	}
-	return b
+	return appendShares(b, c.Need)
 }

@@ -98,6 +98,8 @@ type Node struct {
 	// state has both only while that is the cluster's range.
 	NoOverlay   string `cbor:"561,keyasint,omitempty" json:",omitempty" since:"5"`
 	NoOverlayIn string `cbor:"562,keyasint,omitempty" json:",omitempty" since:"5"`
+	// GPUFaults says what is wrong with its GPUs. Those that have failed are not in Total.
+	GPUFaults []string `cbor:"803,keyasint,omitempty" json:",omitempty" since:"5"`
 
 	// Written by state only:
 	State     NodeState `cbor:"20,keyasint,omitempty"`

@@ -43,6 +43,8 @@ type Spec struct {
 	Process Process `cbor:"60,keyasint"`
 	// Devices are added to /dev; the task may open them.
 	Devices []Device `cbor:"61,keyasint,omitempty"`
+	// Driver has the mounts and hooks that an image needs for them, or is nil.
+	Driver *Driver `cbor:"804,keyasint,omitempty"`
 	// Bridge asks for a network of the task's own; nil means the node's.
 	Bridge *Bridge `cbor:"100,keyasint,omitempty"`
 	// Files are shown to the task read-only. They belong to its user.

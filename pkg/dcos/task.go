@@ -67,6 +67,7 @@ const (
 	ReasonMemory         Reason = "CONTAINER_LIMITATION_MEMORY"
 	ReasonNodeMemory     Reason = "CONTAINER_LIMITATION" // the memory of its node ran out, not its own
 	ReasonDisk           Reason = "CONTAINER_LIMITATION_DISK"
+	ReasonGPU            Reason = "GPU_FAILED" // Mesos has no such reason
 	ReasonKilled         Reason = "TASK_KILLED_DURING_LAUNCH"
 	ReasonAgentRemoved   Reason = "AGENT_REMOVED"
 	ReasonAgentLost      Reason = "AGENT_DISCONNECTED"
@@ -125,8 +126,8 @@ func (r Reason) Interned() Reason {
 // Task is one attempt at an instance of an app. Once it is placed, it never
 // changes its node.
 //
-// There may be a million tasks. The fields are ordered so that a Task takes 256
-// bytes, a size class of the allocator; one more field costs 32 MB per million
+// There may be a million tasks. The fields are ordered so that a Task fits into 288
+// bytes, a size class of the allocator; the next one costs 32 MB per million
 // tasks. Fields that few tasks need belong in TaskHold or behind another pointer.
 type Task struct {
 	ID      TaskID    `cbor:"1,keyasint"`

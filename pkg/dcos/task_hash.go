@@ -1,6 +1,10 @@
 package dcos
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+
+	"github.com/dcos-go/dcos/pkg/resource"
+)
 
 // AppendTaskHash appends all fields of a task, in a form that differs for any
 // two different tasks. It is meant as the input of a hash function.
@@ -64,6 +68,15 @@ func AppendTaskHash(b []byte, t *Task) []byte {
 		b = append(b, 4)
 		b = binary.LittleEndian.AppendUint32(b, uint32(t.Health))
 	}
+	return appendShares(b, t.Need)
+}
+
+// appendShares appends the shares of GPUs in a set, if it has any.
+func appendShares(b []byte, s resource.Set) []byte {
+	for _, h := range s.Shares {
+		b = binary.LittleEndian.AppendUint32(append(b, 5), uint32(h.GPU))
+		b = binary.LittleEndian.AppendUint64(b, uint64(h.Part))
+	}
 	return b
 }
 
@@ -74,6 +87,7 @@ func (h *TaskHold) appendFrameworkHash(b []byte) []byte {
 		for _, n := range [...]int64{int64(d.Resources.CPUs), int64(d.Resources.Mem), int64(d.Resources.Disk), d.Resources.GPUs} {
 			b = binary.LittleEndian.AppendUint64(b, uint64(n))
 		}
+		b = appendShares(b, d.Resources)
 	}
 	if h.KillGraceMillis != nil {
 		b = binary.LittleEndian.AppendUint64(append(b, 214), uint64(*h.KillGraceMillis))

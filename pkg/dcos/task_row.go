@@ -16,7 +16,7 @@ import (
 // AppendTask appends a task as CBOR. It reports false, with b unchanged, if the
 // task has fields that only the codec can encode.
 func AppendTask(b []byte, k *Task) (out []byte, ok bool) {
-	if k.Exit != nil || k.Hold != nil && (k.Hold.Asked == Size{} || !k.Hold.onlyBooks()) {
+	if k.Exit != nil || len(k.Need.Shares) > 0 || k.Hold != nil && (k.Hold.Asked == Size{} || !k.Hold.onlyBooks()) {
 		return b, false
 	}
 	head := len(b)

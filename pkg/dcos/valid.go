@@ -36,6 +36,9 @@ func CheckSet(s resource.Set) error {
 	if s.GPUs < 0 || s.GPUs > maxGPUs {
 		return fmt.Errorf("%w: %d gpus, expected 0 to %d", ErrInvalid, s.GPUs, maxGPUs)
 	}
+	if len(s.Shares) > 0 {
+		return fmt.Errorf("%w: a share of a GPU, expected whole ones", ErrInvalid)
+	}
 	if !slices.Equal(resource.NewRanges(s.Ports...), s.Ports) {
 		return fmt.Errorf("%w: ports %s, expected sorted ranges that do not overlap", ErrInvalid, s.Ports)
 	}
@@ -59,6 +62,9 @@ func (n *Node) Check() error {
 	}
 	if len(n.Drivers) > MaxDrivers || slices.ContainsFunc(n.Drivers, func(d string) bool { return len(d) > MaxVolumeText }) {
 		return fmt.Errorf("%w: node %s: expected at most %d drivers for volumes, of %d bytes each", ErrInvalid, n.ID, MaxDrivers, MaxVolumeText)
+	}
+	if len(n.GPUFaults) > MaxGPUFaults || slices.ContainsFunc(n.GPUFaults, func(f string) bool { return len(f) > MaxMessage }) {
+		return fmt.Errorf("%w: node %s: expected at most %d faults of GPUs, of %d bytes each", ErrInvalid, n.ID, MaxGPUFaults, MaxMessage)
 	}
 	if err := CheckSet(n.Total); err != nil {
 		return fmt.Errorf("node %s: %w", n.ID, err)
@@ -130,7 +136,7 @@ func (a *App) Check() error {
 	if err := a.ID.Check(); err != nil {
 		return err
 	}
-	if err := CheckSet(a.Need); err != nil {
+	if err := a.checkNeed(); err != nil {
 		return fmt.Errorf("app %s: %w", a.ID, err)
 	}
 	if err := a.checkOverlay(); err != nil {

@@ -168,9 +168,7 @@ const volumeScanTimeout = 5 * time.Second
 
 // describe fills in what the node reports about itself.
 func (a *localAgent) describe(ctx context.Context) (err error) {
-	if a.gpus, err = container.FindGPUs(a.c.GPUDir); err != nil {
-		return err
-	}
+	a.gpus = facts.GPUs(a.c).Look(ctx, dcos.GPUs{})
 	ctx, cancel := context.WithTimeout(ctx, volumeScanTimeout)
 	defer cancel()
 	total, err := facts.Capacity(a.c, int64(len(a.gpus.All)), a.volumes.Usage(ctx))
@@ -277,6 +275,12 @@ func (a *localAgent) parts() ([]part, error) {
 	more = slices.Concat(more, traffic, relay)
 	if a.names != nil {
 		more = append(more, part{"names", a.names.Run})
+	}
+	if len(a.gpus.All) > 0 {
+		more = append(more, part{"GPUs", func(ctx context.Context) error {
+			facts.GPUs(a.c).Watch(ctx, a.gpus, a.core.GPUsSeen)
+			return nil
+		}})
 	}
 	if a.c.SpotNotices != "" {
 		more = append(more, part{"notices of the cloud", a.masters.WatchNotices})

@@ -9,6 +9,7 @@ const (
 	NoNodes           = "no-nodes"
 	DiskFull          = "disk-full"
 	Firewall          = "firewall"
+	GPUs              = "gpus"
 	EdgeFailing       = "edge-failing"
 	RoutesUnserved    = "routes-unserved"
 	Crashing          = "crashing"
@@ -44,7 +45,7 @@ const (
 
 // Kinds has them all, those that hide others first.
 var Kinds = []string{
-	NoLeader, ChangesRefused, Master, NodesLost, NoNodes, DiskFull, Firewall, EdgeFailing, RoutesUnserved, Crashing, Unhealthy,
+	NoLeader, ChangesRefused, Master, NodesLost, NoNodes, DiskFull, Firewall, GPUs, EdgeFailing, RoutesUnserved, Crashing, Unhealthy,
 	PlanFailed, SecretMissing, PoolFailing, PoolLimit, NoRoom, GroupFailed, TakenBack, CanaryWaits, PlanWaits, MoveWaits, JobFailed,
 	Backup, Certificate, NodeNetwork, NotReady, RunFailing, JobStuck, Framework, Reboot, Snapshots, Images, Keys, SignOn, TokenExpiry,
 	PortsClosed, Receiver, UpgradeUnfinished,

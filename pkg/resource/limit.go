@@ -22,7 +22,7 @@ func (l Limit) Exceeded(s Set) (kind Kind, ok bool) {
 		return Mem, true
 	case l.Disk != nil && s.Disk > *l.Disk:
 		return Disk, true
-	case l.GPUs != nil && s.GPUs > *l.GPUs:
+	case l.GPUs != nil && s.AllGPUs() > Whole(*l.GPUs):
 		return GPUs, true
 	}
 	return "", false

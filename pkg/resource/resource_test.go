@@ -93,7 +93,7 @@ func TestRangesAreSets(t *testing.T) {
 
 func drawSet(t *rapid.T, label string) Set {
 	amount := func(k string) Scalar { return Scalar(rapid.Int64Range(0, 100_000).Draw(t, label+k)) }
-	return Set{amount("cpus"), amount("mem"), amount("disk"), rapid.Int64Range(0, 8).Draw(t, label+"gpus"), drawRanges(t, label)}
+	return Set{amount("cpus"), amount("mem"), amount("disk"), rapid.Int64Range(0, 8).Draw(t, label+"gpus"), drawRanges(t, label), nil}
 }
 
 func TestTakingAndGivingBackIsExact(t *testing.T) {

@@ -31,6 +31,7 @@ type account struct {
 	ports                 map[uint16]dcos.TaskID
 	tasks                 map[dcos.TaskID]bool
 	gaps                  map[dcos.TaskID]int64 // see addGap
+	shared                map[int32]int64       // see addShares
 	excused               bool                  // sizes may have risen beyond the node
 }
 
@@ -58,7 +59,7 @@ func (c *checker) nodeRow(ch *state.Change) {
 func (b *books) of(id dcos.NodeID) *account {
 	a := b.held[id]
 	if a == nil {
-		a = &account{ports: map[uint16]dcos.TaskID{}, tasks: map[dcos.TaskID]bool{}, gaps: map[dcos.TaskID]int64{}}
+		a = &account{ports: map[uint16]dcos.TaskID{}, tasks: map[dcos.TaskID]bool{}, gaps: map[dcos.TaskID]int64{}, shared: map[int32]int64{}}
 		b.held[id] = a
 	}
 	b.dirty = append(b.dirty, id)
@@ -137,6 +138,7 @@ func (c *checker) released(k *dcos.Task) {
 func (a *account) add(k *dcos.Task, sign int64) {
 	a.count(unreservedOf(k), sign)
 	a.addGap(k, sign)
+	a.addShares(k, sign)
 	for _, p := range portsOf(k) {
 		if a.ports[p] = k.ID; sign < 0 {
 			delete(a.ports, p)
@@ -200,6 +202,7 @@ func (c *checker) balance(commit state.Commit) {
 			c.w.fail("node %s has %s, but its tasks hold more at index %d", id, t, commit.Index)
 		}
 		free, ok := commit.View.Free(id)
+		c.checkGPUs(n, a, free)
 		if !ok || int64(free.CPUs) != int64(t.CPUs)-a.cpus || int64(free.Mem) != int64(t.Mem)-a.mem-a.burst() || int64(free.Disk) != int64(t.Disk)-a.disk ||
 			free.Ports.Size() != t.Ports.Size()-len(a.ports) {
 			c.w.fail("node %s at index %d: according to the state %s of %s are free, but its %d tasks hold %d cpus, %d mem, %d ports",

@@ -187,6 +187,7 @@ func (c *client) begin() {
 		c.attendTrials()
 		c.rotate(1)
 		c.changeSizes()
+		w.breakGPUs()
 		if w.rules.moves {
 			w.often(500*time.Millisecond, 4*time.Second, "user rebalances", c.rebalance)
 		}
@@ -354,6 +355,7 @@ func (c *client) write(a *userApp, force bool) {
 	c.w.withResidency(&def)
 	c.withRotated(&def)
 	c.withAllocation(a, &def)
+	c.withGPUs(a, &def)
 	if a.id != storeID {
 		c.w.withSecretFile(&def)
 	}

@@ -213,7 +213,7 @@ func expected() []string {
 	}
 	all = append(all, "deployment started", "deployment advanced", "deployment ended", "deployment promoted",
 		"deployment taken back for errors", "deployment taken back for failures", "deployment taken back for deadline")
-	for _, what := range slices.Concat(events, rebootEvents, mountEvents, upkeepEvents, refillEvents) {
+	for _, what := range slices.Concat(events, rebootEvents, mountEvents, upkeepEvents, refillEvents, gpuEvents) {
 		all = append(all, "event "+what)
 	}
 	return all

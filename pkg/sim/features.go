@@ -29,6 +29,7 @@ const (
 	Autoscaling Feature = "autoscaling"
 	Rebalancing Feature = "rebalancing"
 	Alerts      Feature = "alerts"
+	GPUs        Feature = "GPUs"
 )
 
 // chanceOf returns the chance that a seed has for one purpose.
@@ -66,7 +67,7 @@ func (r *rules) mix(run Run) {
 	r.rotates, r.secretFile = run.has(Rotation, 25), run.has(SecretFiles, 25)
 	r.sizes, r.ranked = run.has(Sizes, 20), run.has(Priorities, 66)
 	r.scales, r.moves = run.has(Autoscaling, 15), run.has(Rebalancing, 30)
-	r.alerts = run.has(Alerts, 30)
+	r.alerts, r.gpus = run.has(Alerts, 30), run.has(GPUs, 10)
 	if run.has(Restores, 30) {
 		r.faults = append(r.faults, slices.Repeat(restoreFaults, 1+len(r.faults)/12)...)
 	}

@@ -23,10 +23,13 @@ type machine struct {
 	clone  bool // its disk is a copy of another machine's
 	clock  clock
 	killIn int // number of effects until the agent is killed; 0 for never
-	power  bool
-	boot   int
-	cpus   int64
-	fs     *journaltest.FS
+
+	brokenGPU int // its number plus 1, or 0
+
+	power bool
+	boot  int
+	cpus  int64
+	fs    *journaltest.FS
 	containers
 	edge edge
 
@@ -74,12 +77,12 @@ func (m *machine) addr() string {
 
 func (m *machine) config() agent.Config {
 	return agent.Config{
-		Cluster: cluster, Seed: uint64(m.number), Start: uint64(m.w.now), KeepPerApp: 3, KeepFor: 5 * time.Minute, Lease: m.leased(), LendWindow: m.lendWindow(),
+		Cluster: cluster, Seed: uint64(m.number), Start: uint64(m.w.now), KeepPerApp: 3, KeepFor: 5 * time.Minute, Lease: m.leased(), LendWindow: m.lendWindow(), GPUs: m.gpus(),
 		Node: dcos.Node{
 			ID: m.id, Hostname: m.addr(), Addr: m.addr(), IP: fmt.Sprintf("10.0.0.%d", m.number+1), Boot: fmt.Sprintf("boot-%s-%d", m.addr(), m.boot),
 			Zone: fmt.Sprintf("zone-%d", m.number%2), Isolation: dcos.IsolationContainer, Drivers: m.drivers(),
 			Total: resource.Set{
-				CPUs: resource.Whole(m.cpus) + spare, Mem: resource.Whole(64 << 10), Disk: resource.Whole(1 << 20),
+				CPUs: resource.Whole(m.cpus) + spare, Mem: resource.Whole(64 << 10), Disk: resource.Whole(1 << 20), GPUs: int64(len(m.gpus().All)),
 				Ports: resource.NewRanges(resource.Range{First: 31000, Last: 31020}),
 			},
 		},

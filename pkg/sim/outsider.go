@@ -121,6 +121,9 @@ func (o *outsider) frameworkID() *mesospb.FrameworkID {
 func (o *outsider) subscribeCall() *schedulerpb.Call {
 	info := &mesospb.FrameworkInfo{Id: o.frameworkID(), Name: &o.name, User: new("nobody"), FailoverTimeout: new(o.failover.Seconds()), Role: new(string(o.role))}
 	var has []mesospb.FrameworkInfo_Capability_Type
+	if o.w.rules.gpus { // or no node is offered to it
+		has = append(has, mesospb.FrameworkInfo_Capability_GPU_RESOURCES)
+	}
 	if o.aware {
 		has = append(has, mesospb.FrameworkInfo_Capability_PARTITION_AWARE, mesospb.FrameworkInfo_Capability_TASK_KILLING_STATE)
 	}

@@ -35,10 +35,11 @@ type container struct {
 	stopping bool
 	lease    time.Time // of a fenced task, by its machine's clock
 	cpus     resource.Scalar
-	borrows  int64  // see borrowedBy
-	file     []byte // see fileSecret
-	rotated  string // the value of rotatedVariable
-	succeeds func() // see runStore
+	gpu      resource.Share // of the device with that number
+	borrows  int64          // see borrowedBy
+	file     []byte         // see fileSecret
+	rotated  string         // the value of rotatedVariable
+	succeeds func()         // see runStore
 }
 
 // lane holds the jobs for one task, which are carried out one by one.
@@ -342,6 +343,7 @@ func (r *containers) start(s dcos.Spec) error {
 		w.count("start after its lease")
 		return fmt.Errorf("%w: its lease has expired", dcos.ErrUnavailable)
 	}
+	r.takeGPU(c, s)
 	if s.Task.Row() == s.Task {
 		w.check.started(r.m, s.Task, c.fenced)
 		if s.Kind == dcos.KindPod {

@@ -117,7 +117,7 @@ func (a *account) addGap(k *dcos.Task, sign int64) {
 
 // overdrawn reports whether more is taken of a node than it has.
 func (a *account) overdrawn(t resource.Set) bool {
-	return a.cpus > int64(t.CPUs) || a.mem+a.burst() > int64(t.Mem) || a.disk > int64(t.Disk) || a.gpus > t.GPUs
+	return a.cpus > int64(t.CPUs) || a.mem+a.burst() > int64(t.Mem) || a.disk > int64(t.Disk) || a.gpus+int64(len(a.shared)) > t.GPUs
 }
 
 // reallocated notes that the size of a live task has changed. That alone may overdraw a node

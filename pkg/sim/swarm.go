@@ -43,6 +43,7 @@ type rules struct {
 	moves      bool // see client.rebalance
 	mounts     bool // see mountsVolumes
 	sizes      bool // see withAllocation
+	gpus       bool // see withGPUs
 	ranked     bool // see crowdPriorities
 	scales     bool // see withAutoscale
 	rotates    bool // see rotated

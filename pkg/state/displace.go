@@ -90,7 +90,7 @@ func Vacating(k *dcos.Task) bool {
 func (v View) Prospect(id dcos.NodeID, victims []*dcos.Task) (resource.Set, dcos.Slack) {
 	free, _ := v.Free(id)
 	slack := v.Slack(id)
-	left, ports := amountsOf(free), free.Ports
+	left, ports, gpus := amountsOf(free), free.Ports, gpusOf(free)
 	left.mem += slack.Burst
 	slack.Burst = 0
 	for k := range v.TasksOn(id) {
@@ -98,16 +98,17 @@ func (v View) Prospect(id dcos.NodeID, victims []*dcos.Task) (resource.Set, dcos
 			slack.Burst = max(slack.Burst, k.Allocation().Gap())
 			continue
 		}
-		if left = left.plus(amountsOf(k.Need)); len(k.Need.Ports) > 0 {
+		if left, gpus = left.plus(amountsOf(k.Need)), gpus.Plus(gpusOf(k.Need)); len(k.Need.Ports) > 0 {
 			ports = ports.Union(k.Need.Ports)
 		}
 	}
 	for k := range v.Awaiting(id) {
 		c := k.Claim()
 		left, ports, slack.Burst = left.minus(amountsOf(c.Need)), ports.Minus(c.Need.Ports), max(slack.Burst, c.Gap)
+		gpus = gpus.Minus(gpusOf(c.Need))
 	}
 	left.mem -= slack.Burst
-	free = left.set()
+	free = withGPUsOf(left.set(), gpus)
 	free.Ports = v.withoutEdgePorts(id, ports)
 	return free, slack
 }

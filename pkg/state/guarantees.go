@@ -137,7 +137,9 @@ func (t *tables) updatePromises(role dcos.RoleID) {
 }
 
 // excess returns by how much a exceeds b.
-func (a amounts) excess(b amounts) amounts { return amountsOf(a.set().Excess(b.set())) }
+func (a amounts) excess(b amounts) amounts {
+	return amounts{max(a.cpus-b.cpus, 0), max(a.mem-b.mem, 0), max(a.disk-b.disk, 0), max(a.gpus-b.gpus, 0)}
+}
 
 // where returns a without the kinds of which b has nothing.
 func (a amounts) where(b amounts) amounts {

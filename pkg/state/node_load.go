@@ -139,7 +139,9 @@ func (t *tables) allocateTask(k *dcos.Task, s slots.Slot) {
 	h.set.CPUs += k.Need.CPUs
 	h.set.Mem += k.Need.Mem
 	h.set.Disk += k.Need.Disk
-	h.set.GPUs += k.Need.GPUs
+	if h.set.GPUs += k.Need.GPUs; len(k.Need.Shares) > 0 {
+		h.set = withGPUsOf(h.set, gpusOf(h.set).Plus(resource.Set{Shares: k.Need.Shares}))
+	}
 	if t.loading != nil {
 		h.set.Ports = append(h.set.Ports, k.Need.Ports...)
 	} else if len(k.Need.Ports) > 0 {
@@ -161,7 +163,9 @@ func (t *tables) releaseTask(k *dcos.Task, s slots.Slot) {
 	h.set.CPUs -= k.Need.CPUs
 	h.set.Mem -= k.Need.Mem
 	h.set.Disk -= k.Need.Disk
-	h.set.GPUs -= k.Need.GPUs
+	if h.set.GPUs -= k.Need.GPUs; len(k.Need.Shares) > 0 {
+		h.set = withGPUsOf(h.set, gpusOf(h.set).Minus(resource.Set{Shares: k.Need.Shares}))
+	}
 	if len(k.Need.Ports) > 0 {
 		h.set.Ports = h.set.Ports.Minus(k.Need.Ports)
 	}
@@ -242,7 +246,7 @@ func (t *tables) checkLendable(n *dcos.Node, more dcos.Size) error {
 
 // checkRoom returns an error if resources cannot be allocated on a node.
 func (t *tables) checkRoom(n *dcos.Node, need resource.Set) error {
-	remaining := amountsOf(n.Total)
+	remaining, shared := amountsOf(n.Total), false
 	if h, ok := t.nodeUse.Get(n.ID); ok {
 		// Ports are compared separately: subtracting them from the ranges of
 		// the node costs more than everything else here.
@@ -251,6 +255,7 @@ func (t *tables) checkRoom(n *dcos.Node, need resource.Set) error {
 		}
 		remaining = remaining.minus(amountsOf(h.set))
 		remaining.mem -= h.burst
+		shared = len(h.set.Shares) > 0
 	}
 	if r, ok := t.reserved.Get(n.ID); ok {
 		if need.Ports != nil && r.set.Ports.Overlaps(need.Ports) {
@@ -259,6 +264,9 @@ func (t *tables) checkRoom(n *dcos.Node, need resource.Set) error {
 		remaining = remaining.minus(r.idle())
 	}
 	free := remaining.set()
+	if shared {
+		free = withGPUsOf(free, View{t}.FreeAmounts(n))
+	}
 	if free.Ports = n.Total.Ports; (View{t}).KeepsRoom(n.ID) {
 		free = free.Minus(t.kept(n.ID))
 	}

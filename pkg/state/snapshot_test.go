@@ -306,9 +306,10 @@ func TestViewsAreReadWhileTheStoreGoesOn(t *testing.T) {
 // Every difference between two tasks must change the hash.
 func TestHashSeesEveryFieldOfATask(t *testing.T) {
 	t.Parallel()
-	base := dcos.Task{Exit: &dcos.Exit{}, Need: resource.Set{Ports: resource.Ranges{{}}}, Ports: []uint16{0}, Hold: &dcos.TaskHold{Volumes: []dcos.VolumeID{""}, Containers: []dcos.ContainerState{{}}}}
-	base.Hold.Draws, base.Hold.KillGraceMillis = []dcos.Draw{{}}, new(int64)
-	base.Hold.Claim = &dcos.Claim{Need: resource.Set{Ports: resource.Ranges{{}}}}
+	set := func() resource.Set { return resource.Set{Ports: resource.Ranges{{}}, Shares: []resource.Share{{}}} }
+	base := dcos.Task{Exit: &dcos.Exit{}, Need: set(), Ports: []uint16{0}, Hold: &dcos.TaskHold{Volumes: []dcos.VolumeID{""}, Containers: []dcos.ContainerState{{}}}}
+	base.Hold.Draws, base.Hold.KillGraceMillis = []dcos.Draw{{Resources: set()}}, new(int64)
+	base.Hold.Claim = &dcos.Claim{Need: set()}
 	seen := hashesOfChanges(t, &base, func() []byte { return dcos.AppendTaskHash(nil, &base) })
 	without := base
 	without.Exit = nil
@@ -350,7 +351,7 @@ func hashesOfChanges(t *testing.T, row any, input func() []byte) map[string]stri
 		case reflect.Map:
 			return
 		case reflect.Slice, reflect.Array:
-			if path != "task.Hold.Draws[0].Resources.Ports" { // a draw has none
+			if path != "task.Hold.Draws[0].Resources.Ports" && path != "task.Resources[0].Resources.Shares" { // draws and portions have none
 				walk(path+"[0]", v.Index(0))
 			}
 			return

@@ -81,6 +81,9 @@ func (x *txn) place(p Placement) error {
 	if err != nil {
 		return err
 	}
+	if len(k.Need.Shares) > 0 {
+		k.Need.Shares = x.t.chooseGPU(n, k.Need.AllGPUs())
+	}
 	if def.Overlay != "" {
 		if hold, err = x.takeAddress(n.ID, def.Overlay, hold); err != nil {
 			return err

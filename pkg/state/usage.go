@@ -13,14 +13,13 @@ import (
 
 // amounts are the resources that can be added up over nodes.
 type amounts struct {
-	cpus, mem, disk resource.Scalar
-	gpus            int64
+	cpus, mem, disk, gpus resource.Scalar
 }
 
-func amountsOf(s resource.Set) amounts { return amounts{s.CPUs, s.Mem, s.Disk, s.GPUs} }
+func amountsOf(s resource.Set) amounts { return amounts{s.CPUs, s.Mem, s.Disk, s.AllGPUs()} }
 
 func (a amounts) set() resource.Set {
-	return resource.Set{CPUs: a.cpus, Mem: a.mem, Disk: a.disk, GPUs: a.gpus}
+	return resource.Set{CPUs: a.cpus, Mem: a.mem, Disk: a.disk}.WithGPUs(a.gpus)
 }
 
 func (a amounts) plus(b amounts) amounts {

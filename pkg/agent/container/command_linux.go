@@ -171,6 +171,11 @@ func planDev(p *plan, s dcos.Spec) {
 		p.add("mknod", "/dev/"+d.name, "20666", strconv.FormatUint(unix.Mkdev(d.major, d.minor), 10))
 	}
 	for _, d := range s.Devices {
+		for i := len("/dev/"); i < len(d.Path); i++ {
+			if d.Path[i] == '/' {
+				p.add("mkdir", d.Path[:i], "755")
+			}
+		}
 		p.add("mknod", d.Path, "20666", strconv.FormatUint(unix.Mkdev(d.Major, d.Minor), 10))
 	}
 	p.add("mkdir", "/dev/pts", "755")

@@ -1,63 +1,21 @@
 package container
 
 import (
-	"errors"
+	"cmp"
+	"encoding/json"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/opencontainers/cgroups"
 	devices "github.com/opencontainers/cgroups/devices/config"
+	"github.com/opencontainers/runc/libcontainer/configs"
 	"github.com/opencontainers/runtime-spec/specs-go"
-	"golang.org/x/sys/unix"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
-
-// sharedGPUNodes are the device nodes that every program with a GPU needs.
-var sharedGPUNodes = []string{"nvidiactl", "nvidia-uvm", "nvidia-uvm-tools", "nvidia-modeset"}
-
-// FindGPUs returns the GPUs whose device nodes are in dir, as laid out by
-// NVIDIA's driver: nvidia0, nvidia1 and so on, next to nodes that all GPUs share.
-// Tasks see them in /dev. If dir is "" or does not exist, there are no GPUs.
-func FindGPUs(dir string) (dcos.GPUs, error) {
-	var found dcos.GPUs
-	if dir == "" {
-		return found, nil
-	}
-	entries, err := os.ReadDir(dir)
-	if errors.Is(err, fs.ErrNotExist) {
-		return found, nil
-	}
-	if err != nil {
-		return found, fmt.Errorf("look for GPUs: %w", err)
-	}
-	for _, e := range entries {
-		name := e.Name()
-		rest, own := strings.CutPrefix(name, "nvidia")
-		index, err := strconv.Atoi(rest)
-		own = own && err == nil && index >= 0 && strconv.Itoa(index) == rest
-		if !own && !slices.Contains(sharedGPUNodes, name) {
-			continue
-		}
-		var st unix.Stat_t
-		if err := unix.Lstat(filepath.Join(dir, name), &st); err != nil || st.Mode&unix.S_IFMT != unix.S_IFCHR {
-			continue // not a device, or removed since
-		}
-		d := dcos.Device{Path: "/dev/" + name, Major: unix.Major(st.Rdev), Minor: unix.Minor(st.Rdev)}
-		if own {
-			found.All = append(found.All, dcos.GPU{Index: index, Devices: []dcos.Device{d}})
-		} else {
-			found.Shared = append(found.Shared, d)
-		}
-	}
-	slices.SortFunc(found.All, func(a, b dcos.GPU) int { return a.Index - b.Index })
-	return found, nil
-}
 
 // allowDevices lets a control group open more devices.
 func (r *Runtime) allowDevices(res *cgroups.Resources, more []dcos.Device) {
@@ -77,4 +35,44 @@ func imageDevices(s dcos.Spec) []specs.LinuxDevice {
 		out = append(out, specs.LinuxDevice{Path: d.Path, Type: "c", Major: int64(d.Major), Minor: int64(d.Minor), FileMode: &mode})
 	}
 	return out
+}
+
+// addDriver adds the mounts and hooks of a driver to a container, and writes the container's
+// configuration to its run directory. Hooks read there where its root is.
+func addDriver(spec *specs.Spec, h helperPlan) error {
+	d := h.Spec.Driver
+	if d == nil {
+		return nil
+	}
+	for _, m := range d.Mounts {
+		spec.Mounts = append(spec.Mounts, specs.Mount{Destination: m.Target, Source: m.Source, Type: cmp.Or(m.Type, "bind"), Options: m.Options})
+	}
+	spec.Hooks = &specs.Hooks{}
+	lists := map[string]*[]specs.Hook{
+		"prestart": &spec.Hooks.CreateRuntime, "createRuntime": &spec.Hooks.CreateRuntime,
+		"createContainer": &spec.Hooks.CreateContainer, "startContainer": &spec.Hooks.StartContainer,
+	}
+	for _, hook := range d.Hooks {
+		list := lists[hook.When]
+		if list == nil {
+			return fmt.Errorf("%w: the driver's hook %s cannot run at %q", dcos.ErrInvalid, hook.Path, hook.When)
+		}
+		// Hooks run as the node's root. Without variables of their own, they could inherit the task's.
+		env := append([]string{"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"}, hook.Env...)
+		*list = append(*list, specs.Hook{Path: hook.Path, Args: hook.Args, Env: env, Timeout: hook.Seconds})
+	}
+	text, err := json.Marshal(specs.Spec{Version: spec.Version, Root: spec.Root, Mounts: spec.Mounts, Linux: spec.Linux})
+	if err == nil {
+		err = os.WriteFile(filepath.Join(h.Dir, "config.json"), text, 0o600)
+	}
+	if err != nil {
+		return fmt.Errorf("configuration for the driver's hooks: %w", err)
+	}
+	return nil
+}
+
+// setBundle tells hooks the directory with config.json. libcontainer names the working directory.
+func setBundle(c *configs.Config, dir string) {
+	const label = "bundle="
+	c.Labels = append(slices.DeleteFunc(c.Labels, func(l string) bool { return strings.HasPrefix(l, label) }), label+dir)
 }

@@ -4,55 +4,12 @@ package container
 
 import (
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
-
-	"github.com/google/go-cmp/cmp"
-	"golang.org/x/sys/unix"
 
 	"github.com/dcos-go/dcos/pkg/agent/sandbox"
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
-
-// fakeGPUs creates device nodes laid out like those of NVIDIA's driver. They
-// point to a device that tasks may not open otherwise.
-func fakeGPUs(t *testing.T, names ...string) string {
-	t.Helper()
-	dir := t.TempDir()
-	for _, name := range names {
-		if err := unix.Mknod(filepath.Join(dir, name), unix.S_IFCHR|0o600, int(unix.Mkdev(10, 229))); err != nil {
-			t.Fatal(err)
-		}
-	}
-	return dir
-}
-
-func TestGPUsAreFoundByTheirDeviceNodes(t *testing.T) {
-	needRoot(t)
-	dir := fakeGPUs(t, "nvidia1", "nvidia0", "nvidia10", "nvidiactl", "nvidia-uvm", "nvidia-caps", "nvidia01", "null")
-	if err := os.WriteFile(filepath.Join(dir, "nvidia2"), nil, 0o600); err != nil { // not a device
-		t.Fatal(err)
-	}
-	got, err := FindGPUs(dir)
-	device := func(name string) dcos.Device { return dcos.Device{Path: "/dev/" + name, Major: 10, Minor: 229} }
-	want := dcos.GPUs{
-		All: []dcos.GPU{
-			{Index: 0, Devices: []dcos.Device{device("nvidia0")}},
-			{Index: 1, Devices: []dcos.Device{device("nvidia1")}},
-			{Index: 10, Devices: []dcos.Device{device("nvidia10")}},
-		},
-		Shared: []dcos.Device{device("nvidia-uvm"), device("nvidiactl")},
-	}
-	if d := cmp.Diff(want, got); d != "" || err != nil {
-		t.Errorf("%v\n%s", err, d)
-	}
-	for _, none := range []string{"", filepath.Join(dir, "not-there"), t.TempDir()} {
-		if got, err := FindGPUs(none); err != nil || len(got.All) > 0 {
-			t.Errorf("%q: %+v, %v", none, got, err)
-		}
-	}
-}
 
 func TestTaskOpensTheDevicesItIsGivenAndNoOthers(t *testing.T) {
 	needRoot(t)

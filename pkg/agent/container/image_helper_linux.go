@@ -132,6 +132,7 @@ func createContainer(plan io.ReadCloser, tell *os.File, ready io.Reader) error {
 	if err != nil {
 		return err
 	}
+	setBundle(config, h.Dir)
 	c, err := libcontainer.Create(filepath.Join(h.Dir, containerDir), containerName, config)
 	if err != nil {
 		return fmt.Errorf("container: %w", err)

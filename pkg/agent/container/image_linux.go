@@ -183,6 +183,9 @@ func imageUser(name string, layers ...string) (identity, error) {
 // containerConfig returns the configuration for libcontainer.
 func containerConfig(h helperPlan, root string, who identity, places []string) (*configs.Config, error) {
 	spec := containerSpec(h, root, who, places)
+	if err := addDriver(spec, h); err != nil {
+		return nil, err
+	}
 	if h.Caps.Rootless {
 		return rootlessConfig(spec)
 	} else if h.Spec.Process.Privileged {

@@ -13,7 +13,7 @@ import (
 
 // newerFields are those of apps and pods, at any depth, that the types of an oldOwnClient lack.
 var newerFields = []string{
-	"aliases", "argv", "autoscale", "canary", "dependencies", "files", "maxSize", "priority", "profileName", "pullConfig",
+	"aliases", "argv", "autoscale", "canary", "dependencies", "files", "gpuMem", "gpuModel", "gpuShare", "maxSize", "priority", "profileName", "pullConfig",
 	"rightsize", "rollback", "routes", "secret", "secrets", "spot", "persistent.constraints",
 }
 

@@ -223,7 +223,7 @@ func (c *scene) slave(n *dcos.Node, use nodeUse) slave {
 }
 
 func resourcesOf(s resource.Set) resources {
-	out := resources{CPUs: s.CPUs.Float(), GPUs: float64(s.GPUs), Mem: s.Mem.Float(), Disk: s.Disk.Float()}
+	out := resources{CPUs: s.CPUs.Float(), GPUs: s.AllGPUs().Float(), Mem: s.Mem.Float(), Disk: s.Disk.Float()}
 	if len(s.Ports) > 0 {
 		out.Ports = formatRanges(s.Ports)
 	}

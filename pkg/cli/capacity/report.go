@@ -118,7 +118,13 @@ func reportSheet(r *client.Report) [][]string {
 	for _, kind := range reportKinds {
 		head = append(head, kind+"_cores", kind+"_gib", kind+"_estimated_cost")
 	}
-	rows := [][]string{append(head, "own_vms_estimated_cost", "currency")}
+	head = append(head, "own_vms_estimated_cost", "currency")
+	if r.Total.GPUs != nil {
+		for _, kind := range reportKinds[1:] {
+			head = append(head, kind+"_gpus", kind+"_gpus_estimated_cost")
+		}
+	}
+	rows := [][]string{head}
 	for i := range r.Rows {
 		row := &r.Rows[i]
 		cells := []string{row.Name, strconv.Itoa(row.Tasks), strconv.Itoa(row.Unmeasured)}
@@ -129,9 +135,39 @@ func reportSheet(r *client.Report) [][]string {
 				cells = append(cells, cmdline.FormatNumber(a.CPUs), cmdline.FormatNumber(a.GiB), cmdline.FormatNumber(a.Cost))
 			}
 		}
-		rows = append(rows, append(cells, cmdline.FormatNumber(row.OwnVMs), r.Currency))
+		if cells = append(cells, cmdline.FormatNumber(row.OwnVMs), r.Currency); r.Total.GPUs != nil {
+			cells = append(cells, gpuCells(row.GPUs, cmdline.FormatNumber)...)
+		}
+		rows = append(rows, cells)
 	}
 	return rows
+}
+
+// gpuCells returns the number and the cost of the reserved, the used and the idle GPUs. g may be nil.
+func gpuCells(g *client.ReportGPUs, format func(float64) string) []string {
+	cells := make([]string, 6)
+	if g != nil {
+		for i, a := range []*client.ReportAmount{&g.Reserved, g.Used, g.Idle} {
+			if a != nil {
+				cells[2*i], cells[2*i+1] = format(a.GPUs), format(a.Cost)
+			}
+		}
+	}
+	return cells
+}
+
+// printGPUs prints the rows that have GPUs, if there are any.
+func printGPUs(e *cmdline.Env, by, currency string, rows []client.ReportRow) error {
+	rows = slices.DeleteFunc(slices.Clone(rows), func(r client.ReportRow) bool { return r.GPUs == nil })
+	if len(rows) == 0 {
+		return nil
+	}
+	t := cmdline.NewTable(strings.ToUpper(by), "GPUS RESERVED", "~"+currency, "USED", "~"+currency, "IDLE", "~"+currency)
+	for i := range rows {
+		t.Add(append([]string{rows[i].Name}, gpuCells(rows[i].GPUs, twoDecimals)...)...)
+	}
+	fmt.Fprintln(e.Out)
+	return t.Write(e, "")
 }
 
 func twoDecimals(n float64) string { return strconv.FormatFloat(n, 'f', 2, 64) }
@@ -162,6 +198,9 @@ func printReport(e *cmdline.Env, r *client.Report) error {
 	if err := t.Write(e, "no tasks run in "+cmp.Or(cmdline.Printable(r.Group), "the cluster")); err != nil {
 		return err
 	}
+	if err := printGPUs(e, r.By, currency, rows); err != nil {
+		return err
+	}
 	if r.Nodes > 0 { // not for a user who may not see them
 		fmt.Fprintf(e.Out, "\nThe cluster: %s, %s. Unreserved: %s.\n", english.Count(r.Nodes, "node"), amountWords(r.Capacity, currency), amountWords(r.Unreserved, currency))
 	}
@@ -183,5 +222,9 @@ func printReport(e *cmdline.Env, r *client.Report) error {
 }
 
 func amountWords(a client.ReportAmount, currency string) string {
-	return fmt.Sprintf("%.2f cores, %.2f GiB, ~%.2f %s", a.CPUs, a.GiB, a.Cost, currency)
+	gpus := ""
+	if a.GPUs > 0 {
+		gpus = cmdline.FormatNumber(a.GPUs) + " GPUs, "
+	}
+	return fmt.Sprintf("%.2f cores, %.2f GiB, %s~%.2f %s", a.CPUs, a.GiB, gpus, a.Cost, currency)
 }

@@ -20,7 +20,7 @@ type Amounts map[string]float64
 
 // AmountsIn returns the resources that are not zero.
 func AmountsIn(r client.Resources) Amounts {
-	a := Amounts{"cpus": r.CPUs, "mem": r.Mem, "disk": r.Disk, "gpus": float64(r.GPUs)}
+	a := Amounts{"cpus": r.CPUs, "mem": r.Mem, "disk": r.Disk, "gpus": float64(r.GPUs) + r.GPUShare}
 	maps.DeleteFunc(a, func(_ string, n float64) bool { return n == 0 })
 	return a
 }

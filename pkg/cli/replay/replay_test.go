@@ -77,7 +77,7 @@ func TestPackPlacesInTheOrderOfArrival(t *testing.T) {
 	tasks := traceOf(t, "arrive_s,cpu_milli,mem_mib,num_gpu\n4,3000,1,0\n1,6000,1,0\n2,7000,1,0\n3,11000,1,0\n5,4000,1,1\n")
 	for node, want := range map[string][]int{
 		"cpus:10;mem:100":        {1, 0, 1, Nowhere, 0},
-		"cpus:10;mem:100;gpus:1": {1, 0, 1, Nowhere, 0},
+		"cpus:10;mem:100;gpus:1": {2, 0, 1, Nowhere, 0}, // the first leaves the free GPUs their CPUs
 		"cpus:10;mem:100;gpus:0": {1, 0, 1, Nowhere, Nowhere},
 		"cpus:1;mem:100":         slices.Repeat([]int{Nowhere}, 5),
 	} {

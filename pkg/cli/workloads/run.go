@@ -41,6 +41,9 @@ type runFlags struct {
 	env, secrets, networks          []string
 	cpus, mem                       float64
 	gpus, retries                   int
+	gpuShare                        float64
+	gpuModel                        string
+	gpuMem                          int
 	timeout                         time.Duration
 	input, tty, detach              bool
 }
@@ -59,6 +62,9 @@ func (o *runFlags) add(c *cobra.Command) {
 	f.Float64Var(&o.cpus, "cpus", runCPUs, "the CPUs that it gets; unless this is given it may also use idle ones")
 	f.Float64Var(&o.mem, "mem", runMem, "the memory that it gets, in MiB")
 	f.IntVar(&o.gpus, "gpus", 0, "the GPUs that it gets")
+	f.Float64Var(&o.gpuShare, "gpu-share", 0, "the part of one GPU that it gets, such as 0.25, instead of --gpus")
+	f.StringVar(&o.gpuModel, "gpu-model", "", "the model of its GPUs, such as A100, or several with commas")
+	f.IntVar(&o.gpuMem, "gpu-mem", 0, "the least memory of each of its GPUs, in MiB")
 	f.StringVar(&o.priority, "priority", "", "best-effort (in what others leave idle), low, normal, high or critical")
 	_ = c.RegisterFlagCompletionFunc("priority", cobra.FixedCompletions(dcos.PriorityNames(), cobra.ShellCompDirectiveNoFileComp)) // the flag exists
 	f.BoolVar(&o.spot, "spot", false, "allow spot machines; it starts again if one is taken back")
@@ -161,6 +167,11 @@ func (o *runFlags) work() map[string]any {
 	for name, value := range map[string]any{"cpus": o.cpus, "mem": o.mem, "gpus": o.gpus, "user": o.user} {
 		if o.like == "" || o.set.Changed(name) {
 			work[name] = value
+		}
+	}
+	for name, value := range map[string]any{"Share": o.gpuShare, "Model": o.gpuModel, "Mem": o.gpuMem} {
+		if o.set.Changed("gpu-" + strings.ToLower(name)) {
+			work["gpu"+name] = value
 		}
 	}
 	if o.like == "" && !o.set.Changed("cpus") {

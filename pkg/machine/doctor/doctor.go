@@ -48,6 +48,7 @@ type Facts struct {
 	SELinux     string   `json:"selinux"`    // label that keeps systemd from running the binary
 
 	Disk Disk `json:"disk"`
+	GPUs GPUs `json:"gpus,omitzero"`
 
 	Memory    int64  `json:"memory"`    // MiB in total
 	Available int64  `json:"available"` // MiB

@@ -14,6 +14,7 @@ func (f *Facts) Judge() []Finding {
 	f.judgeKernel(&out)
 	f.judgeDisk(&out)
 	f.judgeMemory(&out)
+	f.judgeGPUs(&out)
 	f.judgeClock(&out)
 	f.judgeNames(&out)
 	f.judgePorts(&out)

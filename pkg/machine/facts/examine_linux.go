@@ -46,6 +46,7 @@ func examine(ctx context.Context, c config.Config, role string, running bool) do
 	f.Name = cmp.Or(c.NodeName, f.Host)
 	readKernel(&f)
 	readDisk(&f)
+	readGPUs(ctx, &f, c)
 	readUnits(ctx, &f)
 	readProcesses(ctx, &f)
 	readPorts(ctx, &f, c)

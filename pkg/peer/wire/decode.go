@@ -206,10 +206,30 @@ func (d *decoder) resources(s *resource.Set, f field) error {
 			s.GPUs = int64(f.u)
 		case 5:
 			return d.portRange(&ports, f)
+		case 800:
+			return d.share(&s.Shares, f)
 		}
 		return nil
 	})
 	s.Ports = resource.NewRanges(ports...)
+	return err
+}
+
+func (d *decoder) share(to *[]resource.Share, f field) error {
+	if err := d.count(); err != nil {
+		return err
+	}
+	var h resource.Share
+	err := d.each(f.b, func(f field) error {
+		switch f.num {
+		case 1:
+			h.GPU = int32(f.u)
+		case 2:
+			h.Part = resource.Scalar(f.u)
+		}
+		return nil
+	})
+	*to = append(*to, h)
 	return err
 }
 
@@ -274,6 +294,8 @@ func (d *decoder) node(n *dcos.Node, f field) error {
 			return set(&n.NoOverlay, f)
 		case 562:
 			return set(&n.NoOverlayIn, f)
+		case 803:
+			return d.strs(&n.GPUFaults, f)
 		}
 		return nil
 	})

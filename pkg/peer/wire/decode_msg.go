@@ -318,6 +318,10 @@ func (d *decoder) appUse(a *AppUse, f field) error {
 			a.PeakCPUMilli = int64(f.u)
 		case 262:
 			a.PeakMemBytes = int64(f.u)
+		case 805:
+			a.GPUMilli = int64(f.u)
+		case 806:
+			a.GPUKnown = f.u != 0
 		}
 		a.Net.set(f)
 		return nil

@@ -275,6 +275,8 @@ func encodeBeat(e *encoder, m Beat) {
 			e.int(260, a.Tasks)
 			e.int(261, a.PeakCPUMilli)
 			e.int(262, a.PeakMemBytes)
+			e.int(805, a.GPUMilli)
+			e.bool(806, a.GPUKnown)
 		})
 	}
 	for _, v := range m.Destroyed {
@@ -315,6 +317,7 @@ func encodeNode(e *encoder, n dcos.Node) {
 	e.uint(500, uint64(n.Firewall))
 	e.str(561, n.NoOverlay)
 	e.str(562, n.NoOverlayIn)
+	e.strs(803, n.GPUFaults)
 }
 
 func encodeSet(e *encoder, s resource.Set) {
@@ -323,6 +326,9 @@ func encodeSet(e *encoder, s resource.Set) {
 	e.int(3, int64(s.Disk))
 	e.int(4, s.GPUs)
 	encodeRanges(e, 5, s.Ports)
+	for _, h := range s.Shares {
+		e.msg(800, func(e *encoder) { e.int(1, int64(h.GPU)); e.int(2, int64(h.Part)) })
+	}
 }
 
 func encodeRanges(e *encoder, n protowire.Number, rs resource.Ranges) {

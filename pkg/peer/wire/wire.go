@@ -260,6 +260,9 @@ type AppUse struct {
 	// The most that any one task used at a sample since the last report.
 	PeakCPUMilli int64
 	PeakMemBytes int64
+	// GPUMilli is how many GPUs they have kept busy, on average since their start, if GPUKnown.
+	GPUMilli int64
+	GPUKnown bool
 }
 
 func (Hello) isMsg()       {}

@@ -211,7 +211,7 @@ func (c *checker) live(k *dcos.Task) {
 		}
 		n.held = n.held.Plus(need)
 		for r := range withAncestors(role) {
-			c.unreserved[r] = c.unreserved[r].Plus(need)
+			c.unreserved[r] = c.unreserved[r].Plus(need.WithGPUs(need.AllGPUs()))
 		}
 		return
 	}

@@ -15,7 +15,7 @@ func (c *checker) pool() {
 			capacity = capacity.Plus(n.Total.Amounts())
 		}
 		if free, _ := c.v.Free(n.ID); n.Schedulable() {
-			spare = spare.Plus(free.Amounts())
+			spare = spare.Plus(free.Amounts().WithGPUs(free.AllGPUs()))
 		}
 	}
 	if !capacity.Equal(c.v.Capacity()) || !spare.Equal(c.v.Spare()) {

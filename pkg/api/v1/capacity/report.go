@@ -57,7 +57,7 @@ func (s *server) report(w http.ResponseWriter, r *http.Request) error {
 	if own := endpoint.ReadableApps(r); q.Group == "" && len(own) == 1 && !own.All() {
 		q.Group = own[0]
 	}
-	q.Advice = s.adviceToTake
+	q.Advice, q.BusyGPUs = s.adviceToTake, s.UseHistory.BusyGPUs
 	q.Use = func(app dcos.AppID, instances int) (float64, float64, bool) {
 		_, points := s.UseHistory.Window(usage.Key{Of: usage.App, ID: string(app)}, span)
 		return usage.MeanFor(points, instances)
@@ -87,7 +87,7 @@ func (s *server) report(w http.ResponseWriter, r *http.Request) error {
 }
 
 func reportAmount(a cost.Amount) client.ReportAmount {
-	return client.ReportAmount{CPUs: math.Round(a.CPUs*1000) / 1000, GiB: math.Round(a.GiB*1000) / 1000, GPUs: a.GPUs, Cost: cents(a.Cost)}
+	return client.ReportAmount{CPUs: math.Round(a.CPUs*1000) / 1000, GiB: math.Round(a.GiB*1000) / 1000, GPUs: math.Round(a.GPUs*1000) / 1000, Cost: cents(a.Cost)}
 }
 
 func cents(money float64) float64 { return math.Round(money*100) / 100 }
@@ -98,6 +98,11 @@ func reportRow(r *cost.Row) client.ReportRow {
 	}
 	if r.Unmeasured < r.Tasks {
 		out.Used, out.Idle = new(reportAmount(r.Used)), new(reportAmount(r.Idle))
+	}
+	if g := r.GPUs; g.Reserved.GPUs > 0 {
+		if out.GPUs = (&client.ReportGPUs{Reserved: reportAmount(g.Reserved)}); g.Used.GPUs+g.Idle.GPUs > 0 {
+			out.GPUs.Used, out.GPUs.Idle = new(reportAmount(g.Used)), new(reportAmount(g.Idle))
+		}
 	}
 	return out
 }
@@ -128,6 +133,9 @@ func estimates(r *cost.Report, ownPrices bool, span string) []string {
 	out = append(out, fmt.Sprintf("Use is the mean of the last %s, for the instances that run now.", span))
 	if slices.ContainsFunc(r.Savings, func(s cost.Saving) bool { return s.App != "" }) {
 		out = append(out, "Right-sizing frees that much if use stays as it is; it takes "+size.Span(size.Settles)+" of history to get there.")
+	}
+	if r.Total.Reserved.GPUs > 0 {
+		out = append(out, "A GPU is used while it computes, on average since its task started; tasks that share one get their part of that.")
 	}
 	if r.Total.Unmeasured > 0 {
 		out = append(out, fmt.Sprintf("Used and idle leave out %s without figures: new apps, runs and frameworks have none.", english.Count(r.Total.Unmeasured, "task")))

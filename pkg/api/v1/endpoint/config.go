@@ -25,6 +25,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/master/scheduling/size"
 	"github.com/dcos-go/dcos/pkg/master/workloads/apply"
 	"github.com/dcos-go/dcos/pkg/peer/table"
+	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
@@ -77,6 +78,8 @@ type UseHistory interface {
 	Served(app dcos.AppID) usage.Counts
 	// EdgeUp reports whether the edge of a node has reported lately.
 	EdgeUp(node dcos.NodeID) bool
+	// BusyGPUs returns how many GPUs the tasks of an app on a node have kept busy on average.
+	BusyGPUs(node dcos.NodeID, app dcos.AppID) (resource.Scalar, bool)
 }
 
 // noHistory is a UseHistory that knows nothing.
@@ -95,6 +98,9 @@ func (noHistory) Served(dcos.AppID) usage.Counts { return usage.Counts{} }
 
 // EdgeUp implements UseHistory.
 func (noHistory) EdgeUp(dcos.NodeID) bool { return false }
+
+// BusyGPUs implements UseHistory.
+func (noHistory) BusyGPUs(dcos.NodeID, dcos.AppID) (resource.Scalar, bool) { return 0, false }
 
 // Config configures the API. A field is required unless its comment says what nil
 // means.

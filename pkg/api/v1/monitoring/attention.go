@@ -29,6 +29,7 @@ type census struct {
 	zones    map[string]int     // nodes by zone
 
 	firewalled []*dcos.Node // and connected
+	gpuFaults  []*dcos.Node // and not lost
 
 	// room has for each resource the most that is free on a node that accepts tasks,
 	// and accepting is the number of these nodes.
@@ -54,10 +55,14 @@ func (c *census) addNode(v state.View, n *dcos.Node, free resource.Set) {
 	if n.State == dcos.NodeActive && firewallMatters(v, n) {
 		c.firewalled = append(c.firewalled, n)
 	}
+	if n.State != dcos.NodeLost && len(n.GPUFaults) > 0 {
+		c.gpuFaults = append(c.gpuFaults, n)
+	}
 	if n.Schedulable() {
 		c.accepting++
 		c.room.CPUs, c.room.Mem = max(c.room.CPUs, free.CPUs), max(c.room.Mem, free.Mem)
-		c.room.Disk, c.room.GPUs = max(c.room.Disk, free.Disk), max(c.room.GPUs, free.GPUs)
+		c.room.Disk = max(c.room.Disk, free.Disk)
+		c.room = c.room.WithGPUs(max(c.room.AllGPUs(), free.MostGPUs()))
 	}
 }
 

@@ -21,7 +21,7 @@ const togetherWithin = 5 * time.Minute
 // nodeAttention returns a row for each group of nodes that stopped answering together, and
 // rows for nodes that refuse tasks.
 func nodeAttention(known *census, c *client.ClusterStatus) []client.Attention {
-	out := firewallAttention(known.firewalled)
+	out := append(firewallAttention(known.firewalled), gpuAttention(known.gpuFaults)...)
 	away := slices.SortedFunc(slices.Values(known.away), func(a, b *dcos.Node) int {
 		return cmp.Or(cmp.Compare(a.Since, b.Since), strings.Compare(string(a.ID), string(b.ID)))
 	})

@@ -3,7 +3,6 @@ package monitoring
 import (
 	"cmp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -249,7 +248,8 @@ func (cs *causes) addNoRoom(known *census, t *present.Trouble, owner string) {
 	}
 	c.instances += t.Waiting
 	c.least.CPUs, c.least.Mem = min(c.least.CPUs, need.CPUs), min(c.least.Mem, need.Mem)
-	c.least.Disk, c.least.GPUs = min(c.least.Disk, need.Disk), min(c.least.GPUs, need.GPUs)
+	c.least.Disk = min(c.least.Disk, need.Disk)
+	c.least = c.least.WithGPUs(min(c.least.AllGPUs(), need.AllGPUs()))
 	c.Since = present.Earliest(c.Since, t.Oldest.String())
 }
 
@@ -377,7 +377,7 @@ func (c *cause) noRoom(known *census, who string) {
 	case resource.Disk:
 		need, most, unit = c.least.Disk.String(), known.room.Disk.String(), "MiB of disk"
 	default:
-		need, most, unit = strconv.FormatInt(c.least.GPUs, 10), strconv.FormatInt(known.room.GPUs, 10), "GPUs"
+		need, most, unit = c.least.AllGPUs().String(), known.room.AllGPUs().String(), "GPUs"
 	}
 	c.Cause = "No node has " + need + " " + unit + " free, which " + english.Plural(c.Count, "each instance needs", "the smallest of them needs") + "; the most is " + most + "."
 }

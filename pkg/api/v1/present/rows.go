@@ -19,7 +19,7 @@ import (
 
 // Resources shows amounts in the API's units.
 func Resources(s resource.Set) client.Resources {
-	out := client.Resources{CPUs: s.CPUs.Float(), Mem: s.Mem.Float(), Disk: s.Disk.Float(), GPUs: s.GPUs}
+	out := client.Resources{CPUs: s.CPUs.Float(), Mem: s.Mem.Float(), Disk: s.Disk.Float(), GPUs: s.GPUs, GPUShare: s.SharedGPUs().Float()}
 	if len(s.Ports) > 0 {
 		out.Ports = s.Ports.String()
 	}
@@ -50,6 +50,7 @@ func NodeRowWithoutUsage(v state.View, n *dcos.Node) client.Node {
 	if free, ok := v.Free(n.ID); ok {
 		out.Free, out.Allocated = Resources(free), Resources(n.Total.Minus(free))
 	}
+	out.GPUFaults = n.GPUFaults
 	addSlack(&out, v, n.ID)
 	for range v.TasksOn(n.ID) {
 		out.Tasks++

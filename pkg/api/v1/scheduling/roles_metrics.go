@@ -61,7 +61,7 @@ func limitAmounts(l resource.Limit) []*resource.Scalar {
 }
 
 func addAmounts(x *endpoint.Exposition, names [len(roleUnits)]string, help string, s resource.Set, labels string) {
-	for i, n := range []resource.Scalar{s.CPUs, s.Mem, s.Disk, resource.Whole(s.GPUs)} {
+	for i, n := range []resource.Scalar{s.CPUs, s.Mem, s.Disk, s.AllGPUs()} {
 		addAmount(x, names[i], help, i, n, labels)
 	}
 }

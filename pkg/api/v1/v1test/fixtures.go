@@ -246,6 +246,9 @@ func (Kept) Served(dcos.AppID) usage.Counts { return usage.Counts{} }
 // EdgeUp implements endpoint.UseHistory.
 func (Kept) EdgeUp(dcos.NodeID) bool { return false }
 
+// BusyGPUs implements endpoint.UseHistory.
+func (Kept) BusyGPUs(dcos.NodeID, dcos.AppID) (resource.Scalar, bool) { return 0, false }
+
 // UseOf returns a point with a CPU use and a memory use in bytes.
 func UseOf(cpus, mem float32) usage.Point {
 	p := usage.Unknown()

@@ -18,7 +18,7 @@ func (a Amount) plus(b Amount) Amount {
 }
 
 func amountOf(s resource.Set) Amount {
-	return Amount{CPUs: s.CPUs.Float(), GiB: s.Mem.Float() / 1024, GPUs: float64(s.GPUs)}
+	return Amount{CPUs: s.CPUs.Float(), GiB: s.Mem.Float() / 1024, GPUs: s.AllGPUs().Float()}
 }
 
 // rates are the monthly prices of a core, a GiB and a GPU.
@@ -51,6 +51,8 @@ type Question struct {
 	Group dcos.AppID // only what lies in it; "" for the whole cluster
 	// Use returns the cores and bytes that so many instances of an app use together.
 	Use func(app dcos.AppID, instances int) (cpus, bytes float64, known bool)
+	// BusyGPUs returns how many GPUs the tasks of an app on a node keep busy.
+	BusyGPUs func(dcos.NodeID, dcos.AppID) (n resource.Scalar, known bool)
 	// Advice returns the CPUs and memory that an instance should book, if right-sizing could
 	// bring that about and does not yet.
 	Advice func(state.View, *state.AppRow) (resource.Set, bool)
@@ -64,11 +66,13 @@ type Row struct {
 	Asked, Reserved, Used, Idle Amount
 	// OwnVMs is the monthly price of a machine for each task, by what it asks for.
 	OwnVMs float64
+	GPUs   GPUUse
 }
 
 func (r *Row) add(o Row) {
 	r.Tasks, r.Unmeasured, r.OwnVMs = r.Tasks+o.Tasks, r.Unmeasured+o.Unmeasured, r.OwnVMs+o.OwnVMs
 	r.Asked, r.Reserved, r.Used, r.Idle = r.Asked.plus(o.Asked), r.Reserved.plus(o.Reserved), r.Used.plus(o.Used), r.Idle.plus(o.Idle)
+	r.GPUs = r.GPUs.plus(o.GPUs)
 }
 
 // Report says who takes how much of a cluster.
@@ -194,11 +198,14 @@ func rowOf(v state.View, app *dcos.App, q Question, prices *pricer, rate rates) 
 		r.Asked, r.Reserved, r.OwnVMs = r.Asked.plus(amountOf(asked)), r.Reserved.plus(amountOf(k.Need)), r.OwnVMs+prices.size(asked)
 	}
 	r.Asked, r.Reserved, r.Unmeasured = rate.price(r.Asked), rate.price(r.Reserved), r.Tasks
+	if r.Reserved.GPUs > 0 {
+		r.GPUs = gpuUseOf(v, app.ID, q, rate)
+	}
 	if running == 0 {
 		return r
 	}
 	if cpus, bytes, known := q.Use(app.ID, running); known {
-		r.Unmeasured, r.Used = 0, rate.price(Amount{CPUs: cpus, GiB: bytes / (1 << 30), GPUs: r.Reserved.GPUs})
+		r.Unmeasured, r.Used = 0, rate.price(Amount{CPUs: cpus, GiB: bytes / (1 << 30), GPUs: r.Reserved.GPUs - r.GPUs.Idle.GPUs})
 		r.Idle = rate.beyond(r.Reserved, r.Used)
 	}
 	return r

@@ -104,7 +104,7 @@ type lot struct {
 }
 
 func vectorOf(s resource.Set) vector {
-	return vector{float64(s.CPUs), float64(s.Mem), float64(s.Disk), float64(s.GPUs)}
+	return vector{float64(s.CPUs), float64(s.Mem), float64(s.Disk), float64(s.AllGPUs())}
 }
 
 func (a vector) within(b vector) bool {

@@ -209,6 +209,7 @@ func (c *Core) restock() {
 			c.changeRow(n, row)
 		}
 		n.placeable, _ = c.view.Placeable(n.id)
+		n.placeable.Shares = nil // Mesos knows only whole GPUs
 		stock := nothing
 		if usable(row) {
 			// Frameworks take any ports that they are offered.

@@ -27,6 +27,7 @@ type Use struct {
 	reports sync.Mutex
 	gauge   usage.Gauge // guarded by reports
 	meter   usage.Meter // guarded by reports
+	gpus    busyGPUs    // guarded by reports
 
 	// complete is the time up to which this master has everything that the leader had.
 	// Used by Run only, like troubled.
@@ -35,7 +36,7 @@ type Use struct {
 }
 
 // NewUse returns an empty history, which Run fills.
-func NewUse(m *member.Member) *Use { return &Use{m: m, store: usage.New()} }
+func NewUse(m *member.Member) *Use { return &Use{m: m, store: usage.New(), gpus: busyGPUs{}} }
 
 // Window implements endpoint.UseHistory.
 func (u *Use) Window(k usage.Key, span usage.Span) (time.Time, []usage.Point) {
@@ -83,6 +84,7 @@ func (u *Use) Used(e dispatch.Used) {
 	}
 	if e.Measured {
 		u.gauge.ReportApps(now, string(e.Node), apps)
+		u.gpus.report(e)
 	}
 }
 
@@ -139,6 +141,7 @@ func (u *Use) record() {
 	now := time.Now()
 	u.reports.Lock()
 	samples := u.gauge.Take(now, nodes)
+	u.gpus.sweep(v)
 	u.reports.Unlock()
 	samples = append(samples, u.takeTraffic(v)...)
 	u.mu.Lock()

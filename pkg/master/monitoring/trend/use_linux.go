@@ -92,6 +92,7 @@ func (u *Use) follow(ctx context.Context) {
 	l, _ := u.m.Raft.Leadership()
 	u.reports.Lock()
 	u.gauge.Reset()
+	clear(u.gpus)
 	u.meter = usage.Meter{}
 	u.reports.Unlock()
 	if l.Leader == 0 || l.Leader == u.m.Files.ID || u.copyFrom(ctx, l.Leader, u.complete) != nil {

@@ -169,7 +169,7 @@ func (v *survey) change(r *Request, o obstacle, h *hit) (Change, bool) {
 		return c, true
 	default:
 		c.Kind, c.To = ChangeNeed, h.reach.of(o.filter)
-		if c.To < 0 || c.To == 0 && o.filter != FilterGPUs {
+		if c.To <= 0 {
 			return c, false
 		}
 		need := changed.ask(o.filter, c.To)
@@ -211,7 +211,7 @@ func with(need resource.Set, f Filter, to resource.Scalar) resource.Set {
 	case FilterDisk:
 		need.Disk = to
 	case FilterGPUs:
-		need.GPUs = int64(to / 1000)
+		need = need.WithGPUs(to)
 	}
 	return need
 }

@@ -194,7 +194,7 @@ func (a amounts) of(f Filter) resource.Scalar {
 	case FilterDisk:
 		return a.disk
 	case FilterGPUs:
-		return resource.Whole(a.gpus)
+		return a.gpus
 	}
 	return 0
 }

@@ -30,6 +30,7 @@ type Index struct {
 	class  []int32
 	zone   []int32
 	free   []amounts
+	gpus   []resource.Set // only the GPUs of what is free
 	slack  []dcos.Slack
 	ports  []portSet
 	status []status
@@ -48,13 +49,12 @@ type Index struct {
 	hosts    []int32 // likewise; empty between searches
 }
 
-// amounts is a resource.Set without ports.
+// amounts is a resource.Set without ports. gpus is its MostGPUs, which tells whether a task fits.
 type amounts struct {
-	cpus, mem, disk resource.Scalar
-	gpus            int64
+	cpus, mem, disk, gpus resource.Scalar
 }
 
-func amountsOf(s resource.Set) amounts { return amounts{s.CPUs, s.Mem, s.Disk, s.GPUs} }
+func amountsOf(s resource.Set) amounts { return amounts{s.CPUs, s.Mem, s.Disk, s.MostGPUs()} }
 
 // class is what nodes of the same size and abilities have in common.
 type class struct {
@@ -129,7 +129,7 @@ func (x *Index) Free(id dcos.NodeID) (resource.Set, bool) {
 		return resource.Set{}, false
 	}
 	f := x.free[s]
-	return resource.Set{CPUs: f.cpus, Mem: f.mem, Disk: f.disk, GPUs: f.gpus}, true
+	return resource.Set{CPUs: f.cpus, Mem: f.mem, Disk: f.disk, GPUs: x.gpus[s].GPUs, Shares: x.gpus[s].Shares}, true
 }
 
 // Update is Set for a node without slack.
@@ -145,6 +145,7 @@ func (x *Index) Set(n *dcos.Node, free resource.Set, slack dcos.Slack) {
 		x.sorted = false
 	}
 	x.setFree(s, amountsOf(free))
+	x.gpus[s] = resource.Set{GPUs: free.GPUs, Shares: free.Shares}
 	x.slack[s] = slack
 	x.ports[s] = newPortSet(free.Ports, NamedPorts(n))
 	if old := x.nodes[s]; old == n {
@@ -205,6 +206,7 @@ func (x *Index) newSlot() int32 {
 	x.class = append(x.class, 0)
 	x.zone = append(x.zone, 0)
 	x.free = append(x.free, amounts{})
+	x.gpus = append(x.gpus, resource.Set{})
 	x.slack = append(x.slack, dcos.Slack{})
 	x.ports = append(x.ports, portSet{})
 	x.status = append(x.status, 0)
@@ -417,7 +419,7 @@ func (a *amounts) at(kind int) int64 {
 	case 2:
 		return int64(a.disk)
 	}
-	return a.gpus
+	return int64(a.gpus)
 }
 
 // leftover returns the share of the dominant resource that stays free on a node, in

@@ -8,7 +8,7 @@ import (
 // ladders speed up the search for a single task. A pool is all nodes of one class in
 // one zone, and a ladder is a pool sorted by how much of one kind of resource is
 // free. Among the nodes of a pool without an instance of the app, the best one is
-// the first in the ladder that has room. A ladder is built on first use and then
+// the first in the ladder that has room, unless the class is uneven. A ladder is built on first use and then
 // maintained.
 type ladders struct {
 	pools  []pool
@@ -193,16 +193,19 @@ func (s *search) bestByLadders() (int32, bool) {
 			best = it
 		}
 	}
-	for _, slot := range s.hosts {
+	consider := func(slot int32) {
 		if s.hasRoom(slot) && s.fixedAllow(slot) && s.countAllow(slot) {
 			offer(slot, s.cost(slot)+s.zoneCost(x.zone[slot]))
 		}
+	}
+	for _, slot := range s.hosts {
+		consider(slot)
 	}
 	for at := range x.pools {
 		k := &x.pools[at]
 		kind := int(s.dominant[k.class])
 		rungs := x.ladder(int32(at), kind)
-		if len(rungs) == 0 || !s.poolAllow(rungs[0]) {
+		if len(rungs) == 0 || s.uneven(&x.classes[k.class]) || !s.poolAllow(rungs[0]) {
 			continue
 		}
 		base := x.classes[k.class].tier + s.zoneCost(k.zone)
@@ -225,6 +228,18 @@ func (s *search) bestByLadders() (int32, bool) {
 			// Nodes with the same amount free are not better: skip them.
 			beyond, _ := x.find(rungs[i:], kind, last+1, -1)
 			i += beyond - 1
+		}
+	}
+	for at := range x.pools { // last, since the best node so far often rules them out
+		k := &x.pools[at]
+		if c := &x.classes[k.class]; !s.uneven(c) || best.slot >= 0 && c.tier+s.leastGPUCost() > best.cost {
+			continue
+		}
+		kind := int(s.dominant[k.class])
+		rungs := x.ladder(int32(at), kind)
+		first, _ := x.find(rungs, kind, s.need.at(kind), -1)
+		for _, slot := range rungs[first:] {
+			consider(slot)
 		}
 	}
 	return best.slot, best.slot >= 0

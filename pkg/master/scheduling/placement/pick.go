@@ -244,10 +244,13 @@ func (s *search) fixedAllow(slot int32) bool {
 }
 
 // cost returns the cost of a node: that of its tier, plus the share that would stay free,
-// so that the best fit comes first, plus the app's share on the host.
+// so that the best fit comes first, plus the app's share on the host, plus its gpuCost.
 func (s *search) cost(slot int32) int64 {
 	c := s.x.class[slot]
 	cost := s.x.classes[c].tier + s.x.classes[c].leftover(int(s.dominant[c]), &s.x.free[slot], &s.need)
+	if class := &s.x.classes[c]; s.uneven(class) {
+		cost += s.gpuCost(slot, class)
+	}
 	if n := s.onHost[slot]; n > 0 {
 		cost += spread * int64(n) * 1_000_000 / s.wanted
 	}
@@ -315,7 +318,8 @@ const maxPools = 1 << 14
 
 // best returns the node with the lowest cost for one task. Nodes of the same class
 // and zone without an instance of the app differ only in what is free of the
-// dominant resource, so one comparison is enough to skip most of them.
+// dominant resource, so one comparison is enough to skip most of them, unless the class
+// is uneven.
 func (s *search) best() (best int32, ok bool) {
 	best, least := int32(-1), int64(0)
 	plain := len(s.tallies) == 0
@@ -328,7 +332,7 @@ func (s *search) best() (best int32, ok bool) {
 		class, idle := s.x.class[slot], seen != nil && s.onHost[slot] == 0
 		pool := class*zones + s.x.zone[slot]
 		free := s.x.free[slot].at(int(s.dominant[class]))
-		if idle && seen[pool] != 0 {
+		if idle && seen[pool] != 0 && !s.uneven(&s.x.classes[class]) {
 			// An equal amount is not better, and an amount larger by more than
 			// the grain is certainly worse.
 			if more := free - (seen[pool] - 1); more == 0 || more > s.grain[class] {
@@ -401,6 +405,10 @@ func (s *search) take(slot int32, seed uint64) Placement {
 		more := slack.Widening(s.gap)
 		left.mem -= more
 		slack.Burst, slack.Borrowed = slack.Burst+more, slack.Borrowed.Plus(s.borrow)
+	}
+	if s.need.gpus > 0 {
+		x.gpus[slot] = x.gpus[slot].Minus(resource.Set{}.WithGPUs(s.need.gpus))
+		left.gpus = x.gpus[slot].MostGPUs()
 	}
 	x.setFree(slot, left)
 	p := Placement{Node: x.nodes[slot].ID, Ports: s.ports.pick(&x.ports[slot], mix(seed^uint64(slot)))}

@@ -162,7 +162,8 @@ func (w *slow) cost(n *dcos.Node) int64 {
 	part(int64(need.CPUs), int64(free.CPUs), int64(n.Total.CPUs))
 	part(int64(need.Mem), int64(free.Mem), int64(n.Total.Mem))
 	part(int64(need.Disk), int64(free.Disk), int64(n.Total.Disk))
-	part(need.GPUs, free.GPUs, n.Total.GPUs)
+	part(int64(need.AllGPUs()), int64(free.MostGPUs()), int64(n.Total.AllGPUs()))
+	left += w.gpuCost(n)
 	host, zone := 0, 0
 	for _, id := range w.placed {
 		o := w.node(id)
@@ -178,6 +179,40 @@ func (w *slow) cost(n *dcos.Node) int64 {
 	}
 	const spread = 16
 	return left + spread*int64(host)*1_000_000/int64(w.wanted) + spread*int64(zone)*1_000_000/int64(w.wanted)
+}
+
+func (w *slow) gpuCost(n *dcos.Node) int64 {
+	need, free := w.r.Need, w.free[n.ID]
+	switch {
+	case n.Total.GPUs == 0 || need.GPUs > 0:
+		return 0
+	case need.Shares != nil:
+		least := int64(2_000_000)
+		for _, h := range free.Shares {
+			if rest := int64(h.Part - need.Shares[0].Part); rest >= 0 {
+				least = min(least, rest*1000)
+			}
+		}
+		return least
+	}
+	share := func(part, whole resource.Scalar) int64 { return int64(part * 1_000_000 / max(whole, 1)) }
+	due, cost := share(free.AllGPUs(), n.Total.AllGPUs()), int64(1<<26)
+	left := min(share(free.CPUs-need.CPUs, n.Total.CPUs), share(free.Mem-need.Mem, n.Total.Mem))
+	for _, times := range []int64{1, 2} {
+		if times*left < due {
+			cost += 1 << 26
+		}
+	}
+	return cost
+}
+
+// drawFree returns what is free on a node after some tasks have taken parts of its GPUs.
+func drawFree(t *rapid.T, n *dcos.Node) resource.Set {
+	free := n.Total
+	for range n.Total.GPUs {
+		free = free.Minus(resource.Set{}.WithGPUs(rapid.SampledFrom([]resource.Scalar{0, 0, 300, 600, 1000}).Draw(t, "taken")))
+	}
+	return free
 }
 
 func (w *slow) pick() (dcos.NodeID, bool) {
@@ -266,8 +301,8 @@ func drawRequest(t *rapid.T, nodes []*dcos.Node, cs []dcos.Constraint) placement
 	r := placement.Request{
 		Need: resource.Set{
 			CPUs: resource.Scalar(rapid.Int64Range(1, 1500).Draw(t, "need cpus")), Mem: resource.Scalar(rapid.Int64Range(0, 2500).Draw(t, "need mem")),
-			Disk: resource.Scalar(rapid.SampledFrom([]int64{0, 0, 900}).Draw(t, "need disk")), GPUs: rapid.SampledFrom([]int64{0, 0, 0, 1}).Draw(t, "need gpus"),
-		},
+			Disk: resource.Scalar(rapid.SampledFrom([]int64{0, 0, 900}).Draw(t, "need disk")),
+		}.WithGPUs(rapid.SampledFrom([]resource.Scalar{0, 0, 0, 0, 300, 500, 1000}).Draw(t, "need gpus")),
 		RequirePorts: rapid.Bool().Draw(t, "require"), Image: rapid.Bool().Draw(t, "image"),
 		Network: rapid.SampledFrom([]dcos.NetworkMode{dcos.NetworkHost, dcos.NetworkBridge, dcos.NetworkOverlay}).Draw(t, "network"), Rules: rules,
 		Roles:  rapid.SampledFrom([][]string{nil, nil, {"*"}, {"*", "x"}, {"x"}}).Draw(t, "roles"),
@@ -303,8 +338,8 @@ func TestPickDecidesAsTheSlowObviousImplementation(t *testing.T) {
 		w := &slow{nodes: nodes, free: map[dcos.NodeID]resource.Set{}, r: &r, cs: cs, placed: slices.Clone(r.Placed)}
 		w.wanted = max(r.Wanted, len(r.Placed)+n, 1)
 		for _, i := range rapid.Permutation(indexes(len(nodes))).Draw(t, "order of updates") {
-			x.Update(nodes[i], nodes[i].Total)
-			w.free[nodes[i].ID] = nodes[i].Total
+			w.free[nodes[i].ID] = drawFree(t, nodes[i])
+			x.Update(nodes[i], w.free[nodes[i].ID])
 		}
 		checkExplain(t, w, x.Explain(&r))
 		got, left := x.Pick(&r, n)
@@ -427,7 +462,7 @@ func (w *slow) firstFailure(n *dcos.Node) (placement.Filter, int) {
 		return placement.FilterMem, -1
 	case need.Disk > free.Disk:
 		return placement.FilterDisk, -1
-	case need.GPUs > free.GPUs:
+	case !resource.Set{GPUs: need.GPUs, Shares: need.Shares}.FitsIn(resource.Set{GPUs: free.GPUs, Shares: free.Shares}):
 		return placement.FilterGPUs, -1
 	case !w.portsFit(free.Ports):
 		return placement.FilterPorts, -1
@@ -522,7 +557,7 @@ func cut(need resource.Set, f placement.Filter, to resource.Scalar) resource.Set
 	case placement.FilterDisk:
 		need.Disk = to
 	case placement.FilterGPUs:
-		need.GPUs = int64(to / 1000)
+		need = need.WithGPUs(to)
 	}
 	return need
 }
@@ -582,7 +617,7 @@ func checkNoneIsMissed(t *rapid.T, w *slow, got []placement.Change) {
 	for f := placement.FilterCPUs; f <= placement.FilterGPUs; f++ {
 		need := map[placement.Filter]resource.Scalar{
 			placement.FilterCPUs: w.r.Need.CPUs, placement.FilterMem: w.r.Need.Mem,
-			placement.FilterDisk: w.r.Need.Disk, placement.FilterGPUs: resource.Whole(w.r.Need.GPUs),
+			placement.FilterDisk: w.r.Need.Disk, placement.FilterGPUs: w.r.Need.AllGPUs(),
 		}[f]
 		if need == 0 {
 			continue
@@ -592,7 +627,7 @@ func checkNoneIsMissed(t *rapid.T, w *slow, got []placement.Change) {
 			free := w.free[n.ID]
 			have := map[placement.Filter]resource.Scalar{
 				placement.FilterCPUs: free.CPUs, placement.FilterMem: free.Mem,
-				placement.FilterDisk: free.Disk, placement.FilterGPUs: resource.Whole(free.GPUs),
+				placement.FilterDisk: free.Disk, placement.FilterGPUs: free.MostGPUs(),
 			}[f]
 			changed := *w.r
 			changed.Need = cut(changed.Need, f, have)
@@ -600,7 +635,7 @@ func checkNoneIsMissed(t *rapid.T, w *slow, got []placement.Change) {
 				best = max(best, have)
 			}
 		}
-		if best < 0 || best == 0 && f != placement.FilterGPUs {
+		if best <= 0 {
 			continue
 		}
 		i := slices.IndexFunc(got, func(c placement.Change) bool { return c.Kind == placement.ChangeNeed && c.Filter == f })
@@ -688,7 +723,7 @@ func TestAnIndexKeptUpAnswersLikeOneMadeAnew(t *testing.T) {
 				kept.Update(&c, c.Total)
 			case 3: // a task came or went
 				if c := there[n.ID]; c != nil {
-					f := c.Total
+					f := drawFree(t, c)
 					f.CPUs = resource.Scalar(rapid.Int64Range(0, int64(f.CPUs)).Draw(t, "free"))
 					free[n.ID] = f
 					kept.Update(c, f)

@@ -36,7 +36,7 @@ func (e *RuleError) Unwrap() error { return dcos.ErrInvalid }
 
 // Rules are the compiled constraints of an app. They are immutable and may be shared.
 type Rules struct {
-	fixed   []rule // depend on the node alone: LIKE, UNLIKE, IS, CLUSTER with a value
+	fixed   []rule // depend on the node alone: LIKE, UNLIKE, IS, CLUSTER with a value, and those for GPUs
 	counted []rule // depend on where the app's other instances are
 	all     []dcos.Constraint
 }
@@ -82,7 +82,7 @@ func compileOne(c dcos.Constraint) (r rule, fault string) {
 		if c.Value != "" {
 			return r, "UNIQUE takes no value"
 		}
-	case dcos.Cluster:
+	case dcos.Cluster, dcos.Matches, dcos.AtLeast:
 	case dcos.GroupBy:
 		if c.Value == "" || c.Value == "inf" {
 			break
@@ -153,6 +153,10 @@ func (r *rule) allows(value string, has bool) bool {
 		return !r.re.MatchString(value)
 	case dcos.Is:
 		return sameValue(value, r.value)
+	case dcos.Matches:
+		return modelsMatch(value, r.value)
+	case dcos.AtLeast:
+		return atLeast(value, r.value)
 	}
 	return value == r.value
 }

@@ -119,6 +119,7 @@ func (p *prices) length(a *vec) float64 { return p.dot(a, a) }
 // vecOfAllocation returns what a task with an allocation takes.
 func vecOfAllocation(b dcos.Allocation) vec {
 	a := vecOf(b.Need)
+	a[gpus] += int64(len(b.Need.Shares)) // at worst it takes a whole one
 	a[lentCPUs], a[lentMem] = int64(b.Borrowed().CPUs), int64(b.Borrowed().Mem)
 	return a
 }

@@ -230,6 +230,9 @@ func (p *planner) allowed(t *task, to *node) (resource.Ranges, bool) {
 	if p.know(g); g.request == nil {
 		return nil, false
 	}
+	if to.Total.GPUs > 0 && t.at.Total.GPUs == 0 && to.Tier() >= t.at.Tier() { // placement keeps such work off GPU nodes
+		return nil, false
+	}
 	r := g.request
 	r.Placed = r.Placed[:0]
 	p.effort -= 50

@@ -61,9 +61,9 @@ func (s *sharing) bound(id dcos.NodeID, free resource.Set) resource.Set {
 	if left == nil {
 		left = &resource.Set{}
 	}
-	ports := free.Ports.Minus(free.Ports.Minus(left.Ports))
+	ports, shares := free.Ports.Minus(free.Ports.Minus(left.Ports)), free.Shares
 	free = *least(&free, *left)
-	free.Ports = ports
+	free.Ports, free.Shares = ports, shares
 	return free
 }
 
@@ -103,6 +103,7 @@ func (c *Core) wants(v state.View) []share.Want {
 			continue
 		}
 		role, need := row.App.EffectiveRole(), row.Allocation(row.App).Need.Amounts()
+		need.Shares = nil // offers have only whole GPUs
 		if row.App.BestEffort() && need.IsZero() {
 			continue // it waits for what is idle, not for what is free
 		}

@@ -221,7 +221,7 @@ func (s *siege) prospect(n *dcos.Node, victims []*dcos.Task) (resource.Set, dcos
 func mostUseful(list []suspect, lack resource.Set) (best int) {
 	most := int64(-1)
 	for i, k := range list {
-		use := part(k.Need.CPUs, lack.CPUs) + part(k.Need.Mem, lack.Mem) + part(k.Need.Disk, lack.Disk) + part(k.Need.GPUs, lack.GPUs)
+		use := part(k.Need.CPUs, lack.CPUs) + part(k.Need.Mem, lack.Mem) + part(k.Need.Disk, lack.Disk) + part(k.Need.AllGPUs(), lack.AllGPUs())
 		if k.Need.Ports.Overlaps(lack.Ports) || lack.IsZero() && len(k.Need.Ports) > 0 { // the ports that it names, or any
 			use += 1 << 30
 		}

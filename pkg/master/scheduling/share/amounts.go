@@ -17,7 +17,7 @@ const noLimit = math.MaxInt64 / 4
 
 var unlimited = amounts{noLimit, noLimit, noLimit, noLimit}
 
-func amountsOf(s resource.Set) amounts { return amounts{s.CPUs, s.Mem, s.Disk, resource.Whole(s.GPUs)} }
+func amountsOf(s resource.Set) amounts { return amounts{s.CPUs, s.Mem, s.Disk, s.AllGPUs()} }
 
 func limitOf(l resource.Limit) amounts {
 	a := unlimited
@@ -33,7 +33,7 @@ func limitOf(l resource.Limit) amounts {
 }
 
 func (a amounts) set() resource.Set {
-	return resource.Set{CPUs: a[0], Mem: a[1], Disk: a[2], GPUs: int64(a[3] / 1000)}
+	return resource.Set{CPUs: a[0], Mem: a[1], Disk: a[2]}.WithGPUs(a[3])
 }
 
 func (a amounts) plus(b amounts) amounts {

@@ -80,6 +80,9 @@ var appFields = fields{handlers: map[string]handler{
 	"mem":                        func(d *draft, path string, v any) { d.scalar(path, v, 0, &d.app.Need.Mem) },
 	"disk":                       func(d *draft, path string, v any) { d.scalar(path, v, 0, &d.app.Need.Disk) },
 	"gpus":                       (*draft).gpus,
+	"gpuShare":                   (*draft).gpuShare,
+	"gpuModel":                   (*draft).gpuModel,
+	"gpuMem":                     (*draft).gpuMem,
 	"instances":                  (*draft).instances,
 	"user":                       func(d *draft, path string, v any) { d.app.User, _ = d.text(path, v) },
 	"env":                        func(d *draft, path string, v any) { d.app.Env, d.app.SecretEnv = d.env(path, v) },
@@ -204,10 +207,6 @@ func (d *draft) args(path string, v any) {
 		s, _ := d.text(fmt.Sprintf("%s(%d)", path, i), e)
 		d.app.Args = append(d.app.Args, s)
 	}
-}
-
-func (d *draft) gpus(path string, v any) {
-	d.app.Need.GPUs, _ = d.whole(path, v, maxGPUs)
 }
 
 func (d *draft) instances(path string, v any) {

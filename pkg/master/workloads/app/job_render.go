@@ -55,6 +55,7 @@ func renderWork(w *dcos.Work) client.JobWork {
 		Role:    string(a.Role), ResourceLimits: app.ResourceLimits, TTY: a.TTY, Files: app.Files,
 		Array: w.Array.String(), TimeoutSeconds: w.TimeoutSeconds, Priority: app.Priority, Spot: a.Spot,
 	}
+	out.GPUShare, out.GPUModel, out.GPUMem = app.GPUShare, a.GPUModel, a.GPUMem
 	if w.Retry {
 		out.Restart.Policy = "ON_FAILURE"
 	}

@@ -14,7 +14,7 @@ import (
 // as an app and read as one, so that both have the same rules. The paths in errors and
 // warnings are then written back.
 
-var workFields = strings.Fields(`cmd args user cpus mem disk gpus env secrets placement artifacts maxLaunchDelay docker ucr volumes
+var workFields = strings.Fields(`cmd args user cpus mem disk gpus gpuShare gpuModel gpuMem env secrets placement artifacts maxLaunchDelay docker ucr volumes
 	restart taskKillGracePeriodSeconds networks array timeoutSeconds role resourceLimits linuxInfo files tty priority spot`)
 
 // ParseWork parses the field run of a job alone, for a task with an id. If like is not nil,

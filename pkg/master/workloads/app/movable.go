@@ -23,6 +23,8 @@ func Pinned(a *dcos.App) string {
 		return "it runs on every node"
 	case a.StopFirst():
 		return "it is fenced, so a second instance must not start beside it"
+	case len(a.Need.Shares) > 0:
+		return "it shares a GPU"
 	case a.Once:
 		return "it runs once"
 	case maxCap <= int(a.Instances) && minHealthy < maxCap: // see census.replace

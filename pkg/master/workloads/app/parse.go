@@ -154,6 +154,7 @@ func (d *draft) finish() {
 	d.settleResidency()
 	d.settlePriority()
 	d.settleEveryNode()
+	d.settleGPUs()
 	d.check()
 	if len(d.app.Args) == 0 {
 		d.app.Args = nil

@@ -33,7 +33,8 @@ func RenderPod(a *dcos.App) client.Pod {
 	}
 	out.Priority, out.Rightsize, out.Spot = RenderPriority(a.Priority), string(a.Rightsize), a.Spot
 	out.Secrets, out.Environment = renderSecrets(a.Secrets), renderEnv(a.Env, a.SecretEnv)
-	for _, c := range a.Constraints {
+	out.GPUModel, out.GPUMem = a.GPUModel, a.GPUMem
+	for _, c := range ownConstraints(a) {
 		out.Scheduling.Placement.Constraints = append(out.Scheduling.Placement.Constraints,
 			client.PodConstraint{FieldName: c.Field, Operator: string(c.Operator), Value: c.Value})
 	}

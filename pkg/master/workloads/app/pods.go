@@ -35,6 +35,8 @@ var podFields = fields{handlers: map[string]handler{
 	"fence":               (*draft).fence,
 	"priority":            (*draft).priority,
 	"spot":                (*draft).spot,
+	"gpuModel":            (*draft).gpuModel,
+	"gpuMem":              (*draft).gpuMem,
 	"rightsize":           (*draft).rightsize,
 	"dependencies":        func(*draft, string, any) {}, // see settleDependencies
 	"autoscale":           (*draft).autoscale,
@@ -65,6 +67,7 @@ func (r *Reading) ParsePod(doc []byte) (dcos.App, error) {
 		d.settleFence()
 		d.settleResidency()
 		d.settlePriority()
+		d.settleGPUs()
 		d.checkPod()
 	}
 	if d.err() == nil {

@@ -32,6 +32,7 @@ func Render(a *dcos.App) client.App {
 	}
 	out.Dependencies, out.Autoscale = renderDependencies(a.Dependencies), RenderAutoscale(a.Autoscale)
 	out.Priority, out.Rightsize, out.Spot = RenderPriority(a.Priority), string(a.Rightsize), a.Spot
+	out.GPUShare, out.GPUModel, out.GPUMem = a.Need.SharedGPUs().Float(), a.GPUModel, a.GPUMem
 	if a.Resize == dcos.ResizeInPlace {
 		out.Resize = "live"
 	}
@@ -40,7 +41,7 @@ func Render(a *dcos.App) client.App {
 	}
 	out.Fetch, out.Routes, out.Aliases = renderFetch(a.Fetch), renderRoutes(a), a.Aliases
 	out.Secrets, out.Files = renderSecrets(a.Secrets), renderFiles(a.Files)
-	for _, c := range a.Constraints {
+	for _, c := range ownConstraints(a) {
 		one := []string{c.Field, string(c.Operator)}
 		if c.Value != "" {
 			one = append(one, c.Value)

@@ -41,6 +41,7 @@ func TestANullInAnUpdateTakesTheFieldAway(t *testing.T) {
 			"fence":"lease","resize":"live","fetch":[{"uri":"http://127.0.0.1/x"}]`,
 		"secrets":    `"secrets":{"k":{"source":"k"}},"env":{"A":{"secret":"k"}},"files":[{"path":"a","text":"b"}]`,
 		"every node": `"everyNode":true`,
+		"gpus":       `"gpuShare":0.5,"gpuModel":"T4","gpuMem":9`,
 		"priority":   `"priority":"high","rightsize":"cpu","spot":true`,
 		"autoscale":  `"autoscale":{"max":3,"cpu":70}`,
 		"aliases":    `"networks":[{}],"aliases":["db"]`,

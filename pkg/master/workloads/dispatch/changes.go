@@ -165,7 +165,8 @@ func (c *Core) stateCommand(n *node, row *dcos.Node) state.Command {
 		want, why = dcos.NodeSuspect, "beats are missing"
 	case n.sess != nil:
 		if said := c.described(n.sess); row == nil || row.State != dcos.NodeActive || !slices.Equal(row.Named, said.Named) || !slices.Equal(row.Disks, said.Disks) ||
-			row.Arch != said.Arch || row.Firewall != said.Firewall || row.NoOverlay != said.NoOverlay || !slices.Equal(row.Drivers, said.Drivers) {
+			row.Arch != said.Arch || row.Firewall != said.Firewall || row.NoOverlay != said.NoOverlay || !slices.Equal(row.Drivers, said.Drivers) ||
+			!slices.Equal(row.GPUFaults, said.GPUFaults) {
 			return state.PutNode{Node: said}
 		}
 		return nil

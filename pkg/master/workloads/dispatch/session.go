@@ -240,7 +240,7 @@ const namedPorts = 3
 // furtherDisks is the same for dcos.Node.Disks.
 const furtherDisks = 4
 
-// firewalls is the same for dcos.Node.Firewall, NoOverlay, Drivers and Arch.
+// firewalls is the same for dcos.Node.Firewall, NoOverlay, Drivers, Arch and GPUFaults.
 const firewalls = 5
 
 // described returns what the state is to say of a session's node.
@@ -249,7 +249,7 @@ func (c *Core) described(s *session) dcos.Node {
 	n.SetFeatures(s.hello.Features)
 	cluster, _ := c.view.Cluster()
 	if cluster.Level < firewalls {
-		n.Firewall, n.Drivers, n.Arch = dcos.DropsNothing, nil, ""
+		n.Firewall, n.Drivers, n.Arch, n.GPUFaults = dcos.DropsNothing, nil, "", nil
 	}
 	if n.NoOverlay == "" || cluster.Level < firewalls || n.NoOverlayIn != cluster.OverlayPrefix().String() {
 		n.NoOverlay, n.NoOverlayIn = "", ""

@@ -43,6 +43,11 @@ export function Machine({ node: n }: PanelProps) {
       <div className="node-panel">
         <section className="card" aria-labelledby="limits">
           <h2 id="limits">Health</h2>
+          {n.gpuFaults?.map(fault => (
+            <p key={fault} className="note">
+              {fault}
+            </p>
+          ))}
           {limits.length === 0 ? (
             <p className="fine">
               <Glyph severity="ok" />

@@ -47,7 +47,10 @@ export function Tiles({ node: n }: { node: Node }) {
       most: u?.diskTotal,
     },
   ]
-  if (t.gpus > 0) tiles.push({ name: 'GPU', part: a.gpus, whole: t.gpus, text: `${a.gpus} of ${t.gpus}` })
+  if (t.gpus > 0) {
+    const part = a.gpus + (a.gpuShare ?? 0)
+    tiles.push({ name: 'GPU', part, whole: t.gpus, text: `${cpus(part)} of ${t.gpus}` })
+  }
   return (
     <div className="tiles">
       {tiles.map(x => (

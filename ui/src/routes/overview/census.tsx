@@ -37,7 +37,7 @@ export function Census({ cluster: c }: { cluster: ClusterStatus | undefined }) {
           </Row>
           {c.total.gpus > 0 && (
             <Row title="GPUs">
-              <Amount what="gpus" part={c.allocated.gpus} whole={c.total.gpus} />
+              <Amount what="gpus" part={c.allocated.gpus + (c.allocated.gpuShare ?? 0)} whole={c.total.gpus} />
             </Row>
           )}
         </>

@@ -191,6 +191,7 @@ function Runs({ service: s, own }: Outlined) {
               `${cpus(n.cpus)} CPU`,
               mib(n.mem),
               n.gpus ? count(n.gpus, 'GPU') : '',
+              n.gpuShare ? `${n.gpuShare} of a GPU` : '',
               n.disk ? `${mib(n.disk)} disk` : '',
             ]).join(' · '),
           ),
