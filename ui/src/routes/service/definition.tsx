@@ -6,7 +6,22 @@ import { nameOf } from './names'
 
 const groups: [title: string, fields: string[]][] = [
   ['What runs', ['cmd', 'args', 'container', 'containers', 'user', 'fetch', 'tty']],
-  ['Size', ['instances', 'scaling', 'cpus', 'mem', 'disk', 'gpus', 'gpuShare', 'gpuModel', 'gpuMem', 'resourceLimits', 'everyNode']],
+  [
+    'Size',
+    [
+      'instances',
+      'scaling',
+      'cpus',
+      'mem',
+      'disk',
+      'gpus',
+      'gpuShare',
+      'gpuModel',
+      'gpuMem',
+      'resourceLimits',
+      'everyNode',
+    ],
+  ],
   ['Network', ['routes', 'networks', 'portDefinitions', 'requirePorts']],
   ['Health', ['healthChecks', 'readinessChecks', 'check']],
   ['Environment', ['env', 'environment', 'secrets', 'files']],
