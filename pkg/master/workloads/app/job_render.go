@@ -57,6 +57,7 @@ func renderWork(w *dcos.Work) client.JobWork {
 		StartingDeadlineSeconds: w.StartSeconds,
 	}
 	renderGang(w, &out)
+	out.GPUShare, out.GPUModel, out.GPUMem = app.GPUShare, a.GPUModel, a.GPUMem
 	if w.Retry {
 		out.Restart.Policy = "ON_FAILURE"
 	}

@@ -41,6 +41,8 @@ func Needs(a *dcos.App) dcos.Feature {
 		return dcos.Feature{Since: 9, Words: "give privileges and devices to tasks"}
 	case a.Gang() != nil || isScript(a):
 		return dcos.Feature{Since: 9, Words: "run gangs and batch scripts"}
+	case len(a.Need.Shares) > 0:
+		return dcos.Feature{Since: 9, Words: "share a GPU between tasks"}
 	case a.Keeper() != "" || a.Idle():
 		return Sharing
 	case a.IsTrial():
