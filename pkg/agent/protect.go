@@ -115,6 +115,7 @@ func (c *Core) onLooked(now time.Time, ev Looked) {
 			c.evict(now, t, e.Grace, e.Why)
 		}
 	}
+	c.stopOutgrown(now, ev.Reading.Outgrown)
 	for _, g := range tasks {
 		if t := c.tasks[g.ID]; t.rec.StopReason == dcos.ReasonEvicted && !c.asksAbout(t) {
 			c.stop(now, t, t.rec.Message) // in case an earlier agent has only withdrawn it
@@ -191,7 +192,10 @@ func (c *Core) crowdedOut(now time.Time, t *task) {
 	}
 	t.rec.Stop, t.rec.StopReason = guard.WhyCrowded, dcos.ReasonEvicted
 	c.endChecks(t)
-	if !t.rec.Launch.BestEffort {
+	switch l := t.rec.Launch; {
+	case l.Guess > 0:
+		t.rec.Stop, t.rec.StopReason = whyOutgrown(l), dcos.ReasonOutgrown
+	case !l.BestEffort:
 		t.rec.Stop, t.rec.StopReason = c.whyStarved(now, t), dcos.ReasonNodeMemory
 	}
 	if g := c.protection.guard; g != nil {

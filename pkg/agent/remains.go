@@ -9,7 +9,8 @@ import (
 // Findings are the remains of a process, as the shell has found them.
 type Findings struct {
 	dcos.Remains
-	KnewSecrets bool // it had secrets to take out of the lines
+	KnewSecrets bool  // it had secrets to take out of the lines
+	Cached      int64 // the bytes of files that the kernel could have dropped at its end
 }
 
 // keepFindings holds the remains of a process for the report of the task's end. Of a pod, those of
@@ -25,6 +26,7 @@ func (t *task) keepFindings(p *process, f *Findings) {
 		t.remainsFinal = t.rec.Stop != ""
 	}
 	t.remains = new(f.Remains)
+	t.remains.Used.Mem = t.peak.of(f)
 	// An earlier release has started the process, and kept its secrets where the shell does not look.
 	if l := t.launchOf(p); !f.KnewSecrets && (lacksSecrets(l) || slices.ContainsFunc(l.Files, isSecret)) {
 		t.remains.Stdout, t.remains.Stderr, t.remains.Withheld = "", "", true

@@ -91,7 +91,9 @@ func (c *Core) reservations() []guard.Reservation {
 	for id, t := range c.tasks {
 		if l := t.rec.Launch; !t.ended() && !l.BestEffort {
 			mem, sized := c.protection.sized[id]
-			out = append(out, guard.Reservation{Task: id, Mem: cmp.Or(mem, mebibytes(l.Need.Mem)), Elastic: sized || bursts(l)})
+			out = append(out, guard.Reservation{
+				Task: id, Mem: cmp.Or(l.Guess, mem, mebibytes(l.Need.Mem)), Elastic: sized || l.Guess > 0 || bursts(l), Guessed: l.Guess > 0,
+			})
 		}
 	}
 	return out

@@ -46,7 +46,7 @@ type MemoryExplainer interface {
 }
 
 // CrowdingJudge is a Runtime that knows whether the kernel has killed a process of a task
-// that was within its own limits. Crowded is for best-effort tasks, Starved for all.
+// that was within its own limits. Crowded is for best-effort tasks and those with a guess, Starved for all.
 type CrowdingJudge interface {
 	Crowded(id dcos.TaskID) bool
 	Starved(id dcos.TaskID) bool

@@ -3,6 +3,7 @@ package agent
 import (
 	"github.com/dcos-go/dcos/pkg/agent/excerpt"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/resource"
 )
 
 // Examiner is implemented by Runtimes that can tell about an ended process until it is removed.
@@ -13,8 +14,14 @@ type Examiner interface {
 	Secrets(id dcos.TaskID) ([][]byte, error)
 }
 
+// Accountant is implemented by Runtimes that know what an ended process has used.
+type Accountant interface {
+	// Used returns its average CPUs up to an end, or 0, and the bytes of Findings.Cached.
+	Used(id dcos.TaskID, end dcos.Time) (cpus resource.Scalar, cached int64)
+}
+
 // examine returns what the masters may keep of an ended process, or nil.
-func (a *Agent) examine(id dcos.TaskID) *Findings {
+func (a *Agent) examine(id dcos.TaskID, end dcos.Time) *Findings {
 	e, examines := a.p.Runtime.(Examiner)
 	logs, tails := a.p.Sandboxes.(Tailer)
 	if !examines || !tails {
@@ -23,6 +30,9 @@ func (a *Agent) examine(id dcos.TaskID) *Findings {
 	secrets, err := e.Secrets(id)
 	f := &Findings{KnewSecrets: len(secrets) > 0}
 	f.MemPeak, f.MemLimit = e.Memory(id)
+	if u, ok := a.p.Runtime.(Accountant); ok {
+		f.Used.CPUs, f.Cached = u.Used(id, end)
+	}
 	if f.Withheld = err != nil; f.Withheld {
 		a.p.Log.Warn("the timeline gets no lines of a task's log", "task", id, "why", err)
 		return f

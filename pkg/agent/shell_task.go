@@ -333,9 +333,9 @@ func (a *Agent) watch(ctx context.Context, id dcos.TaskID, over func()) {
 func (a *Agent) exited(id dcos.TaskID, exit dcos.Exit) Exited {
 	if j, ok := a.p.Runtime.(CrowdingJudge); ok && (j.Crowded(id) || exit.OOM && j.Starved(id)) {
 		exit.OOM = false // it was not its own limit
-		return Exited{Task: id, Exit: exit, Crowded: true, Found: a.examine(id)}
+		return Exited{Task: id, Exit: exit, Crowded: true, Found: a.examine(id, exit.At)}
 	}
-	return Exited{Task: id, Exit: exit, Detail: a.detail(id, exit), Said: a.said(id, exit), Found: a.examine(id)}
+	return Exited{Task: id, Exit: exit, Detail: a.detail(id, exit), Said: a.said(id, exit), Found: a.examine(id, exit.At)}
 }
 
 // detail explains an exit.

@@ -38,7 +38,7 @@ const (
 func MakeSpec(l *dcos.Launch, img *dcos.Unpacked, f Facts) (dcos.Spec, error) {
 	s := dcos.Spec{
 		Task: l.Task, Kind: kindOf(l, f), Sandbox: f.Sandbox, WorkDir: f.Sandbox, User: userOf(l, img),
-		Limits: limitsOf(l), Files: l.Files, SecretEnv: l.SecretEnv, BestEffort: l.BestEffort,
+		Limits: limitsOf(l), Files: l.Files, SecretEnv: l.SecretEnv, BestEffort: l.BestEffort, Guessed: l.Guess > 0,
 	}
 	s.Limits.Pids, s.Limits.LogBytes = f.Pids, f.LogBytes
 	if s.Kind == dcos.KindImage {

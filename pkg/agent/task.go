@@ -43,6 +43,7 @@ type task struct {
 
 	remains      *dcos.Remains // see keepFindings
 	remainsFinal bool
+	peak         watchedPeak
 }
 
 func (t *task) id() dcos.TaskID { return t.rec.ID }
@@ -214,6 +215,7 @@ func (c *Core) running(now time.Time, t *task) {
 		return
 	}
 	t.rec.Phase, t.rec.State, t.rec.Message = phaseRunning, dcos.TaskRunning, ""
+	t.peak.fromStart = true
 	t.rec.Deadline = deadlineOf(t.rec.Launch, dcos.TimeOf(now))
 	c.watchTime(t)
 	c.beginChecks(now, t, false)
@@ -287,8 +289,8 @@ func (c *Core) exited(now time.Time, t *task, x dcos.Exit, detail string) {
 		state, why = dcos.TaskKilled, dcos.ReasonAgentLost
 	case strings.HasPrefix(t.rec.Stop, stopUnhealthy):
 		state, why = dcos.TaskKilled, dcos.ReasonHealth
-	case t.rec.StopReason == dcos.ReasonEvicted:
-		state, why = dcos.TaskKilled, dcos.ReasonEvicted
+	case t.rec.StopReason.Preempts():
+		state, why = dcos.TaskKilled, t.rec.StopReason
 	case t.rec.StopReason != "":
 		state, why = dcos.TaskFailed, t.rec.StopReason
 	case t.rec.Stop != "":

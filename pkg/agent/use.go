@@ -60,6 +60,7 @@ func (c *Core) onTaskUse(tasks map[dcos.TaskID]TaskUse) {
 			continue
 		}
 		use, app := tasks[id], t.rec.Launch.App
+		t.peak.add(use)
 		sum := sums[app]
 		sum.App = app
 		sum.CPUMilli += use.CPUMilli

@@ -102,7 +102,7 @@ func (g warden) command(c state.Command) error {
 			return g.allow(c.Work.Task.ID, isolation.Of(g.view, &c.Work.Task))
 		}
 		if j, ok := g.view.Job(c.Job); ok {
-			return g.allow(j.ID.Path(), isolation.Share(g.view, &j.Work.Task))
+			return g.allow(j.ID.Path(), isolation.Share(g.view, unsized(j)))
 		}
 	case state.PutService:
 		return g.service(&c)
@@ -116,6 +116,8 @@ func (g warden) command(c state.Command) error {
 		}
 	case state.SetAppRightsize:
 		return g.allow(c.App, isolation.Rightsize(c.Rightsize))
+	case state.SetJobRightsize:
+		return g.allow(c.Job.Path(), isolation.Rightsize(c.Rightsize))
 	case state.SetGroupRightsize:
 		return g.allow(c.Group, isolation.Rightsize(c.Rightsize))
 	case state.PutBackups:
@@ -149,11 +151,22 @@ func (g warden) job(c state.PutJob) error {
 	if keepsWork(g.view, c) {
 		needs = isolation.Share
 	}
+	var sizing []isolation.Need
+	if old, ok := g.view.Job(j.ID); !ok || old.Work.Task.Rightsize != j.Work.Task.Rightsize {
+		sizing = isolation.Rightsize(j.Work.Task.Rightsize)
+	}
 	awaited := slices.Clone(j.After)
 	for _, id := range j.Dependencies {
 		awaited = append(awaited, id.Path())
 	}
-	return g.allow(j.ID.Path(), needs(g.view, &j.Work.Task), isolation.On(auth.ActionRead, awaited...), isolation.On(auth.ActionWrite, j.Before...))
+	return g.allow(j.ID.Path(), needs(g.view, unsized(j)), sizing, isolation.On(auth.ActionRead, awaited...), isolation.On(auth.ActionWrite, j.Before...))
+}
+
+// unsized returns the task of a job without its setting for right-sizing, which takes a grant only to change.
+func unsized(j *dcos.Job) *dcos.App {
+	task := j.Work.Task
+	task.Rightsize = dcos.RightsizeUnset
+	return &task
 }
 
 // superusers checks which of the definitions in commands get the password of a superuser.

@@ -53,6 +53,7 @@ type (
 		TimeoutSeconds int64           `json:"timeoutSeconds,omitempty"`
 		Array          string          `json:"array,omitempty"`
 		Priority       string          `json:"priority,omitempty"`
+		Rightsize      string          `json:"rightsize,omitempty"`
 		Spot           bool            `json:"spot,omitempty"`
 		Role           string          `json:"role,omitempty"`
 		ResourceLimits *ResourceLimits `json:"resourceLimits,omitempty"`
@@ -182,6 +183,8 @@ type (
 		Successes    int64      `json:"successes"`
 		Failures     int64      `json:"failures"`
 		Last         *Run       `json:"last,omitempty"` // the run that ended last, without its tasks
+		// Reserved is what a task of the next run reserves, if the job is right-sized to less than Need.
+		Reserved *Size `json:"reserved,omitempty"`
 	}
 	// Run is one execution of a job, or of a command without a job.
 	Run struct {

@@ -17,9 +17,11 @@ const (
 )
 
 type (
-	// Rightsizing is the advice for some apps and pods.
+	// Rightsizing is the advice for some apps, pods and jobs.
 	Rightsizing struct {
 		Apps []SizeAdvice `json:"apps" null:"never"` // in the order of their ids
+		// Jobs are in the order of their ids too.
+		Jobs []JobSizeAdvice `json:"jobs,omitempty"`
 		// Settings are those of the groups and roles around these apps.
 		Settings []SizeSetting `json:"settings" null:"never"`
 		// Notes say what a change has done, in sentences.
@@ -53,6 +55,24 @@ type (
 		// Words explain all of this in sentences.
 		Words []string `json:"words" null:"never"`
 	}
+	// JobSizeAdvice says what each task of a job's next run should reserve. Fields without a
+	// comment are as in SizeAdvice.
+	JobSizeAdvice struct {
+		Job      string `json:"job"`  // shop.nightly
+		Path     string `json:"path"` // /shop/nightly
+		Role     string `json:"role"`
+		Asked    Size   `json:"asked"`
+		Reserved Size   `json:"reserved"`
+		// Used is the most that a task of the last Runs has used: CPUs on average, and memory at its peak.
+		Used    *Size `json:"used,omitempty"`
+		Runs    int   `json:"runs"`
+		Advised Size  `json:"advised"`
+		// Mode is cpu in place of an inherited all if the job must not run twice.
+		Mode  string   `json:"mode"`
+		SetBy string   `json:"setBy,omitempty"`
+		Fixed string   `json:"fixed,omitempty"`
+		Words []string `json:"words" null:"never"`
+	}
 	// Size is an amount for one instance.
 	Size struct {
 		CPUs float64 `json:"cpus"`
@@ -84,8 +104,8 @@ func (c *Client) Rightsizing(ctx context.Context, id, role string) (Rightsizing,
 	return out, c.do(ctx, call{method: http.MethodGet, path: "/dcos/v1/rightsize", query: q}, &out)
 }
 
-// Rightsize sets the mode of an app, or of a group with its present and future apps. Their
-// reservations change at once, and no task restarts.
+// Rightsize sets the mode of an app, of a job by its path, or of a group with its present and future
+// apps and jobs. The reservations of apps change at once, and no task restarts.
 func (c *Client) Rightsize(ctx context.Context, id, mode string) (Rightsizing, error) {
 	return c.putSizeMode(ctx, "apps/", strings.TrimPrefix(id, "/"), mode)
 }

@@ -20,8 +20,17 @@ func (s Size) Plus(o Size) Size { return Size{s.CPUs + o.CPUs, s.Mem + o.Mem} }
 // Minus returns s without o. Amounts may be negative.
 func (s Size) Minus(o Size) Size { return Size{s.CPUs - o.CPUs, s.Mem - o.Mem} }
 
+// Max returns the larger of each amount.
+func (s Size) Max(o Size) Size { return Size{max(s.CPUs, o.CPUs), max(s.Mem, o.Mem)} }
+
 // Excess returns by how much s exceeds o.
 func (s Size) Excess(o Size) Size { return Size{max(s.CPUs-o.CPUs, 0), max(s.Mem-o.Mem, 0)} }
+
+// RunUse is the most that any task of a run has used: CPUs on average, and memory at its peak.
+type RunUse struct {
+	Run  RunID `cbor:"1,keyasint" since:"5"`
+	Used Size  `cbor:"2,keyasint" since:"5"`
+}
 
 // Allocation is what a task takes of its node.
 type Allocation struct {

@@ -22,9 +22,10 @@ func (t *Task) Claim() *Claim {
 	return t.Hold.Claim
 }
 
-// Preempts reports whether the reason is an eviction, a displacement or the end of a rented machine.
+// Preempts reports whether the reason is an eviction, a displacement, the end of a rented machine
+// or an outgrown guess.
 func (r Reason) Preempts() bool {
-	return r == ReasonEvicted || r == ReasonDisplaced || r == ReasonReclaimed
+	return r == ReasonEvicted || r == ReasonDisplaced || r == ReasonReclaimed || r == ReasonOutgrown
 }
 
 // Preempted reports whether the task has ended because its room was taken from it. That is no

@@ -77,6 +77,8 @@ type Remains struct {
 	Stderr string `cbor:"4,keyasint,omitempty" since:"4"`
 	// Withheld means that the agent could not read the log, or the secrets to take out of it.
 	Withheld bool `cbor:"5,keyasint,omitempty" since:"4"`
+	// Used has its average CPUs and its peak of memory. An amount of 0 is unknown.
+	Used Size `cbor:"820,keyasint,omitempty" json:",omitzero" since:"5"`
 }
 
 // MaxLastLines bounds Stdout and Stderr of Remains, each in bytes.

@@ -276,6 +276,8 @@ type JobStatus struct {
 	Skipped uint64 `cbor:"10,keyasint,omitempty"`
 	Missed  uint64 `cbor:"11,keyasint,omitempty"`
 	Gaps    []Gap  `cbor:"12,keyasint,omitempty"`
+	// Uses are those of the last runs of what the job runs now, oldest first.
+	Uses []RunUse `cbor:"824,keyasint,omitempty" json:",omitempty" since:"5"`
 }
 
 // Gap holds successive times of a schedule that started no run, for one reason.

@@ -55,6 +55,8 @@ type Launch struct {
 	// BestEffort tasks run in what others leave idle. Need is what any task has asked for,
 	// whatever is allocated for it.
 	BestEffort bool `cbor:"245,keyasint,omitempty"`
+	// Guess is the bytes that are reserved for a run's task, if that is less memory than Need.
+	Guess int64 `cbor:"821,keyasint,omitempty" json:",omitempty" since:"5"`
 	// Pause is as in PodContainer.
 	Pause *BackupHooks `cbor:"720,keyasint,omitempty" json:",omitempty" since:"5"`
 }

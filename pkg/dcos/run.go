@@ -53,6 +53,8 @@ type RunOf struct {
 	Run RunID `cbor:"2,keyasint" since:"4"`
 	// Array means that the ordinal of each task is the number of an element.
 	Array bool `cbor:"3,keyasint,omitempty" since:"4"`
+	// Guessed means that the run has begun with less memory reserved than it asks for.
+	Guessed bool `cbor:"823,keyasint,omitempty" json:",omitempty" since:"5"`
 	// Session is that of its Work.
 	Session Session `cbor:"195,keyasint,omitempty" since:"4"`
 }

@@ -51,6 +51,8 @@ type Spec struct {
 	SecretEnv map[string]string `cbor:"185,keyasint,omitempty"`
 	// BestEffort lets the task have only the CPU time and memory that others leave.
 	BestEffort bool `cbor:"260,keyasint,omitempty"`
+	// Guessed makes the task the kernel's next victim after best-effort ones; see Launch.Guess.
+	Guessed bool `cbor:"822,keyasint,omitempty" json:",omitempty" since:"5"`
 }
 
 // Limits bounds a task on its node; 0 means unlimited.

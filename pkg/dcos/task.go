@@ -80,6 +80,7 @@ const (
 	ReasonEvicted        Reason = "CONTAINER_PREEMPTED"              // its agent took back what a best-effort task had borrowed
 	ReasonDisplaced      Reason = "TASK_DISPLACED"                   // it gave way to a higher priority; Mesos has no such reason
 	ReasonReclaimed      Reason = "MACHINE_RECLAIMED"                // a run's task had to leave a rented machine; not of Mesos either
+	ReasonOutgrown       Reason = "GUESS_OUTGROWN"                   // memory ran out while a run's task had only a guess reserved; nor this
 )
 
 // Interned returns r, but as one of the constants above if it equals one. Rows in

@@ -97,12 +97,12 @@ func (c *client) useJobs() {
 func (c *client) someJobs() state.Command {
 	alone := scheduled(oneAtATime, "* * * * *", 60)
 	alone.Schedules[0].Forbid, alone.Work = true, c.someWork(oneAtATime.Path())
-	return state.All{Commands: []state.Command{
+	return state.All{Commands: append([]state.Command{
 		state.PutJob{Job: scheduled(everyMinute, "* * * * *", 900)},
 		state.PutJob{Job: alone},
 		state.PutJob{Job: dcos.Job{ID: follower, Work: c.someWork(follower.Path()), Dependencies: []dcos.JobID{everyMinute}}},
 		state.PutJob{Job: dcos.Job{ID: fleeting, Work: c.someWork(fleeting.Path())}},
-	}}
+	}, c.guessing()...)}
 }
 
 func (c *client) someWork(id dcos.AppID) dcos.Work {

@@ -12,10 +12,12 @@ import (
 // runBook is the checker's own record of runs, made from the changes and the processes.
 type runBook struct {
 	tasks     map[dcos.TaskID]bool // of runs, that were ever placed
+	guessed   map[dcos.TaskID]bool // those of them with less memory than they ask for
 	runs      map[dcos.RunID]*runFacts
 	fired     map[firing]dcos.RunID
 	processes map[dcos.JobID]int
 	owed      bool // the dependency of follower has succeeded since follower was last started by it
+	reused    bool // after a restore, two tasks may have the same id
 }
 
 // runFacts is what has happened to a run.
@@ -24,6 +26,7 @@ type runFacts struct {
 	attempts map[uint32]uint32 // by element: the newest
 	finished map[uint32]bool   // by element
 	yields   map[uint32]uint32 // by element: the attempts that had to give way
+	outgrown bool              // a task has outgrown its guess
 }
 
 // firing is one time of a job's schedule.
@@ -33,7 +36,7 @@ type firing struct {
 }
 
 func newRunBook() runBook {
-	return runBook{tasks: map[dcos.TaskID]bool{}, runs: map[dcos.RunID]*runFacts{}, fired: map[firing]dcos.RunID{}, processes: map[dcos.JobID]int{}}
+	return runBook{tasks: map[dcos.TaskID]bool{}, guessed: map[dcos.TaskID]bool{}, runs: map[dcos.RunID]*runFacts{}, fired: map[firing]dcos.RunID{}, processes: map[dcos.JobID]int{}}
 }
 
 // restored forgets what a restore has undone. Runs in the restored state are not judged
@@ -41,7 +44,7 @@ func newRunBook() runBook {
 func (b *runBook) restored() {
 	clear(b.runs)
 	clear(b.fired)
-	b.owed = true
+	b.owed, b.reused = true, true
 }
 
 // runRow checks that a run starts once and for a reason, and ends as its tasks did.
@@ -138,6 +141,7 @@ func (c *checker) runTask(v state.View, before, k *dcos.Task) {
 		b.runs[r.ID] = &runFacts{row: r, attempts: map[uint32]uint32{}, finished: map[uint32]bool{}}
 	}
 	f := b.runs[r.ID]
+	c.checkGuess(v, f, before, k)
 	switch {
 	case f == nil:
 	case k.State == dcos.TaskFinished:

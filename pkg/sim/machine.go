@@ -229,7 +229,7 @@ func (m *machine) carryOut(effects []agent.Effect) {
 		case agent.ReadUsage:
 			m.after(time.Millisecond, "usage", func() { m.step(agent.UsageRead{}) })
 		case agent.Look:
-			m.after(time.Millisecond, "look", m.look)
+			m.after(time.Millisecond, "look", func() { m.outgrow(f.Ranks); m.look() })
 		case agent.ResendNames: // its tasks ask for no names
 		case agent.BeginTables:
 			m.beginTables()

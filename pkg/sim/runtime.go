@@ -36,6 +36,9 @@ type container struct {
 	lease    time.Time // of a fenced task, by its machine's clock
 	cpus     resource.Scalar
 	borrows  int64  // see borrowedBy
+	limit    int64  // of its memory
+	guessed  bool   // as in its Spec
+	crowded  bool   // the kernel has killed it; see outgrow
 	file     []byte // see fileSecret
 	rotated  string // the value of rotatedVariable
 	succeeds func() // see runStore
@@ -323,7 +326,7 @@ func (r *containers) watch(id dcos.TaskID) {
 
 func (r *containers) tell(c *container) {
 	x := *c.exit
-	r.m.after(r.m.w.rng.between(0, 5*time.Millisecond), "exited", func() { r.m.step(agent.Exited{Task: c.id, Exit: x}) })
+	r.m.after(r.m.w.rng.between(0, 5*time.Millisecond), "exited", func() { r.m.step(agent.Exited{Task: c.id, Exit: x, Crowded: c.crowded, Found: r.findings(c)}) })
 }
 
 // start starts a process.
@@ -337,7 +340,7 @@ func (r *containers) start(s dcos.Spec) error {
 			return fmt.Errorf("%w: its pod has ended", dcos.ErrUnavailable)
 		}
 	}
-	c := &container{id: s.Task, alive: true, fenced: !s.Lease.IsZero(), lease: s.Lease, cpus: s.Limits.CPUs, borrows: borrowedBy(s), file: secretFileOf(s.Files), rotated: s.SecretEnv[rotatedVariable]}
+	c := &container{id: s.Task, alive: true, fenced: !s.Lease.IsZero(), lease: s.Lease, cpus: s.Limits.CPUs, borrows: borrowedBy(s), limit: s.Limits.MemBytes, guessed: s.Guessed, file: secretFileOf(s.Files), rotated: s.SecretEnv[rotatedVariable]}
 	if c.fenced && !r.m.clock.mono().Before(c.lease) {
 		w.count("start after its lease")
 		return fmt.Errorf("%w: its lease has expired", dcos.ErrUnavailable)
@@ -436,7 +439,7 @@ func (r *containers) adopt(id dcos.TaskID, abandoned bool) agent.Event {
 		return agent.Adopted{Task: id}
 	case c.exit != nil:
 		x := *c.exit
-		return agent.Adopted{Task: id, Exit: &x}
+		return agent.Adopted{Task: id, Exit: &x, Crowded: c.crowded, Found: r.findings(c)}
 	}
 	return agent.Adopted{Task: id, Alive: c.alive}
 }

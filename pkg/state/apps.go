@@ -69,7 +69,7 @@ type AppRow struct {
 	// Return is set from the return of a deployment until the configuration changes again.
 	Return *dcos.Return `cbor:"141,keyasint,omitempty"`
 	// Size is what is allocated for each task of the current configuration. An amount that is
-	// zero means as asked; the others are less than that. See SetSizes.
+	// zero means as asked; the others are less than that. See SetSizes, and for a run learnFrom.
 	Size dcos.Size `cbor:"245,keyasint,omitempty"`
 	// Record is empty for the apps of owners.
 	Record TrackRecord `cbor:"550,keyasint,omitempty" json:",omitzero" since:"5"`

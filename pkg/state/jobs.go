@@ -30,6 +30,7 @@ var jobObject = object{
 	commands: []*command{
 		defineItem(180, "put-job", (*txn).putJob, func(c PutJob) string { return string(c.Job.ID) }).since(4),
 		define(181, "delete-job", (*txn).deleteJob, func(c DeleteJob) string { return string(c.ID) }).since(4),
+		define(769, "set-job-rightsize", (*txn).setJobRightsize, func(c SetJobRightsize) string { return string(c.Job) }).since(5),
 	},
 }
 
@@ -102,6 +103,7 @@ func (x *txn) putJob(c PutJob) Item {
 	if exists && c.KeepSchedules {
 		j.Schedules = old.Schedules
 	}
+	x.t.keepJobRightsize(&j, old)
 	if err := x.checkJob(&c, old, &j); err != nil {
 		return Item{Err: err}
 	}
@@ -121,6 +123,9 @@ func (x *txn) putJob(c PutJob) Item {
 	}
 	if !exists || !slices.Equal(old.Dependencies, j.Dependencies) {
 		s.Followed = x.t.index
+	}
+	if exists && !sameProgram(&old.Work.Task, &j.Work.Task) {
+		s.Uses = nil
 	}
 	if !exists {
 		x.noteExistence(Target{KindJob, j.ID.Path()}, true)

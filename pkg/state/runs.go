@@ -155,6 +155,7 @@ func (x *txn) beginRun(r *dcos.Run, w *dcos.Work) {
 	app := w.App(r.Job, r.ID)
 	app.Version, app.LastScaling, app.LastConfigChange = x.t.time, x.t.time, x.t.time
 	row := &AppRow{App: app, Incarnation: x.t.index, NextOrdinal: r.Array.Start() + app.Instances}
+	x.t.sizeRun(row)
 	x.putVersion(app)
 	x.setAppRow(nil, row)
 	x.newTasks(row, app, r.Array.Start(), app.Instances)

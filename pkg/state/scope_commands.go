@@ -65,6 +65,8 @@ func (t *touched) command(c Command) {
 		t.add(c.App)
 	case SetAppRightsize:
 		t.add(c.App)
+	case SetJobRightsize:
+		t.add(c.Job.Path())
 	case SetGroupRightsize:
 		t.add(c.Group)
 	case PutBackups:

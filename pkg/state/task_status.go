@@ -50,6 +50,7 @@ func (x *txn) applyStatus(from dcos.NodeID, s dcos.Status) error {
 	k.EndedAt, k.Exit = x.t.time, s.Exit
 	x.keepRemains(&s)
 	x.endTask(old, &k)
+	x.learnFrom(&k, s.Remains)
 	return nil
 }
 

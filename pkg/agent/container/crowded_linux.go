@@ -11,9 +11,9 @@ import (
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
 
-// Crowded reports whether a task is best-effort and Starved.
+// Crowded reports whether a task is Starved, and is best-effort or has a guess.
 func (r *Runtime) Crowded(id dcos.TaskID) bool {
-	return r.bestEffort(sandbox.RelPath(id.Row())) && r.Starved(id)
+	return (r.bestEffort(sandbox.RelPath(id.Row())) || guessed(r.taskDir(id))) && r.Starved(id)
 }
 
 // Starved reports whether the kernel has killed a process of a task, or of its pod,

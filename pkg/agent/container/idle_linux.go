@@ -42,8 +42,12 @@ func (r *Runtime) bestEffort(name string) bool {
 }
 
 // planIdle makes a process of a best-effort task the OOM killer's first choice. A plain
-// process, which has no control group, also gets the lowest priority for the CPUs.
+// process, which has no control group, also gets the lowest priority for the CPUs. A task with
+// a guess is the second choice, since it may outgrow that before the agent has ranked it.
 func (r *Runtime) planIdle(p *plan, dir string, kind dcos.Kind) {
+	if guessed(dir) {
+		p.add("score", strconv.Itoa(guard.HighestScore))
+	}
 	if kind == dcos.KindPod || !r.bestEffort(r.groupName(dir)) {
 		return
 	}

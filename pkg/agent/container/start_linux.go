@@ -92,6 +92,11 @@ func (r *Runtime) startInClass(ctx context.Context, dir string, s dcos.Spec, e *
 			return 0, fmt.Errorf("write state: %w", err)
 		}
 	}
+	if s.Guessed {
+		if err := os.WriteFile(filepath.Join(dir, guessMark), nil, 0o600); err != nil {
+			return 0, fmt.Errorf("write state: %w", err)
+		}
+	}
 	release, err := r.holdIdleGroup(dir, s.Kind)
 	if err != nil {
 		return 0, err

@@ -32,7 +32,8 @@ type Watch struct {
 	all, shims, idle watched
 	root             string // the memory controller's topmost group
 	// ownKills counts the OOM kills of tasks that are to blame for them, which is costly to find out.
-	ownKills map[dcos.TaskID]int64
+	// guessKills does so for tasks with a guess.
+	ownKills, guessKills map[dcos.TaskID]int64
 	// Of the last call of Rank that has done something:
 	ranks    []guard.Rank
 	rankedAt time.Time
@@ -86,6 +87,7 @@ func (w *Watch) Look(reins guard.Reins, weigh bool) (guard.Reading, error) {
 	if text := w.files.Read(w.idle.pressure + "/cpu.pressure"); text != nil {
 		out.Sated = pressure(text) < satedBelow
 	}
+	out.Outgrown = w.outgrown()
 	if weigh {
 		out.Tasks = w.tasks()
 	}

@@ -38,6 +38,8 @@ type Reading struct {
 	Machine Machine
 	// Tasks has the best-effort tasks one by one. It is nil unless it was asked for.
 	Tasks map[dcos.TaskID]Held
+	// Outgrown are the tasks with a guess that are Crowded, as in Held.
+	Outgrown []dcos.TaskID
 }
 
 // Machine is the state of the machine's memory, whoever uses it. The zero value

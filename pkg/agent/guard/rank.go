@@ -12,8 +12,8 @@ import (
 const (
 	// scoreMargin makes up for rounding, and for shared files that count as a process's memory.
 	scoreMargin = 10
-	// highestScore is below that of best-effort tasks.
-	highestScore = 999
+	// HighestScore is below that of best-effort tasks. A task with a guess has it until it is ranked.
+	HighestScore = 999
 )
 
 // Reservation is the memory that a node keeps for a guaranteed task.
@@ -22,6 +22,8 @@ type Reservation struct {
 	Mem  int64
 	// Elastic means that the task's limit is higher.
 	Elastic bool
+	// Guessed means that it belongs to a run, and starts again if the kernel kills any part of it.
+	Guessed bool
 }
 
 // Rank is the place of an elastic task among the victims of the kernel.
@@ -57,5 +59,5 @@ func (r Rank) Score(held, machine int64) int64 {
 	if held <= r.Mem {
 		added -= r.Mem
 	}
-	return min(added*1000/max(machine, 1)+scoreMargin, highestScore)
+	return min(added*1000/max(machine, 1)+scoreMargin, HighestScore)
 }

@@ -26,11 +26,13 @@ type rightsizeFlags struct {
 // RightsizeCommand returns `dcos rightsize`.
 func RightsizeCommand(e *cmdline.Env) *cobra.Command {
 	c := &cobra.Command{
-		Use: "rightsize [APP|GROUP]", Short: "Show what apps should reserve, and let reservations follow use", Args: cmdline.RangeArgs(0, 1), GroupID: "use",
+		Use: "rightsize [APP|JOB|GROUP]", Short: "Show what apps and jobs should reserve, and let reservations follow use", Args: cmdline.RangeArgs(0, 1), GroupID: "use",
 		Long: "Show what each instance of an app asks for, reserves and uses, and what it should reserve. USED has the CPUs of a busy\n" +
 			"hour and the peak of memory. Advice is cautious while its history is short; LATER is where it is heading.\n\n" +
 			"With --apply, reservations follow the advice from now on, also for apps that join the group or the role later. No\n" +
-			"task restarts, and each can still use all that it asks for. The nearest setting holds: the app's, a group's, a role's.",
+			"task restarts, and each can still use all that it asks for. The nearest setting holds: the app's, a group's, a role's.\n\n" +
+			"A job is sized by its earlier runs. If a task's node runs out of memory, it starts again with its whole request. So\n" +
+			"the setting of a group or a role sizes the memory only of jobs that have retries or a low priority.",
 		Example: "  dcos rightsize\n  dcos rightsize /shop --apply\n  dcos rightsize /shop/db --off\n  dcos rightsize --role eng --apply --cpu-only",
 		ValidArgsFunction: cmdline.Complete(e, func(ctx context.Context, api *client.Client) ([]string, error) {
 			apps, err := cmdline.AppNames(ctx, api)
@@ -116,7 +118,7 @@ func (f *rightsizeFlags) run(ctx context.Context, e *cmdline.Env, api *client.Cl
 	if *f.asJSON {
 		return cmdline.PrintJSON(e, out)
 	}
-	if err := adviceTable(out.Apps).Write(e, "no apps"); err != nil {
+	if err := writeAdvice(e, &out); err != nil {
 		return err
 	}
 	if lines := f.footer(&out, id); len(lines) > 0 {
@@ -125,9 +127,33 @@ func (f *rightsizeFlags) run(ctx context.Context, e *cmdline.Env, api *client.Cl
 	return nil
 }
 
+// writeAdvice prints a table of apps, one of jobs, or both.
+func writeAdvice(e *cmdline.Env, out *client.Rightsizing) error {
+	if len(out.Apps) > 0 || len(out.Jobs) == 0 {
+		if err := adviceTable(out.Apps).Write(e, "no apps"); err != nil || len(out.Jobs) == 0 {
+			return err
+		}
+		fmt.Fprintln(e.Out)
+	}
+	t := cmdline.NewTable("JOB", "MODE", "ASKED", "RESERVED", "USED", "ADVISED", "HISTORY")
+	for i := range out.Jobs {
+		a := &out.Jobs[i]
+		mode, used, advised, history := a.Mode, "", "", "none"
+		if a.Fixed != "" {
+			mode = "fixed"
+		}
+		if a.Used != nil {
+			used, advised, history = sizeCell(*a.Used), sizeCell(a.Advised), english.Count(a.Runs, "run")
+		}
+		t.Add(a.Job, mode, sizeCell(a.Asked), sizeCell(a.Reserved), used, advised, history)
+	}
+	return t.Write(e, "")
+}
+
+func sizeCell(s client.Size) string { return cmdline.Fraction(s.CPUs, s.Mem) }
+
 func adviceTable(apps []client.SizeAdvice) *cmdline.Table {
 	t := cmdline.NewTable("APP", "INSTANCES", "MODE", "ASKED", "RESERVED", "USED", "ADVISED", "LATER", "HISTORY")
-	cell := func(s client.Size) string { return cmdline.Fraction(s.CPUs, s.Mem) }
 	for i := range apps {
 		a := &apps[i]
 		mode, used, advised, later, history := a.Mode, "", "", "", "none"
@@ -135,19 +161,19 @@ func adviceTable(apps []client.SizeAdvice) *cmdline.Table {
 			mode = "fixed"
 		}
 		if a.Used != nil {
-			used, advised, history = cell(*a.Used), cell(a.Advised), size.Span(time.Duration(a.HistorySeconds)*time.Second)
+			used, advised, history = sizeCell(*a.Used), sizeCell(a.Advised), size.Span(time.Duration(a.HistorySeconds)*time.Second)
 		}
 		if a.Settled != a.Advised {
-			later = cell(a.Settled)
+			later = sizeCell(a.Settled)
 		}
-		t.Add(a.App, fmt.Sprint(a.Instances), mode, cell(a.Asked), cell(a.Reserved), used, advised, later, history)
+		t.Add(a.App, fmt.Sprint(a.Instances), mode, sizeCell(a.Asked), sizeCell(a.Reserved), used, advised, later, history)
 	}
 	return t
 }
 
 // footer returns the lines below the table.
 func (f *rightsizeFlags) footer(out *client.Rightsizing, id string) (lines []string) {
-	if len(out.Apps) > 0 {
+	if len(out.Apps)+len(out.Jobs) > 0 {
 		lines = append(lines, "Amounts are CPUs/MiB for one instance.")
 	}
 	target := cmp.Or(id, "/")
@@ -161,6 +187,8 @@ func (f *rightsizeFlags) footer(out *client.Rightsizing, id string) (lines []str
 		lines = append(lines, out.Notes...)
 	case len(out.Apps) == 1 && out.Apps[0].App == id:
 		lines = append(lines, out.Apps[0].Words...)
+	case len(out.Apps) == 0 && len(out.Jobs) == 1 && out.Jobs[0].Path == id:
+		lines = append(lines, out.Jobs[0].Words...)
 	default:
 		for _, s := range out.Settings {
 			lines = append(lines, fmt.Sprintf("The mode of %s is %s.", cmp.Or(s.ID, "role "+s.Role), s.Mode))

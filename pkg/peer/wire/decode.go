@@ -377,6 +377,8 @@ func (d *decoder) launch(l *dcos.Launch, f field) error {
 			l.MaxRunMillis = int64(f.u)
 		case 245:
 			l.BestEffort = f.u != 0
+		case 821:
+			l.Guess = int64(f.u)
 		case 720:
 			return d.hooks(l, f)
 		}
@@ -542,6 +544,10 @@ func (d *decoder) remains(r *dcos.Remains, f field) error {
 			return setLong(&r.Stderr, f, dcos.MaxLastLines)
 		case 5:
 			r.Withheld = f.u != 0
+		case 820:
+			r.Used.CPUs = resource.Scalar(f.u)
+		case 821:
+			r.Used.Mem = resource.Scalar(f.u)
 		}
 		return nil
 	})

@@ -406,6 +406,7 @@ func encodeLaunch(e *encoder, l dcos.Launch) {
 	if h := l.Pause; h != nil {
 		e.msg(720, func(e *encoder) { e.str(1, h.Before); e.str(2, h.After) })
 	}
+	e.int(821, l.Guess)
 }
 
 func encodeFile(e *encoder, f dcos.LaunchFile) {
@@ -451,6 +452,8 @@ func encodeStatus(e *encoder, s dcos.Status) {
 			e.str(3, r.Stdout)
 			e.str(4, r.Stderr)
 			e.bool(5, r.Withheld)
+			e.int(820, int64(r.Used.CPUs))
+			e.int(821, int64(r.Used.Mem))
 		})
 	}
 }

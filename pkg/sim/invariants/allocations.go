@@ -25,6 +25,10 @@ func (c *checker) allocation(k *dcos.Task, n *onNode) {
 	case asked != dcos.SizeOf(def.Need) || allocated.Excess(asked) != (dcos.Size{}):
 		c.fail("task %s: books %v and may use %v, its definition asks for %s", k.ID, allocated, asked, def.Need)
 	case k.BestEffort():
+	case def.Run != nil: // it keeps the guess that it was placed with
+		if def.Run.Job == "" && allocated != asked || !def.Run.Guessed && allocated.Mem != asked.Mem {
+			c.fail("task %s: books %v of %v, though its run has no such guess", k.ID, allocated, asked)
+		}
 	case !def.Sizable() || k.Hold != nil && k.Hold.Reservation != "":
 		if allocated != asked {
 			c.fail("task %s: books %v of %v, though it cannot be right-sized", k.ID, allocated, asked)
@@ -57,6 +61,11 @@ func (c *checker) sizes() {
 			continue
 		}
 		mode, _ := c.v.RightsizeOf(row.App)
+		if row.App.Run != nil { // a run keeps the setting that it began with
+			if mode = dcos.RightsizeCPU; row.App.Run.Guessed {
+				mode = dcos.RightsizeAll
+			}
+		}
 		if need := row.App.Need; mode.Allowed(row.Size) != row.Size || row.Size.CPUs > 0 && row.Size.CPUs >= need.CPUs || row.Size.Mem > 0 && row.Size.Mem >= need.Mem {
 			c.fail("app %s: has size %v, asks for %s, and its setting is %s", row.App.ID, row.Size, need, mode)
 		}

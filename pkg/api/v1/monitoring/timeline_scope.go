@@ -82,7 +82,7 @@ func placeOfChange(v state.View, a *state.AuditRow) dcos.AppID {
 		return image.Path()
 	case "stop-tasks":
 		return dcos.TaskID(name).App()
-	case "put-job", "delete-job":
+	case "put-job", "delete-job", "set-job-rightsize":
 		return dcos.JobID(name).Path()
 	case "start-run", "stop-run":
 		if name != a.Subject {

@@ -18,7 +18,7 @@ func (s *server) addRightsizing(rt *endpoint.Router) {
 	rt.Get("rightsize", "/apps", s.rightsizing, endpoint.Shows[client.Rightsizing]("Show what apps should reserve, by their use",
 		endpoint.TextParam("id", "Only this app, or those of this group or service."), endpoint.TextParam("role", "Only the apps of this role and of the roles below it."))).By(api.LeaderOnly)
 	rt.Put("rightsize/apps", "/apps", s.setAppsSizeMode, endpoint.Takes[client.SizeMode, client.Rightsizing]("Set whether the reservations of all apps follow use"))
-	rt.Put("rightsize/apps/{id...}", "/apps", s.setAppsSizeMode, endpoint.Takes[client.SizeMode, client.Rightsizing]("Set whether the reservations of an app or a group follow use"))
+	rt.Put("rightsize/apps/{id...}", "/apps", s.setAppsSizeMode, endpoint.Takes[client.SizeMode, client.Rightsizing]("Set whether the reservations of an app, a job or a group follow use"))
 	rt.Put("rightsize/roles/{role...}", "/roles", s.setRoleSizeMode, endpoint.Takes[client.SizeMode, client.Rightsizing]("Set whether the reservations of a role's apps follow use"))
 }
 
@@ -57,6 +57,8 @@ func (c sizeScope) apps(v state.View) (rows []*state.AppRow) {
 	return rows
 }
 
+func (c sizeScope) empty(v state.View) bool { return len(c.apps(v))+len(c.jobs(v)) == 0 }
+
 // settings returns those of groups and roles that lie in the scope or hold for one of its apps.
 func (c sizeScope) settings(v state.View, rows []*state.AppRow) []client.SizeSetting {
 	out, roles := []client.SizeSetting{}, map[dcos.RoleID]bool{}
@@ -80,10 +82,10 @@ func (c sizeScope) settings(v state.View, rows []*state.AppRow) []client.SizeSet
 
 // check returns an error if the scope names nothing that exists or has a setting.
 func (c sizeScope) check(v state.View) error {
-	if _, exists := v.Role(c.role); c.role != "" && c.role != dcos.DefaultRole && !exists && len(sizeScope{state.RootGroup, c.role}.apps(v)) == 0 {
+	if _, exists := v.Role(c.role); c.role != "" && c.role != dcos.DefaultRole && !exists && (sizeScope{state.RootGroup, c.role}).empty(v) {
 		return fmt.Errorf("%w: role %s: `dcos role list` shows those that exist", dcos.ErrNotFound, c.role)
 	}
-	if c.id == state.RootGroup || group.Exists(v, c.id) || len(sizeScope{id: c.id}.apps(v)) > 0 {
+	if c.id == state.RootGroup || group.Exists(v, c.id) || !(sizeScope{id: c.id}).empty(v) {
 		return nil
 	}
 	for g := range v.GroupRightsizes() {
@@ -91,7 +93,7 @@ func (c sizeScope) check(v state.View) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("%w: no app, pod or group is called %s: `dcos rightsize` lists them all", dcos.ErrNotFound, c.id)
+	return fmt.Errorf("%w: no app, pod or group is called %s, nor a job: `dcos rightsize` lists them all", dcos.ErrNotFound, c.id)
 }
 
 func (s *server) rightsizing(w http.ResponseWriter, r *http.Request) error {
@@ -115,7 +117,7 @@ func (s *server) rightsizing(w http.ResponseWriter, r *http.Request) error {
 
 func (s *server) adviceFor(v state.View, scope sizeScope) client.Rightsizing {
 	rows := scope.apps(v)
-	out := client.Rightsizing{Apps: make([]client.SizeAdvice, len(rows)), Settings: scope.settings(v, rows)}
+	out := client.Rightsizing{Apps: make([]client.SizeAdvice, len(rows)), Jobs: jobAdvice(v, scope), Settings: scope.settings(v, rows)}
 	for i, row := range rows {
 		a := s.Sizes.Advise(v, row)
 		out.Apps[i] = client.SizeAdvice{

@@ -56,6 +56,9 @@ func (c sizeScope) command(v state.View, mode dcos.Rightsize) (state.Command, er
 	if _, ok := v.Service(c.id); ok {
 		return nil, fmt.Errorf("%w: %s is a service, which gets advice only: change its size with `dcos package update`", dcos.ErrInvalid, c.id)
 	}
+	if j := c.job(v); j != nil {
+		return state.SetJobRightsize{Job: j.ID, Rightsize: mode}, nil
+	}
 	row, ok := v.App(c.id)
 	if !ok || row.Deleting {
 		return state.SetGroupRightsize{Group: c.id, Rightsize: mode}, nil
@@ -121,7 +124,10 @@ func (s *server) planSizeMode(v state.View, scope sizeScope, mode dcos.Rightsize
 	set, res, _ := v.Try(s.State.Time(), cmds...)
 	sizes := s.Sizes.Resize(set, scope.apps(set))
 	after, _, _ := set.Try(s.State.Time(), sizes...)
-	notes := s.sizeNotes(v, after, scope, mode)
+	notes := append(s.sizeNotes(v, after, scope, mode), jobSizeNotes(after, scope, mode)...)
+	if scope.job(v) != nil {
+		notes[0] = scope.name() + ": the setting holds from the job's next run on"
+	}
 	if len(removed) > 0 {
 		notes = append(notes, "this removes the settings of "+english.First(5, removed))
 	}
@@ -144,6 +150,9 @@ func turnOffBelow(v state.View, off state.SetGroupRightsize) (cmds []state.Comma
 	}
 	for row := range v.AppsBelow(off.Group) {
 		remove(row.App.ID, row.App.Rightsize, state.SetAppRightsize{App: row.App.ID})
+	}
+	for _, j := range (sizeScope{id: off.Group}).jobs(v) {
+		remove(j.ID.Path(), j.Work.Task.Rightsize, state.SetJobRightsize{Job: j.ID})
 	}
 	return cmds, removed
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/api/v1/present"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/scheduling/size"
 	"github.com/dcos-go/dcos/pkg/master/workloads/app"
 	"github.com/dcos-go/dcos/pkg/master/workloads/job"
 	"github.com/dcos-go/dcos/pkg/state"
@@ -40,6 +41,9 @@ func JobRow(v state.View, j *dcos.Job, now dcos.Time) client.JobStatus {
 		ID: string(j.ID), Path: string(j.ID.Path()), Description: j.Description, State: "unscheduled", Version: j.Version.String(),
 		Need: present.Resources(j.Work.Task.Need), Schedules: []client.Schedule{}, Next: []string{},
 		Successes: int64(status.Successes), Failures: int64(status.Failures),
+	}
+	if s := v.JobSize(j); s.Mode != dcos.RightsizeOff && s.Allocated != s.Asked {
+		out.Reserved = &client.Size{CPUs: s.Allocated.CPUs.Float(), Mem: s.Allocated.Mem.Float()}
 	}
 	for _, plan := range j.Schedules {
 		out.Schedules = append(out.Schedules, app.RenderSchedule(plan))
@@ -117,6 +121,7 @@ func WhyJobOrRun(v state.View, name string, now dcos.Time) (why client.Why, fail
 	name = strings.Trim(name, "/")
 	if r, ok := v.Run(dcos.RunID(name[strings.LastIndex(name, "/")+1:])); ok {
 		why, failed = whyRun(v, r, now)
+		why.Size = size.WhyRun(v, r)
 		return why, failed, true
 	}
 	_, isApp := v.App(dcos.AppID("/" + name))
@@ -137,6 +142,7 @@ func WhyJobOrRun(v state.View, name string, now dcos.Time) (why client.Why, fail
 		why.Summary = fmt.Sprintf("run %s: %s", r.ID, why.Summary)
 	}
 	why.App, why.Kind, why.Details = string(j.ID), "job", append(why.Details, job.Why(v, j, now)...)
+	why.Size = size.WhyJob(v, j)
 	return why, failed, true
 }
 
@@ -150,6 +156,10 @@ func JobMetrics(x *endpoint.Exposition, v state.View) {
 		x.Count("dcos_job_skipped_total", "Times of the job's schedule that started no run.", float64(s.Skipped+s.Missed), who)
 		x.Flag("dcos_job_failing", "Whether the job's last run has failed.", s.LastRun != "" && s.Success == 0, who)
 		x.Add("dcos_job_last_success_timestamp_seconds", "When a run of the job last succeeded; 0 if none has.", float64(s.LastSuccessAt)/1000, who)
+		if advice := v.JobSize(j); advice.Runs > 0 {
+			x.Add("dcos_job_advised_cpus", "CPU cores that one task of the job should reserve.", advice.Guess.CPUs.Float(), who)
+			x.Add("dcos_job_advised_memory_bytes", "Memory that one task of the job should reserve.", present.UseTotal(advice.Guess.Set()).Mem, who)
+		}
 	}
 	runs := map[dcos.RunState]float64{}
 	for r := range v.ActiveRuns() {

@@ -59,7 +59,9 @@ func (r *Reading) ParseJob(id dcos.JobID, doc []byte) (dcos.Job, error) {
 		d.schema("/run", "error.path.missing")
 	} else if run, ok := d.object("/run", v); ok && id != "" {
 		d.liftPriority(o, run)
-		job.Work = d.work(id.Path(), job.Labels, run, r.existing(state.KindJob, id.Path()))
+		before := r.existing(state.KindJob, id.Path())
+		job.Work = d.work(id.Path(), job.Labels, run, before)
+		d.settleJobRightsize(&job.Work.Task, before)
 	}
 	d.checkJob(&job)
 	if err := d.close(string(id)); err != nil {

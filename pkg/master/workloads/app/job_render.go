@@ -53,7 +53,7 @@ func renderWork(w *dcos.Work) client.JobWork {
 		Volumes: []client.JobVolume{}, Networks: []client.Network{}, KillGraceSeconds: app.KillGraceSeconds,
 		Restart: client.JobRestart{Policy: "NEVER", ActiveDeadlineSeconds: w.DeadlineSeconds, MaxRetries: int(w.MaxRetries)},
 		Role:    string(a.Role), ResourceLimits: app.ResourceLimits, TTY: a.TTY, Files: app.Files,
-		Array: w.Array.String(), TimeoutSeconds: w.TimeoutSeconds, Priority: app.Priority, Spot: a.Spot,
+		Array: w.Array.String(), TimeoutSeconds: w.TimeoutSeconds, Priority: app.Priority, Rightsize: app.Rightsize, Spot: a.Spot,
 	}
 	if w.Retry {
 		out.Restart.Policy = "ON_FAILURE"

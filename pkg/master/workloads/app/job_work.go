@@ -15,7 +15,7 @@ import (
 // warnings are then written back.
 
 var workFields = strings.Fields(`cmd args user cpus mem disk gpus env secrets placement artifacts maxLaunchDelay docker ucr volumes
-	restart taskKillGracePeriodSeconds networks array timeoutSeconds role resourceLimits linuxInfo files tty priority spot`)
+	restart taskKillGracePeriodSeconds networks array timeoutSeconds role resourceLimits linuxInfo files tty priority spot rightsize`)
 
 // ParseWork parses the field run of a job alone, for a task with an id. If like is not nil,
 // the document changes what that app's tasks are given: objects such as env are merged,
@@ -33,6 +33,10 @@ func (r *Reading) ParseWork(id dcos.AppID, like *dcos.App, doc []byte) (dcos.Wor
 		}
 	}
 	work := d.work(id, labels, o, like)
+	if work.Task.Rightsize != dcos.RightsizeUnset {
+		work.Task.Rightsize = dcos.RightsizeUnset
+		d.warn("/run/rightsize", "has no effect: only a job has earlier runs to learn from")
+	}
 	return work, d.close("run")
 }
 
@@ -48,6 +52,7 @@ func overApp(like *dcos.App, changes *object) (*object, error) {
 	}
 	o.set("priority", nil) // a command beside an app is not as important as the app
 	o.set("spot", nil)     // nor known to be safe to repeat
+	o.set("rightsize", nil)
 	// One command replaces the other, and so does an image.
 	for given, other := range map[string]string{"cmd": "args", "args": "cmd", "docker": "ucr", "ucr": "docker"} {
 		if changes.values[given] != nil {

@@ -51,6 +51,22 @@ func (d *draft) settlePriority() {
 	}
 }
 
+// settleJobRightsize gives the task of a job that names no setting the one that it has, so that
+// the same file is no change. before is nil for a new job.
+func (d *draft) settleJobRightsize(task, before *dcos.App) {
+	const level = 5
+	switch {
+	case task.Rightsize != dcos.RightsizeUnset && d.belowLevel(level):
+		d.rule("/run/rightsize", "needs feature level %d: run `dcos upgrade finish`", level)
+	case before == nil:
+		task.Rightsize = task.Rightsize.Stored()
+	case task.Rightsize == dcos.RightsizeUnset:
+		task.Rightsize = before.Rightsize
+	case task.Rightsize == dcos.RightsizeRole && before.Rightsize == dcos.RightsizeUnset:
+		task.Rightsize = dcos.RightsizeUnset
+	}
+}
+
 // liftPriority moves the priority of a job into its run, where it belongs. People write it
 // in both places.
 func (d *draft) liftPriority(job, run *object) {

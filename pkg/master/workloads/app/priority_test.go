@@ -78,7 +78,7 @@ func TestAJobNamesItsPriorityAtTheTopOrInItsRun(t *testing.T) {
 		`"priority":"low",` + run + `,"priority":"high"}`: "beside run.priority",
 		`"priority":"lowest",` + run + "}":                "/priority",
 		run + `,"priority":"lowest"}`:                     "/run/priority",
-		run + `,"rightsize":"all"}`:                       "/run/rightsize",
+		run + `,"rightsize":"any"}`:                       "/run/rightsize",
 	} {
 		job, err := (&app.Reading{Strict: true}).ParseJob("", []byte(`{"id":"j",`+doc+"}"))
 		if refusal != "" {

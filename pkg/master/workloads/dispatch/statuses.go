@@ -21,9 +21,7 @@ func (c *Core) onReport(now time.Time, n *node, m wire.Report) {
 		if cluster.Level < 2 {
 			st.Digests, st.Health, st.IP, st.Containers = nil, 0, "", nil // masters of the first release cannot read these
 		}
-		if st.Remains != nil && !c.view.KeepsRemains(&st) {
-			st.Remains = nil
-		}
+		st.Remains = c.view.StoredRemains(&st)
 		if n.queued[st.Seq] || len(n.pending) >= maxPending || !c.allows(now, n, &st) {
 			continue // the agent sends unacknowledged statuses again
 		}

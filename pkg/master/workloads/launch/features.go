@@ -39,6 +39,8 @@ func Needs(a *dcos.App) dcos.Feature {
 		return dcos.StoredImages
 	case a.Container != nil && (a.Container.Privileged || slices.ContainsFunc(a.Container.Parameters, func(p dcos.Parameter) bool { return p.Key == "device" })):
 		return dcos.Feature{Since: 9, Words: "give privileges and devices to tasks"}
+	case a.Run != nil && a.Run.Guessed:
+		return dcos.Feature{Since: 9, Words: "run jobs whose memory is right-sized"}
 	case a.Keeper() != "" || a.Idle():
 		return Sharing
 	case a.IsTrial():

@@ -32,6 +32,9 @@ func New(a *dcos.App, t *dcos.Task, n *dcos.Node) dcos.Launch {
 	l.Checks = checks(a, t)
 	l.Mounts = mounts(a, t)
 	l.Bridge = bridge(a, t)
+	if a.Run != nil && t.Allocation().Gap() > 0 {
+		l.Guess = int64(t.Need.Mem.Float() * (1 << 20))
+	}
 	if a.Idle() {
 		l.Files = []dcos.LaunchFile{{Path: dcos.BinaryPath, Mode: dcos.DefaultFileMode, Binary: true, Plain: true}}
 	}

@@ -151,6 +151,7 @@ function Head({ job, doc, mayChange }: { job: JobStatus; doc: Doc | undefined; m
         <span className="muted">
           {job.successes.toLocaleString('en')} succeeded, {job.failures.toLocaleString('en')} failed ·{' '}
           {cpus(job.need.cpus)} CPU, {mib(job.need.mem)}
+          {job.reserved && ` · right-sized to ${cpus(job.reserved.cpus)} CPU, ${mib(job.reserved.mem)}`}
         </span>
         <span className="grow" />
         {mayChange && (
