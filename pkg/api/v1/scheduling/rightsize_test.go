@@ -58,9 +58,9 @@ func TestRightsizingAGroupFreesRoomAndHasAWayBack(t *testing.T) {
 		}
 	}
 	set("/shop/db", "off", 0, "tasks reserve what they ask for")
-	set("/shop", "all", 1.88, "/shop/db (off for /shop/db)")
-	set("/shop/db", "inherit", 3.76, "0.12 CPUs and 267 MiB in place of 2 CPUs and 1000 MiB")
-	if why, err := c.Why(ctx, "/shop/web"); err != nil || len(why.Size) != 3 || !strings.Contains(why.Size[0], "as set for /shop") {
+	set("/shop", "all", 1.774, "/shop/db (off for /shop/db)")
+	set("/shop/db", "inherit", 3.548, "0.226 CPUs and 139 MiB in place of 2 CPUs and 1000 MiB")
+	if why, err := c.Why(ctx, "/shop/web"); err != nil || len(why.Size) != 4 || !strings.Contains(why.Size[0], "as set for /shop") {
 		t.Errorf("why: %q, %v", why.Size, err)
 	}
 	w.App(t, `{"id":"/shop/new","cmd":"serve","cpus":3}`)
@@ -71,9 +71,9 @@ func TestRightsizingAGroupFreesRoomAndHasAWayBack(t *testing.T) {
 	}
 	set("/shop", "off", -3, "more is reserved than these nodes have, until instances move to others: n1.example")
 	set("/shop", "inherit", -3, "no setting of its own")
-	set("/", "cpu", 0.76, "memory is reserved as asked")
-	set("/shop", "all", 0.76, "fall step by step until 10 hours of use are known: /shop/new")
-	set("/shop/db", "cpu", 0.76, "memory is reserved as asked")
+	set("/", "cpu", 0.548, "memory is reserved as asked")
+	set("/shop", "all", 0.548, "fall step by step until 10 hours of use are known: /shop/new")
+	set("/shop/db", "cpu", 0.548, "memory is reserved as asked")
 	set("/", "off", -3, "this removes the settings of /shop (all), /shop/db (cpu)")
 }
 
@@ -83,7 +83,7 @@ func TestRightsizingByRoleAndItsRefusals(t *testing.T) {
 	ctx := t.Context()
 	w.Do(state.PutRole{Role: "eng"})
 	w.App(t, `{"id":"/idle","cmd":"work","role":"eng","priority":"best-effort"}`)
-	if out, err := c.RightsizeRole(ctx, "*", "cpu"); err != nil || len(out.Apps) != 2 || out.Apps[0].Reserved != (client.Size{CPUs: 0.12, Mem: 1000}) || out.Apps[0].SetBy != "role *" {
+	if out, err := c.RightsizeRole(ctx, "*", "cpu"); err != nil || len(out.Apps) != 2 || out.Apps[0].Reserved != (client.Size{CPUs: 0.226, Mem: 1000}) || out.Apps[0].SetBy != "role *" {
 		t.Errorf("the default role: %+v, %v", out, err)
 	}
 	failure := func(_ client.Rightsizing, err error) error { return err }

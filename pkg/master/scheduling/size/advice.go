@@ -22,6 +22,8 @@ type Advice struct {
 	// Advised is safe to book now. Settled is what it will be once History has reached Settles,
 	// if use stays as it is. Without history both are Asked.
 	Advised, Settled dcos.Size
+	// Node is the size of node that the margins are for; zero if no task of the app has had one.
+	Node dcos.Size
 	// History is how long the app has been measured.
 	History time.Duration
 	// Mode is off, cpu or all. SetBy is the id of the app or of a group, "role NAME", or "" if
@@ -35,11 +37,15 @@ type Advice struct {
 // Advise returns the advice for an app.
 func (s *Sizer) Advise(v state.View, row *state.AppRow) Advice {
 	a, asked := s.known(row), dcos.SizeOf(row.App.Need)
+	if a.measured > 0 {
+		a.room.look(v, row, s.stepped)
+	}
 	out := Advice{
 		Asked: asked, Allocated: dcos.SizeOf(row.Allocation(row.App).Need), History: a.measured, Fixed: Fixed(row.App),
 		Advised: a.advise(asked, a.measured), Settled: a.advise(asked, max(a.measured, Settles)),
 	}
 	if a.measured > 0 {
+		out.Node = a.room.node
 		out.Used = dcos.Size{CPUs: resource.Scalar(math.Round(a.busyCPU())), Mem: resource.Whole((a.peakMem() + 1<<20 - 1) >> 20)}
 	}
 	out.Mode, out.SetBy = v.RightsizeOf(row.App)
@@ -89,6 +95,9 @@ func (a *Advice) Words(id dcos.AppID) []string {
 	}
 	out = append(out, fmt.Sprintf("over %s an instance used %s CPUs %s, and %s", Span(a.History), a.Used.CPUs, busy, memory))
 	advice := "the advice is " + Amounts(a.Advised)
+	if a.Node != (dcos.Size{}) {
+		out = append(out, "the margins are those for its smallest node, with "+Amounts(a.Node)+": larger ones need less")
+	}
 	if a.Young() && a.Settled != a.Advised {
 		advice += fmt.Sprintf(", which is cautious because the history is short; if use stays as it is, it will be %s after %s", Amounts(a.Settled), Span(Settles))
 	}

@@ -14,7 +14,8 @@ import (
 const (
 	// Settles is the length from which a history is trusted.
 	Settles = 10 * time.Hour
-	// CPUMargin is the percentage that is added to the CPU use of a busy hour.
+	// CPUMargin is the percentage that is added to the CPU use of a busy hour while the size of
+	// the nodes is not known.
 	CPUMargin = 20
 	// MemMargin is the percentage that is added to the peak of memory.
 	MemMargin = 3
@@ -52,16 +53,16 @@ func cautionAfter(d time.Duration) (cpu, mem float64) {
 
 // advise returns what an instance should reserve, with the caution that is due to a history of
 // the given length.
-func (h *history) advise(asked dcos.Size, length time.Duration) dcos.Size {
-	if h.measured == 0 {
+func (a *app) advise(asked dcos.Size, length time.Duration) dcos.Size {
+	if a.measured == 0 {
 		return asked
 	}
 	cpuKept, memKept := cautionAfter(length)
 	// A size may lag behind its advice by cpuBand, and must still cover recent use.
-	cpu := max(h.busyCPU()*(100+CPUMargin)/100, h.recent*(100+cpuBand)/100, float64(leastCPUs))
+	cpu := max(a.busyCPU()*(1+a.room.cpuMargin(a.busyCPU(), asked.CPUs)), a.recent*(100+cpuBand)/100, float64(leastCPUs))
 	out := dcos.Size{CPUs: between(cpu, asked.CPUs, cpuKept, 1), Mem: asked.Mem}
-	if peak := h.peakMem(); peak > 0 {
-		out.Mem = memFor(peak, asked.Mem, memKept)
+	if peak := a.peakMem(); peak > 0 {
+		out.Mem = memFor(peak, asked.Mem, a.room.memKept(memKept, peak, asked.Mem))
 	}
 	return out
 }

@@ -65,6 +65,7 @@ type app struct {
 	// heir means that the app had a size before this history began.
 	heir bool
 
+	room    room
 	config  dcos.Version  // the last configuration that is known to run program
 	heard   dcos.Time     // when the last figures came
 	size    dcos.Size     // in the state
@@ -106,7 +107,7 @@ func (s *Sizer) Step(v state.View, now dcos.Time, figures Figures) []state.Comma
 		default:
 			s.record(a, now, step, u)
 		}
-		if next, ok := a.next(v, row); ok {
+		if next, ok := a.next(v, row, now); ok {
 			sizes = append(sizes, next)
 		}
 	}
@@ -120,7 +121,7 @@ func (s *Sizer) Step(v state.View, now dcos.Time, figures Figures) []state.Comma
 func (s *Sizer) Resize(v state.View, rows []*state.AppRow) []state.Command {
 	var sizes []state.AppSize
 	for _, row := range rows {
-		if next, ok := s.known(row).next(v, row); ok {
+		if next, ok := s.known(row).next(v, row, s.stepped); ok {
 			sizes = append(sizes, next)
 		}
 	}
@@ -211,7 +212,7 @@ func covering(row *state.AppRow, u Use) dcos.Size {
 }
 
 // next returns the size that an app should get now, and whether that is a change.
-func (a *app) next(v state.View, row *state.AppRow) (state.AppSize, bool) {
+func (a *app) next(v state.View, row *state.AppRow, now dcos.Time) (state.AppSize, bool) {
 	if a.measured == 0 || row.Deleting {
 		return state.AppSize{}, false
 	}
@@ -219,6 +220,7 @@ func (a *app) next(v state.View, row *state.AppRow) (state.AppSize, bool) {
 	if mode == dcos.RightsizeOff {
 		return state.AppSize{}, false
 	}
+	a.room.look(v, row, now)
 	asked, allocated := dcos.SizeOf(row.App.Need), dcos.SizeOf(row.Allocation(row.App).Need)
 	advised := a.advise(asked, a.measured)
 	least := advised

@@ -231,7 +231,7 @@ func TestOldTasksThatOutgrowTheirSizeInARolloutAreBookedHigher(t *testing.T) {
 	w.put(web + `,"env":{"A":"b"}}`)
 	for _, c := range []struct {
 		mem, least, most int64
-	}{{100, 260, 280}, {600, 618, 700}, {1000, 1000, 1000}} {
+	}{{100, 130, 140}, {600, 618, 700}, {1000, 1000, 1000}} {
 		w.use(time.Minute, 100, c.mem)
 		if k, _ := w.v.Task(id); k.Need.Mem < resource.Whole(c.least) || k.Need.Mem > resource.Whole(c.most) {
 			t.Errorf("at %d MiB the old task books %s", c.mem, k.Need)
@@ -352,5 +352,37 @@ func BenchmarkStep(b *testing.B) {
 	}
 	for b.Loop() {
 		w.step(5*time.Second, f)
+	}
+}
+
+// settledOn returns a world in which /web has run for a day on a node of that size.
+func settledOn(t *testing.T, cpus, mem int64, instances int) *world {
+	w := newWorld(t, fmt.Sprintf(`%s,"instances":%d}`, web, instances))
+	w.do(state.PutNode{Node: dcos.Node{ID: "n2", Hostname: "n2", Boot: "b", Total: resource.Set{CPUs: resource.Whole(cpus), Mem: resource.Whole(mem)}}})
+	row, _ := w.v.App("/web")
+	w.do(state.AddTasks{App: "/web", Version: row.App.Version, Count: row.App.Instances})
+	for k := range w.v.TasksOf("/web") {
+		w.do(state.Place{Items: []state.Placement{{Task: k.ID, Node: "n2"}}})
+	}
+	w.deployed()
+	w.use(day, 200, 100)
+	return w
+}
+
+func TestQueueMarginsFollowTheSizeOfTheNode(t *testing.T) {
+	t.Parallel()
+	settledOn(t, 4, 2000, 1).books("on a small node", 435, 470, 245, 260)
+	settledOn(t, 64, 256_000, 30).books("with instances that jump together", 225, 250, 120, 145)
+	w := settledOn(t, 64, 256_000, 1)
+	w.books("on a large node", 225, 250, 103, 110)
+
+	// The size of the node is in no copy. A new leader must not fall back to larger margins.
+	next, writes := size.New(), w.writes
+	if err := size.Read(bytes.NewReader(w.s.Copy(0)), next.Merge); err != nil {
+		t.Fatal(err)
+	}
+	w.s = next
+	if w.step(time.Second, nil); w.writes != writes {
+		t.Errorf("a new leader books %s", size.Amounts(w.advice().Allocated))
 	}
 }
