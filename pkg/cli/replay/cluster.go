@@ -90,7 +90,7 @@ func (c *cluster) settle() dcos.Time {
 		case len(cmds) > 0:
 			c.core.Done(c.now, c.apply(cmds), nil)
 		case len(c.told) > 0:
-			c.do(c.reports()...)
+			c.tell(c.reports())
 		case wake == 0 || wake > c.now:
 			return wake
 		}
@@ -111,8 +111,7 @@ func (c *cluster) await(what string, done func() bool) {
 }
 
 // reports returns what the agents say once they have done what they were told.
-func (c *cluster) reports() []state.Command {
-	byNode := make(map[dcos.NodeID][]dcos.Status)
+func (c *cluster) reports() (all []dcos.Status) {
 	slices.Sort(c.told)
 	for _, id := range slices.Compact(c.told) {
 		k, ok := c.view.Task(id)
@@ -123,14 +122,25 @@ func (c *cluster) reports() []state.Command {
 		if k.Goal == dcos.GoalStop {
 			s.State, s.Reason = dcos.TaskKilled, dcos.ReasonCommand
 		}
-		byNode[k.Node] = append(byNode[k.Node], s)
+		all = append(all, s)
 	}
 	c.told = c.told[:0]
+	return all
+}
+
+// tell applies statuses as the agents of their tasks send them.
+func (c *cluster) tell(all []dcos.Status) {
+	byNode := make(map[dcos.NodeID][]dcos.Status)
+	for _, s := range all {
+		if k, ok := c.view.Task(s.Task); ok {
+			byNode[k.Node] = append(byNode[k.Node], s)
+		}
+	}
 	var cmds []state.Command
 	for _, id := range slices.Sorted(maps.Keys(byNode)) {
 		cmds = append(cmds, state.TaskStatuses{Node: id, Statuses: byNode[id]})
 	}
-	return cmds
+	c.do(cmds...)
 }
 
 // newApp returns the command that makes an app. Ids sort in the order of the calls.

@@ -12,17 +12,19 @@ type judge struct {
 	number    map[dcos.AppID]int // in apps
 	allocated []dcos.Size        // for each app
 	hosts     []host
+	// use returns what a task of no app uses, and whether its machine counts because of it.
+	use func(*dcos.Task) (dcos.Size, bool)
 
 	cpus, mem           tally
 	intervals           int
 	samples, overloaded int
 }
 
-// host is a machine with apps whose use is known.
+// host is a machine with apps whose use is known, or with right-sized runs.
 type host struct {
-	size dcos.Size
-	// others is what its other tasks ask for. They are taken to use all of it.
-	others dcos.Size
+	id     dcos.NodeID
+	size   dcos.Size
+	others dcos.Size // what its other tasks use
 	apps   []int
 }
 
@@ -34,6 +36,7 @@ type tally struct {
 
 func newJudge(apps []*app, ids []dcos.AppID) *judge {
 	j := &judge{apps: apps, number: make(map[dcos.AppID]int), allocated: make([]dcos.Size, len(apps))}
+	j.use = func(k *dcos.Task) (dcos.Size, bool) { return dcos.SizeOf(k.Need), false }
 	j.cpus.above, j.mem.above = make([]bool, len(apps)), make([]bool, len(apps))
 	for i, a := range apps {
 		j.number[ids[i]] = i
@@ -44,19 +47,18 @@ func newJudge(apps []*app, ids []dcos.AppID) *judge {
 
 // look reads from the state where tasks run, and what is allocated for them.
 func (j *judge) look(v state.View) {
-	if j.hosts = j.hosts[:0]; len(j.apps) == 0 {
-		return
-	}
+	j.hosts = nil
 	for n := range v.Nodes() {
-		h := host{size: dcos.SizeOf(n.Total)}
+		h, guessed := host{id: n.ID, size: dcos.SizeOf(n.Total)}, false
 		for k := range v.TasksOn(n.ID) {
 			if i, ok := j.number[k.App]; ok {
 				h.apps, j.allocated[i] = append(h.apps, i), dcos.SizeOf(k.Need)
 			} else {
-				h.others = h.others.Plus(dcos.SizeOf(k.Need))
+				used, counts := j.use(k)
+				h.others, guessed = h.others.Plus(used), guessed || counts
 			}
 		}
-		if len(h.apps) > 0 {
+		if len(h.apps) > 0 || guessed {
 			j.hosts = append(j.hosts, h)
 		}
 	}

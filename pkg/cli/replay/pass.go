@@ -20,7 +20,8 @@ const packEvery = time.Hour
 
 // Outcome is what one way of running the workloads takes.
 type Outcome struct {
-	// Machines were enough at 99 % of the steps. Only machines with tasks count.
+	// Machines were enough at 99 % of the steps. Only machines with tasks count. With Options.Wait
+	// they are those that keep every task within it.
 	Machines int     `json:"machines"`
 	Mean     float64 `json:"meanMachines"`
 	Peak     int     `json:"peakMachines"`
@@ -34,6 +35,12 @@ type Outcome struct {
 	Overloaded int `json:"overloaded"`
 	// Moves counts the planner's moves in the time that is judged.
 	Moves int `json:"moves"`
+	// With Options.Wait: how many instances of tasks have started, how many seconds they have waited,
+	// and how many were evicted and so started again.
+	Started     int     `json:"started,omitempty"`
+	MeanWait    float64 `json:"meanWaitSeconds,omitempty"`
+	LongestWait float64 `json:"longestWaitSeconds,omitempty"`
+	Evicted     int     `json:"evicted,omitempty"`
 	// CPUs and Mem are in cores and MiB. Each is nil if no app's use of it is known.
 	CPUs *Amounts `json:"cpus,omitempty"`
 	Mem  *Amounts `json:"mem,omitempty"`
@@ -53,6 +60,10 @@ type Amounts struct {
 func (o *Outcome) add(p *Outcome) {
 	o.Machines, o.Mean, o.Peak = o.Machines+p.Machines, o.Mean+p.Mean, o.Peak+p.Peak
 	o.Samples, o.Overloaded = o.Samples+p.Samples, o.Overloaded+p.Overloaded
+	if all := o.Started + p.Started; all > 0 {
+		o.MeanWait = (o.MeanWait*float64(o.Started) + p.MeanWait*float64(p.Started)) / float64(all)
+		o.Started, o.LongestWait = all, max(o.LongestWait, p.LongestWait)
+	}
 }
 
 // pass is one play of some workloads on one cluster.
@@ -64,9 +75,9 @@ type pass struct {
 	judge *judge
 }
 
-// pass places the apps as they ask. If sized is set, right-sizing then learns from the first half
+// prepare places the apps as they ask. If sized is set, right-sizing then learns from the first half
 // of their series. The planner empties what machines it can, and the time that is judged begins.
-func (p *play) pass(ctx context.Context, loads []*workload, sized bool) (*Outcome, error) {
+func (p *play) prepare(ctx context.Context, loads []*workload, sized bool) pass {
 	s := pass{cluster: newCluster(ctx, p.Machine.Size, p.machines)}
 	s.place(loads, sized)
 	if sized {
@@ -76,6 +87,15 @@ func (p *play) pass(ctx context.Context, loads []*workload, sized bool) (*Outcom
 		s.sizer = nil
 	}
 	s.judge = newJudge(s.apps, s.ids)
+	return s
+}
+
+// pass plays workloads in one way.
+func (p *play) pass(ctx context.Context, loads []*workload, how way) (*Outcome, error) {
+	if p.Wait > 0 && slices.ContainsFunc(loads, hasTasks) {
+		return p.queue(ctx, loads, how)
+	}
+	s := p.prepare(ctx, loads, how == rightSized)
 	o, tasks, start := &Outcome{}, newTraffic(loads), s.now
 	var counts []int
 	used, interval := 0, 0

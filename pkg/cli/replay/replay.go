@@ -1,4 +1,4 @@
-// Package replay plays traces through the real state, scheduler, right-sizing and planner, in
+// Package replay plays traces through the real state, scheduler, right-sizing, guard and planner, in
 // virtual time, and counts the machines that they take.
 //
 // It holds no rule of placement or sizing: it only submits work, reports use, and adds machines
@@ -39,6 +39,10 @@ type Options struct {
 	For time.Duration
 	// KeepSizing goes on with right-sizing and rebalancing in the time that is judged.
 	KeepSizing bool
+	// Wait, if set, lets tasks wait for room for so long, as runs. It is at least Step, and needs
+	// machines of one size. Up to Bundle instances of a row are then played as one task.
+	Wait   time.Duration
+	Bundle int
 	// Requests, if set, has tasks whose sizes stand in where series have none.
 	Requests *trace.Trace
 	Prices   *dcos.PriceList
@@ -56,6 +60,10 @@ type Result struct {
 	Pool *Outcome `json:"pool"`
 	// Sized is the pool with right-sizing. It is nil if no trace has use.
 	Sized *Outcome `json:"sized,omitempty"`
+	// Lent is the pool by request, with its tasks as best-effort work. It takes apps, tasks and Options.Wait.
+	Lent *Outcome `json:"lent,omitempty"`
+	// WaitSeconds is Options.Wait, or 0 if there are no tasks.
+	WaitSeconds float64 `json:"waitSeconds,omitempty"`
 	// Cost is nil unless all work is apps with both CPUs and memory, on machines of one size.
 	Cost  *Cost    `json:"cost,omitempty"`
 	Notes []string `json:"notes"`
@@ -103,6 +111,10 @@ func Run(ctx context.Context, traces []*trace.Trace, o Options) (*Result, error)
 	if slices.ContainsFunc(loads, func(w *workload) bool { return w.span > 0 && w.span < p.For }) {
 		r.Notes = append(r.Notes, "Traces that are shorter than the replay begin again.")
 	}
+	if p.Wait > 0 && slices.ContainsFunc(loads, hasTasks) {
+		p.memory, r.WaitSeconds = pairable(traces), p.Wait.Seconds()
+		r.Notes = append(r.Notes, p.queueNotes()...)
+	}
 	if err := p.compare(ctx, loads, r); err != nil {
 		return nil, err
 	}
@@ -114,6 +126,21 @@ func Run(ctx context.Context, traces []*trace.Trace, o Options) (*Result, error)
 type play struct {
 	Options
 	machines []resource.Set // of a fixed cluster
+	memory   []trace.Series // from which tasks that wait borrow their use
+}
+
+func hasTasks(w *workload) bool { return len(w.tasks) > 0 }
+
+func (p *play) queueNotes() []string {
+	notes := []string{"No trace of tasks has their use. They count as using all that they ask for."}
+	if len(p.memory) > 0 {
+		notes = []string{fmt.Sprintf("No trace of tasks has their use. Rows that ask for the same count as the runs of one job, and borrow "+
+			"one of %d series of memory use, drawn at random. They use all their CPUs.", len(p.memory))}
+	}
+	if p.Bundle > 1 {
+		notes = append(notes, fmt.Sprintf("Up to %d instances of a row are played as one task.", p.Bundle))
+	}
+	return notes
 }
 
 func (p *play) workloads(ctx context.Context, traces []*trace.Trace) (loads []*workload, notes []string, err error) {
@@ -168,23 +195,29 @@ func (p *play) compare(ctx context.Context, loads []*workload, r *Result) (err e
 	if len(loads) > 1 && len(p.machines) == 0 {
 		r.Apart = &Outcome{}
 		for i := range loads {
-			one, err := p.pass(ctx, loads[i:i+1], false)
+			one, err := p.pass(ctx, loads[i:i+1], byRequest)
 			if err != nil {
 				return err
 			}
 			r.Apart.add(one)
 		}
 	}
-	if r.Pool, err = p.pass(ctx, loads, false); err != nil {
+	if r.Pool, err = p.pass(ctx, loads, byRequest); err != nil {
 		return err
 	}
-	if slices.ContainsFunc(loads, func(w *workload) bool { return len(w.apps) > 0 }) {
-		if r.Sized, err = p.pass(ctx, loads, true); err != nil {
+	apps := slices.ContainsFunc(loads, func(w *workload) bool { return len(w.apps) > 0 })
+	if apps {
+		if r.Sized, err = p.pass(ctx, loads, rightSized); err != nil {
+			return err
+		}
+	}
+	if apps && r.WaitSeconds > 0 {
+		if r.Lent, err = p.pass(ctx, loads, lent); err != nil {
 			return err
 		}
 	}
 	base := cmp.Or(r.Apart, r.Pool)
-	for _, o := range []*Outcome{r.Apart, r.Pool, r.Sized} {
+	for _, o := range []*Outcome{r.Apart, r.Pool, r.Sized, r.Lent} {
 		if o != nil && o.Machines > 0 {
 			o.Gain = float64(base.Machines) / float64(o.Machines)
 		}

@@ -22,6 +22,8 @@ import (
 const (
 	replayNode = "cpus:64;mem:262144"
 	maxCopies  = 1000
+	// stepsInWait keeps a rush that lasts one step small beside the time that it may wait.
+	stepsInWait = 30
 )
 
 // ReplayCommand returns `dcos replay`.
@@ -32,7 +34,7 @@ func ReplayCommand(e *cmdline.Env) *cobra.Command {
 			"cluster. A file is recognised by its content: tasks that come and go, series of CPU or memory use, or a list of\n" +
 			"machines. Right-sizing learns from the first half of a series and is judged by the second. Several workloads are\n" +
 			"replayed separately and in one pool. The formats and the method are in docs/reference/replay.md.",
-		Example:                    "  dcos replay generate cpu > cpu.csv\n  dcos replay cpu.csv --node 'cpus:32;mem:131072'\n  dcos replay cpu.csv memory.csv jobs.csv",
+		Example:                    "  dcos replay generate cpu > cpu.csv\n  dcos replay cpu.csv --node 'cpus:32;mem:131072'\n  dcos replay cpu.csv memory.csv jobs.csv --wait 15m",
 		SuggestionsMinimumDistance: 2,
 	}
 	c.Args = func(cmd *cobra.Command, args []string) error {
@@ -50,10 +52,15 @@ func ReplayCommand(e *cmdline.Env) *cobra.Command {
 	c.Flags().DurationVar(&o.Step, "step", trace.Interval, "time between samples of the cluster; tasks that come and go in between are not played")
 	c.Flags().DurationVar(&o.For, "for", 0, "time to judge, in which shorter traces begin again (default: that of the shortest)")
 	c.Flags().BoolVar(&o.KeepSizing, "keep-sizing", false, "go on with right-sizing and rebalancing in the second half, as a cluster does")
+	c.Flags().DurationVar(&o.Wait, "wait", 0, "let tasks queue for at most this long, on all sides alike; --step is then a thirtieth of it unless given")
+	c.Flags().IntVar(&o.Bundle, "bundle", 1, "with --wait: play up to this many instances of a row as one task, which is faster")
 	requests := c.Flags().String("requests", "", "file of tasks from which to draw the requests of series that have none")
 	prices := c.Flags().String("prices", "", "price list as CSV (default: the built-in one)")
 	asJSON := c.Flags().Bool("json", false, "print JSON")
 	c.RunE = func(cmd *cobra.Command, args []string) (err error) {
+		if o.Wait > 0 && !cmd.Flags().Changed("step") {
+			o.Step = min(max((o.Wait/stepsInWait).Truncate(time.Second), time.Second), trace.Interval)
+		}
 		switch {
 		case len(args) == 0:
 			return cmd.Help()
@@ -61,6 +68,10 @@ func ReplayCommand(e *cmdline.Env) *cobra.Command {
 			return cmdline.Usagef("--copies %d: expected 1 to %d", o.Copies, maxCopies)
 		case o.Step < time.Second || o.For < 0:
 			return cmdline.Usagef("--step must be at least 1s, and --for must not be negative")
+		case o.Wait != 0 && o.Wait < o.Step:
+			return cmdline.Usagef("--wait %s: expected at least one --step, which is %s", o.Wait, o.Step)
+		case o.Bundle < 1 || o.Bundle > 1 && o.Wait == 0:
+			return cmdline.Usagef("--bundle must be at least 1, and needs --wait")
 		}
 		if o.Machine, err = machineOf(*node); err != nil {
 			return err
@@ -89,6 +100,8 @@ func playTraces(cmd *cobra.Command, e *cmdline.Env, names []string, o replay.Opt
 			return err
 		case t.Kind == trace.Machines && cmd.Flags().Changed("node"):
 			return cmdline.Usagef("%s lists the machines: leave out either it or --node", name)
+		case t.Kind == trace.Machines && o.Wait > 0:
+			return cmdline.Usagef("%s lists the machines, and --wait searches for their number: leave out one of them", name)
 		case t.Kind == trace.Tasks && o.KeepSizing:
 			return cmdline.Usagef("%s has tasks that come and go, which are neither sized nor moved: leave out either it or --keep-sizing", name)
 		}

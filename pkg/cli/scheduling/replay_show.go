@@ -2,8 +2,10 @@ package scheduling
 
 import (
 	"fmt"
+	"math"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/cli/replay"
@@ -43,8 +45,13 @@ func printReplay(e *cmdline.Env, r *replay.Result) error {
 		fmt.Fprintln(e.Out, "Nothing ran at any step.")
 		return nil
 	}
-	fmt.Fprintf(e.Out, "Judged over %.1f hours. MACHINES were enough for 99 %% of that time.\n\n", r.Hours)
-	t := cmdline.NewTable("PLAYED", "MACHINES", "MEAN", "PEAK", "GAIN", "OVERLOAD %")
+	seconds := func(s float64) string { return (time.Duration(math.Round(s)) * time.Second).String() }
+	enough, columns := "for 99 % of that time", []string{"PLAYED", "MACHINES", "MEAN", "PEAK", "GAIN", "OVERLOAD %"}
+	if r.WaitSeconds > 0 {
+		enough, columns = "for no task to wait longer than "+seconds(r.WaitSeconds), append(columns, "MEAN WAIT", "LONGEST")
+	}
+	fmt.Fprintf(e.Out, "Judged over %.1f hours. MACHINES were enough %s.\n\n", r.Hours, enough)
+	t := cmdline.NewTable(columns...)
 	add := func(name string, o *replay.Outcome) {
 		if o == nil {
 			return
@@ -53,11 +60,14 @@ func printReplay(e *cmdline.Env, r *replay.Result) error {
 		if o.Samples > 0 {
 			overload = fmt.Sprintf("%.3f", 100*float64(o.Overloaded)/float64(o.Samples))
 		}
-		t.Add(name, strconv.Itoa(o.Machines), fmt.Sprintf("%.1f", o.Mean), strconv.Itoa(o.Peak), fmt.Sprintf("%.2f", o.Gain), overload)
+		t.Add([]string{
+			name, strconv.Itoa(o.Machines), fmt.Sprintf("%.1f", o.Mean), strconv.Itoa(o.Peak), fmt.Sprintf("%.2f", o.Gain), overload, seconds(o.MeanWait), seconds(o.LongestWait),
+		}[:len(columns)]...)
 	}
 	add("apart, by request", r.Apart)
 	add("one pool, by request", r.Pool)
 	add("one pool, right-sized", r.Sized)
+	add("one pool, lending", r.Lent)
 	if err := t.Write(e, ""); err != nil {
 		return err
 	}
@@ -67,7 +77,27 @@ func printReplay(e *cmdline.Env, r *replay.Result) error {
 	return nil
 }
 
+// replayGains says what each means gives by itself, where tasks wait.
+func replayGains(r *replay.Result) (lines []string) {
+	over := func(a, b *replay.Outcome) float64 { return float64(a.Machines) / float64(b.Machines) }
+	if r.Apart != nil {
+		lines = append(lines, fmt.Sprintf("Sharing:       %.2f, of one pool over machines apart.", over(r.Apart, r.Pool)))
+	}
+	if r.Sized != nil {
+		lines = append(lines, fmt.Sprintf("Right-sizing:  %.2f more, of apps and jobs.", over(r.Pool, r.Sized)))
+	}
+	if r.Lent != nil {
+		lines = append(lines, fmt.Sprintf("Lending:       %.2f more in its place, with all tasks best-effort. %d of %d starts were evicted.", over(r.Pool, r.Lent), r.Lent.Evicted, r.Lent.Started))
+	}
+	return lines
+}
+
 func replayFindings(r *replay.Result) (lines []string) {
+	if r.WaitSeconds > 0 {
+		if lines = replayGains(r); r.Sized != nil {
+			lines = append(lines, "")
+		}
+	}
 	if r.Pool.Waiting > 0 {
 		lines = append(lines, fmt.Sprintf("By request, up to %s found no room.", english.Count(r.Pool.Waiting, "task")))
 	}
