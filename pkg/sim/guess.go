@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 
@@ -34,6 +35,16 @@ func (c *client) guessing() []state.Command {
 	}
 }
 
+// teach starts further runs of a right-sized job, so that it soon has a history.
+func (c *client) teach() {
+	if !c.w.rules.sizes {
+		return
+	}
+	for range 2 {
+		c.send(state.StartRun{ID: dcos.NewRunID(dcos.TimeOf(c.w.time()), fmt.Sprint(c.w.rng.next())), Job: everyMinute}, func(state.Item, error) {})
+	}
+}
+
 // findings returns what the agent's shell learns of an ended process.
 func (r *containers) findings(c *container) *agent.Findings {
 	if !r.m.w.rules.sizes || !r.m.w.check.runs.tasks[c.id] {
@@ -42,7 +53,8 @@ func (r *containers) findings(c *container) *agent.Findings {
 	return &agent.Findings{Remains: dcos.Remains{MemPeak: runHolds, Used: dcos.Size{CPUs: 10}}}
 }
 
-// outgrow lets a task with a guess go beyond it, now and then, and the kernel kill a task.
+// outgrow lets a task with a guess go beyond it, and the kernel kill a task. Its job then has no
+// guess for many runs.
 func (m *machine) outgrow(ranks []guard.Rank) {
 	w, tasks := m.w, m.containers.tasks
 	if !w.rules.sizes || !w.rules.runs || w.calm || w.check.runs.reused {
@@ -51,7 +63,7 @@ func (m *machine) outgrow(ranks []guard.Rank) {
 	guessed := func(id dcos.TaskID) bool { return w.check.runs.guessed[id] }
 	ids := slices.DeleteFunc(slices.Sorted(maps.Keys(tasks)), func(id dcos.TaskID) bool { return !tasks[id].alive || tasks[id].borrows > 0 })
 	i := slices.IndexFunc(ids, guessed)
-	if i < 0 || !w.rng.one(2) {
+	if i < 0 {
 		return
 	}
 	size := int64(m.config().Node.Total.Mem) / 1000 << 20

@@ -61,6 +61,7 @@ func (c *client) beginJobs() {
 	again = func() {
 		if w.now < w.length-w.rules.calm-quiet { // no request may overtake endJobs
 			c.useJobs()
+			c.teach()
 			w.after(w.rng.between(500*time.Millisecond, 8*time.Second), "user with a job", 0, again)
 		}
 	}
