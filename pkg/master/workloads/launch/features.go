@@ -43,6 +43,8 @@ func Needs(a *dcos.App) dcos.Feature {
 		return dcos.Feature{Since: 9, Words: "run gangs and batch scripts"}
 	case len(a.Need.Shares) > 0:
 		return dcos.Feature{Since: 9, Words: "share a GPU between tasks"}
+	case a.Run != nil && a.Run.Guessed:
+		return dcos.Feature{Since: 9, Words: "run jobs whose memory is right-sized"}
 	case a.Keeper() != "" || a.Idle():
 		return Sharing
 	case a.IsTrial():
