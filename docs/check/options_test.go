@@ -57,7 +57,7 @@ func TestOptionsAreThoseOfThePackages(t *testing.T) {
 	all := []string{"cassandra", "hdfs", "kafka", "postgres", "spark", "zookeeper"}
 	about := map[string][]string{"docs/data.md#services": all, reference + "all-services": all, reference + "postgresql": {"postgres"}}
 	about[reference+"postgresql-upgrades"], about[reference+"moving-into-postgresql"] = []string{"postgres"}, []string{"postgres"}
-	for _, pkg := range []string{"cassandra", "hdfs", "kafka", "prometheus", "redis", "spark", "zookeeper"} {
+	for _, pkg := range []string{"cassandra", "hdfs", "kafka", "prometheus", "ray", "redis", "spark", "zookeeper"} {
 		about[reference+pkg] = []string{pkg}
 	}
 	eachPage(t, func(p page) (found []string) {

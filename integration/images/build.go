@@ -221,6 +221,15 @@ func (r recipe) build(ctx context.Context, debs string) (v1.Image, error) {
 // libraries that they need, which go to product.
 func (r recipe) layers(ctx context.Context, from, product tree) ([]tree, error) {
 	var out []tree
+	for _, name := range r.libraries {
+		file, err := from.find(name)
+		if err == nil {
+			err = from.want(product, file)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("library %s: %w", name, err)
+		}
+	}
 	if r.java {
 		jre, err := r.javaLayer(ctx, from, product)
 		if err != nil {

@@ -240,7 +240,7 @@ exec "$@"
 
 // recipes returns all recipes.
 func recipes() []recipe {
-	return slices.Concat(catalog, services, onJavaServices, []recipe{rails, buildkit, keptPostgres(), pgbouncer})
+	return slices.Concat(catalog, services, onJavaServices, []recipe{rails, buildkit, keptPostgres(), pgbouncer, ray("2.61.0")})
 }
 
 // Names returns the sorted references that Get accepts.

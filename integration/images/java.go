@@ -10,7 +10,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
-	"slices"
 	"strings"
 
 	"github.com/dcos-go/dcos/integration/hosts/cache"
@@ -59,7 +58,7 @@ func (r recipe) javaLayer(ctx context.Context, from, product tree) (tree, error)
 	if err != nil {
 		return nil, err
 	}
-	wanted := slices.Clone(r.libraries)
+	var wanted []string
 	for _, file := range []string{"bin/java", "lib/server/libjvm.so"} {
 		names, err := libraries(jre[filepath.Join(javaHome, file)].data)
 		if err != nil {

@@ -74,7 +74,7 @@ func (t tree) addWheel(file, dir string) error {
 		if f.FileInfo().IsDir() {
 			continue
 		}
-		name, mode := filepath.Join(dir, f.Name), int64(0o644)
+		name, mode := filepath.Join(dir, f.Name), int64(0o644|f.Mode()&0o111)
 		if _, program, ok := strings.Cut(f.Name, ".data/scripts/"); ok {
 			name, mode = "usr/local/bin/"+program, 0o755
 		}

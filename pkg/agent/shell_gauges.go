@@ -3,8 +3,10 @@ package agent
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"time"
+	"unicode/utf8"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/peer/wire"
@@ -21,6 +23,11 @@ type NumberReader interface {
 	Number(ctx context.Context, id dcos.TaskID, c dcos.Check, sample string) (milli int64, err error)
 }
 
+// ListReader is a Prober that can read the lists that tasks serve; see health.Prober.Text.
+type ListReader interface {
+	Text(ctx context.Context, id dcos.TaskID, c dcos.Check) (string, error)
+}
+
 // readGauges reads gauges in the background. Volumes are measured one after the other.
 func (a *Agent) readGauges(ctx context.Context, e ReadGauges) {
 	read, room := a.number, make(chan struct{}, numbersAtOnce)
@@ -34,8 +41,13 @@ func (a *Agent) readGauges(ctx context.Context, e ReadGauges) {
 			room <- struct{}{}
 			reading.Go(func() {
 				defer func() { <-room }()
-				milli, err := read(ctx, g)
-				if all[i] = (wire.Reading{App: g.App, Task: g.Task, Disk: g.Disk, Milli: milli}); err != nil {
+				var err error
+				if all[i] = (wire.Reading{App: g.App, Task: g.Task, Disk: g.Disk, List: g.List}); g.List {
+					all[i].Text, err = a.readList(ctx, g)
+				} else {
+					all[i].Milli, err = read(ctx, g)
+				}
+				if err != nil {
 					all[i].Why = cut(err.Error())
 				}
 			})
@@ -54,6 +66,20 @@ func (a *Agent) number(ctx context.Context, g Gauge) (int64, error) {
 	ctx, cancel := context.WithTimeout(ctx, numberTimeout)
 	defer cancel()
 	return r.Number(ctx, g.At, dcos.Check{Probe: dcos.ProbeHTTP, Local: g.Local, Port: g.Port, Path: g.Path}, g.Sample)
+}
+
+func (a *Agent) readList(ctx context.Context, g Gauge) (string, error) {
+	r, ok := a.p.Prober.(ListReader)
+	if !ok {
+		return "", errors.New("this node reads no lists")
+	}
+	ctx, cancel := context.WithTimeout(ctx, numberTimeout)
+	defer cancel()
+	text, err := r.Text(ctx, g.At, dcos.Check{Probe: dcos.ProbeHTTP, Local: g.Local, Port: g.Port, Path: g.Path})
+	if len(text) > wire.MaxList || !utf8.ValidString(text) {
+		return "", fmt.Errorf("the answer is not a text of at most %d KiB", wire.MaxList>>10)
+	}
+	return text, err
 }
 
 // fullest returns the thousandths in use of a task's fullest volume.

@@ -84,6 +84,15 @@ type (
 		DiskBytes int64   `json:"diskBytes"`
 		MemTotal  int64   `json:"memTotal,omitempty"` // of the whole machine; the node offers less
 		DiskTotal int64   `json:"diskTotal,omitempty"`
+		// Cold is set on nodes with the key compress_cold_memory.
+		Cold ColdMemory `json:"cold,omitzero"`
+	}
+	// ColdMemory is the memory of a node's tasks that is compressed because they do not use it.
+	ColdMemory struct {
+		On         bool   `json:"on"`
+		Bytes      int64  `json:"bytes"`             // at its original size
+		SavedBytes int64  `json:"savedBytes"`        // that, less its compressed size
+		Refused    string `json:"refused,omitempty"` // why no more is compressed, and what to do
 	}
 	// Task is a task, in more detail than Marathon's API shows.
 	Task struct {

@@ -234,7 +234,7 @@ func (a *localAgent) parts() ([]part, error) {
 		names = namesAfterTables{a.names, a.tables}
 	}
 	prober := &health.Prober{Address: a.advertise, Commands: a.runtime, Network: a.runtime.NetworkNamespace, Overlay: a.runtime.OverlayAddress}
-	watch := a.watch(meter)
+	watch, reclaimer := a.watch(meter), a.reclaimer()
 	isolated := &image.Isolated{Store: a.images, Closed: a.fetcher.Outside(a.runtime.Inside).Closed, Open: a.runtime.Network().OpenToTeams}
 	a.core, err = agent.New(agent.Config{
 		Lease: lease, Quotas: a.volumes.Enforced(), LendWindow: time.Duration(a.c.LendSeconds) * time.Second,
@@ -250,7 +250,7 @@ func (a *localAgent) parts() ([]part, error) {
 		Mounter:       mounts,
 		Pauses:        &pauser.Server{Runtime: a.runtime, Sandboxes: a.sandboxes, Volumes: a.volumes, Log: a.log},
 		ServeExecutor: a.serveExecutor, Look: watch.Look, Rank: watch.Rank,
-		Master: a.masters.Next, Dial: a.masters.Dial, Probe: link.Probe, Usage: nodeUse(a.c.DataDir), TaskUse: tasksUse(meter), Weigh: a.weigh, Now: a.runtime.Now, Log: a.log,
+		Master: a.masters.Next, Dial: a.masters.Dial, Probe: link.Probe, Usage: nodeUse(a.c.DataDir, reclaimer), TaskUse: tasksUse(meter), Weigh: a.weigh, Now: a.runtime.Now, Log: a.log,
 	}, a.checkpoint.Records)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", a.files.CheckpointDir(), err)
@@ -277,6 +277,9 @@ func (a *localAgent) parts() ([]part, error) {
 	more = slices.Concat(more, traffic, relay)
 	if a.names != nil {
 		more = append(more, part{"names", a.names.Run})
+	}
+	if reclaimer != nil {
+		more = append(more, part{"cold memory", reclaimer.Run})
 	}
 	if a.c.SpotNotices != "" {
 		more = append(more, part{"notices of the cloud", a.masters.WatchNotices})

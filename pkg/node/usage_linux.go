@@ -8,19 +8,26 @@ import (
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/agent"
+	"github.com/dcos-go/dcos/pkg/agent/cold"
 	"github.com/dcos-go/dcos/pkg/agent/container"
 	"github.com/dcos-go/dcos/pkg/agent/sandbox"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/machine/facts"
 	"github.com/dcos-go/dcos/pkg/peer/wire"
 )
 
 // nodeUse adapts the machine's meter to agent.Parts.Usage.
-func nodeUse(dir string) func(context.Context) (wire.Usage, error) {
+func nodeUse(dir string, reclaimer *cold.Reclaimer) func(context.Context) (wire.Usage, error) {
 	var machine facts.Meter
 	return func(context.Context) (wire.Usage, error) {
-		return machine.Read(dir), nil
+		u := machine.Read(dir)
+		if reclaimer != nil {
+			s := reclaimer.Status()
+			u.Cold = wire.Cold{On: true, Bytes: s.Cold, SavedBytes: s.Saved, Refused: english.Cut(s.Refusal.String(), dcos.MaxMessage)}
+		}
+		return u, nil
 	}
 }
 
@@ -40,6 +47,14 @@ func tasksUse(m *container.Meter) func() map[dcos.TaskID]agent.TaskUse {
 		}
 		return out
 	}
+}
+
+// reclaimer returns what compresses cold memory, or nil if that is off.
+func (a *localAgent) reclaimer() *cold.Reclaimer {
+	if !a.c.CompressCold {
+		return nil
+	}
+	return a.runtime.NewReclaimer()
 }
 
 // watch returns what the node's guard reads from. Plain processes are not measured.

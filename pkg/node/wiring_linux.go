@@ -145,7 +145,9 @@ func page() api.Dialect {
 // usage returns what a node really uses. Only the leader knows it.
 func (m *master) usage(id dcos.NodeID) (client.Usage, bool) {
 	u, ok := m.dispatch.Usage(id)
-	return client.Usage{CPUs: float64(u.CPUMilli) / 1000, MemBytes: u.MemBytes, DiskBytes: u.DiskBytes, MemTotal: u.MemTotal, DiskTotal: u.DiskTotal}, ok
+	return client.Usage{
+		CPUs: float64(u.CPUMilli) / 1000, MemBytes: u.MemBytes, DiskBytes: u.DiskBytes, MemTotal: u.MemTotal, DiskTotal: u.DiskTotal, Cold: client.ColdMemory(u.Cold),
+	}, ok
 }
 
 // urlForTasks returns where the tasks of the cluster reach its API.

@@ -199,7 +199,7 @@ func addSuite(ctx context.Context, root string, s suite) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
-	cmd := exec.CommandContext(ctx, "go", "test", "-c", "-trimpath", "-buildvcs=false", "-tags", "seccomp,netgo,osusergo,runc_nocriu,root",
+	cmd := exec.CommandContext(ctx, "go", "test", "-c", "-trimpath", "-buildvcs=false", "-tags", "seccomp,netgo,osusergo,runc_nocriu,root,guest",
 		"-ldflags", "-s -w -linkmode external -extldflags '-static -no-pie'", "-o", filepath.Join(dir, s.name+".test"), "./"+s.dir)
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=1")
 	if err := cache.Run(cmd); err != nil {

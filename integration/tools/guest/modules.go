@@ -13,6 +13,7 @@ import (
 var modules = []string{
 	"virtio_pci", "virtio_blk", "overlay", "quota_v2", "loop", "fuse",
 	"veth", "nf_tables", "nft_chain_nat", "nft_nat", "nft_masq", "nft_ct", "nft_fib_ipv4", "tcp_diag",
+	"lzo_rle", "zram",
 }
 
 // loadOrder returns the files of kernel modules and their dependencies, in the

@@ -38,6 +38,7 @@ var suites = []suite{
 			"TestAgentLiveResizeKeepsTheTasks",
 			"TestAgentTellsWhichLimitAMemoryHogBroke",
 			"TestEfficiencyAJobRunsInIdleReservationsUntilTheirOwnerWakes",
+			"TestQueueColdMemoryIsCompressedAndNeverReachesADisk",
 		},
 	},
 }

@@ -242,7 +242,7 @@ func (m *Meter) memory(t *meter, full bool) int64 {
 	if full || max(used-t.usedThen, t.usedThen-used) > t.usedThen/16 {
 		t.inactive, t.usedThen = field(m.read(t.files[fileMemStat]), m.r.memoryNames().inactive), used
 	}
-	return max(0, used-t.inactive)
+	return max(0, used-t.inactive) + m.r.packed(strings.TrimSuffix(t.files[fileMem], "/memory.current"))
 }
 
 // sampleTask adds a sample of one task, unless its control group is gone. It returns the

@@ -10,6 +10,7 @@ import (
 	"github.com/opencontainers/cgroups"
 	"golang.org/x/sys/unix"
 
+	"github.com/dcos-go/dcos/pkg/agent/cold"
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
 
@@ -67,6 +68,12 @@ func (r *Runtime) fitMemory(m cgroups.Manager, l dcos.Limits) error {
 	usage := filepath.Join(m.Path("memory"), "memory.usage_in_bytes")
 	if r.caps.CgroupVersion == 2 {
 		usage = filepath.Join(m.Path(""), "memory.current")
+		if r.packing.Load() != 0 {
+			now := cold.Read(m.Path(""))
+			if now.Limit = l.MemBytes; now.Over() {
+				return fmt.Errorf("%w: with its cold memory it uses more than the new limit of %s", dcos.ErrUnavailable, mebibytes(l.MemBytes))
+			}
+		}
 		if held, ok := readNumber(usage); ok && l.MemBytes > 0 && held > l.MemBytes {
 			// Drop caches first: cgroup version 2 would start to kill processes.
 			_ = cgroups.WriteFile(m.Path(""), "memory.reclaim", strconv.FormatInt(held-l.MemBytes, 10))

@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/opencontainers/cgroups"
@@ -49,6 +50,8 @@ type Runtime struct {
 	lows   lows
 	armor  armor
 	binary binaryCopy
+
+	packing atomic.Int64 // a swap.Ratio; 0 unless cold memory is compressed
 
 	self  Machine
 	names Names         // nil if tasks use the machine's name servers

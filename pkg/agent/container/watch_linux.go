@@ -80,7 +80,7 @@ func (w *Watch) Look(reins guard.Reins, weigh bool) (guard.Reading, error) {
 	if idle > 0 {
 		idle = max(idle, w.held(w.idle.memory))
 	}
-	out.Guaranteed = guard.Amount{CPU: w.guaranteed, Mem: max(0, all-idle-w.held(w.shims.memory))}
+	out.Guaranteed = guard.Amount{CPU: w.guaranteed, Mem: max(0, all-idle-w.held(w.shims.memory)) + w.r.packed(w.all.memory)}
 	out.BestEffort = guard.Amount{CPU: w.bestEffort, Mem: idle}
 	out.Working, out.Machine = w.meter.working.Load(), w.machine()
 	if text := w.files.Read(w.idle.pressure + "/cpu.pressure"); text != nil {

@@ -15,17 +15,26 @@ const maxPage = 4 << 20
 // Number reads a number that a task serves where a check by HTTP would probe, and returns it
 // in thousandths. sample is a dcos.Sample, or "" for a plain number. It follows no redirect.
 func (p *Prober) Number(ctx context.Context, id dcos.TaskID, c dcos.Check, sample string) (milli int64, err error) {
+	text, err := p.Text(ctx, id, c)
+	if err != nil {
+		return 0, err
+	}
+	return numberIn(text, sample)
+}
+
+// Text returns the answer from which Number would read.
+func (p *Prober) Text(ctx context.Context, id dcos.TaskID, c dcos.Check) (string, error) {
 	if c.Port == 0 {
-		return 0, errors.New("the task has no such port")
+		return "", errors.New("the task has no such port")
 	}
 	text, err := p.page(ctx, id, &c)
 	switch {
 	case err == nil:
-		return numberIn(string(text), sample)
+		return string(text), nil
 	case ctx.Err() != nil:
-		return 0, fmt.Errorf("%s did not answer in time", &c)
+		return "", fmt.Errorf("%s did not answer in time", &c)
 	}
-	return 0, fmt.Errorf("%s: %s", &c, plain(err))
+	return "", fmt.Errorf("%s: %s", &c, plain(err))
 }
 
 func (p *Prober) page(ctx context.Context, id dcos.TaskID, c *dcos.Check) (text []byte, err error) {

@@ -55,6 +55,8 @@ type Facts struct {
 	Largest   string `json:"largest"`   // process with the most memory
 	Reserved  int64  `json:"reserved"`  // MiB reserved for the host
 	Files     uint64 `json:"files"`     // limit of open files per process
+	// Cold is nil unless the machine is to compress cold memory.
+	Cold *Cold `json:"cold,omitempty"`
 
 	Synced      bool   `json:"synced"`
 	Behind      bool   `json:"behind"`      // the clock shows a time before this binary was built
@@ -98,6 +100,14 @@ type Facts struct {
 	Program string `json:"program"` // path of the binary that has examined the machine
 	Version string `json:"version"` // of the installed binary, or ""
 	Cluster string `json:"cluster"` // "" if it belongs to none
+}
+
+// Cold describes the compression of cold memory.
+type Cold struct {
+	Cause  string `json:"cause"` // why it is refused, or ""
+	Fix    string `json:"fix"`
+	Stored int64  `json:"stored"` // MiB in zram, at their original size
+	Packed int64  `json:"packed"` // MiB that they take
 }
 
 // Disk describes the data directory.

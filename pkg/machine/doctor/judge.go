@@ -149,6 +149,13 @@ func (f *Facts) judgeMemory(out *findings) {
 	out.check(false, f.Available*20 < f.Memory, Finding{
 		Area: "memory", What: what, Cause: "the largest process is " + f.Largest, Fix: "stop programs that are not needed, or use a larger machine: without memory the kernel ends processes",
 	})
+	if c := f.Cold; c != nil {
+		what = fmt.Sprintf("cold memory: zram holds %d MiB in %d MiB", c.Stored, c.Packed)
+		if c.Cause != "" {
+			what = "cold memory is not compressed, although compress_cold_memory is set"
+		}
+		out.check(false, c.Cause != "", Finding{Area: "memory", What: what, Cause: c.Cause, Fix: c.Fix})
+	}
 	files := Finding{Area: "limits", What: fmt.Sprintf("%d open files per process", f.Files), Cause: "a limit of the system", Command: "sysctl -w fs.nr_open=1048576"}
 	switch {
 	case f.Unit.Installed && f.Unit.Files > f.Files:

@@ -72,6 +72,7 @@ func TestDoctorSaysWhatIsWrongWhyAndWhatToDo(t *testing.T) {
 		{"slow disk", func(f *Facts) { f.Disk.Sync = 300 * time.Millisecond }, Warn, "a sync takes 300ms", ""},
 		{"small machine", func(f *Facts) { f.Memory = 500 }, Bad, "500 MiB", ""},
 		{"memory used up", func(f *Facts) { f.Available, f.Swapped = 100, 2000 }, Warn, "2000 MiB are in swap", ""},
+		{"cold memory", func(f *Facts) { f.Cold = &Cold{Cause: "a disk", Fix: "swapoff"} }, Warn, "cold memory is not compressed", ""},
 		{"no time service", func(f *Facts) { f.Synced, f.Packager = false, "apt-get" }, Warn, "no time service", "apt-get install -y chrony"},
 		{"stopped time service", func(f *Facts) { f.Synced, f.TimeService = false, "ntp" }, Warn, "no time service", "systemctl enable --now ntp"},
 		{"no time server", func(f *Facts) { f.Synced, f.TimeService, f.TimeActive = false, "ntp", true }, Warn, "no time service", ""},

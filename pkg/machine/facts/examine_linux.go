@@ -21,6 +21,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/config"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/machine/doctor"
+	"github.com/dcos-go/dcos/pkg/machine/swap"
 	"github.com/dcos-go/dcos/pkg/peer/link"
 )
 
@@ -45,6 +46,7 @@ func examine(ctx context.Context, c config.Config, role string, running bool) do
 	f.Program = installer.Program()
 	f.Name = cmp.Or(c.NodeName, f.Host)
 	readKernel(&f)
+	readCold(&f, c)
 	readDisk(&f)
 	readUnits(ctx, &f)
 	readProcesses(ctx, &f)
@@ -139,6 +141,15 @@ func wrongLabel(path string) string {
 		return label
 	}
 	return ""
+}
+
+func readCold(f *doctor.Facts, c config.Config) {
+	if !c.CompressCold || f.Role == "master" {
+		return
+	}
+	m := swap.Examine(os.DirFS("/"))
+	stored, packed := m.Zram()
+	f.Cold = &doctor.Cold{Cause: m.Refusal().Cause, Fix: m.Refusal().Fix, Stored: stored >> 20, Packed: packed >> 20}
 }
 
 func readMemory(f *doctor.Facts) {

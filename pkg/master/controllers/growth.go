@@ -28,8 +28,8 @@ type Growth struct {
 }
 
 type growthKey struct {
-	pod  dcos.AppID
-	disk bool
+	pod        dcos.AppID
+	disk, list bool
 }
 
 func (g *Growth) controller() control.Controller {
@@ -57,7 +57,7 @@ func (g *Growth) note(r wire.Reading) {
 	g.reports.Lock()
 	defer g.reports.Unlock()
 	if g.news != nil {
-		g.news[growthKey{r.App, r.Disk}] = r
+		g.news[growthKey{r.App, r.Disk, r.List}] = r
 	}
 }
 
@@ -75,10 +75,10 @@ func (g *Growth) used(v state.View, e dispatch.Used) {
 	}
 }
 
-// read notes how full volumes are.
+// read notes how full volumes are, and which instances services ask for.
 func (g *Growth) read(all []wire.Reading) {
 	for _, r := range all {
-		if r.Disk {
+		if r.Disk || r.List {
 			g.note(r)
 		}
 	}
@@ -88,9 +88,12 @@ func (g *Growth) decide(v state.View, now dcos.Time) []state.Command {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, r := range g.swap(map[growthKey]wire.Reading{}) {
-		if r.Disk {
+		switch {
+		case r.List:
+			g.grower.Asks(now, r.App, r.Task, r.Text, r.Why)
+		case r.Disk:
 			g.grower.UsesDisk(now, r.App, r.Milli, r.Why)
-		} else {
+		default:
 			g.grower.UsesCPU(now, r.App, r.Milli)
 		}
 	}

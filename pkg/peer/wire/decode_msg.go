@@ -297,6 +297,14 @@ func (d *decoder) usage(u *Usage, f field) error {
 			u.Lend.MemBytes = int64(f.u)
 		case 262:
 			u.Lend.Known = f.u != 0
+		case 840:
+			u.Cold.On = f.u != 0
+		case 841:
+			u.Cold.Bytes = int64(f.u)
+		case 842:
+			u.Cold.SavedBytes = int64(f.u)
+		case 843:
+			return setLong(&u.Cold.Refused, f, dcos.MaxMessage)
 		}
 		u.Net.set(f)
 		return nil

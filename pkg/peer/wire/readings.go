@@ -17,6 +17,8 @@ type (
 		Path  string
 		// Sample is a dcos.Sample, or "" if the answer is a plain number.
 		Sample string
+		// List asks for the text of the answer, in place of a number.
+		List bool
 	}
 	// Readings answers some gauges of a Read.
 	Readings struct {
@@ -32,8 +34,14 @@ type (
 		Milli int64
 		// Why is set if there is no figure.
 		Why string
+		// List is that of the gauge. Text then takes the place of Milli.
+		List bool
+		Text string
 	}
 )
+
+// MaxList bounds Reading.Text, in bytes.
+const MaxList = 64 << 10
 
 func (Read) isMsg()     {}
 func (Readings) isMsg() {}
@@ -47,6 +55,7 @@ func encodeRead(e *encoder, m Read) {
 			e.str(4, g.Path)
 			e.str(5, g.Sample)
 			e.bool(6, g.Local)
+			e.bool(840, g.List)
 		})
 	}
 }
@@ -59,6 +68,8 @@ func encodeReadings(e *encoder, m Readings) {
 			e.bool(3, r.Disk)
 			e.int(4, r.Milli)
 			e.str(5, r.Why)
+			e.bool(840, r.List)
+			e.str(841, r.Text)
 		})
 	}
 }
@@ -93,6 +104,8 @@ func (d *decoder) read(f field) (Msg, error) {
 			return setLong(&g.Sample, f, dcos.MaxCheckText)
 		case 6:
 			g.Local = f.u != 0
+		case 840:
+			g.List = f.u != 0
 		}
 		return nil
 	})
@@ -112,6 +125,10 @@ func (d *decoder) readings(f field) (Msg, error) {
 			r.Milli = int64(f.u)
 		case 5:
 			return setLong(&r.Why, f, dcos.MaxMessage)
+		case 840:
+			r.List = f.u != 0
+		case 841:
+			return setLong(&r.Text, f, MaxList)
 		}
 		return nil
 	})

@@ -232,6 +232,15 @@ type Usage struct {
 	LoadMilli int64
 	Net       NetUse
 	Lend      Lend
+	Cold      Cold
+}
+
+// Cold is the memory of a node's tasks that is compressed.
+type Cold struct {
+	On         bool  // the node is configured for it
+	Bytes      int64 // at its original size
+	SavedBytes int64
+	Refused    string // why no more is compressed, or ""
 }
 
 // Lend is how much all best-effort tasks of a node may have together, including

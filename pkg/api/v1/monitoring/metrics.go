@@ -73,6 +73,11 @@ func (s *server) metrics(w http.ResponseWriter, r *http.Request) error {
 		x.Add("dcos_node_allocated_memory_bytes", "Memory that tasks reserve.", present.UseTotal(took).Mem, who)
 		p, _ := s.UseHistory.Newest(usage.Key{Of: usage.Node, ID: string(n.ID)})
 		useMetrics(x, "dcos_node_", p, who)
+		if u, _ := s.Usage(n.ID); u.Cold.On {
+			x.Add("dcos_node_cold_memory_bytes", "Memory of tasks that is compressed, at its original size.", float64(u.Cold.Bytes), who)
+			x.Add("dcos_node_cold_memory_saved_bytes", "Memory that compressing it gives back.", float64(u.Cold.SavedBytes), who)
+			x.Flag("dcos_node_cold_memory_refused", "Whether the node should compress cold memory, and must not or cannot.", u.Cold.Refused != "", who)
+		}
 	}
 	for row := range v.Apps() {
 		who := endpoint.Labels("app", string(row.App.ID))

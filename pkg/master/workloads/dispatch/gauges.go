@@ -6,6 +6,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/workloads/launch"
+	"github.com/dcos-go/dcos/pkg/master/workloads/service"
 	"github.com/dcos-go/dcos/pkg/peer/wire"
 	"github.com/dcos-go/dcos/pkg/traffic"
 )
@@ -26,11 +27,18 @@ func (c *Core) askGauges(now time.Time, s *session) {
 	disksDue := !now.Before(s.disksAt)
 	for t := range c.view.TasksOn(s.node()) {
 		row, ok := c.view.App(t.App)
+		if !ok || !traffic.Serves(t) {
+			continue
+		}
 		switch {
-		case !ok || !traffic.Serves(t):
 		case row.App.Scaled() && row.App.Autoscale.Metric != nil:
 			ask.Gauges = append(ask.Gauges, c.numberOf(row.App, t))
-		case disksDue && c.mayGrow(row.App) && len(row.App.VolumeMounts()) > 0:
+		case launch.Lists.In(s.hello.Features) && c.demandPort(row.App) >= 0:
+			g := wire.Gauge{Task: t.ID, List: true, Path: service.DemandPath}
+			g.Port, g.Local = c.gaugePort(row.App, t, c.demandPort(row.App))
+			ask.Gauges = append(ask.Gauges, g)
+		}
+		if disksDue && row.App.IsInstance() && slices.Contains(c.growing(row.App), row.App.Member.Pod) && len(row.App.VolumeMounts()) > 0 {
 			ask.Gauges, s.disksAt = append(ask.Gauges, wire.Gauge{Task: t.ID, Disk: true}), now.Add(disksEvery)
 		}
 	}
@@ -39,30 +47,40 @@ func (c *Core) askGauges(now time.Time, s *session) {
 	}
 }
 
-// numberOf says where a task serves the metric of its app's current definition. The port is 0
-// if the task's own definition lacks it.
+// numberOf says where a task serves the metric of its app's current definition.
 func (c *Core) numberOf(def *dcos.App, t *dcos.Task) wire.Gauge {
 	m := def.Autoscale.Metric
 	g := wire.Gauge{Task: t.ID, Path: m.Path, Sample: m.Name}
-	if own, ok := c.view.AppVersion(t.App, t.Version); ok {
-		if i, ok := traffic.PortIn(def, int(m.PortIndex), own); ok {
-			g.Port, g.Local = launch.GaugePort(own, t, i)
-		}
-	}
+	g.Port, g.Local = c.gaugePort(def, t, int(m.PortIndex))
 	return g
 }
 
-// mayGrow reports whether a pod is an instance of a type that its service may add to.
-func (c *Core) mayGrow(pod *dcos.App) bool {
-	if !pod.IsInstance() {
-		return false
+// gaugePort returns where a task has a port of its app's current definition, or 0 if its own lacks it.
+func (c *Core) gaugePort(def *dcos.App, t *dcos.Task, index int) (port uint16, local bool) {
+	if own, ok := c.view.AppVersion(t.App, t.Version); ok {
+		if i, ok := traffic.PortIn(def, index, own); ok {
+			return launch.GaugePort(own, t, i)
+		}
 	}
-	s, ok := c.view.Service(pod.Member.Service)
-	if !ok {
-		return false
+	return 0, false
+}
+
+// growing returns the types of pod that the service of an instance may add to.
+func (c *Core) growing(instance *dcos.App) []string {
+	if s, ok := c.view.Service(instance.Member.Service); ok {
+		if cfg, ok := c.view.ServiceConfig(s.ID, s.Target); ok {
+			return cfg.Grows
+		}
 	}
-	cfg, ok := c.view.ServiceConfig(s.ID, s.Target)
-	return ok && slices.Contains(cfg.Grows, pod.Member.Pod)
+	return nil
+}
+
+// demandPort returns the index of the port at which a pod says which instances its service wants, or -1.
+func (c *Core) demandPort(pod *dcos.App) int {
+	if !pod.IsInstance() || pod.Member.Index > 0 || len(c.growing(pod)) == 0 {
+		return -1
+	}
+	return slices.IndexFunc(pod.Ports, func(p dcos.PortDef) bool { return p.Name == service.DemandPort })
 }
 
 // onReadings passes on the figures of tasks that the node runs.

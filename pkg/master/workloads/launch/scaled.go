@@ -5,6 +5,9 @@ import "github.com/dcos-go/dcos/pkg/dcos"
 // Gauges is what an agent needs to answer wire.Read.
 var Gauges = dcos.Feature{Since: 6, Words: "read the numbers that tasks report"}
 
+// Lists is what an agent needs to read a wire.Gauge with List.
+var Lists = dcos.Feature{Since: 9, Words: "ask a service which instances it wants"}
+
 // Hurry makes the checks eager that a new task waits for. An instance of a scaled app starts
 // because it is needed now.
 func Hurry(l *dcos.Launch) {

@@ -77,6 +77,9 @@ type PodType struct {
 	// which an instance is to be restarted; 0 if there is no such check.
 	LiveFailures uint32
 	Grow         GrowRule
+	// OnDemand types have a Count of 0, and up to Most instances that the service asks for.
+	OnDemand bool
+	Most     uint32
 }
 
 // PlanType is a plan of the package's own.
@@ -186,6 +189,9 @@ func Open(cfg *dcos.ServiceConfig) (*Definition, error) {
 			Joined: p.joined.value, Leave: p.leave.value, Gone: p.gone.value, LiveFailures: r.liveFailures(p.live),
 			Settled: p.settled.value, MayStop: p.mayStop.value, Renewed: p.renewed.value, KeepZone: r.flag(p.keepZone),
 		})
+		if t := &d.Pods[i]; p.onDemand.given() {
+			t.Count, t.OnDemand, t.Most = 0, true, uint32(r.whole(p.onDemand, 0, 0, maxCount))
+		}
 		d.Pods[i].Grow = r.growRule(p, d.Pods[i].Count)
 		for _, port := range p.ports {
 			d.ports[p.name+"."+port.name] = uint16(r.whole(port.number, 0, 1, 65535))

@@ -216,7 +216,7 @@ func (e *engine) mayStop(i *instance) (why string) {
 		return c + " runs beside it"
 	}
 	for _, o := range e.all {
-		if o != i && o.down != "" {
+		if o != i && o.down != "" && !e.onDemand(o) {
 			return o.name() + " is down: " + o.down
 		}
 	}

@@ -1,24 +1,27 @@
 package service
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
-// Grower adds instances to services whose options allow that. It never removes one. It adds one
-// at a time, and judges again only after the service has been whole and at rest for the time of
-// its rule, so a new leader begins from nothing. It is not safe for concurrent use.
+// Grower adds instances to services whose options allow that. It adds one at a time, and judges
+// again only after the service has been whole and at rest for the time of its rule, so a new leader
+// begins from nothing. It removes only instances on demand. It is not safe for concurrent use.
 type Grower struct {
 	// lacks says what the instance that a command adds would lack, or "" if it would run.
 	lacks   func(v state.View, now dcos.Time, cmd state.Command) string
 	defs    definitions
 	watched map[typeKey]*watched
 	figures map[dcos.AppID]*[signals]figure // of the watched instances
+	demands map[dcos.AppID]*demand          // of the instances that are asked
 }
 
 // The signals by which a pod grows.
@@ -52,6 +55,7 @@ type watched struct {
 	windows [signals]window
 	refused string // why the last attempt came to nothing
 	note    string // why it does not grow now
+	demand  string // in place of that for instances on demand, a whole sentence
 }
 
 // window holds the means of a signal over the time of a rule, in a few parts.
@@ -105,7 +109,7 @@ func (g *Grower) UsesDisk(now dcos.Time, pod dcos.AppID, milli int64, why string
 func (g *Grower) Explain(v state.View, id dcos.AppID) (out []string) {
 	for _, pod := range growing(v, id) {
 		if w := g.watched[typeKey{id, pod}]; w != nil {
-			out = append(out, pod+" does not grow now: "+w.note)
+			out = append(out, cmp.Or(w.demand, pod+" does not grow now: "+w.note))
 		}
 	}
 	return out
@@ -123,8 +127,8 @@ func growing(v state.View, id dcos.AppID) []string {
 
 // Decide returns at most one command for each service. It is to be called every few seconds.
 func (g *Grower) Decide(v state.View, now dcos.Time) (cmds []state.Command) {
-	before, known := g.watched, g.figures
-	g.watched, g.figures = map[typeKey]*watched{}, map[dcos.AppID]*[signals]figure{}
+	before, known, asked := g.watched, g.figures, g.demands
+	g.watched, g.figures, g.demands = map[typeKey]*watched{}, map[dcos.AppID]*[signals]figure{}, map[dcos.AppID]*demand{}
 	for s := range v.Services() {
 		var grows state.Command
 		for _, pod := range growing(v, s.ID) {
@@ -135,6 +139,12 @@ func (g *Grower) Decide(v state.View, now dcos.Time) (cmds []state.Command) {
 			}
 			g.watched[key] = w
 			e := newEngine(v, s, now, &g.defs)
+			if def, err := g.defs.open(v, s.ID, s.Target); err == nil && def.podType(pod).OnDemand {
+				if w.demand = g.meet(e, def, pod, asked); grows == nil {
+					grows = e.next()
+				}
+				continue
+			}
 			own := slices.DeleteFunc(slices.Clone(e.all), func(i *instance) bool { return i.pod != pod })
 			for _, i := range own {
 				if g.figures[i.row.App.ID] = known[i.row.App.ID]; known[i.row.App.ID] == nil || i.down != "" {
@@ -204,7 +214,7 @@ func (e *engine) unrest() string {
 		return "its last update is not complete"
 	}
 	for _, i := range e.all {
-		if i.down != "" {
+		if i.down != "" && !e.onDemand(i) {
 			return i.name() + " is down"
 		}
 	}
@@ -272,6 +282,9 @@ func growthOf(def *Definition) (out []string) {
 	for _, t := range def.Pods {
 		if t.Grow.Max > 0 {
 			out = append(out, fmt.Sprintf("%s grows %v", t.Name, t.Grow))
+		}
+		if t.Most > 0 {
+			out = append(out, fmt.Sprintf("%s follows demand, with up to %s", t.Name, english.Count(int(t.Most), "instance")))
 		}
 		if g, ok := def.Config.Grown[t.Name]; ok {
 			out = append(out, fmt.Sprintf("%s has %d instances instead of %d. It last grew at %v, because %s", t.Name, t.Count, def.asked[t.Name], g.At, g.Why))

@@ -117,7 +117,7 @@ func openNew(cfg *dcos.ServiceConfig, grown map[string]dcos.Growth) (*Definition
 		return nil, err
 	}
 	for _, t := range def.Pods {
-		if t.Grow.Max > 0 {
+		if t.Grow.Max > 0 || t.OnDemand {
 			cfg.Grows = append(cfg.Grows, t.Name)
 		}
 	}

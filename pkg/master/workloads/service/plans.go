@@ -158,7 +158,7 @@ func (e *engine) targetPhases(def *Definition) []dcos.Phase {
 	}
 	for _, i := range slices.Backward(e.all) {
 		at := slices.IndexFunc(def.Pods, func(t PodType) bool { return t.Name == i.pod })
-		if at >= 0 && i.index < def.Pods[at].Count || !i.exists() {
+		if at >= 0 && (i.index < def.Pods[at].Count || def.Pods[at].OnDemand && e.onDemand(i)) || !i.exists() {
 			continue
 		}
 		ph := dcos.Phase{Name: "remove-" + i.name()}

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -174,6 +175,10 @@ func (r *renderer) containers(p *podSpec) []dcos.PodContainer {
 		if c.grace.given() {
 			ms := r.duration(c.grace, 0, 0).Milliseconds()
 			out[i].KillGraceMillis = &ms
+		}
+		if c.shm.given() {
+			out[i].Linux = cmp.Or(out[i].Linux, &dcos.LinuxInfo{})
+			out[i].Linux.ShmMiB = r.whole(c.shm, 0, 1, 1<<20)
 		}
 		out[i].Mounts = r.mounts(p)
 	}

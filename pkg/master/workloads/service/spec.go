@@ -54,6 +54,7 @@ type podSpec struct {
 	keepZone    text
 	priority    text
 	grow        *growSpec // nil if it cannot
+	onDemand    text
 	constraints []text
 	volumes     []volumeSpec
 	ports       []portSpec
@@ -104,7 +105,7 @@ type containerSpec struct {
 	image, user     text
 	command         commandLine
 	cpus, mem, gpus text
-	grace           text
+	grace, shm      text
 	env             []pair
 	ulimits         []pair
 	files           []pair // by path

@@ -21,6 +21,7 @@ func (r *reader) check(s *spec) {
 	for i := range s.pods {
 		r.checkPod(&s.pods[i])
 		r.checkOptional(s, &s.pods[i])
+		r.checkDemand(s, &s.pods[i])
 		r.checkHooks(s, &s.pods[i])
 	}
 	r.checkBackup(s)

@@ -126,6 +126,7 @@ func (r *reader) pod(name, path string, n *yaml.Node) podSpec {
 	known := r.container(&p.shared)
 	maps.Copy(known, fields{
 		"count":     r.textTo(&p.count),
+		"on-demand": r.textTo(&p.onDemand),
 		"parallel":  r.textTo(&p.parallel),
 		"canary":    r.textTo(&p.canary),
 		"joined":    r.wordTo(&p.joined),
@@ -187,6 +188,9 @@ func (r *reader) pod(name, path string, n *yaml.Node) podSpec {
 	if s := &p.shared; s.command.given() || s.cpus.given() || s.mem.given() || s.gpus.given() || s.grace.given() {
 		r.add(p.line, path, "command, cpus, mem, gpus and grace belong to each of the containers, not to the pod")
 	}
+	if t := p.shared.shm; t.given() {
+		r.add(t.line, t.path, "belongs to each of the containers, not to the pod")
+	}
 	return p
 }
 
@@ -199,7 +203,7 @@ func at(path string, i int) string { return fmt.Sprintf("%s[%d]", path, i) }
 func (r *reader) container(c *containerSpec) fields {
 	return fields{
 		"image": r.textTo(&c.image), "user": r.textTo(&c.user), "cpus": r.textTo(&c.cpus), "mem": r.textTo(&c.mem),
-		"gpus": r.textTo(&c.gpus), "grace": r.textTo(&c.grace),
+		"gpus": r.textTo(&c.gpus), "grace": r.textTo(&c.grace), "shm": r.textTo(&c.shm),
 		"command": func(path string, n *yaml.Node) { c.command = r.commandLine(path, n) },
 		"env":     func(path string, n *yaml.Node) { c.env = r.pairs(path, n, checkVariable) },
 		"ulimits": func(path string, n *yaml.Node) { c.ulimits = r.pairs(path, n, checkUlimit) },
@@ -322,7 +326,7 @@ func (r *reader) command(name, path string, n *yaml.Node) commandSpec {
 	}
 	known := r.container(&c.containerSpec)
 	known["run"] = known["command"]
-	for _, key := range []string{"command", "grace", "gpus", "ulimits"} {
+	for _, key := range []string{"command", "grace", "gpus", "shm", "ulimits"} {
 		delete(known, key)
 	}
 	known["timeout"], known["retries"] = r.textTo(&c.timeout), r.textTo(&c.retries)

@@ -102,6 +102,9 @@ func StatusOf(v state.View, id dcos.AppID, now dcos.Time) (Status, error) {
 	var down []string
 	for _, i := range e.all {
 		one := InstanceStatus{Name: i.name(), App: i.row.App.ID, Ready: i.down == "", Why: i.down, Config: i.row.App.Member.Config}
+		if i.exists() && e.onDemand(i) {
+			out.Wanted++
+		}
 		if i.task != nil {
 			one.Task, one.Node = i.task.ID, i.task.Node
 		}
@@ -111,7 +114,9 @@ func StatusOf(v state.View, id dcos.AppID, now dcos.Time) (Status, error) {
 		if i.down != "" {
 			outlook, advice := e.outlook(i)
 			one.Why, one.Advice = i.down+outlook, advice
-			down = append(down, i.name()+": "+one.Why)
+			if e.missed(i) {
+				down = append(down, i.name()+": "+one.Why)
+			}
 		} else if i.node != nil && i.node.Drain != nil && i.node.Drain.Remove && e.onlyCopy(i) {
 			one.Advice = fmt.Sprintf("%s stays on %s, which is to leave, because no other instance has its data: add instances with `dcos package update`", i.name(), i.host())
 		}

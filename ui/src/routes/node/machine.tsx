@@ -1,7 +1,7 @@
 import type { ReactNode } from 'react'
 import { Ago } from '../../design/ago'
 import { Glyph } from '../../design/state'
-import { ports } from '../../format'
+import { bytes, ports } from '../../format'
 import { useCluster } from '../../live/live'
 import type { PanelProps } from './panel'
 
@@ -25,6 +25,11 @@ export function Machine({ node: n }: PanelProps) {
     ['Free ports', `${ports(n.free.ports).toLocaleString('en')} of ${ports(n.total.ports).toLocaleString('en')}`],
     ['State changed', <Ago key="since" at={n.since} />],
   ]
+  const cold = n.usage?.cold
+  if (cold?.on) {
+    const saved = `${bytes(cold.bytes)} compressed, which saves ${bytes(cold.savedBytes)}`
+    facts.push(['Cold memory', cold.refused ? `${saved}. No more, because ${cold.refused}` : saved])
+  }
   const attributes = Object.entries(n.attributes ?? {}).sort()
   const limits = n.notEnforced ?? []
   return (
