@@ -8,6 +8,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/master/scheduling/placement"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/share"
 	"github.com/dcos-go/dcos/pkg/master/workloads/app"
+	"github.com/dcos-go/dcos/pkg/master/workloads/service"
 	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -209,7 +210,7 @@ func (p *planner) know(g *group) {
 		r.Allocate(dcos.Allocation{})
 		g.request = &r
 	}
-	if g.peers = g.tasks; g.request != nil && g.row.App.IsInstance() {
+	if g.peers = g.tasks; g.request != nil && service.Apart(g.row.App) {
 		g.peers, g.request.Apart = nil, "a sibling runs there"
 		for row := range p.view.Members(g.row.App.Owner()) {
 			if o := p.apps[row.App.ID]; o != nil && row.App.IsInstance() && row.App.Member.Pod == g.row.App.Member.Pod {

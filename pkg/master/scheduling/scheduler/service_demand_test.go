@@ -2,6 +2,7 @@ package scheduler_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -64,8 +65,9 @@ func (w *demandWorld) want(names, words string) {
 	for _, i := range s.Instances {
 		got = append(got, i.Name)
 	}
+	unplaced := func(i service.InstanceStatus) bool { return !i.Ready && i.Name != "large-0" } // workers share the two nodes
 	notes := strings.Join(w.grower.Explain(w.store.View(), ringID), "\n")
-	if s.State != "running" || s.Wanted != len(got) || strings.Join(got, " ") != names || !strings.Contains(notes, words) {
+	if s.State != "running" || slices.ContainsFunc(s.Instances, unplaced) || s.Wanted != len(got) || strings.Join(got, " ") != names || !strings.Contains(notes, words) {
 		w.t.Fatalf("want %s running and %q, got:\n%+v\n%s", names, words, s, notes)
 	}
 }

@@ -16,9 +16,9 @@ type kin struct {
 }
 
 // kinOf returns the kin of an app, or the zero value if it is not an instance of a
-// service. The commands of a service may run beside its instances.
+// service. The commands of a service, and its instances on demand, may run beside its instances.
 func kinOf(a *dcos.App) kin {
-	if !a.IsInstance() {
+	if !service.Apart(a) {
 		return kin{}
 	}
 	return kin{a.Member.Service, a.Member.Pod}

@@ -16,6 +16,13 @@ import (
 // DemandPort names the port at which an instance serves those names, and DemandPath is where.
 const DemandPort, DemandPath = "demand", "/instances"
 
+// demandLabel marks the pods of instances on demand.
+const demandLabel = "DCOS_ON_DEMAND"
+
+// Apart reports whether an app is an instance that shares no machine with others of its type.
+// Those on demand may: they are there for their work, not to outlast a machine.
+func Apart(a *dcos.App) bool { return a.IsInstance() && a.Labels[demandLabel] == "" }
+
 // asker returns the first pod with the port DemandPort, or nil.
 func (s *spec) asker() *podSpec {
 	for i := range s.pods {

@@ -60,6 +60,9 @@ func (r *renderer) pod(s *dcos.Service, p *podSpec, in Instance) dcos.App {
 	a.Once = p.name == r.def.Driver
 	a.Priority = r.priority(p.priority, &a)
 	a.Role = s.Role
+	if p.onDemand.given() {
+		a.Labels = map[string]string{demandLabel: "true"}
+	}
 	enclose(s, &a)
 	return a
 }
