@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -59,6 +60,9 @@ func (r *renderer) pod(s *dcos.Service, p *podSpec, in Instance) dcos.App {
 	a.Once = p.name == r.def.Driver
 	a.Priority = r.priority(p.priority, &a)
 	a.Role = s.Role
+	if p.onDemand.given() {
+		a.Labels = map[string]string{demandLabel: "true"}
+	}
 	enclose(s, &a)
 	return a
 }
@@ -174,6 +178,10 @@ func (r *renderer) containers(p *podSpec) []dcos.PodContainer {
 		if c.grace.given() {
 			ms := r.duration(c.grace, 0, 0).Milliseconds()
 			out[i].KillGraceMillis = &ms
+		}
+		if c.shm.given() {
+			out[i].Linux = cmp.Or(out[i].Linux, &dcos.LinuxInfo{})
+			out[i].Linux.ShmMiB = r.whole(c.shm, 0, 1, 1<<20)
 		}
 		out[i].Mounts = r.mounts(p)
 	}
