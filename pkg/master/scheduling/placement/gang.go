@@ -9,10 +9,30 @@ import (
 	"github.com/dcos-go/dcos/pkg/resource"
 )
 
-// Add changes the amounts that are free on a node, until its next Update. They may be negative.
+// Add frees more on a node, ports aside, until its next Update.
 func (x *Index) Add(id dcos.NodeID, more resource.Set) {
+	free, _ := x.Free(id)
+	x.setAmounts(id, free.Plus(more))
+}
+
+// Withhold takes from a node all that is free beyond some amounts, and returns that for Add. With
+// shares, that includes what is left of GPUs that tasks share.
+func (x *Index) Withhold(id dcos.NodeID, beyond resource.Set, shares bool) (part resource.Set) {
+	free, _ := x.Free(id)
+	beyond.Shares = nil
+	if part = free.Excess(beyond.Excess(resource.Set{})); shares {
+		part.Shares = free.Shares
+	} else {
+		part.Shares = nil
+	}
+	x.setAmounts(id, free.Minus(part))
+	return part
+}
+
+func (x *Index) setAmounts(id dcos.NodeID, free resource.Set) {
 	if slot, ok := x.slots[id]; ok {
-		x.setFree(slot, x.free[slot].minus(amounts{}.minus(amountsOf(more))))
+		x.setFree(slot, amountsOf(free))
+		x.gpus[slot] = resource.Set{GPUs: free.GPUs, Shares: free.Shares}
 	}
 }
 
@@ -23,20 +43,33 @@ func (x *Index) Seats(id dcos.NodeID, r *Request, more resource.Set) int {
 		return 0
 	}
 	s := search{x: x, need: amountsOf(r.Need), gap: r.Allocation().Gap(), borrow: r.Allocation().Borrowed()}
-	return s.seats(slot, amountsOf(more))
+	return s.seats(slot, more)
 }
 
-func (s *search) seats(slot int32, more amounts) int {
-	room, want, n := s.room(slot), s.want(), int64(math.MaxInt32)
-	for kind := range 4 {
-		switch has := room.at(kind) + more.at(kind); {
-		case has < want.at(kind):
+func (s *search) seats(slot int32, more resource.Set) int {
+	room, want, n := s.room(slot), s.want(), resource.Scalar(math.MaxInt32)
+	for _, kind := range [...]struct{ has, want resource.Scalar }{
+		{room.cpus + more.CPUs, want.cpus}, {room.mem + more.Mem, want.mem}, {room.disk + more.Disk, want.disk},
+	} {
+		if kind.has < kind.want {
 			return 0
-		case want.at(kind) > 0:
-			n = min(n, has/want.at(kind))
+		}
+		if kind.want > 0 {
+			n = min(n, kind.has/kind.want)
 		}
 	}
-	return int(n)
+	if want.gpus == 0 {
+		return int(n)
+	}
+	gpus := s.x.gpus[slot].Plus(more)
+	fit := resource.Whole(gpus.GPUs) / want.gpus
+	if want.gpus < resource.Whole(1) { // no share spans two GPUs
+		fit = resource.Scalar(gpus.GPUs) * (resource.Whole(1) / want.gpus)
+		for _, h := range gpus.Shares {
+			fit += h.Part / want.gpus
+		}
+	}
+	return int(max(0, min(n, fit)))
 }
 
 // PlaceAll is Place for tasks that need each other: it places all n or none, and as close together
@@ -109,7 +142,7 @@ func (x *Index) domains(r *Request, n int) []domain {
 		if cluster >= 0 {
 			value = s.columns[cluster][slot]
 		}
-		all[value] = domain{value, all[value].seats + min(most, s.seats(slot, amounts{}))}
+		all[value] = domain{value, all[value].seats + min(most, s.seats(slot, resource.Set{}))}
 	}
 	all = slices.DeleteFunc(all, func(d domain) bool { return d.seats == 0 })
 	slices.SortStableFunc(all, func(a, b domain) int { return cmp.Compare(a.seats, b.seats) })

@@ -196,18 +196,14 @@ func (b *batch) bind(promises []*promise, lasts time.Duration) {
 	}
 	b.hidden = make(map[dcos.NodeID]resource.Set, len(room.spare))
 	for id, spare := range room.spare {
-		free, _ := b.c.index.Free(id)
-		if part := free.Excess(spare.Excess(resource.Set{})); !part.IsZero() {
-			b.hidden[id] = part
-			b.c.index.Add(id, resource.Set{}.Minus(part))
-		}
+		b.hidden[id] = b.c.index.Withhold(id, spare, room.gpus)
 	}
 }
 
 // bars reports whether the binding promises may be all that keeps a task with that need from a node.
 func (b *batch) bars(need resource.Set) bool {
 	for id, part := range b.hidden {
-		if free, _ := b.c.index.Free(id); need.FitsIn(free.Plus(part)) {
+		if free, _ := b.c.index.Free(id); !part.IsZero() && need.FitsIn(free.Plus(part)) {
 			return true
 		}
 	}

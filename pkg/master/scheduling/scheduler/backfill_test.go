@@ -230,3 +230,20 @@ func TestNoLaterRunDelaysTheOneForWhichRoomIsKept(t *testing.T) {
 		}
 	})
 }
+
+func TestSharesOfAGPUDoNotKeepItFromARunThatNeedsAllOfIt(t *testing.T) {
+	w := newWorld(t)
+	n := node(0, 16)
+	n.Total.GPUs = 2
+	w.must(state.PutNode{Node: n})
+	small, members, large := chore("/small", 1), gang(5, 1), chore("/large", 1)
+	small.Task.Need, members.Task.Need = small.Task.Need.WithGPUs(400), small.Task.Need.WithGPUs(400)
+	members.Gang.Apart, large.Task.Need.GPUs = false, 2
+	w.expectLive(w.startWork(members), 0) // the GPUs have room for two each
+	for range 30 {
+		w.flow(small, time.Minute)
+	}
+	id := w.startWork(large)
+	w.expectLive(w.startWork(chore("/no-gpu", 1)), 1)
+	w.stream(small, time.Minute, id, 3*time.Minute)
+}

@@ -100,7 +100,7 @@ func (p *campaign) serve(row *state.AppRow) {
 		return
 	}
 	if p.work++; row.App.Run != nil {
-		if lane = laneKey(row.App); p.vain[lane] {
+		if lane = laneKey(row); p.vain[lane] {
 			return
 		}
 	}

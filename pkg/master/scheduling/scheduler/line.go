@@ -99,7 +99,8 @@ func compareTickets(a, b ticket) int {
 }
 
 // laneKey returns all that decides whether a task of a run fits on a node.
-func laneKey(a *dcos.App) string {
+func laneKey(row *state.AppRow) string {
+	a := row.App
 	if a.Keeper() != "" {
 		return string(a.ID) // it depends on the volumes that it names
 	}
@@ -112,7 +113,7 @@ func laneKey(a *dcos.App) string {
 			return string(a.ID) // it depends on where its other tasks are
 		}
 	}
-	return fmt.Sprintf("%d %v %d %d %q %q %q %t %v %d %q %q", members, a.Need, a.Priority, a.Reach(), a.Role, a.Roles, a.Constraints, a.RunsInContainer(), a.Network, launch.Needs(a).Since, a.Overlay, a.UsedSecrets())
+	return fmt.Sprintf("%d %v %d %d %d %q %q %q %t %v %d %q %q", members, a.Need, row.Size, a.Priority, a.Reach(), a.Role, a.Roles, a.Constraints, a.RunsInContainer(), a.Network, launch.Needs(a).Since, a.Overlay, a.UsedSecrets())
 }
 
 // subject stands for the lane in stuck and in Core.ready.
@@ -130,7 +131,7 @@ func (l *line) enter(v state.View, row *state.AppRow) {
 	if l.of == nil {
 		l.lanes, l.of = map[string]*lane{}, map[dcos.AppID]ticket{}
 	}
-	key := laneKey(row.App)
+	key := laneKey(row)
 	n, known := l.lanes[key]
 	if !known {
 		n = &lane{key: key, rank: rankOf(row.App)}

@@ -22,6 +22,7 @@ type promise struct {
 	// spare is what the run will leave on each of its nodes. It is nil while its role's limit bars it,
 	// since room would then stand empty for nothing.
 	spare map[dcos.NodeID]resource.Set
+	gpus  bool // the run needs some, so no share of one is spare
 	// quota is the roles as they will be when it has started; nil if nothing bounds its role.
 	quota *share.Tree
 	seen  int // how much of keeping.taken these two allow for
@@ -80,7 +81,7 @@ func (b *batch) promise(n *lane) *promise {
 		return nil // it has room and quota, and has been tried in vain
 	}
 	if role.FitLimits(need) >= count {
-		p.spare = s.spare(seats, p.order)
+		p.spare, p.gpus = s.spare(seats, p.order), need.AllGPUs() > 0
 	}
 	return p
 }
