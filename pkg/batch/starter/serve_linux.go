@@ -111,7 +111,7 @@ func (f frames) Write(p []byte) (int, error) {
 func (f frames) send(number int, p []byte) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if _, err := f.to.Write(append(binary.BigEndian.AppendUint32([]byte{f.kind}, uint32(number)), p...)); err != nil { //nolint:gosec // a short length or an exit code
+	if _, err := f.to.Write(append(binary.BigEndian.AppendUint32([]byte{f.kind}, uint32(number)), p...)); err != nil {
 		return err
 	}
 	return http.NewResponseController(f.to).Flush()
@@ -129,7 +129,7 @@ type process struct {
 // when ctx ends. If the caller is gone first, it gets that too, and SIGKILL later.
 func (p process) run(ctx context.Context, gone <-chan struct{}) int {
 	// The shell finds the program by the caller's PATH.
-	cmd := exec.CommandContext(context.WithoutCancel(ctx), "/bin/sh", append([]string{"-c", `exec "$@"`, "sh"}, p.args...)...) //nolint:gosec // that is its purpose
+	cmd := exec.CommandContext(context.WithoutCancel(ctx), "/bin/sh", append([]string{"-c", `exec "$@"`, "sh"}, p.args...)...)
 	cmd.Env, cmd.Dir, cmd.Stdout, cmd.Stderr = p.env, p.dir, p.output, p.errors
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 	input, err := cmd.StdinPipe()
@@ -141,8 +141,11 @@ func (p process) run(ctx context.Context, gone <-chan struct{}) int {
 		return exitNoProgram
 	}
 	go pour(input, p.input)
-	ended := make(chan error, 1)
-	go func() { ended <- cmd.Wait() }()
+	ended := make(chan struct{})
+	go func() {
+		_ = cmd.Wait() // its state tells how it has ended
+		close(ended)
+	}()
 	var late <-chan time.Time
 	for asked := ctx.Done(); ; {
 		sig := syscall.SIGTERM

@@ -96,7 +96,7 @@ func start(args []string) (int, error) {
 	if err != nil && !errors.Is(err, exec.ErrDot) {
 		return exitNoProgram, err
 	}
-	err = syscall.Exec(program, command, os.Environ()) //nolint:gosec // the task's own command
+	err = syscall.Exec(program, command, os.Environ())
 	if errors.Is(err, syscall.ENOENT) {
 		return exitNoProgram, fmt.Errorf("run %s: its interpreter is missing here; see its first line", path.Base(program))
 	}
@@ -194,7 +194,7 @@ func redirect(fd int, name string) error {
 	if err := os.MkdirAll(path.Dir(name), 0o755); err != nil {
 		return err
 	}
-	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
+	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644) //nolint:gosec // as a shell would make it
 	if err != nil {
 		return err
 	}
