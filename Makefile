@@ -157,6 +157,10 @@ nomad: build ## beside Nomad, from PATH or conda-forge (needs root)
 	nomad=$$(.ci/peer nomad); PATH=$${nomad%/*}:$$PATH \
 		go test -count=1 -tags '$(TAGS)' -run '^$$' -bench BesideNomad -benchtime 1x -timeout 1h -exec 'unshare --net' ./pkg/bench $(ARGS)
 
+slurm: build ## trivial runs beside Debian's Slurm, which it installs (needs root)
+	@.ci/need test slurm
+	go test -count=1 -tags '$(TAGS)' -run '^$$' -bench BesideSlurm -benchtime 1x -timeout 1h -exec 'unshare --net' ./pkg/bench $(ARGS)
+
 restic: build ## backups beside restic, from PATH or conda-forge (needs 15 GB in TMPDIR)
 	restic=$$(.ci/peer restic); PATH=$${restic%/*}:$$PATH \
 		go test -count=1 -tags '$(TAGS)' -run '^$$' -bench BesideRestic -benchtime 1x -timeout 1h ./pkg/bench $(ARGS)
@@ -193,4 +197,4 @@ release: ## snapshot of the release archives, checksums and SBOM in dist/
 	@.ci/need build release
 	.ci/release
 
-.PHONY: help build test check proof lint workflows bugs harness fmt page imports untagged scripts released cross unit race sim hunt short integration guest bench proxies nomad restic builds fuzz ui proto docs up metrics vuln release
+.PHONY: help build test check proof lint workflows bugs harness fmt page imports untagged scripts released cross unit race sim hunt short integration guest bench proxies nomad slurm restic builds fuzz ui proto docs up metrics vuln release

@@ -15,7 +15,7 @@ import (
 var (
 	measuredBinary = flag.String("dcos", "../../bin/dcos", "the binary that is measured beside other programs")
 	besideRounds   = flag.Int("rounds", 5, "rounds beside other programs")
-	nomadRuns      = flag.Int("runs", 200, "runs in each round of BenchmarkBesideNomad")
+	nomadRuns      = flag.Int("runs", 200, "runs in each round beside Nomad or Slurm")
 )
 
 // BenchmarkBesideNomad runs a master and an agent beside a server and a client of Nomad. They
