@@ -47,8 +47,12 @@ func (w *Work) checkGang() error {
 	return nil
 }
 
-// bind gives the app of a run what the gang implies: its constraints, and a port for each member.
-func (g *Gang) bind(a *App) {
+// bind gives the app of a run what the gang implies: its constraints, and a port for each member. One
+// that may start again gives up a member with its node, since all others stand idle meanwhile.
+func (g *Gang) bind(a *App, retry bool) {
+	if retry {
+		a.Unreachable = Unreachable{}
+	}
 	a.Constraints = slices.Clip(a.Constraints)
 	if g.Apart {
 		a.Constraints = append(a.Constraints, Constraint{Field: FieldNode, Operator: Unique})

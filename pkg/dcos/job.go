@@ -159,7 +159,7 @@ func (w *Work) App(job JobID, run RunID) *App {
 	a.Unreachable = Unreachable{InactiveSeconds: RunUnreachableSeconds, ExpungeSeconds: RunUnreachableSeconds}
 	a.EveryNode, a.Autoscale, a.Residency, a.Canary, a.Rollback, a.Dependencies, a.Aliases = false, nil, nil, nil, nil, nil, nil
 	if w.Gang != nil {
-		w.Gang.bind(&a)
+		w.Gang.bind(&a, w.Retry)
 	}
 	return &a
 }

@@ -353,3 +353,18 @@ func TestTheLabelsOfAJobGiveItsMembersNoRoute(t *testing.T) {
 		t.Errorf("the members are served as %+v", routes)
 	}
 }
+
+func TestAGangWithRetriesLeavesALostNodeAtOnce(t *testing.T) {
+	w := newWorld(t)
+	w.addNodes(3, 1)
+	work := gang(2, 1)
+	work.Retry = true
+	id := w.startWork(work)
+	w.follow()
+	w.must(state.SetNodeState{Node: w.members(id)[1].Node, State: dcos.NodeLost})
+	w.follow()
+	w.pass(2 * time.Second)
+	if w.expectLive(id, 2); w.members(id)[0].Attempt != 2 {
+		t.Errorf("the members are %+v", w.members(id))
+	}
+}
