@@ -361,7 +361,7 @@ func TestAGangWithRetriesLeavesALostNodeAtOnce(t *testing.T) {
 	work.Retry = true
 	id := w.startWork(work)
 	w.follow()
-	w.must(state.SetNodeState{Node: w.members(id)[1].Node, State: dcos.NodeLost})
+	w.must(state.SetNodeState{Node: w.members(id)[1].Node, Boot: "boot", State: dcos.NodeLost})
 	w.follow()
 	w.pass(2 * time.Second)
 	if w.expectLive(id, 2); w.members(id)[0].Attempt != 2 {
