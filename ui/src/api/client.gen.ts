@@ -64,6 +64,9 @@ export interface App {
   fence?: string
   fetch?: Artifact[]
   files?: AppFile[]
+  gpuMem?: number
+  gpuModel?: string
+  gpuShare?: number
   gpus: number
   healthChecks?: HealthCheck[]
   id: string
@@ -435,6 +438,13 @@ export interface ClusterStatus {
   term: number
   total: Resources
   version: string
+}
+
+export interface ColdMemory {
+  bytes: number
+  on: boolean
+  refused?: string
+  savedBytes: number
 }
 
 export interface CommandResult {
@@ -892,6 +902,21 @@ export interface InstalledPackage {
   version: string
 }
 
+export interface JobSizeAdvice {
+  advised: Size
+  asked: Size
+  fixed?: string
+  job: string
+  mode: string
+  path: string
+  reserved: Size
+  role: string
+  runs: number
+  setBy?: string
+  used?: Size
+  words: string[]
+}
+
 export interface JobStatus {
   active: number
   dependencies?: string[]
@@ -902,6 +927,7 @@ export interface JobStatus {
   need: Resources
   next: string[]
   path: string
+  reserved?: Size
   schedules: Schedule[]
   state: 'running' | 'waiting' | 'scheduled' | 'unscheduled'
   successes: number
@@ -1085,6 +1111,7 @@ export interface Node {
   burst?: number
   drain?: Drain
   free: Resources
+  gpuFaults?: string[]
   hostname: string
   id: string
   ip: string
@@ -1192,6 +1219,8 @@ export interface Pod {
   environment?: Record<string, string | SecretKey>
   executorResources: PodResources
   fence?: string
+  gpuMem?: number
+  gpuModel?: string
   id: string
   labels?: Record<string, string>
   networks: Network[] | null
@@ -1545,9 +1574,16 @@ export interface ReportAmount {
   memGiB: number
 }
 
+export interface ReportGPUs {
+  idle?: ReportAmount
+  reserved: ReportAmount
+  used?: ReportAmount
+}
+
 export interface ReportRow {
   asked: ReportAmount
   estimatedCostOnOwnVMs: number
+  gpus?: ReportGPUs
   idle?: ReportAmount
   name: string
   reserved: ReportAmount
@@ -1580,6 +1616,7 @@ export interface ResourceLimits {
 export interface Resources {
   cpus: number
   disk: number
+  gpuShare?: number
   gpus: number
   mem: number
   ports?: string
@@ -1613,6 +1650,7 @@ export interface Return {
 
 export interface Rightsizing {
   apps: SizeAdvice[]
+  jobs?: JobSizeAdvice[]
   notes?: string[]
   settings: SizeSetting[]
 }
@@ -1701,7 +1739,7 @@ export interface Run {
   id: string
   job?: string
   startedAt?: string
-  state: 'waiting' | 'running' | 'stopping' | 'succeeded' | 'failed'
+  state: 'waiting' | 'running' | 'suspended' | 'stopping' | 'succeeded' | 'failed'
   tasks: RunTask[]
   why?: string
 }
@@ -1711,6 +1749,7 @@ export interface RunArray {
   range: string
   running: number
   succeeded: number
+  together?: boolean
   total: number
 }
 
@@ -2146,6 +2185,7 @@ export interface UpgradeStrategy {
 }
 
 export interface Usage {
+  cold?: ColdMemory
   cpus: number
   diskBytes: number
   diskTotal?: number
@@ -2296,6 +2336,35 @@ export interface VolumeMoveList {
   cursor?: string
   index: number
   items: VolumeMove[]
+  total: number
+}
+
+export interface WaitingRun {
+  array?: RunArray
+  by?: string
+  cause: 'manual' | 'schedule' | 'dependencies' | 'deployment'
+  command?: string
+  createdAt: string
+  endedAt?: string
+  exitCode?: number
+  expectedStart?: string
+  id: string
+  job?: string
+  kept?: boolean
+  need: Resources
+  priority: string
+  role: string
+  startedAt?: string
+  state: 'waiting' | 'running' | 'suspended' | 'stopping' | 'succeeded' | 'failed'
+  tasks: RunTask[]
+  waiting: number
+  why?: string
+}
+
+export interface WaitingRunList {
+  cursor?: string
+  index: number
+  items: WaitingRun[]
   total: number
 }
 
