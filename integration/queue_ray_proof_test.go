@@ -4,6 +4,7 @@ package integration
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"regexp"
@@ -75,7 +76,7 @@ func (r rayService) printed(t *testing.T, job, first string) (words []string) {
 		}
 		if words = strings.Fields(regexp.MustCompile(`(?m)^` + first + `\b.*`).FindString(out)); len(words) == 0 {
 			_ = pause(t.Context(), time.Second)
-			return fmt.Errorf("%v: %s", err, out)
+			return errors.Join(err, errors.New(out))
 		}
 		return nil
 	})
@@ -205,7 +206,7 @@ func TestQueueRayServesATeamAndBeginsAnewWithItsHead(t *testing.T) {
 			}
 		}
 		_ = pause(t.Context(), time.Second)
-		return fmt.Errorf("%v: there are %+v", err, all)
+		return errors.Join(err, fmt.Errorf("there are %+v", all))
 	})
 	works("second")
 

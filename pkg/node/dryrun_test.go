@@ -170,9 +170,9 @@ var writes = []string{
 	`DELETE /service/metronome/v1/jobs/j`,
 	`POST /service/metronome/v0/scheduled-jobs {"id":"k","run":{"cmd":"work"}}`,
 	`PUT /service/metronome/v0/scheduled-jobs/k {"run":{"cmd":"other"}}`,
-	`POST /dcos/v1/runs {"run":{"cmd":"work"},"leaseSeconds":86400}`,
+	`POST /dcos/v1/runs {"run":{"cmd":"work","restart":{"maxRetries":1}},"leaseSeconds":86400}`,
 	`POST /dcos/v1/runs/RUN_ID/renew`,
-	`POST /dcos/v1/runs/RUN_ID/suspend?restart=true`,
+	`POST /dcos/v1/runs/RUN_ID/suspend`,
 	`POST /dcos/v1/runs/RUN_ID/resume`,
 	`POST /dcos/v1/runs/RUN_ID/stop`,
 

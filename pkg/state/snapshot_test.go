@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/resource"
@@ -58,6 +59,11 @@ func populated(t testing.TB) *cluster {
 	c.must(AddCertificate{Certificate: uploadedCertificate(200, "a")})
 	c.must(SetSecret{ID: "/key", Sealed: []byte{1}})
 	c.must(PutJob{Job: testJob("nightly")})
+	run, task := c.begin("nightly")
+	c.place(task.ID, "n1")
+	c.pass(2 * time.Second)
+	c.report(task.ID, dcos.TaskFinished)
+	c.must(AdvanceRun{ID: run.ID, Revision: run.Revision + 1, Close: []dcos.TaskID{task.ID}})
 	c.begin("nightly")
 	c.nameVIPs("/vip", "/vip:80")
 	c.must(PutEdgeGroup{Group: testEdges("inner", "n1")})

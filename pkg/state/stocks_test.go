@@ -68,7 +68,12 @@ func TestTeamLeavesOthersAShareOfEveryStock(t *testing.T) {
 			}
 			return record
 		}},
-		"runs": {4167, func(_ *cluster, id string) Command { return runIn(id) }},
+		"runs": {41667, func(c *cluster, id string) Command {
+			if t := c.s.View().t; t.jobs.active.Len() == t.mostRuns() {
+				c.must(RaiseLevel{Level: stockLevel})
+			}
+			return runIn(id)
+		}},
 		"sizes": {4167, func(_ *cluster, id string) Command {
 			return SetGroupRightsize{Group: dcos.AppID(id), Rightsize: dcos.RightsizeOff}
 		}},

@@ -51,7 +51,7 @@ func (m Machine) ask(ctx context.Context, more ...string) ([][]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	out := &capped.Buffer{Limit: 64 << 10}
-	cmd := exec.CommandContext(ctx, m.SMI, append([]string{query, "--format=csv,noheader,nounits"}, more...)...) //nolint:gosec // the agent's own arguments
+	cmd := exec.CommandContext(ctx, m.SMI, append([]string{query, "--format=csv,noheader,nounits"}, more...)...)
 	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = out, out, time.Second
 	done := make(chan error, 1)
 	go func() { done <- cmd.Run() }() // a process that hangs in the driver outlasts even SIGKILL

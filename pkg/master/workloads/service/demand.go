@@ -13,8 +13,11 @@ import (
 // A pod with the key on-demand has the instances that the service itself asks for, by name. Only
 // the software knows which of them hold work. Plans leave such instances to the Grower.
 
-// DemandPort names the port at which an instance serves those names, and DemandPath is where.
-const DemandPort, DemandPath = "demand", "/instances"
+// The port at which an instance serves those names, and the path.
+const (
+	DemandPort = "demand"
+	DemandPath = "/instances"
+)
 
 // demandLabel marks the pods of instances on demand.
 const demandLabel = "DCOS_ON_DEMAND"
