@@ -83,8 +83,7 @@ func compileSum(t *testing.T, to string, flags ...string) {
 }
 
 // survives runs a command on the three agents, and cuts the power of the last after the third
-// step. A new host takes its place. The operator says that it is gone, or the run would wait
-// five minutes for it.
+// step. A new host takes its place.
 func (c mpiCluster) survives(t *testing.T, spare string, args ...string) {
 	t.Helper()
 	p := c.begin(t, c.common, slices.Concat([]string{"run", "--nodes=3", "--retries=1"}, args, []string{c.common + "/checkpoint-" + spare, "pause"})...)
@@ -94,10 +93,6 @@ func (c mpiCluster) survives(t *testing.T, spare string, args ...string) {
 	c.agents[2] = c.more(t, spare)[0]
 	must(t, c.prepare(t.Context(), c.agents[2]))
 	must(t, c.add(t.Context(), c.agents[2], false))
-	eventually(t, time.Minute, "the node is given up", func() error {
-		_, err := c.dcos(t, "node", "remove", lost.Name(), "--gone")
-		return err
-	})
 	p.says(t, 5*time.Minute, "ranks from step")
 	p.endsWith(t, 0, "is on a1$", "is on a2$", "is on "+lost.Name()+"$", "is on "+spare+"$", "3 ranks from step 3: 18003000$")
 }
