@@ -104,8 +104,11 @@ func (r *Repo) fill(p *pack, blobs []blob) bool {
 	return true
 }
 
+// readAt clears what it cannot read: a reused buffer may hold just the bytes that the file has lost.
 func (r *Repo) readAt(ctx context.Context, p *pack, into []byte, offset int64) error {
-	switch n, err := r.store.ReadAt(ctx, p.name(), into, max(offset, 0)); {
+	n, err := r.store.ReadAt(ctx, p.name(), into, max(offset, 0))
+	clear(into[n:])
+	switch {
 	case errors.Is(err, dcos.ErrNotFound):
 		return Damaged(p.name(), "is missing")
 	case err == nil && (n < len(into) || offset < 0):

@@ -144,3 +144,18 @@ func TestEachPackIsScrubbedOnceInAPeriod(t *testing.T) {
 		t.Errorf("%d are read, up to %d times", len(turns), most)
 	}
 }
+
+func TestAReusedBufferDoesNotStandInForWhatAPackHasLost(t *testing.T) {
+	in := &files{}
+	r := written(t, in, func(w *Writer) error { _, err := w.save(handle{id: hash([]byte("x"))}, []byte("x")); return err })
+	b, p := r.locate(handle{id: hash([]byte("x"))})
+	sealed := make([]byte, b.length)
+	if err := r.readAt(t.Context(), p, sealed, 0); err != nil {
+		t.Fatal(err)
+	}
+	in.Store(p.name(), slices.Clone(sealed[:4]))
+	err := r.readAt(t.Context(), p, sealed, 0)
+	if _, ok := r.open(nil, &b, sealed); ok || !errors.Is(err, ErrDamaged) {
+		t.Errorf("got %v, and the blob is taken for intact: %v", err, ok)
+	}
+}
