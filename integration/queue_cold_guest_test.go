@@ -105,6 +105,16 @@ func TestQueueColdMemoryIsCompressedAndNeverReachesADisk(t *testing.T) {
 	refuses("/dev/zram0 can write pages to /dev/loop")
 	sh(`loop=$(cat /sys/block/zram0/backing_dev); swapoff /dev/zram0; echo 1 >/sys/block/zram0/reset; losetup -d $loop; rm /tmp/backing
 		echo 512M >/sys/block/zram0/disksize; mkswap /dev/zram0; swapon /dev/zram0`)
+	refuses("set it up with the priority 32767")
+	swapOn := func(path string, priority uintptr) { // busybox cannot give a priority
+		t.Helper()
+		const prefer = 0x8000
+		if _, _, errno := syscall.Syscall(syscall.SYS_SWAPON, uintptr(unsafe.Pointer(&[]byte(path + "\x00")[0])), prefer|priority, 0); errno != 0 {
+			t.Fatalf("swapon %s: %v", path, errno)
+		}
+	}
+	sh("swapoff /dev/zram0")
+	swapOn("/dev/zram0", 32767)
 
 	cmd := "COLD_SLEEPER=1 exec " + self
 	d.define(t, map[string]any{"id": "/app", "cmd": cmd, "cpus": 0.5, "mem": 128, "portDefinitions": []any{}})
@@ -135,18 +145,25 @@ func TestQueueColdMemoryIsCompressedAndNeverReachesADisk(t *testing.T) {
 	before := number("cat " + group + "/memory.current")
 
 	nodeIs(5*time.Minute, "some memory is cold", func(c client.ColdMemory) bool { return c.Refused == "" && c.Bytes > 8*mebibyte })
-	t.Cleanup(func() { sh("swapoff /tmp/disk /tmp/first || true; rm /tmp/disk /tmp/first") })
-	sh("for f in /tmp/disk /tmp/first; do dd if=/dev/zero of=$f bs=1M count=16; chmod 600 $f; mkswap $f; done; swapon /tmp/disk")
-	refuses("run `swapoff /tmp/disk`")
-	const first = 0x8000 | 100 // a priority above zram's, which busybox cannot give
-	if _, _, errno := syscall.Syscall(syscall.SYS_SWAPON, uintptr(unsafe.Pointer(&[]byte("/tmp/first\x00")[0])), first, 0); errno != 0 {
-		t.Fatalf("swapon: %v", errno)
+	t.Cleanup(func() { sh("swapoff /tmp/disk || true; rm /tmp/disk") })
+	sh("dd if=/dev/zero of=/tmp/disk bs=1M count=16; chmod 600 /tmp/disk; mkswap /tmp/disk")
+	// The disk comes in the middle of a step, which the test makes itself while the agent stands still.
+	must(t, d.cmd.Process.Signal(syscall.SIGSTOP))
+	t.Cleanup(func() { _ = d.cmd.Process.Signal(syscall.SIGCONT) })
+	cold := number("cat " + group + "/memory.swap.current")
+	sh(fmt.Sprintf("echo %d >%s/memory.swap.max", cold+4*mebibyte, group))
+	swapOn("/tmp/disk", 32766)
+	sh("echo 16M >" + group + "/memory.reclaim || true")
+	if now := number("cat " + group + "/memory.swap.current"); now <= cold {
+		t.Errorf("the step has swapped nothing: %d bytes, then %d", cold, now)
 	}
+	must(t, d.cmd.Process.Signal(syscall.SIGCONT))
+	refuses("run `swapoff /tmp/disk`")
 	// Not even memory that runs short sends a task's pages there.
 	sh("echo 8M >" + group + "/memory.reclaim || true")
-	throughout(t, 20*time.Second, "the disks stay empty", func() error {
+	throughout(t, 20*time.Second, "the disk stays empty", func() error {
 		if used := number(`awk '$2 == "file" {n += $4} END {print n}' /proc/swaps`); used > 0 {
-			return fmt.Errorf("they hold %d KiB", used)
+			return fmt.Errorf("it holds %d KiB", used)
 		}
 		return pause(t.Context(), time.Second)
 	})
@@ -156,7 +173,7 @@ func TestQueueColdMemoryIsCompressedAndNeverReachesADisk(t *testing.T) {
 	if out, _ := doctor.CombinedOutput(); !strings.Contains(string(out), "swapoff /tmp/disk") {
 		t.Errorf("the doctor does not name the disk:\n%s", out)
 	}
-	sh("swapoff /tmp/disk /tmp/first")
+	sh("swapoff /tmp/disk")
 
 	nodeIs(5*time.Minute, "most of the unused memory is cold", func(c client.ColdMemory) bool { return c.Bytes > 2*sleeperSet*3/4 })
 	c, resident, swapped := node.Usage.Cold, number("cat "+group+"/memory.current"), number("cat "+group+"/memory.swap.current")

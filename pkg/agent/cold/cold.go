@@ -1,8 +1,8 @@
 // Package cold gives back the memory that tasks hold and do not use: the kernel compresses it
 // into zram, a little at a time, for as long as a task does not wait for memory.
 //
-// It owns the control groups' memory.swap.max, which is 0 except during one of its own steps.
-// So the kernel never swaps a task by itself, and each step can first make sure that no page
+// It owns memory.swap.max of the tasks with a limit, which is 0 except during one of its own steps.
+// So the kernel never swaps them by itself, and each step can first make sure that no page
 // can reach a disk. It must not set up swap, or change anything that outlasts the tasks.
 package cold
 

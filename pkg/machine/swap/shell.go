@@ -33,7 +33,7 @@ func swaps(root fs.FS) (all []Area, err error) {
 	for row := range strings.Lines(rows) {
 		var s Area
 		var kind string
-		if _, err := fmt.Sscan(row, &s.Path, &kind, &s.Size, &s.Used); err != nil {
+		if _, err := fmt.Sscan(row, &s.Path, &kind, &s.Size, &s.Used, &s.Priority); err != nil {
 			return nil, fmt.Errorf("a line of /proc/swaps: %w", err)
 		}
 		s.Size, s.Used = s.Size<<10, s.Used<<10

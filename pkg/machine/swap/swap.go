@@ -18,11 +18,16 @@ type Machine struct {
 type Area struct {
 	Path       string
 	Size, Used int64
+	Priority   int
 	Zram       bool
 	Backing    string // the device to which zram may write pages, or ""
 	// Stored is the original size of the pages in zram, and Packed the memory that they take.
 	Stored, Packed int64
 }
+
+// topPriority is the highest that the kernel knows. It fills the swap with the highest first, so a
+// disk that is added while pages are on their way cannot go ahead of zram.
+const topPriority = 32767
 
 // Refusal says why no memory is compressed. The zero value is none.
 type Refusal struct {
@@ -64,6 +69,14 @@ func (m Machine) Refusal() Refusal {
 		return Refusal{"the machine has no swap in zram", "set one up, for example with the package systemd-zram-generator"}
 	case m.Zswap:
 		return Refusal{"zswap takes the pages that are meant for zram", "run `echo N >/sys/module/zswap/parameters/enabled`, and boot with zswap.enabled=0"}
+	}
+	for _, s := range m.Swaps {
+		if s.Priority != topPriority {
+			return Refusal{
+				fmt.Sprintf("%s has the priority %d, so a disk that is added later could get its pages", s.Path, s.Priority),
+				fmt.Sprintf("set it up with the priority %d (`swap-priority` in /etc/systemd/zram-generator.conf)", topPriority),
+			}
+		}
 	}
 	return Refusal{}
 }

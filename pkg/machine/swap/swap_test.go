@@ -8,7 +8,7 @@ import (
 
 const (
 	heading = "Filename\t\t\t\tType\t\tSize\t\tUsed\t\tPriority\n"
-	zram    = "/dev/zram0                              partition\t1000\t\t400\t\t100\n"
+	zram    = "/dev/zram0                              partition\t1000\t\t400\t\t32767\n"
 )
 
 // machine returns the files of a machine with swap in zram. A change to "" removes a file.
@@ -40,6 +40,7 @@ func TestAMachineRefusesWheneverPagesCouldReachADisk(t *testing.T) {
 		{swaps, heading + "/var/zram0 file 1000 0 -2\n", "/var/zram0 is not zram"},
 		{swaps, heading + "/dev/mapper/zram7 partition 1000 0 -2\n", "it is not known"},
 		{swaps, heading + zram + "/swapfile\n", "it is not known"},
+		{swaps, heading + "/dev/zram0 partition 1000 0 100\n", "set it up with the priority 32767"},
 		{swaps, "", "it is not known"},
 		{swaps, heading, "no swap in zram"},
 		{"sys/module/zswap/parameters/enabled", "Y\n", "zswap.enabled=0"},
