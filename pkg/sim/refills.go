@@ -71,7 +71,11 @@ func (r *containers) runStore(s dcos.Spec) func() {
 		if vol.torn {
 			w.fail("half of the data is backed up: %v", vol)
 		}
-		return func() { l.parts[part] = vol.Instance }
+		instance := vol.Instance
+		if instance == "" && vol.data != nil { // it was filled, and its task has not yet reached the node
+			instance = l.parts[vol.data.part]
+		}
+		return func() { l.parts[part] = instance }
 	case "fill":
 		d := &dataset{of: l.of(storeID), part: part}
 		l.replace(vol, content{data: d, torn: true}, "filled")
