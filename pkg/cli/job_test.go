@@ -30,6 +30,10 @@ func TestJobIsAddedScheduledRunAndRemoved(t *testing.T) {
 
 	out, _ = w.run(cmdline.ExitOK, "", "job", "run", "shop.nightly")
 	run := strings.TrimSpace(strings.TrimPrefix(out, "Run ID:"))
+	w.run(cmdline.ExitOK, "", "job", "suspend", run)
+	out, _ = w.run(cmdline.ExitOK, "", "job", "queue")
+	contains(t, out, run, "suspended")
+	w.run(cmdline.ExitOK, "", "job", "resume", run)
 	if out, _ = w.run(cmdline.ExitOK, "", "job", "queue", "-q"); out != run+"\n" {
 		t.Errorf("the queue is %q, want %s", out, run)
 	}

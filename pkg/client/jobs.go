@@ -147,7 +147,7 @@ func (c *Client) ResumeRun(ctx context.Context, id string) (Run, error) {
 	return out, c.do(ctx, call{method: http.MethodPost, path: runPath(id) + "/resume"}, &out)
 }
 
-// RunQueue lists the runs with tasks that wait for a node, oldest first. q.Object, if set, names a job.
+// RunQueue lists the runs with tasks that wait for a node, and suspended ones, oldest first. q.Object, if set, names a job.
 func (c *Client) RunQueue(ctx context.Context, q Query) (List[WaitingRun], error) {
 	return list[WaitingRun](ctx, c, "queue", q)
 }

@@ -177,7 +177,11 @@ func (c *checker) runStarts(id dcos.TaskID) {
 // runsUnrest returns what jobs and runs have still to do.
 func (c *checker) runsUnrest(v state.View) string {
 	for r := range v.ActiveRuns() {
-		return fmt.Sprintf("run %s is %s, with the tasks %+v", r.App, r.State(), slices.Collect(v.TasksOf(r.App)))
+		text := fmt.Sprintf("run %s is %s", r.App, r.State())
+		for k := range v.TasksOf(r.App) {
+			text += fmt.Sprintf("; %s is %s", k.ID, k.State)
+		}
+		return text
 	}
 	if c.w.client.flooding {
 		return "the large run has not started"

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -17,7 +18,7 @@ func jobQueue(e *cmdline.Env) *cobra.Command {
 		Use: "queue [JOB]", Short: "List the runs that wait for a node, oldest first", Args: cmdline.RangeArgs(0, 1), ValidArgsFunction: cmdline.Complete(e, jobNames),
 		Long: "List the runs that wait for a node, oldest first, with their expected starts. These assume that no other work\n" +
 			"comes, and that runs take until their timeouts, or else as long as their job's last success. `dcos why RUN`\n" +
-			"says what one waits for.",
+			"says what one waits for. Suspended runs are listed too.",
 	}
 	f := addListFlags(c)
 	c.RunE = cmdline.WithClient(e, func(ctx context.Context, api *client.Client, args []string) error {
@@ -31,7 +32,9 @@ func jobQueue(e *cmdline.Env) *cobra.Command {
 		t := cmdline.NewTable("JOB ID", "RUN ID", "SINCE", "TASKS", "EXPECTED START", "COMMAND")
 		for _, r := range queue {
 			start := cmp.Or(r.ExpectedStart, "unknown")
-			if r.Kept {
+			if r.State == "suspended" {
+				start = r.State
+			} else if r.Kept {
 				start += " (room is kept)"
 			}
 			t.Add(r.Job, r.ID, r.CreatedAt, strconv.Itoa(r.Waiting), start, cmdline.Excerpt(r.Command))
@@ -41,11 +44,11 @@ func jobQueue(e *cmdline.Env) *cobra.Command {
 	return c
 }
 
-// queueOf returns the runs of a job that wait, or those of the cluster if job is "".
+// queueOf returns the runs of a job that wait or are suspended, or those of the cluster if job is "".
 func queueOf(ctx context.Context, api *client.Client, job string) ([]client.WaitingRun, error) {
-	queue, err := client.All(ctx, api.RunQueue, client.Query{Object: job, Filter: "state=waiting"})
+	queue, err := client.All(ctx, api.RunQueue, client.Query{Object: job})
 	if !cmdline.IsNotFound(err) {
-		return queue, err
+		return slices.DeleteFunc(queue, func(r client.WaitingRun) bool { return r.State != "waiting" && r.State != "suspended" }), err
 	}
 	runs, err := runsOf(ctx, api, job, "state=waiting") // older masters have no more to say
 	for i := range runs {

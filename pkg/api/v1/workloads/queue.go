@@ -31,7 +31,7 @@ func (o *outlook) on(v state.View, now dcos.Time, runs []*dcos.Run) scheduler.Ou
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	stale := now.Sub(o.at).Abs() > outlookLife || o.last.Kept != "" && v.Whole().Waiting(o.last.Kept) == 0
-	if len(runs) > 0 && (stale || slices.ContainsFunc(runs, func(r *dcos.Run) bool { _, ok := o.last.Starts[r.App]; return !ok })) {
+	if len(runs) > 0 && (stale || slices.ContainsFunc(runs, func(r *dcos.Run) bool { _, ok := o.last.Starts[r.App]; return !ok && !r.Suspended })) {
 		o.at, o.last = now, scheduler.Foresee(v, now, "")
 	}
 	return o.last
@@ -59,14 +59,14 @@ func (s *server) queue(w http.ResponseWriter, r *http.Request) error {
 		}
 		active = v.ActiveRunsOf(j.ID)
 	}
-	runs := slices.DeleteFunc(slices.Collect(active), func(r *dcos.Run) bool { return v.Waiting(r.App) == 0 })
+	runs := slices.DeleteFunc(slices.Collect(active), func(r *dcos.Run) bool { return v.Waiting(r.App) == 0 && !r.Suspended })
 	key := func(r *dcos.Run) string { return fmt.Sprintf("%016x%s", int64(r.CreatedAt), r.ID) }
 	slices.SortFunc(runs, func(a, b *dcos.Run) int {
 		return cmp.Or(cmp.Compare(a.CreatedAt, b.CreatedAt), cmp.Compare(a.ID, b.ID))
 	})
 	o := s.outlook.on(v, s.State.Time(), runs)
 	page, err := api.Page(r.URL.Query(), v.Index(), runs, key, func(r *dcos.Run) client.WaitingRun {
-		row, _ := v.App(r.App) // it has waiting tasks
+		row, _ := v.App(r.App) // it has not ended
 		return client.WaitingRun{
 			Run: runRow(v, r), Role: string(row.App.EffectiveRole()), Priority: row.App.Priority.String(), Waiting: v.Waiting(r.App),
 			Need: present.Resources(row.App.Need), Kept: o.Kept == r.App, ExpectedStart: o.Starts[r.App].String(),

@@ -136,7 +136,10 @@ func whyRun(v state.View, r *dcos.Run, now dcos.Time) (out client.Why, failed *d
 		out.Summary = "it has been running since " + r.StartedAt.String()
 	}
 	if v.Waiting(r.App) > 0 {
-		lines = append(lines, scheduler.Foresee(v, now, r.App).Words(r.App)...)
+		o := scheduler.Foresee(v, now, r.App)
+		if lines = append(lines, o.Words(r.App)...); o.Starts[r.App] != 0 {
+			out.Suggest = []string{} // it only has to wait
+		}
 	}
 	out.App, out.Kind, out.Details = string(r.ID), "run", append(out.Details, lines...)
 	return out, failed

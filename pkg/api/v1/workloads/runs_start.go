@@ -179,7 +179,7 @@ func (s *server) tryRun(w http.ResponseWriter, r *http.Request, v state.View, cm
 	}
 	if why, err := scheduler.Explain(after, run.App, s.State.Time()); err == nil {
 		for _, h := range why.Holds {
-			if h.Placement != nil || h.Cause == scheduler.CauseNoNodes || run.Gang != nil || h.Cause == scheduler.CauseQueue {
+			if h.Cause != scheduler.CauseSoon && (h.Placement != nil || h.Cause == scheduler.CauseNoNodes || run.Gang != nil || h.Cause == scheduler.CauseQueue) {
 				would = append(would, "keep it in the queue: "+h.Words)
 			}
 		}

@@ -246,6 +246,15 @@ func (c *Core) absorbQueue(v state.View, ch *state.Change) {
 			c.line.leave(after.App)
 			c.unbar()
 		}
+	case after != nil && after.State.Terminal():
+		if r, ok := v.Run(after.ID.Run()); ok {
+			c.line.watchGang(r)
+		}
+	case ch.Table == state.TableRuns && c.line.halting[dcos.RunID(ch.Key)]:
+		if r, ok := v.Run(dcos.RunID(ch.Key)); !ok || r.Ended() || r.Queued() {
+			delete(c.line.halting, dcos.RunID(ch.Key))
+		}
+		c.unbar()
 	case ch.Table == state.TableRoles || ch.Table == state.TablePastUse:
 		c.unbar()
 	}

@@ -36,11 +36,11 @@ func TestLaterRunsPassOnlyIfTheyDoNotDelayTheFirst(t *testing.T) {
 	}
 	w.expectWords(w.whyRun(long), "kept for /large/"+string(large)+", which is before it in the queue; a run with a timeout of at most 59m59s would pass")
 	w.define("/app", 1, "")
-	if w.settle(); w.count("/app", dcos.TaskRunning) != 1 {
+	if w.follow(); w.count("/app", dcos.TaskRunning) != 1 {
 		t.Error("room is kept from an app")
 	}
 	w.must(state.DeleteApp{App: "/app"})
-	w.settle()
+	w.follow()
 	w.finish(short)
 	w.finish(running)
 	w.expectLive(large, 1)
@@ -246,4 +246,57 @@ func TestSharesOfAGPUDoNotKeepItFromARunThatNeedsAllOfIt(t *testing.T) {
 	id := w.startWork(large)
 	w.expectLive(w.startWork(chore("/no-gpu", 1)), 1)
 	w.stream(small, time.Minute, id, 3*time.Minute)
+}
+
+func TestRoomDoesNotStandEmptyForEverBecauseOfARunThatNeverEnds(t *testing.T) {
+	w := newWorld(t)
+	w.addNodes(2, 2)
+	console := w.startWork(chore("/console", 1))
+	large := w.startWork(gang(2, 2))
+	small := w.startWork(chore("/small", 1))
+	w.expectLive(small, 0)
+	w.pass(10*time.Minute + time.Second)
+	w.expectLive(small, 1)
+	app := w.runOf(large).App
+	w.expectWords(scheduler.Foresee(w.store.View(), w.now, app).Words(app), "no room is kept for it")
+	w.finish(console)
+	w.finish(small)
+	w.expectLive(large, 2)
+}
+
+func TestALargeRunStartsAmongLongRunsWithoutTimeouts(t *testing.T) {
+	for _, takes := range []time.Duration{15 * time.Minute, time.Hour, 81 * time.Minute, 24 * time.Hour} {
+		w := newWorld(t)
+		w.addNodes(4, 2)
+		small := chore("/small", 1)
+		for range 40 {
+			w.flow(small, takes)
+		}
+		w.stream(small, takes, w.startWork(gang(4, 2)), 5*takes)
+	}
+}
+
+func TestAGangKeepsItsPlaceBetweenTwoAttempts(t *testing.T) {
+	for name, between := range map[string]func(*world, dcos.RunID) (gangGoesOn bool){
+		"it is tried again": func(w *world, _ dcos.RunID) bool { w.follow(); w.pass(2 * time.Second); return true },
+		"it is stopped":     func(w *world, id dcos.RunID) bool { w.must(state.StopRun{ID: id}); w.rest(); return false },
+		"a member hangs":    func(w *world, _ dcos.RunID) bool { w.pass(2 * time.Minute); return false },
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t)
+			w.addNodes(2, 2)
+			work := gang(2, 2)
+			work.Retry = true
+			id := w.startWork(work)
+			later := w.startWork(chore("/later", 1))
+			w.follow()
+			w.report(w.members(id)[0], dcos.TaskFailed)
+			w.rest()
+			if w.expectLive(later, 0); between(w, id) {
+				w.expectLive(id, 2)
+			} else {
+				w.expectLive(later, 1)
+			}
+		})
+	}
 }

@@ -83,7 +83,7 @@ const firstPeriod = dcos.Time(10 * time.Minute / time.Millisecond)
 // horizon puts endings in order for one waiting run. That order must hold still, or the room that is
 // kept would wander from node to node, and none would ever be empty. So tasks without a timeout are
 // taken to end in the order in which they began. But one may never end. The run's wait is therefore cut
-// into periods, each as long as all before it, and tasks that are old when one begins come last in it.
+// into periods, each as long as all before it, and tasks that are old when one begins are not waited for.
 type horizon struct{ now, begin, length dcos.Time }
 
 func horizonOf(since, now dcos.Time) horizon {
@@ -97,17 +97,17 @@ func horizonOf(since, now dcos.Time) horizon {
 
 // place returns the time by which an ending is sorted. It is after now.
 func (h horizon) place(e *ending) dcos.Time {
-	switch age := h.begin - e.placed; {
-	case e.by != 0:
+	if e.by != 0 {
 		return max(h.now+1, e.by)
-	case age > h.length/2:
-		return h.begin + 3*h.length + age
 	}
 	return e.placed + 2*h.length
 }
 
-func (h horizon) sort(all []ending) {
+// expected returns the endings that are waited for, in order.
+func (h horizon) expected(all []ending) []ending {
+	all = slices.DeleteFunc(all, func(e ending) bool { return e.by == 0 && h.begin-e.placed > h.length/2 })
 	slices.SortStableFunc(all, func(a, b ending) int { return cmp.Compare(h.place(&a), h.place(&b)) })
+	return all
 }
 
 // moment is a point in a horizon's order.

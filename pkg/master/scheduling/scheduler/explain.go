@@ -368,7 +368,7 @@ func (e *explainer) holdPlace(h *Hold, w *waiting, g waitingGroup) {
 		h.Cause, h.Words = CauseSoon, fmt.Sprintf("%s room; the scheduler is about to place them", english.CountOf(p.Fit, "node has", "nodes have"))
 		return
 	}
-	if e.holdSiege(h, w, g) {
+	if e.holdWithin(h, &r) || e.holdSiege(h, w, g) {
 		return
 	}
 	h.Cause, h.Brief = CausePlacement, e.keptByUpgrade(&p, def, rules, g)+noNode(&p)+e.vainSiege()

@@ -106,7 +106,7 @@ const yieldedFor = dcos.Time(3600_000)
 func (e *explainer) lastYield() string {
 	var last *dcos.Task
 	for _, k := range slices.Concat(slices.Collect(e.view.Irregular(e.row.App.ID)), slices.Collect(e.view.EndedTasksOf(e.row.App.ID))) {
-		if k.Preempted() && (last == nil || k.EndedAt > last.EndedAt) {
+		if k.Preempted() && k.Node != "" && (last == nil || k.EndedAt > last.EndedAt) {
 			last = k
 		}
 	}

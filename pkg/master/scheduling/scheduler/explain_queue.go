@@ -2,6 +2,7 @@ package scheduler
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/dcos-go/dcos/pkg/master/scheduling/placement"
@@ -34,6 +35,24 @@ func (e *explainer) holdGang(h *Hold, r *placement.Request) bool {
 		return false
 	}
 	h.Cause, h.Words, h.Placement = CausePlacement, words, nil
+	e.holdPools(h, r)
+	return true
+}
+
+// holdWithin explains the members of a gang if no node has what they are to have in common, and
+// reports whether that is so.
+func (e *explainer) holdWithin(h *Hold, r *placement.Request) bool {
+	g := e.row.App.Gang()
+	if g == nil || g.Within == "" {
+		return false
+	}
+	for n := range e.view.Nodes() {
+		if _, has := n.Attribute(g.Within); has {
+			return false
+		}
+	}
+	h.Cause, h.Placement = CausePlacement, nil
+	h.Words = fmt.Sprintf("its members are to be within one %s, but no node has one: set it on the nodes, or leave out within", strings.TrimPrefix(g.Within, "@"))
 	e.holdPools(h, r)
 	return true
 }

@@ -368,3 +368,9 @@ func TestAGangWithRetriesLeavesALostNodeAtOnce(t *testing.T) {
 		t.Errorf("the members are %+v", w.members(id))
 	}
 }
+
+func TestAGangSaysThatNoNodeHasWhatItIsToBeWithin(t *testing.T) {
+	w, work := jobWorld(t, 1), gang(1, 1)
+	work.Gang.Within = "shelf"
+	w.expectWords(w.whyRun(w.startWork(work)), "within one shelf, but no node has one")
+}

@@ -316,3 +316,18 @@ func BenchmarkFinishedRuns(b *testing.B) {
 		})
 	}
 }
+
+func TestAnArrayForgetsAttemptsThatWereRepeatedBeforeItsSuccesses(t *testing.T) {
+	w, work := jobWorld(t, 10), chore("/sum", 1)
+	work.Array, work.Retry = &dcos.Array{First: 1, Last: 70, Parallel: 10}, true
+	id := w.startWork(work)
+	for range 7 {
+		w.endTasks(dcos.TaskFailed)
+		w.pass(2 * time.Second)
+		w.endTasks(dcos.TaskFinished)
+	}
+	w.expectRun(id, dcos.RunSucceeded, "")
+	if good := slices.DeleteFunc(slices.Clone(w.runOf(id).Tasks), func(k dcos.RunTask) bool { return k.Retried }); len(good) != 70 {
+		t.Errorf("%d of 70 successes are remembered", len(good))
+	}
+}

@@ -29,6 +29,8 @@ type line struct {
 	shelf  []shelved
 	// overdue is the app of the run that is dcos.Run.Overdue, if that is in line.
 	overdue dcos.AppID
+	// halting has at least the gangs that are between two attempts.
+	halting map[dcos.RunID]bool
 }
 
 // shelved is a lane that was found hopeless: the end of other runs would not let its first start.
@@ -157,6 +159,9 @@ func (l *line) enterAll(v state.View) {
 	slices.SortStableFunc(rows, func(a, b *state.AppRow) int { return cmp.Compare(a.Incarnation, b.Incarnation) })
 	for _, row := range rows {
 		l.enter(v, row)
+	}
+	for r := range v.ActiveRuns() {
+		l.watchGang(r)
 	}
 }
 

@@ -125,6 +125,7 @@ func (b *batch) serveRun(r *contender) {
 	} else {
 		b.bind(nil, 0)
 	}
+	b.bindGangs(t)
 	unplaced := b.serveTicket(t.app)
 	if unplaced != nil && !passing && b.bars(*unplaced) {
 		if n.pass(b.bar(n)); n.passer != nil {

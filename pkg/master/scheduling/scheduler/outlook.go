@@ -18,6 +18,8 @@ type Outlook struct {
 	Starts map[dcos.AppID]dcos.Time
 	// Kept is the app of the run for which room is kept, or "".
 	Kept dcos.AppID
+	// unhelped means that nothing is kept for the run that was asked about, as it would be in vain.
+	unhelped bool
 }
 
 // outlookWork bounds the turns of an outlook times the nodes, each turn counting for turnWork more.
@@ -46,6 +48,9 @@ func Foresee(v state.View, now dcos.Time, until dcos.AppID) Outlook {
 	if ahead := t.atRest(started).ahead(nil); len(ahead) > 0 {
 		o.Kept = ahead[0].app
 	}
+	if own, waits := t.core.line.of[until]; waits {
+		o.unhelped = own.lane.hopeless
+	}
 	for left > 0 && o.Starts[until] == 0 && t.turns > 0 && t.endNext() {
 		t.atRest(started)
 	}
@@ -62,6 +67,8 @@ func (o Outlook) Words(id dcos.AppID) (lines []string) {
 		return append(lines, "it is expected to start by "+at.String())
 	case o.Kept == id:
 		return append(lines, "its start is not known: it waits for runs without a timeout")
+	case o.unhelped:
+		return append(lines, "no room is kept for it: the runs that are expected to end would not let it start")
 	}
 	return lines
 }

@@ -45,7 +45,7 @@ func (p *promise) follow(all []taken) {
 }
 
 // promise returns a promise to the first run of a lane. It returns nil if the end of other runs
-// would not let it start: apps have the room, no node suits it, or it waits for something else.
+// would not let it start: apps or old runs have the room, no node suits it, or it waits for something else.
 func (b *batch) promise(n *lane) *promise {
 	b.bind(nil, 0) // the index must show all that is free
 	b.work += 1 + b.c.index.Len()/8
@@ -117,11 +117,11 @@ type seating struct {
 // endings returns those of a node in order. They are valid until the next call.
 func (s *seating) endings(id dcos.NodeID) []ending {
 	on := s.endingsOn(id)
-	s.buffer = append(append(s.buffer[:0], on.all...), s.fresh[id]...)
-	if s.horizon.sort(s.buffer); on.burst > 0 {
+	all := append(append(s.buffer[:0], on.all...), s.fresh[id]...)
+	if s.buffer = s.horizon.expected(all); on.burst > 0 && len(s.buffer) == len(all) {
 		s.buffer[len(s.buffer)-1].need.Mem += on.burst
 	}
-	s.work += len(s.buffer)
+	s.work += len(all)
 	return s.buffer
 }
 
@@ -233,7 +233,7 @@ func (b *batch) promiseQuota(p *promise, need resource.Set, n int) bool {
 		}
 	}
 	b.work += b.c.index.Len() + 2*len(all)
-	p.sort(all)
+	all = p.expected(all)
 	role := p.quota.Role(p.lane.rank.role)
 	come := 0
 	for ; come < len(all) && (p.place(&all[come]) <= p.order || allowed(role, need, n) < n); come++ {
