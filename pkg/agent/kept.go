@@ -36,11 +36,16 @@ const keepPerJob = 100
 // Each run has an app of its own, and so has each container of a framework: those of one job
 // or framework share the part up to the last slash.
 func shelfOf(t *task) dcos.AppID {
-	app, run := t.rec.Launch.App, t.id().Run()
-	if job, last := path.Split(string(app)); app.OfFramework() || last == string(run) && run.Check() == nil {
+	app := t.rec.Launch.App
+	if job, _ := path.Split(string(app)); app.OfFramework() || ofRun(t) {
 		return dcos.AppID(job)
 	}
 	return app
+}
+
+func ofRun(t *task) bool {
+	run := t.id().Run()
+	return path.Base(string(t.rec.Launch.App)) == string(run) && run.Check() == nil
 }
 
 // room returns how many sandboxes are kept under a key of shelfOf.
@@ -75,6 +80,13 @@ func (k *kept) remove(t *task) {
 	}
 	delete(k.ids, t.id())
 	k.measure(t.id(), 0)
+}
+
+// expire has the sandboxes looked at again by a time.
+func (k *kept) expire(at time.Time) {
+	if k.dueAt.IsZero() || at.Before(k.dueAt) {
+		k.dueAt = at
+	}
 }
 
 // measure records the size of a sandbox.
@@ -119,36 +131,43 @@ func (c *Core) collect(now time.Time) {
 				c.removeSandbox(t)
 				continue
 			}
-			if k.dueAt.IsZero() || due.Before(k.dueAt) {
-				k.dueAt = due
-			}
+			k.expire(due)
 			break // the others ended later
 		}
 	}
 	if len(k.ids) > maxKept {
 		c.collectOldest(maxKept * 9 / 10)
 	}
-	c.collectLarge()
+	c.collectLarge(now)
 }
 
-// collectLarge removes sandboxes, oldest first, until the rest is within KeepBytes.
-func (c *Core) collectLarge() {
-	total := c.kept.total
-	if c.cfg.KeepBytes <= 0 || total <= c.cfg.KeepBytes {
+// ResultsStay is for how long the sandbox of a run does not count toward KeepBytes, so that its
+// files can be fetched.
+const ResultsStay = time.Hour
+
+// collectLarge removes sandboxes until the rest is within KeepBytes: those that are too large by
+// themselves, and then the oldest.
+func (c *Core) collectLarge(now time.Time) {
+	k, limit := &c.kept, c.cfg.KeepBytes
+	if limit <= 0 || k.total <= limit {
 		return
 	}
-	oldest := c.oldestKept()
-	for _, t := range oldest {
-		if t.step == stepRemove {
-			total -= c.kept.bytes[t.id()]
+	var counted []*task
+	var total int64
+	for _, t := range c.oldestKept() {
+		switch bytes, due := k.bytes[t.id()], t.rec.EndedAt.Std().Add(ResultsStay); {
+		case bytes == 0 || t.step == stepRemove:
+		case ofRun(t) && due.After(now):
+			k.expire(due)
+		case bytes > limit:
+			c.removeSandbox(t)
+		default:
+			counted, total = append(counted, t), total+bytes
 		}
 	}
-	for _, t := range oldest {
-		if total <= c.cfg.KeepBytes {
-			return
-		}
-		if bytes := c.kept.bytes[t.id()]; bytes > 0 && t.step == stepNone {
-			total -= bytes
+	for _, t := range counted {
+		if total > limit && t.step == stepNone {
+			total -= k.bytes[t.id()]
 			c.removeSandbox(t)
 		}
 	}

@@ -34,3 +34,27 @@ func TestTheRunsOfAJobShareTheirNumberOfSandboxes(t *testing.T) {
 		}
 	}
 }
+
+func TestTheFilesOfARunStayToBeFetchedHoweverLarge(t *testing.T) {
+	t.Parallel()
+	x, cfg := newTrace(t), config()
+	cfg.KeepBytes, cfg.KeepFor = 100, 24*time.Hour
+	x.restore(cfg)
+	x.step(Listed{})
+	x.open()
+	app := "/train/" + dcos.AppID(dcos.NewRunID(1, "a"))
+	l := launch(string(dcos.NewTaskID(app, 1, 0, 1)), 1)
+	l.App = app
+	x.assign(wire.Assign{Run: []dcos.Launch{l}})
+	x.assign(wire.Assign{Stop: []wire.TaskRef{{ID: l.Task}}})
+	x.ackAll()
+	x.do(Cleaned{Task: l.Task})
+	x.do(SandboxMeasured{Task: l.Task, Bytes: 500})
+	if _, gone := find[RemoveSandbox](x.out); gone {
+		t.Fatal("it is removed at once")
+	}
+	x.later(ResultsStay + time.Second)
+	if _, gone := find[RemoveSandbox](x.out); !gone {
+		t.Error("it stays beyond the limit")
+	}
+}

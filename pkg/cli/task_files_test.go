@@ -2,6 +2,7 @@ package cli
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -88,5 +89,28 @@ func TestAFileWhoseNameIsNotUTF8IsCopiedAsWell(t *testing.T) {
 		if text, err := os.ReadFile(filepath.Join(to, name)); err != nil || string(text) != name {
 			t.Errorf("%q: %q, %v", name, text, err)
 		}
+	}
+}
+
+func TestADirectoryOfAnySizeIsListedWholeAndModesAreCopied(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, false)
+	w.attach()
+	w.run(cmdline.ExitOK, clock, "marathon", "app", "add", "--no-wait")
+	id := w.cluster.Run("/clock", "n1")[0]
+	w.writeLog(id, "stdout", "one\n")
+	const files = 10_050
+	for i := range files {
+		if err := os.WriteFile(filepath.Join(w.boxes.Dir(id), fmt.Sprintf("z%05d", i)), nil, 0o700); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if out, _ := w.run(cmdline.ExitOK, "", "task", "ls", "clock"); strings.Count(out, "z") != files {
+		t.Errorf("%d of %d files are listed", strings.Count(out, "z"), files)
+	}
+	to := t.TempDir()
+	w.run(cmdline.ExitOK, "", "task", "download", "clock", "z10049", "--target-dir", to)
+	if info, err := os.Stat(filepath.Join(to, "z10049")); err != nil || info.Mode() != 0o700 {
+		t.Errorf("got %v, %v", info, err)
 	}
 }

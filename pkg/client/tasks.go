@@ -6,6 +6,9 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"path"
+
+	"github.com/dcos-go/dcos/pkg/dcos"
 )
 
 // Tasks lists tasks, including ended ones that are still kept.
@@ -91,14 +94,29 @@ func sandboxCall(node, task, what, name string) call {
 // Files lists a directory in a task's sandbox; "" is the sandbox itself. The
 // paths it returns begin with /tasks/TASK/.
 func (c *Client) Files(ctx context.Context, node, task, dir string) ([]File, error) {
-	var out []File
-	err := c.do(ctx, sandboxCall(node, task, "browse", dir), &out)
-	for i, f := range out {
-		if name, err := url.PathUnescape(f.Escaped); err == nil && name != "" {
-			out[i].Path = name
+	const fullPage = 10_000
+	out := []File{}
+	for after := ""; ; after = path.Base(out[len(out)-1].Path) {
+		var page []File
+		next := sandboxCall(node, task, "browse", dir)
+		if after != "" {
+			next.query.Set("after", after)
+		}
+		if err := c.do(ctx, next, &page); err != nil {
+			return nil, err
+		}
+		for i, f := range page {
+			if name, err := url.PathUnescape(f.Escaped); err == nil && name != "" {
+				page[i].Path = name
+			}
+		}
+		if len(page) > 0 && path.Base(page[0].Path) <= after {
+			return nil, fmt.Errorf("%w: node %s lists only %d entries of the directory %q: upgrade it", dcos.ErrExhausted, node, fullPage, dir)
+		}
+		if out = append(out, page...); len(page) < fullPage {
+			return out, nil
 		}
 	}
-	return out, err
 }
 
 // ReadFile returns a part of a file in a task's sandbox, at most 64 KiB.

@@ -97,7 +97,7 @@ type Config struct {
 	LogBytes     int64    `json:"task_log_bytes" default:"16777216" roles:"agent,dev" doc:"Maximum size of each task's stdout, and of its stderr. Older output is dropped."`
 	SandboxKeep  int      `json:"sandbox_keep" default:"10" roles:"agent,dev" doc:"Number of sandboxes of ended tasks to keep per app. 0 keeps none."`
 	SandboxHours int      `json:"sandbox_keep_hours" default:"24" roles:"agent,dev" doc:"Maximum number of hours for which the sandbox of an ended task, including its logs, is kept. 0 keeps none."`
-	SandboxMB    int64    `json:"sandbox_keep_mb" default:"10240" roles:"agent,dev" doc:"Maximum total size, in MiB, of the sandboxes of ended tasks. Those that ended first are deleted first. 0 means no limit."`
+	SandboxMB    int64    `json:"sandbox_keep_mb" default:"10240" roles:"agent,dev" doc:"Maximum total size, in MiB, of the sandboxes of ended tasks. Those that ended first are deleted first. That of a run counts only after an hour. 0 means no limit."`
 	ForwardLogs  string   `json:"forward_logs" roles:"agent,dev" doc:"Where to forward the output of tasks: journald, syslog (of this machine), udp://HOST:PORT or tcp://HOST:PORT (syslog, RFC 5424). Default: nowhere."`
 	TaskPids     int64    `json:"task_pids" default:"4096" roles:"agent,dev" doc:"Maximum number of processes and threads per task."`
 	TaskCaps     []string `json:"task_capabilities" roles:"agent,dev" doc:"Capabilities (for example NET_ADMIN) that apps may request in addition to the default ones. Others are refused. Each one gives tasks more control over the machine."`

@@ -42,10 +42,25 @@ func inside(name string) (string, error) {
 	return name, nil
 }
 
-// ReadDir returns the entries of a directory in a sandbox, sorted by name, up to
-// 10,000. It does not follow links, and leaves out the files that hold the times of
+// firstEntries returns the first maxEntries of the wanted entries of a directory, by name.
+func firstEntries(d *os.File, wanted func(name string) bool) (first []fs.DirEntry, _ error) {
+	for {
+		more, err := d.ReadDir(maxEntries)
+		if errors.Is(err, io.EOF) {
+			return first, nil
+		} else if err != nil {
+			return nil, err
+		}
+		first = append(first, slices.DeleteFunc(more, func(e fs.DirEntry) bool { return !wanted(e.Name()) })...)
+		slices.SortFunc(first, func(a, b fs.DirEntry) int { return strings.Compare(a.Name(), b.Name()) })
+		first = first[:min(len(first), maxEntries)]
+	}
+}
+
+// ReadDir returns the entries of a directory in a sandbox whose names follow after, sorted,
+// up to 10,000. It does not follow links, and leaves out the files that hold the times of
 // logs.
-func (s *Sandboxes) ReadDir(id dcos.TaskID, name string) ([]Entry, error) {
+func (s *Sandboxes) ReadDir(id dcos.TaskID, name, after string) ([]Entry, error) {
 	clean, err := inside(name)
 	if err != nil {
 		return nil, fmt.Errorf("sandbox of %s: %w", id, err)
@@ -61,15 +76,12 @@ func (s *Sandboxes) ReadDir(id dcos.TaskID, name string) ([]Entry, error) {
 		return nil, s.pathError(id, name, err)
 	}
 	defer d.Close()
-	found, err := d.ReadDir(maxEntries)
-	if err != nil && len(found) == 0 && !errors.Is(err, io.EOF) {
+	found, err := firstEntries(d, func(name string) bool { return name > after && (clean != "." || !isTimes(name)) })
+	if err != nil {
 		return nil, s.pathError(id, name, err)
 	}
 	var list []Entry
 	for _, e := range found {
-		if clean == "." && isTimes(e.Name()) {
-			continue
-		}
 		info, err := e.Info()
 		if dir := volumes[path.Join(clean, e.Name())]; dir != "" { // the volume hides the directory below it
 			info, err = os.Lstat(dir)
@@ -83,7 +95,6 @@ func (s *Sandboxes) ReadDir(id dcos.TaskID, name string) ([]Entry, error) {
 		}
 		list = append(list, entry)
 	}
-	slices.SortFunc(list, func(a, b Entry) int { return strings.Compare(a.Name, b.Name) })
 	return list, nil
 }
 

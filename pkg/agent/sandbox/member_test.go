@@ -23,7 +23,7 @@ func TestALinkNamedLikeAContainerLeadsNowhere(t *testing.T) {
 	if err = errors.Join(err, os.WriteFile(filepath.Join(outside, Stdout), []byte("CANARY"), 0o600), os.Symlink(outside, s.Dir(member))); err != nil {
 		t.Fatal(err)
 	}
-	if list, err := s.ReadDir(member, "."); !errors.Is(err, dcos.ErrInvalid) {
+	if list, err := s.ReadDir(member, ".", ""); !errors.Is(err, dcos.ErrInvalid) {
 		t.Errorf("listed %v, with the error %v", list, err)
 	}
 	if f, err := s.OpenFile(member, Stdout); err == nil {

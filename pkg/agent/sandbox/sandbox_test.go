@@ -286,14 +286,14 @@ func TestNoPathLeavesTheSandbox(t *testing.T) {
 		f.Close()
 	}
 	for _, name := range []string{"..", "dir", "../other", "/..", "fifo", "plain"} {
-		if list, err := s.ReadDir("a", name); err == nil && name != "/.." {
+		if list, err := s.ReadDir("a", name, ""); err == nil && name != "/.." {
 			t.Errorf("listing of %q: %v", name, list)
 		}
 	}
 	if err := os.WriteFile(filepath.Join(s.Dir("a"), TimesName(Stdout, 0)), nil, 0o644); err != nil { // written by the shim, not by the task
 		t.Fatal(err)
 	}
-	list, err := s.ReadDir("a", "/")
+	list, err := s.ReadDir("a", "/", "")
 	var names []string
 	for _, e := range list {
 		names = append(names, e.Name)

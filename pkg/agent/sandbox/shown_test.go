@@ -40,11 +40,11 @@ func TestVolumesOfATaskAreSeenInItsSandbox(t *testing.T) {
 		return map[string]string{"data": volume, "data/base/wal": inner}
 	}
 	for dir, want := range map[string]int{"data": 5, "/data/": 5, "x/../data/base": 2, "data/base/wal": 1, ".": 2} {
-		if list, err := s.ReadDir("db", dir); err != nil || len(list) != want {
+		if list, err := s.ReadDir("db", dir, ""); err != nil || len(list) != want {
 			t.Errorf("%s contains %+v, %v, want %d names", dir, list, err, want)
 		}
 	}
-	if list, err := s.ReadDir("db", "."); err != nil || !list[0].Mode.IsDir() {
+	if list, err := s.ReadDir("db", ".", ""); err != nil || !list[0].Mode.IsDir() {
 		t.Errorf("the volume is shown as %+v, %v, want a directory", list, err)
 	}
 	for name, want := range map[string]string{"data/row": "kept", "data/base/1": "deep", "data/near": "kept", "data/base/wal/wal": "inner", "secret": "not of the volume"} {

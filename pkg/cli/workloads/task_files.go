@@ -170,7 +170,7 @@ func (d *download) dir(ctx context.Context, dir string, depth int) error {
 			err = d.dir(ctx, name, depth+1)
 		case f.Mode[0] != '-' || dir == "" && isLogSegment(base) || !d.matches(name):
 		default:
-			err = d.file(ctx, name)
+			err = d.file(ctx, name, permissions(f.Mode))
 		}
 		if err != nil && (ctx.Err() != nil || !skippable(name, err)) {
 			return err
@@ -210,7 +210,18 @@ func isLogSegment(name string) bool {
 	return false
 }
 
-func (d *download) file(ctx context.Context, name string) error {
+// permissions reads a mode as ls shows it. The owner of a copy may always read and write it.
+func permissions(mode string) os.FileMode {
+	var bits os.FileMode
+	for _, c := range mode[1:] {
+		if bits <<= 1; strings.ContainsRune("rwxst", c) {
+			bits |= 1
+		}
+	}
+	return bits&0o755 | 0o600
+}
+
+func (d *download) file(ctx context.Context, name string, perm os.FileMode) error {
 	if err := d.open(); err != nil {
 		return err
 	}
@@ -227,7 +238,7 @@ func (d *download) file(ctx context.Context, name string) error {
 	}
 	// A file that is there already stays until its successor is complete.
 	part := filepath.FromSlash(path.Join(path.Dir(name), ".dcos-"+rand.Text()))
-	f, err := d.root.OpenFile(part, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
+	f, err := d.root.OpenFile(part, os.O_WRONLY|os.O_CREATE|os.O_EXCL, perm)
 	if err != nil {
 		return fmt.Errorf("write %s: %w", cmdline.Printable(name), err)
 	}

@@ -25,7 +25,7 @@ import (
 
 // Files gives access to sandboxes. No file name leads out of a sandbox.
 type Files interface {
-	ReadDir(id dcos.TaskID, name string) ([]sandbox.Entry, error)
+	ReadDir(id dcos.TaskID, name, after string) ([]sandbox.Entry, error)
 	OpenFile(id dcos.TaskID, name string) (*os.File, error)
 	ListWithContainers() ([]dcos.TaskID, error)
 	Dir(id dcos.TaskID) string
@@ -160,7 +160,7 @@ func (a *agentServer) sandboxes(w http.ResponseWriter) error {
 }
 
 func (a *agentServer) browse(w http.ResponseWriter, r *http.Request, task dcos.TaskID, name string) error {
-	list, err := a.Files.ReadDir(task, orRoot(name))
+	list, err := a.Files.ReadDir(task, orRoot(name), r.URL.Query().Get("after"))
 	if err != nil {
 		return err
 	}
