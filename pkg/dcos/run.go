@@ -108,6 +108,11 @@ type Run struct {
 	TimeoutSeconds int64 `cbor:"13,keyasint,omitempty"`
 	LeaseUntil     Time  `cbor:"14,keyasint,omitempty"`
 	LeaseSeconds   int64 `cbor:"15,keyasint,omitempty"`
+	// Suspended means that no task of it waits for a node or is meant to run.
+	Suspended bool `cbor:"781,keyasint,omitempty" since:"5"`
+	// Overdue means that it has been the oldest in the queue for long. Room is then kept for it
+	// whatever the shares of roles are, until its next placement.
+	Overdue bool `cbor:"784,keyasint,omitempty" since:"5"`
 	// Retry and the next three fields are those of its Work.
 	Retry                 bool   `cbor:"16,keyasint,omitempty"`
 	MaxRetries            uint32 `cbor:"17,keyasint,omitempty"`
@@ -130,15 +135,10 @@ type Run struct {
 
 	// Gang is that of its Work.
 	Gang *Gang `cbor:"780,keyasint,omitempty" since:"5"`
-	// Suspended means that no task of it waits for a node or is meant to run.
-	Suspended bool `cbor:"781,keyasint,omitempty" since:"5"`
 	// PausedAt is when a run that had started lost all its nodes, by a suspension or before
 	// another attempt of its gang. The next placement adds that time to PausedMillis.
 	PausedAt     Time  `cbor:"782,keyasint,omitempty" since:"5"`
 	PausedMillis int64 `cbor:"783,keyasint,omitempty" since:"5"`
-	// Overdue means that it has been the oldest in the queue for long. Room is then kept for it
-	// whatever the shares of roles are, until its next placement.
-	Overdue bool `cbor:"784,keyasint,omitempty" since:"5"`
 }
 
 // Pause stops the clock of the run's timeout until its next placement.

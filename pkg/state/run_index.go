@@ -3,6 +3,7 @@ package state
 import (
 	"cmp"
 	"iter"
+	"path"
 	"slices"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
@@ -23,6 +24,7 @@ const (
 type jobIndex struct {
 	dependents cow.Map[string, dcos.JobID] // by the id of a dependency, a space, and their own
 	active     cow.Set[*dcos.Run]          // by job and creation
+	activeOf   cow.Map[dcos.AppID, int]    // how many of those each work has, by the id of its task
 	ended      cow.Set[*dcos.Run]          // by shelf and end
 	shelves    cow.Set[shelf]              // by job and outcome
 	fullest    cow.Set[shelf]              // the same, in the order in which they give up runs
@@ -59,7 +61,7 @@ func newJobIndex() jobIndex {
 }
 
 func (i *jobIndex) copy() jobIndex {
-	return jobIndex{i.dependents.Copy(), i.active.Copy(), i.ended.Copy(), i.shelves.Copy(), i.fullest.Copy(), i.tasks}
+	return jobIndex{i.dependents.Copy(), i.active.Copy(), i.activeOf.Copy(), i.ended.Copy(), i.shelves.Copy(), i.fullest.Copy(), i.tasks}
 }
 
 // reindexJob updates the index when a job changes. before is nil for a new job, after for
@@ -84,12 +86,23 @@ func (i *jobIndex) reindexRun(before, after *dcos.Run) {
 		i.count(before, -1)
 	} else if before != nil {
 		i.active.Delete(before)
+		i.countActive(before, -1)
 	}
 	if after != nil && after.Ended() {
 		i.ended.Set(after)
 		i.count(after, 1)
 	} else if after != nil {
 		i.active.Set(after)
+		i.countActive(after, 1)
+	}
+}
+
+func (i *jobIndex) countActive(r *dcos.Run, by int) {
+	id := dcos.AppID(path.Dir(string(r.App)))
+	if n, _ := i.activeOf.Get(id); n+by == 0 {
+		i.activeOf.Delete(id)
+	} else {
+		i.activeOf.Set(id, n+by)
 	}
 }
 

@@ -62,7 +62,7 @@ func (x *txn) closeTask(r *dcos.Run, k *dcos.Task, retried, preempted bool) {
 	x.removeTask(k)
 	x.notePastUse(row.App.EffectiveRole(), k)
 	if k.Node != "" || !retried || k.Reason != dcos.ReasonSuspended { // one that only left the queue is no news
-		recordTask(r, k, retried)
+		x.recordTask(r, k, retried)
 	}
 	countPreempted(r, k.Ordinal, retried, preempted)
 	if retried {
@@ -122,7 +122,7 @@ func countPreempted(r *dcos.Run, element uint32, retried, preempted bool) {
 }
 
 // recordTask adds an ended task to a run whose Tasks nobody shares.
-func recordTask(r *dcos.Run, k *dcos.Task, retried bool) {
+func (x *txn) recordTask(r *dcos.Run, k *dcos.Task, retried bool) {
 	switch {
 	case retried:
 	case k.State == dcos.TaskFinished:
@@ -135,6 +135,9 @@ func recordTask(r *dcos.Run, k *dcos.Task, retried bool) {
 			return // it never ran, and must not displace one that did
 		}
 		i := max(0, slices.IndexFunc(r.Tasks, func(t dcos.RunTask) bool { return t.Retried || t.State == dcos.TaskFinished }))
+		if old := slices.IndexFunc(r.Tasks, func(t dcos.RunTask) bool { return t.Retried }); old >= 0 && x.t.level() >= 5 {
+			i = old // a success may have files to fetch
+		}
 		if dull := retried || k.State == dcos.TaskFinished; dull && !r.Tasks[i].Retried && r.Tasks[i].State != dcos.TaskFinished {
 			return
 		}

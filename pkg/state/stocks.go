@@ -161,8 +161,7 @@ func (t *tables) shareOfGroups(id dcos.AppID) error {
 }
 
 func (t *tables) shareOfRuns(id dcos.AppID) error {
-	held := holdings(t.jobs.active.Scan, func(r *dcos.Run) (dcos.AppID, int) { return r.App, 1 })
-	return View{t}.CheckShare(Stock{"runs that are queued or running", "wait for some to end, or use an array", t.mostRuns(), t.jobs.active.Len(), held}, id, 1)
+	return View{t}.CheckShare(Stock{"runs that are queued or running", "wait for some to end, or use an array", t.mostRuns(), t.jobs.active.Len(), t.jobs.activeOf.Scan}, id, 1)
 }
 
 // chargedTo returns the id for which a deployment counts: the first that it does not only wait
