@@ -56,6 +56,7 @@ func BuiltIn() *dcos.PriceList {
 // has, it is the price of the cheapest that would have if it were enlarged, at a price in
 // proportion. GPUs are free if the list has none.
 func Hourly(l *dcos.PriceList, size resource.Set) float64 {
+	size.GPUs += int64(len(size.Shares)) // no machine has a part of one
 	fitting, enlarged := math.Inf(1), math.Inf(1)
 	for _, t := range l.Types {
 		times := max(size.CPUs.Float()/t.Size.CPUs.Float(), size.Mem.Float()/t.Size.Mem.Float())
@@ -97,7 +98,7 @@ func newPricer(l *dcos.PriceList) *pricer {
 
 // size returns the monthly price of a machine for a size.
 func (p *pricer) size(s resource.Set) float64 {
-	key := [3]int64{int64(s.CPUs), int64(s.Mem), s.GPUs}
+	key := [3]int64{int64(s.CPUs), int64(s.Mem), int64(s.AllGPUs())}
 	price, ok := p.bySize[key]
 	if !ok {
 		price = Hourly(p.list, s) * HoursPerMonth

@@ -64,6 +64,7 @@ func TestASizeCostsAsMuchAsTheCheapestMachineWithRoom(t *testing.T) {
 		{list, size(1, 1, 0), 0.085},
 		{list, size(2, 9, 0), 0.126},
 		{list, size(1, 1, 1), 0.526},
+		{list, size(1, 1, 0).WithGPUs(600), 0.526},
 		{list, size(192, 384, 0), 8.16},
 		{plain, size(1, 1, 1), 0.085},
 	} {
