@@ -539,12 +539,12 @@ func TestSandboxesOfEndedTasksKeepToTheirQuota(t *testing.T) {
 				x.do(SandboxRemoved{Task: r.Task})
 			}
 		}
-		want := [][]dcos.TaskID{{"i0._app.1"}, {"i1._app.1"}, {"i1._app.1", "i2._app.1"}, {"i1._app.1", "i2._app.1"}}[i]
+		want := [][]dcos.TaskID{{"i0._app.1"}, {"i1._app.1"}, {"i1._app.1", "i2._app.1"}, {"i2._app.1"}}[i] // an app keeps two
 		if !slices.Equal(kept, want) {
 			t.Errorf("after %s with %d bytes: %v are kept, want %v", id, bytes, kept, want)
 		}
 	}
-	if x.core.kept.total != 90 || len(x.core.kept.bytes) != 2 {
+	if x.core.kept.total != 30 || len(x.core.kept.bytes) != 1 {
 		t.Errorf("%d bytes are counted for %v", x.core.kept.total, x.core.kept.bytes)
 	}
 }

@@ -30,13 +30,13 @@ func TestJobIsAddedScheduledRunAndRemoved(t *testing.T) {
 
 	out, _ = w.run(cmdline.ExitOK, "", "job", "run", "shop.nightly")
 	run := strings.TrimSpace(strings.TrimPrefix(out, "Run ID:"))
+	if out, _ = w.run(cmdline.ExitOK, "", "job", "queue", "-q"); out != run+"\n" {
+		t.Errorf("the queue is %q, want %s", out, run)
+	}
 	w.run(cmdline.ExitOK, "", "job", "suspend", run)
 	out, _ = w.run(cmdline.ExitOK, "", "job", "queue")
 	contains(t, out, run, "suspended")
 	w.run(cmdline.ExitOK, "", "job", "resume", run)
-	if out, _ = w.run(cmdline.ExitOK, "", "job", "queue", "-q"); out != run+"\n" {
-		t.Errorf("the queue is %q, want %s", out, run)
-	}
 	w.run(cmdline.ExitUsage, "", "job", "kill", "", "--all")
 	w.cluster.Settle()
 	task := slices.Collect(w.cluster.View().TasksOn("n1"))[0].ID
