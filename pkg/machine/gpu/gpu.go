@@ -151,13 +151,19 @@ func (m Machine) Look(ctx context.Context, before dcos.GPUs) dcos.GPUs {
 		}
 	}
 	slices.SortFunc(now.All, func(a, b dcos.GPU) int { return a.Index - b.Index })
-	unanswered := false
+	unanswered, others := false, err == nil && namesOthers(now.All, rows)
+	if others {
+		now.Troubles = append(now.Troubles, "the health of the GPUs is not known: the CDI file names those of another machine; generate it again")
+	}
 	for i := range now.All {
 		g, old := &now.All[i], dcos.GPU{}
 		if j := at(before, g.Index); j >= 0 {
 			old = before.All[j]
 		}
 		g.Name, g.Model, g.MemMiB, g.Measured = cmp.Or(g.Name, old.Name), old.Model, old.MemMiB, false
+		if others {
+			g.Name = ""
+		}
 		if g.Fault != "" || m.examine(ctx, g, rows, err) {
 			continue
 		}

@@ -118,6 +118,7 @@ func TestOnlyEvidenceAboutAGPUTakesItOut(t *testing.T) {
 		"bad memory":        {says(strings.Replace(rowA, "0, P0", "2, P0", 1) + rowB), "GPU 1 has failed: its memory"},
 		"device gone":       {removes("nvidia1"), "GPU 1 has failed: its device is gone"},
 		"driver upgraded":   {says("Failed to initialize NVML: Driver/library version mismatch\n"), "the health of the GPUs is not known"},
+		"another machine":   {says(strings.NewReplacer("aaaaaaaa", "cccccccc", "bbbbbbbb", "dddddddd").Replace("1" + rowA[1:] + "0" + rowB[1:])), "generate it again"},
 		"library gone":      {removes("libcuda.so.999.88.77"), "images cannot use the CDI file"},
 		"file gone":         {removes("nvidia.yaml"), ""},
 		"GPU left out":      {file("devices: [{name: '0', containerEdits: {deviceNodes: [{path: /dev/nvidia1}]}}]"), ""},

@@ -79,6 +79,14 @@ func readRows(text string) (rows [][]string, rest string) {
 	return rows, strings.Join(strings.Fields(rest), " ")
 }
 
+// namesOthers reports whether nvidia-smi has enough GPUs, but none with a UUID of these. A cloud's
+// machine has such a CDI file if it came with its image, or after it was stopped and started.
+func namesOthers(all []dcos.GPU, rows [][]string) bool {
+	return len(rows) >= len(all) && !slices.ContainsFunc(all, func(g dcos.GPU) bool {
+		return !strings.HasPrefix(g.Name, "GPU-") || slices.ContainsFunc(rows, func(row []string) bool { return row[colUUID] == g.Name })
+	})
+}
+
 // examine fills in what nvidia-smi says about a GPU, given its answer for all. It reports whether
 // it says anything. A GPU without a name gets only model and memory: its row may be that of another.
 func (m Machine) examine(ctx context.Context, g *dcos.GPU, rows [][]string, err error) bool {
