@@ -194,3 +194,19 @@ func TestANodeHasTheModelsOfItsGPUsUnlessItIsToldOthers(t *testing.T) {
 		t.Errorf("the attributes are %v", got)
 	}
 }
+
+func TestATaskWithGPUsMayHaveAllItsMemoryShared(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		gpus, given, want int64
+		isolation         dcos.Isolation
+	}{
+		"no GPUs": {0, 0, 0, dcos.IsolationContainer}, "GPUs": {1, 0, 1 << 30, dcos.IsolationContainer},
+		"its own size": {1, 5, 5, dcos.IsolationContainer}, "a plain process": {1, 0, 0, dcos.IsolationProcess},
+	} {
+		l := dcos.Launch{Cmd: "true", Need: resource.Set{Mem: resource.Whole(1024), GPUs: c.gpus}, Process: &dcos.Process{ShmBytes: c.given}}
+		if s, err := MakeSpec(&l, nil, Facts{Isolation: c.isolation, Sandbox: "/s"}); err != nil || s.Process.ShmBytes != c.want {
+			t.Errorf("%s: %d bytes, %v", name, s.Process.ShmBytes, err)
+		}
+	}
+}

@@ -69,6 +69,7 @@ func MakeSpec(l *dcos.Launch, img *dcos.Unpacked, f Facts) (dcos.Spec, error) {
 		return dcos.Spec{}, err
 	}
 	s.Argv = withStarter(&s)
+	widenShm(&s, l)
 	s.Env, err = environ(l, img, f, s.Kind)
 	return s, err
 }
