@@ -31,7 +31,8 @@ pods:
       demand: {port: 8266, internal: true}
       autoscaler-metrics: {port: 8267, internal: true}
       dashboard-metrics: {port: 8268, internal: true}
-    ready: {http: {port: dashboard, path: /api/gcs_healthz}, interval: 1s}
+    # `ray start` writes this file once its node has joined. The dashboard answers earlier.
+    ready: &joined {command: 'test -s "${RAY_TMPDIR:-${TMPDIR:-/tmp}}/ray/ray_current_cluster"', interval: 2s}
     live: {http: {port: dashboard, path: /api/gcs_healthz}, interval: 10s, timeout: 30s, failures: 6}
     scripts: [start.sh, dcos_provider.py]
     command: |
@@ -83,7 +84,7 @@ pods:
     priority: "{{ .options.workers.priority }}"
     grace: 10s
     env: *env
-    ready: &raylet {command: "grep -qsx raylet /proc/[0-9]*/comm", interval: 2s}
+    ready: *joined
     scripts: [start.sh]
     command: |
       exec /opt/dcos/scripts/start.sh {{ .pod.name }} {{ .pod.index }} {{ .options.workers.mem }} {{ .options.workers.object_store }} \
@@ -102,7 +103,7 @@ pods:
     priority: "{{ .options.gpu_workers.priority }}"
     grace: 10s
     env: *env
-    ready: *raylet
+    ready: *joined
     scripts: [start.sh]
     command: |
       exec /opt/dcos/scripts/start.sh {{ .pod.name }} {{ .pod.index }} {{ .options.gpu_workers.mem }} {{ .options.gpu_workers.object_store }} \
