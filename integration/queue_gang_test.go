@@ -101,7 +101,8 @@ const gangScript = `#!/bin/bash
 #SBATCH --partition=long
 #SBATCH -o logs/%x.txt
 echo "$SLURM_JOB_NAME has $SLURM_NTASKS tasks on $(scontrol show hostnames | wc -l) nodes, and $1"
-export WORD=exported
+export WORD=exported PORT=1234
+srun -N1 -n1 -w "${SLURM_JOB_NODELIST#*,}" sh -c 'echo port $PORT on $DCOS_RANK of job $((SLURM_JOB_ID))'
 mkdir out
 srun -l sh -c 'mkdir -p out; echo $WORD on $SLURM_NODEID | tee out/part$SLURM_PROCID; test "$PWD" = "$0"' "$PWD" || exit
 seq 100000 | dcos-rsh ${DCOS_HOSTS#*,} 'wc -l; echo trouble >&2; exit 9'
@@ -114,13 +115,13 @@ func gangRunsAScript(t *testing.T, c *cluster) {
 	c.begin(t, dir, "run", "--cpus", "0.5", "--mem", "256", "--download", "out", "--target-dir", "got", "job.sh", "an argument").
 		endsWith(t, 9, "--partition has no effect")
 	holdsText(t, filepath.Join(dir, "got/0/logs/sum up.txt"),
-		"^sum up has 3 tasks on 2 nodes, and an argument$", "^0: exported on 0$", "^1: exported on 0$", "^2: exported on 1$", "^100000$", "^trouble$")
+		"^sum up has 3 tasks on 2 nodes, and an argument$", "^0: exported on 0$", "^1: exported on 0$", "^2: exported on 1$", `^port 1234 on 1 of job \d+$`, "^100000$", "^trouble$")
 	holdsText(t, filepath.Join(dir, "got/1/out/part2"), "exported on 1")
 }
 
 func arrayReturnsFiles(t *testing.T, c *cluster) {
 	dir := t.TempDir()
-	must(t, os.WriteFile(filepath.Join(dir, "job.sh"), []byte("#!/bin/sh\n#SBATCH -a 4-5\necho $SLURM_ARRAY_TASK_ID >result; ln -s /etc/passwd link\n"), 0o600))
+	must(t, os.WriteFile(filepath.Join(dir, "job.sh"), []byte("#!/bin/sh\n#SBATCH -a 4-5 -t 9\necho $SLURM_ARRAY_TASK_ID >result; ln -s /etc/passwd link\n"), 0o600))
 	id := c.begin(t, dir, "run", "-d", "--cpus", "0.1", "--mem", "64", "--image", "busybox:1", "job.sh").says(t, time.Minute, `(\d{14}\w{5})\n`)[1]
 	c.runIs(t, id, "succeeded")
 	result := filepath.Join(dir, id, "5", "result")

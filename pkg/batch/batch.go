@@ -40,7 +40,15 @@ const (
 	OutputVariable = "SBATCH_OUTPUT"
 	ErrorVariable  = "SBATCH_ERROR"
 	DirVariable    = "SBATCH_CHDIR"
+	// TimeVariable has the --time of each element of an array, as a Go duration.
+	TimeVariable = "DCOS_ELEMENT_TIME"
+	// NumbersVariable has Options.Numbers.
+	NumbersVariable = "SBATCH_ARRAY_INX"
 )
+
+// TasksVariable tells masters the number of a script's tasks. SLURM_NTASKS is set only if the script
+// names one: libraries take it to mean that srun has started all their processes.
+const TasksVariable = "DCOS_SCRIPT_TASKS"
 
 // Share returns how many of some tasks run on one of some nodes. The first nodes take the remainder.
 func Share(tasks, nodes, node int) int { return (tasks + nodes - 1 - node) / nodes }

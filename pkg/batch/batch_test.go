@@ -24,6 +24,7 @@ func TestDirectivesDecideWhatEachNodeGets(t *testing.T) {
 		"--gres=gpu:a100:2,disk:1,gpu:1":          "1 1 1 3 0",
 		"-N 2 -G volta:3 --cpus-per-gpu=4":        "2 2 8 2 0",
 		"-n 2 --gpus-per-task=2 --mem-per-gpu=1t": "1 2 2 4 4.194304e+06",
+		"-G 4 --gpus-per-task=2":                  "1 2 2 4 0",
 		"--exclusive -N 3 -p long --requeue":      "3 3 1 0 0",
 	} {
 		s, err := ReadScript(directives(lines))
@@ -44,7 +45,7 @@ func TestTimesHaveSlurmsFormsAndWholeMinutes(t *testing.T) {
 }
 
 func TestWrongDirectivesAreRefusedWithTheirLine(t *testing.T) {
-	for _, line := range []string{"-N 0", "-N", "-n many", "--mem=0", "--mem=1.5G", "--mem=1GG", "-t 1:2:3:4", "-t 1-", "-t 9999-0", "-a 1,3", "-a 0-9:2", "-J 'open", "hetjob", "-N 1 2", "--gres=gpu:a:b"} {
+	for _, line := range []string{"-N 0", "-N", "-n many", "--tmp=0", "--mem=1.5G", "--mem=1GG", "-t 1:2:3:4", "-t 1-", "-t 9999-0", "-a 1,", "-a 0-9:0", "-a 1,5-3", "-a 1,0-999999999", "-J 'open", "hetjob", "-N 1 2", "--gres=gpu:a:b"} {
 		if _, err := ReadScript(directives(line)); err == nil || !strings.HasPrefix(err.Error(), "line 2: ") {
 			t.Errorf("%s: %v", line, err)
 		}
@@ -67,14 +68,21 @@ func TestDirectivesEndAtTheFirstCommand(t *testing.T) {
 }
 
 func TestSrunTakesNoProgramForAValue(t *testing.T) {
-	o, command, err := ReadStep(strings.Fields("-l -n 2 --exclusive --mpi=pmix -c 4 prog -n 3"))
-	if err != nil || !o.Label || o.Tasks != 2 || len(o.Warnings) != 2 || !slices.Equal(command, []string{"prog", "-n", "3"}) {
+	o, command, err := ReadStep(strings.Fields("-l -n 2 --exclusive --mpi=pmix -c 4 --cpu-bind cores -w a -K1 -v --kill-on-bad-exit prog -n 3"))
+	if err != nil || !o.Label || !o.KillOnBadExit || o.Hosts != "a" || o.Tasks != 2 || len(o.Warnings) != 3 || !slices.Equal(command, []string{"prog", "-n", "3"}) {
 		t.Errorf("%+v, %q, %v", o, command, err)
 	}
 	for _, args := range []string{"--pty bash", "-n 2", ""} {
 		if _, _, err := ReadStep(strings.Fields(args)); err == nil {
 			t.Errorf("%q is accepted", args)
 		}
+	}
+}
+
+func TestAnArrayWithAListCountsItsElements(t *testing.T) {
+	s, err := ReadScript(directives("--array=9,0-7:3,3%2"))
+	if all, _ := Elements(s.Numbers); err != nil || s.Array != "0-3%2" || !slices.Equal(all, []int{0, 3, 6, 9}) {
+		t.Errorf("%s with %v, %v", s.Array, all, err)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -24,7 +25,11 @@ type Options struct {
 	Mem, MemPerCPU, MemPerGPU, Disk  int64 // in MiB
 	Time                             time.Duration
 	Array, Name, Output, Errors, Dir string
-	Label                            bool
+	Hosts, Models, GPUBind           string
+	// Numbers is the list of an array that is not one range. Array then counts its elements from 0.
+	Numbers string
+	// AllMem is --mem=0, which asks for all memory of a node.
+	AllMem, Label, KillOnBadExit bool
 	// Warnings name what has no effect.
 	Warnings []string
 }
@@ -36,7 +41,10 @@ func (o *Options) Layout() (nodes, tasks int) {
 		nodes = Share(o.Tasks, o.TasksPerNode, 0)
 	}
 	nodes = max(nodes, 1)
-	tasks = cmp.Or(o.Tasks, nodes*max(o.TasksPerNode, 1))
+	if tasks = cmp.Or(o.Tasks, nodes*o.TasksPerNode); tasks == 0 && o.GPUsPerTask > 0 {
+		tasks = o.GPUs / o.GPUsPerTask
+	}
+	tasks = cmp.Or(tasks, nodes)
 	return min(nodes, tasks), tasks
 }
 
@@ -60,8 +68,20 @@ func longName(short string) string {
 	return cmp.Or(map[string]string{
 		"-N": "--nodes", "-n": "--ntasks", "-c": "--cpus-per-task", "-G": "--gpus", "-t": "--time", "-a": "--array", "-J": "--job-name",
 		"-o": "--output", "-e": "--error", "-D": "--chdir", "-l": "--label", "-u": "--unbuffered", "-p": "--partition", "-A": "--account",
+		"-w": "--nodelist", "-K": "--kill-on-bad-exit", "-v": "--verbose", "-Q": "--quiet", "-s": "--oversubscribe", "-O": "--overcommit",
 	}[short], short)
 }
+
+// Options of srun, by what becomes of them. Any other has a value, and gets a warning.
+const (
+	stepRefused = "--pty --multi-prog --test-only --help -h --usage --version -V"
+	stepValues  = "--nodes --ntasks --ntasks-per-node --tasks-per-node --nodelist --gpus-per-task --gpu-bind"
+	// These never take the next word.
+	stepSwitches = `--label --kill-on-bad-exit --unbuffered --exclusive --exact --overlap --verbose --quiet --oversubscribe --overcommit --bcast --compress
+		--contiguous --disable-status -X --immediate -I --nice --no-kill -k --preserve-env -E --propagate --quit-on-interrupt --resv-ports --spread-job --x11`
+)
+
+func among(names, name string) bool { return slices.Contains(strings.Fields(names), name) }
 
 // read takes options from words, and returns the words from the first that is none. step means
 // that they are srun's, where a program follows.
@@ -76,15 +96,15 @@ func (o *Options) read(words []string, step bool) ([]string, error) {
 		switch {
 		case name == "--":
 			return words, nil
-		case step && !given && slices.Contains([]string{"--label", "--unbuffered", "--exclusive", "--exact", "--overlap"}, name):
-			o.Label = o.Label || name == "--label"
+		case step && among(stepSwitches, name):
+			o.Label, o.KillOnBadExit = o.Label || name == "--label", o.KillOnBadExit || name == "--kill-on-bad-exit" && value != "0"
 			continue
-		case step && set == nil && !given:
-			return nil, fmt.Errorf("%.64s is not supported: leave it out", name)
-		case !given && len(words) > 0 && (set != nil || !strings.HasPrefix(words[0], "-")):
+		case step && among(stepRefused, name):
+			return nil, fmt.Errorf("%s is not supported: leave it out", name)
+		case !given && len(words) > 0 && (step || set != nil || !strings.HasPrefix(words[0], "-")):
 			value, words = words[0], words[1:]
 		}
-		if set == nil || step && !slices.Contains([]string{"--nodes", "--ntasks", "--ntasks-per-node", "--tasks-per-node"}, name) {
+		if set == nil || step && !among(stepValues, name) || !step && name == "--nodelist" {
 			o.warn("%.64s has no effect", name)
 		} else if err := set(value); err != nil {
 			return nil, fmt.Errorf("%s %.64q: %w", name, value, err)
@@ -115,7 +135,7 @@ func (o *Options) setter(name string) func(string) error {
 	case "--gres":
 		return o.gres
 	case "--mem":
-		return size(&o.Mem)
+		return o.memory
 	case "--mem-per-cpu":
 		return size(&o.MemPerCPU)
 	case "--mem-per-gpu":
@@ -127,7 +147,8 @@ func (o *Options) setter(name string) func(string) error {
 	case "--array":
 		return o.array
 	}
-	if to := map[string]*string{"--job-name": &o.Name, "--output": &o.Output, "--error": &o.Errors, "--chdir": &o.Dir}[name]; to != nil {
+	texts := map[string]*string{"--job-name": &o.Name, "--output": &o.Output, "--error": &o.Errors, "--chdir": &o.Dir, "--nodelist": &o.Hosts, "--gpu-bind": &o.GPUBind}
+	if to := texts[name]; to != nil {
 		return func(v string) error { return text(to, v) }
 	}
 	return nil
@@ -163,20 +184,27 @@ func size(to *int64) func(string) error {
 	}
 }
 
+func (o *Options) memory(v string) error {
+	if o.AllMem = strings.TrimRight(v, "KMGTBkmgtb") == "0"; o.AllMem {
+		return nil
+	}
+	return size(&o.Mem)(v)
+}
+
 // gpus reads a list of [MODEL:]NUMBER.
 func (o *Options) gpus(to *int) func(string) error {
 	return func(v string) error {
-		sum := 0
+		sum, models := 0, []string(nil)
 		for entry := range strings.SplitSeq(v, ",") {
 			if model, number, typed := strings.Cut(entry, ":"); typed {
-				o.warn("the GPU model %.64s has no effect", model)
-				entry = number
+				models, entry = append(models, model), number
 			}
 			if err := count(to, 0)(entry); err != nil {
 				return err
 			}
 			sum += *to
 		}
+		o.Models = cmp.Or(strings.Join(models, ","), o.Models)
 		return count(to, 0)(strconv.Itoa(sum))
 	}
 }
@@ -229,8 +257,32 @@ func (o *Options) limit(v string) error {
 }
 
 func (o *Options) array(v string) error {
-	if strings.ContainsAny(v, ",:") {
-		return errors.New("lists and steps are not supported: give one range, such as 0-99%10")
+	if o.Numbers = ""; !strings.ContainsAny(v, ",:") {
+		return text(&o.Array, v)
 	}
-	return text(&o.Array, v)
+	o.Numbers, _, _ = strings.Cut(v, "%")
+	all, err := Elements(o.Numbers)
+	o.Array = fmt.Sprint("0-", len(all)-1, v[len(o.Numbers):])
+	return err
+}
+
+// Elements returns the numbers in a list of FIRST[-LAST[:STEP]], in order and each once.
+func Elements(list string) (all []int, err error) {
+	form := regexp.MustCompile(`^(\d{1,9})(?:-(\d{1,9})(?::([1-9]\d{0,8}))?)?$`)
+	for entry := range strings.SplitSeq(list, ",") {
+		m, before := form.FindStringSubmatch(entry), len(all)
+		if m != nil {
+			first, _ := strconv.Atoi(m[1]) // all three are digits
+			last, _ := strconv.Atoi(cmp.Or(m[2], m[1]))
+			step, _ := strconv.Atoi(cmp.Or(m[3], "1"))
+			for n := first; n <= last && len(all) <= maxCount; n += step {
+				all = append(all, n)
+			}
+		}
+		if len(all) == before || len(all) > maxCount {
+			return nil, fmt.Errorf("expected a list such as 1,5-7,10-90:20, with at most %d numbers", maxCount)
+		}
+	}
+	slices.Sort(all)
+	return slices.Compact(all), nil
 }

@@ -103,7 +103,7 @@ func split(line string) (words []string, err error) {
 	return words, nil
 }
 
-// ReadStep reads the arguments of srun. Only the numbers of nodes and tasks, and Label, have an effect.
+// ReadStep reads the arguments of srun. Those that have no effect become warnings.
 func ReadStep(args []string) (o Options, command []string, err error) {
 	if command, err = o.read(args, true); err == nil && len(command) == 0 {
 		err = errors.New("give the program to run")

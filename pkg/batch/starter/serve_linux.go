@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"net/url"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -84,14 +85,34 @@ func (g gang) serveOn(ctx context.Context, l net.Listener) error {
 	}
 }
 
-// inMember returns a caller's variables, with this member's own in place of those that describe a member.
+// ownVariable lists the variables that describe a member, as they were at its start.
+const ownVariable = "DCOS_MEMBER_VARIABLES"
+
+func describes(variable string) bool {
+	name, _, _ := strings.Cut(variable, "=")
+	return strings.HasPrefix(name, "MESOS_") || strings.HasSuffix(name, "_VISIBLE_DEVICES") || slices.Contains(strings.Fields(`HOST HOSTNAME HOME PORT PORT0 PORTS
+		DCOS_BINARY DCOS_RANK DCOS_ARRAY_INDEX NODE_RANK PET_NODE_RANK GLOO_SOCKET_IFNAME NCCL_SOCKET_IFNAME SLURM_NODEID SLURMD_NODENAME`), name)
+}
+
+// ownList returns the value of ownVariable.
+func ownList(env []string) string {
+	return url.Values{"v": slices.DeleteFunc(env, func(v string) bool { return !describes(v) })}.Encode()
+}
+
+// inMember returns a caller's variables, with this member's own in place of those that describe a
+// member. One that the caller has changed comes last, and so counts.
 func inMember(callers, own []string) []string {
-	describes := func(variable string) bool {
-		name, _, _ := strings.Cut(variable, "=")
-		return strings.HasPrefix(name, "MESOS_") || strings.HasSuffix(name, "_VISIBLE_DEVICES") || slices.Contains(strings.Fields(`HOST HOSTNAME HOME
-			PORT PORT0 PORTS DCOS_BINARY DCOS_RANK DCOS_ARRAY_INDEX RANK NODE_RANK PET_NODE_RANK GLOO_SOCKET_IFNAME SLURM_NODEID SLURMD_NODENAME`), name)
-	}
-	return append(slices.DeleteFunc(callers, describes), slices.DeleteFunc(own, func(v string) bool { return !describes(v) })...)
+	var atStart url.Values
+	callers = slices.DeleteFunc(callers, func(v string) bool {
+		list, found := strings.CutPrefix(v, ownVariable+"=")
+		if found {
+			atStart, _ = url.ParseQuery(list) // ownList wrote it
+		}
+		return found
+	})
+	own = slices.DeleteFunc(own, func(v string) bool { return !describes(v) && !strings.HasPrefix(v, ownVariable+"=") })
+	// Shells set HOSTNAME by themselves.
+	return append(own, slices.DeleteFunc(callers, func(v string) bool { return slices.Contains(atStart["v"], v) || strings.HasPrefix(v, "HOSTNAME=") })...)
 }
 
 // frames writes the frames of one kind.
@@ -128,8 +149,8 @@ type process struct {
 // run runs the process here, and returns its exit code as a shell would. Its group gets SIGTERM
 // when ctx ends. If the caller is gone first, it gets that too, and SIGKILL later.
 func (p process) run(ctx context.Context, gone <-chan struct{}) int {
-	// The shell finds the program by the caller's PATH.
-	cmd := exec.CommandContext(context.WithoutCancel(ctx), "/bin/sh", append([]string{"-c", `exec "$@"`, "sh"}, p.args...)...)
+	// env finds the program by the caller's PATH. A shell would drop the functions that bash exports.
+	cmd := exec.CommandContext(context.WithoutCancel(ctx), "env", p.args...)
 	cmd.Env, cmd.Dir, cmd.Stdout, cmd.Stderr = p.env, p.dir, p.output, p.errors
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 	input, err := cmd.StdinPipe()

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -83,6 +84,9 @@ func start(args []string) (int, error) {
 		offer(inSandbox(batch.Hosts), "DCOS_HOSTFILE", "OMPI_MCA_orte_default_hostfile", "PRTE_MCA_prte_default_hostfile")
 		offer(inSandbox(batch.HydraHosts), "HYDRA_HOST_FILE", "I_MPI_HYDRA_HOST_FILE")
 	}
+	if len(g.peers) > 1 {
+		set(ownVariable, ownList(os.Environ()))
+	}
 	if g.rank > 0 {
 		return g.serve()
 	}
@@ -90,6 +94,9 @@ func start(args []string) (int, error) {
 		command[0] = inSandbox(command[0])
 		if err := enterScript(); err != nil {
 			return exitBroken, err
+		}
+		if limit, _ := time.ParseDuration(os.Getenv(batch.TimeVariable)); limit > 0 { // only arrays have one
+			return within(limit, command)
 		}
 	}
 	program, err := exec.LookPath(command[0])
@@ -101,6 +108,19 @@ func start(args []string) (int, error) {
 		return exitNoProgram, fmt.Errorf("run %s: its interpreter is missing here; see its first line", path.Base(program))
 	}
 	return exitNoProgram, fmt.Errorf("run %s: %w", program, err)
+}
+
+// within runs a command, and ends it with an error when its time is up.
+func within(limit time.Duration, command []string) (int, error) {
+	ctx, done := untilStopped()
+	defer done()
+	up := make(chan struct{})
+	timer := time.AfterFunc(limit, func() { close(up) })
+	code := here(command...).run(ctx, up)
+	if !timer.Stop() {
+		return max(code, 1), fmt.Errorf("this element took longer than its --time of %s", limit)
+	}
+	return code, nil
 }
 
 // commonSandbox leads to the sandbox in every member that has no image.
@@ -132,6 +152,7 @@ func chooseInterface(hosts []string) {
 		for _, a := range addrs {
 			if own, _, _ := strings.Cut(a.String(), "/"); own == hosts[rank] {
 				offer(i.Name, "GLOO_SOCKET_IFNAME")
+				offer("="+i.Name, "NCCL_SOCKET_IFNAME") // without the sign it is a prefix
 				offerToOpenMPI(cmp.Or(subnetOf(hosts), i.Name))
 			}
 		}
@@ -169,6 +190,7 @@ func subnetOf(hosts []string) string {
 // enterScript moves to a script's directory, and sends its output where it asks.
 func enterScript() error {
 	offer(inSandbox(""), "SLURM_SUBMIT_DIR")
+	numberElement()
 	dir := os.Getenv(batch.DirVariable)
 	if !path.IsAbs(dir) {
 		dir = inSandbox(dir)
@@ -187,6 +209,16 @@ func enterScript() error {
 		}
 	}
 	return nil
+}
+
+// numberElement gives an element of an array its number from the script's list, if there is one.
+func numberElement() {
+	all, _ := batch.Elements(os.Getenv(batch.NumbersVariable)) // the command line has checked it
+	if i, err := strconv.Atoi(os.Getenv("SLURM_ARRAY_TASK_ID")); err == nil && i >= 0 && i < len(all) {
+		for name, n := range map[string]int{"ID": all[i], "MIN": all[0], "MAX": all[len(all)-1]} {
+			set("SLURM_ARRAY_TASK_"+name, strconv.Itoa(n))
+		}
+	}
 }
 
 // redirect appends, so that a later attempt keeps what an earlier one wrote to a shared directory.

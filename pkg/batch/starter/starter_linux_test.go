@@ -11,9 +11,11 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/dcos-go/dcos/pkg/batch"
 )
 
 func withKey(t *testing.T, g gang, letter string) gang {
@@ -58,6 +60,14 @@ func TestACommandInAMemberHasStreamsAndAnExitCode(t *testing.T) {
 		if code, err := g.run(t.Context(), 1, shell(text)); code != want || err != nil {
 			t.Errorf("%s: exit code %d, %v", text, code, err)
 		}
+	}
+}
+
+func TestACommandGetsExportedFunctions(t *testing.T) {
+	p := shell("")
+	p.dir, p.args, p.env = "", []string{"bash", "-c", "work"}, append(p.env, "BASH_FUNC_work%%=() { exit 5; }")
+	if code := p.run(t.Context(), nil); code != 5 {
+		t.Errorf("exit code %d", code)
 	}
 }
 
@@ -119,8 +129,73 @@ func TestOnlyMembersOfTheAttemptRunCommands(t *testing.T) {
 }
 
 func TestAMemberKeepsTheVariablesThatDescribeIt(t *testing.T) {
-	got := inMember([]string{"PATH=/a", "DCOS_RANK=0", "CUDA_VISIBLE_DEVICES=0"}, []string{"PATH=/b", "DCOS_RANK=1"})
-	if !slices.Equal(got, []string{"PATH=/a", "DCOS_RANK=1"}) {
+	atStart := ownVariable + "=" + ownList(strings.Fields("PATH=/a DCOS_RANK=0 CUDA_VISIBLE_DEVICES=0 PORT=1"))
+	got := inMember(strings.Fields("PATH=/a DCOS_RANK=0 CUDA_VISIBLE_DEVICES=0 PORT=29555 "+atStart), strings.Fields("PATH=/b DCOS_RANK=1 PORT=2"))
+	if strings.Join(got, " ") != "DCOS_RANK=1 PORT=2 PATH=/a PORT=29555" {
+		t.Error(got)
+	}
+}
+
+func TestAnElementFailsWhenItsTimeIsUp(t *testing.T) {
+	if code, err := within(time.Minute, []string{"sh", "-c", "exit 3"}); code != 3 || err != nil {
+		t.Errorf("in time: exit code %d, %v", code, err)
+	}
+	if code, err := within(100*time.Millisecond, []string{"sh", "-c", "trap 'exit 0' TERM; sleep 30"}); code == 0 || err == nil {
+		t.Errorf("late: exit code %d, %v", code, err)
+	}
+}
+
+func TestLibrariesAreToldTheMembersInterface(t *testing.T) {
+	for _, name := range []string{"GLOO_SOCKET_IFNAME", "NCCL_SOCKET_IFNAME"} {
+		t.Setenv(name, "") // so that it is put back
+		os.Unsetenv(name)
+	}
+	t.Setenv("DCOS_RANK", "0")
+	if chooseInterface([]string{"127.0.0.1"}); os.Getenv("GLOO_SOCKET_IFNAME") != "lo" || os.Getenv("NCCL_SOCKET_IFNAME") != "=lo" {
+		t.Error(os.Getenv("GLOO_SOCKET_IFNAME"), os.Getenv("NCCL_SOCKET_IFNAME"))
+	}
+}
+
+func TestSrunPlacesTasksOnTheNamedNodesWithTheirOwnGPUs(t *testing.T) {
+	t.Setenv("SLURM_NTASKS", "")
+	t.Setenv("CUDA_VISIBLE_DEVICES", "")
+	g := gang{peers: []string{"a:1", "b:1", "c:1"}}
+	for args, want := range map[string]string{
+		"":                          "0[] 1[] 2[]",
+		"--nodes=1 --ntasks=1 -w c": "2[]",
+		"--nodelist=c,b":            "2[] 1[]",
+		"-N2 -w b":                  "1[] 0[]",
+		"-w d":                      "",
+		"-N4 -n4":                   "",
+		"-N2 -n3 --gpus-per-task=2": "0[0,1] 0[2,3] 1[]",
+		"-N1 -n2 --gpus-per-task=1 --gpu-bind=none": "0[] 0[]",
+	} {
+		o, command, _ := batch.ReadStep(strings.Fields(args + " x"))
+		tasks, err := g.plan(o, command)
+		var got []string
+		for _, k := range tasks {
+			_, gpus, _ := strings.Cut(strings.Join(k.env[len(os.Environ()):], " "), "CUDA_VISIBLE_DEVICES=")
+			gpus, _, _ = strings.Cut(gpus, " ")
+			got = append(got, fmt.Sprint(k.member, "[", gpus, "]"))
+		}
+		if strings.Join(got, " ") != want || (err != nil) != (want == "") {
+			t.Errorf("%s: %v, %v", args, got, err)
+		}
+	}
+}
+
+func TestSrunCanEndAllTasksWhenOneFails(t *testing.T) {
+	if code, err := srun([]string{"-n2", "-K", "sh", "-c", `[ $SLURM_PROCID = 1 ] || exec sleep 30; exit 3`}); code != 143 || err != nil {
+		t.Errorf("exit code %d, %v", code, err)
+	}
+}
+
+func TestAnElementGetsItsNumberFromTheList(t *testing.T) {
+	for name, value := range map[string]string{batch.NumbersVariable: "10-30:10", "SLURM_ARRAY_TASK_ID": "1", "SLURM_ARRAY_TASK_MIN": "0", "SLURM_ARRAY_TASK_MAX": "2"} {
+		t.Setenv(name, value)
+	}
+	numberElement()
+	if got := os.ExpandEnv("$SLURM_ARRAY_TASK_MIN $SLURM_ARRAY_TASK_ID $SLURM_ARRAY_TASK_MAX"); got != "10 20 30" {
 		t.Error(got)
 	}
 }

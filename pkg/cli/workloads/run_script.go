@@ -81,14 +81,21 @@ func (o *runFlags) followScript(e *cmdline.Env) (err error) {
 	if o.nodes > tasks {
 		return cmdline.Usagef("--nodes %d is more than the script's --ntasks %d", o.nodes, tasks)
 	}
+	if s.AllMem && !o.set.Changed("mem") {
+		return cmdline.Usagef("script %s: --mem=0 asks for all memory of a node, and nodes differ: add --mem with the MiB that it needs", s.name)
+	}
+	if o.set.Changed("array") {
+		s.Numbers = ""
+	}
 	own := s.Directives > 0 && o.like == "" // Slurm's defaults apply
 	offer("nodes", nodes, nodes > 1)
 	offer("mpi", true, o.nodes > 0)
 	offer("cpus", cpus, own || s.Tasks+s.TasksPerNode+s.CPUsPerTask+s.CPUsPerGPU > 0)
 	offer("mem", cmp.Or(mem, float64(runMem*batch.Share(tasks, nodes, 0))), own || mem > 0)
 	offer("gpus", gpus, gpus > 0)
-	offer("timeout", s.Time, s.Time > 0)
+	offer("gpu-model", s.Models, s.Models != "" && (o.gpus > 0 || o.gpuShare > 0))
 	offer("array", s.Array, s.Array != "")
+	offer("timeout", s.Time, s.Time > 0 && o.array == "") // that of a run counts for all its elements
 	if o.nodes > 0 && o.array != "" {
 		return cmdline.Usagef("script %s: an array cannot have several nodes for each element", s.name)
 	}
@@ -112,10 +119,16 @@ func (s *localScript) addTo(work, env map[string]any, args []string, array strin
 	}
 	variables := map[string]any{
 		"SLURM_JOB_NAME": s.Name, "SLURM_CPUS_PER_TASK": s.CPUsPerTask, "SLURM_NTASKS_PER_NODE": s.TasksPerNode,
-		batch.OutputVariable: s.Output, batch.ErrorVariable: s.Errors, batch.DirVariable: s.Dir,
+		batch.OutputVariable: s.Output, batch.ErrorVariable: s.Errors, batch.DirVariable: s.Dir, batch.NumbersVariable: s.Numbers,
+		"SLURM_GPUS_PER_NODE": s.GPUsPerNode, "SLURM_GPUS_PER_TASK": s.GPUsPerTask, "SLURM_GPU_BIND": s.GPUBind,
 	}
-	if _, tasks := s.Layout(); s.Directives > 0 {
+	if nodes, tasks := s.Layout(); s.Tasks+s.TasksPerNode > 0 || tasks > nodes {
 		variables["SLURM_NTASKS"], variables["SLURM_NPROCS"] = tasks, tasks
+	} else if s.Directives > 0 {
+		variables[batch.TasksVariable] = tasks
+	}
+	if array != "" && s.Time > 0 {
+		variables[batch.TimeVariable] = s.Time
 	}
 	if a, err := dcos.ParseArray(array); err == nil { // the cluster refuses a wrong one
 		variables["SLURM_ARRAY_TASK_MIN"], variables["SLURM_ARRAY_TASK_MAX"], variables["SLURM_ARRAY_TASK_COUNT"] = fmt.Sprint(a.First), fmt.Sprint(a.Last), a.Len()

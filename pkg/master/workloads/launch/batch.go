@@ -3,6 +3,7 @@ package launch
 import (
 	"cmp"
 	"fmt"
+	"hash/crc32"
 	"net/netip"
 	"path"
 	"strconv"
@@ -30,6 +31,15 @@ func offer(l *dcos.Launch, a *dcos.App, variables map[string]string) {
 	}
 }
 
+// withdraw removes variables that were offered.
+func withdraw(l *dcos.Launch, a *dcos.App, names ...string) {
+	for _, name := range names {
+		if _, given := a.Env[name]; !given {
+			delete(l.Env, name)
+		}
+	}
+}
+
 // Batch adds what a gang or a batch script needs inside its task, and leaves other launches alone.
 // peers and key are those of a gang with a leader, and otherwise nil.
 func Batch(l *dcos.Launch, a *dcos.App, t *dcos.Task, rank int, peers []Peer, key []byte) {
@@ -38,7 +48,12 @@ func Batch(l *dcos.Launch, a *dcos.App, t *dcos.Task, rank int, peers []Peer, ke
 	}
 	l.Files = append(l.Files, program(batch.Starter))
 	hosts := []string{"localhost"}
+	if a.Need.GPUs > 1 { // Lightning starts a process for each only without it
+		withdraw(l, a, "LOCAL_RANK")
+	}
 	if peers != nil {
+		// A member may get many processes, and programs believe these before those of srun and mpirun.
+		withdraw(l, a, "RANK", "LOCAL_RANK", "WORLD_SIZE")
 		hosts = hosts[:0]
 		var addresses []string
 		for _, p := range peers {
@@ -59,7 +74,7 @@ func Batch(l *dcos.Launch, a *dcos.App, t *dcos.Task, rank int, peers []Peer, ke
 
 // slotsOf returns how many processes mpirun starts on each node.
 func slotsOf(a *dcos.App, nodes int) []int {
-	tasks, err := strconv.Atoi(a.Env["SLURM_NTASKS"])
+	tasks, err := strconv.Atoi(cmp.Or(a.Env["SLURM_NTASKS"], a.Env[batch.TasksVariable]))
 	if err != nil || tasks < nodes {
 		tasks = nodes * cmp.Or(int(a.Need.GPUs), wholeCPUs(a))
 	}
@@ -105,15 +120,23 @@ func addSlurm(l *dcos.Launch, a *dcos.App, t *dcos.Task, rank int, hosts []strin
 	process.Entrypoint, process.NoEntrypoint = nil, l.Image != "" // its first line says what runs it
 	l.Process = &process
 	l.Files = append(l.Files, dcos.LaunchFile{Path: batch.Bin + "/scontrol", Mode: 0o555, Text: []byte(scontrol), Plain: true})
-	id, nodes, list := string(a.Run.Run), fmt.Sprint(len(hosts)), strings.Join(hosts, ",")
+	// Programs compute ports and seeds from a job's id, and scripts name directories after that of an element.
+	number := 100_000_000 + crc32.ChecksumIEEE([]byte(a.Run.Run))%1_000_000_000
+	if g := a.Gang(); a.Run.Array && (g == nil || !g.Apart) {
+		offer(l, a, map[string]string{"SLURM_ARRAY_JOB_ID": fmt.Sprint(number), "SLURM_ARRAY_TASK_ID": fmt.Sprint(t.Ordinal)})
+		number += t.Ordinal
+	}
+	name := l.Env["HOST"]
+	if len(hosts) > 1 { // scripts look for it in the list
+		name = hosts[rank]
+	}
+	id, nodes, list := fmt.Sprint(number), fmt.Sprint(len(hosts)), strings.Join(hosts, ",")
 	offer(l, a, map[string]string{
 		"SLURM_JOB_ID": id, "SLURM_JOBID": id, "SLURM_JOB_NAME": path.Base(a.Args[0]), "SLURM_RESTART_COUNT": fmt.Sprint(t.Attempt - 1),
 		"SLURM_JOB_NUM_NODES": nodes, "SLURM_NNODES": nodes, "SLURM_JOB_NODELIST": list, "SLURM_NODELIST": list,
 		"SLURM_TASKS_PER_NODE": strings.ReplaceAll(strings.Trim(fmt.Sprint(slots), "[]"), " ", ","),
-		"SLURM_NODEID":         fmt.Sprint(rank), "SLURMD_NODENAME": l.Env["HOST"], "SLURM_PROCID": "0", "SLURM_LOCALID": "0",
+		"SLURM_NODEID":         fmt.Sprint(rank), "SLURMD_NODENAME": name, "SLURM_PROCID": "0", "SLURM_LOCALID": "0",
 		"SLURM_CPUS_ON_NODE": fmt.Sprint(wholeCPUs(a)), "SLURM_GPUS_ON_NODE": fmt.Sprint(a.Need.GPUs), "SLURM_MEM_PER_NODE": fmt.Sprint(int64(a.Need.Mem / 1000)),
+		"SLURM_JOB_CPUS_PER_NODE": strings.Repeat(fmt.Sprint(",", wholeCPUs(a)), len(hosts))[1:],
 	})
-	if g := a.Gang(); a.Run.Array && (g == nil || !g.Apart) {
-		offer(l, a, map[string]string{"SLURM_ARRAY_JOB_ID": id, "SLURM_ARRAY_TASK_ID": fmt.Sprint(t.Ordinal)})
-	}
 }
