@@ -151,6 +151,9 @@ type process struct {
 func (p process) run(ctx context.Context, gone <-chan struct{}) int {
 	// env finds the program by the caller's PATH. A shell would drop the functions that bash exports.
 	cmd := exec.CommandContext(context.WithoutCancel(ctx), "env", p.args...)
+	if len(p.args) > 0 && strings.Contains(p.args[0], "=") { // env would take such a program for a variable
+		cmd = exec.CommandContext(context.WithoutCancel(ctx), "/bin/sh", append([]string{"-c", `exec "$@"`, "sh"}, p.args...)...)
+	}
 	cmd.Env, cmd.Dir, cmd.Stdout, cmd.Stderr = p.env, p.dir, p.output, p.errors
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 	input, err := cmd.StdinPipe()

@@ -71,6 +71,17 @@ func TestACommandGetsExportedFunctions(t *testing.T) {
 	}
 }
 
+func TestAProgramMayHaveAnEqualsSignInItsName(t *testing.T) {
+	p := shell("")
+	p.dir, p.args = t.TempDir(), []string{"./lr=0.1", "-c", "exit 5"}
+	if err := os.Symlink("/bin/sh", filepath.Join(p.dir, "lr=0.1")); err != nil {
+		t.Fatal(err)
+	}
+	if code := p.run(t.Context(), nil); code != 5 {
+		t.Errorf("exit code %d", code)
+	}
+}
+
 func TestAStoppedCallerWaitsForTheCommandsLastWords(t *testing.T) {
 	g, p := pair(t), shell(`trap 'echo saved; exit 3' TERM; echo ready; while :; do sleep 0.1; done`)
 	ctx, stop := context.WithCancel(t.Context())
