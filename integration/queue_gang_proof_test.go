@@ -5,16 +5,24 @@ package integration
 import (
 	"context"
 	"errors"
+	"fmt"
+	"io"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
+	v1 "github.com/google/go-containerregistry/pkg/v1"
+	"github.com/google/go-containerregistry/pkg/v1/tarball"
+
 	"github.com/dcos-go/dcos/integration/hosts"
 	"github.com/dcos-go/dcos/integration/hosts/cache"
+	"github.com/dcos-go/dcos/pkg/client"
 )
 
 // condaPrefix returns a directory with packages of conda-forge, which are installed once.
@@ -82,35 +90,123 @@ func compileSum(t *testing.T, to string, flags ...string) {
 	must(t, cache.Run(exec.CommandContext(t.Context(), "gcc", append([]string{"-o", to, "testdata/gang/sum.c"}, flags...)...)))
 }
 
+// shoppers are the clients of a web app that has an instance on every agent.
+type shoppers struct {
+	orders, views *steadyLoad
+}
+
+// openShop deploys the web app, and loads it with posts and with requests that the edge may repeat.
+func (c mpiCluster) openShop(t *testing.T) shoppers {
+	t.Helper()
+	c.create(t, map[string]any{
+		"id": "/shop", "cmd": "exec " + webappPath, "instances": len(c.agents), "cpus": 0.05, "mem": 32,
+		"resourceLimits": map[string]any{"cpus": "unlimited"},
+		"constraints":    [][]string{{"hostname", "LIKE", `a\d`}, {"hostname", "UNIQUE"}},
+		"routes":         []map[string]any{{"host": "shop.test", "redirect": false}},
+	})
+	c.settled(t, "/shop", len(c.agents))
+	s := shoppers{c.load(t), &steadyLoad{tasks: map[string]bool{}}}
+	var clients sync.WaitGroup
+	t.Cleanup(clients.Wait)
+	for range posters {
+		clients.Go(func() {
+			for pace := time.Tick(40 * time.Millisecond); t.Context().Err() == nil; <-pace {
+				s.views.note("", c.view(t.Context()))
+			}
+		})
+	}
+	return s
+}
+
+func (c mpiCluster) view(ctx context.Context) error {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://shop.test/metrics", http.NoBody)
+	if err != nil {
+		return err
+	}
+	res, err := c.web.Do(req)
+	if err != nil {
+		return err
+	}
+	defer res.Body.Close()
+	got, err := io.ReadAll(res.Body)
+	if err == nil && (res.StatusCode != http.StatusOK || !strings.HasPrefix(string(got), "jobs")) {
+		err = fmt.Errorf("status %d: %.200s", res.StatusCode, got)
+	}
+	return err
+}
+
+// servedByAll waits until the instance on each agent has answered.
+func (c mpiCluster) servedByAll(t *testing.T, s shoppers) {
+	t.Helper()
+	tasks := c.running(t, 2*time.Minute, "/shop", len(c.agents))
+	eventually(t, time.Minute, "the shop answers on every agent", func() error {
+		s.orders.mu.Lock()
+		defer s.orders.mu.Unlock()
+		for _, h := range c.agents {
+			if !slices.ContainsFunc(tasks, func(k client.Task) bool { return k.Hostname == h.Name() && s.orders.tasks[k.ID] }) {
+				return fmt.Errorf("not on %s: %+v", h.Name(), tasks)
+			}
+		}
+		return nil
+	})
+}
+
+// lose fails if a view, or more than so many orders, have failed since the last call.
+func (s shoppers) lose(t *testing.T, orders int, when string) {
+	t.Helper()
+	if failures := s.views.goesOn(t, 100); len(failures) > 0 {
+		t.Errorf("views have failed %s:\n%s", when, strings.Join(failures, "\n"))
+	}
+	failures := s.orders.goesOn(t, 100)
+	if t.Logf("%d orders have failed %s", len(failures), when); len(failures) > orders {
+		t.Errorf("want at most %d:\n%s", orders, strings.Join(failures, "\n"))
+	}
+}
+
 // survives runs a command on the three agents, and cuts the power of the last after the third
 // step. A new host takes its place.
-func (c mpiCluster) survives(t *testing.T, spare string, args ...string) {
+func (c mpiCluster) survives(t *testing.T, s shoppers, spare string, args ...string) {
 	t.Helper()
 	p := c.begin(t, c.common, slices.Concat([]string{"run", "--nodes=3", "--retries=1"}, args, []string{c.common + "/checkpoint-" + spare, "pause"})...)
 	p.says(t, 5*time.Minute, "step 3 is saved")
+	c.servedByAll(t, s)
+	s.lose(t, 0, "before the power cut")
 	lost := c.agents[2]
 	must(t, lost.PowerOff())
+	eventually(t, 2*time.Minute, "the node is lost", func() error { return c.nodeIs(t.Context(), lost, "lost") })
+	s.lose(t, posters, "with their host")
 	c.agents[2] = c.more(t, spare)[0]
 	must(t, c.prepare(t.Context(), c.agents[2]))
 	must(t, c.add(t.Context(), c.agents[2], false))
 	p.says(t, 5*time.Minute, "ranks from step")
 	p.endsWith(t, 0, "is on a1$", "is on a2$", "is on "+lost.Name()+"$", "is on "+spare+"$", "3 ranks from step 3: 18003000$")
+	c.servedByAll(t, s)
+	s.lose(t, 0, "while the run started again")
 }
 
-// The web app is on the two hosts that stay: a request dies with the host that is answering it.
+// A web app runs on all three hosts. The edge never repeats a post, since the app may have acted on
+// it, so each client may lose the one that is on its way to the host without power. No other
+// request may fail.
 func TestQueueMPIAndTorchGoOnFromTheirCheckpoints(t *testing.T) {
 	parallel(t)
 	torch := condaPrefix(t, "pytorch-2.13", "python=3.12", "pytorch-cpu=2.13", "libblas=*=*openblas")
 	c := newMPICluster(t, torch)
-	c.deploy(t, "shop", 2, 1, c.agents[:2]...)
-	load := c.load(t)
-	t.Run("Open MPI", func(t *testing.T) { c.survives(t, "a4", "--mpi", "mpirun", "sum") })
+	s := c.openShop(t)
+	t.Run("Open MPI", func(t *testing.T) { c.survives(t, s, "a4", "--mpi", "mpirun", "sum") })
 	t.Run("PyTorch", func(t *testing.T) {
-		c.survives(t, "a5", "--mem=1024", torch+"/bin/python", "-m", "torch.distributed.run", c.common+"/sum.py")
+		c.survives(t, s, "a5", "--mem=1024", torch+"/bin/python", "-m", "torch.distributed.run", c.common+"/sum.py")
 	})
-	if failures := load.goesOn(t, 100); len(failures) > 0 {
-		t.Errorf("requests have failed: %q", failures)
-	}
+}
+
+// offerSolver offers an image with Debian's Open MPI and the program /opt/sum, which no host has.
+func (c mpiCluster) offerSolver(t *testing.T, ref string) {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), "layer.tgz")
+	must(t, cache.Run(exec.CommandContext(t.Context(), "tar", "-I", "gzip -1", "-cf", file, "--transform", "s,^sum$,opt/sum,",
+		"-C", debianOpenMPI(t), "usr", "lib", "lib64", "etc/openmpi", "-C", c.common, "sum")))
+	layer, err := tarball.LayerFromFile(file)
+	must(t, err)
+	must(t, c.registry.Push(t.Context(), ref, derived(t, busybox(t), func(*v1.Config) {}, layer)))
 }
 
 func TestQueueEveryMPIFindsTheMembers(t *testing.T) {
@@ -131,6 +227,10 @@ func TestQueueEveryMPIFindsTheMembers(t *testing.T) {
 			c.begin(t, "", "run", "--cpus=1", "--script", script).endsWith(t, 0, onAll)
 		})
 	}
+	t.Run("an image", func(t *testing.T) {
+		c.offerSolver(t, "solver:1")
+		c.begin(t, "", "run", "--nodes=3", "--image=solver:1", "--mpi", "mpirun", "/opt/sum", "checkpoint").endsWith(t, 0, "3 ranks from step 0: 18003000$")
+	})
 	t.Run("a team's network", func(t *testing.T) {
 		c.teamMember(t, "lab").begin(t, "", "run", "--nodes=3", "--mpi", "mpirun", "sum", "checkpoint").endsWith(t, 0, "3 ranks from step 0: 18003000$")
 	})
