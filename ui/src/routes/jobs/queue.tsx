@@ -6,9 +6,8 @@ import { Ago } from '../../design/ago'
 import { None } from '../../design/feedback'
 import { Loaded, Table } from '../../design/sheet'
 import { State } from '../../design/state'
-import { JobLink } from '../links'
 import { useAddress } from '../list'
-import { Details } from './runs'
+import { Details, Origin } from './runs'
 
 const every = 3000 // ms
 
@@ -47,7 +46,7 @@ export function Queue() {
                     </button>
                   ),
                 },
-                { title: 'Job', cell: r => (r.job ? <JobLink id={r.job} /> : <code>{r.command}</code>) },
+                { title: 'Job', cell: r => <Origin of={r} /> },
                 { title: 'Role', cell: r => r.role },
                 { title: 'Priority', cell: r => r.priority },
                 { title: 'Tasks', cell: r => r.waiting.toLocaleString('en') + (r.array?.together ? ' together' : '') },

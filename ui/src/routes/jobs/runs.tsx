@@ -59,7 +59,7 @@ export function Runs({ job }: { job?: JobStatus }) {
                     </button>
                   ),
                 },
-                !job && { title: 'Job', cell: r => (r.job ? <JobLink id={r.job} /> : <code>{r.command}</code>) },
+                !job && { title: 'Job', cell: r => <Origin of={r} /> },
                 { title: 'Created', cell: r => <Ago at={r.createdAt} /> },
                 { title: 'Duration', cell: r => <Took of={r} />, number: true },
                 { title: 'Exit code', cell: r => r.exitCode ?? dash, number: true },
@@ -74,6 +74,16 @@ export function Runs({ job }: { job?: JobStatus }) {
         }
       </Loaded>
     </div>
+  )
+}
+
+// Origin names a run's job, or else as much of its command as leaves room for the other columns.
+export function Origin({ of: r }: { of: Pick<Run, 'job' | 'command'> }) {
+  if (r.job) return <JobLink id={r.job} />
+  return (
+    <code className="run-command clip" title={r.command}>
+      {r.command}
+    </code>
   )
 }
 
@@ -176,6 +186,7 @@ export function Details({ id }: { id: string }) {
               </button>
             )}
           </div>
+          {!r.job && r.command && <code className="run-whole-command">{r.command}</code>}
           {r.why && (
             <p className="note">
               <Sentence text={humane(r.why)} />
