@@ -141,9 +141,9 @@ func (c *Core) collect(now time.Time) {
 	c.collectLarge(now)
 }
 
-// ResultsStay is for how long the sandbox of a run does not count toward KeepBytes, so that its
+// resultsStay is for how long the sandbox of a run does not count toward KeepBytes, so that its
 // files can be fetched.
-const ResultsStay = time.Hour
+const resultsStay = time.Hour
 
 // collectLarge removes sandboxes until the rest is within KeepBytes: those that are too large by
 // themselves, and then the oldest.
@@ -155,7 +155,7 @@ func (c *Core) collectLarge(now time.Time) {
 	var counted []*task
 	var total int64
 	for _, t := range c.oldestKept() {
-		switch bytes, due := k.bytes[t.id()], t.rec.EndedAt.Std().Add(ResultsStay); {
+		switch bytes, due := k.bytes[t.id()], t.rec.EndedAt.Std().Add(resultsStay); {
 		case bytes == 0 || t.step == stepRemove:
 		case ofRun(t) && due.After(now):
 			k.expire(due)

@@ -53,7 +53,7 @@ func TestTheFilesOfARunStayToBeFetchedHoweverLarge(t *testing.T) {
 	if _, gone := find[RemoveSandbox](x.out); gone {
 		t.Fatal("it is removed at once")
 	}
-	x.later(ResultsStay + time.Second)
+	x.later(resultsStay + time.Second)
 	if _, gone := find[RemoveSandbox](x.out); !gone {
 		t.Error("it stays beyond the limit")
 	}

@@ -23,7 +23,7 @@ def name():
     return os.environ["RAY_CLOUD_INSTANCE_ID"]
 
 
-@ray.remote(num_cpus=1)
+@ray.remote(num_cpus=0.6)
 class Counter:
     def __init__(self):
         self.count = 0
@@ -36,7 +36,7 @@ class Counter:
         return name()
 
 
-@ray.remote(num_cpus=1, max_retries=0, num_returns=2)
+@ray.remote(num_cpus=0.6, max_retries=0, num_returns=2)
 def produce():
     return name(), b"x" * (100 * MIB)  # more than the usual /dev/shm of a container
 
@@ -58,15 +58,17 @@ memory, shm = ray.get(sizes.remote())
 (node,) = [n["Resources"] for n in ray.nodes() if n["Alive"] and "CPU" in n["Resources"]]
 reached("task", "cpus", node["CPU"], "limit", memory, "shm", shm, "memory", node["memory"] // MIB, "objects", node["object_store_memory"] // MIB)
 
-group = placement_group([{"CPU": 1}] * 3, strategy="STRICT_SPREAD")
+group = placement_group([{"CPU": 0.4}] * 3, strategy="STRICT_SPREAD")
 ray.get(group.ready())
 reached("group")
-remove_placement_group(group)
 
+# The group keeps all three workers until two of them hold something, however slowly that starts.
 counter = Counter.remote()
 holder = ray.get(counter.name.remote())
 producer, data = produce.remote()
-reached("held", ray.get(counter.add.remote()), holder, ray.get(producer))
+maker = ray.get(producer)
+remove_placement_group(group)
+reached("held", ray.get(counter.add.remote()), holder, maker)
 
 print("kept", ray.get(counter.add.remote()), len(ray.get(data)) // MIB, flush=True)
 ray.kill(counter)
