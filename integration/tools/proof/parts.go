@@ -106,6 +106,9 @@ func findThings(tree fs.FS) (things []thing, err error) {
 			return nil
 		}
 		text, err := fs.ReadFile(tree, file)
+		if strings.HasPrefix(string(text), "//go:build guest\n") { // `make guest` runs its tests
+			return err
+		}
 		for _, m := range function.FindAllStringSubmatch(string(text), -1) {
 			if fuzz := (thing{"fuzz", dir, "make fuzz UNIT=./" + dir}); m[1] == "Fuzz" && !slices.Contains(things, fuzz) {
 				things = append(things, fuzz)
