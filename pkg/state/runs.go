@@ -113,7 +113,7 @@ func (x *txn) startRun(c StartRun) error {
 	case !ok:
 		return noJob(c.Job)
 	default:
-		w, c.Job = j.Work, j.ID // its runs share the bytes of the id
+		w = j.Work
 	}
 	w.Array = cmp.Or(c.Array, w.Array)
 	if x.runIDTaken(c.ID, &w) {
@@ -159,7 +159,6 @@ func (t *tables) checkRunLimit(id dcos.AppID) error {
 // describeRun fills in what a new run takes from its work.
 func (x *txn) describeRun(r *dcos.Run, w *dcos.Work) {
 	r.App, r.CreatedAt = w.Task.ID+"/"+dcos.AppID(r.ID), x.t.time
-	r.ID = dcos.RunID(r.App[len(w.Task.ID)+1:]) // the same bytes, since the history has many runs
 	r.Retry, r.MaxRetries, r.MaxLaunchDelaySeconds, r.TimeoutSeconds, r.Array = w.Retry, w.MaxRetries, w.MaxLaunchDelaySeconds, w.TimeoutSeconds, w.Array
 	if w.DeadlineSeconds > 0 {
 		r.RetryUntil = x.t.time + dcos.Time(w.DeadlineSeconds*1000)

@@ -102,7 +102,7 @@ func (g gang) plan(o batch.Options, command []string) (all []stepTask, err error
 		for local := range mates {
 			p := here(command...)
 			p.env = append(p.env, ownGPUs(o, local, mates)...)
-			// With a step's id, an MPI program says that it finds no PMI, instead of running alone.
+			// The step id makes an MPI program fail for lack of PMI instead of running as a single rank.
 			for name, value := range map[string]any{
 				"PROCID": len(all), "LOCALID": local, "NTASKS": tasks, "NPROCS": tasks, "STEP_ID": 0, "STEPID": 0,
 				"STEP_NUM_TASKS": tasks, "STEP_NUM_NODES": len(members), "STEP_NODELIST": strings.Join(hosts, ","),

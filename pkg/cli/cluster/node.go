@@ -73,9 +73,6 @@ func NodeTable(masters []client.MasterStatus, nodes []client.Node) *cmdline.Tabl
 		} else if n.Pool != "" {
 			kind += " (pool " + n.Pool + ")"
 		}
-		if n.Total.GPUs > 0 {
-			kind += " (GPUs: " + cmdline.Fraction(float64(n.Allocated.GPUs)+n.Allocated.GPUShare, float64(n.Total.GPUs)) + ")"
-		}
 		t.Add(n.Hostname, n.IP, n.ID, kind, strings.ToUpper(cmp.Or(n.Status, n.State)), strconv.Itoa(n.Tasks),
 			cmdline.Fraction(n.Allocated.CPUs, n.Total.CPUs), cmdline.Fraction(n.Allocated.Mem, n.Total.Mem), n.Region, n.Zone, n.Why)
 	}

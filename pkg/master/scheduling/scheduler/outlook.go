@@ -18,7 +18,7 @@ type Outlook struct {
 	Starts map[dcos.AppID]dcos.Time
 	// Kept is the app of the run for which room is kept, or "".
 	Kept dcos.AppID
-	// unhelped means that nothing is kept for the run that was asked about, as it would be in vain.
+	// unhelped means that no room is kept for the run in question, because it still would not fit.
 	unhelped bool
 }
 
