@@ -92,8 +92,8 @@ func readHelperPlan(f io.Reader) (helperPlan, error) {
 	return h, json.Unmarshal(part, &h)
 }
 
-func createContainer(plan io.ReadCloser, tell *os.File, ready io.Reader) error {
-	h, err := readHelperPlan(plan)
+func createContainer(plan, tell *os.File, ready io.Reader) error {
+	h, err := readHelperPlan(io.NewSectionReader(plan, 0, maxPlan)) // the file's offset tells spawn that the shim has begun
 	plan.Close()
 	if err != nil {
 		return err

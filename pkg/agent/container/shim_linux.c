@@ -318,7 +318,6 @@ static int start_init(void) {
 static void exec_helper(int result, int go) {
 	char fd[64];
 	int plan = dup(FD_PLAN); // without close-on-exec; contains the helper's part
-	lseek(plan, 0, SEEK_SET);
 	fcntl(result, F_SETFD, 0), fcntl(go, F_SETFD, 0);
 	for (int i = 0; i < S.kept; i++) fcntl(FD_FIRST_FREE + i, F_SETFD, 0);
 	snprintf(fd, sizeof fd, "%d,%d,%d", plan, result, go);

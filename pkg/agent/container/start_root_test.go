@@ -6,9 +6,13 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
@@ -45,14 +49,32 @@ func TestAnImageDoesNotRunIfTheKernelRefusesItsFilter(t *testing.T) {
 	}
 }
 
-func TestATaskAndItsShimAreInTheirGroupsAlsoAfterAKillOfAllShims(t *testing.T) {
+// refuseClone3 makes clone3 fail in this goroutine and the processes that it starts, as the
+// filters of Docker and systemd do.
+func refuseClone3(t *testing.T, answer unix.Errno) {
+	t.Helper()
+	runtime.LockOSThread() // the thread ends with the goroutine
+	code := []unix.SockFilter{
+		{Code: unix.BPF_LD | unix.BPF_W | unix.BPF_ABS},
+		{Code: unix.BPF_JMP | unix.BPF_JEQ, K: unix.SYS_CLONE3, Jf: 1},
+		{Code: unix.BPF_RET, K: unix.SECCOMP_RET_ERRNO | uint32(answer)},
+		{Code: unix.BPF_RET, K: unix.SECCOMP_RET_ALLOW},
+	}
+	program := unix.SockFprog{Len: uint16(len(code)), Filter: &code[0]}
+	if _, _, errno := unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, 0, uintptr(unsafe.Pointer(&program))); errno != 0 {
+		t.Fatal(errno)
+	}
+}
+
+func TestATaskAndItsShimAreInTheirGroupsAlsoAfterAKillOfAllShimsAndWithoutClone3(t *testing.T) {
 	needRoot(t)
 	b := newBench(t)
-	for _, id := range []dcos.TaskID{"before", "after"} {
-		pid, err := b.r.Start(t.Context(), b.spec(dcos.KindCommand, id, "exec sleep 600"))
-		if err != nil {
-			t.Fatal(err)
+	for i, answer := range []unix.Errno{0, 0, unix.EPERM, unix.ENOSYS} {
+		if answer != 0 {
+			refuseClone3(t, answer)
 		}
+		id := dcos.TaskID(fmt.Sprint("task.", i))
+		pid := b.start(b.spec(dcos.KindCommand, id, "exec sleep 600"))
 		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid)) // the groups tell
 		_, parent, _ := strings.Cut(string(status), "PPid:")
 		for name, process := range map[string]string{string(id): fmt.Sprint(pid), shimsName: strings.Fields(parent)[0]} {
@@ -66,5 +88,23 @@ func TestATaskAndItsShimAreInTheirGroupsAlsoAfterAKillOfAllShims(t *testing.T) {
 		if b.r.shimHome != "" {
 			_ = os.WriteFile(filepath.Join(b.r.shimHome, "cgroup.kill"), []byte("1"), 0) // since Linux 5.14
 		}
+	}
+}
+
+// A second shim would run the task beside the exit that the first has recorded.
+func TestAShimWhoseHelperDiesAtOnceIsNotStartedAgain(t *testing.T) {
+	needRoot(t)
+	b := newBench(t)
+	b.r.exe = filepath.Join(t.TempDir(), "shim")
+	// The first shim has too little address space for the Go runtime, which only its helper needs.
+	script := fmt.Sprintf("#!/bin/sh\nmkdir \"$0.ran\" && ulimit -v 300000\nexec /proc/%d/exe \"$@\"\n", os.Getpid())
+	if err := os.WriteFile(b.r.exe, []byte(script), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := b.r.Start(t.Context(), b.image("once", b.layers(), "exec sleep 600")); err == nil {
+		status, _ := b.r.Adopt(t.Context(), "once")
+		t.Errorf("it runs, with the status %+v", status)
+	} else if !strings.Contains(err.Error(), "the helper ended") {
+		t.Error(err)
 	}
 }
