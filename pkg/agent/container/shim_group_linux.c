@@ -27,18 +27,11 @@ static int open_beside(const char *procs, const char *name, int flags) {
 	return open(path, flags | O_CLOEXEC);
 }
 
-static int is_member(const char *procs) {
-	FILE *list = fopen(procs, "re");
-	int pid = 0, self = getpid();
-	if (list == NULL) return 0;
-	while (pid != self && fscanf(list, "%d", &pid) == 1) continue;
-	fclose(list);
-	return pid == self;
-}
+static int is_self(pid_t pid) { return pid == getpid(); }
 
 int shim_join(const char *procs) {
 	int fd = open_beside(procs, "tasks", O_WRONLY);
-	if (fd < 0 && is_member(procs)) return 0;
+	if (fd < 0 && shim_count_listed(procs, is_self)) return 0;
 	if (fd < 0 && (fd = open(procs, O_WRONLY | O_CLOEXEC)) < 0) return -1;
 	int n = write(fd, "0", 1), e = errno;
 	close(fd);

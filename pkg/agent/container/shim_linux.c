@@ -475,8 +475,7 @@ static int start_task(void) {
 
 // ---- the task's end
 
-// count_listed counts the processes in a file of pids for which a function is true.
-static int count_listed(const char *path, int (*counts)(pid_t)) {
+int shim_count_listed(const char *path, int (*counts)(pid_t)) {
 	char *next, *p;
 	size_t size;
 	int fd = open(path, O_RDONLY | O_CLOEXEC), count = 0;
@@ -494,7 +493,7 @@ static int follows_task(pid_t pid) { return pid != S.task && getsid(pid) == S.ta
 // followers counts the other processes in the task's session, except zombies, which
 // have no root directory. Without a control group, it searches the whole machine.
 static int followers(void) {
-	if (S.procs != NULL && *S.procs) return count_listed(S.procs, follows_task);
+	if (S.procs != NULL && *S.procs) return shim_count_listed(S.procs, follows_task);
 	char path[64], c;
 	int count = 0;
 	DIR *all = opendir("/proc");
@@ -508,7 +507,7 @@ static int followers(void) {
 	return count;
 }
 
-int shim_kill_listed(const char *path) { return count_listed(path, kill_one); }
+int shim_kill_listed(const char *path) { return shim_count_listed(path, kill_one); }
 
 // shim_kill_children kills what the task left behind: as subreaper, the shim
 // adopts all orphans.
@@ -584,7 +583,7 @@ static int orphans(void) {
 	char path[64];
 	pid_t reaper = S.init > 0 ? S.init : getpid();
 	snprintf(path, sizeof path, "/proc/%d/task/%d/children", reaper, reaper);
-	return count_listed(path, follows_task);
+	return shim_count_listed(path, follows_task);
 }
 
 // finishing reports whether to keep waiting: the task was asked to end and its

@@ -29,6 +29,9 @@ pid_t shim_fork_in(const char *procs);
 int shim_listen_tty(int run);
 void shim_send_tty(int listener, int terminal);
 
+// Counts the processes in a file of pids for which a function is true.
+int shim_count_listed(const char *path, int (*counts)(pid_t));
+
 // Kill this process's children, or the processes whose pids are in a file. Both
 // return the number of processes.
 int shim_kill_children(void);
