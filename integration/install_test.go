@@ -53,9 +53,9 @@ func TestInstallRestartsAMasterWithAnOutdatedBinaryOrConfiguration(t *testing.T)
 		}
 	}
 
-	// The kernel must show the restrictions of the process.
+	// The kernel must show the restrictions of the process. Its capabilities are DAC_OVERRIDE, NET_BIND_SERVICE, NET_ADMIN and NET_RAW.
 	status := mustRun(t, h, "sh", "-c", "cat /proc/$(systemctl show -P MainPID dcos)/status")
-	for _, want := range []string{"NoNewPrivs:\t1", "Seccomp:\t2", "CapBnd:\t0000000000000402"} {
+	for _, want := range []string{"NoNewPrivs:\t1", "Seccomp:\t2", "CapBnd:\t0000000000003402"} {
 		if !strings.Contains(status, want) {
 			t.Errorf("want %q in the status of the master's process:\n%s", want, status)
 		}

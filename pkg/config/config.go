@@ -29,7 +29,7 @@ type Config struct {
 
 	APIPort    int `json:"api_port" default:"8443" roles:"master,dev" doc:"Port of the API, the gateway and the web page over HTTPS. 0 picks a free port. In dev it is plain HTTP on loopback."`
 	PeerPort   int `json:"peer_port" default:"7444" roles:"master,dev" doc:"Port for raft, agent sessions and joining (mutual TLS). 0 picks a free port."`
-	AgentPort  int `json:"agent_port" default:"7445" roles:"agent,dev" doc:"Port of the agent's own API, which only masters use (mutual TLS). 0 picks a free port."`
+	AgentPort  int `json:"agent_port" default:"7445" roles:"agent,dev" doc:"Port of the agent's own API, which masters and other agents use (mutual TLS). 0 picks a free port."`
 	GossipPort int `json:"gossip_port" default:"7946" roles:"master,agent,dev" doc:"Port of gossip, TCP and UDP. 0 picks a free port."`
 	TunnelPort int `json:"tunnel_port" default:"7444" roles:"master,agent" doc:"UDP port of WireGuard, while traffic between machines is encrypted."`
 

@@ -102,8 +102,8 @@ func masterRecover(e *cmdline.Env) *cobra.Command {
 	var yes, dry *bool
 	c := stoppedCommand(e, "recover", "Make this machine's master the only one, after a majority has been lost for good",
 		"Every entry in this master's log becomes permanent; changes that only the lost masters had are gone. If several\n"+
-			"masters are left, recover the one with the highest index (--dry-run shows it), and run `dcos master wipe` on\n"+
-			"the others before you start them again.",
+			"masters are left, recover the one with the highest term or, among equals, the highest index; --dry-run shows both.\n"+
+			"Run `dcos master wipe` on the others before you start them again.",
 		"  systemctl stop dcos\n  dcos master recover --yes\n  systemctl start dcos", cmdline.NoArgs,
 		func(ctx context.Context, s *masterdir.Stopped, _ []string) error {
 			have, err := s.Examine()

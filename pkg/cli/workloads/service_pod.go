@@ -21,7 +21,7 @@ func servicePod(e *cmdline.Env) *cobra.Command {
 		changePod(e, &cobra.Command{
 			Use: "replace SERVICE POD", Short: "Give up an instance with its data, and start it again where there is room",
 			Long: "Give up an instance with its data, and start it again where there is room. It gets its data from the other\n" +
-				"instances, and its old volumes are destroyed once it works. They stay if most of the others were down. A lost\n" +
+				"instances, and its old volumes are destroyed once it works. They stay if at least half of the others were down. A lost\n" +
 				"machine's instances are replaced without this command after a while.",
 			Example: "  dcos service pod replace cassandra node-1",
 		}, (*client.Client).ReplaceServicePod))
