@@ -8,6 +8,7 @@ import (
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/cluster/consensus"
+	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/sim/invariants"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -69,6 +70,7 @@ type seat struct {
 type proc struct {
 	on    *machine
 	epoch dcos.Epoch // of the task when it was started
+	gpu   resource.Share
 	alive bool
 	exit  *dcos.Exit // nil if it was removed or its machine lost power
 }
@@ -402,6 +404,10 @@ func (c *checker) ended(v state.View, k *dcos.Task) {
 		c.w.fail("task %s is reported to have %s, its process has %v", k.ID, k.Exit, p.exit)
 	case k.Exit.Code != p.exit.Code || k.Exit.Signal != p.exit.Signal:
 		c.w.fail("task %s is reported to have %s, its process has %s", k.ID, k.Exit, p.exit)
+	case k.Reason == dcos.ReasonGPU: // even with code 0 it has not done its work
+		if k.State == dcos.TaskFinished || p.gpu.Part == 0 || !p.on.failedGPUs[p.gpu.GPU] {
+			c.w.fail("task %s is %s for a failed GPU; it had %+v", k.ID, k.State, p.gpu)
+		}
 	case k.Goal == dcos.GoalRun && (k.State == dcos.TaskFinished) != (p.exit.Code == 0 && p.exit.Signal == 0) && k.State != dcos.TaskKilled:
 		c.w.fail("task %s is %s with %s", k.ID, k.State, p.exit)
 	}
@@ -421,7 +427,7 @@ func (c *checker) forgot(node dcos.NodeID, placed dcos.Epoch) bool {
 // started checks that the task of a new process is placed on this machine, is
 // durable in the checkpoint, was not started before, and is the only one of its
 // instance.
-func (c *checker) started(m *machine, id dcos.TaskID, fenced bool) {
+func (c *checker) started(m *machine, id dcos.TaskID, fenced bool, gpu resource.Share) {
 	w := c.w
 	this, instance := seat{m.id, id}, dcos.InstanceOf(id)
 	for _, other := range c.fenced[instance] {
@@ -450,7 +456,7 @@ func (c *checker) started(m *machine, id dcos.TaskID, fenced bool) {
 			w.fail("agent %s starts %s while %s of the same instance runs", m.addr(), id, other)
 		}
 	}
-	c.procs[this] = &proc{on: m, epoch: placed, alive: true}
+	c.procs[this] = &proc{on: m, gpu: gpu, epoch: placed, alive: true}
 	c.runStarts(id)
 	w.count("process started")
 }

@@ -49,6 +49,7 @@ func (w *world) breakGPUs() {
 	w.often(2*time.Second, 10*time.Second, "a GPU fails or is repaired", func() {
 		m := w.machines[w.rng.below(len(w.machines))]
 		if m.brokenGPU = w.rng.below(3); m.brokenGPU > 0 {
+			m.failedGPUs[m.brokenGPU-1] = true
 			w.count("GPU fails")
 		}
 		m.step(agent.GPUsSeen{GPUs: m.gpus()})

@@ -24,7 +24,8 @@ type machine struct {
 	clock  clock
 	killIn int // number of effects until the agent is killed; 0 for never
 
-	brokenGPU int // its number plus 1, or 0
+	brokenGPU  int                 // its number plus 1, or 0
+	failedGPUs [gpusOfMachine]bool // at any time so far
 
 	power bool
 	boot  int

@@ -348,7 +348,7 @@ func (r *containers) start(s dcos.Spec) error {
 	}
 	r.takeGPU(c, s)
 	if s.Task.Row() == s.Task {
-		w.check.started(r.m, s.Task, c.fenced)
+		w.check.started(r.m, s.Task, c.fenced, c.gpu)
 		if s.Kind == dcos.KindPod {
 			w.check.pods[seat{r.m.id, s.Task}] = []seat{}
 		}

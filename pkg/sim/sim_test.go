@@ -190,6 +190,10 @@ func TestCheckerDetectsEveryViolation(t *testing.T) {
 			c.procs[seat{"n1", id}] = &proc{on: w.machines[0], exit: &dcos.Exit{Code: 4}}
 			c.task(state.Commit{View: waitingView(t)}, task(dcos.TaskRunning, nil), task(dcos.TaskFailed, func(k *dcos.Task) { k.Exit = &dcos.Exit{Code: 3} }))
 		}},
+		{"a sound GPU is blamed", "for a failed GPU", func(w *world, c *checker) {
+			c.procs[seat{"n1", id}] = &proc{on: w.machines[0], gpu: resource.Share{Part: 1000}, exit: &dcos.Exit{}}
+			c.task(state.Commit{View: waitingView(t)}, task(dcos.TaskRunning, nil), task(dcos.TaskFailed, func(k *dcos.Task) { k.Exit, k.Reason = &dcos.Exit{}, dcos.ReasonGPU }))
+		}},
 		{"forgotten end", "its agent has lost nothing", func(_ *world, c *checker) {
 			c.task(state.Commit{View: waitingView(t)}, task(dcos.TaskRunning, nil), task(dcos.TaskLost, func(k *dcos.Task) { k.Reason = dcos.ReasonReconciliation }))
 		}},
@@ -197,26 +201,26 @@ func TestCheckerDetectsEveryViolation(t *testing.T) {
 			c.task(state.Commit{}, task(dcos.TaskRunning, nil), nil)
 		}},
 		{"started before the checkpoint", "before the task is in its checkpoint", func(w *world, c *checker) {
-			c.started(w.machines[0], id, false)
+			c.started(w.machines[0], id, false, resource.Share{})
 		}},
 		{"started twice", "which was started on h1 before", func(w *world, c *checker) {
 			m := w.machines[0]
 			m.durable[id] = true
 			c.placed[seat{m.id, id}] = 7
 			c.procs[seat{m.id, id}] = &proc{on: w.machines[1], epoch: 7}
-			c.started(m, id, false)
+			c.started(m, id, false, resource.Share{})
 		}},
 		{"started elsewhere", "which is not placed there", func(w *world, c *checker) {
 			w.machines[0].durable[id] = true
 			c.placed[seat{"n1", id}] = 7
-			c.started(w.machines[0], id, false)
+			c.started(w.machines[0], id, false, resource.Share{})
 		}},
 		{"two of one instance", "a.instance-1._app.0 of the same instance runs", func(w *world, c *checker) {
 			m := w.machines[0]
 			m.durable[id] = true
 			c.placed[seat{m.id, id}] = 7
 			m.tasks["a.instance-1._app.0"] = &container{alive: true}
-			c.started(m, id, false)
+			c.started(m, id, false, resource.Share{})
 		}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
