@@ -41,6 +41,9 @@ func (e *explainer) lostRule(t *dcos.Task, h *Hold) string {
 	case def.Run != nil:
 		h.Until = at(u.ExpungeSeconds)
 		return fmt.Sprintf("it counts as failed unless the node is back by %s; %s", h.Until, gone)
+	case u.Disabled && t.Hold != nil && len(t.Hold.Volumes) > 0: // a node with volumes cannot be removed
+		return fmt.Sprintf("it waits for its volume %s there; if the machine is off for good, stop the app and give up the data with dcos volume destroy '%[1]s' --gone",
+			t.Hold.Volumes[0])
 	case u.Disabled:
 		return "its unreachableStrategy is \"disabled\", so it is never replaced; " + gone
 	case def.Fence == dcos.FenceLease:

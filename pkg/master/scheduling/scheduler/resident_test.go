@@ -108,6 +108,18 @@ func TestUpgradeHandsVolumesOverOneAfterTheOther(t *testing.T) {
 	}
 }
 
+func TestWhyNamesTheVolumeOfATaskOnALostNode(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.addNodes(2, 4)
+	w.define("/db", 1, withData)
+	w.settle()
+	k := w.runningOf("/db")[0]
+	w.lose(k.Node)
+	w.rest()
+	w.whyHas("/db", fmt.Sprintf("dcos volume destroy '%s' --gone", k.Hold.Volumes[0]))
+}
+
 func TestInstanceWaitsForItsNodeForever(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
