@@ -64,8 +64,6 @@ static const struct kind kinds[] = {
 
 struct op { const struct kind *kind; char *a[5]; };
 static struct {
-	struct op ops[MAX_OPS];
-	int count;
 	int run, signals, lease;
 	const char *oom, *cpu, *helper, *procs; // procs: the file that lists the task's processes, or ""
 	const char *group; // the file through which the shim has joined one of its control groups
@@ -82,6 +80,8 @@ static struct {
 	pid_t init, task;
 	struct stream out[2];
 	char failure[1024];
+	int count;
+	struct op ops[MAX_OPS]; // last, so that the used ones share a page with the fields above
 } S;
 
 static int failed(const char *format, ...) {
