@@ -144,6 +144,7 @@ func newCluster(t *testing.T, masters, agents int) *cluster {
 // installation.
 func newClusterOn(t *testing.T, masters, agents int, prepare func(context.Context, *hosts.Host) error) *cluster {
 	t.Helper()
+	t.TempDir() // as in hosts.NewNet
 	c, err := openClusterOn(t.Context(), masters, agents, prepare)
 	if err != nil {
 		t.Fatal(err)

@@ -50,6 +50,7 @@ type Net struct {
 // hosts at the end of the test.
 func NewNet(t testing.TB) *Net {
 	t.Helper()
+	t.TempDir() // the first call sets when all are removed: after the hosts, which may write to them
 	n, err := OpenNet(t.Context())
 	if err != nil {
 		t.Fatalf("test network: %v", err)
