@@ -3,16 +3,19 @@
 package integration
 
 import (
+	"context"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/go-zookeeper/zk"
+
+	"github.com/dcos-go/dcos/pkg/client"
 )
 
 // asClient runs a script in an instance, in an empty directory with the given files, and returns
@@ -74,11 +77,13 @@ func TestDataZooKeeperIsLockedRenewedMeasuredAndRestored(t *testing.T) {
 	c.mustDcos(t, "service", "pod", "restart", "zookeeper", "node-2")
 	z.ready(t, 3*time.Minute, 3)
 	eventually(t, 2*time.Minute, "a scheduled backup has all entries", func() error {
-		all, _ := filepath.Glob(target + "/*/backups/*/manifest.json")
-		if len(all) == 0 || filepath.Base(filepath.Dir(slices.Max(all))) <= written {
-			return fmt.Errorf("got %v", all)
-		}
-		return z.rests(t.Context())
+		return c.ask(t.Context(), func(ctx context.Context, api *client.Client) error { // a restore takes the newest that is listed
+			all, err := client.All(ctx, api.Backups, client.Query{})
+			if err != nil || len(all) != 1 || len(all[0].Backups) == 0 || all[0].Backups[0].Name <= written {
+				return errors.Join(err, fmt.Errorf("got %+v", all))
+			}
+			return z.rests(ctx)
+		})
 	})
 	if out, err := c.dcosWithin(t, 6*time.Minute, "backup", "restore", "zookeeper", "--as", "copy", "--options", c.file(t, `{"security": {"enabled": false}}`)); err != nil {
 		t.Fatalf("%v\n%s", err, out)
