@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"testing"
+	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/resource"
@@ -32,8 +33,9 @@ func (c *cluster) unchecked(cmd Command) Item {
 	return res[0].Items[0]
 }
 
-func runIn(id string) StartRun {
-	return StartRun{ID: dcos.NewRunID(epoch0, id), Work: &dcos.Work{Task: testApp(id, 1)}}
+// runIn gives each run an id of another second: among tens of thousands of one second, some are alike.
+func (c *cluster) runIn(id string) StartRun {
+	return StartRun{ID: dcos.NewRunID(epoch0.Add(time.Duration(c.index)*time.Second), id), Work: &dcos.Work{Task: testApp(id, 1)}}
 }
 
 func TestTeamLeavesOthersAShareOfEveryStock(t *testing.T) {
@@ -72,7 +74,7 @@ func TestTeamLeavesOthersAShareOfEveryStock(t *testing.T) {
 			if t := c.s.View().t; t.jobs.active.Len() == t.mostRuns() {
 				c.must(RaiseLevel{Level: stockLevel})
 			}
-			return runIn(id)
+			return c.runIn(id)
 		}},
 		"sizes": {4167, func(_ *cluster, id string) Command {
 			return SetGroupRightsize{Group: dcos.AppID(id), Rightsize: dcos.RightsizeOff}
@@ -171,7 +173,7 @@ func TestTeamPushesOnlyItsOwnPastOutOfHistories(t *testing.T) {
 			return c.unchecked(start).Deployment
 		}
 		run := func(id string) dcos.RunID {
-			start := runIn(id)
+			start := c.runIn(id)
 			c.now++
 			c.unchecked(start)
 			c.unchecked(StopRun{ID: start.ID})
