@@ -31,10 +31,7 @@ type composeEdge struct {
 
 func newComposeEdge(t *testing.T, d *dev) composeEdge {
 	t.Helper()
-	groups, err := d.api.EdgeGroups(t.Context(), client.Query{})
-	if err != nil || len(groups.Items) != 1 {
-		t.Fatalf("the groups are %+v, %v", groups.Items, err)
-	}
+	group := d.edge(t)
 	way := &http.Transport{
 		DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true},
 		DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
@@ -44,7 +41,7 @@ func newComposeEdge(t *testing.T, d *dev) composeEdge {
 			return new(net.Dialer).DialContext(ctx, network, address)
 		},
 	}
-	return composeEdge{&http.Client{Transport: way, Timeout: 30 * time.Second}, fmt.Sprint(":", groups.Items[0].HTTPPort), fmt.Sprint(":", groups.Items[0].HTTPSPort)}
+	return composeEdge{&http.Client{Transport: way, Timeout: 30 * time.Second}, fmt.Sprint(":", group.HTTPPort), fmt.Sprint(":", group.HTTPSPort)}
 }
 
 // get returns the status, the last URL and the body. headers are names and values.

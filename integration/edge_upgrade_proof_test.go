@@ -35,7 +35,9 @@ func TestEdgeLoginsComeToAReleasedClusterAndNeverOpenAnApp(t *testing.T) {
 
 	c.upgrade(t, c.masters[0], built)
 	c.in(t, p, "echo ann:s3cret | dcos secret set /passwords; dcos apply label.yaml; ! dcos apply closed.yaml", "Nothing to change", "upgrade finish")
-	c.in(t, p, "dcos upgrade finish; dcos apply closed.yaml; dcos route list", "runs an earlier dcos", "deploy the definition again")
+	c.in(t, p, "dcos upgrade finish; dcos apply closed.yaml")
+	c.says(t, "route list --json", "runs an earlier dcos") // known once the agent has found the new master
+	c.in(t, p, "dcos route list", "runs an earlier dcos", "deploy the definition again")
 	answers("field.test", "ann:s3cret", "^403 ")
 
 	replace(t, edge, built)

@@ -14,6 +14,20 @@ import (
 	"github.com/dcos-go/dcos/pkg/client"
 )
 
+// edge returns the only group of edges once the agent has joined it. Its ports are chosen then.
+func (d *dev) edge(t *testing.T) (group client.EdgeGroup) {
+	t.Helper()
+	eventually(t, time.Minute, "the machine is an edge", func() error {
+		groups, err := client.All(t.Context(), d.api.EdgeGroups, client.Query{})
+		if err != nil || len(groups) != 1 || len(groups[0].Nodes) != 1 || groups[0].Bind == "" {
+			return fmt.Errorf("%+v, %w", groups, err)
+		}
+		group = groups[0]
+		return nil
+	})
+	return group
+}
+
 func TestTrafficEdgeOfDevNeedsNoRootLogsRequestsAndEndsWithIt(t *testing.T) {
 	built, err := builtBinary()
 	if err != nil {
@@ -40,11 +54,7 @@ func TestTrafficEdgeOfDevNeedsNoRootLogsRequestsAndEndsWithIt(t *testing.T) {
 	if _, stderr, code := d.run(t, app, "marathon", "app", "add"); code != 0 {
 		t.Fatal(stderr)
 	}
-	groups, err := d.api.EdgeGroups(t.Context(), client.Query{})
-	if err != nil || len(groups.Items) != 1 {
-		t.Fatalf("the groups are %+v, %v", groups.Items, err)
-	}
-	edge := fmt.Sprint("127.0.0.1:", groups.Items[0].HTTPPort)
+	edge := fmt.Sprint("127.0.0.1:", d.edge(t).HTTPPort)
 	eventually(t, time.Minute, "the app answers through the edge", func() error {
 		req, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+edge+"/stdout?token=secret", nil)
 		req.Host = "files.localhost"
