@@ -74,11 +74,17 @@ func (b *roleBook) changed(v state.View, ch *state.Change) {
 		after, _ := ch.New.(*dcos.Task)
 		b.task(v, before, after)
 	case state.TableReservations:
-		if r, _ := ch.Old.(*dcos.Reservation); r != nil {
-			b.add(r.Role, -r.Resources.CPUs)
+		before, _ := ch.Old.(*dcos.Reservation)
+		after, _ := ch.New.(*dcos.Reservation)
+		if before != nil {
+			b.add(before.Role, -before.Resources.CPUs)
 		}
-		if r, _ := ch.New.(*dcos.Reservation); r != nil {
-			b.add(r.Role, r.Resources.CPUs)
+		if after != nil {
+			b.add(after.Role, after.Resources.CPUs)
+		}
+		// A survey keeps both sides of a finished move. The copy gets its role, but holds no more than it did.
+		if ch.Cause == "report-survey" && before != nil && after != nil && before.Role == "" && after.Role != "" && before.Resources.CPUs == after.Resources.CPUs {
+			b.shifting = true
 		}
 	case state.TableNodes, state.TableRoles:
 		b.shifting = true
