@@ -19,7 +19,7 @@ func (d *dev) edge(t *testing.T) (group client.EdgeGroup) {
 	t.Helper()
 	eventually(t, time.Minute, "the machine is an edge", func() error {
 		groups, err := client.All(t.Context(), d.api.EdgeGroups, client.Query{})
-		if err != nil || len(groups) != 1 || len(groups[0].Nodes) != 1 || groups[0].Bind == "" {
+		if err != nil || len(groups) != 1 || len(groups[0].Nodes) != 1 || groups[0].Bind != "127.0.0.1" {
 			return fmt.Errorf("%+v, %w", groups, err)
 		}
 		group = groups[0]

@@ -9,8 +9,6 @@ import (
 	"syscall"
 	"testing"
 	"time"
-
-	"github.com/dcos-go/dcos/pkg/client"
 )
 
 // That release stored the labels of marathon-lb, and did nothing with them.
@@ -41,15 +39,7 @@ func TestTrafficLabelsOfAnUpgradedClusterBecomeRoutes(t *testing.T) {
 		t.Errorf("no word of the routes to come: %s", errs)
 	}
 	l.must(t, "upgrade", "finish")
-	var port int
-	eventually(t, time.Minute, "the machine is an edge", func() error {
-		groups, err := client.All(t.Context(), l.api.EdgeGroups, client.Query{})
-		if err != nil || len(groups[0].Nodes) != 1 || groups[0].Bind != "127.0.0.1" {
-			return fmt.Errorf("%+v, %w", groups, err)
-		}
-		port = groups[0].HTTPPort
-		return nil
-	})
+	port := l.edge(t).HTTPPort
 	routesAwait(t, fmt.Sprintf("http://old.localhost:%d", port), task)
 	routesAwait(t, "http://127.0.0.1:"+service, task)
 	routesAwait(t, fmt.Sprintf("http://private.localhost:%d", port), "^404 ")
