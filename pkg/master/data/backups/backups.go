@@ -93,6 +93,7 @@ func (r *Saver) Reconcile(v state.View, _ *placement.Index, id string, now dcos.
 
 // save takes the next step of the series' backups, and returns when to look again.
 func (t *turn) save() (wake dcos.Time) {
+	t.s.Due = inReach(t.s.Due, t.s.Schedule, t.now)
 	switch s := &t.s; {
 	case s.Attempt != nil:
 		s.Attempt = new(*s.Attempt)

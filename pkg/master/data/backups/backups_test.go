@@ -2,6 +2,7 @@ package backups
 
 import (
 	"testing"
+	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/resource"
@@ -23,6 +24,36 @@ func TestNoBackupIsMadeWhileAWantedInstanceLacksItsVolume(t *testing.T) {
 		}
 		if err := checkSameData(v, &dcos.BackupSeries{Of: "/db", Backups: []dcos.Backup{{At: 2000, Instances: 2}}}); (err != nil) != fails {
 			t.Errorf("%d instances with one of two volumes: %v", instances, err)
+		}
+	}
+}
+
+func TestBackupsDoNotWaitForATimeThatAWrongClockHasSet(t *testing.T) {
+	t.Parallel()
+	const nightly, day = "0 3 * * *", 24 * time.Hour
+	now := dcos.TimeOf(time.Date(2027, 1, 15, 8, 0, 0, 0, time.UTC))
+	tonight := next(nightly, now)
+	for _, c := range []struct {
+		name, schedule string
+		due, want      dcos.Time
+	}{
+		{"on schedule", nightly, tonight, tonight},
+		{"last night's began by a clock a little ahead", nightly, tonight.Add(day), tonight.Add(day)},
+		{"a year ahead", nightly, tonight.Add(365 * day), now},
+		{"asked for an hour ahead", "", now.Add(time.Hour), now},
+		{"not asked for", "", 0, 0},
+		{"late", nightly, now.Add(-time.Second), now.Add(-time.Second)},
+	} {
+		v, res, _ := state.New().View().Try(now, state.InitCluster{Info: dcos.ClusterInfo{ID: "c", Level: state.Level}})
+		if err := res.Err(); err != nil {
+			t.Fatal(err)
+		}
+		s := dcos.BackupSeries{Of: "/db", Schedule: c.schedule, Due: c.due, Stopped: true, Trials: &dcos.BackupTrials{Schedule: c.schedule, Due: c.due}, Rules: &dcos.BackupRules{Trials: c.schedule}}
+		one := turn{view: v, now: now, s: s}
+		one.try()
+		one.save()
+		if got := one.s; got.Due != c.want || Trials(&got).Due != c.want {
+			t.Errorf("%s: the backup is due at %s and the trial at %s, want %s", c.name, got.Due, Trials(&got).Due, c.want)
 		}
 	}
 }

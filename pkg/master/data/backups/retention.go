@@ -101,6 +101,15 @@ func next(schedule string, now dcos.Time) dcos.Time {
 	return times.Next(now)
 }
 
+// inReach returns due, or now if only a clock that was ahead can have set it: the schedule fires
+// twice before then, or there is no schedule.
+func inReach(due dcos.Time, schedule string, now dcos.Time) dcos.Time {
+	if due > now && due > next(schedule, next(schedule, now)) {
+		return now
+	}
+	return due
+}
+
 func setPeriods(to *uint32, kind string, want *int) error {
 	switch {
 	case want == nil:

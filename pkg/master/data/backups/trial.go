@@ -70,6 +70,7 @@ func (t *turn) try() (wake dcos.Time) {
 			all.Last = dcos.BackupTrial{}
 		}
 	}
+	all.Due = inReach(all.Due, all.Schedule, t.now)
 	switch {
 	case all.Present.Backup != "":
 		t.followTrial(&all)
