@@ -141,7 +141,7 @@ func newGuardedShop(t *testing.T) *guardedShop {
 
 	free := netip.MustParseAddr(s.net.OutsideIP()).As4()
 	free[3] = 240
-	s.prefix6 = fmt.Sprintf("2001:db8:%d::", free[2])
+	s.prefix6 = prefix6(free)
 	s.floating4, s.floating6 = netip.AddrFrom4(free).String(), s.prefix6+"240"
 	for i, h := range []*hosts.Host{s.ns, s.master, s.small, s.named} {
 		mustRun(t, h, "sh", "-ec", `printf '[Service]\nExecStart=ip address add %s/64 dev eth0 nodad\n[Install]\nWantedBy=multi-user.target\n' $0 >/etc/systemd/system/six.service

@@ -143,12 +143,17 @@ func TestEdgeUDPLosesNoDatagramInARollingUpdate(t *testing.T) {
 	survived("another route")
 }
 
+// prefix6 returns the IPv6 network that goes with an IPv4 address, as dcos prints it.
+func prefix6(four [4]byte) string {
+	return netip.MustParseAddr(fmt.Sprintf("2001:db8:%d::", four[2])).String()
+}
+
 func TestEdgeIPv6ClientsFollowTheFloatingAddresses(t *testing.T) {
 	parallel(t)
 	s := newUDPFront(t)
 	free, edges := netip.MustParseAddr(s.net.OutsideIP()).As4(), s.agents[:2]
 	free[3] = 240
-	prefix := fmt.Sprintf("2001:db8:%d::", free[2])
+	prefix := prefix6(free)
 	four, six, self := netip.AddrFrom4(free).String(), prefix+"240", prefix+"100"
 	own := map[*hosts.Host]string{edges[0]: prefix + "1", edges[1]: prefix + "2"}
 	for h, addr := range own {
