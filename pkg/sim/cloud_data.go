@@ -137,7 +137,7 @@ func (h *hybrid) endUnknown() {
 			named := func(t dcos.Trouble) bool {
 				return strings.HasPrefix(t.Words, m.id+" is a machine of the pool but is unknown")
 			}
-			if slices.ContainsFunc(v.Troubles(p.pool.Name), named) || r != nil && v.Unsurveyed(r) && !m.online {
+			if slices.ContainsFunc(v.Troubles(p.pool.Name), named) || r != nil && r.Instance != "" && v.Unsurveyed(r) && !m.online {
 				p.size = max(p.size-1, 0)
 				m.vanish()
 			}

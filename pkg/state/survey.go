@@ -122,13 +122,15 @@ func (v View) surveyOf(n *dcos.Node) dcos.Survey {
 // Unsurveyed reports whether the end of a rented machine could destroy volumes that restored masters
 // do not know. An operator agrees to that by decommissioning its node.
 func (v View) Unsurveyed(r *dcos.Rental) bool {
-	if p, ok := v.Pool(r.Pool); v.Restored() == 0 || !ok || p.Spot || p.Installed() || r.Phase == dcos.RentalReturning {
+	p, ok := v.Pool(r.Pool)
+	if v.Restored() == 0 || !ok || p.Spot || p.Installed() || r.Phase == dcos.RentalReturning {
 		return false
 	}
 	if n, ok := v.NodeOfRental(r); ok {
 		return n.Survey != dcos.Surveyed && (n.Drain == nil || !n.Drain.Remove || answersSoon(n))
 	}
-	return r.Instance != "" && r.AskedAt <= v.t.cluster.RestoredTo // it may have joined since
+	// It may have been started, and have joined since. Its tag finds it; a group's machines have none.
+	return r.AskedAt <= v.t.cluster.RestoredTo && (r.Instance != "" || !p.Provider.Grouped())
 }
 
 // Awaited reports whether instances wait for a node's survey. Decommissioning a silent node ends that.

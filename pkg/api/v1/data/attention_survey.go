@@ -45,7 +45,7 @@ func surveyAttention(v state.View) (out []client.Attention) {
 	ids, names = nil, nil
 	for p := range v.Pools() {
 		for r := range v.RentalsOf(p.Name) {
-			if _, joined := v.NodeOfRental(r); !joined && v.Unsurveyed(r) {
+			if _, joined := v.NodeOfRental(r); !joined && r.Instance != "" && v.Unsurveyed(r) {
 				ids, names = append(ids, p.Name), append(names, r.Instance)
 			}
 		}

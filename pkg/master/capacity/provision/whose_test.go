@@ -303,6 +303,27 @@ func TestAfterARestoreNoMachineEndsUntilItIsKnownToHaveNoVolumes(t *testing.T) {
 	}
 }
 
+func TestAfterARestoreAMachineThatWasOnlyAskedForOutlastsASilentProvider(t *testing.T) {
+	w := newWorld(t)
+	c := w.addPool("burst")
+	c.hangs, c.noJoin = provision.OpStart, true
+	w.scale(1)
+	w.until(time.Minute, "a call to start", func() bool { return c.calls[provision.OpStart] > 0 })
+	asked := w.rentals("burst")[0]
+	since := c.add(cloud.Launch{Rental: asked.ID, Type: "small"}) // by the masters that were lost
+	w.index += 365 * 24 * 3600 * dcos.RestoreStep
+	w.must(state.BeginSurvey{})
+	w.newLeader()
+	c.hangs = provision.OpList
+	w.pass(20 * time.Minute)
+	c.hangs = provision.OpStart
+	if w.pass(20 * time.Minute); since.State != cloud.Alive {
+		t.Fatalf("it was ended unasked%s", w.describe())
+	}
+	since.State = cloud.Gone // by the operator
+	w.until(time.Hour, "the end of its rental", func() bool { _, ok := w.store.View().Rental(asked.ID); return !ok })
+}
+
 func TestMachinesThatAreLeftAloneCountForTheLimits(t *testing.T) {
 	for name, limit := range map[string]func(*dcos.Pool){
 		"max": func(p *dcos.Pool) { p.Max = 3 }, "hour": func(p *dcos.Pool) { p.Limit.Hour = 3 * unit },
