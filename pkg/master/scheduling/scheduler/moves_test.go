@@ -192,3 +192,18 @@ func TestAMoveEndsWhenAutoscalingLeavesNoRoomForAnAdditionalInstance(t *testing.
 		t.Errorf("%+v", p)
 	}
 }
+
+func TestAMoveKeepsItsOldInstanceIfTheNewOneIsDrainedBeforeItRuns(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.addNodes(1, 4)
+	w.define("/web", 1, "")
+	w.settle()
+	old := w.tasks("/web")[0].ID
+	w.must(state.PutNode{Node: node(1, 4)}, state.StartRebalance{Moves: []state.PlannedMove{{Task: old, To: nodeID(1), Goal: state.MoveRelieve}}})
+	w.rest()
+	w.must(state.SetNodeState{Node: nodeID(0), Boot: "boot", State: dcos.NodeSuspect}, state.DrainNode{Node: nodeID(1)})
+	if w.rest(); !w.store.View().Stays(old) {
+		t.Error("the only instance that runs is stopped")
+	}
+}

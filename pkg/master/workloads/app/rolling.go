@@ -114,8 +114,10 @@ func (c *census) replace(stays func(member) bool, versionStays func(dcos.Version
 			minHealthy--
 		}
 	}
-	if c.move != nil && slices.ContainsFunc(old, func(m member) bool { return c.rebalanced(m.task) }) {
-		minHealthy = wanted // nothing forces the move, so it must cost no capacity at all
+	slices.SortStableFunc(old, c.killOrder)
+	if i := slices.IndexFunc(old, func(m member) bool { return c.rebalanced(m.task) }); i >= 0 {
+		// Nothing forces the move, so it must cost no capacity at all: its instance is the last to stop.
+		minHealthy, old = wanted, slices.Concat(old[:i], old[i+1:], old[i:i+1])
 	}
 	if c.blocksItself() {
 		minHealthy = 0
@@ -129,7 +131,6 @@ func (c *census) replace(stays func(member) bool, versionStays func(dcos.Version
 		c.choose = true
 		return
 	}
-	slices.SortStableFunc(old, c.killOrder)
 	c.stop(append(over, c.replaceable(old, kill, olds+len(fresh)+reg.fresh-wanted)...), why)
 
 	// Every task that may still run counts, even if it was just told to stop.
