@@ -233,6 +233,9 @@ func (c *checker) applied(m *master, e consensus.Entry, commit state.Commit) {
 	for i := range commit.Changes {
 		c.changed(commit, &commit.Changes[i])
 	}
+	if c.rest.index == e.Index-1 && followsData(commit) {
+		c.rest.index = e.Index
+	}
 	if slices.ContainsFunc(commit.Changes, func(ch state.Change) bool { return ch.Table == state.TableReservations }) {
 		c.storeHomes(commit.View) // once the ledger has seen all that a survey has found
 	}

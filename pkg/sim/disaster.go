@@ -66,6 +66,22 @@ func uncovered(v state.View) string {
 	return ""
 }
 
+// followsData reports whether a commit only records the copy of the state that follows a backup of data.
+// The leader makes it when its own clock has reached that backup's time, which may be after the rest.
+func followsData(c state.Commit) bool {
+	old, _ := c.Changes[0].Old.(*dcos.BackupPlan)
+	p, _ := c.Changes[0].New.(*dcos.BackupPlan)
+	if len(c.Changes) > 1 || old == nil || old.Saved == nil || p == nil || p.Saved == nil {
+		return false
+	}
+	for s := range c.View.AllSeries() {
+		if n := len(s.Backups); n > 0 && old.Saved.At < s.Backups[n-1].At && s.Backups[n-1].At <= p.Saved.At {
+			return true
+		}
+	}
+	return false
+}
+
 var keysAfterDisaster = sync.OnceValue(func() *auth.ClusterKeys {
 	return sure(auth.NewClusterKeys("restored", time.Unix(0, 0), &jitter{}))
 })
