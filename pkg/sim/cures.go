@@ -8,11 +8,35 @@ import (
 	"github.com/dcos-go/dcos/pkg/master/monitoring/waits"
 	"github.com/dcos-go/dcos/pkg/master/workloads/app"
 	"github.com/dcos-go/dcos/pkg/master/workloads/service"
+	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/state"
 )
 
 // After the faults, the operator helps only where `dcos status` shows a problem, and only as it
 // advises (docs/reference/states.md#for-programs). Any other wait keeps the cluster from its rest.
+
+// retrySteps also follows the advice on failed steps while the faults last. Few are left after them,
+// since most that an operator does ends the plan.
+func (u *serviceUser) retrySteps() {
+	u.w.after(5*time.Second, "operator retries", 0, func() {
+		if u.w.calm {
+			return
+		}
+		u.retrySteps()
+		l := u.w.aLeader()
+		if l == nil {
+			return
+		}
+		v := l.store.View()
+		for s := range v.Services() {
+			for _, row := range waits.Plans(v, s) {
+				if row.Kind == problem.PlanFailed {
+					u.ask(func(state.View) (string, state.Command, error) { return planCure(v, s, row.Command) })
+				}
+			}
+		}
+	})
+}
 
 // curePlans follows the advice on the plans of services, once a second.
 func (u *serviceUser) curePlans() {

@@ -31,7 +31,7 @@ pods:
       cleanup: {run: [cleanup], retries: 5}
       leave: {run: [leave], retries: 5}
       missing: {run: [missing]}
-      save: {run: [save], retries: 1}
+      save: {run: [save, badly], retries: 1}
     joined: cleanup
     leave: leave
     gone: missing
@@ -44,6 +44,7 @@ plans:
 // update changes the lifetime of its certificates, which renews them.
 var laterRing = "level: 4\nsecurity: {enabled: true, lifetime: '{{ add 100 .options.word }}h', changeable: true}" + strings.NewReplacer(
 	"    commands:\n", "    may-stop: safe\n    settled: settle\n    renewed: settle\n    commands:\n      safe: {run: [safe], timeout: 20s}\n      settle: {run: [settle], retries: 5}\n",
+	"[save, badly]", "[save]",
 	"plans:\n", "backup: {save: [{command: save, parallel: true}], load: [{command: settle}]}\nplans:\n",
 	"word {{ .options.word }}", "word {{ .options.word }} in {{ fact `rack` }} until {{ tls `cert` }}",
 ).Replace(ring)
@@ -83,6 +84,7 @@ func (u *serviceUser) begin() {
 	if u.w.rules.service {
 		u.most, u.keeps = min(3, u.w.rules.machines-1), u.w.rng.one(2)
 		u.w.often(time.Second, 25*time.Second, "operator of the service", u.act)
+		u.retrySteps()
 	}
 	if u.w.rules.job {
 		u.w.often(time.Second, 20*time.Second, "user with an errand", u.errand)
@@ -194,6 +196,9 @@ func (u *serviceUser) ask(do func(v state.View) (what string, c state.Command, e
 func (c *client) commandFate(argv []string) (after time.Duration, code int, ends bool) {
 	g := &c.w.rng
 	if !c.w.calm && g.one(8) || slices.Contains(argv, "missing") && g.one(4) {
+		code = 1
+	}
+	if slices.Contains(argv, "badly") && !c.w.calm && !g.one(4) { // so that steps fail for good
 		code = 1
 	}
 	if slices.Contains(argv, "safe") {
