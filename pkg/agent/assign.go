@@ -50,6 +50,7 @@ func (c *Core) onAssign(now time.Time, m wire.Assign) {
 		c.distrustHolders(now)
 		c.record(record{Seen: &at}) // last, so that the reports are repeated after a crash
 	}
+	c.sizeNew(m.Sized)
 	for i := range m.Run {
 		if epoch, ok := c.wanted[m.Run[i].Task]; ok && epoch == m.Run[i].Epoch {
 			c.take(now, m.Run[i])

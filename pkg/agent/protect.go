@@ -67,7 +67,7 @@ func (c *Core) look(now time.Time) {
 		p.weighedAt = now
 	}
 	p.looking, p.lookAt = true, time.Time{}
-	c.do(Look{Reins: p.reins, Weigh: weigh, Ranks: c.ranks()})
+	c.do(Look{Reins: p.reins, Weigh: weigh, Ranks: c.rank()})
 }
 
 // due returns the time of the next look, or the zero time.

@@ -85,21 +85,59 @@ func (c *Core) onSized(now time.Time, m wire.BeatAck) {
 	}
 }
 
+// sizeNew takes in what is reserved for right-sized tasks that are new to the node.
+func (c *Core) sizeNew(all []wire.Sized) {
+	p := &c.protection
+	for _, s := range all {
+		if c.tasks[s.Task] != nil {
+			continue
+		}
+		if p.sized == nil {
+			p.sized = map[dcos.TaskID]int64{}
+		}
+		p.sized[s.Task] = s.MemBytes
+	}
+}
+
+// giveScore lets an elastic task start in its place among the victims of the kernel: it may outgrow
+// its reservation before the next Look.
+func (c *Core) giveScore(t *task, s *dcos.Spec) {
+	if c.protection.guard == nil || s.BestEffort || !c.reservationOf(t).Elastic {
+		return
+	}
+	all := guard.Ranks(c.reservations())
+	if i := slices.IndexFunc(all, func(r guard.Rank) bool { return r.Task == t.id() }); i >= 0 {
+		s.Score, t.unranked = all[i].Score(0, mebibytes(c.cfg.Node.Total.Mem)), true
+	}
+}
+
+// reservationOf is for a guaranteed task. One that has started with a score stays elastic for one
+// Look, because the runtime takes a score away only from tasks that it has ranked.
+func (c *Core) reservationOf(t *task) guard.Reservation {
+	l := t.rec.Launch
+	mem, sized := c.protection.sized[t.id()]
+	return guard.Reservation{
+		Task: t.id(), Mem: cmp.Or(l.Guess, mem, mebibytes(l.Need.Mem)), Elastic: sized || t.unranked || l.Guess > 0 || bursts(l), Guessed: l.Guess > 0,
+	}
+}
+
 // reservations lists those of the guaranteed tasks, in no order.
 func (c *Core) reservations() []guard.Reservation {
 	out := make([]guard.Reservation, 0, c.live)
-	for id, t := range c.tasks {
-		if l := t.rec.Launch; !t.ended() && !l.BestEffort {
-			mem, sized := c.protection.sized[id]
-			out = append(out, guard.Reservation{
-				Task: id, Mem: cmp.Or(l.Guess, mem, mebibytes(l.Need.Mem)), Elastic: sized || l.Guess > 0 || bursts(l), Guessed: l.Guess > 0,
-			})
+	for _, t := range c.tasks {
+		if !t.ended() && !t.rec.Launch.BestEffort {
+			out = append(out, c.reservationOf(t))
 		}
 	}
 	return out
 }
 
-// ranks returns those of the tasks that have started. Until then a process sets its own.
-func (c *Core) ranks() []guard.Rank {
-	return slices.DeleteFunc(guard.Ranks(c.reservations()), func(r guard.Rank) bool { return c.tasks[r.Task].rec.Phase != phaseRunning })
+// rank returns the ranks for a Look: those of the tasks that have started. Until then a process sets
+// its own.
+func (c *Core) rank() []guard.Rank {
+	all := slices.DeleteFunc(guard.Ranks(c.reservations()), func(r guard.Rank) bool { return c.tasks[r.Task].rec.Phase != phaseRunning })
+	for _, r := range all {
+		c.tasks[r.Task].unranked = false
+	}
+	return all
 }

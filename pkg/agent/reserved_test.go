@@ -44,6 +44,38 @@ func TestAReservationRisesOnlyIntoRoomThatTheNodeHas(t *testing.T) {
 	ranked(0, 0)
 }
 
+func TestARightSizedTaskStartsWithItsScoreAndLosesItWithItsSize(t *testing.T) {
+	t.Parallel()
+	x := newGuardedTrace(t, launch(string(borrower), 2))
+	start := func(l dcos.Launch, sized ...wire.Sized) int64 {
+		t.Helper()
+		x.assign(wire.Assign{Run: []dcos.Launch{l}, Sized: sized})
+		x.do(SandboxReady{Task: l.Task, Dir: "/s"})
+		s, ok := find[StartProcess](x.out)
+		if !ok {
+			t.Fatalf("%s does not start: %+v", l.Task, x.out)
+		}
+		x.answer()
+		return s.Spec.Score
+	}
+	grower, bursting := launch("grower._app.1", 4), launch("bursting._app.1", 5)
+	bursting.Limits = &dcos.ResourceLimits{Mem: dcos.NoLimit}
+	if plain, sized := start(launch("plain._app.1", 3)), start(grower, wire.Sized{Task: grower.Task, MemBytes: 1 << 20}); plain != 0 || sized == 0 {
+		t.Fatalf("a plain task starts with the score %d, a right-sized one with %d", plain, sized)
+	}
+	x.do(Received{Link: x.link, Msg: wire.BeatAck{BeatMillis: 2000}})
+	for _, want := range []int{1, 0} {
+		x.do(uses(100))
+		x.later(lookEvery)
+		if l, ok := find[Look](x.out); !ok || len(l.Ranks) != want {
+			t.Fatalf("%+v, want %d ranks", x.out, want)
+		}
+	}
+	if start(bursting) == 0 {
+		t.Error("a task that may use more than its mem starts without a score")
+	}
+}
+
 func TestDyingForTheNodesMemoryIsNoFailureUntilItRepeats(t *testing.T) {
 	t.Parallel()
 	for _, limits := range []*dcos.ResourceLimits{nil, {Mem: dcos.NoLimit}} {

@@ -148,6 +148,7 @@ func (c *Core) start(now time.Time, t *task, p *process) {
 		spec.Lease = c.lease.until
 	}
 	c.giveGPUs(t, p, &spec)
+	c.giveScore(t, &spec)
 	if p == &t.own {
 		c.recordStart(t, spec.StopSignal)
 	} else {

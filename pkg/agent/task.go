@@ -33,6 +33,7 @@ type task struct {
 	wantsGPUs bool // it waits for GPUs that other tasks still have
 	gpuUse    gpuUse
 	seenAt    time.Time // when the guard first saw it run
+	unranked  bool      // a process has started with a score, which no Look has named yet
 	tries     int       // failed attempts at the present step
 	wakeAt    time.Time // zero if it waits for no time
 

@@ -55,6 +55,8 @@ type Spec struct {
 	BestEffort bool `cbor:"260,keyasint,omitempty"`
 	// Guessed makes the task the kernel's next victim after best-effort ones; see Launch.Guess.
 	Guessed bool `cbor:"822,keyasint,omitempty" json:",omitempty" since:"5"`
+	// Score is the oom_score_adj with which a guaranteed task starts, unless it is Guessed.
+	Score int64 `cbor:"825,keyasint,omitempty" json:",omitempty" since:"5"`
 }
 
 // Limits bounds a task on its node; 0 means unlimited.

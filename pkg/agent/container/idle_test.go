@@ -108,6 +108,18 @@ func TestEfficiencyBestEffortProcessesAreTheFirstForTheOOMKiller(t *testing.T) {
 	}
 }
 
+func TestEfficiencyATaskStartsWithTheScoreOfItsSpec(t *testing.T) {
+	needRoot(t)
+	b := newExecBench(t)
+	const script = "cat /proc/self/oom_score_adj"
+	for _, s := range []dcos.Spec{b.spec(dcos.KindCommand, "command", script), b.image("image", b.layers(), script)} {
+		s.Score = 214
+		if _, out := b.run(s); out != "214\n" {
+			t.Errorf("%s has the score %q", s.Task, out)
+		}
+	}
+}
+
 func TestEfficiencyThrottlingEndsWithTheAgentAndHindersNoStart(t *testing.T) {
 	needRoot(t)
 	b := newBench(t)

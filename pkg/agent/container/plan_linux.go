@@ -46,7 +46,10 @@ func (r *Runtime) planCommon(p *plan, dir string, s dcos.Spec) {
 	for _, file := range r.shimProcs {
 		p.add("shimcg", file)
 	}
-	r.planIdle(p, dir, s.Kind)
+	if s.Score > 0 {
+		p.add("score", strconv.FormatInt(s.Score, 10))
+	}
+	r.planIdle(p, dir, s.Kind) // a later score replaces it
 	p.add("run", dir)
 	p.add("sandbox", s.Sandbox)
 	p.add("log", strconv.FormatInt(size, 10), strconv.Itoa(count))

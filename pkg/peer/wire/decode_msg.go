@@ -199,6 +199,8 @@ func (d *decoder) assign(f field) (Msg, error) {
 			return d.executorTasks(&m.Executors, f)
 		case 120:
 			return d.grace(&m.Graces, f)
+		case numSized:
+			return d.appendSized(&m.Sized, f)
 		}
 		return nil
 	})

@@ -241,6 +241,7 @@ func encodeAssign(e *encoder, m Assign) {
 	for _, x := range m.Executors {
 		e.msg(231, func(e *encoder) { encodeExecutorTasks(e, x) })
 	}
+	encodeSized(e, m.Sized)
 }
 
 func encodeBeat(e *encoder, m Beat) {

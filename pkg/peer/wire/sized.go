@@ -10,7 +10,7 @@ type Sized struct {
 	MemBytes int64
 }
 
-// numSized is the number of BeatAck.Sized.
+// numSized is the number of BeatAck.Sized and Assign.Sized.
 const numSized = 570
 
 func encodeSized(e *encoder, all []Sized) {

@@ -110,6 +110,8 @@ type (
 		Destroy []dcos.VolumeID
 		// Executors are about custom executors that the agent has, or gets in Run.
 		Executors []ExecutorTasks
+		// Sized is as in BeatAck, for the tasks of Run.
+		Sized []Sized
 	}
 	// Grace is the minimum grace period of a task between SIGTERM and SIGKILL, in
 	// milliseconds. A pod has one for each container. The launch may allow more.

@@ -189,6 +189,9 @@ func (c *Core) assign(now time.Time, s *session, m wire.Assign, run, again []wir
 			after += wire.TaskHash(ref.ID, ref.Epoch)
 		}
 		m.Run = append(m.Run, l)
+		if t, ok := c.view.Task(ref.ID); ok {
+			m.Sized = appendSized(m.Sized, t)
+		}
 		total += size
 	}
 	for x, size := range pieces(executors) {

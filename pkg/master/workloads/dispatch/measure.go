@@ -1,6 +1,9 @@
 package dispatch
 
-import "github.com/dcos-go/dcos/pkg/peer/wire"
+import (
+	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/peer/wire"
+)
 
 // scalesByUse reports whether a node runs an app that scales by its CPUs or memory, so that
 // the next beat should have fresh figures. At the slowest beat, every beat has them anyway.
@@ -22,9 +25,15 @@ func (c *Core) sizedOn(s *session) (out []wire.Sized) {
 		return nil
 	}
 	for t := range c.view.TasksOn(s.node()) {
-		if t.Allocation().Gap() > 0 {
-			out = append(out, wire.Sized{Task: t.ID, MemBytes: int64(t.Need.Mem.Float() * (1 << 20))})
-		}
+		out = appendSized(out, t)
 	}
 	return out
+}
+
+// appendSized adds a task if less memory is reserved for it than it has asked for.
+func appendSized(to []wire.Sized, t *dcos.Task) []wire.Sized {
+	if t.Allocation().Gap() <= 0 {
+		return to
+	}
+	return append(to, wire.Sized{Task: t.ID, MemBytes: int64(t.Need.Mem.Float() * (1 << 20))})
 }

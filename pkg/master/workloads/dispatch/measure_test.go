@@ -25,4 +25,14 @@ func TestAnAgentHearsWhatIsReservedForItsRightSizedTasks(t *testing.T) {
 	if acks := sent[wire.BeatAck](s.rig, workSess); len(acks) == 0 || !slices.Equal(acks[len(acks)-1].Sized, []wire.Sized{{Task: id, MemBytes: 1 << 19}}) {
 		t.Errorf("%+v", acks)
 	}
+	row, _ = s.store.View().App("/web")
+	next := dcos.NewTaskID("/web", row.Incarnation, row.NextOrdinal, 1)
+	s.apply(state.AddTasks{App: "/web", Version: row.App.Version, Count: 1, First: row.NextOrdinal})
+	s.apply(state.Place{Items: []state.Placement{{Task: next, Node: "n2", Ports: []uint16{s.port + 1}}}})
+	s.later(moment)
+	if all := sent[wire.Assign](s.rig, workSess); !slices.ContainsFunc(all, func(m wire.Assign) bool {
+		return slices.Equal(m.Sized, []wire.Sized{{Task: next, MemBytes: 1 << 19}})
+	}) {
+		t.Errorf("the launch of %s comes without its size: %+v", next, all)
+	}
 }
