@@ -3,7 +3,6 @@ package sim
 import "testing"
 
 func TestTheClustersBackupsFollowNewKeysThroughFaults(t *testing.T) {
-	t.Parallel()
 	saved := 0
 	for seed := uint64(1); seed <= 3; seed++ {
 		out := Seeded(Run{Seed: seed, Length: Least, Features: []Feature{Everything, Store, Service}})

@@ -6,7 +6,6 @@ import (
 )
 
 func TestQueueGangsStayWholeAndALargeRunStartsInAFlood(t *testing.T) {
-	t.Parallel()
 	counts := map[string]int{}
 	for seed := uint64(1); seed <= 4; seed++ {
 		out := Seeded(Run{Seed: seed, Length: Least, Features: []Feature{Gangs, Priorities}})
