@@ -97,13 +97,7 @@ func TestHistoriesCatchPlantedStaleReads(t *testing.T) {
 	parallel(t)
 	c := newCluster(t, 3, 0)
 	// The second bug shows only if an old leader does not know that it was replaced.
-	var deposed []fault
-	for _, f := range networkFaults {
-		if f.name == "leader cut off" {
-			deposed = append(deposed, f)
-		}
-	}
-	for name, kinds := range map[string][][]fault{"read-own-view": {processFaults, networkFaults}, "leader-reads-unasked": {deposed}} {
+	for name, kinds := range map[string][][]fault{"read-own-view": {processFaults, networkFaults}, "leader-reads-unasked": {{replacedLeader}}} {
 		t.Run(name, func(t *testing.T) {
 			began := time.Now()
 			bad := readPlanted(t, name).build(t)

@@ -40,6 +40,7 @@ var processFaults = []fault{
 	}},
 	{name: "leader paused", leader: true, begin: paused},
 	{name: "master paused", begin: paused},
+	replacedLeader,
 	{name: "leader's disk slow", leader: true, begin: slowDisk("delay_enter=200ms")},
 	{name: "leader's disk stalls", leader: true, begin: slowDisk("delay_enter=2500ms")},
 	{name: "master's disk stalls", begin: slowDisk("delay_enter=2500ms")},
@@ -88,6 +89,22 @@ func paused(_ context.Context, _ *cluster, h *hosts.Host) (func() error, error) 
 	}
 	return func() error { return h.Kill(pid, syscall.SIGCONT) }, h.Kill(pid, syscall.SIGSTOP)
 }
+
+// replacedLeader makes a leader that does not know of its successor. It is paused until the
+// others have elected one, and wakes up cut off from them.
+var replacedLeader = fault{name: "leader replaced while paused", leader: true, begin: func(ctx context.Context, c *cluster, h *hosts.Host) (func() error, error) {
+	resume, err := paused(ctx, c, h)
+	if err != nil {
+		return resume, err
+	}
+	heal, err := cut(true, true)(ctx, c, h)
+	for range 2 { // each waits for the paused master in vain; another fault may prevent the election
+		if next := c.leadsNow(ctx); next != nil && next != h {
+			break
+		}
+	}
+	return heal, errors.Join(err, resume())
+}}
 
 // diskSyncs are the system calls that wait for the disk.
 const diskSyncs = "fdatasync,fsync"
