@@ -4,7 +4,9 @@ package container
 import "C"
 
 import (
+	"errors"
 	"fmt"
+	"io"
 	"os"
 
 	"github.com/opencontainers/runc/libcontainer"
@@ -35,7 +37,13 @@ func filterFor(p *libcontainer.Process, file string) (load func() error, err err
 		if file == "" {
 			return nil
 		}
-		if err := sendFilter(near, file); err != nil {
+		err := sendFilter(near, file)
+		if errors.Is(err, io.EOF) {
+			_ = p.Signal(unix.SIGKILL) // a process that is already ending keeps its status
+			state, _ := p.Wait()
+			err = fmt.Errorf("the container's first process ended without an answer (%v)", state)
+		}
+		if err != nil {
 			return fmt.Errorf("load the seccomp filter: %w", err)
 		}
 		return nil

@@ -164,7 +164,10 @@ func createContainer(plan, tell *os.File, ready io.Reader) error {
 	}
 	pid, err := p.Pid()
 	if err == nil {
-		err = errors.Join(loadFilter(), attachLinks(pid, links), limitProgram(h))
+		err = loadFilter()
+	}
+	if err == nil {
+		err = errors.Join(attachLinks(pid, links), limitProgram(h))
 	}
 	if err == nil {
 		err = release(c, pid, tell, console, ready)

@@ -3,6 +3,8 @@
 package container
 
 import (
+	"cmp"
+	"encoding/binary"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -32,20 +34,29 @@ cd /sys/fs/cgroup; cat /proc/$$/status cpu.max cpu/cpu.cfs_quota_us cpu/cpu.cfs_
 	}
 }
 
-func TestAnImageDoesNotRunIfTheKernelRefusesItsFilter(t *testing.T) {
+func TestAnImageDoesNotRunIfItsFilterFails(t *testing.T) {
 	needRoot(t)
 	b := newBench(t)
 	b.r.filter = filepath.Join(b.conf.Dir, filterFile)
-	if err := os.WriteFile(b.r.filter, make([]byte, 8), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	s := b.spec(dcos.KindImage, "bare", "echo ran")
-	s.Lower = b.layers()
-	if _, err := b.r.Start(t.Context(), s); err == nil || !strings.Contains(err.Error(), "seccomp filter: invalid argument") {
-		t.Errorf("Start: %v, want the kernel's refusal", err)
-	}
-	if out := b.log(s.Task, "stdout"); out != "" {
-		t.Errorf("it printed %q", out)
+	for name, row := range map[dcos.TaskID]struct {
+		program unix.SockFilter
+		want    string
+	}{
+		"refused": {want: "seccomp filter: invalid argument"},
+		"fatal":   {unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K, K: unix.SECCOMP_RET_KILL_PROCESS}, "without an answer (signal: bad system call"},
+	} {
+		program, err := binary.Append(nil, binary.NativeEndian, row.program)
+		if err = cmp.Or(err, os.WriteFile(b.r.filter, program, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		s := b.spec(dcos.KindImage, name, "echo ran")
+		s.Lower = b.layers()
+		if _, err := b.r.Start(t.Context(), s); err == nil || !strings.Contains(err.Error(), row.want) {
+			t.Errorf("%s: Start: %v, want %q", name, err, row.want)
+		}
+		if out := b.log(s.Task, "stdout"); out != "" {
+			t.Errorf("%s: it printed %q", name, out)
+		}
 	}
 }
 
