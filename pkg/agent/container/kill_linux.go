@@ -7,7 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
+	"strconv"
 	"time"
 
 	"github.com/opencontainers/cgroups"
@@ -92,17 +92,11 @@ const shimAsked, shimKilled = unix.SIGUSR1, unix.SIGUSR2
 
 // parentOf returns the pid of a process's parent, or 0 if the process has ended.
 func parentOf(pid int) int {
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	if err != nil {
+	f := statOf(fmt.Sprint("/proc/", pid))
+	if len(f) < 2 {
 		return 0
 	}
-	var state string
-	var parent int
-	if i := strings.LastIndexByte(string(text), ')'); i >= 0 {
-		if n, _ := fmt.Sscan(string(text[i+1:]), &state, &parent); n != 2 {
-			return 0
-		}
-	}
+	parent, _ := strconv.Atoi(f[1])
 	return parent
 }
 

@@ -6,14 +6,11 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/opencontainers/cgroups"
 	"golang.org/x/sys/unix"
 
-	"github.com/dcos-go/dcos/pkg/backoff"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/sleep"
 )
@@ -124,43 +121,4 @@ func (r *Runtime) killRemaining(ctx context.Context, dir string, rec record) err
 		return err
 	}
 	return killGroup(ctx, m)
-}
-
-// killMarked kills every process with the task's id in its environment.
-func killMarked(ctx context.Context, id dcos.TaskID) error {
-	mark := "MESOS_TASK_ID=" + string(id)
-	for delays := backoff.New(time.Millisecond, 100*time.Millisecond); ; {
-		files, err := filepath.Glob("/proc/[0-9]*/environ")
-		if err != nil {
-			return err
-		}
-		remaining := 0
-		for _, file := range files {
-			var pid int
-			if _, err := fmt.Sscanf(file, "/proc/%d/environ", &pid); err != nil || pid == os.Getpid() {
-				continue
-			}
-			env, err := os.ReadFile(file)
-			if err != nil || !hasVariable(string(env), mark) {
-				continue
-			}
-			remaining++
-			_ = unix.Kill(pid, unix.SIGKILL)
-		}
-		if remaining == 0 {
-			return nil
-		}
-		if !sleep.For(ctx, delays.Next()) {
-			return fmt.Errorf("%w: %d processes survive SIGKILL", dcos.ErrUnavailable, remaining)
-		}
-	}
-}
-
-func hasVariable(env, want string) bool {
-	for variable := range strings.SplitSeq(env, "\x00") {
-		if variable == want {
-			return true
-		}
-	}
-	return false
 }
