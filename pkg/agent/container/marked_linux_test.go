@@ -1,6 +1,7 @@
 package container
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -16,13 +17,18 @@ func TestMarkedProcessIsKilledWhileItStartsAnotherProgram(t *testing.T) {
 		t.Fatal(err)
 	}
 	id := dcos.TaskID(fmt.Sprint("again.", os.Getpid()))
-	for round := range 30 {
-		cmd := exec.CommandContext(t.Context(), "/bin/sh", script)
+	for round := range 200 {
+		cmd := exec.CommandContext(t.Context(), "/bin/sh", "-c", `echo; exec /bin/sh "$0"`, script)
 		cmd.Env = []string{"MESOS_TASK_ID=" + string(id)}
-		if err := cmd.Start(); err != nil {
+		out, err := cmd.StdoutPipe()
+		if err = errors.Join(err, cmd.Start()); err != nil {
 			t.Fatal(err)
 		}
-		err := killMarked(t.Context(), id)
+		// When Start returns, the process may still show this test's environment.
+		if _, err := out.Read(make([]byte, 1)); err != nil {
+			t.Fatal(err)
+		}
+		err = killMarked(t.Context(), id)
 		survived := alive(cmd.Process.Pid)
 		_, _ = cmd.Process.Kill(), cmd.Wait()
 		if err != nil || survived {
