@@ -75,7 +75,10 @@ func scriptPlace(ctx context.Context, path string) (place, error) {
 	out, stderr := capped.Buffer{Limit: maxZoneAnswer}, capped.Buffer{Limit: 1024}
 	cmd.Stdout, cmd.Stderr = &out, &stderr
 	if err := cmd.Run(); err != nil {
-		return place{}, fmt.Errorf("%w: %w: %s", dcos.ErrInvalid, err, strings.TrimSpace(string(stderr.Bytes)))
+		if said := strings.TrimSpace(string(stderr.Bytes)); said != "" {
+			err = fmt.Errorf("%w: %s", err, said)
+		}
+		return place{}, fmt.Errorf("%w: %w", dcos.ErrInvalid, err)
 	}
 	var answer struct {
 		Domain struct {
