@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -33,23 +34,25 @@ var builtBinary = sync.OnceValues(func() (string, error) {
 	if built == "" {
 		built = "../bin/dcos"
 	}
-	from, err := os.Open(built)
-	if err != nil {
+	if _, err := os.Stat(built); err != nil {
 		return "", fmt.Errorf("the tests need the built binary: run `make build` first: %w", err)
 	}
-	defer from.Close()
 	dir, err := os.MkdirTemp("", "dcos-test-binary-")
 	if err != nil {
 		return "", err
 	}
 	path := filepath.Join(dir, "dcos")
-	to, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY, 0o755)
-	if err != nil {
-		return "", err
-	}
-	_, err = io.Copy(to, from)
-	return path, errors.Join(err, to.Close())
+	return path, copyProgram(built, path)
 })
+
+// copyProgram leaves the writing to another process. One that a parallel test forks from this
+// one would hold the file open, and the kernel would refuse to execute it (ETXTBSY).
+func copyProgram(from, to string) error {
+	if out, err := exec.Command("install", "-m", "755", from, to).CombinedOutput(); err != nil {
+		return fmt.Errorf("copy %s: %w: %s", from, err, out)
+	}
+	return nil
+}
 
 // cluster is a cluster on test hosts, set up with `dcos install`.
 type cluster struct {

@@ -39,12 +39,8 @@ func TestTrafficEdgeOfDevNeedsNoRootLogsRequestsAndEndsWithIt(t *testing.T) {
 	}
 	t.Cleanup(func() { _ = os.RemoveAll(home) })
 	d := &dev{binary: filepath.Join(home, "dcos"), env: []string{"PATH=" + os.Getenv("PATH"), "HOME=" + home, "TMPDIR=" + home}}
-	content, err := os.ReadFile(built)
-	for _, err := range []error{err, os.Chown(home, 65534, 65534), os.WriteFile(d.binary, content, 0o755)} {
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
+	must(t, os.Chown(home, 65534, 65534))
+	must(t, copyProgram(built, d.binary))
 	d.program = start(t, home, d.env, "setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", d.binary, "dev", "--log-level", "info")
 	t.Cleanup(func() { _ = d.stop(syscall.SIGINT) }) // SIGKILL would leave the task and the edge
 	d.url = d.says(t, time.Minute, urlLine)[1]

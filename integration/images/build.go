@@ -17,6 +17,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
@@ -296,7 +297,10 @@ func applets(ctx context.Context, from tree) ([]string, error) {
 	}
 	defer os.RemoveAll(dir)
 	program := filepath.Join(dir, "busybox")
-	if err := os.WriteFile(program, from[merged("bin/busybox")].data, 0o755); err != nil {
+	syscall.ForkLock.RLock() // a forked process would hold the file open, so that it cannot be executed
+	err = os.WriteFile(program, from[merged("bin/busybox")].data, 0o755)
+	syscall.ForkLock.RUnlock()
+	if err != nil {
 		return nil, err
 	}
 	out, err := exec.CommandContext(ctx, program, "--list").Output()

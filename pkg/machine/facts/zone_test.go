@@ -63,8 +63,9 @@ func TestRegionAndZoneAreFoundInTheCloudsMetadata(t *testing.T) {
 	}
 }
 
+// Not parallel: a process that another test forks would hold a script open for writing, and
+// the kernel would refuse to execute it (https://go.dev/issue/22315).
 func TestRegionAndZoneAreFoundByAScript(t *testing.T) {
-	t.Parallel()
 	script := func(text string) string {
 		path := filepath.Join(t.TempDir(), "detect")
 		if err := os.WriteFile(path, []byte("#!/bin/sh\n"+text), 0o700); err != nil {
@@ -77,10 +78,10 @@ func TestRegionAndZoneAreFoundByAScript(t *testing.T) {
 	if err := Locate(t.Context(), &c); err != nil || c.Region != "home" || c.Zone != "attic" {
 		t.Errorf("region %q, zone %q, %v; the configuration takes precedence", c.Region, c.Zone, err)
 	}
-	for text, want := range map[string]string{"echo nonsense": "it must print", "echo '{}'": "names are missing", "echo broken >&2; exit 3": "broken", "yes": "it must print"} {
-		if text == "yes" {
-			text = "yes | head -c 1000000"
-		}
+	for text, want := range map[string]string{
+		"echo nonsense": "it must print", "echo '{}'": "names are missing", "yes | head -c 1000000": "it must print",
+		"echo broken >&2; exit 3": "exit status 3: broken: set", "exit 3": "exit status 3: set",
+	} {
 		c := config.Config{FaultDomain: script(text)}
 		if err := Locate(t.Context(), &c); err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "set region and zone") {
 			t.Errorf("%s: %v, want %q", text, err, want)
