@@ -98,7 +98,8 @@ var replacedLeader = fault{name: "leader replaced while paused", leader: true, b
 		return resume, err
 	}
 	heal, err := cut(true, true)(ctx, c, h)
-	for range 2 { // each waits for the paused master in vain; another fault may prevent the election
+	// Try twice: each call times out on the paused master, and another fault may block the election.
+	for range 2 {
 		if next := c.leadsNow(ctx); next != nil && next != h {
 			break
 		}

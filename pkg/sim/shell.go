@@ -27,6 +27,7 @@ func (j *jitter) Read(p []byte) (int, error) {
 }
 
 // Seeded runs one seed with deterministic jitter. Some seeds have a second run.
+// A test that calls it must not be parallel: see [SeedJitter].
 func Seeded(r Run) Outcome {
 	defer SeedJitter(r.Seed)()
 	out := Do(r)
