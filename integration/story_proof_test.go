@@ -354,23 +354,17 @@ func (s *story) growsAndShrinks(t *testing.T, cloud *programCloud) {
 	s.webs(t, 4, 0)
 	startsAtMost(t, cloud, 0)
 
+	// On a busy machine the customers slow down. The shop must not take that for the end of the peak.
+	s.team.mustDcos(t, "autoscale", "set", "/shop/web", "--calm", "1h")
 	items, leave := s.wan.Capture("item-"), s.visit(t, 4)
-	s.webs(t, 5, 1)
-	// On a busy machine the load dips, and the autoscaler may stop the first rented server unused.
-	atLast(t, "a web server on the rented machine takes orders", func() error {
-		all, err := s.live(t.Context(), "/shop/web")
-		served := func(k client.Task) bool { return passedOn(t, s.survivors()[0], k.ID, http.StatusCreated) > 0 }
-		if err == nil && !slices.ContainsFunc(s.onRented(all), served) {
-			err = fmt.Errorf("the access log has none, and the tasks are %+v", all)
-		}
-		return err
-	})
+	s.takeOrders(t, s.onRented(s.webs(t, 5, 1)))
 	t.Log(s.mustDcos(t, "pool", "list"))
 	spread{s.cluster, t}.sitesWhere("a tunnel crosses the line", func(v client.Sites) bool {
 		return slices.ContainsFunc(v.Pairs, func(p client.SitePair) bool { return p.NoWay == 0 && p.RoundTripMillis >= 20 })
 	})
 	unseen(t, "the peak", items)
 	leave()
+	s.team.mustDcos(t, "autoscale", "set", "/shop/web", "--calm", "10s")
 	s.webs(t, 4, 0)
 	s.rented(t, "burst", 0)
 	if left := cloud.instances(); len(left) > 0 || cloud.started() != 1 {
