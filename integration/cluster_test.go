@@ -48,10 +48,10 @@ var builtBinary = sync.OnceValues(func() (string, error) {
 // copyProgram leaves the writing to another process. One that a parallel test forks from this
 // one would hold the file open, and the kernel would refuse to execute it (ETXTBSY).
 func copyProgram(from, to string) error {
-	if out, err := exec.Command("install", "-m", "755", from, to).CombinedOutput(); err != nil {
+	if out, err := exec.Command("cp", "-f", from, to).CombinedOutput(); err != nil {
 		return fmt.Errorf("copy %s: %w: %s", from, err, out)
 	}
-	return nil
+	return os.Chmod(to, 0o755)
 }
 
 // cluster is a cluster on test hosts, set up with `dcos install`.
