@@ -19,12 +19,14 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -83,6 +85,7 @@ type Series struct {
 	objects  objects
 	sealed   *sealed  // the same, or nil if the series is not encrypted
 	chunk    int      // bytes
+	era      uint64   // of the backups that it seals
 	verified sync.Map // the names of logs, and the ids of packs
 }
 
@@ -133,7 +136,24 @@ func fromEnv(name string) (*Series, error) {
 }
 
 // Saving returns the series to which this container saves, or nil if there is none.
-func Saving() (*Series, error) { return fromEnv("DCOS_BACKUP") }
+func Saving() (*Series, error) {
+	s, err := fromEnv("DCOS_BACKUP")
+	if s == nil {
+		return nil, err
+	}
+	if s.era, err = eraFromEnv("DCOS_BACKUP_ERA"); err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+func eraFromEnv(name string) (uint64, error) {
+	era, err := strconv.ParseUint(cmp.Or(os.Getenv(name), "0"), 10, 64)
+	if err != nil {
+		return 0, fmt.Errorf("%w: %s: got %.64q, expected a number", dcos.ErrInvalid, name, os.Getenv(name))
+	}
+	return era, nil
+}
 
 // Name returns the name of the backup that this container is to add parts to, or "".
 func Name() string { return os.Getenv("DCOS_BACKUP_NAME") }
@@ -147,7 +167,11 @@ func Restoring(ctx context.Context) (*Restore, error) {
 	if s == nil {
 		return nil, err
 	}
-	name, err := s.newest(ctx, os.Getenv("DCOS_RESTORE_NAME"), os.Getenv("DCOS_RESTORE_BEFORE"))
+	before, err := eraFromEnv("DCOS_RESTORE_BEFORE")
+	if err != nil {
+		return nil, err
+	}
+	name, err := s.newest(ctx, os.Getenv("DCOS_RESTORE_NAME"), before)
 	if err != nil {
 		return nil, err
 	}

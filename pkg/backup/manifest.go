@@ -29,6 +29,8 @@ type Manifest struct {
 	// Kind is the package that has made it, or "volumes".
 	Kind  string `json:"kind"`
 	Parts []Part `json:"parts"`
+	// Era is the dcos.BackupSeries.Era of the masters that have made it.
+	Era uint64 `json:"era,omitempty"`
 	// Snapshot has the parts of an encrypted backup. Packs had them when it was sealed.
 	Snapshot *restic.Snapshot `json:"snapshot,omitempty"`
 	Packs    []restic.ID      `json:"packs,omitempty"`

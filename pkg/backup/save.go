@@ -168,7 +168,7 @@ func (s *Series) Seal(ctx context.Context, name, kind string) (*Manifest, error)
 	if err != nil {
 		return nil, err
 	}
-	r := &Restore{Series: s, Manifest: Manifest{Format: format, Name: name, Kind: kind}}
+	r := &Restore{Series: s, Manifest: Manifest{Format: format, Name: name, Kind: kind, Era: s.era}}
 	for _, part := range slices.DeleteFunc(parts, unfinished) {
 		var p Part
 		if err := s.getRecord(ctx, keyOf(name, "parts/"+part), &p); err != nil {

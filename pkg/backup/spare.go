@@ -72,14 +72,25 @@ func (s *Series) Complete(ctx context.Context) ([]string, error) {
 	return slices.Sorted(maps.Keys(all)), err
 }
 
-// newest returns the last complete backup with a name below before, or known if there is no later one.
-func (s *Series) newest(ctx context.Context, known, before string) (string, error) {
-	if before == "" {
+// newest returns the last complete backup of the last era before one, or known if there is no later
+// backup. Names give the order only within an era.
+func (s *Series) newest(ctx context.Context, known string, before uint64) (string, error) {
+	if before == 0 {
 		return known, nil
 	}
 	names, err := s.Complete(ctx)
-	if i, _ := slices.BinarySearch(names, before); i > 0 {
-		known = max(known, names[i-1])
+	from, _ := slices.BinarySearch(names, known)
+	var era uint64
+	for _, name := range names[from:] {
+		switch r, err := s.Restore(ctx, name); {
+		case errors.Is(err, dcos.ErrNotFound): // pruned meanwhile
+		case errors.Is(err, dcos.ErrInvalid): // if it is the last, the restore fails and says why
+			known = name
+		case err != nil:
+			return "", err
+		case era <= r.Era && r.Era < before:
+			known, era = name, r.Era
+		}
 	}
 	return known, err
 }

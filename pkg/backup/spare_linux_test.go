@@ -62,18 +62,38 @@ func TestASparedBackupKeepsItsLogsForAMonth(t *testing.T) {
 }
 
 func TestTheTargetChoosesTheNewestBackupForRestoredMasters(t *testing.T) {
-	s, dir := newSeries(t)
-	for _, name := range []string{"1", "2", "4"} {
-		must(t, save(t.Context(), s, name, nil, ""))
-	}
-	must(t, s.Begin(t.Context(), "3"))
+	_, dir := newSeries(t)
+	t.Setenv("DCOS_BACKUP", dir)
 	t.Setenv("DCOS_RESTORE", dir)
-	t.Setenv("DCOS_RESTORE_NAME", "1")
-	for before, want := range map[string]string{"": "1", "4": "2", "5": "4"} {
+	// The clock of the first masters ran ahead, so those after them have given lower names.
+	for _, b := range []struct{ name, era string }{{"1", ""}, {"2", ""}, {"7", ""}, {"3", "10"}, {"4", "10"}, {"5", "20"}} {
+		t.Setenv("DCOS_BACKUP_ERA", b.era)
+		s, err := Saving()
+		must(t, err)
+		must(t, save(t.Context(), s, b.name, nil, ""))
+		must(t, s.Begin(t.Context(), "8"))
+	}
+	chosen := func(known, before string) string {
+		t.Setenv("DCOS_RESTORE_NAME", known)
 		t.Setenv("DCOS_RESTORE_BEFORE", before)
-		if r, err := Restoring(t.Context()); err != nil || r.Name != want {
-			t.Errorf("before %q: got %+v, %v", before, r, err)
+		r, err := Restoring(t.Context())
+		if err != nil {
+			return err.Error()
 		}
+		return r.Name
+	}
+	for _, c := range []struct{ known, before, want string }{{"1", "", "1"}, {"1", "10", "7"}, {"1", "20", "4"}, {"4", "20", "4"}, {"4", "30", "5"}} {
+		if got := chosen(c.known, c.before); got != c.want {
+			t.Errorf("%+v: got %s", c, got)
+		}
+	}
+	must(t, os.WriteFile(dir+"/backups/2/manifest.json", nil, 0o600))
+	if got := chosen("1", "10"); got != "7" {
+		t.Errorf("with an older backup damaged: got %s", got)
+	}
+	must(t, os.WriteFile(dir+"/backups/7/manifest.json", nil, 0o600))
+	if got := chosen("1", "10"); !strings.Contains(got, "damaged") {
+		t.Errorf("with the newest backup damaged: got %s", got)
 	}
 }
 

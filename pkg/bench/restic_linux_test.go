@@ -158,7 +158,7 @@ func newBackedUp(b *testing.B) *backedUp {
 	succeed(b, errors.Join(err, os.Mkdir(v.dir+"/volume", 0o755), os.WriteFile(v.dir+"/key", key.ForFolder("ours").Bytes(), 0o600)))
 	for name, value := range map[string]string{
 		"DCOS_BACKUP": dcos.EncryptedPrefix + v.dir + "/ours", "DCOS_BACKUP_FOLDER_KEY_FILE": "key", "MESOS_SANDBOX": v.dir,
-		"DCOS_RESTORE": dcos.EncryptedPrefix + v.dir + "/ours", "DCOS_RESTORE_FOLDER_KEY_FILE": "key", "DCOS_RESTORE_BEFORE": "z",
+		"DCOS_RESTORE": dcos.EncryptedPrefix + v.dir + "/ours", "DCOS_RESTORE_FOLDER_KEY_FILE": "key", "DCOS_RESTORE_BEFORE": "1",
 		"RESTIC_REPOSITORY": "theirs", "RESTIC_PASSWORD": key.Text(), "RESTIC_CACHE_DIR": "cache",
 	} {
 		b.Setenv(name, value)

@@ -44,6 +44,9 @@ type BackupSeries struct {
 	// Behind is set while the target may have later backups, since the masters were restored. It is
 	// the number of the first attempt after that.
 	Behind uint64 `cbor:"534,keyasint,omitempty" json:",omitempty" since:"5"`
+	// Era is the index at which Behind was last set. Each backup is sealed with it, since names tell
+	// which masters have made a backup only if their clocks were right.
+	Era Index `cbor:"538,keyasint,omitempty" json:",omitempty" since:"5"`
 	// Locked means that the target has refused to delete old backups, the last time.
 	Locked bool `cbor:"751,keyasint,omitempty" json:",omitempty" since:"5"`
 	// Saved has the Instance of each home in the last backup of an app, by its number there.
@@ -67,6 +70,15 @@ func (s *BackupSeries) Place() BackupPlace {
 	p := s.Target
 	p.URL += "/" + s.ID
 	return p
+}
+
+// Before returns the BackupSource.Before for the newest backup, or 0 if the list has that. Backups
+// that begin from now on are not before it, so all tasks of a restore choose the same.
+func (s *BackupSeries) Before() Index {
+	if s.Behind == 0 {
+		return 0
+	}
+	return s.Era
 }
 
 // BackupAttempt is a backup in the making.
@@ -142,9 +154,9 @@ type BackupSource struct {
 	Name  string      `cbor:"2,keyasint" since:"4"`
 	// At is the point in time to restore, or 0.
 	At Time `cbor:"3,keyasint,omitempty" since:"4"`
-	// Before, if set, leaves the choice to the target: its newest backup with a lower name than this
+	// Before, if set, leaves the choice to the target: its newest backup of an era before this
 	// takes the place of Name.
-	Before string `cbor:"536,keyasint,omitempty" json:",omitempty" since:"5"`
+	Before Index `cbor:"536,keyasint,omitempty" json:",omitempty" since:"5"`
 }
 
 // VolumeRestore fills new volumes from a backup, and then creates the app that uses them.

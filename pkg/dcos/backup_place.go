@@ -6,6 +6,7 @@ import (
 	"maps"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -42,14 +43,23 @@ func (p BackupPlace) HostPath() string {
 	return path.Dir(p.URL)
 }
 
-// SaveFrom lets a container of a pod write to a series' place. name is the backup under way, or "".
-func (p BackupPlace) SaveFrom(a *App, c *PodContainer, name string) {
-	p.connect(a, c, "backup", map[string]string{"_NAME": name})
+// SaveFrom lets a container of a pod write to a series' place. name is the backup under way, or "",
+// and era is from FormatEra.
+func (p BackupPlace) SaveFrom(a *App, c *PodContainer, name, era string) {
+	p.connect(a, c, "backup", map[string]string{"_NAME": name, "_ERA": era})
+}
+
+// FormatEra returns a BackupSeries.Era as containers get it. That of 0 is "".
+func FormatEra(era Index) string {
+	if era == 0 {
+		return ""
+	}
+	return strconv.FormatUint(uint64(era), 10)
 }
 
 // RestoreInto lets a container of a pod read the backup, if it is of that kind.
 func (s *BackupSource) RestoreInto(a *App, c *PodContainer, kind string) {
-	env := map[string]string{"_NAME": s.Name, "_KIND": kind, "_BEFORE": s.Before}
+	env := map[string]string{"_NAME": s.Name, "_KIND": kind, "_BEFORE": FormatEra(s.Before)}
 	if s.At != 0 {
 		env["_AT"] = s.At.String()
 	}

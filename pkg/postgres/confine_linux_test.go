@@ -57,7 +57,7 @@ func TestAKernelThatCannotForbidTruncatingIsNamed(t *testing.T) {
 
 func TestEncryptedBackupsAndTheirKeyAreClosedToo(t *testing.T) {
 	app, c := &dcos.App{Pod: &dcos.Pod{}}, &dcos.PodContainer{Image: "postgres"}
-	dcos.BackupPlace{URL: "/mnt/new", Key: "k"}.SaveFrom(app, c, "")
+	dcos.BackupPlace{URL: "/mnt/new", Key: "k"}.SaveFrom(app, c, "", "")
 	(&dcos.BackupSource{Place: dcos.BackupPlace{URL: "/mnt/old", Key: "k"}}).RestoreInto(app, c, "postgres")
 	for name, value := range c.Env {
 		t.Setenv(name, value)

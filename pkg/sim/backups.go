@@ -3,7 +3,6 @@ package sim
 import (
 	"slices"
 	"strconv"
-	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/data/backups"
@@ -79,17 +78,22 @@ func lastBackup(row any) string {
 	return ""
 }
 
+// sealedBackup is what the target knows of a backup.
+type sealedBackup struct {
+	name string
+	era  dcos.Index
+}
+
 // newestBackups checks that a restore without a name would take the last backup that was acknowledged
-// in its folder. It is asked for after the time in that name, which a wrong clock may have put ahead.
+// in its folder, whatever the clocks have said.
 func (l *ledger) newestBackups(v state.View) {
 	for _, of := range []dcos.AppID{storeID, ringID} {
 		s, listed, err := backups.Choose(v, of, "", 0)
-		if err != nil || listed.Name == l.backups[s.ID] {
+		if err != nil || listed.Name == l.backups[s.ID].name {
 			continue
 		}
-		last := l.backups[s.ID]
-		if last > listed.Name && last >= backups.Before(s, max(dcos.TimeOf(l.w.time()), backups.Began(last).Add(time.Second))) {
-			l.w.fail("data is passed over: a restore of %s takes backup %s, but the newest is %s", of, listed.Name, last)
+		if last := l.backups[s.ID]; last.name > listed.Name && last.era >= s.Before() {
+			l.w.fail("data is passed over: a restore of %s takes backup %s, but the newest is %s", of, listed.Name, last.name)
 		}
 	}
 }

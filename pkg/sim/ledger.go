@@ -18,9 +18,9 @@ type ledger struct {
 	doomed map[string]bool
 	// heard is the index from which restored masters must know of each node. It is nil without a restore.
 	heard   map[dcos.NodeID]dcos.Epoch
-	backups map[string]string // the last acknowledged backup of each series
-	parts   map[string]string // the instance whose volume is in each part of a backup
-	adopted int               // homes of the store that surveys have made
+	backups map[string]sealedBackup // the last acknowledged backup of each series
+	parts   map[string]string       // the instance whose volume is in each part of a backup
+	adopted int                     // homes of the store that surveys have made
 }
 
 // holdings are the data of an app, of one instance of a service, or of one volume of a framework.
@@ -49,7 +49,7 @@ type content struct {
 }
 
 func newLedger(w *world) *ledger {
-	return &ledger{w: w, owners: map[dcos.AppID]*holdings{}, doomed: map[string]bool{}, backups: map[string]string{}, parts: map[string]string{}}
+	return &ledger{w: w, owners: map[dcos.AppID]*holdings{}, doomed: map[string]bool{}, backups: map[string]sealedBackup{}, parts: map[string]string{}}
 }
 
 func (l *ledger) of(app dcos.AppID) *holdings {
@@ -215,7 +215,7 @@ func (l *ledger) changed(c state.Commit, ch *state.Change) {
 	case *dcos.BackupSeries:
 		l.w.note("state: backups of %s at %s: %d begun, the last at %s, behind %d, listed %s", row.Of, c.View.Time(), row.Begun, row.BegunAt, row.Behind, lastBackup(row))
 		if name := lastBackup(row); name != lastBackup(ch.Old) {
-			l.backups[row.ID] = name
+			l.backups[row.ID] = sealedBackup{name, row.Era}
 		}
 		l.newestBackups(c.View)
 	}

@@ -80,7 +80,7 @@ func (x *txn) beginSurvey(BeginSurvey) error {
 	}
 	for _, old := range slices.Collect(v.AllSeries()) {
 		s := *old
-		s.Behind, s.Revision = s.Begun+1, s.Revision+1
+		s.Behind, s.Era, s.Revision = s.Begun+1, x.t.index, s.Revision+1
 		backupRows.put(x, &s)
 	}
 	return nil

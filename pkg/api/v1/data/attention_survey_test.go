@@ -2,6 +2,8 @@ package data
 
 import (
 	"fmt"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -25,6 +27,42 @@ func TestRestoredMastersNameSilentNodesAndFoundVolumes(t *testing.T) {
 	}
 }
 
+func TestRestoredMastersSealBackupsWithAnEraThatTheirRestoresLeaveOut(t *testing.T) {
+	t.Parallel()
+	w := v1test.BackupWorld(t)
+	do := w.Granted(t, "ann", "/=full")
+	w.Settled(t)(service.Install(w.View(), v1test.SavingConfig(), nil))
+	var eras []string
+	w.Reports = func(def *dcos.App, s *dcos.Status) {
+		if !def.IsCommand() || s.State != dcos.TaskFinished {
+			return
+		}
+		switch c := def.Pod.Containers[0]; {
+		case slices.Contains(c.Args, "seal"):
+			eras = append(eras, "seal "+c.Env["DCOS_BACKUP_ERA"])
+		case c.Env["DCOS_RESTORE"] != "":
+			eras = append(eras, "before "+c.Env["DCOS_RESTORE_BEFORE"])
+		}
+	}
+	for _, id := range []string{"db", "s"} {
+		do(200, "PUT /dcos/v1/backups/"+id+" "+v1test.ToBucket+"}")
+	}
+	w.Settle()
+	w.Do(w.View().AfterRestore()...)
+	for n := range w.View().Nodes() {
+		w.Do(state.ReportSurvey{Node: n.ID})
+	}
+	do(201, `POST /dcos/v1/restores {"of":"db","as":"copy"}`)
+	w.Settle()
+	do(200, "POST /dcos/v1/backups/db")
+	do(200, "POST /dcos/v1/backups/s")
+	w.Settle()
+	era := strconv.FormatUint(uint64(w.View().Restored()), 10)
+	if want := []string{"seal ", "seal ", "before " + era, "seal " + era, "seal " + era}; !slices.Equal(eras, want) {
+		t.Errorf("got %q, want %q", eras, want)
+	}
+}
+
 func TestRestoredMastersLeaveTheNewestBackupToTheTargetAndRefillNothing(t *testing.T) {
 	t.Parallel()
 	w := v1test.BackupWorld(t)
@@ -35,7 +73,7 @@ func TestRestoredMastersLeaveTheNewestBackupToTheTargetAndRefillNothing(t *testi
 	w.Do(w.View().AfterRestore()...)
 	v1test.Says(t, do(200, "GET /dcos/v1/backups"), "may have newer backups")
 	do(201, `POST /dcos/v1/restores {"of":"db","as":"late"}`)
-	if r, _ := w.View().VolumeRestore("/late"); r.Source.Before <= r.Source.Name {
+	if r, _ := w.View().VolumeRestore("/late"); r.Source.Before == 0 || r.Source.Before != w.View().Restored() {
 		t.Errorf("got %+v", r.Source)
 	}
 	do(201, `POST /dcos/v1/restores {"of":"db","as":"named","name":"20990101T000000Z"}`)

@@ -126,7 +126,7 @@ func (p *restorePlan) doubts() []string {
 		return nil
 	}
 	notes := backups.Notes(&p.series)
-	if p.source.Before != "" {
+	if p.source.Before != 0 {
 		notes = append(notes, "if its folder has newer backups than "+p.source.Name+", the newest is restored in its place")
 	}
 	return notes
@@ -170,7 +170,7 @@ func (p *restorePlan) find(v state.View, now dcos.Time) (err error) {
 	}
 	p.series, p.backup, p.source.Name, p.source.Place = *series, backup, backup.Name, series.Place().With(given)
 	if p.Name == "" && p.source.At == 0 {
-		p.source.Before = backups.Before(series, now)
+		p.source.Before = series.Before()
 	}
 	return nil
 }
@@ -229,7 +229,7 @@ func (s *server) restoreApp(r *http.Request, v state.View, p *restorePlan) (_ []
 	} else if a, warnings, err = readRestoredApp(v, p.id, p.App); err != nil {
 		return nil, nil, err
 	}
-	if n := p.backup.Instances; n != 0 && n != a.Instances && p.source.Before == "" {
+	if n := p.backup.Instances; n != 0 && n != a.Instances && p.source.Before == 0 {
 		return nil, nil, fmt.Errorf("%w: backup %s has the volumes of %s: give the app as many", dcos.ErrInvalid, p.source.Name, english.Count(int(n), "instance"))
 	}
 	if p.backup.Changed {

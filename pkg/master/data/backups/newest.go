@@ -2,23 +2,10 @@ package backups
 
 import (
 	"fmt"
-	"time"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/state"
 )
-
-// Before returns the dcos.BackupSource.Before for the newest backup of a series, or "" if the list
-// has that. No backup that is yet to end lies before it, so all tasks of a restore choose the same.
-func Before(s *dcos.BackupSeries, now dcos.Time) string {
-	switch {
-	case s.Behind == 0:
-		return ""
-	case s.Attempt != nil && s.Begun >= s.Behind:
-		return s.Attempt.Name
-	}
-	return max(now, s.BegunAt.Add(time.Second)).Std().Format(nameLayout)
-}
 
 // unlisted returns the series whose target may have a named backup that restored masters have
 // missed, or nil.

@@ -75,7 +75,7 @@ func needless(v state.View, r *dcos.Refill) bool {
 }
 
 // Replacement returns the refill for a home whose node was lost at some time, or why there is none.
-func Replacement(v state.View, h *state.Home, lostAt, now dcos.Time) (r *dcos.Refill, whyNot string) {
+func Replacement(v state.View, h *state.Home, lostAt dcos.Time) (r *dcos.Refill, whyNot string) {
 	whyNot, newest := "there is no backup of it to go on from", ""
 	for s := range v.AllSeries() {
 		number := slices.Index(s.Saved, h.Instance)
@@ -90,7 +90,7 @@ func Replacement(v state.View, h *state.Home, lostAt, now dcos.Time) (r *dcos.Re
 		default:
 			newest, whyNot = last.Name, ""
 			r = &dcos.Refill{
-				App: h.App, Source: dcos.BackupSource{Place: s.Place(), Name: last.Name, Before: Before(s, now)}, Number: uint32(number), Instances: last.Instances,
+				App: h.App, Source: dcos.BackupSource{Place: s.Place(), Name: last.Name, Before: s.Before()}, Number: uint32(number), Instances: last.Instances,
 				CreatedAt: h.CreatedAt, Instance: h.Instance, Replaces: h.ID, LostAt: lostAt,
 			}
 			if old, ok := v.Refill(r.Pod()); ok {

@@ -237,6 +237,6 @@ func (t *turn) stepPod(id dcos.AppID, volumes []*dcos.Volume, saves int) *dcos.A
 	default:
 		c.RunStore("put", partOf(a.Volumes, volumes[0]), c.Mounts[0].Path)
 	}
-	t.s.Place().SaveFrom(pod, c, t.s.Attempt.Name)
+	t.s.Place().SaveFrom(pod, c, t.s.Attempt.Name, dcos.FormatEra(t.s.Era))
 	return pod
 }

@@ -169,7 +169,7 @@ func (e *explainer) untilWords(def *dcos.App, at *home) string {
 		if !r.Restore {
 			return fmt.Sprintf("at %s the instance starts again with empty volumes", until)
 		}
-		refill, whyNot := backups.Replacement(e.view, &at.Home, n.Since, e.now)
+		refill, whyNot := backups.Replacement(e.view, &at.Home, n.Since)
 		if refill == nil {
 			return "the instance waits, because " + whyNot
 		}

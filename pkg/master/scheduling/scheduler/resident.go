@@ -55,7 +55,7 @@ func homesOf(v state.View, def *dcos.App, now dcos.Time) (homes []home, wake dco
 				continue
 			}
 			if until <= now {
-				at.refill, _ = backups.Replacement(v, &h, n.Since, now)
+				at.refill, _ = backups.Replacement(v, &h, n.Since)
 				until = now.Add(backupEvery)
 			}
 			if wake == 0 || until < wake {

@@ -17,7 +17,7 @@ import (
 const PlanBackup = "save-backup"
 
 // The parameters of that plan. No package can give its own plans such names.
-const paramBackup, paramOldest = "backup-name", "backup-oldest"
+const paramBackup, paramOldest, paramEra = "backup-name", "backup-oldest", "backup-era"
 
 // backupPatience is how long after its start a backup still waits for an instance that is down.
 const backupPatience = 10 * time.Minute
@@ -183,7 +183,11 @@ func (Backups) Start(v state.View, b *dcos.BackupSeries) (state.Command, error) 
 			phases[n].Steps[0].Index = i.index
 		}
 		kept := strings.Join(append([]string{b.Attempt.Oldest}, b.Attempt.Also...), " ")
-		e.start(dcos.Plan{Name: PlanBackup, Config: e.s.Target, Phases: phases, Params: map[string]string{paramBackup: b.Attempt.Name, paramOldest: kept}})
+		params := map[string]string{paramBackup: b.Attempt.Name, paramOldest: kept}
+		if b.Era != 0 {
+			params[paramEra] = dcos.FormatEra(b.Era)
+		}
+		e.start(dcos.Plan{Name: PlanBackup, Config: e.s.Target, Phases: phases, Params: params})
 		return nil
 	})
 }

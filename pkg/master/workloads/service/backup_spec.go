@@ -121,7 +121,7 @@ func (r *renderer) connectInstance(p *podSpec, a *dcos.App) {
 	for i := range a.Pod.Containers {
 		c := &a.Pod.Containers[i]
 		if cfg.Backup != nil && b.isContinuous(p.name) {
-			cfg.Backup.SaveFrom(a, c, "")
+			cfg.Backup.SaveFrom(a, c, "", "")
 		}
 		if cfg.Restore != nil && (b.isContinuous(p.name) || c.Name == dcos.SeedContainer) {
 			cfg.Restore.RestoreInto(a, c, cfg.Package)
@@ -149,7 +149,7 @@ func (r *renderer) connectCommand(p *podSpec, a *dcos.App, run CommandRun) {
 		c.RunStore(strings.Fields("prune " + run.Params[paramOldest])...)
 	}
 	if name := run.Params[paramBackup]; cfg.Backup != nil && (name != "" || b.isContinuous(p.name)) {
-		cfg.Backup.SaveFrom(a, c, name)
+		cfg.Backup.SaveFrom(a, c, name, run.Params[paramEra])
 		c.MakeRoomFor(*cfg.Backup)
 	}
 	if cfg.Restore != nil && (runsIn(b.load, p.name, run.Name) || b.isContinuous(p.name)) {
