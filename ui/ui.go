@@ -150,7 +150,7 @@ func (f File) serve(w http.ResponseWriter, r *http.Request) {
 // acceptsGzip reads Accept-Encoding: gzip must be named, and not with q=0.
 func acceptsGzip(values []string) bool {
 	for _, value := range values {
-		for _, part := range strings.Split(value, ",") {
+		for part := range strings.SplitSeq(value, ",") {
 			coding, params, _ := strings.Cut(strings.TrimSpace(part), ";")
 			if !strings.EqualFold(strings.TrimSpace(coding), "gzip") {
 				continue
@@ -166,7 +166,7 @@ func acceptsGzip(values []string) bool {
 // matches says whether one of the tags of If-None-Match is this one. Weak tags
 // count: the content is what matters.
 func matches(header, tag string) bool {
-	for _, t := range strings.Split(header, ",") {
+	for t := range strings.SplitSeq(header, ",") {
 		if t = strings.TrimSpace(t); t == "*" || strings.TrimPrefix(t, "W/") == tag {
 			return true
 		}

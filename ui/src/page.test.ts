@@ -77,11 +77,9 @@ test('a grant covers its path and everything below it', () => {
 test('the page and tasks on the same machine use different host names', () => {
   expect(reach('127.0.0.1:31080')).toBe('localhost:31080')
   expect(reach('10.0.0.5:31080')).toBe('10.0.0.5:31080')
-  expect(pageAt(new URL('http://localhost:8443/#/login?token=x') as unknown as Location)).toBe(
-    'http://127.0.0.1:8443/#/login?token=x',
-  )
-  expect(pageAt(new URL('http://127.0.0.1:8443/') as unknown as Location)).toBe('')
-  expect(pageAt(new URL('https://localhost:8443/') as unknown as Location)).toBe('')
+  expect(pageAt(new URL('http://localhost:8443/#/login?token=x'))).toBe('http://127.0.0.1:8443/#/login?token=x')
+  expect(pageAt(new URL('http://127.0.0.1:8443/'))).toBe('')
+  expect(pageAt(new URL('https://localhost:8443/'))).toBe('')
 })
 
 test('commands are safe to paste', () => {

@@ -45,3 +45,15 @@ test('errors are reported by field', () => {
   )
   expect([...check(put(defaults(schema), ['service', 'instances'], 1.5)).keys()]).toContain('/service/instances')
 })
+
+test.each([
+  'http://json-schema.org/schema#',
+  'http://json-schema.org/draft-04/schema#',
+  'http://json-schema.org/draft-06/schema#',
+  'https://json-schema.org/draft/2020-12/schema',
+])('options are checked with $schema %s, also in a part', $schema => {
+  const part = { $schema: 'http://json-schema.org/draft-07/schema#', type: 'integer', minimum: 1 }
+  const check = checker({ $schema, type: 'object', properties: { count: part } })
+  expect(check({ count: 1 }).size).toBe(0)
+  expect([...check({ count: 0 }).keys()]).toEqual(['/count'])
+})

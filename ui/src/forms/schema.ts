@@ -86,16 +86,22 @@ function draftOf(schema: Field): SchemaDraft {
         : '4'
 }
 
+// undeclared returns a schema without $schema. The validator throws on those that it does not know, and packages have many.
+const undeclared = (schema: Field) =>
+  JSON.parse(JSON.stringify(schema), (key, value: unknown) =>
+    key === '$schema' && typeof value === 'string' ? undefined : value,
+  ) as Schema
+
 export const pointer = (path: readonly string[]) => path.map(p => `/${p}`).join('')
 
 // checker returns a function that validates options. Its result maps the JSON pointer of a field to the error.
 export function checker(schema: Field): (options: unknown) => Map<string, string> {
-  const validator = new Validator(schema as Schema, draftOf(schema), false)
+  const validator = new Validator(undeclared(schema), { defaultDraft: draftOf(schema), shortCircuit: false })
   return options => {
     const out = new Map<string, string>()
     for (const e of validator.validate(options).errors) {
       if (e.keyword === 'properties' || e.keyword === 'items') continue // reports only that a nested value is invalid
-      const missing = e.keyword === 'required' ? /"([^"]+)"/.exec(e.error)?.[1] : undefined
+      const missing = e.keyword === 'required' ? e.params?.missingProperty : undefined
       const at = e.instanceLocation.replace(/^#/, '') + (missing ? `/${missing}` : '')
       if (!out.has(at)) out.set(at, missing ? 'This field is required.' : e.error)
     }
