@@ -113,7 +113,7 @@ func removeStep(name, path string) step {
 			if err != nil && !errors.Is(err, fs.ErrNotExist) {
 				return "", fmt.Errorf("list mounts: %w", err)
 			}
-			for _, line := range strings.Split(string(mounts), "\n") {
+			for line := range strings.SplitSeq(string(mounts), "\n") {
 				if f := strings.Fields(line); len(f) > 4 && strings.HasPrefix(f[4], path+"/") {
 					return "", fmt.Errorf("%s is still mounted below %s: stop the programs that use it, unmount it, and run uninstall again", f[4], path)
 				}

@@ -127,7 +127,7 @@ func unitState(ctx context.Context, m Machine) unitStatus {
 		return unitStatus{} // there is no systemd, which preflight reports
 	}
 	var s unitStatus
-	for _, line := range strings.Split(out, "\n") {
+	for line := range strings.SplitSeq(out, "\n") {
 		k, v, _ := strings.Cut(strings.TrimSpace(line), "=")
 		switch k {
 		case "LoadState":

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 	"time"
@@ -27,9 +28,7 @@ func web(id string, instances int) map[string]any {
 // soon returns a health check that runs every half second from the start.
 func soon(protocol string, more map[string]any) map[string]any {
 	check := map[string]any{"protocol": protocol, "intervalSeconds": 0.5, "delaySeconds": 0, "timeoutSeconds": 5, "gracePeriodSeconds": 20}
-	for k, v := range more {
-		check[k] = v
-	}
+	maps.Copy(check, more)
 	return check
 }
 

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -234,9 +235,7 @@ func TestAgentImageSemanticsAreDockers(t *testing.T) {
 				t.Fatal(err)
 			}
 			app := imageApp("/"+r.name, "conf/"+r.name+":1")
-			for k, v := range r.app {
-				app[k] = v
-			}
+			maps.Copy(app, r.app)
 			d.define(t, app)
 		}
 		for _, r := range chunk {

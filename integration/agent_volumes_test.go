@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -39,9 +40,7 @@ func keeper(id string, instances int, more map[string]any) map[string]any {
 			map[string]any{"containerPath": "data", "mode": "RW", "persistent": map[string]any{"size": 16}},
 		}},
 	}
-	for k, v := range more {
-		app[k] = v
-	}
+	maps.Copy(app, more)
 	return app
 }
 

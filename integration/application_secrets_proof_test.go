@@ -23,7 +23,7 @@ func holdersOn(t *testing.T, h *hosts.Host, text string) (disk, memory []string)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, file := range strings.Fields(out) {
+	for file := range strings.FieldsSeq(out) {
 		if strings.HasPrefix(file, "/run/dcos/secrets/") || strings.HasPrefix(file, "/dev/shm/dcos-secrets-") {
 			memory = append(memory, file)
 		} else {

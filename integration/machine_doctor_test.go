@@ -33,8 +33,7 @@ func (d *desk) doctor() (diagnosis, int) {
 	d.t.Helper()
 	out, stderr, err := d.run("doctor", "--hosts", "cluster.yaml", "--accept-new", "--json")
 	code := 0
-	var exit *exec.ExitError
-	if errors.As(err, &exit) {
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 		code = exit.ExitCode()
 	}
 	var all diagnosis

@@ -38,7 +38,7 @@ func kafkaProgram(t *testing.T, name string) func(t *testing.T, args, input stri
 	return func(t *testing.T, args, input string) (string, int) {
 		t.Helper()
 		all := []string{"awk"}
-		for _, a := range strings.Fields(args) {
+		for a := range strings.FieldsSeq(args) {
 			all = append(all, "-v", a)
 		}
 		cmd := exec.CommandContext(t.Context(), "busybox", append(all, program...)...)
@@ -76,7 +76,7 @@ func kafkaState(racks, partitions string) string {
 		}
 	}
 	number := map[string]int{}
-	for _, p := range strings.Fields(partitions) {
+	for p := range strings.FieldsSeq(partitions) {
 		f := strings.Split(p, ":")
 		if len(f) == 2 {
 			f = append(f, f[1], strings.Split(f[1], ",")[0])

@@ -472,7 +472,7 @@ func (s *story) hasAllOrders(t *testing.T) {
 	eventually(t, 2*time.Minute, fmt.Sprintf("each of %d orders is stored once, and shipped", len(served)), func() error {
 		out, err := s.sql(t, primary, "SELECT item FROM orders WHERE shipped_at IS NOT NULL")
 		stored := map[string]int{}
-		for _, item := range strings.Fields(out) {
+		for item := range strings.FieldsSeq(out) {
 			stored[item]++
 		}
 		for _, v := range served {

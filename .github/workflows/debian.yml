@@ -10,7 +10,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 120
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       # Test hosts need namespaces, control groups, loop devices and the kernel's modules.
       options: --privileged --cgroupns=host --init
       # They also mount overlays, which cannot write to the container's own.
@@ -20,7 +20,7 @@ jobs:
       - uses: actions/checkout@v5
         with: {fetch-depth: 0, persist-credentials: false} # tests of upgrades build earlier releases
       - uses: actions/setup-node@v5
-        with: {node-version: 22}
+        with: {node-version: 26}
       - uses: mamba-org/setup-micromamba@v2
         if: contains(inputs.command, 'proof')
         with: {micromamba-binary-path: /usr/local/bin/micromamba, init-shell: none}

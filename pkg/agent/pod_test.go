@@ -20,7 +20,7 @@ const podID = dcos.TaskID("i._app.1")
 func podLaunch(containers string) dcos.Launch {
 	l := launch(string(podID), 5)
 	l.Cmd, l.Args = "", nil
-	for _, c := range strings.Fields(containers) {
+	for c := range strings.FieldsSeq(containers) {
 		name, kind, _ := strings.Cut(c, ":")
 		one := dcos.ContainerLaunch{Launch: dcos.Launch{Task: dcos.ContainerTaskID(podID, name), Cmd: name, KillGraceMillis: 3000}}
 		for _, k := range []dcos.ContainerKind{dcos.ContainerInit, dcos.ContainerSidecar} {

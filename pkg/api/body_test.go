@@ -118,7 +118,7 @@ func TestAStrangersBodyHoldsNoConnection(t *testing.T) {
 			if _, err := from.ReadByte(); !errors.Is(err, io.EOF) || res.StatusCode < 400 {
 				t.Errorf("%q: status %d and then %v, want an error status and a closed connection", head, res.StatusCode, err)
 			}
-			if took := time.Since(start); took > bodyTimeout {
+			if took := time.Since(start); took > dropPatience+time.Second {
 				t.Errorf("%q kept the connection open for %s", head, took)
 			}
 			stop()

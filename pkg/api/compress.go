@@ -31,7 +31,7 @@ func Compress(w http.ResponseWriter, r *http.Request) (out http.ResponseWriter, 
 
 // acceptsGzip reports whether Accept-Encoding names gzip, with a weight above 0.
 func acceptsGzip(h http.Header) bool {
-	for _, coding := range strings.Split(strings.Join(h.Values("Accept-Encoding"), ","), ",") {
+	for coding := range strings.SplitSeq(strings.Join(h.Values("Accept-Encoding"), ","), ",") {
 		name, weight, _ := strings.Cut(coding, ";")
 		if strings.EqualFold(strings.TrimSpace(name), "gzip") {
 			q, weighted := strings.CutPrefix(strings.TrimSpace(weight), "q=")

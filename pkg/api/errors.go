@@ -103,8 +103,7 @@ func WriteProblem(w http.ResponseWriter, _ *http.Request, err error) {
 func ProblemOf(err error) client.Problem {
 	status, code, hint := StatusOf(err)
 	p := client.Problem{Type: "about:blank", Title: http.StatusText(status), Status: status, Code: code, Detail: err.Error(), Hint: hint}
-	var fields *dcos.InvalidFields
-	if errors.As(err, &fields) {
+	if fields, ok := errors.AsType[*dcos.InvalidFields](err); ok {
 		p.Fields = Fields(fields)
 	}
 	if status == http.StatusInternalServerError {

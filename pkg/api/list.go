@@ -101,7 +101,7 @@ func cut[S, T any](q url.Values, index dcos.Index, rows []S, key func(S) string,
 // filter returns nil if text is empty: all rows are wanted.
 func filter[T any](text string, columns map[string]Column[T]) (func(T) bool, error) {
 	var tests []func(T) bool
-	for _, term := range strings.Split(text, ",") {
+	for term := range strings.SplitSeq(text, ",") {
 		if term = strings.TrimSpace(term); term == "" {
 			continue
 		}

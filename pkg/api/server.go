@@ -161,11 +161,16 @@ func setReadDeadline(w http.ResponseWriter, at time.Time) error {
 	return nil
 }
 
-// dropBody closes the connection after the answer instead of reading the rest of
-// the body, so that unauthenticated clients cannot keep it open.
+// dropPatience is how long net/http may go on reading a body that nobody wants. A client that still
+// sends when the connection closes may lose the answer.
+const dropPatience = 10 * time.Second
+
+// dropBody closes the connection soon after the answer, so that unauthenticated clients cannot keep
+// it open.
 func dropBody(w http.ResponseWriter, r *http.Request) {
 	if r.ContentLength != 0 {
 		w.Header().Set("Connection", "close")
+		_ = setReadDeadline(w, time.Now().Add(dropPatience)) // otherwise that of every body holds
 	}
 }
 

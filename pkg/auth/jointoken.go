@@ -52,7 +52,7 @@ const (
 // TermsOf returns the terms in a token's id.
 func TermsOf(id string) Terms {
 	var t Terms
-	for _, part := range strings.Split(id, "-") {
+	for part := range strings.SplitSeq(id, "-") {
 		if part == termOnce {
 			t.Once = true
 		}

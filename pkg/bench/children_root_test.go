@@ -67,7 +67,7 @@ func startedHere(pids string) bool {
 	if err != nil {
 		return false
 	}
-	for _, pid := range strings.Fields(pids) {
+	for pid := range strings.FieldsSeq(pids) {
 		if exe, err := os.Stat(filepath.Join("/proc", pid, "exe")); err == nil && os.SameFile(self, exe) {
 			return true
 		}

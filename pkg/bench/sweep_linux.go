@@ -105,7 +105,7 @@ func sweepAgent(id string) error {
 func pidsIn(group string) []int {
 	b, _ := os.ReadFile(filepath.Join(group, "cgroup.procs")) // a missing group has no processes
 	var out []int
-	for _, f := range strings.Fields(string(b)) {
+	for f := range strings.FieldsSeq(string(b)) {
 		if pid, err := strconv.Atoi(f); err == nil && pid > 1 {
 			out = append(out, pid)
 		}

@@ -162,12 +162,12 @@ func expect(d *json.Decoder, want json.Delim) error {
 func documentError(err error) error {
 	var syntax *json.SyntaxError
 	switch {
+	case errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, io.EOF), err.Error() == "unexpected end of JSON input": // the last after More
+		return fmt.Errorf("%w: the document ends too early", dcos.ErrInvalid)
 	case errors.As(err, &syntax) && syntax.Offset <= 1:
 		return errNoDocument
 	case errors.As(err, &syntax):
 		return fmt.Errorf("%w: the document is not JSON at byte %d: %w", dcos.ErrInvalid, syntax.Offset, err)
-	case errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF):
-		return fmt.Errorf("%w: the document ends too early", dcos.ErrInvalid)
 	}
 	return err
 }

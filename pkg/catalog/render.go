@@ -108,8 +108,7 @@ func (p *Package) options(options []byte) (merged map[string]any, user []byte, e
 	merged = MergeOptions(defaults(s.doc), given)
 	addGroups(s.doc, merged)
 	err = s.validate(merged)
-	var mismatch *SchemaMismatch
-	if errors.As(err, &mismatch) {
+	if mismatch, ok := errors.AsType[*SchemaMismatch](err); ok {
 		hideSecrets(s.doc, mismatch)
 		err = mismatch.excuse(marked)
 	} else if err != nil {

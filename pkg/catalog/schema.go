@@ -267,8 +267,7 @@ type nameRule struct{ names *jsonschema.Schema }
 func (r nameRule) Validate(c *jsonschema.ValidatorContext, v any) {
 	object, _ := v.(map[string]any)
 	for name := range object {
-		var bad *jsonschema.ValidationError
-		if errors.As(c.Validate(r.names, name, []string{name}), &bad) {
+		if bad, ok := errors.AsType[*jsonschema.ValidationError](c.Validate(r.names, name, []string{name})); ok {
 			c.AddErrors([]*jsonschema.ValidationError{bad}, &kind.PropertyNames{Property: name})
 		}
 	}

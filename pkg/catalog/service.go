@@ -72,7 +72,7 @@ func isSecret(property map[string]any) bool {
 func hideSecrets(schema map[string]any, e *SchemaMismatch) {
 	for i := range e.Violations {
 		at := schema
-		for _, name := range strings.Split(strings.TrimPrefix(e.Violations[i].Path, "/"), "/") {
+		for name := range strings.SplitSeq(strings.TrimPrefix(e.Violations[i].Path, "/"), "/") {
 			properties, _ := at["properties"].(map[string]any)
 			if at, _ = properties[name].(map[string]any); isSecret(at) {
 				e.Violations[i].Rule = "the secret value does not have the form that the package asks for"

@@ -29,3 +29,14 @@ func TestALeafIsBuiltWithoutTheOtherBranches(t *testing.T) {
 	}
 	check(whole)
 }
+
+func TestHelpShowsSwitchesWithoutValues(t *testing.T) {
+	t.Parallel()
+	for _, args := range []string{"apply --help", "help apply", "dev --help", "dev --help-all"} {
+		var out strings.Builder
+		Run(t.Context(), &cmdline.Env{Args: strings.Fields(args), Out: &out, Err: &out})
+		if help := out.String(); !strings.Contains(help, "  --") || strings.Contains(help, "[=true") || strings.Contains(help, "(default false)") {
+			t.Errorf("dcos %s:\n%s", args, help)
+		}
+	}
+}

@@ -41,8 +41,7 @@ func Run(ctx context.Context, e *cmdline.Env) int {
 	if err == nil {
 		return cmdline.ExitOK
 	}
-	var quiet cmdline.QuietExit
-	if errors.As(err, &quiet) {
+	if quiet, ok := errors.AsType[cmdline.QuietExit](err); ok {
 		return int(quiet)
 	}
 	if cmdline.WasInterrupted(ctx, err) {
@@ -96,6 +95,8 @@ func checkHelp(root *cobra.Command) *error {
 	help := root.HelpFunc()
 	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
 		if unknown = check(cmd, cmd.Flags().Args()); unknown == nil {
+			cmdline.PlainSwitches(cmd.LocalFlags())
+			cmdline.PlainSwitches(cmd.InheritedFlags())
 			help(cmd, args)
 		}
 	})

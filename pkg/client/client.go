@@ -83,9 +83,7 @@ func (c *Client) tried(k call, into any) (call, any) {
 		return k, into
 	}
 	q := url.Values{"dryRun": {"1"}}
-	for name, values := range k.query {
-		q[name] = values
-	}
+	maps.Copy(q, k.query)
 	k.query = q
 	return k, c.dry
 }
@@ -290,9 +288,7 @@ func (c *Client) request(ctx context.Context, k call) (*http.Request, error) {
 			return nil, fmt.Errorf("%w: an earlier state cannot be changed", dcos.ErrInvalid)
 		}
 		q := url.Values{"t": {c.at}}
-		for name, v := range k.query {
-			q[name] = v
-		}
+		maps.Copy(q, k.query)
 		k.query = q
 	}
 	if c.strict && k.method != http.MethodGet {

@@ -52,7 +52,7 @@ func assignText(f reflect.Value, text string) error {
 		f.SetFloat(x)
 	case reflect.Slice:
 		var list []string
-		for _, part := range strings.Split(strings.Trim(text, "[]"), ",") {
+		for part := range strings.SplitSeq(strings.Trim(text, "[]"), ",") {
 			if part = strings.TrimSpace(part); part != "" {
 				list = append(list, part)
 			}
@@ -68,7 +68,7 @@ func assignText(f reflect.Value, text string) error {
 
 func assignPairs(f reflect.Value, text string) error {
 	m := map[string]string{}
-	for _, part := range strings.Split(strings.Trim(text, "[]"), ",") {
+	for part := range strings.SplitSeq(strings.Trim(text, "[]"), ",") {
 		if part = strings.TrimSpace(part); part == "" {
 			continue
 		}

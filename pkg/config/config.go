@@ -138,12 +138,7 @@ func (k Key) Env() string { return "DCOS_" + strings.ToUpper(k.Name) }
 
 // ReadBy reports whether a role (master, agent, dev) reads the key.
 func (k Key) ReadBy(role string) bool {
-	for _, r := range k.Roles {
-		if r == role {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(k.Roles, role)
 }
 
 // roleDev is the role of `dcos dev`.
@@ -202,10 +197,8 @@ func (c *Config) Check(role string) error {
 		}
 	}
 	oneOf := func(key, got string, allowed ...string) {
-		for _, a := range allowed {
-			if got == a {
-				return
-			}
+		if slices.Contains(allowed, got) {
+			return
 		}
 		fault(key, "got %q, expected one of %s", got, strings.Join(allowed, ", "))
 	}

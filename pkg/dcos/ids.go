@@ -80,7 +80,7 @@ func ParseAppID(path string) (AppID, error) {
 		return "", fmt.Errorf("%w: app id of %d bytes, expected at most %d", ErrInvalid, len(path), maxAppID)
 	}
 	var segments []string
-	for _, s := range strings.Split(path, "/") {
+	for s := range strings.SplitSeq(path, "/") {
 		switch s {
 		case "", ".":
 			continue
@@ -107,7 +107,7 @@ func ParseAppID(path string) (AppID, error) {
 }
 
 func validSegment(s string) bool {
-	for _, part := range strings.Split(s, ".") {
+	for part := range strings.SplitSeq(s, ".") {
 		if part == "" || part[0] == '-' || part[len(part)-1] == '-' {
 			return false
 		}

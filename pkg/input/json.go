@@ -30,6 +30,9 @@ func CheckJSON(doc []byte) error {
 	if at >= len(doc) {
 		return errors.New("the JSON ends early: a closing bracket, brace or quotation mark is missing")
 	}
+	for at > 0 && !utf8.RuneStart(doc[at]) { // the offset is behind the whole character
+		at--
+	}
 	r, _ := utf8.DecodeRune(doc[at:])
 	if n, cause := Pasted(doc); n == line(doc, at) {
 		return fmt.Errorf("line %d is not JSON: unexpected %q; %s", n, r, cause)

@@ -18,8 +18,7 @@ func Regexp(expr string) (re *regexp.Regexp, size int, err error) {
 		return nil, 0, fmt.Errorf("the regular expression has %d bytes, expected at most %d", len(expr), MaxRegexp)
 	}
 	tree, err := syntax.Parse(expr, syntax.Perl)
-	var bad *syntax.Error
-	if errors.As(err, &bad) {
+	if bad, ok := errors.AsType[*syntax.Error](err); ok {
 		return nil, 0, fmt.Errorf("%.80q is not a regular expression (RE2): %s: %.40s", expr, bad.Code, bad.Expr)
 	}
 	if err != nil {

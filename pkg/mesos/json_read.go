@@ -49,8 +49,7 @@ type fieldError struct {
 func (e *fieldError) Error() string { return e.path + ": " + e.err.Error() }
 
 func inField(f protoreflect.FieldDescriptor, err error) error {
-	var inner *fieldError
-	if errors.As(err, &inner) {
+	if inner, ok := errors.AsType[*fieldError](err); ok {
 		return &fieldError{string(f.Name()) + "." + inner.path, inner.err}
 	}
 	return &fieldError{string(f.Name()), err}

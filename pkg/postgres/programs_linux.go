@@ -115,7 +115,7 @@ func lend(ctx context.Context, c *config) error {
 	if err != nil {
 		return err
 	}
-	for _, dir := range strings.Fields(dirs) {
+	for dir := range strings.FieldsSeq(dirs) {
 		if err := c.copyIn(dir, filepath.Join(to, dir)); err != nil {
 			return fmt.Errorf("copy the programs of upgrade.from_image to the volume: %w", err)
 		}
@@ -128,7 +128,7 @@ func (c *config) lendLibraries(ctx context.Context, bin, to string) error {
 	err := c.root.MkdirAll(filepath.Join(to, "needs"), 0o700)
 	for _, name := range []string{"postgres", "psql"} {
 		list, _ := run(ctx, "ldd", filepath.Join(bin, name)) // without ldd, the other image must have them all
-		for _, path := range strings.Fields(list) {
+		for path := range strings.FieldsSeq(list) {
 			if file, missing := filepath.EvalSymlinks(path); missing == nil && filepath.IsAbs(path) {
 				err = cmp.Or(err, c.copyIn(file, filepath.Join(to, "needs", url.PathEscape(path))))
 			}

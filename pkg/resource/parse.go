@@ -9,7 +9,7 @@ import (
 // With returns s with the amounts that a text names in Mesos' form, as in
 // "cpus:4;mem:8192;ports:[31000-32000]". Kinds that it does not name stay as they are.
 func (s Set) With(text string) (Set, error) {
-	for _, part := range strings.Split(text, ";") {
+	for part := range strings.SplitSeq(text, ";") {
 		if part = strings.TrimSpace(part); part == "" {
 			continue
 		}

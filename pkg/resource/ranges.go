@@ -177,7 +177,7 @@ func ParseRanges(text string) (Ranges, error) {
 		return nil, nil
 	}
 	var rs []Range
-	for _, part := range strings.Split(s, ",") {
+	for part := range strings.SplitSeq(s, ",") {
 		lo, hi, isRange := strings.Cut(strings.TrimSpace(part), "-")
 		if !isRange {
 			hi = lo

@@ -69,7 +69,7 @@ func TestRangesAreSets(t *testing.T) {
 		a, b := drawRanges(t, "a"), drawRanges(t, "b")
 		union, minus := a.Union(b), a.Minus(b)
 		overlap := false
-		for p := uint16(0); p < 400; p++ {
+		for p := range uint16(400) {
 			if want := a.Has(p) || b.Has(p); union.Has(p) != want {
 				t.Fatalf("%v union %v: port %d is %v, want %v", a, b, p, !want, want)
 			}

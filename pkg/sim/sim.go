@@ -99,7 +99,7 @@ func (w *world) end(out *Outcome, seed uint64) {
 // differ between runs.
 func stackOf(stack []byte) string {
 	var out []string
-	for _, line := range strings.Split(string(stack), "\n") {
+	for line := range strings.SplitSeq(string(stack), "\n") {
 		if at := strings.Index(line, "/pkg/"); at >= 0 && strings.HasPrefix(line, "\t") {
 			place, _, _ := strings.Cut(line[at+1:], " ")
 			out = append(out, place)

@@ -50,10 +50,10 @@ func runTrace(t *testing.T, text string) string {
 	tr := &trace{cluster: newCluster(t)}
 	tr.must(PutNode{Node: testNode("n1")})
 	var out strings.Builder
-	for _, block := range strings.Split(strings.TrimSpace(text), "\n\n") {
+	for block := range strings.SplitSeq(strings.TrimSpace(text), "\n\n") {
 		commands, _, _ := strings.Cut(block, "\n----")
 		out.WriteString(commands + "\n----\n")
-		for _, line := range strings.Split(commands, "\n") {
+		for line := range strings.SplitSeq(commands, "\n") {
 			if line == "" || line[0] == '#' {
 				continue
 			}
@@ -161,7 +161,7 @@ func (tr *trace) put(id dcos.AppID) Command {
 	}
 	if tr.on("ports") {
 		app.Ports = nil
-		for _, p := range strings.Split(tr.arg["ports"], ",") {
+		for p := range strings.SplitSeq(tr.arg["ports"], ",") {
 			n, _ := strconv.ParseUint(p, 10, 16)
 			app.Ports = append(app.Ports, dcos.PortDef{Port: uint16(n), Protocol: "tcp"})
 		}

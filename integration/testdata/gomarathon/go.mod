@@ -1,6 +1,6 @@
 module gomarathon
 
-go 1.24
+go 1.27.0
 
 require github.com/gambol99/go-marathon v0.7.1
 

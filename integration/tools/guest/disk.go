@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -113,9 +114,7 @@ func (m machine) fill(ctx context.Context, root string) error {
 		}
 	}
 	files := map[string]string{"etc/tests": testsScript(suites)}
-	for name, text := range rootFiles {
-		files[name] = text
-	}
+	maps.Copy(files, rootFiles)
 	for name, text := range files {
 		mode := os.FileMode(0o644)
 		if strings.HasPrefix(text, "#!") {

@@ -151,7 +151,7 @@ func readKeys(path string) ([][]byte, error) {
 		return nil, fmt.Errorf("read gossip keys: %w", err)
 	}
 	var keys [][]byte
-	for _, line := range strings.Fields(string(b)) {
+	for line := range strings.FieldsSeq(string(b)) {
 		k, err := base64.StdEncoding.DecodeString(line)
 		if err != nil {
 			return nil, fmt.Errorf("%w: %s is damaged: copy the file from another agent", dcos.ErrInvalid, path)

@@ -183,7 +183,7 @@ func mkdirOwned(root *os.Root, name string) error {
 		return err
 	}
 	at := ""
-	for _, part := range strings.Split(path.Clean(name), "/") {
+	for part := range strings.SplitSeq(path.Clean(name), "/") {
 		at = path.Join(at, part)
 		if _, err := root.Lstat(at); err == nil { // NFS may refuse the mkdir before it looks
 			continue

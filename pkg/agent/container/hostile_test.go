@@ -78,7 +78,7 @@ func TestNoDescriptorLeadsOutOfATask(t *testing.T) {
 		exit, out := b.run(s)
 		if s.Kind == dcos.KindCommand { // links to its own sandbox and output are fine
 			var foreign []string
-			for _, line := range strings.Split(out, "\n") {
+			for line := range strings.SplitSeq(out, "\n") {
 				if line != "" && !strings.Contains(line, s.Sandbox) {
 					foreign = append(foreign, line)
 				}

@@ -42,7 +42,7 @@ func (b *bench) layers() []string {
 		}
 	}
 	write(base, "bin/busybox", string(program), 0o755)
-	for _, name := range strings.Fields("sh cat echo ls grep sleep mkdir mount umount unshare mknod head chroot test hostname nsenter dmesg tr pwd touch setsid id kill tail") {
+	for name := range strings.FieldsSeq("sh cat echo ls grep sleep mkdir mount umount unshare mknod head chroot test hostname nsenter dmesg tr pwd touch setsid id kill tail") {
 		if err := os.Symlink("busybox", filepath.Join(base, "bin", name)); err != nil {
 			b.t.Fatal(err)
 		}

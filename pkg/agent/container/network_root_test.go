@@ -61,7 +61,7 @@ func links(t *testing.T) string {
 		t.Fatal(err)
 	}
 	var names []string
-	for _, line := range strings.Split(string(text), "\n") {
+	for line := range strings.SplitSeq(string(text), "\n") {
 		if name, _, ok := strings.Cut(line, ":"); ok {
 			names = append(names, strings.TrimSpace(name))
 		}

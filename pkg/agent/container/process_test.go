@@ -22,9 +22,7 @@ func TestEveryExitCodeComesBackAsItWas(t *testing.T) {
 	const parallel = 8
 	var wg sync.WaitGroup
 	for first := range parallel {
-		wg.Add(1)
-		go func() {
-			defer wg.Done()
+		wg.Go(func() {
 			for code := first; code < 256; code += parallel {
 				if special := code < 3 || code >= 125 && code <= 143; !special && code%sizetest.Pick(15, 1) != 0 {
 					continue
@@ -45,7 +43,7 @@ func TestEveryExitCodeComesBackAsItWas(t *testing.T) {
 					t.Error(err)
 				}
 			}
-		}()
+		})
 	}
 	wg.Wait()
 }

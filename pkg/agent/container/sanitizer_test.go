@@ -36,7 +36,7 @@ int main(void) { return 99; }
 		t.Fatalf("the shim's source files: %q, %v", parts, err)
 	}
 	args := append([]string{
-		"-std=gnu11", "-g", "-O1", "-Wall", "-Wextra", "-Werror", "-fno-sanitize-recover=all",
+		"-std=gnu2x", "-g", "-O1", "-Wall", "-Wextra", "-Werror", "-fno-sanitize-recover=all",
 		"-fsanitize=address,undefined", "-o", exe, filepath.Join(dir, "main.c"),
 	}, parts...)
 	cmd := exec.CommandContext(t.Context(), "gcc", args...)

@@ -1,7 +1,9 @@
 package container
 
+// gnu2x is C23, by the name that Debian's cross compiler knows too.
+
 /*
-#cgo CFLAGS: -std=gnu11 -O2 -Wall -Werror
+#cgo CFLAGS: -std=gnu2x -O2 -Wall -Werror
 #include "shim_linux.h"
 */
 import "C"

@@ -18,6 +18,7 @@ import (
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
 	"github.com/ulikunitz/xz"
+	"github.com/ulikunitz/xz/lzma"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
@@ -26,7 +27,7 @@ import (
 const (
 	maxName   = 4096
 	maxDepth  = 128
-	maxWindow = 128 << 20 // memory for decompression
+	maxWindow = 128 << 20 // memory for zstd
 	growTimes = 200
 )
 
@@ -55,6 +56,9 @@ func archiveError(err error) error {
 	if err == nil {
 		return nil
 	}
+	if _, ok := errors.AsType[*lzma.ErrDictSize](err); ok {
+		return fmt.Errorf("unpack: %w", tooMuchMemory())
+	}
 	err = fullDisk(err)
 	for _, kind := range kinds {
 		if errors.Is(err, kind) {
@@ -64,6 +68,10 @@ func archiveError(err error) error {
 	return fmt.Errorf("%w: unpack: %w: it is damaged or not the kind of archive that its name says (\"extract\": false keeps it packed)", dcos.ErrInvalid, err)
 }
 
+func tooMuchMemory() error {
+	return fmt.Errorf("%w: an archive needs more than %d MiB of memory (\"extract\": false keeps it packed)", dcos.ErrExhausted, maxMemory>>20)
+}
+
 func decompress(r io.Reader, method string) (io.Reader, error) {
 	switch method {
 	case "gz":
@@ -71,7 +79,7 @@ func decompress(r io.Reader, method string) (io.Reader, error) {
 	case "bz2":
 		return bzip2.NewReader(r), nil
 	case "xz":
-		return xz.ReaderConfig{DictCap: maxWindow}.NewReader(r)
+		return xz.ReaderConfig{DictCap: maxMemory}.NewReader(r)
 	case "zst":
 		return zstd.NewReader(r, zstd.WithDecoderMaxWindow(maxWindow), zstd.WithDecoderConcurrency(1)) // closed by the end of this process
 	}

@@ -228,8 +228,7 @@ func (retryable) Is(target error) bool { return target == errRetry }
 func (a retryable) Unwrap() error { return a.error }
 
 func unmark(err error, tries int) error {
-	var a retryable
-	if errors.As(err, &a) {
+	if a, ok := errors.AsType[retryable](err); ok {
 		return fmt.Errorf("%w (tried %d times)", a.error, tries)
 	}
 	return err
@@ -306,8 +305,7 @@ func (j *job) requestError(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	var u *url.Error
-	if errors.As(err, &u) {
+	if u, ok := errors.AsType[*url.Error](err); ok {
 		err = u.Err
 	}
 	for _, kind := range kinds {

@@ -157,7 +157,7 @@ func (f *Fetcher) run(ctx context.Context, dir *os.File, p plan) (outcome, error
 	}
 	message := strings.ToValidUTF8(string(stderr.Bytes), "?")
 	if err != nil && (strings.Contains(message, "out of memory") || strings.Contains(message, "failed to allocate")) { // from Go's runtime or the race detector
-		return o, fmt.Errorf("fetch: %w: an archive needs more than %d MiB of memory (\"extract\": false keeps it packed)", dcos.ErrExhausted, maxMemory>>20)
+		return o, fmt.Errorf("fetch: %w", tooMuchMemory())
 	}
 	if err != nil {
 		return o, fmt.Errorf("fetch: %w: the fetching process ended: %w: %s", dcos.ErrUnavailable, err, message)

@@ -127,8 +127,7 @@ func readDockerConfig(path string) (dockerConfig, error) {
 	var c dockerConfig
 	f, err := os.Open(path)
 	if err != nil {
-		var p *fs.PathError
-		if errors.As(err, &p) {
+		if p, ok := errors.AsType[*fs.PathError](err); ok {
 			err = p.Err
 		}
 		return c, fmt.Errorf("file %s of image_credentials: %w", path, err)

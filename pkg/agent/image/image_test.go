@@ -447,13 +447,11 @@ func TestCallersOfTheSameImageShareOnePull(t *testing.T) {
 	const callers = 20
 	var wg sync.WaitGroup
 	for range callers {
-		wg.Add(1)
-		go func() {
-			defer wg.Done()
+		wg.Go(func() {
 			if _, err := s.Ensure(t.Context(), "", reg.host()+"/a/b:1", false, nil, noWait); err != nil {
 				t.Error(err)
 			}
-		}()
+		})
 	}
 	for waiting := 0; waiting < callers; runtime.Gosched() {
 		s.mu.Lock()

@@ -210,8 +210,7 @@ func (c client) digest(ctx context.Context, n name.Reference) (root string, err 
 // wantsGet reports whether a registry does not support HEAD or left the digest
 // out of its answer.
 func wantsGet(err error) bool {
-	var answer *transport.Error
-	if errors.As(err, &answer) {
+	if answer, ok := errors.AsType[*transport.Error](err); ok {
 		return slices.Contains([]int{http.StatusBadRequest, http.StatusNotFound, http.StatusMethodNotAllowed, http.StatusNotImplemented}, answer.StatusCode)
 	}
 	var unsent *url.Error

@@ -50,8 +50,7 @@ var typesByStatus = map[int]string{
 // apiErrorOf returns any error as an apiError, with the type and data that Cosmos
 // has for it.
 func apiErrorOf(err error) *apiError {
-	var own *apiError
-	if errors.As(err, &own) {
+	if own, ok := errors.AsType[*apiError](err); ok {
 		return own
 	}
 	var (

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/config"
 )
 
@@ -61,7 +62,7 @@ func manPage(c *cobra.Command) string {
 	return b.String()
 }
 
-func flagUsages(f *pflag.FlagSet) string { return f.FlagUsagesWrapped(100) }
+func flagUsages(f *pflag.FlagSet) string { return cmdline.PlainSwitches(f).FlagUsagesWrapped(100) }
 
 // roff returns text that the formatter of manual pages prints as it is.
 func roff(text string) string {

@@ -9,6 +9,17 @@ import (
 	"github.com/spf13/pflag"
 )
 
+// PlainSwitches makes help texts show the switches among the flags as --force, where pflag would
+// write --force[=true|false]. It returns the flags, which parse as before.
+func PlainSwitches(flags *pflag.FlagSet) *pflag.FlagSet {
+	flags.VisitAll(func(f *pflag.Flag) {
+		if _, ok := f.Value.(interface{ IsBoolFlag() bool }); ok {
+			f.Value = struct{ pflag.Value }{f.Value}
+		}
+	})
+	return flags
+}
+
 // BriefHelp makes --help list only the flags in brief, with the texts given there, and adds
 // --help-all. No flag is hidden, so completion, manual pages and the reference have them all.
 // The command must have its RunE, and no subcommands.

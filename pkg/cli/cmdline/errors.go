@@ -32,8 +32,7 @@ func (t Explanation) Unwrap() error { return t.Err }
 
 // Explain splits an error into what went wrong, why, and what to do next.
 func Explain(err error) Explanation {
-	var t Explanation
-	if errors.As(err, &t) {
+	if t, ok := errors.AsType[Explanation](err); ok {
 		return t
 	}
 	refusal := &client.Error{}
@@ -93,8 +92,7 @@ func PrintError(e *Env, err error) {
 	if t.Next != "" {
 		fmt.Fprintf(e.Err, "Try: %s\n", Printable(t.Next))
 	}
-	var usage UsageError
-	if errors.As(err, &usage) {
+	if _, ok := errors.AsType[UsageError](err); ok {
 		fmt.Fprintln(e.Err, "Run the command with --help to see its usage.")
 	}
 }
@@ -110,7 +108,7 @@ func ExplainFlag(err error) error {
 	switch invalid.GetFlag().Value.Type() {
 	case "int":
 		expected = "a whole number"
-		if errors.Is(err, strconv.ErrRange) {
+		if _, err := strconv.ParseInt(invalid.GetValue(), 0, 0); errors.Is(err, strconv.ErrRange) {
 			expected = "a whole number of at most 18 digits"
 		}
 	case "duration":

@@ -148,7 +148,7 @@ var SeverityGlyphs = map[string]string{"bad": "\u22a0", "warn": "\u25b2"}
 func Wrapped(indent, text string, width int) string {
 	var out strings.Builder
 	line := indent
-	for _, word := range strings.Fields(text) {
+	for word := range strings.FieldsSeq(text) {
 		if line != indent && width > 0 && len([]rune(line))+1+len([]rune(word)) > width {
 			out.WriteString(line + "\n")
 			line = indent

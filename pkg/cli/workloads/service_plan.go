@@ -139,8 +139,8 @@ func printMessage(e *cmdline.Env, a client.ServiceAnswer, asJSON bool) error {
 func planControl(e *cmdline.Env, do client.PlanCommand, use, short string) *cobra.Command {
 	most := len(strings.Fields(use)) - 1
 	least := most
-	if i := strings.Index(use, " ["); i >= 0 {
-		least = len(strings.Fields(use[:i])) - 1
+	if before, _, ok := strings.Cut(use, " ["); ok {
+		least = len(strings.Fields(before)) - 1
 	}
 	c := &cobra.Command{Use: use, Short: short, Args: cmdline.RangeArgs(least, most), ValidArgsFunction: cmdline.Complete(e, serviceNames)}
 	asJSON := cmdline.JSONFlag(c)

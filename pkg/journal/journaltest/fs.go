@@ -13,6 +13,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 
 	"github.com/dcos-go/dcos/pkg/journal"
@@ -377,9 +378,7 @@ func (s *FS) SyncDir() error {
 		return err
 	}
 	s.durable = map[string]*inode{}
-	for n, i := range s.names {
-		s.durable[n] = i
-	}
+	maps.Copy(s.durable, s.names)
 	return nil
 }
 

@@ -30,7 +30,7 @@ var (
 // NamedPorts returns the ports that only tasks get that ask for them by number. Those
 // of dcos itself are not among them.
 func NamedPorts(c config.Config) resource.Ranges {
-	for _, part := range strings.Split(c.Resources, ";") {
+	for part := range strings.SplitSeq(c.Resources, ";") {
 		if kind, _, _ := strings.Cut(strings.TrimSpace(part), ":"); resource.Kind(kind) == resource.Ports {
 			return nil
 		}

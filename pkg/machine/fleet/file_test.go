@@ -93,7 +93,7 @@ func FuzzRead(f *testing.F) {
 
 func machines(text string) []*host {
 	var out []*host
-	for _, word := range strings.Fields(text) {
+	for word := range strings.FieldsSeq(text) {
 		role, name, _ := strings.Cut(word, ":")
 		h := &host{Target: Target{Address: name, Role: role}, leads: strings.HasSuffix(name, "*")}
 		if strings.HasSuffix(name, "!") {

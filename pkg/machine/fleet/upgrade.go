@@ -197,8 +197,7 @@ func (f *Fleet) reinstall(ctx context.Context, h *host, binary string, more ...s
 
 // reason removes the report of the steps from the error of `dcos install`.
 func reason(err error) error {
-	var exit *ssh.ExitError
-	if errors.As(err, &exit) {
+	if exit, ok := errors.AsType[*ssh.ExitError](err); ok {
 		if at := strings.LastIndex(exit.Stderr, "Error: "); at >= 0 {
 			exit.Stderr = exit.Stderr[at+len("Error: "):]
 		}

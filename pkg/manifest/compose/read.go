@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -259,9 +260,7 @@ func readVariables(from io.Reader, name string, vars map[string]string, lookup f
 		}
 		return errors.New(strings.TrimPrefix(name+": "+words, ": "))
 	}
-	for key, value := range found {
-		vars[key] = value
-	}
+	maps.Copy(vars, found)
 	return nil
 }
 

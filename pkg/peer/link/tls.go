@@ -189,8 +189,7 @@ func verify(chain, cas []*x509.Certificate, use x509.ExtKeyUsage, now time.Time)
 		return dcos.Identity{}, fmt.Errorf("%w: its certificate is valid from %s to %s and this machine's clock says %s; check the clocks of both",
 			ErrPeer, stamp(leaf.NotBefore), stamp(leaf.NotAfter), stamp(now))
 	}
-	var unknown x509.UnknownAuthorityError
-	if errors.As(err, &unknown) {
+	if _, ok := errors.AsType[x509.UnknownAuthorityError](err); ok {
 		return dcos.Identity{}, fmt.Errorf("%w: its certificate is of another cluster, or one of the two machines has missed a rotation of the keys: %w", ErrPeer, err)
 	}
 	if err != nil {

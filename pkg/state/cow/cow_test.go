@@ -3,6 +3,7 @@ package cow
 import (
 	"cmp"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"testing"
@@ -96,4 +97,51 @@ func TestManyMayGoOnFromOneCopy(t *testing.T) {
 		})
 	}
 	work.Wait()
+}
+
+// The trees have three levels here, and their inner nodes compare the first bytes of keys apart.
+func TestLargeCopiesKeepKeysThatBeginAlike(t *testing.T) {
+	t.Parallel()
+	r := rand.New(rand.NewPCG(1, 2))
+	key := func() (k string) {
+		for range r.IntN(8) {
+			k += []string{"\x00", "\xff", "/", "a", "b", "/shop/w"}[r.IntN(6)]
+		}
+		return k
+	}
+	var m Map[string, int]
+	want := map[string]int{}
+	check := func(m Map[string, int], want map[string]int) {
+		keys, from := slices.Sorted(maps.Keys(want)), key()
+		at, _ := slices.BinarySearch(keys, from)
+		var got []string
+		m.Ascend(from, func(k string, _ int) bool { got = append(got, k); return true })
+		if !slices.Equal(got, keys[at:]) || m.Len() != len(keys) {
+			t.Errorf("%d of %d keys from %q, want %d of %d", len(got), m.Len(), from, len(keys[at:]), len(keys))
+		}
+		for k, v := range want {
+			if got, ok := m.Get(k); !ok || got != v {
+				t.Fatalf("%q is %d, %v, want %d", k, got, ok, v)
+			}
+		}
+	}
+	for range 30_000 {
+		want[key()] = 0
+	}
+	for _, k := range slices.Sorted(maps.Keys(want)) {
+		m.Load(k, 0)
+	}
+	for i := range 50_000 {
+		switch k := key(); i % 3 {
+		case 0:
+			m.Load(k, i)
+			want[k] = i
+		default:
+			m.Delete(k)
+			delete(want, k)
+		}
+		if i%10_000 == 0 {
+			defer check(m.Copy(), maps.Clone(want))
+		}
+	}
 }

@@ -32,9 +32,8 @@ type backend struct {
 	active          atomic.Int64 // requests and streams
 	tunnels         atomic.Int64 // those of active that are WebSockets, TCP connections or subscriptions
 	withdrawn, down atomic.Bool
-	reuses          atomic.Bool   // it has answered twice on one connection
-	hasty           atomic.Bool   // it has closed the idle connection that was last looked at
-	resets          atomic.Uint64 // see resetCounter
+	reuses          atomic.Bool // it has answered twice on one connection
+	hasty           atomic.Bool // it has closed the idle connection that was last looked at
 
 	mu       sync.Mutex
 	idle     []*link         // guarded by mu; the oldest first
@@ -271,7 +270,7 @@ func (be *backend) transport(header []byte) *http.Transport {
 		if bearSilence(c, silenceTimeout); be.tls != nil {
 			return be.secure(ctx, c, "h2")
 		}
-		return &resetCounter{Conn: c, resets: &be.resets}, nil
+		return c, nil
 	}
 	t.DialTLSContext = t.DialContext
 	t.Protocols.SetHTTP2(be.tls != nil)

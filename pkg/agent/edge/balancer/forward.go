@@ -83,6 +83,7 @@ func (x *exchange) send() (res *http.Response, err error) {
 			x.failed(err)
 		case reused: // it may just have closed its connections
 			x.to.closeIdle(0)
+		case isProtocolError(err): // the transport takes a new connection, on which the task may answer
 		default:
 			x.tried = append(x.tried, x.to)
 		}
@@ -97,6 +98,23 @@ func (x *exchange) send() (res *http.Response, err error) {
 		x.release()
 	}
 	return nil, err
+}
+
+// streamError has the fields of net/http's error for a reset stream, which converts itself to such a type.
+type streamError struct {
+	StreamID, Code uint32
+	Cause          error
+}
+
+// Error implements error.
+func (e streamError) Error() string { return fmt.Sprintf("stream error %d", e.Code) }
+
+// protocolError is the code PROTOCOL_ERROR of HTTP/2.
+const protocolError = 1
+
+func isProtocolError(err error) bool {
+	reset, ok := errors.AsType[streamError](err)
+	return ok && reset.Code == protocolError
 }
 
 func (x *exchange) repeatable() bool {
@@ -176,9 +194,6 @@ func (x *exchange) sendHTTP2() (*http.Response, error) {
 	x.watch()
 	x.await(true)
 	ctx := context.WithValue(x.ctx, lastKey{}, x.last)
-	if !x.repeatable() {
-		ctx = x.to.atMostOnce(ctx)
-	}
 	res, err := x.to.transport(x.proxyHeader()).RoundTrip(out.WithContext(ctx))
 	if err == nil && (res.StatusCode < http.StatusOK || res.StatusCode > 999) {
 		res.Body.Close()

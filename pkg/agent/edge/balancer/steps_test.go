@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
@@ -193,9 +194,7 @@ func TestTextIsCompressedAndStreamsAreNot(t *testing.T) {
 	r.serve(app("/a", at("web.test", "", dcos.RouteSteps{Compress: true}), task(t, "one", func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "text/html")
 		w.Header().Set("Etag", `"1"`)
-		for name, values := range r.URL.Query() {
-			w.Header()[name] = values
-		}
+		maps.Copy(w.Header(), r.URL.Query())
 		_, _ = io.WriteString(w, text)
 	})))
 	readers := map[string]func(io.Reader) (io.Reader, error){

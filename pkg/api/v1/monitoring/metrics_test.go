@@ -37,7 +37,7 @@ func TestMetricsAreWellFormedWhateverNamesAreCalled(t *testing.T) {
 		t.Fatalf("%d %s", w.Code, w.Header())
 	}
 	last, done := "", map[string]bool{}
-	for _, line := range strings.Split(strings.TrimSuffix(w.Body.String(), "\n"), "\n") {
+	for line := range strings.SplitSeq(strings.TrimSuffix(w.Body.String(), "\n"), "\n") {
 		if strings.HasPrefix(line, "# ") {
 			continue
 		}

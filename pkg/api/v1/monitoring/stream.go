@@ -129,7 +129,7 @@ func (s *server) newStream(r *http.Request) (*stream, string, error) {
 		leader: s.Leader(), term: s.Term(), refused: fmt.Sprint(s.Refuses()),
 	}
 	for _, list := range q["topics"] {
-		for _, name := range strings.Split(list, ",") {
+		for name := range strings.SplitSeq(list, ",") {
 			i := slices.IndexFunc(topics, func(t topic) bool { return t.name == name })
 			if i < 0 {
 				return nil, "", fmt.Errorf("%w: topic %.40q, expected one of cluster, nodes, services, tasks, packages, deployments, jobs, events", dcos.ErrInvalid, name)

@@ -228,8 +228,7 @@ func greet(conn net.Conn, way *client.Mail) (*smtp.Client, error) {
 
 // refused names what a mail server has refused. It leaves other errors, and nil, as they are.
 func refused(what string, err error) error {
-	var answer *textproto.Error
-	if errors.As(err, &answer) {
+	if answer, ok := errors.AsType[*textproto.Error](err); ok {
 		return refusal(fmt.Sprintf("the mail server refuses %s with code %d", what, answer.Code))
 	}
 	return err

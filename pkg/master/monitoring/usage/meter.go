@@ -183,7 +183,7 @@ func (m *Meter) Take(now time.Time, routed map[string][]string) []Sample {
 	}
 	maps.DeleteFunc(m.groups, func(_ string, at time.Time) bool { return now.Sub(at) >= edgeFreshFor })
 	maps.DeleteFunc(m.totals, func(app string, _ Counts) bool { _, ok := routed[app]; return !ok })
-	for route, r := range m.routes { // with maps.DeleteFunc, Go 1.26.8 crashes when it compiles this for fuzzing
+	for route, r := range m.routes {
 		if requests, errors := r.sum(now); requests+errors == 0 {
 			delete(m.routes, route)
 		}

@@ -188,12 +188,7 @@ func (s *search) accepts(slot int32) bool {
 // acceptsAny reports whether unreserved resources are accepted. The index has no
 // others.
 func acceptsAny(roles []string) bool {
-	for _, r := range roles {
-		if r == "*" {
-			return true
-		}
-	}
-	return len(roles) == 0
+	return len(roles) == 0 || slices.Contains(roles, "*")
 }
 
 // end returns the borrowed buffers to the index. The search must not be used

@@ -2,6 +2,7 @@ package placement_test
 
 import (
 	"fmt"
+	"maps"
 	"math"
 	"regexp"
 	"slices"
@@ -603,9 +604,7 @@ func checkNewNode(t *rapid.T, w *slow, c *placement.Change) {
 	v := w.after(w.r, w.cs)
 	v.nodes = append(slices.Clone(w.nodes), &n)
 	v.free = map[dcos.NodeID]resource.Set{"new": n.Total}
-	for id, free := range w.free {
-		v.free[id] = free
-	}
+	maps.Copy(v.free, w.free)
 	if !v.fits(&n) {
 		t.Fatalf("after the change %+v the new node does not take it", c)
 	}

@@ -147,8 +147,7 @@ func (l *line) explain(err error, late bool) *failure {
 
 func problemIn(err error) (acme.Problem, bool) {
 	var problem acme.Problem
-	var ofOrder *acme.Problem
-	if errors.As(err, &ofOrder) {
+	if ofOrder, ok := errors.AsType[*acme.Problem](err); ok {
 		if ofOrder == nil { // the order has failed without a reason
 			return problem, false
 		}

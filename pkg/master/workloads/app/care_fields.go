@@ -1,6 +1,7 @@
 package app
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/dcos-go/dcos/pkg/client"
@@ -67,7 +68,7 @@ func (d *draft) rollback(path string, v any, r *dcos.Rollback) {
 // needs leniency, and a safeguard that is ignored is worse than none.
 func (d *draft) onlyCare(path string, o *object, known ...string) {
 	for _, key := range o.keys {
-		if !contains(known, key) {
+		if !slices.Contains(known, key) {
 			d.schema(path+"/"+key, "unknown field, expected one of: "+strings.Join(known, ", "))
 		}
 	}

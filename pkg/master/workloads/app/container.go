@@ -71,7 +71,7 @@ func (d *draft) docker(path string, v any, c *dcos.Container) {
 	}
 	for _, key := range o.keys {
 		v, at := o.values[key], path+"/"+key
-		if v == nil || !contains(dockerFields, key) {
+		if v == nil || !slices.Contains(dockerFields, key) {
 			continue
 		}
 		switch key {

@@ -446,17 +446,8 @@ func (d *draft) killSelection(path string, v any) {
 // onlyFields treats every other field of a nested object as unknown.
 func (d *draft) onlyFields(path string, o *object, known ...string) {
 	for _, key := range o.keys {
-		if !contains(known, key) {
+		if !slices.Contains(known, key) {
 			d.unknown(path+"/"+key, key, o.values[key], known)
 		}
 	}
-}
-
-func contains(list []string, s string) bool {
-	for _, e := range list {
-		if e == s {
-			return true
-		}
-	}
-	return false
 }

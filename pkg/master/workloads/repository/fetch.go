@@ -136,8 +136,7 @@ func short(value string) string {
 
 // requestError removes the URL from an error, since it may contain a password.
 func requestError(err error) error {
-	var u *url.Error
-	if errors.As(err, &u) {
+	if u, ok := errors.AsType[*url.Error](err); ok {
 		err = u.Err
 	}
 	if errors.Is(err, dcos.ErrDenied) || errors.Is(err, dcos.ErrExhausted) {

@@ -413,7 +413,7 @@ func (r *renderer) sealed(path string) ([]byte, error) {
 		return sealed, nil
 	}
 	keys := []any{"options"}
-	for _, k := range strings.Split(path, ".") {
+	for k := range strings.SplitSeq(path, ".") {
 		keys = append(keys, k)
 	}
 	if v, err := index(r.data, keys...); err != nil || v != "" {

@@ -4,13 +4,14 @@ import (
 	"encoding/binary"
 	"io"
 	"net"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
 )
+
+const frameHead, resetFrame = 9, 3
 
 func frameOf(kind, flags byte, stream uint32, payload ...byte) []byte {
 	return append(binary.BigEndian.AppendUint32([]byte{0, byte(len(payload) >> 8), byte(len(payload)), kind, flags}, stream), payload...)
@@ -56,21 +57,4 @@ func TestAPostOfHTTP2IsSentAgainOnlyIfItsTaskHasNotTakenIt(t *testing.T) {
 			t.Errorf("%s: %v, after %d requests", name, got, requests.Load())
 		}
 	}
-}
-
-func FuzzResetsAreCountedHoweverTheyArrive(f *testing.F) {
-	reset := frameOf(resetFrame, 0, 1, 0, 0, 0, protocolError)
-	for step := range uint8(30) {
-		f.Add(slices.Repeat(reset, int(step)), step)
-	}
-	f.Fuzz(func(t *testing.T, data []byte, step uint8) {
-		c := resetCounter{resets: new(atomic.Uint64)}
-		for part := range slices.Chunk(slices.Concat(reset, frameOf(0, 0, 1, data[:min(len(data), 1<<14)]...), reset), int(step)+1) {
-			c.follow(part)
-		}
-		if n := c.resets.Load(); n != 2 {
-			t.Errorf("%d resets", n)
-		}
-		c.follow(data)
-	})
 }
