@@ -70,8 +70,8 @@ func (t *trust) fetchSuccessors(ctx context.Context, host string) []byte {
 	if err != nil {
 		return nil
 	}
-	unverified := t.transport.Clone() // the request has no login, and the answer is signed
-	unverified.TLSClientConfig.InsecureSkipVerify, unverified.DisableKeepAlives = true, true
+	unverified := t.transport.Clone()
+	unverified.TLSClientConfig.InsecureSkipVerify, unverified.DisableKeepAlives = true, true //nolint:gosec // the request has no login, and the answer is signed
 	res, err := unverified.RoundTrip(r)
 	if err != nil {
 		return nil

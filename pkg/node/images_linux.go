@@ -79,7 +79,7 @@ func (m *master) newRegistry(st api.State) *registry.Server {
 func (m *master) lookUpTag(ctx context.Context, app dcos.AppID, q dcos.TagLookup) (digest string, err error) {
 	v, err := m.raft.View(), fmt.Errorf("%w: no node can ask its registry", dcos.ErrUnavailable)
 	nodes := slices.Collect(v.Nodes())
-	rand.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] }) //nolint:gosec // only spreads the load
+	rand.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] }) // only spreads the load
 	for k := range v.TasksOf(app) {
 		if n, ok := v.Node(k.Node); ok && k.State == dcos.TaskRunning {
 			nodes = slices.Insert(slices.DeleteFunc(nodes, func(o *dcos.Node) bool { return o == n }), 0, n)

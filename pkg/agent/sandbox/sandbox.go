@@ -151,7 +151,7 @@ func (s *Sandboxes) Create(id dcos.TaskID, userName string) (string, error) {
 	}
 	dir := s.Dir(id)
 	if row := id.Row(); row != id {
-		if err := os.Chmod(s.Dir(row), podMode); err != nil {
+		if err := os.Chmod(s.Dir(row), podMode); err != nil { //nolint:gosec // see podMode
 			return "", fmt.Errorf("sandbox of %s: %w", id, err)
 		}
 	} else if filepath.Base(dir) != string(id) {

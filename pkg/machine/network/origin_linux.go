@@ -40,7 +40,7 @@ func attribute(b []byte, path ...uint16) []byte {
 	if len(path) == 0 {
 		return b
 	}
-	first, rest := path[0], path[1:]
+	first, rest := path[0], path[1:] //nolint:gosec // it is not empty
 	d, err := netlink.NewAttributeDecoder(b)
 	for err == nil && d.Next() {
 		if d.Type() == first {

@@ -135,7 +135,7 @@ func ClientTLS(cfg Config, want Expect) (*tls.Config, error) {
 	}
 	// The certificate contains an identity, not a host name. VerifyConnection
 	// always checks the chain and the identity.
-	out.InsecureSkipVerify = true
+	out.InsecureSkipVerify = true //nolint:gosec // see above
 	out.VerifyConnection = func(s tls.ConnectionState) error {
 		ca, err := trusted(s.PeerCertificates, cr, want)
 		if err != nil {
