@@ -31,7 +31,7 @@ func Origin(from, to netip.AddrPort) (netip.Addr, bool) {
 	if c.SetDeadline(time.Now().Add(time.Second)) != nil {
 		return netip.Addr{}, false
 	}
-	found, _ := nft.Conntrack(c, nl.IPCTNL_MSG_CT_GET, 0, e) // nothing, after an error
+	found, _ := nft.Tracked(c, e) // nothing, after an error
 	return netip.AddrFromSlice(attribute(found, nl.CTA_TUPLE_ORIG, nl.CTA_TUPLE_IP, nl.CTA_IP_V4_SRC))
 }
 

@@ -1,7 +1,11 @@
 package nft
 
 import (
+	"cmp"
+	"errors"
 	"net/netip"
+	"os"
+	"syscall"
 
 	socket "github.com/mdlayher/netlink"
 	"github.com/vishvananda/netlink/nl"
@@ -26,20 +30,48 @@ func Tuple(e *socket.AttributeEncoder, direction uint16, from, to netip.AddrPort
 	})
 }
 
-// Conntrack sends a request about one such connection, and returns the attributes of the answer.
-func Conntrack(c *socket.Conn, kind socket.HeaderType, flags socket.HeaderFlags, e *socket.AttributeEncoder) ([]byte, error) {
-	attributes, err := e.Encode()
+// Conntrack changes one such connection.
+func Conntrack(c *socket.Conn, kind socket.HeaderType, flags socket.HeaderFlags, e *socket.AttributeEncoder) error {
+	m, err := request(kind, socket.Acknowledge|flags, e)
+	if err == nil {
+		_, err = c.Execute(m)
+	}
+	return err
+}
+
+// Tracked returns the attributes of one such connection, or nil if the kernel does not track it.
+func Tracked(c *socket.Conn, e *socket.AttributeEncoder) ([]byte, error) {
+	m, err := request(nl.IPCTNL_MSG_CT_GET, 0, e)
 	if err != nil {
 		return nil, err
 	}
-	// The kernel marks its answer as a part, so only an acknowledgement ends the wait for more.
-	head := []byte{unix.AF_INET, unix.NFNETLINK_V0, 0, 0}
-	got, err := c.Execute(socket.Message{
-		Header: socket.Header{Type: unix.NFNL_SUBSYS_CTNETLINK<<8 | kind, Flags: socket.Request | socket.Acknowledge | flags},
-		Data:   append(head, attributes...),
-	})
-	if err != nil || len(got) == 0 || len(got[0].Data) < len(head) {
+	if _, err := c.Send(m); err != nil {
 		return nil, err
 	}
-	return got[0].Data[len(head):], nil
+	// The kernel marks its only answer as a part, so the library would wait for more.
+	raw, err := c.SyscallConn()
+	if err != nil {
+		return nil, err
+	}
+	b, n := make([]byte, os.Getpagesize()), 0
+	waited := raw.Read(func(fd uintptr) bool {
+		n, err = unix.Read(int(fd), b)
+		return !errors.Is(err, unix.EAGAIN)
+	})
+	if err = cmp.Or(waited, err); err != nil {
+		return nil, err
+	}
+	got, err := syscall.ParseNetlinkMessage(b[:n])
+	if err != nil || len(got) == 0 || got[0].Header.Type == unix.NLMSG_ERROR || len(got[0].Data) < nl.SizeofNfgenmsg {
+		return nil, err
+	}
+	return got[0].Data[nl.SizeofNfgenmsg:], nil
+}
+
+func request(kind socket.HeaderType, flags socket.HeaderFlags, e *socket.AttributeEncoder) (socket.Message, error) {
+	attributes, err := e.Encode()
+	return socket.Message{
+		Header: socket.Header{Type: unix.NFNL_SUBSYS_CTNETLINK<<8 | kind, Flags: socket.Request | flags},
+		Data:   append([]byte{unix.AF_INET, unix.NFNETLINK_V0, 0, 0}, attributes...),
+	}, err
 }

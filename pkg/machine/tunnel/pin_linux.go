@@ -71,7 +71,7 @@ func replace(c *socket.Conn, f *netlink.ConntrackFlow) error {
 	e := socket.NewAttributeEncoder()
 	e.ByteOrder = binary.BigEndian
 	nft.Tuple(e, nl.CTA_TUPLE_ORIG, from, to)
-	if _, err := nft.Conntrack(c, nl.IPCTNL_MSG_CT_DELETE, 0, e); nft.Absent(err) {
+	if err := nft.Conntrack(c, nl.IPCTNL_MSG_CT_DELETE, 0, e); nft.Absent(err) {
 		return nil
 	}
 	nft.Tuple(e, nl.CTA_TUPLE_REPLY, to, from)
@@ -94,7 +94,7 @@ func replace(c *socket.Conn, f *netlink.ConntrackFlow) error {
 		})
 		return nil
 	})
-	if _, err := nft.Conntrack(c, nl.IPCTNL_MSG_CT_NEW, socket.Create|socket.Excl, e); err != nil && !errors.Is(err, unix.EEXIST) {
+	if err := nft.Conntrack(c, nl.IPCTNL_MSG_CT_NEW, socket.Create|socket.Excl, e); err != nil && !errors.Is(err, unix.EEXIST) {
 		return fmt.Errorf("connection from %s to %s: %w", from, to, err)
 	}
 	return nil
