@@ -15,6 +15,7 @@ import (
 	"runtime"
 	"strings"
 	"sync"
+	"sync/atomic"
 )
 
 // Where Linux distributions keep their authorities: the first of the bundles, and
@@ -37,7 +38,8 @@ func Current(base *http.Transport) http.RoundTripper {
 }
 
 type transport struct {
-	base *http.Transport
+	base  *http.Transport
+	looks atomic.Uint64 // how many looks at the files have begun; it grows only under mu
 
 	mu    sync.Mutex
 	stamp string          // guarded by mu; of the files that now trusts
@@ -65,8 +67,13 @@ func (t *transport) plain(r *http.Request) bool {
 }
 
 func (t *transport) current() *http.Transport {
+	before := t.looks.Load()
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if t.looks.Load() != before { // a look that began after this request is as good as its own
+		return t.now
+	}
+	t.looks.Add(1)
 	files, stamp := authorities()
 	if t.now != nil && stamp == t.stamp {
 		return t.now

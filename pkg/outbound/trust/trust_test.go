@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"sync"
 	"testing"
 )
 
@@ -30,13 +31,19 @@ func TestAuthoritiesCountFromWhenTheyAreAddedUntilTheyAreRemoved(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			resp, err := client.Do(r)
-			if err == nil {
-				resp.Body.Close()
+			var requests sync.WaitGroup
+			for range 8 { // they may share a look at the files
+				requests.Go(func() {
+					resp, err := client.Do(r.Clone(t.Context()))
+					if err == nil {
+						resp.Body.Close()
+					}
+					if (err == nil) != (text != nil) || err == nil && resp.ProtoMajor != 2 {
+						t.Errorf("with %d bytes in %s: %+v, %v", len(text), file, resp, err)
+					}
+				})
 			}
-			if (err == nil) != (text != nil) || err == nil && resp.ProtoMajor != 2 {
-				t.Errorf("with %d bytes in %s: %+v, %v", len(text), file, resp, err)
-			}
+			requests.Wait()
 		}
 	}
 }
