@@ -69,14 +69,15 @@ type Remote func(context.Context) (net.Conn, error)
 // RoundTrip implements http.RoundTripper, whatever host the request names. Each request has a
 // connection of its own, which breaks when it stalls.
 func (dial Remote) RoundTrip(r *http.Request) (*http.Response, error) {
-	connect := func(ctx context.Context, _, _ string) (net.Conn, error) {
-		c, err := dial(ctx)
-		if err != nil {
-			return nil, err
-		}
-		return watched{c}, nil
+	return (&http.Transport{DialContext: dial.connect, DialTLSContext: dial.connect, DisableKeepAlives: true, DisableCompression: true}).RoundTrip(r)
+}
+
+func (dial Remote) connect(ctx context.Context, _, _ string) (net.Conn, error) {
+	c, err := dial(ctx)
+	if err != nil {
+		return nil, err
 	}
-	return (&http.Transport{DialContext: connect, DialTLSContext: connect, DisableKeepAlives: true, DisableCompression: true}).RoundTrip(r)
+	return watched{c}, nil
 }
 
 // Watch returns a connection that breaks when it stalls.
@@ -99,11 +100,15 @@ func (c watched) Write(p []byte) (int, error) {
 
 // Do sends a request, and returns the body of a good answer.
 func (dial Remote) Do(ctx context.Context, method, path string, body io.Reader) (io.ReadCloser, error) {
+	return do(ctx, dial, method, path, body)
+}
+
+func do(ctx context.Context, to http.RoundTripper, method, path string, body io.Reader) (io.ReadCloser, error) {
 	r, err := http.NewRequestWithContext(ctx, method, "http://peer"+path, body)
 	if err != nil {
 		return nil, err
 	}
-	res, err := dial.RoundTrip(r)
+	res, err := to.RoundTrip(r)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrSilent, err)
 	} else if res.StatusCode == http.StatusOK {
@@ -119,17 +124,37 @@ var ErrSilent = errors.New("no answer")
 
 // Call sends a document, and decodes the answer.
 func (dial Remote) Call(ctx context.Context, path string, in, out any) error {
+	return call(ctx, dial, path, in, out)
+}
+
+func call(ctx context.Context, to http.RoundTripper, path string, in, out any) error {
 	doc, err := json.Marshal(in)
 	if err != nil {
 		return err
 	}
-	body, err := dial.Do(ctx, http.MethodPost, path, bytes.NewReader(doc))
+	body, err := do(ctx, to, http.MethodPost, path, bytes.NewReader(doc))
 	if err != nil {
 		return err
 	}
 	defer body.Close()
 	return json.NewDecoder(io.LimitReader(body, maxDocument)).Decode(out)
 }
+
+// Session is for many small calls to one machine, where a handshake for each would cost more than the call.
+type Session struct{ transport *http.Transport }
+
+// Session returns one that keeps up to n connections.
+func (dial Remote) Session(n int) Session {
+	return Session{&http.Transport{DialContext: dial.connect, MaxIdleConnsPerHost: n, DisableCompression: true}}
+}
+
+// Call is like that of a Remote.
+func (s Session) Call(ctx context.Context, path string, in, out any) error {
+	return call(ctx, s.transport, path, in, out)
+}
+
+// Close ends the connections, also those that are still being made. No call may be under way.
+func (s Session) Close() { s.transport.CloseIdleConnections() }
 
 // Keep is that of the machine's Store.
 func (dial Remote) Keep(ctx context.Context, o Order) (missing []string, _ error) {

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/dcos-go/dcos/pkg/api/apitest"
@@ -14,6 +15,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/cli/workloads"
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/master/workloads/apply"
 	"github.com/dcos-go/dcos/pkg/resource"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -261,4 +263,38 @@ func TestPruneSparesAServiceWhoseProfileIsOff(t *testing.T) {
 	saveFiles(t, dir, "compose.yaml", idleCompose)
 	out, _ := w.run(cmdline.ExitOK, "", "apply", dir, "--prune")
 	contains(t, out, "- app /shop/admin")
+}
+
+func TestAnApplyThatChangesNothingAsksTheRegistryOnce(t *testing.T) {
+	t.Parallel()
+	w := applyWorld(t)
+	var asked atomic.Int32
+	var digit atomic.Value // of the digest, or "" while the registry is down
+	w.tags = func(q *apply.Lookup) {
+		asked.Add(1)
+		if d, _ := digit.Load().(string); d != "" {
+			q.Digest = "sha256:" + strings.Repeat(d, 64)
+		} else {
+			q.Err = dcos.ErrUnavailable
+		}
+	}
+	w.live()
+	for _, c := range []struct {
+		digit, says, stored string
+		lookups             int32
+	}{
+		{"1", `"create"`, "1", 2},
+		{"1", `"unchanged"`, "1", 1},
+		{"", "could not be looked up", "1", 1},
+		{"2", "has moved", "2", 2},
+	} {
+		digit.Store(c.digit)
+		out, _ := w.run(cmdline.ExitOK, idleApp("a")+"container: {docker: {image: 'shop:1'}}", "apply", "-", "--json")
+		contains(t, out, c.says)
+		if n := asked.Swap(0); n != c.lookups {
+			t.Errorf("%+v: %d lookups", c, n)
+		}
+		out, _ = w.run(cmdline.ExitOK, "", "marathon", "app", "show", "/a")
+		contains(t, out, "shop:1@sha256:"+c.stored)
+	}
 }

@@ -36,6 +36,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/master/scheduling/scheduler"
+	"github.com/dcos-go/dcos/pkg/master/workloads/apply"
 	"github.com/dcos-go/dcos/pkg/master/workloads/repository"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -51,7 +52,8 @@ type world struct {
 	boxes   *sandbox.Sandboxes
 	secrets *auth.ClusterKeys
 	home    string
-	then    state.View // the state at every earlier time
+	then    state.View          // the state at every earlier time
+	tags    func(*apply.Lookup) // the registries; nil leaves tags as they are
 }
 
 const password = "correct-horse-battery"
@@ -119,8 +121,16 @@ func (w *world) handler() http.Handler {
 		sdk.Routes(sdk.Config{State: st, Log: apitest.Quiet()}),
 		v1.Routes(v1.Config{
 			State: st, Leader: leader, Term: func() dcos.Term { return 1 }, Gate: gate, ClusterKeys: secrets, Agents: agentAt(agent.Listener.Addr().String()),
-			Providers: emptyCloud{}, Packages: manager.Define, Version: client.Version{Version: "0.1.0", Level: 1}, Log: apitest.Quiet(),
+			LookUpTags: w.lookUpTags, Providers: emptyCloud{}, Packages: manager.Define, Version: client.Version{Version: "0.1.0", Level: 1}, Log: apitest.Quiet(),
 		}))
+}
+
+func (w *world) lookUpTags(_ context.Context, all []*apply.Lookup) {
+	for _, q := range all {
+		if w.tags != nil {
+			w.tags(q)
+		}
+	}
 }
 
 func (w *world) repositories(bundled *catalog.Catalog) *repository.Repositories {

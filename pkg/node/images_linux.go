@@ -2,14 +2,10 @@ package node
 
 import (
 	"context"
-	"fmt"
-	"math/rand/v2"
 	"net"
 	"net/http"
 	"path/filepath"
-	"slices"
 	"syscall"
-	"time"
 
 	"github.com/dcos-go/dcos/pkg/agent/image"
 	"github.com/dcos-go/dcos/pkg/api"
@@ -72,29 +68,6 @@ func (m *master) newRegistry(st api.State) *registry.Server {
 			return forBlobs(m.member.DialMaster(ctx, h.Master, link.ProtoImages))
 		})
 	}}}
-}
-
-// lookUpTag asks agents, since they have the mirrors, the logins and the way out. Those of the
-// nodes that run the app come first.
-func (m *master) lookUpTag(ctx context.Context, app dcos.AppID, q dcos.TagLookup) (digest string, err error) {
-	v, err := m.raft.View(), fmt.Errorf("%w: no node can ask its registry", dcos.ErrUnavailable)
-	nodes := slices.Collect(v.Nodes())
-	rand.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] }) // only spreads the load
-	for k := range v.TasksOf(app) {
-		if n, ok := v.Node(k.Node); ok && k.State == dcos.TaskRunning {
-			nodes = slices.Insert(slices.DeleteFunc(nodes, func(o *dcos.Node) bool { return o == n }), 0, n)
-			break
-		}
-	}
-	nodes = slices.DeleteFunc(nodes, func(n *dcos.Node) bool { return n.State != dcos.NodeActive || !dcos.StoredImages.In(n.Features()) })
-	for _, n := range nodes[:min(len(nodes), 2)] {
-		try, cancel := context.WithTimeout(ctx, image.LookupTimeout+time.Second)
-		err = m.imagesOf(n).Call(try, "/tag", q, &digest)
-		if cancel(); err == nil {
-			break
-		}
-	}
-	return digest, err
 }
 
 func (a *localAgent) serveLayers(isolated *image.Isolated) part {

@@ -56,7 +56,7 @@ func newClient(c Config) (client, error) {
 			ResponseHeaderTimeout:  30 * time.Second,
 			IdleConnTimeout:        30 * time.Second,
 			ForceAttemptHTTP2:      true,
-			MaxIdleConnsPerHost:    4,
+			MaxIdleConnsPerHost:    32, // a master asks for so many tags at once
 		})
 	}
 	g := newGuard(inner)

@@ -83,17 +83,22 @@ func ApplyCommand(e *cmdline.Env) *cobra.Command {
 		if a.show(&answer); *dry {
 			return a.report(&answer, nil)
 		}
-		return a.apply(ctx, api, w, answer.Plan)
+		return a.apply(ctx, api, w, &answer)
 	})
 	return c
 }
 
 // apply carries out the plan that was shown.
-func (a *applying) apply(ctx context.Context, api *client.Client, w *cmdline.WaitOptions, plan string) error {
-	a.request.Plan = plan
+func (a *applying) apply(ctx context.Context, api *client.Client, w *cmdline.WaitOptions, shown *client.Applied) error {
+	// No tag has moved if nothing differs, so the registries need not be asked again.
+	same := !slices.ContainsFunc(shown.Changes, client.Difference.Changes)
+	a.request.Plan, a.request.KeepImages = shown.Plan, a.request.KeepImages || same
 	answer, err := api.Apply(ctx, a.request)
 	if err != nil {
 		return a.refused(&answer, err)
+	}
+	if same {
+		answer.Warnings = shown.Warnings // with those about lookups
 	}
 	if err := a.report(&answer, nil); err != nil {
 		return err

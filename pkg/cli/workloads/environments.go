@@ -73,7 +73,7 @@ func DownCommand(e *cmdline.Env) *cobra.Command {
 				return err
 			}
 		}
-		return a.apply(ctx, api, w, answer.Plan)
+		return a.apply(ctx, api, w, &answer)
 	})
 	return c
 }

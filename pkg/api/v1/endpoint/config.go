@@ -176,8 +176,8 @@ type Config struct {
 	Packages Packages
 	// Own is the log of this process; nil if none is kept.
 	Own Logs
-	// LookUpTag returns the digest of a tag for an app; nil leaves tags as they are.
-	LookUpTag func(context.Context, dcos.AppID, dcos.TagLookup) (string, error)
+	// LookUpTags asks registries for tags; nil leaves tags as they are.
+	LookUpTags func(context.Context, []*apply.Lookup)
 	// ImagesOf returns the way to the agent that fetches base images for a builder.
 	ImagesOf func(*dcos.Node) blob.Remote
 	// ServeBuilder is the registry for the build of an image.

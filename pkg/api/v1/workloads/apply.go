@@ -90,7 +90,11 @@ func (s *server) applyEnv(r *http.Request, v state.View) apply.Env {
 	return apply.Env{
 		Holds: s.Holds, ReadsApps: auth.ScopeOf(who, endpoint.Need(auth.AppsPath, auth.ActionRead)), ReadsPackages: auth.ScopeOf(who, endpoint.Need(auth.PackagesPath, auth.ActionRead)),
 		Now: s.State.Time(), Reading: *api.Reading(v, true), Keys: s.ClusterKeys(), Random: s.Random, Privileges: s.State.Privileges,
-		LookUp:  func(all []*apply.Lookup) { s.lookUpTags(r.Context(), all) },
+		LookUp: func(all []*apply.Lookup) {
+			if s.LookUpTags != nil {
+				s.LookUpTags(r.Context(), all)
+			}
+		},
 		MayKnow: func(id dcos.SecretID) error { return api.MayKnowSecret(r, id) },
 		MaySet: func(id dcos.SecretID) error {
 			return auth.AllowSecret(who, id, auth.ActionWrite)

@@ -1,21 +1,16 @@
 package workloads
 
 import (
-	"context"
 	"fmt"
 	"iter"
 	"net/http"
 	"slices"
-	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/dcos-go/dcos/pkg/api"
 	"github.com/dcos-go/dcos/pkg/api/v1/endpoint"
 	"github.com/dcos-go/dcos/pkg/client"
 	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/english"
-	"github.com/dcos-go/dcos/pkg/master/workloads/apply"
 	"github.com/dcos-go/dcos/pkg/problem"
 	"github.com/dcos-go/dcos/pkg/state"
 )
@@ -76,31 +71,6 @@ func (s *server) removeImage(w http.ResponseWriter, r *http.Request) error {
 		would = fmt.Sprintf("remove %s with all its tags; only a new push brings it back", name)
 	}
 	return s.Change(w, r, state.RemoveImage{Name: name, Force: force}, would)
-}
-
-// lookupPatience bounds all lookups of one request.
-const lookupPatience = 15 * time.Second
-
-// lookUpTags is apply.Env.LookUp.
-func (s *server) lookUpTags(ctx context.Context, all []*apply.Lookup) {
-	if s.LookUpTag == nil {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, lookupPatience)
-	defer cancel()
-	var g errgroup.Group
-	g.SetLimit(32)
-	for _, q := range all {
-		g.Go(func() error {
-			if digest, err := s.LookUpTag(ctx, q.App, q.TagLookup); dcos.ValidDigest(digest) {
-				q.Digest = digest
-			} else {
-				q.Err = err
-			}
-			return nil
-		})
-	}
-	_ = g.Wait() // each has its own error
 }
 
 // ImageAttention returns the problems of the cluster's own images.
