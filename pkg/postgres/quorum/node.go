@@ -21,6 +21,7 @@ type Node struct {
 	hopeful  time.Time // since when it could win an election
 	barrier  wal.LSN   // covers the commits of earlier voters; 0 until it is known
 	failures int       // of a standby, since it last streamed
+	granted  Wish      // for which it last made way
 }
 
 // maxFailures is how often a server may fail on a new copy before it gets another.
@@ -34,6 +35,9 @@ func New(s State, patience time.Duration) *Node {
 // Step returns what to do next. server must have been observed after the last action.
 func (n *Node) Step(now time.Time, server Server, peers []Peer) Action {
 	n.now, n.Ready = now, false
+	if n.granted.Term >= n.Wish.Term { // whoever sees this member resign must also see for whom
+		n.Wish = n.granted
+	}
 	n.peers = slices.DeleteFunc(slices.Clone(peers), n.stranger)
 	newest := n.Term
 	for _, p := range n.peers {
@@ -297,6 +301,8 @@ func (n *Node) lead(server Server) Action {
 		return n.detach("the instance leaves")
 	}
 	if m := n.wished(); m == n.Self || n.Voters.Has(m) && server.Standbys[m] != 0 {
+		n.granted = Wish{Term: n.Term, For: m}
+		n.Wish = n.granted
 		return Action{Verb: Yield, Why: m.Instance() + " is to lead"}
 	}
 	return n.changeVoters(server)
