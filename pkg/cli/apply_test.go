@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"io"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -297,4 +298,25 @@ func TestAnApplyThatChangesNothingAsksTheRegistryOnce(t *testing.T) {
 		out, _ = w.run(cmdline.ExitOK, "", "marathon", "app", "show", "/a")
 		contains(t, out, "shop:1@sha256:"+c.stored)
 	}
+}
+
+func TestAnApplyThatChangesNothingWorksWithMastersThatDoNotKnowKeepImages(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, false)
+	current := w.server.Config.Handler
+	w.server.Config.Handler = http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
+		body, err := io.ReadAll(r.Body)
+		if err != nil {
+			t.Error(err)
+		}
+		r.Body = io.NopCloser(strings.NewReader(strings.ReplaceAll(string(body), "keepImages", "notAField_")))
+		current.ServeHTTP(rw, r)
+	})
+	w.attach()
+	w.live()
+	w.run(cmdline.ExitOK, idleApp("a"), "apply", "-")
+	_, errs := w.run(cmdline.ExitOK, idleApp("a"), "apply", "-")
+	contains(t, errs, "Nothing to change")
+	_, errs = w.run(cmdline.ExitFailed, idleApp("a"), "apply", "-", "--keep-images")
+	contains(t, errs, "unknown field")
 }

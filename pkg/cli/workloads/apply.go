@@ -12,6 +12,7 @@ import (
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/cli/images"
 	"github.com/dcos-go/dcos/pkg/client"
+	"github.com/dcos-go/dcos/pkg/dcos"
 	"github.com/dcos-go/dcos/pkg/english"
 	"github.com/dcos-go/dcos/pkg/manifest"
 	"github.com/dcos-go/dcos/pkg/manifest/compose"
@@ -92,8 +93,13 @@ func ApplyCommand(e *cmdline.Env) *cobra.Command {
 func (a *applying) apply(ctx context.Context, api *client.Client, w *cmdline.WaitOptions, shown *client.Applied) error {
 	// No tag has moved if nothing differs, so the registries need not be asked again.
 	same := !slices.ContainsFunc(shown.Changes, client.Difference.Changes)
-	a.request.Plan, a.request.KeepImages = shown.Plan, a.request.KeepImages || same
-	answer, err := api.Apply(ctx, a.request)
+	a.request.Plan = shown.Plan
+	request := a.request
+	request.KeepImages = request.KeepImages || same
+	answer, err := api.Apply(ctx, request)
+	if errors.Is(err, dcos.ErrInvalid) && request.KeepImages != a.request.KeepImages { // masters of 0.4 refuse the field
+		answer, err = api.Apply(ctx, a.request)
+	}
 	if err != nil {
 		return a.refused(&answer, err)
 	}
