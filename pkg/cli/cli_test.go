@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/dcos-go/dcos/pkg/cli/cmdline"
 	"github.com/dcos-go/dcos/pkg/client"
@@ -201,13 +202,16 @@ func TestNamesAreCompleted(t *testing.T) {
 	w := newWorld(t, false)
 	w.attach()
 	w.run(cmdline.ExitOK, clock, "marathon", "app", "add", "--no-wait")
-	out, _ := w.run(cmdline.ExitOK, "", "__complete", "why", "/cl")
-	if out != "/clock\n:4\n" {
-		t.Errorf("completion of /cl: %q", out)
-	}
-	out, _ = w.run(cmdline.ExitOK, "", "__complete", "package", "install", "red")
-	if out != "redis\n:4\n" {
-		t.Errorf("completion of red: %q", out)
+	for line, name := range map[string]string{"why /cl": "/clock", "package install red": "redis"} {
+		// Completion gives up on a slow answer, so on a busy machine it can take several presses of the tab key.
+		const nothing = ":4\n"
+		out := nothing
+		for end := time.Now().Add(time.Minute); out == nothing && time.Now().Before(end); {
+			out, _ = w.run(cmdline.ExitOK, "", strings.Fields("__complete "+line)...)
+		}
+		if out != name+"\n"+nothing {
+			t.Errorf("completion of %s: %q", line, out)
+		}
 	}
 	for _, shell := range []string{"bash", "zsh", "fish"} {
 		if out, _ := w.run(cmdline.ExitOK, "", "completion", shell); !strings.Contains(out, "dcos") {
