@@ -47,7 +47,7 @@ func TestSitesMachinesWithOnlyIPv6FormACluster(t *testing.T) {
 // onServers adds the agents near and far, each at a site of that name, after a script has run on them.
 func (s spread) onServers(system hosts.System, script string) []*hosts.Server {
 	s.t.Helper()
-	s.t.Setenv("DCOS_TEST_PATIENCE", "10") // which also thins the load
+	s.t.Setenv("DCOS_TEST_PATIENCE", "10")
 	binary, err := builtBinary()
 	must(s.t, err)
 	servers := s.net.Servers(s.t, hosts.ServerOptions{Name: "near", System: system}, hosts.ServerOptions{Name: "far", System: system})
@@ -84,7 +84,8 @@ func TestSitesOnStockServers(t *testing.T) {
 	s := newSpread(t, hosts.NewNet(t))
 	s.machine(hosts.Options{Name: "m1"}, "master")
 	servers := s.onServers(hosts.Debian13, "systemctl enable --now docker")
-	load := s.talk(s.agents[0], s.agents[1])
+	// One request a second in each flow saturates emulated servers. Connecting then takes longer than the edge waits.
+	load := s.talkEvery(4*time.Second, s.agents[0], s.agents[1])
 	s.encrypt("all")
 	load.survived("the change to all")
 	if got := s.implementation(); got != "kernel" {

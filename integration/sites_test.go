@@ -109,13 +109,19 @@ func (s spread) sitesWhere(what string, is func(client.Sites) bool) (all client.
 
 // talk is a steady load between two agents, on new and on long-lived connections.
 type talk struct {
-	t    *testing.T
-	from *hosts.Host
+	t     *testing.T
+	from  *hosts.Host
+	every time.Duration // the pause between two requests of a flow
 }
 
 // talk starts tasks on the host's network, the bridge and the overlay. They send clearText to /shop and
 // /store on another machine: through the edge, to virtual IPs and to names.
 func (s spread) talk(from, to *hosts.Host) talk {
+	s.t.Helper()
+	return s.talkEvery(patient(100*time.Millisecond), from, to)
+}
+
+func (s spread) talkEvery(every time.Duration, from, to *hosts.Host) talk {
 	t := s.t
 	t.Helper()
 	program := buildProgram(t, "./testdata/talker")
@@ -123,7 +129,7 @@ func (s spread) talk(from, to *hosts.Host) talk {
 	putOn(t, to, program, talkerPath)
 	app := func(id, mode string, on *hosts.Host, port int, targets ...string) map[string]any {
 		a, vip := sleeper(id, 1), map[string]string{"VIP_0": id + ":80"}
-		a["cmd"] = fmt.Sprintf("EVERY=%v exec %s %d %s %s", patient(100*time.Millisecond), talkerPath, port, clearText, strings.Join(targets, " "))
+		a["cmd"] = fmt.Sprintf("EVERY=%v exec %s %d %s %s", every, talkerPath, port, clearText, strings.Join(targets, " "))
 		a["constraints"], a["resourceLimits"] = onHosts(on), map[string]any{"cpus": "unlimited"}
 		if mode == "host" {
 			a["requirePorts"], a["portDefinitions"] = true, []any{map[string]any{"port": port, "protocol": "udp,tcp", "labels": vip}}
@@ -146,7 +152,7 @@ func (s spread) talk(from, to *hosts.Host) talk {
 	s.create(t, app("/on-host", "host", from, shopPort+2, net.JoinHostPort(from.IP(), "80"), shop, "shop"+vipZone+":80", store))
 	s.create(t, app("/on-bridge", "bridge", from, shopPort+3, shop, "shop"+vipZone+":80"))
 	s.create(t, app("/on-overlay", "overlay", from, shopPort+4, shop, store, "store"+vipZone+":80"))
-	k := talk{t, from}
+	k := talk{t, from, every}
 	k.recovers("the start")
 	return k
 }
@@ -179,7 +185,7 @@ func (k talk) results() (map[string][]string, error) {
 // recovers waits until every flow has had some new answers in a row. It returns the failures since the last call.
 func (k talk) recovers(what string) (failures []string) {
 	k.t.Helper()
-	row, look := map[string]int{}, time.Tick(patient(500*time.Millisecond))
+	row, look := map[string]int{}, time.Tick(5*k.every)
 	eventually(k.t, 90*time.Second, "all flows go on after "+what, func() error {
 		<-look
 		flows, err := k.results()
