@@ -262,7 +262,8 @@ func healthyStep(m Machine, o Options, p Paths, last *string) step {
 				if ok {
 					return s.text, dropToken(p)
 				}
-				if s.invocation != *last && s.text != "" {
+				// systemd ends a start that waits long for the masters, and tries again. That is no failure.
+				if s.invocation != *last && s.text != "" && s.result != "timeout" {
 					if why, ok := strings.CutPrefix(s.text, Failed); ok {
 						return "", startFailed(ctx, m, p, why)
 					}

@@ -158,6 +158,54 @@ func TestMachineCloudInitMakesAClusterAndReplacesItsMasters(t *testing.T) {
 	}
 }
 
+// systemd ends a start that takes too long, and starts the process again. The installation goes on waiting.
+func TestMachinesWaitForMastersThatComeLate(t *testing.T) {
+	parallel(t)
+	all := bareCluster(t, "m1", "m2", "m3", "a1").agents
+	masters, agent := all[:3], all[3]
+	d := newDesk(t, agent)
+	d.must(append([]string{"install", "init"}, addresses(masters)...)...)
+	tokens, err := os.ReadFile(filepath.Join(d.home, "cluster.yaml"))
+	must(t, err)
+	ctx, cancel := context.WithTimeout(t.Context(), patient(5*time.Minute))
+	defer cancel()
+	done := make(chan error, len(all))
+	begin := func(h *hosts.Host, role, token string) {
+		mustWrite(t, h, "/root/token", regexp.MustCompile(token).Find(tokens))
+		go func() {
+			_, _, err := h.Run(ctx, installer, "install", "--role", role, "--join", strings.Join(addresses(masters), ","),
+				"--token-file", "/root/token", "--wait", "1h")
+			done <- err
+		}()
+	}
+	const hurry = "/etc/systemd/system/dcos.service.d/hurry.conf"
+	early := []*hosts.Host{masters[0], agent}
+	for _, h := range early {
+		mustRun(t, h, "mkdir", filepath.Dir(hurry))
+		mustWrite(t, h, hurry, []byte("[Service]\nTimeoutStartSec=3\n"))
+	}
+	begin(masters[0], "master", `cluster-\S+`)
+	begin(agent, "agent", `agent-\S+`)
+	for _, h := range early {
+		eventually(t, time.Minute, "systemd has started dcos again twice on "+h.Name(), func() error {
+			if len(done) > 0 {
+				t.Fatalf("an installation has ended before the masters came: %v", <-done)
+			}
+			_, _, err := h.Run(t.Context(), "sh", "-c", "test $(systemctl show -P NRestarts dcos) -ge 2")
+			return err
+		})
+		mustRun(t, h, "sh", "-c", "rm "+hurry+" && systemctl daemon-reload")
+	}
+	for _, h := range masters[1:] {
+		begin(h, "master", `cluster-\S+`)
+	}
+	for range all {
+		must(t, <-done)
+	}
+	d.must("cluster", "setup", "--hosts", "cluster.yaml")
+	d.members(3, 1)
+}
+
 func TestMachineCloudInitUsesTheBinaryOfThePackage(t *testing.T) {
 	parallel(t)
 	c := newCloud(t)
