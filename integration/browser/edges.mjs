@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process'
 import { get } from 'node:http'
 import { join } from 'node:path'
-import { at, live, nav } from './frame.mjs'
+import { at, head, live, nav } from './frame.mjs'
 
 // serve runs in the tasks.
 function serve() {
@@ -67,6 +67,7 @@ export async function edges({ open, look, dcos, must, until, step, add, enter, f
     await page.request.patch(`${base}/service/marathon/v2/apps/shop/web`, { data: { routes }, headers: { origin: base }, failOnStatusCode: true })
     await settled()
     await at(page, '#/service/shop/web?tab=traffic')
+    await head(page, '/shop/web').waitFor() // the last view stays until then, and has the same button
     await button('Change shop.localhost').click()
     await dialog.getByLabel('Maintenance: the edge').check()
     await page.request.patch(`${base}/service/marathon/v2/apps/shop/web`, { data: { routes: [...routes, { host: 'www.localhost', redirectTo: 'http://shop.localhost' }] }, headers: { origin: base }, failOnStatusCode: true })

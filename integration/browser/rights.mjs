@@ -57,6 +57,7 @@ export async function rights({ open, enter, add, look, dcos, must, step, link })
   await enter(buyer.page, 'buyer', '/packages=read', '/apps=read,write')
   await step('a user who may read but not install packages is told so', async () => {
     await nav(buyer.page, 'Catalog')
+    await buyer.page.getByRole('heading', { level: 1, name: 'Catalog' }).waitFor() // the last view also links to hello-world
     await buyer.page.getByRole('link', { name: /hello-world/ }).first().click()
     await buyer.page.getByText(/^Installing a package requires a grant for write on \/packages/).waitFor()
     for (const name of ['Install hello-world', 'Uninstall /hello-world']) await refused(buyer.page, name, 'write on /packages')
