@@ -4,6 +4,8 @@ package integration
 
 import (
 	"bytes"
+	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"syscall"
@@ -81,4 +83,28 @@ func TestMachineUpgradeKeepsTheRole(t *testing.T) {
 	d.must("install", "init", "--user", "root", h.IP())
 	mustContain(t, "an upgrade to the same version", d.must("upgrade", "--to", built, "--hosts", "cluster.yaml", "--accept-new"), "unchanged")
 	mustRun(t, h, "test", "!", "-e", "/var/lib/dcos/agent")
+}
+
+// A machine can return by itself after `dcos upgrade back` has looked at it: an interrupted
+// run goes on there. Its old binary may not know the flags of the new one.
+func TestMachineReturnsWhileAnotherRunReturnsIt(t *testing.T) {
+	parallel(t)
+	old := binaryOf(t, "promised", promised)
+	built, err := builtBinary()
+	must(t, err)
+	c := newClusterOn(t, 1, 2, func(_ context.Context, h *hosts.Host) error { return h.Copy(old, installer) })
+	d := newDesk(t, c.masters[0])
+	d.hostsFile(c)
+	d.must("upgrade", "--to", built, "--hosts", "cluster.yaml", "--accept-new")
+	ahead := strike{"another run", func(p *os.Process) {
+		stopped := p.Signal(syscall.SIGSTOP)
+		_, _, err := c.agents[0].Run(t.Context(), "dcos", "install", "--back")
+		if err = errors.Join(stopped, err, p.Signal(syscall.SIGCONT)); err != nil {
+			t.Error(err)
+		}
+	}}
+	d.interrupted("returning", 0, ahead, "upgrade", "back", "--hosts", "cluster.yaml")
+	for _, h := range c.all() {
+		mustRunBinary(t, h, old)
+	}
 }

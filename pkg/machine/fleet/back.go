@@ -3,11 +3,13 @@ package fleet
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
 
 	"github.com/dcos-go/dcos/pkg/dcos"
+	"github.com/dcos-go/dcos/pkg/machine/ssh"
 )
 
 // installed is where `dcos install` puts the binary.
@@ -65,6 +67,10 @@ func (f *Fleet) examineBack(ctx context.Context, h *host) error {
 		return err
 	}
 	h.broken, h.leads = !works(text), strings.Contains(text, "master, leads")
+	return h.findVersions(ctx)
+}
+
+func (h *host) findVersions(ctx context.Context) (err error) {
 	var out bytes.Buffer
 	if err := h.conn.Run(ctx, nil, &out, nil, "sh", "-c", listVersions, "sh", installed); err != nil {
 		return fmt.Errorf("list the versions of dcos: %w", err)
@@ -98,11 +104,16 @@ func (f *Fleet) checkBack(ctx context.Context, h *host, to string) error {
 
 // goBack returns a machine to its previous version and waits until it works.
 func (f *Fleet) goBack(ctx context.Context, h *host) error {
-	switch {
-	case h.returns:
+	if h.returns {
 		f.Say(h.Address, "returning to the previous version")
-		return f.reinstall(ctx, h, installed, "--back")
-	case h.versions.runs != h.versions.now: // the return was interrupted before the restart
+		to, err := h.versions.before, f.reinstall(ctx, h, installed, "--back")
+		// An interrupted run may have put the old binary back since, and that may not know the flags.
+		exit, ok := errors.AsType[*ssh.ExitError](err)
+		if !ok || !strings.Contains(exit.Stderr, "unknown flag") || h.findVersions(ctx) != nil || h.versions.now != to {
+			return err
+		}
+	}
+	if h.versions.runs != h.versions.now { // the return was interrupted before the restart
 		f.Say(h.Address, "restarting")
 		h.result.Changed = true
 		if err := h.conn.Run(ctx, nil, nil, nil, "systemctl", "restart", "dcos"); err != nil {
