@@ -32,8 +32,7 @@ var errDisk = errors.New("input/output error")
 // allFaults are all kinds of faults. Each run has some of them.
 var allFaults = slices.Concat(masterFaults, diskFaults, memberFaults, restoreFaults, networkFaults, machineFaults)
 
-// faults makes faults happen. It prefers kinds that have not happened yet until
-// there were LeastKinds.
+// faults makes faults happen until shortly before the phase without them.
 func (w *world) faults() {
 	if len(w.rules.faults) == 0 {
 		return
@@ -42,19 +41,32 @@ func (w *world) faults() {
 		if w.now > w.length-w.rules.calm-longest {
 			return
 		}
-		f := w.rules.faults[w.rng.below(len(w.rules.faults))]
-		for range 20 {
-			if len(w.struck) >= LeastKinds || !w.struck[f.name] {
-				break
-			}
-			f = w.rules.faults[w.rng.below(len(w.rules.faults))]
-		}
-		if f.strike(w) {
+		if f := w.nextFault(); f.strike(w) {
 			w.struck[f.name] = true
 			w.count("fault " + f.name)
+		} else {
+			w.missed++
 		}
 		w.faults()
 	})
+}
+
+// nextFault prefers kinds that have not happened yet until there were LeastKinds. A seed may
+// have too few that are possible, as with one master. It then gets faults of machines, which
+// every cluster has. A burst keeps to the faults of its leader.
+func (w *world) nextFault() fault {
+	kinds, few := w.rules.faults, len(w.struck) < LeastKinds
+	if few && w.missed >= 2*LeastKinds && w.rules.burst == 0 {
+		kinds = machineFaults
+	}
+	f := kinds[w.rng.below(len(kinds))]
+	for range 20 {
+		if !few || !w.struck[f.name] {
+			break
+		}
+		f = kinds[w.rng.below(len(kinds))]
+	}
+	return f
 }
 
 func (w *world) aMaster() *master {

@@ -360,3 +360,16 @@ func threeMasters(t testing.TB) *world {
 		}
 	}
 }
+
+func TestARunWhoseFaultsAreNotPossibleGetsOthers(t *testing.T) {
+	w := newWorld(Run{Seed: 3, Length: Least})
+	w.rules.every, w.rules.faults = time.Second, []fault{{"never possible", func(*world) bool { return false }}}
+	var out Outcome
+	func() {
+		defer w.end(&out, 3)
+		w.run()
+	}()
+	if out.Violation != "" || out.Kinds < LeastKinds {
+		t.Errorf("%d kinds of faults, want at least %d; violation: %q", out.Kinds, LeastKinds, out.Violation)
+	}
+}

@@ -42,6 +42,7 @@ type world struct {
 	cover     cover
 	drained   map[dcos.NodeID]bool // nodes that a user has drained
 	struck    map[string]bool      // kinds of faults that have happened
+	missed    int                  // attempts at a fault that was not possible
 
 	calm      bool // the faults are over
 	converged time.Duration

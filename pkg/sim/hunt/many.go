@@ -32,12 +32,13 @@ type tally struct {
 	failed       []failure
 	slowest      time.Duration // longest time to come to rest
 	kinds        int           // least number of kinds of faults in a run
+	mildest      uint64        // seed of that run
 }
 
 func (t *tally) add(o sim.Outcome) {
 	t.runs++
 	if t.runs == 1 || o.Kinds < t.kinds {
-		t.kinds = o.Kinds
+		t.kinds, t.mildest = o.Kinds, o.Seed
 	}
 	t.events += o.Events
 	for k, n := range o.Counts {
@@ -129,7 +130,7 @@ func runMany(ctx context.Context, o Options, out io.Writer) error {
 	case len(t.failed) > 0:
 		return ErrFound
 	case t.kinds < sim.LeastKinds && o.Length >= usualLength && !o.Clouds:
-		fmt.Fprintf(out, "sim: a run had only %d kinds of faults, expected at least %d\n", t.kinds, sim.LeastKinds)
+		fmt.Fprintf(out, "sim: seed %d had only %d kinds of faults, expected at least %d\n", t.mildest, t.kinds, sim.LeastKinds)
 		return ErrFound
 	case len(never) > 0 && t.runs >= enough:
 		fmt.Fprintf(out, "sim: some expected events never occurred: a fault does not reach its target\n")
